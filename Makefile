@@ -6,7 +6,7 @@
 # make check   lint (format, lint, vet), race (the pipeline), race-rest, example and cross
 # make cross   builds and vets everything, tests included, for the other systems; runs nothing
 # make e2e     whole-program tests against a real Kafka, and the unit file (Java 17, Maven, systemd-analyze)
-# make scenarios ONLY='KillNine|MaxRate'   some of the tests in gateway/internal/e2e
+# make scenarios ONLY='KillNine|MaxRate'   some of the tests in gateway/internal/test/e2e
 # make sinks   the sinks against real PostgreSQL, MariaDB, MySQL, Kafka and MinIO (.ci/servers installs them)
 # make smoke   one short test each on a real Iceberg catalog, OpenSearch and ClickHouse (`.ci/run smoke` installs them)
 # make debezium   a real Debezium copies a table through three nodes, with kills (Java 17, Maven, PostgreSQL, MySQL)
@@ -82,7 +82,7 @@ packages: $(NFPM)
 # `.ci/install-packaging --all` installs the tools. A part: make try-packages ARCHES=amd64 ONLY=Deb
 try-packages: $(NFPM)
 	FOREBAY_E2E=1 FOREBAY_TRY_PACKAGES='$(ARCHES)' FOREBAY_NFPM='$(NFPM)' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^TestPackages$$/($(ONLY))|^TestKubeconform' ./gateway/internal/opstest
+	  $(GO) test -count 1 -timeout 60m -v -run '^TestPackages$$/($(ONLY))|^TestKubeconform' ./gateway/internal/test/opstest
 
 # Many tests wait for timers. So more packages run at once than a small machine has cores, and the
 # slowest start first. A higher GOGC saves the linker and the tests some work.
@@ -92,7 +92,7 @@ try-packages: $(NFPM)
 # named after its folder, so two folders with tests cannot have the same name.
 # The program itself is built once, for all tests that start it.
 # The tests' files go into /dev/shm, if it has 2 GiB free and TMPDIR is not set. `make check` uses the disk.
-SLOWEST   = ./gateway/internal/node ./gateway/internal/cli ./gateway/internal/recoverytest ./receiver ./sinks/file ./replicate/peer ./replicate ./sinks/mapping ./wal
+SLOWEST   = ./gateway/internal/node ./gateway/internal/cli ./gateway/internal/test/recoverytest ./receiver ./sinks/file ./replicate/peer ./replicate ./sinks/mapping ./wal
 TESTED    = $$($(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
 IN_MEMORY = $(shell [ -z "$$TMPDIR" ] && [ -w /dev/shm ] && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
   df -Pk /dev/shm | awk 'NR == 2 && $$4 >= 2097152 { print "TMPDIR=/dev/shm" }')
@@ -146,16 +146,16 @@ fmt: tools
 	$(GOFUMPT) -w $$(git ls-files '*.go')
 
 e2e:
-	FOREBAY_E2E=1 $(GO) test -count 1 ./gateway/internal/opstest
+	FOREBAY_E2E=1 $(GO) test -count 1 ./gateway/internal/test/opstest
 	FOREBAY_E2E=1 FOREBAY_MYSQL_GROUPS=1 $(GO) test -count 1 -run '^TestLimitsOfGroups' ./sinks/mysql
 	FOREBAY_E2E=1 $(GO) test -count 1 -run '^Test(Posts|TheRunbookGrows)' ./gateway/internal/cli
-	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 70m -p 1 -skip '^Test($(SKIP))$$' ./gateway/internal/e2e ./gateway/internal/recoverytest ./internal/test/realkafka
+	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 70m -p 1 -skip '^Test($(SKIP))$$' ./gateway/internal/test/e2e ./gateway/internal/test/recoverytest ./internal/test/realkafka
 
 # A name that fits no test is an error, because Go would pass it in silence.
 scenarios: test-program
 	@for name in $(or $(subst |, ,$(ONLY)),$(error name the tests with ONLY)); do \
-	  grep -q "^func Test$$name(" gateway/internal/e2e/*_test.go || { echo "there is no Test$$name"; exit 1; }; done
-	FOREBAY_E2E=1 FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' $(RUN_TESTS) -timeout 40m -run '^Test($(ONLY))$$' ./gateway/internal/e2e
+	  grep -q "^func Test$$name(" gateway/internal/test/e2e/*_test.go || { echo "there is no Test$$name"; exit 1; }; done
+	FOREBAY_E2E=1 FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' $(RUN_TESTS) -timeout 40m -run '^Test($(ONLY))$$' ./gateway/internal/test/e2e
 
 # The rooms whose tests use a real server or a reader of others. `make test` runs the subtests on
 # the fake Kafka, and all of sinks/format but TestOthersRead….
@@ -176,37 +176,37 @@ smoke:
 STORES = ./sinks/internal/kind/hdfs ./sinks/internal/kind/gcs ./sinks/internal/kind/azure
 lake:
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(STORES) ./sinks/internal/kind/iceberg/...
-	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -run '^TestLake' ./gateway/internal/e2e
+	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -run '^TestLake' ./gateway/internal/test/e2e
 
 BULK = ./sinks/internal/kind/webhook ./sinks/internal/kind/opensearch ./sinks/internal/kind/clickhouse
 bulk:
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(BULK)
-	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -run '^TestBulk' ./gateway/internal/e2e
+	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -run '^TestBulk' ./gateway/internal/test/e2e
 
 # `make e2e` skips these tests, for want of FOREBAY_KUBERNETES.
 kubernetes:
-	FOREBAY_E2E=1 FOREBAY_KUBERNETES=1 $(IN_MEMORY) $(RUN_TESTS) -timeout 30m -run '^TestKubernetes' ./gateway/internal/opstest
+	FOREBAY_E2E=1 FOREBAY_KUBERNETES=1 $(IN_MEMORY) $(RUN_TESTS) -timeout 30m -run '^TestKubernetes' ./gateway/internal/test/opstest
 
 debezium:
-	FOREBAY_E2E=1 FOREBAY_DEBEZIUM=1 $(GO) test -count 1 -timeout 30m -p 1 -v -run 'Recording$$|^TestDebezium' ./internal/test/debezium ./gateway/internal/e2e
+	FOREBAY_E2E=1 FOREBAY_DEBEZIUM=1 $(GO) test -count 1 -timeout 30m -p 1 -v -run 'Recording$$|^TestDebezium' ./internal/test/debezium ./gateway/internal/test/e2e
 
 soak-sinks:
-	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 90m -v -run '^Test(StoresThroughKills|TheLakeThroughKills|TheLakeIsAdopted|BulkThroughKills)$$' ./gateway/internal/e2e
+	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 90m -v -run '^Test(StoresThroughKills|TheLakeThroughKills|TheLakeIsAdopted|BulkThroughKills)$$' ./gateway/internal/test/e2e
 	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -v -run '^TestKafkaKeepsTheMarkOfAnIdleSink$$' ./sinks/kafka
 
 # The long versions: 50 rounds of kill -9, a million records, …
 soak:
-	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -timeout 180m -p 1 -v ./gateway/internal/e2e ./internal/test/realkafka
+	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -timeout 180m -p 1 -v ./gateway/internal/test/e2e ./internal/test/realkafka
 	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 30m -v -run '^TestPostsOfAThousand' ./gateway/internal/cli
 
-# The scenarios of three nodes; then the tests of one gateway that gateway/internal/e2e/FAULTS.md names for three nodes, too.
-ON_THREE = $(shell awk -F'|' '/^\|/ { print $$5 }' gateway/internal/e2e/FAULTS.md | grep -o 'Test[A-Za-z]*' | grep -v '^TestCluster' | sort -u | paste -sd'|')
+# The scenarios of three nodes; then the tests of one gateway that gateway/internal/test/e2e/FAULTS.md names for three nodes, too.
+ON_THREE = $(shell awk -F'|' '/^\|/ { print $$5 }' gateway/internal/test/e2e/FAULTS.md | grep -o 'Test[A-Za-z]*' | grep -v '^TestCluster' | sort -u | paste -sd'|')
 faults:
-	FOREBAY_E2E=1 FOREBAY_FAULTS=1 $(GO) test -count 1 -timeout 90m -v -run '^TestCluster' ./gateway/internal/e2e
-	FOREBAY_E2E=1 FOREBAY_NODES=3 $(GO) test -count 1 -timeout 60m -v -run '^($(ON_THREE))$$' ./gateway/internal/e2e
+	FOREBAY_E2E=1 FOREBAY_FAULTS=1 $(GO) test -count 1 -timeout 90m -v -run '^TestCluster' ./gateway/internal/test/e2e
+	FOREBAY_E2E=1 FOREBAY_NODES=3 $(GO) test -count 1 -timeout 60m -v -run '^($(ON_THREE))$$' ./gateway/internal/test/e2e
 
 soak-cluster:
-	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 180m -v -run '^TestClusterKilledAHundredTimes$$' ./gateway/internal/e2e
+	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 180m -v -run '^TestClusterKilledAHundredTimes$$' ./gateway/internal/test/e2e
 
 # How long to try crash states and damages, and each fuzz target.
 TORTURE      ?= 6m
@@ -236,7 +236,7 @@ seeds:
 # REAL is the number of seeds on three nodes, with Kafka, PostgreSQL and MySQL.
 STORIES ?= 300
 REAL    ?= 20
-RECOVERY = FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' $(IN_MEMORY) $(RUN_TESTS) -timeout 60m ./gateway/internal/recoverytest
+RECOVERY = FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' $(IN_MEMORY) $(RUN_TESTS) -timeout 60m ./gateway/internal/test/recoverytest
 seeds-recovery: test-program
 	FOREBAY_SEEDS=$(STORIES) $(RECOVERY) -parallel 10 -run '^TestRecovery$$'
 	FOREBAY_SEEDS=$(REAL) FOREBAY_E2E=1 $(RECOVERY) -parallel 3 -run '^TestRecoveryOnRealServers$$'
@@ -307,7 +307,7 @@ fuzz:
 # Keeps, of what fuzzing has found interesting in the formats, the small inputs: `go test` tries them all.
 corpus:
 	@cache=$$($(GO) env GOCACHE)/fuzz/forebay; \
-	for at in $$(cd $$cache && find wal internal/storage/logfile internal/storage/lanefile internal/storage/repair gateway/internal/offline internal/record replicate -type d -name 'Fuzz*'); do \
+	for at in $$(cd $$cache && find wal internal/storage/logfile internal/storage/lanefile internal/storage/repair gateway/internal/recovery/waltool internal/record replicate -type d -name 'Fuzz*'); do \
 	  to=$$(dirname $$at)/testdata/fuzz/$$(basename $$at); mkdir -p $$to; \
 	  ls -Sr $$cache/$$at | head -24 | while read -r name; do cp -n $$cache/$$at/$$name $$to/; done; done
 

@@ -12,7 +12,7 @@ import (
 	"forebay/gateway/internal/cli"
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/node"
-	"forebay/gateway/internal/validate"
+	"forebay/gateway/internal/setup/validate"
 	"forebay/sinks"
 )
 

@@ -10,9 +10,14 @@ import (
 
 // The floors' paths.
 const (
-	gateway = "gateway/internal/"
-	cluster = gateway + "cluster/"
-	storage = "internal/storage/"
+	gateway  = "gateway/internal/"
+	cluster  = gateway + "cluster/"
+	delivery = gateway + "delivery/"
+	inspect  = gateway + "inspect/"
+	recovery = gateway + "recovery/"
+	server   = gateway + "server/"
+	setup    = gateway + "setup/"
+	storage  = "internal/storage/"
 )
 
 // allowed lists the rooms that each room may import, besides those of the ground. A package
@@ -21,55 +26,55 @@ const (
 var allowed = map[string][]string{
 	"cmd/forebay": {"gateway"},
 
-	gateway + "admin":        {"internal/api"},
-	gateway + "backpressure": {},
-	gateway + "config":       {"sinks"},
-	gateway + "backfill":     {gateway + "positions", "batcher", "internal/api", "receiver", "replicate", "sinks"},
-	gateway + "destinations": {gateway + "backfill", gateway + "config", gateway + "logpoint", gateway + "positions", gateway + "sinkbuild", gateway + "upserts", "batcher", "internal/readback", "replicate", "sinks"},
-	gateway + "recoverytest": {"internal/api"},
-	gateway + "upserts":      {"internal/readback"},
-	gateway + "drain":        {cluster + "forward", "batcher", "internal/api", "replicate"},
-	gateway + "dryrun":       {gateway + "config", gateway + "offline", gateway + "sinkbuild", "internal/typed", storage + "datadir", "sinks"},
-	gateway + "listen":       {storage + "datadir"},
-	gateway + "logpoint":     {gateway + "positions", "replicate"},
-	gateway + "newest":       {gateway + "config", gateway + "origins", "receiver"},
-	gateway + "origins":      {gateway + "config", "receiver", "sinks"},
-	gateway + "page":         {"internal/api"},
-	gateway + "positions":    {"internal/api", "receiver", "replicate"},
-	gateway + "posts":        {gateway + "admin", gateway + "config", gateway + "listen", gateway + "resources", "internal/api", "receiver", "replicate"},
-	gateway + "resources":    {gateway + "config", storage + "datadir", "replicate", "sinks"},
-	gateway + "rewind": {
-		"receiver", cluster + "forward", gateway + "backfill", gateway + "config", gateway + "destinations", gateway + "logpoint", gateway + "positions",
-		gateway + "sinkbuild", gateway + "upserts", "internal/api", "internal/readback", "replicate", "sinks",
+	server + "admin":              {"internal/api"},
+	gateway + "node/backpressure": {},
+	gateway + "config":            {"sinks"},
+	delivery + "backfill":         {delivery + "positions", "batcher", "internal/api", "receiver", "replicate", "sinks"},
+	delivery + "destinations":     {delivery + "backfill", gateway + "config", delivery + "logpoint", delivery + "positions", delivery + "sinkbuild", delivery + "upserts", "batcher", "internal/readback", "replicate", "sinks"},
+	gateway + "test/recoverytest": {"internal/api"},
+	delivery + "upserts":          {"internal/readback"},
+	gateway + "node/drain":        {cluster + "forward", "batcher", "internal/api", "replicate"},
+	setup + "dryrun":              {gateway + "config", recovery + "waltool", delivery + "sinkbuild", "internal/typed", storage + "datadir", "sinks"},
+	server + "listen":             {storage + "datadir"},
+	delivery + "logpoint":         {delivery + "positions", "replicate"},
+	setup + "topicsample":         {gateway + "config", delivery + "topicinfo", "receiver"},
+	delivery + "topicinfo":        {gateway + "config", "receiver", "sinks"},
+	server + "page":               {"internal/api"},
+	delivery + "positions":        {"internal/api", "receiver", "replicate"},
+	server + "httpingest":         {server + "admin", gateway + "config", server + "listen", gateway + "config/resources", "internal/api", "receiver", "replicate"},
+	gateway + "config/resources":  {gateway + "config", storage + "datadir", "replicate", "sinks"},
+	recovery + "rewind": {
+		"receiver", cluster + "forward", delivery + "backfill", gateway + "config", delivery + "destinations", delivery + "logpoint", delivery + "positions",
+		delivery + "sinkbuild", delivery + "upserts", "internal/api", "internal/readback", "replicate", "sinks",
 	},
-	gateway + "scaffold":  {gateway + "config", gateway + "dryrun", gateway + "newest", gateway + "validate", "sinks"},
-	gateway + "sinkbuild": {gateway + "config", "internal/poison", "internal/readback", "internal/api", "sinks"},
-	gateway + "support":   {gateway + "resources", "internal/api"},
-	gateway + "support/gather": {
-		gateway + "config", gateway + "offline", gateway + "support", "internal/api", storage + "datadir",
+	setup + "scaffold":     {gateway + "config", setup + "dryrun", setup + "topicsample", setup + "validate", "sinks"},
+	delivery + "sinkbuild": {gateway + "config", "internal/poison", "internal/readback", "internal/api", "sinks"},
+	inspect + "support":    {gateway + "config/resources", "internal/api"},
+	inspect + "support/gather": {
+		gateway + "config", recovery + "waltool", inspect + "support", "internal/api", storage + "datadir",
 	},
-	gateway + "peek": {
-		gateway + "backfill", cluster + "forward", gateway + "config", gateway + "destinations", gateway + "positions", gateway + "sinkbuild",
+	inspect + "recordview": {
+		delivery + "backfill", cluster + "forward", gateway + "config", delivery + "destinations", delivery + "positions", delivery + "sinkbuild",
 		"internal/api", "replicate", "sinks",
 	},
-	gateway + "audit": {
-		gateway + "config", gateway + "destinations", gateway + "logpoint", gateway + "offline", gateway + "positions",
-		gateway + "backfill", gateway + "sinkbuild", "internal/readback", "receiver", "sinks",
+	recovery + "audit": {
+		gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "positions",
+		delivery + "backfill", delivery + "sinkbuild", "internal/readback", "receiver", "sinks",
 	},
-	gateway + "offline": {
+	recovery + "waltool": {
 		gateway + "config", storage + "datadir", storage + "lanefile", storage + "logfile", storage + "repair",
 		storage + "repair/stopped", "replicate",
 	},
-	gateway + "adopt": {
-		gateway + "backfill", cluster + "membership", gateway + "config", gateway + "destinations", gateway + "offline", gateway + "positions",
-		gateway + "sinkbuild", "internal/api", storage + "datadir", storage + "repair/stopped", "receiver", "replicate", "sinks",
+	recovery + "adopt": {
+		delivery + "backfill", cluster + "membership", gateway + "config", delivery + "destinations", recovery + "waltool", delivery + "positions",
+		delivery + "sinkbuild", "internal/api", storage + "datadir", storage + "repair/stopped", "receiver", "replicate", "sinks",
 	},
-	gateway + "replay": {
-		gateway + "config", gateway + "destinations", gateway + "logpoint", gateway + "offline", gateway + "origins",
-		gateway + "positions", gateway + "sinkbuild", "internal/api", storage + "datadir", "receiver", "sinks",
+	recovery + "replay": {
+		gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "topicinfo",
+		delivery + "positions", delivery + "sinkbuild", "internal/api", storage + "datadir", "receiver", "sinks",
 	},
-	gateway + "validate": {
-		gateway + "config", gateway + "destinations", gateway + "newest", gateway + "origins", gateway + "sinkbuild",
+	setup + "validate": {
+		gateway + "config", delivery + "destinations", setup + "topicsample", delivery + "topicinfo", delivery + "sinkbuild",
 		storage + "datadir", storage + "repair/stopped", "receiver", "replicate", "sinks", "wal",
 	},
 	cluster + "forward":    {"internal/api", "replicate"},
@@ -111,19 +116,19 @@ var ground = []string{"internal/base", "internal/record"}
 
 // free lists the rooms that join others, or test them together. They may import anything.
 var free = []string{
-	"gateway", gateway + "cli", gateway + "node", gateway + "describe", gateway + "e2e", gateway + "opstest",
+	"gateway", gateway + "cli", gateway + "node", gateway + "describe", gateway + "test/e2e", gateway + "test/opstest",
 	"internal/test", "bench", "ops",
 }
 
 // allowedInTests lists the further rooms that a room's tests may import, besides internal/test.
 var allowedInTests = map[string][]string{
 	"receiver":              {"replicate"},
-	gateway + "admin":       {gateway + "page"},
-	gateway + "adopt":       {"gateway", gateway + "node", gateway + "origins", "wal"},
-	gateway + "audit":       {"replicate"},
-	gateway + "offline":     {"wal"},
-	gateway + "replay":      {"replicate", "wal"},
-	gateway + "page":        {gateway + "admin", "replicate"},
+	server + "admin":        {server + "page"},
+	recovery + "adopt":      {"gateway", gateway + "node", delivery + "topicinfo", "wal"},
+	recovery + "audit":      {"replicate"},
+	recovery + "waltool":    {"wal"},
+	recovery + "replay":     {"replicate", "wal"},
+	server + "page":         {server + "admin", "replicate"},
 	cluster + "membership":  {"wal"},
 	cluster + "reload":      {"sinks"},
 	storage + "repair":      {"wal"},
@@ -148,7 +153,7 @@ func TestImportsGoOneWay(t *testing.T) {
 
 // TestRepairNeedsNeitherNodeNorLiveLog also follows the imports through other rooms.
 func TestRepairNeedsNeitherNodeNorLiveLog(t *testing.T) {
-	for pkg, deps := range list(t, `{{join .Deps " "}}`, "forebay/"+storage+"repair/...", "forebay/"+gateway+"offline") {
+	for pkg, deps := range list(t, `{{join .Deps " "}}`, "forebay/"+storage+"repair/...", "forebay/"+recovery+"waltool") {
 		for _, dep := range deps {
 			if room := roomOf(dep); room == "wal" || room == gateway+"node" {
 				t.Errorf("%s depends on %s", pkg, dep)

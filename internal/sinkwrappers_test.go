@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-const sinkbuild = "forebay/gateway/internal/sinkbuild"
+const sinkbuild = "forebay/gateway/internal/delivery/sinkbuild"
 
 // Callers find an optional interface by a type assertion, which does not see through a wrapper.
 // So no Sink, Mapper or Settings may hold another of unknown type. If the inner type is known,

@@ -11,7 +11,7 @@ import (
 // places relative to one another, so that their links work.
 var manualFiles = []string{
 	"LICENSE", "README.md", "CHANGELOG.md", "ARCHITECTURE.md",
-	"docs/*.*", "docs/*/*.md", "bench/*.svg", "gateway/internal/admin/openapi.json",
+	"docs/*.*", "docs/*/*.md", "bench/*.svg", "gateway/internal/server/admin/openapi.json",
 	"ops/*.md", "ops/*.toml", "ops/forebay.service",
 	"ops/kubernetes/*.yaml", "ops/kubernetes/*/*.yaml", "ops/kubernetes/*.example",
 	"ops/helm/forebay/*.*", "ops/helm/forebay/templates/*",

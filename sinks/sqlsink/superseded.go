@@ -9,7 +9,7 @@ import (
 	"forebay/sinks"
 )
 
-// A rewind brings old rows to a table that has their keys' last ones. gateway/internal/rewind/DESIGN.md
+// A rewind brings old rows to a table that has their keys' last ones. gateway/internal/recovery/rewind/DESIGN.md
 // says which of them are written.
 
 // errSuperseded ends a pass, so that the next one writes refused rows without their outdated values.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/gateway/internal/audit"
-	"forebay/gateway/internal/logpoint"
-	"forebay/gateway/internal/origins"
+	"forebay/gateway/internal/delivery/logpoint"
+	"forebay/gateway/internal/delivery/topicinfo"
+	"forebay/gateway/internal/recovery/audit"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 	"forebay/internal/record"
@@ -80,7 +80,7 @@ func (p *program) audit(c *cobra.Command, f *auditFlags) error {
 	progress := terminal.NewProgress(p.rawErr)
 	cfg := audit.Config{
 		File: file, Since: since, SinceStated: c.Flags().Changed("since"), Sink: f.sink,
-		FromKafka: f.fromKafka, Kafka: origins.KafkaReader, Progress: progress.Showf,
+		FromKafka: f.fromKafka, Kafka: topicinfo.KafkaReader, Progress: progress.Showf,
 	}
 	if f.strict {
 		cfg.Wait = f.wait

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/gateway/internal/audit"
+	"forebay/gateway/internal/recovery/audit"
 	"forebay/internal/record"
 )
 

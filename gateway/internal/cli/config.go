@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/validate"
+	"forebay/gateway/internal/setup/validate"
 	"forebay/internal/base/release"
 	"forebay/internal/base/systemd"
 	"forebay/sinks/kinds"

@@ -9,7 +9,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/config/editors"
-	"forebay/gateway/internal/validate"
+	"forebay/gateway/internal/setup/validate"
 )
 
 func (p *program) configSchemaCommand() *cobra.Command {

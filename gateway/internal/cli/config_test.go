@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/gateway/internal/validate"
+	"forebay/gateway/internal/setup/validate"
 	"forebay/sinks/kinds"
 )
 

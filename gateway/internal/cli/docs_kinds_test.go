@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/sinkbuild"
+	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/sinks"
 	"forebay/sinks/kinds"
 )

@@ -8,8 +8,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/node"
+	"forebay/gateway/internal/server/admin"
 )
 
 // apiRoutes is the table of routes, as a real node has it.

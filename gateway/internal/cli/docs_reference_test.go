@@ -137,7 +137,7 @@ func declaredRoutes(t *testing.T) []string {
 	t.Helper()
 	pattern := regexp.MustCompile(`^(GET|POST|PUT|PATCH|DELETE) /\S*$`)
 	routes := declaredStrings(t, pattern, func(name, _ string) bool {
-		return strings.HasPrefix(name, "gateway/internal/admin/")
+		return strings.HasPrefix(name, "gateway/internal/server/admin/")
 	})
 	wildcard := regexp.MustCompile(`\{\w+\}`)
 	for i, route := range routes {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/gateway/internal/scaffold"
+	"forebay/gateway/internal/setup/scaffold"
 	"forebay/internal/base/hint"
 )
 

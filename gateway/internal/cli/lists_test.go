@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/gateway/internal/admin"
+	"forebay/gateway/internal/server/admin"
 	"forebay/internal/api"
 )
 

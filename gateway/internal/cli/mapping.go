@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/dryrun"
+	"forebay/gateway/internal/setup/dryrun"
 	"forebay/internal/record"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/dryrun"
+	"forebay/gateway/internal/setup/dryrun"
 )
 
 // defaultSample is how many records of the log give the columns without --last.

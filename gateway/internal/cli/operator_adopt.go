@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/gateway/internal/adopt"
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/origins"
+	"forebay/gateway/internal/delivery/topicinfo"
+	"forebay/gateway/internal/recovery/adopt"
 	"forebay/internal/base/setting"
 	"forebay/internal/base/terminal"
 	"forebay/receiver"
@@ -74,7 +74,7 @@ func (p *program) adopt(c *cobra.Command, run *adopt.Command, dryRun bool, outpu
 	run.Step = func(doing string) { fmt.Fprintln(p.err, doing) }
 	run.Logger = slog.New(slog.NewTextHandler(p.err, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	run.Survey = func(ctx context.Context, from config.Source, at time.Time) (receiver.Survey, error) {
-		settings := origins.KafkaReader(from)
+		settings := topicinfo.KafkaReader(from)
 		settings.StartAt = at
 		return receiver.TakeSurvey(ctx, settings)
 	}

@@ -1,12 +1,12 @@
 package cli
 
 import (
-	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 )
 
-func recoveryTable(t *terminal.Table, r *offline.Recovery) {
+func recoveryTable(t *terminal.Table, r *waltool.Recovery) {
 	t.Line("gateway %s goes on as a cluster of %s alone, with what its disk knows:", r.Gateway, r.Node)
 	t.Line("")
 	t.Row("LANE", "LAST ENTRY", "TERM", "KNOWN UNTIL", "LAST BATCH", "NOT CUT YET")

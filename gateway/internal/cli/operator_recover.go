@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/base/hint"
 	"forebay/internal/base/terminal"
 )
@@ -58,9 +58,9 @@ func (p *program) recoverNode(ctx context.Context, path, yes string, has sinkHas
 	if err != nil {
 		return err
 	}
-	run := offline.Recover{
+	run := waltool.Recover{
 		Console: p.console(yes), Config: file, Has: lanes, OpenLog: openStoppedLog,
-		Render: func(r *offline.Recovery) ([]byte, error) {
+		Render: func(r *waltool.Recovery) ([]byte, error) {
 			return p.render(output, r, func(t *terminal.Table) { recoveryTable(t, r) })
 		},
 	}

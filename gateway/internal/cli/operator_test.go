@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"forebay/gateway/internal/admin"
+	"forebay/gateway/internal/server/admin"
 	"forebay/internal/api"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/gateway/internal/origins"
-	"forebay/gateway/internal/replay"
+	"forebay/gateway/internal/delivery/topicinfo"
+	"forebay/gateway/internal/recovery/replay"
 	"forebay/internal/api"
 	"forebay/internal/base/hint"
 	"forebay/internal/base/setting"
@@ -107,7 +107,7 @@ func (p *program) replay(ctx context.Context, cfg replay.Config, output textOutp
 			progress.Showf("%d of %d batches, %d records, %s", c.Written+c.Found, c.Batches, c.Records, bytesText(c.Bytes))
 		}
 	}
-	cfg.Kafka = origins.KafkaReader
+	cfg.Kafka = topicinfo.KafkaReader
 	res, err := replay.Run(ctx, cfg)
 	progress.Clear()
 	switch {

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"forebay/gateway/internal/page/pagetest"
+	"forebay/gateway/internal/server/page/pagetest"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 )

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/record"
 )
 
@@ -19,8 +19,8 @@ func (s *sinkHas) register(c *cobra.Command) {
 }
 
 // lanes returns the last batch that each sink has, by lane.
-func (s sinkHas) lanes() (map[uint32]offline.SinkHas, error) {
-	lanes := map[uint32]offline.SinkHas{}
+func (s sinkHas) lanes() (map[uint32]waltool.SinkHas, error) {
+	lanes := map[uint32]waltool.SinkHas{}
 	for _, text := range s {
 		name, batch, _ := strings.Cut(text, "=")
 		id, err := record.ParseBatchID(batch)
@@ -28,7 +28,7 @@ func (s sinkHas) lanes() (map[uint32]offline.SinkHas, error) {
 			return nil, usageError{fmt.Errorf("--sink-has %s: %w", text, err)}
 		}
 		if lanes[id.Lane] == nil {
-			lanes[id.Lane] = offline.SinkHas{}
+			lanes[id.Lane] = waltool.SinkHas{}
 		}
 		lanes[id.Lane][name] = id.Seq
 	}

@@ -3,7 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"forebay/gateway/internal/sinkbuild"
+	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/sinks/sqlsink"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/gateway/internal/logpoint"
+	"forebay/gateway/internal/delivery/logpoint"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 )

@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/support"
-	"forebay/gateway/internal/support/gather"
+	"forebay/gateway/internal/inspect/support"
+	"forebay/gateway/internal/inspect/support/gather"
 	"forebay/internal/base/terminal"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/gateway/internal/validate"
+	"forebay/gateway/internal/setup/validate"
 	"forebay/internal/base/preflight"
 	"forebay/internal/base/terminal"
 )

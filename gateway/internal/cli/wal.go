@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"forebay/gateway/internal/node"
-	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/base/hint"
 	"forebay/internal/storage/datadir"
 	"forebay/internal/storage/logfile"
@@ -77,8 +77,8 @@ func (w *place) register(c *cobra.Command) {
 }
 
 // target finds the lane that the flags name.
-func (w *place) target(p *program) (offline.Target, error) {
-	t := offline.Target{Lane: w.lane, Flags: w.flags(), ConfigFlag: w.configFlag()}
+func (w *place) target(p *program) (waltool.Target, error) {
+	t := waltool.Target{Lane: w.lane, Flags: w.flags(), ConfigFlag: w.configFlag()}
 	if (w.config == "") == (w.dataDir == "") {
 		return t, usageError{errors.New("say where the log is: --config FILE or --data-dir DIR, one of them")}
 	}
@@ -89,7 +89,7 @@ func (w *place) target(p *program) (offline.Target, error) {
 			return t, err
 		}
 		dir = file.Node.DataDir
-		t.ExpectedOwner = &offline.ExpectedOwner{Node: file.Node.ID, Gateway: file.Node.Gateway, Member: file.Cluster != nil}
+		t.ExpectedOwner = &waltool.ExpectedOwner{Node: file.Node.ID, Gateway: file.Node.Gateway, Member: file.Cluster != nil}
 	}
 	t.Dir = datadir.LanePath(dir, w.lane)
 	if lanes := len(t.LaneFolders()); lanes > 1 && !w.typed && !w.all {
@@ -123,17 +123,17 @@ func (w *place) configFlag() string {
 }
 
 // targets finds the lanes that the flags name.
-func (w *place) targets(p *program) ([]offline.Target, error) {
+func (w *place) targets(p *program) ([]waltool.Target, error) {
 	t, err := w.target(p)
 	if err == nil && w.all {
 		return t.AllLanes(), nil
 	}
-	return []offline.Target{t}, err
+	return []waltool.Target{t}, err
 }
 
 // each opens the named lanes in turn. fn gets the lane's number only with --lane all. A fault in
 // one lane does not keep the others from being read.
-func (w *place) each(p *program, fn func(lane *offline.Lane, number *uint32) error) error {
+func (w *place) each(p *program, fn func(lane *waltool.Lane, number *uint32) error) error {
 	targets, err := w.targets(p)
 	if err != nil {
 		return err
@@ -145,7 +145,7 @@ func (w *place) each(p *program, fn func(lane *offline.Lane, number *uint32) err
 		if w.all {
 			number = &t.Lane
 		}
-		lane, err := offline.OpenLane(t.Dir)
+		lane, err := waltool.OpenLane(t.Dir)
 		if err == nil {
 			err = fn(lane, number)
 		}
@@ -163,8 +163,8 @@ func (w *place) each(p *program, fn func(lane *offline.Lane, number *uint32) err
 	return nil
 }
 
-// openStoppedLog is the offline.LogOpener of the commands that change a log.
-func openStoppedLog(dir string, lockWait time.Duration) (offline.Log, error) {
+// openStoppedLog is the waltool.LogOpener of the commands that change a log.
+func openStoppedLog(dir string, lockWait time.Duration) (waltool.Log, error) {
 	log, err := node.OpenStoppedLog(dir, lockWait)
 	if err != nil {
 		return nil, err
@@ -172,12 +172,12 @@ func openStoppedLog(dir string, lockWait time.Duration) (offline.Log, error) {
 	return log, nil
 }
 
-// offlineError gives an error of package offline its exit code.
+// offlineError gives an error of package waltool its exit code.
 func offlineError(err error) error {
 	switch {
-	case errors.As(err, new(offline.UsageError)):
+	case errors.As(err, new(waltool.UsageError)):
 		return usageError{err}
-	case errors.Is(err, offline.ErrRunning):
+	case errors.Is(err, waltool.ErrRunning):
 		return &exitError{code: exitTryAgain, err: err}
 	}
 	return err

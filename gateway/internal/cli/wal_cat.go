@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/api"
 	"forebay/internal/base/setting"
 	"forebay/internal/record"
@@ -77,14 +77,14 @@ func (p *program) walCat(ctx context.Context, at *place, what *selection, raw bo
 		return err
 	}
 	out := bufio.NewWriterSize(p.out, 64<<10)
-	err := at.each(p, func(lane *offline.Lane, number *uint32) error {
+	err := at.each(p, func(lane *waltool.Lane, number *uint32) error {
 		return lane.Records(ctx, &what.Selection, recordPrinter(out, raw, number))
 	})
 	return errors.Join(out.Flush(), err)
 }
 
 // recordPrinter prints each record as a line of JSON, or with raw only its value.
-func recordPrinter(out io.Writer, raw bool, lane *uint32) offline.RecordFunc {
+func recordPrinter(out io.Writer, raw bool, lane *uint32) waltool.RecordFunc {
 	if raw {
 		return func(_ uint64, _, _ string, r *record.Record) error {
 			if r.Value == nil {
@@ -112,7 +112,7 @@ func recordPrinter(out io.Writer, raw bool, lane *uint32) offline.RecordFunc {
 
 // selection holds the flags of wal cat that choose records.
 type selection struct {
-	offline.Selection
+	waltool.Selection
 	ranges                      bool // --from or --to was given
 	batch, since, until, offset string
 }
@@ -139,7 +139,7 @@ func (s *selection) parse(lane uint32, now time.Time) error {
 	s.FirstBatch, s.LastBatch, s.Since, s.Before = 0, math.MaxUint64, math.MinInt64, math.MaxInt64
 	var err error
 	if s.batch != "" {
-		if s.FirstBatch, s.LastBatch, err = offline.ParseBatchRange(s.batch, lane); err != nil {
+		if s.FirstBatch, s.LastBatch, err = waltool.ParseBatchRange(s.batch, lane); err != nil {
 			return offlineError(err)
 		}
 	}

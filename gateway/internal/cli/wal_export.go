@@ -8,14 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/storage/repair"
 )
 
 func (p *program) walExportCommand() *cobra.Command {
 	var (
 		at     place
-		what   offline.ExportRange
+		what   waltool.ExportRange
 		output textOutput
 	)
 	c := &cobra.Command{
@@ -42,7 +42,7 @@ To get the records as text, use forebay wal cat.`,
 	return c
 }
 
-func (p *program) walExport(ctx context.Context, at *place, what offline.ExportRange, file string, output textOutput) error {
+func (p *program) walExport(ctx context.Context, at *place, what waltool.ExportRange, file string, output textOutput) error {
 	if what.Batch != "" && (what.From > 0 || what.To > 0) {
 		return usageError{errors.New("--from and --to, or --batch: not both")}
 	}
@@ -50,13 +50,13 @@ func (p *program) walExport(ctx context.Context, at *place, what offline.ExportR
 	if err != nil {
 		return err
 	}
-	entries, lacking, err := offline.Export(ctx, target, what, file)
+	entries, lacking, err := waltool.Export(ctx, target, what, file)
 	if err != nil {
 		return offlineError(err)
 	}
 	text := fmt.Sprintf("%d entries written to %s\n", entries, file)
 	for _, r := range lacking {
-		text += fmt.Sprintf("not whole, and not in it: %s\n", offline.EntriesText(r.First, r.Last))
+		text += fmt.Sprintf("not whole, and not in it: %s\n", waltool.EntriesText(r.First, r.Last))
 	}
 	if err := output.write(p.out, map[string]any{"file": file, "entries": entries, "lacking": runsJSON(lacking)}, "%s", text); err != nil {
 		return err
@@ -101,7 +101,7 @@ func (p *program) walImport(at *place, file string, output textOutput) error {
 	}
 	console := p.console("")
 	console.Out = output.messages(p.out)
-	done, err := offline.Import(target, console, file)
+	done, err := waltool.Import(target, console, file)
 	if err != nil {
 		return offlineError(err)
 	}
@@ -116,7 +116,7 @@ func (p *program) walImport(at *place, file string, output textOutput) error {
 	}
 	for _, r := range done.Lacking {
 		text += fmt.Sprintf("bad or missing, and not in %s: %s\n",
-			filepath.Base(file), offline.EntriesText(r.First, r.Last))
+			filepath.Base(file), waltool.EntriesText(r.First, r.Last))
 	}
 	if len(done.Lacking) == 0 {
 		text += fmt.Sprintf("next: `forebay wal verify %s`, then start the node\n", target.Flags)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/recovery/waltool"
 )
 
 func TestWalCommandsOnSeveralLanes(t *testing.T) {
@@ -50,7 +50,7 @@ func TestWalCommandsOnSeveralLanes(t *testing.T) {
 	wal("verify", exitFailure, `wal repair \S+ \S+ --lane 1.*lane 1 is damaged`, "^$")
 	wal("verify --lane 0", exitTorn, "", "^$")
 	wal("cat --lane all", exitFailure, "", "wal verify --lane 1")
-	var v offline.Verification
+	var v waltool.Verification
 	err := json.Unmarshal([]byte(wal("verify -o json", exitFailure, `"lane": 1`, "^$")), &v)
 	if err != nil || len(v.Damage) == 0 || len(v.Next) == 0 || filepath.Base(v.Dir) != "0" {
 		t.Errorf("a reader of the fields of 0.3 sees %+v, %v", v, err)

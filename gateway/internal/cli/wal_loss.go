@@ -5,26 +5,26 @@ import (
 	"slices"
 	"strings"
 
-	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/base/terminal"
 	"forebay/internal/record"
 )
 
-func lossTable(t *terminal.Table, r *offline.Loss) {
+func lossTable(t *terminal.Table, r *waltool.Loss) {
 	t.Line("Repair of %s (log %s of gateway %s)", r.Dir, r.LogID, r.Gateway)
 	for _, d := range r.Damage {
 		t.Line("damaged: %s", d)
 	}
 	for _, d := range r.Unreadable {
-		t.Line("not whole: %s", offline.EntriesText(d.First, d.Last))
+		t.Line("not whole: %s", waltool.EntriesText(d.First, d.Last))
 	}
 	if r.KeepsLast < r.Keeps {
 		t.Line("stays: no entry; the log goes on behind the snapshot of entry %d", r.KeepsLast)
 	} else {
-		t.Line("stays: %s", offline.EntriesText(r.Keeps, r.KeepsLast))
+		t.Line("stays: %s", waltool.EntriesText(r.Keeps, r.KeepsLast))
 	}
 	for _, d := range r.Drops {
-		t.Line("goes: %s", offline.EntriesText(d.First, d.Last))
+		t.Line("goes: %s", waltool.EntriesText(d.First, d.Last))
 	}
 	if r.EndUnknown {
 		t.Line("it is unknown whether the log had entries after entry %d", r.KeepsLast)
@@ -54,11 +54,11 @@ func lossTable(t *terminal.Table, r *offline.Loss) {
 	for _, run := range r.Partitions {
 		t.Line("%s", rereadText(run))
 	}
-	if slices.ContainsFunc(r.Partitions, func(run offline.PartitionRun) bool { return !run.Posted }) {
+	if slices.ContainsFunc(r.Partitions, func(run waltool.PartitionRun) bool { return !run.Posted }) {
 		t.Line("records that Kafka no longer has are lost: `forebay gaps list` shows them once the node runs")
 	}
 	if r.VoidFrom != "" {
-		t.Line("given up, and not used again: %s", offline.BatchesText(r.VoidFrom, r.VoidTo))
+		t.Line("given up, and not used again: %s", waltool.BatchesText(r.VoidFrom, r.VoidTo))
 	}
 	for _, s := range r.Sinks {
 		if s.Detached {
@@ -85,7 +85,7 @@ func lossTable(t *terminal.Table, r *offline.Loss) {
 }
 
 // rereadText says which offsets of a partition are read again.
-func rereadText(r offline.PartitionRun) string {
+func rereadText(r waltool.PartitionRun) string {
 	text := fmt.Sprintf("%s/%d is read from Kafka again from offset %d on", r.Topic, r.Partition, r.First)
 	if r.Posted {
 		text = fmt.Sprintf("%s/%d came over HTTP: it is LOST from offset %d on, unless its clients post it again", r.Topic, r.Partition, r.First)
@@ -94,13 +94,13 @@ func rereadText(r offline.PartitionRun) string {
 	case r.Last < r.First:
 		return text + "; it is unknown whether the log had later offsets"
 	case r.OrMore:
-		return text + fmt.Sprintf("; the log had %s, or more", offline.RunText(r.First, r.Last))
+		return text + fmt.Sprintf("; the log had %s, or more", waltool.RunText(r.First, r.Last))
 	}
-	return text + fmt.Sprintf("; the log had %s", offline.RunText(r.First, r.Last))
+	return text + fmt.Sprintf("; the log had %s", waltool.RunText(r.First, r.Last))
 }
 
 // historyLine sums up the oldest batches, which the repair removes. Every sink already has them.
-func historyLine(t *terminal.Table, r *offline.Loss) {
+func historyLine(t *terminal.Table, r *waltool.Loss) {
 	var first, last string
 	var n, records int64
 	for _, b := range r.Batches {
@@ -124,7 +124,7 @@ func rangesText(ranges []record.Range) string {
 		if i == 0 {
 			sep = ": "
 		}
-		fmt.Fprintf(&b, "%s%s/%d %s", sep, r.Topic, r.Partition, offline.RunText(r.First, r.Last))
+		fmt.Fprintf(&b, "%s%s/%d %s", sep, r.Topic, r.Partition, waltool.RunText(r.First, r.Last))
 	}
 	return b.String()
 }

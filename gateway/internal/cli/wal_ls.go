@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/base/terminal"
 	"forebay/internal/storage/repair"
 )
@@ -17,7 +17,7 @@ func (p *program) walListCommand() *cobra.Command {
 		at      place
 		output  output
 		entries bool
-		list    offline.ListOptions
+		list    waltool.ListOptions
 	)
 	c := &cobra.Command{
 		Use:   "ls",
@@ -36,7 +36,7 @@ read the whole log.`,
 		Args: exactly(),
 		RunE: func(*cobra.Command, []string) error {
 			if entries {
-				return at.each(p, func(lane *offline.Lane, number *uint32) error { return p.listEntries(lane.Reader, output, number) })
+				return at.each(p, func(lane *waltool.Lane, number *uint32) error { return p.listEntries(lane.Reader, output, number) })
 			}
 			return p.walList(&at, list, output)
 		},
@@ -53,13 +53,13 @@ read the whole log.`,
 // laneListing is one lane of `wal ls --lane all -o json`.
 type laneListing struct {
 	Lane *uint32 `json:"lane"`
-	*offline.Listing
+	*waltool.Listing
 }
 
-func (p *program) walList(at *place, list offline.ListOptions, output output) error {
+func (p *program) walList(at *place, list waltool.ListOptions, output output) error {
 	var lanes []laneListing
-	err := at.each(p, func(lane *offline.Lane, number *uint32) error {
-		l, err := offline.List(lane, list)
+	err := at.each(p, func(lane *waltool.Lane, number *uint32) error {
+		l, err := waltool.List(lane, list)
 		if err != nil {
 			return err
 		}
@@ -86,7 +86,7 @@ func (p *program) walList(at *place, list offline.ListOptions, output output) er
 	}))
 }
 
-func listingTable(t *terminal.Table, l *offline.Listing) {
+func listingTable(t *terminal.Table, l *waltool.Listing) {
 	t.Row("SEGMENT", "FIRST", "LAST", "BYTES", "SEALED")
 	for _, s := range l.Segments {
 		last := ""
@@ -110,7 +110,7 @@ func listingTable(t *terminal.Table, l *offline.Listing) {
 			t.Line("no batch kept, the last was %d; %d records not cut yet; %d parked", s.LastBatch, s.OpenRecords, s.Parked)
 		} else {
 			t.Line("batches kept: %s; %d records not cut yet; %d parked",
-				offline.RunText(s.FirstBatch, s.LastBatch), s.OpenRecords, s.Parked)
+				waltool.RunText(s.FirstBatch, s.LastBatch), s.OpenRecords, s.Parked)
 		}
 		for _, k := range s.Sinks {
 			if k.Detached {
@@ -126,7 +126,7 @@ func listingTable(t *terminal.Table, l *offline.Listing) {
 		t.Line("")
 		t.Row("BATCH", "CUT AT", "RECORDS", "BYTES", "ENTRIES")
 		for _, b := range l.Batches {
-			t.Row(b.ID, timeText(&b.CutAt), b.Records, b.Bytes, offline.RunText(b.FirstIndex, b.LastIndex))
+			t.Row(b.ID, timeText(&b.CutAt), b.Records, b.Bytes, waltool.RunText(b.FirstIndex, b.LastIndex))
 		}
 	}
 	if len(l.Kinds) > 0 {
@@ -161,7 +161,7 @@ func (p *program) listEntries(reader *repair.Reader, output output, lane *uint32
 			return err
 		}
 		line := entryLine{Lane: lane, Index: entry.Index, Term: entry.Term, Bytes: len(entry.Data)}
-		line.Kind, line.Detail = offline.Describe(&entry)
+		line.Kind, line.Detail = waltool.Describe(&entry)
 		if output == outputJSON {
 			err = encoder.Encode(line)
 		} else {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/base/terminal"
 )
 
@@ -74,7 +74,7 @@ type repairFlags struct {
 }
 
 // told returns the values of --sink-has. All must be of this lane.
-func (r *repairFlags) told() (offline.SinkHas, error) {
+func (r *repairFlags) told() (waltool.SinkHas, error) {
 	lanes, err := r.has.lanes()
 	for k := range lanes {
 		if k != r.at.lane {
@@ -96,10 +96,10 @@ func (p *program) repair(ctx context.Context, r *repairFlags) error {
 	if err != nil {
 		return err
 	}
-	run := offline.Repair{
+	run := waltool.Repair{
 		Target: target, Console: p.console(r.yes), Lose: r.lose, OthersLost: r.othersLost, Has: has,
 		OpenLog: openStoppedLog,
-		Render: func(loss *offline.Loss) ([]byte, error) {
+		Render: func(loss *waltool.Loss) ([]byte, error) {
 			return p.render(r.output, loss, func(t *terminal.Table) { lossTable(t, loss) })
 		},
 	}
@@ -109,9 +109,9 @@ func (p *program) repair(ctx context.Context, r *repairFlags) error {
 	return offlineError(run.Run(ctx))
 }
 
-// console is the program's streams for package offline. answer, if not "", answers its question.
-func (p *program) console(answer string) offline.Console {
-	return offline.Console{
+// console is the program's streams for package waltool. answer, if not "", answers its question.
+func (p *program) console(answer string) waltool.Console {
+	return waltool.Console{
 		Out: p.out, Err: p.err, Confirm: func(gateway string) error { return p.confirm(answer, gateway) },
 	}
 }

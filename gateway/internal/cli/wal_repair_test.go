@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/record"
 )
 
@@ -147,7 +147,7 @@ func repairOne(t *testing.T, data string, contents map[uint64][]string) string {
 		if after := without(snapshotTree(t, data), "repair-"); !cmp.Equal(before, after) {
 			t.Fatalf("a repair that failed changed something: %s", say)
 		}
-		if !strings.Contains(say, offline.ErrNotRepairable.Error()) {
+		if !strings.Contains(say, waltool.ErrNotRepairable.Error()) {
 			t.Fatalf("repair: %d\n%s%s", code, out, say)
 		}
 		t.Log(say)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/base/terminal"
 )
 
@@ -39,7 +39,7 @@ start cuts them off.`,
 				return err
 			}
 			m := &meter{out: p.rawErr, on: progress || terminal.IsTerminal(p.rawErr), begun: time.Now()}
-			v, err := offline.VerifyLanes(c.Context(), targets, m)
+			v, err := waltool.VerifyLanes(c.Context(), targets, m)
 			if err != nil {
 				return err
 			}
@@ -62,7 +62,7 @@ start cuts them off.`,
 	return c
 }
 
-func verificationsTable(t *terminal.Table, all *offline.Verifications) {
+func verificationsTable(t *terminal.Table, all *waltool.Verifications) {
 	lanes := all.Lanes
 	if len(lanes) == 0 {
 		verificationTable(t, &all.Verification)
@@ -85,7 +85,7 @@ func verificationsTable(t *terminal.Table, all *offline.Verifications) {
 	t.Line("of %d lanes, %s", len(lanes), strings.Join(faults, ", "))
 }
 
-func verificationTable(t *terminal.Table, v *offline.Verification) {
+func verificationTable(t *terminal.Table, v *waltool.Verification) {
 	t.Line("%s: entries %d to %d, %d segments, %s", v.Dir, v.First, v.Last, v.Segments, bytesText(v.Bytes))
 	for _, damage := range v.Damage {
 		t.Line("damaged: %s", damage)
@@ -117,7 +117,7 @@ type meter struct {
 	shown time.Time
 }
 
-// Show implements offline.Meter.
+// Show implements waltool.Meter.
 func (m *meter) Show(done, total int64) {
 	if !m.on || time.Since(m.shown) < 200*time.Millisecond && done < total {
 		return
@@ -127,7 +127,7 @@ func (m *meter) Show(done, total int64) {
 	fmt.Fprintf(m.out, "\r%s of %s read, %.0f MB/s ", bytesText(done), bytesText(total), rate)
 }
 
-// End implements offline.Meter.
+// End implements waltool.Meter.
 func (m *meter) End() {
 	m.begun = time.Now() // the next lane begins
 	if m.on {

@@ -24,7 +24,7 @@ type description struct {
 }
 
 var descriptions = []description{
-	{"gateway/internal/admin/openapi.json", openAPI},
+	{"gateway/internal/server/admin/openapi.json", openAPI},
 	{"gateway/internal/config/schema.json", configSchema},
 }
 

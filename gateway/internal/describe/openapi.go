@@ -10,8 +10,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/node"
+	"forebay/gateway/internal/server/admin"
 	"forebay/internal/api"
 )
 

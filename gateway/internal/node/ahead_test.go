@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/delivery/destinations"
 	"forebay/internal/test/await"
 	"forebay/sinks"
 )

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
-	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/cluster/membership"
+	"forebay/gateway/internal/server/admin"
 	"forebay/internal/api"
 )
 

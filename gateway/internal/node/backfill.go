@@ -1,7 +1,7 @@
 package node
 
 import (
-	"forebay/gateway/internal/backfill"
+	"forebay/gateway/internal/delivery/backfill"
 	"forebay/receiver"
 )
 

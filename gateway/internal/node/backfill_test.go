@@ -14,8 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"forebay/gateway/internal/backfill"
-	"forebay/gateway/internal/positions"
+	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/internal/test/await"

@@ -9,10 +9,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"forebay/gateway/internal/backpressure"
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/node/backpressure"
 	"forebay/internal/api"
 	"forebay/internal/base/metrics"
 	"forebay/internal/base/retry"

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/gateway/internal/validate"
+	"forebay/gateway/internal/setup/validate"
 )
 
 // The check of a destination gives the same answer as a start does.

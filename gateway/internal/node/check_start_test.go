@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"forebay/gateway/internal/validate"
+	"forebay/gateway/internal/setup/validate"
 	"forebay/internal/storage/datadir"
 )
 

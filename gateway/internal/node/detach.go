@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 
-	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/server/admin"
 	"forebay/internal/api"
 	"forebay/internal/record"
 )

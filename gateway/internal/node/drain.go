@@ -3,9 +3,9 @@ package node
 import (
 	"context"
 
-	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/gateway/internal/drain"
+	"forebay/gateway/internal/node/drain"
+	"forebay/gateway/internal/server/admin"
 	"forebay/internal/api"
 )
 

@@ -2,7 +2,7 @@ package node
 
 import (
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/validate"
+	"forebay/gateway/internal/setup/validate"
 )
 
 // Parse is Load for a text.

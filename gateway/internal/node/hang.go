@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"forebay/gateway/internal/listen"
+	"forebay/gateway/internal/server/listen"
 	"forebay/internal/base/awake"
 )
 

@@ -14,9 +14,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
 
-	"forebay/gateway/internal/admin"
-	"forebay/gateway/internal/listen"
-	"forebay/gateway/internal/resources"
+	"forebay/gateway/internal/config/resources"
+	"forebay/gateway/internal/server/admin"
+	"forebay/gateway/internal/server/listen"
 	"forebay/internal/base/certs"
 	"forebay/internal/storage/datadir"
 )

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/gateway/internal/admin"
+	"forebay/gateway/internal/server/admin"
 	"forebay/internal/test/await"
 )
 
@@ -122,7 +122,7 @@ func TestBadRequestsGetNoServerErrorAndLeaveNothing(t *testing.T) {
 	await.That(t, "the goroutines of the requests to end", func() bool {
 		stacks.Reset()
 		_ = pprof.Lookup("goroutine").WriteTo(&stacks, 2)
-		return !strings.Contains(stacks.String(), "net/http.(*conn).serve") && !strings.Contains(stacks.String(), "created by forebay/gateway/internal/admin.")
+		return !strings.Contains(stacks.String(), "net/http.(*conn).serve") && !strings.Contains(stacks.String(), "created by forebay/gateway/internal/server/admin.")
 	}, func() string { return fmt.Sprintf("%+v", &stacks) })
 	r.stop()
 }

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"forebay/gateway/internal/positions"
+	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/record"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/server/admin"
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/internal/test/await"

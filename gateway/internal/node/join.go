@@ -10,8 +10,8 @@ import (
 
 	"forebay/gateway/internal/cluster/membership"
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/listen"
-	"forebay/gateway/internal/resources"
+	"forebay/gateway/internal/config/resources"
+	"forebay/gateway/internal/server/listen"
 	"forebay/internal/base/release"
 	"forebay/internal/storage/datadir"
 	"forebay/internal/storage/repair/mend"

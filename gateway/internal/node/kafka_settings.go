@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/positions"
+	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/base/kafkaauth"
 	"forebay/internal/record"
 	"forebay/receiver"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/cluster/membership"
-	"forebay/gateway/internal/resources"
+	"forebay/gateway/internal/config/resources"
 	"forebay/internal/base/awake"
 	"forebay/internal/storage/datadir"
 	"forebay/replicate"

@@ -12,7 +12,7 @@ import (
 
 	"forebay/batcher"
 	"forebay/gateway/internal/cluster/membership"
-	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/delivery/destinations"
 	"forebay/internal/api"
 	"forebay/internal/base/retry"
 	"forebay/internal/record"

@@ -12,7 +12,7 @@ import (
 
 	"forebay/batcher"
 	"forebay/gateway/internal/cluster/reload"
-	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/delivery/destinations"
 	"forebay/internal/base/retry"
 	"forebay/replicate"
 )

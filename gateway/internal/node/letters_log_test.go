@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"forebay/gateway/internal/node"
-	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/record"
 )
 
@@ -14,12 +14,12 @@ import (
 func TestTheLogOfAStoppedNodeShowsLetters(t *testing.T) {
 	t.Parallel()
 	dir := node.LaneWithALetter(t)
-	lane, err := offline.OpenLane(dir)
+	lane, err := waltool.OpenLane(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var got []string
-	all := offline.Selection{ByBatch: true, LastBatch: 1 << 62, Before: 1 << 62, LastOffset: 1 << 62}
+	all := waltool.Selection{ByBatch: true, LastBatch: 1 << 62, Before: 1 << 62, LastOffset: 1 << 62}
 	err = lane.Records(t.Context(), &all, func(_ uint64, _, sink string, r *record.Record) error {
 		got = append(got, fmt.Sprintf("%s %q %d", r.Value, sink, len(r.Headers)))
 		return nil
@@ -27,7 +27,7 @@ func TestTheLogOfAStoppedNodeShowsLetters(t *testing.T) {
 	if want := []string{`value-0 "" 0`, `value-1 "" 0`, `value-1 "dead" 3`}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("the log has %q: %v", got, err)
 	}
-	if v, err := offline.Verify(t.Context(), offline.Target{Dir: dir}, noMeter{}); err != nil || len(v.Damage) > 0 || v.Batches < 2 {
+	if v, err := waltool.Verify(t.Context(), waltool.Target{Dir: dir}, noMeter{}); err != nil || len(v.Damage) > 0 || v.Batches < 2 {
 		t.Errorf("verifying the log: %+v, %v", v, err)
 	}
 }

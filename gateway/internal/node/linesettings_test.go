@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/gateway/internal/sinkbuild"
+	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/record"
 	"forebay/sinks/sinktest"
 )

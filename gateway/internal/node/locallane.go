@@ -6,10 +6,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"forebay/gateway/internal/backfill"
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/cluster/membership"
-	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/destinations"
 	"forebay/internal/api"
 	"forebay/internal/storage/datadir"
 	"forebay/receiver"

@@ -35,14 +35,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"forebay/gateway/internal/backfill"
 	"forebay/gateway/internal/cluster/membership"
 	"forebay/gateway/internal/cluster/reload"
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/posts"
-	"forebay/gateway/internal/resources"
-	"forebay/gateway/internal/sinkbuild"
-	"forebay/gateway/internal/validate"
+	"forebay/gateway/internal/config/resources"
+	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/server/httpingest"
+	"forebay/gateway/internal/setup/validate"
 	"forebay/internal/base/budget"
 	"forebay/internal/base/release"
 	"forebay/internal/base/system"
@@ -95,7 +95,7 @@ type Node struct {
 	operations   *operations
 	reports      *reports
 	namedMetrics namedMetrics
-	posts        *posts.Service
+	posts        *httpingest.Service
 	members      *membership.Manager
 	unpacking    *receiver.Unpacking // shared by all lanes
 	fetchBudget  *backfill.Budget
@@ -191,7 +191,7 @@ func newNode(o Options, m machine) *Node {
 	})
 	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
 	n.metrics.MustRegister(o.Collectors...)
-	n.posts = posts.New(posts.Config{
+	n.posts = httpingest.New(httpingest.Config{
 		File: o.Config, Current: n.current, Cluster: postPorts{n}, Copies: postPorts{n}, AddressWait: m.serveWait,
 		Track: n.connections.addReceiver, Fail: n.fail, Registerer: n.metrics, Logger: n.logger, ReportCSV: postPorts{n}.reportCSV,
 	})

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/delivery/destinations"
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/receiver"

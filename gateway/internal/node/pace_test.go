@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/sinkbuild"
+	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/record"
 	"forebay/internal/test/await"
 	"forebay/sinks"

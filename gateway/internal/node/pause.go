@@ -6,7 +6,7 @@ import (
 
 	"forebay/batcher"
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/delivery/destinations"
 	"forebay/internal/api"
 )
 

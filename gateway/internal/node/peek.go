@@ -1,9 +1,9 @@
 package node
 
 import (
-	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/gateway/internal/peek"
+	"forebay/gateway/internal/inspect/recordview"
+	"forebay/gateway/internal/server/admin"
 	"forebay/internal/api"
 )
 
@@ -15,19 +15,19 @@ func (v *views) Records() admin.RecordReader { return v.records }
 // peekPorts is the node, as the readers of its records see it.
 type peekPorts struct{ n *Node }
 
-func (p peekPorts) Configured() peek.Sinks {
-	all := peek.Sinks{}
+func (p peekPorts) Configured() recordview.Sinks {
+	all := recordview.Sinks{}
 	for name, version := range p.n.currentSetup().versions {
 		all[name] = version.remap.Load().settings
 	}
 	return all
 }
 
-func (p peekPorts) Logs() ([]peek.Log, error) {
+func (p peekPorts) Logs() ([]recordview.Log, error) {
 	if _, err := p.n.laneAt(0); err != nil {
 		return nil, err
 	}
-	var logs []peek.Log
+	var logs []recordview.Log
 	for _, local := range p.n.localLanes() {
 		l, _, err := local.opened()
 		if err != nil {

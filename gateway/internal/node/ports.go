@@ -9,8 +9,8 @@ import (
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/cluster/membership"
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/destinations"
-	"forebay/gateway/internal/sinkbuild"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/receiver/httpin"
 	"forebay/replicate"
 	"forebay/replicate/peer"
@@ -132,7 +132,7 @@ func (p lanePorts) Leading() (*replicate.Lane, *replicate.Term, error) {
 	return l, lead.term, nil
 }
 
-// postPorts implements posts.Cluster and posts.Copies.
+// postPorts implements httpingest.Cluster and httpingest.Copies.
 type postPorts struct{ n *Node }
 
 func (p postPorts) Lanes() uint32  { return uint32(len(p.n.localLanes())) }

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"sync"
 
-	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/gateway/internal/posts"
+	"forebay/gateway/internal/server/admin"
+	"forebay/gateway/internal/server/httpingest"
 	"forebay/internal/api"
 	"forebay/replicate/peer"
 )
@@ -27,7 +27,7 @@ func (p postPorts) notReady() string {
 	case len(lanes) == 0:
 		return "the node is starting"
 	case p.Fenced():
-		return posts.ReasonFenced
+		return httpingest.ReasonFenced
 	}
 	var led, room, tooNew bool
 	for _, local := range lanes {
@@ -57,7 +57,7 @@ func (p postPorts) notReady() string {
 }
 
 // storeCSV is unknown to a node before 0.6.
-var storeCSV = forward.New("storeCSV", func(local *localLane, ctx context.Context, seen []posts.CSVSighting) (none struct{}, _ error) {
+var storeCSV = forward.New("storeCSV", func(local *localLane, ctx context.Context, seen []httpingest.CSVSighting) (none struct{}, _ error) {
 	_, lead, err := local.leading()
 	if err != nil {
 		return none, err
@@ -65,8 +65,8 @@ var storeCSV = forward.New("storeCSV", func(local *localLane, ctx context.Contex
 	return none, local.posts.StoreCSV(ctx, lead.term, seen)
 })
 
-func (p postPorts) reportCSV(ctx context.Context, seen []posts.CSVSighting) error {
-	_, err := storeCSV.Call(ctx, ports(p), posts.CSVLane, seen)
+func (p postPorts) reportCSV(ctx context.Context, seen []httpingest.CSVSighting) error {
+	_, err := storeCSV.Call(ctx, ports(p), httpingest.CSVLane, seen)
 	return err
 }
 

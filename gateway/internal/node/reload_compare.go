@@ -6,8 +6,8 @@ import (
 	"io"
 	"sync"
 
-	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/server/admin"
 	"forebay/internal/base/release"
 	"forebay/replicate/peer"
 )

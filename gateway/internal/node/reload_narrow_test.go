@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"forebay/gateway/internal/admin"
+	"forebay/gateway/internal/server/admin"
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/internal/test/await"

@@ -12,8 +12,8 @@ import (
 
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/destinations"
-	"forebay/gateway/internal/sinkbuild"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/api"
 	"forebay/replicate/peer"
 	"forebay/sinks"

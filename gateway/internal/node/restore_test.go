@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"forebay/gateway/internal/offline"
+	"forebay/gateway/internal/recovery/waltool"
 )
 
 // A node loses its node.json. With the copy of that file, it keeps its identity. Without the copy,
@@ -26,7 +26,7 @@ func TestANodeOfAClusterLosesItsIdentity(t *testing.T) {
 			}
 		}
 		_ = c.places[2].mustFail("holds a log but no node.json", "`forebay wal repair -c ")
-		said := repairLane0(t, data, offline.ExpectedOwner{Node: "n3", Gateway: "forebay", Member: true})
+		said := repairLane0(t, data, waltool.ExpectedOwner{Node: "n3", Gateway: "forebay", Member: true})
 		copied := len(names) == 1
 		if strings.Contains(said, "made anew, by its copy") != copied || (c.places[2].incarnation() == before) != copied || strings.Contains(said, "by the log: n1, n2 vote on it") == copied {
 			t.Errorf("without %q: %q, incarnation %s, was %s", names, said, c.places[2].incarnation(), before)
@@ -43,13 +43,13 @@ func TestANodeOfAClusterLosesItsIdentity(t *testing.T) {
 }
 
 // repairLane0 runs `forebay wal repair`, and returns what it prints.
-func repairLane0(t *testing.T, data string, expected offline.ExpectedOwner) string {
+func repairLane0(t *testing.T, data string, expected waltool.ExpectedOwner) string {
 	t.Helper()
 	var said strings.Builder
-	run := offline.Repair{
-		Target:  offline.Target{Dir: filepath.Join(data, "lanes", "0"), ExpectedOwner: &expected},
-		Console: offline.Console{Out: &said, Err: &said},
-		OpenLog: func(dir string, lockWait time.Duration) (offline.Log, error) { return OpenStoppedLog(dir, lockWait) },
+	run := waltool.Repair{
+		Target:  waltool.Target{Dir: filepath.Join(data, "lanes", "0"), ExpectedOwner: &expected},
+		Console: waltool.Console{Out: &said, Err: &said},
+		OpenLog: func(dir string, lockWait time.Duration) (waltool.Log, error) { return OpenStoppedLog(dir, lockWait) },
 	}
 	if err := run.Run(t.Context()); err != nil {
 		t.Fatal(err)

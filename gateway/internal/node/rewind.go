@@ -9,8 +9,8 @@ import (
 
 	"forebay/batcher"
 	"forebay/gateway/internal/cluster/forward"
-	"forebay/gateway/internal/destinations"
-	"forebay/gateway/internal/rewind"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/recovery/rewind"
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/replicate"

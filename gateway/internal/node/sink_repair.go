@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/destinations"
-	"forebay/gateway/internal/rewind"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/recovery/rewind"
 	"forebay/internal/api"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/gateway/internal/rewind"
-	"forebay/gateway/internal/sinkbuild"
+	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/recovery/rewind"
 	"forebay/internal/api"
 	"forebay/internal/readback"
 	"forebay/internal/record"

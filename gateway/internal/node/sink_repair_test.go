@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/gateway/internal/rewind"
+	"forebay/gateway/internal/recovery/rewind"
 	"forebay/internal/api"
 	"forebay/internal/test/await"
 )

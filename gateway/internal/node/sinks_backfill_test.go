@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"forebay/gateway/internal/backfill"
-	"forebay/gateway/internal/destinations"
-	"forebay/gateway/internal/positions"
-	"forebay/gateway/internal/rewind"
+	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/delivery/positions"
+	"forebay/gateway/internal/recovery/rewind"
 	"forebay/internal/api"
 	"forebay/internal/test/await"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/gateway/internal/destinations"
+	"forebay/gateway/internal/delivery/destinations"
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/internal/test/await"

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"forebay/gateway/internal/destinations"
-	"forebay/gateway/internal/logpoint"
-	"forebay/gateway/internal/rewind"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/delivery/logpoint"
+	"forebay/gateway/internal/recovery/rewind"
 	"forebay/internal/api"
 	"forebay/internal/test/await"
 )

@@ -15,8 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/sinkbuild"
-	"forebay/gateway/internal/validate"
+	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/setup/validate"
 	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/kinds"

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/origins"
-	"forebay/gateway/internal/sinkbuild"
+	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/delivery/topicinfo"
 	"forebay/internal/base/kafkaauth"
 	"forebay/internal/record"
 	"forebay/receiver"
@@ -88,7 +88,7 @@ func (t *topicPatterns) readers(topic string) []sinks.Reader {
 func (p ports) tellSource(name string, sink *sinkbuild.Sink) {
 	if user := sink.OriginUser; user != nil {
 		user.SetOrigins(func(ctx context.Context, topics, keys []string) ([]sinks.Origin, error) {
-			finder := origins.Finder{File: p.n.current(), Sink: name, Lanes: len(p.n.localLanes()), Kafka: p.n.kafkaReader}
+			finder := topicinfo.Finder{File: p.n.current(), Sink: name, Lanes: len(p.n.localLanes()), Kafka: p.n.kafkaReader}
 			return finder.Find(ctx, topics, keys)
 		})
 	}
@@ -97,9 +97,9 @@ func (p ports) tellSource(name string, sink *sinkbuild.Sink) {
 	}
 }
 
-// kafkaReader is origins.KafkaReader with the present values of the secrets.
+// kafkaReader is topicinfo.KafkaReader with the present values of the secrets.
 func (n *Node) kafkaReader(from config.Source) receiver.Config {
-	settings := origins.KafkaReader(from)
+	settings := topicinfo.KafkaReader(from)
 	settings.Login = kafkaauth.NewLogin(func() *config.SASL {
 		return from.Kafka.SASL.Renewed(func(key string, loaded config.Secret) string {
 			return n.current().CurrentSecret(from.Key("kafka.sasl."+key), loaded)

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"forebay/batcher"
-	"forebay/gateway/internal/destinations"
-	"forebay/gateway/internal/page"
-	"forebay/gateway/internal/peek"
-	"forebay/gateway/internal/positions"
-	"forebay/gateway/internal/rewind"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/delivery/positions"
+	"forebay/gateway/internal/inspect/recordview"
+	"forebay/gateway/internal/recovery/rewind"
+	"forebay/gateway/internal/server/page"
 	"forebay/internal/api"
 	"forebay/internal/base/release"
 	"forebay/internal/record"
@@ -25,11 +25,11 @@ import (
 type views struct {
 	n       *Node
 	page    *page.Page
-	records *peek.Reader
+	records *recordview.Reader
 }
 
 func newViews(n *Node) *views {
-	return &views{n: n, page: page.New(pagePorts{n}), records: peek.New(peekPorts{n})}
+	return &views{n: n, page: page.New(pagePorts{n}), records: recordview.New(peekPorts{n})}
 }
 
 // Ready lists what keeps the node from being ready.

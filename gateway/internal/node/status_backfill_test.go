@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/gateway/internal/backfill"
-	"forebay/gateway/internal/positions"
+	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/internal/test/await"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"forebay/gateway/internal/backfill"
-	"forebay/gateway/internal/page"
+	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/server/page"
 	"forebay/internal/api"
 	"forebay/internal/base/metrics"
 )

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"forebay/gateway/internal/admin"
+	"forebay/gateway/internal/server/admin"
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/internal/test/await"

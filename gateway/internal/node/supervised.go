@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"forebay/gateway/internal/listen"
+	"forebay/gateway/internal/server/listen"
 	"forebay/internal/record"
 )
 

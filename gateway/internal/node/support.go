@@ -13,10 +13,10 @@ import (
 
 	"github.com/prometheus/common/expfmt"
 
-	"forebay/gateway/internal/admin"
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/support"
+	"forebay/gateway/internal/inspect/support"
+	"forebay/gateway/internal/server/admin"
 	"forebay/internal/api"
 	"forebay/replicate/peer"
 )

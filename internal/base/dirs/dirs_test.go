@@ -10,7 +10,7 @@ import (
 	"forebay/internal/base/system"
 )
 
-// TestAPowerCutLosesNothing in gateway/internal/e2e checks that the names survive a power cut.
+// TestAPowerCutLosesNothing in gateway/internal/test/e2e checks that the names survive a power cut.
 
 func TestMake(t *testing.T) {
 	t.Chdir(t.TempDir())

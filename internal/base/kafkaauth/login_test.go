@@ -23,7 +23,7 @@ import (
 	"forebay/internal/base/setting"
 )
 
-// Logins at a real broker are in gateway/internal/e2e. These tests need no broker.
+// Logins at a real broker are in gateway/internal/test/e2e. These tests need no broker.
 
 func check(t *testing.T, err error) {
 	t.Helper()

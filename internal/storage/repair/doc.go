@@ -10,5 +10,5 @@
 // old ones. After a crash the log is unchanged, or [Held.Finish] completes the swap.
 //
 // This package knows only the files of a log. Package mend repairs a lane from its peers, and
-// package offline holds the operator's tools. DESIGN.md argues each crash point.
+// package waltool holds the operator's tools. DESIGN.md argues each crash point.
 package repair

@@ -6,6 +6,6 @@
 //   - [StableFile.Renew] replaces a lost term and vote, if the node is the only voter.
 //   - [Recover] makes the node the only voter, after the other nodes are lost.
 //
-// The caller supplies the log's entries. Package offline calls this one for the operator's tools.
+// The caller supplies the log's entries. Package waltool calls this one for the operator's tools.
 // ../DESIGN.md argues why these repairs are safe.
 package stopped

@@ -1,0 +1,62 @@
+package destinations
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/positions"
+	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/replicate/state"
+	"forebay/sinks"
+)
+
+// AdoptedValues returns what a new log must know of a sink that it takes over at batch first.
+// marked says that the adoption has moved the marks at place to that batch.
+func AdoptedValues(c *config.Config, name, place string, first uint64, marked bool) []state.Set {
+	var h holders
+	if marked {
+		h = holders{By: place, Below: first}
+		if sink := c.Sinks[name]; c.Cluster != nil && !sharedByAll(&sink) {
+			h.By = c.Node.ID + " " + place
+		}
+	}
+	held, _ := json.Marshal(h) // cannot fail for these types
+	values := []state.Set{{Key: heldKey(name), Value: string(held)}}
+	if c.LettersOnly(name) {
+		routes, _ := json.Marshal([]routing{{Topics: []string{noTopics}}})
+		values = append(values, state.Set{Key: routesKey(name), Value: string(routes)})
+	}
+	return values
+}
+
+// checkAdopted refuses a new sink whose destination has marks from before the adoption. This log
+// does not know where in Kafka that destination ends.
+func (cl *claimer) checkAdopted(ctx context.Context, name string, sink *sinkbuild.Sink) error {
+	first := positions.Adoption(cl.lane)
+	if h, _ := cl.holders(name); first == 0 || h.By != "" || !cl.storesPositions(name, sink) {
+		return nil
+	}
+	adoptable := sink.Adoptable
+	claim, err := adoptable.Claim(ctx)
+	var marks []sinks.Mark
+	if err == nil && claim.LogID == cl.logID {
+		marks, err = adoptable.Marks(ctx)
+	}
+	if err != nil && !errors.Is(err, sinks.ErrAbsent) {
+		return err
+	}
+	if !slices.ContainsFunc(marks, func(m sinks.Mark) bool { return m.Next > 1 && m.Next < first }) {
+		return nil
+	}
+	err = sinks.Permanent(fmt.Errorf("its destination was not part of the adoption, so records would be missing or come twice. "+
+		"Stop the gateway, and type `forebay operator adopt -c FILE` again. Or go on with what this log has: `%s`",
+		sinks.Identity{Sink: name}.AcceptCommand()))
+	if cl.shortages.accepted(name, err) {
+		return nil
+	}
+	return err
+}

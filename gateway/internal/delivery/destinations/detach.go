@@ -1,0 +1,78 @@
+package destinations
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"forebay/gateway/internal/delivery/backfill"
+)
+
+// CanBackfill refuses to detach a sink while a node could not read the entry.
+func (r *Registry) CanBackfill() error {
+	if !r.allRun(version05) {
+		return fmt.Errorf("a sink can be detached or backfilled once all nodes run version %v: upgrade the others", version05)
+	}
+	return nil
+}
+
+// planDetachment refuses what no operator can accept.
+func (cl *claimer) planDetachment(ctx context.Context, name string) (*backfill.Detachment, error) {
+	known, _ := cl.lane.Sink(name)
+	rewind := RewindOf(cl.lane, name)
+	_, planned := cl.lane.Value(backfillKey(name))
+	switch senders := cl.config.LetterSenders(name); {
+	case len(senders) > 0:
+		return nil, fmt.Errorf("sink %s sends its dead letters there, and Kafka does not have those", senders[0])
+	case len(cl.config.KafkaSources()) == 0:
+		return nil, errors.New("no receiver reads Kafka, so only the log has its records")
+	case known.Detached:
+	case planned:
+		return nil, errors.New("its backfill has not begun yet")
+	case rewind.Holds() || rewind.Repeats(known.Cursor):
+		return nil, errors.New("its rewind has not ended")
+	}
+	return backfill.PlanDetachment(ctx, cl.led, cl.term, name, cl.topics(name))
+}
+
+// LookAtDetachment says what a configured sink would risk in one lane. It touches no destination.
+func (r *Registry) LookAtDetachment(ctx context.Context, lead Lead, name string) (backfill.Outlook, error) {
+	cl := r.claimer(lead)
+	d, err := cl.planDetachment(ctx, name)
+	if err != nil {
+		return backfill.Outlook{}, err
+	}
+	kafka := r.history(name)
+	defer kafka.Close()
+	limited, cancel := context.WithTimeout(ctx, OpenTimeout)
+	defer cancel()
+	o := d.Look(limited, kafka)
+	if r.config.TakesPosts(name) {
+		o.Risks = append(o.Risks, "The sink gets posts, and misses all of them until its backfill has ended.")
+	}
+	known, _ := cl.lane.Sink(name)
+	if !known.Detached && len(pruned(routesOf(cl.lane, name), known.Cursor)) > 1 {
+		o.Risks = append(o.Risks, "Its topics have changed since the first batch that it lacks, and it gets only the present ones.")
+	}
+	if known.Behind > 0 && !cl.storesPositions(name, r.locators[name].sink) {
+		o.Warnings = append(o.Warnings, "Its destination keeps no positions. Records of a delivery that has failed halfway may come twice.")
+	}
+	return o, nil
+}
+
+// Detach pauses a sink and takes it off the log. The sink must be closed.
+func (r *Registry) Detach(ctx context.Context, lead Lead, name string, acceptMissing bool) error {
+	cl := r.claimer(lead)
+	d, err := cl.planDetachment(ctx, name)
+	if err != nil {
+		return err
+	}
+	if err := cl.term.PauseSink(ctx, name, true); err != nil {
+		return err
+	}
+	if err := d.Apply(acceptMissing && r.config.TakesPosts(name)); err != nil {
+		return err
+	}
+	r.logger.Warn("sink detached by an operator", "sink", name, "lane", cl.number)
+	return nil
+}

@@ -1,0 +1,91 @@
+package destinations
+
+import (
+	"cmp"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"time"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/positions"
+	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/sinks"
+	"forebay/sinks/mapping"
+)
+
+// Mapped says from which batch on a sink has used a mapping, in one lane.
+type Mapped struct {
+	Checksum uint32 `json:"sum"`
+	From     uint64 `json:"from"`
+	// At is when the sink was first opened with it, in Unix milliseconds. It is 0 for the first
+	// mapping that the log has heard of.
+	At int64 `json:"at,omitempty"`
+}
+
+// maxMapped bounds a sink's list of mappings. The newest are kept.
+const maxMapped = 50
+
+// MappingsOf lists the mappings that a sink has used, oldest first.
+func MappingsOf(l positions.Values, sink string) []Mapped {
+	h, _ := holdersOf(l, sink)
+	return h.Mappings
+}
+
+// Is tells whether a sink's settings have this mapping.
+func (m Mapped) Is(c *config.Sink) bool { return m.Checksum == checksumOf(c) }
+
+// checksumOf covers the settings that decide a sink's values. It names each, so that a key of a
+// later version does not look like a change.
+func checksumOf(c *config.Sink) uint32 {
+	m := cmp.Or(c.Mapping, &sinks.Mapping{})
+	text := fmt.Appendf(nil, "%q%q", m.When, m.Value)
+	for _, column := range m.Columns {
+		text = fmt.Appendf(text, "%q%q", column.Name, column.Value)
+		if column.Type != "" || column.Unit != "" {
+			text = fmt.Appendf(text, "as%q%q", column.Type, column.Unit)
+		}
+	}
+	if newer := [...]string{m.Fields, m.Unwrap, m.Each, m.Nils, m.TimeZone}; cmp.Or(newer[:]...) != "" {
+		text = fmt.Appendf(text, "%q", newer)
+	}
+	if m.Rest != "" {
+		text = fmt.Appendf(text, "rest%q", m.Rest)
+	}
+	if s := m.Schema; s != nil {
+		text = fmt.Appendf(text, "%q%d%q%q", s.Subject, s.Version, s.Message, s.Exclude)
+	}
+	if m.Transforms() {
+		text = fmt.Appendf(text, "transforms%q%q%q%q%q%q%q", m.Include, m.Exclude, m.Mask, m.Hash, mapping.HashKeyCheck(m), m.Rename, m.Flatten)
+	}
+	if m.SchemaFile != "" {
+		text = fmt.Appendf(text, "files%q%q%q%q", mapping.SchemaDigest(m.SchemaTexts), m.Message, mapping.SchemaDigest(m.KeySchemaTexts), m.KeyMessage)
+	}
+	if flag := sinkbuild.SoftDeleteColumn(c); flag != "" {
+		text = fmt.Appendf(text, "softDelete%q", flag)
+	}
+	if rules, ok := sinkbuild.UpdateRules(c); ok {
+		text = fmt.Appendf(text, "%q", rules)
+	}
+	return crc32.ChecksumIEEE(text)
+}
+
+// UsedOtherMapping tells whether the log knows of a mapping of the sink besides that of settings.
+func UsedOtherMapping(l positions.Values, sink string, settings *config.Sink) bool {
+	return slices.ContainsFunc(MappingsOf(l, sink), func(m Mapped) bool { return !m.Is(settings) })
+}
+
+// MappingChecksum is equal on nodes whose settings give a sink the same values.
+func MappingChecksum(settings *config.Sink) uint32 { return checksumOf(settings) }
+
+// noteMapping notes that a mapping applies from the cursor on.
+func (h *holders) noteMapping(checksum uint32, cursor uint64, now time.Time) {
+	switch last := len(h.Mappings) - 1; {
+	case last < 0:
+		h.Mappings = []Mapped{{Checksum: checksum}}
+	case h.Mappings[last].Checksum == checksum:
+		h.Mappings[last].From = min(h.Mappings[last].From, cursor)
+	default:
+		h.Mappings = append(h.Mappings[max(0, last+2-maxMapped):], Mapped{checksum, cursor, now.UnixMilli()})
+	}
+}

@@ -1,0 +1,108 @@
+package destinations
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+// checkNeighbours refuses a change among sinks that share a destination, if two of them would
+// write the same records into it.
+func (cl *claimer) checkNeighbours(ctx context.Context, name string, sink *sinkbuild.Sink) error {
+	neighbours := cl.config.Sinks[name].Neighbours
+	if sink.Sharer == nil || neighbours == nil {
+		return nil
+	}
+	inLog := name
+	if was, begun := cl.lane.Value(formerKey(name)); begun && routesOf(cl.lane, name) == nil {
+		inLog = was // a crash has interrupted the rename
+	}
+	if _, known := cl.lane.Sink(name); !known {
+		if len(neighbours.Apart) == 0 {
+			return nil // it meets any earlier owner when it opens
+		}
+		if was := cl.formerName(ctx, name, sink); was != "" {
+			if other := cl.rival(ctx, was, neighbours.Apart); other != "" {
+				return fmt.Errorf("either it or sink %s may be sink %s under a new name: rename that sink first, and add the other afterwards", other, was)
+			}
+			inLog = was
+		}
+	}
+	for _, other := range cl.lane.Sinks() {
+		_, configured := cl.config.Sinks[other.Name]
+		left := !configured && other.Name != inLog && !cl.neverOpened(other.Name)
+		if !left && !slices.Contains(neighbours.Apart, other.Name) {
+			continue
+		}
+		topic := cl.takenOver(name, inLog, other.Name)
+		if topic == "" {
+			continue
+		}
+		place, err := Find(ctx, sink)
+		if err != nil {
+			return err
+		}
+		switch shares, err := cl.sharesWith(ctx, sink.Sharer, place, &other); {
+		case err != nil:
+			return fmt.Errorf("it may repeat records of topic %q that sink %s writes, and its database does not answer: %w. "+
+				"Keep the old names and topics until it does", topic, other.Name, err)
+		case shares:
+			return fmt.Errorf("it would write records of topic %q that sink %s writes into the same table. "+
+				"Run `forebay drain` with the old topics, and then move the topic. A new sink also needs startFrom = \"newest\"", topic, other.Name)
+		}
+	}
+	return nil
+}
+
+// sharesWith tells whether another sink writes into the destination at place. The place of a table
+// on a server names no database, so only the stored owners can tell two such places apart.
+func (cl *claimer) sharesWith(ctx context.Context, sharer sinks.Sharer, place string, other *record.SinkState) (bool, error) {
+	owners, err := sharer.Owners(ctx)
+	was, _ := cl.lane.Value(formerKey(other.Name))
+	switch {
+	case slices.Contains(owners, other.Name), slices.Contains(owners, was):
+		return true, nil
+	case other.Destination != place:
+		return false, nil
+	case cl.neverOpened(other.Name):
+		return true, nil // it has yet to store its name
+	}
+	return false, err
+}
+
+// rival returns another new sink that would continue the sink was, or "".
+func (cl *claimer) rival(ctx context.Context, was string, others []string) string {
+	for _, other := range others {
+		if _, known := cl.lane.Sink(other); known {
+			continue
+		}
+		if built, err := cl.sinks.Build(other, cl.config.Sinks[other]); err == nil && cl.formerName(ctx, other, built) == was {
+			return other
+		}
+	}
+	return ""
+}
+
+// takenOver returns a topic that is new to a sink, and that another sink has in a batch which the
+// first one still needs. It returns "" if there is none. inLog is the log's name for the sink.
+func (cl *claimer) takenOver(name, inLog, other string) string {
+	from, last := cl.next(inLog), cl.lane.LastSeq()
+	if cl.lane.Open().Records > 0 {
+		last++
+	}
+	has := func(topics []string, topic string) bool {
+		return len(topics) == 0 || record.SelectTopics(topics)(topic)
+	}
+	own, theirs := routesOf(cl.lane, inLog), pruned(routesOf(cl.lane, other), from)
+	for _, topic := range cl.lane.Topics() {
+		gained := has(cl.topics(name), topic) && (len(own) == 0 || !has(own[len(own)-1].Topics, topic))
+		if gained && from <= last && slices.ContainsFunc(theirs, func(r routing) bool { return has(r.Topics, topic) }) {
+			return topic
+		}
+	}
+	return ""
+}

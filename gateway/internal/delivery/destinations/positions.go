@@ -1,0 +1,118 @@
+package destinations
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/positions"
+	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/internal/record"
+	"forebay/replicate"
+	"forebay/sinks"
+)
+
+// tracker returns the tracker of the lane's positions. A lane that was opened again gets a new
+// one.
+func (l *LaneState) tracker(lane *replicate.Lane) *positions.Tracker {
+	if was := l.tracked.Load(); !was.Tracks(lane) {
+		now := positions.NewTracker(lane)
+		l.tracked.CompareAndSwap(was, now)
+		return now
+	}
+	return l.tracked.Load()
+}
+
+// SafeOffsets returns each partition's first offset that some sink still lacks. The first call
+// may have to read the backlog of a sink that is far behind. A cancelled call keeps its progress.
+func (l *LaneState) SafeOffsets(ctx context.Context, lane *replicate.Lane) (positions.Offsets, error) {
+	gets := func(sink record.SinkState) func(string) bool {
+		routes := pruned(routesOf(lane, sink.Name), sink.Cursor)
+		if len(routes) == 0 {
+			return nil
+		}
+		topics := routes[0].Topics
+		for _, r := range routes[1:] {
+			topics = union(topics, r.Topics)
+		}
+		return record.SelectTopics(topics)
+	}
+	detached := func(sink record.SinkState) (positions.Offsets, error) {
+		p, err := backfill.Of(sink)
+		return p.Positions(lane.Positions()), err
+	}
+	return l.tracker(lane).Safe(ctx, gets, detached)
+}
+
+// storesPositions tells whether a sink's destination gets positions with its marks.
+func (cl *claimer) storesPositions(name string, sink *sinkbuild.Sink) bool {
+	return sink.Adoptable != nil && cl.exactlyOnce(name)
+}
+
+// positionsBefore returns the positions for an opening. A probe gets none where it would have to
+// wait for a backlog to be read.
+func (cl *claimer) positionsBefore(ctx context.Context, name string, sink *sinkbuild.Sink, next uint64) (string, error) {
+	switch known, _ := cl.lane.Sink(name); {
+	case !cl.storesPositions(name, sink):
+		return "", nil
+	case known.Detached:
+		return cl.chunkPositions(ctx, known, next)
+	case sinks.IsProbe(ctx):
+		return "", nil
+	}
+	stored, err := cl.positions.Before(ctx, name, next)
+	if err != nil {
+		return "", cl.withoutPositions(ctx, name, err)
+	}
+	stored.Rewound = RewindOf(cl.lane, name).Holds()
+	return stored.Text(), nil
+}
+
+// withPositions gives a batch its positions, which are worked out once it is settled.
+func (cl *claimer) withPositions(name string, b *record.Batch, settle sinks.Settle) sinks.Settle {
+	var text string
+	b.Positions = func() string { return text }
+	return func(ctx context.Context, refused []record.Refusal) (err error) {
+		if err := settle(ctx, refused); err != nil {
+			return err
+		}
+		if known, _ := cl.lane.Sink(name); known.Detached {
+			text, err = cl.chunkPositions(ctx, known, b.ID.Seq+1)
+			return err
+		}
+		text, err = cl.positions.After(ctx, name, b.ID.Seq)
+		return cl.withoutPositions(ctx, name, err)
+	}
+}
+
+// withoutPositions lets a delivery go on if its positions cannot be worked out. A damaged batch
+// must not hold up the batches before it.
+func (cl *claimer) withoutPositions(ctx context.Context, name string, err error) error {
+	if err == nil || ctx.Err() != nil || errors.Is(err, record.ErrLeadLost) {
+		return err
+	}
+	cl.logger.Warn("a mark is stored without positions: an adoption at this moment would repeat records",
+		"sink", name, "lane", cl.number, "error", err)
+	return nil
+}
+
+// inheritAdopted gives a renamed sink the adopted offsets of its old name.
+func (cl *claimer) inheritAdopted(ctx context.Context, name, was string) error {
+	adopted, err := positions.AdoptedBy(cl.lane, was)
+	for _, value := range positions.AdoptedValues(name, adopted.Offsets) {
+		err = errors.Join(err, cl.term.Set(ctx, value.Key, value.Value))
+	}
+	return err
+}
+
+// forgetAdopted removes a sink's adopted offsets, the last piece first. A new sink does that too,
+// because a crash may have interrupted the removal of an earlier sink of its name.
+func forgetAdopted(ctx context.Context, l laneFacts, t *replicate.Term, name string) error {
+	for _, key := range slices.Backward(positions.AdoptedKeys(l, name)) {
+		if err := t.Set(ctx, key, ""); err != nil {
+			return err
+		}
+	}
+	return nil
+}

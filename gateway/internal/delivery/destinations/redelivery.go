@@ -1,0 +1,160 @@
+package destinations
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/upserts"
+	"forebay/internal/readback"
+	"forebay/internal/record"
+)
+
+// redelivery is the batcher.Rewind of one sink.
+type redelivery struct {
+	live *reloadable
+	feed *Feed
+	// plan is nil unless an upsert gets batches again. It lasts until the sink is closed.
+	plan atomic.Pointer[upserts.Plan]
+}
+
+func (d *redelivery) rewind() Rewind { return RewindOf(d.feed.lane, d.feed.sink) }
+
+// repeats tells whether the sink has yet to reach where it stood before a rewind or a backfill.
+func (d *redelivery) repeats(cursor uint64) bool {
+	known, _ := d.feed.lane.Sink(d.feed.sink)
+	if !known.Detached {
+		return d.rewind().Repeats(cursor)
+	}
+	progress, _ := backfill.Of(known) // the backfill itself reports the error
+	return LeftToRepeat(progress) > 0
+}
+
+// LeftToRepeat counts the offsets between where a backfill is, and where its sink stood before.
+func LeftToRepeat(progress backfill.Progress) (n int64) {
+	for p, had := range progress.Had {
+		if at := progress.At[p]; at.TopicID == had.TopicID {
+			n += max(0, had.Next-at.Next)
+		}
+	}
+	return n
+}
+
+// Retried implements batcher.Rewind.
+func (d *redelivery) Retried(ctx context.Context, seq uint64) ([]record.RecordID, error) {
+	if r := d.rewind(); !r.WithRefused || !r.Repeats(seq) {
+		return nil, nil
+	}
+	return d.feed.Retriable(ctx, seq)
+}
+
+// Readmit implements batcher.Rewind.
+func (d *redelivery) Readmit(ctx context.Context, seq uint64, ids []record.RecordID) error {
+	return d.live.cl.term.Readmit(ctx, d.feed.sink, seq, ids)
+}
+
+// Protects implements batcher.Rewind.
+func (d *redelivery) Protects(seq uint64) bool {
+	r := d.rewind()
+	return !r.AcceptRefusals && r.Repeats(seq) && r.Got.Has(seq)
+}
+
+// Preparation implements batcher.Rewind.
+func (d *redelivery) Preparation(cursor uint64) func(context.Context) error {
+	table := d.live.now.Load().sink.Repairable
+	if table == nil || table.Mode() != readback.Replaces || d.plan.Load() != nil || !d.repeats(cursor) {
+		return nil
+	}
+	if d.live.stale() {
+		return nil // the delivery asks for another opening
+	}
+	return func(ctx context.Context) error {
+		plan, err := d.makePlan(ctx, table, cursor)
+		if err != nil {
+			return fmt.Errorf("finding each key's last record among those that come again: %w", err)
+		}
+		d.plan.Store(plan)
+		return nil
+	}
+}
+
+func (d *redelivery) makePlan(ctx context.Context, table readback.TrialSource, cursor uint64) (*upserts.Plan, error) {
+	trial, err := table.Trial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer trial.Close()
+	planner := upserts.NewPlanner(d.live.cl.config.Node.DataDir)
+	defer planner.Close()
+	var outcome readback.Outcome
+	add := func(rec *record.Record, at upserts.Place, delivered bool) error {
+		if err := trial.Try(ctx, rec, &outcome); err != nil {
+			return err
+		}
+		role := upserts.Untried
+		if outcome.Refused == nil && delivered {
+			role = upserts.Repeated
+		}
+		return planner.Add(outcome.Writes, at, role)
+	}
+	if known, _ := d.feed.lane.Sink(d.feed.sink); known.Detached {
+		err = d.readKafka(ctx, known, planner.ByPartition(), add)
+	} else {
+		err = d.readLog(ctx, cursor, add)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return planner.Plan(ctx)
+}
+
+// planFunc takes a record that comes again. delivered says that the sink has taken it before.
+type planFunc func(rec *record.Record, at upserts.Place, delivered bool) error
+
+func (d *redelivery) readLog(ctx context.Context, cursor uint64, add planFunc) error {
+	r := d.rewind()
+	for b := range BatchesBetween(d.feed.lane, cursor, r.Until) {
+		err := d.feed.Read(ctx, b.ID.Seq, r.WithRefused, func(rec Fed) error {
+			at := upserts.Place{Seq: b.ID.Seq, Index: rec.Index, Offset: rec.Offset}
+			return add(rec.Record, at, !rec.Retried && r.Got.Has(b.ID.Seq))
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *redelivery) readKafka(ctx context.Context, sink record.SinkState, places upserts.Partitions, add planFunc) error {
+	progress, err := backfill.Of(sink)
+	if err != nil {
+		return err
+	}
+	feed := KafkaFeed{Kafka: d.live.cl.history(sink.Name), Omissions: backfill.OmissionsOf(d.feed.lane, sink.Name)}
+	defer feed.Kafka.Close()
+	return feed.Read(ctx, progress.At, progress.Had, func(rec *record.Record) error {
+		_, refused := progress.Gaps.Find(record.IDOf(rec))
+		return add(rec, places.Place(rec), !refused)
+	})
+}
+
+// annotate tells an upsert which rows of a batch later ones replace.
+func (d *redelivery) annotate(b *record.Batch) {
+	if plan := d.plan.Load(); plan != nil {
+		plan.Attach(b)
+	}
+}
+
+// advanced frees the plan at the end of the rewind.
+func (d *redelivery) advanced(cursor uint64) {
+	if d.plan.Load() != nil && !d.repeats(cursor) {
+		d.close()
+	}
+}
+
+func (d *redelivery) close() {
+	if plan := d.plan.Swap(nil); plan != nil {
+		plan.Close()
+	}
+}

@@ -1,0 +1,201 @@
+package destinations
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"forebay/batcher"
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/internal/record"
+	"forebay/sinks"
+	"forebay/sinks/mapping"
+)
+
+// reloadable is a sink that is rebuilt when its settings change. A mapping never changes within an
+// attempt: the next attempt asks for the sink to be opened again.
+//
+// Only the batcher gets it. It is no sinks.Sink, so it cannot be mistaken for the sink itself.
+type reloadable struct {
+	cl   *claimer
+	name string
+	now  atomic.Pointer[builtSink]
+
+	unmarked unmarked
+	again    *redelivery
+	history  *backfill.Source
+}
+
+// builtSink is a sink with the settings that it was built from.
+type builtSink struct {
+	sink     *sinkbuild.Sink
+	settings *config.Sink
+	open     func(context.Context, record.BatchID) error
+	// completer is nil unless sink is a stand-in.
+	completer *sinkbuild.Completer
+	misread   *mappingNotices
+}
+
+// reloadable builds a sink from the settings in force.
+func (cl *claimer) reloadable(name string) (*reloadable, error) {
+	r := &reloadable{cl: cl, name: name, unmarked: unmarked{name: name, lane: cl.lane, set: cl.term.Set}}
+	r.again = &redelivery{live: r, feed: NewFeed(cl.led, name)}
+	r.history = cl.historyOf(name)
+	return r, r.build()
+}
+
+func (r *reloadable) build() error {
+	settings, _ := r.cl.sinks.Settings(r.name)
+	misread := newMappingNotices(r.name, r.cl.lane, settings)
+	build := func(c config.Sink) (*sinkbuild.Sink, error) {
+		sink, err := r.cl.sinks.Build(r.name, c)
+		if err == nil {
+			misread.watch(c.Fetched, sink.NoticeKeeper)
+		}
+		return sink, err
+	}
+	compiled, err := withMapper(*settings)
+	if err != nil {
+		return err
+	}
+	sink, err := build(compiled)
+	if err != nil {
+		return err
+	}
+	built := &builtSink{sink: sink, settings: settings, open: r.cl.opener(r.name, settings, sink, r.complete), misread: misread}
+	if sinkbuild.LacksColumns(*settings) {
+		built.completer = &sinkbuild.Completer{Settings: *settings, Build: build}
+	}
+	r.now.Store(built)
+	return nil
+}
+
+// withMapper compiles the mapping ahead of the sink, so that the caller can read its notices. It
+// leaves a mapping whose columns come from a registry to the [sinkbuild.Completer].
+func withMapper(c config.Sink) (_ config.Sink, err error) {
+	if !sinkbuild.LacksColumns(c) {
+		c.Fetched, err = sinkbuild.Mapper(c.Mapping)
+	}
+	return c, err
+}
+
+// complete returns the sink to open. It first replaces a stand-in.
+func (r *reloadable) complete(ctx context.Context) (*sinkbuild.Sink, error) {
+	now := r.now.Load()
+	if now.completer == nil {
+		return now.sink, nil
+	}
+	sink, err := now.completer.Complete(ctx)
+	if err == nil {
+		r.now.Store(&builtSink{sink: sink, settings: now.settings, open: now.open, misread: now.misread})
+	}
+	return sink, err
+}
+
+func (r *reloadable) stale() bool {
+	settings, _ := r.cl.sinks.Settings(r.name)
+	return r.now.Load().settings != settings
+}
+
+func (r *reloadable) open(ctx context.Context, next record.BatchID) error {
+	if r.stale() {
+		if err := errors.Join(r.close(), r.build()); err != nil {
+			return err
+		}
+	}
+	next, err := r.beforeOpening(ctx, next)
+	if err != nil {
+		return err
+	}
+	return r.now.Load().open(ctx, next)
+}
+
+func (r *reloadable) close() error {
+	r.again.close()
+	r.history.Close()
+	return r.now.Load().sink.Close()
+}
+
+// Deliver implements batcher.Sink.
+func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle) error {
+	if r.stale() {
+		return sinks.Reopen(errors.New("the mapping has changed, and the sink is opened again"))
+	}
+	now := r.now.Load()
+	sink := now.sink
+	if r.cl.storesPositions(r.name, sink) {
+		settle = r.cl.withPositions(r.name, &b, settle)
+	}
+	r.again.annotate(&b)
+	// A leader of 0.3 would take the missing marks for a restore.
+	mayOmitMarks := r.cl.exactlyOnce(r.name) && r.cl.allRun(version04)
+	err := r.unmarked.deliver(ctx, sink, b, r.unlessStale(settle), mayOmitMarks)
+	// A warning must not fail a delivery. The notices stay in memory, and the next attempt stores them.
+	_ = now.misread.store(ctx, r.cl.term.Set)
+	var blocked *batcher.BlockedError
+	if _, rejected := r.cl.sinks.Settings(r.name); rejected != nil && errors.As(err, &blocked) {
+		// This changes a copy, which the status shows.
+		blocked.First.Reason += "; " + rejected.Error()
+	}
+	return r.cl.noteFence(ctx, r.name, err)
+}
+
+// TrialsStore tells the batcher whether the destination stores what the search for a poison record
+// sends.
+func (r *reloadable) TrialsStore() bool {
+	now := r.now.Load()
+	dry := now.sink.DryRunner
+	return now.settings.WritesFirst && (dry == nil || !dry.HasDryTrials())
+}
+
+// Advanced implements batcher.Advancer.
+func (r *reloadable) Advanced(ctx context.Context, next, oldest record.BatchID) error {
+	r.again.advanced(next.Seq)
+	if sink := r.now.Load().sink.Advancer; sink != nil {
+		return r.cl.noteFence(ctx, r.name, sink.Advanced(ctx, next, oldest))
+	}
+	return nil
+}
+
+// Watch implements batcher.Watcher.
+func (r *reloadable) Watch(ctx context.Context) error {
+	if sink := r.now.Load().sink.Watcher; sink != nil {
+		return r.cl.noteFence(ctx, r.name, sink.Watch(ctx))
+	}
+	return nil
+}
+
+// Notices implements sinks.Notifier.
+func (r *reloadable) Notices() []string {
+	now := r.now.Load()
+	notices := now.misread.list()
+	if sink := now.sink.Notifier; sink != nil {
+		notices = append(notices, sink.Notices()...)
+	}
+	return notices
+}
+
+// UnstoredFields implements sinks.UnstoredCounter.
+func (r *reloadable) UnstoredFields() int {
+	now := r.now.Load()
+	n := mapping.CountUnstored(now.misread.list())
+	if sink := now.sink.UnstoredCounter; sink != nil {
+		n += sink.UnstoredFields()
+	}
+	return n
+}
+
+// NoteAcceptance receives the counts of each delivery from the batcher.
+func (r *reloadable) NoteAcceptance(ctx context.Context, delivery record.Acceptance) {
+	if notices := r.now.Load().misread; notices.refusals.add(delivery) {
+		_ = notices.store(ctx, r.cl.term.Set) // after a failure, the next attempt stores the change
+	}
+}
+
+// MostlyRefused tells the batcher whether the sink has refused most of its recent records.
+func (r *reloadable) MostlyRefused() (recent record.Acceptance, mostly bool) {
+	recent = r.now.Load().misread.refusals.recent()
+	return recent, isMostlyRefused(recent)
+}

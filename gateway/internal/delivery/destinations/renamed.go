@@ -1,0 +1,140 @@
+package destinations
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/internal/record"
+)
+
+// formerKey is the key that holds a renamed sink's old name. The value is written before the log
+// has the new name, and removed once the destination has it.
+func formerKey(sink string) string { return "was/" + sink }
+
+// formerName returns the old name of a renamed sink, or "". The old sink is known to the log, is
+// no longer configured, and has the same destination.
+func (cl *claimer) formerName(ctx context.Context, name string, sink *sinkbuild.Sink) string {
+	if was, begun := cl.lane.Value(formerKey(name)); begun {
+		return was
+	}
+	if _, known := cl.lane.Sink(name); known {
+		return ""
+	}
+	if sink.Claimant == nil {
+		return cl.formerNameByPlace(ctx, name, sink)
+	}
+	claim, err := sink.Claimant.Claim(ctx)
+	if err != nil || claim.Gateway != cl.config.Node.Gateway || claim.LogID != cl.logID || claim.Node != "" && claim.Node != cl.config.Node.ID {
+		return "" // opening the sink will report the fault
+	}
+	place, err := Find(ctx, sink)
+	if err != nil {
+		return ""
+	}
+	for _, old := range cl.lane.Sinks() {
+		_, configured := cl.config.Sinks[old.Name]
+		// Another lane may have written the new name there already.
+		if !configured && (claim.Sink == old.Name || claim.Sink == name && !claim.NeverRenamed && old.Destination == place) {
+			return old.Name
+		}
+	}
+	return ""
+}
+
+// formerNameByPlace is formerName for a server that stores no owner. A stream begins anew, because
+// its place says nothing about its reader.
+func (cl *claimer) formerNameByPlace(ctx context.Context, name string, sink *sinkbuild.Sink) string {
+	if !cl.config.Sinks[name].Place().Shared {
+		return ""
+	}
+	place, err := Find(ctx, sink)
+	for _, old := range cl.lane.Sinks() {
+		_, configured := cl.config.Sinks[old.Name]
+		if h, _ := cl.holders(old.Name); err == nil && !configured && h.By == cl.holder(name, place) {
+			return old.Name
+		}
+	}
+	return ""
+}
+
+// checkRenamable refuses to rename a sink that has no cursor in the log to go on from.
+func (cl *claimer) checkRenamable(was string) error {
+	_, planned := cl.lane.Value(backfillKey(was))
+	if old, _ := cl.lane.Sink(was); old.Detached || planned {
+		return fmt.Errorf("it was sink %q, which can be renamed once its backfill has ended: set the old name again", was)
+	}
+	return nil
+}
+
+// rename continues a sink under a new name, at the old cursor. Each step is an entry. After a
+// crash the next start repeats all steps. Nothing is delivered before the last one.
+func (cl *claimer) rename(ctx context.Context, name, was string, sink *sinkbuild.Sink) error {
+	if !cl.allRun(version03) {
+		return fmt.Errorf("it was sink %q, which can be recorded once all nodes run version %v: upgrade the others, or set the old name again", was, version03)
+	}
+	if err := cl.checkRenamable(was); err != nil {
+		return err
+	}
+	if err := cl.term.Set(ctx, formerKey(name), was); err != nil {
+		return err
+	}
+	if _, known := cl.lane.Sink(name); !known {
+		if err := cl.add(ctx, name, sink, true); err != nil {
+			return err
+		}
+	}
+	old, there := cl.lane.Sink(was)
+	if !there {
+		return nil // only the destination still has the old name
+	}
+	now, _ := cl.lane.Sink(name)
+	if now.Cursor > old.Cursor {
+		if err := cl.term.SetSinkBack(ctx, name, now.Cursor, old.Cursor); err != nil {
+			return fmt.Errorf("going on where sink %q stands: %w", was, err)
+		}
+	}
+	if err := cl.term.Readdress(ctx, was, name); err != nil {
+		return fmt.Errorf("taking over the letters and parked records of sink %q: %w", was, err)
+	}
+	if err := cl.inherit(ctx, name, &old, now.Destination); err != nil {
+		return fmt.Errorf("taking over what is known of sink %q: %w", was, err)
+	}
+	cl.logger.Info("sink goes on under a new name", "sink", name, "was", was, "lane", cl.number, "next", record.BatchID{Lane: cl.number, Seq: old.Cursor}.String())
+	if err := cl.term.RemoveSink(ctx, was, old.Cursor); err != nil {
+		return err
+	}
+	return Forget(ctx, cl.lane, cl.term, was)
+}
+
+// inherit copies the old sink's state: its holders, topics, rewind, generation and pause, and the
+// records left out of its current batch.
+func (cl *claimer) inherit(ctx context.Context, name string, old *record.SinkState, place string) error {
+	h, _ := cl.holders(old.Name)
+	if old.Delivered > 0 {
+		h.Below = max(h.Below, old.Delivered+1)
+	}
+	h.By, h.Unused = cl.holder(name, place), false
+	h.Renamed = true
+	err := errors.Join(cl.setHolders(ctx, name, h), cl.inheritAdopted(ctx, name, old.Name))
+	for _, key := range []func(string) string{routesKey, rewindKey} {
+		if value, there := cl.lane.Value(key(old.Name)); there {
+			err = errors.Join(err, cl.term.Set(ctx, key(name), value))
+		}
+	}
+	if old.Generation > 0 {
+		err = errors.Join(err, cl.recordGeneration(ctx, name, place, old.Generation))
+	}
+	if old.Paused {
+		err = errors.Join(err, cl.term.PauseSink(ctx, name, true))
+	}
+	if old.Cursor > cl.lane.LastSeq() || err != nil {
+		return err
+	}
+	var refusals []record.Refusal
+	for _, id := range cl.lane.Excluded(old.Name, old.Cursor) {
+		refusals = append(refusals, record.Refusal{RecordID: id, Reason: fmt.Sprintf("left out for sink %s, as it was named before", old.Name)})
+	}
+	return cl.term.Refuse(ctx, name, old.Cursor, true, refusals)
+}

@@ -1,0 +1,148 @@
+package destinations
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"forebay/batcher"
+	"forebay/gateway/internal/delivery/positions"
+	"forebay/internal/record"
+)
+
+// routing gives a sink's topics from one batch on. The value topics/<sink> is a list of these. It
+// ensures that records taken in for a sink are delivered, even after its topics have changed.
+type routing struct {
+	From uint64 `json:"from"`
+	// Topics is empty for all topics.
+	Topics []string `json:"topics,omitempty"`
+}
+
+func routesKey(sink string) string { return "topics/" + sink }
+
+const (
+	// maxRoutes bounds the list. The oldest items are merged.
+	maxRoutes = 64
+	// maxRoutesText is the most that a value of the log may take, in bytes.
+	maxRoutesText = 60 << 10
+)
+
+// routesOf reads a sink's routings. It returns nil if none are recorded.
+func routesOf(l positions.Values, sink string) []routing {
+	var known []routing
+	text, _ := l.Value(routesKey(sink))
+	if json.Unmarshal([]byte(text), &known) != nil {
+		return nil
+	}
+	return known
+}
+
+// TopicsAt returns the filter of the topics that a sink gets of a batch, or nil for all. recorded
+// is false if the log does not say, and the configuration decides.
+func TopicsAt(l positions.Values, sink string, seq uint64) (gets func(topic string) bool, recorded bool) {
+	routes := pruned(routesOf(l, sink), seq)
+	if len(routes) == 0 {
+		return nil, false
+	}
+	return record.SelectTopics(routes[0].Topics), true
+}
+
+// Routes is TopicsAt for many batches. It returns nil if the log does not say.
+func Routes(l positions.Values, sink string) func(seq uint64) (gets func(topic string) bool) {
+	routes := routesOf(l, sink)
+	if len(routes) == 0 {
+		return nil
+	}
+	filters := make([]func(string) bool, len(routes))
+	for i, r := range routes {
+		filters[i] = record.SelectTopics(r.Topics)
+	}
+	return func(seq uint64) func(string) bool {
+		i := 0
+		for i+1 < len(routes) && routes[i+1].From <= seq {
+			i++
+		}
+		return filters[i]
+	}
+}
+
+// union joins two lists of topics. An empty list means all topics.
+func union(a, b []string) []string {
+	if len(a) == 0 || len(b) == 0 {
+		return nil
+	}
+	all := slices.Concat(a, b)
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// reroute returns the routing after a sink's topics have changed. next is the first batch that has
+// no record yet. From there on, only the new topics apply. Earlier undelivered batches, from
+// cursor on, get both the old and the new topics. first is the oldest batch in the log.
+func reroute(known []routing, topics []string, first, cursor, next uint64) []routing {
+	topics = slices.Clone(topics)
+	slices.Sort(topics)
+	if len(known) == 0 {
+		return []routing{{From: cursor, Topics: topics}}
+	}
+	routes := slices.Clone(known)
+	if last := routes[len(routes)-1].Topics; !slices.Equal(last, topics) {
+		// Drop routings that never had a record.
+		routes = slices.DeleteFunc(routes, func(r routing) bool { return r.From >= next && r.From > known[0].From })
+		last = routes[len(routes)-1].Topics
+		if at := slices.IndexFunc(routes, func(r routing) bool { return r.From >= cursor }); at < 0 && cursor < next {
+			routes = append(routes, routing{From: cursor, Topics: last})
+		} else if at > 0 && routes[at].From > cursor {
+			routes = slices.Insert(routes, at, routing{From: cursor, Topics: routes[at-1].Topics})
+		}
+		for i := range routes {
+			if routes[i].From >= cursor {
+				routes[i].Topics = union(routes[i].Topics, topics)
+			}
+		}
+		routes = append(routes, routing{From: next, Topics: topics})
+	}
+	return pruned(routes, first)
+}
+
+// pruned drops repetitions, and the routings of released batches.
+func pruned(routes []routing, first uint64) []routing {
+	for len(routes) > 1 && routes[1].From <= first {
+		routes = routes[1:]
+	}
+	for len(routes) > maxRoutes {
+		routes[1] = routing{From: routes[0].From, Topics: union(routes[0].Topics, routes[1].Topics)}
+		routes = routes[1:]
+	}
+	return slices.CompactFunc(routes, func(a, b routing) bool { return slices.Equal(a.Topics, b.Topics) })
+}
+
+// route records a change of a sink's topics, and returns the topics by batch.
+func (cl *claimer) route(ctx context.Context, name string) ([]batcher.Route, error) {
+	known := routesOf(cl.lane, name)
+	sink, _ := cl.lane.Sink(name)
+	open := cl.lane.Open()
+	next := open.Seq
+	if open.Records > 0 {
+		next++
+	}
+	routes := reroute(known, cl.topics(name), cl.lane.FirstSeq(), sink.Cursor, next)
+	now, err := json.Marshal(routes)
+	if err != nil {
+		return nil, err
+	}
+	if len(now) > maxRoutesText {
+		cl.logger.Warn("the sink's topics are too many to remember: a change of them goes for what is not delivered yet, too", "sink", name, "bytes", len(now))
+		return nil, nil
+	}
+	if text, _ := cl.lane.Value(routesKey(name)); string(now) != text {
+		if err := cl.term.Set(ctx, routesKey(name), string(now)); err != nil {
+			return nil, err
+		}
+	}
+	all := make([]batcher.Route, len(routes))
+	for i, r := range routes {
+		all[i] = batcher.Route(r)
+	}
+	return all, nil
+}

@@ -1,0 +1,72 @@
+package destinations
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"forebay/gateway/internal/delivery/logpoint"
+)
+
+// startKey is the key of the first batch of a sink whose startFrom is a time. The value is written
+// before the sink gets a cursor, and removed once the cursor is there.
+func startKey(sink string) string { return "start/" + sink }
+
+// timedStart returns the first batch of a new sink. It returns 0 if startFrom is no time, or if
+// the time means the oldest batch.
+func (cl *claimer) timedStart(name string) (uint64, error) {
+	at, timed := cl.config.Sinks[name].StartTime(time.Now())
+	if _, known := cl.lane.Sink(name); known || !timed {
+		return 0, nil
+	}
+	first, err := logpoint.Point{Time: at}.First(cl.lane)
+	if err != nil {
+		return 0, fmt.Errorf(`startFrom: %w: write a later time, or "oldest". To get the older records from Kafka, write backfill = %q in its place`,
+			err, cl.config.Sinks[name].StartFrom)
+	}
+	if first <= cl.lane.FirstSeq() {
+		return 0, nil
+	}
+	return first, nil
+}
+
+// plannedStart reads the value. It returns 0 if there is none.
+func (cl *claimer) plannedStart(name string) uint64 {
+	text, _ := cl.lane.Value(startKey(name))
+	first, _ := strconv.ParseUint(text, 10, 64)
+	return first
+}
+
+// planStart records where a new sink begins. It finishes a start that a crash has interrupted.
+func (cl *claimer) planStart(ctx context.Context, name string) error {
+	first, err := cl.timedStart(name)
+	switch {
+	case err != nil:
+		return err
+	case first == 0:
+		return cl.finishStart(ctx, name)
+	case !cl.allRun(version04):
+		return fmt.Errorf("startFrom can be a time once all nodes run version %v: upgrade the others", version04)
+	}
+	return cl.term.Set(ctx, startKey(name), strconv.FormatUint(first, 10))
+}
+
+// finishStart sets a sink that was added at the log's end back to its planned start.
+func (cl *claimer) finishStart(ctx context.Context, name string) error {
+	first := cl.plannedStart(name)
+	if first == 0 {
+		return nil
+	}
+	if oldest := cl.lane.FirstSeq(); oldest > first {
+		cl.logger.Warn("the log has released the batch of startFrom meanwhile: the sink begins at the oldest",
+			"sink", name, "lane", cl.number, "next", cl.batch(oldest).String())
+		first = oldest
+	}
+	if known, _ := cl.lane.Sink(name); known.Cursor > first {
+		if err := cl.term.SetSinkBack(ctx, name, known.Cursor, first); err != nil {
+			return fmt.Errorf("going back to startFrom: %w", err)
+		}
+	}
+	return cl.term.Set(ctx, startKey(name), "")
+}

@@ -1,0 +1,114 @@
+// Package recordview shows the records of a running node's log. It does the work of `forebay tail`, of
+// `forebay trace`, and of the web page's records of a batch or a topic.
+//
+// It reads this node's copy of each lane, so it needs no leader. It changes nothing, pins nothing
+// in the log, and keeps nothing about a reader. A call holds one block and its answer in memory.
+// The caller bounds the calls, and decides who may see records. gateway/DESIGN.md has the reasons.
+package recordview
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/internal/api"
+	"forebay/internal/record"
+)
+
+const (
+	// firstRecords is how many records of a batch are shown.
+	firstRecords = 10
+	// glimpseBytes bounds each of them, and the record of a trace.
+	glimpseBytes = 2 << 10
+)
+
+// Reader answers questions about records. It is safe for concurrent use.
+type Reader struct {
+	node     Node
+	previews previews
+}
+
+// New makes a reader. Close it when the node stops.
+func New(node Node) *Reader { return &Reader{node: node} }
+
+// Close releases what the reader keeps of the sinks. Calls may still be running.
+func (r *Reader) Close() { r.previews.close() }
+
+// errEnough ends a read early. It never leaves the package.
+var errEnough = errors.New("enough is read")
+
+// FirstRecords returns the first records of a batch that is cut.
+func (r *Reader) FirstRecords(ctx context.Context, id record.BatchID) (api.BatchRecords, error) {
+	first := api.BatchRecords{Records: []api.SeenRecord{}}
+	logs, err := r.node.Logs()
+	if err != nil {
+		return first, err
+	}
+	if int(id.Lane) >= len(logs) || id.Seq > logs[id.Lane].LastSeq() {
+		return first, forward.Refuse(api.ErrNotFound, "batch %s has not been cut yet", short(id))
+	}
+	l := newLane(ctx, id.Lane, logs[id.Lane])
+	take := func(rec *record.Record) error {
+		first.Records = append(first.Records, see(rec, id, glimpseBytes))
+		if len(first.Records) == firstRecords {
+			return errEnough
+		}
+		return nil
+	}
+	layout, kept := l.Layout(id.Seq)
+	if kept {
+		err = l.blocks(layout, 0, func(b block) error { return l.records(b, nil, take) })
+	}
+	for i := 0; i < len(layout.Parcels) && err == nil; i++ {
+		err = l.letters(layout.Parcels[i], take)
+	}
+	switch {
+	case !kept || id.Seq < l.FirstSeq():
+		return first, fmt.Errorf("batch %s is %w", short(id), record.ErrReleased)
+	case errors.Is(err, errEnough):
+		return first, nil
+	}
+	return first, l.failure(err)
+}
+
+// see copies at most room bytes of a record. A long key leaves half of them to the value.
+func see(rec *record.Record, in record.BatchID, room int) api.SeenRecord {
+	seen := api.SeenRecord{Batch: in.String(), Bytes: rec.Size()}
+	clip := func(data []byte, most int) []byte {
+		n := min(len(data), most)
+		room, seen.Clipped = room-n, seen.Clipped || n < len(data)
+		return bytes.Clone(data[:n])
+	}
+	part := *rec
+	part.Key = clip(rec.Key, max(room/2, room-len(rec.Value)))
+	part.Value, part.Headers = clip(rec.Value, room), nil
+	for _, h := range rec.Headers {
+		room -= headerCost
+		if room < 0 {
+			seen.Clipped = true
+			break
+		}
+		key := clip(h.Key, room)
+		part.Headers = append(part.Headers, record.Header{Key: key, Value: clip(h.Value, room)})
+	}
+	seen.Record = api.ShowRecord(part)
+	return seen
+}
+
+// headerCost is the memory that an empty header takes, in bytes.
+const headerCost = 48
+
+// routing returns the test for the topics that a sink gets of a batch. settings may be nil.
+func routing(l Log, sink string, settings *config.Sink, seq uint64) func(topic string) bool {
+	gets, recorded := destinations.TopicsAt(l, sink, seq)
+	if !recorded && settings != nil {
+		gets = record.SelectTopics(settings.Selectors())
+	}
+	return func(topic string) bool { return gets == nil || gets(topic) }
+}
+
+func short(id record.BatchID) string { return api.ShortBatch(id.String()) }

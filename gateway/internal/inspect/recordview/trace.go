@@ -1,0 +1,150 @@
+package recordview
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/delivery/positions"
+	"forebay/internal/api"
+	"forebay/internal/record"
+)
+
+const (
+	// traceTime bounds the search. After it, the answer has what was found.
+	traceTime = 30 * time.Second
+	// maxPassages bounds the batches of one answer.
+	maxPassages = 100
+)
+
+// Trace tells what became of a record. The topic may lack its receiver, if only one has it.
+func (r *Reader) Trace(ctx context.Context, id record.RecordID) (api.Trace, error) {
+	logs, err := r.node.Logs()
+	if err != nil {
+		return api.Trace{}, err
+	}
+	if id.Topic, err = loggedTopic(logs, id.Topic); err != nil {
+		return api.Trace{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, traceTime)
+	defer cancel()
+	answer := api.Trace{Topic: id.Topic, Partition: id.Partition, Offset: id.Offset, Passages: []api.Passage{}}
+	for k, log := range logs {
+		if at, ok := log.Position(id.Topic, id.Partition); ok {
+			l := newLane(ctx, uint32(k), log)
+			t := tracer{search: search{lane: l, wanted: id}, position: at, judge: &judge{log: l, settings: r.node.Configured(), id: id}}
+			err := t.trace(ctx, &answer)
+			return answer, err
+		}
+	}
+	answer.State = api.TraceNotRead
+	answer.Detail = "The log knows no such partition. `forebay status` lists those that are read."
+	return answer, nil
+}
+
+// loggedTopic returns the log's name of a topic, or the given name if the log has none.
+func loggedTopic(logs []Log, name string) (string, error) {
+	chosen := record.SelectTopics([]string{name})
+	var matches []string
+	for _, l := range logs {
+		for _, topic := range l.Topics() {
+			if chosen(topic) && !slices.Contains(matches, topic) {
+				matches = append(matches, topic)
+			}
+		}
+	}
+	switch {
+	case len(matches) == 0 || slices.Contains(matches, name):
+		return name, nil
+	case len(matches) > 1:
+		return "", forward.Refuse(api.ErrInvalid, "%q can mean several topics: take one of %s", name, strings.Join(matches, ", "))
+	}
+	return matches[0], nil
+}
+
+// tracer makes the answer for a partition that its lane knows.
+type tracer struct {
+	search
+	judge *judge
+	// position is the partition's from before the search, so the search covers all below it.
+	position record.Position
+}
+
+func (t *tracer) trace(ctx context.Context, answer *api.Trace) error {
+	j := t.judge
+	t.found = func(at sighting, rec *record.Record) error {
+		if len(j.passages) == maxPassages {
+			return errEnough
+		}
+		j.add(ctx, at, rec)
+		return nil
+	}
+	err := t.inBlocks()
+	copies := len(j.passages)
+	slices.SortStableFunc(j.passages, func(a, b passage) int { return cmp.Compare(a.seq, b.seq) })
+	j.readRefusals()
+	if from, possible := j.lettersFrom(); err == nil && possible {
+		err = t.inLetters(from)
+	}
+	answer.Warnings = t.warnings()
+	switch {
+	case errors.Is(err, errEnough):
+		answer.Warnings = append(answer.Warnings, fmt.Sprintf("only %d of the record's batches are shown", maxPassages))
+	case errors.Is(err, context.DeadlineExceeded):
+		answer.Warnings = append(answer.Warnings, fmt.Sprintf("the search ended after %v, before it had read all batches", traceTime))
+	case err != nil:
+		return t.failure(err)
+	}
+	j.complete = err == nil
+	answer.Passages = j.verdicts()
+	switch {
+	case copies == 1:
+		answer.State, answer.Detail = api.TraceInLog, "The log has this record."
+	case copies > 1:
+		answer.State = api.TraceInLog
+		answer.Detail = fmt.Sprintf("The log has this offset %d times, because the partition went back or the topic was made anew. The records may differ.", copies)
+	case !j.complete:
+		answer.State, answer.Detail = api.TraceUnknown, "The record was not found in time. `forebay wal cat` reads the whole log."
+	default:
+		answer.State, answer.Detail = t.absence(len(answer.Passages) > 0)
+	}
+	return nil
+}
+
+// absence explains why no block has the record. wasRead says that a refusal of it is known.
+func (t *tracer) absence(wasRead bool) (api.TraceState, string) {
+	id := t.wanted
+	since, whole := t.Reach()
+	switch {
+	case wasRead:
+		return api.TraceReleased, "Its batch has left the log, which reaches back to " + moment(since) + ". Only its refusals are still known."
+	case id.Offset >= t.position.Next:
+		return api.TraceNotRead, fmt.Sprintf("It has not been read yet. The partition's next offset is %d.", t.position.Next)
+	}
+	for _, g := range slices.Backward(t.Gaps()) {
+		same := g.Topic == id.Topic && g.TopicID == t.position.TopicID && g.Partition == id.Partition
+		if same && g.Reason != record.AdvanceTruncated && g.First <= id.Offset && id.Offset <= g.Last {
+			return api.TraceGap, fmt.Sprintf("It lies in the gap from %d to %d (%s), which was recorded at %s.", g.First, g.Last, g.Reason, moment(g.At))
+		}
+	}
+	doubt := ""
+	if t.GapsForgotten() > 0 {
+		doubt = " It may also lie in a gap that is too old to be listed."
+	}
+	switch {
+	case t.reached:
+		return api.TraceNoRecord, "Reading has passed this offset, and got no record. Transaction markers, aborted records and compaction leave such holes." + doubt
+	case positions.Adoption(t.Log) >= t.FirstSeq():
+		return api.TraceBeforeLog, "The log never had it. It began with the adoption at " + moment(since) + ", and does not know what the sinks got before." + doubt
+	case whole:
+		return api.TraceBeforeLog, "The log never had it. Reading began after this offset, or Kafka had no record there." + doubt
+	}
+	return api.TraceReleased, "It is older than the log, which reaches back to " + moment(since) + ". If it was read, its batch has been released." + doubt
+}
+
+func moment(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }

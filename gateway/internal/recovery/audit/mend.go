@@ -1,0 +1,259 @@
+package audit
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"forebay/gateway/internal/delivery/positions"
+	"forebay/gateway/internal/recovery/waltool"
+	"forebay/internal/base/hint"
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+// damage holds each lane's first and last batch with a difference.
+type damage map[uint32]struct{ first, last uint64 }
+
+func (d damage) add(id record.BatchID) {
+	lane := d[id.Lane]
+	lane.first, lane.last = min(cmp.Or(lane.first, id.Seq), id.Seq), max(lane.last, id.Seq)
+	d[id.Lane] = lane
+}
+
+// String names the damaged range of each lane.
+func (d damage) String() string {
+	var ranges []string
+	for _, k := range slices.Sorted(maps.Keys(d)) {
+		text := fmt.Sprintf("%d-%d", k, d[k].first)
+		if d[k].last > d[k].first {
+			text += fmt.Sprintf(" to %d-%d", k, d[k].last)
+		}
+		ranges = append(ranges, text)
+	}
+	return strings.Join(ranges, ", ")
+}
+
+// bounds names the first and the last damaged batch of every lane. A lane without damage gets the
+// empty range at the sink's cursor.
+func (s *sinkCheck) bounds() (from, to string) {
+	var firsts, lasts []string
+	for _, v := range s.audit.views {
+		state, _ := v.Sink(s.Sink)
+		lane, cursor := s.damage[v.Form.Lane], cmp.Or(state.Cursor, v.LastSeq()+1)
+		firsts = append(firsts, fmt.Sprintf("%d-%d", v.Form.Lane, cmp.Or(lane.first, cursor)))
+		last := cmp.Or(lane.last, cursor-1)
+		if _, kept := v.Batch(last); !kept { // a replay would refuse that name
+			to = "newest"
+		}
+		lasts = append(lasts, fmt.Sprintf("%d-%d", v.Form.Lane, last))
+	}
+	if s.damagedFromOldest() {
+		firsts = []string{"oldest"}
+	}
+	return strings.Join(firsts, ","), cmp.Or(to, strings.Join(lasts, ","))
+}
+
+// damagedFromOldest tells whether the damage begins with a batch that retention takes next. Its
+// name would be refused by the time that the command is typed.
+func (s *sinkCheck) damagedFromOldest() bool {
+	// "oldest" would also bring the batches from before the sink's start.
+	return s.exempt.early+s.exempt.backfilled == 0 && s.audit.Since.Oldest && slices.ContainsFunc(s.audit.views, func(v *waltool.View) bool {
+		_, whole := v.Reach()
+		return !whole && s.damage[v.Form.Lane].first == v.FirstSeq()
+	})
+}
+
+// advise says how to mend a sink that differs, or that lacks records which it would take today.
+func (s *sinkCheck) advise() {
+	if s.Verdict == Differs {
+		s.noteEarlierMapping()
+		if !s.audit.Since.Oldest {
+			s.Notes = append(s.Notes, "Earlier batches may differ too. An audit without --since covers them.")
+		}
+	}
+	if !s.traits.Files {
+		for k, lane := range s.refusals.passing {
+			s.damage.add(record.BatchID{Lane: k, Seq: lane.first})
+			s.damage.add(record.BatchID{Lane: k, Seq: lane.last})
+		}
+	}
+	for k, lane := range s.damage { // a run is mended whole
+		v := s.audit.views[k]
+		first, _ := v.RunOf(s.Sink, lane.first)
+		s.damage.add(record.BatchID{Lane: k, Seq: max(first, v.FirstSeq())})
+	}
+	if s.Verdict == Differs || len(s.damage) > 0 {
+		s.Mend = s.comparison.mend()
+	}
+	if s.traits.Files && len(s.refusals.passing) > 0 {
+		s.Mend = append(s.Mend, "Today's mapping takes refused records of the batches "+s.refusals.passing.String()+". "+
+			hint.Command("parked redrive", nil, "--all --sink", hint.Word(s.Sink))+" delivers the parked ones. "+
+			"For the others, replay those batches into a new directory without --as-delivered.")
+	}
+}
+
+const correctMapping = "Today's mapping refuses records that were delivered, and a rewind would lose them. " +
+	"Correct the mapping, and audit again. `forebay mapping test` shows the reasons."
+
+// rewindSteps delivers the batches again. byHand is what to do before the resume, for a kind
+// without --apply.
+func (s *sinkCheck) rewindSteps(from, byHand string) []string {
+	if s.built.Repairable != nil {
+		return []string{s.rewindCommand("--to", from, "--apply")}
+	}
+	return s.rewindByHand(from, byHand)
+}
+
+func (s *sinkCheck) rewindByHand(from, step string) []string {
+	return []string{s.rewindCommand("--to", from), step, hint.Command("sinks resume", []string{s.Sink}) + ", with the flags that the rewind names."}
+}
+
+func (s *sinkCheck) rewindCommand(flags ...string) string {
+	if len(s.refusals.passing) > 0 {
+		flags = append(flags, "--with-refused")
+	}
+	return hint.Command("sinks rewind", []string{s.Sink}, flags...)
+}
+
+func (k *keyCheck) mend() (steps []string) {
+	if k.exempt.unmappable > 0 {
+		return []string{correctMapping}
+	}
+	if k.has(Unknown, Repeated) {
+		steps = append(steps, "Delete the rows that match no record, or are there too often. No record replaces them.")
+	}
+	from, _ := k.bounds()
+	switch {
+	case len(k.damage) == 0:
+		return steps
+	case k.has(Ahead):
+		return append(steps, "No record replaces a row with a greater version. Lower the version of those rows, or set it to NULL. Then audit again.")
+	case k.has(Kept):
+		return append(steps, k.rewindByHand(from, "Delete the rows whose values no later record replaces.")...)
+	}
+	return append(steps, k.rewindSteps(from, "Delete what the rewind says, if anything.")...)
+}
+
+func (s *offsetCheck) mend() []string {
+	from, to := s.bounds()
+	switch {
+	case s.traits.Files:
+		if s.has(Absent) && s.has(Unknown) && s.traits.Anonymous {
+			s.Notes = append(s.Notes, "In this format a row with other values matches no record, and its record counts as absent.")
+		} else if s.has(Absent) {
+			s.Notes = append(s.Notes, "The records of a file that a consumer has taken count as absent, too.")
+		}
+		return s.replaySteps(from, to)
+	case s.has(Refused) || s.exempt.unmappable > 0:
+		return []string{correctMapping}
+	case s.has(Repeated):
+		return []string{"Delete the extra rows, and audit again. A rewind is refused while there are more rows than records."}
+	case s.has(Filtered):
+		return []string{"If today's filter is right, delete the rows that it leaves out, and audit again. A rewind is refused while fewer rows would come again."}
+	case s.exempt.shared > 0:
+		return s.copySteps("some offsets also have other rows")
+	case s.deletion.Inherited && s.deletion.Matches > 0 && (s.has(Absent) || s.getsPosts() || s.untraceable() != ""):
+		return s.copySteps("the table has rows of another log")
+	}
+	if why := s.untraceable(); why != "" {
+		if s.backfilled() {
+			return s.copySteps(why + ", and a rewind does not reach what its backfill has brought")
+		}
+		if !s.audit.logIsWhole() {
+			return s.copySteps(why + ", and the log no longer has all records")
+		}
+		from = "oldest"
+	}
+	for k, surplus := range s.surplus {
+		if damaged, has := s.damage[k]; from == "oldest" || has && damaged.first <= surplus.last {
+			return s.copySteps("these offsets have more rows than records")
+		}
+	}
+	const deleteRows = "Delete the rows that come again, as the rewind says."
+	if s.deletion.Linked {
+		return s.rewindByHand(from, deleteRows+" Mind the table's triggers and foreign keys.")
+	}
+	return s.rewindSteps(from, deleteRows)
+}
+
+// countDeletion asks an SQL sink what a rewind would find, if one may be advised.
+func (s *offsetCheck) countDeletion(ctx context.Context) (err error) {
+	if s.built.Repairable == nil || len(s.damage) == 0 && s.exempt.refused == 0 {
+		return nil
+	}
+	d := sinks.Deletion{LogID: s.audit.views[0].Form.LogID.String(), Tables: map[string][]string{}}
+	for name, number := range s.numbers {
+		if st := s.streams[number]; name.Table != "" {
+			d.Spans = append(d.Spans, sinks.Span{Topic: st.Topic, Partition: st.Number, First: st.First, Last: st.Last})
+			d.Tables[name.Table] = append(d.Tables[name.Table], st.Topic)
+		}
+	}
+	if s.deletion, err = s.built.Repairable.Deleter().CountRows(ctx, d); err != nil {
+		return context.Cause(ctx) // the verdict stands, and the rewind counts again
+	}
+	return nil
+}
+
+func (s *offsetCheck) getsPosts() bool {
+	return slices.ContainsFunc(s.streams, func(st stream) bool { return !s.audit.File.ReadsFromKafka(st.Topic) })
+}
+
+// untraceable says why a rewind cannot tell the rows of its batches from older ones, or returns "".
+func (s *offsetCheck) untraceable() string {
+	for lane, view := range s.audit.views {
+		from := positions.Offsets{}
+		maps.Copy(from, s.refusals.lowest[uint32(lane)]) // a rewind's DELETE covers their offsets too
+		for _, st := range s.streams {
+			if int(st.batch.Lane) == lane {
+				from.Include(st.partition, st.First)
+			}
+		}
+		if why := positions.WhyReused(view, from); why != "" {
+			return why
+		}
+	}
+	for id := range s.batches {
+		b, _ := s.audit.views[id.Lane].Batch(id.Seq)
+		if slices.ContainsFunc(b.Letters, func(c record.LetterCount) bool { return c.Sink == s.Sink && c.DeadLetters > 0 }) {
+			return "a dead letter can share its offset with other rows"
+		}
+	}
+	return s.traits.Untraceable
+}
+
+// copySteps mends a table that a rewind would harm.
+func (s *offsetCheck) copySteps(why string) []string {
+	refusal := "A rewind could delete rows that do not come again: " + why + "."
+	if s.audit.File.LettersOnly(s.Sink) {
+		return []string{refusal, "Read the letters with `forebay wal cat --batch BATCH`, and correct their rows by hand."}
+	}
+	return []string{
+		refusal,
+		"Copy the configuration to replay.toml, and give the sink a new table there.",
+		s.replayCommand(s.bounds()),
+		"Take the rows that are absent or differ from the new table.",
+	}
+}
+
+func (s *sinkCheck) replayCommand(from, to string) string {
+	flags := []string{"-c replay.toml --sink", hint.Word(s.Sink), "--from", from, "--to", to}
+	if s.exempt.refused+s.exempt.unmappable > 0 || s.has(Refused) {
+		flags = append(flags, "--refused refused.jsonl") // or the replay stops at the first
+	}
+	return hint.Command("replay", nil, flags...)
+}
+
+func (s *sinkCheck) replaySteps(from, to string) []string {
+	// Without --refused, a mapping that refuses a delivered record stops the replay.
+	flags := []string{"-c replay.toml --sink", hint.Word(s.Sink), "--from", from, "--to", to, "--as-delivered"}
+	return []string{
+		"Copy the configuration to replay.toml, and give the sink an empty directory or prefix there.",
+		hint.Command("replay", nil, flags...),
+		"Use the new files in place of the old ones, for these batches only: " + s.damage.String() + ". " +
+			"Delete their old files in every folder, except those that the replay says to keep.",
+	}
+}

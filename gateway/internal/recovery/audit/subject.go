@@ -1,0 +1,141 @@
+package audit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/recovery/waltool"
+	"forebay/internal/readback"
+	"forebay/internal/record"
+	"forebay/sinks/mapping"
+)
+
+// subject is a sink under audit, whether it is compared with the log or with Kafka.
+type subject struct {
+	tally
+	audit  *audit
+	built  *sinkbuild.Sink
+	reader readback.Reader
+	traits readback.Traits
+	// pinned is nil unless the sink's columns come from mapping.schema.
+	pinned *mapping.Program
+	// undelivered has each lane's first batch that the destination may lack.
+	undelivered []uint64
+}
+
+func newSubject(a *audit, name string) subject {
+	s := subject{tally: tally{Check: &Check{Sink: name}}, audit: a}
+	for _, v := range a.views {
+		s.undelivered = append(s.undelivered, a.firstUndelivered(v, name))
+	}
+	return s
+}
+
+// openReader fails if the destination cannot be read back.
+func (s *subject) openReader(ctx context.Context) error {
+	settings := s.audit.File.Sinks[s.Sink]
+	build := func(c config.Sink) (*sinkbuild.Sink, error) {
+		s.pinned, _ = c.Fetched.(*mapping.Program)
+		return sinkbuild.New(s.Sink, c, io.Discard, slog.New(slog.DiscardHandler))
+	}
+	sink, err := build(settings)
+	if err == nil && sinkbuild.LacksColumns(settings) {
+		sink, err = (&sinkbuild.Completer{Settings: settings, Build: build}).Complete(ctx)
+	}
+	switch {
+	case err != nil:
+		return err
+	case sink.Auditable == nil:
+		return fmt.Errorf("a sink of the kind %s cannot be read back", settings.Kind())
+	case s.audit.File.WritesPerNode(s.Sink):
+		return errors.New("each node has a destination of its own, and the log does not say which has which batch")
+	}
+	if s.reader, err = sink.Auditable.ReadBack(ctx); err != nil {
+		return err
+	}
+	s.traits = s.reader.Traits()
+	s.built = sink
+	return nil
+}
+
+// unstoredFields is the reason in [readback.Traits.Unproved] for values that no column has.
+const unstoredFields = "fields that are not stored"
+
+// currentTraits returns what the reader has found so far, and adds the fields that the mapping
+// has withheld from it.
+func (s *subject) currentTraits() readback.Traits {
+	traits := s.reader.Traits()
+	if s.pinned == nil {
+		return traits
+	}
+	fields := s.pinned.UnpinnedFields()
+	if len(fields) == 0 {
+		return traits
+	}
+	slices.Sort(fields)
+	note := fmt.Sprintf("The version in mapping.schema lacks the fields %.64q. Those values are not stored, and were not compared.", fields)
+	traits.Notes = append(slices.Clip(traits.Notes), note)
+	traits.Unproved = append(slices.Clip(traits.Unproved), unstoredFields)
+	return traits
+}
+
+// failed ends the check after an error. It returns only an error that ends the whole audit.
+func (s *subject) failed(ctx context.Context, err error) error {
+	if err == nil || endsAudit(ctx, err) {
+		return err
+	}
+	s.giveUp("%s", record.Reveal(err.Error()))
+	return nil
+}
+
+// topicsInLog lists the topics that the sink gets, or got at the start of the log.
+func (s *subject) topicsInLog() (topics []string) {
+	gets := s.audit.File.SinkGets(s.Sink)
+	for _, v := range s.audit.views {
+		got, recorded := destinations.TopicsAt(v, s.Sink, v.FirstSeq())
+		for _, topic := range v.Topics() {
+			former := recorded && (got == nil || got(topic))
+			if (gets(topic) || former) && !slices.Contains(topics, topic) {
+				topics = append(topics, topic)
+			}
+		}
+	}
+	return topics
+}
+
+// checkTopics fails if rows do not tell the sink's topics apart. Topics without a record in the
+// audit count too, because their older rows are in the table.
+func (s *subject) checkTopics() error {
+	if s.traits.Confuses == nil {
+		return nil
+	}
+	topics := s.topicsInLog()
+	for n, topic := range topics {
+		if i := slices.IndexFunc(topics[:n], func(other string) bool { return s.traits.Confuses(topic, other) }); i >= 0 {
+			return errConfused(topics[i], topic)
+		}
+	}
+	return nil
+}
+
+func errConfused(a, b string) error {
+	return fmt.Errorf("its rows do not tell the topics %s and %s apart: add columns with the values topic and receiver to the mapping", a, b)
+}
+
+var errRewinding = errors.New("its rewind is not finished: `forebay status` shows how far it is")
+
+// rewinding tells whether batches have yet to come again. Their rows may be wrong or deleted.
+func (s *subject) rewinding() bool {
+	return slices.ContainsFunc(s.audit.views, func(v *waltool.View) bool {
+		state, _ := v.Sink(s.Sink)
+		r := destinations.RewindOf(v, s.Sink)
+		return r.Holds() || r.Repeats(state.Cursor)
+	})
+}

@@ -1,0 +1,93 @@
+package replay
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/delivery/positions"
+	"forebay/gateway/internal/recovery/waltool"
+	"forebay/internal/record"
+)
+
+// deliveries is what one lane's log says that a sink of the gateway was given.
+type deliveries struct {
+	view    *waltool.View
+	sink    string
+	adopted positions.Adopted
+	// today selects the topics of a batch for which the log has recorded none.
+	today func(topic string) bool
+}
+
+func deliveriesOf(j *job, v *waltool.View) (*deliveries, error) {
+	sink, known := v.Sink(j.Sink)
+	if !known {
+		return nil, fmt.Errorf("the log has no sink %s: with --as-delivered, keep the sink's name and change only its destination", j.Sink)
+	}
+	if sink.Detached {
+		return nil, fmt.Errorf("sink %s is detached, so the log does not know what it got: leave out --as-delivered, or fill it with `forebay sinks backfill`", j.Sink)
+	}
+	adopted, err := positions.AdoptedBy(v, j.Sink)
+	return &deliveries{view: v, sink: j.Sink, adopted: adopted, today: j.File.SinkGets(j.Sink)}, err
+}
+
+// fit makes a span consist of whole deliveries. Part of a run must never be written, because its
+// file could take the place of the whole one. leftOut is the last batch before the span that was
+// asked for and cannot be written again, or 0.
+func (d *deliveries) fit(s *Span) (leftOut uint64) {
+	sink, _ := d.view.Sink(d.sink)
+	s.end, s.unconfirmed = min(s.end, sink.Cursor), 0
+	if s.first >= s.end {
+		return 0
+	}
+	s.first, _ = d.view.RunOf(d.sink, s.first)
+	s.end = d.lastOf(s.end-1) + 1
+	for seq := s.first; seq < s.end; seq = d.view.After(seq) {
+		if !d.knows(seq) {
+			leftOut = d.lastOf(seq)
+		}
+	}
+	if leftOut > 0 {
+		s.first = d.view.After(leftOut)
+	}
+	return leftOut
+}
+
+// lastOf returns the last batch that the sink got together with seq.
+func (d *deliveries) lastOf(seq uint64) uint64 {
+	_, last := d.view.RunOf(d.sink, seq)
+	return last
+}
+
+// knows tells whether the log has a batch, its delivery and its refusals.
+func (d *deliveries) knows(seq uint64) bool {
+	_, known := d.view.RefusedIn(d.sink, seq)
+	return known && slices.ContainsFunc(d.view.Dones(seq), func(done record.Done) bool { return done.Sink == d.sink })
+}
+
+// read calls fn for the records and letters of a batch that the sink took.
+func (d *deliveries) read(ctx context.Context, reader *waltool.BatchReader, seq uint64, fn func(*record.Record) error) error {
+	gets, recorded := destinations.TopicsAt(d.view, d.sink, seq)
+	if !recorded {
+		gets = d.today
+	}
+	omits := d.adopted.Omits(seq)
+	refused, _ := d.view.RefusedIn(d.sink, seq)
+	unlessRefused := func(r *record.Record) error {
+		if refused != nil && refused(record.IDOf(r)) {
+			return nil
+		}
+		return fn(r)
+	}
+	err := reader.Read(ctx, seq, gets, func(r *record.Record) error {
+		if omits != nil && omits(r) {
+			return nil
+		}
+		return unlessRefused(r)
+	})
+	if err != nil {
+		return err
+	}
+	return reader.ReadLetters(ctx, seq, d.sink, unlessRefused)
+}

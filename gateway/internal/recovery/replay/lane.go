@@ -1,0 +1,236 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"forebay/gateway/internal/delivery/logpoint"
+	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/recovery/waltool"
+	"forebay/internal/base/hint"
+	"forebay/internal/base/retry"
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+// nodeName stands for the node in every run, so a replay can go on from another node's copy.
+const nodeName = "replay"
+
+// lane delivers one lane's span to one sink value.
+type lane struct {
+	source
+	job    *job
+	sink   *sinkbuild.Sink
+	reader *waltool.BatchReader
+
+	isOpen bool
+	// next is the cursor that the sink knows. The destination must have all batches below held.
+	next, held uint64
+	// settled is the last batch whose write may have begun.
+	settled uint64
+}
+
+func (l *lane) id(seq uint64) record.BatchID { return record.BatchID{Lane: l.span.Lane, Seq: seq} }
+
+func (l *lane) identity() sinks.Identity {
+	return sinks.Identity{
+		Gateway: l.view.Form.Gateway, LogID: l.job.id.logID, Sink: l.job.Sink, Node: nodeName, Lane: l.span.Lane, Term: l.job.id.term,
+	}
+}
+
+func (l *lane) open(ctx context.Context, claimed bool) error {
+	id := l.identity()
+	id.Next, id.Newest, id.Claimed, id.Held = l.id(l.next), l.id(l.view.LastSeq()), claimed, l.held
+	err := l.sink.Open(ctx, id)
+	if l.isOpen = err == nil; !l.isOpen {
+		_ = l.sink.Close() // the error of Open says more
+	}
+	return err
+}
+
+func (l *lane) close() error {
+	l.reader.Close()
+	if !l.isOpen {
+		return nil
+	}
+	return l.sink.Close()
+}
+
+// begin opens the sink where the destination stands. Open tells that by its errors.
+func (l *lane) begin(ctx context.Context) error {
+	l.next, l.held = l.span.first, 0
+	if l.span.moved {
+		l.held = l.next
+	}
+	for {
+		err := l.open(ctx, false)
+		ahead, isAhead := errors.AsType[*sinks.AheadError](err)
+		lacks, isBehind := errors.AsType[*sinks.LacksError](err)
+		switch {
+		case err == nil:
+			return l.job.target.explain(l.passDelivered(ctx))
+		case isAhead && ahead.Next.Seq > l.next:
+			l.next = ahead.Next.Seq
+		case !isBehind || l.held == 0:
+			return l.job.target.explain(err)
+		case lacks.From.Seq > 0:
+			since, _ := l.view.Reach()
+			return l.overtaken(&logpoint.ReleasedError{
+				Wanted: "batch " + lacks.From.String(), Oldest: l.id(l.span.first), Since: time.UnixMilli(since),
+			})
+		case l.span.released != nil:
+			return l.overtaken(l.span.released)
+		default: // no run has opened this lane, so none has delivered anything
+			l.held = 0
+		}
+	}
+}
+
+func (l *lane) overtaken(err error) error {
+	return sinks.Permanent(fmt.Errorf("the replay would have a hole: %w. Go on from an older copy with --data-dir, or %s",
+		err, l.job.target.elsewhere))
+}
+
+// run delivers the rest of the span. It holds one of turns during each batch.
+func (l *lane) run(ctx context.Context, turns chan struct{}, began time.Time) error {
+	v, j := l.view, l.job
+	j.add(Counts{Found: min(v.Kept(l.next-1)-v.Kept(l.span.first-1), l.span.Batches)})
+	for seq := v.After(l.next - 1); seq < l.span.end; seq = v.After(seq) {
+		var got Counts
+		turns <- struct{}{} // the holders end with ctx
+		last := l.gatherFrom(ctx, seq)
+		err := l.at(ctx, seq, func(ctx context.Context) (err error) {
+			got, err = l.deliverUpTo(ctx, seq, &last)
+			return err
+		})
+		<-turns
+		if err != nil {
+			return fmt.Errorf("batch %v: %w", l.id(seq), err)
+		}
+		seq, l.held = last, last+1
+		if records, rate := j.add(got), j.settings().MaxRate; rate > 0 && v.After(seq) < l.span.end {
+			due := began.Add(time.Duration(float64(records) / float64(rate) * float64(time.Second)))
+			if err := retry.Sleep(ctx, time.Until(due)); err != nil {
+				return err
+			}
+		}
+	}
+	return l.at(ctx, l.held, func(context.Context) error { return nil })
+}
+
+// at moves the sink's cursor up to seq, and calls then. After a failure it opens the sink anew.
+func (l *lane) at(ctx context.Context, seq uint64, then func(context.Context) error) error {
+	return l.job.retry(ctx, laterTries, func(ctx context.Context) (err error) {
+		moves := seq > l.next
+		l.next = max(l.next, seq)
+		if !l.isOpen {
+			err = l.open(ctx, l.held > 0)
+		} else if sink := l.sink.Advancer; sink != nil && moves {
+			err = sink.Advanced(ctx, l.id(seq), l.id(seq))
+		}
+		if err == nil {
+			err = then(ctx)
+		}
+		if err != nil && l.isOpen {
+			l.isOpen = false
+			_ = l.sink.Close() // err says more
+		}
+		return l.job.target.explain(err)
+	})
+}
+
+// deliver makes one attempt at consecutive batches, under the number of the last.
+func (l *lane) deliver(ctx context.Context, first, last uint64) (Counts, error) {
+	info, _ := l.view.Batch(last)
+	a := &attempt{lane: l, first: first, batch: info.ID, listed: map[record.RecordID]bool{}, got: Counts{Found: last - first + 1}}
+	for seq := first; seq <= last && l.job.refusals != nil; seq++ {
+		listed, err := l.job.refusals.of(l.id(seq))
+		if err != nil {
+			return a.got, sinks.Permanent(err)
+		}
+		maps.Copy(a.listed, listed)
+	}
+	err := l.sink.Deliver(ctx, record.Batch{
+		ID: info.ID, Gateway: l.view.Form.Gateway, LogID: l.job.id.logID, Term: l.job.id.term, CutAt: info.CutAt, Read: a.read,
+		Blocks: l.job.refusals == nil, Slot: func() record.Slot { return a.slot },
+	}, a.settle)
+	if a.failure != nil {
+		return a.got, sinks.Permanent(a.failure)
+	}
+	return a.got, err
+}
+
+// attempt is one call of Deliver. It serves the sink's reads and its settle.
+type attempt struct {
+	*lane
+	// The attempt has the batches from first up to batch.
+	first uint64
+	batch record.BatchID
+	// listed are the batch's records that the file of refusals had before the attempt.
+	listed map[record.RecordID]bool
+	got    Counts
+	slot   record.Slot // of the record that the sink is given
+	// failure is an error that is not the sink's, and that another attempt would meet again.
+	failure error
+}
+
+func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error {
+	// A destination without an owner gets everything again, perhaps through a corrected mapping.
+	leavesOut := len(a.listed) > 0 && a.job.target.claimant != nil
+	got := Counts{Written: a.batch.Seq - a.first + 1}
+	var ofSink error
+	each := func(r *record.Record) error {
+		a.slot.Index++
+		if leavesOut && a.listed[record.IDOf(r)] {
+			return nil
+		}
+		got.Records, got.Bytes = got.Records+1, got.Bytes+r.Size()
+		ofSink = fn(r)
+		return ofSink
+	}
+	var err error
+	for seq := a.first; seq <= a.batch.Seq && err == nil; seq++ {
+		info, _ := a.view.Batch(seq)
+		a.slot = record.Slot{Seq: seq, CutAt: info.CutAt, Index: -1}
+		err = a.records(ctx, a.reader, seq, each)
+	}
+	switch {
+	case err == nil:
+		a.got = got
+	case ofSink != nil || ctx.Err() != nil:
+	case errors.Is(err, record.ErrReleased):
+		a.failure = a.overtaken(err)
+	default:
+		a.failure = hint.Reword(err, hint.WithLane(err.Error(), a.batch.Lane))
+	}
+	return err
+}
+
+func (a *attempt) settle(ctx context.Context, refused []record.Refusal) error {
+	if len(refused) > 0 && a.job.refusals == nil {
+		r := refused[0]
+		a.failure = fmt.Errorf("the sink refuses %d of its records, first %s/%d offset %d: %s. The replay stops at this batch. "+
+			"To go on, correct the mapping or add --refused FILE", len(refused), r.Topic, r.Partition, r.Offset, r.Reason)
+		return a.failure
+	}
+	a.settled = a.batch.Seq
+	reasons := map[record.RecordID]string{}
+	for _, r := range refused {
+		if !a.listed[r.RecordID] {
+			reasons[r.RecordID] = r.Reason
+		}
+	}
+	if len(reasons) == 0 {
+		return nil
+	}
+	// The timeout must not cut the list short, because a failed append ends the run.
+	for seq := a.first; seq <= a.batch.Seq && a.failure == nil; seq++ {
+		a.failure = a.job.refusals.add(a.id(seq), reasons, func(fn func(*record.Record) error) error {
+			return a.records(context.WithoutCancel(ctx), a.reader, seq, fn)
+		})
+	}
+	return a.failure
+}

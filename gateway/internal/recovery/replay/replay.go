@@ -1,0 +1,281 @@
+// Package replay writes a range of the log into a new destination, for `forebay replay`.
+//
+// It reads the files of a running, stopped or copied data directory, and changes nothing there.
+// To the sink, a replay is a log of its own, and each run is a term. The destination's marks are
+// the cursor. DESIGN.md explains why a crash at any step is safe.
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/recovery/waltool"
+	"forebay/internal/base/dirs"
+	"forebay/internal/base/retry"
+	"forebay/internal/record"
+	"forebay/internal/storage/datadir"
+	"forebay/receiver"
+)
+
+// Config is the argument of Run.
+type Config struct {
+	// File has the sink of the name Sink. DataDir holds the log.
+	File          *config.File
+	Sink, DataDir string
+	Range         Range
+	// Refused is the path of the file for refused records. With "", a refusal ends the replay.
+	Refused string
+	// AsDelivered repeats the deliveries of the gateway's sink of that name: the same runs, with
+	// the records that it took.
+	AsDelivered bool
+	// DryRun only counts. It asks the destination for its owner, and writes nothing.
+	DryRun bool
+	// Now is the start of this run. A later run fences an earlier one.
+	Now time.Time
+	// Kafka returns the settings with which to ask a receiver's brokers about their topics.
+	Kafka func(config.Source) receiver.Config
+	// Stdout takes the records of a sink that prints them.
+	Stdout io.Writer
+	// Say gets lines for the operator, and Progress the counts after each batch. Several
+	// goroutines call them.
+	Say      func(line string)
+	Progress func(Counts)
+}
+
+// Counts says how far a run has come.
+type Counts struct {
+	// Batches is the size of the range. Written of them come from this run, and the destination
+	// had Found of them before.
+	Batches uint64 `json:"batches"`
+	Written uint64 `json:"writtenBatches"`
+	Found   uint64 `json:"foundBatches"`
+	// Records and Bytes are what the sink got in this run, before its mapping.
+	Records int64 `json:"records"`
+	Bytes   int64 `json:"bytes"`
+}
+
+// Result is the outcome of Run. `replay -o json` prints it.
+type Result struct {
+	Sink        string `json:"sink"`
+	Destination string `json:"destination"`
+	DryRun      bool   `json:"dryRun"`
+	// Continued says that an earlier run has begun this replay.
+	Continued bool   `json:"continued"`
+	Lanes     []Span `json:"lanes"`
+	Counts
+	// Refused counts the records in the file of refusals, from all runs.
+	Refused int64 `json:"refused"`
+	// Unconfirmed counts the records of all topics after the last batch that is surely committed.
+	// It is 0 if the range ends before them.
+	Unconfirmed int64 `json:"unconfirmed"`
+	// TakesEnd says that a further run with ToEnd would add them.
+	TakesEnd bool `json:"takesEnd"`
+}
+
+// maxDeliveries bounds the lanes that deliver at one time, and so the memory.
+const maxDeliveries = 4
+
+// job is what the lanes of one run share.
+type job struct {
+	Config
+	views    []*waltool.View
+	sources  []source // by lane
+	running  bool
+	want     func(topic string) bool
+	target   *target
+	id       identity
+	refusals *refusalFile // nil without Config.Refused
+
+	mu     sync.Mutex
+	counts Counts
+}
+
+// Run replays a range, or continues to. After any error it may be called again.
+func Run(ctx context.Context, cfg Config) (*Result, error) {
+	j := &job{Config: cfg, running: datadir.Holder(cfg.DataDir) != ""}
+	var err error
+	if j.views, err = waltool.OpenViews(cfg.DataDir); err != nil {
+		return nil, err
+	}
+	j.want = record.SelectTopics(j.settings().Selectors())
+	if err := j.check(); err != nil {
+		return nil, err
+	}
+	if j.target, err = newTarget(ctx, j); err != nil {
+		return nil, err
+	}
+	if j.id, err = identify(ctx, j); err != nil {
+		return nil, err
+	}
+	res := &Result{Sink: j.Sink, Destination: j.target.place, DryRun: j.DryRun, Continued: j.id.continued}
+	res.TakesEnd = !j.running && !j.id.logChanged
+	for _, v := range j.views {
+		s, err := newSource(j, v)
+		if err != nil {
+			return nil, err
+		}
+		j.sources = append(j.sources, s)
+		res.Lanes = append(res.Lanes, s.span)
+		res.Unconfirmed += s.span.unconfirmed
+		j.counts.Batches += s.span.Batches
+	}
+	if !j.AsDelivered && slices.ContainsFunc(j.sources, func(s source) bool { return s.hasRunsOf(j.Sink) }) {
+		j.Say(fmt.Sprintf("sink %s of the gateway has gathered these batches its own way: to replace its files, replay with --as-delivered", j.Sink))
+	}
+	switch {
+	case j.DryRun:
+		err = j.count(ctx)
+	case j.counts.Batches > 0 || j.id.continued:
+		err = j.write(ctx, res.Lanes)
+	}
+	res.Counts = j.counts
+	if j.refusals != nil {
+		res.Refused = j.refusals.lines
+	}
+	return res, err
+}
+
+func (j *job) settings() config.Sink { return j.File.Sinks[j.Sink] }
+
+// check refuses what can be seen to be wrong without the destination.
+func (j *job) check() error {
+	for _, path := range []string{j.settings().Place().Path, j.Refused} {
+		if path != "" && dirs.Contains(j.DataDir, path) {
+			return fmt.Errorf("%s lies in the data directory, which a replay does not change: name a place outside", path)
+		}
+	}
+	var topics []string
+	for _, v := range j.views {
+		topics = append(topics, v.Topics()...)
+	}
+	switch {
+	case j.running && j.Range.To == ToEnd:
+		return fmt.Errorf("a node runs on %s, so its log has no end: leave --to out, or stop the node", j.DataDir)
+	case j.AsDelivered: // the log says what the sink gets
+	case j.File.LettersOnly(j.Sink):
+		return fmt.Errorf("sink %s gets only dead letters, and a replay has none: list its topics, name another sink, or add --as-delivered", j.Sink)
+	case j.want != nil && !slices.ContainsFunc(topics, j.want):
+		return fmt.Errorf("the log has nothing of %q: correct the topics or receivers of sink %s", j.settings().Selectors(), j.Sink)
+	}
+	return nil
+}
+
+// count adds up the sink's records in the range. It reads them only if some may be left out.
+func (j *job) count(ctx context.Context) error {
+	for k, s := range j.sources {
+		v := s.view
+		reader := v.NewBatchReader()
+		var err error
+		for seq := s.span.first; seq < s.span.end && err == nil; seq = v.After(seq) {
+			info, _ := v.Batch(seq)
+			got := Counts{Written: 1, Records: info.Records, Bytes: info.Bytes}
+			if j.want != nil || j.AsDelivered {
+				got.Records, got.Bytes = 0, 0
+				err = s.records(ctx, reader, seq, func(r *record.Record) error {
+					got.Records, got.Bytes = got.Records+1, got.Bytes+r.Size()
+					return nil
+				})
+			}
+			j.add(got)
+		}
+		reader.Close()
+		if err != nil {
+			return fmt.Errorf("lane %d: %w", k, err)
+		}
+	}
+	return nil
+}
+
+// write opens all lanes in order before it delivers. So lane 0 decides who owns the destination,
+// and each lane's start is stored before the first record.
+func (j *job) write(ctx context.Context, spans []Span) (err error) {
+	if j.Refused != "" {
+		if j.refusals, err = openRefusals(j.Refused, j.id.logID); err != nil {
+			return err
+		}
+		defer j.refusals.close()
+	}
+	if err := j.id.note.write(j.DataDir, spans); err != nil {
+		return err
+	}
+	var lanes []*lane
+	defer func() {
+		for _, l := range lanes {
+			err = errors.Join(err, l.close())
+		}
+	}()
+	for k, v := range j.views {
+		sink, err := j.target.build(j.target.settings)
+		if err != nil {
+			return err
+		}
+		lanes = append(lanes, &lane{source: j.sources[k], job: j, sink: sink, reader: v.NewBatchReader()})
+		if err := j.retry(ctx, firstTries, lanes[k].begin); err != nil {
+			return err
+		}
+	}
+	j.target.showWarnings()
+
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	turns, began := make(chan struct{}, maxDeliveries), time.Now()
+	var working sync.WaitGroup
+	for _, l := range lanes {
+		working.Go(func() {
+			if err := l.run(ctx, turns, began); err != nil {
+				fail(err)
+			}
+		})
+	}
+	working.Wait()
+	if err := context.Cause(ctx); err != nil {
+		return err
+	}
+	return j.id.note.remove()
+}
+
+// add counts batches, and returns the records of this run so far.
+func (j *job) add(more Counts) int64 {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	c := &j.counts
+	c.Written, c.Found = c.Written+more.Written, c.Found+more.Found
+	c.Records, c.Bytes = c.Records+more.Records, c.Bytes+more.Bytes
+	j.Progress(*c)
+	return c.Records
+}
+
+// The bounds on attempts in a row. Somebody waits for the command, and can type it again. A
+// failure at the start is more likely a wrong setting than an outage.
+const (
+	firstTries = 3
+	laterTries = 10
+)
+
+// retry calls try with the sink's timeout and backoff, until it succeeds or fails for good.
+func (j *job) retry(ctx context.Context, tries int, try func(context.Context) error) error {
+	c := j.settings()
+	waits := retry.Schedule{Initial: time.Duration(c.Backoff.Initial), Max: time.Duration(c.Backoff.Max), Jitter: 0.2}
+	late := fmt.Errorf("sinks.%s.timeout has passed: %w", j.Sink, context.DeadlineExceeded)
+	for n := 1; ; n++ {
+		limited, cancel := context.WithTimeoutCause(ctx, time.Duration(c.Timeout), late)
+		err := try(limited)
+		cancel()
+		if err == nil || record.IsPermanent(err) || ctx.Err() != nil {
+			return err
+		}
+		if n == tries {
+			return fmt.Errorf("giving up after %d attempts: %w. The same command goes on from here", n, err)
+		}
+		j.Say(fmt.Sprintf("attempt %d of %d failed: %v", n, tries, err))
+		if err := retry.Sleep(ctx, waits.Delay(n)); err != nil {
+			return err
+		}
+	}
+}

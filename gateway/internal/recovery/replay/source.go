@@ -1,0 +1,55 @@
+package replay
+
+import (
+	"context"
+	"fmt"
+
+	"forebay/gateway/internal/recovery/waltool"
+	"forebay/internal/record"
+)
+
+// source chooses the batches and records of one lane.
+type source struct {
+	view *waltool.View
+	span Span
+	want func(topic string) bool
+	// delivered is nil without Config.AsDelivered.
+	delivered *deliveries
+}
+
+func newSource(j *job, v *waltool.View) (s source, err error) {
+	s = source{view: v, want: j.want}
+	if s.span, err = j.Range.spanOf(v, &j.id); err != nil {
+		return s, err
+	}
+	if j.AsDelivered {
+		if s.delivered, err = deliveriesOf(j, v); err != nil {
+			return s, err
+		}
+		if last := s.delivered.fit(&s.span); last > 0 {
+			s.span.moved = j.id.continued
+			j.Say(fmt.Sprintf("the batches up to %d-%d are left out, because the log does not have all that sink %s got with them: keep their old files",
+				v.Form.Lane, last, j.Sink))
+		}
+	}
+	s.span.describe(v)
+	return s, nil
+}
+
+// records calls fn for those of a batch.
+func (s *source) records(ctx context.Context, reader *waltool.BatchReader, seq uint64, fn func(*record.Record) error) error {
+	if s.delivered != nil {
+		return s.delivered.read(ctx, reader, seq, fn)
+	}
+	return reader.Read(ctx, seq, s.want, fn)
+}
+
+// hasRunsOf tells whether a sink of the gateway has gathered some of the batches.
+func (s *source) hasRunsOf(sink string) bool {
+	for seq := s.span.first; seq < s.span.end; seq = s.view.After(seq) {
+		if first, last := s.view.RunOf(sink, seq); first < last {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,192 @@
+package rewind
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/internal/api"
+	"forebay/internal/readback"
+	"forebay/sinks"
+)
+
+// trialWait bounds the reading of the log for a command that shows no progress.
+const trialWait = 30 * time.Second
+
+// adviser serves a rewind whose rows the operator deletes.
+type adviser struct {
+	command command
+	// local is nil if failure is not.
+	local    *Local
+	failure  error
+	warnings []string
+}
+
+func (s Sink) newAdviser(ctx context.Context, order api.RewindOrder) *adviser {
+	a := &adviser{command: command{RewindOrder: order, sink: s.Name}}
+	a.local, a.failure = s.Local(ctx)
+	return a
+}
+
+func (a *adviser) warn(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); text != "" {
+		a.warnings = append(a.warnings, text)
+	}
+}
+
+// judgeKeys finds nothing unless the sink is an upsert, and nothing after an error.
+func (a *adviser) judgeKeys(ctx context.Context, lanes []Answer) (keyVerdict, error) {
+	v := keyVerdict{command: a.command, lanes: lanes}
+	if a.local == nil || a.local.mode() != readback.Replaces {
+		return v, a.failure
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, trialWait, fmt.Errorf("it takes more than %v", trialWait))
+	defer cancel()
+	found, err := a.local.try(ctx, lanes, true, func() {})
+	if err != nil {
+		return v, err
+	}
+	return a.local.judgeKeys(ctx, a.command, lanes, found), nil
+}
+
+func (a *adviser) unchecked(err error) string {
+	if a.local == nil {
+		return fmt.Sprintf("The keys and versions were not checked (%s). Repeat the command.", api.OneLine(err))
+	}
+	return fmt.Sprintf("The keys and versions were not checked (%s). %s checks them.", api.OneLine(err), a.command.applied())
+}
+
+// checkKeys refuses what no edit and no deletion can mend before the resume.
+func (a *adviser) checkKeys(ctx context.Context, lanes []Answer) error {
+	v, err := a.judgeKeys(ctx, lanes)
+	if err != nil && a.command.backfills() && !a.command.AcceptMissing {
+		return errUnchanged(a.unchecked(err) + " --accept-missing takes the risk.")
+	}
+	if err != nil && a.local != nil { // advise reports the other case
+		a.warn("%s", a.unchecked(err))
+	}
+	if why := v.parked(); why != "" {
+		return errUnchanged(why)
+	}
+	if why := v.split(); why != "" && !a.command.AcceptMissing {
+		return errUnchanged(why)
+	}
+	a.warn("%s", v.outdated())
+	a.warnings = append(a.warnings, v.warnings()...)
+	return nil
+}
+
+// checkResume refuses the resume of an upsert that would leave rows wrong. It only warns if it
+// cannot tell, because version 0.4 resumed tables of any size.
+func (a *adviser) checkResume(ctx context.Context, lanes []Answer) error {
+	v, err := a.judgeKeys(ctx, lanes)
+	if err != nil {
+		a.warn("The keys and versions were not checked (%s). When the sink has caught up, run `forebay audit --sink %s`.", api.OneLine(err), a.command.sink)
+	}
+	if why := v.outdated(); why != "" {
+		return conflict("sink %s stays paused: %s To go on all the same: `forebay sinks resume %[1]s --accept-missing`", a.command.sink, why)
+	}
+	return nil
+}
+
+func errUnchanged(why string) error { return conflict("nothing was changed. %s", why) }
+
+// advise adds how to avoid repeats.
+func (a *adviser) advise(ctx context.Context, lanes []Answer, r *api.SinkRewound) {
+	ctx, cancel := context.WithTimeout(ctx, findWait)
+	defer cancel()
+	switch {
+	case a.local == nil:
+		a.warn("The rows to delete are not known (%s). Repeat the command to see them.", api.OneLine(a.failure))
+	case a.local.Built.RepeatFinder == nil:
+		a.warn("The destination keeps what it has got, so its readers see these records twice.")
+		if again := redelivery(lanes); again.Unsure != "" && !again.Whole {
+			a.warn("Delete nothing by these offsets alone. They may name earlier records too, because %s.", again.Unsure)
+		}
+		r.Next += " --accept-repeats"
+	case a.local.Built.Repairable == nil || a.local.mode() == readback.Replaces:
+		a.adviseByKind(ctx, lanes, r)
+	default:
+		a.adviseByLedger(ctx, lanes, r)
+	}
+	r.Warnings = append(r.Warnings, a.warnings...)
+}
+
+func (a *adviser) adviseByLedger(ctx context.Context, lanes []Answer, r *api.SinkRewound) {
+	d, err := a.local.countDeletion(ctx, lanes, nil)
+	unlisted := errors.Is(err, sinks.ErrTablesUnknown)
+	if unlisted {
+		r.Next += " --accept-repeats"
+	}
+	if unlisted || err == nil && d.fromKafka && d.Matches > d.written { // a record may give several rows
+		var found *forecast
+		if found, err = a.local.try(ctx, lanes, false, func() {}); err == nil {
+			d, err = a.local.countDeletion(ctx, lanes, found)
+		}
+	}
+	switch {
+	case errors.Is(err, sinks.ErrAbsent), err == nil && len(d.Statements) == 0:
+		a.warn("No table has rows of these batches, so there is nothing to delete.")
+	case err != nil:
+		a.offer(a.removal(ctx, lanes), uncounted(err), r)
+	case d.tooShort():
+		a.warn("No statement deletes just the rows that come again, because %s. Rewind further: %s.", d.Empties, a.command.to("oldest"))
+	default:
+		r.Matches = &d.Matches
+		removal := sinks.Removal{Statements: d.Statements}
+		if d.Empties != "" {
+			removal.Note = "The statement empties the table, because " + d.Empties + "."
+		}
+		if d.Linked {
+			a.warn(noteLinked)
+		}
+		a.offer(removal, d.danger(), r)
+	}
+}
+
+func uncounted(err error) string {
+	return "The rows that the DELETE matches could not be counted: " + api.OneLine(err) + "."
+}
+
+// removal asks the kind for its advice.
+func (a *adviser) removal(ctx context.Context, lanes []Answer) sinks.Removal {
+	again := redelivery(lanes)
+	if again.Complete && a.local.Built.Auditable != nil {
+		again.Unsure = "" // the caller weighs that
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), destinations.OpenTimeout)
+	defer cancel()
+	return a.local.Built.RepeatFinder.Removal(ctx, again)
+}
+
+func (a *adviser) adviseByKind(ctx context.Context, lanes []Answer, r *api.SinkRewound) {
+	removal := a.removal(ctx, lanes)
+	if removal.Unchecked {
+		r.Next += " --accept-repeats"
+	}
+	if len(removal.Statements) == 0 || a.local.Built.Auditable == nil {
+		a.offer(removal, "", r)
+		return
+	}
+	d, err := a.local.countByReading(ctx, lanes)
+	if err != nil {
+		a.offer(removal, uncounted(err), r)
+		return
+	}
+	r.Matches = &d.Matches
+	a.offer(removal, d.danger(), r)
+}
+
+// offer gives the statements, unless they have a danger that the operator has not accepted.
+func (a *adviser) offer(removal sinks.Removal, danger string, r *api.SinkRewound) {
+	if danger != "" && !a.command.AcceptMissing {
+		a.warn("%s So no statement is given. Delete only what comes again, or undo the rewind. To give the other rows up: %s.",
+			danger, a.command.acceptingMissing())
+		return
+	}
+	a.warn("%s", danger)
+	a.warn("%s", removal.Note)
+	r.Statements = append(r.Statements, removal.Statements...)
+}

@@ -1,0 +1,130 @@
+package rewind
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"forebay/gateway/internal/delivery/positions"
+	"forebay/internal/readback"
+	"forebay/sinks"
+)
+
+// deletion is the counted DELETE of an SQL sink.
+type deletion struct {
+	sinks.Deletion
+	sinks.RowCount
+	// written counts the rows that the range has written, and newer those of later batches.
+	written, newer int64
+	oldest, posted bool
+	// fromKafka says that no ledger knows the rows, so that written is an estimate.
+	fromKafka bool
+	// thinned is KafkaRange.Thinned.
+	thinned string
+}
+
+func newDeletion(lanes []Answer) *deletion {
+	d := &deletion{Deletion: sinks.Deletion{Redelivery: redelivery(lanes)}, oldest: fromOldest(lanes)}
+	for _, l := range lanes {
+		if l.Kafka != nil {
+			d.fromKafka = true
+			d.thinned = cmp.Or(d.thinned, l.Kafka.Thinned)
+		}
+	}
+	return d
+}
+
+// countDeletion counts the table before the ledger, so that a running sink adds no unexplained rows.
+// found may be nil.
+func (l *Local) countDeletion(ctx context.Context, lanes []Answer, found *forecast) (_ *deletion, err error) {
+	form, _ := l.Lanes[0].Identity()
+	d := newDeletion(lanes)
+	d.LogID = form.LogID.String()
+	d.posted = slices.ContainsFunc(d.Spans, func(s sinks.Span) bool { return !l.Config.ReadsFromKafka(s.Topic) })
+	if found != nil {
+		d.Tables = found.tables
+	}
+	var inLedger, later []sinks.BatchRange
+	for k, lane := range lanes {
+		all := sinks.BatchRange{Lane: uint32(k), From: lane.From, Until: lane.until()}
+		d.Batches = append(d.Batches, all)
+		later = append(later, sinks.BatchRange{Lane: all.Lane, From: all.Until, Until: math.MaxInt64})
+		if d.fromKafka || lane.Applied == 0 || lane.From < lane.Planned.Uncounted {
+			d.written += lane.Records - lane.Refused
+			continue
+		}
+		d.written += lane.Planned.Rows
+		inLedger = append(inLedger, sinks.BatchRange{Lane: all.Lane, From: all.From, Until: cmp.Or(lane.Planned.RowsFrom, all.Until)})
+	}
+	if d.fromKafka && found != nil {
+		d.written = found.rows + found.rowless
+	}
+	deleter := l.Built.Repairable.Deleter()
+	if d.RowCount, err = deleter.CountRows(ctx, d.Deletion); err != nil {
+		return nil, err
+	}
+	if d.fromKafka && d.Empties == "" && positions.Adoption(l.Lanes[0]) > 0 {
+		d.Inherited = false // the earlier log read the same records, or else Unsure says so
+	}
+	rows, err := deleter.WrittenRows(ctx, d.LogID, inLedger)
+	d.written += rows
+	if err == nil && d.Empties != "" {
+		d.newer, err = deleter.WrittenRows(ctx, d.LogID, later)
+	}
+	return d, err
+}
+
+// tooShort tells whether the table would be emptied although the source has more for it.
+func (d *deletion) tooShort() bool {
+	return d.Empties != "" && !d.oldest && (!d.fromKafka || d.Matches > 0)
+}
+
+// danger says why the deletion may take rows that do not come again, or returns "".
+func (d *deletion) danger() string {
+	var why string
+	switch bare := d.Empties != ""; {
+	case d.Matches == 0:
+		return ""
+	case d.Inherited && (bare || d.posted || d.Matches != d.written):
+		why = "the table has earlier rows, from another log or another writer"
+	case d.thinned != "":
+		why = d.thinned + ", so Kafka may lack the records of some rows"
+	case bare && !d.Whole && d.fromKafka:
+		why = "it empties the table, because " + d.Empties + ", and Kafka lacks some of the sink's records"
+	case bare && !d.Whole:
+		why = "it empties the table, because " + d.Empties + ", and the log lacks the older records"
+	case d.Unsure != "" && !d.Whole:
+		why = "its offsets may name earlier rows too, because " + d.Unsure
+	case d.Matches > d.written+d.newer:
+		why = "the others are earlier rows with the same offsets, repeats, or rows of another writer"
+	default:
+		return ""
+	}
+	return fmt.Sprintf("The DELETE matches %d rows, and %s: %s.", d.Matches, d.explained(), why)
+}
+
+// explained says in a clause how many rows are those of the range.
+func (d *deletion) explained() string {
+	if d.fromKafka {
+		return fmt.Sprintf("the records in Kafka account for %d", d.written)
+	}
+	return fmt.Sprintf("the batches that come again have written %d", d.written)
+}
+
+// shortfall says why fewer rows would come back through the file's mapping, or returns "".
+func (d *deletion) shortfall(mode readback.Mode, found *forecast) string {
+	keyless := found.keys.Unexplained
+	keyless.Add(found.keys.Stale.Count, found.keys.Stale.Example)
+	switch {
+	case d.Matches == 0:
+	case mode == readback.Appends && min(d.Matches, d.written) > found.rows+found.refused.Count:
+		return fmt.Sprintf("The DELETE matches %d rows, and the file's mapping gives only %d for them: it filters more out.", d.Matches, found.rows)
+	case mode == readback.Combines && keyless.Count > 0:
+		return fmt.Sprintf("The DELETE matches %d rows, and the file's mapping gives no record the key of %d, such as %s.", d.Matches, keyless.Count, keyless.Example)
+	}
+	return ""
+}
+
+const noteLinked = "The table has triggers, or other tables refer to it. So the DELETE may change rows that do not come again."

@@ -1,0 +1,183 @@
+package rewind
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/internal/api"
+)
+
+// Cluster is what a repair does to its sink on all nodes. Each method can be repeated.
+type Cluster interface {
+	// CheckFiles fails unless each reachable node has a valid mapping with this checksum in its file.
+	CheckFiles(ctx context.Context, checksum uint32) error
+	// Remap pauses the sink, and has the nodes take those mappings.
+	Remap(ctx context.Context) error
+	// Resume is `forebay sinks resume`.
+	Resume(ctx context.Context, accepts api.SinkResumption) error
+}
+
+// repair is one run of `forebay sinks rewind --apply`, or of `forebay sinks backfill --apply`.
+type repair struct {
+	Sink
+	cluster  Cluster
+	local    *Local
+	command  command
+	progress *progress
+	// digest is destinations.Options.Repair.
+	digest string
+}
+
+// Repair rewinds a sink, deletes the rows that come again, resumes it, and waits until they are
+// back. All checks come before the first change.
+func (s Sink) Repair(ctx context.Context, cluster Cluster, order api.RewindOrder, report func(string)) (none api.SinkRepaired, err error) {
+	r := &repair{Sink: s, cluster: cluster, command: command{RewindOrder: order, sink: s.Name, apply: true}, progress: &progress{report: report}}
+	lanes, err := s.all(ctx, Request{Verb: look})
+	if err != nil && r.command.backfills() {
+		_, _, better := s.look(ctx, r.command) // its advice fits a backfill
+		err = cmp.Or(better, err)
+	}
+	if err != nil {
+		return none, err
+	}
+	if err := r.readFiles(ctx); err != nil {
+		return none, err
+	}
+	if !order.DryRun && r.wasResumed(lanes) {
+		r.progress.say("an earlier run of this command has deleted the rows")
+		r.progress.say("this run goes on from there. If the table was emptied since, start over: `%s`", order.Command(s.Name))
+		if err := cluster.Resume(ctx, api.SinkResumption{}); err != nil {
+			return none, err
+		}
+		return r.finish(ctx, lanes, api.SinkRepaired{SinkRewound: s.report(lanes, false)})
+	}
+	return r.run(ctx)
+}
+
+func (r *repair) readFiles(ctx context.Context) (err error) {
+	r.local, err = r.Local(ctx)
+	switch {
+	case err != nil:
+		return err
+	case r.local.Built.Repairable == nil:
+		return conflict("--apply repairs only SQL tables and Iceberg upserts. For sink %s, follow the steps that `%s` prints", r.Name, r.command.Command(r.Name))
+	case r.local.Rejected != nil:
+		return errUnchanged("The mapping in the file cannot be used: " + api.OneLine(r.local.Rejected))
+	}
+	checksum := destinations.MappingChecksum(r.local.Settings)
+	if err := r.cluster.CheckFiles(ctx, checksum); err != nil {
+		return errUnchanged(err.Error())
+	}
+	r.digest = fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, r.command, checksum)))
+	return nil
+}
+
+// hasReleased tells whether the last rewind is of the same command, and has come to its resume.
+func (r *repair) hasReleased(lanes []Answer) bool {
+	return sameRewind(lanes) && lanes[0].Rewind.Repair == r.digest && !holds(lanes[0])
+}
+
+// wasResumed tells whether the same command was interrupted after its deletion.
+func (r *repair) wasResumed(lanes []Answer) bool {
+	if !r.hasReleased(lanes) {
+		return false
+	}
+	return slices.ContainsFunc(lanes, func(l Answer) bool {
+		return l.Rewind.Phase != destinations.Running || l.Rewind.Repeats(l.Cursor) || l.Backfilling
+	})
+}
+
+func (r *repair) run(ctx context.Context) (none api.SinkRepaired, err error) {
+	q, lanes, err := r.look(ctx, r.command)
+	if err != nil {
+		return none, err
+	}
+	if err := r.checkEarlierRun(ctx, lanes); err != nil {
+		return none, err
+	}
+	v := &vetting{repair: r, lanes: lanes}
+	if err := v.run(ctx); err != nil {
+		return none, errUnchanged(err.Error())
+	}
+	if r.command.DryRun {
+		return v.result(), nil
+	}
+	r.progress.say("rewinding sink %s", r.Name)
+	if err := r.cluster.Remap(ctx); err != nil {
+		return none, fmt.Errorf("%w. Sink %s may be paused: repeat the command", err, r.Name)
+	}
+	q.Repair = r.digest
+	q.Foreseen = v.found.firstRefused.Count
+	if lanes, err = r.back(ctx, q); err != nil {
+		return none, err
+	}
+	v.warnings = append(v.warnings, r.commit(ctx)...)
+	if err := r.deleteRows(ctx, v, lanes); err != nil {
+		return none, fmt.Errorf("%w\nSink %s is paused and rewound. Repeat the command, or take the rewind back: `forebay sinks rewind %[2]s --undo`", err, r.Name)
+	}
+	if err := r.cluster.Resume(ctx, api.SinkResumption{AcceptRepeats: true, AcceptMissing: r.command.AcceptMissing}); err != nil {
+		return none, fmt.Errorf("%w. Repeat the command to finish the repair", err)
+	}
+	return r.finish(ctx, lanes, v.result())
+}
+
+// checkEarlierRun reports the refusals of the same command, whose end the operator may have missed.
+// Another run would leave those records out, and succeed.
+func (r *repair) checkEarlierRun(ctx context.Context, lanes []Answer) error {
+	leavesOut := !r.command.WithRefused && slices.ContainsFunc(lanes, func(l Answer) bool { return l.Retriable > 0 })
+	if !leavesOut || !r.hasReleased(lanes) {
+		return nil
+	}
+	watched, err := r.all(ctx, Request{Verb: watch})
+	if err != nil {
+		return err
+	}
+	return r.checkAllTaken(watched)
+}
+
+func (r *repair) deleteRows(ctx context.Context, v *vetting, lanes []Answer) error {
+	if err := v.extend(ctx, lanes); err != nil || v.deletion == nil || v.deletion.Matches == 0 {
+		return err
+	}
+	r.progress.say("deleting %d rows", v.deletion.Matches)
+	return r.local.Built.Repairable.Deleter().DeleteRows(ctx, v.deletion.Deletion, v.deletion.Matches)
+}
+
+// finish waits for the sink, and counts what stays out.
+func (r *repair) finish(ctx context.Context, before []Answer, result api.SinkRepaired) (api.SinkRepaired, error) {
+	after, err := r.follow(ctx, before[0].Rewind.ID)
+	if err != nil {
+		return result, err
+	}
+	result.Next = "forebay audit --sink " + r.Name + " --strict"
+	result.Warnings = append([]string{}, result.Warnings...)
+	result.Refused = 0
+	for _, l := range after {
+		result.Refused += l.Refused
+	}
+	if r.command.backfills() { // it stops at each refusal that nobody has accepted
+		result.From = cmp.Or(result.From, r.command.From)
+		result.Next = "forebay audit --sink " + r.Name + " --from-kafka"
+		return result, nil
+	}
+	return result, r.checkAllTaken(after)
+}
+
+// checkAllTaken fails if the rewind has led to refusals that its trial did not foresee.
+func (r *repair) checkAllTaken(watched []Answer) error {
+	added := -watched[0].Rewind.Foreseen
+	for _, l := range watched {
+		added += l.Refused - l.Rewind.Refused
+	}
+	if r.command.AcceptRefusals || added <= 0 {
+		return nil
+	}
+	again := r.command
+	again.WithRefused = true
+	return conflict("the database has refused %d records that it took before, so their rows are missing or outdated. "+
+		"`forebay parked list` or their dead letters say why. Correct the mapping or the table, and then: %s", added, again)
+}

@@ -1,0 +1,280 @@
+// Package rewind has a sink get records again, in all lanes: from the log, or as a backfill from Kafka.
+//
+// [Sink] runs on the node that an operator asks, and [Leader] on each lane's leader. Neither keeps
+// state, and every command can be repeated after an error. DESIGN.md has the checks of a repair,
+// and delivery/destinations/DESIGN.md the stored value and its crash points.
+package rewind
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/delivery/logpoint"
+	"forebay/internal/api"
+	"forebay/sinks"
+)
+
+// Sink is one sink in all lanes.
+type Sink struct {
+	Name  string
+	Lanes int
+	// Ask has a lane's leader run [Leader.Serve]. It may send a request twice.
+	Ask func(ctx context.Context, lane uint32, q Request) (Answer, error)
+	// Local returns what this node has of the sink. It reads the configuration file.
+	Local func(context.Context) (*Local, error)
+}
+
+func conflict(format string, args ...any) error {
+	return forward.Refuse(api.ErrConflict, format, args...)
+}
+
+// all asks the lanes in their order, and stops at the first error. So a resume, which also begins
+// with lane 0, always meets an interrupted rewind.
+func (s Sink) all(ctx context.Context, q Request) (lanes []Answer, err error) {
+	q.Sink = s.Name
+	for lane := range uint32(s.Lanes) {
+		a, err := s.Ask(ctx, lane, q)
+		if err != nil {
+			return nil, err
+		}
+		lanes = append(lanes, a)
+	}
+	return lanes, nil
+}
+
+// Rewind carries out an order. It changes nothing unless all lanes can follow.
+func (s Sink) Rewind(ctx context.Context, order api.RewindOrder) (none api.SinkRewound, err error) {
+	q, lanes, err := s.look(ctx, command{RewindOrder: order, sink: s.Name})
+	if err != nil {
+		return none, err
+	}
+	if order.Undo {
+		return s.undo(ctx, lanes, order.DryRun)
+	}
+	a := s.newAdviser(ctx, order)
+	if err := a.checkKeys(ctx, lanes); err != nil {
+		return none, err
+	}
+	var uncommitted []string
+	if !order.DryRun {
+		if lanes, err = s.back(ctx, q); err != nil {
+			return none, err
+		}
+		uncommitted = s.commit(ctx)
+	}
+	r := s.report(lanes, order.DryRun)
+	r.Warnings = append(warningsOf(lanes), uncommitted...)
+	a.advise(ctx, lanes, &r)
+	return r, nil
+}
+
+// requestFor fixes the time that a duration means.
+func requestFor(order api.RewindOrder) (q Request, err error) {
+	q = Request{Verb: look, Options: destinations.Options{WithRefused: order.WithRefused, AcceptRefusals: order.AcceptRefusals}}
+	switch {
+	case order.From != "":
+		q.AcceptMissing = order.AcceptMissing
+		q.From = new(time.Time)
+		*q.From, err = config.ParseBackfill(order.From, time.Now())
+	case !order.Undo:
+		q.To = new(logpoint.Point)
+		*q.To, err = logpoint.Parse(order.To, time.Now())
+	}
+	return q, err
+}
+
+// look surveys the lanes, and refuses an order that they cannot follow.
+func (s Sink) look(ctx context.Context, order command) (q Request, lanes []Answer, err error) {
+	if q, err = requestFor(order.RewindOrder); err != nil {
+		return q, nil, forward.Refuse(api.ErrInvalid, "%w", err)
+	}
+	lanes, err = s.all(ctx, q)
+	switch {
+	case err != nil:
+	case partlyResumed(lanes):
+		err = conflict("the last resume of sink %s has not reached all lanes: first `forebay sinks resume %[1]s`", s.Name)
+	case order.Undo:
+	case slices.ContainsFunc(lanes, undoing):
+		err = s.errUndoing()
+	case order.backfills():
+		err = checkBackfill(order, lanes)
+	case !slices.ContainsFunc(lanes, func(l Answer) bool { return l.From < l.Cursor || l.HalfSent || holds(l) }):
+		err = conflict("%s", sentences(
+			fmt.Sprintf("there is nothing to rewind: from %s on, the log has no batch that sink %s has got.", order.To, s.Name),
+			sentences(warningsOf(lanes)...)))
+	}
+	return q, lanes, err
+}
+
+func checkBackfill(c command, lanes []Answer) error {
+	if why := lossesOf(lanes).describe(c.sink); why != "" && !c.AcceptMissing {
+		return errUnchanged(fmt.Sprintf("%s To give them up: %s.", why, c.acceptingMissing()))
+	}
+	if !slices.ContainsFunc(lanes, func(l Answer) bool { return l.Records > 0 || holds(l) }) {
+		return conflict("there is nothing to backfill: from %s on, Kafka has no record that sink %s has passed", c.From, c.sink)
+	}
+	return nil
+}
+
+// back sets all lanes back to the point of a look.
+func (s Sink) back(ctx context.Context, q Request) ([]Answer, error) {
+	q.Verb, q.ID = back, rand.Text()
+	lanes, err := s.all(ctx, q)
+	if err != nil {
+		return nil, fmt.Errorf("%w. The rewind is incomplete, and sink %s may be paused: delete no rows, remove the cause, and repeat the command", err, s.Name)
+	}
+	return lanes, nil
+}
+
+func fromOldest(lanes []Answer) bool {
+	return !slices.ContainsFunc(lanes, func(l Answer) bool { return !l.Oldest })
+}
+
+func holds(l Answer) bool   { return l.Rewind.Holds() }
+func undoing(l Answer) bool { return l.Rewind.Phase == destinations.Undoing }
+
+// incomplete tells whether the rewind has found the destination missing, or lacking batches.
+func incomplete(l Answer) bool { return holds(l) && l.Rewind.Had == 0 }
+
+func (s Sink) errUndoing() error {
+	return conflict("an undo was interrupted: first `forebay sinks rewind %s --undo`", s.Name)
+}
+
+// partlyResumed tells whether one rewind holds some lanes, and has let others go.
+func partlyResumed(lanes []Answer) bool {
+	return slices.ContainsFunc(lanes, func(held Answer) bool {
+		return held.Rewind.Phase == destinations.Waiting &&
+			slices.ContainsFunc(lanes, func(l Answer) bool { return !holds(l) && l.Rewind.ID == held.Rewind.ID })
+	})
+}
+
+// commit gives Kafka the safe offsets of all lanes. It returns a warning if that fails.
+func (s Sink) commit(ctx context.Context) []string {
+	errs := make([]error, s.Lanes)
+	var asking sync.WaitGroup
+	for lane := range errs {
+		asking.Go(func() { _, errs[lane] = s.Ask(ctx, uint32(lane), Request{Sink: s.Name, Verb: commit}) })
+	}
+	asking.Wait()
+	if err := cmp.Or(errs...); err != nil {
+		return []string{"Kafka does not have the new safe offsets yet (" + api.OneLine(err) + "). " +
+			"It gets them with the next commit. This matters only if the data directory is lost before that."}
+	}
+	return nil
+}
+
+// undo moves the cursors forward again, unless the rows are known to be deleted.
+func (s Sink) undo(ctx context.Context, lanes []Answer, dryRun bool) (none api.SinkRewound, err error) {
+	switch {
+	case !slices.ContainsFunc(lanes, func(l Answer) bool { return holds(l) || l.Rewind.Phase == destinations.Undone }):
+		return none, conflict("sink %s has no rewind that waits: a rewind can be undone only before its resume", s.Name)
+	case slices.ContainsFunc(lanes, func(l Answer) bool { return holds(l) && l.Rewind.NoUndo }):
+		return none, conflict("the backfill of sink %s cannot be undone, because a lane has thousands of its partitions", s.Name)
+	case slices.ContainsFunc(lanes, incomplete):
+		return none, conflict("the rewind of sink %s cannot be undone, because its destination was missing or incomplete at that time", s.Name)
+	}
+	if again := redelivery(lanes); len(again.Spans) > 0 && sameRewind(lanes) {
+		a, err := s.Ask(ctx, 0, Request{Sink: s.Name, Verb: find, Again: again})
+		if err != nil {
+			return none, err
+		}
+		if a.Absent || a.Repeats == sinks.RepeatsNone || a.Repeats == sinks.RepeatsNoTable {
+			return none, conflict("the rows of sink %s are deleted, and an undo would leave them missing: `forebay sinks resume %[1]s` brings them back", s.Name)
+		}
+	}
+	r := s.report(lanes, dryRun)
+	r.Undo, r.To = true, batchList(len(lanes), func(k int) uint64 { return max(lanes[k].Cursor, lanes[k].Rewind.Had) })
+	r.Warnings = append(r.Warnings, "Any rows that you have deleted stay missing. Rewind again to get them back.")
+	if r.From != "" {
+		r.Warnings = append(r.Warnings, "The log keeps nothing for the sink, which catches up from Kafka. Resume it before Kafka deletes what it lacks.")
+	}
+	if dryRun {
+		return r, nil
+	}
+	if _, err := s.all(ctx, Request{Verb: undo}); err != nil {
+		return none, fmt.Errorf("%w. The undo is incomplete: repeat the command", err)
+	}
+	return r, nil
+}
+
+// sameRewind tells whether one command has completed its rewind in all lanes.
+func sameRewind(lanes []Answer) bool {
+	return !slices.ContainsFunc(lanes, func(l Answer) bool {
+		return l.Rewind.ID == "" || l.Rewind.ID != lanes[0].Rewind.ID || l.Rewind.Phase == destinations.Lowering
+	})
+}
+
+// Release checks that a rewound sink may go on, and records that in all lanes. The caller then
+// ends the pause.
+func (s Sink) Release(ctx context.Context, accepts api.SinkResumption) (report api.SinkResumed, _ error) {
+	lanes, err := s.all(ctx, Request{Verb: look})
+	switch {
+	case err != nil:
+		return report, err
+	case slices.ContainsFunc(lanes, undoing):
+		return report, s.errUndoing()
+	case !sameRewind(lanes):
+		return report, conflict("sink %s is only partly rewound: repeat the command that was interrupted, or `forebay sinks rewind %[1]s --undo`", s.Name)
+	}
+	for _, l := range lanes {
+		if l.Rejected != "" {
+			return report, conflict("sink %s stays paused, because it would write with its former mapping: %s", s.Name, l.Rejected)
+		}
+	}
+	q := Request{Verb: release, ID: lanes[0].Rewind.ID, Anew: lanes[0].Rewind.Anew}
+	if !partlyResumed(lanes) { // otherwise the check has passed, and new rows may be there
+		if q.Anew, err = s.check(ctx, lanes, accepts, &report); err != nil {
+			return report, err
+		}
+	}
+	_, err = s.all(ctx, q)
+	return report, err
+}
+
+// check refuses repeats and holes that the operator has not accepted. anew is true if the table
+// must be made again, or a backfill fills its hole.
+func (s Sink) check(ctx context.Context, lanes []Answer, accepts api.SinkResumption, report *api.SinkResumed) (anew bool, err error) {
+	q := Request{Sink: s.Name, Verb: find}
+	if !accepts.AcceptRepeats {
+		q.Again = redelivery(lanes)
+	}
+	a, err := s.Ask(ctx, 0, q)
+	resume, rewind := "forebay sinks resume "+s.Name, "forebay sinks rewind "+s.Name
+	again := s.commandFor(lanes)
+	fills := err == nil && again.backfills() && slices.ContainsFunc(lanes, incomplete)
+	why := "its destination may still have the records that come again."
+	switch dropped := a.Repeats == sinks.RepeatsNoTable; {
+	case err != nil && !accepts.AcceptRepeats:
+		return false, fmt.Errorf("looking for rows that would come twice: %w. Try again, or skip the check: `%s --accept-repeats`", err, resume)
+	case dropped && fromOldest(lanes), (dropped || a.Absent) && accepts.AcceptMissing:
+		return true, nil
+	case dropped:
+		return false, conflict("the table of sink %s is gone, and %s has more for it: %s. Or go on without the earlier rows: `%s --accept-missing`",
+			s.Name, again.source(), again.to("oldest"), resume)
+	case a.Absent:
+		return false, conflict("the database of sink %s is missing or empty: is its disk mounted? If it is gone for good, `%s --accept-missing` fills a new one", s.Name, resume)
+	case fills && !fromOldest(lanes) && !accepts.AcceptMissing:
+		return false, conflict("the destination of sink %s lacks records that may be older than this backfill: %s. Or go on without those: `%s --accept-missing`",
+			s.Name, again.to("oldest"), resume)
+	case a.Repeats == sinks.RepeatsReplace && !accepts.AcceptRepeats && !accepts.AcceptMissing:
+		adviser := s.newAdviser(ctx, again.RewindOrder)
+		err := adviser.checkResume(ctx, lanes)
+		report.Warnings = adviser.warnings
+		return fills, err
+	case len(q.Again.Spans) == 0, a.Repeats == sinks.RepeatsNone, a.Repeats == sinks.RepeatsReplace:
+		return fills, nil
+	case a.Repeats == sinks.RepeatsFound:
+		why = fmt.Sprintf("its table still has rows that would come twice. Delete them first: %s prints the statement again.", again)
+	case a.Repeats == sinks.RepeatsPossible:
+		why = "its table may have rows of the records that come again, which would then count twice."
+	}
+	return false, conflict("sink %s stays paused: %s To go on all the same: `%s --accept-repeats`. To take the rewind back: `%s --undo`", s.Name, why, resume, rewind)
+}

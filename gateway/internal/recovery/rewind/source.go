@@ -1,0 +1,106 @@
+package rewind
+
+import (
+	"context"
+	"errors"
+
+	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/delivery/positions"
+	"forebay/gateway/internal/delivery/upserts"
+	"forebay/internal/record"
+	"forebay/replicate"
+)
+
+// part is a share of a lane's records.
+type part int
+
+const (
+	beforeRange part = iota
+	inRange
+	afterRange
+)
+
+// placed is a record with its place among the others. It is valid only during the call that gets it.
+type placed struct {
+	destinations.Fed
+	at   upserts.Place
+	role upserts.Role
+}
+
+// source reads a sink's records on the node that was asked, from the log or from Kafka.
+type source struct {
+	local      *Local
+	kafka      *backfill.Kafka
+	partitions upserts.Partitions
+}
+
+// newSource connects to nothing yet. The caller closes it.
+func (l *Local) newSource() *source {
+	return &source{local: l, kafka: l.Kafka(l.Name), partitions: upserts.Partitions{}}
+}
+
+func (s *source) close() { s.kafka.Close() }
+
+// read streams a part of lane k, once this node has what the leader has surveyed.
+func (s *source) read(ctx context.Context, k int, survey *Survey, which part, fn func(placed) error) error {
+	lane := s.local.Lanes[k]
+	for changed := lane.Changed(); lane.AppliedIndex() < survey.Applied; changed = lane.Changed() {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	if survey.Kafka != nil {
+		return s.readKafka(ctx, lane, survey, which, fn)
+	}
+	return s.readLog(ctx, lane, survey, which, fn)
+}
+
+// readLog passes over a batch that the log releases meanwhile.
+func (s *source) readLog(ctx context.Context, lane *replicate.Lane, survey *Survey, which part, fn func(placed) error) error {
+	from, until, role := survey.From, survey.until(), upserts.Repeated
+	switch which {
+	case beforeRange:
+		from, until, role = max(1, survey.Planned.Got.From), from, upserts.Earlier
+	case afterRange:
+		from, until, role = until, lane.LastSeq()+1, upserts.Later
+	}
+	feed := destinations.NewFeed(lane, s.local.Name)
+	for b := range destinations.BatchesBetween(lane, from, until) {
+		err := feed.Read(ctx, b.ID.Seq, survey.Planned.WithRefused && which == inRange, func(rec destinations.Fed) error {
+			at := upserts.Place{Lane: b.ID.Lane, Seq: b.ID.Seq, Index: rec.Index, Offset: rec.Offset, Timestamp: rec.Timestamp}
+			if which == inRange && (rec.Retried || at.Seq < survey.Planned.Got.From) {
+				return fn(placed{rec, at, upserts.Untried})
+			}
+			return fn(placed{rec, at, role})
+		})
+		if err != nil && !errors.Is(err, record.ErrReleased) {
+			return err
+		}
+	}
+	return nil
+}
+
+// readKafka takes each record of the range for a delivered one. Nothing says which were not.
+func (s *source) readKafka(ctx context.Context, lane *replicate.Lane, survey *Survey, which part, fn func(placed) error) error {
+	r := survey.Kafka
+	from, until, role := r.Start, r.Had, upserts.Repeated
+	switch which {
+	case beforeRange:
+		from, until, role = positions.Offsets{}, r.Start, upserts.Earlier
+		for p := range r.Start {
+			from.Include(p, 0)
+		}
+	case afterRange:
+		from, until, role = r.Had, nil, upserts.Later
+	}
+	feed := destinations.KafkaFeed{Kafka: s.kafka, Omissions: backfill.OmissionsOf(lane, s.local.Name)}
+	if survey.Planned.WithRefused {
+		feed.Omissions.Unpark(r.Start)
+	}
+	return feed.Read(ctx, from, until, func(rec *record.Record) error {
+		return fn(placed{destinations.Fed{Record: rec}, s.partitions.Place(rec), role})
+	})
+}

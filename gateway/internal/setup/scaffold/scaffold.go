@@ -1,0 +1,195 @@
+// Package scaffold writes a first configuration, for `forebay init`. It reads the newest records of
+// the topic to choose a mapping, and tries the configuration on them before it writes anything.
+//
+// It joins no group, touches no destination and replaces no file. Passwords go into files of their
+// own, which only their owner can read.
+package scaffold
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/setup/dryrun"
+	"forebay/gateway/internal/setup/topicsample"
+	"forebay/gateway/internal/setup/validate"
+	"forebay/internal/record"
+)
+
+// sampleSize is how many of the newest records choose the mapping.
+const sampleSize = 1000
+
+// Result says what was found and written.
+type Result struct {
+	// Records is the form of the records. Sampled counts those that were read from Kafka, and
+	// Refused those of them that the sink would refuse.
+	Records Form `json:"records"`
+	Sampled int  `json:"sampled"`
+	Refused int  `json:"refused"`
+	// Sink is the sink's name. Destination describes where it writes, without secrets.
+	Sink        string `json:"sink"`
+	Destination string `json:"destination"`
+	// Configurations has the file of each node. Files has all that were written.
+	Configurations []string `json:"configurations"`
+	Files          []string `json:"files"`
+	// Remote is true if the nodes' folders must be copied to other machines.
+	Remote   bool     `json:"remote"`
+	Warnings []string `json:"warnings"`
+}
+
+// Write makes the files. After an error there are none. An error that matches [ErrUsage] is about
+// the options alone.
+func Write(ctx context.Context, o Options) (*Result, error) {
+	p, err := newPlan(o)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.checkRoom(); err != nil {
+		return nil, err
+	}
+	if p.staging, err = os.MkdirTemp("", "forebay-init-"); err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(p.staging)
+	for _, step := range []func(context.Context) error{p.makeCertificates, p.sample, p.chooseForm, p.warnOfDebezium, p.chooseColumns, p.try} {
+		if err := step(ctx); err != nil {
+			return nil, err
+		}
+	}
+	files := p.files()
+	if err := createAll(p.dir, files); err != nil {
+		return nil, err
+	}
+	return p.report(files), nil
+}
+
+// plan is what one call of Write has chosen so far.
+type plan struct {
+	Options
+	// dir is the folder of Options.Path. staging is a temporary one, for drafts.
+	dir, staging string
+	// name is that of the sink, and group that of the consumer group.
+	name, group string
+	to          destination
+	registry    registryAccess
+	nodes       []node
+	// certificates holds the content of each file that package certs has made.
+	certificates map[string][]byte
+
+	// source is a configuration of the receiver and the registry alone.
+	source  *config.File
+	records []record.Record
+	content content
+	// columns is the value of mapping.columns, or "".
+	columns  string
+	refused  int
+	warnings []string
+}
+
+func (p *plan) warn(format string, args ...any) {
+	p.warnings = append(p.warnings, fmt.Sprintf(format, args...))
+}
+
+// warnOnce skips a text that an earlier warning already contains.
+func (p *plan) warnOnce(text string) {
+	if !slices.ContainsFunc(p.warnings, func(earlier string) bool { return strings.Contains(earlier, text) }) {
+		p.warn("%s", text)
+	}
+}
+
+// sample reads the newest records. A stated form of the records makes Kafka optional.
+func (p *plan) sample(ctx context.Context) error {
+	draft := document{nodeTable(p.nodes[0]), p.kafkaTable(), p.registry.table(), {name: "sinks.unused.stdout", always: true}}
+	var err error
+	if p.source, err = p.load(draft, validate.Load); err != nil {
+		return err
+	}
+	p.records, err = topicsample.Records(ctx, p.source.KafkaSources()[0], []string{p.Topic}, topicsample.Limits{Records: sampleSize})
+	var missing *topicsample.MissingTopicError
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case p.Records != "":
+		p.warn("no record was tried: %v", err)
+		return nil
+	case errors.As(err, &missing):
+		return err
+	default:
+		return fmt.Errorf("%w\nCheck --brokers and the --kafka-… flags. With --records FORM, the file is written without Kafka", err)
+	}
+}
+
+func (p *plan) trial(f *config.File, warn func(string)) dryrun.Config {
+	return dryrun.Config{File: f, Sink: p.name, Records: p.records, Warn: warn, Rows: io.Discard, Notes: io.Discard}
+}
+
+// chooseColumns proposes the columns of Parquet for plain JSON, which has no schema to follow.
+func (p *plan) chooseColumns(ctx context.Context) error {
+	if !p.needsColumns() {
+		return nil
+	}
+	draft, err := p.load(p.configuration(p.nodes[0]), dryrun.LoadUnfinished)
+	if err != nil {
+		return err
+	}
+	// An error beside a proposal is about refused records, which the try reports.
+	found, err := dryrun.Infer(ctx, p.trial(draft, p.warnOnce), dryrun.InferOptions{})
+	if found == nil {
+		return fmt.Errorf("choosing the columns: %w", err)
+	}
+	p.columns = found.ColumnList()
+	if doubts := len(found.Doubts()); doubts > 0 {
+		p.warn("check the comments on %d of the columns before the first start", doubts)
+	}
+	return nil
+}
+
+// try checks the configuration as a start would, and runs the sample through its sink.
+func (p *plan) try(ctx context.Context) error {
+	f, err := p.load(p.configuration(p.nodes[0]), validate.Load)
+	if err != nil {
+		return err
+	}
+	for _, problem := range f.Warnings() {
+		p.warn("%s: %s", problem.Key, problem.Message)
+	}
+	if len(p.records) == 0 {
+		return nil
+	}
+	// The warnings of a sink are left to `forebay validate`.
+	counts, err := dryrun.Run(ctx, p.trial(f, func(string) {}))
+	p.refused = counts.Refused
+	switch {
+	case err != nil:
+		return err
+	case counts.Refused > 0 && counts.Written == 0:
+		return fmt.Errorf("read as %s, all %d records would be refused, such as %s\nWith --records raw, the sink stores them as they are",
+			p.content.form, counts.Refused, counts.FirstRefusal)
+	case counts.Refused > 0 && p.upserts():
+		p.warn("%d of the %d records would stop the sink, such as %s", counts.Refused, len(p.records), counts.FirstRefusal)
+	case counts.Refused > 0:
+		p.warn("%d of the %d records would be parked, such as %s", counts.Refused, len(p.records), counts.FirstRefusal)
+	}
+	return nil
+}
+
+func (p *plan) report(files []file) *Result {
+	r := &Result{
+		Records: p.content.form, Sampled: len(p.records), Refused: p.refused, Sink: p.name, Destination: p.describe(),
+		Remote: p.nodes[0].remote, Warnings: append([]string{}, p.warnings...),
+	}
+	for _, n := range p.nodes {
+		r.Configurations = append(r.Configurations, p.outside(p.configurationOf(n)))
+	}
+	for _, f := range files {
+		r.Files = append(r.Files, p.outside(f.path))
+	}
+	return r
+}

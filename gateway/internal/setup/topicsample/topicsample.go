@@ -1,0 +1,118 @@
+// Package topicsample reads the newest records of topics from Kafka, with a receiver's login and
+// isolation level. It joins no group, commits nothing and creates no topic.
+package topicsample
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/topicinfo"
+	"forebay/internal/base/spelling"
+	"forebay/internal/record"
+	"forebay/receiver"
+)
+
+// Limits bound a reading. Zero values take the default.
+type Limits struct {
+	// Records is the most records of each topic; default 100.
+	Records int
+	// Bytes bounds keys, values and headers; default 32 MiB. The topics get equal shares. A topic's
+	// first record is taken whatever its size.
+	Bytes int64
+	// Time bounds the whole call; default 10 s.
+	Time time.Duration
+}
+
+// MissingTopicError says that Kafka does not have a topic.
+type MissingTopicError struct {
+	Topic string
+	// Similar is the topic that was probably meant, or "".
+	Similar string
+}
+
+func (e *MissingTopicError) Error() string {
+	if e.Similar == "" {
+		return fmt.Sprintf("topic %q does not exist", e.Topic)
+	}
+	return fmt.Sprintf("topic %q does not exist: did you mean %q?", e.Topic, e.Similar)
+}
+
+// Records returns the newest records of some topics, taken evenly from the ends of their
+// partitions. topics are Kafka's names. The records have the log's names, with the receiver's
+// prefix, and are sorted by topic, partition and offset. An empty topic gives none.
+//
+// If the time ends after the first record, Records returns what it has. The error for a topic
+// that does not exist is a *MissingTopicError.
+func Records(ctx context.Context, from config.Source, topics []string, limits Limits) ([]record.Record, error) {
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(limits.Time, 10*time.Second))
+	defer cancel()
+	brokers, err := receiver.NewRereader(ctx, topicinfo.KafkaReader(from), topics)
+	if err != nil {
+		return nil, fmt.Errorf("asking Kafka for its topics: %w", err)
+	}
+	defer brokers.Close()
+	if err := checkTopics(ctx, brokers, topics); err != nil {
+		return nil, err
+	}
+	ranges, err := brokers.Ranges(ctx)
+	if err != nil {
+		return nil, err
+	}
+	tails := tailsOf(ranges, cmp.Or(limits.Records, 100), cmp.Or(limits.Bytes, 32<<20))
+	err = readInTurns(ctx, brokers, tails)
+	records := collect(from, tails)
+	if ctx.Err() != nil && len(records) > 0 {
+		return records, nil
+	}
+	return records, err
+}
+
+func checkTopics(ctx context.Context, brokers *receiver.Rereader, topics []string) error {
+	for _, topic := range topics {
+		_, err := brokers.TopicID(topic)
+		if errors.Is(err, kerr.UnknownTopicOrPartition) {
+			known, _ := brokers.AllTopics(ctx) // without them there is only no suggestion
+			return &MissingTopicError{Topic: topic, Similar: spelling.Closest(topic, known)}
+		}
+		if err != nil {
+			return fmt.Errorf("topic %q cannot be read: %w", topic, err)
+		}
+	}
+	return nil
+}
+
+// readInTurns gives each topic one step at a time, so that all have records if the time ends.
+func readInTurns(ctx context.Context, brokers *receiver.Rereader, tails []*tail) error {
+	for open := slices.Clone(tails); len(open) > 0; open = slices.DeleteFunc(open, (*tail).done) {
+		for _, t := range open {
+			if err := t.step(ctx, brokers); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func collect(from config.Source, tails []*tail) []record.Record {
+	var all []record.Record
+	for _, t := range tails {
+		all = append(all, t.records...)
+	}
+	for i := range all {
+		all[i].Topic = record.LogTopic(from.Prefix(), all[i].Topic)
+	}
+	slices.SortFunc(all, func(a, b record.Record) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
+	})
+	return all
+}

@@ -1,0 +1,46 @@
+// Package validate finds what would keep a node from starting, beyond the rules of package config.
+// It changes nothing, and may run beside the node.
+package validate
+
+import (
+	"context"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/sinks"
+)
+
+// Warning is about a setting that is valid, and yet may be a mistake.
+type Warning struct {
+	Text string
+	// Notice is true if the setting is no mistake, but Forebay is untested with it.
+	Notice bool
+}
+
+// All runs every check of a configuration that changes nothing. These are the checks of
+// [Load], then those of the data directory and the destinations. Only a valid file has warnings.
+func All(ctx context.Context, path string, more ...sinks.Kind) ([]Warning, error) {
+	f, err := Load(path, more...)
+	if err != nil {
+		return nil, err
+	}
+	if err := Places(ctx, f); err != nil {
+		return nil, err
+	}
+	return Warnings(ctx, f), nil
+}
+
+// Warnings lists the warnings of a valid file. It may wait three seconds for the databases.
+func Warnings(ctx context.Context, f *config.File) (warnings []Warning) {
+	for _, problem := range f.Warnings() {
+		warnings = append(warnings, Warning{Text: problem.String()})
+	}
+	warnings = append(warnings, receiverCertificates(f)...)
+	if text := f.EventHubsWarning(); text != "" {
+		warnings = append(warnings, Warning{Text: text, Notice: true})
+	}
+	for _, text := range append(sinkbuild.Warnings(f), sinkbuild.ServerWarnings(ctx, f)...) {
+		warnings = append(warnings, Warning{Text: text})
+	}
+	return warnings
+}
