@@ -149,7 +149,7 @@ func (a *attempt) readAll(ctx context.Context, fn func(*record.Record, record.Pr
 func (a *attempt) stream(ctx context.Context, included, excluded func(*record.Record) error) error {
 	var records, bytes int64
 	inSink, returned := false, false
-	defer func() { a.logPanicked = a.logPanicked || !returned && !inSink }()
+	defer func() { a.logPanicked = a.logPanicked || (!returned && !inSink) }()
 	a.filtered.BeginReading()
 	each := func(rec *record.Record) error {
 		a.slot.Index++

@@ -212,7 +212,7 @@ func (s *SinkConfig) validate() []error {
 	if s.Concurrency < 0 || !(s.MaxRate >= 0) {
 		errs = append(errs, errors.New("concurrency and max rate: want 0 or more"))
 	}
-	if s.Gather.Time < 0 || s.Gather.Time > 0 && s.Gather.Bytes <= 0 {
+	if s.Gather.Time < 0 || (s.Gather.Time > 0 && s.Gather.Bytes <= 0) {
 		errs = append(errs, errors.New("gather: want a time and bytes above 0"))
 	}
 	return slices.Concat(errs, s.Backoff.validate(), s.Speculation.validate(s.Guarantee))

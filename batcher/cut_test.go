@@ -37,7 +37,7 @@ func TestDue(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			at, why, ok := s.due(tc.open, tc.since, tc.held)
-			if ok != tc.wantOK || ok && (at != tc.want || why != tc.why) {
+			if ok != tc.wantOK || (ok && (at != tc.want || why != tc.why)) {
 				t.Errorf("due = %v %q %v, want %v %q %v", at, why, ok, tc.want, tc.why, tc.wantOK)
 			}
 		})

@@ -134,7 +134,7 @@ func (w *worker) finish(ctx context.Context, a *attempt, outcome error) (deliver
 	}
 	w.reportDelivered(a)
 	w.reportAcceptance(ctx, a.job)
-	w.gather.untouched = a.settled || a.readWhole && a.records == 0
+	w.gather.untouched = a.settled || (a.readWhole && a.records == 0)
 	w.watchAt = time.Now().Add(watchInterval) // the delivery has checked the destination
 	w.job = nil
 	return true, nil

@@ -194,7 +194,7 @@ func (s *overlapper) putIfAbsent(seq uint64, offsets []int64) {
 	}
 	switch {
 	case seq == last:
-	case seq == last+1 || s.gaps && seq > last:
+	case seq == last+1 || (s.gaps && seq > last):
 		s.durable = append(s.durable, try{Seq: seq, Offsets: offsets, At: time.Since(s.made)})
 	default:
 		s.t.Errorf("batch %d was settled after batch %d", seq, last)

@@ -106,7 +106,7 @@ var errShed = errors.New("the refusals so far are recorded")
 func (a *attempt) shed(failure error) error {
 	full, ok := errors.AsType[*record.RefusalsFullError](failure)
 	chunk := ok && a.w.backfills()
-	if !ok || len(a.parts) == 1 && !chunk || a.done {
+	if !ok || (len(a.parts) == 1 && !chunk) || a.done {
 		return failure
 	}
 	fresh := a.newRefusals(full.List)

@@ -23,7 +23,7 @@ type chokingSink struct {
 
 func (s *chokingSink) Deliver(ctx context.Context, b record.Batch, settle func(context.Context, []record.Refusal) error) error {
 	err := b.Read(ctx, func(rec *record.Record) error {
-		if s.outage.Load() || !s.cured.Load() && slices.Contains(s.bad, rec.Offset) {
+		if s.outage.Load() || (!s.cured.Load() && slices.Contains(s.bad, rec.Offset)) {
 			return &record.UnexplainedError{Err: errors.New("500")}
 		}
 		return nil

@@ -122,7 +122,7 @@ func randomWindow(t *testing.T, seed uint64) {
 	if !slices.IsSorted(l.doneSeqs()) || l.doneCount() != batches {
 		t.Errorf("the dones are %v", l.doneSeqs())
 	}
-	if limit := cfg.Concurrency; sink.most > 2*limit || sink.most > limit && !cfg.Speculation.Enabled {
+	if limit := cfg.Concurrency; sink.most > 2*limit || (sink.most > limit && !cfg.Speculation.Enabled) {
 		t.Errorf("%d attempts ran at once, with concurrency %d", sink.most, limit)
 	}
 }

@@ -100,7 +100,7 @@ func (a *attempt) applyPolicy(p *part, fresh []record.Refusal) error {
 
 // blocks tells whether each refusal stops the sink. Only a record in the log can be parked or sent.
 func (w *worker) blocks() bool {
-	return w.cfg.Refused == Block || w.cfg.Refused != Drop && w.backfills()
+	return w.cfg.Refused == Block || (w.cfg.Refused != Drop && w.backfills())
 }
 
 // block stops the sink at records that it has refused.

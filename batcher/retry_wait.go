@@ -121,7 +121,7 @@ func (w *worker) awaitRetry(ctx context.Context, wait time.Duration) {
 		changed := w.log.Changed()
 		now, known := w.log.Sink(w.cfg.Name)
 		if !known || now.Paused || now.Cursor != before.Cursor ||
-			endAtCut && w.log.LastSeq() >= before.Cursor {
+			(endAtCut && w.log.LastSeq() >= before.Cursor) {
 			return
 		}
 		select {

@@ -231,7 +231,7 @@ func (win *window) collect(g *gatedAttempt) {
 		return
 	}
 	win.w.metrics.delivery.Observe(g.clock.elapsed().Seconds())
-	if sl.result == nil || sl.result.err != nil && (g.err == nil || isFinal(g.err)) {
+	if sl.result == nil || (sl.result.err != nil && (g.err == nil || isFinal(g.err))) {
 		sl.result = g
 	}
 	if g.err == nil || isFinal(g.err) {
@@ -341,7 +341,7 @@ func (win *window) fail(err error) {
 	case errors.Is(err, record.ErrLeadLost):
 		win.failure = err
 		win.end(err)
-	case win.failure == nil || isBug(err) && !isBug(win.failure):
+	case win.failure == nil || (isBug(err) && !isBug(win.failure)):
 		win.failure = err
 	}
 }

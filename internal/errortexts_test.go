@@ -106,7 +106,7 @@ func errorTextReaders(file *ast.File) (functions []string) {
 			case *ast.SliceExpr:
 				reads = reads || texts.is(n.X)
 			case *ast.CallExpr:
-				reads = reads || searching.MatchString(types.ExprString(n.Fun)) && slices.ContainsFunc(n.Args, texts.within)
+				reads = reads || (searching.MatchString(types.ExprString(n.Fun)) && slices.ContainsFunc(n.Args, texts.within))
 			}
 		}
 		if reads {

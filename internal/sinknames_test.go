@@ -86,7 +86,7 @@ func TestAnotherModuleCanNameEveryTypeOfTheSinkContract(t *testing.T) {
 type reachedTypes map[*types.Named]string
 
 func (r reachedTypes) member(way string, o types.Object) {
-	if field, ok := o.(*types.Var); o.Exported() || ok && field.Embedded() {
+	if field, ok := o.(*types.Var); o.Exported() || (ok && field.Embedded()) {
 		r.add(way+"."+o.Name(), o.Type())
 	}
 }

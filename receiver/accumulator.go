@@ -36,7 +36,7 @@ func (acc *accumulator) added(c *claim, bytes int, first bool, full int) {
 	acc.unsealed += bytes
 	isFull := acc.unsealed >= full
 	acc.mu.Unlock()
-	if begun || isFull && !wasFull {
+	if begun || (isFull && !wasFull) {
 		notify(acc.wake)
 	}
 }

@@ -155,7 +155,7 @@ func (c *claim) reached() int64 { return max(c.next, c.batchEnd) }
 // belongs to an aborted transaction. Damage can make a batch look like one of those, so it is
 // checked before it is dropped.
 func (c *claim) takeOrDrop(ctx context.Context, set []byte, h recordset.Header, aborts aborted) error {
-	if drop := h.Last < c.next || h.Control || c.s.committed && aborts.covers(&h); !drop {
+	if drop := h.Last < c.next || h.Control || (c.s.committed && aborts.covers(&h)); !drop {
 		return c.takeBatch(ctx, set, h)
 	}
 	if err := h.Check(set); err != nil {

@@ -223,7 +223,7 @@ func (c *committer) due(withPulse bool) map[key]progress {
 				now.safe = min(safe, next)
 			}
 		}
-		if was, sent := c.sent[k]; !sent || was != now || withPulse && k == c.pulsePartition {
+		if was, sent := c.sent[k]; !sent || was != now || (withPulse && k == c.pulsePartition) {
 			due[k] = now
 		}
 	}

@@ -119,7 +119,7 @@ func TestANewLogStartsAtTheSafeOffsets(t *testing.T) {
 			if got := recordsOf(l, "a", 0)[0].Offset; got != c.first {
 				t.Errorf("reading began at %d, want %d", got, c.first)
 			}
-			if s := r.Status(); c.says == "" && s.hasNote("may have lacked") || c.says != "" && !s.hasNote(c.says) {
+			if s := r.Status(); (c.says == "" && s.hasNote("may have lacked")) || (c.says != "" && !s.hasNote(c.says)) {
 				t.Errorf("notes %+v", s.Notes)
 			}
 		})

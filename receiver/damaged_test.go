@@ -120,7 +120,7 @@ func TestNoBatchIsDroppedOnADamagedHeader(t *testing.T) {
 			if err := cl.takeChunk(ctx, chunk{set: set, aborted: aborted{-1: {0}}}); !errors.Is(err, recordset.ErrCorrupt) {
 				t.Errorf("taking it: %v", err)
 			}
-			if g, next, ok := firstRecord(ctx, append(set, threeBatches()[1]...), 1); next != 1 || ok && g.timestamp != -1 {
+			if g, next, ok := firstRecord(ctx, append(set, threeBatches()[1]...), 1); next != 1 || (ok && g.timestamp != -1) {
 				t.Errorf("a peek passes it: %+v, next is %d", g, next)
 			}
 		})

@@ -116,7 +116,7 @@ func (f *feed) setAlone() {
 // behind reports whether the broker has records that may be read. The record of a comparison may
 // be gone, so it counts only if a piece of its batch has come. The caller holds the lock.
 func (f *feed) behind(committed bool) bool {
-	return f.unfetched(committed) > 0 || f.comparing() && f.partial
+	return f.unfetched(committed) > 0 || (f.comparing() && f.partial)
 }
 
 // unfetched counts the offsets that may be read. The caller holds the lock.

@@ -194,7 +194,7 @@ func (r *Receiver) recordBases(
 	}
 	fresh := slices.DeleteFunc(slices.Clone(lane), func(p key) bool {
 		_, known := r.offsetLog.Position(p.Topic, p.Partition)
-		return known || leaderless[p] && !formation
+		return known || (leaderless[p] && !formation)
 	})
 	var committed map[key]int64
 	if formation {

@@ -118,7 +118,7 @@ func TestWhereHistoriesPart(t *testing.T) {
 				late := slices.DeleteFunc(slices.Clone(known), func(e record.Epoch) bool { return e.From <= from })
 				late = slices.Insert(late, 0, record.Epoch{Epoch: read[from].epoch, From: from})
 				s := replicas[now].search(late, len(read), epoch)
-				if s.end < int64(want) || s.end > int64(want) && s.doubt == "" {
+				if s.end < int64(want) || (s.end > int64(want) && s.doubt == "") {
 					t.Fatalf("seed %d: the histories part at %d, found %d; read %v, known %v, the leader has %+v", seed, want, s.end, read, late, replicas[now])
 				}
 			}
@@ -193,7 +193,7 @@ func TestSkipsAndElections(t *testing.T) {
 			// A follower learns epochs only from records.
 			now := replica{entries: old.entries[:kept], epochs: epochsOf(old.entries[:kept])}
 			now.lead(epoch + 1)
-			if end := int(now.search(known, next, epoch+1).end); end > kept || end < min(kept, read) || kept >= next && end != next {
+			if end := int(now.search(known, next, epoch+1).end); end > kept || end < min(kept, read) || (kept >= next && end != next) {
 				t.Fatalf("seed %d: read %d, skipped to %d, Kafka kept %d of %+v; goes on at %d", seed, read, next, kept, old, end)
 			}
 		}

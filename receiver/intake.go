@@ -122,7 +122,7 @@ func (in *intake) followLeaders(ctx context.Context) {
 		now, known := in.s.kafka.Leader(f.key)
 		f.mu.Lock()
 		switch {
-		case !known || f.hasLeader && now == f.leader:
+		case !known || (f.hasLeader && now == f.leader):
 		case f.hasLeader && now.Epoch >= 0 && now.Epoch < f.leader.Epoch:
 			// The feed's leader still serves its epoch, so the metadata lags behind.
 		case now.Epoch == f.leader.Epoch || now.Epoch < 0 || f.epoch < 0:

@@ -155,7 +155,7 @@ func (r *Receiver) resetTopicsWithoutID(ctx context.Context, topo topology) erro
 	for _, name := range r.topicLog.Topics() {
 		old, _ := r.topicLog.TopicID(name)
 		m, listed := topo.Topics[name]
-		if old == placeholderID() || old != none && (m.ID != none || !listed && hasIDs) {
+		if old == placeholderID() || (old != none && (m.ID != none || (!listed && hasIDs))) {
 			continue
 		}
 		c := record.TopicChange{Topic: name, Old: old, New: placeholderID()}

@@ -267,7 +267,7 @@ func (l *memLog) SetEpochs(_ context.Context, epochs []record.Epoch) error {
 		k := partKey(e.Topic, e.Partition)
 		// An epoch without records is replaced, even by a lower one.
 		known := slices.DeleteFunc(slices.Clone(l.epochs[k]), func(was record.Epoch) bool { return was.From >= e.From })
-		if pos, ok := l.positions[k]; !ok || pos.TopicID != e.TopicID || pos.Next != e.From || e.Epoch < 0 || len(known) > 0 && known[len(known)-1].Epoch > e.Epoch {
+		if pos, ok := l.positions[k]; !ok || pos.TopicID != e.TopicID || pos.Next != e.From || e.Epoch < 0 || (len(known) > 0 && known[len(known)-1].Epoch > e.Epoch) {
 			return fmt.Errorf("%w: epoch %d of %s from %d, the log is at %d", record.ErrRefused, e.Epoch, k, e.From, pos.Next)
 		}
 		if len(known) == 0 || known[len(known)-1].Epoch < e.Epoch {

@@ -110,7 +110,7 @@ func (r *Receiver) planMove(ctx context.Context, k *kafkaconn.Client, o MoveOrde
 		in, answered := ranges[p]
 		to, found := timed[p]
 		switch {
-		case !answered || byTime && !found:
+		case !answered || (byTime && !found):
 			return nil, fmt.Errorf("the leader of %s does not answer", p)
 		case o.To.offset >= 0 && (o.To.offset < in.Oldest || o.To.offset > in.End):
 			return nil, fmt.Errorf("%s can be set to the offsets from %d to %d, and not to %d: %w", p, in.Oldest, in.End, o.To.offset, ErrBadTarget)

@@ -51,7 +51,7 @@ func examine(seen *outOfRange, next int64, in kafkaconn.Range, now time.Time, wa
 // certain reports whether the policy may be applied.
 func (o *outOfRange) certain(wait time.Duration) bool {
 	return o.reason == record.AdvanceExpired ||
-		o.checks >= truncationChecks && o.last.Sub(o.first) >= wait*(truncationChecks-1)/truncationChecks
+		(o.checks >= truncationChecks && o.last.Sub(o.first) >= wait*(truncationChecks-1)/truncationChecks)
 }
 
 // resume returns the offset at which a policy resumes. A truncated partition always resumes at its

@@ -174,7 +174,7 @@ func (o *ownership) isOwnLegacy(m groupMember, e evidence) bool {
 	if r := o.rivals[m.owner()]; r != nil && r.alive {
 		return false
 	}
-	if m.instance != "" && gatewayOf(m.instance) != o.self.Gateway || m.data.Lanes != o.cfg.Lanes {
+	if (m.instance != "" && gatewayOf(m.instance) != o.self.Gateway) || m.data.Lanes != o.cfg.Lanes {
 		return false
 	}
 	// We replaced the member, and it fenced us in turn. Our own deposed leader may do that once.
@@ -246,7 +246,7 @@ func oldestIdentity(members []groupMember) identity {
 func (r *rival) update(pulses map[uint32]pulse, now time.Time) {
 	for lane, p := range pulses {
 		was, ok := r.pulses[lane]
-		r.alive = r.alive || ok && p.at > was.at && !p.stopped
+		r.alive = r.alive || (ok && p.at > was.at && !p.stopped)
 	}
 	if !maps.Equal(pulses, r.pulses) {
 		r.pulses, r.changed = pulses, now

@@ -173,7 +173,7 @@ func (m *modelPartition) fetch(from int64, committed bool) *fetched {
 	part.HighWatermark, part.LastStableOffset = m.high, m.stable
 	size, upTo := m.random.IntN(1<<m.random.IntN(16)), from
 	for _, b := range m.batches {
-		if b.last() < from || committed && b.last() >= m.stable {
+		if b.last() < from || (committed && b.last() >= m.stable) {
 			continue
 		}
 		if len(part.RecordBatches) == 0 {
@@ -196,7 +196,7 @@ func (m *modelPartition) fetch(from int64, committed bool) *fetched {
 // visible lists the offsets of the records that a consumer must get.
 func (m *modelPartition) visible(from int64, committed bool) (offsets []int64) {
 	for _, b := range m.batches {
-		if b.Attributes&attrControl != 0 || committed && (b.aborted || b.last() >= m.stable) {
+		if b.Attributes&attrControl != 0 || (committed && (b.aborted || b.last() >= m.stable)) {
 			continue
 		}
 		for _, r := range b.records {

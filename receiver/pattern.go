@@ -20,7 +20,7 @@ import (
 
 // readsTopic reports whether the configuration selects a topic.
 func (c *Config) readsTopic(name string) bool {
-	return slices.Contains(c.Topics, name) || c.Pattern != nil && !internalName(name) && c.Pattern(name)
+	return slices.Contains(c.Topics, name) || (c.Pattern != nil && !internalName(name) && c.Pattern(name))
 }
 
 // internalName reports whether a name is reserved for Kafka and its tools. The brokers mark only

@@ -35,7 +35,7 @@ func (c Config) identity() identity {
 
 // before orders the gateways in one group. The one with the older log keeps the group.
 func (i identity) before(other identity) bool {
-	return i.Formed < other.Formed || i.Formed == other.Formed && i.Log < other.Log
+	return i.Formed < other.Formed || (i.Formed == other.Formed && i.Log < other.Log)
 }
 
 const laneInfix = "-lane-"
@@ -148,7 +148,7 @@ func newestPulses(texts []string) map[string]map[uint32]pulse {
 		if found[p.log] == nil {
 			found[p.log] = make(map[uint32]pulse)
 		}
-		if was, ok := found[p.log][p.lane]; !ok || p.at > was.at || p.at == was.at && p.stopped {
+		if was, ok := found[p.log][p.lane]; !ok || p.at > was.at || (p.at == was.at && p.stopped) {
 			found[p.log][p.lane] = p
 		}
 	}

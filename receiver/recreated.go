@@ -57,7 +57,7 @@ func (r *Receiver) changedTopics(topo topology) []record.TopicChange {
 		now := topo.Topics[name].ID
 		old, ok := r.topicLog.TopicID(name)
 		none := record.TopicID{}
-		if !ok || old == now || old == none || now == none && old != placeholderID() {
+		if !ok || old == now || old == none || (now == none && old != placeholderID()) {
 			continue // unknown to the log, unchanged, or without an id (before Kafka 2.8)
 		}
 		changed = append(changed, record.TopicChange{Topic: name, Old: old, New: now})

@@ -124,7 +124,7 @@ func (r *Rereader) take(ctx context.Context, part *kmsg.FetchResponseTopicPartit
 		case errors.Is(err, recordset.ErrPartial):
 			return nil
 		case err != nil:
-		case h.Last < want.First || h.Control || r.committed && aborts.covers(&h):
+		case h.Last < want.First || h.Control || (r.committed && aborts.covers(&h)):
 			if err = h.Check(set); err == nil && h.Control && h.Aborts(set) {
 				aborts.ended(&h)
 			}

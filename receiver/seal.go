@@ -75,7 +75,7 @@ func (sl *sealer) seal(ctx context.Context) error {
 		run, epoch := c.takeRun()
 		size += run.Size()
 		runs = append(runs, run)
-		if epoch = max(epoch, sl.epochs[c.key]); epoch > sl.epochs[c.key] || epoch >= 0 && sl.unused[c.key] {
+		if epoch = max(epoch, sl.epochs[c.key]); epoch > sl.epochs[c.key] || (epoch >= 0 && sl.unused[c.key]) {
 			epochs = append(epochs, record.Epoch{
 				Topic: c.Topic, TopicID: c.id, Partition: c.Partition, Epoch: epoch,
 				From: run.Span().Base,

@@ -81,7 +81,7 @@ func (r *Receiver) checkEnds(ctx context.Context, k *kafkaconn.Client, session *
 	found := false
 	for p := range r.leaderless {
 		_, ok := ends[p]
-		found = found || r.leaderless[p] && ok
+		found = found || (r.leaderless[p] && ok)
 	}
 	r.mu.Unlock()
 	r.measureLag(ends)

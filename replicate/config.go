@@ -126,7 +126,7 @@ func (c Config) withDefaults() (Config, error) {
 	require(c.Dir != "", "the directory")
 	require(c.Store != nil, "the log")
 	require(c.Lanes > c.Lane, "the number of lanes")
-	require(len(c.Voters) < 2 && !c.Join || c.Connect != nil, "the transport to the other voters")
+	require((len(c.Voters) < 2 && !c.Join) || c.Connect != nil, "the transport to the other voters")
 	if c.AtDisk == nil {
 		c.AtDisk = func() func() { return func() {} }
 	}

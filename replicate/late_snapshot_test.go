@@ -75,7 +75,7 @@ func testOlderSnapshot(t *testing.T, otherTerm bool) {
 	}
 	_, last, err := bounds(cfg.Store)
 	kept, _ := l.snapshots.newest()
-	if err != nil || otherTerm && (last != 0 || kept.Meta.Index != older.Meta.Index) || !otherTerm && (last < newer.Meta.Index || kept.Meta.Index != newer.Meta.Index) {
+	if err != nil || (otherTerm && (last != 0 || kept.Meta.Index != older.Meta.Index)) || (!otherTerm && (last < newer.Meta.Index || kept.Meta.Index != newer.Meta.Index)) {
 		t.Errorf("the log ends at %d (%v), the newest snapshot is %d", last, err, kept.Meta.Index)
 	}
 	if err := late.Persist(lateSink); err != nil {
@@ -84,7 +84,7 @@ func testOlderSnapshot(t *testing.T, otherTerm bool) {
 	if err := lateSink.Close(); errors.Is(err, errSuperseded) != otherTerm {
 		t.Errorf("a snapshot of the state before ended with %v", err)
 	}
-	if next := start(t, cfg).next("a"); otherTerm && next != 1 || !otherTerm && next != 2 {
+	if next := start(t, cfg).next("a"); (otherTerm && next != 1) || (!otherTerm && next != 2) {
 		t.Errorf("after a start the state goes on at %d", next)
 	}
 }

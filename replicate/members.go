@@ -33,7 +33,7 @@ func (l *Lane) Elects() bool { return peer.IsVoter(l.configuration(), l.cfg.self
 // mayElect is the transport's peer.Elects. A member without a vote may still answer a candidate,
 // because the candidate may already know of its promotion.
 func (l *Lane) mayElect(asked bool) bool {
-	return l.Elects() || asked && peer.IsMember(l.configuration(), l.cfg.self())
+	return l.Elects() || (asked && peer.IsMember(l.configuration(), l.cfg.self()))
 }
 
 // Members lists the members by the newest configuration in this node's log, in the order in which

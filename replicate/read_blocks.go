@@ -92,7 +92,7 @@ const noRecords = "\x00"
 
 // summaryOf returns nil for an entry that every reader must see: a part, or a damaged block.
 func summaryOf(entry []byte) []byte {
-	if len(entry) == 0 || entry[0] != record.TagBlock && entry[0] != record.TagPart {
+	if len(entry) == 0 || (entry[0] != record.TagBlock && entry[0] != record.TagPart) {
 		return []byte(noRecords)
 	}
 	length, err := record.SummaryLength(entry)

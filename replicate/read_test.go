@@ -174,7 +174,7 @@ func TestReadEnds(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			err := l.term.Read(ctx, tt.seq, record.ReadSoFar{}, nil, func(*record.Record) error { tt.fn(cancel); return nil })
-			if err == nil || tt.want != nil && !errors.Is(err, tt.want) {
+			if err == nil || (tt.want != nil && !errors.Is(err, tt.want)) {
 				t.Errorf("error is %v", err)
 			}
 		})

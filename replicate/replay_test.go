@@ -89,7 +89,7 @@ func TestReplayIsBounded(t *testing.T) {
 				t.Errorf("the log begins at %d although nothing was delivered", first)
 			}
 			after := killed(t, l, cfg)
-			if entries, bytes := replayed(t, after); tt.entries > 0 && entries > tt.entries || tt.bytes > 0 && bytes > tt.bytes+block {
+			if entries, bytes := replayed(t, after); (tt.entries > 0 && entries > tt.entries) || (tt.bytes > 0 && bytes > tt.bytes+block) {
 				t.Errorf("a start replays %d entries of %d bytes", entries, bytes)
 			}
 			next := l.next("a")

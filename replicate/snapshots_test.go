@@ -270,7 +270,7 @@ func TestSnapshotsAgainstTheLog(t *testing.T) {
 			if after.Index != tt.empty {
 				t.Errorf("log emptied after %d, want %d", after.Index, tt.empty)
 			}
-			if (err == nil) != (tt.err == ok) || err != nil && (!strings.Contains(err.Error(), tt.err) || !strings.HasSuffix(err.Error(), ": "+lanefile.RestoreAdvice)) {
+			if (err == nil) != (tt.err == ok) || (err != nil && (!strings.Contains(err.Error(), tt.err) || !strings.HasSuffix(err.Error(), ": "+lanefile.RestoreAdvice))) {
 				t.Errorf("error is %v, want %q and the way back", err, tt.err)
 			}
 		})

@@ -190,8 +190,8 @@ func (s *space) setStuck(stuck bool) {
 // lowOnRoom reports whether this node is close to MaxBytes or MinFree, whether it leads or not.
 func (s *space) lowOnRoom() bool {
 	u := s.usage()
-	return s.limits().MaxBytes > 0 && u.Bytes >= keep.EaseBytes(s.limits().MaxBytes) ||
-		s.limits().MinFree > 0 && u.Free < keep.EaseFree(s.limits().MinFree)
+	return (s.limits().MaxBytes > 0 && u.Bytes >= keep.EaseBytes(s.limits().MaxBytes)) ||
+		(s.limits().MinFree > 0 && u.Free < keep.EaseFree(s.limits().MinFree))
 }
 
 // leastFree is the free space that copies of parked records must leave below HardFree.

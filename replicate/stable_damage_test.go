@@ -95,7 +95,7 @@ func TestDamagedTermAndVote(t *testing.T) {
 				t.Errorf("a start says %v, who only looks %v", err, looked)
 			}
 			after, err := os.ReadFile(path)
-			if string(after) != string(b) || b == nil && !errors.Is(err, os.ErrNotExist) {
+			if string(after) != string(b) || (b == nil && !errors.Is(err, os.ErrNotExist)) {
 				t.Errorf("the file was changed: %d bytes, then %d, %v", len(b), len(after), err)
 			}
 		})

@@ -81,7 +81,7 @@ func (l *Lane) awaitMainLoop(toRaft chan<- raft.RPC, from raft.RPCHeader) bool {
 // whether it has answered.
 func (l *Lane) answerStale(rpc raft.RPC, req *raft.InstallSnapshotRequest) bool {
 	has, err := l.hasEntry(req.LastLogIndex, req.LastLogTerm)
-	if err == nil && !has || req.Term < l.raft.CurrentTerm() {
+	if (err == nil && !has) || req.Term < l.raft.CurrentTerm() {
 		return false
 	}
 	// The data must leave the stream before the next request can be read from it.
@@ -121,7 +121,7 @@ func (l *Lane) deletedUpTo(first uint64) (uint64, raft.SnapshotMeta) {
 // would refuse the request, because it cannot compare them with its log. req is not changed.
 func (l *Lane) withoutDeleted(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	first, err := l.store.FirstIndex()
-	if err != nil || first > 0 && req.PrevLogEntry >= first {
+	if err != nil || (first > 0 && req.PrevLogEntry >= first) {
 		return req
 	}
 	deleted, snapshot := l.deletedUpTo(first)

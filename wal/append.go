@@ -129,7 +129,7 @@ func (l *Log) admit(logs []*raft.Log) error {
 			}
 		}
 		return l.cut(begin - 1)
-	case begin == 0 || first <= last && (begin <= last || asked <= last):
+	case begin == 0 || (first <= last && (begin <= last || asked <= last)):
 		return fmt.Errorf("%w: entry %d, but the log ends with %d", ErrOutOfOrder, begin, last)
 	}
 	// The log is empty, or raft asked to delete all of it and then skipped entries. The skipped

@@ -219,7 +219,7 @@ func (v *history) run(l *Log, what string) error {
 			first = err
 			continue
 		}
-		if now := l.Stats(); v.last > last || now.Last != before.Last || err != nil && !errors.Is(err, l.Err()) {
+		if now := l.Stats(); v.last > last || now.Last != before.Last || (err != nil && !errors.Is(err, l.Err())) {
 			v.t.Fatalf("%s: step %d gave %v after %v", what, i, err, first)
 		}
 	}

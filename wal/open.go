@@ -123,7 +123,7 @@ func (l *Log) lostError(found string) error {
 // snapshot, or has another term at its index.
 func (l *Log) outdated(f *findings) bool {
 	return l.last < l.cfg.SnapshotIndex ||
-		l.cfg.SnapshotTerm > 0 && f.snapTerm > 0 && f.snapTerm != l.cfg.SnapshotTerm
+		(l.cfg.SnapshotTerm > 0 && f.snapTerm > 0 && f.snapTerm != l.cfg.SnapshotTerm)
 }
 
 // initialize creates a new log or completes an interrupted reset, and surveys the result.

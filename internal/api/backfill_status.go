@@ -79,7 +79,7 @@ func (r *BackfillRetention) Plus(other *BackfillRetention) *BackfillRetention {
 		return cmp.Or(r, other)
 	}
 	sum := *r
-	if r.MarginSeconds == nil || other.MarginSeconds != nil && *other.MarginSeconds < *r.MarginSeconds {
+	if r.MarginSeconds == nil || (other.MarginSeconds != nil && *other.MarginSeconds < *r.MarginSeconds) {
 		sum = *other
 	}
 	sum.MarginOffsets = min(r.MarginOffsets, other.MarginOffsets)

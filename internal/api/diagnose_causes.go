@@ -39,7 +39,7 @@ func (d *diagnosis) link(earlier, later int) {
 	}
 	from, to := d.found[later].Cause, d.found[earlier].Cause
 	for i := range d.found {
-		if i == later || from != 0 && d.found[i].Cause == from {
+		if i == later || (from != 0 && d.found[i].Cause == from) {
 			d.found[i].Cause = to
 		}
 	}
@@ -58,7 +58,7 @@ func (d *diagnosis) causesOf(f Finding) (causes []cause) {
 	root := f.errorRoot()
 	add(root != "", "error", root)
 	for _, node := range d.away() {
-		add(f.Kind == "laneWithoutLeader" || f.Kind == "cluster" && slices.Contains(strings.Fields(f.Text), node), "node", node)
+		add(f.Kind == "laneWithoutLeader" || (f.Kind == "cluster" && slices.Contains(strings.Fields(f.Text), node)), "node", node)
 	}
 	for _, l := range d.status.Lanes {
 		if !slices.Contains(f.Lanes, l.Lane) {

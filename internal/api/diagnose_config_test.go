@@ -19,7 +19,7 @@ func TestDifferingConfigurationsAreSaidOnce(t *testing.T) {
 	} {
 		cluster := &api.Cluster{Members: []api.Member{{Node: "n1", Reachable: true}, {Node: "n2", Reachable: true}}}
 		found := api.Diagnose(api.Status{Node: "n1", Config: &c.config}, cluster)
-		if len(found) != min(len(c.want), 1) || c.want != "" && !strings.Contains(found[0].Text, c.want) {
+		if len(found) != min(len(c.want), 1) || (c.want != "" && !strings.Contains(found[0].Text, c.want)) {
 			t.Errorf("%s: %+v", name, found)
 		}
 	}

@@ -37,7 +37,7 @@ func (d *diagnosis) members() {
 			f.Text += cmp.Or(prefixed(": ", d.quote(m.Problem)), ".")
 			f.Help = d.awayHelp(m.Node)
 		case m.Problem != "":
-			if m.Node == d.status.Node && d.repeatsQuote(m.Problem) || d.stopsALane(m.Problem) {
+			if (m.Node == d.status.Node && d.repeatsQuote(m.Problem)) || d.stopsALane(m.Problem) {
 				continue
 			}
 			f.Text = fmt.Sprintf("Node %s: %s", m.Node, d.quote(m.Problem))

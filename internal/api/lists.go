@@ -42,7 +42,7 @@ type Part struct {
 
 // Wants tells whether an item belongs to the part.
 func (p Part) Wants(at Place) bool {
-	return (p.Lane == nil || *p.Lane == at.Lane) && (at.Lane > p.After.Lane || at.Lane == p.After.Lane && at.At > p.After.At)
+	return (p.Lane == nil || *p.Lane == at.Lane) && (at.Lane > p.After.Lane || (at.Lane == p.After.Lane && at.At > p.After.At))
 }
 
 // Placed is an item of a long list.

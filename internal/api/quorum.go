@@ -60,7 +60,7 @@ func (c Cluster) Sparable(lane uint32, node string) error {
 	stay, able := 0, 0
 	var away, behind []string
 	for _, m := range c.Members {
-		needed := m.counts(lane) || contributes && m.Wanted
+		needed := m.counts(lane) || (contributes && m.Wanted)
 		if m.Node == node || !needed {
 			continue
 		}
@@ -68,7 +68,7 @@ func (c Cluster) Sparable(lane uint32, node string) error {
 		switch at := m.in(lane); {
 		case !m.Reachable:
 			away = append(away, m.Node)
-		case at.Closed != "" || contributes && !m.has(lane):
+		case at.Closed != "" || (contributes && !m.has(lane)):
 			behind = append(behind, m.Node)
 		default:
 			able++

@@ -59,7 +59,7 @@ func TestWhatARemovalWouldCost(t *testing.T) {
 		{cluster("n1", "n2", "n3"), "n9", api.ErrNotFound, "no node of this cluster, which has n1, n2, n3"},
 	} {
 		err := c.cluster.Removable(c.remove)
-		if !errors.Is(err, c.kind) || err != nil && !strings.Contains(err.Error(), c.words) {
+		if !errors.Is(err, c.kind) || (err != nil && !strings.Contains(err.Error(), c.words)) {
 			t.Errorf("%s of %+v: got %v, want %q", c.remove, c.cluster.Members, err, c.words)
 		}
 	}
@@ -85,7 +85,7 @@ func TestWhatAReplacementWouldCost(t *testing.T) {
 		{cluster("n1", "n2"), "n9", "n4", api.ErrNotFound, "no node of this cluster"},
 	} {
 		err := c.cluster.Replaceable(c.old, c.node)
-		if !errors.Is(err, c.kind) || err != nil && !strings.Contains(err.Error(), c.words) {
+		if !errors.Is(err, c.kind) || (err != nil && !strings.Contains(err.Error(), c.words)) {
 			t.Errorf("%s by %s in %+v: got %v, want %q", c.old, c.node, c.cluster.Members, err, c.words)
 		}
 	}

@@ -71,7 +71,7 @@ func (p *RunPlan) mayRepeat(b *RunPart) bool {
 	}
 	for _, id := range b.Letters {
 		span, seen := p.spans[RecordID{Topic: id.Topic, Partition: id.Partition}]
-		if p.letters[id] || seen && span.First <= id.Offset && id.Offset <= span.Last {
+		if p.letters[id] || (seen && span.First <= id.Offset && id.Offset <= span.Last) {
 			return true
 		}
 	}

@@ -21,7 +21,7 @@ func TestWhereARunEnds(t *testing.T) {
 		p := RunPlan{MaxBytes: 10}
 		p.Add(RunPart{Seq: 1, Bytes: 6, Ranges: []Range{{"t", 0, 10, 19}}, Letters: []RecordID{{"u", 0, 5}}})
 		p.Add(c.next)
-		if p.Last != c.last || p.Last == 1 && !p.Full {
+		if p.Last != c.last || (p.Last == 1 && !p.Full) {
 			t.Errorf("%s: the run ends with %d (full: %t), want %d", name, p.Last, p.Full, c.last)
 		}
 	}

@@ -54,7 +54,7 @@ func TestSmallPartsAreJoined(t *testing.T) {
 	parts := smallParts(block, summary, 7)
 	for i, part := range parts {
 		got, done, err := j.Add(part)
-		if err != nil || done != (i == len(parts)-1) || done && !bytes.Equal(got, block) {
+		if err != nil || done != (i == len(parts)-1) || (done && !bytes.Equal(got, block)) {
 			t.Fatalf("part %d: %x, %v, %v", i, got, done, err)
 		}
 	}

@@ -35,7 +35,7 @@ func TestReasonsOfTheLastReleaseStayReadable(t *testing.T) {
 		}
 		const before, after = "record t/0@3 of batch 0-1 was refused: ", " (and 2 more); it could not be left out: no room"
 		told := MarkOldError(before + old + after)
-		if got := Redact(told); strings.Contains(got, "4111") || Reveal(told) != before+old+after || c[1] == "" && got != before+old+after {
+		if got := Redact(told); strings.Contains(got, "4111") || Reveal(told) != before+old+after || (c[1] == "" && got != before+old+after) {
 			t.Errorf("%s, told as an error: %s", old, told)
 		}
 	}

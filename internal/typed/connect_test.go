@@ -61,7 +61,7 @@ func TestColumnStandsInForConnectsSchema(t *testing.T) {
 	} {
 		c.value.Connect = true
 		err := Convert(&c.column, &Rules{Unit: c.unit, Strict: true, Zone: time.FixedZone("", 3600)}, &c.value)
-		if got := string(c.value.AppendText(nil)); err == nil && got != c.want || err != nil && (c.refusal == "" || !strings.Contains(err.Error(), c.refusal)) {
+		if got := string(c.value.AppendText(nil)); (err == nil && got != c.want) || (err != nil && (c.refusal == "" || !strings.Contains(err.Error(), c.refusal))) {
 			t.Errorf("%s: got %q, %v, want %q", name, got, err, c.want+c.refusal)
 		}
 	}

@@ -57,7 +57,7 @@ func (v *Value) isString() bool { return v.Class == Text || v.Class == Bytes }
 func (v *Value) IsNumber() bool { return v.Class == Int || v.Class == Float || v.Class == Decimal }
 
 // IsTemporal tells whether the class is Time, Local, Date, Clock or Interval.
-func (c Class) IsTemporal() bool { return c == Time || c >= Local && c <= Interval }
+func (c Class) IsTemporal() bool { return c == Time || (c >= Local && c <= Interval) }
 
 // misfit returns the reason, unless the value is a list or an object, which has better advice.
 func (v *Value) misfit(reason string) error {
@@ -73,7 +73,7 @@ func (v *Value) toBool() error {
 			*v = OfBool(b)
 		}
 	}
-	if v.Class != Bool && (v.Class != Int || v.Int != 0 && v.Int != 1) {
+	if v.Class != Bool && (v.Class != Int || (v.Int != 0 && v.Int != 1)) {
 		return v.misfit("the value is neither true nor false")
 	}
 	v.Class = Bool
@@ -121,7 +121,7 @@ func (v *Value) toJSON(r *Rules) error {
 	if v.Class == Float && !finite(v.Float) {
 		return errNonFinite
 	}
-	quoted := v.Class == Text && r.Strict || v.Class.IsTemporal()
+	quoted := (v.Class == Text && r.Strict) || v.Class.IsTemporal()
 	if err := v.toText(0, r); err != nil {
 		return err
 	}

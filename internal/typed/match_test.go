@@ -28,7 +28,7 @@ func TestMatcherPrefersExactNames(t *testing.T) {
 		}
 		for range 2 { // the second time finds the shape of the first
 			got, err := m.Match(fields)
-			if !slices.Equal(got, c.want) || (err != nil) != (c.refusal != "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+			if !slices.Equal(got, c.want) || (err != nil) != (c.refusal != "") || (err != nil && !strings.Contains(err.Error(), c.refusal)) {
 				t.Errorf("%q gives %v, %v; want %v, %q", c.fields, got, err, c.want, c.refusal)
 			}
 		}

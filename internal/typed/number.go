@@ -180,7 +180,7 @@ func significant(dst, number []byte) []byte {
 		if c|0x20 == 'e' {
 			break
 		}
-		if c > '0' || c == '0' && len(dst) > 0 {
+		if c > '0' || (c == '0' && len(dst) > 0) {
 			dst = append(dst, c)
 		}
 	}

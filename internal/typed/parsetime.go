@@ -125,7 +125,7 @@ func cutClock(text []byte, hourDigits int) (micros int64, rest []byte, ok bool) 
 		return 0, nil, false
 	}
 	micros, text = micros+seconds*second, text[3:]
-	if len(text) == 0 || text[0] != '.' && text[0] != ',' {
+	if len(text) == 0 || (text[0] != '.' && text[0] != ',') {
 		return micros, text, true
 	}
 	digits, text := cutDigits(text[1:])
@@ -216,7 +216,7 @@ func parsePeriod(text []byte) (micros int64, ok bool) {
 		i := strings.IndexByte(letters, text[end])
 		n, exact, valid := floorScaled(text[:end], 6)
 		part, fits := multiply(n, seconds[i])
-		if !valid || !fits || !exact && seconds[i] != 1 || n != 0 && seconds[i] == 0 || (micros+part < micros) != (part < 0) {
+		if !valid || !fits || (!exact && seconds[i] != 1) || (n != 0 && seconds[i] == 0) || (micros+part < micros) != (part < 0) {
 			return 0, false
 		}
 		micros, text, letters, seconds = micros+part, text[end+1:], letters[i+1:], seconds[i+1:]

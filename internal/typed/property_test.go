@@ -33,7 +33,7 @@ func checkNumber(t *testing.T, text string, places uint8) {
 	want.Mul(want, scale)
 	got := big.NewInt(hi)
 	got.Lsh(got, 64).Add(got, new(big.Int).SetUint64(lo))
-	if ok != (want.IsInt() && want.Num().BitLen() < 128) || ok && got.Cmp(want.Num()) != 0 {
+	if ok != (want.IsInt() && want.Num().BitLen() < 128) || (ok && got.Cmp(want.Num()) != 0) {
 		t.Fatalf("%s with %d places: got %v, %v", text, places, got, ok)
 	}
 	if n, _, ok := floorScaled([]byte(text), int(places)); ok && n != got.Div(want.Num(), want.Denom()).Int64() {
@@ -136,7 +136,7 @@ func TestLocalTimeIsItsFirstMoment(t *testing.T) {
 		}
 		for local := start; local < start+366*day; local += 30 * minute {
 			want, shown := first[local]
-			if got, exists := moment(local, zone); exists != shown || shown && got != want {
+			if got, exists := moment(local, zone); exists != shown || (shown && got != want) {
 				t.Fatalf("%s, %v: got %d, %v", name, time.UnixMicro(local).UTC(), got, exists)
 			}
 		}

@@ -16,7 +16,7 @@ func Rounds(t *Type, r *Rules, v *Value) bool {
 	case Date:
 		return !holdsExactly(t, r, v)
 	case Time, Local, Clock:
-		return hasNanos(r, v) || t.Places < 6 && !holdsExactly(t, r, v)
+		return hasNanos(r, v) || (t.Places < 6 && !holdsExactly(t, r, v))
 	}
 	return false
 }

@@ -51,7 +51,7 @@ func (v *Value) toInt(t *Type, r *Rules) error {
 	}
 	v.Class = Int
 	spare := uint(-t.Bits) % 64
-	if t.Unsigned && (v.Int < 0 || uint64(v.Int) > math.MaxUint64>>spare) || !t.Unsigned && v.Int<<spare>>spare != v.Int {
+	if (t.Unsigned && (v.Int < 0 || uint64(v.Int) > math.MaxUint64>>spare)) || (!t.Unsigned && v.Int<<spare>>spare != v.Int) {
 		return errRange
 	}
 	return nil
@@ -63,8 +63,8 @@ func (v *Value) toFloat(t *Type, r *Rules) error {
 	case Int:
 		v.Float = float64(v.Int)
 		var room [20]byte
-		if size := math.Abs(v.Float); size >= 1<<53 && keepsWhole(t, r) && !holds(v.Float, strconv.AppendInt(room[:0], v.Int, 10), 64) ||
-			t.Bits == 32 && r.Strict && size > 1<<24 && !holds(float64(float32(v.Float)), strconv.AppendInt(room[:0], v.Int, 10), 32) {
+		if size := math.Abs(v.Float); (size >= 1<<53 && keepsWhole(t, r) && !holds(v.Float, strconv.AppendInt(room[:0], v.Int, 10), 64)) ||
+			(t.Bits == 32 && r.Strict && size > 1<<24 && !holds(float64(float32(v.Float)), strconv.AppendInt(room[:0], v.Int, 10), 32)) {
 			return errNoFloat
 		}
 	case Decimal, Text, Bytes:
@@ -148,7 +148,7 @@ func (v *Value) toDecimal(t *Type, r *Rules) error {
 		return errNonFinite
 	}
 	v.Class, v.Checked = Decimal, true
-	if t.Digits == 0 || n.exponent == 0 && len(n.whole) <= t.Digits-t.Places && len(n.fraction) <= t.Places {
+	if t.Digits == 0 || (n.exponent == 0 && len(n.whole) <= t.Digits-t.Places && len(n.fraction) <= t.Places) {
 		return nil
 	}
 	switch before, after := n.size(); {

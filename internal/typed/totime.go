@@ -182,7 +182,7 @@ func (v *Value) place(t *Type, zone *time.Location) error {
 			return fmt.Errorf("the clocks of %s skip this time: check the mapping's timeZone", zone)
 		}
 	}
-	if !ok || !t.AnyYear && (micros < firstMicro || micros > lastMicro) {
+	if !ok || (!t.AnyYear && (micros < firstMicro || micros > lastMicro)) {
 		return errYears
 	}
 	v.Class, v.Int = t.Class, micros
@@ -223,11 +223,11 @@ func moment(local int64, zone *time.Location) (micros int64, exists bool) {
 func (v *Value) toSpan(t *Type, r *Rules) error {
 	micros, ok := v.Int, v.Class == Clock || v.Class == Interval
 	switch {
-	case v.IsNumber() || v.isString() && IsNumeral(v.Bytes):
+	case v.IsNumber() || (v.isString() && IsNumeral(v.Bytes)):
 		if r.Unit == "" {
 			return errors.New("a number for a time of day or an interval needs its unit" + anyUnit)
 		}
-		if micros, ok = v.micros(r.Unit); !ok || t.Class == Clock && (micros < 0 || micros > day) {
+		if micros, ok = v.micros(r.Unit); !ok || (t.Class == Clock && (micros < 0 || micros > day)) {
 			return fmt.Errorf("%w with unit = %q", errRange, r.Unit)
 		}
 	case v.isString() && t.Class == Clock:

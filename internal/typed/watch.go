@@ -46,7 +46,7 @@ func NewWatch(columns []Watched) *Watch {
 		for _, name := range c.Reads {
 			w.read[name] = true
 		}
-		if c.ClockDigits || (c.Class == Time || c.Class == Local || c.Class == Date) && c.Rules.Unit == "" && !c.Rules.Strict {
+		if c.ClockDigits || ((c.Class == Time || c.Class == Local || c.Class == Date) && c.Rules.Unit == "" && !c.Rules.Strict) {
 			w.bare = append(w.bare, i)
 		}
 	}

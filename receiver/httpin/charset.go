@@ -69,7 +69,7 @@ func (s *share) toUTF8(ctx context.Context, charset string, body []byte, limit i
 		return nil, tooLarge("the body, as UTF-8,", limit)
 	}
 	// A decoder writes U+FFFD for what it cannot read. But the sender may have written one too.
-	if at := bytes.Index(text, []byte("\ufffd")); err != nil || at >= 0 && !convertsTo(e.NewEncoder(), text, body) {
+	if at := bytes.Index(text, []byte("\ufffd")); err != nil || (at >= 0 && !convertsTo(e.NewEncoder(), text, body)) {
 		return nil, refuse(http.StatusBadRequest, "line %d of the body is not valid in the charset %.40q: correct Content-Type, or send UTF-8", lineAt(text, max(at, 0)), charset)
 	}
 	return text, nil

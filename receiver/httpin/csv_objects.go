@@ -176,7 +176,7 @@ func (t *csvTable) eachRow(visit func([]cell) *refusal) *refusal {
 }
 
 func (t *csvTable) hasValue(c cell) bool {
-	return len(c.text) > 0 || c.quoted && t.options.KeepEmptyStrings
+	return len(c.text) > 0 || (c.quoted && t.options.KeepEmptyStrings)
 }
 
 // measure returns the bytes of all objects.

@@ -90,7 +90,7 @@ func FuzzProduceRequest(f *testing.F) {
 			var answer struct{ Offsets []struct{} }
 			d.last = &Post{}
 			w := ask(d.Handler, events, string(body), ofType+contentType)
-			if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil || w.Code != http.StatusOK && w.Code/100 != 4 ||
+			if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil || (w.Code != http.StatusOK && w.Code/100 != 4) ||
 				len(answer.Offsets) != len(d.last.Values) || len(answer.Offsets) != len(d.last.RecordKeys) {
 				t.Fatalf("%d %s", w.Code, w.Body)
 			}

@@ -244,7 +244,7 @@ func FuzzHandler(f *testing.F) {
 		r, w := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body)), httptest.NewRecorder()
 		r.URL.RawQuery, r.Header = query, http.Header{"Content-Type": {contentType}, "Content-Encoding": {encoding}}
 		h.ServeHTTP(w, r)
-		if w.Code != http.StatusOK && (w.Code/100 != 4 || got != nil) || !json.Valid(w.Body.Bytes()) {
+		if (w.Code != http.StatusOK && (w.Code/100 != 4 || got != nil)) || !json.Valid(w.Body.Bytes()) {
 			t.Fatalf("%d %s", w.Code, w.Body)
 		}
 		var want []json.RawMessage

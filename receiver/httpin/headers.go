@@ -73,7 +73,7 @@ func (h *Handler) shedAttributes(p *Post, settings *Settings) bool {
 
 // provesSender reports whether this receiver reads a credential from the header.
 func (s *Settings) provesSender(name string) bool {
-	return strings.EqualFold(name, "Authorization") || s.Signature != nil && strings.EqualFold(name, s.Signature.Header)
+	return strings.EqualFold(name, "Authorization") || (s.Signature != nil && strings.EqualFold(name, s.Signature.Header))
 }
 
 // isToken reports whether a header's value is one of the receiver's tokens.
@@ -113,7 +113,7 @@ func withoutQuotes(value string) string {
 	}
 	var text []byte
 	for i := 1; i < last; i++ {
-		if value[i] == '"' || value[i] == '\\' && i+1 == last {
+		if value[i] == '"' || (value[i] == '\\' && i+1 == last) {
 			return value
 		}
 		if value[i] == '\\' {

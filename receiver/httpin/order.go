@@ -72,7 +72,7 @@ func (r *Router) route(p *Post, lanes uint32) (route, bool) {
 	}
 	e := newestEpoch(r.node, lanes, p.Receiver)
 	if !e.ordered() && r.node.Ordered(p.Receiver) {
-		if v := r.node.Version(); v < version02 || v >= version04 && !r.waits.isOver(p.Receiver, e) {
+		if v := r.node.Version(); v < version02 || (v >= version04 && !r.waits.isOver(p.Receiver, e)) {
 			return route{}, false
 		}
 	}

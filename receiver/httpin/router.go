@@ -181,7 +181,7 @@ func (r *Router) forward(ctx context.Context, node string, lane uint32, p *Post)
 	// A leader that hangs never answers. A post with a key can go to its successor instead.
 	deposed := func() bool {
 		local, now := r.cluster.Leader(lane)
-		return p.Keyed && (local != nil || now != "" && now != node)
+		return p.Keyed && (local != nil || (now != "" && now != node))
 	}
 	return r.linkTo(node).send(ctx, lane, p, deposed)
 }

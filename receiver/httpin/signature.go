@@ -88,7 +88,7 @@ func (s *Signature) claimOf(header http.Header) (c claim) {
 func (s *Signature) verify(header http.Header, body []byte, now time.Time) *refusal {
 	c, timed := s.claimOf(header), s.Scheme != SignedBody
 	seconds, err := strconv.ParseInt(c.seconds, 10, 64)
-	if len(c.sums) == 0 || timed && err != nil {
+	if len(c.sums) == 0 || (timed && err != nil) {
 		return refuse(http.StatusUnauthorized, "the signature in %s cannot be read: check the receiver's signature.scheme", s.Header)
 	}
 	signedWith := func(key []byte) bool {

@@ -56,7 +56,7 @@ func (e *lineEnds) pass(body []byte, end int) (int, *refusal) {
 
 // precedesHeader recognizes a line of spaces, and the line that tells Excel the separator.
 func precedesHeader(row []byte) bool {
-	return len(bytes.Trim(row, " ")) == 0 || len(row) == len("sep=;") && begins(row, "sep=")
+	return len(bytes.Trim(row, " ")) == 0 || (len(row) == len("sep=;") && begins(row, "sep="))
 }
 
 // separates reports whether a byte may end a field. No parameter declares the separator of CSV.
@@ -64,7 +64,7 @@ func (how reading) separates(c byte) bool {
 	if how.separator != 0 {
 		return c == how.separator
 	}
-	return c == '\t' || how.format == formatCSV && (c == ',' || c == ';' || c == '|')
+	return c == '\t' || (how.format == formatCSV && (c == ',' || c == ';' || c == '|'))
 }
 
 // rowEnd finds the first CR or LF outside quotes. A quote counts only at the start of a field, so
@@ -81,9 +81,9 @@ func (how reading) rowEnd(body []byte, i int) (int, *refusal) {
 			if i, refused = how.passQuotes(body, i); refused != nil {
 				return 0, refused
 			}
-			stray = stray || how.format == formatCSV && (body[i-1] == '\\' || !how.endsField(body[i+1:]))
+			stray = stray || (how.format == formatCSV && (body[i-1] == '\\' || !how.endsField(body[i+1:])))
 		}
-		fieldStart = how.separates(c) || fieldStart && c == ' '
+		fieldStart = how.separates(c) || (fieldStart && c == ' ')
 	}
 	if stray && how.goesOn(body[start:i], body[i:]) {
 		return 0, unclosed(body, start)

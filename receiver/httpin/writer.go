@@ -222,11 +222,11 @@ func (w *Writer) take() []*waiter {
 	var posts []*waiter
 	size, full := 0, false
 	w.queue = slices.DeleteFunc(w.queue, func(q *waiter) bool {
-		if full || len(posts) > 0 && q.Receiver != posts[0].Receiver || w.keyInFlight(q) {
+		if full || (len(posts) > 0 && q.Receiver != posts[0].Receiver) || w.keyInFlight(q) {
 			return false
 		}
 		size += q.blockBytes()
-		if full = len(posts) == maxBlockPosts || len(posts) > 0 && size > maxBlockBytes; !full {
+		if full = len(posts) == maxBlockPosts || (len(posts) > 0 && size > maxBlockBytes); !full {
 			posts = append(posts, q)
 		}
 		return !full

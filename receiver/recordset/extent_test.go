@@ -24,7 +24,7 @@ func TestAnExtentPassesNoOtherBatch(t *testing.T) {
 			t.Errorf("bit %d, alone: %+v", bit, e)
 		}
 		e := ExtentOf(append(bad, after...), 10)
-		if e.First != 10 || e.Last < 10 || e.Last > 12 || bit/8 >= atCRC && e != (Extent{First: 10, Last: 12}) {
+		if e.First != 10 || e.Last < 10 || e.Last > 12 || (bit/8 >= atCRC && e != (Extent{First: 10, Last: 12})) {
 			t.Errorf("bit %d, before another batch: %+v", bit, e)
 		}
 	}

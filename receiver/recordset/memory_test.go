@@ -129,7 +129,7 @@ func FuzzOldFormats(f *testing.F) {
 		same := func(g record.Record, w *kgo.Record) bool {
 			return g.Offset == w.Offset && bytes.Equal(g.Key, w.Key) && bytes.Equal(g.Value, w.Value) &&
 				(g.Key == nil) == (w.Key == nil) && (g.Value == nil) == (w.Value == nil) &&
-				(g.Timestamp == w.Timestamp.UnixMilli() || w.Attrs.TimestampType() < 0 && g.Timestamp == noTimestamp)
+				(g.Timestamp == w.Timestamp.UnixMilli() || (w.Attrs.TimestampType() < 0 && g.Timestamp == noTimestamp))
 		}
 		if got := all(t, set, 1<<30); want.Err == nil && !slices.EqualFunc(got, want.Records, same) {
 			t.Errorf("%+v, the library has %+v", got, want.Records)

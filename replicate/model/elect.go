@@ -78,7 +78,7 @@ func (n *node) campaign() {
 		// A request goes only to the disk that the candidate's configuration names. The voter
 		// answers only if its own configuration names it.
 		taking := v.named(s) && peer.IsMember(v.conf(), v.who)
-		if v == n || !n.w.reaches(n, v) || !taking && n.w.mistake != EmptiedVotes {
+		if v == n || !n.w.reaches(n, v) || (!taking && n.w.mistake != EmptiedVotes) {
 			continue
 		}
 		if v.term > n.term {
@@ -89,8 +89,8 @@ func (n *node) campaign() {
 			continue
 		}
 		v.observeTerm(n.term)
-		behind := n.lastTerm() < v.lastTerm() || n.lastTerm() == v.lastTerm() && n.last() < v.last()
-		if behind || v.voted != nobody && v.voted != n.at {
+		behind := n.lastTerm() < v.lastTerm() || (n.lastTerm() == v.lastTerm() && n.last() < v.last())
+		if behind || (v.voted != nobody && v.voted != n.at) {
 			continue
 		}
 		v.voted = n.at

@@ -96,7 +96,7 @@ func (n *node) verify() bool {
 	all, yes := voters(n.conf()), 0
 	for _, s := range all {
 		f := n.w.of(s)
-		if f == n || f.named(s) && n.w.reaches(n, f) && f.term == n.term && n.w.reaches(f, n) {
+		if f == n || (f.named(s) && n.w.reaches(n, f) && f.term == n.term && n.w.reaches(f, n)) {
 			yes++
 		}
 	}

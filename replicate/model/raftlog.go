@@ -122,7 +122,7 @@ func (n *node) start() {
 	n.up, n.st, n.applied, n.commit, n.base = true, state.New(), 0, 0, 0
 	if len(n.snapshots) > 0 {
 		s := n.snapshots[0]
-		if term, known := n.termInLog(s.index); n.last() < s.index || known && term != s.term {
+		if term, known := n.termInLog(s.index); n.last() < s.index || (known && term != s.term) {
 			if !s.installed {
 				n.w.fail("the log of node %d ends at %d, below its own snapshot %d", n.at, n.last(), s.index)
 			}

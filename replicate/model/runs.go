@@ -9,7 +9,7 @@ import (
 // stands for the settings, which may change at any time.
 func (n *node) gather(d *delivery, cursor uint64) bool {
 	w, name := n.w, d.sink.name
-	if !w.withRuns || w.faultFree || !d.untouched && w.mistake != GathersAtOnce || cursor <= d.sink.reached {
+	if !w.withRuns || w.faultFree || (!d.untouched && w.mistake != GathersAtOnce) || cursor <= d.sink.reached {
 		return false
 	}
 	plan := record.RunPlan{MaxBytes: 4}

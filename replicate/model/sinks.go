@@ -224,9 +224,9 @@ func (n *node) settle(d *delivery, seq uint64, batches [][]item) {
 // Files never do.
 func (w *World) refuses(s *sink, serial int32) bool {
 	if w.withLetters {
-		return s.kind == fenced && w.chance(3) || s.kind == named && serial%3 == 1
+		return (s.kind == fenced && w.chance(3)) || (s.kind == named && serial%3 == 1)
 	}
-	return s.kind == fenced && w.chance(12) || s.kind == named && serial%13 == 5
+	return (s.kind == fenced && w.chance(12)) || (s.kind == named && serial%13 == 5)
 }
 
 // done moves the cursor.

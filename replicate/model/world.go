@@ -145,7 +145,7 @@ func newWorld(seed uint64, mistake Mistake) *World {
 		now: 1_700_000_000_000, sealer: record.NewSealer(record.None),
 		withLetters: mistake == None && seed%2 == 1, letters: map[letterKey]int32{}, originals: map[int32]int32{},
 	}
-	w.withRuns = mistake == None && seed%5 == 3 || mistake == GathersAtOnce
+	w.withRuns = (mistake == None && seed%5 == 3) || mistake == GathersAtOnce
 	w.oracle.reset()
 	w.source = newSource(w)
 	if mistake == None && seed%4 >= 2 {
@@ -278,7 +278,7 @@ func (w *World) healSome() {
 
 // reaches reports whether a message arrives. Apart from cuts, one message in ten is lost.
 func (w *World) reaches(a, b *node) bool {
-	return a == b || !w.cut[a.at][b.at] && b.up && (w.faultFree || !w.chance(10))
+	return a == b || (!w.cut[a.at][b.at] && b.up && (w.faultFree || !w.chance(10)))
 }
 
 // ok reports whether an entry was accepted.

@@ -66,5 +66,5 @@ func Loopback(address string) (bool, error) {
 		return false, fmt.Errorf("address %q is not host:port: %w", address, err)
 	}
 	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.Unmap().IsLoopback(), nil
+	return host == "localhost" || (err == nil && ip.Unmap().IsLoopback()), nil
 }

@@ -88,7 +88,7 @@ func (h *Hub) recordDialFailure(ctx context.Context, node string, what purpose, 
 	if errors.As(err, &refusal) {
 		h.metrics.refused("out", refusal)
 		// A former member is refused for Raft but may still call, so the peer stays reachable.
-		if refusal.Code.transient() || refusal.Code == CodeFormer && what == forRaft {
+		if refusal.Code.transient() || (refusal.Code == CodeFormer && what == forRaft) {
 			return
 		}
 	} else {

@@ -106,7 +106,7 @@ func (t *Transport) call(
 		}
 		err = send(AddressOf(who))
 		another := errors.Is(err, errOtherIncarnation) // nothing was sent
-		if err == nil || t.ctx.Err() != nil || again <= 0 || !another && !isStale(err) {
+		if err == nil || t.ctx.Err() != nil || again <= 0 || (!another && !isStale(err)) {
 			return err
 		}
 		again--

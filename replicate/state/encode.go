@@ -32,7 +32,7 @@ const (
 
 // hasVersion reports whether this program knows this version of a kind of entry.
 func hasVersion(tag, version byte) bool {
-	return version == entryVersion || tag == tagDone && version == keepsVersion
+	return version == entryVersion || (tag == tagDone && version == keepsVersion)
 }
 
 // kind is what the package knows about one kind of entry. The table is in entries.go.

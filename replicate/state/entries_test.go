@@ -122,7 +122,7 @@ func TestAdvance(t *testing.T) {
 		return func(t *testing.T, l *log) {
 			wantNext(t, l, "t", 0, idA, next)
 			g := l.s.Gaps()
-			if len(g) != n || n > 0 && (g[0].First != first || g[0].Last != last) {
+			if len(g) != n || (n > 0 && (g[0].First != first || g[0].Last != last)) {
 				t.Errorf("gaps %v", g)
 			}
 		}

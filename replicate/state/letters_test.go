@@ -300,7 +300,7 @@ func TestManyRedrivenRecordsTakeSeveralBatches(t *testing.T) {
 		l.cut()
 		info, _ := l.s.Batch(open.Seq)
 		carried += info.Letters[0].Redriven
-		if info.Letters[0].Redriven >= batchLetters+MaxLetters || !open.Full && carried != n {
+		if info.Letters[0].Redriven >= batchLetters+MaxLetters || (!open.Full && carried != n) {
 			t.Fatalf("%+v took %+v", open, info.Letters)
 		}
 	}

@@ -45,7 +45,7 @@ func (r *rec) at() topicPartition { return topicPartition{r.id.Topic, r.id.Parti
 func (m *model) begins(epochs []record.Epoch) bool {
 	for _, e := range epochs {
 		known := m.written(e)
-		if m.positions[topicPartition{e.Topic, e.Partition}] != (record.Position{TopicID: e.TopicID, Next: e.From}) || len(known) > 0 && known[len(known)-1].Epoch > e.Epoch {
+		if m.positions[topicPartition{e.Topic, e.Partition}] != (record.Position{TopicID: e.TopicID, Next: e.From}) || (len(known) > 0 && known[len(known)-1].Epoch > e.Epoch) {
 			return false
 		}
 	}

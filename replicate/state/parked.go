@@ -193,5 +193,5 @@ func (s *State) BytesToCopy(seq, below uint64) (sum int64) {
 }
 
 func (r *ParkedRef) needsCopy(seq, below uint64) bool {
-	return !r.Copied && r.Batch.Seq <= seq || r.Copied && r.Indexes[0] < below
+	return (!r.Copied && r.Batch.Seq <= seq) || (r.Copied && r.Indexes[0] < below)
 }

@@ -73,7 +73,7 @@ func (s *State) NextRedrive(ids []uint64, at int64) (e Redrive, rest []uint64) {
 		if err != nil {
 			continue
 		}
-		if len(e.Letters) > 0 && r.Sink != e.Sink || !named.add(r.Record) {
+		if (len(e.Letters) > 0 && r.Sink != e.Sink) || !named.add(r.Record) {
 			rest = append(rest, id)
 			continue
 		}
@@ -109,7 +109,7 @@ func (s *State) applyRedrive(e Redrive) error {
 		if r.Sink != k.name || !parked.equal(&l.Letter) {
 			return refused("parked record %d is of sink %q and lies in entries %d, which is not what the letter says", l.ID, r.Sink, r.Indexes)
 		}
-		if i > 0 && l.ID <= ids[i-1] || !named.add(l.RecordID) {
+		if (i > 0 && l.ID <= ids[i-1]) || !named.add(l.RecordID) {
 			return refused("parked record %d is out of order, or has the name of an earlier one", l.ID)
 		}
 		ids[i] = l.ID
@@ -145,7 +145,7 @@ func (s *State) applyUnpark(e Unpark) error {
 		return err
 	}
 	for i, id := range e.IDs {
-		if r := s.parked.find(id); r == nil || r.Sink != k.name || r.Batch.Seq != e.Seq || i > 0 && id <= e.IDs[i-1] {
+		if r := s.parked.find(id); r == nil || r.Sink != k.name || r.Batch.Seq != e.Seq || (i > 0 && id <= e.IDs[i-1]) {
 			return refused("parked record %d is out of order, or is not one of sink %q and batch %d", id, e.Sink, e.Seq)
 		}
 	}

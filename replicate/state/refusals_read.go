@@ -17,7 +17,7 @@ func (s *State) RefusedIn(sink string, seq uint64) (refused func(record.RecordID
 		return s.left.batches[at].has, true
 	}
 	// Version 0.2 kept no refusals, and left delivered at 0.
-	return nil, k.parked+k.dropped+k.sent == 0 || k.delivered > 0 && !s.mayBePruned(seq)
+	return nil, k.parked+k.dropped+k.sent == 0 || (k.delivered > 0 && !s.mayBePruned(seq))
 }
 
 // HasRefused is RefusedIn for one record.

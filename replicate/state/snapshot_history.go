@@ -109,7 +109,7 @@ func (s *State) rebuildHistory(require func(bool, string)) {
 		for _, p := range t.partitions {
 			require(len(p.epochs) <= maxEpochs, "leader epochs")
 			for i, v := range p.epochs {
-				after := i == 0 || p.epochs[i-1].number < v.number && p.epochs[i-1].from < v.from
+				after := i == 0 || (p.epochs[i-1].number < v.number && p.epochs[i-1].from < v.from)
 				require(after && v.number >= 0 && v.from >= 0 && v.from <= p.next, "leader epochs")
 			}
 		}
@@ -120,7 +120,7 @@ func (s *State) rebuildHistory(require func(bool, string)) {
 		require(err == nil && k.cursor != b.seq && s.batch(b.seq) != nil, "what was left out of batches")
 		if i > 0 {
 			a := &s.left.batches[i-1]
-			require(a.seq < b.seq || a.seq == b.seq && a.sink < b.sink, "what was left out of batches")
+			require(a.seq < b.seq || (a.seq == b.seq && a.sink < b.sink), "what was left out of batches")
 		}
 		b.rebuild(require)
 		s.left.runs += b.runs()

@@ -87,7 +87,7 @@ func Since(data []byte) Version {
 	if record.HasFingerprints(data) {
 		return v04
 	}
-	if record.IsPosted(data) || data[0] == tagDone && len(data) > 1 && data[1] == keepsVersion {
+	if record.IsPosted(data) || (data[0] == tagDone && len(data) > 1 && data[1] == keepsVersion) {
 		return v03
 	}
 	if k := kindByTag(data[0]); k != nil {

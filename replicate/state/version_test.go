@@ -80,7 +80,7 @@ func TestEntriesWaitForTheirVersion(t *testing.T) {
 func allowed(t *testing.T, since Version, data []byte) {
 	t.Helper()
 	for v := First; v <= Newest; v++ {
-		if err := v.Allows(data); (err != nil) != (v < since) || err != nil && !errors.Is(err, ErrTooNew) {
+		if err := v.Allows(data); (err != nil) != (v < since) || (err != nil && !errors.Is(err, ErrTooNew)) {
 			t.Errorf("% x at version %s: %v, it is of %s", data[:2], v, err, since)
 		}
 	}

@@ -29,7 +29,7 @@ type settings struct {
 
 func (s *settings) Validate(_ sinks.Setup, report sinks.Report) {
 	u, err := url.Parse(s.URL)
-	if err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || u.Host == "" || u.User != nil || (u.Scheme != "http" && u.Scheme != "https") {
 		report("url", "wants an http or https URL without a user or password")
 	}
 	sinks.OneOf(report, "encoding", s.Encoding, lines.Base64, lines.UTF8, lines.JSON)

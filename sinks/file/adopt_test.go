@@ -156,7 +156,7 @@ func FuzzReadSlot(f *testing.F) {
 	f.Fuzz(func(t *testing.T, page string) {
 		page = page[:min(len(page), slotPageBytes)]
 		s, err := readSlot(strings.NewReader(strings.Repeat("\n", slotPageBytes)+page), 0)
-		if err != nil || s != (slot{}) && !strings.HasPrefix(page, string(s.encode())) {
+		if err != nil || (s != (slot{}) && !strings.HasPrefix(page, string(s.encode()))) {
 			t.Fatalf("read %+v (%v)", s, err)
 		}
 	})

@@ -94,11 +94,11 @@ func harness(t testing.TB, base Config, variants []Config) *sinktest.Harness {
 		},
 		Takes: func(r *record.Record) bool {
 			for _, h := range r.Headers {
-				if !utf8.Valid(h.Key) || base.Encoding == lines.UTF8 && !utf8.Valid(h.Value) {
+				if !utf8.Valid(h.Key) || (base.Encoding == lines.UTF8 && !utf8.Valid(h.Value)) {
 					return false
 				}
 			}
-			return base.Encoding != lines.UTF8 || utf8.Valid(r.Key) && utf8.Valid(r.Value)
+			return base.Encoding != lines.UTF8 || (utf8.Valid(r.Key) && utf8.Valid(r.Value))
 		},
 		Fences:      true,
 		MemoryBytes: 24 << 20,
@@ -169,7 +169,7 @@ func readDir(t testing.TB, dir string, encoding lines.Encoding) []sinktest.Seen 
 	}
 	sort.Slice(seen, func(i, j int) bool {
 		a, b := seen[i].ID, seen[j].ID
-		return a.Lane < b.Lane || a.Lane == b.Lane && a.Seq < b.Seq
+		return a.Lane < b.Lane || (a.Lane == b.Lane && a.Seq < b.Seq)
 	})
 	return seen
 }

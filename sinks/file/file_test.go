@@ -279,7 +279,7 @@ func TestOpenRefuses(t *testing.T) {
 			}
 			s := newSink(t, Config{Dir: dir})
 			err := s.Open(t.Context(), c.id)
-			if !sinks.IsPermanent(err) || c.want != nil && !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.says) {
+			if !sinks.IsPermanent(err) || (c.want != nil && !errors.Is(err, c.want)) || !strings.Contains(err.Error(), c.says) {
 				t.Errorf("got %v, want a permanent error that says %q", err, c.says)
 			}
 			if err := s.Close(); err != nil {

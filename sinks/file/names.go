@@ -51,5 +51,5 @@ func parseTmp(name string) (lane uint32, term uint64, node string, ok bool) {
 // either of a lower term or of this term and node. Its writer may no longer publish it.
 func stale(name string, id *sinks.Identity) bool {
 	lane, term, node, ok := parseTmp(name)
-	return ok && lane == id.Lane && (term < id.Term || term == id.Term && node == id.Node)
+	return ok && lane == id.Lane && (term < id.Term || (term == id.Term && node == id.Node))
 }

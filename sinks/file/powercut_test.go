@@ -305,7 +305,7 @@ func TestFoundFileIsMadeDurable(t *testing.T) {
 			break
 		}
 		disk.restart(keepAll)
-		met = met || disk.names[name] != nil && disk.durable[name] == nil
+		met = met || (disk.names[name] != nil && disk.durable[name] == nil)
 		if err := open(2).Deliver(t.Context(), sinktest.NewBatch(2, 1, recordsOf(1)), settle); err != nil {
 			t.Fatal(err)
 		}

@@ -246,7 +246,7 @@ func TestColumnsFollowTheSchemas(t *testing.T) {
 				t.Errorf("a retry gives %s", got)
 			}
 			auditAgrees(t, f.ReadBack(memoryFolder(first.files)), accepted)
-			if got := strings.Join(f.Notices(), "\n"); !strings.Contains(got, c.notice) || c.notice == "" && got != "" {
+			if got := strings.Join(f.Notices(), "\n"); !strings.Contains(got, c.notice) || (c.notice == "" && got != "") {
 				t.Errorf("the notices are %q, want %q", got, c.notice)
 			}
 			if warnings := f.Warnings(); len(warnings) > 0 {
@@ -471,7 +471,7 @@ func TestSettingsOfFollowedColumns(t *testing.T) {
 		if _, err := format.New(cfg); err != nil {
 			got += err.Error()
 		}
-		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if !strings.Contains(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%s, %+v, %+v: got %q, want %q", c.format, c.mapping, c.layout, got, c.want)
 		}
 	}

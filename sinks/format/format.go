@@ -375,7 +375,7 @@ func (f *Format) prepareParquet() (err error) {
 }
 
 // Splits tells whether a batch is split into partitions.
-func (f *Format) Splits() bool { return f.path != nil || f.table != nil && f.table.Partitioned }
+func (f *Format) Splits() bool { return f.path != nil || (f.table != nil && f.table.Partitioned) }
 
 // Warnings implements [sinks.Warner].
 func (f *Format) Warnings() (warnings []string) {
@@ -435,7 +435,7 @@ func (f *Format) Preview() sinks.Preview {
 // Discreet marks a destination's error as private, if the names of files quote records.
 // Such an error may name a file. Nil stays nil.
 func (f *Format) Discreet(err error) error {
-	if quotes := f.path != nil && f.path.QuotesRecords() || f.table != nil && f.table.Private; err == nil || !quotes {
+	if quotes := (f.path != nil && f.path.QuotesRecords()) || (f.table != nil && f.table.Private); err == nil || !quotes {
 		return err
 	}
 	return &privateError{err}

@@ -105,7 +105,7 @@ func TestManyPartitions(t *testing.T) {
 			last := int64(-1)
 			minute, err := strconv.Atoi(filepath.Dir(name)[2:]) // fails for the default partition
 			for _, r := range formattest.Records(t, name, content) {
-				if r.Offset <= last || r.Offset%7 == 0 || err == nil && r.Offset%50 != int64(minute) {
+				if r.Offset <= last || r.Offset%7 == 0 || (err == nil && r.Offset%50 != int64(minute)) {
 					t.Fatalf("%s has offset %d after %d", name, r.Offset, last)
 				}
 				last = r.Offset
@@ -173,7 +173,7 @@ func TestValuesFitOrAreRefused(t *testing.T) {
 		var row sinks.Row
 		_, err := m.Map(&record.Record{}, &row)
 		must(t, err)
-		if line, err := preview.Line(nil, &row); (err != nil) != (c[2] == "") || err == nil && string(line) != "c="+c[2]+"\n" {
+		if line, err := preview.Line(nil, &row); (err != nil) != (c[2] == "") || (err == nil && string(line) != "c="+c[2]+"\n") {
 			t.Errorf("%s as %s: got %q and %v, want %q", c[1], c[0], line, err, c[2])
 		}
 	}

@@ -64,7 +64,7 @@ type fileReader struct {
 func (r *fileReader) Close() { r.folder.Close() }
 
 func (r *fileReader) Traits() readback.Traits {
-	named := r.cfg.Format == lines.JSONL || r.schema != nil && r.watched == nil
+	named := r.cfg.Format == lines.JSONL || (r.schema != nil && r.watched == nil)
 	return readback.Traits{Files: true, Anonymous: !named, Notes: r.notes}
 }
 
@@ -240,7 +240,7 @@ func (r *fileReader) splitLine(data []byte, atEOF bool) (int, []byte, error) {
 		if r.cfg.Format == lines.CSV {
 			quotes += bytes.Count(line, []byte{'"'})
 		}
-		if data[end-1] == '\n' && quotes%2 == 0 || atEOF && end == len(data) {
+		if (data[end-1] == '\n' && quotes%2 == 0) || (atEOF && end == len(data)) {
 			return end, data[:end], nil
 		}
 	}

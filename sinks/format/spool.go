@@ -59,7 +59,7 @@ func (s *spool) Write(p []byte) (int, error) {
 }
 
 func (s *spool) addBlock() error {
-	if s.file != nil || s.size >= streamBytes && s.all.streams < maxStreams {
+	if s.file != nil || (s.size >= streamBytes && s.all.streams < maxStreams) {
 		if err := s.stream(); err != nil {
 			return err
 		}

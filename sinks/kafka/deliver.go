@@ -227,7 +227,7 @@ func (a *attempt) prepare(ctx context.Context, row *sinks.Row) (m *message, reas
 	if cached {
 		reason = s.place(t, m, rec)
 	}
-	if !cached || reason != nil && t.asked.Before(a.began) {
+	if !cached || (reason != nil && t.asked.Before(a.began)) {
 		t, err = s.topic(ctx, m.Topic, rec.Topic)
 		if unusable := new(unusableError); errors.As(err, &unusable) {
 			a.unusable[strings.Clone(m.Topic)] = err

@@ -164,7 +164,7 @@ func (s *Sink) carryOver(ctx context.Context, found, next *mark) error {
 		return err
 	}
 	next.Generation = max(next.Generation, found.Generation)
-	if found.seq > next.seq && !s.id.Forget || found.seq == next.seq && next.Positions == "" {
+	if (found.seq > next.seq && !s.id.Forget) || (found.seq == next.seq && next.Positions == "") {
 		if err := s.recallPositions(ctx, found); err != nil {
 			return err
 		}

@@ -67,7 +67,7 @@ func configLike(origins []sinks.Origin, partitions int32) (configs, error) {
 		if o.Posted {
 			continue
 		}
-		if _, told := c[cleanupPolicy]; !told || c.deletes() && c[retentionMs] == "" {
+		if _, told := c[cleanupPolicy]; !told || (c.deletes() && c[retentionMs] == "") {
 			return nil, fmt.Errorf("the brokers do not tell the cleanup policy and the retention of topic %q", o.Topic)
 		}
 		deletes, ms = deletes && c.deletes(), max(ms, c.retention(retentionMs))
@@ -98,7 +98,7 @@ func configLike(origins []sinks.Origin, partitions int32) (configs, error) {
 		like[cleanupPolicy] = "compact"
 	}
 	for key, n := range most {
-		if key == maxMessageBytes && n > defaultMaxBytes || key != maxMessageBytes && compacts {
+		if (key == maxMessageBytes && n > defaultMaxBytes) || (key != maxMessageBytes && compacts) {
 			like[key] = strconv.FormatInt(n, 10)
 		}
 	}

@@ -121,7 +121,7 @@ func (s *Sink) review(ctx context.Context) {
 		return asked[name]
 	}
 	for name, old := range l.old {
-		if t := current(name); time.Since(old.last) > noticeAge || t != nil && old.age <= t.maxAge {
+		if t := current(name); time.Since(old.last) > noticeAge || (t != nil && old.age <= t.maxAge) {
 			delete(l.old, name)
 		} else if t != nil {
 			old.retention = t.maxAge

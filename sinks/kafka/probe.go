@@ -20,7 +20,7 @@ func blamesRecord(err error) bool {
 // records, nor the transaction, nor a permission.
 func isUnexplained(err error) bool {
 	code, ok := errors.AsType[*kerr.Error](err)
-	if !ok || code.Retriable && !errors.Is(err, kerr.CorruptMessage) || blamesRecord(err) || isFenced(err) {
+	if !ok || (code.Retriable && !errors.Is(err, kerr.CorruptMessage)) || blamesRecord(err) || isFenced(err) {
 		return false
 	}
 	return !isAny(err, kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed,

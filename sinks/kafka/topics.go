@@ -82,7 +82,7 @@ func (s *Sink) topic(ctx context.Context, name, from string) (*topic, error) {
 	p, own := s.producer, name == s.cfg.Topic
 	t, err := p.describe(ctx, name, false)
 	// Kafka removes the offsets of a deleted topic only after a moment.
-	delivered := s.open || s.id.Claimed && !s.id.Accepted
+	delivered := s.open || (s.id.Claimed && !s.id.Accepted)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) && own && delivered {
 		return nil, sinks.Reopen(fmt.Errorf("%w: topic %q was deleted, and with it what was delivered. Nothing is written. `%s` goes on without that",
 			sinks.ErrAbsent, name, s.id.AcceptCommand()))

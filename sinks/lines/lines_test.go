@@ -283,7 +283,7 @@ func compare(t *testing.T, e Encoding, line []byte, r *record.Record) {
 	}
 	for _, p := range [][2][]byte{{got.Key, r.Key}, {got.Value, r.Value}, {got.Headers[0][1], r.Headers[0].Value}} {
 		e := beside(e, p[1]) // a value that is no document was refused
-		if got, want := decoded(t, e, p[0]), p[1]; !bytes.Equal(got, normal(t, e, want)) || (got == nil) != (want == nil) && e != JSON {
+		if got, want := decoded(t, e, p[0]), p[1]; !bytes.Equal(got, normal(t, e, want)) || ((got == nil) != (want == nil) && e != JSON) {
 			t.Fatalf("%s: %q reads as %q, want %q", e, line, got, want)
 		}
 	}
@@ -348,7 +348,7 @@ func FuzzCompact(f *testing.F) {
 			}
 			return
 		}
-		if (err != nil) != (wantErr != nil) || err == nil && !bytes.Equal(got, want.Bytes()) {
+		if (err != nil) != (wantErr != nil) || (err == nil && !bytes.Equal(got, want.Bytes())) {
 			t.Fatalf("%q: got %q, %v; encoding/json gives %q, %v", src, got, err, want.Bytes(), wantErr)
 		}
 	})

@@ -17,7 +17,7 @@ func line(t *testing.T, f Format, e Encoding, o Options, rec record.Record) (str
 	}
 	out, err := enc.Append([]byte("before\n"), rowOf(&rec))
 	rest, kept := strings.CutPrefix(string(out), "before\n")
-	if !kept || err != nil && rest != "" {
+	if !kept || (err != nil && rest != "") {
 		t.Errorf("the buffer is %q after %v", out, err)
 	}
 	return rest, err
@@ -64,7 +64,7 @@ func TestNewlinesInRaw(t *testing.T) {
 			t.Errorf("by default %q is written as %q: %v", value, got, err)
 		}
 		got, err := line(t, Raw, Base64, Options{Newlines: RefuseNewlines}, rec)
-		if errors.Is(err, ErrNewline) != breaks || !breaks && got != value+"\n" {
+		if errors.Is(err, ErrNewline) != breaks || (!breaks && got != value+"\n") {
 			t.Errorf("with refuse %q is written as %q: %v", value, got, err)
 		}
 	}

@@ -129,7 +129,7 @@ func (f *finds) Visit(node *ast.Node) {
 	_, bare := second.Node.(*ast.PointerNode)
 	name, named := n.Arguments[0].(*ast.IdentifierNode)
 	ofRecord := named && (name.Value == "value" || name.Value == "key" || name.Value == "topic")
-	if bare && ofRecord || pointers(second.Node) == 0 {
+	if (bare && ofRecord) || pointers(second.Node) == 0 {
 		copy(f.source[at:], []rune(findName))
 		f.renamed = true
 		*node = call(findName, n.Arguments[0], second.Node)

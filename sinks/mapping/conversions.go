@@ -78,7 +78,7 @@ func (r *evaluation) toFloat(v any) (any, error) {
 		if paid := r.payWork(len(v) / readUnit); paid != nil {
 			return nil, paid
 		}
-		if err != nil || !finite(f) && !r.rules.Strict {
+		if err != nil || (!finite(f) && !r.rules.Strict) {
 			return nil, fmt.Errorf("float(%s): not a finite number", quoteBrief(v))
 		}
 		return f, nil

@@ -100,7 +100,7 @@ func mayBeTime(kind string) bool {
 func givesMillis(n ast.Node) bool {
 	either := func(a, b ast.Node) bool {
 		first, second := givesMillis(a), givesMillis(b)
-		return first && (second || neverNumber(b)) || second && neverNumber(a)
+		return (first && (second || neverNumber(b))) || (second && neverNumber(a))
 	}
 	switch n := n.(type) {
 	case *ast.BinaryNode:
@@ -135,7 +135,7 @@ func (p *Program) Rules(column int) sinks.Rules {
 	if column >= 0 {
 		d := p.declared[p.names[column]]
 		rules.Unit, rules.Strict = d.unit, rules.Strict && !givesDocument(d.syntax)
-		rules.Strict = rules.Strict || column < len(p.fields) && p.cells[column] == nil && p.fields[column].WasJSON()
+		rules.Strict = rules.Strict || (column < len(p.fields) && p.cells[column] == nil && p.fields[column].WasJSON())
 	}
 	return rules
 }

@@ -134,7 +134,7 @@ func (r *evaluation) frameOf(data []byte, isKey bool) (f framed, _ bool, err err
 		return f, false, nil
 	}
 	f, err = r.frame(e)
-	if isKey && (len(r.schemas.clients) == 0 || !f.bare && f.ref.ID == 0) { // such as a binary number
+	if isKey && (len(r.schemas.clients) == 0 || (!f.bare && f.ref.ID == 0)) { // such as a binary number
 		return f, false, nil
 	}
 	return f, true, err

@@ -88,7 +88,7 @@ func (p *Program) items() (n int, at func(int) any, err error) {
 // addItem adds the row of the current item, and returns its size.
 func (p *Program) addItem(rows *sinks.Rows) (size int, err error) {
 	row := rows.Add(p.run.rec)
-	if _, isMap := p.item.value.(map[string]any); p.value != nil || rows.ColumnsOnly && isMap {
+	if _, isMap := p.item.value.(map[string]any); p.value != nil || (rows.ColumnsOnly && isMap) {
 		row.Value = []byte{}
 	} else if row.Value, err = p.itemValue(); err != nil {
 		return 0, fmt.Errorf("mapping each: %w", err)

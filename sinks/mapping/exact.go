@@ -156,7 +156,7 @@ func wrapFloats(node *ast.Node) {
 // that cannot take the nil which int(…) or string(…) has passed on.
 func allowNil(n *ast.BinaryNode) {
 	_, inList := n.Right.(*ast.ArrayNode)
-	if k := kindOf(n.Left); (k == reflect.Int || k == reflect.String) && (n.Operator == "==" || n.Operator == "!=" || n.Operator == "in" && inList) {
+	if k := kindOf(n.Left); (k == reflect.Int || k == reflect.String) && (n.Operator == "==" || n.Operator == "!=" || (n.Operator == "in" && inList)) {
 		ast.Patch(&n.Left, call(sameName, n.Left))
 	}
 }

@@ -125,7 +125,7 @@ func (p *Program) keyFields(key []byte, rows *sinks.Rows) (fields []typed.Field,
 			"give each a value from the key in mapping.columns", open)
 	}
 	v, err := scanner.Value(key)
-	if err != nil || v.Class != typed.Int && v.Class != typed.Text {
+	if err != nil || (v.Class != typed.Int && v.Class != typed.Text) {
 		v = typed.Value{Class: typed.Text, Bytes: key}
 	}
 	f.fields, p.event.hasPlainKey = append(f.fields[:0], typed.Field{Name: []byte(open[0]), Value: v}), true
@@ -207,7 +207,7 @@ func (f *filler) fill(row *sinks.Row, fields []typed.Field, notesTaken bool) err
 	for i, column := range to {
 		if column >= 0 {
 			cells[column] = fields[i].Value
-			if notesTaken && (saysMore(&fields[i]) || keepsNames && string(fields[i].Name) != f.names[column]) {
+			if notesTaken && (saysMore(&fields[i]) || (keepsNames && string(fields[i].Name) != f.names[column])) {
 				if len(row.Taken) == 0 {
 					row.Taken = append(row.Taken, make([]typed.Field, len(f.names))...)
 				}

@@ -62,7 +62,7 @@ func FuzzMap(f *testing.F) {
 			var r1, r2 sinks.Row
 			k1, err1 := one[i].Map(rec, &r1)
 			k2, err2 := again[i].Map(rec, &r2)
-			if k1 != k2 || (err1 == nil) != (err2 == nil) || err1 != nil && err1.Error() != err2.Error() {
+			if k1 != k2 || (err1 == nil) != (err2 == nil) || (err1 != nil && err1.Error() != err2.Error()) {
 				t.Fatalf("%s: %v %v, then %v %v", one[i].config.Columns[0].Value, k1, err1, k2, err2)
 			}
 			if d := cmp.Diff(r1.Columns, r2.Columns); err1 == nil && d != "" {

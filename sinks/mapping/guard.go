@@ -244,7 +244,7 @@ func (g *guard) binary(node *ast.Node, n *ast.BinaryNode) {
 		}
 		r, isRange := n.Right.(*ast.BinaryNode)
 		_, isArray := n.Right.(*ast.ArrayNode)
-		if isArray || isRange && r.Operator == ".." {
+		if isArray || (isRange && r.Operator == "..") {
 			return // a literal, which expr looks up or compares directly
 		}
 		ast.Patch(node, call(inName, n.Left, n.Right))

@@ -18,7 +18,7 @@ const (
 // expression passes where it is never reached, and earlier versions take it.
 func (g *guard) member(n *ast.MemberNode) {
 	name := nameOf(n.Node)
-	if _, isField := n.Property.(*ast.StringNode); !isField || name != "value" && name != "key" {
+	if _, isField := n.Property.(*ast.StringNode); !isField || (name != "value" && name != "key") {
 		return
 	}
 	written := n.String()

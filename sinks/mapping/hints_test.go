@@ -20,7 +20,7 @@ func TestAFieldOfUndecodedTextGetsAHint(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Join(p.Warnings(), "\n"); !strings.Contains(got, want) || want == "" && got != "" {
+		if got := strings.Join(p.Warnings(), "\n"); !strings.Contains(got, want) || (want == "" && got != "") {
 			t.Errorf("%s: got the warnings %q, want %q", source, got, want)
 		}
 	}

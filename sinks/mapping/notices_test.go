@@ -53,7 +53,7 @@ func TestDebeziumEventsUnderFieldsAreNoticed(t *testing.T) {
 			}
 			got := noticesAfter(t, Config{Fields: "json"}, rec, rec)
 			isRight := len(got) == 1 && strings.Contains(got[0], c.want) && strings.Contains(got[0], `unwrap = "debezium-flat"`)
-			if c.want == "" && len(got) > 0 || c.want != "" && !isRight {
+			if (c.want == "" && len(got) > 0) || (c.want != "" && !isRight) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 			if got := noticesAfter(t, Config{Fields: "json", AcceptUndecoded: true}, rec); len(got) > 0 {

@@ -73,7 +73,7 @@ func (r *evaluation) aggregate(name string) func(...any) (any, error) {
 			}
 		}
 		v, err := f(a...)
-		if err != nil || v != nil && !isNumber(v) {
+		if err != nil || (v != nil && !isNumber(v)) {
 			return nil, fmt.Errorf("%s(…) wants numbers or lists of numbers; convert text with int(…) or float(…)", name)
 		}
 		return widened(v), nil

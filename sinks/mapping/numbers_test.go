@@ -148,7 +148,7 @@ func TestScaledEqualsExactArithmetic(t *testing.T) {
 		want, _ := new(big.Int).SetString(exact.FloatString(0), 10) // rounds halves away from zero
 		d, ok := parseDecimal(text)
 		got, fits := d.scaled(places, true)
-		if !ok || fits != want.IsInt64() || fits && int64(got) != want.Int64() {
+		if !ok || fits != want.IsInt64() || (fits && int64(got) != want.Int64()) {
 			t.Fatalf("scaled(%q, %d) = %d, %v, %v; want %v", text, places, got, ok, fits, want)
 		}
 	}

@@ -67,7 +67,7 @@ func (o *protobufOracle) compare(t *testing.T, schema int, payload []byte) (acce
 	sameTime := cmp.Comparer(func(a, b string) bool {
 		first, err1 := time.Parse(time.RFC3339Nano, a)
 		second, err2 := time.Parse(time.RFC3339Nano, b)
-		return a == b || err1 == nil && err2 == nil && first.Equal(second)
+		return a == b || (err1 == nil && err2 == nil && first.Equal(second))
 	})
 	if err := json.Unmarshal([]byte(got), &gotTree); err != nil || !cmp.Equal(gotTree, wantTree, sameTime) {
 		t.Fatalf("the message %x gave\n%s, and the library\n%s", payload, got, want)

@@ -41,7 +41,7 @@ func (p *Program) MapOrDelete(rec *record.Record, row *sinks.Row, key []bool) (b
 	for i := range rows.List[0].Cells {
 		cell := &rows.List[0].Cells[i]
 		v := cell.Plain()
-		if p.cells[i] != nil || cell.Class == typed.Float || cell.Class == typed.Decimal && p.fields != nil {
+		if p.cells[i] != nil || cell.Class == typed.Float || (cell.Class == typed.Decimal && p.fields != nil) {
 			var err error
 			if v, err = released(cell, v); err != nil {
 				return false, fmt.Errorf("mapping column %q: %w", p.names[i], err)

@@ -67,7 +67,7 @@ func pathFinder(row *sinks.Row, hasFields bool) func(path string) bool {
 		return func(path string) bool { return transform.Has(row.Fields, path) }
 	}
 	doc := bytes.TrimSpace(bytes.TrimPrefix(row.Value, []byte("\ufeff")))
-	if len(doc) == 0 || doc[0] != '{' && doc[0] != '[' {
+	if len(doc) == 0 || (doc[0] != '{' && doc[0] != '[') {
 		return nil
 	}
 	whole := []typed.Field{{Name: []byte("value"), Value: typed.Value{Class: typed.JSON, Bytes: doc}}}

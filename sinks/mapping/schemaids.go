@@ -32,7 +32,7 @@ const partName = "record part" // no variable can have this name
 // markPart lets a call such as avro(key) know that it has the key. Without prefixes, a key and a
 // value of different schemas can be the same bytes.
 func markPart(callee string, args []ast.Node) {
-	if _, decodes := decoders()[callee]; len(args) == 0 || !decodes && callee != "schemaID" {
+	if _, decodes := decoders()[callee]; len(args) == 0 || (!decodes && callee != "schemaID") {
 		return
 	}
 	if p, ok := map[string]part{"key": keyPart, "value": valuePart}[nameOf(args[0])]; ok {

@@ -140,7 +140,7 @@ func (s *shortcuts) of(n ast.Node) shortcut {
 	}
 	argument := s.of(args[0])
 	return func(v *typed.Value) bool {
-		return argument(v) && (v.Class == typed.Null && s.run.passNils || convert(v))
+		return argument(v) && ((v.Class == typed.Null && s.run.passNils) || convert(v))
 	}
 }
 

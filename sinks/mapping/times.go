@@ -36,7 +36,7 @@ func (r *evaluation) parseTime(a ...any) (any, error) {
 		r.layout = newLayout(text)
 	}
 	// A time of day alone needs no year, so a warning is enough.
-	r.yearless = r.yearless || !r.layout.year && (r.layout.day || !r.warnsOfYear)
+	r.yearless = r.yearless || (!r.layout.year && (r.layout.day || !r.warnsOfYear))
 	return r.timeIn(&r.layout, s)
 }
 

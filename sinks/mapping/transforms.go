@@ -35,7 +35,7 @@ func (p *Program) declareTransforms(report setting.Report) {
 		p.run.transformer = p.transforms.New()
 	}
 	p.run.unwrap = c.Unwrap
-	p.run.tracksOrigins = p.transforms != nil || c.HasFields() && (c.Decodes() || c.HasEvents())
+	p.run.tracksOrigins = p.transforms != nil || (c.HasFields() && (c.Decodes() || c.HasEvents()))
 }
 
 // transformFields applies the transforms to the fields of the current row.
@@ -56,7 +56,7 @@ func (p *Program) transformFields(fields []typed.Field, rows *sinks.Rows) (_ []t
 // checkKey refuses a row whose key the transforms have made useless.
 func (p *Program) checkKey(fields []typed.Field, rows *sinks.Rows) error {
 	hasPlainKey := p.config.DecodesFields() && rows.DeleteOnNil && len(p.unwrapper.Key) == 0 && p.run.rec.Key != nil
-	if !slices.ContainsFunc(fields, func(f typed.Field) bool { return f.Masked || f.Hashed && hasPlainKey }) {
+	if !slices.ContainsFunc(fields, func(f typed.Field) bool { return f.Masked || (f.Hashed && hasPlainKey) }) {
 		return nil
 	}
 	columns := p.openKeyColumns(rows)

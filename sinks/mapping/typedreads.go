@@ -79,7 +79,7 @@ func (p *Program) typeReads(row *sinks.Row) {
 	for i := range p.typedReads {
 		read := &p.typedReads[i]
 		schema, cell := p.schemaOf(read), &row.Cells[read.column]
-		if schema == nil || len(schema.Parts) > 0 || schema.Kind == "bytes" && !p.config.DecodesFields() {
+		if schema == nil || len(schema.Parts) > 0 || (schema.Kind == "bytes" && !p.config.DecodesFields()) {
 			continue
 		}
 		if kind := p.restore(schema, cell); kind != "" {

@@ -34,7 +34,7 @@ func (s *statements) planAssignments(rows []*sqlsink.Row) []*sqlsink.Row {
 	uses, n := make([]valueUse, len(s.Columns)), 0
 	conflicts := func(i int) bool {
 		u := uses[i].with(&rows[n].Values[i])
-		return u.absent && (u.null || u.other && !s.absentIsNull(i)) && !s.Columns[i].Preserved
+		return u.absent && (u.null || (u.other && !s.absentIsNull(i))) && !s.Columns[i].Preserved
 	}
 	for ; n < len(rows) && s.alike(rows[0], rows[n]) && (n == 0 || !s.lacksRequired(rows[n])) && !slices.ContainsFunc(s.kept, conflicts); n++ {
 		for _, i := range s.kept {
@@ -76,7 +76,7 @@ func (s *statements) findKept() {
 // keeps tells whether a row leaves a column of its stored row alone.
 func (s *statements) keeps(row *sqlsink.Row, column int) bool {
 	c := &s.Columns[column]
-	return c.Preserved || c.KeepsAbsent && row.Values[column].Class == typed.Absent
+	return c.Preserved || (c.KeepsAbsent && row.Values[column].Class == typed.Absent)
 }
 
 // isPartial tells whether the row that an INSERT proposes differs from the one that it would store.

@@ -62,7 +62,7 @@ func secured(t *testing.T, d *sqltest.DB, file string) {
 		{&setting.ClientTLS{CA: file, ServerName: "example.com"}, ""},
 	} {
 		s.TLS = c.tls
-		if err := connect(t, s, sinks.Env{}); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		if err := connect(t, s, sinks.Env{}); (err == nil) != (c.want == "") || (err != nil && !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%+v: got %v, want %q", c.tls, err, c.want)
 		}
 	}

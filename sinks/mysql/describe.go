@@ -100,7 +100,7 @@ func (c *conn) describeColumns(ctx context.Context, name string, stored *sqlsink
 		collated[row[0]] = row[2] != none && (row[2] != c.collation || typ.Base == "char") // CHAR drops trailing spaces
 		stored.Columns = append(stored.Columns, sqlsink.StoredColumn{
 			Name: row[0], Type: typ, Nullable: nullable == "YES", HasDefault: serial || fallback != none,
-			Computed: generated[row[0]] || serial && row[0] == "forebay_id", Comment: row[8],
+			Computed: generated[row[0]] || (serial && row[0] == "forebay_id"), Comment: row[8],
 		})
 	}
 	parts, err := c.Query(ctx, "SHOW INDEX FROM "+quote(name)+" WHERE Non_unique = 0")

@@ -99,7 +99,7 @@ func (t *total) extreme(rows []*sqlsink.Row, i int) (best sqlsink.Value, ok bool
 
 // prefers tells whether a value replaces the extreme to which it compares like this.
 func (t *total) prefers(order int) bool {
-	return t.function == aggregate.Max && order > 0 || t.function == aggregate.Min && order < 0
+	return (t.function == aggregate.Max && order > 0) || (t.function == aggregate.Min && order < 0)
 }
 
 // parse sets n to what the column would store of v, and tells whether that is certain. The server

@@ -29,7 +29,7 @@ func surelyFits(c *sqlsink.Column, v *sqlsink.Value) bool {
 	case typed.Int:
 		return isInteger(c)
 	case typed.Float:
-		return c.SQL == "double" || c.SQL == "float" && math.Abs(v.Float) <= math.MaxFloat32
+		return c.SQL == "double" || (c.SQL == "float" && math.Abs(v.Float) <= math.MaxFloat32)
 	case typed.Date:
 		return true
 	case typed.Local: // the last moment could round up

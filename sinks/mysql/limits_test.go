@@ -78,7 +78,7 @@ func TestAnOldServerIsNamed(t *testing.T) {
 		"5.7.20-log": true, "8.0.22": true, "10.2.44-MariaDB": true,
 		"8.0.23": false, "9.6.0": false, "5.5.5-10.11.6-MariaDB-0+deb12u1": false, "other": false,
 	} {
-		if got := tooOld(version); strings.Contains(got, version) != old || !old && got != "" {
+		if got := tooOld(version); strings.Contains(got, version) != old || (!old && got != "") {
 			t.Errorf("%s: got %q", version, got)
 		}
 	}

@@ -61,7 +61,7 @@ func (c *conn) AskRights(ctx context.Context, table string, wanted []rights.Righ
 		rights.Create: "CREATE TABLE " + name + " (forebay_check INT)",
 	}
 	for _, right := range wanted {
-		if right == rights.Create && answer.Exists || right == rights.Alter && answer.Hidden {
+		if (right == rights.Create && answer.Exists) || (right == rights.Alter && answer.Hidden) {
 			continue
 		}
 		if right == rights.Alter {

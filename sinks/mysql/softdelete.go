@@ -23,7 +23,7 @@ func (c *conn) markDeleted(ctx context.Context, s *statements, rows []*sqlsink.R
 		condition := string(s.appendRow(nil, row))
 		room -= 3 * len(condition) // with a version, it appears twice
 		versioned := s.version >= 0 && !row.Values[s.version].IsNil()
-		if n > 0 && room < 0 || versioned && lastVersion != nil && !rises(lastVersion, &row.Values[s.version]) {
+		if (n > 0 && room < 0) || (versioned && lastVersion != nil && !rises(lastVersion, &row.Values[s.version])) {
 			break
 		}
 		conditions = append(conditions, condition)

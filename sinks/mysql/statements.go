@@ -69,7 +69,7 @@ func (c *conn) Prepare(_ context.Context, t *sqlsink.Table) error {
 
 // generates tells whether a row leaves an id to the table.
 func (s *statements) generates(row *sqlsink.Row, i int) bool {
-	return i == s.serial && row.Values[i].IsNil() || row.Values[i].Class == typed.Absent && slices.Contains(s.ids, i)
+	return (i == s.serial && row.Values[i].IsNil()) || (row.Values[i].Class == typed.Absent && slices.Contains(s.ids, i))
 }
 
 // overflow fails a statement if 1 is added to it. The server's message quotes it.
@@ -172,7 +172,7 @@ func (s *statements) appendKey(b []byte, row *sqlsink.Row) []byte {
 
 // appendNotNewer adds to a condition that the stored version does not exceed the row's.
 func (s *statements) appendNotNewer(b []byte, row *sqlsink.Row) []byte {
-	if s.version < 0 || row.Delete && row.Values[s.version].IsNil() {
+	if s.version < 0 || (row.Delete && row.Values[s.version].IsNil()) {
 		return b
 	}
 	name := quote(s.Columns[s.version].Name)

@@ -153,7 +153,7 @@ func (c *conn) update(ctx context.Context, s *statements, row *sqlsink.Row, miss
 // again, which looks like a duplicate.
 func (c *conn) checkIDs(ctx context.Context, s *statements, row *sqlsink.Row) error {
 	at := slices.IndexFunc(s.Stored.Columns, func(c sqlsink.StoredColumn) bool { return c.Name == detailOf(s.Stored).serial })
-	if at < 0 || s.serial >= 0 && !s.generates(row, s.serial) {
+	if at < 0 || (s.serial >= 0 && !s.generates(row, s.serial)) {
 		return nil
 	}
 	serial := &s.Stored.Columns[at]

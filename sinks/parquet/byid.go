@@ -164,7 +164,7 @@ func (d *IDDigester) Fills(id int) bool {
 	return slices.ContainsFunc(d.row, func(v pq.Value) bool {
 		leaf := &d.leaves[v.Column()]
 		defined := func(g idGroup) bool { return g.id == id && v.DefinitionLevel() >= g.defined }
-		return leaf.id == id && !v.IsNull() || slices.ContainsFunc(leaf.groups, defined)
+		return (leaf.id == id && !v.IsNull()) || slices.ContainsFunc(leaf.groups, defined)
 	})
 }
 

@@ -89,7 +89,7 @@ func (b *chunkBuilder) survey() (plainBytes int, repeats bool) {
 			numbered += x.plainBytes
 		}
 	}
-	return plainBytes, 2*numbered > plainBytes || all.leasts > 1 && all.greatests > 1
+	return plainBytes, 2*numbered > plainBytes || (all.leasts > 1 && all.greatests > 1)
 }
 
 // build keeps a dictionary if that saves space.
@@ -99,7 +99,7 @@ func (b *chunkBuilder) build() (chunk, error) {
 	if repeats {
 		var err error
 		tried, err = b.withDictionary(all)
-		if err != nil || tried.dictionary != nil && len(b.dictionary.values) < all/surelySmall {
+		if err != nil || (tried.dictionary != nil && len(b.dictionary.values) < all/surelySmall) {
 			return tried, err
 		}
 	}

@@ -76,7 +76,7 @@ func (d *dictionary) appendNumbers(dst []int32, c *column, values []byte, entrie
 		hash = (hash ^ hash>>32) * odd
 		at := int(hash >> (d.shift & 63))
 		n := d.slots[at]
-		for n != 0 && (d.hashes[n-1] != hash || !word && !bytes.Equal(d.values[d.offsets[n-1]:d.offsets[n]], plain)) {
+		for n != 0 && (d.hashes[n-1] != hash || (!word && !bytes.Equal(d.values[d.offsets[n-1]:d.offsets[n]], plain))) {
 			at = (at + 1) & (len(d.slots) - 1)
 			n = d.slots[at]
 		}

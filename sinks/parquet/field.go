@@ -101,7 +101,7 @@ func (f *Field) check(depth int) error {
 	switch {
 	case depth > maxDepth:
 		return errTooDeep
-	case parts == 0 && typeNamed(string(f.Type)) != f.Type || f.Type == "":
+	case (parts == 0 && typeNamed(string(f.Type)) != f.Type) || f.Type == "":
 		return fmt.Errorf("%q is no type", f.Type)
 	case len(f.Fields) != parts:
 		return fmt.Errorf("a %s cannot have %d fields", f.Type, len(f.Fields))

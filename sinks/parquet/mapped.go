@@ -147,7 +147,7 @@ func fieldOfKind(kind string) Field {
 // isSpelled tells whether values of a kind other than "string" are stored as text.
 func isSpelled(kind string) bool {
 	digits, _, sized := sinks.ParseDecimalKind(kind)
-	return sized && digits > digitsIn16 || kind == sinks.KindDecimal || kind == sinks.KindUUID || kind == sinks.KindInterval
+	return (sized && digits > digitsIn16) || kind == sinks.KindDecimal || kind == sinks.KindUUID || kind == sinks.KindInterval
 }
 
 // keepSpelling lets a number in a column of text keep its digits, and checks a stated kind.

@@ -215,7 +215,7 @@ func (c *column) chooseConversion(inDocument bool) {
 	// Version 0.3 has taken far years. With a unit they mean that the unit is wrong.
 	c.takes.AnyYear = !c.Rules.Strict && c.Rules.Unit == "" && !inDocument
 	// Text within a document is a string. A Float must not round a whole number.
-	c.Rules.Strict = c.Rules.Strict || inDocument && c.Type == JSON || c.Type == Float
+	c.Rules.Strict = c.Rules.Strict || (inDocument && c.Type == JSON) || c.Type == Float
 }
 
 // Class returns the class that the values of a mapping's column are converted to.

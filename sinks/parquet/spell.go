@@ -57,7 +57,7 @@ func (w *speller) plain(packed []byte, from, to *column) (rest []byte) {
 		}
 		w.text = strconv.AppendFloat(w.text, floatOf(v), form, -1, 64)
 	case Int64:
-		w.rounds = w.rounds || to != nil && to.Type == Double && exceedsDouble(integerOf(v))
+		w.rounds = w.rounds || (to != nil && to.Type == Double && exceedsDouble(integerOf(v)))
 		w.text = strconv.AppendInt(w.text, integerOf(v), 10)
 	default:
 		w.text = from.showValue(w.text, v)
@@ -71,7 +71,7 @@ func (w *speller) document(packed []byte, from, to *column) (rest []byte) {
 	case packed[0] == cellNull:
 		w.text = append(w.text, "null"...)
 		return packed[from.leafCount:]
-	case !from.nested() || to != nil && !to.nested():
+	case !from.nested() || (to != nil && !to.nested()):
 		return w.leaf(packed, from, to)
 	case from.Type == Struct:
 		w.text, rest = append(w.text, '{'), packed[1:]

@@ -230,9 +230,9 @@ func (u *Union) Conflicts() []Conflict { return u.root.appendConflicts(nil, "") 
 
 func (s *usage) appendConflicts(dst []Conflict, prefix string) []Conflict {
 	for _, part := range s.ordered() {
-		promoted := part.only(Int64, Double) && !part.exceedsDouble || part.only(Timestamp, TimestampMicros) || part.only(String, Bytes)
+		promoted := (part.only(Int64, Double) && !part.exceedsDouble) || part.only(Timestamp, TimestampMicros) || part.only(String, Bytes)
 		becomesText := part.field().Type == String && !part.only(String)
-		if promoted || len(part.types) == 1 && !becomesText {
+		if promoted || (len(part.types) == 1 && !becomesText) {
 			dst = part.appendConflicts(dst, prefix+part.name+".")
 			continue
 		}

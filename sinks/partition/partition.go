@@ -256,8 +256,8 @@ func appendText(dst []byte, text string) []byte {
 	text = text[:min(len(text), maxName+1)] // enough to be refused
 	for text != "" {
 		r, size := utf8.DecodeRuneInString(text)
-		plain := r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' ||
-			r == '.' || r == '_' || r == '-' || r > 0xA0 && (r < utf8.RuneError || r > 0xFFFF)
+		plain := (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') ||
+			r == '.' || r == '_' || r == '-' || (r > 0xA0 && (r < utf8.RuneError || r > 0xFFFF))
 		if plain {
 			dst = append(dst, text[:size]...)
 		} else {

@@ -18,7 +18,7 @@ var errRagged = errors.New("the inner lists are empty, too deep or not all of on
 
 // isList tells whether a value is meant as a list of JSON. Other text is PostgreSQL's own literal.
 func isList(v *typed.Value) bool {
-	return v.Class == typed.JSON || bytes.HasPrefix(v.Bytes, []byte("[")) && json.Valid(v.Bytes)
+	return v.Class == typed.JSON || (bytes.HasPrefix(v.Bytes, []byte("[")) && json.Valid(v.Bytes))
 }
 
 // fitArray turns a list of JSON into the literal of an array.
@@ -49,7 +49,7 @@ func (a *array) list(doc []byte, depth int) error {
 	if err != nil {
 		return err
 	}
-	if depth == maxDimensions || depth > 0 && len(items) == 0 || a.dimensions > 0 && a.sizes[depth] != len(items) {
+	if depth == maxDimensions || (depth > 0 && len(items) == 0) || (a.dimensions > 0 && a.sizes[depth] != len(items)) {
 		return errRagged
 	}
 	delimiter := byte(',')

@@ -115,7 +115,7 @@ func (s *Settings) connConfig(env sinks.Env) (*pgconn.Config, error) {
 	// With an @ in the wrong place, a part of the password would show as the host or the database.
 	hasAt := func(f *pgconn.FallbackConfig) bool { return strings.Contains(f.Host, "@") }
 	if err != nil || strings.Contains(config.Host, "@") || slices.ContainsFunc(config.Fallbacks, hasAt) ||
-		s.DSN != "" && strings.Contains(config.Database, "@") || strings.Contains(config.User+config.Database, "password=") {
+		(s.DSN != "" && strings.Contains(config.Database, "@")) || strings.Contains(config.User+config.Database, "password=") {
 		return nil, malformed
 	}
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectWait)

@@ -147,7 +147,7 @@ func columnsOf(rows [][]string, unique []sqlsink.Index, view bool) (all []sqlsin
 		details[c.Name] = columnDetail{
 			defaultSQL: sql, hidden: c.HasDefault && (view || sql == ""), always: identity == "a", domain: row[6] == "t",
 			required: !c.Nullable && !c.HasDefault,
-			id:       identity != "" || strings.Contains(sql, "nextval(") || identifies && strings.Contains(sql, "("),
+			id:       identity != "" || strings.Contains(sql, "nextval(") || (identifies && strings.Contains(sql, "(")),
 		}
 		all = append(all, c)
 	}

@@ -126,7 +126,7 @@ func hostsOf(c *pgconn.Config) (hosts [][]*pgconn.FallbackConfig) {
 // mostly a socket, for which the driver sets up no TLS.
 func hostaddrAlone(c *pgconn.Config) string {
 	addresses := c.RuntimeParams["hostaddr"]
-	if len(hostsOf(c)) == 1 && (strings.HasPrefix(c.Host, "/") || c.Host == "localhost" && strings.Contains(addresses, ",")) {
+	if len(hostsOf(c)) == 1 && (strings.HasPrefix(c.Host, "/") || (c.Host == "localhost" && strings.Contains(addresses, ","))) {
 		return addresses
 	}
 	return ""

@@ -144,17 +144,17 @@ func (s *shape) ordered() bool {
 		return false
 	}
 	for i, u := range s.uses {
-		if u.unchanged || !t.Columns[i].Key && !u.omitted && (u.always || u.id && u.absent) {
+		if u.unchanged || (!t.Columns[i].Key && !u.omitted && (u.always || (u.id && u.absent))) {
 			return true
 		}
 		// The last row of a key then does not say all. And an INSERT checks the row that it
 		// proposes, with its defaults, before it finds the stored one.
-		if u.set && (u.kept || t.Columns[i].Preserved) || u.kept && (u.required || u.domain || d.checks) {
+		if (u.set && (u.kept || t.Columns[i].Preserved)) || (u.kept && (u.required || u.domain || d.checks)) {
 			return true
 		}
 	}
 	return d.triggers || slices.ContainsFunc(t.Stored.Unique, s.contested) ||
-		s.deletes && (d.cyclic || t.IgnoreDuplicates || s.version() >= 0)
+		(s.deletes && (d.cyclic || t.IgnoreDuplicates || s.version() >= 0))
 }
 
 // thin leaves out rows of an ordered upsert that have no effect, because updating one row n times
@@ -198,8 +198,8 @@ func (s *shape) thin(rows []*sqlsink.Row) []*sqlsink.Row {
 func (s *shape) spellsKeysOneWay() bool {
 	collated := slices.ContainsFunc(s.t.Stored.Unique, func(x sqlsink.Index) bool { return x.IsKeyOf(s.t) && !x.Bytewise })
 	return !collated && !slices.ContainsFunc(s.t.Columns, func(c sqlsink.Column) bool {
-		rounds := c.Class == sqlsink.Decimal || c.Class == sqlsink.Float || c.Base == "timestamp" && c.Places < 6
-		return c.Key && (rounds || c.Class == sqlsink.JSON || c.Class == sqlsink.Other && c.Base != "uuid")
+		rounds := c.Class == sqlsink.Decimal || c.Class == sqlsink.Float || (c.Base == "timestamp" && c.Places < 6)
+		return c.Key && (rounds || c.Class == sqlsink.JSON || (c.Class == sqlsink.Other && c.Base != "uuid"))
 	})
 }
 

@@ -64,7 +64,7 @@ func (m merge) notOlder(value func(int, *sqlsink.Column) string) string {
 // replace returns the assignments that replace a stored row, or "".
 func (m merge) replace(value func(int, *sqlsink.Column) string) string {
 	return m.list(func(i int, c *sqlsink.Column) string {
-		if u := &m.uses[i]; c.Key || c.Preserved || u.always || u.kept && !u.set || m.t.IgnoreDuplicates {
+		if u := &m.uses[i]; c.Key || c.Preserved || u.always || (u.kept && !u.set) || m.t.IgnoreDuplicates {
 			return ""
 		}
 		return quote(c.Name) + " = " + value(i, c)
@@ -82,7 +82,7 @@ func (m merge) orStored(value func(int, *sqlsink.Column) string) func(int, *sqls
 		if m.uses[i].unchanged {
 			keep(typed.Unchanged)
 		}
-		if m.uses[i].id && m.uses[i].absent || m.uses[i].kept {
+		if (m.uses[i].id && m.uses[i].absent) || m.uses[i].kept {
 			keep(typed.Absent)
 		}
 		return sql

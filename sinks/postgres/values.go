@@ -59,7 +59,7 @@ func fitSpan(t *typed.Type, r *typed.Rules, v *typed.Value) error {
 		if text && asOf03 {
 			return nil
 		}
-	} else if asOf03 || text && !typed.IsNumeral(v.Bytes) {
+	} else if asOf03 || (text && !typed.IsNumeral(v.Bytes)) {
 		return nil
 	}
 	return typed.Convert(&span, r, v)

@@ -117,7 +117,7 @@ func isOf(v *sinks.Value, class sinks.Class) bool {
 	case typed.Int, typed.Float:
 		return v.IsNumber()
 	default:
-		return v.Class == typed.Text || class == typed.Decimal && v.IsNumber()
+		return v.Class == typed.Text || (class == typed.Decimal && v.IsNumber())
 	}
 }
 

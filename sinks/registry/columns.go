@@ -123,7 +123,7 @@ func (c *Column) pick(d Decoded) (v any, written *field, err error) {
 	switch {
 	case d.Value == nil:
 		return nil, nil, errors.New("the value is null, so it has no fields: leave such records out with when = 'decode(value) != nil'")
-	case !ok || d.shape == nil && c.format != JSON:
+	case !ok || (d.shape == nil && c.format != JSON):
 		return nil, nil, errors.New("the value is no record with fields")
 	case c.format == JSON:
 		written = &c.field
@@ -186,5 +186,5 @@ func promotes(from, to string) bool {
 		return kind
 	}
 	from, to = family(from), family(to)
-	return from == to || from == kindInt && (to == kindFloat || to == sinks.KindDecimal)
+	return from == to || (from == kindInt && (to == kindFloat || to == sinks.KindDecimal))
 }

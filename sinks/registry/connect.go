@@ -71,7 +71,7 @@ func (t *avroType) toConnect(s *envelope.Schema, depth int, left *int) error {
 	if *left < 0 || depth > envelope.MaxDepth {
 		return errors.New("the schema is recursive, or too large")
 	}
-	if t, _ = t.withoutNull(); t.kind == "union" || t.logical != "" && connectNames[t.logical] == "" {
+	if t, _ = t.withoutNull(); t.kind == "union" || (t.logical != "" && connectNames[t.logical] == "") {
 		return fmt.Errorf("it has a %s, which Connect does not write: use fields = \"registry\"", cmp.Or(t.logical, t.kind))
 	}
 	name, _ := t.props["connect.name"].(string)

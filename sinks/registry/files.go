@@ -209,7 +209,7 @@ func (c *protobufCodec) choose(name string) (protoreflect.MessageDescriptor, err
 		if isTop {
 			names = append(names, full)
 		}
-		if name == "" && isTop && !isPart[m.FullName()] || name == full || string(c.file.Package())+"."+name == full {
+		if (name == "" && isTop && !isPart[m.FullName()]) || name == full || string(c.file.Package())+"."+name == full {
 			found = append(found, m)
 		}
 	}

@@ -130,7 +130,7 @@ func (w *jsonWalk) follow(from *jsonDocument, ref string) jsonPart {
 			to = w.documents[address.String()]
 		}
 	}
-	if to == nil || pointer != "" && pointer[0] != '/' {
+	if to == nil || (pointer != "" && pointer[0] != '/') {
 		return jsonPart{}
 	}
 	raw := to.raw
@@ -240,7 +240,7 @@ func (w *jsonWalk) columnKind(parts []jsonPart) (kind string, wasJSON bool) {
 			if kinds := n.kinds(); len(kinds) == 1 && kind == "" {
 				kind, wasJSON = kinds[0], wasJSON || n.Type == nil
 			}
-			wasJSON = wasJSON || kind == "" && n.AllOf != nil
+			wasJSON = wasJSON || (kind == "" && n.AllOf != nil)
 			format = cmp.Or(format, n.Format)
 		}
 	}

@@ -64,7 +64,7 @@ func (p part) shape(around []string, room *int) typed.Shape {
 		return s
 	}
 	l := p.open()
-	if l.kind == kindJSON || l.id != "" && slices.Contains(around, l.id) || l.kind == typed.KindStruct && !l.hasUsableNames() {
+	if l.kind == kindJSON || (l.id != "" && slices.Contains(around, l.id)) || (l.kind == typed.KindStruct && !l.hasUsableNames()) {
 		return s
 	}
 	s.Kind, s.Places = l.kind, l.places

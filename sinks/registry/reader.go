@@ -86,7 +86,7 @@ func (r *Reader) view(d Decoded) *view {
 }
 
 func (r *Reader) appendName(dst []sinks.Field, name string) []sinks.Field {
-	if r.hides(name) || len(r.own) > 0 && r.own[strings.ToLower(name)] {
+	if r.hides(name) || (len(r.own) > 0 && r.own[strings.ToLower(name)]) {
 		return dst
 	}
 	return append(dst, sinks.Field{Name: typed.OfText(name).Bytes})

@@ -57,7 +57,7 @@ func (s *server) get(ctx context.Context, path, what string) (found source, err 
 func getList[T reference | int](ctx context.Context, s *server, path, what string) (list []T, err error) {
 	err = s.askAll(ctx, path, what, func(status int, body []byte) error {
 		isTemporary := status == http.StatusUnauthorized || status == http.StatusRequestTimeout || status == http.StatusTooManyRequests ||
-			status >= http.StatusInternalServerError && status != http.StatusNotImplemented
+			(status >= http.StatusInternalServerError && status != http.StatusNotImplemented)
 		if isTemporary {
 			_, err := parseAnswer(status, body)
 			return err

@@ -91,7 +91,7 @@ func changedBetweenAttempts(t *testing.T, s *suite) {
 				if p.Durable {
 					sameBatch(t, "after the change", was, s.Read(t))
 				}
-				if n := count(s.Read(t)); p.Durable && n != len(one) || !p.Durable && n != len(fewer) {
+				if n := count(s.Read(t)); (p.Durable && n != len(one)) || (!p.Durable && n != len(fewer)) {
 					t.Fatalf("the consumer sees %d records of the batch; it was durable before the change: %v", n, p.Durable)
 				}
 				s.deliver(t, sink, NewBatch(term, 2, two))

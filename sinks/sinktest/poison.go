@@ -49,7 +49,7 @@ func searchInOrder(t *testing.T, s *suite) {
 	before := s.visibleOffsets(t)
 
 	dry, ok := sink.(poison.DryRunner)
-	isDry := !s.Kind.WritesFirst || ok && dry.HasDryTrials()
+	isDry := !s.Kind.WritesFirst || (ok && dry.HasDryTrials())
 	search := poison.Search{Batch: d.batch(), Deliver: sink.Deliver, Rand: func() float64 { return 0 }}
 	if !isDry {
 		search.Order = poison.ByPartition

@@ -100,7 +100,7 @@ func adoptAfterAFault(t *testing.T, s *suite) {
 			closed(t, sink)
 		}
 		m, err := s.fence(t, fencer(0, leap))
-		if err != nil || m.Next != 2 && m.Next != 3 || m.Positions != textAt(m.Next) {
+		if err != nil || (m.Next != 2 && m.Next != 3) || m.Positions != textAt(m.Next) {
 			t.Fatalf("Fence returned %s (%v), want the mark before or after batch 2", describeMarks(m), err)
 		}
 		held := [][]sinks.Record{recordsOf(1), recordsOf(2)}[:m.Next-1]

@@ -122,7 +122,7 @@ func (ses *session) exec(query string, args ...any) error {
 // removed file are lost.
 func (ses *session) CheckFile() error {
 	now, err := os.Stat(ses.cfg.Path)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(now, ses.files.db) {
+	if errors.Is(err, fs.ErrNotExist) || (err == nil && !os.SameFile(now, ses.files.db)) {
 		return errMoved
 	}
 	return err

@@ -31,7 +31,7 @@ func TestDeposedLeaderInTheMiddleOfADelivery(t *testing.T) {
 			}
 			return blocked
 		})
-		if lets && err != nil || !lets && !errors.Is(err, blocked) {
+		if (lets && err != nil) || (!lets && !errors.Is(err, blocked)) {
 			t.Fatalf("the old leader: %v", err)
 		}
 		newer := newSink(t, totals(t, path))

@@ -51,7 +51,7 @@ func withReader(path string, op func(*session) error) error {
 		return fmt.Errorf("%w: %w", sinks.ErrAbsent, err)
 	}
 	u := url.URL{Scheme: "file", Path: path, RawQuery: "mode=ro"}
-	if wal, err := os.Stat(path + "-wal"); errors.Is(err, fs.ErrNotExist) || err == nil && wal.Size() == 0 {
+	if wal, err := os.Stat(path + "-wal"); errors.Is(err, fs.ErrNotExist) || (err == nil && wal.Size() == 0) {
 		u.RawQuery += "&immutable=1" // otherwise SQLite makes or changes its side files
 	}
 	db, err := openDB(u.String())

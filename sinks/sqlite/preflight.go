@@ -15,7 +15,7 @@ var _ preflight.Checker = (*Sink)(nil)
 // Preflight checks the file and its tables, for `forebay validate --connect`. It only reads.
 func (s *Sink) Preflight(ctx context.Context, r preflight.Request, report preflight.Report) {
 	about, dir := report.About("database %s", s.cfg.Path), filepath.Dir(s.cfg.Path)
-	if info, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
+	if info, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) || (err == nil && !info.IsDir()) {
 		about.Failf("there is no directory %s: make it, or correct path", dir)
 		return
 	}

@@ -43,7 +43,7 @@ func TestNoStatementDeletesWhatDoesNotComeAgain(t *testing.T) {
 				Spans:  []sinks.Span{{Topic: "eu:a", Partition: 1, First: 5, Last: 9}},
 				Topics: strings.Fields("eu:a " + c.other), Unsure: c.unsure, Whole: c.whole,
 			})
-			if got := strings.Join(strings.Fields(strings.Join(r.Statements, " ")), " "); got != c.want || got == "" && r.Note == "" {
+			if got := strings.Join(strings.Fields(strings.Join(r.Statements, " ")), " "); got != c.want || (got == "" && r.Note == "") {
 				t.Errorf("got %+v, want %s", r, c.want)
 			}
 		})
@@ -68,7 +68,7 @@ func TestTheRemovalFitsTheStoredTable(t *testing.T) {
 			}
 			run(t, cfg.Path, "CREATE TABLE t (id int PRIMARY KEY"+c.columns+")")
 			r := newSink(t, cfg).Removal(t.Context(), sinks.Redelivery{Spans: []sinks.Span{{Topic: "a"}}, Whole: true})
-			if !strings.Contains(strings.Join(r.Statements, ""), c.want) || !strings.Contains(r.Note, c.note) || c.note == "" && r.Note != "" {
+			if !strings.Contains(strings.Join(r.Statements, ""), c.want) || !strings.Contains(r.Note, c.note) || (c.note == "" && r.Note != "") {
 				t.Errorf("got %+v, want %s and %q", r, c.want, c.note)
 			}
 		})

@@ -418,7 +418,7 @@ func TestCheckFindsABadExpressionWithoutTheDatabase(t *testing.T) {
 			cfg.Update = map[string]string{"score": tc.expr}
 			cfg.Create = tc.create
 			err := Check(t.Context(), cfg)
-			if (err == nil) != (tc.want == "") || err != nil && !strings.Contains(err.Error(), tc.want) {
+			if (err == nil) != (tc.want == "") || (err != nil && !strings.Contains(err.Error(), tc.want)) {
 				t.Errorf("error %v, want %q", err, tc.want)
 			}
 			if _, err := os.Stat(cfg.Path); err == nil {

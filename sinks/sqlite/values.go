@@ -129,7 +129,7 @@ const printedDigits = 15
 // roundToDeclared makes a float of a number, if that holds all digits which a column such as
 // DECIMAL(12,2) declares.
 func roundToDeclared(held *typed.Type, v *typed.Value) {
-	if held.Base != toNumber || held.Digits == 0 || v.Class != typed.Decimal && v.Class != typed.Text || !typed.IsNumeral(v.Bytes) {
+	if held.Base != toNumber || held.Digits == 0 || (v.Class != typed.Decimal && v.Class != typed.Text) || !typed.IsNumeral(v.Bytes) {
 		return
 	}
 	if f, _ := typed.SameFloat(v.Bytes); math.Abs(f) < math.Pow10(printedDigits-held.Places) {
@@ -154,7 +154,7 @@ func store(t *typed.Type, affinity string, strict bool, v *typed.Value) error {
 			return errors.New("SQLite does not hold NaN as a number: use a column of TEXT")
 		}
 	case typed.Decimal:
-		if t.Class != typed.Decimal || affinity != toText && affinity != asGiven {
+		if t.Class != typed.Decimal || (affinity != toText && affinity != asGiven) {
 			return storeNumber(affinity, strict, v)
 		}
 		v.Class = typed.Text

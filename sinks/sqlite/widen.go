@@ -33,7 +33,7 @@ func (t *table) integerColumnOf(err error, args []driver.NamedValue) int {
 // wantsWider tells whether the configured type would take the number that the column refused.
 func (c *column) wantsWider(v any) bool {
 	_, decimal := v.(float64)
-	return c.kind == "REAL" || c.kind == "ANY" && decimal
+	return c.kind == "REAL" || (c.kind == "ANY" && decimal)
 }
 
 // notWhole returns the advice for a number that an INTEGER column refused.

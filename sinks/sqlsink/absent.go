@@ -34,7 +34,7 @@ func (l *layout) markKept(t *Table) {
 	}
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		c.KeepsAbsent = c.Preserved || l.target.Absent == Keep && !c.Key && !c.Version && !c.MarksDeleted
+		c.KeepsAbsent = c.Preserved || (l.target.Absent == Keep && !c.Key && !c.Version && !c.MarksDeleted)
 		if c.isRest && !c.Preserved && l.mergesRest() {
 			t.merger = &restMerger{layout: l, column: i, window: maxMergedRows}
 		}
@@ -99,7 +99,7 @@ func (f *filler) resetColumns() (findings []finding) {
 	for i, n := range f.absences.lacking {
 		c := &f.table.Columns[i]
 		// Change events lack a column of the source only while the source does.
-		lacked := n > 0 && (!f.layout.changes || n == f.absences.rows && c.note.field == "")
+		lacked := n > 0 && (!f.layout.changes || (n == f.absences.rows && c.note.field == ""))
 		if lacked && f.table.mayReset(c) {
 			findings = append(findings, finding{cause: causeResets, column: c.Name})
 		}

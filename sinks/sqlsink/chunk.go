@@ -112,7 +112,7 @@ func (c *chunk) addKeeping(l *layout, t *Table, rows []sinks.Row, kept []uint64)
 }
 
 func (l *layout) deletes(row *sinks.Row) bool {
-	return row.Delete || !l.fields && l.target.DeleteOnNil && row.Value == nil
+	return row.Delete || (!l.fields && l.target.DeleteOnNil && row.Value == nil)
 }
 
 // add copies a row into the chunk. It notes a refusal if it can already see one. The database

@@ -180,7 +180,7 @@ func (c *claim) want() sinks.Claim {
 func (c *claim) checkOwner(ctx context.Context, tx Querier) (is owner, owned bool, err error) {
 	is, err = c.takeKey(ctx, tx)
 	switch {
-	case errors.Is(err, errNoRow) || c.traits.Server && NoTable.Is(err):
+	case errors.Is(err, errNoRow) || (c.traits.Server && NoTable.Is(err)):
 		return is, false, c.unclaimed()
 	case err != nil:
 		return is, false, err
@@ -236,7 +236,7 @@ func (c *claim) table(ctx context.Context, tx Tx, owned bool) error {
 	stored, gone, err := c.findFixed(ctx, tx)
 	// Version 0.2 treats braces as part of the name. If a database file has a table with that
 	// literal name, the sink keeps using it.
-	if err != nil || stored == nil && c.names != nil {
+	if err != nil || (stored == nil && c.names != nil) {
 		return err
 	}
 	c.fixed = name
@@ -338,7 +338,7 @@ func (c *claim) raiseTerm(ctx context.Context, tx Querier) (err error) {
 	if err := c.writeLane(ctx, tx, row); err != nil {
 		return err
 	}
-	if row.firstMissing() > row.next || before == row.next && id.Positions == "" {
+	if row.firstMissing() > row.next || (before == row.next && id.Positions == "") {
 		return nil // the mark stays, and so does its text
 	}
 	return c.positions.store(ctx, tx, row.next, id.Positions)

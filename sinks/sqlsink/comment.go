@@ -40,7 +40,7 @@ func (l *layout) noteOf(c *StoredColumn) fieldNote {
 		return fieldNote{}
 	}
 	kind, err := url.QueryUnescape(parts[2])
-	if err != nil || !l.hasKind(c, kind) && (kind != "int" || !l.hasKind(c, sinks.KindDecimal)) {
+	if err != nil || (!l.hasKind(c, kind) && (kind != "int" || !l.hasKind(c, sinks.KindDecimal))) {
 		kind = ""
 	}
 	return fieldNote{field, kind}

@@ -39,7 +39,7 @@ func CompareAs(c *StoredColumn, selected string) Comparison {
 		_, how.places = typed.Arguments(c.SQL, 0)
 		how.rounds = true
 	}
-	if c.Class == Other && !how.uuid || how.places < 0 {
+	if (c.Class == Other && !how.uuid) || how.places < 0 {
 		return how.Opaque()
 	}
 	return how

@@ -277,7 +277,7 @@ func (a *attempt) commit(ctx context.Context, rows int64, unstored []unstoredFie
 func (a *attempt) askLedger(ctx context.Context, lost error) error {
 	a.abandon()
 	applied, err := a.look(ctx)
-	if applied || err != nil && !Lost.Is(err) {
+	if applied || (err != nil && !Lost.Is(err)) {
 		return err
 	}
 	return lost

@@ -33,7 +33,7 @@ func (l *layout) fitSource(c *Column, v *Value) (rounds bool, err error) {
 		return false, c.Refuse(errWouldChange)
 	}
 	// No type would do better for a document, or for nanoseconds.
-	finest := c.Class == JSON || c.Class != Decimal && c.Class != typed.Date && c.Places >= 6
+	finest := c.Class == JSON || (c.Class != Decimal && c.Class != typed.Date && c.Places >= 6)
 	return !finest && l.rounds(c, &given), nil
 }
 
@@ -78,7 +78,7 @@ func (f *filler) fitSchema(column int, field *typed.Field, v *Value) error {
 		return f.refuseSource(c, field, causeCoarse, c.Refuse(errWouldChange))
 	case rounds:
 		f.noteRounding(column, &given, v)
-	case l.target.PrecisionLoss == precisionRound || !l.roundsWithoutWidening(c, &given) && !l.roundsNested(c, &given):
+	case l.target.PrecisionLoss == precisionRound || (!l.roundsWithoutWidening(c, &given) && !l.roundsNested(c, &given)):
 	case l.target.PrecisionLoss == precisionRefuse:
 		return f.refuseSource(c, field, causeCoarse, c.Refuse(errWouldChange))
 	default:
@@ -106,7 +106,7 @@ func (f *filler) compareKind(column int, kind string) {
 func (f *filler) fitSchemaOrMove(column int, field *typed.Field, v *Value) error {
 	l, c, given := f.layout, &f.table.Columns[column], *v
 	f.compareKind(column, field.Kind)
-	if _, err := l.fitSource(c, v); err != nil || c.Base == "uuid" && !isUUID(v.Bytes) {
+	if _, err := l.fitSource(c, v); err != nil || (c.Base == "uuid" && !isUUID(v.Bytes)) {
 		*v = Value{}
 	} else if !l.dropsDigits(c, &given) && !l.roundsNested(c, &given) {
 		return nil
@@ -133,7 +133,7 @@ func (f *filler) refuseSource(c *Column, field *typed.Field, cause noticeCause, 
 	if c.stored == nil || !l.accepts(&wide, field.Value) {
 		return reason
 	}
-	f.outgrown = f.outgrown || ok && l.target.AddColumns
+	f.outgrown = f.outgrown || (ok && l.target.AddColumns)
 	alter := l.alterAdvice(f.table, c, wide.SQL)
 	switch {
 	case cause == causeCoarse:
@@ -180,7 +180,7 @@ func (l *layout) columnOfKind(c *Column, kind string) Column {
 // false if it has such a type, or if there is none.
 func (l *layout) widerColumn(c *Column, kind string) (wide Column, ok bool) {
 	both := widerKind(&c.Type, kind)
-	if both == "" || c.isFlag() || c.Update != "" && both == "string" || c.Version && both == "string" {
+	if both == "" || c.isFlag() || (c.Update != "" && both == "string") || (c.Version && both == "string") {
 		return wide, false // as text, versions would compare differently
 	}
 	wide = l.columnOfKind(c, both)
@@ -188,7 +188,7 @@ func (l *layout) widerColumn(c *Column, kind string) (wide Column, ok bool) {
 	case c.Class == Time && wide.Class != Time, SameName(wide.SQL, c.SQL):
 		return wide, false
 	case c.Class == Decimal && l.traits.Server: // the database's largest may be too small
-		return wide, wide.Class == Decimal && (wide.Digits == 0 || wide.Digits-wide.Places >= c.Digits-c.Places && wide.Places >= c.Places)
+		return wide, wide.Class == Decimal && (wide.Digits == 0 || (wide.Digits-wide.Places >= c.Digits-c.Places && wide.Places >= c.Places))
 	}
 	return wide, true
 }
@@ -197,13 +197,13 @@ func (l *layout) widerColumn(c *Column, kind string) (wide Column, ok bool) {
 // "" if the type does so, or no kind.
 func widerKind(held *Type, kind string) string {
 	want := sinks.TypeOf(kind)
-	isExact := func(t *Type) bool { return t.Class == Int || t.Class == Decimal && t.Digits > 0 }
+	isExact := func(t *Type) bool { return t.Class == Int || (t.Class == Decimal && t.Digits > 0) }
 	switch element, isList := strings.CutSuffix(kind, "[]"); {
 	case held.Element != nil:
 		if wider := widerKind(held.Element, element); isList && wider != "" {
 			return wider + "[]"
 		}
-	case kind == "string" && (held.Class == Int || held.Class == Text && held.Limit > 0):
+	case kind == "string" && (held.Class == Int || (held.Class == Text && held.Limit > 0)):
 		return kind
 	case held.Class == Int && want.Class == Int:
 		if cmp.Or(held.Bits, 64) < cmp.Or(want.Bits, 64) {
@@ -220,7 +220,7 @@ func widerKind(held *Type, kind string) string {
 		held.Class == typed.Date && want.Class == typed.Local,
 		held.Base == "time" && want.Class == typed.Clock && held.Places < want.Places:
 		return kind
-	case want.Class != Time && want.Class != typed.Local || held.Places >= want.Places:
+	case (want.Class != Time && want.Class != typed.Local) || held.Places >= want.Places:
 	case held.Class == typed.Local:
 		return sinks.KindLocal
 	case held.Class == Time:

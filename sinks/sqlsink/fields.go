@@ -148,7 +148,7 @@ func (l *layout) awaitsValue(c *Column) bool {
 // unplaced lists the fields of key, version and update that are not among a table's columns.
 func (l *layout) unplaced(t *Table) []Column {
 	return slices.DeleteFunc(slices.Clone(l.named), func(c Column) bool {
-		return !c.NotNull() && !c.Version || t.lookUp(c.Name) >= 0
+		return (!c.NotNull() && !c.Version) || t.lookUp(c.Name) >= 0
 	})
 }
 

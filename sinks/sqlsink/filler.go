@@ -230,7 +230,7 @@ func (f *filler) place(values []Value, from *sinks.Row, deletes bool) error {
 func (f *filler) placeCells(values []Value, from *sinks.Row, deletes bool) (matched bool, err error) {
 	for cell, column := range f.cells {
 		c, v := &f.layout.columns[cell], &from.Cells[cell]
-		matched = matched || c.fromValue && (!v.IsNil() || v.Class == Null && c.expression == "")
+		matched = matched || (c.fromValue && (!v.IsNil() || (v.Class == Null && c.expression == "")))
 		switch {
 		case column >= 0:
 			values[column] = *v
@@ -248,7 +248,7 @@ func (f *filler) placeCells(values []Value, from *sinks.Row, deletes bool) (matc
 // leaveOut takes a field that has no column. An error refuses the record.
 func (f *filler) leaveOut(field *typed.Field) error {
 	l := f.layout
-	if field.Class == typed.Absent || l.target.AddColumns && field.IsNil() && field.Kind == "" {
+	if field.Class == typed.Absent || (l.target.AddColumns && field.IsNil() && field.Kind == "") {
 		return nil // its first value brings the column
 	}
 	f.outgrown = f.outgrown || l.mayAdd(f.table, field.Name)

@@ -27,7 +27,7 @@ func (a *attempt) growTables(ctx context.Context) error {
 		}
 		for i := 0; s != nil && i < len(rows); i++ {
 			// The delete of a source table without a key has the whole row, and tells that fault.
-			if !rows[i].Delete || a.changes && rec.Key == nil {
+			if !rows[i].Delete || (a.changes && rec.Key == nil) {
 				s.add(&rows[i])
 			}
 		}
@@ -71,11 +71,11 @@ func (a *attempt) grow(ctx context.Context, s *survey) error {
 		a.unmade[s.table.Name] = err
 		return nil
 	}
-	if err != nil && a.isolatesTables() || errors.Is(err, errKeyless) && a.fixed == "" {
+	if (err != nil && a.isolatesTables()) || (errors.Is(err, errKeyless) && a.fixed == "") {
 		a.unfit[s.table.Name] = err
 		return nil
 	}
-	if err != nil || len(s.wider) == 0 && !slices.ContainsFunc(t.Columns, func(c Column) bool { return c.stored == nil }) {
+	if err != nil || (len(s.wider) == 0 && !slices.ContainsFunc(t.Columns, func(c Column) bool { return c.stored == nil })) {
 		return err
 	}
 	l, changed := a.layout, true

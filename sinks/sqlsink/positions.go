@@ -26,7 +26,7 @@ type positionsTable struct {
 
 // transient tells whether an error says nothing about the table, so that the attempt must fail.
 func transient(ctx context.Context, err error) bool {
-	return err != nil && ctx.Err() != nil || Lost.Is(err) || Deadlock.Is(err) || LockWait.Is(err)
+	return (err != nil && ctx.Err() != nil) || Lost.Is(err) || Deadlock.Is(err) || LockWait.Is(err)
 }
 
 // define makes the table on a server, if the user may.
@@ -57,7 +57,7 @@ func (p *positionsTable) store(ctx context.Context, tx Querier, next uint64, tex
 	err := tx.Exec(ctx, `INSERT INTO `+p.own("positions")+` (next, target, log_id, lane, positions) VALUES (?, ?, ?, ?, ?) `+p.traits.ReplacePositions,
 		append(p.withLane(next), text)...)
 	// The savepoint is gone if the error has ended the whole transaction.
-	if transient(ctx, err) || err != nil && tx.Exec(ctx, `ROLLBACK TO SAVEPOINT forebay_positions`) != nil {
+	if transient(ctx, err) || (err != nil && tx.Exec(ctx, `ROLLBACK TO SAVEPOINT forebay_positions`) != nil) {
 		return err
 	}
 	if text != "" {

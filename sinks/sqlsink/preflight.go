@@ -116,7 +116,7 @@ func (c *tableCheck) checkFit(ctx context.Context, name string, stored *Stored, 
 		return
 	}
 	t, changes, err := c.plan(c.tx, name, stored)
-	if errors.Is(err, errUndefined) || err == nil && len(changes) > 0 {
+	if errors.Is(err, errUndefined) || (err == nil && len(changes) > 0) {
 		about.OKf("exists, and the sink adds the columns that it lacks")
 		return
 	}

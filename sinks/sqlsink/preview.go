@@ -105,7 +105,7 @@ func appendRow(dst []byte, t *Table, row *Row) ([]byte, error) {
 	removes := row.Delete && t.FlagColumn() < 0
 	for i, v := range row.Values {
 		c := &t.Columns[i]
-		if row.Delete && !c.Key && (removes || v.IsNil()) || v.Class == typed.Unchanged {
+		if (row.Delete && !c.Key && (removes || v.IsNil())) || v.Class == typed.Unchanged {
 			continue
 		}
 		if len(dst) > 1 {

@@ -40,7 +40,7 @@ func (r *rowReader) Expect(ctx context.Context, rec *record.Record, into *readba
 	}
 	keep := len(r.rows.List) > 0
 	t, err := r.tableFor(ctx, rec)
-	*into = readback.Expected{Stream: r.at.streamOf(rec), Digests: into.Digests[:0], Refused: refused != nil || keep && t == nil}
+	*into = readback.Expected{Stream: r.at.streamOf(rec), Digests: into.Digests[:0], Refused: refused != nil || (keep && t == nil)}
 	if t == nil {
 		into.Stream.Topic = rec.Topic // without a table, nothing else keeps topics apart
 		return err

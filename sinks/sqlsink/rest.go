@@ -51,7 +51,7 @@ func (l *layout) checkRestColumn(t *Table) error {
 	switch c := t.Columns[i].stored; {
 	case l.noteOf(c).field != "":
 		return fmt.Errorf("its column %s holds a field: give mapping.rest another name", c.Name)
-	case c.Computed || c.Class != JSON && c.Class != Text && (c.Class != Other || l.traits.Server):
+	case c.Computed || (c.Class != JSON && c.Class != Text && (c.Class != Other || l.traits.Server)):
 		return fmt.Errorf("its column %s is %s, and mapping.rest needs one for JSON or text", c.Name, c.SQL)
 	}
 	return nil
@@ -110,7 +110,7 @@ func (l *layout) usesRest(t *Table, c *Column) bool {
 		return false
 	}
 	inPrimaryKey := func(x Index) bool { return x.Primary && slices.Contains(x.Columns, c.Name) }
-	return c.stored == nil || c.stored.Nullable && !slices.ContainsFunc(t.Stored.Unique, inPrimaryKey)
+	return c.stored == nil || (c.stored.Nullable && !slices.ContainsFunc(t.Stored.Unique, inPrimaryKey))
 }
 
 // fitOrMove converts a value. Unless the column then holds all of it, the rest column gets it as it
@@ -158,7 +158,7 @@ func retype(v *Value, kind string) bool {
 		return false
 	}
 	read, err := new(jsonscan.Scanner).Value(v.Bytes)
-	if err != nil || !read.IsNumber() || kind != sinks.KindDecimal && kind != infer.KindOf(&read) {
+	if err != nil || !read.IsNumber() || (kind != sinks.KindDecimal && kind != infer.KindOf(&read)) {
 		return false
 	}
 	*v = read

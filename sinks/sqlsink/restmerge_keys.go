@@ -33,7 +33,7 @@ func (w keyedWrite) write(ctx context.Context, rows []*Row, keys []string) (int,
 		if err == nil {
 			distinct, err = w.countDistinct(ctx, t, keys[:n])
 		}
-		transactionSurvives := err == nil || BadRow.Is(err) && (w.careful || !w.traits.Aborts)
+		transactionSurvives := err == nil || (BadRow.Is(err) && (w.careful || !w.traits.Aborts))
 		if !transactionSurvives {
 			return n, err
 		}

@@ -40,5 +40,5 @@ func (p *pass) needsSurvey(b binding) bool {
 		return false
 	}
 	f := p.fillerOf(b.table)
-	return f.outgrown || f.narrow && !b.staysNarrow
+	return f.outgrown || (f.narrow && !b.staysNarrow)
 }

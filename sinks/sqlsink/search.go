@@ -169,7 +169,7 @@ func writeAll(ctx context.Context, tx Tx, rows []*Row) error {
 			return err
 		}
 		for ; n > 0; at, n = at+1, n-1 {
-			if row := rows[at]; row.Refused != nil && (row.more || at > 0 && rows[at-1].more) {
+			if row := rows[at]; row.Refused != nil && (row.more || (at > 0 && rows[at-1].more)) {
 				return BadRow.Mark(row.Refused)
 			}
 		}

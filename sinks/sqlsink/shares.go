@@ -36,7 +36,7 @@ func (l *layout) readShares(ctx context.Context, tx Querier) (all []share, err e
 		if strings.HasPrefix(pattern, sharePrefix) && len(pattern) > shareBytes {
 			pattern = pattern[shareBytes:]
 		}
-		if pattern == l.target.Table || !l.traits.Server && SameName(pattern, l.target.Table) {
+		if pattern == l.target.Table || (!l.traits.Server && SameName(pattern, l.target.Table)) {
 			all = append(all, share{key: row[0], gateway: row[1], sink: row[2]})
 		}
 	}

@@ -77,11 +77,11 @@ func (s *survey) add(row *sinks.Row) {
 	for i := range row.Cells {
 		c := &s.table.Columns[i]
 		if i < len(row.Taken) {
-			c.Key = c.Key || row.Taken[i].Key && s.layout.takesEventKey(s.table)
+			c.Key = c.Key || (row.Taken[i].Key && s.layout.takesEventKey(s.table))
 		}
 		s.cells[i].Add(&row.Cells[i], row.KindOf(i, c.expression != ""))
 		s.widenFor(c, s.layout.fieldOfCell(row, i), &row.Cells[i])
-		s.filled = s.filled || !row.Cells[i].IsNil() && c.fromValue
+		s.filled = s.filled || (!row.Cells[i].IsNil() && c.fromValue)
 	}
 	s.filled = s.filled || s.layout.rest != nil
 	s.left = s.left[:0]
@@ -99,7 +99,7 @@ func (s *survey) add(row *sinks.Row) {
 // widens tells whether addColumns changes a column of whole numbers for a value. A type that the
 // settings state stays, and so does that of an id or a flag.
 func (l *layout) widens(t *Table, c *Column, v *Value) bool {
-	if !l.fields || c.Class != Int || v.Class != Decimal && v.Class != Float || c.stored == nil || !c.takesAnyType() ||
+	if !l.fields || c.Class != Int || (v.Class != Decimal && v.Class != Float) || c.stored == nil || !c.takesAnyType() ||
 		c.Key || c.Version || c.isFlag() ||
 		slices.ContainsFunc(t.Stored.Unique, func(x Index) bool { return slices.Contains(x.Columns, c.Name) }) {
 		return false
@@ -131,7 +131,7 @@ func (l *layout) widened(c Column) Column {
 // takes every value. A file has no type for decimals: as text they would not compare as numbers.
 func (l *layout) setKind(c *Column, kind string) {
 	c.Kind = kind
-	if kind == "" || kind == sinks.KindDecimal && !l.traits.Server {
+	if kind == "" || (kind == sinks.KindDecimal && !l.traits.Server) {
 		c.Kind = "any"
 	} else if kind == sinks.KindMicros && !l.traits.Server {
 		c.Kind = "string" // a file stores only that, and a preview must agree
@@ -193,14 +193,14 @@ func (s *survey) addFields(t *Table, seen map[string]infer.Values) error {
 		} else if i := t.lookUp(f.Name); i >= 0 && t.Columns[i].stored != nil {
 			continue // the setting has its column already
 		}
-		needed := key || byname.LookUp(named, f.Name) >= 0 && t.lookUp(f.Name) < 0
+		needed := key || (byname.LookUp(named, f.Name) >= 0 && t.lookUp(f.Name) < 0)
 		later := f.Kind == "" && l.target.AddColumns && !s.showsAll // its first value tells the type
 		untyped := f.Connect && l.rest != nil && t.Stored != nil
 		err := l.checkColumnName(name)
 		if err != nil && key {
 			return fmt.Errorf("a field of the key cannot name a column: %w", err)
 		}
-		if err != nil || !needed && (later || untyped || len(t.Columns) >= l.maxColumns()) {
+		if err != nil || (!needed && (later || untyped || len(t.Columns) >= l.maxColumns())) {
 			continue
 		}
 		t.Columns = append(t.Columns, Column{Name: name, Kind: "any", Rules: l.fieldRules, Key: key, note: fieldNote{field: f.Name}})
@@ -234,7 +234,7 @@ func (l *layout) takesEventKey(t *Table) bool {
 // those of the origin.
 func (l *layout) complete(t *Table) (err error) {
 	for _, c := range l.named {
-		if t.lookUp(c.Name) >= 0 || t.Stored != nil && !c.NotNull() && !c.Version {
+		if t.lookUp(c.Name) >= 0 || (t.Stored != nil && !c.NotNull() && !c.Version) {
 			continue
 		}
 		if (c.Key || c.Version) && !c.declared && !byname.IsOrigin(c.Name) && err == nil {

@@ -104,7 +104,7 @@ func (t *Table) Entangled() bool {
 func (l *layout) newTable(name string) *Table {
 	return &Table{
 		Name: name, Mode: l.target.Mode, Columns: slices.Concat(l.columns, l.flag), IgnoreDuplicates: l.target.IgnoreDuplicates,
-		Deletes: l.target.DeleteOnNil || l.changes && l.target.Mode == Upsert,
+		Deletes: l.target.DeleteOnNil || (l.changes && l.target.Mode == Upsert),
 	}
 }
 

@@ -67,7 +67,7 @@ func (u *unstoredSet) remove(gone func(unstoredField) bool) {
 
 // wantsAllFields tells whether a field may go unstored though the settings do not say so.
 func (l *layout) wantsAllFields() bool {
-	return l.fields && l.rest == nil && (l.target.AddColumns || !l.target.AddColumnsStated && l.target.Create)
+	return l.fields && l.rest == nil && (l.target.AddColumns || (!l.target.AddColumnsStated && l.target.Create))
 }
 
 // looksMade tells whether a table has the columns that the sink gives to each of its own. Version
@@ -79,7 +79,7 @@ func looksMade(stored *Stored) bool {
 // warnsOf tells whether the fields that a table lacks are a warning. In a table that a person has
 // made, the columns are a choice.
 func (s *Sink) warnsOf(t *Table) bool {
-	return s.wantsAllFields() && (s.target.AddColumns || !s.found && looksMade(t.Stored))
+	return s.wantsAllFields() && (s.target.AddColumns || (!s.found && looksMade(t.Stored)))
 }
 
 // columnsLike counts the columns whose names differ from a field's only in case and underscores.

@@ -87,7 +87,7 @@ func (c *chunk) groups(server bool) [][]*Row {
 		}
 		if t := row.table; t != last {
 			last = t
-			if !server || linked && t.Stored.Triggers {
+			if !server || (linked && t.Stored.Triggers) {
 				t = nil
 			}
 			var known bool

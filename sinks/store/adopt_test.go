@@ -112,7 +112,7 @@ func TestAdoptionDiesAtEveryCall(t *testing.T) {
 				holds(t, s, 1, next-1)
 				_ = openAdopted(t, dying(s, &left)) // it may die
 			}
-			if m, err := fence(t, s); err != nil || m.Next != next && m.Next != adopted || m.Positions != textAt(m.Next) {
+			if m, err := fence(t, s); err != nil || (m.Next != next && m.Next != adopted) || m.Positions != textAt(m.Next) {
 				t.Fatalf("call %d, lost %v: Fence returned %+v (%v)", k, lost, m, err)
 			}
 			must(t, openAdopted(t, s))

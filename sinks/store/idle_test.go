@@ -181,7 +181,7 @@ func TestRunsAndEmptyBatchesDieAtEveryCall(t *testing.T) {
 			// The positions may be those of any empty batch after the last file.
 			files := map[string]int{textAt(2): 1, textAt(10): 2, textAt(15): 3, textAt(17): 4, textAt(21): 4}
 			m, err := fence(t, s)
-			if seen := len(storetest.Read(t, s)); err != nil || seen != files[m.Positions] || !adopt && seen != 4 {
+			if seen := len(storetest.Read(t, s)); err != nil || seen != files[m.Positions] || (!adopt && seen != 4) {
 				t.Fatalf("call %d: the mark is %+v (%v), and the store has %d batches", k, m, err, seen)
 			}
 		}

@@ -137,7 +137,7 @@ func (s *Sink) completeAll(ctx context.Context, v *view, from, to uint64) (whole
 		if err != nil && !errors.Is(err, errLost) {
 			return 0, fmt.Errorf("completing batch %v: %w", s.batchID(seq), err)
 		}
-		if err == nil && (seq == whole || m != nil && m.follows(whole)) {
+		if err == nil && (seq == whole || (m != nil && m.follows(whole))) {
 			whole = seq + 1
 		}
 	}

@@ -149,7 +149,7 @@ func (c *apiClient) ask(base string, op apiOperation, token, target, body string
 		}
 		at = "#/paths/" + url.PathEscape(strings.ReplaceAll(op.path, "/", "~1")) + "/" + strings.ToLower(op.method) + "/responses/" + status
 	}
-	if !described || response.Ref != "" && media != "application/json" {
+	if !described || (response.Ref != "" && media != "application/json") {
 		c.t.Errorf("%s %.100s: the file has no answer %s of type %s: %.200s", op.method, target, status, media, text)
 	} else if media == "application/json" {
 		c.validate(op, at, string(text))
@@ -239,7 +239,7 @@ func checkTokens(c *apiClient, base string, op apiOperation) {
 	}
 	for token, refusal := range want {
 		status, body := c.ask(base, op, token, op.target(true, nil), op.body(nil))
-		if refusal != 0 && status != refusal || refusal == 0 && (status == 401 || status == 403) || strings.Contains(body, refusedValue) {
+		if (refusal != 0 && status != refusal) || (refusal == 0 && (status == 401 || status == 403)) || strings.Contains(body, refusedValue) {
 			c.t.Errorf("%s with the token %q: %d %.300s", op, token, status, body)
 		}
 		if op.path == "/-/ready" && strings.Contains(body, "clicks") && token != readToken {
@@ -313,7 +313,7 @@ func TestCommandsWithTheReadToken(t *testing.T) {
 		t.Setenv("FOREBAY_TOKEN", token)
 		for line, changes := range map[string]int{"status": 0, "config show": 0, "parked list": 0, "parked show 1": 1, "sinks resume files": 1} {
 			out, errs, code := d.command(line)
-			if code != codes[changes] || code != exitOK && !strings.Contains(errs, "token") || token != changeToken && strings.Contains(out, refusedValue) {
+			if code != codes[changes] || (code != exitOK && !strings.Contains(errs, "token")) || (token != changeToken && strings.Contains(out, refusedValue)) {
 				t.Errorf("%s with the token %q: exit code %d\n%s%s", line, token, code, out, errs)
 			}
 		}

@@ -67,7 +67,7 @@ func (p *program) audit(c *cobra.Command, f *auditFlags) error {
 	if f.fromKafka && since.Batches != nil {
 		return usageError{errors.New("with --from-kafka, --since wants oldest, a time or a duration ago: Kafka has no batches")}
 	}
-	if f.wait < 0 || c.Flags().Changed("wait") && !f.strict {
+	if f.wait < 0 || (c.Flags().Changed("wait") && !f.strict) {
 		return usageError{errors.New("--wait goes with --strict, and wants a duration such as 5m")}
 	}
 	file, err := p.loadConfig(f.path)

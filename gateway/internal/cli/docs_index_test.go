@@ -19,7 +19,7 @@ func TestDocsIndexLeadsToEveryPage(t *testing.T) {
 			target := path.Join(path.Dir(page.path), match[1])
 			inFolder := path.Dir(target) != "docs"
 			neighbour := path.Dir(page.path) == path.Dir(target) || page.path == "docs/sinks.md"
-			if page.path == index || inFolder && neighbour {
+			if page.path == index || (inFolder && neighbour) {
 				linked[target] = true
 			}
 		}

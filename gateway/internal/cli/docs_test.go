@@ -150,7 +150,7 @@ func shellCommands(line string) [][]string {
 			commands, words, redirected = append(commands, words), nil, false
 		case redirected || redirection.MatchString(w):
 			redirected = true
-		case len(words) > 0 || w != "$" && !variable.MatchString(w):
+		case len(words) > 0 || (w != "$" && !variable.MatchString(w)):
 			words = append(words, unquote.Replace(w))
 		}
 	}
@@ -221,7 +221,7 @@ func findMentionedCommand(args []string) error {
 	for _, word := range rest {
 		name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
 		long, short := strings.HasPrefix(word, "--"), len(word) == 2 && word[0] == '-'
-		if long && c.Flag(name) == nil || short && c.Flags().ShorthandLookup(name) == nil {
+		if (long && c.Flag(name) == nil) || (short && c.Flags().ShorthandLookup(name) == nil) {
 			return fmt.Errorf("%s has no flag %s", c.CommandPath(), word)
 		}
 	}

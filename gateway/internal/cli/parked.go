@@ -114,7 +114,7 @@ func (f *parkedFlags) register(c *cobra.Command) {
 }
 
 func (f *parkedFlags) checkArgs(c *cobra.Command, args []string) error {
-	if f.all == (len(args) > 0) || f.sink != "" && !f.all {
+	if f.all == (len(args) > 0) || (f.sink != "" && !f.all) {
 		return wrongArguments(c, "either the IDs of parked records, or --all with an optional --sink")
 	}
 	return nil

@@ -66,7 +66,7 @@ func TestPostsOfTheCurlExamples(t *testing.T) {
 				postAnswer
 				Offsets []struct{} // in an answer of the REST Proxy
 			}
-			if err != nil || json.Unmarshal(text, &a) != nil || a.Records+len(a.Offsets) == 0 || repeat == 1 && a.Repeated != strings.Contains(command, "Idempotency-Key") {
+			if err != nil || json.Unmarshal(text, &a) != nil || a.Records+len(a.Offsets) == 0 || (repeat == 1 && a.Repeated != strings.Contains(command, "Idempotency-Key")) {
 				t.Fatalf("%s\n%v: %s", command, err, text)
 			}
 			if !a.Repeated {

@@ -99,7 +99,7 @@ func TestRemediesForAnUnreachableNode(t *testing.T) {
 	ask := "export SSL_CERT_FILE=" + certs + "/ca.crt; "
 	d.await("the node to know its sinks", func() bool {
 		out, code := shell(t, ask+"forebay status --addr "+address[1])
-		return code == exitOK && strings.Contains(out, "stdout") || strings.Contains(out, "out ")
+		return (code == exitOK && strings.Contains(out, "stdout")) || strings.Contains(out, "out ")
 	})
 	refused := wants(t, exitFailure, ask+"forebay sinks pause out --addr "+address[1])
 	if !strings.Contains(refused, "set FOREBAY_TOKEN for the commands") {
@@ -120,7 +120,7 @@ func TestWhatIsTypedWrongNamesItsHelp(t *testing.T) {
 		for _, child := range c.Commands() {
 			each(child)
 		}
-		if c.Name() == "help" || c.Name() == "completion" || c.HasParent() && c.Parent().Name() == "completion" {
+		if c.Name() == "help" || c.Name() == "completion" || (c.HasParent() && c.Parent().Name() == "completion") {
 			return
 		}
 		_, _, said := forebay(t, "", append(strings.Fields(c.CommandPath())[1:], "--no-such-flag")...)

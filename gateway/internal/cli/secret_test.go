@@ -49,7 +49,7 @@ func TestARefusedSecretIsReadWithTheTokenOnly(t *testing.T) {
 		"/api/v1/status": true, "/api/v1/batches": true, "/api/v1/parked": true, "/api/v1/parked?limit=1": true,
 		"/api/v1/parked/0/1": false, "/-/ready": false, "/metrics": false, "/api/v1/gaps": false, "/api/v1/cluster": false,
 	} {
-		if body := d.get(path); strings.Contains(body, secret) || quotes && !strings.Contains(body, why) {
+		if body := d.get(path); strings.Contains(body, secret) || (quotes && !strings.Contains(body, why)) {
 			t.Errorf("%s without the token: %s", path, body)
 		}
 	}
@@ -97,7 +97,7 @@ func TestTheLogHoldsNoQuoteAndNoControlCharacter(t *testing.T) {
 		programLog.Logger.With("before", text).WithGroup("in").Error(text, "error", errors.New(text), "list", []string{text}, "cut", "‹hunter2", "last", 1)
 		programLog.Close()
 		line := log.String()
-		if strings.Contains(line, "hunter2") || strings.Count(line, "int(‹…›)") != 4 || !strings.Contains(line, "last") || format == "json" && !json.Valid(log.Bytes()) {
+		if strings.Contains(line, "hunter2") || strings.Count(line, "int(‹…›)") != 4 || !strings.Contains(line, "last") || (format == "json" && !json.Valid(log.Bytes())) {
 			t.Errorf("%s: %s", format, line)
 		}
 		wantSafe(t, format, line)

@@ -145,7 +145,7 @@ func lagText(lanes ...api.Lane) string {
 	var lag int64
 	for _, l := range lanes {
 		// Only a working leader knows the lane's partitions. A healthy lane may have none.
-		if l.Leader == "" || l.From != "" && l.From != l.Leader || len(l.Partitions) == 0 && (l.Problem != "" || l.Intake.Problem != "") {
+		if l.Leader == "" || (l.From != "" && l.From != l.Leader) || (len(l.Partitions) == 0 && (l.Problem != "" || l.Intake.Problem != "")) {
 			return ""
 		}
 		for _, q := range l.Partitions {

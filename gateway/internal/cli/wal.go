@@ -47,7 +47,7 @@ func (f *walLane) Set(text string) error {
 	k, err := strconv.ParseUint(text, 0, 32)
 	f.lane, f.all, f.typed = uint32(k), text == "all", true
 	switch {
-	case err == nil || f.all && f.takesAll:
+	case err == nil || (f.all && f.takesAll):
 		return nil
 	case f.takesAll:
 		return errors.New("want the number of a lane, or all")

@@ -102,7 +102,7 @@ func testEveryCommand(t *testing.T, data string, contents map[uint64][]string) {
 					continue
 				}
 				code, out, say := forebay(t, "", append([]string{"wal", "--data-dir", hurt}, args...)...)
-				if code == exitUsage || code == exitOK && out == "" && args[0] != "cat" || code != exitOK && out+say == "" {
+				if code == exitUsage || (code == exitOK && out == "" && args[0] != "cat") || (code != exitOK && out+say == "") {
 					t.Errorf("%v: %d, %d bytes, %q", args, code, len(out), say)
 				}
 				if verified == exitFailure && code == exitOK && (args[0] == "verify" || args[0] == "repair") {

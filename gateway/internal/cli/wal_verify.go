@@ -119,7 +119,7 @@ type meter struct {
 
 // Show implements waltool.Meter.
 func (m *meter) Show(done, total int64) {
-	if !m.on || time.Since(m.shown) < 200*time.Millisecond && done < total {
+	if !m.on || (time.Since(m.shown) < 200*time.Millisecond && done < total) {
 		return
 	}
 	m.shown = time.Now()

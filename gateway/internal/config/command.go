@@ -42,7 +42,7 @@ func (f *File) Address() (address, ca string) {
 	if err != nil || port == "0" { // with port 0, only the log shows the real port
 		return "", ""
 	}
-	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
+	if ip := net.ParseIP(host); host == "" || (ip != nil && ip.IsUnspecified()) {
 		host = "127.0.0.1"
 	}
 	switch t := f.HTTPCertificate(); {

@@ -103,7 +103,7 @@ const nameRule = "wants letters, digits, '-', '_' or '.', at most 64, beginning 
 
 func isLoopback(host string) bool {
 	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
 func isPort(text string) bool {

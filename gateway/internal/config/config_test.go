@@ -171,7 +171,7 @@ cluster = { peers = { n1 = "127.0.0.1:8421" }, listen = "127.0.0.1:8421" }
 receiver.kafka = { brokers = ["localhost:9092"], topics = ["clicks"] }
 sinks.files.file.dir = "/out"
 `, id))
-		if joins && (err == nil || !strings.Contains(err.Error(), "shared")) || !joins && err != nil {
+		if (joins && (err == nil || !strings.Contains(err.Error(), "shared"))) || (!joins && err != nil) {
 			t.Errorf("%s: %v", id, err)
 		}
 	}

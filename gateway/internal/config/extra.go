@@ -25,7 +25,7 @@ func FindKind(name string, extra []sinks.Kind) (sinks.Kind, bool) {
 	name = strings.ToLower(name)
 	kind, found := kinds.Find(name)
 	for _, k := range extra {
-		if k.Name == name || !found && slices.Contains(k.Aliases, name) {
+		if k.Name == name || (!found && slices.Contains(k.Aliases, name)) {
 			kind, found = k, true
 		}
 	}
@@ -103,7 +103,7 @@ func checkTableType(t reflect.Type, outer []reflect.Type) error {
 		switch {
 		case f.Anonymous && f.Type.Kind() == reflect.Pointer:
 			err = errors.New("embed the struct itself, not a pointer")
-		case key == "-", key == "" && (!f.IsExported() || f.Anonymous && f.Type.Kind() == reflect.Struct):
+		case key == "-", key == "" && (!f.IsExported() || (f.Anonymous && f.Type.Kind() == reflect.Struct)):
 			continue
 		case !f.IsExported():
 			err = errors.New("it has a toml tag, and is not exported")
@@ -131,7 +131,7 @@ func checkTableType(t reflect.Type, outer []reflect.Type) error {
 // A reload would overlook changes in some deeper nestings, such as a list of maps.
 func checkValueType(t reflect.Type, outer []reflect.Type) error {
 	one := t
-	if k := t.Kind(); k == reflect.Pointer || k == reflect.Slice || k == reflect.Map && t.Key() == reflect.TypeFor[string]() {
+	if k := t.Kind(); k == reflect.Pointer || k == reflect.Slice || (k == reflect.Map && t.Key() == reflect.TypeFor[string]()) {
 		one = t.Elem()
 	}
 	if one == reflect.TypeFor[time.Duration]() {

@@ -148,7 +148,7 @@ func (f *File) CheckTLS(table string, load func() error) error {
 	for _, path := range f.pemFiles()[table] {
 		switch info, err := os.Stat(*path); {
 		case err != nil:
-			elsewhere = elsewhere || *path != "" && !filepath.IsAbs(*path) && missing(*path)
+			elsewhere = elsewhere || (*path != "" && !filepath.IsAbs(*path) && missing(*path))
 		case !info.Mode().IsRegular():
 			return fmt.Errorf("%s is no regular file: name a PEM file", *path)
 		case info.Size() > int64(maxPEM):

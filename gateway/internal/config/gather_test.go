@@ -50,7 +50,7 @@ func TestAnExactlyOnceKindMustTakeRunsToGather(t *testing.T) {
 		kind := kindList(kinds.All()).named("stdout")
 		kind.Name, kind.Guarantee, kind.TakesRuns = "old", guarantee, false
 		_, err := Parse("f.toml", []byte("node.dataDir = 'data'\nreceiver.kafka = { brokers = ['127.0.0.1:1'], topics = ['t'] }\n[sinks.s]\nold = {}\ngather = {}"), kind)
-		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "TakesRuns") {
+		if (err != nil) != refused || (refused && !strings.Contains(err.Error(), "TakesRuns")) {
 			t.Errorf("%v: got %v", guarantee, err)
 		}
 	}

@@ -110,7 +110,7 @@ func (n *Node) validate(cluster *Cluster, report Report) {
 		report("http", `wants an address with its port, such as "127.0.0.1:8420"`)
 		return
 	}
-	if !isLoopback(host) && !n.Insecure && (n.Token == "" || n.TLS == nil && !n.ClusterTLS) {
+	if !isLoopback(host) && !n.Insecure && (n.Token == "" || (n.TLS == nil && !n.ClusterTLS)) {
 		report("http", "listens beyond this machine, which takes node.token and node.tls (or node.insecure = true, if that is really wanted)")
 	}
 }

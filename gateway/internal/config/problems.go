@@ -121,7 +121,7 @@ func (s *source) addUnlessFollows(found Problems) {
 	follows := func(p Problem) bool {
 		return slices.ContainsFunc(noted, func(n Problem) bool {
 			return n.Key == p.Key || beneath(n.Key, p.Key) || beneath(p.Key, n.Key) ||
-				parent(n.Key) == parent(p.Key) && n.unknown && p.missing
+				(parent(n.Key) == parent(p.Key) && n.unknown && p.missing)
 		})
 	}
 	for _, p := range found {

@@ -20,7 +20,7 @@ type upserter interface{ UpsertsByArrival() bool }
 
 // warnOfUnorderedPosts warns if an older post can overwrite a newer one. One lane keeps the order.
 func (c *Config) warnOfUnorderedPosts(report Report) {
-	if c.Cluster == nil || c.Cluster.Lanes == 1 || c.Cluster.Lanes == 0 && len(c.Cluster.Peers) == 1 {
+	if c.Cluster == nil || c.Cluster.Lanes == 1 || (c.Cluster.Lanes == 0 && len(c.Cluster.Peers) == 1) {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Sinks)) {

@@ -116,7 +116,7 @@ func validateRegistryURLs(r Registry, report Report) {
 	}
 	for i, text := range r.URLs {
 		switch u, err := url.Parse(text); {
-		case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.RawQuery != "" || u.Fragment != "":
+		case err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" || u.RawQuery != "" || u.Fragment != "":
 			report("urls", `URL %d wants http or https, a host and perhaps a path, such as "http://localhost:8081"`, i+1)
 		case u.User != nil:
 			report("urls", "URL %d holds credentials: put them into user and password", i+1)

@@ -34,7 +34,7 @@ func (s Sink) Selectors() []string {
 
 // mayGive reports whether the receiver can take in records of a topic.
 func (s Source) mayGive(topic string) bool {
-	return slices.Contains(s.NamedTopics(), topic) || s.Kafka != nil && s.Kafka.Selects(topic)
+	return slices.Contains(s.NamedTopics(), topic) || (s.Kafka != nil && s.Kafka.Selects(topic))
 }
 
 // NamedTopics lists the receiver's topics, without those that only a pattern selects.
@@ -212,7 +212,7 @@ func (c *Config) overlaps(sink string) (found []overlap) {
 		}
 	}
 	brings := func(from Source, topic string) bool {
-		gives := from.mayGive(topic) || from.Kafka != nil && from.Kafka.TopicsPattern == topic
+		gives := from.mayGive(topic) || (from.Kafka != nil && from.Kafka.TopicsPattern == topic)
 		excluded := from.Kafka != nil && slices.Contains(from.Kafka.TopicsExclude, topic) && !slices.Contains(from.Kafka.Topics, topic)
 		return gives && !excluded && c.SinkGets(sink)(record.LogTopic(from.Prefix(), topic))
 	}

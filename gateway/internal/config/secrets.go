@@ -33,7 +33,7 @@ func (s FileSecrets) Reread(key string) (Secret, bool) {
 				return "", false
 			}
 			content, err := readFile(part.Path, maxFile)
-			if text = referredText(content); err != nil || text == "" && part.Text != "" {
+			if text = referredText(content); err != nil || (text == "" && part.Text != "") {
 				return "", false
 			}
 		}

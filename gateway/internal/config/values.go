@@ -66,7 +66,7 @@ func (f *File) Values() map[string]Value {
 }
 
 func holdsSecret(t reflect.Type) bool {
-	return t == reflect.TypeFor[Secret]() || t.Kind() == reflect.Slice && holdsSecret(t.Elem())
+	return t == reflect.TypeFor[Secret]() || (t.Kind() == reflect.Slice && holdsSecret(t.Elem()))
 }
 
 // textOf writes a value as TOML, and a table that is present as shownTable.
@@ -118,7 +118,7 @@ func walk(key string, tag reflect.StructTag, v reflect.Value, visit func(string,
 // ReadAgain reads the configuration and all regular files that it names again. A pipe gives the
 // same text as for f.
 func (f *File) ReadAgain() (*File, error) {
-	if !missing(f.Path()) && !setting.IsRegular(f.Path()) || strings.HasPrefix(f.Path(), "/dev/fd/") {
+	if (!missing(f.Path()) && !setting.IsRegular(f.Path())) || strings.HasPrefix(f.Path(), "/dev/fd/") {
 		return nil, fmt.Errorf("the configuration came through the pipe %s, which cannot be read again: restart the node", f.Path())
 	}
 	text, err := readFile(f.Path(), maxFile)

@@ -77,7 +77,7 @@ func (s *schemas) operation(route admin.Route, method, address string) object {
 		admin.Anybody:   {},
 	}[route.Who]}
 	for status := range refusals {
-		if route.Who != admin.Anybody || status == "404" && strings.Contains(address, "{") {
+		if route.Who != admin.Anybody || (status == "404" && strings.Contains(address, "{")) {
 			responses[status] = object{"$ref": "#/components/responses/Status" + status}
 		}
 	}

@@ -87,7 +87,7 @@ func (s *schemas) fields(t reflect.Type) object {
 	properties, required := object{}, []string{}
 	for _, f := range reflect.VisibleFields(t) {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if !f.IsExported() || name == "-" || f.Anonymous && name == "" {
+		if !f.IsExported() || name == "-" || (f.Anonymous && name == "") {
 			continue
 		}
 		name = cmp.Or(name, f.Name)

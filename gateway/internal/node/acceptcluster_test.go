@@ -57,7 +57,7 @@ func TestAcceptancesOfSeveralLanes(t *testing.T) {
 		"all lanes have the cluster":    {nil, true, "nothing to accept"},
 	} {
 		err := judgeAcceptances("x", c.answers, c.onlyOne)
-		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		if (err == nil) != (c.want == "") || (err != nil && !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}

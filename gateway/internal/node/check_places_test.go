@@ -18,7 +18,7 @@ func TestValidateKnowsWhatWouldNotStart(t *testing.T) {
 	check := func(words string) {
 		t.Helper()
 		err := validate.Places(t.Context(), p.config())
-		if words == "" && err != nil || words != "" && (err == nil || !strings.Contains(err.Error(), words)) {
+		if (words == "" && err != nil) || (words != "" && (err == nil || !strings.Contains(err.Error(), words))) {
 			t.Errorf("it says %v, want %q", err, words)
 		}
 		if words == "" {

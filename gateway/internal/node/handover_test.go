@@ -84,7 +84,7 @@ func TestAHandOverThatNeverEnds(t *testing.T) {
 		}
 		await.That(t, "the lane to be opened again", func() bool {
 			l, _ := lane.view()
-			return reopened() > 0 || l != nil && l.Status().Term > term
+			return reopened() > 0 || (l != nil && l.Status().Term > term)
 		})
 	}
 	if times := reopened(); times != 1 {

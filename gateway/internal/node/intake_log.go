@@ -56,7 +56,7 @@ func (l *sourceLog) SetBases(ctx context.Context, bases []record.Base) error {
 	consent, _ := l.Value(again)
 	logged := l.Topics()
 	for i, b := range bases {
-		if _, known := l.TopicID(b.Topic); known || i > 0 && bases[i-1].Topic == b.Topic {
+		if _, known := l.TopicID(b.Topic); known || (i > 0 && bases[i-1].Topic == b.Topic) {
 			continue
 		}
 		if len(b.Topic) > record.MaxTopic {

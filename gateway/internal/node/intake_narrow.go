@@ -29,7 +29,7 @@ func selectionsOf(c *config.File) (all []selection) {
 func (s selection) selector() func(topic string) bool {
 	matches := s.Kafka.Matcher()
 	return func(topic string) bool {
-		return slices.Contains(s.Kafka.Topics, topic) || matches(topic) && (s.within == nil || s.within(topic))
+		return slices.Contains(s.Kafka.Topics, topic) || (matches(topic) && (s.within == nil || s.within(topic)))
 	}
 }
 
@@ -50,7 +50,7 @@ func commonTopics(was, next []selection, l *replicate.Lane) (common []selection,
 			return !slices.Contains(old.Kafka.Topics, topic) && (!read || !selected(topic))
 		})
 		samePattern := k.TopicsPattern == old.Kafka.TopicsPattern && slices.Equal(k.TopicsExclude, old.Kafka.TopicsExclude)
-		fewer = fewer || old.Kafka.TopicsPattern != "" && !samePattern ||
+		fewer = fewer || (old.Kafka.TopicsPattern != "" && !samePattern) ||
 			slices.ContainsFunc(old.Kafka.Topics, func(topic string) bool { return !slices.Contains(k.Topics, topic) })
 		within := s.within
 		s.Kafka, s.within = &k, func(topic string) bool { return selected(topic) && (within == nil || within(topic)) }

@@ -186,7 +186,7 @@ func TestTargetsThatTheConfigurationRefuses(t *testing.T) {
 		for i, name := range []string{"a", "b", "c"} {
 			text += fmt.Sprintf("[sinks.%s]\nrefused = %q\nfile.dir = %q\n", name, policies[i], name)
 		}
-		if _, err := Parse("forebay.toml", []byte(text)); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if _, err := Parse("forebay.toml", []byte(text)); (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%v gives %v, want %q", policies, err, want)
 		}
 	}

@@ -54,7 +54,7 @@ func TestLineSettingsReachTheSinks(t *testing.T) {
 			}
 		}
 		file, _ := os.ReadFile(filepath.Join(dir, "batch-0-00000000000000000001.jsonl"))
-		if got := strings.TrimSpace(out.String()); out.String() != string(file) || !strings.HasSuffix(got, want) || want == "" && got != "" {
+		if got := strings.TrimSpace(out.String()); out.String() != string(file) || !strings.HasSuffix(got, want) || (want == "" && got != "") {
 			t.Errorf("%s\nstdout has %q and the file %q, want %q", settings, &out, file, want)
 		}
 		if _, err := os.Stat(filepath.Join(dir, ".forebay.json", "cursor-0")); err != nil {

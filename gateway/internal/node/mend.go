@@ -25,7 +25,7 @@ func (n *Node) mends() bool { return !n.standalone() && n.config.WAL.OnCorruptio
 // unmended adds advice to damage that ends a node of a cluster: other nodes could repair it.
 func (n *Node) unmended(err error) error {
 	log, beyond := mend.Classify(err)
-	if n.standalone() || n.mends() || !log && !beyond {
+	if n.standalone() || n.mends() || (!log && !beyond) {
 		return err
 	}
 	return fmt.Errorf("%w; or start the node with wal.onCorruption = \"repair\": it then takes what is bad from the other nodes", err)
@@ -39,7 +39,7 @@ func (local *localLane) mend(ctx context.Context, damaged error) error {
 		return nil
 	}
 	log, beyond := mend.Classify(damaged)
-	if !local.mends() || !log && !beyond {
+	if !local.mends() || (!log && !beyond) {
 		return local.unmended(damaged)
 	}
 	local.logger.Error("the lane's log is damaged", "lane", local.number, "error", damaged)
@@ -82,7 +82,7 @@ func (local *localLane) logFailed(err error) {
 
 // lost handles an error that keeps this node from going on with the lane.
 func (local *localLane) lost(err error) {
-	if errors.Is(err, replicate.ErrDiverged) && local.mends() || errors.Is(err, replicate.ErrOpenAgain) {
+	if (errors.Is(err, replicate.ErrDiverged) && local.mends()) || errors.Is(err, replicate.ErrOpenAgain) {
 		local.closeForRepair(err)
 		return
 	}

@@ -79,7 +79,7 @@ func (local *localLane) warnOfNewSinks(ctx context.Context, lane *replicate.Lane
 		added, _ := lane.Sink(name)
 		known := slices.ContainsFunc(before, func(s record.SinkState) bool {
 			_, stays := check.file.Sinks[s.Name]
-			return s.Name == name || !stays && s.Destination == added.Destination
+			return s.Name == name || (!stays && s.Destination == added.Destination)
 		})
 		if known {
 			continue

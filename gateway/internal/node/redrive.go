@@ -73,7 +73,7 @@ func (local *localLane) redrive(ctx context.Context, r api.Redrive) (done api.Re
 
 // selectParked returns the ids that a request selects.
 func (local *localLane) selectParked(l *replicate.Lane, r api.Redrive) ([]uint64, error) {
-	if r.All == (len(r.IDs) > 0) || r.Sink != "" && !r.All {
+	if r.All == (len(r.IDs) > 0) || (r.Sink != "" && !r.All) {
 		return nil, forward.Refuse(api.ErrInvalid, `say which parked records to redrive: either "ids", or "all" with an optional "sink"`)
 	}
 	if r.All {

@@ -196,7 +196,7 @@ func makeClusterData(t *testing.T) {
 			for _, local := range n.localLanes() {
 				l, _ := local.view()
 				for _, s := range l.Sinks() {
-					if s.Behind > 0 && !s.Paused || s.Name == "strict" && s.Parked == 0 {
+					if (s.Behind > 0 && !s.Paused) || (s.Name == "strict" && s.Parked == 0) {
 						return false
 					}
 				}

@@ -97,7 +97,7 @@ func (r *running) untilLed(try func() error, words string) {
 		err = try()
 		return !errors.Is(err, api.ErrNotLeader) && !errors.Is(err, record.ErrLeadLost)
 	})
-	if (err == nil) != (words == "") || err != nil && !strings.Contains(err.Error(), words) {
+	if (err == nil) != (words == "") || (err != nil && !strings.Contains(err.Error(), words)) {
 		r.t.Fatalf("got %v, want %q", err, words)
 	}
 }

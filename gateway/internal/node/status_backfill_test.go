@@ -29,7 +29,7 @@ func TestANewSinkIsToldOfKafkasHistory(t *testing.T) {
 		next.save()
 		result, err := r.Reload(t.Context(), "test", true)
 		told := slices.DeleteFunc(result.Warnings, func(text string) bool { return !strings.Contains(text, "backfill") })
-		if got := strings.Join(told, "\n"); err != nil || !strings.Contains(got, want) || want == "" && got != "" {
+		if got := strings.Join(told, "\n"); err != nil || !strings.Contains(got, want) || (want == "" && got != "") {
 			t.Errorf("got %q and %v, want %q", got, err, want)
 		}
 	}

@@ -48,5 +48,5 @@ func (c *Client) DrainAndAwait(ctx context.Context, report func(api.Drain)) (api
 // passing tells whether an error is that of a restart or an election.
 func passing(err error) bool {
 	refused, answered := errors.AsType[*AnswerError](err)
-	return errors.Is(err, ErrUnavailable) || answered && refused.Status == http.StatusServiceUnavailable
+	return errors.Is(err, ErrUnavailable) || (answered && refused.Status == http.StatusServiceUnavailable)
 }

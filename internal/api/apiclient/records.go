@@ -40,7 +40,7 @@ func (c *Client) Follow(ctx context.Context, q api.TailQuery, show func(api.Tail
 			return context.Cause(ctx)
 		case err == nil:
 			q.After = tail.Next
-		case q.After == "" || refused && refusal.Status != http.StatusServiceUnavailable:
+		case q.After == "" || (refused && refusal.Status != http.StatusServiceUnavailable):
 			return err
 		default:
 			tail, wait = api.Tail{Warnings: []string{"trying again: " + err.Error()}}, tailRetry

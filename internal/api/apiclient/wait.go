@@ -52,7 +52,7 @@ func (g Goal) remaining(c api.Cluster) (stage, figures string) {
 		}
 	}
 	for _, m := range c.Members {
-		if m.Node == g.Out || g.AllWell && !m.Wanted {
+		if m.Node == g.Out || (g.AllWell && !m.Wanted) {
 			return m.Node + " is leaving", problemsWith(c, m.Node)
 		}
 		if !g.AllWell {
@@ -132,7 +132,7 @@ func (c *Client) Await(ctx context.Context, goal Goal, report func(progress stri
 		case cluster.Outside && len(cluster.Problems) > 0: // the first says why it is outside
 			stage += "; " + cluster.Problems[0]
 		}
-		if stage != lastStage || figures != lastFigures && time.Since(reportedAt) >= repeatInterval {
+		if stage != lastStage || (figures != lastFigures && time.Since(reportedAt) >= repeatInterval) {
 			report(stage + figures)
 			lastStage, lastFigures, reportedAt = stage, figures, time.Now()
 		}

@@ -45,7 +45,7 @@ func TestWhatIsStillToHappen(t *testing.T) {
 		cluster := wellCluster()
 		c.change(&cluster)
 		stage, figures := Goal{AllWell: true}.remaining(cluster)
-		if got := stage + figures; !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
+		if got := stage + figures; !strings.HasPrefix(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

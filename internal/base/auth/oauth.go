@@ -46,7 +46,7 @@ func OAuthToken(ctx context.Context, o *setting.OAuth, transport http.RoundTripp
 }
 
 func checkHeaderValue(token string) error {
-	isControl := func(r rune) bool { return r < ' ' && r != '\t' || r == '\x7f' }
+	isControl := func(r rune) bool { return (r < ' ' && r != '\t') || r == '\x7f' }
 	switch {
 	case token == "":
 		return errors.New("the token is empty")

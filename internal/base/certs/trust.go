@@ -66,7 +66,7 @@ func verify(chain []*x509.Certificate, roots *x509.CertPool, host, node string) 
 	switch {
 	case node != "" && !namesNode(leaf, node):
 		return fmt.Errorf("the server's certificate is not that of %s: it has the DNS names %v and the URIs %v", node, leaf.DNSNames, leaf.URIs)
-	case node != "" || roots != nil && slices.ContainsFunc(paths, fromMake):
+	case node != "" || (roots != nil && slices.ContainsFunc(paths, fromMake)):
 		return nil
 	}
 	return leaf.VerifyHostname(host)

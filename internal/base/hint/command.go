@@ -9,7 +9,7 @@ import (
 // Word quotes text so that a shell passes it on unchanged, as one argument.
 func Word(text string) string {
 	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("/._-+=:,@%", r)
+		return (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') || strings.ContainsRune("/._-+=:,@%", r)
 	}
 	if text != "" && strings.IndexFunc(text, func(r rune) bool { return !plain(r) }) < 0 {
 		return text
@@ -73,7 +73,7 @@ func offline(words []string) bool {
 	if words[0] == "operator" && len(words) > 1 {
 		return words[1] == "recover" || words[1] == "adopt"
 	}
-	if len(words) > 1 && (words[0] == "sinks" && words[1] == "ddl" || words[0] == "mapping") {
+	if len(words) > 1 && ((words[0] == "sinks" && words[1] == "ddl") || words[0] == "mapping") {
 		return true
 	}
 	return slices.Contains([]string{"wal", "replay", "audit"}, words[0])

@@ -56,7 +56,7 @@ func (w *Writer) Write(lines []byte) (int, error) {
 	w.mu.Lock()
 	// After a drop, no line is queued until run has taken the count. The count therefore appears
 	// in the right place.
-	if w.ended || w.lost > 0 || len(w.waiting) > 0 && len(w.waiting)+len(lines) > room {
+	if w.ended || w.lost > 0 || (len(w.waiting) > 0 && len(w.waiting)+len(lines) > room) {
 		n := count(lines)
 		w.lost += n
 		w.leftOut.Add(n)

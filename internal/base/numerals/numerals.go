@@ -56,7 +56,7 @@ func (f Format) Append(dst, text []byte) ([]byte, bool) {
 			return dst, false
 		}
 	}
-	if len(whole)+len(fraction) == 0 || len(rest) > 0 && !isExponent(rest) {
+	if len(whole)+len(fraction) == 0 || (len(rest) > 0 && !isExponent(rest)) {
 		return dst, false
 	}
 	return append(out, rest...), true
@@ -102,7 +102,7 @@ const (
 func ShapeOf(text []byte) Shape {
 	_, unsigned := cutSign(text)
 	whole, rest := cutDigits(unsigned)
-	if len(rest) == 0 || rest[0] != '.' && rest[0] != ',' {
+	if len(rest) == 0 || (rest[0] != '.' && rest[0] != ',') {
 		return Neutral
 	}
 	fraction, after := cutDigits(rest[1:])

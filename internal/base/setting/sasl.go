@@ -138,7 +138,7 @@ func (o *OAuth) validate(report Report) {
 func (o *OAuth) ValidateClient(report Report) {
 	switch u, err := url.Parse(o.TokenURL); {
 	case o.TokenURL == "":
-	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
+	case err != nil || u.Host == "" || (u.Scheme != "https" && u.Scheme != "http"):
 		report("tokenURL", `wants a URL such as "https://login.example.com/oauth2/token"`)
 	case u.User != nil:
 		report("tokenURL", "holds a user: write it as clientID and clientSecret")

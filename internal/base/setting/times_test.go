@@ -29,7 +29,7 @@ var timeCases = map[string]string{
 func TestParseTime(t *testing.T) {
 	for text, want := range timeCases {
 		at, err := ParseTime(text, noon)
-		if got := at.UTC().Format(time.RFC3339Nano); (err != nil) != (want == "") || err == nil && got != want {
+		if got := at.UTC().Format(time.RFC3339Nano); (err != nil) != (want == "") || (err == nil && got != want) {
 			t.Errorf("%q: got %s, %v, want %q", text, got, err, want)
 		}
 	}
@@ -49,7 +49,7 @@ func FuzzParseTime(f *testing.F) {
 			return
 		}
 		later, err := ParseTime(text, noon.Add(time.Hour))
-		if moved := later.Sub(at); err != nil || moved != 0 && (moved != time.Hour || at.After(noon)) {
+		if moved := later.Sub(at); err != nil || (moved != 0 && (moved != time.Hour || at.After(noon))) {
 			t.Fatalf("%q is %v, and an hour later %v, %v", text, at, later, err)
 		}
 	})

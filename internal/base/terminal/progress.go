@@ -33,7 +33,7 @@ func NewProgress(out io.Writer) *Progress {
 func (p *Progress) Showf(format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if since := time.Since(p.shown); since < redrawEvery || since < printEvery && !p.screen.Terminal {
+	if since := time.Since(p.shown); since < redrawEvery || (since < printEvery && !p.screen.Terminal) {
 		return
 	}
 	p.shown = time.Now()

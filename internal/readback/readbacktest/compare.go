@@ -138,7 +138,7 @@ func readByKey(t testing.TB, reader readback.Reader, batches []record.Batch) (wa
 				}
 				offsets[c.Key] = rec.Offset
 				wanted[rec.Offset] = nil
-				if c.Delete || c.SoftDelete && !exists {
+				if c.Delete || (c.SoftDelete && !exists) {
 					delete(rows, c.Key)
 					continue
 				}

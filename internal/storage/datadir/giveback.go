@@ -90,7 +90,7 @@ func giveTo(root *os.Root, name string, user *syscall.Stat_t) error {
 	if err != nil {
 		return err
 	}
-	if now := info.Sys().(*syscall.Stat_t); now.Uid != 0 || !info.IsDir() && now.Nlink > 1 {
+	if now := info.Sys().(*syscall.Stat_t); now.Uid != 0 || (!info.IsDir() && now.Nlink > 1) {
 		return nil
 	}
 	if err := f.Chown(int(user.Uid), int(user.Gid)); err != nil {

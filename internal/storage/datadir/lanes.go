@@ -86,7 +86,7 @@ func (d *Dir) EmptyLanes() (empty []bool, err error) {
 		}
 		// The pattern is well formed.
 		aside, _ := fs.Glob(os.DirFS(d.path), fmt.Sprintf("quarantine/%d-*", k))
-		something := len(held) == 0 && recorded || len(aside) > 0
+		something := (len(held) == 0 && recorded) || len(aside) > 0
 		for _, part := range []string{"log", "snapshots"} {
 			files, err := os.ReadDir(filepath.Join(path, part))
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -94,7 +94,7 @@ func (d *Dir) EmptyLanes() (empty []bool, err error) {
 			}
 			for _, f := range files {
 				info, err := f.Info()
-				something = something || err == nil && info.Size() > 0
+				something = something || (err == nil && info.Size() > 0)
 			}
 		}
 		empty = append(empty, !something)

@@ -7,7 +7,7 @@ type LogEnd struct{ Index, Term uint64 }
 
 // Observe moves the end to this entry, if the entry is newer.
 func (r *LogEnd) Observe(index, term uint64) {
-	if term > r.Term || term == r.Term && index > r.Index {
+	if term > r.Term || (term == r.Term && index > r.Index) {
 		r.Index, r.Term = index, term
 	}
 }

@@ -26,7 +26,7 @@ func LockDir(path string, wait time.Duration) (*os.File, error) {
 	}
 	for deadline := time.Now().Add(wait); ; time.Sleep(lockPoll) {
 		err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-		if err == nil || !errors.Is(err, unix.EWOULDBLOCK) && !errors.Is(err, unix.EINTR) || !time.Now().Before(deadline) {
+		if err == nil || (!errors.Is(err, unix.EWOULDBLOCK) && !errors.Is(err, unix.EINTR)) || !time.Now().Before(deadline) {
 			break
 		}
 	}

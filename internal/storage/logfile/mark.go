@@ -86,7 +86,7 @@ func SalvageMark(files Files, p Paths) (m Mark, current bool, err error) {
 	whole := func(at int) bool {
 		return slotVersion(b[min(at, len(b)):], markSize, markMagic) == formatVersion
 	}
-	return m, undecodable == nil && (m.seq <= 1 || whole(0) && whole(slotSize)), nil
+	return m, undecodable == nil && (m.seq <= 1 || (whole(0) && whole(slotSize))), nil
 }
 
 // MarkFile is the open mark file. It is not safe for concurrent use.

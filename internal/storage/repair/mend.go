@@ -232,7 +232,7 @@ func (m *mender) trusted(want wantedSegment) bool {
 	}
 	named := slices.ContainsFunc(m.cfg.Damage, func(d *logfile.CorruptError) bool {
 		return d.Segment == logfile.RelSegment(want.first) ||
-			d.Index >= want.first && d.Index <= want.last
+			(d.Index >= want.first && d.Index <= want.last)
 	})
 	return !named && !m.distrusted(want.first, want.last)
 }

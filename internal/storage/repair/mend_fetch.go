@@ -66,7 +66,7 @@ func (m *segmentMender) previous(d *draft, frames []frameRef, index uint64) fram
 // has survived.
 func (m *segmentMender) matchesHeader(d *draft, index uint64, offered frameRef) bool {
 	own, known := d.headers[index]
-	if !known || own.term == offered.term && (own.crc == offered.crc || index == 1) {
+	if !known || (own.term == offered.term && (own.crc == offered.crc || index == 1)) {
 		return true
 	}
 	m.noteDifference(index, own, offered, index)

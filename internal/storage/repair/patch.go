@@ -116,5 +116,5 @@ func (p *patcher) fill(d *draft) (bool, error) {
 
 // accept implements policy. A finished segment is also replaced if extra bytes follow its frames.
 func (p *patcher) accept(d *draft) bool {
-	return d.imported() > 0 || d.seal != nil && d.found != nil && d.found.Size != d.seal.Size
+	return d.imported() > 0 || (d.seal != nil && d.found != nil && d.found.Size != d.seal.Size)
 }

@@ -76,7 +76,7 @@ func TestVisitSaysWhatItCouldNotLookAt(t *testing.T) {
 		s.Files = &logtest.FailingReads{Err: errno, Paths: map[string]bool{s.Paths.Segment(s.Segments[3].First): true}}
 		seen := 0
 		err = repair.NewReader(s).Visit(repair.Run{1, 120}, func(*repair.Entry) error { seen++; return nil })
-		if errors.Is(errno, syscall.EIO) && (err != nil || seen != 108) || errors.Is(errno, syscall.EMFILE) && !errors.Is(err, errno) {
+		if (errors.Is(errno, syscall.EIO) && (err != nil || seen != 108)) || (errors.Is(errno, syscall.EMFILE) && !errors.Is(err, errno)) {
 			t.Errorf("%v: %d entries, %v", errno, seen, err)
 		}
 	}

@@ -199,7 +199,7 @@ func (v *verifier) frame(i int, sv logfile.Segment, at, end int64, h *logfile.He
 // checkMark compares an entry with the mark, if the mark names it.
 func (r *Reader) checkMark(sv logfile.Segment, end int64, h *logfile.Header) *logfile.CorruptError {
 	m := r.s.Mark
-	if m.Segment != sv.First || m.Index != h.Index || m.Offset == end && m.CRC == h.CRC {
+	if m.Segment != sv.First || m.Index != h.Index || (m.Offset == end && m.CRC == h.CRC) {
 		return nil
 	}
 	return r.s.Corrupt(sv.First, end, h.Index,

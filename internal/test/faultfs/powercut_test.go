@@ -215,7 +215,7 @@ func TestTornWrite(t *testing.T) {
 				}
 				picture += sector[:1]
 			}
-			if len(picture) != sectors || kind == "prefix" && strings.Contains(picture, "ab") {
+			if len(picture) != sectors || (kind == "prefix" && strings.Contains(picture, "ab")) {
 				t.Fatalf("%v: %s", keep, picture)
 			}
 			seen[kind][picture] = true

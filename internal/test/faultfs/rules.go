@@ -159,7 +159,7 @@ func pattern(p string) (func(string) bool, error) {
 
 // take counts a matching operation, and reports whether it is hit.
 func (i *Injection) take(op Op, off, bytes int64, paths []string) bool {
-	matched := i.rule.Op&op != 0 && (i.rule.Len == 0 || off < i.rule.Off+i.rule.Len && off+bytes > i.rule.Off)
+	matched := i.rule.Op&op != 0 && (i.rule.Len == 0 || (off < i.rule.Off+i.rule.Len && off+bytes > i.rule.Off))
 	if matched {
 		matched = false
 		for _, p := range paths {
@@ -173,7 +173,7 @@ func (i *Injection) take(op Op, off, bytes int64, paths []string) bool {
 	defer i.mu.Unlock()
 	i.seen++
 	r := i.rule
-	if i.seen < r.Nth || r.Times > 0 && i.hits >= r.Times || r.Probability > 0 && i.rng.Float64() >= r.Probability {
+	if i.seen < r.Nth || (r.Times > 0 && i.hits >= r.Times) || (r.Probability > 0 && i.rng.Float64() >= r.Probability) {
 		return false
 	}
 	i.hits++

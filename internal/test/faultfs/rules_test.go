@@ -84,7 +84,7 @@ func TestShortWriteThenError(t *testing.T) {
 			file := create(t, filepath.Join(f.Dir(), "file"))
 			rule := inject(t, f, faultfs.Rule{Path: "file", Op: faultfs.OpWrite, Short: 600, Errno: errno})
 			n, err := syscall.Write(int(file.Fd()), []byte(strings.Repeat("x", 1000)))
-			if errno == 0 && (n != 600 || err != nil) || errno != 0 && !errors.Is(err, errno) {
+			if (errno == 0 && (n != 600 || err != nil)) || (errno != 0 && !errors.Is(err, errno)) {
 				t.Errorf("got %d, %v", n, err)
 			}
 			rule.Remove()

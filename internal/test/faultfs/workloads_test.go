@@ -118,7 +118,7 @@ func compare(dir string, count, last int) error {
 			return err
 		}
 	}
-	if count != last || last < committed || committed > 0 && last > committed+1 {
+	if count != last || last < committed || (committed > 0 && last > committed+1) {
 		return fmt.Errorf("%d rows up to %d, committed was %d", count, last, committed)
 	}
 	return nil

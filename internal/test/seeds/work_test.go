@@ -50,7 +50,7 @@ func (c *cluster) turn(ctx context.Context, n *node, generation int64, t *replic
 			return err
 		}
 	}
-	if o := t.Open(); o.Records > 20 || o.Records > 0 && c.draining.Load() {
+	if o := t.Open(); o.Records > 20 || (o.Records > 0 && c.draining.Load()) {
 		if err := t.Cut(ctx, o.Seq, time.Now().UnixMilli()); err != nil {
 			return err
 		}

@@ -130,7 +130,7 @@ func judgeDamage(dir string, c *walClaim) (string, error) {
 	if last == 0 {
 		end = c.Snap
 	}
-	if end != c.Least || last > 0 && first > c.First {
+	if end != c.Least || (last > 0 && first > c.First) {
 		return "", fmt.Errorf("entries are lost in silence: the log holds %d to %d, claimed was %+v", first, last, *c)
 	}
 	return "harmless", nil

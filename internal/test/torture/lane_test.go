@@ -116,7 +116,7 @@ func openAndJudge(dir string, k *laneKnown) (seen laneSeen, err error) {
 	defer func() { err = errors.Join(err, l.end()) }()
 	p, based := l.Position(topic, 0)
 	s, sunk := l.Sink(sink)
-	if k.Bases && !based || k.Sinks && !sunk {
+	if (k.Bases && !based) || (k.Sinks && !sunk) {
 		return seen, fmt.Errorf("base %v, sink %v; claimed was %+v", based, sunk, k.laneClaim)
 	}
 	seen = laneSeen{next: p.Next, cut: l.LastSeq(), first: l.FirstSeq(), cursor: s.Cursor, open: l.Open().Records}

@@ -112,7 +112,7 @@ func openAndRead(cfg wal.Config, c *walClaim) (first, last uint64, tornBytes int
 	if last == 0 {
 		end = c.Snap
 	}
-	if end < c.Least || end > c.Most || last > 0 && first > c.First {
+	if end < c.Least || end > c.Most || (last > 0 && first > c.First) {
 		return 0, 0, 0, fmt.Errorf("the log holds %d to %d, claimed was %+v", first, last, *c)
 	}
 	for i := first; i <= last && last > 0; i++ {

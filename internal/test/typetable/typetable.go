@@ -105,7 +105,7 @@ func (c *Case) Check(t testing.TB, stored, reason string) {
 	if c.Column.Type == "bytes" {
 		stored = hex.EncodeToString([]byte(stored))
 	}
-	if refused != (reason != "") || refused && !strings.Contains(reason, words) || !refused && c.plain(stored) != c.plain(c.Want) {
+	if refused != (reason != "") || (refused && !strings.Contains(reason, words)) || (!refused && c.plain(stored) != c.plain(c.Want)) {
 		t.Errorf("%s into %s: got %s%s, want %s", c.Value, c.heading, stored, reason, c.Want)
 	}
 }

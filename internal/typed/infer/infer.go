@@ -67,7 +67,7 @@ func (f *Fields) Add(fields []typed.Field) {
 			continue
 		}
 		s := to.alike
-		s.apart = s.apart || s.record == f.records && s.last != to
+		s.apart = s.apart || (s.record == f.records && s.last != to)
 		s.last, s.record, to.Key = to, f.records, to.Key || from.Key
 		to.Add(&from.Value, from.Kind)
 	}

@@ -103,7 +103,7 @@ func skimLiteral(doc []byte, at int) int {
 		at++
 	}
 	end := digitsEnd(doc, at)
-	if end == at || end > at+1 && doc[at] == '0' {
+	if end == at || (end > at+1 && doc[at] == '0') {
 		return -1
 	}
 	if !is(doc, end, '.') {

@@ -62,7 +62,7 @@ func (k *Client) confirm(a EpochQuery, told []Leader, brokers int) error {
 		}
 		return fmt.Errorf("another broker knows epoch %d", newest.Epoch)
 	}
-	if len(told) == 0 || len(told) == 1 && brokers > 1 {
+	if len(told) == 0 || (len(told) == 1 && brokers > 1) {
 		return fmt.Errorf("%d of %d brokers answer, and the partition waits until another confirms that", len(told), brokers)
 	}
 	return nil

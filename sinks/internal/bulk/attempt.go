@@ -174,7 +174,7 @@ func (a *attempt) dispatch(ctx, reading context.Context, c *chunk) {
 // resultsOf returns what the server has said to a chunk so far.
 func (a *attempt) resultsOf(c *chunk) *results {
 	name := c.digestOf(&a.sink.id, 0, len(c.items)-1)
-	if a.storesNothing() || a.trial != nil && a.trial.isAhead(&c.items[0]) {
+	if a.storesNothing() || (a.trial != nil && a.trial.isAhead(&c.items[0])) {
 		return newResults(name, len(c.items))
 	}
 	return a.sink.progress.of(name, len(c.items))

@@ -78,7 +78,7 @@ func (c *Client) Do(ctx context.Context, r Request) (answer []byte, err error) {
 		failures := c.failures.Load()
 		answer, err = c.call(ctx, c.servers[int(failures)%len(c.servers)], &r)
 		status, answered := errors.AsType[*StatusError](err)
-		if err == nil || ctx.Err() != nil || answered && status.Code < http.StatusBadGateway {
+		if err == nil || ctx.Err() != nil || (answered && status.Code < http.StatusBadGateway) {
 			break
 		}
 		c.failures.CompareAndSwap(failures, failures+1)

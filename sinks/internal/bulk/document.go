@@ -120,7 +120,7 @@ func (d *Documents) appendObject(dst []byte, row *sinks.Row) (_ []byte, err erro
 
 func (d *Documents) appendMember(dst, name []byte, v *typed.Value) ([]byte, error) {
 	switch {
-	case v.Class == typed.Absent || d.Hide != nil && d.Hide(name):
+	case v.Class == typed.Absent || (d.Hide != nil && d.Hide(name)):
 		return dst, nil
 	case v.Class == typed.Unchanged && d.Unchanged != nil:
 		d.Unchanged(name)

@@ -83,7 +83,7 @@ func (o *keyOrder) mustWait(c *chunk, at int) bool {
 	if o.keyOf != nil {
 		key = o.keyOf(c.body[it.from:it.to], target)
 	}
-	overtakes := o.deleteWaits || target.Delete && len(o.waiting) > 0 || key != "" && o.waiting[key]
+	overtakes := o.deleteWaits || (target.Delete && len(o.waiting) > 0) || (key != "" && o.waiting[key])
 	if it.presence == sinks.Included && !overtakes {
 		return false
 	}

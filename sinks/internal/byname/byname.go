@@ -85,7 +85,7 @@ var readsValue = regexp.MustCompile(`\b(value|item|row|source|recordType)\b`)
 
 // FromValue tells whether a column of the mapping depends on the record's value.
 func FromValue(name, expression string) bool {
-	return expression == "" && !IsOrigin(name) || readsValue.MatchString(expression)
+	return (expression == "" && !IsOrigin(name)) || readsValue.MatchString(expression)
 }
 
 // WhyUntyped says why values with [infer.Values.Connect] give a column no type.

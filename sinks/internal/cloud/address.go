@@ -12,7 +12,7 @@ import (
 // address, which might hold a password or a signature.
 func ParseEndpoint(address string) (*url.URL, error) {
 	u, err := url.Parse(strings.TrimRight(address, "/"))
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" ||
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" ||
 		u.User != nil || strings.ContainsAny(address, "?#") {
 		return nil, errors.New(`want http or https and a host, without a login or a query, such as "https://store.example.com"`)
 	}

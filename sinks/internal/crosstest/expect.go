@@ -54,7 +54,7 @@ func (s *story) members(v value) (members []member) {
 func (s *story) flattened(members []member) (flat []member) {
 	separator := s.rules.config.Flatten
 	for _, outer := range members {
-		looksLikeStruct := outer.kind == structure || outer.kind == dictionary && s.format.fields == sinks.FieldsJSON
+		looksLikeStruct := outer.kind == structure || (outer.kind == dictionary && s.format.fields == sinks.FieldsJSON)
 		if separator == "" || !looksLikeStruct {
 			flat = append(flat, outer)
 			continue

@@ -107,7 +107,7 @@ func (o *oracle) needsColumn(m member, column string) bool {
 }
 
 func (o *oracle) isNull(c Cell) bool {
-	return c.Form == Null || o.sink.NoNullLists && c.Form == List && !c.isJSON && len(c.Elements) == 0
+	return c.Form == Null || (o.sink.NoNullLists && c.Form == List && !c.isJSON && len(c.Elements) == 0)
 }
 
 func (o *oracle) wantNulls(cells map[string]Cell) error {
@@ -190,11 +190,11 @@ func (o *oracle) sameScalar(want value, got Cell) bool {
 	case int32s, int64s, decimal:
 		a, _ := new(big.Rat).SetString(want.spelled)
 		b, isNumber := new(big.Rat).SetString(got.Text)
-		return isNumber && (a.Cmp(b) == 0 || want.kind == decimal && !o.format.isTyped && printsFloat(want, got.Text))
+		return isNumber && (a.Cmp(b) == 0 || (want.kind == decimal && !o.format.isTyped && printsFloat(want, got.Text)))
 	case float32s, float64s:
 		a := want.float()
 		b, err := strconv.ParseFloat(got.Text, 64)
-		return err == nil && (a == b || math.IsNaN(a) && math.IsNaN(b) || want.kind == float32s && float32(a) == float32(b))
+		return err == nil && (a == b || (math.IsNaN(a) && math.IsNaN(b)) || (want.kind == float32s && float32(a) == float32(b)))
 	case date, clock, millis, micros:
 		a, _ := parseTime(want.spelled)
 		b, isTime := parseTime(got.Text)

@@ -85,7 +85,7 @@ func parquetCell(c *parquet.Column, leaves parquet.Row) Cell {
 }
 
 func hasLeaf(c *parquet.Column, index int) bool {
-	return c.Leaf() && c.Index() == index || slices.ContainsFunc(c.Columns(), func(part *parquet.Column) bool { return hasLeaf(part, index) })
+	return (c.Leaf() && c.Index() == index) || slices.ContainsFunc(c.Columns(), func(part *parquet.Column) bool { return hasLeaf(part, index) })
 }
 
 // parquetCollection takes the repeated group of a list or a map.

@@ -86,7 +86,7 @@ func (u *URL) readQuery(query string, encoded bool) (err error) {
 		p.name, p.Value, _ = strings.Cut(pair, "=")
 		p.Key = Fold(p.name)
 		secret := strings.Contains(p.Key, "password") && !strings.HasPrefix(p.Key, "allow")
-		if !paramName.MatchString(p.name) || !secret && strings.Contains(Fold(p.Value), "password=") {
+		if !paramName.MatchString(p.name) || (!secret && strings.Contains(Fold(p.Value), "password=")) {
 			return errMalformed
 		}
 		if encoded {

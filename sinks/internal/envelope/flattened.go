@@ -40,5 +40,5 @@ func (r *Reader) readFlattened(e *Event, schema *Schema) error {
 }
 
 func isTrue(v *typed.Value) bool {
-	return v.Class == typed.Bool && v.Int == 1 || string(v.Bytes) == "true"
+	return (v.Class == typed.Bool && v.Int == 1) || string(v.Bytes) == "true"
 }

@@ -257,7 +257,7 @@ func (r *Reader) open(dst *[]typed.Field, data []byte, isKey bool) (p payload, e
 		return p, err
 	}
 	schema, inner := Find(*dst, "schema"), Find(*dst, "payload")
-	if schema == nil || inner == nil || !schema.IsNil() && !isObject(&schema.Value) {
+	if schema == nil || inner == nil || (!schema.IsNil() && !isObject(&schema.Value)) {
 		return p, nil
 	}
 	if !schema.IsNil() {

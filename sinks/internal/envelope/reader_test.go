@@ -96,7 +96,7 @@ func TestFurtherTypes(t *testing.T) {
 	for range 2 {
 		for _, c := range furtherTypes {
 			e, err := r.Read([]byte("plain key"), wrap(c.field, c.value))
-			if got := fmt.Sprint(err); err == nil && !strings.HasSuffix(show(e), c.want) || err != nil && !strings.Contains(got, c.want) {
+			if got := fmt.Sprint(err); (err == nil && !strings.HasSuffix(show(e), c.want)) || (err != nil && !strings.Contains(got, c.want)) {
 				t.Errorf("%s as %s: got %s, %v, want %s", c.value, c.field, show(e), err, c.want)
 			}
 		}
@@ -109,7 +109,7 @@ func TestKnownSchemasCostNoAllocation(t *testing.T) {
 	if n := testing.AllocsPerRun(10, func() {
 		for _, rec := range records {
 			_, err := r.Read(rec.Key, rec.Value)
-			if schema, _ := r.recognize(rec.Value); err != nil || schema == nil && rec.Value != nil {
+			if schema, _ := r.recognize(rec.Value); err != nil || (schema == nil && rec.Value != nil) {
 				t.Fatalf("offset %d is not recognized: %v", rec.Offset, err)
 			}
 		}

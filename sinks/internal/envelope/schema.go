@@ -165,7 +165,7 @@ func (s *Schema) interpret() (err error) {
 	if s.meaning, known = plainTypes[s.Type]; !known {
 		return fmt.Errorf("the schema has the type %s, which Connect does not have", quote(s.Type))
 	}
-	if s.Type == "array" && s.Items == nil || s.Type == "map" && (s.Keys == nil || s.Values == nil) {
+	if (s.Type == "array" && s.Items == nil) || (s.Type == "map" && (s.Keys == nil || s.Values == nil)) {
 		return fmt.Errorf("the schema lacks the type of the %s's elements", s.Type)
 	}
 	if logical, known := logicalTypes[s.Name]; known {

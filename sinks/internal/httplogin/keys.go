@@ -74,7 +74,7 @@ func (k *Keys) ValidateLogin(report setting.Report, serverKey, server string, ot
 func ValidateURL(report setting.Report, key, text, example string) {
 	switch u, err := url.Parse(text); {
 	case text == "":
-	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
+	case err != nil || u.Host == "" || (u.Scheme != "https" && u.Scheme != "http"):
 		report(key, "wants a URL such as %s", example)
 	case u.User != nil:
 		report(key, "holds a user: give the login in keys of its own")

@@ -87,7 +87,7 @@ func parseEndpoint(address string) (*url.URL, error) {
 		return &url.URL{Scheme: "https", Host: "s3.amazonaws.com"}, nil
 	}
 	u, err := url.Parse(address)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" ||
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" ||
 		u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
 		return nil, errors.New(`want http or https, a host and perhaps a port, such as "https://minio.example.com:9000"`)
 	}

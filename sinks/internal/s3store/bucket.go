@@ -238,7 +238,7 @@ func (b *Bucket) Unfinished(ctx context.Context) iter.Seq2[store.Upload, error] 
 					return
 				}
 			}
-			if !page.IsTruncated || page.NextKeyMarker == afterKey && page.NextUploadIDMarker == afterID {
+			if !page.IsTruncated || (page.NextKeyMarker == afterKey && page.NextUploadIDMarker == afterID) {
 				return
 			}
 			afterKey, afterID = page.NextKeyMarker, page.NextUploadIDMarker

@@ -57,7 +57,7 @@ func TestCredentials(t *testing.T) {
 			t.Setenv(variables[i], variables[i+1])
 		}
 		got, err := bucketOf(t, s).credentials.GetWithContext(nil)
-		if err == nil && got.AccessKeyID != want || err != nil && !strings.HasPrefix(err.Error(), want) {
+		if (err == nil && got.AccessKeyID != want) || (err != nil && !strings.HasPrefix(err.Error(), want)) {
 			t.Errorf("got the key %q and %v, want %q", got.AccessKeyID, err, want)
 		}
 	}
@@ -100,7 +100,7 @@ func TestTheChainOfTheSDK(t *testing.T) {
 	} {
 		a.Credentials = sdkChain
 		got, err := bucketOf(t, &a).credentials.GetWithContext(nil)
-		if err == nil && got.AccessKeyID != want || err != nil && !strings.HasPrefix(err.Error(), want) {
+		if (err == nil && got.AccessKeyID != want) || (err != nil && !strings.HasPrefix(err.Error(), want)) {
 			t.Errorf("got the key %q and %v, want %q", got.AccessKeyID, err, want)
 		}
 	}

@@ -56,7 +56,7 @@ func kindWith(unit typed.Unit, known string) string {
 }
 
 // IsNil tells whether a file has nil for a value.
-func IsNil(v *typed.Value) bool { return v.IsNil() || v.Class == typed.Bytes && v.Bytes == nil }
+func IsNil(v *typed.Value) bool { return v.IsNil() || (v.Class == typed.Bytes && v.Bytes == nil) }
 
 // Convert gives v the stated type, and any kind of nil the class Null. An error refuses the
 // record.
@@ -76,7 +76,7 @@ func (c *Column) Convert(v *typed.Value) error {
 func (c *Column) Append(dst []byte, v *typed.Value) []byte {
 	released := !c.Rules.Strict && !c.Stated // version 0.3 has read fractions as floats
 	switch size := math.Abs(v.Float); {
-	case v.Class == typed.Float && (released || size < 1e-6 || size >= 1e21 && size <= math.MaxFloat64):
+	case v.Class == typed.Float && (released || size < 1e-6 || (size >= 1e21 && size <= math.MaxFloat64)):
 		return strconv.AppendFloat(dst, v.Float, 'g', -1, 64)
 	case v.Class == typed.Decimal && released && !strings.HasPrefix(c.Kind, sinks.KindDecimal):
 		if f, same := typed.SameFloat(v.Bytes); same && bytes.ContainsAny(v.Bytes, ".eE") {

@@ -133,7 +133,7 @@ func (t *Transformer) appendObject(at *Place, schema *typed.Schema, object []byt
 	for i, f := range members {
 		f.Schema = schema.Member(i, f.Name)
 		p := t.Member(at, f.Name, f.Schema, siblings.has)
-		if p.action == removed || p.filters && !mayHaveMembers(&f.Value) {
+		if p.action == removed || (p.filters && !mayHaveMembers(&f.Value)) {
 			continue
 		}
 		if p.action == hashed {

@@ -51,7 +51,7 @@ func (p *Place) hidesMembers() bool {
 
 // changesMembers tells whether any rule applies within the value.
 func (p *Place) changesMembers() bool {
-	return p.hidesMembers() || p.pick != nil && len(p.pick.children) > 0
+	return p.hidesMembers() || (p.pick != nil && len(p.pick.children) > 0)
 }
 
 // Member returns the place of a member of the object at p. The schema may be nil. hasSibling tells

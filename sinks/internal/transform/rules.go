@@ -76,7 +76,7 @@ func Compile(m *sinks.Mapping, report setting.Report) *Rules {
 	r := &Rules{hashKey: []byte(m.HashKey), separator: m.Flatten, unwraps: m.Unwrap != ""}
 	for key, path := range Paths(m) {
 		steps := strings.Split(path, ".")
-		if slices.Contains(steps, "") || slices.Contains(steps, "*") || strings.Contains(path, "[") && strings.Contains(path, "]") {
+		if slices.Contains(steps, "") || slices.Contains(steps, "*") || (strings.Contains(path, "[") && strings.Contains(path, "]")) {
 			report(key, `has %q, which is no path: join names with dots, as in "items.card", which applies to each element of the list items`, path)
 			continue
 		}

@@ -88,7 +88,7 @@ func (t *Transformer) addFields(at *Place, fields []typed.Field, parent *typed.F
 	for i := range fields {
 		f := fields[i]
 		p := t.Member(at, f.Name, f.Schema, siblings.has)
-		drops := p.action == removed || p.filters && !mayHaveMembers(&f.Value)
+		drops := p.action == removed || (p.filters && !mayHaveMembers(&f.Value))
 		if drops && (!f.Key || !t.KeepsKey) {
 			continue
 		}

@@ -168,7 +168,7 @@ func lanesMeet(t *testing.T, d *DB) {
 // again repeats a call after a lock was not granted, as the batcher does.
 func again(t testing.TB, call func() error) error {
 	for {
-		if err := call(); !sqlsink.LockWait.Is(err) && !sqlsink.Deadlock.Is(err) || t.Context().Err() != nil {
+		if err := call(); (!sqlsink.LockWait.Is(err) && !sqlsink.Deadlock.Is(err)) || t.Context().Err() != nil {
 			return err
 		}
 	}

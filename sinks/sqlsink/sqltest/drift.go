@@ -179,7 +179,7 @@ func holds(stored string, v json.RawMessage) bool {
 		return err == nil && strconv.FormatBool(b) == string(v)
 	case "text":
 		var text string
-		return json.Unmarshal(v, &text) == nil && (text == stored || strings.Contains(text, "T") && sameTime(text, stored))
+		return json.Unmarshal(v, &text) == nil && (text == stored || (strings.Contains(text, "T") && sameTime(text, stored)))
 	}
 	return sameJSON(v, json.RawMessage(stored))
 }

@@ -13,7 +13,7 @@ import (
 func namesColumn(t *testing.T, refused record.Refusal, column, innocent string) {
 	t.Helper()
 	reason := record.Redact(refused.Reason)
-	if !strings.Contains(reason, `"`+column+`"`) || innocent != "" && strings.Contains(reason, `"`+innocent+`"`) {
+	if !strings.Contains(reason, `"`+column+`"`) || (innocent != "" && strings.Contains(reason, `"`+innocent+`"`)) {
 		t.Errorf("refused for %q, which must name column %q, and not %q", reason, column, innocent)
 	}
 }

@@ -107,7 +107,7 @@ func drawSoftChange(random *rand.Rand, target *sqlsink.Target, rec *record.Recor
 		rec.Value = fmt.Appendf(nil, `{"id":%s,%q:%d}`, rec.Key, field, rec.Offset)
 		row.state, row.version, row.offset = "live", rec.Timestamp, rec.Offset
 	}
-	if deletes && old.state == "" || target.Version != "" && rec.Timestamp < old.version {
+	if (deletes && old.state == "") || (target.Version != "" && rec.Timestamp < old.version) {
 		return old
 	}
 	return row

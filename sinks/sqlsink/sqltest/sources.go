@@ -59,7 +59,7 @@ func (c FieldCases) expectCopy(t *testing.T, table string, source debezium.Sourc
 			want = "0.1"
 		}
 		return got.String == want || hex.EncodeToString([]byte(got.String)) == want ||
-			!isText && sameNumber(got.String, want) || sameTime(got.String, want)
+			(!isText && sameNumber(got.String, want)) || sameTime(got.String, want)
 	}
 	if !slices.EqualFunc(rows, source.Rows, func(got []sql.NullString, want []string) bool { return slices.EqualFunc(got, want, sameValue) }) {
 		t.Errorf("%s has\n%v\nand its source\n%v", table, rows, source.Rows)

@@ -47,7 +47,7 @@ func dropUnproven(answers map[string]peer.Identity, self string, lane uint32, al
 	maps.DeleteFunc(answers, func(node string, _ peer.Identity) bool {
 		r := all[node]
 		closed := int(lane) >= len(r.Lanes) || r.Lanes[lane].Role == ""
-		return node != self && (all[self].Adopted > 0 && closed || all[self].predates(r))
+		return node != self && ((all[self].Adopted > 0 && closed) || all[self].predates(r))
 	})
 }
 

@@ -38,7 +38,7 @@ func (m *Manager) isAlone() bool {
 		}
 		// A leader may not have applied the newest roster before its term is at work.
 		_, term := own.View()
-		if r, err := readRoster(l); term == nil || err != nil || r != nil && !r.only(m.config.Node.ID) {
+		if r, err := readRoster(l); term == nil || err != nil || (r != nil && !r.only(m.config.Node.ID)) {
 			return false
 		}
 	}

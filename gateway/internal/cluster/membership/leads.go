@@ -18,8 +18,8 @@ const returnDelay = 5 * time.Second
 func (r *reconciler) placeLead(term context.Context, wanted roster, all Reports, caughtUp func(string) bool) error {
 	c := r.candidates(r.lane, wanted)
 	to := c.best(all, caughtUp)
-	urgent := all[c.self].Declines != "" || !all[c.self].Changing && !c.hasAllSinks(all[c.self]) && c.hasAllSinks(all[to])
-	if to == "" || to == c.self || !urgent && to != wanted.preferredOf(r.number) {
+	urgent := all[c.self].Declines != "" || (!all[c.self].Changing && !c.hasAllSinks(all[c.self]) && c.hasAllSinks(all[to]))
+	if to == "" || to == c.self || (!urgent && to != wanted.preferredOf(r.number)) {
 		r.ableSince = time.Time{}
 		return nil
 	}

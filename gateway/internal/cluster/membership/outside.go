@@ -45,9 +45,9 @@ func (v view) statusOf(who peer.Identity) status {
 	switch {
 	case (wanted || v.roster == nil) && old:
 		return superseded
-	case v.roster == nil || wanted && entry.Until == "":
+	case v.roster == nil || (wanted && entry.Until == ""):
 		return inside
-	case !known || was.Now != who.Incarnation && !old:
+	case !known || (was.Now != who.Incarnation && !old):
 		if wanted {
 			// This is a new disk of a node that is being replaced, and it may still be needed.
 			return inside
@@ -223,7 +223,7 @@ func (m *Manager) classifySelf(all Reports, before finding) finding {
 // revise takes a finding that the node made without the leaders. That finding never clears a
 // reason. It replaces one only if it is certain and the reason was a guess.
 func (f finding) revise(next finding) finding {
-	if f.reason == "" || f.guess && next.reason != "" && !next.guess {
+	if f.reason == "" || (f.guess && next.reason != "" && !next.guess) {
 		return next
 	}
 	return f

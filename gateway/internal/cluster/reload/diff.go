@@ -34,7 +34,7 @@ func NewSnapshot(f *config.File) *Snapshot {
 	for name, value := range f.Values() {
 		k := key{Value: value, sink: sinkOf(f, name)}
 		k.rule = ruleOf(name, k.sink)
-		k.own = k.own || value.Credential || k.sink != "" && name == localPlace(k.sink, f.Sinks[k.sink])
+		k.own = k.own || value.Credential || (k.sink != "" && name == localPlace(k.sink, f.Sinks[k.sink]))
 		s.keys[name] = k
 	}
 	shared, sum := s.shared(), sha256.New()
@@ -106,7 +106,7 @@ func Compare(from, to *Snapshot) Plan {
 			k = was
 		}
 		sameValue := was.Same(is.Value)
-		if sameValue && was.SameContent(is.Value) || whole != "" && strings.HasPrefix(name, whole+".") && k.sink == "" {
+		if (sameValue && was.SameContent(is.Value)) || (whole != "" && strings.HasPrefix(name, whole+".") && k.sink == "") {
 			continue
 		}
 		change := api.KeyChange{Key: name, Old: was.Shown, New: is.Shown, Renewed: was.Shown == is.Shown}
@@ -140,7 +140,7 @@ func Compare(from, to *Snapshot) Plan {
 		refused = append(refused, errors.New("receiver.kafka cannot change while the node runs: "+whyReceiver))
 	}
 	for name, c := range to.File.Sinks {
-		if from.File.LettersOnly(name) != to.File.LettersOnly(name) || decoders && c.Mapping != nil && c.Mapping.Decodes() {
+		if from.File.LettersOnly(name) != to.File.LettersOnly(name) || (decoders && c.Mapping != nil && c.Mapping.Decodes()) {
 			p.Sinks = append(p.Sinks, name)
 		}
 	}
@@ -179,7 +179,7 @@ func differences(a, b answer) string {
 	whole := ""
 	for _, name := range slices.Compact(names) {
 		x, y := a.Shared[name], b.Shared[name]
-		if x == y || whole != "" && strings.HasPrefix(name, whole+".") {
+		if x == y || (whole != "" && strings.HasPrefix(name, whole+".")) {
 			continue
 		}
 		if x == "" || y == "" {

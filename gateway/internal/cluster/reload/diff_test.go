@@ -159,7 +159,7 @@ func TestSecretsStayOnTheirNode(t *testing.T) {
 
 func TestAKeyThatIsNotListedNeedsARestart(t *testing.T) {
 	for _, key := range []string{"new.table", "node.new", "wal.new", "batch.new", "receiver.new", "receiver.kafka.new", "receivers.a.http.new"} {
-		if r := ruleOf(key, ""); r.effect != needsRestart || r.reason() != whyDefault && key != "wal.new" {
+		if r := ruleOf(key, ""); r.effect != needsRestart || (r.reason() != whyDefault && key != "wal.new") {
 			t.Errorf("%s has the rule %+v", key, r)
 		}
 	}

@@ -65,7 +65,7 @@ func receiverOf(f *config.File, name string) (config.Source, error) {
 	all := f.Sources()
 	var names []string
 	for _, s := range all {
-		if s.Name == name || name == "" && len(all) == 1 {
+		if s.Name == name || (name == "" && len(all) == 1) {
 			return s, nil
 		}
 		names = append(names, s.Name)

@@ -81,7 +81,7 @@ func (c *comparison) findMissing() {
 		if r, found := c.omitted.FirstRange(p, at.Next, next); found {
 			c.lose(p, r.First, next-1, why)
 			c.at[p] = record.Position{TopicID: at.TopicID, Next: next}
-			c.absent = c.absent || !there && why == Expired
+			c.absent = c.absent || (!there && why == Expired)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func (e Extents) trimmed() positions.Offsets {
 // the age of the oldest record does, once Kafka has deleted any.
 func (r *reserve) keeps(p positions.Partition) (_ time.Duration, estimated bool) {
 	set, known := r.retentions[p.Topic]
-	if r.oldest[p] <= 0 || known && !set.BySize {
+	if r.oldest[p] <= 0 || (known && !set.BySize) {
 		return set.Time, false
 	}
 	age := r.askedAt.Sub(time.UnixMilli(r.oldest[p]))

@@ -85,7 +85,7 @@ func (s *step) findEnd() error {
 
 // ensureNumber cuts a batch if the next chunk would be ahead of the log, by its number or its time.
 func (s *step) ensureNumber(ctx context.Context) error {
-	if s.hasNumber() || s.spool.records == 0 && len(s.nextChunk().rest(s.spool)) == 0 {
+	if s.hasNumber() || (s.spool.records == 0 && len(s.nextChunk().rest(s.spool)) == 0) {
 		return nil
 	}
 	if err := s.Term.ForceCut(ctx); err != nil {
@@ -184,7 +184,7 @@ func (s *step) fix(ctx context.Context) error {
 func (s *step) meetsLog(at positions.Offsets) bool {
 	for p, own := range at {
 		end, inLog := s.end.offsets[p]
-		if _, inKafka := s.has[p]; inKafka && !inLog || inLog && own.Next != end.Next {
+		if _, inKafka := s.has[p]; (inKafka && !inLog) || (inLog && own.Next != end.Next) {
 			return false
 		}
 	}

@@ -131,7 +131,7 @@ func (cl *claimer) followDestination(ctx context.Context, sink *sinkbuild.Sink, 
 	_ = sink.Close() // it is not open
 	owner := sinks.Identity{Gateway: id.Gateway, LogID: id.LogID, Sink: id.Sink, Node: id.Node, Lane: id.Lane, Term: id.Term}
 	mark, err := sink.Adoptable.Fence(ctx, owner)
-	if errors.Is(err, sinks.ErrAbsent) || err == nil && mark.Positions == "" {
+	if errors.Is(err, sinks.ErrAbsent) || (err == nil && mark.Positions == "") {
 		return false, nil
 	}
 	if err != nil {

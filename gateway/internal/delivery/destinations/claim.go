@@ -271,7 +271,7 @@ func unseenKey(sink string) string { return "unseen/" + sink }
 func (cl *claimer) markUnseen(ctx context.Context, name string) error {
 	_, opened := cl.opened.Load(name)
 	_, marked := cl.lane.Value(unseenKey(name))
-	if opened || marked || !cl.exactlyOnce(name) && cl.node.Clustered() {
+	if opened || marked || (!cl.exactlyOnce(name) && cl.node.Clustered()) {
 		return nil
 	}
 	return cl.term.Set(ctx, unseenKey(name), strconv.FormatUint(cl.lane.LastSeq(), 10))
@@ -338,7 +338,7 @@ func (cl *claimer) probeTimeout(name string) time.Duration {
 func (cl *claimer) probe(ctx context.Context, c batcher.SinkConfig) error {
 	err := c.Open(sinks.AsProbe(ctx), record.BatchID{Lane: cl.number, Seq: cl.next(c.Name)})
 	_ = c.Close()
-	notHere := errors.Is(err, sinks.ErrForeign) || errors.Is(err, sinks.ErrAbsent) && cl.node.Clustered()
+	notHere := errors.Is(err, sinks.ErrForeign) || (errors.Is(err, sinks.ErrAbsent) && cl.node.Clustered())
 	if _, known := cl.lane.Sink(c.Name); known && cl.lastResort && notHere {
 		return nil // no other node did better, so only this sink gets nothing
 	}

@@ -105,7 +105,7 @@ func nodeOfHolder(who string) string {
 func (cl *claimer) neverOpened(name string) bool {
 	_, there := cl.lane.Sink(name)
 	h, recorded := cl.holders(name)
-	return !there || recorded && h.By == ""
+	return !there || (recorded && h.By == "")
 }
 
 // expected says what to demand of a destination. claimed means that it must name the sink as its
@@ -121,7 +121,7 @@ func (cl *claimer) expected(name, place string) (claimed bool, held uint64) {
 	case !recorded:
 		// A log of 0.2 knows only the place. A sink that is not exactly-once may point elsewhere
 		// by now.
-		claimed = cl.exactlyOnce(name) || cl.shared(name) && place == known.Destination
+		claimed = cl.exactlyOnce(name) || (cl.shared(name) && place == known.Destination)
 	case h.By == "":
 	case h.By == who || cl.exactlyOnce(name):
 		claimed, held = true, h.Below

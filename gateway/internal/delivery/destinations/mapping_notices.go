@@ -122,7 +122,7 @@ func (m *mappingNotices) store(ctx context.Context, set func(ctx context.Context
 		}
 	}
 	stored, exists := m.lane.Value(m.key)
-	if stored == string(text) || !exists && m.lane.SpareValues() <= reservedValues*len(m.lane.Sinks()) {
+	if stored == string(text) || (!exists && m.lane.SpareValues() <= reservedValues*len(m.lane.Sinks())) {
 		return nil
 	}
 	return set(ctx, m.key, string(text))

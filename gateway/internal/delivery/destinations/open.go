@@ -175,8 +175,8 @@ type shortage struct {
 // name more than the error's fields do.
 func (s *shortage) covers(err error) bool {
 	lacks, ok := errors.AsType[*sinks.LacksError](err)
-	empty := errors.Is(err, sinks.ErrAbsent) || ok && lacks.From.Seq == 0
-	return s.reason == err.Error() || s.absent && empty
+	empty := errors.Is(err, sinks.ErrAbsent) || (ok && lacks.From.Seq == 0)
+	return s.reason == err.Error() || (s.absent && empty)
 }
 
 // accepted notes what a destination lacks, and tells whether an operator has given up exactly

@@ -74,7 +74,7 @@ func (r *Review) Topics(ctx context.Context, name string) error {
 // Destination refuses the destination of a sink if a start would.
 func (r *Review) Destination(ctx context.Context, name string, sink *sinkbuild.Sink) error {
 	claimant := sink.Claimant
-	if claimant == nil || len(r.Lanes) == 0 && !r.asksWithoutLog(r.File.Sinks[name]) {
+	if claimant == nil || (len(r.Lanes) == 0 && !r.asksWithoutLog(r.File.Sinks[name])) {
 		return nil
 	}
 	place, err := Find(ctx, sink)
@@ -93,7 +93,7 @@ func (r *Review) Destination(ctx context.Context, name string, sink *sinkbuild.S
 		// A running node may deliver after its log was read, and so may the other nodes of a
 		// cluster. So ErrAhead counts only for a single node that is stopped.
 		err := cl.inspect(ctx, name, sink, place)
-		if errors.Is(err, sinks.ErrForeign) || errors.Is(err, sinks.ErrAhead) && r.File.Cluster == nil && r.Stopped() {
+		if errors.Is(err, sinks.ErrForeign) || (errors.Is(err, sinks.ErrAhead) && r.File.Cluster == nil && r.Stopped()) {
 			return err
 		}
 	}
@@ -103,7 +103,7 @@ func (r *Review) Destination(ctx context.Context, name string, sink *sinkbuild.S
 // asksWithoutLog leaves Kafka out. Its owner is a group's offset, and asking for that makes a new
 // cluster create __consumer_offsets.
 func (r *Review) asksWithoutLog(c config.Sink) bool {
-	return c.Place().Path != "" || r.AsksServers && !sinkbuild.WritesTopics(&c)
+	return c.Place().Path != "" || (r.AsksServers && !sinkbuild.WritesTopics(&c))
 }
 
 // withoutLog judges a destination that has an owner, when there is no log to compare it with.

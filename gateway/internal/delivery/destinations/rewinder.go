@@ -114,7 +114,7 @@ func (w *Rewinder) Asked(to logpoint.Point) (uint64, error) {
 	known, _ := w.cl.lane.Sink(w.name)
 	r := RewindOf(w.cl.lane, w.name)
 	switch seq, err := to.First(w.cl.lane); {
-	case known.Detached || r.FromKafka && r.Holds():
+	case known.Detached || (r.FromKafka && r.Holds()):
 		return 0, fmt.Errorf("sink %s gets nothing from the log until its backfill has ended. To set it back in Kafka: %s", w.name, command)
 	case errors.Is(err, record.ErrReleased) && len(w.cl.config.KafkaSources()) > 0:
 		return 0, fmt.Errorf("%w. Kafka may reach further: %s", err, command)
@@ -217,7 +217,7 @@ func (w *Rewinder) Planned() Rewind {
 // have a part of the delivery at the cursor.
 func (w *Rewinder) firstUnsent() uint64 {
 	cursor := w.cursor()
-	if cursor > w.cl.lane.LastSeq() || w.sink().Repairable != nil || w.sink().Forgets && w.cl.exactlyOnce(w.name) {
+	if cursor > w.cl.lane.LastSeq() || w.sink().Repairable != nil || (w.sink().Forgets && w.cl.exactlyOnce(w.name)) {
 		return cursor
 	}
 	_, last := w.cl.lane.RunOf(w.name, cursor)

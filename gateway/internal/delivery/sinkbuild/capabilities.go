@@ -122,7 +122,7 @@ func Describe(sink sinks.Sink) *Sink {
 
 // Rewindable tells whether the destination can take a batch a second time.
 func (c *Capabilities) Rewindable(exactlyOnce bool) bool {
-	return c.Forgets || c.Claimant == nil && !exactlyOnce
+	return c.Forgets || (c.Claimant == nil && !exactlyOnce)
 }
 
 // WritesTopics tells whether a sink writes to Kafka. Its settings say so before it is built.

@@ -21,7 +21,7 @@ func ChangedTypes(ctx context.Context, from, to *config.File) (warnings []string
 	for _, name := range slices.Sorted(maps.Keys(to.Sinks)) {
 		before, had := from.Sinks[name]
 		after := to.Sinks[name]
-		if !had || reflect.DeepEqual(before.Mapping, after.Mapping) && reflect.DeepEqual(before.Tables, after.Tables) {
+		if !had || (reflect.DeepEqual(before.Mapping, after.Mapping) && reflect.DeepEqual(before.Tables, after.Tables)) {
 			continue
 		}
 		was, is := storedTypes(ctx, before), storedTypes(ctx, after)

@@ -30,7 +30,7 @@ func (k *keyHistory) add(it item) {
 	if it.role == Repeated {
 		k.failing = Cases{}
 	}
-	k.byArrival = k.byArrival || it.Is(readback.Deletes|readback.SoftDeletes) || it.Version == "" && !it.Is(readback.Yields)
+	k.byArrival = k.byArrival || it.Is(readback.Deletes|readback.SoftDeletes) || (it.Version == "" && !it.Is(readback.Yields))
 	if n := len(k.lanes); n == 0 || k.lanes[n-1].lane != it.Lane {
 		k.lanes = append(k.lanes, laneWrites{lane: it.Lane})
 	}

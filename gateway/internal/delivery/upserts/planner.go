@@ -88,7 +88,7 @@ type successors struct {
 // precede takes the next older write, and says what remains of it.
 func (s *successors) precede(it item) (verdict record.Superseded) {
 	ordered := !it.Is(readback.Unordered)
-	if s.replaced && (s.upTo == "" || ordered && it.Version != "" && it.Version <= s.upTo) {
+	if s.replaced && (s.upTo == "" || (ordered && it.Version != "" && it.Version <= s.upTo)) {
 		return record.Superseded{Whole: true}
 	}
 	if it.Is(readback.SoftDeletes) && ordered && it.Version == "" { // it holds no later write back

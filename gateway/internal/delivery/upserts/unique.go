@@ -49,7 +49,7 @@ func (u *uniqueCheck) addWrite(it item) {
 	}
 	for i, value := range it.Unique {
 		h := u.index(i)
-		if value == readback.UniqueKept || it.Version != "" && it.Version < h.last.Version {
+		if value == readback.UniqueKept || (it.Version != "" && it.Version < h.last.Version) {
 			continue
 		}
 		if h.value == readback.UniqueKept || it.role == Repeated {

@@ -12,7 +12,7 @@ import (
 
 // bypasses tells whether a backfill takes the place of a batch for a sink.
 func bypasses(s record.SinkState, seq uint64) bool {
-	return seq < s.Joined || s.Detached && s.Joined == 0
+	return seq < s.Joined || (s.Detached && s.Joined == 0)
 }
 
 // fateInBackfill goes by offsets, because the numbers of chunks say nothing about the log's batches.

@@ -99,7 +99,7 @@ func (l *lane) blockAt(index uint64, skip []uint64) (block, error) {
 		return block{}, nil
 	}
 	entry, err := l.fetch(index)
-	if err != nil || len(entry) == 0 || entry[0] != record.TagBlock && entry[0] != record.TagPart {
+	if err != nil || len(entry) == 0 || (entry[0] != record.TagBlock && entry[0] != record.TagPart) {
 		return block{}, err
 	}
 	sum, err := record.ParseSummary(entry)

@@ -151,7 +151,7 @@ func (ps *previews) close() {
 }
 
 func (ps *previews) trim() {
-	for len(ps.idle) > maxIdlePreviews || ps.closed && len(ps.idle) > 0 {
+	for len(ps.idle) > maxIdlePreviews || (ps.closed && len(ps.idle) > 0) {
 		ps.idle[0].release()
 		ps.idle = slices.Delete(ps.idle, 0, 1)
 	}

@@ -79,7 +79,7 @@ func (s *search) bisect(first, last uint64) error {
 		middle := first + (last-first)/2
 		seq, has, err := s.scan(middle, last, func(has sides) bool { return has.below || has.above })
 		switch {
-		case err != nil || has.below && has.above:
+		case err != nil || (has.below && has.above):
 			return err
 		case has.below:
 			first = seq + 1

@@ -129,9 +129,9 @@ func (s *site) awaitError(sink, words string) {
 	s.t.Helper()
 	await.That(s.t, sink+" to say "+words, func() bool {
 		status, _ := s.client.Status(s.t.Context())
-		return s.t.Failed() || len(status.Lanes) > 0 && slices.ContainsFunc(status.Lanes[0].Sinks, func(k api.Sink) bool {
+		return s.t.Failed() || (len(status.Lanes) > 0 && slices.ContainsFunc(status.Lanes[0].Sinks, func(k api.Sink) bool {
 			return k.Name == sink && strings.Contains(k.LastError, words)
-		})
+		}))
 	})
 }
 

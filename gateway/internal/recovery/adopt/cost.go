@@ -110,7 +110,7 @@ func (p *planner) checkFrom() error {
 	}
 	var unmoved []string
 	for _, s := range p.Sinks {
-		if len(s.Offsets) == 0 || s.Basis != ByTime && s.Basis != NewDestination {
+		if len(s.Offsets) == 0 || (s.Basis != ByTime && s.Basis != NewDestination) {
 			unmoved = append(unmoved, s.Name)
 		}
 	}

@@ -119,7 +119,7 @@ func TestWhereASinkGoesOn(t *testing.T) {
 
 func says(t *testing.T, list []string, want string) {
 	t.Helper()
-	if got := strings.Join(list, " "); !strings.Contains(got, want) || want == "" && got != "" {
+	if got := strings.Join(list, " "); !strings.Contains(got, want) || (want == "" && got != "") {
 		t.Errorf("it says %q, want %q", got, want)
 	}
 }

@@ -101,7 +101,7 @@ func (s *sinkCheck) newDelivery(v *waltool.View, id record.BatchID) *delivery {
 	b, _ := v.Batch(id.Seq)
 	d.next = readback.Place{LogID: v.Form.LogID.String(), Lane: id.Lane, Slot: record.Slot{Seq: id.Seq, CutAt: b.CutAt}}
 	for _, letters := range b.Letters {
-		d.redrives = d.redrives || letters.Sink == s.Sink && letters.Redriven > 0
+		d.redrives = d.redrives || (letters.Sink == s.Sink && letters.Redriven > 0)
 	}
 	return d
 }

@@ -32,7 +32,7 @@ func (f *directFold) add(c *change, excuse doubt) {
 		f.racy = true
 	}
 	f.final = c
-	if f.base == nil || f.last == c && replacesAll(c) {
+	if f.base == nil || (f.last == c && replacesAll(c)) {
 		f.base = c
 		f.excuse = doubt{}
 	}

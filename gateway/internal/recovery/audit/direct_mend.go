@@ -111,7 +111,7 @@ func (s *directCheck) mend() (steps []string) {
 
 func (s *directCheck) backfillCommand() string {
 	from := timeText(s.lack.from)
-	if s.lack.from <= 0 || s.lack.early > 0 && s.audit.Since.Oldest {
+	if s.lack.from <= 0 || (s.lack.early > 0 && s.audit.Since.Oldest) {
 		from = "oldest"
 	}
 	if s.built.Repairable != nil {

@@ -89,7 +89,7 @@ func (f *fold) observe(c *change) {
 		return
 	}
 	f.reached = f.reached || c.reaches(f.row)
-	f.ours = f.ours || f.row.inRange && f.row.stream == c.stream && f.row.offset == c.offset
+	f.ours = f.ours || (f.row.inRange && f.row.stream == c.stream && f.row.offset == c.offset)
 	if c.Delete {
 		return
 	}
@@ -97,14 +97,14 @@ func (f *fold) observe(c *change) {
 		f.offered = make([]bool, len(f.row.cells))
 	}
 	for i, cell := range c.Cells[:min(len(c.Cells), len(f.offered))] {
-		f.offered[i] = f.offered[i] || cell.Keeps && !c.SoftDelete || f.row.matches(i, cell)
+		f.offered[i] = f.offered[i] || (cell.Keeps && !c.SoftDelete) || f.row.matches(i, cell)
 	}
 }
 
 // reaches tells whether a greater version of the row cannot explain a difference from a change.
 func (c *change) reaches(row *storedRow) bool {
 	if !c.SoftDelete || c.Version != "" {
-		return c.Version == "" || c.Version == row.version || c.Version > row.version && !c.Unordered
+		return c.Version == "" || c.Version == row.version || (c.Version > row.version && !c.Unordered)
 	}
 	// A soft delete without a version always applies, but only to the flag.
 	for i, cell := range c.Cells {
@@ -116,7 +116,7 @@ func (c *change) reaches(row *storedRow) bool {
 }
 
 func (s *storedRow) matches(i int, cell readback.Cell) bool {
-	return cell.Open || i < len(s.cells) && s.cells[i] == cell.Digest
+	return cell.Open || (i < len(s.cells) && s.cells[i] == cell.Digest)
 }
 
 func (f *fold) compare() outcome {
@@ -178,7 +178,7 @@ func keepsAll(c *change) bool {
 
 // apply tells whether a change has an effect. row may be nil.
 func (e *expectedRow) apply(c *change, row *storedRow) bool {
-	if c.Version != "" && c.Version < e.version || e.exists && keepsAll(c) {
+	if (c.Version != "" && c.Version < e.version) || (e.exists && keepsAll(c)) {
 		return false
 	}
 	if e.newest != nil && c.precedes(e.newest) {

@@ -95,7 +95,7 @@ func (k *keyCheck) noteOrigin(g given) {
 		name.Receiver = strings.Clone(name.Receiver)
 		name.Topic = strings.Clone(name.Topic)
 		k.origins[name] = number
-		st.shared = st.shared || name.Topic == "" && len(k.topicsInLog()) > 1
+		st.shared = st.shared || (name.Topic == "" && len(k.topicsInLog()) > 1)
 	} else if other != number {
 		k.streams[other].shared = true
 	}

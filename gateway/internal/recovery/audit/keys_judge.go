@@ -140,7 +140,7 @@ func (k *keyCheck) judgeStray(f *fold, hasAlike bool) {
 		d := k.difference(Unknown)
 		d.Count += f.rows
 		d.Keys.add(row.name)
-	case k.expectsOlderRows() && (row.named && !row.inRange || !f.ours && !k.remapped):
+	case k.expectsOlderRows() && ((row.named && !row.inRange) || (!f.ours && !k.remapped)):
 		k.older += f.rows
 	default:
 		k.leaveUnproved(f.name(), doubt{

@@ -47,7 +47,7 @@ func (s *sinkCheck) noteEarlierMapping() {
 	for k := range s.audit.views {
 		from := max(s.todayFrom(k), s.audit.firsts[k])
 		places = append(places, fmt.Sprintf("%d-%d", k, from))
-		if lane, damaged := s.damage[uint32(k)]; damaged && lane.first < from || s.has(Unknown) && !s.traits.Files && from > s.audit.firsts[k] {
+		if lane, damaged := s.damage[uint32(k)]; (damaged && lane.first < from) || (s.has(Unknown) && !s.traits.Files && from > s.audit.firsts[k]) {
 			explains = true
 		}
 	}

@@ -169,7 +169,7 @@ func (s *offsetCheck) mend() []string {
 		from = "oldest"
 	}
 	for k, surplus := range s.surplus {
-		if damaged, has := s.damage[k]; from == "oldest" || has && damaged.first <= surplus.last {
+		if damaged, has := s.damage[k]; from == "oldest" || (has && damaged.first <= surplus.last) {
 			return s.copySteps("these offsets have more rows than records")
 		}
 	}
@@ -182,7 +182,7 @@ func (s *offsetCheck) mend() []string {
 
 // countDeletion asks an SQL sink what a rewind would find, if one may be advised.
 func (s *offsetCheck) countDeletion(ctx context.Context) (err error) {
-	if s.built.Repairable == nil || len(s.damage) == 0 && s.exempt.refused == 0 {
+	if s.built.Repairable == nil || (len(s.damage) == 0 && s.exempt.refused == 0) {
 		return nil
 	}
 	d := sinks.Deletion{LogID: s.audit.views[0].Form.LogID.String(), Tables: map[string][]string{}}

@@ -43,7 +43,7 @@ func (l *lane) gatherFrom(ctx context.Context, first uint64) uint64 {
 	}
 	settings := l.job.settings()
 	plan := record.RunPlan{MaxBytes: int64(settings.Gathering().Bytes)}
-	if _, ok := l.adoptable(); plan.MaxBytes == 0 || !ok && settings.Delivery == sinks.ExactlyOnce.String() {
+	if _, ok := l.adoptable(); plan.MaxBytes == 0 || (!ok && settings.Delivery == sinks.ExactlyOnce.String()) {
 		return first
 	}
 	for seq := first; seq < l.span.end && !plan.Full; seq = l.view.After(seq) {

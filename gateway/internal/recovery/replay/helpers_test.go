@@ -136,7 +136,7 @@ func (w *world) run(sink string, r Range, fails string) *Result {
 			}
 		},
 	})
-	if (err == nil) != (fails == "") || err != nil && !strings.Contains(err.Error(), fails) {
+	if (err == nil) != (fails == "") || (err != nil && !strings.Contains(err.Error(), fails)) {
 		w.t.Errorf("%v: got the error %v, want %q", r, err, fails)
 	}
 	return res

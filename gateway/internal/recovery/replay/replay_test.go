@@ -64,14 +64,14 @@ func TestAReplayGoesOnAfterTheLogHasMoved(t *testing.T) {
 					if released > 0 {
 						w.release(released)
 					}
-					if released > 2 || released > 0 && kind == "stdout" {
+					if released > 2 || (released > 0 && kind == "stdout") {
 						w.run(sink, r, "no longer in the log")
 						w.run(sink, r, "no longer in the log") // the refusal has moved no mark
 						return
 					}
 					w.run(sink, r, "")
 					w.wantValues("1 2 3 4")
-					if res := w.run(sink, r, ""); res.Continued != (kind != "stdout") || res.Continued && res.Written > 0 {
+					if res := w.run(sink, r, ""); res.Continued != (kind != "stdout") || (res.Continued && res.Written > 0) {
 						t.Errorf("after the end: %+v", res)
 					}
 				})

@@ -120,7 +120,7 @@ func (a *adviser) adviseByLedger(ctx context.Context, lanes []Answer, r *api.Sin
 	if unlisted {
 		r.Next += " --accept-repeats"
 	}
-	if unlisted || err == nil && d.fromKafka && d.Matches > d.written { // a record may give several rows
+	if unlisted || (err == nil && d.fromKafka && d.Matches > d.written) { // a record may give several rows
 		var found *forecast
 		if found, err = a.local.try(ctx, lanes, false, func() {}); err == nil {
 			d, err = a.local.countDeletion(ctx, lanes, found)

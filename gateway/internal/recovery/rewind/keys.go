@@ -33,7 +33,7 @@ func (l *Local) judgeKeys(ctx context.Context, c command, lanes []Answer, found 
 	switch d, err := l.countDeletion(ctx, lanes, found); {
 	case err != nil:
 		v.undeletable = uncounted(err)
-	case d.Inherited || d.Empties != "" || d.Unsure != "" && !d.Whole:
+	case d.Inherited || d.Empties != "" || (d.Unsure != "" && !d.Whole):
 		v.undeletable = "Offsets may name earlier rows too, so some of these may be right."
 	case d.Linked:
 		v.undeletable = "Mind the table's triggers and foreign keys."
@@ -119,7 +119,7 @@ func (v keyVerdict) overwritten() string {
 
 // mayDelete tells whether deleting the rows of the range is needed, and is enough.
 func (v keyVerdict) mayDelete() bool {
-	needsMore := v.remapped && v.Overwritten.Count > 0 || v.BlockingOlder.Count > 0 || v.Duplicates > 0
+	needsMore := (v.remapped && v.Overwritten.Count > 0) || v.BlockingOlder.Count > 0 || v.Duplicates > 0
 	return v.ofRange() != "" && v.undeletable == "" && !needsMore
 }
 

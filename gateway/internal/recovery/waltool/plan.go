@@ -147,7 +147,7 @@ func (p *repairPlan) reached(k record.SinkState) uint64 {
 // than the log says.
 func (p *repairPlan) uncertain() bool {
 	gaps := p.gaps()
-	return p.endUnknown || len(gaps) > 0 && gaps[len(gaps)-1].Last > p.known.AppliedIndex()
+	return p.endUnknown || (len(gaps) > 0 && gaps[len(gaps)-1].Last > p.known.AppliedIndex())
 }
 
 // findEnd sets end and endUnknown.
@@ -162,7 +162,7 @@ func (p *repairPlan) findEnd() {
 		// The mark may be old. So unreadable bytes after the last whole entry may have held more
 		// entries than it says.
 		if d.Segment == logfile.MarkName || d.Segment == logfile.ManifestName ||
-			d.Err != nil && d.Index > p.report.Last {
+			(d.Err != nil && d.Index > p.report.Last) {
 			p.endUnknown = true
 		}
 	}

@@ -136,7 +136,7 @@ func (rr *recordReader) batches(ctx context.Context, lane *Lane) error {
 func (rr *recordReader) batch(ctx context.Context, reader *BatchReader, id record.BatchID) error {
 	name, topics, sink := id.String(), rr.what.topics(), ""
 	each := func(r *record.Record) error {
-		if !rr.what.wants(r) || sink != "" && topics != nil && !topics(r.Topic) {
+		if !rr.what.wants(r) || (sink != "" && topics != nil && !topics(r.Topic)) {
 			return nil
 		}
 		return rr.each(reader.entry, name, sink, r)

@@ -131,7 +131,7 @@ func recoveryLoss(held *datadir.Dir, own *config.Node, at time.Time, has map[uin
 			if last := has[k][s.Name]; last >= next && !s.Detached {
 				next = st.After(last)
 			}
-			l.Behind = l.Behind || next <= st.LastSeq() && !s.Detached
+			l.Behind = l.Behind || (next <= st.LastSeq() && !s.Detached)
 			l.Sinks = append(l.Sinks, SinkLine{s.Name, record.BatchID{Lane: k, Seq: next}.String(), s.Detached})
 		}
 		r.Lanes = append(r.Lanes, l)

@@ -226,7 +226,7 @@ type blockNotes map[uint64]blockNote
 type blockNote struct{ records, bytes int64 }
 
 func (n blockNotes) note(e *repair.Entry) {
-	if e.Type != raft.LogCommand || len(e.Data) == 0 || e.Data[0] != record.TagBlock && e.Data[0] != record.TagPart {
+	if e.Type != raft.LogCommand || len(e.Data) == 0 || (e.Data[0] != record.TagBlock && e.Data[0] != record.TagPart) {
 		return
 	}
 	sum, err := record.ParseSummary(e.Data)

@@ -43,7 +43,7 @@ func wholeEntries(reader *repair.Reader, runs []repair.Run) stopped.Entries {
 				if !more || e.Index < next {
 					return
 				}
-				if e.Index > next || runs != nil && !within(runs, next, next) {
+				if e.Index > next || (runs != nil && !within(runs, next, next)) {
 					more = false
 					yield(nil, fmt.Errorf("entry %d is not whole", next))
 					return

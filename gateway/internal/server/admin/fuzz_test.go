@@ -73,7 +73,7 @@ func (n *wholeNode) Drain(_ context.Context, order api.DrainOrder) (api.Drain, e
 func (n *wholeNode) LimitRate(
 	_ context.Context, who, receiver string, rate *int64, during time.Duration,
 ) ([]api.RateLimit, error) {
-	if rate != nil && *rate < 0 || during < 0 || during > 366*24*time.Hour {
+	if (rate != nil && *rate < 0) || during < 0 || during > 366*24*time.Hour {
 		return nil, fmt.Errorf("a bad rate, or a bad time of %s", during)
 	}
 	n.changes = append(n.changes, "limit by "+who)
@@ -232,10 +232,10 @@ func serveChecked(
 			t.Errorf("%d bytes were allocated", used)
 		}
 		scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-		admitted := token == "change" || token == "next" && r.URL.Path == reloadPath
+		admitted := token == "change" || (token == "next" && r.URL.Path == reloadPath)
 		mayChange := w.Code == http.StatusOK && r.Method == http.MethodPost &&
 			strings.EqualFold(scheme, "Bearer") && admitted
-		if w.Code >= 500 || len(node.changes) > 0 && !mayChange {
+		if w.Code >= 500 || (len(node.changes) > 0 && !mayChange) {
 			t.Errorf("answer %d after the changes %q: %s", w.Code, node.changes, w.Body)
 		}
 	})

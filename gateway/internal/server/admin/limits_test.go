@@ -92,7 +92,7 @@ func TestSlowAndHugeRequestsEnd(t *testing.T) {
 					time.Sleep(c.pause)
 				}
 				synctest.Wait()
-				if text := <-answer; c.answer != "" && !bytes.HasPrefix(text, []byte("HTTP/1.1 "+c.answer)) || len(node.changes) > 0 || gate.Open() > 0 {
+				if text := <-answer; (c.answer != "" && !bytes.HasPrefix(text, []byte("HTTP/1.1 "+c.answer))) || len(node.changes) > 0 || gate.Open() > 0 {
 					t.Errorf("%d connections, the changes %q, and the answer %.200s", gate.Open(), node.changes, text)
 				}
 			})

@@ -61,7 +61,7 @@ func serveRepair(rewinder Rewinder) http.HandlerFunc {
 			switch {
 			case mixesSources(order):
 				return nil, invalid(mixedSources)
-			case order.Undo || order.To == "" && order.From == "":
+			case order.Undo || (order.To == "" && order.From == ""):
 				return nil, invalid("say where to rewind to")
 			case rewinder == nil:
 				return nil, api.ErrNotFound

@@ -114,7 +114,7 @@ func (h *csvHistory) add(s CSVSighting, settings config.PostedCSV) bool {
 
 func (t *csvTopic) addHeader(s CSVSighting, settings config.PostedCSV) bool {
 	byPosition := settings.Rows == config.RowsText
-	differs := s.Names != t.Current.Names || byPosition && s.Layout != t.Current.Layout
+	differs := s.Names != t.Current.Names || (byPosition && s.Layout != t.Current.Layout)
 	justChanged := t.Changed && t.ByPosition == byPosition && s.At.Sub(t.Current.At) < headerChangePause
 	if !differs || justChanged {
 		return false

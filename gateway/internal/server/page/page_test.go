@@ -59,7 +59,7 @@ func TestHistoryComesFromTheLog(t *testing.T) {
 					t.Fatalf("%s of %s has %d points, want %d", name, span, len(line), points)
 				}
 				// The newest step has only begun, and the one before may lack its deliveries.
-				if got := strings.TrimSuffix(shape(line), " -"); got != want && name != "output" || name == "output" && shape(line[:points-8]) != want {
+				if got := strings.TrimSuffix(shape(line), " -"); (got != want && name != "output") || (name == "output" && shape(line[:points-8]) != want) {
 					t.Errorf("%s of %s is %q, want %q", name, span, got, want)
 				}
 			}

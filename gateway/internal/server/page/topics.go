@@ -92,7 +92,7 @@ func (p *Page) Topics(ctx context.Context, q api.RowQuery) (api.TopicRows, error
 	}
 	words := strings.Fields(strings.ToLower(q.Match))
 	found := matching(s.topics(), func(row *api.TopicRow) bool {
-		if q.Topic != "" && q.Topic != row.Topic || q.Sink != "" && !slices.Contains(row.Sinks, q.Sink) {
+		if (q.Topic != "" && q.Topic != row.Topic) || (q.Sink != "" && !slices.Contains(row.Sinks, q.Sink)) {
 			return false
 		}
 		text := strings.ToLower(row.Topic + " " + strings.Join(row.Sinks, " "))

@@ -96,7 +96,7 @@ func (c *sinkCounter) take(p sinkPass, b record.BatchInfo, first bool) {
 	case !delivered && b.ID.Seq < p.Cursor: // the sink began later, or had another name
 		c.blind = blindSpot{cut: cutOf(b)}
 		return
-	case !delivered || first && p.gather > 0 && done.DoneAt-b.CutAt <= p.onTime():
+	case !delivered || (first && p.gather > 0 && done.DoneAt-b.CutAt <= p.onTime()):
 		c.took = p.arrival(b, min(c.took.to, b.CutAt))
 	case done.DoneAt != c.took.to:
 		c.took = period{min(max(c.took.to, min(done.StartedAt, done.DoneAt-p.interval)), done.DoneAt), done.DoneAt}

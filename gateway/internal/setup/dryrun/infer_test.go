@@ -79,7 +79,7 @@ func TestOrdinaryInput(t *testing.T) {
 		"\x1f\x8b\x08":     "compressed",
 	} {
 		found, err := Infer(t.Context(), fromStdin(t, new(config.File), text), InferOptions{})
-		if !strings.Contains(fmt.Sprint(err), want) || want == "" && (err != nil || found.Records != 2 || len(found.Columns) != 1) {
+		if !strings.Contains(fmt.Sprint(err), want) || (want == "" && (err != nil || found.Records != 2 || len(found.Columns) != 1)) {
 			t.Errorf("%q: %+v, %v; want %q", text, found, err, want)
 		}
 	}

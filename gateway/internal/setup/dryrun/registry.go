@@ -16,7 +16,7 @@ const registryTimeout = config.Duration(10 * time.Second)
 // ParseRegistry reads the flag --registry. Its error does not quote the URL, which may have a password.
 func ParseRegistry(address string) (config.Registry, error) {
 	u, err := url.Parse(address)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return config.Registry{}, errors.New("--registry takes http://HOST:PORT or https://USER:PASSWORD@HOST, with the password in percent-encoding")
 	}
 	password, _ := u.User.Password()

@@ -123,8 +123,8 @@ func (p *plan) chooseForm(ctx context.Context) error {
 		c.form = Raw
 		p.warn("only %d of %d values are of one form (%s), so all are stored as they are. --records chooses another way", n.forms[found], n.values, found)
 	}
-	usesRegistry := found == Registry || !c.hasValues && p.Registry != ""
-	c.framed = c.form == Registry || c.isEnvelope() && usesRegistry
+	usesRegistry := found == Registry || (!c.hasValues && p.Registry != "")
+	c.framed = c.form == Registry || (c.isEnvelope() && usesRegistry)
 	c.schemaless = c.isChanges() && c.hasValues && n.withSchemas < n.values/2+1
 	p.content = c
 	if c.framed && p.Registry == "" {

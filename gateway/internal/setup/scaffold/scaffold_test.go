@@ -190,7 +190,7 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 			if result.Records != c.want || result.Sampled != len(c.records) {
 				t.Errorf("found %d records of the form %s", result.Sampled, result.Records)
 			}
-			if !strings.Contains(warnings, c.warning) || c.warning == "" && result.Refused > 0 {
+			if !strings.Contains(warnings, c.warning) || (c.warning == "" && result.Refused > 0) {
 				t.Errorf("the warnings are %q, want %q", warnings, c.warning)
 			}
 			for _, part := range slices.Concat(c.has, c.lacks) {

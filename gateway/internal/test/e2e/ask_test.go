@@ -70,7 +70,7 @@ func (g *gateway) series(ctx context.Context, name string) (values []float64, er
 	defer answer.Body.Close()
 	for text := bufio.NewScanner(answer.Body); text.Scan(); {
 		rest, ok := strings.CutPrefix(text.Text(), name)
-		if !ok || rest == "" || rest[0] != '{' && rest[0] != ' ' {
+		if !ok || rest == "" || (rest[0] != '{' && rest[0] != ' ') {
 			continue
 		}
 		value, err := strconv.ParseFloat(rest[strings.LastIndexByte(rest, ' ')+1:], 64)

@@ -90,7 +90,7 @@ func TestClusterHalfALinkAndAFlappingOne(t *testing.T) {
 	t.Logf("row 22: %d flaps of %s, which leads %v: terms %v, then %v", flaps, nodeID(node), own, before, after)
 	for lane := range after {
 		elections := after[lane] - before[lane]
-		if follows := len(own) == 1 && own[0] != uint32(lane); follows && elections > 1 || elections > uint64(2*flaps) {
+		if follows := len(own) == 1 && own[0] != uint32(lane); (follows && elections > 1) || elections > uint64(2*flaps) {
 			t.Errorf("lane %d: %d elections in %d flaps", lane, elections, flaps)
 		}
 	}

@@ -120,7 +120,7 @@ func (n *network) depart(i int) {
 		n.mu.Lock()
 		l := n.links[route{i, to}]
 		n.mu.Unlock()
-		if l.cut || l.loss > 0 && rand.Float64() < l.loss {
+		if l.cut || (l.loss > 0 && rand.Float64() < l.loss) {
 			continue
 		}
 		select {

@@ -76,7 +76,7 @@ func (o *oracle) caughtUp(within time.Duration) {
 		behind = behind[:0]
 		committed, next := o.offsets()
 		for p, end := range ends {
-			if next[p] != end || committed[p] != end && end > 0 {
+			if next[p] != end || (committed[p] != end && end > 0) {
 				behind = append(behind, fmt.Sprintf("%v: next %d, committed %d, end %d", p, next[p], committed[p], end))
 			}
 		}

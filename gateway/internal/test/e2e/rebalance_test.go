@@ -123,7 +123,7 @@ func (o *oracle) goesOn(within time.Duration) {
 		o.output.scan(o.t)
 		for p, end := range ends {
 			entries := o.output.got[p]
-			if end > 0 && o.g.partition(p.topic, p.partition).Next < end || len(entries) == 0 {
+			if (end > 0 && o.g.partition(p.topic, p.partition).Next < end) || len(entries) == 0 {
 				return false
 			}
 		}

@@ -202,7 +202,7 @@ func (l *line) expect(token string) {
 
 func (l *line) number() int64 {
 	end := 0
-	for end < len(l.rest) && (l.rest[end] == '-' || l.rest[end] >= '0' && l.rest[end] <= '9') {
+	for end < len(l.rest) && (l.rest[end] == '-' || (l.rest[end] >= '0' && l.rest[end] <= '9')) {
 		end++
 	}
 	n, err := strconv.ParseInt(string(l.rest[:end]), 10, 64)

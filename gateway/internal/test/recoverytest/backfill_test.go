@@ -66,7 +66,7 @@ func (s *story) detach(k *sink) {
 	s.source.work()
 	line := "forebay sinks detach " + k.name()
 	if first := s.gateway.types(line); first.code != 0 {
-		if !strings.Contains(first.errs, "--accept-missing") || !s.poisoned && !k.damaged {
+		if !strings.Contains(first.errs, "--accept-missing") || (!s.poisoned && !k.damaged) {
 			s.t.Fatal("the detachment is refused, although Kafka has all that the sink lacks")
 		}
 		s.gateway.insists(line + " --accept-missing")

@@ -199,7 +199,7 @@ func (s *story) poison(*sink) {
 	s.poisoned = true
 	s.source.poison()
 	for _, k := range s.sinks {
-		k.damaged = k.damaged || k.policy == "block" && !k.givenUp
+		k.damaged = k.damaged || (k.policy == "block" && !k.givenUp)
 	}
 }
 

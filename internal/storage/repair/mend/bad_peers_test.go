@@ -62,7 +62,7 @@ func TestAPeerThatDiesInTheMiddle(t *testing.T) {
 		remove(t, segments(t, nodes[0].cfg.Dir)[4])
 		dies.left.Store(sent)
 		rep, err := Mend(t.Context(), mending(nodes, damageOf(t, nodes[0].cfg)))
-		if err != nil || rep.Entries != 12 || rep.From["n2"] != 0 && rep.From["n2"] != 12 {
+		if err != nil || rep.Entries != 12 || (rep.From["n2"] != 0 && rep.From["n2"] != 12) {
 			t.Fatalf("after %d bytes: %+v, %v", sent, rep, err)
 		}
 		whole = int(rep.From["n2"])

@@ -17,7 +17,7 @@ func Classify(err error) (log, beyond bool) {
 	var stable *lanefile.StableError
 	var snapshot *lanefile.SnapshotError
 	log = errors.As(err, &corrupt) || errors.As(err, &different) || errors.Is(err, logfile.ErrUnfinished)
-	beyond = errors.As(err, &stable) || errors.As(err, &snapshot) && !snapshot.Newer ||
+	beyond = errors.As(err, &stable) || (errors.As(err, &snapshot) && !snapshot.Newer) ||
 		errors.Is(err, lanefile.ErrLogLost) || errors.Is(err, replicate.ErrDiverged) ||
 		errors.Is(err, datadir.ErrLaneGone)
 	return log, beyond

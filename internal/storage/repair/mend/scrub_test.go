@@ -61,7 +61,7 @@ func TestScrubFindsRot(t *testing.T) {
 	l := mustOpen(t, cfg) // Open does not read those segments
 	err := scrub(t, nodes[0], nodes)
 	var damage *wal.CorruptError
-	if !errors.As(err, &damage) || damage.Index != 39 && damage.Index != 63 || !strings.HasSuffix(err.Error(), " (and 1 more)") || !strings.HasPrefix(err.Error(), "lane 7 of node n1: log is damaged: ") {
+	if !errors.As(err, &damage) || (damage.Index != 39 && damage.Index != 63) || !strings.HasSuffix(err.Error(), " (and 1 more)") || !strings.HasPrefix(err.Error(), "lane 7 of node n1: log is damaged: ") {
 		t.Fatalf("%v", err)
 	}
 	mustClose(t, l)

@@ -101,7 +101,7 @@ func (s server) readProfile(ctx context.Context) (capabilities, error) {
 	}
 	var year, month int
 	_, _ = fmt.Sscanf(about[0].Name, "%d.%d", &year, &month) // another form counts as old
-	c.repeatsReachViews = year > 24 || year == 24 && month >= 7
+	c.repeatsReachViews = year > 24 || (year == 24 && month >= 7)
 	c.zone = about[0].Value
 	return c, nil
 }

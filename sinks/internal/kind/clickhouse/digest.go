@@ -258,7 +258,7 @@ func (k *kind) zero() string {
 }
 
 // hasUnsureZero tells whether the type's default is not the number 0. The server uses either.
-func (k *kind) hasUnsureZero() bool { return k.form == enum || k.form == date && k.first < 0 }
+func (k *kind) hasUnsureZero() bool { return k.form == enum || (k.form == date && k.first < 0) }
 
 func (k *kind) isFloat() bool   { return k.Class == typed.Float }
 func (k *kind) isInteger() bool { return k.Class == typed.Int || k.form == wide }

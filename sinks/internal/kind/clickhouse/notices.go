@@ -65,7 +65,7 @@ func (f *finding) isExpired() bool    { return f.isIncident() && f.age() > incid
 
 // isOver tells whether a finding has expired, or has lost its cause.
 func (f *finding) isOver(applies func(finding) bool) bool {
-	return f.isExpired() || f.Text != "" && !applies(*f)
+	return f.isExpired() || (f.Text != "" && !applies(*f))
 }
 
 // isRepeatedBy tells whether another occurrence adds nothing that needs saving.

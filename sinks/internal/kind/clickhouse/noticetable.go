@@ -56,7 +56,7 @@ func (t *noticeTable) isBehind() bool { return !t.loaded || len(t.notices.unsave
 // sync saves the new findings, and reads those of other lanes and of earlier leaders. A warning must
 // not stop delivery, so after a failure the findings stay in memory, and a later call retries.
 func (t *noticeTable) sync(ctx context.Context, c *capabilities, applies func(finding) bool) {
-	isDue := !t.loaded || time.Now().After(t.due) && t.notices.hasFindings()
+	isDue := !t.loaded || (time.Now().After(t.due) && t.notices.hasFindings())
 	unsaved := t.notices.unsaved()
 	if !isDue && (len(unsaved) == 0 || t.refused) {
 		return

@@ -12,7 +12,7 @@ import (
 
 // appendParts converts each part of an array, a map or a tuple like a column.
 func (w *writer) appendParts(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, error) {
-	if k.form == list || k.form == tuple && len(k.names) < len(k.parts) {
+	if k.form == list || (k.form == tuple && len(k.names) < len(k.parts)) {
 		return w.appendList(dst, k, r, v)
 	}
 	fields, err := w.scanner.Object(nil, v.Bytes)

@@ -194,7 +194,7 @@ func (r *reader) noteFilled(at readback.Origin) error {
 		if r.digester.unsure && !r.values[i].IsNil() && !r.digester.roundsFloats {
 			r.notes.Uncompared("Column %q was not compared where the server has filled in a part of the value.", c.name)
 		}
-		unknown := r.digester.unsure || c.defaulted && r.values[i].Class == typed.Absent
+		unknown := r.digester.unsure || (c.defaulted && r.values[i].Class == typed.Absent)
 		if err := r.filled.Add(at.Stream, at.Offset, i, !unknown); err != nil {
 			return err
 		}

@@ -84,7 +84,7 @@ func (d *database) auditTypes(t *testing.T) {
 		typeCase{"Map(DateTime, Tuple(`é` Bool, d Date32))", false, "", []string{`{"2024-06-10":{"é":true,"d":"2024-06-10"}}`, "", `{"2024-06-10":{}}`, ""}},
 	)
 	for _, c := range cases {
-		if d.old && !c.old || c.sql == "JSON" {
+		if (d.old && !c.old) || c.sql == "JSON" {
 			continue
 		}
 		t.Run(c.sql, func(t *testing.T) {

@@ -75,7 +75,7 @@ func newReplacing(t *table, s *schema, m mapped.Mapping, settings *Settings) *re
 // claim returns a column that the sink may fill, or -1. A field "version" then leaves _version alone.
 func (t *table) claim(name string) int {
 	at := t.indexOf(name)
-	if at < 0 || t.columns[at].origin || t.columns[at].cell >= 0 && !t.columns[at].byField {
+	if at < 0 || t.columns[at].origin || (t.columns[at].cell >= 0 && !t.columns[at].byField) {
 		return -1
 	}
 	if strings.HasPrefix(name, "_") {

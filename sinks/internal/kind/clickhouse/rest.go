@@ -49,7 +49,7 @@ func (t *table) matchesFields() bool { return t.rest == nil || !t.rest.takesAllF
 func (t *table) allowMisfits(keys []string) {
 	for i := range t.columns {
 		c := &t.columns[i]
-		optional := c.kind.nullable || t.writer.nulls == defaultNulls && !c.required
+		optional := c.kind.nullable || (t.writer.nulls == defaultNulls && !c.required)
 		c.usesRest = optional && !c.origin && !slices.Contains(keys, c.name)
 		if c.members != nil {
 			c.usesRest = !slices.ContainsFunc(c.members, func(at int) bool { return slices.Contains(keys, t.columns[at].name) })
@@ -67,7 +67,7 @@ func (t *table) appendOrKeep(dst []byte, row *sinks.Row, i int) ([]byte, error) 
 	t.writer.lenient, t.writer.lost = true, false
 	out, misfit := t.appendColumn(dst, c, &converted)
 	t.writer.lenient = false
-	fits := misfit == nil && (!c.kind.isJSON() || v.Class == typed.JSON && bytes.HasPrefix(v.Bytes, []byte("{")))
+	fits := misfit == nil && (!c.kind.isJSON() || (v.Class == typed.JSON && bytes.HasPrefix(v.Bytes, []byte("{"))))
 	if fits && !t.writer.lost {
 		return out, nil
 	}

@@ -47,7 +47,7 @@ func fields() *sinks.Mapping { return &sinks.Mapping{Fields: "json"} }
 
 func warns(t *testing.T, sink sinks.Sink, words string) {
 	t.Helper()
-	if got := strings.Join(sink.(sinks.Notifier).Notices(), "\n"); !strings.Contains(got, words) || words == "" && got != "" {
+	if got := strings.Join(sink.(sinks.Notifier).Notices(), "\n"); !strings.Contains(got, words) || (words == "" && got != "") {
 		t.Errorf("the notices are %q, want %q", got, words)
 	}
 }

@@ -113,7 +113,7 @@ func splitArguments(sql string) (arguments []string) {
 
 // cutName takes a quoted text, or the name before a member's type, off the front.
 func cutName(sql string) (name, rest string) {
-	if sql == "" || sql[0] != '\'' && sql[0] != '`' {
+	if sql == "" || (sql[0] != '\'' && sql[0] != '`') {
 		if at := strings.IndexAny(sql, " ("); at > 0 && sql[at] == ' ' {
 			return sql[:at], sql[at:]
 		}

@@ -25,7 +25,7 @@ func newCellSurvey(m sinks.Mapper) cellSurvey {
 
 func (s *cellSurvey) addCell(row *sinks.Row, i int) {
 	s.cells[i].Add(&row.Cells[i], row.KindOf(i, s.mapping.Columns[i].Expression != ""))
-	s.cells[i].Key = s.cells[i].Key || i < len(row.Taken) && row.Taken[i].Key
+	s.cells[i].Key = s.cells[i].Key || (i < len(row.Taken) && row.Taken[i].Key)
 }
 
 // columnOf returns the column for one of the mapping's. Its kind is "" if nothing tells it.
@@ -106,7 +106,7 @@ func (s *survey) needs(c *column, wider *kind, v *typed.Value) bool {
 		s.spelled = spelled
 		return err == nil && !s.writer.lost
 	}
-	return (v.IsNumber() || v.Class == typed.JSON && c.kind.form == list) && !holds(c.kind) && holds(wider)
+	return (v.IsNumber() || (v.Class == typed.JSON && c.kind.form == list)) && !holds(c.kind) && holds(wider)
 }
 
 // newColumns returns the columns to add, and the fields that can get none.

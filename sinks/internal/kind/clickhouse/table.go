@@ -77,7 +77,7 @@ func (t *table) place(row *sinks.Row) (matched bool, err error) {
 		switch c := &t.columns[i]; {
 		case c.cell >= 0:
 			t.values[i] = row.Cells[c.cell]
-			matched = matched || c.byField && t.values[i].Class != typed.Absent
+			matched = matched || (c.byField && t.values[i].Class != typed.Absent)
 		case c.origin:
 			t.values[i] = row.Origin(c.name)
 		default:

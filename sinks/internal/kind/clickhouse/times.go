@@ -93,7 +93,7 @@ func lacksZone(v *typed.Value, unit typed.Unit) bool {
 		parsed, ok := typed.ParseTime(v.Bytes)
 		return ok && parsed.Class != typed.Time
 	case typed.Int:
-		return unit == typed.Days || v.Connect && unit == ""
+		return unit == typed.Days || (v.Connect && unit == "")
 	}
 	return v.Class == typed.Local || v.Class == typed.Date
 }

@@ -24,7 +24,7 @@ func (k *sink) apply(ctx context.Context, m sinks.Mapper, rec *sinks.Record, row
 // has compacted away the delete before it. Its deletes keep all their fields, which they would not under
 // [sinks.Rows.Keyed]. A decoded record always gets the fields of its key, as its tombstone will.
 func (t *table) apply(ctx context.Context, m sinks.Mapper, rec *sinks.Record, rows *sinks.Rows) (refused, err error) {
-	if rec.Value != nil && !t.decodes || t.replacing == nil || !t.replacing.takesTombstones {
+	if (rec.Value != nil && !t.decodes) || t.replacing == nil || !t.replacing.takesTombstones {
 		return sinks.ApplyAll(ctx, m, rec, rows)
 	}
 	keyed := *rows

@@ -98,7 +98,7 @@ func (w *writer) append(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]
 
 // appendOpaque appends a value that the server converts.
 func appendOpaque(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, error) {
-	if v.Connect && (k.isJSON() || k.Class == typed.Clock && v.Class == typed.Int) {
+	if v.Connect && (k.isJSON() || (k.Class == typed.Clock && v.Class == typed.Int)) {
 		if err := typed.Convert(&k.Type, r, v); err != nil {
 			return nil, err
 		}
@@ -122,7 +122,7 @@ func appendNumber(dst []byte, k *kind, v *typed.Value) ([]byte, error) {
 		return bulk.AppendNumber(dst, v.Bytes), nil
 	}
 	n, ok := new(big.Rat).SetString(string(v.Bytes))
-	if !ok || k.form == wide && (n.Num().Cmp(k.least) < 0 || n.Num().Cmp(k.most) > 0) {
+	if !ok || (k.form == wide && (n.Num().Cmp(k.least) < 0 || n.Num().Cmp(k.most) > 0)) {
 		return nil, errRange
 	}
 	return append(dst, n.FloatString(k.Places)...), nil
@@ -147,7 +147,7 @@ func appendText(dst []byte, k *kind, value []byte) ([]byte, error) {
 			return fmt.Appendf(dst, `"%s-%s-%s-%s-%s"`, value[:8], value[8:12], value[12:16], value[16:20], value[20:]), nil
 		}
 	case address:
-		if ip, err := netip.ParseAddr(string(value)); err != nil || ip.Zone() != "" || k.SQL == "IPv4" && !ip.Is4() {
+		if ip, err := netip.ParseAddr(string(value)); err != nil || ip.Zone() != "" || (k.SQL == "IPv4" && !ip.Is4()) {
 			return nil, errors.New("the value is no such address")
 		}
 	default:

@@ -17,7 +17,7 @@ const (
 
 // isMadeUp knows what Debezium sends for a number or a time that a delete lacks.
 func isMadeUp(v *typed.Value) bool {
-	return v.Int == 0 && len(v.Bytes) == 0 || strings.HasPrefix(string(v.Bytes), "1970-01-01")
+	return (v.Int == 0 && len(v.Bytes) == 0) || strings.HasPrefix(string(v.Bytes), "1970-01-01")
 }
 
 // versionOf depends only on the record, so a redrive, a rewind and a new log give the same. The

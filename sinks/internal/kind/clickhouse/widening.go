@@ -28,7 +28,7 @@ func (c *column) widest(hasSchema bool) *widerType {
 	parts := plainType.FindStringSubmatch(c.sql)
 	isOwn := c.field != "" && strings.Contains(c.sql, "Nullable(")
 	followsSchema := hasSchema && c.field == "" && !c.origin && (c.cell < 0 || c.byField)
-	if parts == nil || !isOwn && !followsSchema {
+	if parts == nil || (!isOwn && !followsSchema) {
 		return nil
 	}
 	var sql string

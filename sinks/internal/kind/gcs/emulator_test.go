@@ -67,7 +67,7 @@ func strict(t *testing.T, addr string) string {
 			return
 		}
 		for _, want := range compose.SourceObjects {
-			if got, err := direct.stat(t.Context(), want.Name); err != nil || want.Generation != "" && got.Generation != want.Generation {
+			if got, err := direct.stat(t.Context(), want.Name); err != nil || (want.Generation != "" && got.Generation != want.Generation) {
 				w.WriteHeader(http.StatusNotFound)
 				return
 			}

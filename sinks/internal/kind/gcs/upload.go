@@ -148,7 +148,7 @@ func (b *bucket) Unfinished(ctx context.Context) iter.Seq2[store.Upload, error] 
 		for o, err := range b.list(ctx, b.parts) {
 			id, _, _ := strings.Cut(strings.TrimPrefix(o.Name, b.parts), "-")
 			name, ours := strings.CutPrefix(o.Metadata.File, b.folder)
-			if (err != nil || ours && id != last) && !yield(store.Upload{Name: name, ID: id}, err) {
+			if (err != nil || (ours && id != last)) && !yield(store.Upload{Name: name, ID: id}, err) {
 				return
 			}
 			last = id

@@ -96,7 +96,7 @@ func (c *client) ask(ctx context.Context, o operation) (*http.Response, error) {
 	for i := range count {
 		at := (first + i) % count
 		answer, err := c.askOne(ctx, c.nameNodes[at], o)
-		if remote, ok := errors.AsType[*remoteError](err); err == nil || ok && !remote.inactive() {
+		if remote, ok := errors.AsType[*remoteError](err); err == nil || (ok && !remote.inactive()) {
 			c.active.Store(at)
 			return answer, err
 		}

@@ -65,7 +65,7 @@ func (fs *fileSystem) call(ctx context.Context, o operation) (r result, err erro
 	}
 	defer discard(answer)
 	body, err := httpclient.ReadBody(answer, maxAnswer)
-	if errors.Is(err, httpclient.ErrTooLarge) || err == nil && json.Unmarshal(body, &r) != nil {
+	if errors.Is(err, httpclient.ErrTooLarge) || (err == nil && json.Unmarshal(body, &r) != nil) {
 		err = errNoWebHDFS
 	}
 	return r, err
@@ -117,7 +117,7 @@ func (fs *fileSystem) rename(ctx context.Context, from, top, name string) error 
 	to := path.Join(top, name)
 	for range 3 { // a consumer may remove empty directories
 		done, err := fs.change(ctx, newOperation(http.MethodPut, "RENAME", from).with("destination", to))
-		if done || err != nil && !errors.Is(err, store.ErrNotFound) {
+		if done || (err != nil && !errors.Is(err, store.ErrNotFound)) {
 			return err
 		}
 		if _, err := fs.size(ctx, to); !errors.Is(err, store.ErrNotFound) {

@@ -23,7 +23,7 @@ var errNothingToMerge = errors.New("no files are left to merge")
 
 // compact merges small files in a snapshot of their own. A failure only gives a notice.
 func (s *Sink) compact(ctx context.Context, v *view) {
-	if !s.settings.Compact && !s.settings.Upserts() || v.shape() == nil || v.Main() == nil {
+	if (!s.settings.Compact && !s.settings.Upserts()) || v.shape() == nil || v.Main() == nil {
 		return
 	}
 	c, now := &s.compactor, time.Now()

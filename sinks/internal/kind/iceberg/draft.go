@@ -142,7 +142,7 @@ func (d *draft) close(ctx context.Context) {
 		one, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 		err := d.table.files.Delete(one, location)
 		cancel()
-		if err != nil || ctx.Err() != nil && time.Since(start) >= undoTimeout {
+		if err != nil || (ctx.Err() != nil && time.Since(start) >= undoTimeout) {
 			return // no reader sees the rest
 		}
 	}

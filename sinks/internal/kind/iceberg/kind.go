@@ -105,7 +105,7 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 		report("location", `wants the table's whole location, such as "s3://lake/db/events"`)
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.Properties)) {
-		if strings.HasPrefix(key, ownPrefix) || key == "format-version" && s.Properties[key] != "2" {
+		if strings.HasPrefix(key, ownPrefix) || (key == "format-version" && s.Properties[key] != "2") {
 			report("properties", "the sink sets %q itself: remove it", key)
 		}
 	}

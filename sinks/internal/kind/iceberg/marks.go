@@ -139,7 +139,7 @@ func (v *view) forgetPicked(ids map[string]bool) error {
 // sequence number may be ancestors that have expired.
 func expiredBelow(oldest *catalog.Snapshot) int64 {
 	// A compaction had a parent, even if the catalog no longer names it.
-	if oldest == nil || oldest.ParentID == nil && oldest.Summary["operation"] != "replace" {
+	if oldest == nil || (oldest.ParentID == nil && oldest.Summary["operation"] != "replace") {
 		return math.MinInt64
 	}
 	return oldest.SequenceNumber

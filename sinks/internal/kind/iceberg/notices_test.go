@@ -13,7 +13,7 @@ import (
 // mentions expects some words in a list, or an empty list if they are "".
 func mentions(t *testing.T, list []string, words string) {
 	t.Helper()
-	if !strings.Contains(fmt.Sprint(list), words) || words == "" && len(list) > 0 {
+	if !strings.Contains(fmt.Sprint(list), words) || (words == "" && len(list) > 0) {
 		t.Errorf("got %q, want %q", list, words)
 	}
 }

@@ -163,7 +163,7 @@ func (o *overwrite) removeFrom(ctx context.Context, v *view, listed *liveFile, m
 	for position := range o.outcome.Matches[f.location].Replaced.All {
 		f.delete(position)
 	}
-	if a.settings.Deletes == ByRewrite || f.dead == f.rows || mayRewrite && f.isSparse() {
+	if a.settings.Deletes == ByRewrite || f.dead == f.rows || (mayRewrite && f.isSparse()) {
 		e, err = o.draft.rewrite(ctx, v, a.rows, a.batch.ID.Lane, f)
 	} else {
 		e, err = o.draft.writeDeletes(ctx, v, f)

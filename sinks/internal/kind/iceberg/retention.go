@@ -69,7 +69,7 @@ func (r retention) expired(m *catalog.Metadata, now time.Time) (old []catalog.Sn
 		for s := all[ref.SnapshotID]; s != nil; s = all.parent(s) {
 			kept[s.ID] = true
 			left--
-			if ref.Type == "tag" || left <= 0 && age(s) > max(r.ageMS, ref.MaxSnapshotAgeMS) {
+			if ref.Type == "tag" || (left <= 0 && age(s) > max(r.ageMS, ref.MaxSnapshotAgeMS)) {
 				break
 			}
 		}

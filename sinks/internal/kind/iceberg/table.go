@@ -76,7 +76,7 @@ func (t *table) load(ctx context.Context) (*view, error) {
 	}
 	recount := t.grown.get() != "" && time.Since(*t.counted.Load()) >= recountEvery
 	v, err := t.read(m)
-	if err != nil || !v.owned() || v.isMarked(v.Main()) && len(v.undone) == 0 && !recount {
+	if err != nil || !v.owned() || (v.isMarked(v.Main()) && len(v.undone) == 0 && !recount) {
 		return v, err
 	}
 	if m, err = t.catalog.LoadTable(ctx); err != nil {

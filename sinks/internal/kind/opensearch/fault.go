@@ -73,7 +73,7 @@ func (f *fault) blamesServer() bool {
 // blamesIndex tells whether one index takes no records, such as an old one that is read-only.
 func (f *fault) blamesIndex() bool {
 	return f.is("cluster_block_exception", "index_closed_exception", "index_not_found_exception") ||
-		f.is("illegal_argument_exception") && f.begins("index [")
+		(f.is("illegal_argument_exception") && f.begins("index ["))
 }
 
 // blamesRecord lists what an index's mapping or an ingest processor says to a bad document.
@@ -89,5 +89,5 @@ func (f *fault) blamesRecord() bool {
 // mayBeOfAnother lists the errors with which OpenSearch answers all records of a request, when a
 // pipeline cannot read one of them.
 func (f *fault) mayBeOfAnother() bool {
-	return f.is("class_cast_exception") || f.is("parse_exception") && f.begins("failed to parse content")
+	return f.is("class_cast_exception") || (f.is("parse_exception") && f.begins("failed to parse content"))
 }

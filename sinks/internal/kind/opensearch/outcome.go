@@ -35,7 +35,7 @@ func restoreOrder(outcomes []*outcome, ids []string) error {
 	byID := map[string]*outcome{}
 	var misplaced []int
 	for i, o := range outcomes {
-		if o.ID == "" || !o.failed() && !o.dropped() {
+		if o.ID == "" || (!o.failed() && !o.dropped()) {
 			continue
 		}
 		if other := byID[o.ID]; other != nil && !o.sameAs(other) {

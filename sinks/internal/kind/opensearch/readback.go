@@ -275,7 +275,7 @@ func (r *reader) found(t *target, d *document, each func(*readback.KeyedRow) err
 // storedVersion is none for a document that an audited batch has written. Another program's edit
 // adds 1 to the version, which must not pass for a record from outside the audit.
 func (r *reader) storedVersion(d *document) readback.Version {
-	if !r.comparesVersions() || r.settings.Order == byLog && r.places.cuts[d.Version/versionsPerCut] {
+	if !r.comparesVersions() || (r.settings.Order == byLog && r.places.cuts[d.Version/versionsPerCut]) {
 		return ""
 	}
 	return readback.VersionOf(d.Version)

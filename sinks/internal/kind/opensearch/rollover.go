@@ -44,7 +44,7 @@ func (r *rollovers) check(ctx context.Context, aliases map[string]string) {
 		}
 		r.checked[alias] = aliasCheck{index, time.Now()}
 		indexes, err := r.searcher.describe(ctx, alias)
-		if len(indexes) > 1 || rolloverName.MatchString(index) && !strings.HasSuffix(index, "-000001") {
+		if len(indexes) > 1 || (rolloverName.MatchString(index) && !strings.HasSuffix(index, "-000001")) {
 			r.notices.set(rolledOver, alias, true)
 		} else if err == nil {
 			r.notices.set(rolledOver, alias, false)

@@ -98,7 +98,7 @@ func (s searcher) scroll(ctx context.Context, q query, each func(*document) erro
 	left := p.Hits.Total.Value
 	for {
 		// A request that is repeated at another node skips a page, so the hits are counted.
-		if p.TimedOut || p.Shards.Successful < max(1, p.Shards.Total) || len(p.Hits.Hits) == 0 && left > 0 {
+		if p.TimedOut || p.Shards.Successful < max(1, p.Shards.Total) || (len(p.Hits.Hits) == 0 && left > 0) {
 			return errors.New("the search has left out documents: check the cluster's health, and run the audit again")
 		}
 		for i := range p.Hits.Hits {

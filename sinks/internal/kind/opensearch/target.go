@@ -87,7 +87,7 @@ func (i *indexInfo) sourceMode() string {
 // dropsFields tells whether _source may lack fields of a document, whatever a read asks for.
 func (i *indexInfo) dropsFields() bool {
 	source := i.Mappings.Source
-	disabled := source.Enabled != nil && !*source.Enabled || i.sourceMode() == "disabled"
+	disabled := (source.Enabled != nil && !*source.Enabled) || i.sourceMode() == "disabled"
 	return disabled || len(source.Includes)+len(source.Excludes) > 0
 }
 

@@ -63,7 +63,7 @@ func (w *writer) post(ctx context.Context, body []byte, actions int) ([]*outcome
 // a data stream in it.
 func (w *writer) judgeRequest(err error, firstIndex []byte, actions int) error {
 	switch status, answered := errors.AsType[*bulk.StatusError](err); {
-	case !answered || status.Code != http.StatusBadRequest && status.Code != http.StatusInternalServerError:
+	case !answered || (status.Code != http.StatusBadRequest && status.Code != http.StatusInternalServerError):
 		return err
 	case !strings.Contains(string(status.Body), onlyCreate):
 		return bulk.Judged(bulk.Unexplained, err)
@@ -157,7 +157,7 @@ func mark(p *bulk.Piece, i int, result error) error {
 // graver picks the error of a request from those of two records. An outage goes before an
 // unexplained error, so that it casts no suspicion on a record.
 func graver(first, next error) error {
-	if first == nil || next != nil && bulk.VerdictOf(first) == bulk.Unexplained {
+	if first == nil || (next != nil && bulk.VerdictOf(first) == bulk.Unexplained) {
 		return next
 	}
 	return first

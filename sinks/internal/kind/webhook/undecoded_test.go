@@ -38,7 +38,7 @@ func TestEventsWithoutSchemasWarn(t *testing.T) {
 			if !strings.Contains(r.bodies[0], c.sent) {
 				t.Errorf("sent %s, want %s in it", r.bodies[0], c.sent)
 			}
-			if got := noticesOf(sink); !strings.Contains(got, c.named) || c.named == "" && got != "" {
+			if got := noticesOf(sink); !strings.Contains(got, c.named) || (c.named == "" && got != "") {
 				t.Errorf("the notice is %q, want one that names %q", got, c.named)
 			}
 		})

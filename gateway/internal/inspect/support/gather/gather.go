@@ -73,7 +73,7 @@ func Bundle(ctx context.Context, from Sources) (*support.Bundle, error) {
 // target returns the nodes to ask, or false if none is known. With a configuration or a data
 // directory it ignores the default address, which may be that of another gateway on this machine.
 func (s *Sources) target() (apiclient.Target, bool) {
-	if s.Addressed || !s.hasConfig() && s.DataDir == "" {
+	if s.Addressed || (!s.hasConfig() && s.DataDir == "") {
 		return s.Target, true
 	}
 	if s.Config == nil {

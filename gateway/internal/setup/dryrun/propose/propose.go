@@ -105,7 +105,7 @@ func (s Source) withFields(program *mapping.Program, to Target) []sinks.Column {
 	if program.GivesChanges() && !to.Keyed && !has(sinks.OpColumn) {
 		columns = append(columns, sinks.Column{Name: sinks.OpColumn})
 	}
-	if s.Mapping.Unwrap == "" && (has("op") && has("after") || has("schema") && has("payload")) {
+	if s.Mapping.Unwrap == "" && ((has("op") && has("after")) || (has("schema") && has("payload"))) {
 		s.Warn("the records look like envelopes: try --unwrap debezium for change events, or else --unwrap connect")
 	}
 	return columns

@@ -48,13 +48,13 @@ func (s *values) add(v *typed.Value, kind string) {
 	} else if v.Class == typed.Text {
 		s.texts++
 		s.times[timeKind(*v)]++
-		s.nanos = s.nanos || s.times[""] == 0 && beyondMicros.Match(v.Bytes)
+		s.nanos = s.nanos || (s.times[""] == 0 && beyondMicros.Match(v.Bytes))
 	}
 }
 
 func (s *values) addNumber(v *typed.Value) {
 	text := v.AppendText(nil)
-	if _, same := typed.SameFloat(text); same && (v.Class != typed.Int || v.Int >= -1<<53 && v.Int <= 1<<53) {
+	if _, same := typed.SameFloat(text); same && (v.Class != typed.Int || (v.Int >= -1<<53 && v.Int <= 1<<53)) {
 		s.floats++
 	}
 	n := v.Int
@@ -66,7 +66,7 @@ func (s *values) addNumber(v *typed.Value) {
 	}
 	if unit := typed.LikelyUnit(n); unit != "" && (v.Class == typed.Int || unit == typed.Seconds) {
 		s.units[unit]++
-		s.example, s.nanos = n, s.nanos || unit == typed.Nanos && n%1000 != 0 || s.Places > 6
+		s.example, s.nanos = n, s.nanos || (unit == typed.Nanos && n%1000 != 0) || s.Places > 6
 	} else if v.Class == typed.Int && n == 0 {
 		s.zeros++
 	}

@@ -134,7 +134,7 @@ func (b *binding) placeCells() {
 	for _, find := range []func([]string, string) int{exactly, lookUp} {
 		b.lacking = slices.DeleteFunc(b.lacking, func(cell int) bool {
 			at := find(free, b.cells[cell].Name)
-			if at < 0 || b.isRest(cell) && !strings.EqualFold(free[at], b.rest.Name) {
+			if at < 0 || (b.isRest(cell) && !strings.EqualFold(free[at], b.rest.Name)) {
 				return false
 			}
 			c := b.columns[b.owners[at]]
@@ -156,7 +156,7 @@ func (b *binding) bindTypes() (err error) {
 		_, spelled := typeOfKind(kind)
 		_, decimal := t.(iceberg.DecimalType)
 		text := t == iceberg.StringType{}
-		c.checks = c.from.Stated && (spelled && text || kind == sinks.KindUint) || kind == "json" && text
+		c.checks = (c.from.Stated && ((spelled && text) || kind == sinks.KindUint)) || (kind == "json" && text)
 		c.rules, c.spells = c.from.Rules, decimal || text
 		if c.origin == timeColumn {
 			c.rules.Unit = typed.Millis
@@ -196,7 +196,7 @@ func (b *binding) takesFields() bool {
 
 // incomplete tells whether the table needs columns for any batch.
 func (b *binding) incomplete() bool {
-	return b.AddColumns && (len(b.lacking) > 0 || b.lacksFlag() || b.appendsChanges() && !b.marksDeletes || len(b.grownNested(new(int))) > 0)
+	return b.AddColumns && (len(b.lacking) > 0 || b.lacksFlag() || (b.appendsChanges() && !b.marksDeletes) || len(b.grownNested(new(int))) > 0)
 }
 
 // lacksOffset tells whether nothing orders the rows of a history.

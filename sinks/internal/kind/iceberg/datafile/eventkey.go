@@ -45,9 +45,9 @@ func (e *eventKey) check(row *sinks.Row) (refused error) {
 	var further []byte
 	hasKey, otherKey := false, false
 	compare := func(f *typed.Field, fills bool) {
-		fills = fills || len(e.read) > 0 && slices.Contains(e.read, string(f.Name))
+		fills = fills || (len(e.read) > 0 && slices.Contains(e.read, string(f.Name)))
 		hasKey = hasKey || f.Key
-		otherKey = otherKey || fills && !f.Key
+		otherKey = otherKey || (fills && !f.Key)
 		if f.Key && !fills {
 			further = f.Name
 		}
@@ -60,7 +60,7 @@ func (e *eventKey) check(row *sinks.Row) (refused error) {
 		compare(&row.Fields[i], name >= 0 && e.columns[e.owners[name]].key)
 	}
 	if otherKey || further == nil { // both keys may be unique, so only the operator can tell
-		e.differed = e.differed || otherKey && hasKey && e.changes
+		e.differed = e.differed || (otherKey && hasKey && e.changes)
 		return refused
 	}
 	where := "key"

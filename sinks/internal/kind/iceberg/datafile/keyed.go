@@ -220,7 +220,7 @@ func (k *Keyed) keeps(c *column, v *typed.Value) bool {
 	case b.isRest(c.cell), c.isExact:
 		return false
 	}
-	return b.Absent == Keep || !b.fields && c.cell < 0
+	return b.Absent == Keep || (!b.fields && c.cell < 0)
 }
 
 // keep lets a column keep its stored value, together with its exact column.

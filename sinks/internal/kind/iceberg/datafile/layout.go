@@ -199,7 +199,7 @@ func sourceNames(sources []*source) []string {
 
 // bringsColumn tells whether a field shows a type, and has a name for a column.
 func bringsColumn(f *typed.Field) bool {
-	return (f.Kind != "" || !f.IsNil() && f.Class != typed.Unchanged) && byname.CheckName(string(f.Name)) == nil
+	return (f.Kind != "" || (!f.IsNil() && f.Class != typed.Unchanged)) && byname.CheckName(string(f.Name)) == nil
 }
 
 // makesTable tells whether a row has anything of which a table could be made.

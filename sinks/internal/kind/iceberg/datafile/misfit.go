@@ -52,7 +52,7 @@ func isCode(text []byte) bool {
 // rounds tells whether a double changes a fraction. The converter guards whole numbers. A number
 // that is a float becomes one, so that it is parsed only once.
 func rounds(v *typed.Value) bool {
-	if !bytes.ContainsAny(v.Bytes, ".eE") || v.Class == typed.Text && !typed.IsNumeral(v.Bytes) {
+	if !bytes.ContainsAny(v.Bytes, ".eE") || (v.Class == typed.Text && !typed.IsNumeral(v.Bytes)) {
 		return false
 	}
 	f, same := typed.SameFloat(v.Bytes)

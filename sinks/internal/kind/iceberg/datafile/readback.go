@@ -70,7 +70,7 @@ func (w *Writer) newComparer(table *Table) (*Comparer, error) {
 // name or an offset as it is.
 func (b *binding) originID(name string) int {
 	for _, c := range b.columns {
-		named := c.cell >= 0 && c.from.Name == name || c.cell < 0 && c.origin == name
+		named := (c.cell >= 0 && c.from.Name == name) || (c.cell < 0 && c.origin == name)
 		if t := c.field.Type; named && (isWhole(t) || t == iceberg.StringType{} || t == iceberg.BinaryType{}) {
 			return c.field.ID
 		}

@@ -65,7 +65,7 @@ func (s *shaper) fillRecord(row *sinks.Row) (refused error) {
 func appendHeaders(dst []byte, headers []record.Header, binary bool) (_ []byte, refused error) {
 	dst = append(dst, '[')
 	for i, h := range headers {
-		if !utf8.Valid(h.Key) || !binary && !utf8.Valid(h.Value) {
+		if !utf8.Valid(h.Key) || (!binary && !utf8.Valid(h.Value)) {
 			return dst, fmt.Errorf("header %d: the text is not valid UTF-8", i)
 		}
 		if i > 0 {

@@ -101,7 +101,7 @@ func (s *shaper) place(row *sinks.Row) (refused error) {
 		switch {
 		case c.cell >= 0:
 			*v = row.Cells[c.cell]
-			s.matched = s.matched || c.from.fromValue && (!v.IsNil() || v.Class == typed.Null && !c.from.computed)
+			s.matched = s.matched || (c.from.fromValue && (!v.IsNil() || (v.Class == typed.Null && !c.from.computed)))
 		case c.isFlag:
 			*v = typed.OfBool(row.Delete)
 		case c.origin == timeColumn:
@@ -191,7 +191,7 @@ func (s *shaper) admit(i int, v *typed.Value) (refused error) {
 	if c.members != nil && !s.fitOf(i).settled {
 		return s.inspector.inspect(c.members, v)
 	}
-	if c.checks || c.wide != nil || c.spells && v.Class == typed.Int {
+	if c.checks || c.wide != nil || (c.spells && v.Class == typed.Int) {
 		refused = s.prepare(i, v)
 	}
 	if refused == nil && c.guarded != typed.Null && !v.IsNil() && !c.surelyHolds(v) && !s.isStatedFloat(i) {
@@ -235,7 +235,7 @@ func (s *shaper) fits(i int, v *typed.Value) bool {
 // tooNarrow tells whether a value fits its column only once that is widened.
 func (s *shaper) tooNarrow(i int, v *typed.Value) bool {
 	c := s.columns[i]
-	if c.wide == nil || v.IsNil() || s.fits(i, v) && !s.widensForDigits(i, v) {
+	if c.wide == nil || v.IsNil() || (s.fits(i, v) && !s.widensForDigits(i, v)) {
 		return false
 	}
 	_, err := c.widened.Plain(nil, 0, v)
@@ -245,7 +245,7 @@ func (s *shaper) tooNarrow(i int, v *typed.Value) bool {
 // widensForDigits tells whether a float column should grow for a value that it would round. It does
 // if the value would otherwise go into the rest column, or if the value has a schema.
 func (s *shaper) widensForDigits(i int, v *typed.Value) bool {
-	if !s.AddColumns || !s.columns[i].usesRest && s.schemaAt(i) == nil {
+	if !s.AddColumns || (!s.columns[i].usesRest && s.schemaAt(i) == nil) {
 		return false
 	}
 	if s.checker == nil {

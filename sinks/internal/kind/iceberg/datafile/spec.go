@@ -66,7 +66,7 @@ func (t term) ofTime() bool {
 
 // repeats tells whether Iceberg would call one of two terms redundant.
 func (t term) repeats(other term) bool {
-	return byname.LookUp([]string{t.column}, other.column) == 0 && (t.suffix == other.suffix || t.ofTime() && other.ofTime())
+	return byname.LookUp([]string{t.column}, other.column) == 0 && (t.suffix == other.suffix || (t.ofTime() && other.ofTime()))
 }
 
 // source finds the field that a term reads.

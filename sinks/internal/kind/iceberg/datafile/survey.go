@@ -82,7 +82,7 @@ func (s *survey) add(row *sinks.Row) {
 	s.noteSchemas(row)
 	s.kept = s.kept[:0]
 	for i := range row.Fields {
-		if f := &row.Fields[i]; bringsColumn(f) || f.Class != typed.Absent && s.keepsEmpty(f.Name) {
+		if f := &row.Fields[i]; bringsColumn(f) || (f.Class != typed.Absent && s.keepsEmpty(f.Name)) {
 			s.kept = append(s.kept, *f)
 		}
 	}
@@ -93,7 +93,7 @@ func (s *survey) add(row *sinks.Row) {
 // noteDrift admits a value as Write does. The inspector collects new members meanwhile.
 func (s *survey) noteDrift(i int) {
 	c, v := s.known.columns[i], &s.known.values[i]
-	if v.IsNil() || c.members == nil && !c.usesExact {
+	if v.IsNil() || (c.members == nil && !c.usesExact) {
 		return
 	}
 	original := *v
@@ -243,7 +243,7 @@ func (p *proposal) addFields(columns int) {
 		name := p.freeName(p.nameInSettings(f.Name, schemas[i]))
 		c := p.fieldSource(name)
 		later := f.Kind == "" && p.AddColumns && !p.previews // its first value tells the type
-		if c.partitions && p.known == nil || c.key || c.version || !later && columns+len(p.added) < byname.MaxColumns {
+		if (c.partitions && p.known == nil) || c.key || c.version || (!later && columns+len(p.added) < byname.MaxColumns) {
 			p.addColumn(name, c, f.Values, schemas[i])
 		}
 	}

@@ -105,7 +105,7 @@ func wider(t, stated iceberg.Type) (wide iceberg.Type) {
 			wide = iceberg.DecimalTypeOf(digits, t.Scale())
 		}
 	}
-	if wide == nil || stated != nil && !wide.Equals(stated) {
+	if wide == nil || (stated != nil && !wide.Equals(stated)) {
 		return nil
 	}
 	return wide

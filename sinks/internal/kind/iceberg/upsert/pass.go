@@ -169,7 +169,7 @@ func (p *pass) apply(ctx context.Context, rec *record.Record, place int) error {
 	}
 	if refused != nil {
 		p.undo()
-		p.spoiled = p.spoiled || len(changes) > 1 && p.keys.width() < buckets
+		p.spoiled = p.spoiled || (len(changes) > 1 && p.keys.width() < buckets)
 		if err := p.refusals.add(rec, place, refused); err != nil {
 			return err
 		}

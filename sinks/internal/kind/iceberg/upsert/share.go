@@ -21,7 +21,7 @@ func bucketOf(hash uint64) bucket { return bucket(hash >> (64 - bucketBits)) }
 // share is the buckets from one on, and below another.
 type share struct{ from, below bucket }
 
-func (s share) has(b bucket) bool { return b >= s.from && b < s.below || b == anyBucket }
+func (s share) has(b bucket) bool { return (b >= s.from && b < s.below) || b == anyBucket }
 
 func (s share) width() bucket { return s.below - s.from }
 
