@@ -9,6 +9,7 @@ import (
 
 	"forebay/internal/base/budget"
 	"forebay/internal/record"
+	"forebay/internal/selection"
 )
 
 // attempt is one call of Deliver. It serves the sink's reads and its settle.
@@ -151,8 +152,9 @@ func (a *attempt) stream(ctx context.Context, included, excluded func(*record.Re
 	inSink, returned := false, false
 	defer func() { a.logPanicked = a.logPanicked || (!returned && !inSink) }()
 	a.filtered.BeginReading()
-	each := func(rec *record.Record) error {
-		a.slot.Index++
+	each := func(item selection.Item) error {
+		rec := item.Record
+		a.slot.Index = item.Index
 		fn := excluded
 		if !a.excludes(rec) {
 			fn = included
@@ -251,7 +253,8 @@ func (a *attempt) outcome(err error) error {
 
 // delivered counts the records and bytes that the sink got.
 func (a *attempt) delivered() (records, bytes int64) {
-	if !slices.ContainsFunc(a.parts, func(p part) bool { return p.want != nil || p.omits != nil || p.letters || p.refused > 0 }) {
+	differsFromBatch := func(p part) bool { return !p.selected.Whole() || p.letters || p.refused > 0 }
+	if !slices.ContainsFunc(a.parts, differsFromBatch) {
 		return a.info.Records, a.info.Bytes
 	}
 	return max(0, a.records-int64(len(a.leftOut))), a.bytes

@@ -167,7 +167,7 @@ func (g *gatherer) extend(ctx context.Context, cursor uint64) error {
 			g.plan.Full = true
 			break
 		}
-		part := record.RunPart{Seq: seq, Bytes: info.Bytes, Want: w.routes.at(seq)}
+		part := record.RunPart{Seq: seq, Bytes: info.Bytes, Want: w.rules.Routes.At(seq)}
 		var err error
 		if part.Ranges, err = g.log.RangesOf(ctx, info); err == nil && len(info.Letters) > 0 {
 			err = g.addLetters(ctx, &part)

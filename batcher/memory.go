@@ -53,7 +53,7 @@ func (w *worker) memoryForBatches(ctx context.Context, first, last uint64) int64
 		if _, cut := w.reader.Batch(seq); !cut {
 			break // the numbers may jump far
 		}
-		largest = max(largest, sizer.LargestBlock(ctx, seq, w.cfg.Name, w.routes.at(seq)))
+		largest = max(largest, sizer.LargestBlock(ctx, seq, w.cfg.Name, w.rules.Routes.At(seq)))
 	}
 	return record.DeliveryMemory(largest)
 }

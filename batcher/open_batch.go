@@ -78,7 +78,7 @@ func (a *attempt) readUntilCut(
 			return soFar, err
 		}
 		before := soFar.Next
-		if soFar, err = a.reader.ReadOpen(ctx, a.info.ID.Seq, soFar, a.parts[0].want, fn); err != nil {
+		if soFar, err = a.reader.ReadOpen(ctx, a.info.ID.Seq, soFar, a.parts[0].selected.Topics(), fn); err != nil {
 			return soFar, err
 		}
 		if soFar.Next != before {

@@ -6,30 +6,36 @@ import (
 	"slices"
 
 	"forebay/internal/record"
+	"forebay/internal/selection"
 )
 
 // part is one batch of an attempt. An attempt at a run has several.
 type part struct {
-	seq     uint64
-	want    func(topic string) bool
-	omits   func(*record.Record) bool // nil omits nothing
-	letters bool                      // known after the cut
-	cutAt   int64                     // known after the cut
-	refused int                       // records that the attempt leaves out
-	retried []record.RecordID         // refused records that it reads all the same
+	seq      uint64
+	selected selection.Selection
+	letters  bool              // known after the cut
+	cutAt    int64             // known after the cut
+	refused  int               // records that the attempt leaves out
+	retried  []record.RecordID // refused records that it reads all the same
+}
+
+// selectionRules returns the rules by which a sink's records are selected from the log's batches.
+func (s *SinkConfig) selectionRules() selection.Rules {
+	recorded := make([]selection.Route, len(s.Routes))
+	for i, r := range s.Routes {
+		recorded[i] = selection.Route(r)
+	}
+	return selection.Rules{Sink: s.Name, Routes: selection.NewRoutes(recorded, s.Topics), Adopted: s.Omits}
 }
 
 // partsAt returns the batches that the sink gets as one, from seq on.
 func (w *worker) partsAt(seq uint64) (parts []part) {
 	if w.backfills() {
-		return []part{{seq: seq}} // a chunk has only what the sink is to get
+		// A chunk has only what the sink is to get.
+		return []part{{seq: seq, selected: selection.Rules{Sink: w.cfg.Name}.At(seq)}}
 	}
 	for _, last := w.gather.runOf(seq); seq <= last; seq++ {
-		p := part{seq: seq, want: w.routes.at(seq)}
-		if w.cfg.Omits != nil {
-			p.omits = w.cfg.Omits(seq)
-		}
-		parts = append(parts, p)
+		parts = append(parts, part{seq: seq, selected: w.rules.At(seq)})
 	}
 	return parts
 }
@@ -45,28 +51,35 @@ func (w *worker) countExcluded(seq uint64) (n int) {
 // last is the number under which the sink gets the batch.
 func (a *attempt) last() uint64 { return a.parts[len(a.parts)-1].seq }
 
-// readPart streams the sink's records and letters of one batch, refused or not.
-func (a *attempt) readPart(ctx context.Context, p *part, fn func(*record.Record) error) (err error) {
-	each := fn
-	if p.omits != nil {
-		each = func(rec *record.Record) error {
-			if p.omits(rec) {
-				return nil
-			}
-			return fn(rec)
+// readPart streams the sink's records and letters of one batch, refused or not. The attempt tracks
+// the refusals itself, because it adds to them and retries some.
+func (a *attempt) readPart(ctx context.Context, p *part, fn func(selection.Item) error) error {
+	return p.selected.Read(ctx, partLog{a, p}, fn)
+}
+
+// partLog reads one batch of an attempt. If the batch is still open, it follows the batch to its cut.
+type partLog struct {
+	attempt *attempt
+	part    *part
+}
+
+// ReadBatch implements [selection.Log].
+func (l partLog) ReadBatch(ctx context.Context, seq uint64, want func(string) bool, fn func(*record.Record) error) (err error) {
+	var soFar record.ReadSoFar
+	if !l.attempt.cut {
+		if soFar, err = l.attempt.readUntilCut(ctx, fn); err != nil {
+			return err
 		}
 	}
-	var soFar record.ReadSoFar
-	if !a.cut {
-		soFar, err = a.readUntilCut(ctx, each)
+	return l.attempt.reader.Read(ctx, seq, soFar, want, fn)
+}
+
+// ReadLetters implements [selection.Log].
+func (l partLog) ReadLetters(ctx context.Context, seq uint64, sink string, fn func(*record.Record) error) error {
+	if !l.part.letters {
+		return nil
 	}
-	if err == nil {
-		err = a.reader.Read(ctx, p.seq, soFar, p.want, each)
-	}
-	if err == nil && p.letters {
-		err = a.reader.ReadLetters(ctx, p.seq, a.w.cfg.Name, fn)
-	}
-	return err
+	return l.attempt.reader.ReadLetters(ctx, seq, sink, fn)
 }
 
 // byPart sorts refusals into one list for each part. For that it reads a run once more.
@@ -81,8 +94,8 @@ func (a *attempt) byPart(refusals []record.Refusal) ([][]record.Refusal, error) 
 		index[r.RecordID] = n
 	}
 	for i := range a.parts {
-		err := a.readPart(a.term, &a.parts[i], func(rec *record.Record) error {
-			if n, refused := index[record.IDOf(rec)]; refused {
+		err := a.readPart(a.term, &a.parts[i], func(item selection.Item) error {
+			if n, refused := index[record.IDOf(item.Record)]; refused {
 				lists[i], placed[n] = append(lists[i], refusals[n]), true
 			}
 			return nil

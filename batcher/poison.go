@@ -202,8 +202,8 @@ func (a *attempt) readLater(ctx context.Context, fn func(*record.Record, record.
 // mayHaveRecords is false if a batch is known to have nothing for the sink. It reads no block.
 func (a *attempt) mayHaveRecords(p part) bool {
 	info, _ := a.reader.Batch(p.seq)
-	if p.want == nil || p.letters || len(info.Ranges) == 0 {
+	if p.selected.Topics() == nil || p.letters || len(info.Ranges) == 0 {
 		return true
 	}
-	return slices.ContainsFunc(info.Ranges, func(r record.Range) bool { return p.want(r.Topic) })
+	return slices.ContainsFunc(info.Ranges, func(r record.Range) bool { return p.selected.HasTopic(r.Topic) })
 }

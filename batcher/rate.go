@@ -119,7 +119,7 @@ func (win *window) count(ctx context.Context, seq uint64) (records int64, err er
 			records += letters.DeadLetters + letters.Redriven
 		}
 	}
-	want := win.w.routes.at(seq)
+	want := win.w.rules.Routes.At(seq)
 	if want == nil || win.w.backfills() {
 		return records + info.Records, nil
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
+	"forebay/internal/selection"
 )
 
 // watchInterval is how often a destination is checked between two deliveries.
@@ -28,7 +29,7 @@ type worker struct {
 	cfg     SinkConfig
 	logger  *slog.Logger
 	metrics *sinkMetrics
-	routes  routes
+	rules   selection.Rules
 
 	log      workerLog
 	reader   BatchReader
@@ -72,7 +73,7 @@ func newWorker(b *Batcher, cfg SinkConfig) *worker {
 		b: b, cfg: cfg, log: b.log, reader: b.log, refusals: b.log,
 		logger:    b.logger.With("sink", cfg.Name),
 		metrics:   b.metrics.forSink(b.lane, cfg.Name),
-		routes:    newRoutes(&cfg),
+		rules:     cfg.selectionRules(),
 		resumed:   make(chan struct{}, 1),
 		wasCut:    make(chan struct{}, 1),
 		skips:     make(chan skipRequest),

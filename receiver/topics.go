@@ -16,7 +16,7 @@ import (
 // This file chooses the topics that are read. Config.Topics names them exactly, Config.Pattern
 // selects more, and queryTopics resolves both against Kafka. Plans, subscriptions and the watcher
 // all follow its result.
-// batcher/routes.go chooses which of the topics each sink gets.
+// Package selection decides which of the topics each sink gets.
 
 var errNameTooLong = fmt.Errorf("with the receiver's name it is longer than %d characters", record.MaxTopic)
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/record"
+	"forebay/internal/selection"
 	"forebay/replicate"
 )
 
@@ -17,6 +17,8 @@ import (
 type Feed struct {
 	lane *replicate.Lane
 	sink string
+	// topics apply if the log has recorded none.
+	topics []string
 
 	mu sync.Mutex
 	// redriven has the last batch that carries each redriven record. parcels has the indexes
@@ -25,9 +27,9 @@ type Feed struct {
 	parcels  map[uint64]bool
 }
 
-// NewFeed reads nothing yet.
-func NewFeed(lane *replicate.Lane, sink string) *Feed {
-	return &Feed{lane: lane, sink: sink, redriven: map[record.RecordID]uint64{}, parcels: map[uint64]bool{}}
+// NewFeed reads nothing yet. topics are the sink's [ConfiguredTopics].
+func NewFeed(lane *replicate.Lane, sink string, topics []string) *Feed {
+	return &Feed{lane: lane, sink: sink, topics: topics, redriven: map[record.RecordID]uint64{}, parcels: map[uint64]bool{}}
 }
 
 // Retriable lists the refused records of a batch, without those that a redrive has put into a later
@@ -56,58 +58,36 @@ func (f *Feed) Retriable(ctx context.Context, seq uint64) ([]record.RecordID, er
 	return slices.DeleteFunc(refused, func(id record.RecordID) bool { return f.redriven[id] > seq }), nil
 }
 
-// Fed is a record of a [Feed]. It is valid only during the call that gets it.
-type Fed struct {
-	*record.Record
-	// Index is that of record.Slot.
-	Index int64
-	// Retried is true if the sink has refused the record before.
-	Retried bool
-}
-
-// Read streams a batch as the batcher would.
-func (f *Feed) Read(ctx context.Context, seq uint64, withRefused bool, fn func(Fed) error) error {
-	comes := map[record.RecordID]bool{}
-	for _, id := range f.lane.Refusals(f.sink, seq) {
-		comes[id] = false
+// Read streams a batch as the batcher would deliver it again. A record that the sink has refused is
+// included, and marked as refused, only if withRefused is set and the record is retriable.
+func (f *Feed) Read(ctx context.Context, seq uint64, withRefused bool, fn func(selection.Item) error) error {
+	rules, err := SelectionRules(f.lane, f.sink, f.topics)
+	if err != nil {
+		return err
 	}
+	refused := setOf(f.lane.Refusals(f.sink, seq))
+	var retried []record.RecordID
 	if withRefused {
-		retried, err := f.Retriable(ctx, seq)
-		if err != nil {
+		if retried, err = f.Retriable(ctx, seq); err != nil {
 			return err
 		}
-		for _, id := range retried {
-			comes[id] = true
-		}
 	}
-	index := int64(-1)
-	return f.readAll(ctx, seq, func(rec *record.Record) error {
-		index++
-		retried, refused := comes[record.RecordID{Topic: rec.Topic, Partition: rec.Partition, Offset: rec.Offset}]
-		if refused && !retried {
+	isRetried := setOf(retried)
+	selected := rules.At(seq).WithRefusals(func(id record.RecordID) bool { return refused[id] })
+	return selected.Read(ctx, f.lane, func(item selection.Item) error {
+		if item.Refused && !isRetried[record.IDOf(item.Record)] {
 			return nil
 		}
-		return fn(Fed{Record: rec, Index: index, Retried: retried})
+		return fn(item)
 	})
 }
 
-func (f *Feed) readAll(ctx context.Context, seq uint64, fn func(*record.Record) error) error {
-	adopted, err := positions.AdoptedBy(f.lane, f.sink)
-	if err != nil {
-		return err
+func setOf(ids []record.RecordID) map[record.RecordID]bool {
+	set := make(map[record.RecordID]bool, len(ids))
+	for _, id := range ids {
+		set[id] = true
 	}
-	omits := adopted.Omits(seq)
-	gets, _ := TopicsAt(f.lane, f.sink, seq)
-	err = f.lane.ReadBatch(ctx, seq, gets, func(rec *record.Record) error {
-		if omits != nil && omits(rec) {
-			return nil
-		}
-		return fn(rec)
-	})
-	if err != nil {
-		return err
-	}
-	return f.lane.ReadLetters(ctx, seq, f.sink, fn)
+	return set
 }
 
 // batchPage bounds the batches that are described at once.

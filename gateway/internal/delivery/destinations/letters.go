@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"forebay/gateway/internal/config"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -14,13 +15,17 @@ import (
 // all topics. No topic of Kafka can have this name.
 const noTopics = "(none)"
 
-// topics returns the topics that are routed to a sink from now on.
-func (cl *claimer) topics(name string) []string {
-	if cl.config.LettersOnly(name) {
+// ConfiguredTopics returns the selectors of the topics that the configuration routes to a sink. An
+// empty list means all topics.
+func ConfiguredTopics(c *config.Config, sink string) []string {
+	if c.LettersOnly(sink) {
 		return []string{noTopics}
 	}
-	return cl.config.Sinks[name].Selectors()
+	return c.Sinks[sink].Selectors()
 }
+
+// topics returns the topics that are routed to a sink from now on.
+func (cl *claimer) topics(name string) []string { return ConfiguredTopics(cl.config, name) }
 
 // checkLettersOnly refuses a sink that has had all topics and would silently lose them. That
 // happens when another sink begins to name it in the key "refused". For a new sink, the check

@@ -9,6 +9,7 @@ import (
 	"forebay/gateway/internal/delivery/upserts"
 	"forebay/internal/readback"
 	"forebay/internal/record"
+	"forebay/internal/selection"
 )
 
 // redelivery is the batcher.Rewind of one sink.
@@ -115,9 +116,9 @@ type planFunc func(rec *record.Record, at upserts.Place, delivered bool) error
 func (d *redelivery) readLog(ctx context.Context, cursor uint64, add planFunc) error {
 	r := d.rewind()
 	for b := range BatchesBetween(d.feed.lane, cursor, r.Until) {
-		err := d.feed.Read(ctx, b.ID.Seq, r.WithRefused, func(rec Fed) error {
+		err := d.feed.Read(ctx, b.ID.Seq, r.WithRefused, func(rec selection.Item) error {
 			at := upserts.Place{Seq: b.ID.Seq, Index: rec.Index, Offset: rec.Offset}
-			return add(rec.Record, at, !rec.Retried && r.Got.Has(b.ID.Seq))
+			return add(rec.Record, at, !rec.Refused && r.Got.Has(b.ID.Seq))
 		})
 		if err != nil {
 			return err

@@ -41,7 +41,7 @@ type builtSink struct {
 // reloadable builds a sink from the settings in force.
 func (cl *claimer) reloadable(name string) (*reloadable, error) {
 	r := &reloadable{cl: cl, name: name, unmarked: unmarked{name: name, lane: cl.lane, set: cl.term.Set}}
-	r.again = &redelivery{live: r, feed: NewFeed(cl.led, name)}
+	r.again = &redelivery{live: r, feed: NewFeed(cl.led, name, cl.topics(name))}
 	r.history = cl.historyOf(name)
 	return r, r.build()
 }

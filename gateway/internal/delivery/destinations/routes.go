@@ -8,6 +8,7 @@ import (
 	"forebay/batcher"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/record"
+	"forebay/internal/selection"
 )
 
 // routing gives a sink's topics from one batch on. The value topics/<sink> is a list of these. It
@@ -35,6 +36,25 @@ func routesOf(l positions.Values, sink string) []routing {
 		return nil
 	}
 	return known
+}
+
+// SelectionRules returns the rules by which a sink's records are selected from a lane's batches.
+// configured are the sink's topics in the configuration, which apply if the log has recorded none.
+func SelectionRules(l positions.Values, sink string, configured []string) (selection.Rules, error) {
+	adopted, err := positions.AdoptedBy(l, sink)
+	if err != nil {
+		return selection.Rules{}, err
+	}
+	return selection.Rules{Sink: sink, Routes: RoutesOf(l, sink, configured), Adopted: adopted.Omits}, nil
+}
+
+// RoutesOf is the part of [SelectionRules] that concerns topics.
+func RoutesOf(l positions.Values, sink string, configured []string) selection.Routes {
+	var recorded []selection.Route
+	for _, r := range routesOf(l, sink) {
+		recorded = append(recorded, selection.Route(r))
+	}
+	return selection.NewRoutes(recorded, configured)
 }
 
 // TopicsAt returns the filter of the topics that a sink gets of a batch, or nil for all. recorded

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/selection"
 	"forebay/replicate/state"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
@@ -65,17 +65,21 @@ func (j *judge) fateAt(ctx context.Context, s record.SinkState, at sighting, rec
 		return j.fateInBackfill(ctx, s, rec)
 	}
 	refused, sure := j.log.HasRefused(s.Name, at.seq, j.id)
-	adopted, err := positions.AdoptedBy(j.log, s.Name)
-	omits, dones := adopted.Omits(at.seq), j.log.Dones(at.seq)
+	selected, err := selectionOf(j.log, s.Name, j.settings[s.Name], at.seq)
+	verdict := selection.Included
+	if at.parcel == nil {
+		verdict = selected.Judge(rec)
+	}
+	dones := j.log.Dones(at.seq)
 	done := slices.IndexFunc(dones, func(d record.Done) bool { return d.Sink == s.Name })
 	switch {
 	case refused:
 		return api.FateRefused, "The sink refused it. What followed is not known."
 	case err != nil:
 		return api.FateUnknown, api.OneLine(err)
-	case at.parcel == nil && !routing(j.log, s.Name, j.settings[s.Name], at.seq)(rec.Topic):
+	case verdict == selection.OtherTopic:
 		return api.FateNotRouted, "The sink does not get this topic."
-	case at.parcel == nil && omits != nil && omits(rec):
+	case verdict == selection.Adopted:
 		return api.FateAdopted, "The destination was past this offset when it was adopted."
 	case at.cutAt == 0 || s.Cursor <= at.seq:
 		why := j.whyWaiting(s, at)

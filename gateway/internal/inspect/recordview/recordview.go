@@ -17,6 +17,7 @@ import (
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/selection"
 )
 
 const (
@@ -102,13 +103,15 @@ func see(rec *record.Record, in record.BatchID, room int) api.SeenRecord {
 // headerCost is the memory that an empty header takes, in bytes.
 const headerCost = 48
 
-// routing returns the test for the topics that a sink gets of a batch. settings may be nil.
-func routing(l Log, sink string, settings *config.Sink, seq uint64) func(topic string) bool {
-	gets, recorded := destinations.TopicsAt(l, sink, seq)
-	if !recorded && settings != nil {
-		gets = record.SelectTopics(settings.Selectors())
+// selectionOf returns what a sink gets from a batch. settings is nil if the sink is not configured.
+// A sink that gets only dead letters needs no special case, because the log always has its routes.
+func selectionOf(l Log, sink string, settings *config.Sink, seq uint64) (selection.Selection, error) {
+	var configured []string
+	if settings != nil {
+		configured = settings.Selectors()
 	}
-	return func(topic string) bool { return gets == nil || gets(topic) }
+	rules, err := destinations.SelectionRules(l, sink, configured)
+	return rules.At(seq), err
 }
 
 func short(id record.BatchID) string { return api.ShortBatch(id.String()) }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/replicate/state"
@@ -147,9 +146,8 @@ func (f *follower) filter() (func(*record.Record) bool, error) {
 	if f.as == nil {
 		return func(*record.Record) bool { return true }, nil
 	}
-	adopted, err := positions.AdoptedBy(f, f.as.sink)
-	routed, omits := routing(f, f.as.sink, f.as.settings, f.at.seq), adopted.Omits(f.at.seq)
-	return func(rec *record.Record) bool { return routed(rec.Topic) && (omits == nil || !omits(rec)) }, err
+	selected, err := selectionOf(f, f.as.sink, f.as.settings, f.at.seq)
+	return selected.Includes, err
 }
 
 // taker returns the function that gets all records of one block or parcel, from its first.

@@ -182,7 +182,7 @@ func (p *pass) readBatch(ctx context.Context, reader *waltool.BatchReader, b *re
 			given = append(given, d)
 		}
 	}
-	err := reader.Read(ctx, b.ID.Seq, nil, func(rec *record.Record) error {
+	err := reader.ReadBatch(ctx, b.ID.Seq, nil, func(rec *record.Record) error {
 		for _, d := range given {
 			if err := d.record(ctx, rec); err != nil {
 				return err

@@ -169,7 +169,7 @@ func (v rangedView) RangesOf(ctx context.Context, b record.BatchInfo) (ranges []
 	reader := v.NewBatchReader()
 	defer reader.Close()
 	index := map[partition]int{}
-	err = reader.Read(ctx, b.ID.Seq, nil, func(rec *record.Record) error {
+	err = reader.ReadBatch(ctx, b.ID.Seq, nil, func(rec *record.Record) error {
 		p := partition{Topic: rec.Topic, Number: rec.Partition}
 		if _, seen := index[p]; !seen {
 			p.Topic = strings.Clone(p.Topic)

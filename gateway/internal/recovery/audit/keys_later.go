@@ -77,7 +77,7 @@ func (k *keyCheck) addLaterBatch(ctx context.Context, reader *waltool.BatchReade
 		}
 		return k.addChanges(g, true)
 	}
-	err := reader.Read(ctx, d.batch.Seq, d.gets, func(rec *record.Record) error {
+	err := reader.ReadBatch(ctx, d.batch.Seq, d.gets, func(rec *record.Record) error {
 		if d.omits(rec) {
 			return nil
 		}

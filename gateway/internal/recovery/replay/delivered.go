@@ -6,18 +6,16 @@ import (
 	"slices"
 
 	"forebay/gateway/internal/delivery/destinations"
-	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/record"
+	"forebay/internal/selection"
 )
 
 // deliveries is what one lane's log says that a sink of the gateway was given.
 type deliveries struct {
-	view    *waltool.View
-	sink    string
-	adopted positions.Adopted
-	// today selects the topics of a batch for which the log has recorded none.
-	today func(topic string) bool
+	view  *waltool.View
+	sink  string
+	rules selection.Rules
 }
 
 func deliveriesOf(j *job, v *waltool.View) (*deliveries, error) {
@@ -28,8 +26,8 @@ func deliveriesOf(j *job, v *waltool.View) (*deliveries, error) {
 	if sink.Detached {
 		return nil, fmt.Errorf("sink %s is detached, so the log does not know what it got: leave out --as-delivered, or fill it with `forebay sinks backfill`", j.Sink)
 	}
-	adopted, err := positions.AdoptedBy(v, j.Sink)
-	return &deliveries{view: v, sink: j.Sink, adopted: adopted, today: j.File.SinkGets(j.Sink)}, err
+	rules, err := destinations.SelectionRules(v, j.Sink, destinations.ConfiguredTopics(&j.File.Config, j.Sink))
+	return &deliveries{view: v, sink: j.Sink, rules: rules}, err
 }
 
 // fit makes a span consist of whole deliveries. Part of a run must never be written, because its
@@ -68,26 +66,12 @@ func (d *deliveries) knows(seq uint64) bool {
 
 // read calls fn for the records and letters of a batch that the sink took.
 func (d *deliveries) read(ctx context.Context, reader *waltool.BatchReader, seq uint64, fn func(*record.Record) error) error {
-	gets, recorded := destinations.TopicsAt(d.view, d.sink, seq)
-	if !recorded {
-		gets = d.today
-	}
-	omits := d.adopted.Omits(seq)
 	refused, _ := d.view.RefusedIn(d.sink, seq)
-	unlessRefused := func(r *record.Record) error {
-		if refused != nil && refused(record.IDOf(r)) {
+	selected := d.rules.At(seq).WithRefusals(refused)
+	return selected.Read(ctx, reader, func(item selection.Item) error {
+		if item.Refused {
 			return nil
 		}
-		return fn(r)
-	}
-	err := reader.Read(ctx, seq, gets, func(r *record.Record) error {
-		if omits != nil && omits(r) {
-			return nil
-		}
-		return unlessRefused(r)
+		return fn(item.Record)
 	})
-	if err != nil {
-		return err
-	}
-	return reader.ReadLetters(ctx, seq, d.sink, unlessRefused)
 }

@@ -63,7 +63,7 @@ func (l *lane) rangesOf(ctx context.Context, info *record.BatchInfo) (ranges []r
 		return info.Ranges, nil
 	}
 	at := map[record.RecordID]int{} // by topic and partition
-	err = l.reader.Read(ctx, info.ID.Seq, l.job.want, func(r *record.Record) error {
+	err = l.reader.ReadBatch(ctx, info.ID.Seq, l.job.want, func(r *record.Record) error {
 		key := record.RecordID{Topic: r.Topic, Partition: r.Partition}
 		if i, seen := at[key]; seen {
 			ranges[i].Last = r.Offset

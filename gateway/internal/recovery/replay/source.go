@@ -41,7 +41,7 @@ func (s *source) records(ctx context.Context, reader *waltool.BatchReader, seq u
 	if s.delivered != nil {
 		return s.delivered.read(ctx, reader, seq, fn)
 	}
-	return reader.Read(ctx, seq, s.want, fn)
+	return reader.ReadBatch(ctx, seq, s.want, fn)
 }
 
 // hasRunsOf tells whether a sink of the gateway has gathered some of the batches.

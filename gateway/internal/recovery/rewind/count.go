@@ -29,7 +29,7 @@ func (l *Local) countByReading(ctx context.Context, lanes []Answer) (*deletion, 
 			if err := reader.Expect(ctx, rec.Record, &expected); err != nil {
 				return err
 			}
-			if !rec.Retried {
+			if !rec.Refused {
 				d.written += int64(max(1, len(expected.Digests)))
 			}
 			spans.add(expected.Stream, rec.Offset)

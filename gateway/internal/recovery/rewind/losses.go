@@ -155,16 +155,11 @@ func (s *kafkaSurveyor) furtherInLog(ctx context.Context) (string, error) {
 }
 
 // rangesOf returns the sink's share of a batch. One that was just released has none.
-func (s *kafkaSurveyor) rangesOf(ctx context.Context, b record.BatchInfo) (own []record.Range, _ error) {
+func (s *kafkaSurveyor) rangesOf(ctx context.Context, b record.BatchInfo) ([]record.Range, error) {
 	ranges, err := s.leader.Lane.RangesOf(ctx, b)
 	if err != nil && !errors.Is(err, record.ErrReleased) {
 		return nil, err
 	}
-	gets, _ := destinations.TopicsAt(s.leader.Lane, s.sink.Name, b.ID.Seq)
-	for _, r := range ranges {
-		if gets == nil || gets(r.Topic) {
-			own = append(own, r)
-		}
-	}
-	return own, nil
+	selected := s.rules.At(b.ID.Seq)
+	return selected.Ranges(ranges), nil
 }

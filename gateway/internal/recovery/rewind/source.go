@@ -9,6 +9,7 @@ import (
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/delivery/upserts"
 	"forebay/internal/record"
+	"forebay/internal/selection"
 	"forebay/replicate"
 )
 
@@ -23,7 +24,7 @@ const (
 
 // placed is a record with its place among the others. It is valid only during the call that gets it.
 type placed struct {
-	destinations.Fed
+	selection.Item
 	at   upserts.Place
 	role upserts.Role
 }
@@ -67,11 +68,11 @@ func (s *source) readLog(ctx context.Context, lane *replicate.Lane, survey *Surv
 	case afterRange:
 		from, until, role = until, lane.LastSeq()+1, upserts.Later
 	}
-	feed := destinations.NewFeed(lane, s.local.Name)
+	feed := destinations.NewFeed(lane, s.local.Name, destinations.ConfiguredTopics(s.local.Config, s.local.Name))
 	for b := range destinations.BatchesBetween(lane, from, until) {
-		err := feed.Read(ctx, b.ID.Seq, survey.Planned.WithRefused && which == inRange, func(rec destinations.Fed) error {
+		err := feed.Read(ctx, b.ID.Seq, survey.Planned.WithRefused && which == inRange, func(rec selection.Item) error {
 			at := upserts.Place{Lane: b.ID.Lane, Seq: b.ID.Seq, Index: rec.Index, Offset: rec.Offset, Timestamp: rec.Timestamp}
-			if which == inRange && (rec.Retried || at.Seq < survey.Planned.Got.From) {
+			if which == inRange && (rec.Refused || at.Seq < survey.Planned.Got.From) {
 				return fn(placed{rec, at, upserts.Untried})
 			}
 			return fn(placed{rec, at, role})
@@ -101,6 +102,6 @@ func (s *source) readKafka(ctx context.Context, lane *replicate.Lane, survey *Su
 		feed.Omissions.Unpark(r.Start)
 	}
 	return feed.Read(ctx, from, until, func(rec *record.Record) error {
-		return fn(placed{destinations.Fed{Record: rec}, s.partitions.Place(rec), role})
+		return fn(placed{selection.Item{Record: rec}, s.partitions.Place(rec), role})
 	})
 }

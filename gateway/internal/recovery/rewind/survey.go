@@ -13,6 +13,7 @@ import (
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/record"
+	"forebay/internal/selection"
 	"forebay/replicate"
 	"forebay/sinks"
 )
@@ -99,6 +100,7 @@ type surveyor struct {
 	Survey
 	lead    destinations.Lead
 	sink    string
+	rules   selection.Rules
 	adopted positions.Adopted
 	feed    *destinations.Feed
 	spans   map[positions.Partition]sinks.Span
@@ -107,7 +109,8 @@ type surveyor struct {
 func (l Leader) surveyLog(ctx context.Context, w *destinations.Rewinder, q Request) (_ Survey, err error) {
 	s := &surveyor{Survey: l.newSurvey(w, q.Sink), lead: l.Lead, sink: q.Sink, spans: map[positions.Partition]sinks.Span{}}
 	s.Planned.WithRefused = s.Planned.WithRefused || q.WithRefused
-	s.feed = destinations.NewFeed(l.Lane, q.Sink)
+	topics := destinations.ConfiguredTopics(l.Config, q.Sink)
+	s.feed = destinations.NewFeed(l.Lane, q.Sink, topics)
 	if q.To != nil {
 		first, err := w.First(*q.To)
 		if err != nil {
@@ -121,6 +124,9 @@ func (l Leader) surveyLog(ctx context.Context, w *destinations.Rewinder, q Reque
 		if first > s.Cursor && s.Rewind.Repeats(s.Cursor) {
 			s.warn("The sink already stands before that point, and a rewind never moves it forward.")
 		}
+	}
+	if s.rules, err = destinations.SelectionRules(l.Lane, q.Sink, topics); err != nil {
+		return Survey{}, err
 	}
 	if s.adopted, err = positions.AdoptedBy(l.Lane, q.Sink); err != nil {
 		return Survey{}, err
@@ -160,33 +166,35 @@ func (s *surveyor) addBatch(ctx context.Context, b record.BatchInfo) error {
 	if err != nil {
 		return err
 	}
-	gets, _ := destinations.TopicsAt(s.lead.Lane, s.sink, b.ID.Seq)
-	omits := s.adopted.Omits(b.ID.Seq)
+	selected := s.rules.At(b.ID.Seq)
+	s.warnOfAdoption(&selected, ranges)
 	var offsets int64
-	for _, r := range ranges {
-		if gets != nil && !gets(r.Topic) {
-			continue
-		}
+	for _, r := range selected.Ranges(ranges) {
 		p := positions.Partition{Topic: r.Topic, Number: r.Partition}
-		if omits != nil && omits(&record.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.First}) {
-			r.First = s.adopted.Offsets[p].Next
-			s.warn(fmt.Sprintf("%v comes again only from offset %d, where the sink was adopted.", p, r.First))
-			if r.First > r.Last {
-				continue
-			}
-		}
 		offsets += max(r.Last-r.First+1, 1)
 		span := cmp.Or(s.spans[p], sinks.Span(r))
 		span.First, span.Last = min(span.First, r.First), max(span.Last, r.Last)
 		s.spans[p] = span
 	}
-	s.Batches, s.Records, s.Since = s.Batches+1, s.Records+min(offsets, b.Records), cmp.Or(s.Since, b.CutAt)
+	s.Batches++
+	s.Records += min(offsets, b.Records)
+	s.Since = cmp.Or(s.Since, b.CutAt)
 	retriable, err := s.feed.Retriable(ctx, b.ID.Seq)
 	if err != nil {
 		return err
 	}
 	s.Retriable += int64(len(retriable))
 	return s.addLetters(ctx, b)
+}
+
+// warnOfAdoption names the partitions of which a batch has records that the sink never got from this log.
+func (s *surveyor) warnOfAdoption(selected *selection.Selection, ofBatch []record.Range) {
+	for _, r := range ofBatch {
+		if selected.Judge(&record.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.First}) == selection.Adopted {
+			p := positions.Partition{Topic: r.Topic, Number: r.Partition}
+			s.warn(fmt.Sprintf("%v comes again only from offset %d, where the sink was adopted.", p, s.adopted.Offsets[p].Next))
+		}
+	}
 }
 
 // addLetters notes the records that a batch carries for this sink alone. Their offsets may lie
@@ -232,21 +240,21 @@ func (s *surveyor) conclude() {
 		s.warn(fmt.Sprintf("Lane %d reaches back to %s. Older records do not come again.", form.Lane, time.UnixMilli(since).UTC().Format(time.RFC3339)))
 	}
 	s.Again.Spans = slices.Collect(maps.Values(s.spans))
-	s.noteOrigins(lane, s.sink)
+	s.noteOrigins(lane, s.rules)
 }
 
 // noteOrigins says what else the spans could select: other topics, and earlier records at offsets
 // that the log has had twice.
-func (s *Survey) noteOrigins(lane *replicate.Lane, sink string) {
+func (s *Survey) noteOrigins(lane *replicate.Lane, rules selection.Rules) {
 	topics := map[string]bool{}
 	for _, span := range s.Again.Spans {
 		topics[span.Topic] = true
 	}
 	s.Again.Unsure = cmp.Or(s.whyReused(lane), s.Again.Unsure)
 	for _, seq := range []uint64{lane.FirstSeq(), s.From} {
-		gets, _ := destinations.TopicsAt(lane, sink, seq)
+		selected := rules.At(seq)
 		for _, topic := range lane.Topics() {
-			if gets == nil || gets(topic) {
+			if selected.HasTopic(topic) {
 				topics[topic] = true
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/record"
+	"forebay/internal/selection"
 	"forebay/receiver"
 	"forebay/sinks"
 )
@@ -42,6 +43,7 @@ type kafkaSurveyor struct {
 	// earlier is the backfill under way, or zero. planned is the one that is surveyed.
 	earlier, planned backfill.Progress
 	standing         destinations.Standing
+	rules            selection.Rules
 	feed             destinations.KafkaFeed
 	extents          backfill.Extents
 }
@@ -56,6 +58,9 @@ func (l Leader) surveyKafka(ctx context.Context, w *destinations.Rewinder, q Req
 		if s.earlier, err = backfill.Of(s.sink); err != nil {
 			return nil, err
 		}
+	}
+	if s.rules, err = destinations.SelectionRules(l.Lane, q.Sink, destinations.ConfiguredTopics(l.Config, q.Sink)); err != nil {
+		return nil, err
 	}
 	if s.standing, err = w.Standing(ctx); err != nil {
 		return nil, err
@@ -172,7 +177,7 @@ func (s *kafkaSurveyor) addSpans() {
 	if !s.Planned.WithRefused {
 		s.Kafka.Parked = int64(len(backfill.OmissionsOf(s.leader.Lane, s.sink.Name).Unpark(s.planned.Start)))
 	}
-	s.noteOrigins(s.leader.Lane, s.sink.Name)
+	s.noteOrigins(s.leader.Lane, s.rules)
 	gets := s.planned.Gets()
 	if s.Again.Unsure != "" || slices.ContainsFunc(s.Again.Topics, func(topic string) bool { return !gets(topic) }) {
 		s.Again.Whole = false

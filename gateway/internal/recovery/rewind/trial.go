@@ -128,7 +128,7 @@ func (t *trial) noteOrigin(rec placed) {
 func (t *trial) noteRefusal(rec placed) error {
 	reason := fmt.Sprintf("%s/%d@%d: %v", rec.Topic, rec.Partition, rec.Offset, t.outcome.Refused)
 	switch {
-	case rec.role == upserts.Untried && !rec.Retried:
+	case rec.role == upserts.Untried && !rec.Refused:
 		t.firstRefused.Add(1, reason)
 	case rec.role != upserts.Repeated:
 	case t.check != nil && len(t.outcome.Writes) > 0 && t.local.mode() == readback.Replaces:

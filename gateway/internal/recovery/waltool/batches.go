@@ -97,10 +97,10 @@ func (v *View) NewBatchReader() *BatchReader {
 // Close releases the segment that is being read.
 func (r *BatchReader) Close() { r.walk.Close() }
 
-// Read calls fn for the records of a batch in the order of the log, without its letters. want
+// ReadBatch calls fn for the records of a batch in the order of the log, without its letters. want
 // selects topics, and nil selects all. A record is valid only during the call. An error of fn is
 // returned unchanged. The error wraps record.ErrReleased if the log no longer has the batch.
-func (r *BatchReader) Read(ctx context.Context, seq uint64, want func(topic string) bool, fn func(*record.Record) error) error {
+func (r *BatchReader) ReadBatch(ctx context.Context, seq uint64, want func(topic string) bool, fn func(*record.Record) error) error {
 	layout, err := r.layout(seq)
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func (r *BatchReader) Read(ctx context.Context, seq uint64, want func(topic stri
 	return err
 }
 
-// ReadLetters is Read for the dead letters and redriven records that a batch has for one sink.
+// ReadLetters is ReadBatch for the dead letters and redriven records that a batch has for one sink.
 func (r *BatchReader) ReadLetters(ctx context.Context, seq uint64, sink string, fn func(*record.Record) error) error {
 	layout, err := r.layout(seq)
 	for _, p := range layout.Parcels {

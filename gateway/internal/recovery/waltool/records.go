@@ -141,7 +141,7 @@ func (rr *recordReader) batch(ctx context.Context, reader *BatchReader, id recor
 		}
 		return rr.each(reader.entry, name, sink, r)
 	}
-	err := reader.Read(ctx, id.Seq, topics, each)
+	err := reader.ReadBatch(ctx, id.Seq, topics, each)
 	layout, _ := reader.view.Layout(id.Seq)
 	for _, p := range layout.Parcels {
 		if sink = p.To; err == nil && sink != "" {
