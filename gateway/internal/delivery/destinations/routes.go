@@ -152,8 +152,10 @@ func (cl *claimer) route(ctx context.Context, name string) ([]batcher.Route, err
 		return nil, err
 	}
 	if len(now) > maxRoutesText {
-		cl.logger.Warn("the sink's topics are too many to remember: a change of them goes for what is not delivered yet, too", "sink", name, "bytes", len(now))
-		return nil, nil
+		cl.logger.Warn("the sink's topics are too many to record in the log, so its configured topics also apply to undelivered batches",
+			"sink", name, "bytes", len(now))
+		// An outdated value would tell the audit and a rewind other topics than the batcher delivers.
+		return nil, unset(ctx, cl.lane, cl.term, routesKey(name))
 	}
 	if text, _ := cl.lane.Value(routesKey(name)); string(now) != text {
 		if err := cl.term.Set(ctx, routesKey(name), string(now)); err != nil {
