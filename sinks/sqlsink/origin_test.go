@@ -3,6 +3,7 @@ package sqlsink
 import (
 	"testing"
 
+	"forebay/sinks/internal/audited"
 	"forebay/sinks/internal/mapped"
 	"forebay/sinks/mapping"
 )
@@ -18,11 +19,23 @@ func TestOriginFindsColumnsByTheirExpressions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := origin{receiver: 4, topic: -1, partition: 3, offset: 1}
-	if got := (&layout{described: mapped.Describe(p), mapped: true}).origin(); got != want {
+	want := audited.Origin{Receiver: 4, Topic: -1, Partition: 3, Offset: 1}
+	if got := (&layout{described: mapped.Describe(p), mapped: true}).originIn(nil); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if got := new(layout).origin(); !got.hasOffsets() || !got.prefixed {
+	if got := new(layout).originIn(nil); !got.HasOffsets() || !got.Prefixed {
 		t.Errorf("the default columns give %+v", got)
+	}
+}
+
+func TestAListedOriginColumnPrecedesTheAddedOne(t *testing.T) {
+	p, err := mapping.Compile(mapping.Config{Fields: "json", Columns: []mapping.Column{{Name: "o", Value: "offset"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := &layout{described: mapped.Describe(p), mapped: true}
+	got := l.originIn([]Column{{Name: "o", expression: "offset"}, {Name: "_topic"}, {Name: "_PARTITION"}, {Name: "_offset"}})
+	if want := (audited.Origin{Receiver: -1, Topic: 1, Partition: 2, Offset: 0, Prefixed: true}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/audited"
 )
 
 // TableReader reads tables back for an audit. It is an optional part of a [ServerTx], and is used
@@ -53,7 +54,7 @@ func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func(
 	switch {
 	case s.target.Mode == Accumulate:
 		return nil, fmt.Errorf("with mode = %q a row does not stand for one record", s.target.Mode)
-	case s.target.Mode == Insert && !r.at.hasOffsets():
+	case s.target.Mode == Insert && !r.at.HasOffsets():
 		return nil, errors.New("its rows do not name their records: add columns with the values topic, partition and offset to the mapping")
 	case s.names == nil:
 		t, err := r.table(ctx, s.target.Table)
@@ -72,7 +73,7 @@ func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func(
 // tableSet describes and reads the tables of an audit, in any mode.
 type tableSet struct {
 	*layout
-	at       origin
+	at       audited.Origin
 	access   TableAccess
 	release  func()
 	tables   map[string]*readTable
@@ -87,7 +88,7 @@ type tableSet struct {
 // readTable is a table with a comparison for each column. Stored is nil if it is missing.
 type readTable struct {
 	*Table
-	at          origin
+	at          audited.Origin
 	comparisons []Comparison
 	// defaulted lists the columns in which an absent field gives the default. lacked marks those
 	// that some record has left to it.
@@ -144,7 +145,7 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 	if r.fields {
 		t.Table = r.fieldTable(t.Name, t.Stored)
 		t.at, t.comparisons = r.originIn(t.Columns), make([]Comparison, len(t.Columns))
-		if t.Mode == Insert && !t.at.hasOffsets() {
+		if t.Mode == Insert && !t.at.HasOffsets() {
 			return errors.New("its rows do not name their records: add the columns _topic, _partition and _offset to the table")
 		}
 	}
@@ -156,7 +157,7 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		is := t.Stored.column(c.Name)
-		isPart := slices.Contains([]int{t.at.receiver, t.at.topic, t.at.partition, t.at.offset}, i)
+		isPart := slices.Contains([]int{t.at.Receiver, t.at.Topic, t.at.Partition, t.at.Offset}, i)
 		if r.fields && is != nil && is.HasDefault && !isPart {
 			t.defaulted = append(t.defaulted, i)
 		}
@@ -190,20 +191,6 @@ func (r *tableSet) findKeyColumns(t *Table) error {
 		return errors.New("it lacks a column of the key")
 	}
 	return nil
-}
-
-// streamOf returns what the columns say of a record's partition.
-func (o origin) streamOf(rec *record.Record) readback.Stream {
-	s := readback.Stream{Partition: rec.Partition}
-	if o.receiver >= 0 {
-		s.Receiver = rec.Receiver()
-	}
-	if o.prefixed {
-		s.Topic = rec.Topic
-	} else if o.topic >= 0 {
-		s.Topic = rec.SourceTopic()
-	}
-	return s
 }
 
 // tableFor returns nil if no table can take the record.
@@ -275,20 +262,21 @@ func (r *tableSet) parse(t *readTable, values []Value) {
 	}
 }
 
-// read returns the record that a row names.
-func (o origin) read(values []Value) (_ readback.Origin, named bool) {
-	if !o.hasOffsets() {
+// originOf returns the record that a row names.
+func (t *readTable) originOf(values []Value) (_ readback.Origin, named bool) {
+	o := t.at
+	if !o.HasOffsets() {
 		return readback.Origin{}, false
 	}
-	partition, hasPartition := wholeNumber(values[o.partition])
-	offset, hasOffset := wholeNumber(values[o.offset])
+	partition, hasPartition := wholeNumber(values[o.Partition])
+	offset, hasOffset := wholeNumber(values[o.Offset])
 	text := func(i int) string {
 		if i < 0 {
 			return ""
 		}
 		return strings.TrimRight(string(values[i].Bytes), " \x00")
 	}
-	stream := readback.Stream{Receiver: text(o.receiver), Topic: text(o.topic), Partition: int32(partition)}
+	stream := readback.Stream{Receiver: text(o.Receiver), Topic: text(o.Topic), Partition: int32(partition)}
 	return readback.Origin{Stream: stream, Offset: offset}, hasPartition && hasOffset
 }
 

@@ -36,7 +36,7 @@ func (r *keyReader) ExpectKeyed(ctx context.Context, rec *record.Record, _ readb
 	}
 	*into = readback.Changes{List: into.List[:0], Refused: refused != nil}
 	if t != nil {
-		into.Stream = t.at.streamOf(rec)
+		into.Stream = t.at.StreamOf(rec)
 	}
 	switch {
 	case into.Refused || len(r.rows.List) == 0:
@@ -233,7 +233,7 @@ func (r *keyReader) checkUnaltered(ctx context.Context, t *readTable) error {
 func (r *keyReader) found(t *readTable, values []Value, each func(*readback.KeyedRow) error) error {
 	name := r.nameOf(t, values)
 	row := readback.KeyedRow{Name: func() string { return name }}
-	if from, named := t.at.read(values); named {
+	if from, named := t.originOf(values); named {
 		row.Origin = &from
 	}
 	r.parse(t, values)

@@ -23,10 +23,10 @@ type rowReader struct {
 func (r *rowReader) Traits() readback.Traits {
 	traits := r.tableSet.Traits()
 	traits.Confuses = func(a, b string) bool {
-		return r.names == nil && r.at.streamOf(&record.Record{Topic: a}) == r.at.streamOf(&record.Record{Topic: b})
+		return r.names == nil && r.at.Confuses(a, b)
 	}
 	for _, t := range r.tables {
-		if t.Stored != nil && comparesAsText(&Column{Type: t.Columns[t.at.offset].stored.Type}) {
+		if t.Stored != nil && comparesAsText(&Column{Type: t.Columns[t.at.Offset].stored.Type}) {
 			traits.Untraceable = "the table stores offsets as text"
 		}
 	}
@@ -40,12 +40,12 @@ func (r *rowReader) Expect(ctx context.Context, rec *record.Record, into *readba
 	}
 	keep := len(r.rows.List) > 0
 	t, err := r.tableFor(ctx, rec)
-	*into = readback.Expected{Stream: r.at.streamOf(rec), Digests: into.Digests[:0], Refused: refused != nil || (keep && t == nil)}
+	*into = readback.Expected{Stream: r.at.StreamOf(rec), Digests: into.Digests[:0], Refused: refused != nil || (keep && t == nil)}
 	if t == nil {
 		into.Stream.Topic = rec.Topic // without a table, nothing else keeps topics apart
 		return err
 	}
-	into.Stream = t.at.streamOf(rec)
+	into.Stream = t.at.StreamOf(rec)
 	into.Stream.Table = t.Name
 	if !keep {
 		return nil
@@ -130,27 +130,27 @@ func (r *rowReader) within(t *readTable, spans map[readback.Stream]readback.Span
 	const maxTerms = 256
 	is := func(i int, class Class) bool { return i >= 0 && t.Stored.column(t.Columns[i].Name).Class == class }
 	name := func(i int) string { return r.dialect.Quote(t.Columns[i].Name) }
-	if !is(t.at.partition, Int) || !is(t.at.offset, Int) {
+	if !is(t.at.Partition, Int) || !is(t.at.Offset, Int) {
 		return ""
 	}
 	var terms []string
 	var firsts []int64
 	for s, span := range spans {
-		term := fmt.Sprintf("%s = %d AND %s BETWEEN %d AND %d", name(t.at.partition), s.Partition, name(t.at.offset), span.First, span.Last)
-		if is(t.at.topic, Text) && plainTopic.MatchString(s.Topic) {
-			term += " AND " + name(t.at.topic) + " = '" + s.Topic + "'"
+		term := fmt.Sprintf("%s = %d AND %s BETWEEN %d AND %d", name(t.at.Partition), s.Partition, name(t.at.Offset), span.First, span.Last)
+		if is(t.at.Topic, Text) && plainTopic.MatchString(s.Topic) {
+			term += " AND " + name(t.at.Topic) + " = '" + s.Topic + "'"
 		}
 		terms, firsts = append(terms, term), append(firsts, span.First)
 	}
 	if len(terms) > maxTerms {
-		return fmt.Sprintf(" WHERE %s >= %d", name(t.at.offset), slices.Min(firsts))
+		return fmt.Sprintf(" WHERE %s >= %d", name(t.at.Offset), slices.Min(firsts))
 	}
 	return " WHERE " + strings.Join(terms, " OR ")
 }
 
 // found passes a row on, if it names a record.
 func (r *rowReader) found(t *readTable, values []Value, each func(readback.Row) error) (err error) {
-	from, named := t.at.read(values)
+	from, named := t.originOf(values)
 	if !named {
 		return nil
 	}

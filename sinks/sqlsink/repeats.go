@@ -50,7 +50,7 @@ func (s *Sink) RemovalIn(ctx context.Context, tx Tx, again sinks.Redelivery) (si
 func (s *Sink) RemovalBySettings(again sinks.Redelivery) sinks.Removal {
 	columns := s.Table().Columns
 	r, o := s.removal(again, columns), s.originIn(columns)
-	if len(r.Statements) > 0 && s.deletionOf(columns).Untraceable(again) == "" && max(o.topic, o.partition, o.offset) >= len(s.columns) {
+	if len(r.Statements) > 0 && s.deletionOf(columns).Untraceable(again) == "" && max(o.Topic, o.Partition, o.Offset) >= len(s.columns) {
 		r.Note = strings.TrimSpace("The statement needs the columns _topic, _partition and _offset. A table that you made yourself may lack them. " + r.Note)
 	}
 	return r
@@ -102,8 +102,8 @@ func (l *layout) deletionOf(columns []Column) deletion.Table {
 		Identifier: l.dialect.Qualify(l.target.Table), Combines: l.target.Mode != Insert,
 		Instead: "If you empty the table, it gets back only the records that are listed here.",
 		Origin: deletion.Origin{
-			Receiver: identifier(o.receiver), Topic: identifier(o.topic), Partition: identifier(o.partition), Offset: identifier(o.offset),
-			Prefixed: o.prefixed, TextOffsets: o.offset >= 0 && comparesAsText(&columns[o.offset]),
+			Receiver: identifier(o.Receiver), Topic: identifier(o.Topic), Partition: identifier(o.Partition), Offset: identifier(o.Offset),
+			Prefixed: o.Prefixed, TextOffsets: o.Offset >= 0 && comparesAsText(&columns[o.Offset]),
 		},
 	}
 }
@@ -176,7 +176,7 @@ func (l *layout) storedOrigin(stored *Stored) (columns []Column, unset string, o
 	}
 	o := l.originIn(columns)
 	var terms []string
-	for _, i := range []int{o.receiver, o.topic, o.partition, o.offset} {
+	for _, i := range []int{o.Receiver, o.Topic, o.Partition, o.Offset} {
 		if i < 0 {
 			continue
 		}

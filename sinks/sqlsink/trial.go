@@ -60,7 +60,7 @@ func (r *trial) Try(ctx context.Context, rec *record.Record, into *readback.Outc
 		noTable = r.unfit[name]
 	}
 	if t != nil {
-		into.Stream = t.at.streamOf(rec)
+		into.Stream = t.at.StreamOf(rec)
 	}
 	refused, err := r.deleteVersion.ApplyAll(ctx, r.mapper, rec, r.rows)
 	switch {

@@ -19,32 +19,43 @@ const TextOffsets = "the table stores offsets as text"
 // UnnamedRows is a cause for [readback.Explainer].
 const UnnamedRows = "some rows name no record, and may be older than the columns for that: audit later batches with --since"
 
-// Origin has the indexes of the columns that name a row's record. Receiver and Topic may be -1.
+// Origin has the indexes of the columns that name a row's record. A missing one is -1.
 type Origin struct {
 	Receiver, Topic, Partition, Offset int
-	// prefixed is that of [deletion.Origin].
-	prefixed bool
+	// Prefixed is that of [deletion.Origin].
+	Prefixed bool
 }
 
-// OriginOf picks the columns that a rewind's DELETE uses. find takes the name that the mapping has
-// for a column, and returns its index or -1.
-func OriginOf(m mapped.Mapping, find func(name string) int) (Origin, error) {
+// HasOffsets reports whether a row has its record's partition and offset.
+func (o Origin) HasOffsets() bool { return o.Partition >= 0 && o.Offset >= 0 }
+
+// LocateOrigin picks the columns that a rewind's DELETE uses. find takes the name that the mapping
+// has for a column, and returns its index or -1.
+func LocateOrigin(m mapped.Mapping, find func(name string) int) Origin {
 	names := deletion.OriginOf(m, func(name string) deletion.Column {
 		if find(name) < 0 {
 			return deletion.Column{}
 		}
 		return deletion.Column{Identifier: name}
 	})
-	if names.Partition == "" || names.Offset == "" {
+	index := func(name string) int {
+		if name == "" {
+			return -1
+		}
+		return find(name)
+	}
+	return Origin{
+		Receiver: index(names.Receiver), Topic: index(names.Topic),
+		Partition: index(names.Partition), Offset: index(names.Offset), Prefixed: names.Prefixed,
+	}
+}
+
+// OriginOf is [LocateOrigin] for a table whose rows must have offsets.
+func OriginOf(m mapped.Mapping, find func(name string) int) (Origin, error) {
+	o := LocateOrigin(m, find)
+	if !o.HasOffsets() {
 		return Origin{}, errors.New("its rows do not name their records: " +
 			"add columns with the values topic, partition and offset to the table and to the mapping")
-	}
-	o := Origin{Receiver: -1, Topic: -1, Partition: find(names.Partition), Offset: find(names.Offset), prefixed: names.Prefixed}
-	if names.Receiver != "" {
-		o.Receiver = find(names.Receiver)
-	}
-	if names.Topic != "" {
-		o.Topic = find(names.Topic)
 	}
 	return o, nil
 }
@@ -55,7 +66,7 @@ func (o Origin) StreamOf(rec *record.Record) readback.Stream {
 	if o.Receiver >= 0 {
 		s.Receiver = rec.Receiver()
 	}
-	if o.prefixed {
+	if o.Prefixed {
 		s.Topic = rec.Topic
 	} else if o.Topic >= 0 {
 		s.Topic = rec.SourceTopic()
