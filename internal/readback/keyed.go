@@ -8,13 +8,14 @@ import (
 	"forebay/internal/record"
 )
 
-// KeyedReader is a Reader of a destination that has one row for each key. The audit calls its own
-// two methods in place of Expect and Scan.
+// KeyedReader is a Reader of a destination that has one row for each key. The audit calls Try and
+// ScanKeyed in place of Expect and Scan. It also calls Try after ScanKeyed, for the records that
+// arrived in the meantime.
 type KeyedReader interface {
 	Reader
-	// ExpectKeyed says what the sink would do for a record today. It may reuse the memory of into.
-	// It is also called after ScanKeyed, for the records that came in the meantime.
-	ExpectKeyed(ctx context.Context, rec *record.Record, at Place, into *Changes) error
+	Evaluator
+	// SetPlace precedes each call of Try, and says where that record lies in the log.
+	SetPlace(Place)
 	// ScanKeyed reads all rows that the sink may have written, in any order and in bounded memory.
 	// It is called once. A row is valid only during the call of each.
 	ScanKeyed(ctx context.Context, each func(*KeyedRow) error) error
@@ -22,6 +23,9 @@ type KeyedReader interface {
 
 // KeyedOnly is embedded by a KeyedReader, for the methods of Reader that the audit does not call.
 type KeyedOnly struct{}
+
+// SetPlace implements [KeyedReader] for a destination whose keys do not depend on the place.
+func (KeyedOnly) SetPlace(Place) {}
 
 // Expect implements [Reader].
 func (KeyedOnly) Expect(context.Context, *record.Record, *Expected) error {
@@ -41,15 +45,6 @@ type Place struct {
 	record.Slot
 }
 
-// Changes is what a sink would do for one record.
-type Changes struct {
-	// List is empty if the record is filtered out or refused.
-	List    []Change
-	Refused bool
-	// Stream is needed only if rows have an Origin.
-	Stream Stream
-}
-
 // Key names a row.
 type Key struct {
 	// Digest covers the table or index, and the key. It is equal for keys that the destination may
@@ -57,23 +52,6 @@ type Key struct {
 	Digest uint64
 	// Spelling tells such keys apart, if a collation may or may not. Otherwise it is 0.
 	Spelling uint64
-}
-
-// Change writes or deletes the row of a key.
-type Change struct {
-	Key    Key
-	Delete bool
-	// SoftDelete is true, and Delete false, for a delete that only sets a flag. It changes the Cells
-	// of a stored row, and creates none.
-	SoftDelete bool
-	// Version makes a change void if the row has a greater one. A change without one always applies.
-	Version Version
-	// Unordered is true if the destination may order this version in another way.
-	Unordered bool
-	// Cells is empty for a delete. One cell serves a row that is always replaced whole.
-	Cells []Cell
-	// Members are applied in order. The row keeps the members that they do not name.
-	Members []Member
 }
 
 // Member is a member of an object into which changes are merged. Name is a digest too. A member
@@ -101,7 +79,7 @@ type Cell struct {
 type KeyedRow struct {
 	Key     Key
 	Version Version
-	// Cells has the digests, in the order of [Change.Cells].
+	// Cells has the digests, in the order of [Write.Cells].
 	Cells   []uint64
 	Members []Member
 	// Origin is nil if the row does not name its last record.

@@ -1,7 +1,8 @@
-// Package readback is the contract between an audit and a sink that can read its destination.
+// Package readback is the contract between an audit or a rewind and a sink that can read its
+// destination. An [Evaluator] tells what a record would become, and a scan tells what is stored.
 //
-// A row is reduced to its origin and a digest of its values. Digests never leave the process. The
-// last section of gateway/DESIGN.md says how they are compared.
+// A row is reduced to its origin and a digest of its values. Digests never leave the process.
+// gateway/internal/recovery/audit/DESIGN.md says how they are compared.
 package readback
 
 import (

@@ -193,25 +193,14 @@ func (r *tableSet) findKeyColumns(t *Table) error {
 	return nil
 }
 
-// tableFor returns nil if no table can take the record.
-func (r *tableSet) tableFor(ctx context.Context, rec *record.Record) (*readTable, error) {
-	if r.names == nil {
-		return r.table(ctx, r.target.Table)
-	}
-	name, refused, err := r.names.fetching(ctx, rec)
-	if err == nil && refused == nil && r.checkTableName(string(name)) == nil {
-		return r.table(ctx, string(name))
-	}
-	return nil, err
+// bind implements [purpose] for an audit. A table that does not fit counts as missing.
+func (r *tableSet) bind(ctx context.Context, name string) (t *readTable, unfit, err error) {
+	t, err = r.table(ctx, name)
+	return t, nil, err
 }
 
-// convertRows fills the chunk with the mapped rows, and tells whether the table takes them.
-func (r *tableSet) convertRows(t *readTable) bool {
-	r.chunk.reset()
-	r.chunk.addAll(r.layout, t.Table, r.rows.List)
-	if r.chunk.rows[0].Refused != nil {
-		return false
-	}
+// noteOpaque notes if the chunk has a value that the audit cannot compare.
+func (r *tableSet) noteOpaque(t *readTable) {
 	for _, row := range r.chunk.rows {
 		for i := range row.Values {
 			if t.comparisons[i].opaque && !t.Columns[i].Key && !row.Values[i].IsNil() {
@@ -219,7 +208,6 @@ func (r *tableSet) convertRows(t *readTable) bool {
 			}
 		}
 	}
-	return true
 }
 
 // noteDefault says that a record has left a column to its default.

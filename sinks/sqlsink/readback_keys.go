@@ -2,7 +2,6 @@ package sqlsink
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,65 +24,42 @@ type keyReader struct {
 	members  audited.Members
 }
 
-func (r *keyReader) ExpectKeyed(ctx context.Context, rec *record.Record, _ readback.Place, into *readback.Changes) error {
-	refused, err := r.deleteVersion.ApplyAll(ctx, r.mapper, rec, r.rows)
-	if err != nil {
-		return err
-	}
-	t, err := r.tableFor(ctx, rec)
-	if err != nil {
-		return err
-	}
-	*into = readback.Changes{List: into.List[:0], Refused: refused != nil}
-	if t != nil {
-		into.Stream = t.at.StreamOf(rec)
-	}
-	switch {
-	case into.Refused || len(r.rows.List) == 0:
-	case t == nil:
-		_, reason := r.names.of(rec)
-		into.Refused = !errors.Is(reason, errTombstone)
-	case r.fields && t.Stored == nil:
-		r.expectWithoutTable(rec, into)
-	case !r.convertRows(t):
-		into.Refused = true
-	default:
-		return r.expectRows(t, into)
-	}
-	return nil
+// Try implements [readback.Evaluator].
+func (r *keyReader) Try(ctx context.Context, rec *record.Record, into *readback.Outcome) error {
+	return r.evaluate(ctx, r, rec, into)
 }
 
-// expectWithoutTable gives a record a key of its own, because only the table would tell the real
-// one. Its row is absent in any case.
-func (r *keyReader) expectWithoutTable(rec *record.Record, into *readback.Changes) {
+// withoutColumns implements [purpose]. It gives the record a key of its own, because only the table
+// would tell the real one. The record's row is absent in any case.
+func (r *keyReader) withoutColumns(_ *readTable, rec *record.Record, into *readback.Outcome) error {
 	if r.rows.List[0].Delete {
-		return
+		return nil
 	}
 	r.digest.Bytes(0, []byte(rec.Topic))
 	r.digest.Number(0, uint64(rec.Partition))
 	r.digest.Number(0, uint64(rec.Offset))
-	into.List = append(into.List, readback.Change{Key: readback.Key{Digest: r.digest.Take()}})
+	into.Writes = append(into.Writes, readback.Write{Key: readback.Key{Digest: r.digest.Take()}})
+	return nil
 }
 
-func (r *keyReader) expectRows(t *readTable, into *readback.Changes) error {
+// withRows implements [purpose].
+func (r *keyReader) withRows(t *readTable, _ *record.Record, into *readback.Outcome) error {
+	if into.Refused != nil {
+		return nil
+	}
+	r.noteOpaque(t)
 	for _, row := range r.chunk.rows {
-		if err := t.reduce(row.Values); err != nil {
+		w, err := r.writeOf(t, row.Values, row.Delete)
+		if err != nil {
 			return err
 		}
-		change := readback.Change{Key: r.keyOf(t, row.Values)}
-		if i := t.versionColumn(); i >= 0 && (!row.Delete || !row.Values[i].IsNil()) {
-			change.Version, change.Unordered = t.comparisons[i].version(row.Values[i], r.traits.Server)
+		if w.Is(readback.SoftDeletes) {
+			w.Cells = r.softDeleteCells(t, row.Values)
+		} else if !row.Delete {
+			w.Cells = r.cellsOf(t, row.Values)
+			w.Members = r.membersOf(t, row.restPatch)
 		}
-		switch {
-		case !row.Delete:
-			change.Cells = r.cellsOf(t, row.Values)
-			change.Members = r.membersOf(t, row.restPatch)
-		case r.target.SoftDelete != "":
-			change.SoftDelete, change.Cells = true, r.softDeleteCells(t, row.Values)
-		default:
-			change.Delete = true
-		}
-		into.List = append(into.List, change)
+		into.Writes = append(into.Writes, w)
 	}
 	return nil
 }

@@ -10,7 +10,6 @@ import (
 
 	"forebay/internal/readback"
 	"forebay/internal/record"
-	"forebay/sinks"
 	"forebay/sinks/internal/audited"
 )
 
@@ -34,35 +33,46 @@ func (r *rowReader) Traits() readback.Traits {
 }
 
 func (r *rowReader) Expect(ctx context.Context, rec *record.Record, into *readback.Expected) error {
-	refused, err := sinks.ApplyAll(ctx, r.mapper, rec, r.rows)
-	if err != nil {
-		return err
-	}
-	keep := len(r.rows.List) > 0
-	t, err := r.tableFor(ctx, rec)
-	*into = readback.Expected{Stream: r.at.StreamOf(rec), Digests: into.Digests[:0], Refused: refused != nil || (keep && t == nil)}
-	if t == nil {
+	return readback.ExpectBy(ctx, r, rec, into)
+}
+
+// Try implements [readback.Evaluator].
+func (r *rowReader) Try(ctx context.Context, rec *record.Record, into *readback.Outcome) error {
+	err := r.evaluate(ctx, r, rec, into)
+	if t := r.tables[into.Table]; t != nil {
+		into.Stream = t.streamOf(rec)
+	} else {
+		into.Stream = r.at.StreamOf(rec)
 		into.Stream.Topic = rec.Topic // without a table, nothing else keeps topics apart
-		return err
 	}
-	into.Stream = t.at.StreamOf(rec)
-	into.Stream.Table = t.Name
-	if !keep {
+	return err
+}
+
+// streamOf names the table too, because one partition can have rows in several tables.
+func (t *readTable) streamOf(rec *record.Record) readback.Stream {
+	stream := t.at.StreamOf(rec)
+	stream.Table = t.Name
+	return stream
+}
+
+// withoutColumns implements [purpose]. The rows are absent, whatever their values are.
+func (r *rowReader) withoutColumns(_ *readTable, _ *record.Record, into *readback.Outcome) error {
+	into.Digests = append(into.Digests, make([]uint64, into.Rows)...)
+	return nil
+}
+
+// withRows implements [purpose].
+func (r *rowReader) withRows(t *readTable, rec *record.Record, into *readback.Outcome) error {
+	if into.Refused != nil {
 		return nil
 	}
-	if r.fields && t.Stored == nil { // the rows are absent, whatever their values are
-		into.Digests = append(into.Digests, make([]uint64, len(r.rows.List))...)
-		return nil
-	}
-	if !r.convertRows(t) {
-		into.Refused = true
-		return nil
-	}
-	if err := r.noteFilled(t, into.Stream, rec.Offset); err != nil {
+	r.noteOpaque(t)
+	stream := t.streamOf(rec)
+	if err := r.noteFilled(t, stream, rec.Offset); err != nil {
 		return err
 	}
 	for _, row := range r.chunk.rows {
-		r.blank(into.Stream, rec.Offset, t.defaulted, row.Values)
+		r.blank(stream, rec.Offset, t.defaulted, row.Values)
 		sum, err := digestValues(&r.digest, t.comparisons, row.Values)
 		if err != nil {
 			return err

@@ -1,6 +1,7 @@
 package sqlsink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,47 +45,21 @@ type trial struct {
 	exact maphash.Hash
 }
 
+// Try implements [readback.Evaluator].
 func (r *trial) Try(ctx context.Context, rec *record.Record, into *readback.Outcome) error {
-	*into = readback.Outcome{Writes: into.Writes[:0]}
-	var t *readTable
-	name, noTable, err := r.tableNameOf(ctx, rec)
-	if err != nil {
-		return err
-	}
-	if noTable == nil {
-		if err := r.bindOnce(ctx, name); err != nil {
-			return fmt.Errorf("reading table %q of %s: %w", name, r.traits.Where, err)
-		}
-		t = r.tables[name]
-		into.Table = name
-		noTable = r.unfit[name]
-	}
-	if t != nil {
-		into.Stream = t.at.StreamOf(rec)
-	}
-	refused, err := r.deleteVersion.ApplyAll(ctx, r.mapper, rec, r.rows)
-	switch {
-	case len(r.rows.List) == 0:
-		into.Refused = refused
-		return err
-	case errors.Is(noTable, errTombstone):
-		return nil
-	case noTable != nil:
-		into.Refused = noTable
-		return nil
-	}
-	return r.tryRows(t, into)
+	return r.evaluate(ctx, r, rec, into)
 }
 
-func (r *trial) tableNameOf(ctx context.Context, rec *record.Record) (_ string, refused, err error) {
-	if r.names == nil {
-		return r.target.Table, nil, nil
+// bind implements [purpose]. It also clears what the table's filler has found in earlier records.
+func (r *trial) bind(ctx context.Context, name string) (t *readTable, unfit, err error) {
+	if err := r.bindOnce(ctx, name); err != nil {
+		return nil, nil, fmt.Errorf("reading table %q of %s: %w", name, r.traits.Where, err)
 	}
-	name, refused, err := r.names.fetching(ctx, rec)
-	if refused != nil || err != nil {
-		return "", refused, err
+	if t = r.tables[name]; t != nil && t.filler != nil {
+		t.filler.outgrown = false
+		t.filler.narrow = false
 	}
-	return string(name), r.checkTableName(string(name)), nil
+	return t, r.unfit[name], nil
 }
 
 // bindOnce puts a table into r.tables or r.unfit.
@@ -151,34 +126,33 @@ func (r *trial) readable(t *Table, db TableReader) *readTable {
 	return read
 }
 
-func (r *trial) tryRows(t *readTable, into *readback.Outcome) error {
-	rows := r.rows.List
-	if r.fields && t.Stored == nil {
-		into.Rows = len(rows) // the records will choose the types
-		r.guessKey(t, &rows[0])
-		return r.addKeys(t, into)
-	}
-	f := r.fillerOf(t.Table)
-	f.outgrown = false
-	f.narrow = false
-	r.chunk.reset()
-	r.chunk.addAll(r.layout, t.Table, rows)
-	refused := r.firstRefusal(t.Table)
-	if mayBeMended := f.outgrown || f.narrow; refused == nil || mayBeMended {
-		into.Rows = len(rows)
-	} else {
+// withoutColumns implements [purpose]. The records will choose the types, so none is refused.
+func (r *trial) withoutColumns(t *readTable, _ *record.Record, into *readback.Outcome) error {
+	r.guessKey(t, &r.rows.List[0])
+	return r.addKeys(t, into)
+}
+
+// withRows implements [purpose].
+func (r *trial) withRows(t *readTable, _ *record.Record, into *readback.Outcome) error {
+	if refused := cmp.Or(into.Refused, r.foreseeNull(t.Table)); refused != nil {
+		into.Rows = 0
 		into.Refused = refused
-	}
-	if refused != nil {
+		if f := r.fillerOf(t.Table); f.outgrown || f.narrow { // the sink would first alter the table
+			into.Rows = len(r.rows.List)
+			into.Refused = nil
+		}
 		return r.addKeys(t, into)
 	}
-	for i := 0; i < len(rows) && t.Mode != Insert; i++ {
+	if t.Mode == Insert {
+		return nil
+	}
+	for i := range r.rows.List {
 		row := &r.chunk.rows[i]
-		w, err := r.writeOf(t, row, r.deletes(&rows[i]))
+		w, err := r.exactWriteOf(t, row.Values, row.Delete)
 		if err != nil {
 			return err
 		}
-		r.describeValues(&w, row, &rows[i])
+		r.describeValues(&w, row, &r.rows.List[i])
 		if t.Mode == Upsert && !w.Is(readback.Yields|readback.SoftDeletes) {
 			w.Unique = r.uniqueValues(t, row.Values)
 		}
@@ -198,13 +172,13 @@ func (r *trial) guessKey(t *readTable, first *sinks.Row) {
 	}
 }
 
-// firstRefusal also foresees the database's refusal of a NULL, unless a trigger may fill it.
-func (r *trial) firstRefusal(t *Table) error {
+// foreseeNull returns the database's refusal of a NULL in the chunk, unless a trigger may fill it.
+func (r *trial) foreseeNull(t *Table) error {
+	if t.Stored == nil || t.Stored.hasDependents() {
+		return nil
+	}
 	for _, row := range r.chunk.rows {
-		if row.Refused != nil {
-			return row.Refused
-		}
-		if row.Delete || t.Stored == nil || t.Stored.hasDependents() {
+		if row.Delete {
 			continue
 		}
 		for i, v := range row.Values {

@@ -24,7 +24,7 @@ func (r *trial) addKeys(t *readTable, into *readback.Outcome) error {
 			into.Writes = into.Writes[:0]
 			return nil
 		}
-		w, err := r.writeOf(t, &r.chunk.rows[0], deletes)
+		w, err := r.exactWriteOf(t, r.chunk.rows[0].Values, deletes)
 		if err != nil {
 			return err
 		}
@@ -33,33 +33,22 @@ func (r *trial) addKeys(t *readTable, into *readback.Outcome) error {
 	return nil
 }
 
-func (r *trial) writeOf(t *readTable, row *Row, deletes bool) (w readback.Write, err error) {
-	if err := t.reduce(row.Values); err != nil {
+// exactWriteOf is [keyReader.writeOf] with the second digest of the key.
+func (r *trial) exactWriteOf(t *readTable, values []Value, deletes bool) (readback.Write, error) {
+	w, err := r.writeOf(t, values, deletes)
+	if err != nil {
 		return w, err
 	}
-	w.Key = r.keyOf(t, row.Values)
 	r.exact.Reset()
-	for i := range row.Values {
+	for i := range values {
 		if t.Columns[i].Key {
-			text := row.Values[i].AppendText(nil)
-			maphash.WriteComparable(&r.exact, string(text))
+			maphash.WriteComparable(&r.exact, string(values[i].AppendText(nil)))
 		}
 	}
 	w.Exact = r.exact.Sum64()
-	switch {
-	case deletes && r.target.SoftDelete != "":
-		w.Flags |= readback.SoftDeletes
-	case deletes:
-		w.Flags |= readback.Deletes
-	case t.IgnoreDuplicates:
-		w.Flags |= readback.Yields
-	}
-	if i := t.versionColumn(); i >= 0 && (!deletes || !row.Values[i].IsNil()) {
-		var unordered bool
-		w.Version, unordered = t.comparisons[i].version(row.Values[i], r.traits.Server)
-		if unordered || w.Version == "" {
-			w.Flags |= readback.Unordered
-		}
+	// A write that keeps the stored version cannot be ordered among the others.
+	if i := t.versionColumn(); i >= 0 && values[i].Class == typed.Unchanged {
+		w.Flags |= readback.Unordered
 	}
 	return w, nil
 }

@@ -84,10 +84,11 @@ func compare(t testing.TB, r readback.Reader, batches []record.Batch) (string, e
 
 func readByOffset(t testing.TB, r readback.Reader, batches []record.Batch) (wanted, found digests, err error) {
 	wanted, found = digests{}, digests{}
-	var e readback.Expected
+	var e readback.Outcome
+	evaluator := readback.EvaluatorOf(r)
 	for _, b := range batches {
 		err := b.Read(t.Context(), func(rec *record.Record) error {
-			err := r.Expect(t.Context(), rec, &e)
+			err := evaluator.Try(t.Context(), rec, &e)
 			wanted[rec.Offset] = slices.Clone(e.Digests)
 			return err
 		})
@@ -125,10 +126,11 @@ func readByKey(t testing.TB, reader readback.Reader, batches []record.Batch) (wa
 			if b.LogID == "" {
 				at = readback.Place{}
 			}
-			var changes readback.Changes
-			err := r.ExpectKeyed(t.Context(), rec, at, &changes)
+			var outcome readback.Outcome
+			r.SetPlace(at)
+			err := r.Try(t.Context(), rec, &outcome)
 			at.Index++
-			for _, c := range changes.List {
+			for _, c := range outcome.Writes {
 				row, exists := rows[c.Key]
 				if c.Version != "" && c.Version < row.Version {
 					continue
@@ -138,7 +140,7 @@ func readByKey(t testing.TB, reader readback.Reader, batches []record.Batch) (wa
 				}
 				offsets[c.Key] = rec.Offset
 				wanted[rec.Offset] = nil
-				if c.Delete || (c.SoftDelete && !exists) {
+				if c.Is(readback.Deletes) || (c.Is(readback.SoftDeletes) && !exists) {
 					delete(rows, c.Key)
 					continue
 				}
@@ -163,7 +165,7 @@ func readByKey(t testing.TB, reader readback.Reader, batches []record.Batch) (wa
 }
 
 // applied returns a row after a change. The row is zero if its key has none.
-func applied(row readback.KeyedRow, c *readback.Change) readback.KeyedRow {
+func applied(row readback.KeyedRow, c *readback.Write) readback.KeyedRow {
 	isNew := row.Cells == nil
 	if isNew {
 		row.Cells = make([]uint64, len(c.Cells))

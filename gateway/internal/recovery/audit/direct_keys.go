@@ -16,7 +16,7 @@ type directKeys struct {
 	origins map[readback.Stream]*share
 	// items sorts by key, and findings by the offset of each key's last record.
 	items, findings *sorter
-	changes         readback.Changes
+	changes         readback.Outcome
 	writer          restWriter
 	// clocks has each partition's greatest timestamp so far. nth counts the changes.
 	clocks map[*share]int64
@@ -41,14 +41,15 @@ func (k *directKeys) close() {
 
 // expect also takes the records after the share's end.
 func (k *directKeys) expect(ctx context.Context, sh *share, rec *record.Record) error {
-	if err := k.keyed.ExpectKeyed(ctx, rec, readback.Place{}, &k.changes); err != nil {
+	k.keyed.SetPlace(readback.Place{})
+	if err := k.keyed.Try(ctx, rec, &k.changes); err != nil {
 		return err
 	}
 	c := change{stream: sh.number, offset: rec.Offset, timestamp: rec.Timestamp, later: rec.Offset >= sh.end}
-	if k.changes.Refused && !c.later {
+	if k.changes.Refused != nil && !c.later {
 		k.leaveUnproved("", refusedDoubt())
 	}
-	if len(k.changes.List) == 0 {
+	if len(k.changes.Writes) == 0 {
 		return nil
 	}
 	if other, known := k.origins[k.changes.Stream]; !known {
@@ -58,7 +59,8 @@ func (k *directKeys) expect(ctx context.Context, sh *share, rec *record.Record) 
 	}
 	clock := max(k.clocks[sh], rec.Timestamp)
 	k.clocks[sh] = clock
-	for _, c.Change = range k.changes.List {
+	for i := range k.changes.Writes {
+		c.effect = effectOf(&k.changes.Writes[i])
 		k.nth++
 		if err := k.items.Add(c.item(&k.writer, clock, k.nth)); err != nil {
 			return err

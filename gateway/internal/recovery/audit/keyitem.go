@@ -29,9 +29,26 @@ func (it item) key() readback.Key {
 	return readback.Key{Digest: it.digest, Spelling: r.word()}
 }
 
+// effect is the part of a [readback.Write] that the audit's own model of upserts uses.
+type effect struct {
+	Key     readback.Key
+	Version readback.Version
+	Cells   []readback.Cell
+	Members []readback.Member
+	// These are flags of the write.
+	Delete, SoftDelete, Unordered bool
+}
+
+func effectOf(w *readback.Write) effect {
+	return effect{
+		Key: w.Key, Version: w.Version, Cells: w.Cells, Members: w.Members,
+		Delete: w.Is(readback.Deletes), SoftDelete: w.Is(readback.SoftDeletes), Unordered: w.Is(readback.Unordered),
+	}
+}
+
 // change is a write or a delete, with its record.
 type change struct {
-	readback.Change
+	effect
 	batch     record.BatchID
 	stream    uint32
 	offset    int64

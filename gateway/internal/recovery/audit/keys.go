@@ -19,7 +19,7 @@ type keyCheck struct {
 	origins map[readback.Stream]uint32
 	// items sorts by key. outcomes has each key's last record, with the outcome as its digest.
 	items, outcomes *sorter
-	changes         readback.Changes
+	changes         readback.Outcome
 	writer          restWriter
 	// cuts has each lane's latest time of a cut. nth counts the changes.
 	cuts []int64
@@ -50,8 +50,9 @@ func (k *keyCheck) close() {
 }
 
 func (k *keyCheck) try(ctx context.Context, g given) (role, error) {
-	err := k.keyed.ExpectKeyed(ctx, g.Record, g.place, &k.changes)
-	return roleOf(len(k.changes.List), k.changes.Refused), err
+	k.keyed.SetPlace(g.place)
+	err := k.keyed.Try(ctx, g.Record, &k.changes)
+	return roleOf(len(k.changes.Writes), k.changes.Refused != nil), err
 }
 
 func (k *keyCheck) expect(ctx context.Context, g given) error {
@@ -106,7 +107,8 @@ func (k *keyCheck) addChanges(g given, later bool) error {
 	cutAt := &k.cuts[g.batch.Lane]
 	*cutAt = max(*cutAt, g.place.CutAt) // a clock may have been set back
 	c := change{batch: g.batch, stream: k.streamOf(g), offset: g.Offset, timestamp: g.Timestamp, letter: g.letter, later: later}
-	for _, c.Change = range k.changes.List {
+	for i := range k.changes.Writes {
+		c.effect = effectOf(&k.changes.Writes[i])
 		k.nth++
 		if err := k.items.Add(c.item(&k.writer, *cutAt, k.nth)); err != nil {
 			return err

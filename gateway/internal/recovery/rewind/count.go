@@ -23,16 +23,17 @@ func (l *Local) countByReading(ctx context.Context, lanes []Answer) (*deletion, 
 	records := l.newSource()
 	defer records.close()
 	spans := streamSpans{}
-	var expected readback.Expected
+	evaluator := readback.EvaluatorOf(reader)
+	var outcome readback.Outcome
 	for k := range lanes {
 		err := records.read(ctx, k, &lanes[k].Survey, inRange, func(rec placed) error {
-			if err := reader.Expect(ctx, rec.Record, &expected); err != nil {
+			if err := evaluator.Try(ctx, rec.Record, &outcome); err != nil {
 				return err
 			}
 			if !rec.Refused {
-				d.written += int64(max(1, len(expected.Digests)))
+				d.written += int64(max(1, outcome.Rows))
 			}
-			spans.add(expected.Stream, rec.Offset)
+			spans.add(outcome.Stream, rec.Offset)
 			return nil
 		})
 		if err != nil {

@@ -32,8 +32,8 @@ func (r *keyReader) Close() { r.table.close() }
 
 func (r *keyReader) Traits() readback.Traits { return r.rows.Traits() }
 
-func (r *keyReader) ExpectKeyed(ctx context.Context, rec *sinks.Record, _ readback.Place, into *readback.Changes) error {
-	return r.rows.Expect(ctx, rec, into)
+func (r *keyReader) Try(ctx context.Context, rec *sinks.Record, into *readback.Outcome) error {
+	return r.rows.Try(ctx, rec, into)
 }
 
 // ScanKeyed loads the table again, because the first snapshot may have expired while the log was read.

@@ -48,12 +48,12 @@ func (l *lake) auditKeys(batches ...sinks.Batch) *keyAudit {
 }
 
 func (a *keyAudit) expect(rec *sinks.Record) error {
-	var changes readback.Changes
-	err := a.reader.ExpectKeyed(a.t.Context(), rec, readback.Place{}, &changes)
-	for _, c := range changes.List {
+	var outcome readback.Outcome
+	err := a.reader.Try(a.t.Context(), rec, &outcome)
+	for _, c := range outcome.Writes {
 		switch row := a.rows[c.Key]; {
-		case row != nil && c.Version != "" && c.Version < row.version, row == nil && c.SoftDelete:
-		case c.Delete:
+		case row != nil && c.Version != "" && c.Version < row.version, row == nil && c.Is(readback.SoftDeletes):
+		case c.Is(readback.Deletes):
 			delete(a.rows, c.Key)
 		default:
 			a.write(c)
@@ -62,13 +62,13 @@ func (a *keyAudit) expect(rec *sinks.Record) error {
 	return err
 }
 
-func (a *keyAudit) write(c readback.Change) {
+func (a *keyAudit) write(c readback.Write) {
 	row, exists := a.rows[c.Key]
 	if !exists {
 		row = &auditedRow{cells: make([]uint64, len(c.Cells)), members: map[uint64]uint64{}}
 		a.rows[c.Key] = row
 	}
-	if !c.SoftDelete || c.Version != "" {
+	if !c.Is(readback.SoftDeletes) || c.Version != "" {
 		row.version = c.Version
 	}
 	row.merge(c.Members)

@@ -33,6 +33,8 @@ type reader struct {
 	targets map[string]*target
 	nameOf  map[string]string
 	places  places
+	// place is that of the next record.
+	place   readback.Place
 	largest int
 	// otherIDs is true once a document was found that has the ids of the other setting.
 	otherIDs bool
@@ -97,23 +99,30 @@ func (r *reader) keyOf(t *target, id []byte) readback.Key {
 	return readback.Key{Digest: r.digest.Take()}
 }
 
-func (r *reader) ExpectKeyed(ctx context.Context, rec *sinks.Record, at readback.Place, into *readback.Changes) error {
-	r.places.add(rec.Topic, at)
+// SetPlace implements [readback.KeyedReader]. Ids and versions can derive from the place.
+func (r *reader) SetPlace(at readback.Place) { r.place = at }
+
+// Try implements [readback.Evaluator].
+func (r *reader) Try(ctx context.Context, rec *sinks.Record, into *readback.Outcome) error {
+	r.places.add(rec.Topic, r.place)
 	refused, err := sinks.ApplyAll(ctx, r.mapper, rec, &r.rows)
-	*into = readback.Changes{List: into.List[:0], Refused: refused != nil}
+	into.Reset()
+	into.Refused = refused
 	into.Stream = readback.Stream{Topic: rec.Topic, Partition: rec.Partition}
 	if len(r.rows.List) > 0 {
-		err = r.expectRow(ctx, &r.rows.List[0], at, into)
+		err = r.tryRow(ctx, &r.rows.List[0], r.place, into)
 	}
-	if len(into.List) == 0 && r.settings.namesOrigins() && r.places.known() && !r.places.addUnwritten(rec, at) {
+	looksForDocument := len(into.Writes) == 0 && r.settings.namesOrigins() && r.places.known()
+	if looksForDocument && !r.places.addUnwritten(rec, r.place) {
 		r.notes.Uncompared("Documents were looked for only for the first %d filtered records.", maxUnwritten)
 	}
 	return err
 }
 
-func (r *reader) expectRow(ctx context.Context, row *sinks.Row, at readback.Place, into *readback.Changes) error {
+func (r *reader) tryRow(ctx context.Context, row *sinks.Row, at readback.Place, into *readback.Outcome) error {
 	index, refused := r.indexOf(row)
-	if into.Refused = refused != nil; into.Refused {
+	if refused != nil {
+		into.Refused = refused
 		return nil
 	}
 	t, err := r.targetOf(ctx, index)
@@ -121,10 +130,14 @@ func (r *reader) expectRow(ctx context.Context, row *sinks.Row, at readback.Plac
 		return err
 	}
 	id, refused := r.encode(row, at)
-	if into.Refused = refused != nil; into.Refused {
+	if refused != nil {
+		into.Refused = refused
 		return nil
 	}
-	change := readback.Change{Key: r.keyOf(t, id), Delete: row.Delete}
+	change := readback.Write{Key: r.keyOf(t, id)}
+	if row.Delete {
+		change.Flags = readback.DeleteFlag(r.settings.SoftDelete != "")
+	}
 	if r.comparesVersions() {
 		change.Version = readback.VersionOf(r.versionOf(row.Record, at.Slot))
 	}
@@ -137,7 +150,8 @@ func (r *reader) expectRow(ctx context.Context, row *sinks.Row, at readback.Plac
 	if r.settings.SoftDelete != "" {
 		r.expectFlag(t, &change)
 	}
-	into.List = append(into.List, change)
+	into.Rows = 1
+	into.Writes = append(into.Writes, change)
 	return err
 }
 

@@ -59,12 +59,12 @@ func markDeleted(doc members, flag string) members {
 }
 
 // expectFlag adds the flag to a change, as its second cell.
-func (r *reader) expectFlag(t *target, change *readback.Change) {
-	if change.Delete {
-		change.Delete, change.SoftDelete = false, true
+func (r *reader) expectFlag(t *target, change *readback.Write) {
+	deleted := change.Is(readback.SoftDeletes)
+	if deleted {
 		change.Cells = []readback.Cell{{Keeps: true, Unset: true}}
 	}
-	change.Cells = append(change.Cells, readback.Cell{Digest: flagDigest(change.SoftDelete), Open: t.opaque != ""})
+	change.Cells = append(change.Cells, readback.Cell{Digest: flagDigest(deleted), Open: t.opaque != ""})
 }
 
 // storedFlag returns the digest of a document's flag. One that lacks the flag is not deleted.

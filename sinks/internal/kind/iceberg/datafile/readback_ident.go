@@ -1,6 +1,7 @@
 package datafile
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"hash/maphash"
@@ -72,6 +73,30 @@ func (d *Identifier) key(value func(part int) []byte) readback.Key {
 
 func (d *Identifier) keyOf(c *Change) readback.Key {
 	return d.key(func(part int) []byte { return d.keys.Part(c.Key, part) })
+}
+
+// writeOf returns the key, the version and the kind of a change.
+func (d *Identifier) writeOf(c *Change) readback.Write {
+	w := readback.Write{Key: d.keyOf(c), Version: d.versionOf(c)}
+	if c.Delete {
+		w.Flags = readback.DeleteFlag(c.isSoftDelete())
+	}
+	return w
+}
+
+// evaluate is the [readback.Evaluator] of an audit and of a rewind. complete adds what only one of
+// them needs to each write, while its key is still the last one.
+func (d *Identifier) evaluate(ctx context.Context, k *Keyed, rec *sinks.Record, into *readback.Outcome, complete func(*readback.Write, *Change)) error {
+	changes, refused, err := k.Changes(ctx, rec)
+	into.Reset()
+	into.Stream = d.streamOf(rec)
+	into.Refused = refused
+	into.Rows = len(changes)
+	for i := range changes {
+		into.Writes = append(into.Writes, d.writeOf(&changes[i]))
+		complete(&into.Writes[i], &changes[i])
+	}
+	return err
 }
 
 // exact is a second digest of the last key.

@@ -48,38 +48,32 @@ func (w *Writer) NewKeyedComparer(table *Table) (*KeyedComparer, error) {
 // Traits is that of [readback.Reader].
 func (c *KeyedComparer) Traits() readback.Traits { return c.values.notes.Traits() }
 
-// Expect is ExpectKeyed of [readback.KeyedReader].
-func (c *KeyedComparer) Expect(ctx context.Context, rec *sinks.Record, into *readback.Changes) error {
+// Try implements [readback.Evaluator].
+func (c *KeyedComparer) Try(ctx context.Context, rec *sinks.Record, into *readback.Outcome) error {
 	k := c.keyed
-	changes, refused, err := k.Changes(ctx, rec)
+	err := c.identifier.evaluate(ctx, k, rec, into, c.addCells)
 	if errors.Is(err, ErrOutgrown) { // as after a column was dropped
 		k = c.fixed
-		changes, refused, err = k.Changes(ctx, rec)
+		err = c.identifier.evaluate(ctx, k, rec, into, c.addCells)
 	}
-	*into = readback.Changes{List: into.List[:0], Refused: refused != nil, Stream: c.identifier.streamOf(rec)}
-	for i := range changes {
-		into.List = append(into.List, c.digestChange(&changes[i]))
+	for i := range into.Rows {
 		c.values.noteUnstored(&k.rows.List[i])
 	}
 	return err
 }
 
-func (c *KeyedComparer) digestChange(from *Change) readback.Change {
-	change := readback.Change{Key: c.identifier.keyOf(from), Version: c.identifier.versionOf(from)}
-	change.SoftDelete = from.isSoftDelete()
-	change.Delete = from.Delete && !change.SoftDelete
-	if change.Delete {
-		return change
+func (c *KeyedComparer) addCells(w *readback.Write, from *Change) {
+	if w.Is(readback.Deletes) {
+		return
 	}
 	digests := c.values.digester.PackedColumns(from.Row)
 	for _, i := range c.cells {
 		cell := readback.Cell{Digest: digests[i], Keeps: slices.Contains(from.Kept, i)}
 		cell.Open = cell.Keeps && from.Needs >= 0 // it cannot have made the row
 		cell.Unset = cell.Keeps && !cell.Open
-		change.Cells = append(change.Cells, cell)
+		w.Cells = append(w.Cells, cell)
 	}
-	change.Members = c.members.Of(from.restPatch, c.digestJSON)
-	return change
+	w.Members = c.members.Of(from.restPatch, c.digestJSON)
 }
 
 func (c *KeyedComparer) digestJSON(text []byte) uint64 {

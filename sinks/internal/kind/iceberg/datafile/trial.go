@@ -44,10 +44,10 @@ func (t *Trial) follow(table *Table) error {
 	return err
 }
 
-// Try is that of [readback.Trial], but leaves out the table's name.
+// Try is that of [readback.Evaluator], but leaves out the table's name.
 func (t *Trial) Try(ctx context.Context, rec *sinks.Record, into *readback.Outcome) error {
 	for range maxTrialPlans {
-		*into = readback.Outcome{Writes: into.Writes[:0]}
+		into.Reset()
 		if err := t.try(ctx, rec, into); !errors.Is(err, ErrOutgrown) {
 			return err
 		}
@@ -77,17 +77,12 @@ func (t *Trial) try(ctx context.Context, rec *sinks.Record, into *readback.Outco
 	if t.keyed == nil {
 		return ErrOutgrown
 	}
-	into.Stream = t.identifier.streamOf(rec)
-	changes, refused, err := t.keyed.Changes(ctx, rec)
-	if refused != nil {
-		into.Refused = refused
+	err := t.identifier.evaluate(ctx, t.keyed, rec, into, func(w *readback.Write, c *Change) {
+		w.Exact = t.identifier.exact(t.seed)
+		w.Flags |= t.reachOf(c)
+	})
+	if into.Refused != nil {
 		return t.addKeys(ctx, rec, into)
-	}
-	into.Rows = len(changes)
-	for i := range changes {
-		w := t.writeOf(&changes[i])
-		w.Flags |= t.reachOf(&changes[i])
-		into.Writes = append(into.Writes, w)
 	}
 	return err
 }
@@ -108,20 +103,11 @@ func (t *Trial) addKeys(ctx context.Context, rec *sinks.Record, into *readback.O
 			break
 		}
 		k.changes[i].Delete = deletes
-		into.Writes = append(into.Writes, t.writeOf(&k.changes[i]))
+		w := t.identifier.writeOf(&k.changes[i])
+		w.Exact = t.identifier.exact(t.seed)
+		into.Writes = append(into.Writes, w)
 	}
 	return nil
-}
-
-func (t *Trial) writeOf(c *Change) readback.Write {
-	w := readback.Write{Key: t.identifier.keyOf(c), Version: t.identifier.versionOf(c)}
-	w.Exact = t.identifier.exact(t.seed)
-	if c.isSoftDelete() {
-		w.Flags = readback.SoftDeletes
-	} else if c.Delete {
-		w.Flags = readback.Deletes
-	}
-	return w
 }
 
 // reachOf says how much of the stored row a change replaces. Columns that the mapping never fills
