@@ -135,7 +135,7 @@ func refuseAssertions(t *testing.T, positions *token.FileSet, files []*ast.File,
 	for _, file := range files {
 		for node := range ast.Preorder(file) {
 			if a, ok := node.(*ast.TypeAssertExpr); ok && info.TypeOf(a.X).String() == "forebay/sinks.Sink" {
-				t.Errorf("%s asserts the type of a sink: read sinkbuild.Capabilities", positions.Position(a.Pos()))
+				t.Errorf("%s asserts the type of a sink: use a group of sinkbuild.Sink", positions.Position(a.Pos()))
 			}
 		}
 	}

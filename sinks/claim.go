@@ -1,7 +1,6 @@
 package sinks
 
 import (
-	"context"
 	"fmt"
 )
 
@@ -71,12 +70,4 @@ func (id Identity) CheckBatch(b *Batch) error {
 		return Permanent(fmt.Errorf("batch %v of term %d came to a sink opened for term %d", b.ID, b.Term, id.Term))
 	}
 	return nil
-}
-
-// Inspector is an optional part of a Sink that can tell whether Open would refuse the destination.
-type Inspector interface {
-	// Inspect returns the ErrAhead that Open would return, or the ErrForeign for a destination
-	// that has batches but no owner. It changes nothing, and the sink is not open. Another process
-	// may be delivering meanwhile. id has no term.
-	Inspect(ctx context.Context, id Identity) error
 }

@@ -1,7 +1,6 @@
 package sinks
 
 import (
-	"context"
 	"errors"
 	"fmt"
 )
@@ -92,21 +91,6 @@ func (c Claim) Differs(want Claim, shared string) string {
 // needs a new sink name, because an exactly-once sink keeps its destination for life.
 func Elsewhere(what string) string {
 	return "deliver into another " + what + ", under a new sink name if it has delivered before"
-}
-
-// Claimant is an optional part of a Sink whose destination stores its owner.
-type Claimant interface {
-	// Claim reads the owner and changes nothing. The sink need not be open. The error is ErrAbsent
-	// if the destination is missing or has no owner.
-	Claim(ctx context.Context) (Claim, error)
-}
-
-// Watcher is an optional part of a Sink whose destination can be emptied, replaced or unmounted.
-type Watcher interface {
-	// Watch checks that the destination is still the one that was opened. It is called now and
-	// then while nothing is delivered. For an [OpenBatchTaker], the Read of an open batch also
-	// calls it, between two records. Its errors mean the same as those of Deliver.
-	Watch(ctx context.Context) error
 }
 
 // Reopen marks an error after which the sink must be closed and opened again. It means that the

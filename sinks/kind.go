@@ -95,11 +95,34 @@ type BrokerSettings interface {
 	ListedBrokers() int
 }
 
+// TopicSettings is an optional part of Settings, for a kind that writes to Kafka.
+type TopicSettings interface {
+	// TopicsOn lists the topics that the settings and the mapping name. The list is empty unless
+	// the sink uses one of the given brokers. A receiver's topic pattern skips the listed topics.
+	// mapping may be nil.
+	TopicsOn(brokers []string, mapping *Mapping) []string
+}
+
 // UpdateSettings is an optional part of Settings, for a kind that combines a record with stored
 // values.
 type UpdateSettings interface {
 	// UpdateRules has the rule of each column. A change of them counts as one of the mapping.
 	UpdateRules() map[string]string
+}
+
+// DeleteSettings is an optional part of Settings, for a kind that can delete rows.
+type DeleteSettings interface {
+	DeleteRules() DeleteRules
+}
+
+// DeleteRules say which records delete a row, and how. The gateway warns of a mapping that would
+// leave those records out.
+type DeleteRules struct {
+	// OnNil is true if a tombstone deletes its row, and OfEvents if the delete of a change event may.
+	OnNil, OfEvents bool
+	// SoftDelete names the column that a delete sets, or is "" if a delete removes the row. A change of
+	// it counts as a change of the mapping.
+	SoftDelete string
 }
 
 // Setup holds the other parts of the configuration that a kind's rules may depend on.

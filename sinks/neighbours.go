@@ -1,7 +1,5 @@
 package sinks
 
-import "context"
-
 // PatternSettings is an optional part of Settings, for a kind that can give each topic a place of
 // its own. Sinks with different topics may then have the same destination.
 type PatternSettings interface {
@@ -17,11 +15,4 @@ type Neighbours struct {
 	Self string
 	// Apart names the others that have no topic in common with it. Overlapping names the rest.
 	Apart, Overlapping []string
-}
-
-// Sharer is an optional part of a Sink with PatternSettings.
-type Sharer interface {
-	// Owners names all sinks that have claimed the pattern in this destination. It changes
-	// nothing, and the sink need not be open.
-	Owners(ctx context.Context) ([]string, error)
 }

@@ -216,15 +216,3 @@ func (p *Preview) Append(ctx context.Context, dst []byte, rec *Record) (out []by
 	}
 	return out, len(list), refused, err
 }
-
-// Previewer is an optional part of a Sink, for `forebay mapping test`. The sink need not be open.
-type Previewer interface {
-	Preview(ctx context.Context) (Preview, error)
-}
-
-// Warner is an optional part of a Sink. The sink need not be open.
-type Warner interface {
-	// Warnings lists settings that are valid but are probably mistakes. A warning about a column
-	// contains the words `column "NAME"`, so that it can be left out if the column is made up.
-	Warnings() []string
-}

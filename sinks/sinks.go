@@ -4,6 +4,15 @@
 // Each sink is a folder below this one and describes itself with a [Kind]. Package kinds lists
 // them. Every sink passes the suite sinktest. DESIGN.md says how to add a sink.
 //
+// # Optional parts
+//
+// A sink needs only the methods of [Sink]. Its optional parts form five groups:
+//   - Delivery: [Advancer], [Watcher], [OpenBatchTaker], [Overlapper], [LoopGuard] and [OriginUser].
+//   - Ownership: [Claimant], [Inspector], [Sharer], [Adoptable] and [Deduplicator].
+//   - Repair: [Forgetter] and [RepeatFinder].
+//   - Read-back: [Auditable].
+//   - Diagnostics: [Previewer], [Warner], [Notifier] and [UnstoredCounter].
+//
 // # What a sink is given
 //
 // A Sink value serves one lane. The node makes one value for each lane and each configured sink.
@@ -199,34 +208,6 @@ type Sink interface {
 	// file system.
 	Destination() string
 }
-
-// Advancer is an optional part of a Sink. Advanced is called after each done entry and before the
-// next delivery. It gets the next batch, and the oldest batch that may ever come again. An error
-// is only logged, because the next call carries all the information again.
-type Advancer interface {
-	Advanced(ctx context.Context, next, oldest BatchID) error
-}
-
-// OpenBatchTaker is an optional part of a Sink that can start on a batch before its cut. The
-// batch's Read then waits for records until the cut, perhaps for hours. It returns an error if the
-// sink is paused or removed, or the node stops. Meanwhile the sink must hold no lock and no
-// transaction that others wait for.
-type OpenBatchTaker interface{ TakesOpenBatches() }
-
-// Overlapper is an optional part of a Sink that can work on several batches at a time. Deliver is
-// then called from several goroutines, for consecutive batches of the open term. Advanced may run
-// beside them. Open and Close never do.
-//
-// The batches are prepared side by side, and become durable in order: settle returns only when all
-// earlier batches are done. So the sink must keep three rules.
-//
-//   - It calls settle for every batch that is not there yet, even for an empty one.
-//   - Before settle returns, nothing is visible, and it holds no lock that an earlier batch needs.
-//   - It checks only after settle that the destination has the batch before this one.
-//
-// When a batch fails, the contexts of the later ones end. The context of an overlapping attempt
-// has no deadline, because the time in which it waits for earlier batches does not count.
-type Overlapper interface{ OverlapsBatches() }
 
 // These errors refuse a whole destination. All are permanent.
 var (

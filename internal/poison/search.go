@@ -71,6 +71,12 @@ type DryRunner interface {
 	HasDryTrials() bool
 }
 
+// TrialsStore reports whether a destination stores what a search sends. writesFirst is that of the
+// sink's kind, and dry is nil if the sink is no DryRunner.
+func TrialsStore(writesFirst bool, dry DryRunner) bool {
+	return writesFirst && (dry == nil || !dry.HasDryTrials())
+}
+
 // ErrPasses means that the error did not repeat.
 var ErrPasses = errors.New("the records pass")
 

@@ -48,8 +48,8 @@ func searchInOrder(t *testing.T, s *suite) {
 	}
 	before := s.visibleOffsets(t)
 
-	dry, ok := sink.(poison.DryRunner)
-	isDry := !s.Kind.WritesFirst || (ok && dry.HasDryTrials())
+	dry, _ := sink.(poison.DryRunner)
+	isDry := !poison.TrialsStore(s.Kind.WritesFirst, dry)
 	search := poison.Search{Batch: d.batch(), Deliver: sink.Deliver, Rand: func() float64 { return 0 }}
 	if !isDry {
 		search.Order = poison.ByPartition

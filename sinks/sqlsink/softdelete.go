@@ -8,9 +8,6 @@ import (
 	"forebay/sinks/internal/bykey"
 )
 
-// SoftDeleteColumn returns [Target.SoftDelete].
-func (t *Target) SoftDeleteColumn() string { return t.SoftDelete }
-
 // validateSoftDelete takes the names of the columns that the mapping fills.
 func (t *Target) validateSoftDelete(columns []string, report setting.Report) {
 	switch {

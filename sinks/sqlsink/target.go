@@ -206,8 +206,10 @@ func (t *Target) Ordered() string {
 	return fmt.Sprintf(`with mode = %q a batch changes the rows of earlier ones, so only mode = "insert" can overlap batches`, t.Mode)
 }
 
-// AppliesDeletes returns deleteOnNil, and whether the deletes of change events remove rows.
-func (t *Target) AppliesDeletes() (onNil, ofEvents bool) { return t.DeleteOnNil, t.Mode == Upsert }
+// DeleteRules implements [sinks.DeleteSettings].
+func (t *Target) DeleteRules() sinks.DeleteRules {
+	return sinks.DeleteRules{OnNil: t.DeleteOnNil, OfEvents: t.Mode == Upsert, SoftDelete: t.SoftDelete}
+}
 
 // UpsertsByArrival reports whether a key's older record undoes a newer one if it arrives later.
 func (t *Target) UpsertsByArrival() bool {

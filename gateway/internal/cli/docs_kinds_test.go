@@ -33,7 +33,7 @@ func TestDocsSayWhatEachKindSupports(t *testing.T) {
 		}
 		want := "| " + strings.ReplaceAll(kind.Guarantee.String(), "-", " ") + " |"
 		for _, supports := range []bool{
-			sink.Rewindable(kind.Guarantee == sinks.ExactlyOnce), sink.Adoptable != nil, sink.Auditable != nil, kind.TypedRows, sink.Overlaps,
+			sink.Rewindable(kind.Guarantee == sinks.ExactlyOnce), sink.Ownership.Adoptable != nil, sink.ReadBack.Rows != nil, kind.TypedRows, sink.Delivery.Overlaps,
 		} {
 			want += map[bool]string{true: " yes |", false: " no |"}[supports]
 		}

@@ -128,7 +128,7 @@ func TestKindsThatAllowOverlapBuildOverlappers(t *testing.T) {
 				allowed = settings.NoOverlap() == ""
 			}
 			sink, err := sinkbuild.Quiet(f, name)
-			if err != nil || (allowed && !sink.Overlaps) {
+			if err != nil || (allowed && !sink.Delivery.Overlaps) {
 				t.Errorf("the configuration allows concurrency for %s, and its sink cannot overlap: %v", kind.Name, err)
 			}
 		}

@@ -30,7 +30,7 @@ func (r *running) rowsWith(change func(*rewind.Local) error) rewind.Sink {
 	return sink
 }
 
-type slowTable struct{ sinkbuild.Repairable }
+type slowTable struct{ sinkbuild.RepairableTable }
 
 func (slowTable) Trial(context.Context) (readback.Trial, error) { return nil, context.DeadlineExceeded }
 
@@ -43,7 +43,7 @@ func TestAResumeWarnsIfTheKeysCannotBeChecked(t *testing.T) {
 	r := p.up()
 	p.take(r, b, 0, 5)
 	slow := r.rowsWith(func(l *rewind.Local) error {
-		l.Built.Repairable = slowTable{l.Built.Repairable}
+		l.Built.Repair.Table = slowTable{l.Built.Repair.Table}
 		return nil
 	})
 	unbuilt := r.rowsWith(func(*rewind.Local) error { return errors.New("the registry is down") })
@@ -108,7 +108,7 @@ func TestARewindKnowsThatKafkaHasTruncatedAPartition(t *testing.T) {
 
 // guardedTable stands for a user without the privilege DELETE. SQLite has no users.
 type guardedTable struct {
-	sinkbuild.Repairable
+	sinkbuild.RepairableTable
 	sinks.RowDeleter
 }
 
@@ -127,7 +127,7 @@ func TestTheStepsForAUserWhoMayNotDeleteWork(t *testing.T) {
 		r := p.up()
 		p.take(r, b, 0, 5)
 		guarded := r.rowsWith(func(l *rewind.Local) error {
-			l.Built.Repairable = guardedTable{l.Built.Repairable, l.Built.Repairable.Deleter()}
+			l.Built.Repair.Table = guardedTable{l.Built.Repair.Table, l.Built.Repair.Table.Deleter()}
 			return nil
 		})
 		r.untilLed(func() error {

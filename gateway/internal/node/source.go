@@ -86,15 +86,11 @@ func (t *topicPatterns) readers(topic string) []sinks.Reader {
 
 // tellSource tells a sink what the gateway reads, if the sink wants to know.
 func (p ports) tellSource(name string, sink *sinkbuild.Sink) {
-	if user := sink.OriginUser; user != nil {
-		user.SetOrigins(func(ctx context.Context, topics, keys []string) ([]sinks.Origin, error) {
-			finder := topicinfo.Finder{File: p.n.current(), Sink: name, Lanes: len(p.n.localLanes()), Kafka: p.n.kafkaReader}
-			return finder.Find(ctx, topics, keys)
-		})
-	}
-	if guard := sink.LoopGuard; guard != nil {
-		guard.SetSource((&topicPatterns{n: p.n}).readers)
-	}
+	sink.Delivery.SetOrigins(func(ctx context.Context, topics, keys []string) ([]sinks.Origin, error) {
+		finder := topicinfo.Finder{File: p.n.current(), Sink: name, Lanes: len(p.n.localLanes()), Kafka: p.n.kafkaReader}
+		return finder.Find(ctx, topics, keys)
+	})
+	sink.Delivery.SetSource((&topicPatterns{n: p.n}).readers)
 }
 
 // kafkaReader is topicinfo.KafkaReader with the present values of the secrets.

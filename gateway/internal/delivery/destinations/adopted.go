@@ -40,7 +40,7 @@ func (cl *claimer) checkAdopted(ctx context.Context, name string, sink *sinkbuil
 	if h, _ := cl.holders(name); first == 0 || h.By != "" || !cl.storesPositions(name, sink) {
 		return nil
 	}
-	adoptable := sink.Adoptable
+	adoptable := sink.Ownership.Adoptable
 	claim, err := adoptable.Claim(ctx)
 	var marks []sinks.Mark
 	if err == nil && claim.LogID == cl.logID {

@@ -130,7 +130,7 @@ func (cl *claimer) followDestination(ctx context.Context, sink *sinkbuild.Sink, 
 	}
 	_ = sink.Close() // it is not open
 	owner := sinks.Identity{Gateway: id.Gateway, LogID: id.LogID, Sink: id.Sink, Node: id.Node, Lane: id.Lane, Term: id.Term}
-	mark, err := sink.Adoptable.Fence(ctx, owner)
+	mark, err := sink.Ownership.Adoptable.Fence(ctx, owner)
 	if errors.Is(err, sinks.ErrAbsent) || (err == nil && mark.Positions == "") {
 		return false, nil
 	}
@@ -159,7 +159,7 @@ func (cl *claimer) adviseOnHole(name string, sink *sinkbuild.Sink, lacks *sinks.
 	case len(cl.config.KafkaSources()) == 0:
 	case !known.Detached && lacks.From.Seq > 0 && cl.storesPositions(name, sink):
 		return fmt.Sprintf("or backfill them from Kafka, by `forebay sinks detach %s` and a resume; ", name)
-	case sink.Forgets:
+	case sink.Repair.Forgets:
 		return fmt.Sprintf("or get them from Kafka: `forebay sinks backfill %s --from oldest`; ", name)
 	}
 	return ""

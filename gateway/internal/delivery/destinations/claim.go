@@ -134,7 +134,7 @@ func (cl *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkCon
 			Name: name, Topics: cl.topics(name), Guarantee: batcher.Guarantee(c.Delivery), Refused: batcher.Policy(c.Refused),
 			Timeout: time.Duration(c.Timeout), Backoff: batcher.Backoff{Initial: time.Duration(c.Backoff.Initial), Max: time.Duration(c.Backoff.Max)},
 			Concurrency: c.Concurrency, Speculation: speculationOf(c.Speculation), MaxRate: float64(c.MaxRate),
-			Gather: cl.gatherOf(name), OpenBatches: sink.TakesOpenBatches, Sink: live, Open: live.open, Close: live.close,
+			Gather: cl.gatherOf(name), OpenBatches: sink.Delivery.TakesOpenBatches, Sink: live, Open: live.open, Close: live.close,
 			Rewind: live.again, Backfill: live.history, RefuseAfter: time.Duration(c.RefuseAfter),
 		})
 	}

@@ -61,8 +61,8 @@ func checksumOf(c *config.Sink) uint32 {
 	if m.SchemaFile != "" {
 		text = fmt.Appendf(text, "files%q%q%q%q", mapping.SchemaDigest(m.SchemaTexts), m.Message, mapping.SchemaDigest(m.KeySchemaTexts), m.KeyMessage)
 	}
-	if flag := sinkbuild.SoftDeleteColumn(c); flag != "" {
-		text = fmt.Appendf(text, "softDelete%q", flag)
+	if deletes, _ := sinkbuild.DeleteRules(c); deletes.SoftDelete != "" {
+		text = fmt.Appendf(text, "softDelete%q", deletes.SoftDelete)
 	}
 	if rules, ok := sinkbuild.UpdateRules(c); ok {
 		text = fmt.Appendf(text, "%q", rules)

@@ -123,10 +123,10 @@ func Same(ctx context.Context, owner sinks.Claim, known record.SinkState, sink *
 	if place == known.Destination {
 		return nil
 	}
-	if sink.Claimant == nil {
+	if sink.Ownership.Claimant == nil {
 		return errMoved(known, place)
 	}
-	claim, err := sink.Claimant.Claim(ctx)
+	claim, err := sink.Ownership.Claimant.Claim(ctx)
 	switch {
 	case errors.Is(err, sinks.ErrAbsent):
 		return errMoved(known, place)
@@ -159,7 +159,7 @@ func (cl *claimer) followMove(ctx context.Context, name string, sink *sinkbuild.
 	if err := cl.checkSame(ctx, cl.lane, known, sink, place); err != nil {
 		return err
 	}
-	claim, err := sink.Claimant.Claim(ctx)
+	claim, err := sink.Ownership.Claimant.Claim(ctx)
 	if err != nil {
 		return err
 	}

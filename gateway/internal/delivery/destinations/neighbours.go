@@ -14,7 +14,7 @@ import (
 // write the same records into it.
 func (cl *claimer) checkNeighbours(ctx context.Context, name string, sink *sinkbuild.Sink) error {
 	neighbours := cl.config.Sinks[name].Neighbours
-	if sink.Sharer == nil || neighbours == nil {
+	if sink.Ownership.Sharer == nil || neighbours == nil {
 		return nil
 	}
 	inLog := name
@@ -46,7 +46,7 @@ func (cl *claimer) checkNeighbours(ctx context.Context, name string, sink *sinkb
 		if err != nil {
 			return err
 		}
-		switch shares, err := cl.sharesWith(ctx, sink.Sharer, place, &other); {
+		switch shares, err := cl.sharesWith(ctx, sink.Ownership.Sharer, place, &other); {
 		case err != nil:
 			return fmt.Errorf("it may repeat records of topic %q that sink %s writes, and its database does not answer: %w. "+
 				"Keep the old names and topics until it does", topic, other.Name, err)

@@ -19,7 +19,7 @@ func speculationOf(s config.Speculation) batcher.Speculation {
 // checkOverlap refuses to call a sink from several goroutines if it does not allow that. The
 // configuration has asked the kind's table, so an error here is a bug of the kind.
 func checkOverlap(c *config.Sink, sink *sinkbuild.Sink) error {
-	if sink.Overlaps || (c.Concurrency <= 1 && !c.Speculation.Enabled) {
+	if sink.Delivery.Overlaps || (c.Concurrency <= 1 && !c.Speculation.Enabled) {
 		return nil
 	}
 	return fmt.Errorf("this %s sink makes one attempt at a time: leave out concurrency and speculation, and please report this", c.Kind())

@@ -47,7 +47,7 @@ func (l *LaneState) SafeOffsets(ctx context.Context, lane *replicate.Lane) (posi
 
 // storesPositions tells whether a sink's destination gets positions with its marks.
 func (cl *claimer) storesPositions(name string, sink *sinkbuild.Sink) bool {
-	return sink.Adoptable != nil && cl.exactlyOnce(name)
+	return sink.Ownership.Adoptable != nil && cl.exactlyOnce(name)
 }
 
 // positionsBefore returns the positions for an opening. A probe gets none where it would have to

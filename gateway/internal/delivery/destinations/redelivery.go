@@ -63,7 +63,7 @@ func (d *redelivery) Protects(seq uint64) bool {
 
 // Preparation implements batcher.Rewind.
 func (d *redelivery) Preparation(cursor uint64) func(context.Context) error {
-	table := d.live.now.Load().sink.Repairable
+	table := d.live.now.Load().sink.Repair.Table
 	if table == nil || table.Mode() != readback.Replaces || d.plan.Load() != nil || !d.repeats(cursor) {
 		return nil
 	}

@@ -46,12 +46,12 @@ func refuse(name string, err error) refusal {
 // refuseClaim is refuse, but first asks a foreign destination who owns it.
 func (cl *claimer) refuseClaim(ctx context.Context, name string, sink *sinkbuild.Sink, err error) refusal {
 	r := refuse(name, err)
-	if sink.Claimant == nil || !errors.Is(err, sinks.ErrForeign) {
+	if sink.Ownership.Claimant == nil || !errors.Is(err, sinks.ErrForeign) {
 		return r
 	}
 	ctx, cancel := context.WithTimeout(ctx, OpenTimeout)
 	defer cancel()
-	owner, unread := sink.Claimant.Claim(ctx)
+	owner, unread := sink.Ownership.Claimant.Claim(ctx)
 	node := cl.config.Node
 	switch {
 	case unread != nil:

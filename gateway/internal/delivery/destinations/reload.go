@@ -52,7 +52,7 @@ func (r *reloadable) build() error {
 	build := func(c config.Sink) (*sinkbuild.Sink, error) {
 		sink, err := r.cl.sinks.Build(r.name, c)
 		if err == nil {
-			misread.watch(c.Fetched, sink.NoticeKeeper)
+			misread.watch(c.Fetched, sink.Diagnostics.Keeper)
 		}
 		return sink, err
 	}
@@ -146,45 +146,30 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 // sends.
 func (r *reloadable) TrialsStore() bool {
 	now := r.now.Load()
-	dry := now.sink.DryRunner
-	return now.settings.WritesFirst && (dry == nil || !dry.HasDryTrials())
+	return now.sink.Delivery.TrialsStore(now.settings.WritesFirst)
 }
 
 // Advanced implements batcher.Advancer.
 func (r *reloadable) Advanced(ctx context.Context, next, oldest record.BatchID) error {
 	r.again.advanced(next.Seq)
-	if sink := r.now.Load().sink.Advancer; sink != nil {
-		return r.cl.noteFence(ctx, r.name, sink.Advanced(ctx, next, oldest))
-	}
-	return nil
+	return r.cl.noteFence(ctx, r.name, r.now.Load().sink.Delivery.Advanced(ctx, next, oldest))
 }
 
 // Watch implements batcher.Watcher.
 func (r *reloadable) Watch(ctx context.Context) error {
-	if sink := r.now.Load().sink.Watcher; sink != nil {
-		return r.cl.noteFence(ctx, r.name, sink.Watch(ctx))
-	}
-	return nil
+	return r.cl.noteFence(ctx, r.name, r.now.Load().sink.Delivery.Watch(ctx))
 }
 
 // Notices implements sinks.Notifier.
 func (r *reloadable) Notices() []string {
 	now := r.now.Load()
-	notices := now.misread.list()
-	if sink := now.sink.Notifier; sink != nil {
-		notices = append(notices, sink.Notices()...)
-	}
-	return notices
+	return append(now.misread.list(), now.sink.Diagnostics.Notices()...)
 }
 
 // UnstoredFields implements sinks.UnstoredCounter.
 func (r *reloadable) UnstoredFields() int {
 	now := r.now.Load()
-	n := mapping.CountUnstored(now.misread.list())
-	if sink := now.sink.UnstoredCounter; sink != nil {
-		n += sink.UnstoredFields()
-	}
-	return n
+	return mapping.CountUnstored(now.misread.list()) + now.sink.Diagnostics.UnstoredFields()
 }
 
 // NoteAcceptance receives the counts of each delivery from the batcher.

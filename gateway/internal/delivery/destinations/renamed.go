@@ -22,10 +22,10 @@ func (cl *claimer) formerName(ctx context.Context, name string, sink *sinkbuild.
 	if _, known := cl.lane.Sink(name); known {
 		return ""
 	}
-	if sink.Claimant == nil {
+	if sink.Ownership.Claimant == nil {
 		return cl.formerNameByPlace(ctx, name, sink)
 	}
-	claim, err := sink.Claimant.Claim(ctx)
+	claim, err := sink.Ownership.Claimant.Claim(ctx)
 	if err != nil || claim.Gateway != cl.config.Node.Gateway || claim.LogID != cl.logID || (claim.Node != "" && claim.Node != cl.config.Node.ID) {
 		return "" // opening the sink will report the fault
 	}

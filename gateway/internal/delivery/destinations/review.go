@@ -73,7 +73,7 @@ func (r *Review) Topics(ctx context.Context, name string) error {
 
 // Destination refuses the destination of a sink if a start would.
 func (r *Review) Destination(ctx context.Context, name string, sink *sinkbuild.Sink) error {
-	claimant := sink.Claimant
+	claimant := sink.Ownership.Claimant
 	if claimant == nil || (len(r.Lanes) == 0 && !r.asksWithoutLog(r.File.Sinks[name])) {
 		return nil
 	}
@@ -135,7 +135,7 @@ func (cl *claimer) reviewOwner(ctx context.Context, name string, sink *sinkbuild
 	if _, err := cl.timedStart(name); err != nil && cl.formerName(ctx, name, sink) == "" {
 		return err
 	}
-	claim, err := sink.Claimant.Claim(ctx)
+	claim, err := sink.Ownership.Claimant.Claim(ctx)
 	if cl.config.Sinks[name].Neighbours != nil && errors.Is(err, sinks.ErrForeign) {
 		return err
 	}
@@ -155,10 +155,10 @@ func (cl *claimer) reviewOwner(ctx context.Context, name string, sink *sinkbuild
 
 // inspect returns what a probe would find, if the sink can tell that without being opened.
 func (cl *claimer) inspect(ctx context.Context, name string, sink *sinkbuild.Sink, place string) error {
-	if sink.Inspector == nil || cl.probeTimeout(name) == 0 || cl.formerName(ctx, name, sink) != "" {
+	if sink.Ownership.Inspector == nil || cl.probeTimeout(name) == 0 || cl.formerName(ctx, name, sink) != "" {
 		return nil
 	}
-	err := sink.Inspector.Inspect(ctx, cl.identity(name, place, cl.batch(cl.next(name))))
+	err := sink.Ownership.Inspector.Inspect(ctx, cl.identity(name, place, cl.batch(cl.next(name))))
 	if _, ok := cl.deliveredBefore(name, err); ok {
 		return nil
 	}

@@ -64,7 +64,7 @@ func (r *Registry) Rewinder(lead Lead, name string) (*Rewinder, error) {
 	switch {
 	case !w.sink().Rewindable(cl.exactlyOnce(name)):
 		return nil, &UnrewindableError{name, "its destination never takes a batch twice"}
-	case w.sink().Forgets && !cl.shared(name) && !cl.exactlyOnce(name): // exactly-once means a lone node
+	case w.sink().Repair.Forgets && !cl.shared(name) && !cl.exactlyOnce(name): // exactly-once means a lone node
 		return nil, &UnrewindableError{name, "each node has a destination of its own"}
 	}
 	return w, nil
@@ -83,7 +83,7 @@ func (w *Rewinder) Finder(ctx context.Context) (sinks.RepeatFinder, error) {
 	if err != nil {
 		return nil, err
 	}
-	return sink.RepeatFinder, nil
+	return sink.Repair.Finder, nil
 }
 
 // Rejected says why the last resume did not take the file's mapping, or is nil.
@@ -217,7 +217,7 @@ func (w *Rewinder) Planned() Rewind {
 // have a part of the delivery at the cursor.
 func (w *Rewinder) firstUnsent() uint64 {
 	cursor := w.cursor()
-	if cursor > w.cl.lane.LastSeq() || w.sink().Repairable != nil || (w.sink().Forgets && w.cl.exactlyOnce(w.name)) {
+	if cursor > w.cl.lane.LastSeq() || w.sink().Repair.Table != nil || (w.sink().Repair.Forgets && w.cl.exactlyOnce(w.name)) {
 		return cursor
 	}
 	_, last := w.cl.lane.RunOf(w.name, cursor)
@@ -240,7 +240,7 @@ func (w *Rewinder) firstDone() uint64 {
 
 // noteRows saves what the ledger says of the batches that it is about to forget.
 func (w *Rewinder) noteRows(ctx context.Context) error {
-	table := w.sink().Repairable
+	table := w.sink().Repair.Table
 	if table == nil || table.Deleter() == nil {
 		return nil
 	}

@@ -110,10 +110,10 @@ func (cl *claimer) vetPlace(ctx context.Context, name string, sink *sinkbuild.Si
 	if was := cl.formerName(ctx, name, sink); was != "" {
 		return cl.checkRenamable(was)
 	}
-	if _, err := cl.timedStart(name); err != nil || sink.Claimant == nil {
+	if _, err := cl.timedStart(name); err != nil || sink.Ownership.Claimant == nil {
 		return err
 	}
-	claim, err := sink.Claimant.Claim(ctx)
+	claim, err := sink.Ownership.Claimant.Claim(ctx)
 	if errors.Is(err, sinks.ErrForeign) {
 		return err
 	}

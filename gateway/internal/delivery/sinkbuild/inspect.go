@@ -27,9 +27,9 @@ func ServerWarnings(ctx context.Context, f *config.File) []string {
 	all := make([][]string, len(f.Sinks))
 	for i, name := range slices.Sorted(maps.Keys(f.Sinks)) {
 		sink, err := Quiet(f, name)
-		if err == nil && sink.ServerInspector != nil {
+		if err == nil && sink.Diagnostics.Server != nil {
 			asking.Go(func() {
-				warnings, _ := sink.ServerInspector.Inspect(ctx, batchSize(f.Batch))
+				warnings, _ := sink.Diagnostics.Server.Inspect(ctx, batchSize(f.Batch))
 				for _, warning := range warnings {
 					all[i] = append(all[i], "sinks."+name+": "+warning)
 				}
@@ -43,7 +43,7 @@ func ServerWarnings(ctx context.Context, f *config.File) []string {
 // KeepInspecting makes a sink give the warnings of [ServerWarnings] while it runs. inForce returns
 // the table batch, which a reload changes without building the sink again.
 func KeepInspecting(sink *Sink, inForce func() config.Batch) {
-	if sink.Server != nil {
-		sink.Server.KeepInspecting(func() sqlsink.BatchSize { return batchSize(inForce()) })
+	if sink.Diagnostics.Server != nil {
+		sink.Diagnostics.Server.KeepInspecting(func() sqlsink.BatchSize { return batchSize(inForce()) })
 	}
 }

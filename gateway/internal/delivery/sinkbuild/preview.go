@@ -34,10 +34,10 @@ func PreviewOf(ctx context.Context, c config.Sink) (*Sink, sinks.Preview, error)
 	if err != nil {
 		return nil, sinks.Preview{}, err
 	}
-	if sink.Previewer == nil {
+	if sink.Diagnostics.Previewer == nil {
 		return nil, sinks.Preview{}, errNoPreview
 	}
-	preview, err := sink.Previewer.Preview(ctx)
+	preview, err := sink.Diagnostics.Previewer.Preview(ctx)
 	return sink, preview, err
 }
 
@@ -103,10 +103,7 @@ func WhyLeftOut(m *sinks.Mapping) string {
 
 // warningsOf leaves out the warnings about made-up columns, whose types only the registry knows.
 func warningsOf(name string, sink *Sink, madeUp []sinks.Column) (all []string) {
-	if sink.Warner == nil {
-		return nil
-	}
-	for _, warning := range sink.Warner.Warnings() {
+	for _, warning := range sink.Diagnostics.Warnings() {
 		about := func(c sinks.Column) bool { return strings.Contains(warning, fmt.Sprintf("column %q", c.Name)) }
 		if !slices.ContainsFunc(madeUp, about) {
 			all = append(all, "sinks."+name+": "+warning)

@@ -17,12 +17,12 @@ func Setup(ctx context.Context, f *config.File, o sqlsink.SetupOptions) (sqlsink
 	if err != nil {
 		return nil, fmt.Errorf("sink %s: %w", o.Sink, err)
 	}
-	server := sink.Server
+	server := sink.Diagnostics.Server
 	if server == nil {
 		return nil, fmt.Errorf("sink %s is a %s sink: only one for a database server needs tables and grants", o.Sink, c.Kind())
 	}
 	if sink, o.NoColumns = Whole(ctx, c); o.NoColumns == nil {
-		server = sink.Server
+		server = sink.Diagnostics.Server
 	}
 	wants := record.SelectTopics(c.Selectors())
 	for _, from := range f.Sources() {

@@ -51,7 +51,7 @@ func TestTheDiskIsLostAgainBeforeTheSinksAreLevel(t *testing.T) {
 	s.brokers = []string{must(loopback.Free(s.http))(t)}
 	s.start()
 	await.That(t, "the files to be opened", func() bool {
-		marks, err := sink.Adoptable.Marks(t.Context())
+		marks, err := sink.Ownership.Adoptable.Marks(t.Context())
 		list, _ := s.client.Status(t.Context())
 		return err == nil && marks[0].Term > first.Term && len(list.Lanes) > 0 && len(list.Lanes[0].Sinks) > 0 && list.Lanes[0].Sinks[0].State == "idle"
 	})

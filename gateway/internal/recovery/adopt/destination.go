@@ -66,14 +66,12 @@ func (c *Command) readDestination(ctx context.Context, name string) (*destinatio
 	if d.place, err = destinations.Find(ctx, sink); err != nil {
 		return nil, err
 	}
-	d.sink = sink.Adoptable
-	if sink.Deduplicator != nil {
-		d.deduplicates, d.unasked = sink.Deduplicator.Deduplicates(ctx)
-	}
-	if sink.Claimant == nil {
+	d.sink = sink.Ownership.Adoptable
+	d.deduplicates, d.unasked = sink.Ownership.Deduplicates(ctx)
+	if sink.Ownership.Claimant == nil {
 		return d, nil
 	}
-	if d.claim, err = sink.Claimant.Claim(ctx); err == nil {
+	if d.claim, err = sink.Ownership.Claimant.Claim(ctx); err == nil {
 		want := sinks.Claim{Gateway: c.File.Node.Gateway, LogID: d.claim.LogID, Sink: name, Node: c.File.Node.ID}
 		if settings.Place().Shared {
 			want.Node = ""
@@ -151,8 +149,8 @@ func (c *Command) openOnce(ctx context.Context, s *SinkPlan, id sinks.Identity) 
 	if err == nil && place != s.Destination {
 		err = fmt.Errorf("the adoption began with the destination %s, and the sink now points to %s: set the first one again", s.Destination, place)
 	}
-	if err == nil && sink.Claimant != nil && s.Basis != NewDestination {
-		_, err = sink.Claimant.Claim(ctx)
+	if err == nil && sink.Ownership.Claimant != nil && s.Basis != NewDestination {
+		_, err = sink.Ownership.Claimant.Claim(ctx)
 	}
 	if err != nil {
 		return err

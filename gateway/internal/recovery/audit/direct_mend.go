@@ -114,7 +114,7 @@ func (s *directCheck) backfillCommand() string {
 	if s.lack.from <= 0 || (s.lack.early > 0 && s.audit.Since.Oldest) {
 		from = "oldest"
 	}
-	if s.built.Repairable != nil {
+	if s.built.Repair.Table != nil {
 		return hint.Command("sinks backfill", []string{s.Sink}, "--from", from, "--apply")
 	}
 	return hint.Command("sinks backfill", []string{s.Sink}, "--from", from) + ", and the steps that it names."

@@ -37,8 +37,8 @@ func (k *keyCheck) currentViews(ctx context.Context) ([]*waltool.View, error) {
 		return views, err
 	}
 	var marks []sinks.Mark
-	if k.built.Adoptable != nil {
-		marks, _ = k.built.Adoptable.Marks(ctx) // without them, the whole wait has to do
+	if k.built.Ownership.Adoptable != nil {
+		marks, _ = k.built.Ownership.Adoptable.Marks(ctx) // without them, the whole wait has to do
 	}
 	behind := func(views []*waltool.View) bool {
 		return slices.ContainsFunc(marks, func(m sinks.Mark) bool { return int(m.Lane) < len(views) && m.Next > views[m.Lane].LastSeq()+1 })

@@ -102,7 +102,7 @@ const correctMapping = "Today's mapping refuses records that were delivered, and
 // rewindSteps delivers the batches again. byHand is what to do before the resume, for a kind
 // without --apply.
 func (s *sinkCheck) rewindSteps(from, byHand string) []string {
-	if s.built.Repairable != nil {
+	if s.built.Repair.Table != nil {
 		return []string{s.rewindCommand("--to", from, "--apply")}
 	}
 	return s.rewindByHand(from, byHand)
@@ -182,7 +182,7 @@ func (s *offsetCheck) mend() []string {
 
 // countDeletion asks an SQL sink what a rewind would find, if one may be advised.
 func (s *offsetCheck) countDeletion(ctx context.Context) (err error) {
-	if s.built.Repairable == nil || (len(s.damage) == 0 && s.exempt.refused == 0) {
+	if s.built.Repair.Table == nil || (len(s.damage) == 0 && s.exempt.refused == 0) {
 		return nil
 	}
 	d := sinks.Deletion{LogID: s.audit.views[0].Form.LogID.String(), Tables: map[string][]string{}}
@@ -192,7 +192,7 @@ func (s *offsetCheck) countDeletion(ctx context.Context) (err error) {
 			d.Tables[name.Table] = append(d.Tables[name.Table], st.Topic)
 		}
 	}
-	if s.deletion, err = s.built.Repairable.Deleter().CountRows(ctx, d); err != nil {
+	if s.deletion, err = s.built.Repair.Table.Deleter().CountRows(ctx, d); err != nil {
 		return context.Cause(ctx) // the verdict stands, and the rewind counts again
 	}
 	return nil

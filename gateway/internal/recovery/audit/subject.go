@@ -52,12 +52,12 @@ func (s *subject) openReader(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case sink.Auditable == nil:
+	case sink.ReadBack.Rows == nil:
 		return fmt.Errorf("a sink of the kind %s cannot be read back", settings.Kind())
 	case s.audit.File.WritesPerNode(s.Sink):
 		return errors.New("each node has a destination of its own, and the log does not say which has which batch")
 	}
-	if s.reader, err = sink.Auditable.ReadBack(ctx); err != nil {
+	if s.reader, err = sink.ReadBack.Rows.ReadBack(ctx); err != nil {
 		return err
 	}
 	s.traits = s.reader.Traits()

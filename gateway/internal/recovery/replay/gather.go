@@ -11,7 +11,7 @@ import (
 
 // adoptable returns the sink if it can tell exactly which batches it has.
 func (l *lane) adoptable() (sinks.Adoptable, bool) {
-	sink := l.sink.Adoptable
+	sink := l.sink.Ownership.Adoptable
 	return sink, sink != nil && l.job.settings().Delivery == sinks.ExactlyOnce.String()
 }
 

@@ -128,8 +128,8 @@ func (l *lane) at(ctx context.Context, seq uint64, then func(context.Context) er
 		l.next = max(l.next, seq)
 		if !l.isOpen {
 			err = l.open(ctx, l.held > 0)
-		} else if sink := l.sink.Advancer; sink != nil && moves {
-			err = sink.Advanced(ctx, l.id(seq), l.id(seq))
+		} else if moves {
+			err = l.sink.Delivery.Advanced(ctx, l.id(seq), l.id(seq))
 		}
 		if err == nil {
 			err = then(ctx)

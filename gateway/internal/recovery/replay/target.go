@@ -48,11 +48,11 @@ func newTarget(ctx context.Context, j *job) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	if j.AsDelivered && sink.Adoptable == nil {
+	if j.AsDelivered && sink.Ownership.Adoptable == nil {
 		return nil, fmt.Errorf("--as-delivered needs a destination that stores which batches it has, and the kind %s does not: leave it out", t.settings.Kind())
 	}
 	t.place = sink.Destination()
-	t.claimant = sink.Claimant
+	t.claimant = sink.Ownership.Claimant
 	t.elsewhere = fmt.Sprintf("give sink %s a new destination", j.Sink)
 	if sinkbuild.WritesTopics(&t.settings) {
 		t.elsewhere = fmt.Sprintf("set a new group for sink %s", j.Sink)
@@ -75,12 +75,8 @@ func (t *target) build(c config.Sink) (*sinkbuild.Sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	if guard := sink.LoopGuard; guard != nil {
-		guard.SetSource(t.readers)
-	}
-	if user := sink.OriginUser; user != nil {
-		user.SetOrigins(t.origins.Find)
-	}
+	sink.Delivery.SetSource(t.readers)
+	sink.Delivery.SetOrigins(t.origins.Find)
 	return sink, nil
 }
 

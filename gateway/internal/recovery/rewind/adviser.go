@@ -100,13 +100,13 @@ func (a *adviser) advise(ctx context.Context, lanes []Answer, r *api.SinkRewound
 	switch {
 	case a.local == nil:
 		a.warn("The rows to delete are not known (%s). Repeat the command to see them.", api.OneLine(a.failure))
-	case a.local.Built.RepeatFinder == nil:
+	case a.local.Built.Repair.Finder == nil:
 		a.warn("The destination keeps what it has got, so its readers see these records twice.")
 		if again := redelivery(lanes); again.Unsure != "" && !again.Whole {
 			a.warn("Delete nothing by these offsets alone. They may name earlier records too, because %s.", again.Unsure)
 		}
 		r.Next += " --accept-repeats"
-	case a.local.Built.Repairable == nil || a.local.mode() == readback.Replaces:
+	case a.local.Built.Repair.Table == nil || a.local.mode() == readback.Replaces:
 		a.adviseByKind(ctx, lanes, r)
 	default:
 		a.adviseByLedger(ctx, lanes, r)
@@ -153,12 +153,12 @@ func uncounted(err error) string {
 // removal asks the kind for its advice.
 func (a *adviser) removal(ctx context.Context, lanes []Answer) sinks.Removal {
 	again := redelivery(lanes)
-	if again.Complete && a.local.Built.Auditable != nil {
+	if again.Complete && a.local.Built.ReadBack.Rows != nil {
 		again.Unsure = "" // the caller weighs that
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), destinations.OpenTimeout)
 	defer cancel()
-	return a.local.Built.RepeatFinder.Removal(ctx, again)
+	return a.local.Built.Repair.Finder.Removal(ctx, again)
 }
 
 func (a *adviser) adviseByKind(ctx context.Context, lanes []Answer, r *api.SinkRewound) {
@@ -166,7 +166,7 @@ func (a *adviser) adviseByKind(ctx context.Context, lanes []Answer, r *api.SinkR
 	if removal.Unchecked {
 		r.Next += " --accept-repeats"
 	}
-	if len(removal.Statements) == 0 || a.local.Built.Auditable == nil {
+	if len(removal.Statements) == 0 || a.local.Built.ReadBack.Rows == nil {
 		a.offer(removal, "", r)
 		return
 	}

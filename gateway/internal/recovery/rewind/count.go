@@ -15,7 +15,7 @@ func (l *Local) countByReading(ctx context.Context, lanes []Answer) (*deletion, 
 	if !d.Complete {
 		return nil, errors.New("the offsets do not name all of them")
 	}
-	reader, err := l.Built.Auditable.ReadBack(ctx)
+	reader, err := l.Built.ReadBack.Rows.ReadBack(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -61,7 +61,7 @@ func (l *Local) countDeletion(ctx context.Context, lanes []Answer, found *foreca
 	if d.fromKafka && found != nil {
 		d.written = found.rows + found.rowless
 	}
-	deleter := l.Built.Repairable.Deleter()
+	deleter := l.Built.Repair.Table.Deleter()
 	if d.RowCount, err = deleter.CountRows(ctx, d.Deletion); err != nil {
 		return nil, err
 	}

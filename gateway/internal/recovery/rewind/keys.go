@@ -26,7 +26,7 @@ func (l *Local) judgeKeys(ctx context.Context, c command, lanes []Answer, found 
 	if v.ofRange() == "" {
 		return v
 	}
-	if l.Built.Repairable.Deleter() == nil {
+	if l.Built.Repair.Table.Deleter() == nil {
 		v.undeletable = "The sink cannot delete them itself."
 		return v
 	}

@@ -40,8 +40,8 @@ func (l *Local) refusedBefore() bool {
 
 // mode is Appends for a sink that cannot be repaired.
 func (l *Local) mode() readback.Mode {
-	if l.Built.Repairable == nil {
+	if l.Built.Repair.Table == nil {
 		return readback.Appends
 	}
-	return l.Built.Repairable.Mode()
+	return l.Built.Repair.Table.Mode()
 }

@@ -63,7 +63,7 @@ func (r *repair) readFiles(ctx context.Context) (err error) {
 	switch {
 	case err != nil:
 		return err
-	case r.local.Built.Repairable == nil:
+	case r.local.Built.Repair.Table == nil:
 		return conflict("--apply repairs only SQL tables and Iceberg upserts. For sink %s, follow the steps that `%s` prints", r.Name, r.command.Command(r.Name))
 	case r.local.Rejected != nil:
 		return errUnchanged("The mapping in the file cannot be used: " + api.OneLine(r.local.Rejected))
@@ -144,7 +144,7 @@ func (r *repair) deleteRows(ctx context.Context, v *vetting, lanes []Answer) err
 		return err
 	}
 	r.progress.say("deleting %d rows", v.deletion.Matches)
-	return r.local.Built.Repairable.Deleter().DeleteRows(ctx, v.deletion.Deletion, v.deletion.Matches)
+	return r.local.Built.Repair.Table.Deleter().DeleteRows(ctx, v.deletion.Deletion, v.deletion.Matches)
 }
 
 // finish waits for the sink, and counts what stays out.

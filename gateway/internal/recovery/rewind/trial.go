@@ -39,7 +39,7 @@ type trial struct {
 
 // try runs the mapping over the range. With keys it reads all of the source, and the table.
 func (l *Local) try(ctx context.Context, lanes []Answer, keys bool, each func()) (*forecast, error) {
-	table, err := l.Built.Repairable.Trial(ctx)
+	table, err := l.Built.Repair.Table.Trial(ctx)
 	if err != nil {
 		return nil, err
 	}

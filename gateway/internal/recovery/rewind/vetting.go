@@ -61,7 +61,7 @@ func (v *vetting) run(ctx context.Context) (err error) {
 
 // checkPresent refuses now what the resume would refuse later.
 func (v *vetting) checkPresent(ctx context.Context) error {
-	found, err := v.local.Built.RepeatFinder.FindRepeats(ctx, sinks.Redelivery{})
+	found, err := v.local.Built.Repair.Finder.FindRepeats(ctx, sinks.Redelivery{})
 	v.unlisted = found == sinks.RepeatsPossible
 	switch {
 	case err != nil && !errors.Is(err, sinks.ErrAbsent):
@@ -106,7 +106,7 @@ func (v *vetting) checkKeys(ctx context.Context) (deletes bool, _ error) {
 		return false, objection(why)
 	}
 	v.warnings = append(v.warnings, keys.warnings()...)
-	if kept := v.local.Built.Repairable.Keeps(); kept != "" && keys.remapped {
+	if kept := v.local.Built.Repair.Table.Keeps(); kept != "" && keys.remapped {
 		v.warnings = append(v.warnings, kept)
 	}
 	return keys.mayDelete(), nil
@@ -145,7 +145,7 @@ func (v *vetting) passedBefore() bool {
 }
 
 func (v *vetting) checkPrivilege(ctx context.Context) error {
-	err := v.local.Built.Repairable.Deleter().CheckDelete(ctx, v.deletion.Deletion)
+	err := v.local.Built.Repair.Table.Deleter().CheckDelete(ctx, v.deletion.Deletion)
 	if err == nil {
 		return nil
 	}

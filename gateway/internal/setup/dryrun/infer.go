@@ -156,7 +156,7 @@ func targetOf(ctx context.Context, c config.Sink) (target propose.Target) {
 	if preview.Close != nil {
 		preview.Close()
 	}
-	if sql := sink.Proposer; sql != nil {
+	if sql := sink.Diagnostics.SQL; sql != nil {
 		target.HasDecimals = c.Kind() != "sqlite"
 		target.ColumnOf, target.Keyed = sql.ColumnOf, preview.Rows.Keyed
 	}
@@ -217,7 +217,7 @@ func (found *Inference) try(ctx context.Context, c Config, finished config.Sink,
 		}
 	}
 	c.warnOfRecords(preview.Mapper)
-	if sql := sink.Proposer; sql != nil {
+	if sql := sink.Diagnostics.SQL; sql != nil {
 		found.SQL, err = s.tables(ctx, sql, preview)
 	}
 	if err == nil && found.Refused > 0 {

@@ -76,15 +76,13 @@ func reportMisreads(mapper sinks.Mapper, m *sinks.Mapping, tried sample, about p
 
 // preview prefers the real table. judge says who then takes the records, or is "".
 func (s sinkCheck) preview(ctx context.Context, sink *sinkbuild.Sink) (_ sinks.Preview, judge string, _ error) {
-	if sink.StoredPreviewer != nil {
-		limited, cancel := within(ctx, 0.5)
-		defer cancel()
-		if preview, ok := sink.StoredPreviewer.PreviewStored(limited); ok {
-			return preview, ", with the types of the table", nil
-		}
+	limited, cancel := within(ctx, 0.5)
+	defer cancel()
+	if preview, ok := sink.ReadBack.PreviewStored(limited); ok {
+		return preview, ", with the types of the table", nil
 	}
-	if sink.Previewer != nil {
-		preview, err := sink.Previewer.Preview(ctx)
+	if sink.Diagnostics.Previewer != nil {
+		preview, err := sink.Diagnostics.Previewer.Preview(ctx)
 		return preview, "", err
 	}
 	mapper, err := sinkbuild.WholeMapper(ctx, s.file.Sinks[s.name])

@@ -36,26 +36,24 @@ func (s sinkCheck) checkDestination(ctx context.Context, report preflight.Report
 		report.About("destination").Fail(err)
 		return
 	}
-	if sink.Checker == nil {
+	if sink.Diagnostics.Checker == nil {
 		s.checkForeign(ctx, sink, report)
 		return
 	}
 	defer func() { _ = sink.Close() }() // it has written nothing
-	if sink.OriginUser != nil {
-		sink.OriginUser.SetOrigins(topicinfo.Finder{File: s.file, Sink: s.name, Lanes: 1, Kafka: topicinfo.KafkaReader}.Find)
-	}
-	sink.Checker.Preflight(ctx, request, report)
+	sink.Delivery.SetOrigins(topicinfo.Finder{File: s.file, Sink: s.name, Lanes: 1, Kafka: topicinfo.KafkaReader}.Find)
+	sink.Diagnostics.Checker.Preflight(ctx, request, report)
 }
 
 // checkForeign is for a kind of another module. Of its methods, only Claim promises to reach the
 // destination without changing it.
 func (s sinkCheck) checkForeign(ctx context.Context, sink *sinkbuild.Sink, report preflight.Report) {
 	about, kind := report.About("destination %s", sink.Destination()), s.file.Sinks[s.name].Kind()
-	if sink.Claimant == nil {
+	if sink.Ownership.Claimant == nil {
 		about.Uncheckedf("the kind %s cannot try it without opening it", kind)
 		return
 	}
-	if _, err := sink.Claimant.Claim(ctx); err != nil && !errors.Is(err, sinks.ErrAbsent) {
+	if _, err := sink.Ownership.Claimant.Claim(ctx); err != nil && !errors.Is(err, sinks.ErrAbsent) {
 		about.Fail(err)
 		return
 	}

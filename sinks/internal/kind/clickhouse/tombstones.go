@@ -8,9 +8,9 @@ import (
 	"forebay/sinks"
 )
 
-// AppliesDeletes says that the deletes of change events may remove rows. The table's engine decides
-// that, and there is no deleteOnNil.
-func (*Settings) AppliesDeletes() (onNil, ofEvents bool) { return false, true }
+// DeleteRules implements [sinks.DeleteSettings]. The table's engine decides whether the deletes of
+// change events remove rows.
+func (*Settings) DeleteRules() sinks.DeleteRules { return sinks.DeleteRules{OfEvents: true} }
 
 var errUnnamedRow = errors.New("the record is a tombstone, and its key lacks a column of the table's keys or TTL, so it names no row: " +
 	`sort the table by the record's key, or leave tombstones out with when = 'op != "d"'`)

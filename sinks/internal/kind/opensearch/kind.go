@@ -83,8 +83,10 @@ func defaults() *Settings {
 
 func (s *Settings) keyed() bool { return len(s.Key) > 0 }
 
-// AppliesDeletes returns deleteOnNil, and whether the deletes of change events remove documents.
-func (s *Settings) AppliesDeletes() (onNil, ofEvents bool) { return s.DeleteOnNil, s.keyed() }
+// DeleteRules implements [sinks.DeleteSettings].
+func (s *Settings) DeleteRules() sinks.DeleteRules {
+	return sinks.DeleteRules{OnNil: s.DeleteOnNil, OfEvents: s.keyed(), SoftDelete: s.SoftDelete}
+}
 
 // merges tells whether records depend on their stored documents, and so go through a [merger].
 func (s *Settings) merges() bool { return s.Absent == keep || s.SoftDelete != "" }

@@ -15,9 +15,6 @@ const (
 	flagCleared = "false"
 )
 
-// SoftDeleteColumn returns the setting softDelete.
-func (s *Settings) SoftDeleteColumn() string { return s.SoftDelete }
-
 func (s *Settings) validateSoftDelete(m *sinks.Mapping, report setting.Report) {
 	switch {
 	case s.SoftDelete == "":

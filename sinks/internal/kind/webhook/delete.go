@@ -18,8 +18,10 @@ import (
 
 func (s *Settings) deletes() bool { return s.DeleteURL != "" }
 
-// AppliesDeletes returns deleteOnNil, and whether the deletes of change events are sent.
-func (s *Settings) AppliesDeletes() (onNil, ofEvents bool) { return s.DeleteOnNil, s.deletes() }
+// DeleteRules implements [sinks.DeleteSettings].
+func (s *Settings) DeleteRules() sinks.DeleteRules {
+	return sinks.DeleteRules{OnNil: s.DeleteOnNil, OfEvents: s.deletes()}
+}
 
 func (s *Settings) validateDeletes(report setting.Report) {
 	if !s.deletes() {

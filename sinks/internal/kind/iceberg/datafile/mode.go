@@ -40,8 +40,10 @@ type ModeKeys struct {
 	IgnoreEventKey bool     `toml:"ignoreEventKey,omitempty" since:"0.5"`
 }
 
-// AppliesDeletes returns deleteOnNil, and whether the deletes of change events remove rows.
-func (m *ModeKeys) AppliesDeletes() (onNil, ofEvents bool) { return m.DeleteOnNil, m.Upserts() }
+// DeleteRules implements [sinks.DeleteSettings].
+func (m *ModeKeys) DeleteRules() sinks.DeleteRules {
+	return sinks.DeleteRules{OnNil: m.DeleteOnNil, OfEvents: m.Upserts(), SoftDelete: m.SoftDelete}
+}
 
 // Upserts tells whether the table has one row for each key.
 func (m *ModeKeys) Upserts() bool { return m.Mode == Upsert }

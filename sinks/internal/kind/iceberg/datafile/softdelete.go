@@ -11,9 +11,6 @@ import (
 	"forebay/sinks/internal/mapped"
 )
 
-// SoftDeleteColumn returns the setting softDelete.
-func (m *ModeKeys) SoftDeleteColumn() string { return m.SoftDelete }
-
 // nameFlag checks the setting softDelete, after the settings that name other columns.
 func (l *layout) nameFlag(described mapped.Mapping) (errs []error) {
 	flag := l.SoftDelete

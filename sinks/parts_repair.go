@@ -2,6 +2,13 @@ package sinks
 
 import "context"
 
+// This file has the optional parts of a Sink that serve a rewind and a backfill.
+
+// Forgetter is an optional part of a Sink that keeps marks and can be rewound. With
+// [Identity.Forget], Open lowers the lane's mark to Identity.Next, in the same step that fences
+// lower terms. The later batches are then written again. Open removes no records.
+type Forgetter interface{ ForgetsBatches() }
+
 // RepeatFinder is an optional part of a Sink whose destination is a table. After a rewind, it
 // tells which rows would be there twice. It changes nothing, and the sink is not open.
 type RepeatFinder interface {
@@ -61,11 +68,3 @@ const (
 	// RepeatsFound means that the table has rows of those records.
 	RepeatsFound Repeats = "found"
 )
-
-// Deduplicator is an optional part of a Sink that keeps no positions, and can name what it stores
-// after each record's place in Kafka.
-type Deduplicator interface {
-	// Deduplicates tells whether a record that another log reads again replaces its first copy. It
-	// changes nothing, and the sink is not open.
-	Deduplicates(ctx context.Context) (bool, error)
-}

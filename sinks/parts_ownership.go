@@ -5,10 +5,38 @@ import (
 	"fmt"
 )
 
-// Forgetter is an optional part of a Sink that keeps marks and can be rewound. With
-// [Identity.Forget], Open lowers the lane's mark to Identity.Next, in the same step that fences
-// lower terms. The later batches are then written again. Open removes no records.
-type Forgetter interface{ ForgetsBatches() }
+// This file has the optional parts of a Sink that tell who owns its destination, and how far the
+// owner has written.
+
+// Claimant is an optional part of a Sink whose destination stores its owner.
+type Claimant interface {
+	// Claim reads the owner and changes nothing. The sink need not be open. The error is ErrAbsent
+	// if the destination is missing or has no owner.
+	Claim(ctx context.Context) (Claim, error)
+}
+
+// Inspector is an optional part of a Sink that can tell whether Open would refuse the destination.
+type Inspector interface {
+	// Inspect returns the ErrAhead that Open would return, or the ErrForeign for a destination
+	// that has batches but no owner. It changes nothing, and the sink is not open. Another process
+	// may be delivering meanwhile. id has no term.
+	Inspect(ctx context.Context, id Identity) error
+}
+
+// Sharer is an optional part of a Sink with PatternSettings.
+type Sharer interface {
+	// Owners names all sinks that have claimed the pattern in this destination. It changes
+	// nothing, and the sink need not be open.
+	Owners(ctx context.Context) ([]string, error)
+}
+
+// Deduplicator is an optional part of a Sink that keeps no positions, and can name what it stores
+// after each record's place in Kafka.
+type Deduplicator interface {
+	// Deduplicates tells whether a record that another log reads again replaces its first copy. It
+	// changes nothing, and the sink is not open.
+	Deduplicates(ctx context.Context) (bool, error)
+}
 
 // Mark is what a destination knows of one lane of its owner's log.
 type Mark struct {
