@@ -151,6 +151,31 @@ func TestImportsGoOneWay(t *testing.T) {
 	}
 }
 
+// layers numbers the groups of gateway/internal, as the diagram in ARCHITECTURE.md does.
+var layers = map[string]int{
+	"config": 1, "cluster": 2, "delivery": 2, "recovery": 3, "inspect": 4, "server": 4, "setup": 4, "node": 5, "cli": 6,
+	"describe": 7, "test": 7,
+}
+
+func TestGatewayGroupsImportOnlyLowerLayers(t *testing.T) {
+	groupOf := func(pkg string) (group string, inGateway bool) {
+		rest, inGateway := strings.CutPrefix(pkg, gateway)
+		group, _, _ = strings.Cut(rest, "/")
+		return group, inGateway
+	}
+	for pkg, imports := range list(t, `{{join .Imports " "}}`, "forebay/"+gateway+"...") {
+		own, _ := groupOf(pkg)
+		if layers[own] == 0 {
+			t.Errorf("%s is in none of the groups of ARCHITECTURE.md", pkg)
+		}
+		for _, imported := range imports {
+			if other, inGateway := groupOf(imported); inGateway && other != own && layers[other] >= layers[own] {
+				t.Errorf("%s imports %s, which is not in a lower layer", pkg, imported)
+			}
+		}
+	}
+}
+
 // TestRepairNeedsNeitherNodeNorLiveLog also follows the imports through other rooms.
 func TestRepairNeedsNeitherNodeNorLiveLog(t *testing.T) {
 	for pkg, deps := range list(t, `{{join .Deps " "}}`, "forebay/"+storage+"repair/...", "forebay/"+recovery+"waltool") {
