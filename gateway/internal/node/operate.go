@@ -8,6 +8,7 @@ import (
 
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/receiver"
@@ -119,7 +120,7 @@ func (local *localLane) removeSink(ctx context.Context, r sinkRemoval) (none str
 		return none, err
 	}
 	local.logger.Warn("sink removed by an operator", "sink", r.Name, "gives_up_from", from.String())
-	return none, destinations.Forget(ctx, lane, lead.term, r.Name)
+	return none, sinkstate.Forget(ctx, lead.term, r.Name)
 }
 
 // DiscardParked forgets parked records.

@@ -10,6 +10,7 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/replicate/state"
 	"forebay/sinks"
 )
@@ -25,10 +26,10 @@ func AdoptedValues(c *config.Config, name, place string, first uint64, marked bo
 		}
 	}
 	held, _ := json.Marshal(h) // cannot fail for these types
-	values := []state.Set{{Key: heldKey(name), Value: string(held)}}
+	values := []state.Set{{Key: sinkstate.Holders.Key(name), Value: string(held)}}
 	if c.LettersOnly(name) {
 		routes, _ := json.Marshal([]routing{{Topics: []string{noTopics}}})
-		values = append(values, state.Set{Key: routesKey(name), Value: string(routes)})
+		values = append(values, state.Set{Key: sinkstate.Topics.Key(name), Value: string(routes)})
 	}
 	return values
 }

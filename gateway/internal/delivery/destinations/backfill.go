@@ -10,15 +10,13 @@ import (
 	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
 
-// backfillKey is the key of the time from which a new sink gets Kafka's history. The value is
-// written before the sink gets a cursor, and removed once it is detached.
-func backfillKey(sink string) string { return "backfill/" + sink }
-
-// planBackfill records the key backfill of a new sink. A duration counts from this moment.
+// planBackfill records the key backfill of a new sink. A duration counts from this moment. The
+// value is written before the sink gets a cursor, and removed once the sink is detached.
 func (cl *claimer) planBackfill(ctx context.Context, name string) error {
 	text := cl.config.Sinks[name].Backfill
 	if _, known := cl.lane.Sink(name); known || text == "" {
@@ -31,7 +29,7 @@ func (cl *claimer) planBackfill(ctx context.Context, name string) error {
 	if !from.IsZero() {
 		text = from.Format(time.RFC3339Nano)
 	}
-	return cl.term.Set(ctx, backfillKey(name), text)
+	return cl.term.Set(ctx, sinkstate.PlannedBackfill.Key(name), text)
 }
 
 // firstChunk is the lowest number that a destination can get from this log. One that an earlier
@@ -40,7 +38,7 @@ func (cl *claimer) firstChunk() uint64 { return max(1, positions.Adoption(cl.lan
 
 // beginBackfill detaches a new sink whose backfill is planned, once it has a cursor.
 func (cl *claimer) beginBackfill(ctx context.Context, name string) error {
-	text, planned := cl.lane.Value(backfillKey(name))
+	text, planned := sinkstate.PlannedBackfill.Of(cl.lane, name)
 	known, there := cl.lane.Sink(name)
 	if !planned || !there {
 		return nil
@@ -53,7 +51,7 @@ func (cl *claimer) beginBackfill(ctx context.Context, name string) error {
 		}
 		cl.logger.Info("the new sink gets its history from Kafka", "sink", name, "lane", cl.number, "from", text)
 	}
-	return cl.term.Set(ctx, backfillKey(name), "")
+	return sinkstate.PlannedBackfill.Remove(ctx, cl.term, name)
 }
 
 // historyOf returns the source of a sink's chunks. It does nothing unless the sink is detached.

@@ -14,6 +14,7 @@ import (
 	"forebay/batcher"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/internal/record"
 	"forebay/replicate"
 	"forebay/sinks"
@@ -162,11 +163,8 @@ func (cl *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkCon
 // recognize runs before anything is opened. It checks that an exactly-once sink still points to
 // its destination, whether a new sink is a renamed one, and where it begins.
 func (cl *claimer) recognize(term context.Context, name string, sink *sinkbuild.Sink) error {
-	if _, known := cl.lane.Sink(name); !known {
-		// An earlier sink of this name may have left these.
-		if err := unset(term, cl.lane, cl.term, rewindKey(name), startKey(name), backfillKey(name)); err != nil {
-			return err
-		}
+	if err := cl.forgetNamesake(term, name); err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(term, OpenTimeout)
 	defer cancel()
@@ -189,6 +187,16 @@ func (cl *claimer) recognize(term context.Context, name string, sink *sinkbuild.
 		return err
 	}
 	return cl.planStart(term, name)
+}
+
+// forgetNamesake removes the values that the log has under the name of a new sink. A crash may have
+// interrupted the removal of an earlier sink with that name, or an earlier attempt to add this one.
+func (cl *claimer) forgetNamesake(ctx context.Context, name string) error {
+	if _, known := cl.lane.Sink(name); known || cl.renameHasBegun(name) {
+		return nil
+	}
+	cl.opened.Delete(name) // the holder that an earlier opening has recorded is removed too
+	return sinkstate.Forget(ctx, cl.term, name)
 }
 
 // enroll records what the log needs to know of a probed sink: a cursor if it is new, a mark if it
@@ -236,16 +244,13 @@ func (cl *claimer) add(ctx context.Context, name string, sink *sinkbuild.Sink, n
 	if err != nil {
 		return err
 	}
-	if err := forgetAdopted(ctx, cl.lane, cl.term, name); err != nil {
-		return err
-	}
 	return cl.term.AddSink(ctx, name, place, newest)
 }
 
 func (cl *claimer) identity(name, place string, next record.BatchID) sinks.Identity {
 	claimed, held := cl.expected(name, place)
 	known, _ := cl.lane.Sink(name)
-	was, _ := cl.lane.Value(formerKey(name))
+	was, _ := sinkstate.FormerName.Of(cl.lane, name)
 	id := sinks.Identity{
 		Gateway: cl.config.Node.Gateway, LogID: cl.logID, Sink: name, Node: cl.config.Node.ID,
 		Lane: next.Lane, Next: next, Newest: record.BatchID{Lane: next.Lane, Seq: cl.newest(name)},
@@ -262,26 +267,23 @@ func (cl *claimer) identity(name, place string, next record.BatchID) sinks.Ident
 	return id
 }
 
-// unseenKey is the key of a sink's "unseen" mark. The mark holds the log's last batch at the time
-// when a leader began without opening the sink. It is removed when the sink is first opened.
-func unseenKey(sink string) string { return "unseen/" + sink }
-
 // markUnseen records the end of the log for a sink that did not answer, before anything more is
-// cut. The sink may be ahead of the log, and new batches would then reuse its numbers.
+// cut. The sink may be ahead of the log, and new batches would then reuse its numbers. The
+// sink's next successful opening removes this "unseen" mark.
 func (cl *claimer) markUnseen(ctx context.Context, name string) error {
 	_, opened := cl.opened.Load(name)
-	_, marked := cl.lane.Value(unseenKey(name))
+	_, marked := sinkstate.Unseen.Of(cl.lane, name)
 	if opened || marked || (!cl.exactlyOnce(name) && cl.node.Clustered()) {
 		return nil
 	}
-	return cl.term.Set(ctx, unseenKey(name), strconv.FormatUint(cl.lane.LastSeq(), 10))
+	return cl.term.Set(ctx, sinkstate.Unseen.Key(name), strconv.FormatUint(cl.lane.LastSeq(), 10))
 }
 
 // newest is the last batch that a sink can have from this log. An operator may have moved the
 // cursor beyond the mark.
 func (cl *claimer) newest(name string) uint64 {
 	last := cl.lane.LastSeq()
-	text, marked := cl.lane.Value(unseenKey(name))
+	text, marked := sinkstate.Unseen.Of(cl.lane, name)
 	if !marked {
 		return last
 	}
@@ -320,7 +322,7 @@ func (cl *claimer) probeAll(ctx context.Context, configured []batcher.SinkConfig
 // yet.
 func (cl *claimer) probeTimeout(name string) time.Duration {
 	known, there := cl.lane.Sink(name)
-	_, marked := cl.lane.Value(unseenKey(name))
+	_, marked := sinkstate.Unseen.Of(cl.lane, name)
 	_, opened := cl.opened.Load(name)
 	switch {
 	case !there:

@@ -8,7 +8,8 @@
 //   - The log is changed before the destination is.
 //   - A dead destination holds up no other sink.
 //
-// All durable state is in the lane's log. DESIGN.md lists the values and the crash points.
+// All durable state is in the lane's log. Package sinkstate declares the values, and DESIGN.md
+// describes them and the crash points.
 package destinations
 
 import (

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/sinkstate"
 )
 
 // CanBackfill refuses to detach a sink while a node could not read the entry.
@@ -20,7 +21,7 @@ func (r *Registry) CanBackfill() error {
 func (cl *claimer) planDetachment(ctx context.Context, name string) (*backfill.Detachment, error) {
 	known, _ := cl.lane.Sink(name)
 	rewind := RewindOf(cl.lane, name)
-	_, planned := cl.lane.Value(backfillKey(name))
+	_, planned := sinkstate.PlannedBackfill.Of(cl.lane, name)
 	switch senders := cl.config.LetterSenders(name); {
 	case len(senders) > 0:
 		return nil, fmt.Errorf("sink %s sends its dead letters there, and Kafka does not have those", senders[0])

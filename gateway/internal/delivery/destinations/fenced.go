@@ -4,19 +4,17 @@ import (
 	"context"
 	"errors"
 
+	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/replicate"
 	"forebay/sinks"
 )
-
-// fencedKey names the value with a sink whose destination a newer log holds.
-const fencedKey = "fenced"
 
 // FencedSink names a sink whose destination a newer log has taken over, or returns "". Records
 // that the gateway still takes in would never reach it.
 func FencedSink(l *replicate.Lane) string { return fencedSink(l) }
 
 func fencedSink(l logState) string {
-	name, _ := l.Value(fencedKey)
+	name, _ := l.Value(sinkstate.Fenced.Key(""))
 	if _, known := l.Sink(name); !known {
 		return ""
 	}
@@ -41,16 +39,8 @@ func (cl *claimer) noteFence(ctx context.Context, name string, err error) error 
 	if !mayBeAdopted(err) || fencedSink(cl.lane) != "" {
 		return err
 	}
-	if cl.term.Set(ctx, fencedKey, name) == nil {
+	if cl.term.Set(ctx, sinkstate.Fenced.Key(name), name) == nil {
 		cl.logger.Error("a newer log has taken over a destination: this gateway takes no more posts", "sink", name, "lane", cl.number)
 	}
 	return err
-}
-
-// clearFence runs after a sink was opened.
-func (cl *claimer) clearFence(ctx context.Context, name string) error {
-	if fenced, _ := cl.lane.Value(fencedKey); fenced != name {
-		return nil
-	}
-	return cl.term.Set(ctx, fencedKey, "")
 }

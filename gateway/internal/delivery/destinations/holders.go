@@ -10,7 +10,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/positions"
-	"forebay/replicate"
+	"forebay/gateway/internal/delivery/sinkstate"
 )
 
 // holders records who delivered a sink's batches. It is the value held/<sink>.
@@ -45,13 +45,11 @@ type holders struct {
 // maxHolders bounds Others. The holder with the oldest delivery is dropped first.
 const maxHolders = 64
 
-func heldKey(sink string) string { return "held/" + sink }
-
 // holders reads the value. recorded is false if there is none, as in a log of 0.2.
 func (cl *claimer) holders(name string) (h holders, recorded bool) { return holdersOf(cl.lane, name) }
 
 func holdersOf(l positions.Values, name string) (h holders, recorded bool) {
-	text, there := l.Value(heldKey(name))
+	text, there := sinkstate.Holders.Of(l, name)
 	return h, there && json.Unmarshal([]byte(text), &h) == nil
 }
 
@@ -60,31 +58,10 @@ func (cl *claimer) setHolders(ctx context.Context, name string, h holders) error
 	if err != nil {
 		return err
 	}
-	if before, _ := cl.lane.Value(heldKey(name)); before == string(text) {
+	if before, _ := sinkstate.Holders.Of(cl.lane, name); before == string(text) {
 		return nil
 	}
-	return cl.term.Set(ctx, heldKey(name), string(text))
-}
-
-// Forget removes the values of a removed sink, so that another sink can take its name.
-func Forget(ctx context.Context, l laneFacts, t *replicate.Term, name string) error {
-	err := unset(ctx, l, t, unseenKey(name), heldKey(name), routesKey(name), formerKey(name), rewindKey(name), startKey(name), backfillKey(name), misreadKey(name))
-	if err != nil {
-		return err
-	}
-	return forgetAdopted(ctx, l, t, name)
-}
-
-// unset removes those of the values that the log has.
-func unset(ctx context.Context, l laneFacts, t *replicate.Term, keys ...string) error {
-	for _, key := range keys {
-		if _, there := l.Value(key); there {
-			if err := t.Set(ctx, key, ""); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return cl.term.Set(ctx, sinkstate.Holders.Key(name), string(text))
 }
 
 // holder names this node's destination, in the form of holders.By.

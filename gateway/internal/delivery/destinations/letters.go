@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -39,7 +40,7 @@ func (cl *claimer) checkLettersOnly(ctx context.Context, name string) error {
 		if err != nil {
 			return err
 		}
-		return cl.term.Set(ctx, routesKey(name), string(text))
+		return cl.term.Set(ctx, sinkstate.Topics.Key(name), string(text))
 	}
 	if slices.ContainsFunc(routesOf(cl.lane, name), func(r routing) bool { return len(r.Topics) > 0 }) {
 		return nil // somebody has chosen its topics before

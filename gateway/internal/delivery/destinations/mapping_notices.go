@@ -9,6 +9,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -27,8 +28,6 @@ type noticeLog interface {
 	SpareValues() int
 	Sinks() []record.SinkState
 }
-
-func misreadKey(sink string) string { return "misread/" + sink }
 
 // misread is the value misread/<sink>: the notices of a mapping, with the settings that gave them.
 type misread struct {
@@ -62,7 +61,7 @@ type noticeSources struct {
 
 func newMappingNotices(name string, lane noticeLog, c *config.Sink) *mappingNotices {
 	m := &mappingNotices{
-		key: misreadKey(name), lane: lane,
+		key: sinkstate.Notices.Key(name), lane: lane,
 		settings: misread{Checksum: checksumOf(c), AcceptUndecoded: c.Mapping != nil && c.Mapping.AcceptUndecoded},
 	}
 	m.sources.Store(new(noticeSources))

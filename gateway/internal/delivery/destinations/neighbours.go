@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -18,7 +19,7 @@ func (cl *claimer) checkNeighbours(ctx context.Context, name string, sink *sinkb
 		return nil
 	}
 	inLog := name
-	if was, begun := cl.lane.Value(formerKey(name)); begun && routesOf(cl.lane, name) == nil {
+	if was, begun := sinkstate.FormerName.Of(cl.lane, name); begun && routesOf(cl.lane, name) == nil {
 		inLog = was // a crash has interrupted the rename
 	}
 	if _, known := cl.lane.Sink(name); !known {
@@ -62,7 +63,7 @@ func (cl *claimer) checkNeighbours(ctx context.Context, name string, sink *sinkb
 // on a server names no database, so only the stored owners can tell two such places apart.
 func (cl *claimer) sharesWith(ctx context.Context, sharer sinks.Sharer, place string, other *record.SinkState) (bool, error) {
 	owners, err := sharer.Owners(ctx)
-	was, _ := cl.lane.Value(formerKey(other.Name))
+	was, _ := sinkstate.FormerName.Of(cl.lane, other.Name)
 	switch {
 	case slices.Contains(owners, other.Name), slices.Contains(owners, was):
 		return true, nil

@@ -10,6 +10,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/internal/record"
 	"forebay/replicate"
 	"forebay/replicate/state"
@@ -45,10 +46,13 @@ func (cl *claimer) opener(name string, settings *config.Sink, first *sinkbuild.S
 		cl.opened.Store(name, true)
 		err = cl.noteHolder(ctx, name, place, settings)
 		if err == nil {
-			err = cl.clearFence(ctx, name)
+			err = sinkstate.Fenced.Remove(ctx, cl.term, name)
 		}
 		if err == nil {
-			err = unset(ctx, cl.lane, cl.term, unseenKey(name), formerKey(name))
+			err = sinkstate.Unseen.Remove(ctx, cl.term, name)
+		}
+		if err == nil {
+			err = sinkstate.FormerName.Remove(ctx, cl.term, name)
 		}
 		if err == nil {
 			err = cl.endRewind(ctx, name)

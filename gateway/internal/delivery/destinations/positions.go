@@ -3,7 +3,6 @@ package destinations
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/positions"
@@ -94,25 +93,5 @@ func (cl *claimer) withoutPositions(ctx context.Context, name string, err error)
 	}
 	cl.logger.Warn("a mark is stored without positions: an adoption at this moment would repeat records",
 		"sink", name, "lane", cl.number, "error", err)
-	return nil
-}
-
-// inheritAdopted gives a renamed sink the adopted offsets of its old name.
-func (cl *claimer) inheritAdopted(ctx context.Context, name, was string) error {
-	adopted, err := positions.AdoptedBy(cl.lane, was)
-	for _, value := range positions.AdoptedValues(name, adopted.Offsets) {
-		err = errors.Join(err, cl.term.Set(ctx, value.Key, value.Value))
-	}
-	return err
-}
-
-// forgetAdopted removes a sink's adopted offsets, the last piece first. A new sink does that too,
-// because a crash may have interrupted the removal of an earlier sink of its name.
-func forgetAdopted(ctx context.Context, l laneFacts, t *replicate.Term, name string) error {
-	for _, key := range slices.Backward(positions.AdoptedKeys(l, name)) {
-		if err := t.Set(ctx, key, ""); err != nil {
-			return err
-		}
-	}
 	return nil
 }

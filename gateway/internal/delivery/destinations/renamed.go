@@ -6,17 +6,23 @@ import (
 	"fmt"
 
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/internal/record"
 )
 
-// formerKey is the key that holds a renamed sink's old name. The value is written before the log
-// has the new name, and removed once the destination has it.
-func formerKey(sink string) string { return "was/" + sink }
+// renameHasBegun tells whether the log has recorded a sink as the new name of a sink that still has
+// a cursor. That record is written before the log has the new name, and removed once the
+// destination has it.
+func (cl *claimer) renameHasBegun(name string) bool {
+	was, recorded := sinkstate.FormerName.Of(cl.lane, name)
+	_, hasCursor := cl.lane.Sink(was)
+	return recorded && hasCursor
+}
 
 // formerName returns the old name of a renamed sink, or "". The old sink is known to the log, is
 // no longer configured, and has the same destination.
 func (cl *claimer) formerName(ctx context.Context, name string, sink *sinkbuild.Sink) string {
-	if was, begun := cl.lane.Value(formerKey(name)); begun {
+	if was, begun := sinkstate.FormerName.Of(cl.lane, name); begun {
 		return was
 	}
 	if _, known := cl.lane.Sink(name); known {
@@ -59,11 +65,15 @@ func (cl *claimer) formerNameByPlace(ctx context.Context, name string, sink *sin
 	return ""
 }
 
-// checkRenamable refuses to rename a sink that has no cursor in the log to go on from.
+// checkRenamable refuses to rename a sink whose cursor does not say where it continues in the log.
 func (cl *claimer) checkRenamable(was string) error {
-	_, planned := cl.lane.Value(backfillKey(was))
-	if old, _ := cl.lane.Sink(was); old.Detached || planned {
-		return fmt.Errorf("it was sink %q, which can be renamed once its backfill has ended: set the old name again", was)
+	old, known := cl.lane.Sink(was)
+	until := sinkstate.RenameWaitsFor(cl.lane, was)
+	if old.Detached {
+		until = "its backfill has ended"
+	}
+	if known && until != "" {
+		return fmt.Errorf("it was sink %q, which can be renamed once %s: set the old name again", was, until)
 	}
 	return nil
 }
@@ -77,7 +87,7 @@ func (cl *claimer) rename(ctx context.Context, name, was string, sink *sinkbuild
 	if err := cl.checkRenamable(was); err != nil {
 		return err
 	}
-	if err := cl.term.Set(ctx, formerKey(name), was); err != nil {
+	if err := cl.term.Set(ctx, sinkstate.FormerName.Key(name), was); err != nil {
 		return err
 	}
 	if _, known := cl.lane.Sink(name); !known {
@@ -105,11 +115,11 @@ func (cl *claimer) rename(ctx context.Context, name, was string, sink *sinkbuild
 	if err := cl.term.RemoveSink(ctx, was, old.Cursor); err != nil {
 		return err
 	}
-	return Forget(ctx, cl.lane, cl.term, was)
+	return sinkstate.Forget(ctx, cl.term, was)
 }
 
-// inherit copies the old sink's state: its holders, topics, rewind, generation and pause, and the
-// records left out of its current batch.
+// inherit copies the old sink's state: its values, generation and pause, and the records
+// left out of its current batch.
 func (cl *claimer) inherit(ctx context.Context, name string, old *record.SinkState, place string) error {
 	h, _ := cl.holders(old.Name)
 	if old.Delivered > 0 {
@@ -117,12 +127,7 @@ func (cl *claimer) inherit(ctx context.Context, name string, old *record.SinkSta
 	}
 	h.By, h.Unused = cl.holder(name, place), false
 	h.Renamed = true
-	err := errors.Join(cl.setHolders(ctx, name, h), cl.inheritAdopted(ctx, name, old.Name))
-	for _, key := range []func(string) string{routesKey, rewindKey} {
-		if value, there := cl.lane.Value(key(old.Name)); there {
-			err = errors.Join(err, cl.term.Set(ctx, key(name), value))
-		}
-	}
+	err := errors.Join(cl.setHolders(ctx, name, h), sinkstate.Inherit(ctx, cl.term, old.Name, name))
 	if old.Generation > 0 {
 		err = errors.Join(err, cl.recordGeneration(ctx, name, place, old.Generation))
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"forebay/gateway/internal/delivery/positions"
+	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/replicate"
 	"forebay/sinks"
 )
@@ -92,11 +93,9 @@ func AcceptRefusals(ctx context.Context, lead Lead, sink string) error {
 	return setRewind(ctx, lead.Term, sink, r)
 }
 
-func rewindKey(sink string) string { return "rewind/" + sink }
-
 // RewindOf reads a sink's last rewind. A value that cannot be read holds the sink.
 func RewindOf(l positions.Values, sink string) (r Rewind) {
-	if text, there := l.Value(rewindKey(sink)); there && json.Unmarshal([]byte(text), &r) != nil {
+	if text, there := sinkstate.Rewind.Of(l, sink); there && json.Unmarshal([]byte(text), &r) != nil {
 		return Rewind{Phase: Lowering}
 	}
 	return r
@@ -110,7 +109,7 @@ func (r Rewind) Repeats(cursor uint64) bool { return r.To <= cursor && cursor < 
 
 func setRewind(ctx context.Context, term *replicate.Term, name string, r Rewind) error {
 	text, _ := json.Marshal(r) // cannot fail for this type
-	return term.Set(ctx, rewindKey(name), string(text))
+	return term.Set(ctx, sinkstate.Rewind.Key(name), string(text))
 }
 
 // followRewind makes an opening move the destination's mark to the cursor, if a rewind needs that.

@@ -7,6 +7,7 @@ import (
 
 	"forebay/batcher"
 	"forebay/gateway/internal/delivery/positions"
+	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/internal/record"
 	"forebay/internal/selection"
 )
@@ -19,8 +20,6 @@ type routing struct {
 	Topics []string `json:"topics,omitempty"`
 }
 
-func routesKey(sink string) string { return "topics/" + sink }
-
 const (
 	// maxRoutes bounds the list. The oldest items are merged.
 	maxRoutes = 64
@@ -31,7 +30,7 @@ const (
 // routesOf reads a sink's routings. It returns nil if none are recorded.
 func routesOf(l positions.Values, sink string) []routing {
 	var known []routing
-	text, _ := l.Value(routesKey(sink))
+	text, _ := sinkstate.Topics.Of(l, sink)
 	if json.Unmarshal([]byte(text), &known) != nil {
 		return nil
 	}
@@ -155,10 +154,10 @@ func (cl *claimer) route(ctx context.Context, name string) ([]batcher.Route, err
 		cl.logger.Warn("the sink's topics are too many to record in the log, so its configured topics also apply to undelivered batches",
 			"sink", name, "bytes", len(now))
 		// An outdated value would tell the audit and a rewind other topics than the batcher delivers.
-		return nil, unset(ctx, cl.lane, cl.term, routesKey(name))
+		return nil, sinkstate.Topics.Remove(ctx, cl.term, name)
 	}
-	if text, _ := cl.lane.Value(routesKey(name)); string(now) != text {
-		if err := cl.term.Set(ctx, routesKey(name), string(now)); err != nil {
+	if text, _ := sinkstate.Topics.Of(cl.lane, name); string(now) != text {
+		if err := cl.term.Set(ctx, sinkstate.Topics.Key(name), string(now)); err != nil {
 			return nil, err
 		}
 	}

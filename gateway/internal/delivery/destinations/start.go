@@ -7,11 +7,8 @@ import (
 	"time"
 
 	"forebay/gateway/internal/delivery/logpoint"
+	"forebay/gateway/internal/delivery/sinkstate"
 )
-
-// startKey is the key of the first batch of a sink whose startFrom is a time. The value is written
-// before the sink gets a cursor, and removed once the cursor is there.
-func startKey(sink string) string { return "start/" + sink }
 
 // timedStart returns the first batch of a new sink. It returns 0 if startFrom is no time, or if
 // the time means the oldest batch.
@@ -33,12 +30,13 @@ func (cl *claimer) timedStart(name string) (uint64, error) {
 
 // plannedStart reads the value. It returns 0 if there is none.
 func (cl *claimer) plannedStart(name string) uint64 {
-	text, _ := cl.lane.Value(startKey(name))
+	text, _ := sinkstate.PlannedStart.Of(cl.lane, name)
 	first, _ := strconv.ParseUint(text, 10, 64)
 	return first
 }
 
-// planStart records where a new sink begins. It finishes a start that a crash has interrupted.
+// planStart records where a new sink begins, before the sink gets a cursor. It finishes a start
+// that a crash has interrupted.
 func (cl *claimer) planStart(ctx context.Context, name string) error {
 	first, err := cl.timedStart(name)
 	switch {
@@ -49,7 +47,7 @@ func (cl *claimer) planStart(ctx context.Context, name string) error {
 	case !cl.allRun(version04):
 		return fmt.Errorf("startFrom can be a time once all nodes run version %v: upgrade the others", version04)
 	}
-	return cl.term.Set(ctx, startKey(name), strconv.FormatUint(first, 10))
+	return cl.term.Set(ctx, sinkstate.PlannedStart.Key(name), strconv.FormatUint(first, 10))
 }
 
 // finishStart sets a sink that was added at the log's end back to its planned start.
@@ -68,5 +66,5 @@ func (cl *claimer) finishStart(ctx context.Context, name string) error {
 			return fmt.Errorf("going back to startFrom: %w", err)
 		}
 	}
-	return cl.term.Set(ctx, startKey(name), "")
+	return sinkstate.PlannedStart.Remove(ctx, cl.term, name)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"sync"
 
+	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -59,7 +60,7 @@ func (u *unmarked) note(ctx context.Context, seq uint64, without bool) error {
 	}
 	text, err := json.Marshal(h)
 	if err == nil {
-		err = u.set(ctx, heldKey(u.name), string(text))
+		err = u.set(ctx, sinkstate.Holders.Key(u.name), string(text))
 	}
 	u.inDoubt = err != nil
 	return err

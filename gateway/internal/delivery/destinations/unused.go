@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+
+	"forebay/gateway/internal/delivery/sinkstate"
 )
 
 // unused tells whether a lane's log proves that the sink has written no batch of that lane.
 func unused(l laneFacts, name string) bool {
 	h, recorded := holdersOf(l, name)
-	_, renamed := l.Value(formerKey(name))
+	_, renamed := sinkstate.FormerName.Of(l, name)
 	return recorded && h.Unused && h.By == "" && !renamed
 }
 

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/internal/record"
 	"forebay/replicate/state"
 )
@@ -33,31 +34,13 @@ func Adoption(log Values) uint64 {
 	return first
 }
 
-// adoptedKey names one piece of the JSON of a sink's adopted offsets.
-func adoptedKey(sink string, piece int) string { return fmt.Sprintf("adopted/%s/%d", sink, piece) }
-
 // AdoptedValues returns the entries that store a sink's adopted offsets.
 func AdoptedValues(sink string, offsets Offsets) []state.Set {
 	if len(offsets) == 0 {
 		return nil
 	}
 	text, _ := json.Marshal(offsets) // cannot fail for this type
-	var values []state.Set
-	for piece := range slices.Chunk(text, state.MaxValue) {
-		values = append(values, state.Set{Key: adoptedKey(sink, len(values)), Value: string(piece)})
-	}
-	return values
-}
-
-// AdoptedKeys lists the keys under which the log has a sink's adopted offsets.
-func AdoptedKeys(log Values, sink string) (keys []string) {
-	for {
-		key := adoptedKey(sink, len(keys))
-		if _, there := log.Value(key); !there {
-			return keys
-		}
-		keys = append(keys, key)
-	}
+	return sinkstate.Adopted.Entries(sink, string(text))
 }
 
 // Adopted says which records a sink's destination got from an earlier log. They are left out of
@@ -71,15 +54,11 @@ type Adopted struct {
 // AdoptedBy reads a sink's adopted offsets.
 func AdoptedBy(log Values, sink string) (Adopted, error) {
 	a := Adopted{log: log}
-	var text []byte
-	for _, key := range AdoptedKeys(log, sink) {
-		piece, _ := log.Value(key)
-		text = append(text, piece...)
-	}
-	if len(text) == 0 {
+	text, found := sinkstate.Adopted.Of(log, sink)
+	if !found {
 		return a, nil
 	}
-	if err := json.Unmarshal(text, &a.Offsets); err != nil {
+	if err := json.Unmarshal([]byte(text), &a.Offsets); err != nil {
 		return Adopted{}, fmt.Errorf("reading the offsets at which sink %s was adopted: %w", sink, err)
 	}
 	return a, nil
