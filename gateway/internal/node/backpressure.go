@@ -167,7 +167,7 @@ func (f *follower) report(c *config.File, lead *lead) backpressure.Report {
 	for _, l := range lead.batcher.Loads() {
 		if c.Sinks[l.Sink].Backpressure {
 			known, _ := lead.term.Sink(l.Sink)
-			if destinations.RewindOf(lead.term, l.Sink).Repeats(known.Cursor) {
+			if destinations.ModeOf(lead.term, known).InRewind() {
 				l.AtWork = false // its backlog does not come from the intake
 			}
 			r.Sinks = append(r.Sinks, backpressure.Load{

@@ -112,7 +112,7 @@ func (local *localLane) removeSink(ctx context.Context, r sinkRemoval) (none str
 		return none, forward.Refuse(api.ErrConflict, "sink %q stands at batch %s, not at %s: it would give up other batches than you looked at",
 			r.Name, record.BatchID{Lane: local.number, Seq: state.Cursor}, from)
 	}
-	if destinations.RewindOf(lane, r.Name).Holds() && !r.AcceptRepeats {
+	if destinations.ModeOf(lane, state) == destinations.Rewound && !r.AcceptRepeats {
 		return none, forward.Refuse(api.ErrConflict, "sink %q is rewound, so a later sink at its destination would repeat the rows that are left there. "+
 			"Configure it again and type `forebay sinks rewind %[1]s --undo`, or add --accept-repeats", r.Name)
 	}

@@ -76,10 +76,11 @@ func (local *localLane) pauseSink(ctx context.Context, p sinkPause) (done sinkPa
 	if err != nil {
 		return done, err
 	}
-	if _, ok := lane.Sink(p.Name); !ok {
+	sink, known := lane.Sink(p.Name)
+	if !known {
 		return done, unknownSink(lane, p.Name)
 	}
-	if !p.Paused && destinations.RewindOf(lane, p.Name).Holds() {
+	if !p.Paused && destinations.ModeOf(lane, sink) == destinations.Rewound {
 		return sinkPaused{Rewound: true}, nil
 	}
 	if p.AcceptRefusals {

@@ -19,19 +19,19 @@ func (r *Registry) CanBackfill() error {
 
 // planDetachment refuses what no operator can accept.
 func (cl *claimer) planDetachment(ctx context.Context, name string) (*backfill.Detachment, error) {
-	known, _ := cl.lane.Sink(name)
-	rewind := RewindOf(cl.lane, name)
-	_, planned := sinkstate.PlannedBackfill.Of(cl.lane, name)
-	switch senders := cl.config.LetterSenders(name); {
-	case len(senders) > 0:
+	if senders := cl.config.LetterSenders(name); len(senders) > 0 {
 		return nil, fmt.Errorf("sink %s sends its dead letters there, and Kafka does not have those", senders[0])
-	case len(cl.config.KafkaSources()) == 0:
+	}
+	if len(cl.config.KafkaSources()) == 0 {
 		return nil, errors.New("no receiver reads Kafka, so only the log has its records")
-	case known.Detached:
-	case planned:
-		return nil, errors.New("its backfill has not begun yet")
-	case rewind.Holds() || rewind.Repeats(known.Cursor):
-		return nil, errors.New("its rewind has not ended")
+	}
+	if known, _ := cl.lane.Sink(name); !known.Detached {
+		if _, planned := sinkstate.PlannedBackfill.Of(cl.lane, name); planned {
+			return nil, errors.New("its backfill has not begun yet")
+		}
+		if ModeOf(cl.lane, known).InRewind() {
+			return nil, errors.New("its rewind has not ended")
+		}
 	}
 	return backfill.PlanDetachment(ctx, cl.led, cl.term, name, cl.topics(name))
 }

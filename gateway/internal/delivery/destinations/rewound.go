@@ -86,7 +86,7 @@ func (b Batches) Has(seq uint64) bool { return b.From <= seq && seq < b.Until }
 // AcceptRefusals sets that option for the rest of a sink's rewind or backfill, if one is under way.
 func AcceptRefusals(ctx context.Context, lead Lead, sink string) error {
 	r := RewindOf(lead.Lane, sink)
-	if known, _ := lead.Lane.Sink(sink); !r.Repeats(known.Cursor) && !known.Detached {
+	if known, _ := lead.Lane.Sink(sink); !r.ModeOf(known).CatchesUp() {
 		return nil
 	}
 	r.AcceptRefusals = true

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/api"
 	"forebay/internal/record"
@@ -35,7 +36,7 @@ func (j *judge) fateInBackfill(ctx context.Context, s record.SinkState, rec *rec
 		return api.FateDropped, "The sink's backfill has left it out (" + string(gap.Reason) + "): see `forebay gaps list`."
 	case pending && posted:
 		return api.FateDropped, "The sink is detached, and Kafka does not have posted records."
-	case pending && s.Paused:
+	case pending && destinations.ModeOf(j.log, s) != destinations.Backfilling:
 		return api.FateWaiting, "The sink is detached. It gets the record from Kafka after its resume."
 	case pending:
 		return api.FateWaiting, "The sink's backfill has not reached this offset."

@@ -114,7 +114,10 @@ func (p *presentLog) current(d *destination, mark sinks.Mark) *state.State {
 }
 
 func (p *presentLog) rewindWaits(sink string) bool {
-	return slices.ContainsFunc(p.lanes, func(st *state.State) bool { return destinations.RewindOf(st, sink).Holds() })
+	return slices.ContainsFunc(p.lanes, func(st *state.State) bool {
+		known, there := st.Sink(sink)
+		return there && destinations.ModeOf(st, known) == destinations.Rewound
+	})
 }
 
 // presentIsUsable tells whether the gateway could simply be started on the present log: the log is

@@ -102,12 +102,14 @@ func warningsOf(lanes []Answer) []string {
 
 // Progress describes a sink's rewind for the status. It returns nil if none is under way.
 func Progress(lane positions.Values, sink record.SinkState) *api.SinkRewind {
-	switch r := destinations.RewindOf(lane, sink.Name); {
-	case r.Phase == destinations.Waiting:
+	r := destinations.RewindOf(lane, sink.Name)
+	switch r.ModeOf(sink) {
+	case destinations.Rewound:
+		if r.Phase != destinations.Waiting {
+			return &api.SinkRewind{State: api.RewindIncomplete}
+		}
 		return &api.SinkRewind{State: api.RewindWaiting, Batches: r.Until - r.To}
-	case r.Holds():
-		return &api.SinkRewind{State: api.RewindIncomplete}
-	case r.Repeats(sink.Cursor):
+	case destinations.Replaying:
 		return &api.SinkRewind{State: api.RewindResumed, Batches: r.Until - r.To, Done: sink.Cursor - r.To}
 	}
 	return nil
