@@ -183,7 +183,7 @@ func (w *Rewinder) change(edit func(*Rewind)) Step {
 func (w *Rewinder) begin(ctx context.Context, id string, options Options) (err error) {
 	r := w.Planned()
 	if !r.Holds() {
-		if r.Had, err = w.readMark(ctx); err != nil {
+		if r.Had, err = w.firstMissing(ctx); err != nil {
 			return err
 		}
 		r.To = w.cursor()
@@ -257,10 +257,10 @@ func (w *Rewinder) noteRows(ctx context.Context) error {
 	return setRewind(ctx, w.cl.term, w.name, r)
 }
 
-// readMark returns the first batch that the destination lacks, or 0 if it is missing. That is
-// above the cursor if a done entry is missing. The first opening fences earlier attempts. The
-// second demands a batch that was never cut, so that the sink's error tells its mark.
-func (w *Rewinder) readMark(ctx context.Context) (uint64, error) {
+// firstMissing returns the first batch that the destination lacks, or 0 if the destination is
+// missing. The batch is above the cursor if a done entry is missing. An ordinary opening comes
+// first, so that the log follows any change of the destination, and earlier attempts are fenced.
+func (w *Rewinder) firstMissing(ctx context.Context) (uint64, error) {
 	if err := w.openIfThere(ctx); err != nil || w.Missing != nil {
 		return 0, err
 	}
@@ -270,13 +270,8 @@ func (w *Rewinder) readMark(ctx context.Context) (uint64, error) {
 	}
 	ctx, cancel := w.limited(ctx)
 	defer cancel()
-	id := w.cl.identity(w.name, "", w.cl.batch(cursor))
-	id.Held = id.Newest.Seq + 2
-	err := errors.Join(w.sink().Open(sinks.AsProbe(ctx), id), w.live.close())
-	if lacks, ok := errors.AsType[*sinks.LacksError](err); ok {
-		return max(cursor, lacks.From.Seq), nil
-	}
-	return cursor, err
+	mark, err := ReadMark(ctx, w.sink(), w.cl.identity(w.name, "", w.cl.batch(cursor)))
+	return max(cursor, mark.Next), err
 }
 
 // lowerHolders stops demanding the batches that the destination is about to forget.

@@ -124,7 +124,7 @@ func (w *Rewinder) passLanded(ctx context.Context) error {
 	if RewindOf(w.cl.lane, w.name).Holds() {
 		return nil
 	}
-	mark, err := w.readMark(ctx)
+	mark, err := w.firstMissing(ctx)
 	if err != nil {
 		return err
 	}

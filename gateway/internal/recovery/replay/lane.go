@@ -7,6 +7,7 @@ import (
 	"maps"
 	"time"
 
+	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/logpoint"
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/gateway/internal/recovery/waltool"
@@ -41,9 +42,18 @@ func (l *lane) identity() sinks.Identity {
 	}
 }
 
-func (l *lane) open(ctx context.Context, claimed bool) error {
+// opening is the identity for an opening at the lane's cursor.
+func (l *lane) opening() sinks.Identity {
 	id := l.identity()
-	id.Next, id.Newest, id.Claimed, id.Held = l.id(l.next), l.id(l.view.LastSeq()), claimed, l.held
+	id.Next = l.id(l.next)
+	id.Newest = l.id(l.view.LastSeq())
+	id.Held = l.held
+	return id
+}
+
+func (l *lane) open(ctx context.Context, claimed bool) error {
+	id := l.opening()
+	id.Claimed = claimed
 	err := l.sink.Open(ctx, id)
 	if l.isOpen = err == nil; !l.isOpen {
 		_ = l.sink.Close() // the error of Open says more
@@ -59,34 +69,44 @@ func (l *lane) close() error {
 	return l.sink.Close()
 }
 
-// begin opens the sink where the destination stands. Open tells that by its errors.
+// begin opens the sink at the span's start, or where an earlier run has stopped.
 func (l *lane) begin(ctx context.Context) error {
-	l.next, l.held = l.span.first, 0
-	if l.span.moved {
-		l.held = l.next
-	}
-	for {
-		err := l.open(ctx, false)
-		ahead, isAhead := errors.AsType[*sinks.AheadError](err)
-		lacks, isBehind := errors.AsType[*sinks.LacksError](err)
-		switch {
-		case err == nil:
-			return l.job.target.explain(l.passDelivered(ctx))
-		case isAhead && ahead.Next.Seq > l.next:
-			l.next = ahead.Next.Seq
-		case !isBehind || l.held == 0:
+	l.next = l.span.first
+	l.held = 0
+	if l.job.id.continued {
+		mark, err := destinations.ReadMark(ctx, l.sink, l.opening())
+		if err != nil {
 			return l.job.target.explain(err)
-		case lacks.From.Seq > 0:
-			since, _ := l.view.Reach()
-			return l.overtaken(&logpoint.ReleasedError{
-				Wanted: "batch " + lacks.From.String(), Oldest: l.id(l.span.first), Since: time.UnixMilli(since),
-			})
-		case l.span.released != nil:
-			return l.overtaken(l.span.released)
-		default: // no run has opened this lane, so none has delivered anything
-			l.held = 0
+		}
+		if err := l.continueAt(mark); err != nil {
+			return err
 		}
 	}
+	if err := l.open(ctx, false); err != nil {
+		return l.job.target.explain(err)
+	}
+	return l.job.target.explain(l.passDelivered(ctx))
+}
+
+// continueAt sets the cursor for a destination of an earlier run. It fails if the log has since
+// released batches that the destination lacks.
+func (l *lane) continueAt(mark destinations.Mark) error {
+	l.next = mark.Cursor
+	if !l.span.moved {
+		return nil
+	}
+	switch {
+	case mark.Next >= l.span.first:
+		l.held = l.span.first
+	case mark.Next > 0:
+		since, _ := l.view.Reach()
+		return l.overtaken(&logpoint.ReleasedError{
+			Wanted: "batch " + l.id(mark.Next).String(), Oldest: l.id(l.span.first), Since: time.UnixMilli(since),
+		})
+	case l.span.released != nil: // no run has opened this lane, and its start is gone
+		return l.overtaken(l.span.released)
+	}
+	return nil
 }
 
 func (l *lane) overtaken(err error) error {
