@@ -54,7 +54,10 @@ func (t *tail) step(ctx context.Context, brokers *receiver.Rereader) error {
 	want.First = max(p.First, p.Last-p.reach+1)
 	w := window{records: t.wanted, room: t.room}
 	err := brokers.Read(ctx, want, func(rec *record.Record) error {
-		w.add(cloneInto(p.Range, rec))
+		own := record.Clone(rec)
+		own.Topic = p.Topic
+		own.Partition = p.Partition
+		w.add(*own)
 		return nil
 	})
 	t.take(&w)
@@ -94,11 +97,4 @@ func (w *window) add(rec record.Record) {
 		w.kept[0] = record.Record{}
 		w.kept, w.overflowed = w.kept[1:], true
 	}
-}
-
-// cloneInto copies a record out of the reader's buffer, and gives it its partition.
-func cloneInto(p record.Range, rec *record.Record) record.Record {
-	own := *record.Clone(rec)
-	own.Topic, own.Partition = p.Topic, p.Partition
-	return own
 }
