@@ -95,7 +95,7 @@ func TestANodeRunsAloneAgain(t *testing.T) {
 	// The node stops being alone as soon as another node is added, even before that node answers.
 	n1 = p.up()
 	n1.change(func(n clusterNode) (api.Change, error) {
-		return n.AddMember(t.Context(), "n2", n.config.Cluster.Peers["n2"])
+		return n.AddMember(t.Context(), "n2", n1.config.Cluster.Peers["n2"])
 	})
 	p.wantMember(true)
 	n1.stop()
@@ -127,7 +127,7 @@ func TestAClusterOfOneIsAloneFromItsFirstTerm(t *testing.T) {
 	r := p.start()
 	await.That(t, "both lanes to be at work", func() bool {
 		lanes := r.localLanes()
-		return len(lanes) == 2 && !slices.ContainsFunc(lanes, func(l *localLane) bool { _, lead := l.view(); return lead == nil })
+		return len(lanes) == 2 && !slices.ContainsFunc(lanes, func(l *localLane) bool { _, lead := l.View(); return lead == nil })
 	})
 	r.stop()
 	p.wantMember(false)

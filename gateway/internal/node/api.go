@@ -2,87 +2,119 @@ package node
 
 import (
 	"context"
-	"errors"
-	"slices"
-	"sync"
 
-	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/cluster/membership"
+	"forebay/gateway/internal/node/control"
+	"forebay/gateway/internal/node/status"
 	"forebay/gateway/internal/server/admin"
 	"forebay/internal/api"
 )
 
 // API is a node, as the HTTP API sees it.
 type API struct {
-	*views
-	*operations
-	*reports
+	*status.Reporter
+	*status.Lists
+	*status.WebUI
+	*status.SupportReports
+	*control.Sinks
+	*control.ParkedRecords
+	*control.Intake
+	*control.Reloads
 }
 
-// The server finds these interfaces by assertion.
-var _ interface {
-	admin.OffsetControl
-	admin.PageNode
-	admin.Reloader
-	admin.Rewinder
-	admin.Skipper
-	admin.Supporter
-} = API{}
-
-func (n *Node) api() API { return API{n.views, n.operations, n.reports} }
-
 // Unstarted returns an API that serves only to list the routes.
-func Unstarted() API { return API{views: &views{}} }
+func Unstarted() API { return API{WebUI: &status.WebUI{}} }
 
 // clusterNode is a node of a cluster, as the HTTP API sees it.
 type clusterNode struct {
-	*Node
 	API
+	*status.ClusterReporter
 	*membership.Manager
 }
 
-var _ admin.ClusterNode = clusterNode{}
-
-func (n *Node) inCluster() clusterNode { return clusterNode{n, n.api(), n.members} }
-
-// Overview is the status, with each lane as its leader reports it.
-func (n clusterNode) Overview(ctx context.Context) api.Status {
-	s := n.Status()
-	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
-	defer cancel()
-	var asking sync.WaitGroup
-	for i := range s.Lanes {
-		own := &s.Lanes[i]
-		if own.Leader == s.Node {
-			continue
-		}
-		asking.Go(func() {
-			l, err := laneStatus.Call(ctx, ports{n.Node}, own.Lane, struct{}{})
-			if err != nil {
-				own.Problem = err.Error()
-				if about, ok := errors.AsType[*forward.LaneError](err); ok {
-					own.Problem = about.What // the status names the lane already
-				}
-				return
-			}
-			l.Role, l.Closed = own.Role, own.Closed
-			fillBehind(&l, *own)
-			*own = l
-		})
+// The server finds most of these interfaces by assertion, so a missing method would otherwise
+// remove routes in silence.
+type (
+	servedNode interface {
+		admin.Node
+		admin.Detacher
+		admin.Drainer
+		admin.OffsetControl
+		admin.RecordNode
+		admin.Reloader
+		admin.Rewinder
+		admin.Skipper
+		admin.Supporter
 	}
-	asking.Wait()
+	servedCluster interface {
+		servedNode
+		admin.ClusterNode
+		admin.ConfigComparer
+		admin.RefusalGatherer
+	}
+)
+
+var (
+	_ servedNode    = API{}
+	_ servedCluster = clusterNode{}
+)
+
+// services are the parts that answer operators, scrapers and the other nodes.
+type services struct {
+	api     API
+	cluster clusterNode
+	metrics *status.Metrics
+	// clustered says that the node runs with [cluster].
+	clustered bool
+}
+
+// newServices connects the packages control and status with the parts of a node.
+func newServices(n *Node) *services {
+	s := &services{clustered: n.config.Cluster != nil}
+	own := &status.Reporter{Lanes: n.lanes, InForce: n.inForce, Members: n.members, Posts: n.posts, ConfigStatus: n.reloads.Status}
+	lists := &status.Lists{Lanes: n.lanes, StoredHistory: n.reloads.History}
+	ui := status.NewWebUI(status.WebUIConfig{InForce: n.inForce, Lists: lists, Survey: s.survey, Disk: ports{n}.Disk})
+	s.metrics = &status.Metrics{Status: own, Registered: n.metrics, Disk: n.disk, DamagedAt: n.damagedAt.Load, SinkTraffic: ui.SinkTraffic}
+	s.api = API{
+		Reporter: own, Lists: lists, WebUI: ui,
+		SupportReports: &status.SupportReports{
+			Own: own, Lists: lists, Metrics: s.metrics, Roster: n.members, Log: &n.recentLog,
+			FullStatus: func(ctx context.Context) api.Status { return admin.FullStatus(ctx, s.speaker()) },
+		},
+		Sinks: &control.Sinks{
+			Lanes: n.lanes, InForce: n.inForce, History: ports{n}.History, Disk: ports{n}.Disk, Logger: n.logger,
+			Mappings: &control.Mappings{Lanes: n.lanes, InForce: n.inForce, Logger: n.logger},
+		},
+		ParkedRecords: &control.ParkedRecords{Lanes: n.lanes, Logger: n.logger},
+		Intake:        &control.Intake{Lanes: n.lanes, InForce: n.inForce, SinksOf: own.SinksOf, Logger: n.logger},
+		Reloads:       control.NewReloads(n.lanes, n.inForce, n.reloads),
+	}
+	s.cluster = clusterNode{s.api, &status.ClusterReporter{Own: own, Changing: n.reloads.Changing}, n.members}
 	return s
 }
 
-// fillBehind adds the fields that a leader of 0.2 does not report, from this node's copy.
-func fillBehind(told *api.Lane, own api.Lane) {
-	if told.Batches.IntervalSeconds > 0 {
-		return
+// speaker returns the value that answers the HTTP API.
+func (s *services) speaker() admin.Node {
+	if s.clustered {
+		return s.cluster
 	}
-	told.Batches.IntervalSeconds = own.Batches.IntervalSeconds
-	for _, s := range own.Sinks {
-		if i := slices.IndexFunc(told.Sinks, func(t api.Sink) bool { return t.Name == s.Name }); i >= 0 {
-			told.Sinks[i].Behind, told.Sinks[i].BehindSeconds = s.Behind, s.BehindSeconds
-		}
+	return s.api
+}
+
+// survey is page.Node.Survey. Without a viewer, a cluster is asked only for its lanes.
+func (s *services) survey(ctx context.Context, watched bool) (api.Status, *api.Cluster) {
+	if s.clustered && !watched {
+		return s.cluster.Overview(ctx), nil
+	}
+	return admin.Survey(ctx, s.speaker())
+}
+
+// serve offers the operations of all services to the other nodes. The node must have its hub.
+func (s *services) serve() {
+	a := s.api
+	for _, part := range []interface{ Serve() }{
+		a.Sinks, a.Sinks.Mappings, a.ParkedRecords, a.Intake, a.Reloads, a.Lists, a.SupportReports, s.cluster.ClusterReporter,
+	} {
+		part.Serve()
 	}
 }

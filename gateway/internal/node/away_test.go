@@ -64,7 +64,7 @@ func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 	// A removal may have been recorded while all nodes were up. The leaders must check it again.
 	await.That(t, "the removal to be recorded", func() bool {
 		const withoutN3 = `{"lane":0,"args":{"n3":{"address":""}}}`
-		for leader, caller := range map[string]clusterNode{"n1": n3, "n3": n1} {
+		for leader, caller := range map[string]*running{"n1": c.nodes[2], "n3": c.nodes[0]} {
 			answer, err := caller.hub().Call(t.Context(), leader, "lane.changeRoster", []byte(withoutN3))
 			if err == nil && !strings.Contains(string(answer), `"error"`) {
 				return true

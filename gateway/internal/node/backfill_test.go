@@ -150,7 +150,7 @@ func TestARefusedRecordInTheHistoryIsSkippedAndListed(t *testing.T) {
 	}
 	r.awaitStopped("rows", "blocked", "clicks/0@3")
 	l, _ := r.view()
-	safe, err := r.localLanes()[0].sinkState.SafeOffsets(t.Context(), l)
+	safe, err := r.localLanes()[0].Destinations.SafeOffsets(t.Context(), l)
 	if at, known := safe[positions.Partition{Topic: "clicks"}]; err != nil || !known || at.Next != 0 {
 		t.Errorf("the safe offsets are %v, %v", safe, err)
 	}

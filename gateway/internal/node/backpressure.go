@@ -4,7 +4,6 @@ import (
 	"context"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -13,6 +12,8 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/node/backpressure"
+	"forebay/gateway/internal/node/inforce"
+	"forebay/gateway/internal/node/lanes"
 	"forebay/internal/api"
 	"forebay/internal/base/metrics"
 	"forebay/internal/base/retry"
@@ -29,8 +30,6 @@ const decideAloneAfter = 5 * time.Second
 
 // lanePressure is a lane's part in back-pressure. gateway/DESIGN.md describes it.
 type lanePressure struct {
-	shown atomic.Pointer[api.Backpressure] // nil while there is no limit
-
 	mu       sync.Mutex
 	governor *backpressure.Governor
 }
@@ -54,7 +53,7 @@ func (p *lanePressure) forget() {
 func (local *localLane) pressureSettings(c *config.File) backpressure.Settings {
 	b := &c.Receiver.Backpressure
 	return backpressure.Settings{
-		InitialRate: float64(b.InitialRate), MinRate: float64(b.MinRate), MaxRate: gatewayMaxRate(c),
+		InitialRate: float64(b.InitialRate), MinRate: float64(b.MinRate), MaxRate: inforce.GatewayMaxRate(c),
 		Proportional: b.Proportional, Integral: b.Integral, Derived: b.Derived,
 		Interval: time.Duration(c.Batch.Interval), Lanes: int(local.bootstrap.Lanes),
 	}
@@ -69,23 +68,13 @@ func (local *localLane) admitPost(records int) (retryAfter time.Duration) {
 	return 0
 }
 
-// gatewayMaxRate is the sum of the receivers' caps, or 0 if one has none.
-func gatewayMaxRate(c *config.File) (sum float64) {
-	for _, from := range c.Sources() {
-		if from.MaxRate == 0 {
-			return 0
-		}
-		sum += float64(from.MaxRate)
-	}
-	return sum
-}
-
-// laneMaxRate is the lane's part of gatewayMaxRate, as its receivers enforce it. lead may be nil.
-func (local *localLane) laneMaxRate(c *config.File, lead *lead) (sum float64) {
+// laneMaxRate is the lane's part of the gateway's maximum rate, as its receivers enforce it. lead
+// may be nil.
+func (local *localLane) laneMaxRate(c *config.File, lead *lanes.Lead) (sum float64) {
 	for _, from := range c.Sources() {
 		share := 1 / float64(local.bootstrap.Lanes)
 		if lead != nil {
-			if s := lead.receiver.named(from.Name); s != nil {
+			if s := lead.Intake.Named(from.Name); s != nil {
 				if own, all := s.CountPartitions(nil); all > 0 {
 					share = float64(own) / float64(all)
 				}
@@ -144,7 +133,7 @@ func (local *localLane) followSinks(term context.Context) (stop func()) {
 func (f *follower) follow(ctx context.Context) time.Duration {
 	c := f.local.current()
 	s := f.local.pressureSettings(c)
-	_, lead := f.local.view()
+	_, lead := f.local.View()
 	switch {
 	case !c.Receiver.Backpressure.Enabled:
 		if f.enabled {
@@ -162,12 +151,12 @@ func (f *follower) follow(ctx context.Context) time.Duration {
 	return s.Period()
 }
 
-func (f *follower) report(c *config.File, lead *lead) backpressure.Report {
-	r := backpressure.Report{Lane: f.local.number, Rate: f.decision.LaneRate, DebtSeconds: f.local.throttle.Debt().Seconds()}
-	for _, l := range lead.batcher.Loads() {
+func (f *follower) report(c *config.File, lead *lanes.Lead) backpressure.Report {
+	r := backpressure.Report{Lane: f.local.Number, Rate: f.decision.LaneRate, DebtSeconds: f.local.throttle.Debt().Seconds()}
+	for _, l := range lead.Batcher.Loads() {
 		if c.Sinks[l.Sink].Backpressure {
-			known, _ := lead.term.Sink(l.Sink)
-			if destinations.ModeOf(lead.term, known).InRewind() {
+			known, _ := lead.Term.Sink(l.Sink)
+			if destinations.ModeOf(lead.Term, known).InRewind() {
 				l.AtWork = false // its backlog does not come from the intake
 			}
 			r.Sinks = append(r.Sinks, backpressure.Load{
@@ -181,12 +170,12 @@ func (f *follower) report(c *config.File, lead *lead) backpressure.Report {
 
 // ask gets the decision of lane 0's leader.
 func (f *follower) ask(ctx context.Context, s backpressure.Settings, r backpressure.Report) backpressure.Decision {
-	if f.local.number == 0 {
+	if f.local.Number == 0 {
 		return f.local.pressure.decide(s, r)
 	}
 	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
 	defer cancel()
-	d, err := decideRate.Call(ctx, ports{f.local.Node}, 0, r)
+	d, err := decideRate.Call(ctx, f.local.router(), 0, r)
 	switch {
 	case err == nil:
 		f.answered = time.Now()
@@ -208,12 +197,12 @@ func (f *follower) turnOff() {
 
 // apply puts a decision in force, and shows it. What it shows is never above the caps.
 func (f *follower) apply(d backpressure.Decision) {
-	lane, before := strconv.FormatUint(uint64(f.local.number), 10), f.decision
+	lane, before := strconv.FormatUint(uint64(f.local.Number), 10), f.decision
 	f.decision = d
 	shown, throttle := api.Backpressure{Rate: d.Rate, LaneRate: d.LaneRate, Sink: d.Sink, Measured: d.Measured}, d.LaneRate
-	if c := f.local.current(); d.LaneRate > 0 && gatewayMaxRate(c) > 0 {
-		_, lead := f.local.view()
-		shown.Rate = min(d.Rate, gatewayMaxRate(c))
+	if c := f.local.current(); d.LaneRate > 0 && inforce.GatewayMaxRate(c) > 0 {
+		_, lead := f.local.View()
+		shown.Rate = min(d.Rate, inforce.GatewayMaxRate(c))
 		if most := f.local.laneMaxRate(c, lead); d.LaneRate >= most {
 			shown.LaneRate, throttle = most, max(d.LaneRate, capRoom*most)
 		}
@@ -223,11 +212,11 @@ func (f *follower) apply(d backpressure.Decision) {
 		f.limit.DeleteLabelValues(lane, before.Sink)
 	}
 	if d.LaneRate == 0 {
-		f.local.pressure.shown.Store(nil)
+		f.local.Backpressure.Store(nil)
 		f.holds.DeleteLabelValues(lane)
 		return
 	}
-	f.local.pressure.shown.Store(&shown)
+	f.local.Backpressure.Store(&shown)
 	f.limit.WithLabelValues(lane, d.Sink).Set(shown.LaneRate)
 	holds := 0.0
 	if f.local.throttle.Holds() {

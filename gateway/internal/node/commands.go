@@ -5,59 +5,21 @@ import (
 	"context"
 	"log/slog"
 
-	"forebay/internal/api"
+	"forebay/gateway/internal/config"
 	"forebay/internal/base/hint"
 )
 
 // Errors name the commands that help. They come from rooms that know neither the node's
-// configuration nor its address. This file adds the missing flags, so that each command works as
-// it is printed.
-
-// completeCommands completes the commands in a text about a lane.
-func (n *Node) completeCommands(text string, lane uint32) string {
-	return hint.WithConfig(text, n.config, lane)
-}
-
-// completeForLog also adds the node's address, which a reader of the log may not know.
-func (n *Node) completeForLog(text string, lane uint32) string {
-	return hint.WithAddress(n.completeCommands(text, lane), n.config, n.config.Node.ID)
-}
-
-// completeBatch completes the commands in the errors of a batch's deliveries.
-func (local *localLane) completeBatch(b api.Batch) api.Batch {
-	for i := range b.Sinks {
-		b.Sinks[i].Error = local.completeCommands(b.Sinks[i].Error, local.number)
-	}
-	return b
-}
-
-// complete completes the commands in a lane's status.
-func (local *localLane) complete(l api.Lane) api.Lane {
-	l.Problem, l.Closed = local.completeCommands(l.Problem, local.number), local.completeCommands(l.Closed, local.number)
-	for i := range l.Sinks {
-		l.Sinks[i].LastError = local.completeCommands(l.Sinks[i].LastError, local.number)
-	}
-	for i := range l.Partitions {
-		l.Partitions[i].Detail = local.completeCommands(l.Partitions[i].Detail, local.number)
-	}
-	return l
-}
+// configuration nor its address. This file adds the missing flags in the node's log, so that each
+// command works as it is printed. lanes.Lane.Complete does the same for responses.
 
 // fail ends the node with a reason that is about this lane.
-func (local *localLane) fail(err error) { local.Node.fail(local.completed(err)) }
-
-// completed completes the commands in an error about this lane. It returns nil for nil.
-func (local *localLane) completed(err error) error {
-	if err == nil {
-		return nil
-	}
-	return hint.Reword(err, local.completeCommands(err.Error(), local.number))
-}
+func (local *localLane) fail(err error) { local.Node.fail(local.CompleteError(err)) }
 
 // commandHandler completes the commands in log lines.
 type commandHandler struct {
 	slog.Handler
-	node *Node
+	file *config.File
 	lane uint32
 }
 
@@ -68,12 +30,17 @@ func (c commandHandler) Handle(ctx context.Context, r slog.Record) error {
 		lane = cmp.Or(laneOf(a), lane)
 		return true
 	})
-	said := slog.NewRecord(r.Time, r.Level, c.node.completeForLog(r.Message, lane), r.PC)
+	said := slog.NewRecord(r.Time, r.Level, c.completeText(r.Message, lane), r.PC)
 	r.Attrs(func(a slog.Attr) bool {
 		said.AddAttrs(c.complete(a, lane))
 		return true
 	})
 	return c.Handler.Handle(ctx, said)
+}
+
+// completeText also adds the node's address, which a reader of the log may not know.
+func (c commandHandler) completeText(text string, lane uint32) string {
+	return hint.WithAddress(hint.WithConfig(text, c.file, lane), c.file, c.file.Node.ID)
 }
 
 func (c commandHandler) complete(a slog.Attr, lane uint32) slog.Attr {
@@ -87,7 +54,7 @@ func (c commandHandler) complete(a slog.Attr, lane uint32) slog.Attr {
 			text = err.Error()
 		}
 	}
-	if said := c.node.completeForLog(text, lane); said != text {
+	if said := c.completeText(text, lane); said != text {
 		return slog.String(a.Key, said)
 	}
 	return a
@@ -99,12 +66,12 @@ func (c commandHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	for _, a := range attrs {
 		lane = cmp.Or(laneOf(a), lane)
 	}
-	return commandHandler{c.Handler.WithAttrs(attrs), c.node, lane}
+	return commandHandler{c.Handler.WithAttrs(attrs), c.file, lane}
 }
 
 // WithGroup implements slog.Handler.
 func (c commandHandler) WithGroup(name string) slog.Handler {
-	return commandHandler{c.Handler.WithGroup(name), c.node, c.lane}
+	return commandHandler{c.Handler.WithGroup(name), c.file, c.lane}
 }
 
 // laneOf returns the lane that an attribute names, or 0.

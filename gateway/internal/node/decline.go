@@ -1,11 +1,11 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"time"
 
 	"forebay/gateway/internal/cluster/membership"
+	"forebay/gateway/internal/delivery/destinations"
 	"forebay/replicate"
 )
 
@@ -15,15 +15,11 @@ import (
 func (local *localLane) decline(stop, term context.Context, l *replicate.Lane, why error) *membership.HandOver {
 	local.readCertificates()
 	text, until := why.Error(), time.Time{}
-	if local.localFault(l) == "" {
+	if local.localFault(l, &local.Destinations) == "" {
 		until = time.Now().Add(membership.RestTime)
 	}
-	local.mu.Lock()
-	said := local.failure == text
-	local.failure, local.failedUntil = text, until
-	local.mu.Unlock()
-	if !said {
-		local.logger.Error("this node cannot lead the lane: it gives the lead away, or tries again", "lane", local.number, "error", why)
+	if local.NoteFailure(text, until) {
+		local.logger.Error("this node cannot lead the lane: it gives the lead away, or tries again", "lane", local.Number, "error", why)
 	}
 	again := time.NewTimer(local.machine.retryLead)
 	defer again.Stop()
@@ -38,31 +34,15 @@ func (local *localLane) decline(stop, term context.Context, l *replicate.Lane, w
 	return nil
 }
 
-// declines says why this node could not work as the lane's leader, or returns "". A fault that
-// only a term can find counts for membership.RestTime. Otherwise the lead would keep coming back
-// while the fault lasts.
-func (local *localLane) declines() string {
-	local.mu.Lock()
-	l, lead, failure := local.lane, local.lead, local.failure
-	if time.Now().After(local.failedUntil) {
-		failure = ""
-	}
-	local.mu.Unlock()
-	if l == nil || lead != nil {
-		return ""
-	}
-	return cmp.Or(local.localFault(l), failure)
-}
-
-// localFault is the part of declines that can be checked without the lead.
-func (local *localLane) localFault(l *replicate.Lane) string {
-	if why := local.reloads.Declines(); why != "" {
+// localFault is lanes.Config.Fault.
+func (n *Node) localFault(l *replicate.Lane, found *destinations.LaneState) string {
+	if why := n.reloads.Declines(); why != "" {
 		return why
 	}
-	if err := local.currentSetup().destinations.CheckPlaces(l, &local.sinkState); err != nil {
+	if err := n.currentSetup().Destinations.CheckPlaces(l, found); err != nil {
 		return err.Error()
 	}
-	unreadable, _ := local.unreadable.Load().(string)
+	unreadable, _ := n.unreadable.Load().(string)
 	return unreadable
 }
 

@@ -148,8 +148,8 @@ func TestACertificateThatCanBeReadAgain(t *testing.T) {
 		}
 	}()
 	await.That(t, "the certificate to be named", func() bool {
-		return slices.ContainsFunc(n.views.Ready(), func(reason string) bool { return strings.Contains(reason, path) })
-	}, func() string { return fmt.Sprintf("%+v", n.views.Ready()) })
+		return slices.ContainsFunc(n.api().Ready(), func(reason string) bool { return strings.Contains(reason, path) })
+	}, func() string { return fmt.Sprintf("%+v", n.api().Ready()) })
 
 	server := httptest.NewTLSServer(nil)
 	defer server.Close()
@@ -157,5 +157,5 @@ func TestACertificateThatCanBeReadAgain(t *testing.T) {
 	if err := os.WriteFile(path, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	await.That(t, "the lead", func() bool { _, lead := n.localLanes()[0].view(); return lead != nil }, func() string { return fmt.Sprintf("%+v", n.views.Ready()) })
+	await.That(t, "the lead", func() bool { _, lead := n.localLanes()[0].View(); return lead != nil }, func() string { return fmt.Sprintf("%+v", n.api().Ready()) })
 }

@@ -67,7 +67,7 @@ func TestTheLeadMovesDuringARedelivery(t *testing.T) {
 			c.start()
 			c.awaitReady()
 			for _, n := range c.nodes {
-				await.That(t, "all nodes to record what is delivered", func() bool { return (ports{n.Node}).ClusterVersion() >= 3 })
+				await.That(t, "all nodes to record what is delivered", func() bool { return n.lanes.ClusterVersion() >= 3 })
 			}
 			// It asks each time, because the lead returns to n1 by itself.
 			leads := func(i int) bool {

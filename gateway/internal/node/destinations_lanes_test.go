@@ -25,7 +25,7 @@ func TestLanesAcceptAnEmptiedDirectoryAtOnce(t *testing.T) {
 		b.produce("clicks", 1, numbers(from+1, 1)...)
 		await.That(t, "both lanes to deliver", func() bool { return len(p.values("files")) == 2 }, func() string { return fmt.Sprintf("%+v", r.Status().Lanes) })
 	}
-	await.That(t, "the lanes to record what is delivered", func() bool { return (ports{r.Node}).ClusterVersion() >= 3 })
+	await.That(t, "the lanes to record what is delivered", func() bool { return r.lanes.ClusterVersion() >= 3 })
 	deliver(0)
 	r.stop()
 	if err := os.RemoveAll(p.path("files")); err != nil {
@@ -42,7 +42,9 @@ func TestLanesAcceptAnEmptiedDirectoryAtOnce(t *testing.T) {
 		return asking == 2
 	})
 	for k, local := range r.localLanes() { // as AcceptMissing does, but lane 0 is always faster
-		if _, err := local.pauseSink(t.Context(), sinkPause{Name: "files", AcceptMissing: true}); err != nil {
+		local.Destinations.AcceptMissing("files")
+		_, lead := local.View()
+		if err := lead.Batcher.Resume("files"); err != nil {
 			t.Fatal(err)
 		}
 		await.That(t, "the lane to begin anew", func() bool {

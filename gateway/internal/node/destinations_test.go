@@ -114,7 +114,7 @@ func TestADeadDestinationHoldsNobodyBack(t *testing.T) {
 	// The sink fails before it can try its next batch. The page's view of that batch says why.
 	var next api.Batch
 	await.That(t, "the batch to show the sink's failure", func() bool {
-		next, _ = pagePorts{r.Node}.Batch(t.Context(), 0, 1)
+		next, _ = r.Page().Batch(t.Context(), 0, 1)
 		return len(next.Sinks) == 2 && next.Sinks[0].State == "retrying"
 	}, func() string { return fmt.Sprintf("%+v", next) })
 	if dead, files := next.Sinks[0], next.Sinks[1]; !strings.Contains(dead.Error, p.path("dead")) || files.Error != "" {
@@ -367,7 +367,7 @@ func TestALaneGoesOnWhileASinkHangs(t *testing.T) {
 	c.produce(0, 10)
 	c.awaitDelivered(10)
 	for k, n := range c.nodes {
-		l, _ := n.localLanes()[k].view()
+		l, _ := n.localLanes()[k].View()
 		await.That(t, "the slow sink to have all", func() bool { s, _ := l.Sink("slow"); return l.LastSeq() > 0 && s.Cursor > l.LastSeq() })
 	}
 	const leader = 0

@@ -112,7 +112,7 @@ func TestARenamedSinkStaysFenced(t *testing.T) {
 func (r *running) setValue(key, value string) {
 	r.t.Helper()
 	_, lead := r.view()
-	if err := lead.term.Set(r.t.Context(), key, value); err != nil {
+	if err := lead.Term.Set(r.t.Context(), key, value); err != nil {
 		r.t.Fatal(err)
 	}
 }

@@ -241,12 +241,12 @@ func TestParkedRecordsWaitForTheEndOfABackfill(t *testing.T) {
 	r = p.up()
 	l, lead := r.view()
 	ids := l.ParkedIDs("rows")
-	if redriven, _ := lead.term.Redrive(t.Context(), ids); redriven > 0 {
+	if redriven, _ := lead.Term.Redrive(t.Context(), ids); redriven > 0 {
 		t.Fatal("a record was redriven into a batch that the sink never gets")
 	}
 	r.resumeRewound("rows", "")
 	r.awaitJoined("rows", 3)
-	if _, err := lead.term.Redrive(t.Context(), ids); err != nil {
+	if _, err := lead.Term.Redrive(t.Context(), ids); err != nil {
 		t.Fatal(err)
 	}
 	r.awaitCaughtUp()

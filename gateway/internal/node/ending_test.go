@@ -42,7 +42,7 @@ func TestALeadLostWhileATermIsBuilt(t *testing.T) {
 		return nil, fmt.Errorf("adding a sink: %w", lost)
 	}
 	n := newNode(Options{Config: p.config(), Logger: discard(), Stdout: p.stdout}, p.machine)
-	local := &localLane{Node: n, bootstrap: membership.Bootstrap{Lanes: 1}}
+	local := n.makeLanes(nil, membership.Bootstrap{Lanes: 1})[0]
 	if err := local.runTerm(t.Context(), t.Context(), j.Lane, j.term); !errors.Is(err, lost) {
 		t.Errorf("another failure: %v", err)
 	}

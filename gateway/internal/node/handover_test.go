@@ -25,7 +25,7 @@ func askHandOver(t *testing.T, local *localLane, to string) <-chan error {
 			return true
 		default:
 		}
-		if l, _ := local.view(); l != nil && l.Status().Role == api.RoleLeader {
+		if l, _ := local.View(); l != nil && l.Status().Role == api.RoleLeader {
 			return false
 		}
 		answer = make(chan error, 1)
@@ -66,7 +66,7 @@ func TestAHandOverThatNeverEnds(t *testing.T) {
 		await.That(t, "a node with a good disk to lead lane 0", func() bool {
 			for _, i := range []int{0, 2} {
 				if _, lead := c.nodes[i].view(); lead != nil {
-					lane, term = c.nodes[i].localLanes()[0], lead.term.Number()
+					lane, term = c.nodes[i].localLanes()[0], lead.Term.Number()
 					return true
 				}
 			}
@@ -83,7 +83,7 @@ func TestAHandOverThatNeverEnds(t *testing.T) {
 			}
 		}
 		await.That(t, "the lane to be opened again", func() bool {
-			l, _ := lane.view()
+			l, _ := lane.View()
 			return reopened() > 0 || (l != nil && l.Status().Term > term)
 		})
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/node/lanes"
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/internal/test/await"
@@ -124,6 +125,10 @@ type running struct {
 	err    error // once ended
 }
 
+func (n *Node) api() API { return n.services.api }
+
+func (n *Node) inCluster() clusterNode { return n.services.cluster }
+
 // start starts a node here; the end of the test ends it.
 func (p *place) start() *running {
 	p.t.Helper()
@@ -154,9 +159,9 @@ func (p *place) up() *running {
 }
 
 // view returns lane 0 and its lead. Either may be nil.
-func (r *running) view() (*replicate.Lane, *lead) {
+func (r *running) view() (*replicate.Lane, *lanes.Lead) {
 	if localLanes := r.localLanes(); len(localLanes) > 0 {
-		return localLanes[0].view()
+		return localLanes[0].View()
 	}
 	return nil, nil
 }

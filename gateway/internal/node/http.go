@@ -23,11 +23,7 @@ import (
 
 // serve serves HTTP until stop is called. It waits for a predecessor to release the address.
 func (n *Node) serve(ctx context.Context) (stop func(), err error) {
-	var speaker admin.Node = n.api()
-	if n.config.Cluster != nil {
-		speaker = n.inCluster()
-	}
-	server := admin.New(admin.Options{Node: speaker, Tokens: n.tokens, Metrics: n.views.scraped()})
+	server := admin.New(admin.Options{Node: n.services.speaker(), Tokens: n.tokens, Metrics: n.services.metrics.Gatherer()})
 	server.ErrorLog = slog.NewLogLogger(n.logger.Handler(), slog.LevelDebug)
 	if server.TLSConfig, err = n.httpTLS(); err != nil {
 		return nil, fmt.Errorf("node.tls: %w", err)
@@ -49,7 +45,7 @@ func (n *Node) serve(ctx context.Context) (stop func(), err error) {
 	n.address = listener.Addr().String()
 	n.mu.Unlock()
 	stopServer := listen.Serve(server, listener, func(err error) { n.fail(fmt.Errorf("serving HTTP: %w", err)) })
-	stopPage := n.views.runPage()
+	stopPage := n.services.api.WebUI.Run()
 	return func() {
 		stopPage() // ends the event streams, for which Shutdown would wait
 		stopServer()

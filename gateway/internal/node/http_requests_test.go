@@ -90,7 +90,7 @@ func TestBadRequestsGetNoServerErrorAndLeaveNothing(t *testing.T) {
 	b.produce("clicks", 0, "first")
 	r.awaitDelivered("files", 1)
 	client, maker := &http.Client{Transport: &http.Transport{}}, requestMaker{rand.New(rand.NewPCG(1, 2))}
-	for _, route := range admin.Routes(admin.Options{Node: r.inCluster(), Metrics: r.scraped()}) {
+	for _, route := range admin.Routes(admin.Options{Node: r.inCluster(), Metrics: r.services.metrics.Gatherer()}) {
 		hasInput := len(route.Query) > 0 || route.Body != nil || wildcard.MatchString(route.Pattern)
 		if !hasInput || !strings.Contains(route.Pattern, " /api/") || route.Answer == admin.Media("text/event-stream") {
 			continue

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/node/intake"
 	"forebay/gateway/internal/server/admin"
 	"forebay/internal/api"
 	"forebay/internal/record"
@@ -277,7 +278,7 @@ func TestPrefixedTopicsWaitForTheUpgrade(t *testing.T) {
 	_, lead := r.view()
 	old := errors.New("a node runs 0.2")
 	begin := func(name, topic string) error {
-		l := &sourceLog{Term: lead.term, from: config.Source{Name: name}, in: &intake{}, upgraded: func() error { return old }}
+		l := intake.New(1).NewLog(lead.Term, config.Source{Name: name}, func() error { return old })
 		return l.SetBases(context.Background(), []record.Base{{Topic: topic}})
 	}
 	if err := begin("eu", "eu:clicks"); !errors.Is(err, old) {
@@ -290,7 +291,7 @@ func TestPrefixedTopicsWaitForTheUpgrade(t *testing.T) {
 	if err := begin("eu", "eu:"+strings.Repeat("x", record.MaxTopic)); err == nil || !strings.Contains(err.Error(), "longer than 249") {
 		t.Errorf("a long topic gets %v", err)
 	}
-	if got := lead.term.Topics(); !slices.Equal(got, []string{"views"}) {
+	if got := lead.Term.Topics(); !slices.Equal(got, []string{"views"}) {
 		t.Errorf("the log has the topics %q", got)
 	}
 }

@@ -27,7 +27,7 @@ func (n *Node) join(ctx context.Context, dir *datadir.Dir) (boot membership.Boot
 		boot, err = membership.WithoutCluster(dir)
 		return boot, func() {}, err
 	}
-	n.setStage("the other nodes are being asked what there is")
+	n.lanes.SetStage("the other nodes are being asked what there is")
 	if err := n.members.Inspect(dir); err != nil {
 		return boot, nil, err
 	}
@@ -36,7 +36,7 @@ func (n *Node) join(ctx context.Context, dir *datadir.Dir) (boot membership.Boot
 		return boot, nil, err
 	}
 	leave = func() { _ = hub.Close() }
-	if boot, err = n.members.Join(ctx, dir, func() { n.setFormationWait("") }); err != nil {
+	if boot, err = n.members.Join(ctx, dir, func() { n.lanes.SetFormationWait("") }); err != nil {
 		leave()
 		return boot, nil, err
 	}
@@ -55,18 +55,19 @@ func (n *Node) openHub(ctx context.Context, dir *datadir.Dir) (*peer.Hub, error)
 	hub, err := peer.Open(peer.Config{
 		ID: peer.Identity{Node: n.config.Node.ID, Incarnation: dir.Incarnation()}, Gateway: n.config.Node.Gateway, Lanes: self.Lanes,
 		Release: release.Version, Listener: listener, Address: n.peerAddress(), Peers: c.Peers, TLS: peerTLS(c.TLS), Describe: n.members.Describe, Gone: n.members.PeerGone,
-		Former: n.members.Former, Waits: n.setFormationWait,
+		Former: n.members.Former, Waits: n.lanes.SetFormationWait,
 		MaxGreetings: resources.Handshakes(resources.OpenFiles()), Logger: n.partLogger, Registerer: n.metrics,
 	})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("cluster: %w", err), listener.Close())
 	}
-	n.peerHub.Store(hub)
+	n.lanes.SetHub(hub)
 	n.connections.addHub(hub)
-	n.operations.serveOperations(hub)
+	n.services.serve()
+	n.router().Serve(decideRate, storeCSV, adoptReload)
+	n.serveReloadSteps(hub)
 	n.members.Serve()
 	hub.HandleTunnel(httpin.LinkKind, n.posts.Router().Serve)
-	n.reports.serveSupport(hub)
 	mend.Serve(hub, n.copies, mendRate)
 	n.logger.Info("listening for the other nodes", "address", listener.Addr().String(), "peers", self.Listed)
 	return hub, nil
@@ -89,18 +90,9 @@ func peerTLS(c *config.ClusterTLS) *peer.TLSFiles {
 	return &peer.TLSFiles{Cert: c.Cert, Key: c.Key, CA: c.CA}
 }
 
-// setFormationWait notes what the formation waits for. /-/ready shows it, and so do all commands
-// that need a lane.
-func (n *Node) setFormationWait(words string) {
-	words = n.completeCommands(words, 0)
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.stage, n.formationWait = words, words
-}
-
 // connect makes the lane's Raft transport.
 func (local *localLane) connect(elects peer.Elects) (raft.Transport, error) {
-	t, err := local.hub().Transport(local.number, elects)
+	t, err := local.hub().Transport(local.Number, elects)
 	if err != nil {
 		return nil, err
 	}

@@ -77,11 +77,11 @@ func (n *Node) currentSource(file *config.File, from config.Source) (*config.Fil
 
 // safeOffsets implements receiver.Config.Safe.
 func (local *localLane) safeOffsets(ctx context.Context) (receiver.SafeOffsets, error) {
-	l, _, err := local.opened()
+	l, _, err := local.Opened()
 	if err != nil {
 		return nil, err
 	}
-	safe, err := local.sinkState.SafeOffsets(ctx, l)
+	safe, err := local.Destinations.SafeOffsets(ctx, l)
 	return func(topic string, partition int32) (int64, bool) {
 		at, known := safe[positions.Partition{Topic: topic, Number: partition}]
 		return at.Next, known

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/gateway/internal/cluster/membership"
 	"forebay/gateway/internal/config"
 )
 
@@ -15,13 +16,12 @@ func TestALoginUsesTheConfigurationInForce(t *testing.T) {
 		return p.config()
 	}
 	first := withPassword("old")
-	local := &localLane{Node: newNode(Options{Config: first, Logger: discard()}, p.machine)}
-	local.bootstrap.Lanes = 1
+	local := newNode(Options{Config: first, Logger: discard()}, p.machine).makeLanes(nil, membership.Bootstrap{Lanes: 1})[0]
 	settings, err := local.receiverConfig(first.Sources()[0], 0, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	local.reloaded.Store(withPassword("new"))
+	local.inForce.SetFile(withPassword("new"))
 	if _, sent, err := settings.Login.Authenticate(t.Context(), ""); err != nil || !strings.HasSuffix(string(sent), "new") {
 		t.Errorf("the login sends %q, %v; want the new password", sent, err)
 	}

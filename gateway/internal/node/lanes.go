@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"forebay/gateway/internal/cluster/membership"
 	"forebay/gateway/internal/config/resources"
 	"forebay/internal/base/awake"
 	"forebay/internal/storage/datadir"
@@ -24,13 +23,7 @@ func (n *Node) runLanes(ctx context.Context, dir *datadir.Dir) error {
 		return unlessStopped(ctx, err)
 	}
 	defer leave()
-	lanes := make([]*localLane, boot.Lanes)
-	for k := range lanes {
-		lanes[k] = &localLane{Node: n, number: uint32(k), dir: dir, bootstrap: boot, handOvers: make(chan *membership.HandOver), damaged: make(chan error, 1)}
-	}
-	n.mu.Lock()
-	n.lanes, n.stage = lanes, ""
-	n.mu.Unlock()
+	lanes := n.makeLanes(dir, boot)
 	n.members.Reset()
 
 	// The lanes outlive ctx, because a graceful stop still appends and delivers.
@@ -43,7 +36,7 @@ func (n *Node) runLanes(ctx context.Context, dir *datadir.Dir) error {
 		running.Go(func() {
 			led := sync.OnceFunc(leading.Done)
 			defer led()
-			endings[k] = local.completed(local.run(ctx, lifetime, led))
+			endings[k] = local.CompleteError(local.run(ctx, lifetime, led))
 		})
 	}
 	if n.hub() != nil {
@@ -113,7 +106,7 @@ func (local *localLane) run(stop, lifetime context.Context, led func()) error {
 
 // runOnce opens the lane, runs it, and closes it.
 func (local *localLane) runOnce(stop, lifetime context.Context, led func()) (err error) {
-	local.caughtUp.Store(false)
+	local.CaughtUp.Store(false)
 	l, log, err := local.open()
 	if err != nil {
 		return err
@@ -136,7 +129,7 @@ func (local *localLane) open() (*replicate.Lane, *wal.Log, error) {
 	local.setStage("the log is being opened")
 	defer local.setStage("")
 	defer local.disk.Watch("opening the log")()
-	path, err := local.dir.MakeLane(local.number)
+	path, err := local.dir.MakeLane(local.Number)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -151,8 +144,8 @@ func (local *localLane) open() (*replicate.Lane, *wal.Log, error) {
 	if err != nil {
 		return nil, nil, errors.Join(err, log.Close())
 	}
-	if err = local.members.CheckAlone(local.number, l, local.dir.Incarnation()); err == nil {
-		err = local.dir.RecordLane(local.number)
+	if err = local.members.CheckAlone(local.Number, l, local.dir.Incarnation()); err == nil {
+		err = local.dir.RecordLane(local.Number)
 	}
 	if err != nil {
 		return nil, nil, errors.Join(closeLane(l, err), log.Close())
@@ -173,7 +166,7 @@ func (local *localLane) openLog(path string) (*wal.Log, error) {
 		KeepStart: replicate.KeepStart,
 		RingBytes: recent / int64(local.bootstrap.Lanes), StallTimeout: time.Duration(local.config.WAL.StallTimeout),
 		OnFailure: local.logFailed, LockWait: cmp.Or(local.machine.lockWait, -1), Files: local.machine.files,
-		Logger: local.partLogger, Registerer: local.metrics, Lane: fmt.Sprint(local.number),
+		Logger: local.partLogger, Registerer: local.metrics, Lane: fmt.Sprint(local.Number),
 	})
 	if errors.Is(err, wal.ErrInUse) {
 		err = fmt.Errorf("%w: %w", datadir.ErrInUse, err)
@@ -184,7 +177,7 @@ func (local *localLane) openLog(path string) (*wal.Log, error) {
 func (local *localLane) laneConfig(path string, log *wal.Log) replicate.Config {
 	c, b, limits := local.config, local.bootstrap, local.laneLimits()
 	cfg := replicate.Config{
-		NodeID: c.Node.ID, Gateway: c.Node.Gateway, Lane: local.number, Lanes: b.Lanes, Dir: path, Store: log, Incarnation: local.dir.Incarnation(),
+		NodeID: c.Node.ID, Gateway: c.Node.Gateway, Lane: local.Number, Lanes: b.Lanes, Dir: path, Store: log, Incarnation: local.dir.Incarnation(),
 		LogID: b.LogID, Voters: b.Voters, Join: b.Join,
 		ReadCacheBytes: resources.ReadCache(int64(c.Node.Memory)) / int64(b.Lanes),
 		InFlightBytes:  int64(c.WAL.InFlightBytes), SnapshotBytes: limits.SnapshotBytes,
@@ -194,14 +187,14 @@ func (local *localLane) laneConfig(path string, log *wal.Log) replicate.Config {
 		AtDisk: func() func() { return local.disk.Watch("keeping the term, the vote or a snapshot") },
 	}
 	if local.hub() != nil {
-		cfg.Connect, cfg.Readable, cfg.Astray, cfg.Others = local.connect, local.readable, local.clockSkewed, local.otherDisks
+		cfg.Connect, cfg.Readable, cfg.Astray, cfg.Others = local.connect, local.lanes.Readable, local.clockSkewed, local.otherDisks
 		cfg.ElectionTimeout = time.Duration(c.Cluster.ElectionTimeout)
 	}
 	return cfg
 }
 
 func (local *localLane) otherDisks() map[string]replicate.Disk {
-	l, _ := local.view()
+	l, _ := local.View()
 	return local.members.OtherDisks(l)
 }
 
@@ -209,7 +202,7 @@ func (local *localLane) otherDisks() map[string]replicate.Disk {
 // them. Closed lanes are not counted.
 func (local *localLane) otherLanesBytes() (log, parked int64) {
 	for _, other := range local.localLanes() {
-		if l, _ := other.view(); other != local && l != nil {
+		if l, _ := other.View(); other != local && l != nil {
 			parked += l.ParkedBytes()
 		}
 	}
@@ -219,7 +212,7 @@ func (local *localLane) otherLanesBytes() (log, parked int64) {
 // logBytes sums the logs of all open lanes. It skips the given lane, which may be nil.
 func (n *Node) logBytes(but *localLane) (sum int64) {
 	for _, local := range n.localLanes() {
-		if l, _ := local.view(); local != but && l != nil {
+		if l, _ := local.View(); local != but && l != nil {
 			sum += l.LogBytes()
 		}
 	}

@@ -7,29 +7,26 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"forebay/batcher"
 	"forebay/gateway/internal/cluster/membership"
+	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/node/inforce"
+	"forebay/gateway/internal/node/lanes"
 	"forebay/internal/api"
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
 	"forebay/replicate"
 )
 
-// lead holds the parts that receive, cut and deliver during one term. A reload that replaces the
-// receivers makes a copy: see with.
+// lead is a lanes.Lead with what only the goroutines of its term need.
 type lead struct {
-	term     *replicate.Term
-	receiver *intake
-	batcher  *batcher.Batcher
-	changes  *leadChanges
+	*lanes.Lead
+	changes *leadChanges
 	// before lists the sinks that the log knew when the work began.
 	before []record.SinkState
-	// joined is true once the receiver has been seen in its group.
-	joined atomic.Bool
 }
 
 // leadUntil runs the lane's terms until lifetime ends. When stop ends, it returns after the
@@ -40,8 +37,8 @@ func (local *localLane) leadUntil(stop, lifetime context.Context, l *replicate.L
 	// A stop ends a term at once if its work has not begun. runTerm does the same for a later
 	// term.
 	defer context.AfterFunc(stop, func() {
-		if _, lead := local.view(); lead == nil {
-			local.members.StayForLeader(terms, local.number, l)
+		if _, lead := local.View(); lead == nil {
+			local.members.StayForLeader(terms, local.Number, l)
 			end()
 		}
 	})()
@@ -84,9 +81,7 @@ func (n *Node) waitForStop(ctx context.Context, ended <-chan struct{}) error {
 func (n *Node) stopLeading(ended <-chan struct{}) error {
 	limit := time.Duration(n.config.Node.StopTimeout)
 	n.logger.Info("stopping", "within", limit)
-	n.mu.Lock()
-	n.stopping = true
-	n.mu.Unlock()
+	n.lanes.SetStopping()
 	patience := time.NewTimer(limit)
 	defer patience.Stop()
 	select {
@@ -107,8 +102,8 @@ func (n *Node) stopLeading(ended <-chan struct{}) error {
 func (n *Node) whatHangs() string {
 	var busy []string
 	for _, local := range n.localLanes() {
-		if _, lead := local.view(); lead != nil {
-			busy = append(busy, lead.batcher.Busy()...)
+		if _, lead := local.View(); lead != nil {
+			busy = append(busy, lead.Batcher.Busy()...)
 		}
 	}
 	if len(busy) == 0 {
@@ -125,7 +120,7 @@ func (local *localLane) runTerm(stop, term context.Context, l *replicate.Lane, t
 	if local.hub() != nil {
 		reconciling, endReconciling := context.WithCancel(term)
 		var reconciler sync.WaitGroup
-		reconciler.Go(func() { local.members.Reconcile(reconciling, local.number, lanePorts{local}, l) })
+		reconciler.Go(func() { local.members.Reconcile(reconciling, local.Number, lanePorts{local}, l) })
 		defer reconciler.Wait()
 		defer endReconciling()
 		defer context.AfterFunc(stop, endReconciling)()
@@ -149,7 +144,7 @@ func (local *localLane) runTerm(stop, term context.Context, l *replicate.Lane, t
 			lastResort = true
 		}
 		if local.hub() != nil && asked != nil {
-			lastResort = local.members.Transfer(term, local.number, l, asked) != nil
+			lastResort = local.members.Transfer(term, local.Number, l, asked) != nil
 		}
 	}
 	return nil
@@ -162,20 +157,20 @@ const handOverDrain = 5 * time.Second
 // acknowledged, and their offsets are committed. Deliveries are finished or stay in the log. It
 // returns the hand-over to make next, or nil.
 func (local *localLane) work(stop, term context.Context, current *lead) (*membership.HandOver, error) {
-	local.setLead(current)
+	local.setLead(current.Lead)
 	defer local.setLead(nil)
 	if local.hub() != nil {
 		// The node may be stopped before the reconciler's first check.
 		_ = local.members.MarkIfAlone() // the reconciler tries again, and logs a failure
 	}
 	receiving, endIntake := context.WithCancel(term)
-	defer local.posts.Take(receiving, current.term, local.admitPost)()
+	defer local.posts.Take(receiving, current.Term, local.admitPost)()
 	defer endIntake()
 	work, endWork := context.WithCancel(term)
 	defer endWork()
 	received, delivered := make(chan error, 1), make(chan error, 1)
 	go func() { received <- local.receive(receiving, current) }()
-	go func() { delivered <- current.batcher.Run(local.reservations.Attach(local.encoding.Attach(work))) }()
+	go func() { delivered <- current.Batcher.Run(local.reservations.Attach(local.encoding.Attach(work))) }()
 	defer local.followReloads(work, current)()
 	defer local.watchHistory(work, current)()
 
@@ -188,11 +183,11 @@ func (local *localLane) work(stop, term context.Context, current *lead) (*member
 			endIntake()
 		}
 		// In a cluster the intake goes on until the lead can be handed over.
-		local.drain(term, current.batcher, time.Duration(local.config.Node.StopTimeout)*2/3)
+		local.drain(term, current.Batcher, time.Duration(local.config.Node.StopTimeout)*2/3)
 	case asked = <-local.handOvers:
-		local.drain(term, current.batcher, handOverDrain)
+		local.drain(term, current.Batcher, handOverDrain)
 	case <-current.changes.leave:
-		local.drain(term, current.batcher, handOverDrain)
+		local.drain(term, current.Batcher, handOverDrain)
 		asked = nil // the next attempt to work declines the lane
 	case <-term.Done():
 	case err := <-received:
@@ -250,7 +245,7 @@ func (local *localLane) newLead(ctx context.Context, l *replicate.Lane, t *repli
 			return nil, errors.New(why)
 		}
 		s := local.currentSetup()
-		built, err := local.buildLead(ctx, s, destinations.Lead{Lane: l, Term: t, State: &local.sinkState, LastResort: lastResort})
+		built, err := local.buildLead(ctx, s, destinations.Lead{Lane: l, Term: t, State: &local.Destinations, LastResort: lastResort})
 		// Build again if a reload came meanwhile. Otherwise the receivers could read topics that
 		// are not yet routed to any sink.
 		if local.currentSetup() == s || ctx.Err() != nil {
@@ -259,13 +254,13 @@ func (local *localLane) newLead(ctx context.Context, l *replicate.Lane, t *repli
 	}
 }
 
-func (local *localLane) buildLead(ctx context.Context, s *setup, claim destinations.Lead) (*lead, error) {
+func (local *localLane) buildLead(ctx context.Context, s *inforce.Setup, claim destinations.Lead) (*lead, error) {
 	identity, _ := claim.Lane.Identity()
 	t, changes := claim.Term, newLeadChanges(claim, s)
 	local.setStage(api.ReasonOpeningSinks)
 	defer local.setStage("")
 	before := claim.Lane.Sinks()
-	configured, err := s.destinations.Claim(ctx, claim)
+	configured, err := s.Destinations.Claim(ctx, claim)
 	if err != nil {
 		return nil, err
 	}
@@ -284,5 +279,32 @@ func (local *localLane) buildLead(ctx context.Context, s *setup, claim destinati
 		return nil, err
 	}
 	changes.intake.Store(r)
-	return &lead{term: t, receiver: r, batcher: b, changes: changes, before: before}, nil
+	changes.batcher = b
+	shared := &lanes.Lead{Term: t, Intake: r, Batcher: b, Claim: claim, Changes: changes}
+	return &lead{Lead: shared, changes: changes, before: before}, nil
+}
+
+// watchHistory compares the lane's sinks with Kafka in the background, until stop is called.
+func (local *localLane) watchHistory(work context.Context, current *lead) (stop func()) {
+	ctx, cancel := context.WithCancel(work)
+	lane := current.Claim.Lane
+	var watching sync.WaitGroup
+	watching.Go(func() { local.warnOfNewSinks(ctx, lane, current.before) })
+	watching.Go(func() {
+		local.BackfillMeter.Run(ctx, backfill.Watched{Log: lane, Activity: current.activityOf, History: ports{local.Node}.History})
+	})
+	return func() {
+		cancel()
+		watching.Wait()
+	}
+}
+
+func (l *lead) activityOf(sink string) backfill.Activity {
+	stopped := []batcher.State{batcher.StatePaused, batcher.StateBlocked, batcher.StateFailed}
+	for _, s := range l.Batcher.Status() {
+		if s.Name == sink {
+			return backfill.Activity{Stands: slices.Contains(stopped, s.State), Held: s.HeldBy != ""}
+		}
+	}
+	return backfill.Activity{Stands: true}
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,52 +14,60 @@ import (
 	"forebay/batcher"
 	"forebay/gateway/internal/cluster/reload"
 	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/node/inforce"
+	"forebay/gateway/internal/node/intake"
 	"forebay/internal/base/retry"
+	"forebay/internal/record"
 	"forebay/replicate"
 )
 
 // leadChanges applies reloads to the sinks and the receivers of a running term. New limits take
-// effect separately: see publish.
+// effect separately: see publish. It implements lanes.Changes, which documents the exported methods.
 type leadChanges struct {
 	claim destinations.Lead
+	// batcher is set before the term begins its work.
+	batcher *batcher.Batcher
 	// wake says that the setup may have changed. leave says that this node must stop leading.
 	wake, leave chan struct{}
 	// errands run between two reloads. ended is closed when none will run any more.
 	errands chan func(term context.Context)
 	ended   chan struct{}
 	// swap carries the next intake to receive. intake is the one that runs.
-	swap   chan *intake
-	intake atomic.Pointer[intake]
+	swap   chan *intake.Intake
+	intake atomic.Pointer[intake.Intake]
 	// receiving is what the intake was built from. Only the goroutine of followReloads uses it.
 	receiving *reload.Snapshot
 
 	mu       sync.Mutex
-	running  map[string]*sinkVersion // nil for a sink that is stopped, or could not be claimed
-	followed *setup                  // the last one that was worked through
-	failures []error                 // of that round
+	running  map[string]*inforce.SinkVersion // nil for a sink that is stopped, or could not be claimed
+	followed *inforce.Setup                  // the last one that was worked through
+	failures []error                         // of that round
 }
 
-func newLeadChanges(claim destinations.Lead, s *setup) *leadChanges {
+func newLeadChanges(claim destinations.Lead, s *inforce.Setup) *leadChanges {
 	c := &leadChanges{
-		claim: claim, wake: make(chan struct{}, 1), leave: make(chan struct{}, 1), swap: make(chan *intake),
-		receiving: s.Snapshot, running: maps.Clone(s.versions), followed: s,
+		claim: claim, wake: make(chan struct{}, 1), leave: make(chan struct{}, 1), swap: make(chan *intake.Intake),
+		receiving: s.Snapshot, running: maps.Clone(s.Versions), followed: s,
 		errands: make(chan func(context.Context)), ended: make(chan struct{}),
 	}
-	if len(s.destinations.Unclaimed(claim.Lane)) > 0 {
+	if len(s.Destinations.Unclaimed(claim.Lane)) > 0 {
 		c.followed = nil // the term may begin without the unclaimed sinks
 	}
 	return c
 }
 
 // forgetUnclaimed drops the sinks that the term has begun without, so that they count as added.
-func (c *leadChanges) forgetUnclaimed(b *batcher.Batcher) {
-	begun := b.Status()
+func (c *leadChanges) forgetUnclaimed() {
+	begun := c.batcher.Status()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.running, func(name string, _ *sinkVersion) bool {
+	maps.DeleteFunc(c.running, func(name string, _ *inforce.SinkVersion) bool {
 		return !slices.ContainsFunc(begun, func(s batcher.SinkStatus) bool { return s.Name == name })
 	})
 }
+
+func (c *leadChanges) Wake()  { signal(c.wake) }
+func (c *leadChanges) Leave() { signal(c.leave) }
 
 func signal(c chan<- struct{}) {
 	select {
@@ -73,7 +82,7 @@ func (local *localLane) receive(ctx context.Context, current *lead) error {
 	for {
 		running, end := context.WithCancel(ctx)
 		ended := make(chan error, 1)
-		go func() { ended <- current.receiver.Run(running) }()
+		go func() { ended <- current.Intake.Run(running) }()
 		select {
 		case err := <-ended:
 			end()
@@ -84,19 +93,17 @@ func (local *localLane) receive(ctx context.Context, current *lead) error {
 				return err
 			}
 			current = current.with(next)
-			local.setLead(current)
+			local.setLead(current.Lead)
 			local.catchUp()
-			local.logger.Info("the receivers connect again, with their new settings", "lane", local.number)
+			local.logger.Info("the receivers connect again, with their new settings", "lane", local.Number)
 		}
 	}
 }
 
 // with returns a copy of the lead that has another intake.
-func (l *lead) with(in *intake) *lead {
-	next := &lead{term: l.term, receiver: in, batcher: l.batcher, changes: l.changes}
-	next.joined.Store(l.joined.Load())
+func (l *lead) with(in *intake.Intake) *lead {
 	l.changes.intake.Store(in)
-	return next
+	return &lead{Lead: l.WithIntake(in), changes: l.changes}
 }
 
 // followReloads applies each new setup to the term, until stop is called or ctx ends. What fails
@@ -104,7 +111,7 @@ func (l *lead) with(in *intake) *lead {
 func (local *localLane) followReloads(ctx context.Context, current *lead) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	c := current.changes
-	c.forgetUnclaimed(current.batcher)
+	c.forgetUnclaimed()
 	var following sync.WaitGroup
 	following.Go(func() {
 		defer close(c.ended)
@@ -132,7 +139,7 @@ func (local *localLane) followReloads(ctx context.Context, current *lead) (stop 
 				return // the next term begins with the new setup
 			}
 			if c.noteRound(s, errs) {
-				local.logger.Error("a part of the reload is not in force, and is tried again", "lane", local.number, "error", err)
+				local.logger.Error("a part of the reload is not in force, and is tried again", "lane", local.Number, "error", err)
 			}
 			c.showWait(s)
 			again = nil
@@ -151,7 +158,7 @@ func (local *localLane) followReloads(ctx context.Context, current *lead) (stop 
 // changeSinks stops the sinks that are taken out, starts the added ones, and replaces the changed
 // ones. An added sink may be a renamed one, so it waits for the first step. A changed sink may
 // send dead letters to an added one, so it waits for the second.
-func (local *localLane) changeSinks(ctx context.Context, current *lead, s *setup) (errs []error) {
+func (local *localLane) changeSinks(ctx context.Context, current *lead, s *inforce.Setup) (errs []error) {
 	c := current.changes
 	gone, added, changed := c.behind(s)
 	atOnce := func(names []string, change func(name string) error) {
@@ -161,7 +168,7 @@ func (local *localLane) changeSinks(ctx context.Context, current *lead, s *setup
 				err := change(name)
 				c.mu.Lock()
 				defer c.mu.Unlock()
-				switch version, configured := s.versions[name]; {
+				switch version, configured := s.Versions[name]; {
 				case err != nil:
 					errs, c.running[name] = append(errs, err), nil
 				case configured:
@@ -174,24 +181,24 @@ func (local *localLane) changeSinks(ctx context.Context, current *lead, s *setup
 		changing.Wait()
 	}
 	replace := func(name string) error {
-		return current.batcher.Replace(ctx, name, func() (batcher.SinkConfig, error) { return s.destinations.ClaimSink(ctx, c.claim, name) })
+		return current.Batcher.Replace(ctx, name, func() (batcher.SinkConfig, error) { return s.Destinations.ClaimSink(ctx, c.claim, name) })
 	}
-	atOnce(gone, func(name string) error { return current.batcher.Remove(ctx, name) })
+	atOnce(gone, func(name string) error { return current.Batcher.Remove(ctx, name) })
 	atOnce(added, replace)
 	atOnce(changed, replace)
 	return errs
 }
 
 // behind lists the sinks in which the term differs from a setup.
-func (c *leadChanges) behind(s *setup) (gone, added, changed []string) {
+func (c *leadChanges) behind(s *inforce.Setup) (gone, added, changed []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name := range c.running {
-		if s.versions[name] == nil {
+		if s.Versions[name] == nil {
 			gone = append(gone, name)
 		}
 	}
-	for name, version := range s.versions {
+	for name, version := range s.Versions {
 		if running, known := c.running[name]; !known {
 			added = append(added, name)
 		} else if running != version {
@@ -203,31 +210,31 @@ func (c *leadChanges) behind(s *setup) (gone, added, changed []string) {
 
 // narrowIntake stops reading the topics that a reload drops, before a sink changes. A sink that
 // drops them too would pass over what is read meanwhile, and lack it if the topic comes back.
-func (local *localLane) narrowIntake(ctx context.Context, current *lead, s *setup) error {
+func (local *localLane) narrowIntake(ctx context.Context, current *lead, s *inforce.Setup) error {
 	c := current.changes
 	if _, added, changed := c.behind(s); len(added)+len(changed) == 0 {
 		// Added sinks count too, because an added sink may be a renamed one.
 		return nil
 	}
-	var running []selection
-	for _, source := range c.intake.Load().sources {
-		running = append(running, source.selection)
+	var running []intake.Selection
+	for _, source := range c.intake.Load().Sources {
+		running = append(running, source.Selection)
 	}
-	kept, drops := commonTopics(running, selectionsOf(s.File), c.claim.Lane)
+	kept, drops := intake.CommonTopics(running, intake.SelectionsOf(s.File), c.claim.Lane)
 	if !drops {
 		return nil
 	}
 	identity, _ := c.claim.Lane.Identity()
-	next, err := local.newIntakeOf(kept, identity, current.term)
+	next, err := local.newIntakeOf(kept, identity, current.Term)
 	if err != nil {
 		return err
 	}
-	next.narrowed = true
+	next.Narrowed = true
 	return c.swapIn(ctx, next)
 }
 
 // swapIn replaces the intake, and waits until the old one has ended. It fails only if ctx ends.
-func (c *leadChanges) swapIn(ctx context.Context, next *intake) error {
+func (c *leadChanges) swapIn(ctx context.Context, next *intake.Intake) error {
 	select {
 	case c.swap <- next:
 	case <-ctx.Done():
@@ -241,13 +248,13 @@ func (c *leadChanges) swapIn(ctx context.Context, next *intake) error {
 }
 
 // topicsWait tells whether the intake reads other topics than those of a setup.
-func (c *leadChanges) topicsWait(s *setup) bool {
-	return c.intake.Load().narrowed || reload.Compare(c.receiving, s.Snapshot).Topics
+func (c *leadChanges) topicsWait(s *inforce.Setup) bool {
+	return c.intake.Load().Narrowed || reload.Compare(c.receiving, s.Snapshot).Topics
 }
 
 // showWait keeps the intake's problem up to date. It names the failures of the last round, or
 // else the sinks that have yet to change.
-func (c *leadChanges) showWait(s *setup) {
+func (c *leadChanges) showWait(s *inforce.Setup) {
 	reasons := c.waiting(s)
 	c.mu.Lock()
 	if c.followed == s && len(c.failures) > 0 {
@@ -256,9 +263,9 @@ func (c *leadChanges) showWait(s *setup) {
 	c.mu.Unlock()
 	in := c.intake.Load()
 	if len(reasons) > 0 && c.topicsWait(s) {
-		in.showWait(reasons)
+		in.ShowWait(reasons)
 	} else {
-		in.waits.Store(nil)
+		in.EndWait()
 	}
 }
 
@@ -267,7 +274,7 @@ var errTopicsWait = errors.New("the receivers get their new topics once all sink
 // changeIntake replaces the receivers if their keys have changed. Other topics wait until all
 // sinks have their new routes. Otherwise a sink could pass over a batch with records that it is to
 // get.
-func (local *localLane) changeIntake(ctx context.Context, current *lead, s *setup, sinksFollow bool) error {
+func (local *localLane) changeIntake(ctx context.Context, current *lead, s *inforce.Setup, sinksFollow bool) error {
 	c := current.changes
 	plan := reload.Compare(c.receiving, s.Snapshot)
 	switch {
@@ -277,7 +284,7 @@ func (local *localLane) changeIntake(ctx context.Context, current *lead, s *setu
 		return errTopicsWait
 	}
 	identity, _ := c.claim.Lane.Identity()
-	next, err := local.newIntakeOf(selectionsOf(local.current()), identity, current.term)
+	next, err := local.newIntakeOf(intake.SelectionsOf(local.current()), identity, current.Term)
 	if err != nil || local.currentSetup() != s { // a later reload wakes the loop again
 		return err
 	}
@@ -286,7 +293,7 @@ func (local *localLane) changeIntake(ctx context.Context, current *lead, s *setu
 }
 
 // noteRound records the outcome of applying a setup. It reports whether there are new failures.
-func (c *leadChanges) noteRound(s *setup, errs []error) (news bool) {
+func (c *leadChanges) noteRound(s *inforce.Setup, errs []error) (news bool) {
 	failures := slices.DeleteFunc(slices.Clone(errs), func(err error) bool { return err == nil })
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -306,11 +313,14 @@ func sortedTexts(errs []error) (texts []string) {
 // unfollowed lists the parts of the current setup that the lane has not applied. final is false
 // while the term is still applying them.
 func (local *localLane) unfollowed() (open []string, final bool) {
-	l, lead := local.view()
+	l, lead := local.View()
 	if lead == nil {
 		return local.awaitsTerm(l)
 	}
-	s, c := local.currentSetup(), lead.changes
+	return lead.Changes.Unfollowed(local.currentSetup())
+}
+
+func (c *leadChanges) Unfollowed(s *inforce.Setup) (open []string, final bool) {
 	open = c.waiting(s)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -322,24 +332,63 @@ func (local *localLane) unfollowed() (open []string, final bool) {
 
 // awaitsTerm gives the result of unfollowed for a lane in which this node runs no term.
 func (local *localLane) awaitsTerm(l *replicate.Lane) (open []string, final bool) {
-	if l == nil || local.isStopping() {
+	if l == nil || local.lanes.Stopping() {
 		return nil, true
 	}
 	leader := l.Status().Leader
 	if leader != "" && leader != local.config.Node.ID {
 		return nil, true // that node answers for the lane
 	}
-	if why := local.declines(); why != "" && leader != "" {
+	if why := local.Declines(); why != "" && leader != "" {
 		return []string{"this node cannot lead it: " + why}, true
 	}
 	return []string{"no leader is at work; the next one begins with the new configuration"}, false
 }
 
 // waiting has a sentence for each sink in which the term differs from a setup.
-func (c *leadChanges) waiting(s *setup) (open []string) {
+func (c *leadChanges) waiting(s *inforce.Setup) (open []string) {
 	gone, added, changed := c.behind(s)
 	for _, name := range slices.Sorted(slices.Values(slices.Concat(gone, added, changed))) {
 		open = append(open, fmt.Sprintf("sink %s changes once the attempts that are under way have ended", name))
 	}
 	return open
+}
+
+// WhileClosed leaves the work to the goroutine of followReloads, because two replacements of one
+// sink must not overlap.
+func (c *leadChanges) WhileClosed(ctx context.Context, s *inforce.Setup, sink string, do destinations.Step) error {
+	result := make(chan error, 1)
+	select {
+	case c.errands <- func(term context.Context) { result <- c.restartAround(term, s, sink, do) }:
+	case <-c.ended:
+		return record.ErrLeadLost
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (c *leadChanges) restartAround(term context.Context, s *inforce.Setup, sink string, do destinations.Step) (result error) {
+	if _, added, changed := c.behind(s); slices.Contains(added, sink) || slices.Contains(changed, sink) {
+		return fmt.Errorf("a reload of sink %s is not in force yet: see `forebay status`", sink)
+	}
+	err := c.batcher.Replace(term, sink, func() (batcher.SinkConfig, error) {
+		result = do(term)
+		return s.Destinations.ClaimSink(term, c.claim, sink)
+	})
+	if term.Err() != nil || errors.Is(err, batcher.ErrStopped) {
+		return record.ErrLeadLost
+	}
+	if err != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.running[sink] = nil
+		signal(c.wake) // the next round claims it again
+	}
+	return cmp.Or(result, err)
 }

@@ -93,7 +93,7 @@ func TestAStopFinishesWhatIsBeingDelivered(t *testing.T) {
 	<-entered
 	r.cancel()
 	await.That(t, "the stop to begin", func() bool { return len(r.logs.lines("stopping")) > 0 })
-	await.That(t, "the node to be stopping", r.isStopping) // the log line precedes the state
+	await.That(t, "the node to be stopping", r.lanes.Stopping) // the log line precedes the state
 	if got := r.Ready(); len(got) != 1 || got[0] != "the node is stopping" {
 		t.Errorf("reasons against being ready: %q", got)
 	}

@@ -205,7 +205,7 @@ func TestLettersInACluster(t *testing.T) {
 	c.start()
 	c.awaitReady()
 	for _, n := range c.nodes {
-		await.That(t, "all nodes to know that all run 0.3", func() bool { return (ports{n.Node}).ClusterVersion() >= 3 })
+		await.That(t, "all nodes to know that all run 0.3", func() bool { return n.lanes.ClusterVersion() >= 3 })
 	}
 	c.produce(0, 20)
 	for i := range c.nodes {

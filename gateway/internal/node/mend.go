@@ -35,14 +35,14 @@ func (n *Node) unmended(err error) error {
 // the lane needs a new copy, and another error if nothing helps.
 func (local *localLane) mend(ctx context.Context, damaged error) error {
 	if errors.Is(damaged, replicate.ErrOpenAgain) {
-		local.logger.Info("the lane is opened again", "lane", local.number, "reason", damaged)
+		local.logger.Info("the lane is opened again", "lane", local.Number, "reason", damaged)
 		return nil
 	}
 	log, beyond := mend.Classify(damaged)
 	if !local.mends() || (!log && !beyond) {
 		return local.unmended(damaged)
 	}
-	local.logger.Error("the lane's log is damaged", "lane", local.number, "error", damaged)
+	local.logger.Error("the lane's log is damaged", "lane", local.Number, "error", damaged)
 	local.damagedAt.Store(time.Now().Unix())
 	if beyond {
 		return local.leaveCluster(ctx, damaged)
@@ -50,7 +50,7 @@ func (local *localLane) mend(ctx context.Context, damaged error) error {
 	local.setStage("the log is damaged, and is being mended from the other nodes: " + advice.Summary(damaged))
 	defer local.setStage("")
 	needsCopy, err := mend.Lane(ctx, mend.Config{
-		Dir: local.dir.LanePath(local.number), Lane: local.number, Hub: local.hub(),
+		Dir: local.dir.LanePath(local.Number), Lane: local.Number, Hub: local.hub(),
 		Damage: damaged, Patience: mendPatience, Logger: local.logger,
 	}, local.peerNames)
 	if needsCopy {
@@ -77,7 +77,7 @@ func (local *localLane) logFailed(err error) {
 		local.closeForRepair(err)
 		return
 	}
-	local.Node.logFailed(local.completed(local.unmended(err)))
+	local.Node.logFailed(local.CompleteError(local.unmended(err)))
 }
 
 // lost handles an error that keeps this node from going on with the lane.
@@ -124,7 +124,7 @@ func (n *Node) copies(lane uint32) (mend.Copy, bool) {
 		return mend.Copy{}, false
 	}
 	c := mend.Copy{Dir: local.dir.LanePath(lane)}
-	l, lead := local.view()
+	l, lead := local.View()
 	if l == nil {
 		newest, err := replicate.NewestSnapshot(c.Dir)
 		c.Committed = newest.Index
@@ -132,6 +132,6 @@ func (n *Node) copies(lane uint32) (mend.Copy, bool) {
 	}
 	at := l.Status()
 	c.Open, c.Committed, c.Last = true, max(at.Applied, at.Snapshot), at.Last
-	c.Leads = func(ctx context.Context) bool { return lead != nil && lead.term.Verify(ctx) == nil }
+	c.Leads = func(ctx context.Context) bool { return lead != nil && lead.Term.Verify(ctx) == nil }
 	return c, true
 }

@@ -6,14 +6,13 @@ import (
 	"time"
 
 	"forebay/gateway/internal/cluster/membership"
-	"forebay/replicate/state"
 )
 
 // monitor keeps this node's picture of the cluster up to date, until lifetime ends.
 func (n *Node) monitor(lifetime context.Context, running *sync.WaitGroup) {
 	// Locate has its own goroutine, because it may have to wait for a file system.
 	running.Go(func() {
-		every(lifetime, membership.Interval, func() { n.currentSetup().destinations.Locate(lifetime) })
+		every(lifetime, membership.Interval, func() { n.currentSetup().Destinations.Locate(lifetime) })
 	})
 	running.Go(func() {
 		before := map[uint32]membership.LaneReport{}
@@ -45,29 +44,20 @@ func every(ctx context.Context, interval time.Duration, do func()) {
 // previous call. before keeps the leaders' reports between calls.
 func (n *Node) noteCaughtUp(all membership.Reports, before map[uint32]membership.LaneReport) {
 	for _, local := range n.localLanes() {
-		l, _ := local.view()
-		if l == nil || local.caughtUp.Load() {
+		l, _ := local.View()
+		if l == nil || local.CaughtUp.Load() {
 			continue
 		}
 		at := l.Status()
 		leader, there := all[at.Leader]
-		if !there || int(local.number) >= len(leader.Lanes) {
+		if !there || int(local.Number) >= len(leader.Lanes) {
 			continue
 		}
-		if end := before[local.number]; end.Last > 0 && at.Last >= end.Last && at.Applied >= end.Applied {
-			local.caughtUp.Store(true)
+		if end := before[local.Number]; end.Last > 0 && at.Last >= end.Last && at.Applied >= end.Applied {
+			local.CaughtUp.Store(true)
 		}
-		before[local.number] = leader.Lanes[local.number]
+		before[local.Number] = leader.Lanes[local.Number]
 	}
-}
-
-// readable refuses an entry that some node of the cluster cannot read yet.
-func (local *localLane) readable(entry []byte) error {
-	l, _ := local.localLanes()[0].view()
-	if l == nil {
-		return state.First.Allows(entry)
-	}
-	return l.ClusterVersion().Allows(entry)
 }
 
 // maxClockSkew is how far a clock may differ from the median of all. Beyond that, the node

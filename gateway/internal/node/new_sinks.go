@@ -26,7 +26,7 @@ func (n *Node) historyWarnings(ctx context.Context, next *config.File) (texts []
 	if err != nil {
 		return nil
 	}
-	lane, lead := first.view()
+	lane, lead := first.View()
 	if lead == nil {
 		return nil
 	}
@@ -34,7 +34,7 @@ func (n *Node) historyWarnings(ctx context.Context, next *config.File) (texts []
 	defer cancel()
 	now := n.current()
 	check := historyCheck{n: n, file: next}
-	for open := range (ports{n}).OpenLanes() {
+	for open := range n.lanes.OpenLanes() {
 		check.lanes = append(check.lanes, open)
 	}
 	for _, name := range slices.Sorted(maps.Keys(next.Sinks)) {
@@ -85,7 +85,7 @@ func (local *localLane) warnOfNewSinks(ctx context.Context, lane *replicate.Lane
 			continue
 		}
 		if text := check.warning(ctx, name); text != "" && !errors.Is(ctx.Err(), context.Canceled) {
-			local.logger.Warn("a new sink may lack older records", "sink", name, "lane", local.number, "reason", text)
+			local.logger.Warn("a new sink may lack older records", "sink", name, "lane", local.Number, "reason", text)
 		}
 	}
 }

@@ -12,22 +12,20 @@
 //   - A failed log, an untrustworthy state or a foreign destination ends the node, and it says
 //     why. A destination that is merely dead does not.
 //
+// Package control carries out the commands of an operator, and package status reports on the node.
+// Neither imports this package: they share its state through the packages lanes and inforce.
 // Package membership decides who belongs to the cluster. Package destinations ties sinks to their
 // destinations. Package datadir owns the data directory, and argues its crash points.
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"maps"
 	"os"
 	"runtime/debug"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,6 +39,9 @@ import (
 	"forebay/gateway/internal/config/resources"
 	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/node/inforce"
+	"forebay/gateway/internal/node/lanes"
+	"forebay/gateway/internal/node/status"
 	"forebay/gateway/internal/server/httpingest"
 	"forebay/gateway/internal/setup/validate"
 	"forebay/internal/base/budget"
@@ -74,11 +75,11 @@ type Options struct {
 
 // Node starts, runs and stops the lanes of one process. Its methods are safe for concurrent use.
 type Node struct {
-	// config is the file that the node started with. reloaded is the last one taken since, with
-	// the limits that override it.
-	config   *config.File
-	reloaded atomic.Pointer[config.File]
-	logger   *slog.Logger
+	// config is the file that the node started with, and inForce has what reloads have changed.
+	config  *config.File
+	inForce *inforce.Config
+	lanes   *lanes.Set
+	logger  *slog.Logger
 	// partLogger is the logger of the other rooms. It drops their errors once the node has failed,
 	// because those are only consequences. The cause is logged once, at the end.
 	partLogger *slog.Logger
@@ -91,9 +92,8 @@ type Node struct {
 	// leaves no time to close anything; see stalled.
 	fatal, hung  chan error
 	connections  connections
-	views        *views
-	operations   *operations
-	reports      *reports
+	services     *services
+	recentLog    status.RecentLog
 	namedMetrics namedMetrics
 	posts        *httpingest.Service
 	members      *membership.Manager
@@ -101,21 +101,17 @@ type Node struct {
 	fetchBudget  *backfill.Budget
 	encoding     *budget.Budget // likewise
 	reservations *budget.Queue  // likewise
-	peerHub      atomic.Pointer[peer.Hub]
-	skewed       atomic.Bool  // the last answer of clockSkewed
-	unreadable   atomic.Value // string: which certificate for Kafka cannot be read, and why
+	skewed       atomic.Bool    // the last answer of clockSkewed
+	unreadable   atomic.Value   // string: which certificate for Kafka cannot be read, and why
 	reloads      *reload.Manager
 	setups       setups
 	damagedAt    atomic.Int64 // Unix time of the last damage that closed a lane, or 0
 	// alone mirrors datadir.Identity.Alone.
 	alone atomic.Bool
 
-	mu            sync.Mutex
-	address       string       // of HTTP, once it listens
-	stage         string       // the present step of the start; "" afterwards
-	formationWait string       // what the formation waits for, or ""
-	stopping      bool         // the node was told to stop
-	lanes         []*localLane // by number, once their count is known
+	mu      sync.Mutex
+	address string       // of HTTP, once it listens
+	locals  []*localLane // by number; see localLanes
 }
 
 // machine holds the timeouts and system calls that tests replace.
@@ -168,22 +164,23 @@ func Run(ctx context.Context, o Options) error {
 
 func newNode(o Options, m machine) *Node {
 	n := &Node{
-		config: o.Config, stdout: o.Stdout, machine: m,
+		config: o.Config, inForce: &inforce.Config{First: o.Config}, stdout: o.Stdout, machine: m,
 		metrics: prometheus.NewRegistry(), fatal: make(chan error, 1), hung: make(chan error, 1),
 		unpacking: receiver.NewUnpacking(resources.MaxUnpacked()),
 		encoding:  resources.Encoding(int64(o.Config.Node.Memory)),
 	}
 	n.reservations = resources.Reservations(int64(o.Config.Node.Memory))
 	n.fetchBudget = backfill.NewBudget(int64(o.Config.Node.Memory), n.diskRoom)
-	n.reports = &reports{n: n}
-	n.logger = slog.New(newRepeatHandler(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.reports.recent.Handler()), n, 0}))
+	n.lanes = lanes.NewSet(lanes.Config{
+		File: o.Config, Fault: n.localFault,
+		Leader: func(ctx context.Context, lane uint32) (string, error) { return n.members.Leader(ctx, lane) },
+	})
+	n.logger = slog.New(newRepeatHandler(commandHandler{slog.NewMultiHandler(o.Logger.Handler(), n.recentLog.Handler()), n.config, 0}))
 	n.partLogger = slog.New(afterFailure{n.logger.Handler(), &n.failed})
 	n.disk = resources.Disk{
 		Config: n.current, Lanes: func() int { return len(n.localLanes()) },
 		Free: m.free, Allocate: m.allocate, Stalled: n.stalled, Logger: n.logger,
 	}
-	n.views = newViews(n)
-	n.operations = &operations{n: n, fileToken: fileToken{turn: make(chan struct{}, 1)}}
 	n.prepareReloads(o)
 	n.members = membership.New(membership.Config{
 		File: &o.Config.Config, Sinks: n.sinksInForce, Missed: n.reloads.Declines, Release: release.Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
@@ -195,20 +192,21 @@ func newNode(o Options, m machine) *Node {
 		File: o.Config, Current: n.current, Cluster: postPorts{n}, Copies: postPorts{n}, AddressWait: m.serveWait,
 		Track: n.connections.addReceiver, Fail: n.fail, Registerer: n.metrics, Logger: n.logger, ReportCSV: postPorts{n}.reportCSV,
 	})
+	n.services = newServices(n)
 	return n
 }
 
 // current returns the configuration in force. Keys that a reload can change are read from it.
-func (n *Node) current() *config.File { return cmp.Or(n.reloaded.Load(), n.config) }
+func (n *Node) current() *config.File { return n.inForce.File() }
 
 // run logs the node's start and its end, with the reason.
 func (n *Node) run(ctx context.Context) error {
 	began := time.Now()
 	c := &n.config.Node
 	n.logger.Info("forebay starts", "version", release.Version, "gateway", c.Gateway, "node", c.ID,
-		"data_dir", c.DataDir, "config", n.config.Path(), "sinks", n.sinkList())
-	n.warnUnreadTopics()
-	n.warnLostDeletes()
+		"data_dir", c.DataDir, "config", n.config.Path(), "sinks", sinkList(n.config))
+	warnUnreadTopics(n.config, n.logger)
+	warnLostDeletes(n.config, n.logger)
 	resources.WarnFewFiles(&n.config.Config, n.logger)
 	err := resources.Advise(n.unlessHung(ctx, n.build), c.DataDir)
 	ran := time.Since(began).Round(time.Millisecond)
@@ -220,48 +218,17 @@ func (n *Node) run(ctx context.Context) error {
 	return nil
 }
 
-// warnLostDeletes repeats a warning of `forebay validate`, because nothing else would show that a
-// sink keeps rows which it should delete.
-func (n *Node) warnLostDeletes() {
-	for _, name := range slices.Sorted(maps.Keys(n.config.Sinks)) {
-		if warning := sinkbuild.TombstoneWarning(n.config.Sinks[name]); warning != "" {
-			n.logger.Warn("a sink's mapping keeps it from deleting rows", "sink", name, "reason", warning)
-		}
-	}
-}
-
-// warnUnreadTopics warns of topics that are routed to a sink but not read. That is no error,
-// because the log may still hold records of such a topic.
-func (n *Node) warnUnreadTopics() {
-	for _, name := range slices.Sorted(maps.Keys(n.config.Sinks)) {
-		for _, topic := range n.config.UnreadTopics(name) {
-			n.logger.Warn("a sink is routed a topic that no receiver reads; it gets what the log still holds of it, and nothing else",
-				"sink", name, "topic", topic, "see", n.config.TopicsKey())
-		}
-	}
-}
-
-// sinkList names the configured sinks with their kinds.
-func (n *Node) sinkList() string {
-	var list []string
-	for _, name := range slices.Sorted(maps.Keys(n.config.Sinks)) {
-		c := n.config.Sinks[name]
-		list = append(list, fmt.Sprintf("%s (%s)", name, c.Kind()))
-	}
-	return strings.Join(list, ", ")
-}
-
 // build sets up what the lanes need, runs them, and takes everything down.
 func (n *Node) build(ctx context.Context) error {
 	sandbox := systemd.OwnSandbox()
 	if err := validate.Lasting(n.config, sandbox); err != nil {
 		return err
 	}
-	if err := n.currentSetup().destinations.Prepare(); err != nil {
+	if err := n.currentSetup().Destinations.Prepare(); err != nil {
 		return err
 	}
-	n.currentSetup().destinations.Locate(ctx)
-	n.setStage("waiting for the address of node.http and the data directory")
+	n.currentSetup().Destinations.Locate(ctx)
+	n.lanes.SetStage("waiting for the address of node.http and the data directory")
 	// HTTP starts first and stops last, so that it can always tell what the node is doing.
 	stopServing, err := n.serve(ctx)
 	if err != nil {
@@ -375,20 +342,7 @@ func (n *Node) logFailed(err error) {
 }
 
 // hub connects to the other nodes. It is nil without [cluster].
-func (n *Node) hub() *peer.Hub { return n.peerHub.Load() }
-
-// setStage notes the present step of the start, for /-/ready.
-func (n *Node) setStage(stage string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.stage = stage
-}
-
-func (n *Node) isStopping() bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.stopping
-}
+func (n *Node) hub() *peer.Hub { return n.lanes.Hub() }
 
 func buildInfo() prometheus.Collector {
 	info := prometheus.NewGauge(prometheus.GaugeOpts{

@@ -256,7 +256,7 @@ func TestAnOldDataDirectoryComesBack(t *testing.T) {
 	c.awaitDelivered(40)
 	idle()
 	for k, local := range n1.localLanes() {
-		l, _ := local.view()
+		l, _ := local.View()
 		members := l.Members()
 		if !strings.Contains(fmt.Sprint(members), "n3/"+successor[:8]) {
 			t.Errorf("the successor has lost its place in lane %d: %v", k, members)

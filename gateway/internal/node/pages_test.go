@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/node/status"
 	"forebay/internal/api"
 	"forebay/internal/api/apiclient"
 	"forebay/internal/record"
@@ -22,15 +23,15 @@ import (
 )
 
 // manyParked gives each lane two pages.
-const manyParked = 6 * pageItems
+const manyParked = 6 * status.PageItems
 
 // Parked returns the whole list. The error says what the list may lack.
-func (v *views) Parked() ([]api.Parked, error) {
+func (v API) Parked() ([]api.Parked, error) {
 	return wholeList(v.ListParked(context.Background(), api.Part{}))
 }
 
 // Gaps returns the whole list. The error says what the list may lack.
-func (v *views) Gaps() ([]api.Gap, error) {
+func (v API) Gaps() ([]api.Gap, error) {
 	return wholeList(v.ListGaps(context.Background(), api.Part{}))
 }
 
@@ -133,31 +134,6 @@ func (r *running) httpAddress() string {
 	return r.address
 }
 
-// A list fetches one page at a time, which bounds a reader's memory.
-func TestAListFetchesAPageAtATime(t *testing.T) {
-	fetched := 0
-	more := func(_ context.Context, after uint64) ([]api.Placed[int], error) {
-		page := make([]api.Placed[int], pageItems)
-		for i := range page {
-			page[i].Place.At = after + uint64(i) + 1
-		}
-		fetched += pageItems
-		return page, nil
-	}
-	first, _ := more(t.Context(), 0)
-	taken := 0
-	for item, err := range itemsOf(t.Context(), []laneList[int]{{}, {first, more}}) {
-		taken++
-		if err != nil || item.Place.At != uint64(taken) || fetched-taken >= pageItems {
-			t.Fatalf("item %d is %+v, %v, with %d fetched", taken, item, err, fetched)
-		}
-		if taken == 5*pageItems {
-			return
-		}
-	}
-	t.Errorf("the list ended after %d", taken)
-}
-
 // A node works beside a node of the last release. It marks the record data in the old node's
 // answers, and sends the old node no such data. It lists the old node's lanes, although that node
 // does not support pages.
@@ -179,7 +155,7 @@ func TestBesideANodeOfTheLastRelease(t *testing.T) {
 		return api.Lane{Sinks: []api.Sink{{LastError: "int(" + record.Private("4111") + ")"}}}, nil
 	})
 	for _, n := range c.nodes {
-		quoting.Serve(ports{n.Node})
+		quoting.Serve(n.router())
 	}
 	// leader gives a node that leads lane 0, and one that does not.
 	leader := func() (string, *running) {
@@ -189,25 +165,20 @@ func TestBesideANodeOfTheLastRelease(t *testing.T) {
 	await.That(t, "a redacted answer to an old node, and a marked one to a new node", func() bool {
 		id, other := leader()
 		old, _ := other.hub().Call(t.Context(), id, "lane.quoting", []byte(`{"lane":0,"args":{}}`))
-		now, err := quoting.Call(t.Context(), ports{other.Node}, 0, struct{}{})
+		now, err := quoting.Call(t.Context(), other.router(), 0, struct{}{})
 		return strings.Contains(string(old), `"int(‹…›)"`) && err == nil && now.Sinks[0].LastError == "int(‹4111›)"
 	})
 
-	oldParked, oldGaps := parkedList, gapList
-	oldParked.led.Name, oldGaps.led.Name = "unknownToIt", "unknownToIt"
+	for _, n := range c.nodes { // a call without a handler is unknown
+		n.hub().Handle("lane.parkedPage", nil)
+		n.hub().Handle("lane.gapsPage", nil)
+	}
 	await.That(t, "both lists to be whole", func() bool {
 		_, other := leader()
-		parked, err1 := wholeList(oldParked.open(t.Context(), other.Node, api.Part{}))
-		gaps, err2 := wholeList(oldGaps.open(t.Context(), other.Node, api.Part{}))
+		parked, err1 := other.Parked()
+		gaps, err2 := other.Gaps()
 		return err1 == nil && err2 == nil && len(parked)+len(gaps) == 0
 	})
-}
-
-func TestAReasonThatTheLastReleaseStoredIsMarked(t *testing.T) {
-	got := shownParked(record.Parked{Reason: `mapping value: int("4111 x"): not a whole number`}).Reason
-	if want := `mapping value: int(‹"4111 x"›): not a whole number`; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
 }
 
 // With one item per page, the list continues from a recorded gap to the pending gaps.

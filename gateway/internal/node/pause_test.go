@@ -3,17 +3,19 @@ package node
 import (
 	"testing"
 	"time"
+
+	"forebay/gateway/internal/node/control"
 )
 
 // wantAfterOrder pauses or resumes the sink, and checks its status at once. A machine that stalls
-// for all of sinkReaction is excused.
+// for all of control.SinkReaction is excused.
 func (r *running) wantAfterOrder(sink string, pause bool, ok func(state string, retries int) bool) {
 	r.t.Helper()
 	began := time.Now()
 	if err := r.PauseSink(r.t.Context(), sink, pause); err != nil {
 		r.t.Fatal(err)
 	}
-	stalled := time.Since(began) >= sinkReaction
+	stalled := time.Since(began) >= control.SinkReaction
 	if s := r.sink(sink); !ok(s.State, s.Retries) && !stalled {
 		r.t.Fatalf("after pause = %t the sink is %s, with %d retries", pause, s.State, s.Retries)
 	}

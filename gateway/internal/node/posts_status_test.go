@@ -20,9 +20,7 @@ func TestAStoppingNodeIsNotReadyForPosts(t *testing.T) {
 	p.sinks += webReceiver(t)
 	r := p.startWithout()
 	r.awaitReadyForPosts()
-	r.mu.Lock()
-	r.stopping = true // the lane goes on, so there is no other reason
-	r.mu.Unlock()
+	r.lanes.SetStopping() // the lane goes on, so there is no other reason
 	if got := (postPorts{r.Node}).notReady(); got != "the node is stopping" {
 		t.Errorf("the reason is %q", got)
 	}
@@ -37,7 +35,7 @@ func TestAClusterWithoutAVersionIsNotReadyForPosts(t *testing.T) {
 	// The leader records the version again, so each attempt removes it.
 	await.That(t, "the version to be the reason", func() bool {
 		for _, n := range c.nodes {
-			if _, lead := n.view(); lead != nil && lead.term.Set(t.Context(), state.VersionKey, state.First.String()) == nil {
+			if _, lead := n.view(); lead != nil && lead.Term.Set(t.Context(), state.VersionKey, state.First.String()) == nil {
 				return strings.Contains(postPorts{n.Node}.notReady(), "has not recorded")
 			}
 		}

@@ -16,9 +16,9 @@ func (local *localLane) leaveCluster(ctx context.Context, cause error) error {
 	}
 	local.setStage("it cannot be mended, and is brought up anew once the other nodes can do without this one: " + advice.Summary(cause))
 	defer local.setStage("")
-	local.logger.Warn("the lane cannot be mended, and this node leaves all lanes to come back without it", "lane", local.number, "reason", cause)
+	local.logger.Warn("the lane cannot be mended, and this node leaves all lanes to come back without it", "lane", local.Number, "reason", cause)
 	if local.members.Leave(ctx) != nil {
 		return nil
 	}
-	return &mend.RebuildError{Lane: local.number, Cause: cause}
+	return &mend.RebuildError{Lane: local.Number, Cause: cause}
 }

@@ -103,7 +103,7 @@ func (c *trio) had(sink string) (all []string) {
 func (c *trio) told(node int) string {
 	var text strings.Builder
 	for k, local := range c.nodes[node].localLanes() {
-		if lane, _ := local.view(); lane != nil {
+		if lane, _ := local.View(); lane != nil {
 			fmt.Fprintln(&text, "lane", k)
 			tell(c.t.Context(), &text, lane)
 		}
@@ -168,7 +168,7 @@ func makeClusterData(t *testing.T) {
 	snapshots := func() bool {
 		for _, n := range c.nodes {
 			for _, local := range n.localLanes() {
-				if l, _ := local.view(); l == nil || l.Status().Snapshot == 0 {
+				if l, _ := local.View(); l == nil || l.Status().Snapshot == 0 {
 					return false
 				}
 			}
@@ -194,7 +194,7 @@ func makeClusterData(t *testing.T) {
 	await.That(t, "everything to be delivered, and known to all", func() bool {
 		for i, n := range c.nodes {
 			for _, local := range n.localLanes() {
-				l, _ := local.view()
+				l, _ := local.View()
 				for _, s := range l.Sinks() {
 					if (s.Behind > 0 && !s.Paused) || (s.Name == "strict" && s.Parked == 0) {
 						return false

@@ -97,7 +97,7 @@ func makeNodeData(t *testing.T) {
 	}
 	produce()
 	lane, lead := r.view()
-	if err := lead.term.Skip(t.Context(), lane.LastSeq()+1_000_000); err != nil {
+	if err := lead.Term.Skip(t.Context(), lane.LastSeq()+1_000_000); err != nil {
 		t.Fatal(err)
 	}
 	for given := lane.AppliedIndex(); lane.Status().Snapshot <= given; {

@@ -42,7 +42,7 @@ func TestASinkThatIsAddedDuringAHandOverFailsAlone(t *testing.T) {
 	// The next term begins when the answer is read.
 	handOver := func(meanwhile func()) {
 		answer := askHandOver(t, local, "n9")
-		await.That(t, "the work to end", func() bool { _, lead := local.view(); return lead == nil })
+		await.That(t, "the work to end", func() bool { _, lead := local.View(); return lead == nil })
 		meanwhile()
 		_ = <-answer // there is no such node
 	}

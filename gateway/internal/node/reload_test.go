@@ -57,7 +57,7 @@ func (r *running) reload() api.Reloaded {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	await.That(r.t, "the reload to be in force", func() bool { return len(r.currentSetup().Await(r.t.Context())) == 0 })
+	await.That(r.t, "the reload to be in force", func() bool { return len((&setup{n: r.Node}).Await(r.t.Context())) == 0 })
 	return result
 }
 
@@ -130,7 +130,7 @@ func TestAReloadAddsChangesRenamesAndTakesOutSinks(t *testing.T) {
 	r.reload()
 	b.produce("clicks", 0, numbers(14, 2)...)
 	r.awaitDelivered("files", 16)
-	out := r.awaitSink("renamed", stateNotConfigured)
+	out := r.awaitSink("renamed", "notConfigured")
 	at, _ := record.ParseBatchID(out.Cursor)
 	if err := r.RemoveSink(t.Context(), "renamed", at, false); err != nil || out.Behind == 0 {
 		t.Errorf("the sink that was taken out held %d batches, and its removal gave %v", out.Behind, err)
@@ -295,7 +295,7 @@ func TestAReloadWaitsForTheAttemptAndAStopEndsIt(t *testing.T) {
 		result, _ := r.Reload(asking, "ada", false)
 		answered <- result
 	}()
-	await.That(t, "the reload to be taken", func() bool { return r.reloaded.Load() != nil })
+	await.That(t, "the reload to be taken", r.inForce.Reloaded)
 	b.produce("clicks", 0, "second")
 	r.awaitDelivered("files", 2)
 	hangUp()
@@ -303,7 +303,7 @@ func TestAReloadWaitsForTheAttemptAndAStopEndsIt(t *testing.T) {
 		t.Errorf("the answer is %+v", result)
 	}
 	r.cancel()
-	await.That(t, "the stop to begin", r.isStopping)
+	await.That(t, "the stop to begin", r.lanes.Stopping)
 	close(goOn)
 	r.stop()
 	r = p.up()
@@ -364,7 +364,7 @@ func TestAClusterAgreesOnAReload(t *testing.T) {
 
 	change(150*time.Millisecond, 0, 1)
 	c.nodes[2].refusesReload(`batch.interval is "150ms" on n1 and "100ms" on n3`)
-	if c.nodes[0].reloaded.Load() != nil || c.nodes[1].reloaded.Load() != nil {
+	if c.nodes[0].inForce.Reloaded() || c.nodes[1].inForce.Reloaded() {
 		t.Error("some nodes have taken a refused reload")
 	}
 
@@ -384,7 +384,7 @@ func TestAClusterAgreesOnAReload(t *testing.T) {
 	}, func() string { return fmt.Sprintf("%+v", c.nodes[2].Ready()) })
 	c.produce(0, 10)
 	c.awaitDelivered(10)
-	if slices.ContainsFunc(c.nodes[2].localLanes(), func(local *localLane) bool { _, lead := local.view(); return lead != nil }) {
+	if slices.ContainsFunc(c.nodes[2].localLanes(), func(local *localLane) bool { _, lead := local.View(); return lead != nil }) {
 		t.Error("n3 works with its old file")
 	}
 	change(150*time.Millisecond, 2)
@@ -415,9 +415,9 @@ func TestAClusterAgreesOnAReload(t *testing.T) {
 		t.Errorf("the history is %+v, %v", events, err)
 	}
 	for _, local := range c.nodes[0].localLanes() {
-		l, _ := local.view()
+		l, _ := local.View()
 		if text, _ := l.Value(reload.Key); text == "" || strings.Contains(text, "secret-") {
-			t.Errorf("lane %d holds %q", local.number, text)
+			t.Errorf("lane %d holds %q", local.Number, text)
 		}
 	}
 }

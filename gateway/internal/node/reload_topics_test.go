@@ -42,7 +42,7 @@ func TestADroppedTopicIsNotReadWhileTheSinksChange(t *testing.T) {
 	}()
 	await.That(t, "the fast sink alone to have changed", func() bool {
 		_, lead := r.view()
-		_, _, changed := lead.changes.behind(r.currentSetup())
+		_, _, changed := lead.Changes.(*leadChanges).behind(r.currentSetup())
 		return slices.Equal(changed, []string{"slow"})
 	})
 	b.produce("clicks", 0, numbers(2, 2)...)

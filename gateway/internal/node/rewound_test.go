@@ -13,10 +13,10 @@ func TestWhatKafkaLostIsListed(t *testing.T) {
 	r := newPlace(t, b, "clicks").up()
 	_, lead := r.view()
 	id := record.TopicID{7}
-	if err := lead.term.SetBases(t.Context(), []record.Base{{Topic: "gone", TopicID: id, Partition: 3, Next: 9}}); err != nil {
+	if err := lead.Term.SetBases(t.Context(), []record.Base{{Topic: "gone", TopicID: id, Partition: 3, Next: 9}}); err != nil {
 		t.Fatal(err)
 	}
-	if err := lead.term.Rewind(t.Context(), record.Rewind{Topic: "gone", TopicID: id, Partition: 3, Base: 9, Next: 5}); err != nil {
+	if err := lead.Term.Rewind(t.Context(), record.Rewind{Topic: "gone", TopicID: id, Partition: 3, Base: 9, Next: 5}); err != nil {
 		t.Fatal(err)
 	}
 	gaps := r.gaps()

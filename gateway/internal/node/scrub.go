@@ -56,19 +56,12 @@ func (local *localLane) scrubFound(lifetime context.Context, err error) {
 		return
 	}
 	// The repair closes the lane, so hand the lead to another node first.
-	if _, lead := local.view(); lead != nil {
+	if _, lead := local.View(); lead != nil {
 		ctx, cancel := context.WithTimeout(lifetime, membership.ChangeTimeout+local.config.ExtraElectionTime())
 		defer cancel()
-		if err := local.members.GiveUpLead(ctx, local.number); err != nil {
-			local.logger.Warn("the lead of a damaged lane was not handed over", "lane", local.number, "error", err)
+		if err := local.members.GiveUpLead(ctx, local.Number); err != nil {
+			local.logger.Warn("the lead of a damaged lane was not handed over", "lane", local.Number, "error", err)
 		}
 	}
 	local.closeForRepair(err)
-}
-
-// setDamage sets the damage that the lane's status shows. "" clears it.
-func (local *localLane) setDamage(text string) {
-	local.mu.Lock()
-	defer local.mu.Unlock()
-	local.damage = text
 }

@@ -26,15 +26,13 @@ func bareHost(t *testing.T, onCorruption string, cluster bool) *localLane {
 	c.WAL.OnCorruption = onCorruption
 	n := newNode(Options{Config: c, Logger: discard(), Stdout: p.stdout}, p.machine)
 	if cluster {
-		n.peerHub.Store(new(peer.Hub))
+		n.lanes.SetHub(new(peer.Hub))
 	}
 	dir, err := openNow(t, t.TempDir(), "n1", "g")
 	if err != nil {
 		t.Fatal(err)
 	}
-	local := &localLane{Node: n, dir: dir, bootstrap: membership.Bootstrap{Lanes: 1}, damaged: make(chan error, 1)}
-	n.lanes = []*localLane{local}
-	return local
+	return n.makeLanes(dir, membership.Bootstrap{Lanes: 1})[0]
 }
 
 // scrubbed returns the number of the scrub's findings. runs says whether there is a scrub.
@@ -92,9 +90,9 @@ func TestANodeByItselfLooksForRot(t *testing.T) {
 	defer running.Wait()
 	defer end()
 	local.scrub(lifetime, &running)
-	await.That(t, "the rot to be shown", func() bool { return local.status().Problem != "" })
+	await.That(t, "the rot to be shown", func() bool { return local.api().Status().Lanes[0].Problem != "" })
 	for _, word := range []string{"log is damaged", names[1], "entry ", "`forebay wal verify -c "} {
-		if said := local.status().Problem; !strings.Contains(said, word) {
+		if said := local.api().Status().Lanes[0].Problem; !strings.Contains(said, word) {
 			t.Errorf("it does not say %q: %s", word, said)
 		}
 	}
@@ -102,7 +100,7 @@ func TestANodeByItselfLooksForRot(t *testing.T) {
 		t.Error("it is not counted")
 	}
 	flip()
-	await.That(t, "the problem to be gone", func() bool { return local.status().Problem == "" })
+	await.That(t, "the problem to be gone", func() bool { return local.api().Status().Lanes[0].Problem == "" })
 	if len(local.fatal) > 0 {
 		t.Errorf("the node ends: %v", <-local.fatal)
 	}
@@ -135,7 +133,7 @@ func TestDamageStopsANodeThatIsToldTo(t *testing.T) {
 // The error about damage names its lane. Without --lane, the suggested command would check lane 0.
 func TestDamageThatAReaderFindsNamesItsLane(t *testing.T) {
 	local := bareHost(t, "stop", true)
-	local.number = 1
+	local.Number = 1
 	local.logFailed(&wal.CorruptError{Dir: "d", Segment: "log/1", Index: 7})
 	want := "`forebay wal verify " + local.config.Flag() + " --lane 1`"
 	if err := <-local.fatal; !strings.Contains(err.Error(), want) {

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"forebay/batcher"
@@ -15,70 +14,57 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/node/inforce"
 	"forebay/internal/api"
 	"forebay/internal/base/retry"
 	"forebay/replicate"
 )
 
-// setup is one configuration with what is built from it. A reload replaces it as a whole. It
-// implements reload.Staged and destinations.Sinks.
+// setup is an [inforce.Setup] while it is built and put in force. It implements reload.Staged and
+// destinations.Sinks.
 type setup struct {
-	*reload.Snapshot
-	n            *Node
-	destinations *destinations.Registry
-	// versions has an entry for each sink. An unchanged sink keeps its pointer through a reload.
-	versions map[string]*sinkVersion
-	added    []string // the sinks that the setup before did not have
-	// addedTo maps each sink that some reload has added to the configuration before that reload.
-	addedTo map[string]*reload.Snapshot
+	*inforce.Setup
+	n     *Node
+	added []string // the sinks that the setup before did not have
 }
 
-// sinkVersion is a sink's settings from one reload that changes them to the next.
-type sinkVersion struct {
-	first *config.Sink
-	remap atomic.Pointer[remap]
-}
-
-// setups holds the setup in force, and the limits that override it.
+// setups holds what is applied together with the setup in force.
 type setups struct {
-	now atomic.Pointer[setup]
-	// mu is held while either changes, and while the running parts are told.
+	// mu is held while the setup or the limits change, and while the running parts are told.
 	mu     sync.Mutex
 	limits []api.RateLimit
 	level  *slog.LevelVar // may be nil
 }
 
-func (n *Node) currentSetup() *setup { return n.setups.now.Load() }
+func (n *Node) currentSetup() *inforce.Setup { return n.inForce.Setup() }
 
 // newSetup touches nothing outside the process. before is nil at a start. kept holds the sinks
 // that stay as they are.
-func (n *Node) newSetup(snapshot *reload.Snapshot, before *setup, kept map[string]*sinkVersion) *setup {
-	s := &setup{Snapshot: snapshot, n: n, versions: map[string]*sinkVersion{}, addedTo: map[string]*reload.Snapshot{}}
+func (n *Node) newSetup(snapshot *reload.Snapshot, before *inforce.Setup, kept map[string]*inforce.SinkVersion) *setup {
+	s := &setup{n: n, Setup: &inforce.Setup{Snapshot: snapshot, Versions: map[string]*inforce.SinkVersion{}, AddedTo: map[string]*reload.Snapshot{}}}
 	for name, c := range snapshot.File.Sinks {
-		switch {
-		case before == nil:
-		case before.versions[name] == nil:
-			s.addedTo[name] = before.Snapshot
-		case before.addedTo[name] != nil:
-			s.addedTo[name] = before.addedTo[name]
+		if before != nil && before.Versions[name] == nil {
+			s.AddedTo[name] = before.Snapshot
+		} else if before != nil && before.AddedTo[name] != nil {
+			s.AddedTo[name] = before.AddedTo[name]
 		}
-		s.versions[name] = kept[name]
+		s.Versions[name] = kept[name]
 		if kept[name] == nil {
-			s.versions[name] = &sinkVersion{first: &c}
-			s.versions[name].remap.Store(&remap{settings: &c})
+			s.Versions[name] = &inforce.SinkVersion{First: &c}
+			s.Versions[name].Remap.Store(&inforce.Remap{Settings: &c})
 		}
 	}
-	s.destinations = destinations.New(destinations.Config{
-		File: &snapshot.File.Config, Node: ports{n}, Sinks: s, Logger: n.logger, QuickOpenTimeout: n.machine.quickOpen,
-		Added: slices.Sorted(maps.Keys(s.addedTo)), History: ports{n}.History, FetchBudget: n.fetchBudget,
+	s.Destinations = destinations.New(destinations.Config{
+		File: &snapshot.File.Config, Node: n.lanes, Sinks: s, Logger: n.logger, QuickOpenTimeout: n.machine.quickOpen,
+		Added: slices.Sorted(maps.Keys(s.AddedTo)), History: ports{n}.History, FetchBudget: n.fetchBudget,
 	})
 	return s
 }
 
 // Settings implements destinations.Sinks.
 func (s *setup) Settings(name string) (*config.Sink, error) {
-	r := s.versions[name].remap.Load()
-	return r.settings, r.rejected
+	r := s.Versions[name].Remap.Load()
+	return r.Settings, r.Rejected
 }
 
 // Build implements destinations.Sinks.
@@ -88,29 +74,29 @@ func (s *setup) Build(name string, settings config.Sink) (*sinkbuild.Sink, error
 
 // stageSetup builds the setup of a new configuration, and checks its destinations.
 func (n *Node) stageSetup(ctx context.Context, next *reload.Snapshot) (*setup, error) {
-	n.reports.rememberSecrets(next.File)
+	n.recentLog.RememberSecrets(next.File)
 	before := n.currentSetup()
 	plan := reload.Compare(before.Snapshot, next)
-	kept := maps.Clone(before.versions)
-	maps.DeleteFunc(kept, func(name string, v *sinkVersion) bool {
-		remapped := v.remap.Load().settings != v.first // a reload overrides a resume's mapping
+	kept := maps.Clone(before.Versions)
+	maps.DeleteFunc(kept, func(name string, v *inforce.SinkVersion) bool {
+		remapped := v.Remap.Load().Settings != v.First // a reload overrides a resume's mapping
 		return slices.Contains(plan.Sinks, name) || remapped
 	})
 	s := n.newSetup(next, before, kept)
 	var changed []string
-	for _, name := range slices.Sorted(maps.Keys(s.versions)) {
-		if before.versions[name] == nil {
+	for _, name := range slices.Sorted(maps.Keys(s.Versions)) {
+		if before.Versions[name] == nil {
 			s.added = append(s.added, name)
 		}
 		if kept[name] == nil {
 			changed = append(changed, name)
 		}
 	}
-	if err := s.destinations.Prepare(); err != nil {
+	if err := s.Destinations.Prepare(); err != nil {
 		return nil, err
 	}
-	s.destinations.Inherit(before.destinations, changed)
-	return s, s.destinations.Vet(ctx, changed)
+	s.Destinations.Inherit(before.Destinations, changed)
+	return s, s.Destinations.Vet(ctx, changed)
 }
 
 // Try implements reload.Staged. A lane between two terms is not tried. If that lane later refuses
@@ -120,9 +106,9 @@ func (s *setup) Try(ctx context.Context) error {
 	errs := make([]error, len(lanes))
 	var trying sync.WaitGroup
 	for k, local := range lanes {
-		if l, lead := local.view(); lead != nil {
+		if l, lead := local.View(); lead != nil {
 			trying.Go(func() {
-				errs[k] = s.destinations.Try(ctx, destinations.Lead{Lane: l, Term: lead.term, State: &local.sinkState}, s.added)
+				errs[k] = s.Destinations.Try(ctx, destinations.Lead{Lane: l, Term: lead.Term, State: &local.Destinations}, s.added)
 			})
 		}
 	}
@@ -138,21 +124,19 @@ func (s *setup) Take() {
 	n := s.n
 	n.setups.mu.Lock()
 	defer n.setups.mu.Unlock()
-	n.setups.now.Store(s) // first, so that whoever sees the new current also sees the new setup
+	n.inForce.SetSetup(s.Setup)
 	if n.setups.level != nil {
 		_ = n.setups.level.UnmarshalText([]byte(s.File.Node.LogLevel)) // the file is validated
 	}
 	n.publish()
 	for _, local := range n.localLanes() {
-		local.mu.Lock()
-		local.failedUntil = time.Time{} // with the new setup, this node may be able to lead
-		local.mu.Unlock()
+		local.ExpireFailure() // with the new setup, this node may be able to lead
 	}
 }
 
 // publish gives the setup and the limits to all that runs. The caller holds setups.mu.
 func (n *Node) publish() {
-	n.reloaded.Store(reload.File(n.currentSetup().File, n.setups.limits))
+	n.inForce.SetFile(reload.File(n.currentSetup().File, n.setups.limits))
 	for _, local := range n.localLanes() {
 		local.publishLocked()
 	}
@@ -162,23 +146,23 @@ func (n *Node) publish() {
 func (local *localLane) catchUp() {
 	local.setups.mu.Lock()
 	defer local.setups.mu.Unlock()
-	if local.reloaded.Load() != nil {
+	if local.inForce.Reloaded() {
 		local.publishLocked()
 	}
 }
 
 func (local *localLane) publishLocked() {
 	c := local.current()
-	l, lead := local.view()
+	l, lead := local.View()
 	if l != nil {
 		l.SetLimits(local.laneLimits())
 	}
 	if lead == nil {
 		return
 	}
-	lead.receiver.setLimits(c)
-	lead.batcher.SetCuts(batcher.Cuts{Interval: time.Duration(c.Batch.Interval), MaxBytes: int64(c.Batch.MaxBytes), MaxRecords: c.Batch.MaxRecords})
-	signal(lead.changes.wake)
+	lead.Intake.SetLimits(c)
+	lead.Batcher.SetCuts(batcher.Cuts{Interval: time.Duration(c.Batch.Interval), MaxBytes: int64(c.Batch.MaxBytes), MaxRecords: c.Batch.MaxRecords})
+	lead.Changes.Wake()
 }
 
 func (n *Node) laneLimits() replicate.Limits {
@@ -202,7 +186,7 @@ func (s *setup) Await(ctx context.Context) (left []string) {
 			open, final = local.unfollowed()
 		}
 		for _, text := range open {
-			left = append(left, fmt.Sprintf("lane %d: %s", local.number, text))
+			left = append(left, fmt.Sprintf("lane %d: %s", local.Number, text))
 		}
 	}
 	return left

@@ -16,9 +16,9 @@ import (
 
 // rowsWith returns the sink rows, with a change to what the node has of it.
 func (r *running) rowsWith(change func(*rewind.Local) error) rewind.Sink {
-	sink := r.inAllLanes("rows")
+	sink := r.InAllLanes("rows")
 	sink.Local = func(ctx context.Context) (*rewind.Local, error) {
-		local, err := r.inAllLanes("rows").Local(ctx)
+		local, err := r.InAllLanes("rows").Local(ctx)
 		if err == nil {
 			err = change(local)
 		}
@@ -61,10 +61,13 @@ func TestAResumeWarnsIfTheKeysCannotBeChecked(t *testing.T) {
 }
 
 // cutOffAtResume ends a repair when its resume is recorded, and leaves the sink paused.
-type cutOffAtResume struct{ repairedSink }
+type cutOffAtResume struct {
+	rewind.Cluster
+	sink rewind.Sink
+}
 
 func (c cutOffAtResume) Resume(ctx context.Context, accepts api.SinkResumption) error {
-	return errors.Join(resumeError(c.ops.inAllLanes(c.name).Release(ctx, accepts)), errors.New("cut off"))
+	return errors.Join(resumeError(c.sink.Release(ctx, accepts)), errors.New("cut off"))
 }
 
 func TestARepeatedRepairReportsWhatTheDatabaseHasRefused(t *testing.T) {
@@ -75,7 +78,7 @@ func TestARepeatedRepairReportsWhatTheDatabaseHasRefused(t *testing.T) {
 	r := p.up()
 	p.take(r, b, 0, 5)
 	interrupt := func() error {
-		_, err := r.inAllLanes("rows").Repair(t.Context(), cutOffAtResume{repairedSink{r.Node.operations, "rows"}}, oldest(), func(string) {})
+		_, err := r.InAllLanes("rows").Repair(t.Context(), cutOffAtResume{r.RepairCluster("rows"), r.InAllLanes("rows")}, oldest(), func(string) {})
 		return err
 	}
 	r.untilLed(interrupt, "cut off")
@@ -100,7 +103,7 @@ func TestARewindKnowsThatKafkaHasTruncatedAPartition(t *testing.T) {
 	p.take(r, b, 5, 5)
 	l, lead := r.view()
 	id, _ := l.TopicID("clicks")
-	if err := lead.term.Advance(t.Context(), record.Advance{Topic: "clicks", TopicID: id, Base: 10, Next: 3, Reason: record.AdvanceTruncated}); err != nil {
+	if err := lead.Term.Advance(t.Context(), record.Advance{Topic: "clicks", TopicID: id, Base: 10, Next: 3, Reason: record.AdvanceTruncated}); err != nil {
 		t.Fatal(err)
 	}
 	r.repairRows(api.RewindOrder{To: to}, "the offsets of topic clicks have gone back")
@@ -131,7 +134,7 @@ func TestTheStepsForAUserWhoMayNotDeleteWork(t *testing.T) {
 			return nil
 		})
 		r.untilLed(func() error {
-			_, err := guarded.Repair(t.Context(), repairedSink{r.Node.operations, "rows"}, oldest(), func(string) {})
+			_, err := guarded.Repair(t.Context(), r.RepairCluster("rows"), oldest(), func(string) {})
 			return err
 		}, "3. `"+resume+"`")
 		p.execute(r.rewindRows(oldest()).Statements...)

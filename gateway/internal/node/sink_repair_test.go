@@ -75,12 +75,12 @@ func TestAnInterruptedRepairIsFinishedByItsRepetition(t *testing.T) {
 				cancel()
 			}
 		}
-		sink := r.inAllLanes("rows")
+		sink := r.InAllLanes("rows")
 		sink.Ask = func(ctx context.Context, lane uint32, q rewind.Request) (rewind.Answer, error) {
 			defer step("")
-			return r.inAllLanes("rows").Ask(ctx, lane, q)
+			return r.InAllLanes("rows").Ask(ctx, lane, q)
 		}
-		_, err = sink.Repair(ctx, repairedSink{r.Node.operations, "rows"}, oldest(), step)
+		_, err = sink.Repair(ctx, r.RepairCluster("rows"), oldest(), step)
 		cancel()
 		r.stop()
 		r = p.up()
@@ -149,7 +149,7 @@ func TestRefusedRecordsComeOnce(t *testing.T) {
 		r.reload()
 		l, lead := r.view()
 		parked := l.ParkedIDs("rows")
-		if n, err := lead.term.Redrive(t.Context(), parked[2:]); n != 1 {
+		if n, err := lead.Term.Redrive(t.Context(), parked[2:]); n != 1 {
 			t.Fatalf("%d records were redriven: %v", n, err)
 		}
 		p.take(r, b, 5, 5)

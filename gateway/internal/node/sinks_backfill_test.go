@@ -127,7 +127,7 @@ func TestABackfillCoversADeliveryWithoutItsDoneEntry(t *testing.T) {
 	l, lead := r.view()
 	r.stopAfter(func(*destinations.Rewinder) []destinations.Step {
 		return []destinations.Step{func(ctx context.Context) error {
-			return lead.term.SetSinkBack(ctx, "rows", l.LastSeq()+1, l.LastSeq())
+			return lead.Term.SetSinkBack(ctx, "rows", l.LastSeq()+1, l.LastSeq())
 		}}
 	})
 	p.up().repairRows(allOfKafka(), "")
@@ -310,15 +310,15 @@ func TestAnInterruptedBackfillOfTwoLanesIsFinishedByItsRepetition(t *testing.T) 
 	await.That(t, "all rows", func() bool { return len(p.rows(patientRows)) == 6 })
 	for _, failing := range []rewind.Verb{"back", "watch"} {
 		p.execute("UPDATE rows SET v = 'wrong'")
-		sink := r.inAllLanes("rows")
+		sink := r.InAllLanes("rows")
 		sink.Ask = func(ctx context.Context, lane uint32, q rewind.Request) (rewind.Answer, error) {
 			if lane == 1 && q.Verb == failing {
 				return rewind.Answer{}, fmt.Errorf("interrupted: %w", api.ErrConflict)
 			}
-			return r.inAllLanes("rows").Ask(ctx, lane, q)
+			return r.InAllLanes("rows").Ask(ctx, lane, q)
 		}
 		r.untilLed(func() error {
-			_, err := sink.Repair(t.Context(), repairedSink{r.Node.operations, "rows"}, allOfKafka(), func(string) {})
+			_, err := sink.Repair(t.Context(), r.RepairCluster("rows"), allOfKafka(), func(string) {})
 			return err
 		}, "interrupted")
 		if failing == "back" {

@@ -108,9 +108,9 @@ func (r *running) stopAfter(steps func(*destinations.Rewinder) []destinations.St
 	r.t.Helper()
 	_, lead := r.view()
 	s := r.currentSetup()
-	err := lead.whileClosed(r.t.Context(), s, "rows", func(ctx context.Context) error {
-		w, err := s.destinations.Rewinder(lead.changes.claim, "rows")
-		err = errors.Join(err, lead.term.PauseSink(ctx, "rows", true))
+	err := lead.Changes.WhileClosed(r.t.Context(), s, "rows", func(ctx context.Context) error {
+		w, err := s.Destinations.Rewinder(lead.Claim, "rows")
+		err = errors.Join(err, lead.Term.PauseSink(ctx, "rows", true))
 		for _, step := range steps(w) {
 			err = errors.Join(err, step(ctx))
 		}

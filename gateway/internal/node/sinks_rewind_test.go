@@ -129,7 +129,7 @@ func TestACrashBetweenTheStepsOfARewind(t *testing.T) {
 				p.take(r, b, records+1, 1)
 				records += 2
 				l, lead := r.view()
-				loseDone := func(ctx context.Context) error { return lead.term.SetSinkBack(ctx, "rows", l.LastSeq()+1, l.LastSeq()) }
+				loseDone := func(ctx context.Context) error { return lead.Term.SetSinkBack(ctx, "rows", l.LastSeq()+1, l.LastSeq()) }
 				r.stopAfter(func(w *destinations.Rewinder) steps {
 					return append(steps{loseDone}, w.Back("id", point, destinations.Options{})[:taken]...)
 				})
@@ -176,12 +176,12 @@ func TestARewindOfThreeLanesWithAFailOver(t *testing.T) {
 	}
 	deliver(0)
 	// withoutLane2 is a command that dies before its change reaches the last lane.
-	withoutLane2 := r.inAllLanes("rows")
+	withoutLane2 := r.InAllLanes("rows")
 	withoutLane2.Ask = func(ctx context.Context, lane uint32, q rewind.Request) (rewind.Answer, error) {
 		if lane == 2 && q.ID != "" {
 			return rewind.Answer{}, errors.New("cut off")
 		}
-		return r.inAllLanes("rows").Ask(ctx, lane, q)
+		return r.InAllLanes("rows").Ask(ctx, lane, q)
 	}
 	r.untilLed(func() error { _, err := withoutLane2.Rewind(t.Context(), api.RewindOrder{To: "oldest"}); return err }, "cut off")
 	p.execute("DROP TABLE rows")
@@ -270,7 +270,7 @@ func TestARedrivenRecordComesOnceAfterARewind(t *testing.T) {
 	p.save(picky, rightValue)
 	r.reload()
 	l, lead := r.view()
-	if n, err := lead.term.Redrive(t.Context(), l.ParkedIDs("rows")); n != 1 {
+	if n, err := lead.Term.Redrive(t.Context(), l.ParkedIDs("rows")); n != 1 {
 		t.Fatalf("%d records were redriven: %v", n, err)
 	}
 	p.take(r, b, 5, 5)
@@ -312,7 +312,7 @@ func TestASinkStartsFromATime(t *testing.T) {
 	p.take(r, b, 0, 5)
 	l, lead := r.view()
 	before, _ := l.Batch(l.LastSeq())
-	from := fmt.Sprintf("startFrom = %q", millis(before.CutAt+1).Format(time.RFC3339Nano))
+	from := fmt.Sprintf("startFrom = %q", time.UnixMilli(before.CutAt+1).UTC().Format(time.RFC3339Nano))
 	p.take(r, b, 5, 5)
 	p.sinks += p.fileSink("reloaded", from)
 	p.save()
@@ -320,8 +320,8 @@ func TestASinkStartsFromATime(t *testing.T) {
 	// A crash has left the sink crashed at the log's end.
 	known, _ := l.Sink("reloaded")
 	err := errors.Join(
-		lead.term.Set(t.Context(), "start/crashed", fmt.Sprint(before.ID.Seq+1)), lead.term.Set(t.Context(), "held/crashed", "{}"),
-		lead.term.AddSink(t.Context(), "crashed", strings.Replace(known.Destination, "reloaded", "crashed", 1), true))
+		lead.Term.Set(t.Context(), "start/crashed", fmt.Sprint(before.ID.Seq+1)), lead.Term.Set(t.Context(), "held/crashed", "{}"),
+		lead.Term.AddSink(t.Context(), "crashed", strings.Replace(known.Destination, "reloaded", "crashed", 1), true))
 	if err != nil {
 		t.Fatal(err)
 	}

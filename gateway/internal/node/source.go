@@ -57,7 +57,7 @@ func (t *topicPatterns) selects(from config.Source, topic string) bool {
 	if !slices.Contains(pattern.written, topic) {
 		return true
 	}
-	for lane := range (ports{t.n}).OpenLanes() {
+	for lane := range t.n.lanes.OpenLanes() {
 		if _, known := lane.TopicID(record.LogTopic(from.Prefix(), topic)); known {
 			return true
 		}
@@ -74,7 +74,7 @@ func (t *topicPatterns) readers(topic string) []sinks.Reader {
 			continue
 		}
 		reader := sinks.Reader{Table: from.Key("kafka"), ByPattern: !named}
-		for lane := range (ports{t.n}).OpenLanes() {
+		for lane := range t.n.lanes.OpenLanes() {
 			if id, _ := lane.Value(receiver.ValueKey(from.Prefix(), receiver.ClusterKey)); id != "" {
 				reader.Clusters = append(reader.Clusters, id)
 			}

@@ -16,7 +16,7 @@ import (
 func TestLimitsAreTheNodes(t *testing.T) {
 	t.Parallel()
 	n := newNode(Options{Config: newPlace(t, nil, "clicks").config(), Logger: discard()}, thisMachine())
-	local := &localLane{Node: n, dir: &datadir.Dir{}, bootstrap: membership.Bootstrap{Lanes: 3}}
+	local := n.makeLanes(&datadir.Dir{}, membership.Bootstrap{Lanes: 3})[0]
 	cfg := local.laneConfig("", nil)
 	if want := int64(n.config.WAL.MaxBytes); cfg.MaxBytes != want {
 		t.Errorf("a lane's log is held at %d bytes, and wal.maxBytes is %d", cfg.MaxBytes, want)

@@ -25,7 +25,7 @@ func TestALeaderThatDeclinesCountsAsNoLeader(t *testing.T) {
 	p.sinks += "[sinks.ahead.stdout]\n"
 	r := p.start()
 	gauge := func(name string) float64 {
-		families, _ := r.scraped().Gather()
+		families, _ := r.services.metrics.Gatherer().Gather()
 		for _, family := range families {
 			if family.GetName() == name {
 				return family.GetMetric()[0].GetGauge().GetValue()

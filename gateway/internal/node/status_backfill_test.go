@@ -58,7 +58,7 @@ func TestASinkThatIsAheadOfAnAdoptedLogSaysSo(t *testing.T) {
 	r := newPlace(t, b, "clicks").up()
 	_, lead := r.view()
 	adopted := positions.AdoptedValues("files", positions.Offsets{{Topic: "clicks"}: {Next: 10}, {Topic: "unread"}: {Next: 99}})[0]
-	if err := lead.term.Set(t.Context(), adopted.Key, adopted.Value); err != nil {
+	if err := lead.Term.Set(t.Context(), adopted.Key, adopted.Value); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []int64{4, 0} {
@@ -85,14 +85,14 @@ func TestKafkaIsWatchedForADetachedSink(t *testing.T) {
 	text, err := json.Marshal(backfill.Progress{Format: 1, Start: at, At: at, Gaps: backfill.Gaps{List: []backfill.Gap{skipped}}})
 	sink, _ := lane.Sink("files")
 	entry := state.Backfill{Sink: "files", Cursor: sink.Cursor, Next: sink.Cursor, Detached: true, Progress: string(text)}
-	if err := errors.Join(err, lead.term.Backfill(entry)); err != nil {
+	if err := errors.Join(err, lead.Term.Backfill(entry)); err != nil {
 		t.Fatal(err)
 	}
 	b.produce("clicks", 0, "later")
 	r.awaitDelivered("other", 11)
 	await.That(t, "Kafka's answer", func() bool { return r.sink("files").Backfill.Retention != nil })
 
-	families, err := r.scraped().Gather()
+	families, err := r.services.metrics.Gatherer().Gather()
 	if err != nil {
 		t.Fatal(err)
 	}

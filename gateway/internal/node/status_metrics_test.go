@@ -18,7 +18,7 @@ func TestSeriesStayBoundedWithManyPartitions(t *testing.T) {
 		await.That(t, "the lag of all partitions", func() bool {
 			return len(r.metricLabel("forebay_receiver_lag_records", "partition")) == int(partitions)
 		})
-		families, err := r.scraped().Gather()
+		families, err := r.services.metrics.Gatherer().Gather()
 		if err != nil {
 			t.Fatal(err)
 		}

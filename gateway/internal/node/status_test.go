@@ -16,7 +16,6 @@ import (
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/internal/test/await"
-	"forebay/receiver"
 )
 
 // Scripts and pages rely on the shape of api.Status. Fields may be added, but never renamed. The
@@ -322,23 +321,6 @@ func TestReasonsAgainstBeingReady(t *testing.T) {
 		return len(reasons) == 1 && strings.Contains(reasons[0], "missing")
 	}, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 	r.stop()
-}
-
-// A leader that has joined the consumer group once stays ready during a rebalance.
-func TestARebalanceIsNoReason(t *testing.T) {
-	l := &lead{}
-	if got := l.ready(receiver.Status{}); len(got) != 1 || got[0] != "the consumer group is being joined" {
-		t.Errorf("before the first join: %q", got)
-	}
-	if got := l.ready(receiver.Status{Joined: true}); len(got) != 0 {
-		t.Errorf("joined: %q", got)
-	}
-	if got := l.ready(receiver.Status{}); len(got) != 0 {
-		t.Errorf("joining again: %q", got)
-	}
-	if got := l.ready(receiver.Status{Problem: "fenced"}); len(got) != 1 || got[0] != "fenced" {
-		t.Errorf("with a problem: %q", got)
-	}
 }
 
 // Until its log is open, a node answers queries and changes with an error that says so.

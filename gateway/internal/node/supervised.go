@@ -65,7 +65,7 @@ func (n *Node) supervised(ctx context.Context) (stop func()) {
 // log, state machine, receiver and batcher. So it does not return while one of those is stuck
 // under its lock. It waits for no other node, no broker and no sink.
 func (n *Node) pulse() string {
-	status := n.views.Status()
+	status := n.services.api.Status()
 	if status.Ready {
 		return "ready"
 	}

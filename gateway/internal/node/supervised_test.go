@@ -85,9 +85,7 @@ func TestANodeThatHangsStopsFeedingTheWatchdog(t *testing.T) {
 	r.awaitLead()
 	socket.Await("WATCHDOG=1", 1)
 	func() {
-		lane := r.localLanes()[0]
-		lane.mu.Lock()
-		defer lane.mu.Unlock()
+		defer holdLock(r.localLanes()[0])()
 		await.That(t, "the feeder to wait for the lane", pulseIsStuck)
 		flush(t, socket)
 		fed := socket.Count("WATCHDOG=1")

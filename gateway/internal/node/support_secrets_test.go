@@ -17,7 +17,7 @@ func TestAReportLacksTheSecretsOfEarlierReloads(t *testing.T) {
 		r.reload()
 		r.logger.Warn("a server has quoted it", "error", secret)
 	}
-	if log := r.supportReport(t.Context()).Files["log.txt"]; strings.Contains(log, "swordfish") || strings.Count(log, "a server has quoted") != 20 {
+	if log := r.ownReport(t.Context()).Files["log.txt"]; strings.Contains(log, "swordfish") || strings.Count(log, "a server has quoted") != 20 {
 		t.Errorf("log.txt:\n%s", log)
 	}
 }

@@ -99,7 +99,7 @@ func (c *trio) leaders() []int {
 			continue
 		}
 		for k, local := range n.localLanes() {
-			if _, lead := local.view(); lead != nil {
+			if _, lead := local.View(); lead != nil {
 				leaders[k] = i
 			}
 		}
@@ -129,8 +129,8 @@ func TestThreeNodesFormACluster(t *testing.T) {
 	c.awaitDelivered(100)
 	await.That(t, "a lane to know what the others take", func() bool {
 		lanes := c.nodes[1].localLanes()
-		first, _ := lanes[1].view()
-		second, _ := lanes[2].view()
+		first, _ := lanes[1].View()
+		second, _ := lanes[2].View()
 		log, _ := lanes[0].otherLanesBytes()
 		return first != nil && second != nil && log > 0 && log == first.LogBytes()+second.LogBytes()
 	})
@@ -318,7 +318,7 @@ func TestAllStopTogether(t *testing.T) {
 		n.cancel()
 	}
 	for _, n := range c.nodes {
-		await.That(t, "a node to be stopping", func() bool { return n.isStopping() })
+		await.That(t, "a node to be stopping", func() bool { return n.lanes.Stopping() })
 	}
 	// By then a follower that does not stay for its leader has closed its lanes.
 	time.AfterFunc(600*time.Millisecond, func() { close(goOn) })

@@ -57,7 +57,7 @@ func TestANodeLearnsOfAMemberThatWasAddedWhileItWasDown(t *testing.T) {
 		n4.change(func(n clusterNode) (api.Change, error) { return n.StepDown(t.Context(), node) })
 	}
 	await.That(t, "n4 to lead lane 0", func() bool {
-		_, lead := n4.localLanes()[0].view()
+		_, lead := n4.localLanes()[0].View()
 		return lead != nil
 	})
 	n1 := c.places[0].start()
@@ -73,7 +73,7 @@ func (r *running) votersOfLane0() (voters []string) {
 	if len(lanes) == 0 {
 		return nil
 	}
-	if l, _ := lanes[0].view(); l != nil {
+	if l, _ := lanes[0].View(); l != nil {
 		for _, m := range l.Members() {
 			if m.Voter {
 				voters = append(voters, m.Node)

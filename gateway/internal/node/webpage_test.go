@@ -22,7 +22,7 @@ import (
 func (r *running) sinkMetric(name, sink string) float64 {
 	r.t.Helper()
 	_, _, _ = r.Page().Next(r.t.Context(), 0) // after a failure, the caller asks again
-	families, err := r.scraped().Gather()
+	families, err := r.services.metrics.Gatherer().Gather()
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -1,0 +1,107 @@
+// Package control carries out the commands with which an operator changes a running gateway.
+//
+// Any node accepts a command, and forwards it to the leader of each lane that it concerns. Each
+// exported type covers one subject, and its methods are safe for concurrent use. The package stores
+// nothing itself: a change is durable when it is in a lane's log. The names of the operations travel
+// between nodes, so they must never change.
+package control
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/delivery/sinkstate"
+	"forebay/gateway/internal/node/inforce"
+	"forebay/gateway/internal/node/lanes"
+	"forebay/internal/api"
+	"forebay/internal/record"
+	"forebay/replicate"
+)
+
+// Sinks pauses, resumes, rewinds, detaches and removes sinks, and skips the records that block them.
+// All fields are required.
+type Sinks struct {
+	Lanes    *lanes.Set
+	InForce  *inforce.Config
+	Mappings *Mappings
+	// History returns a reader of the Kafka clusters that feed a sink. The caller closes it.
+	History func(sink string) *backfill.Kafka
+	// Disk returns the free space and the size of all logs, with their limits.
+	Disk   func() replicate.Disk
+	Logger *slog.Logger
+}
+
+// sinkLane runs the operations of [Sinks] on the leader of one lane.
+type sinkLane struct {
+	*lanes.Lane
+	ops *Sinks
+}
+
+var (
+	pauseSink  = forward.New("pauseSink", sinkLane.pauseSink)
+	removeSink = forward.New("removeSink", sinkLane.removeSink)
+)
+
+func (ops *Sinks) router() lanes.Router[sinkLane] {
+	return lanes.NewRouter(ops.Lanes, func(l *lanes.Lane) sinkLane { return sinkLane{l, ops} })
+}
+
+// Serve offers the operations to the other nodes.
+func (ops *Sinks) Serve() {
+	ops.router().Serve(pauseSink, rewindSink, removeSink, skipRecord, detachSink)
+}
+
+func unknownSink(lane *replicate.Lane, name string) error {
+	var known []string
+	for _, s := range lane.Sinks() {
+		known = append(known, s.Name)
+	}
+	if len(known) == 0 {
+		known = []string{"none yet"}
+	}
+	return forward.Refuse(api.ErrNotFound, "there is no sink %q; the log knows: %s", name, strings.Join(known, ", "))
+}
+
+type sinkRemoval struct {
+	Name          string `json:"name"`
+	From          uint64 `json:"from"`
+	AcceptRepeats bool   `json:"acceptRepeats,omitempty"`
+}
+
+// RemoveSink forgets a sink in one lane.
+func (ops *Sinks) RemoveSink(ctx context.Context, name string, from record.BatchID, acceptRepeats bool) error {
+	_, err := removeSink.Call(ctx, ops.router(), from.Lane, sinkRemoval{name, from.Seq, acceptRepeats})
+	return err
+}
+
+func (local sinkLane) removeSink(ctx context.Context, r sinkRemoval) (none struct{}, err error) {
+	lane, lead, err := local.Leading()
+	if err != nil {
+		return none, err
+	}
+	state, ok := lane.Sink(r.Name)
+	if !ok {
+		return none, unknownSink(lane, r.Name)
+	}
+	if _, configured := local.ops.InForce.File().Sinks[r.Name]; configured {
+		return none, forward.Refuse(api.ErrConflict, "sink %q is configured: take it out of the configuration and reload that, then remove it", r.Name)
+	}
+	from := record.BatchID{Lane: local.Number, Seq: r.From}
+	if state.Cursor != from.Seq {
+		return none, forward.Refuse(api.ErrConflict, "sink %q stands at batch %s, not at %s: it would give up other batches than you looked at",
+			r.Name, record.BatchID{Lane: local.Number, Seq: state.Cursor}, from)
+	}
+	if destinations.ModeOf(lane, state) == destinations.Rewound && !r.AcceptRepeats {
+		return none, forward.Refuse(api.ErrConflict, "sink %q is rewound, so a later sink at its destination would repeat the rows that are left there. "+
+			"Configure it again and type `forebay sinks rewind %[1]s --undo`, or add --accept-repeats", r.Name)
+	}
+	if err := lead.Term.RemoveSink(ctx, r.Name, from.Seq); err != nil {
+		return none, err
+	}
+	local.ops.Logger.Warn("sink removed by an operator", "sink", r.Name, "gives_up_from", from.String())
+	return none, sinkstate.Forget(ctx, lead.Term, r.Name)
+}

@@ -1,0 +1,106 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"forebay/batcher"
+	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/node/status"
+	"forebay/internal/api"
+	"forebay/internal/record"
+	"forebay/replicate/peer"
+)
+
+var skipRecord = forward.New("skipRecord", sinkLane.skipRecord)
+
+// skipWait bounds the wait for the end of a sink's attempt.
+const skipWait = 20 * time.Second
+
+var errStillTrying = errors.New("the sink's attempt has not ended")
+
+// SkipRecord parks the record at which a sink stands in one lane.
+func (ops *Sinks) SkipRecord(ctx context.Context, name string, order api.SinkSkip) (api.SinkSkipped, error) {
+	if _, err := ops.Lanes.At(order.Lane); err != nil {
+		return api.SinkSkipped{}, err
+	}
+	done, err := skipRecord.Call(ctx, ops.router(), order.Lane, sinkSkip{name, order})
+	if errors.Is(err, peer.ErrUnknownKind) {
+		return done, forward.Refuse(api.ErrConflict, "the leader of lane %d cannot skip a record: upgrade it to 0.5", order.Lane)
+	}
+	return done, err
+}
+
+type sinkSkip struct {
+	Name string `json:"name"`
+	api.SinkSkip
+}
+
+func (local sinkLane) skipRecord(ctx context.Context, order sinkSkip) (none api.SinkSkipped, _ error) {
+	lane, lead, err := local.Leading()
+	if err != nil {
+		return none, err
+	}
+	state, known := lane.Sink(order.Name)
+	if !known {
+		return none, unknownSink(lane, order.Name)
+	}
+	if state.Paused {
+		return none, forward.Refuse(api.ErrConflict, "sink %q is paused: `forebay sinks resume %[1]s` shows whether a record still fails", order.Name)
+	}
+	worker, _ := lead.SinkStatus(order.Name)
+	if err := order.check(&worker); err != nil {
+		return none, err
+	}
+	done, err := order.carryOut(ctx, lead.Batcher, *worker.Obstacle)
+	if state.Detached {
+		done.Listed, done.Parked = done.Parked, 0
+	}
+	switch {
+	case errors.Is(err, batcher.ErrMovedOn), errors.Is(err, errStillTrying):
+		return none, forward.Refuse(api.ErrConflict, "%w, so nothing was skipped: ask again", err)
+	case err != nil && !order.DryRun && !errors.Is(err, record.ErrLeadLost):
+		return none, forward.Refuse(api.ErrConflict, "%w", err)
+	}
+	return done, err
+}
+
+// check refuses unless the sink stands at a record that the order covers.
+func (order *sinkSkip) check(worker *batcher.SinkStatus) error {
+	switch o := worker.Obstacle; {
+	case o == nil && worker.LastError == "":
+		return forward.Refuse(api.ErrConflict, "sink %q stands at no record: there is nothing to skip", order.Name)
+	case o == nil:
+		return forward.Refuse(api.ErrConflict, "no record is known to cause the failure of sink %q: `forebay status` shows the error", order.Name)
+	case o.Evidence == batcher.EvidenceOthersFail && !order.Force:
+		return forward.Refuse(api.ErrConflict, "each record that sink %q has tried fails, as in an outage: repair the destination, or add --force", order.Name)
+	case order.Expect != nil && !order.expects(status.ShowObstacle(o)):
+		return forward.Refuse(api.ErrConflict, "sink %q stands at other records by now, so nothing was skipped: ask again", order.Name)
+	}
+	return nil
+}
+
+func (order *sinkSkip) expects(o api.Obstacle) bool {
+	return o.Cursor == order.Expect.Cursor && o.Name() == order.Expect.Name() && (!order.All || o.Count == order.Expect.Count)
+}
+
+func (order *sinkSkip) carryOut(ctx context.Context, b *batcher.Batcher, o batcher.Obstacle) (api.SinkSkipped, error) {
+	done := api.SinkSkipped{Obstacle: status.ShowObstacle(&o), Reason: o.Records[0].Reason}
+	if order.DryRun {
+		err := b.ReadObstacle(ctx, order.Name, o, func(rec *record.Record) {
+			done.Record = new(api.ShowRecord(*record.Clone(rec)))
+		})
+		return done, err
+	}
+	if !order.All {
+		o.Records = o.Records[:1]
+	}
+	if order.Force {
+		o.Evidence = batcher.EvidenceOthersFail
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, skipWait, errStillTrying)
+	defer cancel()
+	done.Parked = len(o.Records)
+	return done, b.Skip(ctx, order.Name, o)
+}
