@@ -21,7 +21,7 @@ import (
 
 // decideRate runs on the leader of lane 0, which decides for all lanes.
 var decideRate = forward.New("decideRate", func(local *localLane, _ context.Context, r backpressure.Report) (backpressure.Decision, error) {
-	return local.pressure.decide(local.pressureSettings(local.current()), r), nil
+	return local.pressure.decide(local.pressureSettings(local.node.current()), r), nil
 })
 
 // decideAloneAfter is how long a lane keeps its rate without an answer from the leader of lane 0.
@@ -63,7 +63,7 @@ func (local *localLane) pressureSettings(c *config.File) backpressure.Settings {
 // That is at most an interval, because the rate may have risen by then.
 func (local *localLane) admitPost(records int) (retryAfter time.Duration) {
 	if wait := local.throttle.Admit(records); wait > 0 {
-		return min(wait, time.Duration(local.current().Batch.Interval))
+		return min(wait, time.Duration(local.node.current().Batch.Interval))
 	}
 	return 0
 }
@@ -102,7 +102,7 @@ type follower struct {
 // followSinks sets the lane's throttle until stop is called. The initial rate is in force when it
 // returns, so that the first batch is no flood.
 func (local *localLane) followSinks(term context.Context) (stop func()) {
-	shared := &metrics.Shared{Registerer: local.metrics}
+	shared := &metrics.Shared{Registerer: local.node.metrics}
 	f := &follower{
 		local: local,
 		limit: metrics.Share(shared, prometheus.NewGaugeVec(prometheus.GaugeOpts{
@@ -131,7 +131,7 @@ func (local *localLane) followSinks(term context.Context) (stop func()) {
 
 // follow takes one step, and returns the time until the next.
 func (f *follower) follow(ctx context.Context) time.Duration {
-	c := f.local.current()
+	c := f.local.node.current()
 	s := f.local.pressureSettings(c)
 	_, lead := f.local.View()
 	switch {
@@ -175,13 +175,13 @@ func (f *follower) ask(ctx context.Context, s backpressure.Settings, r backpress
 	}
 	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
 	defer cancel()
-	d, err := decideRate.Call(ctx, f.local.router(), 0, r)
+	d, err := decideRate.Call(ctx, f.local.node.router(), 0, r)
 	switch {
 	case err == nil:
 		f.answered = time.Now()
 		f.local.pressure.forget()
 		return d
-	case time.Since(f.answered) < decideAloneAfter+f.local.config.ExtraElectionTime():
+	case time.Since(f.answered) < decideAloneAfter+f.local.node.config.ExtraElectionTime():
 		return f.decision
 	}
 	d = f.local.pressure.decide(s, r)
@@ -200,7 +200,7 @@ func (f *follower) apply(d backpressure.Decision) {
 	lane, before := strconv.FormatUint(uint64(f.local.Number), 10), f.decision
 	f.decision = d
 	shown, throttle := api.Backpressure{Rate: d.Rate, LaneRate: d.LaneRate, Sink: d.Sink, Measured: d.Measured}, d.LaneRate
-	if c := f.local.current(); d.LaneRate > 0 && inforce.GatewayMaxRate(c) > 0 {
+	if c := f.local.node.current(); d.LaneRate > 0 && inforce.GatewayMaxRate(c) > 0 {
 		_, lead := f.local.View()
 		shown.Rate = min(d.Rate, inforce.GatewayMaxRate(c))
 		if most := f.local.laneMaxRate(c, lead); d.LaneRate >= most {

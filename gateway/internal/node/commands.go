@@ -14,7 +14,7 @@ import (
 // command works as it is printed. lanes.Lane.Complete does the same for responses.
 
 // fail ends the node with a reason that is about this lane.
-func (local *localLane) fail(err error) { local.Node.fail(local.CompleteError(err)) }
+func (local *localLane) fail(err error) { local.node.fail(local.CompleteError(err)) }
 
 // commandHandler completes the commands in log lines.
 type commandHandler struct {

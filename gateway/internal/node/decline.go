@@ -13,15 +13,15 @@ import (
 // asked to hand over. If no other node can lead, it returns nil after retryLead, because the fault
 // may be gone by then.
 func (local *localLane) decline(stop, term context.Context, l *replicate.Lane, why error) *membership.HandOver {
-	local.readCertificates()
+	local.node.readCertificates()
 	text, until := why.Error(), time.Time{}
-	if local.localFault(l, &local.Destinations) == "" {
+	if local.node.localFault(l, &local.Destinations) == "" {
 		until = time.Now().Add(membership.RestTime)
 	}
 	if local.NoteFailure(text, until) {
-		local.logger.Error("this node cannot lead the lane: it gives the lead away, or tries again", "lane", local.Number, "error", why)
+		local.node.logger.Error("this node cannot lead the lane: it gives the lead away, or tries again", "lane", local.Number, "error", why)
 	}
-	again := time.NewTimer(local.machine.retryLead)
+	again := time.NewTimer(local.node.machine.retryLead)
 	defer again.Stop()
 	select {
 	case asked := <-local.handOvers:

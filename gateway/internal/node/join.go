@@ -92,7 +92,7 @@ func peerTLS(c *config.ClusterTLS) *peer.TLSFiles {
 
 // connect makes the lane's Raft transport.
 func (local *localLane) connect(elects peer.Elects) (raft.Transport, error) {
-	t, err := local.hub().Transport(local.Number, elects)
+	t, err := local.node.hub().Transport(local.Number, elects)
 	if err != nil {
 		return nil, err
 	}

@@ -18,14 +18,14 @@ const busyCommitInterval = 300 * time.Millisecond
 
 // receiverConfig turns the configuration into the settings of a lane's Kafka receiver.
 func (local *localLane) receiverConfig(from config.Source, lane, lanes uint32) (receiver.Config, error) {
-	file := local.current()
+	file := local.node.current()
 	c, k := &file.Receiver, from.Kafka
-	compression, err := record.ParseCompression(local.config.WAL.Compression)
+	compression, err := record.ParseCompression(local.node.config.WAL.Compression)
 	if err != nil {
 		return receiver.Config{}, err
 	}
 	encryption := kafkaauth.RenewingTLS(func() *config.ClientTLS {
-		_, now := local.currentSource(file, from)
+		_, now := local.node.currentSource(file, from)
 		return now.Kafka.TLS
 	})
 	if _, err := encryption(); err != nil {
@@ -33,32 +33,32 @@ func (local *localLane) receiverConfig(from config.Source, lane, lanes uint32) (
 	}
 	settings := receiver.Config{
 		Brokers: k.Brokers, Group: k.Group, Topics: k.Topics, ClientID: k.ClientID,
-		InstanceID: receiver.InstanceID(local.config.Node.Gateway, lane), Lane: lane, Lanes: lanes,
+		InstanceID: receiver.InstanceID(local.node.config.Node.Gateway, lane), Lane: lane, Lanes: lanes,
 		IsolationLevel: k.IsolationLevel, OffsetOutOfRange: k.OffsetOutOfRange, StartFrom: k.StartFrom,
 		BlockBytes: int(c.BlockBytes), BlockInterval: time.Duration(c.BlockInterval), Compression: compression,
 		MaxRate: float64(from.MaxRate), MaxBytesRate: float64(from.MaxBytesRate), MaxRatePerPartition: float64(k.MaxRatePerPartition),
 		MetadataRefresh: time.Duration(k.MetadataRefresh), SessionTimeout: time.Duration(k.SessionTimeout),
-		MemoryBytes: int64(local.config.Node.Memory) / 4 / int64(local.bootstrap.Lanes), CurrentTLS: encryption, Unpacking: local.unpacking,
-		StopGrace: time.Duration(local.config.Node.StopTimeout) / 3, Dial: local.connections.dial,
-		Logger: local.partLogger, Registerer: local.metrics,
+		MemoryBytes: int64(local.node.config.Node.Memory) / 4 / int64(local.bootstrap.Lanes), CurrentTLS: encryption, Unpacking: local.node.unpacking,
+		StopGrace: time.Duration(local.node.config.Node.StopTimeout) / 3, Dial: local.node.connections.dial,
+		Logger: local.node.partLogger, Registerer: local.node.metrics,
 	}
 	settings.StartAt, settings.InheritCommitted = k.StartTime(), k.Inherit == "committed"
 	settings.BusyCommitInterval = busyCommitInterval
-	settings.Safe, settings.Rack = local.safeOffsets, local.config.Node.Rack
+	settings.Safe, settings.Rack = local.safeOffsets, local.node.config.Node.Rack
 	settings.Login = kafkaauth.NewLogin(func() *config.SASL {
-		file, now := local.currentSource(file, from)
+		file, now := local.node.currentSource(file, from)
 		return now.Kafka.SASL.Renewed(func(key string, loaded config.Secret) string {
 			return file.CurrentSecret(now.Key("kafka.sasl."+key), loaded)
 		})
 	})
 	if k.TopicsPattern != "" {
-		patterns := &topicPatterns{n: local.Node}
+		patterns := &topicPatterns{n: local.node}
 		matches := k.Matcher()
 		// A wider pattern applies only to the receiver that replaces this one. That receiver
 		// starts after the sinks have their new routes.
 		settings.Pattern = func(topic string) bool { return matches(topic) && patterns.selects(from, topic) }
 		if out := slices.DeleteFunc(file.SinkTopics(k), func(t string) bool { return !matches(t) }); len(out) > 0 {
-			local.logger.Info("the pattern leaves out topics that the gateway's sinks write, unless the log knows them",
+			local.node.logger.Info("the pattern leaves out topics that the gateway's sinks write, unless the log knows them",
 				"receiver", from.Name, "topics", out)
 		}
 	}

@@ -21,7 +21,7 @@ func TestALoginUsesTheConfigurationInForce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	local.inForce.SetFile(withPassword("new"))
+	local.node.inForce.SetFile(withPassword("new"))
 	if _, sent, err := settings.Login.Authenticate(t.Context(), ""); err != nil || !strings.HasSuffix(string(sent), "new") {
 		t.Errorf("the login sends %q, %v; want the new password", sent, err)
 	}

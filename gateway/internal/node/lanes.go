@@ -128,7 +128,7 @@ func (local *localLane) runOnce(stop, lifetime context.Context, led func()) (err
 func (local *localLane) open() (*replicate.Lane, *wal.Log, error) {
 	local.setStage("the log is being opened")
 	defer local.setStage("")
-	defer local.disk.Watch("opening the log")()
+	defer local.node.disk.Watch("opening the log")()
 	path, err := local.dir.MakeLane(local.Number)
 	if err != nil {
 		return nil, nil, err
@@ -144,7 +144,7 @@ func (local *localLane) open() (*replicate.Lane, *wal.Log, error) {
 	if err != nil {
 		return nil, nil, errors.Join(err, log.Close())
 	}
-	if err = local.members.CheckAlone(local.Number, l, local.dir.Incarnation()); err == nil {
+	if err = local.node.members.CheckAlone(local.Number, l, local.dir.Incarnation()); err == nil {
 		err = local.dir.RecordLane(local.Number)
 	}
 	if err != nil {
@@ -160,13 +160,13 @@ func (local *localLane) openLog(path string) (*wal.Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("looking for the newest snapshot in %s: %w", path, err)
 	}
-	recent := resources.RecentEntries(int64(local.config.Node.Memory), local.config.Cluster != nil)
+	recent := resources.RecentEntries(int64(local.node.config.Node.Memory), local.node.config.Cluster != nil)
 	log, err := wal.Open(wal.Config{
 		Dir: path, SnapshotIndex: newest.Index, SnapshotTerm: newest.Term, SnapshotTaken: newest.TakenHere,
 		KeepStart: replicate.KeepStart,
-		RingBytes: recent / int64(local.bootstrap.Lanes), StallTimeout: time.Duration(local.config.WAL.StallTimeout),
-		OnFailure: local.logFailed, LockWait: cmp.Or(local.machine.lockWait, -1), Files: local.machine.files,
-		Logger: local.partLogger, Registerer: local.metrics, Lane: fmt.Sprint(local.Number),
+		RingBytes: recent / int64(local.bootstrap.Lanes), StallTimeout: time.Duration(local.node.config.WAL.StallTimeout),
+		OnFailure: local.logFailed, LockWait: cmp.Or(local.node.machine.lockWait, -1), Files: local.node.machine.files,
+		Logger: local.node.partLogger, Registerer: local.node.metrics, Lane: fmt.Sprint(local.Number),
 	})
 	if errors.Is(err, wal.ErrInUse) {
 		err = fmt.Errorf("%w: %w", datadir.ErrInUse, err)
@@ -175,19 +175,19 @@ func (local *localLane) openLog(path string) (*wal.Log, error) {
 }
 
 func (local *localLane) laneConfig(path string, log *wal.Log) replicate.Config {
-	c, b, limits := local.config, local.bootstrap, local.laneLimits()
+	c, b, limits := local.node.config, local.bootstrap, local.node.laneLimits()
 	cfg := replicate.Config{
 		NodeID: c.Node.ID, Gateway: c.Node.Gateway, Lane: local.Number, Lanes: b.Lanes, Dir: path, Store: log, Incarnation: local.dir.Incarnation(),
 		LogID: b.LogID, Voters: b.Voters, Join: b.Join,
 		ReadCacheBytes: resources.ReadCache(int64(c.Node.Memory)) / int64(b.Lanes),
 		InFlightBytes:  int64(c.WAL.InFlightBytes), SnapshotBytes: limits.SnapshotBytes,
 		Retention: limits.Retention, MaxBytes: limits.MaxBytes, MinFree: limits.MinFree,
-		HardFree: limits.HardFree, Free: local.disk.LaneFree(path),
-		ParkedMaxBytes: limits.ParkedMaxBytes, Beside: local.otherLanesBytes, Logger: local.partLogger, Registerer: local.metrics, Lost: local.lost,
-		AtDisk: func() func() { return local.disk.Watch("keeping the term, the vote or a snapshot") },
+		HardFree: limits.HardFree, Free: local.node.disk.LaneFree(path),
+		ParkedMaxBytes: limits.ParkedMaxBytes, Beside: local.otherLanesBytes, Logger: local.node.partLogger, Registerer: local.node.metrics, Lost: local.lost,
+		AtDisk: func() func() { return local.node.disk.Watch("keeping the term, the vote or a snapshot") },
 	}
-	if local.hub() != nil {
-		cfg.Connect, cfg.Readable, cfg.Astray, cfg.Others = local.connect, local.lanes.Readable, local.clockSkewed, local.otherDisks
+	if local.node.hub() != nil {
+		cfg.Connect, cfg.Readable, cfg.Astray, cfg.Others = local.connect, local.node.lanes.Readable, local.node.clockSkewed, local.otherDisks
 		cfg.ElectionTimeout = time.Duration(c.Cluster.ElectionTimeout)
 	}
 	return cfg
@@ -195,18 +195,18 @@ func (local *localLane) laneConfig(path string, log *wal.Log) replicate.Config {
 
 func (local *localLane) otherDisks() map[string]replicate.Disk {
 	l, _ := local.View()
-	return local.members.OtherDisks(l)
+	return local.node.members.OtherDisks(l)
 }
 
 // otherLanesBytes gives the bytes that the other lanes use of the node's limits, whoever leads
 // them. Closed lanes are not counted.
 func (local *localLane) otherLanesBytes() (log, parked int64) {
-	for _, other := range local.localLanes() {
+	for _, other := range local.node.localLanes() {
 		if l, _ := other.View(); other != local && l != nil {
 			parked += l.ParkedBytes()
 		}
 	}
-	return local.logBytes(local), parked
+	return local.node.logBytes(local), parked
 }
 
 // logBytes sums the logs of all open lanes. It skips the given lane, which may be nil.

@@ -38,7 +38,7 @@ func (local *localLane) leadUntil(stop, lifetime context.Context, l *replicate.L
 	// term.
 	defer context.AfterFunc(stop, func() {
 		if _, lead := local.View(); lead == nil {
-			local.members.StayForLeader(terms, local.Number, l)
+			local.node.members.StayForLeader(terms, local.Number, l)
 			end()
 		}
 	})()
@@ -117,10 +117,10 @@ func (n *Node) whatHangs() string {
 // starts the work again. If the work cannot start, a single node returns the reason, and a node of
 // a cluster declines the lane.
 func (local *localLane) runTerm(stop, term context.Context, l *replicate.Lane, t *replicate.Term) error {
-	if local.hub() != nil {
+	if local.node.hub() != nil {
 		reconciling, endReconciling := context.WithCancel(term)
 		var reconciler sync.WaitGroup
-		reconciler.Go(func() { local.members.Reconcile(reconciling, local.Number, lanePorts{local}, l) })
+		reconciler.Go(func() { local.node.members.Reconcile(reconciling, local.Number, lanePorts{local}, l) })
 		defer reconciler.Wait()
 		defer endReconciling()
 		defer context.AfterFunc(stop, endReconciling)()
@@ -135,16 +135,16 @@ func (local *localLane) runTerm(stop, term context.Context, l *replicate.Lane, t
 			if asked, err = local.work(stop, term, current); err != nil {
 				return err
 			}
-		case local.termEnded(term, err):
+		case local.node.termEnded(term, err):
 			return nil
-		case local.hub() == nil:
+		case local.node.hub() == nil:
 			return err
 		default:
 			asked = local.decline(stop, term, l, err)
 			lastResort = true
 		}
-		if local.hub() != nil && asked != nil {
-			lastResort = local.members.Transfer(term, local.Number, l, asked) != nil
+		if local.node.hub() != nil && asked != nil {
+			lastResort = local.node.members.Transfer(term, local.Number, l, asked) != nil
 		}
 	}
 	return nil
@@ -159,18 +159,20 @@ const handOverDrain = 5 * time.Second
 func (local *localLane) work(stop, term context.Context, current *lead) (*membership.HandOver, error) {
 	local.setLead(current.Lead)
 	defer local.setLead(nil)
-	if local.hub() != nil {
+	if local.node.hub() != nil {
 		// The node may be stopped before the reconciler's first check.
-		_ = local.members.MarkIfAlone() // the reconciler tries again, and logs a failure
+		_ = local.node.members.MarkIfAlone() // the reconciler tries again, and logs a failure
 	}
 	receiving, endIntake := context.WithCancel(term)
-	defer local.posts.Take(receiving, current.Term, local.admitPost)()
+	defer local.node.posts.Take(receiving, current.Term, local.admitPost)()
 	defer endIntake()
 	work, endWork := context.WithCancel(term)
 	defer endWork()
 	received, delivered := make(chan error, 1), make(chan error, 1)
 	go func() { received <- local.receive(receiving, current) }()
-	go func() { delivered <- current.Batcher.Run(local.reservations.Attach(local.encoding.Attach(work))) }()
+	go func() {
+		delivered <- current.Batcher.Run(local.node.reservations.Attach(local.node.encoding.Attach(work)))
+	}()
 	defer local.followReloads(work, current)()
 	defer local.watchHistory(work, current)()
 
@@ -178,12 +180,12 @@ func (local *localLane) work(stop, term context.Context, current *lead) (*member
 	var failure error
 	select {
 	case <-stop.Done():
-		if local.hub() == nil {
+		if local.node.hub() == nil {
 			// Intake and deliveries end together, because neither needs the other.
 			endIntake()
 		}
 		// In a cluster the intake goes on until the lead can be handed over.
-		local.drain(term, current.Batcher, time.Duration(local.config.Node.StopTimeout)*2/3)
+		local.drain(term, current.Batcher, time.Duration(local.node.config.Node.StopTimeout)*2/3)
 	case asked = <-local.handOvers:
 		local.drain(term, current.Batcher, handOverDrain)
 	case <-current.changes.leave:
@@ -191,10 +193,10 @@ func (local *localLane) work(stop, term context.Context, current *lead) (*member
 		asked = nil // the next attempt to work declines the lane
 	case <-term.Done():
 	case err := <-received:
-		failure = local.unexpectedEnd(term, "receiving", err)
+		failure = local.node.unexpectedEnd(term, "receiving", err)
 		received <- err
 	case err := <-delivered:
-		failure = local.unexpectedEnd(term, "delivering", err)
+		failure = local.node.unexpectedEnd(term, "delivering", err)
 		delivered <- err
 	}
 	endIntake()
@@ -210,7 +212,7 @@ func (local *localLane) drain(term context.Context, b *batcher.Batcher, most tim
 	ctx, cancel := context.WithTimeout(term, most)
 	defer cancel()
 	if err := b.Drain(ctx); errors.Is(err, context.DeadlineExceeded) {
-		local.logger.Warn("stopped before all that was under way was delivered; it stays in the log", "error", err)
+		local.node.logger.Warn("stopped before all that was under way was delivered; it stays in the log", "error", err)
 	}
 }
 
@@ -241,14 +243,14 @@ func (n *Node) termEnded(term context.Context, err error) bool {
 // newLead builds a term's receiver and batcher, and gives new sinks their cursors.
 func (local *localLane) newLead(ctx context.Context, l *replicate.Lane, t *replicate.Term, lastResort bool) (*lead, error) {
 	for {
-		if why := local.reloads.Declines(); why != "" {
+		if why := local.node.reloads.Declines(); why != "" {
 			return nil, errors.New(why)
 		}
-		s := local.currentSetup()
+		s := local.node.currentSetup()
 		built, err := local.buildLead(ctx, s, destinations.Lead{Lane: l, Term: t, State: &local.Destinations, LastResort: lastResort})
 		// Build again if a reload came meanwhile. Otherwise the receivers could read topics that
 		// are not yet routed to any sink.
-		if local.currentSetup() == s || ctx.Err() != nil {
+		if local.node.currentSetup() == s || ctx.Err() != nil {
 			return built, err
 		}
 	}
@@ -264,12 +266,12 @@ func (local *localLane) buildLead(ctx context.Context, s *inforce.Setup, claim d
 	if err != nil {
 		return nil, err
 	}
-	c := local.current()
+	c := local.node.current()
 	b, err := batcher.New(batcher.Config{
 		Lane: identity.Lane, Gateway: identity.Gateway, LogID: identity.LogID.String(), Term: t.Number(),
 		Interval: time.Duration(c.Batch.Interval), MaxBytes: int64(c.Batch.MaxBytes), MaxRecords: c.Batch.MaxRecords,
 		Share: func(topics []string) float64 { return changes.intake.Load().ShareOf(topics) },
-		Sinks: configured, Logger: local.partLogger, Registerer: local.metrics,
+		Sinks: configured, Logger: local.node.partLogger, Registerer: local.node.metrics,
 	}, t)
 	if err != nil {
 		return nil, fmt.Errorf("building the batcher: %w", err)
@@ -291,7 +293,7 @@ func (local *localLane) watchHistory(work context.Context, current *lead) (stop 
 	var watching sync.WaitGroup
 	watching.Go(func() { local.warnOfNewSinks(ctx, lane, current.before) })
 	watching.Go(func() {
-		local.BackfillMeter.Run(ctx, backfill.Watched{Log: lane, Activity: current.activityOf, History: ports{local.Node}.History})
+		local.BackfillMeter.Run(ctx, backfill.Watched{Log: lane, Activity: current.activityOf, History: ports{local.node}.History})
 	})
 	return func() {
 		cancel()

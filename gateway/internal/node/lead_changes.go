@@ -95,7 +95,7 @@ func (local *localLane) receive(ctx context.Context, current *lead) error {
 			current = current.with(next)
 			local.setLead(current.Lead)
 			local.catchUp()
-			local.logger.Info("the receivers connect again, with their new settings", "lane", local.Number)
+			local.node.logger.Info("the receivers connect again, with their new settings", "lane", local.Number)
 		}
 	}
 }
@@ -126,7 +126,7 @@ func (local *localLane) followReloads(ctx context.Context, current *lead) (stop 
 			case <-c.wake:
 			case <-again:
 			}
-			s := local.currentSetup()
+			s := local.node.currentSetup()
 			var errs []error
 			if err := local.narrowIntake(ctx, current, s); err != nil {
 				errs = append(errs, err)
@@ -139,12 +139,12 @@ func (local *localLane) followReloads(ctx context.Context, current *lead) (stop 
 				return // the next term begins with the new setup
 			}
 			if c.noteRound(s, errs) {
-				local.logger.Error("a part of the reload is not in force, and is tried again", "lane", local.Number, "error", err)
+				local.node.logger.Error("a part of the reload is not in force, and is tried again", "lane", local.Number, "error", err)
 			}
 			c.showWait(s)
 			again = nil
 			if err != nil {
-				again = time.After(local.machine.retryLead)
+				again = time.After(local.node.machine.retryLead)
 			}
 		}
 	})
@@ -284,8 +284,8 @@ func (local *localLane) changeIntake(ctx context.Context, current *lead, s *info
 		return errTopicsWait
 	}
 	identity, _ := c.claim.Lane.Identity()
-	next, err := local.newIntakeOf(intake.SelectionsOf(local.current()), identity, current.Term)
-	if err != nil || local.currentSetup() != s { // a later reload wakes the loop again
+	next, err := local.newIntakeOf(intake.SelectionsOf(local.node.current()), identity, current.Term)
+	if err != nil || local.node.currentSetup() != s { // a later reload wakes the loop again
 		return err
 	}
 	c.receiving = s.Snapshot
@@ -317,7 +317,7 @@ func (local *localLane) unfollowed() (open []string, final bool) {
 	if lead == nil {
 		return local.awaitsTerm(l)
 	}
-	return lead.Changes.Unfollowed(local.currentSetup())
+	return lead.Changes.Unfollowed(local.node.currentSetup())
 }
 
 func (c *leadChanges) Unfollowed(s *inforce.Setup) (open []string, final bool) {
@@ -332,11 +332,11 @@ func (c *leadChanges) Unfollowed(s *inforce.Setup) (open []string, final bool) {
 
 // awaitsTerm gives the result of unfollowed for a lane in which this node runs no term.
 func (local *localLane) awaitsTerm(l *replicate.Lane) (open []string, final bool) {
-	if l == nil || local.lanes.Stopping() {
+	if l == nil || local.node.lanes.Stopping() {
 		return nil, true
 	}
 	leader := l.Status().Leader
-	if leader != "" && leader != local.config.Node.ID {
+	if leader != "" && leader != local.node.config.Node.ID {
 		return nil, true // that node answers for the lane
 	}
 	if why := local.Declines(); why != "" && leader != "" {

@@ -14,8 +14,8 @@ import (
 // localLane runs one lane on this node: it opens the lane's log and Raft group, and works as the
 // leader while this node has the lead. What other packages need to know of that is in lanes.Lane.
 type localLane struct {
-	*Node
 	*lanes.Lane
+	node      *Node
 	dir       *datadir.Dir
 	bootstrap membership.Bootstrap
 	// handOvers carries membership's requests to the running term.
@@ -33,7 +33,7 @@ func (n *Node) makeLanes(dir *datadir.Dir, boot membership.Bootstrap) []*localLa
 	shared := make([]*lanes.Lane, boot.Lanes)
 	for k := range all {
 		shared[k] = n.lanes.NewLane(uint32(k))
-		all[k] = &localLane{Node: n, Lane: shared[k], dir: dir, bootstrap: boot, handOvers: make(chan *membership.HandOver), damaged: make(chan error, 1)}
+		all[k] = &localLane{Lane: shared[k], node: n, dir: dir, bootstrap: boot, handOvers: make(chan *membership.HandOver), damaged: make(chan error, 1)}
 	}
 	n.mu.Lock()
 	n.locals = all // first, so that every published lane can be found here

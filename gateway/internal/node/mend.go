@@ -35,24 +35,24 @@ func (n *Node) unmended(err error) error {
 // the lane needs a new copy, and another error if nothing helps.
 func (local *localLane) mend(ctx context.Context, damaged error) error {
 	if errors.Is(damaged, replicate.ErrOpenAgain) {
-		local.logger.Info("the lane is opened again", "lane", local.Number, "reason", damaged)
+		local.node.logger.Info("the lane is opened again", "lane", local.Number, "reason", damaged)
 		return nil
 	}
 	log, beyond := mend.Classify(damaged)
-	if !local.mends() || (!log && !beyond) {
-		return local.unmended(damaged)
+	if !local.node.mends() || (!log && !beyond) {
+		return local.node.unmended(damaged)
 	}
-	local.logger.Error("the lane's log is damaged", "lane", local.Number, "error", damaged)
-	local.damagedAt.Store(time.Now().Unix())
+	local.node.logger.Error("the lane's log is damaged", "lane", local.Number, "error", damaged)
+	local.node.damagedAt.Store(time.Now().Unix())
 	if beyond {
 		return local.leaveCluster(ctx, damaged)
 	}
 	local.setStage("the log is damaged, and is being mended from the other nodes: " + advice.Summary(damaged))
 	defer local.setStage("")
 	needsCopy, err := mend.Lane(ctx, mend.Config{
-		Dir: local.dir.LanePath(local.Number), Lane: local.Number, Hub: local.hub(),
-		Damage: damaged, Patience: mendPatience, Logger: local.logger,
-	}, local.peerNames)
+		Dir: local.dir.LanePath(local.Number), Lane: local.Number, Hub: local.node.hub(),
+		Damage: damaged, Patience: mendPatience, Logger: local.node.logger,
+	}, local.node.peerNames)
 	if needsCopy {
 		return local.leaveCluster(ctx, err)
 	}
@@ -73,16 +73,16 @@ func (n *Node) peerNames() (names []string) {
 // logFailed handles the first failure of the lane's log. Damage that can be repaired closes the
 // lane. Any other failure ends the node.
 func (local *localLane) logFailed(err error) {
-	if log, _ := mend.Classify(err); log && local.mends() {
+	if log, _ := mend.Classify(err); log && local.node.mends() {
 		local.closeForRepair(err)
 		return
 	}
-	local.Node.logFailed(local.CompleteError(local.unmended(err)))
+	local.node.logFailed(local.CompleteError(local.node.unmended(err)))
 }
 
 // lost handles an error that keeps this node from going on with the lane.
 func (local *localLane) lost(err error) {
-	if (errors.Is(err, replicate.ErrDiverged) && local.mends()) || errors.Is(err, replicate.ErrOpenAgain) {
+	if (errors.Is(err, replicate.ErrDiverged) && local.node.mends()) || errors.Is(err, replicate.ErrOpenAgain) {
 		local.closeForRepair(err)
 		return
 	}

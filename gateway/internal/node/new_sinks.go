@@ -71,7 +71,7 @@ func formerName(now, next *config.File, name string) string {
 func (local *localLane) warnOfNewSinks(ctx context.Context, lane *replicate.Lane, before []record.SinkState) {
 	ctx, cancel := context.WithTimeout(ctx, historyCheckTimeout)
 	defer cancel()
-	check := historyCheck{n: local.Node, file: local.current()}
+	check := historyCheck{n: local.node, file: local.node.current()}
 	if len(before) > 0 { // a new log begins where its receivers are told to
 		check.lanes = []*replicate.Lane{lane}
 	}
@@ -85,7 +85,7 @@ func (local *localLane) warnOfNewSinks(ctx context.Context, lane *replicate.Lane
 			continue
 		}
 		if text := check.warning(ctx, name); text != "" && !errors.Is(ctx.Err(), context.Canceled) {
-			local.logger.Warn("a new sink may lack older records", "sink", name, "lane", local.Number, "reason", text)
+			local.node.logger.Warn("a new sink may lack older records", "sink", name, "lane", local.Number, "reason", text)
 		}
 	}
 }

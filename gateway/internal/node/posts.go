@@ -56,7 +56,7 @@ var storeCSV = forward.New("storeCSV", func(local *localLane, ctx context.Contex
 	if err != nil {
 		return none, err
 	}
-	return none, local.posts.StoreCSV(ctx, lead.Term, seen)
+	return none, local.node.posts.StoreCSV(ctx, lead.Term, seen)
 })
 
 func (p postPorts) reportCSV(ctx context.Context, seen []httpingest.CSVSighting) error {

@@ -19,7 +19,7 @@ import (
 // reload has added lacks its cursor, the topics that came with or after that reload wait for it.
 func (local *localLane) newIntake(identity state.Form, t *replicate.Term) (*intake.Intake, error) {
 	l, _ := local.View()
-	s, chosen, narrowed := local.currentSetup(), intake.SelectionsOf(local.current()), false
+	s, chosen, narrowed := local.node.currentSetup(), intake.SelectionsOf(local.node.current()), false
 	for _, name := range s.Destinations.Unclaimed(l) {
 		if before := s.AddedTo[name]; reload.Compare(before, s.Snapshot).Topics {
 			chosen, _ = intake.CommonTopics(intake.SelectionsOf(before.File), chosen, l)
@@ -49,7 +49,7 @@ func (local *localLane) newIntakeOf(all []intake.Selection, identity state.Form,
 		settings.Throttle = &local.throttle
 		settings.MemoryBytes /= int64(len(all))
 		local.nameReceiver(from, &settings)
-		log := in.NewLog(t, from, local.lanes.Upgraded)
+		log := in.NewLog(t, from, local.node.lanes.Upgraded)
 		r, err := receiver.New(settings, log)
 		if err != nil {
 			return nil, fmt.Errorf("building the receiver of [%s]: %w", from.Key("kafka"), err)
@@ -71,8 +71,8 @@ func (local *localLane) nameReceiver(from config.Source, settings *receiver.Conf
 	}
 	// Two receivers in one group then see each other as two gateways, and one of them stays out.
 	settings.LogID += "." + from.Name
-	settings.InstanceID = receiver.InstanceID(local.config.Node.Gateway+"."+from.Name, settings.Lane)
-	settings.Registerer = prometheus.WrapRegistererWith(prometheus.Labels{"receiver": from.Name}, local.namedMetrics.in(local.metrics))
+	settings.InstanceID = receiver.InstanceID(local.node.config.Node.Gateway+"."+from.Name, settings.Lane)
+	settings.Registerer = prometheus.WrapRegistererWith(prometheus.Labels{"receiver": from.Name}, local.node.namedMetrics.in(local.node.metrics))
 }
 
 // namedMetrics holds the series that have the label receiver. A registry wants the same labels for

@@ -23,7 +23,7 @@ import (
 
 // adoptReload runs on the leader of lane 0.
 var adoptReload = forward.New("adoptReload", func(local *localLane, ctx context.Context, a reload.Adoption) (struct{}, error) {
-	return struct{}{}, local.reloads.Adopt(ctx, a)
+	return struct{}{}, local.node.reloads.Adopt(ctx, a)
 })
 
 // reloadStepKind is the call that runs a step of a reload on a node.

@@ -48,19 +48,19 @@ func (n *Node) reachable() []string {
 // records meanwhile, and the segment may never be needed. If it is, the read ends the node.
 func (local *localLane) scrubFound(lifetime context.Context, err error) {
 	switch {
-	case local.standalone():
+	case local.node.standalone():
 		local.setDamage(err.Error())
 		return
-	case !local.mends():
-		local.fail(local.unmended(err))
+	case !local.node.mends():
+		local.fail(local.node.unmended(err))
 		return
 	}
 	// The repair closes the lane, so hand the lead to another node first.
 	if _, lead := local.View(); lead != nil {
-		ctx, cancel := context.WithTimeout(lifetime, membership.ChangeTimeout+local.config.ExtraElectionTime())
+		ctx, cancel := context.WithTimeout(lifetime, membership.ChangeTimeout+local.node.config.ExtraElectionTime())
 		defer cancel()
-		if err := local.members.GiveUpLead(ctx, local.Number); err != nil {
-			local.logger.Warn("the lead of a damaged lane was not handed over", "lane", local.Number, "error", err)
+		if err := local.node.members.GiveUpLead(ctx, local.Number); err != nil {
+			local.node.logger.Warn("the lead of a damaged lane was not handed over", "lane", local.Number, "error", err)
 		}
 	}
 	local.closeForRepair(err)

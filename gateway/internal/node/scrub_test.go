@@ -89,20 +89,20 @@ func TestANodeByItselfLooksForRot(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer end()
-	local.scrub(lifetime, &running)
-	await.That(t, "the rot to be shown", func() bool { return local.api().Status().Lanes[0].Problem != "" })
+	local.node.scrub(lifetime, &running)
+	await.That(t, "the rot to be shown", func() bool { return local.node.api().Status().Lanes[0].Problem != "" })
 	for _, word := range []string{"log is damaged", names[1], "entry ", "`forebay wal verify -c "} {
-		if said := local.api().Status().Lanes[0].Problem; !strings.Contains(said, word) {
+		if said := local.node.api().Status().Lanes[0].Problem; !strings.Contains(said, word) {
 			t.Errorf("it does not say %q: %s", word, said)
 		}
 	}
-	if found, _ := scrubbed(t, local.Node); found == 0 {
+	if found, _ := scrubbed(t, local.node); found == 0 {
 		t.Error("it is not counted")
 	}
 	flip()
-	await.That(t, "the problem to be gone", func() bool { return local.api().Status().Lanes[0].Problem == "" })
-	if len(local.fatal) > 0 {
-		t.Errorf("the node ends: %v", <-local.fatal)
+	await.That(t, "the problem to be gone", func() bool { return local.node.api().Status().Lanes[0].Problem == "" })
+	if len(local.node.fatal) > 0 {
+		t.Errorf("the node ends: %v", <-local.node.fatal)
 	}
 }
 
@@ -120,10 +120,10 @@ func TestDamageStopsANodeThatIsToldTo(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			local := bareHost(t, "stop", true)
 			find(local)
-			if len(local.damaged) > 0 || len(local.fatal) != 1 {
-				t.Fatalf("to be mended: %d; reasons to end: %d", len(local.damaged), len(local.fatal))
+			if len(local.damaged) > 0 || len(local.node.fatal) != 1 {
+				t.Fatalf("to be mended: %d; reasons to end: %d", len(local.damaged), len(local.node.fatal))
 			}
-			if err := <-local.fatal; !errors.Is(err, damage) || !strings.Contains(err.Error(), `wal.onCorruption = "repair"`) {
+			if err := <-local.node.fatal; !errors.Is(err, damage) || !strings.Contains(err.Error(), `wal.onCorruption = "repair"`) {
 				t.Errorf("it ends with: %v", err)
 			}
 		})
@@ -135,8 +135,8 @@ func TestDamageThatAReaderFindsNamesItsLane(t *testing.T) {
 	local := bareHost(t, "stop", true)
 	local.Number = 1
 	local.logFailed(&wal.CorruptError{Dir: "d", Segment: "log/1", Index: 7})
-	want := "`forebay wal verify " + local.config.Flag() + " --lane 1`"
-	if err := <-local.fatal; !strings.Contains(err.Error(), want) {
+	want := "`forebay wal verify " + local.node.config.Flag() + " --lane 1`"
+	if err := <-local.node.fatal; !strings.Contains(err.Error(), want) {
 		t.Errorf("it ends with: %v", err)
 	}
 }
@@ -147,7 +147,7 @@ func TestAFileThatWasNotLookedAtIsNotBad(t *testing.T) {
 	local := bareHost(t, "repair", true)
 	refusal := &fs.PathError{Op: "open", Path: "file", Err: syscall.EMFILE}
 	local.logFailed(refusal)
-	if len(local.damaged) > 0 || len(local.fatal) != 1 || !errors.Is(<-local.fatal, syscall.EMFILE) {
+	if len(local.damaged) > 0 || len(local.node.fatal) != 1 || !errors.Is(<-local.node.fatal, syscall.EMFILE) {
 		t.Error("the log is mended")
 	}
 	// The log is damaged, and the system refuses to read its snapshot.

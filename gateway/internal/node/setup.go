@@ -144,18 +144,18 @@ func (n *Node) publish() {
 
 // catchUp gives the configuration in force to parts of the lane that were built a moment ago.
 func (local *localLane) catchUp() {
-	local.setups.mu.Lock()
-	defer local.setups.mu.Unlock()
-	if local.inForce.Reloaded() {
+	local.node.setups.mu.Lock()
+	defer local.node.setups.mu.Unlock()
+	if local.node.inForce.Reloaded() {
 		local.publishLocked()
 	}
 }
 
 func (local *localLane) publishLocked() {
-	c := local.current()
+	c := local.node.current()
 	l, lead := local.View()
 	if l != nil {
-		l.SetLimits(local.laneLimits())
+		l.SetLimits(local.node.laneLimits())
 	}
 	if lead == nil {
 		return
