@@ -109,6 +109,35 @@ func TestARenamedSinkStaysFenced(t *testing.T) {
 	}
 }
 
+// A paused sink is not opened, so the log keeps its former name. That name is free nevertheless.
+func TestANewSinkCanHaveTheFormerNameOfAPausedOne(t *testing.T) {
+	t.Parallel()
+	b := newBroker(t, 1, "clicks")
+	p := newPlace(t, b, "clicks")
+	r := p.up()
+	p.take(r, b, 0, 5)
+	if err := r.PauseSink(t.Context(), "files", true); err != nil {
+		t.Fatal(err)
+	}
+	r.stop()
+	p.sinks = strings.ReplaceAll(p.sinks, "sinks.files", "sinks.renamed")
+	p.up().stop()
+	p.sinks += fmt.Sprintf("[sinks.files.file]\ndir = %q\nencoding = \"utf8\"\n", p.path("second"))
+	r = p.up()
+	b.produce("clicks", 0, numbers(5, 5)...)
+	r.awaitDelivered("files", 10)
+	r.stop()
+
+	r = p.up()
+	if err := r.PauseSink(t.Context(), "renamed", false); err != nil {
+		t.Fatal(err)
+	}
+	p.take(r, b, 10, 5)
+	r.stop()
+	p.wantValues("files", numbers(0, 15))
+	p.wantValues("second", numbers(0, 15))
+}
+
 func (r *running) setValue(key, value string) {
 	r.t.Helper()
 	_, lead := r.view()

@@ -19,10 +19,18 @@ func (cl *claimer) renameHasBegun(name string) bool {
 	return recorded && hasCursor
 }
 
+// isReused tells whether the former name of a renamed sink now belongs to another sink. The log
+// keeps the former name until the renamed sink is opened, which a pause can delay indefinitely.
+func (cl *claimer) isReused(was, name string) bool {
+	_, configured := cl.config.Sinks[was]
+	h, _ := cl.holders(name)
+	return configured && h.Renamed
+}
+
 // formerName returns the old name of a renamed sink, or "". The old sink is known to the log, is
 // no longer configured, and has the same destination.
 func (cl *claimer) formerName(ctx context.Context, name string, sink *sinkbuild.Sink) string {
-	if was, begun := sinkstate.FormerName.Of(cl.lane, name); begun {
+	if was, begun := sinkstate.FormerName.Of(cl.lane, name); begun && !cl.isReused(was, name) {
 		return was
 	}
 	if _, known := cl.lane.Sink(name); known {
