@@ -109,7 +109,7 @@ func TestAnIdleSinkNoticesTheAdoption(t *testing.T) {
 	c.From, c.AcceptMissing, c.AcceptRepeats = adopt.Oldest(), true, true
 	must(c.Run(t.Context()))(t)
 	for name, sink := range idle {
-		if err := sink.Watcher.Watch(t.Context()); !errors.Is(err, sinks.ErrFenced) {
+		if err := sink.Delivery.Watch(t.Context()); !errors.Is(err, sinks.ErrFenced) {
 			t.Errorf("%s: got %v", name, err)
 		}
 		check(t, sink.Close())
