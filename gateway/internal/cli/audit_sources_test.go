@@ -17,7 +17,7 @@ import (
 	"forebay/gateway/internal/recovery/audit"
 )
 
-// damagedSinks write below DIR/out. The tables picky and pickykeys reject the value 4.
+// damagedSinks write to DIR/out.db and below DIR/out. The tables picky and pickykeys reject the value 4.
 const damagedSinks = `
 [sinks.rows]
 sqlite = { path = "DIR/out.db", table = "rows" }
@@ -63,19 +63,24 @@ func inConfig(old, text string) mishap {
 	return func(d auditHarness) { d.configure(d.inDir(strings.ReplaceAll(damagedSinks, old, text))) }
 }
 
-// inFile edits the first or, with the index -1, the last batch file of a sink. A nil result removes it.
-func inFile(sink string, index int, edit func([]byte) []byte) mishap {
+// inFile edits the first batch file of a sink that contains a text. A nil result removes the file.
+func inFile(sink, containing string, edit func([]byte) []byte) mishap {
 	return func(d auditHarness) {
 		names, err := filepath.Glob(d.path("out/" + sink + "/batch-*"))
 		d.must(err)
-		name := names[(index+len(names))%len(names)]
-		text, err := os.ReadFile(name)
-		d.must(err)
-		if text = edit(text); text == nil {
+		for _, name := range names {
+			text, err := os.ReadFile(name)
+			d.must(err)
+			if !bytes.Contains(text, []byte(containing)) {
+				continue
+			}
 			d.must(os.Remove(name))
+			if text = edit(text); text != nil {
+				d.must(os.WriteFile(name, text, 0o600))
+			}
 			return
 		}
-		d.must(os.WriteFile(name, text, 0o600))
+		d.t.Fatalf("no file of sink %s contains %q", sink, containing)
 	}
 }
 
@@ -143,7 +148,7 @@ type damageCase struct {
 	name, sink, flags string
 	damage            mishap
 	want              string
-	// fromKafka is set only if the audit from Kafka gives another result.
+	// fromKafka is set only if Kafka knows less or more than the log. The audit's DESIGN.md has the reasons.
 	fromKafka string
 }
 
@@ -174,17 +179,16 @@ func TestBothAuditsJudgeTheSameDamage(t *testing.T) {
 	d.says(exitOK, "", "(?s)(: equal, 1 .*){10}")
 	since := "--since " + time.Now().Format(time.RFC3339Nano)
 
-	// The offsets 1 to 7 are one batch, because one transaction hides them until its commit. Offset 3 is aborted.
-	producer := func(id string) *kgo.Client {
+	// These records get the offsets 1 to 7, of which 3 is aborted.
+	transaction := func(id string) auditHarness {
 		cl, err := kgo.NewClient(kgo.SeedBrokers(d.kafka.ListenAddrs()...), kgo.TransactionalID(id), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		d.must(err)
 		t.Cleanup(cl.Close)
 		d.must(cl.BeginTransaction())
-		return cl
+		return auditHarness{&harness{t: t, cl: cl}}
 	}
-	committed, aborted := d, d
-	committed.harness = &harness{t: t, cl: producer("committed")}
-	aborted.harness = &harness{t: t, cl: producer("aborted")}
+	committed := transaction("committed")
+	aborted := transaction("aborted")
 	committed.keyed("a", "2", "b", "3")
 	aborted.keyed("x", "9")
 	committed.keyed("b", "4", "c", "5", "c", "", "d", "6")
@@ -218,28 +222,28 @@ func TestBothAuditsJudgeTheSameDamage(t *testing.T) {
 		{sink: "picky", name: "missing row beside a refusal", damage: bySQL("DELETE FROM picky WHERE o = 5"), want: "1 absent 5-5, " + refused},
 
 		{sink: "lines", name: "no damage", want: "proved"},
-		{sink: "lines", name: "changed value", damage: inFile("lines", -1, replaced(`"3"`, `"9"`)), want: "1 changed 2-2"},
-		{sink: "lines", name: "missing file", damage: inFile("lines", 0, gone), want: "1 absent 0-0"},
-		{sink: "lines", name: "second line of an offset", damage: inFile("lines", -1, appended(fmt.Sprintf(line, 2))), want: "1 repeated 2-2"},
-		{sink: "lines", name: "line of an aborted record", damage: inFile("lines", -1, appended(fmt.Sprintf(line, 3))), want: "1 unknown", fromKafka: "1 unknown 3-3"},
-		{sink: "lines", name: "line beyond the range", damage: inFile("lines", -1, appended(fmt.Sprintf(line, 99))), want: "1 unknown", fromKafka: "proved"},
-		{sink: "lines", name: "undecodable line", fromKafka: "unproved lines or files that cannot be decoded", damage: inFile("lines", -1, appended("?")), want: "1 unknown"},
-		{sink: "lines", name: "undecodable line after --since", fromKafka: "unproved lines or files that cannot be decoded", flags: since, damage: inFile("lines", -1, appended("?")), want: "1 unknown"},
+		{sink: "lines", name: "changed value", damage: inFile("lines", `"3"`, replaced(`"3"`, `"9"`)), want: "1 changed 2-2"},
+		{sink: "lines", name: "missing file", damage: inFile("lines", "", gone), want: "1 absent 0-0"},
+		{sink: "lines", name: "second line of an offset", damage: inFile("lines", `"3"`, appended(fmt.Sprintf(line, 2))), want: "1 repeated 2-2"},
+		{sink: "lines", name: "line of an aborted record", damage: inFile("lines", `"3"`, appended(fmt.Sprintf(line, 3))), want: "1 unknown", fromKafka: "1 unknown 3-3"},
+		{sink: "lines", name: "line beyond the range", damage: inFile("lines", `"3"`, appended(fmt.Sprintf(line, 99))), want: "1 unknown", fromKafka: "proved"},
+		{sink: "lines", name: "undecodable line", damage: inFile("lines", `"3"`, appended("?")), want: "1 unknown"},
+		{sink: "lines", name: "undecodable line after --since", flags: since, damage: inFile("lines", `"3"`, appended("?")), want: "1 unknown"},
 		{
-			sink: "lines", name: "undecodable line before --since", flags: since, damage: inFile("lines", 0, appended("?")),
+			sink: "lines", name: "undecodable line before --since", flags: since, damage: inFile("lines", "", appended("?")),
 			want: "proved", fromKafka: "unproved lines or files that cannot be decoded",
 		},
-		{sink: "parquet", name: "truncated file", fromKafka: "1 absent 0-0, unproved lines or files that cannot be decoded", damage: inFile("parquet", 0, half), want: "1 absent 0-0, 1 unknown"},
+		{sink: "parquet", name: "truncated file", damage: inFile("parquet", "", half), want: "1 absent 0-0, 1 unknown"},
 		{sink: "raw", name: "no damage", want: "proved"},
-		{sink: "raw", name: "changed value", damage: inFile("raw", -1, replaced("3", "9")), want: "1 absent 2-2, 1 unknown"},
-		{sink: "raw", name: "repeated line", damage: inFile("raw", -1, appended("3")), want: "1 repeated 2-2"},
-		{sink: "raw", name: "foreign line", damage: inFile("raw", -1, appended("?")), want: "1 unknown"},
+		{sink: "raw", name: "changed value", damage: inFile("raw", "3", replaced("3", "9")), want: "1 absent 2-2, 1 unknown"},
+		{sink: "raw", name: "repeated line", damage: inFile("raw", "3", appended("3")), want: "1 repeated 2-2"},
+		{sink: "raw", name: "foreign line", damage: inFile("raw", "3", appended("?")), want: "1 unknown"},
 		{
-			sink: "raw", name: "foreign line after --since", flags: since, damage: inFile("raw", -1, appended("?")),
+			sink: "raw", name: "foreign line after --since", flags: since, damage: inFile("raw", "3", appended("?")),
 			want: "1 unknown", fromKafka: "unproved rows beyond Kafka's records",
 		},
 		{
-			sink: "raw", name: "line in the file of another batch", damage: together(inFile("raw", -1, replaced("3\n", "")), inFile("raw", 0, appended("3"))),
+			sink: "raw", name: "line in the file of another batch", damage: together(inFile("raw", "3", replaced("3\n", "")), inFile("raw", "", appended("3"))),
 			want: "1 absent 2-2, 1 unknown", fromKafka: "proved",
 		},
 		{
@@ -252,9 +256,9 @@ func TestBothAuditsJudgeTheSameDamage(t *testing.T) {
 		{sink: "keys", name: "stale value", damage: bySQL("UPDATE keys SET n = 3 WHERE k = 'b'"), want: "1 changed 4-4"},
 		{sink: "keys", name: "deleted key that is still there", damage: bySQL("INSERT INTO keys VALUES ('c', 5)"), want: "1 deleted 6-6"},
 		{sink: "keys", name: "foreign key", damage: bySQL("INSERT INTO keys VALUES ('x', 9)"), want: stray},
-		{sink: "keys", name: "foreign key with --since oldest", fromKafka: stray, flags: "--since oldest", damage: bySQL("INSERT INTO keys VALUES ('x', 9)"), want: "proved"},
+		{sink: "keys", name: "foreign key with --since oldest", flags: "--since oldest", damage: bySQL("INSERT INTO keys VALUES ('x', 9)"), want: "proved"},
 		{sink: "keys", name: "older key", flags: since, want: "proved"},
-		{sink: "keys", name: "older key after a new mapping", fromKafka: "proved", flags: since, damage: otherMapping, want: stray},
+		{sink: "keys", name: "older key after a new mapping", flags: since, damage: otherMapping, want: stray},
 		{
 			sink: "keys", name: "key in another spelling", damage: bySQL("UPDATE keys SET k = 'B' WHERE k = 'b'"),
 			want: "unproved keys that the destination may take for others, " + stray,
@@ -262,18 +266,18 @@ func TestBothAuditsJudgeTheSameDamage(t *testing.T) {
 		{sink: "pickykeys", name: "refused record", want: refused},
 		{sink: "versions", name: "stale version", damage: bySQL("UPDATE versions SET n = 3, o = 2 WHERE k = 'b'"), want: "1 changed 4-4"},
 		{sink: "versions", name: "greater version", damage: bySQL("UPDATE versions SET n = 9 WHERE k = 'b'"), want: "1 ahead 4-4"},
-		{sink: "versions", name: "greater version from another key's record", fromKafka: "unproved rows that keep other values than their records have", damage: bySQL("UPDATE versions SET n = 9, o = 1 WHERE k = 'b'"), want: "1 ahead 4-4"},
+		{sink: "versions", name: "greater version from another key's record", damage: bySQL("UPDATE versions SET n = 9, o = 1 WHERE k = 'b'"), want: "1 ahead 4-4"},
 		{sink: "versions", name: "greater version from an older record", flags: since, damage: bySQL("UPDATE versions SET n = 9, o = 0 WHERE k = 'b'"), want: "proved"},
 		{
-			sink: "versions", name: "the same after a new mapping", fromKafka: "proved", flags: since, damage: together(otherMapping, bySQL("UPDATE versions SET n = 9, o = 0 WHERE k = 'b'")),
+			sink: "versions", name: "the same after a new mapping", flags: since, damage: together(otherMapping, bySQL("UPDATE versions SET n = 9, o = 0 WHERE k = 'b'")),
 			want: "unproved rows that keep other values than their records have",
 		},
 		{sink: "versions", name: "foreign key that names a record", damage: bySQL("INSERT INTO versions VALUES ('x', 2, 'clicks', 0, 1)"), want: stray},
-		{sink: "versions", name: "key of an earlier mapping", fromKafka: stray, damage: together(otherMapping, bySQL("INSERT INTO versions VALUES ('x', 2, 'clicks', 0, 1)")), want: "1 unknown"},
+		{sink: "versions", name: "key of an earlier mapping", damage: together(otherMapping, bySQL("INSERT INTO versions VALUES ('x', 2, 'clicks', 0, 1)")), want: "1 unknown"},
 		{sink: "versions", name: "foreign key beyond the range", damage: bySQL("INSERT INTO versions VALUES ('x', 2, 'clicks', 0, 99)"), want: stray},
 		{sink: "versions", name: "key of another topic", damage: bySQL("INSERT INTO versions VALUES ('x', 2, 'other', 0, 1)"), want: stray, fromKafka: "proved"},
 		{sink: "partial", name: "another writer's value", damage: bySQL("UPDATE partial SET note = 'x'"), want: "proved"},
-		{sink: "partial", name: "value of an earlier mapping", fromKafka: "proved", damage: together(otherMapping, bySQL("UPDATE partial SET note = 'x'")), want: "unproved rows with values that no record sets"},
+		{sink: "partial", name: "value of an earlier mapping", damage: together(otherMapping, bySQL("UPDATE partial SET note = 'x'")), want: "unproved rows with values that no record sets"},
 	})
 
 	stop = d.start()
@@ -282,6 +286,7 @@ func TestBothAuditsJudgeTheSameDamage(t *testing.T) {
 	d.says(exitOK, "--sink rows", "clicks: equal, 8 ")
 	d.says(exitUnproved, "--strict --wait 2m")
 	stop()
+	d.says(exitOK, fromKafka+"--sink rows", "rows: equal, 7 ")
 	const shared = "unproved offsets that also have other rows"
 	d.auditBothWays([]damageCase{
 		{sink: "rows", name: "second reading", want: "proved", fromKafka: shared},

@@ -1,15 +1,17 @@
-// Package audit compares Kafka with the log, and the log with what the sinks have written. Or it
-// compares Kafka directly with the sinks, in the files direct*.go.
+// Package audit verifies that the sinks' destinations have the records that they should have.
 //
-// It changes none of them, takes no lock and asks no node. Its memory grows with partitions and
-// batches, and hardly with records: those are sorted in a temporary file. The last section of
-// gateway/DESIGN.md has the rules and their reasons.
+// There is one comparison by offset (offsets.go) and one by key (keys.go). Their records come from a
+// source, which is either the log (fromlog*.go) or Kafka (fromkafka*.go). With the log as the source,
+// the log is also compared with Kafka (kafka.go).
+//
+// An audit changes nothing, takes no lock and asks no node. Its memory grows with partitions and
+// batches, and hardly with records, which are sorted in a temporary file. DESIGN.md has the rules and
+// their reasons.
 package audit
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -17,7 +19,6 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/logpoint"
-	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/base/extsort"
 	"forebay/internal/record"
@@ -56,10 +57,16 @@ type audit struct {
 	Config
 	views   []*waltool.View
 	history *history
-	// firsts has each lane's first audited batch, and owed the last that a proof must cover.
-	firsts, owed []uint64
-	past         Past
-	adopted      bool
+	// owed has each lane's last batch that a proof must cover.
+	owed  []uint64
+	sinks []*sinkCheck
+}
+
+// pass reads the log or Kafka once, and is the source of every sink's check.
+type pass interface {
+	// read supplies the records, and adds the range and any checks of its own to the report.
+	read(ctx context.Context, report *Report) error
+	close()
 }
 
 // Run audits a node's data directory. It fails if the log cannot be read. A topic or a destination
@@ -73,49 +80,41 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	if views, err = cfg.awaitSinks(ctx, views, owed); err != nil {
 		return nil, err
 	}
-	if cfg.FromKafka {
-		return runDirect(ctx, &audit{Config: cfg, views: views, history: historyOf(views), owed: owed})
-	}
-	firsts := make([]uint64, len(views))
-	for k, v := range views {
-		if firsts[k], err = firstBatch(cfg.Since, v); err != nil {
-			return nil, err
-		}
-	}
-	a := &audit{
-		Config: cfg, views: views, history: historyOf(views), firsts: firsts, owed: owed,
-		past: pastOf(views, firsts), adopted: positions.Adoption(views[0]) > 0,
-	}
-	p := &pass{audit: a, kafka: newKafkaCheck(a)}
-	defer p.close()
-	for _, name := range cfg.sinkNames() {
-		p.sinks = append(p.sinks, newSinkCheck(ctx, a, name))
-	}
-	report := &Report{Lanes: []Batches{}}
-	for k, v := range views {
-		read, err := p.readLane(ctx, v, firsts[k])
-		if err != nil {
-			return nil, err
-		}
-		if read.First != "" {
-			report.Lanes = append(report.Lanes, read)
-		}
-	}
-	report.NotCompared = a.past
-	if report.Checks, err = p.kafka.compare(ctx); err != nil {
+	a := &audit{Config: cfg, views: views, history: historyOf(views), owed: owed}
+	defer a.close()
+	p, err := a.newPass(ctx)
+	if err != nil {
 		return nil, err
 	}
-	for _, s := range p.sinks {
-		if err := s.compare(ctx); err != nil {
+	defer p.close()
+	report := &Report{FromKafka: cfg.FromKafka, Lanes: []Batches{}, Checks: []*Check{}}
+	if err := p.read(ctx, report); err != nil {
+		return nil, err
+	}
+	for _, s := range a.sinks {
+		if err := s.failed(ctx, s.compare(ctx)); err != nil {
 			return nil, err
 		}
 		report.Checks = append(report.Checks, s.Check)
 	}
 	if report.Differs() {
-		err = p.dropOutdated(report)
+		err = a.dropOutdated(report)
 	}
 	report.conclude(cfg.SinceStated)
 	return report, errors.Join(err, context.Cause(ctx))
+}
+
+func (a *audit) newPass(ctx context.Context) (pass, error) {
+	if a.FromKafka {
+		return newKafkaPass(ctx, a), nil
+	}
+	return newLogPass(ctx, a)
+}
+
+func (a *audit) close() {
+	for _, s := range a.sinks {
+		s.close()
+	}
 }
 
 // counter returns a function that counts one step of a phase, and shows the count now and then.
@@ -135,69 +134,6 @@ func endsAudit(ctx context.Context, err error) bool {
 	return err != nil && (ctx.Err() != nil || errors.Is(err, extsort.ErrTempFile))
 }
 
-// pass reads the log once, for all checks.
-type pass struct {
-	*audit
-	kafka *kafkaCheck
-	sinks []*sinkCheck
-}
-
-func (p *pass) close() {
-	p.kafka.items.Close()
-	for _, s := range p.sinks {
-		s.close()
-	}
-}
-
-func (p *pass) readLane(ctx context.Context, v *waltool.View, first uint64) (read Batches, err error) {
-	reader := v.NewBatchReader()
-	defer reader.Close()
-	for seq := first; seq <= v.LastSeq(); seq = v.After(seq) {
-		b, _ := v.Batch(seq)
-		p.Progress("reading the log: lane %d, batch %d of %d", b.ID.Lane, seq, v.LastSeq())
-		switch err := p.readBatch(ctx, reader, &b); {
-		case errors.Is(err, record.ErrReleased) && p.Since.Oldest: // retention was faster
-			p.kafka.forget(b.ID)
-			for _, s := range p.sinks {
-				s.forget(b.ID)
-			}
-			read = Batches{}
-			p.past = BeforeLog
-		case err != nil:
-			return read, fmt.Errorf("reading batch %v: %w", b.ID, err)
-		default:
-			read.Last, read.To = b.ID.String(), time.UnixMilli(b.CutAt).UTC()
-			if read.First == "" {
-				read.Lane, read.First, read.From = b.ID.Lane, read.Last, read.To
-			}
-		}
-	}
-	return read, nil
-}
-
-func (p *pass) readBatch(ctx context.Context, reader *waltool.BatchReader, b *record.BatchInfo) error {
-	var given []*delivery
-	for _, s := range p.sinks {
-		if d := s.deliveryOf(b.ID); d != nil {
-			given = append(given, d)
-		}
-	}
-	err := reader.ReadBatch(ctx, b.ID.Seq, nil, func(rec *record.Record) error {
-		for _, d := range given {
-			if err := d.record(ctx, rec); err != nil {
-				return err
-			}
-		}
-		return p.kafka.record(b, rec)
-	})
-	for _, d := range given {
-		if err == nil {
-			err = reader.ReadLetters(ctx, b.ID.Seq, d.to.Sink, func(rec *record.Record) error { return d.letter(ctx, rec) })
-		}
-	}
-	return err
-}
-
 // dropOutdated takes back the differences that an operator's command during the audit may explain.
 func (a *audit) dropOutdated(report *Report) error {
 	now, err := waltool.OpenViews(a.File.Node.DataDir)
@@ -206,8 +142,10 @@ func (a *audit) dropOutdated(report *Report) error {
 	}
 	restarted := historyOf(now).restarts != a.history.restarts
 	for _, c := range report.Checks {
+		if c.Verdict != Differs {
+			continue
+		}
 		switch {
-		case c.Verdict != Differs:
 		case restarted:
 			c.giveUp("offsets went back during the audit: run it again")
 		case c.Sink != "" && beganBackfill(c.Sink, a.views, now):

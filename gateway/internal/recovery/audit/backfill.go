@@ -10,7 +10,7 @@ import (
 )
 
 // detached tells whether some lane gives the sink nothing from the log.
-func (s *subject) detached() bool {
+func (s *sinkCheck) detached() bool {
 	return slices.ContainsFunc(s.audit.views, func(v *waltool.View) bool {
 		state, _ := v.Sink(s.Sink)
 		return state.Detached
@@ -18,14 +18,14 @@ func (s *subject) detached() bool {
 }
 
 // backfilled tells whether the sink has joined the log after a backfill.
-func (s *subject) backfilled() bool {
+func (s *sinkCheck) backfilled() bool {
 	return slices.ContainsFunc(s.audit.views, func(v *waltool.View) bool {
 		state, _ := v.Sink(s.Sink)
 		return state.Joined > 0
 	})
 }
 
-func (s *subject) fromKafkaCommand(flags ...string) string {
+func (s *sinkCheck) fromKafkaCommand(flags ...string) string {
 	return hint.Command("audit", nil, append([]string{"--from-kafka --sink", hint.Word(s.Sink)}, flags...)...)
 }
 

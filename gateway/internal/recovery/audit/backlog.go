@@ -82,7 +82,7 @@ func (c *Config) watch(ctx context.Context, views []*waltool.View, limit time.Du
 }
 
 // addUndelivered counts the owed batches that the sink lacks.
-func (s *subject) addUndelivered() {
+func (s *sinkCheck) addUndelivered() {
 	if s.detached() {
 		s.unproved("its backfill is not finished")
 		s.Notes = append(s.Notes, "It was compared as far as it has come. `forebay status` shows what is left of its backfill.")

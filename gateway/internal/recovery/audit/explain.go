@@ -8,7 +8,7 @@ import (
 )
 
 // checkMismatch fails if rows are absent or extra, and the destination may have a reason for that.
-func (s *subject) checkMismatch(ctx context.Context) error {
+func (s *sinkCheck) checkMismatch(ctx context.Context) error {
 	var m readback.Mismatch
 	for _, d := range s.Differences {
 		switch d.Kind {

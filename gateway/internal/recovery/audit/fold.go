@@ -15,7 +15,6 @@ const (
 	olderRow            // it is right if the key had a row before the audited batches
 	overwritten         // it is as delivered, but an older record came after a newer one
 	raced               // it has values of its records, whose order is not known
-	respelled           // it differs, unless the destination takes another key for the same
 	rowChanged
 	rowKept
 	rowDeleted
@@ -35,7 +34,7 @@ type fold struct {
 	// row is nil if none was found. It is set before the first change.
 	row  *storedRow
 	rows int64
-	// firsts has each lane's first delivered change. last is the last one that had an effect.
+	// firsts has each sequence's first delivered change. last is the last one that had an effect.
 	firsts []*change
 	last   *change
 
@@ -80,7 +79,7 @@ func (f *fold) add(c *change) {
 
 // observe notes what holds in any order of the changes.
 func (f *fold) observe(c *change) {
-	if !c.later && !slices.ContainsFunc(f.firsts, func(first *change) bool { return first.batch.Lane == c.batch.Lane }) {
+	if !c.later && !slices.ContainsFunc(f.firsts, func(first *change) bool { return first.sequence() == c.sequence() }) {
 		f.firsts = append(f.firsts, c)
 	}
 	f.racy = f.racy || c.later || c.Unordered || len(f.firsts) > 1
@@ -89,7 +88,7 @@ func (f *fold) observe(c *change) {
 		return
 	}
 	f.reached = f.reached || c.reaches(f.row)
-	f.ours = f.ours || (f.row.inRange && f.row.stream == c.stream && f.row.offset == c.offset)
+	f.ours = f.ours || f.row.names(c)
 	if c.Delete {
 		return
 	}
@@ -113,6 +112,11 @@ func (c *change) reaches(row *storedRow) bool {
 		}
 	}
 	return false
+}
+
+// names reports whether the row says that the record of a change has written it.
+func (s *storedRow) names(c *change) bool {
+	return s.placed && s.stream == c.stream && s.offset == c.offset
 }
 
 func (s *storedRow) matches(i int, cell readback.Cell) bool {

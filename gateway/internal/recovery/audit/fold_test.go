@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"forebay/internal/readback"
+	"forebay/internal/record"
 )
 
 // changeOf reads a text such as "ab@2,later". Each letter is a cell, and a capital one keeps the
@@ -23,7 +24,7 @@ func changeOf(text string, offset int64) *change {
 	case "soft":
 		c.SoftDelete = true
 	case "lane":
-		c.batch.Lane = 1
+		c.batch = record.BatchID{Lane: 1, Seq: 1}
 		c.stream = 1
 	case "early":
 		c.stream = 1

@@ -15,7 +15,7 @@ import (
 
 // kafkaCheck compares all topics with the log.
 type kafkaCheck struct {
-	audit      *audit
+	audit      *logPass
 	topics     map[string]*topicCheck
 	partitions map[partition]*partitionCheck
 	streams    []*partitionCheck
@@ -42,7 +42,7 @@ type partitionCheck struct {
 	differs bool
 }
 
-func newKafkaCheck(a *audit) *kafkaCheck {
+func newKafkaCheck(a *logPass) *kafkaCheck {
 	k := &kafkaCheck{audit: a, topics: map[string]*topicCheck{}, partitions: map[partition]*partitionCheck{}, items: newSorter(byOffset)}
 	chosen := record.SelectTopics(a.File.Sinks[a.Sink].Selectors())
 	for _, v := range a.views {

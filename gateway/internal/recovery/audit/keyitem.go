@@ -54,19 +54,28 @@ type change struct {
 	offset    int64
 	timestamp int64
 	letter    bool
-	// later is true if the batch was not delivered when the audit began.
+	// later is true if the record was not delivered when the audit began.
 	later bool
 }
 
-// item sorts by cutAt, and then by nth, which grows in the order of each lane.
-func (c *change) item(w *restWriter, cutAt int64, nth uint64) item {
+// sequence numbers the changes that reach the sink in a known order. Those are the changes of one
+// lane if their batches are known, and otherwise only those of one partition.
+func (c *change) sequence() uint32 {
+	if c.batch.Seq > 0 {
+		return c.batch.Lane
+	}
+	return c.stream
+}
+
+// item sorts by a time, and then by nth, which grows in the order of each sequence.
+func (c *change) item(w *restWriter, at int64, nth uint64) item {
 	w.word(c.Key.Spelling)
 	if c.later {
 		w.number(rankLater)
 	} else {
 		w.number(rankDelivered)
 	}
-	w.word(uint64(cutAt))
+	w.word(uint64(at))
 	w.word(nth)
 	w.word(uint64(c.timestamp))
 	w.flags(c.Delete, c.SoftDelete, c.Unordered, c.letter)
@@ -85,7 +94,7 @@ func (it item) change() *change {
 	r := restReader{it.rest}
 	c.Key = readback.Key{Digest: it.digest, Spelling: r.word()}
 	c.later = r.number() == rankLater
-	r.word() // cutAt
+	r.word() // time
 	r.word() // nth
 	c.timestamp = int64(r.word())
 	r.flags(&c.Delete, &c.SoftDelete, &c.Unordered, &c.letter)
@@ -107,17 +116,18 @@ type storedRow struct {
 	cells   []uint64
 	members []readback.Member
 	batch   record.BatchID
-	// named is true if the row names a record. inRange is true if that lies among the audited ones.
-	// Only then do stream and offset count.
-	named, inRange bool
-	stream         uint32
-	offset         int64
+	origin  origin
+	// placed is true if stream and offset are those of the record that the row names.
+	placed bool
+	stream uint32
+	offset int64
 }
 
 func (s *storedRow) item(w *restWriter, key readback.Key) item {
 	w.word(key.Spelling)
 	w.number(rankRow)
-	w.flags(s.named, s.inRange)
+	w.number(int(s.origin))
+	w.flags(s.placed)
 	w.text(s.name)
 	w.text(string(s.version))
 	w.number(len(s.cells))
@@ -133,7 +143,8 @@ func (it item) storedRow() *storedRow {
 	r := restReader{it.rest}
 	r.word()   // spelling
 	r.number() // rank
-	r.flags(&s.named, &s.inRange)
+	s.origin = origin(r.number())
+	r.flags(&s.placed)
 	s.name = r.text()
 	s.version = readback.Version(r.text())
 	s.cells = make([]uint64, r.number())

@@ -2,130 +2,105 @@ package audit
 
 import (
 	"context"
-	"math"
 	"strings"
 
 	"forebay/internal/readback"
-	"forebay/internal/record"
 )
 
-// keyCheck is the comparison for a destination that has one row for each key.
-type keyCheck struct {
+// keyComparison is the comparison for a destination that has one row for each key.
+type keyComparison struct {
 	*sinkCheck
-	keyed   readback.KeyedReader
-	streams []keyStream
-	numbers map[partition]uint32
-	// origins has the streams by the names that rows give them.
-	origins map[readback.Stream]uint32
-	// items sorts by key. outcomes has each key's last record, with the outcome as its digest.
-	items, outcomes *sorter
+	keyed readback.KeyedReader
+	// origins has the shares by the names that rows give them, and nil for an ambiguous name.
+	origins map[readback.Stream]*share
+	// items sorts by key, and findings by the offset of each key's last record.
+	items, findings *sorter
 	changes         readback.Outcome
 	writer          restWriter
-	// cuts has each lane's latest time of a cut. nth counts the changes.
-	cuts []int64
-	nth  uint64
-	// older and unwritten count the keys that are left out, in whole or in part.
-	older, unwritten int64
+	// clocks has the latest time of each sequence of changes. nth counts the changes.
+	clocks map[uint32]int64
+	nth    uint64
 }
 
-// keyStream is a partition, with the offsets that the sink got from it in the audited batches.
-type keyStream struct {
-	partition
-	readback.Span
-	firstBatch record.BatchID
-	// shared is true if rows may have the same name for another partition.
-	shared bool
-}
-
-func newKeyCheck(s *sinkCheck, keyed readback.KeyedReader) *keyCheck {
-	return &keyCheck{
-		sinkCheck: s, keyed: keyed, numbers: map[partition]uint32{}, origins: map[readback.Stream]uint32{},
-		items: newSorter(byKey), outcomes: newSorter(byOffset), cuts: make([]int64, len(s.audit.views)),
+func newKeyComparison(s *sinkCheck, keyed readback.KeyedReader) *keyComparison {
+	return &keyComparison{
+		sinkCheck: s, keyed: keyed, origins: map[readback.Stream]*share{}, clocks: map[uint32]int64{},
+		items: newSorter(byKey), findings: newSorter(byOffset),
 	}
 }
 
-func (k *keyCheck) close() {
+func (k *keyComparison) close() {
 	k.items.Close()
-	k.outcomes.Close()
+	k.findings.Close()
 }
 
-func (k *keyCheck) try(ctx context.Context, g given) (role, error) {
+func (k *keyComparison) try(ctx context.Context, g given) (role, error) {
 	k.keyed.SetPlace(g.place)
 	err := k.keyed.Try(ctx, g.Record, &k.changes)
 	return roleOf(len(k.changes.Writes), k.changes.Refused != nil), err
 }
 
-func (k *keyCheck) expect(ctx context.Context, g given) error {
+func (k *keyComparison) expect(ctx context.Context, g given) error {
 	fate, err := k.try(ctx, g)
 	if err != nil {
 		return err
 	}
-	if fate == refused {
-		k.exempt.unmappable++
+	if fate == refused && !g.later {
+		k.excused.add(k.whyRefused, 1)
 	}
-	if !g.letter {
-		k.noteOrigin(g)
+	if !g.letter && !g.later {
+		k.noteOrigin(k.changes.Stream, g.share)
 	}
-	return k.addChanges(g, false)
+	if len(k.changes.Writes) == 0 {
+		return nil
+	}
+	return k.addChanges(g)
 }
 
-func (k *keyCheck) streamOf(g given) uint32 {
-	p := partition{Topic: g.Topic, Number: g.Partition}
-	number, known := k.numbers[p]
-	if !known {
-		p.Topic = strings.Clone(p.Topic)
-		number = uint32(len(k.streams))
-		k.numbers[p] = number
-		k.streams = append(k.streams, keyStream{partition: p})
+// noteOrigin notes the name that rows give a share.
+func (k *keyComparison) noteOrigin(name readback.Stream, sh *share) {
+	if name == (readback.Stream{}) && len(k.changes.Writes) == 0 { // a record without a table has no name
+		return
 	}
-	return number
+	other, known := k.origins[name]
+	if known && (other == sh || other == nil) {
+		return
+	}
+	if known || (name.Topic == "" && len(k.topicsInLog()) > 1) {
+		sh = nil
+	}
+	k.origins[cloneStream(name)] = sh
 }
 
-// noteOrigin notes how the rows of an audited record name it.
-func (k *keyCheck) noteOrigin(g given) {
-	number := k.streamOf(g)
-	st := &k.streams[number]
-	if !k.batches[st.firstBatch] { // it has none yet, or retention has taken it
-		st.firstBatch = g.batch
-		st.Span = readback.Span{First: math.MaxInt64}
+// addChanges adds the result of try. Changes of different sequences are merged by the time of their
+// cut, or else by their timestamps. Within a sequence, that time must never decrease.
+func (k *keyComparison) addChanges(g given) error {
+	c := change{batch: g.batch, stream: g.share.number, offset: g.Offset, timestamp: g.Timestamp, letter: g.letter, later: g.later}
+	at := g.Timestamp
+	if k.knowsBatches {
+		at = g.place.CutAt
 	}
-	st.First = min(st.First, g.Offset)
-	st.Last = max(st.Last, g.Offset)
-	name := k.changes.Stream
-	if other, known := k.origins[name]; !known {
-		name.Receiver = strings.Clone(name.Receiver)
-		name.Topic = strings.Clone(name.Topic)
-		k.origins[name] = number
-		st.shared = st.shared || (name.Topic == "" && len(k.topicsInLog()) > 1)
-	} else if other != number {
-		k.streams[other].shared = true
-	}
-}
-
-// addChanges adds the result of try.
-func (k *keyCheck) addChanges(g given, later bool) error {
-	cutAt := &k.cuts[g.batch.Lane]
-	*cutAt = max(*cutAt, g.place.CutAt) // a clock may have been set back
-	c := change{batch: g.batch, stream: k.streamOf(g), offset: g.Offset, timestamp: g.Timestamp, letter: g.letter, later: later}
+	at = max(at, k.clocks[c.sequence()])
+	k.clocks[c.sequence()] = at
 	for i := range k.changes.Writes {
 		c.effect = effectOf(&k.changes.Writes[i])
 		k.nth++
-		if err := k.items.Add(c.item(&k.writer, *cutAt, k.nth)); err != nil {
+		if err := k.items.Add(c.item(&k.writer, at, k.nth)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (k *keyCheck) compare(ctx context.Context) error {
+func (k *keyComparison) compare(ctx context.Context) error {
 	if k.rewinding() { // keys go back and forth until it ends
 		return errRewinding
 	}
 	if err := k.scan(ctx); err != nil {
 		return err
 	}
-	k.traits = k.currentTraits()
-	incomplete := k.addLater(ctx)
+	// The later records can only explain a mismatch, so without one their absence does no harm.
+	incomplete := k.source.readLater(ctx, func(g given) error { return k.expect(ctx, g) })
 	if endsAudit(ctx, incomplete) {
 		return incomplete
 	}
@@ -138,7 +113,7 @@ func (k *keyCheck) compare(ctx context.Context) error {
 	return nil
 }
 
-func (k *keyCheck) scan(ctx context.Context) error {
+func (k *keyComparison) scan(ctx context.Context) error {
 	step := k.audit.counter("reading the rows of sink " + k.Sink)
 	return k.keyed.ScanKeyed(ctx, func(row *readback.KeyedRow) error {
 		step()
@@ -153,18 +128,18 @@ func (k *keyCheck) scan(ctx context.Context) error {
 	})
 }
 
-// placeRow finds out whether a row names an audited record.
-func (k *keyCheck) placeRow(row *storedRow, origin *readback.Origin) {
-	number, known := k.origins[origin.Stream]
-	if !known {
-		row.named = true
+// placeRow finds out which record a row names.
+func (k *keyComparison) placeRow(row *storedRow, named *readback.Origin) {
+	sh, known := k.origins[named.Stream]
+	if known && sh == nil {
 		return
 	}
-	st := &k.streams[number]
-	row.named = !st.shared
-	row.inRange = row.named && k.batches[st.firstBatch] && st.First <= origin.Offset && origin.Offset <= st.Last
-	row.stream = number
-	row.offset = origin.Offset
+	row.origin = k.source.originOf(sh, named)
+	if sh != nil {
+		row.placed = true
+		row.stream = sh.number
+		row.offset = named.Offset
+	}
 }
 
 func nameOf(row *readback.KeyedRow) string {

@@ -1,76 +1,96 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"forebay/internal/readback"
 )
 
-// doubt says why a key or a record is neither equal nor different, with a note for the operator.
-type doubt struct{ what, note string }
-
-func (o outcome) doubt() doubt {
-	return [...]doubt{
-		unwritten: {
-			"rows with values that no record sets",
-			"A value that no record sets is older, another writer's, or left by an earlier mapping. A rewind does not remove it.",
-		},
-		olderRow: {
-			"rows that keep other values than their records have",
-			"A row keeps its values if its version is greater, or by ignoreDuplicates or preserve. " +
-				"If a mistake wrote them, a rewind corrects the row only once it is deleted or its version is lowered.",
-		},
-		overwritten: {
-			"keys whose older record came last",
-			"A redriven record, or one of another partition, came after a newer one of its key. Send the newer one again.",
-		},
-		raced: {
-			"keys whose records have no certain order",
-			"The order of a key's records is not certain between lanes, with a text as version, or while they are delivered.",
-		},
-		respelled: {
-			"keys that the destination may take for others",
-			"Keys that differ only in case, accents or spaces may share a row. So may those of a type that the server rewrites.",
-		},
-	}[o]
+// keyHistory is the fold of one key, and the changes on which its expected row depends. Those matter
+// if the sink may not have got every record that the source supplies.
+type keyHistory struct {
+	fold
+	// base is the first change on which the expected row depends. final is the last one that is not
+	// later, with or without an effect.
+	base, final *change
+	// written is the last change with an effect, other than a soft delete.
+	written *change
+	// whyUnwritten is set if the sink was not to write one of the changes from base on.
+	whyUnwritten reason
+	// hasLater is true if the key has a record that was not delivered when the audit began.
+	hasLater bool
 }
 
-// judgeAll folds the items of each key, and counts the outcomes in the order of their offsets.
-func (k *keyCheck) judgeAll(ctx context.Context) error {
-	if err := k.foldAll(ctx); err != nil {
-		return err
+func (h *keyHistory) add(c *change, sh *share) {
+	h.fold.add(c)
+	if c.later {
+		h.hasLater = true
+		return
 	}
-	k.noteCount("Rows that are older than these batches or keep older values, not compared", k.older)
-	k.noteCount("Rows that also have values which no record of these batches sets", k.unwritten)
-	k.Older = k.older > 0
-	return k.outcomes.Drain(ctx, func(it item) error {
-		if kind := outcome(it.digest).kind(); kind != "" {
-			k.differs(kind, k.streams[it.stream].partition, it.offset)
-		} else {
-			k.equal()
-		}
-		return nil
-	})
+	h.final = c
+	hadEffect := h.last == c
+	if h.base == nil || (hadEffect && replacesAll(c)) {
+		h.base = c
+		h.whyUnwritten = noReason
+	}
+	if hadEffect {
+		h.whyUnwritten = cmp.Or(h.whyUnwritten, sh.whyUnwritten(c.offset))
+	}
+	if hadEffect && !c.SoftDelete {
+		h.written = c
+	}
 }
 
-func (k *keyCheck) foldAll(ctx context.Context) error {
+func replacesAll(c *change) bool {
+	return !c.SoftDelete && len(c.Members) == 0 && !slices.ContainsFunc(c.Cells, func(cell readback.Cell) bool { return cell.Keeps })
+}
+
+// missed returns the change that explains a difference if the sink began after it, or nil.
+func (h *keyHistory) missed() *change {
+	switch {
+	case h.row == nil:
+		return h.written
+	case h.rows == 1 && h.base != h.final:
+		return h.base
+	}
+	return nil
+}
+
+func (h *keyHistory) name() string {
+	if h.row == nil {
+		return ""
+	}
+	return h.row.name
+}
+
+// judgeAll folds the items of each key, and then counts the findings in the order of their offsets.
+// The second pass is needed because only all keys together show where the sink began.
+func (k *keyComparison) judgeAll(ctx context.Context) error {
 	step := k.audit.counter("comparing the rows of sink " + k.Sink)
-	var f fold
+	var h keyHistory
 	add := func(it item) {
 		step()
 		if it.role == found {
-			f.row = it.storedRow()
-			f.rows++
-			f.ours = f.row.inRange && k.offsetIsUnique(f.row)
-		} else if c := it.change(); c.later || k.batches[c.batch] {
-			f.add(c)
+			h.row = it.storedRow()
+			h.rows++
+			h.ours = h.row.origin == audited
+		} else if c, sh := it.change(), k.shares[it.stream]; c.later || k.includes(sh, it) {
+			h.add(c, sh)
 		}
 	}
-	return eachKey(ctx, k.items, add, func(hasAlike bool) error {
-		err := k.judge(&f, hasAlike)
-		f = fold{}
+	err := eachKey(ctx, k.items, add, func(hasAlike bool) error {
+		err := k.judge(&h, hasAlike)
+		h = keyHistory{}
 		return err
+	})
+	if err != nil {
+		return err
+	}
+	return k.findings.Drain(ctx, func(it item) error {
+		k.count(it)
+		return nil
 	})
 }
 
@@ -97,82 +117,118 @@ func eachKey(ctx context.Context, items *sorter, add func(item), end func(hasAli
 	return end(followsAlike)
 }
 
-// judge counts one key. hasAlike is true if the destination may take another one for the same.
-func (k *keyCheck) judge(f *fold, hasAlike bool) error {
-	if f.last == nil {
-		if f.row != nil && !f.racy { // otherwise its first record came during the audit
-			k.judgeStray(f, hasAlike)
+// judge excuses one key, or adds it to the findings. hasAlike is true if the destination may take
+// another key for the same.
+func (k *keyComparison) judge(h *keyHistory, hasAlike bool) error {
+	if h.last == nil {
+		if h.row != nil && !h.hasLater { // otherwise its first record came during the audit
+			k.judgeStray(h, hasAlike)
 		}
 		return nil
 	}
-	o := f.outcome()
-	if hasAlike && o.kind() != "" {
-		o = respelled
-	}
-	switch {
-	case o == same:
-	case o == unwritten && !k.remapped:
-		k.unwritten++
-	case o == olderRow && !k.remapped && k.expectsOlderRows():
-		k.older++
+	o := h.outcome()
+	if why := k.reasonFor(h, o, hasAlike); why != noReason {
+		k.excused.addKey(why, h.name())
 		return nil
-	case o.kind() == "":
-		k.leaveUnproved(f.name(), o.doubt())
-		return nil
-	default:
-		k.difference(o.kind()).Keys.add(f.name())
-		for _, c := range f.firsts {
-			k.damage.add(c.batch)
-		}
 	}
-	return k.outcomes.Add(item{stream: f.last.stream, offset: f.last.offset, digest: uint64(o)})
+	if o == unwritten {
+		k.excused.add(othersValues, 1)
+	}
+	if o.kind() != "" {
+		k.source.noteDamagedKey(h)
+	} else if sh := k.shares[h.final.stream]; h.row != nil && !h.racy {
+		sh.began = min(sh.began, h.final.offset)
+	}
+	return k.findings.Add(k.findingOf(h, o))
 }
 
-// judgeStray counts a row whose key no audited record has.
-func (k *keyCheck) judgeStray(f *fold, hasAlike bool) {
-	row := f.row
+// reasonFor returns noReason for a key that is equal or differs.
+func (k *keyComparison) reasonFor(h *keyHistory, o outcome, hasAlike bool) reason {
+	mayBeOlder := (k.holes || k.expectsOlderRows()) && !k.remapped
+	switch {
+	case o == unwritten && k.remapped:
+		return unsetValues
+	case o == same, o == unwritten:
+		return noReason
+	case o == rowRepeated && !k.knowsBatches && k.shares[h.last.stream].reused:
+		return sharedOffset // without its batch, a generated id is only the offset
+	case o == rowRepeated:
+		return noReason
+	case h.whyUnwritten != noReason:
+		return h.whyUnwritten
+	case o == olderRow && mayBeOlder:
+		return olderKey
+	case o == olderRow:
+		return keptValues
+	case o == overwritten && k.knowsBatches:
+		return olderCameLast
+	case o == overwritten, o == raced:
+		return uncertainOrder
+	case h.hasLater && k.holes: // the record that wrote the row may be gone
+		return uncertainOrder
+	case hasAlike:
+		return similarKey
+	}
+	return noReason
+}
+
+// judgeStray counts a row whose key no compared record has.
+func (k *keyComparison) judgeStray(h *keyHistory, hasAlike bool) {
+	row := h.row
+	mayBeOlder := row.origin == unnamed && k.expectsOlderRows() && !k.remapped
 	switch {
 	case k.batches[row.batch]:
-		k.unknown(row.batch, f.rows)
+		k.unknown(row.batch, h.rows)
 		k.difference(Unknown).Keys.add(row.name)
 	case row.batch.Seq > 0:
-	case f.ours && k.remapped && !hasAlike:
+		k.excused.add(outsideRange, h.rows)
+	case row.origin == audited && k.remapped && !hasAlike:
 		d := k.difference(Unknown)
-		d.Count += f.rows
+		d.Count += h.rows
 		d.Keys.add(row.name)
-	case k.expectsOlderRows() && ((row.named && !row.inRange) || (!f.ours && !k.remapped)):
-		k.older += f.rows
+	case row.origin == outside, mayBeOlder:
+		k.excused.add(olderKey, h.rows)
 	default:
-		k.leaveUnproved(f.name(), doubt{
-			"rows whose key no record has",
-			"A row whose key no record has is older, another writer's, or left by an earlier mapping or filter. " +
-				"Delete the wrong ones, because a rewind leaves them.",
-		})
+		k.excused.addKey(strayKey, row.name)
 	}
 }
 
-// offsetIsUnique tells whether only one record has ever had the origin of a row.
-func (k *keyCheck) offsetIsUnique(row *storedRow) bool {
-	st := &k.streams[row.stream]
-	lane := st.firstBatch.Lane
-	if k.audit.mayShareOffsets(lane, st.Topic) {
-		return false
+// findingOf has the outcome as its digest. The rest of a difference has the key's name, and the
+// record that the sink may have missed.
+func (k *keyComparison) findingOf(h *keyHistory, o outcome) item {
+	it := item{stream: h.last.stream, offset: h.last.offset, digest: uint64(o)}
+	if o.kind() == "" {
+		return it
 	}
-	return !k.expectsOlderRows() || k.audit.history.readings(lane, st.partition, row.offset) == 1
+	missed := h.missed()
+	k.writer.text(h.name())
+	k.writer.flags(missed != nil)
+	if missed != nil {
+		k.writer.number(int(missed.stream))
+		k.writer.word(uint64(missed.offset))
+		k.writer.word(uint64(missed.timestamp))
+	}
+	it.rest = k.writer.take()
+	return it
 }
 
-func (c *Check) leaveUnproved(key string, d doubt) {
-	u := c.unproved(d.what)
-	u.Count++
-	u.Keys.add(key)
-	if !slices.Contains(c.Notes, d.note) {
-		c.Notes = append(c.Notes, d.note)
+// count takes a result of findingOf.
+func (k *keyComparison) count(it item) {
+	kind := outcome(it.digest).kind()
+	if kind == "" {
+		k.equal()
+		return
 	}
-}
-
-func (f *fold) name() string {
-	if f.row == nil {
-		return ""
+	r := restReader{it.rest}
+	name := r.text()
+	var mayHaveMissed bool
+	r.flags(&mayHaveMissed)
+	if mayHaveMissed {
+		missed := spot{share: k.shares[r.number()], offset: int64(r.word()), timestamp: int64(r.word())}
+		if k.excuseIfEarly(missed) {
+			return
+		}
 	}
-	return f.row.name
+	k.differs(kind, k.shares[it.stream].partition, it.offset)
+	k.difference(kind).Keys.add(name)
 }

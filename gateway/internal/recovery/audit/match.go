@@ -21,19 +21,19 @@ type group struct {
 	timestamp   int64
 }
 
-// logged counts the records of the log.
-func (g *group) logged() int64 {
+// records counts the records that the source has supplied.
+func (g *group) records() int64 {
 	return g.count[wanted] - g.count[further] + g.count[filtered] + g.count[refused]
 }
 
 // spare returns the rows that deliveries outside the audit have written, of so many in all.
 func (g *group) spare(deliveries int64) int64 {
 	rowsEach := max(1, g.count[wanted]/max(1, g.count[wanted]-g.count[further]))
-	return max(0, deliveries-g.logged()) * rowsEach
+	return max(0, deliveries-g.records()) * rowsEach
 }
 
-// atSink says how the rows of a logged offset differ, or returns "". spare is the number of rows
-// that batches outside the audit may have written.
+// atSink says how the rows of an offset with records differ, or returns "". spare is the number of rows
+// that deliveries outside the audit may have written.
 func (g *group) atSink(spare int64) Kind {
 	switch {
 	case g.count[found] < g.count[wanted]:

@@ -2,209 +2,287 @@ package audit
 
 import (
 	"context"
-	"math"
 	"strings"
 
+	"forebay/gateway/internal/config"
 	"forebay/internal/readback"
 	"forebay/internal/record"
-	"forebay/sinks"
 )
 
-// offsetCheck is the comparison for a destination in which each record has rows of its own.
-type offsetCheck struct {
+// offsetComparison is the comparison for a destination in which each record has rows of its own.
+type offsetComparison struct {
 	*sinkCheck
 	streams []stream
 	numbers map[readback.Stream]uint32
 	// anonymous takes the items first, if rows do not name their records.
 	items, anonymous *sorter
 	expected         readback.Expected
-	// surplus holds the batches whose offsets have rows that a rewind would not bring again.
-	surplus  damage
-	deletion sinks.RowCount
+	// routes is the result of routesTo.
+	routes int64
+	// surplus holds the batches whose offsets have more rows than their records give.
+	surplus damage
 }
 
-// stream is a partition of the log, with the offsets that the sink was given.
+// stream is the part of a share that goes into one table.
 type stream struct {
-	partition
-	readback.Span
-	// firstRead is First without dead letters and redriven records.
+	*share
+	name readback.Stream
+	// span has the offsets of its records, and from the scan on those at which rows are compared.
+	span readback.Span
+	// firstRead is its first offset without dead letters and redriven records.
 	firstRead int64
 	// batch is that of the last offset that was judged.
 	batch record.BatchID
 }
 
-func newOffsetCheck(s *sinkCheck) *offsetCheck {
-	return &offsetCheck{
-		sinkCheck: s, numbers: map[readback.Stream]uint32{}, surplus: damage{},
+func newOffsetComparison(s *sinkCheck) *offsetComparison {
+	return &offsetComparison{
+		sinkCheck: s, numbers: map[readback.Stream]uint32{}, routes: routesTo(s.audit.File, s.Sink), surplus: damage{},
 		items: newSorter(byOffset), anonymous: newSorter(byContent),
 	}
 }
 
-func (s *offsetCheck) close() {
-	s.items.Close()
-	s.anonymous.Close()
+// routesTo counts the ways in which one record can reach a sink: by its topic, and as a dead
+// letter of each other sink. The configuration allows no circles.
+func routesTo(f *config.File, sink string) (n int64) {
+	if !f.LettersOnly(sink) {
+		n++
+	}
+	for name, other := range f.Sinks {
+		if to, sends := record.DeadLetterSink(other.Refused); sends && to == sink {
+			n += routesTo(f, name)
+		}
+	}
+	return n
 }
 
-func (s *offsetCheck) try(ctx context.Context, g given) (role, error) {
-	err := s.reader.Expect(ctx, g.Record, &s.expected)
-	return roleOf(len(s.expected.Digests), s.expected.Refused), err
+func (c *offsetComparison) close() {
+	c.items.Close()
+	c.anonymous.Close()
 }
 
-func (s *offsetCheck) expect(ctx context.Context, g given) error {
-	fate, err := s.try(ctx, g)
+func (c *offsetComparison) try(ctx context.Context, g given) (role, error) {
+	err := c.reader.Expect(ctx, g.Record, &c.expected)
+	return roleOf(len(c.expected.Digests), c.expected.Refused), err
+}
+
+func (c *offsetComparison) expect(ctx context.Context, g given) error {
+	fate, err := c.try(ctx, g)
 	if err != nil {
 		return err
 	}
-	e := &s.expected
-	number, err := s.streamOf(e.Stream, g)
+	e := &c.expected
+	number, err := c.streamOf(e.Stream, g)
 	if err != nil {
 		return err
 	}
 	it := item{role: fate, stream: number, offset: g.Offset, lane: g.batch.Lane, seq: g.batch.Seq}
-	if len(e.Digests) == 0 {
-		return s.items.Add(it)
+	if !c.knowsBatches {
+		it.timestamp = g.Timestamp
 	}
-	into := s.items
-	if s.traits.Anonymous {
-		into = s.anonymous
+	if len(e.Digests) == 0 {
+		return c.items.Add(it)
+	}
+	into := c.items
+	if c.traits.Anonymous {
+		into = c.anonymous
 	}
 	for i := 0; i < len(e.Digests) && err == nil; i++ {
-		it.role, it.digest = wanted, e.Digests[i]
+		it.role = wanted
+		it.digest = e.Digests[i]
 		if err = into.Add(it); err == nil && i > 0 {
 			it.role = further
-			err = s.items.Add(it)
+			err = c.items.Add(it)
 		}
 	}
 	return err
 }
 
 // streamOf numbers a record's stream, and widens the stream's span.
-func (s *offsetCheck) streamOf(name readback.Stream, rec given) (uint32, error) {
-	number, known := s.numbers[name]
+func (c *offsetComparison) streamOf(name readback.Stream, g given) (uint32, error) {
+	number, known := c.numbers[name]
 	if !known {
-		name.Receiver, name.Topic, number = strings.Clone(name.Receiver), strings.Clone(name.Topic), uint32(len(s.streams))
-		s.numbers[name] = number
-		s.streams = append(s.streams, stream{
-			partition: partition{Topic: strings.Clone(rec.Topic), Number: rec.Partition},
-			Span:      readback.Span{First: rec.Offset}, firstRead: math.MaxInt64,
-		})
+		name = cloneStream(name)
+		number = uint32(len(c.streams))
+		c.numbers[name] = number
+		c.streams = append(c.streams, stream{share: g.share, name: name, span: noOffsets(), firstRead: never})
 	}
-	st := &s.streams[number]
-	if st.Topic != rec.Topic {
-		return 0, errConfused(st.Topic, rec.Topic)
+	st := &c.streams[number]
+	if st.share != g.share {
+		return 0, errConfused(st.Topic, g.Topic)
 	}
-	st.First, st.Last = min(st.First, rec.Offset), max(st.Last, rec.Offset)
-	if !rec.letter {
-		st.firstRead = min(st.firstRead, rec.Offset)
+	widen(&st.span, g.Offset)
+	if !g.letter {
+		st.firstRead = min(st.firstRead, g.Offset)
 	}
 	return number, nil
 }
 
-func (s *offsetCheck) compare(ctx context.Context) error {
-	if err := s.scan(ctx); err != nil {
-		return err
-	}
-	s.traits = s.currentTraits()
-	step, routes := s.audit.counter("comparing the rows of sink "+s.Sink), routesTo(s.audit.File, s.Sink)
-	add := func(it item) error {
-		step()
-		return s.items.Add(it)
-	}
-	if err := locate(ctx, s.anonymous, add, s.stray); err != nil {
-		return err
-	}
-	err := groups(ctx, s.items, func(it item) bool { return it.seq == 0 || s.batches[it.batch()] }, func(g *group) {
-		step()
-		s.judge(g, routes)
-	})
-	if err != nil {
-		return err
-	}
-	return s.countDeletion(ctx)
+// cloneStream copies the names that may point into a record's buffer.
+func cloneStream(name readback.Stream) readback.Stream {
+	name.Receiver = strings.Clone(name.Receiver)
+	name.Topic = strings.Clone(name.Topic)
+	return name
 }
 
-func (s *offsetCheck) scan(ctx context.Context) error {
-	scope := readback.Scope{
-		Spans: map[readback.Stream]readback.Span{},
-		Has:   func(id record.BatchID) bool { return s.batches[id] },
-		Skip: func(id record.BatchID) {
-			delete(s.batches, id)
-			s.exempt.otherFormat++
-		},
+func (c *offsetComparison) compare(ctx context.Context) error {
+	if err := c.scan(ctx); err != nil {
+		return err
 	}
-	for name, number := range s.numbers {
-		scope.Spans[name] = s.streams[number].Span
-	}
-	step := s.audit.counter("reading the rows of sink " + s.Sink)
-	return s.reader.Scan(ctx, scope, func(row readback.Row) error {
+	step := c.audit.counter("comparing the rows of sink " + c.Sink)
+	located := func(it item) error {
 		step()
-		number, known := s.numbers[row.Stream]
-		it := item{role: found, stream: number, offset: row.Offset, digest: row.Digest, lane: row.Batch.Lane, seq: row.Batch.Seq}
+		return c.add(it)
+	}
+	unmatched := func(batch record.BatchID, rows int64) { c.judgeStray(stray{spot: spot{batch: batch}, count: rows}) }
+	if err := locate(ctx, c.anonymous, located, unmatched); err != nil {
+		return err
+	}
+	included := func(it item) bool { return c.includes(c.streams[it.stream].share, it) }
+	return groups(ctx, c.items, included, func(g *group) {
+		step()
+		c.judge(&c.streams[g.stream], g)
+	})
+}
+
+// add takes an item that has its offset. A row shows that the sink had begun by that offset, unless
+// another record may have written it.
+func (c *offsetComparison) add(it item) error {
+	if sh := c.streams[it.stream].share; it.role == found && !sh.reused {
+		sh.began = min(sh.began, it.offset)
+	}
+	return c.items.Add(it)
+}
+
+func (c *offsetComparison) scan(ctx context.Context) error {
+	scope := c.source.scope(c.streams)
+	for i := range c.streams {
+		c.streams[i].span = scope.Spans[c.streams[i].name]
+	}
+	step := c.audit.counter("reading the rows of sink " + c.Sink)
+	return c.reader.Scan(ctx, scope, func(row readback.Row) error {
+		step()
+		number, known := c.numbers[row.Stream]
+		it := item{role: found, stream: number, offset: row.Offset, digest: row.Digest}
+		if c.knowsBatches {
+			it.lane = row.Batch.Lane
+			it.seq = row.Batch.Seq
+		}
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case s.traits.Anonymous && !row.Garbled:
-			return s.anonymous.Add(it)
-		case known && s.streams[number].First <= row.Offset && row.Offset <= s.streams[number].Last:
-			return s.items.Add(it)
+		case c.traits.Anonymous && !row.Garbled:
+			return c.anonymous.Add(it)
+		case !row.Garbled && known && c.streams[number].compares(row.Offset):
+			return c.add(it)
 		}
-		s.stray(row.Batch, 1)
+		c.judgeStray(stray{spot: spot{batch: row.Batch}, count: 1, garbled: row.Garbled})
 		return nil
 	})
 }
 
-// stray takes rows that belong to no record of the audit. They count only in a batch's file. A
-// table may have them from any other time.
-func (s *offsetCheck) stray(batch record.BatchID, rows int64) {
-	if s.batches[batch] {
-		s.unknown(batch, rows)
-		s.damage.add(batch)
-	}
-}
+func (st *stream) compares(offset int64) bool { return spans(st.span, offset) && st.covers(offset) }
 
-// judge counts one offset. routes is the result of routesTo.
-func (s *offsetCheck) judge(g *group, routes int64) {
-	st := &s.streams[g.stream]
-	s.noteSurplus(st, g)
-	if g.logged() == 0 {
-		s.stray(g.first, g.count[found])
-		return
-	}
-	var spare, older int64
-	if !s.traits.Files && g.count[found] > g.count[wanted] {
-		spare = g.spare(routes * s.audit.history.readings(g.first.Lane, st.partition, g.offset))
-		if s.audit.mayShareOffsets(g.first.Lane, st.Topic) && (g.count[wanted] > 0 || !s.remapped) {
-			older = g.strange
-		}
-	}
-	if kind := g.atSink(spare + older); kind != "" {
-		s.differs(kind, st.partition, g.offset)
-		s.damage.add(g.first)
-		s.damage.add(g.last)
+// judge counts one offset.
+func (c *offsetComparison) judge(st *stream, g *group) {
+	c.noteSurplus(st, g)
+	at := spot{share: st.share, offset: g.offset, timestamp: g.timestamp, batch: g.first}
+	if g.records() == 0 {
+		c.judgeStray(stray{spot: at, count: g.count[found]})
 		return
 	}
 	if g.matched > 0 {
-		s.equal()
+		st.began = min(st.began, g.offset)
 	}
-	s.exempt.unmappable += g.count[refused]
-	switch {
-	case g.count[found] > g.count[wanted]+spare:
-		s.exempt.shared++
-	case spare > 0:
-		s.exempt.excused++
-		if s.remapped || !s.expectsOlderRows() {
-			s.countUnproved("records with further rows", 1)
-		}
+	repeats, strangers := c.spareRows(st.share, g)
+	kind := g.atSink(repeats + strangers)
+	if kind == "" {
+		c.accept(g, repeats)
+		return
+	}
+	if c.excuse(kind, at, g) {
+		c.open = nil // a range of differences must not span an excused offset
+		return
+	}
+	c.differs(kind, st.partition, g.offset)
+	c.source.noteDamage(kind, at)
+	at.batch = g.last
+	c.source.noteDamage(kind, at)
+}
+
+// spareRows returns how many further rows an offset may have: from other deliveries of its record,
+// and from other records that have had the offset. A row in a known batch's file has neither excuse.
+func (c *offsetComparison) spareRows(sh *share, g *group) (repeats, strangers int64) {
+	if g.count[found] <= g.count[wanted] || (c.traits.Files && c.knowsBatches) {
+		return 0, 0
+	}
+	repeats = g.spare(c.routes * c.audit.history.readings(sh.lane, sh.partition, g.offset))
+	// After a change of the mapping, a row at an offset that gives none today is probably the record's own.
+	if sh.reused && (g.count[wanted] > 0 || !c.remapped) {
+		strangers = g.strange
+	}
+	return repeats, strangers
+}
+
+// accept counts an offset that has all its rows, and no more than the spare ones.
+func (c *offsetComparison) accept(g *group, repeats int64) {
+	if g.matched > 0 {
+		c.equal()
+	}
+	c.excused.add(c.whyRefused, g.count[refused])
+	switch extra := g.count[found] - g.count[wanted]; {
+	case extra > repeats:
+		c.excused.add(sharedOffset, 1)
+	case extra > 0:
+		c.excused.add(c.whyRepeated, 1)
 	}
 }
 
-func (s *offsetCheck) noteSurplus(st *stream, g *group) {
-	if g.logged() > 0 {
-		st.batch = g.last
-	} else if g.offset < st.firstRead || st.batch.Seq == 0 {
+// excuse counts a mismatch under the source's reason for it, and reports whether there is one.
+func (c *offsetComparison) excuse(kind Kind, at spot, g *group) bool {
+	switch {
+	case g.count[found] == 0:
+		if why := at.share.whyUnwritten(at.offset); why != noReason {
+			c.excused.add(why, 1)
+			return true
+		}
+		return c.excuseIfEarly(at)
+	case kind == Repeated && c.traits.Anonymous:
+		// Only their content ties the further rows to this offset, so they may belong to other records.
+		rows := stray{spot: spot{batch: at.batch}, count: g.count[found] - g.count[wanted]}
+		if why := c.source.whyStray(rows); why != noReason {
+			c.excused.add(why, rows.count)
+			return true
+		}
+	}
+	return false
+}
+
+// judgeStray counts rows that match no record, and names them as exactly as it can.
+func (c *offsetComparison) judgeStray(rows stray) {
+	if why := c.source.whyStray(rows); why != noReason {
+		c.excused.add(why, rows.count)
 		return
 	}
-	if g.count[found] > g.logged()+g.count[further] {
-		s.surplus.add(st.batch)
+	switch {
+	case rows.batch.Seq > 0:
+		c.unknown(rows.batch, rows.count)
+	case rows.share != nil:
+		c.differs(Unknown, rows.share.partition, rows.offset)
+		c.difference(Unknown).Count += rows.count - 1
+	default:
+		c.difference(Unknown).Count += rows.count
+	}
+	c.source.noteDamage(Unknown, rows.spot)
+}
+
+func (c *offsetComparison) noteSurplus(st *stream, g *group) {
+	if g.records() > 0 {
+		st.batch = g.last
+	} else if g.offset < st.firstRead {
+		return
+	}
+	if st.batch.Seq > 0 && g.count[found] > g.records()+g.count[further] {
+		c.surplus.add(st.batch)
 	}
 }

@@ -45,6 +45,14 @@ func (r *Report) notProved() (all []string) {
 	return append(all, r.Unproved...)
 }
 
+// rangeUnit names what the range of an audit consists of.
+func rangeUnit(fromKafka bool) string {
+	if fromKafka {
+		return "offsets"
+	}
+	return "batches"
+}
+
 // Summary says in one line what was proved, and what was not.
 func (r *Report) Summary() string {
 	var proved, older []string
@@ -56,11 +64,7 @@ func (r *Report) Summary() string {
 			older = append(older, c.Name())
 		}
 	}
-	scope := "batches"
-	if r.FromKafka {
-		scope = "offsets"
-	}
-	text := "Proved for these " + scope + ": " + cmp.Or(strings.Join(proved, ", "), "nothing") + "."
+	text := "Proved for these " + rangeUnit(r.FromKafka) + ": " + cmp.Or(strings.Join(proved, ", "), "nothing") + "."
 	if !r.Proved {
 		text += " Not proved: " + strings.Join(r.notProved(), ", ") + "."
 	}

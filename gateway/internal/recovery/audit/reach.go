@@ -58,9 +58,9 @@ func firstBatch(since logpoint.Point, v *waltool.View) (uint64, error) {
 }
 
 // began is the time in Unix milliseconds from which a lane's entries belong to audited batches.
-func (a *audit) began(lane uint32) int64 {
-	v := a.views[lane]
-	for _, b := range v.BatchesBefore(a.firsts[lane], 1) {
+func (p *logPass) began(lane uint32) int64 {
+	v := p.views[lane]
+	for _, b := range v.BatchesBefore(p.firsts[lane], 1) {
 		return b.CutAt
 	}
 	since, _ := v.Reach()
@@ -68,9 +68,9 @@ func (a *audit) began(lane uint32) int64 {
 }
 
 // logIsWhole tells whether the log has every batch that the gateway has ever cut.
-func (a *audit) logIsWhole() bool {
-	for _, v := range a.views {
-		if _, whole := v.Reach(); !whole || a.adopted {
+func (p *logPass) logIsWhole() bool {
+	for _, v := range p.views {
+		if _, whole := v.Reach(); !whole || p.adopted {
 			return false
 		}
 	}
@@ -79,7 +79,7 @@ func (a *audit) logIsWhole() bool {
 
 // mayShareOffsets tells whether an earlier log may have had other records at a topic's offsets.
 // Each log numbers its posts anew, and an adoption forgets that a topic was made anew.
-func (a *audit) mayShareOffsets(lane uint32, topic string) bool {
-	id, _ := a.views[lane].TopicID(topic)
-	return id == record.PostedTopicID() || a.adopted
+func (p *logPass) mayShareOffsets(lane uint32, topic string) bool {
+	id, _ := p.views[lane].TopicID(topic)
+	return id == record.PostedTopicID() || p.adopted
 }

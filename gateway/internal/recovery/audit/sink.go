@@ -2,135 +2,170 @@ package audit
 
 import (
 	"context"
-	"fmt"
-	"maps"
+	"errors"
 	"slices"
 
-	"forebay/gateway/internal/delivery/positions"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/readback"
 	"forebay/internal/record"
+	"forebay/sinks/mapping"
 )
 
-// sinkCheck compares one sink's destination with the log.
+// sinkCheck compares one sink's destination with the records of a source.
 type sinkCheck struct {
-	subject
-	adopted []positions.Adopted // by lane
-	// batches holds the batches that are compared.
-	batches map[record.BatchID]bool
-	// comparison is nil if the destination cannot be read.
+	tally
+	audit *audit
+	// undelivered has each lane's first batch that the destination may lack.
+	undelivered []uint64
+
+	// The destination. The comparison is nil if it cannot be read.
+	built      *sinkbuild.Sink
+	reader     readback.Reader
+	traits     readback.Traits
 	comparison comparison
-	refusals   refusals
-	exempt     exempt
-	damage     damage
-	// remapped is true if another mapping than today's may have written rows for audited batches.
-	remapped bool
+	// pinned is nil unless the sink's columns come from mapping.schema.
+	pinned *mapping.Program
+
+	// The source, and what it has stated.
+	source source
+	premises
+	shares      []*share
+	byPartition map[partition]*share
+	// batches holds the compared batches, if the source knows them.
+	batches map[record.BatchID]bool
+
+	excused excuses
+	// earlyUntil is the latest timestamp of the records that are excused as beforeFirstRows.
+	earlyUntil int64
 }
 
-// comparison matches a sink's records with its rows, by offsets or by keys.
+// comparison matches a sink's records with its rows, by offset or by key.
 type comparison interface {
 	// expect notes what the destination should have of a record.
 	expect(ctx context.Context, g given) error
 	// try says whether a record is wanted, filtered or refused today.
 	try(ctx context.Context, g given) (role, error)
-	// compare reads the destination, and counts what is equal, differs or is unproved.
+	// compare reads the destination, and counts what is equal, differs or is excused.
 	compare(ctx context.Context) error
-	// mend returns the steps that remove the damage.
-	mend() []string
 	close()
 }
 
-func newSinkCheck(ctx context.Context, a *audit, name string) *sinkCheck {
-	s := &sinkCheck{subject: newSubject(a, name), batches: map[record.BatchID]bool{}, damage: damage{}, refusals: newRefusals()}
-	if err := s.connect(ctx); err != nil {
-		s.giveUp("%v", err)
+// newSinkCheck adds a check to the audit. The caller sets its source.
+func newSinkCheck(a *audit, name string) *sinkCheck {
+	s := &sinkCheck{tally: tally{Check: &Check{Sink: name}}, audit: a, byPartition: map[partition]*share{}, batches: map[record.BatchID]bool{}}
+	for _, v := range a.views {
+		s.undelivered = append(s.undelivered, a.firstUndelivered(v, name))
 	}
+	a.sinks = append(a.sinks, s)
 	return s
 }
 
-func (s *sinkCheck) connect(ctx context.Context) error {
-	if s.detached() {
-		return fmt.Errorf("it gets nothing from the log until its backfill has ended: %s compares what it has", s.fromKafkaCommand())
-	}
-	for _, v := range s.audit.views {
-		adopted, err := positions.AdoptedBy(v, s.Sink)
-		if err != nil {
-			return err
-		}
-		s.adopted = append(s.adopted, adopted)
-	}
+// openDestination connects to the destination, and chooses the comparison that suits it.
+func (s *sinkCheck) openDestination(ctx context.Context) error {
 	if err := s.openReader(ctx); err != nil {
 		return err
 	}
 	if keyed, ok := s.reader.(readback.KeyedReader); ok {
-		s.comparison = newKeyCheck(s, keyed)
+		s.comparison = newKeyComparison(s, keyed)
 		return nil
 	}
-	s.comparison = newOffsetCheck(s)
+	s.comparison = newOffsetComparison(s)
 	return s.checkTopics()
 }
 
 func (s *sinkCheck) close() {
-	s.refusals.items.Close()
 	if s.comparison != nil {
 		s.comparison.close()
 		s.reader.Close()
 	}
 }
 
-// forget leaves out a batch that could not be read, and all before it.
-func (s *sinkCheck) forget(id record.BatchID) {
-	maps.DeleteFunc(s.batches, func(b record.BatchID, _ bool) bool { return b.Lane == id.Lane })
+func (s *sinkCheck) hasKeys() bool {
+	_, keyed := s.comparison.(*keyComparison)
+	return keyed
 }
 
-// compare reads the destination, and gives the verdict.
+func (s *sinkCheck) addShare(sh *share) {
+	sh.number = uint32(len(s.shares))
+	sh.logged = noOffsets()
+	s.shares = append(s.shares, sh)
+	s.byPartition[sh.partition] = sh
+}
+
+// expectsOlderRows reports whether rows may predate the range. With --since, the operator says so.
+func (s *sinkCheck) expectsOlderRows() bool { return s.past || s.audit.SinceStated }
+
+// includes reports whether an item is in the range. Retention can take a batch or the first
+// offsets of a partition out of the range after their items have been added.
+func (s *sinkCheck) includes(sh *share, it item) bool {
+	return sh.covers(it.offset) && (it.seq == 0 || s.batches[it.batch()])
+}
+
+// excuseIfEarly excuses a missing record that precedes all that the sink is known to have got,
+// because the sink may have started after it. It reports whether it did.
+func (s *sinkCheck) excuseIfEarly(at spot) bool {
+	if at.offset >= at.share.began {
+		return false
+	}
+	s.excused.add(beforeFirstRows, 1)
+	s.earlyUntil = max(s.earlyUntil, at.timestamp)
+	s.source.noteDamage(Absent, at)
+	return true
+}
+
+// compare follows the source's last record. It reads the destination, and gives the verdict.
 func (s *sinkCheck) compare(ctx context.Context) error {
 	if !s.pending() {
 		return nil
 	}
-	s.remapped = s.usedOtherMapping()
-	if len(s.batches) > 0 {
-		if err := s.failed(ctx, s.comparison.compare(ctx)); err != nil || !s.pending() {
+	if err := s.source.prepare(); err != nil {
+		return err
+	}
+	if !s.empty {
+		if err := s.comparison.compare(ctx); err != nil {
 			return err
 		}
 	}
-	if err := s.failed(ctx, s.checkMismatch(ctx)); err != nil || !s.pending() {
+	if err := s.checkMismatch(ctx); err != nil {
 		return err
 	}
-	if err := s.refusals.settle(ctx, s.batches); err != nil {
-		return err
-	}
+	s.traits = s.currentTraits()
 	s.Notes = slices.Concat(s.traits.Notes, s.Notes)
-	s.exempt.addTo(s.Check)
-	if s.backfilled() {
-		s.Older = true
-		s.Notes = append(s.Notes, "What it had by the end of its backfill was not compared: "+s.fromKafkaCommand()+" does that.")
-	}
-	s.addUnproved()
-	s.conclude("it has no rows of these batches that can be compared")
-	if s.Verdict != Differs && s.rewinding() {
-		s.giveUp("%v", errRewinding)
-		return nil
-	}
-	s.advise()
-	return nil
-}
-
-func (s *sinkCheck) addUnproved() {
+	s.excused.addTo(s.Check, rangeUnit(s.audit.FromKafka))
 	for _, what := range s.traits.Unproved {
 		s.unproved(what)
 	}
-	s.countUnproved("refused records", s.refusals.open)
-	for _, v := range s.audit.views {
-		for _, parked := range v.Parked() {
-			if parked.Sink == s.Sink && parked.Batch.Seq < v.FirstSeq() && !s.audit.SinceStated {
-				s.countUnproved("parked records of older batches", 1)
-			}
-		}
+	if err := s.source.finish(ctx); err != nil {
+		return err
 	}
 	s.addUndelivered()
+	s.conclude("it has no rows of these " + rangeUnit(s.audit.FromKafka) + " that can be compared")
+	if s.Verdict != Differs && s.rewinding() {
+		return errRewinding
+	}
+	s.source.advise()
+	return nil
 }
 
-// expectsOlderRows tells whether the destination is known to have a past that the audit leaves out.
-func (s *sinkCheck) expectsOlderRows() bool {
-	return s.audit.past != "" || s.audit.SinceStated || s.exempt.early > 0 || s.backfilled()
+// failed ends the check after an error. It returns only an error that ends the whole audit.
+func (s *sinkCheck) failed(ctx context.Context, err error) error {
+	if err == nil || endsAudit(ctx, err) {
+		return err
+	}
+	s.giveUp("%s", record.Reveal(err.Error()))
+	return nil
+}
+
+var errRewinding = errors.New("its rewind is not finished: `forebay status` shows how far it is")
+
+// rewinding reports whether batches have yet to be redelivered, so that their rows may be wrong or
+// deleted. A detached sink gets no batches.
+func (s *sinkCheck) rewinding() bool {
+	return !s.detached() && slices.ContainsFunc(s.audit.views, func(v *waltool.View) bool {
+		state, _ := v.Sink(s.Sink)
+		r := destinations.RewindOf(v, s.Sink)
+		return r.Holds() || r.Repeats(state.Cursor)
+	})
 }

@@ -14,7 +14,7 @@ type role uint8
 
 const (
 	found    role = iota // read back from Kafka or a destination
-	wanted               // a record of the log, as it should be read back
+	wanted               // a record of the source, as it should be read back
 	filtered             // a record that today's filter leaves out
 	refused              // a record that today's mapping refuses
 	further              // stands beside each wanted row of a record but the first
@@ -41,7 +41,7 @@ type item struct {
 	// stream is an index into its check's list of partitions.
 	stream uint32
 	role   role
-	// timestamp is that of a record which is compared directly with a sink.
+	// timestamp is set for a record without a batch.
 	timestamp int64
 	// rest has the further parts of an item with a key.
 	rest string
@@ -56,8 +56,17 @@ func byOffset(a, b item) int {
 	return cmp.Or(cmp.Compare(a.offset, b.offset), cmp.Compare(a.digest, b.digest))
 }
 
+// byContent decides which of several equal records a row belongs to. Within a batch, the first
+// records get the rows. Without a batch the newest do, because a sink may have started after the others.
 func byContent(a, b item) int {
-	return cmp.Or(cmp.Compare(a.lane, b.lane), cmp.Compare(a.seq, b.seq), cmp.Compare(a.digest, b.digest), cmp.Compare(a.role, b.role), byOffset(a, b))
+	order := cmp.Or(cmp.Compare(a.lane, b.lane), cmp.Compare(a.seq, b.seq), cmp.Compare(a.digest, b.digest), cmp.Compare(a.role, b.role))
+	switch {
+	case order != 0:
+		return order
+	case a.seq > 0:
+		return byOffset(a, b)
+	}
+	return cmp.Or(cmp.Compare(b.timestamp, a.timestamp), byOffset(b, a))
 }
 
 // runItems bounds the items that a sorter has in memory, to 16 MiB.

@@ -39,7 +39,7 @@ func (d damage) String() string {
 
 // bounds names the first and the last damaged batch of every lane. A lane without damage gets the
 // empty range at the sink's cursor.
-func (s *sinkCheck) bounds() (from, to string) {
+func (s *logSource) bounds() (from, to string) {
 	var firsts, lasts []string
 	for _, v := range s.audit.views {
 		state, _ := v.Sink(s.Sink)
@@ -59,16 +59,17 @@ func (s *sinkCheck) bounds() (from, to string) {
 
 // damagedFromOldest tells whether the damage begins with a batch that retention takes next. Its
 // name would be refused by the time that the command is typed.
-func (s *sinkCheck) damagedFromOldest() bool {
+func (s *logSource) damagedFromOldest() bool {
 	// "oldest" would also bring the batches from before the sink's start.
-	return s.exempt.early+s.exempt.backfilled == 0 && s.audit.Since.Oldest && slices.ContainsFunc(s.audit.views, func(v *waltool.View) bool {
+	startedLate := s.excused.has(beforeStart) || s.excused.has(beforeJoin)
+	return !startedLate && s.audit.Since.Oldest && slices.ContainsFunc(s.audit.views, func(v *waltool.View) bool {
 		_, whole := v.Reach()
 		return !whole && s.damage[v.Form.Lane].first == v.FirstSeq()
 	})
 }
 
 // advise says how to mend a sink that differs, or that lacks records which it would take today.
-func (s *sinkCheck) advise() {
+func (s *logSource) advise() {
 	if s.Verdict == Differs {
 		s.noteEarlierMapping()
 		if !s.audit.Since.Oldest {
@@ -87,7 +88,7 @@ func (s *sinkCheck) advise() {
 		s.damage.add(record.BatchID{Lane: k, Seq: max(first, v.FirstSeq())})
 	}
 	if s.Verdict == Differs || len(s.damage) > 0 {
-		s.Mend = s.comparison.mend()
+		s.Mend = s.mend()
 	}
 	if s.traits.Files && len(s.refusals.passing) > 0 {
 		s.Mend = append(s.Mend, "Today's mapping takes refused records of the batches "+s.refusals.passing.String()+". "+
@@ -101,44 +102,51 @@ const correctMapping = "Today's mapping refuses records that were delivered, and
 
 // rewindSteps delivers the batches again. byHand is what to do before the resume, for a kind
 // without --apply.
-func (s *sinkCheck) rewindSteps(from, byHand string) []string {
+func (s *logSource) rewindSteps(from, byHand string) []string {
 	if s.built.Repair.Table != nil {
 		return []string{s.rewindCommand("--to", from, "--apply")}
 	}
 	return s.rewindByHand(from, byHand)
 }
 
-func (s *sinkCheck) rewindByHand(from, step string) []string {
+func (s *logSource) rewindByHand(from, step string) []string {
 	return []string{s.rewindCommand("--to", from), step, hint.Command("sinks resume", []string{s.Sink}) + ", with the flags that the rewind names."}
 }
 
-func (s *sinkCheck) rewindCommand(flags ...string) string {
+func (s *logSource) rewindCommand(flags ...string) string {
 	if len(s.refusals.passing) > 0 {
 		flags = append(flags, "--with-refused")
 	}
 	return hint.Command("sinks rewind", []string{s.Sink}, flags...)
 }
 
-func (k *keyCheck) mend() (steps []string) {
-	if k.exempt.unmappable > 0 {
-		return []string{correctMapping}
+func (s *logSource) mend() []string {
+	if rows, byOffset := s.comparison.(*offsetComparison); byOffset {
+		return s.mendOffsets(rows)
 	}
-	if k.has(Unknown, Repeated) {
-		steps = append(steps, "Delete the rows that match no record, or are there too often. No record replaces them.")
-	}
-	from, _ := k.bounds()
-	switch {
-	case len(k.damage) == 0:
-		return steps
-	case k.has(Ahead):
-		return append(steps, "No record replaces a row with a greater version. Lower the version of those rows, or set it to NULL. Then audit again.")
-	case k.has(Kept):
-		return append(steps, k.rewindByHand(from, "Delete the rows whose values no later record replaces.")...)
-	}
-	return append(steps, k.rewindSteps(from, "Delete what the rewind says, if anything.")...)
+	return s.mendKeys()
 }
 
-func (s *offsetCheck) mend() []string {
+func (s *logSource) mendKeys() (steps []string) {
+	if s.excused.has(unmappable) {
+		return []string{correctMapping}
+	}
+	if s.has(Unknown, Repeated) {
+		steps = append(steps, "Delete the rows that match no record, or are there too often. No record replaces them.")
+	}
+	from, _ := s.bounds()
+	switch {
+	case len(s.damage) == 0:
+		return steps
+	case s.has(Ahead):
+		return append(steps, "No record replaces a row with a greater version. Lower the version of those rows, or set it to NULL. Then audit again.")
+	case s.has(Kept):
+		return append(steps, s.rewindByHand(from, "Delete the rows whose values no later record replaces.")...)
+	}
+	return append(steps, s.rewindSteps(from, "Delete what the rewind says, if anything.")...)
+}
+
+func (s *logSource) mendOffsets(rows *offsetComparison) []string {
 	from, to := s.bounds()
 	switch {
 	case s.traits.Files:
@@ -148,27 +156,30 @@ func (s *offsetCheck) mend() []string {
 			s.Notes = append(s.Notes, "The records of a file that a consumer has taken count as absent, too.")
 		}
 		return s.replaySteps(from, to)
-	case s.has(Refused) || s.exempt.unmappable > 0:
+	case s.has(Refused) || s.excused.has(unmappable):
 		return []string{correctMapping}
 	case s.has(Repeated):
 		return []string{"Delete the extra rows, and audit again. A rewind is refused while there are more rows than records."}
 	case s.has(Filtered):
 		return []string{"If today's filter is right, delete the rows that it leaves out, and audit again. A rewind is refused while fewer rows would come again."}
-	case s.exempt.shared > 0:
+	case s.excused.has(sharedOffset):
 		return s.copySteps("some offsets also have other rows")
-	case s.deletion.Inherited && s.deletion.Matches > 0 && (s.has(Absent) || s.getsPosts() || s.untraceable() != ""):
+	}
+	why := s.untraceable(rows.streams)
+	mayBeOthers := s.has(Absent) || s.getsPosts(rows.streams) || why != ""
+	if s.deletion.Inherited && s.deletion.Matches > 0 && mayBeOthers {
 		return s.copySteps("the table has rows of another log")
 	}
-	if why := s.untraceable(); why != "" {
+	if why != "" {
 		if s.backfilled() {
 			return s.copySteps(why + ", and a rewind does not reach what its backfill has brought")
 		}
-		if !s.audit.logIsWhole() {
+		if !s.log.logIsWhole() {
 			return s.copySteps(why + ", and the log no longer has all records")
 		}
 		from = "oldest"
 	}
-	for k, surplus := range s.surplus {
+	for k, surplus := range rows.surplus {
 		if damaged, has := s.damage[k]; from == "oldest" || (has && damaged.first <= surplus.last) {
 			return s.copySteps("these offsets have more rows than records")
 		}
@@ -181,15 +192,17 @@ func (s *offsetCheck) mend() []string {
 }
 
 // countDeletion asks an SQL sink what a rewind would find, if one may be advised.
-func (s *offsetCheck) countDeletion(ctx context.Context) (err error) {
-	if s.built.Repair.Table == nil || (len(s.damage) == 0 && s.exempt.refused == 0) {
+func (s *logSource) countDeletion(ctx context.Context) (err error) {
+	rows, byOffset := s.comparison.(*offsetComparison)
+	mayAdviseRewind := len(s.damage) > 0 || s.excused.has(recordedRefusal)
+	if !byOffset || s.built.Repair.Table == nil || !mayAdviseRewind {
 		return nil
 	}
 	d := sinks.Deletion{LogID: s.audit.views[0].Form.LogID.String(), Tables: map[string][]string{}}
-	for name, number := range s.numbers {
-		if st := s.streams[number]; name.Table != "" {
-			d.Spans = append(d.Spans, sinks.Span{Topic: st.Topic, Partition: st.Number, First: st.First, Last: st.Last})
-			d.Tables[name.Table] = append(d.Tables[name.Table], st.Topic)
+	for _, st := range rows.streams {
+		if table := st.name.Table; table != "" {
+			d.Spans = append(d.Spans, sinks.Span{Topic: st.Topic, Partition: st.Number, First: st.span.First, Last: st.span.Last})
+			d.Tables[table] = append(d.Tables[table], st.Topic)
 		}
 	}
 	if s.deletion, err = s.built.Repair.Table.Deleter().CountRows(ctx, d); err != nil {
@@ -198,18 +211,18 @@ func (s *offsetCheck) countDeletion(ctx context.Context) (err error) {
 	return nil
 }
 
-func (s *offsetCheck) getsPosts() bool {
-	return slices.ContainsFunc(s.streams, func(st stream) bool { return !s.audit.File.ReadsFromKafka(st.Topic) })
+func (s *logSource) getsPosts(streams []stream) bool {
+	return slices.ContainsFunc(streams, func(st stream) bool { return !s.audit.File.ReadsFromKafka(st.Topic) })
 }
 
 // untraceable says why a rewind cannot tell the rows of its batches from older ones, or returns "".
-func (s *offsetCheck) untraceable() string {
+func (s *logSource) untraceable(streams []stream) string {
 	for lane, view := range s.audit.views {
 		from := positions.Offsets{}
 		maps.Copy(from, s.refusals.lowest[uint32(lane)]) // a rewind's DELETE covers their offsets too
-		for _, st := range s.streams {
+		for _, st := range streams {
 			if int(st.batch.Lane) == lane {
-				from.Include(st.partition, st.First)
+				from.Include(st.partition, st.span.First)
 			}
 		}
 		if why := positions.WhyReused(view, from); why != "" {
@@ -226,7 +239,7 @@ func (s *offsetCheck) untraceable() string {
 }
 
 // copySteps mends a table that a rewind would harm.
-func (s *offsetCheck) copySteps(why string) []string {
+func (s *logSource) copySteps(why string) []string {
 	refusal := "A rewind could delete rows that do not come again: " + why + "."
 	if s.audit.File.LettersOnly(s.Sink) {
 		return []string{refusal, "Read the letters with `forebay wal cat --batch BATCH`, and correct their rows by hand."}
@@ -239,15 +252,15 @@ func (s *offsetCheck) copySteps(why string) []string {
 	}
 }
 
-func (s *sinkCheck) replayCommand(from, to string) string {
+func (s *logSource) replayCommand(from, to string) string {
 	flags := []string{"-c replay.toml --sink", hint.Word(s.Sink), "--from", from, "--to", to}
-	if s.exempt.refused+s.exempt.unmappable > 0 || s.has(Refused) {
+	if s.excused.has(recordedRefusal) || s.excused.has(unmappable) || s.has(Refused) {
 		flags = append(flags, "--refused refused.jsonl") // or the replay stops at the first
 	}
 	return hint.Command("replay", nil, flags...)
 }
 
-func (s *sinkCheck) replaySteps(from, to string) []string {
+func (s *logSource) replaySteps(from, to string) []string {
 	// Without --refused, a mapping that refuses a delivered record stops the replay.
 	flags := []string{"-c replay.toml --sink", hint.Word(s.Sink), "--from", from, "--to", to, "--as-delivered"}
 	return []string{

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"forebay/internal/readback"
+	"forebay/internal/record"
 )
 
 func TestAnOffsetSetJoinsItsSpans(t *testing.T) {
@@ -25,6 +26,7 @@ func TestAnOffsetSetJoinsItsSpans(t *testing.T) {
 
 func TestAKeyIsJudgedByWhatItsSinkGotOfKafka(t *testing.T) {
 	const uncertain = "keys whose records have no certain order"
+	const early = "records before its first rows"
 	first := offsetSet{{First: 0, Last: 0}}
 	for _, c := range []struct {
 		changes, row string
@@ -35,11 +37,11 @@ func TestAKeyIsJudgedByWhatItsSinkGotOfKafka(t *testing.T) {
 	}{
 		{changes: "a b", row: "b", began: 1, want: "equal"},
 		{changes: "a b", row: "", began: 1, want: "absent"},
-		{changes: "a b", row: "", began: 2, want: "early"},
+		{changes: "a b", row: "", began: 2, want: early},
 		{changes: "a b", row: "a", began: 2, want: "changed"},
-		{changes: "ab c?", row: "cx", began: 1, want: "early"},
+		{changes: "ab c?", row: "cx", began: 1, want: early},
 		{changes: "ab c?", row: "cx", want: "changed"},
-		{changes: "a@2 b@1", row: "b@1", began: 1, want: "early"},
+		{changes: "a@2 b@1", row: "b@1", began: 1, want: early},
 		{changes: "a", row: "", refused: first, want: "refused records"},
 		{changes: "a", row: "a", refused: first, want: "equal"},
 		{changes: "a b", row: "a", refused: first, want: "changed"},
@@ -48,20 +50,21 @@ func TestAKeyIsJudgedByWhatItsSinkGotOfKafka(t *testing.T) {
 		{changes: "a c,later", row: "b", want: "changed"},
 		{changes: "a c,later", row: "b", compacted: true, want: uncertain},
 	} {
-		sh := &share{source: &source{cleanup: deletesOnly}, began: c.began, refused: c.refused}
-		if c.compacted {
-			sh.cleanup = compacts
-		}
-		if got := judgedFromKafka(t, sh, c.changes, c.row); got != c.want {
+		sh := &share{end: never, began: c.began, refused: c.refused}
+		if got := judgedFromKafka(t, sh, c.compacted, c.changes, c.row); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}
 }
 
 // judgedFromKafka takes texts as changeOf does. The changes have the offsets from 0 on.
-func judgedFromKafka(t *testing.T, sh *share, changes, row string) string {
+func judgedFromKafka(t *testing.T, sh *share, compacted bool, changes, row string) string {
 	t.Helper()
-	k := newDirectKeys(&directCheck{subject: newSubject(&audit{}, "s"), shares: []*share{sh, sh}}, nil)
+	s := newSinkCheck(&audit{}, "s")
+	s.source = &kafkaSource{sinkCheck: s}
+	s.shares = []*share{sh, sh}
+	s.holes = compacted
+	k := newKeyComparison(s, nil)
 	defer k.close()
 	if row != "" {
 		written := changeOf(row, 0)
@@ -73,7 +76,7 @@ func judgedFromKafka(t *testing.T, sh *share, changes, row string) string {
 	}
 	for i, text := range strings.Fields(changes) {
 		c := changeOf(text, int64(i))
-		c.batch.Lane = 0 // only the partition tells
+		c.batch = record.BatchID{} // only the partition tells
 		must(t, k.items.Add(c.item(&k.writer, 0, uint64(i))))
 	}
 	must(t, k.judgeAll(t.Context()))
@@ -81,11 +84,9 @@ func judgedFromKafka(t *testing.T, sh *share, changes, row string) string {
 	for _, d := range k.Differences {
 		all = append(all, string(d.Kind))
 	}
+	k.excused.addTo(k.Check, "offsets")
 	for _, u := range k.Unproved {
 		all = append(all, u.What)
-	}
-	if k.lack.early > 0 {
-		all = append(all, "early")
 	}
 	if k.Equal > 0 {
 		all = append(all, "equal")

@@ -20,11 +20,11 @@ const (
 	compacts
 )
 
-// sources asks Kafka once about each topic that some sink gets.
-type sources struct {
+// kafkaTopics asks Kafka once about each topic that some sink gets.
+type kafkaTopics struct {
 	audit    *audit
 	clusters map[string]*cluster // by receiver
-	topics   map[string][]*source
+	topics   map[string][]*partitionReader
 }
 
 // cluster is a receiver's Kafka, or the reason why it cannot be read.
@@ -34,11 +34,11 @@ type cluster struct {
 	err     error
 }
 
-func newSources(a *audit) *sources {
-	return &sources{audit: a, clusters: map[string]*cluster{}, topics: map[string][]*source{}}
+func newKafkaTopics(a *audit) *kafkaTopics {
+	return &kafkaTopics{audit: a, clusters: map[string]*cluster{}, topics: map[string][]*partitionReader{}}
 }
 
-func (s *sources) close() {
+func (s *kafkaTopics) close() {
 	for _, c := range s.clusters {
 		if c.err == nil {
 			c.brokers.Close()
@@ -47,7 +47,7 @@ func (s *sources) close() {
 }
 
 // partitions lists those of the topics that were asked for, in order.
-func (s *sources) partitions() (all []*source) {
+func (s *kafkaTopics) partitions() (all []*partitionReader) {
 	for _, topic := range slices.Sorted(maps.Keys(s.topics)) {
 		all = append(all, s.topics[topic]...)
 	}
@@ -55,7 +55,7 @@ func (s *sources) partitions() (all []*source) {
 }
 
 // topic takes the log's name of a topic. The list is empty if Kafka does not have it.
-func (s *sources) topic(ctx context.Context, topic string) ([]*source, error) {
+func (s *kafkaTopics) topic(ctx context.Context, topic string) ([]*partitionReader, error) {
 	if partitions, asked := s.topics[topic]; asked {
 		return partitions, nil
 	}
@@ -72,10 +72,10 @@ func (s *sources) topic(ctx context.Context, topic string) ([]*source, error) {
 		return nil, errOtherTopic
 	}
 	policy := c.cleanupOf(ctx, name)
-	var partitions []*source
+	var partitions []*partitionReader
 	for _, e := range extents {
 		p := partition{Topic: topic, Number: e.Partition}
-		from := &source{partition: p, brokers: c.brokers, extent: e, first: e.AtTime, cleanup: policy}
+		from := &partitionReader{partition: p, brokers: c.brokers, extent: e, first: e.AtTime, firstTimestamp: never, cleanup: policy}
 		for _, gap := range s.audit.history.gaps[p] {
 			from.gaps.add(gap.first, gap.last)
 		}
@@ -85,7 +85,7 @@ func (s *sources) topic(ctx context.Context, topic string) ([]*source, error) {
 	return partitions, nil
 }
 
-func (s *sources) clusterOf(ctx context.Context, topic string) *cluster {
+func (s *kafkaTopics) clusterOf(ctx context.Context, topic string) *cluster {
 	owner := record.ReceiverOf(topic)
 	c := s.clusters[owner]
 	if c == nil {
@@ -99,7 +99,7 @@ func (s *sources) clusterOf(ctx context.Context, topic string) *cluster {
 }
 
 // isLogged tells whether an id may be that of the log's topic. Brokers before 2.8 have no ids.
-func (s *sources) isLogged(topic string, id record.TopicID) bool {
+func (s *kafkaTopics) isLogged(topic string, id record.TopicID) bool {
 	var none record.TopicID
 	return id == none || !slices.ContainsFunc(s.audit.views, func(v *waltool.View) bool {
 		logged, _ := v.TopicID(topic)

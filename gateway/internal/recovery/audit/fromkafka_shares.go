@@ -4,58 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 
 	"forebay/gateway/internal/delivery/backfill"
-	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/record"
 )
 
-// never is above every offset.
-const never = math.MaxInt64
-
-// share is what one sink should have of one partition.
-type share struct {
-	*source
-	of     *directCheck
-	number uint32
-	lane   uint32
-	// end is the first offset that the sink may lack.
-	end int64
-	// began is the lowest offset that the sink is known to have got: from the log, from a backfill
-	// or by its rows. logged is the lowest that it got with a batch which the log still has.
-	began, logged int64
-	// refused and skipped have the offsets that are known to have been left out.
-	refused, skipped offsetSet
-	// reused is true if other records may have had the same offsets.
-	reused bool
-}
-
-// covers tells whether an offset is compared.
-func (sh *share) covers(offset int64) bool {
-	return sh.first <= offset && offset < sh.end && !sh.unread.has(offset)
-}
-
-func refusedDoubt() doubt {
-	return doubt{"refused records", "It lacks records that it refused, or that today's mapping refuses."}
-}
-
-// excuse says why the sink was not to write a record, or is zero.
-func (sh *share) excuse(offset int64) doubt {
-	switch {
-	case sh.refused.has(offset):
-		return refusedDoubt()
-	case sh.skipped.has(offset), sh.gaps.has(offset):
-		return doubt{"records in recorded gaps", "It lacks records that Kafka has, because they were skipped: `forebay gaps list` shows them."}
-	}
-	return doubt{}
-}
-
 // placeShares finds out from one lane where the sink began, where it stands and what it left out.
-func (s *directCheck) placeShares(ctx context.Context, v *waltool.View) error {
+func (s *kafkaSource) placeShares(ctx context.Context, v *waltool.View) error {
 	state, known := v.Sink(s.Sink)
 	if !known {
 		return errors.New("the log does not know it yet: start or reload the gateway with this configuration")
@@ -82,40 +40,46 @@ func (s *directCheck) placeShares(ctx context.Context, v *waltool.View) error {
 			continue
 		}
 		sh.lane = v.Form.Lane
-		sh.end = min(at.Next, sh.extent.End)
-		s.countUnproved("offsets beyond Kafka's end", at.Next-sh.extent.End)
+		kafkaEnd := s.readers[sh.number].extent.End
+		sh.end = min(at.Next, kafkaEnd)
+		s.countUnproved("offsets beyond Kafka's end", at.Next-kafkaEnd)
 		sh.reused = reuse[p.Topic] != "" || positions.Reused(v, p.Topic) != ""
 	}
-	s.noteDelivered(v, adopted.Offsets)
 	s.noteRefused(v)
 	s.noteBackfill(&progress)
-	return nil
+	return s.noteDelivered(v)
 }
 
-// noteDelivered finds the first offsets of the kept batches that the sink got.
-func (s *directCheck) noteDelivered(v *waltool.View, adopted positions.Offsets) {
-	routes := destinations.Routes(v, s.Sink)
+// noteDelivered finds the offsets that the sink got with the batches that a lane still has.
+func (s *kafkaSource) noteDelivered(v *waltool.View) error {
+	rules, err := s.rulesIn(v)
+	if err != nil {
+		return err
+	}
 	for seq := v.FirstSeq(); seq <= v.LastSeq(); seq = v.After(seq) {
 		if doneOf(v, s.Sink, seq).Seq == 0 {
 			continue
 		}
-		var gets func(topic string) bool
-		if routes != nil {
-			gets = routes(seq)
-		}
 		b, _ := v.Batch(seq)
-		for _, r := range b.Ranges {
+		selected := rules.At(seq)
+		for _, r := range selected.Ranges(b.Ranges) {
 			sh := s.byPartition[partition{Topic: r.Topic, Number: r.Partition}]
-			if sh != nil && (gets == nil || gets(r.Topic)) && !s.audit.history.predates(&b, r.Topic) {
-				sh.logged = min(sh.logged, max(r.First, adopted[sh.partition].Next))
-				sh.began = min(sh.began, sh.logged)
+			if sh == nil || s.audit.history.predates(&b, r.Topic) {
+				continue
+			}
+			widen(&sh.logged, r.First)
+			widen(&sh.logged, r.Last)
+			sh.began = min(sh.began, r.First)
+			if r.Last >= sh.first {
+				s.inRange[b.ID] = true
 			}
 		}
 	}
+	return nil
 }
 
 // noteRefused collects the refusals that a lane still knows.
-func (s *directCheck) noteRefused(v *waltool.View) {
+func (s *kafkaSource) noteRefused(v *waltool.View) {
 	add := func(id record.RecordID) {
 		if sh := s.byPartition[partition{Topic: id.Topic, Number: id.Partition}]; sh != nil {
 			sh.refused.add(id.Offset, id.Offset)
@@ -139,18 +103,21 @@ func (s *directCheck) noteRefused(v *waltool.View) {
 }
 
 // noteBackfill takes the start of the last backfill, and what all have left out.
-func (s *directCheck) noteBackfill(progress *backfill.Progress) {
+func (s *kafkaSource) noteBackfill(progress *backfill.Progress) {
 	for p, start := range progress.Start {
 		if sh := s.byPartition[p]; sh != nil && progress.Gets()(p.Topic) {
 			sh.began = min(sh.began, start.Next)
 		}
 	}
 	for _, gap := range progress.Gaps.List {
-		switch sh := s.byPartition[partition{Topic: gap.Topic, Number: gap.Partition}]; {
-		case sh == nil:
-		case gap.Reason == backfill.Replaced:
+		sh := s.byPartition[partition{Topic: gap.Topic, Number: gap.Partition}]
+		if sh == nil {
+			continue
+		}
+		switch gap.Reason {
+		case backfill.Replaced:
 			sh.reused = true
-		case gap.Reason == backfill.Dropped, gap.Reason == backfill.Skipped:
+		case backfill.Dropped, backfill.Skipped:
 			sh.refused.add(gap.First, gap.Last)
 		default:
 			sh.skipped.add(gap.First, gap.Last)

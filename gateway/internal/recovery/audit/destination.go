@@ -11,35 +11,12 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/sinkbuild"
-	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/readback"
-	"forebay/internal/record"
 	"forebay/sinks/mapping"
 )
 
-// subject is a sink under audit, whether it is compared with the log or with Kafka.
-type subject struct {
-	tally
-	audit  *audit
-	built  *sinkbuild.Sink
-	reader readback.Reader
-	traits readback.Traits
-	// pinned is nil unless the sink's columns come from mapping.schema.
-	pinned *mapping.Program
-	// undelivered has each lane's first batch that the destination may lack.
-	undelivered []uint64
-}
-
-func newSubject(a *audit, name string) subject {
-	s := subject{tally: tally{Check: &Check{Sink: name}}, audit: a}
-	for _, v := range a.views {
-		s.undelivered = append(s.undelivered, a.firstUndelivered(v, name))
-	}
-	return s
-}
-
 // openReader fails if the destination cannot be read back.
-func (s *subject) openReader(ctx context.Context) error {
+func (s *sinkCheck) openReader(ctx context.Context) error {
 	settings := s.audit.File.Sinks[s.Sink]
 	build := func(c config.Sink) (*sinkbuild.Sink, error) {
 		s.pinned, _ = c.Fetched.(*mapping.Program)
@@ -70,7 +47,7 @@ const unstoredFields = "fields that are not stored"
 
 // currentTraits returns what the reader has found so far, and adds the fields that the mapping
 // has withheld from it.
-func (s *subject) currentTraits() readback.Traits {
+func (s *sinkCheck) currentTraits() readback.Traits {
 	traits := s.reader.Traits()
 	if s.pinned == nil {
 		return traits
@@ -86,22 +63,17 @@ func (s *subject) currentTraits() readback.Traits {
 	return traits
 }
 
-// failed ends the check after an error. It returns only an error that ends the whole audit.
-func (s *subject) failed(ctx context.Context, err error) error {
-	if err == nil || endsAudit(ctx, err) {
-		return err
-	}
-	s.giveUp("%s", record.Reveal(err.Error()))
-	return nil
+func (s *sinkCheck) configuredTopics() []string {
+	return destinations.ConfiguredTopics(&s.audit.File.Config, s.Sink)
 }
 
 // topicsInLog lists the topics that the sink gets, or got at the start of the log.
-func (s *subject) topicsInLog() (topics []string) {
+func (s *sinkCheck) topicsInLog() (topics []string) {
 	gets := s.audit.File.SinkGets(s.Sink)
 	for _, v := range s.audit.views {
-		got, recorded := destinations.TopicsAt(v, s.Sink, v.FirstSeq())
+		got := destinations.RoutesOf(v, s.Sink, s.configuredTopics()).At(v.FirstSeq())
 		for _, topic := range v.Topics() {
-			former := recorded && (got == nil || got(topic))
+			former := got == nil || got(topic)
 			if (gets(topic) || former) && !slices.Contains(topics, topic) {
 				topics = append(topics, topic)
 			}
@@ -112,7 +84,7 @@ func (s *subject) topicsInLog() (topics []string) {
 
 // checkTopics fails if rows do not tell the sink's topics apart. Topics without a record in the
 // audit count too, because their older rows are in the table.
-func (s *subject) checkTopics() error {
+func (s *sinkCheck) checkTopics() error {
 	if s.traits.Confuses == nil {
 		return nil
 	}
@@ -127,15 +99,4 @@ func (s *subject) checkTopics() error {
 
 func errConfused(a, b string) error {
 	return fmt.Errorf("its rows do not tell the topics %s and %s apart: add columns with the values topic and receiver to the mapping", a, b)
-}
-
-var errRewinding = errors.New("its rewind is not finished: `forebay status` shows how far it is")
-
-// rewinding tells whether batches have yet to come again. Their rows may be wrong or deleted.
-func (s *subject) rewinding() bool {
-	return slices.ContainsFunc(s.audit.views, func(v *waltool.View) bool {
-		state, _ := v.Sink(s.Sink)
-		r := destinations.RewindOf(v, s.Sink)
-		return r.Holds() || r.Repeats(state.Cursor)
-	})
 }

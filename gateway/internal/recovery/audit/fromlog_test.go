@@ -45,7 +45,7 @@ func TestOnlyWhatASinkWasGivenIsExpected(t *testing.T) {
 		state.SinkBack{Name: "s", Term: 1, Cursor: 5, To: 4},
 	}
 	views := viewOf(t, log...)
-	s := newSinkCheck(t.Context(), &audit{Config: Config{File: file}, views: views}, "s")
+	s := newLogSource(t.Context(), &logPass{audit: &audit{Config: Config{File: file}, views: views}}, "s")
 	defer s.close()
 	for seq := uint64(1); seq <= 4; seq++ {
 		if d := s.deliveryOf(record.BatchID{Seq: seq}); d != nil {
@@ -55,9 +55,9 @@ func TestOnlyWhatASinkWasGivenIsExpected(t *testing.T) {
 		}
 	}
 	var got []int64
-	must(t, s.comparison.(*offsetCheck).items.Drain(t.Context(), func(it item) error { got = append(got, it.offset); return nil }))
-	if !slices.Equal(got, []int64{21, 32}) || s.exempt != (exempt{early: 1, late: 1, adopted: 1}) {
-		t.Errorf("it expects offsets %v, and leaves out %+v", got, s.exempt)
+	must(t, s.comparison.(*offsetComparison).items.Drain(t.Context(), func(it item) error { got = append(got, it.offset); return nil }))
+	if !slices.Equal(got, []int64{21, 32}) || s.excused.count != [reasons]int64{beforeStart: 1, notDelivered: 1, adoptedRecord: 1} {
+		t.Errorf("it expects offsets %v, and leaves out %+v", got, s.excused.count)
 	}
 	if before := viewOf(t, log[:len(log)-1]...); !wentBack("s", before, views) || wentBack("s", views, before) {
 		t.Error("a rewind during an audit is not told from a delivery")
@@ -65,9 +65,9 @@ func TestOnlyWhatASinkWasGivenIsExpected(t *testing.T) {
 
 	// The file of a run has the name of its last batch, and is compared whole or not at all.
 	gathered := viewOf(t, append(log[:7:7], state.Run{Sink: "s", Term: 1, First: 2, Last: 4}, done(4))...)
-	s = newSinkCheck(t.Context(), &audit{Config: Config{File: file}, views: gathered}, "s")
+	s = newLogSource(t.Context(), &logPass{audit: &audit{Config: Config{File: file}, views: gathered}}, "s")
 	defer s.close()
-	if s.deliveryOf(record.BatchID{Seq: 3}) != nil || s.exempt.partial != 1 {
+	if s.deliveryOf(record.BatchID{Seq: 3}) != nil || s.excused.count[partialRun] != 1 {
 		t.Error("the end of a run is compared with its whole file")
 	}
 	for seq := uint64(2); seq <= 4; seq++ {

@@ -14,8 +14,8 @@ import (
 // fetchTries bounds the failed fetches in a row. fetchPause lies between them.
 const fetchTries, fetchPause = 5, 500 * time.Millisecond
 
-// source reads one partition of Kafka.
-type source struct {
+// partitionReader reads one partition of Kafka.
+type partitionReader struct {
 	partition
 	brokers *receiver.Rereader
 	// extent is that of the audit's start.
@@ -23,63 +23,69 @@ type source struct {
 	cleanup cleanup
 	// first is the first offset that is compared. It rises if retention overtakes the reading.
 	first int64
+	// firstTimestamp is that of the first record that was read, or never.
+	firstTimestamp int64
 	// gaps has the log's gaps. unread has the parts of them that cannot be read.
 	gaps, unread offsetSet
 }
 
 // past says what lies before the compared offsets, or returns "".
-func (s *source) past() Past {
+func (r *partitionReader) past() Past {
 	switch {
-	case s.extent.AtTime > s.extent.Oldest:
+	case r.extent.AtTime > r.extent.Oldest:
 		return BeforeSince
-	case s.first > 0:
+	case r.first > 0:
 		return BeforeKafka
 	}
 	return ""
 }
 
 // extentNow also finds a leader that has moved.
-func (s *source) extentNow(ctx context.Context) (receiver.Extent, error) {
-	isThis := func(_ string, number int32) bool { return number == s.Number }
-	found, err := s.brokers.Extents(ctx, []string{s.extent.Topic}, isThis, time.Time{})
+func (r *partitionReader) extentNow(ctx context.Context) (receiver.Extent, error) {
+	isThis := func(_ string, number int32) bool { return number == r.Number }
+	found, err := r.brokers.Extents(ctx, []string{r.extent.Topic}, isThis, time.Time{})
 	if err != nil {
 		return receiver.Extent{}, err
 	}
-	if len(found) == 0 || found[0].TopicID != s.extent.TopicID {
-		return receiver.Extent{}, fmt.Errorf("topic %s was deleted during the audit", s.Topic)
+	if len(found) == 0 || found[0].TopicID != r.extent.TopicID {
+		return receiver.Extent{}, fmt.Errorf("topic %s was deleted during the audit", r.Topic)
 	}
 	return found[0], nil
 }
 
 // readToEnd reads from an offset to the partition's present end, and fails if any have expired.
-func (s *source) readToEnd(ctx context.Context, from int64, each func(*record.Record) error) error {
-	now, err := s.extentNow(ctx)
+func (r *partitionReader) readToEnd(ctx context.Context, from int64, each func(*record.Record) error) error {
+	now, err := r.extentNow(ctx)
 	if err != nil {
 		return err
 	}
-	rest := source{partition: s.partition, brokers: s.brokers, extent: now, first: from, gaps: s.gaps}
+	rest := partitionReader{partition: r.partition, brokers: r.brokers, extent: now, first: from, gaps: r.gaps}
 	if err := rest.read(ctx, now.End, each); err != nil {
 		return err
 	}
 	if rest.first > from {
-		return fmt.Errorf("the offsets %d to %d of %v have expired: run the audit again", from, rest.first-1, s.partition)
+		return fmt.Errorf("the offsets %d to %d of %v have expired: run the audit again", from, rest.first-1, r.partition)
 	}
 	return nil
 }
 
 // read passes on the records from first on and below end, each once and in order.
-func (s *source) read(ctx context.Context, end int64, each func(*record.Record) error) error {
-	next := s.first
+func (r *partitionReader) read(ctx context.Context, end int64, each func(*record.Record) error) error {
+	next := r.first
 	var stopped error
 	take := func(rec *record.Record) error {
-		rec.Topic, rec.Partition = s.Topic, s.Number
+		rec.Topic = r.Topic
+		rec.Partition = r.Number
+		if r.firstTimestamp == never {
+			r.firstTimestamp = rec.Timestamp
+		}
 		next = rec.Offset + 1
 		stopped = each(rec)
 		return stopped
 	}
 	for failures := 0; next < end; {
-		want := record.Range{Topic: s.extent.Topic, Partition: s.Number, First: next, Last: min(end-1, s.gaps.lastAlike(next))}
-		after, err := s.brokers.ReadNext(ctx, want, take)
+		want := record.Range{Topic: r.extent.Topic, Partition: r.Number, First: next, Last: min(end-1, r.gaps.lastAlike(next))}
+		after, err := r.brokers.ReadNext(ctx, want, take)
 		if stopped != nil {
 			return stopped
 		}
@@ -88,12 +94,12 @@ func (s *source) read(ctx context.Context, end int64, each func(*record.Record) 
 			continue
 		}
 		failures++
-		switch now, unknown := s.extentNow(ctx); {
+		switch now, unknown := r.extentNow(ctx); {
 		case unknown == nil && now.Oldest > next:
-			s.first = now.Oldest
+			r.first = now.Oldest
 			next, failures = now.Oldest, 0
-		case unknown == nil && s.gaps.has(want.First): // it may have been skipped for that reason
-			s.unread.add(want.First, want.Last)
+		case unknown == nil && r.gaps.has(want.First): // it may have been skipped for that reason
+			r.unread.add(want.First, want.Last)
 			next, failures = want.Last+1, 0
 		case failures == fetchTries || retry.Sleep(ctx, fetchPause) != nil:
 			return cmp.Or(unknown, err)

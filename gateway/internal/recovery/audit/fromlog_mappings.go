@@ -11,7 +11,7 @@ import (
 )
 
 // todayFrom is the first batch of a lane from which the sink has used only today's mapping.
-func (s *sinkCheck) todayFrom(lane int) uint64 {
+func (s *logSource) todayFrom(lane int) uint64 {
 	settings := s.audit.File.Sinks[s.Sink]
 	from := s.undelivered[lane]
 	used := destinations.MappingsOf(s.audit.views[lane], s.Sink)
@@ -29,9 +29,9 @@ func (s *sinkCheck) todayFrom(lane int) uint64 {
 
 // usedOtherMapping tells whether an audited batch may ever have met another mapping. That stays
 // true after a rewind, which can leave rows of that mapping behind.
-func (s *sinkCheck) usedOtherMapping() bool {
+func (s *logSource) usedOtherMapping() bool {
 	for k, v := range s.audit.views {
-		first, kept := v.Batch(s.audit.firsts[k])
+		first, kept := v.Batch(s.log.firsts[k])
 		changedSince := func(m destinations.Mapped) bool { return m.At > first.CutAt }
 		if kept && (s.todayFrom(k) > first.ID.Seq || slices.ContainsFunc(destinations.MappingsOf(v, s.Sink), changedSince)) {
 			return true
@@ -41,15 +41,15 @@ func (s *sinkCheck) usedOtherMapping() bool {
 }
 
 // noteEarlierMapping offers the audit that leaves out the batches of earlier mappings.
-func (s *sinkCheck) noteEarlierMapping() {
+func (s *logSource) noteEarlierMapping() {
 	var places []string
 	var explains bool
 	for k := range s.audit.views {
-		from := max(s.todayFrom(k), s.audit.firsts[k])
+		from := max(s.todayFrom(k), s.log.firsts[k])
 		places = append(places, fmt.Sprintf("%d-%d", k, from))
-		if lane, damaged := s.damage[uint32(k)]; (damaged && lane.first < from) || (s.has(Unknown) && !s.traits.Files && from > s.audit.firsts[k]) {
-			explains = true
-		}
+		lane, damaged := s.damage[uint32(k)]
+		leftKeys := s.has(Unknown) && !s.traits.Files && from > s.log.firsts[k]
+		explains = explains || leftKeys || (damaged && lane.first < from)
 	}
 	if !explains {
 		return

@@ -1,18 +1,10 @@
 package audit
 
 import (
-	"slices"
 	"time"
 
-	"forebay/gateway/internal/delivery/destinations"
 	"forebay/internal/base/hint"
 )
-
-// spot names a record in Kafka.
-type spot struct {
-	share             *share
-	offset, timestamp int64
-}
 
 // lack sums up the records that a sink would have to get from Kafka. Times are their timestamps.
 type lack struct {
@@ -21,9 +13,6 @@ type lack struct {
 	from int64
 	// beyondLog is true if a rewind would not bring them all.
 	beyondLog bool
-	// early counts those that precede all that the sink is known to have got. earlyUntil is their
-	// latest time.
-	early, earlyUntil int64
 }
 
 func (l *lack) add(at spot) {
@@ -31,19 +20,18 @@ func (l *lack) add(at spot) {
 		l.from = at.timestamp
 	}
 	l.some = true
-	l.beyondLog = l.beyondLog || at.offset < at.share.logged
+	l.beyondLog = l.beyondLog || at.offset < at.share.logged.First
 }
 
-func (l *lack) addEarly(at spot) {
-	l.add(at)
-	l.early++
-	l.earlyUntil = max(l.earlyUntil, at.timestamp)
-}
-
-func (s *directCheck) differsAt(kind Kind, at spot) {
-	s.differs(kind, at.share.partition, at.offset)
-	if kind != Repeated && kind != Filtered {
+func (s *kafkaSource) noteDamage(kind Kind, at spot) {
+	if isExtraRow := kind == Repeated || kind == Filtered || kind == Unknown; !isExtraRow {
 		s.lack.add(at)
+	}
+}
+
+func (s *kafkaSource) noteDamagedKey(key *keyHistory) {
+	for _, c := range []*change{key.base, key.last} {
+		s.lack.add(spot{share: s.shares[c.stream], offset: c.offset, timestamp: c.timestamp})
 	}
 }
 
@@ -52,13 +40,16 @@ func timeText(timestamp int64) string {
 }
 
 // advise explains what the sink lacks, and says how to mend it.
-func (s *directCheck) advise() {
-	if s.lack.early > 0 {
-		s.countUnproved("records before its first rows", s.lack.early)
-		s.Since = timeText(s.lack.earlyUntil + 1)
+func (s *kafkaSource) advise() {
+	if s.excused.has(beforeFirstRows) {
+		s.Since = timeText(s.earlyUntil + 1)
 		later := s.fromKafkaCommand("--since", s.Since)
 		s.Notes = append(s.Notes, "Kafka has records from before its first rows in this range: it began later, or those rows were lost. "+
 			"If it is to stay without them, audit only the later ones: "+later+".")
+	}
+	keysInDoubt := s.excused.has(strayKey) || s.excused.has(keptValues) || s.excused.has(unsetValues)
+	if s.remapped && (s.Verdict == Differs || keysInDoubt) {
+		s.Notes = append(s.Notes, "It has had another mapping. If the rows of that one are to stay as they are, begin later with --since.")
 	}
 	if s.Verdict == Differs {
 		s.noteCauses()
@@ -67,30 +58,25 @@ func (s *directCheck) advise() {
 }
 
 // noteCauses names what may explain a difference, and is not known by offsets.
-func (s *directCheck) noteCauses() {
-	settings := s.audit.File.Sinks[s.Sink]
-	isOther := func(m destinations.Mapped) bool { return !m.Is(&settings) }
-	var refuses, remapped bool
+func (s *kafkaSource) noteCauses() {
+	var refuses bool
 	for _, v := range s.audit.views {
 		state, _ := v.Sink(s.Sink)
 		refuses = refuses || state.Parked+state.Dropped+state.Sent > 0
-		remapped = remapped || slices.ContainsFunc(destinations.MappingsOf(v, s.Sink), isOther)
 	}
 	if refuses && s.lack.beyondLog {
 		s.Notes = append(s.Notes, "It has refused records. One whose refusal the log has forgotten counts as a difference.")
-	}
-	if remapped {
-		s.Notes = append(s.Notes, "It has had another mapping. If the rows of that one are to stay as they are, begin later with --since.")
 	}
 	if s.traits.Files && s.has(Absent) {
 		s.Notes = append(s.Notes, "The records of a file that a consumer has taken count as absent, too.")
 	}
 	if s.has(Unknown) && !s.traits.Anonymous {
-		s.Notes = append(s.Notes, "A row matches no record if that was aborted, goes to another table today, or was removed while the topic was compacted.")
+		s.Notes = append(s.Notes, "A row matches no record if it cannot be decoded, or if its record was aborted, "+
+			"has another table or key today, or was removed while the topic was compacted.")
 	}
 }
 
-func (s *directCheck) mend() (steps []string) {
+func (s *kafkaSource) mend() (steps []string) {
 	if s.has(Refused) {
 		return []string{"Today's mapping refuses records that were delivered. Correct it, and audit again. `forebay mapping test` shows the reasons."}
 	}
@@ -109,9 +95,9 @@ func (s *directCheck) mend() (steps []string) {
 	return steps
 }
 
-func (s *directCheck) backfillCommand() string {
+func (s *kafkaSource) backfillCommand() string {
 	from := timeText(s.lack.from)
-	if s.lack.from <= 0 || (s.lack.early > 0 && s.audit.Since.Oldest) {
+	if s.lack.from <= 0 || (s.excused.has(beforeFirstRows) && s.audit.Since.Oldest) {
 		from = "oldest"
 	}
 	if s.built.Repair.Table != nil {

@@ -3,7 +3,6 @@ package audit
 import (
 	"cmp"
 	"context"
-	"strings"
 
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/record"
@@ -12,8 +11,7 @@ import (
 // refusals finds the refused records that a sink still lacks.
 type refusals struct {
 	// items has a refusal with the role that its record has today, and a redrive as found.
-	items   *sorter
-	numbers map[partition]uint32
+	items *sorter
 	// open counts them, after settle. passing holds the batches of those that today's mapping takes.
 	open    int64
 	passing damage
@@ -25,26 +23,19 @@ func newRefusals() refusals {
 	inTurn := func(a, b item) int {
 		return cmp.Or(byOffset(a, b), cmp.Compare(a.seq, b.seq), cmp.Compare(a.role, b.role))
 	}
-	return refusals{items: newSorter(inTurn), numbers: map[partition]uint32{}, passing: damage{}, lowest: map[uint32]positions.Offsets{}}
+	return refusals{items: newSorter(inTurn), passing: damage{}, lowest: map[uint32]positions.Offsets{}}
 }
 
 func (r *refusals) add(g given, as role) error {
-	p := partition{Topic: g.Topic, Number: g.Partition}
-	number, known := r.numbers[p]
-	if !known {
-		p.Topic = strings.Clone(p.Topic)
-		number = uint32(len(r.numbers))
-		r.numbers[p] = number
-	}
 	r.noteOffset(g)
-	return r.items.Add(item{role: as, stream: number, offset: g.Offset, lane: g.batch.Lane, seq: g.batch.Seq})
+	return r.items.Add(item{role: as, stream: g.share.number, offset: g.Offset, lane: g.batch.Lane, seq: g.batch.Seq})
 }
 
 func (r *refusals) noteOffset(g given) {
 	if r.lowest[g.batch.Lane] == nil {
 		r.lowest[g.batch.Lane] = positions.Offsets{}
 	}
-	r.lowest[g.batch.Lane].Include(partition{Topic: strings.Clone(g.Topic), Number: g.Partition}, g.Offset)
+	r.lowest[g.batch.Lane].Include(g.share.partition, g.Offset)
 }
 
 // settle lets each redrive cancel one earlier refusal of its offset.
