@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -156,7 +157,12 @@ func TestAuditFromKafkaFollowsCompactionAndRetention(t *testing.T) {
 	d.kafka.Compact()
 	d.says(exitUnproved, strictFromKafka, "compaction, not compared: 1", `Not proved: sink raw \(rows beyond Kafka's records: 1\)\.`)
 
-	d.kafka.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+	d.kafka.ControlKey(kmsg.Fetch.Int16(), func(request kmsg.Request) (kmsg.Response, error, bool) {
+		// Only the audit's fetch may trigger the deletion, and not a late one of the stopped node.
+		fromStart := func(p kmsg.FetchRequestTopicPartition) bool { return p.Partition == 0 && p.FetchOffset == 0 }
+		if topics := request.(*kmsg.FetchRequest).Topics; len(topics) == 0 || !slices.ContainsFunc(topics[0].Partitions, fromStart) {
+			return nil, nil, false
+		}
 		d.kafka.DropControl()
 		d.kafka.SleepControl(func() {
 			if _, err := admin.DeleteRecords(t.Context(), kadm.Offsets{"clicks": {0: {Topic: "clicks", At: 1}}}); err != nil {
