@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"forebay/gateway/internal/delivery/destinations"
+	"forebay/internal/api"
 	"forebay/internal/test/await"
 	"forebay/sinks"
 )
@@ -144,4 +145,23 @@ func (r *running) setValue(key, value string) {
 	if err := lead.Term.Set(r.t.Context(), key, value); err != nil {
 		r.t.Fatal(err)
 	}
+}
+
+// The numbers below the batch at which a sink joined the log belong to the chunks of its backfill.
+// The log's batches with those numbers have other records, so a rename must not make them available.
+func TestARenamedSinkRemembersWhereItJoinedTheLog(t *testing.T) {
+	t.Parallel()
+	p, b := placeWithHistory(t, numbers(0, 5)...)
+	r := p.up()
+	r.awaitNext("clicks", 0, 5)
+	p.take(r, b, 5, 5)
+	r.stop()
+	p.sinks += p.rowsSink("rows.db", backfillsAll)
+	r = p.up()
+	r.awaitJoined("rows", 10)
+	r.stop()
+
+	p.sinks = strings.ReplaceAll(p.sinks, "sinks.rows", "sinks.renamed")
+	r = p.up()
+	r.refusesRewind("renamed", api.RewindOrder{To: "0-1", DryRun: true}, "only Kafka can give them again")
 }
