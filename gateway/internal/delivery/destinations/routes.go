@@ -8,7 +8,6 @@ import (
 	"forebay/batcher"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/delivery/sinkstate"
-	"forebay/internal/record"
 	"forebay/internal/selection"
 )
 
@@ -54,35 +53,6 @@ func RoutesOf(l positions.Values, sink string, configured []string) selection.Ro
 		recorded = append(recorded, selection.Route(r))
 	}
 	return selection.NewRoutes(recorded, configured)
-}
-
-// TopicsAt returns the filter of the topics that a sink gets of a batch, or nil for all. recorded
-// is false if the log does not say, and the configuration decides.
-func TopicsAt(l positions.Values, sink string, seq uint64) (gets func(topic string) bool, recorded bool) {
-	routes := pruned(routesOf(l, sink), seq)
-	if len(routes) == 0 {
-		return nil, false
-	}
-	return record.SelectTopics(routes[0].Topics), true
-}
-
-// Routes is TopicsAt for many batches. It returns nil if the log does not say.
-func Routes(l positions.Values, sink string) func(seq uint64) (gets func(topic string) bool) {
-	routes := routesOf(l, sink)
-	if len(routes) == 0 {
-		return nil
-	}
-	filters := make([]func(string) bool, len(routes))
-	for i, r := range routes {
-		filters[i] = record.SelectTopics(r.Topics)
-	}
-	return func(seq uint64) func(string) bool {
-		i := 0
-		for i+1 < len(routes) && routes[i+1].From <= seq {
-			i++
-		}
-		return filters[i]
-	}
 }
 
 // union joins two lists of topics. An empty list means all topics.

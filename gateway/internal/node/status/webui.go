@@ -110,11 +110,7 @@ func (l pageLog) Current() bool {
 }
 
 func (l pageLog) Routes(sink string) func(seq uint64) func(topic string) bool {
-	if recorded := destinations.Routes(l.Lane, sink); recorded != nil {
-		return recorded
-	}
-	gets := record.SelectTopics(l.inForce.File().Sinks[sink].Selectors())
-	return func(uint64) func(string) bool { return gets }
+	return destinations.RoutesOf(l.Lane, sink, destinations.ConfiguredTopics(&l.inForce.File().Config, sink)).At
 }
 
 func (p pagePorts) Configured() map[string]page.Sink {
