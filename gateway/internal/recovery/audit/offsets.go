@@ -16,7 +16,8 @@ type offsetComparison struct {
 	numbers map[readback.Stream]uint32
 	// anonymous takes the items first, if rows do not name their records.
 	items, anonymous *sorter
-	expected         readback.Expected
+	evaluator        readback.Evaluator
+	outcome          readback.Outcome
 	// routes is the result of routesTo.
 	routes int64
 	// surplus holds the batches whose offsets have more rows than their records give.
@@ -38,7 +39,7 @@ type stream struct {
 func newOffsetComparison(s *sinkCheck) *offsetComparison {
 	return &offsetComparison{
 		sinkCheck: s, numbers: map[readback.Stream]uint32{}, routes: routesTo(s.audit.File, s.Sink), surplus: damage{},
-		items: newSorter(byOffset), anonymous: newSorter(byContent),
+		items: newSorter(byOffset), anonymous: newSorter(byContent), evaluator: readback.EvaluatorOf(s.reader),
 	}
 }
 
@@ -62,8 +63,8 @@ func (c *offsetComparison) close() {
 }
 
 func (c *offsetComparison) try(ctx context.Context, g given) (role, error) {
-	err := c.reader.Expect(ctx, g.Record, &c.expected)
-	return roleOf(len(c.expected.Digests), c.expected.Refused), err
+	err := c.evaluator.Try(ctx, g.Record, &c.outcome)
+	return roleOf(len(c.outcome.Digests), c.outcome.Refused != nil), err
 }
 
 func (c *offsetComparison) expect(ctx context.Context, g given) error {
@@ -71,7 +72,7 @@ func (c *offsetComparison) expect(ctx context.Context, g given) error {
 	if err != nil {
 		return err
 	}
-	e := &c.expected
+	e := &c.outcome
 	number, err := c.streamOf(e.Stream, g)
 	if err != nil {
 		return err

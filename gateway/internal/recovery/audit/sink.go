@@ -165,7 +165,6 @@ var errRewinding = errors.New("its rewind is not finished: `forebay status` show
 func (s *sinkCheck) rewinding() bool {
 	return !s.detached() && slices.ContainsFunc(s.audit.views, func(v *waltool.View) bool {
 		state, _ := v.Sink(s.Sink)
-		r := destinations.RewindOf(v, s.Sink)
-		return r.Holds() || r.Repeats(state.Cursor)
+		return destinations.ModeOf(v, state).InRewind()
 	})
 }
