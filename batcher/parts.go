@@ -119,7 +119,8 @@ var errShed = errors.New("the refusals so far are recorded")
 func (a *attempt) shed(failure error) error {
 	full, ok := errors.AsType[*record.RefusalsFullError](failure)
 	chunk := ok && a.w.backfills()
-	if !ok || (len(a.parts) == 1 && !chunk) || a.done {
+	isRun := len(a.parts) > 1 || chunk
+	if !ok || !isRun || a.done {
 		return failure
 	}
 	fresh := a.newRefusals(full.List)

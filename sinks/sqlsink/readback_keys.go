@@ -94,13 +94,14 @@ func (r *keyReader) cellsOf(t *readTable, values []Value) []readback.Cell {
 // softDeleteCells keeps each cell for which the delete has no value.
 func (r *keyReader) softDeleteCells(t *readTable, values []Value) (cells []readback.Cell) {
 	for i, v := range values {
-		switch {
-		case !t.isCell(i):
-		case v.IsNil():
-			cells = append(cells, readback.Cell{Keeps: true, Unset: true})
-		default:
-			cells = append(cells, readback.Cell{Digest: r.digestOf(t, i, v)})
+		if !t.isCell(i) {
+			continue
 		}
+		cell := readback.Cell{Keeps: true, Unset: true}
+		if !v.IsNil() {
+			cell = readback.Cell{Digest: r.digestOf(t, i, v)}
+		}
+		cells = append(cells, cell)
 	}
 	return cells
 }
@@ -116,7 +117,8 @@ func (r *keyReader) cellOf(t *readTable, column int, v Value) readback.Cell {
 	if v.IsNil() {
 		v = Value{}
 		// A database may also put a counter or the time in the place of NULL.
-		cell.Open = c.stored != nil && c.stored.HasDefault && (absent || !c.stored.Nullable || t.Stored.GeneratesID(c.Name))
+		hasDefault := c.stored != nil && c.stored.HasDefault
+		cell.Open = hasDefault && (absent || !c.stored.Nullable || t.Stored.GeneratesID(c.Name))
 	}
 	if cell.Open {
 		r.noteDefault(t, column)
@@ -139,8 +141,10 @@ func (r *keyReader) membersOf(t *readTable, object []byte) []readback.Member {
 func (r *keyReader) keyOf(t *readTable, values []Value) readback.Key {
 	r.digest.Bytes(0, []byte(t.Name))
 	for i, v := range values {
+		if !t.Columns[i].Key {
+			continue
+		}
 		switch how := &t.comparisons[i]; {
-		case !t.Columns[i].Key:
 		case how.opaque:
 			r.spelling.Bytes(0, v.AppendText(nil))
 		case v.Class == Text && !how.uuid:
@@ -235,8 +239,10 @@ func (r *keyReader) found(t *readTable, values []Value, each func(*readback.Keye
 func (r *keyReader) nameOf(t *readTable, values []Value) string {
 	var parts []string
 	for i, v := range values {
+		if !t.Columns[i].Key {
+			continue
+		}
 		switch c := &t.Columns[i]; {
-		case !c.Key:
 		case v.Class == Null:
 			parts = append(parts, c.Name+"=NULL")
 		case v.Class == Int || c.Class == Int:

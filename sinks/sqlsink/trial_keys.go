@@ -56,6 +56,8 @@ func (r *trial) exactWriteOf(t *readTable, values []Value, deletes bool) (readba
 // describeValues notes how much of the stored row a converted row replaces.
 func (r *trial) describeValues(w *readback.Write, row *Row, from *sinks.Row) {
 	unchanged := func(v Value) bool { return v.Class == typed.Unchanged }
+	replacesAllColumns := r.target.Absent != Keep && len(r.target.Preserve) == 0
+	mayGetUnchangedColumn := slices.ContainsFunc(from.Fields, func(f typed.Field) bool { return unchanged(f.Value) })
 	switch {
 	case w.Is(readback.Yields | readback.SoftDeletes):
 		return
@@ -64,13 +66,13 @@ func (r *trial) describeValues(w *readback.Write, row *Row, from *sinks.Row) {
 		return
 	case slices.ContainsFunc(row.Values, unchanged):
 		w.Flags |= readback.NeedsRow
-	case slices.ContainsFunc(from.Fields, func(f typed.Field) bool { return unchanged(f.Value) }): // it may yet get a column
-	case r.target.Absent != Keep && len(r.target.Preserve) == 0:
+	case replacesAllColumns && !mayGetUnchangedColumn:
 		w.Flags |= readback.Whole
 	}
 	for i, bit := range row.table.columnBits() {
 		v, c := row.Values[i], &row.table.Columns[i]
-		if !unchanged(v) && !c.Preserved && (v.Class != typed.Absent || !c.KeepsAbsent) {
+		keepsAbsent := v.Class == typed.Absent && c.KeepsAbsent
+		if !unchanged(v) && !c.Preserved && !keepsAbsent {
 			w.Columns |= bit
 		}
 	}

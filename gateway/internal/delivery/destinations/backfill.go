@@ -123,7 +123,9 @@ func (cl *claimer) chunkPositions(ctx context.Context, known record.SinkState, n
 func (cl *claimer) followDestination(ctx context.Context, sink *sinkbuild.Sink, id sinks.Identity, failure error) (bool, error) {
 	known, _ := cl.lane.Sink(id.Sink)
 	differs := errors.Is(failure, sinks.ErrLacks) || errors.Is(failure, sinks.ErrAhead)
-	if !differs || !known.Detached || !cl.storesPositions(id.Sink, sink) || id.New || id.Forget || id.Accepted {
+	canFollow := known.Detached && cl.storesPositions(id.Sink, sink)
+	setsMark := id.New || id.Forget || id.Accepted
+	if !differs || !canFollow || setsMark {
 		return false, nil
 	}
 	_ = sink.Close() // it is not open
@@ -147,14 +149,20 @@ func (cl *claimer) followDestination(ctx context.Context, sink *sinkbuild.Sink, 
 // tellsRecords is false if a destination may lack records below its positions, or have some above.
 func (cl *claimer) tellsRecords(known record.SinkState, stored positions.Stored) bool {
 	redriven := len(stored.Pending) > 0 && known.Redriven > 0
-	return !stored.Rewound && !redriven && stored.Adoption == positions.Adoption(cl.lane) && positions.WhyReused(cl.led, stored.Offsets) == ""
+	ofThisLog := stored.Adoption == positions.Adoption(cl.lane)
+	if stored.Rewound || redriven || !ofThisLog {
+		return false
+	}
+	return positions.WhyReused(cl.led, stored.Offsets) == ""
 }
 
 // adviseOnHole says how Kafka can fill what a destination lacks, as one of several choices, or returns "".
 func (cl *claimer) adviseOnHole(name string, sink *sinkbuild.Sink, lacks *sinks.LacksError) string {
 	known, _ := cl.lane.Sink(name)
+	if len(cl.config.KafkaSources()) == 0 {
+		return ""
+	}
 	switch {
-	case len(cl.config.KafkaSources()) == 0:
 	case !known.Detached && lacks.From.Seq > 0 && cl.storesPositions(name, sink):
 		return fmt.Sprintf("or backfill them from Kafka, by `forebay sinks detach %s` and a resume; ", name)
 	case sink.Repair.Forgets:

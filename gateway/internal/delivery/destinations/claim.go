@@ -273,7 +273,8 @@ func (cl *claimer) identity(name, place string, next record.BatchID) sinks.Ident
 func (cl *claimer) markUnseen(ctx context.Context, name string) error {
 	_, opened := cl.opened.Load(name)
 	_, marked := sinkstate.Unseen.Of(cl.lane, name)
-	if opened || marked || (!cl.exactlyOnce(name) && cl.node.Clustered()) {
+	needsMark := cl.exactlyOnce(name) || !cl.node.Clustered()
+	if opened || marked || !needsMark {
 		return nil
 	}
 	return cl.term.Set(ctx, sinkstate.Unseen.Key(name), strconv.FormatUint(cl.lane.LastSeq(), 10))

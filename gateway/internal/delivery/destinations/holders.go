@@ -100,6 +100,7 @@ func (cl *claimer) expected(name, place string) (claimed bool, held uint64) {
 		// by now.
 		claimed = cl.exactlyOnce(name) || (cl.shared(name) && place == known.Destination)
 	case h.By == "":
+		return false, 0 // no leader has opened it
 	case h.By == who || cl.exactlyOnce(name):
 		claimed, held = true, h.Below
 		if known.Delivered > 0 {
@@ -160,13 +161,13 @@ func (cl *claimer) noteHolder(ctx context.Context, name, place string, settings 
 	known, there := cl.lane.Sink(name)
 	h, _ := cl.holders(name)
 	who := cl.holder(name, place)
+	holderChanges := h.By != "" && h.By != who && !cl.exactlyOnce(name)
 	switch {
 	case !there:
 		h = holders{} // drop what a removed sink of that name left
-	case h.By == who || h.By == "" || cl.exactlyOnce(name):
-	case cl.allRun(version03):
+	case holderChanges && cl.allRun(version03):
 		h.handTo(who, known.Cursor)
-	default: // a node of 0.2 may have delivered since, without recording it
+	case holderChanges: // a node of 0.2 may have delivered since, without recording it
 		h.Others, h.Below = nil, 0
 	}
 	h.By, h.Unused, h.Unmarked = who, false, 0

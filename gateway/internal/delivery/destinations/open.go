@@ -140,7 +140,8 @@ func (cl *claimer) explainFence(err error) error {
 func (cl *claimer) setBack(ctx context.Context, name, place string, lacks *sinks.LacksError) (uint64, error) {
 	known, there := cl.lane.Sink(name)
 	to := max(lacks.From.Seq, cl.lane.FirstSeq(), known.Joined)
-	if !there || known.Detached || lacks.From.Seq == 0 || to >= known.Cursor {
+	readsLog := there && !known.Detached
+	if !readsLog || lacks.From.Seq == 0 || to >= known.Cursor {
 		return known.Cursor, nil
 	}
 	if err := cl.noteSetBack(ctx, name, place, to, lacks.To.Seq); err != nil {

@@ -40,7 +40,9 @@ func (cl *claimer) formerName(ctx context.Context, name string, sink *sinkbuild.
 		return cl.formerNameByPlace(ctx, name, sink)
 	}
 	claim, err := sink.Ownership.Claimant.Claim(ctx)
-	if err != nil || claim.Gateway != cl.config.Node.Gateway || claim.LogID != cl.logID || (claim.Node != "" && claim.Node != cl.config.Node.ID) {
+	ofThisLog := claim.Gateway == cl.config.Node.Gateway && claim.LogID == cl.logID
+	ofAnotherNode := claim.Node != "" && claim.Node != cl.config.Node.ID
+	if err != nil || !ofThisLog || ofAnotherNode {
 		return "" // opening the sink will report the fault
 	}
 	place, err := Find(ctx, sink)
@@ -49,8 +51,8 @@ func (cl *claimer) formerName(ctx context.Context, name string, sink *sinkbuild.
 	}
 	for _, old := range cl.lane.Sinks() {
 		_, configured := cl.config.Sinks[old.Name]
-		// Another lane may have written the new name there already.
-		if !configured && (claim.Sink == old.Name || (claim.Sink == name && !claim.NeverRenamed && old.Destination == place)) {
+		renamedByAnotherLane := claim.Sink == name && !claim.NeverRenamed && old.Destination == place
+		if !configured && (claim.Sink == old.Name || renamedByAnotherLane) {
 			return old.Name
 		}
 	}

@@ -217,7 +217,9 @@ func (w *Rewinder) Planned() Rewind {
 // have a part of the delivery at the cursor.
 func (w *Rewinder) firstUnsent() uint64 {
 	cursor := w.cursor()
-	if cursor > w.cl.lane.LastSeq() || w.sink().Repair.Table != nil || (w.sink().Repair.Forgets && w.cl.exactlyOnce(w.name)) {
+	repair := w.sink().Repair
+	keepsMarks := repair.Table != nil || (repair.Forgets && w.cl.exactlyOnce(w.name))
+	if cursor > w.cl.lane.LastSeq() || keepsMarks {
 		return cursor
 	}
 	_, last := w.cl.lane.RunOf(w.name, cursor)

@@ -85,7 +85,8 @@ func (local intakeLane) skip(ctx context.Context, p topicPartition, do func(*rec
 	}
 	a, err := do(from.Receiver, ctx, topic, p.Partition)
 	read := from.Status().Partitions
-	if err != nil && len(read) > 0 && !slices.ContainsFunc(read, func(q receiver.PartitionStatus) bool { return q.Topic == topic && q.Partition == p.Partition }) {
+	isAsked := func(q receiver.PartitionStatus) bool { return q.Topic == topic && q.Partition == p.Partition }
+	if err != nil && len(read) > 0 && !slices.ContainsFunc(read, isAsked) {
 		return api.Gap{}, forward.Refuse(api.ErrNotFound, "%s/%d is no partition that is read (`forebay status` lists them)", p.Topic, p.Partition)
 	}
 	if errors.Is(err, receiver.ErrNotOutOfRange) {

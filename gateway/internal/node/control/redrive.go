@@ -116,8 +116,10 @@ func (local parkedLane) awaitRedrivable(ctx context.Context, l *replicate.Lane, 
 			continue
 		}
 		p, parked := l.ParkedRecord(id)
+		if !parked {
+			continue // somebody else was faster
+		}
 		switch sink, _ := l.Sink(p.Sink); {
-		case !parked: // somebody else was faster
 		case sink.Detached:
 			why = fmt.Sprintf("parked record %s is of sink %q, which is detached from the log: ask again when its backfill has ended", local.ParkedID(id), p.Sink)
 		case errors.Is(err, state.ErrUnderWay):

@@ -82,7 +82,8 @@ func (order *sinkSkip) check(worker *batcher.SinkStatus) error {
 }
 
 func (order *sinkSkip) expects(o api.Obstacle) bool {
-	return o.Cursor == order.Expect.Cursor && o.Name() == order.Expect.Name() && (!order.All || o.Count == order.Expect.Count)
+	isSame := o.Cursor == order.Expect.Cursor && o.Name() == order.Expect.Name()
+	return isSame && (!order.All || o.Count == order.Expect.Count)
 }
 
 func (order *sinkSkip) carryOut(ctx context.Context, b *batcher.Batcher, o batcher.Obstacle) (api.SinkSkipped, error) {

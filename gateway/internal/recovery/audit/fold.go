@@ -246,12 +246,12 @@ func (e *expectedRow) write(c *change, row *storedRow) {
 		}
 	}
 	for i, cell := range c.Cells[:min(len(c.Cells), len(e.cells))] {
-		switch {
-		case cell.Keeps:
-		case row.matches(i, cell):
+		if cell.Keeps {
+			continue
+		}
+		e.cells[i] = rowChanged
+		if row.matches(i, cell) {
 			e.cells[i] = same
-		default:
-			e.cells[i] = rowChanged
 		}
 	}
 	for _, m := range c.Members {
@@ -269,6 +269,7 @@ func (e *expectedRow) create(c *change, row *storedRow) {
 	for i, cell := range c.Cells {
 		switch {
 		case row.matches(i, cell):
+			e.cells[i] = same
 		case cell.Unset:
 			e.cells[i] = unwritten
 		case e.cleared:

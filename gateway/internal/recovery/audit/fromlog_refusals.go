@@ -46,8 +46,10 @@ func (r *refusals) settle(ctx context.Context, batches map[record.BatchID]bool) 
 			r.count(standing)
 			standing = nil
 		}
+		if !batches[it.batch()] {
+			return nil
+		}
 		switch {
-		case !batches[it.batch()]:
 		case it.role != found:
 			standing = append(standing, it)
 		case len(standing) > 0:

@@ -217,13 +217,12 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 		a.slot = record.Slot{Seq: seq, CutAt: info.CutAt, Index: -1}
 		err = a.records(ctx, a.reader, seq, each)
 	}
-	switch {
+	switch logFailed := ofSink == nil && ctx.Err() == nil; {
 	case err == nil:
 		a.got = got
-	case ofSink != nil || ctx.Err() != nil:
-	case errors.Is(err, record.ErrReleased):
+	case logFailed && errors.Is(err, record.ErrReleased):
 		a.failure = a.overtaken(err)
-	default:
+	case logFailed:
 		a.failure = hint.Reword(err, hint.WithLane(err.Error(), a.batch.Lane))
 	}
 	return err

@@ -212,11 +212,13 @@ func (s *surveyor) addLetters(ctx context.Context, b record.BatchInfo) error {
 		return nil
 	}
 	return s.lead.Term.ReadLetters(ctx, b.ID.Seq, s.sink, func(r *record.Record) error {
-		switch span, has := s.spans[positions.Partition{Topic: r.Topic, Number: r.Partition}]; {
-		case has && span.First <= r.Offset && r.Offset <= span.Last:
-		case len(s.Letters) < maxLetters:
+		span, has := s.spans[positions.Partition{Topic: r.Topic, Number: r.Partition}]
+		if has && span.First <= r.Offset && r.Offset <= span.Last {
+			return nil
+		}
+		if len(s.Letters) < maxLetters {
 			s.Letters = append(s.Letters, sinks.Span{Topic: strings.Clone(r.Topic), Partition: r.Partition, First: r.Offset, Last: r.Offset})
-		default:
+		} else {
 			s.Again.Unsure = cmp.Or(s.Again.Unsure, "too many earlier records were redriven")
 			s.Again.Complete = false
 		}
@@ -231,12 +233,12 @@ func (s *surveyor) conclude() {
 	form, _ := lane.Identity()
 	known, _ := lane.Sink(s.sink)
 	s.Oldest = s.From <= max(lane.FirstSeq(), known.Joined)
-	s.Again.Whole = s.Oldest && whole && positions.Adoption(lane) == 0 && known.Joined == 0
-	switch {
-	case !s.Oldest || s.Again.Whole:
-	case known.Joined >= lane.FirstSeq():
+	logHasAll := whole && positions.Adoption(lane) == 0 && known.Joined == 0
+	s.Again.Whole = s.Oldest && logHasAll
+	switch lacksOlder := s.Oldest && !logHasAll; {
+	case lacksOlder && known.Joined >= lane.FirstSeq():
 		s.warn(fmt.Sprintf("The sink has joined the log at batch %d-%d, after a backfill. Older records do not come again.", form.Lane, known.Joined))
-	default:
+	case lacksOlder:
 		s.warn(fmt.Sprintf("Lane %d reaches back to %s. Older records do not come again.", form.Lane, time.UnixMilli(since).UTC().Format(time.RFC3339)))
 	}
 	s.Again.Spans = slices.Collect(maps.Values(s.spans))
