@@ -113,7 +113,7 @@ func (s *services) survey(ctx context.Context, watched bool) (api.Status, *api.C
 func (s *services) serve() {
 	a := s.api
 	for _, part := range []interface{ Serve() }{
-		a.Sinks, a.Sinks.Mappings, a.ParkedRecords, a.Intake, a.Reloads, a.Lists, a.SupportReports, s.cluster.ClusterReporter,
+		a.Sinks, a.Mappings, a.ParkedRecords, a.Intake, a.Reloads, a.Lists, a.SupportReports, s.cluster.ClusterReporter,
 	} {
 		part.Serve()
 	}

@@ -45,7 +45,8 @@ func (n *Node) serve(ctx context.Context) (stop func(), err error) {
 	n.address = listener.Addr().String()
 	n.mu.Unlock()
 	stopServer := listen.Serve(server, listener, func(err error) { n.fail(fmt.Errorf("serving HTTP: %w", err)) })
-	stopPage := n.services.api.WebUI.Run()
+	webUI := n.services.api.WebUI
+	stopPage := webUI.Run()
 	return func() {
 		stopPage() // ends the event streams, for which Shutdown would wait
 		stopServer()

@@ -44,16 +44,16 @@ const (
 // table declares every value. The keys are stored, so they must never change. The removal of a sink
 // removes all its values, and so does the arrival of a new sink with the same name.
 var table = [...]declaration{
-	Unseen:          {key: "unseen", onRename: copied},
-	Holders:         {key: "held", onRename: rewritten},
-	Topics:          {key: "topics", onRename: copied},
-	FormerName:      {key: "was", onRename: rewritten},
-	Rewind:          {key: "rewind", onRename: copied},
-	PlannedStart:    {key: "start", onRename: prevents, until: "it has been started under that name"},
-	PlannedBackfill: {key: "backfill", onRename: prevents, until: "its backfill has ended"},
-	Notices:         {key: "misread", onRename: dropped},
-	Adopted:         {key: "adopted", onRename: copied, layout: inPieces},
-	Fenced:          {key: "fenced", onRename: copied, layout: onePerLane},
+	Unseen:          {key: "unseen", layout: onePerSink, onRename: copied},
+	Holders:         {key: "held", layout: onePerSink, onRename: rewritten},
+	Topics:          {key: "topics", layout: onePerSink, onRename: copied},
+	FormerName:      {key: "was", layout: onePerSink, onRename: rewritten},
+	Rewind:          {key: "rewind", layout: onePerSink, onRename: copied},
+	PlannedStart:    {key: "start", layout: onePerSink, onRename: prevents, until: "it has been started under that name"},
+	PlannedBackfill: {key: "backfill", layout: onePerSink, onRename: prevents, until: "its backfill has ended"},
+	Notices:         {key: "misread", layout: onePerSink, onRename: dropped},
+	Adopted:         {key: "adopted", layout: inPieces, onRename: copied},
+	Fenced:          {key: "fenced", layout: onePerLane, onRename: copied},
 }
 
 type declaration struct {
