@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"path"
 	"regexp"
 	"strings"
@@ -11,12 +12,18 @@ import (
 // places relative to one another, so that their links work.
 var manualFiles = []string{
 	"LICENSE", "README.md", "CHANGELOG.md", "ARCHITECTURE.md",
-	"docs/*.*", "docs/*/*.md", "bench/*.svg", "gateway/internal/server/admin/openapi.json",
+	"docs/*.*", "docs/*/*.md", "bench/*.svg", openAPISource,
 	"ops/*.md", "ops/*.toml", "ops/forebay.service",
 	"ops/kubernetes/*.yaml", "ops/kubernetes/*/*.yaml", "ops/kubernetes/*.example",
 	"ops/helm/forebay/*.*", "ops/helm/forebay/templates/*",
 	"ops/prometheus/*.yml", "ops/grafana/*.json",
 }
+
+const (
+	openAPISource = "gateway/internal/server/admin/openapi.json"
+	// openAPIOf05 is where release 0.5 installed that file. Programs may read it there.
+	openAPIOf05 = "gateway/internal/admin/openapi.json"
+)
 
 // codeOrLink matches a fenced block, a code span or a link. Only a link has submatches: its text,
 // and its target without the anchor. Code is matched so that no link is seen in it.
@@ -29,6 +36,11 @@ func manual() ([]file, error) {
 	if err != nil {
 		return nil, err
 	}
+	openAPI, err := os.ReadFile(openAPISource)
+	if err != nil {
+		return nil, err
+	}
+	files = append(files, plain(openAPIOf05, openAPI))
 	installed := map[string]bool{}
 	for _, f := range withDirectories(files) {
 		installed[strings.TrimSuffix(f.name, "/")] = true

@@ -88,3 +88,13 @@ func TestLinksToTheSourcesBecomeText(t *testing.T) {
 		}
 	}
 }
+
+func TestTheOpenAPIFileStaysWhereReleasesInstalledIt(t *testing.T) {
+	installed := installedManual(t)
+	want, err := os.ReadFile("gateway/internal/server/admin/openapi.json")
+	must(t, err)
+	got, err := fs.ReadFile(installed, "gateway/internal/admin/openapi.json")
+	if err != nil || string(got) != string(want) {
+		t.Errorf("the installed file has %d of %d bytes: %v", len(got), len(want), err)
+	}
+}
