@@ -52,9 +52,6 @@ func (s Selection) WithRefusals(refused func(record.RecordID) bool) Selection {
 	return s
 }
 
-// Seq returns the number of the batch.
-func (s *Selection) Seq() uint64 { return s.seq }
-
 // Topics returns the test for the sink's topics in the form that the log's readers accept: nil means
 // all topics.
 func (s *Selection) Topics() func(topic string) bool { return s.topics }
