@@ -11,7 +11,7 @@ func (l *layout) checkPartialUpdates() (errs []error) {
 	if l.traits.PartialUpdates {
 		return nil
 	}
-	const reason = "is not supported by the dialect for %s, which could overwrite the stored values: " +
+	const reason = "is not supported by the dialect for %s, so stored values could be overwritten: " +
 		"remove the setting, or implement partial updates in the dialect and set sqlsink.Traits.PartialUpdates"
 	if l.target.Absent == Keep {
 		errs = append(errs, Bad("absent", `"keep" `+reason, l.traits.Where))

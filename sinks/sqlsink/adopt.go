@@ -18,7 +18,7 @@ func (s ServerSink) Marks(ctx context.Context) (marks []sinks.Mark, err error) {
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("reading the marks of table %q of %s: %w", s.target.Table, s.traits.Where, err)
+		return nil, fmt.Errorf("reading the delivery progress of table %q in %s: %w", s.target.Table, s.traits.Where, err)
 	}
 	return marks, nil
 }
@@ -44,7 +44,7 @@ func (s *Sink) ReadMarks(ctx context.Context, tx Querier, applied string) ([]sin
 	rows, err := read(`coalesce((SELECT p.next` + from + `), 0), (SELECT p.positions` + from + `)`)
 	if unread := err; unread != nil && !transient(ctx, unread) {
 		if rows, err = read(`0, ''`); err == nil && !NoTable.Is(unread) {
-			s.logger.Warn("sink cannot read forebay_positions", "table", s.target.Table, "reason", unread)
+			s.logger.Warn("failed to read the stored positions from forebay_positions", "table", s.target.Table, "reason", unread)
 		}
 	}
 	if err != nil {
@@ -68,7 +68,7 @@ func (s *Sink) ReadMarks(ctx context.Context, tx Querier, applied string) ([]sin
 // Fence stores a term in the lane's row, and returns the lane's mark. See [sinks.Adoptable].
 func (s *Sink) Fence(ctx context.Context, id sinks.Identity) (sinks.Mark, error) {
 	if s.ledger != nil {
-		return sinks.Mark{}, errors.New("the sink is open")
+		return sinks.Mark{}, errors.New("cannot fence a sink that is open")
 	}
 	id.Claimed = true // a fence never claims
 	c := s.newClaim(id)
@@ -93,9 +93,9 @@ func (s *Sink) Fence(ctx context.Context, id sinks.Identity) (sinks.Mark, error)
 		if i := slices.IndexFunc(marks, func(m sinks.Mark) bool { return m.Lane == id.Lane }); i >= 0 {
 			return marks[i], nil
 		}
-		err = errors.New("its row in forebay_lanes was removed meanwhile")
+		err = errors.New("the lane's row in forebay_lanes was deleted concurrently")
 	}
-	return sinks.Mark{}, fmt.Errorf("fencing lane %d of %s, table %q: %w", id.Lane, s.traits.Where, s.target.Table, s.explain(err))
+	return sinks.Mark{}, fmt.Errorf("fencing lane %d in %s, table %q: %w", id.Lane, s.traits.Where, s.target.Table, s.explain(err))
 }
 
 // fence runs the transaction that raises the lane's term and leaves its mark alone.

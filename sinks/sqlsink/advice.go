@@ -8,8 +8,8 @@ import (
 	"forebay/sinks/internal/bykey"
 )
 
-var errLeadingZeros = errors.New(`the text would lose its leading zeros: change the column's type to text, ` +
-	`or give it type = "int" or "decimal" in mapping.columns if it is a number`)
+var errLeadingZeros = errors.New("the text would lose its leading zeros: change the column's type to text or, if the value is a number, " +
+	`set type = "int" or "decimal" for the column in mapping.columns`)
 
 func (c *Column) holdsNumbers() bool { return c.Class == Int || c.Class == Decimal || c.Class == Float }
 
@@ -30,10 +30,10 @@ func (l *layout) advise(c *Column, v *Value, reason error) error {
 	switch {
 	case !l.isFieldText(c, v):
 	case len(v.Bytes) == 0 && !c.NotNull():
-		return c.Refuse(errors.New(`the text is empty: to store NULL, give the column a value in mapping.columns, ` +
-			`such as 'json(value).FIELD == "" ? nil : json(value).FIELD'`))
+		return c.Refuse(errors.New(`the text is empty: to store NULL instead, define the column in mapping.columns with a value such as ` +
+			`'json(value).FIELD == "" ? nil : json(value).FIELD'`))
 	case c.holdsNumbers():
-		return fmt.Errorf("%w: to keep such values, change the column's type in the table", reason)
+		return fmt.Errorf("%w; to store such values, change the column's type in the table", reason)
 	}
 	return reason
 }
@@ -42,7 +42,7 @@ func (l *layout) advise(c *Column, v *Value, reason error) error {
 func (l *layout) errNoKey(c *Column) error {
 	err := bykey.NoKey(c.Name)
 	if len(l.target.Key) == 0 && c.stored != nil && c.stored.HasDefault {
-		return fmt.Errorf("%w: if the table generates it, set key to the columns of another unique index", err)
+		return fmt.Errorf("%w: if the database generates this column, set key to the columns of another unique index", err)
 	}
 	return err
 }

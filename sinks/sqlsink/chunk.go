@@ -174,13 +174,13 @@ func (c *chunk) fit(l *layout, t *Table, i int, v *Value, deletes bool) error {
 	case col.Key:
 		return l.errNoKey(col)
 	case col.Update != "" && (col.MayBeUnset || l.traits.Server):
-		return fmt.Errorf("column %q accumulates and has no value", col.Name)
+		return fmt.Errorf("column %q accumulates a total, but the record has no value for it", col.Name)
 	case v.Class == typed.Absent && col.Version && l.target.Absent == Keep:
 		return bykey.NoVersion(col.Name)
 	case v.Class == Null, col.KeepsAbsent, col.stored != nil && col.stored.HasDefault && col.Update == "":
 	case l.fields && col.cell == 0 && l.traits.Server && col.stored != nil && col.stored.required() && (!t.Stored.Triggers || t.Stored.OnlyRefers):
 		t.filler.missed[i] = true // the server would take a statement for each such row
-		return fmt.Errorf("column %q is NOT NULL, and the record has no such field", col.Name)
+		return fmt.Errorf("column %q is NOT NULL, but the record has no such field", col.Name)
 	default:
 		*v = Value{}
 	}
@@ -241,7 +241,7 @@ func appendHeaders(b []byte, hs []record.Header) ([]byte, error) {
 			b = append(b, ',')
 		}
 		if !utf8.Valid(h.Key) || !utf8.Valid(h.Value) {
-			return nil, errors.New("a header is not valid UTF-8, and the column headers is JSON")
+			return nil, errors.New("a header is not valid UTF-8, so it cannot be stored as JSON in the headers column")
 		}
 		b = append(b, '[')
 		b = typed.AppendQuoted(b, h.Key)

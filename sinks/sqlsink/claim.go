@@ -13,7 +13,7 @@ import (
 // Open claims the target for the lane and fences lower terms, in one transaction.
 func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	if s.ledger != nil {
-		return errors.New("the sink is open already")
+		return errors.New("the sink is already open")
 	}
 	c := s.newClaim(id)
 	id = c.id
@@ -35,7 +35,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	s.progress = progress{next: id.Next.Seq, oldest: c.lane.pruned, firstNew: id.Next.Seq}
 	adopted := id.Positions != "" && !id.New && !id.Claimed // other lanes have its earlier records
 	if c.lane.isNew && id.Next.Seq > 1 && !adopted {
-		s.logger.Warn("sink begins in a database that holds none of its earlier batches",
+		s.logger.Warn("sink is starting in a database that contains none of its earlier batches",
 			"table", s.target.Table, "next", id.Next.String())
 	}
 	return nil
@@ -80,7 +80,7 @@ func (c *claim) run(ctx context.Context, conn Conn) error {
 
 // unclaimed returns nil if the sink may claim a database that stores no owner.
 func (c *claim) unclaimed() error {
-	return c.id.Unclaimed("the database does not say that the table is the sink's")
+	return c.id.Unclaimed("the database has no record that this sink owns the table")
 }
 
 func (c *claim) prepare(ctx context.Context, conn Conn) error {
@@ -107,10 +107,10 @@ func (c *claim) prepareServer(ctx context.Context, tx Tx) error {
 			return err
 		case stored == nil:
 			if err := tx.Define(ctx, own.SQL); err != nil {
-				return fmt.Errorf("making table %s: %w", own.Name, err)
+				return fmt.Errorf("creating table %s: %w", own.Name, err)
 			}
 		case stored.Unfit != "":
-			return sinks.Permanent(fmt.Errorf("table %s cannot hold the ledger: %s", own.Name, stored.Unfit))
+			return sinks.Permanent(fmt.Errorf("table %s cannot be used for the sink's ledger: %s", own.Name, stored.Unfit))
 		}
 	}
 	if err := c.positions.define(ctx, tx); err != nil {
@@ -185,19 +185,19 @@ func (c *claim) checkOwner(ctx context.Context, tx Querier) (is owner, owned boo
 	case err != nil:
 		return is, false, err
 	case is.format != format:
-		return is, true, sinks.Permanent(fmt.Errorf("the ledger has format %d, which this version does not know: use the version that wrote it", is.format))
+		return is, true, sinks.Permanent(fmt.Errorf("unsupported ledger format %d: use the version of Forebay that wrote the ledger", is.format))
 	}
 	stored := is.Claim
 	if c.id.Was != "" && stored.Sink == c.id.Was {
 		stored.Sink = c.id.Sink
 	}
-	of := stored.Differs(c.want(), "set shared = true when all nodes are on this host and deliver into this one file")
+	of := stored.Differs(c.want(), "set shared = true if all nodes run on this host and deliver to this same file")
 	if of == "" {
 		return is, true, nil
 	}
 	if stored.Gateway == c.id.Gateway && stored.Sink == c.id.Sink && stored.LogID != c.id.LogID {
 		// Deleting the owner would lose or repeat records. The text advises an adoption.
-		return is, true, sinks.Permanent(fmt.Errorf("%w: it is of %s. Another gateway needs its own node.gateway and its own %s",
+		return is, true, sinks.Permanent(fmt.Errorf("%w: the table is owned by %s. A second gateway needs its own node.gateway and its own %s",
 			sinks.ErrForeign, of, c.traits.Elsewhere))
 	}
 	table := "forebay_sinks"
@@ -205,7 +205,8 @@ func (c *claim) checkOwner(ctx context.Context, tx Querier) (is owner, owned boo
 		table = c.own("sinks")
 	}
 	release := fmt.Sprintf("DELETE FROM %s WHERE target = '%s'", table, strings.ReplaceAll(c.key, "'", "''"))
-	return is, true, sinks.Permanent(fmt.Errorf("%w: it is of %s: %s; or, if its rows are to be kept and added to, and it is certain that nobody else delivers into it, run in the database: %s",
+	return is, true, sinks.Permanent(fmt.Errorf("%w: the table is owned by %s. Either %s; or, if you want to keep the existing rows and add to them, "+
+		"and you are certain that nothing else delivers to the table, run this in the database: %s",
 		sinks.ErrForeign, of, c.elsewhere(), release))
 }
 
@@ -270,10 +271,10 @@ func (c *claim) table(ctx context.Context, tx Tx, owned bool) error {
 		err = server.Try(ctx, t)
 	}
 	if Misfit.Is(err) && c.fields {
-		return sinks.Permanent(fmt.Errorf("the table does not fit the sink: %w", err))
+		return sinks.Permanent(fmt.Errorf("the table is incompatible with the sink: %w", err))
 	}
 	if Misfit.Is(err) {
-		return sinks.Permanent(fmt.Errorf("the table does not fit the sink, whose columns are %s: %w", c.columnNames(), err))
+		return sinks.Permanent(fmt.Errorf("the table is incompatible with the sink, whose columns are %s: %w", c.columnNames(), err))
 	}
 	return err
 }
@@ -284,12 +285,13 @@ func (c *claim) beginEmpty(ctx context.Context, tx Tx, owned bool) error {
 	name := c.target.Table
 	switch {
 	case owned && !c.id.Accepted:
-		return sinks.Reopen(fmt.Errorf("%w: the table is gone, and with it what was delivered into it: put it back, and the sink goes on by itself; or `%s` begins an empty one; or `forebay sinks rewind %s --to oldest` fills one from the log",
+		return sinks.Reopen(fmt.Errorf("%w: the table no longer exists, and the rows delivered to it are missing. Restore the table, and the sink resumes automatically; "+
+			"or run `%s` to continue with an empty table; or run `forebay sinks rewind %s --to oldest` to fill a new table from the log",
 			sinks.ErrAbsent, c.id.AcceptCommand(), c.id.Sink))
 	case !c.target.Create && c.fields:
-		return sinks.Permanent(errors.New("there is no such table, and create = false: make it, with a column for each field that you want"))
+		return sinks.Permanent(errors.New("the table does not exist and create = false: create the table with a column for each field that you want to store"))
 	case !c.target.Create:
-		return sinks.Permanent(fmt.Errorf("there is no such table, and create = false: make it, as in: %s", tx.CreateSQL(c.newTable(name))))
+		return sinks.Permanent(fmt.Errorf("the table does not exist and create = false: create the table with a statement such as: %s", tx.CreateSQL(c.newTable(name))))
 	}
 	if err := tx.Exec(ctx, `UPDATE `+c.own("lanes")+` SET had = 0 WHERE target = ?`, name); err != nil {
 		return err

@@ -47,7 +47,7 @@ func CompareAs(c *StoredColumn, selected string) Comparison {
 
 // Opaque returns a comparison that only tells NULL from other values.
 func (c Comparison) Opaque() Comparison {
-	return Comparison{Select: c.Select, opaque: true, Caveat: "the server may rewrite such values, so they were not compared"}
+	return Comparison{Select: c.Select, opaque: true, Caveat: "the server may rewrite values of this type, so they were not compared"}
 }
 
 // TimeUnit returns the microseconds that a type of class Time can tell apart. digits is the

@@ -25,7 +25,7 @@ type Proposer interface {
 func (s *Sink) ProposeTable(name string, rows iter.Seq[*sinks.Row]) (string, error) {
 	d, ok := s.dialect.(Creator)
 	if !ok {
-		return "", fmt.Errorf("%s gives no statement without a connection", s.traits.Where)
+		return "", fmt.Errorf("cannot generate a CREATE TABLE statement for %s without a connection", s.traits.Where)
 	}
 	t, err := s.tableFor(name, rows)
 	if err != nil {

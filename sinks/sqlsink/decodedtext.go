@@ -36,8 +36,8 @@ func (f *filler) compareKeyText(c *Column, field *typed.Field, key []byte) {
 		return
 	}
 	if l.spellDecoded(c, field, &v); !bytes.Contains(key, v.AppendText(nil)) {
-		f.note(finding{cause: causeKeyText, column: c.Name, text: fmt.Sprintf("stores the key column %q as text, and the records' keys spell its "+
-			"values differently, so tombstones delete nothing. Serialize the keys with a schema, or fill the column from the key in mapping.columns", c.Name)})
+		f.note(finding{cause: causeKeyText, column: c.Name, text: fmt.Sprintf("stores key column %q as text, but the record keys format its values differently, so tombstones delete nothing. "+
+			"Serialize the keys with a schema, or fill the column from the record key in mapping.columns", c.Name)})
 	}
 }
 

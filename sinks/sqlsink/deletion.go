@@ -27,7 +27,7 @@ func (d Deleter) about(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("table %q of %s: %w", d.sink.target.Table, d.sink.traits.Where, err)
+	return fmt.Errorf("table %q in %s: %w", d.sink.target.Table, d.sink.traits.Where, err)
 }
 
 // ledgerOf returns the ledger of a log, in lane 0.
@@ -137,7 +137,7 @@ func (d Deleter) DeleteRows(ctx context.Context, what sinks.Deletion, limit int6
 		case err != nil:
 			return err
 		case n > limit:
-			return fmt.Errorf("%d rows match, and a moment ago %d did: somebody else writes into the table", n, limit)
+			return fmt.Errorf("%d rows match now, but only %d matched a moment ago: another client is writing to the table", n, limit)
 		}
 		for _, s := range selections {
 			for _, from := range s.clauses {
@@ -150,7 +150,7 @@ func (d Deleter) DeleteRows(ctx context.Context, what sinks.Deletion, limit int6
 		case err != nil:
 			return err
 		case n > 0:
-			return fmt.Errorf("%d rows survive the DELETE: a trigger or a policy for rows keeps them", n)
+			return fmt.Errorf("%d rows remain after the DELETE: a trigger or a row-level security policy prevents their deletion", n)
 		}
 		return commitFlushed(ctx, tx)
 	})
@@ -169,7 +169,7 @@ func (d Deleter) lockRewound(ctx context.Context, tx Querier, what sinks.Deletio
 		case err != nil:
 			return err
 		case row.firstMissing() > b.From:
-			return errors.New("another command has resumed the sink, or undone its rewind")
+			return errors.New("another command has resumed the sink or undone its rewind")
 		}
 	}
 	return nil

@@ -15,7 +15,7 @@ import (
 const maxRestarts = 6
 
 // errCareful ends a transaction that a bad row has aborted. The next one is careful.
-var errCareful = errors.New("the server refused a row")
+var errCareful = errors.New("the server rejected a row")
 
 // Deliver applies one batch, unless it is applied already.
 func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle) error {
@@ -236,7 +236,7 @@ func (a *attempt) commit(ctx context.Context, rows int64, unstored []unstoredFie
 			return err
 		}
 		if seq <= lane.applied {
-			return errors.New("another attempt has committed this batch or a later one meanwhile")
+			return errors.New("another attempt has concurrently committed this batch or a later one")
 		}
 		if lg.fields && lg.names == nil && rows > 0 {
 			if err := lg.endAwaited(ctx, tx); err != nil {

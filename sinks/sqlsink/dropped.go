@@ -54,7 +54,7 @@ func (c *claim) deleteMarksOfDropped(ctx context.Context, tx Tx) error {
 			return err
 		}
 	}
-	c.logger.Info("the table of an earlier sink was dropped: this sink begins a new one", "table", name)
+	c.logger.Info("the table of an earlier sink was dropped; this sink is starting a new table", "table", name)
 	return nil
 }
 

@@ -72,13 +72,13 @@ func (l *layout) keyAdvice(t *Table, further []string) string {
 		names = append(names, l.dialect.Quote(name))
 	}
 	columns := slices.Concat(names, further)
-	advice := "give it the primary key (" + strings.Join(columns, ", ") + ")"
+	advice := "set the table's primary key to (" + strings.Join(columns, ", ") + ")"
 	primary := slices.IndexFunc(t.Stored.Unique, func(x Index) bool { return x.Primary && x.Covers(t) })
 	if d, ok := l.dialect.(Alterer); ok && primary >= 0 {
 		advice = "run " + d.AlterKeySQL(t, &t.Stored.Unique[primary], columns)
 	}
 	if len(l.target.Key) > 0 {
-		return "extend key, and " + advice
+		return "extend the key setting and " + advice
 	}
 	return advice
 }

@@ -17,7 +17,7 @@ func (c *Column) followsSchema(field *typed.Field) bool {
 	return field != nil && field.Kind != "" && c.takesAnyType()
 }
 
-var errWouldChange = errors.New("would change the value")
+var errWouldChange = errors.New("storing the value would change it")
 
 // fitSource is fit for a value whose source has a schema. rounds is true if the column would drop
 // digits, and the caller decides whether it may.
@@ -95,7 +95,7 @@ func (f *filler) compareKind(column int, kind string) {
 	l, c := f.layout, &f.table.Columns[column]
 	f.kinds[column] = kind
 	if wide, ok := l.widerColumn(c, kind); ok && l.hasNewSchema(c, kind) {
-		text := fmt.Sprintf("is narrower than its source in column %q: %s", c.Name, l.alterAdvice(f.table, c, wide.SQL))
+		text := fmt.Sprintf("has a narrower type than its source in column %q: %s", c.Name, l.alterAdvice(f.table, c, wide.SQL))
 		f.note(finding{cause: causeNarrow, column: c.Name, text: text})
 		f.narrow = true
 	}
@@ -147,11 +147,12 @@ func (f *filler) refuseSource(c *Column, field *typed.Field, cause noticeCause, 
 	return reason
 }
 
-var errTimeAsNumber = errors.New(`cannot hold the source's value, which is a time: to store it as a number, ` +
-	`give the column a unit in mapping.columns, such as unit = "ms", or else replace the column with one for times`)
+var errTimeAsNumber = errors.New("cannot store the source value, which is a time: " +
+	`to store it as a number, set a unit in mapping.columns, such as unit = "ms"; ` +
+	"otherwise, replace the column with a date or time column")
 
 func errCannotHold(alter string) error {
-	return fmt.Errorf("cannot hold the source's value: %s", alter)
+	return fmt.Errorf("cannot store the source value: %s", alter)
 }
 
 // hasNewSchema tells whether addColumns has made a column for another kind. Such a column follows
@@ -164,7 +165,7 @@ func (l *layout) alterAdvice(t *Table, c *Column, typ string) string {
 	if d, ok := l.dialect.(Alterer); ok {
 		return "run " + d.AlterTypeSQL(t, c.stored, typ)
 	}
-	return "make the table anew, with " + typ + " for it"
+	return "recreate the table with type " + typ + " for this column"
 }
 
 // columnOfKind returns a column as it would be stored with the type for a schema's kind.

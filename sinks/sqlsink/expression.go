@@ -22,7 +22,7 @@ func CheckExpression(e, quotes, parameters string) error {
 			}
 			end := strings.IndexByte(e[i+1:], closing)
 			if end < 0 {
-				return fmt.Errorf("%c without an end", c)
+				return fmt.Errorf("unterminated %c", c)
 			}
 			i += end + 1 // a doubled quote starts the next quoted part
 		case c == '(':
@@ -30,21 +30,21 @@ func CheckExpression(e, quotes, parameters string) error {
 		case c == ')':
 			depth--
 			if depth < 0 {
-				return errors.New("a ) too many")
+				return errors.New("unmatched closing parenthesis")
 			}
 		case c == ';' || c == 0:
-			return errors.New("want one expression")
+			return errors.New("expected a single expression")
 		case strings.IndexByte(parameters, c) >= 0:
-			return fmt.Errorf("%c: parameters have no value here", c)
+			return fmt.Errorf("parameter placeholders (%c) are not allowed", c)
 		case strings.HasPrefix(e[i:], "--") || strings.HasPrefix(e[i:], "/*"):
-			return errors.New("comments are not taken")
+			return errors.New("SQL comments are not allowed")
 		}
 	}
 	if depth != 0 {
-		return errors.New("a ) is missing")
+		return errors.New("missing closing parenthesis")
 	}
 	if strings.TrimSpace(e) == "" {
-		return errors.New("is empty")
+		return errors.New("the expression is empty")
 	}
 	return nil
 }
@@ -52,7 +52,7 @@ func CheckExpression(e, quotes, parameters string) error {
 // CheckServerExpression is CheckExpression for a database in which a backslash can hide a quote.
 func CheckServerExpression(e, quotes, parameters string) error {
 	if strings.ContainsAny(e, "\\\x00") {
-		return errors.New("backslashes and zero bytes are not taken")
+		return errors.New("backslashes and zero bytes are not allowed")
 	}
 	return CheckExpression(e, quotes, parameters)
 }

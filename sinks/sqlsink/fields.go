@@ -155,20 +155,20 @@ func (l *layout) unplaced(t *Table) []Column {
 func (l *layout) takePrimaryKey(t *Table) error {
 	at := slices.IndexFunc(t.Stored.Unique, func(x Index) bool { return x.Primary && x.Whole })
 	if at < 0 {
-		return errors.New("it has no primary key that the sink can use: add one, or set key to the columns of a unique index")
+		return errors.New("the table has no primary key that the sink can use: add one, or set key to the columns of a unique index")
 	}
 	names := namesOf(t.Columns)
 	for _, name := range t.Stored.Unique[at].Columns {
 		i := slices.Index(names, name)
 		if i < 0 {
-			return errors.New("no field can fill its primary key: set key to the columns of a unique index")
+			return errors.New("the table's primary key cannot be filled from the record's fields: set key to the columns of a unique index")
 		}
 		switch c := &t.Columns[i]; {
 		case c.Update != "" || c.Version:
-			return fmt.Errorf("update or version names %q, which is part of its primary key", name)
+			return fmt.Errorf("column %q is part of the table's primary key, so it cannot be used in update or version", name)
 		case c.expression != "" && t.Deletes && l.names != nil:
 			// A delete is mapped before its table is known, so the expression would not run.
-			return fmt.Errorf("an expression gives %q, which is part of its primary key: set key", name)
+			return fmt.Errorf("primary key column %q is computed by an expression, so the key setting is required: set key to the primary key's columns", name)
 		}
 		t.Columns[i].Key = true
 	}

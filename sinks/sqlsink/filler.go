@@ -135,7 +135,7 @@ func (l *layout) fieldOfCell(row *sinks.Row, cell int) *typed.Field {
 func (f *filler) appendRow(dst []Value, from *sinks.Row, deletes bool) ([]Value, error) {
 	cells, err := from.Typed()
 	if want := len(f.layout.columns); err == nil && len(cells) != want {
-		err = fmt.Errorf("the mapping gave %d columns, want %d", len(cells), want)
+		err = fmt.Errorf("the mapping produced %d columns, expected %d", len(cells), want)
 	}
 	if err != nil {
 		return dst, err
@@ -221,7 +221,7 @@ func (f *filler) place(values []Value, from *sinks.Row, deletes bool) error {
 	case !matched && f.rest == nil:
 		return byname.NoMatch(from.Fields)
 	case from.Op == sinks.OpDelete && !f.marksDeletes:
-		return errors.New(`the event is a delete, and its row would look like any other: set mode = "upsert", or give the table a column _op`)
+		return errors.New(`the event is a delete, but its row would be indistinguishable from other rows: set mode = "upsert", or add an _op column to the table`)
 	}
 	return nil
 }

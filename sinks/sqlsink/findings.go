@@ -47,7 +47,7 @@ func (c noticeCause) summary(columns []string) string {
 	case c == causeRounds:
 		return roundingNotice(columns)
 	case c == causePreserve:
-		return fmt.Sprintf("lacks columns that preserve names: %q. Correct the names, or remove them", columns)
+		return fmt.Sprintf("does not have these columns, which are listed in preserve: %q. Correct the names, or remove them from preserve", columns)
 	}
 	return ""
 }

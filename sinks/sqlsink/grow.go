@@ -101,7 +101,7 @@ func (a *attempt) grow(ctx context.Context, s *survey) error {
 	}
 	a.grown = a.grown && !changed
 	if s.unwrap != "" {
-		l.logger.Warn("sink has made columns of what looks like an envelope: the mapping may need unwrap", "table", t.Name, "setting", s.unwrap)
+		l.logger.Warn("created columns from what looks like an event envelope; the mapping may need the unwrap setting", "table", t.Name, "setting", s.unwrap)
 	}
 	return nil
 }
@@ -124,9 +124,9 @@ func (l *layout) create(ctx context.Context, tx Definer, t *Table) error {
 	}
 	statement := tx.CreateSQL(t)
 	if err := tx.Define(ctx, statement); err != nil {
-		return fmt.Errorf("making the table: %w; an administrator can make it instead: %s", err, statement)
+		return fmt.Errorf("creating the table: %w; an administrator can create it instead with: %s", err, statement)
 	}
-	l.logger.Info("sink makes a table", "table", t.Name, "statement", statement)
+	l.logger.Info("created a table", "table", t.Name, "statement", statement)
 	return nil
 }
 
@@ -153,9 +153,9 @@ func (l *layout) addColumn(ctx context.Context, tx Definer, t *Table, c *Column)
 	statement := tx.AddSQL(t, c)
 	switch err := tx.Define(ctx, statement); {
 	case err == nil:
-		l.logger.Info("sink adds a column to its table", "table", t.Name, "statement", statement)
+		l.logger.Info("added a column to the table", "table", t.Name, "statement", statement)
 	case Misfit.Is(err) && l.rest != nil && c.cell == 0 && !c.NotNull() && !c.Version && !c.MarksDeleted:
-		l.logger.Warn("sink cannot add a column, and keeps its field in the rest column", "table", t.Name, "column", c.Name, "reason", err)
+		l.logger.Warn("failed to add a column; storing its field in the rest column instead", "table", t.Name, "column", c.Name, "reason", err)
 	default:
 		return fmt.Errorf("adding column %q: %w", c.Name, err)
 	}
@@ -169,9 +169,9 @@ func (l *layout) widenColumn(ctx context.Context, tx Definer, t *Table, wide *Co
 	}
 	switch {
 	case err == nil:
-		l.logger.Info("sink widens a column of its table", "table", t.Name, "column", wide.Name, "type", wide.SQL)
+		l.logger.Info("widened a column of the table", "table", t.Name, "column", wide.Name, "type", wide.SQL)
 	case Misfit.Is(err): // one record must not stop the sink
-		l.logger.Warn("sink cannot widen a column", "table", t.Name, "column", wide.Name, "type", wide.SQL, "reason", err)
+		l.logger.Warn("failed to widen a column", "table", t.Name, "column", wide.Name, "type", wide.SQL, "reason", err)
 	default:
 		return fmt.Errorf("widening column %q to %s: %w", wide.Name, wide.SQL, err)
 	}

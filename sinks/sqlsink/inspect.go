@@ -72,7 +72,7 @@ func (s *Sink) inspectIfDue(ctx context.Context, n *session) error {
 	defer last.mu.Unlock()
 	for _, warning := range warnings {
 		if !slices.Contains(last.warnings, warning) {
-			s.logger.Warn("sink may be held up by its server", "reason", warning)
+			s.logger.Warn("the database server's version or limits may block the sink", "reason", warning)
 		}
 	}
 	last.at, last.size, last.warnings = time.Now(), size, warnings

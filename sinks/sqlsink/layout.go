@@ -146,8 +146,8 @@ func newLayout(cfg *Config) (*layout, error) {
 	}
 	l.findRest()
 	if l.changes && l.target.Mode == Insert && byname.LookUp(namesOf(l.columns), sinks.OpColumn) < 0 {
-		l.doubts = append(l.doubts, `each change event adds a row, also an update or a delete. For a copy of the source table, `+
-			`set mode = "upsert". For a history, add { name = "_op" } to mapping.columns`)
+		l.doubts = append(l.doubts, `every change event inserts a row, even if it is an update or a delete. To keep a copy of the source table, set mode = "upsert". `+
+			`To keep a history of changes, add { name = "_op" } to mapping.columns`)
 	}
 	if len(l.columns) == 0 && !l.fields {
 		l.columns, l.mapped = recordColumns(), false
@@ -174,20 +174,20 @@ func (t *Target) checkMode(fields bool) (errs []error) {
 	switch t.Mode {
 	case Insert:
 		if len(t.Key) > 0 {
-			errs = append(errs, Bad("key", `has no meaning with mode = "insert"`))
+			errs = append(errs, Bad("key", `has no effect with mode = "insert": remove it, or choose another mode`))
 		}
 	case Upsert, Accumulate:
 		if len(t.Key) == 0 && !fields {
 			errs = append(errs, Bad("key", `%w with mode = %q, such as ["page"]`, setting.ErrRequired, t.Mode))
 		}
 	default:
-		return append(errs, Bad("mode", `%q: want "insert", "upsert" or "accumulate"`, t.Mode))
+		return append(errs, Bad("mode", `%q is not a valid mode: expected "insert", "upsert" or "accumulate"`, t.Mode))
 	}
 	if (t.Mode == Accumulate) != (len(t.Update) > 0) {
-		errs = append(errs, Bad("update", `and mode = "accumulate" go together, such as { score = "score + excluded.score" }`))
+		errs = append(errs, Bad("update", `must be set if and only if mode = "accumulate", such as { score = "score + excluded.score" }`))
 	}
 	if t.Mode != Upsert && t.DeleteOnNil {
-		errs = append(errs, Bad("deleteOnNil", `goes with mode = "upsert"`))
+		errs = append(errs, Bad("deleteOnNil", `requires mode = "upsert"`))
 	}
 	t.validateConflicts(func(key, format string, args ...any) { errs = append(errs, Bad(key, format, args...)) })
 	return errs
@@ -211,14 +211,14 @@ func (l *layout) declare() (errs []error) {
 			}
 			return l.namedField(name)
 		}
-		wrong(key, "%q is no column of the mapping: there are %s", name, l.columnNames())
+		wrong(key, "%q is not a column of the mapping, whose columns are %s", name, l.columnNames())
 		return &Column{}
 	}
 	for i, name := range l.target.Key {
 		key := fmt.Sprintf("key[%d]", i)
 		c := find(key, name)
 		if c.Key {
-			wrong(key, "names %q twice", name)
+			wrong(key, "lists column %q twice", name)
 		}
 		c.Key = true
 	}
@@ -239,7 +239,7 @@ func (l *layout) declare() (errs []error) {
 		key, update := "update."+name, l.target.Update[name]
 		c := find(key, name)
 		if c.Key {
-			wrong(key, "changes %q, which is part of the key", name)
+			wrong(key, "cannot change column %q, which is part of the key", name)
 		}
 		if err := l.dialect.CheckUpdate(update); err != nil {
 			wrong(key, "%q: %w", update, err)
@@ -274,8 +274,8 @@ func (l *layout) inferTypes(columns []Column) {
 		}
 		c.Type, _ = l.dialect.Type(c, "") // only a declared type can be wrong
 		if c.Kind == "any" && !l.fields && l.traits.Server && (l.target.Create || l.target.AddColumns) {
-			l.doubts = append(l.doubts, fmt.Sprintf("column %q has no known type, so the sink would make it %s: "+
-				"declare it in types, or use int(…), float(…) or string(…)", c.Name, c.SQL))
+			l.doubts = append(l.doubts, fmt.Sprintf("the type of column %q is unknown, so the sink would create it as %s: "+
+				"declare its type in types, or use int(…), float(…) or string(…) in its expression", c.Name, c.SQL))
 		}
 	}
 }
@@ -292,8 +292,8 @@ func (l *layout) Warnings() []string {
 	float, _ := l.dialect.Type(&Column{Kind: "float"}, "")
 	for i, from := range l.described.Columns {
 		if c := l.columns[i]; from.Fractional && c.Class == Int {
-			warnings = append(warnings, fmt.Sprintf(`column %q is %s and its expression gives a float, so a record with decimals is refused: `+
-				`use scaled(x, places), or declare it %q in types`, c.Name, c.SQL, float.SQL))
+			warnings = append(warnings, fmt.Sprintf("column %q has type %s but its expression returns a float, so a record with a fractional value will be refused: "+
+				"use scaled(x, places), or declare the column as %q in types", c.Name, c.SQL, float.SQL))
 		}
 	}
 	return warnings

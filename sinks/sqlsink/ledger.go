@@ -15,7 +15,7 @@ import (
 const format = 1
 
 // errNoRow means that a query of the sink's own tables found nothing.
-var errNoRow = errors.New("no row")
+var errNoRow = errors.New("no matching row")
 
 // ledger reads and writes the sink's own tables for one opening. Only its claim changes it.
 type ledger struct {
@@ -45,7 +45,7 @@ func numbers(texts []string, into ...*uint64) error {
 	for i, to := range into {
 		n, err := strconv.ParseInt(texts[i], 10, 64)
 		if err != nil {
-			return fmt.Errorf("a table of the sink's own holds %q in place of a number: restore it", texts[i])
+			return fmt.Errorf("one of the sink's forebay_ tables contains %q where a number is expected: restore that table from a backup", texts[i])
 		}
 		*to = uint64(n)
 	}
@@ -134,12 +134,13 @@ func (lg *ledger) checkLane(ctx context.Context, tx Querier, known progress, loc
 	lane, err := lg.readLane(ctx, tx, lock)
 	switch {
 	case errors.Is(err, errNoRow) || NoTable.Is(err):
-		err = sinks.Reopen(errors.New("the lane is no longer in forebay_lanes: the table was given to another, or put back from a copy, while it was open: it is looked at anew"))
+		err = sinks.Reopen(errors.New("the lane's row is missing from forebay_lanes: the table was reassigned to another owner or restored from a backup " +
+			"while the sink was open; the sink will reopen the database and check it again"))
 	case err != nil:
 	case lane.term > lg.id.Term:
 		err = fenced(lane.term, lg.id.Term)
 	case lane.term < lg.id.Term || lane.firstMissing() < known.firstNew:
-		err = sinks.Reopen(errors.New("the database was put back from a copy while it was open: it is looked at anew"))
+		err = sinks.Reopen(errors.New("the database was restored from a backup while the sink was open; the sink will reopen the database and check it again"))
 	}
 	return lane, err
 }
@@ -150,8 +151,9 @@ func fenced(held, term uint64) error {
 
 func (lg *ledger) errPruned(seq, below uint64) error {
 	id := record.BatchID{Lane: lg.id.Lane, Seq: seq}
-	return sinks.Permanent(fmt.Errorf("batch %v comes again, but the ledger was pruned below %v, because nothing below was to come again: "+
-		"it is not applied; %s, or stop the node and tell the log that the sink has it (`forebay wal repair --sink-has %s=%v`)",
+	return sinks.Permanent(fmt.Errorf("batch %v was redelivered, but the ledger has been pruned below %v because no earlier batch was expected again, "+
+		"so the batch was not applied. Either %s; or stop the node and record in the log that the sink has received the batch "+
+		"(`forebay wal repair --sink-has %s=%v`)",
 		id, record.BatchID{Lane: id.Lane, Seq: below}, lg.elsewhere(), lg.id.Sink, id))
 }
 

@@ -43,7 +43,7 @@ func (l *layout) parseTable() error {
 		case l.traits.Server:
 			return fmt.Errorf("%q: %w", table, err)
 		default: // version 0.2 takes any name for a table in a file
-			l.doubts = append(l.doubts, fmt.Sprintf("table %q is taken as one plain name, because %v", table, err))
+			l.doubts = append(l.doubts, fmt.Sprintf("table %q is treated as a literal name, because %v", table, err))
 		}
 	}
 	if err := l.checkTableName(table); err != nil {
@@ -61,11 +61,11 @@ func (l *layout) checkTableName(name string) error {
 	case !utf8.ValidString(name):
 		return errors.New("the name is not valid UTF-8")
 	case strings.ContainsRune(name, 0):
-		return errors.New("a name holds no zero byte")
+		return errors.New("a name must not contain a zero byte")
 	case reserved != "" && (strings.HasPrefix(lower, "forebay_") || strings.HasPrefix(lower, reserved)):
-		return fmt.Errorf("names that begin with forebay_ and %s are taken", reserved)
+		return fmt.Errorf("names that start with forebay_ or %s are reserved", reserved)
 	case strings.HasPrefix(lower, "forebay_"):
-		return errors.New("names that begin with forebay_ are taken")
+		return errors.New("names that start with forebay_ are reserved")
 	}
 	return l.dialect.CheckName(name)
 }
@@ -82,7 +82,7 @@ func parseNames(table string, mapper sinks.Mapper) (*names, error) {
 		}
 		end := closingBrace(rest)
 		if end < 0 {
-			return nil, errors.New("a { has no }")
+			return nil, errors.New("an opening { has no matching }")
 		}
 		source.Columns = append(source.Columns, mapping.Column{Name: fmt.Sprint("table ", len(n.texts)), Value: rest[:end]})
 		table = rest[end+1:]
@@ -131,7 +131,7 @@ func (n *names) clone() *names {
 }
 
 // errTombstone leaves out a tombstone, which has no source. The delete before it had one.
-var errTombstone = errors.New("the tombstone has no source to name its table, so it is left out")
+var errTombstone = errors.New("the tombstone has no source from which to derive a table name, so it is skipped")
 
 // fetching is [names.of] that first fetches the schemas which the expressions need. Its errors are those
 // of [sinks.Apply].
@@ -145,7 +145,7 @@ func (n *names) fetching(ctx context.Context, rec *record.Record) (name []byte, 
 			return nil, refused, nil
 		}
 		if err := missing.Fetch(ctx); err != nil {
-			return nil, nil, fmt.Errorf("%s/%d offset %d waits for the name of its table: %w", rec.Topic, rec.Partition, rec.Offset, err)
+			return nil, nil, fmt.Errorf("resolving the table name for %s/%d offset %d: %w", rec.Topic, rec.Partition, rec.Offset, err)
 		}
 	}
 }
@@ -170,15 +170,15 @@ func (n *names) of(rec *record.Record) ([]byte, error) {
 			n.name = part.AppendText(n.name)
 		default:
 			if rec.Value == nil {
-				return nil, errors.New("the record is a tombstone, and an expression in table gives no name without a value: " +
-					"take the name from the topic, the key or a header")
+				return nil, errors.New("cannot derive a table name for a tombstone, because an expression in the table setting needs the record's value: " +
+					"derive the name from the topic, the key or a header")
 			}
-			return nil, errors.New("an expression in table gives neither text nor a whole number")
+			return nil, errors.New("an expression in the table setting returned neither text nor an integer")
 		}
 		n.name = append(n.name, n.texts[i+1]...)
 	}
 	if len(n.name) > maxTarget {
-		return nil, fmt.Errorf("the name of the table is longer than %d bytes", maxTarget)
+		return nil, fmt.Errorf("the table name is longer than %d bytes", maxTarget)
 	}
 	return n.name, nil
 }

@@ -25,8 +25,7 @@ func (l *layout) refuseNamesake(ctx context.Context, tx Definer) error {
 	if meant == "" {
 		return err
 	}
-	return sinks.Permanent(fmt.Errorf("there is no table %s: did you mean table = %q? %s. "+
-		"If you want both tables, make the missing one by hand",
+	return sinks.Permanent(fmt.Errorf("table %s does not exist: did you mean table = %q? %s. If you want both tables, create the missing one manually",
 		l.dialect.Qualify(l.target.Table), meant, why))
 }
 
@@ -39,8 +38,8 @@ func (l *layout) warnOfNamesake(ctx context.Context, tx Definer, name string) er
 	}
 	meant, why, err := finder.Namesake(ctx, name)
 	if meant != "" {
-		l.logger.Warn("sink makes a table beside one of a similar name", "table", name, "reason", why,
-			"help", fmt.Sprintf("if you meant %s, change the key table and give the sink a new name", meant))
+		l.logger.Warn("creating a table although one with a similar name exists", "table", name, "reason", why,
+			"help", fmt.Sprintf("if you meant %s, correct the table setting and give the sink a new name", meant))
 	}
 	return err
 }

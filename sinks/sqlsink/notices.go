@@ -15,7 +15,7 @@ const (
 	maxShownNotices = 64
 )
 
-const overflowNotice = "there are too many warnings about tables, and further ones are neither shown nor logged: fix the others first"
+const overflowNotice = "too many table warnings: additional warnings are neither shown nor logged until you fix the existing ones"
 
 // tableNotice groups the findings that have the same table and cause.
 type tableNotice struct {
@@ -62,7 +62,7 @@ func (n *tableNotices) omissions() (texts []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if more := len(n.notices) - maxShownNotices; more > 0 {
-		texts = append(texts, fmt.Sprintf("further warnings about tables, which are only in the node's log: %d", more))
+		texts = append(texts, fmt.Sprintf("additional table warnings that appear only in the node's log output: %d", more))
 	}
 	if n.overflowed {
 		texts = append(texts, overflowNotice)
@@ -151,7 +151,7 @@ func (s *Sink) warn(table string, stored *Stored, findings ...finding) {
 
 func (s *Sink) logWarnings(table string, texts []string) {
 	for _, text := range texts {
-		s.logger.Warn("sink warns of a table", "table", table, "reason", text)
+		s.logger.Warn("a destination table needs attention", "table", table, "reason", text)
 	}
 }
 

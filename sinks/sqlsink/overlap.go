@@ -11,7 +11,7 @@ import (
 const turnGrace = time.Second
 
 // errPreempted ends an attempt that may hold a lock which an earlier batch needs.
-var errPreempted = errors.New("an earlier batch needs the table first")
+var errPreempted = errors.New("the attempt was canceled because an earlier batch must write to the table first")
 
 // call is one running call of Deliver. Sink.mu guards hasTurn.
 type call struct {

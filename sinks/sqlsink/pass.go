@@ -13,7 +13,7 @@ import (
 // maxTables bounds the tables of one batch. The transaction holds locks on each.
 const maxTables = 1000
 
-var errTooManyTables = fmt.Errorf("the batch names more than %d tables: let the expression in table give fewer names", maxTables)
+var errTooManyTables = fmt.Errorf("the batch would write to more than %d tables: change the expression in the table setting so that it produces fewer names", maxTables)
 
 // pass is one reading of a batch into one transaction. It fills one chunk while the database
 // writes the other.
@@ -143,7 +143,7 @@ func (p *pass) bindFixed(ctx context.Context) error {
 }
 
 func errNoLongerFits(err error) error {
-	return sinks.Permanent(fmt.Errorf("the table no longer fits the sink: %w", err))
+	return sinks.Permanent(fmt.Errorf("the table is no longer compatible with the sink: %w", err))
 }
 
 // read maps the batch, and calls fn for each record that the mapping does not leave out. name is

@@ -78,10 +78,10 @@ func (p *positionsTable) note(err error) {
 	defer p.mu.Unlock()
 	switch worked := p.refused.IsZero(); {
 	case err != nil && worked:
-		p.logger.Warn("sink delivers without storing its positions, so records would repeat after a lost log: "+setupAdvice,
+		p.logger.Warn("failed to store the sink's positions; delivery continues, but records would be duplicated if the log were lost: "+setupAdvice,
 			"table", p.target.Table, "statement", oneLine(p.traits.CreatePositions), "reason", errors.Join(p.unmade, err))
 	case err == nil && !worked:
-		p.logger.Info("sink stores its positions again", "table", p.target.Table)
+		p.logger.Info("resumed storing the sink's positions", "table", p.target.Table)
 	}
 	p.refused = time.Time{}
 	if err != nil {

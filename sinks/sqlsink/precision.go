@@ -20,7 +20,7 @@ func (t *Target) validatePrecisionLoss(hasSchemas bool, report setting.Report) {
 	switch {
 	case t.PrecisionLoss == "":
 	case !hasSchemas:
-		report("precisionLoss", `applies only to records with a schema, which need unwrap or fields = "registry" in the mapping: remove the key`)
+		report("precisionLoss", `applies only to records with a schema, which require unwrap or fields = "registry" in the mapping: remove this setting`)
 	default:
 		setting.OneOf(report, "precisionLoss", t.PrecisionLoss, precisionRound, precisionRefuse)
 	}
@@ -111,8 +111,8 @@ func (r roundedElementFinder) Visit(_ []byte, v Value, _ int) error {
 }
 
 func roundingNotice(columns []string) string {
-	return fmt.Sprintf(`rounds values in columns that are coarser than their source: %q. `+
-		`Set precisionLoss = "round" if that is intended; to keep all digits, change the columns' types`, columns)
+	return fmt.Sprintf(`rounds values in columns that are less precise than their source: %q. If that is intended, set precisionLoss = "round"; `+
+		"to keep all digits, change the column types", columns)
 }
 
 // coarseReason explains why a column refuses a value that it would have to round. alter is the
@@ -120,9 +120,9 @@ func roundingNotice(columns []string) string {
 func (l *layout) coarseReason(c *Column, alter string) error {
 	switch {
 	case c.Key:
-		return fmt.Errorf("would round a part of the key, so rows could merge: %s", alter)
+		return fmt.Errorf("rounding would change the key, so rows could merge: %s", alter)
 	case c.isRoundable() && l.target.PrecisionLoss == "":
-		return fmt.Errorf(`cannot hold the source's value unless precisionLoss = "round": %s`, alter)
+		return fmt.Errorf(`cannot store the source value unless precisionLoss = "round": %s`, alter)
 	}
 	return errCannotHold(alter)
 }

@@ -21,12 +21,12 @@ func (s ServerSink) Preflight(ctx context.Context, r preflight.Request, report p
 	err := s.ask(ctx, func(ctx context.Context, tx Tx) error {
 		asker, ok := tx.(rights.Asker)
 		if !ok {
-			about.Uncheckedf("takes the login, and does not tell the user's rights")
+			about.Uncheckedf("authentication succeeded, but the user's privileges cannot be checked")
 			return nil
 		}
 		c := &serverCheck{
 			tableCheck: tableCheck{layout: s.layout, tx: tx, request: r, report: report},
-			asker:      asker, setup: "`forebay sinks ddl " + hint.Word(r.Sink) + "` prints the statements for an administrator",
+			asker:      asker, setup: "run `forebay sinks ddl " + hint.Word(r.Sink) + "` to print the SQL statements for an administrator",
 		}
 		if asker.CheckDatabase(ctx, about, c.setup) {
 			c.checkLedger(ctx)
@@ -50,7 +50,7 @@ func (s *Sink) PreflightTables(ctx context.Context, tx Tx, r preflight.Request, 
 		case stored != nil:
 			c.checkFit(ctx, name, stored, about)
 		case c.mayBeMissing(ctx, name, about):
-			about.OKf("does not exist yet, and the sink makes it")
+			about.OKf("does not exist yet; the sink will create it")
 		}
 	})
 }
@@ -71,12 +71,12 @@ func (c *tableCheck) eachTable(ctx context.Context, check func(context.Context, 
 	}
 	tables := c.setupTables(o)
 	if len(tables) == 0 {
-		c.report.About("table %q", c.target.Table).Uncheckedf("only the records tell the names of its tables")
+		c.report.About("table %q", c.target.Table).Uncheckedf("the table names depend on the records, so the tables cannot be checked in advance")
 	}
 	for _, name := range tables {
 		about := c.report.About("table %q", name)
 		if err := c.checkTableName(name); err != nil {
-			about.Failf("%v: change the key table", err)
+			about.Failf("%v: correct the table setting", err)
 			continue
 		}
 		check(ctx, name, about)
@@ -96,7 +96,7 @@ func (c *tableCheck) mayBeMissing(ctx context.Context, name string, about prefli
 		}
 	}
 	if !c.target.Create {
-		about.Failf("does not exist, and create = false: correct the key table, make the table, or set create = true")
+		about.Failf("does not exist and create = false: correct the table setting, create the table, or set create = true")
 		return false
 	}
 	if unowned != nil || name != c.target.Table {
@@ -105,19 +105,19 @@ func (c *tableCheck) mayBeMissing(ctx context.Context, name string, about prefli
 	if awaited, err := c.awaited(ctx, c.tx); awaited || err != nil {
 		return true
 	}
-	about.Failf("is gone, and with it what was delivered into it: put it back; `forebay status` shows the other ways on")
+	about.Failf("no longer exists, and the rows delivered to it are missing: restore the table, or run `forebay status` to see the other options")
 	return false
 }
 
 // checkFit reports whether a stored table has the columns and the key that the sink needs.
 func (c *tableCheck) checkFit(ctx context.Context, name string, stored *Stored, about preflight.Subject) {
 	if c.request.NoColumns {
-		about.Uncheckedf("exists, and cannot be compared without the columns from the schema registry")
+		about.Uncheckedf("exists, but cannot be checked because the columns from the schema registry are unavailable")
 		return
 	}
 	t, changes, err := c.plan(c.tx, name, stored)
 	if errors.Is(err, errUndefined) || (err == nil && len(changes) > 0) {
-		about.OKf("exists, and the sink adds the columns that it lacks")
+		about.OKf("exists; the sink will add the missing columns")
 		return
 	}
 	if err == nil && !c.traits.Server { // in a file, only the statements tell
@@ -126,11 +126,11 @@ func (c *tableCheck) checkFit(ctx context.Context, name string, stored *Stored, 
 	}
 	switch {
 	case err != nil:
-		about.Failf("does not fit the sink: %v", err)
+		about.Failf("is incompatible with the sink: %v", err)
 	case c.traits.Server && c.target.Mode == Accumulate:
-		about.Uncheckedf("has the sink's columns and key. The expressions of update are first tried when the sink starts")
+		about.Uncheckedf("has the required columns and key. The update expressions are not checked until the sink starts")
 	default:
-		about.OKf("exists, and fits the sink")
+		about.OKf("exists and is compatible with the sink")
 	}
 }
 
@@ -155,10 +155,11 @@ func (c *serverCheck) checkLedger(ctx context.Context) {
 			about.Fail(err)
 			return
 		case len(answer.Denied) > 0 && own.SQL == "":
-			about.Warnf("the user lacks %s for %s, so records would repeat after a lost log: %s", rights.List(answer.Denied), own.Name, c.setup)
+			about.Warnf("missing privileges for table %[2]s, so records would be duplicated if the log were lost: "+
+				"the user needs %[1]s; %[3]s", rights.List(answer.Denied), own.Name, c.setup)
 			return
 		case len(answer.Denied) > 0:
-			about.Failf("the user lacks %s for the sink's own table %s: %s", rights.List(answer.Denied), own.Name, c.setup)
+			about.Failf("missing privileges for the sink's internal table %[2]s: the user needs %[1]s; %[3]s", rights.List(answer.Denied), own.Name, c.setup)
 			return
 		case len(answer.Unknown) > 0:
 			unknown = answer.Unknown
@@ -167,11 +168,11 @@ func (c *serverCheck) checkLedger(ctx context.Context) {
 	}
 	switch {
 	case len(unknown) > 0:
-		about.Uncheckedf("only a write shows whether the user has %s on the sink's own tables", rights.List(unknown))
+		about.Uncheckedf("only an actual write can show whether the user has %s on the sink's internal tables", rights.List(unknown))
 	case missing:
-		about.OKf("the user may make the sink's own tables")
+		about.OKf("the user can create the sink's internal tables")
 	default:
-		about.OKf("the user may read and write the sink's own tables")
+		about.OKf("the user can read and write the sink's internal tables")
 	}
 }
 
@@ -195,7 +196,7 @@ func (c *serverCheck) checkTable(ctx context.Context, name string, about preflig
 		return
 	}
 	if len(answer.Sequences) > 0 {
-		about.Warnf("the user lacks USAGE on the sequence %s, so a row without that id fails: %s", preflight.List(answer.Sequences), c.setup)
+		about.Warnf("missing USAGE privilege on sequence %s, so inserting a row without that ID will fail: %s", preflight.List(answer.Sequences), c.setup)
 	}
 	stored, err := c.tx.Describe(ctx, name)
 	if err != nil {
@@ -209,19 +210,19 @@ func (c *serverCheck) checkTable(ctx context.Context, name string, about preflig
 func (c *serverCheck) reportRights(name string, answer rights.Answer, about preflight.Subject) bool {
 	switch denied := answer.Denied; {
 	case slices.Equal(denied, []rights.Right{rights.Alter}):
-		about.Warnf("the user may not alter it, so addColumns cannot add a column: %s", c.setup)
+		about.Warnf("the user has no permission to alter the table, so addColumns cannot add columns: %s", c.setup)
 	case slices.Equal(denied, []rights.Right{rights.Select}) && c.target.Mode == Insert && !answer.Hidden:
-		about.Warnf("the user lacks SELECT, which an audit and a rewind need: %s", c.setup)
+		about.Warnf("missing SELECT privilege, which audits and rewinds require: %s", c.setup)
 	case len(denied) > 0 && !answer.Exists && !answer.Hidden:
-		about.Failf("does not exist, and the user lacks %s: correct the key table, or else %s", rights.List(denied), c.setup)
+		about.Failf("does not exist, and the user is missing privileges (%s): correct the table setting, or %s", rights.List(denied), c.setup)
 		return false
 	case len(denied) > 0:
-		about.Failf("the user lacks %s: %s", rights.List(denied), c.setup)
+		about.Failf("missing privileges: the user needs %s; %s", rights.List(denied), c.setup)
 		return false
 	case len(answer.Unknown) > 0:
-		about.Uncheckedf("only a write shows whether the user has %s", rights.List(answer.Unknown))
+		about.Uncheckedf("only an actual write can show whether the user has %s", rights.List(answer.Unknown))
 	case !answer.Exists:
-		about.OKf("does not exist yet, and the user may make it")
+		about.OKf("does not exist yet; the user has permission to create it")
 	default:
 		about.OKf("the user has %s", rights.List(c.newTable(name).rowRights()))
 	}

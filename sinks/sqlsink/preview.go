@@ -72,8 +72,8 @@ func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 	}
 	preview := sinks.Preview{Mapper: s.ownMapper(), Line: line, Rows: s.newRows(nil)}
 	if s.fields {
-		preview.Caveat = "the table is not asked, so each row is shown as a new table would take it. " +
-			"The real one may leave out fields, give defaults, and convert or refuse values"
+		preview.Caveat = "the destination table was not queried, so each row is shown as a new table would store it. " +
+			"The actual table may omit fields, apply defaults, and convert or reject values"
 		if s.target.Mode == Upsert && len(s.target.Key) == 0 {
 			preview.Rows.KeyNames = []string{"(primary key)"}
 		}
@@ -119,7 +119,7 @@ func appendRow(dst []byte, t *Table, row *Row) ([]byte, error) {
 		}
 		var err error
 		if dst, err = appendValue(append(typed.AppendQuoted(dst, []byte(c.Name)), ':'), &v); err != nil {
-			return nil, fmt.Errorf("column %q holds no number: %s", c.Name, record.Private(err.Error()))
+			return nil, fmt.Errorf("column %q does not contain a valid number: %s", c.Name, record.Private(err.Error()))
 		}
 	}
 	return append(dst, '}'), nil

@@ -41,7 +41,7 @@ func (s ServerSink) accessTables(ctx context.Context, use func(TableReader) erro
 		if db, ok := tx.(TableReader); ok {
 			return use(db)
 		}
-		return fmt.Errorf("%s cannot be read back", s.traits.Where)
+		return fmt.Errorf("reading rows back from %s is not supported", s.traits.Where)
 	})
 }
 
@@ -53,9 +53,9 @@ func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func(
 	}
 	switch {
 	case s.target.Mode == Accumulate:
-		return nil, fmt.Errorf("with mode = %q a row does not stand for one record", s.target.Mode)
+		return nil, fmt.Errorf("with mode = %q, a row does not correspond to a single record", s.target.Mode)
 	case s.target.Mode == Insert && !r.at.HasOffsets():
-		return nil, errors.New("its rows do not name their records: add columns with the values topic, partition and offset to the mapping")
+		return nil, errors.New("the rows do not identify their source records: add columns with the values topic, partition and offset to the mapping")
 	case s.names == nil:
 		t, err := r.table(ctx, s.target.Table)
 		if err != nil {
@@ -128,10 +128,10 @@ func (r *tableSet) table(ctx context.Context, name string) (*readTable, error) {
 		return r.compareColumns(db, t)
 	})
 	if err != nil && (r.names == nil || !Misfit.Is(err)) { // the sink refuses records for a misfit
-		return nil, fmt.Errorf("reading table %q of %s: %w", name, r.traits.Where, err)
+		return nil, fmt.Errorf("reading table %q in %s: %w", name, r.traits.Where, err)
 	}
 	if t.Stored == nil && r.names == nil {
-		r.note("There is no table %q in %s.", name, r.traits.Where)
+		r.note("Table %q does not exist in %s.", name, r.traits.Where)
 	} else if t.Stored != nil && r.tables[t.Stored.Name] != nil { // another spelling of its name
 		t = r.tables[t.Stored.Name]
 	} else if t.Stored != nil {
@@ -146,7 +146,7 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 		t.Table = r.fieldTable(t.Name, t.Stored)
 		t.at, t.comparisons = r.originIn(t.Columns), make([]Comparison, len(t.Columns))
 		if t.Mode == Insert && !t.at.HasOffsets() {
-			return errors.New("its rows do not name their records: add the columns _topic, _partition and _offset to the table")
+			return errors.New("the rows do not identify their source records: add the columns _topic, _partition and _offset to the table")
 		}
 	}
 	if err := r.findKeyColumns(t.Table); err != nil {
@@ -163,9 +163,9 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 		}
 		if is == nil {
 			if isPart && t.Mode == Insert {
-				return fmt.Errorf("it has no column %q", c.Name)
+				return fmt.Errorf("the table has no column %q", c.Name)
 			}
-			r.note("The table has no column %q, so that counts as NULL.", c.Name)
+			r.note("The table has no column %q, so its values are treated as NULL.", c.Name)
 			t.comparisons[i].Select = "NULL"
 			continue
 		}
@@ -174,7 +174,7 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 			c.Type = is.Type
 		}
 		if t.comparisons[i] = db.Comparison(is); t.comparisons[i].Caveat != "" {
-			r.note("Column %q is %s: %s.", c.Name, is.SQL, t.comparisons[i].Caveat)
+			r.note("Column %q has type %s: %s.", c.Name, is.SQL, t.comparisons[i].Caveat)
 		}
 	}
 	return nil
@@ -188,7 +188,7 @@ func (r *tableSet) findKeyColumns(t *Table) error {
 	case len(r.target.Key) == 0:
 		return r.takePrimaryKey(t)
 	case len(t.keyNames()) < len(r.target.Key):
-		return errors.New("it lacks a column of the key")
+		return errors.New("the table is missing a key column")
 	}
 	return nil
 }
@@ -214,7 +214,7 @@ func (r *tableSet) noteOpaque(t *readTable) {
 func (r *tableSet) noteDefault(t *readTable, column int) {
 	if !t.lacked[column] {
 		t.lacked[column] = true
-		r.note("Column %q has a default, so it was not compared where a record has no value for it.", t.Columns[column].Name)
+		r.note("Column %q has a default, so it was not compared for records that have no value for it.", t.Columns[column].Name)
 	}
 }
 
@@ -223,7 +223,7 @@ func (r *tableSet) noteUnstored(t *readTable) {
 		return
 	}
 	fields := record.Reveal(quoteFields(slices.Collect(maps.Keys(t.filler.unstored.Unused))))
-	r.note("Table %q has no column for %s. Those values are not stored, and were not compared.", t.Name, fields)
+	r.note("Table %q has no column for %s. Those values are not stored and were not compared.", t.Name, fields)
 	if intended := r.target.AddColumnsStated && !r.target.AddColumns; !intended {
 		r.leaveUnproved("fields that are not stored")
 	}
@@ -236,7 +236,7 @@ func (r *tableSet) scanTable(ctx context.Context, t *readTable, where string, ea
 	query := "SELECT " + selected + " FROM " + r.dialect.Qualify(t.Name) + where
 	err := r.access(ctx, func(db TableReader) error { return db.Stream(ctx, query, each) })
 	if err != nil {
-		return fmt.Errorf("reading table %q of %s: %w", t.Name, r.traits.Where, err)
+		return fmt.Errorf("reading table %q in %s: %w", t.Name, r.traits.Where, err)
 	}
 	return nil
 }

@@ -204,7 +204,7 @@ func (r *keyReader) checkUnaltered(ctx context.Context, t *readTable) error {
 	return r.access(ctx, func(db TableReader) error {
 		now, err := db.Describe(ctx, t.Name)
 		if err == nil && !t.Stored.sameAs(now) {
-			return fmt.Errorf("table %q was altered during the audit: run it again", t.Name)
+			return fmt.Errorf("table %q was altered during the audit: run the audit again", t.Name)
 		}
 		return err
 	})

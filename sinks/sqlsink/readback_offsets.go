@@ -109,7 +109,7 @@ func (r *rowReader) noteFilled(t *readTable, s readback.Stream, offset int64) er
 // Scan sends one query for each table.
 func (r *rowReader) Scan(ctx context.Context, scope readback.Scope, each func(readback.Row) error) error {
 	if r.filled.Full() {
-		r.note("Columns with a default were compared only in the first records. An audit with --since covers later ones.")
+		r.note("Columns with a default were compared only for the earliest records. To check later records, run an audit with --since.")
 		r.leaveUnproved("columns with a default")
 	}
 	byTable := map[string]map[readback.Stream]readback.Span{}

@@ -36,9 +36,9 @@ func (s *Sink) RemovalIn(ctx context.Context, tx Tx, again sinks.Redelivery) (si
 	case err != nil:
 		return sinks.Removal{}, err
 	case gone:
-		return sinks.Removal{Note: "The table is gone, so there is nothing to delete."}, nil
+		return sinks.Removal{Note: "The table no longer exists, so there is nothing to delete."}, nil
 	case stored == nil:
-		return sinks.Removal{Note: "The table is not made yet, so there is nothing to delete."}, nil
+		return sinks.Removal{Note: "The table has not been created yet, so there is nothing to delete."}, nil
 	}
 	if columns, _, ok := s.storedOrigin(stored); ok {
 		return s.removal(again, columns), nil
@@ -51,7 +51,7 @@ func (s *Sink) RemovalBySettings(again sinks.Redelivery) sinks.Removal {
 	columns := s.Table().Columns
 	r, o := s.removal(again, columns), s.originIn(columns)
 	if len(r.Statements) > 0 && s.deletionOf(columns).Untraceable(again) == "" && max(o.Topic, o.Partition, o.Offset) >= len(s.columns) {
-		r.Note = strings.TrimSpace("The statement needs the columns _topic, _partition and _offset. A table that you made yourself may lack them. " + r.Note)
+		r.Note = strings.TrimSpace("The statement requires the columns _topic, _partition and _offset, which may be missing if you created the table yourself. " + r.Note)
 	}
 	return r
 }
@@ -69,7 +69,8 @@ func (s *Sink) removal(again sinks.Redelivery, columns []Column) (r sinks.Remova
 	}
 	r = s.deletionOf(columns).Removal(again)
 	if s.names != nil && len(r.Statements) > 0 {
-		r.Note = strings.TrimSpace(r.Note + " Run the statement for each table that the sink fills. The resume cannot check them, so it needs --accept-repeats.")
+		r.Note = strings.TrimSpace(r.Note + " Run the statement for each table that the sink writes to. " +
+			"Forebay cannot check those tables when you resume the sink, so you must pass --accept-repeats.")
 	}
 	return r
 }
@@ -77,14 +78,14 @@ func (s *Sink) removal(again sinks.Redelivery, columns []Column) (r sinks.Remova
 // Keeps says which stored values a rewind does not correct, or returns "".
 func (s *Sink) Keeps() string {
 	if s.target.IgnoreDuplicates {
-		return "With ignoreDuplicates, the stored rows stay as they are. Delete those that you want written again."
+		return "Because ignoreDuplicates is set, existing rows are not updated. Delete any rows that you want the sink to write again."
 	}
 	var notes []string
 	if s.target.Absent == Keep {
 		notes = append(notes, deletion.KeepsAbsent)
 	}
 	if len(s.target.Preserve) > 0 {
-		notes = append(notes, "The columns of preserve are not corrected.")
+		notes = append(notes, "Columns listed in preserve are not corrected.")
 	}
 	return strings.Join(notes, " ")
 }
@@ -100,7 +101,7 @@ func (l *layout) deletionOf(columns []Column) deletion.Table {
 	o := l.originIn(columns)
 	return deletion.Table{
 		Identifier: l.dialect.Qualify(l.target.Table), Combines: l.target.Mode != Insert,
-		Instead: "If you empty the table, it gets back only the records that are listed here.",
+		Instead: "If you empty the table, only the records listed here are written to it again.",
 		Origin: deletion.Origin{
 			Receiver: identifier(o.Receiver), Topic: identifier(o.Topic), Partition: identifier(o.Partition), Offset: identifier(o.Offset),
 			Prefixed: o.Prefixed, TextOffsets: o.Offset >= 0 && comparesAsText(&columns[o.Offset]),
@@ -121,7 +122,7 @@ func (s ServerSink) FindRepeats(ctx context.Context, again sinks.Redelivery) (si
 		return err
 	})
 	if err != nil {
-		return "", fmt.Errorf("reading table %q of %s: %w", s.target.Table, s.traits.Where, s.explain(err))
+		return "", fmt.Errorf("reading table %q in %s: %w", s.target.Table, s.traits.Where, s.explain(err))
 	}
 	return found, nil
 }

@@ -29,8 +29,8 @@ func (p *pass) blameTable(row *Row) error {
 		}
 		at := slices.IndexFunc(t.Columns, func(c Column) bool { return c.stored == is })
 		if at < 0 && !p.isolatesTables() {
-			return fmt.Errorf("column %q of table %q is NOT NULL, and nothing fills it. The sink waits: "+
-				"give the column a default, or add it to mapping.columns", is.Name, t.Name)
+			return fmt.Errorf("column %q of table %q is NOT NULL, but nothing provides a value for it. "+
+				"The sink is blocked until you give the column a default or add it to mapping.columns", is.Name, t.Name)
 		}
 		if at >= 0 && p.fields && t.Columns[at].cell == 0 && !t.Columns[at].KeepsAbsent {
 			t.filler.missed[at] = true
@@ -52,8 +52,8 @@ func (s *Sink) checkRequired(f *filler) error {
 		case f.given[i] && c.stored.required() && len(s.given) < maxGiven:
 			s.given[id] = true
 		case f.missed[i] && !f.given[i] && !s.given[id]:
-			return fmt.Errorf("column %q of table %q is NOT NULL, and no record of the batch has such a field. The sink waits: "+
-				"give the column a default. To refuse such records instead, add { name = %[1]q } to mapping.columns", c.Name, f.table.Name)
+			return fmt.Errorf("column %q of table %q is NOT NULL, but no record in the batch has such a field. The sink is blocked: "+
+				"give the column a default or, to refuse such records instead, add { name = %[1]q } to mapping.columns", c.Name, f.table.Name)
 		}
 	}
 	return nil

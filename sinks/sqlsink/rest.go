@@ -32,7 +32,7 @@ func (l *layout) checkRestSettings() error {
 		return nil
 	}
 	if c := &l.columns[l.rest.Index]; c.NotNull() || c.Version {
-		return fmt.Errorf("column %q is that of mapping.rest, so key, version and update cannot name it", c.Name)
+		return fmt.Errorf("column %q is the mapping.rest column, so it cannot be used in key, version or update", c.Name)
 	}
 	return nil
 }
@@ -50,9 +50,9 @@ func (l *layout) checkRestColumn(t *Table) error {
 	}
 	switch c := t.Columns[i].stored; {
 	case l.noteOf(c).field != "":
-		return fmt.Errorf("its column %s holds a field: give mapping.rest another name", c.Name)
+		return fmt.Errorf("column %s already stores a field: choose another name for mapping.rest", c.Name)
 	case c.Computed || (c.Class != JSON && c.Class != Text && (c.Class != Other || l.traits.Server)):
-		return fmt.Errorf("its column %s is %s, and mapping.rest needs one for JSON or text", c.Name, c.SQL)
+		return fmt.Errorf("column %s has type %s, but mapping.rest requires a writable JSON or text column", c.Name, c.SQL)
 	}
 	return nil
 }

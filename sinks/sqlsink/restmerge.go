@@ -54,7 +54,7 @@ type restMerger struct {
 func (m *restMerger) write(ctx context.Context, tx Tx, rows []*Row, careful bool) (int, error) {
 	matcher, ok := tx.(KeyMatcher)
 	if !ok {
-		return 1, Misfit.Mark(fmt.Errorf(`%s cannot use absent = "keep" with mapping.rest`, m.traits.Where))
+		return 1, Misfit.Mark(fmt.Errorf(`%s does not support absent = "keep" together with mapping.rest`, m.traits.Where))
 	}
 	t, keys := rows[0].table, make([]string, min(len(rows), m.window))
 	for i := range keys {

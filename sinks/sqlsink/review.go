@@ -31,7 +31,7 @@ func (a *attempt) isolatesTables() bool { return a.fixed == "" && !a.batch.Drops
 
 // refusal is the finding for a table that falls behind its source.
 func refusal(cause noticeCause, column string, reason error) finding {
-	return finding{cause: cause, column: column, text: "refuses records: " + reason.Error()}
+	return finding{cause: cause, column: column, text: "is causing records to be refused: " + reason.Error()}
 }
 
 // needsSurvey tells whether a table must change before it takes the rows so far.

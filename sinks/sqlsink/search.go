@@ -108,7 +108,7 @@ func (s search) goesOn(err error) bool { return BadRow.Is(err) && s.recovers() &
 func (s search) failure(err error) error {
 	switch {
 	case s.waits(err):
-		return fmt.Errorf(`%w; the sink waits for the partition, because refused = "drop" would lose the record`, err)
+		return fmt.Errorf(`%w; the sink is waiting for the partition to be added, because refused = "drop" would lose the record`, err)
 	case BadRow.Is(err):
 		return errors.Join(errCareful, err)
 	}

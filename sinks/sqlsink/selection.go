@@ -71,7 +71,7 @@ func (l *layout) selectIn(stored *Stored, again sinks.Redelivery) selection {
 	if l.names != nil {
 		name = stored.Name
 	}
-	s := selection{table: l.dialect.Qualify(name), linked: stored.hasDependents(), empties: "the table has no columns for partition and offset"}
+	s := selection{table: l.dialect.Qualify(name), linked: stored.hasDependents(), empties: "the table has no partition and offset columns"}
 	if columns, unnamed, ok := l.storedOrigin(stored); ok {
 		table := l.deletionOf(columns)
 		table.Combines = l.target.Mode == Accumulate

@@ -9,9 +9,9 @@ import (
 )
 
 // LacksPrivilege is the advice for a statement that the server denies to the sink's user.
-const LacksPrivilege = "the user lacks a privilege, and the sink goes on once it is granted: " + setupAdvice
+const LacksPrivilege = "the database user is missing a privilege, and the sink will resume once it is granted: " + setupAdvice
 
-const setupAdvice = "`forebay sinks ddl NAME` prints the statements for an administrator"
+const setupAdvice = "run `forebay sinks ddl NAME` to print the SQL statements for an administrator"
 
 // Statement is one step of a script. Either part may be "".
 type Statement struct {
@@ -64,7 +64,7 @@ type SetupOptions struct {
 func (s ServerSink) Setup(o SetupOptions) (Script, error) {
 	d, ok := s.dialect.(Granter)
 	if !ok {
-		return nil, fmt.Errorf("%s gives no statements without a connection", s.traits.Where)
+		return nil, fmt.Errorf("cannot generate setup statements for %s without a connection", s.traits.Where)
 	}
 	grantee, script, err := d.Admit(o.User)
 	if err != nil {
@@ -73,7 +73,7 @@ func (s ServerSink) Setup(o SetupOptions) (Script, error) {
 	grant := func(granted []rights.Right, table string) Statement {
 		return Statement{SQL: "GRANT " + strings.Join(rights.Names(granted), ", ") + " ON " + s.dialect.Qualify(table) + " TO " + grantee}
 	}
-	script = append(script, Statement{Comment: "The sink's own tables."})
+	script = append(script, Statement{Comment: "The sink's internal tables, which record ownership and delivery progress."})
 	for _, own := range append(d.OwnTables(), OwnTable{"forebay_positions", s.traits.CreatePositions}) {
 		script = append(script, Statement{SQL: Indent(own.SQL)}, grant(allRowRights(), own.Name))
 	}
@@ -81,29 +81,30 @@ func (s ServerSink) Setup(o SetupOptions) (Script, error) {
 		if err := s.checkTableName(name); err != nil {
 			return nil, fmt.Errorf("table %q: %w", name, err)
 		}
-		t, create := s.newTable(name), Statement{Comment: fmt.Sprintf("The table %q", name)}
+		t, create := s.newTable(name), Statement{Comment: fmt.Sprintf("The destination table %q", name)}
 		flag := t.FlagColumn()
 		if flag >= 0 && s.target.AddColumns { // a comment would fail in a table that still lacks the column
 			t.Columns[flag].Comment = ""
 		}
 		switch {
 		case o.NoColumns != nil:
-			create.Comment += " must exist by now. Its columns are not known:\n" + o.NoColumns.Error()
+			create.Comment += " must exist before the next statement runs.\nIts columns could not be determined:\n" + o.NoColumns.Error()
 		case s.fields:
-			create.Comment += " must exist by now. Only records tell its columns. This prints its statement:\n" +
+			create.Comment += " must exist before the next statement runs.\n" +
+				"Its columns depend on the records. To generate its definition from sample records, run:\n" +
 				"  forebay mapping infer --sink " + o.Sink + " --sql < records.jsonl"
 		default:
 			create.Comment, create.SQL = create.Comment+".", Indent(d.CreateSQL(t))
 		}
 		if flag >= 0 && !s.target.AddColumns {
 			c := &t.Columns[flag]
-			create.Comment += fmt.Sprintf("\nsoftDelete needs a column that an existing table may lack. To add it, run:\n"+
+			create.Comment += fmt.Sprintf("\nsoftDelete requires a column that an existing table may not have. To add it, run:\n"+
 				"  ALTER TABLE %s ADD COLUMN %s %s NOT NULL DEFAULT FALSE;", s.dialect.Qualify(name), s.dialect.Quote(c.Name), c.SQL)
 		}
 		script = append(append(script, create, grant(t.rowRights(), name)), d.GrantBeyondRows(name, grantee)...)
 	}
 	if s.names != nil {
-		script = append(script, Statement{Comment: fmt.Sprintf("Records name their tables by %q. For each that is not above, run:\n"+
+		script = append(script, Statement{Comment: fmt.Sprintf("Table names are derived from the records, using %q.\nFor each table that is not listed above, run:\n"+
 			"  forebay sinks ddl %s --table TABLE", s.target.Table, o.Sink)})
 	}
 	return script, nil

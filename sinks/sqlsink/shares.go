@@ -63,7 +63,7 @@ func (l *layout) findKey(ctx context.Context, tx Querier, id *sinks.Identity) (s
 		case s.sink == l.neighbours.Self || s.sink == id.Was:
 			own = append(own, s)
 		case slices.Contains(l.neighbours.Overlapping, s.sink):
-			return l.target.Table, foreign("it is of sink %q, which gets some of the same topics: give each sink topics of its own", s.sink)
+			return l.target.Table, foreign("the tables are owned by sink %q, which receives some of the same topics: configure the sinks so that their topics do not overlap", s.sink)
 		case !slices.Contains(l.neighbours.Apart, s.sink):
 			strangers = append(strangers, s)
 		}
@@ -74,8 +74,8 @@ func (l *layout) findKey(ctx context.Context, tx Querier, id *sinks.Identity) (s
 	case len(strangers) == 1:
 		return strangers[0].key, nil // either this sink had that name, or it is refused
 	case len(strangers) > 1:
-		return l.target.Table, foreign("it is of sinks %q and %q, which are not configured: rename one sink at a time, "+
-			"and delete the row of a removed sink from forebay_sinks", strangers[0].sink, strangers[1].sink)
+		return l.target.Table, foreign("the tables are owned by sinks %q and %q, which are not in the configuration: "+
+			"rename only one sink at a time, and delete the row of any removed sink from forebay_sinks", strangers[0].sink, strangers[1].sink)
 	}
 	for n := 0; ; n++ { // a renamed sink keeps the key of its first name
 		key := sharePrefix + Digest(l.neighbours.Self, fmt.Sprint(n)) + ":" + l.target.Table
@@ -86,7 +86,7 @@ func (l *layout) findKey(ctx context.Context, tx Querier, id *sinks.Identity) (s
 }
 
 // errOtherKey ends a connection whose Mark has the key of another sink.
-var errOtherKey = errors.New("another sink has claimed the same tables meanwhile")
+var errOtherKey = errors.New("another sink has concurrently claimed the same tables")
 
 // takeKey gives the ledger its key, and reads that key's owner.
 func (c *claim) takeKey(ctx context.Context, tx Querier) (owner, error) {

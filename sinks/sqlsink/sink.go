@@ -1,30 +1,35 @@
-// Package sqlsink is the sink for SQL databases. Packages sqlite, postgres and mysql each bring
-// a [Dialect], with its statements and its bulk path.
+// Package sqlsink implements the sink for SQL databases. The packages sqlite, postgres and mysql
+// each provide a [Dialect], which supplies the database's statements and its method for bulk
+// writes.
 //
-// # What a consumer sees
+// # What readers of the database see
 //
-// Tables change by whole batches. A record adds a row (insert), replaces or deletes a row by its
-// key (upsert), or updates running totals by key (accumulate).
+// Tables change atomically, one complete batch at a time. Depending on the mode, a record adds a
+// row (insert), replaces or deletes the row with its key (upsert), or updates the running totals
+// for its key (accumulate).
 //
-// The columns are those of the mapping. Without such columns they are topic, partition, offset,
-// timestamp, key, value and headers. The headers are JSON: [["k","v"],…].
+// A table has the columns that the mapping defines. If the mapping defines none, the columns are
+// topic, partition, offset, timestamp, key, value and headers, and the headers are stored as JSON:
+// [["k","v"],…].
 //
-// Under fields and unwrap, the fields of a record fill the other columns of its table. A missing
-// table is made from the first batch that has fields.
+// If the mapping sets fields or unwrap, the fields of a record fill the remaining columns of its
+// table. If that table does not exist, the sink creates it from the first batch that contains
+// fields.
 //
-// The sink has four tables of its own, which nobody else may write:
+// The sink keeps its state in four internal tables, which nothing else may write to:
 //
 //	forebay_sinks     the owner of each target: gateway, log and sink
-//	forebay_lanes     per target and lane: the term, the cursor and the bound for pruning
+//	forebay_lanes     per target and lane: the term, the cursor and the pruning bound
 //	forebay_ledger    per target and lane: the applied batches
-//	forebay_positions per target and lane: where in Kafka the applied batches end
+//	forebay_positions per target and lane: the Kafka offsets at which the applied batches end
 //
 // # Delivery
 //
-// Delivery is exactly-once, by ledger. One transaction writes the rows of a batch and its number.
-// A batch whose number is there is never applied again. The same transaction checks the term,
-// which fences older leaders. A batch without rows is in the ledger too. DESIGN.md draws the
-// tables and explains why a crash at any step is safe.
+// The ledger makes delivery exactly-once. A single transaction writes both the rows of a batch and
+// the batch's number, and a batch whose number is in the ledger is never applied again. The same
+// transaction checks the Raft term, which fences earlier leaders. Batches that produce no rows are
+// recorded in the ledger too. DESIGN.md describes the tables and explains why a crash at any step
+// is safe.
 package sqlsink
 
 import (
@@ -143,7 +148,7 @@ func (s *Sink) Advanced(_ context.Context, next, oldest record.BatchID) error {
 		return sinks.ErrNotOpen
 	}
 	if lane := s.ledger.id.Lane; next.Lane != lane || oldest.Lane != lane {
-		return fmt.Errorf("cursor %v and oldest batch %v came to the sink of lane %d", next, oldest, lane)
+		return fmt.Errorf("cursor %v and oldest batch %v were passed to the sink of a different lane (%d)", next, oldest, lane)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -201,7 +206,7 @@ func (s ServerSink) Claim(ctx context.Context) (found sinks.Claim, err error) {
 		return err
 	})
 	if err != nil {
-		return sinks.Claim{}, fmt.Errorf("reading whose table %q of %s is: %w", s.target.Table, s.traits.Where, err)
+		return sinks.Claim{}, fmt.Errorf("reading the owner of table %q in %s: %w", s.target.Table, s.traits.Where, err)
 	}
 	return found, nil
 }
@@ -235,7 +240,7 @@ func (s ServerSink) Watch(ctx context.Context) error {
 		})
 	})
 	if err != nil {
-		return fmt.Errorf("watching %s, table %q: %w", s.traits.Where, s.target.Table, err)
+		return fmt.Errorf("checking %s, table %q: %w", s.traits.Where, s.target.Table, err)
 	}
 	s.release(n)
 	return nil
@@ -246,7 +251,7 @@ func (s ServerSink) Watch(ctx context.Context) error {
 func (s *Sink) Owner(ctx context.Context, tx Querier, generation string) (sinks.Claim, error) {
 	o, err := s.readOwner(ctx, tx, generation)
 	if errors.Is(err, errNoRow) || NoTable.Is(err) {
-		err = fmt.Errorf("%w: the database does not say whose the table is", sinks.ErrAbsent)
+		err = fmt.Errorf("%w: the database has no owner recorded for the table", sinks.ErrAbsent)
 	}
 	if err != nil || s.names != nil {
 		return o.Claim, err
@@ -257,7 +262,7 @@ func (s *Sink) Owner(ctx context.Context, tx Querier, generation string) (sinks.
 	// Any other error passes, because the user may lack the right to read the table.
 	switch _, err := tx.Query(ctx, `SELECT 1 FROM `+s.dialect.Qualify(s.target.Table)+` LIMIT 0`); {
 	case NoTable.Is(err):
-		return sinks.Claim{}, fmt.Errorf("%w: the table is gone", sinks.ErrAbsent)
+		return sinks.Claim{}, fmt.Errorf("%w: the table no longer exists", sinks.ErrAbsent)
 	case transient(ctx, err):
 		return sinks.Claim{}, err
 	}

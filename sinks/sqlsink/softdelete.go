@@ -13,9 +13,9 @@ func (t *Target) validateSoftDelete(columns []string, report setting.Report) {
 	switch {
 	case t.SoftDelete == "":
 	case t.Mode != Upsert:
-		report("softDelete", `goes with mode = "upsert"`)
+		report("softDelete", `requires mode = "upsert"`)
 	case t.IgnoreDuplicates:
-		report("softDelete", "needs a later record to clear the flag, which ignoreDuplicates prevents: choose one")
+		report("softDelete", "cannot be combined with ignoreDuplicates, which would prevent a later record from clearing the flag: remove one of the two settings")
 	default:
 		bykey.ValidateFlag(t.SoftDelete, slices.Concat(columns, t.NamedColumns()), report)
 	}
@@ -30,7 +30,7 @@ func (l *layout) declareFlag() (errs []error) {
 	wrong := func(key, format string, args ...any) { errs = append(errs, Bad(key, format, args...)) }
 	l.target.validateSoftDelete(namesOf(l.columns), wrong)
 	if !l.traits.SoftDeletes {
-		wrong("softDelete", "is not supported by the dialect for %s, which would remove the rows: "+
+		wrong("softDelete", "is not supported by the dialect for %s, so rows would be deleted instead of marked: "+
 			"remove the setting, or implement soft deletes in the dialect and set sqlsink.Traits.SoftDeletes", l.traits.Where)
 	}
 	if err := l.dialect.CheckName(name); err != nil {
@@ -71,11 +71,11 @@ func (l *layout) checkFlag(stored *Stored) error {
 	case flag == nil:
 		return Misfit.Mark(bykey.MissingFlag(name))
 	case l.noteOf(flag).field != "":
-		return Misfit.Mark(bykey.UnfitFlag(name, "stores a field of the records"))
+		return Misfit.Mark(bykey.UnfitFlag(name, "already stores a record field"))
 	case flag.Computed || slices.ContainsFunc(stored.Unique, inPrimaryKey):
-		return Misfit.Mark(bykey.UnfitFlag(name, "is computed or part of the primary key"))
+		return Misfit.Mark(bykey.UnfitFlag(name, "is a generated column or part of the primary key"))
 	case flag.Class != Bool && flag.Class != Int && (flag.Class != Other || l.traits.Server):
-		return Misfit.Mark(bykey.UnfitFlag(name, "is "+flag.SQL))
+		return Misfit.Mark(bykey.UnfitFlag(name, "has type "+flag.SQL))
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 // says which of them are written.
 
 // errSuperseded ends a pass, so that the next one writes refused rows without their outdated values.
-var errSuperseded = errors.New("the table has refused values that later records replace")
+var errSuperseded = errors.New("the table rejected values that later records overwrite")
 
 // staleness says how much of a record later ones replace.
 type staleness uint8

@@ -112,14 +112,14 @@ func (l *layout) widens(t *Table, c *Column, v *Value) bool {
 
 // errNarrow is the reason to refuse a value for which widens is true.
 func (l *layout) errNarrow() error {
-	const what = "the number has decimals or is too large: "
+	const what = "the number has a fractional part or is too large: "
 	if l.target.AddColumns {
-		return errors.New(what + "change the column's type, which the sink could not do")
+		return errors.New(what + "the sink could not widen the column, so change its type manually")
 	}
 	if !l.traits.Server {
-		return errors.New(what + "set addColumns = true if the sink has made the table, or else change the column's type")
+		return errors.New(what + "set addColumns = true if the sink created the table; otherwise, change the column's type")
 	}
-	return errors.New(what + "set addColumns = true to widen the column, or change its type")
+	return errors.New(what + "set addColumns = true to let the sink widen the column, or change its type manually")
 }
 
 func (l *layout) widened(c Column) Column {
@@ -139,7 +139,7 @@ func (l *layout) setKind(c *Column, kind string) {
 	c.Type, _ = l.dialect.Type(c, "") // only a declared type can be wrong
 }
 
-var errKeyless = errors.New("a new table needs a key, and the records name none: set key, or make the table with a primary key")
+var errKeyless = errors.New("a new table needs a key, but the records do not specify one: set key, or create the table with a primary key")
 
 // propose returns the table with the new columns, which are those that are not stored. A [Misfit]
 // means that these rows give no table, though others may. A table that comes with an error is only
@@ -155,7 +155,7 @@ func (s *survey) propose() (*Table, error) {
 		return nil, err
 	}
 	if t.Stored == nil && !s.filled && !s.showsAll && len(t.Columns) == len(l.columns)+len(l.flag) {
-		return nil, Misfit.Mark(errors.New("the record has no field from which the table could be made"))
+		return nil, Misfit.Mark(errors.New("cannot create the table, because the record has no fields to derive columns from"))
 	}
 	t.Columns = slices.DeleteFunc(t.Columns, func(c Column) bool {
 		return c.cell > 0 && c.stored == nil && seen[c.Name].Kind == "" && l.awaitsValue(&c) && !s.showsAll
@@ -198,7 +198,7 @@ func (s *survey) addFields(t *Table, seen map[string]infer.Values) error {
 		untyped := f.Connect && l.rest != nil && t.Stored != nil
 		err := l.checkColumnName(name)
 		if err != nil && key {
-			return fmt.Errorf("a field of the key cannot name a column: %w", err)
+			return fmt.Errorf("a key field cannot be used as a column name: %w", err)
 		}
 		if err != nil || (!needed && (later || untyped || len(t.Columns) >= l.maxColumns())) {
 			continue
@@ -238,7 +238,7 @@ func (l *layout) complete(t *Table) (err error) {
 			continue
 		}
 		if (c.Key || c.Version) && !c.declared && !byname.IsOrigin(c.Name) && err == nil {
-			err = Misfit.Mark(fmt.Errorf("the record has no field %q, which key or version names", c.Name))
+			err = Misfit.Mark(fmt.Errorf("the record has no field %q, which the key or version setting requires", c.Name))
 		}
 		t.Columns = append(t.Columns, c)
 	}
@@ -274,7 +274,7 @@ func (l *layout) chooseType(t *Table, c *Column, seen infer.Values) error {
 	case seen.Connect:
 		return byname.MustExist(c.Name, t.Stored != nil)
 	case seen.Kind == "" && (c.Key || c.Version):
-		return Misfit.Mark(fmt.Errorf("the record has no value for %q, which key or version names", c.Name))
+		return Misfit.Mark(fmt.Errorf("the record has no value for %q, which the key or version setting requires", c.Name))
 	}
 	return nil
 }

@@ -144,7 +144,7 @@ func (l *layout) plan(tx Definer, name string, stored *Stored) (t *Table, change
 	t = l.newTable(name)
 	switch {
 	case stored == nil && !l.target.Create:
-		return nil, nil, Misfit.Mark(errors.New("there is no such table, and create = false"))
+		return nil, nil, Misfit.Mark(errors.New("the table does not exist and create = false"))
 	case stored == nil && l.fields:
 		return nil, nil, errNotYet
 	case l.fields:
@@ -182,23 +182,23 @@ func (l *layout) plan(tx Definer, name string, stored *Stored) (t *Table, change
 
 func errNoColumn(c *Column) error {
 	if c.Key {
-		return Misfit.Mark(fmt.Errorf("it has no column named %s, which is part of the key", c.Name))
+		return Misfit.Mark(fmt.Errorf("the table has no column named %s, which is part of the key", c.Name))
 	}
-	return Misfit.Mark(fmt.Errorf("it has no column named %s: add it, or set addColumns = true", c.Name))
+	return Misfit.Mark(fmt.Errorf("the table has no column named %s: add the column, or set addColumns = true", c.Name))
 }
 
 // checkKey fails if no index enforces Target.Key. In a file, Prepare checks that.
 func (l *layout) checkKey(t *Table) error {
 	isKey := func(x Index) bool { return x.Covers(t) && len(x.Columns) == len(l.target.Key) }
 	if l.traits.Server && t.Mode != Insert && !slices.ContainsFunc(t.Stored.Unique, isKey) {
-		return Misfit.Mark(fmt.Errorf("it needs a primary key or a unique index on exactly (%s)", strings.Join(l.target.Key, ", ")))
+		return Misfit.Mark(fmt.Errorf("the table needs a primary key or a unique index on exactly (%s)", strings.Join(l.target.Key, ", ")))
 	}
 	return nil
 }
 
 var (
 	// errUndefined ends a transaction, so that a table can be made or changed before the next.
-	errUndefined = errors.New("a table lacks a definition that the sink has just given it")
+	errUndefined = errors.New("a table or column that the sink has just created is missing")
 	// errNotYet is errUndefined for a table that is to be made of fields.
 	errNotYet = fmt.Errorf("%w", errUndefined)
 )
@@ -238,18 +238,18 @@ func (l *layout) define(ctx context.Context, tx Definer, name string, stored *St
 	for _, statement := range changes {
 		switch err := tx.Define(ctx, statement); {
 		case err != nil && stored == nil:
-			return fmt.Errorf("making the table: %w", err)
+			return fmt.Errorf("creating the table: %w", err)
 		case err != nil:
 			return fmt.Errorf("adding a column: %w", err)
 		case stored != nil:
-			l.logger.Info("sink adds a column to its table", "table", name, "statement", statement)
+			l.logger.Info("added a column to the table", "table", name, "statement", statement)
 		case name != l.target.Table:
-			l.logger.Info("sink makes a table", "table", name)
+			l.logger.Info("created a table", "table", name)
 		}
 	}
 	return err
 }
 
 func errRemoved(table string) error {
-	return sinks.Reopen(fmt.Errorf("the table was removed while it was open: no such table: %s", table))
+	return sinks.Reopen(fmt.Errorf("the table was dropped while the sink was open: no such table: %s", table))
 }

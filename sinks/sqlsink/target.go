@@ -90,16 +90,16 @@ func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 		report("key", `%v with mode = %q, such as ["page"]`, setting.ErrRequired, t.Mode)
 	}
 	if t.Mode == Insert && len(t.Key) > 0 {
-		report("key", `has no meaning with mode = "insert"`)
+		report("key", `has no effect with mode = "insert": remove it, or choose another mode`)
 	}
 	if t.Mode == Accumulate && len(t.Update) == 0 {
 		report("update", `%v with mode = "accumulate", such as { score = "score + excluded.score" }`, setting.ErrRequired)
 	}
 	if t.Mode != Accumulate && len(t.Update) > 0 {
-		report("update", `goes with mode = "accumulate"`)
+		report("update", `requires mode = "accumulate"`)
 	}
 	if t.Mode != Upsert && t.DeleteOnNil {
-		report("deleteOnNil", `goes with mode = "upsert"`)
+		report("deleteOnNil", `requires mode = "upsert"`)
 	}
 	t.validateConflicts(report)
 	t.validateSoftDelete(nil, report)
@@ -116,17 +116,17 @@ func (t *Target) validateConflicts(report setting.Report) {
 	switch {
 	case t.Version == "":
 	case t.Mode != Upsert:
-		report("version", `goes with mode = "upsert"`)
+		report("version", `requires mode = "upsert"`)
 	case t.IgnoreDuplicates:
-		report("version", "keeps the newer row, and ignoreDuplicates keeps the first: choose one")
+		report("version", "cannot be combined with ignoreDuplicates, because version keeps the newest row and ignoreDuplicates keeps the first: remove one of the two settings")
 	case slices.ContainsFunc(t.Key, func(name string) bool { return SameName(name, t.Version) }):
-		report("version", "names %q, which is part of the key", t.Version)
+		report("version", "cannot be column %q, which is part of the key", t.Version)
 	}
 	if t.IgnoreEventKey && t.Mode != Upsert {
-		report("ignoreEventKey", `goes with mode = "upsert"`)
+		report("ignoreEventKey", `requires mode = "upsert"`)
 	}
 	if t.IgnoreDuplicates && t.Mode != Upsert {
-		report("ignoreDuplicates", `goes with mode = "upsert"`)
+		report("ignoreDuplicates", `requires mode = "upsert"`)
 	}
 }
 
@@ -135,18 +135,18 @@ func (t *Target) validateKept(fields bool, report setting.Report) {
 	switch {
 	case t.Absent == "":
 	case t.Mode != Upsert:
-		report("absent", `goes with mode = "upsert"`)
+		report("absent", `requires mode = "upsert"`)
 	case !fields:
-		report("absent", "goes with fields or unwrap in the mapping: without those, an upsert sets only the mapping's columns")
+		report("absent", "requires fields or unwrap in the mapping; without them, an upsert sets only the mapping's columns")
 	default:
 		setting.OneOf(report, "absent", t.Absent, Keep, Reset)
 	}
 	for i, name := range t.Preserve {
 		key := fmt.Sprintf("preserve[%d]", i)
 		if t.Mode != Upsert {
-			report(key, `goes with mode = "upsert"`)
+			report(key, `requires mode = "upsert"`)
 		} else if name == "" || SameName(name, t.Version) {
-			report(key, "%q: want a column other than the version", name)
+			report(key, "%q cannot be preserved: expected the name of a column other than the version column", name)
 		}
 	}
 }
@@ -203,7 +203,7 @@ func (t *Target) Ordered() string {
 	if t.Mode == Insert {
 		return ""
 	}
-	return fmt.Sprintf(`with mode = %q a batch changes the rows of earlier ones, so only mode = "insert" can overlap batches`, t.Mode)
+	return fmt.Sprintf(`with mode = %q, a batch changes rows that earlier batches wrote, so batches can overlap only with mode = "insert"`, t.Mode)
 }
 
 // DeleteRules implements [sinks.DeleteSettings].

@@ -53,7 +53,7 @@ func (r *trial) Try(ctx context.Context, rec *record.Record, into *readback.Outc
 // bind implements [purpose]. It also clears what the table's filler has found in earlier records.
 func (r *trial) bind(ctx context.Context, name string) (t *readTable, unfit, err error) {
 	if err := r.bindOnce(ctx, name); err != nil {
-		return nil, nil, fmt.Errorf("reading table %q of %s: %w", name, r.traits.Where, err)
+		return nil, nil, fmt.Errorf("reading table %q in %s: %w", name, r.traits.Where, err)
 	}
 	if t = r.tables[name]; t != nil && t.filler != nil {
 		t.filler.outgrown = false
@@ -183,7 +183,7 @@ func (r *trial) foreseeNull(t *Table) error {
 		}
 		for i, v := range row.Values {
 			if c := &t.Columns[i]; v.Class == Null && c.stored != nil && c.stored.required() {
-				return fmt.Errorf("column %q is NOT NULL, and the mapping gives nil", c.Name)
+				return fmt.Errorf("column %q is NOT NULL, but the mapping returns nil for it", c.Name)
 			}
 		}
 	}

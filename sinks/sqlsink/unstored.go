@@ -122,18 +122,18 @@ func (s *Sink) unstoredNotices() (notices []string) {
 		byTable[f.table] = append(byTable[f.table], f.field)
 	}
 	for _, table := range slices.Sorted(maps.Keys(byTable)) {
-		notices = append(notices, fmt.Sprintf("table %q has no column for %s, whose values are not stored. %s",
+		notices = append(notices, fmt.Sprintf("table %q has no column for %s, so those values are not stored. %s",
 			table, quoteFields(byTable[table]), s.unstoredAdvice()))
 	}
 	return notices
 }
 
 func (l *layout) unstoredAdvice() string {
-	const rewind = "Then `forebay sinks rewind` fills the older rows, as far back as the log reaches."
+	const rewind = "You can then run `forebay sinks rewind` to fill in older rows, as far back as the log reaches."
 	if l.target.AddColumns {
-		return `Set rest = "_rest" in the mapping for fields that can get no column. ` + rewind
+		return `Set rest = "_rest" in the mapping to store fields for which no column can be added. ` + rewind
 	}
-	return "Set addColumns = true, or add the columns. " + rewind + " addColumns = false leaves such fields out"
+	return "Set addColumns = true, or add the columns manually. " + rewind + " To omit such fields intentionally, set addColumns = false"
 }
 
 func quoteFields(fields []string) string {
@@ -146,7 +146,7 @@ func quoteFields(fields []string) string {
 
 func (s *Sink) logUnstored() {
 	if n := s.UnstoredFields(); n > 0 {
-		s.logger.Warn("sink does not store some fields, and `forebay status` names them",
+		s.logger.Warn("some fields are not being stored; run `forebay status` to list them",
 			"table", strings.Join(s.unstored.tables(), ", "), "fields", n, "help", s.unstoredAdvice())
 	}
 }

@@ -111,7 +111,7 @@ type longNumberFinder struct {
 	isExact bool
 }
 
-var errLongNumber = errors.New("a float would change the number")
+var errLongNumber = errors.New("converting the number to a float would change it")
 
 // Visit implements [jsonscan.Visitor].
 func (f longNumberFinder) Visit(_ []byte, v Value, _ int) error {
@@ -150,5 +150,5 @@ func (c *Column) ReadsClockDigits() bool {
 
 // Refuse returns the error for a value that does not fit the column.
 func (c *Column) Refuse(reason error) error {
-	return fmt.Errorf("column %q is %s and %w", c.Name, c.SQL, reason)
+	return fmt.Errorf("column %q is %s: %w", c.Name, c.SQL, reason)
 }

@@ -37,7 +37,7 @@ func (f *Filled) Add(s readback.Stream, offset int64, column int, filled bool) e
 	bits, known := f.streams[s][block]
 	switch {
 	case bits.filled&bit != 0 && !filled:
-		return fmt.Errorf("two records have the offset %d, and only one fills a column with a default: audit the later batches with --since", offset)
+		return fmt.Errorf("two records have offset %d, and only one of them has a value for a column with a default: use --since to audit only the later batches", offset)
 	case bits.seen&bit != 0, !known && f.Full():
 		return nil
 	case !known:

@@ -35,8 +35,8 @@ func (n *Notes) Uncompared(format string, args ...any) {
 
 // AddedLater explains a difference that [Firsts] has shown.
 func (n *Notes) AddedLater(column string) {
-	n.Add("Column %q is empty for the first record that fills it today. If the column was added later, "+
-		"older rows differ for that reason: begin the audit after the change, with --since.", column)
+	n.Add("Column %q is empty for the first record that has a value for it under the current mapping. "+
+		"If the column was added later, that explains why older rows differ: use --since to start the audit after the change.", column)
 }
 
 // Unstored notes a field whose value has no column.
@@ -50,7 +50,7 @@ func (n *Notes) Traits() readback.Traits {
 	}
 	if fields := slices.Sorted(maps.Keys(n.unstored.Unused)); len(fields) > 0 {
 		t.Unproved = append(t.Unproved, "fields that are not stored")
-		t.Notes = append(t.Notes, fmt.Sprintf("The table has no column for the fields %q. Those values are not stored, and were not compared.", fields))
+		t.Notes = append(t.Notes, fmt.Sprintf("The table has no columns for the fields %q. Those values are not stored and were not compared.", fields))
 	}
 	return t
 }

@@ -1,5 +1,5 @@
-// Package audited holds what the readers of destinations share for `forebay audit`. It does no I/O,
-// and one goroutine uses each value.
+// Package audited contains the code shared by the readers that read destinations back for `forebay
+// audit`. It performs no I/O, and its values are not safe for concurrent use.
 package audited
 
 import (
@@ -17,7 +17,8 @@ import (
 const TextOffsets = "the table stores offsets as text"
 
 // UnnamedRows is a cause for [readback.Explainer].
-const UnnamedRows = "some rows name no record, and may be older than the columns for that: audit later batches with --since"
+const UnnamedRows = "some rows do not identify their source record, possibly because they were written before the columns that identify it were added: " +
+	"use --since to audit only later batches"
 
 // Origin has the indexes of the columns that name a row's record. A missing one is -1.
 type Origin struct {
@@ -54,8 +55,7 @@ func LocateOrigin(m mapped.Mapping, find func(name string) int) Origin {
 func OriginOf(m mapped.Mapping, find func(name string) int) (Origin, error) {
 	o := LocateOrigin(m, find)
 	if !o.HasOffsets() {
-		return Origin{}, errors.New("its rows do not name their records: " +
-			"add columns with the values topic, partition and offset to the table and to the mapping")
+		return Origin{}, errors.New("the rows do not identify their source records: add columns with the values topic, partition and offset to both the table and the mapping")
 	}
 	return o, nil
 }

@@ -1,5 +1,6 @@
-// Package bykey has what the sinks share that keep one row for each key: their reasons to refuse a
-// record, their warnings, the merge of a rest column, and the rules of soft deletes.
+// Package bykey contains the code shared by sinks that keep one row per key: their reasons for
+// refusing a record, their warnings, the logic that merges a rest column, and the rules for soft
+// deletes.
 package bykey
 
 import (
@@ -9,39 +10,37 @@ import (
 
 // NoKey refuses a row that lacks a part of its key.
 func NoKey(column string) error {
-	return fmt.Errorf("column %q is part of the key and has no value", column)
+	return fmt.Errorf("key column %q has no value", column)
 }
 
 // NoVersion refuses a partial update that cannot be ordered.
 func NoVersion(column string) error {
-	return fmt.Errorf("column %q is the version, and the record has no such field", column)
+	return fmt.Errorf("version column %q has no value, because the record has no such field", column)
 }
 
 // NothingToKeep refuses an event that has a placeholder for a value which the table lacks.
 func NothingToKeep(column string) error {
-	return fmt.Errorf("the event leaves out the unchanged value of column %q, and no stored row has it: "+
-		"set REPLICA IDENTITY FULL on the source table", column)
+	return fmt.Errorf("the change event omits the unchanged value of column %q, and no stored row provides it: set REPLICA IDENTITY FULL on the source table", column)
 }
 
 // LongerKey refuses an event whose key has more fields than the table's.
 func LongerKey(advice string) error {
-	return fmt.Errorf("the event's key has more columns than the table's, so rows would merge: %s", advice)
+	return fmt.Errorf("the event's key has more columns than the table's, so rows would be merged: %s", advice)
 }
 
 // OtherKeyNotice follows the name of a table.
-const OtherKeyNotice = "has another key than its events, so rows may merge or stay behind: " +
-	"give it the source's primary key, or set ignoreEventKey = true if its own is right"
+const OtherKeyNotice = "has a different key than its events, so rows may be merged or left behind: " +
+	"give the table the same primary key as the source, or set ignoreEventKey = true if the table's key is correct"
 
 // ResetsNotice follows the name of a table.
 func ResetsNotice(columns []string) string {
-	return fmt.Sprintf(`has columns that an upsert resets, because its record lacks their fields: %q. `+
-		`Set absent = "keep" to leave them alone, or absent = "reset" if that is meant`, columns)
+	return fmt.Sprintf("has columns that are reset by upserts whose records do not contain their fields: %q. "+
+		`Set absent = "keep" to keep the stored values, or absent = "reset" if this is intended`, columns)
 }
 
 // ExpressionWarning is for a column that absent = "keep" does not cover, though it may seem to.
 func ExpressionWarning(column string) string {
-	return fmt.Sprintf(`column %q has an expression, which every record sets in spite of absent = "keep": `+
-		"a record without its field stores NULL", column)
+	return fmt.Sprintf(`column %q has an expression, so every record overwrites it despite absent = "keep": a record without the field stores NULL`, column)
 }
 
 var readsRecord = regexp.MustCompile(`(^|[^.\w])(key|value|item|index|offset)\b`)

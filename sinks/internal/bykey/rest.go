@@ -9,7 +9,7 @@ import (
 )
 
 // ErrStoredRest is the reason to refuse a record after [RestMerger.Merge] has failed.
-var ErrStoredRest = errors.New("the stored row has no JSON object there: set it to NULL")
+var ErrStoredRest = errors.New("the value in the stored row is not a JSON object: set it to NULL")
 
 // RestMerger builds the rest column of a partial update, for one goroutine.
 type RestMerger struct {

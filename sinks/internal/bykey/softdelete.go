@@ -24,16 +24,16 @@ func ValidateFlag(flag string, named []string, report setting.Report) {
 	switch {
 	case flag == "":
 	case byname.CheckName(flag) != nil || byname.IsOrigin(flag):
-		report("softDelete", `%q cannot be the name of the flag: choose another, such as "deleted"`, flag)
+		report("softDelete", `%q is not a valid name for the soft-delete column: choose another name, such as "deleted"`, flag)
 	case slices.ContainsFunc(named, func(name string) bool { return CollidesWithFlag(name, flag) }):
-		report("softDelete", "names %q, which the mapping or another setting also names. Only the sink sets the flag, so choose another name", flag)
+		report("softDelete", "cannot be column %q, which the mapping or another setting also uses. Only the sink may set the soft-delete column, so choose another name", flag)
 	}
 }
 
 // ValidateDeletes reports a softDelete that no record could trigger.
 func ValidateDeletes(flag string, deleteOnNil bool, m *sinks.Mapping, report setting.Report) {
 	if flag != "" && !deleteOnNil && !strings.HasPrefix(m.Unwrap, "debezium") {
-		report("softDelete", `has no effect, because no record deletes: set deleteOnNil = true, or unwrap = "debezium" in the mapping`)
+		report("softDelete", `has no effect, because no record is treated as a delete: set deleteOnNil = true, or set unwrap = "debezium" in the mapping`)
 	}
 }
 
@@ -42,24 +42,24 @@ func CollidesWithFlag(name, flag string) bool { return flag != "" && byname.Same
 
 // FieldNamedLikeFlag refuses a record whose field would be lost because the flag has its column.
 func FieldNamedLikeFlag(flag string) error {
-	return fmt.Errorf("the record has a field %q, which is also the flag of softDelete, so its value cannot be stored: "+
+	return fmt.Errorf("field %q has the same name as the softDelete column, so its value cannot be stored: "+
 		"choose another name for softDelete, or rename or exclude the field in the mapping", flag)
 }
 
 // MissingFlag is the error for a table that lacks the flag.
 func MissingFlag(flag string) error {
-	return fmt.Errorf("the column %q of softDelete does not exist: add it as a boolean, or set addColumns = true", flag)
+	return fmt.Errorf("softDelete column %q does not exist: add it as a boolean column, or set addColumns = true", flag)
 }
 
 // UnfitFlag is the error for a flag whose column has another use. what describes the column.
 func UnfitFlag(flag, what string) error {
-	return fmt.Errorf("the column %q of softDelete %s: name a boolean column that only the sink sets", flag, what)
+	return fmt.Errorf("softDelete column %q %s: choose a boolean column that only the sink sets", flag, what)
 }
 
 // OrphanedFlag is the error for a table with a [FlagComment] on a column that softDelete does not
 // name. A later write would leave such a flag set, so that its row looks deleted.
 func OrphanedFlag(column string) error {
-	return fmt.Errorf("the column %q marks soft-deleted rows, but softDelete does not name it: "+
+	return fmt.Errorf("column %q marks soft-deleted rows, but it is not the configured softDelete column: "+
 		"set softDelete = %[1]q, or delete the marked rows and drop the column", column)
 }
 

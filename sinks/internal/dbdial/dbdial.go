@@ -1,5 +1,5 @@
-// Package dbdial says why there is no connection to a database: the cause first, then one piece of
-// advice. It does no I/O.
+// Package dbdial explains why a connection to a database failed. Its messages state the cause
+// first, followed by one piece of advice. The package performs no I/O.
 package dbdial
 
 import (
@@ -26,16 +26,16 @@ func Network(address string, err error) (f Failure, ok bool) {
 		timeout net.Error
 		op      *net.OpError
 	)
-	const checkAddress = "Check the host and the port, and that the server runs"
+	const checkAddress = "Check the host and port, and that the server is running"
 	switch {
 	case errors.As(err, &lookup) && lookup.IsNotFound:
-		return Failure{address, "no such host", "Correct the host's name"}, true
+		return Failure{address, "no such host", "Correct the host name"}, true
 	case lookup != nil:
-		return Failure{address, "the host's name cannot be looked up: " + lookup.Err, "Check the name and this machine's DNS"}, true
+		return Failure{address, "DNS lookup failed: " + lookup.Err, "Check the host name and this machine's DNS configuration"}, true
 	case errors.Is(err, context.Canceled):
-		return Failure{Address: address, Cause: "the attempt was canceled"}, true
+		return Failure{Address: address, Cause: "the connection attempt was canceled"}, true
 	case errors.As(err, &timeout) && timeout.Timeout():
-		return Failure{address, "no answer in time", "Check the host, the port and any firewall between"}, true
+		return Failure{address, "connection timed out", "Check the host, the port and any firewall between this machine and the server"}, true
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return Failure{address, "connection refused", checkAddress}, true
 	case errors.As(err, &op) && op.Op == "dial":
@@ -48,7 +48,7 @@ func Network(address string, err error) (f Failure, ok bool) {
 
 // Closed is the failure of a server that hangs up without a word.
 func Closed(address string) Failure {
-	return Failure{address, "the server closed the connection", "Check that the port is the database's, and see the server's log"}
+	return Failure{address, "the server closed the connection", "Check that the database listens on this port, and look for the reason in the server's log"}
 }
 
 // Error is a failure to connect to any of a database's servers.
@@ -74,7 +74,7 @@ func (e *Error) Summary() string {
 			causes = append(causes, cause)
 		}
 	}
-	return "no connection to " + strings.Join(causes, "; nor to ")
+	return "cannot connect to " + strings.Join(causes, "; cannot connect to ")
 }
 
 func (e *Error) Unwrap() error { return e.Err }

@@ -1,7 +1,7 @@
-// Package dburl splits the URLs by which JDBC drivers and cloud consoles name a database. Each
-// sink decides what the parameters mean.
+// Package dburl parses the database URLs that JDBC drivers and cloud consoles use. It only splits a
+// URL into its parts; each sink decides what the parameters mean.
 //
-// No error quotes a value, or anything else that may be a part of a password.
+// Its errors never quote a parameter's value or anything else that could be part of a password.
 package dburl
 
 import (
@@ -30,8 +30,8 @@ var (
 	scheme = regexp.MustCompile(`(?i)^\s*((?:jdbc(?::[a-z0-9+-]+)+)|[a-z][a-z0-9+]*)://`)
 	host   = regexp.MustCompile(`^(?:([\w.-]+)|\[([\w:.%]+)\])(?::(\d+))?$`)
 
-	errMalformed = errors.New("wants host:port/database?name=value&name=value after its two slashes; " +
-		"a password in a URL needs percent-encoding, and one in the key password does not")
+	errMalformed = errors.New("must have the form host:port/database?name=value&name=value after the two slashes; " +
+		"a password in a URL must be percent-encoded, or you can put it unencoded in the password setting")
 )
 
 // Scheme returns what stands before "://", in lower case. It is "" if text is no URL.
@@ -91,7 +91,7 @@ func (u *URL) readQuery(query string, encoded bool) (err error) {
 		}
 		if encoded {
 			if p.Key == "password" && strings.Contains(p.Value, "+") {
-				return p.Refuse("has a +, which may mean a space: write %2B for a plus and %20 for a space, or use the key password")
+				return p.Refuse("contains a +, which could mean a space: write %2B for a plus sign and %20 for a space, or use the password setting")
 			}
 			if p.Value, err = url.QueryUnescape(p.Value); err != nil {
 				return errMalformed
@@ -99,7 +99,7 @@ func (u *URL) readQuery(query string, encoded bool) (err error) {
 		}
 		switch before, twice := seen[p.Key]; {
 		case twice && before != p.Value:
-			return p.Refuse("is given twice: keep one")
+			return p.Refuse("is specified twice with different values: remove one of them")
 		case twice:
 		case p.Key == "user":
 			u.User = p.Value

@@ -32,8 +32,7 @@ func (p Param) Refuse(why string) error { return fmt.Errorf("the parameter %s %s
 // because the name may be the rest of a password with an &.
 func (p Param) Unknown() error {
 	if p.afterPassword {
-		return fmt.Errorf("parameter number %d is unknown, or is the rest of the password before it: "+
-			"remove it, or move the password to the key password", p.number)
+		return fmt.Errorf("parameter number %d is unknown, or is part of the preceding password: remove the parameter, or move the password to the password setting", p.number)
 	}
 	return p.Refuse("is unknown: correct or remove it")
 }
@@ -46,7 +45,7 @@ func (p Param) Bool() (bool, error) {
 	case "false", "no", "0":
 		return false, nil
 	}
-	return false, p.Refuse("wants true or false")
+	return false, p.Refuse("must be true or false")
 }
 
 // OnlyOff refuses a switch that is on.
@@ -62,7 +61,7 @@ func (p Param) OnlyOff(why string) error {
 func (p Param) Count() (int, error) {
 	n, err := strconv.ParseUint(p.Value, 10, 31)
 	if err != nil {
-		return 0, p.Refuse("wants a whole number")
+		return 0, p.Refuse("must be a non-negative integer")
 	}
 	return int(n), nil
 }
@@ -91,7 +90,7 @@ func ModeOf(name string) Mode { return Mode(max(0, slices.Index(modeNames, name)
 // Covers fails if m, the value of the key sslmode, asks less than the URL does.
 func (m Mode) Covers(ofURL Mode) error {
 	if m != Unset && m < ofURL {
-		return fmt.Errorf("is %q, and dsn asks for %q: keep one of them", m, ofURL)
+		return fmt.Errorf("is %q, but dsn requires the stricter mode %q: specify the mode in only one place", m, ofURL)
 	}
 	return nil
 }

@@ -1,4 +1,5 @@
-// Package sqltest is the suite that every dialect of a server passes, against the real server.
+// Package sqltest is the conformance suite that every dialect for a database server must pass. It
+// runs against the real server.
 package sqltest
 
 import (
