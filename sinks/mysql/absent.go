@@ -90,7 +90,7 @@ func (s *statements) lacksRequired(row *sqlsink.Row) bool {
 }
 
 // errNoStoredRow tells that an update has found no row.
-var errNoStoredRow = errors.New("no row has the key")
+var errNoStoredRow = errors.New("no stored row has this key")
 
 // KeySQL implements [sqlsink.KeyMatcher].
 func (c *conn) KeySQL(t *sqlsink.Table, row *sqlsink.Row) string {

@@ -31,7 +31,7 @@ func (s *Settings) driverConfig(env sinks.Env) (*mysql.Config, error) {
 	}
 	config.User, config.Passwd = cmp.Or(s.User, config.User), cmp.Or(env.Secret("password", s.Password), config.Passwd)
 	if asked.isURL && config.User == "" {
-		return nil, sqlsink.Bad("dsn", "names no user: add the key user")
+		return nil, sqlsink.Bad("dsn", "does not specify a user: add the user setting")
 	}
 	if err := s.secure(config, asked); err != nil {
 		return nil, err
@@ -57,13 +57,13 @@ func (s *Settings) address(dsn string) (*mysql.Config, security, error) {
 	}
 	config := parseDSN(dsn)
 	if config == nil {
-		return nil, security{}, sqlsink.Bad("dsn", `is neither a URL such as "mysql://user@host:3306/database" `+
-			`nor of the form "user:password@tcp(host:3306)/database", or has a parameter that is not valid`)
+		return nil, security{}, sqlsink.Bad("dsn", `has an invalid format or parameter: expected a URL such as "mysql://user@host:3306/database" `+
+			`or the form "user:password@tcp(host:3306)/database"`)
 	}
 	for _, name := range slices.Sorted(maps.Keys(config.Params)) {
 		// The driver would log in without TLS, and then try to set a variable of this name.
 		if dburl.Among(name, tlsSwitches+" sslMode ssl-ca") {
-			return nil, security{}, sqlsink.Bad("dsn", "the parameter %s works only in a URL: use the keys sslmode and tls", name)
+			return nil, security{}, sqlsink.Bad("dsn", "the parameter %s is supported only in a URL: use the sslmode and tls settings instead", name)
 		}
 	}
 	return config, security{mode: modesOfURLs[dburl.Fold(config.TLSConfig)]}, nil
@@ -147,13 +147,13 @@ func (c *conn) setUp(ctx context.Context, mark sqlsink.Mark) error {
 		c.collation = "utf8mb4_nopad_bin"
 	}
 	if c.maxPacket, err = strconv.Atoi(rows[0][1]); err != nil {
-		return errors.New("the server does not say its max_allowed_packet")
+		return errors.New("the server did not report a valid max_allowed_packet")
 	}
 	if mark.Session == "" {
 		return nil
 	}
 	if flush := rows[0][2]; (flush == "0" || flush == "2") && c.env.Logger != nil && !c.warned.Swap(true) {
-		c.env.Logger.Warn("the server does not sync its commits, so a power cut there loses batches: set innodb_flush_log_at_trx_commit = 1")
+		c.env.Logger.Warn("the database server does not sync commits to disk, so it can lose batches in a power failure: set innodb_flush_log_at_trx_commit = 1")
 	}
 	// Evict finds a connection by these two locks. On a server without named locks, the sink works
 	// without eviction.

@@ -27,13 +27,13 @@ func describeConnect(address string, err error) dbdial.Failure {
 func adviseLogin(e *mysql.MySQLError) string {
 	switch e.Number {
 	case errNoDatabase:
-		return "Create the database, or correct its name"
+		return "Create the database, or correct the database name"
 	case errNoAccess: // the server says this of a missing database too
-		return "Correct the database's name, or grant access: `forebay sinks ddl NAME` prints the statements for an administrator"
+		return "Correct the database name, or grant the user access: run `forebay sinks ddl NAME` to print the SQL statements for an administrator"
 	case errNoLogin, 1698:
-		return "Check the user, the password, and whether the account requires TLS"
+		return "Check the user name and password, and whether the account requires TLS"
 	case 1040, 1203:
-		return "Close other connections, or raise the server's limit"
+		return "Close other connections, or raise the server's connection limit"
 	case errNeedsTLS:
 		return `Set sslmode = "verify-ca" with tls.ca, or sslmode = "require"`
 	}
@@ -44,14 +44,14 @@ func adviseHandshake(err error) string {
 	var name x509.HostnameError
 	switch {
 	case errors.As(err, &name) && len(name.Certificate.DNSNames)+len(name.Certificate.IPAddresses) == 0:
-		return `The server's certificate names no host, like the one that MySQL makes for itself: ` +
-			`set sslmode = "verify-ca", and tls.ca to a copy of ca.pem from the server's data directory`
+		return "The server's certificate contains no host name, as is the case for the certificate that MySQL generates automatically: " +
+			`set sslmode = "verify-ca", and set tls.ca to a copy of ca.pem from the server's data directory`
 	case name.Certificate != nil:
 		return "Set tls.serverName to a name in the server's certificate"
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return "Set tls.ca to the authority that signed the server's certificate"
+		return "Set tls.ca to the certificate of the CA that signed the server's certificate"
 	case errors.Is(err, mysql.ErrNoTLS):
-		return "Give the server a certificate, or lower sslmode"
+		return "Configure a certificate on the server, or choose a less strict sslmode"
 	}
-	return "Check that the port is MySQL's, and the TLS settings"
+	return "Check the TLS settings, and that MySQL listens on this port"
 }

@@ -41,7 +41,7 @@ func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, erro
 	_, err := c.Query(ctx, "SELECT 1 FROM "+quote(name)+" LIMIT 0")
 	switch number := numberOf(err); {
 	case (sqlsink.NoTable.Is(err) || number == errNoFile) && fileBytes(name) > maxFileBytes:
-		return nil, sqlsink.Misfit.Mark(errors.New("the name is too long for the server's files: use fewer characters besides A to Z, digits and _"))
+		return nil, sqlsink.Misfit.Mark(errors.New("the table name is too long for the server's file names: use fewer characters other than A to Z, digits and _"))
 	case sqlsink.NoTable.Is(err):
 		return nil, nil
 	case number == errWrongTableName || number == errNameTooLong || number == errPathTooLong:
@@ -72,9 +72,9 @@ func (c *conn) readDefinition(ctx context.Context, name string) (*sqlsink.Stored
 	}
 	switch {
 	case is[1] == "":
-		stored.Unfit = "it is a view, and the sink cannot tell whether its tables have transactions"
+		stored.Unfit = "the name refers to a view, and the sink cannot determine whether its underlying tables support transactions"
 	case is[2] != "YES":
-		stored.Unfit = fmt.Sprintf("its engine %s has no transactions: use ALTER TABLE … ENGINE=InnoDB", is[1])
+		stored.Unfit = fmt.Sprintf("the table's storage engine %s does not support transactions: use ALTER TABLE … ENGINE=InnoDB", is[1])
 	}
 	if err := c.describeColumns(ctx, name, stored); err != nil {
 		return nil, err

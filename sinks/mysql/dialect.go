@@ -45,14 +45,14 @@ func (*dialect) Qualify(table string) string { return quote(table) }
 func (*dialect) CheckName(name string) error {
 	outside := func(r rune) bool { return r == 0 || r > 0xffff }
 	if utf8.RuneCountInString(name) > 64 || strings.TrimRight(name, " \t\n\v\f\r") != name || strings.ContainsFunc(name, outside) {
-		return errors.New("MySQL takes names of at most 64 characters from U+0001 to U+FFFF, without a space at the end")
+		return errors.New("MySQL names are limited to 64 characters from U+0001 to U+FFFF, and must not end with a space")
 	}
 	return nil
 }
 
 func (*dialect) CheckUpdate(e string) error {
 	if slices.Contains(tokens(e), "#") {
-		return errors.New("comments are not taken")
+		return errors.New("SQL comments are not allowed")
 	}
 	return sqlsink.CheckServerExpression(e, "'\"`", "?@")
 }
@@ -60,7 +60,7 @@ func (*dialect) CheckUpdate(e string) error {
 func (d *dialect) Type(c *sqlsink.Column, declared string) (sqlsink.Type, error) {
 	if declared != "" {
 		if err := d.CheckUpdate(declared); err != nil {
-			return sqlsink.Type{}, fmt.Errorf("want a type such as BIGINT, DECIMAL(12,2) or JSON: %w", err)
+			return sqlsink.Type{}, fmt.Errorf("expected a type such as BIGINT, DECIMAL(12,2) or JSON: %w", err)
 		}
 		return typeOf(strings.TrimSpace(declared)), nil
 	}
@@ -159,7 +159,8 @@ func updateOrder(update map[string]string) (order []string, err error) {
 			return !slices.ContainsFunc(left, func(other string) bool { return other != name && slices.Contains(reads[other], name) })
 		})
 		if i < 0 {
-			return nil, sqlsink.Bad("update", "the expressions of %s read one another's columns in a circle, and MySQL assigns one after another: break the circle", strings.Join(left, ", "))
+			return nil, sqlsink.Bad("update", "the expressions for %s depend on each other's columns in a cycle, "+
+				"which MySQL cannot evaluate because it assigns columns one at a time: remove the circular dependency", strings.Join(left, ", "))
 		}
 		order = append(order, left[i])
 		left = slices.Delete(left, i, i+1)

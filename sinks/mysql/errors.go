@@ -32,10 +32,10 @@ const (
 	errNeedsTLS       = 3159
 )
 
-const adviceNoIDs = "the table has run out of ids, and the batch is tried again: widen its column with AUTO_INCREMENT"
+const adviceNoIDs = "the table has run out of IDs, so the batch will be retried: widen its AUTO_INCREMENT column"
 
 // errOtherKey means that a statement has failed so as not to change the row of another key.
-var errOtherKey = errors.New("a row with another key has the same value in a unique index")
+var errOtherKey = errors.New("a row with a different key has the same value in a unique index")
 
 // serverError is an error of the server. Its text marks what may quote a record.
 type serverError struct {
@@ -73,9 +73,9 @@ func classify(ctx context.Context, err error, writing bool) error {
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
-		return fmt.Errorf("the server did not answer: %w", context.Cause(ctx))
+		return fmt.Errorf("the server did not respond: %w", context.Cause(ctx))
 	case !errors.As(err, &e):
-		return sqlsink.Lost.Mark(fmt.Errorf("the connection broke: %w", err))
+		return sqlsink.Lost.Mark(fmt.Errorf("lost the connection to the server: %w", err))
 	}
 	state := string(e.SQLState[:])
 	with := func(advice string, mayQuote bool) error {
@@ -90,41 +90,41 @@ func classify(ctx context.Context, err error, writing bool) error {
 	}
 	switch e.Number {
 	case 1053, 1317, 1927, 3169, 4031: // shutdown, KILL or a timeout
-		return sqlsink.Lost.Mark(with("the server ended the connection or the statement", false))
+		return sqlsink.Lost.Mark(with("the server terminated the connection or the statement", false))
 	case 1213:
-		return sqlsink.Deadlock.Mark(with("another transaction writes the same rows, and the batch is tried again", false))
+		return sqlsink.Deadlock.Mark(with("deadlock with another transaction that writes the same rows; the batch will be retried", false))
 	case 1205:
-		return sqlsink.LockWait.Mark(with("another transaction holds a lock, and the batch is tried again: SHOW PROCESSLIST shows which", false))
+		return sqlsink.LockWait.Mark(with("timed out waiting for a lock that another transaction holds; the batch will be retried, and SHOW PROCESSLIST shows the other transaction", false))
 	case 3, 1021, 1114:
-		return with("the server's disk is full, and the batch is tried again until there is room", false)
+		return with("the server's disk is full; the batch will be retried until space is available", false)
 	case errNoAccess, 1142, 1143, 1227, 1370:
 		return &serverError{e.Number, fmt.Sprintf("%s (error %d): %s", e.Message, e.Number, sqlsink.LacksPrivilege), e.Message}
 	case 1290, 1792, 1836:
-		return with("the server is read-only, and the batch is tried again: the address must lead to the primary", false)
+		return with("the server is read-only, so the batch will be retried: use the address of the primary", false)
 	case 167, 1467:
 		return with(adviceNoIDs, false)
 	case 1526, 1591:
 		return sqlsink.NoPartition(with("the table has no partition for the row", true))
 	case 1146:
-		return sqlsink.NoTable.Mark(with("a table is missing", false))
+		return sqlsink.NoTable.Mark(with("a table does not exist", false))
 	case 1052, 1054, 1064, 1305, 1364, 1582, 1630, 3105: // unknown names, syntax, no default
 		if writing {
-			return sqlsink.Misfit.Mark(with("the server does not take the sink's statement: check update and the table's columns", e.Number == 1064))
+			return sqlsink.Misfit.Mark(with("the server rejected the sink's statement: check the update setting and the table's columns", e.Number == 1064))
 		}
 	}
 	switch {
 	case strings.HasPrefix(state, "08"):
-		return sqlsink.Lost.Mark(with("the server ended the connection", false))
+		return sqlsink.Lost.Mark(with("the server terminated the connection", false))
 	case writing && e.Number == errOutOfRange && strings.Contains(e.Message, overflow):
 		return sqlsink.BadRow.Mark(errOtherKey)
 	case writing && e.Number == errDuplicate:
-		return sqlsink.BadRow.Mark(with("a unique index has the row's key already", true))
+		return sqlsink.BadRow.Mark(with("the row duplicates an existing key in a unique index", true))
 	case writing && blamesRow(e.Number, state):
-		return sqlsink.BadRow.Mark(with("the table refuses the row", true))
+		return sqlsink.BadRow.Mark(with("the table rejected the row", true))
 	case writing && state != "HY001": // that is a lack of memory
-		return &record.UnexplainedError{Err: with("the server failed", true)}
+		return &record.UnexplainedError{Err: with("the server returned an error", true)}
 	}
-	return with("the server failed", true)
+	return with("the server returned an error", true)
 }
 
 // nameOverflow adds the column to the report of a numeric overflow. The server's message names the

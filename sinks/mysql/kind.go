@@ -1,8 +1,8 @@
-// Package mysql is the sink that keeps tables in MySQL or MariaDB.
+// Package mysql implements the sink that writes to MySQL or MariaDB tables.
 //
-// Package sqlsink has the modes, the ledger and the delivery. This package brings the connection,
-// the types, and INSERT with many rows as the bulk path. sinks/sqlsink/DESIGN.md says what
-// differs.
+// The write modes, the ledger and the delivery logic are in package sqlsink. This package provides
+// the connection, the column types, and bulk writes with multi-row INSERT statements.
+// sinks/sqlsink/DESIGN.md describes how it differs from the other dialects.
 package mysql
 
 import (
@@ -29,20 +29,20 @@ func Kind() sinks.Kind {
 }
 
 const example = `[sinks.orders.mapping]
-fields = "json"   # each field fills the column of its name
-rest   = "_rest"  # keeps, as JSON, what no other column can hold
+fields = "json"   # store each field in the column with the same name
+rest   = "_rest"  # a JSON column for values that no other column can store
 
 [sinks.orders.mysql]
 dsn        = "forebay@tcp(localhost:3306)/shop"
-# password = "…"             # best taken from a file or the environment
-table      = "orders"        # or one for each topic: "kafka_{topic}"
-addColumns = true            # a new field gets a column
+# password = "…"             # preferably read from a file or an environment variable
+table      = "orders"        # or one table per topic: "kafka_{topic}"
+addColumns = true            # add a column for each new field
 
-# For one row of each key:
+# To keep one row per key:
 # mode     = "upsert"
 # key      = ["id"]
-# absent   = "keep"          # a record changes only the columns that it names
-# preserve = ["created_at"]  # only a new row sets these
+# absent   = "keep"          # update only the columns whose fields are in the record
+# preserve = ["created_at"]  # set these columns only when the row is inserted
 `
 
 // Settings is the table [sinks.NAME.mysql].
@@ -75,13 +75,13 @@ func defaults() *Settings { return &Settings{Port: defaultPort, Target: sqlsink.
 func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	switch {
 	case s.DSN == "" && s.Host == "":
-		report("dsn", `%v, such as "forebay@tcp(db:3306)/shop"; or give host, user and database`, setting.ErrRequired)
+		report("dsn", `%v, such as "forebay@tcp(db:3306)/shop"; alternatively, set host, user and database`, setting.ErrRequired)
 	case s.DSN == "":
 		setting.Required(report, "user", s.User, `"forebay"`)
 		setting.Required(report, "database", s.Database, `"shop"`)
 		setting.Within(report, "port", s.Port, 1, 65535, "1", "65535")
 	case s.Host != "" || s.Port != defaultPort || s.Database != "":
-		report("dsn", "replaces host, port and database: keep either it or them")
+		report("dsn", "cannot be combined with host, port or database: use either dsn or those settings")
 	}
 	if _, err := partition.Zone(s.TimeZone); err != nil {
 		report("timeZone", "%v", err)

@@ -76,9 +76,9 @@ func (l limit) warning(most int64, size sqlsink.BatchSize) string {
 	}
 	advice := fmt.Sprintf("set %s = "+form+", or raise the server's limit", l.key(), advised)
 	if advised == 0 {
-		advice = "raise the server's limit, because even the smallest " + l.key() + " leaves too little room"
+		advice = "raise the server's limit, because even the smallest " + l.key() + " does not leave enough headroom"
 	}
-	return fmt.Sprintf("%s allows more than the server's %s = %d, so a large batch would hold up the sink: %s", l.key(), l.name, most, advice)
+	return fmt.Sprintf("%s allows batches that exceed the server's %s = %d, so a large batch would block the sink: %s", l.key(), l.name, most, advice)
 }
 
 // key names the key that keeps batches below the limit.
@@ -90,8 +90,8 @@ func (l limit) key() string {
 }
 
 func (l limit) advice() string {
-	return fmt.Sprintf("the server's %s, and is tried again: run SET GLOBAL %s = %s there; "+
-		"a lower %s helps only batches that are not cut yet", l.name, l.name, l.lifted, l.key())
+	return fmt.Sprintf("the server's %s and will be retried: run SET GLOBAL %s = %s on the server; "+
+		"lowering %s affects only batches that have not been cut yet", l.name, l.name, l.lifted, l.key())
 }
 
 // adviseLimit returns "" unless the error is about a transaction that is too large. Galera has no
@@ -103,7 +103,7 @@ func adviseLimit(e *mysql.MySQLError) string {
 		return exceeds + binlogLimit.advice()
 	case e.Number == 3100 && strings.Contains(e.Message, "before_commit"):
 		// A member that has left its group gives the same error.
-		return "unless the server's error log has another cause, " + exceeds + groupLimit.advice()
+		return "unless the server's error log shows another cause, " + exceeds + groupLimit.advice()
 	case general && strings.Contains(e.Message, galeraRows.name):
 		return exceeds + galeraRows.advice()
 	case general && strings.Contains(e.Message, "writeset size"):
@@ -122,6 +122,6 @@ func tooOld(version string) string {
 	if _, err := fmt.Sscanf(version, "%d.%d.%d", &is[0], &is[1], &is[2]); err != nil || slices.Compare(is, oldest) >= 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s %s is too old for some tables that the sink makes: upgrade to %d.%d.%d or later, or create the tables yourself",
+	return fmt.Sprintf("%s %s is too old for some of the tables that the sink creates: upgrade to %d.%d.%d or later, or create the tables yourself",
 		product, version, oldest[0], oldest[1], oldest[2])
 }

@@ -21,9 +21,9 @@ func (c *conn) Namesake(ctx context.Context, table string) (meant, why string, e
 	}
 	bare := strings.ReplaceAll(table, "`", "")
 	if meant, err = c.spelling(ctx, c.database, bare); meant != "" || err != nil {
-		return meant, "The sink takes a name as written, with its upper and lower case and any quotes", err
+		return meant, "The sink uses names exactly as written, including their case and any quotes", err
 	}
-	const dot = "A dot is a part of the table's name"
+	const dot = "A dot is treated as part of the table name"
 	switch database, name, _ := strings.Cut(bare, "."); {
 	case name == "":
 		return "", "", nil
@@ -31,7 +31,7 @@ func (c *conn) Namesake(ctx context.Context, table string) (meant, why string, e
 		return name, dot, nil
 	default:
 		meant, err = c.spelling(ctx, database, name)
-		return meant, fmt.Sprintf("%s, and only the connection can name the database %s", dot, quote(database)), err
+		return meant, fmt.Sprintf("%s, and database %s can be selected only in the connection settings", dot, quote(database)), err
 	}
 }
 

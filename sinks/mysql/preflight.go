@@ -36,9 +36,9 @@ func (c *conn) CheckDatabase(ctx context.Context, about preflight.Subject, _ str
 		about.Fail(err)
 		return false
 	}
-	about.OKf("version %s takes the login of %s", c.version, rows[0][0])
+	about.OKf("connected to server version %s as user %s", c.version, rows[0][0])
 	if readOnly := rows[0][1]; readOnly != "0" && readOnly != "OFF" {
-		about.Failf("is read-only: give the address of the primary")
+		about.Failf("is read-only: use the address of the primary")
 		return false
 	}
 	return true

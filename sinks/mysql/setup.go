@@ -22,12 +22,13 @@ func (d *dialect) Admit(user string) (grantee string, first sqlsink.Script, err 
 		user = config.User
 	}
 	if user == "" { // the grants would go to the anonymous account
-		return "", nil, sqlsink.Bad("dsn", "names no user: give one there, or with --user")
+		return "", nil, sqlsink.Bad("dsn", "does not specify a user: add one to the DSN, or pass --user")
 	}
 	grantee = quote(user) + "@" + quote(host)
 	return grantee, sqlsink.Script{{
-		Comment: "Run this as an administrator. The account " + grantee + " must exist; --user NAME@HOST names another.",
-		SQL:     "USE " + quote(config.DBName),
+		Comment: "Run this script as an administrator. The account " + grantee + " must already exist.\n" +
+			"To generate the script for another account, pass --user NAME@HOST.",
+		SQL: "USE " + quote(config.DBName),
 	}}, nil
 }
 
@@ -36,5 +37,5 @@ func (d *dialect) GrantBeyondRows(table, grantee string) sqlsink.Script {
 	if !d.settings.AddColumns {
 		return nil
 	}
-	return sqlsink.Script{{Comment: "For addColumns.", SQL: "GRANT ALTER ON " + quote(table) + " TO " + grantee}}
+	return sqlsink.Script{{Comment: "addColumns requires the ALTER privilege.", SQL: "GRANT ALTER ON " + quote(table) + " TO " + grantee}}
 }

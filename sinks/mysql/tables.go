@@ -119,7 +119,7 @@ func (c *conn) LockDefinitions(ctx context.Context, change func() error) error {
 	case err != nil:
 		return change()
 	case granted[0][0] != "1":
-		return sqlsink.LockWait.Mark(errors.New("another lane is changing the table, and the batch is tried again"))
+		return sqlsink.LockWait.Mark(errors.New("another lane is altering the table; the batch will be retried"))
 	}
 	err = change()
 	return cmp.Or(c.Exec(ctx, "DO RELEASE_LOCK(?)", name), err)
@@ -133,7 +133,7 @@ func (c *conn) Widen(ctx context.Context, t *sqlsink.Table, column *sqlsink.Colu
 		return err
 	}
 	if stored == nil {
-		return sqlsink.Misfit.Mark(errors.New("the table is gone"))
+		return sqlsink.Misfit.Mark(errors.New("the table no longer exists"))
 	}
 	made, err := c.Query(ctx, "SHOW CREATE TABLE "+quote(stored.Name))
 	if err != nil {
@@ -147,7 +147,7 @@ func (c *conn) Widen(ctx context.Context, t *sqlsink.Table, column *sqlsink.Colu
 			return c.Define(ctx, modifySQL(current, column.Name, column.SQL)+strings.TrimSuffix(rest, ","))
 		}
 	}
-	return sqlsink.Misfit.Mark(errors.New("SHOW CREATE TABLE does not give its definition"))
+	return sqlsink.Misfit.Mark(errors.New("the column's definition was not found in the output of SHOW CREATE TABLE"))
 }
 
 // modifySQL begins the statement that gives a column another type.

@@ -39,13 +39,13 @@ func (s *Settings) secure(config *mysql.Config, asked security) error {
 	case err != nil:
 		return sqlsink.Bad("sslmode", "%w", err)
 	case (ofURL.Cert == "") != (ofURL.Key == ""):
-		return sqlsink.Bad("dsn", "the parameters ssl-cert and ssl-key go together; the authority's certificate is ssl-ca")
+		return sqlsink.Bad("dsn", "the parameters ssl-cert and ssl-key must be set together; use ssl-ca for the CA certificate")
 	case mode < dburl.Require && (s.TLS != nil || files != setting.ClientTLS{}):
-		return sqlsink.Bad("sslmode", `%q allows plain text, and the table tls or a certificate in dsn asks for TLS: use "verify-ca", or remove those`, mode)
+		return sqlsink.Bad("sslmode", `%q allows unencrypted connections, but the tls table or a certificate in dsn requires TLS: use "verify-ca", or remove those TLS settings`, mode)
 	case mode < dburl.VerifyFull && files.ServerName != "":
-		return sqlsink.Bad("tls.serverName", `is checked only with sslmode = "verify-full": set that, or remove the name`)
+		return sqlsink.Bad("tls.serverName", `is checked only with sslmode = "verify-full": set that mode, or remove the server name`)
 	case mode < dburl.Require && asked.noKeyRetrieval:
-		return sqlsink.Bad("dsn", `the parameter allowPublicKeyRetrieval can be false only with TLS: set sslmode = "require", or remove it`)
+		return sqlsink.Bad("dsn", `the parameter allowPublicKeyRetrieval can be false only with TLS: set sslmode = "require", or remove the parameter`)
 	}
 	config.TLS, config.TLSConfig, config.AllowFallbackToPlaintext = nil, "", mode == dburl.Prefer
 	if mode == dburl.Disable {

@@ -66,12 +66,12 @@ func parseURL(dsn string) (*mysql.Config, security, error) {
 	u, err := dburl.Parse(dsn)
 	switch {
 	case !dburl.Among(r.scheme, "mysql mariadb jdbc:mysql jdbc:mariadb"):
-		err = errors.New("is a URL of another kind: it must begin with mysql://, mariadb://, jdbc:mysql:// or jdbc:mariadb://")
+		err = errors.New("has an unsupported URL scheme: the URL must start with mysql://, mariadb://, jdbc:mysql:// or jdbc:mariadb://")
 	case err != nil:
 	case len(u.Hosts) > 1:
-		err = errors.New("names several hosts: give one address that leads to the primary, such as that of a router")
+		err = errors.New("lists several hosts, which is not supported: specify a single address that reaches the primary, such as the address of a router")
 	case u.Database == "":
-		err = errors.New(`names no database: add it after the host, as in "mysql://db:3306/shop"`)
+		err = errors.New(`does not specify a database: add it after the host, as in "mysql://db:3306/shop"`)
 	}
 	if err != nil {
 		return nil, security{}, sqlsink.Bad("dsn", "%w", err)
@@ -102,7 +102,7 @@ func (r *urlReader) read(p dburl.Param) (err error) {
 		mode, known := modesOfNode[strings.ReplaceAll(p.Value, " ", "")]
 		r.tls.mode = max(r.tls.mode, mode)
 		if !known {
-			return p.Refuse("wants only rejectUnauthorized in its braces: use the keys sslmode and tls")
+			return p.Refuse("supports only rejectUnauthorized inside its braces: use the sslmode and tls settings instead")
 		}
 	case is(tlsSwitches):
 		r.switches[p.Key], err = p.Bool()
@@ -110,7 +110,7 @@ func (r *urlReader) read(p dburl.Param) (err error) {
 		mode, known := modesOfURLs[dburl.Fold(p.Value)]
 		r.tls.mode = max(r.tls.mode, mode)
 		if !known {
-			return p.Refuse("wants DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY")
+			return p.Refuse("must be DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY")
 		}
 	case is("ssl-ca sslrootcert serverSslCert"):
 		r.tls.files.CA = p.Value
@@ -136,16 +136,16 @@ func (r *urlReader) read(p dburl.Param) (err error) {
 		return errors.Join(err, r.config.Apply(mysql.EnableCompression(on)))
 	case is("serverTimezone connectionTimeZone timezone"):
 		if !dburl.Among(p.Value, "UTC GMT Etc/UTC Z +00:00") {
-			return p.Refuse("names a zone other than UTC: move the zone to the keys mysql.timeZone and mapping.timeZone")
+			return p.Refuse("specifies a time zone other than UTC: set the zone with mysql.timeZone and mapping.timeZone instead")
 		}
 	case is("createDatabaseIfNotExist"):
 		return p.OnlyOff("is not supported: create the database, and remove the parameter")
 	case is(keyStores):
-		return p.Refuse("is for a key store: remove it, and give PEM files as tls.ca, tls.cert and tls.key")
+		return p.Refuse("configures a key store, which is not supported: remove it, and specify PEM files in tls.ca, tls.cert and tls.key")
 	case is("sessionVariables"):
-		return p.Refuse(`is not supported: remove it, or write "user@tcp(db:3306)/shop?variable=value"`)
+		return p.Refuse(`is not supported: remove it, or use a DSN of the form "user@tcp(db:3306)/shop?variable=value"`)
 	case is("socketFactory cloudSqlInstance"):
-		return p.Refuse("needs a Java class: remove it, and give the address of the server or of its proxy")
+		return p.Refuse("is not supported, because it requires a Java class: remove it, and specify the address of the server or its proxy")
 	default:
 		return p.Unknown()
 	}
@@ -156,7 +156,7 @@ func (r *urlReader) readVersions(p dburl.Param) error {
 	listed := strings.ReplaceAll(p.Value, ",", " ")
 	switch older, newer := dburl.Among("TLSv1.2", listed), dburl.Among("TLSv1.3", listed); {
 	case !older && !newer:
-		return p.Refuse("wants TLSv1.2 or TLSv1.3")
+		return p.Refuse("must include TLSv1.2 or TLSv1.3")
 	case !older:
 		r.tls.version = tls.VersionTLS13
 	case !newer:

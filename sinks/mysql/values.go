@@ -83,7 +83,7 @@ func fit(c *sqlsink.Column, v *typed.Value) error {
 	if err == nil && r.Strict && (t.Base == "enum" || t.Base == "set") &&
 		typed.IsNumeral(v.Bytes) && !strings.Contains(t.SQL, "'"+string(v.Bytes)+"'") {
 		// The server would take it for a position.
-		return errors.New("the number is none of its members")
+		return errors.New("the number is not a member of the ENUM or SET")
 	}
 	return err
 }

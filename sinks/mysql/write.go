@@ -118,7 +118,7 @@ func (s *statements) alike(first, row *sqlsink.Row) bool {
 // send runs a statement that carries rows, and returns how many it has changed.
 func (c *conn) send(ctx context.Context, statement []byte) (int64, error) {
 	if len(statement) > c.maxPacket-packetReserve { // the server would end the connection
-		return 0, sqlsink.BadRow.Mark(fmt.Errorf("the row takes %d bytes in a statement, and the server's max_allowed_packet is %d: raise that", len(statement), c.maxPacket))
+		return 0, sqlsink.BadRow.Mark(fmt.Errorf("the row needs a statement of %d bytes, but the server's max_allowed_packet is %d: raise max_allowed_packet", len(statement), c.maxPacket))
 	}
 	result, err := c.raw.ExecContext(ctx, string(statement), nil)
 	if err != nil {

@@ -16,8 +16,9 @@ func (c *conn) checkZone(ctx context.Context) error {
 	zones, err := c.Query(ctx, `SELECT IF(@@time_zone = 'SYSTEM', @@system_time_zone, @@time_zone) FROM DUAL
 		WHERE NOW() <> UTC_TIMESTAMP() OR FROM_UNIXTIME(UNIX_TIMESTAMP() + 182 * 86400) <> UTC_TIMESTAMP() + INTERVAL 182 DAY`)
 	if err == nil && !c.zoneChecked.Swap(true) && len(zones) > 0 {
-		c.env.Logger.Warn("the server's time zone is not UTC and the sink's is, so CURRENT_TIMESTAMP gives its rows another clock than "+
-			`those of other clients: set mysql.timeZone to the server's zone, or to "UTC" to keep that`, "zone", zones[0][0])
+		c.env.Logger.Warn("the database server's time zone is not UTC but the sink uses UTC, "+
+			"so CURRENT_TIMESTAMP yields a different local time for the sink than for other clients: "+
+			`set mysql.timeZone to the server's time zone, or to "UTC" to keep this behavior`, "zone", zones[0][0])
 	}
 	return unlessRefused(err)
 }

@@ -14,7 +14,7 @@ import (
 // maxDimensions is PostgreSQL's bound for an array.
 const maxDimensions = 6
 
-var errRagged = errors.New("the inner lists are empty, too deep or not all of one size, which no array holds: use jsonb")
+var errRagged = errors.New("the nested lists are empty, too deeply nested or of different lengths, so they cannot be stored as a PostgreSQL array: use a jsonb column")
 
 // isList tells whether a value is meant as a list of JSON. Other text is PostgreSQL's own literal.
 func isList(v *typed.Value) bool {
@@ -69,7 +69,7 @@ func (a *array) list(doc []byte, depth int) error {
 		default:
 			a.dimensions = depth + 1
 			if err = a.add(v); err != nil {
-				err = fmt.Errorf("in element %d %w", i+1, err)
+				err = fmt.Errorf("array element %d: %w", i+1, err)
 			}
 		}
 		if err != nil {

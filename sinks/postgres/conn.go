@@ -123,7 +123,7 @@ func (c *conn) Commit(ctx context.Context) error {
 	}
 	// The server answers the COMMIT of a failed transaction without an error.
 	if len(results) != 1 || results[0].CommandTag.String() != "COMMIT" {
-		return errors.New("the server has rolled the transaction back")
+		return errors.New("the server rolled back the transaction")
 	}
 	return nil
 }

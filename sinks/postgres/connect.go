@@ -37,7 +37,7 @@ func (s *Settings) connString(env sinks.Env) (string, error) {
 		dsn = j.connString()
 	case !isURL(dsn) && (dburl.Scheme(dsn) != "" || strings.HasPrefix(dsn, "jdbc:")):
 		// The driver would send all before the first = to a local server, as a setting's name.
-		return "", sqlsink.Bad("dsn", "is a URL of another kind: it must begin with postgres://, postgresql:// or jdbc:postgresql://")
+		return "", sqlsink.Bad("dsn", "has an unsupported URL scheme: the URL must start with postgres://, postgresql:// or jdbc:postgresql://")
 	}
 	pairs := [][2]string{
 		{"user", s.User},
@@ -93,8 +93,8 @@ func (s *Settings) connConfig(env sinks.Env) (*pgconn.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	malformed := sqlsink.Bad("dsn", `is neither a URL such as "postgres://user@host:5432/database" nor keywords such as "host=db dbname=shop"; `+
-		"a password in a URL needs percent-encoding, and one in the key password does not")
+	malformed := sqlsink.Bad("dsn", `must be a URL such as "postgres://user@host:5432/database" or a keyword string such as "host=db dbname=shop"; `+
+		"a password in a URL must be percent-encoded, or you can put it unencoded in the password setting")
 	config, err := pgconn.ParseConfig(dsn)
 	if err == nil && hostaddrAlone(config) != "" {
 		config, err = pgconn.ParseConfig(withKeyword(dsn, "host", hostaddrAlone(config)))
@@ -110,7 +110,7 @@ func (s *Settings) connConfig(env sinks.Env) (*pgconn.Config, error) {
 		if isURL(dsn) && strings.Contains(dsn, "@") && !userInfo.MatchString(dsn) && strings.Contains(reason, " port") {
 			return nil, malformed // a / in the password has made a port of its start
 		}
-		return nil, fmt.Errorf("the settings of the connection cannot be used: %s", reason)
+		return nil, fmt.Errorf("invalid connection settings: %s", reason)
 	}
 	// With an @ in the wrong place, a part of the password would show as the host or the database.
 	hasAt := func(f *pgconn.FallbackConfig) bool { return strings.Contains(f.Host, "@") }

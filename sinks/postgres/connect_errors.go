@@ -82,20 +82,20 @@ func describeAttempt(err error) attempt {
 		}
 		return attempt{f, answered}
 	case errors.Is(err, pgconn.ErrReadOnlyConnection):
-		return attempt{failure("the server is read-only", "The address must lead to the primary"), reached}
+		return attempt{failure("the server is read-only", "Use the address of the primary"), reached}
 	case reason == "server refused TLS connection":
-		return attempt{failure("the server offers no TLS", "Give it a certificate, or lower sslmode"), deniedTLS}
+		return attempt{failure("the server does not support TLS", "Configure a certificate on the server, or choose a less strict sslmode"), deniedTLS}
 	case strings.HasPrefix(reason, "%!w"): // the driver has no reason for an unexpected message
-		return attempt{failure("the server does not answer as PostgreSQL does", "Check the port"), reached}
+		return attempt{failure("the server's response is not valid in the PostgreSQL protocol", "Check the port"), reached}
 	case errors.As(err, &name):
-		return attempt{failure(name.Error(), `Use a host that the certificate names, or sslmode = "verify-ca"`), reached}
+		return attempt{failure(name.Error(), `Connect with a host name that is listed in the certificate, or set sslmode = "verify-ca"`), reached}
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return attempt{failure("the server's certificate is signed by an unknown authority", "Set sslrootcert to that authority"), reached}
+		return attempt{failure("the server's certificate is signed by an unknown certificate authority", "Set sslrootcert to the certificate of that CA"), reached}
 	}
 	f, ok := dbdial.Network(address, err)
 	switch {
 	case !ok:
-		return attempt{failure(reason, "Check that the port is PostgreSQL's, and the TLS settings"), reached}
+		return attempt{failure(reason, "Check the TLS settings, and that PostgreSQL listens on this port"), reached}
 	case errors.As(err, new(*net.DNSError)), errors.As(err, &op) && op.Op == "dial":
 		return attempt{f, unreached}
 	}
@@ -124,17 +124,17 @@ func byRules(e *pgconn.PgError) bool { return e.Routine == "ClientAuthentication
 func adviseLogin(e *pgconn.PgError) string {
 	switch {
 	case e.Code == "3D000":
-		return "Create the database, or correct its name"
+		return "Create the database, or correct the database name"
 	case e.Code == stateNoPrivilege:
-		return "Grant the user CONNECT on the database: `forebay sinks ddl NAME` prints the statements for an administrator"
+		return "Grant the user CONNECT on the database: run `forebay sinks ddl NAME` to print the SQL statements for an administrator"
 	case e.Code == "53300":
-		return "Close other connections, or raise the server's limit"
+		return "Close other connections, or raise the server's connection limit"
 	case byRules(e):
-		return "Allow the user in pg_hba.conf, or set the sslmode that it asks for"
+		return "Allow the user in pg_hba.conf, or set the sslmode that pg_hba.conf requires"
 	case e.Code == "28P01":
-		return "Check the user and the password"
+		return "Check the user name and password"
 	case strings.HasPrefix(e.Code, "28"):
-		return "Check the user, and how pg_hba.conf lets it log in"
+		return "Check the user name and its authentication method in pg_hba.conf"
 	}
 	return ""
 }

@@ -36,8 +36,8 @@ func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row,
 	err := c.send(ctx, s, rows, careful)
 	var e *serverError
 	if errors.As(err, &e) && e.state == stateDuplicate && s.blamesTable(e.constraint) {
-		return n, errors.New("a unique index refuses a value that the table itself gives, and the batch is tried again: " +
-			"if a sequence is behind the table's ids, move it on with setval")
+		return n, errors.New("a value that the table itself generates violates a unique index, so the batch will be retried: " +
+			"if a sequence has fallen behind the IDs in the table, advance it with setval")
 	}
 	if err = c.recoverFrom(ctx, err, careful); stateOf(err) == stateOutOfRange {
 		err = c.nameOverflow(ctx, s, rows, careful, err)

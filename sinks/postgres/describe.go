@@ -82,7 +82,7 @@ func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, erro
 	}
 	stored := &sqlsink.Stored{Name: name}
 	if !strings.Contains("rpv", found[0][0]) {
-		stored.Unfit = "it is no table of this database, but a foreign table, an index or the like"
+		stored.Unfit = "the name refers to a foreign table, an index or a similar object instead of a table in this database"
 		return stored, nil
 	}
 	oid := literal(c.Qualify(name)) + "::regclass::oid"
@@ -93,7 +93,8 @@ func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, erro
 	}
 	traits, links := results[3][0], results[4][0]
 	if traits[0] == "t" {
-		stored.Unfit = "it or a partition is unlogged or foreign, so a crash could lose rows that the ledger counts: use ALTER TABLE … SET LOGGED"
+		stored.Unfit = "the table or one of its partitions is unlogged or foreign, so a crash could lose rows that the ledger records as delivered: " +
+			"use ALTER TABLE … SET LOGGED"
 	}
 	refers, referred := links[1] == "t", links[2] == "t"
 	d := &detail{noCopy: traits[2] == "t", triggers: traits[3] == "t" || links[0] == "t", cyclic: refers && referred, checks: traits[4] == "t"}

@@ -52,10 +52,10 @@ const maxName = 63
 
 func checkName(name string) error {
 	if len(name) > maxName {
-		return fmt.Errorf("PostgreSQL takes names of at most %d bytes", maxName)
+		return fmt.Errorf("PostgreSQL names are limited to %d bytes", maxName)
 	}
 	if strings.ContainsRune(name, 0) {
-		return errors.New("a name holds no zero byte")
+		return errors.New("a name must not contain a zero byte")
 	}
 	return nil
 }
@@ -65,7 +65,7 @@ func (*dialect) CheckUpdate(e string) error { return sqlsink.CheckServerExpressi
 func (d *dialect) Type(c *sqlsink.Column, declared string) (sqlsink.Type, error) {
 	if declared != "" {
 		if err := d.CheckUpdate(declared); err != nil {
-			return sqlsink.Type{}, fmt.Errorf("want a type such as bigint, numeric(12,2) or jsonb: %w", err)
+			return sqlsink.Type{}, fmt.Errorf("expected a type such as bigint, numeric(12,2) or jsonb: %w", err)
 		}
 		return typeOf(strings.TrimSpace(declared)), nil
 	}

@@ -85,7 +85,7 @@ func (j *jdbcURL) read(p dburl.Param) (err error) {
 		j.ssl, err = p.Bool()
 	case is("sslmode"):
 		if j.mode = dburl.ModeOf(strings.ToLower(p.Value)); j.mode == dburl.Unset {
-			return p.Refuse("wants disable, allow, prefer, require, verify-ca or verify-full")
+			return p.Refuse("must be disable, allow, prefer, require, verify-ca or verify-full")
 		}
 	case is("sslfactory") && p.Value == "org.postgresql.ssl.LibPQFactory":
 	case is("sslfactory") && p.Value == "org.postgresql.ssl.NonValidatingFactory":
@@ -95,7 +95,7 @@ func (j *jdbcURL) read(p dburl.Param) (err error) {
 	case is("currentSchema"):
 		found := firstSchema.FindStringSubmatch(p.Value)
 		if found == nil || checkName(found[1]+found[2]) != nil {
-			return p.Refuse("must begin with the name of a schema")
+			return p.Refuse("must start with a schema name")
 		}
 		j.schema, j.keywords["search_path"] = found[1]+sqlsink.LowerASCII(found[2]), p.Value
 	case is("connectTimeout loginTimeout"):
@@ -105,7 +105,7 @@ func (j *jdbcURL) read(p dburl.Param) (err error) {
 		return err
 	case is("targetServerType"):
 		if !dburl.Among(p.Value, "any primary master preferPrimary") {
-			return p.Refuse("wants primary, because the sink writes")
+			return p.Refuse("must be primary, because the sink writes to the database")
 		}
 	case is("loadBalanceHosts"):
 		on, err := p.Bool()
@@ -114,10 +114,10 @@ func (j *jdbcURL) read(p dburl.Param) (err error) {
 		}
 		return err
 	case is("readOnly"):
-		return p.OnlyOff("must be false, because the sink writes")
+		return p.OnlyOff("must be false, because the sink writes to the database")
 	case is("sslfactory sslfactoryarg sslhostnameverifier sslpasswordcallback socketFactory socketFactoryArg " +
 		"cloudSqlInstance authenticationPluginClassName"):
-		return p.Refuse("needs a Java class: remove it, and use an address, a password, and the keys sslmode and sslrootcert")
+		return p.Refuse("is not supported, because it requires a Java class: remove it, and connect with an address, a password, and the sslmode and sslrootcert settings")
 	default:
 		return p.Unknown()
 	}

@@ -36,24 +36,24 @@ func applyKeywords(config *pgconn.Config) error {
 	k.boundTLS()
 	params["application_name"] = cmp.Or(params["application_name"], k.take("fallback_application_name"), "forebay")
 
-	k.only("gssencmode", "wants disable or prefer, because the sink has no GSSAPI: use sslmode to encrypt", "disable", "allow", "prefer")
-	k.only("replication", "must be off, because the sink writes", "0", "false", "off", "no")
-	k.only("requiressl", `is outdated: use sslmode = "require"`, "0")
-	k.only("schema", "is not libpq's: use the key schema")
+	k.only("gssencmode", "must be disable or prefer, because the sink does not support GSSAPI: use sslmode to encrypt the connection", "disable", "allow", "prefer")
+	k.only("replication", "must be off, because the sink writes to the database", "0", "false", "off", "no")
+	k.only("requiressl", `is deprecated: use sslmode = "require"`, "0")
+	k.only("schema", "is not a libpq parameter: use the sink's schema setting instead")
 	for _, name := range slices.Sorted(maps.Keys(params)) {
 		switch is := func(names string) bool { return dburl.Among(name, names) }; {
 		case is("sslcompression gsslib gssdelegation"), is(harmless):
 			k.take(name)
 		case is("sslcrl sslcrldir"):
-			k.only(name, "is not supported, because the sink reads no lists of revoked certificates: remove it")
+			k.only(name, "is not supported, because the sink does not read certificate revocation lists: remove it")
 		case is("requirepeer sslkeylogfile"):
 			k.only(name, "is not supported: remove it")
 		case is("scram_client_key scram_server_key"), strings.HasPrefix(name, "oauth_"):
-			k.only(name, "is not supported: log in with a password or a certificate")
+			k.only(name, "is not supported: authenticate with a password or a certificate")
 		case is("ssl useSSL sslmode sslrootcert"):
-			k.only(name, "is not libpq's: write sslmode and sslrootcert")
+			k.only(name, "is not a libpq parameter: use sslmode and sslrootcert, spelled exactly like that")
 		case is("currentSchema sslfactory targetServerType connectTimeout loginTimeout"), name == "ApplicationName":
-			k.only(name, "is JDBC's: remove it, or begin the URL with jdbc:postgresql://")
+			k.only(name, "is a JDBC parameter: remove it, or start the URL with jdbc:postgresql://")
 		}
 	}
 	return errors.Join(k.errs...)
@@ -82,7 +82,7 @@ func (k *keywords) only(name, why string, values ...string) string {
 func (k *keywords) number(name, otherwise string) int {
 	n, err := strconv.ParseInt(cmp.Or(k.take(name), otherwise), 10, 32)
 	if err != nil {
-		k.refuse(name, "wants a whole number")
+		k.refuse(name, "must be an integer")
 	}
 	return int(n)
 }
@@ -136,9 +136,9 @@ func hostaddrAlone(c *pgconn.Config) string {
 func (k *keywords) arrangeHosts() {
 	hosts := hostsOf(k.config)
 	if list := k.take("hostaddr"); list != "" && !redirect(hosts, strings.Split(list, ",")) {
-		k.refuse("hostaddr", "wants one IP address for each name in host")
+		k.refuse("hostaddr", "must list one IP address for each name in host")
 	}
-	if k.only("load_balance_hosts", "wants disable or random", "disable", "random") == "random" {
+	if k.only("load_balance_hosts", "must be disable or random", "disable", "random") == "random" {
 		rand.Shuffle(len(hosts), func(i, j int) { hosts[i], hosts[j] = hosts[j], hosts[i] })
 	}
 	c, all := k.config, slices.Concat(hosts...)
@@ -162,12 +162,12 @@ func redirect(hosts [][]*pgconn.FallbackConfig, addresses []string) (ok bool) {
 
 // boundTLS applies the bounds on the version. It never goes below TLS 1.2.
 func (k *keywords) boundTLS() {
-	const wants = "wants TLSv1.2 or TLSv1.3"
+	const wants = "must be TLSv1.2 or TLSv1.3"
 	versions := map[string]uint16{"tlsv1.2": tls.VersionTLS12, "tlsv1.3": tls.VersionTLS13}
 	least := versions[k.only("ssl_min_protocol_version", wants, "tlsv1", "tlsv1.1", "tlsv1.2", "tlsv1.3")]
 	most := versions[k.only("ssl_max_protocol_version", wants, "tlsv1.2", "tlsv1.3")]
 	if most != 0 && most < least {
-		k.refuse("ssl_max_protocol_version", "is below ssl_min_protocol_version")
+		k.refuse("ssl_max_protocol_version", "is lower than ssl_min_protocol_version")
 	}
 	for _, attempt := range slices.Concat(hostsOf(k.config)...) {
 		if c := attempt.TLSConfig; c != nil {
@@ -180,7 +180,7 @@ func (k *keywords) boundTLS() {
 func (*dialect) Warnings() (warnings []string) {
 	for name := range strings.FieldsSeq("PGHOSTADDR PGGSSENCMODE PGREQUIRESSL PGREQUIREPEER PGSSLCRL PGSSLCRLDIR PGSSLMINPROTOCOLVERSION") {
 		if !slices.Contains([]string{"", "0", "disable", "prefer"}, os.Getenv(name)) {
-			warnings = append(warnings, "the sink does not read the environment variable "+name+": unset it, or write its keyword in dsn")
+			warnings = append(warnings, "the sink ignores the environment variable "+name+": unset it, or put the equivalent keyword in dsn")
 		}
 	}
 	return warnings

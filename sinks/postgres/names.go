@@ -43,9 +43,9 @@ func (s *Settings) validateNames(report setting.Report) {
 	case err != nil:
 		report("table", "%v", err)
 	case twice || schema == "" || name == "" || strings.Contains(schema, `"`) || name[0] == '"':
-		report("table", "%q: want a name such as orders or sales.orders, without the database and without quotes of SQL", s.Table)
+		report("table", "%q is not a valid table name: expected a name such as orders or sales.orders, without a database name or SQL quotes", s.Table)
 	case s.Schema != defaultSchema && s.Schema != schema:
-		report("table", "%q names another schema than schema = %q: keep one of them", s.Table, s.Schema)
+		report("table", "%q specifies a different schema than schema = %q: specify the schema in only one place", s.Table, s.Schema)
 	}
 }
 
@@ -75,9 +75,9 @@ func (c *conn) Namesake(ctx context.Context, table string) (meant, why string, e
 	case schema == own && name == table:
 		return "", "", nil
 	case strings.EqualFold(meant, bare):
-		return meant, "A dot from an expression is a part of the table's name", nil
+		return meant, "A dot that comes from an expression is treated as part of the table name", nil
 	case !strings.EqualFold(schema, own):
-		return meant, "The sink does not follow search_path", nil
+		return meant, "The sink does not use search_path", nil
 	}
-	return meant, "The sink takes a name as written, with its upper and lower case", nil
+	return meant, "The sink uses names exactly as written, so they are case-sensitive", nil
 }

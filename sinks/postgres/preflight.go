@@ -42,21 +42,21 @@ func (c *conn) CheckDatabase(ctx context.Context, about preflight.Subject, setup
 	}
 	user, version, readOnly := rows[0][0], rows[0][1], rows[0][2] == "on"
 	temporary, makesSchemas, usage := rows[0][3] == "t", rows[0][4] == "t", rows[0][5]
-	about.OKf("PostgreSQL %s takes the login of %q", version, user)
+	about.OKf("connected to PostgreSQL %s as user %q", version, user)
 	switch {
 	case readOnly:
-		about.Failf("is read-only: give the address of the primary")
+		about.Failf("is read-only: use the address of the primary")
 		return false
 	case usage == "" && (!makesSchemas || !c.settings.Create):
-		about.Failf("has no schema %q, and the sink may not make it: correct the key schema, or else %s", schema, setup)
+		about.Failf("has no schema %q, and the sink is not allowed to create it: correct the schema setting, or %s", schema, setup)
 		return false
 	case usage == "f":
-		about.Failf("the user lacks USAGE on the schema %q: %s", schema, setup)
+		about.Failf("missing USAGE privilege on schema %q: %s", schema, setup)
 		return false
 	case !temporary && c.settings.Mode != sqlsink.Insert:
-		about.Failf("the user lacks TEMPORARY, which mode = %q needs: %s", c.settings.Mode, setup)
+		about.Failf("missing TEMPORARY privilege, which mode = %q requires: %s", c.settings.Mode, setup)
 	case !temporary:
-		about.Warnf("the user lacks TEMPORARY, which defaults and some types need: %s", setup)
+		about.Warnf("missing TEMPORARY privilege, which column defaults and some types require: %s", setup)
 	}
 	return true
 }
@@ -105,7 +105,7 @@ func (c *conn) AskRights(ctx context.Context, table string, wanted []rights.Righ
 func (c *conn) askToCreate(ctx context.Context, wanted []rights.Right) (answer rights.Answer, _ error) {
 	rows, err := c.Query(ctx, `SELECT has_schema_privilege(oid, 'CREATE') FROM pg_namespace WHERE nspname = ?`, c.settings.Schema)
 	if len(rows) > 0 && rows[0][0] == "f" && slices.Contains(wanted, rights.Create) {
-		answer.Denied = []rights.Right{"CREATE on the schema " + rights.Right(quote(c.settings.Schema))}
+		answer.Denied = []rights.Right{"CREATE on schema " + rights.Right(quote(c.settings.Schema))}
 	}
 	return answer, err
 }

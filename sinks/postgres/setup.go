@@ -18,8 +18,8 @@ func (d *dialect) Admit(user string) (grantee string, first sqlsink.Script, err 
 	grantee = quote(cmp.Or(user, config.User))
 	database, schema := quote(cmp.Or(config.Database, config.User)), quote(d.settings.Schema)
 	first = sqlsink.Script{{
-		Comment: "Run this as an administrator, in the database " + database + ". The role " + grantee + " must exist.\n" +
-			"Upserts, defaults and some types go through a temporary table.",
+		Comment: "Run this script as an administrator in database " + database + ". The role " + grantee + " must already exist.\n" +
+			"TEMPORARY is needed because upserts, column defaults and some types use a temporary table.",
 		SQL: "GRANT CONNECT, TEMPORARY ON DATABASE " + database + " TO " + grantee,
 	}}
 	if d.settings.Schema != defaultSchema {
@@ -45,10 +45,10 @@ END `
 	if strings.Contains(body, "$$") {
 		block = literal(body)
 	}
-	script := sqlsink.Script{{Comment: "The sequences of its ids and defaults, if it has any.", SQL: "DO " + block}}
+	script := sqlsink.Script{{Comment: "Grant access to any sequences that the table's IDs and column defaults use.", SQL: "DO " + block}}
 	if d.settings.AddColumns {
 		script = append(script, sqlsink.Statement{
-			Comment: "For addColumns: only its owner may alter a table. The owner may also drop it.",
+			Comment: "addColumns requires ownership, because only the owner can alter a table.\nNote that the owner can also drop the table.",
 			SQL:     "ALTER TABLE " + d.Qualify(table) + " OWNER TO " + grantee,
 		})
 	}

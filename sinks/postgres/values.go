@@ -37,13 +37,13 @@ func fit(t *typed.Type, r *typed.Rules, v *typed.Value) (err error) {
 	case t.Base == "time" || t.Base == "interval":
 		err = fitSpan(t, r, v)
 	case v.IsNumber() && (t.Base == "timetz" || t.Base == "time with time zone"):
-		err = errors.New("a number has no offset: use a column without a time zone, and give it a unit")
+		err = errors.New("a number has no time zone offset: use a column type without a time zone, and set a unit for the column")
 	}
 	if err == nil {
 		err = typed.Convert(t, r, v)
 	}
 	if err == nil && v.Class == sqlsink.Text && bytes.IndexByte(v.Bytes, 0) >= 0 {
-		return errors.New("the text has a zero byte, which PostgreSQL does not store: use bytea")
+		return errors.New("the text contains a zero byte, which PostgreSQL cannot store as text: use a bytea column")
 	}
 	return err
 }

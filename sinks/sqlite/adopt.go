@@ -21,7 +21,7 @@ func (s *Sink) Marks(ctx context.Context) ([]sinks.Mark, error) {
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("reading the marks of table %q of %s: %w", s.cfg.Table, s.cfg.Path, explain(err))
+		return nil, fmt.Errorf("reading the delivery progress of table %q in %s: %w", s.cfg.Table, s.cfg.Path, explain(err))
 	}
 	return marks, nil
 }

@@ -36,7 +36,7 @@ func (t *table) compile(ctx context.Context, allKnown, invalid bool) error {
 	defer func() { _ = db.Close() }()
 	conn, err := db.Conn(ctx)
 	if err != nil {
-		return fmt.Errorf("opening a database in memory: %w", err)
+		return fmt.Errorf("opening an in-memory database: %w", err)
 	}
 	defer func() { _ = conn.Close() }()
 	_, err = conn.ExecContext(ctx, t.createSQL())
@@ -46,14 +46,14 @@ func (t *table) compile(ctx context.Context, allKnown, invalid bool) error {
 			return nil
 		}
 	} else if err != nil {
-		return fmt.Errorf("making table %q: %w", t.name, bare(err))
+		return fmt.Errorf("creating table %q: %w", t.name, bare(err))
 	}
 	if err = prepare(ctx, conn, t.insertSQL()); err == nil && !invalid {
 		return nil
 	}
 	// SQLite checks the expressions only if the table has a unique index.
 	if _, err := conn.ExecContext(ctx, "CREATE UNIQUE INDEX forebay_check ON "+quote(t.name)+" ("+quote(t.cols[0].name)+")"); err != nil {
-		return fmt.Errorf("making an index on table %q: %w", t.name, bare(err))
+		return fmt.Errorf("creating an index on table %q: %w", t.name, bare(err))
 	}
 	var errs []error
 	for _, c := range t.cols {

@@ -26,7 +26,7 @@ func uncancelled() context.Context { return context.Background() }
 func openDB(dsn string) (*sql.DB, error) {
 	connector, err := sqlite.NewConnector(dsn)
 	if err != nil {
-		return nil, fmt.Errorf("naming the database: %w", err)
+		return nil, fmt.Errorf("parsing the database name: %w", err)
 	}
 	db := sql.OpenDB(connector)
 	db.SetMaxOpenConns(1)
@@ -72,7 +72,7 @@ func dial(cfg *Config, create bool) (_ *session, err error) {
 		return nil, err
 	}
 	if journal == "off" || journal == "memory" {
-		return nil, sinks.Permanent(fmt.Errorf("the database stays in journal mode %q, which survives no crash: put it on a local file system", journal))
+		return nil, sinks.Permanent(fmt.Errorf("the database is still in journal mode %q, which is not crash-safe: move the database to a local file system", journal))
 	}
 	if err := ses.keepSideFiles(); err != nil {
 		return nil, err
@@ -88,7 +88,7 @@ func (ses *session) keepSideFiles() error {
 	return ses.raw(func(c driver.Conn) error {
 		control, ok := c.(sqlite.FileControl)
 		if !ok {
-			return errors.New("the SQLite driver has no FileControl")
+			return errors.New("the SQLite driver does not implement FileControl")
 		}
 		_, err := control.FileControlPersistWAL("main", 1)
 		return err
@@ -136,7 +136,7 @@ func (s *Sink) connect(ctx context.Context) error {
 	if err := s.disconnect(ctx); err != nil {
 		return err
 	}
-	gone := s.id.Unclaimed("there is no database at " + s.cfg.Path)
+	gone := s.id.Unclaimed("there is no database file at " + s.cfg.Path)
 	path, create, reopen, dialed := s.cfg.Path, s.cfg.Create && !s.open && gone == nil, s.open, s.dialed
 	last := s.lastFiles
 	err := s.retryWhileBusy(ctx, "connect", func() error {
@@ -147,7 +147,7 @@ func (s *Sink) connect(ctx context.Context) error {
 			if gone != nil {
 				return gone
 			}
-			return fmt.Errorf("there is no database at %s, and create = false", path)
+			return fmt.Errorf("database file %s does not exist and create = false", path)
 		}
 		if err := last.refuseStrayWAL(); err != nil {
 			return err

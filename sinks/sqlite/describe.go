@@ -113,7 +113,7 @@ func (ses *session) Namesake(ctx context.Context, table string) (meant, why stri
 	if stored, err := ses.Describe(ctx, table); err != nil || stored != nil {
 		return "", "", err
 	}
-	const dot = "A dot is a part of the table's name"
+	const dot = "A dot is treated as part of the table name"
 	if sqlsink.SameName(database, "main") {
 		return name, dot, nil
 	}

@@ -65,23 +65,24 @@ func explain(err error) error {
 		return err
 	}
 	if errors.Is(err, errMoved) {
-		return sinks.Reopen(fmt.Errorf("%w: it is looked at anew", err))
+		return sinks.Reopen(fmt.Errorf("%w; the sink will reopen the database and check it again", err))
 	}
 	switch code(err) {
 	case lib.SQLITE_FULL:
-		return fmt.Errorf("the disk is full, and the batch is tried again until there is room: %w", bare(err))
+		return fmt.Errorf("the disk is full; the batch will be retried until space is available: %w", bare(err))
 	case lib.SQLITE_BUSY, lib.SQLITE_LOCKED:
-		return fmt.Errorf("another connection holds the lock of the database, and the batch is tried again: %w", bare(err))
+		return fmt.Errorf("another connection holds the database lock; the batch will be retried: %w", bare(err))
 	case lib.SQLITE_READONLY:
-		return fmt.Errorf("the database is read-only: the gateway's user must be able to write the file and its directory: %w", bare(err))
+		return fmt.Errorf("the database is read-only: the user that runs Forebay needs write permission on the file and its directory: %w", bare(err))
 	case lib.SQLITE_CANTOPEN, lib.SQLITE_PERM, lib.SQLITE_AUTH:
-		return fmt.Errorf("the database cannot be opened: the directory must be there, and writable for the gateway's user: %w", bare(err))
+		return fmt.Errorf("cannot open the database: its directory must exist and be writable by the user that runs Forebay: %w", bare(err))
 	case lib.SQLITE_CORRUPT:
-		return sinks.Permanent(fmt.Errorf("the database is corrupt: stop the gateway, save the file, and restore it or repair it with sqlite3's .recover: %w", bare(err)))
+		return sinks.Permanent(fmt.Errorf("the database is corrupt: stop the gateway, save a copy of the file, "+
+			"and then restore it from a backup or repair it with the .recover command of sqlite3: %w", bare(err)))
 	case lib.SQLITE_NOTADB:
-		return sinks.Permanent(fmt.Errorf("the file is not a SQLite database: move it away, or %s: %w", sinks.Elsewhere("table or file"), bare(err)))
+		return sinks.Permanent(fmt.Errorf("the file is not a SQLite database: move it elsewhere, or %s: %w", sinks.Elsewhere("table or file"), bare(err)))
 	case lib.SQLITE_IOERR:
-		return fmt.Errorf("the disk failed, and the batch is tried again: %w", bare(err))
+		return fmt.Errorf("disk I/O failed; the batch will be retried: %w", bare(err))
 	case lib.SQLITE_NOLFS, lib.SQLITE_FORMAT:
 		return sinks.Permanent(bare(err))
 	case 0:

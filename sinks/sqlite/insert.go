@@ -37,7 +37,7 @@ func prepareOn(conn driver.Conn, query string) (statement, error) {
 	if stmt, ok := stmt.(statement); ok {
 		return stmt, nil
 	}
-	return nil, errors.Join(errors.New("the SQLite driver has no StmtExecContext"), stmt.Close())
+	return nil, errors.Join(errors.New("the SQLite driver does not implement StmtExecContext"), stmt.Close())
 }
 
 // Prepare compiles the statements that insert and delete a row.
@@ -165,7 +165,8 @@ func checkRowError(conn driver.Conn, err error) error {
 		return err
 	}
 	if inside == nil {
-		return sinks.Permanent(errors.New("a trigger of the table rolls the whole transaction back, and a sink cannot deliver into it: use RAISE(ABORT), not RAISE(ROLLBACK)"))
+		return sinks.Permanent(errors.New("a trigger on the table rolls back the entire transaction, so the sink cannot deliver to the table: " +
+			"use RAISE(ABORT) instead of RAISE(ROLLBACK) in the trigger"))
 	}
 	return nil
 }
@@ -201,21 +202,21 @@ func (t *table) reason(err error, args []driver.NamedValue) error {
 	said := bare(err).Error()
 	for _, c := range t.cols {
 		if said == checkFailed+c.check() {
-			return fmt.Errorf("column %q is %s and the value is of another type: convert it in the mapping", c.name, c.kind)
+			return fmt.Errorf("column %q is %s, but the value has a different type: convert it in the mapping", c.name, c.kind)
 		}
 	}
 	switch {
 	case said == saidOverflow:
 		return errOverflow
 	case extendedCode(err) == lib.SQLITE_CONSTRAINT_TRIGGER:
-		return fmt.Errorf("a trigger of the table refuses the row: %s", record.Private(said))
+		return fmt.Errorf("a trigger on the table rejected the row: %s", record.Private(said))
 	case code(err) == lib.SQLITE_ERROR:
-		return fmt.Errorf("an SQL expression of update or of the table fails on the row: %s", record.Private(said))
+		return fmt.Errorf("an SQL expression in the update setting or in the table definition failed for the row: %s", record.Private(said))
 	}
 	return bare(err)
 }
 
-var errOverflow = errors.New("a total does not fit 64 bits")
+var errOverflow = errors.New("a total does not fit in 64 bits")
 
 // overflowing computes a row's totals one at a time, and lists those that overflow.
 func (ses *session) overflowing(to *sqlsink.Table, row *sqlsink.Row) (columns []string) {

@@ -22,7 +22,7 @@ func (s *Settings) validateURL(report setting.Report) {
 		return
 	}
 	if path := s.file(); path == "" || path[0] == ':' || strings.HasPrefix(path, "file:") {
-		report("path", "wants the plain path of a file after %s", jdbcPrefix)
+		report("path", "must have a plain file path after %s", jdbcPrefix)
 	}
 	if _, query, _ := strings.Cut(s.Path, "?"); query != "" {
 		name, _, _ := strings.Cut(query, "=")

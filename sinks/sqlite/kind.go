@@ -33,8 +33,8 @@ mode       = "accumulate"  # insert, upsert (by key) or accumulate (by key, with
 key        = ["page"]
 update     = { clicks = "clicks + excluded.clicks" }
 types      = { page = "TEXT", clicks = "INTEGER" }
-create     = true          # make the table when it is missing
-addColumns = true          # add the columns that it lacks
+create     = true          # create the table if it does not exist
+addColumns = true          # add any missing columns to the table
 shared     = false         # true if all nodes run on this machine and open the same database
 `
 

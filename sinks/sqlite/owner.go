@@ -23,7 +23,7 @@ func (s *Sink) Claim(ctx context.Context) (sinks.Claim, error) {
 		return err
 	})
 	if err != nil {
-		return sinks.Claim{}, fmt.Errorf("reading whose table %q of %s is: %w", target, path, explain(err))
+		return sinks.Claim{}, fmt.Errorf("reading the owner of table %q in %s: %w", target, path, explain(err))
 	}
 	return found, nil
 }

@@ -16,7 +16,7 @@ var _ preflight.Checker = (*Sink)(nil)
 func (s *Sink) Preflight(ctx context.Context, r preflight.Request, report preflight.Report) {
 	about, dir := report.About("database %s", s.cfg.Path), filepath.Dir(s.cfg.Path)
 	if info, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) || (err == nil && !info.IsDir()) {
-		about.Failf("there is no directory %s: make it, or correct path", dir)
+		about.Failf("directory %s does not exist: create it, or correct the path setting", dir)
 		return
 	}
 	if err := preflight.CheckWritable(dir); err != nil { // SQLite keeps two more files there
@@ -26,9 +26,9 @@ func (s *Sink) Preflight(ctx context.Context, r preflight.Request, report prefli
 	_, err := os.Stat(s.cfg.Path)
 	switch missing := errors.Is(err, fs.ErrNotExist); {
 	case missing && s.cfg.Create:
-		about.OKf("does not exist yet, and the sink may make it")
+		about.OKf("does not exist yet; the sink can create it")
 	case missing:
-		about.Failf("does not exist, and create = false: correct path, or set create = true")
+		about.Failf("does not exist and create = false: correct the path setting, or set create = true")
 	default:
 		if err := s.checkDatabase(ctx, r, about, report); err != nil {
 			about.Fail(err)
@@ -44,7 +44,7 @@ func (s *Sink) checkDatabase(ctx context.Context, r preflight.Request, about pre
 		if _, err := ses.Query(uncancelled(), "SELECT 1 FROM sqlite_schema LIMIT 1"); err != nil {
 			return err
 		}
-		about.OKf("can be read and written")
+		about.OKf("is readable and writable")
 		ses.cfg = &s.cfg
 		s.shared.PreflightTables(ctx, ses, r, report)
 		return nil

@@ -33,7 +33,7 @@ func (s *Sink) Preview(ctx context.Context) (sinks.Preview, error) {
 	}
 	if err != nil {
 		ses.close()
-		return sinks.Preview{}, fmt.Errorf("making table %q in memory: %w", t.Name, bare(err))
+		return sinks.Preview{}, fmt.Errorf("creating in-memory table %q: %w", t.Name, bare(err))
 	}
 	preview := s.shared.PreviewBy(func(row *sqlsink.Row) error {
 		_, err := ses.Write(ctx, t, []*sqlsink.Row{row}, false)

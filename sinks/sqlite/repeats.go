@@ -32,7 +32,7 @@ func (s *Sink) FindRepeats(ctx context.Context, again sinks.Redelivery) (sinks.R
 		return err
 	})
 	if err != nil {
-		return "", fmt.Errorf("reading table %q of %s: %w", s.cfg.Table, s.cfg.Path, explain(err))
+		return "", fmt.Errorf("reading table %q in %s: %w", s.cfg.Table, s.cfg.Path, explain(err))
 	}
 	return found, nil
 }

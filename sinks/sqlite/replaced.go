@@ -78,6 +78,6 @@ func (p *filePair) refuseStrayWAL() error {
 		p.wal, p.held = nil, nil
 		return nil
 	}
-	return fmt.Errorf("the database file was replaced, but %[1]s-wal and %[1]s-shm belong to the old file and would damage the new one: "+
-		"move both away before anything opens the database, and the sink goes on by itself", p.path)
+	return fmt.Errorf("the database file was replaced, but %[1]s-wal and %[1]s-shm belong to the old file and would corrupt the new one: "+
+		"move both files elsewhere before anything opens the database, and the sink will resume automatically", p.path)
 }

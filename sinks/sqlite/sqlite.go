@@ -1,10 +1,11 @@
-// Package sqlite is the sink that keeps tables in a SQLite database.
+// Package sqlite implements the sink that writes to tables in a SQLite database.
 //
-// Package sqlsink has the modes, the ledger and the delivery. This package adds SQLite's
-// statements, and handles a database file that is moved or replaced. sinks/sqlsink/DESIGN.md says
-// what differs.
+// The write modes, the ledger and the delivery logic are in package sqlsink. This package provides
+// the SQLite statements, and handles a database file that is moved or replaced.
+// sinks/sqlsink/DESIGN.md describes how it differs from the other dialects.
 //
-// The database is put into WAL mode. That needs a local file system, never a network one.
+// The sink switches the database to WAL mode, so the file must be on a local file system, never on
+// a network file system.
 package sqlite
 
 import (
@@ -162,7 +163,7 @@ func build(cfg Config) (*Sink, error) {
 	if cfg.Path == "" {
 		errs = append(errs, sqlsink.Bad("path", "%w", setting.ErrRequired))
 	} else if strings.ContainsRune(cfg.Path, 0) || strings.HasPrefix(cfg.Path, ":") || strings.HasPrefix(cfg.Path, "file:") {
-		errs = append(errs, sqlsink.Bad("path", "%q: want the path of a file", cfg.Path))
+		errs = append(errs, sqlsink.Bad("path", "%q is not a valid file path", cfg.Path))
 	} else if path, err := filepath.Abs(cfg.Path); err != nil {
 		errs = append(errs, sqlsink.Bad("path", "%w", err))
 	} else {

@@ -111,7 +111,7 @@ func (ses *session) Commit(context.Context) error {
 	}
 	for _, t := range tables {
 		for _, c := range t.widened {
-			ses.cfg.Logger.Info("column changed from INTEGER, to take decimals", "table", t.name, "column", c.name, "type", c.kind)
+			ses.cfg.Logger.Info("widened an INTEGER column to store fractional numbers", "table", t.name, "column", c.name, "type", c.kind)
 		}
 	}
 	return nil

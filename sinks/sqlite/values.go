@@ -85,7 +85,7 @@ func (dialect) Type(c *sqlsink.Column, declared string) (sqlsink.Type, error) {
 	case stated == "INTEGER", stated == "REAL", stated == "TEXT", stated == "BLOB", stated == "ANY":
 		return storedType(stated, true), nil
 	}
-	return sqlsink.Type{}, errors.New("want INTEGER, REAL, TEXT, BLOB or ANY")
+	return sqlsink.Type{}, errors.New("expected INTEGER, REAL, TEXT, BLOB or ANY")
 }
 
 // Fit gives an Int, a Float, Text or Bytes, which the column's affinity does not falsify.
@@ -117,7 +117,7 @@ func (dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) (err error) {
 	case v.Class == typed.Text && !v.Checked, v.Class == typed.Bytes && t.Base == toText:
 		v.Class = typed.Text
 		if !utf8.Valid(v.Bytes) {
-			return fmt.Errorf("column %q takes text and this is not valid UTF-8: declare it BLOB in types", c.Name)
+			return fmt.Errorf("column %q stores text, but the value is not valid UTF-8: declare the column as BLOB in types", c.Name)
 		}
 	}
 	return nil
@@ -151,7 +151,7 @@ func store(t *typed.Type, affinity string, strict bool, v *typed.Value) error {
 		if affinity == toText && (math.IsNaN(v.Float) || math.IsInf(v.Float, 0)) {
 			*v = typed.Value{Class: typed.Text, Bytes: v.AppendText(nil)}
 		} else if math.IsNaN(v.Float) {
-			return errors.New("SQLite does not hold NaN as a number: use a column of TEXT")
+			return errors.New("SQLite cannot store NaN as a number: use a TEXT column")
 		}
 	case typed.Decimal:
 		if t.Class != typed.Decimal || (affinity != toText && affinity != asGiven) {
@@ -166,7 +166,7 @@ func store(t *typed.Type, affinity string, strict bool, v *typed.Value) error {
 		number := typed.Value{Class: typed.Decimal, Bytes: bytes.TrimSpace(v.Bytes)}
 		err := storeNumber(affinity, strict, &number)
 		if err == nil && strict && t.Class == typed.Other && !bytes.Equal(number.AppendText(nil), v.Bytes) {
-			return errors.New("SQLite would turn the text into a number: use a column of TEXT")
+			return errors.New("SQLite would convert the text to a number: use a TEXT column")
 		}
 		return err
 	default:
@@ -203,7 +203,7 @@ func storeNumber(affinity string, strict bool, v *typed.Value) error {
 	case same:
 		*v = typed.Value{Class: typed.Float, Float: f}
 	case affinity == toNumber:
-		return errors.New("SQLite would lose digits of the number: use a column of TEXT, or round it with float(…)")
+		return errors.New("SQLite would lose digits of the number: use a TEXT column, or round the number with float(…)")
 	default:
 		v.Class = typed.Text
 	}

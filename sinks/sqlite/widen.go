@@ -39,16 +39,16 @@ func (c *column) wantsWider(v any) bool {
 // notWhole returns the advice for a number that an INTEGER column refused.
 func (c *column) notWhole(v any) error {
 	if c.wantsWider(v) {
-		return fmt.Errorf("column %q is INTEGER in the table, and the sink cannot change that: make the number whole with scaled(x, places)", c.name)
+		return fmt.Errorf("column %q has type INTEGER in the table, and the sink cannot widen it: convert the number to an integer with scaled(x, places)", c.name)
 	}
-	return fmt.Errorf(`column %q is INTEGER and the number is no whole one of 64 bits: use scaled(x, places), or declare it "REAL" in types`, c.name)
+	return fmt.Errorf(`column %q is INTEGER, but the number is not a 64-bit integer: use scaled(x, places), or declare the column as "REAL" in types`, c.name)
 }
 
 // Widen implements [sqlsink.Widener].
 func (ses *session) Widen(_ context.Context, t *sqlsink.Table, c *sqlsink.Column) error {
 	done, err := ses.widen(t.Name, columnOf(c))
 	if err == nil && !done {
-		return sqlsink.Misfit.Mark(fmt.Errorf("the sink changes only a table that it has made: make column %q %s", c.Name, c.SQL))
+		return sqlsink.Misfit.Mark(fmt.Errorf("the sink only widens columns in tables that it created: change column %q to %s manually", c.Name, c.SQL))
 	}
 	return err
 }
