@@ -28,9 +28,9 @@ func (s *Sink) probeLane(ctx context.Context, c *client, lane uint32) (*mark, er
 	switch {
 	case lane > 0 && errors.Is(err, kerr.GroupAuthorizationFailed):
 	case err != nil:
-		return nil, fmt.Errorf("asking %s: %w", s.brokers(), c.explain(err))
+		return nil, fmt.Errorf("querying %s: %w", s.brokers(), c.explain(err))
 	case found == nil && lane == 0:
-		return nil, fmt.Errorf("%w: group %q has no offset", sinks.ErrAbsent, s.cfg.groupOf(0))
+		return nil, fmt.Errorf("%w: consumer group %q has no committed offset", sinks.ErrAbsent, s.cfg.groupOf(0))
 	}
 	return found, nil
 }
@@ -56,7 +56,7 @@ func (s *Sink) Marks(ctx context.Context) ([]sinks.Mark, error) {
 			continue
 		}
 		if err := c.joinParts(ctx, s.cfg.groupOf(lane), s.cfg.Topic, found, false); err != nil {
-			return nil, fmt.Errorf("asking %s: %w", s.brokers(), c.explain(err))
+			return nil, fmt.Errorf("querying %s: %w", s.brokers(), c.explain(err))
 		}
 		marks = append(marks, found.ofLane(lane))
 	}
@@ -66,7 +66,7 @@ func (s *Sink) Marks(ctx context.Context) ([]sinks.Mark, error) {
 // Fence implements [sinks.Adoptable].
 func (s *Sink) Fence(ctx context.Context, id sinks.Identity) (sinks.Mark, error) {
 	if s.open {
-		return sinks.Mark{}, errors.New("the sink is open")
+		return sinks.Mark{}, errors.New("cannot fence a sink that is open")
 	}
 	s.id = id
 	defer s.disconnect()

@@ -59,7 +59,7 @@ func (s *Sink) newClient(more ...kgo.Opt) (*client, error) {
 	}
 	var err error
 	if c.Client, err = kgo.NewClient(options...); err != nil {
-		return nil, sinks.Permanent(fmt.Errorf("making a Kafka client: %w", err))
+		return nil, sinks.Permanent(fmt.Errorf("creating a Kafka client: %w", err))
 	}
 	return c, nil
 }
@@ -95,7 +95,7 @@ func (s *Sink) connect(ctx context.Context, network, address string) (net.Conn, 
 	secure := tls.Client(conn, config)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		_ = conn.Close()
-		return nil, fmt.Errorf("TLS with %s: %w", address, err)
+		return nil, fmt.Errorf("TLS handshake with %s: %w", address, err)
 	}
 	return secure, nil
 }
@@ -149,14 +149,15 @@ func transactional(key int16) bool {
 func (c *client) explain(err error) error {
 	switch {
 	case c.loginExpires && errors.Is(err, kerr.SaslAuthenticationFailed):
-		return fmt.Errorf("%w: if that lasts, check the sink's table sasl", err)
+		return fmt.Errorf("%w: if this persists, check the sink's sasl settings", err)
 	case isAny(err, kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState):
-		return sinks.Permanent(fmt.Errorf("%w: check the sink's table sasl", err))
+		return sinks.Permanent(fmt.Errorf("%w: check the sink's sasl settings", err))
 	case isAny(err, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed):
-		return fmt.Errorf("%w: the sink needs Write and DescribeConfigs on its topics, Create on those that it makes, Read on the topic of its settings and on its groups, and Write on its transactional ids", err)
+		return fmt.Errorf("%w: the sink needs the permissions Write and DescribeConfigs on its topics, Create on topics that it creates, "+
+			"Read on its configured topic and its consumer groups, and Write on its transactional IDs", err)
 	}
 	if trouble := c.trouble.Load(); trouble != nil && isAny(err, context.DeadlineExceeded, errOverrun) {
-		return fmt.Errorf("a connection has failed (%s), and then the time ran out: %w", (*trouble).Error(), err)
+		return fmt.Errorf("timed out after a connection failure (%s): %w", (*trouble).Error(), err)
 	}
 	return err
 }

@@ -34,7 +34,7 @@ func (s *Sink) origins(ctx context.Context, from string, keys []string) ([]sinks
 	}
 	found, err := s.findOrigins(ctx, topics, keys)
 	if err == nil && len(found) == 0 {
-		err = errors.New("the source topic does not exist, or the receiver may not see it")
+		err = errors.New("the source topic does not exist, or the receiver has no permission to describe it")
 	}
 	return found, err
 }
@@ -51,17 +51,18 @@ func (s *Sink) create(ctx context.Context, name, from string) (*topic, error) {
 		if err := s.planLike(ctx, &wanted, from); err != nil {
 			// Not wrapped: an error code of the source would count as the target's, and refuse
 			// records.
-			return nil, fmt.Errorf("it is missing, and cannot be made like its source: %s (the sink keeps trying, or you can make the topic)", err.Error())
+			return nil, fmt.Errorf("the topic does not exist and cannot be created with the settings of its source: %s "+
+				"(the sink will keep retrying, or you can create the topic manually)", err.Error())
 		}
 	} else if s.followsPartitions() {
 		s.planPartitions(ctx, &wanted, from)
 	}
 	partitions, err := s.requestTopic(ctx, wanted, false)
 	if err == nil {
-		s.env.Logger.Info("made a topic", "topic", s.quoted(name), "partitions", partitions, "config", wanted.config)
+		s.env.Logger.Info("created a topic", "topic", s.quoted(name), "partitions", partitions, "config", wanted.config)
 		s.suggestLike(ctx, wanted)
 	} else if !errors.Is(err, kerr.TopicAlreadyExists) {
-		return nil, fmt.Errorf("making it: %w", err)
+		return nil, fmt.Errorf("creating the topic: %w", err)
 	}
 	return s.producer.describe(ctx, name, true)
 }
@@ -77,8 +78,8 @@ func (s *Sink) suggestLike(ctx context.Context, made plan) {
 	origins, _ := s.origins(ctx, "", []string{cleanupPolicy})
 	for _, o := range origins {
 		if configs(o.Config).compacts() {
-			s.env.Logger.Warn("a new topic has the brokers' default retention, and its source is compacted: "+
-				"change its cleanup.policy, and set the key like for further topics", "topic", s.quoted(made.name), "source", o.Topic)
+			s.env.Logger.Warn("a new topic uses the brokers' default retention, but its source is compacted: "+
+				`change the new topic's cleanup.policy, and set like = "source" for future topics`, "topic", s.quoted(made.name), "source", o.Topic)
 			return
 		}
 	}
@@ -94,7 +95,7 @@ func (s *Sink) planLike(ctx context.Context, wanted *plan, from string) error {
 		return err
 	}
 	if len(wanted.config) == 0 {
-		s.env.Logger.Warn("the only sources of a new topic are posted, so there is no retention to copy", "topic", s.quoted(wanted.name))
+		s.env.Logger.Warn("a new topic receives only records sent over HTTP, so there is no source retention to copy", "topic", s.quoted(wanted.name))
 	}
 	maps.Copy(wanted.config, s.cfg.TopicConfig)
 	return nil
@@ -107,7 +108,7 @@ func (s *Sink) planPartitions(ctx context.Context, wanted *plan, from string) {
 	defer cancel()
 	origins, err := s.origins(limited, from, nil)
 	if err != nil {
-		s.env.Logger.Warn("the source's partitions are unknown, so a new topic gets the brokers' default: if that is too few, add partitions or set the key like",
+		s.env.Logger.Warn(`failed to look up the source's partition count; the new topic uses the brokers' default: if that is too low, add partitions or set like = "source"`,
 			"topic", s.quoted(wanted.name), "error", err)
 		return
 	}
@@ -131,7 +132,7 @@ func (s *Sink) requestTopic(ctx context.Context, wanted plan, dryRun bool) (int3
 			return err
 		}
 		if len(resp.Topics) != 1 {
-			return errors.New("the answer does not name the topic")
+			return errors.New("the broker's response does not include the topic")
 		}
 		answer = resp.Topics[0]
 		if err = kerr.ErrorForCode(answer.ErrorCode); err != nil && answer.ErrorMessage != nil {
@@ -163,7 +164,7 @@ func (s *Sink) grow(ctx context.Context, t *topic, rec *record.Record) error {
 			return err
 		}
 		if len(resp.Topics) != 1 {
-			return errors.New("the answer does not name the topic")
+			return errors.New("the broker's response does not include the topic")
 		}
 		return kerr.ErrorForCode(resp.Topics[0].ErrorCode)
 	})

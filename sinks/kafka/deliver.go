@@ -95,7 +95,7 @@ func (a *attempt) write(ctx context.Context) error {
 				return err
 			}
 		} else if len(a.places) != len(a.leftOut) {
-			return errors.New("more records were refused after the refusals were settled: the next attempt settles them")
+			return errors.New("more records were refused after the batch's refusals had been recorded; the next attempt will record them")
 		}
 		// Check the mark again. The topic may have been restored while the batch was written, and
 		// the new mark would hide that. A fenced leader goes on to its commit, which fails.
@@ -119,7 +119,7 @@ func (a *attempt) settleFirst(ctx context.Context) error {
 		return err
 	}
 	for _, place := range a.places {
-		a.leftOut[place] = errors.New("its refusal is settled")
+		a.leftOut[place] = errors.New("the record has already been recorded as refused")
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func (a *attempt) scan(ctx context.Context, take func(place int, m *message) err
 			if m.size > m.limit {
 				a.s.packing = packByHand
 			}
-			return fmt.Errorf("%w: it has a large record", errStartOver)
+			return fmt.Errorf("%w: it contains a large record", errStartOver)
 		}
 		return take(place, m)
 	}

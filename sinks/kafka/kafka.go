@@ -1,11 +1,13 @@
-// Package kafka writes batches to Kafka topics, exactly once for a read_committed consumer.
+// Package kafka implements the sink that writes batches to Kafka topics. Delivery is exactly-once
+// for consumers that use the read_committed isolation level.
 //
-// One transaction holds a batch's records and its mark. The mark is the batch's number, stored as
-// the offset of a consumer group. Each lane has a group and a transactional id of its own. A new
-// leader fences the old one's producer, and then reads the mark. DESIGN.md explains why each step
-// is safe.
+// A single transaction contains both the records of a batch and its mark. The mark is the batch's
+// number, stored as the committed offset of a consumer group. Each lane has its own consumer group
+// and transactional ID. A new leader first fences the previous leader's producer, and then reads
+// the mark. DESIGN.md explains why each step is safe.
 //
-// One goroutine uses a Sink at a time. Only Notices may be called beside it.
+// A Sink must be used by only one goroutine at a time. The exception is Notices, which may be
+// called concurrently with the other methods.
 package kafka
 
 import (
@@ -123,7 +125,7 @@ func (s *Sink) Destination() string { return s.cfg.destination() }
 // into the mark.
 func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	if s.open {
-		return errors.New("the sink is open already")
+		return errors.New("the sink is already open")
 	}
 	id.Next.Seq = max(id.Next.Seq, 1)
 	s.id, s.cursor, s.blocked = id, id.Next.Seq, 0
@@ -217,9 +219,9 @@ func (s *Sink) ready(ctx context.Context) (err error) {
 	case err != nil:
 		return err
 	case found == nil:
-		return sinks.Reopen(fmt.Errorf("group %q has lost its offset, which is the sink's mark", s.group()))
+		return sinks.Reopen(fmt.Errorf("consumer group %q has lost its committed offset, which records the sink's progress", s.group()))
 	case found.seq < s.mark.seq || found.Term < s.id.Term:
-		return sinks.Reopen(fmt.Errorf("the offset of group %q, which is the sink's mark, has gone back", s.group()))
+		return sinks.Reopen(fmt.Errorf("the committed offset of consumer group %q, which records the sink's progress, has moved backward", s.group()))
 	}
 	if err := s.recallPositions(ctx, found); err != nil {
 		return err

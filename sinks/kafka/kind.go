@@ -37,10 +37,10 @@ columns = [{ name = "key", value = 'split(value, "|")[0]' }]
 [sinks.clean.kafka]
 brokers       = ["localhost:9092"]
 topic         = "clean"
-partition     = "key"  # key (as Java's producer chooses) or keep
-originHeaders = false  # add the topic, partition and offset that a record came from
-create        = false  # make topics that are missing
-# like        = "source"  # with the partitions, cleanup policy and retention of their source
+partition     = "key"  # key (hash it like the Java producer) or keep (the source partition)
+originHeaders = false  # add headers with each record's source topic, partition and offset
+create        = false  # create topics that do not exist
+# like        = "source"  # copy the source's partition count, cleanup policy and retention
 `
 
 // The values of Settings.Partition.
@@ -99,12 +99,12 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	for _, broker := range s.Brokers {
 		host, port, err := net.SplitHostPort(broker)
 		if n, _ := strconv.Atoi(port); err != nil || host == "" || n < 1 || n > math.MaxUint16 {
-			report("brokers", `%q wants host and port, such as "localhost:9092"`, broker)
+			report("brokers", `%q is not a valid broker address: expected a host and port, such as "localhost:9092"`, broker)
 		}
 	}
 	setting.Required(report, "topic", s.Topic, `"clean"`)
 	if s.Topic != "" && !validTopic(s.Topic) {
-		report("topic", `%q is no name of a topic: %s. For an expression, add a column "topic" to the mapping`, s.Topic, topicRule)
+		report("topic", `%q is not a valid topic name: %s. To compute the topic with an expression, add a column "topic" to the mapping`, s.Topic, topicRule)
 	}
 	setting.OneOf(report, "partition", s.Partition, byKey, keep)
 	setting.OneOf(report, "compression", s.Compression, "none", "gzip", "snappy", "lz4", "zstd")
@@ -128,7 +128,7 @@ func (s *Settings) validateCreation(setup sinks.Setup, report setting.Report) {
 	setting.Within(report, "replicas", s.Replicas, 0, math.MaxInt16, least, "32767")
 	needsCreate := func(key string, given bool) {
 		if given && !s.Create {
-			report(key, "goes with create = true")
+			report(key, "requires create = true")
 		}
 	}
 	needsCreate("partitions", s.Partitions != 0)
@@ -140,7 +140,8 @@ func (s *Settings) validateCreation(setup sinks.Setup, report setting.Report) {
 	needsCreate("like", true)
 	setting.OneOf(report, "like", s.Like, "source")
 	if setup.OnlyPosts {
-		report("like", "the sink gets only posted records, which have no topic in Kafka to copy: set partitions and topicConfig instead")
+		report("like", "cannot be used, because the sink receives only records sent over HTTP, which have no Kafka topic to copy settings from: "+
+			"set partitions and topicConfig instead")
 	}
 }
 
@@ -151,15 +152,16 @@ func (s *Settings) validateLoop(setup sinks.Setup, report setting.Report) {
 	if !slices.ContainsFunc(addresses(setup.Brokers), shared) {
 		return
 	}
-	const loop = "each record would come back for ever"
+	const loop = "every record would be consumed again in an endless loop"
 	if slices.Contains(setup.Topics, s.Topic) {
-		report("topic", "%q is among %s.topics, on the same brokers: %s. Write to another topic", s.Topic, setup.Table, loop)
+		report("topic", "%q is also listed in %s.topics on the same brokers, so %s. Write to a different topic", s.Topic, setup.Table, loop)
 	}
 	for _, column := range setup.Mapping.Columns {
 		source := strings.TrimSpace(column.Value)
 		quotes := func(topic string) bool { return source == `"`+topic+`"` || source == `'`+topic+`'` }
 		if column.Name == "topic" && (source == "topic" || slices.ContainsFunc(setup.Topics, quotes)) {
-			report("topic", `the mapping's column "topic" gives one of %s.topics, on the same brokers: %s. Give it another name, such as topic + ".clean"`, setup.Table, loop)
+			report("topic", `the mapping's column "topic" returns a topic that is listed in %s.topics on the same brokers, so %s. `+
+				`Use a different topic name, such as topic + ".clean"`, setup.Table, loop)
 		}
 	}
 }

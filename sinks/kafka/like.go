@@ -68,7 +68,7 @@ func configLike(origins []sinks.Origin, partitions int32) (configs, error) {
 			continue
 		}
 		if _, told := c[cleanupPolicy]; !told || (c.deletes() && c[retentionMs] == "") {
-			return nil, fmt.Errorf("the brokers do not tell the cleanup policy and the retention of topic %q", o.Topic)
+			return nil, fmt.Errorf("the brokers did not report the cleanup policy and retention of topic %q", o.Topic)
 		}
 		deletes, ms = deletes && c.deletes(), max(ms, c.retention(retentionMs))
 		// The limit is one of each partition, and several may flow into one.
@@ -117,7 +117,7 @@ func spanText(ms int64) string {
 	const day = 24 * 60 * 60 * 1000
 	switch {
 	case ms == unlimited:
-		return "ever"
+		return "an unlimited time"
 	case ms >= 2*day:
 		return fmt.Sprintf("%.5g days", float64(ms)/day)
 	}
@@ -132,13 +132,14 @@ func (s *Settings) unlike(t *topic, o sinks.Origin) string {
 	source := configs(o.Config)
 	switch has, wants := t.config.retention(retentionMs), source.retention(retentionMs); {
 	case t.config.compacts() && !source.compacts() && !ownPolicy:
-		return fmt.Sprintf("is compacted, and its source %q is not. Change its cleanup.policy, or confirm it in topicConfig", o.Topic)
+		return fmt.Sprintf("is compacted, but its source %q is not. Change the topic's cleanup.policy or, if this is intended, set cleanup.policy in topicConfig", o.Topic)
 	case o.Posted:
 	case has < wants && !ownRetention:
-		return fmt.Sprintf("keeps records for %s, and its source %q for %s. Change its retention.ms or cleanup.policy, or confirm retention.ms in topicConfig",
+		return fmt.Sprintf("retains records for %s, but its source %q retains them for %s. "+
+			"Change the topic's retention.ms or cleanup.policy or, if this is intended, set retention.ms in topicConfig",
 			spanText(has), o.Topic, spanText(wants))
 	case t.partitions < o.Partitions && s.Partitions == 0 && s.Partition != keep:
-		return fmt.Sprintf("has %d partitions, and its source %q has %d. Add partitions to it, or confirm their number with the key partitions",
+		return fmt.Sprintf("has %d partitions, but its source %q has %d. Add partitions to the topic or, if this is intended, specify the number in the partitions setting",
 			t.partitions, o.Topic, o.Partitions)
 	}
 	return ""

@@ -47,11 +47,12 @@ func (m *mark) owner() sinks.Claim {
 func parseMark(group string, offset int64, metadata string) (*mark, error) {
 	m := &mark{seq: uint64(offset)}
 	if json.Unmarshal([]byte(metadata), m) != nil || m.Format == 0 {
-		return nil, sinks.Permanent(fmt.Errorf("%w: group %q has an offset that no sink wrote. If a consumer uses that group, set another group for the sink. If a tool has reset the offset, delete the group and resume the sink",
+		return nil, sinks.Permanent(fmt.Errorf("%w: consumer group %q has an offset that was not written by a Forebay sink. "+
+			"If a consumer uses that group, set a different group for the sink. If a tool has reset the offset, delete the group and resume the sink",
 			sinks.ErrForeign, group))
 	}
 	if m.Format != markFormat {
-		return nil, sinks.Permanent(fmt.Errorf("the mark in group %q has format %d, which this version does not know: use the version that wrote it", group, m.Format))
+		return nil, sinks.Permanent(fmt.Errorf("the offset metadata of consumer group %q has unsupported format %d: use the version of Forebay that wrote it", group, m.Format))
 	}
 	return m, nil
 }
@@ -121,7 +122,7 @@ func (s *Sink) checkOwner(found *mark) error {
 	if of == "" {
 		return nil
 	}
-	return sinks.Permanent(fmt.Errorf("%w: group %q is of %s. To write into the same topic beside that owner, set another group for this sink",
+	return sinks.Permanent(fmt.Errorf("%w: consumer group %q is owned by %s. To write to the same topic alongside that owner, set a different group for this sink",
 		sinks.ErrForeign, s.cfg.groupPrefix(), of))
 }
 
@@ -142,8 +143,10 @@ func (s *Sink) checkAgainstLog(found *mark) error {
 func (s *Sink) checkUnmarked(ctx context.Context) error {
 	id := &s.id
 	if id.Claimed && !id.Accepted {
-		return sinks.Reopen(fmt.Errorf("%w: group %q has no offset, although the sink has delivered before. The topic or the group was deleted, these are other brokers, or the sink was stopped for longer than offsets.retention.minutes. "+
-			"Nothing is written. `%s` goes on with batch %v", sinks.ErrAbsent, s.group(), id.AcceptCommand(), id.Next))
+		return sinks.Reopen(fmt.Errorf("%w: consumer group %q has no committed offset, although the sink has delivered batches before. "+
+			"Either the topic or the group was deleted, the brokers belong to a different cluster, "+
+			"or the sink was stopped for longer than offsets.retention.minutes. The sink is not writing anything. "+
+			"Run `%s` to continue with batch %v", sinks.ErrAbsent, s.group(), id.AcceptCommand(), id.Next))
 	}
 	if err := id.CheckHas(0); err != nil || id.Lane == 0 {
 		return err

@@ -91,12 +91,13 @@ func newBuilder(cfg *Settings, mapper sinks.Mapper) (*builder, error) {
 		default:
 			key, ok := strings.CutPrefix(name, headerPrefix)
 			if !ok {
-				errs = append(errs, fmt.Errorf("the mapping's column %q is none of topic, partition, key, timestamp, headers, header.NAME: the value comes from the mapping's key value", name))
+				errs = append(errs, fmt.Errorf("mapping column %q is not supported by the Kafka sink: expected topic, partition, key, timestamp, headers or header.NAME; "+
+					"to set the message value, use mapping.value", name))
 			}
 			b.single = append(b.single, headerColumn{key, i})
 		}
 		if want != "" && kind != "any" && kind != want {
-			errs = append(errs, fmt.Errorf("the mapping's column %q gives %s, want %s", name, kind, want))
+			errs = append(errs, fmt.Errorf("mapping column %q returns %s, expected %s", name, kind, want))
 		}
 	}
 	return b, errors.Join(errs...)
@@ -143,9 +144,9 @@ func (b *builder) setColumns(row *sinks.Row) error {
 		}
 		switch {
 		case v.Class == typed.Unchanged:
-			return fmt.Errorf("the change event leaves column %q out: set REPLICA IDENTITY FULL at the source", b.names[i])
+			return fmt.Errorf("the change event omits the unchanged value of column %q: set REPLICA IDENTITY FULL on the source table", b.names[i])
 		case v.Class == typed.Float && (math.IsNaN(v.Float) || math.IsInf(v.Float, 0)):
-			return fmt.Errorf("column %q gives %v: use string(…) to write that", b.names[i], v.Float)
+			return fmt.Errorf("column %q is %v, which is not a finite number: use string(…) to write it as text", b.names[i], v.Float)
 		}
 		row.Columns = append(row.Columns, v.Plain())
 	}
@@ -162,7 +163,7 @@ func cell(row *sinks.Row, index int) any {
 
 func wrongCell(column string, value any, want string) error {
 	shown := record.Shorten(fmt.Sprintf("%#v", value), 300)
-	return fmt.Errorf("column %q gives %s, want %s", column, record.Private(shown), want)
+	return fmt.Errorf("column %q returned %s, expected %s", column, record.Private(shown), want)
 }
 
 func (b *builder) setTopic(row *sinks.Row) error {
@@ -173,7 +174,7 @@ func (b *builder) setTopic(row *sinks.Row) error {
 	}
 	name, _ := v.(string)
 	if !validTopic(name) {
-		return wrongCell("topic", v, "the name of a topic: "+topicRule)
+		return wrongCell("topic", v, "a topic name: "+topicRule)
 	}
 	b.message.Topic = name
 	return nil
@@ -186,7 +187,7 @@ func (b *builder) setPartition(row *sinks.Row) error {
 	case whole && n >= 0 && n <= math.MaxInt32:
 		m.partition = int32(n)
 	case v != nil:
-		return wrongCell("partition", v, "the number of a partition, or nil")
+		return wrongCell("partition", v, "a partition number or nil")
 	case b.cfg.Partition == keep:
 		m.partition = row.Record.Partition
 	default:
@@ -204,11 +205,11 @@ func (b *builder) setTimestamp(row *sinks.Row) error {
 		case int64:
 			ms = v
 		default:
-			return wrongCell("timestamp", v, "milliseconds since 1970, or nil")
+			return wrongCell("timestamp", v, "a Unix timestamp in milliseconds or nil")
 		}
 	}
 	if ms < -1 || ms > maxTimestamp { // Kafka uses -1 for a record without a timestamp
-		return fmt.Errorf("its timestamp %s lies outside the years 1970 to 2262", record.Private(strconv.FormatInt(ms, 10)))
+		return fmt.Errorf("the record's timestamp %s is outside the years 1970 to 2262", record.Private(strconv.FormatInt(ms, 10)))
 	}
 	b.message.Timestamp = time.UnixMilli(ms)
 	return nil

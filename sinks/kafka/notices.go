@@ -76,12 +76,12 @@ func (s *Sink) Notices() []string {
 // publish words the notices, and logs the new ones.
 func (s *Sink) publish() {
 	var texts []string
-	advice := "To keep them, change its retention.ms or cleanup.policy"
+	advice := "To keep those records, change the topic's retention.ms or cleanup.policy"
 	if s.cfg.Like == "" {
-		advice += `. With like = "source", a new topic gets those of its source`
+		advice += `. With like = "source", new topics copy these settings from their source`
 	}
 	for name, old := range s.lookout.old {
-		texts = append(texts, fmt.Sprintf("topic %s keeps records for %s, and got older ones, which Kafka may delete at once. %s",
+		texts = append(texts, fmt.Sprintf("topic %s retains records for %s but has received older records, which Kafka may delete immediately. %s",
 			s.quoted(name), spanText(old.retention), advice))
 	}
 	for f, difference := range s.lookout.flows {
@@ -91,11 +91,11 @@ func (s *Sink) publish() {
 	}
 	slices.Sort(texts)
 	if more := len(texts) - maxNotices; more > 0 {
-		texts = append(texts[:maxNotices], fmt.Sprintf("%d more warnings about its topics are not shown", more))
+		texts = append(texts[:maxNotices], fmt.Sprintf("%d more topic warnings are not shown", more))
 	}
 	for _, text := range texts {
 		if !slices.Contains(s.Notices(), text) {
-			s.env.Logger.Warn("a topic does not suit its records", "reason", text)
+			s.env.Logger.Warn("a destination topic's settings do not suit its records", "reason", text)
 		}
 	}
 	s.lookout.shown.Store(&texts)
@@ -130,7 +130,7 @@ func (s *Sink) review(ctx context.Context) {
 	}
 	err := s.reviewFlows(ctx, current)
 	if err != nil && !l.failed {
-		s.env.Logger.Warn("sink cannot compare its topics with their sources", "error", err)
+		s.env.Logger.Warn("failed to compare the sink's topics with their source topics", "error", err)
 	}
 	l.due, l.failed = time.Now().Add(topicAge), err != nil
 	s.publish()
@@ -166,5 +166,6 @@ func (s *Sink) Warnings() []string {
 	if _, chosen := s.cfg.TopicConfig[cleanupPolicy]; s.cfg.Like == "" || s.builder.key < 0 || chosen {
 		return nil
 	}
-	return []string{`the mapping sets column "key", so the copy of a compacted source keeps one record for each new key: choose cleanup.policy in topicConfig`}
+	return []string{`the mapping sets column "key", so the copy of a compacted source topic keeps only one record for each new key: ` +
+		"set cleanup.policy explicitly in topicConfig"}
 }

@@ -48,15 +48,15 @@ func (s *Sink) addMark(ctx context.Context, m mark) error {
 	if m.Positions != "" && time.Since(s.positionsRefused) >= positionsRetry {
 		err := s.addWithPositions(ctx, m)
 		if err == nil && !s.positionsRefused.IsZero() {
-			s.env.Logger.Info("sink stores its positions again", "group", s.group())
+			s.env.Logger.Info("resumed storing the sink's positions", "group", s.group())
 			s.positionsRefused = time.Time{}
 		}
 		if !isAny(err, kerr.GroupAuthorizationFailed, kerr.OffsetMetadataTooLarge, kerr.InvalidCommitOffsetSize) {
 			return err
 		}
 		if s.positionsRefused.IsZero() {
-			s.env.Logger.Warn("sink delivers without storing its positions, so records would repeat after a lost log: "+
-				"allow Read on all groups whose names begin with this one's, and keep offset.metadata.max.bytes at 4096 or more",
+			s.env.Logger.Warn("failed to store the sink's positions; delivery continues, but records would be duplicated if the log were lost: "+
+				"grant Read on all consumer groups whose names start with this group's name, and keep offset.metadata.max.bytes at 4096 or more",
 				"group", s.group(), "reason", err)
 		}
 		s.positionsRefused = time.Now()

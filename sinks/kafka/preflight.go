@@ -20,11 +20,11 @@ func (s *Sink) Preflight(ctx context.Context, _ preflight.Request, report prefli
 	kafkacheck.Run(ctx, brokers, report, func(cluster *kafkacheck.Cluster) {
 		s.checkTopic(ctx, cluster, report)
 		if s.builder.topic >= 0 {
-			report.About("other topics").Uncheckedf("the mapping's column topic names them for each record")
+			report.About("other topics").Uncheckedf(`the mapping's column "topic" selects the topic for each record, so these topics cannot be checked in advance`)
 		}
 		prefix := fmt.Sprintf(" with the prefix %q", s.cfg.groupPrefix()+":")
 		cluster.CheckGroup(ctx, s.cfg.groupOf(0), "groups"+prefix, report)
-		cluster.CheckTransactions(ctx, s.cfg.groupOf(0), "transactional ids"+prefix, report)
+		cluster.CheckTransactions(ctx, s.cfg.groupOf(0), "transactional IDs"+prefix, report)
 	})
 }
 
@@ -40,7 +40,7 @@ func (s *Sink) checkTopic(ctx context.Context, cluster *kafkacheck.Cluster, repo
 		return
 	}
 	others, _ := cluster.AllTopics(ctx) // without them there is only no suggestion
-	found[0].Report(report, others, "make it, or set create = true", kafkacheck.Write, kafkacheck.Read, kafkacheck.DescribeConfigs)
+	found[0].Report(report, others, "create the topic, or set create = true", kafkacheck.Write, kafkacheck.Read, kafkacheck.DescribeConfigs)
 }
 
 // checkCreation has the brokers validate the request that would make the topic.
@@ -48,7 +48,7 @@ func (s *Sink) checkCreation(ctx context.Context, about preflight.Subject) {
 	wanted := plan{name: s.cfg.Topic, partitions: int32(s.cfg.Partitions), config: s.cfg.TopicConfig}
 	if s.cfg.Like != "" {
 		if err := s.planLike(ctx, &wanted, ""); err != nil {
-			about.Failf("does not exist, and cannot be made like its source: %v", err)
+			about.Failf("does not exist and cannot be created with the settings of its source: %v", err)
 			return
 		}
 	}
@@ -59,10 +59,10 @@ func (s *Sink) checkCreation(ctx context.Context, about preflight.Subject) {
 	}
 	switch {
 	case isAny(err, kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed):
-		about.Failf("does not exist, and the user may not make it: allow Create on the topic, or make it")
+		about.Failf("does not exist, and the user has no permission to create it: grant Create on the topic, or create the topic manually")
 	case err != nil && !errors.Is(err, kerr.TopicAlreadyExists):
-		about.Failf("does not exist, and the brokers would not make it (%v): correct partitions, replicas and topicConfig", err)
+		about.Failf("does not exist, and the brokers would reject its creation (%v): correct the partitions, replicas and topicConfig settings", err)
 	default:
-		about.Uncheckedf("does not exist yet, and the sink may make it. Its other rights can be asked once it exists")
+		about.Uncheckedf("does not exist yet; the sink can create it. The other permissions can be checked once the topic exists")
 	}
 }

@@ -75,7 +75,7 @@ func (a *attempt) sift(ctx context.Context, piece []candidate) error {
 	}
 	errs, err := a.s.producer.try(ctx, piece)
 	if err != nil {
-		return fmt.Errorf("looking for the records that the brokers at %s reject: %w", a.s.brokers(), err)
+		return fmt.Errorf("searching for the records that the brokers at %s reject: %w", a.s.brokers(), err)
 	}
 	var failed []candidate
 	for i, err := range errs {
@@ -90,7 +90,7 @@ func (a *attempt) sift(ctx context.Context, piece []candidate) error {
 		if len(a.leftOut) == sinks.MaxRefusals {
 			return fmt.Errorf("%w: more than %d in one batch: %s", sinks.ErrTooManyRefusals, sinks.MaxRefusals, errs[0].Error())
 		}
-		a.leftOut[piece[0].place] = fmt.Errorf("topic %s rejects it: %s", a.s.quoted(piece[0].record.Topic), errs[0].Error())
+		a.leftOut[piece[0].place] = fmt.Errorf("topic %s rejected the record: %s", a.s.quoted(piece[0].record.Topic), errs[0].Error())
 		return nil
 	}
 	half := len(failed) / 2

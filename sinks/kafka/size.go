@@ -68,7 +68,7 @@ func (s *Settings) codec() kgo.CompressionCodec {
 // checkSize refuses a message if a record batch of it alone, as sent, exceeds the topic's limit.
 func (s *Sink) checkSize(t *topic, m *message) error {
 	if m.size > maxRequestBytes {
-		return fmt.Errorf("it takes %d bytes before compression, and the sink allows %d", m.size, maxRequestBytes)
+		return fmt.Errorf("the record is too large: it is %d bytes before compression, and the sink's limit is %d", m.size, maxRequestBytes)
 	}
 	size := m.size - batchOverhead + batchHeader
 	if size > t.maxBytes && s.compressor != nil {
@@ -77,7 +77,7 @@ func (s *Sink) checkSize(t *topic, m *message) error {
 		}
 	}
 	if size > t.maxBytes {
-		return fmt.Errorf("it takes %d bytes with compression = %q, and topic %s allows %d (max.message.bytes)",
+		return fmt.Errorf("the record is too large: it is %d bytes with compression = %q, and topic %s allows %d (max.message.bytes)",
 			size, s.cfg.Compression, s.quoted(t.name), t.maxBytes)
 	}
 	return nil

@@ -26,7 +26,7 @@ const (
 	// topicAge is how long a description is used. New partitions get records after that time.
 	topicAge = time.Minute
 
-	topicRule = `Kafka wants letters, digits, '-', '_' or '.', at most 249, and neither "." nor ".."`
+	topicRule = `Kafka allows at most 249 letters, digits, '-', '_' or '.', and does not allow the names "." and ".."`
 )
 
 // errStartOver asks for a new producer, because the library keeps its stale view of a topic.
@@ -84,7 +84,7 @@ func (s *Sink) topic(ctx context.Context, name, from string) (*topic, error) {
 	// Kafka removes the offsets of a deleted topic only after a moment.
 	delivered := s.open || (s.id.Claimed && !s.id.Accepted)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) && own && delivered {
-		return nil, sinks.Reopen(fmt.Errorf("%w: topic %q was deleted, and with it what was delivered. Nothing is written. `%s` goes on without that",
+		return nil, sinks.Reopen(fmt.Errorf("%w: topic %q was deleted, along with the records delivered to it. The sink is not writing anything. Run `%s` to continue without those records",
 			sinks.ErrAbsent, name, s.id.AcceptCommand()))
 	}
 	if errors.Is(err, kerr.UnknownTopicOrPartition) && s.cfg.Create {
@@ -97,13 +97,13 @@ func (s *Sink) topic(ctx context.Context, name, from string) (*topic, error) {
 	}
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition) && !s.cfg.Create:
-		err = &unusableError{"does not exist: make it, or set create = true"}
+		err = &unusableError{"does not exist: create the topic, or set create = true"}
 	case errors.Is(err, kerr.InvalidTopicException):
-		err = &unusableError{"has a name that the brokers refuse"}
+		err = &unusableError{"has a name that the brokers reject"}
 	case errors.Is(err, kerr.PolicyViolation) && !own:
-		err = &unusableError{"does not exist, and a policy of the brokers forbids to make it"}
+		err = &unusableError{"does not exist, and a broker policy forbids creating it"}
 	case errors.Is(err, kerr.TopicAuthorizationFailed) && !own:
-		err = &unusableError{"does not exist, or the sink has no permission for it"}
+		err = &unusableError{"does not exist, or the sink has no permission to access it"}
 	case err == nil:
 		err = p.readRules(ctx, t)
 	}
@@ -114,10 +114,10 @@ func (s *Sink) topic(ctx context.Context, name, from string) (*topic, error) {
 	case unusable != nil:
 		return nil, fmt.Errorf("topic %s %w", s.quoted(name), unusable)
 	case err != nil:
-		return nil, fmt.Errorf("asking about topic %s: %w", s.quoted(name), err)
+		return nil, fmt.Errorf("checking topic %s: %w", s.quoted(name), err)
 	}
 	if known := p.topics[name]; known != nil && known.rules != t.rules {
-		return nil, fmt.Errorf("%w: the partitions or the settings of topic %s have changed", errStartOver, s.quoted(name))
+		return nil, fmt.Errorf("%w: the partitions or settings of topic %s have changed", errStartOver, s.quoted(name))
 	}
 	p.topics[t.name] = t
 	p.limits.Store(t.name, s.packing.limit(t.maxBytes))
@@ -130,17 +130,18 @@ func (s *Sink) checkLoop(t *topic) error {
 	if s.readers == nil {
 		return nil
 	}
-	const loop = "each record would come back for ever"
+	const loop = "every record would be consumed again in an endless loop"
 	var unknown error
 	for _, reader := range s.readers(t.name) {
 		switch {
 		case len(reader.Clusters) == 0:
-			unknown = errors.New("the gateway reads a topic of this name, and does not know yet from which cluster: waiting until the receiver has reached its brokers")
+			unknown = errors.New("cannot rule out a loop yet, because the gateway consumes a topic with the same name from a cluster that it has not identified: " +
+				"waiting for the receiver to connect to its brokers")
 		case !slices.Contains(reader.Clusters, t.cluster):
 		case reader.ByPattern:
-			return &unusableError{fmt.Sprintf("of cluster %s matches %s.topicsPattern: %s. Add it to topicsExclude, or write to another topic", t.cluster, reader.Table, loop)}
+			return &unusableError{fmt.Sprintf("in cluster %s matches %s.topicsPattern, so %s. Add the topic to topicsExclude, or write to a different topic", t.cluster, reader.Table, loop)}
 		default:
-			return &unusableError{fmt.Sprintf("of cluster %s is among %s.topics: %s. Write to another topic", t.cluster, reader.Table, loop)}
+			return &unusableError{fmt.Sprintf("in cluster %s is also listed in %s.topics, so %s. Write to a different topic", t.cluster, reader.Table, loop)}
 		}
 	}
 	return unknown
@@ -158,7 +159,7 @@ func (p *producer) describe(ctx context.Context, name string, justMade bool) (*t
 			return err
 		}
 		if len(resp.Topics) != 1 {
-			return errors.New("the answer does not name the topic")
+			return errors.New("the broker's response does not include the topic")
 		}
 		answer = resp.Topics[0]
 		if resp.ClusterID != nil {
@@ -209,7 +210,7 @@ func (c *client) readConfigs(ctx context.Context, kind kmsg.ConfigResourceType, 
 			return err
 		}
 		if len(resp.Resources) != 1 {
-			return errors.New("the answer lacks the configuration")
+			return errors.New("the broker's response does not include the configuration")
 		}
 		for _, entry := range resp.Resources[0].Configs {
 			if entry.Value != nil {
@@ -237,16 +238,16 @@ func (s *Sink) place(t *topic, m *message, from *record.Record) error {
 	}
 	switch {
 	case m.Partition >= t.partitions && t.fixed:
-		return fmt.Errorf("topic %s has %d partitions, and the sink may not add partition %d: add it, or allow Alter on the topic",
+		return fmt.Errorf("topic %s has %d partitions, and the sink is not allowed to add partition %d: add the partition manually, or grant Alter on the topic",
 			s.quoted(t.name), t.partitions, m.Partition)
 	case m.Partition >= t.partitions && s.followsPartitions():
-		return fmt.Errorf(`topic %s has %d partitions, and no partition %d: add partitions, or set like = "source" to let the sink add them`,
+		return fmt.Errorf(`topic %s has %d partitions, so partition %d does not exist: add partitions, or set like = "source" to let the sink add them`,
 			s.quoted(t.name), t.partitions, m.Partition)
 	case m.Partition >= t.partitions:
-		return fmt.Errorf("topic %s has %d partitions, and no partition %s",
+		return fmt.Errorf("topic %s has %d partitions, so partition %s does not exist",
 			s.quoted(t.name), t.partitions, record.Private(strconv.Itoa(int(m.Partition))))
 	case m.Key == nil && t.compacted:
-		return fmt.Errorf("it has no key, and topic %s is compacted", s.quoted(t.name))
+		return fmt.Errorf("the record has no key, but topic %s is compacted and requires one", s.quoted(t.name))
 	}
 	return s.checkSize(t, m)
 }

@@ -24,7 +24,7 @@ const (
 )
 
 // errOverrun means that a batch took longer than the time-out of its transaction.
-var errOverrun = errors.New("the batch took longer than a transaction may")
+var errOverrun = errors.New("the batch exceeded the transaction timeout")
 
 // producer is a transactional producer with one epoch. It is never used after a failure.
 type producer struct {
@@ -72,10 +72,10 @@ func (p *producer) fence(ctx context.Context) error {
 		return err
 	})
 	if err == nil && id < 0 {
-		err = sinks.Permanent(errors.New("the sink needs Kafka 2.5 or later"))
+		err = sinks.Permanent(errors.New("the sink requires Kafka 2.5 or later"))
 	}
 	if err != nil {
-		return fmt.Errorf("taking over the transactional id %q: %w", p.name, err)
+		return fmt.Errorf("taking over transactional ID %q: %w", p.name, err)
 	}
 	p.id, p.epoch = id, epoch
 	return nil
@@ -108,7 +108,7 @@ func (s *Sink) commit(ctx context.Context, m mark) error {
 		return err
 	}
 	if err := p.end(ctx); err != nil {
-		return fmt.Errorf("committing the transaction %q: %w", p.name, err)
+		return fmt.Errorf("committing transaction %q: %w", p.name, err)
 	}
 	p.active = false
 	if err := s.before(ctx, "confirm"); err != nil {
@@ -120,7 +120,7 @@ func (s *Sink) commit(ctx context.Context, m mark) error {
 		return err
 	}
 	if found == nil || found.seq < m.seq || found.Term < m.Term {
-		return sinks.Reopen(fmt.Errorf("the brokers confirmed the transaction %q, but the group lacks its offset", p.name))
+		return sinks.Reopen(fmt.Errorf("the brokers confirmed transaction %q, but its offset is missing from the consumer group", p.name))
 	}
 	// Other brokers may hold the parts, and show them a moment later than the mark.
 	if err := p.joinParts(ctx, p.name, s.cfg.Topic, found, true); err != nil {
@@ -163,7 +163,7 @@ func (p *producer) addOffset(ctx context.Context, group, topic string, seq uint6
 			return err
 		}
 		if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-			return errors.New("the answer does not name the partition")
+			return errors.New("the broker's response does not include the partition")
 		}
 		return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 	})
@@ -230,7 +230,7 @@ func (s *Sink) giveUp(ctx context.Context, err error) error {
 		}
 	}
 	if isFenced(err) {
-		return fmt.Errorf("%w: the transaction timed out, or another producer uses the transactional id %q", err, p.name)
+		return fmt.Errorf("%w: the transaction timed out, or another producer is using transactional ID %q", err, p.name)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 	defer cancel()
@@ -247,10 +247,11 @@ func isFenced(err error) bool { return isAny(err, kerr.ProducerFenced, kerr.Inva
 func (s *Sink) overran() error {
 	p := s.producer
 	if p.trouble.Load() != nil {
-		return fmt.Errorf("%w, %v", errOverrun, p.timeout)
+		return fmt.Errorf("%w of %v", errOverrun, p.timeout)
 	}
 	s.timeout = min(2*p.timeout, maxTransactionTimeout)
-	return fmt.Errorf("%w, %v: the next attempt asks for up to %v. If that keeps failing, raise transaction.max.timeout.ms of the brokers, or cut smaller batches",
+	return fmt.Errorf("%w of %v: the next attempt will request a timeout of up to %v. "+
+		"If this keeps failing, raise transaction.max.timeout.ms on the brokers, or configure smaller batches",
 		errOverrun, p.timeout, s.timeout)
 }
 
@@ -263,7 +264,7 @@ func (s *Sink) lowerTimeout(err error) error {
 	case !errors.Is(err, kerr.InvalidTransactionTimeout):
 		return err
 	case s.timeout == configured:
-		return sinks.Permanent(fmt.Errorf("transactionTimeout is %v, which is more than transaction.max.timeout.ms of the brokers: lower it: %w", configured, err))
+		return sinks.Permanent(fmt.Errorf("transactionTimeout is %v, which exceeds the brokers' transaction.max.timeout.ms: lower transactionTimeout: %w", configured, err))
 	case s.timeout == s.granted: // the brokers' limit was lowered
 		s.timeout, s.granted = configured, configured
 	case s.timeout-s.granted < s.granted/16:

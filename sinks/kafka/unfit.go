@@ -90,7 +90,7 @@ func (c *client) tooOld(ctx context.Context) (err error) {
 	oldest, _ := versions()
 	oldest.EachMaxKeyVersion(func(key, needed int16) {
 		if version, known := has.LookupMaxKeyVersion(key); !known || version < needed {
-			err = fmt.Errorf("the broker is too old: the sink needs the transactions of Kafka 2.5 or later, and its version seems to be %s. Upgrade it", has.VersionGuess())
+			err = fmt.Errorf("the broker is too old: the sink requires the transaction support of Kafka 2.5 or later, but the broker's version appears to be %s. Upgrade the broker", has.VersionGuess())
 		}
 	})
 	return err
@@ -114,8 +114,8 @@ func (c *client) tooFewBrokers(ctx context.Context, name string, overdue bool) e
 	if !noGroups && !noTransactions && (!overdue || n >= defaultReplicas) {
 		return nil
 	}
-	const text = "the cluster cannot hold transactions: the number of its running brokers is %d, and %s. " +
-		"Start more brokers, or set these to %[1]d and restart Kafka"
+	const text = "the Kafka cluster cannot support transactions: the number of running brokers is %d, but %s. " +
+		"Start more brokers, or set these properties to %[1]d and restart Kafka"
 	keys := []string{offsetReplicas, transactionReplicas, transactionMinISR}
 	// ACLs may hide them.
 	set, _ := c.readConfigs(ctx, kmsg.ConfigResourceTypeBroker, strconv.Itoa(id), keys)
@@ -128,12 +128,12 @@ func (c *client) tooFewBrokers(ctx context.Context, name string, overdue bool) e
 				high = append(high, key+"="+set[key])
 			}
 		}
-		return fmt.Errorf(text, n, "it has "+strings.Join(high, ", "))
+		return fmt.Errorf(text, n, "the cluster is configured with "+strings.Join(high, ", "))
 	case overdue && exceeds(transactionMinISR): // the topic keeps the value that it was made with
-		return fmt.Errorf("the cluster cannot hold transactions: the number of its running brokers is %d, and it has %s=%s. "+
+		return fmt.Errorf("the Kafka cluster cannot support transactions: the number of running brokers is %d, but the cluster is configured with %s=%s. "+
 			"Start more brokers, or lower min.insync.replicas of topic %s", n, transactionMinISR, set[transactionMinISR], transactionsTopic)
 	case overdue && (noGroups || noTransactions) && set[transactionReplicas] == "" && n < defaultReplicas:
-		return fmt.Errorf(text, n, "it may have Kafka's defaults, which are for 3, in "+strings.Join(keys, ", "))
+		return fmt.Errorf(text, n, "the cluster may be using Kafka's defaults, which assume 3 brokers, for "+strings.Join(keys, ", "))
 	}
 	return nil
 }

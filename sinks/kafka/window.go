@@ -84,7 +84,7 @@ func (w *window) nextSlab(need int) error {
 	w.releaseCurrent()
 	weight := int64(min((need+slabBytes-1)/slabBytes, windowSlabs))
 	if err := w.free.Acquire(w.ctx, weight); err != nil {
-		return fmt.Errorf("waiting for the brokers at %s to take records: %w", w.s.brokers(), err)
+		return fmt.Errorf("waiting for the brokers at %s to accept records: %w", w.s.brokers(), err)
 	}
 	var b *slab
 	if weight > 1 {
@@ -135,7 +135,7 @@ func (w *window) finish(err error) error {
 	w.releaseCurrent()
 	if err == nil {
 		if err = w.p.Flush(w.ctx); err != nil {
-			err = fmt.Errorf("waiting for the brokers at %s to take records: %w", w.s.brokers(), err)
+			err = fmt.Errorf("waiting for the brokers at %s to accept records: %w", w.s.brokers(), err)
 		}
 	}
 	if failed := w.failed.Load(); failed != nil {
