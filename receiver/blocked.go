@@ -14,7 +14,7 @@ import (
 
 // ErrNotYet is returned by Skip while the records before the blocking one are still being written.
 // Try again.
-var ErrNotYet = errors.New("what comes before the record is still being written")
+var ErrNotYet = errors.New("the records before the blocking record are still being written to the log")
 
 // blockage is a record that the log's format cannot hold, or a batch that cannot be unpacked. Its
 // partition waits before it. The receiver's lock guards it.
@@ -34,14 +34,14 @@ func (b *blockage) applies(pos record.Position) bool {
 // describe names the blocking offsets.
 func (b *blockage) describe() string {
 	if b.offset == b.last {
-		return "that one record"
+		return "that record"
 	}
 	return fmt.Sprintf("offsets %d to %d", b.offset, b.last)
 }
 
 // detail explains the blockage to the operator. k must come from logKey.
 func (b *blockage) detail(k key) string {
-	return fmt.Sprintf("%s. The partition waits before it; %s passes %s and records the gap",
+	return fmt.Sprintf("%s. The partition is blocked at this point. Run %s to skip %s and record the gap",
 		b.why, skipCommand(k), b.describe())
 }
 
@@ -56,7 +56,7 @@ func (c *claim) block(ctx context.Context, b blockage, again time.Duration) erro
 	c.s.r.noteBlockage(c.key, b)
 	if pos, ok := c.offsetLog.Position(c.Topic, c.Partition); !ok || !b.applies(pos) {
 		// The skip came after this claim began.
-		return fmt.Errorf("%w: %s was skipped on", errRejoin, c.key)
+		return fmt.Errorf("%w: offsets of %s were skipped", errRejoin, c.key)
 	}
 	c.refetch(true)
 	if again == 0 {
@@ -80,7 +80,7 @@ func (r *Receiver) noteBlockage(k key, b blockage) {
 		return
 	}
 	r.metrics.unkeepable.Inc()
-	r.logger.Error("a record cannot be taken; its partition waits before it, the others go on",
+	r.logger.Error("partition is blocked by a record that cannot be stored in the log; other partitions are not affected",
 		"topic", k.Topic, "partition", k.Partition,
 		"offset", b.offset, "why", b.why, "way_out", skipCommand(r.logKey(k)))
 }
@@ -140,7 +140,7 @@ func (c *claim) handleError(ctx context.Context, err error) error {
 		}
 		why := fmt.Sprintf("%s: %v", c.key, bad.err)
 		if bad.lost.Open {
-			why += ". Its end is not known, so it may take several skips"
+			why += ". The last offset of the batch is unknown, so you may have to skip more than once"
 		}
 		return c.block(ctx, blockage{
 			id: c.id, next: c.next, offset: bad.lost.First, last: bad.lost.Last, why: why,

@@ -212,9 +212,9 @@ func (c *claim) reportRenumbered() {
 		return
 	}
 	c.renumbered = true
-	c.s.r.logger.Warn("a producer numbers the records in its batches wrongly; they get the offsets of their places, and other consumers may miss some",
+	c.s.r.logger.Warn("invalid offsets in a producer's record batch; assigning offsets by position in the batch (other consumers may miss some of these records)",
 		"topic", c.Topic, "partition", c.Partition, "from", c.batch.First, "to", c.batch.Last)
-	c.s.r.note(fmt.Sprintf("%s: the records of offsets %d to %d state wrong offsets, and got those of their places",
+	c.s.r.note(fmt.Sprintf("%s: the records at offsets %d to %d declared invalid offsets, so they were assigned offsets by their position in the record batch",
 		c.key, c.batch.First, c.batch.Last))
 }
 
@@ -299,7 +299,7 @@ func (c *claim) fill(g rate.Grant) (records, bytes int, err error) {
 			err = c.appendWithDeferred(headers)
 		}
 		if err != nil {
-			err = fmt.Errorf("taking %s offset %d: %w", c.key, c.rec.Offset, err)
+			err = fmt.Errorf("consuming %s at offset %d: %w", c.key, c.rec.Offset, err)
 			break
 		}
 		c.next = c.rec.Offset + 1

@@ -87,7 +87,7 @@ func (c *committer) findSafe(ctx context.Context) {
 		case <-c.slow:
 			if _, err := c.s.r.cfg.Safe(ctx); err != nil && ctx.Err() == nil && time.Since(warned) > logAgainAfter {
 				warned = time.Now()
-				c.s.r.logger.Warn("the safe offsets cannot be found, so commits carry older ones", "error", err)
+				c.s.r.logger.Warn("failed to determine the safe offsets; offset commits will carry older safe offsets", "error", err)
 			}
 		case <-ctx.Done():
 			return
@@ -233,7 +233,7 @@ func (c *committer) due(withPulse bool) map[key]progress {
 // Commit returns when Kafka has the offsets and the safe offsets of this moment, for the
 // lane's partitions. It tries until ctx ends, and then says why it has failed.
 func (r *Receiver) Commit(ctx context.Context) error {
-	failed := errors.New("the receiver is not in the group")
+	failed := errors.New("the receiver has not joined the consumer group")
 	for attempt := 0; len(r.topicLog.Topics()) > 0; attempt++ {
 		p, s := r.current()
 		if p != nil && len(p.topics) == 0 {
@@ -247,7 +247,7 @@ func (r *Receiver) Commit(ctx context.Context) error {
 			failed = err
 		}
 		if retry.Sleep(ctx, min(backoff(attempt), r.cfg.Heartbeat)) != nil {
-			return fmt.Errorf("committing the offsets of group %q: %w", r.cfg.Group, failed)
+			return fmt.Errorf("committing offsets for consumer group %q: %w", r.cfg.Group, failed)
 		}
 	}
 	return nil
@@ -284,17 +284,17 @@ func (r *Receiver) inherited(ctx context.Context, k *kafkaconn.Client, keys []ke
 			}
 		}
 	}
-	const cause = "the group's earlier gateway had committed %d offsets that some of its sinks may have lacked. "
+	const cause = "the gateway that previously used this consumer group committed %d offsets that some of its sinks may not have received. "
 	setting := r.cfg.fullKey("inherit")
 	switch {
 	case undelivered == 0:
 	case r.cfg.InheritCommitted:
-		r.logger.Warn("this new log skips records that the earlier gateway may not have delivered", "offsets", undelivered, "setting", setting)
-		r.note(fmt.Sprintf(cause+`They are not read, because %s is "committed"`, undelivered, setting))
+		r.logger.Warn("the new log skips records that the previous gateway may not have delivered", "offsets", undelivered, "setting", setting)
+		r.note(fmt.Sprintf(cause+`These offsets are skipped because %s is "committed"`, undelivered, setting))
 	default:
-		r.logger.Warn("this new log begins at the earlier gateway's safe offsets: records that only some sinks had may repeat",
+		r.logger.Warn("the new log starts at the previous gateway's safe offsets; records that only some sinks had received may be delivered twice",
 			"may_repeat", undelivered, "setting", setting, "to_repeat_none", "forebay operator adopt")
-		r.note(fmt.Sprintf(cause+"They are read again, and may repeat", undelivered))
+		r.note(fmt.Sprintf(cause+"These offsets will be consumed again, which may cause duplicates", undelivered))
 	}
 	return first, err
 }

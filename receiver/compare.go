@@ -128,7 +128,7 @@ func (c *claim) compare(ctx context.Context, set []byte) error {
 	case found == recordOther, r.divergenceOf(c.key) != nil: // absence refutes nothing
 		return errDiverged
 	case err != nil:
-		r.warnOfDoubt(c.key, fmt.Sprintf("offset %d cannot be compared with the record that was read there: %v", last.Offset, err))
+		r.warnOfDoubt(c.key, fmt.Sprintf("cannot compare offset %d with the record that was previously consumed at that offset: %v", last.Offset, err))
 	}
 	return nil
 }

@@ -209,27 +209,27 @@ func (c Config) validate() error {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	check(len(c.Brokers) > 0, "no brokers given")
-	check(c.Group != "", "no consumer group given")
-	check(len(c.Topics) > 0 || c.Pattern != nil, "no topics given")
-	check(c.StartAt.IsZero() || c.StartAt.Unix() >= 0, "start at %v: want a time from 1970 on", c.StartAt)
-	check(c.Lane < c.Lanes, "lane %d of %d lanes", c.Lane, c.Lanes)
+	check(len(c.Brokers) > 0, "no brokers are configured")
+	check(c.Group != "", "no consumer group is configured")
+	check(len(c.Topics) > 0 || c.Pattern != nil, "no topics are configured")
+	check(c.StartAt.IsZero() || c.StartAt.Unix() >= 0, "invalid start time %v: must not be earlier than 1970", c.StartAt)
+	check(c.Lane < c.Lanes, "lane %d is out of range for %d lanes", c.Lane, c.Lanes)
 	check(c.IsolationLevel == ReadCommitted || c.IsolationLevel == ReadUncommitted,
-		"isolation level %q: want %s or %s", c.IsolationLevel, ReadCommitted, ReadUncommitted)
+		"invalid isolation level %q: expected %s or %s", c.IsolationLevel, ReadCommitted, ReadUncommitted)
 	check(c.OffsetOutOfRange == Pause || c.OffsetOutOfRange == Earliest ||
 		c.OffsetOutOfRange == Latest,
-		"offset out of range policy %q: want pause, earliest or latest", c.OffsetOutOfRange)
-	check(c.StartFrom == Earliest || c.StartFrom == Latest, "start from %q: want earliest or latest", c.StartFrom)
+		"invalid offset out of range policy %q: expected pause, earliest or latest", c.OffsetOutOfRange)
+	check(c.StartFrom == Earliest || c.StartFrom == Latest, "invalid start position %q: expected earliest or latest", c.StartFrom)
 	check(c.MaxRate >= 0 && c.MaxBytesRate >= 0 && c.MaxRatePerPartition >= 0, "rates cannot be negative")
 	check(c.BlockBytes > 0 && c.BlockInterval > 0 && c.MemoryBytes > 0, "sizes and intervals cannot be negative")
 	version, err := sarama.ParseKafkaVersion(c.KafkaVersion)
-	check(err == nil && version.IsAtLeast(sarama.V0_11_0_0), "Kafka version %q: want 0.11.0.0 or later", c.KafkaVersion)
+	check(err == nil && version.IsAtLeast(sarama.V0_11_0_0), "invalid Kafka version %q: expected 0.11.0.0 or later", c.KafkaVersion)
 	switch c.SASL.Mechanism {
 	case "":
 	case sarama.SASLTypePlaintext, sarama.SASLTypeSCRAMSHA256, sarama.SASLTypeSCRAMSHA512:
-		check(c.SASL.User != "" && c.SASL.Password != "", "SASL needs a user and a password")
+		check(c.SASL.User != "" && c.SASL.Password != "", "SASL authentication requires a user and a password")
 	default:
-		check(false, "SASL mechanism %q: want PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", c.SASL.Mechanism)
+		check(false, "unsupported SASL mechanism %q: expected PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", c.SASL.Mechanism)
 	}
 	return errors.Join(errs...)
 }

@@ -40,7 +40,7 @@ func DescribeTopics(ctx context.Context, cfg Config, keys []string) ([]Described
 		configs, err = k.TopicConfigs(ctx, names, keys)
 	}
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return nil, fmt.Errorf("the receiver's user needs DescribeConfigs on %w", err)
+		return nil, fmt.Errorf("the receiver's Kafka user needs the DescribeConfigs permission on %w", err)
 	} else if err != nil {
 		return nil, err
 	}

@@ -17,8 +17,9 @@ type divergence struct {
 
 // detail explains the divergence to the operator. k must come from logKey.
 func (d *divergence) detail(k key) string {
-	return fmt.Sprintf("offset %d no longer holds the record that was read there. Kafka was probably restored from a copy, "+
-		"so earlier offsets may hold new records too. %s reads them, where TIME is when the copy was made. %s goes on without them",
+	return fmt.Sprintf("the partition has diverged: offset %d no longer contains the record that was consumed there. "+
+		"Kafka was probably restored from a backup, so earlier offsets may contain new records too. "+
+		"To consume them, run %s, where TIME is when the backup was taken. To resume without them, run %s",
 		d.last.Offset, setOffsetTo(k, "TIME"), setOffsetTo(k, fmt.Sprint(d.at.Next)))
 }
 
@@ -29,7 +30,7 @@ func (r *Receiver) noteDivergence(k key, d *divergence) {
 	r.diverged[k] = d
 	r.mu.Unlock()
 	if !known {
-		r.logger.Error("Kafka has another record where the last one was read, as after a restore from a copy; the partition waits",
+		r.logger.Error("partition has diverged and is blocked: the last consumed offset now contains a different record, as happens when Kafka is restored from a backup",
 			"topic", k.Topic, "partition", k.Partition, "offset", d.last.Offset, "way_out", setOffsetTo(r.logKey(k), "TIME"))
 	}
 }
@@ -86,7 +87,7 @@ func (r *Receiver) waive(ctx context.Context, topic string, moves []Move) error 
 	for _, k := range staying {
 		if d := r.divergenceOf(k); d != nil {
 			r.endDivergence(k)
-			r.warnOfDoubt(k, fmt.Sprintf("an operator lets reading go on at offset %d, so Kafka's new records before it stay unread", d.at.Next))
+			r.warnOfDoubt(k, fmt.Sprintf("an operator resumed consumption at offset %d, so any new records that Kafka has before that offset will not be consumed", d.at.Next))
 		}
 	}
 	return nil

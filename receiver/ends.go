@@ -96,7 +96,7 @@ func (r *Receiver) updateEnds(k *kafkaconn.Client, asked []key, ends map[key]int
 		r.forgetEnd(p)
 		r.unanswered[p] = ""
 		if l, led := k.Leader(p); led && !r.leaderless[p] {
-			r.unanswered[p] = fmt.Sprintf("its leader, broker %d, does not answer for it", l.Broker)
+			r.unanswered[p] = fmt.Sprintf("the partition leader, broker %d, did not return the partition's end offset", l.Broker)
 			if failed != nil {
 				r.unanswered[p] += ": " + failed.Error()
 			}

@@ -25,7 +25,7 @@ type excerpt struct {
 	next  int64 // the offset after its last record
 }
 
-func (*excerpt) Error() string { return "the claim goes on with an excerpt" }
+func (*excerpt) Error() string { return "the claim continues with an excerpt" }
 
 // excerptSize returns how many bytes of its open batch a claim should keep, or 0 for all that it
 // has.

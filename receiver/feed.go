@@ -122,7 +122,7 @@ func (f *feed) failing() error {
 	if until.Sub(f.refusal.first) <= longRefusal {
 		return f.failure
 	}
-	return fmt.Errorf("no broker has accepted a fetch since %s; broker %d was asked with leader epoch %d: %w",
+	return fmt.Errorf("no broker has accepted a fetch request since %s; the last request went to broker %d with leader epoch %d: %w",
 		f.refusal.first.UTC().Format(time.RFC3339), f.leader.Broker, f.leader.Epoch, f.refusal.err)
 }
 

@@ -305,7 +305,7 @@ func (in *intake) requestFailed(l *link, feeds []*feed, err error) {
 	feeds = slices.DeleteFunc(slices.Clone(feeds), func(f *feed) bool { return in.followerFailed(l, f, err) })
 	if len(feeds) > 0 && time.Since(l.loggedAt) > logAgainAfter {
 		l.loggedAt = time.Now()
-		in.s.r.logger.Warn("a broker does not answer; its partitions are asked for anew",
+		in.s.r.logger.Warn("fetch request to a broker failed; looking up the leaders of its partitions again",
 			"broker", l.id, "partitions", len(feeds), "error", err)
 	}
 	for _, f := range feeds {

@@ -79,7 +79,7 @@ func (in *intake) fetchAlone(ctx context.Context, l *link, f *feed, reserved int
 	switch {
 	case err == nil, ctx.Err() != nil:
 	case kafkaconn.TooLarge(err):
-		err = &unreadableError{offset: f.nextOffset(), why: fmt.Sprintf("it has more than %d MiB", kafkaconn.MaxResponse>>20)}
+		err = &unreadableError{offset: f.nextOffset(), why: fmt.Sprintf("it is larger than %d MiB", kafkaconn.MaxResponse>>20)}
 		f.fail(err)
 		in.s.r.logFetchError(f.key, err)
 	default:
@@ -165,13 +165,13 @@ func (f *feed) answeredAlone(got, committed bool, took time.Duration) error {
 		f.alone, f.wait = false, 0
 	case got:
 	case f.partial: // a broker sends the first batch of a response whole
-		f.failure = &unreadableError{offset: f.fetchOffset(), why: "it is damaged: it states more bytes than the broker sends"}
+		f.failure = &unreadableError{offset: f.fetchOffset(), why: "it is corrupt: its header declares more bytes than the broker sends"}
 	case f.wait < longestPoll:
 		f.wait = min(longestPoll, 2*max(longPoll, f.wait))
 	default:
 		f.failure = &unreadableError{
 			offset: f.fetchOffset(),
-			why:    fmt.Sprintf("the broker has records and sends none within %v; its tiered storage may be slow or down", longestPoll),
+			why:    fmt.Sprintf("the broker has records but sent none within %v; its tiered storage may be slow or unavailable", longestPoll),
 		}
 	}
 	return f.failure

@@ -16,15 +16,15 @@ type unreadableError struct {
 }
 
 func (e *unreadableError) Error() string {
-	return fmt.Sprintf("the batch at offset %d does not arrive: %s", e.offset, strings.TrimSuffix(e.why, "."))
+	return fmt.Sprintf("the record batch at offset %d is unavailable: %s", e.offset, strings.TrimSuffix(e.why, "."))
 }
 
 // failureDetail explains a failed fetch to the operator.
 func (r *Receiver) failureDetail(k key, err error) string {
-	text := "fetching fails: " + err.Error()
+	text := "fetch requests are failing: " + err.Error()
 	if unreadable := (*unreadableError)(nil); errors.As(err, &unreadable) {
-		text += fmt.Sprintf(". If that lasts, %s goes on at OFFSET and records the gap. "+
-			"OFFSET must be after that batch; Kafka's kafka-dump-log.sh shows where batches end", setOffsetCommand(r.logKey(k)))
+		text += fmt.Sprintf(". If the error persists, run %s to resume at OFFSET and record the gap. OFFSET must be past the end of that record batch; "+
+			"Kafka's kafka-dump-log.sh shows where each batch ends", setOffsetCommand(r.logKey(k)))
 	}
 	return text
 }
@@ -41,7 +41,7 @@ const logAgainAfter = time.Minute
 // logFetchError counts a partition's error, and logs it unless it is a recent repeat.
 func (r *Receiver) logFetchError(k key, err error) {
 	if r.countFetchError(k, err) {
-		r.logger.Warn("kafka error", "topic", k.Topic, "partition", k.Partition, "error", err)
+		r.logger.Warn("failed to fetch a partition from Kafka", "topic", k.Topic, "partition", k.Partition, "error", err)
 	}
 }
 
@@ -82,7 +82,7 @@ func (r *Receiver) throttled(by time.Duration) {
 	switch {
 	case by > 0:
 		r.metrics.throttled.Add(by.Seconds())
-		r.problem(problemQuota, fmt.Sprintf("Kafka slows this client (client id %q) down to its quota", r.cfg.ClientID))
+		r.problem(problemQuota, fmt.Sprintf("Kafka is throttling client ID %q because it exceeds its quota. The receiver is still consuming, at a reduced rate", r.cfg.ClientID))
 	case over:
 		r.problem(problemQuota, "")
 	}

@@ -76,8 +76,8 @@ func (r *Receiver) setPartitionList(ctx context.Context, name string, list map[s
 		size += len(entry)
 	}
 	if len(unlisted) > 0 {
-		r.logger.Warn("the log cannot list so many partitions", "topics", shortList(unlisted), "result", otherwise)
-		r.note(fmt.Sprintf("the log cannot list so many partitions. In the topics %s, %s", shortList(unlisted), otherwise))
+		r.logger.Warn("too many partitions to list in the log", "topics", shortList(unlisted), "result", otherwise)
+		r.note(fmt.Sprintf("there are too many partitions to list in the log. In the topics %s, %s", shortList(unlisted), otherwise))
 	}
 	var text []byte
 	if len(list) > 0 {
@@ -87,13 +87,13 @@ func (r *Receiver) setPartitionList(ctx context.Context, name string, list map[s
 		return nil
 	}
 	if err := r.valueLog.Set(ctx, name, string(text)); err != nil {
-		return fmt.Errorf("recording where partitions will begin: %w", err)
+		return fmt.Errorf("recording where partitions will start: %w", err)
 	}
 	return nil
 }
 
 // unlistedLeaderless says what becomes of partitions that do not fit into their list.
-const unlistedLeaderless = "those without a leader may begin at offset 0. Offsets that have expired then count as a gap"
+const unlistedLeaderless = "partitions without a leader may start at offset 0, in which case expired offsets are recorded as a gap"
 
 // awaited returns the list stored under awaitedKey.
 func (r *Receiver) awaited() map[string][]int32 { return r.partitionList(awaitedKey) }
@@ -142,9 +142,9 @@ func (r *Receiver) reportLeaderless(keys []key) {
 	case r.cfg.StartFrom == Latest:
 		where += `, although startFrom is "latest"`
 	}
-	r.logger.Warn("partitions without a leader begin when they have one; the others go on",
+	r.logger.Warn("some partitions have no leader and will start once they have one; other partitions are not affected",
 		"partitions", shortList(names), "begin_at", where)
-	r.note(fmt.Sprintf("no broker leads %s; when it has a leader, each begins at %s", shortList(names), where))
+	r.note(fmt.Sprintf("no leader is available for %s; once it has a leader, each partition will start at %s", shortList(names), where))
 }
 
 // placeUnplaced begins the partitions of unplacedKey that have a leader. They leave the list
@@ -260,9 +260,9 @@ func (r *Receiver) recordBases(
 		}
 	}
 	if err := r.offsetLog.SetBases(ctx, bases); err != nil {
-		return fmt.Errorf("recording first offsets: %w", err)
+		return fmt.Errorf("recording start offsets: %w", err)
 	}
-	r.logger.Info("new partitions", "partitions", len(bases),
+	r.logger.Info("recorded the start offsets of new partitions", "partitions", len(bases),
 		"first", fmt.Sprintf("%s/%d at %d", bases[0].Topic, bases[0].Partition, bases[0].Next),
 		"formation", formation)
 	r.logInherited(bases, committed, ranges)
@@ -282,7 +282,7 @@ func (r *Receiver) recordEmptyLane(ctx context.Context, topo topology, formation
 		return nil
 	}
 	if err := r.valueLog.Set(ctx, formedKey, how); err != nil {
-		return fmt.Errorf("recording that the topics have no partition of this lane: %w", err)
+		return fmt.Errorf("recording that no partition of the topics belongs to this lane: %w", err)
 	}
 	return nil
 }
@@ -303,7 +303,7 @@ func (c *Config) offsetsAtStart(ctx context.Context, k *kafkaconn.Client, ranges
 		in, ended := ranges[p]
 		switch {
 		case !answered || !ended:
-			return nil, fmt.Errorf("the leader of %s does not tell its offset at %s", p, c.StartAt.Format(time.RFC3339))
+			return nil, fmt.Errorf("the leader of %s did not return an offset for the time %s", p, c.StartAt.Format(time.RFC3339))
 		case at < 0:
 			found[p] = in.Latest
 		}
@@ -356,8 +356,8 @@ func (r *Receiver) unformed() bool {
 // readAllAgain tells the operator how to read the records before a group's committed offsets. The
 // sinks need new destinations because the old ones belong to this log.
 func (c Config) readAllAgain() string {
-	return fmt.Sprintf(`stop the gateway, set %s to a new name and %s to "earliest", `+
-		`give node.dataDir and each sink's dir or path a new, empty place, and start it`,
+	return fmt.Sprintf(`stop the gateway, set %s to a new name and %s to "earliest", point node.dataDir and each sink's dir or path to a new, empty location, `+
+		"and start the gateway again",
 		c.fullKey("group"), c.fullKey("startFrom"))
 }
 
@@ -373,7 +373,7 @@ func (r *Receiver) logInherited(bases []record.Base, committed map[key]int64, ra
 		}
 	}
 	if len(first) > 0 {
-		r.logger.Warn("this new data directory begins at offsets that an earlier gateway or consumer committed; older records are not read",
+		r.logger.Warn("the new data directory starts at offsets that a previous gateway or consumer committed; older records will not be consumed",
 			"group", r.cfg.Group, "begins", shortList(first), "offsets_not_read", passed, "to_read_all", r.cfg.readAllAgain())
 	}
 }

@@ -88,7 +88,7 @@ func (f *feed) checkFollower(high int64, asked time.Time) error {
 	case high >= from.owed:
 		from.owedAt = time.Time{}
 	case asked.Sub(from.owedAt) > from.wait:
-		return fmt.Errorf("it lags: it ends at offset %d, and the leader at %d or later", high, from.owed)
+		return fmt.Errorf("the follower is lagging: its partition ends at offset %d, but the leader's ends at %d or later", high, from.owed)
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func (in *intake) followerFailed(l *link, f *feed, err error) bool {
 		in.dropLeader(f) // there was an election, and the old leader may hang
 	case time.Since(l.leftAt) > logAgainAfter:
 		l.leftAt = time.Now()
-		in.s.r.logger.Warn("a Kafka follower does not serve a partition; it is read from its leader for a while",
+		in.s.r.logger.Warn("failed to fetch a partition from a Kafka follower; temporarily fetching from the leader",
 			"broker", l.id, "topic", f.Topic, "partition", f.Partition, "error", err)
 	}
 	return asked

@@ -94,7 +94,7 @@ func (g *group) connect(ctx context.Context) error {
 	}
 	if err != nil {
 		cancelConn()
-		return fmt.Errorf("connecting to the group's coordinator: %w", err)
+		return fmt.Errorf("connecting to the group coordinator: %w", err)
 	}
 	g.coordinator, g.address, g.cancelConn = b, address, cancelConn
 	return nil
@@ -120,7 +120,7 @@ func (g *group) call(ctx context.Context, limit time.Duration, request func(*sar
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		return fmt.Errorf("the group's coordinator, %s, has not answered for %v", g.address, limit)
+		return fmt.Errorf("the group coordinator at %s did not respond within %v", g.address, limit)
 	}
 	return err
 }
@@ -240,7 +240,7 @@ func (g *group) joinOnce(ctx context.Context, topics []string) (map[string][]int
 }
 
 // errBrokerAssigns refuses a join that Kafka has accepted.
-var errBrokerAssigns = errors.New("they use group.protocol=consumer")
+var errBrokerAssigns = errors.New("the group's members use group.protocol=consumer")
 
 // brokerAssigns reports whether the joined group uses Kafka's new protocol. Such a group takes any
 // member, and gives it partitions of the others. It has no leader.
@@ -282,7 +282,7 @@ func (g *group) sync(ctx context.Context, joined *sarama.JoinGroupResponse) (map
 	}
 	assigned, err := synced.GetMemberAssignment()
 	if err != nil {
-		return nil, fmt.Errorf("reading the group's assignment: %w", err)
+		return nil, fmt.Errorf("decoding the group assignment: %w", err)
 	}
 	g.balance.setAssignment(assigned.UserData)
 	for _, partitions := range assigned.Topics {
@@ -295,7 +295,7 @@ func (g *group) sync(ctx context.Context, joined *sarama.JoinGroupResponse) (map
 func (g *group) assign(ctx context.Context, joined *sarama.JoinGroupResponse, req *sarama.SyncGroupRequest) error {
 	members, err := joined.GetMembers()
 	if err != nil {
-		return fmt.Errorf("reading what the group's members say: %w", err)
+		return fmt.Errorf("decoding the metadata of the group's members: %w", err)
 	}
 	var names []string
 	for _, m := range members {
@@ -304,7 +304,7 @@ func (g *group) assign(ctx context.Context, joined *sarama.JoinGroupResponse, re
 	slices.Sort(names)
 	topo, err := g.kafka.Metadata(ctx, slices.Compact(names))
 	if err != nil {
-		return fmt.Errorf("asking for the group's topics: %w", err)
+		return fmt.Errorf("fetching metadata for the group's topics: %w", err)
 	}
 	partitions := make(map[string][]int32, len(topo.Topics))
 	for name, m := range topo.Topics {
@@ -322,7 +322,7 @@ func (g *group) assign(ctx context.Context, joined *sarama.JoinGroupResponse, re
 			assignment.Topics, assignment.UserData = topics, data
 		}
 		if err := req.AddGroupAssignmentMember(id, assignment); err != nil {
-			return fmt.Errorf("writing the group's assignment: %w", err)
+			return fmt.Errorf("encoding the group assignment: %w", err)
 		}
 	}
 	return nil

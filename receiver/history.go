@@ -73,7 +73,7 @@ func (r *Receiver) epochsBefore(ctx context.Context, k *kafkaconn.Client, offset
 		for _, a := range asks {
 			end, answered := ends[a.Key]
 			if !answered {
-				return nil, fmt.Errorf("asking the leader of %s for its epochs: %w", a.Key, cmp.Or[error](err, kerr.LeaderNotAvailable))
+				return nil, fmt.Errorf("fetching leader epochs from the leader of %s: %w", a.Key, cmp.Or[error](err, kerr.LeaderNotAvailable))
 			}
 			searches[a.Key].answer(end)
 		}
@@ -162,7 +162,7 @@ func (s *divergenceSearch) answer(e kafkaconn.EpochEnd) {
 			// From e.offset on, Kafka's records are of newer epochs than any that was read there.
 			s.found(min(e.Offset, s.known[0].From))
 			if s.oldest < s.end {
-				s.doubt = fmt.Sprintf("offsets %d to %d cannot be compared, and may hold records that were never read", s.oldest, s.end-1)
+				s.doubt = fmt.Sprintf("offsets %d to %d cannot be compared, and may contain records that were never consumed", s.oldest, s.end-1)
 			}
 		case s.known[i].Epoch == e.Epoch:
 			s.found(min(e.Offset, s.endOf(i)))
@@ -184,7 +184,7 @@ func (s *divergenceSearch) older(i int) {
 	from := s.known[0].From
 	s.found(min(s.oldest, from))
 	if s.oldest < from {
-		s.doubt = fmt.Sprintf("offsets %d to %d may come twice, because they cannot be compared", s.oldest, from-1)
+		s.doubt = fmt.Sprintf("offsets %d to %d cannot be compared, and may be delivered twice", s.oldest, from-1)
 	}
 }
 
@@ -210,7 +210,7 @@ func (r *Receiver) compareHistories(
 		}
 		ends, err := k.EpochEnds(ctx, asks)
 		if err != nil && len(ends) == 0 {
-			return nil, nil, fmt.Errorf("comparing Kafka's history with what was read: %w", err)
+			return nil, nil, fmt.Errorf("comparing Kafka's leader epochs with those of the consumed records: %w", err)
 		}
 		for p, s := range searches {
 			end, answered := ends[p]
@@ -248,16 +248,17 @@ func (r *Receiver) rewind(ctx context.Context, present []key, diverged map[key]*
 			continue // with older nodes in the cluster, this counts as a truncation
 		}
 		if err != nil {
-			return fmt.Errorf("recording that Kafka has lost the end of %s: %w", p, err)
+			return fmt.Errorf("recording that Kafka truncated %s: %w", p, err)
 		}
 		r.metrics.rewinds.Inc()
 		r.metrics.rewound.Add(float64(pos.Next - at))
-		r.logger.Warn("Kafka has lost records that were read; reading goes on where its history parts from ours",
+		r.logger.Warn("Kafka has lost records that were already consumed; resuming at the offset where the partition diverged",
 			"topic", p.Topic, "partition", p.Partition, "from", at, "read_up_to", pos.Next-1)
-		r.note(fmt.Sprintf("Kafka lost offsets %d to %d of %s, which had been read and delivered (an unclean election, or a disk put back from a copy); reading went on at %d",
+		r.note(fmt.Sprintf("Kafka lost offsets %d to %d of %s after they had been consumed and delivered, "+
+			"because of an unclean leader election or a disk restored from a backup; consumption resumed at offset %d",
 			at, pos.Next-1, p, at))
 		if s.doubt != "" {
-			r.warnOfDoubt(p, "Kafka has none of the leader epochs that the log knows: "+s.doubt)
+			r.warnOfDoubt(p, "Kafka has none of the leader epochs that are recorded in the log, so "+s.doubt)
 		}
 	}
 	return nil
@@ -266,9 +267,9 @@ func (r *Receiver) rewind(ctx context.Context, present []key, diverged map[key]*
 // warnOfDoubt tells the operator that reading may have gone on at the wrong offset.
 func (r *Receiver) warnOfDoubt(p key, doubt string) {
 	set := setOffsetCommand(r.logKey(p))
-	r.logger.Warn("it is not certain where Kafka's new records begin",
+	r.logger.Warn("cannot determine the offset at which Kafka's new records start",
 		"topic", p.Topic, "partition", p.Partition, "doubt", doubt, "way_out", set)
-	r.note(fmt.Sprintf("%s: %s. %s reads from another offset", p, doubt, set))
+	r.note(fmt.Sprintf("%s: %s. To consume from a different offset, run %s", p, doubt, set))
 }
 
 // setOffsetCommand returns the command that sets a partition's offset. p must come from logKey.

@@ -50,7 +50,7 @@ func (c *claim) advanceOverHoles(ctx context.Context) error {
 	}
 	// A marker may be the first thing that a new leader writes.
 	if err := c.s.r.advance(ctx, a, c.batchEpoch); err != nil {
-		return fmt.Errorf("passing the holes at the end of %s: %w", c.key, err)
+		return fmt.Errorf("advancing past offsets without records at the end of %s: %w", c.key, err)
 	}
 	c.rebase(c.batchEnd)
 	c.s.commits.mark(c.key, c.batchEnd)

@@ -145,7 +145,7 @@ func (in *intake) followLeaders(ctx context.Context) {
 		f.mu.Lock()
 		if !answered {
 			if err != nil && !f.hasLeader {
-				f.failure = fmt.Errorf("comparing Kafka's history with what was read: %w", err)
+				f.failure = fmt.Errorf("comparing Kafka's leader epochs with those of the consumed records: %w", err)
 			}
 			f.mu.Unlock()
 			continue
@@ -157,11 +157,12 @@ func (in *intake) followLeaders(ctx context.Context) {
 		}
 		f.mu.Unlock()
 		if diverged {
-			in.s.cancel(fmt.Errorf("%w: Kafka has lost the end of %s, which was read", errRejoin, f.key))
+			in.s.cancel(fmt.Errorf("%w: Kafka has lost records at the end of %s that were already consumed", errRejoin, f.key))
 			return
 		}
 		if end.Leader.Epoch < before {
-			in.s.r.warnOfDoubt(f.key, fmt.Sprintf("the leader epoch has gone back from %d to %d. If Kafka was restored, or the topic was made again, offsets that were read may hold new records",
+			in.s.r.warnOfDoubt(f.key, fmt.Sprintf("the leader epoch decreased from %d to %d. If Kafka was restored from a backup or the topic was recreated, "+
+				"offsets that were already consumed may now contain new records",
 				before, end.Leader.Epoch))
 		}
 	}

@@ -27,7 +27,7 @@ const unchangedKey = "receiver.kafka.unchanged"
 const ClusterKey = clusterKey
 
 // ErrNoOtherCluster is returned by AcceptCluster when there is nothing to accept.
-var ErrNoOtherCluster = errors.New("the brokers belong to the cluster that the log knows")
+var ErrNoOtherCluster = errors.New("the brokers belong to the Kafka cluster that is already recorded in the log")
 
 // clusterError means that the brokers are of another Kafka cluster than the log's records.
 type clusterError struct {
@@ -37,13 +37,13 @@ type clusterError struct {
 }
 
 func (e *clusterError) Error() string {
-	what := fmt.Sprintf("the brokers belong to Kafka cluster %s, and the log holds records of cluster %s",
+	what := fmt.Sprintf("Kafka cluster mismatch: the brokers belong to cluster %s, but the log contains records from cluster %s",
 		e.found, e.known)
 	if e.found == e.known {
-		what = fmt.Sprintf("all topics have other ids than those in the log, as in another Kafka cluster with the same id, %s",
+		what = fmt.Sprintf("Kafka cluster mismatch: every topic ID differs from the one recorded in the log, which suggests a different cluster with the same cluster ID, %s",
 			e.found)
 	}
-	return what + ": nothing is taken in. Set " + e.brokersKey + " to the right cluster; or, to go on with this one, " + acceptCommand(e.found)
+	return what + ". The receiver is not consuming. Point " + e.brokersKey + " to the correct cluster or, to switch to this cluster, run " + acceptCommand(e.found)
 }
 
 func acceptCommand(id string) string { return hint.Command("receiver accept-cluster", []string{id}) }
@@ -88,12 +88,12 @@ func (r *Receiver) checkCluster(ctx context.Context, k *kafkaconn.Client, topo *
 	r.problem(problemCluster, "")
 	if accepted != "" { // an unused acceptance could let a mistyped address through later
 		if err := r.valueLog.Set(ctx, acceptKey, ""); err != nil {
-			return fmt.Errorf("recording Kafka's cluster: %w", err)
+			return fmt.Errorf("recording the Kafka cluster ID: %w", err)
 		}
 	}
 	if known, _ := r.valueLog.Value(clusterKey); known == "" && topo.Cluster != "" {
 		if err := r.valueLog.Set(ctx, clusterKey, topo.Cluster); err != nil {
-			return fmt.Errorf("recording Kafka's cluster: %w", err)
+			return fmt.Errorf("recording the Kafka cluster ID: %w", err)
 		}
 	}
 	return nil
@@ -112,35 +112,36 @@ func (r *Receiver) adoptCluster(ctx context.Context, k *kafkaconn.Client, topo *
 			return err
 		}
 		if err := r.valueLog.Set(ctx, clusterKey, id); err != nil {
-			return fmt.Errorf("recording Kafka's cluster: %w", err)
+			return fmt.Errorf("recording the Kafka cluster ID: %w", err)
 		}
 	}
 	r.problem(problemCluster, "")
 	// topo may predate the operator's acceptance. It then lacks topics and leaders.
 	again, err := r.queryTopics(ctx, k)
 	if err != nil {
-		return fmt.Errorf("asking for topics: %w", err)
+		return fmt.Errorf("fetching topic metadata: %w", err)
 	}
 	if again.Cluster != id {
-		return fmt.Errorf("the brokers belong to Kafka cluster %s and to %s in turn", id, again.Cluster)
+		return fmt.Errorf("the brokers report different Kafka cluster IDs: first %s, then %s", id, again.Cluster)
 	}
 	*topo = again
 	for _, c := range r.changedTopics(*topo) {
 		if err := r.topicLog.ReplaceTopic(ctx, c, 0); err != nil {
-			return fmt.Errorf("taking up topic %s of the other cluster: %w", c.Topic, err)
+			return fmt.Errorf("switching topic %s to the accepted cluster: %w", c.Topic, err)
 		}
 		r.retire(c)
-		r.logger.Warn("topic begins anew in the accepted Kafka cluster", "topic", c.Topic, "cluster", id)
-		r.note(fmt.Sprintf("topic %s begins anew in Kafka cluster %s, at the group's offsets or else at startFrom; records that were read before may come again",
+		r.logger.Warn("restarting a topic in the accepted Kafka cluster", "topic", c.Topic, "cluster", id)
+		r.note(fmt.Sprintf("topic %s restarts in Kafka cluster %s at the consumer group's offsets, or at startFrom if the group has none; "+
+			"records that were already consumed may be redelivered",
 			c.Topic, id))
 	}
 	if err := r.beginInCluster(ctx, k, *topo); err != nil {
 		return err
 	}
 	if err := r.valueLog.Set(ctx, acceptKey, ""); err != nil {
-		return fmt.Errorf("recording Kafka's cluster: %w", err)
+		return fmt.Errorf("recording the Kafka cluster ID: %w", err)
 	}
-	r.note("reading goes on in Kafka cluster " + id)
+	r.note("consumption continues in Kafka cluster " + id)
 	return nil
 }
 
@@ -160,7 +161,7 @@ func (r *Receiver) resetTopicsWithoutID(ctx context.Context, topo topology) erro
 		}
 		c := record.TopicChange{Topic: name, Old: old, New: placeholderID()}
 		if err := r.topicLog.ReplaceTopic(ctx, c, 0); err != nil {
-			return fmt.Errorf("giving up the old cluster's offsets of topic %s: %w", name, err)
+			return fmt.Errorf("discarding the previous cluster's offsets for topic %s: %w", name, err)
 		}
 		r.retire(c)
 	}
@@ -239,11 +240,11 @@ func (r *Receiver) addPartitions(ctx context.Context, topo topology, lane []key,
 		return nil
 	}
 	if err := r.offsetLog.SetBases(ctx, bases); err != nil {
-		return fmt.Errorf("recording the partitions of the other cluster: %w", err)
+		return fmt.Errorf("recording the partitions of the accepted cluster: %w", err)
 	}
-	r.logger.Warn("new partitions begin at the group's offsets or else at startFrom",
+	r.logger.Warn("new partitions start at the consumer group's offsets, or at startFrom if the group has none",
 		"partitions", shortList(names), "cluster", topo.Cluster)
-	r.note(fmt.Sprintf("Kafka cluster %s also has %s; each begins at the group's offset or else at startFrom",
+	r.note(fmt.Sprintf("Kafka cluster %s has additional partitions (%s); each starts at the consumer group's offset, or at startFrom if the group has none",
 		topo.Cluster, shortList(names)))
 	return nil
 }
@@ -260,7 +261,7 @@ func (r *Receiver) beginAt(ctx context.Context, p key, next int64) error {
 		Reason: record.AdvanceControl,
 	}
 	if err := r.offsetLog.Advance(ctx, a); err != nil {
-		return fmt.Errorf("beginning %s in the other cluster: %w", p, err)
+		return fmt.Errorf("setting the start offset of %s in the accepted cluster: %w", p, err)
 	}
 	return nil
 }
@@ -273,7 +274,7 @@ func (r *Receiver) AcceptCluster(ctx context.Context, id string) error {
 	k := r.kafka
 	r.mu.Unlock()
 	if k == nil {
-		return errors.New("no broker answers: the cluster's id cannot be compared")
+		return errors.New("cannot verify the cluster ID because no broker is reachable")
 	}
 	topo, err := r.checkedTopics(ctx, k)
 	var other *clusterError
@@ -282,10 +283,10 @@ func (r *Receiver) AcceptCluster(ctx context.Context, id string) error {
 	case err != nil:
 		return err
 	case !topo.hasRetired():
-		return fmt.Errorf("%w, %s", ErrNoOtherCluster, topo.Cluster)
+		return fmt.Errorf("%w (%s)", ErrNoOtherCluster, topo.Cluster)
 	}
 	if topo.Cluster != id {
-		return fmt.Errorf("the brokers belong to cluster %s and not to %s", topo.Cluster, id)
+		return fmt.Errorf("the brokers belong to cluster %s, not %s", topo.Cluster, id)
 	}
 	if err := r.recordUnchanged(ctx, topo); err != nil {
 		return err
@@ -309,7 +310,8 @@ func (r *Receiver) recordUnchanged(ctx context.Context, topo topology) error {
 		}
 	}
 	return r.setPartitionList(ctx, unchangedKey, list,
-		"those at offset 0 begin at the group's offsets or else at startFrom. Older records are then not read")
+		"partitions that are at offset 0 will start at the consumer group's offsets, or at startFrom if the group has none, "+
+			"so their older records will not be consumed")
 }
 
 // WaitsForCluster reports whether the receiver has asked an operator to accept this cluster. That

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
@@ -70,14 +71,15 @@ func (r *Receiver) sessionEnded(ctx context.Context, err error, joined bool) err
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, errRejoin), errors.Is(err, sarama.ErrRebalanceInProgress):
-		r.logger.Info("joining the group anew", "reason", err.Error())
+		r.logger.Info("rejoining the consumer group", "reason", err.Error())
 	case joined:
-		r.logger.Warn("session ended; partitions are taken up again from the log", "reason", fmt.Sprint(err))
+		r.logger.Warn("consumer group session ended; partitions will resume from the offsets in the log", "reason", fmt.Sprint(err))
 	case errors.Is(err, sarama.ErrInconsistentGroupProtocol), errors.Is(err, errBrokerAssigns):
-		r.problem(problemGroup, fmt.Sprintf("joining group %q: it belongs to consumers that are no Forebay gateway (%v): %s",
-			r.cfg.Group, err, r.cfg.ownGroupHint()))
+		r.problem(problemGroup, fmt.Sprintf("cannot join consumer group %q because it is in use by consumers other than Forebay (%s). To fix this, %s",
+			r.cfg.Group, withErrorName(err), r.cfg.ownGroupHint()))
 	default:
-		r.problem(problemGroup, fmt.Sprintf("joining group %q: %v", r.cfg.Group, err))
+		r.problem(problemGroup, fmt.Sprintf("failed to join consumer group %q (%s). The receiver will keep retrying",
+			r.cfg.Group, withErrorName(err)))
 	}
 	return nil
 }
@@ -100,6 +102,18 @@ func (r *Receiver) noteGroupResult(err error) {
 	// A pattern's topic may be deleted at any time. The watcher then ends the session.
 	deleted := r.cfg.Pattern != nil && errors.Is(err, sarama.ErrUnknownTopicOrPartition)
 	if !needsRejoin(err) && !deleted {
-		r.problem(problemGroup, fmt.Sprintf("the group's coordinator does not answer as it should, and reading goes on: %v", err))
+		r.problem(problemGroup, fmt.Sprintf("a heartbeat or offset commit to the consumer group coordinator failed (%s). "+
+			"The receiver is still consuming, and will keep retrying", withErrorName(err)))
 	}
+}
+
+// withErrorName returns the text of err. If err wraps a Kafka error code, the text starts with the
+// code's name, such as NOT_COORDINATOR, because operators search for that name and sarama omits it.
+func withErrorName(err error) string {
+	if code, ok := errors.AsType[sarama.KError](err); ok {
+		if known := kerr.TypedErrorForCode(int16(code)); known != nil && known.Code == int16(code) {
+			return known.Message + ": " + err.Error()
+		}
+	}
+	return err.Error()
 }

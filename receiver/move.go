@@ -18,7 +18,7 @@ import (
 // Errors of PlanMove and Move.
 var (
 	// ErrNotRead means that the receiver does not read the topic or the partition.
-	ErrNotRead = errors.New("is not read")
+	ErrNotRead = errors.New("not consumed by this receiver")
 	// ErrBadTarget means that Kafka does not have the offset. It is also returned if an order
 	// gives an offset but no partition, and the topic has several.
 	ErrBadTarget = errors.New("nothing was changed")
@@ -45,7 +45,7 @@ func ParseTarget(text string) (Target, error) {
 	if at, err := time.Parse(time.RFC3339, text); err == nil {
 		return Target{-1, max(0, at.UnixMilli())}, nil
 	}
-	return Target{}, fmt.Errorf("%.64q is no offset, no time such as 2026-01-31T12:00:00Z, and neither earliest nor latest", text)
+	return Target{}, fmt.Errorf("invalid target %.64q: expected an offset, a time such as 2026-01-31T12:00:00Z, earliest or latest", text)
 }
 
 // MoveOrder asks to set the next offsets of one topic.
@@ -70,7 +70,7 @@ func (r *Receiver) PlanMove(ctx context.Context, o MoveOrder) ([]Move, error) {
 	k := r.kafka
 	r.mu.Unlock()
 	if k == nil {
-		return nil, errors.New("no broker answers")
+		return nil, errors.New("no broker is reachable")
 	}
 	return r.planMove(ctx, k, o)
 }
@@ -78,7 +78,7 @@ func (r *Receiver) PlanMove(ctx context.Context, o MoveOrder) ([]Move, error) {
 func (r *Receiver) planMove(ctx context.Context, k *kafkaconn.Client, o MoveOrder) ([]Move, error) {
 	topo, err := r.checkedTopics(ctx, k)
 	if err != nil {
-		return nil, fmt.Errorf("asking for topics: %w", err)
+		return nil, fmt.Errorf("fetching topic metadata: %w", err)
 	}
 	keys, err := r.orderedPartitions(topo, o)
 	if err != nil || len(keys) == 0 {
@@ -91,7 +91,7 @@ func (r *Receiver) planMove(ctx context.Context, k *kafkaconn.Client, o MoveOrde
 	for i, p := range keys {
 		pos, ok := r.offsetLog.Position(p.Topic, p.Partition)
 		if !ok || recreated {
-			return nil, fmt.Errorf("the log has no offset of %s yet: try again when `forebay status` shows one", p)
+			return nil, fmt.Errorf("the log has no offset for %s yet; retry when `forebay status` shows one", p)
 		}
 		moves[i] = Move{Partition: p.Partition, From: pos.Next, id: pos.TopicID}
 	}
@@ -111,9 +111,9 @@ func (r *Receiver) planMove(ctx context.Context, k *kafkaconn.Client, o MoveOrde
 		to, found := timed[p]
 		switch {
 		case !answered || (byTime && !found):
-			return nil, fmt.Errorf("the leader of %s does not answer", p)
+			return nil, fmt.Errorf("the leader of %s did not respond", p)
 		case o.To.offset >= 0 && (o.To.offset < in.Oldest || o.To.offset > in.End):
-			return nil, fmt.Errorf("%s can be set to the offsets from %d to %d, and not to %d: %w", p, in.Oldest, in.End, o.To.offset, ErrBadTarget)
+			return nil, fmt.Errorf("offset %[4]d is out of range for %[1]s, which can be set to an offset from %[2]d to %[3]d: %[5]w", p, in.Oldest, in.End, o.To.offset, ErrBadTarget)
 		case o.To.offset >= 0:
 			to = o.To.offset
 		case o.To.query == kafkaconn.AtStart:
@@ -131,19 +131,19 @@ func (r *Receiver) planMove(ctx context.Context, k *kafkaconn.Client, o MoveOrde
 func (r *Receiver) orderedPartitions(topo topology, o MoveOrder) ([]key, error) {
 	topic, ok := topo.Topics[o.Topic]
 	if !ok {
-		return nil, fmt.Errorf("topic %q %w", o.Topic, ErrNotRead)
+		return nil, fmt.Errorf("topic %q is %w", o.Topic, ErrNotRead)
 	}
 	partitions := slices.Compact(slices.Sorted(slices.Values(o.Partitions)))
 	if len(partitions) == 0 {
 		partitions = topic.Partitions
 		if o.To.offset >= 0 && len(partitions) > 1 {
-			return nil, fmt.Errorf("each of the %d partitions of %s has its own offsets, so say which one is meant: %w", len(partitions), o.Topic, ErrBadTarget)
+			return nil, fmt.Errorf("an offset requires a partition, because each of the %d partitions of %s has its own offsets: %w", len(partitions), o.Topic, ErrBadTarget)
 		}
 	}
 	var keys []key
 	for _, p := range partitions {
 		if _, exists := slices.BinarySearch(topic.Partitions, p); !exists {
-			return nil, fmt.Errorf("%s %w: the topic has %d partitions", key{Topic: o.Topic, Partition: p}, ErrNotRead, len(topic.Partitions))
+			return nil, fmt.Errorf("%s is %w: the topic has %d partitions", key{Topic: o.Topic, Partition: p}, ErrNotRead, len(topic.Partitions))
 		}
 		if Lane(o.Topic, p, r.cfg.Lanes) == r.cfg.Lane {
 			keys = append(keys, key{Topic: o.Topic, Partition: p})
@@ -175,7 +175,7 @@ func (r *Receiver) Move(ctx context.Context, o MoveOrder) ([]Move, error) {
 	}
 	r.mu.Unlock()
 	if taken {
-		return nil, errors.New("other offsets are being set: try again in a moment")
+		return nil, errors.New("another request to set offsets is in progress; retry in a moment")
 	}
 	tick := time.NewTicker(moveNudge)
 	defer tick.Stop()
@@ -185,11 +185,11 @@ func (r *Receiver) Move(ctx context.Context, o MoveOrder) ([]Move, error) {
 		if waits && ctx.Err() != nil {
 			r.move = nil
 			r.mu.Unlock()
-			return nil, fmt.Errorf("the receiver did not get to it, and nothing was changed in lane %d: %w", r.cfg.Lane, ctx.Err())
+			return nil, fmt.Errorf("the receiver did not process the request in time, so nothing was changed in lane %d: %w", r.cfg.Lane, ctx.Err())
 		}
 		r.mu.Unlock()
 		if waits {
-			r.rejoin(session, "an operator sets offsets")
+			r.rejoin(session, "an operator is setting offsets")
 		}
 		select {
 		case <-queued.done:
@@ -240,7 +240,7 @@ func (r *Receiver) moveAll(ctx context.Context, k *kafkaconn.Client, o MoveOrder
 		}
 		p := key{Topic: o.Topic, Partition: m.Partition}
 		if err := r.moveOne(ctx, p, m, epochs[p]); err != nil {
-			return moves[:i], fmt.Errorf("setting %s to %d: %w", p, m.To, err)
+			return moves[:i], fmt.Errorf("setting %s to offset %d: %w", p, m.To, err)
 		}
 	}
 	return moves, nil

@@ -79,13 +79,17 @@ func (o *outOfRange) detail(p key, certain bool) string {
 	skip := skipCommand(p)
 	switch {
 	case o.reason == record.AdvanceExpired:
-		return fmt.Sprintf("Kafka has deleted offsets %d to %d before they were read; it has %d to %d. %s goes on at %d and records the gap",
+		return fmt.Sprintf("offset out of range: Kafka deleted offsets %d to %d before they were consumed, and now has offsets %d to %d. "+
+			"Run %s to resume at offset %d and record the gap",
 			o.next, o.Oldest-1, o.Oldest, o.End-1, skip, o.Oldest)
 	case !certain:
-		return fmt.Sprintf("the log wants offset %d, but the partition ends at %d; checking again before that is believed",
+		return fmt.Sprintf("offset out of range: the log expects offset %d next, but the partition ends at %d. "+
+			"The receiver will check again before it treats the partition as truncated",
 			o.next, o.End)
 	default:
-		return fmt.Sprintf("the log wants offset %d, but the partition ends at %d: Kafka has lost its end, as after an unclean election. %s goes on at %d and records it. But %s. %s reads from an earlier offset",
+		return fmt.Sprintf("offset out of range: the log expects offset %d next, but the partition ends at %d. "+
+			"Kafka has truncated the partition, as can happen in an unclean leader election. "+
+			"Run %s to resume at offset %d and record the truncation. However, %s. To consume from an earlier offset, run %s",
 			o.next, o.End, skip, o.End, truncationDoubt(o.End), setOffsetCommand(p))
 	}
 }
@@ -93,7 +97,7 @@ func (o *outOfRange) detail(p key, certain bool) string {
 // truncationDoubt says what a truncated partition may pass over when it resumes at its end. Leader
 // epochs have not shown where Kafka's new records begin, or there would have been a rewind.
 func truncationDoubt(end int64) string {
-	return fmt.Sprintf("Kafka may have written new records since it lost its end, so records below offset %d may never have been read", end)
+	return fmt.Sprintf("Kafka may have written new records since the truncation, so records below offset %d may never have been consumed", end)
 }
 
 // applyPolicy compares each partition's next offset with Kafka's range. It advances those that are
@@ -109,7 +113,7 @@ func (r *Receiver) applyPolicy(
 	for _, p := range present {
 		pos, ok := r.offsetLog.Position(p.Topic, p.Partition)
 		if !ok {
-			return nil, fmt.Errorf("%w: the log does not know %s after its first offset was recorded",
+			return nil, fmt.Errorf("%w: the log has no position for %s, although its start offset was recorded",
 				record.ErrRefused, p)
 		}
 		o := examine(seen[p], pos.Next, ranges[p], time.Now(), r.cfg.TruncationWait)
@@ -119,7 +123,7 @@ func (r *Receiver) applyPolicy(
 		if r.cfg.OffsetOutOfRange == Pause || !o.certain(r.cfg.TruncationWait) {
 			excluded[p] = o
 			if seen[p] == nil {
-				r.logger.Warn("partition is out of range and kept out",
+				r.logger.Warn("offset out of range; not consuming the partition",
 					"topic", p.Topic, "partition", p.Partition, "reason", o.reason.String(),
 					"next", o.next, "oldest", o.Oldest, "end", o.End)
 			}
@@ -148,7 +152,7 @@ func (r *Receiver) advancePast(ctx context.Context, k *kafkaconn.Client, gaps ..
 			return fmt.Errorf("recording the gap in %s: %w", p, err)
 		}
 		r.reportGap(p, a)
-		r.note(fmt.Sprintf("gap in %s: %s, from offset %d on to %d", p, a.Reason, a.Base, a.Next))
+		r.note(fmt.Sprintf("gap in %s (%s): moved from offset %d to offset %d", p, a.Reason, a.Base, a.Next))
 		if a.Reason == record.AdvanceTruncated && a.Next > 0 {
 			r.warnOfDoubt(p, truncationDoubt(a.Next))
 		}

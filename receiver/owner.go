@@ -22,7 +22,7 @@ type groupTakenError struct {
 }
 
 func (e *groupTakenError) Error() string {
-	return cmp.Or(e.text, "finding out whether another gateway uses the consumer group")
+	return cmp.Or(e.text, "checking whether another gateway is using the consumer group")
 }
 
 const (
@@ -76,7 +76,7 @@ func (o *ownership) judge(e evidence) *groupTakenError {
 	case !e.view.stable:
 		o.verdict = o.judgeRebalance(e)
 	case e.view.protocol != strategyName:
-		o.verdict = &groupTakenError{o.takenText("consumers that are no Forebay gateway", e.view.members)}
+		o.verdict = &groupTakenError{o.takenText("consumers other than Forebay", e.view.members)}
 	default:
 		o.verdict = o.judgeMembers(e)
 	}
@@ -92,13 +92,13 @@ func (o *ownership) judge(e evidence) *groupTakenError {
 func (o *ownership) judgeOtherType(view groupView) *groupTakenError {
 	switch {
 	case view.kind == kafkaconn.Share:
-		return &groupTakenError{fmt.Sprintf("group %q is a share group, which Forebay cannot join: %s", o.cfg.Group, o.cfg.ownGroupHint())}
+		return &groupTakenError{fmt.Sprintf("cannot join group %q because it is a share group, which Forebay does not support. To fix this, %s", o.cfg.Group, o.cfg.ownGroupHint())}
 	case len(view.members) == 0 && !view.hidden:
 		return nil // a join makes it a classic group, with the same offsets
 	case view.kind == kafkaconn.Streams:
 		return &groupTakenError{o.takenText("a Kafka Streams application", view.members)}
 	}
-	return &groupTakenError{o.takenText("consumers that are no Forebay gateway", view.members)}
+	return &groupTakenError{o.takenText("consumers other than Forebay", view.members)}
 }
 
 // judgeRebalance judges during a rebalance. Only instance ids and pulses are visible then.
@@ -218,7 +218,7 @@ func (o *ownership) judgeRival(r *rival, members, own []groupMember, e evidence)
 			return nil
 		}
 	}
-	whose := fmt.Sprintf("another gateway, %q", cmp.Or(other.Gateway, gatewayOf(members[0].instance)))
+	whose := fmt.Sprintf("another gateway named %q", cmp.Or(other.Gateway, gatewayOf(members[0].instance)))
 	switch {
 	case r.alive:
 		return &groupTakenError{o.takenText(whose, members)}
@@ -227,7 +227,8 @@ func (o *ownership) judgeRival(r *rival, members, own []groupMember, e evidence)
 	case other.Log != "" && (len(r.pulses) > 0 || e.now.Sub(r.seen) < o.silence):
 		return &groupTakenError{}
 	}
-	return &groupTakenError{fmt.Sprintf("consumer group %q still lists %s (%s). If that has stopped, this gateway goes on by itself within %v. If it runs, %s",
+	return &groupTakenError{fmt.Sprintf("consumer group %q still lists %s (%s) as a member. "+
+		"If that gateway has stopped, this gateway will start consuming automatically within %v. If it is still running, %s",
 		o.cfg.Group, whose, describeMembers(members), timeout, o.cfg.ownGroupHint())}
 }
 
@@ -265,18 +266,18 @@ func (r *rival) stopped(now time.Time, silence time.Duration) bool {
 }
 
 func (c Config) ownGroupHint() string {
-	return "set " + c.fullKey("group") + " to a name that only this gateway uses, and restart it"
+	return "set " + c.fullKey("group") + " to a name that only this gateway uses, and restart this gateway"
 }
 
 func (o *ownership) takenText(whose string, members []groupMember) string {
-	return fmt.Sprintf("consumer group %q belongs to %s (%s). This gateway reads nothing while the group is in use: %s",
+	return fmt.Sprintf("consumer group %q is in use by %s (%s). This gateway will not consume until the group is free. To fix this, %s",
 		o.cfg.Group, whose, describeMembers(members), o.cfg.ownGroupHint())
 }
 
 // describeMembers lists hosts, client ids and topics, so that an operator can find the members.
 func describeMembers(members []groupMember) string {
 	if len(members) == 0 {
-		return "Kafka hides the members, because this user may not describe their topics"
+		return "Kafka does not list the members because this user is not authorized to describe their topics"
 	}
 	var hosts, topics, clients []string
 	for _, m := range members {
@@ -291,7 +292,7 @@ func describeMembers(members []groupMember) string {
 	}
 	text := "host " + shortList(hosts)
 	if len(clients) > 0 {
-		text += "; client id " + shortList(clients)
+		text += "; client ID " + shortList(clients)
 	}
 	if len(topics) > 0 {
 		text += "; topics " + shortList(topics)

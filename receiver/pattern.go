@@ -50,7 +50,7 @@ func (c *Config) selectedTopics(ctx context.Context, k *kafkaconn.Client) (kafka
 	return topo, err
 }
 
-const noMatchText = "no topic matches topicsPattern: it must match a whole name, and Kafka lists only the topics that this user may describe"
+const noMatchText = "no topic matches topicsPattern. The pattern must match the entire topic name, and Kafka lists only the topics that this user is authorized to describe"
 
 // matchesNothing reports whether the pattern has never found a topic. It is false if the pattern
 // found topics and all of them were deleted later.
@@ -86,15 +86,15 @@ func (r *Receiver) reportGone(topo topology) {
 	maps.DeleteFunc(r.lastEnds, func(p key, _ int64) bool { return !topo.Has(p.Topic) })
 	r.mu.Unlock()
 	if first && len(unread) > 0 { // only log it: they may have been gone for years
-		r.logger.Info("the log knows topics of the pattern that Kafka does not list", "topics", shortList(sortedKeys(unread)))
+		r.logger.Info("Kafka does not list some topics that match the pattern and are recorded in the log", "topics", shortList(sortedKeys(unread)))
 		return
 	}
 	for _, topic := range sortedKeys(unread) {
-		text := fmt.Sprintf("topic %s is no longer read: it was deleted, this user may no longer describe it, or the pattern no longer selects it", topic)
+		text := fmt.Sprintf("topic %s is no longer consumed because it was deleted, this user is no longer authorized to describe it, or the pattern no longer selects it", topic)
 		if unread[topic] > 0 {
-			text += fmt.Sprintf("; at least %d of its offsets were not read", unread[topic])
+			text += fmt.Sprintf("; at least %d of its offsets were not consumed", unread[topic])
 		}
-		r.logger.Warn("a topic of the pattern is gone", "topic", topic, "offsets_not_read", unread[topic])
+		r.logger.Warn("a topic that matched the pattern has disappeared and is no longer consumed", "topic", topic, "offsets_not_read", unread[topic])
 		r.note(text)
 	}
 }
@@ -108,7 +108,8 @@ func (r *Receiver) compareLanes(s *session) {
 	}
 	text := ""
 	if s != nil && len(s.unread) > 0 && time.Since(s.began) > 2*missesUntilGone*r.cfg.MetadataRefresh+2*r.cfg.Heartbeat {
-		text = fmt.Sprintf("other lanes read topics that this lane does not, such as %s: its partitions of them are not read. Give all nodes the same topics, topicsPattern, topicsExclude, sinks and permissions in Kafka",
+		text = fmt.Sprintf("other lanes consume topics that this lane does not, such as %s, so this lane's partitions of those topics are not being consumed. "+
+			"Configure all nodes with the same topics, topicsPattern, topicsExclude, sinks and Kafka permissions",
 			strings.Join(s.unread, ", "))
 	}
 	r.problem(problemLanes, text)

@@ -11,7 +11,7 @@ import (
 func (r *Receiver) checkName() error {
 	for _, topic := range r.topicLog.Topics() {
 		if id, _ := r.topicLog.TopicID(topic); id == record.PostedTopicID() {
-			return fmt.Errorf("the log has topic %q from an HTTP receiver of the same name: give this receiver another name", topic)
+			return fmt.Errorf("the log contains topic %q from an HTTP receiver with the same name; rename this receiver", topic)
 		}
 	}
 	return nil

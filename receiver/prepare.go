@@ -46,7 +46,7 @@ func (r *Receiver) prepare(ctx context.Context, k *kafkaconn.Client) (*plan, err
 	topo, err := r.queryTopics(ctx, k)
 	looking.Wait()
 	if err != nil {
-		return nil, fmt.Errorf("asking for topics: %w", err)
+		return nil, fmt.Errorf("fetching topic metadata: %w", err)
 	}
 	if err := r.checkCluster(ctx, k, &topo); err != nil {
 		return nil, err
@@ -164,7 +164,7 @@ func (r *Receiver) prepareWithRetry(ctx context.Context, k *kafkaconn.Client) (*
 			case errors.As(err, &nobody):
 				r.unreachable(nobody)
 			case !errors.As(err, &other): // checkCluster has reported that one
-				r.problem(problemPrepare, err.Error())
+				r.problem(problemPrepare, "cannot start consuming, and will keep retrying: "+err.Error())
 			}
 			err = r.sleepOrWake(ctx, backoff(attempt))
 		case len(p.topics) == 0:

@@ -127,7 +127,8 @@ func (r *Receiver) Run(ctx context.Context) error {
 			// Another process fenced us. We rejoin only if we still lead, which join verifies. A
 			// single fencing is a late join of a deposed leader. Repeated fencing means another
 			// gateway with our name.
-			r.problem(problemGroup, fmt.Sprintf("another process joined group %q as %q; this one takes its place back, and waits before it does so again. If that is another gateway, %s",
+			r.problem(problemGroup, fmt.Sprintf("another process joined consumer group %q with the same instance ID, %q (FENCED_INSTANCE_ID). "+
+				"The receiver will rejoin, and will wait before rejoining if it is fenced again. If the other process is a different gateway, %s",
 				r.cfg.Group, r.cfg.InstanceID, r.cfg.ownGroupHint()))
 			wait := r.cfg.FencedWait
 			if fenced.IsZero() || time.Since(fenced) > fencedWindow {
@@ -229,7 +230,7 @@ func (r *Receiver) joined(s *session) {
 	r.mu.Lock()
 	r.session = s
 	r.mu.Unlock()
-	r.logger.Info("joined the group",
+	r.logger.Info("joined the consumer group",
 		"group", r.cfg.Group, "partitions", len(s.start), "generation", s.group.generation)
 }
 

@@ -27,7 +27,7 @@ func (r *Receiver) replaceTopics(ctx context.Context, k *kafkaconn.Client, topo 
 		}
 		again, err := r.checkedTopics(ctx, k)
 		if err != nil {
-			return fmt.Errorf("asking for topics: %w", err)
+			return fmt.Errorf("fetching topic metadata: %w", err)
 		}
 		*topo = again
 		for _, c := range r.changedTopics(*topo) {
@@ -36,7 +36,7 @@ func (r *Receiver) replaceTopics(ctx context.Context, k *kafkaconn.Client, topo 
 			}
 			err = r.topicLog.ReplaceTopic(ctx, c, r.suspect(c.Topic))
 			if err != nil && !errors.Is(err, record.ErrRefused) {
-				return fmt.Errorf("recording that topic %s was made again: %w", c.Topic, err)
+				return fmt.Errorf("recording that topic %s was recreated: %w", c.Topic, err)
 			}
 			r.reportReplaced(c)
 		}
@@ -89,22 +89,22 @@ func (r *Receiver) retire(c record.TopicChange) {
 func (r *Receiver) reportReplaced(c record.TopicChange) {
 	r.retire(c)
 	if c.Old == placeholderID() {
-		r.logger.Warn("topic was reset for another Kafka cluster; starting its partitions at 0", "topic", c.Topic)
-		r.note(fmt.Sprintf("topic %s was reset for another Kafka cluster; its partitions start at 0, and records that were read before may come again", c.Topic))
+		r.logger.Warn("topic was reset for a different Kafka cluster; starting its partitions at offset 0", "topic", c.Topic)
+		r.note(fmt.Sprintf("topic %s was reset for a different Kafka cluster; its partitions start at offset 0, and records that were already consumed may be redelivered", c.Topic))
 		return
 	}
 	r.mu.Lock()
 	seen := r.lastSeen[c.Topic]
 	r.mu.Unlock()
-	doubt := "this process has read nothing of it"
+	doubt := "this process has not consumed any records from the topic"
 	if !seen.at.IsZero() {
-		doubt = fmt.Sprintf("it was last seen as before at %s: what was read after that, in entries after %d, may belong to either",
+		doubt = fmt.Sprintf("the old topic was last seen at %s, so records consumed after that time (in log entries after %d) may belong to either the old or the new topic",
 			seen.at.UTC().Format(time.RFC3339Nano), seen.applied)
 	}
-	r.logger.Warn("topic was deleted and made again; starting its partitions at 0",
+	r.logger.Warn("topic was deleted and recreated; starting its partitions at offset 0",
 		"topic", c.Topic, "old_id", fmt.Sprintf("%x", c.Old), "new_id", fmt.Sprintf("%x", c.New),
 		"doubt", doubt)
-	r.note(fmt.Sprintf("topic %s was deleted and made again (id %x, now %x); its partitions start at 0; %s",
+	r.note(fmt.Sprintf("topic %s was deleted and recreated (old ID %x, new ID %x), so its partitions start at offset 0; %s",
 		c.Topic, c.Old, c.New, doubt))
 }
 

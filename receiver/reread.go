@@ -66,9 +66,9 @@ func (r *Rereader) Read(ctx context.Context, want record.Range, each func(*recor
 		part, err := r.fetch(ctx, p, from)
 		if err == nil {
 			if err := r.take(ctx, part, &want, each); err != nil {
-				return fmt.Errorf("reading %v at offset %d: %w", p, want.First, err)
+				return fmt.Errorf("fetching %v at offset %d: %w", p, want.First, err)
 			}
-			err = errors.New("the broker sends no records")
+			err = errors.New("the broker returned no records")
 		}
 		if want.First == from {
 			r.narrow(ctx, p, &want)
@@ -76,7 +76,7 @@ func (r *Rereader) Read(ctx context.Context, want record.Range, each func(*recor
 		if want.First > from || want.First > want.Last {
 			tries = 0
 		} else if tries == rereadTries || retry.Sleep(ctx, rereadPause) != nil {
-			return fmt.Errorf("reading %v at offset %d: %w", p, from, err)
+			return fmt.Errorf("fetching %v at offset %d: %w", p, from, err)
 		}
 	}
 	return nil
@@ -109,7 +109,7 @@ func (r *Rereader) fetch(ctx context.Context, p key, from int64) (*kmsg.FetchRes
 		return nil, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, errors.Join(errors.New("the broker does not answer for the partition"), kerr.ErrorForCode(resp.ErrorCode))
+		return nil, errors.Join(errors.New("the broker's response does not include the partition"), kerr.ErrorForCode(resp.ErrorCode))
 	}
 	answer := &resp.Topics[0].Partitions[0]
 	return answer, kerr.ErrorForCode(answer.ErrorCode)

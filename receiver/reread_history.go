@@ -56,7 +56,7 @@ func (r *Rereader) Extents(ctx context.Context, topics []string, want func(topic
 	for _, p := range keys {
 		has, answered := ranges[p]
 		if !answered {
-			return nil, fmt.Errorf("no broker answers for %s", p)
+			return nil, fmt.Errorf("no broker returned offsets for %s", p)
 		}
 		all = append(all, Extent{
 			Cluster: found.Cluster, Topic: p.Topic, TopicID: found.Topics[p.Topic].ID, Partition: p.Partition,
@@ -79,9 +79,9 @@ func (r *Rereader) ReadNext(ctx context.Context, want record.Range, each func(*r
 	case want.First > from:
 		return min(want.First, want.Last+1), nil
 	default:
-		err = errors.New("the broker sends no records")
+		err = errors.New("the broker returned no records")
 	}
-	return from, fmt.Errorf("reading %v at offset %d: %w", p, want.First, err)
+	return from, fmt.Errorf("fetching %v at offset %d: %w", p, want.First, err)
 }
 
 // Timestamps returns that of the first record at or after each offset, where a broker tells it.

@@ -21,7 +21,7 @@ func (r *Rereader) Ranges(ctx context.Context) ([]record.Range, error) {
 	for _, p := range keys {
 		has, answered := found[p]
 		if !answered {
-			return nil, fmt.Errorf("no broker answers for %s", p)
+			return nil, fmt.Errorf("no broker returned offsets for %s", p)
 		}
 		if has.Latest > has.Oldest {
 			all = append(all, record.Range{Topic: p.Topic, Partition: p.Partition, First: has.Oldest, Last: has.Latest - 1})

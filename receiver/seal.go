@@ -107,7 +107,7 @@ func (sl *sealer) recordEpochs(ctx context.Context, epochs []record.Epoch) error
 		return err
 	}
 	if err := sl.epochLog.SetEpochs(ctx, epochs); err != nil && !errors.Is(err, record.ErrTooNew) {
-		return fmt.Errorf("recording the epochs of leaders: %w", err)
+		return fmt.Errorf("recording leader epochs: %w", err)
 	}
 	for _, e := range epochs {
 		// After ErrTooNew, the next session tries again.
@@ -202,7 +202,7 @@ func (f *appendedBlock) done(err error) {
 		// An earlier block did not get into the log. Nothing is marked. The session ends, and the
 		// next one resumes all partitions from the log's positions.
 		r.metrics.refused.Inc()
-		f.s.cancel(fmt.Errorf("the log refused a block: %w", err))
+		f.s.cancel(fmt.Errorf("the log rejected a block: %w", err))
 	default:
 		f.s.cancel(fmt.Errorf("appending a block: %w", err))
 	}

@@ -15,11 +15,11 @@ import (
 
 var (
 	// errRejoin ends a session on purpose, as when topics change or an operator skips offsets.
-	errRejoin = errors.New("joining the group anew")
+	errRejoin = errors.New("rejoining the consumer group")
 	// errClaimEnded ends a session because one of its partitions is out of range.
-	errClaimEnded = errors.New("a claim ended")
+	errClaimEnded = errors.New("stopped consuming a partition")
 	// errUnprepared ends a session that was assigned a partition outside its plan.
-	errUnprepared = errors.New("assigned what was not prepared")
+	errUnprepared = errors.New("the consumer group assigned an unexpected partition")
 )
 
 // session is one membership in the group, from an assignment to the next rebalance.
@@ -111,10 +111,10 @@ func (s *session) run(assigned map[string][]int32) error {
 func (s *session) setup(assigned map[string][]int32) error {
 	topo, err := s.r.checkedTopics(s.ctx, s.kafka)
 	if err != nil {
-		return fmt.Errorf("asking for topics: %w", err)
+		return fmt.Errorf("fetching topic metadata: %w", err)
 	}
 	if why, _ := difference(s.plan.topo, topo); why != "" {
-		return fmt.Errorf("%w: %s during the join", errRejoin, why)
+		return fmt.Errorf("%w: %s while the receiver was joining", errRejoin, why)
 	}
 	for _, topic := range sortedKeys(assigned) {
 		for _, p := range assigned[topic] {
@@ -180,7 +180,7 @@ func (s *session) rejoinIfIncomplete() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.rejoin = time.AfterFunc(wait, func() {
-		s.cancel(fmt.Errorf("%w: %d of %d partitions were assigned", errRejoin, len(s.start), len(s.plan.want)))
+		s.cancel(fmt.Errorf("%w: only %d of %d partitions were assigned", errRejoin, len(s.start), len(s.plan.want)))
 	})
 }
 
@@ -297,9 +297,9 @@ func (s *session) hold(reason string) {
 	case before:
 	case "":
 		s.intake.wakeAll(nil)
-		s.r.logger.Info("intake is open again", "held_by", before)
+		s.r.logger.Info("resumed consuming from Kafka", "held_by", before)
 	default:
-		s.r.logger.Warn("intake is held", "held_by", reason)
+		s.r.logger.Warn("paused consuming from Kafka", "held_by", reason)
 	}
 }
 

@@ -38,7 +38,7 @@ func (r *Receiver) skip(ctx context.Context, p key, preview bool) (record.Advanc
 		a, err := r.skipBlockage(ctx, k, p, blocked)
 		if err == nil {
 			_, session = r.current() // a claim of any later session notices the skip itself
-			r.rejoin(session, fmt.Sprintf("%s was skipped on", p))
+			r.rejoin(session, fmt.Sprintf("offsets of %s were skipped", p))
 		}
 		return a, err
 	}
@@ -54,7 +54,7 @@ func (r *Receiver) skip(ctx context.Context, p key, preview bool) (record.Advanc
 	}
 	in, answered := ranges[p]
 	if !answered {
-		return record.Advance{}, fmt.Errorf("%s has no leader, so nothing was skipped: try again when it has one", p)
+		return record.Advance{}, fmt.Errorf("%s has no leader, so nothing was skipped; retry when it has a leader", p)
 	}
 	pos, ok := r.offsetLog.Position(p.Topic, p.Partition)
 	now := examine(seen, pos.Next, in, time.Now(), r.cfg.TruncationWait)
@@ -68,7 +68,7 @@ func (r *Receiver) skip(ctx context.Context, p key, preview bool) (record.Advanc
 	if err := r.advancePast(ctx, k, a); err != nil {
 		return record.Advance{}, err
 	}
-	r.rejoin(session, fmt.Sprintf("%s was skipped on", p))
+	r.rejoin(session, fmt.Sprintf("offsets of %s were skipped", p))
 	return a, nil
 }
 
@@ -82,7 +82,7 @@ func (r *Receiver) skipBlockage(ctx context.Context, client *kafkaconn.Client, k
 		return record.Advance{}, fmt.Errorf("%s offset %d: %w", k, b.offset, ErrNotYet)
 	}
 	if client == nil {
-		return record.Advance{}, fmt.Errorf("no broker answers, so nothing of %s was skipped", k)
+		return record.Advance{}, fmt.Errorf("no broker is reachable, so nothing was skipped in %s", k)
 	}
 	// The header of a damaged batch may name a wrong epoch, or none.
 	epochs, err := r.epochsBefore(ctx, client, map[key]int64{k: b.last + 1})
@@ -96,7 +96,7 @@ func (r *Receiver) skipBlockage(ctx context.Context, client *kafkaconn.Client, k
 	}
 	if a.Base < a.Next {
 		if err := r.advance(ctx, a, epochs[k]); err != nil {
-			return a, fmt.Errorf("passing the holes before offset %d of %s: %w", b.offset, k, err)
+			return a, fmt.Errorf("advancing past offsets without records before offset %d of %s: %w", b.offset, k, err)
 		}
 	}
 	a.Base, a.Next, a.Reason = first, b.last+1, record.AdvanceSkipped
@@ -104,7 +104,7 @@ func (r *Receiver) skipBlockage(ctx context.Context, client *kafkaconn.Client, k
 		return a, fmt.Errorf("recording the gap in %s: %w", k, err)
 	}
 	r.reportGap(k, a)
-	r.note(fmt.Sprintf("gap in %s: %s was skipped at %s: %s", k, b.describe(),
+	r.note(fmt.Sprintf("gap in %s: skipped %s at %s: %s", k, b.describe(),
 		time.Now().UTC().Format(time.RFC3339), b.why))
 	r.countBlocked()
 	return a, nil

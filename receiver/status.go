@@ -105,7 +105,7 @@ func (r *Receiver) Status() Status {
 			s.Partitions = append(s.Partitions, PartitionStatus{
 				Topic: name, Partition: -1, Next: -1, End: -1, Oldest: -1, Blocking: -1, BlockingLast: -1,
 				State:  StateNoTopic,
-				Detail: missingText(name, why) + ": see to it in Kafka, or correct " + r.cfg.fullKey("topics"),
+				Detail: missingText(name, why) + "; fix the topic in Kafka, or correct " + r.cfg.fullKey("topics"),
 			})
 		}
 	}
@@ -141,7 +141,7 @@ func (r *Receiver) partitionStatus(k key, held string) PartitionStatus {
 	case r.unanswered[k] != "":
 		p.State, p.Detail = StateUnreachable, r.unanswered[k]
 	case silent || r.leaderless[k]:
-		p.State, p.Detail = StateNoLeader, "no broker leads this partition"
+		p.State, p.Detail = StateNoLeader, "the partition has no leader"
 	case r.session == nil || !r.session.claims(k):
 		p.Detail = r.whyUnassigned()
 	case held != "":
@@ -153,7 +153,7 @@ func (r *Receiver) partitionStatus(k key, held string) PartitionStatus {
 			p.State, p.Detail = StateFailing, r.failureDetail(k, err)
 		} else if behind, since := f.openTransaction(); r.session.committed && !since.IsZero() && f.openFor() > longTransaction {
 			// An earlier session may have seen the transaction, too.
-			p.Detail = fmt.Sprintf("an open transaction has held back %d offsets since at least %s: they are read when it is committed or aborted",
+			p.Detail = fmt.Sprintf("an open transaction has been blocking %d offsets since at least %s; they will be consumed when the transaction is committed or aborted",
 				behind, since.UTC().Format(time.RFC3339))
 		}
 	}
@@ -164,13 +164,13 @@ func (r *Receiver) partitionStatus(k key, held string) PartitionStatus {
 func (r *Receiver) whyUnassigned() string {
 	switch {
 	case r.session != nil:
-		return fmt.Sprintf("consumer group %q has not assigned it to this lane, which asks again. If that lasts, another gateway uses the group: %s",
+		return fmt.Sprintf("consumer group %q has not assigned the partition to this lane, which will request it again. If this persists, another gateway is using the group; %s",
 			r.cfg.Group, r.cfg.ownGroupHint())
 	case r.problems[problemOwner] != "":
-		return fmt.Sprintf("consumer group %q is in use by others", r.cfg.Group)
+		return fmt.Sprintf("consumer group %q is in use by other consumers", r.cfg.Group)
 	}
 	return cmp.Or(r.problems[problemCluster], r.problems[problemPrepare], r.problems[problemGroup],
-		"the consumer group is being joined")
+		"the receiver is joining the consumer group")
 }
 
 // longTransaction is the age from which an open transaction is mentioned in the status.
@@ -222,9 +222,9 @@ func (r *Receiver) problemAsking(kind, text, cluster string) {
 	switch text {
 	case before:
 	case "":
-		r.logger.Info("intake problem is over", "kind", kind, "was", before)
+		r.logger.Info("receiver problem resolved", "kind", kind, "was", before)
 	default:
-		r.logger.Warn("intake problem", "kind", kind, "problem", text)
+		r.logger.Warn("receiver problem detected", "kind", kind, "problem", text)
 	}
 }
 
@@ -235,7 +235,7 @@ func (r *Receiver) unreachable(err error) {
 	defer r.mu.Unlock()
 	r.unanswered = make(map[key]string, len(r.lane))
 	for _, p := range r.lane {
-		r.unanswered[p] = "no broker answers"
+		r.unanswered[p] = "no broker is reachable"
 		r.forgetEnd(p)
 	}
 }

@@ -52,7 +52,7 @@ func TakeSurvey(ctx context.Context, cfg Config) (Survey, error) {
 	defer k.Close()
 	topics, err := cfg.selectedTopics(ctx, k)
 	if err != nil {
-		return Survey{}, fmt.Errorf("asking for topics: %w", err)
+		return Survey{}, fmt.Errorf("fetching topic metadata: %w", err)
 	}
 	for topic, why := range topics.Missing {
 		if !errors.Is(why, kerr.UnknownTopicOrPartition) {
@@ -78,7 +78,7 @@ func TakeSurvey(ctx context.Context, cfg Config) (Survey, error) {
 	for _, p := range keys {
 		in, answered := ranges[p]
 		if !answered {
-			return s, fmt.Errorf("no broker leads %s", p)
+			return s, fmt.Errorf("%s has no leader", p)
 		}
 		found := SurveyedPartition{
 			Topic: p.Topic, TopicID: topics.Topics[p.Topic].ID, Partition: p.Partition,

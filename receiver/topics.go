@@ -18,7 +18,7 @@ import (
 // all follow its result.
 // Package selection decides which of the topics each sink gets.
 
-var errNameTooLong = fmt.Errorf("with the receiver's name it is longer than %d characters", record.MaxTopic)
+var errNameTooLong = fmt.Errorf("the topic name, combined with the receiver's name, is longer than %d characters", record.MaxTopic)
 
 // queryTopics queries the topics that this receiver reads. A lagging broker may report a topic
 // under a replaced id. Such a topic counts as missing. So does one whose name the log cannot hold.
@@ -32,7 +32,7 @@ func (r *Receiver) queryTopics(ctx context.Context, k *kafkaconn.Client) (topolo
 	for name := range topo.Topics {
 		if len(r.logTopic(name)) > record.MaxTopic {
 			delete(topo.Topics, name)
-			topo.Missing[name] = fmt.Errorf("%w. List it in %s, and read it with the receiver %q",
+			topo.Missing[name] = fmt.Errorf("%w. Add the topic to %s, and consume it with the receiver %q instead",
 				errNameTooLong, r.cfg.fullKey("topicsExclude"), record.DefaultReceiver)
 		}
 	}
@@ -58,8 +58,9 @@ func (r *Receiver) queryTopics(ctx context.Context, k *kafkaconn.Client) (topolo
 type retiredError struct{ cluster string }
 
 func (e *retiredError) Error() string {
-	return "a broker still tells of the incarnation that was deleted. If that lasts, these brokers are of a Kafka cluster that was read earlier. " +
-		"To go back to it, at its group's offsets, " + acceptCommand(e.cluster)
+	return "a broker still reports the ID of a deleted topic with this name. " +
+		"If this persists, the brokers belong to a Kafka cluster that the receiver consumed from earlier. " +
+		"To switch back to that cluster and resume at its consumer group's offsets, run " + acceptCommand(e.cluster)
 }
 
 // hasRetired reports whether a topic is missing because of a retiredError.
@@ -103,7 +104,7 @@ func missingText(topic string, why error) string {
 	if errors.Is(why, kerr.UnknownTopicOrPartition) {
 		return fmt.Sprintf("topic %q does not exist", topic)
 	}
-	return fmt.Sprintf("topic %q cannot be read: %v", topic, why)
+	return fmt.Sprintf("cannot consume topic %q: %v", topic, why)
 }
 
 // knownPartitions lists the lane's partitions according to the log. The status shows them until
@@ -136,22 +137,22 @@ func difference(before, now topology) (why string, lost bool) {
 		case !ok:
 			return fmt.Sprintf("topic %s appeared", name), false
 		case was.ID != is.ID:
-			return fmt.Sprintf("topic %s has another id", name), false
+			return fmt.Sprintf("the ID of topic %s changed", name), false
 		case len(is.Partitions) > len(was.Partitions):
-			return fmt.Sprintf("topic %s has %d partitions instead of %d", name, len(is.Partitions),
+			return fmt.Sprintf("the partition count of topic %s changed to %d (was %d)", name, len(is.Partitions),
 				len(was.Partitions)), false
 		case len(is.Partitions) < len(was.Partitions):
-			why, lost = fmt.Sprintf("topic %s has %d partitions instead of %d", name,
+			why, lost = fmt.Sprintf("the partition count of topic %s changed to %d (was %d)", name,
 				len(is.Partitions), len(was.Partitions)), true
 		}
 	}
 	for _, name := range sortedKeys(before.Topics) {
 		if _, ok := now.Topics[name]; !ok {
-			why, lost = fmt.Sprintf("topic %s is gone", name), true
+			why, lost = fmt.Sprintf("topic %s disappeared", name), true
 		}
 	}
 	if why == "" && !slices.Equal(before.tooLong(), now.tooLong()) {
-		why = "a topic whose name is too long appeared or is gone" // prepare reports those
+		why = "a topic whose name is too long appeared or disappeared" // prepare reports those
 	}
 	return why, lost
 }

@@ -35,7 +35,7 @@ func (r *Receiver) markUnfinished(ctx context.Context, bases []record.Base) erro
 		return nil
 	}
 	if err := r.valueLog.Set(ctx, unfinishedKey, string(text)); err != nil {
-		return fmt.Errorf("recording that first offsets follow: %w", err)
+		return fmt.Errorf("recording that the start offsets are incomplete: %w", err)
 	}
 	return nil
 }
@@ -47,7 +47,7 @@ func (r *Receiver) markFinished(ctx context.Context) error {
 		return nil
 	}
 	if err := r.valueLog.Set(ctx, unfinishedKey, ""); err != nil {
-		return fmt.Errorf("recording that the first offsets are complete: %w", err)
+		return fmt.Errorf("recording that the start offsets are complete: %w", err)
 	}
 	return nil
 }

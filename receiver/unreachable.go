@@ -21,26 +21,27 @@ func whyUnreachable(brokers []string, err error) string {
 		lookup      *net.DNSError
 		network     *net.OpError
 	)
-	silent := fmt.Sprintf("no broker of %v answers: ", brokers)
+	silent := fmt.Sprintf("cannot reach any Kafka broker in %v, and will keep retrying: ", brokers)
 	switch {
 	case errors.As(err, new(*url.Error)): // it is of a server that gives tokens, not of a broker
-		return fmt.Sprintf("the login to Kafka gets no token: %v", err)
+		return fmt.Sprintf("Kafka authentication failed because no token could be obtained: %v", err)
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return fmt.Sprintf("Kafka refuses the login: %v. Check the user and the password in the table sasl", err)
+		return fmt.Sprintf("Kafka authentication failed (%v). Check the user and password in the receiver's sasl table", err)
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
-		return "Kafka does not offer the login's mechanism. Correct sasl.mechanism"
+		return "Kafka authentication failed because the broker does not support the configured SASL mechanism (UNSUPPORTED_SASL_MECHANISM). Correct sasl.mechanism"
 	case errors.Is(err, kerr.IllegalSaslState):
-		return "Kafka expects no login on this port. Remove the table sasl, or use the port of a SASL listener"
+		return "Kafka authentication failed because the broker does not expect SASL on this port (ILLEGAL_SASL_STATE). " +
+			"Remove the receiver's sasl table, or use the port of a SASL listener"
 	case errors.As(err, &certificate):
-		return fmt.Sprintf("Kafka's certificate is not trusted: %v. Set tls.ca, or tls.serverName", certificate.Err)
+		return fmt.Sprintf("cannot verify the Kafka broker's TLS certificate: %v. Set tls.ca or tls.serverName", certificate.Err)
 	case errors.As(err, &lookup):
-		return silent + lookup.Name + ": " + lookup.Err + ". Check brokers, and their advertised.listeners"
+		return silent + lookup.Name + ": " + lookup.Err + ". Check the brokers setting and each broker's advertised.listeners"
 	case errors.As(err, &network) && network.Op == "dial":
-		return fmt.Sprintf("%s%v: %v. Check brokers, and that Kafka runs", silent, network.Addr, network.Err)
+		return fmt.Sprintf("%s%v: %v. Check the brokers setting, and that Kafka is running", silent, network.Addr, network.Err)
 	case network != nil && network.Addr != nil && !network.Timeout():
-		return fmt.Sprintf("%s%v: %v. Check the port, and the tables tls and sasl", silent, network.Addr, network.Err)
+		return fmt.Sprintf("%s%v: %v. Check the port and the receiver's tls and sasl tables", silent, network.Addr, network.Err)
 	case errors.Is(err, context.DeadlineExceeded), network != nil && network.Timeout():
-		return silent + "the time ran out. Check the brokers, and any firewall between"
+		return silent + "the connection timed out. Check the brokers, and any firewall between them and this node"
 	}
 	return silent + err.Error()
 }

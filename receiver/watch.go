@@ -125,7 +125,7 @@ func (r *Receiver) recheckExcluded(ctx context.Context, k *kafkaconn.Client, ses
 		case is == nil:
 			again = fmt.Sprintf("%s is in range again", p)
 		case is.certain(r.cfg.TruncationWait) && r.cfg.OffsetOutOfRange != Pause:
-			again = fmt.Sprintf("%s is out of range for certain", p)
+			again = fmt.Sprintf("%s is confirmed to be out of range", p)
 		}
 		if is != nil {
 			r.excluded[p] = is

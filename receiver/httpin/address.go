@@ -34,11 +34,11 @@ func address(r *http.Request, settings *Settings, p *Post) (q *envelope, refused
 		return nil, refused
 	}
 	if r.Method != http.MethodPost && r.Method != http.MethodPut {
-		return nil, refuse(http.StatusMethodNotAllowed, "only POST and PUT are taken")
+		return nil, refuse(http.StatusMethodNotAllowed, "method not allowed: use POST or PUT")
 	}
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return nil, refuse(http.StatusBadRequest, "the query cannot be read: escape its values")
+		return nil, refuse(http.StatusBadRequest, "invalid query string: URL-encode its values")
 	}
 	q = &envelope{maxBytes: settings.MaxBodyBytes, allDeclared: settings.Declared}
 	if q.ignored, refused = foreignParameters(query); refused != nil {
@@ -48,11 +48,11 @@ func address(r *http.Request, settings *Settings, p *Post) (q *envelope, refused
 		p.RecordKey = []byte(query.Get("key"))
 	}
 	if len(p.RecordKey) > maxRecordKey {
-		return nil, refuse(http.StatusBadRequest, "the parameter key has at most %d bytes", maxRecordKey)
+		return nil, refuse(http.StatusBadRequest, "the key parameter is too long: the limit is %d bytes", maxRecordKey)
 	}
 	named := format(strings.ToLower(query.Get("format")))
 	if !slices.Contains([]format{"", formatLines, formatJSON, formatCSV, formatTSV, formatRaw}, named) {
-		return nil, refuse(http.StatusBadRequest, "format %s is not known: use lines, json, csv, tsv or raw", forSender(string(named)))
+		return nil, refuse(http.StatusBadRequest, "unknown format %s: use lines, json, csv, tsv or raw", forSender(string(named)))
 	}
 	q.declaration = declarationOf(r.Header, named, format(settings.Format))
 	refused = q.chooseReading(settings.CSVObjects)
@@ -83,11 +83,11 @@ func topicOf(path string, topics []string) (string, *refusal) {
 	case named && slices.Contains(topics, topic):
 		return topic, nil
 	case namesPartition(path):
-		return "", refuse(http.StatusNotFound, "a sender cannot choose the partition: post to /topics/NAME")
+		return "", refuse(http.StatusNotFound, "clients cannot choose a partition: send the request to /topics/NAME")
 	case strings.HasPrefix(strings.TrimPrefix(path, "/kafka"), "/v3/clusters"):
-		return "", refuse(http.StatusNotFound, "version 3 of the REST Proxy's API is not taken: post to /topics/NAME")
+		return "", refuse(http.StatusNotFound, "version 3 of the REST Proxy API is not supported: send the request to /topics/NAME")
 	}
-	return "", refuse(http.StatusNotFound, "there is no such topic: post to /topics/NAME, with one of %s", strings.Join(topics, ", "))
+	return "", refuse(http.StatusNotFound, "unknown topic: send the request to /topics/NAME, where NAME is one of %s", strings.Join(topics, ", "))
 }
 
 // namesPartition recognizes the REST Proxy's path /topics/NAME/partitions/N.
@@ -101,10 +101,10 @@ func foreignParameters(query url.Values) (names []string, _ *refusal) {
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		if name == "key" || name == "format" {
 			if len(query[name]) > 1 {
-				return nil, refuse(http.StatusBadRequest, "the parameter %s is given twice", name)
+				return nil, refuse(http.StatusBadRequest, "the %s parameter is specified more than once", name)
 			}
 		} else if meant := meantBy(name); meant != "" {
-			return nil, refuse(http.StatusBadRequest, "the parameter %.40q would have no effect: use %s, or give it another name", name, meant)
+			return nil, refuse(http.StatusBadRequest, "the parameter %.40q would have no effect: use %s instead, or rename the parameter", name, meant)
 		} else if strings.Trim(query.Get(name), "=") != "" && len(names) < maxIgnored {
 			// A bare word may be a secret.
 			names = append(names, fmt.Sprintf("%.40s", name))
@@ -127,7 +127,7 @@ func meantBy(name string) string {
 	case withinOneSlip(name, "format"):
 		return "?format="
 	case name == "idempotencykey":
-		return "the header Idempotency-Key"
+		return "the Idempotency-Key header"
 	case name == "header":
 		return "Content-Type: text/csv; header=present"
 	}
@@ -156,7 +156,7 @@ func idempotencyKey(header http.Header) (string, *refusal) {
 		key = key[1 : len(key)-1]
 	}
 	if len(keys) > 1 || key == "" || len(key) > maxKey {
-		return "", refuse(http.StatusBadRequest, "Idempotency-Key stands once, and has 1 to %d bytes", maxKey)
+		return "", refuse(http.StatusBadRequest, "invalid Idempotency-Key: send the header once, with a value of 1 to %d bytes", maxKey)
 	}
 	return key, nil
 }

@@ -12,8 +12,9 @@ import (
 const heldRetry = 5 * time.Second
 
 const (
-	tooNew     = "records over HTTP wait until every node of the cluster runs Forebay 0.3: upgrade the others"
-	unrecorded = "records over HTTP wait until the cluster has recorded its version: check in `forebay operator peers` that every node is up and runs Forebay 0.3 or later"
+	tooNew     = "cannot accept records over HTTP until every node in the cluster runs Forebay 0.3 or later: upgrade the remaining nodes"
+	unrecorded = "cannot accept records over HTTP until the cluster has recorded its version: " +
+		"run `forebay operator peers` to check that every node is up and runs Forebay 0.3 or later"
 )
 
 // Values of Status.HeldBy. Each names a limit that can hold a receiver back.
@@ -113,9 +114,9 @@ func (w *Writer) isOpen() (Answer, bool) {
 	case "":
 		return Answer{}, true
 	case hold.Drain:
-		return failure(Unavailable, heldRetry, "an operator has drained the gateway: it takes no records for now"), false
+		return failure(Unavailable, heldRetry, "the gateway was drained by an operator and is not currently accepting records"), false
 	default:
-		return failure(Unavailable, heldRetry, "the log has no room (%s): see `forebay status`", reason), false
+		return failure(Unavailable, heldRetry, "the log is out of space (%s): see `forebay status`", reason), false
 	}
 }
 
@@ -123,7 +124,7 @@ func (w *Writer) lacksVersion() bool { return w.cfg.Node != nil && w.cfg.Node.Ve
 
 // noVersion makes the router try again. A new cluster records its version soon after it is ready.
 func noVersion() Answer {
-	return failure(NoLeader, 0, "the cluster's version is not known yet: if that lasts, see `forebay status`")
+	return failure(NoLeader, 0, "the cluster version is not known yet: if this persists, see `forebay status`")
 }
 
 // isNew reports whether a post is new. If the log already has the post's key, it returns false and
@@ -148,7 +149,7 @@ func (w *Writer) roomForKey(in *intake, limits Limits, at *record.Posted) (Answe
 	}
 	w.hold(at.Receiver, HeldByKeys)
 	return failure(Limited, time.Duration(next)*time.Millisecond,
-		"too many idempotency keys within %s: send more records in each POST, or raise maxKeys (%d), or shorten keyWindow", limits.Window, limits.Keys), false
+		"too many idempotency keys within %s: send more records per request, raise maxKeys (currently %d), or shorten keyWindow", limits.Window, limits.Keys), false
 }
 
 // book counts a post against the lane's share of the rates.
@@ -156,15 +157,15 @@ func (w *Writer) book(in *intake, q *waiter, limits Limits) (Answer, bool) {
 	now, lanes := time.Now(), float64(w.cfg.Lanes)
 	if wait := in.records.wait(now, limits.Records/lanes); wait > 0 {
 		w.hold(q.Receiver, HeldByRate)
-		return failure(Limited, wait, "above the receiver's maxRate of %.0f records per second", limits.Records), false
+		return failure(Limited, wait, "rate limit exceeded: the receiver's maxRate is %.0f records per second", limits.Records), false
 	}
 	if wait := in.bytes.wait(now, limits.Bytes/lanes); wait > 0 {
 		w.hold(q.Receiver, HeldByBytesRate)
-		return failure(Limited, wait, "above the receiver's maxBytesRate of %.0f bytes per second", limits.Bytes), false
+		return failure(Limited, wait, "rate limit exceeded: the receiver's maxBytesRate is %.0f bytes per second", limits.Bytes), false
 	}
 	if wait := w.cfg.Admit(len(q.Values)); wait > 0 {
 		w.hold(q.Receiver, HeldByBackpressure)
-		return failure(Limited, wait, "above the rate that the sinks can take"), false
+		return failure(Limited, wait, "rate limit exceeded: records are arriving faster than the sinks can accept them"), false
 	}
 	in.records.balance -= float64(len(q.Values))
 	in.bytes.balance -= float64(q.size)

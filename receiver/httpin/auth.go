@@ -14,9 +14,9 @@ func authorize(r *http.Request, settings *Settings, memory *share) *refusal {
 	// A browser sends Origin with every POST. The receiver serves no page, so each origin is
 	// foreign, even one whose name resolves to this listener.
 	if _, page := r.Header["Origin"]; page {
-		return refuse(http.StatusForbidden, "a web page may not post records: send them from a program, without the header Origin")
+		return refuse(http.StatusForbidden, "requests from web pages are not allowed: send records from a program, without an Origin header")
 	}
-	const noToken = "the token is missing or wrong: send one of the receiver's tokens as Authorization: Bearer TOKEN, or as the Basic password"
+	const noToken = "the token is missing or invalid: send one of the receiver's tokens as Authorization: Bearer TOKEN, or as the password for Basic authentication"
 	tokens, signature := settings.Tokens, settings.Signature
 	switch {
 	case len(tokens) == 0 && signature == nil, hasToken(r, tokens):
@@ -31,9 +31,9 @@ func authorize(r *http.Request, settings *Settings, memory *share) *refusal {
 		}
 		return signature.verify(r.Header, body, now)
 	case len(tokens) > 0:
-		return refuse(http.StatusUnauthorized, "the header %s is missing, and %s", signature.Header, noToken)
+		return refuse(http.StatusUnauthorized, "the %s header is missing, and %s", signature.Header, noToken)
 	}
-	return refuse(http.StatusUnauthorized, "the header %s is missing: give the sender one of the receiver's signature.secrets", signature.Header)
+	return refuse(http.StatusUnauthorized, "the %s header is missing: configure the client to sign requests with one of the receiver's signature.secrets", signature.Header)
 }
 
 // hasToken tells whether one of the tokens is the bearer token, or the Basic password of any user.

@@ -66,7 +66,7 @@ func (s *share) take(ctx context.Context, n int64) *refusal {
 		ctx, cancel := context.WithTimeout(ctx, memoryWait)
 		defer cancel()
 		if s.of.bytes.Acquire(ctx, n) != nil {
-			return refuse(http.StatusTooManyRequests, "the node holds as many bodies as node.memory allows: send fewer at once")
+			return refuse(http.StatusTooManyRequests, "the node has reached the limit that node.memory allows for request bodies: send fewer concurrent requests")
 		}
 	}
 	s.held += n
@@ -108,7 +108,7 @@ func (s *share) body(r *http.Request, limit int64) ([]byte, *refusal) {
 	switch encoding {
 	case "", "identity", "gzip", "x-gzip", "deflate", "zstd":
 	default:
-		return nil, refuse(http.StatusUnsupportedMediaType, "Content-Encoding %.40q is not known: use deflate, gzip or zstd", encoding)
+		return nil, refuse(http.StatusUnsupportedMediaType, "unsupported Content-Encoding %.40q: use deflate, gzip or zstd", encoding)
 	}
 	b, refused := s.receive(r, limit)
 	if refused != nil || encoding == "" || encoding == "identity" {
@@ -123,7 +123,7 @@ func (s *share) receive(r *http.Request, limit int64) ([]byte, *refusal) {
 		return s.received, nil
 	}
 	if r.ContentLength > limit {
-		return nil, tooLarge("the body", limit)
+		return nil, tooLarge("the request body", limit)
 	}
 	most := limit
 	if r.ContentLength >= 0 {
@@ -135,18 +135,18 @@ func (s *share) receive(r *http.Request, limit int64) ([]byte, *refusal) {
 	}
 	switch {
 	case errors.Is(err, errTooLarge):
-		return nil, tooLarge("the body", limit)
+		return nil, tooLarge("the request body", limit)
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return nil, refuse(http.StatusRequestTimeout, "the body has not arrived within the receiver's bodyTimeout")
+		return nil, refuse(http.StatusRequestTimeout, "timed out reading the request body: it did not arrive within the receiver's bodyTimeout")
 	case err != nil:
-		return nil, refuse(http.StatusBadRequest, "the body is incomplete")
+		return nil, refuse(http.StatusBadRequest, "the request body is incomplete")
 	}
 	s.received = b
 	return b, nil
 }
 
 func tooLarge(what string, limit int64) *refusal {
-	return refuse(http.StatusRequestEntityTooLarge, "%s is larger than the receiver's maxBodyBytes (%d): send fewer records in each POST", what, limit)
+	return refuse(http.StatusRequestEntityTooLarge, "%s exceeds the receiver's maxBodyBytes (%d): send fewer records per request", what, limit)
 }
 
 // unpacker keeps the decoders between bodies.
@@ -191,7 +191,7 @@ func (s *share) unpack(ctx context.Context, encoding string, packed []byte, limi
 	case u = <-s.of.unpackers:
 		defer func() { s.of.unpackers <- u }()
 	case <-waiting.Done():
-		return nil, refuse(http.StatusTooManyRequests, "too many bodies wait to be decompressed: send fewer at once")
+		return nil, refuse(http.StatusTooManyRequests, "too many request bodies are waiting to be decompressed: send fewer concurrent requests")
 	}
 	source := bytes.NewReader(packed)
 	defer source.Reset(nil) // the decoder keeps its source
@@ -205,13 +205,13 @@ func (s *share) unpack(ctx context.Context, encoding string, packed []byte, limi
 	}
 	switch {
 	case errors.Is(err, errTooLarge):
-		return nil, tooLarge("the decompressed body", limit)
+		return nil, tooLarge("the decompressed request body", limit)
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
-		return nil, refuse(http.StatusRequestEntityTooLarge, "the body needs a zstd window above 8 MiB: compress it without --long or --ultra")
+		return nil, refuse(http.StatusRequestEntityTooLarge, "the request body requires a zstd window larger than 8 MiB: compress it without --long or --ultra")
 	case err != nil:
-		return nil, refuse(http.StatusBadRequest, "the body is no valid %s, which Content-Encoding says it is: %v", encoding, err)
+		return nil, refuse(http.StatusBadRequest, "the request body is not valid %s, although Content-Encoding declares that encoding: %v", encoding, err)
 	case encoding == "deflate" && source.Len() > 0: // the decoder would drop them in silence
-		return nil, refuse(http.StatusBadRequest, "%d bytes follow the end of the deflate stream: send one stream in each POST", source.Len())
+		return nil, refuse(http.StatusBadRequest, "%d unexpected bytes after the end of the deflate stream: send one stream per request", source.Len())
 	}
 	return b, nil
 }

@@ -37,7 +37,7 @@ func encodingOf(charset string, body []byte) (encoding.Encoding, *refusal) {
 	switch {
 	case charset == "utf-16" && marked == "" && len(body) > 0:
 		// The standard means big-endian by this name, and Windows means little-endian.
-		return nil, refuse(http.StatusBadRequest, "the body has no byte order mark, which charset=utf-16 needs: declare utf-16le or utf-16be")
+		return nil, refuse(http.StatusBadRequest, "charset=utf-16 requires a byte order mark, but the body has none: declare utf-16le or utf-16be instead")
 	case charset == "utf-16" && marked != "" && marked != "utf-8":
 		charset = marked
 	}
@@ -48,9 +48,9 @@ func encodingOf(charset string, body []byte) (encoding.Encoding, *refusal) {
 	}
 	switch {
 	case e == nil || e == encoding.Replacement:
-		return nil, refuse(http.StatusUnsupportedMediaType, "the charset %.40q is not known: send UTF-8", charset)
+		return nil, refuse(http.StatusUnsupportedMediaType, "unsupported charset %.40q: send UTF-8", charset)
 	case marked != "" && marked != charset:
-		return nil, refuse(http.StatusBadRequest, "Content-Type has the charset %.40q, but the body has the byte order mark of %s: declare that", charset, marked)
+		return nil, refuse(http.StatusBadRequest, "Content-Type declares the charset %.40q, but the body starts with a %s byte order mark: declare the matching charset", charset, marked)
 	}
 	return e, refuseCompressed(body)
 }
@@ -66,7 +66,7 @@ func (s *share) toUTF8(ctx context.Context, charset string, body []byte, limit i
 		return nil, refused
 	}
 	if errors.Is(err, errTooLarge) {
-		return nil, tooLarge("the body, as UTF-8,", limit)
+		return nil, tooLarge("the request body, converted to UTF-8,", limit)
 	}
 	// A decoder writes U+FFFD for what it cannot read. But the sender may have written one too.
 	if at := bytes.Index(text, []byte("\ufffd")); err != nil || (at >= 0 && !convertsTo(e.NewEncoder(), text, body)) {

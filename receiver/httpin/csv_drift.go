@@ -64,8 +64,7 @@ func (h *Handler) noticeCSV(q *envelope, text []byte, topic string, stored Answe
 		h.noticeHeaderChange(topic, stored)
 	}
 	if body.AmbiguousColumn != "" && h.Logger != nil && h.notices.on("numbers of "+topic).messages.Allow() {
-		h.Logger.Warn("posted CSV has ambiguous numbers such as 1.500, which sinks read as one and a half: "+
-			"set csv.decimalSeparator in the receiver's http table",
+		h.Logger.Warn("CSV received over HTTP contains ambiguous numbers such as 1.500, which sinks interpret as 1.5; set csv.decimalSeparator in the receiver's http table",
 			"receiver", h.Receiver, "topic", topic, "partition", stored.Partition, "offset", stored.First)
 	}
 }
@@ -75,8 +74,9 @@ func (h *Handler) noticeCSV(q *envelope, text []byte, topic string, stored Answe
 func (h *Handler) noticeHeaderChange(topic string, stored Answer) {
 	h.Metrics.headerChanges.WithLabelValues(h.Receiver).Inc()
 	if h.Logger != nil && h.notices.on("header of "+topic).messages.Allow() {
-		h.Logger.Warn("the header row of posted CSV has changed, so a mapping that reads by position may put values into the wrong columns: "+
-			"set csv.rows = 'objects' in the receiver's http table, and read by name",
+		h.Logger.Warn("the header row of CSV received over HTTP has changed, "+
+			"so a mapping that selects values by position may write them to the wrong columns; "+
+			"set csv.rows = 'objects' in the receiver's http table, and select values by name",
 			"receiver", h.Receiver, "topic", topic, "partition", stored.Partition, "offset", stored.First)
 	}
 }

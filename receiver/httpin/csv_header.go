@@ -26,15 +26,14 @@ func newCSVHeader(s *csvScanner, cells []cell) (*csvHeader, *refusal) {
 		earlier, taken := h.columns[name]
 		switch {
 		case c.separator != 0 && c.separator != cells[0].separator:
-			return nil, refuse(http.StatusBadRequest, "the header in line %d has both %q and %q, and either may be the separator: "+
-				"quote the names, or set csv.separator in the receiver", h.line, cells[0].separator, c.separator)
+			return nil, refuse(http.StatusBadRequest, "ambiguous separator: the header row on line %d contains both %q and %q; quote the column names, or set csv.separator in the receiver", h.line, cells[0].separator, c.separator)
 		case len(cells) == 1 && !c.quoted && strings.ContainsAny(name, usualSeparators):
-			return nil, refuse(http.StatusBadRequest, "the header in line %d has another separator than Content-Type, sep= or the receiver's csv.separator says: "+
-				"correct that, or quote the header if it is one name", h.line)
+			return nil, refuse(http.StatusBadRequest, "the header row on line %d does not use the separator specified by Content-Type, sep= or the receiver's csv.separator: "+
+				"correct the separator, or quote the header if it is a single column name", h.line)
 		case strings.Contains(name, "\x00"):
-			return nil, refuse(http.StatusBadRequest, "the header has a NUL byte: if the body is UTF-16, add charset=utf-16le or charset=utf-16be to Content-Type")
+			return nil, refuse(http.StatusBadRequest, "the header row contains a NUL byte: if the body is UTF-16, add charset=utf-16le or charset=utf-16be to Content-Type")
 		case taken:
-			return nil, refuse(http.StatusBadRequest, "columns %d and %d of the header in line %d are both named %s: rename one",
+			return nil, refuse(http.StatusBadRequest, "duplicate column name: columns %d and %d of the header row on line %d are both named %s; rename one of them",
 				earlier+1, i+1, h.line, forSender(name))
 		case name != "":
 			h.columns[name] = i
@@ -48,17 +47,16 @@ func newCSVHeader(s *csvScanner, cells []cell) (*csvHeader, *refusal) {
 func (h *csvHeader) check(s *csvScanner, cells []cell) *refusal {
 	// Even an empty cell too many may come from a separator in an earlier value, as in 1,50.
 	if len(cells) != len(h.names) {
-		return refuse(http.StatusBadRequest, "the number of cells is %d in line %d, but %d in the header in line %d: "+
-			"give each row a cell for each name, quote values that hold a separator, and remove titles", len(cells), s.line(), len(h.names), h.line)
+		return refuse(http.StatusBadRequest, "wrong number of cells: found %d on line %d, but %d in the header row on line %d; "+
+			"give each row one cell per column, quote values that contain a separator, and remove any title lines", len(cells), s.line(), len(h.names), h.line)
 	}
 	for i, name := range h.names {
 		if len(name.text) == 0 && cells[i].hasText() {
-			return refuse(http.StatusBadRequest, "column %d has a value in line %d, but no name in the header in line %d: "+
-				"name the column, or remove the header's line if it is a title", i+1, s.line(), h.line)
+			return refuse(http.StatusBadRequest, "column %d has a value on line %d, but no name in the header row on line %d: name the column or, if that row is a title, remove it", i+1, s.line(), h.line)
 		}
 	}
 	if h.isRepeatedBy(cells) {
-		return refuse(http.StatusBadRequest, "line %d is a second header: send each file in a POST of its own", s.line())
+		return refuse(http.StatusBadRequest, "line %d repeats the header row: send each file in a separate request", s.line())
 	}
 	return nil
 }

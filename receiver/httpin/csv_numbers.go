@@ -78,13 +78,13 @@ func (n *numberReader) convert(s *csvScanner, i int, c *cell) *refusal {
 	} else if !bytes.Equal(n.digits[start:], text) {
 		c.text, column.converted = n.digits[start:], true
 	}
-	const advice = "correct the file or the receiver's csv.decimalSeparator and csv.thousandsSeparator, or add the column to csv.textColumns if it holds text"
+	const advice = "correct the file or the receiver's csv.decimalSeparator and csv.thousandsSeparator, or add the column to csv.textColumns if it contains text"
 	switch {
 	case column.has[numerals.Ambiguous], column.has[numerals.DecimalPoint]:
-		return refuse(http.StatusBadRequest, "%s in line %d, column %s, has a point that does not match the receiver's number format: %s",
+		return refuse(http.StatusBadRequest, "the value %s on line %d, column %s, contains a period that does not match the receiver's number format: %s",
 			forSender(string(text)), s.line(), forSender(n.header.names[i].name()), advice)
 	case column.converted && column.has[numerals.Separated]:
-		return refuse(http.StatusBadRequest, "column %s is ambiguous by line %d, because only some of its values with points or commas match the receiver's number format: %s",
+		return refuse(http.StatusBadRequest, "column %s is ambiguous as of line %d, because only some of its values that contain periods or commas match the receiver's number format: %s",
 			forSender(n.header.names[i].name()), s.line(), advice)
 	}
 	return nil

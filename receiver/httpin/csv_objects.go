@@ -31,8 +31,8 @@ func (o *CSVObjects) reading(d *declaration) (reading, *refusal) {
 	case refused != nil, stated && !how.header:
 		return how, refused
 	case !stated && !o.AssumeHeader:
-		return how, refuse(http.StatusUnsupportedMediaType, "this receiver names values by the header row, and none is declared: "+
-			"add '; header=present' to Content-Type, or set csv.assumeHeader in the receiver; header=absent stores the rows as text")
+		return how, refuse(http.StatusUnsupportedMediaType, "this receiver takes field names from the header row, but the request does not declare one: "+
+			"add '; header=present' to Content-Type, or set csv.assumeHeader in the receiver; to store the rows as text instead, use header=absent")
 	case how.format == formatCSV:
 		how.separator = o.Separator
 	}
@@ -53,8 +53,7 @@ func (s *share) csvObjects(ctx context.Context, q *envelope, body []byte, p *Pos
 	}
 	q.ambiguousColumn = table.numbers.ambiguousColumn(table.rows.how.separator)
 	if size > q.maxBytes {
-		return refuse(http.StatusRequestEntityTooLarge, "the rows take %d bytes as JSON objects, more than the receiver's maxBodyBytes (%d): "+
-			"send fewer rows in each POST", size, q.maxBytes)
+		return refuse(http.StatusRequestEntityTooLarge, "the rows require %d bytes as JSON objects, which exceeds the receiver's maxBodyBytes (%d): send fewer rows per request", size, q.maxBytes)
 	}
 	if refused := s.take(ctx, size); refused != nil {
 		return refused

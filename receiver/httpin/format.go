@@ -85,7 +85,7 @@ func (d *declaration) simple() (reading, *refusal) {
 		"application/jsonlines", "text/plain", "text/csv", curlsType:
 		return reading{format: formatLines}, nil
 	case "multipart/form-data":
-		return reading{}, notInParts("a form")
+		return reading{}, notInParts("a multipart form")
 	}
 	switch {
 	case d.contentType == "":
@@ -115,7 +115,7 @@ func (d *declaration) declared() (reading, *refusal) {
 	}
 	if header, given := d.parameters["header"]; given && f.isTable() {
 		if how.header = strings.EqualFold(header, "present"); !how.header && !strings.EqualFold(header, "absent") {
-			return how, refuse(http.StatusUnsupportedMediaType, "Content-Type has header=%.40q: use header=present or header=absent", header)
+			return how, refuse(http.StatusUnsupportedMediaType, "invalid parameter header=%.40q in Content-Type: use header=present or header=absent", header)
 		}
 	}
 	return how, nil
@@ -156,9 +156,9 @@ func (d *declaration) declaredFormat() (format, *refusal) {
 }
 
 func (d *declaration) unreadable() *refusal {
-	return refuse(http.StatusUnsupportedMediaType, "Content-Type %.60q cannot be read: write it like application/json or text/csv; charset=utf-8; header=present", d.contentType)
+	return refuse(http.StatusUnsupportedMediaType, "invalid Content-Type %.60q: use a value such as application/json or text/csv; charset=utf-8; header=present", d.contentType)
 }
 
 func notInParts(what string) *refusal {
-	return refuse(http.StatusUnsupportedMediaType, "%s is not taken apart: send the records as the body, as `curl --data-binary @FILE` does", what)
+	return refuse(http.StatusUnsupportedMediaType, "%s is not supported: send the records directly as the request body, for example with `curl --data-binary @FILE`", what)
 }

@@ -183,7 +183,7 @@ func (h *Handler) post(r *http.Request, settings *Settings) (*stored, *refusal) 
 	case len(p.Values) == 0:
 		return &stored{Topic: p.Topic}, nil
 	case int64(p.size()) > settings.MaxBodyBytes && !h.shedAttributes(p, settings):
-		return nil, tooLarge("the body, with the headers and the key in each record,", settings.MaxBodyBytes)
+		return nil, tooLarge("the request body, with the headers and key added to each record,", settings.MaxBodyBytes)
 	case key != "":
 		p.SetKey(key)
 	}
@@ -220,9 +220,9 @@ func result(p *Post, a Answer) (*stored, *refusal) {
 	case Unknown:
 		refused.Stored = "unknown"
 		if p.Keyed {
-			refused.Reason += ": repeat the POST with the same Idempotency-Key, and it counts once"
+			refused.Reason += ": retry the request with the same Idempotency-Key, and the records will be stored only once"
 		} else {
-			refused.Reason += ": a repeat may store the records twice, because the POST had no Idempotency-Key"
+			refused.Reason += ": retrying may store the records twice, because the request had no Idempotency-Key"
 		}
 	}
 	return nil, refused

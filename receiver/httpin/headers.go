@@ -65,7 +65,7 @@ func (h *Handler) shedAttributes(p *Post, settings *Settings) bool {
 	}
 	p.Headers = nil
 	if h.Logger != nil && h.notices.on("attributes").messages.Allow() {
-		h.Logger.Warn("a CloudEvent is stored without its attributes, because its records would exceed maxBodyBytes with them: raise that limit",
+		h.Logger.Warn("storing a CloudEvent without its attributes, because they would make its records exceed maxBodyBytes; raise maxBodyBytes to keep them",
 			"receiver", h.Receiver, "topic", p.Topic)
 	}
 	return true

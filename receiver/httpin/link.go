@@ -142,7 +142,7 @@ func (l *link) send(ctx context.Context, lane uint32, p *Post, deposed func() bo
 		case a := <-answer:
 			return a
 		default:
-			return failure(outcome, 0, "%s, which led lane %d, does not answer", l.node, lane)
+			return failure(outcome, 0, "node %s, the last known leader of lane %d, did not respond", l.node, lane)
 		}
 	}
 }

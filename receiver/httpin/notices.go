@@ -43,7 +43,7 @@ func (h *Handler) notice(q *envelope, body []byte, p *Post) {
 		return
 	}
 	if len(q.ignored) > 0 && h.notices.on("parameters").messages.Allow() {
-		h.Logger.Info("a POST has query parameters that are not stored: only key and format count",
+		h.Logger.Info("ignoring query parameters of an HTTP request; only key and format are used, and the others are not stored",
 			"receiver", h.Receiver, "topic", p.Topic, "parameters", q.ignored)
 	}
 	if q.asDeclared {
@@ -58,7 +58,7 @@ func (h *Handler) notice(q *envelope, body []byte, p *Post) {
 		return
 	}
 	if reason := q.difference(body, p.Values); reason != "" && limits.messages.Allow() {
-		h.Logger.Warn("a POST was not read as it declares: set bodies = 'declared' in the receiver's http table",
+		h.Logger.Warn("the body of an HTTP request was not parsed as the request declares; set bodies = 'declared' in the receiver's http table",
 			"receiver", h.Receiver, "topic", p.Topic, "content_type", fmt.Sprintf("%.100s", q.contentType), "reason", "the setting would "+reason)
 	}
 }
@@ -69,18 +69,18 @@ func (d *declaration) difference(body []byte, values [][]byte) string {
 	how, refused := d.declared()
 	switch {
 	case refused != nil:
-		return "refuse it: " + refused.Reason
+		return "reject the request: " + refused.Reason
 	case how.format.isProxy():
-		return "store each record of the REST Proxy request"
+		return "store each record of the REST Proxy request separately"
 	case d.structuredType() != "":
 		return "keep the CloudEvent's content type as a header"
 	case how.format == formatEvent && len(body) == 0 && values[0] != nil:
-		return "give a CloudEvent without data a null value"
+		return "store a null value for a CloudEvent without data"
 	case how.charset != "":
 		if e, refused := encodingOf(how.charset, body); refused != nil {
-			return "refuse it: " + refused.Reason
+			return "reject the request: " + refused.Reason
 		} else if !convertsTo(e.NewDecoder(), body, body) {
-			return "convert its charset to UTF-8"
+			return "convert the body to UTF-8"
 		}
 	}
 	n, same := 0, true
@@ -91,11 +91,11 @@ func (d *declaration) difference(body []byte, values [][]byte) string {
 	})
 	switch {
 	case refused != nil:
-		return "refuse it: " + refused.Reason
+		return "reject the request: " + refused.Reason
 	case n != len(values):
-		return fmt.Sprintf("read it as %s, and change the number of records from %d to %d", how.format, len(values), n)
+		return fmt.Sprintf("parse the body as %s, which changes the number of records from %d to %d", how.format, len(values), n)
 	case !same:
-		return fmt.Sprintf("read it as %s, and cut the records at other bytes", how.format)
+		return fmt.Sprintf("parse the body as %s, which changes the record boundaries", how.format)
 	}
 	return ""
 }

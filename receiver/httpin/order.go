@@ -124,12 +124,12 @@ func (w *Writer) followOrder(ctx context.Context) time.Duration {
 		logger := w.cfg.Logger.With("receiver", receiver, "lane", w.cfg.Lane)
 		switch err := w.cfg.Values.Set(context.WithoutCancel(ctx), epochKey(receiver), strconv.FormatUint(uint64(e), 10)); {
 		case err != nil:
-			logger.Warn("the lane has not stored the new order of posts, and tries again", "error", err)
+			logger.Warn("failed to record the new order setting for HTTP requests in the lane; retrying", "error", err)
 			return epochRetry
 		case e.ordered():
-			logger.Info("posts are ordered by their record key")
+			logger.Info("HTTP requests are now ordered by record key")
 		default:
-			logger.Info("posts are no longer ordered")
+			logger.Info("HTTP requests are no longer ordered")
 		}
 	}
 	return epochPoll
@@ -143,7 +143,7 @@ func (w *Writer) belongsHere(q *waiter, at *record.Posted) (Answer, bool) {
 	}
 	e := epochIn(w.cfg.Values, q.Receiver)
 	if to := q.routeIn(e, w.cfg.Lanes); to.fixed && to.lane != w.cfg.Lane {
-		return failure(NoLeader, 0, "the setting order has changed, and lane %d or this node has not followed yet", w.cfg.Lane), false
+		return failure(NoLeader, 0, "the order setting has changed, and lane %d or this node has not applied the change yet", w.cfg.Lane), false
 	}
 	if e == 0 || !q.Keyed {
 		return Answer{}, true
@@ -155,7 +155,7 @@ func (w *Writer) belongsHere(q *waiter, at *record.Posted) (Answer, bool) {
 	// The epoch is read first. A copy that shows it has all receipts of the earlier ones.
 	other := w.cfg.Node.Copy(former)
 	if other == nil || epochIn(other, q.Receiver) < e {
-		return failure(NoLeader, 0, "the leader of lane %d cannot tell yet whether lane %d has this Idempotency-Key: see `forebay status`",
+		return failure(NoLeader, 0, "the leader of lane %d cannot yet determine whether lane %d has already stored this Idempotency-Key: see `forebay status`",
 			w.cfg.Lane, former), false
 	}
 	if receipt, found := other.Receipt(&record.Posted{Receiver: at.Receiver, Clock: other.KeyClock(), Window: at.Window}, q.Key); found {

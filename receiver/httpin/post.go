@@ -1,14 +1,17 @@
-// Package httpin takes records over HTTP.
+// Package httpin receives records over HTTP.
 //
-// A [Handler] reads a POST, and a [Router] carries it to the [Writer] of a lane's leader, on
-// whichever node that runs. The package promises:
+// A [Handler] parses a request, and a [Router] passes it to the [Writer] of a lane's leader, which
+// may run on any node. The package provides these guarantees:
 //
-//   - 200 means that a majority has synced all records of the POST. No POST is stored in part.
-//   - A POST with an idempotency key is stored once within the key's window.
-//   - If a receiver is ordered, its POSTs with one record key go to one lane.
-//   - Any other answer says whether the records may have been stored.
+//   - Status 200 means that a majority of the nodes have synced all records of the request to disk.
+//     A request is never stored partially.
+//   - A request with an idempotency key is stored only once within the key's window.
+//   - If a receiver is configured to preserve order, all of its requests with the same record key
+//     go to the same lane.
+//   - Every response other than 200 states whether the records may have been stored.
 //
-// All exported methods are safe for concurrent use. DESIGN.md argues the crash points.
+// All exported methods are safe for concurrent use. DESIGN.md explains why these guarantees apply
+// at each point where a node can crash.
 package httpin
 
 import (
@@ -131,13 +134,13 @@ func (p *Post) fits() bool {
 }
 
 func unfit() Answer {
-	return failure(Unavailable, 0, "the records with their keys and headers do not fit into the log: send less in each POST")
+	return failure(Unavailable, 0, "the records, including their keys and headers, are too large for the log: send less data per request")
 }
 
 // answerBy answers a post whose key has a receipt in a lane.
 func (p *Post) answerBy(receipt record.Receipt, lane uint32) Answer {
 	if receipt.Digest != p.Digest {
-		return failure(KeyInUse, 0, "this Idempotency-Key was used for other records, or another topic: give each POST a key of its own")
+		return failure(KeyInUse, 0, "this Idempotency-Key was already used for different records or a different topic: use a unique key for each request")
 	}
 	return Answer{Outcome: Repeated, Partition: int32(lane), First: receipt.First}
 }

@@ -106,7 +106,7 @@ func (h *Handler) report(r *http.Request, refused *refusal) {
 	client, _, _ := net.SplitHostPort(r.RemoteAddr)
 	run, due := h.Metrics.recent.add(h.Receiver, refused.code, client, record.Shorten(record.Redact(refused.Reason), maxShownReason))
 	if due && h.Logger != nil {
-		h.Logger.Warn("an HTTP receiver has refused posts", "receiver", run.Receiver, "code", run.Code, "posts", run.Posts,
+		h.Logger.Warn("an HTTP receiver rejected requests", "receiver", run.Receiver, "code", run.Code, "posts", run.Posts,
 			"client", run.Client, "agent", record.Shorten(r.UserAgent(), maxShownAgent), "reason", run.Reason)
 	}
 }

@@ -32,13 +32,13 @@ func proxyFormat(media string) (format, *refusal) {
 	case proxyBinary:
 		return formatProxyBinary, nil
 	}
-	return "", refuse(http.StatusUnsupportedMediaType, "the REST Proxy's type %.60q is not taken: use %s, or encode the records yourself and use %s", media, proxyJSON, proxyBinary)
+	return "", refuse(http.StatusUnsupportedMediaType, "unsupported REST Proxy content type %.60q: use %s, or encode the records yourself and use %s", media, proxyJSON, proxyBinary)
 }
 
 // produceRequest fills p with the keys and values of a produce request.
 func (s *share) produceRequest(ctx context.Context, f format, body []byte, p *Post) *refusal {
 	if p.RecordKey != nil {
-		return refuse(http.StatusBadRequest, "a REST Proxy request takes no parameter key: give each record its key")
+		return refuse(http.StatusBadRequest, "the key parameter is not allowed in a REST Proxy request: set the key in each record instead")
 	}
 	list, refused := producedList(body)
 	if refused == nil {
@@ -68,7 +68,7 @@ func producedList(body []byte) ([]byte, *refusal) {
 		return nil, refused
 	}
 	if !json.Valid(body) {
-		return nil, refuse(http.StatusBadRequest, "the REST Proxy request is no valid JSON at byte %d", jsonFault(body))
+		return nil, refuse(http.StatusBadRequest, "the REST Proxy request is not valid JSON (error at byte %d)", jsonFault(body))
 	}
 	// The proxy itself ignores the schemas in these two formats.
 	found, refused := fieldsOf(bytes.TrimSpace(body), "records", "key_schema", "key_schema_id", "value_schema", "value_schema_id")
@@ -78,14 +78,14 @@ func producedList(body []byte) ([]byte, *refusal) {
 	if list := found[0]; begins(list, "[") && !begins(bytes.TrimSpace(list[1:]), "]") {
 		return list, nil
 	}
-	return nil, refuse(http.StatusUnprocessableEntity, "the REST Proxy request needs the field records, an array with at least one record")
+	return nil, refuse(http.StatusUnprocessableEntity, "the REST Proxy request requires a records field that contains an array of at least one record")
 }
 
 // fieldsOf returns the named fields of a valid JSON value, with nil for a missing or null one. It
 // refuses other fields and repeated ones, whose content would be lost. The reason lacks a subject.
 func fieldsOf(object []byte, names ...string) ([][]byte, *refusal) {
 	if object[0] != '{' {
-		return nil, refuse(http.StatusUnprocessableEntity, "is no JSON object")
+		return nil, refuse(http.StatusUnprocessableEntity, "is not a JSON object")
 	}
 	found := make([][]byte, len(names))
 	var name []byte
@@ -97,10 +97,10 @@ func fieldsOf(object []byte, names ...string) ([][]byte, *refusal) {
 		}
 		switch i := slices.Index(names, string(name)); {
 		case i >= 0 && found[i] != nil:
-			return refuse(http.StatusUnprocessableEntity, "has the field %s twice", name)
+			return refuse(http.StatusUnprocessableEntity, "contains the field %s more than once", name)
 		case string(piece) == "null":
 		case i < 0:
-			return refuse(http.StatusUnprocessableEntity, "has the field %s, which cannot be stored: leave it out", forSender(string(name)))
+			return refuse(http.StatusUnprocessableEntity, "contains the field %s, which cannot be stored: omit it", forSender(string(name)))
 		default:
 			found[i] = piece
 		}
@@ -134,13 +134,13 @@ func (e embedded) record(object []byte) (key, value []byte, refused *refusal) {
 	value, valueOK := e.decode(found[1])
 	switch {
 	case found[2] != nil:
-		refused = refuse(http.StatusUnprocessableEntity, "names a partition, which a sender cannot choose: leave it out")
+		refused = refuse(http.StatusUnprocessableEntity, "specifies a partition, which clients cannot choose: omit it")
 	case !keyOK:
-		refused = refuse(http.StatusBadRequest, "has a key that is no base64 string")
+		refused = refuse(http.StatusBadRequest, "has a key that is not a valid base64 string")
 	case !valueOK:
-		refused = refuse(http.StatusBadRequest, "has a value that is no base64 string")
+		refused = refuse(http.StatusBadRequest, "has a value that is not a valid base64 string")
 	case len(key) > maxRecordKey:
-		refused = refuse(http.StatusUnprocessableEntity, "has a key of more than %d bytes", maxRecordKey)
+		refused = refuse(http.StatusUnprocessableEntity, "has a key longer than %d bytes", maxRecordKey)
 	}
 	return key, value, refused
 }

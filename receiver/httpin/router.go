@@ -130,7 +130,7 @@ func (r *Router) attempt(ctx context.Context, p *Post, turn, attempt uint32) (a 
 	}
 	to, ready := r.route(p, lanes)
 	if !ready {
-		return failure(NoLeader, 0, "the lanes do not keep the order of posts yet: if that lasts, see `forebay status`"), false
+		return failure(NoLeader, 0, "the lanes are not yet ready to preserve the order of requests: if this persists, see `forebay status`"), false
 	}
 	if !to.fixed {
 		to.lane, untried = (turn+attempt)%lanes, attempt+1 < lanes
@@ -160,7 +160,7 @@ func (r *Router) attempt(ctx context.Context, p *Post, turn, attempt uint32) (a 
 // have stored its records, they are stored as by 0.3: without headers.
 func (r *Router) forwardToOld(ctx context.Context, node string, lane uint32, p *Post) Answer {
 	if p.RecordKeys != nil || !slices.ContainsFunc(p.Values, func(v []byte) bool { return len(v) > 0 }) {
-		return failure(NoLeader, heldRetry, "these records cannot be passed to %s, which leads lane %d, until every node runs Forebay 0.4: upgrade the others",
+		return failure(NoLeader, heldRetry, "cannot forward these records to node %s, the leader of lane %d, until every node runs Forebay 0.4 or later: upgrade the remaining nodes",
 			node, lane)
 	}
 	bare := *p
@@ -169,7 +169,7 @@ func (r *Router) forwardToOld(ctx context.Context, node string, lane uint32, p *
 	if a.Outcome == Stored || a.Outcome == Unknown {
 		posts := r.stripped.Add(1)
 		r.warn.Do(func() {
-			r.logger.Warn("posts that go to an older node lose their headers until every node runs Forebay 0.4: upgrade the others",
+			r.logger.Warn("records forwarded to an older node lose their headers until every node runs Forebay 0.4 or later; upgrade the remaining nodes",
 				"receiver", p.Receiver, "posts", posts)
 		})
 	}
@@ -187,5 +187,5 @@ func (r *Router) forward(ctx context.Context, node string, lane uint32, p *Post)
 }
 
 func noLeader(lane uint32) Answer {
-	return failure(NoLeader, 0, "lane %d has no leader at the moment", lane)
+	return failure(NoLeader, 0, "lane %d currently has no leader", lane)
 }

@@ -35,7 +35,7 @@ func (w *Writer) write(ctx context.Context, posts []*waiter) {
 	limits, known := w.cfg.Limits(receiver)
 	if !known {
 		for _, q := range posts {
-			q.answer <- failure(Unavailable, heldRetry, "the leader of lane %d has no receiver %q: give all nodes the same receivers", w.cfg.Lane, receiver)
+			q.answer <- failure(Unavailable, heldRetry, "the leader of lane %d has no receiver named %q: configure the same receivers on all nodes", w.cfg.Lane, receiver)
 		}
 		return
 	}
@@ -91,7 +91,7 @@ func (w *Writer) seal(posts []*waiter, posted *record.Posted) (block []byte, nex
 				rec.Value = []byte{}
 			}
 			if err := run.Append(&rec); err != nil {
-				panic("httpin: a post beyond the limits of a block: " + err.Error())
+				panic("httpin: a request exceeds the limits of a block: " + err.Error())
 			}
 		}
 		if q.Keyed {
@@ -125,13 +125,13 @@ func (w *Writer) locate(ctx context.Context, q *waiter) (Answer, bool) {
 		at.TopicID, at.Next = record.PostedTopicID(), w.log.PostedFloor()
 		err := w.log.SetBases(ctx, []record.Base{{Topic: topic, TopicID: at.TopicID, Partition: partition, Next: at.Next}})
 		if errors.Is(err, record.ErrRefused) {
-			return failure(NoLeader, 0, "lane %d does not take the new topic %q: %v", w.cfg.Lane, q.Topic, err), false
+			return failure(NoLeader, 0, "lane %d rejected the new topic %q: %v", w.cfg.Lane, q.Topic, err), false
 		} else if err != nil {
 			return w.notLeading(), false
 		}
 	}
 	if at.TopicID != record.PostedTopicID() {
-		return failure(Unavailable, heldRetry, "the log has topic %q from a Kafka receiver that was named %q too: give this receiver another name",
+		return failure(Unavailable, heldRetry, "the log contains topic %q from a Kafka receiver that was also named %q: rename this receiver",
 			q.Topic, q.Receiver), false
 	}
 	w.next[topic] = at.Next

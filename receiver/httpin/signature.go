@@ -89,7 +89,7 @@ func (s *Signature) verify(header http.Header, body []byte, now time.Time) *refu
 	c, timed := s.claimOf(header), s.Scheme != SignedBody
 	seconds, err := strconv.ParseInt(c.seconds, 10, 64)
 	if len(c.sums) == 0 || (timed && err != nil) {
-		return refuse(http.StatusUnauthorized, "the signature in %s cannot be read: check the receiver's signature.scheme", s.Header)
+		return refuse(http.StatusUnauthorized, "cannot parse the signature in the %s header: check the receiver's signature.scheme", s.Header)
 	}
 	signedWith := func(key []byte) bool {
 		mac := hmac.New(sha256.New, key)
@@ -99,10 +99,11 @@ func (s *Signature) verify(header http.Header, body []byte, now time.Time) *refu
 		return slices.ContainsFunc(c.sums, func(sum []byte) bool { return hmac.Equal(sum, wanted) })
 	}
 	if !slices.ContainsFunc(s.Keys, signedWith) {
-		return refuse(http.StatusUnauthorized, "the signature in %s is wrong: give the sender one of the receiver's signature.secrets, and let no proxy change the body", s.Header)
+		return refuse(http.StatusUnauthorized, "the signature in the %s header does not match: configure the client with one of the receiver's signature.secrets, "+
+			"and make sure that no proxy modifies the body", s.Header)
 	}
 	if off := now.Sub(time.Unix(seconds, 0)).Abs(); timed && off > signatureAge {
-		return refuse(http.StatusUnauthorized, "the signature's time is %s from this node's clock, and %s is allowed: check the clocks", off.Round(time.Second), signatureAge)
+		return refuse(http.StatusUnauthorized, "the signature's timestamp differs from this node's clock by %s, and the limit is %s: check both clocks", off.Round(time.Second), signatureAge)
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func (s *share) records(ctx context.Context, q *envelope, body []byte, p *Post) 
 func (s *share) add(ctx context.Context, list *[][]byte, item []byte) *refusal {
 	switch len(*list) {
 	case maxRecords:
-		return refuse(http.StatusRequestEntityTooLarge, "a POST holds at most %d records: send several", maxRecords)
+		return refuse(http.StatusRequestEntityTooLarge, "too many records: a request can contain at most %d; split the records across several requests", maxRecords)
 	case cap(*list):
 		size := min(max(4*cap(*list), 128), maxRecords)
 		if refused := s.take(ctx, sliceBytes*int64(size-cap(*list))); refused != nil {
@@ -85,7 +85,7 @@ func (how reading) split(body []byte, take taker) *refusal {
 // bareText returns the body without its byte order mark. It refuses what is plainly not UTF-8.
 func bareText(body []byte) ([]byte, *refusal) {
 	if begins(body, markUTF16LE) || begins(body, markUTF16BE) {
-		return nil, refuse(http.StatusBadRequest, "the body is UTF-16: send UTF-8, or add charset=utf-16 to Content-Type if the receiver has bodies = 'declared'")
+		return nil, refuse(http.StatusBadRequest, "the body is encoded as UTF-16: send UTF-8 or, if the receiver has bodies = 'declared', add charset=utf-16 to Content-Type")
 	}
 	return bytes.TrimPrefix(body, []byte(markUTF8)), refuseCompressed(body)
 }

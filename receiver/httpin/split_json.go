@@ -46,7 +46,7 @@ func jsonValues(body []byte, space string, take taker) *refusal {
 		}
 		// In a sequence, only white space shows that a number is whole (RFC 7464, section 2.4).
 		if last := body[end-1]; space != jsonSpace && '0' <= last && last <= '9' && (end == len(body) || begins(body[end:], recordSeparator)) {
-			return refuse(http.StatusBadRequest, "the number at byte %d of the JSON sequence may be cut off: end each value with a line feed", start+1)
+			return refuse(http.StatusBadRequest, "the number at byte %d of the JSON sequence may be truncated: end each value with a line feed", start+1)
 		}
 		if refused := take(body[start:end]); refused != nil {
 			return refused
@@ -65,7 +65,7 @@ func jsonFault(b []byte) int {
 // invalidJSON names the first fault from a byte on.
 func invalidJSON(body []byte, from int) *refusal {
 	at := from + jsonFault(body[from:])
-	return refuse(http.StatusBadRequest, "the body is no valid JSON at byte %d, in line %d: correct it, or add ?format=lines to store its lines unchecked",
+	return refuse(http.StatusBadRequest, "invalid JSON at byte %d (line %d) of the body: correct it, or add ?format=lines to store each line without validation",
 		at, lineAt(body, max(at-1, 0)))
 }
 

@@ -48,8 +48,7 @@ func (e *lineEnds) pass(body []byte, end int) (int, *refusal) {
 		e.cr = end
 	}
 	if e.lf && e.cr > 0 {
-		return 0, refuse(http.StatusBadRequest, "line %d of the body has a CR outside quotes, but other rows end in LF: "+
-			"quote its field, or end all rows alike", lineAt(body, e.cr))
+		return 0, refuse(http.StatusBadRequest, "line %d of the body contains a CR outside quotes, but other rows end in LF: quote the field, or use the same line ending for all rows", lineAt(body, e.cr))
 	}
 	return next, nil
 }
@@ -113,7 +112,7 @@ func (how reading) endsField(rest []byte) bool {
 }
 
 func unclosed(body []byte, at int) *refusal {
-	return refuse(http.StatusBadRequest, "a quoted field in line %d of the CSV does not end with a quote: close it, and write each quote within it twice", lineAt(body, at))
+	return refuse(http.StatusBadRequest, "a quoted field on line %d of the CSV does not end with a quote: add the closing quote, and double any quotes inside the field", lineAt(body, at))
 }
 
 // passQuotes returns the place of the closing quote, or open if that quote is only text.
@@ -131,8 +130,8 @@ func (how reading) passQuotes(body []byte, open int) (int, *refusal) {
 	case tsv && !closed:
 		return open, nil
 	case tsv && bytes.IndexByte(body[open:end], '\t') >= 0:
-		return 0, refuse(http.StatusBadRequest, "the TSV has quotes around tabs and line breaks from line %d on, which may be one row or several: "+
-			"add ?format=csv if they quote a field, or ?format=lines if they are text", lineAt(body, open))
+		return 0, refuse(http.StatusBadRequest, "ambiguous TSV: starting on line %d, quotes enclose tabs and line breaks, which could be one row or several; "+
+			"add ?format=csv if the quotes delimit a field, or ?format=lines if they are literal text", lineAt(body, open))
 	case !closed:
 		return 0, unclosed(body, open)
 	}

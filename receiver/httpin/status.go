@@ -109,16 +109,16 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 		return metrics.Share(s, prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, append([]string{"receiver"}, labels...)))
 	}
 	return &Metrics{
-		requests:      counter("forebay_posts_total", "Requests that this node has answered, by status code.", "code"),
-		refused:       counter("forebay_posts_refused_total", "Posts that this node has refused, by status code.", "code"),
-		headerChanges: counter("forebay_post_header_changes_total", "POSTs of CSV as text whose header row differed from the topic's last."),
-		repeats:       counter("forebay_posts_repeated_total", "POSTs that were answered with 200 because their key was known."),
-		forwarded:     counter("forebay_posts_forwarded_total", "Attempts to pass a POST to another node."),
-		limited:       counter("forebay_posts_limited_total", "POSTs that this node, as a leader, has refused at a limit.", "limit"),
-		records:       counter("forebay_posted_records_total", "Records that this node has stored as a lane's leader.", "lane"),
-		bytes:         counter("forebay_posted_bytes_total", "The bytes of their keys and values.", "lane"),
+		requests:      counter("forebay_posts_total", "HTTP requests that this node responded to, by status code.", "code"),
+		refused:       counter("forebay_posts_refused_total", "HTTP requests to store records that this node rejected, by status code.", "code"),
+		headerChanges: counter("forebay_post_header_changes_total", "HTTP requests with CSV stored as text whose header row differed from the topic's previous header row."),
+		repeats:       counter("forebay_posts_repeated_total", "HTTP requests that received status 200 because their idempotency key had already been stored."),
+		forwarded:     counter("forebay_posts_forwarded_total", "Attempts to forward an HTTP request to another node."),
+		limited:       counter("forebay_posts_limited_total", "HTTP requests that this node, as a lane's leader, rejected because a limit was reached.", "limit"),
+		records:       counter("forebay_posted_records_total", "Records received over HTTP that this node stored as a lane's leader.", "lane"),
+		bytes:         counter("forebay_posted_bytes_total", "Bytes of keys and values received over HTTP that this node stored as a lane's leader.", "lane"),
 		seconds: metrics.Share(s, prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "forebay_post_duration_seconds", Help: "The time from a POST's header to its answer 200.",
+			Name: "forebay_post_duration_seconds", Help: "Time from receiving the headers of an HTTP request to responding with status 200, in seconds.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16),
 		}, []string{"receiver"})),
 		recent: &refusalRuns{},

@@ -22,7 +22,7 @@ const (
 	maxAnswerFrame = 64 << 10
 )
 
-var errFrame = errors.New("a malformed frame")
+var errFrame = errors.New("malformed frame")
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
 

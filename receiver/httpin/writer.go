@@ -134,7 +134,7 @@ func (w *Writer) Submit(ctx context.Context, p *Post) Answer {
 }
 
 func (w *Writer) unconfirmed() Answer {
-	return failure(Unknown, 0, "lane %d has not confirmed the records in time", w.cfg.Lane)
+	return failure(Unknown, 0, "timed out waiting for lane %d to confirm the records", w.cfg.Lane)
 }
 
 func (w *Writer) leadLost() Answer {
@@ -149,7 +149,7 @@ func (w *Writer) tooSlow(q *waiter) Answer {
 	if q.Keyed {
 		return w.unconfirmed()
 	}
-	return failure(Unavailable, 0, "the log of lane %d is too slow to take the records in time", w.cfg.Lane)
+	return failure(Unavailable, 0, "timed out waiting for the log of lane %d to accept the records", w.cfg.Lane)
 }
 
 // Run appends posts until ctx ends. Every post has its answer when Run returns.

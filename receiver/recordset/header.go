@@ -1,8 +1,9 @@
-// Package recordset decodes one partition's part of a fetch response. That is a sequence of record
-// batches, as producers wrote them into Kafka's log. A batch is unpacked only on request, and
-// within a limit. So one message never takes more memory than the caller allows.
+// Package recordset decodes the data of one partition in a fetch response. This data is a sequence
+// of record batches, exactly as producers wrote them to Kafka's log. A batch is decompressed only
+// on request and only up to a size limit, so a single message never uses more memory than the
+// caller allows.
 //
-// A Reader is for one goroutine. The functions may be called concurrently.
+// A Reader must be used by only one goroutine. The package's functions are safe for concurrent use.
 package recordset
 
 import (
@@ -13,10 +14,10 @@ import (
 )
 
 // ErrPartial means that the record set ends within a batch. Brokers cut a set at a byte limit.
-var ErrPartial = errors.New("the batch is not complete")
+var ErrPartial = errors.New("the record batch is incomplete")
 
 // ErrCorrupt means that a batch is damaged.
-var ErrCorrupt = errors.New("the batch is damaged")
+var ErrCorrupt = errors.New("the record batch is corrupt")
 
 // Positions of a batch's fields in Kafka's message format 2. Older formats have offset, length and
 // magic at the same positions.
@@ -82,7 +83,7 @@ func Next(set []byte) (Header, error) {
 	h.Last = h.First
 	length := int64(int32(binary.BigEndian.Uint32(set[atLength:])))
 	if length <= atMagic-frame || h.First < 0 {
-		return h, fmt.Errorf("%w: at offset %d it says that it has %d bytes", ErrCorrupt, h.First, length)
+		return h, fmt.Errorf("%w: the header at offset %d declares a length of %d bytes", ErrCorrupt, h.First, length)
 	}
 	h.Size = frame + int(length)
 	if len(set) < h.Size {
@@ -92,7 +93,7 @@ func Next(set []byte) (Header, error) {
 		return h, nil
 	}
 	if h.magic > 2 || h.Size < atRecords {
-		return h, fmt.Errorf("%w: at offset %d it has format %d and %d bytes", ErrCorrupt, h.First, h.magic, h.Size)
+		return h, fmt.Errorf("%w: the header at offset %d declares format version %d and a size of %d bytes", ErrCorrupt, h.First, h.magic, h.Size)
 	}
 	h.Epoch = int32(binary.BigEndian.Uint32(set[atEpoch:]))
 	h.attributes = int16(binary.BigEndian.Uint16(set[atAttributes:]))
@@ -105,7 +106,7 @@ func Next(set []byte) (Header, error) {
 	h.Transactional = h.attributes&transactional != 0
 	h.Control = h.attributes&controlBit != 0
 	if delta < 0 || h.Last < h.First || h.Records < 0 {
-		return h, fmt.Errorf("%w: at offset %d it says that it has %d records up to %d", ErrCorrupt,
+		return h, fmt.Errorf("%w: the header at offset %d declares %d records and a last offset of %d", ErrCorrupt,
 			h.First, h.Records, h.Last)
 	}
 	if !h.dense() {
@@ -130,7 +131,7 @@ func (h *Header) Check(batch []byte) error {
 		want, got = binary.BigEndian.Uint32(batch[atCRC:]), crc32.Checksum(batch[atAttributes:h.Size], castagnoli)
 	}
 	if want != got {
-		return fmt.Errorf("%w: its checksum at offset %d is %08x and not %08x", ErrCorrupt, h.First, got, want)
+		return fmt.Errorf("%w: checksum mismatch at offset %d: computed %08x, expected %08x", ErrCorrupt, h.First, got, want)
 	}
 	return nil
 }

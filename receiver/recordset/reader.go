@@ -55,7 +55,7 @@ func (r *Reader) Open(batch []byte, h Header, limit int) error {
 	case h.magic < 2:
 		return r.openOld(batch, limit)
 	case int64(h.Records) > h.Last-h.First+1:
-		return r.miswritten("it has %d records for the offsets %d to %d", h.Records, h.First, h.Last)
+		return r.miswritten("it declares %d records for offsets %d to %d", h.Records, h.First, h.Last)
 	}
 	r.rest, r.left = batch[atRecords:], h.Records
 	codec := kgo.CompressionCodecType(h.attributes & codecBits)
@@ -76,7 +76,7 @@ func (h *Header) failed(err error, limit int) error {
 	if errors.Is(err, errLarge) {
 		return &LargeError{First: h.First, Last: h.Last, Limit: limit}
 	}
-	return fmt.Errorf("%w: offsets %d to %d cannot be unpacked: %w", ErrCorrupt, h.First, h.Last, err)
+	return fmt.Errorf("%w: cannot decompress offsets %d to %d: %w", ErrCorrupt, h.First, h.Last, err)
 }
 
 // Unpacked returns the size of the buffer for unpacked bytes.
@@ -154,12 +154,12 @@ func (r *Reader) Next(rec *record.Record) (bool, error) {
 func (r *Reader) place(rec *record.Record) error {
 	switch h := &r.h; {
 	case r.left == 1 && len(r.rest) > 0:
-		return r.miswritten("at offsets %d to %d it holds more than the %d records that it counts", h.First, h.Last, h.Records)
+		return r.miswritten("offsets %d to %d contain more than the %d records that the header declares", h.First, h.Last, h.Records)
 	case r.last < rec.Offset && rec.Offset <= h.Last-int64(r.left-1):
 	case h.dense():
 		rec.Offset, r.renumbered = r.last+1, true
 	default:
-		return r.miswritten("a record states the offset %d, so its %d records cannot ascend within %d to %d",
+		return r.miswritten("a record declares offset %d, so the batch's %d records cannot have ascending offsets between %d and %d",
 			rec.Offset, h.Records, h.First, h.Last)
 	}
 	return nil
@@ -184,13 +184,13 @@ func (r *Reader) DeferredHeaders() []record.Header {
 
 func (r *Reader) broken() error {
 	r.left, r.rest = 0, nil
-	return fmt.Errorf("%w: a record of offsets %d to %d cannot be read", ErrCorrupt, r.h.First, r.h.Last)
+	return fmt.Errorf("%w: cannot decode a record in offsets %d to %d", ErrCorrupt, r.h.First, r.h.Last)
 }
 
 // miswritten ends a batch whose checksum is right, and whose content contradicts its header.
 func (r *Reader) miswritten(format string, args ...any) error {
 	r.left, r.rest = 0, nil
-	return fmt.Errorf("%w by its producer: %s", ErrCorrupt, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%w (its producer wrote it incorrectly): %s", ErrCorrupt, fmt.Sprintf(format, args...))
 }
 
 // fields reads a record's fields. After the first error, bad is set and all reads return zero.

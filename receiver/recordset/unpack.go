@@ -23,10 +23,10 @@ type LargeError struct {
 }
 
 func (e *LargeError) Error() string {
-	return fmt.Sprintf("the batch of offsets %d to %d unpacks to more than %d MiB", e.First, e.Last, e.Limit>>20)
+	return fmt.Sprintf("the record batch at offsets %d to %d is larger than %d MiB when decompressed", e.First, e.Last, e.Limit>>20)
 }
 
-var errLarge = errors.New("it unpacks to more than the limit")
+var errLarge = errors.New("the decompressed size exceeds the limit")
 
 // Measure returns the least limit with which Reader.Open opens a batch. It keeps none of the
 // unpacked bytes. Its errors are those of Open.
@@ -152,7 +152,7 @@ func streamPooled(src []byte, codec kgo.CompressionCodecType, read func(io.Reade
 		}
 		return read(z)
 	}
-	return fmt.Errorf("codec %d is not known", codec)
+	return fmt.Errorf("unknown compression codec %d", codec)
 }
 
 // drain reads all of r into dst, up to limit bytes.

@@ -89,7 +89,7 @@ func (k *Client) Separate(ctx context.Context, broker int32) (*Client, error) {
 		return req
 	})
 	if err != nil {
-		return nil, fmt.Errorf("asking for the address of broker %d: %w", broker, err)
+		return nil, fmt.Errorf("looking up the address of broker %d: %w", broker, err)
 	}
 	for _, b := range resp.Brokers {
 		if b.NodeID == broker {
@@ -97,7 +97,7 @@ func (k *Client) Separate(ctx context.Context, broker int32) (*Client, error) {
 			return newClient(k.group, append(slices.Clone(k.client.Opts()), seed)...)
 		}
 	}
-	return nil, fmt.Errorf("broker %d has no address", broker)
+	return nil, fmt.Errorf("the cluster metadata has no address for broker %d", broker)
 }
 
 // Close ends the client's requests and connections.

@@ -48,7 +48,7 @@ func (k *Client) findCoordinator(ctx context.Context) (*kmsg.FindCoordinatorResp
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("finding the group's coordinator: %w", err)
+		return nil, fmt.Errorf("finding the group coordinator: %w", err)
 	}
 	return resp, nil
 }

@@ -1,16 +1,19 @@
-// Package kafkaconn connects a receiver to the brokers of one cluster, and queries them: topics
-// and their leaders, offsets, leader epochs, the consumer group, and record batches as bytes. It
-// changes nothing in Kafka, and knows neither lanes nor the log.
+// Package kafkaconn connects a receiver to the brokers of one Kafka cluster. It queries topics and
+// their leaders, offsets, leader epochs and the consumer group, and it fetches record batches as
+// raw bytes. It never modifies anything in Kafka, and it does not depend on lanes or on the log.
 //
-// # Promises
+// # Guarantees
 //
-//   - Every connection closes when the context of its [Dialer] ends. No request leaves after that.
-//   - Every query has a time limit. For [Client.Fetch] the limit is on silence, so a slow link
-//     gets the time that it needs.
-//   - A query about partitions goes to their last known leaders, so query the metadata first. It
-//     leaves out the partitions without a leader or an answer.
-//   - One answer of a broker that lags behind does not replace a leader by an older one.
-//   - A query about the group looks the coordinator up each time.
+//   - Every connection is closed when the context of its [Dialer] is done, and no request is sent
+//     after that.
+//   - Every query has a timeout. For [Client.Fetch], the timeout applies to inactivity instead of
+//     the total duration, so that a transfer over a slow link can complete.
+//   - A query about partitions is sent to their last known leaders, so callers must query the
+//     metadata first. The result omits partitions that have no leader or whose leader does not
+//     respond.
+//   - A single response from a broker with stale metadata does not replace a known leader with an
+//     older one.
+//   - Every query about the consumer group looks up the coordinator again.
 //
-// [Client] and Dialer are safe for concurrent use. Results belong to the caller.
+// [Client] and Dialer are safe for concurrent use. The caller owns the results.
 package kafkaconn

@@ -24,7 +24,7 @@ func (k *Client) Fetch(ctx context.Context, broker int32, req *kmsg.FetchRequest
 	}
 	resp, ok := answer.(*kmsg.FetchResponse)
 	if !ok {
-		return nil, fmt.Errorf("broker %d gave a %T to a fetch", broker, answer)
+		return nil, fmt.Errorf("broker %d responded to a fetch request with an unexpected %T", broker, answer)
 	}
 	return resp, nil
 }

@@ -63,7 +63,7 @@ func (k *Client) offsetsUnder(ctx context.Context, level int8, keys []Key, at in
 		err = refused
 	}
 	if len(found) == 0 && err != nil {
-		return nil, fmt.Errorf("asking for offsets: %w", err)
+		return nil, fmt.Errorf("listing offsets: %w", err)
 	}
 	return found, nil
 }
@@ -102,13 +102,13 @@ func (k *Client) Commits(ctx context.Context, keys []Key) (map[Key]Commit, error
 		return found, nil // nobody has joined it yet
 	}
 	if err != nil {
-		return nil, fmt.Errorf("asking for the group's offsets: %w", err)
+		return nil, fmt.Errorf("fetching the consumer group's offsets: %w", err)
 	}
 	answered := 0
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return nil, fmt.Errorf("asking for the group's offset of %s/%d: %w", t.Topic, p.Partition, err)
+				return nil, fmt.Errorf("fetching the consumer group's offset for %s/%d: %w", t.Topic, p.Partition, err)
 			}
 			answered++
 			if p.Offset >= 0 {
@@ -117,7 +117,7 @@ func (k *Client) Commits(ctx context.Context, keys []Key) (map[Key]Commit, error
 		}
 	}
 	if answered < len(keys) {
-		return nil, fmt.Errorf("asking for the group's offsets: %d of %d partitions were answered", answered, len(keys))
+		return nil, fmt.Errorf("fetching the consumer group's offsets: the response covers only %d of %d partitions", answered, len(keys))
 	}
 	return found, nil
 }

@@ -35,7 +35,7 @@ func (k *Client) withoutStaleLeaders(ctx context.Context, asks []EpochQuery) (ke
 	for _, a := range asks {
 		if behind(a) {
 			if err := k.confirm(a, told[a.Key], brokers); err != nil {
-				why = fmt.Errorf("%s was read in leader epoch %d, and broker %d says that it leads in epoch %d: %w",
+				why = fmt.Errorf("%s was consumed in leader epoch %d, but broker %d claims to be its leader in epoch %d: %w",
 					a.Key, a.Epoch, a.Leader.Broker, a.Leader.Epoch, err)
 				continue
 			}
@@ -60,10 +60,10 @@ func (k *Client) confirm(a EpochQuery, told []Leader, brokers int) error {
 		if newest.Broker >= 0 && newest.Epoch > k.leaders[a.Key].Epoch {
 			k.leaders[a.Key] = newest
 		}
-		return fmt.Errorf("another broker knows epoch %d", newest.Epoch)
+		return fmt.Errorf("another broker reports epoch %d", newest.Epoch)
 	}
 	if len(told) == 0 || (len(told) == 1 && brokers > 1) {
-		return fmt.Errorf("%d of %d brokers answer, and the partition waits until another confirms that", len(told), brokers)
+		return fmt.Errorf("only %d of %d brokers responded, so the partition is waiting for another broker to confirm the epoch", len(told), brokers)
 	}
 	return nil
 }
