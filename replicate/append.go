@@ -44,7 +44,7 @@ type appendedBlock struct {
 // when the last part is proposed.
 func (t *Term) Append(ctx context.Context, block []byte, done func(error)) error {
 	if err := checkBlock(block); err != nil {
-		return fmt.Errorf("what was to be appended is no block, and was not proposed: %w", err)
+		return fmt.Errorf("cannot append an invalid block, so nothing was proposed: %w", err)
 	}
 	if record.HasFingerprints(block) {
 		if err := t.TakesFingerprints(); err != nil {
@@ -104,9 +104,9 @@ func checkBlock(block []byte) error {
 	case err != nil:
 		return err
 	case block[0] != record.TagBlock:
-		return errors.New("it is a part of one")
+		return errors.New("the data is only one part of a block")
 	case len(block) > record.MaxEntry && n > record.MaxEntry/2: // each part repeats the summary
-		return fmt.Errorf("%d bytes about its partitions leave its parts no room", n)
+		return fmt.Errorf("the block's partition summary of %d bytes is too large to repeat in each part", n)
 	}
 	return nil
 }

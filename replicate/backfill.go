@@ -14,7 +14,7 @@ import (
 // nodes run 0.5.
 func (t *Term) Backfill(e state.Backfill) error {
 	if len(e.Progress) > state.MaxProgress {
-		return fmt.Errorf("the offsets of sink %s take %d bytes in this lane, and a backfill can store %d", e.Sink, len(e.Progress), state.MaxProgress)
+		return fmt.Errorf("the offsets of sink %s require %d bytes in this lane, but a backfill can store at most %d", e.Sink, len(e.Progress), state.MaxProgress)
 	}
 	e.Term, e.At = t.number, t.now()
 	return t.propose(t.ctx, e)

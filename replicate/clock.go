@@ -23,12 +23,12 @@ func (t *Term) correctLogTime(ctx context.Context) error {
 	logger := t.lane.cfg.Logger.With("log_time", time.UnixMilli(latest).UTC(), "clock", time.UnixMilli(now).UTC())
 	switch err := t.propose(ctx, state.ClockBack{Term: t.number, From: latest, At: now}); {
 	case err == nil:
-		logger.Warn("the log's time was more than a day ahead of this node's clock, and was set back: " +
-			"new batches are dated by this clock, so check that it is right")
+		logger.Warn("the log's time was more than a day ahead of this node's clock and has been set back; " +
+			"new batches are timestamped by this node's clock, so check that it is correct")
 	case errors.Is(err, state.ErrTooNew):
 		if !t.warnedAhead.Swap(true) {
-			logger.Warn("the log's time is more than a day ahead of this node's clock: "+
-				"new batches are dated ahead and none is released by time until all nodes are upgraded", "error", err)
+			logger.Warn("the log's time is more than a day ahead of this node's clock; "+
+				"until all nodes are upgraded, new batches get future timestamps and no batches are released by age", "error", err)
 		}
 	case errors.Is(err, record.ErrRefused):
 		// Another entry moved the time first, or the lead is being handed over.

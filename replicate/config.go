@@ -121,8 +121,8 @@ func (c Config) withDefaults() (Config, error) {
 			errs = append(errs, fmt.Errorf("lane %d: %s is missing", c.Lane, what))
 		}
 	}
-	require(c.NodeID != "", "the node's id")
-	require(c.Gateway != "", "the gateway's name")
+	require(c.NodeID != "", "the node ID")
+	require(c.Gateway != "", "the gateway name")
 	require(c.Dir != "", "the directory")
 	require(c.Store != nil, "the log")
 	require(c.Lanes > c.Lane, "the number of lanes")

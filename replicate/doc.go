@@ -1,35 +1,36 @@
-// Package replicate runs a lane: one Raft group whose log is the write-ahead log. The same code
-// serves one voter and several. Package replicate/state defines the entries of the log, and the
-// state that they lead to.
+// Package replicate runs a lane, which is one Raft group whose log is Forebay's write-ahead log.
+// The same code runs a lane with a single voter and a lane with several. Package replicate/state
+// defines the log's entries and the state that results from applying them.
 //
-// # Promises
+// # Guarantees
 //
-//   - A nil outcome of [Term.Append] or any other proposal means that the entry is synced on a
-//     majority, applied and accepted.
-//   - An entry that the state machine refuses changes nothing, on every node. Its outcome is
+//   - A nil outcome from [Term.Append] or any other proposal means that the entry has been synced
+//     to disk on a majority of the nodes, applied, and accepted.
+//   - An entry that the state machine rejects has no effect on any node. Its outcome is
 //     record.ErrRefused.
-//   - Each outcome of Append is reported exactly once, in the order of the calls, from one
-//     goroutine. When the lead is lost, every block not yet committed ends with
+//   - The outcome of each Append is reported exactly once, in the order of the calls, from a single
+//     goroutine. When the node loses leadership, every block that is not yet committed fails with
 //     record.ErrLeadLost.
-//   - A term starts only after all entries of earlier terms, and its own Begin entry, are applied
-//     on this node. See [Lane.Lead].
-//   - Reading a batch gives the same records every time, or record.ErrReleased, or an error. Each
-//     read is checked against the state.
-//   - No entry at or above the floor leaves the log. A snapshot for another node always lies below
-//     the floor, so undelivered entries reach that node by ordinary replication.
-//   - Blocks wait while there is no room, see [Term.Held]. The small entries that make room do not
-//     wait.
+//   - A term starts only after this node has applied all entries of earlier terms and the term's
+//     own Begin entry. See [Lane.Lead].
+//   - Reading a batch returns the same records every time, or fails with record.ErrReleased or
+//     another error. Every read is verified against the state.
+//   - Entries at or above the floor are never removed from the log. A snapshot that is sent to
+//     another node is always below the floor, so undelivered entries reach that node through normal
+//     replication.
+//   - Appending a block waits while the log is out of space (see [Term.Held]). The small entries
+//     that free space never wait.
 //
 // # Concurrency
 //
 // All methods of [Lane] and [Term] are safe for concurrent use. Call Lead only once per Lane.
-// Calls that block take a context and return soon after it ends. The proposed entry may still be
-// committed.
+// Blocking calls accept a context and return soon after it is done, although the proposed entry may
+// still be committed.
 //
 // # On disk
 //
-// A lane's directory holds stable.db and snapshots/<term>-<index>.snap. stable.db records Raft's
-// term and vote, and the directory's owner. The log beside them belongs to the [Store]. DESIGN.md
-// draws the bytes and argues the crash points. Package internal/storage/lanefile reads and writes
-// the two formats.
+// A lane's directory contains stable.db and snapshots/<term>-<index>.snap. stable.db stores the
+// Raft term and vote, and the owner of the directory. The log files in the same directory belong to
+// the [Store]. DESIGN.md shows the byte layouts and explains why a crash is safe at each point.
+// Package internal/storage/lanefile reads and writes both formats.
 package replicate

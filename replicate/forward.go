@@ -36,8 +36,10 @@ type (
 // WayBack is the advice for an operator whose data directory has lost data.
 //
 // Deprecated: the program's messages also advise `forebay operator adopt`.
-const WayBack = "where other nodes keep this log, move the data directory away and start: they bring this node up, " +
-	"and an old copy in its place could vote away what was acknowledged since; where none does, restore the whole directory from a copy"
+const WayBack = "if other nodes have a copy of this log, move the data directory aside and start the node, " +
+	"and they will bring it up to date (do not restore an old backup in its place, " +
+	"because its vote could discard records that were acknowledged since the backup); " +
+	"if no other node has a copy, restore the entire directory from a backup"
 
 var (
 	// ErrForeign says that a directory belongs to another node, gateway, lane or version.

@@ -37,7 +37,7 @@ func (s guardedLog) GetLog(index uint64, out *raft.Log) error {
 // ErrDiverged says that this node has applied entries that the other nodes do not have. They were
 // recovered from a disk that knew less (forebay operator recover). The entries that only this node
 // has are given up.
-var ErrDiverged = errors.New("the log holds what the other nodes have given up")
+var ErrDiverged = errors.New("the log has diverged: it contains entries that the other nodes have discarded")
 
 // DeleteRange implements raft.LogStore. The store refuses to delete applied entries at the end of
 // the log. Raft asks for that only if this node has diverged.

@@ -24,10 +24,10 @@ func (l *Lane) HandOver(ctx context.Context, node string) error {
 				return l.raft.LeadershipTransferToServer(s.ID, s.Address)
 			}
 		}
-		return failedFuture{fmt.Errorf("%s is not in the lane", node)}
+		return failedFuture{fmt.Errorf("node %s is not a member of the lane", node)}
 	}, func() {})
 	if err != nil {
-		return fmt.Errorf("handing the lead over: %w", err)
+		return fmt.Errorf("transferring leadership: %w", err)
 	}
 	return nil
 }
@@ -71,7 +71,7 @@ func (l *Lane) watchHandOver() {
 			}
 			if refused := time.Since(began); refused > l.cfg.handOverLimit {
 				l.lost.Do(func() {
-					l.cfg.Lost(fmt.Errorf("%w: Raft has refused all proposals for %s, for a hand-over of the lead that does not end", ErrOpenAgain, refused.Round(time.Second)))
+					l.cfg.Lost(fmt.Errorf("%w: Raft has rejected all proposals for %s because a leadership transfer is stuck", ErrOpenAgain, refused.Round(time.Second)))
 				})
 				return
 			}

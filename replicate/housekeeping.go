@@ -32,11 +32,11 @@ func (l *Lane) housekeep() {
 		if l.snapshotDue() && time.Now().After(notBefore) {
 			if err := l.snapshot(); err != nil {
 				notBefore = time.Now().Add(snapshotRetry)
-				l.cfg.Logger.Error("snapshot failed", "error", err, "retry_in", snapshotRetry)
+				l.cfg.Logger.Error("failed to take a snapshot; retrying", "error", err, "retry_in", snapshotRetry)
 			}
 		}
 		if err := l.compact(); err != nil {
-			l.cfg.Logger.Error("old entries not removed", "error", err)
+			l.cfg.Logger.Error("failed to remove old log entries", "error", err)
 		}
 	}
 }

@@ -52,7 +52,7 @@ func (i installer) Restore(r io.ReadCloser) error {
 	}
 	i.restored(st, index)
 	if err := i.snapshots.installed(index); err != nil {
-		return fmt.Errorf("removing snapshots beyond an installed one: %w", err)
+		return fmt.Errorf("removing snapshots that are newer than the installed snapshot: %w", err)
 	}
 	i.floorMu.Lock()
 	i.logFloor.Store(index + 1)
@@ -63,4 +63,4 @@ func (i installer) Restore(r io.ReadCloser) error {
 // errLogReplaced ends a lane after Restore has deleted a log that went beyond the snapshot. Raft
 // still remembers the old end of the log. It would refuse all entries up to that end, and the
 // leader would send the snapshot again in an endless loop.
-var errLogReplaced = fmt.Errorf("%w: a snapshot took the place of a longer log", ErrOpenAgain)
+var errLogReplaced = fmt.Errorf("%w: an installed snapshot replaced a log that extended past it", ErrOpenAgain)

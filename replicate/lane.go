@@ -180,7 +180,7 @@ func (l *Lane) checkLog() error {
 		l.snapshots.setBase(first)
 		return err
 	}
-	l.cfg.Logger.Info("log begun anew after an installed snapshot", "last", last, "snapshot", after.Index)
+	l.cfg.Logger.Info("restarting the log after an installed snapshot", "last", last, "snapshot", after.Index)
 	l.store.SetApplied(after.Index)
 	l.snapshots.setBase(after.Index + 1)
 	return resetLog(l.store, after.Index, after.Term)
@@ -293,7 +293,7 @@ func (l *Lane) fail(err error) {
 // diverged reports through Config.Lost that an applied entry differs from the leader's.
 func (l *Lane) diverged(index uint64) {
 	l.lost.Do(func() {
-		l.cfg.Lost(fmt.Errorf("%w: entry %d was applied here, and the leader has another one", ErrDiverged, index))
+		l.cfg.Lost(fmt.Errorf("%w: entry %d was applied on this node, but the leader has a different entry at that index", ErrDiverged, index))
 	})
 }
 
@@ -307,4 +307,4 @@ func (l *Lane) wakeHousekeeping() {
 
 // ErrOpenAgain says that the lane must be closed and opened again. Its data is sound, but the
 // state that Raft holds in memory is wrong.
-var ErrOpenAgain = errors.New("the lane has to be opened again")
+var ErrOpenAgain = errors.New("the lane must be reopened")

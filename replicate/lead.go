@@ -49,7 +49,7 @@ func (l *Lane) Lead(ctx context.Context, fn func(ctx context.Context, t *Term)) 
 		case isTransient(err):
 			l.awaitLeaderChange(ctx)
 		default:
-			return fmt.Errorf("beginning a term: %w", err)
+			return fmt.Errorf("starting a term: %w", err)
 		}
 	}
 }
@@ -106,7 +106,7 @@ func (l *Lane) beginTerm(ctx context.Context) (*Term, error) {
 		}
 	}
 	if id, _ := l.Identity(); id.Gateway != l.cfg.Gateway || id.Lane != l.cfg.Lane || id.Lanes != l.cfg.Lanes {
-		return nil, fmt.Errorf("%w: its log was formed for gateway %q, lane %d of %d; the configuration says gateway %q, lane %d of %d",
+		return nil, fmt.Errorf("%w: the log was created for gateway %q, lane %d of %d, but the configuration specifies gateway %q, lane %d of %d",
 			ErrForeign, id.Gateway, id.Lane, id.Lanes, l.cfg.Gateway, l.cfg.Lane, l.cfg.Lanes)
 	}
 	res, err := l.propose(ctx, ctx, state.Encode(state.Begin{Term: number, Node: l.cfg.NodeID, At: at}))
@@ -114,7 +114,7 @@ func (l *Lane) beginTerm(ctx context.Context) (*Term, error) {
 		return nil, err
 	}
 	if res.term != number {
-		return nil, fmt.Errorf("%w: term %d began while term %d was opened", record.ErrLeadLost, res.term, number)
+		return nil, fmt.Errorf("%w: term %d started while term %d was being opened", record.ErrLeadLost, res.term, number)
 	}
 	return newTerm(ctx, l, number), nil
 }
@@ -144,7 +144,7 @@ func (l *Lane) runTerm(ctx context.Context, t *Term, fn func(context.Context, *T
 	<-ran
 	reason := context.Cause(t.ctx)
 	if errors.Is(reason, context.Canceled) {
-		reason = errors.New("told to stop")
+		reason = errors.New("stop requested")
 	}
 	l.cfg.Logger.Info("no longer leading", "term", t.number, "reason", reason)
 }

@@ -177,7 +177,7 @@ func (t *Term) Unpark(ctx context.Context, sink string, seq uint64, ids []uint64
 			err = t.Discard(ctx, some)
 		}
 		if err != nil {
-			return fmt.Errorf("taking back the refusals of records that the destination has: %w", err)
+			return fmt.Errorf("unparking records that the destination already contains: %w", err)
 		}
 	}
 	return nil

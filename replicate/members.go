@@ -61,7 +61,7 @@ func (l *Lane) Learn(ctx context.Context, who peer.Identity) error {
 		return r.AddNonvoter(raft.ServerID(who.Node), peer.AddressOf(who), 0, changeTimeout)
 	})
 	if err != nil {
-		return fmt.Errorf("adding %s without a vote: %w", who, err)
+		return fmt.Errorf("adding %s as a non-voter: %w", who, err)
 	}
 	return nil
 }
@@ -72,7 +72,7 @@ func (l *Lane) Promote(ctx context.Context, who peer.Identity) error {
 		return r.AddVoter(raft.ServerID(who.Node), peer.AddressOf(who), 0, changeTimeout)
 	})
 	if err != nil {
-		return fmt.Errorf("giving %s its vote: %w", who, err)
+		return fmt.Errorf("promoting %s to a voter: %w", who, err)
 	}
 	return nil
 }

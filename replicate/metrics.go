@@ -52,31 +52,31 @@ func newMetrics(reg prometheus.Registerer, lane uint32, store Store) (*laneMetri
 	}
 	m := &laneMetrics{
 		appends: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "forebay_log_append_seconds", Help: "From the proposal of a block to its outcome.", ConstLabels: labels,
+			Name: "forebay_log_append_seconds", Help: "Time from proposing a block to receiving its outcome, in seconds.", ConstLabels: labels,
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16),
 		}),
-		inFlight: gauge("forebay_log_in_flight_bytes", "Bytes of blocks that are proposed and have no outcome yet."),
-		refused:  counter("forebay_log_refused_entries_total", "Entries that the state machine refused."),
-		applied:  gauge("forebay_log_applied_index", "Last entry applied to the state."),
-		floor:    gauge("forebay_log_floor_index", "First entry that anything still needs."),
+		inFlight: gauge("forebay_log_in_flight_bytes", "Bytes of proposed blocks that have no outcome yet."),
+		refused:  counter("forebay_log_refused_entries_total", "Log entries rejected by the state machine."),
+		applied:  gauge("forebay_log_applied_index", "Index of the last log entry applied to the state machine."),
+		floor:    gauge("forebay_log_floor_index", "Index of the oldest log entry that is still needed (the floor of the log)."),
 		snapshots: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "forebay_log_snapshots_total", Help: "Snapshots of the state taken, by result.", ConstLabels: labels,
+			Name: "forebay_log_snapshots_total", Help: "Snapshots taken of the state machine, by result.", ConstLabels: labels,
 		}, []string{"result"}),
 		held: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "forebay_intake_held", Help: "1 while intake is held for want of room, by reason.", ConstLabels: labels,
+			Name: "forebay_intake_held", Help: "1 while ingestion is paused for lack of space, by reason.", ConstLabels: labels,
 		}, []string{"reason"}),
-		leading: gauge("forebay_lane_leading", "1 while this node leads the lane."),
-		drained: gauge("forebay_intake_drained", "1 while a drain holds the intake."),
-		copied:  counter("forebay_log_parked_copied_bytes_total", "Bytes of parked records appended again."),
+		leading: gauge("forebay_lane_leading", "1 while this node is the leader of the lane."),
+		drained: gauge("forebay_intake_drained", "1 while ingestion is paused by a drain."),
+		copied:  counter("forebay_log_parked_copied_bytes_total", "Bytes of parked records that were copied to the end of the log."),
 	}
 	m.snapshots.WithLabelValues("ok")
 	m.snapshots.WithLabelValues("error")
 	m.setHeld("")
 	all := []prometheus.Collector{
 		m.appends, m.inFlight, m.refused, m.applied, m.floor, m.snapshots, m.held, m.drained, m.leading, m.copied,
-		read("forebay_log_bytes", "Size of the log on disk.", func() float64 { return float64(store.Bytes()) }),
-		read("forebay_log_first_index", "First entry in the log.", func() float64 { return indexOrZero(store.FirstIndex) }),
-		read("forebay_log_last_index", "Last entry in the log.", func() float64 { return indexOrZero(store.LastIndex) }),
+		read("forebay_log_bytes", "Size of the log on disk, in bytes.", func() float64 { return float64(store.Bytes()) }),
+		read("forebay_log_first_index", "Index of the first entry in the log.", func() float64 { return indexOrZero(store.FirstIndex) }),
+		read("forebay_log_last_index", "Index of the last entry in the log.", func() float64 { return indexOrZero(store.LastIndex) }),
 	}
 	var err error
 	if m.unregister, err = metrics.Register(reg, all...); err != nil {

@@ -55,7 +55,7 @@ func (l *Lane) parkedRecord(ctx context.Context, ref state.ParkedRef) (*record.R
 		return nil
 	})
 	if err == nil && got == nil {
-		err = fmt.Errorf("%w: entries %d do not hold it", ErrDamaged, ref.Indexes)
+		err = fmt.Errorf("%w: entries %d do not contain the record", ErrDamaged, ref.Indexes)
 	}
 	if err != nil {
 		return nil, record.Span{}, fmt.Errorf("reading parked record %d: %w", ref.ID, err)

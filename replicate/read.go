@@ -13,7 +13,7 @@ import (
 
 // ErrDamaged says that the log does not match the state. The record or batch cannot be read on
 // this node.
-var ErrDamaged = errors.New("the log does not agree with the state")
+var ErrDamaged = errors.New("the log does not match the lane's state")
 
 // ReadBatch calls fn for the records of a batch, in the order of the log. want selects topics, and
 // nil selects all. A record and its slices are valid only during the call of fn. An error of fn
@@ -61,7 +61,7 @@ func (l *Lane) read(seq uint64, r *blockReader) error {
 	}
 	soFar := r.soFar
 	if soFar.Records != info.Records || soFar.Bytes != info.Bytes {
-		return fmt.Errorf("reading batch %s: %w: entries %d to %d hold %d records of %d bytes, the state says %d of %d",
+		return fmt.Errorf("reading batch %s: %w: entries %d to %d contain %d records (%d bytes), but the state expects %d records (%d bytes)",
 			info.ID, ErrDamaged, info.FirstIndex, info.LastIndex, soFar.Records, soFar.Bytes, info.Records, info.Bytes)
 	}
 	return nil
@@ -130,7 +130,7 @@ func (l *Lane) beginsBelowLog(index uint64) bool {
 
 func (l *Lane) missingBatchError(seq uint64) error {
 	if seq > l.LastSeq() {
-		return fmt.Errorf("batch %d has not been cut: the newest is %d", seq, l.LastSeq())
+		return fmt.Errorf("batch %d has not been cut yet; the newest batch is %d", seq, l.LastSeq())
 	}
 	return fmt.Errorf("batch %d: %w", seq, record.ErrReleased)
 }

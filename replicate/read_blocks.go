@@ -156,7 +156,7 @@ func (r *blockReader) stream(block []byte) error {
 		}
 	}
 	if expected := r.wanted(sum.Spans); seen != expected {
-		return fmt.Errorf("%w: a block of %d records holds %d", ErrDamaged, expected, seen)
+		return fmt.Errorf("%w: a block declares %d records but contains %d", ErrDamaged, expected, seen)
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 func (t *Term) Readmit(ctx context.Context, sink string, seq uint64, ids []record.RecordID) error {
 	for some := range slices.Chunk(ids, state.MaxLetters) {
 		if err := t.propose(ctx, state.Readmit{Sink: sink, Term: t.number, Seq: seq, Records: some, At: t.now()}); err != nil {
-			return fmt.Errorf("taking back the refusals of records that the sink now takes: %w", err)
+			return fmt.Errorf("clearing the refusals of records that the sink now accepts: %w", err)
 		}
 	}
 	return nil

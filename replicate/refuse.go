@@ -12,7 +12,7 @@ import (
 
 // ErrParkedFull says that records cannot be parked because parked.maxBytes is reached. It lasts
 // until parked records are discarded or the limit is raised.
-var ErrParkedFull = errors.New("no room for parked records")
+var ErrParkedFull = errors.New("the size limit for parked records has been reached")
 
 // Refuse records that a sink leaves records out of a batch. They are dropped if drop is set, and
 // parked otherwise. It is an error if the batch does not hold one of them.
@@ -90,7 +90,8 @@ func (t *Term) roomToPark(sink string, located []state.RefusedRecord, letters []
 	_, beside := t.lane.cfg.Beside()
 	held, limit := t.ParkedBytes()+beside, t.lane.limits.Load().ParkedMaxBytes
 	if size > math.MaxInt64-held || held+size > limit {
-		return fmt.Errorf("%w: sink %q refuses %d records of %d bytes, %d bytes are parked, and the limit is %d (parked.maxBytes, and a quarter of wal.maxBytes): discard parked records, raise the limit, or mend the destination",
+		return fmt.Errorf("%w: sink %q refused %d records (%d bytes), %d bytes are already parked, and the limit is %d bytes (parked.maxBytes, "+
+			"and at most a quarter of wal.maxBytes); discard parked records, raise the limit, or fix the destination",
 			ErrParkedFull, sink, len(located)+len(letters), size, held, limit)
 	}
 	return nil
@@ -145,7 +146,7 @@ func (l *Lane) locate(ctx, term context.Context, seq uint64, refusals []record.R
 		}
 		if r.Indexes == nil {
 			id := refusals[i].RecordID
-			return nil, fmt.Errorf("%w: batch %d does not hold %q/%d at offset %d", record.ErrRefused, seq, id.Topic, id.Partition, id.Offset)
+			return nil, fmt.Errorf("%w: batch %d does not contain %q/%d at offset %d", record.ErrRefused, seq, id.Topic, id.Partition, id.Offset)
 		}
 		out = append(out, r)
 	}

@@ -43,7 +43,7 @@ func (t *Term) retain() {
 				return
 			case err != nil:
 				notBefore = time.Now().Add(releaseRetry)
-				t.lane.cfg.Logger.Error("batches not released", "error", err, "retry_in", releaseRetry)
+				t.lane.cfg.Logger.Error("failed to release batches from the log; retrying", "error", err, "retry_in", releaseRetry)
 			case byTime:
 				lastByTime = time.Now()
 			}

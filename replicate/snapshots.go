@@ -179,7 +179,7 @@ func (s *snapshotStore) rename(tmp string, sink *snapshotSink) error {
 }
 
 // errSuperseded says that a leader's snapshot was installed while this node wrote its own.
-var errSuperseded = errors.New("a leader's snapshot was installed meanwhile")
+var errSuperseded = errors.New("a snapshot from the leader was installed in the meantime")
 
 // logged reports whether this node's log held the entry at index. It may not have: a snapshot that
 // falls due during an install is taken at the installed index.

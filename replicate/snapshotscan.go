@@ -81,29 +81,29 @@ func (s *snapshotStore) check(first, last uint64) (emptyAfter raft.SnapshotMeta,
 		s.sawDamage = true
 		bad := s.damaged[0]
 		if !covered {
-			return none, fmt.Errorf("%w; the log begins at entry %d and cannot replace it: %s", bad, first, lanefile.RestoreAdvice)
+			return none, fmt.Errorf("%w; the log starts at entry %d, so it cannot replace the snapshot: %s", bad, first, lanefile.RestoreAdvice)
 		}
 		for _, d := range s.damaged {
 			if err := os.Rename(d.Path, d.Path+damagedSuffix); err != nil {
-				return none, fmt.Errorf("putting a damaged snapshot aside: %w", err)
+				return none, fmt.Errorf("moving a damaged snapshot aside: %w", err)
 			}
-			s.logger.Warn("damaged snapshot put aside", "path", d.Path, "reason", d.What, "replay_from", base.Meta.Index+1)
+			s.logger.Warn("moved a damaged snapshot aside", "path", d.Path, "reason", d.What, "replay_from", base.Meta.Index+1)
 		}
 		s.damaged = nil
 		return none, dirs.Sync(s.dir)
 	}
 	switch {
 	case !ok && last > 0 && first > 1:
-		return none, fmt.Errorf("the log begins at entry %d and there is no snapshot in %s of what came before: %s", first, s.dir, lanefile.RestoreAdvice)
+		return none, fmt.Errorf("the log starts at entry %d, but %s contains no snapshot of the earlier entries: %s", first, s.dir, lanefile.RestoreAdvice)
 	case !ok:
 		return none, nil
 	case last < base.Meta.Index && base.TakenHere:
-		return none, fmt.Errorf("the log ends at entry %d, but snapshot %s was taken here from a log that held entry %d: entries are lost: %s", last, base.Path, base.Meta.Index, lanefile.RestoreAdvice)
+		return none, fmt.Errorf("log entries are missing: the log ends at entry %d, but snapshot %s was taken on this node when the log contained entry %d: %s", last, base.Path, base.Meta.Index, lanefile.RestoreAdvice)
 	case last < base.Meta.Index:
 		// A crash came after a snapshot was installed and before the old log was removed.
 		return base.Meta, nil
 	case !covered:
-		return none, fmt.Errorf("the log begins at entry %d, but the newest snapshot is %s: entries between are lost: %s", first, base.Path, lanefile.RestoreAdvice)
+		return none, fmt.Errorf("log entries are missing between the newest snapshot, %[2]s, and the start of the log at entry %[1]d: %[3]s", first, base.Path, lanefile.RestoreAdvice)
 	}
 	return none, nil
 }

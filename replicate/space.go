@@ -138,7 +138,7 @@ func (s *space) usage() keep.Usage {
 	}
 	if err != nil {
 		if !s.freeErr {
-			s.lane.cfg.Logger.Error("free disk space unknown", "error", err)
+			s.lane.cfg.Logger.Error("failed to determine free disk space", "error", err)
 		}
 		s.freeErr = true
 		u.Free, u.NoInodes = s.seen.Free, s.seen.NoInodes
@@ -168,12 +168,12 @@ func (s *space) setHeld(reason string) {
 	switch {
 	case !s.leading: // the term has ended, and nothing resumes
 	case reason == "":
-		s.lane.cfg.Logger.Info("intake resumed", "after", s.held)
+		s.lane.cfg.Logger.Info("ingestion resumed", "after", s.held)
 	case reason == hold.Drain:
-		s.lane.cfg.Logger.Warn("intake held by a drain: `forebay drain --undo` lets it go on")
+		s.lane.cfg.Logger.Warn("ingestion paused by a drain; run `forebay drain --undo` to resume")
 	default:
-		s.lane.cfg.Logger.Warn("intake held", "reason", reason, "log_bytes", s.seen.Bytes, "free_bytes", s.seen.Free, "batches", s.seen.Batches,
-			"help", "if a sink holds the log, `forebay sinks detach NAME` frees it")
+		s.lane.cfg.Logger.Warn("ingestion paused for lack of space", "reason", reason, "log_bytes", s.seen.Bytes, "free_bytes", s.seen.Free, "batches", s.seen.Batches,
+			"help", "if a sink is preventing the log from releasing batches, run `forebay sinks detach NAME` to free the space")
 	}
 	s.held = reason
 	s.lane.metrics.setHeld(reason)

@@ -103,7 +103,7 @@ func resetLog(store Store, index, term uint64) error {
 		return nil
 	}
 	if err := store.DeleteRange(first, last); err != nil {
-		return advice.While(err, "removing the log below an installed snapshot")
+		return advice.While(err, "removing the log entries before an installed snapshot")
 	}
 	return nil
 }

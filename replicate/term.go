@@ -111,7 +111,7 @@ func (t *Term) Verify(ctx context.Context) error {
 			_ = retry.Sleep(ctx, transferPoll) // the next round reports an ended ctx
 			continue
 		case err == nil && t.lane.raft.CurrentTerm() != t.number:
-			err = fmt.Errorf("%w: it was won again in a later term", record.ErrLeadLost)
+			err = fmt.Errorf("%w: this node was elected again in a later term", record.ErrLeadLost)
 		}
 		if errors.Is(err, record.ErrLeadLost) {
 			t.end(err)

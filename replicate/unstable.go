@@ -59,6 +59,6 @@ func (l *Lane) unstable(err error) {
 		return
 	}
 	l.lost.Do(func() {
-		l.cfg.Lost(fmt.Errorf("the lane's term or vote cannot be kept: %w; see to the disk and start the node again", err))
+		l.cfg.Lost(fmt.Errorf("cannot persist the lane's Raft term or vote: %w; fix the disk and restart the node", err))
 	})
 }

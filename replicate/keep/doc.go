@@ -1,3 +1,4 @@
-// Package keep decides which batches and snapshots of a lane are kept, when intake is held, and
-// which snapshot a follower gets. Its functions are pure. Package replicate acts on their results.
+// Package keep decides which of a lane's batches and snapshots are retained, when ingestion is
+// paused, and which snapshot is sent to a follower. All of its functions are pure; package
+// replicate acts on their results.
 package keep

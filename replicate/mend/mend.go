@@ -1,8 +1,8 @@
-// Package mend repairs the log of a lane from the copies of other nodes, and looks for rot. It
-// forwards to internal/storage/repair/mend, which has the contracts.
+// Package mend repairs a lane's log from the copies on other nodes, and scans the log for silent
+// corruption. It forwards all calls to internal/storage/repair/mend, which documents the contracts.
 //
-// Deprecated: A node mends and scrubs its lanes by itself. This package stays for programs that
-// were written against release 0.2.
+// Deprecated: A node repairs and scrubs its lanes automatically. This package remains for programs
+// that were written against release 0.2.
 package mend
 
 import (

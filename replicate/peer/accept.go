@@ -22,7 +22,7 @@ func (h *Hub) accept() {
 			// The process is out of file descriptors, or the connection closed before it was
 			// accepted.
 			if h.logged.first("accept", "accept", Rejection{}) {
-				h.cfg.Logger.Error("connections of peers cannot be accepted; trying on", "error", err)
+				h.cfg.Logger.Error("failed to accept a peer connection; retrying", "error", err)
 			}
 			_ = retry.Sleep(h.ctx, acceptPause)
 			continue
@@ -66,7 +66,7 @@ func (h *Hub) handleConn(socket net.Conn) {
 	key := inboundKey(socket.RemoteAddr(), them.id.Node)
 	h.rejected.reset(key)
 	if h.logged.reset(key) {
-		h.cfg.Logger.Info("peer welcome now", "peer", them.id.Node, "remote", socket.RemoteAddr().String())
+		h.cfg.Logger.Info("handshake with a peer succeeded after earlier failures", "peer", them.id.Node, "remote", socket.RemoteAddr().String())
 	}
 	_ = socket.SetDeadline(time.Time{})
 	st := &stream{
@@ -131,8 +131,8 @@ func (h *Hub) recordRejection(remote net.Addr, them hello, err error) {
 		isNew, full = h.hosts.record(s.Host)
 	}
 	if full {
-		h.cfg.Logger.Warn("strangers from many hosts connect to the peer port: further hosts are only counted, in forebay_peer_handshakes_total; "+
-			"let only the nodes reach cluster.listen", "hosts", maxHosts)
+		h.cfg.Logger.Warn("unrecognized clients from many hosts are connecting to the peer port; "+
+			"further hosts are not logged, only counted in forebay_peer_handshakes_total; restrict access to cluster.listen to the cluster's nodes", "hosts", maxHosts)
 	}
 	if isNew || them.recognised {
 		// Recorded so that recovery is logged.
@@ -140,9 +140,9 @@ func (h *Hub) recordRejection(remote net.Addr, them hello, err error) {
 	}
 	switch {
 	case isNew && refusal != nil:
-		h.cfg.Logger.Warn("peer refused", "remote", remote.String(), "node", s.Node, "reason", what, "error", s.Reason)
+		h.cfg.Logger.Warn("peer connection rejected", "remote", remote.String(), "node", s.Node, "reason", what, "error", s.Reason)
 	case isNew:
-		h.cfg.Logger.Warn("a connection to the peer port came to nothing", "remote", remote.String(), "node",
+		h.cfg.Logger.Warn("handshake failed on an incoming connection to the peer port", "remote", remote.String(), "node",
 			s.Node, "error", s.Reason)
 	}
 }

@@ -35,21 +35,22 @@ func (p *admission) check(them hello) *Refusal {
 	me := p.self
 	switch {
 	case min(me.newest, them.newest) < max(me.oldest, them.oldest):
-		return refuse(CodeVersion, "%s (release %s) speaks peer protocol %s, %s (release %s) speaks %s: upgrade one minor version at a time",
+		return refuse(CodeVersion, "incompatible peer protocols: %s (release %s) supports version %s, but %s (release %s) supports version %s; upgrade one minor version at a time",
 			them.id.Node, them.release, span(them), me.id.Node, me.release, span(me))
 	case them.gateway != me.gateway:
-		return refuse(CodeGateway, "%s belongs to gateway %q, %s to %q: correct cluster.peers or node.gateway",
+		return refuse(CodeGateway, "gateway mismatch: %s belongs to gateway %q, but %s belongs to %q; correct cluster.peers or node.gateway",
 			them.id.Node, them.gateway, me.id.Node, me.gateway)
 	case them.id == me.id:
-		return refuse(CodeSelf, "node %s has connected to itself: in cluster.peers its own address stands under another id", me.id.Node)
+		return refuse(CodeSelf, "node %s connected to itself: cluster.peers lists its address under a different node ID", me.id.Node)
 	case them.id.Node == me.id.Node:
-		return refuse(CodeSelf, "two processes run as node %s, with data directories %s and %s: stop one of them, or give it another node.id",
+		return refuse(CodeSelf, "duplicate node ID: two processes are running as node %s, with data directories %s and %s; stop one of them, or change its node.id",
 			me.id.Node, me.id, them.id)
 	case !p.known(them.id.Node):
 		if r := p.refuseFormer(them.id); r != nil {
 			return r
 		}
-		return refuse(CodeUnknown, "%q is neither in cluster.peers of %s nor a member of the cluster: add it there, or take it in, by `forebay operator add %s` on %s, with the address at which the others reach its cluster.listen",
+		return refuse(CodeUnknown, "%q is not in cluster.peers of %s and is not a cluster member: "+
+			"add it to cluster.peers, or run `forebay operator add %s` on %s, using the address at which the other nodes reach its cluster.listen",
 			them.id.Node, me.id.Node, Arguments(them.id.Node, ""), me.id.Node)
 	}
 	if p.certNames != nil {
@@ -59,18 +60,18 @@ func (p *admission) check(them hello) *Refusal {
 	}
 	switch {
 	case p.target != "" && them.id.Node != p.target:
-		return refuse(CodeMisdirected, "%s was meant, and %s answers: correct the address of %s", p.target,
+		return refuse(CodeMisdirected, "expected node %s, but reached node %s: correct the address of %s", p.target,
 			them.id.Node, p.target)
 	case them.target != "" && them.target != me.id.Node:
-		return refuse(CodeMisdirected, "%s was meant, and this is %s: correct the address of %s", them.target,
+		return refuse(CodeMisdirected, "the connection was intended for node %s, but reached node %s: correct the address of %s", them.target,
 			me.id.Node, them.target)
 	case me.lanes != 0 && them.lanes != 0 && me.lanes != them.lanes:
-		return refuse(CodeLanes, "%s has %d lanes, %s has %d: leave cluster.lanes out, or set it to what the cluster was formed with",
+		return refuse(CodeLanes, "lane count mismatch: %s has %d lanes, but %s has %d; omit cluster.lanes, or set it to the number of lanes that the cluster was formed with",
 			them.id.Node, them.lanes, me.id.Node, me.lanes)
 	case p.laneOpen == nil || them.purpose == forControl:
 		return nil
 	case them.purpose != forRaft:
-		return refuse(CodeVersion, "streams of kind %d are not known to release %s of %s", them.purpose,
+		return refuse(CodeVersion, "stream kind %d is not supported by release %s on node %s", them.purpose,
 			me.release, me.id.Node)
 	case !p.laneOpen(them.lane):
 		return refuse(CodeLane, "lane %d is not open on %s", them.lane, me.id.Node)

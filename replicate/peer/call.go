@@ -13,11 +13,11 @@ import (
 var (
 	// ErrUnknownKind means that the other node has no handler for the kind of call. It runs an
 	// earlier release, or it is still starting.
-	ErrUnknownKind = errors.New("the node does not know this kind of call")
+	ErrUnknownKind = errors.New("the node does not support this kind of call")
 	// ErrBusy means that the other node is at its limit of concurrent calls from this node.
-	ErrBusy = errors.New("the node answers too many calls already")
+	ErrBusy = errors.New("the node is handling too many calls")
 	// ErrTooLarge means that a request or an answer exceeds its size limit.
-	ErrTooLarge = errors.New("larger than a call may be")
+	ErrTooLarge = errors.New("the size limit for a call was exceeded")
 )
 
 // RemoteError is the error that a handler on another node returned.
@@ -49,7 +49,7 @@ func (h *Hub) Call(ctx context.Context, node, kind string, body []byte) ([]byte,
 	if len(all) > MaxAnswer {
 		return nil, &Error{
 			Node: node, Doing: "calling " + kind,
-			Err: fmt.Errorf("an answer of more than %d bytes: %w", MaxAnswer, ErrTooLarge),
+			Err: fmt.Errorf("the response is larger than %d bytes: %w", MaxAnswer, ErrTooLarge),
 		}
 	}
 	return all, nil
@@ -66,7 +66,7 @@ func (h *Hub) Stream(ctx context.Context, node, kind string, body []byte) (io.Re
 		return &Error{Node: node, Address: address, Doing: "calling " + kind, Err: err}
 	}
 	if len(body) > MaxRequest || len(kind) > MaxKind {
-		return nil, fail(fmt.Errorf("a request of %d bytes: %w", len(body), ErrTooLarge))
+		return nil, fail(fmt.Errorf("the request has %d bytes: %w", len(body), ErrTooLarge))
 	}
 	st, _, err := h.dial(ctx, node, forControl, 0)
 	if err != nil {
@@ -126,7 +126,7 @@ func (a *answer) next() {
 	kind, payload, err := readFrame(a.st)
 	switch {
 	case err != nil:
-		_ = a.end(fmt.Errorf("the answer was cut off: %w", err))
+		_ = a.end(fmt.Errorf("the response was interrupted: %w", err))
 	case kind == framePart:
 		a.part, a.got = payload, a.got+uint64(len(payload))
 	case kind == frameEnd && len(payload) == 8 && binary.LittleEndian.Uint64(payload) == a.got:
@@ -134,7 +134,7 @@ func (a *answer) next() {
 	case kind == frameError && len(payload) > 0:
 		_ = a.end(errorOf(payload[0], printable(payload[1:])))
 	default:
-		_ = a.end(fmt.Errorf("%w: frame %d of %d bytes after %d bytes of answer", errMalformed, kind,
+		_ = a.end(fmt.Errorf("%w: unexpected frame of kind %d with %d bytes, after %d bytes of the response", errMalformed, kind,
 			len(payload), a.got))
 	}
 }
@@ -168,7 +168,7 @@ func (a *answer) end(reason error) error {
 	if cause := context.Cause(a.ctx); cause != nil {
 		reason = cause
 	} else if errors.Is(reason, os.ErrDeadlineExceeded) {
-		reason = fmt.Errorf("nothing came in time: %w", reason)
+		reason = fmt.Errorf("timed out waiting for a response: %w", reason)
 	}
 	a.err = a.fail(reason)
 	a.done(a.err)
@@ -178,7 +178,7 @@ func (a *answer) end(reason error) error {
 // Close implements io.Closer. It abandons an unfinished call.
 func (a *answer) Close() error {
 	if a.err == nil {
-		_ = a.end(errors.New("given up by the caller"))
+		_ = a.end(errors.New("the caller abandoned the call"))
 	}
 	return nil
 }

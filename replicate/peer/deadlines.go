@@ -47,7 +47,7 @@ func (p *pacedConn) Read(buf []byte) (int, error) {
 		return n, err
 	}
 	if p.limit > 0 && p.got > p.limit {
-		return 0, p.refuse(fmt.Errorf("a request of more than %d bytes", p.limit))
+		return 0, p.refuse(fmt.Errorf("the request is larger than %d bytes", p.limit))
 	}
 	_ = p.SetReadDeadline(p.started.Add(requestGrace + time.Duration(p.got)*time.Second/minRate))
 	n, err := p.stream.Read(buf)
@@ -65,7 +65,7 @@ func (p *pacedConn) Write(buf []byte) (int, error) {
 // refuse logs err once per peer, and returns it.
 func (p *pacedConn) refuse(err error) error {
 	if p.hub.logged.first(fmt.Sprintf("rpc %s", p.who), "size", Rejection{Node: p.who.Node}) {
-		p.hub.cfg.Logger.Error("a peer's Raft request is not taken", "peer", p.who.String(), "lane", p.lane,
+		p.hub.cfg.Logger.Error("rejected a Raft request from a peer", "peer", p.who.String(), "lane", p.lane,
 			"error", err)
 	}
 	return err

@@ -41,11 +41,11 @@ func (h *Hub) dial(ctx context.Context, node string, what purpose, lane uint32) 
 			err = fmt.Errorf("%w (%w)", err, cause)
 		}
 		h.recordDialFailure(ctx, node, what, began, err)
-		return fail("shaking hands", err)
+		return fail("performing the handshake", err)
 	}
 	h.metrics.handshakes.WithLabelValues("out", "ok").Inc()
 	if h.addresses.answered(them, skew) {
-		h.cfg.Logger.Info("peer is back", "peer", node, "address", address, "release", them.release)
+		h.cfg.Logger.Info("peer is reachable again", "peer", node, "address", address, "release", them.release)
 	}
 	st := &stream{
 		Conn: ch.Conn, socket: socket, who: them.id, purpose: what, lane: lane, bytes: h.metrics.flow(what),
@@ -104,9 +104,9 @@ func (h *Hub) recordDialFailure(ctx context.Context, node string, what purpose, 
 	}
 	address, _ := h.addresses.address(node)
 	if refusal != nil {
-		h.cfg.Logger.Warn("peer refused", "peer", node, "address", address, "reason", refusal.Code.String(),
+		h.cfg.Logger.Warn("peer connection rejected", "peer", node, "address", address, "reason", refusal.Code.String(),
 			"error", refusal)
 		return
 	}
-	h.cfg.Logger.Warn("peer is away", "peer", node, "address", address, "error", err)
+	h.cfg.Logger.Warn("peer is unreachable", "peer", node, "address", address, "error", err)
 }

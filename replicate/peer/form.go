@@ -24,7 +24,7 @@ func (h *Hub) Formation(ctx context.Context, self func() Description) (Decision,
 		}
 		d := Decide(me, before, now)
 		if d.Action != Wait {
-			h.cfg.Logger.Info("formation decided", "action", d.Action.String(), "lanes", d.Lanes, "reason", d.Words)
+			h.cfg.Logger.Info("cluster formation decided", "action", d.Action.String(), "lanes", d.Lanes, "reason", d.Words)
 			return d, nil
 		}
 		again := before == nil || !slices.ContainsFunc(me.Listed, func(node string) bool {

@@ -85,7 +85,7 @@ func Decide(self Self, before, now map[string]Answer) Decision {
 	case self.Plan != nil:
 		return resumeFormation(self)
 	case self.Formed():
-		return Decision{Action: Start, Lanes: self.Lanes, Words: "the lanes are there"}
+		return Decision{Action: Start, Lanes: self.Lanes, Words: "the lanes already exist"}
 	}
 	if formed := formedAmong(now); len(formed) > 0 {
 		return joinOrFollow(self, formed)
@@ -93,7 +93,8 @@ func Decide(self Self, before, now map[string]Answer) Decision {
 	listed := listOf(self)
 	if !slices.Contains(self.Listed, self.Node) && len(self.Listed) > 0 {
 		return Decision{Action: Wait, For: self.Listed, Words: fmt.Sprintf(
-			"this node, %s, is none of %s, which cluster.peers lists: it waits until it is taken in, by `forebay operator add %s` on one of them, or `forebay operator replace OLD %s`",
+			"this node, %s, is not among the nodes in cluster.peers (%s), so it is waiting to be added: "+
+				"on one of those nodes, run `forebay operator add %s` or `forebay operator replace OLD %s`",
 			self.Node, strings.Join(self.Listed, ", "), self.arguments(), self.arguments())}
 	}
 	if d, wait := waitForAll(self, listed, now); wait {
@@ -108,7 +109,7 @@ func Decide(self Self, before, now map[string]Answer) Decision {
 		if node != self.Node && (!asked || was.Err != nil || was.Formed() || was.Incarnation != now[node].Incarnation) {
 			return Decision{
 				Action: Wait, For: []string{node},
-				Words: "all nodes are empty; asking once more whether they were so at one time",
+				Words: "all nodes are empty; checking again to confirm that they were all empty at the same time",
 			}
 		}
 	}
@@ -121,7 +122,7 @@ func Decide(self Self, before, now map[string]Answer) Decision {
 		plan.Members = append(plan.Members, member)
 	}
 	return Decision{Action: Form, Plan: plan, Lanes: lanes, Words: fmt.Sprintf(
-		"all of %s are empty: forming %d lanes", strings.Join(listed, ", "), lanes)}
+		"all nodes (%s) are empty; forming a cluster with %d lanes", strings.Join(listed, ", "), lanes)}
 }
 
 // resumeFormation decides for a node with a plan on its disk. The node has either formed all its
@@ -129,7 +130,8 @@ func Decide(self Self, before, now map[string]Answer) Decision {
 func resumeFormation(self Self) Decision {
 	if mine, in := self.Plan.incarnation(self.Node); !in || mine != self.Incarnation {
 		return Decision{Action: Refuse, Words: fmt.Sprintf(
-			"the plan in the data directory is not for %s: the directory was put together from two; empty it, and the cluster brings the node up again",
+			"the formation plan in the data directory does not belong to %s, so the directory mixes files from two data directories; "+
+				"empty it, and the cluster will bring the node up to date again",
 			self.Identity())}
 	}
 	if self.Lanes != 0 && self.Lanes != self.Plan.Lanes {
@@ -137,16 +139,16 @@ func resumeFormation(self Self) Decision {
 	}
 	whole := uint32(len(self.Empty)) >= self.Plan.Lanes && !slices.Contains(self.Empty, true)
 	if whole {
-		return Decision{Action: Start, Lanes: self.Plan.Lanes, Words: "the lanes are there"}
+		return Decision{Action: Start, Lanes: self.Plan.Lanes, Words: "the lanes already exist"}
 	}
 	return Decision{
 		Action: Form, Plan: self.Plan, Lanes: self.Plan.Lanes,
-		Words: "going on with the formation that was begun",
+		Words: "resuming an interrupted cluster formation",
 	}
 }
 
 func lanesDiffer(theirs, ours uint32) string {
-	return fmt.Sprintf("the cluster was formed with %d lanes, cluster.lanes says %d: leave it out, or set it to %d", theirs, ours, theirs)
+	return fmt.Sprintf("the cluster was formed with %d lanes, but cluster.lanes is %d; omit cluster.lanes, or set it to %d", theirs, ours, theirs)
 }
 
 // formedAmong returns the nodes that have a cluster or are forming one, sorted by id.
@@ -167,7 +169,7 @@ func joinOrFollow(self Self, formed []Answer) Decision {
 	for _, a := range formed {
 		if a.Cluster != "" && cluster != "" && a.Cluster != cluster {
 			return Decision{Action: Refuse, Words: fmt.Sprintf(
-				"%s and %s belong to two clusters (log ids %s and %s): cluster.peers mixes them", of, a.Node, cluster, a.Cluster)}
+				"cluster.peers lists nodes from different clusters: %s and %s have log IDs %s and %s", of, a.Node, cluster, a.Cluster)}
 		}
 		if a.Cluster != "" {
 			cluster, of = a.Cluster, a.Node
@@ -193,13 +195,13 @@ func joinOrFollow(self Self, formed []Answer) Decision {
 		if mine, in := a.Plan.incarnation(self.Node); in && mine == self.Incarnation {
 			return Decision{
 				Action: Form, Plan: a.Plan, Lanes: a.Plan.Lanes,
-				Words: fmt.Sprintf("%s forms with this node: forming by its plan", a.Node),
+				Words: fmt.Sprintf("node %s is forming a cluster that includes this node; following its formation plan", a.Node),
 			}
 		}
 	}
-	words := fmt.Sprintf("%s has a cluster: its leader brings this node up", formed[0].Node)
+	words := fmt.Sprintf("node %s already belongs to a cluster, whose leader will bring this node up to date", formed[0].Node)
 	if !knownToAny(self.Node, formed) {
-		words = fmt.Sprintf("%s has a cluster in which %s is no member: waiting for `forebay operator add %s` there", formed[0].Node, self.Node, self.arguments())
+		words = fmt.Sprintf("node %s belongs to a cluster that does not include %s; waiting for `forebay operator add %s` to be run on that node", formed[0].Node, self.Node, self.arguments())
 	}
 	return Decision{Action: Join, Lanes: lanes, Words: words}
 }
@@ -246,18 +248,18 @@ func waitForAll(self Self, listed []string, now map[string]Answer) (Decision, bo
 				missing = append(missing, node)
 			}
 		case !slices.Equal(sorted(a.Listed), listed):
-			why = append(why, fmt.Sprintf("%s lists %s, this node %s: make cluster.peers the same on all",
+			why = append(why, fmt.Sprintf("node %s lists the peers %s, but this node lists %s: use the same cluster.peers on all nodes",
 				node, strings.Join(sorted(a.Listed), ", "), strings.Join(listed, ", ")))
 		default:
 			continue
 		}
 		d.For = append(d.For, node)
 	}
-	d.Words = "this node has no log yet, and waits for all nodes of cluster.peers to form a cluster"
+	d.Words = "this node has no log yet, and is waiting for all nodes in cluster.peers so that they can form a cluster"
 	if len(missing) > 0 {
 		d.Words += ": start Forebay on " + strings.Join(missing, " and ") + ", or correct cluster.peers"
 	}
-	d.Words += "; `forebay operator peers --wait` returns when it is formed. Missing: " + strings.Join(why, "; ")
+	d.Words += "; `forebay operator peers --wait` returns once the cluster has formed. Waiting for: " + strings.Join(why, "; ")
 	return d, len(why) > 0
 }
 
@@ -265,7 +267,7 @@ func whyNoAnswer(node string, err error) string {
 	var refusal *Refusal
 	switch {
 	case err == nil:
-		return node + " was not asked yet"
+		return node + " has not been contacted yet"
 	case errors.As(err, &refusal):
 		return refusal.Error()
 	default:
@@ -285,7 +287,7 @@ func lanesOf(self Self, listed []string, now map[string]Answer) (uint32, Decisio
 			lanes, by = a.Lanes, node
 		default:
 			return 0, Decision{Action: Wait, For: []string{node}, Words: fmt.Sprintf(
-				"%s says cluster.lanes = %d, %s says %d: make them the same", by, lanes, node, a.Lanes)}
+				"node %s has cluster.lanes = %d, but node %s has %d: use the same value on all nodes", by, lanes, node, a.Lanes)}
 		}
 	}
 	if lanes == 0 {

@@ -62,7 +62,7 @@ func readFrame(r io.Reader) (kind byte, payload []byte, err error) {
 	}
 	size := binary.LittleEndian.Uint32(head[:])
 	if size > maxFrame {
-		return 0, nil, fmt.Errorf("%w: a frame of %d bytes, more than %d", errMalformed, size, maxFrame)
+		return 0, nil, fmt.Errorf("%w: a frame of %d bytes exceeds the limit of %d", errMalformed, size, maxFrame)
 	}
 	payload = make([]byte, size)
 	if _, err := io.ReadFull(r, payload); err != nil {
@@ -72,7 +72,7 @@ func readFrame(r io.Reader) (kind byte, payload []byte, err error) {
 		return 0, nil, err
 	}
 	if frameSum(head[4], payload) != binary.LittleEndian.Uint32(head[5:]) {
-		return 0, nil, fmt.Errorf("%w: the checksum of a frame does not match", errMalformed)
+		return 0, nil, fmt.Errorf("%w: frame checksum mismatch", errMalformed)
 	}
 	return head[4], payload, nil
 }
@@ -103,11 +103,11 @@ func (q *request) write(w io.Writer) error {
 
 func parseRequest(kind byte, payload []byte) (request, error) {
 	if kind != frameRequest || len(payload) < 9 {
-		return request{}, fmt.Errorf("%w: a call that does not begin with a request", errMalformed)
+		return request{}, fmt.Errorf("%w: the call does not start with a request", errMalformed)
 	}
 	size := int(payload[8])
 	if size > MaxKind || len(payload) < 9+size || len(payload) > 9+size+MaxRequest {
-		return request{}, fmt.Errorf("%w: a request that is cut off or too large", errMalformed)
+		return request{}, fmt.Errorf("%w: the request is truncated or too large", errMalformed)
 	}
 	ms := binary.LittleEndian.Uint64(payload)
 	return request{

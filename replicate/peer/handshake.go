@@ -52,11 +52,11 @@ func explainTLSError(socket net.Conn, accepted bool, err error) error {
 		return fmt.Errorf("TLS: %w", err)
 	}
 	if accepted {
-		sendRefusal(socket, &Refusal{Code: CodeTLS, Words: "this node speaks TLS only: set cluster.tls"})
-		return &Refusal{Code: CodeTLS, Words: "it speaks no TLS: set cluster.tls there", By: "this node"}
+		sendRefusal(socket, &Refusal{Code: CodeTLS, Words: "the node accepts only TLS connections: set cluster.tls"})
+		return &Refusal{Code: CodeTLS, Words: "the other node does not use TLS: set cluster.tls on that node", By: "this node"}
 	}
 	return &Refusal{
-		Code: CodeTLS, Words: "it speaks no TLS: set cluster.tls there, or on neither node",
+		Code: CodeTLS, Words: "the other node does not use TLS: set cluster.tls on both nodes or on neither",
 		By: "this node",
 	}
 }
@@ -90,9 +90,9 @@ func (h *Hub) serverHandshake(ch channel) (them hello, err error) {
 	them, err = readHello(ch)
 	if err != nil {
 		if errors.Is(err, errMalformed) {
-			sendRefusal(ch, &Refusal{Code: CodeTLS, Words: "this is the peer port of a Forebay node without TLS"})
+			sendRefusal(ch, &Refusal{Code: CodeTLS, Words: "this is the peer port of a Forebay node that does not use TLS"})
 		}
-		return them, fmt.Errorf("reading the hello: %w", err)
+		return them, fmt.Errorf("reading the hello message: %w", err)
 	}
 	if them.refusal != nil {
 		return them, them.refusal
@@ -107,7 +107,7 @@ func (h *Hub) serverHandshake(ch channel) (them hello, err error) {
 		former: h.cfg.Former,
 	}
 	if h.ctx.Err() != nil {
-		me.refusal = &Refusal{Code: CodeClosing, Words: me.id.Node + " stops", By: me.id.Node}
+		me.refusal = &Refusal{Code: CodeClosing, Words: me.id.Node + " is shutting down", By: me.id.Node}
 	} else {
 		me.refusal = rules.check(them)
 	}
@@ -117,7 +117,7 @@ func (h *Hub) serverHandshake(ch channel) (them hello, err error) {
 		return them, me.refusal
 	}
 	if _, err := ch.Write(me.encode()); err != nil {
-		return them, fmt.Errorf("answering the hello: %w", err)
+		return them, fmt.Errorf("responding to the hello message: %w", err)
 	}
 	confirm, err := readHello(ch)
 	if err != nil {
@@ -142,10 +142,10 @@ func (h *Hub) clientHandshake(
 	me.target, me.purpose, me.lane = node, what, lane
 	asked := h.cfg.Clock()
 	if _, err := ch.Write(me.encode()); err != nil {
-		return them, 0, fmt.Errorf("sending the hello: %w", err)
+		return them, 0, fmt.Errorf("sending the hello message: %w", err)
 	}
 	if them, err = readHello(ch); err != nil {
-		return them, 0, fmt.Errorf("waiting for the answer to the hello: %w", err)
+		return them, 0, fmt.Errorf("waiting for the response to the hello message: %w", err)
 	}
 	skew = skewOf(them.clock, asked, h.cfg.Clock())
 	// The acceptor's refusal comes first. This side checks only if the acceptor has no objection.
@@ -160,7 +160,7 @@ func (h *Hub) clientHandshake(
 	}
 	_, err = ch.Write((&hello{oldest: oldestProtocol, newest: newestProtocol}).encode())
 	if err != nil {
-		return them, skew, fmt.Errorf("confirming: %w", err)
+		return them, skew, fmt.Errorf("sending the confirmation: %w", err)
 	}
 	return them, skew, nil
 }

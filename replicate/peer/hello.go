@@ -80,7 +80,7 @@ const (
 )
 
 // errMalformed means that the received bytes do not follow this protocol.
-var errMalformed = errors.New("not a message of a Forebay node")
+var errMalformed = errors.New("not a valid Forebay peer message")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -134,7 +134,7 @@ func readHello(r io.Reader) (hello, error) {
 	}
 	size := int(binary.LittleEndian.Uint16(preamble[preambleBytes-2:]))
 	if size > maxFields {
-		return hello{}, fmt.Errorf("%w: %d bytes of fields, more than %d", errMalformed, size, maxFields)
+		return hello{}, fmt.Errorf("%w: %d bytes of fields exceed the limit of %d", errMalformed, size, maxFields)
 	}
 	rest := make([]byte, size+crcBytes)
 	if _, err := io.ReadFull(r, rest); err != nil {
@@ -142,7 +142,7 @@ func readHello(r io.Reader) (hello, error) {
 	}
 	sum := crc32.Update(crc32.Checksum(preamble, castagnoli), castagnoli, rest[:size])
 	if sum != binary.LittleEndian.Uint32(rest[size:]) {
-		return hello{}, fmt.Errorf("%w: its checksum does not match", errMalformed)
+		return hello{}, fmt.Errorf("%w: checksum mismatch", errMalformed)
 	}
 	h := hello{
 		oldest: binary.LittleEndian.Uint16(preamble[len(magic):]),
@@ -156,12 +156,12 @@ func (h *hello) decode(fields []byte) error {
 	var seen [256]bool
 	for len(fields) > 0 {
 		if len(fields) < 3 {
-			return fmt.Errorf("%w: a field is cut off", errMalformed)
+			return fmt.Errorf("%w: a field is truncated", errMalformed)
 		}
 		tag, size := fields[0], int(binary.LittleEndian.Uint16(fields[1:]))
 		fields = fields[3:]
 		if size > len(fields) || seen[tag] {
-			return fmt.Errorf("%w: field %d is cut off, or comes twice", errMalformed, tag)
+			return fmt.Errorf("%w: field %d is truncated or duplicated", errMalformed, tag)
 		}
 		seen[tag] = true
 		if err := h.set(tag, fields[:size]); err != nil {

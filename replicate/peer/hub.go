@@ -77,11 +77,11 @@ func (c Config) withDefaults() (Config, error) {
 			errs = append(errs, fmt.Errorf("peer hub: %s is missing", what))
 		}
 	}
-	require(c.ID.Node != "", "the node's id")
-	require(c.ID.Incarnation != [16]byte{}, "the incarnation of its data directory")
-	require(c.Gateway != "", "the gateway's name")
+	require(c.ID.Node != "", "the node ID")
+	require(c.ID.Incarnation != [16]byte{}, "the incarnation of the data directory")
+	require(c.Gateway != "", "the gateway name")
 	require(c.Listener != nil, "the listener")
-	require(c.Describe != nil, "the node's description")
+	require(c.Describe != nil, "the node description")
 	c.DialTimeout = cmp.Or(c.DialTimeout, 2*time.Second)
 	c.HandshakeTimeout = cmp.Or(c.HandshakeTimeout, 5*time.Second)
 	c.QuickTimeout = cmp.Or(c.QuickTimeout, 2*time.Second)

@@ -123,7 +123,7 @@ func (in *inbound) heartbeat(rpc raft.RPC) {
 func (in *inbound) permitted(rpc raft.RPC) bool {
 	if from, ok := rpc.Command.(raft.WithRPCHeader); ok {
 		if id := string(from.GetRPCHeader().ID); id != in.who.Node {
-			rpc.Respond(nil, fmt.Errorf("%s speaks for %q", in.who, printable([]byte(id))))
+			rpc.Respond(nil, fmt.Errorf("%s sent a request on behalf of a different node, %q", in.who, printable([]byte(id))))
 			return false
 		}
 	}

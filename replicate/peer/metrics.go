@@ -33,18 +33,18 @@ func newMetrics(reg prometheus.Registerer, h *Hub) (*hubMetrics, error) {
 	}
 	m := &hubMetrics{
 		handshakes: vec("forebay_peer_handshakes_total",
-			"Handshakes with peers, by who began and how they ended.", "direction", "result"),
+			"Handshakes with peers, by direction and result.", "direction", "result"),
 		refusals: vec("forebay_peer_refusals_total",
-			"Handshakes that one of the two sides refused, by who began and why.", "direction", "reason"),
-		calls: vec("forebay_peer_calls_total", "Control calls, by who asked, kind and result.",
+			"Handshakes rejected by either side, by direction and reason.", "direction", "reason"),
+		calls: vec("forebay_peer_calls_total", "Control calls between nodes, by direction, kind and result.",
 			"direction", "kind", "result"),
 		rpcs: vec("forebay_peer_rpcs_refused_total",
-			"Raft RPCs refused because of the data directory at the other end.", "lane", "direction", "rpc"),
+			"Raft RPCs rejected because of the identity of the data directory at the other end.", "lane", "direction", "rpc"),
 		bytes: vec("forebay_peer_bytes_total", "Bytes exchanged with peers after the handshake.",
 			"direction", "purpose"),
 		validUntil: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "forebay_peer_certificate_valid_until_timestamp_seconds",
-			Help: "End of this node's certificate in Unix time, 0 without TLS.",
+			Help: "Expiry of this node's certificate as a Unix timestamp, or 0 without TLS.",
 		}),
 		peers: &peerCollector{of: h},
 		flows: map[purpose]*flow{},
@@ -59,7 +59,7 @@ func newMetrics(reg prometheus.Registerer, h *Hub) (*hubMetrics, error) {
 	m.unregister, err = metrics.Register(reg,
 		m.handshakes, m.refusals, m.calls, m.rpcs, m.bytes, m.validUntil, m.peers)
 	if err != nil {
-		return nil, errors.Join(errors.New("registering the metrics of peers"), err)
+		return nil, errors.Join(errors.New("registering the peer metrics"), err)
 	}
 	return m, nil
 }
@@ -86,10 +86,10 @@ type peerCollector struct{ of *Hub }
 
 var (
 	descReachable = prometheus.NewDesc("forebay_peer_reachable",
-		"1 when the last attempt to speak to the peer succeeded.", []string{"peer"}, nil)
+		"1 if the last attempt to contact the peer succeeded.", []string{"peer"}, nil)
 	descSkew = prometheus.NewDesc("forebay_peer_clock_skew_seconds",
-		"How far the peer's clock is ahead of this node's.", []string{"peer"}, nil)
-	descStreams = prometheus.NewDesc("forebay_peer_streams", "Open streams, by who began and purpose.",
+		"Seconds by which the peer's clock is ahead of this node's clock.", []string{"peer"}, nil)
+	descStreams = prometheus.NewDesc("forebay_peer_streams", "Open streams between this node and its peers, by direction and purpose.",
 		[]string{"direction", "purpose"}, nil)
 )
 

@@ -18,10 +18,10 @@ var (
 	// ErrKeptOut means that the lane's configuration does not name a node's data directory. Its
 	// text reaches Raft on the other node. It must never contain "unexpected command", because
 	// Raft counts that as a granted pre-vote.
-	ErrKeptOut = errors.New("the data directory is not the one that the lane's configuration names")
+	ErrKeptOut = errors.New("the data directory does not match the one in the lane's Raft configuration")
 
 	errStarting         = errors.New("the node is still reading its log")
-	errOtherIncarnation = errors.New("another incarnation answers at the node's address")
+	errOtherIncarnation = errors.New("the node at this address has a different data directory incarnation")
 )
 
 // AppendEntriesPipeline implements raft.Transport. Pipelining is not supported, so every request
@@ -153,7 +153,7 @@ func AddressOf(who Identity) raft.ServerAddress {
 func IdentityOf(address raft.ServerAddress) (Identity, error) {
 	at := strings.LastIndexByte(string(address), '|')
 	if at < 0 {
-		return Identity{}, fmt.Errorf("%q does not name a data directory", address)
+		return Identity{}, fmt.Errorf("%q does not identify a data directory", address)
 	}
 	var x Hex16
 	err := x.UnmarshalText([]byte(address[at+1:]))
@@ -181,7 +181,7 @@ func (l *dialLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net
 	}
 	if them.id != who {
 		_ = st.Close()
-		return nil, fmt.Errorf("%w: %s, not %s", errOtherIncarnation, them.id, who)
+		return nil, fmt.Errorf("%w: found %s, expected %s", errOtherIncarnation, them.id, who)
 	}
 	if !l.of.trackConn() {
 		_ = st.Close()

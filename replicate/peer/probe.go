@@ -26,6 +26,6 @@ func Answers(ctx context.Context, address, gateway, self string) bool {
 		return false
 	}
 	// The other node neither logs this refusal, nor takes the asking one for present.
-	sendRefusal(socket, &Refusal{Code: CodeClosing, Words: self + " does not run"})
+	sendRefusal(socket, &Refusal{Code: CodeClosing, Words: self + " is not running"})
 	return them.gateway == "" || them.gateway == gateway
 }

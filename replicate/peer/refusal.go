@@ -56,9 +56,9 @@ type Refusal struct {
 func (r *Refusal) Error() string {
 	by := r.By
 	if by == "" {
-		by = "it"
+		by = "the other node"
 	}
-	return fmt.Sprintf("%s refuses (%s): %s", by, r.Code, r.Words)
+	return fmt.Sprintf("%s rejected the connection (%s): %s", by, r.Code, r.Words)
 }
 
 // unknownAddress is the placeholder for a node's address in a suggested command. It is part of the
@@ -83,7 +83,7 @@ var (
 	// ErrClosed means that the hub or the transport is closed.
 	ErrClosed = errors.New("the peer hub is closed")
 	// ErrUnknownNode means that a node is not in the address book.
-	ErrUnknownNode = errors.New("no address is known of this node")
+	ErrUnknownNode = errors.New("the node's address is unknown")
 )
 
 // Error says which node could not be reached, at which address, and why.

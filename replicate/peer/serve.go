@@ -58,7 +58,7 @@ func (h *Hub) serve(st *stream) {
 		defer close(gone)
 		// The caller sends nothing more, so this read returns when the stream ends.
 		_, _ = st.Read(make([]byte, 1))
-		cancel(errors.New("the caller is gone"))
+		cancel(errors.New("the caller disconnected"))
 	}()
 	defer func() {
 		_ = st.Close()
@@ -86,12 +86,12 @@ func (h *Hub) serve(st *stream) {
 func (h *Hub) answer(ctx context.Context, from Identity, q request, out io.Writer) (code byte, err error) {
 	handle := h.handler(q.kind)
 	if handle == nil {
-		return errorUnknown, fmt.Errorf("%q is not known on %s, release %s", q.kind, h.cfg.ID.Node, h.cfg.Release)
+		return errorUnknown, fmt.Errorf("call %q is not supported by node %s (release %s)", q.kind, h.cfg.ID.Node, h.cfg.Release)
 	}
 	// Hello is exempt from the limit: it is short, and a busy node must not look unreachable.
 	if q.kind != helloKind {
 		if !h.acquireCall(from.Node) {
-			return errorBusy, fmt.Errorf("%s already has %d calls under way on %s", from.Node, maxCalls, h.cfg.ID.Node)
+			return errorBusy, fmt.Errorf("%s already has %d calls in progress on %s", from.Node, maxCalls, h.cfg.ID.Node)
 		}
 		defer h.releaseCall(from.Node)
 	}
@@ -134,7 +134,7 @@ func (p *parts) Write(data []byte) (int, error) {
 	for n < len(data) {
 		part := data[n:min(n+maxPart, len(data))]
 		if err := p.write(framePart, part); err != nil {
-			return n, fmt.Errorf("sending the answer to %s: %w", p.st.who.Node, err)
+			return n, fmt.Errorf("sending the response to %s: %w", p.st.who.Node, err)
 		}
 		n += len(part)
 		p.sent += uint64(len(part))

@@ -86,7 +86,7 @@ func (h *Hub) answerHello(_ context.Context, _ Call, out io.Writer) error {
 	}
 	text, err := json.Marshal(answer)
 	if err != nil {
-		return fmt.Errorf("encoding the answer to hello: %w", err)
+		return fmt.Errorf("encoding the hello response: %w", err)
 	}
 	_, err = out.Write(text)
 	return err
@@ -102,7 +102,7 @@ func (h *Hub) ask(ctx context.Context, node string) (Answer, error) {
 	}
 	var a Answer
 	if err := json.Unmarshal(text, &a); err != nil || a.Node != node {
-		err = &Error{Node: node, Doing: "reading its answer to hello", Err: fmt.Errorf("%w: %w", errMalformed, err)}
+		err = &Error{Node: node, Doing: "reading its hello response", Err: fmt.Errorf("%w: %w", errMalformed, err)}
 		return Answer{Member: Member{Node: node}, Err: err}, err
 	}
 	return a, nil

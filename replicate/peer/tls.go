@@ -87,14 +87,14 @@ func (k *keyring) get() *certificates {
 	}
 	if k.used = err == nil; !k.used {
 		if changed {
-			k.cfg.Logger.Warn("the new certificates cannot be used, the old ones stay", "error", err,
+			k.cfg.Logger.Warn("cannot use the new cluster TLS certificates; keeping the previous ones", "error", err,
 				"valid_until", k.current.pair.Leaf.NotAfter)
 		}
 		return k.current
 	}
 	k.current = fresh
 	k.loaded(fresh.pair.Leaf.NotAfter)
-	k.cfg.Logger.Info("certificates read again", "valid_until", fresh.pair.Leaf.NotAfter)
+	k.cfg.Logger.Info("reloaded the cluster TLS certificates", "valid_until", fresh.pair.Leaf.NotAfter)
 	return k.current
 }
 
@@ -136,7 +136,7 @@ func sameFiles(a, b [3]os.FileInfo) bool {
 func (f TLSFiles) load() (*certificates, error) {
 	pair, err := tls.LoadX509KeyPair(f.Cert, f.Key)
 	if err != nil {
-		return nil, fmt.Errorf("reading the certificate %s with its key %s: %w", f.Cert, f.Key, err)
+		return nil, fmt.Errorf("reading the certificate %s and its key %s: %w", f.Cert, f.Key, err)
 	}
 	pem, err := os.ReadFile(f.CA)
 	if err != nil {
@@ -144,11 +144,11 @@ func (f TLSFiles) load() (*certificates, error) {
 		if errors.As(err, &path) {
 			err = path.Err
 		}
-		return nil, fmt.Errorf("reading the CA's certificates %s: %w", f.CA, err)
+		return nil, fmt.Errorf("reading the CA certificates in %s: %w", f.CA, err)
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("reading the CA's certificates %s: there is none in it", f.CA)
+		return nil, fmt.Errorf("reading the CA certificates in %s: the file contains no PEM certificate", f.CA)
 	}
 	return &certificates{pair: pair, roots: roots}, nil
 }
@@ -175,7 +175,7 @@ func (c *certificates) verifySelf(gateway, node string, now time.Time) error {
 // verifyChain verifies a chain. TLS has already proven that the sender holds the key.
 func (c *certificates) verifyChain(chain []*x509.Certificate, usage x509.ExtKeyUsage, now time.Time) error {
 	if len(chain) == 0 {
-		return errors.New("it shows no certificate")
+		return errors.New("no certificate was presented")
 	}
 	intermediates := x509.NewCertPool()
 	for _, cert := range chain[1:] {
@@ -185,7 +185,7 @@ func (c *certificates) verifyChain(chain []*x509.Certificate, usage x509.ExtKeyU
 		Roots: c.roots, Intermediates: intermediates, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage},
 	})
 	if err != nil {
-		return fmt.Errorf("its certificate (%s, serial %x) is not trusted: %w", chain[0].Subject,
+		return fmt.Errorf("the certificate (%s, serial %x) is not trusted: %w", chain[0].Subject,
 			chain[0].SerialNumber, err)
 	}
 	return nil
@@ -205,7 +205,7 @@ func namesNode(cert *x509.Certificate, gateway, node string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("the certificate of %s names %s: it needs the DNS name %q or the URI %q among its alternative names",
+	return fmt.Errorf("the certificate of node %s is issued for %s, but its subject alternative names must include the DNS name %q or the URI %q",
 		node, namesOf(cert), node, want.String())
 }
 
@@ -215,7 +215,7 @@ func namesOf(cert *x509.Certificate) string {
 		names = append(names, uri.String())
 	}
 	if len(names) == 0 {
-		return "nobody"
+		return "no DNS name or URI"
 	}
 	return strings.Join(names, ", ")
 }

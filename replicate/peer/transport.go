@@ -116,7 +116,7 @@ func (h *Hub) Transport(lane uint32, elects Elects) (*Transport, error) {
 	}
 	if h.transports[lane] != nil {
 		t.cancel()
-		return nil, fmt.Errorf("lane %d is open already", lane)
+		return nil, fmt.Errorf("lane %d is already open", lane)
 	}
 	plain := func(s *stream) net.Conn { return s }
 	flowing := func(s *stream) net.Conn { return &snapshotConn{stream: s, timeout: h.cfg.FlowTimeout} }
@@ -223,13 +223,13 @@ func (t *Transport) permits(who Identity, named raft.ServerAddress, rpc RPC, dir
 		if starting {
 			return fmt.Errorf("lane %d: %w", t.lane, errStarting)
 		}
-		reason = fmt.Errorf("%w: %s does not take part by its own log (%s)", ErrKeptOut, t.hub.cfg.ID, rpc)
+		reason = fmt.Errorf("%w: according to its own log, %s does not participate in elections (%s)", ErrKeptOut, t.hub.cfg.ID, rpc)
 	} else if wanted, err := IdentityOf(named); err == nil && wanted != who {
-		reason = fmt.Errorf("%w: %s is to be caught up before it takes part (%s)", ErrKeptOut, who, rpc)
+		reason = fmt.Errorf("%w: %s must catch up before it can participate (%s)", ErrKeptOut, who, rpc)
 	}
 	if reason == nil {
 		if t.keptOut.Load() && t.hub.logged.resetAfter(key(), keptOutQuiet) {
-			t.hub.cfg.Logger.Info("node takes part in the lane", "lane", t.lane, "peer", who.String(),
+			t.hub.cfg.Logger.Info("node now participates in the lane", "lane", t.lane, "peer", who.String(),
 				"direction", direction)
 		}
 		return nil
@@ -237,7 +237,7 @@ func (t *Transport) permits(who Identity, named raft.ServerAddress, rpc RPC, dir
 	t.keptOut.Store(true)
 	t.hub.metrics.rpcs.WithLabelValues(strconv.FormatUint(uint64(t.lane), 10), direction, string(rpc)).Inc()
 	if t.hub.logged.first(key(), "kept out", Rejection{Node: who.Node}) {
-		t.hub.cfg.Logger.Warn("kept out of the lane until its leader has caught the node up", "lane", t.lane,
+		t.hub.cfg.Logger.Warn("node is excluded from the lane until the lane's leader has brought it up to date", "lane", t.lane,
 			"peer", who.String(), "direction", direction, "reason", reason)
 	}
 	return fmt.Errorf("lane %d: %w", t.lane, reason)

@@ -48,7 +48,7 @@ func (h *Hub) openTunnel(ctx context.Context, st *stream, kind string) error {
 	case frame == frameError && len(payload) > 0:
 		return errorOf(payload[0], printable(payload[1:]))
 	case frame != frameEnd:
-		return fmt.Errorf("%w: frame %d in answer to a tunnel", errMalformed, frame)
+		return fmt.Errorf("%w: unexpected frame of kind %d in response to a tunnel request", errMalformed, frame)
 	}
 	return st.SetDeadline(time.Time{})
 }
@@ -57,7 +57,7 @@ func (h *Hub) openTunnel(ctx context.Context, st *stream, kind string) error {
 func (h *Hub) serveTunnel(st *stream, kind string, handle TunnelHandler) {
 	out := &parts{st: st, timeout: h.cfg.FlowTimeout}
 	if !h.acquireCall(st.who.Node) {
-		_ = out.write(frameError, []byte{errorBusy}, []byte("no room for a tunnel"))
+		_ = out.write(frameError, []byte{errorBusy}, []byte("cannot open another tunnel"))
 		return
 	}
 	defer h.releaseCall(st.who.Node)

@@ -37,7 +37,7 @@ func (h *Hub) checkTwins(node string) {
 		calls = nil // the caller is the former member's successor
 	}
 	if h.addresses.twin(node, len(calls) > 0) {
-		h.cfg.Logger.Error("two processes run under one node id: stop one of them, or give it another node.id",
+		h.cfg.Logger.Error("duplicate node ID: two processes are running as the same node; stop one of them, or change its node.id",
 			"peer", node, "answers", answers.String(), "calls", calls[0].who.String(), "calls_from", calls[0].RemoteAddr().String())
 	}
 }

@@ -27,7 +27,7 @@ func (k *sink) needs() uint64 {
 }
 
 func errDetached(k *sink) error {
-	return refused("sink %q gets nothing from the log until its backfill has ended", k.name)
+	return refused("sink %q does not receive batches from the log until its backfill has finished", k.name)
 }
 
 func (s *State) applyBackfill(e Backfill) error {
@@ -57,15 +57,15 @@ func (s *State) applyBackfill(e Backfill) error {
 func (s *State) checkBackfill(k *sink, e Backfill) error {
 	switch {
 	case k.cursor != e.Cursor:
-		return refused("sink %q needs batch %d next, not %d", e.Sink, k.cursor, e.Cursor)
+		return refused("the next batch for sink %q is %d, not %d", e.Sink, k.cursor, e.Cursor)
 	case e.Progress == "" || len(e.Progress) > MaxProgress:
-		return refused("the progress of a backfill has 1 to %d bytes, not %d", MaxProgress, len(e.Progress))
+		return refused("backfill progress must be 1 to %d bytes long, but is %d", MaxProgress, len(e.Progress))
 	case e.Next <= k.delivered || e.Next > s.lastSeq+1:
-		return refused("sink %q has batch %d and the log ends at %d, so it cannot go on at %d", e.Sink, k.delivered, s.lastSeq, e.Next)
+		return refused("sink %q has received batch %d and the log ends at batch %d, so the sink cannot resume at batch %d", e.Sink, k.delivered, s.lastSeq, e.Next)
 	case e.Joined != 0 && (e.Joined < e.Next || !s.mayHoldCursor(e.Joined)):
 		return refused("sink %q cannot join the log at batch %d", e.Sink, e.Joined)
 	case !e.Detached && (!k.detached || e.Joined != e.Next):
-		return refused("only a detached sink joins the log, with its cursor at the batch where it joins")
+		return refused("only a detached sink can join the log, and its cursor must be at the batch where it joins")
 	}
 	return nil
 }

@@ -153,7 +153,7 @@ func (s *State) applyVoid(e Void) error {
 		return errUsed(s.lastSeq)
 	}
 	if e.Seq-s.lastSeq > maxVoid {
-		return refused("%d batches cannot be made void at once, at most %d", e.Seq-s.lastSeq, maxVoid)
+		return refused("cannot void %d batches at once; the limit is %d", e.Seq-s.lastSeq, maxVoid)
 	}
 	for s.lastSeq < e.Seq {
 		s.lastCutAt = max(e.At, s.lastCutAt+1)
@@ -173,7 +173,7 @@ func (s *State) applyRelease(e Release) error {
 	}
 	released := s.Released()
 	if e.Seq <= released {
-		return refused("batch %d was released already", released)
+		return refused("batch %d has already been released", released)
 	}
 	if e.Seq > s.lastSeq {
 		return refused("batch %d has not been cut", e.Seq)
@@ -185,7 +185,7 @@ func (s *State) applyRelease(e Release) error {
 		}
 	}
 	if seq, ok := s.parked.oldestBatch(); ok && seq <= upTo {
-		upTo, why = seq-1, refused("batch %d holds parked records that were not copied", seq)
+		upTo, why = seq-1, refused("batch %d contains parked records that have not been copied", seq)
 	}
 	if upTo <= released {
 		return why

@@ -78,19 +78,19 @@ func (s *State) takeBlock(index uint64, sum *record.Summary) error {
 
 func (s *State) takeLaterPart(index uint64, sum *record.Summary) error {
 	if len(sum.Spans) == 0 {
-		return refused("a part without spans")
+		return refused("a block part has no spans")
 	}
 	first := &sum.Spans[0]
 	p := s.partition(first.Topic, first.Partition)
 	if p == nil || p.unfinished == nil {
-		return refused("part %d of %d of %q/%d follows none", sum.Part, sum.Parts, first.Topic, first.Partition)
+		return refused("part %d of %d for %q/%d has no preceding part", sum.Part, sum.Parts, first.Topic, first.Partition)
 	}
 	b := p.unfinished
 	if b.parts != sum.Parts || b.stamp != stampOf(sum) || !slices.Equal(b.spans, sum.Spans) {
-		return refused("part %d of %d of %q/%d is of another block than the parts before it", sum.Part, sum.Parts, first.Topic, first.Partition)
+		return refused("part %d of %d for %q/%d belongs to a different block than the preceding parts", sum.Part, sum.Parts, first.Topic, first.Partition)
 	}
 	if sum.Part != len(b.indexes) {
-		return refused("part %d of %d of %q/%d came when part %d was due", sum.Part, sum.Parts, first.Topic, first.Partition, len(b.indexes))
+		return refused("received part %d of %d for %q/%d, but expected part %d", sum.Part, sum.Parts, first.Topic, first.Partition, len(b.indexes))
 	}
 	b.indexes = append(b.indexes, index)
 	s.acceptIfComplete(b, sum)
@@ -120,7 +120,7 @@ func (s *State) acceptIfComplete(b *largeBlock, sum *record.Summary) {
 // from its partition's position. The slice is valid until the next call.
 func (s *State) checkSpans(index uint64, spans []record.Span) ([]*partition, error) {
 	if len(spans) == 0 {
-		return nil, refused("a block without spans")
+		return nil, refused("the block has no spans")
 	}
 	s.scratch = s.scratch[:0]
 	for i := range spans {
@@ -132,11 +132,11 @@ func (s *State) checkSpans(index uint64, spans []record.Span) ([]*partition, err
 		if sp.First < sp.Base || sp.Last < sp.First || sp.Last == math.MaxInt64 ||
 			sp.Records < 1 || sp.Records-1 > sp.Last-sp.First || sp.Records > maxBlockRecords ||
 			sp.Bytes < 0 || sp.Bytes > maxBlockBytes {
-			return nil, refused("%q/%d: %d records of %d bytes in %d to %d after %d cannot be",
+			return nil, refused("invalid span for %q/%d: %d records (%d bytes) at offsets %d to %d with base offset %d",
 				sp.Topic, sp.Partition, sp.Records, sp.Bytes, sp.First, sp.Last, sp.Base)
 		}
 		if p.seen == index {
-			return nil, refused("%q/%d is in the block twice", sp.Topic, sp.Partition)
+			return nil, refused("%q/%d appears twice in the block", sp.Topic, sp.Partition)
 		}
 		p.seen = index
 		s.scratch = append(s.scratch, p)

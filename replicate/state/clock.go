@@ -11,7 +11,7 @@ func (s *State) applyClockBack(e ClockBack) error {
 		return err
 	}
 	if e.From != s.Latest() || e.At >= e.From {
-		return refused("the log's time is %s, and cannot go back from %s to %s",
+		return refused("cannot set the log's time back from %[2]s to %[3]s: its current time is %[1]s",
 			formatTime(s.Latest()), formatTime(e.From), formatTime(e.At))
 	}
 	s.clock, s.lastCutAt = e.At, min(s.lastCutAt, e.At)

@@ -51,7 +51,7 @@ func (c *coder) u64(v *uint64) {
 	}
 	x, n := binary.Uvarint(c.buf[c.off:])
 	if n <= 0 {
-		c.fail("bad number")
+		c.fail("invalid number")
 		return
 	}
 	c.off += n
@@ -100,7 +100,7 @@ func (c *coder) bool(v *bool) {
 		return
 	}
 	if u > 1 {
-		c.fail("neither true nor false")
+		c.fail("invalid boolean")
 	}
 	*v = u == 1
 }
@@ -111,7 +111,7 @@ func (c *coder) next(n uint64) []byte {
 		return nil
 	}
 	if n > uint64(len(c.buf)-c.off) {
-		c.fail("length beyond the end")
+		c.fail("length exceeds the remaining data")
 		return nil
 	}
 	b := c.buf[c.off : c.off+int(n)]
@@ -179,7 +179,7 @@ func (c *coder) count(n int) int {
 		return n
 	}
 	if u > uint64(len(c.buf)-c.off) {
-		c.fail("list longer than its bytes")
+		c.fail("list length exceeds the remaining data")
 		return 0
 	}
 	return int(u)

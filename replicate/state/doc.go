@@ -1,10 +1,11 @@
-// Package state defines the entries of a lane's log, and the state that every node computes from
-// them. entries.go lists the entries. DESIGN.md has the steps for adding one.
+// Package state defines the entries of a lane's log and the state that every node computes from
+// them. entries.go lists the entries, and DESIGN.md describes how to add one.
 //
-// The package is pure: it uses no clock, disk, goroutine, randomness or map order. The same
-// entries at the same indexes give the same marshalled state on every node. The state holds no
-// record bytes, only their place in the log.
+// The package is deterministic: it does not depend on a clock, the disk, goroutines, randomness or
+// map iteration order. Applying the same entries at the same indexes therefore produces the same
+// marshaled state on every node. The state does not contain the records themselves, only their
+// locations in the log.
 //
-// Apply needs exclusive access. Marshal and the read-only methods may run together under a read
-// lock. Their results are safe to keep.
+// Apply requires exclusive access. Marshal and the read-only methods may run concurrently under a
+// read lock, and the caller may retain their results.
 package state

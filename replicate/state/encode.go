@@ -88,7 +88,7 @@ func kindByTag(tag byte) *kind {
 func Encode(e any) []byte {
 	i := slices.IndexFunc(kinds, func(k kind) bool { return k.is(e) })
 	if i < 0 {
-		panic(fmt.Sprintf("state: %T is no entry", e))
+		panic(fmt.Sprintf("state: %T is not an entry type", e))
 	}
 	version := entryVersion
 	if d, ok := e.(Done); ok && d.Keeps {
@@ -168,7 +168,7 @@ func Copies(id uint64, block []byte) [][]byte {
 // structs do not alias entry. For a summary, see record.ParseSummary.
 func Decode(entry []byte) (any, error) {
 	if len(entry) < 2 {
-		return nil, &FormatError{What: "entry without a kind and a version", Offset: len(entry)}
+		return nil, &FormatError{What: "entry is too short to contain a kind and a version", Offset: len(entry)}
 	}
 	if isBlock(entry) {
 		sum, err := record.ParseSummary(entry)
@@ -182,12 +182,12 @@ func Decode(entry []byte) (any, error) {
 		return nil, fmt.Errorf("%w: entry kind 0x%02x", ErrVersion, entry[0])
 	}
 	if !hasVersion(entry[0], entry[1]) {
-		return nil, fmt.Errorf("%w: entry kind 0x%02x in version %d", ErrVersion, entry[0], entry[1])
+		return nil, fmt.Errorf("%w: entry kind 0x%02x, version %d", ErrVersion, entry[0], entry[1])
 	}
 	c := coder{buf: entry, off: 2, reading: true, version: entry[1]}
 	v := k.read(&c)
 	if c.err == nil && c.off != len(entry) {
-		c.fail("bytes after the entry")
+		c.fail("unexpected bytes after the entry")
 	}
 	if c.err != nil {
 		return nil, c.err

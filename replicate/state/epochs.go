@@ -27,11 +27,11 @@ func (s *State) applyEpochs(e Epochs) error {
 			return err
 		}
 		if p.seen == s.applied {
-			return refused("%q/%d has two epochs at once", v.Topic, v.Partition)
+			return refused("the entry contains two leader epochs for %q/%d", v.Topic, v.Partition)
 		}
 		p.seen = s.applied
 		if known := p.epochBefore(v.From); v.Epoch < max(known, 0) {
-			return refused("%q/%d cannot have leader epoch %d, the last one known is %d", v.Topic, v.Partition, v.Epoch, known)
+			return refused("invalid leader epoch %[3]d for %[1]q/%[2]d: the last recorded epoch is %[4]d", v.Topic, v.Partition, v.Epoch, known)
 		}
 	}
 	for i := range e.Epochs {
@@ -81,10 +81,10 @@ func (s *State) applyRewind(e Rewind) error {
 		return err
 	}
 	if e.Next < 0 || e.Next >= e.Base {
-		return refused("%q/%d cannot go back from %d to %d", e.Topic, e.Partition, e.Base, e.Next)
+		return refused("cannot rewind %q/%d from offset %d to %d", e.Topic, e.Partition, e.Base, e.Next)
 	}
 	if len(p.runs) > 0 {
-		return fmt.Errorf("%w: %q/%d cannot go back from %d to %d before the cut", record.ErrInOpenBatch, e.Topic, e.Partition, e.Base, e.Next)
+		return fmt.Errorf("%w: cannot rewind %q/%d from offset %d to %d until the batch is cut", record.ErrInOpenBatch, e.Topic, e.Partition, e.Base, e.Next)
 	}
 	if p.unfinished != nil {
 		s.abandon(p.unfinished)

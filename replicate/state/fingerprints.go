@@ -42,7 +42,7 @@ func (s *State) codeFingerprints(c *coder) {
 			}
 			c.i64(&p.last.Offset)
 			if p.last.Offset < 0 || p.last.Offset >= p.next {
-				c.fail("snapshot contradicts itself: offset of a fingerprint")
+				c.fail("inconsistent snapshot: offset of a fingerprint")
 			}
 		}
 	}

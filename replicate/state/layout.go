@@ -8,7 +8,7 @@ import (
 )
 
 // ErrLayout says that entries of the log do not match the state. One of the two is damaged.
-var ErrLayout = errors.New("the log does not hold what the state says")
+var ErrLayout = errors.New("the log entries do not match the layout recorded in the state")
 
 // Layout says which log entries make up a batch. They are the entries in Early, and those from
 // FirstIndex to LastIndex that Skip does not list.
@@ -46,7 +46,7 @@ func (l Layout) Blocks(fetch Fetch, fn func(indexes []uint64, block []byte) erro
 		return err
 	}
 	for p := range r.joining {
-		return fmt.Errorf("%w: a large block of %q/%d in entries %d to %d is not complete", ErrLayout, p.topic, p.partition, l.FirstIndex, l.LastIndex)
+		return fmt.Errorf("%w: a large block of %q/%d in entries %d to %d is incomplete", ErrLayout, p.topic, p.partition, l.FirstIndex, l.LastIndex)
 	}
 	return nil
 }
@@ -143,7 +143,7 @@ func (r *layoutReader) join(index uint64, part []byte) error {
 		return fmt.Errorf("%w: entry %d: %w", ErrLayout, index, err)
 	}
 	if len(sum.Spans) == 0 {
-		return fmt.Errorf("%w: entry %d is a part without spans", ErrLayout, index)
+		return fmt.Errorf("%w: entry %d is a block part without spans", ErrLayout, index)
 	}
 	at := topicPartition{sum.Spans[0].Topic, sum.Spans[0].Partition}
 	j := r.joining[at]
@@ -198,7 +198,7 @@ func (l *Letter) block(fetch Fetch, copied bool) ([]byte, error) {
 				continue
 			}
 			if castagnoli(copies) != c.Checksum {
-				return nil, fmt.Errorf("%w: the copy of parked record %d in entries %d has another checksum", ErrLayout, l.CopyOf, l.Indexes)
+				return nil, fmt.Errorf("%w: checksum mismatch in the copy of parked record %d in entries %d", ErrLayout, l.CopyOf, l.Indexes)
 			}
 			return copies, nil
 		case entry[0] == record.TagBlock && len(l.Indexes) == 1:
@@ -215,8 +215,8 @@ func (l *Letter) block(fetch Fetch, copied bool) ([]byte, error) {
 				return block, nil
 			}
 		default:
-			return nil, fmt.Errorf("%w: entry %d holds no parked record", ErrLayout, i)
+			return nil, fmt.Errorf("%w: entry %d does not contain a parked record", ErrLayout, i)
 		}
 	}
-	return nil, fmt.Errorf("%w: the record %q/%d at %d has no entries", ErrLayout, l.Topic, l.Partition, l.Offset)
+	return nil, fmt.Errorf("%w: the record %q/%d at offset %d has no entries", ErrLayout, l.Topic, l.Partition, l.Offset)
 }

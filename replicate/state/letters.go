@@ -76,18 +76,18 @@ func (s *State) newParcel(from, to string) waitingParcel {
 // checkRefused refuses records that are malformed, or that the batch does not keep in the log.
 func (b *batch) checkRefused(sink string, letters []RefusedLetter) error {
 	if len(letters) == 0 || len(letters) > MaxLetters {
-		return refused("an entry has 1 to %d letters, not %d", MaxLetters, len(letters))
+		return refused("an entry must contain 1 to %d letters, but contains %d", MaxLetters, len(letters))
 	}
 	for i := range letters {
 		l := &letters[i]
 		if l.Bytes < 0 || l.Bytes > maxBlockBytes || l.Offset < 0 || l.Offset == math.MaxInt64 || len(l.Notes) > maxNotes {
-			return refused("a record at %d of %d bytes with %d notes cannot be", l.Offset, l.Bytes, len(l.Notes))
+			return refused("invalid record at offset %d with %d bytes and %d notes", l.Offset, l.Bytes, len(l.Notes))
 		}
 		if len(l.Reason) > maxReason || slices.ContainsFunc(l.Notes, func(n Note) bool { return len(n.Reason) > maxReason }) {
-			return refused("a reason has at most %d bytes", maxReason)
+			return refused("a reason is longer than the limit of %d bytes", maxReason)
 		}
 		if !b.holds(l.Indexes) && !b.carries(sink, l.Indexes) {
-			return refused("batch %d does not hold the record %q/%d at %d in entries %d", b.seq, l.Topic, l.Partition, l.Offset, l.Indexes)
+			return refused("batch %d does not contain the record %q/%d at offset %d in entries %d", b.seq, l.Topic, l.Partition, l.Offset, l.Indexes)
 		}
 	}
 	return nil
@@ -116,7 +116,7 @@ func (s *State) applySend(e Send) error {
 		return errDetached(to)
 	}
 	if to == k {
-		return refused("sink %q cannot send letters to itself", e.Sink)
+		return refused("sink %q cannot send dead letters to itself", e.Sink)
 	}
 	if err := s.batch(e.Seq).checkRefused(k.name, e.Letters); err != nil {
 		return err
@@ -129,7 +129,7 @@ func (s *State) applySend(e Send) error {
 	for i := range e.Letters {
 		l := &e.Letters[i].Letter
 		if excluded.has(l.RecordID) || !named.add(l.RecordID) {
-			return refused("the record %q/%d at %d is left out of batch %d already", l.Topic, l.Partition, l.Offset, e.Seq)
+			return refused("the record %q/%d at offset %d is already excluded from batch %d", l.Topic, l.Partition, l.Offset, e.Seq)
 		}
 		parcel.add(l)
 	}
@@ -244,7 +244,7 @@ func (s *State) applyReaddress(e Readdress) error {
 		return err
 	}
 	if from == to || from.cursor != to.cursor || from.detached || to.detached {
-		return refused("sink %q at batch %d cannot take the place of sink %q at batch %d", e.To, to.cursor, e.From, from.cursor)
+		return refused("sink %q at batch %d cannot replace sink %q at batch %d", e.To, to.cursor, e.From, from.cursor)
 	}
 	s.readdress(from.name, to.name)
 	for i := range s.parked.refs {

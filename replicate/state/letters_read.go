@@ -31,7 +31,7 @@ func (p Parcel) Letters(fetch Fetch) ([]Letter, error) {
 		}
 	}
 	if int64(len(letters)) != p.Records {
-		return nil, fmt.Errorf("%w: entry %d has %d letters, not %d", ErrLayout, p.Index, len(letters), p.Records)
+		return nil, fmt.Errorf("%w: entry %d contains %d letters instead of %d", ErrLayout, p.Index, len(letters), p.Records)
 	}
 	return letters, nil
 }
@@ -81,7 +81,7 @@ func readLetters(letters []Letter, fetch Fetch, dec *record.Decoder, lane uint32
 			return fmt.Errorf("%w: entries %d: %w", ErrLayout, first.Indexes, err)
 		}
 		if !more {
-			return fmt.Errorf("%w: entries %d lack the records of %d letters", ErrLayout, first.Indexes, len(wanted))
+			return fmt.Errorf("%w: entries %d are missing the records of %d letters", ErrLayout, first.Indexes, len(wanted))
 		}
 		id := record.RecordID{Topic: rec.Topic, Partition: rec.Partition, Offset: rec.Offset}
 		notes, ok := wanted[id]

@@ -39,7 +39,7 @@ func (s *State) Released() uint64 {
 	return s.batches[0].seq - 1
 }
 
-func errUsed(last uint64) error { return refused("number %d is used already", last) }
+func errUsed(last uint64) error { return refused("batch number %d is already used", last) }
 
 // applySkip gives up batch numbers. The cursors of sinks that have all batches move past them.
 func (s *State) applySkip(e Skip) error {
@@ -53,7 +53,7 @@ func (s *State) applySkip(e Skip) error {
 		return errUsed(s.lastSeq)
 	}
 	if e.Seq-s.lastSeq > maxSkip {
-		return refused("%d numbers cannot be given up at once, at most %d", e.Seq-s.lastSeq, maxSkip)
+		return refused("cannot skip %d batch numbers at once; the limit is %d", e.Seq-s.lastSeq, maxSkip)
 	}
 	s.leapPosted()
 	for _, k := range s.sinks {

@@ -97,17 +97,17 @@ func (s *State) applyCopy(e Copy) error {
 	p := &s.parked
 	ref := p.find(e.ID)
 	if ref == nil {
-		return refused("parked record %d is not there", e.ID)
+		return refused("parked record %d does not exist", e.ID)
 	}
 	if e.Part >= e.Parts || len(e.Data) == 0 {
-		return refused("part %d of %d of %d bytes cannot be", e.Part, e.Parts, len(e.Data))
+		return refused("invalid part %d of %d with %d bytes", e.Part, e.Parts, len(e.Data))
 	}
 	c := p.copying[e.ID]
 	switch {
 	case e.Part == 0: // a new copy replaces an unfinished one
 		c = &copying{parts: e.Parts, checksum: e.Checksum}
 	case c == nil || c.parts != e.Parts || c.checksum != e.Checksum || len(c.indexes) != int(e.Part):
-		return refused("part %d of %d of parked record %d does not follow the one before it", e.Part, e.Parts, e.ID)
+		return refused("part %d of %d of parked record %d does not follow the preceding part", e.Part, e.Parts, e.ID)
 	}
 	c.indexes = append(c.indexes, s.applied)
 	if len(c.indexes) < int(c.parts) {
@@ -132,7 +132,7 @@ func (s *State) applyDiscard(e Discard) error {
 	gone := make(map[uint64]bool, len(e.IDs))
 	for _, id := range e.IDs {
 		if p.find(id) == nil {
-			return refused("parked record %d is not there", id)
+			return refused("parked record %d does not exist", id)
 		}
 		gone[id] = true
 	}

@@ -58,18 +58,18 @@ func (s *State) applyBases(e Bases) error {
 	seen := make(map[topicPartition]bool, len(e.Bases))
 	for _, b := range e.Bases {
 		if b.Topic == "" || b.Partition < 0 || b.Next < 0 {
-			return refused("%q/%d cannot begin at %d", b.Topic, b.Partition, b.Next)
+			return refused("%q/%d cannot start at offset %d", b.Topic, b.Partition, b.Next)
 		}
 		id, known := ids[b.Topic]
 		if t := s.topics[b.Topic]; !known && t != nil {
 			id, known = t.id, true
 		}
 		if known && id != b.TopicID {
-			return refused("topic %q is %x here, not %x", b.Topic, id, b.TopicID)
+			return refused("topic %q has ID %x in the log, not %x", b.Topic, id, b.TopicID)
 		}
 		ids[b.Topic] = b.TopicID
 		if seen[topicPartition{b.Topic, b.Partition}] {
-			return refused("%q/%d begins twice", b.Topic, b.Partition)
+			return refused("the entry contains two start offsets for %q/%d", b.Topic, b.Partition)
 		}
 		seen[topicPartition{b.Topic, b.Partition}] = true
 	}
@@ -92,13 +92,13 @@ func (s *State) applyBases(e Bases) error {
 func (s *State) partitionAt(topic string, number int32, id record.TopicID, base int64) (*partition, error) {
 	p := s.partition(topic, number)
 	if p == nil {
-		return nil, refused("%q/%d has no position yet: its base comes first", topic, number)
+		return nil, refused("%q/%d has no position yet; its start offset must be recorded first", topic, number)
 	}
 	if p.topic.id != id {
-		return nil, refused("topic %q is %x here, not %x", topic, p.topic.id, id)
+		return nil, refused("topic %q has ID %x in the log, not %x", topic, p.topic.id, id)
 	}
 	if p.next != base {
-		return nil, refused("%q/%d goes on at %d, not at %d", topic, number, p.next, base)
+		return nil, refused("the next offset of %q/%d is %d, not %d", topic, number, p.next, base)
 	}
 	return p, nil
 }
@@ -122,10 +122,10 @@ func (s *State) applyAdvance(e Advance) error {
 		gap.First, gap.Last = e.Next, e.Base-1
 		forward = e.Next < e.Base && e.Next >= 0
 	default:
-		return refused("reason %d of an advance is not known", e.Reason)
+		return refused("unknown advance reason %d", e.Reason)
 	}
 	if !forward {
-		return refused("%q/%d cannot advance from %d to %d for reason %d", e.Topic, e.Partition, e.Base, e.Next, e.Reason)
+		return refused("cannot advance %q/%d from offset %d to %d with reason %d", e.Topic, e.Partition, e.Base, e.Next, e.Reason)
 	}
 	if p.unfinished != nil {
 		s.abandon(p.unfinished)
@@ -155,13 +155,13 @@ func (s *State) applyTopicChange(e TopicChange) error {
 		return refused("topic %q has no positions", e.Topic)
 	}
 	if t.id != e.Old {
-		return refused("topic %q is %x here, not %x", e.Topic, t.id, e.Old)
+		return refused("topic %q has ID %x in the log, not %x", e.Topic, t.id, e.Old)
 	}
 	if e.New == e.Old {
-		return refused("topic %q is %x already", e.Topic, e.New)
+		return refused("topic %q already has ID %x", e.Topic, e.New)
 	}
 	if e.Suspect > s.applied {
-		return refused("index %d comes after the change itself", e.Suspect)
+		return refused("the suspect index %d is later than the topic change itself", e.Suspect)
 	}
 	for _, p := range t.partitions {
 		if p.unfinished != nil {

@@ -113,12 +113,12 @@ func (r *receipts) check(p *record.Posted) error {
 	for i := range p.Receipts {
 		key := p.Receipts[i].Key
 		if _, known := r.find(p, key); known || seen[key] {
-			return refused("receiver %q has the idempotency key %x already", p.Receiver, key)
+			return refused("receiver %q has already stored the idempotency key %x", p.Receiver, key)
 		}
 		seen[key] = true
 	}
 	if n, _ := r.count(p); n+len(p.Receipts) > MaxReceipts {
-		return refused("receiver %q has %d idempotency keys already", p.Receiver, n)
+		return refused("too many idempotency keys: receiver %q already has %d", p.Receiver, n)
 	}
 	return nil
 }
@@ -213,7 +213,7 @@ func (s *State) codeReceipts(c *coder) {
 	r := &s.receipts
 	c.i64(&r.clock)
 	if r.clock < 0 || r.clock > record.MaxKeyClock {
-		c.fail("snapshot contradicts itself: key clock")
+		c.fail("inconsistent snapshot: key clock")
 	}
 	for _, b := range s.large {
 		c.u64(&b.stamp)
@@ -246,7 +246,7 @@ func (w *keyWindow) fields(c *coder, clock int64) {
 			d.at, d.First, d.Digest = last.at+step, last.First+offsets, binary.BigEndian.Uint64(b)
 		}
 		if d.at < last.at || d.at > clock {
-			c.fail("snapshot contradicts itself: order of the receipts")
+			c.fail("inconsistent snapshot: order of the receipts")
 		}
 		last = *d
 	})
@@ -258,6 +258,6 @@ func (w *keyWindow) fields(c *coder, clock int64) {
 		w.places[w.list[i].Key] = uint32(i)
 	}
 	if w.length < 0 || w.length > record.MaxKeyClock || len(w.list) == 0 || len(w.places) != len(w.list) {
-		c.fail("snapshot contradicts itself: receipts")
+		c.fail("inconsistent snapshot: receipts")
 	}
 }

@@ -10,7 +10,7 @@ import (
 // ErrUnderWay refuses a redrive while the record's batch is still being delivered. A late write of
 // a deposed leader may yet hold the record, which would then arrive twice. It wraps
 // record.ErrRefused.
-var ErrUnderWay = fmt.Errorf("%w: its batch is still being delivered", record.ErrRefused)
+var ErrUnderWay = fmt.Errorf("%w: the record's batch is still being delivered", record.ErrRefused)
 
 // letter returns the parked record as a letter.
 func (r *ParkedRef) letter() Letter {
@@ -30,7 +30,7 @@ func (l *Letter) equal(o *Letter) bool {
 func (s *State) redrivable(id uint64) (*ParkedRef, error) {
 	r := s.parked.find(id)
 	if r == nil {
-		return nil, refused("parked record %d is not there", id)
+		return nil, refused("parked record %d does not exist", id)
 	}
 	k, err := s.sink(r.Sink)
 	if err != nil {
@@ -95,7 +95,7 @@ func (s *State) applyRedrive(e Redrive) error {
 		return err
 	}
 	if len(e.Letters) == 0 || len(e.Letters) > MaxLetters {
-		return refused("an entry has 1 to %d letters, not %d", MaxLetters, len(e.Letters))
+		return refused("an entry must contain 1 to %d letters, but contains %d", MaxLetters, len(e.Letters))
 	}
 	var named exclusions
 	parcel, ids := s.newParcel("", k.name), make([]uint64, len(e.Letters))
@@ -107,10 +107,10 @@ func (s *State) applyRedrive(e Redrive) error {
 		}
 		parked := r.letter()
 		if r.Sink != k.name || !parked.equal(&l.Letter) {
-			return refused("parked record %d is of sink %q and lies in entries %d, which is not what the letter says", l.ID, r.Sink, r.Indexes)
+			return refused("parked record %d belongs to sink %q and is stored in entries %d, which does not match the letter", l.ID, r.Sink, r.Indexes)
 		}
 		if (i > 0 && l.ID <= ids[i-1]) || !named.add(l.RecordID) {
-			return refused("parked record %d is out of order, or has the name of an earlier one", l.ID)
+			return refused("parked record %d is out of order, or has the same topic, partition and offset as an earlier record", l.ID)
 		}
 		ids[i] = l.ID
 		parcel.add(&parked)
@@ -146,7 +146,7 @@ func (s *State) applyUnpark(e Unpark) error {
 	}
 	for i, id := range e.IDs {
 		if r := s.parked.find(id); r == nil || r.Sink != k.name || r.Batch.Seq != e.Seq || (i > 0 && id <= e.IDs[i-1]) {
-			return refused("parked record %d is out of order, or is not one of sink %q and batch %d", id, e.Sink, e.Seq)
+			return refused("parked record %d is out of order, or does not belong to sink %q and batch %d", id, e.Sink, e.Seq)
 		}
 	}
 	excluded, giveBack := s.exclusionsOf(k, e.Seq)

@@ -40,10 +40,10 @@ func (s *State) applyRun(e Run) error {
 	}
 	i := k.runAt(e.First)
 	if i < len(k.runs) && k.runs[i].first <= e.Last {
-		return refused("sink %q gets batches %d to %d as one already", e.Sink, k.runs[i].first, k.runs[i].last)
+		return refused("sink %q already receives batches %d to %d as one run", e.Sink, k.runs[i].first, k.runs[i].last)
 	}
 	if e.Last <= e.First || !s.keepsAll(e.First, e.Last) {
-		return refused("%d to %d are not several consecutive batches", e.First, e.Last)
+		return refused("batches %d to %d are not a range of two or more consecutive batches", e.First, e.Last)
 	}
 	k.runs = slices.Insert(k.runs, i, seqRange{e.First, e.Last})
 	return nil

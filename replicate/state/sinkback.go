@@ -14,22 +14,22 @@ func (s *State) applySinkBack(e SinkBack) error {
 		return err
 	}
 	if k.cursor != e.Cursor {
-		return refused("sink %q needs batch %d next, not %d", e.Name, k.cursor, e.Cursor)
+		return refused("the next batch for sink %q is %d, not %d", e.Name, k.cursor, e.Cursor)
 	}
 	if k.detached {
 		return errDetached(k)
 	}
 	if e.To < k.joined {
-		return refused("sink %q got all before batch %d from Kafka, so it cannot go back to %d", e.Name, k.joined, e.To)
+		return refused("cannot rewind sink %[1]q to batch %[3]d: the records before batch %[2]d were backfilled from Kafka", e.Name, k.joined, e.To)
 	}
 	if e.To >= e.Cursor {
-		return refused("sink %q cannot go back from batch %d to %d", e.Name, e.Cursor, e.To)
+		return refused("cannot rewind sink %q from batch %d to batch %d", e.Name, e.Cursor, e.To)
 	}
 	if released := s.Released(); e.To <= released {
 		if len(s.batches) == 0 {
-			return refused("batch %d was released, and so were all others", e.To)
+			return refused("batch %d has been released, and the log contains no other batches", e.To)
 		}
-		return refused("batch %d was released, the oldest that is there is %d", e.To, released+1)
+		return refused("batch %d has been released; the oldest batch in the log is %d", e.To, released+1)
 	}
 	s.left.put(k.cursor, k.name, k.excluded)
 	k.delivered = e.To - 1
@@ -61,7 +61,7 @@ func (s *State) applySinkPlace(e SinkPlace) error {
 		return refused("sink %q writes to %q, not to %q", e.Name, k.destination, e.From)
 	}
 	if e.Generation != k.generation+1 {
-		return refused("sink %q is at generation %d, which %d does not follow", e.Name, k.generation, e.Generation)
+		return refused("sink %q is at generation %d, so its next generation cannot be %d", e.Name, k.generation, e.Generation)
 	}
 	k.destination, k.generation = e.To, e.Generation
 	s.advanceClock(e.At)

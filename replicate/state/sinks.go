@@ -44,7 +44,7 @@ func (s *State) sink(name string) (*sink, error) {
 	if i, found := s.sinkAt(name); found {
 		return s.sinks[i], nil
 	}
-	return nil, refused("there is no sink %q", name)
+	return nil, refused("sink %q does not exist", name)
 }
 
 func (s *State) applySinkAdd(e SinkAdd) error {
@@ -52,11 +52,11 @@ func (s *State) applySinkAdd(e SinkAdd) error {
 		return err
 	}
 	if e.Name == "" {
-		return refused("a sink needs a name")
+		return refused("the sink name is empty")
 	}
 	i, found := s.sinkAt(e.Name)
 	if found {
-		return refused("sink %q is there already", e.Name)
+		return refused("sink %q already exists", e.Name)
 	}
 	cursor := s.Released() + 1
 	if e.Newest {
@@ -76,7 +76,7 @@ func (s *State) applySinkRemove(e SinkRemove) error {
 		return err
 	}
 	if k.cursor != e.GivesUpFrom {
-		return refused("sink %q needs batch %d next, not %d", e.Name, k.cursor, e.GivesUpFrom)
+		return refused("the next batch for sink %q is %d, not %d", e.Name, k.cursor, e.GivesUpFrom)
 	}
 	i, _ := s.sinkAt(e.Name)
 	s.sinks = slices.Delete(s.sinks, i, i+1)
@@ -130,7 +130,7 @@ func (s *State) delivering(name string, term, seq uint64) (*sink, error) {
 		return nil, err
 	}
 	if !k.underWay(seq) {
-		return nil, refused("sink %q needs batch %d next, not %d", name, k.cursor, seq)
+		return nil, refused("the next batch for sink %q is %d, not %d", name, k.cursor, seq)
 	}
 	if seq > s.lastSeq {
 		return nil, refused("batch %d has not been cut", seq)
@@ -156,7 +156,7 @@ func (s *State) applyDone(e Done) error {
 		return nil
 	}
 	if last := k.runOf(k.cursor).last; e.Seq != last {
-		return refused("sink %q gets batches %d to %d as one", e.Sink, k.cursor, last)
+		return refused("sink %q receives batches %d to %d as one run", e.Sink, k.cursor, last)
 	}
 	for seq := k.cursor; seq <= e.Seq; seq++ {
 		b := s.batch(seq)
@@ -211,10 +211,10 @@ func (s *State) applyRefuse(e Refuse) error {
 	for i := range e.Refusals {
 		r := &e.Refusals[i]
 		if r.Bytes < 0 || r.Bytes > maxBlockBytes || r.Offset < 0 || r.Offset == math.MaxInt64 {
-			return refused("a record at %d of %d bytes cannot be", r.Offset, r.Bytes)
+			return refused("invalid record at offset %d with %d bytes", r.Offset, r.Bytes)
 		}
 		if !e.Drop && !b.holds(r.Indexes) {
-			return refused("batch %d does not hold the record %q/%d at %d in entries %d", e.Seq, r.Topic, r.Partition, r.Offset, r.Indexes)
+			return refused("batch %d does not contain the record %q/%d at offset %d in entries %d", e.Seq, r.Topic, r.Partition, r.Offset, r.Indexes)
 		}
 	}
 	excluded, giveBack := s.exclusionsOf(k, e.Seq)

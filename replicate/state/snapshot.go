@@ -81,15 +81,15 @@ func (s *State) Marshal(dst []byte) []byte {
 func Unmarshal(data []byte) (*State, error) {
 	head := len(snapshotMagic) + 1
 	if len(data) < head+4 || string(data[:head-1]) != snapshotMagic {
-		return nil, &FormatError{What: "this is no snapshot of a lane", Offset: 0}
+		return nil, &FormatError{What: "not a lane snapshot", Offset: 0}
 	}
 	version := data[head-1]
 	if version < snapshotPlain || version > snapshotBackfills {
-		return nil, fmt.Errorf("%w: snapshot in version %d: a newer version of Forebay wrote it: upgrade this node", ErrVersion, version)
+		return nil, fmt.Errorf("%w: snapshot version %d was written by a newer version of Forebay; upgrade this node", ErrVersion, version)
 	}
 	body := data[:len(data)-4]
 	if castagnoli(body) != binary.LittleEndian.Uint32(data[len(body):]) {
-		return nil, &FormatError{What: "checksum of the snapshot is wrong", Offset: len(body)}
+		return nil, &FormatError{What: "snapshot checksum mismatch", Offset: len(body)}
 	}
 	s := New()
 	c := coder{buf: body, off: head, reading: true, names: map[string]string{}}
@@ -120,10 +120,10 @@ func Unmarshal(data []byte) (*State, error) {
 		s.codeBackfills(&c)
 	}
 	if c.err == nil && c.off != len(body) {
-		c.fail("bytes after the snapshot")
+		c.fail("unexpected bytes after the snapshot")
 	}
 	if c.err == nil && !s.numberBatches(unused) {
-		c.fail("snapshot contradicts itself: number of batches")
+		c.fail("inconsistent snapshot: number of batches")
 	}
 	if c.err == nil {
 		s.restoreLetters(&c, m)
@@ -133,7 +133,7 @@ func Unmarshal(data []byte) (*State, error) {
 		return nil, c.err
 	}
 	if again := s.Marshal(make([]byte, 0, len(data))); !bytes.Equal(again, data) {
-		return nil, &FormatError{What: "snapshot is not in its one form", Offset: firstDifference(again, data)}
+		return nil, &FormatError{What: "snapshot is not in canonical form", Offset: firstDifference(again, data)}
 	}
 	return s, nil
 }

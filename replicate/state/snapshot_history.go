@@ -117,13 +117,13 @@ func (s *State) rebuildHistory(require func(bool, string)) {
 	for i := range s.left.batches {
 		b := &s.left.batches[i]
 		k, err := s.sink(b.sink)
-		require(err == nil && k.cursor != b.seq && s.batch(b.seq) != nil, "what was left out of batches")
+		require(err == nil && k.cursor != b.seq && s.batch(b.seq) != nil, "records excluded from batches")
 		if i > 0 {
 			a := &s.left.batches[i-1]
-			require(a.seq < b.seq || (a.seq == b.seq && a.sink < b.sink), "what was left out of batches")
+			require(a.seq < b.seq || (a.seq == b.seq && a.sink < b.sink), "records excluded from batches")
 		}
 		b.rebuild(require)
 		s.left.runs += b.runs()
-		require(b.records > 0, "what was left out of batches")
+		require(b.records > 0, "records excluded from batches")
 	}
 }

@@ -84,7 +84,7 @@ func (s *State) restoreLetters(c *coder, ls letterState) {
 	s.waiting = ls.waiting
 	for _, p := range ls.waiting {
 		if p.Records < 1 || p.Records != int64(len(p.ids)) {
-			c.fail("snapshot contradicts itself: waiting letters")
+			c.fail("inconsistent snapshot: waiting letters")
 		}
 	}
 	for _, e := range ls.batches {

@@ -10,7 +10,7 @@ import (
 func (s *State) rebuild(c *coder) {
 	require := func(ok bool, what string) {
 		if !ok {
-			c.fail("snapshot contradicts itself: " + what)
+			c.fail("inconsistent snapshot: " + what)
 		}
 	}
 	for name, t := range s.topics {

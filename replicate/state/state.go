@@ -79,9 +79,9 @@ type FatalError struct {
 }
 
 func (e *FatalError) Error() string {
-	text := fmt.Sprintf("entry %d of the log cannot be applied: %v", e.Index, e.Err)
+	text := fmt.Sprintf("cannot apply log entry %d: %v", e.Index, e.Err)
 	if isNewer(e.Err) {
-		text += "; a newer version of Forebay wrote it: upgrade this node, nothing is lost"
+		text += "; the entry was written by a newer version of Forebay, so upgrade this node (no data is lost)"
 	}
 	return text
 }
@@ -100,7 +100,7 @@ func refused(format string, args ...any) error {
 // have holes where Raft has entries of its own.
 func (s *State) Apply(index uint64, entry []byte) Outcome {
 	if index <= s.applied {
-		return Outcome{Err: &FatalError{index, fmt.Errorf("entry %d was applied before", s.applied)}}
+		return Outcome{Err: &FatalError{index, fmt.Errorf("entry %d has already been applied", s.applied)}}
 	}
 	if len(entry) > 0 && isBlock(entry) {
 		sum, err := record.ParseSummary(entry)
@@ -127,12 +127,12 @@ func (s *State) Apply(index uint64, entry []byte) Outcome {
 	return Outcome{}
 }
 
-func errNotFormed() error { return refused("the lane is not formed") }
+func errNotFormed() error { return refused("the lane has not been formed") }
 
 // checkTime refuses a time that only a broken clock can show.
 func checkTime(at int64) error {
 	if at < 0 || at > maxTime {
-		return refused("a clock that says %d ms is broken", at)
+		return refused("invalid timestamp %d ms: the clock is wrong", at)
 	}
 	return nil
 }
@@ -142,17 +142,17 @@ func (s *State) advanceClock(at int64) { s.clock = max(s.clock, at) }
 
 func (s *State) checkTerm(term uint64) error {
 	if term != s.term {
-		return refused("it is of term %d, the term is %d", term, s.term)
+		return refused("the entry belongs to term %d, but the current term is %d", term, s.term)
 	}
 	return nil
 }
 
 func (s *State) applyForm(e Form) error {
 	if s.formed {
-		return refused("the lane is formed already, as log %s", s.form.LogID)
+		return refused("the lane has already been formed with log ID %s", s.form.LogID)
 	}
 	if e.Gateway == "" || e.Node == "" || e.Lane >= e.Lanes || e.LogID == (LogID{}) {
-		return refused("a lane needs a gateway, a node, a log id, and a number below that of lanes (lane %d of %d)", e.Lane, e.Lanes)
+		return refused("forming a lane requires a gateway, a node, a log ID, and a lane number below the number of lanes (lane %d of %d)", e.Lane, e.Lanes)
 	}
 	if err := checkTime(e.At); err != nil {
 		return err
@@ -164,7 +164,7 @@ func (s *State) applyForm(e Form) error {
 
 func (s *State) applyBegin(e Begin) error {
 	if e.Term <= s.term {
-		return refused("term %d does not follow term %d", e.Term, s.term)
+		return refused("term %d is not later than term %d", e.Term, s.term)
 	}
 	if err := checkTime(e.At); err != nil {
 		return err
@@ -180,7 +180,7 @@ func (s *State) applyBegin(e Begin) error {
 
 func (s *State) applySet(e Set) error {
 	if e.Key == "" || len(e.Key) > maxKey || len(e.Value) > MaxValue {
-		return refused("a key has 1 to %d bytes and a value up to %d; these have %d and %d",
+		return refused("a key must be 1 to %d bytes long and a value at most %d bytes, but this key has %d bytes and its value %d",
 			maxKey, MaxValue, len(e.Key), len(e.Value))
 	}
 	if e.Value == "" {
@@ -188,7 +188,7 @@ func (s *State) applySet(e Set) error {
 		return nil
 	}
 	if _, known := s.values[e.Key]; !known && len(s.values) >= maxValues {
-		return refused("there are %d values already", len(s.values))
+		return refused("too many values: the lane already stores %d", len(s.values))
 	}
 	s.values[e.Key] = e.Value
 	return nil

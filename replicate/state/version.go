@@ -38,7 +38,7 @@ func (v Version) String() string { return fmt.Sprintf("%d.%d", v>>16, v&0xffff) 
 func ParseVersion(text string) (Version, error) {
 	var major, minor uint16
 	if n, err := fmt.Sscanf(text, "%d.%d", &major, &minor); n != 2 {
-		return 0, fmt.Errorf("%q is no version: %w", text, err)
+		return 0, fmt.Errorf("invalid version %q: %w", text, err)
 	}
 	return Version(major)<<16 | Version(minor), nil
 }
@@ -105,7 +105,7 @@ func (v Version) Allows(data []byte) error {
 		return nil
 	}
 	kind, _ := Describe(data)
-	return fmt.Errorf("%w: %q needs version %s on every node, and the cluster is at %s: upgrade the others first", ErrTooNew, kind, since, v)
+	return fmt.Errorf("%w: the %q entry requires version %s on every node, but the cluster is at version %s; upgrade the remaining nodes first", ErrTooNew, kind, since, v)
 }
 
 // isNewer reports whether err means that a newer version wrote the data.
