@@ -36,8 +36,8 @@ const (
 	chunksPerTimeout = 8
 )
 
-var errNoParking = errors.New(`a backfill parks nothing and sends no dead letters. ` +
-	`Correct the mapping, skip the record, or set refused = "drop" until it ends`)
+var errNoParking = errors.New("records cannot be parked or sent as dead letters during a backfill. " +
+	`Correct the mapping, skip the record, or set refused = "drop" until the backfill has finished`)
 
 // backfills tells whether the sink gets chunks.
 func (w *worker) backfills() bool {

@@ -71,7 +71,7 @@ func New(cfg Config, log Log) (*Batcher, error) {
 // is the cause of ctx.
 func (b *Batcher) Run(ctx context.Context) error {
 	if b.running.Swap(true) {
-		return errors.New("batcher: run a second time")
+		return errors.New("batcher: Run was called more than once")
 	}
 	defer close(b.stopped)
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -119,7 +119,7 @@ func (b *Batcher) Drain(ctx context.Context) error {
 	if busy == "" {
 		busy = "the log"
 	}
-	return fmt.Errorf("waiting for the deliveries under way (%s): %w", busy, context.Cause(ctx))
+	return fmt.Errorf("waiting for deliveries in progress (%s): %w", busy, context.Cause(ctx))
 }
 
 // Busy names the sinks whose code is running, or hanging.

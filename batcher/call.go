@@ -32,9 +32,9 @@ func (w *worker) call(
 	defer func() {
 		timedOut := ctx.Err() == nil && errors.Is(context.Cause(limited), context.DeadlineExceeded)
 		if err != nil && timedOut {
-			err = fmt.Errorf("no success within %v: %w", w.cfg.Timeout, err)
+			err = fmt.Errorf("timed out after %v: %w", w.cfg.Timeout, err)
 			if what == "deliver" && w.gather.on() {
-				err = fmt.Errorf("%w; if the run is too large for that, raise sinks.%s.timeout: a lower gather.bytes helps only later runs", err, w.cfg.Name)
+				err = fmt.Errorf("%w; if the gathered run is too large to deliver in that time, raise sinks.%s.timeout (lowering gather.bytes affects only later runs)", err, w.cfg.Name)
 			}
 		}
 	}()
@@ -70,7 +70,7 @@ func (w *worker) logIfOverdue(ctx context.Context, what string) (returned func()
 		select {
 		case <-back:
 		case <-t.C:
-			w.logger.Error("sink does not return although its time is over; only a restart ends that", "call", what)
+			w.logger.Error("a call to the sink has not returned although it timed out or was canceled; only restarting the node can stop it", "call", what)
 		}
 	})
 	return func() {

@@ -152,7 +152,7 @@ func (b *Batcher) retire(ctx context.Context, name string) (*worker, error) {
 		select {
 		case <-w.ended:
 		case <-ctx.Done():
-			return nil, fmt.Errorf("waiting for the attempt of sink %s: %w", name, context.Cause(ctx))
+			return nil, fmt.Errorf("waiting for the current delivery attempt of sink %s: %w", name, context.Cause(ctx))
 		}
 	}
 	w.metrics.end()

@@ -152,10 +152,10 @@ func (c Config) withDefaults() (Config, error) {
 	c.Sinks = append([]SinkConfig(nil), c.Sinks...)
 	var errs []error
 	if c.Interval <= 0 {
-		errs = append(errs, fmt.Errorf("interval %v: want more than 0", c.Interval))
+		errs = append(errs, fmt.Errorf("invalid interval %v: must be greater than 0", c.Interval))
 	}
 	if c.MaxBytes < 0 || c.MaxRecords < 0 || c.History < 0 {
-		errs = append(errs, errors.New("max bytes, max records and history: want 0 or more"))
+		errs = append(errs, errors.New("max bytes, max records and history must not be negative"))
 	}
 	names := make(map[string]bool, len(c.Sinks))
 	for i := range c.Sinks {
@@ -189,31 +189,31 @@ func (s *SinkConfig) setDefaults() {
 func (s *SinkConfig) validate() []error {
 	var errs []error
 	if s.Name == "" {
-		errs = append(errs, errors.New("has no name"))
+		errs = append(errs, errors.New("the name is missing"))
 	}
 	if s.Sink == nil {
-		errs = append(errs, errors.New("has nothing to deliver to"))
+		errs = append(errs, errors.New("the sink implementation is missing"))
 	}
 	switch s.Guarantee {
 	case AtMostOnce, AtLeastOnce, ExactlyOnce:
 	default:
-		errs = append(errs, fmt.Errorf("delivery %q: want %q, %q or %q",
+		errs = append(errs, fmt.Errorf("invalid delivery guarantee %q: expected %q, %q or %q",
 			s.Guarantee, AtMostOnce, AtLeastOnce, ExactlyOnce))
 	}
 	if !s.Refused.valid() {
-		errs = append(errs, fmt.Errorf(`refused %q: want %q, %q, %q or "sink:NAME"`, s.Refused, Block, Park, Drop))
+		errs = append(errs, fmt.Errorf(`invalid refused policy %q: expected %q, %q, %q or "sink:NAME"`, s.Refused, Block, Park, Drop))
 	}
 	if !slices.IsSortedFunc(s.Routes, func(a, b Route) int { return cmp.Compare(a.From, b.From) }) {
-		errs = append(errs, errors.New("routes: want growing batches"))
+		errs = append(errs, errors.New("routes must be sorted by ascending batch number"))
 	}
 	if s.Timeout < 0 || s.BlockedRetry < 0 {
-		errs = append(errs, errors.New("timeout and blocked retry: want more than 0"))
+		errs = append(errs, errors.New("timeout and blocked retry must be greater than 0"))
 	}
 	if s.Concurrency < 0 || !(s.MaxRate >= 0) {
-		errs = append(errs, errors.New("concurrency and max rate: want 0 or more"))
+		errs = append(errs, errors.New("concurrency and max rate must not be negative"))
 	}
 	if s.Gather.Time < 0 || (s.Gather.Time > 0 && s.Gather.Bytes <= 0) {
-		errs = append(errs, errors.New("gather: want a time and bytes above 0"))
+		errs = append(errs, errors.New("gather: time and bytes must be greater than 0"))
 	}
 	return slices.Concat(errs, s.Backoff.validate(), s.Speculation.validate(s.Guarantee))
 }

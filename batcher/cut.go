@@ -147,7 +147,7 @@ func (c *cutter) run(ctx context.Context) error {
 		default:
 			failures++
 			if failures == 1 {
-				c.b.logger.Error("cutting a batch failed, trying again",
+				c.b.logger.Error("failed to cut a batch; retrying",
 					"batch", c.b.id(open.Seq).String(), "error", err)
 			}
 			c.wait(ctx, nil, nil, logBackoff().delay(failures, c.b.cfg.Rand()), true)

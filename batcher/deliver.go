@@ -165,7 +165,7 @@ func (w *worker) appendDone(ctx context.Context, j *job, last uint64) error {
 			}
 		}
 		if failures == 1 {
-			w.logger.Error("recording a delivery failed, trying again",
+			w.logger.Error("failed to record a delivery in the log; retrying",
 				"batch", j.id.String(), "error", err)
 		}
 		_ = retry.Sleep(ctx, logBackoff().delay(failures, w.b.cfg.Rand())) // the loop checks ctx
@@ -201,7 +201,7 @@ func (w *worker) reportDelivered(a *attempt) {
 func (w *worker) reportLost(a *attempt, err error) {
 	j := a.job
 	w.metrics.lost.Add(float64(len(a.parts)))
-	w.logger.Error("batch lost: the at-most-once sink failed after the cursor had moved",
+	w.logger.Error("batch lost: delivery to an at-most-once sink failed after its cursor had advanced",
 		"batch", j.id.String(), "batches", len(a.parts), "error", err)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -233,7 +233,7 @@ func (w *worker) advance(ctx context.Context) error {
 	if err != nil && ctx.Err() == nil {
 		text = err.Error()
 		if text != w.loggedAdvance {
-			w.logger.Warn("telling the sink its cursor failed; the next batch tells it again",
+			w.logger.Warn("failed to notify the sink of its new cursor; retrying with the next batch",
 				"next", next.String(), "error", err)
 		}
 	}

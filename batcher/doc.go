@@ -1,25 +1,25 @@
-// Package batcher cuts a lane's log into batches and delivers each batch to each sink. It runs on
-// the lane's leader, with one [Batcher] per term.
+// Package batcher cuts a lane's log into batches and delivers every batch to every sink. It runs on
+// the lane's leader, which creates one [Batcher] per term.
 //
-// # Promises
+// # Guarantees
 //
-//   - Batches are cut at the multiples of the interval, and earlier when a limit is reached.
-//     Without records nothing is cut, nothing is proposed, and no cut timer runs.
-//   - Each sink gets every batch from its cursor on, in order. With Concurrency it prepares
-//     several at a time, and still makes them durable one after the other.
-//   - A batch is retried until the sink has it and the log has the done. retry_wait.go decides
-//     how long to wait between attempts.
-//   - No sink waits for another sink, and cuts wait for no sink.
-//   - A refused record is left out of a batch only after the log has recorded that. The sink's
-//     [Policy] decides whether it may be left out.
-//   - Nothing is proposed after the context of [Batcher.Run] has ended, or after the log has
-//     returned [record.ErrLeadLost].
-//   - Records stream from the log to the sink, and no batch is kept in memory. The history of
-//     deliveries is bounded.
+//   - Batches are cut at multiples of the interval, or earlier when a limit is reached. While there
+//     are no records, the batcher cuts nothing, proposes nothing and runs no cut timer.
+//   - Each sink receives every batch in order, starting at its cursor. With Concurrency, a sink
+//     prepares several batches at once but still makes them durable one at a time.
+//   - A batch is retried until the sink has received it and the log has recorded the delivery in a
+//     done entry. retry_wait.go determines the delay between attempts.
+//   - A sink never waits for another sink, and cutting a batch never waits for a sink.
+//   - A refused record is excluded from a batch only after the log has recorded the refusal. The
+//     sink's [Policy] determines whether the record may be excluded.
+//   - Nothing is proposed after the context of [Batcher.Run] is done, or after the log has returned
+//     [record.ErrLeadLost].
+//   - Records are streamed from the log to the sink, so no batch is kept in memory. The delivery
+//     history has a bounded size.
 //
 // # Concurrency
 //
-// Run is called once. All other methods may be called at any time from any goroutine. A sink's
-// code is called from one goroutine at a time, except with Concurrency or Speculation. Then
-// Deliver runs beside other calls of Deliver, and beside Advanced.
+// Call Run only once. All other methods may be called at any time from any goroutine. A sink's code
+// is called from one goroutine at a time, unless the sink uses Concurrency or Speculation. In that
+// case, Deliver may run concurrently with other calls to Deliver and with Advanced.
 package batcher

@@ -32,7 +32,7 @@ func (e *BlockedError) Error() string {
 		text += fmt.Sprintf(" (and %d more)", e.Count-1)
 	}
 	if e.Cause != nil {
-		text += fmt.Sprintf("; it could not be left out: %v", e.Cause)
+		text += fmt.Sprintf("; it could not be excluded from the batch: %v", e.Cause)
 	}
 	return text
 }
@@ -63,7 +63,7 @@ func (e *PanicError) Permanent() bool { return true }
 type brokenContractError struct{ settle error }
 
 func (e *brokenContractError) Error() string {
-	return fmt.Sprintf("the sink reports a batch as durable although it was told not to make it so: %v", e.settle)
+	return fmt.Sprintf("the sink reported a batch as durable although it had been instructed not to commit it: %v", e.settle)
 }
 
 func (e *brokenContractError) Permanent() bool { return true }

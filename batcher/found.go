@@ -57,8 +57,7 @@ func (a *attempt) found(_ context.Context, lastRefusal uint64) error {
 		stillOut += n
 	}
 	if landed := stillOut - count; landed > 0 && count < maxCounted {
-		a.w.logger.Warn("an earlier attempt has delivered records that were later dropped, discarded or sent to another sink: "+
-			"the destination has them all the same", "batch", a.info.ID.String(), "records", landed)
+		a.w.logger.Warn("an earlier attempt had already delivered records that were later dropped, discarded or sent to another sink; the destination contains them anyway", "batch", a.info.ID.String(), "records", landed)
 	}
 	return nil
 }
@@ -82,7 +81,7 @@ func (a *attempt) unpark(seq, lastParked uint64) (int, error) {
 		if err := a.refusals.Unpark(a.term, name, seq, ids); err != nil {
 			return 0, err
 		}
-		a.w.logger.Warn("an earlier attempt has delivered records that were refused later: they are no longer parked",
+		a.w.logger.Warn("an earlier attempt had already delivered records that were later refused; they are no longer parked",
 			"batch", a.w.b.id(seq).String(), "records", len(ids))
 	}
 	return len(excluded) - len(ids), nil

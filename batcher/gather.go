@@ -82,7 +82,7 @@ func (g *gatherer) concerns(seq uint64) bool {
 }
 
 // noticeTooOld is shown while a sink cannot gather.
-const noticeTooOld = "gather needs version 0.4 on every node: until then, batches are delivered one by one"
+const noticeTooOld = "gather requires version 0.4 or later on every node; until all nodes are upgraded, batches are delivered individually"
 
 func (g *gatherer) tooOld() bool { return g.on() && g.log.CanFixRuns() != nil }
 

@@ -16,14 +16,14 @@ import (
 // noticeAfter is how long a sink waits for memory before its status says so.
 const noticeAfter = 2 * budget.Patience
 
-const noticeWaitsForMemory = "waiting for memory to deliver a large record, because other sinks or lanes are using it: " +
-	"check for a sink that is slow or hanging, or give the node more memory"
+const noticeWaitsForMemory = "waiting for memory to deliver a large record, because other sinks or lanes are using that memory; " +
+	"check for a slow or hanging sink, or give the node more memory"
 
 var (
 	// errLeftQueue ends a step that was waiting for memory. It is no failure of the sink.
-	errLeftQueue = errors.New("the sink was paused or stopped while it waited for memory")
+	errLeftQueue = errors.New("the sink was paused or stopped while it was waiting for memory")
 	// errMemoryBusy puts off work that must not wait.
-	errMemoryBusy = errors.New("other deliveries are using the memory for large records")
+	errMemoryBusy = errors.New("the memory for large records is in use by other deliveries")
 )
 
 // blockSizer is an optional part of a Log and of a Backfill.

@@ -47,38 +47,38 @@ func newLaneMetrics(reg prometheus.Registerer, lane string) (*laneMetrics, error
 		}}
 		return metrics.Share(shared, prometheus.NewHistogramVec(opts, []string{"lane", "sink"}))
 	}
-	cutFailures := counter("forebay_batch_cut_failures_total", "Cuts that the log did not take.", "lane")
-	lastCut := gauge("forebay_batch_last_cut", "Sequence number of the batch cut last in this process.", "lane")
+	cutFailures := counter("forebay_batch_cut_failures_total", "Failed attempts to cut a batch.", "lane")
+	lastCut := gauge("forebay_batch_last_cut", "Sequence number of the last batch that this process cut.", "lane")
 	m := &laneMetrics{
-		cuts:        counter("forebay_batch_cuts_total", "Batches cut, by what made them due.", "lane", "cause"),
+		cuts:        counter("forebay_batch_cuts_total", "Batches cut, by the cause of the cut.", "lane", "cause"),
 		cutFailures: cutFailures.WithLabelValues(lane),
 		lastCut:     lastCut.WithLabelValues(lane),
 
 		batches:     counter("forebay_sink_delivered_batches_total", "Batches delivered.", "lane", "sink"),
-		records:     counter("forebay_sink_delivered_records_total", "Records delivered, repeats not counted.", "lane", "sink"),
+		records:     counter("forebay_sink_delivered_records_total", "Records delivered, excluding redeliveries.", "lane", "sink"),
 		written:     counter("forebay_sink_written_records_total", "Delivered records that the sink's mapping kept.", "lane", "sink"),
-		leftOut:     counter("forebay_sink_left_out_records_total", "Delivered records that the sink's mapping left out.", "lane", "sink"),
+		leftOut:     counter("forebay_sink_left_out_records_total", "Delivered records that the sink's mapping filtered out.", "lane", "sink"),
 		bytes:       counter("forebay_sink_delivered_bytes_total", "Bytes of keys, values and headers delivered.", "lane", "sink"),
 		attempts:    counter("forebay_sink_attempts_total", "Attempts to open the sink or to deliver a batch.", "lane", "sink"),
-		failures:    counter("forebay_sink_failures_total", "Attempts that failed.", "lane", "sink"),
-		lost:        counter("forebay_sink_lost_batches_total", "Batches that an at-most-once sink did not take.", "lane", "sink"),
-		refused:     counter("forebay_sink_refused_records_total", "Records refused by the sink, by policy; a blocked sink counts them at each attempt.", "lane", "sink", "policy"),
-		state:       gauge("forebay_sink_state", "1 for the state that the sink is in.", "lane", "sink", "state"),
-		cursor:      gauge("forebay_sink_cursor", "Sequence number of the batch that the sink needs next.", "lane", "sink"),
-		lag:         gauge("forebay_sink_lag_batches", "Batches cut that the sink does not have.", "lane", "sink"),
-		lastSuccess: gauge("forebay_sink_last_success_timestamp_seconds", "Unix time of the last batch delivered.", "lane", "sink"),
-		unstored:    gauge("forebay_sink_unstored_fields", "Fields of delivered records that the sink has not stored, and warns of.", "lane", "sink"),
-		delivery:    histogram("forebay_sink_delivery_seconds", "Duration of an attempt to deliver a batch, without what came before its cut."),
-		scheduling:  histogram("forebay_batch_scheduling_delay_seconds", "From the cut until the sink is given the batch, or the rest of one that it has begun."),
-		processing:  histogram("forebay_batch_processing_seconds", "From there to the done, over all attempts."),
-		total:       histogram("forebay_batch_total_delay_seconds", "From the cut to the done."),
+		failures:    counter("forebay_sink_failures_total", "Failed attempts to open the sink or to deliver a batch.", "lane", "sink"),
+		lost:        counter("forebay_sink_lost_batches_total", "Batches lost because delivery to an at-most-once sink failed.", "lane", "sink"),
+		refused:     counter("forebay_sink_refused_records_total", "Records refused by the sink, by policy. A blocked sink counts them again on every attempt.", "lane", "sink", "policy"),
+		state:       gauge("forebay_sink_state", "1 for the sink's current state.", "lane", "sink", "state"),
+		cursor:      gauge("forebay_sink_cursor", "Sequence number of the next batch that the sink needs.", "lane", "sink"),
+		lag:         gauge("forebay_sink_lag_batches", "Batches that have been cut but not yet delivered to the sink.", "lane", "sink"),
+		lastSuccess: gauge("forebay_sink_last_success_timestamp_seconds", "Unix timestamp of the last successful batch delivery.", "lane", "sink"),
+		unstored:    gauge("forebay_sink_unstored_fields", "Fields of delivered records that the sink did not store and reports in a warning.", "lane", "sink"),
+		delivery:    histogram("forebay_sink_delivery_seconds", "Duration of an attempt to deliver a batch, excluding any time before the batch was cut, in seconds."),
+		scheduling:  histogram("forebay_batch_scheduling_delay_seconds", "Time from cutting a batch until the sink receives it (or the remainder of it, if delivery started before the cut), in seconds."),
+		processing:  histogram("forebay_batch_processing_seconds", "Time from the end of the scheduling delay until the delivery is recorded as done, across all attempts, in seconds."),
+		total:       histogram("forebay_batch_total_delay_seconds", "Time from cutting a batch until its delivery is recorded as done, in seconds."),
 
-		speculated:     counter("forebay_sink_speculative_attempts_total", "Second attempts that were started beside a slow one.", "lane", "sink"),
-		speculationWon: counter("forebay_sink_speculative_wins_total", "Batches that the second attempt delivered first.", "lane", "sink"),
-		held:           counter("forebay_sink_rate_held_seconds_total", "Time during which a batch waited for the sink's maxRate.", "lane", "sink"),
-		restValues:     counter("forebay_sink_rest_values_total", "Values that went into the column of mapping.rest, because their own cannot hold them.", "lane", "sink"),
-		memoryWait:     counter("forebay_sink_memory_wait_seconds_total", "Time during which a batch with a large record waited for memory.", "lane", "sink"),
-		concurrent:     gauge("forebay_sink_in_flight_batches", "Batches that a sink with concurrency works on.", "lane", "sink"),
+		speculated:     counter("forebay_sink_speculative_attempts_total", "Speculative attempts started in parallel with a slow attempt.", "lane", "sink"),
+		speculationWon: counter("forebay_sink_speculative_wins_total", "Batches that the speculative attempt delivered first.", "lane", "sink"),
+		held:           counter("forebay_sink_rate_held_seconds_total", "Time during which batches were throttled by the sink's maxRate, in seconds.", "lane", "sink"),
+		restValues:     counter("forebay_sink_rest_values_total", "Values stored in the mapping.rest column because their own column cannot store them.", "lane", "sink"),
+		memoryWait:     counter("forebay_sink_memory_wait_seconds_total", "Time that batches with a large record spent waiting for memory, in seconds.", "lane", "sink"),
+		concurrent:     gauge("forebay_sink_in_flight_batches", "Batches in progress for a sink that uses concurrency.", "lane", "sink"),
 		rateLimit:      gauge("forebay_sink_rate_limit_records_per_second", "This lane's share of the sink's maxRate.", "lane", "sink"),
 	}
 	return m, shared.Err()

@@ -111,7 +111,7 @@ func (a *attempt) byPart(refusals []record.Refusal) ([][]record.Refusal, error) 
 }
 
 // errShed ends an attempt at a run after which the next one has fewer records to refuse.
-var errShed = errors.New("the refusals so far are recorded")
+var errShed = errors.New("the refusals found so far have been recorded")
 
 // shed handles the error of an attempt that has returned. A run may have more refusals than a sink
 // can list. If no single batch has that many, shed records the list and returns errShed.

@@ -104,7 +104,7 @@ func afterFailedSearch(failure, ofSearch error) error {
 	case errors.Is(ofSearch, poison.ErrPasses), errors.Is(ofSearch, errInterrupted):
 		return failure
 	}
-	return fmt.Errorf("%w; searching for a record that causes it: %w", failure, ofSearch)
+	return fmt.Errorf("%w; the search for a record that causes this error also failed: %w", failure, ofSearch)
 }
 
 // update makes the finding, or checks it again. A refusal that is due needs fresh evidence.
@@ -132,24 +132,24 @@ func (s *suspicion) nameSuspects(cursor record.BatchID, failure error) error {
 	switch {
 	case f.HeldBack:
 		evidence = poison.Untested
-		failure = fmt.Errorf("%s fails, and no other record shows whether the server works (%s): %w", name, s.whyHeldBack(), failure)
+		failure = fmt.Errorf("%s fails, and no other record is available to test whether the destination works (%s): %w", name, s.whyHeldBack(), failure)
 	case evidence == poison.OthersPass:
-		text := name + " fails each time, while others pass"
+		text := name + " fails on every attempt while other records succeed"
 		if !s.due.IsZero() {
 			text += ", and will be refused at " + s.due.UTC().Format(time.RFC3339)
 		}
 		failure = fmt.Errorf("%s: %w", text, failure)
 	case evidence == poison.Untested:
-		failure = fmt.Errorf("%s fails, and no other record shows whether the server works: %w", name, failure)
+		failure = fmt.Errorf("%s fails, and no other record is available to test whether the destination works: %w", name, failure)
 	}
 	return &obstacleError{failure, Obstacle{Cursor: cursor, Records: f.Suspects, Evidence: Evidence(evidence)}}
 }
 
 func (s *suspicion) whyHeldBack() string {
 	if s.overtakeFrom.IsZero() {
-		return "later records are held back to preserve their partition's order"
+		return "later records are withheld to preserve the order of their partition"
 	}
-	return "to preserve their partition's order, later records are held back until " + s.overtakeFrom.UTC().Format(time.RFC3339)
+	return "to preserve the order of their partition, later records are withheld until " + s.overtakeFrom.UTC().Format(time.RFC3339)
 }
 
 // search returns a search of the attempt's batch.

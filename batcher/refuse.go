@@ -38,7 +38,7 @@ func (p Policy) effect() string {
 	case Drop:
 		return "dropped"
 	default:
-		return "sent on as dead letters"
+		return "sent as dead letters"
 	}
 }
 
@@ -92,7 +92,7 @@ func (a *attempt) applyPolicy(p *part, fresh []record.Refusal) error {
 	p.refused += len(fresh)
 	a.w.noteRefused(len(fresh), fresh[len(fresh)-1].Reason)
 	//nolint:sloglint // one of three fixed texts
-	a.w.logger.Warn("records that the sink cannot take were "+applied.effect(), "batch", batch.String(),
+	a.w.logger.Warn("records refused by the sink were "+applied.effect(), "batch", batch.String(),
 		"policy", string(applied), "records", len(fresh), "topic", fresh[0].Topic,
 		"partition", fresh[0].Partition, "offset", fresh[0].Offset, "reason", fresh[0].Reason)
 	return nil
@@ -129,7 +129,7 @@ func (a *attempt) recordRefusals(batch record.BatchID, refusals []record.Refusal
 			return policy, err
 		}
 		policy = Park
-		a.w.logger.Warn("dead letters need version 0.3 on every node, so refused records are parked",
+		a.w.logger.Warn("dead letters require version 0.3 or later on every node; parking the refused records instead",
 			"batch", batch.String(), "to", to, "help", "after the upgrade, run `forebay parked redrive --all --sink "+name+"`")
 	}
 	return policy, a.refusals.Refuse(a.term, name, seq, policy == Drop, refusals)

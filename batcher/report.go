@@ -100,11 +100,11 @@ func (w *worker) logFailure(state State, err error) {
 	}
 	switch state {
 	case StateFailed:
-		w.logger.Error("sink failed; it stays so until it is resumed or the program is started again", attrs...)
+		w.logger.Error("sink failed permanently; delivery is stopped until the sink is resumed or the node is restarted", attrs...)
 	case StateBlocked:
-		w.logger.Error("sink is blocked by a record that it cannot take", attrs...)
+		w.logger.Error("sink is blocked by a record that it cannot accept", attrs...)
 	default:
-		w.logger.Warn("sink failed, trying again", attrs...)
+		w.logger.Warn("sink failed; retrying", attrs...)
 	}
 }
 
@@ -112,7 +112,7 @@ func (w *worker) logFailure(state State, err error) {
 func (w *worker) clearFailure() {
 	if w.loggedFailure != "" {
 		w.loggedFailure = ""
-		w.logger.Info("sink works again", "retries", w.status().Retries)
+		w.logger.Info("sink recovered", "retries", w.status().Retries)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()

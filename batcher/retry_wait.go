@@ -57,10 +57,10 @@ func (b Backoff) withDefaults() Backoff {
 func (b Backoff) validate() []error {
 	var errs []error
 	if b.Initial < 0 || b.Max < b.Initial {
-		errs = append(errs, errors.New("backoff: want 0 < initial <= max"))
+		errs = append(errs, errors.New("invalid backoff: expected 0 < initial <= max"))
 	}
 	if !(b.Multiplier >= 1) || !(b.Jitter <= 1) {
-		errs = append(errs, errors.New("backoff: want multiplier >= 1 and jitter <= 1"))
+		errs = append(errs, errors.New("invalid backoff: expected multiplier >= 1 and jitter <= 1"))
 	}
 	return errs
 }

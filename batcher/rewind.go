@@ -181,6 +181,6 @@ func (a *attempt) checkProtected(seq uint64) error {
 	if cfg.Refused != Drop || cfg.Rewind == nil || !cfg.Rewind.Protects(seq) {
 		return nil
 	}
-	return fmt.Errorf("a rewind drops no record that was delivered before: correct the mapping and resume, "+
-		"or drop such records with `forebay sinks resume %s --accept-refusals`", cfg.Name)
+	return fmt.Errorf("a rewind does not drop records that were previously delivered: "+
+		"correct the mapping and resume the sink, or run `forebay sinks resume %s --accept-refusals` to drop them", cfg.Name)
 }

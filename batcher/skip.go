@@ -54,7 +54,7 @@ func obstacleIn(failure error) *Obstacle {
 }
 
 // ErrMovedOn means that a sink no longer stands at the records that should be skipped.
-var ErrMovedOn = errors.New("the sink no longer stands at that record")
+var ErrMovedOn = errors.New("the sink is no longer blocked at that record")
 
 type skipRequest struct {
 	Obstacle
@@ -160,9 +160,9 @@ func (a *attempt) ruleOutOutage(ctx context.Context) error {
 		a.w.clearFailure()
 		return ErrMovedOn
 	case err != nil:
-		return fmt.Errorf("testing whether the destination accepts later records (--force omits this test): %w", err)
+		return fmt.Errorf("testing whether the destination accepts later records (--force skips this test): %w", err)
 	case finding.Evidence == poison.OthersFail:
-		return fmt.Errorf("the next record of sink %q fails too, as in an outage: repair the destination, or add --force", a.w.cfg.Name)
+		return fmt.Errorf("the next record for sink %q also fails, which suggests an outage: repair the destination, or add --force to skip anyway", a.w.cfg.Name)
 	}
 	return nil
 }
@@ -197,7 +197,7 @@ func (a *attempt) parkParts(lists [][]record.Refusal) error {
 			continue
 		}
 		if err := a.refusals.Refuse(a.term, a.w.cfg.Name, a.parts[i].seq, false, forStorage(list)); err != nil {
-			return fmt.Errorf("parking: %w", err)
+			return fmt.Errorf("parking records: %w", err)
 		}
 		a.w.metrics.refused(applied, len(list))
 		//nolint:sloglint // one of two fixed texts

@@ -36,10 +36,10 @@ const speculationSample = 100
 func (s Speculation) validate(g Guarantee) []error {
 	var errs []error
 	if s.Enabled && !(s.Interval > 0 && s.Quantile >= 0 && s.Quantile <= 1 && s.Multiplier >= 1) {
-		errs = append(errs, errors.New("speculation: want interval > 0, 0 <= quantile <= 1 and multiplier >= 1"))
+		errs = append(errs, errors.New("invalid speculation settings: expected interval > 0, 0 <= quantile <= 1 and multiplier >= 1"))
 	}
 	if s.Enabled && g == AtMostOnce {
-		errs = append(errs, errors.New("speculation: a second attempt would break at-most-once"))
+		errs = append(errs, errors.New("speculation cannot be used with at-most-once delivery, because a second attempt would break that guarantee"))
 	}
 	return errs
 }
@@ -112,6 +112,6 @@ func (win *window) startSecond(ctx context.Context, sl *slot) error {
 		return err
 	}
 	win.w.metrics.add(win.w.metrics.all.speculated, 1)
-	win.w.logger.Debug("a slow attempt gets a second one", "batch", win.w.b.id(sl.seq).String())
+	win.w.logger.Debug("started a speculative attempt in parallel with a slow attempt", "batch", win.w.b.id(sl.seq).String())
 	return nil
 }

@@ -184,7 +184,7 @@ func (w *worker) close() {
 		return w.cfg.Close()
 	}()
 	if err != nil {
-		w.logger.Warn("closing the sink failed", "error", err)
+		w.logger.Warn("failed to close the sink", "error", err)
 	}
 	w.opened = false
 }

@@ -101,7 +101,7 @@ func (s *Sealer) seal(runs []*Buffer, version byte, posted *Posted) []byte {
 	}
 	if length > MaxBody {
 		// No reader would accept this block, so it must not enter the log.
-		panic(fmt.Sprintf("record: runs of %d bytes in one block", length))
+		panic(fmt.Sprintf("record: runs of %d bytes exceed the size limit of a block", length))
 	}
 	method, stored := None, []byte(nil)
 	if s.compressor.due() {
@@ -231,7 +231,7 @@ func parseHeader(entry []byte) (h header, w wire) {
 		w.err = &FormatError{What: "neither a block nor a part", Offset: 0}
 		return h, w
 	case version[0] < blockVersion || version[0] > fingerprintVersion:
-		w.err = fmt.Errorf("%w %d of a block, this reads up to %d", ErrVersion, version[0], fingerprintVersion)
+		w.err = fmt.Errorf("%w: the block has version %d, but this release supports at most version %d", ErrVersion, version[0], fingerprintVersion)
 		return h, w
 	}
 	if tag[0] == TagPart {
@@ -250,7 +250,7 @@ func parseHeader(entry []byte) (h header, w wire) {
 		sum += int64(size)
 	}
 	if w.err == nil && sum != int64(h.length) {
-		w.fail("the spans do not add up to the body")
+		w.fail("the span sizes do not add up to the body length")
 	}
 	switch version[0] {
 	case postedVersion:
@@ -265,8 +265,8 @@ func parseHeader(entry []byte) (h header, w wire) {
 func (h *header) parsePart(w *wire) {
 	h.Parts = int(w.upTo(MaxBody, "number of parts"))
 	h.Part = int(w.upTo(MaxBody, "part"))
-	h.total = w.upTo(maxBlock, "length of the whole block")
-	if sum := w.bytes(4, "checksum of the whole block"); sum != nil {
+	h.total = w.upTo(maxBlock, "length of the complete block")
+	if sum := w.bytes(4, "checksum of the complete block"); sum != nil {
 		h.checksum = binary.BigEndian.Uint32(sum)
 	}
 	if w.err == nil && (h.Parts < 2 || h.Part >= h.Parts) {
@@ -278,16 +278,16 @@ func (h *header) parseSpans(w *wire) {
 	n := w.count(1+len(TopicID{}), "number of topics")
 	topics := make([]topicKey, n)
 	for i := range topics {
-		length := w.upTo(MaxTopic, "length of a topic's name")
+		length := w.upTo(MaxTopic, "length of a topic name")
 		topics[i].name = string(w.bytes(int(length), "topic"))
-		copy(topics[i].id[:], w.bytes(len(TopicID{}), "topic id"))
+		copy(topics[i].id[:], w.bytes(len(TopicID{}), "topic ID"))
 		if w.err != nil {
 			return
 		}
 	}
 	n = w.count(minSpan, "number of spans")
 	if w.err == nil && n == 0 {
-		w.fail("a block without records")
+		w.fail("the block has no records")
 	}
 	h.Spans, h.sizes = make([]Span, n), make([]int, n)
 	for i := range h.Spans {
@@ -306,10 +306,10 @@ func (h *header) parseSpans(w *wire) {
 		s.Bytes = w.upTo(MaxBody, "number of bytes")
 		h.sizes[i] = int(w.upTo(MaxBody, "size of a span"))
 		if w.err == nil && (s.Records == 0 || s.Last-s.First < s.Records-1) {
-			w.fail("a span's records do not fit between its offsets")
+			w.fail("a span declares more records than its offset range allows")
 		}
 		if w.err == nil && (s.Records > int64(h.sizes[i])/minRecord || s.Bytes > int64(h.sizes[i])) {
-			w.fail("a span's records do not fit into its size")
+			w.fail("a span's records do not fit in its declared size")
 		}
 		if w.err != nil {
 			return

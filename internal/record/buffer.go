@@ -23,7 +23,7 @@ type OrderError struct {
 }
 
 func (e *OrderError) Error() string {
-	return fmt.Sprintf("%s/%d: offset %d came after offset %d", e.Topic, e.Partition, e.Offset, e.After)
+	return fmt.Sprintf("%s/%d: offset %d is out of order, because it follows offset %d", e.Topic, e.Partition, e.Offset, e.After)
 }
 
 // LimitError means that the format cannot hold a record. The record is rejected here, because no
@@ -34,7 +34,7 @@ type LimitError struct {
 }
 
 func (e *LimitError) Error() string {
-	return fmt.Sprintf("%s/%d: the record at offset %d cannot be kept: %s", e.Topic, e.Partition, e.Offset, e.What)
+	return fmt.Sprintf("%s/%d: the record at offset %d cannot be stored in the log: %s", e.Topic, e.Partition, e.Offset, e.What)
 }
 
 // Reset empties the run. base is the partition's next offset.
@@ -111,9 +111,9 @@ func (s *Span) exceededLimit(rec *Record) string {
 	case s.Records > 0:
 		return ""
 	case s.Base < 0 || s.Partition < 0:
-		return "negative base or partition"
+		return "negative base offset or partition"
 	case len(s.Topic) > MaxTopic:
-		return "name of the topic too long"
+		return "topic name too long"
 	}
 	return ""
 }

@@ -39,7 +39,7 @@ func ParseCompression(s string) (Compression, error) {
 			return Compression(c), nil
 		}
 	}
-	return None, fmt.Errorf("compression %q: want none, s2 or zstd", s)
+	return None, fmt.Errorf("invalid compression %q: expected none, s2 or zstd", s)
 }
 
 const (
@@ -72,7 +72,7 @@ func newCompressor(method Compression) *compressor {
 			zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true),
 			zstd.WithWindowSize(chunkBytes), zstd.WithEncoderCRC(false))
 		if err != nil {
-			panic(fmt.Sprintf("record: fixed zstd options were refused: %v", err))
+			panic(fmt.Sprintf("record: zstd rejected the built-in options: %v", err))
 		}
 	}
 	return c
@@ -135,11 +135,11 @@ func (d *decompressor) decompress(dst []byte, method Compression, stored *wire, 
 		from := len(dst)
 		dst = d.chunk(growBody(dst, raw, length), method, chunk, raw)
 		if len(dst)-from != raw {
-			stored.fail(method.String() + " does not decompress to the length that it names")
+			stored.fail(method.String() + " data does not decompress to its declared length")
 		}
 	}
 	if stored.left() > 0 {
-		stored.fail("bytes behind the body")
+		stored.fail("unexpected bytes after the body")
 	}
 	return dst
 }
@@ -163,7 +163,7 @@ func (d *decompressor) chunk(dst []byte, method Compression, chunk []byte, raw i
 		d.zstd, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(chunkBytes),
 			zstd.WithDecoderMaxWindow(chunkBytes), zstd.WithDecoderLowmem(true))
 		if err != nil {
-			panic(fmt.Sprintf("record: fixed zstd options were refused: %v", err))
+			panic(fmt.Sprintf("record: zstd rejected the built-in options: %v", err))
 		}
 	}
 	// The decoder's memory limit counts the bytes already in the slice, so pass an empty one.

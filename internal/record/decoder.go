@@ -33,7 +33,7 @@ func (d *Decoder) readHeader(block []byte, want func(topic string) bool) (stored
 	d.Close()
 	d.header, stored = parseHeader(block)
 	if d.err = stored.err; d.err == nil && d.header.Parts != 0 {
-		d.err = &FormatError{What: "a part where a whole block is wanted"}
+		d.err = &FormatError{What: "expected a complete block, but found a part"}
 	}
 	d.want = want
 	if d.err != nil || !d.wantsAny() {
@@ -47,7 +47,7 @@ func (d *Decoder) readBody(stored *wire) error {
 	if d.header.method == None {
 		d.body = stored.bytes(d.header.length, "body")
 		if stored.left() > 0 {
-			stored.fail("bytes behind the body")
+			stored.fail("unexpected bytes after the body")
 		}
 	} else {
 		d.body = d.decompressor.decompress(d.buffer[:0], d.header.method, stored, d.header.length)
@@ -100,7 +100,7 @@ func (d *Decoder) Next(rec *Record) (bool, error) {
 func (d *Decoder) nextSpan() bool {
 	if s := d.current; s != nil {
 		if d.records.left() > 0 || d.offset != s.Last || d.bytes != s.Bytes {
-			d.err = &FormatError{What: "the records do not agree with their span", Offset: d.records.at}
+			d.err = &FormatError{What: "the records do not match their span", Offset: d.records.at}
 			return false
 		}
 		d.current = nil

@@ -72,7 +72,7 @@ func parseHashes(w *wire, spans int) []uint64 {
 	hashes := make([]uint64, spans)
 	for i := range hashes {
 		if hashes[i] = binary.BigEndian.Uint64(b[i*HashBytes:]); hashes[i] == 0 {
-			w.fail("a fingerprint of 0")
+			w.fail("a fingerprint is 0")
 		}
 	}
 	return hashes

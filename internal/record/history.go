@@ -32,4 +32,4 @@ type Rewound struct {
 
 // ErrInOpenBatch refuses a rewind while the open batch holds records of the partition. The batch
 // would otherwise hold two records with one offset. Cut it first. It wraps ErrRefused.
-var ErrInOpenBatch = fmt.Errorf("%w: the open batch holds records of the partition", ErrRefused)
+var ErrInOpenBatch = fmt.Errorf("%w: the open batch contains records from the partition", ErrRefused)

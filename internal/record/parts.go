@@ -19,11 +19,11 @@ func Split(block []byte) [][]byte {
 	}
 	h, w := parseHeader(block)
 	if w.err != nil || h.Parts != 0 {
-		panic("record: Split of what is no block")
+		panic("record: Split was called with data that is not a block")
 	}
 	summary := block[h.summary:w.at]
 	if len(summary) > maxSummary {
-		panic(fmt.Sprintf("record: a summary of %d spans and %d bytes leaves a part no room",
+		panic(fmt.Sprintf("record: a summary of %d spans and %d bytes is too large to fit in a part",
 			len(h.Spans), len(summary)))
 	}
 	room := MaxEntry - maxPartHead - len(summary)
@@ -53,7 +53,7 @@ const (
 )
 
 // ErrParts means that a part does not continue the previous ones.
-var ErrParts = errors.New("parts do not belong together")
+var ErrParts = errors.New("the parts do not belong to the same block")
 
 // Joiner reassembles a block from its parts. The zero value is ready. Not safe for concurrent use.
 type Joiner struct {
@@ -94,10 +94,10 @@ func (j *Joiner) add(part []byte) error {
 		return w.err
 	}
 	if h.Parts == 0 {
-		return &FormatError{What: "a whole block where a part is wanted"}
+		return &FormatError{What: "expected a part, but found a complete block"}
 	}
 	if w.left() == 0 {
-		return &FormatError{What: "a part without a piece of its block", Offset: w.at}
+		return &FormatError{What: "the part contains no block data", Offset: w.at}
 	}
 	summary := part[h.summary:w.at]
 	if h.Part == 0 {

@@ -67,7 +67,7 @@ func parsePosted(w *wire, checksum uint32) *Posted {
 	p := &Posted{Checksum: checksum}
 	p.Receiver = string(w.bytes(int(w.upTo(MaxTopic, "length of the receiver's name")), "receiver"))
 	p.Clock = w.upTo(MaxKeyClock, "key clock")
-	p.Window = w.upTo(MaxKeyClock, "window of the keys")
+	p.Window = w.upTo(MaxKeyClock, "key window")
 	if n := w.count(keyAndDigest+1, "number of receipts"); n > 0 {
 		p.Receipts = make([]Receipt, n)
 	}

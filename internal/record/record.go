@@ -98,7 +98,7 @@ func ParseBatchID(s string) (BatchID, error) {
 	l, err1 := strconv.ParseUint(lane, 10, 32)
 	q, err2 := strconv.ParseUint(seq, 10, 64)
 	if !ok || err1 != nil || err2 != nil || q == 0 {
-		return BatchID{}, fmt.Errorf("batch %q: want <lane>-<sequence>, as in 0-00000000000000000042", s)
+		return BatchID{}, fmt.Errorf("invalid batch ID %q: expected <lane>-<sequence>, such as 0-00000000000000000042", s)
 	}
 	return BatchID{Lane: uint32(l), Seq: q}, nil
 }
@@ -283,12 +283,12 @@ type TopicChange struct {
 var (
 	// ErrRefused means that the state machine rejected an entry, because the state was not as the
 	// entry expected. The entry has no effect. Resume from the state's position.
-	ErrRefused = errors.New("refused by the state machine")
+	ErrRefused = errors.New("the state machine rejected the entry")
 	// ErrTooNew means that an entry must wait until all nodes can read it.
-	ErrTooNew = errors.New("not all nodes can read this yet")
+	ErrTooNew = errors.New("not all nodes support this feature yet")
 	// ErrLeadLost ends every operation of a term that is over. The operation's entry may or may
 	// not still be committed.
-	ErrLeadLost = errors.New("the lead of this lane was lost")
+	ErrLeadLost = errors.New("the node lost leadership of the lane")
 	// ErrNothingToCut is the result of cutting an empty open batch.
 	ErrNothingToCut = errors.New("nothing to cut")
 	// ErrReleased means that a batch or entry lies below the floor.

@@ -15,7 +15,7 @@ type FormatError struct {
 }
 
 func (e *FormatError) Error() string {
-	return fmt.Sprintf("malformed at byte %d: %s", e.Offset, e.What)
+	return fmt.Sprintf("malformed data at byte %d: %s", e.Offset, e.What)
 }
 
 // ErrVersion means that the data has a format version that this program cannot read.
