@@ -1,5 +1,6 @@
-// Package aggregate recognises the update expressions under which an SQL sink can combine the
-// values of one key before it updates the stored row. It has no state.
+// Package aggregate recognizes the update expressions that compute a sum, a maximum or a minimum.
+// For these expressions, an SQL sink can combine all values of one key first, and then update the
+// stored row once. The package has no state.
 package aggregate
 
 // Function is the SQL name of an aggregate function.

@@ -92,7 +92,7 @@ func (c *Client) Do(ctx context.Context, r Request) (answer []byte, err error) {
 	return answer, err
 }
 
-var errSlow = errors.New("no answer within requestTimeout")
+var errSlow = errors.New("no response within requestTimeout")
 
 func (c *Client) call(ctx context.Context, server string, r *Request) ([]byte, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, time.Duration(c.options.RequestTimeout), errSlow)

@@ -20,7 +20,7 @@ import (
 const MetaPrefix = "meta."
 
 // ErrUnchanged refuses a change event that leaves a value out.
-var ErrUnchanged = errors.New("the change event lacks this unchanged value: give the source table REPLICA IDENTITY FULL")
+var ErrUnchanged = errors.New("the change event omits this unchanged value; set REPLICA IDENTITY FULL on the source table")
 
 // Documents writes rows as JSON of one line. One goroutine uses it at a time.
 type Documents struct {
@@ -79,12 +79,12 @@ func (d *Documents) Append(dst []byte, row *sinks.Row) (out []byte, err error) {
 
 func (d *Documents) appendValue(dst, value []byte) ([]byte, error) {
 	if value == nil {
-		return nil, errors.New("the value is nil: leave such records out with when = 'value != nil'")
+		return nil, errors.New("the record's value is nil; filter out such records with when = 'value != nil' in the mapping")
 	}
 	value = bytes.TrimPrefix(value, []byte("\ufeff"))
 	d.scanner.Reset()
 	if _, err := d.scanner.Value(value); err != nil {
-		return nil, fmt.Errorf(`the value is no JSON (%w): a mapping can make some, as with columns = [{ name = "message", value = "value" }]`, err)
+		return nil, fmt.Errorf(`the record's value is not valid JSON (%w); to wrap it in a JSON object, use a mapping such as columns = [{ name = "message", value = "value" }]`, err)
 	}
 	return append(dst, bytes.TrimSpace(value)...), nil
 }
@@ -136,7 +136,7 @@ func (d *Documents) appendMember(dst, name []byte, v *typed.Value) ([]byte, erro
 	}
 	switch {
 	case v.Class == typed.Text && !v.Checked && !utf8.Valid(v.Bytes):
-		return nil, errors.New("the text is not valid UTF-8: bytes(…) writes it as base64")
+		return nil, errors.New("the text is not valid UTF-8; use bytes(…) in the mapping to write it as base64")
 	case v.Class == typed.Decimal:
 		return AppendNumber(envelope.AppendName(dst, name), v.Bytes), nil
 	}

@@ -54,7 +54,7 @@ func (o *Options) ValidateOptions(report setting.Report, server string) {
 	for _, own := range ownHeaders() {
 		for name := range o.Headers {
 			if strings.EqualFold(name, own) {
-				report("headers", "Forebay sets %s itself: leave it out", own)
+				report("headers", "%s is set by Forebay and cannot be overridden; remove it", own)
 			}
 		}
 	}
@@ -98,7 +98,7 @@ func (c *Cluster) ValidateCluster(report setting.Report, example string) {
 	check := func(key, text string) {
 		httplogin.ValidateURL(report, key, text, example)
 		if strings.ContainsAny(text, "?#") {
-			report(key, "takes nothing after ? or #")
+			report(key, "must not contain a query (?) or a fragment (#)")
 		}
 	}
 	check("url", c.URL)

@@ -1,6 +1,9 @@
-// Package bulk delivers batches as HTTP requests. It is what the kinds http, opensearch and
-// clickhouse share: chunks, retries, the search for rejected records, logins and compression. A
-// kind adds a [Protocol]. DESIGN.md has the reasons and the crash points.
+// Package bulk delivers batches as HTTP requests. It contains the code that the sink kinds http,
+// opensearch and clickhouse share: splitting a batch into chunks, retrying requests, isolating the
+// records that a server rejects, authentication and compression. Each kind supplies a [Protocol],
+// which encodes its records and sends its requests.
+//
+// DESIGN.md explains the design, and what happens after a crash at each step.
 package bulk
 
 import (
@@ -122,7 +125,7 @@ func (s *Sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) 
 		return err
 	}
 	if a.halted.Load() {
-		return errors.New("settle has passed a refusal of a batch that blocks, so the batch is incomplete")
+		return errors.New("the batch is incomplete: sending stopped at a refused record that should block the sink, but settle accepted the refusal")
 	}
 	s.progress = progress{}
 	s.early.forgetThrough(b.ID.Seq)
@@ -137,5 +140,5 @@ func (s *Sink) Preview(context.Context) (sinks.Preview, error) {
 		out, _, err := s.config.Protocol.Encode(dst, row, sinks.Slot{})
 		return out, err
 	}
-	return sinks.Preview{Mapper: s.config.Mapper, Rows: &rows, Line: line, Caveat: "the server was not asked, and may reject more"}, nil
+	return sinks.Preview{Mapper: s.config.Mapper, Rows: &rows, Line: line, Caveat: "this preview does not contact the server, which may reject additional records"}, nil
 }

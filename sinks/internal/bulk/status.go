@@ -31,12 +31,12 @@ type StatusError struct {
 }
 
 func (e *StatusError) Error() string {
-	text := fmt.Sprintf("%s answers %d %s", e.Server, e.Code, http.StatusText(e.Code))
+	text := fmt.Sprintf("%s responded with HTTP %d %s", e.Server, e.Code, http.StatusText(e.Code))
 	switch {
 	case e.Code/100 == 3:
-		text += " (redirects are not followed: give the final url)"
+		text += " (redirects are not followed; set url to the final address)"
 	case e.Code == http.StatusUnauthorized || e.Code == http.StatusForbidden:
-		text += " (check the login and its permissions)"
+		text += " (check the credentials and their permissions)"
 	case e.Code == http.StatusNotFound || e.Code == http.StatusMethodNotAllowed:
 		text += " (check the url)"
 	case e.Code == http.StatusUnsupportedMediaType:
@@ -94,13 +94,13 @@ func VerdictOf(err error) Verdict {
 func explain(server string, err error) error {
 	switch {
 	case httpclient.IsDialError(err):
-		return fmt.Errorf("%s cannot be reached: check the url and the network (%w)", server, err)
+		return fmt.Errorf("cannot connect to %s; check the url and the network (%w)", server, err)
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return fmt.Errorf("the certificate of %s is not trusted: set tls.ca (%w)", server, err)
+		return fmt.Errorf("the TLS certificate of %s is not trusted; set tls.ca to the CA that issued it (%w)", server, err)
 	case errors.As(err, new(tls.RecordHeaderError)):
-		return fmt.Errorf("%s speaks no TLS: try http:// (%w)", server, err)
+		return fmt.Errorf("%s did not respond with TLS; try a url that starts with http:// (%w)", server, err)
 	case errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE):
-		return fmt.Errorf("%s has closed the connection: if that repeats, it may want https:// or a lower maxBytes (%w)", server, err)
+		return fmt.Errorf("%s closed the connection; if this keeps happening, the server may require https:// or a lower maxBytes (%w)", server, err)
 	}
-	return fmt.Errorf("calling %s: %w", server, err)
+	return fmt.Errorf("request to %s failed: %w", server, err)
 }

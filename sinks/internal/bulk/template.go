@@ -24,7 +24,7 @@ func ColumnSource(m sinks.Mapper, name string) (Source, error) {
 	if at >= 0 {
 		column = &textform.Of(m)[at]
 	} else if !sinks.HasFields(m) || strings.HasPrefix(name, MetaPrefix) {
-		return nil, fmt.Errorf(`the mapping has no column %q: add it, or set fields = "json" for a field of the value`, name)
+		return nil, fmt.Errorf(`the mapping has no column %q; add the column, or set fields = "json" to use a field of the record's value`, name)
 	}
 	return func(dst []byte, row *sinks.Row) ([]byte, error) {
 		var v typed.Value
@@ -64,7 +64,7 @@ func Split(text string) (t Template, err error) {
 		before, rest, opens := strings.Cut(text, "{")
 		name, after, closes := strings.Cut(rest, "}")
 		if opens != closes || strings.Contains(before, "}") {
-			return nil, errors.New("has a brace without its partner")
+			return nil, errors.New("contains an unmatched brace; write placeholders as {name}")
 		}
 		t, text = append(t, Part{Text: before, Name: name}), after
 		if !opens {

@@ -53,6 +53,6 @@ func (t *trust) check(ctx context.Context, probe func(context.Context, Target) e
 	if t.earned = probe != nil && probe(ctx, t.target) == nil; t.earned {
 		return nil
 	}
-	return fmt.Errorf("the server rejects every request, so no record is refused: check the url, the login and the format. "+
-		"If the records are at fault, add the status to refuseOn. %w", t.last)
+	return fmt.Errorf("the server rejects every request, which suggests a configuration error, so no record has been refused. "+
+		"Check the url, the credentials and the format. If the records really are invalid, add the HTTP status to refuseOn. Last error: %w", t.last)
 }

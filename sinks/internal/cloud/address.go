@@ -14,7 +14,7 @@ func ParseEndpoint(address string) (*url.URL, error) {
 	u, err := url.Parse(strings.TrimRight(address, "/"))
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" ||
 		u.User != nil || strings.ContainsAny(address, "?#") {
-		return nil, errors.New(`want http or https and a host, without a login or a query, such as "https://store.example.com"`)
+		return nil, errors.New(`expected an http or https URL with a host and no credentials or query, such as "https://store.example.com"`)
 	}
 	u.Host = strings.ToLower(u.Host)
 	return u, nil
@@ -27,6 +27,6 @@ func ValidateEndpoint(report setting.Report, endpoint string, tls *setting.Clien
 	}
 	tls.Validate(report.Under("tls"))
 	if tls != nil && strings.HasPrefix(endpoint, "http:") {
-		report("tls", "has no effect on an endpoint that begins with http: remove it, or use https")
+		report("tls", "has no effect because the endpoint uses http; remove tls, or use an https endpoint")
 	}
 }

@@ -1,5 +1,5 @@
-// Package cloud holds what the drivers gcs and azure share: requests with retries, and reading in
-// ranges. Its clients are safe for concurrent use.
+// Package cloud contains the code that the gcs and azure drivers share: sending HTTP requests with
+// retries, and reading objects in byte ranges. Its clients are safe for concurrent use.
 package cloud
 
 import (
@@ -130,9 +130,9 @@ func (c *Client) send(ctx context.Context, r *Request) (answer *http.Response, a
 			return nil, false, context.Cause(ctx)
 		}
 		if httpclient.IsDialError(err) {
-			return nil, false, fmt.Errorf("%s cannot be reached (%w): check the address and the network", out.URL.Host, err)
+			return nil, false, fmt.Errorf("cannot connect to %s (%w): check the address and the network", out.URL.Host, err)
 		}
-		return nil, !errors.Is(err, httpclient.ErrPaused), fmt.Errorf("calling %s: %w", out.URL.Host, err)
+		return nil, !errors.Is(err, httpclient.ErrPaused), fmt.Errorf("request to %s failed: %w", out.URL.Host, err)
 	}
 	status := answer.StatusCode
 	if status/100 == 2 {
@@ -152,7 +152,7 @@ func (c *Client) Do(ctx context.Context, r Request) ([]byte, error) {
 	defer answer.Body.Close()
 	content, err := httpclient.ReadBody(answer, maxAnswer)
 	if err != nil {
-		return nil, redacted(fmt.Errorf("reading the store's answer: %w", err))
+		return nil, redacted(fmt.Errorf("reading the object store's response: %w", err))
 	}
 	return content, nil
 }

@@ -1,5 +1,6 @@
-// Package httplogin logs in at HTTP servers: by a token, headers, OAuth 2, AWS's SigV4 or a
-// client certificate. Package auth gets the credentials. A [Login] is safe for concurrent use.
+// Package httplogin authenticates requests to HTTP servers with a bearer token, custom headers,
+// OAuth 2, AWS SigV4 or a client certificate. It relies on package auth to obtain the credentials.
+// A [Login] is safe for concurrent use.
 package httplogin
 
 import (
@@ -46,19 +47,19 @@ func IsHeaderName(name string) bool { return headerName.MatchString(name) }
 func (k *Keys) ValidateLogin(report setting.Report, serverKey, server string, others ...string) {
 	k.TLS.Validate(report.Under("tls"))
 	if k.TLS != nil && strings.HasPrefix(server, "http:") {
-		report("tls", "needs a %s that begins with https://", serverKey)
+		report("tls", "requires %s to start with https://", serverKey)
 	}
 	logins := append(k.Logins(), others...)
 	for _, name := range slices.Sorted(maps.Keys(k.Headers)) {
 		if !headerName.MatchString(name) {
-			report("headers", "%q is not the name of a header", name)
+			report("headers", "%q is not a valid HTTP header name", name)
 		}
 		if strings.EqualFold(name, "Authorization") {
 			logins = append(logins, "headers."+name)
 		}
 	}
 	if len(logins) > 1 {
-		report(logins[0], "and %s exclude each other: keep one", logins[1])
+		report(logins[0], "cannot be combined with %s; configure only one authentication method", logins[1])
 	}
 	if k.OAuth != nil {
 		k.OAuth.ValidateClient(report.Under("oauth"))
@@ -75,9 +76,9 @@ func ValidateURL(report setting.Report, key, text, example string) {
 	switch u, err := url.Parse(text); {
 	case text == "":
 	case err != nil || u.Host == "" || (u.Scheme != "https" && u.Scheme != "http"):
-		report(key, "wants a URL such as %s", example)
+		report(key, "expected an http or https URL, such as %s", example)
 	case u.User != nil:
-		report(key, "holds a user: give the login in keys of its own")
+		report(key, "must not contain a user name or password; set the credentials with the authentication keys instead")
 	}
 }
 

@@ -1,5 +1,5 @@
-// Package mapped describes the columns of any sinks.Mapper. It is the only place that asks a mapper
-// what it knows beyond that interface.
+// Package mapped describes the columns of any sinks.Mapper. It is the only package that queries a
+// mapper for information that the sinks.Mapper interface does not expose.
 package mapped
 
 import (

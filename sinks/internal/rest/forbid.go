@@ -9,6 +9,6 @@ import (
 // members of a document too, so the mapper then fills the rest as one of them.
 func Forbid(setup sinks.Setup, report setting.Report) {
 	if setup.Mapping.Rest != "" && setup.Mapping.Schema == nil {
-		report("", "has no fixed columns, so it needs no mapping.rest: leave that out. It is for tables, Parquet and CSV")
+		report("", "does not support mapping.rest, because this sink has no fixed columns. Remove mapping.rest, which applies only to tables, Parquet and CSV")
 	}
 }

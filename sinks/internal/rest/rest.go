@@ -1,5 +1,6 @@
-// Package rest builds the value of the column that mapping.rest names. That is a JSON object with
-// the fields that no column takes, and the values that their column cannot hold.
+// Package rest builds the value of the column that mapping.rest specifies. The value is a JSON
+// object that contains the fields that have no column, and the values that their column cannot
+// store.
 package rest
 
 import (
@@ -65,10 +66,9 @@ func (b *Builder) Add(name []byte, v *typed.Value) error {
 	case v.Class == typed.Absent:
 		return nil
 	case v.Class == typed.Unchanged:
-		return fmt.Errorf("the event leaves out the unchanged value of %s, which has no column: "+
-			"add one, or set REPLICA IDENTITY FULL on the source table", quote(name))
+		return fmt.Errorf("the change event omits the unchanged value of field %s, which has no column; add a column for it, or set REPLICA IDENTITY FULL on the source table", quote(name))
 	case v.Class == typed.Text && !v.Checked && !utf8.Valid(v.Bytes):
-		return fmt.Errorf("the value of %s is not valid UTF-8: use a column for bytes", quote(name))
+		return fmt.Errorf("the value of field %s is not valid UTF-8; store it in a binary column", quote(name))
 	}
 	if len(b.buffer) == b.start {
 		b.buffer = append(b.buffer, '{')

@@ -1,4 +1,6 @@
-// Package rights is how the SQL sinks ask a server what their user may do, without doing it.
+// Package rights defines the interfaces through which the SQL sinks query a server for their user's
+// privileges. These checks do not perform the operations in question, so they change nothing on the
+// server.
 package rights
 
 import (

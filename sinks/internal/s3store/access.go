@@ -1,5 +1,6 @@
-// Package s3store is the driver for Amazon S3 and stores that speak its protocol, with minio-go.
-// It holds the keys for the address and the login, and the calls of a [store.Store].
+// Package s3store is the driver for Amazon S3 and S3-compatible object stores, built on minio-go.
+// It defines the configuration keys for the endpoint and for authentication, and implements the
+// operations of a [store.Store].
 package s3store
 
 import (
@@ -54,12 +55,12 @@ func (a *Access) ValidateAccess(report setting.Report) {
 	setting.OneOf(report, "addressingStyle", cmp.Or(a.AddressingStyle, "auto"), "auto", "path", "virtual")
 	a.TLS.Validate(report.Under("tls"))
 	if a.TLS != nil && strings.HasPrefix(a.Endpoint, "http:") {
-		report("tls", "has no effect on an endpoint that begins with http: remove it, or use https")
+		report("tls", "has no effect because the endpoint uses http; remove tls, or use an https endpoint")
 	}
 	a.validateCredentials(report)
 	setting.OneOf(report, "encryption", cmp.Or(a.Encryption, "default"), "default", "s3", "kms")
 	if a.KMSKey != "" && a.Encryption != "kms" {
-		report("kmsKey", `goes with encryption = "kms"`)
+		report("kmsKey", `requires encryption = "kms"`)
 	}
 }
 
@@ -67,16 +68,16 @@ func (a *Access) validateCredentials(report setting.Report) {
 	setting.OneOf(report, "credentials", cmp.Or(a.Credentials, builtinChain), builtinChain, sdkChain)
 	switch {
 	case a.AccessKey != "" && a.SecretKey == "":
-		report("accessKey", "goes with secretKey")
+		report("accessKey", "requires secretKey")
 	case a.AccessKey == "" && a.SecretKey != "":
-		report("secretKey", "goes with accessKey")
+		report("secretKey", "requires accessKey")
 	case a.AccessKey == "" && a.SessionToken != "":
-		report("sessionToken", "goes with accessKey and secretKey")
+		report("sessionToken", "requires accessKey and secretKey")
 	case a.AccessKey != "" && a.Profile != "":
-		report("profile", "has no effect beside accessKey: remove one of them")
+		report("profile", "has no effect when accessKey is set; remove one of the two")
 	}
 	if a.ExternalID != "" && a.RoleARN == "" {
-		report("externalId", "goes with roleARN")
+		report("externalId", "requires roleARN")
 	}
 }
 
@@ -89,7 +90,7 @@ func parseEndpoint(address string) (*url.URL, error) {
 	u, err := url.Parse(address)
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" ||
 		u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
-		return nil, errors.New(`want http or https, a host and perhaps a port, such as "https://minio.example.com:9000"`)
+		return nil, errors.New(`expected an http or https URL with only a host and an optional port, such as "https://minio.example.com:9000"`)
 	}
 	return u, nil
 }
@@ -119,7 +120,7 @@ func (a *Access) Open(env sinks.Env, bucket, prefix string) (*Bucket, error) {
 // vended ones. vended may be nil.
 func (a *Access) OpenLocation(ctx context.Context, env sinks.Env, location *url.URL, vended storekind.Vended) (store.Store, error) {
 	if location.Host == "" {
-		return nil, fmt.Errorf("the location %s names no bucket", location.Redacted())
+		return nil, fmt.Errorf("location %s does not specify a bucket", location.Redacted())
 	}
 	login := &source{settings: a, env: env}
 	if vended != nil {

@@ -265,7 +265,7 @@ func (b *Bucket) translate(err error) error {
 	if !errors.As(err, &answer) {
 		return err
 	}
-	advice := "the store answers"
+	advice := "the object store returned an error"
 	switch answer.Code {
 	case "PreconditionFailed":
 		return store.ErrExists
@@ -276,15 +276,15 @@ func (b *Bucket) translate(err error) error {
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken", "InvalidTokenId":
 		b.login.temporary.Forget()
 		b.credentials.Expire()
-		advice = "the store does not accept the credentials: correct them"
+		advice = "the object store rejected the credentials: check that they are correct and have not expired"
 	case "AccessDenied":
-		advice = "the credentials may not do this: allow them to list, get, put and delete under the prefix, and to use its KMS key if it has one"
+		advice = "access denied: grant the credentials permission to list, get, put and delete objects under the prefix, and to use the KMS key if there is one"
 	case "AuthorizationHeaderMalformed", "PermanentRedirect", "InvalidRegion":
-		advice = "the bucket is in another region: correct region"
+		advice = "the bucket is in a different region: set region to the bucket's region"
 	case "XMinioStorageFull", "XMinioAdminBucketQuotaExceeded", "QuotaExceeded", "InsufficientCapacity":
-		advice = "the store is full, and the batch is tried again until there is room"
+		advice = "the object store is full: the sink will retry the batch until space is available"
 	case "NotImplemented":
-		advice = "the store lacks something that the sink needs, such as conditional writes or this encryption"
+		advice = "the object store does not support a feature that the sink requires, such as conditional writes or the configured encryption"
 	}
 	return fmt.Errorf("%s (%s: %w)", advice, answer.Code, err)
 }

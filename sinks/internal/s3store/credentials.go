@@ -26,10 +26,10 @@ const (
 	// profileLife is how long keys from a profile are used before the file is read again.
 	profileLife = time.Minute
 
-	adviceLogIn = "set accessKey and secretKey, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or a role"
+	adviceLogIn = "set accessKey and secretKey, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment, or use a profile or an IAM role"
 )
 
-var errNoKeys = errors.New("it has no keys")
+var errNoKeys = errors.New("no access keys found")
 
 // source finds credentials in the order of Amazon's own clients. The first place that is set up
 // decides, and its error is reported. The library's chain would go on without any credentials.
@@ -116,7 +116,7 @@ func (s *source) find(cc *credentials.CredContext) (credentials.Value, error) {
 		return found, nil
 	}
 	if os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" {
-		return ask(cc, "the role of the web identity", &credentials.IAM{Client: s.stsClient(), Endpoint: s.stsEndpoint()})
+		return ask(cc, "the web identity role", &credentials.IAM{Client: s.stsClient(), Endpoint: s.stsEndpoint()})
 	}
 	named := os.Getenv("AWS_PROFILE")
 	found, broken := s.profile(cc, cmp.Or(named, "default"))
@@ -127,10 +127,10 @@ func (s *source) find(cc *credentials.CredContext) (credentials.Value, error) {
 	switch {
 	case isAbsent(broken):
 	case err != nil:
-		err = fmt.Errorf("%w; apart from that profile, %w", broken, err)
+		err = fmt.Errorf("%w; the fallback to an IAM role also failed: %w", broken, err)
 	case !s.warned && !errors.Is(broken, errNoKeys): // a profile may hold only a region
 		s.warned = true
-		s.env.Logger.Warn("the default AWS profile is broken, so the machine's role is used: repair or remove the profile", "error", broken)
+		s.env.Logger.Warn("cannot load the default AWS profile; using the machine's IAM role instead (fix or remove the profile)", "error", broken)
 	}
 	return found, err
 }
@@ -147,17 +147,17 @@ func machineRole(cc *credentials.CredContext) (credentials.Value, error) {
 	// These addresses are local, so no proxy is used.
 	local := &http.Client{Timeout: askTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
 	if os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "" || os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "" {
-		return ask(cc, "the container's role", &credentials.IAM{Client: local})
+		return ask(cc, "the container's IAM role", &credentials.IAM{Client: local})
 	}
 	err := errors.New("AWS_EC2_METADATA_DISABLED is set")
 	if !strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true") {
 		var found credentials.Value
 		address := strings.TrimSuffix(os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT"), "/")
-		if found, err = ask(cc, "the instance's role", &credentials.IAM{Client: local, Endpoint: address}); err == nil {
+		if found, err = ask(cc, "the instance's IAM role", &credentials.IAM{Client: local, Endpoint: address}); err == nil {
 			return found, nil
 		}
 	}
-	return credentials.Value{}, fmt.Errorf("there are no credentials: %s (%w)", adviceLogIn, err)
+	return credentials.Value{}, fmt.Errorf("no AWS credentials found: %s (%w)", adviceLogIn, err)
 }
 
 // ask fetches credentials from one place.
@@ -167,7 +167,7 @@ func ask(cc *credentials.CredContext, what string, place credentials.Provider) (
 		err = errNoKeys
 	}
 	if err != nil {
-		return credentials.Value{}, fmt.Errorf("getting the credentials of %s: %w", what, err)
+		return credentials.Value{}, fmt.Errorf("retrieving credentials for %s: %w", what, err)
 	}
 	return found, nil
 }
@@ -178,10 +178,10 @@ func (s *source) profile(cc *credentials.CredContext, name string) (credentials.
 	case err == nil:
 		s.until = time.Now().Add(profileLife)
 	case errors.Is(err, errNoKeys):
-		err = fmt.Errorf(`%w: if it names a role, set credentials = "sdk"`, err)
+		err = fmt.Errorf(`%w; if the profile specifies a role, set credentials = "sdk"`, err)
 	case ini.IsErrDelimiterNotFound(errors.Unwrap(err)), ini.IsErrEmptyKeyName(errors.Unwrap(err)):
 		// These errors quote the line, which may hold a secret.
-		err = fmt.Errorf("getting the credentials of profile %q: a line of its files is not of the form key = value", name)
+		err = fmt.Errorf("retrieving credentials for profile %q: a line in the AWS credentials or config file is not of the form key = value", name)
 	}
 	return found, err
 }

@@ -35,7 +35,7 @@ func (s *source) fromSDK(ctx context.Context) (credentials.Value, error) {
 		return credentials.Value{}, err
 	}
 	if err != nil {
-		return credentials.Value{}, fmt.Errorf("the AWS SDK gets no credentials: %s (%w)", adviceLogIn, err)
+		return credentials.Value{}, fmt.Errorf("the AWS SDK could not obtain credentials: %s (%w)", adviceLogIn, err)
 	}
 	s.until = time.Now().Add(profileLife)
 	found := keysOf(keys.AccessKeyID, keys.SecretAccessKey, keys.SessionToken)

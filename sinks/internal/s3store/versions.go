@@ -39,8 +39,8 @@ func (b *Bucket) Delete(ctx context.Context, name string) error {
 	}
 	err := unlessMissing(b.explain(b.client.RemoveObject(ctx, b.name, b.folder+name, minio.RemoveObjectOptions{})))
 	if err == nil && refusal != nil && !b.versioning.refused.Swap(true) {
-		b.logger.WarnContext(ctx, "the bucket has versioning, and old versions of the sink's own objects pile up: "+
-			"allow s3:DeleteObjectVersion there, or let a lifecycle rule expire old versions and delete markers",
+		b.logger.WarnContext(ctx, "old versions of the sink's internal objects are accumulating in a versioned bucket; "+
+			"grant s3:DeleteObjectVersion on this folder, or add a lifecycle rule that expires old versions and delete markers",
 			"folder", b.folder+store.OwnFolder, "error", refusal)
 	}
 	return err
@@ -49,7 +49,7 @@ func (b *Bucket) Delete(ctx context.Context, name string) error {
 // maxVersions bounds the versions of one object that a delete removes.
 const maxVersions = 8
 
-var errVersionsStay = errors.New("an object is still there after its versions were deleted")
+var errVersionsStay = errors.New("an object still exists after its versions were deleted")
 
 // deleteVersions deletes the current version until the store answers that there is none. A restore
 // may have put one version on top of another.

@@ -1,4 +1,5 @@
-// Package spare keeps large buffers for their next use.
+// Package spare pools large buffers for reuse. Unlike a sync.Pool, a [Pool] never retains more
+// buffers than were in use at the same time.
 package spare
 
 import (

@@ -1,4 +1,5 @@
-// Package bulktest holds what the tests of the kinds on package bulk share.
+// Package bulktest provides the helpers that are shared by the tests of the sink kinds built on
+// package bulk.
 package bulktest
 
 import (

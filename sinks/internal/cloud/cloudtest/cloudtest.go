@@ -1,4 +1,5 @@
-// Package cloudtest holds the tests that the drivers gcs and azure both pass against an emulator.
+// Package cloudtest provides the test suite that both the gcs and the azure driver must pass
+// against an emulator.
 package cloudtest
 
 import (

@@ -47,15 +47,15 @@ type Access struct {
 func (a *Access) ValidateAccess(report setting.Report) {
 	cloud.ValidateEndpoint(report, a.Endpoint, a.TLS)
 	if logins := a.logins(); len(logins) > 1 {
-		report(logins[1], "does not go with %s: keep one login", logins[0])
+		report(logins[1], "cannot be combined with %s; configure only one authentication method", logins[0])
 	}
 	switch {
 	case a.ClientSecret != "" && (a.TenantID == "" || a.ClientID == ""):
-		report("clientSecret", "goes with tenantId and clientID")
+		report("clientSecret", "requires tenantId and clientID")
 	case a.TenantID != "" && a.ClientID == "":
-		report("tenantId", "goes with clientID")
+		report("tenantId", "requires clientID")
 	case a.TenantID != "" && a.ClientSecret == "":
-		report("tenantId", "goes with clientSecret: a managed or workload identity needs only clientID")
+		report("tenantId", "requires clientSecret; for a managed or workload identity, set only clientID")
 	}
 }
 
@@ -82,7 +82,7 @@ func (a *Access) OpenLocation(ctx context.Context, env sinks.Env, location *url.
 	host, name := location.Hostname(), location.User.Username()
 	account, suffix, _ := strings.Cut(host, ".")
 	if !containerName.MatchString(name) || suffix == "" {
-		return nil, fmt.Errorf("%s names no container: want abfss://container@account.dfs.%s/folder", location.Redacted(), publicSuffix)
+		return nil, fmt.Errorf("location %s does not specify a valid container: expected abfss://container@account.dfs.%s/folder", location.Redacted(), publicSuffix)
 	}
 	s, endpoint := &service{access: a, env: env, account: account}, "https://"+location.Host
 	if vended != nil {
@@ -116,7 +116,7 @@ func (a *Access) configured(env sinks.Env) (l login, err error) {
 	case a.ConnectionString != "":
 		key = "connectionString"
 		if l = parseConnection(env.Secret(key, a.ConnectionString)); l.endpoint == "" {
-			err = errors.New("has neither AccountName nor BlobEndpoint: copy the whole connection string")
+			err = errors.New("contains neither AccountName nor BlobEndpoint; copy the complete connection string")
 		}
 	case a.AccountKey != "":
 		key = "accountKey"
@@ -126,10 +126,10 @@ func (a *Access) configured(env sinks.Env) (l login, err error) {
 		l.sas = env.Secret(key, a.SASToken)
 	}
 	if _, bad := base64.StdEncoding.DecodeString(l.key); bad != nil {
-		err = errors.New("the account's key is not base64: copy the whole key, and nothing else")
+		err = errors.New("the account key is not valid base64; copy the complete key and nothing else")
 	}
 	if l.sas != "" && (!l.signature().Has("sig") || strings.Contains(l.sas, "://")) {
-		err = errors.New(`want the query of a signed URL, such as "sv=…&sig=…"`)
+		err = errors.New(`expected only the query string of a SAS URL, such as "sv=…&sig=…"`)
 	}
 	if err != nil {
 		return l, &sinks.SettingError{Key: key, Err: err}

@@ -42,7 +42,7 @@ func (c *container) Warnings() []string {
 	if !strings.Contains(c.folder, "./") {
 		return nil
 	}
-	return []string{fmt.Sprintf("a folder of the prefix %q ends in a dot, which Azure drops, so the sink may not find its blobs: leave the dot out", c.folder)}
+	return []string{fmt.Sprintf("a folder name in the prefix %q ends with a dot, which Azure removes, so the sink may be unable to find its blobs; remove the dot", c.folder)}
 }
 
 func (c *container) request(method, name string) cloud.Request {
@@ -94,13 +94,13 @@ func (c *container) page(ctx context.Context, query url.Values) (names []string,
 	}
 	var page listing
 	if err := xml.Unmarshal(content, &page); err != nil {
-		return nil, "", fmt.Errorf("the answer is not from Blob Storage: check endpoint (%w)", err)
+		return nil, "", fmt.Errorf("the response is not from Blob Storage: check the endpoint setting (%w)", err)
 	}
 	for _, blob := range page.Blobs {
 		name := blob.Name.Text
 		if blob.Name.Encoded {
 			if name, err = url.PathUnescape(name); err != nil {
-				return nil, "", fmt.Errorf("decoding a listed name: %w", err)
+				return nil, "", fmt.Errorf("decoding a blob name in the listing: %w", err)
 			}
 		}
 		if blob.Type != "directory" {
@@ -159,7 +159,7 @@ func (c *container) PutPart(ctx context.Context, name, id string, number int, co
 	return strconv.Itoa(number), c.put(ctx, name, content, cloud.Request{Query: query})
 }
 
-var errEmpty = errors.New("an empty blob has the name of one of the batch's files: delete it")
+var errEmpty = errors.New("an empty blob has the same name as one of the batch's files; delete the empty blob")
 
 // Complete takes only uncommitted blocks, so it succeeds once.
 func (c *container) Complete(ctx context.Context, u store.Upload) error {

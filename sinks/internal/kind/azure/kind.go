@@ -1,7 +1,9 @@
-// Package azure is the sink for Azure Blob Storage and Data Lake Storage, by the Blob API.
+// Package azure implements the sink for Azure Blob Storage and Data Lake Storage, using the Blob
+// API.
 //
-// It holds the settings, the logins and the calls. Package store delivers through them, exactly
-// once. The parts of an upload are uncommitted blocks. sinks/store/DESIGN.md argues each step.
+// The package contains the settings, the authentication methods and the API calls. Package store
+// uses these calls to deliver batches exactly once. The parts of an upload are stored as
+// uncommitted blocks. sinks/store/DESIGN.md explains why each step is safe.
 package azure
 
 import (
@@ -17,15 +19,15 @@ import (
 )
 
 const example = `[sinks.blobs]
-gather = { time = "5m", bytes = "256MiB" }  # few large blobs
+gather = { time = "5m", bytes = "256MiB" }  # write fewer, larger blobs
 
 [sinks.blobs.azure]
 account     = "myaccount"
 container   = "lake"
-prefix      = "clicks"    # for this sink alone
+prefix      = "clicks"    # must be used only by this sink
 format      = "parquet"   # jsonl, csv, raw or parquet
-compression = "zstd"      # none, gzip or zstd; for parquet also snappy
-encoding    = "utf8"      # or json; binary records need base64
+compression = "zstd"      # none, gzip or zstd; parquet also supports snappy
+encoding    = "utf8"      # utf8 or json; use base64 for binary records
 path        = "dt={day}"
 # Without accountKey, sasToken or connectionString, the sink uses the identity of its environment.
 `
@@ -78,11 +80,11 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	}
 	if s.Account != "" && !accountName.MatchString(s.Account) {
 		// Not quoted: it may be a signed URL.
-		report("account", "is not the name of a storage account: want 3 to 24 small letters and digits")
+		report("account", "is not a valid storage account name: expected 3 to 24 lowercase letters and digits")
 	}
 	setting.Required(report, "container", s.Container, `"lake"`)
 	if s.Container != "" && !containerName.MatchString(s.Container) {
-		report("container", `is not the name of a container: want the name alone, such as "lake", and folders in prefix`)
+		report("container", `is not a valid container name; specify only the name, such as "lake", and put any folders in prefix`)
 	}
 	storekind.ValidatePrefixes(report, s.Prefix, s.StatePrefix)
 	s.ValidateAccess(report)

@@ -53,7 +53,7 @@ func (s *service) open(address, name, prefix string) (*container, error) {
 		return nil, err
 	}
 	if l.account != "" && s.account != "" && l.account != s.account {
-		return nil, &sinks.SettingError{Key: "connectionString", Err: fmt.Errorf("is for another account than %q", s.account)}
+		return nil, &sinks.SettingError{Key: "connectionString", Err: fmt.Errorf("belongs to a different storage account than %q", s.account)}
 	}
 	s.account = cmp.Or(s.account, l.account)
 	endpoint, err := cloud.ParseEndpoint(cmp.Or(s.access.Endpoint, l.endpoint, address))
@@ -86,7 +86,7 @@ func (s *service) Authorize(r *http.Request) error {
 	case l.key != "":
 		return sign(r, s.account, l.key)
 	case r.URL.Scheme != "https":
-		return errors.New("a login at Entra ID needs an endpoint with https: use that, or set accountKey, sasToken or connectionString")
+		return errors.New("authentication with Entra ID requires an https endpoint; use https, or set accountKey, sasToken or connectionString")
 	case l.token == "":
 		l.token, err = s.tokens.Get(r.Context(), s.logIn)
 	}
@@ -98,7 +98,7 @@ func (s *service) Authorize(r *http.Request) error {
 func sign(r *http.Request, account, key string) error {
 	secret, err := base64.StdEncoding.DecodeString(key)
 	if err != nil {
-		return errors.New("the account's key is not base64")
+		return errors.New("the account key is not valid base64")
 	}
 	if r.ContentLength > 0 {
 		r.Header.Set("Content-Length", strconv.FormatInt(r.ContentLength, 10))
@@ -164,7 +164,7 @@ func (s *service) identity() (azcore.TokenCredential, error) {
 func (s *service) Explain(answer *http.Response, body []byte) error {
 	var refusal struct{ Code, Message string }
 	_ = xml.Unmarshal(body, &refusal) // the answer to HEAD has only the header
-	code, advice := cmp.Or(answer.Header.Get("X-Ms-Error-Code"), refusal.Code, answer.Status), "the store answers"
+	code, advice := cmp.Or(answer.Header.Get("X-Ms-Error-Code"), refusal.Code, answer.Status), "the object store returned an error"
 	switch code {
 	case "BlobAlreadyExists", "ConditionNotMet":
 		return store.ErrExists
@@ -174,11 +174,11 @@ func (s *service) Explain(answer *http.Response, body []byte) error {
 		return &store.NoBucketError{Noun: "container"}
 	case "AuthenticationFailed", "InvalidAuthenticationInfo", "NoAuthenticationInformation":
 		s.tokens.Forget()
-		advice = "the store does not accept the credentials: correct or renew them, and check this machine's clock"
+		advice = "the object store rejected the credentials: correct or renew them, and check this machine's clock"
 	case "AuthorizationFailure":
-		advice = "the store does not accept the credentials or this machine's address: check them, and the account's firewall"
+		advice = "the object store rejected the credentials or this machine's IP address: check the credentials and the storage account's firewall"
 	case "AuthorizationPermissionMismatch", "AuthorizationResourceTypeMismatch":
-		advice = "the credentials may not do this: allow them to read, write, delete and list, as the role Storage Blob Data Contributor does"
+		advice = "access denied: grant the credentials permission to read, write, delete and list blobs, for example with the role Storage Blob Data Contributor"
 	}
 	if message, _, _ := strings.Cut(refusal.Message, "\n"); message != "" {
 		// The rest differs each time.

@@ -38,7 +38,7 @@ func (a *columnAdder) fit(ctx context.Context, b *sinks.Batch) (*schema, error) 
 			return found.schema, err
 		}
 	}
-	return nil, errors.New("the table does not yet show the columns that were added")
+	return nil, errors.New("the added columns are not visible in the table yet")
 }
 
 func (a *columnAdder) survey(ctx context.Context, b *sinks.Batch) (found *survey, err error) {
@@ -77,9 +77,9 @@ func (a *columnAdder) readWithRest(ctx context.Context) (*schema, error) {
 	case err != nil:
 		return nil, err
 	case s.hidden != nil:
-		return nil, fmt.Errorf("reading the table's engine, for addColumns: %w", s.hidden)
+		return nil, fmt.Errorf("reading the table's engine, which addColumns requires: %w", s.hidden)
 	case !s.definition.isMergeTree(): // the tables behind it would not get the columns
-		return nil, fmt.Errorf("addColumns needs a table of the MergeTree family, and this one is %s", s.definition.Engine)
+		return nil, fmt.Errorf("addColumns requires a table of the MergeTree family, but this table's engine is %s", s.definition.Engine)
 	}
 	column := rest.Of(a.mapper)
 	if column == nil || s.column(column.Name) != nil {
@@ -129,16 +129,17 @@ func (a *columnAdder) apply(ctx context.Context, found *survey) (altered bool, e
 
 func (a *columnAdder) warnOf(unstored []string, skipped bool) {
 	if len(unstored) > 0 {
-		text := fmt.Sprintf("fields such as %s are not stored, since the table does not accept their names, or has %d columns: set mapping.rest",
+		text := fmt.Sprintf("fields such as %s are not being stored, because the table does not accept their names or has reached the limit of %d columns; "+
+			"set mapping.rest to keep them",
 			bulk.Quote(unstored[0]), byname.MaxColumns)
 		a.notices.raise(newFinding(causeUnstored, unstored[0], "", text))
 	} else if skipped {
-		text := fmt.Sprintf("fields whose names have more than %d bytes are not stored: set mapping.rest", infer.MaxName)
+		text := fmt.Sprintf("fields with names longer than %d bytes are not being stored; set mapping.rest to keep them", infer.MaxName)
 		a.notices.raise(newFinding(causeLongNames, "", "", text))
 	}
 }
 
-var errIllegalColumn = errors.New("the table does not allow it")
+var errIllegalColumn = errors.New("the column change is not allowed")
 
 func (a *columnAdder) add(ctx context.Context, c newColumn) error {
 	return a.alter(ctx, "ADD COLUMN IF NOT EXISTS "+c.String())
@@ -166,7 +167,7 @@ func (a *columnAdder) alter(ctx context.Context, change string) error {
 	statement := "ALTER TABLE " + a.server.table().String() + " " + change
 	err := a.server.execute(ctx, nil, []byte(statement))
 	if err == nil {
-		a.logger.Info("changed the table", "statement", statement)
+		a.logger.Info("altered the table", "statement", statement)
 		return nil
 	}
 	cause := bulk.Judged(bulk.Failed, judge(err))
@@ -174,5 +175,5 @@ func (a *columnAdder) alter(ctx context.Context, change string) error {
 	case duplicateColumn, badArguments, illegalColumn, alterForbidden:
 		return fmt.Errorf("running %s: %w: %w", statement, errIllegalColumn, cause)
 	}
-	return fmt.Errorf("running %s, for addColumns: %w", statement, cause)
+	return fmt.Errorf("running %s for addColumns: %w", statement, cause)
 }

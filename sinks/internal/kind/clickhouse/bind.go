@@ -41,7 +41,7 @@ func newTable(s *schema, m sinks.Mapper, settings *Settings) (*table, error) {
 	}
 	if column := rest.Of(m); column != nil && column.TakesMisfits {
 		if s.hidden != nil {
-			return nil, fmt.Errorf("reading the table's keys, for mapping.rest: %w", s.hidden)
+			return nil, fmt.Errorf("reading the table's keys, which mapping.rest requires: %w", s.hidden)
 		}
 		t.allowMisfits(s.keyColumns())
 	}
@@ -86,7 +86,7 @@ func (t *table) bindCells(m mapped.Mapping, names []string, s *schema, mayLack b
 			continue
 		}
 		if at < 0 || t.columns[at].cell >= 0 {
-			return fmt.Errorf("the table has no column %q that takes values: add it, or correct the mapping", cell.Name)
+			return fmt.Errorf("the table has no insertable column %q; add the column, or correct the mapping", cell.Name)
 		}
 		c := &t.columns[at]
 		c.cell, c.rules = i, cell.Rules

@@ -75,7 +75,7 @@ func (s server) capabilities(ctx context.Context) (capabilities, error) {
 	}
 	for name, value := range s.settings.Settings {
 		if err := s.trySetting(ctx, name, value); err != nil {
-			return c, fmt.Errorf("trying settings.%s: %w", name, err)
+			return c, fmt.Errorf("checking settings.%s: %w", name, err)
 		}
 		c.parameters.Set(name, value)
 	}

@@ -36,7 +36,7 @@ func (s server) deduplication(ctx context.Context, table *schema, views []*view)
 	var d deduplication
 	add := func(subject, why string, target *definition) {
 		if why != "" {
-			d.notices = append(d.notices, fmt.Sprintf("after a crash or a timeout, %s can get rows twice: %s", subject, why))
+			d.notices = append(d.notices, fmt.Sprintf("%s may receive duplicate rows after a crash or a timeout: %s", subject, why))
 		}
 		if target != nil && target.isReplicated() {
 			seconds, _ := strconv.ParseInt(usual.valueIn(target, expirySetting), 10, 32) // a larger one gives the bound
@@ -44,9 +44,9 @@ func (s server) deduplication(ctx context.Context, table *schema, views []*view)
 		}
 	}
 	c := table.capabilities
-	add("the table "+s.settings.Table, usual.whyRepeats(table.definition, c), table.definition)
+	add("table "+s.settings.Table, usual.whyRepeats(table.definition, c), table.definition)
 	for _, v := range views {
-		add("the target of the materialized view "+v.name.String(), usual.whyViewRepeats(v, c), v.target)
+		add("the target of materialized view "+v.name.String(), usual.whyViewRepeats(v, c), v.target)
 	}
 	return d, nil
 }
@@ -64,16 +64,16 @@ func (d tableDefaults) valueIn(table *definition, setting string) string {
 
 // whyRepeats says why a table ignores tokens, and what helps. It is "" if the table heeds them.
 func (d tableDefaults) whyRepeats(table *definition, c *capabilities) string {
-	const unknown = "whether it heeds tokens is unknown. Let the user "
+	const unknown = "cannot determine whether it honors deduplication tokens. Grant the user permission to "
 	switch {
 	case !c.tokens:
-		return "the server is too old for tokens. Upgrade it"
+		return "this ClickHouse version does not support deduplication tokens. Upgrade the server"
 	case c.value(deduplicateSetting) == "disable":
-		return "tokens are turned off. Set settings." + deduplicateSetting + ` = "enable"`
+		return "deduplication tokens are disabled. Set settings." + deduplicateSetting + ` = "enable"`
 	case table == nil:
-		return unknown + "see it in system.tables"
+		return unknown + "see the table in system.tables"
 	case !table.isMergeTree():
-		return "its engine " + table.Engine + " keeps no tokens. Use a table of the MergeTree family"
+		return "its engine " + table.Engine + " does not store deduplication tokens. Use a table of the MergeTree family"
 	}
 	window := "non_replicated_deduplication_window"
 	if table.isReplicated() {
@@ -83,7 +83,7 @@ func (d tableDefaults) whyRepeats(table *definition, c *capabilities) string {
 	case "":
 		return unknown + "read system.merge_tree_settings"
 	case "0":
-		return fmt.Sprintf("it ignores tokens. Run ALTER TABLE %s MODIFY SETTING %s = 1000", table.name(), window)
+		return fmt.Sprintf("it ignores deduplication tokens. Run ALTER TABLE %s MODIFY SETTING %s = 1000", table.name(), window)
 	}
 	return ""
 }
@@ -95,7 +95,7 @@ func (d tableDefaults) whyViewRepeats(v *view, c *capabilities) string {
 	case c.isOn(viewTokensSetting):
 		return d.whyRepeats(v.target, c)
 	case c.repeatsReachViews:
-		return "views get no tokens. Let " + viewTokensSetting + " be 1"
+		return "deduplication tokens are not passed to views. Allow " + viewTokensSetting + " to be set to 1"
 	}
 	return "" // the view gets only what the table takes
 }
@@ -104,8 +104,8 @@ func (d tableDefaults) whyViewRepeats(v *view, c *capabilities) string {
 func (d *deduplication) expired(age time.Duration) (found []finding) {
 	for _, e := range d.expiries {
 		if age > e.after {
-			text := fmt.Sprintf("the table %s may have got rows twice: it forgets tokens after %s, and a batch "+
-				"that it may have had already was sent later than that. Look for repeats with forebay audit, and raise %s", e.table, e.after, expirySetting)
+			text := fmt.Sprintf("table %s may contain duplicate rows: its deduplication tokens expire after %s, "+
+				"and a batch that it may already have received was sent again later than that. Check for duplicates with forebay audit, and increase %s", e.table, e.after, expirySetting)
 			found = append(found, newFinding(causeRepeats, text, "", text))
 		}
 	}

@@ -33,7 +33,7 @@ type definition struct {
 const definitionColumns = "COLUMNS('^(database|name|uuid|engine|engine_full|create_table_query|partition_key|sorting_key|" +
 	"dependencies_database|dependencies_table|as_select|target_table)$')"
 
-var errHidden = errors.New("the user cannot see it in system.tables")
+var errHidden = errors.New("not visible to this user in system.tables")
 
 // define fails with errHidden if a privilege is missing.
 func (s server) define(ctx context.Context, table tableName, c *capabilities) (*definition, error) {
@@ -56,7 +56,7 @@ func (s server) define(ctx context.Context, table tableName, c *capabilities) (*
 	}
 	d := new(definition)
 	if err := json.Unmarshal(answer, d); err != nil {
-		return nil, fmt.Errorf("reading system.tables: the answer is %s", bulk.Quote(string(answer)))
+		return nil, fmt.Errorf("reading system.tables: unexpected response %s", bulk.Quote(string(answer)))
 	}
 	return d, nil
 }

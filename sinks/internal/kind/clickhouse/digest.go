@@ -138,7 +138,7 @@ func (d *digester) addMap(k *kind, v *typed.Value) (err error) {
 func (d *digester) addTuple(k *kind, v *typed.Value) error {
 	members, err := d.membersOf(k, v)
 	if err == nil && len(members) != len(k.parts) {
-		return errors.New("the tuple has other members than its type")
+		return errors.New("the tuple's members do not match its type")
 	}
 	for i := 0; i < len(members) && err == nil; i++ {
 		err = d.add(k.parts[i], &members[i])
@@ -171,7 +171,7 @@ func (d *digester) addPlain(k *kind, value []byte) error {
 	case k.form == moment && !typed.IsNumeral(value):
 		at, err := time.Parse(time.RFC3339Nano, string(value))
 		if err != nil {
-			return errors.New("the server prints its times without a zone")
+			return errors.New("the server returns timestamps without a time zone")
 		}
 		value = trimNumber(at.AppendFormat(strconv.AppendInt(nil, at.Unix(), 10), ".000000000"))
 	case k.form == moment, k.form == scalar, k.form == wide:
@@ -183,7 +183,7 @@ func (d *digester) addPlain(k *kind, value []byte) error {
 	case k.form == address:
 		ip, err := netip.ParseAddr(string(value))
 		if err != nil {
-			return errors.New("the value is no address")
+			return errors.New("the value is not a valid IP address")
 		}
 		value = ip.Unmap().AsSlice()
 	case k.form == text && k.size > 0:
@@ -211,7 +211,7 @@ func (d *digester) addFloat(k *kind, value []byte) error {
 	}
 	f, err := strconv.ParseFloat(string(value), k.Bits)
 	if err != nil {
-		return errors.New("the value is no float")
+		return errors.New("the value is not a valid floating-point number")
 	}
 	bits := math.Float64bits(f)
 	if f == 0 { // of either sign

@@ -19,24 +19,24 @@ type engine struct {
 func parseEngine(d *definition) (e engine, err error) {
 	name, family := d.Engine, d.family()
 	if d.isReplicated() {
-		e.mayLack = "this replica may be behind: run SYSTEM SYNC REPLICA. If the numbers stay, the table differs"
+		e.mayLack = "this replica may be lagging; run SYSTEM SYNC REPLICA and audit again. If the counts do not change, the table really differs"
 	}
 	words := token.FindAllString(d.EngineFull, -1)
 	if ttl := slices.Index(words, "TTL"); ttl >= 0 {
 		if slices.Contains(words[ttl:], "GROUP") {
-			return e, errors.New("the table's TTL combines rows, so a row does not stand for one record")
+			return e, errors.New("the table's TTL aggregates rows, so a row does not correspond to a single record")
 		}
-		e.mayLack = "the table's TTL may have removed rows: audit later batches with --since"
+		e.mayLack = "the table's TTL may have removed rows; use --since to audit only later batches"
 	}
 	switch family {
 	case "MergeTree", "Log", "TinyLog", "StripeLog", "Memory":
 	case "ReplacingMergeTree", "CollapsingMergeTree", "VersionedCollapsingMergeTree":
 		e.final = family == "ReplacingMergeTree"
-		e.mayLack = "the engine " + name + " removes rows that have the same sorting key"
+		e.mayLack = "the " + name + " engine removes rows that have the same sorting key"
 	case "SummingMergeTree", "AggregatingMergeTree", "CoalescingMergeTree", "GraphiteMergeTree":
-		return e, fmt.Errorf("the engine %s combines rows, so a row does not stand for one record", name)
+		return e, fmt.Errorf("the %s engine aggregates rows, so a row does not correspond to a single record", name)
 	default:
-		return e, fmt.Errorf("a table with the engine %s may not return the rows that it was given", name)
+		return e, fmt.Errorf("a table with the %s engine may not return the rows that were inserted into it", name)
 	}
 	return e, nil
 }

@@ -80,7 +80,7 @@ func judge(err error) error {
 	if code == 0 {
 		return err
 	}
-	return bulk.Judged(verdictOn(code, text), fmt.Errorf("ClickHouse's error %d: %s", code, bulk.Quote(text)))
+	return bulk.Judged(verdictOn(code, text), fmt.Errorf("ClickHouse error %d: %s", code, bulk.Quote(text)))
 }
 
 var aboutValue = regexp.MustCompile(`Cannot parse|while executing 'FUNCTION`)

@@ -93,7 +93,7 @@ func (in *inserter) insert(ctx context.Context, p *bulk.Piece, list string) erro
 // viewFailure never rejects. The table may have the rows, and halves have other tokens.
 func (in *inserter) viewFailure(token, view string, answer error) error {
 	cause := judge(answer)
-	err := bulk.Judged(bulk.Failed, fmt.Errorf("the materialized view %s fails: %w", bulk.Quote(view), cause))
+	err := bulk.Judged(bulk.Failed, fmt.Errorf("materialized view %s failed: %w", bulk.Quote(view), cause))
 	if len(in.deduplication.notices) == 0 && len(in.deduplication.expired(in.repeats.age())) == 0 {
 		return err // a repeat is dropped
 	}

@@ -1,5 +1,6 @@
-// Package clickhouse inserts rows into ClickHouse over HTTP, at least once. Each request has a
-// token, by which the table can drop a repeat. Package bulk does the delivery.
+// Package clickhouse implements the sink that inserts rows into ClickHouse over HTTP, with
+// at-least-once delivery. Each request carries a deduplication token, which allows the table to
+// discard a repeated request. Package bulk performs the delivery.
 package clickhouse
 
 import (
@@ -26,7 +27,7 @@ mapping = { fields = "json", rest = "_rest" }
 
 [sinks.events.clickhouse]  # experimental
 url   = "http://localhost:8123"
-table = "default.events"   # it must exist, with a column _rest Nullable(String)
+table = "default.events"   # must already exist, with a column _rest Nullable(String)
 # user     = "forebay"
 # password = "${env:CLICKHOUSE_PASSWORD}"
 `
@@ -69,21 +70,21 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	s.ValidateCluster(report, `"http://localhost:8123"`)
 	setting.Required(report, "table", s.Table, `"default.events"`)
 	if s.Table != "" && (slices.Contains(strings.SplitN(s.Table, ".", 2), "") || strings.ContainsAny(s.Table, "{}`\"")) {
-		report("table", `wants one table without quotes or placeholders, such as "default.events"`)
+		report("table", `expected a single table name without quotes or placeholders, such as "default.events"`)
 	}
 	if m := setup.Mapping; !m.HasFields() && len(m.Columns) == 0 && m.Schema == nil {
-		report("", `needs a mapping that gives columns, such as mapping = { fields = "json" }`)
+		report("", `requires a mapping that produces columns, such as mapping = { fields = "json" }`)
 	}
 	setting.OneOf(report, "nulls", s.Nulls, refuseNulls, defaultNulls)
 	if s.SoftDelete != "" {
-		report("softDelete", "is not supported, because the sink only inserts and cannot keep a stored row's values. "+
-			"To keep the rows of Debezium's deletes, use ReplacingMergeTree(_version) with a plain column is_deleted, "+
-			"make the source send whole rows (REPLICA IDENTITY FULL in PostgreSQL), and leave out the tombstones with when = 'value != nil'")
+		report("softDelete", "is not supported, because this sink only inserts and cannot preserve the values of a stored row. "+
+			"To keep rows that Debezium reports as deleted, use ReplacingMergeTree(_version) with an ordinary column is_deleted, "+
+			"configure the source to send complete rows (REPLICA IDENTITY FULL in PostgreSQL), and filter out tombstones with when = 'value != nil'")
 	}
 	own := []string{tokenSetting, "distributed_foreground_insert", "query", "database", "user", "password"}
 	for _, name := range slices.Sorted(maps.Keys(s.Settings)) {
 		if insertSettings()[name] != "" || slices.Contains(own, name) {
-			report("settings", "Forebay sets %s itself: leave it out", name)
+			report("settings", "%s is set by Forebay and cannot be overridden; remove it", name)
 		}
 	}
 	s.ValidateOptions(report, s.URL)

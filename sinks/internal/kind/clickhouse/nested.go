@@ -94,7 +94,7 @@ func (w *writer) transpose(c *column, v *typed.Value) ([][]typed.Value, error) {
 	}
 	items, err := w.scanner.List(nil, v.Bytes)
 	if err != nil {
-		return nil, errors.New("the value is no list")
+		return nil, errors.New("the value is not a list")
 	}
 	if err := byname.CheckSize(len(items), len(c.members)); err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func (w *writer) transpose(c *column, v *typed.Value) ([][]typed.Value, error) {
 	var fields []typed.Field
 	for n, item := range items {
 		if fields, err = w.scanner.Object(fields[:0], item.Bytes); err != nil || item.Class != typed.JSON {
-			return nil, fmt.Errorf("at index %d: the value is no object", n)
+			return nil, fmt.Errorf("at index %d: the value is not an object", n)
 		}
 		if w.lenient {
 			fields = w.knownMembers(c.kind, fields)
@@ -114,7 +114,7 @@ func (w *writer) transpose(c *column, v *typed.Value) ([][]typed.Value, error) {
 		for _, f := range fields {
 			at := byname.LookUp(c.kind.names, string(f.Name))
 			if at < 0 || arrays[at][n].Class != typed.Absent {
-				return nil, fmt.Errorf("at index %d: it has no member for %s", n, bulk.Quote(string(f.Name)))
+				return nil, fmt.Errorf("at index %d: the column has no member for field %s", n, bulk.Quote(string(f.Name)))
 			}
 			f.Connect = connect
 			w.restoreBytes(w.described.Element().Member(at, f.Name), &f.Value)

@@ -81,7 +81,7 @@ func (t *noticeTable) caveat(err error) string {
 	case err == nil:
 		return ""
 	case code == accessDenied:
-		return fmt.Sprintf(lost+"the user lacks CREATE TABLE, INSERT or SELECT on %s", t.name())
+		return fmt.Sprintf(lost+"the user is missing the CREATE TABLE, INSERT or SELECT privilege on %s", t.name())
 	}
 	return fmt.Sprintf(lost+"it cannot be stored in %s: %v", t.name(), judge(err))
 }
@@ -129,7 +129,7 @@ func (t *noticeTable) load(ctx context.Context, c *capabilities) (stored []findi
 	for line := range bytes.Lines(answer) {
 		var f finding
 		if json.Unmarshal(line, &f) != nil {
-			return nil, fmt.Errorf("the server's response is %s", bulk.Quote(string(line)))
+			return nil, fmt.Errorf("unexpected response %s", bulk.Quote(string(line)))
 		}
 		stored = append(stored, f)
 	}

@@ -17,7 +17,7 @@ func (w *writer) appendParts(dst []byte, k *kind, r *typed.Rules, v *typed.Value
 	}
 	fields, err := w.scanner.Object(nil, v.Bytes)
 	if err != nil {
-		return nil, errors.New("the value is no object")
+		return nil, errors.New("the value is not an object")
 	}
 	if w.lenient && k.form == tuple {
 		fields = w.knownMembers(k, fields)
@@ -30,11 +30,11 @@ func (w *writer) appendParts(dst []byte, k *kind, r *typed.Rules, v *typed.Value
 		if k.form == tuple {
 			at := byname.LookUp(k.names, string(f.Name))
 			if at < 0 {
-				return nil, fmt.Errorf("it has no member %s", bulk.Quote(string(f.Name)))
+				return nil, fmt.Errorf("the tuple has no member %s", bulk.Quote(string(f.Name)))
 			}
 			dst, part = typed.AppendQuoted(dst, []byte(k.names[at])), k.parts[at]
 		} else if dst, err = w.append(dst, k.parts[0], r, &typed.Value{Class: typed.Text, Bytes: f.Name}); err != nil {
-			return nil, fmt.Errorf("a key: %w", err)
+			return nil, fmt.Errorf("map key: %w", err)
 		} else if dst[start] != '"' {
 			dst = append(slices.Insert(dst, start, '"'), '"')
 		}
@@ -64,10 +64,10 @@ func (w *writer) knownMembers(k *kind, fields []typed.Field) []typed.Field {
 func (w *writer) appendList(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, error) {
 	items, err := w.scanner.List(nil, v.Bytes)
 	if err != nil {
-		return nil, errors.New("the value is no list")
+		return nil, errors.New("the value is not a list")
 	}
 	if k.form == tuple && len(items) != len(k.parts) {
-		return nil, fmt.Errorf("the list has %d elements, want %d", len(items), len(k.parts))
+		return nil, fmt.Errorf("the list has %d elements, but the tuple requires %d", len(items), len(k.parts))
 	}
 	dst = append(dst, '[')
 	for i := range items {

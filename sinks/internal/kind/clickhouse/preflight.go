@@ -32,11 +32,11 @@ func (k *sink) Preflight(ctx context.Context, r preflight.Request, report prefli
 	}
 	switch _, err := newTable(s, k.mapper, k.server.settings); {
 	case r.NoColumns:
-		about.Uncheckedf("exists, and cannot be compared without the columns from the schema registry")
+		about.Uncheckedf("exists, but its columns cannot be checked without the schema from the schema registry")
 	case err != nil:
 		about.Fail(err)
 	default:
-		about.OKf("exists, and fits the sink")
+		about.OKf("exists and is compatible with the sink")
 	}
 	k.checkGrant(ctx, "INSERT", preflight.Failed, about)
 	if k.server.settings.AddColumns {
@@ -49,9 +49,9 @@ var versionNumber = regexp.MustCompile(`^\d+\.\d+\S*$`)
 func judgeVersion(answer []byte, err error) (string, error) {
 	answer = bytes.TrimSpace(answer)
 	if err == nil && !versionNumber.Match(answer) {
-		err = errors.New("is not ClickHouse: give the url of its HTTP interface, usually on port 8123 or 8443")
+		err = errors.New("is not a ClickHouse server; set url to the address of ClickHouse's HTTP interface, usually on port 8123 or 8443")
 	}
-	return "ClickHouse " + string(answer) + " takes the login", err
+	return "ClickHouse " + string(answer) + " accepted the credentials", err
 }
 
 // checkGrant needs ClickHouse 24.11. ifDenied is the status without the right.
@@ -62,11 +62,11 @@ func (k *sink) checkGrant(ctx context.Context, right string, ifDenied preflight.
 	answer, _ := k.server.client.Do(ctx, request)
 	switch string(bytes.TrimSpace(answer)) {
 	case "1":
-		about.OKf("the user has %s", right)
+		about.OKf("the user has the %s privilege", right)
 	case "0":
-		about.Reportf(ifDenied, "the user lacks a right: GRANT %s to the user", on)
+		about.Reportf(ifDenied, "the user is missing a privilege; run GRANT %s for the user", on)
 	default:
-		about.Uncheckedf("this server does not tell whether the user has %s", right)
+		about.Uncheckedf("this server does not report whether the user has the %s privilege", right)
 	}
 }
 

@@ -42,7 +42,7 @@ func (k *sink) ProposeTable(name string, rows iter.Seq[*sinks.Row]) (string, err
 	for i, cell := range s.cells {
 		c := s.columnOf(i)
 		if c.values.Connect {
-			return "", fmt.Errorf("column %q needs a type, because %s", c.name, byname.WhyUntyped)
+			return "", fmt.Errorf("column %q needs an explicit type, because %s", c.name, byname.WhyUntyped)
 		}
 		isKey := cell.Key && s.mapping.Changes
 		if isKey {
@@ -60,9 +60,9 @@ func (k *sink) ProposeTable(name string, rows iter.Seq[*sinks.Row]) (string, err
 	addOwn(sinks.PartitionColumn, "Int32")
 	addOwn(sinks.OffsetColumn, "Int64")
 
-	engine, order := "MergeTree", "(_topic, _partition, _offset)  -- put first what your queries filter by"
+	engine, order := "MergeTree", "(_topic, _partition, _offset)  -- list first the columns that your queries filter on"
 	if s.mapping.Changes {
-		order = "(_topic, _partition, _offset)  -- the events have no key, so this table keeps each change"
+		order = "(_topic, _partition, _offset)  -- the events have no key, so this table keeps every change"
 	}
 	if key != nil {
 		addOwn(versionColumn, "UInt64")

@@ -93,14 +93,14 @@ func (r *reader) addColumn(c *column) {
 		r.notes.Uncompared("Column %q has a TTL, so it was not compared.", c.name)
 		return
 	case c.kind.isOpaque():
-		r.notes.Uncompared("Column %q is %s, which only the server reads, so it was not compared.", c.name, d.Type)
+		r.notes.Uncompared("Column %q was not compared, because only the server can parse values of type %s.", c.name, d.Type)
 		return
 	case c.kind.has((*kind).isOpaque):
-		r.notes.Uncompared("Column %q is %s. The parts that only the server reads were not compared.", c.name, d.Type)
+		r.notes.Uncompared("Column %q has type %s. The parts that only the server can parse were not compared.", c.name, d.Type)
 	}
 	rounded := r.digester.roundsFloats && c.kind.has((*kind).isFloat)
 	if rounded {
-		r.notes.Uncompared("This server parses floats inexactly, so column %q was compared without its last digits, and not in all rows.", c.name)
+		r.notes.Uncompared("This server parses floats inexactly, so column %q was compared at reduced precision, and not in every row.", c.name)
 	}
 	nested := c.kind.form == list && strings.Contains(c.name, ".") // it gets its siblings' length
 	defaulted := d.Default != "" || nested
@@ -192,7 +192,7 @@ func (r *reader) noteFilled(at readback.Origin) error {
 			return fmt.Errorf("column %q: %w", c.name, err)
 		}
 		if r.digester.unsure && !r.values[i].IsNil() && !r.digester.roundsFloats {
-			r.notes.Uncompared("Column %q was not compared where the server has filled in a part of the value.", c.name)
+			r.notes.Uncompared("Column %q was not compared in rows where the server filled in part of the value.", c.name)
 		}
 		unknown := r.digester.unsure || (c.defaulted && r.values[i].Class == typed.Absent)
 		if err := r.filled.Add(at.Stream, at.Offset, i, !unknown); err != nil {
@@ -222,18 +222,18 @@ func (r *reader) Scan(ctx context.Context, scope readback.Scope, each func(readb
 		return nil
 	}
 	if r.filled.Full() {
-		r.notes.Uncompared("Columns that the server may fill in or round were compared only in the first records. An audit with --since covers later ones.")
+		r.notes.Uncompared("Columns that the server may fill in or round were compared only for the earliest records. Use --since to audit later records.")
 	}
 	described, err := r.selector.describe(ctx)
 	if err != nil {
 		return err
 	}
 	if !slices.Equal(described, r.described) {
-		return errors.New("the table's columns have changed during the audit: run it again")
+		return errors.New("the table's columns changed during the audit; run the audit again")
 	}
 	err = r.selector.stream(ctx, r.query(scope), func(line []byte) error { return r.found(line, scope, each) })
 	if err != nil {
-		return fmt.Errorf("reading the table %s: %w", r.selector.settings.Table, err)
+		return fmt.Errorf("reading table %s: %w", r.selector.settings.Table, err)
 	}
 	return nil
 }
@@ -254,7 +254,7 @@ func (r *reader) query(scope readback.Scope) string {
 func (r *reader) found(line []byte, scope readback.Scope, each func(readback.Row) error) error {
 	fields, err := r.digester.split(line)
 	if err != nil || len(fields) != len(r.columns) { // an error after the 200
-		return fmt.Errorf("the answer breaks off: %s", bulk.Quote(string(line)))
+		return fmt.Errorf("the response ended unexpectedly: %s", bulk.Quote(string(line)))
 	}
 	for i := range fields {
 		r.values[i] = fields[i].Value
@@ -279,7 +279,7 @@ func (r *reader) found(line []byte, scope readback.Scope, each func(readback.Row
 func (r *reader) Explain(ctx context.Context, m readback.Mismatch) (string, error) {
 	switch {
 	case m.Extra > 0 && r.origin.Topic < 0:
-		return "no column holds the topic, and other sinks may fill the table too", nil
+		return "no column stores the topic, so the extra rows may come from other sinks that write to the table", nil
 	case m.Absent == 0:
 		return "", nil
 	case r.engine.mayLack != "":

@@ -65,7 +65,7 @@ func (r *repeats) hold(token string, cause error, passes bool) {
 func (r *repeats) permit(token string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	const waits = "each attempt could store the rows again, so the sink waits until "
+	const waits = "retrying could insert duplicate rows, so the sink is waiting until "
 	switch h, held := r.held[token]; {
 	case !held:
 	case h.until.IsZero():

@@ -135,16 +135,16 @@ func (r *replacing) fillVersion(row *sinks.Row) {
 		*v = versionOf(row.Record, c.kind)
 		h.fromSink = true
 		if h.goesBack(row.Record, v.Int) {
-			r.warn("the timestamps of the topic %s go back, and with them column %q. Make _offset the table's version", row.Record.Topic, c.name)
+			r.warn("timestamps in topic %s go backward, and so does the version column %q. Use _offset as the table's version column", row.Record.Topic, c.name)
 		}
 	} else {
 		h.fromField = true
 		if row.Op == sinks.OpDelete && isMadeUp(v) {
-			r.warn("a delete has no value for the version %q. Give the source table REPLICA IDENTITY FULL", c.name)
+			r.warn("a delete has no value for the version column %q. Set REPLICA IDENTITY FULL on the source table", c.name)
 		}
 	}
 	if h.fromField && h.fromSink {
-		r.warn("only some events have a field for the version %q. Use a column that the source lacks, such as %s", c.name, versionColumn)
+		r.warn("only some events have a field for the version column %q. Use a column that does not exist in the source, such as %s", c.name, versionColumn)
 	}
 }
 
@@ -162,15 +162,15 @@ func (r *replacing) compareKeys(row *sinks.Row) {
 	// Without a text, the finding ends an earlier one for this topic.
 	f := newFinding(causeKey, strings.Clone(row.Record.Topic), keyText(foldedSet(key)), "")
 	if f.Detail != keyText(r.sortedBy) {
-		f.Text = fmt.Sprintf(finalMayDiffer+"the table's sorting key is not the events' key (%s). If it is unique, never changes "+
-			"and is in each delete, set ignoreEventKey = true", strings.Join(key, ", "))
+		f.Text = fmt.Sprintf(finalMayDiffer+"the table's sorting key differs from the events' key (%s). If the sorting key is unique, never changes "+
+			"and is present in every delete, set ignoreEventKey = true", strings.Join(key, ", "))
 	}
 	r.findings = append(r.findings, f)
 }
 
 func keyText(fields []string) string { return quoteAll(fields, ",") }
 
-const finalMayDiffer = "FINAL may differ from the source: "
+const finalMayDiffer = "queries with FINAL may not match the source: "
 
 // warn reports a problem with the version column.
 func (r *replacing) warn(format string, args ...any) {

@@ -30,11 +30,11 @@ func (t *table) bindRest(m sinks.Mapper, names []string) error {
 	}
 	at := slices.Index(names, mapped.Name)
 	if at < 0 {
-		return fmt.Errorf("the table has no column %q for mapping.rest: ADD COLUMN %s Nullable(String), and the sink goes on",
+		return fmt.Errorf("the table has no column %q for mapping.rest; alter the table with ADD COLUMN %s Nullable(String), and delivery will resume",
 			mapped.Name, quote(mapped.Name, "`"))
 	}
 	if k := t.columns[at].kind; k.SQL != "String" && !k.isJSON() {
-		return fmt.Errorf("column %q of mapping.rest is %s: make it Nullable(String), or name another", mapped.Name, k.SQL)
+		return fmt.Errorf("the mapping.rest column %q has type %s; change the type to Nullable(String), or choose a different column", mapped.Name, k.SQL)
 	}
 	t.rest = &tableRest{column: at, cell: mapped.Index, cellNames: m.Columns(), takesAllFields: !sinks.HasFields(m)}
 	t.needsField = false

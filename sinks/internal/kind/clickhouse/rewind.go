@@ -18,7 +18,7 @@ func (*sink) FindRepeats(context.Context, sinks.Redelivery) (sinks.Repeats, erro
 
 // Removal implements a part of [sinks.RepeatFinder].
 func (k *sink) Removal(ctx context.Context, again sinks.Redelivery) sinks.Removal {
-	const byHand = "Delete the rows of the listed records yourself, or they are there twice."
+	const byHand = "Delete the rows of the listed records manually, or they will be duplicated."
 	defer k.server.client.Close()
 	schemas := schemaReader{server: k.server}
 	s, err := schemas.read(ctx)
@@ -29,17 +29,17 @@ func (k *sink) Removal(ctx context.Context, again sinks.Redelivery) sinks.Remova
 	case err != nil:
 		return sinks.Removal{Note: fmt.Sprintf("The table could not be read: %v. %s", err, byHand), Unchecked: true}
 	case s.isReplacing():
-		return sinks.Removal{Note: "Under FINAL, a row that comes again replaces the one with its sorting key, unless that has a higher version. " +
-			"Materialized views get it twice.", Unchecked: true}
+		return sinks.Removal{Note: "In queries with FINAL, a redelivered row replaces the stored row with the same sorting key, " +
+			"unless the stored row has a higher version. Materialized views receive the row twice.", Unchecked: true}
 	case s.definition.family() != "MergeTree":
-		return sinks.Removal{Note: fmt.Sprintf("The table's engine is %s, and no plain MergeTree. %s", s.definition.Engine, byHand), Unchecked: true}
+		return sinks.Removal{Note: fmt.Sprintf("The table's engine is %s, not a plain MergeTree. %s", s.definition.Engine, byHand), Unchecked: true}
 	}
 	origin := deletion.OriginOf(mapped.Describe(k.mapper), func(name string) deletion.Column { return findColumn(s.columns, name) })
 	again.Whole = false // the table has no owner, so others may fill it too
 	r := deletion.Table{Identifier: k.server.table().String(), Origin: origin, Instead: byHand}.Removal(again)
 	r.Unchecked = true
 	if len(r.Statements) > 0 {
-		r.Note = strings.TrimSpace(r.Note + " Materialized views keep what they have made of those rows.")
+		r.Note = strings.TrimSpace(r.Note + " Materialized views keep the data that they derived from those rows.")
 	}
 	return r
 }

@@ -67,7 +67,7 @@ func (s server) askWith(ctx context.Context, query string, parameters url.Values
 	for line := range bytes.Lines(answer) {
 		var f resultRow
 		if json.Unmarshal(line, &f) != nil || f.Name == "" {
-			return nil, fmt.Errorf("the answer is not ClickHouse's: give the url of its HTTP interface, usually on port 8123 or 8443: %s", bulk.Quote(string(line)))
+			return nil, fmt.Errorf("the response is not from ClickHouse; set url to the address of ClickHouse's HTTP interface, usually on port 8123 or 8443: %s", bulk.Quote(string(line)))
 		}
 		rows = append(rows, f)
 	}
@@ -90,10 +90,10 @@ func (s server) columnsOf(ctx context.Context, table tableName) ([]resultRow, er
 func (s server) describe(ctx context.Context) ([]resultRow, error) {
 	columns, err := s.columnsOf(ctx, s.table())
 	if code, _ := exceptionOf(err); code == unknownTable || code == unknownDatabase {
-		return nil, fmt.Errorf("the table %s does not exist: make it, and the sink goes on", s.settings.Table)
+		return nil, fmt.Errorf("table %s does not exist; create it, and delivery will resume", s.settings.Table)
 	}
 	if err == nil && len(columns) == 0 {
-		err = errors.New("the server describes no table: check the url")
+		err = errors.New("the server returned no columns for the table; check the url")
 	}
 	return columns, err
 }

@@ -102,7 +102,7 @@ func (k *sink) introspect(ctx context.Context) (s *schema, err error) {
 	}
 	notices := append(k.inserter.notices(), spellingNotices(s, k.server.settings)...)
 	if hidesDeletes(k.mapper, s) {
-		notices = append(notices, fmt.Sprintf("in the table %s, a delete looks like any other row: add a column %s String", k.server.settings.Table, sinks.OpColumn))
+		notices = append(notices, fmt.Sprintf("deletes cannot be distinguished from other rows in table %s; add a column %s of type String", k.server.settings.Table, sinks.OpColumn))
 	}
 	k.notices.setStanding(notices)
 	return s, nil
@@ -204,7 +204,7 @@ func (k *sink) Preview(ctx context.Context) (sinks.Preview, error) {
 		preview.Rows = &sinks.Rows{ColumnsOnly: true}
 	}
 	documents := bulk.NewDocuments(k.mapper)
-	preview.Caveat = "the server was not asked, so the table's columns and types play no part"
+	preview.Caveat = "this preview does not contact the server, so it does not reflect the table's columns and types"
 	preview.Line = func(dst []byte, row *sinks.Row) ([]byte, error) {
 		out, err := documents.Append(dst, row)
 		return append(out, '\n'), err

@@ -12,7 +12,7 @@ func spellingNotices(s *schema, settings *Settings) (notices []string) {
 	}
 	splits := byname.Splits(columns, settings.SeparateSpellings)
 	for _, split := range splits[:min(len(splits), maxNotices)] {
-		notices = append(notices, "the table "+settings.Table+" "+split.Notice())
+		notices = append(notices, "table "+settings.Table+" "+split.Notice())
 	}
 	return notices
 }

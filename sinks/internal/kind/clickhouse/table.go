@@ -163,7 +163,7 @@ func (t *table) appendRow(dst []byte, row *sinks.Row) (_ []byte, err error) {
 			dst, err = t.appendColumn(dst, c, v)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("column %q is %s: %w", t.columns[i].name, t.columns[i].kind.SQL, err)
+			return nil, fmt.Errorf("column %q (%s): %w", t.columns[i].name, t.columns[i].kind.SQL, err)
 		}
 		if t.writer.otherZone != "" {
 			t.columns[i].otherZone = t.writer.otherZone
@@ -204,7 +204,7 @@ func (t *table) appendColumn(dst []byte, c *column, v *typed.Value) ([]byte, err
 	case v.Class != typed.Absent && (v.Class != typed.Null || c.kind.nullable || t.writer.nulls == refuseNulls):
 		return t.writer.append(append(separate(dst), c.label...), c.kind, &c.rules, v)
 	case c.required:
-		return nil, errors.New("the record has no value, and this old server would not fill in the DEFAULT")
+		return nil, errors.New("the record has no value for the column, and this ClickHouse version is too old to apply the DEFAULT")
 	}
 	return dst, nil
 }
@@ -224,8 +224,8 @@ func (t *table) findings() (found []finding) {
 	}
 	for _, c := range t.columns {
 		if c.otherZone != "" {
-			text := fmt.Sprintf("column %q gets times without a zone. They count as UTC, where ClickHouse "+
-				`would read them in %s: set the mapping's timeZone to %[2]q or "UTC"`, c.name, c.otherZone)
+			text := fmt.Sprintf("column %q receives timestamps without a time zone. Forebay interprets them as UTC, whereas ClickHouse would interpret them as %s. "+
+				`Set the mapping's timeZone to %[2]q or "UTC"`, c.name, c.otherZone)
 			found = append(found, newFinding(causeZone, c.name, c.sql, text))
 		}
 	}

@@ -12,8 +12,8 @@ import (
 // change events remove rows.
 func (*Settings) DeleteRules() sinks.DeleteRules { return sinks.DeleteRules{OfEvents: true} }
 
-var errUnnamedRow = errors.New("the record is a tombstone, and its key lacks a column of the table's keys or TTL, so it names no row: " +
-	`sort the table by the record's key, or leave tombstones out with when = 'op != "d"'`)
+var errUnnamedRow = errors.New("the tombstone does not identify a row, because its key is missing a column of the table's keys or TTL; " +
+	`order the table by the record's key, or filter out tombstones with when = 'op != "d"'`)
 
 // apply is [bulk.Config.Apply].
 func (k *sink) apply(ctx context.Context, m sinks.Mapper, rec *sinks.Record, rows *sinks.Rows) (refused, err error) {

@@ -38,13 +38,13 @@ func (s server) newTrial(ctx context.Context, table *schema, views []*view) (*tr
 		if why == nil {
 			err := t.addView(ctx, v, query)
 			if isOutage(err) {
-				return nil, fmt.Errorf("preparing the check of the materialized view %s: %w", v.name, judge(err))
+				return nil, fmt.Errorf("preparing to check rows against materialized view %s: %w", v.name, judge(err))
 			}
 			why = whyNoTrial(err)
 		}
 		if why != nil {
-			t.notices = append(t.notices, fmt.Sprintf("a row on which the materialized view %s fails will stop the sink, "+
-				"since rows cannot be checked against it: %v. To accept that, set checkViews = false", v.name, why))
+			t.notices = append(t.notices, fmt.Sprintf("rows cannot be checked against materialized view %s before they are inserted: %v. "+
+				"A row that causes the view to fail will block the sink. To accept this risk, set checkViews = false", v.name, why))
 		}
 	}
 	return t, nil
@@ -53,7 +53,7 @@ func (s server) newTrial(ctx context.Context, table *schema, views []*view) (*tr
 // whyNoTrial words the error of a trial without rows.
 func whyNoTrial(err error) error {
 	if code, _ := exceptionOf(err); code == accessDenied {
-		return errors.New("the user needs CREATE TEMPORARY TABLE ON *.*, SELECT on what the views read, and SHOW COLUMNS on their targets")
+		return errors.New("the user needs CREATE TEMPORARY TABLE ON *.*, SELECT on the tables that the views read, and SHOW COLUMNS on the views' targets")
 	}
 	return judge(err)
 }
@@ -64,19 +64,19 @@ func (t *trial) queryOf(v *view) (string, error) {
 		return "", v.unknown
 	}
 	if v.query == "" {
-		return "", errors.New("the server is too old")
+		return "", errors.New("this ClickHouse version is too old")
 	}
 	rows := selectInput(t.table.columns)
 	if v.parent != nil {
 		at := slices.IndexFunc(t.views, func(c viewCheck) bool { return c.view == v.parent })
 		if at < 0 {
-			return "", fmt.Errorf("it follows %s", v.parent.name)
+			return "", fmt.Errorf("the view depends on %s, which cannot be checked", v.parent.name)
 		}
 		rows = t.views[at].rows
 	}
 	query, ok := replaceTable(v.query, v.source, rows)
 	if !ok {
-		return "", fmt.Errorf("it does not read %s exactly once", v.source)
+		return "", fmt.Errorf("the view's query does not read %s exactly once", v.source)
 	}
 	return query, nil
 }
@@ -111,7 +111,7 @@ func (t *trial) checkAll(ctx context.Context, p *bulk.Piece) error {
 	columns := t.table.columns
 	statement := trialStatement(selectInput(columns), columns, t.table.definition)
 	if err := t.execute(ctx, statement, nil); err != nil {
-		return bulk.Judged(bulk.Failed, fmt.Errorf("rows cannot be tried without storing them: %w", whyNoTrial(err)))
+		return bulk.Judged(bulk.Failed, fmt.Errorf("cannot check rows without inserting them: %w", whyNoTrial(err)))
 	}
 	rows, err := markGiven(p, columns)
 	if err != nil {
@@ -134,7 +134,7 @@ func (t *trial) checkViews(ctx context.Context, p *bulk.Piece) error {
 	}
 	for _, check := range t.views {
 		if err := t.execute(ctx, check.statement, rows); err != nil {
-			return fmt.Errorf("checking against the materialized view %s: %w", check.view.name, judgeRows(err, check.formulas))
+			return fmt.Errorf("checking rows against materialized view %s: %w", check.view.name, judgeRows(err, check.formulas))
 		}
 	}
 	return nil

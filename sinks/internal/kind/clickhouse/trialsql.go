@@ -121,7 +121,7 @@ func markGiven(p *bulk.Piece, columns []resultRow) ([]byte, error) {
 		line := p.Record(n)
 		fields, err := d.split(line)
 		if err != nil {
-			return nil, bulk.Judged(bulk.Rejected, fmt.Errorf("reading the row for its trial: %w", err))
+			return nil, bulk.Judged(bulk.Rejected, fmt.Errorf("parsing the row for a dry run: %w", err))
 		}
 		marked = append(marked, bytes.TrimSuffix(line, []byte("}\n"))...)
 		marked = append(separate(marked), `"`+givenField+`":[`...)

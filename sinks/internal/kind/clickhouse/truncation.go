@@ -68,7 +68,7 @@ func (c *truncationCheck) follow(ctx context.Context, source relation) error {
 		err := c.checkView(ctx, name, source)
 		switch code, _ := exceptionOf(err); {
 		case errors.Is(err, errHidden), code == accessDenied:
-			c.warnUnverified(name, source, "the user needs SHOW COLUMNS on the view and its target, and SELECT on what the view reads")
+			c.warnUnverified(name, source, "the user needs SHOW COLUMNS on the view and its target, and SELECT on the tables that the view reads")
 		case isOutage(err):
 			return err
 		}
@@ -90,7 +90,7 @@ func (c *truncationCheck) checkComputed(ctx context.Context, table relation) err
 			return err
 		}
 		derived := table.origins.through(query, results)
-		maps.Copy(table.origins, c.compare(results, derived, table.columns, "the table "+table.name().String(), modifyColumn(table.name())))
+		maps.Copy(table.origins, c.compare(results, derived, table.columns, "table "+table.name().String(), modifyColumn(table.name())))
 	}
 	return nil
 }
@@ -115,17 +115,17 @@ func (c *truncationCheck) checkView(ctx context.Context, name tableName, source 
 		return err
 	}
 	derived := source.origins.through(view.Select, results)
-	subject := "the view " + name.String()
-	advice := "Run CREATE OR REPLACE VIEW with its present query, so that it adopts the new type."
+	subject := "view " + name.String()
+	advice := "Run CREATE OR REPLACE VIEW with the view's current query, so that the view picks up the new type."
 	if view.Engine == "MaterializedView" {
-		subject = "the materialized view " + name.String()
+		subject = "materialized view " + name.String()
 		target, err := c.checkTarget(ctx, view, subject, results, derived)
 		if err != nil {
 			return err
 		}
 		// A SELECT from the view converts the target's values to the view's own types.
 		results, derived = target.columns, target.origins
-		advice = fmt.Sprintf("Its target has the right type, so run ALTER TABLE %s MODIFY QUERY with its present query.", name)
+		advice = fmt.Sprintf("The view's target already has the correct type, so run ALTER TABLE %s MODIFY QUERY with the view's current query.", name)
 	}
 	kept := c.compare(results, derived, columns, subject, func(string, string) string { return advice })
 	return c.follow(ctx, relation{view, columns, kept})
@@ -162,7 +162,7 @@ func (c *truncationCheck) compare(results []resultRow, derived origins, stored [
 		switch {
 		case from == nil || column == nil:
 		case parseKind(column.Type).truncates(parseKind(result.Type)):
-			c.notices = append(c.notices, fmt.Sprintf("%s truncates values from %s: its column %q is %s, and receives %s. %s",
+			c.notices = append(c.notices, fmt.Sprintf("%s truncates values from %s: its column %q has type %s, but receives %s. %s",
 				subject, c.describe(from), column.Name, column.Type, result.Type, advise(column.Name, widenedType(column.Type, result.Type))))
 		case fractionalType.MatchString(column.Type):
 			kept[column.Name] = from
@@ -173,8 +173,8 @@ func (c *truncationCheck) compare(results []resultRow, derived origins, stored [
 
 func (c *truncationCheck) warnUnverified(view tableName, source relation, why string) {
 	if c.server.settings.CheckViews {
-		c.notices = append(c.notices, fmt.Sprintf("cannot verify that the view %s keeps the full values of %s, because %s. "+
-			"To accept that, set checkViews = false", view, c.describe(source.origins.all()), why))
+		c.notices = append(c.notices, fmt.Sprintf("cannot verify that view %s preserves the full values of %s, because %s. "+
+			"To accept this risk, set checkViews = false", view, c.describe(source.origins.all()), why))
 	}
 }
 

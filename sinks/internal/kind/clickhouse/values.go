@@ -17,8 +17,8 @@ import (
 )
 
 var (
-	errNull  = errors.New(`the value is null: make the type Nullable, or set nulls = "default"`)
-	errRange = errors.New("the value is outside the type's range")
+	errNull  = errors.New(`the value is null; change the column to Nullable, or set nulls = "default"`)
+	errRange = errors.New("the value is out of range for this type")
 )
 
 // writer spells values so that the server reads them as they were meant. Left alone, the server
@@ -138,21 +138,21 @@ func appendText(dst []byte, k *kind, value []byte) ([]byte, error) {
 				}
 			}
 		}
-		return nil, errors.New("the value is none of its members")
+		return nil, errors.New("the value is not a member of the enum")
 	case uuid:
 		if _, ok := typed.ParseUUID(value); !ok {
-			return nil, errors.New("the value is no UUID")
+			return nil, errors.New("the value is not a valid UUID")
 		}
 		if bytes.IndexByte(value, '-') < 0 {
 			return fmt.Appendf(dst, `"%s-%s-%s-%s-%s"`, value[:8], value[8:12], value[12:16], value[16:20], value[20:]), nil
 		}
 	case address:
 		if ip, err := netip.ParseAddr(string(value)); err != nil || ip.Zone() != "" || (k.SQL == "IPv4" && !ip.Is4()) {
-			return nil, errors.New("the value is no such address")
+			return nil, errors.New("the value is not a valid IP address for this type")
 		}
 	default:
 		if k.size > 0 && len(value) > k.size {
-			return nil, fmt.Errorf("the value has %d bytes", len(value))
+			return nil, fmt.Errorf("the value is too long (%d bytes)", len(value))
 		}
 	}
 	return typed.AppendQuoted(dst, value), nil

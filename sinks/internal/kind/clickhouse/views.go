@@ -61,7 +61,7 @@ func (s server) readView(ctx context.Context, v *view, c *capabilities) error {
 		return err
 	}
 	if own.Engine != "MaterializedView" {
-		v.unknown = fmt.Errorf("it is a %s", own.Engine)
+		v.unknown = fmt.Errorf("the view's engine is %s", own.Engine)
 		return nil
 	}
 	v.query, v.create = own.Select, own.Create

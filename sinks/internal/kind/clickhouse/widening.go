@@ -86,10 +86,10 @@ func (s server) checkWidening(ctx context.Context, table *schema, column, sql st
 		before := s.analyzeView(ctx, v, table.columns)
 		switch {
 		case isOutage(after), isOutage(before):
-			return fmt.Errorf("checking the materialized view %s before widening column %q: %w", v.name, column, judge(errors.Join(after, before)))
+			return fmt.Errorf("checking materialized view %s before widening column %q: %w", v.name, column, judge(errors.Join(after, before)))
 		case before == nil:
-			return bulk.Judged(bulk.Failed, fmt.Errorf("addColumns cannot widen column %q, because the materialized view %s would then fail each INSERT. "+
-				"Recreate the view so that its query reads CAST(%s AS %s), or drop it, and delivery resumes: %w",
+			return bulk.Judged(bulk.Failed, fmt.Errorf("addColumns cannot widen column %q, because materialized view %s would then cause every INSERT to fail. "+
+				"To resume delivery, recreate the view so that its query reads CAST(%s AS %s), or drop the view: %w",
 				column, v.name, quote(column, "`"), sql, judge(after)))
 		}
 	}

@@ -44,7 +44,7 @@ type Access struct {
 func (a *Access) ValidateAccess(report setting.Report) {
 	cloud.ValidateEndpoint(report, a.Endpoint, a.TLS)
 	if a.Anonymous && a.CredentialsFile != "" {
-		report("anonymous", "does not go with credentialsFile: remove one of them")
+		report("anonymous", "cannot be combined with credentialsFile; remove one of the two")
 	}
 }
 
@@ -63,7 +63,7 @@ func (a *Access) CheckLogin(ctx context.Context) error {
 // vended may be nil.
 func (a *Access) OpenLocation(ctx context.Context, _ sinks.Env, location *url.URL, vended storekind.Vended) (store.Store, error) {
 	if !bucketName.MatchString(location.Host) {
-		return nil, fmt.Errorf("%s names no bucket: want gs://bucket/folder", location.Redacted())
+		return nil, fmt.Errorf("location %s does not specify a valid bucket: expected gs://bucket/folder", location.Redacted())
 	}
 	access := *a
 	if vended != nil && a.Endpoint == "" {
@@ -115,7 +115,7 @@ func (a *Access) logIn(ctx context.Context) (string, time.Time, error) {
 	}()
 	select {
 	case <-ctx.Done():
-		return "", time.Time{}, fmt.Errorf("waiting for the login at Google: %w", context.Cause(ctx))
+		return "", time.Time{}, fmt.Errorf("waiting for authentication with Google: %w", context.Cause(ctx))
 	case err := <-done:
 		if err != nil {
 			return "", time.Time{}, err
@@ -128,7 +128,7 @@ func (a *Access) logIn(ctx context.Context) (string, time.Time, error) {
 func (a *Access) fetchToken(ctx context.Context) (*oauth2.Token, error) {
 	found, err := a.credentials(context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Timeout: cloud.LoginTimeout}))
 	if err != nil {
-		return nil, fmt.Errorf("there are no usable credentials: set credentialsFile, or anonymous = true for an emulator (%w)", err)
+		return nil, fmt.Errorf("no usable Google credentials found: set credentialsFile, or set anonymous = true for an emulator (%w)", err)
 	}
 	token, err := found.TokenSource.Token()
 	if err != nil {
@@ -143,10 +143,10 @@ func (a *Access) credentials(ctx context.Context) (*google.Credentials, error) {
 		return google.FindDefaultCredentials(ctx, scope)
 	}
 	if strings.Contains(a.CredentialsFile, `"`) {
-		return nil, errors.New("want the path of the key's file, not its content")
+		return nil, errors.New("credentialsFile must be the path of the key file, not its contents")
 	}
 	if !setting.IsRegular(a.CredentialsFile) {
-		return nil, fmt.Errorf("%s is missing, or is no regular file", a.CredentialsFile)
+		return nil, fmt.Errorf("%s does not exist or is not a regular file", a.CredentialsFile)
 	}
 	content, err := os.ReadFile(a.CredentialsFile)
 	if err != nil {
@@ -154,7 +154,7 @@ func (a *Access) credentials(ctx context.Context) (*google.Credentials, error) {
 	}
 	var head struct{ Type google.CredentialsType }
 	if json.Unmarshal(content, &head) != nil || head.Type == "" {
-		return nil, fmt.Errorf("%s holds no credentials: want the JSON key of a service account", a.CredentialsFile)
+		return nil, fmt.Errorf("%s does not contain credentials: expected the JSON key of a service account", a.CredentialsFile)
 	}
 	return google.CredentialsFromJSONWithType(ctx, content, head.Type, scope)
 }

@@ -58,7 +58,7 @@ func call[T any](ctx context.Context, b *bucket, r cloud.Request) (answer T, err
 		return answer, err
 	}
 	if err := json.Unmarshal(content, &answer); err != nil {
-		return answer, fmt.Errorf("the answer is not from Cloud Storage: check endpoint (%w)", err)
+		return answer, fmt.Errorf("the response is not from Cloud Storage: check the endpoint setting (%w)", err)
 	}
 	return answer, nil
 }

@@ -1,8 +1,9 @@
-// Package gcs is the sink for Google Cloud Storage, by its JSON API.
+// Package gcs implements the sink for Google Cloud Storage, using its JSON API.
 //
-// It holds the settings, the login and the calls. Package store delivers through them, exactly
-// once. The parts of an upload are objects under _forebay/parts/, until they are composed.
-// sinks/store/DESIGN.md argues each step.
+// The package contains the settings, the authentication and the API calls. Package store uses these
+// calls to deliver batches exactly once. The parts of an upload are stored as objects under
+// _forebay/parts/ until they are composed into the final object. sinks/store/DESIGN.md explains why
+// each step is safe.
 package gcs
 
 import (
@@ -16,14 +17,14 @@ import (
 )
 
 const example = `[sinks.bucket]
-gather = { time = "5m", bytes = "256MiB" }  # few large objects
+gather = { time = "5m", bytes = "256MiB" }  # write fewer, larger objects
 
 [sinks.bucket.gcs]
 bucket      = "lake"
-prefix      = "clicks"    # for this sink alone
+prefix      = "clicks"    # must be used only by this sink
 format      = "parquet"   # jsonl, csv, raw or parquet
-compression = "zstd"      # none, gzip or zstd; for parquet also snappy
-encoding    = "utf8"      # or json; binary records need base64
+compression = "zstd"      # none, gzip or zstd; parquet also supports snappy
+encoding    = "utf8"      # utf8 or json; use base64 for binary records
 path        = "dt={day}"
 # Without credentialsFile, the sink uses the application default credentials.
 `
@@ -73,7 +74,7 @@ func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
 func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	setting.Required(report, "bucket", s.Bucket, `"lake"`)
 	if s.Bucket != "" && !bucketName.MatchString(s.Bucket) {
-		report("bucket", `%q is not the name of a bucket: want the name alone, such as "lake", and folders in prefix`, s.Bucket)
+		report("bucket", `%q is not a valid bucket name; specify only the name, such as "lake", and put any folders in prefix`, s.Bucket)
 	}
 	storekind.ValidatePrefixes(report, s.Prefix, s.StatePrefix)
 	s.ValidateAccess(report)

@@ -47,7 +47,7 @@ func (s *service) Explain(answer *http.Response, body []byte) error {
 	if json.Unmarshal(body, &refusal) == nil && refusal.Error.Message != "" {
 		said += ": " + refusal.Error.Message
 	}
-	advice := "the store answers"
+	advice := "the object store returned an error"
 	switch answer.StatusCode {
 	case http.StatusNotFound:
 		if !strings.HasSuffix(answer.Request.URL.EscapedPath(), "/o") { // the call names an object
@@ -56,19 +56,19 @@ func (s *service) Explain(answer *http.Response, body []byte) error {
 		if !strings.HasPrefix(http.DetectContentType(body), "text/html") {
 			return store.ErrNoBucket
 		}
-		advice = "the answer is not from Cloud Storage: check endpoint"
+		advice = "the response is not from Cloud Storage: check the endpoint setting"
 	case http.StatusPreconditionFailed:
 		if !strings.Contains(said, "constraints/") {
 			return store.ErrExists
 		}
-		advice = "a policy of the organization forbids the write"
+		advice = "an organization policy forbids the write"
 	case http.StatusUnauthorized:
 		s.tokens.Forget()
-		advice = "the store does not accept the credentials: correct them"
+		advice = "the object store rejected the credentials: check that they are correct and have not expired"
 	case http.StatusForbidden:
-		advice = "the credentials may not do this: allow them to list, get, create and delete objects, as roles/storage.objectUser does"
+		advice = "access denied: grant the credentials permission to list, get, create and delete objects, for example with roles/storage.objectUser"
 	case http.StatusTooManyRequests:
-		advice = "the store limits the rate of requests: gather more batches"
+		advice = "the object store is rate-limiting requests: gather more batches into each delivery"
 	}
 	return fmt.Errorf("%s (%s)", advice, said)
 }

@@ -28,7 +28,7 @@ const (
 	maxDeletes = 8
 )
 
-var errUnmet = errors.New("the store says that a precondition failed, but the file does not exist: check the policies of the bucket")
+var errUnmet = errors.New("the object store reported a failed precondition, but the object does not exist: check the bucket's policies")
 
 // Begin makes no request. An upload is only its parts.
 func (b *bucket) Begin(context.Context, string) (string, error) { return rand.Text(), nil }

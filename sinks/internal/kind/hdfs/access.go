@@ -50,15 +50,15 @@ func (a *Access) ValidateAccess(report setting.Report) {
 	}
 	a.TLS.Validate(report.Under("tls"))
 	if a.TLS != nil && plain {
-		report("tls", "has no effect on an address that begins with http: remove it, or use https")
+		report("tls", "has no effect on a nameNodes address that uses http; remove tls, or use https")
 	}
 	switch {
 	case a.Kerberos != nil && a.User == "":
-		report("kerberos", `goes with user, the principal, such as "forebay@EXAMPLE.COM"`)
+		report("kerberos", `requires user to be set to the principal, such as "forebay@EXAMPLE.COM"`)
 	case a.Kerberos != nil && (a.Kerberos.Keytab == "") == (a.Password == ""):
-		report("kerberos", "want either kerberos.keytab or password")
+		report("kerberos", "requires exactly one of kerberos.keytab and password")
 	case a.Password != "" && a.User == "":
-		report("password", "goes with user")
+		report("password", "requires user")
 	case a.sendsPassword() && plain:
 		report("password", "%v", errClearText)
 	}
@@ -74,7 +74,7 @@ func (a *Access) CheckLogin(env sinks.Env) error {
 	return errors.Join(storekind.CheckTLS(a.TLS), err)
 }
 
-var errClearText = errors.New("would be sent in the clear: use https, or add the table kerberos if it is a principal's password")
+var errClearText = errors.New("would be sent in clear text; use https, or add a kerberos table if this is the password of a Kerberos principal")
 
 // sendsPassword tells whether the login is HTTP's basic one, as Knox has it.
 func (a *Access) sendsPassword() bool { return a.Password != "" && a.Kerberos == nil }
@@ -82,7 +82,7 @@ func (a *Access) sendsPassword() bool { return a.Password != "" && a.Kerberos ==
 func (a *Access) umask() (uint64, error) {
 	mask, err := strconv.ParseUint(cmp.Or(a.Umask, defaultUmask), 8, 6)
 	if err != nil {
-		return 0, fmt.Errorf(`%q is not a umask that leaves the owner all rights: want "000" to "077"`, a.Umask)
+		return 0, fmt.Errorf(`invalid umask %q: expected "000" to "077", so that the owner keeps all permissions`, a.Umask)
 	}
 	return mask, nil
 }
@@ -94,7 +94,7 @@ func (a *Access) userName() (string, error) {
 	}
 	current, err := user.Current()
 	if err != nil {
-		return "", fmt.Errorf("is required, because the user of this process has no name: %w", err)
+		return "", fmt.Errorf("is required because the name of this process's user cannot be determined: %w", err)
 	}
 	return current.Username, nil
 }
@@ -111,14 +111,14 @@ func parseAddress(address string) (*url.URL, error) {
 		u.Path = strings.TrimSuffix(strings.TrimRight(u.Path, "/"), apiPath)
 		return u, nil
 	case "hdfs":
-		return nil, fmt.Errorf("hdfs:// is Hadoop's RPC, and the sink speaks WebHDFS: want dfs.namenode.http-address of each NameNode, such as %q", webAddress(u, false))
+		return nil, fmt.Errorf("hdfs:// is Hadoop's RPC protocol, but the sink uses WebHDFS; specify each NameNode's dfs.namenode.http-address, such as %q", webAddress(u, false))
 	case "webhdfs", "swebhdfs":
-		return nil, fmt.Errorf("write the %s:// address as %q", u.Scheme, webAddress(u, false))
+		return nil, fmt.Errorf("%s:// addresses are not supported; use %q instead", u.Scheme, webAddress(u, false))
 	}
 	return nil, errAddress
 }
 
-var errAddress = errors.New(`want http or https, a host and a port, such as "http://nn1.example.com:9870"`)
+var errAddress = errors.New(`expected an http or https URL with a host and a port, such as "http://nn1.example.com:9870"`)
 
 // webAddress returns the usual address of WebHDFS for one of Hadoop's locations.
 func webAddress(location *url.URL, secure bool) string {
@@ -137,10 +137,10 @@ var badDir = regexp.MustCompile(`^[^/]|/\.{0,2}/|[\x00-\x1f:]`)
 func checkDir(dir string) error {
 	if _, rest, pasted := strings.Cut(dir, "://"); pasted {
 		_, rest, _ = strings.Cut(rest, "/")
-		return fmt.Errorf("want the path alone, %q, and the address in nameNodes", "/"+rest)
+		return fmt.Errorf("expected only the path, %q; the server's address belongs in nameNodes", "/"+rest)
 	}
 	if badDir.MatchString(strings.TrimSuffix(dir, "/") + "/") {
-		return fmt.Errorf(`%q is not a directory of HDFS: want an absolute path without colons, such as "/data/clicks"`, dir)
+		return fmt.Errorf(`%q is not a valid HDFS directory: expected an absolute path without colons, such as "/data/clicks"`, dir)
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func (a *Access) OpenLocation(_ context.Context, env sinks.Env, location *url.UR
 	access := *a
 	if len(a.NameNodes) == 0 {
 		if location.Hostname() == "" {
-			return nil, fmt.Errorf("%s names no NameNode: set nameNodes", location.Redacted())
+			return nil, fmt.Errorf("location %s does not specify a NameNode; set nameNodes", location.Redacted())
 		}
 		access.NameNodes = []string{webAddress(location, a.TLS != nil)}
 	}

@@ -127,7 +127,7 @@ func (c *client) askOne(ctx context.Context, nameNode *url.URL, o operation) (*h
 			return nil, err
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%w: check that it runs, and that nameNodes has its web address", err)
+			return nil, fmt.Errorf("%w: check that the NameNode is running and that nameNodes lists its HTTP address", err)
 		}
 		if !challenged && c.login.expired(answer) {
 			discard(answer)
@@ -186,9 +186,9 @@ func (c *client) transfer(ctx context.Context, o operation, content *payload) (*
 			return c.judge(answer)
 		}
 		if !httpclient.IsDialError(err) {
-			return nil, fmt.Errorf("%w with %s: %w", errBrokeOff, request.URL.Host, err)
+			return nil, fmt.Errorf("%w (server %s): %w", errBrokeOff, request.URL.Host, err)
 		}
-		unreached = fmt.Errorf("reaching the DataNode %s: %w: every DataNode must be reachable by its name; otherwise use HttpFS", request.URL.Host, err)
+		unreached = fmt.Errorf("cannot connect to DataNode %s: %w: every DataNode must be reachable by its host name; if that is not possible, use HttpFS", request.URL.Host, err)
 		dead = append(dead, request.URL.Hostname())
 		o = o.with("excludedatanodes", strings.Join(dead, ","))
 	}
@@ -220,11 +220,11 @@ func (c *client) redirected(ctx context.Context, answer *http.Response, content 
 	from := answer.Request.URL
 	request, err := http.NewRequestWithContext(ctx, answer.Request.Method, answer.Header.Get("Location"), nil)
 	if err != nil || answer.StatusCode != http.StatusTemporaryRedirect {
-		return nil, fmt.Errorf("%s answers %s and names no DataNode: %w", from.Host, answer.Status, errNoWebHDFS)
+		return nil, fmt.Errorf("%s responded with HTTP %s instead of a redirect to a DataNode: %w", from.Host, answer.Status, errNoWebHDFS)
 	}
 	to := request.URL
 	if from.Scheme == "https" && to.Scheme != "https" {
-		return nil, fmt.Errorf("%s redirects to %s without TLS: give that server https too", from.Host, to.Host)
+		return nil, fmt.Errorf("%s redirected the request to %s, which does not use TLS; enable https on that server too", from.Host, to.Host)
 	}
 	if content != nil && content.size != 0 {
 		request.Body, request.ContentLength = io.NopCloser(content.Reader), content.size

@@ -13,8 +13,8 @@ import (
 )
 
 var (
-	errNoWebHDFS = errors.New("this is not WebHDFS: nameNodes wants a NameNode's web address, usually port 9870, or that of HttpFS or Knox")
-	errBrokeOff  = errors.New("the transfer broke off")
+	errNoWebHDFS = errors.New("the server is not a WebHDFS endpoint: nameNodes must list the HTTP address of a NameNode (usually port 9870), HttpFS or Knox")
+	errBrokeOff  = errors.New("the transfer was interrupted")
 )
 
 // remoteError is an exception of Hadoop. Its message may name a file.
@@ -27,18 +27,18 @@ type remoteError struct {
 // in others, so the message counts too.
 var advice = []struct{ sign, text string }{
 	{"state standby", "list every NameNode in nameNodes"},
-	{"safe mode", "delivery goes on when the NameNode leaves safe mode"},
-	{"DiskSpace quota", "raise the quota or delete files; each open file counts as a whole block"},
-	{"NameSpace quota", "raise the quota or delete files; gather makes fewer of them"},
-	{"directory item limit", "spread the files over folders with path, and set gather"},
-	{"encryption zone", "dir and stateDir must lie in the same encryption zone"},
-	{"not authenticated by filter", "its web server checks no tickets: set hadoop.http.authentication.type = kerberos there"},
-	{"Permission denied", "give the user the directory with `hdfs dfs -mkdir -p` and `-chown`, or set another user"},
+	{"safe mode", "delivery will resume when the NameNode leaves safe mode"},
+	{"DiskSpace quota", "increase the quota or delete files; each open file counts as a full block"},
+	{"NameSpace quota", "increase the quota or delete files; set gather to create fewer files"},
+	{"directory item limit", "set path to spread the files over several folders, and set gather to create fewer files"},
+	{"encryption zone", "dir and stateDir must be in the same encryption zone"},
+	{"not authenticated by filter", "the Hadoop web server does not verify Kerberos tickets; set hadoop.http.authentication.type = kerberos on that server"},
+	{"Permission denied", "create the directory and assign it to the user with `hdfs dfs -mkdir -p` and `hdfs dfs -chown`, or configure a different user"},
 }
 
 func (e *remoteError) Error() string {
 	message, _, _ := strings.Cut(e.Message, "\n\tat ") // Java's stack
-	text := fmt.Sprintf("HDFS answers %s: %.400s", e.Exception, strings.Join(strings.Fields(message), " "))
+	text := fmt.Sprintf("HDFS returned %s: %.400s", e.Exception, strings.Join(strings.Fields(message), " "))
 	for _, a := range advice {
 		if strings.Contains(message, a.sign) {
 			return strings.TrimSuffix(text, ".") + ": " + a.text
@@ -75,11 +75,11 @@ func failure(answer *http.Response, l *login) error {
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		return l.refused(answer)
 	case bytes.Contains(body, []byte("Hadoop IPC port")):
-		return errors.New("this is Hadoop's RPC port: nameNodes wants dfs.namenode.http-address, usually port 9870")
+		return errors.New("the address is Hadoop's RPC port: nameNodes must list dfs.namenode.http-address, usually port 9870")
 	case status == http.StatusNotFound || status < http.StatusBadRequest:
-		return fmt.Errorf("it answers HTTP %d, so %w", status, errNoWebHDFS)
+		return fmt.Errorf("unexpected HTTP status %d: %w", status, errNoWebHDFS)
 	default:
-		return fmt.Errorf("%s answers HTTP %d %s", answer.Request.URL.Host, status, http.StatusText(status))
+		return fmt.Errorf("%s responded with HTTP %d %s", answer.Request.URL.Host, status, http.StatusText(status))
 	}
 }
 

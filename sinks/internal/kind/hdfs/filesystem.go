@@ -39,7 +39,7 @@ func newFileSystem(a *Access, env sinks.Env) (*fileSystem, error) {
 	}
 	logger := cmp.Or(env.Logger, slog.New(slog.DiscardHandler))
 	return &fileSystem{client: c, replication: a.Replication, umask: umask, warnOfHTTPFS: sync.OnceFunc(func() {
-		logger.Warn("HttpFS cannot ask for a sync, so a power cut may lose delivered files: make sure that the DataNodes have dfs.datanode.synconclose = true")
+		logger.Warn("HttpFS cannot sync files to disk, so a power failure could lose delivered files; make sure that the DataNodes have dfs.datanode.synconclose = true")
 	})}, nil
 }
 
@@ -130,7 +130,7 @@ func (fs *fileSystem) rename(ctx context.Context, from, top, name string) error 
 			return err
 		}
 	}
-	return fmt.Errorf("HDFS refuses to rename %s: the NameNode's log says why", from)
+	return fmt.Errorf("HDFS rejected the rename of %s; see the NameNode's log for the reason", from)
 }
 
 // create writes and closes a new file. Without sync_block, DataNodes would answer while the file
@@ -147,7 +147,7 @@ func (fs *fileSystem) create(ctx context.Context, file string, content payload) 
 	}
 	defer discard(answer)
 	if answer.StatusCode != http.StatusCreated {
-		return fmt.Errorf("a new file gets HTTP %d, so %w", answer.StatusCode, errNoWebHDFS)
+		return fmt.Errorf("unexpected HTTP status %d when creating a file: %w", answer.StatusCode, errNoWebHDFS)
 	}
 	if answer.Request.URL.Query().Has("data") {
 		fs.warnOfHTTPFS()
@@ -167,7 +167,7 @@ func (fs *fileSystem) open(ctx context.Context, file string, offset, length int6
 	}
 	if answer.StatusCode != http.StatusOK {
 		discard(answer)
-		return nil, fmt.Errorf("a read gets HTTP %d, so %w", answer.StatusCode, errNoWebHDFS)
+		return nil, fmt.Errorf("unexpected HTTP status %d when reading a file: %w", answer.StatusCode, errNoWebHDFS)
 	}
 	return answer.Body, nil
 }
@@ -185,7 +185,7 @@ func (fs *fileSystem) readDir(ctx context.Context, dir, prefix string) (entries 
 	listing := json.NewDecoder(answer.Body)
 	for _, want := range []json.Token{json.Delim('{'), "FileStatuses", json.Delim('{'), "FileStatus", json.Delim('[')} {
 		if got, _ := listing.Token(); got != want {
-			return nil, fmt.Errorf("%s sends no listing: %w", answer.Request.URL.Host, cmp.Or(context.Cause(ctx), errNoWebHDFS))
+			return nil, fmt.Errorf("%s did not return a directory listing: %w", answer.Request.URL.Host, cmp.Or(context.Cause(ctx), errNoWebHDFS))
 		}
 	}
 	for err == nil && listing.More() {
@@ -200,7 +200,7 @@ func (fs *fileSystem) readDir(ctx context.Context, dir, prefix string) (entries 
 		_, err = listing.Token() // the closing bracket
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the listing from %s broke off: %w", answer.Request.URL.Host, err)
+		return nil, fmt.Errorf("the directory listing from %s was interrupted: %w", answer.Request.URL.Host, err)
 	}
 	return entries, nil
 }

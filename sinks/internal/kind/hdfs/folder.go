@@ -75,7 +75,7 @@ func (f *folder) Get(ctx context.Context, name string) ([]byte, error) {
 	defer func() { _ = body.Close() }()
 	content, err := io.ReadAll(io.LimitReader(body, maxSmall+1))
 	if len(content) > maxSmall {
-		return nil, fmt.Errorf("the file has more than %d MiB", maxSmall>>20)
+		return nil, fmt.Errorf("the file is larger than %d MiB", maxSmall>>20)
 	}
 	return content, err
 }

@@ -45,6 +45,6 @@ func (f *folder) Notices() []string {
 	if !f.listedBySpark.Load() {
 		return nil
 	}
-	return []string{f.dir + " holds " + sparkList + " of Structured Streaming. Spark reads only the files that are listed there, " +
-		"and misses all of this sink's: use a sink with a new dir"}
+	return []string{f.dir + " contains " + sparkList + ", which Spark Structured Streaming created. Spark reads only the files that are listed there, " +
+		"so it will ignore every file that this sink writes. Use a sink with a new dir"}
 }

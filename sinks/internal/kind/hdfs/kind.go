@@ -1,9 +1,10 @@
-// Package hdfs is the sink for Hadoop's file system, by WebHDFS. It also works through HttpFS and
-// Knox.
+// Package hdfs implements the sink for the Hadoop Distributed File System, using WebHDFS. It also
+// works through HttpFS and Knox.
 //
-// It is a driver: package store delivers through it, exactly once. HDFS shows a file while it is
-// written. So each file is written under a temporary name, synced, and renamed. DESIGN.md explains
-// why a crash at any step is safe.
+// The package is a driver for package store, which uses it to deliver batches exactly once. Because
+// HDFS makes a file visible while it is still being written, the driver writes each file under a
+// temporary name, syncs it, and then renames it. DESIGN.md explains why a crash at any step is
+// safe.
 package hdfs
 
 import (
@@ -36,15 +37,15 @@ func Kind() sinks.Kind {
 }
 
 const example = `[sinks.lake]
-gather = { time = "5m", bytes = "256MiB" }  # a NameNode wants few, large files
+gather = { time = "5m", bytes = "256MiB" }  # fewer, larger files reduce NameNode load
 
 [sinks.lake.hdfs]
-nameNodes   = ["http://localhost:9870"]  # the web address of each NameNode, or of HttpFS
-dir         = "/data/clicks"             # for this sink alone
+nameNodes   = ["http://localhost:9870"]  # the HTTP address of each NameNode, or of HttpFS
+dir         = "/data/clicks"             # must be used only by this sink
 user        = "forebay"
 format      = "parquet"                  # jsonl, csv, raw or parquet
-compression = "zstd"                     # none, gzip or zstd; for parquet also snappy
-encoding    = "utf8"                     # or json; binary records need base64
+compression = "zstd"                     # none, gzip or zstd; parquet also supports snappy
+encoding    = "utf8"                     # utf8 or json; use base64 for binary records
 path        = "dt={day}"
 # kerberos  = { keytab = "/etc/forebay/forebay.keytab" }
 `
@@ -75,15 +76,15 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	if err := checkDir(s.Dir); err != nil {
 		report("dir", "%v", err)
 	} else if strings.Contains(s.Dir, "%Y") || strings.Contains(s.Dir, "{") {
-		report("dir", `is taken as it is: folders by time or topic go in path, such as "dt={day}"`)
+		report("dir", `does not support placeholders; to create folders by time or topic, use path, such as "dt={day}"`)
 	}
 	if err := checkDir(s.StateDir); err != nil {
 		report("stateDir", "%v", err)
 	} else if s.StateDir != "" && s.Dir != "" && strings.HasPrefix(withSlash(s.StateDir), withSlash(s.Dir)) {
-		report("stateDir", "%q lies within dir, where loaders would read it: want a separate directory", s.StateDir)
+		report("stateDir", "%q is inside dir, so programs that load the data would read the state files too; use a separate directory", s.StateDir)
 	}
 	if strings.Contains(placeholder.ReplaceAllString(s.Path, ""), ":") {
-		report("path", "HDFS allows no colon in a name: use a dash")
+		report("path", "HDFS does not allow colons in names; use a dash instead")
 	}
 	s.ValidateAccess(report)
 	s.ValidateFiles(setup, report)

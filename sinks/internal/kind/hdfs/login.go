@@ -94,14 +94,14 @@ func (l *login) expired(answer *http.Response) bool {
 
 // refused explains a 401 or 403 that comes from in front of the file system.
 func (l *login) refused(answer *http.Response) error {
-	wants, advice := strings.ToLower(answer.Header.Get("WWW-Authenticate")), "check user"
+	wants, advice := strings.ToLower(answer.Header.Get("WWW-Authenticate")), "check the user setting"
 	switch {
 	case l.access.Kerberos != nil:
-		advice = "check the clocks, and that nameNodes has the host name of the server's principal"
+		advice = "check that the clocks are synchronized and that nameNodes uses the host name in the server's principal"
 	case strings.HasPrefix(wants, "negotiate"):
-		advice = "it wants Kerberos, so set user and kerberos.keytab"
+		advice = "the server requires Kerberos, so set user and kerberos.keytab"
 	case strings.HasPrefix(wants, "basic") || l.access.sendsPassword():
-		advice = "check user and password"
+		advice = "check the user and password settings"
 	}
-	return fmt.Errorf("it refuses the login of %s (HTTP %d): %s", l.user, answer.StatusCode, advice)
+	return fmt.Errorf("authentication as %s failed (HTTP %d): %s", l.user, answer.StatusCode, advice)
 }

@@ -23,14 +23,14 @@ func (f *folder) CheckWrites(ctx context.Context, report preflight.Report) {
 	case isDenied(err):
 		about.Fail(err)
 	case err != nil:
-		about.Uncheckedf("the server does not tell whether the user may write there: %v", err)
+		about.Uncheckedf("could not determine whether the user has write permission: %v", err)
 	case dir != f.dir:
-		about.OKf("does not exist yet, and the user may make it in %s", dir)
+		about.OKf("does not exist yet; the user has permission to create it in %s", dir)
 	default:
-		about.OKf("the user may write there")
+		about.OKf("the user has write permission")
 	}
 	if err == nil {
-		report.About("DataNodes").Uncheckedf("only a write reaches them")
+		report.About("DataNodes").Uncheckedf("connectivity cannot be checked without writing a file")
 	}
 }
 

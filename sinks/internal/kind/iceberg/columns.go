@@ -55,16 +55,16 @@ func (t *table) reshape(ctx context.Context, v *view, want *datafile.Table) (*vi
 	case errors.Is(err, catalog.ErrConflict):
 		return t.load(ctx)
 	case errors.Is(err, catalog.ErrRefused) && v.shape() != nil:
-		return nil, fmt.Errorf("changing columns: %w. To keep the table's columns as they are, set addColumns = false", err)
+		return nil, fmt.Errorf("changing the table's columns: %w. To leave the columns unchanged, set addColumns = false", err)
 	case err != nil:
-		return nil, fmt.Errorf("changing columns: %w", err)
+		return nil, fmt.Errorf("changing the table's columns: %w", err)
 	}
 	t.logger.InfoContext(ctx, "changed the table's columns", "table", t.name, "columns", want.Schema.NumFields())
 	return t.readWhole(m)
 }
 
 // errReshaped ends an attempt whose data files no longer fit the table.
-var errReshaped = errors.New("its columns or partitions have changed during the delivery, so the batch is written again")
+var errReshaped = errors.New("the table's columns or partitions changed during the delivery, so the batch will be written again")
 
 // takesFilesOf tells whether data files that were written for an earlier view are right for v.
 // Files name columns by id. So they outlive a renamed, a widened and a new optional column.

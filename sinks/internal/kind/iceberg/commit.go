@@ -43,7 +43,7 @@ func (t *table) commit(ctx context.Context, v *view, d *draft, decide decision) 
 		case refused && (v.LastSequenceNumber == before.LastSequenceNumber || try == maxTries):
 			return failure
 		case try == maxTries:
-			return fmt.Errorf("%w, %d times in a row: let its writers commit less often", failure, try)
+			return fmt.Errorf("%w (%d consecutive conflicts); configure the table's writers to commit less often", failure, try)
 		}
 	}
 }
@@ -85,7 +85,8 @@ func (t *table) try(ctx context.Context, v *view, d *draft, c change) error {
 	}
 	after, err := t.readWhole(m)
 	if err == nil && after.marks[c.lane].Sequence < c.mark.Sequence {
-		err = t.about(errors.New("the catalog has taken a commit, but its answer lacks the sink's mark: it must store the properties and summaries named " + ownPrefix + "*"))
+		err = t.about(errors.New("the catalog accepted a commit, but its response does not contain the sink's delivery mark; " +
+			"the catalog must store the table properties and snapshot summary entries named " + ownPrefix + "*"))
 	}
 	return err
 }

@@ -49,8 +49,8 @@ func (s *Sink) compact(ctx context.Context, v *view) {
 
 func (s *Sink) reportCompaction(ctx context.Context, err error) {
 	s.compactor.backOff(time.Now())
-	s.compactor.trouble.set(fmt.Sprintf("small files of the table %s could not be merged. Deliveries go on, and the sink tries again: %v", s.table.name, err))
-	s.table.logger.WarnContext(ctx, "small files could not be merged", "table", s.table.name, "error", err)
+	s.compactor.trouble.set(fmt.Sprintf("failed to compact small files in table %s. Delivery continues, and the sink will retry the compaction: %v", s.table.name, err))
+	s.table.logger.WarnContext(ctx, "failed to compact small files", "table", s.table.name, "error", err)
 }
 
 // compaction is one try to merge some groups of files.

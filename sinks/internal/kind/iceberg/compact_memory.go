@@ -21,7 +21,7 @@ const (
 )
 
 // errNoMemory puts off a compaction until the next delivery or check. It is no failure.
-var errNoMemory = errors.New("other work is using the memory for a compaction")
+var errNoMemory = errors.New("the memory that a compaction needs is in use")
 
 // memoryBytes is what a compaction reserves: a row group to read and one to write.
 func (c *compaction) memoryBytes() int64 {
@@ -47,8 +47,8 @@ func (c *compaction) reserve(ctx context.Context) (*budget.Reservation, error) {
 	memory, err := queue.Reserve(waiting, bytes)
 	if err != nil {
 		c.compactor.deferredSince = time.Now()
-		c.compactor.trouble.set(fmt.Sprintf("small files of the table %s are not being merged, because large records or other compactions "+
-			"are using the memory: deliveries continue and the sink keeps retrying, but consider raising node.memory", c.table.name))
+		c.compactor.trouble.set(fmt.Sprintf("small files in table %s are not being compacted, because large records or other compactions are using the available memory. "+
+			"Delivery continues and the sink keeps retrying, but consider increasing node.memory", c.table.name))
 		return nil, errNoMemory
 	}
 	return memory, nil

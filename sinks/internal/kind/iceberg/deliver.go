@@ -19,7 +19,7 @@ const maxPlans = 10
 const maxStranded = 2
 
 // errFound ends an attempt whose batch is in the table.
-var errFound = errors.New("the table has the batch")
+var errFound = errors.New("the table already contains the batch")
 
 // Deliver writes a batch's data files and commits them, unless the table has the batch.
 func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle) error {
@@ -127,7 +127,7 @@ func (a *attempt) deliver(ctx context.Context, v *view, settle sinks.Settle) err
 	defer rows.close()
 	refusals, err := rows.write(ctx)
 	if err != nil {
-		return fmt.Errorf("writing batch %v to the table %s: %w", a.batch.ID, a.table.name, err)
+		return fmt.Errorf("writing batch %v to table %s: %w", a.batch.ID, a.table.name, err)
 	}
 	if err := settle(ctx, refusals); err != nil {
 		return err

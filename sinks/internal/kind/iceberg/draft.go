@@ -94,7 +94,7 @@ func (d *draft) put(ctx context.Context, prefix string, content []byte) (locatio
 	location = fmt.Sprintf("%s%s%s-%d.avro", d.base.folder("metadata"), prefix, d.token, d.numbered)
 	d.unused[location] = true
 	if err := d.table.files.Put(ctx, location, content); err != nil {
-		return "", fmt.Errorf("writing into %s: %w", d.base.folder("metadata"), err)
+		return "", fmt.Errorf("writing to %s: %w", d.base.folder("metadata"), err)
 	}
 	return location, nil
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // errStale ends a commit that would bring rows back, or double them.
-var errStale = errors.New("another writer has changed the same files meanwhile")
+var errStale = errors.New("another writer changed the same files concurrently")
 
 // edit replaces some files of the table by others. Both may be data files or delete files.
 type edit struct {
@@ -35,7 +35,7 @@ func (e edit) fits(v *view, in *inventory) bool {
 func (v *view) shapeIn(specID int32) (*datafile.Table, error) {
 	shape, spec := v.shape(), v.SpecByID(int(specID))
 	if shape == nil || spec == nil {
-		return nil, fmt.Errorf("it has files of the partition spec %d, which its metadata lacks", specID)
+		return nil, fmt.Errorf("the table has files with partition spec %d, which is missing from its metadata", specID)
 	}
 	shape.Spec = *spec
 	return shape, nil
@@ -85,7 +85,7 @@ func (d *draft) rewrite(ctx context.Context, v *view, w *datafile.Writer, lane u
 	}
 	for _, f := range files {
 		if f.partition.id != place.id {
-			return e, errors.New("files of two partitions cannot become one")
+			return e, errors.New("cannot merge files from different partitions")
 		}
 		if err := d.table.readRows(ctx, v, f, schema, write); err != nil {
 			return e, err

@@ -62,7 +62,7 @@ func (t *table) commitExpiring(ctx context.Context, requirements []catalog.Requi
 	case errors.Is(err, catalog.ErrRefused):
 		t.reportExpiry(ctx, err)
 		t.expiry.due = time.Now().Add(expireEvery)
-		return nil, fmt.Errorf("%w, or the catalog takes no expiry", catalog.ErrConflict) // the next try has none
+		return nil, fmt.Errorf("%w, or the catalog does not allow snapshots to be expired", catalog.ErrConflict) // the next try has none
 	case err != nil:
 		t.reportExpiry(ctx, err)
 	default:
@@ -89,7 +89,7 @@ func (t *table) findExpired(ctx context.Context) (*catalog.Metadata, []catalog.S
 	case len(rule.expired(m, now.Add(-e.pause()/2))) == 0: // or another lane has just done it
 		e.trouble.set("")
 	case m.Properties["gc.enabled"] != "" && !strings.EqualFold(m.Properties["gc.enabled"], "true"):
-		t.reportExpiry(ctx, errors.New("its property gc.enabled forbids that"))
+		t.reportExpiry(ctx, errors.New("the table property gc.enabled disables snapshot expiration"))
 	default:
 		old := rule.expired(m, now)
 		return m, old[:min(len(old), maxExpired)]
@@ -110,7 +110,7 @@ func (t *table) startSweep(ctx context.Context, after catalog.Metadata, old []ca
 		defer e.sweeping.Store(false)
 		defer cancel()
 		if err := t.sweep(ctx, &after, old); err != nil {
-			t.reportExpiry(ctx, fmt.Errorf("files of old snapshots stay: %w", err))
+			t.reportExpiry(ctx, fmt.Errorf("failed to delete the files of expired snapshots: %w", err))
 			return
 		}
 		e.trouble.set("")
@@ -121,9 +121,9 @@ func (t *table) reportExpiry(ctx context.Context, err error) {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return // the sink is stopping
 	}
-	text := fmt.Sprintf("keepSnapshots cannot clean up the table %s: %v", t.name, err)
+	text := fmt.Sprintf("cannot clean up old snapshots of table %s for keepSnapshots: %v", t.name, err)
 	if text != t.expiry.trouble.get() {
-		t.logger.WarnContext(ctx, "old snapshots were not cleaned up", "table", t.name, "error", err)
+		t.logger.WarnContext(ctx, "failed to clean up old snapshots", "table", t.name, "error", err)
 	}
 	t.expiry.trouble.set(text)
 }

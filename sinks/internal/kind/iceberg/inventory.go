@@ -14,7 +14,7 @@ import (
 // maxListed bounds the data files of an inventory, and also the delete files.
 const maxListed = 100_000
 
-const rewriteAdvice = "compact it, in Spark with rewrite_data_files"
+const rewriteAdvice = "compact the table, for example with rewrite_data_files in Spark"
 
 // inventory has the files of main.
 type inventory struct {
@@ -68,7 +68,7 @@ func listable(all []iceberg.ManifestFile) (manifests []iceberg.ManifestFile, _ e
 		manifests = append(manifests, m)
 	}
 	if deletes > maxListed {
-		return nil, fmt.Errorf("it has more than %d delete files: %s", maxListed, rewriteAdvice)
+		return nil, fmt.Errorf("the table has more than %d delete files; %s", maxListed, rewriteAdvice)
 	}
 	return manifests, nil
 }
@@ -99,7 +99,7 @@ func newInventory(data, deletes []*tableFile, partial bool) *inventory {
 // check says why the sink cannot change every row of the table.
 func (in *inventory) check() error {
 	if in.partial {
-		return fmt.Errorf("it has more than %d data files: %s", maxListed, rewriteAdvice)
+		return fmt.Errorf("the table has more than %d data files; %s", maxListed, rewriteAdvice)
 	}
 	for _, f := range in.files {
 		if err := f.check(); err != nil {
@@ -116,7 +116,7 @@ func (in *inventory) holds(f *liveFile) bool {
 	return now != nil && now.twice == f.twice && now.underEquality == f.underEquality && slices.EqualFunc(now.deletes, f.deletes, same)
 }
 
-var errEqualityDeletes = errors.New("it has equality deletes, which Forebay does not apply: " + rewriteAdvice)
+var errEqualityDeletes = errors.New("the table has equality deletes, which Forebay does not support; " + rewriteAdvice)
 
 // check says why the sink cannot change the file's rows.
 func (f *liveFile) check() error {
@@ -125,9 +125,9 @@ func (f *liveFile) check() error {
 	case f.underEquality:
 		return errEqualityDeletes
 	case f.twice:
-		return fmt.Errorf("it lists the file %s twice: %s", sinks.Private(f.location), rewriteAdvice)
+		return fmt.Errorf("the table lists the file %s twice; %s", sinks.Private(f.location), rewriteAdvice)
 	case otherFormat(f.tableFile), slices.ContainsFunc(f.deletes, otherFormat):
-		return errors.New("it has files in other formats than Parquet: set its property write.format.default to parquet, and " + rewriteAdvice)
+		return errors.New("the table has files in a format other than Parquet; set the table property write.format.default to parquet, and " + rewriteAdvice)
 	}
 	return nil
 }

@@ -34,22 +34,23 @@ func Kind() sinks.Kind {
 }
 
 const example = `[sinks.events]
-gather = { time = "1m", bytes = "256MiB" }  # each lane commits at the first of these
+gather = { time = "1m", bytes = "256MiB" }  # each lane commits when it reaches either limit
 
 [sinks.events.mapping]
-fields  = "json"   # a column for each field of a record
-rest    = "_rest"  # keeps the values that fit no column
+fields  = "json"   # creates a column for each field of a record
+rest    = "_rest"  # stores the values that do not fit any column
 columns = [{ name = "kafka_time", value = "timestamp", type = "timestamp" }]
 
 [sinks.events.iceberg]
 catalog       = "http://localhost:8181"
 table         = "db.events"
-partitionBy   = ["days(kafka_time)"]  # or a field: "days(at)", "bucket(16, user)", "country"
-addColumns    = true                  # for fields that come later
-keepSnapshots = "24h"                 # expires older snapshots, and deletes their files
+partitionBy   = ["days(kafka_time)"]  # or use a field: "days(at)", "bucket(16, user)", "country"
+addColumns    = true                  # adds columns when new fields appear
+keepSnapshots = "24h"                 # expires older snapshots and deletes their files
 compact       = true                  # merges small files
-# warehouse   = "lake"                # if the catalog has several
-# The catalog's login is token, oauth or sigv4. The storage takes the catalog's credentials.
+# warehouse   = "lake"                # if the catalog has several warehouses
+# To authenticate with the catalog, set token, oauth or sigv4.
+# By default, the sink accesses the storage with credentials that the catalog provides.
 `
 
 // These names let Settings embed all three.
@@ -99,14 +100,14 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	if _, err := catalog.ParseName(s.Table); err != nil && s.Table != "" {
 		report("table", "%v", err)
 	} else if strings.ContainsAny(s.Table, "{}") {
-		report("table", "names one table, and takes no {topic}: give each table a sink with its own topics")
+		report("table", "must be a single table name without placeholders such as {topic}; create one sink for each table, and select its topics")
 	}
 	if _, local := warehouse.LocalPath(s.Location); s.Location != "" && !local && !strings.Contains(s.Location, "://") {
-		report("location", `wants the table's whole location, such as "s3://lake/db/events"`)
+		report("location", `expected the table's full location, such as "s3://lake/db/events"`)
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.Properties)) {
 		if strings.HasPrefix(key, ownPrefix) || (key == "format-version" && s.Properties[key] != "2") {
-			report("properties", "the sink sets %q itself: remove it", key)
+			report("properties", "%q is set by the sink and cannot be overridden; remove it", key)
 		}
 	}
 	setting.Within(report, "warnSnapshots", s.WarnSnapshots, 1, 100_000, "1", "100000")

@@ -26,8 +26,8 @@ type lane struct {
 }
 
 var (
-	errReplaced   = sinks.Reopen(errors.New("it was replaced, or has another owner"))
-	errRolledBack = sinks.Reopen(errors.New("it was rolled back or restored"))
+	errReplaced   = sinks.Reopen(errors.New("the table was replaced or has a different owner"))
+	errRolledBack = sinks.Reopen(errors.New("the table was rolled back or restored"))
 )
 
 // mayClaim refuses a table without an owner if the sink has delivered before.
@@ -35,8 +35,9 @@ func (l *lane) mayClaim(found string) error {
 	if l.id.Unclaimed(found) == nil {
 		return nil
 	}
-	return sinks.Reopen(fmt.Errorf("%w: %s, and the sink has delivered into it. Nothing is written until the old table is back. "+
-		"If it was renamed, set the key table. If it was dropped for good, `forebay sinks rewind %s --to oldest` fills a new one from the log, and `%s` goes on without the old rows",
+	return sinks.Reopen(fmt.Errorf("%w: %s, although the sink has delivered to it before. The sink will write nothing until the original table is restored. "+
+		"If the table was renamed, update the table setting. "+
+		"If it was dropped permanently, run `forebay sinks rewind %s --to oldest` to fill a new table from the log, or `%s` to continue without the old rows",
 		sinks.ErrAbsent, found, l.id.Sink, l.id.AcceptCommand()))
 }
 
@@ -59,9 +60,9 @@ func (l *lane) take(v *view) (change, error) {
 	case v.UUID != l.uuid:
 		return c, errReplaced
 	case !v.owned():
-		return c, l.mayClaim("the table of this name has no property " + ownerKey)
+		return c, l.mayClaim("the table with this name does not have the property " + ownerKey)
 	case of != "":
-		return c, sinks.Permanent(fmt.Errorf("%w: it is of %s: %s", sinks.ErrForeign, of, sinks.Elsewhere("table")))
+		return c, sinks.Permanent(fmt.Errorf("%w: the table is owned by %s: %s", sinks.ErrForeign, of, sinks.Elsewhere("table")))
 	}
 	return c, l.checkTerm(v.marks[id.Lane])
 }
@@ -85,7 +86,7 @@ func (l *lane) admit(v *view) (change, error) {
 		return c, err
 	}
 	if err := id.CheckHas(m.Next); err != nil {
-		return c, fmt.Errorf("it was rolled back or replaced: %w", err)
+		return c, fmt.Errorf("the table was rolled back or replaced: %w", err)
 	}
 	m.Next, m.Cursor = max(m.Next, next), next
 	if m.Next == next && (before != next || id.Positions != "") {

@@ -68,7 +68,7 @@ func (d *draft) manifest(ctx context.Context, v *view, p *manifestPlan) (m icebe
 	key := p.key()
 	if m = d.written[key]; m == nil {
 		if m, err = d.writeManifest(ctx, v, p); err != nil {
-			return nil, fmt.Errorf("making a manifest: %w", err)
+			return nil, fmt.Errorf("creating a manifest: %w", err)
 		}
 		d.written[key] = m
 	}
@@ -123,7 +123,7 @@ func (v *view) schemaFor(spec *iceberg.PartitionSpec) (*iceberg.Schema, error) {
 	if i := slices.IndexFunc(newestFirst, serves); i >= 0 {
 		return newestFirst[i], nil
 	}
-	return nil, fmt.Errorf("the table no longer knows the columns of its partition spec %d: %s", spec.ID(), rewriteAdvice)
+	return nil, fmt.Errorf("no schema of the table contains the source columns of partition spec %d any longer; %s", spec.ID(), rewriteAdvice)
 }
 
 func (d *draft) writeEntries(ctx context.Context, w *iceberg.ManifestWriter, p *manifestPlan) error {

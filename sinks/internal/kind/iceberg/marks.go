@@ -157,7 +157,7 @@ func (v *view) readProperties() error {
 		return err
 	}
 	if v.owner.Format != marksFormat && v.owner.Format != upsertFormat {
-		return sinks.Permanent(fmt.Errorf("its property %s has format %d, which this version does not know: use the version that wrote it", ownerKey, v.owner.Format))
+		return sinks.Permanent(fmt.Errorf("the table property %s has format %d, which this version of Forebay does not support; use the version that wrote it", ownerKey, v.owner.Format))
 	}
 	for key := range v.Properties {
 		number, ours := strings.CutPrefix(key, lanePrefix)
@@ -261,7 +261,7 @@ func encode[T owner | mark | marks](value T) string {
 
 func decode[T owner | mark | marks](values map[string]string, key string, into *T) error {
 	if err := json.Unmarshal([]byte(values[key]), into); err != nil {
-		return sinks.Permanent(fmt.Errorf("its %s is not readable (%w): restore it, or %s", key, err, sinks.Elsewhere("table")))
+		return sinks.Permanent(fmt.Errorf("cannot parse %s in the table's metadata (%w); restore the value, or %s", key, err, sinks.Elsewhere("table")))
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func (d *draft) merge(ctx context.Context, v *view, list []iceberg.ManifestFile)
 	}
 	into, err := d.manifest(ctx, v, &manifestPlan{kind: kindOfManifest(from[0]), sources: from})
 	if err != nil {
-		d.table.logger.WarnContext(ctx, "small manifests could not be merged: the next commit tries again", "table", d.table.name, "error", err)
+		d.table.logger.WarnContext(ctx, "failed to merge small manifests; the next commit will retry", "table", d.table.name, "error", err)
 		return list
 	}
 	list[slices.Index(list, from[0])] = into

@@ -30,10 +30,10 @@ func (s *Settings) validateDeletes(report setting.Report) {
 	switch {
 	case s.Deletes == "":
 	case !s.Upserts():
-		report("deletes", `goes with mode = "upsert"`)
+		report("deletes", `requires mode = "upsert"`)
 	case s.Deletes == ByRewrite && (!s.GatherStated || s.GatherTime == 0 || s.KeepSnapshots == 0):
-		report("deletes", `"rewrite" may copy the whole table at each commit, and every snapshot keeps its copy: `+
-			`set the sink's gather.time and keepSnapshots, such as "1h" and "6h"`)
+		report("deletes", `"rewrite" requires the sink's gather.time and keepSnapshots, `+
+			`because each commit may copy the entire table and every snapshot retains its copy; set them to values such as "1h" and "6h"`)
 	default:
 		setting.OneOf(report, "deletes", s.Deletes, ByPosition, ByRewrite)
 	}
@@ -44,18 +44,18 @@ func (s *Settings) copyWarnings() []string {
 		return nil
 	}
 	copies := (s.KeepSnapshots-1)/s.GatherTime + 1
-	return []string{fmt.Sprintf(`with deletes = "rewrite", the old snapshots of each lane may take %d times the table's size: `+
-		"a longer gather.time or a shorter keepSnapshots takes less", copies)}
+	return []string{fmt.Sprintf(`with deletes = "rewrite", the old snapshots of each lane may use up to %d times the table's size in storage; `+
+		"to reduce this, increase gather.time or decrease keepSnapshots", copies)}
 }
 
 // keyKey is the property with the field ids of the key, once the table has one row for each key.
 const keyKey = ownPrefix + "key"
 
 var (
-	errHistory = errors.New("it has several rows of one key, or rows of delete events, as when changes were appended. " +
-		"The sink waits: check the key, upsert into a new table, or first leave only the last row of each key that is not deleted")
-	errKeyed = errors.New(`it has one row for each key, and appended rows would repeat keys. The sink waits: set mode = "upsert", ` +
-		"or unset the table's property " + keyKey + " to append from now on")
+	errHistory = errors.New("cannot upsert: the table contains several rows for one key, or rows for delete events, which happens when change events were appended. " +
+		"Delivery is on hold until you correct the key, upsert into a new table, or reduce the table to the latest row of each key that is not deleted")
+	errKeyed = errors.New("cannot append: the table has one row per key, and appending would create duplicate keys. " +
+		`Delivery is on hold until you set mode = "upsert", or unset the table property ` + keyKey + " to append from now on")
 )
 
 // checkAppends keeps a sink that appends out of a table of upserts.

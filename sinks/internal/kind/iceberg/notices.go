@@ -21,12 +21,12 @@ const warnMetadataBytes = 10_000_000
 
 // growth says how a table's metadata has outgrown what is healthy, or returns "".
 func (t *table) growth(m *catalog.Metadata) string {
-	const advice = "set or shorten keepSnapshots, or run expire_snapshots in Spark. A longer gather.time makes fewer snapshots"
+	const advice = "Set or reduce keepSnapshots, or run expire_snapshots in Spark. Increasing gather.time also creates fewer snapshots"
 	switch {
 	case m.Bytes > warnMetadataBytes:
-		return fmt.Sprintf("the table %s has %d MB of metadata, which each commit writes anew, and AWS Glue refuses more than 20: %s", t.name, m.Bytes/1e6, advice)
+		return fmt.Sprintf("table %s has %d MB of metadata, which every commit rewrites, and AWS Glue rejects more than 20 MB. %s", t.name, m.Bytes/1e6, advice)
 	case len(m.Snapshots) > t.warnSnapshots:
-		return fmt.Sprintf("the table %s has more than %d snapshots, which slows every commit and query: %s", t.name, t.warnSnapshots, advice)
+		return fmt.Sprintf("table %s has more than %d snapshots, which slows down every commit and query. %s", t.name, t.warnSnapshots, advice)
 	}
 	return ""
 }
@@ -35,10 +35,10 @@ func (t *table) growth(m *catalog.Metadata) string {
 func (t *table) neglect(m *catalog.Metadata) string {
 	switch key := expiryProperty(m.Properties); {
 	case t.service == catalog.S3Tables && key != "":
-		return fmt.Sprintf("the table %s has the property %s, with which %s expires no snapshots: unset it", t.name, key, t.service)
+		return fmt.Sprintf("table %s has the property %s, which stops %s from expiring snapshots; unset the property", t.name, key, t.service)
 	case t.service == "" && !m.IsNessie() && m.Properties[deletesMetadataKey] == "":
-		return fmt.Sprintf("the table %s keeps every old metadata file, which soon takes more room than its rows: "+
-			"set its property %s to true, or to false if you want them", t.name, deletesMetadataKey)
+		return fmt.Sprintf("table %s keeps every old metadata file, and these files will soon use more storage than its rows. "+
+			"Set the table property %s to true, or to false if you want to keep the files", t.name, deletesMetadataKey)
 	}
 	return ""
 }
@@ -88,14 +88,14 @@ func (n *notice) get() string {
 func (s *Settings) serviceWarnings() (all []string) {
 	service := s.Service()
 	if key := expiryProperty(s.Properties); service == catalog.S3Tables && key != "" {
-		all = append(all, fmt.Sprintf("%s expires no snapshots of a table with %s: take it out of properties", service, key))
+		all = append(all, fmt.Sprintf("%s does not expire the snapshots of a table that has the property %s; remove it from properties", service, key))
 	}
 	if service != "" && s.KeepSnapshots > 0 {
-		all = append(all, fmt.Sprintf("%s expires snapshots by itself, and may not let the sink delete files: take keepSnapshots out", service))
+		all = append(all, fmt.Sprintf("%s expires snapshots automatically and may not allow the sink to delete files; remove keepSnapshots", service))
 	}
 	transforms := func(entry string) bool { return strings.Contains(entry, "(") && !strings.HasPrefix(entry, "identity(") }
 	if i := slices.IndexFunc(s.PartitionBy, transforms); service == catalog.Unity && i >= 0 {
-		all = append(all, fmt.Sprintf("the managed tables of %s take no %s in partitionBy: name a plain column, or leave the key out", service, s.PartitionBy[i]))
+		all = append(all, fmt.Sprintf("managed tables in %s do not support %s in partitionBy; partition by a plain column, or remove partitionBy", service, s.PartitionBy[i]))
 	}
 	return all
 }

@@ -17,33 +17,33 @@ func (s *Sink) Preflight(ctx context.Context, r preflight.Request, report prefli
 	v, err := s.table.load(ctx)
 	switch missing := errors.Is(err, catalog.ErrNoTable); {
 	case missing && s.settings.Create:
-		report.About("catalog").OKf("takes the login")
-		about.Uncheckedf("does not exist yet. Only a write shows whether the sink may make it, and reaches its storage")
+		report.About("catalog").OKf("accepted the credentials")
+		about.Uncheckedf("does not exist yet; permission to create it and access to its storage cannot be checked without writing")
 		return
 	case missing:
-		about.Failf("does not exist, and create = false: correct the key table, make the table, or set create = true")
+		about.Failf("does not exist, and create = false; correct the table setting, create the table, or set create = true")
 		return
 	case err != nil:
 		about.Fail(err)
 		return
 	}
-	report.About("catalog").OKf("takes the login")
+	report.About("catalog").OKf("accepted the credentials")
 	wrongMode := s.checkAppends(v)
 	switch _, err := s.rows.Plan(ctx, v.shape(), nil); {
 	case wrongMode != nil:
 		about.Fail(wrongMode)
 	case r.NoColumns:
-		about.Uncheckedf("exists, and cannot be compared without the columns from the schema registry")
+		about.Uncheckedf("exists, but its columns cannot be checked without the schema from the schema registry")
 	case err != nil:
-		about.Failf("does not fit the sink: %v", err)
+		about.Failf("is not compatible with the sink: %v", err)
 	default:
-		about.OKf("exists, and fits the sink")
+		about.OKf("exists and is compatible with the sink")
 	}
 	if s.settings.Upserts() && v.Properties[keyKey] == "" {
-		about.Uncheckedf("only the sink's start shows whether it has one row for each key")
+		about.Uncheckedf("whether the table has one row per key is checked only when the sink starts")
 	}
 	s.checkStorage(ctx, v, report)
-	about.Uncheckedf("only a write shows whether the sink may add files and commit")
+	about.Uncheckedf("permission to add files and commit cannot be checked without writing")
 }
 
 // checkStorage reads a file of the table, if it has any.
@@ -54,12 +54,12 @@ func (s *Sink) checkStorage(ctx context.Context, v *view, report preflight.Repor
 	}
 	about, main := report.About("storage %s", v.Location), v.Main()
 	if main == nil {
-		about.Uncheckedf("the table has no file to read yet")
+		about.Uncheckedf("access cannot be checked because the table has no files yet")
 		return
 	}
 	if _, err := s.table.files.Get(ctx, main.ManifestList); err != nil {
 		about.Fail(err)
 		return
 	}
-	about.OKf("takes the login, and can be read")
+	about.OKf("accepted the credentials and is readable")
 }

@@ -13,7 +13,7 @@ import (
 	"forebay/sinks/internal/kind/iceberg/datafile"
 )
 
-var errAltered = errors.New("it was altered during the audit: run that again")
+var errAltered = errors.New("the table was altered during the audit; run the audit again")
 
 // reader reads the rows of main for an audit.
 type reader struct {
@@ -33,7 +33,7 @@ func (s *Sink) ReadBack(ctx context.Context) (readback.Reader, error) {
 		return nil, err
 	}
 	if v.shape() == nil {
-		return nil, s.table.about(errors.New("it has no columns yet"))
+		return nil, s.table.about(errors.New("the table has no columns yet"))
 	}
 	if s.settings.Upserts() {
 		return s.readKeys(v)

@@ -22,7 +22,7 @@ func retentionOf(m *catalog.Metadata, keep time.Duration) (retention, error) {
 	for key, bound := range map[string]*int64{maxSnapshotAgeKey: &r.ageMS, minSnapshotsKey: &r.count} {
 		n, err := strconv.ParseInt(cmp.Or(m.Properties[key], "0"), 10, 64)
 		if err != nil {
-			return r, fmt.Errorf("its property %s is no number", key)
+			return r, fmt.Errorf("the table property %s is not a valid integer", key)
 		}
 		*bound = max(*bound, n)
 	}

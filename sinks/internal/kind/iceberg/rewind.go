@@ -71,7 +71,7 @@ func (s *Sink) Removal(ctx context.Context, again sinks.Redelivery) (r sinks.Rem
 	var schema *iceberg.Schema
 	switch v, err := s.table.load(ctx); {
 	case errors.Is(err, catalog.ErrNoTable):
-		return sinks.Removal{Note: "The table is gone, so there is nothing to delete."}
+		return sinks.Removal{Note: "The table no longer exists, so there is nothing to delete."}
 	case err == nil && v.shape() == nil:
 		return sinks.Removal{Note: "The table is new and empty, so there is nothing to delete."}
 	case s.settings.Upserts():
@@ -82,11 +82,12 @@ func (s *Sink) Removal(ctx context.Context, again sinks.Redelivery) (r sinks.Rem
 	table := deletion.Table{
 		Identifier: strings.ReplaceAll(quote(s.table.name), ".", "`.`"),
 		Origin:     deletion.OriginOf(s.mapping, func(name string) deletion.Column { return findColumn(schema, name) }),
-		Instead:    "Roll the table back to a snapshot from before those records instead, and resume with --accept-repeats.",
+		Instead:    "Instead, roll the table back to a snapshot from before those records, and resume the sink with --accept-repeats.",
 	}
 	r = table.Removal(again)
 	if len(r.Statements) > 0 {
-		r.Note = strings.TrimSpace("The statement is Spark's. The resume reads no rows, so it needs --accept-repeats unless the table is empty. " + r.Note)
+		r.Note = strings.TrimSpace("The statement is written for Spark SQL. " +
+			"Resuming the sink does not check the table's rows, so it requires --accept-repeats unless the table is empty. " + r.Note)
 	}
 	return r
 }

@@ -103,7 +103,7 @@ func (t *table) readManifest(ctx context.Context, m iceberg.ManifestFile, each f
 		entry, err := r.ReadEntry()
 		switch {
 		case errors.Is(err, io.EOF) && live < liveFiles(m):
-			return readError(m.FilePath(), errors.New("it has fewer entries than the manifest list says"))
+			return readError(m.FilePath(), errors.New("the manifest has fewer entries than the manifest list specifies"))
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
@@ -150,9 +150,9 @@ func (t *table) readRows(ctx context.Context, v *view, f *liveFile, s *parquet.S
 	case stopped != nil:
 		return stopped
 	case errors.Is(err, parquet.ErrUnsupported):
-		return fmt.Errorf("%w. Rewrite the table's files, in Spark with rewrite_data_files and the option rewrite-all", err)
+		return fmt.Errorf("%w. Rewrite the table's files, for example with rewrite_data_files and the option rewrite-all in Spark", err)
 	case err == nil && rows != f.rows:
-		return readError(f.location, fmt.Errorf("it has %d rows, and its manifest says %d", rows, f.rows))
+		return readError(f.location, fmt.Errorf("the file has %d rows, but its manifest specifies %d", rows, f.rows))
 	}
 	return err
 }
@@ -160,7 +160,7 @@ func (t *table) readRows(ctx context.Context, v *view, f *liveFile, s *parquet.S
 // readParquet opens a data file or a delete file for read.
 func (t *table) readParquet(ctx context.Context, location string, format iceberg.FileFormat, read func(from io.ReaderAt, size int64) error) error {
 	if format != iceberg.ParquetFile {
-		return fmt.Errorf("it has files in the format %s, and Forebay reads only Parquet", format)
+		return fmt.Errorf("the table has files in %s format, but Forebay can read only Parquet", format)
 	}
 	content, size, err := t.files.Open(ctx, location)
 	if err != nil {
@@ -193,7 +193,7 @@ func (e *fileError) Unwrap() error { return e.err }
 
 func (e *fileError) Error() string {
 	if errors.Is(e.err, fs.ErrNotExist) {
-		return fmt.Sprintf("the file %s is gone. If its snapshot has just expired, another try succeeds. Otherwise the table is damaged", sinks.Private(e.location))
+		return fmt.Sprintf("file %s does not exist. If its snapshot has just expired, a retry will succeed; otherwise the table is damaged", sinks.Private(e.location))
 	}
 	cause := e.err.Error()
 	if partitionFolder(e.location) != "" { // a store's error may repeat the location

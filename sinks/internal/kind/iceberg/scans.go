@@ -28,12 +28,12 @@ func (s *scans) note(run *upsert.Run, outcome *upsert.Outcome) {
 
 func (s *scans) notices() (notices []string) {
 	if s.slow.Load() {
-		notices = append(notices, fmt.Sprintf("the search for the stored rows of a delivery takes more than %v, or ran into the timeout, "+
-			"so the sink may fall behind: raise gather.time and timeout, or append the changes and MERGE them in Spark", s.interval/2))
+		notices = append(notices, fmt.Sprintf("looking up the stored rows for a delivery took more than %v or timed out, so the sink may fall behind. "+
+			"Increase gather.time and timeout, or append the changes and apply them with MERGE in Spark", s.interval/2))
 	}
 	if s.repeats.Load() {
-		notices = append(notices, "the table had several rows of one key. A change replaces all rows of its key, "+
-			"but other keys may repeat too: remove those rows, and let other programs write by MERGE")
+		notices = append(notices, "the table contained several rows with the same key. A change replaces all rows of its key, but other keys may still have duplicates. "+
+			"Remove the duplicate rows, and make sure that other programs write with MERGE")
 	}
 	return notices
 }

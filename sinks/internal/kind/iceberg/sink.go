@@ -1,10 +1,14 @@
-// Package iceberg is the sink that appends or upserts into an Apache Iceberg table, exactly once.
+// Package iceberg implements the sink that appends or upserts rows into an Apache Iceberg table,
+// with exactly-once delivery.
 //
-// Each lane commits for itself. One commit adds a batch's data files and moves the lane's mark. It
-// requires that the table's main branch is where the lane last saw it. Other programs may write,
-// compact and expire meanwhile. DESIGN.md has the stored values, and argues each crash.
+// Each lane commits independently. A single commit adds a batch's data files and advances the
+// lane's mark, which records the batches that the table contains. The commit succeeds only if the
+// table's main branch is still at the snapshot that the lane last saw, so other programs may write
+// to the table, compact it and expire its snapshots concurrently. DESIGN.md describes the stored
+// values, and explains why a crash at any step is safe.
 //
-// Package datafile writes the rows, catalog talks to the catalog, and warehouse to the storage.
+// Package datafile writes the rows, package catalog communicates with the catalog, and package
+// warehouse accesses the storage.
 package iceberg
 
 import (
@@ -69,7 +73,7 @@ func (s *Sink) Notices() []string {
 // the lane that is still on its way.
 func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	if s.lane != nil {
-		return errors.New("the sink is open already")
+		return errors.New("the sink is already open")
 	}
 	id.Next = record.BatchID{Lane: id.Lane, Seq: max(id.Next.Seq, 1)}
 	l := &lane{id: id, upserts: s.settings.Upserts()}
@@ -105,11 +109,11 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 
 // create makes the table if that hides no loss. missing is the catalog's error.
 func (s *Sink) create(ctx context.Context, l *lane, missing error) (*view, error) {
-	if err := l.mayClaim("the catalog has no such table"); err != nil {
+	if err := l.mayClaim("the table does not exist in the catalog"); err != nil {
 		return nil, s.table.about(err)
 	}
 	if !s.settings.Create {
-		return nil, fmt.Errorf("%w. Create it, or set create = true", missing)
+		return nil, fmt.Errorf("%w. Create the table, or set create = true", missing)
 	}
 	want, err := s.rows.Plan(ctx, nil, nil)
 	if err != nil {

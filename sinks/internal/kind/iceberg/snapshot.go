@@ -55,7 +55,7 @@ func (t *table) manifests(ctx context.Context, v *view) ([]iceberg.ManifestFile,
 	}
 	content, err := t.files.Get(ctx, main.ManifestList)
 	if err != nil {
-		return nil, fmt.Errorf("reading its manifest list: %w", err)
+		return nil, fmt.Errorf("reading the manifest list: %w", err)
 	}
 	all, err := iceberg.ReadManifestList(bytes.NewReader(content))
 	if err != nil {
@@ -63,7 +63,7 @@ func (t *table) manifests(ctx context.Context, v *view) ([]iceberg.ManifestFile,
 	}
 	for _, m := range all { // format 2 cannot say "unknown", and readers would skip the manifest
 		if min(m.AddedDataFiles(), m.ExistingDataFiles()) < 0 || min(m.AddedRows(), m.ExistingRows()) < 0 {
-			return nil, errors.New("it has manifests of format 1 without counts: rewrite them, in Spark with rewrite_manifests")
+			return nil, errors.New("the table has format version 1 manifests without file and row counts; rewrite them, for example with rewrite_manifests in Spark")
 		}
 	}
 	return all, nil

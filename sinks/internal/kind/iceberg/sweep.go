@@ -51,7 +51,7 @@ type sweeper struct {
 func (s *sweeper) run(ctx context.Context, old []catalog.Snapshot) error {
 	remaining := historyOf(s.now.Metadata)
 	if slices.ContainsFunc(old, func(gone catalog.Snapshot) bool { return remaining[gone.ID] != nil }) {
-		return errors.New("the catalog still has those snapshots")
+		return errors.New("the catalog still lists the expired snapshots")
 	}
 	s.kept = map[string]iceberg.ManifestFile{}
 	for _, witness := range witnesses(s.now.Metadata, old[len(old)-1].SequenceNumber) {

@@ -105,9 +105,9 @@ func (t *table) read(m *catalog.Metadata) (*view, error) {
 	if m.FormatVersion != tableFormat {
 		advice := "use a table that was created with 'format-version' = '2'"
 		if m.FormatVersion < tableFormat {
-			advice = fmt.Sprintf("upgrade it, in Spark with ALTER TABLE %s SET TBLPROPERTIES ('format-version' = '2')", t.name)
+			advice = fmt.Sprintf("upgrade the table, for example in Spark with ALTER TABLE %s SET TBLPROPERTIES ('format-version' = '2')", t.name)
 		}
-		return nil, sinks.Permanent(fmt.Errorf("the table %s has format %d, and the sink writes only format 2: %s", t.name, m.FormatVersion, advice))
+		return nil, sinks.Permanent(fmt.Errorf("table %s has format version %d, but the sink supports only format version 2; %s", t.name, m.FormatVersion, advice))
 	}
 	t.neglected.set(t.neglect(m))
 	v, err := readView(m)
@@ -127,7 +127,7 @@ func (t *table) loadOwned(ctx context.Context) (*view, error) {
 	case errors.Is(err, catalog.ErrNoTable):
 		return nil, fmt.Errorf("%w: %w", sinks.ErrAbsent, err)
 	case err == nil && !v.owned():
-		return nil, fmt.Errorf("%w: the table %s has no property %s", sinks.ErrAbsent, t.name, ownerKey)
+		return nil, fmt.Errorf("%w: table %s does not have the property %s", sinks.ErrAbsent, t.name, ownerKey)
 	}
 	return v, err
 }

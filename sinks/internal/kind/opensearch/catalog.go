@@ -90,11 +90,11 @@ func (c *catalog) fetch(ctx context.Context, name string) (*indexInfo, error) {
 	}
 	switch {
 	case errCreate != nil:
-		return nil, fmt.Errorf("creating the index %s: %w", name, errCreate)
+		return nil, fmt.Errorf("creating index %s: %w", name, errCreate)
 	case outcomes[0].Error == nil:
-		return nil, fmt.Errorf("the index %s is not there yet", name)
+		return nil, fmt.Errorf("index %s does not exist yet", name)
 	case outcomes[0].Error.is("index_not_found_exception"): // the write will say so too
 		return nil, nil
 	}
-	return nil, fmt.Errorf("creating the index %s: %w", name, outcomes[0].Error)
+	return nil, fmt.Errorf("creating index %s: %w", name, outcomes[0].Error)
 }

@@ -102,7 +102,7 @@ func (e *encoder) appendDocument(dst []byte, row *sinks.Row) ([]byte, error) {
 	e.schemaless.beginRow(e.lastIndex, row)
 	out, err := e.documents.Append(dst, row)
 	if err == nil && out[len(dst)] != '{' {
-		err = errors.New(`the value is no JSON object: a mapping can make one, as with columns = [{ name = "message", value = "value" }]`)
+		err = errors.New(`the record's value is not a JSON object; to wrap it in one, use a mapping such as columns = [{ name = "message", value = "value" }]`)
 	}
 	if err == nil && e.settings.SoftDelete != "" {
 		err = e.checkNamesake(out[len(dst):])
@@ -216,7 +216,7 @@ func (e *encoder) routingOf(row *sinks.Row) (_ []byte, err error) {
 		}
 	}
 	if len(e.part) == 0 || len(e.part) > maxID || !utf8.Valid(e.part) {
-		return nil, fmt.Errorf("it must be valid UTF-8 of 1 to %d bytes, and has %d", maxID, len(e.part))
+		return nil, fmt.Errorf("the value must be 1 to %d bytes of valid UTF-8 (got %d bytes)", maxID, len(e.part))
 	}
 	return e.part, nil
 }
@@ -224,7 +224,7 @@ func (e *encoder) routingOf(row *sinks.Row) (_ []byte, err error) {
 // inSetting words an error of the placeholders of index or routing.
 func inSetting(key string, row *sinks.Row, err error) error {
 	if row.Delete && errors.Is(err, bulk.ErrNil) {
-		return fmt.Errorf("%s: %w: a delete has only the record's key, so put the field there, as with Debezium's message.key.columns", key, err)
+		return fmt.Errorf("%s: %w; a delete contains only the record's key, so add the field to the key, for example with Debezium's message.key.columns", key, err)
 	}
 	return fmt.Errorf("%s: %w", key, err)
 }

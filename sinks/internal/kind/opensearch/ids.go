@@ -131,7 +131,7 @@ func (e *encoder) keyID(row *sinks.Row) (id []byte, err error) {
 		id = append(e.text[:len(e.text)-1], ']')
 	}
 	if len(id) == 0 || len(id) > maxID || !utf8.Valid(id) {
-		return nil, fmt.Errorf("an id is valid UTF-8 of 1 to %d bytes, and this one has %d: toBase64(…) carries bytes", maxID, len(id))
+		return nil, fmt.Errorf("a document ID must be 1 to %d bytes of valid UTF-8 (got %d bytes); use toBase64(…) for binary keys", maxID, len(id))
 	}
 	return id, nil
 }

@@ -1,6 +1,6 @@
-// Package opensearch writes documents into OpenSearch or Elasticsearch. Each record has one id, so
-// a repeat adds no document. Package bulk does the delivery, and its DESIGN.md has the ids and
-// versions.
+// Package opensearch implements the sink that writes documents to OpenSearch or Elasticsearch. A
+// record always maps to the same document ID, so redelivering it does not create another document.
+// Package bulk performs the delivery, and its DESIGN.md describes the document IDs and versions.
 package opensearch
 
 import (
@@ -111,28 +111,28 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	setting.Required(report, "index", s.Index, `"{topic}-{day}"`)
 	if t, err := bulk.Split(s.Index); err == nil && s.Index != "" { // Check reports the braces
 		if !isIndexName(t.With("x")) || strings.Contains(s.Index, "%") {
-			report("index", "%s. For a date, write {day}", indexRule)
+			report("index", "%s. To include the date, use {day}", indexRule)
 		}
 	}
 	setting.OneOf(report, "order", s.Order, byLog, byOffset)
 	switch {
 	case s.keyed() && s.InFlight > 1:
-		report("inFlight", "must be 1 with key, or a document could come back after its delete")
+		report("inFlight", "must be 1 when key is set, because concurrent requests could recreate a deleted document")
 	case !s.keyed() && s.DeleteOnNil:
-		report("deleteOnNil", "needs key, which names the document to delete")
+		report("deleteOnNil", "requires key, which identifies the document to delete")
 	case !s.keyed() && s.Order == byOffset:
-		report("order", "has an effect only with key: leave it out")
+		report("order", "applies only when key is set; remove it")
 	}
 	setting.OneOf(report, "ids", s.IDs, afterLog, afterOrigin)
 	s.validateAbsent(report)
 	s.validateSoftDelete(&setup.Mapping, report)
 	for _, name := range s.Immutable {
 		if !slices.Contains(s.placeholders(), name) {
-			report("immutable", "neither index nor routing has {%s}: write what stands between the braces", name)
+			report("immutable", "neither index nor routing contains the placeholder {%s}; list placeholder names without their braces", name)
 		}
 	}
 	if s.Compression == bulk.Zstd {
-		report("compression", `not every server reads zstd: use "gzip"`)
+		report("compression", `not all servers support zstd; use "gzip"`)
 	}
 	s.ValidateOptions(report, s.URL)
 }
@@ -142,11 +142,12 @@ func (s *Settings) validateAbsent(report setting.Report) {
 	switch {
 	case s.Absent != keep:
 	case !s.keyed():
-		report("absent", "needs key, which names the document to update")
+		report("absent", "requires key, which identifies the document to update")
 	case s.Order == byOffset:
-		report("order", `absent = "keep" applies records in the order of the log: leave it out`)
+		report("order", `"offset" cannot be combined with absent = "keep", which applies records in log order; remove order`)
 	case isPipeline(s.Pipeline):
-		report("pipeline", `would run again on the fields that absent = "keep" keeps: change the values in the mapping`)
+		report("pipeline", `cannot be combined with absent = "keep", because the pipeline would run again on the fields that an update keeps; `+
+			"transform the values in the mapping instead")
 	}
 }
 

@@ -62,8 +62,8 @@ func (m *merger) checkIndex(ctx context.Context, name string) (*indexInfo, error
 		return nil, err
 	}
 	if index.dropsFields() {
-		return nil, fmt.Errorf(`the index %s does not keep the whole _source, so a partial update would erase the fields that it omits: `+
-			`reindex into an index whose _source is neither disabled nor filtered, or use neither absent = "keep" nor softDelete`, name)
+		return nil, fmt.Errorf("index %s does not store the complete _source, so a partial update would erase the omitted fields. "+
+			`Reindex into an index whose _source is neither disabled nor filtered, or use neither absent = "keep" nor softDelete`, name)
 	}
 	m.catalog.notices.set(pipedAgain, name, index.runsPipeline(m.writer.settings.Pipeline))
 	return index, nil
@@ -94,7 +94,7 @@ func (m *merger) read(ctx context.Context, updates []*update) ([]fetched, error)
 	case err != nil:
 		return nil, fmt.Errorf("reading the documents to update: %w", err)
 	case len(answer.Docs) != len(updates):
-		return nil, fmt.Errorf("the server answers a read of %d documents with %d", len(updates), len(answer.Docs))
+		return nil, fmt.Errorf("requested %d documents, but the server returned %d", len(updates), len(answer.Docs))
 	case m.verify != nil:
 		return answer.Docs, m.verify(ctx)
 	}
@@ -154,7 +154,7 @@ func (m *merge) prepare(u *update, doc *fetched) bool {
 	case doc.Error != nil:
 		m.answer(u, 1, fmt.Errorf("reading a document to update: %w", doc.Error))
 	case doc.Found && doc.Source == nil:
-		m.answer(u, 1, errors.New("the server returns a document without its _source"))
+		m.answer(u, 1, errors.New("the server returned a document without its _source"))
 	case doc.Found:
 		u.version = doc.Version
 	}

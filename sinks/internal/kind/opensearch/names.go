@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-const indexRule = `the name of an index is in lower case, has 1 to 255 bytes, does not begin with one of _ - + . and has no space or any of \ / * ? " < > | , # :`
+const indexRule = `an index name must be lowercase and 1 to 255 bytes long, must not start with _ - + or a dot, and must not contain a space or \ / * ? " < > | , # :`
 
 // isIndexName also keeps a record from naming a system index, or date math such as <a-{now}>.
 func isIndexName(name string) bool {

@@ -19,13 +19,13 @@ import (
 type danger string
 
 const (
-	rolledOver danger = "the alias %s has rolled over or has several indexes, so documents go stale: " +
-		"updates and deletes do not reach those in the older indexes. Reindex them into one index that does not roll over"
-	unreadMapping danger = "the login may not read the mapping of %s, so events without schemas are written as they came, " +
-		"with bare numbers for dates and base64 for decimals. Allow it to get the index, or set schemas.enable=true in the converter"
-	untypedField danger = "events without schemas have what looks like a time as a number, or a decimal in base64, in %s. It is written as it came. " +
-		`Give each a type in mapping.columns, or declare the index's fields with "dynamic": "strict", or set schemas.enable=true in the converter`
-	pipedAgain danger = `the pipeline of the index %s runs again on the fields that a partial update keeps, and may change them each time`
+	rolledOver danger = "alias %s has rolled over or points to several indexes, so documents will become stale: " +
+		"updates and deletes do not reach documents in the older indexes. Reindex them into a single index that does not roll over"
+	unreadMapping danger = "the user does not have permission to read the index mapping of %s, so events without schemas are written unconverted, " +
+		"with plain numbers for dates and base64 for decimals. Grant permission to get the index, or set schemas.enable=true in the converter"
+	untypedField danger = "events without schemas contain values in %s that look like numeric timestamps or base64 decimals, and these are written unconverted. " +
+		`Specify each field's type in mapping.columns, declare the index's fields with "dynamic": "strict", or set schemas.enable=true in the converter`
+	pipedAgain danger = "the ingest pipeline of index %s runs again on the fields that a partial update keeps, so it may change them on every update"
 )
 
 // maxSubjects bounds the names in one notice.
@@ -120,14 +120,14 @@ func (k *sink) recallIndex(ctx context.Context) error {
 func (k *sink) Notices() []string {
 	all := append(k.Warnings(), k.notices.texts()...)
 	if k.settings.Order == byOffset && k.conflicts.anyOpen() {
-		all = append(all, "documents may be stale: their last records were ignored, because their versions are above those offsets. "+
-			"Unless a rewind is under way or old records were redriven, another program has edited them, or their topic or partition has changed. "+
-			`Set order = "log", and rewind the sink`)
+		all = append(all, "documents may be stale: their latest records were ignored because the stored versions are higher than the records' offsets. "+
+			"This is expected during a rewind or after old records were redriven. "+
+			`Otherwise, another program has edited the documents, or their topic or partition has changed. In that case, set order = "log" and rewind the sink`)
 	}
 	if len(k.names.allIndirect()) > 0 && k.delivery != sinks.AtLeastOnce {
-		all = append(all, fmt.Sprintf("%s leads to an alias or a data stream, so delivery is at least once: "+
-			"a record that is repeated after a rollover makes a second document. "+
-			`Use concrete indexes, such as events-{day}, or accept that with delivery = "at-least-once"`, k.settings.Index))
+		all = append(all, fmt.Sprintf("%s resolves to an alias or a data stream, so delivery is at least once: "+
+			"a record that is redelivered after a rollover creates a duplicate document. "+
+			`Use concrete indexes, such as events-{day}, or set delivery = "at-least-once" to accept duplicates`, k.settings.Index))
 	}
 	return all
 }
@@ -141,8 +141,8 @@ func (k *sink) Warnings() (all []string) {
 		if !s.keyed() || inKey || name == "topic" || name == "receiver" || slices.Contains(s.Immutable, name) {
 			continue
 		}
-		all = append(all, fmt.Sprintf("{%s} is not a part of key, so a later record of a key may go to another index or shard, and leave a stale document behind. "+
-			"If it never changes for a key, set immutable = [%[1]q]", name))
+		all = append(all, fmt.Sprintf("placeholder {%s} is not part of key, so a later record with the same key may be written to a different index or shard and leave a "+
+			"stale document behind. If the value never changes for a key, set immutable = [%[1]q]", name))
 	}
 	return all
 }

@@ -39,7 +39,7 @@ func restoreOrder(outcomes []*outcome, ids []string) error {
 			continue
 		}
 		if other := byID[o.ID]; other != nil && !o.sameAs(other) {
-			return bulk.Judged(bulk.Rejected, errors.New("the server gives different answers to records of one id"))
+			return bulk.Judged(bulk.Rejected, errors.New("the server returned different results for records with the same document ID"))
 		}
 		byID[o.ID] = o
 		if o.ID != ids[i] {

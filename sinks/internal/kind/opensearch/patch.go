@@ -42,7 +42,7 @@ type patch struct {
 func (p *patch) check(doc members) error {
 	for _, name := range p.Unchanged {
 		if doc[name] == nil {
-			return fmt.Errorf("field %s is not stored, and %w", bulk.Quote(name), bulk.ErrUnchanged)
+			return fmt.Errorf("field %s is missing from the stored document, and %w", bulk.Quote(name), bulk.ErrUnchanged)
 		}
 	}
 	return nil

@@ -10,8 +10,8 @@ import (
 	"forebay/internal/typed"
 )
 
-var errUnit = errors.New(`the event has no schema, and the index's date does not tell what this number counts: ` +
-	`give the field unit = "days", "s", "ms", "us" or "ns" in mapping.columns`)
+var errUnit = errors.New("the event has no schema, and the index's date field does not imply a unit for this number; " +
+	`set unit = "days", "s", "ms", "us" or "ns" for the field in mapping.columns`)
 
 // property is a field of an index's mapping. The zero value is one that the mapping lacks.
 type property struct {
@@ -40,7 +40,7 @@ func (p property) read(v typed.Value) (typed.Value, error) {
 	}
 	v.Connect = true
 	if err := typed.Convert(&t, &typed.Rules{Strict: true}, &v); err != nil {
-		return v, fmt.Errorf("the index has %s here, and %w", t.SQL, err)
+		return v, fmt.Errorf("the index expects %s: %w", t.SQL, err)
 	}
 	return v, nil
 }

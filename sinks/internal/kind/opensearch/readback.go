@@ -60,7 +60,7 @@ func (k *sink) ReadBack(ctx context.Context) (readback.Reader, error) {
 	}
 	encoder.schemaless.use(func(index string) *indexMapping { return r.targets[index].mapping })
 	if len(k.index) > 1 {
-		r.notes.Add("Only the indexes that these records name today were read.")
+		r.notes.Add("Only the indexes that these records currently map to were read.")
 	} else if _, err := r.targetOf(ctx, k.settings.Index); err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (r *reader) targetOf(ctx context.Context, name string) (*target, error) {
 		return t, nil
 	}
 	if len(r.targets) == maxTargets {
-		return nil, fmt.Errorf("its records go to more than %d indexes: audit fewer batches with --since", maxTargets)
+		return nil, fmt.Errorf("the records map to more than %d indexes; use --since to audit fewer batches", maxTargets)
 	}
 	t, err := r.searcher.resolve(ctx, name, r.settings)
 	if err != nil {
@@ -85,7 +85,7 @@ func (r *reader) targetOf(ctx context.Context, name string) (*target, error) {
 	}
 	for index := range t.indexes {
 		if other, taken := r.nameOf[index]; taken {
-			return nil, fmt.Errorf("%s and %s lead to the same index, whose documents do not tell under which name they came", other, name)
+			return nil, fmt.Errorf("%s and %s resolve to the same index, and its documents do not record which name they were written to", other, name)
 		}
 		r.nameOf[index] = name
 	}
@@ -114,7 +114,7 @@ func (r *reader) Try(ctx context.Context, rec *sinks.Record, into *readback.Outc
 	}
 	looksForDocument := len(into.Writes) == 0 && r.settings.namesOrigins() && r.places.known()
 	if looksForDocument && !r.places.addUnwritten(rec, r.place) {
-		r.notes.Uncompared("Documents were looked for only for the first %d filtered records.", maxUnwritten)
+		r.notes.Uncompared("Only the first %d filtered records were checked for documents that should not exist.", maxUnwritten)
 	}
 	return err
 }
@@ -217,10 +217,10 @@ func (r *reader) ScanKeyed(ctx context.Context, each func(*readback.KeyedRow) er
 
 func (r *reader) scan(ctx context.Context, t *target, each func(*readback.KeyedRow) error) error {
 	if len(t.indexes) == 0 {
-		r.notes.Add("There is no index %s. If it was deleted on purpose, audit later batches with --since.", t.name)
+		r.notes.Add("Index %s does not exist. If it was deleted on purpose, use --since to audit only later batches.", t.name)
 	}
 	if t.opaque != "" {
-		r.notes.Uncompared("Of the documents in %s only the ids were compared, because %s.", t.name, t.opaque)
+		r.notes.Uncompared("Only the IDs of the documents in %s were compared, because %s.", t.name, t.opaque)
 	} else if len(t.vectors) > 0 {
 		r.notes.Uncompared("In %s, these fields were not compared, because _source omits their vectors: %s.", t.name, strings.Join(t.vectors, ", "))
 	}
@@ -230,7 +230,7 @@ func (r *reader) scan(ctx context.Context, t *target, each func(*readback.KeyedR
 			withSource: t.opaque == "", primaries: info.Settings.Replication == "SEGMENT",
 		}
 		if err := r.searcher.scroll(ctx, q, func(d *document) error { return r.found(t, d, each) }); err != nil {
-			return fmt.Errorf("reading the index %s: %w", index, err)
+			return fmt.Errorf("reading index %s: %w", index, err)
 		}
 	}
 	return nil
@@ -239,7 +239,7 @@ func (r *reader) scan(ctx context.Context, t *target, each func(*readback.KeyedR
 // Explain implements [readback.Explainer].
 func (r *reader) Explain(_ context.Context, m readback.Mismatch) (string, error) {
 	if m.Absent > 0 && r.otherIDs {
-		return "some documents were written under another setting of ids: audit later batches with --since", nil
+		return "some documents were written with a different ids setting; use --since to audit only later batches", nil
 	}
 	for _, t := range r.targets {
 		if m.Absent > 0 && t.mayLack != "" {

@@ -17,18 +17,19 @@ func (k *sink) ForgetsBatches() {}
 func (k *sink) Removal(ctx context.Context, again sinks.Redelivery) sinks.Removal {
 	if again.Renumbered && !k.settings.keyed() {
 		if found, err := k.FindRepeats(ctx, again); err != nil || found == sinks.RepeatsPossible {
-			return sinks.Removal{Note: "These records may not replace their documents: an id that names a batch changes, and an alias or a data stream may have rolled over. " +
-				"Delete all documents of these records. The resume needs --accept-repeats while other documents remain."}
+			return sinks.Removal{Note: "These records may not replace their existing documents, because a document ID that contains a batch ID will change, " +
+				"and an alias or a data stream may have rolled over. Delete all documents of these records. " +
+				"If other documents remain, resuming the sink requires --accept-repeats."}
 		}
 	}
-	note := "Each record replaces its document. Delete the documents whose index or key was wrong, or that are now filtered out. " +
-		"In a data stream, or behind an alias that has rolled over, delete all documents of these records."
+	note := "Each record replaces its existing document. Delete any documents that were written with the wrong index or key, " +
+		"or whose records are now filtered out. If the index is a data stream or an alias that has rolled over, delete all documents of these records."
 	if k.settings.Absent == keep {
-		note += ` With absent = "keep", a record replaces only its own fields. Remove those that the mapping no longer gives.`
+		note += ` With absent = "keep", a record replaces only the fields that it contains, so remove any fields that the mapping no longer produces.`
 	}
 	if k.settings.Order == byOffset {
-		note += " A document that another program has changed or deleted has a greater version than its record. " +
-			"Delete it, and wait for index.gc_deletes, by default a minute."
+		note += " If another program has changed or deleted a document, the document's version is higher than its record's. " +
+			"Delete such a document, and wait for index.gc_deletes (one minute by default) to pass."
 	}
 	return sinks.Removal{Note: note}
 }

@@ -30,7 +30,7 @@ func (s searcher) call(ctx context.Context, method, path, body string, answer an
 		return err
 	}
 	if err := json.Unmarshal(text, answer); err != nil {
-		return fmt.Errorf("decoding an answer of %d bytes: %w", len(text), err)
+		return fmt.Errorf("decoding a response of %d bytes: %w", len(text), err)
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func (s searcher) refresh(ctx context.Context, index string) error {
 		return err
 	}
 	if answer.Shards.Failed > 0 {
-		return errors.New("some of its shards could not be refreshed")
+		return errors.New("some of the index's shards could not be refreshed")
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func (s searcher) scroll(ctx context.Context, q query, each func(*document) erro
 	for {
 		// A request that is repeated at another node skips a page, so the hits are counted.
 		if p.TimedOut || p.Shards.Successful < max(1, p.Shards.Total) || (len(p.Hits.Hits) == 0 && left > 0) {
-			return errors.New("the search has left out documents: check the cluster's health, and run the audit again")
+			return errors.New("the search results are incomplete; check the cluster's health, and run the audit again")
 		}
 		for i := range p.Hits.Hits {
 			if err := each(&p.Hits.Hits[i]); err != nil {

@@ -67,13 +67,13 @@ func (k *sink) judgeConflict(a action, f *fault) error {
 	case !named:
 		return bulk.Judged(bulk.Unexplained, f)
 	case stored >= unreachable: // it would swallow every further record of its key
-		return bulk.Judged(bulk.Rejected, fmt.Errorf("the stored document has the version %d, "+
-			"which comes from a wrong clock, another writer or another order: reindex without versions", stored))
+		return bulk.Judged(bulk.Rejected, fmt.Errorf("the stored document has version %d, "+
+			"which was set by an incorrect clock, another writer or a different order setting; reindex without versions", stored))
 	case k.settings.Order == byOffset:
 		k.conflicts.add(a, stored) // the notice needs no exact count
 	case stored/versionsPerCut == a.version/versionsPerCut:
 		if !k.conflicts.add(a, stored) {
-			return bulk.Judged(bulk.Rejected, fmt.Errorf("the batch has version conflicts in over %d documents: lower gather", maxConflicts))
+			return bulk.Judged(bulk.Rejected, fmt.Errorf("the batch has version conflicts in more than %d documents; reduce the gather limits", maxConflicts))
 		}
 	}
 	return nil

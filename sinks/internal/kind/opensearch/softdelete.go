@@ -19,11 +19,12 @@ func (s *Settings) validateSoftDelete(m *sinks.Mapping, report setting.Report) {
 	switch {
 	case s.SoftDelete == "":
 	case !s.keyed():
-		report("softDelete", "needs key, which names the document to mark")
+		report("softDelete", "requires key, which identifies the document to mark as deleted")
 	case s.Order == byOffset:
-		report("order", "softDelete applies records in the order of the log: leave it out")
+		report("order", `"offset" cannot be combined with softDelete, which applies records in log order; remove order`)
 	case isPipeline(s.Pipeline):
-		report("pipeline", "would run again on the documents that softDelete marks: change the values in the mapping")
+		report("pipeline", "cannot be combined with softDelete, because the pipeline would run again on the documents that are marked as deleted; "+
+			"transform the values in the mapping instead")
 	default:
 		named := s.NamedColumns()
 		for _, column := range m.Columns {

@@ -122,7 +122,7 @@ func (s searcher) describe(ctx context.Context, name string) (indexes map[string
 	list := url.PathEscape(name) + "," + url.PathEscape(name)
 	err = s.call(ctx, http.MethodGet, "/"+list+"?flat_settings=true", "", &indexes)
 	if err != nil && !isNoIndex(err) {
-		return nil, fmt.Errorf("describing the index %s: %w", name, err)
+		return nil, fmt.Errorf("describing index %s: %w", name, err)
 	}
 	return indexes, nil
 }
@@ -159,19 +159,19 @@ func (s searcher) resolve(ctx context.Context, name string, settings *Settings) 
 		}
 		t.vectors = union(t.vectors, index.omittedFields())
 		if !index.keepsSource() {
-			t.opaque = "the index does not keep their whole _source"
+			t.opaque = "the index does not store their complete _source"
 		}
 	}
 	switch {
 	case settings.keyed() && piped:
-		return t, errors.New("an ingest pipeline may change, drop or move the document of a key")
+		return t, errors.New("an ingest pipeline may change, drop or move documents, so they cannot be compared by key")
 	case settings.keyed() && len(t.indexes) > 1:
-		return t, fmt.Errorf("the alias %s has several indexes, so a key may have a document in each", name)
+		return t, fmt.Errorf("alias %s points to several indexes, so a key may have a document in each of them", name)
 	case piped:
 		t.opaque = "an ingest pipeline may have changed them"
 		t.mayLack = "an ingest pipeline may drop or move documents"
 	case moves && !settings.keyed():
-		t.mayLack = "the alias " + name + " has no is_write_index, so a rollover takes it off the older index: audit later batches with --since"
+		t.mayLack = "alias " + name + " has no is_write_index, so a rollover removes the alias from the older index; use --since to audit only later batches"
 	}
 	return t, nil
 }

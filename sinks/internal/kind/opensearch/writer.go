@@ -16,8 +16,7 @@ import (
 
 var (
 	errStream       = errors.New("the index is a data stream")
-	errFailureStore = errors.New("the server has put the document into the data stream's failure store, where no search finds it: " +
-		"INDEX::failures has the reason")
+	errFailureStore = errors.New("the server moved the document to the data stream's failure store, where ordinary searches do not find it; query INDEX::failures for the reason")
 )
 
 // writer makes bulk requests, and says what their answers mean.
@@ -43,7 +42,7 @@ func (w *writer) post(ctx context.Context, body []byte, actions int) ([]*outcome
 		Items []struct{ Index, Create, Delete *outcome }
 	}
 	if json.Unmarshal(text, &answer) != nil || len(answer.Items) != actions {
-		return nil, fmt.Errorf("the answer is not that to a bulk request of %d records: check the url: %s", actions, bulk.Quote(string(text[:min(len(text), 200)])))
+		return nil, fmt.Errorf("unexpected response to a bulk request of %d records (check the url): %s", actions, bulk.Quote(string(text[:min(len(text), 200)])))
 	}
 	outcomes := make([]*outcome, actions)
 	missing := new(outcome)
@@ -93,7 +92,7 @@ func (w *writer) checkShared(outcomes []*outcome) error {
 
 func (w *writer) foundStream(index []byte) error {
 	if w.settings.keyed() {
-		return fmt.Errorf("%w, which replaces no document: leave key out, or choose a name that no template of a data stream matches", errStream)
+		return fmt.Errorf("%w, in which documents cannot be replaced; remove key, or choose an index name that does not match a data stream template", errStream)
 	}
 	w.names.addStream(string(index))
 	return errStream
@@ -111,14 +110,14 @@ func (w *writer) judge(index []byte, o *outcome) error {
 		}
 		return nil
 	case f == nil:
-		return fmt.Errorf("the server answers a record with the status %d", o.Status)
+		return fmt.Errorf("the server returned status %d for a record", o.Status)
 	case strings.Contains(f.Reason, onlyCreate):
 		return w.foundStream(index)
 	}
 	if verdict := w.verdictOn(o); verdict != bulk.Failed {
 		return bulk.Judged(verdict, o.Error)
 	}
-	return fmt.Errorf("the index takes no records now: %w", o.Error)
+	return fmt.Errorf("the index is not accepting writes: %w", o.Error)
 }
 
 // verdictOn takes an outcome with an error.

@@ -26,7 +26,7 @@ func (s *Settings) DeleteRules() sinks.DeleteRules {
 func (s *Settings) validateDeletes(report setting.Report) {
 	if !s.deletes() {
 		if s.DeleteOnNil {
-			report("deleteOnNil", "needs deleteURL, which names what to delete")
+			report("deleteOnNil", "requires deleteURL, which identifies the row to delete")
 		}
 		return
 	}
@@ -34,13 +34,13 @@ func (s *Settings) validateDeletes(report setting.Report) {
 	server, _ := splitURL(s.URL)
 	deleteServer, path := splitURL(s.DeleteURL)
 	if deleteServer != server {
-		report("deleteURL", "must have the scheme, host and port of url, because it gets the same login")
+		report("deleteURL", "must have the same scheme, host and port as url, because both are sent the same credentials")
 	}
 	if t, err := bulk.Split(path); err == nil && !slices.ContainsFunc(t, namesRow) {
-		report("deleteURL", "names no single row, so a DELETE could remove all: add {key}, {column.NAME} or {meta.NAME}")
+		report("deleteURL", "does not identify a single row, so a DELETE could remove every row; add a placeholder: {key}, {column.NAME} or {meta.NAME}")
 	}
 	if s.InFlight > 1 {
-		report("inFlight", "must be 1 with deleteURL, or a row could come back after its delete")
+		report("inFlight", "must be 1 when deleteURL is set, because concurrent requests could recreate a deleted row")
 	}
 }
 
@@ -81,7 +81,7 @@ func newDeleter(s *Settings, m sinks.Mapper, client *bulk.Client) (d *deleter, e
 		return d, nil
 	}
 	if !s.DeleteOnNil && !mapped.Describe(m).Changes {
-		return nil, &sinks.SettingError{Key: "deleteURL", Err: errors.New(`has no effect: set deleteOnNil = true, or unwrap = "debezium" in the mapping`)}
+		return nil, &sinks.SettingError{Key: "deleteURL", Err: errors.New(`has no effect because no record is treated as a delete; set deleteOnNil = true, or set unwrap = "debezium" in the mapping`)}
 	}
 	d = &deleter{client: client}
 	d.router, err = newRouter(s, "deleteURL", s.DeleteURL, m)
@@ -108,8 +108,8 @@ func (d *deleter) notices() []string {
 	if d == nil || d.found.Load() || !d.missed.Load() {
 		return nil
 	}
-	return []string{"the server has answered 404 to each DELETE so far, which counts as done. " +
-		"If the rows are still there, correct deleteURL and rewind the sink"}
+	return []string{"the server has responded to every DELETE so far with 404 Not Found, which the sink treats as success. " +
+		"If the rows still exist, correct deleteURL and rewind the sink"}
 }
 
 // appendPreview names the placeholders' values, because the URL is a secret.

@@ -21,13 +21,13 @@ func (s *Settings) validateEnvelope(report setting.Report) {
 	switch {
 	case text == "":
 	case strings.Count(text, recordsPlaceholder) != 1 || !json.Valid([]byte(filled)):
-		report("envelope", "wants JSON with %s in place of one value, without quotes, such as %s", recordsPlaceholder, sampleEnvelope)
+		report("envelope", "expected JSON in which an unquoted %s replaces exactly one value, such as %s", recordsPlaceholder, sampleEnvelope)
 	case s.Format == jsonl:
-		report("envelope", `cannot hold lines: set format to "array" or "single"`)
+		report("envelope", `cannot be used with format = "jsonl"; set format to "array" or "single"`)
 	case s.Content == raw:
-		report("envelope", `cannot hold raw values: set content to "json" or "record"`)
+		report("envelope", `cannot be used with content = "raw"; set content to "json" or "record"`)
 	case len(text) > int(s.MaxBytes)/2:
-		report("envelope", "takes more than half of maxBytes: raise that")
+		report("envelope", "is larger than half of maxBytes; increase maxBytes")
 	}
 }
 

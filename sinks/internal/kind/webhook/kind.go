@@ -1,5 +1,6 @@
-// Package webhook is the kind http. It sends records to any URL, at least once. Package bulk does
-// the delivery.
+// Package webhook implements the sink kind http, which sends records to any URL with at-least-once
+// delivery. It builds the requests and interprets the responses, while package bulk performs the
+// delivery.
 package webhook
 
 import (
@@ -95,15 +96,15 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	setting.OneOf(report, "content", s.Content, document, wholeRecord, raw)
 	setting.OneOf(report, "encoding", s.Encoding, lines.Base64, lines.UTF8, lines.JSON)
 	if s.Content == raw && s.Format == array {
-		report("content", `raw values make no JSON array: set format to "jsonl" or "single"`)
+		report("content", `raw values cannot be sent as a JSON array; set format to "jsonl" or "single"`)
 	}
 	if s.Content != wholeRecord && s.Encoding != lines.UTF8 {
-		report("encoding", `has an effect only with content = "record": leave it out`)
+		report("encoding", `applies only with content = "record"; remove it`)
 	}
 	never := []int{http.StatusUnauthorized, http.StatusProxyAuthRequired, http.StatusRequestTimeout, http.StatusTooManyRequests}
 	for _, code := range s.RefuseOn {
 		if code/100 != 4 || slices.Contains(never, code) {
-			report("refuseOn", "%d says nothing about a record: want a status from 400 to 499, other than %v", code, never)
+			report("refuseOn", "HTTP status %d does not indicate an invalid record: expected a status from 400 to 499, other than %v", code, never)
 		}
 	}
 	s.validateEnvelope(report)
@@ -119,9 +120,9 @@ func validateURL(report setting.Report, key string, url setting.Secret) {
 	t, _ := bulk.Split(string(url))
 	switch { // Check reports the braces
 	case strings.ContainsAny(server, "{}"):
-		report(key, "takes placeholders only after the host, so that no record chooses who gets the login")
+		report(key, "may contain placeholders only after the host, so that a record cannot choose the server that receives the credentials")
 	case strings.ContainsAny(path, "# "):
-		report(key, "has a space or #: write %%20 or %%23")
+		report(key, "must not contain a space or #; encode them as %%20 and %%23")
 	default:
 		httplogin.ValidateURL(report, key, t.With("x"), sampleURL)
 	}

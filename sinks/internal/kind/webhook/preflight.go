@@ -18,9 +18,9 @@ func (k *sink) Preflight(ctx context.Context, _ preflight.Request, report prefli
 		if errors.As(err, new(*bulk.StatusError)) {
 			err = nil
 		}
-		return "answers", err
+		return "is reachable", err
 	})
 	if reached {
-		report.About("url").Uncheckedf("only a request with records shows whether the path and the login are right")
+		report.About("url").Uncheckedf("the path and the credentials cannot be checked without sending records")
 	}
 }

@@ -65,7 +65,7 @@ func (s *Settings) contentOf(documents *bulk.Documents) (bulk.Source, error) {
 	case s.Content != wholeRecord && s.Content != raw:
 		return documents.Append, nil
 	case documents.FromColumns():
-		return nil, &sinks.SettingError{Key: "content", Err: fmt.Errorf(`%q writes no columns or fields: use "json", or let the mapping give a value`, s.Content)}
+		return nil, &sinks.SettingError{Key: "content", Err: fmt.Errorf(`%q cannot send the mapping's columns or fields; use "json", or change the mapping to produce a value`, s.Content)}
 	case s.Content == raw:
 		return s.appendRaw, nil
 	}
@@ -74,7 +74,7 @@ func (s *Settings) contentOf(documents *bulk.Documents) (bulk.Source, error) {
 		out, err := encoder.Append(dst, row)
 		if errors.Is(err, lines.ErrNotUTF8) || errors.Is(err, lines.ErrNotJSON) {
 			// Its own advice names keys that this kind lacks.
-			return nil, fmt.Errorf(`a part of the record is %w: encoding = "base64" carries any key and value`, errors.Unwrap(err))
+			return nil, fmt.Errorf(`cannot encode part of the record: %w; set encoding = "base64", which supports any key and value`, errors.Unwrap(err))
 		}
 		return bytes.TrimSuffix(out, []byte("\n")), err
 	}, err
@@ -83,9 +83,9 @@ func (s *Settings) contentOf(documents *bulk.Documents) (bulk.Source, error) {
 func (s *Settings) appendRaw(dst []byte, row *sinks.Row) ([]byte, error) {
 	switch {
 	case row.Value == nil:
-		return nil, errors.New("the value is nil: leave such records out with when = 'value != nil'")
+		return nil, errors.New("the record's value is nil; filter out such records with when = 'value != nil' in the mapping")
 	case s.Format == jsonl && (len(row.Value) == 0 || bytes.ContainsAny(row.Value, "\r\n")):
-		return nil, errors.New(`the value is empty or has a line break, so it is no line: format = "single" carries it`)
+		return nil, errors.New(`the record's value is empty or contains a line break, so it cannot be sent as one line; set format = "single"`)
 	}
 	return append(dst, row.Value...), nil
 }
@@ -167,7 +167,7 @@ func (k *sink) Send(ctx context.Context, p *bulk.Piece) error {
 	switch status.Code {
 	case http.StatusBadRequest, http.StatusUnprocessableEntity, http.StatusRequestURITooLong, http.StatusRequestHeaderFieldsTooLarge:
 		if p.Target().Delete { // writes that pass do not show that deleteURL is right
-			return bulk.Judged(bulk.Unexplained, fmt.Errorf("%w. If the record is at fault, add the status to refuseOn", err))
+			return bulk.Judged(bulk.Unexplained, fmt.Errorf("%w. If the record is the cause, add this HTTP status to refuseOn", err))
 		}
 		return bulk.Judged(bulk.Suspected, err)
 	}
@@ -211,7 +211,7 @@ func (k *sink) request(ctx context.Context, p *bulk.Piece) (err error) {
 // probe is bulk.Config.Probe.
 func (k *sink) probe(ctx context.Context, target bulk.Target) error {
 	if target.Delete {
-		return errors.New("a DELETE cannot be tried without a record")
+		return errors.New("a DELETE cannot be tested without a record")
 	}
 	return k.post(ctx, target, nil, "")
 }

@@ -55,7 +55,7 @@ func newRouter(s *Settings, key string, address setting.Secret, m sinks.Mapper) 
 			continue
 		}
 		if !httplogin.IsHeaderName(name) || s.Sets(name) {
-			return nil, fmt.Errorf("the mapping's column %q names no header that a record may set", column)
+			return nil, fmt.Errorf("mapping column %q specifies a header that is invalid or that records are not allowed to set", column)
 		}
 		source, err := bulk.ColumnSource(m, column)
 		if err != nil {
@@ -90,7 +90,7 @@ func (r *router) targetOf(row *sinks.Row) (bulk.Target, error) {
 		return r.last, err
 	}
 	if len(r.text) > maxTarget {
-		return r.last, fmt.Errorf("the URL and the headers have more than %d bytes", maxTarget)
+		return r.last, fmt.Errorf("the URL and headers for this record exceed %d bytes", maxTarget)
 	}
 	if path, headers := r.text[:end], r.text[end:]; string(path) != r.last.Path || string(headers) != r.last.Headers {
 		r.last = bulk.Target{Path: string(path), Headers: string(headers), Delete: row.Delete}
@@ -108,10 +108,10 @@ func (r *router) addPath(row *sinks.Row) (err error) {
 			return err
 		}
 		if inPath := bytes.IndexByte(r.text, '?') < 0; inPath && len(r.part) <= 2 && len(bytes.Trim(r.part, ".")) == 0 {
-			return fmt.Errorf("{%s} is empty or only dots, which would name another path", part.Name)
+			return fmt.Errorf("placeholder {%s} is empty or consists only of dots, so the URL would refer to a different path", part.Name)
 		}
 		if row.Delete && len(r.part) == 0 {
-			return fmt.Errorf("{%s} is empty, so the DELETE could remove other rows", part.Name)
+			return fmt.Errorf("placeholder {%s} is empty, so the DELETE could remove other rows", part.Name)
 		}
 		r.text = append(r.text, strings.ReplaceAll(url.QueryEscape(string(r.part)), "+", "%20")...)
 	}
@@ -123,12 +123,12 @@ func (r *router) addHeaders(row *sinks.Row) (err error) {
 	for _, h := range r.headers {
 		switch r.part, err = h.source(r.part[:0], row); {
 		case row.Delete && row.Cells[h.index].Class == typed.Absent:
-			return fmt.Errorf("column %q reads a field, and a delete has only its key: take the header from the key or from header(…)", headerPrefix+h.header)
+			return fmt.Errorf("column %q reads a field of the value, but a delete has only a key; derive the header from the key or from header(…)", headerPrefix+h.header)
 		case errors.Is(err, bulk.ErrNil):
 		case err != nil:
 			return err
 		case bytes.ContainsFunc(r.part, func(c rune) bool { return c < ' ' || c == 0x7f }) || len(bytes.Trim(r.part, " ")) < len(r.part):
-			return fmt.Errorf("column %q has a control character or a space at an end, which no header carries: use trim or toBase64", headerPrefix+h.header)
+			return fmt.Errorf("column %q contains a control character or a leading or trailing space, which an HTTP header cannot carry; use trim or toBase64", headerPrefix+h.header)
 		default:
 			r.text = fmt.Appendf(r.text, "%s: %s\n", h.header, r.part)
 		}

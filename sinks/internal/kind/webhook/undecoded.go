@@ -148,7 +148,7 @@ func (u *undecodedFields) notices() []string {
 		return nil
 	}
 	names := fmt.Sprintf("%q", fields)
-	return []string{"change events come without schemas, so dates and times are sent as bare numbers, and decimals as base64. " +
-		"That may affect fields such as " + sinks.Private(names) + ". Set value.converter.schemas.enable=true in the connector, " +
-		"or give each field a type in mapping.columns. If the values are right, set acceptUndecoded = true"}
+	return []string{"change events arrive without schemas, so dates and times are sent as plain numbers, and decimals as base64. " +
+		"This may affect fields such as " + sinks.Private(names) + ". Set value.converter.schemas.enable=true in the connector, " +
+		"or specify each field's type in mapping.columns. If the values are correct as they are, set acceptUndecoded = true"}
 }

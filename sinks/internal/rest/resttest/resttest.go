@@ -1,5 +1,5 @@
-// Package resttest makes JSON records whose shape drifts, and checks that Parquet files keep all
-// their values.
+// Package resttest generates JSON records whose fields and types change over time, and checks that
+// the resulting Parquet files preserve every value.
 package resttest
 
 import (

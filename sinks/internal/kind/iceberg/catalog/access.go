@@ -34,7 +34,7 @@ func (a *Access) ValidateAccess(report setting.Report) {
 	setting.Required(report, "catalog", a.Catalog, example)
 	httplogin.ValidateURL(report, "catalog", a.Catalog, example)
 	if strings.ContainsAny(a.Catalog, "?#") {
-		report("catalog", "takes nothing after ? or #: use the keys warehouse and headers")
+		report("catalog", "must not contain a query (?) or a fragment (#); use the warehouse and headers settings instead")
 	}
 	setting.OneOf(report, "accessDelegation", cmp.Or(a.AccessDelegation, vendedCredentials), vendedCredentials, noDelegation)
 	a.ValidateLogin(report, "catalog", a.URL())
@@ -72,7 +72,7 @@ type Name struct {
 func ParseName(text string) (Name, error) {
 	parts := strings.Split(text, ".")
 	if len(parts) < 2 || slices.Contains(parts, "") || strings.ContainsAny(text, "/\x1f") {
-		return Name{}, errors.New(`wants a namespace and a name, such as "db.events"`)
+		return Name{}, errors.New(`expected a namespace and a table name, such as "db.events"`)
 	}
 	return Name{parts[:len(parts)-1], parts[len(parts)-1]}, nil
 }

@@ -1,9 +1,9 @@
-// Package catalog is a client of Iceberg's REST catalog, for one table. It follows
-// open-api/rest-catalog-open-api.yaml of Apache Iceberg.
+// Package catalog is a client for the Iceberg REST catalog API that operates on a single table. It
+// follows Apache Iceberg's specification, open-api/rest-catalog-open-api.yaml.
 //
-// It never repeats a request that changes something, because only the caller can tell whether the
-// first one took effect. Each error names the table and the catalog, and shows no secret. None is
-// permanent. A Client is safe for concurrent use.
+// The client never retries a request that modifies the catalog, because only the caller can
+// determine whether the first request took effect. Every error identifies the table and the
+// catalog, and contains no secrets. No error is permanent. A Client is safe for concurrent use.
 package catalog
 
 import (
@@ -27,11 +27,11 @@ var (
 	// ErrNoTable means that the table or its namespace does not exist.
 	ErrNoTable = errors.New("the table does not exist")
 	// ErrExists means that another has created the table.
-	ErrExists = errors.New("the table exists already")
+	ErrExists = errors.New("the table already exists")
 	// ErrConflict means that the commit was not applied, because the table has changed.
 	ErrConflict = errors.New("another writer has changed the table")
 	// ErrRefused means that the commit is invalid or forbidden, and was not applied.
-	ErrRefused = errors.New("the commit is refused")
+	ErrRefused = errors.New("the catalog rejected the commit")
 )
 
 // Client reads and changes one table.
@@ -83,7 +83,7 @@ func (c *Client) Vended(ctx context.Context) (map[string]string, error) {
 func (c *Client) fetchStorage(ctx context.Context) (map[string]string, time.Time, error) {
 	answer, to, err := c.load(ctx, "?snapshots=refs")
 	if err != nil {
-		return nil, time.Time{}, fmt.Errorf("renewing the credentials of the storage: %w", err)
+		return nil, time.Time{}, fmt.Errorf("renewing the storage credentials: %w", err)
 	}
 	all, expires := answer.storage(to.properties)
 	return all, expires, nil
@@ -139,7 +139,7 @@ func (c *Client) CreateTable(ctx context.Context, table NewTable) (*Metadata, er
 		err := create()
 		if answered(err, http.StatusNotFound) {
 			if err := c.createNamespace(ctx, to); err != nil {
-				return fmt.Errorf("creating its namespace: %w", err)
+				return fmt.Errorf("creating the namespace: %w", err)
 			}
 			err = create()
 		}
@@ -197,7 +197,7 @@ func (c *Client) exchange(ctx context.Context, doing string, ask func(*routes, *
 		err = answer.Metadata.check()
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s the table %s at %s: %w", doing, c.name, c.rest.access.URL(), err)
+		return nil, nil, fmt.Errorf("%s table %s at %s: %w", doing, c.name, c.rest.access.URL(), err)
 	}
 	return &answer, to, nil
 }

@@ -107,11 +107,11 @@ func (m *Metadata) snapshot(id *int64) *Snapshot {
 func (m *Metadata) check() error {
 	switch {
 	case m == nil || m.UUID == "" || m.Location == "":
-		return errors.New("the catalog's answer has no table")
+		return errors.New("the catalog's response does not contain table metadata")
 	case m.Schema() == nil || m.Spec() == nil:
-		return errors.New("the catalog's answer lacks the current schema or partition spec")
+		return errors.New("the catalog's response is missing the current schema or partition spec")
 	case m.mainID() != nil && m.Main() == nil:
-		return fmt.Errorf("the catalog's answer lacks the current snapshot %d", *m.mainID())
+		return fmt.Errorf("the catalog's response is missing the current snapshot %d", *m.mainID())
 	}
 	return nil
 }

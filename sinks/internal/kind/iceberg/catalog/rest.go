@@ -29,7 +29,7 @@ const (
 	// statusLoginExpired is the specification's AuthenticationTimeoutResponse.
 	statusLoginExpired = 419
 
-	checkURL = "Check the key catalog: it is the URL of the REST API, up to but without /v1"
+	checkURL = "Check the catalog setting, which must be the URL of the REST API without the trailing /v1"
 )
 
 // rest exchanges JSON with a catalog.
@@ -68,7 +68,7 @@ func (r *rest) post(ctx context.Context, address string, request, answer any) er
 }
 
 func within(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s", setting.Duration(limit)))
+	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("no response within %s", setting.Duration(limit)))
 }
 
 func (r *rest) send(ctx context.Context, address string, body []byte, answer any) error {
@@ -83,7 +83,7 @@ func (r *rest) send(ctx context.Context, address string, body []byte, answer any
 		return err
 	}
 	if err != nil {
-		return fmt.Errorf("%w. Check that the catalog runs, and the keys catalog and tls", err)
+		return fmt.Errorf("%w. Check that the catalog is running and that the catalog and tls settings are correct", err)
 	}
 	defer response.Body.Close()
 	if response.StatusCode >= http.StatusMultipleChoices {
@@ -94,14 +94,14 @@ func (r *rest) send(ctx context.Context, address string, body []byte, answer any
 	case errors.Is(err, httpclient.ErrTooLarge):
 		return fmt.Errorf("the table's metadata exceeds %s. Expire its old snapshots", setting.Size(maxAnswer))
 	case err != nil:
-		return fmt.Errorf("reading the catalog's answer: %w", err)
+		return fmt.Errorf("reading the catalog's response: %w", err)
 	case answer == nil:
 		return nil
 	case !bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")):
-		return errors.New("the answer is not JSON. " + checkURL)
+		return errors.New("the response is not JSON. " + checkURL)
 	}
 	if err := json.Unmarshal(text, answer); err != nil {
-		return fmt.Errorf("decoding the catalog's answer: %w", err)
+		return fmt.Errorf("decoding the catalog's response: %w", err)
 	}
 	if table, ok := answer.(*tableAnswer); ok && table.Metadata != nil {
 		table.Metadata.Bytes = len(text)
@@ -136,7 +136,7 @@ type statusError struct {
 }
 
 func (e *statusError) Error() string {
-	text := strings.TrimSpace(fmt.Sprintf("the catalog answers %d %s", e.code, http.StatusText(e.code)))
+	text := strings.TrimSpace(fmt.Sprintf("the catalog responded with HTTP %d %s", e.code, http.StatusText(e.code)))
 	if e.said != "" {
 		text += fmt.Sprintf(" (%.400s)", e.said)
 	}
@@ -166,12 +166,12 @@ func (r *rest) explain(response *http.Response) error {
 	logins := r.access.Logins()
 	switch unknown := e.code == http.StatusUnauthorized || e.code == statusLoginExpired; {
 	case (unknown || e.code == http.StatusForbidden) && len(logins) == 0:
-		e.advice = "Log in with token, oauth or sigv4"
+		e.advice = "Configure authentication with token, oauth or sigv4"
 	case unknown:
-		e.advice, e.newLogin = "Check the login in "+logins[0], r.login.Forget()
+		e.advice, e.newLogin = "Check the credentials in "+logins[0], r.login.Forget()
 	case e.code == http.StatusForbidden:
 		r.login.Forget() // a token may carry the permissions of the time when it was made
-		e.advice = "Check the login in " + logins[0] + ", and its permissions in the catalog"
+		e.advice = "Check the credentials in " + logins[0] + " and their permissions in the catalog"
 	case e.code < http.StatusBadRequest, e.code == http.StatusNotFound && !e.own:
 		e.advice = checkURL
 	}

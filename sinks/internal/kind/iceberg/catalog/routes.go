@@ -28,11 +28,11 @@ func fetchRoutes(ctx context.Context, r *rest, name Name) (*routes, error) {
 	err := r.get(ctx, address, &config)
 	switch {
 	case answered(err, http.StatusBadRequest), answered(err, http.StatusNotFound):
-		return nil, fmt.Errorf("asking for /v1/config: %w. Check the keys warehouse and catalog, which ends before /v1", err)
+		return nil, fmt.Errorf("requesting /v1/config: %w. Check the warehouse and catalog settings; catalog must not include the trailing /v1", err)
 	case err != nil:
 		return nil, err
 	case config.Defaults == nil && config.Overrides == nil:
-		return nil, errors.New("the answer is not that of an Iceberg catalog. " + checkURL)
+		return nil, errors.New("the response is not from an Iceberg REST catalog. " + checkURL)
 	}
 	all := map[string]string{}
 	maps.Copy(all, r.access.storageDefaults())

@@ -52,7 +52,7 @@ func (a *Applier) Apply(c *Change, old State) (_ State, refused error) {
 	case !old.Exists && c.unchanged:
 		return old, bykey.NothingToKeep(a.bound.columns[c.Needs].field.Name)
 	case !old.Exists && c.Needs >= 0:
-		return old, fmt.Errorf("column %q is required, and neither the record nor a stored row has it", a.bound.columns[c.Needs].field.Name)
+		return old, fmt.Errorf("column %q is required, but neither the record nor a stored row has a value for it", a.bound.columns[c.Needs].field.Name)
 	case len(c.Kept) == 0:
 		row = bytes.Clone(c.Row)
 	case old.Exists:

@@ -95,12 +95,12 @@ func (l *layout) bind(t *Table) (*binding, error) {
 		}
 	}
 	if len(b.lacking) > 0 && !l.AddColumns {
-		return nil, fmt.Errorf("the table has no column named %s: add it, or set addColumns = true", l.cells[b.lacking[0]].Name)
+		return nil, fmt.Errorf("the table has no column named %s; add the column, or set addColumns = true", l.cells[b.lacking[0]].Name)
 	}
 	if !l.fields {
 		if i := slices.IndexFunc(b.columns, func(c *column) bool { return c.cell < 0 && c.field.Required && !c.isFlag }); i >= 0 {
-			return nil, fmt.Errorf("column %q of the table is required, and nothing fills it. The sink waits: "+
-				"make the column optional, or add it to mapping.columns", b.columns[i].field.Name)
+			return nil, fmt.Errorf("table column %q is required, but the mapping does not provide a value for it. "+
+				"Delivery is on hold until you make the column optional or add it to mapping.columns", b.columns[i].field.Name)
 		}
 		b.names = nil
 		if !l.Upserts() { // an upsert copies the other columns
@@ -223,8 +223,8 @@ func (b *binding) watched() (all []typed.Watched) {
 func (b *binding) checkRequired() (err error) {
 	for _, c := range b.columns {
 		if c.missed.Swap(false) && !c.given.Load() {
-			err = fmt.Errorf("column %q of the table is required, and no record of the batch has such a field. The sink waits: "+
-				"make the column optional. To refuse such records instead, add { name = %[1]q } to mapping.columns", c.field.Name)
+			err = fmt.Errorf("table column %q is required, but no record in the batch has a matching field. Delivery is on hold until you make the column optional. "+
+				"To refuse such records instead, add { name = %[1]q } to mapping.columns", c.field.Name)
 		}
 	}
 	return err

@@ -1,17 +1,20 @@
-// Package datafile turns a batch into the data files of an Iceberg table. It decides the table's
-// columns, puts each row into its partition, and describes each file for a manifest. It does no
-// I/O of its own. DESIGN.md has the reasons.
+// Package datafile converts a batch into the data files of an Iceberg table. It determines the
+// table's columns, assigns each row to its partition, and describes each file for a manifest. It
+// performs no I/O itself. DESIGN.md explains the design.
 //
-// A sink embeds Settings, makes a Writer with New(&settings, env), and then calls:
+// A sink embeds Settings, creates a Writer with New(&settings, env), and then calls:
 //
 //	want, err := w.Plan(ctx, table, nil)                   // in Open
 //	files, refusals, err := w.Write(ctx, table, b, create) // for each batch
 //	want, err = w.Plan(ctx, table, b)                      // after ErrOutgrown, then Write again
 //
-// table is nil while there is none. want is the *Table to create, or the table with a grown
-// schema. It is nil if there is nothing to do, or if only later records can tell the columns.
-// Without a table, Write gives no files: it refuses the records, or gives ErrOutgrown. A catalog
-// may renumber a new table's fields, so Write needs the table as the catalog has it.
+// The argument table is nil as long as the table does not exist. The result want is the *Table to
+// create, or the existing table with an extended schema. It is nil if no change is needed, or if the
+// columns can be determined only from later records.
+//
+// Without a table, Write returns no files: it either refuses the records or returns ErrOutgrown.
+// Because a catalog may renumber the fields of a new table, the caller must pass Write the table as
+// the catalog returned it.
 package datafile
 
 import (
@@ -40,4 +43,4 @@ type Table struct {
 type Create func(folder string, number int) (file io.WriteCloser, location string, err error)
 
 // ErrOutgrown says that the table must be made or changed before it takes the batch.
-var ErrOutgrown = errors.New("the batch needs columns that the table lacks")
+var ErrOutgrown = errors.New("the batch requires columns that the table does not have")

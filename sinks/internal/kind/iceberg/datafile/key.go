@@ -15,7 +15,7 @@ import (
 func checkKeyType(name string, t iceberg.Type) error {
 	switch t.(type) {
 	case iceberg.NestedType, iceberg.Float32Type, iceberg.Float64Type:
-		return fmt.Errorf("column %q is %v, which cannot be part of a key: choose other columns, or another type", name, t)
+		return fmt.Errorf("column %q has type %v, which cannot be part of a key; choose other key columns, or change the type", name, t)
 	}
 	return nil
 }
@@ -45,7 +45,7 @@ func (b *binding) findKey() error {
 	for _, name := range b.Key {
 		at := lookUp(b.names, name)
 		if at < 0 {
-			return fmt.Errorf("the table has no column named %s, which key names: correct the name, or add the column and fill it", name)
+			return fmt.Errorf("key specifies column %s, which does not exist in the table; correct the name, or add the column and populate it", name)
 		}
 		b.key = append(b.key, b.owners[at])
 	}
@@ -55,12 +55,12 @@ func (b *binding) findKey() error {
 	for _, id := range b.table.Schema.IdentifierFieldIDs {
 		i := slices.IndexFunc(b.columns, func(c *column) bool { return c.field.ID == id })
 		if i < 0 {
-			return errors.New("an identifier field of the table lies within a struct: set key to whole columns")
+			return errors.New("one of the table's identifier fields is nested in a struct; set key to top-level columns")
 		}
 		b.key = append(b.key, i)
 	}
 	if len(b.key) == 0 {
-		return errors.New("the table has no identifier fields: set key to the columns that identify a row")
+		return errors.New("the table has no identifier fields; set key to the columns that identify a row")
 	}
 	return nil
 }
@@ -74,13 +74,13 @@ func (b *binding) findVersion() error {
 	case at < 0 && b.AddColumns:
 		return nil
 	case at < 0:
-		return fmt.Errorf("the table has no column named %s, which version names: add it, or set addColumns = true", b.Version)
+		return fmt.Errorf("version specifies column %s, which does not exist in the table; add the column, or set addColumns = true", b.Version)
 	}
 	b.version = b.owners[at]
 	c := b.columns[b.version]
 	c.version = true
 	if _, nested := c.field.Type.(iceberg.NestedType); nested || c.key {
-		return fmt.Errorf("version names %q, which is nested or part of the key: choose another column", c.field.Name)
+		return fmt.Errorf("version specifies column %q, which has a nested type or is part of the key; choose a different column", c.field.Name)
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func (s *survey) identify(fields []iceberg.NestedField) (ids []int, _ error) {
 	for _, names := range key {
 		i := lookUpAny(namesOf(fields), names, lookUp)
 		if i < 0 {
-			return nil, fmt.Errorf("the field %s of the key gets no column: give it one in mapping.columns, and name that in key. "+
+			return nil, fmt.Errorf("key field %s is not mapped to a column; add a column for it to mapping.columns, and list that column in key. "+
 				"If the mapping excludes the field, list it in mapping.hash instead", sinks.Private(names[0]))
 		}
 		if err := checkKeyType(fields[i].Name, fields[i].Type); err != nil {
@@ -126,7 +126,7 @@ func (s *survey) identify(fields []iceberg.NestedField) (ids []int, _ error) {
 		ids = append(ids, fields[i].ID)
 	}
 	if len(ids) == 0 {
-		return nil, errors.New("a new table needs a key, and the records name none: set key, or make the table with identifier fields")
+		return nil, errors.New("cannot create the table without a key, and the records do not specify one; set key, or create the table with identifier fields")
 	}
 	return ids, nil
 }

@@ -88,7 +88,7 @@ func (k *Keyed) Changes(ctx context.Context, rec *sinks.Record) (_ []Change, ref
 		case refused != nil:
 			return nil, sinks.InRow(refused, i, len(rows)), nil
 		case i > 0 && len(k.bytes) > mapping.MaxGrowth:
-			return nil, fmt.Errorf("%w: its rows take more than %d MiB: send fewer items in a record", mapping.ErrBudget, mapping.MaxGrowth>>20), nil
+			return nil, fmt.Errorf("%w: the record's rows exceed %d MiB; send fewer items per record", mapping.ErrBudget, mapping.MaxGrowth>>20), nil
 		}
 	}
 	return k.changes, nil, nil
@@ -164,7 +164,7 @@ func (k *Keyed) place(row *sinks.Row) (refused error) {
 	case v.Class == typed.Absent && b.Absent == Keep && !row.Delete:
 		return bykey.NoVersion(f.Name)
 	case v.IsNumber() && f.Type == iceberg.StringType{}:
-		return fmt.Errorf("column %q is the version and a string, in which 10 comes before 9: use a column for numbers", f.Name)
+		return fmt.Errorf("version column %q is a string, so 10 would sort before 9; use a numeric column", f.Name)
 	}
 	return nil
 }

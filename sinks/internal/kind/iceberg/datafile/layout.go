@@ -83,23 +83,23 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 	}
 	l.changes, l.unwraps, l.isCopy = described.Changes, described.Unwraps, described.IsCopy
 	if l.appendsChanges() && findSource(l.cells, sinks.OpColumn) == nil {
-		l.warnings = append(l.warnings, `each change event adds a row, also an update or a delete, so the table is a history and no copy. `+
-			`If that is meant, add { name = "_op" } to mapping.columns`)
+		l.warnings = append(l.warnings, "every change event appends a row, including updates and deletes, "+
+			`so the table will be a change history rather than a copy of the source. If this is intended, add { name = "_op" } to mapping.columns`)
 	}
 	errs := l.stateTypes()
 	for i, text := range l.PartitionBy {
 		if err := l.addTerm(text); err != nil {
-			errs = append(errs, badKey(fmt.Sprintf("partitionBy[%d]", i), "is %q: %w", text, err))
+			errs = append(errs, badKey(fmt.Sprintf("partitionBy[%d]", i), "invalid partition field %q: %w", text, err))
 		}
 	}
 	for i, c := range l.cells {
 		if c.typ == nil && !l.fields {
 			c.typ = iceberg.StringType{}
-			l.warnings = append(l.warnings, fmt.Sprintf("column %q has no known type, so the sink would make it a string: give it a type", c.Name))
+			l.warnings = append(l.warnings, fmt.Sprintf("column %q has no known type, so the sink would create it as a string; specify a type for it", c.Name))
 		}
 		if c.Kind == "float" && isWhole(c.typ) && described.Columns[i].Fractional {
-			l.warnings = append(l.warnings, fmt.Sprintf(`column %q is %v and its expression gives a float, so a record with decimals is refused: `+
-				`use scaled(x, places), or declare it "double" in types`, c.Name, c.typ))
+			l.warnings = append(l.warnings, fmt.Sprintf("column %q has type %v, but its expression produces a float, so records with a fractional value will be refused; "+
+				`use scaled(x, places), or declare the column as "double" in types`, c.Name, c.typ))
 		}
 	}
 	errs = append(errs, l.checkRest())
@@ -121,7 +121,7 @@ func (l *layout) stateTypes() (errs []error) {
 		case err != nil:
 			errs = append(errs, badKey("types."+name, "%w", err))
 		case wrong != nil:
-			errs = append(errs, badKey("types."+name, "is %q: %w", l.Types[name], wrong))
+			errs = append(errs, badKey("types."+name, "invalid type %q: %w", l.Types[name], wrong))
 		default:
 			c.typ, c.fixed = typ, true
 		}
@@ -135,7 +135,7 @@ func (l *layout) addTerm(text string) error {
 		return err
 	}
 	if slices.ContainsFunc(l.terms, t.repeats) {
-		return errors.New("an earlier entry divides this column in the same way: keep only the finer one")
+		return errors.New("an earlier entry already partitions this column in the same way; keep only the finer of the two")
 	}
 	l.terms = append(l.terms, t)
 	outer, _, _ := strings.Cut(t.column, ".")
@@ -161,7 +161,7 @@ func (l *layout) name(name string) (*source, error) {
 		return c, nil
 	}
 	if !l.fields {
-		return nil, fmt.Errorf("%q is no column of the mapping: there are %s", name, strings.Join(sourceNames(l.cells), ", "))
+		return nil, fmt.Errorf("the mapping has no column %q; its columns are %s", name, strings.Join(sourceNames(l.cells), ", "))
 	}
 	c := l.fieldSource(name)
 	if origin := originOf(name); origin == timeColumn {

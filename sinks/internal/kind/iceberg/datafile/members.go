@@ -135,7 +135,7 @@ func (in *inspector) inspect(p *part, v *typed.Value) (refused error) {
 	case in.outgrown:
 		return ErrOutgrown
 	case in.misfit != nil:
-		return fmt.Errorf("member %q of column %q is %v, which cannot hold this value: replace the member, or set mapping.rest",
+		return fmt.Errorf("member %q of column %q has type %v, which cannot store this value; replace the member, or set mapping.rest",
 			in.misfit.field.Name, p.field.Name, in.misfit.field.Type)
 	}
 	return nil

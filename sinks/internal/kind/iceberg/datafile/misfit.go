@@ -37,7 +37,7 @@ func (s *shaper) guard(i int, v *typed.Value) (refused error) {
 	case c.guarded == typed.Float && (text || v.Class == typed.Decimal) && rounds(v) && s.fits(i, v):
 		return c.wouldChange("round the number", c.typeFor(*v))
 	case !c.surelyHolds(v) && !s.fits(i, v):
-		return fmt.Errorf("column %q is %v, and Iceberg cannot widen it for this value: %s",
+		return fmt.Errorf("column %q (%v) cannot be widened in Iceberg to store this value; %s",
 			c.field.Name, c.field.Type, c.replacement(s.betterType(i, *v)))
 	}
 	return nil
@@ -87,7 +87,7 @@ func (c *column) typeFor(v typed.Value) iceberg.Type {
 }
 
 func (c *column) wouldChange(how string, better iceberg.Type) error {
-	return fmt.Errorf("column %q is %v, which would %s: state that type in types to allow it, or %s",
+	return fmt.Errorf("column %q (%v) would %s; specify that type in types to allow this, or %s",
 		c.field.Name, c.field.Type, how, c.replacement(better))
 }
 

@@ -63,12 +63,12 @@ func (m *ModeKeys) validateMode(fields bool, report setting.Report) {
 		report("key", `%v with mode = "upsert", such as ["id"]`, setting.ErrRequired)
 	}
 	if slices.ContainsFunc(m.Key, func(name string) bool { return strings.EqualFold(name, m.Version) }) {
-		report("version", "names %q, which is part of the key", m.Version)
+		report("version", "column %q is already part of the key", m.Version)
 	}
 	switch {
 	case m.Absent == "":
 	case !fields:
-		report("absent", "goes with fields or unwrap in the mapping: without those, an upsert sets only the mapping's columns")
+		report("absent", "requires fields or unwrap in the mapping; without them, an upsert sets only the mapping's columns")
 	default:
 		setting.OneOf(report, "absent", m.Absent, Keep, Reset)
 	}
@@ -77,7 +77,7 @@ func (m *ModeKeys) validateMode(fields bool, report setting.Report) {
 func (m *ModeKeys) forbidUpsertKeys(report setting.Report) {
 	forbid := func(key string, given bool) {
 		if given {
-			report(key, `goes with mode = "upsert"`)
+			report(key, `requires mode = "upsert"`)
 		}
 	}
 	forbid("key", len(m.Key) > 0)
@@ -97,9 +97,9 @@ func (l *layout) nameKey() (errs []error) {
 			errs = append(errs, badKey(key, "%w", err))
 			return new(source)
 		case l.rest != nil && c == l.cells[l.rest.Index]:
-			errs = append(errs, badKey(key, "names %q, the column of mapping.rest", name))
+			errs = append(errs, badKey(key, "column %q cannot be used here, because it is the mapping.rest column", name))
 		case c.key:
-			errs = append(errs, badKey(key, "names %q, which is part of the key", name))
+			errs = append(errs, badKey(key, "column %q is already part of the key", name))
 		}
 		return c
 	}

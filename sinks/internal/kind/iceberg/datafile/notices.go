@@ -15,23 +15,22 @@ const maxListed = 20
 // notices says where the table's columns and partitions may surprise its readers.
 func (b *binding) notices() (all []string) {
 	if len(b.terms) > 0 && !b.table.follows(b.terms) {
-		all = append(all, "the table has other partitions than partitionBy says, and the sink follows the table: "+
-			"alter the table, or remove partitionBy")
+		all = append(all, "the table's partition spec differs from partitionBy, and the sink uses the table's spec; alter the table, or remove partitionBy")
 	}
 	if b.appendsChanges() && len(b.table.Schema.IdentifierFieldIDs) > 0 {
-		all = append(all, "the table has identifier fields, but the sink appends a row for each change event, so keys repeat: "+
-			`set mode = "upsert" for a copy, or drop the identifier fields for a history`)
+		all = append(all, "the table has identifier fields, but the sink appends a row for every change event, so keys are duplicated. "+
+			`Set mode = "upsert" to maintain a copy of the source, or drop the identifier fields to keep a change history`)
 	}
 	if b.lacksOffset() && !b.AddColumns {
-		all = append(all, "the table has no column _offset, which tells the last change of a key: add it as a long, or set addColumns = true")
+		all = append(all, "the table has no _offset column, which is needed to find the latest change of a key; add it with type long, or set addColumns = true")
 	}
 	if names := b.splitColumns(); len(names) > 0 && b.ExactColumns == nil {
-		all = append(all, "some numbers do not fit the guessed type of their column, which has them rounded or as null. "+
-			"Their exact values are in "+listed(names)+": replace the guessed column, or accept this with exactColumns = true")
+		all = append(all, "some numbers do not fit the guessed type of their column, so that column stores them rounded or as null. "+
+			"Their exact values are in "+listed(names)+". Replace the guessed column, or set exactColumns = true to accept this")
 	}
 	if names := b.table.capitalized(); len(names) > 0 && b.foldsNames {
-		all = append(all, "Athena and Glue do not support a table of S3 Tables whose columns have capital letters: "+
-			"rename "+listed(names)+" to lower case. The fields still match")
+		all = append(all, "Athena and Glue do not support S3 Tables tables with uppercase letters in column names; "+
+			"rename "+listed(names)+" to lowercase. The record fields will still match the renamed columns")
 	}
 	return all
 }
@@ -60,7 +59,7 @@ func (l *layout) propertyNotices(t *Table) []string {
 	if len(ignored) == 0 {
 		return nil
 	}
-	return []string{"the sink ignores these properties of the table: " + listed(ignored) + ". Unset them, or list them in ignoreProperties"}
+	return []string{"the sink ignores these table properties: " + listed(ignored) + ". Unset them, or list them in ignoreProperties"}
 }
 
 // ignores tells whether a property asks writers for something that the sink does not do.

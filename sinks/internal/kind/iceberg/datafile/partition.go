@@ -58,7 +58,7 @@ func (b *binding) bindPartitions() (err error) {
 		_, unknown := f.Transform.(iceberg.UnknownTransform)
 		_, void := f.Transform.(iceberg.VoidTransform)
 		if !void && (unknown || !found || !f.Transform.CanTransform(from.Type)) {
-			return fmt.Errorf("the sink cannot compute %v for the table's partition field %q: drop that field", f.Transform, f.Name)
+			return fmt.Errorf("the sink cannot compute the transform %v for the table's partition field %q; drop that partition field", f.Transform, f.Name)
 		}
 		for i, c := range b.columns {
 			if members, ok := pathTo(c.field, from.ID); ok && !void {
@@ -148,7 +148,7 @@ func (p *partitioner) appendOfPacked(dst []byte, schema *parquet.Schema, row []b
 func (p *partitioner) appendStored(dst []byte, f *partitionField) (_ []byte, refused error) {
 	value, refused := p.transformer.apply(f.Transform, f.from, serialize(f.from, p.stored))
 	if len(value) > maxPartitionValue {
-		refused = errors.New("the value has more than 1 KiB: partition by truncate or bucket")
+		refused = errors.New("the value is larger than 1 KiB; partition with truncate or bucket instead")
 	}
 	if refused != nil {
 		return dst, fmt.Errorf("partition field %q: %w", f.Name, refused)

@@ -21,8 +21,8 @@ func (w *Writer) Preview() sinks.Preview {
 	}
 	return sinks.Preview{
 		Mapper: w.layout.mapper, Rows: &rows, Line: newPreviewer(w.layout).line,
-		Caveat: "the table is not asked, so each row is shown as a new table would take it. " +
-			"The real one may leave out fields, convert or refuse values, and have other partitions",
+		Caveat: "this preview does not read the table, so each row is shown as it would be stored in a new table. " +
+			"The actual table may omit fields, convert or refuse values, and be partitioned differently",
 	}
 }
 

@@ -50,7 +50,7 @@ func (w *Writer) newComparer(table *Table) (*Comparer, error) {
 		return nil, err
 	}
 	if b.incomplete() || b.schema == nil {
-		return nil, errors.New("it lacks columns of today's mapping, which the next delivery adds")
+		return nil, errors.New("the table is missing columns of the current mapping; the next delivery will add them")
 	}
 	fixedLayout := *w.layout
 	fixedLayout.AddColumns = false
@@ -90,7 +90,7 @@ func (c *Comparer) replacedColumns() (ids []int) {
 			return ok && today.ID != f.ID
 		})
 		if replaced && column.cell < 0 {
-			c.notes.Uncompared("Column %q was not compared, because another has taken its earlier name.", f.Name)
+			c.notes.Uncompared("Column %q was not compared, because another column now has its former name.", f.Name)
 			ids = append(ids, f.ID)
 		}
 	}

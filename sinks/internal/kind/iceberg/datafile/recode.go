@@ -64,8 +64,7 @@ type recoder struct {
 	members  []typed.Field
 }
 
-var errNoText = errors.New("a member is a string in the table, and the record has bytes for it that are not valid UTF-8: " +
-	"replace the member with a binary, or set mapping.rest")
+var errNoText = errors.New("a member has type string in the table, but the record's bytes for it are not valid UTF-8; replace the member with a binary one, or set mapping.rest")
 
 // recode appends the rewritten value to dst.
 func (c *recoder) recode(dst []byte, r *recoding, v *typed.Value) (_ []byte, refused error) {

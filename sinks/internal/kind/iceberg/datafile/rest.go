@@ -21,11 +21,11 @@ func (l *layout) checkRest() error {
 	}
 	switch c := l.cells[l.rest.Index]; {
 	case originOf(c.Name) != "" || slices.Contains(reserved(), strings.ToLower(c.Name)):
-		return fmt.Errorf(`mapping.rest is %q, which is reserved in an Iceberg table: choose another name, such as "_rest"`, c.Name)
+		return fmt.Errorf(`mapping.rest is %q, which is a reserved name in an Iceberg table; choose a different name, such as "_rest"`, c.Name)
 	case c.partitions:
-		return badKey("partitionBy", "names %q, the column of mapping.rest: partition by other columns", c.Name)
+		return badKey("partitionBy", "cannot partition by %q, because it is the mapping.rest column; partition by other columns", c.Name)
 	case c.typ != iceberg.StringType{}:
-		return badKey("types."+c.Name, `is for the column of mapping.rest: want "string"`)
+		return badKey("types."+c.Name, `must be "string", because this is the mapping.rest column`)
 	}
 	return nil
 }
@@ -44,8 +44,8 @@ func (b *binding) bindRest() error {
 		if !b.isRest(c.cell) {
 			c.usesRest = b.rest.TakesMisfits && optional && originOf(f.Name) == "" && c.origin == ""
 		} else if !optional || !f.Type.Equals(iceberg.StringType{}) {
-			return fmt.Errorf("column %q of mapping.rest must be an optional string that no partition uses. The sink waits: "+
-				"alter the table, or name another column", f.Name)
+			return fmt.Errorf("the mapping.rest column %q must be an optional string that is not used for partitioning. "+
+				"Delivery is on hold until you alter the table or choose a different column", f.Name)
 		}
 	}
 	return nil

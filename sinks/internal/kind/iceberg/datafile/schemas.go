@@ -166,8 +166,7 @@ func (s *shaper) followSchema(i int, schema *typed.Schema, v *typed.Value) (refu
 		v.Bytes = s.text[start:]
 	}
 	if fit.outgrows && !c.usesRest && s.lacksMember(i, v) {
-		return fmt.Errorf("column %q lacks a member that the record's schema has: set addColumns = true or mapping.rest, "+
-			"or add the member to the table", c.field.Name)
+		return fmt.Errorf("column %q is missing a member of the record's schema; set addColumns = true or mapping.rest, or add the member to the table", c.field.Name)
 	}
 	return nil
 }

@@ -92,7 +92,7 @@ func (s *shaper) place(row *sinks.Row) (refused error) {
 		}
 	}
 	if len(row.Cells) != len(s.cells) {
-		return fmt.Errorf("the mapping gave %d columns, want %d", len(row.Cells), len(s.cells))
+		return fmt.Errorf("the mapping produced %d columns, expected %d", len(row.Cells), len(s.cells))
 	}
 	values := slices.Grow(s.values[:0], len(s.columns))[:len(s.columns)]
 	s.values, s.matched = values, !s.fields
@@ -150,7 +150,7 @@ func (s *shaper) check(row *sinks.Row) (refused error) {
 	case !s.matched:
 		return byname.NoMatch(unmatched)
 	case row.Op == sinks.OpDelete && !s.marksDeletes:
-		return errors.New("the event is a delete, and its row would look like any other: give the table a column _op, or set addColumns = true")
+		return errors.New("the event is a delete, but its row could not be distinguished from other rows; add an _op column to the table, or set addColumns = true")
 	}
 	if refused = s.checkNamesake(row.Fields); refused != nil {
 		return refused
@@ -214,14 +214,14 @@ func (s *shaper) prepare(i int, v *typed.Value) (refused error) {
 		if s.AddColumns {
 			return ErrOutgrown
 		}
-		refused = fmt.Errorf("the number is too large: set addColumns = true to widen the column to %v", c.wide)
+		refused = fmt.Errorf("the number is too large; set addColumns = true to widen the column to %v", c.wide)
 	case c.checks && c.from.Stated:
 		refused = c.from.Convert(v)
 	case c.checks && v.Class == typed.Text: // a schema's document
 		refused = typed.Convert(&typed.Type{Class: typed.JSON}, &c.rules, v)
 	}
 	if refused != nil {
-		return fmt.Errorf("column %q is %v: %w", c.field.Name, c.field.Type, refused)
+		return fmt.Errorf("column %q (%v): %w", c.field.Name, c.field.Type, refused)
 	}
 	return nil
 }

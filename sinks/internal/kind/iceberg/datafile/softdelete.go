@@ -19,7 +19,7 @@ func (l *layout) nameFlag(described mapped.Mapping) (errs []error) {
 	}
 	wrong := func(key, text string, args ...any) { errs = append(errs, badKey(key, text, args...)) }
 	if originOf(flag) != "" || slices.Contains(reserved(), strings.ToLower(flag)) {
-		wrong("softDelete", `%q is a reserved name in an Iceberg table: choose another, such as "deleted"`, flag)
+		wrong("softDelete", `%q is a reserved name in an Iceberg table; choose a different name, such as "deleted"`, flag)
 	} else {
 		bykey.ValidateFlag(flag, sourceNames(slices.Concat(l.cells, l.named)), wrong)
 	}
@@ -49,7 +49,7 @@ func (b *binding) bindFlag() error {
 	}
 	flag := b.columns[b.flag]
 	if flag.field.Type != (iceberg.BooleanType{}) {
-		return bykey.UnfitFlag(b.SoftDelete, "is "+flag.field.Type.String())
+		return bykey.UnfitFlag(b.SoftDelete, "has type "+flag.field.Type.String())
 	}
 	if b.table.identifiesBy(flag.field.ID) {
 		return bykey.UnfitFlag(b.SoftDelete, "is an identifier field")

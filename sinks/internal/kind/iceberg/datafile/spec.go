@@ -21,8 +21,7 @@ type term struct {
 	suffix string
 }
 
-var errTerm = errors.New("want a column, years(column), months(column), days(column), hours(column), " +
-	"bucket(count, column) or truncate(width, column)")
+var errTerm = errors.New("expected a column name, years(column), months(column), days(column), hours(column), bucket(count, column) or truncate(width, column)")
 
 func parseTerm(text string) (term, error) {
 	name, rest, isCall := strings.Cut(strings.TrimSpace(text), "(")
@@ -74,9 +73,9 @@ func (t term) source(fields []iceberg.NestedField) (iceberg.NestedField, error) 
 	f, found := findField(fields, t.column)
 	switch {
 	case !found:
-		return f, fmt.Errorf("%q is no column, and no member of a struct: there are %s", t.column, strings.Join(namesOf(fields), ", "))
+		return f, fmt.Errorf("%q is not a column or a struct member; the columns are %s", t.column, strings.Join(namesOf(fields), ", "))
 	case !t.transform.CanTransform(f.Type):
-		return f, fmt.Errorf("column %q is %v, which %v does not take: state another type for it in types", t.column, f.Type, t.transform)
+		return f, fmt.Errorf("column %q has type %v, which the transform %v does not support; specify a different type for the column in types", t.column, f.Type, t.transform)
 	}
 	return f, nil
 }
@@ -120,8 +119,7 @@ func (t *Table) checkDecimalPartitions() error {
 			continue
 		}
 		if last.Type != nil {
-			return fmt.Errorf("the partition fields %q and %q are both decimals, which the sink cannot write: "+
-				"drop one, or use bucket for it", last.Name, f.Name)
+			return fmt.Errorf("partition fields %q and %q are both decimals, but the sink supports only one decimal partition field; drop one of them, or partition it with bucket", last.Name, f.Name)
 		}
 		last = f
 	}

@@ -23,7 +23,7 @@ func (t *Table) Stored(ids ...int) (_ *parquet.Schema, err error) {
 	for _, id := range ids {
 		i := slices.IndexFunc(all, func(f iceberg.NestedField) bool { return f.ID == id })
 		if i < 0 {
-			return nil, fmt.Errorf("the table has no column with the id %d", id)
+			return nil, fmt.Errorf("the table has no column with field ID %d", id)
 		}
 		chosen = append(chosen, all[i])
 	}
@@ -109,5 +109,5 @@ func widest(value any) ([]byte, error) {
 	case encoding.BinaryMarshaler:
 		return v.MarshalBinary()
 	}
-	return nil, fmt.Errorf("a partition has a value of the unknown type %T", value)
+	return nil, fmt.Errorf("a partition value has unsupported type %T", value)
 }

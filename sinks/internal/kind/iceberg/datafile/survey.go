@@ -263,18 +263,18 @@ func (p *proposal) addColumn(name string, c *source, seen infer.Values, schemas 
 	switch {
 	case p.err != nil:
 	case c.partitions && seen.Kind == "" && !c.computed && p.inObject(c.Name):
-		p.err = fmt.Errorf("partitionBy names %q, but that object is no struct: add { name = %q, value = 'json(value).%s' } "+
-			"to mapping.columns, and partition by that column", c.Name, strings.ReplaceAll(c.Name, ".", "_"), strings.ReplaceAll(c.Name, ".", "?."))
+		p.err = fmt.Errorf("partitionBy specifies %q, but the enclosing object is not stored as a struct; "+
+			"add { name = %q, value = 'json(value).%s' } to mapping.columns, and partition by that column", c.Name, strings.ReplaceAll(c.Name, ".", "_"), strings.ReplaceAll(c.Name, ".", "?."))
 	case p.previews || c.fixed:
 	case c.typ == nil && seen.Connect:
-		p.err = fmt.Errorf("column %q needs a type, because %s. The sink waits: state the type of each new column in types",
+		p.err = fmt.Errorf("column %q needs an explicit type, because %s. Delivery is on hold until you specify the type of each new column in types",
 			name, byname.WhyUntyped)
 	case (c.key || c.version) && c.typ == nil && seen.Kind == "":
-		p.err = fmt.Errorf("no record of the batch has a value for %q, which key or version names. The sink waits: "+
-			"correct the name, or state the column's type in types", c.Name)
+		p.err = fmt.Errorf("no record in the batch has a value for %q, which is used in key or version. "+
+			"Delivery is on hold until you correct the name or specify the column's type in types", c.Name)
 	case c.partitions && seen.Kind == "" && p.known == nil && p.fields && !c.computed && originOf(name) == "":
-		p.err = fmt.Errorf("no record of the batch has a value for %q, which partitionBy names. The sink waits: "+
-			"correct the name, or state the column's type in types", c.Name)
+		p.err = fmt.Errorf("no record in the batch has a value for %q, which is used in partitionBy. "+
+			"Delivery is on hold until you correct the name or specify the column's type in types", c.Name)
 	}
 	f := iceberg.NestedField{Name: name, Type: c.typ}
 	switch bySchemas := c.typeBySchemas(seen, schemas); {

@@ -23,7 +23,7 @@ const (
 	longDigits = 18
 )
 
-var errNoPartition = errors.New("the value is so far from zero that it has no partition")
+var errNoPartition = errors.New("the value is out of range for the partition transform")
 
 // serialize turns Parquet's form of a value into Iceberg's, in place. Text has no length in
 // either.

@@ -133,7 +133,7 @@ func storedField(f iceberg.NestedField, rules typed.Rules) (parquet.Field, error
 		all := primitives()
 		i := slices.IndexFunc(all, func(p primitive) bool { return p.typ.Equals(t) })
 		if i < 0 {
-			return out, fmt.Errorf("column %q is %v, which is no type of Iceberg's format 2", f.Name, t)
+			return out, fmt.Errorf("column %q has type %v, which is not a type of Iceberg format version 2", f.Name, t)
 		}
 		out.Type = all[i].stored
 	}
@@ -174,8 +174,8 @@ func numberedFields(fields []iceberg.NestedField, last *int) []iceberg.NestedFie
 	return fields
 }
 
-var errType = errors.New("want boolean, int, long, float, double, decimal(digits,places) with up to 38 digits, date, time, " +
-	"timestamp, timestamptz, string, uuid, fixed[length], binary, list<TYPE>, map<TYPE,TYPE> or struct<NAME:TYPE,…>")
+var errType = errors.New("expected boolean, int, long, float, double, decimal(digits,places) with up to 38 digits, date, time, timestamp, timestamptz, string, " +
+	"uuid, fixed[length], binary, list<TYPE>, map<TYPE,TYPE> or struct<NAME:TYPE,…>")
 
 // parseType reads an entry of types. The fields of the result have no ids.
 func parseType(text string) (iceberg.Type, error) {
@@ -210,7 +210,7 @@ func parseNested(name string, members []string) (_ iceberg.Type, err error) {
 			f.Name, text, _ = strings.Cut(text, ":")
 			f.Name = unquote(f.Name)
 			if f.Name == "" || slices.ContainsFunc(fields[:i], func(o iceberg.NestedField) bool { return strings.EqualFold(o.Name, f.Name) }) {
-				return nil, errors.New("each member of a struct needs a name of its own")
+				return nil, errors.New("each member of a struct must have a unique name")
 			}
 		}
 		if f.Type, err = parseType(text); err != nil {

@@ -23,7 +23,7 @@ const (
 	defaultFileBytes = 512 << 20
 	// manyFiles is the number of files in one batch from which the partitions seem too fine.
 	manyFiles = 1000
-	coarser   = "give the table coarser partitions, as with ALTER TABLE … REPLACE PARTITION FIELD in Spark. The sink follows at once"
+	coarser   = "use coarser partitions, for example with ALTER TABLE … REPLACE PARTITION FIELD in Spark. The sink picks up the change immediately"
 )
 
 // Writer writes the data files of one sink. One goroutine uses it at a time, but for Notices.
@@ -61,8 +61,8 @@ func (w *Writer) Notices() (notices []string) {
 		}
 	}
 	if w.tooFine.Load() {
-		notices = append(notices, fmt.Sprintf("the last delivery made more than %d files, which slows down the sink and queries. "+
-			"If it was no backlog, %s", manyFiles, coarser))
+		notices = append(notices, fmt.Sprintf("the last delivery created more than %d files, which slows down both the sink and queries. "+
+			"Unless the sink was catching up on a backlog, %s", manyFiles, coarser))
 	}
 	return append(notices, w.ofUpserts.list()...)
 }
@@ -95,7 +95,7 @@ func (w *Writer) Plan(ctx context.Context, table *Table, b *record.Batch) (_ *Ta
 	}
 	want, err := found.propose()
 	if want != nil && found.unwrap != "" {
-		w.logger.WarnContext(ctx, "sink has made columns of what looks like an envelope: the mapping may need unwrap", "setting", found.unwrap)
+		w.logger.WarnContext(ctx, "sink created columns from what looks like an event envelope; the mapping may need unwrap", "setting", found.unwrap)
 	}
 	return want, err
 }
@@ -156,7 +156,7 @@ func (l *layout) refuseAll(ctx context.Context, b *record.Batch) ([]record.Refus
 			if !l.fields || l.makesTable(&rows[i]) {
 				return ErrOutgrown
 			}
-			refused = errors.New("the record has no field from which the table could be made")
+			refused = errors.New("cannot create the table from this record, because it has no usable fields")
 		}
 		if refused == nil {
 			return nil
@@ -180,7 +180,7 @@ func (w *Writer) follow(table *Table) error {
 	case b.incomplete(), b.AddColumns && b.lacksOffset():
 		return ErrOutgrown
 	case b.schema == nil:
-		return errors.New("the table has no columns: add one, or drop the table")
+		return errors.New("the table has no columns; add a column, or drop the table")
 	case w.bound != nil:
 		b.inherit(w.bound)
 	}

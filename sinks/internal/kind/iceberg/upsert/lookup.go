@@ -24,7 +24,7 @@ type match struct {
 }
 
 // errFetched ends the reading of a file after its last wanted row.
-var errFetched = errors.New("all rows are fetched")
+var errFetched = errors.New("all rows have been fetched")
 
 // lookup gives the keys of a share their stored states.
 type lookup struct {
@@ -103,7 +103,7 @@ func (l lookup) fetch(ctx context.Context, f *matchedFile, schema *parquet.Schem
 	case len(wanted) == 0:
 		return nil
 	case err == nil:
-		return errors.New("two readings of a data file gave different rows")
+		return errors.New("two reads of the same data file returned different rows")
 	}
 	return err
 }

@@ -16,7 +16,7 @@ const (
 	partialGrowth = 4
 )
 
-var errOtherReading = errors.New("two readings of the batch gave different keys: please report this")
+var errOtherReading = errors.New("two reads of the same batch produced different keys; please report this as a bug")
 
 // pass applies the changes of one share of the keys.
 type pass struct {

@@ -19,7 +19,7 @@ type refusals struct {
 
 func (r *refusals) add(rec *record.Record, place int, reason error) error {
 	if r.settled {
-		return errors.New("another writer has changed a row that the batch needs, so the batch is written again")
+		return errors.New("another writer changed a row that the batch depends on, so the batch will be written again")
 	}
 	if err := r.list.Add(rec, reason); err != nil {
 		r.settle() // the error holds the list

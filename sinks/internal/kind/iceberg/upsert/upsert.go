@@ -1,15 +1,16 @@
 // Package upsert applies a batch to the rows of a table by key. It writes the new rows, and finds
-// the positions of those that they replace. It keeps nothing between batches.
+// the positions of the stored rows that they replace. It keeps no state between batches.
 //
-// A pass takes a share of the keys that fits into memory, usually all of them:
+// A batch is applied in one or more passes. Each pass handles as many of the keys as fit in memory,
+// which is usually all of them, in four steps:
 //
-//  1. It reads the batch for the keys.
-//  2. It looks for them in the files whose bounds admit one.
-//  3. It fetches the stored rows of which a change keeps columns.
-//  4. It reads the batch again, and applies the changes in order. A key's row is written after its
-//     last change.
+//  1. It reads the batch to collect the keys.
+//  2. It looks up the keys in the data files whose column bounds could contain one of them.
+//  3. It fetches the stored rows from which a change retains columns.
+//  4. It reads the batch again and applies the changes in order. The row for a key is written after
+//     the key's last change.
 //
-// One goroutine uses each value of this package.
+// The types of this package are not safe for concurrent use.
 package upsert
 
 import (

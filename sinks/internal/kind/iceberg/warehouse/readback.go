@@ -54,7 +54,7 @@ func readRange(path string, into []byte, offset int64) error {
 func (r remote) open(ctx context.Context, name string) (readback.Content, int64, error) {
 	folder, ok := r.store.(readback.Folder)
 	if !ok {
-		return nil, 0, errors.New("this kind of store cannot be read back")
+		return nil, 0, errors.New("this type of storage does not support reading files back")
 	}
 	return folder.OpenFile(ctx, name)
 }

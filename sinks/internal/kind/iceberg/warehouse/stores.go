@@ -94,7 +94,7 @@ func (a *Access) open(ctx context.Context, env sinks.Env, location string, vende
 	authority, path, _ := strings.Cut(strings.TrimPrefix(rest, "//"), "/")
 	d, key := a.driver(scheme)
 	if d == nil {
-		return nil, fmt.Errorf("the table lies in %s, which Forebay cannot reach: want file:///, s3://, hdfs://, gs:// or abfss://", location)
+		return nil, fmt.Errorf("unsupported table location %s: expected file:///, s3://, hdfs://, gs:// or abfss://", location)
 	}
 	u := &url.URL{Scheme: scheme, Host: authority, Path: "/" + path}
 	if container, host, ok := strings.Cut(authority, "@"); ok {
@@ -102,7 +102,7 @@ func (a *Access) open(ctx context.Context, env sinks.Env, location string, vende
 	}
 	opened, err := d.OpenLocation(ctx, under(env, key), u, vended)
 	if err != nil {
-		return nil, fmt.Errorf("opening %s with the keys of iceberg.%s: %w", location, key, err)
+		return nil, fmt.Errorf("opening %s with the settings in iceberg.%s: %w", location, key, err)
 	}
 	return opened, nil
 }

@@ -1,10 +1,12 @@
-// Package warehouse reads and writes the files of an Iceberg table, by their absolute locations.
+// Package warehouse reads and writes the files of an Iceberg table, which it addresses by their
+// absolute locations.
 //
-// A location only looks like a URL. Its path is taken as it is, so "%2F" is three characters of a
-// name. A location is written at most once, and a file is durable when Put or Close returns nil.
+// A location looks like a URL, but its path is never decoded, so "%2F" is three literal characters
+// of a name. Each location is written at most once, and a file is durable when Put or Close returns
+// nil.
 //
-// An error may name the file, and the folder of a partition quotes records. The caller marks such
-// errors as private.
+// An error may contain a file's location, and the name of a partition folder contains values from
+// records. The caller must therefore mark such errors as private.
 package warehouse
 
 import (

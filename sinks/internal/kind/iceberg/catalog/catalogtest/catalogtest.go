@@ -1,7 +1,8 @@
-// Package catalogtest is a REST catalog in a test's process. It checks requirements as the real
-// one does, and has a hook for faults. The tests of package catalog run against both.
+// Package catalogtest provides an in-process Iceberg REST catalog for tests. It checks commit
+// requirements in the same way as a real catalog, and has a hook for injecting faults. The tests of
+// package catalog run against both this catalog and a real one.
 //
-// Its tables lie in a temporary directory. All methods are safe for concurrent use.
+// Its tables are stored in a temporary directory. All methods are safe for concurrent use.
 package catalogtest
 
 import (
