@@ -32,30 +32,43 @@ func (p *program) auditCommand() *cobra.Command {
 	var f auditFlags
 	c := &cobra.Command{
 		Use:   "audit",
-		Short: "Compare Kafka with the log, and the log with the sinks' rows and files",
+		Short: "Verify that Kafka, the log and the destinations match",
 		Long: `Compares Kafka with the log, and the log with the rows and files that it reads
-back from the sinks. Values are compared through today's mapping. It changes
-nothing. Run it on a node's machine. The node may be running or stopped.
+back from each sink's destination. Use it to find missing, duplicate or
+incorrect records, for example after a crash or a repair. The expected values
+are computed with the current mapping.
 
-With --from-kafka it compares Kafka directly with the sinks, as far back as
-Kafka reaches. That proves a backfill, and the seam of an adoption.
+An audit changes nothing. Run it on the machine of any node, as a user who can
+read the data directory. The node can be running or stopped.
 
-Each topic and each sink is equal, differs, or is not checkable. A difference
-comes with its offsets, and with the command that mends it.
-The last line says what was proved, and what was not. The exit code is 1 if
-anything differs. With --strict it is 6 if anything is not proved.`,
-		Example: "  forebay audit -c forebay.toml --strict\n  forebay audit -c forebay.toml --since 1h --sink orders\n" +
-			"  forebay audit -c forebay.toml --from-kafka --strict",
+With --from-kafka, the audit compares Kafka directly with the destinations, as
+far back as Kafka retains records. Use this to verify a backfill, or the records
+on both sides of an adoption.
+
+Each topic and each sink receives one verdict: equal, differs or not checkable.
+For each difference, the report lists the offsets and the command that repairs
+it. The last line states what was verified and what was not.
+
+The exit code is 1 if anything differs. With --strict, it is 6 if nothing
+differs but something could not be verified. We recommend --strict in scripts.`,
+		Example: `  # Audit every batch in the log, and fail unless everything is verified
+  forebay audit -c forebay.toml --strict
+
+  # Audit the last hour of one sink
+  forebay audit -c forebay.toml --since 1h --sink orders
+
+  # Verify a backfill by comparing the destinations directly with Kafka
+  forebay audit -c forebay.toml --from-kafka --strict`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error { return p.audit(c, &f) },
 	}
 	configFlag(c, &f.path)
 	f.output.register(c)
-	c.Flags().StringVar(&f.since, "since", "oldest", "`WHERE` to begin: oldest, a time, a duration ago, or batches")
-	c.Flags().StringVar(&f.sink, "sink", "", "only the sink of this `NAME`, and its topics")
-	c.Flags().BoolVar(&f.fromKafka, "from-kafka", false, "compare Kafka directly with the sinks, also beyond the log")
-	c.Flags().BoolVar(&f.strict, "strict", false, "exit with 6 if anything is not proved")
-	c.Flags().DurationVar(&f.wait, "wait", 15*time.Second, "how long --strict waits for the sinks to deliver what the log has")
+	c.Flags().StringVar(&f.since, "since", "oldest", "`WHERE` to start: oldest, a time, a duration before now, or one batch ID per lane")
+	c.Flags().StringVar(&f.sink, "sink", "", "audit only the sink with this `NAME`, and its topics")
+	c.Flags().BoolVar(&f.fromKafka, "from-kafka", false, "compare Kafka directly with the sinks, including records older than the log")
+	c.Flags().BoolVar(&f.strict, "strict", false, "exit with 6 if anything cannot be verified")
+	c.Flags().DurationVar(&f.wait, "wait", 15*time.Second, "how long --strict waits for the sinks to deliver the records in the log")
 	return c
 }
 
@@ -65,17 +78,17 @@ func (p *program) audit(c *cobra.Command, f *auditFlags) error {
 		return usageError{fmt.Errorf("--since: %w", err)}
 	}
 	if f.fromKafka && since.Batches != nil {
-		return usageError{errors.New("with --from-kafka, --since wants oldest, a time or a duration ago: Kafka has no batches")}
+		return usageError{errors.New("--since cannot be a batch ID with --from-kafka: specify oldest, a time or a duration before now")}
 	}
 	if f.wait < 0 || (c.Flags().Changed("wait") && !f.strict) {
-		return usageError{errors.New("--wait goes with --strict, and wants a duration such as 5m")}
+		return usageError{errors.New("--wait requires --strict and a non-negative duration such as 5m")}
 	}
 	file, err := p.loadConfig(f.path)
 	if err != nil {
 		return err
 	}
 	if _, ok := file.Sinks[f.sink]; !ok && c.Flags().Changed("sink") {
-		return usageError{fmt.Errorf("--sink wants a sink of %s: %s", f.path, strings.Join(slices.Sorted(maps.Keys(file.Sinks)), ", "))}
+		return usageError{fmt.Errorf("--sink must be one of the sinks in %s: %s", f.path, strings.Join(slices.Sorted(maps.Keys(file.Sinks)), ", "))}
 	}
 	progress := terminal.NewProgress(p.rawErr)
 	cfg := audit.Config{
@@ -129,17 +142,17 @@ func auditTable(t *terminal.Table, report *audit.Report) {
 		}
 		for _, u := range check.Unproved {
 			if len(u.Keys) > 0 {
-				t.Wrapped("  not proved: ", fmt.Sprintf("%s (%d): %s", u.What, u.Count, auditKeys(u.Keys, u.Count)))
+				t.Wrapped("  not verified: ", fmt.Sprintf("%s (%d): %s", u.What, u.Count, auditKeys(u.Keys, u.Count)))
 			}
 		}
 		for _, note := range check.Notes {
 			t.Wrapped("  note: ", note)
 		}
 		for _, step := range check.Mend {
-			t.Wrapped("  mend: ", step)
+			t.Wrapped("  repair: ", step)
 		}
 	}
-	t.Line("\n%d equal, %d different, %d not checkable. Rows were compared through today's mapping.",
+	t.Line("\n%d equal, %d different, %d not checkable. Rows were compared using the current mapping.",
 		verdicts[audit.Equal], verdicts[audit.Differs], verdicts[audit.NotCheckable])
 	t.Wrapped("", report.Summary())
 }
@@ -149,7 +162,7 @@ func auditBatches(t *terminal.Table, lanes []audit.Batches) {
 		t.Line("Batches %s to %s, cut from %s to %s", api.ShortBatch(l.First), api.ShortBatch(l.Last), l.From.Format(time.RFC3339), l.To.Format(time.RFC3339))
 	}
 	if len(lanes) == 0 {
-		t.Line("The log has no batch in this range.")
+		t.Line("The log contains no batches in this range.")
 	}
 }
 
@@ -164,7 +177,7 @@ func auditOffsets(t *terminal.Table, read []record.Range) {
 		parts = append(parts, auditPartition(read[i:i+1], false))
 	}
 	if len(read) > shown {
-		parts = append(parts, "… (--output json has more)")
+		parts = append(parts, "… (use --output json for more)")
 	}
 	t.Wrapped("Read from Kafka: ", strings.Join(parts, "; "))
 }
@@ -174,7 +187,7 @@ func auditKeys(keys audit.Keys, count int64) string {
 	const shown = 4
 	text := strings.Join(keys[:min(len(keys), shown)], ", ")
 	if count > shown {
-		text += ", … (--output json has more)"
+		text += ", … (use --output json for more)"
 	}
 	return text
 }
@@ -213,7 +226,7 @@ func auditDifference(d *audit.Difference) string {
 		text += ": " + strings.Join(places, "; ")
 	}
 	if more {
-		text += " (--output json has more)"
+		text += " (use --output json for more)"
 	}
 	return text
 }

@@ -21,12 +21,24 @@ func (p *program) batchesCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "batches",
-		Short: "The batches that the log holds, newest first",
-		Args:  exactly(),
+		Short: "List the batches in the log, newest first",
+		Long: `Lists the batches that the log retains, newest first, with the delivery state of
+each batch for each sink. Use it to follow deliveries, or to find a batch ID for
+a rewind or a replay. It changes nothing.
+
+A batch ID consists of a lane and a sequence number, such as 0-42. Each lane
+numbers its batches separately, so --before requires --lane if there are several
+lanes. Only a lane's leader shows the deliveries that are in progress.`,
+		Example: `  # List the 20 newest batches
+  forebay batches
+
+  # List up to 100 batches of lane 0 that are older than batch 0-500
+  forebay batches --lane 0 --before 500 --limit 100`,
+		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			pages, err := r.client().BatchPages(c.Context(), only.selected(), before, limit)
 			if ambiguous, ok := errors.AsType[*apiclient.AmbiguousBatchError](err); ok {
-				return usageError{fmt.Errorf("--before goes with --lane: %w", ambiguous)}
+				return usageError{fmt.Errorf("--before requires --lane: %w", ambiguous)}
 			}
 			if err != nil {
 				return err
@@ -35,7 +47,7 @@ func (p *program) batchesCommand() *cobra.Command {
 				return r.output.writeOn(p.out, p.screenOf(c), pages[0], func(t *terminal.Table) {
 					batchTable(t, pages[0].Batches)
 					if pages[0].Next != nil {
-						t.Line("older ones: %s--before %d", only.flag(), *pages[0].Next)
+						t.Line("older batches: %s--before %d", only.flag(), *pages[0].Next)
 					}
 				})
 			}
@@ -43,15 +55,15 @@ func (p *program) batchesCommand() *cobra.Command {
 			return r.output.writeOn(p.out, p.screenOf(c), all, func(t *terminal.Table) {
 				batchTable(t, all.Batches)
 				for _, older := range all.Older {
-					t.Line("older ones: --lane %d --before %d", older.Lane, older.Before)
+					t.Line("older batches: --lane %d --before %d", older.Lane, older.Before)
 				}
 			})
 		},
 	}
 	r.register(p, c)
 	only.register(c)
-	c.Flags().IntVar(&limit, "limit", 20, "how many, at most 1000")
-	c.Flags().Uint64Var(&before, "before", 0, "only batches below this sequence number; each lane has its own numbers")
+	c.Flags().IntVar(&limit, "limit", 20, "number of batches to list, at most 1000")
+	c.Flags().Uint64Var(&before, "before", 0, "list only batches below this sequence number; each lane is numbered separately")
 	return c
 }
 

@@ -14,6 +14,24 @@ func (p *program) addCommands(root *cobra.Command) {
 	root.SetHelpCommand(helpCommand(root))
 	root.SetHelpCommandGroupID(getHelp)
 	root.SetCompletionCommandGroupID(getHelp)
+	addCompletion(root)
+}
+
+// addCompletion adds cobra's completion command and gives it examples, which it lacks by default.
+func addCompletion(root *cobra.Command) {
+	root.InitDefaultCompletionCmd()
+	example := func(shell string) string {
+		return "  # Save the completion script for " + shell + "\n  forebay completion " + shell + " > forebay-completion"
+	}
+	for _, c := range root.Commands() {
+		if c.Name() != "completion" {
+			continue
+		}
+		c.Example = example("bash")
+		for _, shell := range c.Commands() {
+			shell.Example = example(shell.Name())
+		}
+	}
 }
 
 // addTask adds commands that --help lists under one heading.
@@ -29,7 +47,12 @@ func addTask(root *cobra.Command, task string, commands ...*cobra.Command) {
 func helpCommand(root *cobra.Command) *cobra.Command {
 	return &cobra.Command{
 		Use:   "help [COMMAND]",
-		Short: "What a command does, and its flags",
+		Short: "Show help for a command",
+		Long: `Shows the description, examples and flags of a command. This is the same as
+running the command with --help. Without COMMAND, it lists the top-level
+commands.`,
+		Example: `  # Show help for a subcommand
+  forebay help sinks rewind`,
 		Args: func(_ *cobra.Command, args []string) error {
 			c, rest, err := root.Find(args)
 			if err == nil && len(rest) > 0 {
@@ -48,9 +71,10 @@ func helpCommand(root *cobra.Command) *cobra.Command {
 	}
 }
 
-// group makes a command that only holds others.
-func group(use, short string, children ...*cobra.Command) *cobra.Command {
-	c := &cobra.Command{Use: use, Short: short, Args: noSuchCommand, RunE: func(c *cobra.Command, _ []string) error { return c.Help() }}
+// group turns c, which contains only help texts, into the parent of other commands.
+func group(c *cobra.Command, children ...*cobra.Command) *cobra.Command {
+	c.Args = noSuchCommand
+	c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 	stopAtFirstArgument(c)
 	c.AddCommand(children...)
 	return c

@@ -32,7 +32,7 @@ func (p *program) readConfig(path string) (*config.File, error) {
 func configError(path string, err error) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && systemd.OwnSandbox().CheckReadable(path) == nil:
-		return &exitError{exitBadConfig, fmt.Errorf("there is no configuration %s: name one with --config FILE", path)}
+		return &exitError{exitBadConfig, fmt.Errorf("configuration file %s does not exist: specify one with --config FILE", path)}
 	case err != nil && !errors.Is(err, config.ErrInvalid):
 		return &exitError{exitBadConfig, err}
 	}
@@ -40,11 +40,26 @@ func configError(path string, err error) error {
 }
 
 func configFlag(c *cobra.Command, path *string) {
-	c.Flags().StringVarP(path, "config", "c", "forebay.toml", "the configuration `FILE`")
+	c.Flags().StringVarP(path, "config", "c", "forebay.toml", "path of the configuration `FILE`")
 }
 
 func (p *program) configCommand() *cobra.Command {
-	return group("config", "Show the configuration, and change it while the gateway runs", p.configReloadCommand(), p.configHistoryCommand(), p.configShowCommand(), p.configExampleCommand(), p.configSchemaCommand())
+	c := &cobra.Command{
+		Use:   "config",
+		Short: "Show and reload the configuration",
+		Long: `These commands show the active configuration and its history, and apply changes
+to a running gateway. They also print sample sink configurations and a JSON
+schema for editors. Only "config reload" changes anything.
+
+To check a configuration file, use "forebay validate". Every key is described in
+docs/reference/configuration.md.`,
+		Example: `  # Show the configuration of a running node
+  forebay config show
+
+  # Apply the changes that you have made to the configuration file
+  forebay config reload`,
+	}
+	return group(c, p.configReloadCommand(), p.configHistoryCommand(), p.configShowCommand(), p.configExampleCommand(), p.configSchemaCommand())
 }
 
 func (p *program) configExampleCommand() *cobra.Command {
@@ -55,10 +70,19 @@ func (p *program) configExampleCommand() *cobra.Command {
 	var output textOutput
 	c := &cobra.Command{
 		Use:   "example [KIND]",
-		Short: "A block to paste into a configuration, for one kind of sink; without KIND, the kinds",
+		Short: "Print a sample configuration for a kind of sink",
+		Long: `Prints a TOML block that configures one sink of the given KIND. To add a sink,
+paste the block into your configuration file and adjust its values. Without
+KIND, the command lists the available kinds. It needs no running node, and
+changes nothing.`,
+		Example: `  # List the kinds of sink
+  forebay config example
+
+  # Print a sample PostgreSQL sink
+  forebay config example postgres`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return wrongArguments(c, "one KIND at most")
+				return wrongArguments(c, "at most one KIND")
 			}
 			return nil
 		},
@@ -74,7 +98,7 @@ func (p *program) configExampleCommand() *cobra.Command {
 			}
 			kind, found := config.FindKind(args[0], p.extra)
 			if !found {
-				return usageError{fmt.Errorf("this version has no kind of sink %q: it has %s", args[0], strings.Join(names, ", "))}
+				return usageError{fmt.Errorf("unknown sink kind %q: this version supports %s", args[0], strings.Join(names, ", "))}
 			}
 			return output.writeTOML(p.out, strings.TrimSpace(kind.Example)+"\n")
 		},
@@ -91,8 +115,19 @@ func (p *program) configShowCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "show",
-		Short: "The configuration with its defaults, secrets redacted: of a running node, or of a file with --config",
-		Args:  exactly(),
+		Short: "Print the configuration with defaults, and secrets redacted",
+		Long: `Prints the active configuration of a running node, including default values,
+with secrets redacted. Use it to see which settings are in effect. It changes
+nothing.
+
+With --config, the command prints that configuration file in the same form, and
+does not contact a node.`,
+		Example: `  # Show the active configuration of a node
+  forebay config show --addr 127.0.0.1:8420
+
+  # Show a configuration file with its defaults filled in
+  forebay config show -c forebay.toml`,
+		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			text, err := func() (string, error) {
 				if !c.Flags().Changed("config") {
@@ -112,7 +147,7 @@ func (p *program) configShowCommand() *cobra.Command {
 	}
 	r.registerAddress(c)
 	output.register(c)
-	c.Flags().StringVarP(&path, "config", "c", "", "show this configuration `FILE`, and ask no node")
+	c.Flags().StringVarP(&path, "config", "c", "", "show this configuration `FILE` instead of querying a node")
 	return c
 }
 
@@ -120,8 +155,16 @@ func (p *program) versionCommand() *cobra.Command {
 	var output textOutput
 	c := &cobra.Command{
 		Use:   "version",
-		Short: "The version of this program",
-		Args:  exactly(),
+		Short: "Print the version",
+		Long: `Prints the version of this executable, the Go version that built it, and its
+operating system and architecture. To see the version of a running node, use
+"forebay status".`,
+		Example: `  # Print the version
+  forebay version
+
+  # Print the same information as JSON
+  forebay version -o json`,
+		Args: exactly(),
 		RunE: func(*cobra.Command, []string) error {
 			facts := map[string]string{"version": release.Version, "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH}
 			return output.write(p.out, facts, "forebay %s (%s, %s/%s)\n", release.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)

@@ -16,14 +16,18 @@ func (p *program) configSchemaCommand() *cobra.Command {
 	var output textOutput
 	c := &cobra.Command{
 		Use:   "schema",
-		Short: "The JSON schema of the configuration, for editors",
-		Long: `Prints a JSON schema with every key, its type, its default and its meaning. Save it
-beside the configuration, and begin that with the line
+		Short: "Print the configuration's JSON schema, for editors",
+		Long: `Prints a JSON schema that describes every configuration key, with its type,
+default and meaning. Save the schema next to your configuration file, and add
+this as the first line of the configuration file:
 
   #:schema ./forebay.schema.json
 
-Editors that use Taplo or Tombi then complete keys and mark mistakes. The schema
-knows no rules between keys: forebay validate checks those.`,
+Editors that use Taplo or Tombi can then complete keys and highlight mistakes.
+The schema does not cover rules that involve several keys, so also run
+"forebay validate".`,
+		Example: `  # Save the schema next to forebay.toml
+  forebay config schema > forebay.schema.json`,
 		Args: exactly(),
 		RunE: func(*cobra.Command, []string) error {
 			schema, err := editors.SchemaWith(p.extra)

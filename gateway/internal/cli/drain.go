@@ -19,13 +19,25 @@ func (p *program) drainCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "drain",
-		Short: "Hold the intake, and deliver all that the log has",
-		Long: `Hold the intake, and deliver all that the log has. Do this before you give up a log,
-as when you change the number of lanes.
-The command returns when every sink has all its records, and Kafka has the offsets. It fails
-while records are parked, or a sink waits for an operator. It is safe to repeat.
-The intake stays held until --undo, also through restarts and if the command fails.
-Meanwhile records wait in Kafka, and posts get 503.`,
+		Short: "Pause ingestion and deliver everything in the log",
+		Long: `Pauses ingestion and delivers every record that is in the log. Drain the gateway
+before you discard its log, for example to change the number of lanes.
+
+The command returns when every sink has received all of its records and the
+offsets are committed to Kafka. It fails if records are parked, or if a sink
+needs an operator's intervention. It is safe to interrupt or run again.
+
+Ingestion stays paused until you run "forebay drain --undo", even if the nodes
+restart or this command fails. In the meantime, new records wait in Kafka, and
+HTTP receivers respond with status 503.`,
+		Example: `  # Show what remains to be delivered, and what would block the drain
+  forebay drain --dry-run
+
+  # Pause ingestion, and wait until everything is delivered
+  forebay drain
+
+  # Resume ingestion
+  forebay drain --undo`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) (err error) {
 			var d api.Drain
@@ -49,18 +61,18 @@ Meanwhile records wait in Kafka, and posts get 503.`,
 			case order.DryRun:
 				return errors.New("the drain would fail")
 			}
-			return errors.New("the gateway is not drained, and its intake stays held: " +
-				"see to the above and repeat `forebay drain`, or give up with `forebay drain --undo`")
+			return errors.New("the drain did not complete, and ingestion remains paused: " +
+				"resolve the problems above and run `forebay drain` again, or cancel it with `forebay drain --undo`")
 		},
 	}
-	c.Flags().BoolVar(&order.DryRun, "dry-run", false, "show what is left to deliver and what is in the way, and change nothing")
-	c.Flags().BoolVar(&order.Undo, "undo", false, "let the intake go on")
+	c.Flags().BoolVar(&order.DryRun, "dry-run", false, "show what remains to be delivered and what would block the drain, without changing anything")
+	c.Flags().BoolVar(&order.Undo, "undo", false, "resume ingestion")
 	r.register(p, c)
 	return c
 }
 
 func (p *program) sayDraining(d api.Drain) {
-	p.sayProgress("the intake is held; " + leftToDrain(d))
+	p.sayProgress("ingestion is paused; " + leftToDrain(d))
 	for _, delay := range d.Delays {
 		p.sayProgress("  " + delay)
 	}
@@ -69,18 +81,18 @@ func (p *program) sayDraining(d api.Drain) {
 func leftToDrain(d api.Drain) string {
 	var left []string
 	if d.Uncut > 0 {
-		left = append(left, fmt.Sprintf("records to cut: %d", d.Uncut))
+		left = append(left, fmt.Sprintf("records not yet in a batch: %d", d.Uncut))
 	}
 	for _, s := range d.Sinks {
 		if s.BackfillLeft != nil {
-			left = append(left, fmt.Sprintf("offsets for the backfill of sink %s: %d", s.Name, *s.BackfillLeft))
+			left = append(left, fmt.Sprintf("offsets left to backfill for sink %s: %d", s.Name, *s.BackfillLeft))
 		}
 		if s.Batches > 0 || s.BackfillLeft == nil {
-			left = append(left, fmt.Sprintf("batches for sink %s: %d", s.Name, s.Batches))
+			left = append(left, fmt.Sprintf("batches left for sink %s: %d", s.Name, s.Batches))
 		}
 	}
 	if len(left) == 0 {
-		return "no batch is left to deliver"
+		return "no batches are left to deliver"
 	}
 	return strings.Join(left, "; ")
 }
@@ -88,16 +100,16 @@ func leftToDrain(d api.Drain) string {
 func drainTable(t *terminal.Table, order api.DrainOrder, d api.Drain) {
 	switch {
 	case order.Undo && order.DryRun:
-		t.Line("lanes whose intake would go on: %d of %d; nothing was changed", d.Held, d.Lanes)
+		t.Line("ingestion would resume in %d of %d lanes; nothing was changed", d.Held, d.Lanes)
 	case order.Undo:
-		t.Line("the intake goes on")
+		t.Line("ingestion resumed")
 	case order.DryRun:
-		t.Line("lanes whose intake would be held: %d, held already: %d; nothing was changed", d.Lanes, d.Held)
+		t.Line("lanes in which ingestion would be paused: %d (already paused: %d); nothing was changed", d.Lanes, d.Held)
 		t.Line("%s", leftToDrain(d))
 	case d.Drained:
-		t.Line("the gateway is drained: every sink has all its records, and all offsets are committed")
-		t.Line("the intake stays held, also through restarts, until `forebay drain --undo`")
-		t.Line("next, stop the nodes")
-		t.Line("to change the lanes, set cluster.lanes, and run `forebay operator adopt -c FILE` on one node")
+		t.Line("the gateway is drained: every sink has received all of its records, and all offsets are committed")
+		t.Line("ingestion stays paused, even across restarts, until you run `forebay drain --undo`")
+		t.Line("next: stop the nodes")
+		t.Line("to change the number of lanes, set cluster.lanes and run `forebay operator adopt -c FILE` on one node")
 	}
 }

@@ -16,7 +16,20 @@ import (
 )
 
 func (p *program) gapsCommand() *cobra.Command {
-	return group("gaps", "Offsets that were never read, and why", p.gapsListCommand(), p.gapsSkipCommand())
+	c := &cobra.Command{
+		Use:   "gaps",
+		Short: "List and skip offsets that could not be consumed",
+		Long: `A gap is a range of offsets that Forebay never consumed, because Kafka deleted
+them first or because an operator skipped them. When a partition reaches missing
+offsets, or a record that the log cannot store, the partition is blocked until
+you skip them. The other partitions continue.`,
+		Example: `  # List recorded gaps and blocked partitions
+  forebay gaps list
+
+  # Preview a skip in partition 3 of the topic orders
+  forebay gaps skip orders 3 --dry-run`,
+	}
+	return group(c, p.gapsListCommand(), p.gapsSkipCommand())
 }
 
 func (p *program) gapsListCommand() *cobra.Command {
@@ -27,8 +40,18 @@ func (p *program) gapsListCommand() *cobra.Command {
 	}
 	c := &cobra.Command{
 		Use:   "list",
-		Short: "All gaps, recorded or waiting, and records that Kafka lost after they were read",
-		Args:  exactly(),
+		Short: "List recorded and pending gaps",
+		Long: `Lists the recorded gaps, the pending gaps that are blocking a partition, and the
+records that Kafka lost after Forebay had consumed them. Use it to find out
+which offsets were never consumed, and why. It changes nothing.
+
+If an adoption skipped or repeated records, those are reported on stderr.`,
+		Example: `  # List all gaps
+  forebay gaps list
+
+  # List the first 50 gaps of lane 1 as JSON
+  forebay gaps list --lane 1 --limit 50 -o json`,
+		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := list.print(c.Context(), p.out, &f); err != nil || f.output == outputJSON {
 				return err
@@ -45,17 +68,17 @@ func (p *program) gapsListCommand() *cobra.Command {
 func (p *program) printGivenUp(ctx context.Context, client *apiclient.Client) {
 	status, err := client.Status(ctx)
 	if err != nil {
-		fmt.Fprintf(p.err, "what adoptions have given up is not listed: %v\n", err)
+		fmt.Fprintf(p.err, "cannot list the records that adoptions skipped or repeated: %v\n", err)
 	}
 	for _, l := range status.Lanes {
 		for _, s := range l.Sinks {
 			if s.UnlistedGapOffsets > 0 {
-				fmt.Fprintf(p.err, "sink %s lacks %d more offsets in lane %d, for which the list has no room\n", s.Name, s.UnlistedGapOffsets, l.Lane)
+				fmt.Fprintf(p.err, "sink %s is missing %d more offsets in lane %d, which are not shown because the list is full\n", s.Name, s.UnlistedGapOffsets, l.Lane)
 			}
 		}
 	}
 	for _, g := range status.GivenUp {
-		fmt.Fprintf(p.err, "%s at the adoption of %s: %s\n", g.Kind, timeText(&g.At), g.Text)
+		fmt.Fprintf(p.err, "%s (adoption at %s): %s\n", g.Kind, timeText(&g.At), g.Text)
 	}
 }
 
@@ -85,8 +108,20 @@ func (p *program) gapsSkipCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "skip TOPIC PARTITION",
-		Short: "Let a waiting partition go on, past the lost offsets or the record that cannot be kept",
-		Args:  exactly("TOPIC", "PARTITION"),
+		Short: "Skip the offsets that are blocking a partition",
+		Long: `Resumes a partition that is blocked by offsets that Kafka no longer has, or by a
+record that the log cannot store. Use it when "forebay status" shows the
+partition as outOfRange or blocked.
+
+The skipped offsets are recorded as a gap and are not delivered to any sink, so
+check them with --dry-run first. The broker that leads the partition must be
+reachable.`,
+		Example: `  # Show which offsets would be skipped in partition 3 of the topic orders
+  forebay gaps skip orders 3 --dry-run
+
+  # Record the gap, and resume the partition
+  forebay gaps skip orders 3`,
+		Args: exactly("TOPIC", "PARTITION"),
 		RunE: func(c *cobra.Command, args []string) error {
 			partition, err := strconv.ParseUint(args[1], 10, 31)
 			if err != nil {
@@ -97,10 +132,10 @@ func (p *program) gapsSkipCommand() *cobra.Command {
 				return err
 			}
 			if preview {
-				return r.done(p.out, gap, "it would record the gap %s/%d offsets %d to %d (%s); nothing was changed%s",
+				return r.done(p.out, gap, "would record a gap in %s/%d at offsets %d to %d (%s); nothing was changed%s",
 					gap.Topic, gap.Partition, gap.First, gap.Last, gap.Reason, unreadBelow(gap))
 			}
-			return r.done(p.out, gap, "recorded the gap %s/%d offsets %d to %d (%s); the partition goes on%s",
+			return r.done(p.out, gap, "recorded a gap in %s/%d at offsets %d to %d (%s); the partition is resuming%s",
 				gap.Topic, gap.Partition, gap.First, gap.Last, gap.Reason, unreadBelow(gap))
 		},
 	}
@@ -110,7 +145,7 @@ func (p *program) gapsSkipCommand() *cobra.Command {
 		}
 		return c.Root().FlagErrorFunc()(c, err)
 	})
-	c.Flags().BoolVar(&preview, "dry-run", false, "show the gap that would be skipped, and change nothing")
+	c.Flags().BoolVar(&preview, "dry-run", false, "show the offsets that would be skipped, without changing anything")
 	r.register(p, c)
 	return c
 }
@@ -123,7 +158,7 @@ func unreadBelow(gap api.Gap) string {
 	}
 	set := hint.Command("offsets set", []string{gap.Topic},
 		"--partition", fmt.Sprint(gap.Partition), "--to", "OFFSET")
-	return fmt.Sprintf(". Records below offset %d may never have been read: %s reads from an earlier offset",
+	return fmt.Sprintf(". Records below offset %d may never have been consumed; to consume from an earlier offset, run %s",
 		gap.First, set)
 }
 
@@ -141,5 +176,5 @@ func negativeNumber(err error) string {
 }
 
 func notAPartition(typed string) error {
-	return fmt.Errorf("%q is no partition's number (see `forebay gaps list`)", typed)
+	return fmt.Errorf("%q is not a valid partition number (see `forebay gaps list`)", typed)
 }

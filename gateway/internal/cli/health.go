@@ -10,12 +10,17 @@ func (p *program) healthCommand() *cobra.Command {
 	var path string
 	c := &cobra.Command{
 		Use:   "health",
-		Short: "Exit with 0 if the node of a configuration answers, and else with 1",
-		Long: `Asks /-/healthy at the node.http of the configuration. It prints nothing if the
-node answers. This is the health check of the container image, which has no curl.
+		Short: "Check whether a node responds (for container health checks)",
+		Long: `Requests /-/healthy from the node.http address in the configuration file. If the
+node responds, the command prints nothing and exits with 0. Otherwise it exits
+with 1. The container image, which does not include curl, uses this command as
+its health check.
 
-A node is healthy while it answers, even without Kafka or the other nodes. To
-learn whether it does its work, use forebay status --check.`,
+A node is healthy as long as it responds, even if it cannot reach Kafka or the
+other nodes. To check that it is consuming and delivering records, use
+"forebay status --check".`,
+		Example: `  # Check the node that runs with this configuration file
+  forebay health -c /etc/forebay/forebay.toml`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			file, err := p.readConfig(path)

@@ -19,12 +19,16 @@ func (p *program) initCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "init --brokers HOST:PORT --topic TOPIC --to URL",
-		Short: "Write a configuration that delivers a topic to a database, a directory or a bucket",
-		Long: `Writes a configuration that delivers a topic. It reads the newest records to tell
-JSON, Debezium, a schema registry and raw values apart, and tries the sink on
-them. It joins no group, touches no destination and replaces no file.
+		Short: "Generate a configuration file for a topic and a destination",
+		Long: `Generates a configuration file that delivers one Kafka topic to a database, a
+directory or a bucket. Use it to set up your first pipeline.
 
---to takes one of these:
+The command samples the topic's newest records to detect whether they contain
+JSON, Debezium events, schema registry data or raw values, and tests the sink's
+configuration against them. It does not join a consumer group, access the
+destination or overwrite existing files.
+
+--to accepts one of these forms:
 
   postgres://USER:PASSWORD@HOST/DATABASE
   mysql://USER:PASSWORD@HOST/DATABASE
@@ -34,12 +38,17 @@ them. It joins no group, touches no destination and replaces no file.
   gs://BUCKET/PREFIX
   abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/PREFIX
 
-A password goes into a file of its own, beside the configuration. A reference in
-its place, such as ${env:DB_PASSWORD}, stays a reference.
+A password is saved in a separate file next to the configuration file. If you
+specify a reference such as ${env:DB_PASSWORD} instead, the configuration keeps
+that reference.
 
-With --nodes, each node gets a folder with its configuration and certificates.`,
-		Example: `  forebay init --brokers localhost:9092 --topic orders --to postgres://forebay@db/shop
-  forebay init --brokers localhost:9092 --topic clicks --to s3://lake/clicks --nodes gw1,gw2,gw3`,
+With --nodes, the command creates a directory for each node of a cluster, which
+contains the node's configuration file and certificates.`,
+		Example: `  # Deliver the topic orders to a PostgreSQL table
+  forebay init --brokers localhost:9092 --topic orders --to postgres://forebay@db/shop
+
+  # Deliver the topic clicks to S3 from a three-node cluster
+  forebay init --brokers kafka:9092 --topic clicks --to s3://lake/clicks --nodes gw1,gw2,gw3`,
 		Args: func(c *cobra.Command, args []string) error {
 			// The arguments are not quoted, because one may be a URL with a password.
 			if len(args) > 0 || len(o.Brokers) == 0 || o.Topic == "" || o.To == "" {
@@ -74,23 +83,23 @@ func initFlags(c *cobra.Command, o *scaffold.Options) {
 		forms = append(forms, string(form))
 	}
 	f := c.Flags()
-	f.StringSliceVar(&o.Brokers, "brokers", nil, "Kafka's `HOST:PORT`, or several with commas")
-	f.StringVar(&o.Topic, "topic", "", "the `TOPIC` to read")
-	f.StringVar(&o.To, "to", "", "the destination, a `URL` or a directory")
-	f.StringVarP(&o.Path, "config", "c", "forebay.toml", "the `FILE` to write")
-	f.StringSliceVar(&o.Nodes, "nodes", nil, "the 3 or 5 `HOSTS` of a cluster, each as [ID=]HOST[:PORT]; or 3 for this machine")
-	f.StringVar((*string)(&o.Records), "records", "", "the `FORM` of the records, in place of a look: "+strings.Join(forms, ", "))
-	f.StringVar(&o.Table, "table", "", "the `TABLE`; by default it is named after the topic")
-	f.StringVar(&o.Format, "format", "", "the `FORMAT` of files: jsonl (for a directory) or parquet (for a bucket)")
-	f.StringVar(&o.Group, "group", "", "the consumer `GROUP`, whose offsets the gateway begins at; by default a new one")
-	f.StringVar(&o.DataDir, "data-dir", "", "the `DIRECTORY` of the log")
-	f.StringVar(&o.Registry, "registry", "", "the `URL` of a schema registry")
-	f.StringVar(&o.Subject, "subject", "", "has no effect, because each record names its own schema")
+	f.StringSliceVar(&o.Brokers, "brokers", nil, "Kafka brokers, as a comma-separated list of `HOST:PORT`")
+	f.StringVar(&o.Topic, "topic", "", "Kafka `TOPIC` to consume")
+	f.StringVar(&o.To, "to", "", "destination, as a `URL` or a directory")
+	f.StringVarP(&o.Path, "config", "c", "forebay.toml", "configuration `FILE` to create")
+	f.StringSliceVar(&o.Nodes, "nodes", nil, "the 3 or 5 `HOSTS` of a cluster, each as [ID=]HOST[:PORT], or 3 for a cluster on this machine")
+	f.StringVar((*string)(&o.Records), "records", "", "`FORM` of the records, instead of detecting it: "+strings.Join(forms, ", "))
+	f.StringVar(&o.Table, "table", "", "destination `TABLE` (default: named after the topic)")
+	f.StringVar(&o.Format, "format", "", "file `FORMAT`: jsonl (default for a directory) or parquet (default for a bucket)")
+	f.StringVar(&o.Group, "group", "", "consumer `GROUP` whose committed offsets the gateway starts from (default: a new group)")
+	f.StringVar(&o.DataDir, "data-dir", "", "data `DIRECTORY` in which to store the log")
+	f.StringVar(&o.Registry, "registry", "", "`URL` of the schema registry")
+	f.StringVar(&o.Subject, "subject", "", "has no effect, because each record identifies its own schema")
 	_ = f.MarkHidden("subject")
 	f.BoolVar(&o.KafkaTLS, "kafka-tls", false, "connect to Kafka with TLS")
-	f.StringVar(&o.KafkaCA, "kafka-ca", "", "connect with TLS, and trust the authority in this PEM `FILE`")
-	f.StringVar(&o.KafkaUser, "kafka-user", "", "log in as `USER`, with the password in "+scaffold.KafkaPassword)
-	f.StringVar(&o.KafkaMechanism, "kafka-mechanism", "", "the SASL `MECHANISM`: PLAIN, SCRAM-SHA-256, or by default SCRAM-SHA-512")
+	f.StringVar(&o.KafkaCA, "kafka-ca", "", "connect to Kafka with TLS, and trust the certificate authority in this PEM `FILE`")
+	f.StringVar(&o.KafkaUser, "kafka-user", "", "authenticate to Kafka as `USER`, with the password in "+scaffold.KafkaPassword)
+	f.StringVar(&o.KafkaMechanism, "kafka-mechanism", "", "SASL `MECHANISM`: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512 (the default)")
 	_ = c.RegisterFlagCompletionFunc("records", cobra.FixedCompletions(forms, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{"jsonl", "parquet"}, cobra.ShellCompDirectiveNoFileComp))
 }
@@ -103,16 +112,16 @@ func initSummary(topic string, r *scaffold.Result) string {
 			wrote = append(wrote, filepath.Dir(path)+"/")
 		}
 	}
-	return fmt.Sprintf("Topic %s is read as %s (records tried: %d).\nSink %s writes %s.\nWrote %s.\n",
+	return fmt.Sprintf("Topic %s will be read as %s (records sampled: %d).\nSink %s will write %s.\nCreated %s.\n",
 		topic, r.Records, r.Sampled, r.Sink, r.Destination, strings.Join(wrote, ", "))
 }
 
 // initSteps lists the commands to type next.
 func initSteps(r *scaffold.Result) string {
 	if r.Remote {
-		return "Copy each folder's files into /etc/forebay on its node, for the user forebay to read.\n" +
-			"Keep certs/ off the nodes: its key lets anybody join. Then, in /etc/forebay on each node:\n" +
-			"  forebay validate --connect\n  systemctl start forebay\n  forebay operator peers --wait\n"
+		return "Copy the files in each node's directory to /etc/forebay on that node, and make them readable by the user forebay.\n" +
+			"Do not copy certs/ to the nodes, because anyone who has its CA key can join the cluster.\n" +
+			"Then run these commands in /etc/forebay on each node:\n  forebay validate --connect\n  systemctl start forebay\n  forebay operator peers --wait\n"
 	}
 	flag := func(path string) string {
 		if path == "forebay.toml" {

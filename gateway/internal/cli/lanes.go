@@ -17,13 +17,15 @@ type laneFlag struct {
 	given bool
 }
 
-func (f *laneFlag) register(c *cobra.Command) { c.Flags().Var(f, "lane", "only this `LANE`") }
+func (f *laneFlag) register(c *cobra.Command) {
+	c.Flags().Var(f, "lane", "restrict the command to this `LANE`")
+}
 
 // Set implements pflag.Value.
 func (f *laneFlag) Set(text string) error {
 	n, err := strconv.ParseUint(text, 10, 32)
 	if err != nil {
-		return errors.New("want a lane's number")
+		return errors.New("expected a lane number")
 	}
 	f.lane, f.given = uint32(n), true
 	return nil
@@ -62,7 +64,7 @@ func (f *laneFlag) wants(lane uint32) bool { return !f.given || f.lane == lane }
 func (f *laneFlag) of(s api.Status) ([]api.Lane, error) {
 	lanes := slices.DeleteFunc(s.Lanes, func(l api.Lane) bool { return !f.wants(l.Lane) })
 	if f.given && len(lanes) == 0 {
-		return nil, fmt.Errorf("there is no lane %d", f.lane)
+		return nil, fmt.Errorf("lane %d does not exist", f.lane)
 	}
 	return lanes, nil
 }

@@ -27,8 +27,8 @@ type listFlags struct {
 func (f *listFlags) register(p *program, c *cobra.Command) {
 	f.remote.register(p, c)
 	f.only.register(c)
-	c.Flags().Uint64Var(&f.limit, "limit", 0, fmt.Sprintf("show a page of at most `N` (default: all, or %d with --after)", api.DefaultPage))
-	c.Flags().StringVar(&f.after, "after", "", "begin after this `PLACE`, as printed by the previous page")
+	c.Flags().Uint64Var(&f.limit, "limit", 0, fmt.Sprintf("list at most `N` items (default: all, or %d with --after)", api.DefaultPage))
+	c.Flags().StringVar(&f.after, "after", "", "start after this `POSITION`, which the previous page printed")
 }
 
 func (f *listFlags) page() (apiclient.Page, error) {

@@ -1,5 +1,11 @@
-// Package cli has the commands with which an operator runs the gateway. Each command
-// has its own file. It reads flags, calls another package, and prints the result.
+// Package cli implements the forebay command line, with which an operator configures, runs,
+// monitors and repairs the gateway.
+//
+// Each command, or small group of related commands, has its own file. A command only parses its
+// flags, calls the package that does the work, and prints the result. Data is written to stdout,
+// while log output and errors are written to stderr, and the exit code identifies the kind of
+// failure. Every command has a summary, a description and examples, from which both --help and the
+// man pages are generated.
 package cli
 
 import (
@@ -151,15 +157,39 @@ func (p *program) root() *cobra.Command {
 	var version bool
 	root := &cobra.Command{
 		Use:   "forebay",
-		Short: "A receiver-mode ingestion gateway with a write-ahead log",
-		Long: `Forebay reads Kafka as a member of a consumer group, appends every record to a
-replicated write-ahead log before it acknowledges it, cuts the log into batches
-at a fixed interval, and delivers each batch to every sink, exactly once where
-the sink can do that. After a crash it goes on from the log.
+		Short: "Deliver records from Kafka to databases, files and object stores",
+		Long: `Forebay is an ingestion gateway. It consumes Kafka as a member of a consumer
+group, and appends every record to a replicated write-ahead log before
+acknowledging it. At a fixed interval, it cuts the log into batches and delivers
+each batch to every sink (a configured output), exactly once if the sink
+supports that. After a crash, Forebay resumes from its log.
 
-Data goes to stdout, logs and errors to stderr. Exit codes: 0 done, 1 failed,
-2 usage, 3 a torn tail and nothing else (wal), 4 warnings and 5 errors (status
---check), 69 no node answers, 75 try again, 78 bad configuration.`,
+Commands that query a running node connect to 127.0.0.1:8420 by default. Use
+--addr or FOREBAY_ADDR for another address, or -c to read the address and the
+token from the node's configuration file. Otherwise, if the node requires a
+token, set FOREBAY_TOKEN.
+
+Data is written to stdout. Log output and errors are written to stderr.
+
+Exit codes:
+  0   Success.
+  1   The command failed.
+  2   The command line is invalid.
+  3   A wal command found only a torn tail (an incomplete last write).
+  4   "status --check" found warnings, but no errors.
+  5   "status --check" found an error.
+  6   "audit --strict" found no differences, but could not verify everything.
+  69  No node is reachable.
+  75  Temporary failure, such as a lane without a leader. Try again.
+  78  The configuration is invalid.`,
+		Example: `  # Watch a complete pipeline run on this machine, with an embedded Kafka
+  forebay demo
+
+  # Generate forebay.toml for one of your own topics
+  forebay init --brokers localhost:9092 --topic orders --to sqlite:orders.db
+
+  # Start the gateway with that configuration
+  forebay run`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          noSuchCommand,
@@ -194,13 +224,13 @@ func exactly(names ...string) cobra.PositionalArgs {
 		case len(args) == len(names):
 			return nil
 		case len(names) == 0:
-			return wrongArguments(c, "no arguments, and got "+strings.Join(args, " "))
+			return wrongArguments(c, "no arguments, but received "+strings.Join(args, " "))
 		}
 		return wrongArguments(c, strings.Join(names, " "))
 	}
 }
 
-// wrongArguments says what a command takes.
+// wrongArguments reports which arguments a command expects.
 func wrongArguments(c *cobra.Command, takes string) error {
-	return fmt.Errorf("%s takes %s (see %s --help)", strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" "), takes, c.CommandPath())
+	return fmt.Errorf("%s expects %s (see %s --help)", strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" "), takes, c.CommandPath())
 }

@@ -19,8 +19,12 @@ import (
 func manCommand() *cobra.Command {
 	var date string
 	c := &cobra.Command{
-		Use:    "man DIR",
-		Short:  "Write a man page for each command into a directory",
+		Use:   "man DIR",
+		Short: "Generate a man page for each command",
+		Long: `Writes a man page for each command to DIR, creating the directory if necessary.
+Existing pages are overwritten. This command is intended for building packages.`,
+		Example: `  # Generate the pages with a date in the footer
+  forebay man man1 --date 2026-12-31`,
 		Hidden: true,
 		Args:   exactly("DIR"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -30,7 +34,7 @@ func manCommand() *cobra.Command {
 			return writeManPages(c.Root(), args[0], date)
 		},
 	}
-	c.Flags().StringVar(&date, "date", "", "the `DATE` at the foot of each page, such as 2026-12-31")
+	c.Flags().StringVar(&date, "date", "", "`DATE` to print in the footer of each page, such as 2026-12-31")
 	return c
 }
 

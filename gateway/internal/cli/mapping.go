@@ -27,7 +27,19 @@ const (
 )
 
 func (p *program) mappingCommand() *cobra.Command {
-	return group("mapping", "Try a sink's mapping, or propose its columns", p.mappingTestCommand(), p.mappingInferCommand())
+	c := &cobra.Command{
+		Use:   "mapping",
+		Short: "Test a sink's mapping, or infer its columns",
+		Long: `A mapping is the part of a sink's configuration that filters records, transforms
+them and splits them into columns. These commands help you write a mapping, and
+test it before you deploy it. They deliver nothing and create nothing.`,
+		Example: `  # Propose columns for a file of JSON records
+  forebay mapping infer < orders.jsonl
+
+  # Test a sink's mapping against the newest 100 records in the log
+  forebay mapping test --sink orders --last 100`,
+	}
+	return group(c, p.mappingTestCommand(), p.mappingInferCommand())
 }
 
 // mappingFlags are the flags of mapping test, which mapping infer has too.
@@ -44,17 +56,23 @@ func (p *program) mappingTestCommand() *cobra.Command {
 	var f mappingFlags
 	c := &cobra.Command{
 		Use:   "test --sink NAME",
-		Short: "Print what a sink would write for some records, or why it would refuse them",
-		Long: `Runs a sink's mapping and prints what the sink would write. Nothing is delivered
-and nothing is created. The node may be running.
+		Short: "Show what a sink would write for sample records",
+		Long: `Runs a sink's mapping on sample records and prints what the sink would write, or
+why it would refuse a record. Use it to check a mapping before you reload the
+configuration. Nothing is delivered or created, and the node can be running.
 
-Each line of stdin is the value of one record. With --last N the records are the
-newest N that the log holds for the sink. Without a pipe or file on stdin, they
-are the newest 10. A mapping that decodes asks its schema registry.
+Each line of stdin is the value of one record. With --last N, the command uses
+the sink's newest N records in the log instead. If stdin is neither a pipe nor a
+file, it uses the newest 10. A mapping that decodes records queries its schema
+registry.
 
-Rows go to stdout. Records that are refused or left out are named on stderr.
-The exit code is 1 if a record is refused, or if there is none to try.`,
-		Example: `  echo 'page37|5|1.5119122|-1' | forebay mapping test --sink popularity
+Rows are written to stdout. Records that the sink would refuse or filter out are
+reported on stderr. The exit code is 1 if a record is refused, or if there are
+no records to test.`,
+		Example: `  # Test the mapping on one record
+  echo 'page37|5|1.5119122|-1' | forebay mapping test --sink popularity
+
+  # Test it on the newest 100 records in the log
   forebay mapping test -c forebay.toml --sink popularity --last 100`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error { return p.testMapping(c, &f) },
@@ -66,21 +84,21 @@ The exit code is 1 if a record is refused, or if there is none to try.`,
 func (f *mappingFlags) register(c *cobra.Command) {
 	configFlag(c, &f.path)
 	f.output.register(c)
-	c.Flags().StringVar(&f.sink, "sink", "", "the `NAME` of the sink")
-	c.Flags().IntVar(&f.last, "last", 0, "take the newest `N` records of the log, not stdin")
-	c.Flags().StringVar(&f.topic, "topic", "", "the `TOPIC` of the records (stdin: the sink's first)")
-	c.Flags().StringVar(&f.key, "key", "", "the `KEY` of the records from stdin (default nil)")
-	c.Flags().StringArrayVar(&f.headers, "header", nil, "a header of the records from stdin, as `KEY=VALUE`")
-	c.Flags().BoolVar(&f.base64, "base64", false, "the lines of stdin and --key are in base64, for binary records")
+	c.Flags().StringVar(&f.sink, "sink", "", "`NAME` of the sink whose mapping to use")
+	c.Flags().IntVar(&f.last, "last", 0, "use the newest `N` records in the log instead of stdin")
+	c.Flags().StringVar(&f.topic, "topic", "", "`TOPIC` of the records (default for stdin: the sink's first topic)")
+	c.Flags().StringVar(&f.key, "key", "", "`KEY` of the records from stdin (default nil)")
+	c.Flags().StringArrayVar(&f.headers, "header", nil, "add a header to the records from stdin, as `KEY=VALUE`; can be repeated")
+	c.Flags().BoolVar(&f.base64, "base64", false, "decode each line of stdin and --key from base64, for binary records")
 }
 
 func (f *mappingFlags) check(c *cobra.Command) error {
 	given := c.Flags().Changed
 	if given("last") && (f.last < 1 || f.last > maxNewest) {
-		return usageError{fmt.Errorf("--last %d: want 1 to %d", f.last, maxNewest)}
+		return usageError{fmt.Errorf("invalid --last %d: expected a number from 1 to %d", f.last, maxNewest)}
 	}
 	if given("last") && (given("key") || given("header")) {
-		return usageError{errors.New("--key and --header are for lines from stdin, and --last reads the log: not both")}
+		return usageError{errors.New("--key and --header cannot be used with --last, because they apply only to records from stdin")}
 	}
 	return nil
 }
@@ -88,7 +106,7 @@ func (f *mappingFlags) check(c *cobra.Command) error {
 // wantSink fails if the file has no such sink. who is the flag or command that names it.
 func wantSink(who string, file *config.File, name string) error {
 	if _, ok := file.Sinks[name]; !ok {
-		return usageError{fmt.Errorf("%s wants a sink of %s: %s", who, file.Path(), strings.Join(slices.Sorted(maps.Keys(file.Sinks)), ", "))}
+		return usageError{fmt.Errorf("%s requires one of the sinks in %s: %s", who, file.Path(), strings.Join(slices.Sorted(maps.Keys(file.Sinks)), ", "))}
 	}
 	return nil
 }
@@ -123,7 +141,7 @@ func (p *program) testMapping(c *cobra.Command, f *mappingFlags) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(p.err, "%d would be written, %d left out, %d refused; nothing was delivered\n", n.Written, n.LeftOut, n.Refused)
+	fmt.Fprintf(p.err, "%d would be written, %d filtered out, %d refused; nothing was delivered\n", n.Written, n.LeftOut, n.Refused)
 	if n.Refused > 0 {
 		return &exitError{code: exitFailure}
 	}
@@ -143,13 +161,13 @@ func (f *mappingFlags) record(file *config.File, hasKey bool) (record.Record, er
 	if hasKey && f.base64 {
 		var err error
 		if rec.Key, err = base64.StdEncoding.DecodeString(f.key); err != nil {
-			return rec, usageError{fmt.Errorf("--key is not base64: %w", err)}
+			return rec, usageError{fmt.Errorf("--key is not valid base64: %w", err)}
 		}
 	}
 	for _, header := range f.headers {
 		key, value, ok := strings.Cut(header, "=")
 		if !ok {
-			return rec, usageError{fmt.Errorf("--header %q: want KEY=VALUE", header)}
+			return rec, usageError{fmt.Errorf("invalid --header %q: expected KEY=VALUE", header)}
 		}
 		rec.Headers = append(rec.Headers, record.Header{Key: []byte(key), Value: []byte(value)})
 	}

@@ -26,32 +26,41 @@ func (p *program) mappingInferCommand() *cobra.Command {
 	var f inferFlags
 	c := &cobra.Command{
 		Use:   "infer",
-		Short: "Propose a mapping's columns, and a table, from some records",
-		Long: `Prints columns for the fields of some records, as TOML to paste into a mapping.
-For an SQL sink or --dialect, a comment has the CREATE TABLE. Nothing is created.
+		Short: "Propose mapping columns and a table from sample records",
+		Long: `Proposes a column for each field in the sample records, and prints the columns
+as TOML that you can paste into a mapping. For an SQL sink, or with --dialect, a
+comment contains the matching CREATE TABLE statement. Nothing is created.
 
-Stdin may hold JSON lines, indented documents, or a list of records. It needs no
-configuration. With --sink, the records pass through that sink's mapping. With
---last N they are the newest N of the log. Without a pipe or file, N is 1000.
+Stdin can contain JSON lines, indented JSON documents or a list of records, and
+no configuration file is required. With --sink, the records first pass through
+that sink's mapping. With --sink and --last N, the command uses the newest N
+records in the log instead of stdin. If stdin is neither a pipe nor a file, N
+defaults to 1000.
 
-For Avro, Protobuf or JSON Schema, give one value in base64 on each line, and add
---base64. Without --sink, also name the schema registry with --registry.
+For Avro, Protobuf or JSON Schema records, provide one base64-encoded value per
+line and add --base64. Without --sink, also specify the schema registry with
+--registry.
 
-The exit code is 1 if the sink would refuse a record even with these columns.`,
-		Example: `  forebay mapping infer < orders.jsonl
+The exit code is 1 if the sink would refuse a record even with the proposed
+columns.`,
+		Example: `  # Print a PostgreSQL CREATE TABLE statement for a file of JSON records
   forebay mapping infer --dialect postgres --table orders --sql < orders.jsonl
+
+  # Propose columns for records that use a schema registry
   forebay mapping infer --registry http://localhost:8081 --base64 < orders.b64
+
+  # Propose columns for a sink from the newest 5000 records in the log
   forebay mapping infer -c forebay.toml --sink lake --last 5000`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error { return p.inferMapping(c, &f) },
 	}
 	f.register(c)
-	c.Flags().StringVar(&f.options.Dialect, "dialect", "", "propose for this `KIND`: postgres, mysql, sqlite or clickhouse")
-	c.Flags().StringVar(&f.options.Table, "table", "records", "the `TABLE` for --dialect")
-	c.Flags().StringVar(&f.options.Each, "each", "", "the mapping's each, an `EXPRESSION`")
-	c.Flags().StringVar(&f.options.Unwrap, "unwrap", "", "the mapping's unwrap: the `ENVELOPE` connect, debezium or debezium-flat")
-	c.Flags().StringVar(&f.registry, "registry", "", "the `URL` of the schema registry, if there is no --sink")
-	c.Flags().BoolVar(&f.sql, "sql", false, "print only the CREATE TABLE")
+	c.Flags().StringVar(&f.options.Dialect, "dialect", "", "propose columns for this `KIND` of database: postgres, mysql, sqlite or clickhouse")
+	c.Flags().StringVar(&f.options.Table, "table", "records", "`TABLE` name to use with --dialect")
+	c.Flags().StringVar(&f.options.Each, "each", "", "`EXPRESSION` to use as the mapping's each setting")
+	c.Flags().StringVar(&f.options.Unwrap, "unwrap", "", "`ENVELOPE` to use as the mapping's unwrap setting: connect, debezium or debezium-flat")
+	c.Flags().StringVar(&f.registry, "registry", "", "`URL` of the schema registry; cannot be used with --sink")
+	c.Flags().BoolVar(&f.sql, "sql", false, "print only the CREATE TABLE statement")
 	return c
 }
 
@@ -72,13 +81,13 @@ func (p *program) inferMapping(c *cobra.Command, f *inferFlags) error {
 		return err
 	}
 	if !slices.Contains([]string{"", "postgres", "mysql", "sqlite", "clickhouse"}, f.options.Dialect) {
-		return usageError{fmt.Errorf("--dialect %q: want postgres, mysql, sqlite or clickhouse", f.options.Dialect)}
+		return usageError{fmt.Errorf("invalid --dialect %q: expected postgres, mysql, sqlite or clickhouse", f.options.Dialect)}
 	}
 	if f.options.Dialect == "clickhouse" && f.options.Each != "" {
-		return usageError{errors.New("--each does not go with --dialect clickhouse: that sink takes one row for each record")}
+		return usageError{errors.New("--each cannot be used with --dialect clickhouse, because that sink writes one row per record")}
 	}
 	if c.Flags().Changed("table") && f.options.Dialect == "" {
-		return usageError{errors.New("--table goes with --dialect")}
+		return usageError{errors.New("--table requires --dialect")}
 	}
 	if err := f.parseRegistry(); err != nil {
 		return usageError{err}
@@ -95,7 +104,7 @@ func (p *program) inferMapping(c *cobra.Command, f *inferFlags) error {
 	}
 	trial := p.trial(c, &f.mappingFlags, file, defaultSample)
 	if f.sink == "" && trial.Template == nil {
-		return usageError{errors.New("give records on stdin, or take those of the log with --sink NAME")}
+		return usageError{errors.New("no records to sample: provide them on stdin, or use --sink NAME to read them from the log")}
 	}
 	found, failure := dryrun.Infer(c.Context(), trial, f.options)
 	if found == nil {
@@ -104,7 +113,7 @@ func (p *program) inferMapping(c *cobra.Command, f *inferFlags) error {
 	text := found.TOML
 	if f.sql {
 		if text = found.SQL; text == "" && failure == nil {
-			return usageError{errors.New("--sql needs an SQL sink or --dialect")}
+			return usageError{errors.New("--sql requires an SQL sink or --dialect")}
 		}
 		for _, doubt := range found.Doubts() {
 			trial.Warn(doubt)

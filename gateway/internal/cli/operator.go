@@ -13,22 +13,36 @@ import (
 )
 
 func (p *program) operatorCommand() *cobra.Command {
-	c := group("operator", "The cluster: its nodes, and who leads",
+	c := &cobra.Command{
+		Use:   "operator",
+		Short: "Manage cluster membership, leadership and recovery",
+		Long: `These commands show and change the members of a cluster and the leaders of its
+lanes, and recover a gateway that has lost disks. A lane is one replicated log,
+with its own leader and its own share of the partitions.
+
+You can send a command to any node, which forwards it if necessary. A change is
+recorded before the command returns, and the cluster then completes it in the
+background, even if the command has exited. Use --wait to wait until the change
+is complete.
+
+The recover, adopt and certificates commands work on local files, and do not
+need a running node.`,
+		Example: `  # Show the nodes, and the leader of each lane
+  forebay operator peers
+
+  # Add a node, and wait until it has caught up
+  forebay operator add n4 10.0.0.4:8421 --wait`,
+	}
+	return group(c,
 		p.peersCommand(), p.addCommand(), p.removeCommand(), p.replaceCommand(),
 		p.transferCommand(), p.stepDownCommand(), p.recoverCommand(), p.adoptCommand(), p.certificatesCommand())
-	c.Long = `Ask any node of the cluster: it forwards the request if needed. A change is
-recorded before the command returns. The cluster then carries it out, even if
-the command has ended. --wait waits until that is done.
-
-recover and certificates ask no node.`
-	return c
 }
 
 // clusterChange is a command that changes the cluster.
 type clusterChange struct {
-	use, short, long string
-	args             cobra.PositionalArgs
-	change           func(ctx context.Context, client *apiclient.Client, args []string) (api.Change, error)
+	use, short, long, example string
+	args                      cobra.PositionalArgs
+	change                    func(ctx context.Context, client *apiclient.Client, args []string) (api.Change, error)
 	// goal is what --wait waits for. It is nil for a change that is done when it is answered.
 	goal func(args []string) apiclient.Goal
 }
@@ -39,7 +53,7 @@ func (p *program) clusterCommand(k clusterChange) *cobra.Command {
 		wait bool
 	)
 	c := &cobra.Command{
-		Use: k.use, Short: k.short, Long: k.long, Args: k.args,
+		Use: k.use, Short: k.short, Long: k.long, Example: k.example, Args: k.args,
 		RunE: func(c *cobra.Command, args []string) error {
 			client := r.client()
 			change := func() (api.Change, error) { return k.change(c.Context(), client, args) }
@@ -65,14 +79,14 @@ func (p *program) clusterCommand(k clusterChange) *cobra.Command {
 					t.Line("%s", terminal.Plain(next))
 				}
 				if k.goal != nil && len(done.Then) > 0 {
-					t.Line("this goes on by itself: `forebay operator peers` shows how far it is")
+					t.Line("the change continues in the background; run `forebay operator peers` to see its progress")
 				}
 			})
 		},
 	}
 	r.register(p, c)
 	if k.goal != nil {
-		c.Flags().BoolVar(&wait, "wait", false, "wait until the change is carried out, and report progress on stderr")
+		c.Flags().BoolVar(&wait, "wait", false, "wait until the change is complete, and report progress on stderr")
 	}
 	return c
 }
@@ -89,12 +103,17 @@ func (p *program) sayWarning(done api.Change) {
 
 func (p *program) addCommand() *cobra.Command {
 	return p.clusterCommand(clusterChange{
-		use: "add NODE ADDRESS", short: "Take a node into the cluster",
-		long: `The node gets the log of every lane, and a vote in each once it has caught up.
-ADDRESS is where the other nodes reach its cluster.listen.
+		use:   "add NODE ADDRESS",
+		short: "Add a node to the cluster",
+		long: `Adds a node to the cluster. The node receives a copy of every lane's log, and
+becomes a voter in each lane once it has caught up. NODE is its node.id, and
+ADDRESS is the address at which the other nodes can reach its cluster.listen.
 
-Start the node before or after this command. Give it the configuration of the
-others, with its own node.id and with cluster.listen set.`,
+You can start the new node before or after you run this command. Give it the
+same configuration as the other nodes, with its own node.id and with
+cluster.listen set.`,
+		example: `  # Add node n4, and wait until it votes in every lane
+  forebay operator add n4 10.0.0.4:8421 --wait`,
 		args: exactly("NODE", "ADDRESS"),
 		change: func(ctx context.Context, client *apiclient.Client, args []string) (api.Change, error) {
 			return client.AddMember(ctx, args[0], args[1])
@@ -105,7 +124,15 @@ others, with its own node.id and with cluster.listen set.`,
 
 func (p *program) removeCommand() *cobra.Command {
 	return p.clusterCommand(clusterChange{
-		use: "remove NODE", short: "Take a node out of the cluster, unless a lane would stand still without it",
+		use:   "remove NODE",
+		short: "Remove a node from the cluster",
+		long: `Removes a node from the cluster, for example to make the cluster smaller. The
+command fails if a lane would lose its majority without the node. To substitute
+another node for it, use "forebay operator replace" instead.
+
+If you want to add a removed node again later, empty its data directory first.`,
+		example: `  # Remove node n3, and wait until it has left every lane
+  forebay operator remove n3 --wait`,
 		args: exactly("NODE"),
 		change: func(ctx context.Context, client *apiclient.Client, args []string) (api.Change, error) {
 			return client.RemoveMember(ctx, args[0])
@@ -116,10 +143,20 @@ func (p *program) removeCommand() *cobra.Command {
 
 func (p *program) replaceCommand() *cobra.Command {
 	return p.clusterCommand(clusterChange{
-		use: "replace OLD [NEW ADDRESS]", short: "Give a node's place to another one, or to itself with an empty disk",
-		long: `With NEW and ADDRESS, another node gets the log and the votes, and OLD leaves.
-With OLD alone, the same node returns at the same address. Use that when its
-data directory is lost.`,
+		use:   "replace OLD [NEW ADDRESS]",
+		short: "Replace a node, or restore a node that has lost its disk",
+		long: `With NEW and ADDRESS, replaces the node OLD with another node. NEW receives a
+copy of the log and becomes a voter in every lane, and then OLD leaves the
+cluster. ADDRESS is the address at which the other nodes can reach NEW.
+
+With only OLD, the same node rejoins at the same address and receives the log
+from the other nodes. Use this form when the node's data directory has been
+lost.`,
+		example: `  # Restore n3 after starting it with an empty data directory
+  forebay operator replace n3 --wait
+
+  # Replace n3 with the new node n4
+  forebay operator replace n3 n4 10.0.0.4:8421 --wait`,
 		args: func(c *cobra.Command, args []string) error {
 			if len(args) != 1 && len(args) != 3 {
 				return wrongArguments(c, "OLD, or OLD NEW ADDRESS")
@@ -143,7 +180,19 @@ data directory is lost.`,
 
 func (p *program) transferCommand() *cobra.Command {
 	return p.clusterCommand(clusterChange{
-		use: "transfer LANE [NODE]", short: "Hand the lead of a lane over, by default to its preferred node, or to another if that one leads",
+		use:   "transfer LANE [NODE]",
+		short: "Transfer the leadership of a lane to another node",
+		long: `Makes NODE the leader of a lane. The leader consumes the lane's partitions and
+delivers its batches, so a transfer moves that load to NODE.
+
+Without NODE, leadership moves to the lane's preferred node, or to another node
+if the preferred node is already the leader. "forebay operator peers" shows the
+leader and the preferred node of each lane.`,
+		example: `  # Make n2 the leader of lane 0
+  forebay operator transfer 0 n2
+
+  # Return lane 1 to its preferred node
+  forebay operator transfer 1`,
 		args: func(c *cobra.Command, args []string) error {
 			if len(args) < 1 || len(args) > 2 {
 				return wrongArguments(c, "LANE, or LANE NODE")
@@ -153,7 +202,7 @@ func (p *program) transferCommand() *cobra.Command {
 		change: func(ctx context.Context, client *apiclient.Client, args []string) (api.Change, error) {
 			lane, err := strconv.ParseUint(args[0], 10, 32)
 			if err != nil {
-				return api.Change{}, usageError{fmt.Errorf("%q is no lane's number (see `forebay operator peers`)", args[0])}
+				return api.Change{}, usageError{fmt.Errorf("%q is not a valid lane number (see `forebay operator peers`)", args[0])}
 			}
 			return client.TransferLead(ctx, uint32(lane), append(args, "")[1])
 		},
@@ -162,7 +211,14 @@ func (p *program) transferCommand() *cobra.Command {
 
 func (p *program) stepDownCommand() *cobra.Command {
 	return p.clusterCommand(clusterChange{
-		use: "step-down NODE", short: "Move all leads away from a node, and keep them away for a while",
+		use:   "step-down NODE",
+		short: "Move all lane leadership away from a node for ten minutes",
+		long: `Transfers every lane that NODE leads to other nodes. The node does not lead any
+lane for the next ten minutes, unless no other node can. It remains a member of
+the cluster. Use this command to take the load off a node temporarily without
+restarting it.`,
+		example: `  # Move all lanes away from node n1
+  forebay operator step-down n1`,
 		args: exactly("NODE"),
 		change: func(ctx context.Context, client *apiclient.Client, args []string) (api.Change, error) {
 			return client.StepDown(ctx, args[0])

@@ -27,22 +27,33 @@ func (p *program) adoptCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "adopt",
-		Short: "Make a new log that goes on where the destinations end",
-		Long: `Use this when the data directory of a single node, or of every node, is lost or
-is an old backup. After 'forebay drain', it also changes the number of lanes.
-Stop all nodes, and type it on one of them.
+		Short: "Create a new log that resumes where the destinations left off",
+		Long: `Creates a new log that takes over the existing destinations. Use this command
+when the data directory of a single node, or of every node in a cluster, has
+been lost or restored from an old backup. After "forebay drain", you can also
+use it to change the number of lanes. Stop all nodes first, and then run the
+command on one of them.
 
-Each exactly-once destination stores where in Kafka its records end. The new log
-reads from there, so no record is missing and none comes twice, as long as Kafka
-has them. Where that does not hold, the command says why and changes nothing,
-until you add --accept-missing or --accept-repeats.
+Each exactly-once destination stores the Kafka offsets at which its records end.
+The new log starts consuming from those offsets, so no record is lost or
+duplicated as long as Kafka still has the records. If that cannot be guaranteed,
+the command explains why, and changes nothing unless you add --accept-missing or
+--accept-repeats.
 
-A log in the data directory is moved into a folder there. If the command is
-interrupted, type it again.`,
+If the data directory contains a log, that log is moved to a subdirectory. If
+the command is interrupted, run it again.`,
+		Example: `  # Show where each sink would resume
+  forebay operator adopt -c forebay.toml --dry-run
+
+  # Create the new log
+  forebay operator adopt -c forebay.toml
+
+  # Restart sinks that store no positions from a date, and accept duplicates
+  forebay operator adopt -c forebay.toml --from 2026-03-01 --accept-repeats`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) (err error) {
 			if run.From, err = adoptFrom(from); err != nil {
-				return usageError{fmt.Errorf("--from: %w, or oldest", err)}
+				return usageError{fmt.Errorf("--from: %w (oldest is also accepted)", err)}
 			}
 			if run.File, err = p.readConfig(path); err != nil {
 				return err
@@ -52,10 +63,10 @@ interrupted, type it again.`,
 	}
 	configFlag(c, &path)
 	output.register(c)
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "say where each sink would go on, and change nothing")
-	c.Flags().StringVar(&from, "from", "", "begin sinks without positions at the records of this `TIME`, or at Kafka's oldest")
-	c.Flags().BoolVar(&run.AcceptRepeats, "accept-repeats", false, "go on although records may come twice")
-	c.Flags().BoolVar(&run.AcceptMissing, "accept-missing", false, "go on although records may be missing")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show where each sink would resume, without changing anything")
+	c.Flags().StringVar(&from, "from", "", "start sinks that have no stored positions at this record `TIME`, or at \"oldest\"")
+	c.Flags().BoolVar(&run.AcceptRepeats, "accept-repeats", false, "proceed even if records may be delivered twice")
+	c.Flags().BoolVar(&run.AcceptMissing, "accept-missing", false, "proceed even if records may be missing")
 	return c
 }
 
@@ -90,12 +101,12 @@ func (p *program) adopt(c *cobra.Command, run *adopt.Command, dryRun bool, outpu
 	case err != nil:
 		return err
 	case dryRun && run.Lacks(plan) != "":
-		fmt.Fprintf(p.err, "nothing was changed; the adoption needs %s\n", run.Lacks(plan))
+		fmt.Fprintf(p.err, "nothing was changed; to perform this adoption, you must add %s\n", run.Lacks(plan))
 	case dryRun:
 		fmt.Fprintln(p.err, "nothing was changed")
 	case run.File.Cluster != nil && len(run.File.Cluster.Peers) > 1:
-		fmt.Fprintf(p.err, "next: move the data directories of the other nodes away, and start this node (`forebay run %s`). "+
-			"Then start the others: they get the log from this one\n", run.File.Flag())
+		fmt.Fprintf(p.err, "next: move the other nodes' data directories aside, and start this node (`forebay run %s`). "+
+			"Then start the other nodes, which will copy the log from this one\n", run.File.Flag())
 	default:
 		fmt.Fprintf(p.err, "next: start the node (`forebay run %s`)\n", run.File.Flag())
 	}
@@ -104,7 +115,7 @@ func (p *program) adopt(c *cobra.Command, run *adopt.Command, dryRun bool, outpu
 
 func adoptionTable(t *terminal.Table, plan *adopt.Plan) {
 	const shown = 6 // partitions; the JSON has all
-	t.Line("The new log has %s, and begins with batch %d.", count(int(plan.Lanes), "lane"), plan.FirstBatch)
+	t.Line("The new log has %s and starts at batch %d.", count(int(plan.Lanes), "lane"), plan.FirstBatch)
 	t.Line("")
 	t.Row("SINK", "GOES ON WITH", "OFFSETS TO COME", "FROM")
 	for _, s := range plan.Sinks {
@@ -129,6 +140,6 @@ func adoptionTable(t *terminal.Table, plan *adopt.Plan) {
 		t.Wrapped("note     ", text)
 	}
 	if len(plan.Missing)+len(plan.Repeats)+len(plan.Notes) == 0 {
-		t.Line("No record is missing, and none comes twice.")
+		t.Line("No records will be lost or duplicated.")
 	}
 }

@@ -20,8 +20,19 @@ func (p *program) peersCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "peers",
-		Short: "The nodes of the cluster, who leads which lane, and who has yet to catch up",
-		Args:  exactly(),
+		Short: "Show the cluster's nodes and the leader of each lane",
+		Long: `Shows the state of each node, the leader and the voters of each lane, and the
+nodes that are still catching up. It changes nothing.
+
+With --wait, the command returns only when every node is healthy and every lane
+has a leader. Use this after forming a cluster, and between the steps of a
+rolling restart.`,
+		Example: `  # Show the nodes and lanes
+  forebay operator peers
+
+  # Wait until the cluster is healthy before restarting the next node
+  forebay operator peers --wait`,
+		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			ask := r.client().Cluster
 			if wait {
@@ -37,12 +48,12 @@ func (p *program) peersCommand() *cobra.Command {
 		},
 	}
 	r.register(p, c)
-	c.Flags().BoolVar(&wait, "wait", false, "return when every node is well and every lane is led, and say on stderr what is not")
+	c.Flags().BoolVar(&wait, "wait", false, "wait until every node is healthy and every lane has a leader, and report progress on stderr")
 	return c
 }
 
 func peersTable(t *terminal.Table, c api.Cluster) {
-	t.Line("gateway %s: %s, %s; %s answers", c.Gateway, count(len(c.Members), "node"), count(int(c.Lanes), "lane"), c.Node)
+	t.Line("gateway %s: %s, %s; reported by %s", c.Gateway, count(len(c.Members), "node"), count(int(c.Lanes), "lane"), c.Node)
 	for _, problem := range c.Problems {
 		t.Line("problem: %s", terminal.Plain(problem))
 	}

@@ -19,33 +19,40 @@ func (p *program) recoverCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "recover",
-		Short: "Make a cluster of one stopped node, when the others are lost for good",
-		Long: `Use this when more than half of the disks are gone. If a majority can still be
-started, start it instead. Nothing is lost then, and 'forebay operator replace'
-restores the other nodes.
+		Short: "Rebuild a cluster from one node after losing the majority",
+		Long: `Turns one stopped node into a single-node cluster. Use this command only when
+more than half of the cluster's disks are permanently lost. If you can still
+start a majority of the nodes, do that instead: no data is lost, and
+"forebay operator replace" restores the other nodes.
 
-If several disks are left, take the one whose logs go furthest. The command
-prints how far each lane's log goes, and then asks. It changes nothing unless
-you confirm.
+If several disks remain, use the one with the most recent logs. The command
+prints how far each lane's log extends and then asks for confirmation. It
+changes nothing unless you confirm.
 
-Entries that only the other nodes had are gone from the log. Their records are
-read from Kafka again, if Kafka still has them. Their records that came over
-HTTP are lost.
+Log entries that existed only on the other nodes are lost. Their records are
+consumed from Kafka again if Kafka still has them, but records that were
+received over HTTP cannot be recovered.
 
-A sink may have batches that this disk does not list as delivered. It then
-refuses to start, and says "ahead of the log". --sink-has NAME=BATCH tells the
-log that the sink has all batches up to BATCH. Give it once for each lane. If
-the sink lacks one of these batches, it will never get it.
+A sink may have received batches that this disk does not list as delivered. Such
+a sink fails to start, and reports that it is "ahead of the log". Use --sink-has
+NAME=BATCH, once for each lane, to record that the sink has received every batch
+up to and including BATCH. Check the destination first, because if one of those
+batches is missing, it will never be delivered.
 
-No other node of the old cluster may be started again with its old data
+Afterwards, never start another node of the old cluster with its old data
 directory.`,
+		Example: `  # Show what a recovery would lose, and ask for confirmation
+  forebay operator recover -c forebay.toml
+
+  # Also record the last batch that the sink orders received in each lane
+  forebay operator recover -c forebay.toml --sink-has orders=0-42,orders=1-40`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error { return p.recoverNode(c.Context(), path, yes, has, output) },
 	}
 	configFlag(c, &path)
 	output.register(c)
 	has.register(c)
-	c.Flags().StringVar(&yes, "yes-recover", "", "answer the question with the `GATEWAY`'s name, for scripts")
+	c.Flags().StringVar(&yes, "yes-recover", "", "confirm without a prompt by giving the name of the `GATEWAY`, for scripts")
 	return c
 }
 
@@ -70,7 +77,7 @@ func (p *program) recoverNode(ctx context.Context, path, yes string, has sinkHas
 	if err := run.Run(ctx); err != nil {
 		return offlineError(err)
 	}
-	fmt.Fprintf(p.err, "next: start the node (`forebay run -c %s`); then empty the data directories "+
-		"of the other nodes and start them: they get the log from this one\n", hint.Word(path))
+	fmt.Fprintf(p.err, "next: start this node (`forebay run -c %s`); then empty the other nodes' data directories and start those nodes, "+
+		"which will copy the log from this one\n", hint.Word(path))
 	return nil
 }

@@ -25,7 +25,7 @@ const (
 
 func (o *output) register(c *cobra.Command) {
 	*o = outputTable
-	c.Flags().VarP(o, "output", "o", "table or json")
+	c.Flags().VarP(o, "output", "o", "output format: table or json")
 	_ = c.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"table", "json"}, cobra.ShellCompDirectiveNoFileComp))
 }
 
@@ -36,7 +36,7 @@ func (o *output) Set(text string) error {
 		*o = output(text)
 		return nil
 	}
-	return errors.New("want table or json")
+	return errors.New("expected table or json")
 }
 
 // String implements pflag.Value.

@@ -15,14 +15,14 @@ import (
 type textOutput struct{ json bool }
 
 func (o *textOutput) register(c *cobra.Command) {
-	c.Flags().VarP(o, "output", "o", "text or json")
+	c.Flags().VarP(o, "output", "o", "output format: text or json")
 	_ = c.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"text", "json"}, cobra.ShellCompDirectiveNoFileComp))
 }
 
 // Set implements pflag.Value. It takes "table" too, so that one value suits all commands.
 func (o *textOutput) Set(text string) error {
 	if o.json = text == "json"; !o.json && text != "text" && text != "table" {
-		return errors.New("want text or json")
+		return errors.New("expected text or json")
 	}
 	return nil
 }

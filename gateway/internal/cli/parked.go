@@ -15,7 +15,21 @@ import (
 )
 
 func (p *program) parkedCommand() *cobra.Command {
-	return group("parked", "Records that a sink refused and that are kept",
+	c := &cobra.Command{
+		Use:   "parked",
+		Short: "Inspect, redrive or discard records that a sink refused",
+		Long: `A sink refuses a record when its mapping fails or its destination cannot store
+the record. If the sink has refused = "park", or if you run
+"forebay sinks skip", the record is parked: the log keeps it, and the sink
+continues with the next record. A parked record stays in the log until you
+redrive (retry) or discard it.`,
+		Example: `  # List the parked records and the reasons
+  forebay parked list
+
+  # Retry the parked records of one sink after fixing the cause
+  forebay parked redrive --all --sink orders`,
+	}
+	return group(c,
 		p.parkedListCommand(), p.parkedShowCommand(), p.parkedDiscardCommand(), p.parkedRedriveCommand())
 }
 
@@ -42,12 +56,23 @@ func (p *program) parkedListCommand() *cobra.Command {
 	}
 	c := &cobra.Command{
 		Use:   "list",
-		Short: "The parked records: which, from which batch, and why",
-		Args:  exactly(),
+		Short: "List the parked records and why they were refused",
+		Long: `Lists each parked record with its ID, sink, batch and Kafka position, and the
+reason why the sink refused it. Pass the IDs to "parked show", "parked redrive"
+or "parked discard". The command changes nothing.
+
+A reason can quote the contents of a record. If node.token is set, those quotes
+are redacted unless you provide the token, for example in FOREBAY_TOKEN.`,
+		Example: `  # List all parked records
+  forebay parked list
+
+  # List the first 50 parked records of lane 1
+  forebay parked list --lane 1 --limit 50`,
+		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			err := list.print(c.Context(), p.out, &f)
 			if redacted {
-				fmt.Fprintln(p.err, record.Redacted+" stands for what a record holds. To read it, set FOREBAY_TOKEN to node.token.")
+				fmt.Fprintln(p.err, record.Redacted+" marks redacted record contents. To see them, set FOREBAY_TOKEN to the value of node.token.")
 			}
 			return err
 		},
@@ -63,8 +88,20 @@ func (p *program) parkedShowCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "show ID",
-		Short: "One parked record, whole",
-		Args:  exactly("ID"),
+		Short: "Print the contents of a parked record",
+		Long: `Prints the topic, partition, offset, timestamp, key, headers and value of one
+parked record. Use it to find out why the sink refused the record. It changes
+nothing.
+
+Specify the ID as "forebay parked list" shows it, such as 7, or 2-7 for record 7
+of lane 2. If node.token is set, provide the token in FOREBAY_TOKEN or with
+--config.`,
+		Example: `  # Print parked record 7
+  forebay parked show 7
+
+  # Print record 7 of lane 2 as JSON
+  forebay parked show 2-7 -o json`,
+		Args: exactly("ID"),
 		RunE: func(c *cobra.Command, args []string) error {
 			ids, err := parkedIDs(args, &lane)
 			if err != nil {
@@ -78,7 +115,7 @@ func (p *program) parkedShowCommand() *cobra.Command {
 		},
 	}
 	r.register(p, c)
-	c.Flags().Var(&lane, "lane", "the `LANE` of an ID that names none")
+	c.Flags().Var(&lane, "lane", "`LANE` to use if the ID does not include one")
 	return c
 }
 
@@ -108,9 +145,9 @@ type parkedFlags struct {
 }
 
 func (f *parkedFlags) register(c *cobra.Command) {
-	c.Flags().Var(&f.lane, "lane", "the `LANE` of an ID that names none; with --all, only this lane")
-	c.Flags().BoolVar(&f.all, "all", false, "all records that are parked now")
-	c.Flags().StringVar(&f.sink, "sink", "", "with --all, only the records of the sink `NAME`")
+	c.Flags().Var(&f.lane, "lane", "`LANE` to use for IDs that do not include one; with --all, select only this lane")
+	c.Flags().BoolVar(&f.all, "all", false, "select all records that are currently parked")
+	c.Flags().StringVar(&f.sink, "sink", "", "with --all, select only the records of the sink with this `NAME`")
 }
 
 func (f *parkedFlags) checkArgs(c *cobra.Command, args []string) error {
@@ -127,18 +164,28 @@ func (p *program) parkedDiscardCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "discard ID... | --all",
-		Short: "Forget parked records for good",
-		Args:  f.checkArgs,
+		Short: "Permanently discard parked records",
+		Long: `Discards parked records that you do not want to retry. This cannot be undone. To
+deliver the records instead, use "forebay parked redrive".
+
+Specify the IDs that "forebay parked list" shows, or use --all for every record
+that is currently parked. You can restrict --all with --sink and --lane.`,
+		Example: `  # Discard two records
+  forebay parked discard 7 8
+
+  # Discard all parked records of one sink
+  forebay parked discard --all --sink orders`,
+		Args: f.checkArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			if f.sink == "" && c.Flags().Changed("sink") { // an unset variable must not select all sinks
-				return usageError{wrongArguments(c, "the name of a sink after --sink")}
+				return usageError{wrongArguments(c, "a sink name after --sink")}
 			}
 			if f.all {
 				done, err := r.client().DiscardAllParked(c.Context(), f.lane.selected(), f.sink)
 				if err != nil {
 					return err
 				}
-				return r.done(p.out, done, "parked records discarded: %d in all", done.Count)
+				return r.done(p.out, done, "parked records discarded: %d in total", done.Count)
 			}
 			ids, err := parkedIDs(args, &f.lane)
 			if err != nil {
@@ -163,7 +210,7 @@ func parkedIDs(args []string, lane *laneFlag) ([]api.Place, error) {
 	for _, arg := range args {
 		at, err := api.ParsePlace(arg, lane.lane)
 		if err != nil || !lane.wants(at.Lane) {
-			return nil, usageError{fmt.Errorf("%q is no ID of a parked record (see `forebay parked list`)", arg)}
+			return nil, usageError{fmt.Errorf("%q is not a valid parked record ID (see `forebay parked list`)", arg)}
 		}
 		ids = append(ids, at)
 	}

@@ -15,11 +15,19 @@ func (p *program) parkedRedriveCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "redrive ID... | --all",
-		Short: "Give parked records to their sinks again, through today's mapping",
-		Long: `Takes records out of the parked ones. The next batch carries each to the sink that refused it,
-exactly once. A record that the sink refuses again is parked again, under a new ID.
+		Short: "Retry parked records with the current mapping",
+		Long: `Unparks records and delivers each one, exactly once, to the sink that refused
+it. The records are included in the next batch, and pass through the sink's
+current mapping. If the sink refuses a record again, its refused setting
+applies: with "park", the record is parked again under a new ID.
 
-After a change of the mapping in the file, run "forebay sinks resume NAME" first.`,
+Fix the cause before you redrive. If you have changed the mapping in the
+configuration file, first run "forebay sinks resume NAME" to load it.`,
+		Example: `  # Retry two records
+  forebay parked redrive 7 8
+
+  # Retry all parked records of one sink
+  forebay parked redrive --all --sink orders`,
 		Args: f.checkArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			ids, err := parkedIDs(args, &f.lane)
@@ -34,7 +42,7 @@ After a change of the mapping in the file, run "forebay sinks resume NAME" first
 			if err := r.done(p.out, done, "parked records redriven: %d", done.Redriven); err != nil || done.Left == 0 {
 				return err
 			}
-			return fmt.Errorf("records that stay parked: %d; %s", done.Left, done.Why)
+			return fmt.Errorf("records that could not be redriven and remain parked: %d; %s", done.Left, done.Why)
 		},
 	}
 	r.register(p, c)

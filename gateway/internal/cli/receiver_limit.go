@@ -22,23 +22,33 @@ func (p *program) receiverLimitCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "limit",
-		Short: "Override a receiver's maxRate for a while, or end that",
-		Long: `Override a receiver's maxRate for a while, or end that.
+		Short: "Temporarily override a receiver's maxRate",
+		Long: `Overrides a receiver's maxRate without a change to the configuration file, for
+example to reduce the load on a destination during an incident. The override can
+be higher or lower than the configured rate, and 0 removes the limit. Without
+flags, the command lists the active overrides.
 
-The limit is for the whole gateway. It is stored in the log, so it outlasts
-reloads, restarts and fail-overs. It may be higher than the file's, and 0 lifts
-the cap. Without flags, the command lists the limits in force.`,
-		Example: "  forebay receiver limit --max-rate 20000 --for 1h\n  forebay receiver limit --clear",
-		Args:    exactly(),
+An override applies to the whole gateway. It is stored in the log, so it
+survives reloads, restarts and failovers, and lasts until the --for duration has
+passed or you run the command with --clear.`,
+		Example: `  # Limit ingestion to 20000 records per second for one hour
+  forebay receiver limit --max-rate 20000 --for 1h
+
+  # List the active overrides
+  forebay receiver limit
+
+  # Return to the rate in the configuration file
+  forebay receiver limit --clear`,
+		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			sets, timed := c.Flags().Changed("max-rate"), c.Flags().Changed("for")
 			switch {
 			case sets && request.Clear:
-				return usageError{errors.New("give either --max-rate or --clear")}
+				return usageError{errors.New("--max-rate and --clear cannot be used together")}
 			case rate < 0:
-				return usageError{errors.New("--max-rate takes records per second, or 0 for no cap")}
+				return usageError{errors.New("--max-rate must not be negative: specify records per second, or 0 for no limit")}
 			case timed && (!sets || during <= 0):
-				return usageError{errors.New("--for goes with --max-rate, and takes a time such as 1h")}
+				return usageError{errors.New("--for requires --max-rate and a positive duration such as 1h")}
 			case sets:
 				request.MaxRate, request.ForSeconds = &rate, during.Seconds()
 			}
@@ -49,17 +59,17 @@ the cap. Without flags, the command lists the limits in force.`,
 			}
 			return r.output.write(p.out, limits, func(t *terminal.Table) {
 				if len(limits.Limits) == 0 {
-					t.Line("no limit overrides the file")
+					t.Line("no rate overrides are active")
 				}
 				overrideLines(t, &api.ConfigStatus{Limits: limits.Limits})
 			})
 		},
 	}
 	r.register(p, c)
-	c.Flags().Int64Var(&rate, "max-rate", 0, "at most `N` records per second; 0 is no cap")
-	c.Flags().DurationVar(&during, "for", 0, "end the limit after this `TIME`, such as 1h (default: until --clear)")
-	c.Flags().BoolVar(&request.Clear, "clear", false, "end the limit, so that the file counts again")
-	c.Flags().StringVar(&request.Receiver, "receiver", "", "the receiver's `NAME`, if there are several")
+	c.Flags().Int64Var(&rate, "max-rate", 0, "ingest at most `N` records per second; 0 means no limit")
+	c.Flags().DurationVar(&during, "for", 0, "remove the override after this `DURATION`, such as 1h (default: keep it until --clear)")
+	c.Flags().BoolVar(&request.Clear, "clear", false, "remove the override, so that the configured maxRate applies again")
+	c.Flags().StringVar(&request.Receiver, "receiver", "", "`NAME` of the receiver, if there are several")
 	return c
 }
 
@@ -78,7 +88,7 @@ func overrideLines(t *terminal.Table, c *api.ConfigStatus) {
 	}
 	rate := func(n int64) string {
 		if n == 0 {
-			return "no cap"
+			return "unlimited"
 		}
 		return fmt.Sprintf("%d/s", n)
 	}
@@ -90,6 +100,6 @@ func overrideLines(t *terminal.Table, c *api.ConfigStatus) {
 		if l.Until != nil {
 			until = "until " + l.Until.UTC().Format(time.RFC3339)
 		}
-		t.Wrapped("override: ", fmt.Sprintf("maxRate%s is %s %s, in place of the file's (%s); set by %s", of, rate(l.MaxRate), until, rate(l.FileRate), l.Who))
+		t.Wrapped("override: ", fmt.Sprintf("maxRate%s is %s %s (configured: %s); set by %s", of, rate(l.MaxRate), until, rate(l.FileRate), l.Who))
 	}
 }

@@ -21,16 +21,23 @@ func (p *program) configReloadCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "reload",
-		Short: "Make all nodes read their files again, and take the changes without a restart",
-		Long: `Make all nodes read their files again, and take the changes without a restart.
+		Short: "Apply configuration changes on all nodes without a restart",
+		Long: `Makes every node read its configuration file again and apply the changes without
+a restart. You can change limits, sinks, mappings, credentials and the log level
+this way. Each node reads its own file, so edit the files on all nodes first,
+and then run the command once.
 
-Limits, sinks, mappings, credentials and the log level can change. Each node
-reads its own file, so edit all files first. Nothing changes if a file is
-invalid, if a key needs a restart, if a destination belongs to somebody else, or
-if the files differ in what the nodes share.
+Nothing is changed if a file is invalid, if a changed key requires a restart, if
+a destination belongs to another owner, or if the files differ in settings that
+all nodes must share.
 
-With --config, the command takes the node's address, certificate and token from
-that file. The node still reads the file that it was started with.`,
+With --config, the command reads the node's address, certificate and token from
+that file. The node still reloads the file that it was started with.`,
+		Example: `  # Validate the files, and list the changes
+  forebay config reload --dry-run
+
+  # Apply the changes
+  forebay config reload`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("config") {
@@ -53,7 +60,7 @@ that file. The node still reads the file that it was started with.`,
 		},
 	}
 	r.register(p, c)
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "check the files and list the changes, and change nothing")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "validate the files and list the changes, without applying them")
 	return c
 }
 
@@ -77,18 +84,18 @@ func reloadedLines(t *terminal.Table, r api.Reloaded) {
 	case r.Recorded:
 		t.Line("reloaded on %s: revision %d, fingerprint %s", on, r.Revision, r.Fingerprint)
 	case len(r.Changes) > 0:
-		t.Line("a reload would change this on %s:", on)
+		t.Line("a reload would apply these changes on %s:", on)
 	default:
 		for _, n := range r.Nodes {
-			t.Line("nothing to change: %s already runs with what %s says", n.Node, n.File)
+			t.Line("nothing to change: %s is already running with the configuration in %s", n.Node, n.File)
 		}
 	}
 	changeLines(t, r.Changes)
 	for _, node := range r.Away {
-		t.Wrapped("away: ", node+" did not answer. After a reload it leads nothing until its file agrees")
+		t.Wrapped("unreachable: ", node+" did not respond. After a reload, it cannot lead any lane until its configuration file matches")
 	}
 	for _, text := range r.NotInForce {
-		t.Wrapped("not in force yet: ", text)
+		t.Wrapped("not yet in effect: ", text)
 	}
 	overrideLines(t, &api.ConfigStatus{Limits: r.Limits})
 }
@@ -97,7 +104,7 @@ func changeLines(t *terminal.Table, changes []api.KeyChange) {
 	for _, c := range changes {
 		text := fmt.Sprintf("%s: %s -> %s", c.Key, cmp.Or(c.Old, "(none)"), cmp.Or(c.New, "(none)"))
 		if c.Renewed {
-			text = fmt.Sprintf("%s: %s, with new content", c.Key, c.New)
+			text = fmt.Sprintf("%s: %s (content changed)", c.Key, c.New)
 		}
 		if len(c.Nodes) > 0 {
 			text += " (on " + strings.Join(c.Nodes, ", ") + ")"
@@ -113,11 +120,22 @@ func (p *program) configHistoryCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "history",
-		Short: "Who reloaded the configuration or set a limit, when, and what changed; newest first",
-		Args:  exactly(),
+		Short: "List configuration reloads and rate overrides, newest first",
+		Long: `Lists who reloaded the configuration or set a rate override, when they did so,
+and which keys changed. The newest entry is first. The command changes nothing.
+
+For each changed mapping, the history also shows the first batches that used it.
+To repair the rows that an incorrect mapping wrote, pass those batches to
+"forebay sinks rewind NAME --to".`,
+		Example: `  # Show the whole history
+  forebay config history
+
+  # Show the five newest entries
+  forebay config history --limit 5`,
+		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if limit < 0 {
-				return usageError{errors.New("--limit takes a number of entries, or 0 for all")}
+				return usageError{errors.New("--limit must not be negative: specify a number of entries, or 0 for all")}
 			}
 			events, err := r.client().ConfigHistory(c.Context())
 			if err != nil {
@@ -136,21 +154,21 @@ func (p *program) configHistoryCommand() *cobra.Command {
 
 func historyLines(t *terminal.Table, events []api.ConfigEvent) {
 	if len(events) == 0 {
-		t.Line("no reload and no limit so far")
+		t.Line("no reloads or rate overrides have been recorded")
 	}
 	for _, e := range events {
 		line := fmt.Sprintf("revision %d, %s: %s by %s", e.Revision, timeText(&e.At), e.Kind, e.Who)
 		if e.Kind == api.EventAdopt {
-			line = fmt.Sprintf("revision %d, %s: %s has adopted the configuration", e.Revision, timeText(&e.At), e.Who)
+			line = fmt.Sprintf("revision %d, %s: %s adopted the configuration", e.Revision, timeText(&e.At), e.Who)
 		}
 		if e.Kind == api.EventMapping {
-			line = timeText(&e.At) + ": a restart or a resume has changed a mapping"
+			line = timeText(&e.At) + ": a mapping was changed by a restart or a resume"
 		}
 		if e.Fingerprint != "" {
 			line += ", fingerprint " + e.Fingerprint
 		}
 		if len(e.Away) > 0 {
-			line += ", without " + strings.Join(e.Away, ", ")
+			line += ", unreachable: " + strings.Join(e.Away, ", ")
 		}
 		t.Wrapped("", line)
 		changeLines(t, e.Changes)

@@ -30,7 +30,7 @@ func (r *remote) register(p *program, c *cobra.Command) {
 // registerNode adds the flags that find the node. Once the command runs, target follows them.
 func (r *remote) registerNode(p *program, c *cobra.Command) {
 	r.registerAddress(c)
-	c.Flags().StringVarP(&r.path, "config", "c", "", "find the node in this configuration `FILE`")
+	c.Flags().StringVarP(&r.path, "config", "c", "", "read the node's address, certificate and token from this configuration `FILE`")
 	c.PreRunE = func(c *cobra.Command, _ []string) error {
 		if !c.Flags().Changed("config") {
 			return nil
@@ -41,8 +41,8 @@ func (r *remote) registerNode(p *program, c *cobra.Command) {
 
 func (r *remote) registerAddress(c *cobra.Command) {
 	c.Flags().StringVar(&r.target.Addresses, "addr", cmp.Or(os.Getenv("FOREBAY_ADDR"), "127.0.0.1:8420"),
-		"`ADDRESS` of a node's HTTP API, or several with commas (FOREBAY_ADDR)")
-	c.Flags().StringVar(&r.target.CA, "ca", os.Getenv("FOREBAY_CA"), "use HTTPS, and trust the authority in this `FILE` (FOREBAY_CA)")
+		"`ADDRESS` of a node's HTTP API, or a comma-separated list (env FOREBAY_ADDR)")
+	c.Flags().StringVar(&r.target.CA, "ca", os.Getenv("FOREBAY_CA"), "use HTTPS, and trust the certificate authority in this `FILE` (env FOREBAY_CA)")
 	r.target.Token = strings.TrimRight(os.Getenv("FOREBAY_TOKEN"), "\r\n") // as ${file:…} does
 }
 
@@ -58,7 +58,7 @@ func (r *remote) findInFile(p *program, c *cobra.Command) error {
 	case c.Flags().Changed("addr"):
 		return nil
 	case node.Address == "":
-		return usageError{fmt.Errorf("node.http in %s has no fixed port: name the node with --addr", r.path)}
+		return usageError{fmt.Errorf("cannot determine the node's address, because node.http in %s has no fixed port: specify the address with --addr", r.path)}
 	case !c.Flags().Changed("ca"):
 		r.target.CA = node.CA
 	}

@@ -31,26 +31,37 @@ func (p *program) replayCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "replay",
-		Short: "Write a range of the log into a new destination",
-		Long: `Writes a range of the log into a new destination, through the sink's topics and
-mapping. Add the sink to a copy of the node's configuration. The data directory
-may be running, stopped or a copy, and nothing in it changes.
+		Short: "Write a range of the log to a new destination",
+		Long: `Writes a range of the log to a new destination, using a sink's topics and
+mapping. Use it for a one-time export, or to regenerate files. To redeliver
+records to a sink's existing destination, use "forebay sinks rewind" instead.
 
---from and --to take a time such as 2026-01-31T12:00:00Z, a date, a duration ago
-such as 90m or 2d, or one batch of each lane such as 0-42,1-40. A time means the
-cut of a batch. Named batches are included. --from also takes oldest. --to also
-takes newest, the last batch that is surely committed, and end, which is all
-that a stopped node has.
+First add the sink to a copy of the node's configuration file. The command can
+read the data directory of a running or stopped node, or a copy of one, and
+changes nothing in it.
 
-To replace the files or objects of a sink, keep its name, give it a new directory
-or prefix, and add --as-delivered. The new files then have the names and the
-records of the old ones, through today's mapping.
+--from and --to accept a time such as 2026-01-31T12:00:00Z, a date, a duration
+before now such as 90m or 2d, or one batch ID for each lane, such as 0-42,1-40.
+A time refers to when a batch was cut, and the batches that you specify by ID
+are included. --from also accepts oldest. --to also accepts newest (the last
+batch that is known to be committed) and end (everything in a stopped node's
+log).
 
-After a failure or a kill, type the same command again. An exactly-once sink
-goes on where it was, and any other begins again. Durations count back from the
-first run.`,
-		Example: `  forebay replay -c replay.toml --sink again --from 2h --to 1h --dry-run
-  forebay replay -c replay.toml --sink posts --data-dir backup --from oldest --to end`,
+To replace a sink's files or objects, keep the sink's name, give it a new
+directory or prefix, and add --as-delivered. The new files then have the same
+names and records as the old ones, processed with the current mapping.
+
+If the replay fails or is killed, run the same command again. An exactly-once
+sink resumes where it stopped, and any other sink starts over. Durations remain
+relative to the first run.`,
+		Example: `  # Preview an export of the batches cut between two hours and one hour ago
+  forebay replay -c replay.toml --sink export --from 2h --to 1h --dry-run
+
+  # Export everything in a backup of the data directory
+  forebay replay -c replay.toml --sink export --data-dir backup --from oldest --to end
+
+  # Regenerate the last day of a sink's files in a new location
+  forebay replay -c replay.toml --sink lake --from 1d --as-delivered`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) (err error) {
 			if cfg.Sink == "" || cfg.Range.From == "" {
@@ -67,7 +78,7 @@ first run.`,
 			}
 			if _, there := cfg.File.Sinks[cfg.Sink]; !there {
 				names := slices.Sorted(maps.Keys(cfg.File.Sinks))
-				return usageError{fmt.Errorf("%s has no sink %q, only %s", path, cfg.Sink, strings.Join(names, ", "))}
+				return usageError{fmt.Errorf("sink %q is not configured in %s; the configured sinks are %s", cfg.Sink, path, strings.Join(names, ", "))}
 			}
 			cfg.DataDir = cmp.Or(cfg.DataDir, cfg.File.Node.DataDir)
 			return p.replay(c.Context(), cfg, output)
@@ -75,13 +86,13 @@ first run.`,
 	}
 	configFlag(c, &path)
 	output.register(c)
-	c.Flags().StringVar(&cfg.Sink, "sink", "", "the `NAME` of the sink in the configuration")
-	c.Flags().StringVar(&cfg.Range.From, "from", "", "the start: `oldest|TIME|BATCHES`")
-	c.Flags().StringVar(&cfg.Range.To, "to", replay.ToNewest, "the end: `newest|end|TIME|BATCHES`")
-	c.Flags().StringVar(&cfg.DataDir, "data-dir", "", "read the log in this `DIR`, and not in node.dataDir")
-	c.Flags().StringVar(&cfg.Refused, "refused", "", "write the records that the sink refuses to this `FILE`, and go on")
-	c.Flags().BoolVar(&cfg.AsDelivered, "as-delivered", false, "write what the gateway's sink of this name took, gathered as it was")
-	c.Flags().BoolVar(&cfg.DryRun, "dry-run", false, "say what would be written, and write nothing")
+	c.Flags().StringVar(&cfg.Sink, "sink", "", "`NAME` of the sink in the configuration file")
+	c.Flags().StringVar(&cfg.Range.From, "from", "", "start of the range: `oldest|TIME|BATCHES`")
+	c.Flags().StringVar(&cfg.Range.To, "to", replay.ToNewest, "end of the range: `newest|end|TIME|BATCHES`")
+	c.Flags().StringVar(&cfg.DataDir, "data-dir", "", "read the log from this `DIR` instead of node.dataDir")
+	c.Flags().StringVar(&cfg.Refused, "refused", "", "write records that the sink refuses to this `FILE`, and continue")
+	c.Flags().BoolVar(&cfg.AsDelivered, "as-delivered", false, "write the records that the gateway's sink of this name accepted, in the same groups of batches")
+	c.Flags().BoolVar(&cfg.DryRun, "dry-run", false, "show what would be written, without writing anything")
 	return c
 }
 
@@ -112,7 +123,7 @@ func (p *program) replay(ctx context.Context, cfg replay.Config, output textOutp
 	progress.Clear()
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return errors.New("the replay was interrupted: type the same command to finish it")
+		return errors.New("the replay was interrupted: run the same command again to finish it")
 	case err != nil:
 		return hint.Reword(err, record.Reveal(err.Error()))
 	case prints:
@@ -127,28 +138,28 @@ func replayText(r *replay.Result, refused string) string {
 		for _, s := range r.Lanes {
 			t.Row(s.Lane, s.Batches, api.ShortBatch(s.First), timeText(&s.FirstCut), api.ShortBatch(s.Last), timeText(&s.LastCut))
 		}
-		what := fmt.Sprintf("%d records (%s) in %d batches, for %s", r.Records, bytesText(r.Bytes), r.Written, r.Destination)
+		what := fmt.Sprintf("%d records (%s) in %d batches; destination: %s", r.Records, bytesText(r.Bytes), r.Written, r.Destination)
 		switch {
 		case r.Batches == 0:
-			t.Line("the range has no batch, so nothing was written")
+			t.Line("the range contains no batches, so nothing was written")
 		case r.DryRun && r.Continued:
-			t.Line("dry run: sink %s would get what it lacks of %s", r.Sink, what)
+			t.Line("dry run: sink %s would receive the remainder of %s", r.Sink, what)
 		case r.DryRun:
-			t.Line("dry run: sink %s would get %s", r.Sink, what)
+			t.Line("dry run: sink %s would receive %s", r.Sink, what)
 		default:
-			t.Line("sink %s got %s", r.Sink, what)
+			t.Line("sink %s received %s", r.Sink, what)
 		}
 		if r.Found > 0 {
-			t.Line("earlier runs had written %d batches", r.Found)
+			t.Line("earlier runs had already written %d batches", r.Found)
 		}
 		if r.Refused > 0 {
-			t.Line("%s has %d refused records", refused, r.Refused)
+			t.Line("%s contains %d refused records", refused, r.Refused)
 		}
 		switch {
 		case r.Unconfirmed > 0 && !r.TakesEnd:
-			t.Line("the log's last %d records are left out, because their batch is not final yet", r.Unconfirmed)
+			t.Line("the last %d records in the log are excluded because their batch is not final yet", r.Unconfirmed)
 		case r.Unconfirmed > 0:
-			t.Line("the log's last %d records are left out, because their batch is not final: --to end includes them", r.Unconfirmed)
+			t.Line("the last %d records in the log are excluded because their batch is not final; use --to end to include them", r.Unconfirmed)
 		}
 	})
 }

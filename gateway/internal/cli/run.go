@@ -14,8 +14,21 @@ func (p *program) runCommand() *cobra.Command {
 	var path string
 	c := &cobra.Command{
 		Use:   "run",
-		Short: "Run the gateway until it is told to stop (SIGINT, SIGTERM, SIGHUP)",
-		Args:  exactly(),
+		Short: "Run a gateway node in the foreground",
+		Long: `Starts a node with the given configuration file. The node appends incoming
+records to the log in its data directory and delivers them to the configured
+sinks. If the data directory already contains a log, the node resumes from it.
+The node's log output is written to stderr.
+
+SIGINT, SIGTERM and SIGHUP stop the node gracefully. A second signal stops it
+immediately, which is always safe. No signal reloads the configuration, so use
+"forebay config reload" for that.`,
+		Example: `  # Run with forebay.toml in the current directory
+  forebay run
+
+  # Run with another configuration file
+  forebay run -c /etc/forebay/forebay.toml`,
+		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			file, err := p.loadConfig(path)
 			if err != nil {

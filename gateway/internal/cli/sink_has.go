@@ -15,7 +15,7 @@ import (
 type sinkHas []string
 
 func (s *sinkHas) register(c *cobra.Command) {
-	c.Flags().StringSliceVar((*[]string)(s), "sink-has", nil, "the sink has all batches up to this one: `NAME=BATCH`")
+	c.Flags().StringSliceVar((*[]string)(s), "sink-has", nil, "record that a sink has received every batch up to and including this one, as `NAME=BATCH`")
 }
 
 // lanes returns the last batch that each sink has, by lane.

@@ -13,7 +13,27 @@ import (
 )
 
 func (p *program) sinksCommand() *cobra.Command {
-	return group("sinks", "List, pause, resume, rewind, backfill and remove sinks",
+	c := &cobra.Command{
+		Use:   "sinks",
+		Short: "List, pause, resume, repair and remove sinks",
+		Long: `A sink is a named output that delivers the log's batches to a destination, such
+as a table, a directory or a bucket. These commands inspect and control
+individual sinks. To add or change a sink, edit the configuration file and run
+"forebay config reload".
+
+To deliver records to a sink again, use rewind if the log still has them, or
+backfill if only Kafka does. If a destination will be down long enough to fill
+the log, use detach.`,
+		Example: `  # Show the state of every sink
+  forebay sinks list
+
+  # Pause a sink during maintenance on its destination
+  forebay sinks pause orders
+
+  # Resume it afterwards
+  forebay sinks resume orders`,
+	}
+	return group(c,
 		p.sinksListCommand(),
 		p.sinkPauseCommand(),
 		p.sinkResumeCommand(),
@@ -32,15 +52,23 @@ func (p *program) sinksListCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "list",
-		Short: "Every sink with its cursor and state, in each lane",
-		Args:  exactly(),
+		Short: "List each sink's state and next batch in every lane",
+		Long: `Lists every sink in each lane, with its state, its cursor (the next batch that
+it needs), the number of parked and dropped records, and its last error. Use it
+to find out why a sink is not delivering. It changes nothing.`,
+		Example: `  # List all sinks
+  forebay sinks list
+
+  # List the sinks of lane 0 as JSON
+  forebay sinks list --lane 0 -o json`,
+		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			status, err := r.client().Status(c.Context())
 			if err != nil {
 				return err
 			}
 			if len(status.Lanes) == 0 { // an empty list would say that there are none
-				return &exitError{exitTryAgain, fmt.Errorf("the node has not opened its log: %s", strings.Join(status.Reasons, "; "))}
+				return &exitError{exitTryAgain, fmt.Errorf("cannot list sinks because the node has not opened its log: %s", strings.Join(status.Reasons, "; "))}
 			}
 			lanes, err := only.of(status)
 			if err != nil {
@@ -62,8 +90,17 @@ func (p *program) sinkPauseCommand() *cobra.Command {
 	var r remote
 	c := &cobra.Command{
 		Use:   "pause NAME",
-		Short: "Stop deliveries to a sink after the batch in hand; its batches stay in the log",
-		Args:  exactly("NAME"),
+		Short: "Pause delivery to a sink",
+		Long: `Stops delivering batches to a sink once the current attempt has finished, for
+example during maintenance on its destination. Ingestion and the other sinks
+continue. Use "forebay sinks resume" to resume delivery.
+
+The log keeps every batch that the paused sink has not received, so a long pause
+can fill the log, which pauses ingestion. To avoid that, use
+"forebay sinks detach" instead.`,
+		Example: `  # Pause the sink orders
+  forebay sinks pause orders`,
+		Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := r.client().PauseSink(c.Context(), args[0], true); err != nil {
 				return err
@@ -82,24 +119,33 @@ func (p *program) sinkResumeCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "resume NAME",
-		Short: "Let a paused sink go on, and retry a blocked or failed one at once",
-		Long: `Lets a paused sink go on. A blocked or failed sink tries again at once.
+		Short: "Resume a paused sink, or retry a blocked or failed sink now",
+		Long: `Resumes delivery to a paused sink. A blocked or failed sink retries immediately.
+The sink also reloads its mapping from the configuration file, so you can use
+this command after correcting a mapping.
 
-A sink stops if its destination lacks batches that were delivered. That happens
-when the destination is restored from a copy, or replaced by an empty one. See
-sinks list. With --accept-missing the sink goes on anyway: the missing batches
-stay missing, and the next ones are delivered.
+A sink stops if its destination is missing batches that were already delivered,
+which happens when the destination is restored from a backup or replaced with an
+empty one. "forebay sinks list" shows the error. With --accept-missing, the sink
+resumes anyway: it delivers the following batches, but not the missing ones.
 
-A rewound sink stays paused while its destination may have the records that come
-again. With --accept-repeats it goes on anyway, and gets them twice.
+A rewound sink stays paused while its destination may still contain the records
+that are about to be redelivered. With --accept-repeats, it resumes anyway and
+writes those records a second time.
 
-A detached sink gets its records from Kafka, from where it ended. It stops if
-Kafka no longer has some. With --accept-missing it then goes on without those.`,
+A detached sink consumes its records directly from Kafka, starting where it left
+off. It stops if Kafka has already deleted some of them. With --accept-missing,
+it then continues without those records.`,
+		Example: `  # Resume the sink orders
+  forebay sinks resume orders
+
+  # Resume it even though its destination is missing delivered batches
+  forebay sinks resume orders --accept-missing`,
 		Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			result, words := map[string]any{"sink": args[0], "paused": false}, "sink %s resumed"
 			if accepts.AcceptMissing {
-				result["acceptedMissing"], words = true, "sink %s resumed; it goes on without what its destination lacks"
+				result["acceptedMissing"], words = true, "sink %s resumed; any records missing from its destination are skipped"
 			}
 			if accepts.AcceptRepeats {
 				result["acceptedRepeats"] = true
@@ -115,9 +161,9 @@ Kafka no longer has some. With --accept-missing it then goes on without those.`,
 		},
 	}
 	r.register(p, c)
-	c.Flags().BoolVar(&accepts.AcceptRepeats, "accept-repeats", false, "go on after a rewind although the destination may have the records that come again")
-	c.Flags().BoolVar(&accepts.AcceptRefusals, "accept-refusals", false, "let a rewound or backfilling sink drop records that it had taken before")
-	c.Flags().BoolVar(&accepts.AcceptMissing, "accept-missing", false, "go on although the destination lacks batches that were delivered: they stay missing there")
+	c.Flags().BoolVar(&accepts.AcceptRepeats, "accept-repeats", false, "resume after a rewind even if the destination may still contain the redelivered records")
+	c.Flags().BoolVar(&accepts.AcceptRefusals, "accept-refusals", false, "allow a rewound or backfilling sink to drop records that it previously accepted")
+	c.Flags().BoolVar(&accepts.AcceptMissing, "accept-missing", false, "resume even if the destination is missing delivered batches, which are not redelivered")
 	return c
 }
 
@@ -129,18 +175,25 @@ func (p *program) sinkRemoveCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "remove NAME --gives-up-from BATCH",
-		Short: "Forget a sink that is no longer configured, and with it the batches it still had to get",
-		Long: `Forgets a sink that was taken out of the configuration. Until then, the log keeps
-every batch that the sink has not got.
+		Short: "Remove an unconfigured sink, and release its pending batches",
+		Long: `Permanently removes a sink that you have deleted from the configuration file.
+Until you run this command, the log keeps every batch that the sink has not
+received.
 
---gives-up-from names the first batch that the sink will never get. It must be
-the sink's cursor, as sinks list shows it. So you give up only what you have
-looked at. With several lanes, name the cursor in each:
---gives-up-from 0-42,1-17,2-9`,
+--gives-up-from specifies the first batch that the sink will never receive. It
+must match the sink's cursor, which "forebay sinks list" shows as NEXT BATCH.
+This ensures that you discard only the batches that you have reviewed. If there
+are several lanes, specify the cursor in each lane.`,
+		Example: `  # Remove a sink whose next batch is 0-42
+  forebay sinks remove archive --gives-up-from 0-42
+
+  # Remove a sink from a gateway with three lanes
+  forebay sinks remove archive --gives-up-from 0-42,1-17,2-9`,
 		Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(from) == 0 || from[0] == "" {
-				return usageError{errors.New("say with --gives-up-from BATCH what the sink gives up: its cursor, as `forebay sinks list` shows it")}
+				return usageError{errors.New("--gives-up-from BATCH is required to confirm which batches are discarded: " +
+					"specify the sink's cursor, which `forebay sinks list` shows as NEXT BATCH")}
 			}
 			var ids []record.BatchID
 			for _, text := range from {
@@ -154,11 +207,11 @@ looked at. With several lanes, name the cursor in each:
 			if err != nil {
 				return err
 			}
-			return r.done(p.out, map[string]any{"sink": args[0], "givesUpFrom": gone}, "sink %s removed; it gave up the batches from %s on", args[0], gone)
+			return r.done(p.out, map[string]any{"sink": args[0], "givesUpFrom": gone}, "sink %s removed; it will not receive the batches from %s onward", args[0], gone)
 		},
 	}
 	r.register(p, c)
-	c.Flags().StringSliceVar(&from, "gives-up-from", nil, "the first `BATCH` that it gives up in each lane, which is its cursor")
-	c.Flags().BoolVar(&acceptRepeats, "accept-repeats", false, "remove it although its rewind waits for the resume")
+	c.Flags().StringSliceVar(&from, "gives-up-from", nil, "first `BATCH` that the sink will not receive in each lane; must match its cursor")
+	c.Flags().BoolVar(&acceptRepeats, "accept-repeats", false, "remove the sink even if it has been rewound and not yet resumed")
 	return c
 }

@@ -14,26 +14,34 @@ func (p *program) sinkBackfillCommand() *cobra.Command {
 	var f rewindFlags
 	c := &cobra.Command{
 		Use:   "backfill NAME --from oldest|TIME",
-		Short: "Deliver the history in Kafka to one sink again",
-		Long: `A rewind that reads Kafka, and so reaches further back than the log. The sink
-joins the log again when it has caught up. Other sinks go on.
+		Short: "Redeliver records to one sink directly from Kafka",
+		Long: `Redelivers records to one sink directly from Kafka. A backfill works like a
+rewind, but can reach records that are older than the log. The sink switches
+back to the log once it has caught up. Other sinks are not interrupted.
 
-With --apply it repairs or refills an SQL table, and keeps the table itself.
-Correct the mapping in the file first. The command tries it, deletes the rows
-that come again, resumes the sink and waits until they are back. It refuses
-before it changes anything, if records or rows would be lost. If it is
-interrupted, repeat it. It also serves an Iceberg upsert.
+With --apply, the command repairs or refills an SQL table without dropping it.
+Correct the mapping in the configuration file first. The command then tests the
+mapping, deletes the rows that will be redelivered, resumes the sink, and waits
+until the rows have been rewritten. If records or rows would be lost, it fails
+before changing anything. If it is interrupted, run it again. --apply also works
+for an Iceberg upsert.
 
-Without --apply it pauses the sink, and prints what comes again and the
-statement that deletes those rows. Run the statement, correct the mapping, and
-resume the sink. Until then, sinks rewind NAME --undo takes the backfill back.
+Without --apply, the command pauses the sink, and prints the offsets that will
+be redelivered and the SQL statement that deletes their rows. Run that
+statement, correct the mapping, and resume the sink. Until you resume it, you
+can cancel the backfill with "forebay sinks rewind NAME --undo".
 
-TIME is RFC 3339, a date, or a duration ago such as 3d. It is compared with the
-timestamps of the records.`,
+TIME is an RFC 3339 time, a date, or a duration before now such as 3d. It is
+compared with the timestamps of the records.`,
+		Example: `  # Check whether the last three days can be repaired
+  forebay sinks backfill orders --from 3d --apply --dry-run
+
+  # Refill a table with everything that Kafka still has
+  forebay sinks backfill orders --from oldest --apply`,
 		Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if f.order.From == "" {
-				return usageError{errors.New("say either --from oldest or --from TIME")}
+				return usageError{errors.New("--from is required: specify oldest or a time")}
 			}
 			if _, err := config.ParseBackfill(f.order.From, time.Now()); err != nil {
 				return usageError{fmt.Errorf("--from: %w", err)}
@@ -42,8 +50,8 @@ timestamps of the records.`,
 		},
 	}
 	f.register(p, c)
-	c.Flags().StringVar(&f.order.From, "from", "", "the `PLACE` in Kafka to begin at: oldest, or a time")
-	c.Flags().BoolVar(&f.order.WithRefused, "with-refused", false, "also deliver the parked records, which are then no longer parked")
-	c.Flags().BoolVar(&f.order.AcceptMissing, "accept-missing", false, "give up records and rows that Kafka may not have, and allow rows that stay outdated")
+	c.Flags().StringVar(&f.order.From, "from", "", "`POSITION` in Kafka to start from: oldest or a time")
+	c.Flags().BoolVar(&f.order.WithRefused, "with-refused", false, "also deliver parked records, which unparks them")
+	c.Flags().BoolVar(&f.order.AcceptMissing, "accept-missing", false, "proceed even if records or rows that Kafka may not have are lost, or rows stay outdated")
 	return c
 }

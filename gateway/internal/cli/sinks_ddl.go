@@ -15,14 +15,22 @@ func (p *program) sinkDDLCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "ddl NAME",
-		Short: "Print the tables and grants for a user without CREATE rights",
-		Long: `Prints the SQL that an administrator runs for a postgres or mysql sink. The
-sink's user then needs no other rights. Running it again changes nothing.
+		Short: "Print the SQL that creates a sink's tables and grants",
+		Long: `Prints the SQL that creates the tables and grants for a postgres or mysql sink.
+Use it when the sink's database user does not have the CREATE privilege. After
+an administrator has run the SQL, the user needs no other privileges. The SQL is
+safe to run more than once.
 
-The command reads the configuration, and needs neither a node nor the database.
-Under fields and unwrap, only records tell a table's columns. Make that table
-first, with the statement of "mapping infer --sql".`,
-		Example: `  forebay sinks ddl orders > orders.sql
+The command only reads the configuration file, and needs neither a running node
+nor the database.
+
+If the mapping uses fields or unwrap, the table's columns can only be determined
+from records. In that case, create the table first with the statement from
+"forebay mapping infer --sql".`,
+		Example: `  # Save the SQL for an administrator to run
+  forebay sinks ddl orders > orders.sql
+
+  # Grant the privileges to a specific MySQL account
   forebay sinks ddl orders --user forebay@localhost`,
 		Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -43,7 +51,7 @@ first, with the statement of "mapping infer --sql".`,
 	}
 	configFlag(c, &path)
 	output.register(c)
-	c.Flags().StringVar(&options.User, "user", "", "the `ROLE`, or MySQL's NAME@HOST (default: the sink's user)")
-	c.Flags().StringArrayVar(&options.Tables, "table", nil, "a `TABLE` of a sink whose records name their tables")
+	c.Flags().StringVar(&options.User, "user", "", "grant the privileges to this `ROLE`, or NAME@HOST for MySQL (default: the sink's user)")
+	c.Flags().StringArrayVar(&options.Tables, "table", nil, "include this `TABLE`, for a sink whose table names come from its records; can be repeated")
 	return c
 }

@@ -17,13 +17,21 @@ func (p *program) sinkDetachCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "detach NAME",
-		Short: "Free the log from a dead sink; its resume backfills from Kafka",
-		Long: `Pauses a sink, and lets the log release the batches that it lacks. So the intake
-and the other sinks go on, however long the destination is away.
+		Short: "Stop keeping batches in the log for an unavailable sink",
+		Long: `Pauses a sink, and allows the log to discard the batches that the sink has not
+received. Ingestion and the other sinks can then continue, no matter how long
+the destination is unavailable. Use this command when you expect an outage to
+last long enough to fill the log.
 
-sinks resume gives the sink those records from Kafka, from where it ended. That
-works only while Kafka has them. The command says until when that is, and
-refuses if the sink could miss records anyway.`,
+When you run "forebay sinks resume", the sink consumes those records directly
+from Kafka, starting where it left off. This works only while Kafka still
+retains them, so the command prints the deadline. If the sink could miss records
+even before that deadline, the command fails unless you add --accept-missing.`,
+		Example: `  # Check whether the sink can be detached safely
+  forebay sinks detach orders --dry-run
+
+  # Detach it
+  forebay sinks detach orders`,
 		Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			done, err := r.client().DetachSink(c.Context(), args[0], order)
@@ -37,8 +45,8 @@ refuses if the sink could miss records anyway.`,
 		},
 	}
 	r.register(p, c)
-	c.Flags().BoolVar(&order.DryRun, "dry-run", false, "only run the checks")
-	c.Flags().BoolVar(&order.AcceptMissing, "accept-missing", false, "detach it although Kafka may not bring all its records")
+	c.Flags().BoolVar(&order.DryRun, "dry-run", false, "run the checks without detaching the sink")
+	c.Flags().BoolVar(&order.AcceptMissing, "accept-missing", false, "detach the sink even if Kafka may not be able to supply all of its records")
 	return c
 }
 
@@ -47,10 +55,10 @@ func detachSummary(done api.SinkDetached) string {
 	if done.DryRun {
 		text = "dry run: sink " + done.Sink + " can be detached"
 	}
-	text += fmt.Sprintf("; batches freed: %d, offsets to backfill: %d\n", done.Batches, done.Offsets)
-	text += fmt.Sprintf("`forebay sinks resume %s` gets them from Kafka", done.Sink)
+	text += fmt.Sprintf("; batches released: %d, offsets to backfill: %d\n", done.Batches, done.Offsets)
+	text += fmt.Sprintf("`forebay sinks resume %s` backfills those records from Kafka", done.Sink)
 	if done.ExpiresAt != nil {
-		text += ", which may delete the first at " + done.ExpiresAt.Format(time.RFC3339)
+		text += ", which may start deleting them at " + done.ExpiresAt.Format(time.RFC3339)
 	}
 	return text
 }

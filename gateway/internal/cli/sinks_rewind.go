@@ -21,10 +21,10 @@ type rewindFlags struct {
 
 func (f *rewindFlags) register(p *program, c *cobra.Command) {
 	f.remote.register(p, c)
-	c.Flags().BoolVar(&f.order.DryRun, "dry-run", false, "say what would come again, and change nothing")
-	c.Flags().BoolVar(&f.apply, "apply", false, "do the whole repair of an SQL table or an Iceberg upsert: try the mapping, rewind, delete and resume")
-	c.Flags().BoolVar(&f.all, "all", false, "print every partition, warning and statement on a terminal too")
-	c.Flags().BoolVar(&f.order.AcceptRefusals, "accept-refusals", false, "allow a mapping that refuses records which were delivered before")
+	c.Flags().BoolVar(&f.order.DryRun, "dry-run", false, "show what would be redelivered, without changing anything")
+	c.Flags().BoolVar(&f.apply, "apply", false, "perform the whole repair of an SQL table or Iceberg upsert: test the mapping, rewind, delete and resume")
+	c.Flags().BoolVar(&f.all, "all", false, "print every partition, warning and SQL statement, even on a terminal")
+	c.Flags().BoolVar(&f.order.AcceptRefusals, "accept-refusals", false, "proceed even if the mapping refuses records that were previously delivered")
 }
 
 func (p *program) sinkRewindCommand() *cobra.Command {
@@ -32,43 +32,57 @@ func (p *program) sinkRewindCommand() *cobra.Command {
 	order := &f.order
 	c := &cobra.Command{
 		Use:   "rewind NAME --to oldest|TIME|BATCHES",
-		Short: "Deliver batches to one sink again, through its current mapping",
-		Long: `Pauses a sink and sets it back. Other sinks go on.
+		Short: "Redeliver batches from the log to one sink",
+		Long: `Pauses a sink and moves its cursor back, so that batches in the log are
+delivered again with the current mapping. Use it after an incorrect mapping, or
+to refill a table. Other sinks are not interrupted. For records that are older
+than the log, use "forebay sinks backfill".
 
-With --apply it repairs an SQL table. Correct the mapping in the file first. The
-command tries it, deletes the rows that come again, resumes the sink and waits
-until they are back. It refuses before it changes anything, if records or rows
-would be lost. If it is interrupted, repeat it. It also repairs an Iceberg
-upsert, which needs no deletion.
+With --apply, the command performs the whole repair of an SQL table. Correct the
+mapping in the configuration file first. The command then tests the mapping,
+deletes the rows that will be redelivered, resumes the sink, and waits until the
+rows have been rewritten. If records or rows would be lost, it fails before
+changing anything. If it is interrupted, run it again. --apply also repairs an
+Iceberg upsert, where no rows need to be deleted.
 
-Without --apply it prints what comes again, and for a table the statement that
-deletes those rows. Run the statement, correct the mapping, and resume the sink.
-A terminal gets one screen, without a statement that is too long for it. --all
-prints everything, and so does a pipe.
+Without --apply, the command prints the offsets that will be redelivered and,
+for a table, the SQL statement that deletes their rows. Run that statement,
+correct the mapping, and resume the sink. Until you resume it, you can cancel
+the rewind with --undo.
 
-TIME is RFC 3339, a date, or a duration ago such as 90m. BATCHES names one batch
-of each lane, such as 0-42,1-40. See config history for the first batches of a
-mapping. Until the resume, --undo takes a rewind back. To go further back than
-the log, see sinks backfill.`,
+On a terminal, the report is shortened to one screen, and SQL that does not fit
+is omitted. Use --all or a pipe to get the full report.
+
+TIME is an RFC 3339 time, a date, or a duration before now such as 90m. BATCHES
+is one batch ID for each lane, such as 0-42,1-40. To find the first batches that
+used a mapping, run "forebay config history".`,
+		Example: `  # Show what rewinding by 90 minutes would redeliver
+  forebay sinks rewind orders --to 90m --dry-run
+
+  # Repair a table, starting at the first batches of an incorrect mapping
+  forebay sinks rewind orders --to 0-42,1-40 --apply
+
+  # Cancel a rewind that has not been resumed
+  forebay sinks rewind orders --undo`,
 		Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if order.Undo == (order.To != "") {
-				return usageError{errors.New("say either --to oldest, --to TIME, --to BATCHES or --undo")}
+				return usageError{errors.New("specify exactly one of --to oldest, --to TIME, --to BATCHES or --undo")}
 			}
 			if _, err := logpoint.Parse(order.To, time.Now()); err != nil && !order.Undo {
 				return usageError{fmt.Errorf("--to: %w", err)}
 			}
 			if order.Undo && (f.apply || order.WithRefused || order.AcceptMissing || order.AcceptRefusals) {
-				return usageError{errors.New("--undo goes only with --dry-run")}
+				return usageError{errors.New("--undo cannot be used with --apply, --with-refused, --accept-missing or --accept-refusals")}
 			}
 			return p.rewindSink(c, &f, args[0])
 		},
 	}
 	f.register(p, c)
-	c.Flags().StringVar(&order.To, "to", "", "the `PLACE` to go back to: oldest, a time, or one batch of each lane")
-	c.Flags().BoolVar(&order.Undo, "undo", false, "take back a rewind or a backfill that was not resumed yet")
+	c.Flags().StringVar(&order.To, "to", "", "`POSITION` to rewind to: oldest, a time, or one batch ID per lane")
+	c.Flags().BoolVar(&order.Undo, "undo", false, "cancel a rewind or backfill that has not been resumed yet")
 	c.Flags().BoolVar(&order.WithRefused, "with-refused", false, "also deliver the records that were dropped, parked or sent as dead letters")
-	c.Flags().BoolVar(&order.AcceptMissing, "accept-missing", false, "allow a DELETE of rows that may not come again, and rows that stay outdated")
+	c.Flags().BoolVar(&order.AcceptMissing, "accept-missing", false, "allow deleting rows that may not be redelivered, and allow rows to stay outdated")
 	return c
 }
 

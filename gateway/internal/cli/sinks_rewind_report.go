@@ -40,18 +40,18 @@ func (r *rewindReport) fit(on terminal.Screen, fill func(*terminal.Table)) {
 func (r *rewindReport) repairedLines(t *terminal.Table, deleted int64) {
 	rows, records := count(int(deleted), "row"), count(int(r.Records), "record")
 	if r.DryRun {
-		t.Wrapped("", fmt.Sprintf("sink %s passes the checks: %s would be deleted, and %s would come again", r.Sink, rows, records))
+		t.Wrapped("", fmt.Sprintf("sink %s passed the checks: %s would be deleted, and %s would be redelivered", r.Sink, rows, records))
 	} else {
-		t.Wrapped("", fmt.Sprintf("sink %s is repaired from %s on: %s deleted, %s delivered again", r.Sink, cmp.Or(r.From, r.To), rows, records))
+		t.Wrapped("", fmt.Sprintf("sink %s was repaired from %s onward: %s deleted, %s redelivered", r.Sink, cmp.Or(r.From, r.To), rows, records))
 	}
 	r.refusedLines(t)
 	if r.DryRun {
 		r.expiryLine(t)
 		r.warningLines(t, "--all")
-		t.Wrapped("", fmt.Sprintf("Nothing was changed. To repair it: `%s`", r.Next))
+		t.Wrapped("", fmt.Sprintf("Nothing was changed. To perform the repair, run `%s`", r.Next))
 	} else {
 		r.warningLines(t, "--dry-run --all")
-		t.Wrapped("", fmt.Sprintf("To check it: `%s`", r.Next))
+		t.Wrapped("", fmt.Sprintf("To verify the result, run `%s`", r.Next))
 	}
 }
 
@@ -62,12 +62,12 @@ func (r *rewindReport) rewoundLines(t *terminal.Table) {
 	}
 	switch {
 	case r.Undo && r.From != "":
-		t.Wrapped("", fmt.Sprintf("sink %s %s back where it stood, and stays paused", r.Sink, is))
+		t.Wrapped("", fmt.Sprintf("sink %s %s back at its previous position, and remains paused", r.Sink, is))
 	case r.Undo:
-		t.Wrapped("", fmt.Sprintf("sink %s %s back at %s, and stays paused", r.Sink, is, r.To))
+		t.Wrapped("", fmt.Sprintf("sink %s %s back at %s, and remains paused", r.Sink, is, r.To))
 	case r.From != "":
-		t.Wrapped("", fmt.Sprintf("sink %s %s paused and set back to %s in Kafka", r.Sink, is, r.From))
-		t.Line("comes again: up to %s", count(int(r.Records), "record"))
+		t.Wrapped("", fmt.Sprintf("sink %s %s paused and set to backfill from %s in Kafka", r.Sink, is, r.From))
+		t.Line("to be redelivered: up to %s", count(int(r.Records), "record"))
 		r.expiryLine(t)
 		r.partitionLines(t)
 	default:
@@ -83,35 +83,35 @@ func (r *rewindReport) rewoundLines(t *terminal.Table) {
 	}
 	switch {
 	case r.DryRun:
-		t.Line("Nothing was changed. Delete nothing yet: first run this without --dry-run.")
+		t.Line("Nothing was changed. Run this without --dry-run before you delete any rows.")
 	case r.Undo:
-		t.Wrapped("", fmt.Sprintf("To let it go on: `%s`", r.Next))
+		t.Wrapped("", fmt.Sprintf("To resume delivery, run `%s`", r.Next))
 	default:
-		t.Wrapped("", fmt.Sprintf("Correct the mapping in the file if it was wrong. Then: `%s`", r.Next))
+		t.Wrapped("", fmt.Sprintf("Correct the mapping if necessary, and then run `%s`", r.Next))
 	}
 }
 
 func (r *rewindReport) refusedLines(t *terminal.Table) {
 	if r.From != "" && r.Refused > 0 {
-		t.Line("stays out: %s that the sink has dropped or skipped", count(int(r.Refused), "record"))
+		t.Line("excluded: %s that the sink dropped or skipped", count(int(r.Refused), "record"))
 		return
 	}
 	if r.Retried > 0 {
-		t.Line("tried once more: %s that the sink had refused", count(int(r.Retried), "record"))
+		t.Line("retried: %s that the sink previously refused", count(int(r.Retried), "record"))
 	}
 	if r.Retriable > 0 {
-		t.Wrapped("stays out: ", count(int(r.Retriable), "record")+" that the sink has refused. --with-refused delivers them too")
+		t.Wrapped("excluded: ", count(int(r.Retriable), "record")+" that the sink refused. Use --with-refused to include refused records")
 	} else if r.Refused > 0 {
-		t.Wrapped("stays out: ", count(int(r.Refused), "record")+" that the sink has refused, unless redriven")
+		t.Wrapped("excluded: ", count(int(r.Refused), "record")+" that the sink refused, unless redriven")
 	}
 }
 
 func (r *rewindReport) comesAgainLines(t *terminal.Table) {
 	if r.Batches > 0 {
-		t.Wrapped("", fmt.Sprintf("comes again: %s, in the batches cut since %s", count(int(r.Records), "record"), timeText(r.Since)))
+		t.Wrapped("", fmt.Sprintf("to be redelivered: %s in batches cut since %s", count(int(r.Records), "record"), timeText(r.Since)))
 	}
 	r.refusedLines(t)
-	t.Line("the log keeps these batches, and has room for %s more", bytesText(r.RoomBytes))
+	t.Line("the log retains these batches, and has space for another %s", bytesText(r.RoomBytes))
 }
 
 func (r *rewindReport) expiryLine(t *terminal.Table) {
@@ -171,7 +171,7 @@ func (r *rewindReport) topicsTable(t *terminal.Table) {
 	if r.topics > 0 {
 		t.Grid(g)
 	}
-	t.Wrapped("", fmt.Sprintf("... %s of %s in all (--all)", count(partitions, "partition"), count(len(topics), "topic")))
+	t.Wrapped("", fmt.Sprintf("... %s of %s in total (--all)", count(partitions, "partition"), count(len(topics), "topic")))
 }
 
 // numbered matches a word that names a partition, an offset, a lane or a time.
@@ -209,15 +209,15 @@ func (r *rewindReport) deletionLines(t *terminal.Table) {
 	}
 	when := "After the rewind"
 	if r.From != "" {
-		when = "Before the resume"
+		when = "Before you resume the sink"
 	}
 	if r.withoutSQL {
-		t.Wrapped("", fmt.Sprintf("%s, delete the %s that come again. The SQL has %s in %s. To print it:",
+		t.Wrapped("", fmt.Sprintf("%s, delete the %s to be redelivered. The SQL has %s in %s. To print it, run:",
 			when, rows, count(len(r.Statements), "statement"), count(len(r.sqlLines()), "line")))
 		t.Line("  `%s`", r.commandForAll())
 		return
 	}
-	t.Line("%s, delete the %s that this matches:", when, rows)
+	t.Line("%s, delete the %s matched by this SQL:", when, rows)
 	for _, line := range r.sqlLines() {
 		t.Line("  %s", line)
 	}

@@ -16,20 +16,27 @@ func (p *program) sinkSkipCommand() *cobra.Command {
 	s := skipping{program: p}
 	c := &cobra.Command{
 		Use:   "skip NAME",
-		Short: "Park the record at which a sink stands, so that the sink goes on",
-		Long: `Shows the record at which a sink stands in each lane, and parks it. That works
-whatever the sink's key refused says. The record stays in the log, until
-parked redrive gives it to the sink again or parked discard forgets it.
+		Short: "Park the record that is blocking a sink, and resume delivery",
+		Long: `Shows the record that is blocking a sink in each lane, and parks it so that
+delivery can continue. This works regardless of the sink's refused setting. The
+record stays in the log until you retry it with "forebay parked redrive" or
+discard it with "forebay parked discard".
 
-A backfill parks nothing. The record is left out, and gaps list has its offset.`,
+Records cannot be parked during a backfill. In that case the record is skipped,
+and "forebay gaps list" shows its offset.`,
+		Example: `  # Show the record that is blocking the sink
+  forebay sinks skip orders --dry-run
+
+  # Park the record, and resume delivery
+  forebay sinks skip orders`,
 		Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error { return s.run(c.Context(), args[0]) },
 	}
 	s.remote.register(p, c)
 	s.only.register(c)
-	c.Flags().BoolVar(&s.order.DryRun, "dry-run", false, "only show the record")
-	c.Flags().BoolVar(&s.order.All, "all", false, "also park the further records of the batch that are known to fail")
-	c.Flags().BoolVar(&s.order.Force, "force", false, "skip although other records fail too, as in an outage")
+	c.Flags().BoolVar(&s.order.DryRun, "dry-run", false, "show the record without parking it")
+	c.Flags().BoolVar(&s.order.All, "all", false, "also park the other records in the batch that are known to fail")
+	c.Flags().BoolVar(&s.order.Force, "force", false, "skip the record even if other records also fail, as they would in an outage")
 	return c
 }
 
@@ -134,12 +141,12 @@ func (s *skipping) summary(name string, results []api.SinkSkipped) string {
 		parked += done.Parked
 		listed += done.Listed
 	}
-	text := "sink " + name + " goes on"
+	text := "sink " + name + " is resuming delivery"
 	if parked > 0 {
-		text += fmt.Sprintf("; records parked: %d (`forebay parked list` shows them)", parked)
+		text += fmt.Sprintf("; records parked: %d (see `forebay parked list`)", parked)
 	}
 	if listed > 0 {
-		text += fmt.Sprintf("; records left out of its backfill: %d (`forebay gaps list` has their offsets)", listed)
+		text += fmt.Sprintf("; records skipped in its backfill: %d (see `forebay gaps list` for their offsets)", listed)
 	}
 	return text
 }

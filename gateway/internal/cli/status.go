@@ -19,22 +19,35 @@ func (p *program) statusCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "What is wrong, and what Forebay is doing: intake, log, batches, sinks, partitions",
-		Long: `On a terminal it prints one screen: a row for each sink, the worst topics, and
-last the problems, each with its remedy. What has no room is counted. --all
-shows everything, and --sink and --topic all about one.
+		Short: "Show problems and the state of ingestion, the log and sinks",
+		Long: `Shows the current problems, and the state of ingestion, the log, batches, sinks
+and partitions. Run it first when something seems wrong. Any node reports on the
+whole cluster, and nothing is changed.
 
-An error means that something stands still. A warning means that work goes on,
-but late or with less to spare. An unknown value is shown as "-".
+On a terminal, the output fits one screen: a row for each sink, the topics that
+most need attention, and finally the problems, each with its resolution. Items
+that do not fit are only counted. Use --all to show everything, or --sink or
+--topic for the details of one sink or topic.
 
-A pipe gets the problems first, and every row and column in full. COLUMNS sets
-the width.`,
+An error means that something is blocked. A warning means that work continues,
+but is delayed or has less safety margin. Unknown values are shown as "-".
+
+When the output is piped, the problems come first, and all rows and columns are
+printed in full. Set COLUMNS to override the width.`,
+		Example: `  # Show a summary
+  forebay status
+
+  # Watch one sink in every lane
+  forebay status --sink orders --watch
+
+  # In a monitoring script, exit with 4 for warnings and 5 for errors
+  forebay status --check`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			client := r.client()
 			ask := func(ctx context.Context) (scopedStatus, error) { return askStatus(ctx, client, &only, &scope) }
 			if watch && check {
-				return usageError{errors.New("--watch never ends by itself, so --check has no exit code to give: take one of them")}
+				return usageError{errors.New("--watch and --check cannot be used together, because --watch runs until it is interrupted")}
 			}
 			if watch {
 				return p.watchStatus(c, r.output, ask)
@@ -54,7 +67,7 @@ the width.`,
 	r.register(p, c)
 	only.register(c)
 	scope.register(c)
-	c.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second, until Ctrl-C")
+	c.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until you press Ctrl-C")
 	c.Flags().BoolVar(&check, "check", false, "exit with 4 if there are only warnings, and with 5 if there is an error")
 	return c
 }

@@ -29,7 +29,7 @@ func historyNotes(sinks []sinkSum) (notes []string) {
 			notes = append(notes, fmt.Sprintf("sink %s: %s%s", s.Name, backfillPaceText(s.Backfill), kafkaMarginText(s.Backfill)))
 		}
 		if s.AheadOfLog > 0 {
-			notes = append(notes, fmt.Sprintf("sink %s: since the adoption, the log reads again what the sink has: %s left",
+			notes = append(notes, fmt.Sprintf("sink %s: waiting for the log to catch up with it after the adoption: %s left",
 				s.Name, count(int(s.AheadOfLog), "offset")))
 		}
 	}
@@ -38,14 +38,14 @@ func historyNotes(sinks []sinkSum) (notes []string) {
 
 func backfillPaceText(b *api.SinkBackfill) string {
 	if b.Starting {
-		return "its backfill has yet to find its start in Kafka"
+		return "the backfill is still looking up its starting offsets in Kafka"
 	}
 	text := count(int(b.Left), "offset") + " left to backfill"
 	if b.OffsetsPerSecond != nil {
 		text += fmt.Sprintf(", %.0f/s", *b.OffsetsPerSecond)
 	}
 	if b.SecondsToGo != nil {
-		text += ", " + api.Age(*b.SecondsToGo) + " to go"
+		text += ", " + api.Age(*b.SecondsToGo) + " remaining"
 	}
 	return text
 }
@@ -54,15 +54,15 @@ func kafkaMarginText(b *api.SinkBackfill) string {
 	r := b.Retention
 	switch {
 	case b.RetentionError != "":
-		return "; Kafka's retention is not known: " + b.RetentionError
+		return "; Kafka's retention is unknown: " + b.RetentionError
 	case r == nil:
 		return ""
 	case r.Expired > 0:
-		return fmt.Sprintf("; Kafka has deleted %d", r.Expired)
+		return fmt.Sprintf("; Kafka has already deleted %s that the sink needs", count(int(r.Expired), "offset"))
 	}
-	text := "; Kafka's retention is " + count(int(r.MarginOffsets), "offset") + " behind it"
+	text := "; the sink is " + count(int(r.MarginOffsets), "offset") + " ahead of Kafka's retention"
 	if when := r.Deadline(); when != "" {
-		text += ", and may reach that point " + when
+		text += ", which may overtake it " + when
 	}
 	return text
 }

@@ -64,7 +64,7 @@ func groupLines(t *terminal.Table, groups []problemGroup, shown int) {
 		case slices.Contains(turns[:shown], i):
 			findingLines(t, g.Finding)
 			if len(g.others) > 0 {
-				t.Wrapped(problemIndent, "The same error stops "+advice.Names("sink", g.others)+" (--all).")
+				t.Wrapped(problemIndent, "The same error affects "+advice.Names("sink", g.others)+" (--all).")
 			}
 		case g.Severity == api.SeverityWarning:
 			warnings += 1 + len(g.others)

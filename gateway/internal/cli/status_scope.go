@@ -18,9 +18,9 @@ type statusScope struct {
 }
 
 func (f *statusScope) register(c *cobra.Command) {
-	c.Flags().BoolVar(&f.all, "all", false, "show every lane, sink, partition and problem on a terminal too")
-	c.Flags().StringSliceVar(&f.sinks, "sink", nil, "only the sink with this `NAME`, in each lane; may be repeated")
-	c.Flags().StringSliceVar(&f.topics, "topic", nil, "only the topic with this `NAME`, with each partition; may be repeated")
+	c.Flags().BoolVar(&f.all, "all", false, "show every lane, sink, partition and problem, even on a terminal")
+	c.Flags().StringSliceVar(&f.sinks, "sink", nil, "show only the sink with this `NAME`, in every lane; can be repeated")
+	c.Flags().StringSliceVar(&f.topics, "topic", nil, "show only the topic with this `NAME`, with all of its partitions; can be repeated")
 }
 
 func (f *statusScope) narrows() bool { return len(f.sinks)+len(f.topics) > 0 }
@@ -72,7 +72,7 @@ func (f *statusScope) narrow(s api.Status) (scopedStatus, error) {
 	}
 	scoped.unknown = slices.Concat(unknownNames("sink", f.sinks, sinks), unknownNames("topic", f.topics, topics))
 	if len(scoped.unknown) > 0 && !slices.ContainsFunc(scoped.Problems, hidesNames) {
-		return scoped, fmt.Errorf("there is no %s: `forebay status --all` lists them", strings.Join(scoped.unknown, ", and no "))
+		return scoped, fmt.Errorf("found no %s: run `forebay status --all` to list all sinks and topics", strings.Join(scoped.unknown, " and no "))
 	}
 	return scoped, nil
 }
@@ -104,9 +104,9 @@ func unknownNames(noun string, asked, known []string) (unknown []string) {
 // scopeLines says what the scope has not found, and what it leaves out.
 func scopeLines(t *terminal.Table, s scopedStatus) {
 	for _, name := range s.unknown {
-		t.Wrapped("", "no "+name+" is known at present")
+		t.Wrapped("", "no "+name+" is currently known")
 	}
 	if s.otherProblems > 0 {
-		t.Wrapped("", fmt.Sprintf("... %s of other sinks or topics (`forebay status`)", count(s.otherProblems, "problem")))
+		t.Wrapped("", fmt.Sprintf("... %s with other sinks or topics (see `forebay status`)", count(s.otherProblems, "problem")))
 	}
 }

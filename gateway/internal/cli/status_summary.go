@@ -136,7 +136,7 @@ func leadersText(lanes []api.Lane) string {
 func (m *summary) noteLines(t *terminal.Table) {
 	notes := slices.Concat(leftOutNotes(m.status.Lanes), columnNotes(m.status.Lanes))
 	if len(notes) > 0 && !m.shown.notes {
-		t.Wrapped("", fmt.Sprintf("... %s on what mappings leave out (--sink NAME, --all)", count(len(notes), "note")))
+		t.Wrapped("", fmt.Sprintf("... %s on data that mappings omit (--sink NAME, --all)", count(len(notes), "note")))
 		return
 	}
 	for _, note := range notes {

@@ -87,7 +87,7 @@ func otherTopicsText(sums []topicSum, shown int) string {
 		partitions += s.partitions
 	}
 	if shown == len(sums) {
-		return "the offsets of " + count(partitions, "partition")
+		return "offsets not shown for " + count(partitions, "partition")
 	}
 	lag, lagKnown := int64(0), true
 	for _, s := range sums[shown:] {

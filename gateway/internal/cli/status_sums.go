@@ -13,7 +13,7 @@ import (
 func reachText(reach *api.Reach) string {
 	text := fmt.Sprintf("goes back %s, to %s", api.Age(reach.Seconds), timeText(&reach.Since))
 	if reach.Whole {
-		text += ", its start"
+		text += " (its start)"
 	}
 	return text
 }
@@ -34,7 +34,7 @@ func leftOutNotes(lanes []api.Lane) (notes []string) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(leftOut)) {
-		notes = append(notes, fmt.Sprintf("sink %s: %d written, %d left out by its mapping, since the sink last started", name, written[name], leftOut[name]))
+		notes = append(notes, fmt.Sprintf("sink %s: %d written and %d filtered out by its mapping since the sink last started", name, written[name], leftOut[name]))
 	}
 	return notes
 }
@@ -51,14 +51,14 @@ func columnNotes(lanes []api.Lane) (notes []string) {
 	for _, sink := range slices.Sorted(maps.Keys(all)) {
 		kept := ""
 		if all[sink].Rest != "" {
-			kept = ", kept in " + all[sink].Rest
+			kept = ", stored in " + all[sink].Rest
 		}
 		var counts []string
 		for _, column := range slices.Sorted(maps.Keys(all[sink].RestValues)) {
 			counts = append(counts, fmt.Sprintf("%s (%d)", column, all[sink].RestValues[column]))
 		}
-		say(sink, "fields that no column takes"+kept, all[sink].UnusedFields)
-		say(sink, "values that their column cannot hold"+kept, counts)
+		say(sink, "fields not mapped to any column"+kept, all[sink].UnusedFields)
+		say(sink, "values that do not fit their column"+kept, counts)
 		say(sink, "columns that are always nil", all[sink].AlwaysNil)
 	}
 	return notes

@@ -57,7 +57,7 @@ func statusTables(t *terminal.Table, s scopedStatus) {
 
 func givenUpLine(t *terminal.Table, s api.Status) {
 	if len(s.GivenUp) > 0 {
-		t.Wrapped("", "an adoption has given up or repeated records: `forebay gaps list` names them")
+		t.Wrapped("", "an adoption skipped or repeated records: run `forebay gaps list` for details")
 	}
 }
 
@@ -76,7 +76,7 @@ func intakeText(in api.Intake) string {
 		limit = fmt.Sprintf("limit %d/s", in.Limit)
 	}
 	if in.HeldBy != "" {
-		limit += ", held by " + in.HeldBy
+		limit += ", limited by " + in.HeldBy
 	}
 	return fmt.Sprintf("%.0f records/s, %s/s, %s", in.RecordsPerSecond, bytesText(int64(in.BytesPerSecond)), limit)
 }

@@ -12,7 +12,16 @@ import (
 )
 
 func (p *program) supportCommand() *cobra.Command {
-	return group("support", "Gather what a maintainer needs to find a fault", p.supportBundleCommand())
+	c := &cobra.Command{
+		Use:   "support",
+		Short: "Collect diagnostics for a bug report",
+		Long: `Collects the information that a maintainer needs to diagnose a problem. The
+result is a local file that contains no secrets or record contents, and nothing
+is uploaded.`,
+		Example: `  # Write a support bundle to the current directory
+  forebay support bundle`,
+	}
+	return group(c, p.supportBundleCommand())
 }
 
 // bundleFlags are the flags of support bundle.
@@ -25,26 +34,34 @@ func (p *program) supportBundleCommand() *cobra.Command {
 	var f bundleFlags
 	c := &cobra.Command{
 		Use:   "bundle [FILE]",
-		Short: "Write the state of all nodes into a new .tar.gz, without secrets and records",
-		Long: `Gathers from every node of the gateway: status, configuration, the newest lines of
-its log, metrics, batches, gaps, stacks, and the names of its files. One address
-is enough, because that node asks the others. It needs the token.
-With - as FILE, the bundle goes to stdout, and the summary to stderr.
+		Short: "Write diagnostics from all nodes to a new .tar.gz file",
+		Long: `Collects diagnostics from every node of the gateway into a new .tar.gz file:
+status, configuration, recent log output, metrics, batches, gaps, stack traces
+and file names. One address is enough, because that node queries the others. If
+node.token is set, the command requires the token. If FILE is -, the bundle is
+written to stdout and the summary to stderr.
 
-For a node that is down, run this on its machine with --config, and give its log
-with --log. With --config, the address and the token are those of the file.
+If a node is down, run the command on its machine with --config, and provide the
+node's log output with --log. With --config, the address and the token are read
+from the configuration file.
 
-The bundle holds no secrets and no contents of records. It does hold names, paths,
-addresses and mappings. Nothing is sent anywhere: read it before you pass it on.`,
-		Example: `  forebay support bundle
+The bundle contains no secrets or record contents, but it does contain names,
+paths, addresses and mappings. Nothing is uploaded, so you can review the bundle
+before you share it.`,
+		Example: `  # Write a bundle to the current directory
+  forebay support bundle
+
+  # Collect a bundle from a Kubernetes pod
   kubectl exec forebay-0 -- forebay support bundle - >bundle.tar.gz
+
+  # Collect a bundle for a node that is down, including its log output
   journalctl -u forebay -o cat | forebay support bundle -c /etc/forebay/forebay.toml --log -`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return wrongArguments(c, "one FILE at most")
+				return wrongArguments(c, "at most one FILE")
 			}
 			if len(args) == 1 && args[0] == "-" && terminal.IsTerminal(p.rawOut) {
-				return errors.New("stdout is a terminal, and a bundle is binary: add >bundle.tar.gz, and run docker exec or kubectl exec without -t")
+				return errors.New("cannot write a binary bundle to a terminal: redirect stdout with >bundle.tar.gz, and run docker exec or kubectl exec without -t")
 			}
 			return nil
 		},
@@ -74,18 +91,18 @@ addresses and mappings. Nothing is sent anywhere: read it before you pass it on.
 				support.Manifest
 			}{path, b.Manifest}
 			return f.output.write(summary, result, func(t *terminal.Table) {
-				t.Line("wrote %s: %s, with reports of %s", where, count(len(b.Files), "file"), count(len(b.Nodes), "running node"))
+				t.Line("wrote %s: %s, with reports from %s", where, count(len(b.Files), "file"), count(len(b.Nodes), "running node"))
 				for _, missing := range b.Missing {
-					t.Line("not in it: %s", missing)
+					t.Line("not included: %s", missing)
 				}
 			})
 		},
 	}
 	f.registerAddress(c)
 	f.output.register(c)
-	c.Flags().StringVarP(&f.config, "config", "c", "", "also read this configuration `FILE` and its data directory")
-	c.Flags().StringVar(&f.dataDir, "data-dir", "", "also read this data directory, a `DIR`")
-	c.Flags().StringVar(&f.log, "log", "", "also read the program's log from this `FILE`, or - for stdin")
+	c.Flags().StringVarP(&f.config, "config", "c", "", "also collect from this configuration `FILE` and its data directory")
+	c.Flags().StringVar(&f.dataDir, "data-dir", "", "also collect from the data directory `DIR`")
+	c.Flags().StringVar(&f.log, "log", "", "also collect the node's log output from this `FILE`, or - for stdin")
 	return c
 }
 

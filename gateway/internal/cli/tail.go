@@ -26,19 +26,24 @@ func (p *program) tailCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "tail",
-		Short: "Follow the records that enter the log, or what a sink would write",
-		Long: `Prints the records of all lanes as they enter the log, from now until Ctrl-C.
-With --sink it prints the rows that the sink would write. Records that the sink
-would refuse or leave out are then reported on stderr.
+		Short: "Follow new records, or the rows that a sink would write",
+		Long: `Prints the records of all lanes as they enter the log, from now until you press
+Ctrl-C. With --sink, it prints the rows that the sink would write instead, and
+reports on stderr the records that the sink would refuse or filter out.
 
-A slow reader holds nothing up. If the log releases batches before they are
-read, stderr says so. If node.token is set, FOREBAY_TOKEN must have it.`,
-		Example: `  forebay tail --topic clicks
+The command changes nothing, and a slow reader does not slow down the gateway.
+If the log discards batches before the command has read them, a warning is
+printed on stderr. If node.token is set, provide the token in FOREBAY_TOKEN or
+with --config.`,
+		Example: `  # Follow the records of one topic
+  forebay tail --topic clicks
+
+  # Print the next 10 rows that a sink would write
   forebay tail --sink popularity -n 10`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("count") && printer.count < 1 {
-				return usageError{fmt.Errorf("--count %d: want 1 or more", printer.count)}
+				return usageError{fmt.Errorf("invalid --count %d: expected 1 or more", printer.count)}
 			}
 			printer.out, printer.notes = p.out, p.err
 			err := r.client().Follow(c.Context(), query, printer.print)
@@ -51,13 +56,13 @@ read, stderr says so. If node.token is set, FOREBAY_TOKEN must have it.`,
 	}
 	r.registerNode(p, c)
 	printer.output.register(c)
-	c.Flags().StringVar(&query.Topic, "topic", "", "only this `TOPIC`, or RECEIVER:TOPIC")
-	c.Flags().StringVar(&query.Sink, "sink", "", "print what the sink `NAME` would write")
-	c.Flags().IntVarP(&printer.count, "count", "n", 0, "end after printing `N` records")
+	c.Flags().StringVar(&query.Topic, "topic", "", "show only this `TOPIC`, which can be given as RECEIVER:TOPIC")
+	c.Flags().StringVar(&query.Sink, "sink", "", "print the rows that the sink with this `NAME` would write")
+	c.Flags().IntVarP(&printer.count, "count", "n", 0, "exit after printing `N` records")
 	return c
 }
 
-var errCounted = errors.New("--count is reached")
+var errCounted = errors.New("reached the --count limit")
 
 // leftOutEvery is the least time between two notes about records that a mapping leaves out.
 const leftOutEvery = 5 * time.Second
@@ -79,7 +84,7 @@ type tailPrinter struct {
 func (t *tailPrinter) print(tail api.Tail) error {
 	if !t.begun {
 		t.begun = true
-		t.note("waiting for new records; Ctrl-C ends")
+		t.note("waiting for new records; press Ctrl-C to stop")
 	}
 	for _, warning := range tail.Warnings {
 		if !slices.Contains(t.warnings, warning) {
@@ -88,7 +93,7 @@ func (t *tailPrinter) print(tail api.Tail) error {
 	}
 	t.warnings = tail.Warnings
 	for _, m := range tail.Missed {
-		t.note("warning: records may be missing here: the log released batches %s to %s before tail had read them",
+		t.note("warning: records may be missing from this output: the log discarded batches %s to %s before tail could read them",
 			api.ShortBatch(m.First), api.ShortBatch(m.Last))
 	}
 	for _, rec := range tail.Records {
@@ -111,14 +116,14 @@ func (t *tailPrinter) record(rec api.SeenRecord, header []byte) (err error) {
 	case t.output.json:
 		err = json.NewEncoder(t.out).Encode(rec)
 	case rec.Outcome == api.OutcomeLeftOut:
-		t.leftOut, t.whyLeftOut = t.leftOut+1, cmp.Or(rec.Reason, "when is false")
+		t.leftOut, t.whyLeftOut = t.leftOut+1, cmp.Or(rec.Reason, "the mapping's when condition is false")
 		return nil
 	case rec.Outcome == api.OutcomeRefused:
 		t.note("%s: refused: %s", name, rec.Reason)
 		return nil
 	case rec.Outcome == api.OutcomeWritten:
 		if rec.Clipped {
-			t.note("%s is large, and its row may be cut short here", name)
+			t.note("%s is large, so its row may be truncated in this output", name)
 		}
 		row := bytes.TrimSuffix(rec.Row, []byte("\n"))
 		if !bytes.Equal(header, t.header) {
@@ -134,7 +139,7 @@ func (t *tailPrinter) record(rec api.SeenRecord, header []byte) (err error) {
 
 func (t *tailPrinter) noteLeftOut() {
 	if t.leftOut > 0 {
-		t.note("%d left out: %s", t.leftOut, t.whyLeftOut)
+		t.note("%d filtered out: %s", t.leftOut, t.whyLeftOut)
 		t.leftOut, t.notedAt = 0, time.Now()
 	}
 }
@@ -154,7 +159,7 @@ func contentsText(rec api.SeenRecord) string {
 	}
 	text = append(text, readableText(rec.Value)...)
 	if rec.Clipped {
-		text = fmt.Appendf(text, " … (%s in all)", bytesText(rec.Bytes))
+		text = fmt.Appendf(text, " … (%s in total)", bytesText(rec.Bytes))
 	}
 	return string(text)
 }

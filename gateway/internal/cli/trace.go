@@ -19,20 +19,23 @@ func (p *program) traceCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "trace TOPIC PARTITION OFFSET",
-		Short: "What became of one record: its batch, and its fate at each sink",
-		Long: `Finds a record in the log, and says what each sink did with it. If the log does
-not have the record, it says why.
+		Short: "Show a record's batch and its outcome at each sink",
+		Long: `Finds one record in the log, and shows its batch and what each sink did with it.
+If the record is not in the log, the command explains why. Use it when a record
+seems to be missing from a destination. It changes nothing.
 
-It asks neither Kafka nor the destinations. The log does not note what a mapping
-left out, so "written" and "filtered" go by today's mapping. If node.token is
-set, FOREBAY_TOKEN must have it.`,
-		Example: "  forebay trace clicks 0 4711",
-		Args:    exactly("TOPIC", "PARTITION", "OFFSET"),
+The command queries neither Kafka nor the destinations. The log does not store
+which records a mapping filtered out, so the outcomes "written" and "filtered"
+are based on the current mapping. If node.token is set, provide the token in
+FOREBAY_TOKEN or with --config.`,
+		Example: `  # Trace offset 4711 in partition 0 of the topic clicks
+  forebay trace clicks 0 4711`,
+		Args: exactly("TOPIC", "PARTITION", "OFFSET"),
 		RunE: func(c *cobra.Command, args []string) error {
 			partition, err1 := strconv.ParseUint(args[1], 10, 31)
 			offset, err2 := strconv.ParseUint(args[2], 10, 63)
 			if args[0] == "" || err1 != nil || err2 != nil {
-				return usageError{wrongArguments(c, "a topic, and then a partition and an offset as whole numbers")}
+				return usageError{wrongArguments(c, "a topic, followed by a partition and an offset as non-negative integers")}
 			}
 			trace, err := r.client().Trace(c.Context(), record.RecordID{Topic: args[0], Partition: int32(partition), Offset: int64(offset)})
 			if err != nil {

@@ -23,16 +23,25 @@ func (p *program) validateCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "validate",
-		Short: "Check a configuration, and with --connect its servers; change nothing",
-		Long: `Check a configuration, mappings included, and change nothing.
+		Short: "Check a configuration file and, optionally, its connections",
+		Long: `Checks a configuration file, including its mappings, without changing anything.
+Run it before you start a node or reload the configuration. The exit code is 78
+if the file is invalid.
 
-It logs in to the server of each MySQL sink, to warn of its limits. It skips a
-server that refuses the login or does not answer within 3 seconds.
+The command connects to the server of each MySQL sink to warn about the server's
+limits. It skips a server that rejects the credentials or does not respond
+within 3 seconds.
 
-With --connect it also tries each connection, topic, right and directory, and
-runs each mapping on the newest records in Kafka. It prints a line for each
-within 15 seconds, and exits with 1 if one has failed. It joins no group, and
-may run beside the node. Run it as the node's user, on the node's machine.`,
+With --connect, it also checks connectivity, topics, permissions and
+directories, and tests each mapping against the newest records in Kafka. It
+prints one line for each check within 15 seconds, and exits with 1 if any check
+failed. It does not join a consumer group, so it is safe to run while the node
+is running. Run it on the node's machine, as the node's user.`,
+		Example: `  # Check forebay.toml in the current directory
+  forebay validate
+
+  # Also check connectivity, topics and permissions
+  forebay validate --connect -c /etc/forebay/forebay.toml`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if connect {
@@ -42,7 +51,7 @@ may run beside the node. Run it as the node's user, on the node's machine.`,
 		},
 	}
 	configFlag(c, &path)
-	c.Flags().BoolVar(&connect, "connect", false, "also try brokers, topics, databases, rights and directories, and the mappings on real records")
+	c.Flags().BoolVar(&connect, "connect", false, "also check brokers, topics, databases, permissions and directories, and test the mappings on real records")
 	output.register(c)
 	return c
 }
@@ -61,7 +70,7 @@ func (p *program) validateFile(ctx context.Context, path string, output textOutp
 	}
 	p.printWarnings(warnings)
 	if terminal.IsTerminal(p.rawOut) {
-		fmt.Fprintln(p.err, "forebay: add --connect to try its brokers, topics and destinations too")
+		fmt.Fprintln(p.err, "forebay: add --connect to also check the brokers, topics and destinations")
 	}
 	return nil
 }

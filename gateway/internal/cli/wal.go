@@ -16,18 +16,29 @@ import (
 )
 
 func (p *program) walCommand() *cobra.Command {
-	c := group("wal", "The log on this machine's disk: look at it, check it, repair it",
+	c := &cobra.Command{
+		Use:   "wal",
+		Short: "Inspect, verify and repair the write-ahead log on disk",
+		Long: `These commands work directly on the files of the write-ahead log, without
+contacting a node. Specify the log with either --config or --data-dir.
+
+The ls, cat, verify and export commands do not change the log, and are safe to
+use while the node is running. They see the data that had been synced to disk
+when they started. Stop the node before you use repair or import.
+
+Without --lane, verify checks all lanes and the other commands use lane 0. The
+ls and cat commands also accept --lane all.
+
+If the log is damaged, follow the steps in ops/RUNBOOK.md.`,
+		Example: `  # Check every lane for damage
+  forebay wal verify -c forebay.toml
+
+  # List the batches in a copy of the data directory
+  forebay wal ls --data-dir backup --lane all --batches`,
+	}
+	return group(c,
 		p.walListCommand(), p.walCatCommand(), p.walVerifyCommand(),
 		p.walRepairCommand(), p.walExportCommand(), p.walImportCommand())
-	c.Long = `Works on the files of the log, without asking a node. ls, cat, verify and export
-change nothing, and may be used while the node runs: they show what was synced
-when they began. repair and import need the node stopped.
-
-Without --lane, verify covers all lanes, and the others work on lane 0. ls and
-cat take --lane all.
-
-What to do when a log is damaged: ops/RUNBOOK.md.`
-	return c
 }
 
 // place holds the flags that name a log: a configuration or a data directory, and the lane.
@@ -50,9 +61,9 @@ func (f *walLane) Set(text string) error {
 	case err == nil || (f.all && f.takesAll):
 		return nil
 	case f.takesAll:
-		return errors.New("want the number of a lane, or all")
+		return errors.New("expected a lane number or all")
 	}
-	return errors.New("want the number of one lane")
+	return errors.New("expected a single lane number")
 }
 
 // String implements pflag.Value.
@@ -67,11 +78,11 @@ func (f *walLane) String() string {
 func (f *walLane) Type() string { return "LANE" }
 
 func (w *place) register(c *cobra.Command) {
-	c.Flags().StringVarP(&w.config, "config", "c", "", "the node's configuration `FILE`, for its data directory")
-	c.Flags().StringVar(&w.dataDir, "data-dir", "", "the data directory itself, a `DIR`")
-	usage := "the `LANE`; a node by itself has lane 0 alone"
+	c.Flags().StringVarP(&w.config, "config", "c", "", "use the data directory specified in this configuration `FILE`")
+	c.Flags().StringVar(&w.dataDir, "data-dir", "", "use the data directory `DIR`")
+	usage := "`LANE` to use; a node without a cluster has only lane 0"
 	if w.takesAll {
-		usage = "the `LANE`, or all"
+		usage = "`LANE` to use, or all"
 	}
 	c.Flags().Var(&w.walLane, "lane", usage)
 }
@@ -80,7 +91,7 @@ func (w *place) register(c *cobra.Command) {
 func (w *place) target(p *program) (waltool.Target, error) {
 	t := waltool.Target{Lane: w.lane, Flags: w.flags(), ConfigFlag: w.configFlag()}
 	if (w.config == "") == (w.dataDir == "") {
-		return t, usageError{errors.New("say where the log is: --config FILE or --data-dir DIR, one of them")}
+		return t, usageError{errors.New("specify the location of the log with exactly one of --config FILE or --data-dir DIR")}
 	}
 	dir := w.dataDir
 	if dir == "" {
@@ -95,9 +106,9 @@ func (w *place) target(p *program) (waltool.Target, error) {
 	if lanes := len(t.LaneFolders()); lanes > 1 && !w.typed && !w.all {
 		more := ""
 		if w.takesAll {
-			more = ", or all"
+			more = ", or --lane all"
 		}
-		fmt.Fprintf(p.err, "only lane 0 of %d lanes: --lane names another%s\n", lanes, more)
+		fmt.Fprintf(p.err, "using only lane 0 of %d lanes; select another with --lane%s\n", lanes, more)
 	}
 	return t, nil
 }

@@ -29,32 +29,44 @@ func (p *program) walCatCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "cat",
-		Short: "The records of the log, one JSON object per line; by entry, batch, time, topic, offset",
-		Long: `Prints one JSON object per record, with the entry that holds it. Keys, values
-and headers are in base64, and nil is null. --raw prints only the values, each
-followed by a newline. It leaves out records whose value is nil.
+		Short: "Print records from the log as JSON lines",
+		Long: `Prints one JSON object for each record in the log, including the index of the
+entry that contains it. Keys, values and headers are base64-encoded, and nil is
+printed as null. With --raw, the command prints only the values, each followed
+by a newline, and skips records whose value is nil. It changes nothing, and the
+node can be running.
 
 With --batch, --since or --until, it prints the records of whole batches, in the
-order in which sinks get them. A sink itself gets only its topics, without the
-records that it refused. A batch's dead letters and redriven records come last,
-and "for" names their sink. The log must still keep the batches: see
-wal ls --batches.
+order in which sinks receive them. (An individual sink receives only its own
+topics, without the records that it refused.) A batch's dead letters and
+redriven records come last, and their "for" field identifies the sink. The
+batches must still be in the log; "forebay wal ls --batches" lists them.
 
---since and --until choose batches by the time of their cut. They take a time
-such as 2026-01-31T12:00:00Z, a date, or a duration ago such as 90m or 2d.
+--since and --until select batches by the time at which they were cut. They
+accept a time such as 2026-01-31T12:00:00Z, a date, or a duration before now
+such as 90m or 2d.
 
-Without these flags, it prints the blocks of the entries --from to --to. That
-includes blocks that the state machine refused. Their records appear again in a
-later entry.
+Without those flags, the command prints the blocks of records in the entries
+from --from to --to. This includes blocks that the state machine rejected, whose
+records appear again in a later entry.
 
---topic, --partition and --offset keep only the matching records. --offset takes
-A..B, A.., ..B or A.
+--topic, --partition and --offset filter the records. --offset accepts a range
+(A..B, A.. or ..B) or a single offset.
 
---lane all prints one lane after the other, and adds "lane" to each record.`,
+--lane all prints the lanes one after another, and adds a "lane" field to each
+record.`,
+		Example: `  # Print the records of one batch
+  forebay wal cat -c forebay.toml --batch 0-42
+
+  # Print one topic's values from the last hour, in all lanes
+  forebay wal cat -c forebay.toml --lane all --since 1h --topic clicks --raw
+
+  # Print a range of offsets from a backup
+  forebay wal cat --data-dir backup --topic clicks --partition 0 --offset 100..200`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if raw && output.json {
-				return usageError{errors.New("--raw prints bare values, and -o json prints JSON: not both")}
+				return usageError{errors.New("--raw and -o json cannot be used together, because --raw prints bare values")}
 			}
 			what.ranges = c.Flags().Changed("from") || c.Flags().Changed("to")
 			what.OnePartition = c.Flags().Changed("partition")
@@ -65,13 +77,13 @@ A..B, A.., ..B or A.
 	at.register(c)
 	what.register(c)
 	output.register(c) // without --raw, its text is JSON too
-	c.Flags().BoolVar(&raw, "raw", false, "print the values only, each followed by a newline")
+	c.Flags().BoolVar(&raw, "raw", false, "print only the values, each followed by a newline")
 	return c
 }
 
 func (p *program) walCat(ctx context.Context, at *place, what *selection, raw bool) error {
 	if at.all && (what.ranges || what.batch != "") {
-		return usageError{errors.New("each lane numbers its own entries and batches: --from, --to and --batch need one --lane")}
+		return usageError{errors.New("--from, --to and --batch cannot be used with --lane all, because each lane numbers its entries and batches separately")}
 	}
 	if err := what.parse(at.lane, time.Now()); err != nil {
 		return err
@@ -118,14 +130,14 @@ type selection struct {
 }
 
 func (s *selection) register(c *cobra.Command) {
-	c.Flags().Uint64Var(&s.From, "from", 0, "the first `ENTRY`")
-	c.Flags().Uint64Var(&s.To, "to", 0, "the last `ENTRY` (0: to the end)")
-	c.Flags().StringVar(&s.batch, "batch", "", "one batch, or a range of them: `ID` or ID..ID")
-	c.Flags().StringVar(&s.since, "since", "", "batches cut at this `TIME` or later")
-	c.Flags().StringVar(&s.until, "until", "", "batches cut before this `TIME`")
-	c.Flags().StringVar(&s.Topic, "topic", "", "only records of this `TOPIC`, or of RECEIVER:TOPIC")
-	c.Flags().Int32Var(&s.Partition, "partition", 0, "only records of this `PARTITION`")
-	c.Flags().StringVar(&s.offset, "offset", "", "only records with offsets in this `RANGE`, both ends included")
+	c.Flags().Uint64Var(&s.From, "from", 0, "index of the first `ENTRY` to print")
+	c.Flags().Uint64Var(&s.To, "to", 0, "index of the last `ENTRY` to print (default: the end of the log)")
+	c.Flags().StringVar(&s.batch, "batch", "", "print one batch or a range of batches: `ID` or ID..ID")
+	c.Flags().StringVar(&s.since, "since", "", "print batches cut at or after this `TIME`")
+	c.Flags().StringVar(&s.until, "until", "", "print batches cut before this `TIME`")
+	c.Flags().StringVar(&s.Topic, "topic", "", "print only records of this `TOPIC`, which can be given as RECEIVER:TOPIC")
+	c.Flags().Int32Var(&s.Partition, "partition", 0, "print only records of this `PARTITION`")
+	c.Flags().StringVar(&s.offset, "offset", "", "print only records with offsets in this inclusive `RANGE`")
 }
 
 // parse fills the Selection from the flags.
@@ -133,8 +145,7 @@ func (s *selection) parse(lane uint32, now time.Time) error {
 	s.MustBeKept = s.batch != ""
 	s.ByBatch = s.MustBeKept || s.since != "" || s.until != ""
 	if s.ByBatch && s.ranges {
-		return usageError{errors.New("--from and --to choose entries, --batch, " +
-			"--since and --until choose batches: not both")}
+		return usageError{errors.New("--from and --to select entries, and cannot be used with --batch, --since or --until, which select batches")}
 	}
 	s.FirstBatch, s.LastBatch, s.Since, s.Before = 0, math.MaxUint64, math.MinInt64, math.MaxInt64
 	var err error
@@ -187,7 +198,7 @@ func offsetRange(text string) (first, last int64, err error) {
 		last, err = strconv.ParseInt(b, 10, 64)
 	}
 	if err != nil || first > last || a+b == "" {
-		return 0, 0, usageError{fmt.Errorf("offsets %q: want A..B, A.., ..B or A", text)}
+		return 0, 0, usageError{fmt.Errorf("invalid offset range %q: expected A..B, A.., ..B or A", text)}
 	}
 	return first, last, nil
 }

@@ -16,85 +16,84 @@ func lossTable(t *terminal.Table, r *waltool.Loss) {
 		t.Line("damaged: %s", d)
 	}
 	for _, d := range r.Unreadable {
-		t.Line("not whole: %s", waltool.EntriesText(d.First, d.Last))
+		t.Line("unreadable: %s", waltool.EntriesText(d.First, d.Last))
 	}
 	if r.KeepsLast < r.Keeps {
-		t.Line("stays: no entry; the log goes on behind the snapshot of entry %d", r.KeepsLast)
+		t.Line("to keep: no entries; the log will continue after the snapshot at entry %d", r.KeepsLast)
 	} else {
-		t.Line("stays: %s", waltool.EntriesText(r.Keeps, r.KeepsLast))
+		t.Line("to keep: %s", waltool.EntriesText(r.Keeps, r.KeepsLast))
 	}
 	for _, d := range r.Drops {
-		t.Line("goes: %s", waltool.EntriesText(d.First, d.Last))
+		t.Line("to remove: %s", waltool.EntriesText(d.First, d.Last))
 	}
 	if r.EndUnknown {
-		t.Line("it is unknown whether the log had entries after entry %d", r.KeepsLast)
+		t.Line("cannot determine whether the log had entries after entry %d", r.KeepsLast)
 	}
 	if len(r.Voters) > 0 {
-		t.Line("the remaining entries name the voters %s: after the repair, "+
-			"`forebay operator recover -c FILE` makes this node the only voter", strings.Join(r.Voters, ", "))
+		t.Line("the remaining entries list the voters %s: after the repair, run `forebay operator recover -c FILE` to make this node the only voter", strings.Join(r.Voters, ", "))
 	}
 	if r.NewTerm > 0 {
-		t.Line("Raft's term and vote are made anew, with term %d", r.NewTerm)
+		t.Line("Raft's term and vote will be recreated with term %d", r.NewTerm)
 	}
 	historyLine(t, r)
 	for _, b := range r.Batches {
-		what := "goes"
+		what := "will be removed"
 		switch {
 		case b.History:
 			continue
 		case len(b.Had) > 0 && len(b.Lacked) > 0:
-			what = fmt.Sprintf("goes; %s have it, %s do not", strings.Join(b.Had, ", "), strings.Join(b.Lacked, ", "))
+			what = fmt.Sprintf("will be removed; already delivered to %s, but not to %s", strings.Join(b.Had, ", "), strings.Join(b.Lacked, ", "))
 		case len(b.Had) > 0:
-			what = fmt.Sprintf("goes; %s have it", strings.Join(b.Had, ", "))
+			what = fmt.Sprintf("will be removed; already delivered to %s", strings.Join(b.Had, ", "))
 		case len(b.Lacked) > 0:
-			what = fmt.Sprintf("goes; %s do not have it", strings.Join(b.Lacked, ", "))
+			what = fmt.Sprintf("will be removed; not delivered to %s", strings.Join(b.Lacked, ", "))
 		}
-		t.Line("batch %s of %d records %s%s", b.ID, b.Records, what, rangesText(b.Ranges))
+		t.Line("batch %s (%d records) %s%s", b.ID, b.Records, what, rangesText(b.Ranges))
 	}
 	for _, run := range r.Partitions {
 		t.Line("%s", rereadText(run))
 	}
 	if slices.ContainsFunc(r.Partitions, func(run waltool.PartitionRun) bool { return !run.Posted }) {
-		t.Line("records that Kafka no longer has are lost: `forebay gaps list` shows them once the node runs")
+		t.Line("records that Kafka no longer has will be lost; `forebay gaps list` shows them once the node is running")
 	}
 	if r.VoidFrom != "" {
-		t.Line("given up, and not used again: %s", waltool.BatchesText(r.VoidFrom, r.VoidTo))
+		t.Line("abandoned, and never reused: %s", waltool.BatchesText(r.VoidFrom, r.VoidTo))
 	}
 	for _, s := range r.Sinks {
 		if s.Detached {
-			t.Line("sink %s is detached, and goes on from Kafka; if its destination stores no positions, it may get records AGAIN; "+
-				"if it is paused after the start, type `forebay sinks resume %[1]s`", s.Name)
+			t.Line("sink %s is detached and will resume from Kafka; if its destination stores no positions, it may receive records AGAIN; "+
+				"if it is paused after the node starts, run `forebay sinks resume %[1]s`", s.Name)
 			continue
 		}
-		text := fmt.Sprintf("sink %s goes on with batch %s", s.Name, s.Next)
+		text := fmt.Sprintf("sink %s will resume at batch %s", s.Name, s.Next)
 		if s.Again != "" {
-			text += fmt.Sprintf("; it has %s, whose records come to it AGAIN under later numbers", s.Again)
+			text += fmt.Sprintf("; it has already received %s, whose records will be delivered AGAIN under later batch numbers", s.Again)
 		}
 		if s.MayHaveMore {
-			text += "; it may have more batches than the log knows, and get their records AGAIN; " +
-				"if it then reports that it is ahead of the log, name its last batch with --sink-has"
+			text += "; it may have received more batches than the log lists, and would then receive their records AGAIN; " +
+				"if it later reports that it is ahead of the log, specify its last batch with --sink-has"
 		}
 		t.Line("%s", text)
 	}
 	if r.Parked > 0 {
-		t.Line("%d records are no longer parked: their sinks get and refuse them again", r.Parked)
+		t.Line("%d records will no longer be parked: their sinks will receive and refuse them again", r.Parked)
 	}
 	for _, s := range r.Snapshots {
-		t.Line("snapshot %s goes", s)
+		t.Line("snapshot %s will be removed", s)
 	}
 }
 
 // rereadText says which offsets of a partition are read again.
 func rereadText(r waltool.PartitionRun) string {
-	text := fmt.Sprintf("%s/%d is read from Kafka again from offset %d on", r.Topic, r.Partition, r.First)
+	text := fmt.Sprintf("%s/%d will be consumed from Kafka again, starting at offset %d", r.Topic, r.Partition, r.First)
 	if r.Posted {
-		text = fmt.Sprintf("%s/%d came over HTTP: it is LOST from offset %d on, unless its clients post it again", r.Topic, r.Partition, r.First)
+		text = fmt.Sprintf("%s/%d was received over HTTP: its records from offset %d onward will be LOST unless the clients send them again", r.Topic, r.Partition, r.First)
 	}
 	switch {
 	case r.Last < r.First:
-		return text + "; it is unknown whether the log had later offsets"
+		return text + "; the log may or may not have had later offsets"
 	case r.OrMore:
-		return text + fmt.Sprintf("; the log had %s, or more", waltool.RunText(r.First, r.Last))
+		return text + fmt.Sprintf("; the log had %s, and possibly more", waltool.RunText(r.First, r.Last))
 	}
 	return text + fmt.Sprintf("; the log had %s", waltool.RunText(r.First, r.Last))
 }
@@ -113,7 +112,7 @@ func historyLine(t *terminal.Table, r *waltool.Loss) {
 		last, n, records = b.ID, n+1, records+b.Records
 	}
 	if n > 0 {
-		t.Line("%d batches of %d records, %s to %s, go; every sink has them", n, records, first, last)
+		t.Line("%d batches (%d records), %s to %s, will be removed; every sink has already received them", n, records, first, last)
 	}
 }
 

@@ -21,18 +21,24 @@ func (p *program) walListCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "ls",
-		Short: "The log's segments, snapshots and state; its batches, entries, or entries by kind",
-		Long: `Shows the segments, the snapshots, what was synced, and the state. The state has
-the batches that are kept, and the next batch of each sink. It also has the
-floor, which is the first entry that is still needed.
+		Short: "List the log's segments, snapshots, state and batches",
+		Long: `Shows the log's segments and snapshots, the last entry that was synced to disk,
+and the log's state. The state includes the retained batches, the next batch of
+each sink, and the floor, which is the first entry that is still needed. The
+command changes nothing, and the node can be running.
 
-Names and sizes come from the files. The entries of finished segments come from
-the manifest. The last segment's end is left open, because only reading that
-segment would show it. The state is computed from the newest snapshot and the
-entries after it.
+Segment names and sizes come from the files, and the entry ranges of sealed
+segments come from the manifest. The last entry of the newest segment is not
+shown, because finding it would require reading that segment. The state is
+computed from the newest snapshot and the entries after it.
 
---batches lists the batches with the time of their cut. --kinds and --entries
-read the whole log.`,
+--batches also lists each batch and the time at which it was cut. --kinds and
+--entries read the entire log.`,
+		Example: `  # Show the segments and the state of lane 0
+  forebay wal ls -c forebay.toml
+
+  # List the batches of every lane
+  forebay wal ls -c forebay.toml --lane all --batches`,
 		Args: exactly(),
 		RunE: func(*cobra.Command, []string) error {
 			if entries {
@@ -44,9 +50,9 @@ read the whole log.`,
 	at.takesAll = true
 	at.register(c)
 	output.register(c)
-	c.Flags().BoolVar(&entries, "entries", false, "list every entry, a line each, and nothing else")
-	c.Flags().BoolVar(&list.Batches, "batches", false, "list the batches that are kept")
-	c.Flags().BoolVar(&list.Kinds, "kinds", false, "count the entries by kind")
+	c.Flags().BoolVar(&entries, "entries", false, "list only the entries, one per line")
+	c.Flags().BoolVar(&list.Batches, "batches", false, "also list the retained batches")
+	c.Flags().BoolVar(&list.Kinds, "kinds", false, "also count the entries by kind")
 	return c
 }
 
@@ -97,7 +103,7 @@ func listingTable(t *terminal.Table, l *waltool.Listing) {
 	}
 	for _, s := range l.Snapshots {
 		if s.Error != "" {
-			t.Line("damaged: %s: the next start puts it aside if the log can replace it", s.Error)
+			t.Line("damaged: %s: the next start will move this snapshot aside if the state can be rebuilt from the log", s.Error)
 			continue
 		}
 		t.Line("snapshot of the state after entry %d, term %d, %s", s.Index, s.Term, bytesText(s.Bytes))
@@ -107,20 +113,20 @@ func listingTable(t *terminal.Table, l *waltool.Listing) {
 		t.Line("log %s of gateway %s; applied up to entry %d, term %d; floor: entry %d", s.LogID, s.Gateway,
 			s.Applied, s.Term, s.Floor)
 		if s.FirstBatch > s.LastBatch {
-			t.Line("no batch kept, the last was %d; %d records not cut yet; %d parked", s.LastBatch, s.OpenRecords, s.Parked)
+			t.Line("no batches retained (the last was %d); %d records not yet in a batch; %d parked", s.LastBatch, s.OpenRecords, s.Parked)
 		} else {
-			t.Line("batches kept: %s; %d records not cut yet; %d parked",
+			t.Line("batches retained: %s; %d records not yet in a batch; %d parked",
 				waltool.RunText(s.FirstBatch, s.LastBatch), s.OpenRecords, s.Parked)
 		}
 		for _, k := range s.Sinks {
 			if k.Detached {
-				t.Line("sink %s is detached, and gets its records from Kafka", k.Name)
+				t.Line("sink %s is detached, and receives its records directly from Kafka", k.Name)
 				continue
 			}
 			t.Line("sink %s needs batch %s next", k.Name, k.Next)
 		}
 	} else {
-		t.Line("the state is not known: %s", l.Unknown)
+		t.Line("cannot determine the log's state: %s", l.Unknown)
 	}
 	if len(l.Batches) > 0 {
 		t.Line("")

@@ -20,18 +20,24 @@ func (p *program) walVerifyCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "verify",
-		Short: "Read and check the whole log: exits 0 whole, 1 damaged, 3 with a torn tail and nothing else",
-		Long: `Reads every segment, the manifest, the mark, the snapshots, and Raft's term and
-vote. Checks that the log holds each kept batch as the state describes it. It
-covers all lanes, unless --lane names one.
+		Short: "Check the entire log for damage",
+		Long: `Reads every segment, the manifest, the sync mark, the snapshots, and Raft's term
+and vote, and checks that each retained batch in the log matches its description
+in the state. Use it when a node reports damage, after a repair, or as a
+periodic check. It checks all lanes unless you specify --lane.
 
-It changes nothing, and the node may be running. In that case it cannot read
-Raft's term and vote, and says so. It also ignores what is written after it
-began.
+The command changes nothing, and the node can be running. In that case, it
+cannot read Raft's term and vote and reports that, and it ignores anything
+written after it started.
 
-The exit code is 0 if all is whole, and 1 if something is damaged. It is 3 if
-the only fault is a torn tail. Those bytes were never acknowledged, and the next
-start cuts them off.`,
+The exit code is 0 if the log is intact and 1 if it is damaged. It is 3 if the
+only fault is a torn tail (an incomplete last write). Those bytes were never
+acknowledged, and the next start truncates them.`,
+		Example: `  # Check every lane
+  forebay wal verify -c forebay.toml
+
+  # Check one lane of a backup
+  forebay wal verify --data-dir backup --lane 1`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			targets, err := at.targets(p)
@@ -58,7 +64,7 @@ start cuts them off.`,
 	at.takesAll, at.all = true, true
 	at.register(c)
 	output.register(c)
-	c.Flags().BoolVar(&progress, "progress", false, "say on stderr how far it is, also when that is no terminal")
+	c.Flags().BoolVar(&progress, "progress", false, "report progress on stderr, even if stderr is not a terminal")
 	return c
 }
 
@@ -79,10 +85,10 @@ func verificationsTable(t *terminal.Table, all *waltool.Verifications) {
 		}
 	}
 	if len(faults) == 0 {
-		t.Line("all %d lanes are whole", len(lanes))
+		t.Line("all %d lanes are intact", len(lanes))
 		return
 	}
-	t.Line("of %d lanes, %s", len(lanes), strings.Join(faults, ", "))
+	t.Line("checked %d lanes: %s", len(lanes), strings.Join(faults, ", "))
 }
 
 func verificationTable(t *terminal.Table, v *waltool.Verification) {
@@ -95,16 +101,16 @@ func verificationTable(t *terminal.Table, v *waltool.Verification) {
 	}
 	switch {
 	case len(v.Damage) > 0 && len(v.Next) == 0:
-		t.Line("nothing was changed; see ops/RUNBOOK.md, The log is damaged")
+		t.Line(`nothing was changed; see "The log is damaged" in ops/RUNBOOK.md`)
 	case len(v.Damage) > 0:
-		t.Line("nothing was changed; what to do next, the node stopped:")
+		t.Line("nothing was changed; stop the node, and then follow these steps:")
 		for _, advice := range v.Next {
 			t.Line("  %s", advice)
 		}
 	case v.Torn != "":
 		t.Line("%s", v.Torn)
 	default:
-		t.Line("whole: every entry was read and its checksum agrees; so do %d snapshots and %d batches",
+		t.Line("intact: every entry was read and has a valid checksum; %d snapshots and %d batches were also verified",
 			v.Snapshots, v.Batches)
 	}
 }
