@@ -1,4 +1,5 @@
-// Command forebay is the gateway, and the commands with which an operator runs it.
+// Command forebay runs the gateway, and provides the commands with which an operator configures,
+// monitors and repairs it. Run "forebay --help" for the list of commands.
 package main
 
 import "forebay/gateway"

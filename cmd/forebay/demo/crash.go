@@ -68,7 +68,7 @@ func (c Config) crash(ctx context.Context, v *view, p *producer, f *fleet, g *ga
 		return c.crashNode(ctx, v, p, f, g)
 	}
 	g.kill()
-	v.say("kill -9: the gateway is gone, %d lines produced so far", p.confirmed())
+	v.say("kill -9: killed the gateway; %d records produced so far", p.confirmed())
 	killed := time.Now()
 	if err := g.start(); err != nil {
 		return err
@@ -76,7 +76,7 @@ func (c Config) crash(ctx context.Context, v *view, p *producer, f *fleet, g *ga
 	if err := g.ready(ctx); err != nil {
 		return unlessOver(ctx, err)
 	}
-	v.say("started again, ready after %s; it goes on from its log", time.Since(killed).Round(10*time.Millisecond))
+	v.say("restarted the gateway: ready after %s, and resuming from its log", time.Since(killed).Round(10*time.Millisecond))
 	return nil
 }
 
@@ -92,13 +92,13 @@ func (c Config) crashNode(ctx context.Context, v *view, p *producer, f *fleet, g
 	}
 	g.kill()
 	killed := time.Now()
-	v.say("kill -9: %s is gone, which led %s; %d lines produced so far", g.name, laneWords(led), p.confirmed())
+	v.say("kill -9: killed %s, which led %s; %d records produced so far", g.name, laneWords(led), p.confirmed())
 	others := f.until(ctx, func() bool {
 		s, err := f.status(ctx)
 		return err == nil && len(ledBy(s, g.name)) == 0 && len(ledBy(s, "")) == 0
 	})
 	if others == nil && len(led) > 0 {
-		v.say("others lead %s after %s", laneWords(led), time.Since(killed).Round(10*time.Millisecond))
+		v.say("other nodes took over %s after %s", laneWords(led), time.Since(killed).Round(10*time.Millisecond))
 	}
 	if err := g.start(); err != nil {
 		return err
@@ -109,7 +109,7 @@ func (c Config) crashNode(ctx context.Context, v *view, p *producer, f *fleet, g
 	if err := f.awaitHealthy(ctx); err != nil {
 		return unlessOver(ctx, err)
 	}
-	v.say("%s started again, and has its votes back %s after its end", g.name, time.Since(killed).Round(10*time.Millisecond))
+	v.say("restarted %s: voting in every lane again %s after it was killed", g.name, time.Since(killed).Round(10*time.Millisecond))
 	return nil
 }
 
@@ -124,7 +124,7 @@ func unlessOver(ctx context.Context, err error) error {
 func laneWords(lanes []string) string {
 	switch len(lanes) {
 	case 0:
-		return "no lane"
+		return "no lanes"
 	case 1:
 		return "lane " + lanes[0]
 	}

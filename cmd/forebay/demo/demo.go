@@ -1,9 +1,10 @@
-// Package demo shows Forebay at work on one machine. It starts an embedded Kafka, a producer of
-// user behaviour, and a gateway of one or more processes. The gateway takes records in at a
-// limited rate. It delivers them to files, and to running totals in SQLite.
+// Package demo runs a complete Forebay pipeline on one machine. It starts an embedded Kafka, a
+// producer of simulated user activity, and a gateway that consists of one or more processes. The
+// gateway consumes the records at a limited rate, and delivers them to files and to running totals
+// in SQLite.
 //
-// With Config.Crashes, the processes are killed in mid-stream. At the end, the demo compares the
-// sinks with what was produced.
+// If Config.Crashes is set, the demo kills and restarts the gateway's processes while records are
+// flowing. At the end, it verifies that the sinks contain exactly what was produced.
 package demo
 
 import (
@@ -49,11 +50,11 @@ const drainTimeout = 2 * time.Minute
 func RunInTempDir(ctx context.Context, c Config) error {
 	parent, err := os.MkdirTemp("", "forebay-demo-")
 	if err != nil {
-		return fmt.Errorf("making a directory for the demo: %w", err)
+		return fmt.Errorf("creating a directory for the demo: %w", err)
 	}
 	c.Dir = filepath.Join(parent, "demo")
 	if err := Run(ctx, c); err != nil {
-		return fmt.Errorf("%w (everything is kept in %s)", err, c.Dir)
+		return fmt.Errorf("%w (the demo's files were kept in %s)", err, c.Dir)
 	}
 	return os.RemoveAll(parent)
 }
@@ -68,7 +69,7 @@ func Run(ctx context.Context, c Config) error {
 		return err
 	}
 	if len(entries) > 0 {
-		return fmt.Errorf("%s is not empty: the demo begins in an empty directory", c.Dir)
+		return fmt.Errorf("%s is not empty: the demo requires an empty directory", c.Dir)
 	}
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.Ports(0), kfake.SeedTopics(partitions, topic),
 		kfake.DataDir(filepath.Join(c.Dir, "kafka")), kfake.GroupMinSessionTimeout(time.Second))
@@ -92,9 +93,9 @@ func Run(ctx context.Context, c Config) error {
 	}
 	defer p.close()
 	v := &view{out: c.Out, start: time.Now(), last: map[uint32]uint64{}}
-	v.say("an embedded Kafka at %s, %d lines/s of user behaviour on %q", cluster.ListenAddrs()[0], c.Rate, topic)
+	v.say("started an embedded Kafka at %s; producing %d page activity records/s to topic %q", cluster.ListenAddrs()[0], c.Rate, topic)
 	for _, g := range f.nodes {
-		v.say("the gateway: forebay run --config %s (look: forebay status --addr %s)", g.config(), g.address)
+		v.say("starting: forebay run --config %s (inspect it with: forebay status --addr %s)", g.config(), g.address)
 	}
 	if err := f.start(); err != nil {
 		return err
@@ -120,7 +121,7 @@ func (c Config) play(ctx context.Context, v *view, p *producer, f *fleet) error 
 		return err
 	}
 	// All produced lines must still arrive, even after Ctrl-C.
-	v.say("produced %d lines; waiting until all have arrived", p.confirmed())
+	v.say("produced %d records; waiting until all of them are delivered", p.confirmed())
 	draining, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
 	defer cancel()
 	if err := c.drain(draining, v, p, f); err != nil {
@@ -136,28 +137,28 @@ func (c Config) play(ctx context.Context, v *view, p *producer, f *fleet) error 
 		err = proveVisits(draining, p, f)
 	}
 	if err != nil {
-		return fmt.Errorf("NOT what was produced: %w", err)
+		return fmt.Errorf("verification of the delivered data FAILED: %w", err)
 	}
-	v.say("proved: %d records in %d files, each once, in order, as it was produced", result.records, result.files)
-	v.say("proved: the popularity of %d pages equals the producer's own arithmetic", result.pages)
+	v.say("verified: %d records in %d files, each exactly once, in order and unchanged", result.records, result.files)
+	v.say("verified: the popularity totals of %d pages match the producer's own totals", result.pages)
 	if c.Replay {
-		v.say("proved: the table visits has each of those records once, with the right clicks")
+		v.say("verified: the visits table contains each record exactly once, with the correct clicks")
 	}
 	return nil
 }
 
 // watch reports until the time is over or ctx ends. It kills the gateway in between.
 func (c Config) watch(ctx context.Context, v *view, p *producer, f *fleet) error {
-	starting, cancel := context.WithTimeoutCause(ctx, drainTimeout, fmt.Errorf("not ready after %s; what the gateway says is in %s", drainTimeout, f.dir))
+	starting, cancel := context.WithTimeoutCause(ctx, drainTimeout, fmt.Errorf("the gateway was not ready after %s; see its log output in %s", drainTimeout, f.dir))
 	defer cancel()
 	if err := f.ready(starting); err != nil {
 		return unlessOver(ctx, err)
 	}
-	v.say("ready: taking in at most %d records/s, a batch every 2 s", c.MaxRate)
+	v.say("ready: consuming at most %d records/s, and cutting a batch every 2 s", c.MaxRate)
 	if c.Replay {
 		return tellStory(ctx, v, p, f)
 	}
-	v.say("post your own: curl --data-binary hello http://%s/topics/%s", f.nodes[0].listen, postedTopic)
+	v.say("send your own record: curl --data-binary hello http://%s/topics/%s", f.nodes[0].listen, postedTopic)
 	begun, kills, killed := time.Now(), c.killTimes(), 0
 	look := time.NewTicker(100 * time.Millisecond)
 	defer look.Stop()
@@ -214,7 +215,7 @@ func (c Config) drain(ctx context.Context, v *view, p *producer, f *fleet) error
 		select {
 		case <-look.C:
 		case <-ctx.Done():
-			return fmt.Errorf("not everything had arrived after %s; what the gateway says is in %s", drainTimeout, f.dir)
+			return fmt.Errorf("some records were still not delivered after %s; see the gateway's log output in %s", drainTimeout, f.dir)
 		}
 	}
 }

@@ -83,27 +83,27 @@ maxRate = %d # records per second
 brokers = [%s]
 topics  = [%q]
 
-# Records can also be posted: curl --data-binary hello http://ADDRESS/topics/TOPIC
+# To send records over HTTP: curl --data-binary hello http://ADDRESS/topics/TOPIC
 [receivers.web.http]
 listen = %q
 topics = [%q]
-bodies = "declared" # a body is read as its Content-Type says
+bodies = "declared" # parse each request body according to its Content-Type
 
 [batch]
 interval = "2s"
 
-# Every record, as it came: a file per batch, never written twice.
+# Writes every record unchanged, with one file per batch. No file is written twice.
 [sinks.files]
-refused = "park" # a posted record that is not UTF-8: see forebay parked list
+refused = "park" # park records that are not valid UTF-8; see forebay parked list
 
 [sinks.files.file]
 dir        = %q
 encoding   = "utf8"
-hideState = true # readers of the whole folder see only batches
+hideState = true # programs that read the whole directory see only batch files
 shared     = %t
 
-# The running popularity of each page in whole tenths, so that sums do not
-# depend on the order: 0.8 x clicks + 0.8 x minutes + like.
+# Keeps a running popularity score for each page: 0.8 x clicks + 0.8 x minutes + like.
+# Scores are stored as integer tenths, so that the sums do not depend on the order of the records.
 [sinks.popularity]
 topics = [%q]
 

@@ -73,7 +73,7 @@ func (g *gateway) terminate() { _ = g.process.Process.Signal(syscall.SIGTERM) }
 // stop waits for the process to end. Call terminate first.
 func (g *gateway) stop() error {
 	if err := <-g.ended; err != nil {
-		return fmt.Errorf("the gateway ended with %w; its log is %s", err, g.log())
+		return fmt.Errorf("the gateway exited with an error (%w); see its log output in %s", err, g.log())
 	}
 	return nil
 }
@@ -84,9 +84,9 @@ func (g *gateway) died() error {
 	case err := <-g.ended:
 		g.ended <- err
 		if err == nil {
-			return fmt.Errorf("the gateway ended by itself, and with success; its log is %s", g.log())
+			return fmt.Errorf("the gateway exited unexpectedly with status 0; see its log output in %s", g.log())
 		}
-		return fmt.Errorf("the gateway ended by itself (%w); its log is %s", err, g.log())
+		return fmt.Errorf("the gateway exited unexpectedly (%w); see its log output in %s", err, g.log())
 	default:
 		return nil
 	}

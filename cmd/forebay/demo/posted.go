@@ -91,10 +91,10 @@ func (v *view) postedIn(name string) {
 		}
 		count++
 		if count <= shownPosts {
-			v.say("posted, and now in %s: %.60q", filepath.Base(name), r.Value)
+			v.say("received over HTTP and delivered to %s: %.60q", filepath.Base(name), r.Value)
 		}
 	}
 	if count > shownPosts {
-		v.say("and %d more posted records in that file", count-shownPosts)
+		v.say("that file contains %d more records received over HTTP", count-shownPosts)
 	}
 }

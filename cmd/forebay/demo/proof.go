@@ -68,11 +68,11 @@ func prove(ctx context.Context, p *producer, f *fleet) (proof, error) {
 	result.pages = len(table)
 	var errs []error
 	if len(table) != len(p.scores) {
-		errs = append(errs, fmt.Errorf("the table has %d pages, the producer %d", len(table), len(p.scores)))
+		errs = append(errs, fmt.Errorf("the table contains %d pages, but the producer counted %d", len(table), len(p.scores)))
 	}
 	for _, row := range table {
 		if want := p.scores[row.name]; row.score != want {
-			errs = append(errs, fmt.Errorf("%s: the table says %d tenths, the producer %d", row.name, row.score, want))
+			errs = append(errs, fmt.Errorf("%s: the table's score is %d tenths, but the producer calculated %d", row.name, row.score, want))
 		}
 	}
 	return result, errors.Join(errs...)
@@ -93,7 +93,7 @@ func proveFiles(p *producer, dir string) (proof, error) {
 		}
 	}
 	if int64(result.records) != p.sent {
-		return result, fmt.Errorf("the files hold %d records, Kafka confirmed %d", result.records, p.sent)
+		return result, fmt.Errorf("the files contain %d records, but Kafka acknowledged %d", result.records, p.sent)
 	}
 	return result, nil
 }
@@ -121,10 +121,10 @@ func proveFile(p *producer, name string, next map[int32]int64, result *proof) er
 			continue
 		}
 		if r.Offset != next[r.Partition] {
-			return fmt.Errorf("%s: partition %d has offset %d where %d is due", name, r.Partition, r.Offset, next[r.Partition])
+			return fmt.Errorf("%s: partition %d has offset %d where %d was expected", name, r.Partition, r.Offset, next[r.Partition])
 		}
 		if want := p.lines[r.Partition][r.Offset]; r.Value != want {
-			return fmt.Errorf("%s: partition %d offset %d holds %q, the producer sent %q", name, r.Partition, r.Offset, r.Value, want)
+			return fmt.Errorf("%s: partition %d offset %d contains %q, but the producer sent %q", name, r.Partition, r.Offset, r.Value, want)
 		}
 		next[r.Partition]++
 		result.records++

@@ -15,7 +15,7 @@ import (
 
 // visitsSink is the sink that the story of a wrong mapping is about.
 const visitsSink = `
-# One row for each line. Partition and offset let a rewind and an audit find its rows.
+# Writes one row per record. Rewinds and audits use the partition and offset columns to find rows.
 [sinks.visits]
 topics = [%q]
 
@@ -57,14 +57,14 @@ func tellStory(ctx context.Context, v *view, p *producer, f *fleet) error {
 	}
 	defer db.Close()
 	s := &story{v, p, f, db}
-	ctx, cancel := context.WithTimeoutCause(ctx, 2*drainTimeout, fmt.Errorf("the table does not fill; what the gateway says is in %s", f.dir))
+	ctx, cancel := context.WithTimeoutCause(ctx, 2*drainTimeout, fmt.Errorf("timed out waiting for rows in the visits table; see the gateway's log output in %s", f.dir))
 	defer cancel()
 	for _, chapter := range []func(context.Context) error{s.awaitRows, s.breakMapping, s.awaitRows, s.notice, s.mend, s.awaitRows} {
 		if err := chapter(ctx); err != nil {
 			return err
 		}
 	}
-	v.say("the table has caught up, and the other sinks have noticed nothing")
+	v.say("the table has caught up, and the other sinks were not affected")
 	return s.audit(ctx, 0)
 }
 
@@ -78,7 +78,7 @@ func (s *story) awaitRows(ctx context.Context) error {
 }
 
 func (s *story) breakMapping(ctx context.Context) error {
-	s.v.say("a mistake: the column clicks of the table visits now gets the minutes")
+	s.v.say("introducing a mistake: the mapping now writes minutes to the clicks column of the visits table")
 	if err := s.edit(rightClicks, wrongClicks); err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (s *story) breakMapping(ctx context.Context) error {
 }
 
 func (s *story) notice(ctx context.Context) error {
-	s.v.say("the mapping is corrected in the file; the audit finds the wrong rows")
+	s.v.say("corrected the mapping in the configuration file; an audit now finds the incorrect rows")
 	if err := s.edit(wrongClicks, rightClicks); err != nil {
 		return err
 	}
@@ -95,14 +95,14 @@ func (s *story) notice(ctx context.Context) error {
 }
 
 func (s *story) mend(ctx context.Context) error {
-	s.v.say("the history knows where the mistake began")
+	s.v.say("the configuration history shows the first batches that used the incorrect mapping")
 	history, err := s.types(ctx, 0, "config", "history")
 	if err != nil {
 		return err
 	}
 	changes := firstBatches.FindAllStringSubmatch(history, -1)
 	if len(changes) == 0 {
-		return errors.New("the history names no batches")
+		return errors.New("the configuration history lists no batches for the mapping")
 	}
 	_, err = s.types(ctx, 0, "sinks", "rewind", "visits", "--to", changes[len(changes)-1][1], "--apply")
 	return err
@@ -138,7 +138,7 @@ func (s *story) types(ctx context.Context, code int, args ...string) (string, er
 		fmt.Fprintln(s.v.out, strings.TrimRight("           "+said, " \n"))
 	}
 	if got := cmd.ProcessState.ExitCode(); got != code {
-		return "", errors.Join(fmt.Errorf("%s has exited with %d, not with %d", line, got, code), err)
+		return "", errors.Join(fmt.Errorf("%s exited with code %d instead of %d", line, got, code), err)
 	}
 	return string(out), nil
 }
@@ -168,11 +168,11 @@ func proveVisits(ctx context.Context, p *producer, f *fleet) error {
 			return err
 		}
 		if line := p.lines[partition][offset]; times != 1 || !strings.HasPrefix(line, start) {
-			return fmt.Errorf("the table has %d rows %q for the line %q", times, start, line)
+			return fmt.Errorf("the table contains %d rows with %q for the record %q", times, start, line)
 		}
 	}
 	if err := rows.Err(); err != nil || found == p.sent {
 		return err
 	}
-	return fmt.Errorf("the table has %d rows, Kafka confirmed %d", found, p.sent)
+	return fmt.Errorf("the table contains %d rows, but Kafka acknowledged %d records", found, p.sent)
 }

@@ -63,7 +63,7 @@ func (v *view) look(ctx context.Context, p *producer, f *fleet) {
 	for _, batch := range fresh {
 		delay, _ := deliveredAfter(batch)
 		v.last[batch.Lane] = batch.Seq
-		v.say("batch %s: %d records, in both sinks %s after its cut", batch.ID, batch.Records, delay.Round(time.Millisecond))
+		v.say("batch %s: %d records, delivered to both sinks %s after it was cut", batch.ID, batch.Records, delay.Round(time.Millisecond))
 	}
 	v.top(ctx, f)
 	v.posted(f)
@@ -112,7 +112,7 @@ func (v *view) intake(s api.Status, p *producer) {
 			limit = fmt.Sprintf(" of at most %d", r.Limit)
 		}
 	}
-	v.say("intake %.0f records/s%s (held by %s) | produced %d, waiting in Kafka %d | log %.1f MiB",
+	v.say("consuming %.0f records/s%s (limited by %s) | produced %d, waiting in Kafka %d | log %.1f MiB",
 		rate, limit, cmp.Or(held, "nothing"), p.confirmed(), waiting, float64(size)/(1<<20))
 }
 
