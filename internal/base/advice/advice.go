@@ -1,10 +1,11 @@
-// Package advice describes an error without the advice that ends its text.
+// Package advice separates the description of an error from the advice at the end of its message.
 //
-// An error of a damaged lane tells the operator of a stopped node what to type. That advice is
-// wrong while the node repairs the lane, and where a command has advice of its own.
+// An error about a damaged lane ends by telling the operator of a stopped node which command to
+// run. That advice is wrong while the node is repairing the lane automatically, and in commands
+// that give their own advice, so those callers use [Summary] to get the message without it.
 //
-// Code that can pass such an error on wraps it with While, in place of fmt.Errorf. The context is
-// then a field, and Summary can put it in front of the shorter text.
+// Code that may return such an error should wrap it with [While] instead of fmt.Errorf. While keeps
+// the context in a separate field, which lets Summary prepend the context to the shortened message.
 package advice
 
 import "fmt"

@@ -1,7 +1,8 @@
-// Package auth gets and caches the credentials of all clients: OAuth 2 tokens and TLS files here,
-// AWS keys in awsauth, and Kerberos tickets in krb. Those two stand apart for their large imports.
+// Package auth obtains and caches credentials for all of Forebay's clients. This package handles
+// OAuth 2 tokens and TLS files. AWS keys are in package awsauth and Kerberos tickets are in package
+// krb, which are separate because they have large dependencies.
 //
-// No error shows a secret. Everything is safe for concurrent use.
+// Error messages never contain secrets. All types and functions are safe for concurrent use.
 package auth
 
 import (

@@ -15,7 +15,7 @@ const maxFile = 16 << 20
 func checkFile(path string) error {
 	info, err := os.Stat(path)
 	if err == nil && (!info.Mode().IsRegular() || info.Size() > maxFile) {
-		return fmt.Errorf("%s is no regular file of at most 16 MiB", path)
+		return fmt.Errorf("%s is not a regular file, or is larger than 16 MiB", path)
 	}
 	return nil // whoever reads it reports what else is wrong
 }

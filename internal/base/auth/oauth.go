@@ -58,7 +58,7 @@ func checkHeaderValue(token string) error {
 
 // TokenError does not wrap the cause, because a client would blame a network error on its server.
 func TokenError(origin string, cause error) error {
-	return fmt.Errorf("getting a token from %s: %s", origin, cause.Error())
+	return fmt.Errorf("obtaining a token from %s: %s", origin, cause.Error())
 }
 
 // Origin names the source of tokens for a message.
@@ -128,5 +128,5 @@ func explainRequest(err error, o *setting.OAuth) error {
 	secret := string(o.ClientSecret)
 	hide := strings.NewReplacer(secret, setting.Redacted, url.QueryEscape(secret), setting.Redacted)
 	said := strings.Fields(hide.Replace(refused.Response.Status + " " + refused.ErrorCode + " " + refused.ErrorDescription))
-	return fmt.Errorf("it answers %.300s. Check tokenURL, clientID, clientSecret and scopes", strings.Join(said, " "))
+	return fmt.Errorf("the server responded with %.300s. Check tokenURL, clientID, clientSecret and scopes", strings.Join(said, " "))
 }

@@ -1,12 +1,13 @@
-// Package awake has timers that count only the time in which the process is able to run. Use them
-// wherever a timeout concludes that something hangs, because SIGSTOP, a CPU quota, an overloaded
-// machine or a suspended VM delay healthy work by any amount.
+// Package awake provides timers that count only the time during which the process is able to run.
+// Use them wherever a timeout is taken as evidence that something has hung, because SIGSTOP, a CPU
+// quota, an overloaded machine or a suspended VM can delay healthy work indefinitely.
 //
-// No system reports all of those causes, so a timer observes their common effect: it wakes up in
-// short steps, and does not count the time by which a step is late. A timer therefore never fires
-// early, and it does fire eventually in a process that gets any CPU time at all.
+// No operating system reports all of those causes, so a timer measures the effect that they have in
+// common: it wakes up at short intervals, and does not count the time by which a wakeup is late. As
+// a result, a timer never fires early, and it eventually fires in any process that receives some
+// CPU time.
 //
-// Everything is safe for concurrent use.
+// All types and functions are safe for concurrent use.
 package awake
 
 import (

@@ -1,6 +1,6 @@
-// Package budget shares memory among the deliveries of a node. A [Budget] lends memory for work
-// that a delivery can also do without it, so nobody waits for a Budget. A [Queue] makes work that
-// needs much memory take turns.
+// Package budget shares memory among the deliveries on a node. A [Budget] lends memory for work
+// that a delivery can also complete without the extra memory, so callers never wait for a Budget. A
+// [Queue] makes memory-intensive work wait for its turn.
 package budget
 
 import (

@@ -1,12 +1,14 @@
-// Package certs makes the certificates for cluster.tls. A directory holds them as PEM files:
+// Package certs creates the certificates for cluster.tls. They are stored as PEM files in one
+// directory:
 //
-//	ca.crt, ca.key        the authority, made once
-//	NODE.crt, NODE.key    one pair for each node, signed by the authority
+//	ca.crt, ca.key        the certificate authority (CA), created once
+//	NODE.crt, NODE.key    one pair per node, signed by the CA
 //
-// Each file is replaced by a rename, so a running node never reads half a file. Only one
-// caller may work in a directory at a time.
+// Each file is replaced with an atomic rename, so a running node never reads a partially written
+// file. Only one caller at a time may work in a directory.
 //
-// The HTTP API can use them too: [Renewing] serves a certificate, and [Trusting] verifies one.
+// The HTTP API can use the same certificates: [Renewing] serves a certificate, and [Trusting]
+// verifies one.
 package certs
 
 import (
@@ -37,7 +39,7 @@ const (
 const DefaultDays = 825
 
 // ErrNodeID reports a node id that cannot name the files of a certificate.
-var ErrNodeID = errors.New("no id of a node")
+var ErrNodeID = errors.New("invalid node ID")
 
 // Make writes a new key and certificate for each node into dir. It uses the authority in dir,
 // or makes one if there is none.
@@ -47,18 +49,18 @@ func Make(dir string, nodes []string, valid time.Duration) error {
 	}
 	ca, err := openAuthority(dir)
 	if err != nil {
-		return fmt.Errorf("the authority in %s: %w", dir, err)
+		return fmt.Errorf("loading or creating the certificate authority in %s: %w", dir, err)
 	}
 	for _, node := range nodes {
 		if node == "ca" || node != filepath.Base(node) {
-			return fmt.Errorf("%q is %w", node, ErrNodeID)
+			return fmt.Errorf(`%w %q: the ID is used as the certificate's file name, so it cannot be "ca" or a path`, ErrNodeID, node)
 		}
 		template := &x509.Certificate{
 			Subject: pkix.Name{CommonName: node}, DNSNames: []string{node}, KeyUsage: x509.KeyUsageDigitalSignature,
 			ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}, BasicConstraintsValid: true,
 		}
 		if _, err := ca.issue(dir, node, template, valid); err != nil {
-			return fmt.Errorf("the certificate of %s: %w", node, err)
+			return fmt.Errorf("issuing the certificate for %s: %w", node, err)
 		}
 	}
 	return nil
@@ -87,19 +89,19 @@ func openAuthority(dir string) (*authority, error) {
 	certBlock, _ := pem.Decode(certText)
 	keyBlock, _ := pem.Decode(keyText)
 	if certBlock == nil || keyBlock == nil {
-		return nil, errors.New("ca.crt or ca.key is no PEM file")
+		return nil, errors.New("ca.crt or ca.key is not a valid PEM file")
 	}
 	cert, err := x509.ParseCertificate(certBlock.Bytes)
 	if err != nil {
-		return nil, fmt.Errorf("ca.crt: %w", err)
+		return nil, fmt.Errorf("parsing ca.crt: %w", err)
 	}
 	key, err := x509.ParsePKCS8PrivateKey(keyBlock.Bytes)
 	if err != nil {
-		return nil, fmt.Errorf("ca.key: %w", err)
+		return nil, fmt.Errorf("parsing ca.key: %w", err)
 	}
 	own, ok := key.(*ecdsa.PrivateKey)
 	if !ok || !own.PublicKey.Equal(cert.PublicKey) {
-		return nil, errors.New("ca.key is not the key of ca.crt")
+		return nil, errors.New("ca.key does not match the certificate in ca.crt")
 	}
 	return &authority{cert, own}, nil
 }

@@ -36,7 +36,7 @@ func NewRenewing(files func() (cert, key string), logger *slog.Logger) (*Renewin
 func ReadPair(cert, key string) (*tls.Certificate, error) {
 	for _, info := range stat(cert, key) {
 		if info != nil && !info.Mode().IsRegular() { // reading it might never end
-			return nil, fmt.Errorf("%s is no regular file: name a PEM file", info.Name())
+			return nil, fmt.Errorf("%s is not a regular file: specify a PEM file", info.Name())
 		}
 	}
 	pair, err := tls.LoadX509KeyPair(cert, key)
@@ -60,15 +60,15 @@ func (r *Renewing) Get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	}
 	fresh, err := ReadPair(cert, key)
 	if err == nil && !validNow(fresh) && validNow(r.current) {
-		err = fmt.Errorf("%s is valid from %s to %s, and not now", cert, fresh.Leaf.NotBefore, fresh.Leaf.NotAfter)
+		err = fmt.Errorf("%s has expired or is not yet valid: its validity period is %s to %s", cert, fresh.Leaf.NotBefore, fresh.Leaf.NotAfter)
 	}
 	r.seen, r.failed = seen, err != nil
 	switch {
 	case err == nil:
 		r.current = fresh
-		r.logger.Info("the certificate for HTTP was read again", "valid_until", fresh.Leaf.NotAfter)
+		r.logger.Info("reloaded the HTTP certificate", "valid_until", fresh.Leaf.NotAfter)
 	case changed:
-		r.logger.Warn("the new certificate for HTTP cannot be used, the old one stays", "error", err,
+		r.logger.Warn("cannot use the new HTTP certificate; continuing with the previous one", "error", err,
 			"valid_until", r.current.Leaf.NotAfter)
 	}
 	return r.current, nil

@@ -28,7 +28,7 @@ func ReadAuthorities(path string) (*x509.CertPool, error) {
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM([]byte(strings.TrimPrefix(string(text), "\ufeff"))) {
-		return nil, fmt.Errorf("%s has no certificate in PEM form: name the authority's, such as ca.crt", path)
+		return nil, fmt.Errorf("%s contains no PEM certificate: specify the CA certificate, such as ca.crt", path)
 	}
 	return roots, nil
 }
@@ -52,7 +52,7 @@ func Trusting(roots *x509.CertPool, host, node string) *tls.Config {
 
 func verify(chain []*x509.Certificate, roots *x509.CertPool, host, node string) error {
 	if len(chain) == 0 {
-		return errors.New("the server shows no certificate")
+		return errors.New("the server did not present a certificate")
 	}
 	leaf, options := chain[0], x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
 	for _, c := range chain[1:] {
@@ -65,7 +65,7 @@ func verify(chain []*x509.Certificate, roots *x509.CertPool, host, node string) 
 	fromMake := func(path []*x509.Certificate) bool { return path[len(path)-1].Subject.CommonName == authorityName }
 	switch {
 	case node != "" && !namesNode(leaf, node):
-		return fmt.Errorf("the server's certificate is not that of %s: it has the DNS names %v and the URIs %v", node, leaf.DNSNames, leaf.URIs)
+		return fmt.Errorf("the server's certificate was not issued for node %s: it has the DNS names %v and the URIs %v", node, leaf.DNSNames, leaf.URIs)
 	case node != "" || (roots != nil && slices.ContainsFunc(paths, fromMake)):
 		return nil
 	}

@@ -1,5 +1,5 @@
-// Package dirs creates directories and files that survive a power cut. It also tells a damaged
-// file from one that only cannot be read at the moment.
+// Package dirs creates directories and files durably, so that they survive a power failure. It also
+// distinguishes a damaged file from one that is only temporarily unreadable.
 package dirs
 
 import (
@@ -29,7 +29,7 @@ func Make(path string, perm fs.FileMode) error {
 			continue // the root of macOS is read-only, so nothing was created there
 		}
 		if err != nil && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, syscall.EINVAL) {
-			return fmt.Errorf("making %s durable: %w", child, err)
+			return fmt.Errorf("syncing the directory entry of %s: %w", child, err)
 		}
 	}
 	return nil

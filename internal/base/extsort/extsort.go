@@ -1,5 +1,5 @@
-// Package extsort sorts any number of items in bounded memory. It writes sorted runs into one
-// temporary file, and merges them. A sorter is for one goroutine.
+// Package extsort sorts any number of items in a bounded amount of memory. It writes sorted runs to
+// a single temporary file, and then merges them. A sorter is not safe for concurrent use.
 package extsort
 
 import (
@@ -22,7 +22,7 @@ const (
 )
 
 // ErrTempFile marks a failure of the temporary file.
-var ErrTempFile = errors.New("a temporary file cannot be used")
+var ErrTempFile = errors.New("cannot use the temporary file for sorting")
 
 func fileError(err error) error { return fmt.Errorf("%w: %w", ErrTempFile, err) }
 

@@ -1,10 +1,11 @@
-// Package hint completes the commands that messages name.
+// Package hint adds the missing flags to commands that are suggested in messages.
 //
-// A message names a command in backquotes, such as `forebay sinks list`. Its author knows neither
-// the node's address nor its data directory. The running command does, from its own flags. This
-// package adds those flags, so that the named command can be typed as it is printed.
+// A message suggests a command in backquotes, such as `forebay sinks list`. The code that creates
+// the message does not know the node's address or data directory, but the running command has both
+// from its own flags. This package adds those flags to the suggested command, so that the user can
+// run it exactly as printed.
 //
-// No other package reads the words of a named command. The text around it does not matter here.
+// This is the only package that parses suggested commands. It ignores the text around them.
 package hint
 
 import (

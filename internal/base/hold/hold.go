@@ -1,8 +1,9 @@
-// Package hold defines the texts that say why an intake is held, and is the only one to read them.
+// Package hold defines the strings that report why ingestion is paused or throttled, and is the
+// only package that parses them.
 //
-// The status shows such a text as heldBy. It is the name of a limit, perhaps followed by a colon
-// and a detail. The texts are released, and a node of 0.2 sends nothing else.
-// So they never change.
+// The status reports such a string in the heldBy field. The string is the name of a limit,
+// optionally followed by a colon and a detail. These strings must never change, because they are
+// part of released versions, and a node that runs release 0.2 reports the reason in no other form.
 package hold
 
 import "strings"

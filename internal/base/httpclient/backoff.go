@@ -32,7 +32,7 @@ func Backoff(ctx context.Context, first time.Duration, n int) error {
 }
 
 // ErrPaused means that a request was not sent, because the server has asked for a long pause.
-var ErrPaused = errors.New("as Retry-After demands")
+var ErrPaused = errors.New("the server requested a pause with Retry-After")
 
 // Pause holds requests back for as long as Retry-After has demanded, also across attempts.
 type Pause struct {
@@ -62,7 +62,7 @@ func (p *Pause) Wait(ctx context.Context) error {
 		return nil
 	case wait > quietPause:
 		// The cause is not wrapped, because it says nothing about this request.
-		return fmt.Errorf("waiting until %s, %w: %s", until.UTC().Format(time.RFC3339), ErrPaused, cause.Error())
+		return fmt.Errorf("not sending requests until %s: %w: %s", until.UTC().Format(time.RFC3339), ErrPaused, cause.Error())
 	}
 	return retry.Sleep(ctx, wait)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // ErrTooLarge means that a body exceeds its limit.
-var ErrTooLarge = errors.New("it is too large")
+var ErrTooLarge = errors.New("the response body is too large")
 
 // ReadBody reads at most limit bytes. With an error, it also returns what it has read.
 func ReadBody(response *http.Response, limit int64) ([]byte, error) {

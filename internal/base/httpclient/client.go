@@ -1,9 +1,11 @@
-// Package httpclient is the base of the clients that call other systems over HTTP: the transport,
-// the user agent, bounded reads, Retry-After and the waits between tries.
+// Package httpclient provides the common parts of the clients that call other systems over HTTP:
+// the transport, the user agent, size-limited reads, Retry-After handling and the backoff between
+// attempts.
 //
-// It follows no redirect, since that could carry a secret to another host or turn a POST into a
-// GET. It has no retry loop, because only the caller knows what is safe to repeat. Its errors
-// quote no path, query or body. It obeys HTTPS_PROXY. Everything is safe for concurrent use.
+// The client does not follow redirects, because a redirect could send a secret to another host or
+// turn a POST into a GET. It has no retry loop, because only the caller can decide which requests
+// are safe to repeat. Its errors never include a request's path, query or body. It honors
+// HTTPS_PROXY. All types and functions are safe for concurrent use.
 package httpclient
 
 import (
@@ -83,7 +85,7 @@ func (c *Client) Do(r *http.Request) (*http.Response, error) {
 	response, err := c.RoundTrip(r)
 	if err == nil && IsBusy(response.StatusCode) && retryAfter(response.Header) > 0 {
 		pause, _ := c.pauses.LoadOrStore(host, new(Pause))
-		cause := fmt.Errorf("%s answers %d %s", host, response.StatusCode, http.StatusText(response.StatusCode))
+		cause := fmt.Errorf("%s responded with %d %s", host, response.StatusCode, http.StatusText(response.StatusCode))
 		pause.(*Pause).ByRetryAfter(response.Header, cause)
 	}
 	return response, err

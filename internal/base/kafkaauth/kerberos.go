@@ -26,7 +26,7 @@ func beginKerberos(ctx context.Context, s *setting.SASL, address string) (sasl.S
 	defer user.Destroy() // the session needs only the ticket's key
 	session, first, err := kerberos.Auth{Client: user, Service: p.ServiceName}.AsMechanism().Authenticate(ctx, address)
 	if err != nil {
-		return nil, nil, fmt.Errorf("getting a Kerberos ticket as %s for the service %s at %s: %w", p, p.ServiceName, address, err)
+		return nil, nil, fmt.Errorf("requesting a Kerberos ticket as %s for service %s at %s: %w", p, p.ServiceName, address, err)
 	}
 	return session, first, nil
 }

@@ -1,9 +1,10 @@
-// Package kafkaauth proves to Kafka's brokers who we are: by SASL and by TLS, for franz-go and for
-// sarama. The receiver and the Kafka sink both use it.
+// Package kafkaauth authenticates to Kafka brokers with SASL and TLS. It supports both the franz-go
+// and sarama client libraries, and is used by the receiver and the Kafka sink.
 //
-// It asks for the settings and reads their files at each login. So a changed secret, token, keytab
-// or certificate needs no restart. Both libraries log in again before a broker's session expires
-// (KIP-368). No error shows a secret. Everything is safe for concurrent use.
+// The package fetches the current settings and rereads their files each time it authenticates, so a
+// changed secret, token, keytab or certificate takes effect without a restart. Both libraries
+// reauthenticate before a broker's session expires (KIP-368). Error messages never contain secrets.
+// All types and functions are safe for concurrent use.
 package kafkaauth
 
 import (
@@ -115,7 +116,7 @@ type bearerSession struct {
 
 func (b bearerSession) Challenge(answer []byte) (bool, []byte, error) {
 	if len(answer) > 0 {
-		return false, nil, fmt.Errorf("the broker refuses the token from %s: %.200s. Check its expiry, audience and issuer; the broker's log has the reason",
+		return false, nil, fmt.Errorf("the broker rejected the token from %s: %.200s. Check the token's expiry, audience and issuer; the broker's log shows the reason",
 			b.origin, answer)
 	}
 	b.login.unconfirmed.Store(nil)

@@ -76,7 +76,7 @@ func fetch(ctx context.Context, s *setting.SASL) (string, time.Time, error) {
 // origin names the source of tokens for a message.
 func origin(s *setting.SASL) string {
 	if s.Mechanism == setting.AWSMSKIAM {
-		return "the signer for AWS MSK"
+		return "the AWS MSK IAM signer"
 	}
 	return auth.Origin(s.OAuth)
 }

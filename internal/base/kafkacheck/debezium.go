@@ -30,7 +30,7 @@ func tablesAmong(topics, all []string) map[string]string {
 		for _, topic := range topics {
 			if table, below := strings.CutPrefix(topic, prefix+"."); below && strings.Contains(table, ".") {
 				warnings[topic] = fmt.Sprintf("topic %q appears to contain Debezium events, because Kafka also has the topic %q. "+
-					"Read as plain JSON, their decimals are stored as base64 text and their dates and times as bare numbers", topic, sibling)
+					"If the events are read as plain JSON, their decimals are stored as base64 text, and their dates and times as bare numbers", topic, sibling)
 			}
 		}
 	}

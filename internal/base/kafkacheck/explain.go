@@ -17,25 +17,25 @@ func (cfg Config) explain(err error) string {
 	network, _ := errors.AsType[*net.OpError](err)
 	switch {
 	case network != nil && network.Op == "dial":
-		return fmt.Sprintf("cannot be reached (%v): correct brokers, or start Kafka", network.Err)
+		return fmt.Sprintf("cannot connect (%v): correct the address in brokers, or start Kafka", network.Err)
 	case errors.Is(err, kerr.SaslAuthenticationFailed) && cfg.SASL.Password != "":
-		return fmt.Sprintf("refuses the login of %q: correct sasl.user and sasl.password", cfg.SASL.User)
+		return fmt.Sprintf("authentication failed for user %q: check sasl.user and sasl.password", cfg.SASL.User)
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return fmt.Sprintf("refuses the login (%v): correct the table sasl", err)
+		return fmt.Sprintf("authentication failed (%v): check the sasl settings", err)
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
-		return fmt.Sprintf("does not offer %s: correct sasl.mechanism", cfg.SASL.Mechanism)
+		return fmt.Sprintf("SASL mechanism %s is not enabled on this broker: change sasl.mechanism", cfg.SASL.Mechanism)
 	case errors.Is(err, kerr.IllegalSaslState) && cfg.SASL != nil:
-		return "expects no login on this port: remove the table sasl, or use the port of a SASL listener"
+		return "this port does not use SASL authentication: remove the sasl table, or use the port of a SASL listener"
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return fmt.Sprintf("has a certificate that is not trusted (%v): set tls.ca, or tls.serverName", err)
+		return fmt.Sprintf("the broker's certificate is not trusted (%v): set tls.ca or tls.serverName", err)
 	case errors.As(err, new(tls.RecordHeaderError)):
-		return "speaks no TLS on this port: remove the table tls, or use the port of a TLS listener"
+		return "this port does not use TLS: remove the tls table, or use the port of a TLS listener"
 	case network != nil && network.Op == "remote error":
-		return fmt.Sprintf("refuses the TLS connection (%v): check tls.cert and tls.key", network.Err)
+		return fmt.Sprintf("the broker rejected the TLS connection (%v): check tls.cert and tls.key", network.Err)
 	case hungUp(err):
-		return "closes the connection: " + cfg.hangUpCure()
+		return "the broker closed the connection: " + cfg.hangUpCure()
 	}
-	return fmt.Sprintf("cannot be used (%v): check the port, and the tables tls and sasl", err)
+	return fmt.Sprintf("the connection failed (%v): check the port, and the tls and sasl settings", err)
 }
 
 func hungUp(err error) bool {
@@ -47,11 +47,11 @@ func hungUp(err error) bool {
 func (cfg Config) hangUpCure() string {
 	switch {
 	case cfg.TLS == nil && cfg.SASL == nil:
-		return "check that this is Kafka's port, and add the table sasl or tls if its listener needs one"
+		return "check that this is Kafka's port, and add a sasl or tls table if the listener requires one"
 	case cfg.TLS == nil:
-		return "check the login in the table sasl, and add the table tls if the listener needs it"
+		return "check the credentials in the sasl table, and add a tls table if the listener requires TLS"
 	case cfg.SASL == nil:
-		return "check that the listener has TLS, and add the table sasl if it needs a login"
+		return "check that the listener uses TLS, and add a sasl table if it requires authentication"
 	}
-	return "check that the listener has TLS, and the login in the table sasl"
+	return "check that the listener uses TLS, and check the credentials in the sasl table"
 }

@@ -25,15 +25,15 @@ func (c *Cluster) CheckGroup(ctx context.Context, name, scope string, report pre
 	group, err := c.describeGroup(ctx, name)
 	switch rights := Rights(group.AuthorizedOperations); {
 	case errors.Is(err, kerr.GroupAuthorizationFailed), err == nil && len(rights.Lacks(Read)) > 0:
-		about.Failf("the user lacks a right: allow Read on %s", scope)
+		about.Failf("permission denied: grant the user Read on %s", scope)
 	case notCoordinator(err):
-		about.Uncheckedf("the user may describe it. Read cannot be asked, because the group has no coordinator yet")
+		about.Uncheckedf("the user can describe the group, but the Read permission cannot be checked because the group has no coordinator yet")
 	case err != nil:
-		about.Uncheckedf("its coordinator cannot be asked: %v", err)
+		about.Uncheckedf("cannot query the group coordinator: %v", err)
 	case !rights.Known():
-		about.Uncheckedf("the user may describe it, and the brokers do not tell whether the user has Read")
+		about.Uncheckedf("the user can describe the group, but the brokers do not report whether the user has the Read permission")
 	default:
-		about.OKf("the user has Read")
+		about.OKf("the user has the Read permission")
 	}
 	for _, m := range group.Members {
 		member := Member{ClientID: m.ClientID, Host: m.ClientHost}
@@ -101,8 +101,8 @@ func (c *Cluster) CheckTransactions(ctx context.Context, id, scope string, repor
 	req.TransactionalIDs = []string{id}
 	resp, err := req.RequestWith(ctx, c)
 	if err == nil && len(resp.TransactionStates) == 1 && resp.TransactionStates[0].ErrorCode == kerr.TransactionalIDAuthorizationFailed.Code {
-		about.Failf("the user lacks a right: allow Write on %s", scope)
+		about.Failf("permission denied: grant the user Write on %s", scope)
 		return
 	}
-	about.Uncheckedf("only a transaction shows whether the user has Write on it")
+	about.Uncheckedf("the Write permission cannot be checked without starting a transaction")
 }

@@ -1,8 +1,9 @@
-// Package kafkacheck tries a Kafka cluster for `forebay validate --connect`, as a receiver or as
-// the Kafka sink: brokers, login, topics, and the rights on topics and groups.
+// Package kafkacheck checks a Kafka cluster for `forebay validate --connect`, on behalf of a
+// receiver or the Kafka sink. It checks broker connectivity, authentication, topics, and the
+// permissions on topics and groups.
 //
-// It creates no topic and joins no group. It never asks for a group's coordinator, because that
-// makes a new cluster create __consumer_offsets.
+// The checks never create a topic or join a group. They also never look up a group's coordinator,
+// because that request makes a new cluster create the __consumer_offsets topic.
 package kafkacheck
 
 import (
@@ -92,11 +93,11 @@ func Run(ctx context.Context, cfg Config, report preflight.Report, use func(*Clu
 }
 
 func (cfg Config) reportAnswer(c *Cluster, report preflight.Report) {
-	login := "without a login"
+	login := "connected without SASL authentication"
 	if cfg.SASL != nil {
-		login = "and takes the login"
+		login = "connected and authenticated"
 	}
-	report.About("broker %s", c.address).OKf("answers %s, in a cluster of %s", login, preflight.Count(len(c.brokers), "broker"))
+	report.About("broker %s", c.address).OKf("%s; the cluster has %s", login, preflight.Count(len(c.brokers), "broker"))
 }
 
 func (cfg Config) reportFurther(c, first *Cluster, report preflight.Report) {
@@ -104,7 +105,7 @@ func (cfg Config) reportFurther(c, first *Cluster, report preflight.Report) {
 		cfg.reportAnswer(c, report)
 		return
 	}
-	report.About("broker %s", c.address).Failf("belongs to cluster %s, and %s to cluster %s: list the brokers of one cluster", c.id, first.address, first.id)
+	report.About("broker %s", c.address).Failf("this broker belongs to Kafka cluster %s, but %s belongs to cluster %s: list the brokers of only one cluster", c.id, first.address, first.id)
 }
 
 // logIn connects to one broker, and asks it for the others.
@@ -162,7 +163,7 @@ func (cfg Config) checkAdvertised(ctx context.Context, c *Cluster, report prefli
 			about := report.About("broker %d at its advertised address %s", b.NodeID, address)
 			_, err := noTopics().RequestWith(ctx, c.client.Broker(int(b.NodeID)))
 			if network, ok := errors.AsType[*net.OpError](err); ok && network.Op == "dial" {
-				about.Failf("cannot be reached (%v): correct advertised.listeners of that broker, or open the way to it", network.Err)
+				about.Failf("cannot connect (%v): correct advertised.listeners on that broker, or allow network access to it", network.Err)
 			} else if err != nil {
 				about.Failf("%s", cfg.explain(err))
 			}
@@ -172,4 +173,6 @@ func (cfg Config) checkAdvertised(ctx context.Context, c *Cluster, report prefli
 }
 
 // errNoAnswer is for a response that lacks what was asked for.
-func errNoAnswer(what string) error { return fmt.Errorf("the broker's answer lacks the %s", what) }
+func errNoAnswer(what string) error {
+	return fmt.Errorf("the broker's response does not include the %s", what)
+}

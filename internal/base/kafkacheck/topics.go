@@ -94,23 +94,23 @@ func (t Topic) Report(report preflight.Report, others []Topic, ifMissing string,
 	case t.Missing():
 		about.Failf("does not exist: %s%s", suggest(t.Name, others), ifMissing)
 	case errors.Is(t.Err, kerr.TopicAuthorizationFailed):
-		about.Failf("the user may not see it, or it does not exist: %sallow %s on the topic", suggest(t.Name, others), list(wanted))
+		about.Failf("the topic does not exist, or the user is not authorized to see it: %sgrant the user %s on the topic", suggest(t.Name, others), list(wanted))
 	case t.Err != nil:
 		about.Fail(t.Err)
 	case len(lacking) > 0:
-		about.Failf("the user lacks a right: allow %s on the topic", list(lacking))
+		about.Failf("permission denied: grant the user %s on the topic", list(lacking))
 	case t.Leaderless > 0:
-		about.Failf("has no leader for %d of %s: start their brokers", t.Leaderless, preflight.Count(t.Partitions, "partition"))
+		about.Failf("no leader for %d of %s: start the brokers that host them", t.Leaderless, preflight.Count(t.Partitions, "partition"))
 	case !t.Rights.Known():
-		about.Uncheckedf("has %s, and the brokers do not tell whether the user has %s", preflight.Count(t.Partitions, "partition"), list(wanted))
+		about.Uncheckedf("has %s, but the brokers do not report whether the user has been granted %s", preflight.Count(t.Partitions, "partition"), list(wanted))
 	default:
-		about.OKf("has %s, and the user has %s", preflight.Count(t.Partitions, "partition"), list(wanted))
+		about.OKf("has %s, and the user has been granted %s", preflight.Count(t.Partitions, "partition"), list(wanted))
 	}
 }
 
 func suggest(name string, others []Topic) string {
 	if similar := spelling.Closest(name, Names(others)); similar != "" {
-		return `did you mean "` + similar + `"? Otherwise `
+		return `did you mean "` + similar + `"? Otherwise, `
 	}
 	return ""
 }

@@ -1,9 +1,10 @@
-// Package logwriter writes the program's own log in the background, so logging never waits for the
-// reader.
+// Package logwriter writes the process log in the background, so that logging never blocks on
+// whatever reads the output.
 //
-// The reader may hang: a log shipper, journald, or a paused terminal. Lines then wait in memory,
-// up to a bound. Further lines are dropped and counted. When the reader continues, it gets the
-// count in place of those lines. Nothing is dropped while the reader keeps up.
+// The reader, such as a log shipper, journald or a paused terminal, may stall. Lines are then
+// buffered in memory up to a limit, and any further lines are dropped and counted. When the reader
+// resumes, it receives the number of dropped lines in their place. No lines are dropped as long as
+// the reader keeps up.
 package logwriter
 
 import (

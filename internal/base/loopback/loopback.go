@@ -1,4 +1,4 @@
-// Package loopback finds free loopback addresses for the demo's nodes and for tests.
+// Package loopback finds unused loopback addresses for the nodes of the demo and for tests.
 package loopback
 
 import (
@@ -15,7 +15,7 @@ const lowest, ports = 10_000, 20_000
 // below the ephemeral range, so the system does not give it away before the caller listens. A
 // caller that needs several addresses passes the earlier ones as taken.
 func Free(taken ...string) (string, error) {
-	err := errors.New("all that were tried are taken")
+	err := errors.New("every candidate port is already in use")
 	for range 100 {
 		address := fmt.Sprintf("127.0.0.1:%d", lowest+rand.IntN(ports))
 		if slices.Contains(taken, address) {
@@ -26,5 +26,5 @@ func Free(taken ...string) (string, error) {
 			return address, l.Close()
 		}
 	}
-	return "", fmt.Errorf("no free port was found: %w", err)
+	return "", fmt.Errorf("cannot find a free port: %w", err)
 }

@@ -1,5 +1,5 @@
-// Package metrics registers Prometheus collectors. Each room declares its own metrics.
-// Both ways of registering accept a nil Registerer, and then export nothing.
+// Package metrics registers Prometheus collectors. Each package declares its own metrics. Both ways
+// of registering a collector accept a nil Registerer, in which case nothing is exported.
 package metrics
 
 import (

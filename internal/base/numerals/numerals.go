@@ -1,5 +1,5 @@
-// Package numerals reads numbers that are written with regional separators, such as 1.500,25. The
-// HTTP receiver and the mappings share it, so that both read a CSV file in the same way.
+// Package numerals parses numbers that are written with regional separators, such as 1.500,25. The
+// HTTP receiver and the mappings both use it, so that they interpret a CSV file in the same way.
 package numerals
 
 import (

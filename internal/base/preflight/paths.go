@@ -23,13 +23,13 @@ func Directory(dir string, report Report) {
 	}
 	switch {
 	case err != nil && nearest != dir:
-		about.Failf("cannot be made: %v", err)
+		about.Failf("cannot be created: %v", err)
 	case err != nil:
 		about.Fail(err)
 	case nearest != dir:
-		about.OKf("does not exist yet, and %s may make it in %s", whoami(), nearest)
+		about.OKf("does not exist yet, but %s can create it in %s", whoami(), nearest)
 	default:
-		about.OKf("%s may write there", whoami())
+		about.OKf("writable by %s", whoami())
 	}
 }
 
@@ -47,7 +47,7 @@ func nearestDirectory(dir string) (string, error) {
 	}
 	switch info, err := os.Stat(dir); {
 	case errors.Is(err, fs.ErrNotExist):
-		return dir, fmt.Errorf("%s is a link to nothing: make its target, or choose another path", dir)
+		return dir, fmt.Errorf("%s is a broken symbolic link: create its target, or choose another path", dir)
 	case err == nil && !info.IsDir():
 		return dir, fmt.Errorf("%s is a file, not a directory: choose another path", dir)
 	default:
@@ -71,12 +71,12 @@ func CheckWritable(path string) error {
 	if errors.Is(err, syscall.EROFS) {
 		return fmt.Errorf("%s is on a read-only file system: choose another path", path)
 	}
-	return fmt.Errorf("%s may not write %s (%w): change its owner or its mode, or run this as the node's user", whoami(), path, err)
+	return fmt.Errorf("%s cannot write to %s (%w): change its owner or permissions, or run this command as the node's user", whoami(), path, err)
 }
 
 func whoami() string {
 	if me, err := user.Current(); err == nil {
-		return "the user " + me.Username
+		return "user " + me.Username
 	}
-	return fmt.Sprint("the user ", os.Getuid())
+	return fmt.Sprint("user ", os.Getuid())
 }

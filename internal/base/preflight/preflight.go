@@ -1,5 +1,6 @@
-// Package preflight is the contract between `forebay validate --connect` and the parts that it
-// checks. A check changes nothing, and may run beside a node that uses the same servers.
+// Package preflight defines the contract between `forebay validate --connect` and the components
+// that it checks. A check must not change anything, and must be safe to run while a node is using
+// the same servers.
 package preflight
 
 import (

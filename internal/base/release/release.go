@@ -1,4 +1,4 @@
-// Package release names the release that this source builds.
+// Package release identifies the version of Forebay that this source tree builds.
 package release
 
 // Version is the program's version. Its first two numbers are those of state.Newest.

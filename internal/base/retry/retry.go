@@ -1,4 +1,4 @@
-// Package retry waits between attempts. Any room may use it.
+// Package retry implements the waits between retries. Any package may import it.
 package retry
 
 import (

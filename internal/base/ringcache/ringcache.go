@@ -1,5 +1,5 @@
-// Package ringcache keeps copies of the newest byte strings in one buffer of a fixed size. It
-// suits keys that are nearly consecutive, such as the indexes of a log.
+// Package ringcache caches copies of the most recent byte strings in a single fixed-size buffer. It
+// is designed for keys that are nearly consecutive, such as the indexes of log entries.
 package ringcache
 
 import "sync"

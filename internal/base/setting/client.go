@@ -22,7 +22,7 @@ type ClientTLS struct {
 // Validate checks the table. A nil table is valid.
 func (t *ClientTLS) Validate(report Report) {
 	if t != nil && (t.Cert == "") != (t.Key == "") {
-		report("", "cert and key go together")
+		report("", "cert and key must be set together")
 	}
 }
 
@@ -38,11 +38,11 @@ func (t *ClientTLS) Load() (*tls.Config, error) {
 	if t.CA != "" {
 		pem, err := os.ReadFile(t.CA)
 		if err != nil {
-			return nil, fmt.Errorf("reading the authorities: %w", err)
+			return nil, fmt.Errorf("reading the CA certificates: %w", err)
 		}
 		settings.RootCAs = x509.NewCertPool()
 		if !settings.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s holds no PEM certificate", t.CA)
+			return nil, fmt.Errorf("%s contains no PEM certificate", t.CA)
 		}
 	}
 	if t.Cert != "" {

@@ -1,5 +1,5 @@
-// Package setting holds the value types and the common checks of a configuration.
-// Both gateway/internal/config and the sinks use it. It imports nothing of Forebay.
+// Package setting provides the value types and the common validation rules of the configuration.
+// Both gateway/internal/config and the sinks use it, and it imports no other Forebay package.
 package setting
 
 import (
@@ -57,7 +57,7 @@ func OneOf[T ~string](report Report, key string, value T, allowed ...T) {
 	for i, word := range allowed {
 		words[i] = string(word)
 	}
-	report(key, "%q is none of %s", value, words)
+	report(key, "invalid value %q: expected one of %s", value, words)
 }
 
 // Words lists all values that a key allows. A [Report] gets it as an argument. The configuration
@@ -71,8 +71,8 @@ func (w Words) String() string { return strings.Join(w, ", ") }
 func Within[T ~int | ~int64](report Report, key string, value, least, most T, leastText, mostText string) {
 	switch {
 	case value < least:
-		report(key, "is less than %s", leastText)
+		report(key, "must be at least %s", leastText)
 	case value > most:
-		report(key, "is more than %s", mostText)
+		report(key, "must be at most %s", mostText)
 	}
 }

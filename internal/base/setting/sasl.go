@@ -79,7 +79,7 @@ func (s *SASL) Validate(report Report) {
 	OneOf(report, "mechanism", s.Mechanism, Plain, ScramSHA256, ScramSHA512, OAuthBearer, GSSAPI, AWSMSKIAM)
 	only := func(key string, given bool, mechanism string) {
 		if given && s.Mechanism != mechanism {
-			report(key, "goes with mechanism = %q", mechanism)
+			report(key, "applies only to mechanism = %q", mechanism)
 		}
 	}
 	only("oauth", s.OAuth != nil, OAuthBearer)
@@ -95,7 +95,7 @@ func (s *SASL) Validate(report Report) {
 	case GSSAPI:
 		Required(report, "user", s.User, `"forebay@EXAMPLE.COM"`)
 		if keytab := s.Kerberos != nil && s.Kerberos.Keytab != ""; keytab == (s.Password != "") {
-			report("", "GSSAPI wants either kerberos.keytab or password")
+			report("", "GSSAPI requires either kerberos.keytab or password, but not both")
 		}
 	default:
 		Required(report, "user", s.User, `"forebay"`)
@@ -105,7 +105,7 @@ func (s *SASL) Validate(report Report) {
 
 func (s *SASL) refuseUser(report Report, table string) {
 	if s.User != "" || s.Password != "" {
-		report("", "%s takes no user and no password: its credentials are in the table %s", s.Mechanism, table)
+		report("", "%s does not use user or password: remove them, and configure the credentials in the %s table", s.Mechanism, table)
 	}
 }
 
@@ -117,17 +117,17 @@ var (
 
 func (o *OAuth) validate(report Report) {
 	if o == nil || (o.TokenURL == "") == (o.TokenFile == "") {
-		report("", "wants either tokenURL, with clientID and clientSecret, or tokenFile")
+		report("", "requires either tokenURL (with clientID and clientSecret) or tokenFile, but not both")
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(o.Extensions)) {
 		if name == "auth" || !extensionName.MatchString(name) || !extensionValue.MatchString(o.Extensions[name]) {
-			report("extensions", `%q wants a name of letters other than "auth", and a value in ASCII`, name)
+			report("extensions", `invalid extension %q: the name must consist of letters and cannot be "auth", and the value must be ASCII text`, name)
 		}
 	}
 	if o.TokenFile != "" {
 		if o.ClientID != "" || o.ClientSecret != "" || len(o.Scopes) > 0 || o.Audience != "" || o.CA != "" {
-			report("tokenFile", "takes no clientID, clientSecret, scopes, audience or ca: those go with tokenURL")
+			report("tokenFile", "cannot be combined with clientID, clientSecret, scopes, audience or ca, which apply only to tokenURL")
 		}
 		return
 	}
@@ -139,9 +139,9 @@ func (o *OAuth) ValidateClient(report Report) {
 	switch u, err := url.Parse(o.TokenURL); {
 	case o.TokenURL == "":
 	case err != nil || u.Host == "" || (u.Scheme != "https" && u.Scheme != "http"):
-		report("tokenURL", `wants a URL such as "https://login.example.com/oauth2/token"`)
+		report("tokenURL", `must be a URL such as "https://login.example.com/oauth2/token"`)
 	case u.User != nil:
-		report("tokenURL", "holds a user: write it as clientID and clientSecret")
+		report("tokenURL", "must not contain credentials: set clientID and clientSecret instead")
 	}
 	Required(report, "clientID", o.ClientID, `"forebay"`)
 	Required(report, "clientSecret", o.ClientSecret, `"${env:CLIENT_SECRET}"`)
@@ -155,17 +155,17 @@ func (a *AWS) Validate(report Report) {
 	Required(report, "region", a.Region, `"eu-central-1"`)
 	switch keys := a.AccessKey != ""; {
 	case keys != (a.SecretKey != ""):
-		report("", "accessKey and secretKey go together")
+		report("", "accessKey and secretKey must be set together")
 	case !keys && a.SessionToken != "":
-		report("sessionToken", "goes with accessKey and secretKey")
+		report("sessionToken", "requires accessKey and secretKey")
 	case keys && a.Profile != "":
-		report("profile", "and accessKey exclude each other: keep one")
+		report("profile", "cannot be combined with accessKey: remove one of them")
 	}
 	if a.ExternalID != "" && a.RoleARN == "" {
-		report("externalId", "goes with roleARN")
+		report("externalId", "requires roleARN")
 	}
 	if a.RoleARN != "" && !strings.HasPrefix(a.RoleARN, "arn:") {
-		report("roleARN", `wants an ARN such as "arn:aws:iam::123456789012:role/forebay"`)
+		report("roleARN", `must be an ARN such as "arn:aws:iam::123456789012:role/forebay"`)
 	}
 }
 
@@ -176,14 +176,14 @@ func (s *SASL) WarnOfTokens(encrypted bool, report Report) {
 		return
 	}
 	if !encrypted && (s.Mechanism == OAuthBearer || s.Mechanism == AWSMSKIAM) {
-		report("", "the token would travel in clear text, since %s is used without TLS: add the table tls beside sasl", s.Mechanism)
+		report("", "the token would be sent in clear text, because %s is used without TLS: add a tls table next to the sasl table", s.Mechanism)
 	}
 	if s.OAuth == nil {
 		return
 	}
 	u, err := url.Parse(s.OAuth.TokenURL)
 	if err == nil && u.Scheme == "http" && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() {
-		report("oauth.tokenURL", "the client's secret would travel in clear text: use https")
+		report("oauth.tokenURL", "the client secret would be sent in clear text: use an https URL")
 	}
 }
 

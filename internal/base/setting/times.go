@@ -9,7 +9,7 @@ import (
 )
 
 // TimeForms describes what ParseTime reads, for messages.
-const TimeForms = "a time such as 2026-01-31T12:00:00Z, a date such as 2026-01-31 (UTC), or a duration ago such as 90m or 2d"
+const TimeForms = "a time such as 2026-01-31T12:00:00Z, a date such as 2026-01-31 (UTC), or a duration before now such as 90m or 2d"
 
 // ParseTime reads RFC 3339, a date, or a duration before now. A date begins at midnight in UTC. A
 // time of day needs its zone, because a guess could be hours off.
@@ -24,7 +24,7 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 	if ago, ok := parseAgo(text); ok {
 		return now.Add(-ago), nil
 	}
-	return time.Time{}, fmt.Errorf("%q is no time: write %s", text, TimeForms)
+	return time.Time{}, fmt.Errorf("invalid time %q: expected %s", text, TimeForms)
 }
 
 // parseAgo reads a duration such as "90m", "1d12h", "-2h" or "2h ago".

@@ -72,14 +72,14 @@ func ParseDuration(text string) (Duration, error) {
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d < 0 {
-		return 0, fmt.Errorf(`%q is no duration: write a number with its unit, such as "250ms", "5s", "24h" or "7d"`, text)
+		return 0, fmt.Errorf(`invalid duration %q: expected a number with a unit, such as "250ms", "5s", "24h" or "7d"`, text)
 	}
 	return Duration(d), nil
 }
 
 // ParseSize reads a whole number with a binary or decimal unit, or "0".
 func ParseSize(text string) (Size, error) {
-	wrong := fmt.Errorf(`%q is no size: write a number with its unit, such as "256KiB", "64MiB" or "50GiB"`, text)
+	wrong := fmt.Errorf(`invalid size %q: expected a whole number with a unit, such as "256KiB", "64MiB" or "50GiB"`, text)
 	if text == "0" {
 		return 0, nil
 	}

@@ -1,4 +1,4 @@
-// Package spelling finds the name that was meant by a mistyped one.
+// Package spelling suggests the intended name for a misspelled one.
 package spelling
 
 import "strings"

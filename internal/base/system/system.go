@@ -1,7 +1,8 @@
-// Package system holds the calls that differ between Linux and macOS, in one file for each. All
-// are safe for concurrent use.
+// Package system wraps the system calls that differ between Linux and macOS, with one file for each
+// operating system. All functions are safe for concurrent use.
 //
-// A full sync needs no such call: on macOS [os.File.Sync] flushes the drive's cache (F_FULLFSYNC).
+// A full sync does not need a wrapper, because on macOS [os.File.Sync] already flushes the drive's
+// cache (F_FULLFSYNC).
 package system
 
 import "syscall"

@@ -84,16 +84,16 @@ func (s Sandbox) find(path string) (string, mount) {
 }
 
 // edit is how an operator changes the unit.
-const edit = "with `systemctl edit forebay`, and restart"
+const edit = "with `systemctl edit forebay`, then restart the service"
 
 // CheckReadable explains why the process does not see the machine's file at a path. It returns
 // nil if the sandbox is not in the way.
 func (s Sandbox) CheckReadable(path string) error {
 	switch _, m := s.find(path); m.limit {
 	case hidden:
-		return fmt.Errorf("the systemd unit hides %s: move the file to /etc/forebay, or %s %s", m.point, m.reveal(), edit)
+		return fmt.Errorf("the systemd unit hides %s from the service: move the file to /etc/forebay, or %s %s", m.point, m.reveal(), edit)
 	case private:
-		return fmt.Errorf("the systemd unit has a %s of its own: move the file to /etc/forebay, or set PrivateTmp=no and ReadWritePaths=%s %s",
+		return fmt.Errorf("the systemd unit gives the service a private %s: move the file to /etc/forebay, or set PrivateTmp=no and ReadWritePaths=%s %s",
 			m.point, m.point, edit)
 	default:
 		return nil
@@ -105,10 +105,10 @@ func (s Sandbox) CheckReadable(path string) error {
 func (s Sandbox) CheckWritable(dir string) error {
 	switch dir, m := s.find(dir); m.limit {
 	case hidden:
-		return fmt.Errorf("the systemd unit hides %s: choose another place, or make the directory, %s and add ReadWritePaths=%s %s",
+		return fmt.Errorf("the systemd unit hides %s from the service: choose another location, or create the directory, %s and add ReadWritePaths=%s %s",
 			m.point, m.reveal(), dir, edit)
 	case readOnly:
-		return fmt.Errorf("the systemd unit allows writes only in listed directories (ProtectSystem): make the directory, add ReadWritePaths=%s %s", dir, edit)
+		return fmt.Errorf("the systemd unit allows writes only to the directories that it lists (ProtectSystem): create the directory, add ReadWritePaths=%s %s", dir, edit)
 	default:
 		return nil
 	}
@@ -117,7 +117,8 @@ func (s Sandbox) CheckWritable(dir string) error {
 // CheckLasting returns an error if systemd deletes a path when the service stops.
 func (s Sandbox) CheckLasting(path string) error {
 	if path, m := s.find(path); m.limit == private {
-		return fmt.Errorf("%s would be deleted at each stop, because the systemd unit has a %s of its own: choose another place, or set PrivateTmp=no and ReadWritePaths=%s %s",
+		return fmt.Errorf("%s would be deleted whenever the service stops, because the systemd unit gives the service a private %s: "+
+			"choose another location, or set PrivateTmp=no and ReadWritePaths=%s %s",
 			path, m.point, m.point, edit)
 	}
 	return nil
@@ -128,7 +129,7 @@ func (m mount) reveal() string {
 	if m.point == "/home" || m.point == "/root" || m.point == "/run/user" {
 		return "set ProtectHome=read-only"
 	}
-	return "take it out of InaccessiblePaths"
+	return "remove the path from InaccessiblePaths"
 }
 
 // ExplainRead adds the sandbox's part, if it has one, to the error of a file that was not read.

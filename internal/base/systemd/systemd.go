@@ -1,6 +1,6 @@
-// Package systemd reports the state of the process to a service manager, by the protocol of
-// sd_notify(3). It also explains what a unit's sandbox does to a path. It keeps no state. All
-// methods are safe for concurrent use.
+// Package systemd reports the state of the process to a service manager, using the sd_notify(3)
+// protocol. It also explains how a unit's sandbox restricts access to a path. The package keeps no
+// state, and all methods are safe for concurrent use.
 package systemd
 
 import (
@@ -67,7 +67,7 @@ func (m Manager) send(message string) error {
 	}
 	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: m.Socket, Net: "unixgram"})
 	if err != nil {
-		return fmt.Errorf("reaching NOTIFY_SOCKET: %w", err)
+		return fmt.Errorf("connecting to NOTIFY_SOCKET: %w", err)
 	}
 	defer func() { _ = conn.Close() }()
 	if err = conn.SetWriteDeadline(time.Now().Add(sendTimeout)); err == nil {

@@ -1,8 +1,8 @@
-// Package terminal prints text for people: tables that fit the screen, and streams that escape
-// control characters. It knows nothing of Forebay's data.
+// Package terminal formats output for people. It provides tables that fit the screen, and streams
+// that escape control characters. It does not depend on Forebay's data types.
 //
-// Scripts read the same output. So a pipe gets every column in full, and one line per row.
-// Only [Escaper] is safe for concurrent use.
+// Scripts read the same output, so when the output is a pipe, a table includes every column in full
+// and has exactly one line per row. Only [Escaper] is safe for concurrent use.
 package terminal
 
 import (

@@ -1,4 +1,5 @@
-// Package awsauth finds AWS credentials by the SDK's chain, for MSK, SigV4 and S3.
+// Package awsauth resolves AWS credentials through the AWS SDK's credential chain. It is used for
+// MSK authentication, SigV4 request signing and S3.
 package awsauth
 
 import (
@@ -24,7 +25,7 @@ import (
 const RoleSession = "forebay"
 
 // ErrConfig means that the SDK's files or variables are wrong, so nobody was asked.
-var ErrConfig = errors.New("reading the configuration of the AWS SDK")
+var ErrConfig = errors.New("cannot load the AWS SDK configuration")
 
 // Credentials returns the keys that a table names. It builds the chain anew, so that changed files
 // count. stsOptions apply to the request for a.RoleARN.
@@ -71,8 +72,8 @@ func newProvider(ctx context.Context, a *setting.AWS, stsOptions []func(*sts.Opt
 // credential_process, with the secret key.
 func redactProcessOutput(err error) error {
 	if errors.As(err, new(*processcreds.ProviderError)) && !errors.As(err, new(*exec.ExitError)) {
-		return errors.New("the profile's credential_process gives no credentials: " +
-			"it must print only JSON, with Version 1, AccessKeyId and SecretAccessKey")
+		return errors.New("the AWS profile's credential_process did not return valid credentials: " +
+			"it must print only JSON, with the fields Version (set to 1), AccessKeyId and SecretAccessKey")
 	}
 	return err
 }

@@ -26,7 +26,7 @@ func (p *Principal) Negotiate(ctx context.Context, host string) (string, error) 
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		return "", fmt.Errorf("getting a Kerberos ticket as %s for %s: %w", p, service, err)
+		return "", fmt.Errorf("requesting a Kerberos ticket as %s for %s: %w", p, service, err)
 	}
 	return signed.Header.Get("Authorization"), nil
 }

@@ -1,4 +1,4 @@
-// Package krb logs in by Kerberos, for Kafka and HDFS.
+// Package krb implements Kerberos authentication for Kafka and HDFS.
 package krb
 
 import (
@@ -38,11 +38,11 @@ func Load(s *setting.SASL, defaultService string) (*Principal, error) {
 		p.krb5, err = config.NewFromString(string(text))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reading Kerberos' configuration %s: %w", p.Config, err)
+		return nil, fmt.Errorf("reading the Kerberos configuration %s: %w", p.Config, err)
 	}
 	p.Name, p.Realm, _ = strings.Cut(s.User, "@")
 	if p.Realm = cmp.Or(p.Realm, p.krb5.LibDefaults.DefaultRealm); p.Realm == "" {
-		return nil, fmt.Errorf("%s has no default_realm: write the user as %q", p.Config, p.Name+"@REALM")
+		return nil, fmt.Errorf("%s does not set default_realm: include the realm in the user name, as in %q", p.Config, p.Name+"@REALM")
 	}
 	if p.Keytab != "" {
 		err = p.loadKeytab()
@@ -59,7 +59,7 @@ func (p *Principal) loadKeytab() error {
 	}
 	p.keys = keytab.New()
 	if p.keys.Unmarshal(content) != nil { // the library's error quotes the keys
-		return fmt.Errorf("%s is no keytab, or is cut short", p.Keytab)
+		return fmt.Errorf("%s is not a valid keytab, or is truncated", p.Keytab)
 	}
 	var held []string
 	for _, entry := range p.keys.Entries {
@@ -67,7 +67,7 @@ func (p *Principal) loadKeytab() error {
 	}
 	slices.Sort(held)
 	if !slices.Contains(held, p.String()) {
-		return fmt.Errorf("the keytab %s has no key of %s, only of %v: correct the user", p.Keytab, p, slices.Compact(held))
+		return fmt.Errorf("keytab %s has no key for %s, only for %v: set user to one of those principals", p.Keytab, p, slices.Compact(held))
 	}
 	return nil
 }

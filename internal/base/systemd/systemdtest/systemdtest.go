@@ -1,4 +1,5 @@
-// Package systemdtest stands in for the socket on which systemd hears from a service.
+// Package systemdtest provides a fake of the socket on which systemd receives notifications from a
+// service.
 package systemdtest
 
 import (
