@@ -1,5 +1,6 @@
-// Package gateway is the whole program, for another main package or a test to call. Both ways take
-// further kinds of sink. docs/extending.md shows how to write one.
+// Package gateway exposes the complete Forebay program, so that another main package or a test can
+// run it. Both entry points accept additional kinds of sink. See docs/extending.md for how to write
+// one.
 package gateway
 
 import (
@@ -40,7 +41,7 @@ type Options struct {
 // node has failed, the caller should end the process, because parts that hang may remain.
 func Run(ctx context.Context, o Options) error {
 	if o.ConfigFile == "" {
-		return errors.New("gateway.Options has no ConfigFile")
+		return errors.New("gateway.Options.ConfigFile is required")
 	}
 	if err := config.CheckKinds(o.Kinds); err != nil {
 		return err

@@ -29,12 +29,12 @@ func (b *Backpressure) validate(report Report) {
 	// The negated comparisons also refuse NaN. With a weight of 2 or more, each correction
 	// overshoots by at least the error that it corrects.
 	if !(b.Proportional > 0 && b.Proportional < 2) {
-		report("proportional", "wants a number above 0 and below 2, such as 1.0")
+		report("proportional", "must be greater than 0 and less than 2, such as 1.0")
 	}
 	if !(b.Integral >= 0 && b.Integral < 2) {
-		report("integral", "wants a number from 0 to below 2, such as 0.2")
+		report("integral", "must be at least 0 and less than 2, such as 0.2")
 	}
 	if !(b.Derived >= 0 && b.Derived <= 1000) {
-		report("derived", "wants a number from 0 to 1000, such as 0.0")
+		report("derived", "must be between 0 and 1000, such as 0.0")
 	}
 }

@@ -81,7 +81,7 @@ func (c *Config) SeveralNodes() bool {
 // validateCluster checks [cluster]. listenGiven is true if the file has the key listen.
 func (c *Config) validateCluster(listenGiven bool, report Report) {
 	k := c.Cluster
-	setting.Within(report, "lanes", k.Lanes, 0, maxLanes, "0 (one for each node)", "64")
+	setting.Within(report, "lanes", k.Lanes, 0, maxLanes, "0 (one lane per node)", "64")
 	setting.Within(report, "electionTimeout", k.ElectionTimeout, defaultElectionTimeout, MaxElectionTimeout, "500ms", "5s")
 	if k.TLS != nil {
 		setting.Required(report, "tls.cert", k.TLS.Cert, `"n1.crt"`)
@@ -95,7 +95,7 @@ func (c *Config) validateCluster(listenGiven bool, report Report) {
 	validatePeers(k.Peers, report)
 	if k.Listen == "" {
 		if _, named := k.Peers[c.Node.ID]; !named {
-			report("peers", `does not name this node, %s: add its address, or set cluster.listen if it is to join a cluster that is there, by "forebay operator add"`, c.Node.ID)
+			report("peers", `does not list this node, %s: add its address, or set cluster.listen if the node will join an existing cluster through "forebay operator add"`, c.Node.ID)
 		}
 		return
 	}
@@ -109,9 +109,10 @@ func (c *Config) validateCluster(listenGiven bool, report Report) {
 		if !listenGiven {
 			return // validatePeers has reported it
 		}
-		report(listen, `%q wants an address with its port, such as "10.0.0.1:8421"`, k.Listen)
+		report(listen, `invalid address %q: expected an address with a port, such as "10.0.0.1:8421"`, k.Listen)
 	case !isLoopback(host) && k.TLS == nil && !k.Insecure:
-		report(listen, "listens beyond this machine, which takes cluster.tls (or cluster.insecure = true, if whoever reaches that port may read and change the log)")
+		report(listen, "listening on a non-loopback address requires cluster.tls: "+
+			"add that table, or set cluster.insecure = true if anyone who can reach this port is allowed to read and modify the log")
 	}
 }
 
@@ -121,7 +122,7 @@ func CheckFounders(nodes int) error {
 	if nodes == 1 || nodes == 3 || nodes == 5 {
 		return nil
 	}
-	return fmt.Errorf("has %d nodes, and a new cluster is formed of 1, 3 or 5, since it goes on while more than half of them do", nodes)
+	return fmt.Errorf("lists %d nodes, but a new cluster must have 1, 3 or 5, because it is available only while more than half of its nodes are running", nodes)
 }
 
 func (k *Cluster) warnOfPeers(report Report) {
@@ -129,7 +130,7 @@ func (k *Cluster) warnOfPeers(report Report) {
 		return
 	}
 	if err := CheckFounders(len(k.Peers)); err != nil {
-		report("cluster.peers", "%v: this list only suits a gateway that has run before", err)
+		report("cluster.peers", "%v; this list is valid only for a gateway that has run before", err)
 	}
 }
 
@@ -139,13 +140,13 @@ func validatePeers(peers map[string]string, report Report) {
 	for _, id := range ids {
 		key, address := "peers."+id, peers[id]
 		if !validName.MatchString(id) {
-			report(key, "a node's id "+nameRule)
+			report(key, "a node ID "+nameRule)
 		}
 		switch problem := addressProblem(address); {
 		case problem != "":
 			report(key, "%s", problem)
 		case taken[address] != "":
-			report(key, "%s is the address of %s too", address, taken[address])
+			report(key, "%s is already the address of %s", address, taken[address])
 		default:
 			taken[address] = id
 		}
@@ -159,9 +160,9 @@ func addressProblem(address string) string {
 	ip := net.ParseIP(host)
 	switch {
 	case err != nil || host == "" || !isPort(port) || strings.Trim(port, "0") == "":
-		return fmt.Sprintf(`%q wants host and port, such as "10.0.0.1:8421"`, address)
+		return fmt.Sprintf(`invalid address %q: expected a host and port, such as "10.0.0.1:8421"`, address)
 	case ip != nil && ip.IsUnspecified():
-		return fmt.Sprintf("%s is where a node listens, not where the others reach it: put its address here, and %q in cluster.listen", host, address)
+		return fmt.Sprintf("%s is a wildcard address, which other nodes cannot connect to: specify the node's reachable address here, and set cluster.listen to %q", host, address)
 	}
 	return ""
 }
@@ -169,7 +170,7 @@ func addressProblem(address string) string {
 // CheckPeer checks a joining node against the rules of cluster.peers.
 func CheckPeer(id, address string) error {
 	if !validName.MatchString(id) {
-		return fmt.Errorf("%q: a node's id %s", id, nameRule)
+		return fmt.Errorf("%q: a node ID %s", id, nameRule)
 	}
 	if problem := addressProblem(address); problem != "" {
 		return errors.New(problem)

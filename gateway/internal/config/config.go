@@ -1,24 +1,29 @@
-// Package config reads Forebay's configuration: one TOML file, decoded strictly.
+// Package config loads and validates Forebay's configuration, which is a single TOML file that is
+// decoded strictly.
 //
-// Load returns all problems at once, each with its line. It reads only the file and the files
-// that ${file:…} names, and it looks up where certificates are.
+// [Load] reports all problems at once, each with its line number. It reads only the configuration
+// file, the files that ${file:…} references and the schema files of mappings, and it resolves the
+// paths of certificates.
 //
-// Each table has one file, with its struct, its defaults and its rules:
+// Each TOML table has one source file, which contains its struct, its defaults and its validation
+// rules:
 //
-//	node.go      [node]
-//	cluster.go   [cluster]
-//	wal.go       [wal]
-//	receiver.go  [receiver]; its table kafka is in receiver_kafka.go
-//	receivers.go [receivers.NAME]; its table http is in receiver_http.go
-//	batch.go     [batch] and [parked]
-//	sinks.go     the keys that all [sinks.NAME] have
-//	pace.go      of those, maxRate, concurrency and speculation
+//	node.go        [node]
+//	cluster.go     [cluster]
+//	wal.go         [wal]
+//	receiver.go    [receiver]; its kafka table is in receiver_kafka.go
+//	receivers.go   [receivers.NAME]; its http table is in receiver_http.go
+//	batch.go       [batch] and [parked]
+//	sinks.go       the keys that are common to all [sinks.NAME] tables
+//	pace.go        the common sink keys maxRate, concurrency and speculation
 //	registries.go  [registries.NAME]
 //
-// A new key is a field with a toml tag, a default and a rule in that file. Decoding, references,
-// suggestions, [File.Render] and [Keys] follow from the tag. Each rule has a file in testdata.
+// To add a key, add a field with a toml tag, a default and a validation rule to the table's source
+// file. Decoding, references, spelling suggestions, [File.Render] and [Keys] are all derived from
+// the tag. Each rule has a test file in testdata.
 //
-// The table of a kind of sink, such as [sinks.NAME.file], is in kind.go of that sink's folder.
+// The table for a specific kind of sink, such as [sinks.NAME.file], is defined in kind.go in that
+// sink's package.
 package config
 
 import (
@@ -99,7 +104,7 @@ func (c *Config) validate(kinds kindList, s *source) {
 // validName matches the name of a node, a gateway or a sink.
 var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`)
 
-const nameRule = "wants letters, digits, '-', '_' or '.', at most 64, beginning with a letter or digit"
+const nameRule = "must start with a letter or digit, contain only letters, digits, '-', '_' and '.', and be at most 64 characters long"
 
 func isLoopback(host string) bool {
 	ip := net.ParseIP(host)

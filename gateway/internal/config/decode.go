@@ -99,7 +99,7 @@ func (d *decoder) decodeScalar(key string, value any, target reflect.Value) {
 			target.SetBool(b)
 		}
 	default:
-		panic(fmt.Sprintf("config: no way to decode %s", target.Type()))
+		panic(fmt.Sprintf("config: cannot decode type %s", target.Type()))
 	}
 }
 
@@ -126,7 +126,7 @@ func (d *decoder) decodeSecret(key string, value any, target reflect.Value) {
 		before := len(d.problems)
 		secret := d.expanded(key, text)
 		if secret == "" && text != "" && len(d.problems) == before {
-			d.add(key, "%s gives nothing: set it, or leave the key out if no secret is wanted", text)
+			d.add(key, "%s is empty: provide a value, or remove this key if no secret is needed", text)
 		}
 		target.SetString(secret)
 		if len(d.problems) == before {
@@ -145,7 +145,7 @@ func decodeText[T ~int64](d *decoder, key string, value any, target reflect.Valu
 		text, ok = "0", true
 	}
 	if !ok {
-		d.add(key, "wants a string with its unit, such as %s, not %v", example, value)
+		d.add(key, "expected a string with a unit, such as %s, but found %v", example, value)
 		return
 	}
 	parsed, err := parse(d.expandAlways(key, text))
@@ -172,15 +172,15 @@ func (d *decoder) mismatch(key, want string, value any) {
 	case table && d.kinds.foreignAdvice(key[len(parent(key)):], value) != "":
 		hint = "; " + d.kinds.foreignAdvice(key[len(parent(key)):], value)
 	case list && key == "sinks":
-		hint = "; each sink has a name: write [sinks.NAME." + d.kinds[0].Name + "], not [[sinks]]"
+		hint = "; each sink needs a name: write [sinks.NAME." + d.kinds[0].Name + "] instead of [[sinks]]"
 	case list && key == "receivers":
-		hint = "; each receiver has a name: write [receivers.NAME.kafka], not [[receivers]]"
+		hint = "; each receiver needs a name: write [receivers.NAME.kafka] instead of [[receivers]]"
 	case value == "latest" && strings.HasSuffix(key, ".mapping.schema.version"):
-		hint = `; "latest" would give other columns to a node that asks later: write the version's number`
+		hint = `; with "latest", a node that queries the registry later could end up with different columns, so specify a version number`
 	case want == "a list" && found == "a string":
-		hint = `; write it in brackets, such as ["a", "b"]`
+		hint = `; enclose the values in brackets, as in ["a", "b"]`
 	}
-	d.add(key, "wants %s, not %s%s", want, found, hint)
+	d.add(key, "expected %s, but found %s%s", want, found, hint)
 }
 
 // decodeTable decodes each key of a table into its field. A key without a field is a problem.

@@ -37,7 +37,7 @@ func FindKind(name string, extra []sinks.Kind) (sinks.Kind, bool) {
 func CheckKinds(extra []sinks.Kind) error {
 	taken := map[string]string{}
 	for _, f := range fieldsOf("", reflect.ValueOf(Sink{})) {
-		taken[f.key] = "a key that every sink has"
+		taken[f.key] = "a key that is common to all sinks"
 	}
 	for _, kind := range kinds.All() {
 		taken[kind.Name] = "a built-in kind"
@@ -46,12 +46,12 @@ func CheckKinds(extra []sinks.Kind) error {
 	for _, kind := range extra {
 		err := checkKind(kind)
 		if by := taken[kind.Name]; by != "" {
-			err = fmt.Errorf("its Name is taken by %s: choose another", by)
+			err = fmt.Errorf("its Name is already used by %s: choose another name", by)
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("this program cannot add the kind of sink %q: %w", kind.Name, err))
+			errs = append(errs, fmt.Errorf("cannot register sink kind %q: %w", kind.Name, err))
 		}
-		taken[kind.Name] = "another added kind"
+		taken[kind.Name] = "another custom kind"
 	}
 	return errors.Join(errs...)
 }
@@ -59,35 +59,35 @@ func CheckKinds(extra []sinks.Kind) error {
 func checkKind(kind sinks.Kind) error {
 	switch {
 	case !kindName.MatchString(kind.Name):
-		return errors.New("its Name wants lower-case letters, digits, '-' or '_', at most 64, beginning with a letter")
+		return errors.New("its Name must start with a letter, contain only lowercase letters, digits, '-' and '_', and be at most 64 characters long")
 	case kind.WritesFirst && kind.TypedRows:
-		return errors.New("its WritesFirst excludes TypedRows, because it could write a part of a record's rows")
+		return errors.New("WritesFirst cannot be combined with TypedRows, because the sink could write only some of a record's rows")
 	case kind.Guarantee < sinks.AtMostOnce || kind.Guarantee > sinks.ExactlyOnce:
-		return errors.New("its Guarantee wants sinks.AtMostOnce, sinks.AtLeastOnce or sinks.ExactlyOnce")
+		return errors.New("its Guarantee must be sinks.AtMostOnce, sinks.AtLeastOnce or sinks.ExactlyOnce")
 	case kind.Defaults == nil:
-		return errors.New("its Defaults is nil")
+		return errors.New("its Defaults function is nil")
 	}
 	settings := kind.Defaults()
 	v := reflect.ValueOf(settings)
 	switch {
 	case v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct:
-		return fmt.Errorf("its Defaults gives a %T: want a pointer to a struct, not nil", settings)
+		return fmt.Errorf("its Defaults function returned %T, but must return a non-nil pointer to a struct", settings)
 	case v.Elem().Type().Size() > 0 && settings == kind.Defaults():
-		return errors.New("its Defaults gives the same struct twice, so sinks would share their settings: make a new one in each call")
+		return errors.New("its Defaults function returned the same struct twice, so sinks would share their settings: allocate a new struct on each call")
 	}
 	if err := checkTableType(v.Elem().Type(), nil); err != nil {
-		return fmt.Errorf("in its settings, %w", err)
+		return fmt.Errorf("invalid settings type: %w", err)
 	}
 	var example struct{ Sinks map[string]map[string]any }
 	if err := toml.Unmarshal([]byte(kind.Example), &example); err != nil {
-		return fmt.Errorf("reading its Example: %w", err)
+		return fmt.Errorf("parsing its Example: %w", err)
 	}
 	for _, sink := range example.Sinks {
 		if _, there := sink[kind.Name]; there {
 			return nil
 		}
 	}
-	return fmt.Errorf("its Example lacks a table [sinks.NAME.%s]", kind.Name)
+	return fmt.Errorf("its Example must contain a [sinks.NAME.%s] table", kind.Name)
 }
 
 // checkTableType refuses a struct that this package cannot decode, show and compare. outer holds
@@ -102,17 +102,17 @@ func checkTableType(t reflect.Type, outer []reflect.Type) error {
 		var err error
 		switch {
 		case f.Anonymous && f.Type.Kind() == reflect.Pointer:
-			err = errors.New("embed the struct itself, not a pointer")
+			err = errors.New("embedded pointers are not supported: embed the struct itself")
 		case key == "-", key == "" && (!f.IsExported() || (f.Anonymous && f.Type.Kind() == reflect.Struct)):
 			continue
 		case !f.IsExported():
-			err = errors.New("it has a toml tag, and is not exported")
+			err = errors.New("a field with a toml tag must be exported")
 		case !bareKey.MatchString(key):
-			err = errors.New(`it wants a tag such as toml:"url", or toml:"-"`)
+			err = errors.New(`the field needs a tag such as toml:"url" or toml:"-"`)
 		case keys[key]:
-			err = fmt.Errorf("another field has the key %q", key)
+			err = fmt.Errorf("another field already uses the key %q", key)
 		case f.Tag.Get("file") != "" && f.Type != reflect.TypeFor[string]():
-			err = errors.New("only a string can have the tag file")
+			err = errors.New("only a string field can have a file tag")
 		default:
 			err = checkValueType(f.Type, append(outer, t))
 		}
@@ -135,7 +135,7 @@ func checkValueType(t reflect.Type, outer []reflect.Type) error {
 		one = t.Elem()
 	}
 	if one == reflect.TypeFor[time.Duration]() {
-		return errors.New("a time.Duration would be read as nanoseconds: use sinks.Duration")
+		return errors.New("a time.Duration would be parsed as nanoseconds: use sinks.Duration instead")
 	}
 	switch one.Kind() {
 	case reflect.String, reflect.Int, reflect.Int64, reflect.Float64, reflect.Bool:
@@ -143,5 +143,5 @@ func checkValueType(t reflect.Type, outer []reflect.Type) error {
 	case reflect.Struct:
 		return checkTableType(one, outer)
 	}
-	return fmt.Errorf("a key cannot have the type %s: want string, int, int64, float64, bool, a struct, or a slice or map[string] of one", t)
+	return fmt.Errorf("unsupported type %s: use string, int, int64, float64, bool, a struct, or a slice or map[string] of one of those", t)
 }

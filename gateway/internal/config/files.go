@@ -45,10 +45,10 @@ func readFile(path string, limit Size) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case len(text) > int(limit):
-		return nil, fmt.Errorf("%s is larger than the limit of %s", path, limit)
+		return nil, fmt.Errorf("%s exceeds the size limit of %s", path, limit)
 	}
 	if info, err := f.Stat(); err == nil && info.Mode()&fs.ModeNamedPipe != 0 && len(text) == 0 {
-		return nil, fmt.Errorf("%s is a pipe that nobody writes to", path)
+		return nil, fmt.Errorf("%s is a pipe with no writer", path)
 	}
 	return text, nil
 }
@@ -150,14 +150,14 @@ func (f *File) CheckTLS(table string, load func() error) error {
 		case err != nil:
 			elsewhere = elsewhere || (*path != "" && !filepath.IsAbs(*path) && missing(*path))
 		case !info.Mode().IsRegular():
-			return fmt.Errorf("%s is no regular file: name a PEM file", *path)
+			return fmt.Errorf("%s is not a regular file: specify a PEM file", *path)
 		case info.Size() > int64(maxPEM):
-			return fmt.Errorf("%s is larger than the limit of %s: name a PEM file", *path, maxPEM)
+			return fmt.Errorf("%s exceeds the size limit of %s: specify a PEM file", *path, maxPEM)
 		}
 	}
 	err := load()
 	if dir := filepath.Dir(f.Path()); err != nil && elsewhere && dir != "." {
-		return fmt.Errorf("%w; looked for in the working directory and in %s", err, dir)
+		return fmt.Errorf("%w; searched the working directory and %s", err, dir)
 	}
 	return err
 }

@@ -12,21 +12,21 @@ import (
 // foreignWords maps keys of Kafka's clients, Kafka Connect, Spark and log shippers to advice. The
 // keys are in their plain form.
 var foreignWords = []struct{ words, advice string }{
-	{"bootstrapservers bootstrapserver kafkabootstrapservers metadatabrokerlist brokerlist seedbrokers servers addresses hosts", `write brokers = ["host:9092"] in [receiver.kafka]`},
-	{"zookeeperconnect zookeeper zkquorum", `Forebay speaks to brokers only: write brokers = ["host:9092"] in [receiver.kafka]`},
-	{"groupid consumergroup kafkagroupid", `write group = "name" in [receiver.kafka]`},
-	{"topic subscribe topicnames", `write topics = ["name"] in [receiver.kafka]`},
-	{"topicsregex topicpattern topicspattern subscribepattern", `write topicsPattern = "orders-.*" in [receiver.kafka]`},
-	{"autooffsetreset startingoffsets startfromoldest", "write startFrom (for the first start) and offsetOutOfRange in [receiver.kafka]"},
-	{"enableautocommit autocommitintervalms", "leave it out: Forebay commits an offset once the record is in its log"},
-	{"sessiontimeoutms", `write sessionTimeout = "30s" in [receiver.kafka]`},
-	{"securityprotocol", "add [receiver.kafka.tls] for SSL, [receiver.kafka.sasl] for SASL_PLAINTEXT, and both for SASL_SSL"},
-	{"saslmechanism saslmechanisms saslusername saslpassword sasljaasconfig jaasconfig username", "write mechanism, user and password in [receiver.kafka.sasl]"},
-	{"ssl sslcalocation sslcafile cafile sslcertificatelocation sslkeylocation ssltruststorelocation sslkeystorelocation", "write ca, cert and key in [receiver.kafka.tls]; they name PEM files"},
-	{"keydeserializer valuedeserializer keyconverter valueconverter", "leave it out: records are bytes, and a sink's encoding or mapping says how they are written"},
-	{"maxpollrecords maxoffsetspertrigger flushsize", "write maxRecords in [batch] for the size of a batch, or maxRate in [receiver] for records a second"},
-	{"batchinterval batchduration flushinterval rotateintervalms", `write interval = "5s" in [batch]`},
-	{"kafka consumer source sources input inputs", "where records come from is written in [receiver.kafka]"},
+	{"bootstrapservers bootstrapserver kafkabootstrapservers metadatabrokerlist brokerlist seedbrokers servers addresses hosts", `set brokers = ["host:9092"] in [receiver.kafka]`},
+	{"zookeeperconnect zookeeper zkquorum", `Forebay connects only to the brokers, not to ZooKeeper: set brokers = ["host:9092"] in [receiver.kafka]`},
+	{"groupid consumergroup kafkagroupid", `set group = "name" in [receiver.kafka]`},
+	{"topic subscribe topicnames", `set topics = ["name"] in [receiver.kafka]`},
+	{"topicsregex topicpattern topicspattern subscribepattern", `set topicsPattern = "orders-.*" in [receiver.kafka]`},
+	{"autooffsetreset startingoffsets startfromoldest", "set startFrom (for the first start) and offsetOutOfRange in [receiver.kafka]"},
+	{"enableautocommit autocommitintervalms", "remove it, because Forebay commits an offset as soon as the record is in its log"},
+	{"sessiontimeoutms", `set sessionTimeout = "30s" in [receiver.kafka]`},
+	{"securityprotocol", "add [receiver.kafka.tls] for SSL, [receiver.kafka.sasl] for SASL_PLAINTEXT, or both for SASL_SSL"},
+	{"saslmechanism saslmechanisms saslusername saslpassword sasljaasconfig jaasconfig username", "set mechanism, user and password in [receiver.kafka.sasl]"},
+	{"ssl sslcalocation sslcafile cafile sslcertificatelocation sslkeylocation ssltruststorelocation sslkeystorelocation", "set ca, cert and key in [receiver.kafka.tls] to the paths of PEM files"},
+	{"keydeserializer valuedeserializer keyconverter valueconverter", "remove it, because Forebay treats records as bytes, and each sink's encoding or mapping determines how they are written"},
+	{"maxpollrecords maxoffsetspertrigger flushsize", "set maxRecords in [batch] to limit the batch size, or maxRate in [receiver] to limit the records per second"},
+	{"batchinterval batchduration flushinterval rotateintervalms", `set interval = "5s" in [batch]`},
+	{"kafka consumer source sources input inputs", "configure the source of the records in [receiver.kafka]"},
 }
 
 // foreignSinkWords are other tools' keys for a destination, in their plain form.
@@ -50,7 +50,7 @@ func (l kindList) foreignAdvice(name string, value any) string {
 	}
 	word := plain(name)
 	if slices.Contains(strings.Fields(foreignSinkWords), word) {
-		return "each destination is a table such as " + l.tables("sinks.NAME", "or")
+		return "configure each destination in a table such as " + l.tables("sinks.NAME", "or")
 	}
 	for _, f := range foreignWords {
 		if slices.Contains(strings.Fields(f.words), word) {
@@ -92,13 +92,13 @@ func (l kindList) kindAdvice(sink string, value any) string {
 	typed = strings.ToLower(typed)
 	for _, kind := range l {
 		if kind.Name == typed || slices.Contains(kind.Aliases, typed) {
-			return fmt.Sprintf("a table says what a sink is: write [%s.%s] in place of this line, with that kind's keys below it", sink, kind.Name)
+			return fmt.Sprintf("a sink's kind is selected by a table: replace this line with [%s.%s], followed by the keys of that kind", sink, kind.Name)
 		}
 	}
-	return "a table says what a sink is, and this version has " + l.tables(sink, "and")
+	return "a sink's kind is selected by a table, and this version supports " + l.tables(sink, "and")
 }
 
-// tablesWith names the other tables that have a key, as in "write dir in [sinks.a.file]".
+// tablesWith names the other tables that have a key, as in "set dir in [sinks.a.file]".
 func (l kindList) tablesWith(name, from string, value any) []string {
 	names := []string{plain(name)}
 	if table, ok := value.(map[string]any); ok { // such as client.id
@@ -116,7 +116,7 @@ func (l kindList) tablesWith(name, from string, value any) []string {
 			continue // the short form has the same key
 		}
 		if f.table != "" && slices.Contains(names, plain(f.key)) {
-			tables = append(tables, fmt.Sprintf("write %s in [%s]", f.key, f.table))
+			tables = append(tables, fmt.Sprintf("set %s in [%s]", f.key, f.table))
 		}
 	}
 	return tables

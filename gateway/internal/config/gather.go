@@ -63,13 +63,13 @@ func (s Sink) validateGather(kinds kindList, report Report) {
 	setting.Within(report, "gather.time", s.Gather.Time, 0, Duration(24*time.Hour), "0 (off)", "24h")
 	setting.Within(report, "gather.bytes", s.Gather.Bytes, 1<<20, maxGatherBytes, "1MiB", "64GiB")
 	if s.Gather.Time > 0 && s.Concurrency > 1 {
-		report("concurrency", "a sink that gathers works on one run at a time: leave the key out, or set gather.time = 0")
+		report("concurrency", "a sink that gathers batches delivers one run at a time: remove this key, or set gather.time = 0")
 	}
 	if s.Gather.Time == 0 || len(s.Tables) != 1 {
 		return
 	}
 	if kind := kinds.named(s.Kind()); kind.Guarantee == sinks.ExactlyOnce && !kind.TakesRuns {
-		report("gather", "a %s sink takes only single batches: leave the key out, or ask its author to set Kind.TakesRuns", kind.Name)
+		report("gather", "sink kind %s accepts only single batches: remove this key, or ask the kind's author to set Kind.TakesRuns", kind.Name)
 	}
 }
 
@@ -81,8 +81,8 @@ func (f *File) warnOfSmallFiles(report Report) {
 	for _, name := range slices.Sorted(maps.Keys(f.Sinks)) {
 		s := f.Sinks[name]
 		if s.Gather == nil && s.Kind() != "" && f.loaded.kinds.named(s.Kind()).WantsLargeFiles && !f.LettersOnly(name) {
-			report("sinks."+name, "each lane writes up to %d times a day, and small files cost requests and slow down queries: "+
-				`add gather = { time = "5m" } to [sinks.%s], or gather = { time = 0 } to accept that`, Duration(24*time.Hour)/f.Batch.Interval, name)
+			report("sinks."+name, "this sink may create many small files, which add requests and slow down queries, because each lane writes up to %d times a day: "+
+				`add gather = { time = "5m" } to [sinks.%s], or gather = { time = 0 } to accept small files`, Duration(24*time.Hour)/f.Batch.Interval, name)
 		}
 	}
 }

@@ -62,11 +62,11 @@ func (x *indexer) admit(key string, depth int) bool {
 	case len(x.problems) > 0:
 		return false
 	case x.values > maxValues:
-		words = fmt.Sprintf("there are more keys and values than the limit of %d", maxValues)
+		words = fmt.Sprintf("the file has too many keys and values: the limit is %d", maxValues)
 	case depth > maxDepth:
-		words = fmt.Sprintf("tables and lists are nested deeper than the limit of %d", maxDepth)
+		words = fmt.Sprintf("tables and lists are nested too deeply: the limit is %d levels", maxDepth)
 	case len(key) > maxKeyLength:
-		words = fmt.Sprintf("a key is longer than the limit of %d bytes", maxKeyLength)
+		words = fmt.Sprintf("a key is too long: the limit is %d bytes", maxKeyLength)
 	default:
 		return true
 	}

@@ -31,23 +31,23 @@ func (c *Config) validateRefused(name string, report Report) {
 	case s.RefuseAfter < 0:
 		report("refuseAfter", "must not be negative")
 	case s.RefuseAfter > 0 && s.Refused == "block":
-		report("refuseAfter", `has no effect while a refused record blocks the sink: set refused = "park"`)
+		report("refuseAfter", `has no effect with refused = "block", where a refused record blocks the sink: set refused = "park"`)
 	}
 	target, sends := c.Sinks[name].target()
 	if !sends {
 		// setting.OneOf would declare a fixed list of values, and "sink:NAME" is a pattern.
 		if policy := c.Sinks[name].Refused; !slices.Contains([]string{"block", "park", "drop"}, policy) {
-			report("refused", "%q is none of block, park, drop, sink:NAME", policy)
+			report("refused", "invalid value %q: expected one of block, park, drop, sink:NAME", policy)
 		}
 		return
 	}
 	if _, known := c.Sinks[target]; !known {
-		report("refused", "there is no sink %q to send refused records to; the sinks are %s",
+		report("refused", "cannot send refused records to unknown sink %q; the configured sinks are %s",
 			target, strings.Join(slices.Sorted(maps.Keys(c.Sinks)), ", "))
 		return
 	}
 	if target == name {
-		report("refused", "a sink cannot send refused records to itself: name another sink")
+		report("refused", "a sink cannot send refused records to itself: specify another sink")
 		return
 	}
 	chain := []string{name}
@@ -56,7 +56,7 @@ func (c *Config) validateRefused(name string, report Report) {
 		target, sends = c.Sinks[target].target()
 	}
 	if sends && target == name {
-		report("refused", "refused records would go round for ever (%s): let one of these sinks block, park or drop",
+		report("refused", "refused records would be forwarded in an endless loop (%s): set refused to block, park or drop for one of these sinks",
 			strings.Join(append(chain, name), " to "))
 	}
 }

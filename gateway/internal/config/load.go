@@ -37,7 +37,7 @@ type loaded struct {
 func Load(path string, more ...sinks.Kind) (*File, error) {
 	text, err := readFile(path, maxFile)
 	if err != nil {
-		return nil, fmt.Errorf("reading the configuration: %w", systemd.OwnSandbox().ExplainRead(err))
+		return nil, fmt.Errorf("reading the configuration file: %w", systemd.OwnSandbox().ExplainRead(err))
 	}
 	return Parse(path, text, more...)
 }
@@ -47,7 +47,7 @@ func Load(path string, more ...sinks.Kind) (*File, error) {
 func (f *File) Reload() (*File, error) {
 	text, err := readFile(f.Path(), maxFile)
 	if err != nil {
-		return nil, fmt.Errorf("reading the configuration: %w", systemd.OwnSandbox().ExplainRead(err))
+		return nil, fmt.Errorf("reading the configuration file: %w", systemd.OwnSandbox().ExplainRead(err))
 	}
 	known := maps.Clone(f.loaded.files)
 	maps.DeleteFunc(known, func(_ string, file fileText) bool { return file.regular && !file.secret })
@@ -66,7 +66,7 @@ func parse(list []sinks.Kind, path string, text []byte, known map[string]fileTex
 	var document map[string]any
 	src := &source{file: path}
 	if len(text) > int(maxFile) {
-		return nil, Problems{{File: path, Message: "is larger than the limit of " + maxFile.String()}}
+		return nil, Problems{{File: path, Message: "the file exceeds the size limit of " + maxFile.String()}}
 	}
 	text = asUTF8(text)
 	src.index(text)

@@ -39,7 +39,7 @@ func (d *decoder) readSchemaFiles(c *Config) {
 				if hidden := systemd.OwnSandbox().CheckReadable(path); hidden != nil {
 					err = fmt.Errorf("%w; %w", err, hidden)
 				}
-				d.add("sinks."+name+".mapping."+key, "cannot be read: %v", err)
+				d.add("sinks."+name+".mapping."+key, "cannot read the schema file: %v", err)
 				return nil
 			}
 			return texts
@@ -96,7 +96,7 @@ func (d *decoder) addFieldTexts(key, prefix string, table map[string]any, texts 
 			d.addFieldTexts(key, path, value, texts)
 		case string:
 			if _, repeated := texts[path]; repeated {
-				d.add(join(key, path), "is there twice, with and without quotes: keep one of them")
+				d.add(join(key, path), "is defined twice, once with quotes and once without: remove one of them")
 			}
 			texts[path] = d.expanded(join(key, path), value)
 		default:

@@ -75,9 +75,9 @@ func (n *Node) validateClusterTLS(cluster *Cluster, report Report) {
 	switch {
 	case !n.ClusterTLS:
 	case n.TLS != nil:
-		report("clusterTLS", "and node.tls both name a certificate for HTTP: keep one of them")
+		report("clusterTLS", "cannot be combined with node.tls, because both specify the HTTP certificate: remove one of them")
 	case cluster == nil || cluster.TLS == nil:
-		report("clusterTLS", "takes the certificate of [cluster.tls], and there is none: add it, or use node.tls")
+		report("clusterTLS", "uses the certificate in [cluster.tls], but that table is missing: add it, or use node.tls instead")
 	}
 }
 
@@ -97,9 +97,9 @@ func (n *Node) validate(cluster *Cluster, report Report) {
 	setting.Within(report, "lagSeries", n.LagSeries, 0, math.MaxInt, "0", "")
 	switch {
 	case n.ReadToken != "" && n.Token == "":
-		report("readToken", "needs node.token too: without it, every user of this machine may change things and see records")
+		report("readToken", "requires node.token as well; without it, any user on this machine can make changes and view records")
 	case n.ReadToken != "" && n.ReadToken == n.Token:
-		report("readToken", "is the same as node.token: choose another, so that a reader cannot change anything")
+		report("readToken", "must differ from node.token, so that read-only clients cannot make changes")
 	}
 	if n.TLS != nil {
 		setting.Required(report, "tls.cert", n.TLS.Cert, `"node.crt"`)
@@ -107,10 +107,10 @@ func (n *Node) validate(cluster *Cluster, report Report) {
 	}
 	host, port, err := net.SplitHostPort(n.HTTP)
 	if err != nil || !isPort(port) {
-		report("http", `wants an address with its port, such as "127.0.0.1:8420"`)
+		report("http", `must be an address with a port, such as "127.0.0.1:8420"`)
 		return
 	}
 	if !isLoopback(host) && !n.Insecure && (n.Token == "" || (n.TLS == nil && !n.ClusterTLS)) {
-		report("http", "listens beyond this machine, which takes node.token and node.tls (or node.insecure = true, if that is really wanted)")
+		report("http", "listening on a non-loopback address requires node.token and node.tls: set both, or set node.insecure = true to accept the risk")
 	}
 }

@@ -34,7 +34,7 @@ func (s Sink) RequestsAtOnce() int {
 
 // validatePace checks maxRate, concurrency and speculation.
 func (s Sink) validatePace(kinds kindList, report Report) {
-	setting.Within(report, "maxRate", s.MaxRate, 0, math.MaxInt64, "0 (no cap)", "")
+	setting.Within(report, "maxRate", s.MaxRate, 0, math.MaxInt64, "0 (unlimited)", "")
 	setting.Within(report, "concurrency", s.Concurrency, 1, maxConcurrency, "1", "64")
 	s.Speculation.validate(report.Under("speculation"))
 	if len(s.Tables) != 1 {
@@ -49,29 +49,29 @@ func (s Sink) validatePace(kinds kindList, report Report) {
 	switch {
 	case s.Concurrency <= 1 || s.Concurrency > maxConcurrency:
 	case s.RequestsAtOnce() > 0:
-		report("concurrency", "this sink works on one batch at a time: leave the key out; for several requests at a time, set %s.inFlight", kind.Name)
+		report("concurrency", "this sink delivers one batch at a time: remove this key, and set %s.inFlight if you want concurrent requests", kind.Name)
 	case !overlaps && !kind.Speculates:
-		report("concurrency", "a %s sink works on one batch at a time: leave the key out", kind.Name)
+		report("concurrency", "sink kind %s delivers one batch at a time: remove this key", kind.Name)
 	case why != "":
-		report("concurrency", "this sink must work on one batch at a time: %s; leave the key out", why)
+		report("concurrency", "this sink must deliver one batch at a time: %s; remove this key", why)
 	}
 	switch {
 	case !s.Speculation.Enabled:
 	case !kind.Speculates:
-		report("speculation.enabled", "a %s sink cannot make two attempts at one batch at a time: turn it off", kind.Name)
+		report("speculation.enabled", "sink kind %s does not support two concurrent attempts to deliver a batch: disable speculation", kind.Name)
 	case why != "":
-		report("speculation.enabled", "this sink must make one attempt at a time: %s; turn it off", why)
+		report("speculation.enabled", "this sink cannot run concurrent delivery attempts: %s; disable speculation", why)
 	case s.Delivery == sinks.AtMostOnce.String():
-		report("speculation.enabled", "a second attempt may repeat a batch, and delivery is at-most-once: turn it off, or change delivery")
+		report("speculation.enabled", "a second attempt could deliver a batch twice, which at-most-once delivery does not allow: disable speculation, or change delivery")
 	}
 }
 
 func (s Speculation) validate(report Report) {
 	setting.Within(report, "interval", s.Interval, Duration(time.Millisecond), Duration(time.Hour), "1ms", "1h")
 	if !(s.Quantile >= 0 && s.Quantile <= 1) { // the negation also refuses NaN
-		report("quantile", "wants a share from 0 to 1, such as 0.9")
+		report("quantile", "must be a fraction between 0 and 1, such as 0.9")
 	}
 	if !(s.Multiplier >= 1 && s.Multiplier <= 1000) {
-		report("multiplier", "wants a number from 1 to 1000, such as 1.5")
+		report("multiplier", "must be between 1 and 1000, such as 1.5")
 	}
 }

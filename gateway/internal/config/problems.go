@@ -53,7 +53,7 @@ func (p Problems) Error() string {
 		lines = append(lines, problem.String())
 	}
 	if len(p) > maxProblems {
-		lines = append(lines, fmt.Sprintf("%s: there are more problems than these %d", p[0].File, maxProblems))
+		lines = append(lines, fmt.Sprintf("%s: too many problems; only the first %d are shown", p[0].File, maxProblems))
 	}
 	return strings.Join(lines, "\n")
 }

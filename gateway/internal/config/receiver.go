@@ -32,9 +32,9 @@ func defaultReceiver() Receiver {
 }
 
 func (r *Receiver) validate(report Report) {
-	setting.Within(report, "maxRate", r.MaxRate, 0, math.MaxInt64, "0 (no cap)", "")
-	setting.Within(report, "maxBytesRate", r.MaxBytesRate, 0, math.MaxInt64, "0 (no cap)", "")
-	setting.Within(report, "blockBytes", r.BlockBytes, 4<<10, 512<<10, "4KiB", "512KiB: no log entry is larger than 1MiB")
+	setting.Within(report, "maxRate", r.MaxRate, 0, math.MaxInt64, "0 (unlimited)", "")
+	setting.Within(report, "maxBytesRate", r.MaxBytesRate, 0, math.MaxInt64, "0 (unlimited)", "")
+	setting.Within(report, "blockBytes", r.BlockBytes, 4<<10, 512<<10, "4KiB", "512KiB, because a log entry cannot exceed 1MiB")
 	setting.Within(report, "blockInterval", r.BlockInterval, Duration(time.Millisecond), Duration(time.Minute), "1ms", "1m")
 	r.Backpressure.validate(report.Under("backpressure"))
 }

@@ -27,11 +27,11 @@ func (h *HTTPReceiver) validateBodies(report Report) {
 	for i, name := range h.KeepHeaders {
 		switch {
 		case !keptHeaderName.MatchString(name):
-			report("keepHeaders", `item %d is no name of a header: write each whole name, such as "X-Request-Id"`, i+1)
+			report("keepHeaders", `item %d is not a valid header name: specify each name in full, such as "X-Request-Id"`, i+1)
 		case setting.IsCredentialHeader(name), h.Signature != nil && strings.EqualFold(name, h.Signature.Header):
-			report("keepHeaders", "%q names a credential, and those are never kept: remove it", name)
+			report("keepHeaders", "header %q carries credentials, which Forebay never stores: remove it from the list", name)
 		case slices.ContainsFunc(h.KeepHeaders[:i], func(other string) bool { return strings.EqualFold(name, other) }):
-			report("keepHeaders", "%q is there twice", name)
+			report("keepHeaders", "%q is listed twice", name)
 		}
 	}
 }

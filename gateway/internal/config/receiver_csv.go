@@ -38,11 +38,11 @@ type PostedCSV struct {
 func (c PostedCSV) validate(report Report) {
 	setting.OneOf(report, "csv.rows", c.Rows, RowsText, RowsObjects)
 	if !slices.Contains([]string{"", ",", ";", "\t", "|"}, c.Separator) {
-		report("csv.separator", `%q is no separator: use ",", ";", "\t" or "|"`, c.Separator)
+		report("csv.separator", `invalid separator %q: expected ",", ";", "\t" or "|"`, c.Separator)
 	}
 	c.validateNumbers(report)
 	if c.Rows == RowsText && c.hasObjectKeys() {
-		report("csv", `its keys have no effect on rows as text: add rows = "objects"`)
+		report("csv", `these settings have no effect while rows are stored as text: set rows = "objects"`)
 	}
 }
 
@@ -52,12 +52,12 @@ func (c PostedCSV) validateNumbers(report Report) {
 		return
 	}
 	if c.DecimalSeparator == "" {
-		report("csv.thousandsSeparator", "needs csv.decimalSeparator: set both")
+		report("csv.thousandsSeparator", "requires csv.decimalSeparator: set both keys")
 	} else if err := format.CheckDecimal(); err != nil {
-		report("csv.decimalSeparator", "is %q, but %v", c.DecimalSeparator, err)
+		report("csv.decimalSeparator", "invalid value %q: %v", c.DecimalSeparator, err)
 	}
 	if err := format.CheckThousands(); err != nil {
-		report("csv.thousandsSeparator", "is %q, but %v", c.ThousandsSeparator, err)
+		report("csv.thousandsSeparator", "invalid value %q: %v", c.ThousandsSeparator, err)
 	}
 }
 

@@ -71,18 +71,18 @@ func (h *HTTPReceiver) validate(report Report) {
 	if h.Listen == "" {
 		report("listen", `%v, such as "127.0.0.1:8080"`, setting.ErrRequired)
 	} else if err != nil || !isPort(port) {
-		report("listen", `wants an address with its port, such as "127.0.0.1:8080"`)
+		report("listen", `must be an address with a port, such as "127.0.0.1:8080"`)
 	}
 	for i, topic := range h.Topics {
 		if !isTopicName(topic) || len(topic) > maxPostedTopic {
-			report("topics", "%q is no name for a topic: use letters, digits, '.', '-' or '_', at most 200", topic)
+			report("topics", "invalid topic name %q: use only letters, digits, '.', '-' and '_', and at most 200 characters", topic)
 		} else if slices.Contains(h.Topics[:i], topic) {
-			report("topics", "%q is there twice", topic)
+			report("topics", "%q is listed twice", topic)
 		}
 	}
 	for i, token := range h.Tokens {
 		if text := string(token); text == "" || strings.ContainsAny(text, " \t\r\n") {
-			report("tokens", "token %d is empty or has white space, so no client could send it", i+1)
+			report("tokens", "token %d is empty or contains whitespace, so no client could send it", i+1)
 		}
 	}
 	if h.Signature != nil {
@@ -110,7 +110,7 @@ func (c *Config) validateListeners(report Report) {
 	for _, s := range c.HTTPSources() {
 		key, address := s.Key("http.listen"), s.HTTP.Listen
 		if other, twice := taken[address]; twice && address != "" && !strings.HasSuffix(address, ":0") {
-			report(key, "%s is also the address of %s: each receiver has a listener of its own", address, other)
+			report(key, "address %s is already used by %s: each receiver needs its own listen address", address, other)
 		}
 		taken[address] = key
 	}
@@ -125,12 +125,13 @@ func (f *File) ListenerWarnings() []Problem {
 		case err != nil || isLoopback(host):
 		case len(from.HTTP.Tokens) == 0 && from.HTTP.Signature != nil:
 			if from.HTTP.TLS == nil {
-				s.add(from.Key("http.signature"), "whoever reads a signed post can send it again, since the receiver listens beyond this machine without TLS: add %s", from.Key("http.tls"))
+				s.add(from.Key("http.signature"), "anyone who intercepts a signed request can resend it, because the receiver listens on a non-loopback address without TLS: add %s", from.Key("http.tls"))
 			}
 		case len(from.HTTP.Tokens) == 0:
-			s.add(from.Key("http.listen"), "whoever reaches this address can add records, since it lies beyond this machine and has no token: add %s, or %s for webhooks", from.Key("http.tokens"), from.Key("http.signature"))
+			s.add(from.Key("http.listen"), "anyone who can reach this address can send records, because it is not a loopback address and the receiver requires no token: "+
+				"add %s, or %s for webhooks", from.Key("http.tokens"), from.Key("http.signature"))
 		case from.HTTP.TLS == nil:
-			s.add(from.Key("http.tokens"), "the tokens would travel in clear text, since the receiver listens beyond this machine without TLS: add %s", from.Key("http.tls"))
+			s.add(from.Key("http.tokens"), "the tokens would be sent in clear text, because the receiver listens on a non-loopback address without TLS: add %s", from.Key("http.tls"))
 		}
 	}
 	return s.problems

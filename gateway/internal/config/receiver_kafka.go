@@ -60,12 +60,12 @@ func (k *Kafka) validate(report Report) {
 	}
 	for _, broker := range k.Brokers {
 		if host, port, err := net.SplitHostPort(broker); err != nil || host == "" || !isPort(port) {
-			report("brokers", `%q wants host and port, such as "localhost:9092"`, broker)
+			report("brokers", `invalid broker address %q: expected a host and port, such as "localhost:9092"`, broker)
 		}
 	}
 	k.validateSelection(report)
 	setting.Required(report, "group", k.Group, `"forebay"`)
-	setting.Within(report, "maxRatePerPartition", k.MaxRatePerPartition, 0, math.MaxInt64, "0 (no cap)", "")
+	setting.Within(report, "maxRatePerPartition", k.MaxRatePerPartition, 0, math.MaxInt64, "0 (unlimited)", "")
 	setting.OneOf(report, "offsetOutOfRange", k.OffsetOutOfRange, "pause", "earliest", "latest")
 	setting.OneOf(report, "isolationLevel", k.IsolationLevel, "read_committed", "read_uncommitted")
 	k.validateStart(report)
@@ -89,9 +89,9 @@ func validateTopics(topics []string, report Report) {
 	for i, topic := range topics {
 		switch {
 		case !isTopicName(topic):
-			report("topics", "%q is no name of a topic: Kafka wants letters, digits, '-', '_' or '.', at most 249, and neither \".\" nor \"..\"", topic)
+			report("topics", `invalid topic name %q: Kafka allows only letters, digits, '-', '_' and '.', at most 249 characters, and not the names "." and ".."`, topic)
 		case slices.Contains(topics[:i], topic):
-			report("topics", "%q is there twice", topic)
+			report("topics", "%q is listed twice", topic)
 		}
 	}
 }

@@ -30,8 +30,9 @@ func (c *Config) warnOfUnorderedPosts(report Report) {
 		for _, from := range c.HTTPSources() {
 			feeds := func(topic string) bool { return c.SinkGets(name)(record.LogTopic(from.Prefix(), topic)) }
 			if from.HTTP.Order != OrderByKey && slices.ContainsFunc(from.PostedTopics(), feeds) {
-				report(from.Key("http"), "a cluster keeps no order between these posts, so an older one can overwrite a newer one in the upserts of sink %s: "+
-					`set order = "key", and post with the row's key as ?key=`, name)
+				report(from.Key("http"), "a cluster does not preserve the order of this receiver's requests, "+
+					"so an older record can overwrite a newer one in the upserts of sink %s: "+
+					`set order = "key", and send the row's key in the ?key= parameter of each request`, name)
 			}
 		}
 	}

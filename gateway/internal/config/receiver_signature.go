@@ -49,18 +49,18 @@ var signatureHeader = regexp.MustCompile(`^[\w.-]+$`)
 func (s *Signature) validate(report Report) {
 	setting.OneOf(report, "scheme", s.Scheme, SchemeGitHub, SchemeShopify, SchemeStripe, SchemeStandard, SchemeHMAC)
 	if s.Scheme == SchemeHMAC && !signatureHeader.MatchString(s.Header) {
-		report("header", `wants the name of the header that has the signature, such as "X-Signature"`)
+		report("header", `must be the name of the header that carries the signature, such as "X-Signature"`)
 	} else if s.Scheme != SchemeHMAC && s.Header != "" {
-		report("header", "is only for the scheme %q: the others fix their header", SchemeHMAC)
+		report("header", "applies only to scheme %q, because the other schemes use a fixed header", SchemeHMAC)
 	}
 	if len(s.Secrets) == 0 {
 		report("secrets", `%v, such as ["${env:WEBHOOK_SECRET}"]`, setting.ErrRequired)
 	}
 	for i, secret := range s.Secrets {
 		if secret == "" {
-			report("secrets", "secret %d is empty, so everybody could sign", i+1)
+			report("secrets", "secret %d is empty, so anyone could forge a signature", i+1)
 		} else if len(s.Key(secret)) == 0 {
-			report("secrets", "secret %d is not whsec_ followed by base64: copy it as the sender shows it", i+1)
+			report("secrets", "secret %d must be whsec_ followed by base64: copy it exactly as the sender displays it", i+1)
 		}
 	}
 }

@@ -67,7 +67,7 @@ func (k *Kafka) validateSelection(report Report) {
 		validatePattern("topicsExclude", pattern, report)
 	}
 	if len(k.TopicsExclude) > 0 && k.TopicsPattern == "" {
-		report("topicsExclude", "goes with topicsPattern")
+		report("topicsExclude", "requires topicsPattern")
 	}
 }
 
@@ -80,11 +80,11 @@ func validatePattern(key, pattern string, report Report) {
 	var bad *syntax.Error
 	switch {
 	case globStar.MatchString(pattern):
-		report(key, `%q is read as a regular expression: write ".*" for any text, such as "orders-.*"`, pattern)
+		report(key, `%q looks like a glob, but is interpreted as a regular expression: use ".*" to match any text, as in "orders-.*"`, pattern)
 	case strings.Contains(pattern, "(?!") || strings.Contains(pattern, "(?<!"):
-		report(key, "%q looks ahead or behind, which Go's regular expressions cannot: list what to leave out in topicsExclude", pattern)
+		report(key, "%q uses a lookahead or lookbehind, which Go's regular expressions do not support: list the topics to exclude in topicsExclude instead", pattern)
 	case errors.As(err, &bad):
-		report(key, "%q is no regular expression: %s", pattern, bad.Code)
+		report(key, "invalid regular expression %q: %s", pattern, bad.Code)
 	}
 }
 
@@ -103,10 +103,10 @@ func (k *Kafka) validateStart(report Report) {
 	switch at := k.StartTime(); {
 	case at.Year() >= 1971:
 	case !at.IsZero():
-		report("startFrom", `%q is before 1971: write "earliest"`, k.StartFrom)
+		report("startFrom", `%q is before 1971: use "earliest" instead`, k.StartFrom)
 	case strings.ContainsAny(k.StartFrom, "0123456789"):
-		report("startFrom", `%q is no time: write a date, or a time with its zone, such as "2026-03-01T12:00:00Z"`, k.StartFrom)
+		report("startFrom", `invalid time %q: expected a date, or a time with a time zone, such as "2026-03-01T12:00:00Z"`, k.StartFrom)
 	case k.StartFrom != "earliest" && k.StartFrom != "latest":
-		report("startFrom", `%q is none of earliest, latest, or a time such as "2026-03-01T12:00:00Z"`, k.StartFrom)
+		report("startFrom", `invalid value %q: expected earliest, latest, or a time such as "2026-03-01T12:00:00Z"`, k.StartFrom)
 	}
 }

@@ -84,10 +84,10 @@ func (c *Config) validateReceivers(written bool, report Report) {
 	if written || c.HasShortForm() {
 		c.Receiver.Kafka.validate(report.Under("receiver.kafka"))
 		if _, twice := c.Receivers[record.DefaultReceiver]; twice {
-			report("receivers."+record.DefaultReceiver, "is the long form of [receiver.kafka], which the file has too: keep one, or give this one another name")
+			report("receivers."+record.DefaultReceiver, "defines the same receiver as [receiver.kafka], which is also in this file: remove one of them, or rename this one")
 		}
 	} else {
-		const alone = "caps only the receiver of [receiver.kafka], which the file does not have: write it in [receivers.NAME]"
+		const alone = "limits only the receiver in [receiver.kafka], which this file does not define: move the key to [receivers.NAME]"
 		if c.Receiver.MaxRate != 0 {
 			report("receiver.maxRate", alone)
 		}
@@ -103,7 +103,7 @@ func (c *Config) validateReceivers(written bool, report Report) {
 		}
 		for _, earlier := range sources[:i] {
 			if s.sharesGroupWith(earlier) {
-				report(s.Key("kafka.group"), "%q is also the group of [%s], on the same brokers: give each receiver a group of its own", s.Kafka.Group, earlier.Key("kafka"))
+				report(s.Key("kafka.group"), "consumer group %q is already used by [%s] on the same brokers: give each receiver its own group", s.Kafka.Group, earlier.Key("kafka"))
 			}
 		}
 	}
@@ -111,24 +111,24 @@ func (c *Config) validateReceivers(written bool, report Report) {
 
 func (s Source) validate(report Report) {
 	if !receiverName.MatchString(s.Name) {
-		report("", "a receiver's name wants letters, digits, '-' or '_', at most 32, beginning with a letter or digit")
+		report("", "a receiver name must start with a letter or digit, contain only letters, digits, '-' and '_', and be at most 32 characters long")
 	}
-	setting.Within(report, "maxRate", s.MaxRate, 0, math.MaxInt64, "0 (no cap)", "")
-	setting.Within(report, "maxBytesRate", s.MaxBytesRate, 0, math.MaxInt64, "0 (no cap)", "")
+	setting.Within(report, "maxRate", s.MaxRate, 0, math.MaxInt64, "0 (unlimited)", "")
+	setting.Within(report, "maxBytesRate", s.MaxBytesRate, 0, math.MaxInt64, "0 (unlimited)", "")
 	switch {
 	case s.Kafka == nil && s.HTTP == nil:
-		report("", "does not say what it is: add [%s] or [%s]", s.Key("kafka"), s.Key("http"))
+		report("", "the receiver's type is not specified: add [%s] or [%s]", s.Key("kafka"), s.Key("http"))
 	case s.Kafka != nil && s.HTTP != nil:
-		report("", "is kafka and http at once: make two receivers of it")
+		report("", "a receiver cannot have both a kafka table and an http table: split it into two receivers")
 	case s.HTTP != nil && s.Name == record.DefaultReceiver:
-		report("", "the name %q is kept for a receiver that reads Kafka: choose another", s.Name)
+		report("", "the name %q is reserved for a Kafka receiver: choose another name", s.Name)
 	case s.HTTP != nil:
 		s.HTTP.validate(report.Under("http"))
 	default:
 		s.Kafka.validate(report.Under("kafka"))
 		for _, topic := range s.Kafka.Topics {
 			if len(topic) <= record.MaxTopic && len(record.LogTopic(s.Prefix(), topic)) > record.MaxTopic {
-				report("kafka.topics", "%q and the receiver's name are longer than %d characters together: shorten the name, or read this topic with the receiver %q",
+				report("kafka.topics", "topic %q and the receiver's name together exceed %d characters: shorten the receiver's name, or consume this topic with receiver %q",
 					topic, record.MaxTopic-1, record.DefaultReceiver)
 			}
 		}

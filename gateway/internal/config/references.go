@@ -33,7 +33,7 @@ func (d *decoder) expandAlways(key, text string) string {
 		value := d.resolve(key, match)
 		d.expandedBytes += Size(len(value))
 		if d.expandedBytes > maxExpanded {
-			d.add(key, "all ${env:…} and ${file:…} together give more than the limit of %s", maxExpanded)
+			d.add(key, "the values of all ${env:…} and ${file:…} references together exceed the size limit of %s", maxExpanded)
 		}
 		return value
 	})
@@ -57,15 +57,15 @@ func (d *decoder) resolve(key, match string) string {
 			d.files[path] = file
 		}
 		if file.err != nil {
-			advice := "make the file, or correct the path"
+			advice := "create the file, or correct the path"
 			if hidden := systemd.OwnSandbox().CheckReadable(path); hidden != nil {
 				advice = hidden.Error()
 			}
-			d.add(key, "%s cannot be read: %v; %s", match, file.err, advice)
+			d.add(key, "cannot read %s: %v; %s", match, file.err, advice)
 		}
 		return file.text
 	default:
-		d.add(key, "%s is neither ${env:NAME} nor ${file:path}", match)
+		d.add(key, "invalid reference %s: expected ${env:NAME} or ${file:path}", match)
 		return match
 	}
 }
@@ -94,7 +94,7 @@ func decodeReferred[T any](d *decoder, key, text, want string, parse func(string
 	before := len(d.problems)
 	value, err := parse(strings.TrimSpace(d.expandAlways(key, text)))
 	if err != nil && len(d.problems) == before {
-		d.add(key, "wants %s, and %s gives something else", want, text)
+		d.add(key, "expected %s, but %s expands to something else", want, text)
 	}
 	return value, err == nil
 }
@@ -119,13 +119,13 @@ func (d *decoder) referredList(key, text string) []string {
 	case len(d.problems) > before:
 		return nil
 	case d.expandedValues+len(words) > maxValues:
-		d.add(key, "with %s the lists have more than the limit of %d values", text, maxValues)
+		d.add(key, "after expanding %s, the lists exceed the limit of %d values", text, maxValues)
 		return nil
 	case !strings.HasPrefix(given, "["):
 	case toml.Unmarshal([]byte("List = "+given), &document) == nil:
 		words = document.List
 	case strings.HasPrefix(strings.TrimSpace(given[1:]), `"`): // not an address such as [::1]:9092
-		d.add(key, `%s gives no list of strings: write a,b or ["a", "b"]`, text)
+		d.add(key, `%s does not expand to a list of strings: use the form a,b or ["a", "b"]`, text)
 		return nil
 	}
 	var list []string
@@ -135,7 +135,7 @@ func (d *decoder) referredList(key, text string) []string {
 		}
 	}
 	if len(list) == 0 { // for a sink's topics, an empty list would mean all topics
-		d.add(key, "%s gives nothing: set it, or leave it out", text)
+		d.add(key, "%s is empty: provide a value, or remove the reference", text)
 	}
 	d.expandedValues += len(list)
 	return list

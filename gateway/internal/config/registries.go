@@ -59,12 +59,12 @@ func (c *Config) validateRegistries(report Report) {
 	for _, name := range slices.Sorted(maps.Keys(c.Registries)) {
 		r, report := c.Registries[name], report.Under("registries."+name)
 		if !validName.MatchString(name) {
-			report("", "a registry's name "+nameRule)
+			report("", "a registry name "+nameRule)
 		}
 		validateRegistryURLs(r, report)
 		validateRegistryHeaders(r, report)
 		if strings.ContainsAny(r.Context, ":/ ") {
-			report("context", `is %q: want just the name, such as ".shop"`, r.Context)
+			report("context", `invalid context %q: specify only the name, such as ".shop"`, r.Context)
 		}
 		if r.OAuth != nil {
 			setting.Required(report, "oauth.tokenURL", r.OAuth.TokenURL, `"https://login.example.com/oauth2/token"`)
@@ -72,18 +72,18 @@ func (c *Config) validateRegistries(report Report) {
 		}
 		switch {
 		case r.OAuth != nil && (r.Token != "" || r.User != ""):
-			report("oauth", "stands beside user or token: keep one of the two ways")
+			report("oauth", "cannot be combined with user or token: use only one authentication method")
 		case r.Token != "" && (r.User != "" || r.Password != ""):
-			report("token", "stands beside user and password: keep one of the two ways")
+			report("token", "cannot be combined with user and password: use only one authentication method")
 		case (r.User == "") != (r.Password == ""):
-			report("", "user and password go together")
+			report("", "user and password must be set together")
 		}
 		setting.Within(report, "timeout", r.Timeout, Duration(100*time.Millisecond), Duration(5*time.Minute), "100ms", "5m")
 		r.TLS.Validate(report.Under("tls"))
 	}
 	for _, name := range c.DecodingSinks() {
 		if len(c.Registries) > 0 && c.Sinks[name].Delivery == sinks.AtMostOnce.String() {
-			report("sinks."+name+".delivery", `"at-most-once" could lose a batch while the schema registry is away: use "at-least-once"`)
+			report("sinks."+name+".delivery", `"at-most-once" could lose a batch while the schema registry is unavailable: use "at-least-once"`)
 		}
 	}
 }
@@ -95,15 +95,15 @@ func validateRegistryHeaders(r Registry, report Report) {
 		key, lower := join("headers", name), strings.ToLower(name)
 		switch {
 		case !httpguts.ValidHeaderFieldName(name):
-			report(key, `is no name of an HTTP header: want one such as "X-Api-Key"`)
+			report(key, `invalid HTTP header name: expected a name such as "X-Api-Key"`)
 		case !httpguts.ValidHeaderFieldValue(string(r.Headers[name])):
-			report(key, "holds a line break or another control character")
+			report(key, "must not contain a line break or another control character")
 		case seen[lower]:
-			report(key, "is there twice (upper and lower case count as the same)")
+			report(key, "is defined twice (header names are case-insensitive)")
 		case lower == "authorization" && r.OAuth != nil:
-			report(key, "stands beside oauth: keep one of the two ways")
+			report(key, "cannot be combined with oauth: use only one authentication method")
 		case lower == "authorization" && (r.Token != "" || r.User != ""):
-			report(key, "stands beside user or token: keep one of the two ways")
+			report(key, "cannot be combined with user or token: use only one authentication method")
 		}
 		seen[lower] = true
 	}
@@ -117,11 +117,11 @@ func validateRegistryURLs(r Registry, report Report) {
 	for i, text := range r.URLs {
 		switch u, err := url.Parse(text); {
 		case err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" || u.RawQuery != "" || u.Fragment != "":
-			report("urls", `URL %d wants http or https, a host and perhaps a path, such as "http://localhost:8081"`, i+1)
+			report("urls", `URL %d is invalid: expected http or https, a host and an optional path, such as "http://localhost:8081"`, i+1)
 		case u.User != nil:
-			report("urls", "URL %d holds credentials: put them into user and password", i+1)
+			report("urls", "URL %d contains credentials: move them to the user and password keys", i+1)
 		case u.Scheme == "http" && r.TLS != nil:
-			report("urls", "URL %d begins with http, so the table tls has no effect: write https", i+1)
+			report("urls", "URL %d uses http, so the tls table has no effect: use https", i+1)
 		}
 	}
 }

@@ -107,7 +107,7 @@ func (c *Config) TopicsKey() string {
 	if sources := c.Sources(); len(sources) == 1 && sources[0].Kafka != nil {
 		return sources[0].Key("kafka.topics")
 	}
-	return "the key topics of its receivers"
+	return "the receivers' topics setting"
 }
 
 // validateRoutes checks a sink's keys topics and receivers.
@@ -118,13 +118,13 @@ func (c *Config) validateRoutes(s Sink, report Report) {
 			for _, from := range c.Sources() {
 				names = append(names, from.Name)
 			}
-			report(key, "there is no receiver %q; the receivers are %s", receiver, strings.Join(names, ", "))
+			report(key, "unknown receiver %q; the configured receivers are %s", receiver, strings.Join(names, ", "))
 		}
 	}
 	for i, receiver := range s.Receivers {
 		check("receivers", receiver)
 		if slices.Contains(s.Receivers[:i], receiver) {
-			report("receivers", "%q is there twice", receiver)
+			report("receivers", "%q is listed twice", receiver)
 		}
 	}
 	var plain []string
@@ -137,7 +137,7 @@ func (c *Config) validateRoutes(s Sink, report Report) {
 		check("topics", receiver)
 		validateTopics([]string{topic}, report)
 		if len(s.Receivers) > 0 && !slices.Contains(s.Receivers, receiver) {
-			report("topics", "%q is of a receiver that the key receivers leaves out: add it there", named)
+			report("topics", "topic %q belongs to a receiver that is not in this sink's receivers list: add the receiver to that list", named)
 		}
 	}
 	validateTopics(plain, report)
@@ -162,8 +162,8 @@ func (c *Config) warnOfEqualOffsets(report Report) {
 			receiver = receiver || usesReceiver.MatchString(column.Value)
 		}
 		if found := c.overlaps(name); offset && !receiver && len(found) > 0 {
-			report("sinks."+name+".mapping.columns", "two receivers read a topic %q, so topic, partition and offset do not tell their records apart: "+
-				`add a column with value = "receiver", also to the key if there is one`, found[0].topic)
+			report("sinks."+name+".mapping.columns", "two receivers have a topic named %q, so topic, partition and offset do not identify a record uniquely: "+
+				`add a column with value = "receiver", and include it in the key if there is one`, found[0].topic)
 		}
 	}
 }
@@ -177,14 +177,14 @@ func (c *Config) warnOfOverlaps(report Report) {
 			named := func(from Source) bool {
 				return slices.Contains(s.Receivers, from.Name) || slices.Contains(s.Topics, record.LogTopic(from.Name, o.topic))
 			}
-			const both = "receivers %s and %s both bring it the topic %q"
+			const both = "receivers %s and %s both supply topic %q to this sink"
 			switch {
 			case o.a.sharesBrokerWith(o.b):
-				report("sinks."+name, both+", from the same brokers, so it gets each record twice: "+
-					"take the topic from one receiver, or name only one in the sink's key receivers", o.a.Name, o.b.Name, o.topic)
+				report("sinks."+name, both+" from the same brokers, so the sink receives every record twice: "+
+					"remove the topic from one receiver, or list only one of them in the sink's receivers key", o.a.Name, o.b.Name, o.topic)
 			case !named(o.a) || !named(o.b):
-				report("sinks."+name, both+", so it gets a record twice if both have it: "+
-					"name one in the sink's key receivers, or both if their records differ", o.a.Name, o.b.Name, o.topic)
+				report("sinks."+name, both+", so the sink receives a record twice if both have it: "+
+					"list only one of them in the sink's receivers key, or list both if their records differ", o.a.Name, o.b.Name, o.topic)
 			}
 		}
 	}

@@ -15,7 +15,7 @@ func (f *File) CheckHiddenFiles(box systemd.Sandbox, report Report) {
 		for _, path := range tables[table] {
 			if hidden := box.CheckReadable(*path); hidden != nil {
 				if _, err := os.Stat(*path); err != nil { // ExecStartPre may have put it there
-					report(table, "%s cannot be read; %v", *path, hidden)
+					report(table, "cannot read %s: %v", *path, hidden)
 				}
 			}
 		}

@@ -18,7 +18,7 @@ func ParseBackfill(text string, now time.Time) (time.Time, error) {
 	at, err := setting.ParseTime(text, now)
 	switch {
 	case err != nil:
-		return at, fmt.Errorf("%q is neither oldest, nor %s", text, setting.TimeForms)
+		return at, fmt.Errorf("invalid backfill start %q: expected oldest, %s", text, setting.TimeForms)
 	case at.After(now):
 		return at, fmt.Errorf("%q is in the future", text)
 	case at.UnixMilli() <= 0: // Kafka gives such numbers other meanings
@@ -52,11 +52,11 @@ func (c *Config) validateBackfill(name string, report Report) {
 	case err != nil:
 		report("backfill", "%v", err)
 	case s.StartFrom != "oldest":
-		report("backfill", "startFrom also says where the sink begins: take one of the two out")
+		report("backfill", "cannot be combined with startFrom, because both specify where the sink starts: remove one of them")
 	case len(senders) > 0:
-		report("backfill", "sink %q sends its dead letters here, and Kafka does not have those: take this key out", senders[0])
+		report("backfill", "cannot backfill this sink, because it receives the dead letters of sink %q, which are not in Kafka: remove this key", senders[0])
 	case c.TakesPosts(name):
-		report("backfill", "the sink also gets posts, and would miss them during its backfill: "+
-			"list only Kafka's topics or receivers for it, such as receivers = [%q]. If its backfill is over, take this key out", record.DefaultReceiver)
+		report("backfill", "this sink also receives records over HTTP, and would miss them during a backfill: "+
+			"restrict it to Kafka topics or receivers, for example with receivers = [%q]. If the backfill has already finished, remove this key", record.DefaultReceiver)
 	}
 }

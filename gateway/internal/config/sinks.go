@@ -198,7 +198,7 @@ func (c *Config) setupOf(sink Sink) sinks.Setup {
 // validateKind checks the sink's name, that it has one kind, and that the kind suits the delivery.
 func (s Sink) validateKind(name string, kinds kindList, report Report) {
 	if !validName.MatchString(name) {
-		report("", "a sink's name "+nameRule)
+		report("", "a sink name "+nameRule)
 	}
 	var given []string
 	for _, table := range s.Tables {
@@ -206,29 +206,29 @@ func (s Sink) validateKind(name string, kinds kindList, report Report) {
 	}
 	switch {
 	case len(given) == 0:
-		report("", "does not say what it is: add one of %s", kinds.tables("sinks."+name, "or"))
+		report("", "the sink's kind is not specified: add one of %s", kinds.tables("sinks."+name, "or"))
 	case len(given) > 1:
-		report("", "is %s at once: keep one of them", strings.Join(given, " and "))
+		report("", "a sink can have only one kind, but this one has %s: keep one of them", strings.Join(given, " and "))
 	}
 	if s.Mapping != nil && s.Mapping.Each != "" && len(given) > 0 && !kinds.named(s.Kind()).TypedRows {
-		report("mapping.each", "the kind %s takes one row for each record: leave each out", s.Kind())
+		report("mapping.each", "sink kind %s supports only one row per record: remove mapping.each", s.Kind())
 	}
 	if len(given) > 0 && kinds.named(s.Kind()).WritesFirst && s.Delivery == sinks.AtMostOnce.String() {
-		report("delivery", "the kind %s learns of rejected records only by writing, so it cannot do at-most-once: leave the key out", s.Kind())
+		report("delivery", "sink kind %s does not support at-most-once delivery, because it detects refused records only by writing them: remove this key", s.Kind())
 	}
 	if s.Delivery != "" { // a sink without a kind has no default
 		setting.OneOf(report, "delivery", s.Delivery, "at-most-once", "at-least-once", "exactly-once")
 	}
 	if wanted, err := sinks.ParseGuarantee(s.Delivery); err == nil && len(given) > 0 {
 		if strongest := kinds.guarantee(s.Kind()); wanted > strongest {
-			report("delivery", "a %s sink cannot do %s; the strongest it can do is %s", s.Kind(), wanted, strongest)
+			report("delivery", "sink kind %s does not support %s delivery; its strongest guarantee is %s", s.Kind(), wanted, strongest)
 		}
 	}
 }
 
 func (s Sink) validateCommonKeys(report Report) {
 	if _, timed := s.StartTime(time.Now()); !timed && s.StartFrom != "oldest" && s.StartFrom != "newest" {
-		report("startFrom", "%q is none of oldest, newest, or %s", s.StartFrom, setting.TimeForms)
+		report("startFrom", "invalid value %q: expected oldest, newest, %s", s.StartFrom, setting.TimeForms)
 	}
 	setting.Within(report, "timeout", s.Timeout, Duration(time.Second), Duration(24*time.Hour), "1s", "24h")
 	setting.Within(report, "backoff.initial", s.Backoff.Initial, Duration(time.Millisecond), s.Backoff.Max, "1ms", "backoff.max")
@@ -243,8 +243,9 @@ func (s Sink) validateShared(kinds kindList, report Report) {
 		if place.Shared || kinds.guarantee(table.Kind) != sinks.ExactlyOnce {
 			continue // validateKind reports a kind that can never do exactly-once
 		}
-		report(table.Kind, "cannot do exactly-once in a cluster: after a fail-over another node writes the batch again, to its own disk: "+
-			`set shared = true if %s, or delivery = "at-least-once" if each node has one of its own`, place.SharedIf)
+		report(table.Kind, "exactly-once delivery in a cluster requires a shared destination, "+
+			"because after a failover another node would write the batch again to its own disk: "+
+			`set shared = true if %s, or delivery = "at-least-once" if each node has its own`, place.SharedIf)
 		return
 	}
 }

@@ -32,7 +32,7 @@ func (d *decoder) respell(key string, table map[string]any, fields []field) map[
 		}
 		if value, given := table[other]; given {
 			if _, both := table[f.key]; both {
-				d.add(join(key, other), "is another spelling of %s: keep one", f.key)
+				d.add(join(key, other), "is an alternative spelling of %s, which is also set: remove one of them", f.key)
 			}
 			table[f.key] = value
 			delete(table, other)

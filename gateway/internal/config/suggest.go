@@ -10,7 +10,7 @@ import (
 func suggestion(typed string, known []string) string {
 	best := spelling.Closest(typed, known)
 	if best == "" {
-		return "; known here: " + strings.Join(known, ", ")
+		return "; valid keys here are: " + strings.Join(known, ", ")
 	}
 	return "; did you mean " + best + "?"
 }

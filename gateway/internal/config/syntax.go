@@ -11,7 +11,7 @@ import (
 
 // smallest describes a whole configuration in one line, for a message.
 func (l kindList) smallest() string {
-	return `the smallest has the lines node.dataDir = "data", receiver.kafka.brokers = ["localhost:9092"], ` +
+	return `a minimal configuration has the lines node.dataDir = "data", receiver.kafka.brokers = ["localhost:9092"], ` +
 		fmt.Sprintf(`receiver.kafka.topics = ["clicks"] and sinks.files.%s.%s = "out"`, l[0].Name, l[0].Defaults().Place().Key)
 }
 
@@ -51,32 +51,32 @@ func syntaxMessage(kinds kindList, path string, text []byte, number int, parser 
 		line = string(bytes.TrimSpace(lines[number-1]))
 	}
 	if bytes.IndexByte(text, 0) >= 0 || !utf8.ValidString(line) {
-		return "this is not UTF-8 text: save the file as UTF-8"
+		return "the file is not valid UTF-8 text: save it as UTF-8"
 	}
 	if format := foreignFormat(path, text, line); format != "" {
-		return fmt.Sprintf("this looks like %s, and a configuration is TOML: %s", format, kinds.smallest())
+		return fmt.Sprintf("this looks like %s, but the configuration file must be TOML: %s", format, kinds.smallest())
 	}
 	hint := ""
 	switch {
 	case strings.HasPrefix(parser, "key ") || strings.HasPrefix(parser, "table "): // defined twice
 	case strings.ContainsAny(line, "“”‘’„"):
-		hint = `write straight quotes ("), not typographic ones`
+		hint = `use straight quotes (") instead of typographic quotes`
 	case strings.ContainsAny(line, "\u00a0\u200b\ufeff"):
-		hint = "the line holds an invisible character, such as a no-break space: type it again"
+		hint = "the line contains an invisible character, such as a no-break space: retype the line"
 	case strings.Contains(string(text), "\r") && !strings.Contains(string(text), "\n"):
-		hint = "save the file with LF or CRLF at the ends of lines"
+		hint = "save the file with LF or CRLF line endings"
 	case bareRef.MatchString(line):
-		hint = `a reference stands in quotes, also for a number or a list: "${env:NAME}"`
+		hint = `a reference must be quoted, even for a number or a list: "${env:NAME}"`
 	case strings.Contains(parser, "escape") && windowsPath.MatchString(line):
-		hint = `text with a backslash stands in single quotes: 'a\b'`
+		hint = "use single quotes around text that contains a backslash: 'a\\b'"
 	case yamlLine.MatchString(line):
-		hint = `write key = "value", with an equals sign`
+		hint = `use an equals sign: key = "value"`
 	case bareValue.MatchString(line):
-		hint = `text, sizes and durations stand in quotes: key = "5s"`
+		hint = `strings, sizes and durations must be quoted: key = "5s"`
 	case strings.HasPrefix(line, "```"):
-		hint = "remove the Markdown fence around the text"
+		hint = "remove the Markdown code fence around the configuration"
 	case strings.HasPrefix(line, "//") || strings.HasPrefix(line, ";"):
-		hint = "a comment begins with #"
+		hint = "TOML comments start with #"
 	}
 	if hint == "" {
 		return parser

@@ -119,11 +119,11 @@ func walk(key string, tag reflect.StructTag, v reflect.Value, visit func(string,
 // same text as for f.
 func (f *File) ReadAgain() (*File, error) {
 	if (!missing(f.Path()) && !setting.IsRegular(f.Path())) || strings.HasPrefix(f.Path(), "/dev/fd/") {
-		return nil, fmt.Errorf("the configuration came through the pipe %s, which cannot be read again: restart the node", f.Path())
+		return nil, fmt.Errorf("cannot reload the configuration, because it was read from the pipe %s: restart the node instead", f.Path())
 	}
 	text, err := readFile(f.Path(), maxFile)
 	if err != nil {
-		return nil, fmt.Errorf("reading the configuration: %w", err)
+		return nil, fmt.Errorf("reading the configuration file: %w", err)
 	}
 	known := maps.Clone(f.loaded.files)
 	maps.DeleteFunc(known, func(_ string, file fileText) bool { return file.regular })

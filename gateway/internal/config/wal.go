@@ -66,9 +66,9 @@ func (w *WAL) validate(cluster *Cluster, report Report) {
 	setting.Within(report, "stallTimeout", w.StallTimeout, Duration(time.Second), Duration(time.Hour), "1s", "1h")
 	setting.OneOf(report, "onCorruption", w.OnCorruption, "repair", "stop")
 	if w.OnCorruption == "repair" && cluster == nil {
-		report("onCorruption", `"repair" takes what is bad from another node, and goes with [cluster]; a node by itself can only "stop"`)
+		report("onCorruption", `"repair" copies damaged data from another node, so it requires [cluster]; a single node supports only "stop"`)
 	}
-	setting.Within(report, "scrubRate", w.ScrubRate, 0, math.MaxInt64, "0 (no scrub)", "")
+	setting.Within(report, "scrubRate", w.ScrubRate, 0, math.MaxInt64, "0 (scrubbing disabled)", "")
 }
 
 // minLogMiB returns the lower bound of wal.maxBytes in MiB, and the reason for a message.
@@ -80,7 +80,7 @@ func minLogMiB(k *Cluster) (least Size, why string) {
 		return all, ""
 	}
 	if lanes := min(cmp.Or(k.Lanes, int64(len(k.Peers))), maxLanes); lanes*each > all {
-		return Size(lanes * each), fmt.Sprintf(", %dMiB for each lane", each)
+		return Size(lanes * each), fmt.Sprintf(" (%dMiB per lane)", each)
 	}
 	return all, ""
 }
@@ -92,7 +92,7 @@ const maxBatches = 200_000
 // warnOfRetention says if the log would release delivered batches early, to stay below maxBatches.
 func (c *Config) warnOfRetention(report Report) {
 	if interval := c.Batch.Interval; interval > 0 && c.WAL.Retention/interval > maxBatches {
-		report("batch.interval", "a lane keeps fewer than %d batches, so under steady intake a replay reaches back less than %s, not %s: "+
-			"shorten wal.retention to accept that", maxBatches, Duration(time.Duration(maxBatches*interval).Truncate(time.Minute)), c.WAL.Retention)
+		report("batch.interval", "a lane keeps fewer than %d batches, so under steady ingestion a replay can go back less than %s instead of the configured %s: "+
+			"shorten wal.retention to accept this limit", maxBatches, Duration(time.Duration(maxBatches*interval).Truncate(time.Minute)), c.WAL.Retention)
 	}
 }

@@ -10,13 +10,13 @@ func (f *File) Warnings() []Problem {
 	s := &source{file: f.source.file, lines: f.source.lines}
 	for _, from := range f.KafkaSources() {
 		if k := from.Kafka; k.SASL != nil && k.SASL.Mechanism == "PLAIN" && k.TLS == nil {
-			s.add(from.Key("kafka.sasl"), "the password would travel in clear text, since PLAIN is used without TLS: "+
-				"add [%s] (empty, it trusts the system's authorities), or use SCRAM-SHA-512", from.Key("kafka.tls"))
+			s.add(from.Key("kafka.sasl"), "the password would be sent in clear text, because PLAIN is used without TLS: "+
+				"add [%s] (an empty table trusts the system's certificate authorities), or use SCRAM-SHA-512", from.Key("kafka.tls"))
 		}
 		from.Kafka.SASL.WarnOfTokens(from.Kafka.TLS != nil, Report(s.add).Under(from.Key("kafka.sasl")))
 	}
 	if host, _, err := net.SplitHostPort(f.Node.HTTP); err == nil && !isLoopback(host) && f.Node.Token != "" && f.HTTPCertificate() == nil {
-		s.add("node.token", "the token would travel in clear text, since node.http listens beyond this machine without TLS: add node.tls")
+		s.add("node.token", "the token would be sent in clear text, because node.http listens on a non-loopback address without TLS: add node.tls")
 	}
 	f.warnOfRetention(s.add)
 	f.warnOfSmallFiles(s.add)
@@ -33,8 +33,9 @@ func (f *File) EventHubsWarning() string {
 	for _, from := range f.KafkaSources() {
 		for _, broker := range from.Kafka.Brokers {
 			if isEventHubs(broker) {
-				return broker + " belongs to Azure Event Hubs, which speaks Kafka's protocol and is no Kafka: Forebay was never tried with it. " +
-					"Another program with the same client library was answered UNKNOWN_TOPIC_OR_PARTITION when it asked for its group's offsets, which a first start does"
+				return broker + " belongs to Azure Event Hubs, which implements the Kafka protocol but is not Kafka, and Forebay has not been tested with it. " +
+					"Another program that uses the same client library received UNKNOWN_TOPIC_OR_PARTITION when it fetched its consumer group's offsets, " +
+					"which Forebay does on its first start"
 			}
 		}
 	}

@@ -53,7 +53,7 @@ func configSchema(project fs.FS) (object, error) {
 		return nil, err
 	}
 	root := editors.Table()
-	root["$schema"], root["title"] = "http://json-schema.org/draft-07/schema#", "Forebay's configuration"
+	root["$schema"], root["title"] = "http://json-schema.org/draft-07/schema#", "Forebay configuration"
 	root["definitions"] = object{
 		"reference": object{"type": "string", "pattern": editors.ReferencePattern},
 		"duration":  object{"anyOf": []object{{"type": "string", "pattern": durationPattern + "|" + editors.ReferencePattern}, {"const": 0}}},

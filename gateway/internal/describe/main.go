@@ -1,7 +1,8 @@
-// Describe writes the two descriptions that the program embeds: the OpenAPI file and the JSON
-// schema of the configuration. It derives them from the code and from the tables of keys in docs/.
+// Describe generates the two descriptions that the program embeds: the OpenAPI file and the JSON
+// Schema of the configuration. It derives them from the code and from the tables of configuration
+// keys in docs/.
 //
-// Run it in the project's top folder:
+// Run it from the root of the repository:
 //
 //	go run ./gateway/internal/describe
 package main

@@ -15,19 +15,19 @@ import (
 	"forebay/internal/api"
 )
 
-const apiDescription = "Fields of answers are added, but never renamed: a client must ignore those that it does not know. " +
-	"An answer that is no success has the body Problem."
+const apiDescription = "New fields may be added to responses, but existing fields are never renamed, so clients must ignore fields that they do not recognize. " +
+	"The body of an error response is a Problem."
 
 // refusals are the answers that any route can give, by status.
 var refusals = map[string]string{
 	"400": "The request is malformed.",
-	"401": "A token is needed, or another one was sent.",
-	"403": "The client may not do this.",
-	"404": "The thing that the request names does not exist.",
-	"409": "The state is not what the request expects.",
-	"410": "The record has left the log.",
-	"500": "The node has failed.",
-	"503": "The request needs a lane's leader or another node, and that does not answer.",
+	"401": "The token is missing or incorrect.",
+	"403": "The client does not have permission for this request.",
+	"404": "The requested resource does not exist.",
+	"409": "The request conflicts with the current state.",
+	"410": "The record is no longer in the log.",
+	"500": "The node encountered an internal error.",
+	"503": "The request requires a lane's leader or another node, which is not responding.",
 }
 
 // pathExamples has a value for each wildcard. The key is the wildcard's name, or the wildcard with
@@ -59,8 +59,8 @@ func openAPI(project fs.FS) (object, error) {
 		"servers": []object{{"url": "/"}},
 		"paths":   paths,
 		"components": object{"schemas": s.named, "responses": responses, "securitySchemes": object{
-			"token":     bearer("node.token. If that is not set, only a client on loopback is allowed, and it needs no token."),
-			"readToken": bearer("node.readToken. If that is not set, reading needs no token."),
+			"token":     bearer("The value of node.token. If node.token is not set, only loopback clients are allowed, and they do not need a token."),
+			"readToken": bearer("The value of node.readToken. If node.readToken is not set, read-only requests do not need a token."),
 		}},
 	}, errors.Join(s.problems...)
 }

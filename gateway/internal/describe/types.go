@@ -64,7 +64,7 @@ func (s *schemas) of(t reflect.Type) object {
 		s.types[t.Name()] = t
 		s.named[t.Name()] = s.fields(t)
 	} else if other != t {
-		s.problem("%s and %s would have one name in the OpenAPI file: rename one", t, other)
+		s.problem("%s and %s would have the same name in the OpenAPI file: rename one of them", t, other)
 	}
 	return object{"$ref": "#/components/schemas/" + t.Name()}
 }

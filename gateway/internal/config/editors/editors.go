@@ -1,5 +1,6 @@
-// Package editors describes keys of the configuration in JSON Schema. Command describe uses it to
-// write config.Schema. The program uses it to add the kinds of sink from other modules.
+// Package editors describes configuration keys in JSON Schema, for use by text editors. The
+// describe command uses it to generate config.Schema, and the program uses it at run time to add
+// the kinds of sink that other modules provide.
 package editors
 
 import (
@@ -74,7 +75,7 @@ func Add(root object, key Key, extra ...sinks.Kind) {
 	properties[name] = schema
 	if other != "" && properties[other] == nil {
 		alias := valueSchema(key.Type)
-		alias["description"] = "Another spelling of `" + name + "`."
+		alias["description"] = "An alternative spelling of `" + name + "`."
 		properties[other] = alias
 	}
 	switch {
@@ -136,7 +137,7 @@ func valueSchema(t config.Type) object {
 	case "float":
 		return orReference(object{"type": "number"})
 	}
-	panic("editors: valueSchema lacks the kind " + t.Kind + " of config.Type")
+	panic("editors: valueSchema does not handle the kind " + t.Kind + " of config.Type")
 }
 
 // allowedWords asks the configuration's own rules which words a key takes. It is nil unless they

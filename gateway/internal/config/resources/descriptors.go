@@ -79,12 +79,12 @@ func sinkFiles(s config.Sink) int {
 // WarnFewFiles warns if the limit of open files is below what the node will need.
 func WarnFewFiles(c *config.Config, logger *slog.Logger) {
 	if may, needs := OpenFiles(), FilesNeeded(c); may-HTTPConns(may) < needs {
-		logger.Warn("this process may have few files open at a time: "+MoreFiles, "may", may, "needs_about", needs+HTTPConns(may))
+		logger.Warn("the open file limit is lower than this node may need: "+MoreFiles, "may", may, "needs_about", needs+HTTPConns(may))
 	}
 }
 
 // MoreFiles is the advice for a process that is short of files.
-const MoreFiles = "raise LimitNOFILE of its unit, or ulimit -n, and start it again"
+const MoreFiles = "raise LimitNOFILE in the systemd unit, or ulimit -n, and restart the node"
 
 // PostConns is one receiver's share of the files. The log needs about needed, and gets twice that.
 // node.http and the handshakes of peers keep their shares.

@@ -1,5 +1,5 @@
-// Package resources finds the machine's limits of disk, memory and open files, and shares them out
-// so that the log always keeps enough to go on.
+// Package resources determines the machine's limits on disk space, memory and open files, and
+// divides those resources so that the log always has enough to keep working.
 package resources
 
 import (
@@ -63,7 +63,7 @@ func (d Disk) KeepReserve(dir string) {
 	r := newReserve(dir, d)
 	given, err := r.give()
 	if given {
-		d.Logger.Warn("the disk is nearly full: the reserve was given back so that the node can start; free some space", "dir", dir)
+		d.Logger.Warn("the disk is nearly full, so the node released its reserved space in order to start; free some disk space", "dir", dir)
 	}
 	taken := false
 	if err == nil && !given {
@@ -71,16 +71,16 @@ func (d Disk) KeepReserve(dir string) {
 	}
 	switch {
 	case err != nil:
-		d.Logger.Warn("no disk space is reserved for the day the disk is full", "dir", dir, "error", err)
+		d.Logger.Warn("failed to reserve disk space for recovering from a full disk", "dir", dir, "error", err)
 	case !taken && !given:
-		d.Logger.Warn("no disk space is reserved for the day the disk is full: there is too little left", "dir", dir, "wanted_bytes", 2*reserveBytes)
+		d.Logger.Warn("not enough free disk space to keep a reserve for recovering from a full disk", "dir", dir, "wanted_bytes", 2*reserveBytes)
 	}
 }
 
 // WarnQuarantine logs the size of quarantined lanes if the disk is nearly full. The node never
 // deletes them, because they may hold the only copy of some records.
 func (d Disk) WarnQuarantine(data string) {
-	defer d.Watch("looking at what was put aside")()
+	defer d.Watch("measuring the quarantined lanes")()
 	free, err := d.Free(data)
 	if err != nil {
 		return
@@ -98,8 +98,9 @@ func (d Disk) WarnQuarantine(data string) {
 		return err
 	})
 	if size > 0 && free < d.MinFree()+size { // the other nodes will send as much again
-		d.Logger.Warn("the disk is nearly full, or soon will be, also of lanes that were put aside: they may be deleted once `forebay operator peers` shows this node level; "+
-			"after an `operator recover` they may hold records that no other node has", "path", place, "bytes", size)
+		d.Logger.Warn("the disk is nearly full or soon will be, partly because of quarantined lanes; "+
+			"you can delete them once `forebay operator peers` shows that this node has caught up, "+
+			"but after an `operator recover` they may contain records that no other node has", "path", place, "bytes", size)
 	}
 }
 

@@ -28,7 +28,7 @@ func (d Disk) Watch(work string) (done func()) {
 		defer close(watched)
 		limit := time.Duration(d.Config().WAL.StallTimeout)
 		if stuck(over, limit, func() int64 { return processorTime(clock) }) {
-			d.Stalled(fmt.Errorf("%s in %s gets no further", work, d.Config().Node.DataDir))
+			d.Stalled(fmt.Errorf("no progress while %s in %s", work, d.Config().Node.DataDir))
 		}
 	}()
 	return sync.OnceFunc(func() {

@@ -44,7 +44,7 @@ func (d diskSpace) usable() int64 {
 func spaceAt(dir string) (diskSpace, error) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(dir, &s); err != nil {
-		return diskSpace{}, fmt.Errorf("asking for the free space of %s: %w", dir, err)
+		return diskSpace{}, fmt.Errorf("checking the free space of %s: %w", dir, err)
 	}
 	// The type of Bsize differs between systems.
 	d := diskSpace{bytes: int64(s.Bavail * uint64(s.Bsize)), inodes: s.Files, freeInodes: s.Ffree}
@@ -119,11 +119,11 @@ func (r *reserve) giveInodes(n int) {
 // diskFull adds advice to an error about a full disk.
 func diskFull(err error, dataDir string, ask func(string) (diskSpace, error)) error {
 	if errors.Is(err, syscall.EDQUOT) {
-		return fmt.Errorf("%w: the quota of bytes or inodes is used up: raise it, or free some space where node.dataDir is (%s), "+
-			"then start again; keep wal.maxBytes below the quota", err, dataDir)
+		return fmt.Errorf("%w: the byte or inode quota is exhausted: raise the quota or free some space on the file system of node.dataDir (%s), "+
+			"then restart the node; keep wal.maxBytes below the quota", err, dataDir)
 	}
 	if left, unknown := ask(dataDir); unknown == nil && left.outOfInodes() {
-		return fmt.Errorf("%w: the disk has no inodes left, which df -i shows: delete some files where node.dataDir is (%s), then start again", err, dataDir)
+		return fmt.Errorf("%w: the disk has no inodes left (see df -i): delete some files on the file system of node.dataDir (%s), then restart the node", err, dataDir)
 	}
-	return fmt.Errorf("%w: free some space where node.dataDir is (%s), then start again", err, dataDir)
+	return fmt.Errorf("%w: free some space on the file system of node.dataDir (%s), then restart the node", err, dataDir)
 }
