@@ -74,27 +74,27 @@ func (j *judge) fateAt(ctx context.Context, s record.SinkState, at sighting, rec
 	done := slices.IndexFunc(dones, func(d record.Done) bool { return d.Sink == s.Name })
 	switch {
 	case refused:
-		return api.FateRefused, "The sink refused it. What followed is not known."
+		return api.FateRefused, "The sink refused the record. What happened to the record afterward is unknown."
 	case err != nil:
 		return api.FateUnknown, api.OneLine(err)
 	case verdict == selection.OtherTopic:
-		return api.FateNotRouted, "The sink does not get this topic."
+		return api.FateNotRouted, "This topic is not routed to the sink."
 	case verdict == selection.Adopted:
-		return api.FateAdopted, "The destination was past this offset when it was adopted."
+		return api.FateAdopted, "The destination was already past this offset when it was adopted."
 	case at.cutAt == 0 || s.Cursor <= at.seq:
 		why := j.whyWaiting(s, at)
 		if keep, err := j.keeps(ctx, s.Name, rec); err == nil && !keep {
-			why += " Today's mapping will leave it out."
+			why += " The current mapping will skip the record."
 		}
 		return api.FateWaiting, why
 	case at.seq < j.log.FirstSeq():
-		return api.FateUnknown, "The batch has just left the log."
+		return api.FateUnknown, "The batch has just been removed from the log."
 	case done < 0:
-		return api.FateBeforeStart, "The sink began after this batch, or had another name then."
+		return api.FateBeforeStart, "The sink started after this batch, or had a different name at the time."
 	}
 	fate, detail := j.delivered(ctx, s.Name, rec, sure)
 	if _, last := j.log.RunOf(s.Name, at.seq); last > at.seq {
-		detail = " The sink got it gathered, as batch " + short(j.log.id(last)) + "." + detail
+		detail = " The batch was gathered with others and delivered as batch " + short(j.log.id(last)) + "." + detail
 	}
 	return fate, "Batch delivered at " + moment(dones[done].DoneAt) + "." + detail
 }
@@ -106,11 +106,11 @@ func (j *judge) whyWaiting(s record.SinkState, at sighting) string {
 	case s.Paused:
 		return "The sink is paused."
 	case s.Detached:
-		return "The sink gets the batch after its backfill."
+		return "The sink will receive the batch after its backfill."
 	case at.cutAt == 0 && s.Behind == 0:
-		return "The batch is not cut yet."
+		return "The batch has not been cut yet."
 	case c.Gathering().Time > 0:
-		return "The sink gathers for up to " + c.Gather.Time.String() + ", and is at batch " + short(j.log.id(s.Cursor)) + "."
+		return "The sink gathers batches for up to " + c.Gather.Time.String() + ", and is at batch " + short(j.log.id(s.Cursor)) + "."
 	}
 	return "The sink is at batch " + short(j.log.id(s.Cursor)) + "."
 }
@@ -120,17 +120,17 @@ func (j *judge) delivered(ctx context.Context, sink string, rec *record.Record, 
 	c, configured := j.settings[sink]
 	switch keep, err := j.keeps(ctx, sink, rec); {
 	case !configured:
-		return api.FateUnknown, " The sink is no longer configured, so its mapping is not known."
+		return api.FateUnknown, " The sink is no longer configured, so its mapping is unknown."
 	case err != nil:
-		return api.FateUnknown, " Today's mapping fails: " + record.Shorten(api.OneLine(err), maxReason)
+		return api.FateUnknown, " The current mapping fails: " + record.Shorten(api.OneLine(err), maxReason)
 	case !keep:
-		return api.FateFiltered, " Today's mapping leaves the record out."
+		return api.FateFiltered, " The current mapping skips the record."
 	case !sure:
-		return api.FateUnknown, " The log no longer knows which of its records the sink refused."
+		return api.FateUnknown, " The log no longer records which of the batch's records the sink refused."
 	case c.Delivery == sinks.AtMostOnce.String():
-		return api.FateUnknown, " An at-most-once sink records that before it writes."
+		return api.FateUnknown, " An at-most-once sink marks a batch as delivered before writing it, so the write may not have completed."
 	case c.Mapping != nil:
-		return api.FateWritten, " Today's mapping keeps the record."
+		return api.FateWritten, " The current mapping keeps the record."
 	}
 	return api.FateWritten, ""
 }
@@ -233,13 +233,13 @@ func (j *judge) afterRefusal(s api.SinkFate, seq uint64, later []passage) (api.F
 		case p.note.Sink == s.Sink && p.note.Seq == seq:
 			return api.FateDeadLetter, "Sent to " + cmp.Or(p.parcel.To, "a sink that was removed") + ": " + record.MarkedReason(p.note.Reason)
 		case p.shown.As == api.FateRedriven && p.parcel.To == s.Sink:
-			return api.FateRedriven, "It was parked, and then given to the sink again."
+			return api.FateRedriven, "The record was parked, and later redriven to the sink."
 		}
 	}
 	// A renamed sink has no counts of its own, and its dead letters bear the old name.
 	gaveUp := slices.ContainsFunc(j.log.Sinks(), func(k record.SinkState) bool { return k.Name == s.Sink && k.Parked+k.Dropped > 0 })
 	if s.Fate == api.FateRefused && j.complete && gaveUp {
-		return api.FateDropped, "It was refused, and dropped or discarded. The reason is no longer kept."
+		return api.FateDropped, "The record was refused, and then dropped or discarded. The reason is no longer stored."
 	}
 	return s.Fate, s.Detail
 }

@@ -29,23 +29,23 @@ func (j *judge) fateInBackfill(ctx context.Context, s record.SinkState, rec *rec
 	case err != nil:
 		return api.FateUnknown, api.OneLine(err)
 	case !p.Gets()(rec.Topic):
-		return api.FateNotRouted, "The sink does not get this topic."
+		return api.FateNotRouted, "This topic is not routed to the sink."
 	case slices.ContainsFunc(j.log.ParkedAs(j.id), func(r record.Parked) bool { return r.Sink == s.Name }):
-		return api.FateRefused, "The sink had parked it, so its backfill leaves it out."
+		return api.FateRefused, "The sink had already parked the record, so its backfill skips it."
 	case lacks:
-		return api.FateDropped, "The sink's backfill has left it out (" + string(gap.Reason) + "): see `forebay gaps list`."
+		return api.FateDropped, "The sink's backfill skipped the record (" + string(gap.Reason) + "): see `forebay gaps list`."
 	case pending && posted:
-		return api.FateDropped, "The sink is detached, and Kafka does not have posted records."
+		return api.FateDropped, "The sink is detached, and cannot backfill this record because records received over HTTP are not in Kafka."
 	case pending && destinations.ModeOf(j.log, s) != destinations.Backfilling:
-		return api.FateWaiting, "The sink is detached. It gets the record from Kafka after its resume."
+		return api.FateWaiting, "The sink is detached. It will read the record from Kafka after you resume it."
 	case pending:
-		return api.FateWaiting, "The sink's backfill has not reached this offset."
+		return api.FateWaiting, "The sink's backfill has not reached this offset yet."
 	case earlier && p.Cause == backfill.NewSink:
-		return api.FateBeforeStart, "The sink's backfill began after this offset."
+		return api.FateBeforeStart, "The sink's backfill started after this offset."
 	case earlier:
-		return api.FateUnknown, "The log no longer knows what the sink got before its backfill."
+		return api.FateUnknown, "The log no longer records what the sink received before its backfill."
 	case j.log.MayRepeat(j.id):
-		return api.FateUnknown, "The sink's backfill has passed this offset, which may have named another record then."
+		return api.FateUnknown, "The sink's backfill has passed this offset, but the offset may have referred to a different record at the time."
 	}
 	fate, detail := j.delivered(ctx, s.Name, rec, p.Gaps.Unlisted == 0)
 	return fate, "Delivered by a backfill from Kafka." + detail

@@ -42,7 +42,7 @@ func (l *lane) warnings() []string {
 	if l.Leader() != "" {
 		return nil
 	}
-	return []string{fmt.Sprintf("this node knows no leader of lane %d, so its copy may be out of date", l.number)}
+	return []string{fmt.Sprintf("lane %d has no known leader on this node, so the node's copy of the lane may be out of date", l.number)}
 }
 
 // cutFrom yields the kept batches from a number on.

@@ -43,7 +43,7 @@ func (r *Reader) Newest(ctx context.Context, topic string) (api.TopicRecords, er
 		cancel()
 		switch {
 		case errors.Is(err, context.DeadlineExceeded):
-			answer.Warnings = append(answer.Warnings, fmt.Sprintf("the search ended at batch %s, before it had read all older ones", short(s.id(s.seq))))
+			answer.Warnings = append(answer.Warnings, fmt.Sprintf("the search timed out at batch %s, before it had read all older batches", short(s.id(s.seq))))
 		case err != nil:
 			return answer, s.failure(err)
 		}
@@ -51,7 +51,7 @@ func (r *Reader) Newest(ctx context.Context, topic string) (api.TopicRecords, er
 		answer.Warnings = append(answer.Warnings, s.warnings()...)
 	}
 	if !known {
-		return answer, forward.Refuse(api.ErrNotFound, "the log has no topic %q so far", topic)
+		return answer, forward.Refuse(api.ErrNotFound, "the log does not contain topic %q yet", topic)
 	}
 	answer.Records = newestOf(answer.Records)
 	return answer, nil

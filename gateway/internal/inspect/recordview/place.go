@@ -32,12 +32,12 @@ func placesAfter(text string, logs []Log) ([]place, error) {
 	for part := range strings.SplitSeq(lanes, "_") {
 		var p place
 		if _, err := fmt.Sscanf(part, placeFormat, &p.seq, &p.index, &p.parcel, &p.passed); err != nil || p.seq == 0 {
-			return nil, forward.Refuse(api.ErrInvalid, `after takes "now", or the "next" of the answer before`)
+			return nil, forward.Refuse(api.ErrInvalid, `invalid after parameter: expected "now", or the "next" value of the previous response`)
 		}
 		places = append(places, p)
 	}
 	if id != logID(logs) || len(places) != len(logs) {
-		return nil, forward.Refuse(api.ErrConflict, "this node has another log than the one that was followed so far: begin again")
+		return nil, forward.Refuse(api.ErrConflict, "this node's log is not the log that you were following: start tailing again")
 	}
 	return places, nil
 }

@@ -112,7 +112,7 @@ type previews struct {
 // take returns a preview, which the caller gives back with put.
 func (ps *previews) take(ctx context.Context, all Sinks, sink string) (*preview, error) {
 	if all[sink] == nil {
-		return nil, forward.Refuse(api.ErrNotFound, "there is no sink %q: the sinks are %s", sink, strings.Join(slices.Sorted(maps.Keys(all)), ", "))
+		return nil, forward.Refuse(api.ErrNotFound, "unknown sink %q: the configured sinks are %s", sink, strings.Join(slices.Sorted(maps.Keys(all)), ", "))
 	}
 	if p := ps.takeIdle(all[sink]); p != nil {
 		return p, nil

@@ -1,9 +1,10 @@
-// Package recordview shows the records of a running node's log. It does the work of `forebay tail`, of
-// `forebay trace`, and of the web page's records of a batch or a topic.
+// Package recordview displays the records in a running node's log. It implements `forebay tail`,
+// `forebay trace`, and the web UI's views of the records in a batch or topic.
 //
-// It reads this node's copy of each lane, so it needs no leader. It changes nothing, pins nothing
-// in the log, and keeps nothing about a reader. A call holds one block and its answer in memory.
-// The caller bounds the calls, and decides who may see records. gateway/DESIGN.md has the reasons.
+// It reads this node's copy of each lane, so it does not need a leader. It changes nothing, does
+// not pin any data in the log, and keeps no state about its clients. Each call holds only one block
+// and its response in memory. The caller is responsible for limiting the calls and for deciding who
+// may view records. See gateway/DESIGN.md for the rationale.
 package recordview
 
 import (
@@ -40,7 +41,7 @@ func New(node Node) *Reader { return &Reader{node: node} }
 func (r *Reader) Close() { r.previews.close() }
 
 // errEnough ends a read early. It never leaves the package.
-var errEnough = errors.New("enough is read")
+var errEnough = errors.New("read limit reached")
 
 // FirstRecords returns the first records of a batch that is cut.
 func (r *Reader) FirstRecords(ctx context.Context, id record.BatchID) (api.BatchRecords, error) {
@@ -69,7 +70,7 @@ func (r *Reader) FirstRecords(ctx context.Context, id record.BatchID) (api.Batch
 	}
 	switch {
 	case !kept || id.Seq < l.FirstSeq():
-		return first, fmt.Errorf("batch %s is %w", short(id), record.ErrReleased)
+		return first, fmt.Errorf("cannot read batch %s: %w", short(id), record.ErrReleased)
 	case errors.Is(err, errEnough):
 		return first, nil
 	}

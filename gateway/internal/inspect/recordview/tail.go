@@ -53,7 +53,7 @@ func (r *Reader) Tail(ctx context.Context, q api.TailQuery) (api.Tail, error) {
 	if q.Topic != "" {
 		chosen = record.SelectTopics([]string{q.Topic})
 		if !slices.ContainsFunc(logs, func(l Log) bool { return slices.ContainsFunc(l.Topics(), chosen) }) {
-			answer.Warnings = append(answer.Warnings, fmt.Sprintf("the log has no topic %q so far", q.Topic))
+			answer.Warnings = append(answer.Warnings, fmt.Sprintf("the log does not contain topic %q yet", q.Topic))
 		}
 	}
 	for k, log := range logs {

@@ -43,7 +43,7 @@ func (r *Reader) Trace(ctx context.Context, id record.RecordID) (api.Trace, erro
 		}
 	}
 	answer.State = api.TraceNotRead
-	answer.Detail = "The log knows no such partition. `forebay status` lists those that are read."
+	answer.Detail = "This partition is unknown to the log. `forebay status` lists the partitions that are being consumed."
 	return answer, nil
 }
 
@@ -62,7 +62,7 @@ func loggedTopic(logs []Log, name string) (string, error) {
 	case len(matches) == 0 || slices.Contains(matches, name):
 		return name, nil
 	case len(matches) > 1:
-		return "", forward.Refuse(api.ErrInvalid, "%q can mean several topics: take one of %s", name, strings.Join(matches, ", "))
+		return "", forward.Refuse(api.ErrInvalid, "topic name %q is ambiguous: specify one of %s", name, strings.Join(matches, ", "))
 	}
 	return matches[0], nil
 }
@@ -96,7 +96,7 @@ func (t *tracer) trace(ctx context.Context, answer *api.Trace) error {
 	case errors.Is(err, errEnough):
 		answer.Warnings = append(answer.Warnings, fmt.Sprintf("only %d of the record's batches are shown", maxPassages))
 	case errors.Is(err, context.DeadlineExceeded):
-		answer.Warnings = append(answer.Warnings, fmt.Sprintf("the search ended after %v, before it had read all batches", traceTime))
+		answer.Warnings = append(answer.Warnings, fmt.Sprintf("the search timed out after %v, before it had read all batches", traceTime))
 	case err != nil:
 		return t.failure(err)
 	}
@@ -104,12 +104,12 @@ func (t *tracer) trace(ctx context.Context, answer *api.Trace) error {
 	answer.Passages = j.verdicts()
 	switch {
 	case copies == 1:
-		answer.State, answer.Detail = api.TraceInLog, "The log has this record."
+		answer.State, answer.Detail = api.TraceInLog, "The record is in the log."
 	case copies > 1:
 		answer.State = api.TraceInLog
-		answer.Detail = fmt.Sprintf("The log has this offset %d times, because the partition went back or the topic was made anew. The records may differ.", copies)
+		answer.Detail = fmt.Sprintf("This offset appears %d times in the log, because the partition went back to an earlier offset or the topic was recreated. The records may differ.", copies)
 	case !j.complete:
-		answer.State, answer.Detail = api.TraceUnknown, "The record was not found in time. `forebay wal cat` reads the whole log."
+		answer.State, answer.Detail = api.TraceUnknown, "The search timed out before it found the record. Use `forebay wal cat` to read the entire log."
 	default:
 		answer.State, answer.Detail = t.absence(len(answer.Passages) > 0)
 	}
@@ -122,29 +122,30 @@ func (t *tracer) absence(wasRead bool) (api.TraceState, string) {
 	since, whole := t.Reach()
 	switch {
 	case wasRead:
-		return api.TraceReleased, "Its batch has left the log, which reaches back to " + moment(since) + ". Only its refusals are still known."
+		return api.TraceReleased, "The record's batch has been removed from the log, which goes back to " + moment(since) + ". Only the record's refusals are still known."
 	case id.Offset >= t.position.Next:
-		return api.TraceNotRead, fmt.Sprintf("It has not been read yet. The partition's next offset is %d.", t.position.Next)
+		return api.TraceNotRead, fmt.Sprintf("The record has not been consumed yet. The partition's next offset is %d.", t.position.Next)
 	}
 	for _, g := range slices.Backward(t.Gaps()) {
 		same := g.Topic == id.Topic && g.TopicID == t.position.TopicID && g.Partition == id.Partition
 		if same && g.Reason != record.AdvanceTruncated && g.First <= id.Offset && id.Offset <= g.Last {
-			return api.TraceGap, fmt.Sprintf("It lies in the gap from %d to %d (%s), which was recorded at %s.", g.First, g.Last, g.Reason, moment(g.At))
+			return api.TraceGap, fmt.Sprintf("The offset is in the gap from %d to %d (%s), which was recorded at %s.", g.First, g.Last, g.Reason, moment(g.At))
 		}
 	}
 	doubt := ""
 	if t.GapsForgotten() > 0 {
-		doubt = " It may also lie in a gap that is too old to be listed."
+		doubt = " The offset may also be in a gap that is too old to be listed."
 	}
 	switch {
 	case t.reached:
-		return api.TraceNoRecord, "Reading has passed this offset, and got no record. Transaction markers, aborted records and compaction leave such holes." + doubt
+		return api.TraceNoRecord, "Forebay has consumed past this offset without receiving a record. " +
+			"Transaction markers, aborted records and compaction all leave offsets without a record." + doubt
 	case positions.Adoption(t.Log) >= t.FirstSeq():
-		return api.TraceBeforeLog, "The log never had it. It began with the adoption at " + moment(since) + ", and does not know what the sinks got before." + doubt
+		return api.TraceBeforeLog, "The record was never in this log. The log started with the adoption at " + moment(since) + ", and has no information about what the sinks received before then." + doubt
 	case whole:
-		return api.TraceBeforeLog, "The log never had it. Reading began after this offset, or Kafka had no record there." + doubt
+		return api.TraceBeforeLog, "The record was never in this log. Forebay started consuming after this offset, or Kafka had no record at this offset." + doubt
 	}
-	return api.TraceReleased, "It is older than the log, which reaches back to " + moment(since) + ". If it was read, its batch has been released." + doubt
+	return api.TraceReleased, "The record is older than the log, which goes back to " + moment(since) + ". If the record was consumed, its batch has since been removed from the log." + doubt
 }
 
 func moment(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }

@@ -54,7 +54,7 @@ func (b *Bundle) Add(folder string, r api.SupportReport) {
 	for _, name := range slices.Sorted(maps.Keys(r.Files)) {
 		// The names come from the network, and tar would follow a "..".
 		if !filepath.IsLocal(name) || !filepath.IsLocal(folder) {
-			b.lacks(folder, fmt.Errorf("%q is no name for a file", name))
+			b.lacks(folder, fmt.Errorf("invalid file name %q", name))
 			continue
 		}
 		full := path.Join(folder, name)
@@ -80,7 +80,7 @@ func (b *Bundle) Ask(ctx context.Context, client *apiclient.Client) error {
 	for _, c := range client.Nodes() {
 		r, err := c.Support(ctx, "")
 		if refused := new(apiclient.AnswerError); errors.As(err, &refused) && refused.Status == http.StatusNotFound {
-			err = fmt.Errorf("%w: a node of 0.2 makes no report: run this command on its machine, with --config", err)
+			err = fmt.Errorf("%w: a node that runs release 0.2 cannot create a report: run this command on that node's machine, with --config", err)
 		}
 		if err != nil {
 			b.lacks(c.Address(), err)
@@ -113,7 +113,7 @@ func (b *Bundle) askFor(ctx context.Context, member string, nodes []*apiclient.C
 			return
 		}
 	}
-	b.lacks(member, fmt.Errorf("%w; run this command on its machine too, with --config", err))
+	b.lacks(member, fmt.Errorf("%w; also run this command on that node's machine, with --config", err))
 }
 
 func (b *Bundle) addNode(r api.SupportReport) {
@@ -148,7 +148,7 @@ func (b *Bundle) Write(w io.Writer, folder string) error {
 func (b *Bundle) WriteFile(path, folder string) error {
 	out, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
-		return fmt.Errorf("%w: name a new file in a directory that you may write to", err)
+		return fmt.Errorf("%w: specify a new file in a writable directory", err)
 	}
 	if err := errors.Join(b.Write(out, folder), out.Close()); err != nil {
 		return errors.Join(fmt.Errorf("writing %s: %w", path, err), os.Remove(path))

@@ -95,7 +95,7 @@ func (r *Report) Log(name string, from io.Reader) {
 		begins = !more
 	}
 	if foreign > 0 {
-		r.Lacks(name, fmt.Errorf("lines that do not begin like Forebay's own are left out: %d (journalctl needs -o cat)", foreign))
+		r.Lacks(name, fmt.Errorf("lines omitted because they do not look like Forebay's log output: %d (if you use journalctl, pass -o cat)", foreign))
 	}
 	r.Text(name, kept.String())
 }

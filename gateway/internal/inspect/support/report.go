@@ -1,8 +1,9 @@
-// Package support makes support bundles: what a maintainer needs to find a fault, in one file.
+// Package support creates support bundles. A bundle is a single file with the information that a
+// maintainer needs to diagnose a problem.
 //
-// A running node gathers a [Report] of itself. The command puts the reports of all nodes into a
-// [Bundle]. Every text enters a report through one method, which takes out secrets and the quotes
-// of records. No file of the log is ever copied.
+// Each running node collects a [Report] about itself, and the command combines the reports of all
+// nodes into a [Bundle]. All text enters a report through a single method, which redacts secrets
+// and quoted record contents. The files of the write-ahead log are never copied.
 package support
 
 import (
@@ -66,7 +67,7 @@ func (r *Report) Gather(ctx context.Context, parts ...Part) {
 		case own = <-gathered[i]:
 		case <-ctx.Done():
 			if len(gathered[i]) == 0 {
-				r.Lacks(part.Name, errors.New("the node did not gather it in time; goroutine.txt may show why"))
+				r.Lacks(part.Name, errors.New("the node timed out while collecting this part; goroutine.txt may show why"))
 				continue
 			}
 			own = <-gathered[i]
@@ -90,7 +91,7 @@ func (r *Report) Text(name, text string) { r.add(name, r.clean(text)) }
 func (r *Report) add(name, text string) {
 	if len(text) > maxFile {
 		text = record.Clip(text, maxFile)
-		r.Lacks(name, fmt.Errorf("only its first %d bytes are here", maxFile))
+		r.Lacks(name, fmt.Errorf("truncated to the first %d bytes", maxFile))
 	}
 	r.Files[name] = text
 }

@@ -1,8 +1,8 @@
-// Package dryrun runs records through a sink's mapping without delivering them. It does the work
-// of `forebay mapping test` and `forebay mapping infer`.
+// Package dryrun runs records through a sink's mapping without delivering them. It implements
+// `forebay mapping test` and `forebay mapping infer`.
 //
-// Records come from lines of text, from the log on disk, or from the caller. The package changes
-// nothing on disk, so the node may be running.
+// Records come from lines of text, from the log on disk, or from the caller. The package never
+// modifies anything on disk, so it is safe to use while the node is running.
 package dryrun
 
 import (
@@ -101,7 +101,7 @@ type trial struct {
 }
 
 func errHeld(where string, held error) error {
-	return fmt.Errorf("%s: the sink would be held: %s", where, record.Reveal(cmp.Or(errors.Unwrap(held), held).Error()))
+	return fmt.Errorf("%s: the sink would be unable to continue: %s", where, record.Reveal(cmp.Or(errors.Unwrap(held), held).Error()))
 }
 
 // try prints the rows of one record, or the reason why there are none. The reason may quote the
@@ -127,7 +127,7 @@ func (r *trial) try(ctx context.Context, where string, rec *record.Record) error
 		fmt.Fprintf(r.Notes, "%s: refused: %s\n", where, record.Reveal(err.Error()))
 	case rows == 0:
 		r.LeftOut++
-		fmt.Fprintf(r.Notes, "%s: left out: %s\n", where, sinkbuild.WhyLeftOut(r.File.Sinks[r.Sink].Mapping))
+		fmt.Fprintf(r.Notes, "%s: skipped: %s\n", where, sinkbuild.WhyLeftOut(r.File.Sinks[r.Sink].Mapping))
 	default:
 		r.Written++
 		_, err = r.Rows.Write(r.line)

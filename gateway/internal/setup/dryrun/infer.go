@@ -69,7 +69,7 @@ func Infer(ctx context.Context, c Config, o InferOptions) (*Inference, error) {
 	}
 	mapper, err := sinkbuild.Mapper(sink.Mapping)
 	if err != nil {
-		return nil, fmt.Errorf("the mapping: %w", err)
+		return nil, fmt.Errorf("compiling the mapping: %w", err)
 	}
 	s, err := c.readSample(ctx, mapper)
 	if err != nil {
@@ -79,7 +79,7 @@ func Infer(ctx context.Context, c Config, o InferOptions) (*Inference, error) {
 	if sink.Mapping.Schema == nil {
 		if err := s.checkUsable(ctx, mapper, sink.Mapping); err != nil {
 			if c.Sink == "" && o.Registry == nil && slices.ContainsFunc(s.records, hasSchemaID) {
-				return nil, errors.New("the records name schemas of a registry: give --registry URL")
+				return nil, errors.New("the records reference schemas in a schema registry: pass --registry URL")
 			}
 			return nil, err
 		}
@@ -143,7 +143,7 @@ func (o InferOptions) apply(sink config.Sink, registries map[string]config.Regis
 			return sink, toml.Unmarshal(text, sink.Settings())
 		}
 	}
-	return sink, cmp.Or(err, fmt.Errorf("%q is no kind of sink", name))
+	return sink, cmp.Or(err, fmt.Errorf("unknown sink kind %q", name))
 }
 
 // targetOf asks an SQL sink about its tables. A sink for files cannot be built without columns, so
@@ -177,7 +177,7 @@ func (s *sample) checkUsable(ctx context.Context, mapper sinks.Mapper, m *sinks.
 			why = s.places[i] + ": " + record.Reveal(refused.Error())
 		}
 	}
-	return fmt.Errorf("no record gives a row: %s", cmp.Or(why, sinkbuild.WhyLeftOut(m)))
+	return fmt.Errorf("none of the records produces a row: %s", cmp.Or(why, sinkbuild.WhyLeftOut(m)))
 }
 
 // rowsOf yields the rows that have values. The try reports the records that give none.
@@ -200,7 +200,7 @@ func rowsOf(ctx context.Context, m sinks.Mapper, rows *sinks.Rows, records []rec
 func (found *Inference) try(ctx context.Context, c Config, finished config.Sink, s *sample) error {
 	sink, preview, err := sinkbuild.PreviewOf(ctx, finished)
 	if err != nil {
-		return fmt.Errorf("trying the sink with these columns: %w", err)
+		return fmt.Errorf("testing the sink with the proposed columns: %w", err)
 	}
 	if preview.Close != nil {
 		defer preview.Close()
@@ -240,7 +240,7 @@ func (s *sample) tables(ctx context.Context, sql sqlsink.Proposer, preview sinks
 		for range rows { // a table without rows is not made
 			create, err := sql.ProposeTable(name, rows)
 			if err != nil {
-				return "", fmt.Errorf("the sink could not make table %q of these records: %s", name, record.Reveal(err.Error()))
+				return "", fmt.Errorf("the sink would not be able to create table %q from these records: %s", name, record.Reveal(err.Error()))
 			}
 			if !strings.Contains(create, "(\n") { // unless the sink has laid it out
 				create = sqlsink.Indent(create)

@@ -32,7 +32,7 @@ func (r *trial) lines(ctx context.Context) error {
 		rec.Value = lines.Bytes()
 		if r.Base64 {
 			if rec.Value, err = base64.StdEncoding.DecodeString(lines.Text()); err != nil {
-				return fmt.Errorf("line %d of stdin is not base64: %w", rec.Offset+1, err)
+				return fmt.Errorf("line %d of stdin is not valid base64: %w", rec.Offset+1, err)
 			}
 		}
 		if err := r.try(ctx, fmt.Sprint("line ", rec.Offset+1), &rec); err != nil {
@@ -41,11 +41,11 @@ func (r *trial) lines(ctx context.Context) error {
 	}
 	switch err := lines.Err(); {
 	case errors.Is(err, bufio.ErrTooLong):
-		return fmt.Errorf("line %d of stdin is longer than %d MiB: give one record a line", rec.Offset+1, maxLine>>20)
+		return fmt.Errorf("line %d of stdin is longer than %d MiB: provide one record per line", rec.Offset+1, maxLine>>20)
 	case err != nil:
 		return fmt.Errorf("reading stdin: %w", err)
 	case rec.Offset == 0:
-		return errors.New("stdin has no lines: give one record a line, or take records of the log with --last N")
+		return errors.New("stdin is empty: provide one record per line, or use --last N to read records from the log")
 	}
 	return nil
 }

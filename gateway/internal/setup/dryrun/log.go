@@ -69,7 +69,7 @@ func (c Config) readLog(ctx context.Context) (newest []record.Record, _ error) {
 		all = append(all, records...)
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("the log in %s has no records for sink %s: give lines on stdin instead", c.File.Node.DataDir, c.Sink)
+		return nil, fmt.Errorf("the log in %s has no records for sink %s: provide records on stdin instead, one per line", c.File.Node.DataDir, c.Sink)
 	}
 	slices.SortStableFunc(all, func(a, b logged) int { return cmp.Compare(a.cutAt, b.cutAt) })
 	for _, rec := range all[max(0, len(all)-c.Last):] {

@@ -17,7 +17,7 @@ const registryTimeout = config.Duration(10 * time.Second)
 func ParseRegistry(address string) (config.Registry, error) {
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
-		return config.Registry{}, errors.New("--registry takes http://HOST:PORT or https://USER:PASSWORD@HOST, with the password in percent-encoding")
+		return config.Registry{}, errors.New("invalid --registry: expected http://HOST:PORT or https://USER:PASSWORD@HOST, with the password percent-encoded")
 	}
 	password, _ := u.User.Password()
 	r := config.Registry{User: u.User.Username(), Password: config.Secret(password), Timeout: registryTimeout}

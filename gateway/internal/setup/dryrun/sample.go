@@ -51,7 +51,7 @@ func (c Config) readSample(ctx context.Context, mapper sinks.Mapper) (*sample, e
 		place := fmt.Sprint("line ", in.line)
 		if rec.Value, err = in.next(); err == nil && c.Base64 {
 			if rec.Value, err = base64.StdEncoding.AppendDecode(nil, rec.Value); err != nil {
-				return nil, fmt.Errorf("%s of stdin is not base64: %w", place, err)
+				return nil, fmt.Errorf("%s of stdin is not valid base64: %w", place, err)
 			}
 		}
 		rec.Offset = int64(len(s.records))
@@ -65,13 +65,13 @@ func (c Config) readSample(ctx context.Context, mapper sinks.Mapper) (*sample, e
 	case err != nil:
 		return nil, err
 	case len(s.records) == 0:
-		return nil, errors.New("stdin has no records: give some, or take those of the log with --sink NAME --last N")
+		return nil, errors.New("stdin contains no records: provide some, or use --sink NAME --last N to read records from the log")
 	case in.cut || len(s.records) > maxSampleRecords:
 		s.records = s.records[:min(len(s.records), maxSampleRecords)]
 		c.Warn(fmt.Sprintf("only the first %d records of stdin were read", len(s.records)))
 	}
 	if split {
-		c.Warn("each element of a list counts as a record: if one record is such a list, add --each 'json(value)'")
+		c.Warn("each element of a JSON array was treated as a separate record; if the whole array is one record, add --each 'json(value)'")
 	}
 	return s, nil
 }
@@ -123,7 +123,7 @@ func readDocuments(ctx context.Context, stdin io.Reader) (*documents, error) {
 		// Only a document of the top level begins without an indent.
 		end := bytes.LastIndex(text, []byte("\n{"))
 		if end < 0 || text[0] == '[' {
-			return nil, fmt.Errorf("stdin has more than %d MiB: give fewer records", maxSampleBytes>>20)
+			return nil, fmt.Errorf("stdin is larger than %d MiB: provide fewer records", maxSampleBytes>>20)
 		}
 		d.rest = text[:end]
 	}
@@ -171,12 +171,12 @@ func (d *documents) broken(err error, end int) error {
 	var syntax *json.SyntaxError
 	switch {
 	case err == nil:
-		err = errors.New("other text follows the document")
+		err = errors.New("unexpected text after the document")
 	case errors.As(err, &syntax):
 		end = min(max(int(syntax.Offset)-1, 0), len(d.rest))
 	default:
-		err = errors.New("the document that begins there has no end")
+		err = errors.New("the document that starts on this line is incomplete")
 	}
 	d.take(end)
-	return fmt.Errorf("line %d of stdin is no JSON: %w", d.line, err)
+	return fmt.Errorf("line %d of stdin is not valid JSON: %w", d.line, err)
 }

@@ -26,7 +26,7 @@ func (p *plan) configuration(n node) document {
 func (p *plan) kafkaTable() table {
 	t := table{name: "receiver.kafka"}
 	t.add(list("brokers", p.Brokers...), list("topics", p.Topic))
-	t.add(text("group", p.group).because("for this gateway alone; keep it once the gateway has run"))
+	t.add(text("group", p.group).because("must be unique to this gateway; do not change it after the first start"))
 	if p.KafkaCA != "" {
 		t.add(inline("tls", text("ca", p.KafkaCA)))
 	} else if p.KafkaTLS {
@@ -42,9 +42,9 @@ func (p *plan) kafkaTable() table {
 func (p *plan) sinkTable() table {
 	t := table{name: "sinks." + p.name}
 	if p.upserts() {
-		t.add(text("refused", "block").because("a parked change would come after newer ones"))
+		t.add(text("refused", "block").because("a parked change would be applied after newer ones"))
 	} else {
-		t.add(text("refused", "park").because("a bad record stops nothing; `forebay parked list` shows it"))
+		t.add(text("refused", "park").because("set bad records aside and continue; see `forebay parked list`"))
 	}
 	t.add(recommended(p.to.kind, "gather")...)
 	return t
@@ -86,9 +86,9 @@ func (p *plan) mappingTable() table {
 	t := table{name: "sinks." + p.name + ".mapping"}
 	switch c := p.content; {
 	case c.form == Registry && c.lacksFields && !p.hasColumns():
-		t.add(text("value", "toJSON(decode(value))").because("these values have no fields"))
+		t.add(text("value", "toJSON(decode(value))").because("the values of this topic have no fields"))
 	case c.form == Registry:
-		t.add(text("fields", sinks.FieldsRegistry).because("reads each record by its own schema"))
+		t.add(text("fields", sinks.FieldsRegistry).because("decode each record with its own schema"))
 	case c.form == JSON && p.hasColumns():
 		t.add(recommended("postgres", "fields")...)
 	case c.isEnvelope() && (p.hasColumns() || c.framed):
@@ -125,8 +125,8 @@ func (p *plan) tableKeys() []entry {
 		keys = append(keys, recommended(p.to.kind, "addColumns")...)
 	}
 	if p.upserts() {
-		keys = append(keys, text("mode", "upsert").because("by the events' key"))
-		keys = append(keys, text("absent", "keep").because("an event changes only the columns that it names"))
+		keys = append(keys, text("mode", "upsert").because("match rows by the key of each event"))
+		keys = append(keys, text("absent", "keep").because("an event updates only the columns that it contains"))
 	}
 	return keys
 }

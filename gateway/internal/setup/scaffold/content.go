@@ -116,19 +116,19 @@ func (p *plan) chooseForm(ctx context.Context) error {
 	case p.Records != "":
 		c.form = p.Records
 	case !c.hasValues:
-		return fmt.Errorf("topic %s has no records to look at: produce some, or say what they will be with --records, one of %v", p.Topic, Forms)
+		return fmt.Errorf("cannot detect the record format, because topic %s has no records to sample: produce some records, or set --records to one of %v", p.Topic, Forms)
 	case prevails:
 		c.form = found
 	default:
 		c.form = Raw
-		p.warn("only %d of %d values are of one form (%s), so all are stored as they are. --records chooses another way", n.forms[found], n.values, found)
+		p.warn("only %d of %d sampled values share the most common format (%s), so all values will be stored unchanged. Use --records to choose a format", n.forms[found], n.values, found)
 	}
 	usesRegistry := found == Registry || (!c.hasValues && p.Registry != "")
 	c.framed = c.form == Registry || (c.isEnvelope() && usesRegistry)
 	c.schemaless = c.isChanges() && c.hasValues && n.withSchemas < n.values/2+1
 	p.content = c
 	if c.framed && p.Registry == "" {
-		return errors.New("the records name schemas of a registry: give --registry URL. With --records raw, the sink stores their bytes")
+		return errors.New("the records reference schemas in a schema registry: pass --registry URL, or pass --records raw to store their bytes unchanged")
 	}
 	if c.form == Registry {
 		if err := p.askRegistry(ctx, n); err != nil {
@@ -142,28 +142,29 @@ func (p *plan) chooseForm(ctx context.Context) error {
 func (p *plan) warnOfContent(n census) {
 	c := p.content
 	if p.Registry != "" && !c.framed {
-		p.warn("--registry is not used, because the records are read as %s", c.form)
+		p.warn("--registry is ignored, because the records are read as %s", c.form)
 	}
 	if p.Subject != "" {
-		p.warn("--subject has no effect, because each record names its own schema")
+		p.warn("--subject has no effect, because each record references its own schema")
 	}
 	if c.schemaless && p.to.isDatabase() {
-		p.warn("the events have no schemas, so the sink waits until you make table %s. Its columns need the source's types, scales and precisions", p.table())
+		p.warn("the events have no schemas, so the sink will wait until you create table %s. "+
+			"Give its columns the same types, scales and precisions as in the source table", p.table())
 	}
 	if c.schemaless && !p.to.isDatabase() {
-		p.warn("the events have no schemas, so the files hold them as they are: decimals in base64, and times as numbers")
+		p.warn("the events have no schemas, so the files will contain undecoded values: decimals as base64, and times as numbers")
 	}
 	if c.isChanges() && !c.keyed && p.to.isDatabase() {
-		p.warn("%d of %d events have no key, so each change adds a row, with its operation in _op", len(p.records)-n.keys, len(p.records))
+		p.warn("%d of %d events have no key, so each change will be inserted as a new row, with its operation in the _op column", len(p.records)-n.keys, len(p.records))
 	}
-	const advice = "If these are flattened events of Debezium, give --records %s, which decodes their values and deletes rows"
+	const advice = "If these are flattened Debezium events, pass --records %s to decode their values and apply deletes"
 	switch {
 	case c.isChanges() || c.form == Raw || !p.hasColumns():
 	case n.tombstones > 0 && c.form == Registry && p.to.isDatabase():
-		p.warn(`the topic has tombstones, which this table refuses. To keep one row for each key, set mode = "upsert" and deleteOnNil = true. `+advice, DebeziumFlat)
+		p.warn(`the topic contains tombstones, which this sink will refuse. To keep one row per key, set mode = "upsert" and deleteOnNil = true. `+advice, DebeziumFlat)
 	case n.tombstones > 0:
-		p.warn("the topic has tombstones. "+advice, DebeziumFlat)
+		p.warn("the topic contains tombstones. "+advice, DebeziumFlat)
 	case c.debeziumTypes: // an outbox has them too, and must not be kept by key
-		p.warn("the schema has types of Debezium. "+advice, DebeziumFlat)
+		p.warn("the schema uses Debezium types. "+advice, DebeziumFlat)
 	}
 }

@@ -29,7 +29,7 @@ func (p *plan) warnOfDebezium(ctx context.Context) error {
 		_, _ = sinks.ApplyAll(ctx, program, &p.records[i], &rows) // the step try reports refused records
 	}
 	for _, notice := range program.Notices() {
-		p.warn("%s. To generate a configuration for such events, give --records %s or --records %s", notice, DebeziumFlat, Debezium)
+		p.warn("%s. To generate a configuration for such events, pass --records %s or --records %s", notice, DebeziumFlat, Debezium)
 	}
 	if len(program.Notices()) == 0 {
 		p.warnOfConnectorTopics(ctx)
@@ -49,7 +49,7 @@ func (p *plan) warnOfConnectorTopics(ctx context.Context) {
 	kafkacheck.Run(ctx, brokers, func(preflight.Result) {}, func(cluster *kafkacheck.Cluster) {
 		defer cancel() // the checks of the other brokers are not needed
 		for _, warning := range cluster.DebeziumTables(ctx, []string{p.Topic}) {
-			p.warn("%s. To generate a configuration that decodes them, give --records %s", warning, DebeziumFlat)
+			p.warn("%s. To generate a configuration that decodes them, pass --records %s", warning, DebeziumFlat)
 		}
 	})
 }

@@ -54,7 +54,7 @@ func parseDestination(to, sink string) (destination, error) {
 	case "abfss", "abfs", "wasbs", "az":
 		return container(to)
 	default:
-		return destination{}, usage("--to takes %s. `forebay config example` has the other kinds of sink", destinationForms)
+		return destination{}, usage("unsupported --to destination: expected %s. For other kinds of sink, see `forebay config example`", destinationForms)
 	}
 }
 
@@ -62,9 +62,9 @@ func parseDestination(to, sink string) (destination, error) {
 func plainPath(path string) (destination, error) {
 	switch {
 	case databaseFile.MatchString(path):
-		return destination{}, usage("--to %s: write sqlite:%[1]s for a database, or file:%[1]s for a directory", path)
+		return destination{}, usage("--to %s is ambiguous: use sqlite:%[1]s for a database, or file:%[1]s for a directory", path)
 	case strings.ContainsAny(path, ":@="):
-		return destination{}, usage("--to takes %s. For a directory of this name, write file: before it", destinationForms)
+		return destination{}, usage("invalid --to: expected %s. If you mean a directory with this name, add the prefix file:", destinationForms)
 	}
 	return local("file", "dir", path)
 }
@@ -72,7 +72,7 @@ func plainPath(path string) (destination, error) {
 // local makes the path absolute, because a node takes a relative one from its working directory.
 func local(kind, key, path string) (destination, error) {
 	if path == "" || strings.HasPrefix(path, "~") {
-		return destination{}, usage("--to needs a path, without ~")
+		return destination{}, usage("--to requires a path, and the path cannot start with ~")
 	}
 	path, err := filepath.Abs(path)
 	return destination{kind: kind, keys: []entry{text(key, path)}, place: path, path: path}, err
@@ -80,7 +80,7 @@ func local(kind, key, path string) (destination, error) {
 
 func database(kind, dsn, sink string) (destination, error) {
 	if !strings.Contains(dsn, "://") {
-		return destination{}, usage("--to takes %s://USER@HOST/DATABASE", kind)
+		return destination{}, usage("invalid --to: expected %s://USER@HOST/DATABASE", kind)
 	}
 	d := destination{kind: kind, place: map[string]string{"postgres": "PostgreSQL", "mysql": "MySQL"}[kind]}
 	switch public, password, found := cutPassword(dsn); {
@@ -101,9 +101,10 @@ func bucket(kind, to string, parameters ...string) (destination, error) {
 	u, err := url.Parse(to)
 	switch {
 	case err != nil || u.Host == "" || u.Fragment != "":
-		return destination{}, usage("--to takes %s", destinationForms)
+		return destination{}, usage("invalid --to: expected %s", destinationForms)
 	case u.User != nil || u.Port() != "":
-		return destination{}, usage("--to takes BUCKET/PREFIX?endpoint=URL after its two slashes. The sink finds its keys in the environment")
+		return destination{}, usage("invalid --to: the URL cannot contain credentials or a port, so use BUCKET/PREFIX?endpoint=URL after the two slashes. " +
+			"The sink reads its credentials from the environment")
 	}
 	return inStore(kind, u, []entry{text("bucket", u.Host)}, parameters)
 }
@@ -111,21 +112,21 @@ func bucket(kind, to string, parameters ...string) (destination, error) {
 func container(to string) (destination, error) {
 	u, err := url.Parse(to)
 	if err != nil || u.User == nil || u.Fragment != "" || u.User.String() != u.User.Username() {
-		return destination{}, usage("--to takes abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/PREFIX for Azure")
+		return destination{}, usage("invalid --to for Azure: expected abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/PREFIX")
 	}
 	account, domain, _ := strings.Cut(u.Host, ".")
 	if domain != "" && !strings.HasSuffix(domain, ".core.windows.net") {
-		return destination{}, usage("--to takes abfss://CONTAINER@ACCOUNT/PREFIX?endpoint=URL for another cloud than Azure's public one")
+		return destination{}, usage("invalid --to: outside the Azure public cloud, use abfss://CONTAINER@ACCOUNT/PREFIX?endpoint=URL")
 	}
 	return inStore("azure", u, []entry{text("account", account), text("container", u.User.Username())}, []string{"endpoint"})
 }
 
 func inStore(kind string, u *url.URL, keys []entry, parameters []string) (destination, error) {
 	if prefix := strings.Trim(u.Path, "/"); prefix != "" {
-		keys = append(keys, text("prefix", prefix).because("for this sink alone"))
+		keys = append(keys, text("prefix", prefix).because("must be used only by this sink"))
 	}
 	query, err := url.ParseQuery(u.RawQuery)
-	refusal := usage("--to takes only these parameters here: %s. The sink finds its keys in the environment", strings.Join(parameters, ", "))
+	refusal := usage("invalid --to: this destination accepts only these URL parameters: %s. The sink reads its credentials from the environment", strings.Join(parameters, ", "))
 	if err != nil {
 		return destination{}, refusal
 	}

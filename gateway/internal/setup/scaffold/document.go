@@ -70,7 +70,7 @@ func recommended(kind string, keys ...string) (entries []entry) {
 func (t *table) add(entries ...entry) { t.entries = append(t.entries, entries...) }
 
 func (d document) bytes() []byte {
-	out := []byte("# `forebay config show -c FILE` prints this with all other keys and their defaults.\n")
+	out := []byte("# Run `forebay config show -c FILE` to see this configuration with all other keys and their defaults.\n")
 	for _, t := range d {
 		if len(t.entries) == 0 && !t.always {
 			continue

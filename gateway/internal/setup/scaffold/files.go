@@ -63,10 +63,10 @@ func (p *plan) checkRoom() error {
 	}
 	for _, n := range p.nodes {
 		if !n.remote && holdsFiles(n.dataDir) {
-			return fmt.Errorf("%s is not empty, and may be the log of another gateway: choose another place with --data-dir", n.dataDir)
+			return fmt.Errorf("data directory %s is not empty, and may contain another gateway's log: choose another directory with --data-dir", n.dataDir)
 		}
 		if p.to.kind == "file" && dirs.Contains(p.to.path, n.dataDir) {
-			return usage("--to %s would also hold the log, %s: give the sink a directory of its own", p.to.path, n.dataDir)
+			return usage("--to %s would also contain the data directory %s: give the sink its own directory", p.to.path, n.dataDir)
 		}
 	}
 	return nil
@@ -79,7 +79,7 @@ func holdsFiles(dir string) bool {
 }
 
 func errExists(path string) error {
-	return fmt.Errorf("%s exists, and init replaces no file: choose another folder with --config DIR/forebay.toml", path)
+	return fmt.Errorf("%s already exists, and init never overwrites files: choose another directory with --config DIR/forebay.toml", path)
 }
 
 // load reads a draft of the first node's configuration. Its problems are about the options, and

@@ -84,7 +84,7 @@ func parseNodes(items []string) (nodes []node, _ error) {
 		items = slices.Repeat([]string{"127.0.0.1"}, count)
 	}
 	if count != 3 && count != 5 {
-		return nil, usage("--nodes takes 3 or 5 hosts, such as db1,db2,db3, or that number for a cluster on this machine")
+		return nil, usage("invalid --nodes: expected 3 or 5 hosts, such as db1,db2,db3, or the number 3 or 5 for a cluster on this machine")
 	}
 	for i, item := range items {
 		n, err := parseNode(strings.TrimSpace(item), i)
@@ -109,7 +109,7 @@ func parseNode(item string, index int) (node, error) {
 	n.host = strings.Trim(n.host, "[]")
 	badPort := err == nil && (n.port < 1 || n.port > 65535)
 	if badPort || n.host == "" || !filepath.IsLocal(n.id) || n.id != filepath.Base(n.id) || n.id == authorityDir {
-		return n, usage("--nodes %q: want HOST, HOST:PORT or ID=HOST:PORT", item)
+		return n, usage("invalid --nodes entry %q: expected HOST, HOST:PORT or ID=HOST:PORT", item)
 	}
 	n.remote = n.host != "localhost" && !net.ParseIP(n.host).IsLoopback()
 	if n.remote {
@@ -126,13 +126,13 @@ func checkNodes(nodes []node) error {
 		for _, other := range nodes[:i] {
 			switch {
 			case n.id == other.id:
-				return usage("--nodes names %s twice", n.id)
+				return usage("--nodes lists node ID %s twice", n.id)
 			case n.remote != other.remote:
-				return usage("--nodes mixes loopback with other addresses, from which it cannot be reached")
+				return usage("--nodes mixes loopback and non-loopback addresses, but other machines cannot reach a loopback address")
 			case n.remote && n.host == other.host:
-				return usage("--nodes has %s twice: give each node a machine of its own", n.host)
+				return usage("--nodes lists host %s twice: run each node on its own machine", n.host)
 			case n.address() == other.address():
-				return usage("--nodes has %s twice", n.address())
+				return usage("--nodes lists address %s twice", n.address())
 			}
 		}
 	}
@@ -144,7 +144,7 @@ func nodeTable(n node) table {
 	if n.id != "" {
 		t.add(text("id", n.id))
 	}
-	t.add(text("dataDir", n.dataDir).because("the log"))
+	t.add(text("dataDir", n.dataDir).because("where the write-ahead log is stored"))
 	if n.http != "" {
 		t.add(text("http", n.http))
 	}
@@ -159,7 +159,7 @@ func (p *plan) clusterTables(own node) []table {
 	for _, n := range p.nodes {
 		peers = append(peers, text(keyOf(n.id), n.address()))
 	}
-	lanes := literal("lanes", strconv.Itoa(lanesPerNode*len(p.nodes))).because("fixed at the first start; enough for further nodes")
+	lanes := literal("lanes", strconv.Itoa(lanesPerNode*len(p.nodes))).because("cannot change after the first start; leaves capacity for more nodes")
 	return []table{
 		{name: "cluster", entries: []entry{inline("peers", peers...), lanes}},
 		{name: "cluster.tls", entries: []entry{text("cert", own.id+".crt"), text("key", own.id+".key"), text("ca", "ca.crt")}},

@@ -39,7 +39,7 @@ type Options struct {
 }
 
 // ErrUsage marks an error in the options.
-var ErrUsage = errors.New("wrong options")
+var ErrUsage = errors.New("invalid options")
 
 type usageError struct{ error }
 
@@ -53,7 +53,7 @@ func newPlan(o Options) (p *plan, err error) {
 	// A group that an earlier gateway has used would make this one begin at its offsets.
 	p.group = cmp.Or(o.Group, "forebay-"+p.name+"-"+strings.ToLower(rand.Text()[:4]))
 	if o.Records != "" && !slices.Contains(Forms, o.Records) {
-		return nil, usage("--records %q: want one of %v", o.Records, Forms)
+		return nil, usage("invalid --records %q: expected one of %v", o.Records, Forms)
 	}
 	if p.to, err = parseDestination(o.To, p.name); err != nil {
 		return nil, err
@@ -75,17 +75,18 @@ func newPlan(o Options) (p *plan, err error) {
 func (p *plan) checkCombination() error {
 	switch {
 	case p.Table != "" && !p.to.isDatabase():
-		return usage("--table needs a database in --to")
+		return usage("--table applies only when --to is a database")
 	case p.Format != "" && p.to.isDatabase():
-		return usage("--format needs a directory or a bucket in --to")
+		return usage("--format applies only when --to is a directory or a bucket")
 	case !slices.Contains([]string{"", formatLines, formatParquet}, p.Format):
-		return usage("--format %q: want %s or %s", p.Format, formatLines, formatParquet)
+		return usage("invalid --format %q: expected %s or %s", p.Format, formatLines, formatParquet)
 	case p.Registry == "" && (p.Subject != "" || p.Records == Registry):
-		return usage("records of a schema registry need --registry URL")
+		return usage("records that use a schema registry require --registry URL")
 	case p.KafkaMechanism != "" && p.KafkaUser == "":
-		return usage("--kafka-mechanism needs --kafka-user. For other logins, give --records and add receiver.kafka.sasl to the file")
+		return usage("--kafka-mechanism requires --kafka-user. For other authentication methods, pass --records, " +
+			"and then add receiver.kafka.sasl to the generated configuration file")
 	case p.to.kind == "sqlite" && p.nodes[0].remote:
-		return usage("nodes on several machines cannot share an SQLite file: give a database server in --to")
+		return usage("nodes on different machines cannot share an SQLite file: specify a database server in --to")
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func (p *plan) askRegistry(ctx context.Context, n census) (err error) {
 	}
 	p.content.lacksFields = p.content.hasValues && len(types) == 0
 	if len(types) > 1 && p.to.isDatabase() {
-		p.warn(`the topic has records of the types %q, which will share table %s. For a table for each type, set table = "{lower(recordType)}"`,
+		p.warn(`the topic contains the record types %q, which will all be written to table %s. To use one table per type, set table = "{lower(recordType)}"`,
 			types, p.table())
 	}
 	return nil
@@ -97,8 +97,7 @@ func formOfSchema(ctx context.Context, client *registry.Client, rec *record.Reco
 		return slices.ContainsFunc(columns, func(c *registry.Column) bool { return c.Name == field })
 	}, Registry)
 	if form != Registry && schema.Format != registry.Avro {
-		return "", fmt.Errorf("the records are Debezium's events in %v, and Forebay unwraps only JSON and Avro. "+
-			"With --records registry, the sink stores the envelopes", schema.Format)
+		return "", fmt.Errorf("the records are Debezium events in %v, but Forebay can unwrap only JSON and Avro events. Pass --records registry to store the complete envelopes", schema.Format)
 	}
 	return form, nil
 }

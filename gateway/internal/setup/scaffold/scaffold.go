@@ -1,8 +1,9 @@
-// Package scaffold writes a first configuration, for `forebay init`. It reads the newest records of
-// the topic to choose a mapping, and tries the configuration on them before it writes anything.
+// Package scaffold generates an initial configuration for `forebay init`. It samples the topic's
+// newest records to choose a mapping, and tests the configuration on those records before it writes
+// any file.
 //
-// It joins no group, touches no destination and replaces no file. Passwords go into files of their
-// own, which only their owner can read.
+// It never joins a consumer group, accesses a destination or overwrites a file. Passwords are
+// written to separate files that only their owner can read.
 package scaffold
 
 import (
@@ -117,12 +118,12 @@ func (p *plan) sample(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case p.Records != "":
-		p.warn("no record was tried: %v", err)
+		p.warn("the configuration was not tested on any records: %v", err)
 		return nil
 	case errors.As(err, &missing):
 		return err
 	default:
-		return fmt.Errorf("%w\nCheck --brokers and the --kafka-… flags. With --records FORM, the file is written without Kafka", err)
+		return fmt.Errorf("%w\nCheck --brokers and the --kafka-… flags, or pass --records FORM to write the configuration file without sampling Kafka", err)
 	}
 }
 
@@ -146,7 +147,7 @@ func (p *plan) chooseColumns(ctx context.Context) error {
 	}
 	p.columns = found.ColumnList()
 	if doubts := len(found.Doubts()); doubts > 0 {
-		p.warn("check the comments on %d of the columns before the first start", doubts)
+		p.warn("review the comments on %d of the columns before you start the gateway for the first time", doubts)
 	}
 	return nil
 }
@@ -170,12 +171,12 @@ func (p *plan) try(ctx context.Context) error {
 	case err != nil:
 		return err
 	case counts.Refused > 0 && counts.Written == 0:
-		return fmt.Errorf("read as %s, all %d records would be refused, such as %s\nWith --records raw, the sink stores them as they are",
+		return fmt.Errorf("when read as %s, all %d sampled records would be refused, for example %s\nPass --records raw to store the records unchanged",
 			p.content.form, counts.Refused, counts.FirstRefusal)
 	case counts.Refused > 0 && p.upserts():
-		p.warn("%d of the %d records would stop the sink, such as %s", counts.Refused, len(p.records), counts.FirstRefusal)
+		p.warn("%d of the %d sampled records would block the sink, for example %s", counts.Refused, len(p.records), counts.FirstRefusal)
 	case counts.Refused > 0:
-		p.warn("%d of the %d records would be parked, such as %s", counts.Refused, len(p.records), counts.FirstRefusal)
+		p.warn("%d of the %d sampled records would be parked, for example %s", counts.Refused, len(p.records), counts.FirstRefusal)
 	}
 	return nil
 }

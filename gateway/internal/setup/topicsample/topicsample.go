@@ -1,5 +1,5 @@
-// Package topicsample reads the newest records of topics from Kafka, with a receiver's login and
-// isolation level. It joins no group, commits nothing and creates no topic.
+// Package topicsample reads the newest records of Kafka topics, using a receiver's credentials and
+// isolation level. It never joins a consumer group, commits offsets or creates topics.
 package topicsample
 
 import (
@@ -58,7 +58,7 @@ func Records(ctx context.Context, from config.Source, topics []string, limits Li
 	defer cancel()
 	brokers, err := receiver.NewRereader(ctx, topicinfo.KafkaReader(from), topics)
 	if err != nil {
-		return nil, fmt.Errorf("asking Kafka for its topics: %w", err)
+		return nil, fmt.Errorf("fetching topic metadata from Kafka: %w", err)
 	}
 	defer brokers.Close()
 	if err := checkTopics(ctx, brokers, topics); err != nil {
@@ -85,7 +85,7 @@ func checkTopics(ctx context.Context, brokers *receiver.Rereader, topics []strin
 			return &MissingTopicError{Topic: topic, Similar: spelling.Closest(topic, known)}
 		}
 		if err != nil {
-			return fmt.Errorf("topic %q cannot be read: %w", topic, err)
+			return fmt.Errorf("cannot read topic %q: %w", topic, err)
 		}
 	}
 	return nil

@@ -78,7 +78,7 @@ func receiverCertificates(f *config.File) (warnings []Warning) {
 	for _, from := range f.HTTPSources() {
 		if c := from.HTTP.TLS; c != nil {
 			if _, err := certs.ReadPair(c.Cert, c.Key); err != nil {
-				warnings = append(warnings, Warning{Text: from.Key("http.tls") + ": the node cannot start with this: " + err.Error()})
+				warnings = append(warnings, Warning{Text: from.Key("http.tls") + ": the node cannot start with this certificate: " + err.Error()})
 			}
 		}
 	}
@@ -102,12 +102,12 @@ func checkSink(name string, c config.Sink, destinations map[string][]string, rep
 	if destination == "" {
 		return
 	}
-	own, rivals := "a destination", slices.Clone(destinations[destination])
+	own, rivals := "destination", slices.Clone(destinations[destination])
 	if n := c.Neighbours; n != nil {
-		own, rivals = "topics or a destination", slices.DeleteFunc(rivals, func(other string) bool { return slices.Contains(n.Apart, other) })
+		own, rivals = "topics or its own destination", slices.DeleteFunc(rivals, func(other string) bool { return slices.Contains(n.Apart, other) })
 	}
 	if len(rivals) > 0 {
-		report(destinationKey(name, c), "writes to the same place as sinks.%s (%s): give each sink %s of its own", rivals[len(rivals)-1], destination, own)
+		report(destinationKey(name, c), "writes to the same destination as sinks.%s (%s): give each sink its own %s", rivals[len(rivals)-1], destination, own)
 	}
 	destinations[destination] = append(destinations[destination], name)
 }
@@ -130,7 +130,7 @@ func checkOutsideDataDir(name string, c config.Sink, dataDir string, report conf
 	}
 	if dirs.Contains(dataDir, path) {
 		data, _ := filepath.Abs(dataDir) // Contains has resolved it
-		report(destinationKey(name, c), "lies in node.dataDir (%s), where nothing but the log may be: give it a place outside", data)
+		report(destinationKey(name, c), "is inside node.dataDir (%s), which is reserved for the log: choose a location outside that directory", data)
 	}
 }
 

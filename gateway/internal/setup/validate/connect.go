@@ -68,6 +68,6 @@ func Connect(ctx context.Context, f *config.File) []Finding {
 func checkPlaces(ctx context.Context, f *config.File, all *checks) {
 	problems, _ := errors.AsType[config.Problems](places(ctx, f, true))
 	for _, problem := range problems {
-		all.add(problem.Key).About("start").Failf("would be refused: %s", problem.Message)
+		all.add(problem.Key).About("start").Failf("the node would fail to start: %s", problem.Message)
 	}
 }

@@ -85,7 +85,7 @@ func blamingSilence(ctx context.Context, report preflight.Report) preflight.Repo
 }
 
 func silence(within time.Duration) string {
-	return fmt.Sprintf("no answer within %v: check the address and the port, the firewall, and that the server runs", within.Round(time.Second))
+	return fmt.Sprintf("no response within %v: check the address, the port and the firewall, and that the server is running", within.Round(time.Second))
 }
 
 // wait returns the findings. It abandons the checks that outlast the limit, as on a hanging disk.
@@ -108,7 +108,7 @@ func (c *checks) wait(scrub func(string) string) (findings []Finding) {
 			findings = append(findings, Finding{r.Status, own.key, scrub(r.Subject), scrub(message)})
 		}
 		if own.awaited != "" {
-			message := fmt.Sprintf("no answer within %v: a disk or a server hangs", c.limit.Round(time.Second))
+			message := fmt.Sprintf("the check timed out after %v: a disk or a server is not responding", c.limit.Round(time.Second))
 			findings = append(findings, Finding{preflight.Failed, own.key, own.awaited, message})
 		}
 	}

@@ -24,7 +24,7 @@ func (s sinkCheck) checkMapping(ctx context.Context, report preflight.Report) {
 	}
 	if s.file.LettersOnly(s.name) {
 		if settings.Mapping != nil {
-			about.Uncheckedf("the sink gets only dead letters, so there is no record to try")
+			about.Uncheckedf("the sink receives only dead letters, so there are no records to test the mapping with")
 		}
 		return
 	}
@@ -41,14 +41,14 @@ func (s sinkCheck) checkMapping(ctx context.Context, report preflight.Report) {
 	case len(sample.records) > 0:
 		s.reportTrial(try(ctx, preview, sample.records), judge, about)
 	case len(sample.topics) == 0 && !sample.incomplete:
-		report.About("topics").Warnf("the receivers find none of the sink's topics: correct its keys topics and receivers")
+		report.About("topics").Warnf("none of the sink's topics is available from the receivers: check the sink's topics and receivers keys")
 	case settings.Mapping == nil: // without a mapping, few will miss the line
 	case !sample.fromKafka:
-		about.Uncheckedf("its records are posted: try some with `forebay mapping test --sink %s`", s.name)
+		about.Uncheckedf("the sink's records arrive over HTTP, so there are none to sample: test the mapping with `forebay mapping test --sink %s`", s.name)
 	case sample.incomplete:
-		about.Uncheckedf("not tried, because its topics could not be read")
+		about.Uncheckedf("not tested, because the sink's topics could not be read")
 	default:
-		about.Uncheckedf("its topics have no records yet: try some with `forebay mapping test --sink %s`", s.name)
+		about.Uncheckedf("the sink's topics have no records yet: test the mapping on sample records with `forebay mapping test --sink %s`", s.name)
 	}
 	reportMisreads(preview.Mapper, settings.Mapping, sample, about)
 	if settings.Mapping != nil {
@@ -70,7 +70,7 @@ func reportMisreads(mapper sinks.Mapper, m *sinks.Mapping, tried sample, about p
 	}
 	readsPlainJSON := m != nil && m.Fields == sinks.FieldsJSON && m.Unwrap == "" && !m.AcceptUndecoded
 	if len(notices) == 0 && readsPlainJSON && tried.debezium != "" {
-		about.Warnf(`%s. Replace mapping.fields with unwrap = "debezium-flat", or set mapping.acceptUndecoded = true if the stored values are right`, tried.debezium)
+		about.Warnf(`%s. Replace mapping.fields with unwrap = "debezium-flat", or set mapping.acceptUndecoded = true if the stored values are correct`, tried.debezium)
 	}
 }
 
@@ -79,7 +79,7 @@ func (s sinkCheck) preview(ctx context.Context, sink *sinkbuild.Sink) (_ sinks.P
 	limited, cancel := within(ctx, 0.5)
 	defer cancel()
 	if preview, ok := sink.ReadBack.PreviewStored(limited); ok {
-		return preview, ", with the types of the table", nil
+		return preview, " (checked against the table's column types)", nil
 	}
 	if sink.Diagnostics.Previewer != nil {
 		preview, err := sink.Diagnostics.Previewer.Preview(ctx)
@@ -87,7 +87,7 @@ func (s sinkCheck) preview(ctx context.Context, sink *sinkbuild.Sink) (_ sinks.P
 	}
 	mapper, err := sinkbuild.WholeMapper(ctx, s.file.Sinks[s.name])
 	line := func(dst []byte, _ *sinks.Row) ([]byte, error) { return dst, nil }
-	return sinks.Preview{Mapper: mapper, Line: line, Rows: new(sinks.Rows)}, ", without the sink's own rules", err
+	return sinks.Preview{Mapper: mapper, Line: line, Rows: new(sinks.Rows)}, " (the sink's own rules were not checked)", err
 }
 
 // trial counts the outcomes of some records.
@@ -126,21 +126,21 @@ func try(ctx context.Context, preview sinks.Preview, records []record.Record) (t
 func (s sinkCheck) reportTrial(t trial, judge string, about preflight.Subject) {
 	settings := s.file.Sinks[s.name]
 	tried := "the newest " + preflight.Count(t.taken+t.leftOut+t.refused, "record")
-	cure := fmt.Sprintf("Correct the sink, and try it with `forebay mapping test --sink %s`", s.name)
+	cure := fmt.Sprintf("Fix the sink's configuration, and test it with `forebay mapping test --sink %s`", s.name)
 	switch {
 	case t.held != nil:
 		about.Fail(t.held)
 	case t.refused > 0 && t.taken == 0:
-		about.Failf("refuses %d of %s, first %s. %s", t.refused, tried, t.first, cure)
+		about.Failf("refuses %d of %s; the first is %s. %s", t.refused, tried, t.first, cure)
 	case t.refused > 0 && settings.Refused == "block":
-		about.Failf("refuses %d of %s, and the sink would stop there, first %s. %s; or set refused = \"park\"", t.refused, tried, t.first, cure)
+		about.Failf(`refuses %d of %s, which would block the sink; the first is %s. %s, or set refused = "park"`, t.refused, tried, t.first, cure)
 	case t.refused > 0:
-		about.Warnf("refuses %d of %s, first %s. %s", t.refused, tried, t.first, cure)
+		about.Warnf("refuses %d of %s; the first is %s. %s", t.refused, tried, t.first, cure)
 	case t.taken == 0:
-		about.Warnf("leaves out all of %s: %s", tried, sinkbuild.WhyLeftOut(settings.Mapping))
+		about.Warnf("skips all of %s: %s", tried, sinkbuild.WhyLeftOut(settings.Mapping))
 	case t.leftOut > 0:
-		about.OKf("takes %d of %s%s, and leaves out the others", t.taken, tried, judge)
+		about.OKf("accepts %d of %s and skips the rest%s", t.taken, tried, judge)
 	default:
-		about.OKf("takes %s%s", tried, judge)
+		about.OKf("accepts %s%s", tried, judge)
 	}
 }

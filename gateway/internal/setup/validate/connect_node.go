@@ -38,13 +38,13 @@ func checkListener(ctx context.Context, f *config.File, key, address string, rep
 	switch taken := errors.Is(err, syscall.EADDRINUSE); {
 	case err == nil:
 		_ = listener.Close()
-		about.OKf("is free")
+		about.OKf("is available")
 	case taken && node != "":
-		about.OKf("is in use while the node runs (%s)", node)
+		about.OKf("is in use, as expected while the node is running (%s)", node)
 	case taken:
-		about.Failf("is in use, and no node runs on this data directory: end that program, or change %s", key)
+		about.Failf("is already in use, but no node is running on this data directory: stop the program that uses the address, or change %s", key)
 	default:
-		about.Failf("%v: correct %s, or run this on the node's machine", err, key)
+		about.Failf("%v: correct %s, or run this command on the node's machine", err, key)
 	}
 }
 
@@ -59,11 +59,11 @@ func checkPeers(ctx context.Context, f *config.File, report preflight.Report) {
 			about := report.About("node %s at %s", id, address)
 			conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 			if err != nil {
-				about.Warnf("cannot be reached (%v): start that node, or correct cluster.peers", err)
+				about.Warnf("cannot connect (%v): start that node, or correct cluster.peers", err)
 				return
 			}
 			_ = conn.Close()
-			about.OKf("takes a connection")
+			about.OKf("accepts connections")
 		})
 	}
 	dialing.Wait()

@@ -13,14 +13,14 @@ import (
 // patternCure guesses why a valid pattern selects none of the cluster's topics.
 func patternCure(pattern string, topics []string) string {
 	if len(topics) == 0 {
-		return "Kafka lists none to this user: allow Read on the topics, or make them"
+		return "no topics are visible to this Kafka user; grant the user Read on the topics, or create them"
 	}
 	whole, part := regexp.MustCompile(`^(?:`+pattern+`)$`), regexp.MustCompile(pattern)
 	if i := slices.IndexFunc(topics, whole.MatchString); i >= 0 {
-		return fmt.Sprintf("it matches %q, which topicsExclude leaves out or a sink writes", topics[i])
+		return fmt.Sprintf("the pattern matches %q, but topicsExclude excludes that topic or a sink writes to it", topics[i])
 	}
 	if i := slices.IndexFunc(topics, part.MatchString); i >= 0 {
-		return fmt.Sprintf(`it must match a whole name, and matches only a part of %q: add ".*"`, topics[i])
+		return fmt.Sprintf(`the pattern must match the entire topic name, but matches only part of %q; add ".*"`, topics[i])
 	}
 	start, _ := part.LiteralPrefix()
 	starts := make([]string, len(topics))
@@ -31,5 +31,5 @@ func patternCure(pattern string, topics []string) string {
 		i := slices.IndexFunc(topics, func(topic string) bool { return strings.HasPrefix(topic, similar) })
 		return fmt.Sprintf("did you mean %q, as in %q?", similar, topics[i])
 	}
-	return "correct topicsPattern. Kafka lists to this user: " + preflight.List(topics)
+	return "correct topicsPattern. The topics visible to this Kafka user are: " + preflight.List(topics)
 }

@@ -128,7 +128,7 @@ func (c *kafkaReceiverCheck) checkTopics(ctx context.Context, cluster *kafkachec
 		return nil
 	}
 	for _, t := range topics {
-		t.Report(c.report, all, "correct topics, or make the topic", kafkacheck.Read)
+		t.Report(c.report, all, "correct the name in topics, or create the topic", kafkacheck.Read)
 	}
 	if k.TopicsPattern != "" {
 		topics = append(topics, c.checkPattern(all)...)
@@ -149,14 +149,14 @@ func (c *kafkaReceiverCheck) checkPattern(all []kafkacheck.Topic) []kafkacheck.T
 		if len(k.Topics) > 0 {
 			status = preflight.Warning
 		}
-		about.Reportf(status, "selects no topic: %s", patternCure(k.TopicsPattern, kafkacheck.Names(all)))
+		about.Reportf(status, "selects no topics: %s", patternCure(k.TopicsPattern, kafkacheck.Names(all)))
 		return nil
 	}
 	about.OKf("selects %s: %s", preflight.Count(len(selected), "topic"), preflight.List(kafkacheck.Names(selected)))
 	selected = slices.DeleteFunc(selected, func(t kafkacheck.Topic) bool { return slices.Contains(k.Topics, t.Name) })
 	for _, t := range selected {
 		if unusable(t) {
-			t.Report(c.report, nil, "it was deleted just now", kafkacheck.Read)
+			t.Report(c.report, nil, "it was deleted during this check", kafkacheck.Read)
 		}
 	}
 	return selected
@@ -167,7 +167,7 @@ func (c *kafkaReceiverCheck) checkGroup(ctx context.Context, cluster *kafkacheck
 	name, lanes := c.from.Kafka.Group, strings.TrimSuffix(receiver.InstanceID(c.file.Node.Gateway, 0), "0")
 	for _, m := range cluster.CheckGroup(ctx, name, "the group", c.report) {
 		if !strings.HasPrefix(m.Instance, lanes) {
-			c.report.About("group %q", name).Warnf("is in use by the client %q at %s, and the gateway reads nothing beside it: stop that one first, or change %s",
+			c.report.About("group %q", name).Warnf("is in use by client %q at %s, and the gateway will not consume while that client is in the group: stop the client first, or change %s",
 				m.ClientID, strings.TrimPrefix(m.Host, "/"), c.from.Key("kafka.group"))
 			return
 		}

@@ -50,12 +50,12 @@ func (s sinkCheck) checkDestination(ctx context.Context, report preflight.Report
 func (s sinkCheck) checkForeign(ctx context.Context, sink *sinkbuild.Sink, report preflight.Report) {
 	about, kind := report.About("destination %s", sink.Destination()), s.file.Sinks[s.name].Kind()
 	if sink.Ownership.Claimant == nil {
-		about.Uncheckedf("the kind %s cannot try it without opening it", kind)
+		about.Uncheckedf("sink kind %s cannot check the destination without opening it", kind)
 		return
 	}
 	if _, err := sink.Ownership.Claimant.Claim(ctx); err != nil && !errors.Is(err, sinks.ErrAbsent) {
 		about.Fail(err)
 		return
 	}
-	about.Uncheckedf("asking for its owner gives no error. The kind %s cannot try more without opening it", kind)
+	about.Uncheckedf("querying the destination's owner returned no error. Sink kind %s cannot check anything else without opening the destination", kind)
 }

@@ -1,5 +1,5 @@
-// Package validate finds what would keep a node from starting, beyond the rules of package config.
-// It changes nothing, and may run beside the node.
+// Package validate finds problems that would prevent a node from starting and that the rules in
+// package config do not cover. It changes nothing, so it is safe to use while the node is running.
 package validate
 
 import (

@@ -19,12 +19,12 @@ func addConfig(r *support.Report, file *config.File, invalid error) {
 	var problems config.Problems
 	if errors.As(invalid, &problems) {
 		for _, problem := range problems {
-			r.Lacks("config.toml", fmt.Errorf("line %d is not valid; forebay validate says why", problem.Line))
+			r.Lacks("config.toml", fmt.Errorf("line %d is invalid; run forebay validate for details", problem.Line))
 		}
 		return
 	}
 	if invalid != nil {
-		r.Lacks("config.toml", errors.New("it is not valid; forebay validate says why"))
+		r.Lacks("config.toml", errors.New("the configuration file is invalid; run forebay validate for details"))
 		return
 	}
 	if text, err := file.Render(); err != nil {

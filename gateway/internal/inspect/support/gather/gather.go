@@ -1,8 +1,8 @@
-// Package gather does the work of `forebay support bundle`. It reads this machine's disk and asks
-// the running nodes. It changes nothing, so a node may run meanwhile.
+// Package gather implements `forebay support bundle`. It reads this machine's disk and queries the
+// running nodes. It changes nothing, so it is safe to use while a node is running.
 //
-// It is apart from package support because it imports gateway/internal/node, which imports
-// support.
+// It is separate from package support to avoid an import cycle: it imports gateway/internal/node,
+// which imports support.
 package gather
 
 import (
@@ -55,7 +55,7 @@ func Bundle(ctx context.Context, from Sources) (*support.Bundle, error) {
 	b.Add("disk", disk.SupportReport)
 	target, known := from.target()
 	if !known {
-		b.Missing = append(b.Missing, "running nodes: none was asked: name one with --addr")
+		b.Missing = append(b.Missing, "running nodes: no node was queried: specify one with --addr")
 		return b, nil
 	}
 	err := b.Ask(ctx, apiclient.Connect(target))
@@ -65,7 +65,7 @@ func Bundle(ctx context.Context, from Sources) (*support.Bundle, error) {
 	case errors.Is(err, apiclient.ErrTarget):
 		return nil, err
 	case err != nil && len(b.Files) == 0:
-		return nil, fmt.Errorf("%w\nno bundle was written; for a node that is down, run this on its machine with --config FILE", err)
+		return nil, fmt.Errorf("%w\nno bundle was written; if the node is down, run this command on its machine with --config FILE", err)
 	}
 	return b, nil
 }

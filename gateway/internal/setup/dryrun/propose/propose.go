@@ -1,6 +1,6 @@
-// Package propose chooses the columns for `forebay mapping infer`. It starts from the kinds
-// of package infer, which a sink may use unasked, and adds the guesses that a person must check.
-// It does no I/O.
+// Package propose chooses the columns that `forebay mapping infer` suggests. It starts from the
+// kinds that package infer detects, which a sink may apply automatically, and adds guesses that the
+// user must review. It performs no I/O.
 package propose
 
 import (
@@ -37,9 +37,9 @@ func (t Target) isSQL() bool { return t.ColumnOf != nil }
 func (t Target) name(field string) (string, error) {
 	switch {
 	case field == "":
-		return "", errors.New("the name is empty")
+		return "", errors.New("the field name is empty")
 	case strings.Contains(field, "${"):
-		return "", errors.New("the configuration would replace ${…} in its name")
+		return "", errors.New("the field name contains ${…}, which the configuration file would expand as a reference")
 	case t.isSQL():
 		return t.ColumnOf(field)
 	}
@@ -85,7 +85,7 @@ func (s Source) withFields(program *mapping.Program, to Target) []sinks.Column {
 		fields.Add(row.Fields)
 	}
 	if fields.Skipped {
-		s.Warn(fmt.Sprintf("some fields get no column: the limits are %d names, of %d bytes each", infer.MaxFields, infer.MaxName))
+		s.Warn(fmt.Sprintf("no column is proposed for some fields, because inference is limited to %d field names of at most %d bytes each", infer.MaxFields, infer.MaxName))
 	}
 	columns := slices.Clone(s.Mapping.Columns)
 	has := func(name string) bool {
@@ -94,7 +94,7 @@ func (s Source) withFields(program *mapping.Program, to Target) []sinks.Column {
 	for _, field := range fields.Columns() {
 		name, err := to.name(field.Name)
 		if err != nil {
-			s.Warn(fmt.Sprintf("no column is proposed for the field %q: %v", field.Name, err))
+			s.Warn(fmt.Sprintf("no column is proposed for field %q: %v", field.Name, err))
 			continue
 		}
 		for has(name) || sinks.OriginKind(name) != "" || strings.EqualFold(name, s.Mapping.Rest) {
@@ -106,7 +106,7 @@ func (s Source) withFields(program *mapping.Program, to Target) []sinks.Column {
 		columns = append(columns, sinks.Column{Name: sinks.OpColumn})
 	}
 	if s.Mapping.Unwrap == "" && ((has("op") && has("after")) || (has("schema") && has("payload"))) {
-		s.Warn("the records look like envelopes: try --unwrap debezium for change events, or else --unwrap connect")
+		s.Warn("the records look like envelopes: use --unwrap debezium if they are change events, or --unwrap connect otherwise")
 	}
 	return columns
 }

@@ -48,7 +48,7 @@ func (p *Proposal) MappingColumns() (columns []sinks.Column) {
 func (p *Proposal) Doubts() (doubts []string) {
 	for _, c := range p.Columns {
 		if c.Note != "" && c.Unit != "" {
-			doubts = append(doubts, fmt.Sprintf("the table needs { %s } in the mapping's columns (%s)", c.keys(), c.Note))
+			doubts = append(doubts, fmt.Sprintf("this table requires { %s } in mapping.columns (%s)", c.keys(), c.Note))
 		} else if c.Note != "" {
 			doubts = append(doubts, fmt.Sprintf("column %q: %s", c.Name, c.Note))
 		}
@@ -64,15 +64,15 @@ func (p *Proposal) Text(sink, sql string) string {
 		b.WriteString(line + "\n")
 	}
 	if p.rest != "" {
-		fmt.Fprintf(&b, "# rest = %q  # keeps what later records have and these columns do not take\n", p.rest)
+		fmt.Fprintf(&b, "# rest = %q  # stores the fields of future records that these columns do not cover\n", p.rest)
 	}
 	if len(p.Columns) == 0 {
-		b.WriteString("# The schema gives the columns.\n")
+		b.WriteString("# The columns are derived from the schema.\n")
 	} else {
 		b.WriteString("columns = " + p.ColumnList() + "\n")
 	}
 	if sql != "" {
-		b.WriteString("\n# With these columns, a new table looks like this. --sql prints it alone.\n")
+		b.WriteString("\n# With these columns, a new table would be created as follows. Use --sql to print only the SQL.\n")
 	}
 	for line := range strings.Lines(sql) {
 		b.WriteString("# " + printable(strings.TrimSuffix(line, "\n")) + "\n")

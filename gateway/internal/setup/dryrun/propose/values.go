@@ -90,14 +90,14 @@ func (s *values) choose(c *Column, to Target, zoned bool) {
 	kind, words := s.Kind, wordsOf(c.Name)
 	switch {
 	case kind == "":
-		kind, c.Note = "string", "guess: no record has a value"
+		kind, c.Note = "string", "guess: no record has a value for this field"
 	case s.stated:
 	case s.texts == s.count:
 		kind = "string"
 	case kind == "string":
-		c.Note = "the values are of several types"
+		c.Note = "the values have mixed types"
 	case kind == "int" && namesMoney(words):
-		kind, c.Note = sinks.KindDecimal, "guess: the name suggests decimals, though all values are whole"
+		kind, c.Note = sinks.KindDecimal, "guess: the name suggests decimals, although all values are integers"
 	}
 	if kind == sinks.KindDecimal {
 		kind = s.decimal(to)
@@ -116,7 +116,7 @@ func (s *values) choose(c *Column, to Target, zoned bool) {
 		c.Type = sinks.TypeName(kind)
 	}
 	if s.Connect && c.Note == "" && kind != "bool" {
-		c.Note = "guess: the events have no schema, so take the type from the source table"
+		c.Note = "guess: the events have no schema, so check the type in the source table"
 	}
 }
 
