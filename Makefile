@@ -1,37 +1,79 @@
-# make demo      builds ./forebay, and runs its demo with DEMO=--crash
-# make install   the program, unit, man pages and completions into PREFIX; `make uninstall` removes them
-# make packages  .deb, .rpm, .tar.gz and a container image for each of ARCHES, with checksums, into dist/
-# make try-packages   installs, upgrades, runs and removes those on THIS machine (root, Debian, Java 17, Maven)
-# make test    what a user runs: needs Go alone, says what it skipped
-# make check   lint (format, lint, vet), race (the pipeline), race-rest, example and cross
-# make cross   builds and vets everything, tests included, for the other systems; runs nothing
-# make e2e     whole-program tests against a real Kafka, and the unit file (Java 17, Maven, systemd-analyze)
-# make scenarios ONLY='KillNine|MaxRate'   some of the tests in gateway/internal/test/e2e
-# make sinks   the sinks against real PostgreSQL, MariaDB, MySQL, Kafka and MinIO (.ci/servers installs them)
-# make smoke   one short test each on a real Iceberg catalog, OpenSearch and ClickHouse (`.ci/run smoke` installs them)
-# make debezium   a real Debezium copies a table through three nodes, with kills (Java 17, Maven, PostgreSQL, MySQL)
-# make soak-sinks   three nodes deliver into those, through 30 kills of nodes and 10 of each server
-# make lake    HDFS, Iceberg and the emulators of GCS and Azure, read by Spark and others (`.ci/run lake` installs them)
-# make bulk    OpenSearch, Elasticsearch, ClickHouse and a second Forebay as destinations (`.ci/run bulk` installs them)
-# make kubernetes   the manifests and the Helm chart on a real control plane, where no pod runs (.ci/install-kubernetes)
-# make bench-sinks   each sink beside its bare client
-# make bench-typed   JSON, Avro and Protobuf into typed Parquet beside DuckDB, four minutes (pip); PROFILE=DIR keeps CPU profiles
-# make bench-size    the size of Parquet files beside pyarrow's, two minutes (pip)
-# make bench-jdbc   RECORDS=600000 from Kafka into PostgreSQL, ONLY=JDBC or JDBCUpserts, beside Debezium's JDBC sink (Java 17, Maven, PostgreSQL); PROFILE=DIR as above
-# make bench-iceberg   RECORDS=3000000 from Kafka into Iceberg beside iceberg-kafka-connect (.ci/install-iceberg, .ci/install-readers); PROFILE=DIR as above
-# make bench-merge   100,000 upserts into an Iceberg table of 10 million rows beside Spark's MERGE (as bench-iceberg); SCALE=0.1 for a tenth; PROFILE=DIR as above
-# make bench-runs   peak memory with runs of 64 MiB and 1 GiB, into Iceberg and S3 (.ci/install-iceberg, .ci/servers)
-# make faults  every fault that three nodes have to survive (root, /dev/fuse, /dev/net/tun), about half an hour
-# make soak-cluster   100 times kill -9 of one of three nodes under load, and a table of how long the intake takes
-# make torture crash states, damages and fuzzing of the log, 10 minutes (Linux, root, /dev/fuse)
-# make seeds   10,000 runs of a modelled cluster, and 500 of the real Raft on real storage
-# make seeds-recovery   300 drawn stories of mishaps and repairs, and 20 on real servers (Java 17, Maven, .ci/servers)
-# make bench   what the gateway costs with more of everything, how it comes back, how long records take, what it spends its time on (root, Java 17, Maven, 70 GB of disk)
-# make bench-replay   a replay of GB=5 gigabytes beside a recovery, and a sink's delay during a rewind (Java 17, Maven, 20 GB of disk)
-# make bench-backfill   GB=5 gigabytes by a backfill beside the ordinary intake, and another sink's delay; ONLY=file or postgres (Java 17, Maven, PostgreSQL, 20 GB of disk)
-# make peers   Forebay beside Kafka Connect, Flume and Spark on the same topics, more than an hour (Java 17, Maven, 20 GB of disk)
-# make bench-cluster   three nodes beside a bare Raft loop, and a wiped node's way back (15 GB of disk)
-# make bench-log   the figures of the log: append, read, open, retention, verify (10 GB of disk)
+# Building and installing
+#   make demo             Build ./forebay and run its demo with the flags in DEMO (default: --crash).
+#   make install          Install the program, systemd unit, man pages and shell completions into PREFIX.
+#   make uninstall        Remove those files.
+#   make packages         Build a .deb, .rpm, .tar.gz and container image for each of ARCHES, with
+#                         checksums, in dist/.
+#   make try-packages     Install, upgrade, run and remove those packages on THIS machine.
+#                         Requires root, Debian, Java 17 and Maven.
+#
+# Tests
+#   make test             Run the tests that require only Go, and report which tests were skipped.
+#   make check            Run lint (formatting, linter and vet), race (the pipeline's packages),
+#                         race-rest, example and cross.
+#   make cross            Build and vet everything, including the tests, for the other platforms,
+#                         without running anything.
+#   make e2e              Run the end-to-end tests against a real Kafka, and check the unit file.
+#                         Requires Java 17, Maven and systemd-analyze.
+#   make scenarios        Run selected tests from gateway/internal/test/e2e, for example with
+#                         ONLY='KillNine|MaxRate'.
+#   make sinks            Test the sinks against real PostgreSQL, MariaDB, MySQL, Kafka and MinIO
+#                         servers, which .ci/servers installs.
+#   make smoke            Run one short test each against a real Iceberg catalog, OpenSearch and
+#                         ClickHouse, which `.ci/run smoke` installs.
+#   make debezium         Copy a table with a real Debezium through three nodes, with kills.
+#                         Requires Java 17, Maven, PostgreSQL and MySQL.
+#   make lake             Test HDFS, Iceberg and the GCS and Azure emulators, and read the results with
+#                         Spark and other tools. `.ci/run lake` installs them.
+#   make bulk             Test OpenSearch, Elasticsearch, ClickHouse and a second Forebay as
+#                         destinations. `.ci/run bulk` installs them.
+#   make kubernetes       Test the manifests and the Helm chart on a real control plane that runs no
+#                         pods. Requires .ci/install-kubernetes.
+#
+# Fault injection and long-running tests
+#   make faults           Inject every fault that a three-node cluster must survive. Takes about half an
+#                         hour. Requires root, /dev/fuse and /dev/net/tun.
+#   make soak-sinks       Deliver from three nodes to real servers, while nodes are killed 30 times and
+#                         each server 10 times.
+#   make soak-cluster     Run kill -9 on one of three nodes 100 times under load, and print a table of
+#                         how long ingestion takes to resume.
+#   make torture          Test the log with crash states, corruption and fuzzing. Takes 10 minutes.
+#                         Requires Linux, root and /dev/fuse.
+#   make seeds            Run a modeled cluster 10,000 times, and the real Raft implementation on real
+#                         storage 500 times.
+#   make seeds-recovery   Run 300 randomly generated scenarios of failures and repairs, and 20 more
+#                         against real servers. Requires Java 17, Maven and .ci/servers.
+#
+# Benchmarks (with bench-typed, bench-jdbc, bench-iceberg and bench-merge, PROFILE=DIR saves CPU profiles)
+#   make bench            Measure the gateway's resource usage as the workload grows, its recovery time,
+#                         record latency, and where it spends its time. Requires root, Java 17, Maven
+#                         and 70 GB of disk space.
+#   make peers            Compare Forebay with Kafka Connect, Flume and Spark on the same topics. Takes
+#                         more than an hour. Requires Java 17, Maven and 20 GB of disk space.
+#   make bench-log        Measure the log's append, read, open, retention and verify operations.
+#                         Requires 10 GB of disk space.
+#   make bench-cluster    Compare three nodes with a bare Raft loop, and measure how a wiped node
+#                         catches up. Requires 15 GB of disk space.
+#   make bench-sinks      Compare each sink with its bare client library.
+#   make bench-typed      Compare the conversion of JSON, Avro and Protobuf to typed Parquet with
+#                         DuckDB. Takes four minutes. Requires pip.
+#   make bench-size       Compare the size of Parquet files with pyarrow's. Takes two minutes.
+#                         Requires pip.
+#   make bench-jdbc       Deliver RECORDS=600000 records from Kafka to PostgreSQL, and compare with
+#                         Debezium's JDBC sink. ONLY=JDBC or ONLY=JDBCUpserts selects one part.
+#                         Requires Java 17, Maven and PostgreSQL.
+#   make bench-iceberg    Deliver RECORDS=3000000 records from Kafka to Iceberg, and compare with
+#                         iceberg-kafka-connect. Requires .ci/install-iceberg and .ci/install-readers.
+#   make bench-merge      Apply 100,000 upserts to an Iceberg table of 10 million rows, and compare with
+#                         Spark's MERGE. SCALE=0.1 runs a tenth of that. Has the same requirements as
+#                         bench-iceberg.
+#   make bench-runs       Measure peak memory when delivering runs of 64 MiB and 1 GiB to Iceberg and S3.
+#                         Requires .ci/install-iceberg and .ci/servers.
+#   make bench-replay     Compare a replay of GB=5 gigabytes with a recovery, and measure a sink's delay
+#                         during a rewind. Requires Java 17, Maven and 20 GB of disk space.
+#   make bench-backfill   Compare a backfill of GB=5 gigabytes with normal ingestion, and measure
+#                         another sink's delay. ONLY=file or ONLY=postgres selects one sink.
+#                         Requires Java 17, Maven, PostgreSQL and 20 GB of disk space.
 
 GO       ?= go
 TOOLS    := $(CURDIR)/.tools
@@ -53,7 +95,7 @@ LESS_GC = GOGC=$${GOGC:-400} GOMEMLIMIT=$${GOMEMLIMIT:-1500MiB}
 .PHONY: $(BUILDING) $(TESTING) packages try-packages fmt corpus tools clean
 
 build:
-	@echo "building ./forebay; the first time takes a few minutes"
+	@echo "building ./forebay; the first build takes several minutes"
 	@$(LESS_GC) $(GO) build -ldflags=-w -o forebay ./cmd/forebay
 
 DEMO ?= --crash
@@ -102,25 +144,25 @@ test-program:
 
 test: test-program
 	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' GOGC=$${GOGC:-400} $(IN_MEMORY) $(RUN_TESTS) -p 5 $(SLOWEST) $(TESTED)
-	@echo "skipped: the program on a real Kafka (make e2e: Java 17, Maven), the sinks on real servers (make sinks) and the figures (make bench)"
-	@echo "skipped: the page in Chromium, the alerts in Prometheus and posts through kills (make e2e), the packages (make try-packages) and the Helm chart (make kubernetes)"
-	@[ "$$(id -u)" = 0 ] || echo "skipped: the owner of files after a repair as root (it needs root)"
-	@[ "$$(uname)" = Linux ] || echo "skipped: the Iceberg table that 0.5 wrote (it needs Linux)"
-	@command -v systemd-analyze >/dev/null || echo "skipped: the checks of ops/forebay.service (they need systemd-analyze)"
+	@echo "skipped: end-to-end tests against a real Kafka (make e2e, requires Java 17 and Maven), sink tests against real servers (make sinks) and benchmarks (make bench)"
+	@echo "skipped: tests of the web UI in Chromium, the alerts in Prometheus and HTTP ingestion while nodes are killed (make e2e), the packages (make try-packages) and the Helm chart (make kubernetes)"
+	@[ "$$(id -u)" = 0 ] || echo "skipped: the test of file ownership after a repair run as root (requires root)"
+	@[ "$$(uname)" = Linux ] || echo "skipped: the test of an Iceberg table written by release 0.5 (requires Linux)"
+	@command -v systemd-analyze >/dev/null || echo "skipped: the checks of ops/forebay.service (require systemd-analyze)"
 
 check: lint race race-rest example cross
 
 # golangci-lint runs the analyzers of `go vet` too.
 lint: tools
 	@unformatted=$$($(GOFUMPT) -l $$(git ls-files '*.go')); \
-	  if [ -n "$$unformatted" ]; then echo "not formatted (make fmt):"; echo "$$unformatted"; exit 1; fi
+	  if [ -n "$$unformatted" ]; then echo "these files are not formatted; run make fmt:"; echo "$$unformatted"; exit 1; fi
 	$(LINT) run ./...
 
 # With the flags of the tests, this reuses the packages that they have compiled.
 api:
 	.ci/api
 
-RACE     = $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),-race,$(warning WITHOUT the race detector, which needs a C compiler))
+RACE     = $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),-race,$(warning running WITHOUT the race detector because it requires a C compiler))
 PIPELINE = ./receiver/... ./sinks ./sinks/store ./replicate/... ./wal/... ./batcher/... ./internal/record
 # TestBudgets computes on one goroutine, and takes ten times as long here. `make test` runs it.
 race:
@@ -138,7 +180,7 @@ example: tools
 PLATFORMS ?= darwin/arm64 darwin/amd64 linux/arm64 linux/amd64
 cross:
 	@set -e; for platform in $(filter-out $(shell $(GO) env GOHOSTOS)/$(shell $(GO) env GOHOSTARCH),$(PLATFORMS)); do \
-	  echo "build and vet for $$platform"; \
+	  echo "building and vetting for $$platform"; \
 	  export CGO_ENABLED=0 GOOS=$${platform%/*} GOARCH=$${platform#*/}; \
 	  $(GO) build -o /dev/null ./cmd/forebay; $(GO) vet ./...; done
 
@@ -153,8 +195,8 @@ e2e:
 
 # A name that fits no test is an error, because Go would pass it in silence.
 scenarios: test-program
-	@for name in $(or $(subst |, ,$(ONLY)),$(error name the tests with ONLY)); do \
-	  grep -q "^func Test$$name(" gateway/internal/test/e2e/*_test.go || { echo "there is no Test$$name"; exit 1; }; done
+	@for name in $(or $(subst |, ,$(ONLY)),$(error set ONLY to the names of the tests to run)); do \
+	  grep -q "^func Test$$name(" gateway/internal/test/e2e/*_test.go || { echo "Test$$name does not exist in gateway/internal/test/e2e"; exit 1; }; done
 	FOREBAY_E2E=1 FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' $(RUN_TESTS) -timeout 40m -run '^Test($(ONLY))$$' ./gateway/internal/test/e2e
 
 # The rooms whose tests use a real server or a reader of others. `make test` runs the subtests on
@@ -215,7 +257,7 @@ torture:
 	@out=$$(mktemp); trap 'rm -f $$out $$out.failed' EXIT; \
 	  { FOREBAY_E2E=1 FOREBAY_TORTURE=$(TORTURE) $(GO) test -count 1 -timeout 60m -v ./internal/test/torture 2>&1 || touch $$out.failed; \
 	    $(MAKE) --no-print-directory fuzz FUZZTIME=$(TORTURE_FUZZ) 2>&1 || touch $$out.failed; } | tee $$out; \
-	  echo; echo "in all:"; grep -E '(states|damages|sectors) tried' $$out; \
+	  echo; echo "totals:"; grep -E '(states|damages|sectors) tried' $$out; \
 	  awk '/^fuzz: elapsed/ { for (i = 1; i < NF; i++) if ($$i == "execs:") n = $$(i+1) } \
 	    /^ok / { sum += n; n = 0 } END { print "fuzz: " sum " executions" }' $$out; \
 	  [ ! -e $$out.failed ]

@@ -1,5 +1,5 @@
-# A cluster of three nodes. docs/kubernetes.md has the steps, and makes the Secrets.
-# Set the image, the brokers, the topics and the sink.
+# A three-node cluster. Set the image, the brokers, the topics and the sink before you apply this file.
+# See docs/kubernetes.md for the steps, including how to create the Secrets.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -15,13 +15,13 @@ data:
     http       = ":8420"
     clusterTLS = true
     token      = "${file:/etc/forebay-token/token}"
-    memory     = "512MiB"               # half of the container's limit
+    memory     = "512MiB"               # half of the container's memory limit
     logFormat  = "json"
 
     [cluster]
     listen = ":8421"
-    # lanes = 6                         # before the first start, to grow to five nodes later
-    # electionTimeout = "2s"            # if a CPU limit throttles the container
+    # lanes = 6                         # set before the first start if you may grow to five nodes
+    # electionTimeout = "2s"            # set if a CPU limit throttles the container
 
     [cluster.peers]
     forebay-0 = "forebay-0.forebay:8421"
@@ -34,14 +34,14 @@ data:
     ca   = "/etc/forebay-tls/ca.crt"
 
     [wal]
-    maxBytes = "40GiB"                  # below the size of the volume
+    maxBytes = "40GiB"                  # must be smaller than the volume
 
     [receiver.kafka]
     brokers = ["kafka:9092"]
     topics  = ["user-behavior-topic"]
-    group   = "forebay-kubernetes"      # used by no other gateway
+    group   = "forebay-kubernetes"      # must be unique to this gateway
 
-    # To take posts, make the Secret forebay-posts and uncomment this table.
+    # To accept records over HTTP, create the Secret forebay-posts and uncomment this table.
     # [receivers.web.http]
     # listen   = ":8443"
     # topics   = ["events"]
@@ -52,7 +52,7 @@ data:
 
     [sinks.files.file]
     dir       = "/mnt/forebay-out/files"
-    encoding  = "utf8"                  # or json; binary records need base64
+    encoding  = "utf8"                  # or json; use base64 for binary records
     shared    = true
     hideState = true
 ---
@@ -64,7 +64,7 @@ metadata:
     app.kubernetes.io/name: forebay
 spec:
   clusterIP: None
-  # A node is ready only after it has found the others, so their names must resolve before that.
+  # A node becomes ready only after it reaches its peers, so their names must resolve before then.
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: forebay
@@ -76,7 +76,7 @@ spec:
       port: 8421
       targetPort: peers
 ---
-# Senders post here. Unlike the Service above, this one leads only to pods that are ready.
+# HTTP clients send records to this Service. Unlike the one above, it routes only to ready pods.
 apiVersion: v1
 kind: Service
 metadata:
@@ -99,7 +99,7 @@ metadata:
     app.kubernetes.io/name: forebay
 spec:
   maxUnavailable: 1
-  # Otherwise pods that never get ready would block the drain of their machines.
+  # Without this policy, pods that never become ready would block draining their machines.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
@@ -113,11 +113,11 @@ metadata:
     app.kubernetes.io/name: forebay
 spec:
   serviceName: forebay
-  # The number of nodes is changed with `forebay operator`, and not by scaling alone.
+  # Scaling alone does not change the cluster's membership. Use `forebay operator` as well.
   replicas: 3
-  # The cluster forms only when all three are up, so no pod may wait for another to be ready.
+  # The cluster forms only when all three nodes are running, so the pods must start in parallel.
   podManagementPolicy: Parallel
-  # A rollout does not ask the budget. Check the peers before it, as the manual shows.
+  # A rollout ignores the PodDisruptionBudget, so check the peers first. See docs/kubernetes.md.
   updateStrategy:
     type: RollingUpdate
   minReadySeconds: 10
@@ -131,7 +131,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # This must be longer than node.stopTimeout.
+      # The grace period must be longer than node.stopTimeout.
       terminationGracePeriodSeconds: 55
       securityContext:
         runAsNonRoot: true
@@ -143,13 +143,13 @@ spec:
           type: RuntimeDefault
       affinity:
         podAntiAffinity:
-          # Two nodes on one machine would be lost together.
+          # Run each node on its own machine, so that one failure cannot take down two nodes.
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels:
                   app.kubernetes.io/name: forebay
-      # ScheduleAnyway also admits machines without a zone.
+      # ScheduleAnyway also allows machines that have no zone label.
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
@@ -166,7 +166,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            # The other variables are for the commands of `kubectl exec`.
+            # The remaining variables are for commands that you run with `kubectl exec`.
             - name: FOREBAY_ADDR
               value: https://127.0.0.1:8420
             - name: FOREBAY_CA
@@ -183,7 +183,7 @@ spec:
               containerPort: 8421
             - name: posts
               containerPort: 8443
-          # The port answers while a node replays its log or waits for the others.
+          # The port responds even while a node is replaying its log or waiting for other nodes.
           startupProbe:
             httpGet: {path: /-/healthy, port: https, scheme: HTTPS}
             periodSeconds: 2
@@ -218,7 +218,8 @@ spec:
             - {name: token, mountPath: /etc/forebay-token, readOnly: true}
             - {name: posts, mountPath: /etc/forebay-posts, readOnly: true}
       volumes:
-        # claims/forebay-out.yaml makes this claim. Without a file sink, take the volume and its mount out.
+        # claims/forebay-out.yaml creates this claim. If you have no file sink, remove this volume
+        # and its mount.
         - name: out
           persistentVolumeClaim:
             claimName: forebay-out

@@ -115,7 +115,7 @@ func readWithPaths(patterns ...string) (files []file, err error) {
 	for _, pattern := range patterns {
 		names, err := filepath.Glob(pattern)
 		if err != nil || len(names) == 0 {
-			return nil, fmt.Errorf("no file matches %s: run this from the top of the checkout", pattern)
+			return nil, fmt.Errorf("no file matches %s: run this command from the root of the repository", pattern)
 		}
 		for _, name := range names {
 			if base := filepath.Base(name); base[0] == '.' || strings.HasSuffix(base, "~") {

@@ -18,7 +18,7 @@ const imageUser = 65532
 const imageConfig = "/etc/forebay/forebay.toml"
 
 const rootsNotice = `# The root certificates of Mozilla's NSS, from the Go module golang.org/x/crypto/x509roots/fallback.
-# They are under the Mozilla Public License 2.0, whose text is in /usr/share/doc/forebay/NOTICES.
+# They are licensed under the Mozilla Public License 2.0, whose text is in /usr/share/doc/forebay/NOTICES.
 `
 
 // image returns a container image as one tar file. That is an OCI image layout, and also has the

@@ -1,10 +1,11 @@
-// Command pack builds what is installed. The Makefile runs it from the top of the checkout.
+// Command pack builds the files and packages that users install. The Makefile runs it from the root
+// of the repository.
 //
-//	pack -tree DIR    the files for this machine, with install.sh
-//	pack -out DIR     a .deb, .rpm, .tar.gz and image for each architecture, and SHA256SUMS
+//	pack -tree DIR    writes the files for this machine, with install.sh
+//	pack -out DIR     writes a .deb, .rpm, .tar.gz and image for each architecture, and SHA256SUMS
 //
-// The same sources and the same version of Go give the same bytes. No time, owner, permission or
-// path of the building machine gets into a result.
+// Builds are reproducible: the same sources and the same Go version produce identical bytes. No
+// timestamp, file owner, permission or path from the build machine is included in the output.
 package main
 
 import (
@@ -53,13 +54,13 @@ func run(ctx context.Context) (err error) {
 	var r release
 	tree := flag.String("tree", "", "write the files for this machine into `DIR`")
 	out := flag.String("out", "", "write the packages into `DIR`")
-	arches := flag.String("arches", "amd64 arm64", "the architectures of the packages")
-	flag.StringVar(&r.goTool, "go", "go", "the go `PROGRAM`")
-	flag.StringVar(&r.nfpm, "nfpm", "nfpm", "the nfpm `PROGRAM`")
-	flag.StringVar(&r.maintainer, "maintainer", "Forebay maintainers <forebay@example.invalid>", "whom the packages name")
+	arches := flag.String("arches", "amd64 arm64", "the architectures to build packages for")
+	flag.StringVar(&r.goTool, "go", "go", "the go `PROGRAM` to run")
+	flag.StringVar(&r.nfpm, "nfpm", "nfpm", "the nfpm `PROGRAM` to run")
+	flag.StringVar(&r.maintainer, "maintainer", "Forebay maintainers <forebay@example.invalid>", "the maintainer to list in the packages")
 	flag.Parse()
 	if (*tree == "") == (*out == "") {
-		return errors.New("give either -tree or -out")
+		return errors.New("specify exactly one of -tree and -out")
 	}
 	r.reproducible = *out != ""
 	if r.date, err = sourceDate(ctx); err != nil {
@@ -102,7 +103,7 @@ func sourceDate(ctx context.Context) (time.Time, error) {
 	}
 	seconds, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || seconds <= 0 {
-		return time.Time{}, fmt.Errorf("SOURCE_DATE_EPOCH is %q: want the seconds since 1970", text)
+		return time.Time{}, fmt.Errorf("invalid SOURCE_DATE_EPOCH %q: expected the number of seconds since 1970", text)
 	}
 	return time.Unix(seconds, 0).UTC(), nil
 }
@@ -136,11 +137,11 @@ func (r *release) packAll(ctx context.Context, out string, arches []string) erro
 	var all []file
 	for _, arch := range arches {
 		if rpmArch[arch] == "" {
-			return fmt.Errorf("the architecture %q is neither amd64 nor arm64", arch)
+			return fmt.Errorf("unsupported architecture %q: expected amd64 or arm64", arch)
 		}
 		packages, err := r.pack(ctx, arch)
 		if err != nil {
-			return fmt.Errorf("packing for %s: %w", arch, err)
+			return fmt.Errorf("building the packages for %s: %w", arch, err)
 		}
 		all = append(all, packages...)
 	}

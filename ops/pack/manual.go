@@ -65,9 +65,9 @@ func withoutLinksToSources(page file, installed map[string]bool) string {
 		case installed[target]:
 			return match
 		case strings.Trim(text, "`") == target:
-			return fmt.Sprintf("`%s` in the sources", target)
+			return fmt.Sprintf("`%s` in the source repository", target)
 		default:
-			return fmt.Sprintf("%s (`%s` in the sources)", text, target)
+			return fmt.Sprintf("%s (`%s` in the source repository)", text, target)
 		}
 	})
 }

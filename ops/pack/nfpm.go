@@ -12,12 +12,12 @@ import (
 const summary = "Kafka ingestion gateway with a replicated write-ahead log"
 
 const description = summary + `
-Forebay appends each record to a Raft-replicated log before it acknowledges
-it. It cuts the log into batches, and delivers each batch to files, databases,
-Kafka or a lake, exactly once where the destination allows.`
+Forebay appends each record to a Raft-replicated log before acknowledging it.
+It cuts the log into batches and delivers each batch to files, databases, Kafka
+or a data lake, exactly once if the destination supports that.`
 
-const copyright = `Forebay is under the Apache License 2.0: /usr/share/common-licenses/Apache-2.0.
-/usr/share/doc/forebay/NOTICES has the licences of the libraries that it contains.
+const copyright = `Forebay is licensed under the Apache License 2.0: /usr/share/common-licenses/Apache-2.0.
+/usr/share/doc/forebay/NOTICES contains the licenses of the libraries that it includes.
 `
 
 // rpmArch has rpm's names of the architectures.

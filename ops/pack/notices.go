@@ -12,10 +12,11 @@ import (
 	"strings"
 )
 
-const noticesHead = `Forebay is under the Apache License 2.0, which is in the file LICENSE.
+const noticesHead = `Forebay is licensed under the Apache License 2.0; see the file LICENSE.
 
-The program contains the Go modules below, unchanged. Each is followed by its licences and
-notices. This command fetches the source code of one, as the Mozilla Public License asks for:
+The program includes the Go modules listed below, unmodified. Each module is followed by its
+licenses and notices. To obtain a module's source code, which the Mozilla Public License requires
+to be available, run:
 
     go mod download -json MODULE@VERSION
 `
@@ -40,7 +41,7 @@ func noticesOf(packages string) ([]byte, error) {
 	for line := range strings.Lines(packages) {
 		fields := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		if len(fields) != 3 {
-			return nil, fmt.Errorf("go list printed %q", line)
+			return nil, fmt.Errorf("unexpected output from go list: %q", line)
 		}
 		module, top := fields[0], fields[1]
 		if modules[module] == nil {
@@ -56,7 +57,7 @@ func noticesOf(packages string) ([]byte, error) {
 	for _, module := range slices.Sorted(maps.Keys(modules)) {
 		texts := modules[module]
 		if len(texts) == 0 {
-			return nil, fmt.Errorf("%s is linked into the program, and has no licence file", module)
+			return nil, fmt.Errorf("%s is linked into the program, but has no license file", module)
 		}
 		fmt.Fprintf(text, "\n%s\n%s\n", strings.Repeat("=", 80), module)
 		// Systems keep the licence of Go itself in different places. This module has its text.

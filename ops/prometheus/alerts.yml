@@ -1,4 +1,5 @@
-# Alerts. They need rules.yml. The annotation "runbook" names the entry that says what to do.
+# Alerting rules, which depend on the recording rules in rules.yml. Each alert's "runbook" annotation
+# points to the runbook entry that explains how to respond.
 groups:
   - name: forebay-alerts
     rules:
@@ -7,7 +8,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "No node of {{ $labels.job }} answers."
+          summary: "Gateway {{ $labels.job }} is down: none of its nodes responds to Prometheus."
           runbook: ops/RUNBOOK.md#a-node-is-down
 
       - alert: ForebayNodeDown
@@ -15,7 +16,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "Node {{ $labels.instance }} does not answer."
+          summary: "Node {{ $labels.instance }} is down or unreachable: it does not respond to Prometheus."
           runbook: ops/RUNBOOK.md#a-node-is-down
 
       - alert: ForebayNodeNotReady
@@ -23,7 +24,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Node {{ $labels.instance }} is not ready."
+          summary: "Node {{ $labels.instance }} is not ready. Run `forebay status` to see why."
           runbook: ops/RUNBOOK.md#the-node-is-not-ready
 
       - alert: ForebayPeerUnreachable
@@ -31,7 +32,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Another node cannot reach {{ $labels.peer }}."
+          summary: "Node {{ $labels.peer }} is unreachable from at least one other node."
           runbook: ops/RUNBOOK.md#a-node-is-down
 
       - alert: ForebayLaneWithoutLeader
@@ -39,7 +40,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "Lane {{ $labels.lane }} has no leader. Nothing is taken in or delivered there."
+          summary: "Lane {{ $labels.lane }} has no leader, so it cannot ingest or deliver records."
           runbook: ops/RUNBOOK.md#a-lane-has-no-leader
 
       - alert: ForebayCertificateExpires
@@ -47,7 +48,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The certificate of {{ $labels.instance }} expires within 30 days."
+          summary: "The cluster certificate of node {{ $labels.instance }} expires within 30 days and must be renewed."
           runbook: ops/RUNBOOK.md#certificates
 
       - alert: ForebayLogDamaged
@@ -56,7 +57,7 @@ groups:
           or max by (job, instance) (forebay_log_damaged) == 1
         labels: { severity: critical }
         annotations:
-          summary: "The disk of {{ $labels.instance }} has changed bytes of the log."
+          summary: "Damage was detected in the log on node {{ $labels.instance }}: data on its disk was corrupted."
           runbook: ops/RUNBOOK.md#the-log-is-damaged
 
       - alert: ForebayReceiverInTrouble
@@ -64,7 +65,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "A receiver of {{ $labels.job }} cannot do all its work."
+          summary: "A receiver of gateway {{ $labels.job }} is reporting a problem. Run `forebay status` to see the cause."
           runbook: ops/RUNBOOK.md#the-node-is-not-ready
 
       - alert: ForebayPartitionStopped
@@ -72,7 +73,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "Partitions that are not read: {{ $value }}."
+          summary: "Partitions that are not being consumed: {{ $value }}. Run `forebay status` to see why."
           runbook: ops/RUNBOOK.md#a-partition-is-not-read
 
       - alert: ForebayKafkaLagGrows
@@ -82,14 +83,14 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "More and more records wait in Kafka for {{ $labels.job }}."
+          summary: "The consumer lag of gateway {{ $labels.job }} exceeds 10,000 records and is growing."
           runbook: ops/RUNBOOK.md#the-intake-stands-still
 
       - alert: ForebayGapRecorded
         expr: time() - (max by (job) (forebay_last_gap_timestamp_seconds) > 0) < 3600
         labels: { severity: critical }
         annotations:
-          summary: "Records were never read by {{ $labels.job }}, or were left out of a backfill."
+          summary: "Gateway {{ $labels.job }} recorded a gap: some records were never consumed, or were skipped by a backfill. Run `forebay gaps list` for details."
           runbook: ops/RUNBOOK.md#records-are-lost
 
       - alert: ForebayLogFillsUp
@@ -97,7 +98,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Undelivered batches take more than half of wal.maxBytes on {{ $labels.instance }}."
+          summary: "The log on node {{ $labels.instance }} is filling up: undelivered batches use more than half of wal.maxBytes."
           runbook: ops/RUNBOOK.md#the-log-or-the-disk-fills-up
 
       - alert: ForebayDiskFillsUp
@@ -105,7 +106,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The disk of {{ $labels.instance }} has less than twice wal.minFree left."
+          summary: "The disk of node {{ $labels.instance }} is filling up: the available space is less than twice wal.minFree."
           runbook: ops/RUNBOOK.md#the-log-or-the-disk-fills-up
 
       - alert: ForebayIntakeHeld
@@ -113,10 +114,10 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "The intake is held by {{ $labels.reason }}. Records wait in Kafka."
+          summary: "Ingestion is paused because a storage limit was reached ({{ $labels.reason }}). New records are waiting in Kafka."
           runbook: ops/RUNBOOK.md#the-intake-stands-still
 
-      # Senders repeat after 408, 429 and 503, so those count only while they go on.
+      # Clients retry after 408, 429 and 503, so those codes trigger the alert only while they persist.
       - alert: ForebayPostsRefused
         expr: |
           sum by (job, receiver, code) (increase(forebay_posts_refused_total{code!~"408|429|503"}[1h])) > 0
@@ -124,7 +125,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Receiver {{ $labels.receiver }} has refused posts with {{ $labels.code }}."
+          summary: "Receiver {{ $labels.receiver }} has rejected HTTP requests with status {{ $labels.code }}."
           runbook: ops/RUNBOOK.md#posts-are-refused
 
       - alert: ForebayLeftDrained
@@ -132,7 +133,7 @@ groups:
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} is still drained, and takes no records in."
+          summary: "Gateway {{ $labels.job }} is still drained, so it is not ingesting records."
           runbook: ops/RUNBOOK.md#the-intake-stands-still
 
       - alert: ForebaySinkStopped
@@ -140,7 +141,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "Sink {{ $labels.sink }} is {{ $labels.state }}, and waits for an operator."
+          summary: "Sink {{ $labels.sink }} is in the {{ $labels.state }} state and needs an operator. Run `forebay status` to see the cause."
           runbook: ops/RUNBOOK.md#a-sink-stands-still
 
       - alert: ForebaySinkFailing
@@ -148,7 +149,7 @@ groups:
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: "Deliveries to sink {{ $labels.sink }} keep failing."
+          summary: "Deliveries to sink {{ $labels.sink }} keep failing and are being retried. Run `forebay status` to see the error."
           runbook: ops/RUNBOOK.md#a-sink-stands-still
 
       - alert: ForebaySinkBehind
@@ -166,7 +167,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "Sink {{ $labels.sink }} is detached from the log, and does not catch up."
+          summary: "Sink {{ $labels.sink }} is detached from the log and is not catching up."
           runbook: ops/RUNBOOK.md#a-backfill-does-not-end
 
       - alert: ForebayBackfillNearRetention
@@ -176,7 +177,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "Kafka is about to delete records that sink {{ $labels.sink }} lacks, or has done so."
+          summary: "Kafka is about to delete, or has already deleted, records that sink {{ $labels.sink }} has not received."
           runbook: ops/RUNBOOK.md#a-backfill-does-not-end
 
       - alert: ForebayRecordsParked
@@ -184,7 +185,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Parked records of sink {{ $labels.sink }}: {{ $value }}."
+          summary: "Sink {{ $labels.sink }} has parked records ({{ $value }}). Run `forebay parked list` to review them."
           runbook: ops/RUNBOOK.md#records-are-parked
 
       - alert: ForebayRecordsDropped

@@ -13,7 +13,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", severity: "critical" }
             exp_annotations:
-              summary: "No node of forebay answers."
+              summary: "Gateway forebay is down: none of its nodes responds to Prometheus."
               runbook: ops/RUNBOOK.md#a-node-is-down
       - { alertname: ForebayGatewayDown, eval_time: 80m }
 
@@ -28,7 +28,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", instance: "n1", severity: "warning" }
             exp_annotations:
-              summary: "Node n1 does not answer."
+              summary: "Node n1 is down or unreachable: it does not respond to Prometheus."
               runbook: ops/RUNBOOK.md#a-node-is-down
       - { alertname: ForebayNodeDown, eval_time: 80m }
 
@@ -43,7 +43,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", instance: "n1", severity: "warning" }
             exp_annotations:
-              summary: "Node n1 is not ready."
+              summary: "Node n1 is not ready. Run `forebay status` to see why."
               runbook: ops/RUNBOOK.md#the-node-is-not-ready
       - { alertname: ForebayNodeNotReady, eval_time: 80m }
 
@@ -58,7 +58,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", peer: "n2", severity: "warning" }
             exp_annotations:
-              summary: "Another node cannot reach n2."
+              summary: "Node n2 is unreachable from at least one other node."
               runbook: ops/RUNBOOK.md#a-node-is-down
       - { alertname: ForebayPeerUnreachable, eval_time: 80m }
 
@@ -73,7 +73,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", lane: "0", severity: "critical" }
             exp_annotations:
-              summary: "Lane 0 has no leader. Nothing is taken in or delivered there."
+              summary: "Lane 0 has no leader, so it cannot ingest or deliver records."
               runbook: ops/RUNBOOK.md#a-lane-has-no-leader
       - { alertname: ForebayLaneWithoutLeader, eval_time: 80m }
 
@@ -88,7 +88,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", instance: "n1", severity: "warning" }
             exp_annotations:
-              summary: "The certificate of n1 expires within 30 days."
+              summary: "The cluster certificate of node n1 expires within 30 days and must be renewed."
               runbook: ops/RUNBOOK.md#certificates
       - { alertname: ForebayCertificateExpires, eval_time: 80m }
 
@@ -103,7 +103,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", instance: "n1", severity: "critical" }
             exp_annotations:
-              summary: "The disk of n1 has changed bytes of the log."
+              summary: "Damage was detected in the log on node n1: data on its disk was corrupted."
               runbook: ops/RUNBOOK.md#the-log-is-damaged
       - { alertname: ForebayLogDamaged, eval_time: 80m }
 
@@ -118,7 +118,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", instance: "n1", severity: "critical" }
             exp_annotations:
-              summary: "The disk of n1 has changed bytes of the log."
+              summary: "Damage was detected in the log on node n1: data on its disk was corrupted."
               runbook: ops/RUNBOOK.md#the-log-is-damaged
       - { alertname: ForebayLogDamaged, eval_time: 80m }
 
@@ -133,7 +133,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", severity: "critical" }
             exp_annotations:
-              summary: "A receiver of forebay cannot do all its work."
+              summary: "A receiver of gateway forebay is reporting a problem. Run `forebay status` to see the cause."
               runbook: ops/RUNBOOK.md#the-node-is-not-ready
       - { alertname: ForebayReceiverInTrouble, eval_time: 80m }
 
@@ -150,7 +150,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", severity: "critical" }
             exp_annotations:
-              summary: "Partitions that are not read: 2."
+              summary: "Partitions that are not being consumed: 2. Run `forebay status` to see why."
               runbook: ops/RUNBOOK.md#a-partition-is-not-read
       - { alertname: ForebayPartitionStopped, eval_time: 80m }
 
@@ -165,7 +165,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", severity: "warning" }
             exp_annotations:
-              summary: "More and more records wait in Kafka for forebay."
+              summary: "The consumer lag of gateway forebay exceeds 10,000 records and is growing."
               runbook: ops/RUNBOOK.md#the-intake-stands-still
       - { alertname: ForebayKafkaLagGrows, eval_time: 80m }
 
@@ -180,7 +180,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", severity: "critical" }
             exp_annotations:
-              summary: "Records were never read by forebay, or were left out of a backfill."
+              summary: "Gateway forebay recorded a gap: some records were never consumed, or were skipped by a backfill. Run `forebay gaps list` for details."
               runbook: ops/RUNBOOK.md#records-are-lost
       - { alertname: ForebayGapRecorded, eval_time: 80m }
 
@@ -197,7 +197,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", instance: "n1", severity: "warning" }
             exp_annotations:
-              summary: "Undelivered batches take more than half of wal.maxBytes on n1."
+              summary: "The log on node n1 is filling up: undelivered batches use more than half of wal.maxBytes."
               runbook: ops/RUNBOOK.md#the-log-or-the-disk-fills-up
       - { alertname: ForebayLogFillsUp, eval_time: 80m }
 
@@ -218,7 +218,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", instance: "n1", severity: "warning" }
             exp_annotations:
-              summary: "The disk of n1 has less than twice wal.minFree left."
+              summary: "The disk of node n1 is filling up: the available space is less than twice wal.minFree."
               runbook: ops/RUNBOOK.md#the-log-or-the-disk-fills-up
       - { alertname: ForebayDiskFillsUp, eval_time: 80m }
 
@@ -233,7 +233,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", reason: "wal.maxBytes", severity: "critical" }
             exp_annotations:
-              summary: "The intake is held by wal.maxBytes. Records wait in Kafka."
+              summary: "Ingestion is paused because a storage limit was reached (wal.maxBytes). New records are waiting in Kafka."
               runbook: ops/RUNBOOK.md#the-intake-stands-still
       - { alertname: ForebayIntakeHeld, eval_time: 80m }
 
@@ -248,7 +248,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", severity: "warning" }
             exp_annotations:
-              summary: "forebay is still drained, and takes no records in."
+              summary: "Gateway forebay is still drained, so it is not ingesting records."
               runbook: ops/RUNBOOK.md#the-intake-stands-still
       - { alertname: ForebayLeftDrained, eval_time: 80m }
 
@@ -268,11 +268,11 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", receiver: "web", code: "401", severity: "warning" }
             exp_annotations:
-              summary: "Receiver web has refused posts with 401."
+              summary: "Receiver web has rejected HTTP requests with status 401."
               runbook: ops/RUNBOOK.md#posts-are-refused
           - exp_labels: { job: "forebay", receiver: "web", code: "429", severity: "warning" }
             exp_annotations:
-              summary: "Receiver web has refused posts with 429."
+              summary: "Receiver web has rejected HTTP requests with status 429."
               runbook: ops/RUNBOOK.md#posts-are-refused
       - { alertname: ForebayPostsRefused, eval_time: 80m }
 
@@ -287,7 +287,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", sink: "pages", state: "blocked", severity: "critical" }
             exp_annotations:
-              summary: "Sink pages is blocked, and waits for an operator."
+              summary: "Sink pages is in the blocked state and needs an operator. Run `forebay status` to see the cause."
               runbook: ops/RUNBOOK.md#a-sink-stands-still
       - { alertname: ForebaySinkStopped, eval_time: 80m }
 
@@ -302,7 +302,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", sink: "pages", severity: "critical" }
             exp_annotations:
-              summary: "Deliveries to sink pages keep failing."
+              summary: "Deliveries to sink pages keep failing and are being retried. Run `forebay status` to see the error."
               runbook: ops/RUNBOOK.md#a-sink-stands-still
       - { alertname: ForebaySinkFailing, eval_time: 80m }
 
@@ -334,7 +334,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", sink: "pages", severity: "warning" }
             exp_annotations:
-              summary: "Parked records of sink pages: 2."
+              summary: "Sink pages has parked records (2). Run `forebay parked list` to review them."
               runbook: ops/RUNBOOK.md#records-are-parked
       - { alertname: ForebayRecordsParked, eval_time: 80m }
 
@@ -387,7 +387,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", lane: "0", severity: "critical" }
             exp_annotations:
-              summary: "Lane 0 has no leader. Nothing is taken in or delivered there."
+              summary: "Lane 0 has no leader, so it cannot ingest or deliver records."
               runbook: ops/RUNBOOK.md#a-lane-has-no-leader
       - { alertname: ForebayLaneWithoutLeader, eval_time: 50m }
       - { alertname: ForebayLaneWithoutLeader, eval_time: 80m }
@@ -470,7 +470,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", sink: "a", severity: "warning" }
             exp_annotations:
-              summary: "Sink a is detached from the log, and does not catch up."
+              summary: "Sink a is detached from the log and is not catching up."
               runbook: ops/RUNBOOK.md#a-backfill-does-not-end
       - { alertname: ForebayBackfillStalled, eval_time: 80m }
 
@@ -485,7 +485,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", sink: "a", severity: "critical" }
             exp_annotations:
-              summary: "Kafka is about to delete records that sink a lacks, or has done so."
+              summary: "Kafka is about to delete, or has already deleted, records that sink a has not received."
               runbook: ops/RUNBOOK.md#a-backfill-does-not-end
       - { alertname: ForebayBackfillNearRetention, eval_time: 80m }
 
@@ -503,6 +503,6 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", sink: "a", severity: "critical" }
             exp_annotations:
-              summary: "Kafka is about to delete records that sink a lacks, or has done so."
+              summary: "Kafka is about to delete, or has already deleted, records that sink a has not received."
               runbook: ops/RUNBOOK.md#a-backfill-does-not-end
       - { alertname: ForebayBackfillNearRetention, eval_time: 80m }

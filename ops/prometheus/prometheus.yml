@@ -1,5 +1,5 @@
-# A Prometheus for one gateway of three nodes. Give each gateway a job whose name begins with
-# "forebay": the rules tell gateways apart by their job.
+# Sample Prometheus configuration for one gateway with three nodes. Give each gateway its own job,
+# with a name that starts with "forebay", because the rules distinguish gateways by job.
 rule_files:
   - rules.yml
   - alerts.yml
@@ -9,7 +9,7 @@ scrape_configs:
     scrape_interval: 15s
     static_configs:
       - targets: ["10.0.0.1:8420", "10.0.0.2:8420", "10.0.0.3:8420"]
-    # With node.readToken:
+    # If node.readToken is set, add:
     # authorization:
     #   credentials_file: /etc/prometheus/forebay-token
 

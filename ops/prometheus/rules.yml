@@ -1,5 +1,5 @@
-# Recording rules. A lane's series move from node to node with its leader, and every node has a
-# copy of some values. These rules give one series for each gateway or sink.
+# Recording rules. A lane's series move between nodes when its leader changes, and some values are
+# reported by every node. These rules aggregate them into one series per gateway or sink.
 groups:
   - name: forebay-rules
     rules:
@@ -9,12 +9,12 @@ groups:
         expr: sum by (job) (forebay_receiver_lag_records)
       - record: job_sink:forebay_sink_delivered_records:rate5m
         expr: sum by (job, sink) (rate(forebay_sink_delivered_records_total[5m]))
-      # Only the leader knows whether it is at work. Without its value, the followers' count.
+      # Only the leader can report whether it is active. If its value is missing, use the followers'.
       - record: job_lane:forebay_lane_has_leader:max
         expr: |
           max by (job, lane) (forebay_lane_has_leader and on (job, instance, lane) forebay_lane_leading == 1)
           or max by (job, lane) (forebay_lane_has_leader)
-      # A follower's copy may be stale, so the leader's value counts. Without it, the worst one does.
+      # A follower's copy may be stale, so use the leader's value. If it is missing, use the worst one.
       - record: job_sink:forebay_sink_behind_seconds:max
         expr: |
           max by (job, sink) (
@@ -27,7 +27,7 @@ groups:
             max by (job, sink, lane) (forebay_sink_parked_records and on (job, instance, lane) forebay_lane_leading == 1)
             or max by (job, sink, lane) (forebay_sink_parked_records)
           )
-      # This value only grows, so the highest one is the newest.
+      # This value never decreases, so the highest value is the most recent.
       - record: job_sink_lane:forebay_sink_dropped_records:max
         expr: max by (job, sink, lane) (forebay_sink_dropped_records)
       - record: job_sink:forebay_batch_total_delay_seconds:p99_5m

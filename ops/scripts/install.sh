@@ -1,17 +1,17 @@
 #!/bin/sh
-# Installs the files beside this script, or with --uninstall removes them.
+# Installs the files in this script's directory. With --uninstall, removes the installed files.
 #
-#   PREFIX    where they go; /usr/local unless it is set
-#   DESTDIR   a directory to put in front of PREFIX, for those who build packages
+#   PREFIX    the installation prefix; defaults to /usr/local
+#   DESTDIR   a staging directory that is prepended to PREFIX, for building packages
 #
-# As root on Linux, without DESTDIR, it also makes the user forebay, its directories and
+# When run as root on Linux without DESTDIR, it also creates the forebay user, its directories and
 # /etc/forebay/forebay.toml.
 set -eu
 umask 022
 prefix=${PREFIX:-/usr/local}
 case $prefix in
 *[!A-Za-z0-9/._+-]* | [!/]*)
-  echo "PREFIX is '$prefix': want an absolute path of letters, digits and . _ + -, because the unit names it" >&2
+  echo "invalid PREFIX '$prefix': expected an absolute path that contains only letters, digits and . _ + -, because it is used in the systemd unit" >&2
   exit 2
   ;;
 esac
@@ -33,12 +33,12 @@ files() { find bin lib share -type f; }
 case ${1-} in
 '')
   if ! mkdir -p "$to/bin" || [ ! -w "$to/bin" ]; then
-    echo "$to/bin cannot be written: install as root (make install SUDO=sudo), or set PREFIX" >&2
+    echo "cannot write to $to/bin: install as root (make install SUDO=sudo), or set PREFIX" >&2
     exit 1
   fi
   files | while read -r file; do
     mkdir -p "$to/${file%/*}"
-    # The rename replaces a program that is running.
+    # Renaming the new file into place works even while the program is running.
     case $file in
     *.service) relocated "$file" ;;
     *) cat "$file" ;;
@@ -51,7 +51,7 @@ case ${1-} in
   ;;
 --uninstall)
   if [ ! -e "$to/bin/forebay" ]; then
-    echo "$to/bin/forebay is not there: set the PREFIX that it was installed with" >&2
+    echo "$to/bin/forebay does not exist: set PREFIX to the value that was used to install it" >&2
     exit 1
   fi
   on_this_machine before-removal.sh remove

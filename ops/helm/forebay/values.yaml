@@ -1,41 +1,44 @@
-# docs/kubernetes.md has the steps. NAME stands for the name of the release.
+# See docs/kubernetes.md for the installation steps. In this file, NAME is the name of the release.
 
-# The TOML of the receivers and sinks: --set-file config=forebay.toml. It is required.
+# Required. The TOML that configures the receivers and sinks. Pass it with
+# --set-file config=forebay.toml.
 #
-# The chart sets these keys, and refuses a file that has them:
+# The chart always sets the following keys, and rejects a file that contains them:
 #   node.id, dataDir, http, tls, clusterTLS, token; cluster.listen, peers, tls
-# It sets these unless the file has them:
+# The chart provides these defaults, which the file can override:
 #   node.gateway     NAME
 #   node.memory      half of resources.limits.memory
 #   node.logFormat   json
-#   wal.maxBytes     four fifths of storage.log.size
+#   wal.maxBytes     80% of storage.log.size
 config: ""
 
-# 1, 3 or 5, each on a machine of its own. After the first start, `forebay operator` changes the
-# members: add nodes after you raise this, and remove them before you lower it.
+# The number of nodes: 1, 3 or 5, each on its own machine. After the first start, you must also
+# change the cluster's membership with `forebay operator`: add nodes after you increase this value,
+# and remove nodes before you decrease it.
 replicas: 3
 
 image:
   repository: forebay
-  tag: ""                  # by default the chart's appVersion
-  pullSecrets: []          # names of Secrets
+  tag: ""                  # defaults to the chart's appVersion
+  pullSecrets: []          # the names of image pull Secrets
 
 secrets:
-  tls: ""                  # the Secret with the nodes' certificates; by default NAME-tls
-  token: ""                # the Secret with the key "token"; by default NAME-token
-  existing: []             # further Secrets, as ${file:/etc/forebay-secrets/SECRET/KEY}
-  values: {}               # secrets by key, as ${file:/etc/forebay-secrets/values/KEY}
-                           # a mapping's schemaFile can name such a path too
+  tls: ""                  # the Secret with the nodes' certificates; defaults to NAME-tls
+  token: ""                # the Secret with the key "token"; defaults to NAME-token
+  existing: []             # additional Secrets to mount; reference them as ${file:/etc/forebay-secrets/SECRET/KEY}
+  values: {}               # secret values by key; reference them as ${file:/etc/forebay-secrets/values/KEY}
+                           # a mapping's schemaFile can also point to one of these paths
 
-# Uninstalling keeps all claims. An empty class is the cluster's default.
+# Uninstalling the chart keeps all volume claims. An empty class selects the Kubernetes cluster's
+# default storage class.
 storage:
-  log:                     # one volume for each node, at /var/lib/forebay
+  log:                     # one volume per node, mounted at /var/lib/forebay
     size: 50Gi
     class: ""
-  out:                     # one ReadWriteMany volume, if the TOML names /mnt/forebay-out
+  out:                     # one ReadWriteMany volume, if the TOML refers to /mnt/forebay-out
     size: 100Gi
     class: ""
-    existingClaim: ""      # in place of a new claim NAME-out
+    existingClaim: ""      # use this claim instead of creating NAME-out
 
 resources:
   requests:
@@ -44,18 +47,19 @@ resources:
   limits:
     memory: 1Gi
 
-# A changed TOML or secrets.values restarts the pods one by one.
-# With false, run `forebay config reload` instead.
+# Restart the pods one at a time when the TOML or secrets.values changes.
+# If you set this to false, apply changes with `forebay config reload` instead.
 restartOnChange: true
 
-# An upgrade that restarts the pods is refused if that would cost the majority.
+# Reject an upgrade if restarting the pods would leave the cluster without a majority.
 checkMajority: true
 
-serviceAccountName: ""     # for a cloud's workload identity
+serviceAccountName: ""     # for a cloud provider's workload identity
 nodeSelector: {}
 tolerations: []
 
-# For `helm template` alone: the arguments of a Job on the disk of the stopped node NAME-<node>.
+# Use only with `helm template`. Renders a Job that runs forebay with these arguments on the disk of
+# the stopped node NAME-<node>.
 offline:
   args: []
   node: 0

@@ -1,5 +1,6 @@
-# The directory of the file sink, which all nodes must see. Deleting this claim deletes the delivered
-# files. It lies apart, so that `kubectl delete -f` of forebay.yaml or of its folder leaves it.
+# The volume for the file sink's directory, which all nodes must share. Deleting this claim deletes
+# the delivered files. The claim is defined in a separate directory, so that running
+# `kubectl delete -f` on forebay.yaml or on its directory does not delete it.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

@@ -1,6 +1,6 @@
 # Runs a command on the disk of a stopped node: operator recover, operator adopt or wal repair.
-# docs/kubernetes.md has the steps. Give it the image and the volumes of your forebay.yaml.
-# For another node than forebay-0, change POD_NAME and the claim.
+# See docs/kubernetes.md for the steps. Use the same image and volumes as in your forebay.yaml.
+# For a node other than forebay-0, change POD_NAME and the name of the data claim.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -10,7 +10,7 @@ spec:
   template:
     metadata:
       labels:
-        # The Services and the budget must not select this pod.
+        # The Services and the PodDisruptionBudget must not select this pod.
         app.kubernetes.io/name: forebay-offline
     spec:
       restartPolicy: Never
@@ -27,7 +27,7 @@ spec:
       containers:
         - name: forebay
           image: forebay:0.6.0
-          # This only prints what a recovery would do. To agree, add --yes-recover=forebay.
+          # These arguments only print what a recovery would do. To confirm, add --yes-recover=forebay.
           args: [operator, recover, --config, /etc/forebay/forebay.toml]
           env:
             - name: POD_NAME

@@ -1,8 +1,8 @@
-{{/* Each check prints nothing, or ends the rendering before Helm has changed anything. */}}
+{{/* Each check either prints nothing, or aborts rendering before Helm has changed anything. */}}
 
 {{- define "forebay.checkName" -}}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,44}$" .Release.Name) }}
-  {{- fail "the release names a Service, pods and a Job: use at most 45 of a-z, 0-9 and '-', beginning with a letter" }}
+  {{- fail "invalid release name: it is used to name a Service, pods and a Job, so it must start with a letter, contain only a-z, 0-9 and '-', and be at most 45 characters long" }}
 {{- end }}
 {{- end }}
 
@@ -19,11 +19,11 @@
   {{- $given = append $given "node.tls" }}
 {{- end }}
 {{- with $given }}
-  {{- fail (printf "config: take out what the chart sets: %s" (join ", " .)) }}
+  {{- fail (printf "config: remove these keys, because the chart sets them: %s" (join ", " .)) }}
 {{- end }}
 {{- end }}
 
-{{/* Two releases with the default group would read nothing from the same Kafka. */}}
+{{/* If two releases used the default consumer group on the same Kafka cluster, they would consume nothing. */}}
 {{- define "forebay.checkGroups" -}}
 {{- $receivers := dict "receiver" (.receiver | default dict) }}
 {{- range $name, $receiver := .receivers }}
@@ -31,42 +31,43 @@
 {{- end }}
 {{- range $table, $receiver := $receivers }}
   {{- if and $receiver.kafka (not $receiver.kafka.group) }}
-    {{- fail (printf "config: set %s.kafka.group to a group that no other gateway uses" $table) }}
+    {{- fail (printf "config: set %s.kafka.group to a consumer group that no other gateway uses" $table) }}
   {{- end }}
 {{- end }}
 {{- end }}
 
-{{/* Any other path is read-only, or vanishes with the pod. */}}
+{{/* Destinations must be under /mnt/forebay-out. Other paths are read-only, or are lost with the pod or the log's volume. */}}
 {{- define "forebay.checkDestinations" -}}
 {{- range $name, $sink := .sinks }}
   {{- with dig "file" "dir" "" $sink | default (dig "sqlite" "path" "" $sink) }}
     {{- if regexMatch "^/var/lib/forebay(/|$)" (clean .) }}
-      {{- fail (printf "config: the sink %s writes to %s, on the log's volume, which a recovery deletes: choose a path below /mnt/forebay-out" $name .) }}
+      {{- fail (printf "config: sink %s writes to %s, which is on the log's volume and would be deleted during a recovery: choose a path under /mnt/forebay-out" $name .) }}
     {{- else if not (regexMatch "^/mnt/forebay-out(/|$)" (clean .)) }}
-      {{- fail (printf "config: the sink %s writes to %s, which is on no lasting volume: choose a path below /mnt/forebay-out" $name .) }}
+      {{- fail (printf "config: sink %s writes to %s, which is not on a persistent volume: choose a path under /mnt/forebay-out" $name .) }}
     {{- end }}
   {{- end }}
 {{- end }}
 {{- end }}
 
-{{/* Kubernetes would refuse the StatefulSet, but only after the ConfigMap has the larger wal.maxBytes. */}}
+{{/* Kubernetes would also reject the change to the StatefulSet, but only after the ConfigMap had been updated with the larger wal.maxBytes. */}}
 {{- define "forebay.checkLogVolume" -}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
   {{- $has := (first .spec.volumeClaimTemplates).spec }}
   {{- $size := $has.resources.requests.storage }}
   {{- $wants := $.Values.storage.log }}
   {{- if ne (include "forebay.mebibytes" $size) (include "forebay.mebibytes" $wants.size) }}
-    {{- fail (printf "storage.log.size is %s in the StatefulSet, and cannot change there: grow the claims first, as docs/kubernetes.md shows" $size) }}
+    {{- fail (printf "storage.log.size is %s in the existing StatefulSet and cannot be changed there: expand the volume claims first, as described in docs/kubernetes.md" $size) }}
   {{- end }}
   {{- if ne ($has.storageClassName | default "") $wants.class }}
-    {{- fail (printf "storage.log.class is %q in the StatefulSet, and cannot change" ($has.storageClassName | default "")) }}
+    {{- fail (printf "storage.log.class is %q in the existing StatefulSet and cannot be changed" ($has.storageClassName | default "")) }}
   {{- end }}
 {{- end }}
 {{- end }}
 
 {{/*
-A rollout begins with the last pod, whatever the state of the others. That does no harm if the last
-pod is unready itself, or if there is no majority to lose. So a bad upgrade can be corrected.
+A rollout restarts the last pod first, regardless of the state of the other pods. That is harmless
+if the last pod is itself not ready, or if the cluster has already lost its majority. The check
+allows both cases, so that a failed upgrade can be corrected.
 */}}
 {{- define "forebay.checkMajority" -}}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
@@ -81,7 +82,7 @@ pod is unready itself, or if there is no majority to lose. So a bad upgrade can 
   {{- end }}
   {{- $last := printf "%s-%d" .Release.Name (sub $nodes 1) }}
   {{- if and $unready (eq (len $unready) (div (sub $nodes 1) 2)) (not (has $last $unready)) }}
-    {{- fail (printf "restarting %s would cost the majority while these pods are not ready: %s. Bring them back, or set checkMajority=false" $last (join ", " $unready)) }}
+    {{- fail (printf "restarting %s would leave the cluster without a majority, because these pods are not ready: %s. Restore those pods first, or set checkMajority=false" $last (join ", " $unready)) }}
   {{- end }}
 {{- end }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{/* forebay.config is the user's TOML with the keys that follow from the release. */}}
+{{/* forebay.config is the user's TOML, merged with the keys that are derived from the release. */}}
 {{- define "forebay.config" -}}
 {{- $name := .Release.Name }}
 {{- $config := .Values.config | required "config is required: pass your TOML with --set-file config=forebay.toml" | fromToml }}
@@ -28,26 +28,26 @@
 {{- mustMergeOverwrite $defaults $config $fixed | toToml }}
 {{- end }}
 
-{{/* forebay.mebibytes converts a size such as 50Gi. */}}
+{{/* forebay.mebibytes converts a size such as 50Gi to a number of MiB. */}}
 {{- define "forebay.mebibytes" -}}
 {{- $units := dict "Mi" 1 "Gi" 1024 "Ti" 1048576 }}
 {{- mul (regexFind "^[0-9]+" .) (get $units (regexFind "[A-Z]i$" .)) }}
 {{- end }}
 
-{{/* forebay.postPorts lists the ports of the HTTP receivers, with spaces between them. */}}
+{{/* forebay.postPorts lists the ports of the HTTP receivers, separated by spaces. */}}
 {{- define "forebay.postPorts" -}}
 {{- range $name, $receiver := (fromToml .Values.config).receivers }}
   {{- if hasKey $receiver "http" }}
     {{- $listen := toString $receiver.http.listen }}
     {{- if not (regexMatch `^(0\.0\.0\.0|\[::\])?:[1-9][0-9]*$` $listen) }}
-      {{- fail (printf "config: no Service can reach receivers.%s.http.listen: give it only a port, such as \":8443\"" $name) }}
+      {{- fail (printf "config: a Service cannot reach the address in receivers.%s.http.listen: specify only a port, such as \":8443\"" $name) }}
     {{- end }}
     {{- regexFind "[0-9]+$" $listen | printf "%s " }}
   {{- end }}
 {{- end }}
 {{- end }}
 
-{{/* forebay.outClaim names the claim for delivered files. It is empty if the TOML needs none. */}}
+{{/* forebay.outClaim is the name of the volume claim for delivered files. It is empty if the TOML does not need one. */}}
 {{- define "forebay.outClaim" -}}
 {{- if contains "/mnt/forebay-out" (include "forebay.config" .) }}
   {{- .Values.storage.out.existingClaim | default (print .Release.Name "-out") }}

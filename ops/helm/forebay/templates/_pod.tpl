@@ -1,4 +1,4 @@
-{{/* The name is not "forebay", because ops/kubernetes/forebay.yaml selects every pod of that name. */}}
+{{/* The name is not "forebay", because ops/kubernetes/forebay.yaml selects every pod with that name. */}}
 {{- define "forebay.labels" -}}
 app.kubernetes.io/name: forebay-node
 app.kubernetes.io/instance: {{ quote .Release.Name }}
@@ -19,17 +19,17 @@ metadata:
     checksum/secrets: {{ toJson .Values.secrets.values | sha256sum | quote }}
   {{- end }}
 spec:
-  # This must be longer than node.stopTimeout.
+  # The grace period must be longer than node.stopTimeout.
   terminationGracePeriodSeconds: {{ include "forebay.gracePeriod" . }}
   affinity:
     podAntiAffinity:
-      # Two nodes on one machine would be lost together.
+      # Run each node on its own machine, so that one failure cannot take down two nodes.
       requiredDuringSchedulingIgnoredDuringExecution:
         - topologyKey: kubernetes.io/hostname
           labelSelector:
             matchLabels:
               {{- include "forebay.labels" . | nindent 14 }}
-  # ScheduleAnyway also admits machines without a zone.
+  # ScheduleAnyway also allows machines that have no zone label.
   topologySpreadConstraints:
     - topologyKey: topology.kubernetes.io/zone
       maxSkew: 1
@@ -44,7 +44,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
-        # The other variables are for the commands of `kubectl exec`.
+        # The remaining variables are for commands that you run with `kubectl exec`.
         - name: FOREBAY_ADDR
           value: https://127.0.0.1:8420
         - name: FOREBAY_CA
@@ -60,7 +60,7 @@ spec:
         {{- range include "forebay.postPorts" . | splitList " " | compact }}
         - {name: posts-{{ . }}, containerPort: {{ . }}}
         {{- end }}
-      # The port answers while a node replays its log or waits for the others.
+      # The port responds even while a node is replaying its log or waiting for other nodes.
       startupProbe:
         httpGet: {path: /-/healthy, port: https, scheme: HTTPS}
         periodSeconds: 2
@@ -81,17 +81,17 @@ spec:
     {{- include "forebay.volumes" . | nindent 4 }}
 {{- end }}
 
-{{/* forebay.gracePeriod is node.stopTimeout and 25 more, in seconds. */}}
+{{/* forebay.gracePeriod is node.stopTimeout in seconds, plus 25. */}}
 {{- define "forebay.gracePeriod" -}}
 {{- $timeout := fromToml .Values.config | dig "node" "stopTimeout" "30s" | toString }}
 {{- if not (regexMatch "^([0-9]+[hms])+$" $timeout) }}
-  {{- fail "config: the pods' grace period follows node.stopTimeout: write that in whole units, such as \"90s\"" }}
+  {{- fail "config: node.stopTimeout must be written in whole hours, minutes or seconds, such as \"90s\", because the pods' grace period is derived from it" }}
 {{- end }}
 {{- $start := toDate "2006-01-02" "2000-01-01" }}
 {{- sub (mustDateModify $timeout $start | unixEpoch) (unixEpoch $start) | add 25 }}
 {{- end }}
 
-{{/* The nodes and the offline Job share the rest. */}}
+{{/* The remaining templates are shared by the nodes and the offline Job. */}}
 
 {{- define "forebay.container" -}}
 name: forebay

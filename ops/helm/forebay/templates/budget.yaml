@@ -6,7 +6,7 @@ metadata:
     {{- include "forebay.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
-  # Otherwise pods that never get ready would block the drain of their machines.
+  # Without this policy, pods that never become ready would block draining their machines.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:

@@ -6,7 +6,7 @@ metadata:
   labels:
     {{- include "forebay.labels" . | nindent 4 }}
   annotations:
-    # It holds the delivered files.
+    # Keep the claim on uninstall, because it contains the delivered files.
     helm.sh/resource-policy: keep
 spec:
   accessModes: [ReadWriteMany]

@@ -9,7 +9,7 @@ spec:
   template:
     metadata:
       labels:
-        # The Services and the budget must not select this pod.
+        # The Services and the PodDisruptionBudget must not select this pod.
         app.kubernetes.io/name: forebay-offline
         app.kubernetes.io/instance: {{ quote $.Release.Name }}
     spec:

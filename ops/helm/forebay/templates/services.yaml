@@ -6,7 +6,7 @@ metadata:
     {{- include "forebay.labels" . | nindent 4 }}
 spec:
   clusterIP: None
-  # A node is ready only after it has found the others, so their names must resolve before that.
+  # A node becomes ready only after it reaches its peers, so their names must resolve before then.
   publishNotReadyAddresses: true
   selector:
     {{- include "forebay.labels" . | nindent 4 }}
@@ -15,7 +15,7 @@ spec:
     - {name: peers, port: 8421, targetPort: peers}
 {{- with include "forebay.postPorts" . | splitList " " | compact }}
 ---
-# Senders post here. Unlike the Service above, this one leads only to pods that are ready.
+# HTTP clients send records to this Service. Unlike the one above, it routes only to ready pods.
 apiVersion: v1
 kind: Service
 metadata:

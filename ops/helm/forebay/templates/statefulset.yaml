@@ -14,7 +14,7 @@ metadata:
 spec:
   serviceName: {{ quote .Release.Name }}
   replicas: {{ .Values.replicas }}
-  # The cluster forms only when all nodes are up, so no pod may wait for another to be ready.
+  # The cluster forms only when all nodes are running, so the pods must start in parallel.
   podManagementPolicy: Parallel
   minReadySeconds: 10
   selector:
