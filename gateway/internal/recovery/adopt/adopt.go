@@ -1,7 +1,8 @@
-// Package adopt makes a new log that takes over the destinations of a lost one, for
-// `forebay operator adopt`. Each sink goes on at the positions that its destination has stored.
+// Package adopt implements `forebay operator adopt`, which creates a new log that takes over the
+// destinations of a lost log. Each sink resumes at the positions that are stored in its
+// destination.
 //
-// Every step can be repeated after a crash. DESIGN.md has the crash table.
+// Every step can safely be repeated after a crash. DESIGN.md lists the crash points.
 package adopt
 
 import (
@@ -71,7 +72,7 @@ func (c *Command) Run(ctx context.Context) (*Plan, error) {
 	case errors.Is(err, datadir.ErrInUse):
 		return nil, fmt.Errorf("stop the node first: %w", err)
 	case errors.Is(err, datadir.ErrForeignData):
-		return nil, fmt.Errorf("%w; or move that directory away", datadir.WithRepair(err, c.File.Flag()))
+		return nil, fmt.Errorf("%w; alternatively, move that directory away", datadir.WithRepair(err, c.File.Flag()))
 	case err != nil:
 		return nil, err
 	}
@@ -88,7 +89,7 @@ func (c *Command) Run(ctx context.Context) (*Plan, error) {
 		return plan, err
 	}
 	if err := c.carryOut(ctx, dir, plan); err != nil {
-		return nil, fmt.Errorf("%w (once that is fixed, type the same command again)", err)
+		return nil, fmt.Errorf("%w (fix the cause, and then run the same command again)", err)
 	}
 	return plan, nil
 }
@@ -112,7 +113,7 @@ func (c *Command) decide(ctx context.Context, dir *datadir.Dir) (*Plan, error) {
 	}
 	for _, d := range f.destinations {
 		if err := c.fence(ctx, d, plan); err != nil {
-			return nil, fmt.Errorf("fencing sink %s: %w (once that is fixed, type the same command again)", d.name, err)
+			return nil, fmt.Errorf("fencing sink %s: %w (fix the cause, and then run the same command again)", d.name, err)
 		}
 	}
 	if f.kafka, err = c.surveys(ctx); err != nil {
@@ -138,7 +139,7 @@ func (c *Command) agreedPlan(f *findings) (*Plan, error) {
 		return nil, err
 	}
 	if flags := c.Lacks(plan); flags != "" {
-		return plan, fmt.Errorf("to go on all the same, add %s", flags)
+		return plan, fmt.Errorf("the adoption may lose or duplicate records; to accept that and continue, add %s", flags)
 	}
 	return plan, nil
 }
@@ -161,15 +162,15 @@ func (c *Command) savedPlan() (*Plan, error) {
 	if text == nil || err != nil {
 		return nil, err
 	}
-	c.Step("going on with the plan of an interrupted adoption")
+	c.Step("resuming an interrupted adoption from its saved plan")
 	plan := new(Plan)
 	switch err := json.Unmarshal(text, plan); {
 	case err != nil:
 		return nil, fmt.Errorf("reading the saved plan: %w", err)
 	case plan.Format != planFormat:
-		return nil, fmt.Errorf("the saved plan has format %d, which this version does not know: use the version that wrote it", plan.Format)
+		return nil, fmt.Errorf("the saved plan has format %d, which this version does not support: use the version of Forebay that wrote it", plan.Format)
 	case plan.Lanes != lanesOf(c.File):
-		return nil, fmt.Errorf("the interrupted adoption makes %d lanes, and the configuration now asks for %d: finish it with the earlier configuration",
+		return nil, fmt.Errorf("the interrupted adoption creates %d lanes, but the configuration now specifies %d: finish the adoption with the previous configuration",
 			plan.Lanes, lanesOf(c.File))
 	}
 	// An operator may give up a sink that keeps the adoption from ending.
@@ -190,17 +191,17 @@ func lanesOf(file *config.File) uint32 {
 
 func (c *Command) carryOut(ctx context.Context, dir *datadir.Dir, plan *Plan) error {
 	if plan.Aside != "" {
-		c.Step("moving the present log to " + filepath.Join(dir.Path(), plan.Aside))
+		c.Step("moving the existing log to " + filepath.Join(dir.Path(), plan.Aside))
 		if err := dir.SetAside(plan.Aside); err != nil {
-			return fmt.Errorf("moving the present log aside: %w", err)
+			return fmt.Errorf("moving the existing log aside: %w", err)
 		}
 	}
 	if err := c.makeLog(dir, plan); err != nil {
-		return fmt.Errorf("making the new log: %w", err)
+		return fmt.Errorf("creating the new log: %w", err)
 	}
 	for i := range plan.Sinks {
 		if err := c.mark(ctx, &plan.Sinks[i], plan); err != nil {
-			return fmt.Errorf("taking over sink %s: %w", plan.Sinks[i].Name, err)
+			return fmt.Errorf("adopting sink %s: %w", plan.Sinks[i].Name, err)
 		}
 	}
 	c.Step("finishing")
@@ -229,7 +230,7 @@ func checkUser(file *config.File) error {
 			continue
 		}
 		if stat, ok := info.Sys().(*syscall.Stat_t); ok && stat.Uid != 0 {
-			return fmt.Errorf("%s belongs to user %d, who could not use what root writes: put sudo -u '#%[2]d' before the command", path, stat.Uid)
+			return fmt.Errorf("%s is owned by user %d, who could not use files written by root: prefix the command with sudo -u '#%[2]d'", path, stat.Uid)
 		}
 	}
 	return nil

@@ -45,21 +45,22 @@ func (p *planner) missing(format string, args ...any) {
 
 func (p *planner) reportCost(d *destination, s *SinkPlan, c *sinkCost) {
 	if d.absent {
-		p.missing("The destination of sink %s, %s, is not there. Mount it or put it back. Otherwise it begins empty. "+
-			"After the start, `forebay sinks backfill %[1]s --from oldest` fills it with all that Kafka has, while the other sinks go on.", d.name, d.place)
+		p.missing("The destination of sink %s, %s, does not exist. Mount or restore it; otherwise the sink starts with an empty destination. "+
+			"After the gateway has started, `forebay sinks backfill %[1]s --from oldest` can fill it with all records that Kafka still has, "+
+			"while the other sinks continue.", d.name, d.place)
 	}
 	if from := p.file.Sinks[d.name].Backfill; from != "" && s.Basis != ByPositions {
-		p.Notes = append(p.Notes, fmt.Sprintf("sinks.%s.backfill has no effect in an adoption. If the sink lacks its history, type %s after the start.",
+		p.Notes = append(p.Notes, fmt.Sprintf("sinks.%s.backfill has no effect during an adoption. If the sink is missing older records, run %s after the gateway has started.",
 			d.name, hint.Command("sinks backfill", []string{d.name}, "--from", from)))
 	}
 	if len(c.expired) > 0 {
-		p.missing("Sink %s lacks offsets that Kafka no longer has: %s.", d.name, strings.Join(c.expired, ", "))
+		p.missing("Sink %s has not received these offsets, and Kafka no longer has them: %s.", d.name, strings.Join(c.expired, ", "))
 	}
 	if len(c.skipped) > 0 {
-		p.missing("Sink %s may lack offsets that lie before --from, or have expired: %s.", d.name, strings.Join(c.skipped, ", "))
+		p.missing("Sink %s may be missing these offsets, which are earlier than --from or have expired: %s.", d.name, strings.Join(c.skipped, ", "))
 	}
 	if len(c.recreated) > 0 {
-		p.missing("Sink %s may lack the last records of topics that were deleted and made again: %s.", d.name, strings.Join(c.recreated, ", "))
+		p.missing("Sink %s may be missing the last records of these topics, which were deleted and recreated: %s.", d.name, strings.Join(c.recreated, ", "))
 	}
 	if c.whyRepeats != "" {
 		p.reportRepeats(d, s, c)
@@ -69,14 +70,15 @@ func (p *planner) reportCost(d *destination, s *SinkPlan, c *sinkCost) {
 func (p *planner) reportRepeats(d *destination, s *SinkPlan, c *sinkCost) {
 	// With --from, the records may come from another cluster, at other offsets.
 	if d.deduplicates && s.Basis == BySafeOffsets {
-		p.Notes = append(p.Notes, fmt.Sprintf("Sink %s goes on at %s, and gets about %d offsets again. "+
-			"Each record replaces its first copy, if the receivers have kept their names.", d.name, s.Basis, c.repeats))
+		p.Notes = append(p.Notes, fmt.Sprintf("Sink %s resumes from %s, so about %d offsets will be redelivered. "+
+			"Each redelivered record replaces its first copy, provided that the receivers have not been renamed.", d.name, s.Basis, c.repeats))
 		return
 	}
-	p.Repeats = append(p.Repeats, fmt.Sprintf("Sink %s goes on at %s, because %s. It may have the %d offsets from there to the group's last commit, and some after it.",
+	p.Repeats = append(p.Repeats, fmt.Sprintf("Sink %s resumes from %s, because %s. It may already have received the %d offsets between that position and the consumer group's last "+
+		"commit, and some later ones.",
 		d.name, s.Basis, c.whyRepeats, c.repeats))
 	if d.unasked != nil {
-		p.Notes = append(p.Notes, fmt.Sprintf("Sink %s could not find out whether repeats replace their first copies: %s.", d.name, record.Reveal(d.unasked.Error())))
+		p.Notes = append(p.Notes, fmt.Sprintf("Sink %s could not determine whether redelivered records replace their first copies: %s.", d.name, record.Reveal(d.unasked.Error())))
 	}
 }
 
@@ -88,17 +90,18 @@ func (p *planner) reportRewind(d *destination) {
 		return
 	}
 	if len(p.read) > 0 {
-		p.Repeats = append(p.Repeats, fmt.Sprintf("Sink %s is rewound and not resumed. It gets those records again, without a check that their rows were deleted.", d.name))
+		p.Repeats = append(p.Repeats, fmt.Sprintf("Sink %s was rewound but not resumed. The rewound records will be redelivered without checking that their rows were deleted.", d.name))
 	}
 	if !p.presentIsNewest() && len(p.file.HTTPSources()) > 0 {
-		p.missing("Sink %s is rewound and not resumed. Posted records whose rows were deleted for that do not come again.", d.name)
+		p.missing("Sink %s was rewound but not resumed. If rows were deleted for that rewind, those whose records were received over HTTP will not be restored.", d.name)
 	}
 }
 
 func (p *planner) reportUndeliveredPosts(d *destination) {
 	if first := p.present.undeliveredPosts(d); first != nil {
-		p.missing("The present log has posted records that sink %s lacks, in the batches from %s on. If that log is the newest, start the gateway and type `forebay drain`. "+
-			"Otherwise `forebay replay` writes them into a new destination, also after the adoption.", d.name, strings.Join(first, ","))
+		p.missing("The existing log contains records received over HTTP that have not been delivered to sink %s, in the batches from %s onward. "+
+			"If this is the most recent log, start the gateway and run `forebay drain`. "+
+			"Otherwise, `forebay replay` can write those records to a new destination, even after the adoption.", d.name, strings.Join(first, ","))
 	}
 }
 
@@ -117,12 +120,12 @@ func (p *planner) checkFrom() error {
 	if len(unmoved) == 0 {
 		return nil
 	}
-	advice := "An emptied destination keeps its positions: to fill it from Kafka, start the gateway and run `forebay sinks backfill NAME --from oldest`"
+	advice := "An emptied destination keeps its stored positions; to refill it from Kafka, start the gateway and run `forebay sinks backfill NAME --from oldest`"
 	if len(p.read) == 0 {
-		advice = "No topic is read from Kafka"
+		advice = "The gateway does not consume any Kafka topic"
 	}
 	if len(unmoved) == len(p.Sinks) && p.presentIsUsable() {
-		return fmt.Errorf("--from applies to no sink, and the adoption would set aside a log that is still usable; to adopt anyway, leave out --from. %s", advice)
+		return fmt.Errorf("--from does not apply to any sink, and the adoption would set aside a log that is still usable; to adopt anyway, omit --from. %s", advice)
 	}
 	p.Notes = append(p.Notes, fmt.Sprintf("--from does not apply to these sinks: %s. %s.", strings.Join(unmoved, ", "), advice))
 	return nil
@@ -132,8 +135,9 @@ func (p *planner) reportPosts() {
 	if len(p.file.HTTPSources()) == 0 {
 		return
 	}
-	p.Notes = append(p.Notes, "Posted records that the old log had not delivered do not come again. Its idempotency keys are forgotten.")
+	p.Notes = append(p.Notes, "Any records that were received over HTTP but not delivered by the old log will not be redelivered. The old log's idempotency keys are discarded.")
 	if p.present.damaged {
-		p.missing("The present log is damaged, and may hold posted records that no sink has. `forebay wal verify` says whether it can be repaired.")
+		p.missing("The existing log is damaged, and may contain records received over HTTP that have not been delivered to any sink. " +
+			"Run `forebay wal verify` to see whether it can be repaired.")
 	}
 }

@@ -76,8 +76,8 @@ func (c *Command) readDestination(ctx context.Context, name string) (*destinatio
 		if settings.Place().Shared {
 			want.Node = ""
 		}
-		if of := d.claim.Differs(want, "keep node.id"); of != "" {
-			return nil, fmt.Errorf("%w: it is of %s", sinks.ErrForeign, of)
+		if of := d.claim.Differs(want, "keep the original node.id"); of != "" {
+			return nil, fmt.Errorf("%w: it belongs to %s", sinks.ErrForeign, of)
 		}
 		if d.sink != nil {
 			d.marks, err = d.sink.Marks(ctx)
@@ -120,7 +120,7 @@ func (c *Command) fence(ctx context.Context, d *destination, plan *Plan) error {
 // new log does not have gets no offsets.
 func (c *Command) mark(ctx context.Context, s *SinkPlan, plan *Plan) error {
 	for lane := range s.MarkedLanes {
-		c.Step(fmt.Sprintf("taking over sink %s, lane %d", s.Name, lane))
+		c.Step(fmt.Sprintf("adopting sink %s, lane %d", s.Name, lane))
 		id := c.identity(s.Name, plan, lane)
 		id.Next, id.Newest = record.BatchID{Lane: lane, Seq: plan.FirstBatch}, record.BatchID{Lane: lane, Seq: plan.FirstBatch - 1}
 		id.Generation, id.Accepted = s.Generation, s.Basis == NewDestination
@@ -147,7 +147,7 @@ func (c *Command) openOnce(ctx context.Context, s *SinkPlan, id sinks.Identity) 
 	}
 	place, err := destinations.Find(ctx, sink)
 	if err == nil && place != s.Destination {
-		err = fmt.Errorf("the adoption began with the destination %s, and the sink now points to %s: set the first one again", s.Destination, place)
+		err = fmt.Errorf("the adoption started with destination %s, but the sink now points to %s: change the configuration back to the original destination", s.Destination, place)
 	}
 	if err == nil && sink.Ownership.Claimant != nil && s.Basis != NewDestination {
 		_, err = sink.Ownership.Claimant.Claim(ctx)

@@ -29,10 +29,10 @@ type findings struct {
 func (c *Command) find(ctx context.Context) (*findings, error) {
 	f := &findings{file: c.File, now: time.Now(), timed: !c.From.IsZero()}
 	for _, name := range slices.Sorted(maps.Keys(c.File.Sinks)) {
-		c.Step("reading the marks of sink " + name)
+		c.Step("reading the stored progress of sink " + name)
 		d, err := c.readDestination(ctx, name)
 		if err != nil {
-			return nil, fmt.Errorf("sink %s: %w. An adoption needs every configured destination", name, err)
+			return nil, fmt.Errorf("sink %s: %w. An adoption requires access to every configured destination", name, err)
 		}
 		f.destinations = append(f.destinations, d)
 		for _, m := range d.marks {
@@ -44,7 +44,7 @@ func (c *Command) find(ctx context.Context) (*findings, error) {
 		return nil, err
 	}
 	// Kafka is asked last, so that no destination is ahead of its answer.
-	c.Step("asking Kafka")
+	c.Step("querying Kafka")
 	f.kafka, err = c.surveys(ctx)
 	return f, err
 }
@@ -60,7 +60,7 @@ func (c *Command) surveys(ctx context.Context) (map[string]receiver.Survey, erro
 		survey, err := c.Survey(limited, from, at)
 		cancel()
 		if err != nil {
-			return nil, fmt.Errorf("asking the Kafka of [%s]: %w", from.Key("kafka"), err)
+			return nil, fmt.Errorf("querying the Kafka cluster of [%s]: %w", from.Key("kafka"), err)
 		}
 		all[from.Name] = survey
 	}
@@ -90,19 +90,20 @@ func (f *findings) logID() (string, error) {
 	if f.present.id != "" {
 		return f.present.id, nil
 	}
-	return "", errors.New("there is nothing to adopt: neither a destination nor the consumer group knows an earlier gateway. `forebay run` begins a new one")
+	return "", errors.New("nothing to adopt: neither the destinations nor the consumer group have any record of an earlier gateway. " +
+		"To start a new gateway, use `forebay run`")
 }
 
 // errTwoLogs names the destination that the present log has claimed, so that the operator does
 // not give up the one with the records.
 func (f *findings) errTwoLogs(a, b *destination) error {
-	advice := "one of them anew, move the one without records away"
+	advice := "one of them, move the one that has no records away"
 	for _, d := range []*destination{a, b} {
 		if d.claim.LogID == f.present.id {
-			advice = fmt.Sprintf("%s anew, move the destination of sink %s away", d.place, d.name)
+			advice = fmt.Sprintf("%s, move the destination of sink %s away", d.place, d.name)
 		}
 	}
-	return fmt.Errorf("the destination of sink %s belongs to log %s, and that of sink %s to log %s. "+
-		"If a start on the empty data directory has made %s. Otherwise take one sink out of the configuration",
+	return fmt.Errorf("the destination of sink %s belongs to log %s, but the destination of sink %s belongs to log %s. "+
+		"If starting the node on the empty data directory recreated %s. Otherwise, remove one of the two sinks from the configuration",
 		a.name, a.claim.LogID, b.name, b.claim.LogID, advice)
 }

@@ -30,7 +30,7 @@ func (c *Command) makeLog(dir *datadir.Dir, plan *Plan) error {
 		return err
 	}
 	for lane := range plan.Lanes {
-		c.Step(fmt.Sprintf("making the log of lane %d", lane))
+		c.Step(fmt.Sprintf("creating the log of lane %d", lane))
 		if err := c.makeLane(dir, plan, lane); err != nil {
 			return fmt.Errorf("lane %d: %w", lane, err)
 		}
@@ -41,7 +41,7 @@ func (c *Command) makeLog(dir *datadir.Dir, plan *Plan) error {
 func (c *Command) makeLane(dir *datadir.Dir, plan *Plan, lane uint32) error {
 	id, err := hex.DecodeString(plan.LogID)
 	if err != nil || len(id) != len(state.LogID{}) {
-		return fmt.Errorf("%q is no id of a log", plan.LogID)
+		return fmt.Errorf("%q is not a valid log ID", plan.LogID)
 	}
 	own, now := &c.File.Node, time.Now()
 	e := firstEntries{config: &c.File.Config, plan: plan, lane: lane, at: now.UnixMilli()}

@@ -58,7 +58,7 @@ func (p *planner) reportLettersInLog(st *state.State, byPositions map[string]boo
 		counts[r] += parcel.Records
 	}
 	for _, r := range routes {
-		p.missing("Sink %s may lack %d records that sink %s had refused in lane %d. `forebay drain` before the adoption delivers them.",
+		p.missing("Sink %s may be missing %d records that sink %s refused in lane %d. To deliver them, run `forebay drain` before the adoption.",
 			r.to, counts[r], r.from, form.Lane)
 	}
 }
@@ -66,13 +66,13 @@ func (p *planner) reportLettersInLog(st *state.State, byPositions map[string]boo
 func (p *planner) reportRefusedInPositions(d *destination) {
 	policy := p.file.Sinks[d.name].Refused
 	if _, sends := record.DeadLetterSink(policy); !p.stored[d.name].complete() && (sends || policy == "park") {
-		p.missing("Sink %s has no positions, so it is not known whether the old log held parked records or dead letters of it.", d.name)
+		p.missing("Sink %s has no stored positions, so it is unknown whether the old log contained parked records or dead letters from this sink.", d.name)
 	}
 	for _, mark := range d.marks {
 		for _, pending := range p.stored[d.name].byLane[mark.Lane].Pending {
 			switch {
 			case pending.To != "" && !p.hasArrived(pending, mark.Lane):
-				p.missing("Sink %s may lack %d records that sink %s had refused: %s.", pending.To, pending.Records, d.name, namesOf(pending))
+				p.missing("Sink %s may be missing %d records that sink %s refused: %s.", pending.To, pending.Records, d.name, namesOf(pending))
 			case pending.To == "" && !p.discarded(d, mark):
 				p.missing("Sink %s had %d parked records at its last delivery: %s.", d.name, pending.Records, namesOf(pending))
 			}

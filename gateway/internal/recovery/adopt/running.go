@@ -21,7 +21,7 @@ import (
 // answerTimeout bounds the wait for the nodes. A machine that is gone takes all of it.
 const answerTimeout = 5 * time.Second
 
-const stopFirst = "stop all its nodes first. If only this node has lost its disk, just start it: it gets the log from the others"
+const stopFirst = "stop all of its nodes first. If only this node has lost its disk, no adoption is needed: start the node, and it will copy the log from the other nodes"
 
 // checkNoNodeAnswers asks node.http, and the peer address of every node that the file or the
 // present log names. This node's own counts too, because its old machine may still run.
@@ -39,10 +39,10 @@ func (c *Command) checkNoNodeAnswers(ctx context.Context, present presentLog) er
 		}
 	}
 	if found := c.answering(ctx, nodes); len(found) > 0 {
-		return fmt.Errorf("the gateway still answers (%s): %s", strings.Join(found, ", "), stopFirst)
+		return fmt.Errorf("the gateway is still running (%s): %s", strings.Join(found, ", "), stopFirst)
 	}
 	if apiclient.AskHealth(ctx, own.HTTP, c.File.HTTPCertificate() != nil) == nil {
-		return fmt.Errorf("a node still answers at %s, the address of node.http: stop it first", own.HTTP)
+		return fmt.Errorf("a node is still responding at %s, the address in node.http: stop that node first", own.HTTP)
 	}
 	return context.Cause(ctx)
 }
@@ -77,7 +77,7 @@ func (c *Command) checkNoCommits(ctx context.Context, before map[string]receiver
 	if !slices.ContainsFunc(slices.Collect(maps.Values(before)), mayRun) {
 		return nil
 	}
-	c.Step("making sure that the old gateway has stopped")
+	c.Step("checking that the old gateway has stopped")
 	if err := retry.Sleep(ctx, receiver.CommitSilence); err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (c *Command) checkNoCommits(ctx context.Context, before map[string]receiver
 	for name, s := range now {
 		if !maps.Equal(s.LastCommits, before[name].LastCommits) {
 			from, _ := c.File.Source(name)
-			return fmt.Errorf("a gateway still commits in group %q: %s", from.Kafka.Group, stopFirst)
+			return fmt.Errorf("a gateway is still committing offsets in consumer group %q: %s", from.Kafka.Group, stopFirst)
 		}
 	}
 	return err

@@ -35,11 +35,11 @@ func parseMarks(d *destination) (*storedLanes, error) {
 	s := &storedLanes{byLane: map[uint32]positions.Stored{}}
 	switch {
 	case d.sink == nil:
-		s.whyNone = "its kind stores no positions"
+		s.whyNone = "this kind of sink does not store positions"
 	case !d.exact:
-		s.whyNone = "it is not exactly-once, and so stores no positions"
+		s.whyNone = "it is not exactly-once and therefore does not store positions"
 	default:
-		s.whyNone = "its destination has a mark without positions, as version 0.3 leaves it"
+		s.whyNone = "its destination records progress without positions, as it does after a delivery by version 0.3"
 	}
 	var adoption uint64
 	for _, mark := range d.marks {
@@ -51,7 +51,7 @@ func parseMarks(d *destination) (*storedLanes, error) {
 			return nil, fmt.Errorf("lane %d: %w", mark.Lane, err)
 		}
 		if s.lanes != 0 && (stored.Lanes != s.lanes || stored.Adoption != adoption) {
-			return &storedLanes{whyNone: "an interrupted adoption has rewritten only some of its marks (finish that one if its data directory is left)"}, nil
+			return &storedLanes{whyNone: "an interrupted adoption updated only some lanes in its destination (finish that adoption if its data directory still exists)"}, nil
 		}
 		s.byLane[mark.Lane], s.lanes, adoption = stored, stored.Lanes, stored.Adoption
 		s.rewound = s.rewound || stored.Rewound
@@ -96,12 +96,12 @@ func (p *planner) startOf(d *destination, partition positions.Partition) (start,
 	case d.absent:
 		return start{offset: in.Safe, basis: NewDestination}, nil
 	case was != "" && was != p.Clusters[receiver]:
-		why, hasSafe = fmt.Sprintf("its records came from Kafka cluster %s, and the brokers are of cluster %s", was, p.Clusters[receiver]), false
+		why, hasSafe = fmt.Sprintf("its records came from Kafka cluster %s, but the configured brokers belong to cluster %s", was, p.Clusters[receiver]), false
 		lacks = -1
 	case listed && !backfill.SameTopic(at.TopicID, in.TopicID):
 		return start{offset: in.Oldest, basis: ByPositions, recreated: true}, nil
 	case listed && at.Next > in.End:
-		why, hasSafe = fmt.Sprintf("it stands at offset %d of %v, where Kafka ends at %d", at.Next, partition, in.End), false
+		why, hasSafe = fmt.Sprintf("it is at offset %d of %v, but that partition ends at offset %d in Kafka", at.Next, partition, in.End), false
 	case listed:
 		return start{offset: at.Next, basis: ByPositions}, nil
 	case hasLane && hasSafe: // the sink has nothing of the partition
@@ -125,8 +125,8 @@ func (p *planner) startOf(d *destination, partition positions.Partition) (start,
 	case p.timed:
 		return start{offset: in.AtStart, basis: ByTime, repeats: why}, nil
 	case !hasSafe:
-		return start{}, fmt.Errorf("%s, and the group has no safe offset of %v that applies. "+
-			"Add --from TIME, with a time before the first record that the sink lacks, and --accept-repeats", why, partition)
+		return start{}, fmt.Errorf("%s, and the consumer group has no applicable safe offset for %v. "+
+			"Add --from TIME and --accept-repeats, where TIME is earlier than the first record that the sink has not received", why, partition)
 	}
 	return start{offset: in.Safe, basis: BySafeOffsets, repeats: why}, nil
 }
@@ -182,7 +182,7 @@ func (p *planner) keepUnread(d *destination, s *SinkPlan) error {
 				other := positions.Partition{Topic: record.LogTopic(record.PrefixOf(name), topic), Number: partition.Number}
 				_, listed := stored.Offsets[other]
 				if in, read := p.read[other]; read && !listed && in.TopicID == at.TopicID {
-					return fmt.Errorf("it has topic %s from the receiver %q, and the receiver %q would bring it again: give the receiver its old name", topic, was, name)
+					return fmt.Errorf("it received topic %s from receiver %q, and receiver %q would deliver the same records again: restore the receiver's previous name", topic, was, name)
 				}
 			}
 			if _, known := p.Clusters[was]; !known {

@@ -1,12 +1,13 @@
-// Package audit verifies that the sinks' destinations have the records that they should have.
+// Package audit verifies that each sink's destination contains the records that it should.
 //
-// There is one comparison by offset (offsets.go) and one by key (keys.go). Their records come from a
-// source, which is either the log (fromlog*.go) or Kafka (fromkafka*.go). With the log as the source,
-// the log is also compared with Kafka (kafka.go).
+// There are two comparisons, one by offset (offsets.go) and one by key (keys.go). Both receive
+// their records from a source, which is either the log (fromlog*.go) or Kafka (fromkafka*.go). When
+// the log is the source, the audit also compares the log itself with Kafka (kafka.go).
 //
-// An audit changes nothing, takes no lock and asks no node. Its memory grows with partitions and
-// batches, and hardly with records, which are sorted in a temporary file. DESIGN.md has the rules and
-// their reasons.
+// An audit changes nothing, takes no locks and sends no requests to any node. Its memory use grows
+// with the number of partitions and batches, but hardly with the number of records, because those
+// are sorted in a temporary file. DESIGN.md explains the rules behind the verdicts and the reasons
+// for them.
 package audit
 
 import (
@@ -147,13 +148,13 @@ func (a *audit) dropOutdated(report *Report) error {
 		}
 		switch {
 		case restarted:
-			c.giveUp("offsets went back during the audit: run it again")
+			c.giveUp("offsets moved backward during the audit: run the audit again")
 		case c.Sink != "" && beganBackfill(c.Sink, a.views, now):
-			c.giveUp("its backfill began during the audit: run it again")
+			c.giveUp("a backfill of the sink started during the audit: run the audit again")
 		case c.Sink != "" && wentBack(c.Sink, a.views, now):
-			c.giveUp("it was rewound or removed during the audit: run it again")
+			c.giveUp("the sink was rewound or removed during the audit: run the audit again")
 		case c.Sink != "" && wasRemapped(c.Sink, a.views, now):
-			c.giveUp("its mapping changed during the audit: run it again")
+			c.giveUp("the sink's mapping changed during the audit: run the audit again")
 		}
 	}
 	return nil

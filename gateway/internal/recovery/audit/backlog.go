@@ -85,7 +85,7 @@ func (c *Config) watch(ctx context.Context, views []*waltool.View, limit time.Du
 func (s *sinkCheck) addUndelivered() {
 	if s.detached() {
 		s.unproved("its backfill is not finished")
-		s.Notes = append(s.Notes, "It was compared as far as it has come. `forebay status` shows what is left of its backfill.")
+		s.Notes = append(s.Notes, "Only the records that have been backfilled so far were compared. `forebay status` shows how much of the backfill remains.")
 		return
 	}
 	var n uint64
@@ -103,9 +103,9 @@ func (s *sinkCheck) addUndelivered() {
 	if n == 0 || s.audit.Wait == 0 {
 		return
 	}
-	note := "It has not caught up: `forebay status` shows whether it is blocked, paused or behind."
+	note := "The sink has not caught up. `forebay status` shows whether it is blocked, paused or lagging."
 	if usual := time.Duration(s.audit.File.Batch.Interval + s.audit.File.Sinks[s.Sink].Gathering().Time); usual >= s.audit.Wait {
-		note += fmt.Sprintf(" Its settings hold a record for up to %v, so give a longer --wait than that.", usual)
+		note += fmt.Sprintf(" Its settings can delay a record for up to %v, so set --wait to a longer duration.", usual)
 	}
 	s.Notes = append(s.Notes, note)
 }

@@ -30,9 +30,9 @@ func (s *sinkCheck) openReader(ctx context.Context) error {
 	case err != nil:
 		return err
 	case sink.ReadBack.Rows == nil:
-		return fmt.Errorf("a sink of the kind %s cannot be read back", settings.Kind())
+		return fmt.Errorf("a sink of kind %s cannot be read back", settings.Kind())
 	case s.audit.File.WritesPerNode(s.Sink):
-		return errors.New("each node has a destination of its own, and the log does not say which has which batch")
+		return errors.New("each node writes to its own destination, and the log does not record which destination received each batch")
 	}
 	if s.reader, err = sink.ReadBack.Rows.ReadBack(ctx); err != nil {
 		return err
@@ -57,7 +57,7 @@ func (s *sinkCheck) currentTraits() readback.Traits {
 		return traits
 	}
 	slices.Sort(fields)
-	note := fmt.Sprintf("The version in mapping.schema lacks the fields %.64q. Those values are not stored, and were not compared.", fields)
+	note := fmt.Sprintf("The schema version in mapping.schema does not contain the fields %.64q. Their values are not stored, and were not compared.", fields)
 	traits.Notes = append(slices.Clip(traits.Notes), note)
 	traits.Unproved = append(slices.Clip(traits.Unproved), unstoredFields)
 	return traits
@@ -98,5 +98,5 @@ func (s *sinkCheck) checkTopics() error {
 }
 
 func errConfused(a, b string) error {
-	return fmt.Errorf("its rows do not tell the topics %s and %s apart: add columns with the values topic and receiver to the mapping", a, b)
+	return fmt.Errorf("the sink's rows do not distinguish topic %s from topic %s: add columns with the values topic and receiver to the mapping", a, b)
 }

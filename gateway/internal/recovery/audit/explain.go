@@ -26,5 +26,5 @@ func (s *sinkCheck) checkMismatch(ctx context.Context) error {
 	if err != nil || cause == "" {
 		return err
 	}
-	return fmt.Errorf("it does not have each record once (%d absent, %d extra), but %s", m.Absent, m.Extra, cause)
+	return fmt.Errorf("the destination does not contain each record exactly once (%d absent, %d extra), but %s", m.Absent, m.Extra, cause)
 }

@@ -68,7 +68,7 @@ func (p *kafkaPass) readPartition(ctx context.Context, from *partitionReader) (r
 	if err != nil {
 		end = 0
 		for _, s := range sources {
-			s.giveUp("Kafka cannot be read: %v", err)
+			s.giveUp("cannot read from Kafka: %v", err)
 		}
 	}
 	return record.Range{Topic: from.Topic, Partition: from.Number, First: from.first, Last: end - 1}, nil

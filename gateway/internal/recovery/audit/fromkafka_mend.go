@@ -44,12 +44,12 @@ func (s *kafkaSource) advise() {
 	if s.excused.has(beforeFirstRows) {
 		s.Since = timeText(s.earlyUntil + 1)
 		later := s.fromKafkaCommand("--since", s.Since)
-		s.Notes = append(s.Notes, "Kafka has records from before its first rows in this range: it began later, or those rows were lost. "+
-			"If it is to stay without them, audit only the later ones: "+later+".")
+		s.Notes = append(s.Notes, "Kafka has records that are older than the sink's first rows in this range. Either the sink started later, or those rows were lost. "+
+			"If the sink does not need those records, audit only the later ones with "+later+".")
 	}
 	keysInDoubt := s.excused.has(strayKey) || s.excused.has(keptValues) || s.excused.has(unsetValues)
 	if s.remapped && (s.Verdict == Differs || keysInDoubt) {
-		s.Notes = append(s.Notes, "It has had another mapping. If the rows of that one are to stay as they are, begin later with --since.")
+		s.Notes = append(s.Notes, "The sink used a different mapping earlier. If the rows written by that mapping should remain unchanged, use --since to start the audit later.")
 	}
 	if s.Verdict == Differs {
 		s.noteCauses()
@@ -65,32 +65,33 @@ func (s *kafkaSource) noteCauses() {
 		refuses = refuses || state.Parked+state.Dropped+state.Sent > 0
 	}
 	if refuses && s.lack.beyondLog {
-		s.Notes = append(s.Notes, "It has refused records. One whose refusal the log has forgotten counts as a difference.")
+		s.Notes = append(s.Notes, "The sink has refused records in the past. A refused record counts as a difference if the log no longer records its refusal.")
 	}
 	if s.traits.Files && s.has(Absent) {
-		s.Notes = append(s.Notes, "The records of a file that a consumer has taken count as absent, too.")
+		s.Notes = append(s.Notes, "If a consumer has moved or deleted a file, its records also count as absent.")
 	}
 	if s.has(Unknown) && !s.traits.Anonymous {
-		s.Notes = append(s.Notes, "A row matches no record if it cannot be decoded, or if its record was aborted, "+
-			"has another table or key today, or was removed while the topic was compacted.")
+		s.Notes = append(s.Notes, "A row matches no record if it cannot be decoded, or if its record was aborted, now maps to a different table or key, "+
+			"or was removed while the topic was compacted.")
 	}
 }
 
 func (s *kafkaSource) mend() (steps []string) {
 	if s.has(Refused) {
-		return []string{"Today's mapping refuses records that were delivered. Correct it, and audit again. `forebay mapping test` shows the reasons."}
+		return []string{"The current mapping refuses records that were delivered earlier. Correct the mapping, and run the audit again. " +
+			"`forebay mapping test` shows why the records are refused."}
 	}
 	if s.has(Repeated, Unknown, Filtered) {
-		steps = append(steps, "Delete the extra rows, and audit again.")
+		steps = append(steps, "Delete the extra rows, and run the audit again.")
 	}
 	if s.has(Ahead, Kept) {
-		steps = append(steps, "Delete the rows that have a greater version, or whose values no later record replaces.")
+		steps = append(steps, "Delete the rows that have a higher version than their records, and the rows whose values no later record can replace.")
 	}
 	switch {
 	case s.lack.beyondLog:
 		steps = append(steps, s.backfillCommand())
 	case s.lack.some:
-		steps = append(steps, "The log still reaches these offsets, so "+hint.Command("audit", nil, "--sink", hint.Word(s.Sink))+" names the steps.")
+		steps = append(steps, "The log still contains these offsets, so run "+hint.Command("audit", nil, "--sink", hint.Word(s.Sink))+" to see the repair steps.")
 	}
 	return steps
 }
@@ -103,5 +104,5 @@ func (s *kafkaSource) backfillCommand() string {
 	if s.built.Repair.Table != nil {
 		return hint.Command("sinks backfill", []string{s.Sink}, "--from", from, "--apply")
 	}
-	return hint.Command("sinks backfill", []string{s.Sink}, "--from", from) + ", and the steps that it names."
+	return hint.Command("sinks backfill", []string{s.Sink}, "--from", from) + ", and then follow the steps that it prints."
 }

@@ -64,7 +64,7 @@ func (r *partitionReader) readToEnd(ctx context.Context, from int64, each func(*
 		return err
 	}
 	if rest.first > from {
-		return fmt.Errorf("the offsets %d to %d of %v have expired: run the audit again", from, rest.first-1, r.partition)
+		return fmt.Errorf("offsets %d to %d of %v have expired: run the audit again", from, rest.first-1, r.partition)
 	}
 	return nil
 }

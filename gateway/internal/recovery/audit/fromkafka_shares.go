@@ -16,7 +16,7 @@ import (
 func (s *kafkaSource) placeShares(ctx context.Context, v *waltool.View) error {
 	state, known := v.Sink(s.Sink)
 	if !known {
-		return errors.New("the log does not know it yet: start or reload the gateway with this configuration")
+		return errors.New("the sink is not registered in the log yet: start or reload the gateway with this configuration")
 	}
 	adopted, err := positions.AdoptedBy(v, s.Sink)
 	if err != nil {
@@ -29,7 +29,7 @@ func (s *kafkaSource) placeShares(ctx context.Context, v *waltool.View) error {
 	ends := progress.Positions(v.Positions())
 	if !state.Detached {
 		if ends, err = positions.Before(ctx, rangedView{v}, max(s.undelivered[v.Form.Lane], v.FirstSeq())); err != nil {
-			return fmt.Errorf("finding where it stands: %w", err)
+			return fmt.Errorf("determining the sink's position: %w", err)
 		}
 		adopted.Raise(ends)
 	}

@@ -30,7 +30,7 @@ type kafkaSource struct {
 	lack         lack
 }
 
-var errNoKafka = errors.New("it gets no topic of Kafka: the audit without --from-kafka compares posts and dead letters")
+var errNoKafka = errors.New("the sink does not receive any Kafka topic: to compare dead letters and records received over HTTP, run the audit without --from-kafka")
 
 func newKafkaSource(ctx context.Context, kafka *kafkaTopics, name string) *kafkaSource {
 	s := &kafkaSource{sinkCheck: newSinkCheck(kafka.audit, name), inRange: map[record.BatchID]bool{}}
@@ -52,13 +52,13 @@ func (s *kafkaSource) connect(ctx context.Context, kafka *kafkaTopics) error {
 		return err
 	}
 	if s.detached() && s.audit.File.Sinks[s.Sink].Delivery == sinks.AtMostOnce.String() {
-		return errors.New("its backfill is not finished, and under at-most-once the log does not say what has arrived")
+		return errors.New("the sink's backfill is not finished, and with at-most-once delivery the log does not record which records have arrived")
 	}
 	if err := s.openDestination(ctx); err != nil {
 		return err
 	}
 	if s.hasKeys() && s.getsMore {
-		return errors.New("posts or dead letters also write its keys, and Kafka does not have those")
+		return errors.New("the sink's keys are also written by dead letters or by records received over HTTP, which are not in Kafka")
 	}
 	for _, topic := range topics {
 		if err := s.addTopic(ctx, kafka, topic); err != nil {
@@ -95,11 +95,11 @@ func (s *kafkaSource) topicsInKafka() (topics []string, err error) {
 func (s *kafkaSource) addTopic(ctx context.Context, kafka *kafkaTopics, topic string) error {
 	partitions, err := kafka.topic(ctx, topic)
 	if err != nil {
-		return fmt.Errorf("topic %s cannot be read from Kafka: %w", topic, err)
+		return fmt.Errorf("cannot read topic %s from Kafka: %w", topic, err)
 	}
 	if len(partitions) == 0 {
 		s.lostTopic = true
-		s.Notes = append(s.Notes, "Kafka no longer has the topic "+topic+", so its rows were not compared.")
+		s.Notes = append(s.Notes, "Kafka no longer has topic "+topic+", so its rows were not compared.")
 	}
 	for _, from := range partitions {
 		s.addShare(&share{partition: from.partition, first: from.first, began: never, skipped: slices.Clone(from.gaps)})
@@ -221,7 +221,7 @@ func (s *kafkaSource) readLater(ctx context.Context, each func(given) error) err
 			return each(given{Record: rec, share: sh, later: true})
 		})
 		if err != nil {
-			return fmt.Errorf("reading the records that came during the audit: %w", err)
+			return fmt.Errorf("reading the records that arrived during the audit: %w", err)
 		}
 	}
 	return nil
@@ -230,7 +230,7 @@ func (s *kafkaSource) readLater(ctx context.Context, each func(given) error) err
 // finish says what lies outside the compared offsets.
 func (s *kafkaSource) finish(context.Context) error {
 	if s.skippedFiles && (s.has(Absent) || s.excused.has(beforeFirstRows)) {
-		return errors.New("records are absent, but some files have another format: begin after the change, with --since")
+		return errors.New("records are absent, but some files have a different format: use --since to start the audit after the format change")
 	}
 	var ahead, overtaken int64
 	for i, sh := range s.shares {
@@ -239,13 +239,13 @@ func (s *kafkaSource) finish(context.Context) error {
 		overtaken += sh.first - extent.AtTime
 		s.countUnproved("recorded gaps that cannot be read", int64(len(sh.unread)))
 	}
-	s.noteCount("Offsets in Kafka that it has yet to reach, not compared", ahead)
-	s.noteCount("Offsets left out because Kafka's retention overtook the audit", overtaken)
+	s.noteCount("Offsets in Kafka that the sink has not reached yet, not compared", ahead)
+	s.noteCount("Offsets that were skipped because they expired from Kafka during the audit", overtaken)
 	if !s.audit.Since.Oldest {
 		s.countUnproved("offsets that expired during the audit", overtaken)
 	}
 	if s.getsMore {
-		s.Notes = append(s.Notes, "Its posts and dead letters were not compared, because Kafka does not have them.")
+		s.Notes = append(s.Notes, "The sink's dead letters and records received over HTTP were not compared, because they are not in Kafka.")
 	}
 	return nil
 }

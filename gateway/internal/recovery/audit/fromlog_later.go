@@ -24,7 +24,7 @@ func (s *logSource) readLater(ctx context.Context, each func(given) error) error
 	}
 	for _, v := range views {
 		if err := s.readLaterOf(ctx, v, each); err != nil {
-			return fmt.Errorf("reading the batches that came during the audit: %w", err)
+			return fmt.Errorf("reading the batches that were cut during the audit: %w", err)
 		}
 	}
 	return nil
@@ -45,7 +45,7 @@ func (s *logSource) currentViews(ctx context.Context) ([]*waltool.View, error) {
 	}
 	views, err = s.audit.watch(ctx, views, replicationWait, func(views []*waltool.View) bool { return len(marks) > 0 && !behind(views) })
 	if err == nil && behind(views) {
-		err = errors.New("it has batches that this node's log lacks: run the audit on a node that has caught up")
+		err = errors.New("the destination contains batches that are not in this node's log yet: run the audit on a node that has caught up")
 	}
 	return views, err
 }
@@ -54,7 +54,7 @@ func (s *logSource) readLaterOf(ctx context.Context, v *waltool.View, each func(
 	lane := v.Form.Lane
 	first := s.undelivered[lane]
 	if v.FirstSeq() > max(first, s.audit.views[lane].FirstSeq()) {
-		return fmt.Errorf("they are %w (see wal.retention)", record.ErrReleased)
+		return fmt.Errorf("%w (see wal.retention)", record.ErrReleased)
 	}
 	rules, err := s.rulesIn(v)
 	if err != nil {

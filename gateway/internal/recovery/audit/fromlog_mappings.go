@@ -56,8 +56,8 @@ func (s *logSource) noteEarlierMapping() {
 	}
 	s.Since = strings.Join(places, ",")
 	command := hint.Command("audit", nil, "--sink", hint.Word(s.Sink), "--since", s.Since)
-	s.Notes = append(s.Notes, "The batches before "+s.Since+" were written under an earlier mapping. "+
-		"If their rows are to stay as they are, audit only the later ones: "+command+".")
+	s.Notes = append(s.Notes, "The batches before "+s.Since+" were written with an earlier mapping. "+
+		"If their rows should remain unchanged, audit only the later batches with "+command+".")
 }
 
 func wasRemapped(sink string, then, now []*waltool.View) bool {

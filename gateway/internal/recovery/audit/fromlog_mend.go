@@ -73,7 +73,7 @@ func (s *logSource) advise() {
 	if s.Verdict == Differs {
 		s.noteEarlierMapping()
 		if !s.audit.Since.Oldest {
-			s.Notes = append(s.Notes, "Earlier batches may differ too. An audit without --since covers them.")
+			s.Notes = append(s.Notes, "Earlier batches may also differ. To include them, run the audit without --since.")
 		}
 	}
 	if !s.traits.Files {
@@ -91,14 +91,14 @@ func (s *logSource) advise() {
 		s.Mend = s.mend()
 	}
 	if s.traits.Files && len(s.refusals.passing) > 0 {
-		s.Mend = append(s.Mend, "Today's mapping takes refused records of the batches "+s.refusals.passing.String()+". "+
-			hint.Command("parked redrive", nil, "--all --sink", hint.Word(s.Sink))+" delivers the parked ones. "+
+		s.Mend = append(s.Mend, "The current mapping accepts records that were refused in batches "+s.refusals.passing.String()+". "+
+			hint.Command("parked redrive", nil, "--all --sink", hint.Word(s.Sink))+" delivers the ones that are parked. "+
 			"For the others, replay those batches into a new directory without --as-delivered.")
 	}
 }
 
-const correctMapping = "Today's mapping refuses records that were delivered, and a rewind would lose them. " +
-	"Correct the mapping, and audit again. `forebay mapping test` shows the reasons."
+const correctMapping = "The current mapping refuses records that were delivered earlier, so a rewind would lose them. " +
+	"Correct the mapping, and run the audit again. `forebay mapping test` shows why the records are refused."
 
 // rewindSteps delivers the batches again. byHand is what to do before the resume, for a kind
 // without --apply.
@@ -110,7 +110,7 @@ func (s *logSource) rewindSteps(from, byHand string) []string {
 }
 
 func (s *logSource) rewindByHand(from, step string) []string {
-	return []string{s.rewindCommand("--to", from), step, hint.Command("sinks resume", []string{s.Sink}) + ", with the flags that the rewind names."}
+	return []string{s.rewindCommand("--to", from), step, hint.Command("sinks resume", []string{s.Sink}) + ", with the flags that the rewind prints."}
 }
 
 func (s *logSource) rewindCommand(flags ...string) string {
@@ -132,18 +132,18 @@ func (s *logSource) mendKeys() (steps []string) {
 		return []string{correctMapping}
 	}
 	if s.has(Unknown, Repeated) {
-		steps = append(steps, "Delete the rows that match no record, or are there too often. No record replaces them.")
+		steps = append(steps, "Delete the rows that match no record, and the extra rows of duplicated keys, because no record will replace them.")
 	}
 	from, _ := s.bounds()
 	switch {
 	case len(s.damage) == 0:
 		return steps
 	case s.has(Ahead):
-		return append(steps, "No record replaces a row with a greater version. Lower the version of those rows, or set it to NULL. Then audit again.")
+		return append(steps, "A record cannot replace a row that has a higher version. Lower the version of those rows or set it to NULL, and then run the audit again.")
 	case s.has(Kept):
-		return append(steps, s.rewindByHand(from, "Delete the rows whose values no later record replaces.")...)
+		return append(steps, s.rewindByHand(from, "Delete the rows whose values no later record can replace.")...)
 	}
-	return append(steps, s.rewindSteps(from, "Delete what the rewind says, if anything.")...)
+	return append(steps, s.rewindSteps(from, "If the rewind reports rows that must be deleted, delete them.")...)
 }
 
 func (s *logSource) mendOffsets(rows *offsetComparison) []string {
@@ -151,31 +151,32 @@ func (s *logSource) mendOffsets(rows *offsetComparison) []string {
 	switch {
 	case s.traits.Files:
 		if s.has(Absent) && s.has(Unknown) && s.traits.Anonymous {
-			s.Notes = append(s.Notes, "In this format a row with other values matches no record, and its record counts as absent.")
+			s.Notes = append(s.Notes, "In this file format, a row with different values matches no record, and its record counts as absent.")
 		} else if s.has(Absent) {
-			s.Notes = append(s.Notes, "The records of a file that a consumer has taken count as absent, too.")
+			s.Notes = append(s.Notes, "If a consumer has moved or deleted a file, its records also count as absent.")
 		}
 		return s.replaySteps(from, to)
 	case s.has(Refused) || s.excused.has(unmappable):
 		return []string{correctMapping}
 	case s.has(Repeated):
-		return []string{"Delete the extra rows, and audit again. A rewind is refused while there are more rows than records."}
+		return []string{"Delete the extra rows, and run the audit again. A rewind is rejected as long as there are more rows than records."}
 	case s.has(Filtered):
-		return []string{"If today's filter is right, delete the rows that it leaves out, and audit again. A rewind is refused while fewer rows would come again."}
+		return []string{"If the current filter is correct, delete the rows that it excludes, and run the audit again. " +
+			"A rewind is rejected as long as it would restore fewer rows than it deletes."}
 	case s.excused.has(sharedOffset):
-		return s.copySteps("some offsets also have other rows")
+		return s.copySteps("some offsets have additional rows")
 	}
 	why := s.untraceable(rows.streams)
 	mayBeOthers := s.has(Absent) || s.getsPosts(rows.streams) || why != ""
 	if s.deletion.Inherited && s.deletion.Matches > 0 && mayBeOthers {
-		return s.copySteps("the table has rows of another log")
+		return s.copySteps("the table contains rows from another log")
 	}
 	if why != "" {
 		if s.backfilled() {
-			return s.copySteps(why + ", and a rewind does not reach what its backfill has brought")
+			return s.copySteps(why + ", and a rewind cannot redeliver the records that the sink backfilled from Kafka")
 		}
 		if !s.log.logIsWhole() {
-			return s.copySteps(why + ", and the log no longer has all records")
+			return s.copySteps(why + ", and the log no longer contains all records")
 		}
 		from = "oldest"
 	}
@@ -184,9 +185,9 @@ func (s *logSource) mendOffsets(rows *offsetComparison) []string {
 			return s.copySteps("these offsets have more rows than records")
 		}
 	}
-	const deleteRows = "Delete the rows that come again, as the rewind says."
+	const deleteRows = "Delete the rows that will be redelivered, following the instructions that the rewind prints."
 	if s.deletion.Linked {
-		return s.rewindByHand(from, deleteRows+" Mind the table's triggers and foreign keys.")
+		return s.rewindByHand(from, deleteRows+" First check the effect of the table's triggers and foreign keys.")
 	}
 	return s.rewindSteps(from, deleteRows)
 }
@@ -232,7 +233,7 @@ func (s *logSource) untraceable(streams []stream) string {
 	for id := range s.batches {
 		b, _ := s.audit.views[id.Lane].Batch(id.Seq)
 		if slices.ContainsFunc(b.Letters, func(c record.LetterCount) bool { return c.Sink == s.Sink && c.DeadLetters > 0 }) {
-			return "a dead letter can share its offset with other rows"
+			return "a dead letter can have the same offset as other rows"
 		}
 	}
 	return s.traits.Untraceable
@@ -240,15 +241,15 @@ func (s *logSource) untraceable(streams []stream) string {
 
 // copySteps mends a table that a rewind would harm.
 func (s *logSource) copySteps(why string) []string {
-	refusal := "A rewind could delete rows that do not come again: " + why + "."
+	refusal := "Do not rewind, because a rewind could delete rows that would not be redelivered: " + why + "."
 	if s.audit.File.LettersOnly(s.Sink) {
-		return []string{refusal, "Read the letters with `forebay wal cat --batch BATCH`, and correct their rows by hand."}
+		return []string{refusal, "Read the dead letters with `forebay wal cat --batch BATCH`, and correct their rows manually."}
 	}
 	return []string{
 		refusal,
-		"Copy the configuration to replay.toml, and give the sink a new table there.",
+		"Copy the configuration file to replay.toml, and point the sink at a new table in that copy.",
 		s.replayCommand(s.bounds()),
-		"Take the rows that are absent or differ from the new table.",
+		"Copy the absent or different rows from the new table into the original table.",
 	}
 }
 
@@ -264,9 +265,9 @@ func (s *logSource) replaySteps(from, to string) []string {
 	// Without --refused, a mapping that refuses a delivered record stops the replay.
 	flags := []string{"-c replay.toml --sink", hint.Word(s.Sink), "--from", from, "--to", to, "--as-delivered"}
 	return []string{
-		"Copy the configuration to replay.toml, and give the sink an empty directory or prefix there.",
+		"Copy the configuration file to replay.toml, and point the sink at an empty directory or prefix in that copy.",
 		hint.Command("replay", nil, flags...),
-		"Use the new files in place of the old ones, for these batches only: " + s.damage.String() + ". " +
-			"Delete their old files in every folder, except those that the replay says to keep.",
+		"Replace the old files with the new ones, for these batches only: " + s.damage.String() + ". " +
+			"Delete the old files of those batches in every folder, except for the files that the replay tells you to keep.",
 	}
 }

@@ -41,7 +41,7 @@ func newLogSource(ctx context.Context, log *logPass, name string) *logSource {
 
 func (s *logSource) connect(ctx context.Context) error {
 	if s.detached() {
-		return fmt.Errorf("it gets nothing from the log until its backfill has ended: %s compares what it has", s.fromKafkaCommand())
+		return fmt.Errorf("the sink receives nothing from the log until its backfill has finished: to compare the records that it has so far, run %s", s.fromKafkaCommand())
 	}
 	for _, v := range s.audit.views {
 		rules, err := s.rulesIn(v)
@@ -190,7 +190,7 @@ func (s *logSource) finish(ctx context.Context) error {
 	}
 	if s.backfilled() {
 		s.Older = true
-		s.Notes = append(s.Notes, "What it had by the end of its backfill was not compared: "+s.fromKafkaCommand()+" does that.")
+		s.Notes = append(s.Notes, "The records that the sink received up to the end of its backfill were not compared. Run "+s.fromKafkaCommand()+" to compare them.")
 	}
 	return s.countDeletion(ctx)
 }

@@ -66,7 +66,7 @@ func (k *kafkaCheck) topic(name string, id record.TopicID) *topicCheck {
 	}
 	switch source, _ := k.audit.File.Source(record.ReceiverOf(name)); {
 	case id == record.PostedTopicID():
-		t.giveUp("its records were posted over HTTP, so Kafka does not have them")
+		t.giveUp("the topic's records were received over HTTP, so they are not in Kafka")
 		t.Unproved = nil // the log is their only source
 	case source.Kafka == nil:
 		t.giveUp("the configuration has no Kafka receiver %q", record.ReceiverOf(name))
@@ -76,7 +76,7 @@ func (k *kafkaCheck) topic(name string, id record.TopicID) *topicCheck {
 	return t
 }
 
-var errOtherTopic = errors.New("the topic has been recreated, or these brokers are another cluster")
+var errOtherTopic = errors.New("the topic has been recreated, or the configured brokers belong to a different cluster")
 
 // record notes a record of the log.
 func (k *kafkaCheck) record(b *record.BatchInfo, rec *record.Record) error {
@@ -163,16 +163,16 @@ func (k *kafkaCheck) compare(ctx context.Context) ([]*Check, error) {
 		if !t.pending() {
 			continue
 		}
-		t.noteCount("Records only in the log, as after Kafka's retention or compaction", t.onlyLogged)
-		t.noteCount("Recorded gaps, which `forebay gaps list` shows", t.gaps)
+		t.noteCount("Records that exist only in the log, for example because of Kafka's retention or compaction", t.onlyLogged)
+		t.noteCount("Recorded gaps (see `forebay gaps list`)", t.gaps)
 		t.countUnproved("recorded gaps", k.gapsOf(t))
 		if len(t.Mend) > 0 {
-			t.Mend = append(t.Mend, "Every sink of the topic then gets the later records again. --dry-run shows how many.")
+			t.Mend = append(t.Mend, "The later records are then redelivered to every sink of the topic. Add --dry-run to see how many.")
 		}
 		if t.onlyLogged > 0 {
 			t.conclude("Kafka no longer has the records of these batches")
 		} else {
-			t.conclude("these batches have none of its records")
+			t.conclude("these batches contain no records of the topic")
 		}
 	}
 	return checks, err
@@ -215,7 +215,7 @@ func (k *kafkaCheck) readReceiver(ctx context.Context, name string, cfg receiver
 		if endsAudit(ctx, err) {
 			return err
 		} else if err != nil {
-			topics[topic].giveUp("Kafka cannot be read: %v", err)
+			topics[topic].giveUp("cannot read from Kafka: %v", err)
 		}
 	}
 	return nil

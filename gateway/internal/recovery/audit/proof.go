@@ -7,12 +7,15 @@ import (
 	"strings"
 )
 
+// unprovedBeforeAdoption is the entry in [Report.Unproved] for the deliveries of an earlier log.
+const unprovedBeforeAdoption = "what was delivered before the adoption (--since oldest leaves that out)"
+
 // conclude decides whether the report is a proof. What retention has released cannot count against
 // that, or no gateway would pass after its first day. An adoption does, because it hides deliveries
 // that retention would have kept.
 func (r *Report) conclude(sinceStated bool) {
 	if r.NotCompared == BeforeAdoption && !sinceStated {
-		r.Unproved = append(r.Unproved, "what was delivered before the adoption (--since oldest leaves that out)")
+		r.Unproved = append(r.Unproved, unprovedBeforeAdoption)
 	}
 	r.Proved = len(r.notProved()) == 0
 	if r.Proved && !slices.ContainsFunc(r.Checks, func(c *Check) bool { return c.Sink != "" && c.Verdict == Equal }) {
@@ -28,9 +31,9 @@ func (c *Check) shortfalls() (all []string) {
 	}
 	for _, u := range c.Unproved {
 		if u.Count == 0 {
-			all = append(all, u.What)
+			all = append(all, u.Meaning())
 		} else {
-			all = append(all, fmt.Sprintf("%s: %d", u.What, u.Count))
+			all = append(all, fmt.Sprintf("%s: %d", u.Meaning(), u.Count))
 		}
 	}
 	return all
@@ -42,7 +45,28 @@ func (r *Report) notProved() (all []string) {
 			all = append(all, c.Name()+" ("+strings.Join(why, "; ")+")")
 		}
 	}
-	return append(all, r.Unproved...)
+	for _, what := range r.Unproved {
+		all = append(all, meaningOf(what))
+	}
+	return all
+}
+
+// Meaning describes the entry for people.
+func (u *Unproved) Meaning() string { return meaningOf(u.What) }
+
+// meaningOf rewords an entry of the JSON field "unproved". Scripts may compare those entries, so
+// they keep their text even where the printed report uses clearer words.
+func meaningOf(what string) string {
+	return cmp.Or(map[string]string{
+		"batches whose refusals are forgotten":                "batches whose refusals are no longer recorded",
+		"records that today's mapping refuses":                "records that the current mapping refuses",
+		"records with further rows":                           "records with additional rows",
+		"rows that keep other values than their records have": "rows that retain values that differ from their records",
+		"keys whose older record came last":                   "keys whose older record was delivered last",
+		"keys that the destination may take for others":       "keys that the destination may treat as equal to other keys",
+		"rows whose key no record has":                        "rows whose key matches no record",
+		unprovedBeforeAdoption:                                "records delivered before the adoption (--since oldest excludes them)",
+	}[what], what)
 }
 
 // rangeUnit names what the range of an audit consists of.
@@ -53,7 +77,7 @@ func rangeUnit(fromKafka bool) string {
 	return "batches"
 }
 
-// Summary says in one line what was proved, and what was not.
+// Summary states in one line what was verified and what was not.
 func (r *Report) Summary() string {
 	var proved, older []string
 	for _, c := range r.Checks {
@@ -64,18 +88,18 @@ func (r *Report) Summary() string {
 			older = append(older, c.Name())
 		}
 	}
-	text := "Proved for these " + rangeUnit(r.FromKafka) + ": " + cmp.Or(strings.Join(proved, ", "), "nothing") + "."
+	text := "Verified for these " + rangeUnit(r.FromKafka) + ": " + cmp.Or(strings.Join(proved, ", "), "nothing") + "."
 	if !r.Proved {
-		text += " Not proved: " + strings.Join(r.notProved(), ", ") + "."
+		text += " Not verified: " + strings.Join(r.notProved(), ", ") + "."
 	}
 	if r.NotCompared != "" {
-		text += " Records from " + r.NotCompared.Meaning() + " were not compared. This audit proves nothing about their rows and files."
+		text += " Records from " + r.NotCompared.Meaning() + " were not compared, so this audit does not verify their rows and files."
 	}
 	if len(older) > 0 {
-		text += " Older batches or rows were left out for " + strings.Join(older, ", ") + "."
+		text += " Older batches or rows were excluded for " + strings.Join(older, ", ") + "."
 	}
 	if !r.FromKafka && (r.NotCompared == BeforeAdoption || r.NotCompared == BeforeLog) {
-		text += " --from-kafka compares as far back as Kafka reaches."
+		text += " To compare all records that Kafka still has, use --from-kafka."
 	}
 	return text
 }

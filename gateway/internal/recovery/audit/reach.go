@@ -52,7 +52,7 @@ func beginsWithAdoption(v *waltool.View) bool { return positions.Adoption(v) >= 
 func firstBatch(since logpoint.Point, v *waltool.View) (uint64, error) {
 	first, err := since.First(v)
 	if errors.Is(err, record.ErrReleased) {
-		err = fmt.Errorf("%w: audit without --since", err)
+		err = fmt.Errorf("%w; run the audit without --since", err)
 	}
 	return first, err
 }

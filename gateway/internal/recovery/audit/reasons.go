@@ -62,22 +62,22 @@ type wording struct {
 }
 
 func (r reason) wording() wording {
-	const furtherRows = "Records with further rows, as after a second reading or a second dead letter"
+	const furtherRows = "Records with additional rows, for example because an offset was consumed twice or a dead letter was sent twice"
 	return [reasons]wording{
-		beforeStart:       {counted: "Batches from before its start or its renaming, not compared", older: true},
+		beforeStart:       {counted: "Batches from before the sink started or was renamed, not compared", older: true},
 		beforeJoin:        {unproved: "batches before the end of its backfill, which --from-kafka covers"},
-		notDelivered:      {counted: "Batches still to be delivered, not compared"},
-		forgottenRefusals: {counted: "Batches whose refusals the log has forgotten, not compared", unproved: "batches whose refusals are forgotten"},
-		partialRun:        {counted: "Batches that were gathered with one outside the audit, not compared", older: true},
-		otherFormat:       {counted: "Batches with files of another format, not compared", unproved: "batches in another format"},
+		notDelivered:      {counted: "Batches that have not been delivered yet, not compared"},
+		forgottenRefusals: {counted: "Batches whose refusals are no longer recorded in the log, not compared", unproved: "batches whose refusals are forgotten"},
+		partialRun:        {counted: "Batches that were gathered together with a batch outside the audited range, not compared", older: true},
+		otherFormat:       {counted: "Batches whose files have a different format, not compared", unproved: "batches in another format"},
 
-		adoptedRecord:   {counted: "Records that it had before the adoption, not compared"},
-		recordedRefusal: {counted: "Records that it refused, not compared unless they were redriven"},
-		unmappable:      {counted: "Records that today's mapping would refuse", unproved: "records that today's mapping refuses"},
-		lackedRefusal:   {unproved: "refused records", note: "It lacks records that it refused, or that today's mapping refuses."},
+		adoptedRecord:   {counted: "Records that the sink received before the adoption, not compared"},
+		recordedRefusal: {counted: "Records that the sink refused, not compared unless they were redriven"},
+		unmappable:      {counted: "Records that the current mapping would refuse", unproved: "records that today's mapping refuses"},
+		lackedRefusal:   {unproved: "refused records", note: "The destination is missing records that the sink refused, or that the current mapping refuses."},
 		lackedGap: {
 			unproved: "records in recorded gaps",
-			note:     "It lacks records that Kafka has, because they were skipped: `forebay gaps list` shows them.",
+			note:     "The destination is missing records that Kafka has, because they were skipped. `forebay gaps list` shows them.",
 		},
 		beforeFirstRows: {unproved: "records before its first rows"},
 
@@ -85,50 +85,52 @@ func (r reason) wording() wording {
 		doubtfulDelivery: {counted: furtherRows, older: true, unproved: "records with further rows"},
 		sharedOffset: {
 			unproved: "offsets that also have other rows",
-			note:     "Some offsets have further rows, which may come from a second reading, a dead letter, an earlier log or a recreated topic.",
+			note:     "Some offsets have additional rows. They may come from an offset that was consumed twice, a dead letter, an earlier log or a recreated topic.",
 		},
-		compactedAway: {counted: "Rows whose records Kafka no longer has, as after its compaction, not compared"},
+		compactedAway: {counted: "Rows whose records are no longer in Kafka, for example because of compaction, not compared"},
 		maybeCompacted: {
 			unproved: "offsets with a row and no record",
-			note:     "A row without a record is right only in a compacted topic. To find that out, the receiver's user needs DescribeConfigs.",
+			note:     "A row without a record is expected only if the topic is compacted. To check that, the receiver's Kafka user needs the DescribeConfigs permission.",
 		},
 		beyondKafka: {
 			unproved: "rows beyond Kafka's records",
-			note:     "In this format rows do not name their records. So a further row may be wrong, or belong to a record that was not read.",
+			note:     "In this file format, rows do not identify their records, so an additional row may either be wrong or belong to a record that was not read.",
 		},
 		undecodable: {
 			unproved: "lines or files that cannot be decoded",
 			note:     "Some files cannot be decoded completely, but they may belong to records that were not compared.",
 		},
 
-		olderKey:     {counted: "Rows that are older than these RANGE or keep older values, not compared", older: true},
-		othersValues: {counted: "Rows that also have values which no record of these RANGE sets"},
+		olderKey:     {counted: "Rows that are older than these RANGE or retain older values, not compared", older: true},
+		othersValues: {counted: "Rows that also contain values that are not set by any record in these RANGE"},
 		unsetValues: {
 			unproved: "rows with values that no record sets",
-			note:     "A value that no record sets is older, another writer's, or left by an earlier mapping. A rewind or a backfill does not remove it.",
+			note: "A value that no record sets is older than the range, was written by another application, or was left by an earlier mapping. " +
+				"Neither a rewind nor a backfill removes it.",
 		},
 		keptValues: {
 			unproved: "rows that keep other values than their records have",
-			note: "A row keeps its values if its version is greater, or by ignoreDuplicates or preserve. " +
-				"If a mistake wrote them, a rewind corrects the row only once it is deleted or its version is lowered.",
+			note: "A row retains its values if it has a higher version than the record, or because of ignoreDuplicates or preserve. " +
+				"If those values were written by mistake, delete the row or lower its version; otherwise a rewind cannot correct it.",
 		},
 		olderCameLast: {
 			unproved: "keys whose older record came last",
-			note:     "A redriven record, or one of another partition, came after a newer one of its key. Send the newer one again.",
+			note:     "A redriven record, or a record from another partition, was delivered after a newer record with the same key. Send the newer record again.",
 		},
 		uncertainOrder: {
 			unproved: "keys whose records have no certain order",
-			note: "The order of a key's records is not certain between lanes, between partitions with --from-kafka, " +
-				"with a text as version, or while they are delivered.",
+			note: "The order of a key's records is uncertain if they are in different lanes, " +
+				"if they are in different partitions and --from-kafka is used, if the version is a text value, or while the records are being delivered.",
 		},
 		similarKey: {
 			unproved: "keys that the destination may take for others",
-			note:     "Keys that differ only in case, accents or spaces may share a row. So may those of a type that the server rewrites.",
+			note:     "Keys that differ only in case, accents or spaces may share a row, as may keys of a type that the server normalizes.",
 		},
 		strayKey: {
 			unproved: "rows whose key no record has",
-			note: "A row whose key no record has is older, belongs to another writer, was left by an earlier mapping or filter, or has " +
-				"missed a tombstone that Kafka no longer has. Delete the wrong ones, because a rewind or a backfill leaves them.",
+			note: "A row whose key matches no record is older than the range, was written by another application, " +
+				"was left by an earlier mapping or filter, or missed a tombstone that Kafka no longer has. " +
+				"Delete any such rows that are wrong, because neither a rewind nor a backfill removes them.",
 		},
 	}[r]
 }

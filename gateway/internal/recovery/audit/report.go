@@ -41,14 +41,14 @@ func (k Kind) Meaning() string {
 	return map[Kind]string{
 		Lost:     "in Kafka, but not in the log",
 		Absent:   "absent",
-		Changed:  "with other values",
-		Repeated: "there too often",
-		Filtered: "there, but left out by today's filter",
-		Refused:  "there, but refused by today's mapping",
+		Changed:  "with different values",
+		Repeated: "duplicated",
+		Filtered: "present, but excluded by the current filter",
+		Refused:  "present, but refused by the current mapping",
 		Unknown:  "matching no record",
-		Deleted:  "deleted, but still there",
-		Ahead:    "with a greater version stored than any record has",
-		Kept:     "with other values, which no later record replaces",
+		Deleted:  "deleted, but still present",
+		Ahead:    "whose row has a higher version than any record",
+		Kept:     "with different values that no later record can replace",
 	}[k]
 }
 

@@ -141,7 +141,7 @@ func (s *sinkCheck) compare(ctx context.Context) error {
 		return err
 	}
 	s.addUndelivered()
-	s.conclude("it has no rows of these " + rangeUnit(s.audit.FromKafka) + " that can be compared")
+	s.conclude("the sink has no rows for these " + rangeUnit(s.audit.FromKafka) + " that can be compared")
 	if s.Verdict != Differs && s.rewinding() {
 		return errRewinding
 	}
@@ -158,7 +158,7 @@ func (s *sinkCheck) failed(ctx context.Context, err error) error {
 	return nil
 }
 
-var errRewinding = errors.New("its rewind is not finished: `forebay status` shows how far it is")
+var errRewinding = errors.New("the sink's rewind is not finished: `forebay status` shows its progress")
 
 // rewinding reports whether batches have yet to be redelivered, so that their rows may be wrong or
 // deleted. A detached sink gets no batches.

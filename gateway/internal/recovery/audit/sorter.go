@@ -77,7 +77,7 @@ type sorter = extsort.Sorter[item]
 func newSorter(order func(a, b item) int) *sorter {
 	return extsort.New(extsort.Config[item]{
 		Dir:      cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), // /tmp often lies in memory
-		Advice:   "set TMPDIR to a directory with room",
+		Advice:   "set TMPDIR to a directory with enough free space",
 		RunItems: runItems, Order: order, Append: appendItem, Parse: parseItem,
 		TextBytes: func(it item) int { return len(it.rest) },
 	})

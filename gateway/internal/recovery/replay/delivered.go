@@ -21,10 +21,10 @@ type deliveries struct {
 func deliveriesOf(j *job, v *waltool.View) (*deliveries, error) {
 	sink, known := v.Sink(j.Sink)
 	if !known {
-		return nil, fmt.Errorf("the log has no sink %s: with --as-delivered, keep the sink's name and change only its destination", j.Sink)
+		return nil, fmt.Errorf("the log has no sink named %s: with --as-delivered, keep the sink's name and change only its destination", j.Sink)
 	}
 	if sink.Detached {
-		return nil, fmt.Errorf("sink %s is detached, so the log does not know what it got: leave out --as-delivered, or fill it with `forebay sinks backfill`", j.Sink)
+		return nil, fmt.Errorf("sink %s is detached, so the log has no record of what it received: omit --as-delivered, or refill the sink with `forebay sinks backfill`", j.Sink)
 	}
 	rules, err := destinations.SelectionRules(v, j.Sink, destinations.ConfiguredTopics(&j.File.Config, j.Sink))
 	return &deliveries{view: v, sink: j.Sink, rules: rules}, err

@@ -77,15 +77,16 @@ func identify(ctx context.Context, j *job) (id identity, err error) {
 	var began int64
 	var firstEnd string
 	if _, err := fmt.Sscanf(owner.LogID, id.logID+"-%d-%s", &began, &firstEnd); err != nil {
-		return id, fmt.Errorf("%s holds another replay, of sink %s. To continue it, use the same log, sink name, topics, --from and --as-delivered. Otherwise %s",
+		return id, fmt.Errorf("%s already contains a different replay, of sink %s. "+
+			"To continue that replay, use the same log, sink name, topics, --from and --as-delivered. Otherwise, %s",
 			j.target.place, owner.Sink, j.target.elsewhere)
 	}
 	if id.logChanged = firstEnd != end; id.logChanged && j.Range.To == ToEnd {
-		return id, fmt.Errorf("the log has changed since the replay into %s began, so --to end would mean other records. Use a copy of that time, or %s",
+		return id, fmt.Errorf("the log has changed since the replay into %s started, so --to end would now select different records. Use a copy of the log from that time, or %s",
 			j.target.place, j.target.elsewhere)
 	}
 	id.logID, id.began, id.continued = owner.LogID, time.UnixMicro(began), true
-	j.Say(fmt.Sprintf("continuing the replay of %s: durations count back from then", id.began.UTC().Format(time.RFC3339)))
+	j.Say(fmt.Sprintf("resuming the replay that started at %s; durations in --from and --to are relative to that time", id.began.UTC().Format(time.RFC3339)))
 	return id, nil
 }
 
@@ -98,7 +99,7 @@ func (id *identity) fromNote(j *job) (err error) {
 		return err
 	}
 	id.began, id.continued = id.note.Began, true
-	j.Say(fmt.Sprintf("repeating the unfinished replay of %s from its start. To give it up, remove %s",
+	j.Say(fmt.Sprintf("the replay that started at %s did not finish; repeating it from the beginning. To abandon that replay instead, delete %s",
 		id.began.UTC().Format(time.RFC3339), id.note.path))
 	return nil
 }

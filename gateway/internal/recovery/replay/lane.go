@@ -110,7 +110,7 @@ func (l *lane) continueAt(mark destinations.Mark) error {
 }
 
 func (l *lane) overtaken(err error) error {
-	return sinks.Permanent(fmt.Errorf("the replay would have a hole: %w. Go on from an older copy with --data-dir, or %s",
+	return sinks.Permanent(fmt.Errorf("the replay would be missing records: %w. Continue from an older copy of the data directory with --data-dir, or %s",
 		err, l.job.target.elsewhere))
 }
 
@@ -231,8 +231,8 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 func (a *attempt) settle(ctx context.Context, refused []record.Refusal) error {
 	if len(refused) > 0 && a.job.refusals == nil {
 		r := refused[0]
-		a.failure = fmt.Errorf("the sink refuses %d of its records, first %s/%d offset %d: %s. The replay stops at this batch. "+
-			"To go on, correct the mapping or add --refused FILE", len(refused), r.Topic, r.Partition, r.Offset, r.Reason)
+		a.failure = fmt.Errorf("the sink refused %d records, starting with %s/%d offset %d: %s. The replay stopped at this batch. "+
+			"To continue, correct the mapping or add --refused FILE", len(refused), r.Topic, r.Partition, r.Offset, r.Reason)
 		return a.failure
 	}
 	a.settled = a.batch.Seq

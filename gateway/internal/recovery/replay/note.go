@@ -32,7 +32,7 @@ type note struct {
 func readNote(name string, now time.Time) (*note, error) {
 	dir, err := os.UserCacheDir()
 	if err != nil {
-		return nil, fmt.Errorf("finding a place to note where the replay begins: %w. A fixed time or batches in --from need no note", err)
+		return nil, fmt.Errorf("finding a cache directory for the replay's start position: %w. To avoid the cache, set --from to an absolute time or to batch IDs", err)
 	}
 	n := &note{path: filepath.Join(dir, "forebay", "replay-"+name+".json")}
 	text, err := os.ReadFile(n.path)
@@ -40,9 +40,9 @@ func readNote(name string, now time.Time) (*note, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		n.Format, n.Began = noteFormat, now
 	case err != nil:
-		return nil, fmt.Errorf("looking for an unfinished replay: %w. A fixed time or batches in --from need no note", err)
+		return nil, fmt.Errorf("checking the cache directory for an unfinished replay: %w. To avoid the cache, set --from to an absolute time or to batch IDs", err)
 	case json.Unmarshal(text, n) != nil || n.Format != noteFormat:
-		return nil, fmt.Errorf("%s is no note of this version: remove it to begin the replay anew", n.path)
+		return nil, fmt.Errorf("%s is not a replay state file that this version can read: delete it to start the replay over", n.path)
 	}
 	return n, nil
 }
@@ -57,12 +57,12 @@ func (n *note) write(dataDir string, spans []Span) error {
 		n.First[s.Lane] = s.first
 		names = append(names, fmt.Sprintf("%d-%d", s.Lane, s.first))
 	}
-	err := fmt.Errorf("%s lies in the data directory", n.path)
+	err := fmt.Errorf("%s is inside the data directory", n.path)
 	if !dirs.Contains(dataDir, n.path) {
 		err = n.store()
 	}
 	if err != nil {
-		return fmt.Errorf("noting where the replay begins: %w. Write --from %s, which needs no note", err, strings.Join(names, ","))
+		return fmt.Errorf("saving the replay's start position: %w. Use --from %s instead, which does not need to be saved", err, strings.Join(names, ","))
 	}
 	return nil
 }

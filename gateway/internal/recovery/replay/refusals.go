@@ -59,10 +59,10 @@ func (f *refusalFile) close() { _ = f.file.Close() } // each append was synced
 
 func (f *refusalFile) load() error {
 	if info, err := f.file.Stat(); err != nil || !info.Mode().IsRegular() {
-		return errors.New("it is not a regular file")
+		return errors.New("not a regular file")
 	}
 	if err := syscall.Flock(int(f.file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
-		return errors.New("another replay is writing it: let that one finish")
+		return errors.New("another replay is writing to this file: wait for it to finish")
 	} else if err != nil {
 		return err
 	}
@@ -74,14 +74,14 @@ func (f *refusalFile) load() error {
 		}
 		text = bytes.TrimRight(text, "\x00") // as a power cut leaves them
 		if !bytes.HasPrefix(text, start) && !bytes.HasPrefix(start, text) {
-			return fmt.Errorf("line %d is not of this replay: name a new file", f.lines+1)
+			return fmt.Errorf("line %d does not belong to this replay: specify a new file", f.lines+1)
 		}
 		if err != nil { // the earlier run may have died before its sync
 			return errors.Join(f.file.Truncate(f.size), f.file.Sync(), dirs.Sync(filepath.Dir(f.file.Name())))
 		}
 		var line refusalLine
 		if err := json.Unmarshal(text, &line); err != nil {
-			return fmt.Errorf("line %d is damaged: %w: remove it, or name a new file", f.lines+1, err)
+			return fmt.Errorf("line %d is damaged: %w; delete the line, or specify a new file", f.lines+1, err)
 		}
 		f.note(line.Batch, len(text))
 	}

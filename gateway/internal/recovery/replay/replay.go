@@ -1,8 +1,9 @@
-// Package replay writes a range of the log into a new destination, for `forebay replay`.
+// Package replay implements `forebay replay`, which writes a range of the log to a new destination.
 //
-// It reads the files of a running, stopped or copied data directory, and changes nothing there.
-// To the sink, a replay is a log of its own, and each run is a term. The destination's marks are
-// the cursor. DESIGN.md explains why a crash at any step is safe.
+// A replay reads the files of a running, stopped or copied data directory and never modifies them.
+// To the sink, a replay looks like a separate log, and each run looks like a new term of that log.
+// The marks stored in the destination serve as the cursor. DESIGN.md explains why a crash at any
+// step is safe.
 package replay
 
 import (
@@ -126,7 +127,7 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 		j.counts.Batches += s.span.Batches
 	}
 	if !j.AsDelivered && slices.ContainsFunc(j.sources, func(s source) bool { return s.hasRunsOf(j.Sink) }) {
-		j.Say(fmt.Sprintf("sink %s of the gateway has gathered these batches its own way: to replace its files, replay with --as-delivered", j.Sink))
+		j.Say(fmt.Sprintf("the gateway's sink %s gathered these batches into its own files; to replace those files, replay with --as-delivered", j.Sink))
 	}
 	switch {
 	case j.DryRun:
@@ -147,7 +148,7 @@ func (j *job) settings() config.Sink { return j.File.Sinks[j.Sink] }
 func (j *job) check() error {
 	for _, path := range []string{j.settings().Place().Path, j.Refused} {
 		if path != "" && dirs.Contains(j.DataDir, path) {
-			return fmt.Errorf("%s lies in the data directory, which a replay does not change: name a place outside", path)
+			return fmt.Errorf("%s is inside the data directory, which a replay never modifies: choose a path outside it", path)
 		}
 	}
 	var topics []string
@@ -156,12 +157,12 @@ func (j *job) check() error {
 	}
 	switch {
 	case j.running && j.Range.To == ToEnd:
-		return fmt.Errorf("a node runs on %s, so its log has no end: leave --to out, or stop the node", j.DataDir)
+		return fmt.Errorf("cannot use --to end while a node is running on %s: omit --to, or stop the node", j.DataDir)
 	case j.AsDelivered: // the log says what the sink gets
 	case j.File.LettersOnly(j.Sink):
-		return fmt.Errorf("sink %s gets only dead letters, and a replay has none: list its topics, name another sink, or add --as-delivered", j.Sink)
+		return fmt.Errorf("sink %s receives only dead letters, which a replay does not include: list topics for the sink, choose another sink, or add --as-delivered", j.Sink)
 	case j.want != nil && !slices.ContainsFunc(topics, j.want):
-		return fmt.Errorf("the log has nothing of %q: correct the topics or receivers of sink %s", j.settings().Selectors(), j.Sink)
+		return fmt.Errorf("the log contains no records that match %q: correct the topics or receivers of sink %s", j.settings().Selectors(), j.Sink)
 	}
 	return nil
 }
@@ -262,7 +263,7 @@ const (
 func (j *job) retry(ctx context.Context, tries int, try func(context.Context) error) error {
 	c := j.settings()
 	waits := retry.Schedule{Initial: time.Duration(c.Backoff.Initial), Max: time.Duration(c.Backoff.Max), Jitter: 0.2}
-	late := fmt.Errorf("sinks.%s.timeout has passed: %w", j.Sink, context.DeadlineExceeded)
+	late := fmt.Errorf("sinks.%s.timeout expired: %w", j.Sink, context.DeadlineExceeded)
 	for n := 1; ; n++ {
 		limited, cancel := context.WithTimeoutCause(ctx, time.Duration(c.Timeout), late)
 		err := try(limited)
@@ -271,7 +272,7 @@ func (j *job) retry(ctx context.Context, tries int, try func(context.Context) er
 			return err
 		}
 		if n == tries {
-			return fmt.Errorf("giving up after %d attempts: %w. The same command goes on from here", n, err)
+			return fmt.Errorf("failed after %d attempts: %w. Run the same command again to resume the replay", n, err)
 		}
 		j.Say(fmt.Sprintf("attempt %d of %d failed: %v", n, tries, err))
 		if err := retry.Sleep(ctx, waits.Delay(n)); err != nil {

@@ -28,7 +28,8 @@ func newSource(j *job, v *waltool.View) (s source, err error) {
 		}
 		if last := s.delivered.fit(&s.span); last > 0 {
 			s.span.moved = j.id.continued
-			j.Say(fmt.Sprintf("the batches up to %d-%d are left out, because the log does not have all that sink %s got with them: keep their old files",
+			j.Say(fmt.Sprintf("skipping the batches up to %d-%d, because the log does not contain everything that sink %s received with them; "+
+				"keep the existing files of those batches",
 				v.Form.Lane, last, j.Sink))
 		}
 	}

@@ -38,7 +38,7 @@ func (r Range) parse(now time.Time) (from, to logpoint.Point, err error) {
 		return from, to, nil
 	}
 	if to, err = logpoint.Parse(r.To, now); err != nil || to.Oldest {
-		return from, to, fmt.Errorf("--to: %q is no end of a range: write newest, end, batches such as 0-42,1-40, or %s", r.To, setting.TimeForms)
+		return from, to, fmt.Errorf("--to: %q is not a valid end position: expected newest, end, batch IDs such as 0-42,1-40, or %s", r.To, setting.TimeForms)
 	}
 	if !to.Time.IsZero() && to.Time.Before(from.Time) {
 		return from, to, r.errBackwards()
@@ -46,7 +46,9 @@ func (r Range) parse(now time.Time) (from, to logpoint.Point, err error) {
 	return from, to, nil
 }
 
-func (r Range) errBackwards() error { return fmt.Errorf("--to %s lies before --from %s", r.To, r.From) }
+func (r Range) errBackwards() error {
+	return fmt.Errorf("--to %s is earlier than --from %s", r.To, r.From)
+}
 
 // startMoves tells whether From means another batch as time goes by.
 func (r Range) startMoves(now time.Time) bool {
@@ -132,7 +134,7 @@ func (s *Span) findEnd(v *waltool.View, to logpoint.Point) (err error) {
 	if last, named := to.Batches[s.Lane]; named {
 		s.end = last + 1
 		if last > v.Committed() {
-			return fmt.Errorf("batch %v is not known to be committed: name an earlier one, or write end for a stopped node",
+			return fmt.Errorf("batch %v is not known to be committed: specify an earlier batch, or use end if the node is stopped",
 				record.BatchID{Lane: s.Lane, Seq: last})
 		}
 	} else if s.end > v.LastSeq() {

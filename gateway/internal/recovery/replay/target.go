@@ -49,11 +49,11 @@ func newTarget(ctx context.Context, j *job) (*target, error) {
 		return nil, err
 	}
 	if j.AsDelivered && sink.Ownership.Adoptable == nil {
-		return nil, fmt.Errorf("--as-delivered needs a destination that stores which batches it has, and the kind %s does not: leave it out", t.settings.Kind())
+		return nil, fmt.Errorf("--as-delivered requires a destination that records which batches it has received, and a sink of kind %s does not: omit the flag", t.settings.Kind())
 	}
 	t.place = sink.Destination()
 	t.claimant = sink.Ownership.Claimant
-	t.elsewhere = fmt.Sprintf("give sink %s a new destination", j.Sink)
+	t.elsewhere = fmt.Sprintf("configure a new destination for sink %s", j.Sink)
 	if sinkbuild.WritesTopics(&t.settings) {
 		t.elsewhere = fmt.Sprintf("set a new group for sink %s", j.Sink)
 	}
@@ -105,7 +105,7 @@ func (t *target) checkNotLive(views []*waltool.View) error {
 			case sameGroup, samePlace && !onServer:
 				return t.errLive(v.Form.Gateway, live.Name)
 			case samePlace && live.Name == t.name:
-				return fmt.Errorf("%w. If this table is in another database, give the sink another name", t.errLive(v.Form.Gateway, live.Name))
+				return fmt.Errorf("%w. If this table is in a different database, give the replay's sink a different name", t.errLive(v.Form.Gateway, live.Name))
 			}
 		}
 	}
@@ -121,7 +121,7 @@ func withoutOptions(destination string) string {
 }
 
 func (t *target) errLive(gateway, sink string) error {
-	return fmt.Errorf("%s belongs to sink %s of gateway %s, and a replay never writes where a gateway does. In a copy of the configuration, %s",
+	return fmt.Errorf("%s belongs to sink %s of gateway %s, and a replay never writes to a gateway's destination. In a copy of the configuration file, %s",
 		t.place, sink, gateway, t.elsewhere)
 }
 
@@ -131,13 +131,14 @@ func (t *target) explain(err error) error {
 	var text string
 	switch {
 	case errors.Is(err, sinks.ErrFenced):
-		text = "was taken over by a later run of this replay, or by one with --to end. Let that one finish, or repeat its command. If there is none, check this machine's clock"
+		text = "was taken over by a later run of this replay, or by a run with --to end. Wait for that run to finish, or repeat its command. " +
+			"If there was no such run, check this machine's clock"
 	case errors.Is(err, sinks.ErrForeign):
-		text = "is not new: another replay or program has written there. Let that one finish, or " + t.elsewhere
+		text = "is not a new destination: another replay or program has written to it. Wait for that process to finish, or " + t.elsewhere
 	case errors.Is(err, sinks.ErrAhead):
-		text = "has batches that this copy of the log lacks. Use a newer copy, or " + t.elsewhere
+		text = "contains batches that are not in this copy of the log. Use a newer copy, or " + t.elsewhere
 	case errors.Is(err, sinks.ErrAbsent), errors.Is(err, sinks.ErrLacks):
-		text = "has lost what this replay wrote. Put it back, or " + t.elsewhere + ", of another name"
+		text = "no longer contains the data that this replay wrote. Restore the data, or " + t.elsewhere + ", using a different name"
 	default:
 		return err
 	}

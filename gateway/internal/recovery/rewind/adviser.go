@@ -42,7 +42,7 @@ func (a *adviser) judgeKeys(ctx context.Context, lanes []Answer) (keyVerdict, er
 	if a.local == nil || a.local.mode() != readback.Replaces {
 		return v, a.failure
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, trialWait, fmt.Errorf("it takes more than %v", trialWait))
+	ctx, cancel := context.WithTimeoutCause(ctx, trialWait, fmt.Errorf("the check timed out after %v", trialWait))
 	defer cancel()
 	found, err := a.local.try(ctx, lanes, true, func() {})
 	if err != nil {
@@ -53,16 +53,16 @@ func (a *adviser) judgeKeys(ctx context.Context, lanes []Answer) (keyVerdict, er
 
 func (a *adviser) unchecked(err error) string {
 	if a.local == nil {
-		return fmt.Sprintf("The keys and versions were not checked (%s). Repeat the command.", api.OneLine(err))
+		return fmt.Sprintf("The keys and versions could not be checked (%s). Run the command again.", api.OneLine(err))
 	}
-	return fmt.Sprintf("The keys and versions were not checked (%s). %s checks them.", api.OneLine(err), a.command.applied())
+	return fmt.Sprintf("The keys and versions could not be checked (%s). Run %s instead, which checks them before it changes anything.", api.OneLine(err), a.command.applied())
 }
 
 // checkKeys refuses what no edit and no deletion can mend before the resume.
 func (a *adviser) checkKeys(ctx context.Context, lanes []Answer) error {
 	v, err := a.judgeKeys(ctx, lanes)
 	if err != nil && a.command.backfills() && !a.command.AcceptMissing {
-		return errUnchanged(a.unchecked(err) + " --accept-missing takes the risk.")
+		return errUnchanged(a.unchecked(err) + " To continue without the check, add --accept-missing.")
 	}
 	if err != nil && a.local != nil { // advise reports the other case
 		a.warn("%s", a.unchecked(err))
@@ -83,10 +83,10 @@ func (a *adviser) checkKeys(ctx context.Context, lanes []Answer) error {
 func (a *adviser) checkResume(ctx context.Context, lanes []Answer) error {
 	v, err := a.judgeKeys(ctx, lanes)
 	if err != nil {
-		a.warn("The keys and versions were not checked (%s). When the sink has caught up, run `forebay audit --sink %s`.", api.OneLine(err), a.command.sink)
+		a.warn("The keys and versions could not be checked (%s). After the sink has caught up, run `forebay audit --sink %s` to verify the table.", api.OneLine(err), a.command.sink)
 	}
 	if why := v.outdated(); why != "" {
-		return conflict("sink %s stays paused: %s To go on all the same: `forebay sinks resume %[1]s --accept-missing`", a.command.sink, why)
+		return conflict("sink %s remains paused: %s To resume it anyway, run `forebay sinks resume %[1]s --accept-missing`", a.command.sink, why)
 	}
 	return nil
 }
@@ -99,11 +99,11 @@ func (a *adviser) advise(ctx context.Context, lanes []Answer, r *api.SinkRewound
 	defer cancel()
 	switch {
 	case a.local == nil:
-		a.warn("The rows to delete are not known (%s). Repeat the command to see them.", api.OneLine(a.failure))
+		a.warn("The rows to delete could not be determined (%s). Run the command again to see them.", api.OneLine(a.failure))
 	case a.local.Built.Repair.Finder == nil:
-		a.warn("The destination keeps what it has got, so its readers see these records twice.")
+		a.warn("Records cannot be deleted from this destination, so its readers will see the redelivered records twice.")
 		if again := redelivery(lanes); again.Unsure != "" && !again.Whole {
-			a.warn("Delete nothing by these offsets alone. They may name earlier records too, because %s.", again.Unsure)
+			a.warn("Do not delete anything based on these offsets alone. They may also match earlier records, because %s.", again.Unsure)
 		}
 		r.Next += " --accept-repeats"
 	case a.local.Built.Repair.Table == nil || a.local.mode() == readback.Replaces:
@@ -128,16 +128,16 @@ func (a *adviser) adviseByLedger(ctx context.Context, lanes []Answer, r *api.Sin
 	}
 	switch {
 	case errors.Is(err, sinks.ErrAbsent), err == nil && len(d.Statements) == 0:
-		a.warn("No table has rows of these batches, so there is nothing to delete.")
+		a.warn("No table contains rows from these batches, so there is nothing to delete.")
 	case err != nil:
 		a.offer(a.removal(ctx, lanes), uncounted(err), r)
 	case d.tooShort():
-		a.warn("No statement deletes just the rows that come again, because %s. Rewind further: %s.", d.Empties, a.command.to("oldest"))
+		a.warn("No statement can delete only the rows that will be redelivered, because %s. To start from the oldest record instead, run %s.", d.Empties, a.command.to("oldest"))
 	default:
 		r.Matches = &d.Matches
 		removal := sinks.Removal{Statements: d.Statements}
 		if d.Empties != "" {
-			removal.Note = "The statement empties the table, because " + d.Empties + "."
+			removal.Note = "The statement deletes every row in the table, because " + d.Empties + "."
 		}
 		if d.Linked {
 			a.warn(noteLinked)
@@ -182,7 +182,8 @@ func (a *adviser) adviseByKind(ctx context.Context, lanes []Answer, r *api.SinkR
 // offer gives the statements, unless they have a danger that the operator has not accepted.
 func (a *adviser) offer(removal sinks.Removal, danger string, r *api.SinkRewound) {
 	if danger != "" && !a.command.AcceptMissing {
-		a.warn("%s So no statement is given. Delete only what comes again, or undo the rewind. To give the other rows up: %s.",
+		a.warn("%s The statement is therefore not shown. Delete only the rows that will be redelivered, or undo the rewind. "+
+			"To see the statement and accept the loss of the other rows, run %s.",
 			danger, a.command.acceptingMissing())
 		return
 	}

@@ -58,5 +58,5 @@ func (c command) applied() command {
 }
 
 func adviceToBackfill(sink string) string {
-	return "Kafka may reach further back: `" + api.RewindOrder{From: "oldest"}.Command(sink) + "`."
+	return "Kafka may have older records than the log. To backfill from Kafka, run `" + api.RewindOrder{From: "oldest"}.Command(sink) + "`."
 }

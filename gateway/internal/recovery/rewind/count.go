@@ -13,7 +13,7 @@ import (
 func (l *Local) countByReading(ctx context.Context, lanes []Answer) (*deletion, error) {
 	d := newDeletion(lanes)
 	if !d.Complete {
-		return nil, errors.New("the offsets do not name all of them")
+		return nil, errors.New("the offset ranges do not cover all of the rows")
 	}
 	reader, err := l.Built.ReadBack.Rows.ReadBack(ctx)
 	if err != nil {

@@ -88,21 +88,21 @@ func (d *deletion) danger() string {
 	case d.Matches == 0:
 		return ""
 	case d.Inherited && (bare || d.posted || d.Matches != d.written):
-		why = "the table has earlier rows, from another log or another writer"
+		why = "the table contains older rows from another log or another writer"
 	case d.thinned != "":
-		why = d.thinned + ", so Kafka may lack the records of some rows"
+		why = d.thinned + ", so Kafka may no longer have the records for some rows"
 	case bare && !d.Whole && d.fromKafka:
-		why = "it empties the table, because " + d.Empties + ", and Kafka lacks some of the sink's records"
+		why = "it empties the table, because " + d.Empties + ", and Kafka does not have all of the sink's records"
 	case bare && !d.Whole:
-		why = "it empties the table, because " + d.Empties + ", and the log lacks the older records"
+		why = "it empties the table, because " + d.Empties + ", and the log does not have the older records"
 	case d.Unsure != "" && !d.Whole:
-		why = "its offsets may name earlier rows too, because " + d.Unsure
+		why = "its offsets may also match older rows, because " + d.Unsure
 	case d.Matches > d.written+d.newer:
-		why = "the others are earlier rows with the same offsets, repeats, or rows of another writer"
+		why = "the extra rows are older rows with the same offsets, duplicates, or rows from another writer"
 	default:
 		return ""
 	}
-	return fmt.Sprintf("The DELETE matches %d rows, and %s: %s.", d.Matches, d.explained(), why)
+	return fmt.Sprintf("The DELETE matches %d rows, and %s. The DELETE may remove rows that will not be redelivered: %s.", d.Matches, d.explained(), why)
 }
 
 // explained says in a clause how many rows are those of the range.
@@ -110,7 +110,7 @@ func (d *deletion) explained() string {
 	if d.fromKafka {
 		return fmt.Sprintf("the records in Kafka account for %d", d.written)
 	}
-	return fmt.Sprintf("the batches that come again have written %d", d.written)
+	return fmt.Sprintf("the batches to be redelivered wrote %d", d.written)
 }
 
 // shortfall says why fewer rows would come back through the file's mapping, or returns "".
@@ -120,11 +120,13 @@ func (d *deletion) shortfall(mode readback.Mode, found *forecast) string {
 	switch {
 	case d.Matches == 0:
 	case mode == readback.Appends && min(d.Matches, d.written) > found.rows+found.refused.Count:
-		return fmt.Sprintf("The DELETE matches %d rows, and the file's mapping gives only %d for them: it filters more out.", d.Matches, found.rows)
+		return fmt.Sprintf("The DELETE matches %d rows, but the mapping in the configuration file produces only %d for the same records, "+
+			"because it filters out more of them.", d.Matches, found.rows)
 	case mode == readback.Combines && keyless.Count > 0:
-		return fmt.Sprintf("The DELETE matches %d rows, and the file's mapping gives no record the key of %d, such as %s.", d.Matches, keyless.Count, keyless.Example)
+		return fmt.Sprintf("The DELETE matches %d rows, and for %d of them, such as %s, "+
+			"the mapping in the configuration file does not produce the row's key from any record.", d.Matches, keyless.Count, keyless.Example)
 	}
 	return ""
 }
 
-const noteLinked = "The table has triggers, or other tables refer to it. So the DELETE may change rows that do not come again."
+const noteLinked = "The table has triggers, or foreign keys in other tables refer to it, so the DELETE may change rows that will not be redelivered."

@@ -27,18 +27,18 @@ func (l *Local) judgeKeys(ctx context.Context, c command, lanes []Answer, found 
 		return v
 	}
 	if l.Built.Repair.Table.Deleter() == nil {
-		v.undeletable = "The sink cannot delete them itself."
+		v.undeletable = "This sink cannot delete those rows itself."
 		return v
 	}
 	switch d, err := l.countDeletion(ctx, lanes, found); {
 	case err != nil:
 		v.undeletable = uncounted(err)
 	case d.Inherited || d.Empties != "" || (d.Unsure != "" && !d.Whole):
-		v.undeletable = "Offsets may name earlier rows too, so some of these may be right."
+		v.undeletable = "Their offsets may also match older rows, so some of those rows may be correct."
 	case d.Linked:
-		v.undeletable = "Mind the table's triggers and foreign keys."
+		v.undeletable = "Before you delete rows, check the effect of the table's triggers and foreign keys."
 	case v.Partial > 0:
-		v.undeletable = "Mind that some events need the stored row, for an unchanged value or a soft delete."
+		v.undeletable = "Before you delete rows, note that some events depend on the stored row, because they omit an unchanged value or are soft deletes."
 	}
 	return v
 }
@@ -55,14 +55,14 @@ func (v keyVerdict) split() string {
 		return ""
 	}
 	if v.command.backfills() {
-		return fmt.Sprintf("%d keys have records in several partitions, and a backfill keeps only each partition's order, so an older record could be written last. "+
-			"If partitions were added, backfill from a later time. Or give the table a version that grows across partitions, such as the timestamp. "+
-			"--accept-missing takes the risk.", v.Split)
+		return fmt.Sprintf("%d keys have records in several partitions. A backfill preserves order only within a partition, "+
+			"so an older record could overwrite a newer one. If partitions were added to the topic, backfill from a time after that. "+
+			"Alternatively, give the table a version that increases across partitions, such as the timestamp. To accept the risk, add --accept-missing.", v.Split)
 	}
 	after := batchList(len(v.lanes), func(k int) uint64 { return max(v.lanes[k].From, v.SplitUntil[uint32(k)]) })
-	return fmt.Sprintf("%d keys have records in several lanes, as after partitions were added, so an older record could be written last. "+
-		"Rewind only to after their move: %s. Or give the table a version that grows across partitions, such as the timestamp. "+
-		"--accept-missing takes the risk.", v.Split, v.command.to(after))
+	return fmt.Sprintf("%d keys have records in several lanes, for example because partitions were added, so an older record could overwrite a newer one. "+
+		"To rewind only as far as the point where those keys moved, run %s. "+
+		"Alternatively, give the table a version that increases across partitions, such as the timestamp. To accept the risk, add --accept-missing.", v.Split, v.command.to(after))
 }
 
 // parked says why a backfill with a corrected mapping would leave rows outdated, or returns "".
@@ -73,48 +73,48 @@ func (v keyVerdict) parked() string {
 	}
 	with := v.command
 	with.WithRefused = true
-	return fmt.Sprintf("%d parked records would stay out, and a redrive would put them over newer ones. To get them in their places: %s. "+
-		"If they are to stay out, add --accept-refusals.", n, with)
+	return fmt.Sprintf("%d parked records would be skipped, and a later redrive would overwrite newer records with them. "+
+		"To deliver them in their original order, run %s. To skip them, add --accept-refusals.", n, with)
 }
 
 // outdated says why stored rows would stay wrong, or returns "".
 func (v keyVerdict) outdated() string {
 	if v.remapped && v.Overwritten.Count > 0 {
-		return v.overwritten() + " Rewind further: " + v.command.to("oldest").String() + "."
+		return v.overwritten() + " To include those records, run " + v.command.to("oldest").String() + "."
 	}
 	if v.Duplicates > 0 {
 		return v.duplicates()
 	}
 	if v.BlockingOlder.Count > 0 {
-		return blocking(v.BlockingOlder) + " Change that value in those rows, and repeat the command."
+		return blocking(v.BlockingOlder) + " Change that value in those rows, and run the command again."
 	}
 	var all []string
 	if v.remapped && v.Ahead.Count > 0 {
-		all = append(all, v.ahead(), "Delete them or lower their versions, and repeat the command. If they are right, --accept-missing leaves them.")
+		all = append(all, v.ahead(), "Delete those rows or lower their versions, and run the command again. If the rows are correct, add --accept-missing to keep them.")
 	}
 	if v.mayDelete() {
-		all = append(all, v.ofRange(), "Delete those rows, and repeat the command. Or have all rows of the range deleted and written anew, "+
-			"without the values that it lacks: "+v.command.applied().acceptingMissing().String()+".")
+		all = append(all, v.ofRange(), "Delete those rows, and run the command again. Alternatively, to delete and rewrite all rows of the range, "+
+			"losing any values that the range does not contain, run "+v.command.applied().acceptingMissing().String()+".")
 		if !v.command.backfills() && fromOldest(v.lanes) && !redelivery(v.lanes).Whole {
 			all = append(all, adviceToBackfill(v.command.sink))
 		}
 	} else if v.ofRange() != "" {
-		all = append(all, v.ofRange(), v.undeletable, "Correct or delete the wrong ones, and repeat the command. --accept-missing leaves them.")
+		all = append(all, v.ofRange(), v.undeletable, "Correct or delete the rows that are wrong, and run the command again. To leave them unchanged, add --accept-missing.")
 	}
 	return sentences(all...)
 }
 
 func (v keyVerdict) duplicates() string {
-	text := fmt.Sprintf("The last records of %d keys have a unique value that another key's last has too, so they would be refused. "+
+	text := fmt.Sprintf("The latest records of %d keys would be refused, because each has the same value in a unique index as the latest record of another key. "+
 		"Correct the mapping or the index.", v.Duplicates)
 	if slices.ContainsFunc(v.lanes, func(l Answer) bool { return l.Retriable > 0 && !l.Planned.WithRefused }) {
-		text += " Or add --with-refused, since a refused record may free the value."
+		text += " Alternatively, add --with-refused, because a previously refused record may release the value."
 	}
 	return text
 }
 
 func (v keyVerdict) overwritten() string {
-	return fmt.Sprintf("%d rows, such as %s, need records from before the range.", v.Overwritten.Count, v.Overwritten.Example)
+	return fmt.Sprintf("%d rows, such as %s, can be corrected only by records from before the range.", v.Overwritten.Count, v.Overwritten.Example)
 }
 
 // mayDelete tells whether deleting the rows of the range is needed, and is enough.
@@ -126,8 +126,8 @@ func (v keyVerdict) mayDelete() bool {
 // ofRange says why rows that the range has written must go, or returns "".
 func (v keyVerdict) ofRange() string {
 	if v.remapped && v.Stale.Count > 0 {
-		return fmt.Sprintf("%d rows, such as %s, would not be replaced: the former mapping gave them a greater version or another key, "+
-			"or they are now filtered out.", v.Stale.Count, v.Stale.Example)
+		return fmt.Sprintf("%d rows, such as %s, would not be replaced, because the previous mapping gave them a higher version or a different key, "+
+			"or because their records are now filtered out.", v.Stale.Count, v.Stale.Example)
 	}
 	return blocking(v.Blocking)
 }
@@ -136,18 +136,18 @@ func blocking(rows upserts.Cases) string {
 	if rows.Count == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d rows, such as %s, hold a unique value that the last record of another key needs, so that would be refused.", rows.Count, rows.Example)
+	return fmt.Sprintf("%d rows, such as %s, contain a unique value that the latest record of another key needs, so that record would be refused.", rows.Count, rows.Example)
 }
 
 func (v keyVerdict) ahead() string {
-	return fmt.Sprintf("%d rows, such as %s, have a greater version than any record of their key in %s, so they are not replaced.",
+	return fmt.Sprintf("%d rows, such as %s, have a higher version than any record for their key in %s, so they will not be replaced.",
 		v.Ahead.Count, v.Ahead.Example, v.command.source())
 }
 
 // warnings lists what may be wrong, and what the operator has accepted.
 func (v keyVerdict) warnings() (all []string) {
 	if v.command.backfills() && (v.refusedBefore || v.command.AcceptRefusals) {
-		all = append(all, "Records that were refused before come again. If the database refuses the last record of a key, no earlier one is written in its place.")
+		all = append(all, "Previously refused records will be redelivered. If the database refuses the latest record of a key, no earlier record is written in its place.")
 	}
 	if v.command.AcceptMissing && v.ofRange() != "" && !v.mayDelete() {
 		all = append(all, v.ofRange())
@@ -159,12 +159,12 @@ func (v keyVerdict) warnings() (all []string) {
 		all = append(all, v.ahead())
 	}
 	if v.remapped && v.Unexplained.Count > 0 && redelivery(v.lanes).Whole {
-		all = append(all, fmt.Sprintf("No record gives the key of %d rows, such as %s. They stay. Delete them if a wrong mapping has made them.",
+		all = append(all, fmt.Sprintf("%d rows, such as %s, have a key that no record produces, and will be left unchanged. Delete them if an incorrect mapping created them.",
 			v.Unexplained.Count, v.Unexplained.Example))
 	}
 	if v.remapped && v.HeldBack > 0 {
-		all = append(all, fmt.Sprintf("For %d keys the version lets only the last record in, which may not set all columns. "+
-			"If an audit finds such rows wrong, delete them and rewind again.", v.HeldBack))
+		all = append(all, fmt.Sprintf("For %d keys, the stored version allows only the latest record to be applied, and that record may not set every column. "+
+			"If an audit reports such rows as different, delete them and rewind again.", v.HeldBack))
 	}
 	return all
 }

@@ -104,8 +104,8 @@ func (l Leader) Serve(ctx context.Context, q Request) (a Answer, err error) {
 	}
 	w, err := l.Registry.Rewinder(l.Lead, q.Sink)
 	if cannot, is := errors.AsType[*destinations.UnrewindableError](err); is && q.From != nil {
-		return a, conflict("sink %s cannot get its records again, because %s. "+
-			`Add a sink with another name, another destination and backfill = "oldest" or a time, and reload`, q.Sink, cannot.Because)
+		return a, conflict(`cannot backfill sink %s, because %s. Add a sink with a new name, a new destination and backfill = "oldest" (or a time), `+
+			"and then reload the configuration", q.Sink, cannot.Because)
 	}
 	if err != nil {
 		return a, conflict("%w", err)
@@ -126,7 +126,7 @@ func (l Leader) Serve(ctx context.Context, q Request) (a Answer, err error) {
 		defer cancel()
 		err = l.Commit(ctx)
 	default:
-		err = fmt.Errorf("this version does not know the step %q of a rewind: upgrade all nodes", q.Verb)
+		err = fmt.Errorf("unknown rewind step %q: upgrade all nodes to the same version", q.Verb)
 	}
 	if err != nil && !errors.Is(err, record.ErrLeadLost) && !errors.Is(err, api.ErrNotLeader) {
 		err = conflict("%s", err.Error())
@@ -139,7 +139,7 @@ func (l Leader) watch(sink string) Answer {
 	r := destinations.RewindOf(l.Lane, sink)
 	a := Answer{Health: l.Health, Survey: Survey{Rewind: r, Cursor: known.Cursor, Refused: l.Lane.RefusedBetween(sink, r.To, r.Until)}}
 	if known.Paused {
-		a.Health = Health{Stopped: true, Problem: "an operator has paused it"}
+		a.Health = Health{Stopped: true, Problem: "an operator paused the sink"}
 	}
 	if progress, err := backfill.Of(known); err == nil && r.FromKafka && progress.Cause == backfill.Ordered {
 		a.Backfilling = known.Detached
@@ -166,7 +166,7 @@ func (l Leader) planBackfill(ctx context.Context, w *destinations.Rewinder, q Re
 		return backfill.Progress{}, err
 	}
 	if why := s.Kafka.Losses.describe(q.Sink); why != "" && !q.AcceptMissing {
-		return backfill.Progress{}, object("%s That needs --accept-missing", why)
+		return backfill.Progress{}, object("%s To accept the loss of those records, add --accept-missing", why)
 	}
 	return s.planned, nil
 }
@@ -186,7 +186,7 @@ func (l Leader) change(ctx context.Context, w *destinations.Rewinder, q Request)
 	case q.Verb == release && r.ID == q.ID && r.Phase == destinations.Waiting:
 		steps = append(steps, w.Release(q.Anew))
 	case r.Holds():
-		return fmt.Errorf("another command has just changed the rewind of sink %s", q.Sink)
+		return fmt.Errorf("another command changed the rewind of sink %s at the same time", q.Sink)
 	default:
 		return nil
 	}
@@ -200,7 +200,7 @@ func (l Leader) change(ctx context.Context, w *destinations.Rewinder, q Request)
 	logger := l.Logger.With("sink", q.Sink, "lane", form.Lane, "next", record.BatchID{Lane: form.Lane, Seq: known.Cursor}.String())
 	switch {
 	case q.From != nil:
-		logger.Warn("backfill ordered by an operator")
+		logger.Warn("backfill requested by an operator")
 	case q.Verb == back:
 		logger.Warn("sink rewound by an operator")
 	case q.Verb == undo:

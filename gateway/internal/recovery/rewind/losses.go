@@ -52,20 +52,20 @@ func lossesOf(lanes []Answer) (all Losses) {
 func (l Losses) describe(sink string) string {
 	var all []string
 	if l.Posts {
-		all = append(all, "The sink gets posts. Kafka does not have them, so it misses those that arrive until the backfill ends.")
+		all = append(all, "The sink receives records over HTTP. Kafka does not have those records, so the sink will miss any that arrive before the backfill finishes.")
 	}
 	if l.Undelivered > 0 {
-		all = append(all, fmt.Sprintf("The sink has yet to get %d records that Kafka cannot give it.", l.Undelivered))
+		all = append(all, fmt.Sprintf("The sink has not yet received %d records that are not available from Kafka.", l.Undelivered))
 	}
 	if l.Compactable > 0 {
-		all = append(all, fmt.Sprintf("The sink has yet to get %d records that compaction may have removed from Kafka.", l.Compactable))
+		all = append(all, fmt.Sprintf("The sink has not yet received %d records that compaction may have removed from Kafka.", l.Compactable))
 	}
 	if l.Letters > 0 {
-		all = append(all, fmt.Sprintf("The sink has yet to get %d redriven records or dead letters from the log.", l.Letters))
+		all = append(all, fmt.Sprintf("The sink has not yet received %d redriven records or dead letters that exist only in the log.", l.Letters))
 	}
 	if l.Further != "" {
-		all = append(all, fmt.Sprintf("The log reaches further back than Kafka, as in %s. `forebay sinks rewind %s --to oldest` brings those records, "+
-			"but no longer after a backfill.", l.Further, sink))
+		all = append(all, fmt.Sprintf("The log contains older records than Kafka, for example in %s. "+
+			"`forebay sinks rewind %s --to oldest` can redeliver those records now, but cannot after a backfill.", l.Further, sink))
 	}
 	return sentences(all...)
 }

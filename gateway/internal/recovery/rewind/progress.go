@@ -47,7 +47,7 @@ func (p *progress) counter() func() {
 
 // follow waits until all lanes have passed a rewind. It outlasts elections and outages.
 func (r *repair) follow(ctx context.Context, id string) ([]Answer, error) {
-	r.progress.say("delivering; the sink goes on if you interrupt this command")
+	r.progress.say("redelivering; the sink continues even if you interrupt this command")
 	for {
 		lanes, err := r.all(ctx, Request{Verb: watch})
 		if errors.Is(err, api.ErrNotFound) || errors.Is(err, api.ErrConflict) {
@@ -59,7 +59,7 @@ func (r *repair) follow(ctx context.Context, id string) ([]Answer, error) {
 			return lanes, err
 		}
 		if err := retry.Sleep(ctx, watchEvery); err != nil {
-			return nil, fmt.Errorf("%w: repeat the command to follow the repair", err)
+			return nil, fmt.Errorf("%w: run the command again to follow the progress of the repair", err)
 		}
 	}
 }
@@ -73,11 +73,11 @@ func (r *repair) hasPassed(lanes []Answer, id string) (bool, error) {
 		all += l.Rewind.Until - l.Rewind.To
 		switch {
 		case l.Rewind.ID != id:
-			return false, conflict("another command has changed the rewind of sink %s: see `forebay status`", r.Name)
+			return false, conflict("another command changed the rewind of sink %s: check `forebay status`", r.Name)
 		case l.Cursor >= l.Rewind.Until && l.Rewind.Phase == destinations.Running && !l.Backfilling:
 			continue
 		case l.Health.Stopped:
-			return false, conflict("sink %s has stopped half-way, and %s keeps the rest: %s\nRemove the cause, and repeat the command",
+			return false, conflict("sink %s stopped before the repair was complete, and the remaining records are still in %s: %s\nFix the cause, and run the command again",
 				r.Name, r.command.source(), l.Health.Problem)
 		case l.Health.Problem != "":
 			problem = "; retrying: " + l.Health.Problem
@@ -90,7 +90,7 @@ func (r *repair) hasPassed(lanes []Answer, id string) (bool, error) {
 	case !r.command.backfills():
 		r.progress.sayIfDue("  %d of %d batches%s", all-min(all, left), all, problem)
 	case offsets > 0:
-		r.progress.sayIfDue("  %d records left%s", offsets, problem)
+		r.progress.sayIfDue("  %d records remaining%s", offsets, problem)
 	default:
 		r.progress.sayIfDue("  catching up with the log%s", problem)
 	}

@@ -48,8 +48,8 @@ func (s Sink) Repair(ctx context.Context, cluster Cluster, order api.RewindOrder
 		return none, err
 	}
 	if !order.DryRun && r.wasResumed(lanes) {
-		r.progress.say("an earlier run of this command has deleted the rows")
-		r.progress.say("this run goes on from there. If the table was emptied since, start over: `%s`", order.Command(s.Name))
+		r.progress.say("an earlier run of this command already deleted the rows")
+		r.progress.say("resuming that run. If the table has been emptied since then, start over with `%s`", order.Command(s.Name))
 		if err := cluster.Resume(ctx, api.SinkResumption{}); err != nil {
 			return none, err
 		}
@@ -64,9 +64,9 @@ func (r *repair) readFiles(ctx context.Context) (err error) {
 	case err != nil:
 		return err
 	case r.local.Built.Repair.Table == nil:
-		return conflict("--apply repairs only SQL tables and Iceberg upserts. For sink %s, follow the steps that `%s` prints", r.Name, r.command.Command(r.Name))
+		return conflict("--apply supports only SQL tables and Iceberg upserts. For sink %s, run `%s` and follow the steps that it prints", r.Name, r.command.Command(r.Name))
 	case r.local.Rejected != nil:
-		return errUnchanged("The mapping in the file cannot be used: " + api.OneLine(r.local.Rejected))
+		return errUnchanged("The mapping in the configuration file cannot be used: " + api.OneLine(r.local.Rejected))
 	}
 	checksum := destinations.MappingChecksum(r.local.Settings)
 	if err := r.cluster.CheckFiles(ctx, checksum); err != nil {
@@ -108,7 +108,7 @@ func (r *repair) run(ctx context.Context) (none api.SinkRepaired, err error) {
 	}
 	r.progress.say("rewinding sink %s", r.Name)
 	if err := r.cluster.Remap(ctx); err != nil {
-		return none, fmt.Errorf("%w. Sink %s may be paused: repeat the command", err, r.Name)
+		return none, fmt.Errorf("%w. Sink %s may be paused; run the command again", err, r.Name)
 	}
 	q.Repair = r.digest
 	q.Foreseen = v.found.firstRefused.Count
@@ -117,10 +117,10 @@ func (r *repair) run(ctx context.Context) (none api.SinkRepaired, err error) {
 	}
 	v.warnings = append(v.warnings, r.commit(ctx)...)
 	if err := r.deleteRows(ctx, v, lanes); err != nil {
-		return none, fmt.Errorf("%w\nSink %s is paused and rewound. Repeat the command, or take the rewind back: `forebay sinks rewind %[2]s --undo`", err, r.Name)
+		return none, fmt.Errorf("%w\nSink %s is paused and rewound. Run the command again, or undo the rewind with `forebay sinks rewind %[2]s --undo`", err, r.Name)
 	}
 	if err := r.cluster.Resume(ctx, api.SinkResumption{AcceptRepeats: true, AcceptMissing: r.command.AcceptMissing}); err != nil {
-		return none, fmt.Errorf("%w. Repeat the command to finish the repair", err)
+		return none, fmt.Errorf("%w. Run the command again to finish the repair", err)
 	}
 	return r.finish(ctx, lanes, v.result())
 }
@@ -178,6 +178,6 @@ func (r *repair) checkAllTaken(watched []Answer) error {
 	}
 	again := r.command
 	again.WithRefused = true
-	return conflict("the database has refused %d records that it took before, so their rows are missing or outdated. "+
-		"`forebay parked list` or their dead letters say why. Correct the mapping or the table, and then: %s", added, again)
+	return conflict("the database refused %d records that it had accepted before, so their rows are missing or outdated. "+
+		"See `forebay parked list` or the dead letters for the reasons. Correct the mapping or the table, and then run %s", added, again)
 }

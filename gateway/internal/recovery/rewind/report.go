@@ -95,7 +95,8 @@ func warningsOf(lanes []Answer) []string {
 		}
 	}
 	if parked := staysParked(lanes); parked > 0 {
-		all = append(all, fmt.Sprintf("%d parked records stay parked, and do not come again. --with-refused brings them in their places, and a redrive after newer records.", parked))
+		all = append(all, fmt.Sprintf("%d parked records remain parked and will not be redelivered. Add --with-refused to deliver them in their original order; "+
+			"a redrive would deliver them after newer records.", parked))
 	}
 	return all
 }

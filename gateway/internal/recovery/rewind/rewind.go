@@ -1,8 +1,10 @@
-// Package rewind has a sink get records again, in all lanes: from the log, or as a backfill from Kafka.
+// Package rewind redelivers records to one sink in all lanes, either from the log (a rewind) or
+// from Kafka (a backfill).
 //
-// [Sink] runs on the node that an operator asks, and [Leader] on each lane's leader. Neither keeps
-// state, and every command can be repeated after an error. DESIGN.md has the checks of a repair,
-// and delivery/destinations/DESIGN.md the stored value and its crash points.
+// [Sink] runs on the node that receives the operator's command, and [Leader] runs on the leader of
+// each lane. Neither keeps any state, and every command can safely be repeated after an error.
+// DESIGN.md describes the checks that precede a repair, and delivery/destinations/DESIGN.md
+// describes the value that a rewind stores in the log and its crash points.
 package rewind
 
 import (
@@ -100,7 +102,7 @@ func (s Sink) look(ctx context.Context, order command) (q Request, lanes []Answe
 	switch {
 	case err != nil:
 	case partlyResumed(lanes):
-		err = conflict("the last resume of sink %s has not reached all lanes: first `forebay sinks resume %[1]s`", s.Name)
+		err = conflict("the last resume of sink %s did not reach all lanes: run `forebay sinks resume %[1]s` first", s.Name)
 	case order.Undo:
 	case slices.ContainsFunc(lanes, undoing):
 		err = s.errUndoing()
@@ -108,7 +110,7 @@ func (s Sink) look(ctx context.Context, order command) (q Request, lanes []Answe
 		err = checkBackfill(order, lanes)
 	case !slices.ContainsFunc(lanes, func(l Answer) bool { return l.From < l.Cursor || l.HalfSent || holds(l) }):
 		err = conflict("%s", sentences(
-			fmt.Sprintf("there is nothing to rewind: from %s on, the log has no batch that sink %s has got.", order.To, s.Name),
+			fmt.Sprintf("nothing to rewind: from %s onward, the log contains no batch that sink %s has received.", order.To, s.Name),
 			sentences(warningsOf(lanes)...)))
 	}
 	return q, lanes, err
@@ -116,10 +118,10 @@ func (s Sink) look(ctx context.Context, order command) (q Request, lanes []Answe
 
 func checkBackfill(c command, lanes []Answer) error {
 	if why := lossesOf(lanes).describe(c.sink); why != "" && !c.AcceptMissing {
-		return errUnchanged(fmt.Sprintf("%s To give them up: %s.", why, c.acceptingMissing()))
+		return errUnchanged(fmt.Sprintf("%s To backfill anyway and accept the loss of those records, run %s.", why, c.acceptingMissing()))
 	}
 	if !slices.ContainsFunc(lanes, func(l Answer) bool { return l.Records > 0 || holds(l) }) {
-		return conflict("there is nothing to backfill: from %s on, Kafka has no record that sink %s has passed", c.From, c.sink)
+		return conflict("nothing to backfill: from %s onward, Kafka has no record that sink %s has already processed", c.From, c.sink)
 	}
 	return nil
 }
@@ -129,7 +131,7 @@ func (s Sink) back(ctx context.Context, q Request) ([]Answer, error) {
 	q.Verb, q.ID = back, rand.Text()
 	lanes, err := s.all(ctx, q)
 	if err != nil {
-		return nil, fmt.Errorf("%w. The rewind is incomplete, and sink %s may be paused: delete no rows, remove the cause, and repeat the command", err, s.Name)
+		return nil, fmt.Errorf("%w. The rewind is incomplete, and sink %s may be paused. Do not delete any rows; fix the cause and run the command again", err, s.Name)
 	}
 	return lanes, nil
 }
@@ -145,7 +147,7 @@ func undoing(l Answer) bool { return l.Rewind.Phase == destinations.Undoing }
 func incomplete(l Answer) bool { return holds(l) && l.Rewind.Had == 0 }
 
 func (s Sink) errUndoing() error {
-	return conflict("an undo was interrupted: first `forebay sinks rewind %s --undo`", s.Name)
+	return conflict("an earlier undo was interrupted: run `forebay sinks rewind %s --undo` first", s.Name)
 }
 
 // partlyResumed tells whether one rewind holds some lanes, and has let others go.
@@ -165,8 +167,8 @@ func (s Sink) commit(ctx context.Context) []string {
 	}
 	asking.Wait()
 	if err := cmp.Or(errs...); err != nil {
-		return []string{"Kafka does not have the new safe offsets yet (" + api.OneLine(err) + "). " +
-			"It gets them with the next commit. This matters only if the data directory is lost before that."}
+		return []string{"The new safe offsets could not be committed to Kafka yet (" + api.OneLine(err) + "). " +
+			"The next commit will include them. This matters only if the data directory is lost before then."}
 	}
 	return nil
 }
@@ -175,11 +177,11 @@ func (s Sink) commit(ctx context.Context) []string {
 func (s Sink) undo(ctx context.Context, lanes []Answer, dryRun bool) (none api.SinkRewound, err error) {
 	switch {
 	case !slices.ContainsFunc(lanes, func(l Answer) bool { return holds(l) || l.Rewind.Phase == destinations.Undone }):
-		return none, conflict("sink %s has no rewind that waits: a rewind can be undone only before its resume", s.Name)
+		return none, conflict("sink %s has no pending rewind: a rewind can be undone only before the sink is resumed", s.Name)
 	case slices.ContainsFunc(lanes, func(l Answer) bool { return holds(l) && l.Rewind.NoUndo }):
-		return none, conflict("the backfill of sink %s cannot be undone, because a lane has thousands of its partitions", s.Name)
+		return none, conflict("cannot undo the backfill of sink %s: one lane has too many of its partitions (thousands) for the previous offsets to be stored", s.Name)
 	case slices.ContainsFunc(lanes, incomplete):
-		return none, conflict("the rewind of sink %s cannot be undone, because its destination was missing or incomplete at that time", s.Name)
+		return none, conflict("cannot undo the rewind of sink %s, because its destination was missing or incomplete when it was rewound", s.Name)
 	}
 	if again := redelivery(lanes); len(again.Spans) > 0 && sameRewind(lanes) {
 		a, err := s.Ask(ctx, 0, Request{Sink: s.Name, Verb: find, Again: again})
@@ -187,20 +189,20 @@ func (s Sink) undo(ctx context.Context, lanes []Answer, dryRun bool) (none api.S
 			return none, err
 		}
 		if a.Absent || a.Repeats == sinks.RepeatsNone || a.Repeats == sinks.RepeatsNoTable {
-			return none, conflict("the rows of sink %s are deleted, and an undo would leave them missing: `forebay sinks resume %[1]s` brings them back", s.Name)
+			return none, conflict("cannot undo the rewind of sink %s, because its rows have been deleted and would remain missing: run `forebay sinks resume %[1]s` to restore them", s.Name)
 		}
 	}
 	r := s.report(lanes, dryRun)
 	r.Undo, r.To = true, batchList(len(lanes), func(k int) uint64 { return max(lanes[k].Cursor, lanes[k].Rewind.Had) })
-	r.Warnings = append(r.Warnings, "Any rows that you have deleted stay missing. Rewind again to get them back.")
+	r.Warnings = append(r.Warnings, "The undo does not restore any rows that you have deleted. To restore them, rewind again.")
 	if r.From != "" {
-		r.Warnings = append(r.Warnings, "The log keeps nothing for the sink, which catches up from Kafka. Resume it before Kafka deletes what it lacks.")
+		r.Warnings = append(r.Warnings, "The log retains no records for this sink, so the sink will catch up from Kafka. Resume it before Kafka deletes records that it has not received.")
 	}
 	if dryRun {
 		return r, nil
 	}
 	if _, err := s.all(ctx, Request{Verb: undo}); err != nil {
-		return none, fmt.Errorf("%w. The undo is incomplete: repeat the command", err)
+		return none, fmt.Errorf("%w. The undo is incomplete; run the command again", err)
 	}
 	return r, nil
 }
@@ -222,11 +224,11 @@ func (s Sink) Release(ctx context.Context, accepts api.SinkResumption) (report a
 	case slices.ContainsFunc(lanes, undoing):
 		return report, s.errUndoing()
 	case !sameRewind(lanes):
-		return report, conflict("sink %s is only partly rewound: repeat the command that was interrupted, or `forebay sinks rewind %[1]s --undo`", s.Name)
+		return report, conflict("sink %s is only partly rewound: run the interrupted command again, or undo it with `forebay sinks rewind %[1]s --undo`", s.Name)
 	}
 	for _, l := range lanes {
 		if l.Rejected != "" {
-			return report, conflict("sink %s stays paused, because it would write with its former mapping: %s", s.Name, l.Rejected)
+			return report, conflict("sink %s remains paused, because it would write with its previous mapping: %s", s.Name, l.Rejected)
 		}
 	}
 	q := Request{Verb: release, ID: lanes[0].Rewind.ID, Anew: lanes[0].Rewind.Anew}
@@ -250,19 +252,22 @@ func (s Sink) check(ctx context.Context, lanes []Answer, accepts api.SinkResumpt
 	resume, rewind := "forebay sinks resume "+s.Name, "forebay sinks rewind "+s.Name
 	again := s.commandFor(lanes)
 	fills := err == nil && again.backfills() && slices.ContainsFunc(lanes, incomplete)
-	why := "its destination may still have the records that come again."
+	why := "its destination may still contain the records that will be redelivered."
 	switch dropped := a.Repeats == sinks.RepeatsNoTable; {
 	case err != nil && !accepts.AcceptRepeats:
-		return false, fmt.Errorf("looking for rows that would come twice: %w. Try again, or skip the check: `%s --accept-repeats`", err, resume)
+		return false, fmt.Errorf("checking for rows that would be duplicated: %w. Try again, or skip the check with `%s --accept-repeats`", err, resume)
 	case dropped && fromOldest(lanes), (dropped || a.Absent) && accepts.AcceptMissing:
 		return true, nil
 	case dropped:
-		return false, conflict("the table of sink %s is gone, and %s has more for it: %s. Or go on without the earlier rows: `%s --accept-missing`",
+		return false, conflict("the table of sink %s no longer exists, and %s has older records than the selected range. To restore those too, run %s. "+
+			"To continue without the older rows, run `%s --accept-missing`",
 			s.Name, again.source(), again.to("oldest"), resume)
 	case a.Absent:
-		return false, conflict("the database of sink %s is missing or empty: is its disk mounted? If it is gone for good, `%s --accept-missing` fills a new one", s.Name, resume)
+		return false, conflict("the database of sink %s is missing or empty: check that its disk is mounted. "+
+			"If the database is permanently lost, run `%s --accept-missing` to fill a new one", s.Name, resume)
 	case fills && !fromOldest(lanes) && !accepts.AcceptMissing:
-		return false, conflict("the destination of sink %s lacks records that may be older than this backfill: %s. Or go on without those: `%s --accept-missing`",
+		return false, conflict("the destination of sink %s is missing records that may be older than this backfill. To restore those too, run %s. "+
+			"To continue without them, run `%s --accept-missing`",
 			s.Name, again.to("oldest"), resume)
 	case a.Repeats == sinks.RepeatsReplace && !accepts.AcceptRepeats && !accepts.AcceptMissing:
 		adviser := s.newAdviser(ctx, again.RewindOrder)
@@ -272,9 +277,9 @@ func (s Sink) check(ctx context.Context, lanes []Answer, accepts api.SinkResumpt
 	case len(q.Again.Spans) == 0, a.Repeats == sinks.RepeatsNone, a.Repeats == sinks.RepeatsReplace:
 		return fills, nil
 	case a.Repeats == sinks.RepeatsFound:
-		why = fmt.Sprintf("its table still has rows that would come twice. Delete them first: %s prints the statement again.", again)
+		why = fmt.Sprintf("its table still contains rows that would be duplicated. Delete them first; %s prints the statement again.", again)
 	case a.Repeats == sinks.RepeatsPossible:
-		why = "its table may have rows of the records that come again, which would then count twice."
+		why = "its table may already contain rows for the records that will be redelivered, so those records would be counted twice."
 	}
-	return false, conflict("sink %s stays paused: %s To go on all the same: `%s --accept-repeats`. To take the rewind back: `%s --undo`", s.Name, why, resume, rewind)
+	return false, conflict("sink %s remains paused: %s To resume it anyway, run `%s --accept-repeats`. To undo the rewind, run `%s --undo`", s.Name, why, resume, rewind)
 }

@@ -75,7 +75,7 @@ func (l Leader) newSurvey(w *destinations.Rewinder, sink string) Survey {
 	s.Applied = l.Lane.AppliedIndex()
 	s.Again.Complete = true
 	if w.Missing != nil {
-		s.warn("The destination is missing or incomplete, so its mark is lowered only at the resume. This rewind cannot be undone.")
+		s.warn("The destination is missing or incomplete, so the progress stored there is reset only when the sink is resumed. This rewind cannot be undone.")
 	}
 	if err := w.Rejected(); err != nil {
 		s.Rejected = err.Error()
@@ -117,12 +117,12 @@ func (l Leader) surveyLog(ctx context.Context, w *destinations.Rewinder, q Reque
 			return Survey{}, err
 		}
 		if asked, _ := w.Asked(*q.To); first < asked && first < s.Cursor {
-			s.warn("That point lies within batches that the sink got as one. The rewind goes back to the first of them.")
+			s.warn("That position is inside a group of batches that were gathered into one delivery, so the rewind starts at the first batch of the group.")
 		}
 		s.From = min(first, s.Cursor)
 		s.HalfSent = first <= s.Cursor && s.Cursor < s.until()
 		if first > s.Cursor && s.Rewind.Repeats(s.Cursor) {
-			s.warn("The sink already stands before that point, and a rewind never moves it forward.")
+			s.warn("The sink is already at an earlier position, and a rewind never moves a sink forward.")
 		}
 	}
 	if s.rules, err = destinations.SelectionRules(l.Lane, q.Sink, topics); err != nil {
@@ -192,7 +192,7 @@ func (s *surveyor) warnOfAdoption(selected *selection.Selection, ofBatch []recor
 	for _, r := range ofBatch {
 		if selected.Judge(&record.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.First}) == selection.Adopted {
 			p := positions.Partition{Topic: r.Topic, Number: r.Partition}
-			s.warn(fmt.Sprintf("%v comes again only from offset %d, where the sink was adopted.", p, s.adopted.Offsets[p].Next))
+			s.warn(fmt.Sprintf("%v will be redelivered only from offset %d, where the sink was adopted.", p, s.adopted.Offsets[p].Next))
 		}
 	}
 }
@@ -206,7 +206,7 @@ func (s *surveyor) addLetters(ctx context.Context, b record.BatchInfo) error {
 	}
 	s.Records += b.Letters[i].DeadLetters + b.Letters[i].Redriven
 	if b.Letters[i].DeadLetters > 0 {
-		s.Again.Unsure = "a dead letter can share its offset with other rows"
+		s.Again.Unsure = "a dead letter can have the same offset as other rows"
 	}
 	if !s.Again.Complete {
 		return nil
@@ -237,9 +237,9 @@ func (s *surveyor) conclude() {
 	s.Again.Whole = s.Oldest && logHasAll
 	switch lacksOlder := s.Oldest && !logHasAll; {
 	case lacksOlder && known.Joined >= lane.FirstSeq():
-		s.warn(fmt.Sprintf("The sink has joined the log at batch %d-%d, after a backfill. Older records do not come again.", form.Lane, known.Joined))
+		s.warn(fmt.Sprintf("The sink joined the log at batch %d-%d, after a backfill. Older records will not be redelivered.", form.Lane, known.Joined))
 	case lacksOlder:
-		s.warn(fmt.Sprintf("Lane %d reaches back to %s. Older records do not come again.", form.Lane, time.UnixMilli(since).UTC().Format(time.RFC3339)))
+		s.warn(fmt.Sprintf("Lane %d contains records only back to %s. Older records will not be redelivered.", form.Lane, time.UnixMilli(since).UTC().Format(time.RFC3339)))
 	}
 	s.Again.Spans = slices.Collect(maps.Values(s.spans))
 	s.noteOrigins(lane, s.rules)

@@ -101,7 +101,8 @@ func (s *kafkaSurveyor) lookAtStored(ctx context.Context) {
 
 func (s *kafkaSurveyor) lookAtOrdered(ctx context.Context, from time.Time) (err error) {
 	if senders := s.leader.Config.LetterSenders(s.sink.Name); len(senders) > 0 {
-		return fmt.Errorf("sink %s gets the dead letters of sink %s, and Kafka does not have those. `forebay sinks rewind %[1]s --to oldest` brings what the log has",
+		return fmt.Errorf("cannot backfill sink %s, because it receives the dead letters of sink %s, which are not in Kafka. "+
+			"To redeliver the records that are still in the log, run `forebay sinks rewind %[1]s --to oldest`",
 			s.sink.Name, senders[0])
 	}
 	ctx, cancel := context.WithTimeout(ctx, kafkaWait)
@@ -134,14 +135,14 @@ func (s *kafkaSurveyor) lower(p positions.Partition, has receiver.Extent) error 
 	}
 	prefix, _ := record.SplitTopic(p.Topic)
 	cluster, _ := s.leader.Lane.Value(receiver.ValueKey(prefix, receiver.ClusterKey))
-	const first = "First do what `forebay status` says about that"
+	const first = "Resolve that first by following the advice in `forebay status`"
 	switch {
 	case differ(cluster, has.Cluster), differ(at.TopicID, has.TopicID):
-		return fmt.Errorf("topic %s is not the one that sink %s was reading: it was made anew, or is in another cluster. %s", p.Topic, s.sink.Name, first)
+		return fmt.Errorf("topic %s is not the topic that sink %s was receiving: it was recreated, or it is in a different cluster. %s", p.Topic, s.sink.Name, first)
 	case has.End < at.Next:
-		return fmt.Errorf("%v ends at offset %d in Kafka, and sink %s stands at %d. %s", p, has.End, s.sink.Name, at.Next, first)
+		return fmt.Errorf("%v ends at offset %d in Kafka, but sink %s is already at offset %d. %s", p, has.End, s.sink.Name, at.Next, first)
 	case at.Next < min(has.AtTime, s.planned.Had[p].Next):
-		s.warn("The sink already stands before that point, and a backfill never moves it forward.")
+		s.warn("The sink is already at an earlier position, and a backfill never moves a sink forward.")
 	}
 	at.Next = min(at.Next, has.AtTime)
 	s.planned.Start[p] = at
@@ -198,27 +199,27 @@ func (s *kafkaSurveyor) askRetention(ctx context.Context) {
 	for _, p := range first.Partitions() {
 		switch r, known := retentions[p.Topic]; {
 		case !known:
-			s.Kafka.Thinned = cmp.Or(s.Kafka.Thinned, "topic "+p.Topic+" may be compacted (asking that needs the right DescribeConfigs)")
+			s.Kafka.Thinned = cmp.Or(s.Kafka.Thinned, "topic "+p.Topic+" may be compacted (checking this requires the DescribeConfigs permission)")
 		case r.Compacted:
 			s.Kafka.Thinned = cmp.Or(s.Kafka.Thinned, "topic "+p.Topic+" is compacted")
 		case r.BySize:
-			s.warn("Topic " + p.Topic + " has retention.bytes, so Kafka may delete its oldest records at any time.")
+			s.warn("Topic " + p.Topic + " sets retention.bytes, so Kafka may delete its oldest records at any time.")
 		}
 		if oldest := s.extents[p].Oldest; oldest > 0 && first[p].Next == oldest {
 			s.warnOfReach(p, timestamps[p])
 		}
 	}
 	if s.Kafka.Thinned != "" {
-		s.warn("Records that compaction has removed do not come again, and " + s.Kafka.Thinned + ".")
+		s.warn("Records that compaction has removed cannot be redelivered, and " + s.Kafka.Thinned + ".")
 	}
 }
 
 func (s *kafkaSurveyor) warnOfReach(p positions.Partition, timestamp int64) {
 	reach := fmt.Sprintf("offset %d", s.extents[p].Oldest)
 	if timestamp > 0 {
-		reach += ", of " + time.UnixMilli(timestamp).UTC().Format(time.RFC3339)
+		reach += ", with timestamp " + time.UnixMilli(timestamp).UTC().Format(time.RFC3339)
 	}
-	s.warn(fmt.Sprintf("Kafka has %v only from %s. Older records do not come again.", p, reach))
+	s.warn(fmt.Sprintf("In Kafka, %v starts at %s. Older records will not be redelivered.", p, reach))
 }
 
 // staysParked counts the parked records that a backfill leaves out.

@@ -83,7 +83,7 @@ func (t *trial) followKeys(ctx context.Context, lanes []Answer) error {
 	}
 	t.keys, err = t.check.Findings(ctx)
 	t.refused.Add(t.keys.Refused.Count, t.keys.Refused.Example)
-	t.refused.Add(t.keys.Rowless, "an event leaves out an unchanged value, and the table has no row to take it from")
+	t.refused.Add(t.keys.Rowless, "an event that omits an unchanged value, where the table has no row to read the value from")
 	return err
 }
 

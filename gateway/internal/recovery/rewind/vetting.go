@@ -37,13 +37,13 @@ func (v *vetting) run(ctx context.Context) (err error) {
 		return err
 	}
 	planned := v.report(v.lanes, true)
-	v.progress.say("trying the mapping on %d records", planned.Records)
+	v.progress.say("testing the mapping on %d records", planned.Records)
 	if text := planned.Expiry(time.Now()); text != "" && !v.command.DryRun {
 		v.progress.say("%s", text)
 	}
 	mode := v.local.mode()
 	if v.found, err = v.local.try(ctx, v.lanes, mode != readback.Appends, v.progress.counter()); err != nil {
-		return object("The mapping could not be tried: %v", err)
+		return object("The mapping could not be tested: %v", err)
 	}
 	if err := v.checkRefusals(); err != nil {
 		return err
@@ -65,12 +65,12 @@ func (v *vetting) checkPresent(ctx context.Context) error {
 	v.unlisted = found == sinks.RepeatsPossible
 	switch {
 	case err != nil && !errors.Is(err, sinks.ErrAbsent):
-		return object("The destination does not answer: %v", err)
+		return object("The destination could not be queried: %v", err)
 	case v.command.AcceptMissing:
 	case err != nil:
-		return object("The database is missing or empty: is its disk mounted? If it is gone for good, %s fills a new one.", v.command.acceptingMissing())
+		return object("The database is missing or empty. Check that its disk is mounted. If the database is permanently lost, run %s to fill a new one.", v.command.acceptingMissing())
 	case found == sinks.RepeatsNoTable && !fromOldest(v.lanes):
-		return object("The table is gone, and %s has more for it. Rewind further: %s.", v.command.source(), v.command.to("oldest"))
+		return object("The table no longer exists, and %s has older records than the selected range. To restore those too, run %s.", v.command.source(), v.command.to("oldest"))
 	}
 	return nil
 }
@@ -80,18 +80,19 @@ func (v *vetting) checkRefusals() error {
 	all.Add(v.found.firstRefused.Count, v.found.firstRefused.Example)
 	switch {
 	case lost.Count > 0 && v.command.backfills() && v.local.Settings.Refused != "drop":
-		return object("The sink would stop half-way at one of %d refused records, such as %s\n"+
-			`A backfill parks nothing, and sends no dead letters. Correct the mapping, or filter them out. Or set refused = "drop", reload, and add --accept-refusals.`,
+		return object("The sink would be blocked partway through by one of %d refused records, such as %s\n"+
+			"A backfill cannot park records or send dead letters. Correct the mapping, or filter those records out. "+
+			`To drop them instead, set refused = "drop", reload the configuration, and add --accept-refusals.`,
 			lost.Count, lost.Example)
 	case lost.Count > 0 && v.command.backfills() && !v.command.AcceptRefusals:
-		return object("The file's mapping refuses %d of the records in Kafka, such as %s\n"+
-			"Correct it, and repeat the command. If those records are to stay out, add --accept-refusals.", lost.Count, lost.Example)
+		return object("The mapping in the configuration file refuses %d of the records in Kafka, such as %s\nCorrect the mapping, and run the command again. "+
+			"To skip those records instead, add --accept-refusals.", lost.Count, lost.Example)
 	case lost.Count > 0 && !v.command.AcceptRefusals:
-		return object("The file's mapping refuses %d records that were delivered before, such as %s\n"+
-			"Correct it, and repeat the command. If those records are to stay out, add --accept-refusals.", lost.Count, lost.Example)
+		return object("The mapping in the configuration file refuses %d records that were delivered before, such as %s\n"+
+			"Correct the mapping, and run the command again. To skip those records instead, add --accept-refusals.", lost.Count, lost.Example)
 	case all.Count > 0 && v.local.Settings.Refused == "block":
-		return object("The sink would stop half-way at one of %d refused records, such as %s\n"+
-			`Filter them out, or first set refused = "park" and reload.`, all.Count, all.Example)
+		return object("The sink would be blocked partway through by one of %d refused records, such as %s\n"+
+			`Filter those records out, or first set refused = "park" and reload the configuration.`, all.Count, all.Example)
 	}
 	return nil
 }
@@ -120,10 +121,10 @@ func (v *vetting) checkDeletion(ctx context.Context) error {
 	case err != nil:
 		return objection(uncounted(err))
 	case d.tooShort():
-		return object("No statement deletes just the rows that come again, because %s. Rewind further: %s.", d.Empties, v.command.to("oldest"))
+		return object("No statement can delete only the rows that will be redelivered, because %s. To start from the oldest record instead, run %s.", d.Empties, v.command.to("oldest"))
 	case d.Unnamed && d.Matches < d.written && v.local.mode() == readback.Appends && !v.passedBefore():
-		return object("Only %d rows have the offsets of the range, and %s. The table has rows without offsets, which may be the others. "+
-			"Delete those that come again by hand, after `%s`.", d.Matches, d.explained(), v.command.Command(v.Name))
+		return object("Only %d rows have offsets in the range, but %s. The table also contains rows without offsets, which may account for the difference. "+
+			"Run `%s`, and then manually delete the rows that will be redelivered.", d.Matches, d.explained(), v.command.Command(v.Name))
 	}
 	v.deletion = d
 	why := sentences(d.danger(), d.shortfall(v.local.mode(), v.found))
@@ -134,7 +135,7 @@ func (v *vetting) checkDeletion(ctx context.Context) error {
 		if d.Empties != "" && !d.Whole && !d.fromKafka && !d.posted {
 			why = sentences(why, adviceToBackfill(v.Name))
 		}
-		return object("%s To give those rows up: %s.", why, v.command.acceptingMissing())
+		return object("%s To continue anyway and accept the loss of the affected rows, run %s.", why, v.command.acceptingMissing())
 	}
 	return nil
 }
@@ -149,15 +150,15 @@ func (v *vetting) checkPrivilege(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	statement, resume := "the DELETE that it prints", "forebay sinks resume "+v.Name
+	statement, resume := "the DELETE statement that step 1 prints", "forebay sinks resume "+v.Name
 	if v.local.mode() == readback.Replaces {
 		statement = strings.Join(v.deletion.Statements, "\n")
 	}
 	if v.unlisted {
 		resume += " --accept-repeats"
 	}
-	return object("The sink cannot delete from %v\nGrant DELETE and repeat the command, or take these steps:\n"+
-		"  1. `%s`\n  2. As a user who may, run %s\n  3. `%s`", err, v.command.Command(v.Name), statement, resume)
+	return object("The sink cannot delete rows: %v\nGrant the DELETE privilege to the sink's user and run the command again, or follow these steps:\n"+
+		"  1. Run `%s`\n  2. As a user with that privilege, run %s\n  3. Run `%s`", err, v.command.Command(v.Name), statement, resume)
 }
 
 // extend adds the batches that the sink has got since the checks, and counts again.

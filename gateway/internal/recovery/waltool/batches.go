@@ -29,10 +29,10 @@ func OpenViews(dataDir string) ([]*View, error) {
 			return nil, inLane(err, k)
 		}
 		if _, formed := v.Identity(); !formed {
-			return nil, fmt.Errorf("the log in %s is not formed yet: name the data directory of a node that has run", v.lane.Dir)
+			return nil, fmt.Errorf("the log in %s has not been initialized: specify the data directory of a node that has run before", v.lane.Dir)
 		}
 		if v.Form.Lane != k {
-			return nil, fmt.Errorf("%s holds the log of lane %d", v.lane.Dir, v.Form.Lane)
+			return nil, fmt.Errorf("%s contains the log of a different lane (lane %d)", v.lane.Dir, v.Form.Lane)
 		}
 		views = append(views, v)
 	}
@@ -59,7 +59,7 @@ func openView(dir string) (v *View, err error) {
 func (l *Lane) view() (*View, error) {
 	st, err := l.State()
 	if err != nil {
-		return nil, fmt.Errorf("which entries make up a batch is not known: %w", err)
+		return nil, fmt.Errorf("cannot determine which entries belong to each batch: %w", err)
 	}
 	// The state may come from a snapshot that is newer than l's list of segments.
 	now, err := OpenLane(l.Dir)
@@ -121,7 +121,7 @@ func (r *BatchReader) ReadBatch(ctx context.Context, seq uint64, want func(topic
 		return nil
 	})
 	if info, _ := r.view.Batch(seq); err == nil && records != info.Records {
-		return fmt.Errorf("its entries hold %d records, and the state says %d", records, info.Records)
+		return fmt.Errorf("the batch's entries contain %d records, but the lane's state expects %d", records, info.Records)
 	}
 	return err
 }
@@ -150,7 +150,7 @@ func (r *BatchReader) layout(seq uint64) (state.Layout, error) {
 	case seq > r.view.LastSeq():
 		return layout, fmt.Errorf("batch %s has not been cut", batchID(r.view.Form, seq))
 	}
-	return layout, fmt.Errorf("batch %s is %w", batchID(r.view.Form, seq), record.ErrReleased)
+	return layout, fmt.Errorf("cannot read batch %s: %w", batchID(r.view.Form, seq), record.ErrReleased)
 }
 
 func (r *BatchReader) fetcher(ctx context.Context) state.Fetch {
@@ -160,7 +160,7 @@ func (r *BatchReader) fetcher(ctx context.Context) state.Fetch {
 		}
 		data, err := r.walk.Fetch(index)
 		if errors.Is(err, repair.ErrTrimmed) {
-			return nil, fmt.Errorf("entry %d is %w (see wal.retention)", index, record.ErrReleased)
+			return nil, fmt.Errorf("cannot read entry %d: %w (see wal.retention)", index, record.ErrReleased)
 		}
 		return data, err
 	}

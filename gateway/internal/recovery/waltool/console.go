@@ -21,12 +21,12 @@ type Console struct {
 // approve writes the cost of a change to a new file, prints it, and asks for confirmation.
 func (c Console) approve(file string, cost []byte, gateway string) error {
 	if err := writeSynced(file, cost); err != nil {
-		return fmt.Errorf("writing what goes to a file: %w: nothing was changed", err)
+		return fmt.Errorf("writing the loss report: %w; nothing was changed", err)
 	}
 	if _, err := c.Out.Write(cost); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.Err, "this is written to %s\n", file)
+	fmt.Fprintf(c.Err, "this report was saved to %s\n", file)
 	return c.Confirm(gateway)
 }
 
@@ -34,7 +34,7 @@ func (c Console) approve(file string, cost []byte, gateway string) error {
 func (c Console) finish(held *repair.Held, dir string) error {
 	place, err := held.Finish()
 	if err == nil && place != "" {
-		fmt.Fprintf(c.Out, "the repair that was interrupted has ended; what it took out lies in %s\n",
+		fmt.Fprintf(c.Out, "completed the interrupted repair; the files that it removed are in %s\n",
 			filepath.Join(dir, place))
 	}
 	return byHand(err)

@@ -1,12 +1,13 @@
-// Package waltool is the work behind `forebay wal` and `forebay operator recover`. It uses the
-// files of a lane, and asks no node.
+// Package waltool implements `forebay wal` and `forebay operator recover`. It works directly on the
+// files of a lane and sends no requests to any node.
 //
-//   - [Verify], [List], [OpenViews], [Lane.Records] and [Export] change nothing. A node may run
-//     meanwhile.
-//   - [Import], [Repair] and [Recover] need the node stopped.
-//   - Repair and Recover give nothing up before they have written the cost to a file, and the
-//     operator has confirmed it.
+//   - [Verify], [List], [OpenViews], [Lane.Records] and [Export] do not modify the lane, so they
+//     can be used while a node is running.
+//   - [Import], [Repair] and [Recover] require the node to be stopped.
+//   - Repair and Recover discard nothing until they have written a report of the loss to a file and
+//     the operator has confirmed it.
 //
-// The package reads no flags and draws no tables; package cli does that. Only a [View] is safe for
-// concurrent use. internal/storage/repair/DESIGN.md argues what a repair gives up.
+// Parsing flags and formatting tables are left to package cli. Of the types in this package, only
+// [View] is safe for concurrent use. internal/storage/repair/DESIGN.md explains what a repair
+// discards and why.
 package waltool

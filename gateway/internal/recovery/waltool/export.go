@@ -31,8 +31,7 @@ func Export(ctx context.Context, t Target, r ExportRange, file string) (entries 
 	}
 	st, err := exportState(lane)
 	if err != nil && r.Batch != "" {
-		return 0, nil, fmt.Errorf("which entries make up a batch is not known: %w; "+
-			"name the entries: --from, --to", err)
+		return 0, nil, fmt.Errorf("cannot determine which entries belong to each batch: %w; select entries with --from and --to instead", err)
 	}
 	from, to := r.From, cmp.Or(r.To, math.MaxUint64)
 	if r.Batch != "" {
@@ -42,7 +41,7 @@ func Export(ctx context.Context, t Target, r ExportRange, file string) (entries 
 	}
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o640)
 	if err != nil {
-		return 0, nil, fmt.Errorf("%w: name a file that is not there yet", err)
+		return 0, nil, fmt.Errorf("%w: specify a file that does not exist yet", err)
 	}
 	lacking, entries, err = writeExport(ctx, f, lane, st, from, to)
 	if err == nil {
@@ -79,7 +78,7 @@ func entriesOf(st *state.State, batch string, lane uint32) (from, to uint64, err
 		layout, ok := st.Layout(seq)
 		if !ok {
 			id, _ := st.Identity()
-			return 0, 0, fmt.Errorf("batch %s is not kept: %s", batchID(id, seq), keptText(st))
+			return 0, 0, fmt.Errorf("batch %s is not in the log: %s", batchID(id, seq), keptText(st))
 		}
 		low, high := layout.Bounds()
 		from, to = min(from, low), max(to, high)
@@ -139,12 +138,11 @@ func Import(t Target, c Console, file string) (_ *repair.Patched, err error) {
 	}
 	lane, err := OpenLane(t.Dir)
 	if err != nil {
-		return nil, fmt.Errorf("%w (an import repairs a log that is there; "+
-			"to move a log, copy the whole data directory)", err)
+		return nil, fmt.Errorf("%w (an import only repairs an existing log; to move a log, copy the entire data directory)", err)
 	}
 	if st, _ := exportState(lane); st != nil {
 		if id, formed := st.Identity(); formed && export.LogID != [16]byte{} && id.LogID != export.LogID {
-			return nil, fmt.Errorf("%s was taken from log %s, and this is log %s: nothing was changed",
+			return nil, fmt.Errorf("%s was exported from log %s, but this is log %s; nothing was changed",
 				file, state.LogID(export.LogID), id.LogID)
 		}
 	}

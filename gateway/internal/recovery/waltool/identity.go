@@ -17,7 +17,7 @@ import (
 )
 
 // errUnreadLane says that a lane cannot be read to its end, so its voters are unknown.
-var errUnreadLane = errors.New("the lane's log cannot be read to its end")
+var errUnreadLane = errors.New("the lane's log cannot be read completely")
 
 // restoreIdentity makes a new node.json if it is lost or damaged, and prints the next steps.
 func (r *Repair) restoreIdentity(ctx context.Context) error {
@@ -31,7 +31,7 @@ func (r *Repair) restoreIdentity(ctx context.Context) error {
 	})
 	if errors.Is(err, datadir.ErrForeignData) && r.ExpectedOwner == nil {
 		// The lane can be repaired without node.json, for example in a copied directory.
-		fmt.Fprintf(r.Err, "not made anew: %v\n", err)
+		fmt.Fprintf(r.Err, "node.json was not recreated: %v\n", err)
 		return nil
 	}
 	if errors.Is(err, datadir.ErrForeignData) {
@@ -42,22 +42,21 @@ func (r *Repair) restoreIdentity(ctx context.Context) error {
 	}
 	fmt.Fprintf(r.Err, "damaged: %s: %s\n", filepath.Join(dir, "node.json"), done.Was)
 	if done.Kept != "" {
-		fmt.Fprintf(r.Err, "the old node.json lies in %s\n", filepath.Join(dir, done.Kept))
+		fmt.Fprintf(r.Err, "the old node.json was saved as %s\n", filepath.Join(dir, done.Kept))
 	}
 	switch {
 	case done.Copied:
-		fmt.Fprintln(r.Err, "node.json is made anew, by its copy")
+		fmt.Fprintln(r.Err, "recreated node.json from its backup copy")
 	case done.Recovering:
-		fmt.Fprintf(r.Err, "node.json is made anew, by the log: this node votes alone in some lanes only, "+
-			"as if `forebay operator recover -c FILE` had not ended: type it again\n")
+		fmt.Fprintf(r.Err, "recreated node.json from the log. This node is the only voter in some lanes but not in others, which suggests an interrupted recovery: "+
+			"run `forebay operator recover -c FILE` again\n")
 	case len(done.Others) == 0:
-		fmt.Fprintln(r.Err, "node.json is made anew, by the log: only this node votes on it")
+		fmt.Fprintln(r.Err, "recreated node.json from the log; this node is the only voter")
 	default:
-		fmt.Fprintf(r.Err, "node.json is made anew, by the log: %s vote on it, too, "+
-			"and take this node in again as another data directory, with what it has\n", strings.Join(done.Others, ", "))
-		fmt.Fprintln(r.Err, "next: start the node, "+
-			"and wait for `forebay operator peers --wait` before the same is done to another one. "+
-			"If the others are lost for good: `forebay operator recover -c FILE`")
+		fmt.Fprintf(r.Err, "recreated node.json from the log. "+
+			"The other voters (%s) will readmit this node as a new data directory, and it will keep the data that it has\n", strings.Join(done.Others, ", "))
+		fmt.Fprintln(r.Err, "next: start the node, and wait until `forebay operator peers --wait` succeeds before you repair another node in the same way. "+
+			"If the other nodes are permanently lost, run `forebay operator recover -c FILE` instead")
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func (e UsageError) Unwrap() error { return e.error }
 
 var (
 	// ErrNotRepairable says that a damaged log cannot be repaired in place.
-	ErrNotRepairable = errors.New("this damage cannot be repaired here")
+	ErrNotRepairable = errors.New("the damage cannot be repaired in place")
 	// ErrRunning says that a command needs the node stopped. Trying again later may help.
 	ErrRunning = errors.New("stop the node first")
 )
@@ -77,8 +77,7 @@ func OpenLane(dir string) (*Lane, error) {
 
 func noLog(dir string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("there is no log in %s: name the data directory of a node that has run, "+
-			"and a lane that it hosts", dir)
+		return fmt.Errorf("no log found in %s: specify the data directory of a node that has run before, and a lane that the node hosts", dir)
 	}
 	return byHand(err)
 }
@@ -87,7 +86,7 @@ func noLog(dir string, err error) error {
 func byHand(err error) error {
 	var damage *logfile.CorruptError
 	if errors.As(err, &damage) {
-		return fmt.Errorf("%w: %s: ops/RUNBOOK.md, The log is damaged, tells what to do by hand",
+		return fmt.Errorf(`%w: %s; for the manual procedure, see "The log is damaged" in ops/RUNBOOK.md`,
 			ErrNotRepairable, damage.Describe())
 	}
 	return err

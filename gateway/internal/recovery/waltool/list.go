@@ -122,7 +122,7 @@ func List(lane *Lane, list ListOptions) (*Listing, error) {
 func (l *Listing) state(st *state.State, batches bool) {
 	id, formed := st.Identity()
 	if !formed {
-		l.Unknown = "the lane is not formed"
+		l.Unknown = "the lane has not been initialized"
 		return
 	}
 	l.State = &StateLine{

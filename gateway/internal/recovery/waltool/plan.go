@@ -63,30 +63,29 @@ func planRepair(lane *Lane, report *repair.Report, facts *facts, told SinkHas) (
 		if len(report.Damage) == 0 && len(told) > 0 {
 			return nil, told.refuseInCluster(others, filepath.Base(lane.Dir))
 		}
-		return nil, fmt.Errorf("%w: %s, and each must hold the same: put the entries in from another node, "+
-			"by `forebay wal export --config FILE --lane %s entries.fbx` there "+
-			"and `forebay wal import entries.fbx` here, "+
-			"or move the data directory away and start: the others bring this node up. "+
-			"Only if they are lost for good: `forebay wal repair --lose-acknowledged --others-lost`, "+
-			"and then `forebay operator recover -c FILE`",
+		return nil, fmt.Errorf("%w: %s, and all copies of a log must be identical. "+
+			"To restore the entries from another node, run `forebay wal export --config FILE --lane %s entries.fbx` on that node "+
+			"and `forebay wal import entries.fbx` on this one. Alternatively, move the data directory away and start the node, "+
+			"which then copies the log from the other nodes. "+
+			"Only if the other nodes are permanently lost, run `forebay wal repair --lose-acknowledged --others-lost` and then `forebay operator recover -c FILE`",
 			ErrNotRepairable, others, filepath.Base(lane.Dir))
 	}
 	var err error
 	p.known, err = stateOf(lane, report.Runs)
 	if errors.Is(err, stopped.ErrNoBase) || p.known == nil {
-		return nil, fmt.Errorf("%w: %w: restore the snapshots from a copy; or %s; "+
-			"or start over with an empty data directory", ErrNotRepairable, err, lanefile.RestoreAdvice)
+		return nil, fmt.Errorf("%w: %w. Restore the snapshots from a copy. Alternatively, %s. "+
+			"As a last resort, start over with an empty data directory", ErrNotRepairable, err, lanefile.RestoreAdvice)
 	}
 	if _, formed := p.known.Identity(); !formed {
-		return nil, fmt.Errorf("%w: what is whole ends before the log got its identity: %s; "+
-			"or start over with an empty one", ErrNotRepairable, lanefile.RestoreAdvice)
+		return nil, fmt.Errorf("%w: the intact part of the log ends before the entry that records the log's identity. To recover: %s. "+
+			"As a last resort, start over with an empty data directory", ErrNotRepairable, lanefile.RestoreAdvice)
 	}
 	if err := told.knownTo(p.known); err != nil {
 		return nil, err
 	}
 	for name, seq := range told {
 		if seq > p.known.LastSeq() && !p.uncertain() {
-			return nil, UsageError{fmt.Errorf("--sink-has %s: batch %d was never cut, the last one is %d",
+			return nil, UsageError{fmt.Errorf("--sink-has %s: batch %d was never cut; the last batch is %d",
 				name, seq, p.known.LastSeq())}
 		}
 	}
@@ -103,7 +102,7 @@ func planRepair(lane *Lane, report *repair.Report, facts *facts, told SinkHas) (
 // "".
 func (p *repairPlan) others() string {
 	if voters := p.facts.stable.Voters(); len(voters) > 1 {
-		return strings.Join(voters, ", ") + " vote on this log"
+		return strings.Join(voters, ", ") + " are voters of this log"
 	}
 	lost := uint64(0)
 	if gaps := p.gaps(); len(gaps) > 0 {
@@ -113,7 +112,7 @@ func (p *repairPlan) others() string {
 		lost = math.MaxUint64
 	}
 	if p.facts.stable.MayHideVoters(lost) {
-		return "this node belongs to a cluster, and what cannot be read may say that others vote on this log"
+		return "this node belongs to a cluster, and the unreadable entries may list other nodes as voters of this log"
 	}
 	return ""
 }
@@ -218,8 +217,8 @@ func (p *repairPlan) choose() error {
 			why = err
 		}
 		if front == 0 {
-			return fmt.Errorf("%w: %w: put the entries in from a copy, by `forebay wal import FILE`; or %s; "+
-				"or start over with an empty data directory", ErrNotRepairable, why, lanefile.RestoreAdvice)
+			return fmt.Errorf("%w: %w. Restore the entries from a copy with `forebay wal import FILE`. Alternatively, %s. "+
+				"As a last resort, start over with an empty data directory", ErrNotRepairable, why, lanefile.RestoreAdvice)
 		}
 		front--
 		last = gaps[front].First - 1
@@ -230,15 +229,14 @@ func (p *repairPlan) choose() error {
 func (p *repairPlan) try(first, last uint64) error {
 	base := p.baseOf(first, last)
 	if base == nil && first > 1 {
-		return fmt.Errorf("no whole snapshot lies between entry %d and entry %d, "+
-			"so that the state there is not known", first-1, last)
+		return fmt.Errorf("there is no intact snapshot between entry %d and entry %d, so the lane's state in that range is unknown", first-1, last)
 	}
 	before, err := p.stateAt(first, last)
 	if err != nil {
 		return err
 	}
 	if _, formed := before.Identity(); !formed {
-		return fmt.Errorf("up to entry %d the log has no identity", last)
+		return fmt.Errorf("the entries up to %d do not record the log's identity", last)
 	}
 	after, err := p.stateAt(first, last) // a second copy, which amend changes
 	if err != nil {
@@ -262,7 +260,7 @@ func (p *repairPlan) try(first, last uint64) error {
 		return err
 	}
 	if needed := p.after.Needed(p.after.Released()); needed < first {
-		return fmt.Errorf("entry %d is still needed, and the damage lies behind it", needed)
+		return fmt.Errorf("entry %d is still needed, but a later entry is damaged", needed)
 	}
 	return nil
 }
@@ -290,7 +288,7 @@ func (p *repairPlan) amend(term uint64) error {
 	add := func(e any) error {
 		l := &raft.Log{Index: p.last + uint64(len(p.appended)) + 1, Term: term, Type: raft.LogCommand, Data: state.Encode(e)}
 		if out := p.after.Apply(l.Index, l.Data); out.Err != nil {
-			return fmt.Errorf("the shorter log would refuse what repairs it: %w", out.Err)
+			return fmt.Errorf("the truncated log would reject the entries that repair it: %w", out.Err)
 		}
 		p.appended = append(p.appended, l)
 		return nil

@@ -114,7 +114,7 @@ func (rr *recordReader) batches(ctx context.Context, lane *Lane) error {
 	if rr.what.MustBeKept {
 		for _, seq := range []uint64{rr.what.FirstBatch, rr.what.LastBatch} {
 			if _, ok := v.Layout(seq); !ok {
-				return fmt.Errorf("batch %s is not kept: %s", batchID(v.Form, seq), keptText(v.State))
+				return fmt.Errorf("batch %s is not in the log: %s", batchID(v.Form, seq), keptText(v.State))
 			}
 		}
 	}

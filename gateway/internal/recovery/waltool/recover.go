@@ -52,19 +52,19 @@ func (r *Recover) Run(ctx context.Context) (err error) {
 		return err
 	}
 	if err := held.SetRecovering(true); err != nil {
-		return fmt.Errorf("%w: no lane was changed", err)
+		return fmt.Errorf("%w; no lane was changed", err)
 	}
 	for _, lane := range held.Lanes() {
 		done, err := r.recoverLane(held, own, lane, r.Has[lane], now)
 		if err != nil {
-			return fmt.Errorf("recovering lane %d: %w (once that is fixed, the same command does it all)",
+			return fmt.Errorf("recovering lane %d: %w (fix the cause, and then run the same command again to recover all lanes)",
 				lane, inLane(err, lane))
 		}
-		fmt.Fprintf(r.Err, "lane %d goes on behind entry %d, with batch %d-%d\n",
+		fmt.Fprintf(r.Err, "lane %d resumes after entry %d, with batch %d-%d\n",
 			lane, done.Last, lane, done.SkippedTo+1)
 	}
 	if err := held.SetRecovering(false); err != nil {
-		return fmt.Errorf("%w (once that is fixed, type the same command again)", err)
+		return fmt.Errorf("%w (fix the cause, and then run the same command again)", err)
 	}
 	return nil
 }
@@ -102,7 +102,7 @@ func recoveryLoss(held *datadir.Dir, own *config.Node, at time.Time, has map[uin
 	}
 	for k := range has {
 		if !slices.Contains(held.Lanes(), k) {
-			return nil, UsageError{fmt.Errorf("--sink-has: there is no lane %d", k)}
+			return nil, UsageError{fmt.Errorf("--sink-has: lane %d does not exist", k)}
 		}
 	}
 	for _, k := range held.Lanes() {
@@ -112,9 +112,8 @@ func recoveryLoss(held *datadir.Dir, own *config.Node, at time.Time, has map[uin
 		}
 		st, err := lane.State()
 		if err != nil {
-			return nil, fmt.Errorf("lane %d: what this disk has cannot be read to its end: %w: "+
-				"take another disk; or see how bad it is, by `forebay wal verify --lane %d`, "+
-				"and repair it first", k, inLane(withoutAdvice(err), k), k)
+			return nil, fmt.Errorf("lane %d: the log on this disk cannot be read completely: %w. "+
+				"Use another node's disk, or assess the damage with `forebay wal verify --lane %d` and repair it first", k, inLane(withoutAdvice(err), k), k)
 		}
 		if _, formed := st.Identity(); !formed {
 			return nil, lacksLane(k)
@@ -142,8 +141,7 @@ func recoveryLoss(held *datadir.Dir, own *config.Node, at time.Time, has map[uin
 // lacksLane refuses a disk that lacks a lane. A new lane would reuse batch numbers that the sinks
 // know from the old one.
 func lacksLane(k uint32) error {
-	return fmt.Errorf("this disk has nothing of lane %d, whose log was put aside or never came here: "+
-		"nothing was changed; take the disk of another node", k)
+	return fmt.Errorf("this disk has no data for lane %d, because that log was moved aside or was never replicated to this node. Nothing was changed; use another node's disk", k)
 }
 
 // recoverLane makes this node the only voter of a lane.

@@ -89,10 +89,8 @@ func (r *Repair) refuse(report *repair.Report, vote *vote) error {
 	if r.OthersLost {
 		typed += " --others-lost"
 	}
-	return fmt.Errorf("acknowledged entries are damaged, and nothing was changed: "+
-		"put them in from a copy, by `forebay wal import %s FILE`; "+
-		"or see what it costs to go on without them, and decide: "+
-		"`forebay wal repair %s --lose-acknowledged%s`", r.Flags, r.Flags, typed)
+	return fmt.Errorf("acknowledged entries are damaged; nothing was changed. Restore them from a copy with `forebay wal import %s FILE`. "+
+		"If you have no copy, run `forebay wal repair %s --lose-acknowledged%s`, which shows what would be lost and asks for confirmation", r.Flags, r.Flags, typed)
 }
 
 // lossless repairs what costs nothing: a torn tail, and Raft's term and vote.
@@ -100,15 +98,15 @@ func (r *Repair) lossless(held *repair.Held, lane *Lane, report *repair.Report, 
 	// A trimmed log needs a snapshot. Without one no node starts, and the voters are unknown.
 	_, err := lane.State()
 	if errors.Is(err, stopped.ErrNoBase) {
-		return fmt.Errorf("%w: %w: restore the snapshots from a copy; or %s",
+		return fmt.Errorf("%w: %w. Restore the snapshots from a copy. Alternatively, %s",
 			ErrNotRepairable, err, lanefile.RestoreAdvice)
 	}
 	if err = cmp.Or(err, vote.refused()); err != nil {
 		return err
 	}
 	if vote.bad != "" {
-		fmt.Fprintf(r.Out, "damaged: %s\nonly this node, %s, votes on this log: "+
-			"term and vote are made anew, with term %d, which is above all that it can have had\n",
+		fmt.Fprintf(r.Out, "damaged: %s\nthis node, %s, is the only voter of this log, so the Raft term and vote will be recreated with term %d, "+
+			"which is higher than any term that the node can have used\n",
 			vote.bad, vote.stable.Node, vote.term)
 		if err := vote.renew(r.Err, time.Now()); err != nil {
 			return err
@@ -126,18 +124,17 @@ func (r *Repair) lossless(held *repair.Held, lane *Lane, report *repair.Report, 
 func (r *Repair) cutTorn(report *repair.Report) error {
 	log, err := r.OpenLog(r.Dir, lockWait)
 	if err != nil {
-		return fmt.Errorf("%w: `forebay wal repair` mends the log only: %s", err, lanefile.RestoreAdvice)
+		return fmt.Errorf("%w; `forebay wal repair` can repair only the log itself. To recover: %s", err, lanefile.RestoreAdvice)
 	}
 	if err := log.Close(); err != nil {
 		return err
 	}
 	if t := report.Torn; t != nil {
-		fmt.Fprintf(r.Out, "cut off a torn tail of %d bytes in %s at byte %d; "+
-			"it was never acknowledged. The log is whole up to entry %d\n",
+		fmt.Fprintf(r.Out, "truncated a torn tail of %d bytes in %s at byte %d; that data was never acknowledged. The log is intact up to entry %d\n",
 			t.Bytes, t.Segment, t.Offset, report.Last)
 		return nil
 	}
-	fmt.Fprintf(r.Out, "nothing to repair in the log: it is whole, entries %s\n",
+	fmt.Fprintf(r.Out, "nothing to repair: the log is intact, with entries %s\n",
 		RunText(report.First, report.Last))
 	return nil
 }
@@ -165,10 +162,10 @@ func (r *Repair) lose(held *repair.Held, plan *repairPlan, vote *vote) error {
 		Append: plan.appended, Remove: plan.remove, At: now,
 	})
 	if err != nil {
-		return fmt.Errorf("repairing the log: %w (if it was begun, `forebay wal repair %s` ends it)",
+		return fmt.Errorf("repairing the log: %w (if the repair had already started, run `forebay wal repair %s` to complete it)",
 			err, r.Flags)
 	}
-	fmt.Fprintf(r.Err, "repaired; what was taken out lies in %s\n%s\n",
+	fmt.Fprintf(r.Err, "repair complete; the files that it removed are in %s\n%s\n",
 		filepath.Join(r.Dir, place), r.next(len(plan.voters) == 0))
 	return nil
 }
@@ -177,8 +174,8 @@ func (r *Repair) lose(held *repair.Held, plan *repairPlan, vote *vote) error {
 // voter. Lost nodes may have led since, so sinks may have batch numbers that this disk never saw.
 func (r *Repair) next(alone bool) string {
 	if r.OthersLost || !alone {
-		return "next: `forebay operator recover -c FILE`, without which this node waits for the others, " +
-			"or gives batches numbers that sinks have from them; then start it"
+		return "next: run `forebay operator recover -c FILE`, and then start the node. " +
+			"Without that recovery, the node would wait for the other nodes, or reuse batch numbers that sinks have already received from them"
 	}
-	return fmt.Sprintf("next: `forebay wal verify %s`, then start the node", r.Flags)
+	return fmt.Sprintf("next: run `forebay wal verify %s`, and then start the node", r.Flags)
 }

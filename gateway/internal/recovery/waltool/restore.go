@@ -41,9 +41,9 @@ func restore(ctx context.Context, dir string, expected ExpectedOwner, look func(
 		return nil, err
 	}
 	defer lost.Close()
-	done := &restored{Was: "there is no such file"}
+	done := &restored{Was: "the file is missing"}
 	if lost.Damaged {
-		done.Was = "it is damaged"
+		done.Was = "the file is corrupt"
 	}
 	id, err := done.identity(dir, expected, lost, look)
 	if err != nil {
@@ -72,7 +72,7 @@ func (r *restored) identity(dir string, expected ExpectedOwner, lost *datadir.Lo
 	found := map[uint32]stopped.Ownership{}
 	for _, k := range lost.Lanes {
 		if found[k], err = look(k); err != nil {
-			return id, fmt.Errorf("node.json is lost, and lane %d does not tell who votes on it: %w", k, err)
+			return id, fmt.Errorf("node.json is lost, and the voters of lane %d cannot be determined: %w", k, err)
 		}
 	}
 	id, r.Others, err = identityBy(dir, expected, found)
@@ -95,8 +95,7 @@ func identityBy(dir string, expected ExpectedOwner, lanes map[uint32]stopped.Own
 		}
 	}
 	if id.Node == "" || id.Gateway == "" {
-		return id, nil, fmt.Errorf("%w: node.json is lost, and the log does not tell whose it is: "+
-			"name the node's configuration, with -c", datadir.ErrForeignData)
+		return id, nil, fmt.Errorf("%w: node.json is lost, and the log does not identify its node and gateway: specify the node's configuration file with -c", datadir.ErrForeignData)
 	}
 	// If this node is a lane's only voter, the lane names this directory's incarnation. No other
 	// directory can have written that log.

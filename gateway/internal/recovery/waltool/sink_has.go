@@ -15,11 +15,12 @@ type SinkHas map[string]uint64
 // refuseInCluster refuses to move cursors in one copy of a whole log. A recovery can move them,
 // because it makes that copy the only one.
 func (d SinkHas) refuseInCluster(others, lane string) error {
-	return fmt.Errorf("%s, and --sink-has would change only this copy: nothing was changed. "+
-		"Stop all nodes, and go on from the disk that knows most: `forebay operator recover -c FILE%s`. "+
-		"It shows how far a disk knows each lane, and asks. Posted records that only other disks have are lost. "+
-		"Add a --sink-has for each other sink or lane that is ahead. "+
-		"Then start that node, move the data directories of the others away, and start them",
+	return fmt.Errorf("%s, and --sink-has would change only this node's copy; nothing was changed. "+
+		"Stop all nodes, and run `forebay operator recover -c FILE%s` on the node whose disk is most up to date. "+
+		"That command shows how far each lane extends on the disk, and asks for confirmation. "+
+		"Records received over HTTP that exist only on the other disks will be lost. "+
+		"Add a --sink-has flag for every other sink or lane that is ahead. "+
+		"Then start that node, move the data directories of the other nodes away, and start those nodes",
 		others, d.flags(lane))
 }
 
@@ -27,7 +28,7 @@ func (d SinkHas) refuseInCluster(others, lane string) error {
 func (d SinkHas) knownTo(st *state.State) error {
 	for name := range d {
 		if _, ok := st.Sink(name); !ok {
-			return UsageError{fmt.Errorf("--sink-has: the log knows no sink %q", name)}
+			return UsageError{fmt.Errorf("--sink-has: the log has no sink named %q", name)}
 		}
 	}
 	return nil

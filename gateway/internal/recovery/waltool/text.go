@@ -23,10 +23,10 @@ func ParseBatchRange(text string, lane uint32) (from, to uint64, err error) {
 		return 0, 0, UsageError{err}
 	}
 	if first.Lane != lane || last.Lane != lane {
-		return 0, 0, UsageError{fmt.Errorf("batch %s is not of lane %d: --lane names another", text, lane)}
+		return 0, 0, UsageError{fmt.Errorf("batch %s is not in lane %d: select its lane with --lane", text, lane)}
 	}
 	if last.Seq < first.Seq {
-		return 0, 0, UsageError{fmt.Errorf("batches %s end before they begin", text)}
+		return 0, 0, UsageError{fmt.Errorf("the batch range %s ends before it starts", text)}
 	}
 	return first.Seq, last.Seq, nil
 }
@@ -61,7 +61,7 @@ func batchID(id state.Form, seq uint64) string {
 
 func keptText(st *state.State) string {
 	if st.FirstSeq() > st.LastSeq() {
-		return fmt.Sprintf("none is, and the last one was %d", st.LastSeq())
+		return fmt.Sprintf("the log contains no batches, and the last batch was %d", st.LastSeq())
 	}
-	return fmt.Sprintf("the log has %s", RunText(st.FirstSeq(), st.LastSeq()))
+	return fmt.Sprintf("the log contains batches %s", RunText(st.FirstSeq(), st.LastSeq()))
 }

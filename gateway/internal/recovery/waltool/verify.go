@@ -95,7 +95,7 @@ func Verify(ctx context.Context, at Target, m Meter) (*Verification, error) {
 	v.next(at.Flags, inLog)
 	if own, _ := datadir.OwnerOf(at.dataDir()); own.Recovering {
 		v.Damage = append(v.Damage, datadir.ErrRecovering.Error())
-		v.Next = append(v.Next, "forebay operator recover "+at.ConfigFlag+"    ends what was begun, with the same --sink-has if there was one")
+		v.Next = append(v.Next, "forebay operator recover "+at.ConfigFlag+"    completes the interrupted recovery; pass the same --sink-has flags as before, if any")
 	}
 	v.Seconds = time.Since(begun).Seconds()
 	return v, nil
@@ -111,8 +111,7 @@ func (v *Verification) snapshots(files []stopped.SnapshotFile, stable *stopped.S
 		v.Snapshots++
 	}
 	if len(files) > 0 && files[0].Err == nil && files[0].TakenHere && files[0].Index > v.Last {
-		v.Damage = append(v.Damage, fmt.Sprintf("the log ends with entry %d, "+
-			"and snapshot %s was taken here from a log that held entry %d",
+		v.Damage = append(v.Damage, fmt.Sprintf("the log ends at entry %d, but snapshot %s was taken on this node when the log contained entry %d",
 			v.Last, files[0].Name, files[0].Index))
 	}
 }
@@ -121,18 +120,17 @@ func (v *Verification) stable(ownerErr error, flags string) {
 	var damaged *datadir.IdentityError
 	switch {
 	case errors.Is(ownerErr, fs.ErrNotExist) || errors.As(ownerErr, &damaged):
-		v.Unread = append(v.Unread, fmt.Sprintf("whose directory this is: %v: no node starts on it; "+
-			"`forebay wal repair %s` makes node.json anew", ownerErr, flags))
+		v.Unread = append(v.Unread, fmt.Sprintf("the owner of this directory: %v; no node can start on it until `forebay wal repair %s` has recreated node.json", ownerErr, flags))
 	case ownerErr != nil:
-		v.Unread = append(v.Unread, "whose directory this is: "+ownerErr.Error())
+		v.Unread = append(v.Unread, "the owner of this directory: "+ownerErr.Error())
 	}
 	switch {
 	case v.vote.bad != "":
 		v.Damage = append(v.Damage, v.vote.bad)
 	case v.running():
-		v.Unread = append(v.Unread, "Raft's term and vote: a node runs on the directory")
+		v.Unread = append(v.Unread, "the Raft term and vote: a node is running on this directory")
 	case v.vote.unread != nil:
-		v.Unread = append(v.Unread, "Raft's term and vote: "+v.vote.unread.Error())
+		v.Unread = append(v.Unread, "the Raft term and vote: "+v.vote.unread.Error())
 	}
 }
 
@@ -142,15 +140,15 @@ func (v *Verification) running() bool { return errors.Is(v.vote.unread, lanefile
 func (v *Verification) next(flags string, inLog bool) {
 	if inLog {
 		v.Next = append(v.Next,
-			"forebay wal import "+flags+" FILE    with an export of a copy or backup of this log: puts the bad entries in again",
-			"forebay wal repair "+flags+"    says what else can be done")
+			"forebay wal import "+flags+" FILE    restores the damaged entries from an export of a copy or backup of this log",
+			"forebay wal repair "+flags+"    shows the other options")
 	}
 	switch {
 	case v.vote.bad == "":
 	case v.vote.term == 0:
 		v.Next = append(v.Next, v.vote.advice)
 	default:
-		v.Next = append(v.Next, "forebay wal repair "+flags+"    makes Raft's term and vote anew: only this node votes on the log")
+		v.Next = append(v.Next, "forebay wal repair "+flags+"    recreates the Raft term and vote, because this node is the only voter of the log")
 	}
 }
 
@@ -167,10 +165,10 @@ func (v *Verification) batches(lane *Lane, blocks blockNotes) {
 	// A running node may have removed the snapshots since they were listed, so this is damage only
 	// on a stopped node.
 	case errors.Is(err, stopped.ErrNoBase) && len(v.report.Damage) == 0 && !v.running():
-		v.Damage = append(v.Damage, fmt.Sprintf("%s/snapshots: %v: restore the snapshots from a copy; or %s", v.Dir, err, lanefile.RestoreAdvice))
+		v.Damage = append(v.Damage, fmt.Sprintf("%s/snapshots: %v. Restore the snapshots from a copy. Alternatively, %s", v.Dir, err, lanefile.RestoreAdvice))
 		return
 	default:
-		v.Unread = append(v.Unread, "the state, and so the batches: "+err.Error())
+		v.Unread = append(v.Unread, "the lane's state, and therefore its batches: "+err.Error())
 		return
 	}
 	for seq := st.FirstSeq(); seq <= st.LastSeq(); seq = st.After(seq) {
@@ -185,11 +183,11 @@ func (v *Verification) batches(lane *Lane, blocks blockNotes) {
 			continue
 		}
 		if who := needing(st, seq); who != "" {
-			what += ", which " + who + " still needs"
+			what += "; the batch is still needed by " + who
 		} else {
-			what += ", which every sink has"
+			what += "; every sink has already received the batch"
 			if slices.ContainsFunc(st.Sinks(), func(k record.SinkState) bool { return k.Detached }) {
-				what += ", or gets from Kafka"
+				what += " or will read its records from Kafka"
 			}
 		}
 		v.Damage = append(v.Damage, fmt.Sprintf("batch %s: %s", info.ID, what))
@@ -215,7 +213,7 @@ func needing(st *state.State, seq uint64) string {
 		text += k.Name
 	}
 	if text == "" && len(st.Sinks()) == 0 {
-		return "a sink that is yet to come"
+		return "a sink that has not been added yet"
 	}
 	return text
 }
@@ -248,7 +246,7 @@ func (n blockNotes) compare(l state.Layout, info record.BatchInfo, runs []repair
 	}
 	for _, p := range l.Parcels {
 		if !within(runs, p.First, p.Index) {
-			return fmt.Sprintf("its letters lie in entries %s, of which some cannot be read", RunText(p.First, p.Index))
+			return fmt.Sprintf("its dead letters or redriven records are in entries %s, some of which cannot be read", RunText(p.First, p.Index))
 		}
 	}
 	var sum blockNote
@@ -261,12 +259,12 @@ func (n blockNotes) compare(l state.Layout, info record.BatchInfo, runs []repair
 		}
 		b := n[i]
 		if b.records < 0 {
-			return fmt.Sprintf("entry %d is not the block that it was", i)
+			return fmt.Sprintf("entry %d no longer contains a valid block", i)
 		}
 		sum = blockNote{sum.records + b.records, sum.bytes + b.bytes}
 	}
 	if sum != (blockNote{info.Records, info.Bytes}) {
-		return fmt.Sprintf("its entries %s hold %d records of %d bytes, and the state says %d of %d",
+		return fmt.Sprintf("entries %s contain %d records in %d bytes, but the lane's state expects %d records in %d bytes",
 			RunText(l.FirstIndex, l.LastIndex), sum.records, sum.bytes, info.Records, info.Bytes)
 	}
 	return ""

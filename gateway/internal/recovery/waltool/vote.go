@@ -41,11 +41,11 @@ func judgeVote(f *stopped.StableFile, ownerErr error) *vote {
 	switch {
 	case err == nil:
 	case errors.As(err, &damaged):
-		v.bad = fmt.Sprintf("%s, Raft's term and vote: %s", damaged.Path, damaged.What)
+		v.bad = fmt.Sprintf("%s (the Raft term and vote): %s", damaged.Path, damaged.What)
 		v.renewal(ownerErr)
 	case errors.Is(err, lanefile.ErrForeign):
 		v.bad = err.Error()
-		v.advice = "put the lane's own stable.db in its place; if that is lost, move this one away, and `forebay wal repair` makes a new one"
+		v.advice = "replace this file with the lane's own stable.db; if that is lost, move this file away and run `forebay wal repair` to create a new one"
 	case errors.As(err, &lost):
 		// The advice is printed once, apart from the damage.
 		v.bad, v.advice = lost.Describe(), lanefile.RestoreAdvice
@@ -63,9 +63,9 @@ func (v *vote) renewal(ownerErr error) {
 	case err == nil:
 		v.term = term
 	case len(v.stable.Voters()) > 1:
-		v.advice = fmt.Sprintf("%v: start the node with wal.onCorruption = \"repair\", "+
-			"the default in a cluster, and the others bring the lane up anew; "+
-			"`forebay operator peers --wait` tells when. If they are lost for good: `forebay operator recover -c FILE` needs no stable.db", err)
+		v.advice = fmt.Sprintf(`%v. Start the node with wal.onCorruption = "repair" (the default in a cluster), so that it copies the lane from the other nodes; `+
+			"`forebay operator peers --wait` returns when that is done. "+
+			"If the other nodes are permanently lost, run `forebay operator recover -c FILE`, which does not need stable.db", err)
 	default:
 		v.advice = fmt.Sprintf("%v: %s", err, lanefile.RestoreAdvice)
 	}
@@ -75,7 +75,7 @@ func (v *vote) renewal(ownerErr error) {
 func (v *vote) refused() error {
 	switch {
 	case v.unread != nil:
-		return fmt.Errorf("looking at Raft's term and vote: %w", v.unread)
+		return fmt.Errorf("reading the Raft term and vote: %w", v.unread)
 	case v.bad != "" && v.term == 0:
 		return fmt.Errorf("%w: %s: %s", ErrNotRepairable, v.bad, v.advice)
 	}
@@ -89,7 +89,7 @@ func (v *vote) renew(progress io.Writer, at time.Time) error {
 	}
 	kept, err := v.stable.Renew(v.term, at)
 	if err == nil && kept != "" {
-		fmt.Fprintf(progress, "the old stable.db lies in %s\n", filepath.Join(v.stable.Dir, filepath.Dir(kept)))
+		fmt.Fprintf(progress, "the old stable.db was saved in %s\n", filepath.Join(v.stable.Dir, filepath.Dir(kept)))
 	}
 	return err
 }

@@ -45,7 +45,7 @@ func wholeEntries(reader *repair.Reader, runs []repair.Run) stopped.Entries {
 				}
 				if e.Index > next || (runs != nil && !within(runs, next, next)) {
 					more = false
-					yield(nil, fmt.Errorf("entry %d is not whole", next))
+					yield(nil, fmt.Errorf("entry %d is damaged or missing", next))
 					return
 				}
 				next++
