@@ -102,7 +102,7 @@ func (l *Log) admit(logs []*raft.Log) error {
 			return fmt.Errorf("%w: entry %d after %d", ErrOutOfOrder, e.Index, logs[i-1].Index)
 		}
 		if n := len(e.Data) + len(e.Extensions); n > MaxEntry {
-			return fmt.Errorf("%w: entry %d has %d bytes, the most is %d", ErrTooLarge, e.Index, n, MaxEntry)
+			return fmt.Errorf("%w: entry %d has %d bytes, but the limit is %d", ErrTooLarge, e.Index, n, MaxEntry)
 		}
 		if i > 0 {
 			if err := checkTerm(logs[i-1].Term, e); err != nil {
@@ -130,7 +130,7 @@ func (l *Log) admit(logs []*raft.Log) error {
 		}
 		return l.cut(begin - 1)
 	case begin == 0 || (first <= last && (begin <= last || asked <= last)):
-		return fmt.Errorf("%w: entry %d, but the log ends with %d", ErrOutOfOrder, begin, last)
+		return fmt.Errorf("%w: entry %d, but the log ends at entry %d", ErrOutOfOrder, begin, last)
 	}
 	// The log is empty, or raft asked to delete all of it and then skipped entries. The skipped
 	// entries are in a leader's snapshot.
@@ -138,7 +138,7 @@ func (l *Log) admit(logs []*raft.Log) error {
 	if installed.index == before.index {
 		before = installed
 	} else if before.index == believed && believed > 0 {
-		return fmt.Errorf("%w: entry %d, but the log begins after the snapshot of entry %d", ErrOutOfOrder,
+		return fmt.Errorf("%w: entry %d, but the log starts after the snapshot at entry %d", ErrOutOfOrder,
 			begin, prev.index)
 	}
 	if err := checkTerm(before.term, logs[0]); err != nil {
@@ -151,7 +151,7 @@ func (l *Log) admit(logs []*raft.Log) error {
 // log, and Open would call it damage.
 func checkTerm(term uint64, e *raft.Log) error {
 	if e.Term < term {
-		return fmt.Errorf("%w: entry %d is of term %d, but the one before it of term %d", ErrOutOfOrder,
+		return fmt.Errorf("%w: entry %d has term %d, but the previous entry has term %d", ErrOutOfOrder,
 			e.Index, e.Term, term)
 	}
 	return nil
@@ -278,7 +278,7 @@ func (l *Log) sync(f *handle) error {
 func checkSize(f File, want int64) error {
 	got, err := f.Size()
 	if err == nil && got != want {
-		return fmt.Errorf("segment has %d bytes after the write, not %d", got, want)
+		return fmt.Errorf("segment has %d bytes after the write, expected %d", got, want)
 	}
 	return err
 }
@@ -346,7 +346,7 @@ func (l *Log) openLibrary() error {
 	l.buffer.opened(lib, int(l.cfg.SegmentSize))
 	last, err := lib.LastIndex()
 	if err == nil && last != l.active.last {
-		err = fmt.Errorf("the library sees entries up to %d, not %d", last, l.active.last)
+		err = fmt.Errorf("the segment library reports entries up to %d, expected %d", last, l.active.last)
 	}
 	if err != nil {
 		return l.fail("opening", l.p.Segments, err)

@@ -187,7 +187,7 @@ func (l *Log) offsets(f File, first, last uint64, size int64) ([]uint32, error) 
 	}
 	if sc.Next != last+1 {
 		return nil, l.corrupt(first, sc.Off, sc.Next, fmt.Sprintf("entries up to %d", last),
-			fmt.Sprintf("the end after entry %d", sc.Next-1), nil)
+			fmt.Sprintf("the end of the segment after entry %d", sc.Next-1), nil)
 	}
 	return offsets, nil
 }

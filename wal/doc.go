@@ -1,20 +1,21 @@
-// Package wal is the log on this node's disk. It is a raft.LogStore and a raft.MonotonicLogStore
-// over segments that tidwall/wal writes.
+// Package wal implements the write-ahead log on this node's disk. It is a raft.LogStore and a
+// raft.MonotonicLogStore, built on segments that are written by tidwall/wal.
 //
-// It promises:
+// The package guarantees the following:
 //
-//   - When StoreLogs has returned nil, the entries survive kill -9 and power cuts.
-//   - GetLog returns what was stored, or an error. Every read from disk checks two CRC-32C sums
-//     and the index.
-//   - After a failed write or sync nothing more is written. Every later store returns the first
-//     error, and the next Open recovers.
-//   - Open cuts off a torn tail, which was never acknowledged, and nothing else. Damage is a
-//     [*CorruptError], and Open finds it before it changes anything.
+//   - Once StoreLogs has returned nil, the entries survive kill -9 and power loss.
+//   - GetLog returns either exactly what was stored or an error. Every read from disk verifies two
+//     CRC-32C checksums and the entry's index.
+//   - After a write or sync has failed, nothing more is written. Every later store returns the
+//     first error, and the next Open recovers the log.
+//   - Open truncates a torn tail, which was never acknowledged, and nothing else. It reports damage
+//     as a [*CorruptError], and detects the damage before it changes anything.
 //   - Compaction never deletes an entry at or above the floor.
 //
-// A Log is safe for concurrent use. Stores and deletions take turns. Reads do not wait for their
-// syncs.
+// A Log is safe for concurrent use. Stores and deletions are serialized, and reads do not wait for
+// their syncs.
 //
-// [Inspect] reads a log without owning it, and [Hold] repairs a stopped one. Both forward to
-// internal/storage/repair. DESIGN.md draws the bytes and argues each crash point.
+// [Inspect] reads a log without owning it, and [Hold] locks a stopped log for repair. Both forward
+// to internal/storage/repair. DESIGN.md shows the on-disk format and explains why each crash point
+// is safe.
 package wal

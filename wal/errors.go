@@ -10,16 +10,16 @@ var (
 	ErrClosed = errors.New("log is closed")
 	// ErrStalled says that a store or a read took longer than Config.StallTimeout. A write may
 	// still reach the disk, so the process must end.
-	ErrStalled = errors.New("disk operation hangs")
+	ErrStalled = errors.New("disk operation is stalled")
 	// ErrOutOfOrder refuses entries whose index or term does not follow the last entry. Nothing
 	// was written.
 	ErrOutOfOrder = errors.New("entry is out of order")
 	// ErrTooLarge refuses an entry over MaxEntry. Nothing was written.
 	ErrTooLarge = errors.New("entry is too large")
 	// ErrApplied refuses to delete applied entries from the end. Nothing was deleted.
-	ErrApplied = errors.New("entries are applied and cannot be deleted from the end")
+	ErrApplied = errors.New("cannot truncate entries that have already been applied")
 	// ErrRange refuses to delete from the middle of the log. Nothing was deleted.
-	ErrRange = errors.New("range is neither at the beginning nor at the end of the log")
+	ErrRange = errors.New("cannot delete a range from the middle of the log")
 )
 
 // FailedError is the first failed write, sync or removal. The log takes nothing more until it is
@@ -36,7 +36,7 @@ func (e *FailedError) Error() string { return fmt.Sprintf("%s: %v", e.Context(),
 
 // Context is the text of Error without the cause.
 func (e *FailedError) Context() string {
-	return fmt.Sprintf("%s to %s failed, the log takes nothing more until it is opened again", e.Op, e.Path)
+	return fmt.Sprintf("%s failed for %s, so the log rejects all writes until it is reopened", e.Op, e.Path)
 }
 
 // Unwrap returns the system's error.

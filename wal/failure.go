@@ -62,5 +62,5 @@ func (l *Log) watch() (end func()) {
 
 // stalled fails the log because an operation hangs.
 func (l *Log) stalled(took time.Duration) {
-	_ = l.failure.set(fmt.Errorf("%w: %s, for %s by now", ErrStalled, l.p.Dir, took.Round(time.Millisecond)))
+	_ = l.failure.set(fmt.Errorf("%w: %s has not responded for %s", ErrStalled, l.p.Dir, took.Round(time.Millisecond)))
 }

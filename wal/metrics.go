@@ -31,19 +31,19 @@ func newMetrics(l *Log) *logMetrics {
 			Name: "forebay_wal_append_seconds", Help: "Time to write and sync one group of entries.", Buckets: buckets,
 		}),
 		syncSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "forebay_wal_sync_seconds", Help: "Time of the sync of one group of entries.", Buckets: buckets,
+			Name: "forebay_wal_sync_seconds", Help: "Time to sync one group of entries.", Buckets: buckets,
 		}),
 		appended: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "forebay_wal_appended_entries_total", Help: "Entries written and synced.",
 		}),
 		appendedBytes: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "forebay_wal_appended_bytes_total", Help: "Bytes of entries written and synced, frames included.",
+			Name: "forebay_wal_appended_bytes_total", Help: "Bytes of entries written and synced, including framing.",
 		}),
 		coldReads: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "forebay_wal_cold_reads_total", Help: "Entries read from disk, and not from memory.",
+			Name: "forebay_wal_cold_reads_total", Help: "Entries read from disk instead of from memory.",
 		}),
 		tornTails: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "forebay_wal_torn_tails_total", Help: "Torn tails cut off at open; they were never acknowledged.",
+			Name: "forebay_wal_torn_tails_total", Help: "Torn tails truncated when the log was opened. A torn tail was never acknowledged.",
 		}),
 	}
 	gauge := func(name, help string, value func() float64) prometheus.Collector {
@@ -51,15 +51,15 @@ func newMetrics(l *Log) *logMetrics {
 	}
 	m.collectors = []prometheus.Collector{
 		m.appendSeconds, m.syncSeconds, m.appended, m.appendedBytes, m.coldReads, m.tornTails,
-		gauge("forebay_wal_bytes", "Bytes of the segments on disk.", func() float64 { return float64(l.Bytes()) }),
-		gauge("forebay_wal_segments", "Segments on disk.", func() float64 { return float64(l.Stats().Segments) }),
-		gauge("forebay_wal_first_index", "Oldest entry, 0 if there is none.",
+		gauge("forebay_wal_bytes", "Total size of the segments on disk, in bytes.", func() float64 { return float64(l.Bytes()) }),
+		gauge("forebay_wal_segments", "Number of segments on disk.", func() float64 { return float64(l.Stats().Segments) }),
+		gauge("forebay_wal_first_index", "Index of the oldest entry, or 0 if the log is empty.",
 			func() float64 { return float64(l.Stats().First) }),
-		gauge("forebay_wal_last_index", "Newest entry, 0 if there is none.",
+		gauge("forebay_wal_last_index", "Index of the newest entry, or 0 if the log is empty.",
 			func() float64 { return float64(l.Stats().Last) }),
-		gauge("forebay_wal_floor_index", "First entry that is still needed.",
+		gauge("forebay_wal_floor_index", "Index of the first entry that is still needed.",
 			func() float64 { return float64(l.Stats().Floor) }),
-		gauge("forebay_wal_failed", "1 after a failed write or sync, or damage.", func() float64 {
+		gauge("forebay_wal_failed", "1 if a write or sync has failed or damage was found, otherwise 0.", func() float64 {
 			if l.Err() != nil {
 				return 1
 			}

@@ -25,7 +25,7 @@ func (cfg *Config) applyDefaults() error {
 	}
 	cfg.SegmentSize = cmp.Or(cfg.SegmentSize, DefaultSegmentSize)
 	if cfg.SegmentSize < minSegmentSize || cfg.SegmentSize > logfile.MaxSegmentSize {
-		return fmt.Errorf("wal: SegmentSize is %d, it must be %d to %d", cfg.SegmentSize, minSegmentSize,
+		return fmt.Errorf("wal: SegmentSize is %d, but must be between %d and %d", cfg.SegmentSize, minSegmentSize,
 			logfile.MaxSegmentSize)
 	}
 	cfg.RingBytes = cmp.Or(cfg.RingBytes, DefaultRingBytes)
@@ -70,7 +70,7 @@ func Open(cfg Config) (*Log, error) {
 
 func (l *Log) open() error {
 	if err := l.files.MkdirAll(l.p.Dir); err != nil {
-		return fmt.Errorf("making the directory: %w", err)
+		return fmt.Errorf("creating the directory: %w", err)
 	}
 	var err error
 	if l.lock, err = logfile.LockDir(l.p.Lock, l.cfg.LockWait); err != nil {
@@ -84,7 +84,7 @@ func (l *Log) open() error {
 		return err
 	}
 	if s.Fresh && l.cfg.SnapshotTaken && l.cfg.SnapshotIndex > 0 {
-		return l.lostError("no log at all")
+		return l.lostError("no log")
 	}
 	if s.Fresh || s.Manifest.Resetting {
 		if s, err = l.initialize(s); err != nil {
@@ -96,7 +96,7 @@ func (l *Log) open() error {
 		return err
 	}
 	if end := max(f.tail.Last, s.Manifest.First-1); l.cfg.SnapshotTaken && end < l.cfg.SnapshotIndex {
-		return l.lostError(fmt.Sprintf("a log that ends with entry %d", end))
+		return l.lostError(fmt.Sprintf("a log that ends at entry %d", end))
 	}
 	// Nothing was changed up to here.
 	if err := l.adopt(s, f); err != nil {
@@ -104,7 +104,7 @@ func (l *Log) open() error {
 	}
 	l.applied.Store(l.cfg.SnapshotIndex)
 	if l.outdated(f) {
-		l.log.Warn("wal ends before the newest snapshot and is emptied", "dir", l.p.Dir,
+		l.log.Warn("log ends before the newest snapshot; emptying it", "dir", l.p.Dir,
 			"last", l.last, "snapshot", l.cfg.SnapshotIndex)
 		return l.reset(entryID{l.cfg.SnapshotIndex, l.cfg.SnapshotTerm})
 	}
@@ -115,7 +115,7 @@ func (l *Log) open() error {
 func (l *Log) lostError(found string) error {
 	return &CorruptError{
 		Dir: l.p.Dir, Offset: -1, Index: l.cfg.SnapshotIndex, Found: found,
-		Expected: fmt.Sprintf("entries up to %d, which a snapshot was taken of on this node", l.cfg.SnapshotIndex),
+		Expected: fmt.Sprintf("entries up to %d, because this node took a snapshot at that entry", l.cfg.SnapshotIndex),
 	}
 }
 
@@ -133,7 +133,7 @@ func (l *Log) initialize(s *logfile.Survey) (*logfile.Survey, error) {
 		before = entryID{s.Manifest.PrevIndex, s.Manifest.PrevTerm}
 	}
 	if err := l.files.MkdirAll(l.p.Segments); err != nil {
-		return nil, fmt.Errorf("making the directory of segments: %w", err)
+		return nil, fmt.Errorf("creating the segment directory: %w", err)
 	}
 	err := l.files.SyncDir(filepath.Dir(l.p.Dir))
 	if err == nil {
@@ -150,12 +150,12 @@ func (l *Log) initialize(s *logfile.Survey) (*logfile.Survey, error) {
 	}
 	tail, err := l.resetFiles(before)
 	if err != nil {
-		return nil, fmt.Errorf("beginning the log: %w", err)
+		return nil, fmt.Errorf("initializing the log: %w", err)
 	}
 	err = errors.Join(tail.release(), l.manifest.Close(), l.marks.Close())
 	l.manifest, l.marks = nil, nil
 	if err != nil {
-		return nil, fmt.Errorf("beginning the log: %w", err)
+		return nil, fmt.Errorf("initializing the log: %w", err)
 	}
 	return logfile.TakeSurvey(l.files, l.p)
 }
@@ -178,7 +178,7 @@ func (l *Log) examine(s *logfile.Survey) (*findings, error) {
 	if s.Manifest.First > snap+1 {
 		return nil, s.Corrupt(s.Manifest.First, -1, snap+1,
 			fmt.Sprintf("entry %d, the first after the newest snapshot", snap+1),
-			fmt.Sprintf("a log that begins with entry %d (is a snapshot missing?)", s.Manifest.First), nil)
+			fmt.Sprintf("a log that starts at entry %d (a snapshot may be missing)", s.Manifest.First), nil)
 	}
 	f := &findings{}
 	term := s.Manifest.PrevTerm
@@ -231,12 +231,12 @@ func (l *Log) keepStart(h logfile.Header, body []byte) {
 // adopt brings the directory in line with the findings, and sets up the Log from them.
 func (l *Log) adopt(s *logfile.Survey, f *findings) error {
 	if err := l.removeLeftovers(s); err != nil {
-		return fmt.Errorf("removing leftovers: %w", err)
+		return fmt.Errorf("removing leftover files: %w", err)
 	}
 	tailFirst := s.Segments[len(s.Segments)-1].First
 	file, err := l.files.Open(l.p.Segment(tailFirst), os.O_RDWR)
 	if err != nil {
-		return fmt.Errorf("opening the last segment, is it writable?: %w", err)
+		return fmt.Errorf("opening the last segment (check that it is writable): %w", err)
 	}
 	tail := &segment{
 		id: l.newID(), first: tailFirst, last: f.tail.Last, size: f.tail.End, file: newHandle(file),
@@ -278,7 +278,7 @@ func (l *Log) removeLeftovers(s *logfile.Survey) error {
 		// A bad structure concerns only this file, which nobody needs. EIO may concern the whole
 		// disk.
 		if errors.Is(err, system.ErrBadStructure) {
-			l.log.Warn("wal leftover of a trim cannot be removed, and stays", "dir", l.p.Dir, "segment", name, "error", err)
+			l.log.Warn("failed to remove a trimmed log segment; leaving it in place", "dir", l.p.Dir, "segment", name, "error", err)
 		} else if err != nil {
 			return err
 		}
@@ -290,7 +290,7 @@ func (l *Log) removeLeftovers(s *logfile.Survey) error {
 // those bytes may be only in the page cache, where the kernel marks them clean.
 func (l *Log) repairTail(s *logfile.Survey, f *findings, tail *segment) error {
 	if t := f.tail.Torn; t != nil {
-		l.log.Warn("wal torn tail cut off; it was never acknowledged", "dir", l.p.Dir, "segment", t.Segment,
+		l.log.Warn("truncated a torn tail of the log; that data was never acknowledged", "dir", l.p.Dir, "segment", t.Segment,
 			"offset", t.Offset, "bytes", t.Bytes, "index", t.Index, "expected", t.Expected, "found", t.Found)
 		l.metrics.tornTails.Inc()
 		l.torn = t.Bytes

@@ -185,7 +185,7 @@ func (l *Log) readFrame(sp span, into *[]byte, out *raft.Log) error {
 	if n < len(buf) {
 		if err == nil || errors.Is(err, io.EOF) {
 			return l.corrupt(sp.segment, sp.off, sp.index, fmt.Sprintf("a frame of %d bytes", len(buf)),
-				fmt.Sprintf("the end of the file after %d", n), nil)
+				fmt.Sprintf("the end of the file after %d bytes", n), nil)
 		}
 		return l.corrupt(sp.segment, sp.off, sp.index, "readable bytes", err.Error(), err)
 	}
@@ -194,7 +194,7 @@ func (l *Log) readFrame(sp span, into *[]byte, out *raft.Log) error {
 	h, body, bad := sc.Frame()
 	if bad == nil && sc.Off != int64(len(buf)) {
 		bad = &logfile.BadFrame{Index: sp.index, Expected: fmt.Sprintf("a frame of %d bytes",
-			len(buf)), Found: fmt.Sprintf("one of %d", sc.Off)}
+			len(buf)), Found: fmt.Sprintf("a frame of %d bytes", sc.Off)}
 	}
 	if bad != nil {
 		return l.corrupt(sp.segment, sp.off+bad.Offset, bad.Index, bad.Expected, bad.Found, bad.Err)

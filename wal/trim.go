@@ -101,7 +101,7 @@ func (l *Log) removeOldest() (int64, error) {
 	if l.manifest.Bloated() {
 		// Compacting is optional. A full disk may have no room for it, and that is no failure.
 		if err := l.watched(l.manifest.Compact); err != nil {
-			l.log.Warn("wal manifest could not be tidied", "dir", l.p.Dir, "error", err)
+			l.log.Warn("failed to compact the log's manifest", "dir", l.p.Dir, "error", err)
 		}
 	}
 	return s.size, nil

@@ -225,7 +225,7 @@ func (l *Log) reset(before entryID) error {
 	l.mu.Lock()
 	l.active.file = file
 	l.mu.Unlock()
-	l.log.Info("wal emptied", "dir", l.p.Dir, "first", before.index+1)
+	l.log.Info("log emptied", "dir", l.p.Dir, "first", before.index+1)
 	return l.openLibrary()
 }
 

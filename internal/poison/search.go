@@ -1,6 +1,6 @@
-// Package poison finds the record behind an error that a sink cannot explain. It needs only the
-// contract of a sink: it delivers parts of a batch, and lets each settle fail. batcher/DESIGN.md
-// has the reasons.
+// Package poison finds the record that causes an error which the sink cannot attribute to any
+// record. It relies only on the sink contract: it delivers parts of a batch, and makes the settle
+// step of each delivery fail. batcher/DESIGN.md explains the reasons for this design.
 package poison
 
 import (
@@ -78,7 +78,7 @@ func TrialsStore(writesFirst bool, dry DryRunner) bool {
 }
 
 // ErrPasses means that the error did not repeat.
-var ErrPasses = errors.New("the records pass")
+var ErrPasses = errors.New("the error did not recur when the records were tested")
 
 // Find returns the suspects of a failure, with the evidence that came up on the way.
 func (s *Search) Find(ctx context.Context, failure *record.UnexplainedError) (*Finding, error) {

@@ -9,8 +9,8 @@ import (
 )
 
 var (
-	errTrial  = errors.New("the attempt was a trial")
-	errEnough = errors.New("no further record is needed")
+	errTrial  = errors.New("the delivery attempt was only a test")
+	errEnough = errors.New("no more records are needed")
 )
 
 // selection picks the records of a trial. An index counts the included records of the batch, and

@@ -1,8 +1,9 @@
-// Package readback is the contract between an audit or a rewind and a sink that can read its
-// destination. An [Evaluator] tells what a record would become, and a scan tells what is stored.
+// Package readback defines the contract that an audit or a rewind uses with a sink that can read
+// its destination back. An [Evaluator] reports which rows a record would produce, and a scan
+// reports which rows are stored.
 //
-// A row is reduced to its origin and a digest of its values. Digests never leave the process.
-// gateway/internal/recovery/audit/DESIGN.md says how they are compared.
+// Each row is reduced to its origin and a digest of its values. Digests never leave the process.
+// gateway/internal/recovery/audit/DESIGN.md explains how they are compared.
 package readback
 
 import (

@@ -1,12 +1,13 @@
-// Package selection defines which records a sink gets from a batch.
+// Package selection defines which records of a batch a sink receives.
 //
-// A sink gets the records of the topics that applied to it at that batch, except those that its
-// destination already had when it was adopted. After them, it gets the dead letters and redriven
-// records that the batch carries for it, which this package calls letters. A record that the sink
-// has refused is still part of the selection, so that the records after it keep their indexes.
+// A sink receives the records of the topics that applied to it at that batch, except for records
+// that its destination already contained when it was adopted. After those, it receives the dead
+// letters and redriven records that the batch carries for it, which this package calls letters. A
+// record that the sink has refused remains part of the selection, so that the records after it keep
+// their indexes.
 //
-// The batcher delivers by this definition. The audit, rewind, replay, tail and trace use it to find
-// out what was delivered, or what will be.
+// The batcher delivers according to this definition. The audit, rewind, replay, tail and trace
+// commands use it to determine what was delivered or will be delivered.
 package selection
 
 import (

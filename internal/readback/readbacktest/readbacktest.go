@@ -1,4 +1,5 @@
-// Package readbacktest tests a sink's reader without a log.
+// Package readbacktest provides helpers that test a sink's implementation of package readback
+// without running a log.
 package readbacktest
 
 import (

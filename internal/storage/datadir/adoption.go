@@ -13,7 +13,7 @@ import (
 const adoptionName = "adoption.json"
 
 // ErrAdoptAgain says that `operator adopt` was interrupted.
-var ErrAdoptAgain = errors.New("an adoption was begun here and has not ended: type `forebay operator adopt -c FILE` again")
+var ErrAdoptAgain = errors.New("an adoption of this data directory was interrupted: run `forebay operator adopt -c FILE` again to complete it")
 
 // Adopting tells whether an adoption has begun in the data directory and has not ended.
 func Adopting(dir string) bool {

@@ -59,7 +59,7 @@ func checkMembership(c Configured, id *Identity) error {
 	case id.Recovering:
 		return ErrRecoverAgain
 	case !c.Cluster && id.Member():
-		return fmt.Errorf("%w: it belongs to a node of a cluster, and the configuration has no [cluster]: give it that of the other nodes", ErrForeignData)
+		return fmt.Errorf("%w: it belongs to a cluster node, but the configuration has no [cluster] table: add the same table that the other nodes use", ErrForeignData)
 	case c.Cluster:
 		return id.CheckLanes(c.Lanes)
 	}

@@ -33,10 +33,10 @@ var (
 	// succeed.
 	ErrInUse = errors.New("in use by another process")
 	// ErrLaneGone says that node.json lists a lane whose directory is missing or empty.
-	ErrLaneGone = errors.New("the lane's directory is gone")
+	ErrLaneGone = errors.New("the lane's directory is missing")
 	// ErrForeignData says that the data directory belongs to another node or gateway, has a newer
 	// version, or has lost something.
-	ErrForeignData = errors.New("not this node's data directory")
+	ErrForeignData = errors.New("cannot use the data directory")
 )
 
 // Dir is a data directory that this process holds.
@@ -53,14 +53,14 @@ type Dir struct {
 // gateway.
 func Open(ctx context.Context, path, node, gateway string, wait Wait) (*Dir, error) {
 	if err := os.MkdirAll(path, 0o750); err != nil {
-		return nil, fmt.Errorf("making the data directory: %w", err)
+		return nil, fmt.Errorf("creating the data directory: %w", err)
 	}
 	lock, err := lockFile(ctx, filepath.Join(path, "lock"), wait)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return nil, fmt.Errorf("locking the data directory: %w: make %s writable for the user that runs this", err, path)
+		return nil, fmt.Errorf("locking the data directory: %w: make %s writable for the user that runs Forebay", err, path)
 	case errors.Is(err, syscall.EROFS):
-		return nil, fmt.Errorf("locking the data directory: %w: set node.dataDir to a disk that can be written", err)
+		return nil, fmt.Errorf("locking the data directory: %w: set node.dataDir to a directory on a writable file system", err)
 	case err != nil:
 		return nil, fmt.Errorf("locking the data directory %s: %w", path, err)
 	}
@@ -135,7 +135,7 @@ func (d *Dir) claim(node, gateway string) error {
 }
 
 func (d *Dir) errNoIdentity() error {
-	return &IdentityError{d.path, "holds a log but no node.json"}
+	return &IdentityError{d.path, "contains a log but no node.json"}
 }
 
 func (d *Dir) write() error { return d.identity.write(d.path) }
@@ -149,7 +149,7 @@ func (d *Dir) RecordCluster(lanes uint32, plan *peer.Plan) error {
 	}
 	d.identity.Cluster, d.identity.Plan = lanes, plan
 	if err := d.write(); err != nil {
-		return fmt.Errorf("recording the cluster: %w", err)
+		return fmt.Errorf("recording the cluster in node.json: %w", err)
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func (d *Dir) DropLane(k uint32) error {
 	d.identity.Lanes = slices.DeleteFunc(slices.Clone(d.identity.Lanes), func(lane uint32) bool { return lane == k })
 	d.reincarnate()
 	if err := d.write(); err != nil {
-		return fmt.Errorf("taking a new incarnation: %w", err)
+		return fmt.Errorf("recording a new incarnation in node.json: %w", err)
 	}
 	return nil
 }

@@ -1,9 +1,10 @@
-// Package datadir owns a node's data directory: the lock, node.json and its copy, and the lanes'
-// folders. It does not read or write a lane's files.
+// Package datadir manages a node's data directory: the lock, node.json and its backup copy, and the
+// directories of the lanes. It does not read or write the files inside a lane's directory.
 //
-//   - [Open] holds the directory for a node, and [OpenStopped] for an operator's command.
-//   - [OpenLost] holds a directory whose node.json must be rebuilt.
-//   - [Check], [OwnerOf] and [Holder] change nothing. A node may run meanwhile.
+//   - [Open] locks the directory for a node, and [OpenStopped] locks it for an operator's command.
+//   - [OpenLost] locks a directory whose node.json has to be rebuilt.
+//   - [Check], [OwnerOf] and [Holder] change nothing, so they can be used while a node is running.
 //
-// replicate/FORMATS.md shows the layout, and explains the order of the writes.
+// replicate/FORMATS.md shows the layout of the directory and explains the order in which its files
+// are written.
 package datadir

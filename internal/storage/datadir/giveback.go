@@ -42,7 +42,7 @@ func GiveBack(dir string) error {
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("giving root's files in %s to the node's user: %w: run `chown -R %d:%d %s` before the node starts", dir, err, user.Uid, user.Gid, dir)
+		return fmt.Errorf("changing the owner of root's files in %s to the node's user: %w: run `chown -R %d:%d %s` before you start the node", dir, err, user.Uid, user.Gid, dir)
 	}
 	return nil
 }

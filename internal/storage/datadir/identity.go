@@ -55,8 +55,9 @@ func (i *Identity) LaneCount() uint32 {
 // CheckLanes compares cluster.lanes with the log. configured is 0 if the key is left out.
 func (i *Identity) CheckLanes(configured uint32) error {
 	if lanes := i.LaneCount(); lanes > 0 && configured > 0 && configured != lanes {
-		return fmt.Errorf("%w: its log has %d lanes, for ever, and cluster.lanes says %d: leave it out, or set it to %d; `forebay operator adopt -c FILE` makes a new log with other lanes. "+
-			"If another node has done that, move this data directory away", ErrForeignData, lanes, configured, lanes)
+		return fmt.Errorf("%w: its log has a fixed number of lanes, %d, but cluster.lanes is %d. Remove that key, or set it to %d. "+
+			"To change the number of lanes, create a new log with `forebay operator adopt -c FILE`; "+
+			"if that has already been done on another node, move this data directory away", ErrForeignData, lanes, configured, lanes)
 	}
 	return nil
 }
@@ -81,7 +82,7 @@ func WithRepair(err error, configFlag string) error {
 	if !errors.As(err, &lost) {
 		return err
 	}
-	return fmt.Errorf("%w: `forebay wal repair %s` makes it anew, and the node goes on with its log", err, configFlag)
+	return fmt.Errorf("%w: run `forebay wal repair %s` to recreate the file, after which the node resumes from its log", err, configFlag)
 }
 
 // readIdentity reads node.json or its copy. A missing file gives fs.ErrNotExist, and a damaged one
@@ -100,9 +101,10 @@ func readIdentity(dir, name string) (found Identity, err error) {
 	}
 	switch {
 	case version.Version == 0:
-		return found, damagedIdentity(dir, name, errors.New("it has no version"))
+		return found, damagedIdentity(dir, name, errors.New("the version field is missing"))
 	case version.Version != Version:
-		return found, fmt.Errorf("%w: %s has format version %d, this program reads version %d: run the version of Forebay that wrote it; nothing was touched", ErrForeignData, dir, version.Version, Version)
+		return found, fmt.Errorf("%w: %s has format version %d, but this version of Forebay reads format version %d: "+
+			"run the version of Forebay that wrote it; nothing was changed", ErrForeignData, dir, version.Version, Version)
 	}
 	type identity Identity // the decoder's errors show this name to the operator
 	if err := json.Unmarshal(text, (*identity)(&found)); err != nil {
@@ -112,7 +114,7 @@ func readIdentity(dir, name string) (found Identity, err error) {
 }
 
 func damagedIdentity(dir, name string, err error) error {
-	return &IdentityError{dir, fmt.Sprintf("has a log, and its %s is damaged (%v)", name, err)}
+	return &IdentityError{dir, fmt.Sprintf("contains a log, but its %s is damaged (%v)", name, err)}
 }
 
 // wholeIdentity is readIdentity that also checks the incarnation.
@@ -130,7 +132,7 @@ func wholeIdentity(dir, name string) (Identity, error) {
 func (i *Identity) incarnation() (in [16]byte, err error) {
 	bytes, err := hex.DecodeString(i.Incarnation)
 	if err != nil || len(bytes) != len(in) {
-		return in, fmt.Errorf("incarnation %q", i.Incarnation)
+		return in, fmt.Errorf("invalid incarnation %q", i.Incarnation)
 	}
 	return [16]byte(bytes), nil
 }
@@ -139,9 +141,9 @@ func (i *Identity) incarnation() (in [16]byte, err error) {
 func (i *Identity) Belongs(dir, node, gateway string) error {
 	switch {
 	case i.Node != node:
-		return fmt.Errorf("%w: %s belongs to node %q, this is node %q: correct node.id or node.dataDir", ErrForeignData, dir, i.Node, node)
+		return fmt.Errorf("%w: %s belongs to node %q, but this is node %q: correct node.id or node.dataDir", ErrForeignData, dir, i.Node, node)
 	case i.Gateway != gateway:
-		return fmt.Errorf("%w: %s belongs to gateway %q, this is gateway %q: correct node.gateway or node.dataDir", ErrForeignData, dir, i.Gateway, gateway)
+		return fmt.Errorf("%w: %s belongs to gateway %q, but this is gateway %q: correct node.gateway or node.dataDir", ErrForeignData, dir, i.Gateway, gateway)
 	}
 	return nil
 }

@@ -33,19 +33,19 @@ func (d *Dir) MakeLane(k uint32) (string, error) {
 	defer d.mu.Unlock()
 	switch {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		return "", fmt.Errorf("looking into the lane's directory: %w", err)
+		return "", fmt.Errorf("listing the lane's directory: %w", err)
 	case len(held) == 0 && slices.Contains(d.identity.Lanes, k):
 		return "", d.errGone(k)
 	}
 	if err := os.MkdirAll(path, 0o750); err != nil {
-		return "", fmt.Errorf("making the lane's directory: %w", err)
+		return "", fmt.Errorf("creating the lane's directory: %w", err)
 	}
 	return path, nil
 }
 
 // errGone says that a recorded lane has lost its directory.
 func (d *Dir) errGone(k uint32) error {
-	return fmt.Errorf("%w: %s is gone or empty, and with it the log of lane %d: %s%w", ErrForeignData, d.LanePath(k), k, lanefile.RestoreAdvice, silent{ErrLaneGone})
+	return fmt.Errorf("%w: %s is missing or empty, so the log of lane %d is lost: %s%w", ErrForeignData, d.LanePath(k), k, lanefile.RestoreAdvice, silent{ErrLaneGone})
 }
 
 // RecordLane records that a lane has its log in this directory.
@@ -90,7 +90,7 @@ func (d *Dir) EmptyLanes() (empty []bool, err error) {
 		for _, part := range []string{"log", "snapshots"} {
 			files, err := os.ReadDir(filepath.Join(path, part))
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return nil, fmt.Errorf("looking into the lane's directory: %w", err)
+				return nil, fmt.Errorf("listing the lane's directory: %w", err)
 			}
 			for _, f := range files {
 				info, err := f.Info()
@@ -115,7 +115,7 @@ func LanesIn(dir string) ([]uint32, error) {
 		}
 		held, err := os.ReadDir(filepath.Join(LanesPath(dir), e.Name()))
 		if err != nil {
-			return nil, fmt.Errorf("looking into the lane's directory: %w", err)
+			return nil, fmt.Errorf("listing the lane's directory: %w", err)
 		}
 		if len(held) > 0 {
 			lanes = append(lanes, uint32(k))

@@ -45,7 +45,7 @@ func lockFile(ctx context.Context, path string, wait Wait) (*os.File, error) {
 			holder := lockHolder(f)
 			if !time.Now().Before(deadline) {
 				f.Close()
-				return nil, fmt.Errorf("%w (%q): end that one, or set another node.dataDir", ErrInUse, holder)
+				return nil, fmt.Errorf("%w (%q): stop that process, or set a different node.dataDir", ErrInUse, holder)
 			}
 			wait.begins(holder)
 		}

@@ -58,11 +58,11 @@ func (l *Lost) Restore(id Identity, stamp string) (kept string, err error) {
 	if l.Damaged {
 		kept = fmt.Sprintf("%s.%s", identityName, stamp)
 		if err := os.Rename(filepath.Join(l.path, identityName), filepath.Join(l.path, kept)); err != nil {
-			return "", fmt.Errorf("keeping the damaged node.json: %w", err)
+			return "", fmt.Errorf("saving the damaged node.json: %w", err)
 		}
 	}
 	if err := id.write(l.path); err != nil {
-		return "", fmt.Errorf("making node.json anew: %w", err)
+		return "", fmt.Errorf("recreating node.json: %w", err)
 	}
 	return kept, nil
 }

@@ -24,10 +24,10 @@ type Owner struct {
 
 // ErrRecovering says that `operator recover` was interrupted. The node does not start until the
 // recovery is complete.
-var ErrRecovering = errors.New("a recovery of this disk was begun and has not ended")
+var ErrRecovering = errors.New("a recovery of this data directory was interrupted")
 
 // ErrRecoverAgain is ErrRecovering with advice on what to do.
-var ErrRecoverAgain = fmt.Errorf("%w: type `forebay operator recover -c FILE` again, with the same --sink-has if there was one", ErrRecovering)
+var ErrRecoverAgain = fmt.Errorf("%w: run `forebay operator recover -c FILE` again, with the same --sink-has flags as before, if any", ErrRecovering)
 
 // OwnerOf reads the owner of a data directory, without locking it.
 func OwnerOf(dir string) (Owner, error) {
@@ -40,14 +40,14 @@ func OwnerOf(dir string) (Owner, error) {
 func OpenStopped(ctx context.Context, path, node, gateway string) (*Dir, error) {
 	lanes, _ := LanesIn(path)
 	if _, err := os.Stat(filepath.Join(path, identityName)); errors.Is(err, fs.ErrNotExist) && len(lanes) == 0 {
-		return nil, fmt.Errorf("no node has run in %s: name the configuration of one that has, with -c FILE", path)
+		return nil, fmt.Errorf("no node has run in %s: use -c FILE to specify the configuration of a node that has run before", path)
 	}
 	if Adopting(path) {
 		return nil, ErrAdoptAgain
 	}
 	dir, err := Open(ctx, path, node, gateway, Wait{Limit: time.Second})
 	if errors.Is(err, ErrInUse) {
-		return nil, fmt.Errorf("the node still runs, and is to be stopped first: %w", err)
+		return nil, fmt.Errorf("the node is still running and must be stopped first: %w", err)
 	}
 	return dir, err
 }
@@ -75,7 +75,7 @@ func (d *Dir) SetRecovering(does bool) error {
 	defer d.mu.Unlock()
 	d.identity.Recovering = does
 	if err := d.write(); err != nil {
-		return fmt.Errorf("noting in node.json how far the recovery is: %w", err)
+		return fmt.Errorf("recording the recovery's progress in node.json: %w", err)
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 
 // ErrForeign says that a directory belongs to another node, gateway or lane, or to a newer version
 // of the program. Nothing was changed.
-var ErrForeign = errors.New("the directory is not this lane's")
+var ErrForeign = errors.New("the directory does not belong to this lane")
 
 // ErrInUse says that another process has the directory open.
 var ErrInUse = errors.New("the directory is in use by another process")
@@ -24,14 +24,14 @@ type StableError struct {
 
 // Error implements error.
 func (e *StableError) Error() string {
-	return e.Summary() + "; nothing was changed: " +
-		"`forebay wal verify` tells what else is damaged, and `forebay wal repair` makes them anew if this node alone votes, " +
-		"or says how the others bring it up"
+	return e.Summary() + "; nothing was changed. " +
+		"Run `forebay wal verify` to check for other damage. Then run `forebay wal repair`, which recreates the term and vote if this node is the only voter, " +
+		"and otherwise explains how to restore the lane from the other nodes"
 }
 
 // Summary is Error without the advice.
 func (e *StableError) Summary() string {
-	return fmt.Sprintf("%s, which holds Raft's term and vote, cannot be used: %s", e.Path, e.What)
+	return fmt.Sprintf("cannot use %s, which stores the Raft term and vote: %s", e.Path, e.What)
 }
 
 // Unwrap returns the error of the system or of bbolt.
@@ -60,17 +60,19 @@ func readError(path string, err error) error {
 	if !dirs.Unreadable(err) {
 		return err
 	}
-	return &SnapshotError{Path: path, What: fmt.Sprintf("it cannot be read: %v", err), Err: err}
+	return &SnapshotError{Path: path, What: fmt.Sprintf("the file cannot be read: %v", err), Err: err}
 }
 
 // ErrLogLost says that the directory once had a log, and has none now.
-var ErrLogLost = errors.New("the log of this directory is lost")
+var ErrLogLost = errors.New("the log in this directory has been lost")
 
 // RestoreAdvice is for an operator whose data directory has lost data. replicate/DESIGN.md, "Not
 // protected against", explains why an old copy endangers a cluster.
-const RestoreAdvice = "where other nodes keep this log, move the data directory away and start: they bring this node up, " +
-	"and an old copy in its place could vote away what was acknowledged since; where none does, restore the whole directory from a copy " +
-	"that is up to date, or else `forebay operator adopt -c FILE` makes a new log that goes on where the destinations end"
+const RestoreAdvice = "if other nodes have a copy of this log, move the data directory away and start the node, " +
+	"which then copies the log from them (in that case, do not restore an old copy of the directory, " +
+	"because its vote could discard entries that were acknowledged later); " +
+	"if no other node has the log, restore the entire data directory from an up-to-date copy, " +
+	"or run `forebay operator adopt -c FILE` to create a new log that resumes where the destinations end"
 
 // LogLostError says that the log in Dir is empty although the lane has seen Term.
 // It wraps ErrLogLost.
@@ -81,7 +83,7 @@ type LogLostError struct {
 
 // Describe is Error without the advice.
 func (e *LogLostError) Describe() string {
-	return fmt.Sprintf("the log is empty, but %s in %s has seen term %d: %v",
+	return fmt.Sprintf("the log is empty, but %s in %s records term %d: %v",
 		StableName, e.Dir, e.Term, ErrLogLost)
 }
 

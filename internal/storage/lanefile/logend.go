@@ -18,7 +18,7 @@ func (r LogEnd) CheckMissingFile(path string) error {
 	if r.Index == 0 {
 		return nil
 	}
-	return &StableError{path, fmt.Sprintf("there is no such file, and the log goes up to entry %d", r.Index), nil}
+	return &StableError{path, fmt.Sprintf("the file is missing, but the log contains entries up to %d", r.Index), nil}
 }
 
 // CheckStoredTerm refuses a term older than the log. A term is stored before any of its entries.
@@ -26,7 +26,7 @@ func (r LogEnd) CheckStoredTerm(path string, term uint64) error {
 	if r.Term <= term {
 		return nil
 	}
-	return &StableError{path, fmt.Sprintf("it has seen term %d, and entry %d is of term %d", term, r.Index, r.Term), nil}
+	return &StableError{path, fmt.Sprintf("the file records term %d, but entry %d has the later term %d", term, r.Index, r.Term), nil}
 }
 
 // CheckEmptyLog refuses an empty log if the stored term is above 1. Such a term proves that the

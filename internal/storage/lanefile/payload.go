@@ -38,7 +38,7 @@ func DecodePayload(r io.Reader) (st *state.State, index, term uint64, err error)
 		return nil, 0, 0, fmt.Errorf("restoring a snapshot: %w", err)
 	}
 	if len(data) < payloadHeader || data[0] != payloadFormat {
-		return nil, 0, 0, errors.New("restoring a snapshot: its data is of a format that this program does not know")
+		return nil, 0, 0, errors.New("restoring a snapshot: its data has a format that this version of Forebay does not support")
 	}
 	index, term = binary.LittleEndian.Uint64(data[1:]), binary.LittleEndian.Uint64(data[9:])
 	if st, err = state.Unmarshal(data[payloadHeader:]); err != nil {

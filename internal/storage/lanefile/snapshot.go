@@ -93,32 +93,32 @@ func decodeSnapshot(path string, f io.ReaderAt, size int64, whole bool) (*Snapsh
 		return nil, &SnapshotError{Path: path, What: fmt.Sprintf(format, args...)}
 	}
 	if size < int64(snapshotFixed+snapshotTrailer) {
-		return bad("%d bytes are too few", size)
+		return bad("the file is too short (%d bytes)", size)
 	}
 	fixed := make([]byte, snapshotFixed)
 	if err := readAt(f, fixed, 0); err != nil {
 		return nil, err
 	}
 	if string(fixed[:len(snapshotMagic)]) != snapshotMagic {
-		return bad("it does not begin as a snapshot does")
+		return bad("the file does not start with a snapshot header")
 	}
 	fields := fixed[len(snapshotMagic):]
 	if fields[0] != snapshotFormat {
-		what := fmt.Sprintf("its format is %d, and this program reads %d: it was written by a newer version", fields[0], snapshotFormat)
+		what := fmt.Sprintf("the file has format %d, but this version of Forebay reads format %d: it was written by a newer version", fields[0], snapshotFormat)
 		return nil, &SnapshotError{Path: path, What: what, Newer: true}
 	}
 	confLen := int64(binary.LittleEndian.Uint32(fields[26:]))
 	dataAt := int64(snapshotFixed) + confLen
 	dataLen := size - dataAt - int64(snapshotTrailer)
 	if confLen > maxConfiguration || dataLen < 0 {
-		return bad("it is cut short")
+		return bad("the file is truncated")
 	}
 	trailer := make([]byte, snapshotTrailer)
 	if err := readAt(f, trailer, size-int64(snapshotTrailer)); err != nil {
 		return nil, err
 	}
 	if got := binary.LittleEndian.Uint64(trailer); got != uint64(dataLen) {
-		return bad("it says that it holds %d bytes, and has %d", got, dataLen)
+		return bad("the trailer specifies %d bytes of data, but the file contains %d", got, dataLen)
 	}
 	info := &Snapshot{Path: path, TakenHere: fields[1]&flagTakenHere != 0, dataAt: dataAt}
 	info.Meta = raft.SnapshotMeta{
@@ -135,13 +135,13 @@ func decodeSnapshot(path string, f io.ReaderAt, size int64, whole bool) (*Snapsh
 			return nil, err
 		}
 		if binary.LittleEndian.Uint32(trailer[8:]) != sum {
-			return bad("its checksum is wrong")
+			return bad("checksum mismatch")
 		}
 		// Raft's decoder panics on bad input, so it runs only after the checksum has matched.
 		info.Meta.Configuration = raft.DecodeConfiguration(conf)
 	}
 	if want := info.Meta.ID + SnapshotSuffix; filepath.Base(path) != want {
-		return bad("it holds %s", want)
+		return bad("the file name does not match the content: expected %s", want)
 	}
 	return info, nil
 }

@@ -194,7 +194,7 @@ func stripChecksum(key, kept []byte) ([]byte, error) {
 	}
 	end := len(kept) - 4
 	if end < 0 || binary.LittleEndian.Uint32(kept[end:]) != stableSum(key, kept[:end]) {
-		return nil, fmt.Errorf("the checksum of %s is wrong", key)
+		return nil, fmt.Errorf("checksum mismatch in %s", key)
 	}
 	return append([]byte{}, kept[:end]...), nil
 }
@@ -211,7 +211,7 @@ func (s *Stable) Get(key []byte) (val []byte, err error) {
 }
 
 // ErrTermFalls refuses a term that is earlier than the stored one. Nothing was written.
-var ErrTermFalls = errors.New("a term never falls")
+var ErrTermFalls = errors.New("the Raft term cannot decrease")
 
 // refuseEarlierTerm keeps the term from falling, because this node may have voted in the later
 // one.
@@ -224,7 +224,7 @@ func refuseEarlierTerm(key, kept, val []byte) error {
 		return err
 	}
 	if was, now := binary.BigEndian.Uint64(old), binary.BigEndian.Uint64(val); now < was {
-		return fmt.Errorf("%w: term %d was to follow term %d", ErrTermFalls, now, was)
+		return fmt.Errorf("%w: attempted to store term %d after term %d", ErrTermFalls, now, was)
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func CheckStable(path string, wait time.Duration) (found StableContent, err erro
 		return found, err
 	}
 	if info.Size() == 0 {
-		return found, &StableError{path, "it is empty", nil} // bbolt would treat it as new
+		return found, &StableError{path, "the file is empty", nil} // bbolt would treat it as new
 	}
 	// bbolt panics on some damaged pages. It also maps the file, so missing bytes cause a fault.
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
@@ -77,14 +77,14 @@ func CheckStable(path string, wait time.Duration) (found StableContent, err erro
 // read verifies every key and value. size is the size of the file.
 func (c *StableContent) read(tx *bbolt.Tx, size int64) error {
 	if tx.Size() > size {
-		return fmt.Errorf("it has %d bytes instead of %d", size, tx.Size())
+		return fmt.Errorf("the file has %d bytes instead of %d", size, tx.Size())
 	}
 	if c.owner = ownerIn(tx); c.owner == nil {
-		return fmt.Errorf("it has no part %q", ownerBucket)
+		return fmt.Errorf("the file has no %q bucket", ownerBucket)
 	}
 	b := tx.Bucket(raftBucket)
 	if b == nil {
-		return fmt.Errorf("it has no part %q", raftBucket)
+		return fmt.Errorf("the file has no %q bucket", raftBucket)
 	}
 	return b.ForEach(func(key, kept []byte) error {
 		_, err := stripChecksum(key, kept)

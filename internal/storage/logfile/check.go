@@ -52,7 +52,7 @@ func (s *Survey) Scan(i int, term, ask uint64, found func(h Header, body []byte)
 			(m.Offset != sc.Off || m.CRC != h.CRC) {
 			out.Damage = s.Corrupt(sv.First, at, h.Index,
 				fmt.Sprintf("the synced entry that ends at byte %d with checksum %08x", m.Offset, m.CRC),
-				fmt.Sprintf("one that ends at byte %d with checksum %08x", sc.Off, h.CRC), nil)
+				fmt.Sprintf("an entry that ends at byte %d with checksum %08x", sc.Off, h.CRC), nil)
 			break
 		}
 	}
@@ -86,8 +86,8 @@ func (s *Survey) CheckEnd(i int, out *Scanned) *CorruptError {
 			fmt.Sprintf("the end of the segment after entry %d", out.Last), nil)
 	}
 	if sl := sv.Seal; sl != nil && (sl.Last != out.Last || sl.Chain != out.Chain) {
-		return s.Corrupt(sv.First, -1, 0, fmt.Sprintf("entries up to %d with chain %08x, as it was finished", sl.Last, sl.Chain),
-			fmt.Sprintf("entries up to %d with chain %08x", out.Last, out.Chain), nil)
+		return s.Corrupt(sv.First, -1, 0, fmt.Sprintf("entries up to %d with checksum chain %08x, as recorded when the segment was finished", sl.Last, sl.Chain),
+			fmt.Sprintf("entries up to %d with checksum chain %08x", out.Last, out.Chain), nil)
 	}
 	return nil
 }

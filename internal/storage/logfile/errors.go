@@ -45,8 +45,8 @@ func (e *CorruptError) Summary() string { return "log is damaged: " + e.Describe
 
 // Error names the damage and what to do about it.
 func (e *CorruptError) Error() string {
-	return e.Summary() + "; nothing was changed: `forebay wal verify` lists all the damage, " +
-		"and what can be done (ops/RUNBOOK.md, The log is damaged)"
+	return e.Summary() + "; nothing was changed. Run `forebay wal verify` to list all damage " +
+		`and the repair options (see "The log is damaged" in ops/RUNBOOK.md)`
 }
 
 // Unwrap returns the system's error, if there is one.
@@ -58,7 +58,7 @@ func (e *CorruptError) Unwrap() error { return e.Err }
 // permission, say nothing about the file. They are passed on, and nothing is repaired for them.
 func (p Paths) ReadError(file string, off int64, index uint64, err error) error {
 	if !dirs.Unreadable(err) && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("reading %s, which was left as it is: %w", filepath.Join(p.Dir, file), err)
+		return fmt.Errorf("reading %s (the file was not changed): %w", filepath.Join(p.Dir, file), err)
 	}
 	return &CorruptError{Dir: p.Dir, Segment: file, Offset: off, Index: index, Expected: "readable bytes", Found: err.Error(), Err: err}
 }
@@ -71,8 +71,8 @@ type VersionError struct {
 
 // Error names the file and both versions.
 func (e *VersionError) Error() string {
-	return fmt.Sprintf("%s has format version %d, this program knows versions up to %d: "+
-		"start a newer version of forebay; nothing was touched", e.File, e.Version, e.Known)
+	return fmt.Sprintf("%s has format version %d, but this version of Forebay supports format versions up to %d: "+
+		"run a newer version of Forebay; nothing was changed", e.File, e.Version, e.Known)
 }
 
 // Torn is a tail that was never acknowledged: the part of the last write that a kill or a power
@@ -89,11 +89,10 @@ type Torn struct {
 
 // Error describes the tail.
 func (t *Torn) Error() string {
-	return fmt.Sprintf("torn tail of %d bytes in %s at byte %d, entry %d: expected %s, found %s; "+
-		"never acknowledged, the next start cuts it off",
+	return fmt.Sprintf("torn tail of %d bytes in %s at byte %d, entry %d: expected %s, found %s; this data was never acknowledged, and the next start truncates it",
 		t.Bytes, t.Segment, t.Offset, t.Index, t.Expected, t.Found)
 }
 
 // ErrUnfinished says that a repair or an import has begun and has not ended. The log does not open
 // until `forebay wal repair` has completed it.
-var ErrUnfinished = errors.New("a repair of the log was begun and has not ended: `forebay wal repair` finishes it")
+var ErrUnfinished = errors.New("a repair of the log was interrupted: run `forebay wal repair` to complete it")

@@ -159,11 +159,11 @@ func decodePrefix(b []byte) (length, n int, err error) {
 	case n == 0:
 		return 0, 0, &frameError{"the length of a frame", "the end of the file"}
 	case n < 0 || size > HeaderSize+MaxEntry:
-		return 0, 0, &frameError{fmt.Sprintf("a length up to %d", HeaderSize+MaxEntry), "a longer one"}
+		return 0, 0, &frameError{fmt.Sprintf("a length of at most %d", HeaderSize+MaxEntry), "a greater length"}
 	case size < HeaderSize:
 		return 0, 0, &frameError{fmt.Sprintf("a length of at least %d", HeaderSize), fmt.Sprintf("length %d", size)}
 	case n != uvarintLen(size):
-		return 0, 0, &frameError{"a length in its shortest form", fmt.Sprintf("one of %d bytes", n)}
+		return 0, 0, &frameError{"a length in its shortest form", fmt.Sprintf("a length encoded in %d bytes", n)}
 	}
 	return int(size), n, nil
 }

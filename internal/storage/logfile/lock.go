@@ -22,7 +22,7 @@ const lockPoll = 20 * time.Millisecond
 func LockDir(path string, wait time.Duration) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o640)
 	if err != nil {
-		return nil, fmt.Errorf("opening the lock file, is the directory writable?: %w", err)
+		return nil, fmt.Errorf("opening the lock file (check that the directory is writable): %w", err)
 	}
 	for deadline := time.Now().Add(wait); ; time.Sleep(lockPoll) {
 		err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
@@ -37,7 +37,7 @@ func LockDir(path string, wait time.Duration) (*os.File, error) {
 		if !errors.Is(err, unix.EWOULDBLOCK) {
 			return nil, fmt.Errorf("locking %s: %w", path, err)
 		}
-		return nil, fmt.Errorf("%w: %s is held by process %q", ErrInUse, path, strings.TrimSpace(string(holder[:n])))
+		return nil, fmt.Errorf("%w: %s is locked by process %q", ErrInUse, path, strings.TrimSpace(string(holder[:n])))
 	}
 	// The pid is only for people, so a full disk is no reason to fail here.
 	if f.Truncate(0) == nil {

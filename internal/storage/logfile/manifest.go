@@ -81,7 +81,7 @@ func decodeManifest(b []byte, path string) (c Manifest, seals []Seal, lost int, 
 		return Manifest{}, nil, 0, err
 	}
 	if slot == nil {
-		return Manifest{}, nil, 0, fmt.Errorf("neither of its two headers is whole")
+		return Manifest{}, nil, 0, fmt.Errorf("neither of its two headers is intact")
 	}
 	le := binary.LittleEndian
 	c = Manifest{
@@ -89,7 +89,7 @@ func decodeManifest(b []byte, path string) (c Manifest, seals []Seal, lost int, 
 		First: le.Uint64(slot[32:]), PrevIndex: le.Uint64(slot[40:]), PrevTerm: le.Uint64(slot[48:]), Synced: le.Uint64(slot[56:]),
 	}
 	if c.First == 0 || c.Epoch == 0 {
-		return Manifest{}, nil, 0, fmt.Errorf("its header begins the log at entry %d in epoch %d", c.First, c.Epoch)
+		return Manifest{}, nil, 0, fmt.Errorf("its header specifies an invalid log start (entry %d in epoch %d)", c.First, c.Epoch)
 	}
 	for at := slotArea; at < len(b); at += sealSize {
 		if at+sealSize > len(b) {

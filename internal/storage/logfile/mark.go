@@ -50,7 +50,7 @@ func decodeMarks(b []byte, path string) (Mark, error) {
 		return Mark{}, err
 	}
 	if slot == nil {
-		return Mark{}, fmt.Errorf("neither of its two marks is whole")
+		return Mark{}, fmt.Errorf("neither of its two marks is intact")
 	}
 	le := binary.LittleEndian
 	return Mark{

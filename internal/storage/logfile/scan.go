@@ -125,7 +125,7 @@ func (s *Scanner) Frame() (Header, []byte, *BadFrame) {
 		return Header{}, nil, s.bad(s.Off, &frameError{fmt.Sprintf("entry %d", s.Next), fmt.Sprintf("entry %d", h.Index)})
 	}
 	if h.Term < s.Term {
-		return Header{}, nil, s.bad(s.Off, &frameError{fmt.Sprintf("a term from %d on",
+		return Header{}, nil, s.bad(s.Off, &frameError{fmt.Sprintf("term %d or later",
 			s.Term), fmt.Sprintf("term %d", h.Term)})
 	}
 	end := s.Off + int64(n+length)
@@ -149,7 +149,7 @@ func (s *Scanner) Frame() (Header, []byte, *BadFrame) {
 }
 
 func (s *Scanner) bad(off int64, err error) *BadFrame {
-	f := &BadFrame{Offset: off, Index: s.Next, Expected: "a whole frame", Found: err.Error()}
+	f := &BadFrame{Offset: off, Index: s.Next, Expected: "a complete frame", Found: err.Error()}
 	var fe *frameError
 	if errors.As(err, &fe) {
 		f.Expected, f.Found = fe.expected, fe.found
@@ -224,7 +224,7 @@ func (s *Scanner) SkipGap() error {
 		return err
 	}
 	if h.Index < s.Next {
-		return fmt.Errorf("entry %d behind entry %d", h.Index, s.Next-1)
+		return fmt.Errorf("entry %d is out of order after entry %d", h.Index, s.Next-1)
 	}
 	s.Next = h.Index
 	return nil

@@ -178,7 +178,7 @@ func (s *Survey) readMark(b []byte, unread error) error {
 	case s.Manifest.Epoch == 0: // the manifest is damaged
 	case m.Epoch > s.Manifest.Epoch:
 		s.addDamage(MarkName, 0, 0, fmt.Sprintf("a mark of epoch %d", s.Manifest.Epoch),
-			fmt.Sprintf("one of epoch %d", m.Epoch), nil)
+			fmt.Sprintf("a mark of epoch %d", m.Epoch), nil)
 	case m.Epoch == s.Manifest.Epoch:
 		s.Mark, s.Synced = m, max(s.Synced, m.Index)
 	}
@@ -191,7 +191,7 @@ func (s *Survey) readNames(names []fs.DirEntry) error {
 		if !ok || !e.Type().IsRegular() {
 			s.Foreign = append(s.Foreign, e.Name())
 			s.addDamage(filepath.Join(SegmentsDir, e.Name()), -1, 0,
-				"nothing but segments in this directory", "a foreign file", nil)
+				"only segment files in this directory", "an unrelated file", nil)
 			continue
 		}
 		// Check leftovers, too: tidwall/wal cannot list the directory if one has a bad inode.
@@ -218,7 +218,7 @@ func (s *Survey) readNames(names []fs.DirEntry) error {
 // checkNames compares the names and sizes with manifest and mark.
 func (s *Survey) checkNames() {
 	if len(s.Segments) == 0 {
-		s.addDamage(RelSegment(s.Manifest.First), -1, s.Manifest.First, "the log's first segment", "no segment at all", nil)
+		s.addDamage(RelSegment(s.Manifest.First), -1, s.Manifest.First, "the log's first segment", "no segments", nil)
 		return
 	}
 	if c := s.Manifest; c.Epoch > 0 && s.Segments[0].First != c.First {

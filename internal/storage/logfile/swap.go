@@ -46,7 +46,7 @@ func ReadSwap(files Files, p Paths) (*Swap, error) {
 	}
 	sw := &Swap{}
 	if err := json.Unmarshal(text, sw); err != nil {
-		return nil, &CorruptError{Dir: p.Dir, Segment: SwapName, Expected: "the files that a repair was changing", Found: err.Error()}
+		return nil, &CorruptError{Dir: p.Dir, Segment: SwapName, Expected: "the list of files that a repair was changing", Found: err.Error()}
 	}
 	if sw.Version != SwapVersion {
 		return nil, &VersionError{File: filepath.Join(p.Dir, SwapName), Version: sw.Version, Known: SwapVersion}

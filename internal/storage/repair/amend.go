@@ -29,7 +29,7 @@ type Amendment struct {
 }
 
 // ErrNotWhole refuses a repair that would keep a damaged entry. Nothing was changed.
-var ErrNotWhole = errors.New("an entry that was to stay is not whole")
+var ErrNotWhole = errors.New("an entry that the repair must keep is damaged or missing")
 
 // Amend makes the log hold exactly what a describes. It keeps the old files in quarantine, and
 // returns that place, relative to the log's directory.

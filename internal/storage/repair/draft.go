@@ -19,13 +19,13 @@ type DifferentError struct {
 
 // Error says how the two differ.
 func (e *DifferentError) Error() string {
-	return fmt.Sprintf("entry %d is %s in the log and %s in the export: "+
-		"it is of another log, or of another time", e.Index, e.Log, e.Copy)
+	return fmt.Sprintf("entry %d does not match: the log expects %s, but the export has %s; "+
+		"the export is from a different log, or from a different point in this log's history", e.Index, e.Log, e.Copy)
 }
 
 // different describes two versions of an entry by term and checksum.
 func different(index uint64, own, offered frameRef) *DifferentError {
-	const text = "of term %d with checksum %08x"
+	const text = "term %d with checksum %08x"
 	return &DifferentError{
 		index, fmt.Sprintf(text, own.term, own.crc), fmt.Sprintf(text, offered.term, offered.crc),
 	}
@@ -169,13 +169,13 @@ func (d *draft) check(frames []frameRef) error {
 		index := d.first + uint64(i)
 		if ref.term < term {
 			return &DifferentError{
-				index, fmt.Sprintf("of term %d at least", term), fmt.Sprintf("of term %d", ref.term),
+				index, fmt.Sprintf("term %d or later", term), fmt.Sprintf("term %d", ref.term),
 			}
 		}
 		size, chain, term = size+int64(ref.size), logfile.Chain(chain, ref.crc), ref.term
 		m := d.mark
 		if m.Segment == d.first && m.Index == index && (m.CRC != ref.crc || m.Offset != size) {
-			const text = "one that ends at byte %d with checksum %08x"
+			const text = "an entry that ends at byte %d with checksum %08x"
 			return &DifferentError{
 				index, fmt.Sprintf(text, m.Offset, m.CRC), fmt.Sprintf(text, size, ref.crc),
 			}
@@ -183,7 +183,7 @@ func (d *draft) check(frames []frameRef) error {
 	}
 	last := d.first + uint64(len(frames)) - 1
 	if sl := d.seal; sl != nil && (sl.Size != size || sl.Chain != chain || sl.Last != last) {
-		const text = "the last of %d bytes with chain %08x"
+		const text = "the end of a segment of %d bytes with checksum chain %08x"
 		return &DifferentError{
 			sl.Last, fmt.Sprintf(text, sl.Size, sl.Chain), fmt.Sprintf(text, size, chain),
 		}

@@ -30,7 +30,7 @@ const (
 )
 
 // ErrExport says that a file is cut short, damaged, or not an export at all.
-var ErrExport = errors.New("not a whole export of a log")
+var ErrExport = errors.New("not an intact log export")
 
 // ExportWriter writes an export. It is not safe for concurrent use.
 type ExportWriter struct {
@@ -121,20 +121,20 @@ func (x *Export) read(path string) error {
 		return err
 	}
 	if size < exportHeader+exportTrailer {
-		return bad("%d bytes are too few", size)
+		return bad("the file is too short (%d bytes)", size)
 	}
 	if _, err := x.f.ReadAt(head, 0); err != nil {
 		return err
 	}
 	le := binary.LittleEndian
 	if string(head[:8]) != exportMagic {
-		return bad("it does not begin as an export does")
+		return bad("the file does not start with an export header")
 	}
 	if v := le.Uint32(head[8:]); v != exportVersion {
 		return &logfile.VersionError{File: path, Version: v, Known: exportVersion}
 	}
 	if logfile.Checksum(head[:28]) != le.Uint32(head[28:]) {
-		return bad("the checksum of its header is wrong")
+		return bad("checksum mismatch in the header")
 	}
 	copy(x.LogID[:], head[12:])
 	tail := make([]byte, exportTrailer)
@@ -143,7 +143,7 @@ func (x *Export) read(path string) error {
 	}
 	zero := tail[0]
 	if tail = tail[1:]; zero != 0 || string(tail[:8]) != exportEnd || logfile.Checksum(tail[:20]) != le.Uint32(tail[20:]) {
-		return bad("it has no end: the writing of it was interrupted")
+		return bad("the trailer is missing, probably because the export was interrupted")
 	}
 	sc := logfile.NewScanner(x.f, size-exportTrailer, 0)
 	chain, err := x.frames(sc)
@@ -154,7 +154,7 @@ func (x *Export) read(path string) error {
 		return bad("%v", err)
 	}
 	if n, sum := le.Uint64(tail[8:]), le.Uint32(tail[16:]); n != x.Entries || sum != chain {
-		return bad("%d entries with chain %08x, and it should be %d with %08x", x.Entries, chain, n, sum)
+		return bad("found %d entries with checksum chain %08x, expected %d with %08x", x.Entries, chain, n, sum)
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ func Inspect(dir string) (*Reader, error) {
 		return nil, fmt.Errorf("inspecting the log in %s: %w", dir, err)
 	}
 	if s.Fresh {
-		return nil, fmt.Errorf("inspecting the log in %s: there is none: %w", dir, fs.ErrNotExist)
+		return nil, fmt.Errorf("no log found in %s: %w", dir, fs.ErrNotExist)
 	}
 	return &Reader{s: s}, nil
 }
@@ -168,7 +168,7 @@ func (r *Reader) open(sv logfile.Segment) (logfile.File, error) {
 	case now.Manifest.First > sv.First:
 		return nil, nil
 	}
-	return nil, r.s.Corrupt(sv.First, -1, sv.First, "a segment that was there a moment ago", err.Error(), err)
+	return nil, r.s.Corrupt(sv.First, -1, sv.First, "a segment that existed a moment ago", err.Error(), err)
 }
 
 // classify returns the error for a bad frame: a torn tail, damage, or ErrChanged.
@@ -192,4 +192,4 @@ func (r *Reader) changedOr(damage *logfile.CorruptError) error {
 }
 
 // ErrChanged says that the log was cut or reset while a Reader read it. Inspect it again.
-var ErrChanged = errors.New("log changed while it was read")
+var ErrChanged = errors.New("the log changed while it was being read")

@@ -80,8 +80,7 @@ type Mended struct {
 
 // ErrNoEnd says that neither the log nor a leader knows where the log ended. The end is
 // unreadable, or it is damaged and the mark is lost. Trying again later may help.
-var ErrNoEnd = errors.New("the end of the log cannot be read, or is damaged and its mark is lost, " +
-	"and no leader tells where it ended")
+var ErrNoEnd = errors.New("the end of the log is unreadable, or is damaged and its sync mark is lost, and no leader has reported where the log ended")
 
 // Mend completes the log with entries of other copies, and writes a new manifest and mark. It
 // changes nothing unless it can make the whole log good. Afterwards the log holds every entry that
@@ -95,20 +94,20 @@ var ErrNoEnd = errors.New("the end of the log cannot be read, or is damaged and 
 //   - fs.ErrNotExist: there is no log.
 func (h *Held) Mend(ctx context.Context, cfg Mending) (*Mended, error) {
 	if _, err := h.Finish(); err != nil {
-		return nil, advice.While(err, "ending a repair that was begun")
+		return nil, advice.While(err, "completing an interrupted repair")
 	}
 	s, err := h.survey()
 	if err != nil {
 		return nil, err
 	}
 	if s.Fresh {
-		return nil, fmt.Errorf("mending the log in %s: there is none: %w", h.p.Dir, fs.ErrNotExist)
+		return nil, fmt.Errorf("no log to repair in %s: %w", h.p.Dir, fs.ErrNotExist)
 	}
 	if s.Manifest.Resetting {
 		return &Mended{}, nil // the next open completes the reset
 	}
 	m := &mender{ctx: ctx, cfg: cfg, changed: len(s.Damage) > 0}
-	m.staging = staging{h: h, s: s, noun: "mending", at: cfg.At}
+	m.staging = staging{h: h, s: s, noun: "repair", at: cfg.At}
 	m.out.Given = make([]uint64, cfg.Sources)
 	defer m.cleanUp()
 	if err := m.inferBounds(); err != nil {
@@ -249,7 +248,7 @@ func (m *mender) replaceLog() (string, error) {
 		return "", err
 	}
 	if len(m.seals) == 0 {
-		return "", fmt.Errorf("%w: nothing is left of the log", ErrNotWhole)
+		return "", fmt.Errorf("%w: no part of the log remains", ErrNotWhole)
 	}
 	return m.commitLog(m.s.Manifest, m.seals, m.last.crc, nil)
 }

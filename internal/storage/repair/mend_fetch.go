@@ -182,7 +182,7 @@ type fetchWriter struct {
 func (w *fetchWriter) Write(b []byte) (int, error) {
 	const most = logfile.MaxSegmentSize
 	if w.err == nil && w.at+int64(len(b)) > most {
-		w.err = fmt.Errorf("%w: more than %d MiB are missing in one place", ErrNotWhole, most>>20)
+		w.err = fmt.Errorf("%w: more than %d MiB of consecutive entries are missing", ErrNotWhole, most>>20)
 	}
 	if w.err != nil {
 		return 0, w.err

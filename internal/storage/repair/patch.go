@@ -31,7 +31,7 @@ func (h *Held) Patch(x *Export, at time.Time) (*Patched, error) {
 		return nil, err
 	}
 	if s.Manifest.Epoch == 0 {
-		return nil, fmt.Errorf("%w: an import puts entries in, and cannot make a manifest", s.Err())
+		return nil, fmt.Errorf("%w; an import can restore entries, but cannot recreate the manifest", s.Err())
 	}
 	p := &patcher{rebuilder{staging: staging{h: h, s: s, noun: "import", at: at}}, x}
 	defer p.discard()

@@ -9,7 +9,7 @@ import (
 )
 
 // ErrTrimmed says that an entry lies before the log's first segment.
-var ErrTrimmed = errors.New("the log begins after it")
+var ErrTrimmed = errors.New("the log starts at a later entry")
 
 // seekStride is the number of bytes between two bookmarks.
 const seekStride = 32 << 10

@@ -32,7 +32,7 @@ func LossReportName(stamp string) string { return "repair-" + stamp + ".txt" }
 type staging struct {
 	h    *Held
 	s    *logfile.Survey
-	noun string    // names the repair in errors: "repair", "import" or "mending"
+	noun string    // names the repair in errors: "repair" or "import"
 	at   time.Time // names the place
 
 	place   string   // the repair's directory in QuarantineDir; "" until it is needed
@@ -52,7 +52,7 @@ func (st *staging) prepare() error {
 		staged, filepath.Join(staged, logfile.SegmentsDir),
 	} {
 		if err := st.h.files.MkdirAll(st.h.abs(dir)); err != nil {
-			return fmt.Errorf("making room for the %s: %w", st.noun, err)
+			return fmt.Errorf("creating the directories for the %s: %w", st.noun, err)
 		}
 	}
 	st.place = place
@@ -128,7 +128,7 @@ func (st *staging) commit(remove, leftovers []string) (string, error) {
 	err := st.h.begin(sw, leftovers)
 	st.begun = sw.Version > 0 // a write that failed may still have reached the disk
 	if err != nil {
-		return "", advice.While(err, "beginning the %s", st.noun)
+		return "", advice.While(err, "starting the %s", st.noun)
 	}
 	return st.place, st.h.carryOut(sw)
 }

@@ -111,7 +111,7 @@ func (h *Held) carryOut(sw *logfile.Swap) error {
 		}
 		ready = append(ready, rel)
 		if err := h.addName(filepath.Join(staged, rel), rel, copyAll); err != nil {
-			return fmt.Errorf("putting the new %s in its place: %w", rel, err)
+			return fmt.Errorf("installing the new %s: %w", rel, err)
 		}
 	}
 	for _, rel := range sw.Remove {
@@ -153,7 +153,7 @@ func (h *Held) keepOld(place, rel string) error {
 		err = h.addName(rel, kept, salvage)
 	}
 	if err != nil {
-		return fmt.Errorf("keeping the old %s in %s: %w", rel, place, err)
+		return fmt.Errorf("saving the old %s in %s: %w", rel, place, err)
 	}
 	return nil
 }

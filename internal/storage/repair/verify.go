@@ -204,5 +204,5 @@ func (r *Reader) checkMark(sv logfile.Segment, end int64, h *logfile.Header) *lo
 	}
 	return r.s.Corrupt(sv.First, end, h.Index,
 		fmt.Sprintf("the synced entry that ends at byte %d with checksum %08x", m.Offset, m.CRC),
-		fmt.Sprintf("one that ends at byte %d with checksum %08x", end, h.CRC), nil)
+		fmt.Sprintf("an entry that ends at byte %d with checksum %08x", end, h.CRC), nil)
 }

@@ -26,11 +26,11 @@ func (e *DifferentError) Error() string {
 	for _, node := range slices.Sorted(maps.Keys(e.Sums)) {
 		sums = append(sums, fmt.Sprintf("%s has %08x", node, e.Sums[node]))
 	}
-	who := "no majority says which is right"
+	who := "no majority agrees on its content"
 	if len(e.Nodes) > 0 {
-		who = strings.Join(e.Nodes, ", ") + " differs from the majority"
+		who = strings.Join(e.Nodes, ", ") + " disagrees with the majority"
 	}
-	return fmt.Sprintf("entry %d of lane %d is not the same on all nodes: %s (%s)", e.Index, e.Lane, who,
+	return fmt.Sprintf("entry %d of lane %d differs between nodes: %s (%s)", e.Index, e.Lane, who,
 		strings.Join(sums, ", "))
 }
 
@@ -134,7 +134,7 @@ func (s *scrubber) judge(ctx context.Context, lane uint32, r *repair.Reader, ind
 		return
 	}
 	s.metrics.found.WithLabelValues("elsewhere").Inc()
-	s.cfg.Logger.Error("copies of a lane differ", "lane", lane, "index", index, "nodes", e.Nodes, "error", e)
+	s.cfg.Logger.Error("copies of a lane differ between nodes", "lane", lane, "index", index, "nodes", e.Nodes, "error", e)
 }
 
 // oddOnes returns the nodes whose sum differs from the majority's, or nil without a majority.

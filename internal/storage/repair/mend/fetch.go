@@ -81,7 +81,7 @@ func ask(ctx context.Context, hub Hub, node, kind string, q request, answer any)
 		return err
 	}
 	if err := json.Unmarshal(text, answer); err != nil {
-		return fmt.Errorf("the answer of %s makes no sense: %w", node, err)
+		return fmt.Errorf("invalid response from %s: %w", node, err)
 	}
 	return nil
 }
@@ -95,14 +95,14 @@ func (f *fetcher) explain(ctx context.Context, lacking []repair.Run) {
 		}
 		var e end
 		err := ask(ctx, f.cfg.Hub, node, endKind, request{Lane: f.cfg.Lane}, &e)
-		p := PeerError{Node: node, Err: errors.New("not whole there either")}
+		p := PeerError{Node: node, Err: errors.New("its copy of the entries is not intact either")}
 		switch {
 		case err != nil:
 			p = failure(node, err)
 		case e.Committed < last:
-			p.Away, p.Err = true, fmt.Errorf("knows of nothing committed behind entry %d yet", e.Committed)
+			p.Away, p.Err = true, fmt.Errorf("has not seen any commit after entry %d yet", e.Committed)
 		case e.First > first:
-			p.Err = fmt.Errorf("begins with entry %d", e.First)
+			p.Err = fmt.Errorf("its log starts at entry %d", e.First)
 		}
 		f.failed[node] = p
 	}

@@ -21,7 +21,7 @@ func Lane(ctx context.Context, cfg Config, peers func() []string) (needsCopy boo
 		return true, errors.Join(cfg.Damage, err)
 	}
 	if err != nil {
-		return false, fmt.Errorf("looking for the newest snapshot in %s, to mend the log: %w", cfg.Dir, err)
+		return false, fmt.Errorf("finding the newest snapshot in %s to repair the log: %w", cfg.Dir, err)
 	}
 	cfg.SnapshotIndex, cfg.SnapshotTerm, cfg.SnapshotTaken = newest.Index, newest.Term, newest.TakenHere
 	cfg.Peers = peers()
@@ -45,7 +45,7 @@ type RebuildError struct {
 
 // Error names the lane and the cause.
 func (e *RebuildError) Error() string {
-	return fmt.Sprintf("lane %d cannot be mended and is to be brought up anew by the other nodes: %v", e.Lane, e.Cause)
+	return fmt.Sprintf("lane %d cannot be repaired and must be copied again from the other nodes: %v", e.Lane, e.Cause)
 }
 
 // Unwrap returns the cause.
@@ -63,7 +63,7 @@ func QuarantineLane(d *datadir.Dir, lost *RebuildError) error {
 		return nil
 	}
 	if _, err := Quarantine(d.LanePath(lost.Lane), time.Now()); err != nil {
-		return fmt.Errorf("putting the damaged lane aside: %w", err)
+		return fmt.Errorf("quarantining the damaged lane: %w", err)
 	}
 	return nil
 }

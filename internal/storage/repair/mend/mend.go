@@ -88,7 +88,7 @@ func (e *Error) Error() string {
 	}
 	for i, r := range e.Lacking {
 		if i == 3 {
-			fmt.Fprintf(&b, " and %d more runs", len(e.Lacking)-i)
+			fmt.Fprintf(&b, " and %d more ranges", len(e.Lacking)-i)
 			break
 		}
 		fmt.Fprintf(&b, "%s %s", []string{": no node has", ","}[min(i, 1)], runText(r))
@@ -100,7 +100,7 @@ func (e *Error) Error() string {
 }
 
 // Context implements advice.Wrapper.
-func (e *Error) Context() string { return fmt.Sprintf("the log of lane %d cannot be mended", e.Lane) }
+func (e *Error) Context() string { return fmt.Sprintf("cannot repair the log of lane %d", e.Lane) }
 
 // Unwrap returns the reason.
 func (e *Error) Unwrap() error { return e.Err }
@@ -151,7 +151,7 @@ func Mend(ctx context.Context, cfg Config) (Report, error) {
 		return Report{}, &Error{Lane: cfg.Lane, Err: err}
 	}
 	defer func() { _ = held.Close() }() // it only releases the lock
-	cfg.Logger.Info("log is being mended from other nodes", "lane", cfg.Lane, "dir", cfg.Dir, "peers", cfg.Peers)
+	cfg.Logger.Info("repairing the log from other nodes", "lane", cfg.Lane, "dir", cfg.Dir, "peers", cfg.Peers)
 	for {
 		rep, failed := try(ctx, cfg, held)
 		if ctx.Err() != nil {
@@ -159,7 +159,7 @@ func Mend(ctx context.Context, cfg Config) (Report, error) {
 		}
 		if failed == nil {
 			rep.Took = time.Since(began)
-			cfg.Logger.Info("log is mended", "lane", cfg.Lane, "dir", cfg.Dir, "entries", rep.Entries,
+			cfg.Logger.Info("log repaired", "lane", cfg.Lane, "dir", cfg.Dir, "entries", rep.Entries,
 				"segments", len(rep.Segments),
 				"from", rep.From, "cut", rep.Cut, "quarantine", rep.Quarantine, "took", rep.Took)
 			prune(cfg)
@@ -173,7 +173,7 @@ func Mend(ctx context.Context, cfg Config) (Report, error) {
 			return Report{}, failed
 		}
 		if text := failed.Error(); text != said {
-			cfg.Logger.Warn("log cannot be mended yet, and is tried again", "lane", cfg.Lane, "led",
+			cfg.Logger.Warn("cannot repair the log yet; retrying", "lane", cfg.Lane, "led",
 				failed.Rebuild, "error", text)
 			said = text
 		}
@@ -213,10 +213,10 @@ func try(ctx context.Context, cfg Config, held *repair.Held) (Report, *Error) {
 func prune(cfg Config) {
 	removed, err := keepNewest(filepath.Join(cfg.Dir, repair.QuarantineDir), kept)
 	if err != nil {
-		cfg.Logger.Warn("what older repairs took out stays", "lane", cfg.Lane, "error", err)
+		cfg.Logger.Warn("failed to remove the quarantined files of older repairs", "lane", cfg.Lane, "error", err)
 	}
 	for _, path := range removed {
-		cfg.Logger.Info("removed what an older repair took out", "lane", cfg.Lane, "path", path)
+		cfg.Logger.Info("removed the quarantined files of an older repair", "lane", cfg.Lane, "path", path)
 	}
 }
 

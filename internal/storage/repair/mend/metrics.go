@@ -23,19 +23,20 @@ func newMetrics(reg prometheus.Registerer) (*scrubMetrics, error) {
 	m := &scrubMetrics{
 		bytes: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "forebay_scrub_bytes_total",
-			Help: "Bytes of finished segments read from the disk and checked.",
+			Help: "Bytes of finished segments that the scrub has read from disk and verified.",
 		}),
 		rounds: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "forebay_scrub_rounds_total",
-			Help: "Times that all finished segments were read.",
+			Help: "Number of scrub rounds that read all finished segments.",
 		}),
 		last: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "forebay_scrub_last_round_timestamp_seconds",
-			Help: "When all finished segments had last been read, in Unix time; 0 before the first time.",
+			Help: "Unix time at which the last scrub round read all finished segments, or 0 before the first round.",
 		}),
 		found: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "forebay_scrub_found_total",
-			Help: "What was found: damage, an entry that differs from the majority of nodes, or one that differs elsewhere.",
+			Help: "Problems found by the scrub, by kind: damage, an entry on this node that differs from the majority (differs), " +
+				"or such an entry on another node (elsewhere).",
 		}, []string{"kind"}),
 	}
 	for _, kind := range []string{"damage", "differs", "elsewhere"} {
@@ -43,7 +44,7 @@ func newMetrics(reg prometheus.Registerer) (*scrubMetrics, error) {
 	}
 	var err error
 	if m.unregister, err = metrics.Register(reg, m.bytes, m.rounds, m.last, m.found); err != nil {
-		return nil, fmt.Errorf("registering the metrics of the scrub: %w", err)
+		return nil, fmt.Errorf("registering the scrub metrics: %w", err)
 	}
 	return m, nil
 }

@@ -28,13 +28,13 @@ func Quarantine(dir string, at time.Time) (string, error) {
 	place := filepath.Join(data, quarantineDir)
 	to := filepath.Join(place, filepath.Base(dir)+"-"+repair.Stamp(at))
 	if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {
-		return "", errors.Join(fmt.Errorf("there is a quarantine %s already", to), err)
+		return "", errors.Join(fmt.Errorf("quarantine directory %s already exists", to), err)
 	}
 	if err := os.MkdirAll(place, 0o750); err != nil {
-		return "", fmt.Errorf("making the quarantine: %w", err)
+		return "", fmt.Errorf("creating the quarantine directory: %w", err)
 	}
 	if err := dirs.Sync(data); err != nil {
-		return "", fmt.Errorf("making the quarantine: %w", err)
+		return "", fmt.Errorf("creating the quarantine directory: %w", err)
 	}
 	if err := os.Rename(dir, to); err != nil {
 		return "", fmt.Errorf("moving the lane into quarantine: %w", err)
@@ -55,7 +55,7 @@ func keepNewest(dir string, keep int) (removed []string, err error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("looking at what is in quarantine: %w", err)
+		return nil, fmt.Errorf("listing the quarantine directory: %w", err)
 	}
 	var names []string
 	for _, e := range entries {
@@ -68,7 +68,7 @@ func keepNewest(dir string, keep int) (removed []string, err error) {
 	for _, name := range names[:max(0, len(names)-keep)] { // oldest first, as ReadDir sorts
 		path := filepath.Join(dir, name)
 		if err := os.RemoveAll(path); err != nil {
-			return removed, fmt.Errorf("removing an old quarantine: %w", err)
+			return removed, fmt.Errorf("removing an old quarantine directory: %w", err)
 		}
 		removed = append(removed, path)
 	}

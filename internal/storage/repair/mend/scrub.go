@@ -114,7 +114,7 @@ func (s *scrubber) round(ctx context.Context) bool {
 	}
 	if ctx.Err() == nil && t.away == 0 {
 		s.metrics.round()
-		s.cfg.Logger.Info("finished segments were read and compared", "segments", t.segments, "bytes", t.bytes,
+		s.cfg.Logger.Info("scrub read and compared all finished segments", "segments", t.segments, "bytes", t.bytes,
 			"entries_compared", t.compared, "found", t.found, "took", time.Since(began).Round(time.Millisecond))
 	}
 	return t.found+t.away == 0
@@ -146,7 +146,7 @@ func (s *scrubber) lane(ctx context.Context, lane uint32, t *tally) {
 				rot.Damage = append(rot.Damage, damage)
 			case err != nil:
 				t.away++
-				s.cfg.Logger.Warn("a segment could not be looked at, and is tried again", "lane", lane,
+				s.cfg.Logger.Warn("failed to scrub a segment; it will be retried", "lane", lane,
 					"first", first, "error", err)
 			case got.Bytes > 0:
 				read = append(read, got)
@@ -164,7 +164,7 @@ func (s *scrubber) lane(ctx context.Context, lane uint32, t *tally) {
 }
 
 // errNotOpen says that a lane was closed or became unreadable while it was scrubbed.
-var errNotOpen = errors.New("the lane is not open any more, or cannot be looked at")
+var errNotOpen = errors.New("the lane has been closed or cannot be inspected")
 
 // segment scrubs one segment. It returns zeros if the segment is gone or ctx has ended. After an
 // error it reads once more, because the log may have been trimmed or repaired meanwhile.
@@ -245,6 +245,6 @@ func (s *scrubber) finished(lane uint32) (firsts []uint64, open bool) {
 // found reports a finding to the operator and to the node.
 func (s *scrubber) found(lane uint32, kind string, err error) {
 	s.metrics.found.WithLabelValues(kind).Inc()
-	s.cfg.Logger.Error("the copy of a lane on this node is bad", "lane", lane, "error", err)
+	s.cfg.Logger.Error("this node's copy of a lane is damaged", "lane", lane, "error", err)
 	s.cfg.Found(lane, err)
 }

@@ -112,14 +112,14 @@ func (s *server) handler(answer func(context.Context, *request, Copy, io.Writer)
 	return func(ctx context.Context, call peer.Call, out io.Writer) error {
 		var q request
 		if err := json.Unmarshal(call.Request, &q); err != nil {
-			return fmt.Errorf("the request makes no sense: %w", err)
+			return fmt.Errorf("invalid request: %w", err)
 		}
 		if len(q.Runs) > maxRuns {
-			return fmt.Errorf("%d runs are more than %d", len(q.Runs), maxRuns)
+			return fmt.Errorf("the request has %d entry ranges, but the limit is %d", len(q.Runs), maxRuns)
 		}
 		c, ok := s.copies(q.Lane)
 		if !ok {
-			return fmt.Errorf("lane %d is not here", q.Lane)
+			return fmt.Errorf("lane %d is not available on this node", q.Lane)
 		}
 		return answer(ctx, &q, c, out)
 	}
@@ -205,7 +205,7 @@ func (s *server) end(ctx context.Context, q *request, c Copy, out io.Writer) err
 	// everything that was committed before the call.
 	c, ok := s.copies(q.Lane)
 	if !ok {
-		return fmt.Errorf("lane %d is not here any more", q.Lane)
+		return fmt.Errorf("lane %d is no longer available on this node", q.Lane)
 	}
 	r, err := repair.Inspect(c.Dir)
 	if err != nil {

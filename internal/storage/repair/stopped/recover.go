@@ -20,7 +20,7 @@ import (
 const recoveryJump = 1_000_000
 
 // ErrNothingThere says that a directory never had the lane, so nothing can be recovered from it.
-var ErrNothingThere = errors.New("this disk has nothing of the lane")
+var ErrNothingThere = errors.New("this disk has no data for the lane")
 
 // RecoverConfig names the lane of a stopped node that will go on alone. All fields but Has are
 // required.
@@ -83,16 +83,16 @@ func Recover(c RecoverConfig) (Recovered, error) {
 	// know.
 	if floor, ok := st.RaisePostedFloor(c.At, 0); ok {
 		if err := add(floor); err != nil {
-			return Recovered{}, fmt.Errorf("giving up posted offsets: %w", err)
+			return Recovered{}, fmt.Errorf("advancing the offsets of records received over HTTP: %w", err)
 		}
 	}
 	if err := add(skip); err != nil {
-		return Recovered{}, fmt.Errorf("giving up batch numbers: %w", err)
+		return Recovered{}, fmt.Errorf("skipping batch numbers: %w", err)
 	}
 	for _, sink := range slices.Sorted(maps.Keys(c.Has)) {
 		for _, e := range st.DonesTo(sink, c.Has[sink], skip.At) {
 			if err := add(e); err != nil {
-				return Recovered{}, fmt.Errorf("recording what sink %s has: %w", sink, err)
+				return Recovered{}, fmt.Errorf("recording the batches that sink %s has received: %w", sink, err)
 			}
 		}
 	}
@@ -104,7 +104,7 @@ func Recover(c RecoverConfig) (Recovered, error) {
 		return Recovered{}, err
 	}
 	if err := c.Store.StoreLogs(entries); err != nil {
-		return Recovered{}, fmt.Errorf("writing the new configuration: %w", err)
+		return Recovered{}, fmt.Errorf("writing the new Raft configuration: %w", err)
 	}
 	return done, nil
 }
@@ -119,7 +119,7 @@ func (c *RecoverConfig) stable() (*lanefile.Stable, error) {
 		return s, err
 	}
 	if _, err := setAside(c.Dir, c.At); err != nil {
-		return nil, fmt.Errorf("keeping the old %s: %w", bad.Path, err)
+		return nil, fmt.Errorf("saving the old %s: %w", bad.Path, err)
 	}
 	if err := lanefile.MakeStable(c.Dir, own, 0); err != nil {
 		return nil, err

@@ -19,7 +19,7 @@ const quarantineDir = "quarantine"
 
 // ErrNotAlone refuses to renew term and vote unless this node is known to be the only voter. It
 // could otherwise vote twice in one term, and two leaders could be elected.
-var ErrNotAlone = errors.New("this node does not vote alone")
+var ErrNotAlone = errors.New("this node is not known to be the only voter")
 
 // Renewal returns the term for a new file of term and vote, and changes nothing. The term is
 // higher than any that this node can have had; ../DESIGN.md says why. The log and the snapshots
@@ -28,11 +28,11 @@ func (f *StableFile) Renewal() (term uint64, err error) {
 	voters := f.Voters()
 	switch {
 	case len(voters) == 0:
-		return 0, fmt.Errorf("%w: neither log nor snapshots say who votes", ErrNotAlone)
+		return 0, fmt.Errorf("%w: neither the log nor the snapshots list the voters", ErrNotAlone)
 	case len(voters) > 1:
-		return 0, fmt.Errorf("%w: %s vote on this log", ErrNotAlone, strings.Join(voters, ", "))
+		return 0, fmt.Errorf("%w: the voters of this log are %s", ErrNotAlone, strings.Join(voters, ", "))
 	case voters[0] != f.Node:
-		return 0, fmt.Errorf("%w: %s votes on this log, and the directory is that of %q", ErrNotAlone, voters[0], f.Node)
+		return 0, fmt.Errorf("%w: the voter of this log is %s, but the directory belongs to node %q", ErrNotAlone, voters[0], f.Node)
 	}
 	found, _ := lanefile.CheckStable(f.path(), lanefile.LockWait) // an old file's term counts, too
 	return max(f.newest.Term, found.Term) + recoveryJump, nil
@@ -43,7 +43,7 @@ func (f *StableFile) Renewal() (term uint64, err error) {
 // crash the old file, the new one or neither is in place, and Renew can be called again.
 func (f *StableFile) Renew(term uint64, at time.Time) (kept string, err error) {
 	if kept, err = setAside(f.Dir, at); err != nil {
-		return "", fmt.Errorf("keeping the old %s: %w", f.path(), err)
+		return "", fmt.Errorf("saving the old %s: %w", f.path(), err)
 	}
 	return kept, lanefile.MakeStable(f.Dir, f.owner(), term)
 }

@@ -52,7 +52,7 @@ func SnapshotFiles(dir string) ([]SnapshotFile, error) {
 		case errors.As(err, &bad):
 			f.Err = bad
 		case err != nil:
-			return nil, fmt.Errorf("reading a snapshot, which may be whole: %w", err)
+			return nil, fmt.Errorf("reading a snapshot (the file may still be intact): %w", err)
 		default:
 			f.Index, f.Term, f.Bytes, f.TakenHere = info.Meta.Index, info.Meta.Term, info.Meta.Size, info.TakenHere
 			f.configuration, f.configuredAt = info.Meta.Configuration, info.Meta.ConfigurationIndex
@@ -68,7 +68,7 @@ type Entries func(from uint64) iter.Seq2[*raft.Log, error]
 
 // ErrNoBase says that the state cannot be rebuilt. There is no whole snapshot to start from, and
 // the log does not begin with entry 1.
-var ErrNoBase = errors.New("no whole snapshot, and the log does not begin at entry 1")
+var ErrNoBase = errors.New("there is no intact snapshot, and the log does not start at entry 1")
 
 // Rebuild returns a lane's state after entry last. It starts from the newest whole snapshot up to
 // that entry, and applies the entries after it. first is the log's first entry. If an entry cannot
