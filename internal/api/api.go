@@ -1,7 +1,10 @@
-// Package api has the requests, answers and errors of the HTTP API, and the pure functions that
-// judge an answer. Server and client both use those. The package does no I/O.
+// Package api defines the requests, responses and errors of the HTTP API, together with the pure
+// functions that interpret a response, such as [Diagnose]. The server and the client share these
+// functions. The package performs no I/O.
 //
-// The JSON of these types is released: add fields, and never rename or remove one.
+// The JSON form of these types is a released interface: you may add fields, but you must never
+// rename or remove one. The comments of the types and their fields are published as the
+// descriptions in openapi.json.
 package api
 
 import (
@@ -19,13 +22,13 @@ func OneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", ";
 
 // The server maps these errors to HTTP statuses.
 var (
-	ErrNotFound  = errors.New("not found")        // 404
-	ErrConflict  = errors.New("not as expected")  // 409
-	ErrNotLeader = errors.New("no leader here")   // 503
-	ErrInvalid   = errors.New("invalid argument") // 400
+	ErrNotFound  = errors.New("not found")                       // 404
+	ErrConflict  = errors.New("conflict with the current state") // 409
+	ErrNotLeader = errors.New("service unavailable")             // 503
+	ErrInvalid   = errors.New("invalid argument")                // 400
 )
 
-// Status is /api/v1/status. Fields are added, never renamed.
+// Status is the response of /api/v1/status. Later releases may add fields, but never rename them.
 type Status struct {
 	Gateway string   `json:"gateway"`
 	Node    string   `json:"node"`
@@ -33,26 +36,29 @@ type Status struct {
 	LogID   string   `json:"logId"`
 	Ready   bool     `json:"ready"`
 	Reasons []string `json:"reasons"`
-	// Problems lists what is wrong, worst first. The server derives it from the other fields.
+	// Problems lists everything that is wrong, most severe first. The server derives it from the
+	// other fields.
 	Problems []Finding `json:"problems"`
 	Lanes    []Lane    `json:"lanes"`
-	// Config has the limits that override the file. A node of 0.2 leaves it out.
+	// Config describes the active configuration, including the rate limits that override the
+	// configuration file. A node running 0.2 omits it.
 	Config *ConfigStatus `json:"config,omitempty"`
-	// RefusedPosts lists what the HTTP receivers of all nodes have refused lately.
+	// RefusedPosts lists the requests that the HTTP receivers of all nodes have recently rejected.
 	RefusedPosts []RefusedPosts `json:"refusedPosts,omitempty"`
-	// CSVWarnings lists the topics whose posted CSV may have been misread, whichever node received it.
+	// CSVWarnings lists the topics for which CSV received over HTTP, on any node, may have been
+	// misinterpreted.
 	CSVWarnings []CSVWarning `json:"csvWarnings,omitempty"`
-	// GivenUp lists what adoptions have given up, oldest first.
+	// GivenUp lists the losses and duplicates that were accepted during adoptions, oldest first.
 	GivenUp []GivenUp `json:"givenUp,omitempty"`
 }
 
-// GivenUp is a loss or a repeat that an operator has accepted at an adoption.
+// GivenUp describes missing or duplicated records that an operator accepted during an adoption.
 type GivenUp struct {
 	// At is the time of the adoption.
 	At time.Time `json:"at"`
-	// Kind is missing or repeats.
+	// Kind is "missing" or "repeats".
 	Kind GivenUpKind `json:"kind"`
-	// Text is what the adoption has printed.
+	// Text is the message that the adoption printed.
 	Text string `json:"text"`
 }
 
@@ -65,27 +71,30 @@ const (
 	GivenUpRepeats GivenUpKind = "repeats"
 )
 
-// Lane is the status of one lane. Role and Closed describe the node that answers. All other fields
-// come from the node From. In a cluster that is the lane's leader, if it can be asked.
+// Lane is the status of one lane. Role and Closed describe the responding node. All other fields
+// are reported by the node named in From, which in a cluster is the lane's leader if it is
+// reachable.
 type Lane struct {
 	Lane   uint32 `json:"lane"`
 	Role   string `json:"role"`
 	Leader string `json:"leader"`
 	Term   uint64 `json:"term"`
-	// Preferred is the node that leads the lane when all is well. It is "" without a cluster.
+	// Preferred is the node that leads the lane when the cluster is healthy. It is "" on a single
+	// node.
 	Preferred string `json:"preferred,omitempty"`
 	From      string `json:"from,omitempty"`
-	// Problem tells why the lane stands still, what is damaged in its log, or why From is not its
-	// leader. It is "" when all is well.
+	// Problem explains why the lane is stalled, what is damaged in its log, or why From is not its
+	// leader. It is "" if the lane is healthy.
 	Problem string `json:"problem,omitempty"`
-	// Closed tells why the answering node's replica is not open. It is "" when it is open.
+	// Closed explains why the responding node's replica is not open. It is "" if the replica is
+	// open.
 	Closed     string      `json:"closed,omitempty"`
 	Log        Log         `json:"log"`
 	Intake     Intake      `json:"intake"`
 	Batches    Batches     `json:"batches"`
 	Sinks      []Sink      `json:"sinks"`
 	Partitions []Partition `json:"partitions"`
-	// Receivers is left out if the gateway has only the receiver of [receiver.kafka].
+	// Receivers is omitted if the gateway's only receiver is the one in [receiver.kafka].
 	Receivers []Receiver `json:"receivers,omitempty"`
 }
 
@@ -95,7 +104,8 @@ const (
 	ReceiverHTTP  = "http"
 )
 
-// Receiver is one receiver's part of a lane's Intake, which describes the fields.
+// Receiver is one receiver's share of a lane's ingestion. Its fields have the same meaning as in
+// Intake.
 type Receiver struct {
 	Name             string  `json:"name"`
 	Kind             string  `json:"kind"`
@@ -106,65 +116,68 @@ type Receiver struct {
 	Problem          string  `json:"problem,omitempty"`
 }
 
-// Log holds the entry indexes of a lane's log, and its size on disk.
+// Log contains the entry indexes of a lane's log and the log's size on disk.
 type Log struct {
 	First uint64 `json:"first"`
 	Last  uint64 `json:"last"`
 	Floor uint64 `json:"floor"`
 	Bytes int64  `json:"bytes"`
-	// Reach is left out by a node before 0.4, and for a closed lane.
+	// Reach is omitted for a closed lane, and by nodes older than 0.4.
 	Reach *Reach `json:"reach,omitempty"`
 }
 
-// Intake describes what a lane takes in.
+// Intake describes the ingestion of records into one lane.
 type Intake struct {
 	RecordsPerSecond float64 `json:"recordsPerSecond"`
 	BytesPerSecond   float64 `json:"bytesPerSecond"`
-	// Limit is the whole gateway's limit in records per second. Zero means no limit.
+	// Limit is the rate limit of the entire gateway, in records per second. Zero means no limit.
 	Limit int64 `json:"limit"`
-	// Share is this lane's part of Limit, from 0 to 1, by its number of partitions. It is 0 on a
-	// node that does not lead the lane.
+	// Share is this lane's fraction of Limit, from 0 to 1, in proportion to its number of
+	// partitions. It is 0 on a node that does not lead the lane.
 	Share float64 `json:"share"`
-	// HeldBy names what holds the intake back. It is "" if nothing does.
+	// HeldBy names what is throttling or pausing ingestion. It is "" if nothing is.
 	HeldBy string `json:"heldBy"`
-	// Backpressure is left out unless it limits the lane.
+	// Backpressure is present only while backpressure limits the lane.
 	Backpressure *Backpressure `json:"backpressure,omitempty"`
-	// Problem tells why the lane's receiver cannot work. It is "" when it can.
+	// Problem explains why the lane's receiver cannot work. It is "" if the receiver is healthy.
 	Problem string `json:"problem,omitempty"`
-	// Narrowed has the parts of Problem. It is left out unless a reload holds topics back.
+	// Narrowed splits Problem into its parts. It is present only while a reload is delaying the
+	// consumption of some topics.
 	Narrowed *Narrowed `json:"narrowed,omitempty"`
 }
 
-// Narrowed describes an intake that reads fewer topics than are configured.
+// Narrowed describes a lane that is consuming fewer topics than are configured.
 type Narrowed struct {
-	// Reason says what the other topics wait for.
+	// Reason explains what the remaining topics are waiting for.
 	Reason string `json:"reason"`
-	// Trouble says what else hinders the receivers. It is left out if nothing does.
+	// Trouble describes any other problem of the receivers. It is omitted if there is none.
 	Trouble string `json:"trouble,omitempty"`
 }
 
-// Backpressure is the limit that the sinks put on the intake, in records per second.
+// Backpressure is the limit that the sinks impose on ingestion, in records per second.
 type Backpressure struct {
-	// Rate is the whole gateway's limit, and LaneRate is this lane's part of it. Rate is 0 while
-	// another lane has no limit, or its limit is unknown.
+	// Rate is the limit for the entire gateway, and LaneRate is this lane's share of it. Rate is 0
+	// while another lane has no limit or its limit is unknown.
 	Rate     float64 `json:"rate"`
 	LaneRate float64 `json:"laneRate"`
-	// Sink is the slowest sink at work. It is "" while none is.
+	// Sink is the slowest active sink. It is "" while no sink is active.
 	Sink string `json:"sink"`
-	// Measured is false until that sink has delivered a batch. Until then initialRate holds.
+	// Measured is false until that sink has delivered a batch. Until then, initialRate applies.
 	Measured bool `json:"measured"`
 }
 
-// Batches tells the newest cut and how many batches some sink still needs.
+// Batches reports the most recently cut batch and the number of batches that at least one sink
+// still needs.
 type Batches struct {
 	LastCut string `json:"lastCut"`
 	Active  int    `json:"active"`
-	// IntervalSeconds is batch.interval. A node of 0.2 sends neither this nor Sink.Behind.
+	// IntervalSeconds is the value of batch.interval. A node running 0.2 reports neither this field
+	// nor Sink.Behind.
 	IntervalSeconds float64 `json:"intervalSeconds"`
 }
 
-// Sink is one sink's progress. Configured is false for a sink that has left the configuration but
-// still holds the log's floor.
+// Sink is the progress of one sink. Configured is false for a sink that has been removed from the
+// configuration but still prevents the log's floor from advancing.
 type Sink struct {
 	Name        string     `json:"name"`
 	Cursor      string     `json:"cursor"`
@@ -175,60 +188,67 @@ type Sink struct {
 	Parked      int64      `json:"parked"`
 	Dropped     int64      `json:"dropped"`
 	Configured  bool       `json:"configured"`
-	// Sent counts the dead letters that went from this sink to another. Redriven counts the parked
-	// records that it was given again. Both are left out while they are 0.
+	// Sent is the number of dead letters that this sink has sent to another sink. Redriven is the
+	// number of parked records that were redriven to this sink. Each is omitted while it is 0.
 	Sent     int64 `json:"sent,omitempty"`
 	Redriven int64 `json:"redriven,omitempty"`
-	// Behind counts the batches that wait for the sink. BehindSeconds is the age of the oldest.
-	// For a working sink that gathers, it is only the age beyond gather.time.
+	// Behind is the number of batches that are waiting for the sink, and BehindSeconds is the age
+	// of the oldest one. For a healthy sink that gathers batches, BehindSeconds includes only the
+	// time beyond gather.time.
 	Behind        uint64  `json:"behind"`
 	BehindSeconds float64 `json:"behindSeconds"`
-	// GathersUntil is when the state "gathering" ends at the latest.
+	// GathersUntil is the latest time at which the "gathering" state ends.
 	GathersUntil *time.Time `json:"gathersUntil,omitempty"`
-	// HeldBy is "maxRate" while the sink's next batch waits for its rate.
+	// HeldBy is "maxRate" while the sink's rate limit is delaying its next batch.
 	HeldBy string `json:"heldBy,omitempty"`
-	// Counts is left out unless the lane's leader answers, and runs 0.4 or later.
+	// Counts is present only if the lane's leader responds and runs 0.4 or later.
 	Counts *SinkCounts `json:"counts,omitempty"`
-	// Columns is there if a sink with columns has written rows since it was opened.
+	// Columns is present if the sink has columns and has written rows since it was opened.
 	Columns *SinkColumns `json:"columns,omitempty"`
-	// Notices are the dangers that the sink sees in its destination.
+	// Notices are warnings about risks that the sink has detected in its destination.
 	Notices []string `json:"notices,omitempty"`
-	// Refusing is there while the sink has refused most of its recent records.
+	// Refusing is present while the sink has refused most of its recent records.
 	Refusing *SinkRefusing `json:"refusing,omitempty"`
-	// Rewind is there from a rewind until the sink has reached its old cursor.
+	// Rewind is present from the start of a rewind until the sink has reached its previous cursor.
 	Rewind *SinkRewind `json:"rewind,omitempty"`
-	// Backfill is there while the sink is detached from the log. Cursor then numbers its chunks.
+	// Backfill is present while the sink is detached from the log. During that time, Cursor refers
+	// to backfill chunks instead of the log's batches.
 	Backfill *SinkBackfill `json:"backfill,omitempty"`
-	// UnlistedGapOffsets counts what its backfills have left out beyond the list of gaps.
+	// UnlistedGapOffsets is the number of offsets that the sink's backfills have skipped in
+	// addition to those in the list of gaps.
 	UnlistedGapOffsets int64 `json:"unlistedGapOffsets,omitempty"`
-	// AheadOfLog counts the offsets that the sink had at an adoption, and that the log has yet to
-	// read again. The sink gets nothing new of those partitions until then.
+	// AheadOfLog is the number of offsets that the sink already had at the time of an adoption, and
+	// that the log has not yet consumed again. Until the log catches up, the sink receives no new
+	// records from those partitions.
 	AheadOfLog int64 `json:"aheadOfLog,omitempty"`
-	// Obstacle is the record at which the sink stands. It is left out if other records fail too.
+	// Obstacle is the record that is blocking the sink. It is omitted if other records are failing
+	// too.
 	Obstacle *Obstacle `json:"obstacle,omitempty"`
 }
 
 // SinkRefusing describes the recent records of a sink that has refused most of them.
 type SinkRefusing struct {
-	// Records counts those that the sink has accepted or refused.
+	// Records is the number of recent records that the sink has either accepted or refused.
 	Records int64 `json:"records"`
 	Refused int64 `json:"refused"`
-	// Reason is that of the latest refusal.
+	// Reason explains why the most recent record was refused.
 	Reason string `json:"reason"`
 }
 
-// SinkCounts splits a sink's delivered records by what its mapping did with them.
+// SinkCounts breaks down the records delivered to a sink by whether its mapping wrote or excluded
+// them.
 type SinkCounts struct {
 	Written int64 `json:"written"`
 	LeftOut int64 `json:"leftOut"`
-	// Since is when the counts began: when the lane's leader last started the sink.
+	// Since is the time at which counting started, which is when the lane's leader last started the
+	// sink.
 	Since time.Time `json:"since"`
 }
 
-// Partition is one partition's intake. End is -1 when it is not known.
+// Partition is the ingestion state of one partition. End is -1 if it is unknown.
 type Partition struct {
-	// Receiver is set together with Lane.Receivers. Topic is "receiver:topic", except for the
-	// default receiver. All other answers name topics in that way too.
+	// Receiver is set whenever Lane.Receivers is. Topic has the form "receiver:topic", except for
+	// topics of the default receiver. All other responses name topics in the same way.
 	Receiver  string `json:"receiver,omitempty"`
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -238,13 +258,14 @@ type Partition struct {
 	Detail    string `json:"detail,omitempty"`
 }
 
-// BatchPage is /api/v1/batches. Next is the "before" of the next page, and null on the last.
+// BatchPage is the response of /api/v1/batches. Next is the "before" parameter for the next page,
+// and is null on the last page.
 type BatchPage struct {
 	Batches []Batch `json:"batches"`
 	Next    *uint64 `json:"next"`
 }
 
-// Batch is one cut batch.
+// Batch describes a batch that has been cut.
 type Batch struct {
 	ID      string         `json:"id"`
 	Lane    uint32         `json:"lane"`
@@ -254,11 +275,13 @@ type Batch struct {
 	Bytes   int64          `json:"bytes"`
 	Ranges  []record.Range `json:"ranges"`
 	Sinks   []BatchSink    `json:"sinks"`
-	// Letters counts what the batch carries for single sinks. Records and Bytes leave that out.
+	// Letters counts the dead letters and redriven records that the batch carries for individual
+	// sinks. They are not included in Records and Bytes.
 	Letters []record.LetterCount `json:"letters,omitempty"`
 }
 
-// BatchSink is the delivery of a batch to one sink. A time is null until it has come.
+// BatchSink describes the delivery of a batch to one sink. Each time is null until the
+// corresponding event has occurred.
 type BatchSink struct {
 	Name      string     `json:"name"`
 	State     string     `json:"state"`
@@ -282,8 +305,8 @@ type Parked struct {
 	At        time.Time `json:"at"`
 }
 
-// Gap is a range of offsets that never came, both ends included. A Pending gap is not recorded
-// yet: it waits for an operator to skip it.
+// Gap is an inclusive range of offsets that were never received. A gap with Pending set has not
+// been recorded yet, because it is waiting for an operator to skip it.
 type Gap struct {
 	Lane      uint32     `json:"lane"`
 	Topic     string     `json:"topic"`
@@ -293,17 +316,19 @@ type Gap struct {
 	Reason    string     `json:"reason"`
 	At        *time.Time `json:"at"`
 	Pending   bool       `json:"pending"`
-	// Rewound marks a range that is not a gap: the log has these records, but Kafka lost them
-	// or an operator had them read again.
+	// Rewound marks a range that is not really a gap: the log contains these records, but either
+	// Kafka lost them or an operator requested that they be consumed again.
 	Rewound bool `json:"rewound,omitempty"`
-	// Sink is there if only that sink lacks the range, because its backfill has left it out.
+	// Sink is present if the range is missing from only that sink, because its backfill skipped the
+	// range.
 	Sink string `json:"sink,omitempty"`
 }
 
 // ReasonSetBack is the reason of a Rewound range that an operator had read again.
 const ReasonSetBack = "setBack"
 
-// Record is a record as the API shows it. Bytes are base64, and nil is null.
+// Record is the API representation of a record. Byte strings are encoded as base64, and absent
+// values are null.
 type Record struct {
 	Topic     string      `json:"topic"`
 	Partition int32       `json:"partition"`
@@ -323,59 +348,64 @@ func ShowRecord(r record.Record) Record {
 	return shown
 }
 
-// SinkRemoval is the body of a sink's remove. GivesUpFrom is the first batch that the sink will
-// never get. It must be the sink's cursor.
+// SinkRemoval is the request body for removing a sink. GivesUpFrom is the first batch that the sink
+// will never receive, and must match the sink's cursor.
 type SinkRemoval struct {
 	GivesUpFrom string `json:"givesUpFrom"`
-	// AcceptRepeats also removes a sink whose rewind waits for its resume.
+	// AcceptRepeats allows the removal of a sink that has been rewound and is waiting to be
+	// resumed.
 	AcceptRepeats bool `json:"acceptRepeats,omitempty"`
 }
 
-// SinkResumption is the optional body of a sink's resume.
+// SinkResumption is the optional request body for resuming a sink.
 type SinkResumption struct {
-	// AcceptMissing gives up the delivered batches that the destination lacks.
+	// AcceptMissing abandons the previously delivered batches that are missing from the
+	// destination.
 	AcceptMissing bool `json:"acceptMissing,omitempty"`
-	// AcceptRepeats lets a rewound sink go on although its destination has what comes again.
+	// AcceptRepeats resumes a rewound sink even though its destination still contains the records
+	// that will be redelivered.
 	AcceptRepeats bool `json:"acceptRepeats,omitempty"`
-	// AcceptRefusals lets a rewound sink drop records that it had taken before.
+	// AcceptRefusals allows a rewound sink to drop records that it had previously accepted.
 	AcceptRefusals bool `json:"acceptRefusals,omitempty"`
 }
 
-// SinkResumed is the answer of a sink's resume.
+// SinkResumed is the response to resuming a sink.
 type SinkResumed struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// Discard is the body of parked/discard. It has either IDs, or All.
+// Discard is the request body of parked/discard. Set either IDs or All.
 type Discard struct {
 	Lane uint32   `json:"lane"`
 	IDs  []uint64 `json:"ids,omitempty"`
-	// All selects the lane's parked records, or with Sink those of one sink.
+	// All selects all parked records in the lane or, if Sink is set, all parked records of that
+	// sink in the lane.
 	All  bool   `json:"all,omitempty"`
 	Sink string `json:"sink,omitempty"`
 }
 
-// Discarded is the answer of parked/discard.
+// Discarded is the response of parked/discard.
 type Discarded struct {
 	Count int `json:"count"`
 }
 
-// Skip is the body of gaps/skip. Topic and Partition are required: there is no default of 0.
+// Skip is the request body of gaps/skip. Topic and Partition are both required; Partition does not
+// default to 0.
 type Skip struct {
 	Topic     string `json:"topic"`
 	Partition *int32 `json:"partition"`
-	// DryRun only returns the gap that would be skipped.
+	// DryRun returns the gap that would be skipped, without skipping it.
 	DryRun bool `json:"dryRun,omitempty"`
 }
 
-// AcceptCluster is the body of receiver/accept-cluster.
+// AcceptCluster is the request body of receiver/accept-cluster.
 type AcceptCluster struct {
 	Cluster string `json:"cluster"`
 }
 
-// Problem is the body of every answer that is not a success.
+// Problem is the body of every error response.
 type Problem struct {
 	Error string `json:"error"`
-	// Known holds the items of an incomplete list.
+	// Known contains the items that could be retrieved if a list is incomplete.
 	Known json.RawMessage `json:"known,omitempty"`
 }

@@ -5,44 +5,50 @@ import (
 	"time"
 )
 
-// SinkBackfill is the progress of a sink that has left the log, and gets its records from Kafka.
-// Only the lane's leader knows more than Starting, Left and Done.
+// SinkBackfill is the progress of a sink that is detached from the log and receives its records
+// directly from Kafka. Only the lane's leader reports fields other than Starting, Left and Done.
 type SinkBackfill struct {
-	// Starting says that Kafka has yet to tell where the sink begins. Left is not known then.
+	// Starting is true until the sink's start offsets have been retrieved from Kafka. During that
+	// time, Left is unknown.
 	Starting bool `json:"starting,omitempty"`
-	// Left counts the offsets between the sink and the end of the log. Done counts those that it
-	// has passed.
+	// Left is the number of offsets between the sink's position and the end of the log. Done is the
+	// number of offsets that the sink has already processed.
 	Left int64 `json:"left"`
 	Done int64 `json:"done"`
-	// OffsetsPerSecond covers about a minute. It is left out while the sink stands, and until it
-	// has taken a chunk.
+	// OffsetsPerSecond is the rate over approximately the last minute. It is omitted until the sink
+	// has received its first chunk, and while the sink is stalled.
 	OffsetsPerSecond *float64 `json:"offsetsPerSecond,omitempty"`
-	// SecondsToGo allows for the intake. It is left out unless Left shrinks.
+	// SecondsToGo is the estimated remaining time, taking ongoing ingestion into account. It is
+	// omitted unless Left is decreasing.
 	SecondsToGo *float64 `json:"secondsToGo,omitempty"`
-	// NotCatchingUp says that the sink works, and that Left does not shrink.
+	// NotCatchingUp is true if the sink is delivering records but Left is not decreasing.
 	NotCatchingUp bool `json:"notCatchingUp,omitempty"`
-	// Retention is left out until Kafka has answered, and while the sink lacks nothing there.
+	// Retention is omitted until Kafka has responded, and while the sink needs no further records
+	// from Kafka.
 	Retention *BackfillRetention `json:"retention,omitempty"`
-	// RetentionError tells why Kafka could not be asked. Retention is then of an earlier answer.
+	// RetentionError explains why Kafka could not be queried. In that case, Retention is based on
+	// an earlier response.
 	RetentionError string `json:"retentionError,omitempty"`
-	// KafkaBegins is there if the backfill was to begin earlier, and Kafka has deleted records. It
-	// is the time from which Kafka had all partitions.
+	// KafkaBegins is present if the backfill was set to start earlier, but Kafka had already
+	// deleted records. It is the earliest time from which Kafka still had the records of all
+	// partitions.
 	KafkaBegins *time.Time `json:"kafkaBegins,omitempty"`
 }
 
-// BackfillRetention says how near Kafka is to deleting what a sink lacks. Each margin is that of
-// the worst partition.
+// BackfillRetention describes how close Kafka is to deleting records that a sink has not received.
+// Each margin refers to the partition in which that margin is smallest.
 type BackfillRetention struct {
-	// MarginOffsets counts from Kafka's oldest offset to the sink's.
+	// MarginOffsets is the number of offsets between Kafka's oldest offset and the sink's position.
 	MarginOffsets int64 `json:"marginOffsets"`
-	// MarginSeconds is the time until Kafka may delete the sink's next record. It is left out if no
-	// limit is known.
+	// MarginSeconds is the time until Kafka may delete the sink's next record. It is omitted if no
+	// retention limit is known.
 	MarginSeconds *float64 `json:"marginSeconds,omitempty"`
-	// Estimated says that MarginSeconds goes by the age of Kafka's oldest record.
+	// Estimated is true if MarginSeconds was estimated from the age of the oldest record in Kafka.
 	Estimated bool `json:"estimated,omitempty"`
-	// Near says that less than a quarter of the retention is left, and that the sink gains none.
+	// Near is true if less than a quarter of the retention period remains and the sink is not
+	// increasing its margin.
 	Near bool `json:"near,omitempty"`
-	// Expired counts the offsets that the sink lacks and Kafka has deleted.
+	// Expired is the number of offsets that Kafka has deleted before the sink received them.
 	Expired int64 `json:"expired,omitempty"`
 }
 

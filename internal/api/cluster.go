@@ -7,23 +7,24 @@ import (
 )
 
 // ErrAlone is the answer of a node without [cluster] to a question about the cluster (404).
-var ErrAlone = errors.New("this node is by itself: its configuration has no [cluster]")
+var ErrAlone = errors.New("this node is not part of a cluster: its configuration has no [cluster] section")
 
-// Cluster is /api/v1/cluster: the members, and the state of their replicas.
+// Cluster is the response of /api/v1/cluster. It lists the members and the state of their replicas.
 type Cluster struct {
 	Gateway string `json:"gateway"`
 	LogID   string `json:"logId"`
-	// Version is the newest minor version that all nodes know, such as "0.2". Later versions write
-	// nothing that it cannot read.
+	// Version is the newest minor version that all nodes support, such as "0.2". Nodes with a later
+	// version write nothing that this version cannot read.
 	Version string `json:"version"`
-	// Node is the one that answered.
+	// Node is the responding node.
 	Node    string   `json:"node"`
 	Lanes   uint32   `json:"lanes"`
 	Members []Member `json:"members"`
-	// Problems holds sentences for an operator. It is empty when all is well. A sentence about one
-	// node begins with its name.
+	// Problems contains messages for an operator, and is empty if the cluster is healthy. A message
+	// about one node starts with that node's name.
 	Problems []string `json:"problems"`
-	// Outside is true if Node is not a member: it waits to be added, or was removed or replaced.
+	// Outside is true if Node is not a member, because it is waiting to be added or has been
+	// removed or replaced.
 	Outside bool `json:"outside,omitempty"`
 }
 
@@ -47,13 +48,16 @@ type Member struct {
 	Address string `json:"address"`
 	// Wanted is false for a member that is being removed.
 	Wanted bool `json:"wanted"`
-	// Reachable tells whether the answering node can reach it. Since is when that last changed.
+	// Reachable is true if the responding node can reach this member. Since is the time at which
+	// that last changed.
 	Reachable bool       `json:"reachable"`
 	Since     *time.Time `json:"since"`
 	Release   string     `json:"release"`
-	// Incarnation identifies its data directory. An emptied directory gets a new one.
+	// Incarnation identifies the member's data directory. A directory that has been emptied is
+	// assigned a new incarnation.
 	Incarnation string `json:"incarnation"`
-	// ClockSkewMs is how far its clock is ahead of the answering node's.
+	// ClockSkewMs is the number of milliseconds by which the member's clock is ahead of the
+	// responding node's clock.
 	ClockSkewMs int64        `json:"clockSkewMs"`
 	Problem     string       `json:"problem"`
 	Lanes       []MemberLane `json:"lanes"`
@@ -83,52 +87,53 @@ const (
 	RoleClosed   = "closed" // the node runs, but is still opening or repairing the lane
 )
 
-// MemberLane is a member's replica of one lane, as the lane's leader sees it.
+// MemberLane describes a member's replica of one lane, as seen by the lane's leader.
 type MemberLane struct {
 	Lane uint32 `json:"lane"`
 	Role string `json:"role"`
-	// Voter is true if its vote counts. That needs the same data directory that was given the
-	// vote.
+	// Voter is true if the member can vote in this lane. This requires the member to run on the
+	// same data directory that was made a voter.
 	Voter bool `json:"voter"`
-	// Closed tells why a running member's replica is not open. Its figures are then unknown. It is
-	// "" when the replica is open.
+	// Closed explains why the replica of a running member is not open, in which case its numeric
+	// fields are unknown. It is "" if the replica is open.
 	Closed string `json:"closed,omitempty"`
-	// Preferred is true if this member leads the lane whenever it is healthy.
+	// Preferred is true if this member leads the lane whenever the member is healthy.
 	Preferred bool   `json:"preferred"`
 	Last      uint64 `json:"last"`
 	Applied   uint64 `json:"applied"`
-	// Behind is how many entries it lacks.
+	// Behind is the number of log entries that the replica has not received.
 	Behind uint64 `json:"behind"`
 	Term   uint64 `json:"term"`
 }
 
-// Change describes what a command did, and what the cluster does next by itself.
+// Change describes what a command did and what the cluster will do next automatically.
 type Change struct {
 	Did  string   `json:"did"`
 	Then []string `json:"then"`
-	// Warning says why the change may not have the effect that was meant, and what to do then.
+	// Warning explains why the change may not have the intended effect, and what to do in that
+	// case.
 	Warning string `json:"warning,omitempty"`
 }
 
-// MemberAddition is the body of cluster/add.
+// MemberAddition is the request body of cluster/add.
 type MemberAddition struct {
 	Node    string `json:"node"`
 	Address string `json:"address"`
 }
 
-// MemberName is the body of cluster/remove and cluster/step-down.
+// MemberName is the request body of cluster/remove and cluster/step-down.
 type MemberName struct {
 	Node string `json:"node"`
 }
 
-// MemberReplacement is the body of cluster/replace.
+// MemberReplacement is the request body of cluster/replace.
 type MemberReplacement struct {
 	Old     string `json:"old"`
 	Node    string `json:"node"`
 	Address string `json:"address"`
 }
 
-// LeadTransfer is the body of cluster/transfer. Lane is required: there is no default of 0.
+// LeadTransfer is the request body of cluster/transfer. Lane is required and does not default to 0.
 type LeadTransfer struct {
 	Lane *uint32 `json:"lane"`
 	To   string  `json:"to"`

@@ -10,18 +10,20 @@ import (
 	"forebay/internal/record"
 )
 
-// SinkColumns says how the records have met a sink's columns.
+// SinkColumns describes how well the delivered records match a sink's columns.
 type SinkColumns struct {
-	// UnusedFields names up to 64 fields that no column takes. They are quotes of records.
+	// UnusedFields lists up to 64 record fields that are not stored in any column. The names are
+	// treated as text quoted from records.
 	UnusedFields []string `json:"unusedFields,omitempty"`
-	// AlwaysNil names the columns for which no record had a value.
+	// AlwaysNil lists the columns for which no record had a value.
 	AlwaysNil []string `json:"alwaysNil,omitempty"`
-	// Units has the likely unit of each column whose numbers are taken for milliseconds, and do
-	// not look like them.
+	// Units contains the probable unit of each column whose numbers are interpreted as milliseconds
+	// but do not look like milliseconds.
 	Units map[string]string `json:"units,omitempty"`
-	// Rest names the column of mapping.rest, which keeps the unused fields.
+	// Rest is the column named in mapping.rest, which stores the unused fields.
 	Rest string `json:"rest,omitempty"`
-	// RestValues counts for each column the values that it could not hold, and that Rest has.
+	// RestValues contains, for each column, the number of values that did not fit the column and
+	// were stored in Rest instead.
 	RestValues map[string]int64 `json:"restValues,omitempty"`
 }
 
@@ -94,15 +96,15 @@ func (d *diagnosis) units() {
 			if unit == record.UnknownUnit {
 				d.add(Finding{
 					Kind: "sinkUnit", Subject: sink,
-					Text: fmt.Sprintf("Sink %s has no unit for the numbers in column %s, so the server reads 120000 as 12:00:00.", sink, column),
-					Help: "Give the column a unit in mapping.columns, or use string(…) if that is right. Then run `forebay config reload`.",
+					Text: fmt.Sprintf("Sink %s has no unit configured for the numbers in column %s, so the database server interprets 120000 as 12:00:00.", sink, column),
+					Help: "Set a unit for the column in mapping.columns, or use string(…) if the server's interpretation is correct. Then run `forebay config reload`.",
 				})
 				continue
 			}
 			d.add(Finding{
 				Kind: "sinkUnit", Subject: sink,
-				Text: fmt.Sprintf("Sink %s takes the numbers in column %s for milliseconds since 1970, but some look like %s.", sink, column, words[unit]),
-				Help: fmt.Sprintf("Give the column unit = %q in mapping.columns, or \"ms\" if that is right. Then run `forebay config reload`.", unit),
+				Text: fmt.Sprintf("Sink %s interprets the numbers in column %s as milliseconds since 1970, but some of them look like %s.", sink, column, words[unit]),
+				Help: fmt.Sprintf("Set unit = %q for the column in mapping.columns, or \"ms\" if the numbers really are milliseconds. Then run `forebay config reload`.", unit),
 			})
 		}
 	}

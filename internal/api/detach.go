@@ -5,24 +5,25 @@ import (
 	"time"
 )
 
-// DetachOrder is the body of sinks/NAME/detach.
+// DetachOrder is the request body of sinks/NAME/detach.
 type DetachOrder struct {
 	DryRun bool `json:"dryRun,omitempty"`
-	// AcceptMissing detaches the sink in spite of SinkDetached.Risks.
+	// AcceptMissing detaches the sink despite the risks listed in SinkDetached.Risks.
 	AcceptMissing bool `json:"acceptMissing,omitempty"`
 }
 
-// SinkDetached is the answer of sinks/NAME/detach.
+// SinkDetached is the response of sinks/NAME/detach.
 type SinkDetached struct {
 	Sink   string `json:"sink"`
 	DryRun bool   `json:"dryRun"`
-	// Batches counts those that the log no longer keeps for the sink.
+	// Batches is the number of batches that the log no longer retains for the sink.
 	Batches uint64 `json:"batches"`
-	// Offsets counts what the sink lacks so far.
+	// Offsets is the number of offsets that the sink has not received so far.
 	Offsets int64 `json:"offsets"`
-	// ExpiresAt is when Kafka may delete the first of those for its age.
+	// ExpiresAt is the time at which Kafka may delete the first of those offsets because of its
+	// age.
 	ExpiresAt *time.Time `json:"expiresAt,omitempty"`
-	// Risks says what the sink may never get.
+	// Risks describes the records that the sink may never receive.
 	Risks    []string `json:"risks"`
 	Warnings []string `json:"warnings"`
 }

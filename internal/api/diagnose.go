@@ -13,22 +13,25 @@ import (
 	"forebay/internal/record"
 )
 
-// Finding is one thing that is wrong: an entry of "problems" in /api/v1/status and /-/ready.
+// Finding describes one problem. It is an entry of "problems" in /api/v1/status and /-/ready.
 type Finding struct {
 	Severity string `json:"severity"`
-	// Kind is for programs, and is stable across releases. The texts may change.
+	// Kind identifies the type of problem for programs, and is stable across releases. The wording
+	// of the messages may change.
 	Kind string `json:"kind"`
 	// Subject is the affected sink, topic or node, if there is one.
 	Subject string `json:"subject,omitempty"`
-	// Lanes lists the affected lanes. It is left out for a finding about a node or the cluster.
+	// Lanes lists the affected lanes. It is omitted for a finding about a node or the cluster.
 	Lanes []uint32 `json:"lanes,omitempty"`
 	Text  string   `json:"text"`
-	// Help says what to do, with commands in backquotes. It is "" if Text already says that.
+	// Help describes the next step, with commands in backquotes. It is "" if Text already includes
+	// the next step.
 	Help string `json:"help,omitempty"`
-	// Cause is the same number in the findings of one list that have one cause. It is left out for
-	// a finding that stands alone.
+	// Cause is a number shared by all findings in one list that have the same cause. It is omitted
+	// for a finding that is unrelated to the others.
 	Cause int `json:"cause,omitempty"`
-	// Brief is Text without its error, if an earlier finding of the cause has that error.
+	// Brief is Text without the error message. It is present if an earlier finding with the same
+	// cause already includes that error.
 	Brief string `json:"brief,omitempty"`
 }
 
@@ -41,8 +44,12 @@ const (
 // Reasons that a lane gives for not being ready. A leader that cannot work gives them in turn.
 const (
 	ReasonNoLeader     = "there is no leader yet"
-	ReasonOpeningSinks = "the destinations of the sinks are being looked at"
+	ReasonOpeningSinks = "the node is checking the destinations of its sinks"
 )
+
+// oldReasonOpeningSinks is ReasonOpeningSinks as nodes up to 0.5 word it. A client diagnoses the
+// status of a node of 0.2 itself, so it must recognize this wording too.
+const oldReasonOpeningSinks = "the destinations of the sinks are being looked at"
 
 // Kinds of findings, worst first.
 var kinds = []struct{ kind, severity string }{
@@ -194,9 +201,9 @@ func (d *diagnosis) in(lanes []uint32) string {
 // lookHelp names the command that tells more about lanes and nodes.
 func (d *diagnosis) lookHelp() string {
 	if d.cluster != nil || len(d.status.Lanes) > 1 {
-		return "`forebay operator peers` shows each node."
+		return "Run `forebay operator peers` to see the state of each node."
 	}
-	return "`forebay status --watch` shows when that changes. The node's log tells more."
+	return "Check the node's log output for details, and run `forebay status --watch` to see when the state changes."
 }
 
 // leaderless tells whether nobody leads a lane. A single node that is starting does not count.
@@ -214,11 +221,11 @@ func (d *diagnosis) lanes() {
 	if len(none) > 0 {
 		d.quoted = append(d.quoted, ReasonNoLeader)
 		f := Finding{Kind: "laneWithoutLeader", Lanes: none, Help: d.lookHelp()}
-		f.Text = fmt.Sprintf("%s %s %s no leader: nothing is taken in or delivered there.",
+		f.Text = fmt.Sprintf("%s %s %s no leader, so ingestion and delivery have stopped there.",
 			plural(len(none), "Lane", "Lanes"), numbers(none), plural(len(none), "has", "have"))
 		if away := d.away(); len(away) > 0 {
-			f.Text += fmt.Sprintf(" %s %s away.", strings.Join(away, " and "), plural(len(away), "is", "are"))
-			f.Help = "More than half of the nodes must run: start them. " + f.Help
+			f.Text += fmt.Sprintf(" %s %s unreachable.", strings.Join(away, " and "), plural(len(away), "is", "are"))
+			f.Help = "More than half of the nodes must be running, so start the nodes that are down. " + f.Help
 		}
 		d.add(f)
 	}
@@ -228,13 +235,13 @@ func (d *diagnosis) lanes() {
 		}
 		return l.Problem
 	}, func(text string, lanes []uint32) {
-		d.quoted = append(d.quoted, ReasonNoLeader, ReasonOpeningSinks)
+		d.quoted = append(d.quoted, ReasonNoLeader, ReasonOpeningSinks, oldReasonOpeningSinks)
 		d.add(Finding{Kind: "lane", Lanes: lanes, Help: d.lookHelp(), Text: lanesText(lanes) + ": " + d.quote(text)})
 	})
 	d.groupLanes(func(l Lane) string { return l.Closed }, func(text string, lanes []uint32) {
 		d.add(Finding{
 			Kind: "node", Subject: d.status.Node, Lanes: lanes, Help: d.lookHelp(),
-			Text: fmt.Sprintf("%s %s closed on %s: %s", lanesText(lanes), plural(len(lanes), "is", "are"), d.status.Node, d.quote(text)),
+			Text: fmt.Sprintf("%s %s not open on node %s: %s", lanesText(lanes), plural(len(lanes), "is", "are"), d.status.Node, d.quote(text)),
 		})
 	})
 }
@@ -243,8 +250,8 @@ func (d *diagnosis) intake() {
 	d.receivers()
 	d.troubles("", func(text string, lanes []uint32) {
 		d.add(Finding{
-			Kind: "intake", Lanes: lanes, Text: "Trouble with Kafka" + d.in(lanes) + ": " + d.quote(text),
-			Help: "`forebay config show` prints receiver.kafka as it is in force.",
+			Kind: "intake", Lanes: lanes, Text: "Kafka receiver" + d.in(lanes) + ": " + d.quote(text),
+			Help: "Run `forebay config show` to check the active receiver.kafka settings.",
 		})
 	})
 	d.groupLanes(func(l Lane) string {
@@ -255,7 +262,8 @@ func (d *diagnosis) intake() {
 	}, func(text string, lanes []uint32) {
 		d.add(Finding{
 			Kind: "intake", Lanes: lanes, Text: lanesText(lanes) + ": " + d.quote(text),
-			Help: "The other topics wait in Kafka. If a sink keeps failing, mend it, or undo its change in the file and run `forebay config reload`.",
+			Help: "Records of the other topics remain in Kafka for now. " +
+				"If a sink keeps failing, fix it, or revert its change in the configuration file and run `forebay config reload`.",
 		})
 	})
 	d.groupLanes(func(l Lane) string {
@@ -277,8 +285,8 @@ func (d *diagnosis) receivers() {
 			seen = append(seen, r.Name)
 			d.troubles(r.Name, func(text string, lanes []uint32) {
 				d.add(Finding{
-					Kind: "intake", Subject: r.Name, Lanes: lanes, Text: "Receiver " + r.Name + " has trouble" + d.in(lanes) + ": " + d.quote(text),
-					Help: "`forebay config show` prints its table as it is in force.",
+					Kind: "intake", Subject: r.Name, Lanes: lanes, Text: "Receiver " + r.Name + d.in(lanes) + ": " + d.quote(text),
+					Help: "Run `forebay config show` to check the receiver's active settings.",
 				})
 			})
 		}
@@ -303,24 +311,24 @@ func (l Lane) problemOf(receiver string) string {
 }
 
 func (d *diagnosis) logFull(heldBy string, lanes []uint32) {
-	why, room := "the disk of the data directory is nearly full", "Make room on it."
+	why, room := "the disk that holds the data directory is nearly full", "Free up space on that disk."
 	switch reason := hold.Parse(heldBy); {
 	case reason.Limit == hold.MaxBytes:
-		why, room = "the log is full", "Or raise wal.maxBytes and reload the configuration."
+		why, room = "the log is full", "To allow a larger log, raise wal.maxBytes and reload the configuration."
 	case reason.Limit == hold.MaxBatches:
-		why, room = "the log has as many batches as it can keep", ""
+		why, room = "the log has reached its maximum number of batches", ""
 	case heldBy == hold.NoInodes:
-		why, room = "the disk of the data directory is full", "Delete files on it: `df -i` counts them."
+		why, room = "the disk that holds the data directory is full", "Delete files from that disk to free inodes; `df -i` shows how many are in use."
 	case reason.Limit == hold.Others:
-		why, room = "too few of the other nodes have room on their disks", "Make room on one of them."
+		why, room = "too few of the other nodes have enough free disk space", "Free up disk space on one of the other nodes."
 	}
 	f := Finding{Kind: "logFull", Lanes: lanes}
-	f.Text = fmt.Sprintf("The intake is held%s: %s (%s). Records wait in Kafka.", d.in(lanes), why, heldBy)
-	help := "`forebay status --watch` shows when the intake goes on."
+	f.Text = fmt.Sprintf("Ingestion is paused%s: %s (%s). New records remain in Kafka.", d.in(lanes), why, heldBy)
+	help := "Run `forebay status --watch` to see when ingestion resumes."
 	if last := d.furthestBehind(lanes); last != "" {
-		f.Text += fmt.Sprintf(" Sink %s holds the log.", last)
-		help = fmt.Sprintf("Get sink %s going: `forebay sinks list` shows where it stands. "+
-			"`forebay sinks detach %[1]s` frees the log, and leaves the sink's records to Kafka.", last)
+		f.Text += fmt.Sprintf(" Sink %s is preventing the log from releasing old batches.", last)
+		help = fmt.Sprintf("Run `forebay sinks list` to check the state of sink %s, and fix whatever is delaying it. "+
+			"Alternatively, run `forebay sinks detach %[1]s` to free the log; only Kafka then retains the sink's records.", last)
 	}
 	f.Help = strings.TrimSpace(help + " " + room)
 	d.add(f)
@@ -342,16 +350,17 @@ func (d *diagnosis) configs() {
 			}
 		case m.Reachable && m.Problem == "": // otherwise members has reported it
 			d.add(Finding{
-				Kind: "config", Subject: m.Node, Help: "Its log says why. It reads its file again every second.",
-				Text: fmt.Sprintf("Node %s has not adopted the reload of revision %d. It may run with old tokens or passwords.", m.Node, c.Revision),
+				Kind: "config", Subject: m.Node, Help: "Check that node's log output for the reason. The node rereads its configuration file every second.",
+				Text: fmt.Sprintf("Node %s has not applied the configuration reload of revision %d, so it may still be using old tokens or passwords.", m.Node, c.Revision),
 			})
 		}
 	}
 	if len(others) > 0 && !slices.Contains(c.Away, d.status.Node) {
 		d.add(Finding{
 			Kind: "config",
-			Text: fmt.Sprintf("The nodes run with different shared settings: %s has the fingerprint %s, %s.", d.status.Node, c.Fingerprint, strings.Join(others, ", ")),
-			Help: "That is normal during a rolling restart. Otherwise `forebay config reload --dry-run` names the keys. Make the files agree, and reload.",
+			Text: fmt.Sprintf("The nodes are running with different shared settings: %s has fingerprint %s, but %s.", d.status.Node, c.Fingerprint, strings.Join(others, ", ")),
+			Help: "This is normal during a rolling restart. Otherwise, run `forebay config reload --dry-run` to see which keys differ, " +
+				"make the configuration files match, and reload.",
 		})
 	}
 }

@@ -13,33 +13,33 @@ func (d *diagnosis) backfills() {
 	for _, b := range d.backfillsThat(isOvertaken) {
 		d.add(Finding{
 			Kind: "sinkOvertaken", Subject: b.sink, Lanes: b.lanes,
-			Text: fmt.Sprintf("Kafka has deleted %s that sink %s lacks%s.", offsets(b.Retention.Expired), b.sink, d.in(b.lanes)),
-			Help: "Raise the retention of its topics, so that no more are lost. `forebay sinks resume " + b.sink + " --accept-missing` goes on without them.",
+			Text: fmt.Sprintf("Kafka has deleted %s that sink %s has not received%s.", offsets(b.Retention.Expired), b.sink, d.in(b.lanes)),
+			Help: "Increase the retention of the sink's topics to prevent further loss. To continue without the deleted records, run `forebay sinks resume " + b.sink + " --accept-missing`.",
 		})
 	}
 	for _, b := range d.backfillsThat(isNearRetention) {
 		d.add(Finding{
 			Kind: "sinkNearRetention", Subject: b.sink, Lanes: b.lanes,
-			Text: fmt.Sprintf("Sink %s lacks records%s that Kafka may delete %s.", b.sink, d.in(b.lanes), b.Retention.Deadline()),
-			Help: "Raise the retention of its topics until its backfill has ended.",
+			Text: fmt.Sprintf("Sink %s has not yet received records%s that Kafka may delete %s.", b.sink, d.in(b.lanes), b.Retention.Deadline()),
+			Help: "Increase the retention of the sink's topics until the backfill has finished.",
 		})
 	}
 	for _, b := range d.backfillsThat(func(s Sink) bool { return s.Works() && s.Backfill.NotCatchingUp }) {
-		help := "Give its destination more resources, or slow the intake with `forebay receiver limit`."
+		help := "Add resources to the sink's destination, or slow down ingestion with `forebay receiver limit`."
 		if b.held {
 			help = "Raise sinks." + b.sink + ".maxRate and reload the configuration."
 		}
 		d.add(Finding{
 			Kind: "sinkNotCatchingUp", Subject: b.sink, Lanes: b.lanes, Help: help,
-			Text: fmt.Sprintf("The backfill of sink %s is not catching up%s, with %s left.", b.sink, d.in(b.lanes), offsets(b.Left)),
+			Text: fmt.Sprintf("The backfill of sink %s is not catching up%s, with %s remaining.", b.sink, d.in(b.lanes), offsets(b.Left)),
 		})
 	}
 	for _, b := range d.backfillsThat(func(s Sink) bool { return s.Backfill.KafkaBegins != nil }) {
 		d.add(Finding{
 			Kind: "sinkHistoryShort", Subject: b.sink, Lanes: b.lanes,
-			Text: fmt.Sprintf("The backfill of sink %s was to begin before Kafka's oldest record%s. The sink may lack records before %s.",
+			Text: fmt.Sprintf("The backfill of sink %s was set to start before the oldest record in Kafka%s. The sink may be missing records from before %s.",
 				b.sink, d.in(b.lanes), b.KafkaBegins.UTC().Format(time.RFC3339)),
-			Help: "It gets all that Kafka has. Load older records from another source.",
+			Help: "The sink receives everything that Kafka still retains. If you need older records, load them from another source.",
 		})
 	}
 }

@@ -18,7 +18,7 @@ const (
 	behindAtLeast   = 10 * time.Second
 )
 
-const onlyInKafka = ": only Kafka keeps its records."
+const onlyInKafka = ": only Kafka retains its undelivered records."
 
 // sinkProblem is one problem of one sink, summed over the lanes that have it.
 type sinkProblem struct {
@@ -91,58 +91,59 @@ func (d *diagnosis) sink(t *sinkProblem) {
 	resume := "`forebay sinks resume " + t.name + "`"
 	switch t.kind {
 	case "sinkFailed":
-		is, f.Help = "has failed", "Remove the cause, then "+resume+"."
+		is, f.Help = "has failed", "Fix the cause, then run "+resume+"."
 	case "sinkBlocked":
 		is = "is blocked"
-		f.Help = "Mend the mapping in the file, or the destination, then " + resume + ". " +
-			`To go on without such records, set refused = "park" and reload the configuration.`
+		f.Help = "Fix the destination or the mapping in the configuration file, then run " + resume + ". " +
+			`To park such records and continue delivery, set refused = "park" and reload the configuration.`
 		if t.backfill != nil { // a backfill cannot park
-			f.Help = "Mend the mapping in the file, or the destination, then " + resume + "."
+			f.Help = "Fix the destination or the mapping in the configuration file, then run " + resume + "."
 		}
 	case "sinkFailing":
-		is, f.Help = "is failing", "It tries again by itself. After a repair, "+resume+" tries at once."
+		is, f.Help = "is failing", "The sink retries automatically. After you fix the cause, run "+resume+" to retry immediately."
 	case "sinkPaused":
-		is, why, f.Help = "is paused", "", resume+" lets it go on."
+		is, why, f.Help = "is paused", "", "Run "+resume+" to resume delivery."
 	case "sinkDetached":
-		is, why, f.Help = "is detached", onlyInKafka, resume+" backfills it from there."
+		is, why, f.Help = "is detached", onlyInKafka, "Run "+resume+" to backfill the sink from Kafka."
 	case "sinkNotConfigured":
-		is, why = "is not configured", ": the log keeps its batches."
+		is, why = "is no longer configured", ": the log still retains its undelivered batches."
 		if t.backfill != nil {
 			why = onlyInKafka
 		}
-		f.Help = fmt.Sprintf("Configure it again, or give them up: `forebay sinks remove %s --gives-up-from %s`.",
+		f.Help = fmt.Sprintf("Add the sink back to the configuration, or abandon its undelivered records with `forebay sinks remove %s --gives-up-from %s`.",
 			t.name, strings.Join(t.cursors, ","))
 	case "sinkBehind":
-		is, why, f.Help = "is late", "", "`forebay batches` shows how long its deliveries take."
+		is, why, f.Help = "is lagging", "", "Run `forebay batches` to see how long the sink's deliveries take."
 		if t.held {
-			why, f.Help = ": its maxRate holds it.", "Wait, or raise sinks."+t.name+".maxRate and reload the configuration."
+			why, f.Help = ": it is limited by its maxRate.", "Wait for the sink to catch up, or raise sinks."+t.name+".maxRate and reload the configuration."
 		}
 	}
 	f.Help = t.withSkip(f.Help)
 	is, f.Help = t.rewound(is, f.Help)
 	f.Text = "Sink " + t.name + " " + is + d.in(t.lanes)
 	if t.backfill != nil && !t.backfill.Starting {
-		f.Text += ", " + offsets(t.backfill.Left) + " behind"
+		f.Text += " (" + offsets(t.backfill.Left) + " behind)"
 	} else if t.batches > 0 {
-		f.Text += fmt.Sprintf(", %d %s and %s behind", t.batches, plural(t.batches, "batch", "batches"), Age(t.seconds))
+		f.Text += fmt.Sprintf(" (%d %s and %s behind)", t.batches, plural(t.batches, "batch", "batches"), Age(t.seconds))
 	}
 	f.Text += cmp.Or(why, ".")
 	d.add(f)
 }
 
-// withSkip adds the way past the record at which a sink stands.
+// withSkip adds advice on how to skip the record that is blocking a sink.
 func (t *sinkProblem) withSkip(help string) string {
-	skip := "`forebay sinks skip " + t.name + "` parks the record."
+	skip := "run `forebay sinks skip " + t.name + "` to park the failing record."
 	if t.backfill != nil {
-		skip = "`forebay sinks skip " + t.name + "` passes the record, and lists it as a gap."
+		skip = "run `forebay sinks skip " + t.name + "` to skip the failing record and list it as a gap."
 	}
 	switch t.evidence {
 	case EvidenceRefused:
-		return help + " " + skip
+		return help + " Alternatively, " + skip
 	case EvidenceOthersPass:
-		return "It tries again by itself. " + skip + " With sinks." + t.name + ".refuseAfter, such records are refused in time."
+		return "The sink retries automatically. If you do not want to wait, " + skip +
+			" If you set sinks." + t.name + ".refuseAfter, the sink refuses such records after they have failed for that long."
 	case EvidenceUntested:
-		return help + " If the server works, " + skip
+		return help + " If the destination server is healthy, " + skip
 	default:
 		return help
 	}
@@ -195,7 +196,7 @@ func (d *diagnosis) partitions() {
 		for i, topic := range topics[:min(len(topics), maxTopics)] {
 			f := d.partitionFinding(byState[state][topic])
 			if more := len(topics) - maxTopics; i == maxTopics-1 && more > 0 {
-				f.Text += fmt.Sprintf(" The same holds in %d more %s.", more, plural(more, "topic", "topics"))
+				f.Text += fmt.Sprintf(" The same problem affects %d more %s.", more, plural(more, "topic", "topics"))
 				f.Lanes = nil
 			}
 			d.found = append(d.found, f)
@@ -214,24 +215,24 @@ func (d *diagnosis) partitionFinding(t *partitionProblem) Finding {
 	is, detail := plural(n, "is", "are"), d.quote(first.Detail)
 	switch first.State {
 	case "outOfRange":
-		f.Kind, is, f.Help = "partitionOutOfRange", is+" out of range", "`forebay gaps list` shows all that wait."
+		f.Kind, is, f.Help = "partitionOutOfRange", is+" out of range", "Run `forebay gaps list` to see all partitions that are waiting for an operator."
 	case "blocked":
-		f.Kind, is, f.Help = "partitionBlocked", is+" blocked", "`forebay gaps list` shows all that wait."
+		f.Kind, is, f.Help = "partitionBlocked", is+" blocked", "Run `forebay gaps list` to see all partitions that are waiting for an operator."
 	case "diverged":
 		f.Kind, is = "partitionUnread", plural(n, "has", "have")+" diverged in Kafka"
-		f.Help = "Name all that wait in the option --partition of `forebay offsets set`."
+		f.Help = "When you run `forebay offsets set`, list all diverged partitions in its --partition option."
 	case "noLeader":
 		f.Kind, is, detail = "partitionWithoutLeader", plural(n, "has", "have")+" no leader in Kafka", ""
-		f.Help = "Bring back the brokers: `kafka-topics.sh --describe --unavailable-partitions` names them. " +
-			"`forebay status --watch` shows when reading goes on."
+		f.Help = "Restore the affected brokers, which you can identify with `kafka-topics.sh --describe --unavailable-partitions`. " +
+			"Run `forebay status --watch` to see when consumption resumes."
 	case "unassigned":
 		f.Kind, is = "partitionUnread", is+" not assigned"
-		f.Help = "A rebalance ends within seconds: `forebay status --watch` shows it."
+		f.Help = "A consumer group rebalance normally finishes within seconds. Run `forebay status --watch` to follow it."
 	default:
-		f.Kind, is = "partitionUnread", is+" not read"
-		f.Help = "See to it in Kafka. `forebay status --watch` shows when reading goes on."
+		f.Kind, is = "partitionUnread", is+" not being consumed"
+		f.Help = "Fix the cause in Kafka, and run `forebay status --watch` to see when consumption resumes."
 	}
-	f.Text = fmt.Sprintf("%s %s of %s %s", plural(n, "Partition", "Partitions"), numbers(all), first.Topic, is)
+	f.Text = fmt.Sprintf("%s %s of topic %s %s", plural(n, "Partition", "Partitions"), numbers(all), first.Topic, is)
 	switch {
 	case detail == "":
 		f.Text += "."

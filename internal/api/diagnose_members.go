@@ -27,12 +27,12 @@ func (d *diagnosis) members() {
 		return
 	}
 	for _, m := range d.cluster.Members {
-		f := Finding{Kind: "node", Subject: m.Node, Help: "`forebay operator peers` shows each node."}
+		f := Finding{Kind: "node", Subject: m.Node, Help: "Run `forebay operator peers` to see the state of each node."}
 		switch lacks := int(d.cluster.Lanes) - m.Votes(); {
 		case !m.Reachable:
-			f.Kind, f.Text = "nodeAway", fmt.Sprintf("Node %s (%s) is away", m.Node, m.Address)
+			f.Kind, f.Text = "nodeAway", fmt.Sprintf("Node %s (%s) is unreachable", m.Node, m.Address)
 			if m.Since != nil {
-				f.Text += " since " + m.Since.UTC().Format("2006-01-02 15:04:05 UTC")
+				f.Text = fmt.Sprintf("Node %s (%s) has been unreachable since %s", m.Node, m.Address, m.Since.UTC().Format("2006-01-02 15:04:05 UTC"))
 			}
 			f.Text += cmp.Or(prefixed(": ", d.quote(m.Problem)), ".")
 			f.Help = d.awayHelp(m.Node)
@@ -42,8 +42,8 @@ func (d *diagnosis) members() {
 			}
 			f.Text = fmt.Sprintf("Node %s: %s", m.Node, d.quote(m.Problem))
 		case m.Wanted && lacks > 0:
-			f.Text = fmt.Sprintf("Node %s is catching up: it has no vote yet in %d of %d lanes.", m.Node, lacks, d.cluster.Lanes)
-			f.Help = "`forebay operator peers --wait` returns when it has."
+			f.Text = fmt.Sprintf("Node %s is catching up, and is not yet a voter in %d of %d lanes.", m.Node, lacks, d.cluster.Lanes)
+			f.Help = "Run `forebay operator peers --wait` to wait until the node has caught up."
 		default:
 			continue
 		}
@@ -53,7 +53,7 @@ func (d *diagnosis) members() {
 		return // the cluster's problems would repeat the missing leader, or follow from it
 	}
 	for _, text := range d.cluster.Problems {
-		d.add(Finding{Kind: "cluster", Text: "The cluster: " + d.quote(text), Help: d.lookHelp()})
+		d.add(Finding{Kind: "cluster", Text: "Cluster: " + d.quote(text), Help: d.lookHelp()})
 	}
 }
 
@@ -68,10 +68,9 @@ func (d *diagnosis) stopsALane(problem string) bool {
 // awayHelp says how a node comes back. Only a leader can fill an empty data directory.
 func (d *diagnosis) awayHelp(node string) string {
 	if slices.ContainsFunc(d.status.Lanes, d.leaderless) {
-		return fmt.Sprintf("Start %s again with its data directory: an empty one gets no vote without a leader. "+
-			"Only if half of the disks or more are lost for good: stop a node that has its disk, "+
-			"and type `forebay operator recover -c FILE` there.", node)
+		return fmt.Sprintf("Start %s again with its existing data directory, because a node with an empty one cannot become a voter while there is no leader. "+
+			"Only if half or more of the disks are permanently lost, stop a node whose disk is intact and run `forebay operator recover -c FILE` on that node.", node)
 	}
 	return fmt.Sprintf("Start %s again, with an empty data directory if its disk is lost. "+
-		"`forebay operator peers --wait` returns when it is back.", node)
+		"Run `forebay operator peers --wait` to wait until the node has rejoined.", node)
 }

@@ -32,15 +32,15 @@ func (d *diagnosis) refusals() {
 	}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		sum := all[name]
-		repair := fmt.Sprintf("`forebay sinks rewind %s --to TIME --with-refused` then delivers the refused records again.", name)
+		repair := fmt.Sprintf("Then run `forebay sinks rewind %s --to TIME --with-refused` to redeliver the refused records.", name)
 		if sum.parks {
-			repair = fmt.Sprintf("`forebay parked redrive --all --sink %s` then delivers the parked records.", name)
+			repair = fmt.Sprintf("Then run `forebay parked redrive --all --sink %s` to deliver the parked records.", name)
 		}
 		d.add(Finding{
 			Kind: "sinkRefusing", Subject: name, Lanes: sum.lanes,
-			Text: fmt.Sprintf("Sink %s has refused %d of its last %d records%s. The latest reason: %s",
+			Text: fmt.Sprintf("Sink %s has refused %d of its last %d records%s. Most recent reason: %s",
 				name, sum.Refused, sum.Records, d.in(sum.lanes), d.quote(sum.Reason)),
-			Help: "Correct the mapping, the destination or the producer. " + repair,
+			Help: "Fix the mapping, the destination or the producer. " + repair,
 		})
 	}
 }

@@ -6,42 +6,43 @@ import (
 	"forebay/internal/base/hold"
 )
 
-// DrainOrder is the body of drain. Without a field, it holds the intake.
+// DrainOrder is the request body of drain. If no field is set, the request pauses ingestion.
 type DrainOrder struct {
-	// Continue goes on with a drain that has begun. It is refused if somebody has undone that.
+	// Continue advances a drain that has already started. The request is rejected if the drain has
+	// been undone in the meantime.
 	Continue bool `json:"continue,omitempty"`
-	// Undo lets the intake go on.
+	// Undo resumes ingestion.
 	Undo bool `json:"undo,omitempty"`
-	// DryRun only tells what is left to do.
+	// DryRun reports what remains to be done, without changing anything.
 	DryRun bool `json:"dryRun,omitempty"`
 }
 
-// Drain is the answer of drain: how far all lanes are.
+// Drain is the response of drain. It describes the progress of all lanes.
 type Drain struct {
 	DryRun bool `json:"dryRun"`
-	// Drained says that the intake is held, every sink has all its records, and Kafka has the
-	// offsets. A dry run never says so.
+	// Drained is true if ingestion is paused, every sink has received all of its records, and the
+	// offsets are committed to Kafka. It is never true in a dry run.
 	Drained bool `json:"drained"`
-	// Held counts the lanes whose intake a drain holds, out of Lanes.
+	// Held is the number of lanes in which a drain has paused ingestion, out of the total in Lanes.
 	Held  int `json:"held"`
 	Lanes int `json:"lanes"`
-	// Uncut counts the records and dead letters that are in no batch yet.
+	// Uncut is the number of records and dead letters that are not in a batch yet.
 	Uncut int64 `json:"uncut"`
-	// Sinks lists the sinks that have not finished, by name.
+	// Sinks lists the sinks that have not finished, sorted by name.
 	Sinks []DrainingSink `json:"sinks"`
-	// Delays tells what has failed and is tried again.
+	// Delays describes the operations that have failed and are being retried.
 	Delays []string `json:"delays"`
-	// Obstacles tells what an operator must do before the drain can end.
+	// Obstacles describes what an operator must do before the drain can finish.
 	Obstacles []string `json:"obstacles"`
 	Warnings  []string `json:"warnings"`
 }
 
-// DrainingSink is a sink that a drain waits for.
+// DrainingSink is a sink that a drain is waiting for.
 type DrainingSink struct {
 	Name string `json:"name"`
-	// Batches counts the cut batches that the sink lacks, in all lanes.
+	// Batches is the number of cut batches that the sink has not received, across all lanes.
 	Batches uint64 `json:"batches"`
-	// BackfillLeft counts the offsets that a detached sink has still to get from Kafka.
+	// BackfillLeft is the number of offsets that a detached sink still has to fetch from Kafka.
 	BackfillLeft *int64 `json:"backfillLeft,omitempty"`
 }
 
@@ -49,7 +50,7 @@ type DrainingSink struct {
 func (d *diagnosis) drained() {
 	f := Finding{
 		Kind: "intakeDrained", Text: "The gateway is drained",
-		Help: "`forebay drain --undo` lets the intake go on. `forebay drain` confirms that nothing is left in the log.",
+		Help: "Run `forebay drain --undo` to resume ingestion, or `forebay drain` to confirm that the log has nothing left to deliver.",
 	}
 	for _, l := range d.status.Lanes {
 		if l.Intake.HeldBy == hold.Drain {
@@ -62,6 +63,6 @@ func (d *diagnosis) drained() {
 	if slices.ContainsFunc(d.status.Lanes, func(l Lane) bool { return l.Batches.Active > 0 }) {
 		f.Text = "The gateway is being drained"
 	}
-	f.Text += d.in(f.Lanes) + ": it takes no records in."
+	f.Text += d.in(f.Lanes) + ": ingestion is paused."
 	d.add(f)
 }

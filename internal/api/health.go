@@ -21,12 +21,13 @@ func UnansweredStatus(err error) Status {
 	}
 }
 
-// Health is /-/healthy.
+// Health is the response of /-/healthy.
 type Health struct {
 	Status string `json:"status"`
 }
 
-// Readiness is /-/ready. A client that may not read learns only whether the node is ready.
+// Readiness is the response of /-/ready. A client without read access only learns whether the node
+// is ready.
 type Readiness struct {
 	Ready    bool      `json:"ready"`
 	Reasons  []string  `json:"reasons"`

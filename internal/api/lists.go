@@ -27,7 +27,7 @@ func ParsePlace(text string, defaultLane uint32) (Place, error) {
 	l, err1 := strconv.ParseUint(lane, 10, 32)
 	a, err2 := strconv.ParseUint(at, 10, 64)
 	if err1 != nil || err2 != nil {
-		return Place{}, errors.New("want where the page before ended, such as 0-1000")
+		return Place{}, errors.New("expected the position at which the previous page ended, such as 0-1000")
 	}
 	return Place{uint32(l), a}, nil
 }
@@ -59,13 +59,15 @@ type List[T any] struct {
 	Lacks error
 }
 
-// GapPage is a page of /api/v1/gaps. Next is the "after" of the next page, and null on the last.
+// GapPage is one page of /api/v1/gaps. Next is the "after" parameter for the next page, and is null
+// on the last page.
 type GapPage struct {
 	Gaps []Gap   `json:"gaps"`
 	Next *string `json:"next"`
 }
 
-// ParkedPage is a page of /api/v1/parked. Next is as in a page of gaps.
+// ParkedPage is one page of /api/v1/parked. Next is the "after" parameter for the next page, and is
+// null on the last page.
 type ParkedPage struct {
 	Parked []Parked `json:"parked"`
 	Next   *string  `json:"next"`

@@ -24,13 +24,14 @@ type Update struct {
 	Reach *Reach `json:"reach,omitempty"`
 }
 
-// Traffic describes the records of a topic, or those that a sink has taken. A field is left out if
-// it is not known.
+// Traffic describes the records of a topic, or the records that a sink has processed. A field is
+// omitted if its value is unknown.
 type Traffic struct {
 	RecordsPerSecond *float64 `json:"recordsPerSecond,omitempty"`
-	// LastRecord is when the batch of the last record was cut.
+	// LastRecord is the time at which the batch containing the most recent record was cut.
 	LastRecord *time.Time `json:"lastRecord,omitempty"`
-	// NoneSince stands in for a LastRecord that is not known: no later batch has a record.
+	// NoneSince replaces LastRecord if that time is unknown. No batch cut after NoneSince contains
+	// a record.
 	NoneSince *time.Time `json:"noneSince,omitempty"`
 }
 
@@ -43,52 +44,58 @@ type RowQuery struct {
 	Skip int
 }
 
-// TopicRows is /api/v1/page/topics. Matching counts the rows of all pages.
+// TopicRows is the response of /api/v1/page/topics. Matching is the total number of rows across all
+// pages.
 type TopicRows struct {
 	Rows     []TopicRow `json:"rows"`
 	Matching int        `json:"matching"`
 }
 
-// TopicRow is a topic of the log. It has no partitions unless it is read from Kafka.
+// TopicRow describes a topic in the log. Only a topic that is consumed from Kafka has partitions.
 type TopicRow struct {
 	TopicSum
 	Traffic
-	// Sinks names those that are configured to get it.
+	// Sinks lists the sinks that are configured to receive the topic.
 	Sinks []string `json:"sinks"`
 }
 
-// SinkSetup is /api/v1/page/sinks/NAME: the settings in force. It has no secrets.
+// SinkSetup is the response of /api/v1/page/sinks/NAME. It contains the sink's active settings,
+// without secrets.
 type SinkSetup struct {
 	Name string `json:"name"`
 	Kind string `json:"kind"`
-	// Destination names the directory, table, topic or the like. Settings has the rest.
+	// Destination identifies where the sink writes, such as a directory, a table or a topic. The
+	// remaining details are in Settings.
 	Destination string `json:"destination"`
 	Delivery    string `json:"delivery"`
 	Refused     string `json:"refused"`
-	// Gather is gather.time. It is left out unless the sink gathers.
+	// Gather is the value of gather.time. It is omitted unless the sink gathers batches.
 	Gather string `json:"gather,omitempty"`
-	// Topics is empty if the sink gets all topics, or with LettersOnly none.
+	// Topics is empty if the sink receives all topics or, if LettersOnly is set, no topics.
 	Topics      []string `json:"topics"`
 	LettersOnly bool     `json:"lettersOnly,omitempty"`
-	// LettersFrom names the sinks whose dead letters this one gets.
+	// LettersFrom lists the sinks that send their dead letters to this sink.
 	LettersFrom []string `json:"lettersFrom,omitempty"`
-	// Settings has the keys that the file gives in the table of the kind.
+	// Settings contains the keys that the configuration file sets in the section for the sink's
+	// kind.
 	Settings []Setting `json:"settings"`
-	// Mapping has the keys of the mapping, except for its columns.
+	// Mapping contains the keys of the mapping, except for its columns.
 	Mapping []Setting `json:"mapping"`
 	Columns []Column  `json:"columns"`
 }
 
-// Setting is a key with its value in TOML. References stay as they are, and secrets are redacted.
+// Setting is a configuration key with its value in TOML syntax. References are not resolved, and
+// secrets are redacted.
 type Setting struct {
 	Key   string `json:"key"`
 	Value string `json:"value"`
 }
 
-// Column is a column that a sink fills. Only one of the mapping has Value, Type or Unit.
+// Column is a column that a sink writes to. Value, Type and Unit are only set for columns that the
+// mapping defines.
 type Column struct {
 	Name string `json:"name"`
-	// From is mapping, schema or destination.
+	// From is the source of the column's definition: "mapping", "schema" or "destination".
 	From  ColumnSource `json:"from"`
 	Value string       `json:"value,omitempty"`
 	Type  string       `json:"type,omitempty"`
@@ -105,12 +112,12 @@ const (
 	ColumnFromDestination ColumnSource = "destination"
 )
 
-// TopicSum sums up partitions. Lag leaves out those whose end is not known.
+// TopicSum aggregates a set of partitions. Lag excludes partitions whose end offset is unknown.
 type TopicSum struct {
 	Topic      string `json:"topic,omitempty"`
 	Partitions int    `json:"partitions"`
-	// Troubled counts the partitions that are not read. Waiting counts those of them that need an
-	// operator.
+	// Troubled is the number of partitions that are not being consumed. Waiting is the number of
+	// those partitions that require action from an operator.
 	Troubled int   `json:"troubled"`
 	Waiting  int   `json:"waiting"`
 	Lag      int64 `json:"lag"`
@@ -135,35 +142,37 @@ type Room struct {
 	Gaps uint64 `json:"gaps"`
 }
 
-// History is /api/v1/page/history. Point i of each timeline covers StepSeconds, and begins i steps
-// after Start.
+// History is the response of /api/v1/page/history. Point i of each timeline covers StepSeconds
+// seconds and starts i steps after Start.
 type History struct {
 	Start       time.Time           `json:"start"`
 	StepSeconds float64             `json:"stepSeconds"`
 	Timelines   map[string]Timeline `json:"timelines"`
 }
 
-// Timeline holds the mean of each step, and for some timelines the largest value. A step of which
-// nothing is known is null.
+// Timeline contains the mean value of each step and, for some timelines, the maximum. A step
+// without data is null.
 type Timeline struct {
 	Mean []*float32 `json:"mean"`
 	Max  []*float32 `json:"max,omitempty"`
 }
 
-// PartitionRows is /api/v1/page/partitions. Matching counts the rows of all pages.
+// PartitionRows is the response of /api/v1/page/partitions. Matching is the total number of rows
+// across all pages.
 type PartitionRows struct {
 	Rows     []PartitionRow `json:"rows"`
 	Matching int            `json:"matching"`
 }
 
-// PartitionRow is a partition with its lane. Lag is -1 if it is not known.
+// PartitionRow is a partition together with its lane. Lag is -1 if it is unknown.
 type PartitionRow struct {
 	Partition Partition `json:"partition"`
 	Lane      uint32    `json:"lane"`
 	Lag       int64     `json:"lag"`
 }
 
-// BatchRows is /api/v1/page/batches. Its batches have no ranges. Next is "" on the last page.
+// BatchRows is the response of /api/v1/page/batches. The batches do not include their offset
+// ranges. Next is "" on the last page.
 type BatchRows struct {
 	Batches []Batch `json:"batches"`
 	Next    string  `json:"next"`

@@ -9,16 +9,18 @@ import (
 	"time"
 )
 
-// RefusedPosts is a run of posts that one receiver of one node has answered with one status code.
+// RefusedPosts describes a series of HTTP requests that one receiver on one node rejected with the
+// same status code.
 type RefusedPosts struct {
 	Node     string `json:"node"`
 	Receiver string `json:"receiver"`
 	Code     int    `json:"code"`
-	// Posts counts them from First to Last.
+	// Posts is the number of requests that were rejected between First and Last.
 	Posts int64     `json:"posts"`
 	First time.Time `json:"first"`
 	Last  time.Time `json:"last"`
-	// Client, an IP address, and Reason are those of the last post.
+	// Client is the IP address that sent the most recent request, and Reason explains why that
+	// request was rejected.
 	Client string `json:"client"`
 	Reason string `json:"reason"`
 }
@@ -49,12 +51,12 @@ func (d *diagnosis) refusing(runs []RefusedPosts) Finding {
 	if d.cluster != nil {
 		where = " on " + strings.Join(nodes, ", ")
 	}
-	f := Finding{Kind: "receiverRefusing", Subject: last.Receiver, Help: "Correct the sender or the receiver, and have those records sent again."}
-	f.Text = fmt.Sprintf("Receiver %s has refused %d %s with %d%s since %s UTC. The last came from %s at %s: %s.",
-		last.Receiver, posts, plural(posts, "post", "posts"), last.Code, where, first.First.UTC().Format(time.DateTime),
+	f := Finding{Kind: "receiverRefusing", Subject: last.Receiver, Help: "Fix the client or the receiver's configuration, and then resend the rejected records."}
+	f.Text = fmt.Sprintf("Receiver %s has rejected %d HTTP %s with status %d%s since %s UTC. The most recent came from %s at %s: %s.",
+		last.Receiver, posts, plural(posts, "request", "requests"), last.Code, where, first.First.UTC().Format(time.DateTime),
 		last.Client, last.Last.UTC().Format(time.TimeOnly), strings.TrimRight(last.Reason, ". "))
 	if last.Code == http.StatusTooManyRequests || last.Code == http.StatusServiceUnavailable {
-		f.Help = "Make sure that the sender repeats such posts."
+		f.Help = "Make sure that the client retries these requests."
 	}
 	return f
 }

@@ -5,21 +5,24 @@ import (
 	"time"
 )
 
-// CSVWarning describes a request whose CSV was stored, but may have been misread. It has either
-// AmbiguousColumn or the two headers.
+// CSVWarning describes a request whose CSV was stored but may have been misinterpreted. It contains
+// either AmbiguousColumn, or OldHeader and NewHeader.
 type CSVWarning struct {
 	Receiver string `json:"receiver"`
 	Topic    string `json:"topic"`
-	// At is when the request was stored. Partition and Offset name its first record.
+	// At is the time at which the request was stored. Partition and Offset identify its first
+	// record.
 	At        time.Time `json:"at"`
 	Partition int32     `json:"partition"`
 	Offset    int64     `json:"offset"`
-	// AmbiguousColumn has a number such as 1.500, whose point may separate decimals or thousands.
+	// AmbiguousColumn is a column that contains a number such as 1.500, in which the period could
+	// be either a decimal separator or a thousands separator.
 	AmbiguousColumn string `json:"ambiguousColumn,omitempty"`
-	// OldHeader and NewHeader are the beginnings of the header rows before and after a change.
+	// OldHeader and NewHeader contain the start of the header row before and after a change.
 	OldHeader string `json:"oldHeader,omitempty"`
 	NewHeader string `json:"newHeader,omitempty"`
-	// ByPosition is true if the rows are stored as text, so that mappings read them by position.
+	// ByPosition is true if the rows are stored as text, so that mappings read their fields by
+	// position.
 	ByPosition bool `json:"byPosition,omitempty"`
 }
 
@@ -40,22 +43,22 @@ func (w CSVWarning) request() string {
 func (w CSVWarning) ambiguousNumbers() Finding {
 	return Finding{
 		Kind: "receiverNumbers", Subject: w.Receiver,
-		Text: fmt.Sprintf("Receiver %s stored ambiguous CSV numbers in %s: column %s has values like 1.500, which sinks read as one and a half.",
+		Text: fmt.Sprintf("Receiver %s stored ambiguous CSV numbers in %s: column %s contains values like 1.500, which sinks interpret as one and a half.",
 			w.Receiver, w.request(), w.AmbiguousColumn),
-		Help: `If the point separates thousands, set csv.decimalSeparator = "," and csv.thousandsSeparator = "." in the receiver, ` +
-			`and correct the stored rows. Otherwise set csv.decimalSeparator = ".", or add the column to csv.textColumns.`,
+		Help: `If the period separates thousands, set csv.decimalSeparator = "," and csv.thousandsSeparator = "." on the receiver, ` +
+			`and correct the rows that are already stored. Otherwise, set csv.decimalSeparator = ".", or add the column to csv.textColumns.`,
 	}
 }
 
 func (w CSVWarning) changedHeader() Finding {
-	risk, advice := "Columns whose names are gone may no longer receive values.", "Check that the sinks' columns match the new names."
+	risk, advice := "Columns that are no longer in the header may stop receiving values.", "Check that the sinks' columns match the new names."
 	if w.ByPosition {
-		risk = "A mapping that reads by position may put values into the wrong columns."
-		advice = `Check the mappings, or set csv.rows = "objects" in the receiver and read by name.`
+		risk = "A mapping that reads fields by position may write values to the wrong columns."
+		advice = `Check the mappings, or set csv.rows = "objects" on the receiver and read fields by name.`
 	}
 	return Finding{
 		Kind: "receiverHeader", Subject: w.Receiver,
-		Text: fmt.Sprintf("Receiver %s got a changed CSV header for %s: %s became %s. %s", w.Receiver, w.request(), w.OldHeader, w.NewHeader, risk),
-		Help: advice + " The warning ends a day after the last change, or when you set csv.acceptHeaderChanges = true.",
+		Text: fmt.Sprintf("Receiver %s detected a changed CSV header in %s: %s changed to %s. %s", w.Receiver, w.request(), w.OldHeader, w.NewHeader, risk),
+		Help: advice + " This warning clears one day after the last change, or when you set csv.acceptHeaderChanges = true.",
 	}
 }

@@ -12,7 +12,7 @@ func (c Cluster) Removable(node string) error {
 		return err
 	}
 	if len(c.Members) == 1 {
-		return conflict("%s is the only node: stop it, if it is no longer wanted", node)
+		return conflict("cannot remove %s because it is the only node; if you no longer need it, stop it", node)
 	}
 	return c.sparableEverywhere(node)
 }
@@ -26,7 +26,7 @@ func (c Cluster) Replaceable(old, node string) error {
 	}
 	if len(c.Members) == 1 {
 		if old == node {
-			return conflict("%s is the only node: nobody else has what is on its disk", node)
+			return conflict("cannot replace %s with an empty disk because it is the only node, so no other node has a copy of its data", node)
 		}
 		return nil
 	}
@@ -78,12 +78,12 @@ func (c Cluster) Sparable(lane uint32, node string) error {
 	case able*2 > stay:
 		return nil
 	case len(away) > 0:
-		return conflict("without %s only %d of the %d votes of lane %d would answer, and it would stand still: bring back or replace %s first",
+		return conflict("without %s only %d of the %d voters in lane %d would be reachable, so the lane would stall; restore or replace %s first",
 			node, able, stay, lane, strings.Join(away, " and "))
 	case able == 0:
-		return conflict("nobody else has all of lane %d yet: wait until another node has caught up (see `forebay operator peers`)", lane)
+		return conflict("no other node has a complete copy of lane %d yet; wait until another node has caught up (see `forebay operator peers`)", lane)
 	}
-	return conflict("without %s only %d of %d nodes would have all of lane %d: wait until %s has caught up (see `forebay operator peers`)",
+	return conflict("without %s only %d of %d nodes would have a complete copy of lane %d; wait for %s to catch up (see `forebay operator peers`)",
 		node, able, stay, lane, strings.Join(behind, " and "))
 }
 
@@ -96,7 +96,7 @@ func (c Cluster) Member(node string) (Member, error) {
 		}
 		names[i] = m.Node
 	}
-	return Member{}, kindError{ErrNotFound, fmt.Sprintf("%s is no node of this cluster, which has %s", node, strings.Join(names, ", "))}
+	return Member{}, kindError{ErrNotFound, fmt.Sprintf("%s is not a member of this cluster (members: %s)", node, strings.Join(names, ", "))}
 }
 
 // Leader returns the node that leads a lane, or "" if there is none.

@@ -2,12 +2,13 @@ package api
 
 import "time"
 
-// Reach says how far back in time a log goes.
+// Reach describes how far back in time a log extends.
 type Reach struct {
-	// Since is the time from which the log has every batch, by its cut. Seconds is its age.
+	// Since is the time from which the log contains every batch that was cut. Seconds is the time
+	// that has elapsed since then.
 	Since   time.Time `json:"since"`
 	Seconds float64   `json:"seconds"`
-	// Whole says that no batch has been released, so Since is the log's start.
+	// Whole is true if no batch has been released yet, in which case Since is the start of the log.
 	Whole bool `json:"whole"`
 }
 

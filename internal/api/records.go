@@ -2,18 +2,18 @@ package api
 
 import "time"
 
-// SeenRecord is a record of the log, or its beginning.
+// SeenRecord is a record from the log, which may be truncated.
 type SeenRecord struct {
 	Record
-	// Batch may still be open.
+	// Batch is the batch that contains the record. The batch may not have been cut yet.
 	Batch string `json:"batch"`
-	// Bytes is the size of the whole key, value and headers.
+	// Bytes is the total size of the key, the value and the headers before truncation.
 	Bytes int64 `json:"bytes"`
-	// Clipped says that the end of the record, or of Row, is missing here.
+	// Clipped is true if the record or Row has been truncated.
 	Clipped bool `json:"clipped,omitempty"`
-	// Outcome is what the chosen sink would do: "written" with Row, "leftOut", or "refused" with
-	// Reason. All three fields are left out if no sink is chosen.
-	// Under each or unwrap, "leftOut" has a Reason too, and Row may have several lines.
+	// Outcome is what the selected sink would do with the record: "written" (with Row), "leftOut",
+	// or "refused" (with Reason). All three fields are omitted if no sink is selected. If the
+	// mapping uses each or unwrap, "leftOut" also has a Reason, and Row may contain several lines.
 	Outcome Outcome `json:"outcome,omitempty"`
 	Row     []byte  `json:"row,omitempty"`
 	Reason  string  `json:"reason,omitempty"`
@@ -29,53 +29,56 @@ const (
 	OutcomeRefused Outcome = "refused"
 )
 
-// BatchRecords holds the first records of a batch.
+// BatchRecords contains the first records of a batch.
 type BatchRecords struct {
 	Records []SeenRecord `json:"records"`
 }
 
-// TopicRecords holds the newest records of a topic, by falling timestamp.
+// TopicRecords contains the newest records of a topic, in descending order of timestamp.
 type TopicRecords struct {
 	Records []SeenRecord `json:"records"`
-	// Warnings say why records may be missing.
+	// Warnings explain why records may be missing.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
 // TailQuery holds the parameters of /api/v1/tail. Each may be "".
 type TailQuery struct{ Topic, Sink, After string }
 
-// Tail is /api/v1/tail. The records of one lane are in the order of its log.
+// Tail is the response of /api/v1/tail. The records of each lane appear in log order.
 type Tail struct {
 	Records []SeenRecord `json:"records"`
-	// Next is the "after" of the next request. Every node of the cluster takes it.
+	// Next is the "after" parameter for the next request. It is valid on every node of the cluster.
 	Next string `json:"next"`
-	// More says that the log has more already, so the next request need not wait.
+	// More is true if the log already contains further records, so the client can send the next
+	// request immediately.
 	More bool `json:"more"`
-	// Header stands before the sink's first row, in formats that have one.
+	// Header is the header that precedes the sink's first row, for formats that have one.
 	Header []byte `json:"header,omitempty"`
-	// Missed lists the batches that left the log before the reader had got to their end.
+	// Missed lists the batches that were released from the log before the client had finished
+	// reading them.
 	Missed []MissedBatches `json:"missed,omitempty"`
-	// Warnings say why records may not come.
+	// Warnings explain why records may not arrive.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// MissedBatches is a range of one lane's batches, both ends included.
+// MissedBatches is an inclusive range of batches in one lane.
 type MissedBatches struct {
 	First string `json:"first"`
 	Last  string `json:"last"`
 }
 
-// Trace says what became of one offset, as far as the answering node's log knows.
+// Trace describes what happened to one offset, according to the responding node's log.
 type Trace struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"`
-	// State is inLog, notRead, gap, noRecord, beforeLog, released or unknown. Detail explains it.
+	// State is inLog, notRead, gap, noRecord, beforeLog, released or unknown. Detail explains the
+	// state.
 	State  TraceState `json:"state"`
 	Detail string     `json:"detail"`
-	// Passages lists the batches that carry the record, oldest first.
+	// Passages lists the batches that contain the record, oldest first.
 	Passages []Passage `json:"passages"`
-	// Warnings say why the answer may be incomplete or out of date.
+	// Warnings explain why the response may be incomplete or out of date.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -93,24 +96,24 @@ const (
 	TraceUnknown   TraceState = "unknown"
 )
 
-// Passage is a record in one batch.
+// Passage describes the occurrence of a record in one batch.
 type Passage struct {
-	// Batch is "" for a dead letter or a redriven record that no batch has taken yet.
+	// Batch is "" for a dead letter or a redriven record that is not in a batch yet.
 	Batch string `json:"batch"`
-	// CutAt is null if the batch is open or released.
+	// CutAt is null if the batch has not been cut yet or has been released.
 	CutAt *time.Time `json:"cutAt"`
-	// As is "deadLetter" or "redriven" if the batch carries the record for one sink alone.
+	// As is "deadLetter" or "redriven" if the batch carries the record for only one sink.
 	As Fate `json:"as,omitempty"`
-	// Record is null if the batch is released.
+	// Record is null if the batch has been released.
 	Record *SeenRecord `json:"record"`
 	Sinks  []SinkFate  `json:"sinks"`
 }
 
-// SinkFate is what became of a record at one sink.
+// SinkFate describes what happened to a record at one sink.
 type SinkFate struct {
 	Sink string `json:"sink"`
 	// Fate is written, waiting, filtered, notRouted, parked, redriven, dropped, deadLetter,
-	// refused, beforeStart, adopted or unknown. Detail explains it.
+	// refused, beforeStart, adopted or unknown. Detail explains the outcome.
 	Fate   Fate   `json:"fate"`
 	Detail string `json:"detail"`
 }

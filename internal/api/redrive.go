@@ -1,18 +1,20 @@
 package api
 
-// Redrive is the body of parked/redrive. It has either IDs, or All.
+// Redrive is the request body of parked/redrive. Set either IDs or All.
 type Redrive struct {
 	Lane uint32   `json:"lane"`
 	IDs  []uint64 `json:"ids,omitempty"`
-	// All selects the lane's parked records, or with Sink those of one sink.
+	// All selects all parked records in the lane or, if Sink is set, all parked records of that
+	// sink in the lane.
 	All  bool   `json:"all,omitempty"`
 	Sink string `json:"sink,omitempty"`
 }
 
-// Redriven is the answer of parked/redrive.
+// Redriven is the response of parked/redrive.
 type Redriven struct {
 	Redriven int `json:"redriven"`
-	// Left counts the selected records that stay parked. Why gives the reason for one of them.
+	// Left is the number of selected records that remain parked. Why explains the reason for one of
+	// them.
 	Left int    `json:"left"`
 	Why  string `json:"why,omitempty"`
 }

@@ -4,31 +4,35 @@ import (
 	"time"
 )
 
-// ReloadRequest is the optional body of config/reload.
+// ReloadRequest is the optional request body of config/reload.
 type ReloadRequest struct {
-	// By names the operator in the history. The server adds the client's address.
+	// By is the operator's name to record in the history. The server appends the client's address.
 	By string `json:"by,omitempty"`
-	// DryRun checks the files and lists the changes. It opens no destination.
+	// DryRun validates the configuration files and lists the changes, without opening any
+	// destination.
 	DryRun bool `json:"dryRun,omitempty"`
 }
 
-// Reloaded is the answer of config/reload.
+// Reloaded is the response of config/reload.
 type Reloaded struct {
-	// Recorded is false for a dry run, and if there was nothing to change.
+	// Recorded is false for a dry run, and also if there was nothing to change.
 	Recorded bool `json:"recorded"`
 	DryRun   bool `json:"dryRun"`
-	// Revision is that of the last reload. Fingerprint is that of the files' shared keys.
+	// Revision is the revision of the most recent reload. Fingerprint identifies the shared keys of
+	// the configuration files.
 	Revision    uint64      `json:"revision"`
 	Fingerprint string      `json:"fingerprint"`
 	Changes     []KeyChange `json:"changes"`
-	// Nodes have read their files. Away are the members that did not answer.
+	// Nodes lists the nodes that have read their configuration files. Away lists the members that
+	// did not respond.
 	Nodes []NodeFile `json:"nodes"`
 	Away  []string   `json:"away,omitempty"`
-	// NotInForce lists changes that are decided and still wait, such as for a running delivery.
+	// NotInForce lists the changes that have been committed but have not taken effect yet, for
+	// example because a delivery is still in progress.
 	NotInForce []string `json:"notInForce,omitempty"`
-	// Warnings are those that `forebay validate` has for the files.
+	// Warnings are the warnings that `forebay validate` reports for the configuration files.
 	Warnings []string `json:"warnings,omitempty"`
-	// Limits still override the files.
+	// Limits lists the rate limits that still override the configuration files.
 	Limits []RateLimit `json:"limits,omitempty"`
 }
 
@@ -38,15 +42,17 @@ type NodeFile struct {
 	File string `json:"file"`
 }
 
-// KeyChange is one changed key. Old and New are written as in TOML, and are "" for an absent key.
-// Secrets are redacted, and references are not resolved.
+// KeyChange describes one changed key. Old and New use TOML syntax, and are "" if the key is
+// absent. Secrets are redacted, and references are not resolved.
 type KeyChange struct {
 	Key string `json:"key"`
 	Old string `json:"old"`
 	New string `json:"new"`
-	// Renewed says that the key reads as before: a secret, or a file that it names, has changed.
+	// Renewed is true if the key's displayed value is unchanged, but a secret or a file that the
+	// key references has changed.
 	Renewed bool `json:"renewed,omitempty"`
-	// Nodes is left out if the key has changed on all nodes.
+	// Nodes lists the nodes on which the key changed. It is omitted if the key changed on all
+	// nodes.
 	Nodes []string `json:"nodes,omitempty"`
 }
 
@@ -61,7 +67,8 @@ const (
 	EventMapping = "mapping"
 )
 
-// ConfigEvent is one entry of config/history. The log stores it in this form, without batches.
+// ConfigEvent is one entry of config/history. The log stores it in this form, without the batch
+// IDs.
 type ConfigEvent struct {
 	Revision    uint64      `json:"revision"`
 	Kind        string      `json:"kind"`
@@ -69,54 +76,57 @@ type ConfigEvent struct {
 	Who         string      `json:"who"`
 	Fingerprint string      `json:"fingerprint,omitempty"`
 	Changes     []KeyChange `json:"changes,omitempty"`
-	// More counts the changes that were too many to keep.
+	// More is the number of additional changes that were omitted because there were too many to
+	// store.
 	More int      `json:"more,omitempty"`
 	Away []string `json:"away,omitempty"`
-	// FirstBatches names each lane's first batch that was cut after a reload, such as "0-42,1-40".
-	// It is left out if the log has released one of them, or if a mapping has changed.
+	// FirstBatches lists the first batch that each lane cut after a reload, such as "0-42,1-40". It
+	// is omitted if the log has released one of those batches, or if a mapping changed.
 	FirstBatches string `json:"firstBatches,omitempty"`
-	// Mappings lists the sinks that have begun to use a mapping of this change.
+	// Mappings lists the sinks that have started to use a mapping from this change.
 	Mappings []MappingChange `json:"mappings,omitempty"`
 }
 
-// ConfigStatus tells which configuration a node runs with.
+// ConfigStatus identifies the configuration that a node is running with.
 type ConfigStatus struct {
-	// Revision is that of the gateway's last reload, or 0. Fingerprint is this node's.
+	// Revision is the revision of the gateway's most recent reload, or 0 if there has been none.
+	// Fingerprint identifies this node's configuration.
 	Revision    uint64 `json:"revision"`
 	Fingerprint string `json:"fingerprint"`
-	// Away lists the nodes that have yet to adopt that reload.
+	// Away lists the nodes that have not applied that reload yet.
 	Away   []string    `json:"away,omitempty"`
 	Limits []RateLimit `json:"limits"`
-	// Differing maps other nodes to their fingerprints, if those differ from this node's. It is
-	// left out around a reload, and in a node's own view.
+	// Differing maps each node whose fingerprint differs from this node's to its fingerprint. It is
+	// omitted around the time of a reload, and in a node's local view.
 	Differing map[string]string `json:"differing,omitempty"`
 }
 
-// RateLimit overrides the maxRate of a receiver. A rate of 0 is no cap. The log stores it in this
+// RateLimit overrides a receiver's maxRate. A rate of 0 means no limit. The log stores it in this
 // form.
 type RateLimit struct {
 	Receiver string `json:"receiver"`
 	MaxRate  int64  `json:"maxRate"`
-	// FileRate is what the answering node's file says.
+	// FileRate is the rate in the responding node's configuration file.
 	FileRate int64     `json:"fileRate"`
 	Who      string    `json:"who"`
 	Since    time.Time `json:"since"`
-	// Until is null for a limit that holds until it is cleared.
+	// Until is null for a limit that applies until it is cleared.
 	Until *time.Time `json:"until"`
 }
 
-// LimitRequest is the body of receiver/limit. It has either MaxRate or Clear.
+// LimitRequest is the request body of receiver/limit. Set either MaxRate or Clear.
 type LimitRequest struct {
-	// Receiver may be left out if the gateway has only one.
+	// Receiver may be omitted if the gateway has only one receiver.
 	Receiver string `json:"receiver,omitempty"`
 	MaxRate  *int64 `json:"maxRate,omitempty"`
-	// ForSeconds is left out for a limit that holds until it is cleared.
+	// ForSeconds is the duration of the limit. Omit it for a limit that applies until it is
+	// cleared.
 	ForSeconds float64 `json:"forSeconds,omitempty"`
 	Clear      bool    `json:"clear,omitempty"`
 	By         string  `json:"by,omitempty"`
 }
 
-// RateLimits is the answer of receiver/limit: all limits that are in force.
+// RateLimits is the response of receiver/limit. It lists all active limits.
 type RateLimits struct {
 	Limits []RateLimit `json:"limits"`
 }

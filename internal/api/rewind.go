@@ -8,20 +8,22 @@ import (
 	"forebay/internal/base/hint"
 )
 
-// RewindOrder is the body of sinks/NAME/rewind. It has one of To, From and Undo.
+// RewindOrder is the request body of sinks/NAME/rewind. Set exactly one of To, From and Undo.
 type RewindOrder struct {
-	// To is "oldest", a time, a duration ago, or one batch of each lane, such as "0-42,1-40".
+	// To is "oldest", a time, a duration before now, or one batch for each lane, such as
+	// "0-42,1-40".
 	To string `json:"to,omitempty"`
-	// From orders a backfill from Kafka. It is "oldest", a time, or a duration ago.
+	// From requests a backfill from Kafka. It is "oldest", a time, or a duration before now.
 	From string `json:"from,omitempty"`
-	// Undo takes back a rewind that was not resumed yet.
+	// Undo cancels a rewind, provided that the sink has not been resumed yet.
 	Undo   bool `json:"undo,omitempty"`
 	DryRun bool `json:"dryRun,omitempty"`
-	// WithRefused also delivers the records that were dropped, parked or sent as dead letters.
+	// WithRefused also redelivers the records that were dropped, parked or sent as dead letters.
 	WithRefused bool `json:"withRefused,omitempty"`
-	// AcceptMissing allows a deletion of rows that may not come again, and rows that stay outdated.
+	// AcceptMissing allows rows to be deleted even if they may not be redelivered, and allows rows
+	// to remain outdated.
 	AcceptMissing bool `json:"acceptMissing,omitempty"`
-	// AcceptRefusals allows a mapping that refuses records which were delivered before.
+	// AcceptRefusals allows a mapping that refuses records that were previously delivered.
 	AcceptRefusals bool `json:"acceptRefusals,omitempty"`
 }
 
@@ -57,36 +59,43 @@ type SinkRepaired struct {
 	Deleted int64 `json:"deleted"`
 }
 
-// SinkRewound is the answer of sinks/NAME/rewind. It describes what comes again. For an undo, it
-// describes what no longer does.
+// SinkRewound is the response of sinks/NAME/rewind. It describes the records that will be
+// redelivered or, after an undo, the records that will no longer be redelivered.
 type SinkRewound struct {
 	Sink   string `json:"sink"`
 	DryRun bool   `json:"dryRun"`
 	Undo   bool   `json:"undo"`
-	// To names the sink's next batch in each lane, in the form of RewindOrder.To.
+	// To lists the sink's next batch in each lane, such as "0-42,1-40".
 	To string `json:"to"`
-	// From is "oldest" or a time if the records come from Kafka. Records then counts offsets.
+	// From is "oldest" or a time if the records are backfilled from Kafka. In that case, Records
+	// counts offsets.
 	From string `json:"from,omitempty"`
-	// Expires is when Kafka may delete the first of them for its age. It is left out if unknown.
+	// Expires is the time at which Kafka may delete the first of those records because of its age.
+	// It is omitted if it is unknown.
 	Expires *time.Time `json:"expires,omitempty"`
-	// Since is when the oldest of the batches was cut. It is left out if there is none.
+	// Since is the time at which the oldest of the batches was cut. It is omitted if there are no
+	// batches.
 	Since   *time.Time `json:"since,omitempty"`
 	Batches int64      `json:"batches"`
-	// Records counts before the sink's filters. Refused counts those of them that stay out.
+	// Records is the number of records before the sink's filters are applied. Refused is the number
+	// of those records that were refused and will not be redelivered.
 	Records    int64              `json:"records"`
 	Refused    int64              `json:"refused"`
 	Partitions []RewoundPartition `json:"partitions"`
-	// Retried counts the refused records that come too, and Retriable those that WithRefused would add.
+	// Retried is the number of refused records that will also be redelivered. Retriable is the
+	// number that WithRefused would add.
 	Retried   int64 `json:"retried,omitempty"`
 	Retriable int64 `json:"retriable,omitempty"`
-	// RoomBytes is how much the log can at least grow before the intake is held.
+	// RoomBytes is the minimum number of bytes by which the log can grow before ingestion pauses.
 	RoomBytes int64 `json:"roomBytes"`
-	// Statements delete the rows that come again. Only a repair runs them.
+	// Statements are the statements that delete the rows to be redelivered. Only a repair executes
+	// them.
 	Statements []string `json:"statements"`
 	Warnings   []string `json:"warnings"`
-	// Matches counts the rows that they would delete. It is left out if it is unknown.
+	// Matches is the number of rows that the statements would delete. It is omitted if it is
+	// unknown.
 	Matches *int64 `json:"matches,omitempty"`
-	// Next is the command that lets the sink go on.
+	// Next is the command that resumes the sink.
 	Next string `json:"next"`
 }
 
@@ -103,7 +112,7 @@ func (r SinkRewound) Expiry(now time.Time) string {
 	return may + "in " + strings.TrimSuffix(left.String(), "0s") + ", at " + r.Expires.Format(time.RFC3339)
 }
 
-// RewoundPartition holds the offsets that come again, both ends included.
+// RewoundPartition is the inclusive range of offsets that will be redelivered from one partition.
 type RewoundPartition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -121,15 +130,16 @@ const (
 // SinkRewind is the progress of a rewound sink in one lane.
 type SinkRewind struct {
 	State string `json:"state"`
-	// Batches counts the batches that come again. Done counts those that the sink has got.
+	// Batches is the number of batches to redeliver. Done is the number that the sink has already
+	// received.
 	Batches uint64 `json:"batches"`
 	Done    uint64 `json:"done"`
 }
 
-// MappingChange says where a sink's new mapping began.
+// MappingChange records where a sink started to use a new mapping.
 type MappingChange struct {
 	Sink string `json:"sink"`
-	// FirstBatches has the form of RewindOrder.To.
+	// FirstBatches lists the first batch with the new mapping in each lane, such as "0-42,1-40".
 	FirstBatches string `json:"firstBatches"`
 }
 
@@ -149,11 +159,11 @@ func (r *SinkRewind) Add(lane *SinkRewind) {
 func (t *sinkProblem) rewound(is, help string) (newIs, newHelp string) {
 	switch r := t.rewind; {
 	case t.kind == "sinkPaused" && r.State == RewindIncomplete:
-		return "is only partly rewound", "Repeat the command that was interrupted, or take the rewind back: `forebay sinks rewind " + t.name + " --undo`."
+		return "is only partially rewound", "Repeat the interrupted command, or undo the rewind with `forebay sinks rewind " + t.name + " --undo`."
 	case t.kind == "sinkPaused" && r.State == RewindWaiting:
-		return "is rewound and waits for its resume", "Delete the rows that come again, and correct the mapping. Then " + help
+		return "has been rewound and is waiting to be resumed", "Before you resume the sink, delete the rows that will be redelivered and correct the mapping. " + help
 	case t.kind == "sinkBehind" && r.State == RewindResumed:
-		return fmt.Sprintf("has got %d of %d rewound batches", r.Done, r.Batches), help
+		return fmt.Sprintf("has received %d of %d rewound batches", r.Done, r.Batches), help
 	}
 	return is, help
 }

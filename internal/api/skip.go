@@ -17,15 +17,15 @@ const (
 	EvidenceOthersFail Evidence = "othersFail"
 )
 
-// Obstacle is the record at which a sink stands in one lane.
+// Obstacle is the record that is blocking a sink in one lane.
 type Obstacle struct {
 	Lane uint32 `json:"lane"`
-	// Cursor is the sink's.
+	// Cursor is the sink's cursor.
 	Cursor    string `json:"cursor"`
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"`
-	// Count includes the further records of the batch that are known to fail.
+	// Count is the number of records in the batch that are known to fail, including this one.
 	Count    int      `json:"count"`
 	Evidence Evidence `json:"evidence"`
 }
@@ -33,27 +33,28 @@ type Obstacle struct {
 // Name returns the record's topic, partition and offset.
 func (o Obstacle) Name() string { return fmt.Sprintf("%s/%d@%d", o.Topic, o.Partition, o.Offset) }
 
-// SinkSkip is the body of a sink's skip.
+// SinkSkip is the request body for skipping the record that is blocking a sink.
 type SinkSkip struct {
 	Lane uint32 `json:"lane"`
-	// Expect is the obstacle of a dry run or of the status. If the sink stands elsewhere by now,
-	// nothing is skipped.
+	// Expect is the obstacle that a dry run or the status reported. If the sink is no longer
+	// blocked by that obstacle, nothing is skipped.
 	Expect *Obstacle `json:"expect,omitempty"`
-	// All parks each record that the obstacle counts, and not only the first.
+	// All parks every record that the obstacle counts, instead of only the first.
 	All bool `json:"all,omitempty"`
-	// Force skips although other records fail too.
+	// Force skips the record even if other records are failing too.
 	Force  bool `json:"force,omitempty"`
 	DryRun bool `json:"dryRun,omitempty"`
 }
 
-// SinkSkipped is the answer to a skip.
+// SinkSkipped is the response to skipping a record.
 type SinkSkipped struct {
 	Obstacle Obstacle `json:"obstacle"`
 	Reason   string   `json:"reason"`
-	// Record has the contents, in a dry run.
+	// Record contains the record's contents in a dry run.
 	Record *Record `json:"record,omitempty"`
 	// Parked is 0 in a dry run.
 	Parked int `json:"parked"`
-	// Listed replaces Parked during a backfill. Those records stay only in Kafka, and in the gaps.
+	// Listed replaces Parked during a backfill. Such records are not parked: they remain only in
+	// Kafka, and are listed as gaps.
 	Listed int `json:"listed,omitempty"`
 }

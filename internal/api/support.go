@@ -1,13 +1,14 @@
 package api
 
-// SupportReport is /api/v1/support: what a maintainer needs to know of one node. It holds no
-// secret and no part of a record, whoever asks.
+// SupportReport is the response of /api/v1/support. It contains the information that a maintainer
+// needs about one node. It never contains secrets or any part of a record, regardless of the
+// client's permissions.
 type SupportReport struct {
 	Node string `json:"node"`
-	// Members names the nodes of its cluster, as far as it knows them.
+	// Members lists the nodes of the cluster, as far as this node knows them.
 	Members []string `json:"members"`
-	// Files maps the name of a file to its text.
+	// Files maps each file name to the file's contents.
 	Files map[string]string `json:"files"`
-	// Missing says what could not be gathered, and why.
+	// Missing describes what could not be collected, and why.
 	Missing []string `json:"missing"`
 }

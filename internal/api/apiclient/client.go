@@ -1,5 +1,8 @@
-// Package apiclient calls the HTTP API of a node, or of whichever node of a cluster answers. A
-// read may go on with another node. A change that may have arrived is never sent twice.
+// Package apiclient is the client for a node's HTTP API. It connects either to one node or to
+// whichever node of a cluster responds.
+//
+// A read request may fail over to another node. A request that changes something is never sent a
+// second time if it may already have reached a node.
 package apiclient
 
 import (
@@ -47,7 +50,7 @@ const (
 )
 
 // ErrUnavailable says that no node answered at the address.
-var ErrUnavailable = errors.New("no node answers")
+var ErrUnavailable = errors.New("cannot reach a Forebay node")
 
 // New makes a client for a node at "host:port" or a URL.
 func New(address, token string) *Client {
@@ -62,7 +65,7 @@ func New(address, token string) *Client {
 func (c *Client) Status(ctx context.Context) (api.Status, error) {
 	status, err := call[api.Status](ctx, c, http.MethodGet, "/api/v1/status", nil)
 	if err == nil && status.Lanes == nil { // the answer is JSON, but not from a node
-		err = fmt.Errorf("%w at %s, but something else does: is that the address of node.http (--addr, FOREBAY_ADDR)?", ErrUnavailable, c.base)
+		err = fmt.Errorf("%w at %s: a different service responded; check that the address (--addr, FOREBAY_ADDR) matches node.http", ErrUnavailable, c.base)
 	}
 	return status, err
 }
@@ -210,7 +213,7 @@ func decode[T any](c *Client, answer *http.Response) (result T, _ error) {
 	}
 	text, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer))
 	if err != nil {
-		return result, fmt.Errorf("reading the answer of %s: %w", c.base, err)
+		return result, fmt.Errorf("reading the response from %s: %w", c.base, err)
 	}
 	if err := json.Unmarshal(text, &result); err != nil {
 		return result, c.notANode(answer, text)
@@ -231,13 +234,13 @@ func (c *Client) refusal(answer *http.Response) error {
 // notANode is the error for an answer that is not a node's, or for a node that wants TLS.
 func (c *Client) notANode(answer *http.Response, text []byte) error {
 	if bytes.Contains(text, []byte("HTTP request to an HTTPS server")) {
-		return fmt.Errorf("%w at %s: it wants TLS: ask for https://%s (--addr, FOREBAY_ADDR)", ErrUnavailable, c.base, strings.TrimPrefix(c.base, "http://"))
+		return fmt.Errorf("%w at %s: the server requires TLS; use https://%s as the address (--addr, FOREBAY_ADDR)", ErrUnavailable, c.base, strings.TrimPrefix(c.base, "http://"))
 	}
 	what := answer.Status
 	if kind := answer.Header.Get("Content-Type"); kind != "" {
 		what += ", " + kind
 	}
-	return fmt.Errorf("%w at %s, but something else does (%s): is that the address of node.http (--addr, FOREBAY_ADDR)?", ErrUnavailable, c.base, what)
+	return fmt.Errorf("%w at %s: a different service responded (%s); check that the address (--addr, FOREBAY_ADDR) matches node.http", ErrUnavailable, c.base, what)
 }
 
 // AnswerError is a node's answer that was not a success.
@@ -292,12 +295,12 @@ func (c *Client) send(ctx context.Context, method, path string, body any, timeou
 	}
 	sent, warning := connected.Load(), ""
 	if sent && method != http.MethodGet {
-		warning = ", and the change may have been done all the same"
+		warning = " (the change may have been applied anyway)"
 	}
 	var late interface{ Timeout() bool }
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		err = fmt.Errorf("%w at %s: is `forebay run` up, and its node.http this address (--addr, FOREBAY_ADDR)?", ErrUnavailable, c.base)
+		err = fmt.Errorf("%w at %s: connection refused; check that `forebay run` is running and that the address (--addr, FOREBAY_ADDR) matches its node.http", ErrUnavailable, c.base)
 	case errors.As(err, &late) && late.Timeout() && timeout > 0 && ctx.Err() == nil:
 		err = c.timeoutError(timeout, warning)
 	default:
@@ -311,5 +314,5 @@ func (c *Client) send(ctx context.Context, method, path string, body any, timeou
 
 // timeoutError says that the node did not answer in time.
 func (c *Client) timeoutError(timeout time.Duration, more string) error {
-	return fmt.Errorf("%w at %s within %s%s: is `forebay run` there, and what does its log say?", ErrUnavailable, c.base, timeout, more)
+	return fmt.Errorf("%w at %s: timed out after %s%s; check that `forebay run` is running there, and look at its log output", ErrUnavailable, c.base, timeout, more)
 }

@@ -27,7 +27,7 @@ func (c *Client) DiscardAllParked(ctx context.Context, only *uint32, sink string
 		}
 		if err != nil {
 			if sum.Count > 0 {
-				err = fmt.Errorf("those of the lanes below %d are discarded; then: %w", lane, err)
+				err = fmt.Errorf("the parked records in lanes below %d were discarded before this error occurred: %w", lane, err)
 			}
 			return sum, err
 		}

@@ -40,7 +40,7 @@ func (c *Client) DrainAndAwait(ctx context.Context, report func(api.Drain)) (api
 		}
 	}
 	if err != nil && ctx.Err() != nil {
-		err = fmt.Errorf("the drain is %w. `forebay drain` waits again, and `forebay drain --undo` lets the intake go on", ErrWaitEnded)
+		err = fmt.Errorf("%w. Run `forebay drain` to wait for the drain again, or `forebay drain --undo` to resume ingestion", ErrWaitEnded)
 	}
 	return now, err
 }

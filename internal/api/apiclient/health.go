@@ -32,11 +32,11 @@ func AskHealth(ctx context.Context, listen string, secure bool) error {
 	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
 	answer, err := (&http.Client{Transport: transport, Timeout: healthTimeout}).Do(request)
 	if err != nil {
-		return fmt.Errorf("the node does not answer: %w", err)
+		return fmt.Errorf("the node is not responding: %w", err)
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s answers %s", url, answer.Status)
+		return fmt.Errorf("%s responded with %s", url, answer.Status)
 	}
 	return nil
 }

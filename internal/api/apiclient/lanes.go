@@ -35,7 +35,7 @@ func (c *Client) selectLanes(ctx context.Context, only *uint32) ([]uint32, error
 type AmbiguousBatchError struct{ Lanes int }
 
 func (e *AmbiguousBatchError) Error() string {
-	return fmt.Sprintf("each of the %d lanes numbers its own batches", e.Lanes)
+	return fmt.Sprintf("each of the %d lanes numbers its batches separately", e.Lanes)
 }
 
 // BatchPages returns one page of batches from each lane. If only is not nil, it selects one lane.
@@ -121,7 +121,7 @@ func (c *Client) RemoveSinkFromLanes(ctx context.Context, name string, from []re
 	for _, id := range from {
 		if err := c.RemoveSink(ctx, name, id, acceptRepeats); err != nil {
 			if len(gone) > 0 {
-				err = fmt.Errorf("removed from %s on, but then: %w; the same command does the rest", strings.Join(gone, ","), err)
+				err = fmt.Errorf("the sink was removed in some lanes (at batches %s) before this error occurred: %w; repeat the command to remove it from the remaining lanes", strings.Join(gone, ","), err)
 			}
 			return "", err
 		}
@@ -142,7 +142,7 @@ func cursorsOf(status api.Status, name string, named []record.BatchID) ([]record
 			}
 			id, err := record.ParseBatchID(s.Cursor)
 			if err != nil {
-				return nil, fmt.Errorf("lane %d does not tell the cursor of %s at the moment: %w", lane.Lane, name, err)
+				return nil, fmt.Errorf("lane %d is not currently reporting the cursor of sink %s: %w", lane.Lane, name, err)
 			}
 			cursors, words = append(cursors, id), append(words, api.ShortBatch(s.Cursor))
 			same = same && slices.Contains(named, id)
@@ -152,7 +152,8 @@ func cursorsOf(status api.Status, name string, named []record.BatchID) ([]record
 	case len(cursors) == 0:
 		return named[:1], nil // the node's error will list the sinks that exist
 	case !same:
-		return nil, fmt.Errorf("sink %q stands at other batches than you named: look at it again, and give up all of it with --gives-up-from %s", name, strings.Join(words, ","))
+		return nil, fmt.Errorf("the cursors of sink %q do not match the batches that you specified; "+
+			"check the sink again, and use --gives-up-from %s to abandon all of its undelivered batches", name, strings.Join(words, ","))
 	}
 	return cursors, nil
 }
@@ -168,7 +169,7 @@ func (c *Client) DiscardParkedInLanes(ctx context.Context, ids []api.Place) ([]u
 	for _, lane := range slices.Sorted(maps.Keys(lanes)) {
 		if err := c.DiscardParked(ctx, lane, lanes[lane]); err != nil {
 			if len(discarded) > 0 {
-				err = fmt.Errorf("those of the lanes below %d are discarded; then: %w", lane, err)
+				err = fmt.Errorf("the parked records in lanes below %d were discarded before this error occurred: %w", lane, err)
 			}
 			return nil, err
 		}

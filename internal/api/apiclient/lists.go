@@ -91,7 +91,7 @@ func stream[T any](ctx context.Context, c *Client, name string, page Page, each 
 	case errors.Is(err, errNoPages):
 		return Listed{}, fmt.Errorf("%s: %w", c.base, err)
 	case err != nil && r.begun:
-		return Listed{}, fmt.Errorf("%w at %s any more, so the list is not whole: ask again: %w", ErrUnavailable, c.base, err)
+		return Listed{}, fmt.Errorf("%w at %s: the response was interrupted, so the list is incomplete (try again): %w", ErrUnavailable, c.base, err)
 	case err == nil && r.problem != "":
 		return r.Listed, &AnswerError{Status: answer.StatusCode, Message: r.problem}
 	case err != nil || !r.Complete || answer.StatusCode != http.StatusOK:
@@ -113,7 +113,7 @@ type timedReader struct {
 // Read implements io.Reader.
 func (p *timedReader) Read(b []byte) (int, error) {
 	if p.read > maxItem {
-		return 0, fmt.Errorf("an item has more than %d bytes", maxItem)
+		return 0, fmt.Errorf("a list item exceeds %d bytes", maxItem)
 	}
 	p.timer.Reset(readTimeout)
 	defer p.timer.Stop()
@@ -123,8 +123,8 @@ func (p *timedReader) Read(b []byte) (int, error) {
 }
 
 var (
-	errNoList  = errors.New("the answer is no list")
-	errNoPages = errors.New("this node gives no pages: upgrade it, or ask without --limit and --after")
+	errNoList  = errors.New("the response is not a list")
+	errNoPages = errors.New("this node does not support pagination; upgrade it, or omit --limit and --after")
 )
 
 // listReader reads any of the forms that serveList writes.

@@ -31,7 +31,7 @@ type Target struct {
 }
 
 // ErrTarget says that a Target cannot be used.
-var ErrTarget = errors.New("no node was asked")
+var ErrTarget = errors.New("no request was sent")
 
 // headStart is how long a node may take to answer before the next one is tried as well.
 const headStart = time.Second
@@ -46,7 +46,7 @@ func Connect(t Target) *Client {
 	if t.CA != "" {
 		var err error
 		if roots, err = certs.ReadAuthorities(t.CA); err != nil {
-			return &Client{unusable: fmt.Errorf("%w: --ca, FOREBAY_CA: %w", ErrTarget, err)}
+			return &Client{unusable: fmt.Errorf("%w: cannot load the CA certificate (--ca, FOREBAY_CA): %w", ErrTarget, err)}
 		}
 	}
 	var (
@@ -59,7 +59,7 @@ func Connect(t Target) *Client {
 	}
 	switch len(nodes) {
 	case 0:
-		return &Client{unusable: fmt.Errorf("%w at an empty address: name one, such as 127.0.0.1:8420 (--addr, FOREBAY_ADDR)", ErrUnavailable)}
+		return &Client{unusable: fmt.Errorf("%w: the address is empty; specify one such as 127.0.0.1:8420 (--addr, FOREBAY_ADDR)", ErrUnavailable)}
 	case 1:
 		return nodes[0]
 	}
@@ -120,7 +120,7 @@ func (c *Client) sendToAny(ctx context.Context, method, path string, body any, t
 		}
 		c.chosen.CompareAndSwap(node, nil)
 		if method != http.MethodGet && errors.As(err, new(sentError)) {
-			return nil, fmt.Errorf("%w; it was sent to no other node: look whether it was done before you repeat it", err)
+			return nil, fmt.Errorf("%w; the request was not sent to any other node, so check whether it took effect before you repeat it", err)
 		}
 		failures = append(failures, err)
 		left = slices.DeleteFunc(left, func(other *Client) bool { return other == node })
@@ -195,12 +195,12 @@ func (c *Client) probe(ctx context.Context) (ready bool, err error) {
 func certificateAdvice(err error) string {
 	switch {
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return ": name the authority that signed the node's certificate (--ca, FOREBAY_CA)"
+		return "; specify the certificate authority that signed the node's certificate (--ca, FOREBAY_CA)"
 	case errors.As(err, new(x509.HostnameError)):
-		return ": for a cluster's certificate, name its authority (--ca, FOREBAY_CA); " +
-			"if Forebay did not make that, also write the address as NODE=HOST:PORT"
+		return "; if the node uses a cluster certificate, specify its certificate authority (--ca, FOREBAY_CA), " +
+			"and if Forebay did not generate that certificate, also write the address as NODE=HOST:PORT"
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return ": write the address with http://, or give the node node.tls or node.clusterTLS"
+		return "; use http:// in the address, or configure node.tls or node.clusterTLS on the node"
 	}
 	return ""
 }

@@ -43,7 +43,7 @@ func (c *Client) Follow(ctx context.Context, q api.TailQuery, show func(api.Tail
 		case q.After == "" || (refused && refusal.Status != http.StatusServiceUnavailable):
 			return err
 		default:
-			tail, wait = api.Tail{Warnings: []string{"trying again: " + err.Error()}}, tailRetry
+			tail, wait = api.Tail{Warnings: []string{"request failed, retrying: " + err.Error()}}, tailRetry
 		}
 		if err := show(tail); err != nil {
 			return err

@@ -55,7 +55,7 @@ func (c *Client) RedriveParkedInLanes(ctx context.Context, s ParkedSelection) (s
 		done, err := c.RedriveParked(ctx, r)
 		if err != nil {
 			if sum.Redriven > 0 {
-				err = fmt.Errorf("those of the lanes below %d are redriven; then: %w", r.Lane, err)
+				err = fmt.Errorf("the parked records in lanes below %d were redriven before this error occurred: %w", r.Lane, err)
 			}
 			return sum, err
 		}

@@ -47,5 +47,5 @@ func (c *Client) RepairSink(ctx context.Context, name string, order api.RewindOr
 			progress(event.Progress)
 		}
 	}
-	return none, fmt.Errorf("the repair was interrupted, and sink %s may be paused: repeat the command to finish it", name)
+	return none, fmt.Errorf("the repair was interrupted, and sink %s may still be paused; repeat the command to finish the repair", name)
 }

@@ -22,7 +22,7 @@ const (
 )
 
 // ErrWaitEnded reports that the context of a wait ended. The cluster goes on with its change.
-var ErrWaitEnded = errors.New("no longer waited for: it goes on without this command")
+var ErrWaitEnded = errors.New("stopped waiting; the operation continues in the background")
 
 // Goal is a state of the cluster to wait for. The zero value only waits until the node knows
 // the members.
@@ -40,7 +40,7 @@ type Goal struct {
 // The figures may change while the stage stays the same.
 func (g Goal) remaining(c api.Cluster) (stage, figures string) {
 	if len(c.Members) == 0 {
-		return "the node does not know yet who belongs to the cluster", ""
+		return "the node has not yet learned the cluster's membership", ""
 	}
 	if g.In != "" {
 		m, err := c.Member(g.In)
@@ -86,10 +86,10 @@ func problemsWith(c api.Cluster, node string) string {
 // joining describes what a member still lacks. The stage is "" for a full member.
 func joining(m api.Member, lanes uint32) (stage, figures string) {
 	if !m.Reachable {
-		return fmt.Sprintf("%s does not answer at %s: start it there, or see what its log says", m.Node, m.Address), ""
+		return fmt.Sprintf("%s is not responding at %s; start the node there, or check its log output", m.Node, m.Address), ""
 	}
 	for _, l := range m.Closed() {
-		return fmt.Sprintf("%s has lane %d closed: %s", m.Node, l.Lane, l.Closed), ""
+		return fmt.Sprintf("lane %[2]d is not open on %[1]s: %[3]s", m.Node, l.Lane, l.Closed), ""
 	}
 	votes, behind, level := m.Votes(), uint64(0), true
 	for _, l := range m.Lanes {
@@ -103,8 +103,8 @@ func joining(m api.Member, lanes uint32) (stage, figures string) {
 	if lanes == 1 {
 		unit = "lane"
 	}
-	stage = fmt.Sprintf("%s is catching up: it has a vote in %d of %d %s", m.Node, votes, lanes, unit)
-	return stage, fmt.Sprintf(", and %d entries to go", behind)
+	stage = fmt.Sprintf("%s is catching up: it is a voter in %d of %d %s", m.Node, votes, lanes, unit)
+	return stage, fmt.Sprintf(", with %d log entries remaining", behind)
 }
 
 // Await polls the cluster until the goal is reached. It calls report when the stage changes.
@@ -162,7 +162,7 @@ func (c *Client) ChangeAndAwait(ctx context.Context, change func() (api.Change, 
 	}
 	w.Accepted(done)
 	if _, err := c.Await(ctx, w.Goal, w.Progress); err != nil {
-		return done, fmt.Errorf("%s; but then: %w", done.Did, err)
+		return done, fmt.Errorf("%s, but the change could not be confirmed as complete: %w", done.Did, err)
 	}
 	return done, nil
 }
