@@ -107,11 +107,11 @@ func (local *localLane) followSinks(term context.Context) (stop func()) {
 		local: local,
 		limit: metrics.Share(shared, prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "forebay_backpressure_limit_records_per_second",
-			Help: "This lane's part of the rate that back-pressure allows, with the sink that sets it.",
+			Help: "This lane's share of the ingestion rate that backpressure allows, labeled with the sink that determines the limit.",
 		}, []string{"lane", "sink"})),
 		holds: metrics.Share(shared, prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "forebay_backpressure_holding",
-			Help: "1 while records wait for the rate that back-pressure allows.",
+			Help: "1 while backpressure is throttling ingestion, so that records are waiting.",
 		}, []string{"lane"})),
 	}
 	ctx, cancel := context.WithCancel(term)

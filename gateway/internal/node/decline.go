@@ -19,7 +19,7 @@ func (local *localLane) decline(stop, term context.Context, l *replicate.Lane, w
 		until = time.Now().Add(membership.RestTime)
 	}
 	if local.NoteFailure(text, until) {
-		local.node.logger.Error("this node cannot lead the lane: it gives the lead away, or tries again", "lane", local.Number, "error", why)
+		local.node.logger.Error("this node cannot lead the lane; it will transfer leadership or retry", "lane", local.Number, "error", why)
 	}
 	again := time.NewTimer(local.node.machine.retryLead)
 	defer again.Stop()

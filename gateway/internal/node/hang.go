@@ -31,7 +31,7 @@ func (n *Node) unlessHung(ctx context.Context, build func(context.Context) error
 			defer timer.Stop()
 		case <-overdue:
 			n.connections.closeAll()
-			return abandoned{errors.New("told to stop, the node does not return: see to its disk")}
+			return abandoned{errors.New("shutdown timed out because the node is unresponsive; check its disk")}
 		}
 	}
 }
@@ -45,7 +45,7 @@ func (n *Node) stopBound() time.Duration {
 func (n *Node) stalled(err error) {
 	n.failed.Store(true)
 	select {
-	case n.hung <- fmt.Errorf("the disk has not answered within wal.stallTimeout (%s): %w; see to the disk and start the node again",
+	case n.hung <- fmt.Errorf("the disk did not respond within wal.stallTimeout (%s): %w; check the disk and restart the node",
 		time.Duration(n.config.WAL.StallTimeout), err):
 	default:
 	}

@@ -29,11 +29,11 @@ func (n *Node) serve(ctx context.Context) (stop func(), err error) {
 		return nil, fmt.Errorf("node.tls: %w", err)
 	}
 	listener, err := listen.On(ctx, "node.http", n.config.Node.HTTP, n.machine.serveWait, func() {
-		n.logger.Warn("waiting: another process has the address of node.http", "address", n.config.Node.HTTP, "at_most", n.machine.serveWait)
+		n.logger.Warn("the node.http address is in use by another process; waiting for it to be released", "address", n.config.Node.HTTP, "at_most", n.machine.serveWait)
 	})
 	if errors.Is(err, datadir.ErrInUse) {
 		if holder := datadir.Holder(n.config.Node.DataDir); holder != "" {
-			return nil, fmt.Errorf("%w; the data directory %s is in use, too (%q): this node runs already", err, n.config.Node.DataDir, holder)
+			return nil, fmt.Errorf("%w; the data directory %s is also in use (%q), so this node is already running", err, n.config.Node.DataDir, holder)
 		}
 	}
 	if err != nil {
@@ -80,16 +80,16 @@ func (n *Node) guard(server *http.Server, listener net.Listener) net.Listener {
 	most, once := resources.HTTPConns(resources.OpenFiles()), rate.Sometimes{Interval: time.Hour}
 	gate := admin.NewGate(listener, most, func() {
 		once.Do(func() {
-			n.logger.Warn("more connections to node.http than it takes: those that ask nothing are closed", "takes", most)
+			n.logger.Warn("connection limit reached on node.http; closing idle connections", "takes", most)
 		})
 	})
 	gate.Guard(server)
 	n.metrics.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "forebay_http_connections", Help: "Connections to node.http that are open.",
+			Name: "forebay_http_connections", Help: "Number of open connections to node.http.",
 		}, func() float64 { return float64(gate.Open()) }),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "forebay_http_connections_closed_total", Help: "Connections to node.http that asked nothing, and were closed to make room for others.",
+			Name: "forebay_http_connections_closed_total", Help: "Number of idle connections to node.http that were closed to make room for new ones.",
 		}, func() float64 { return float64(gate.TurnedOut()) }),
 	)
 	return gate

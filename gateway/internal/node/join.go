@@ -27,7 +27,7 @@ func (n *Node) join(ctx context.Context, dir *datadir.Dir) (boot membership.Boot
 		boot, err = membership.WithoutCluster(dir)
 		return boot, func() {}, err
 	}
-	n.lanes.SetStage("the other nodes are being asked what there is")
+	n.lanes.SetStage("querying the other nodes for the state of the cluster")
 	if err := n.members.Inspect(dir); err != nil {
 		return boot, nil, err
 	}
@@ -47,7 +47,7 @@ func (n *Node) join(ctx context.Context, dir *datadir.Dir) (boot membership.Boot
 func (n *Node) openHub(ctx context.Context, dir *datadir.Dir) (*peer.Hub, error) {
 	c, self := n.config.Cluster, n.members.Describe()
 	listener, err := listen.On(ctx, "cluster.listen", c.Listen, n.machine.serveWait, func() {
-		n.logger.Warn("waiting: another process has the address of cluster.listen", "address", c.Listen, "at_most", n.machine.serveWait)
+		n.logger.Warn("the cluster.listen address is in use by another process; waiting for it to be released", "address", c.Listen, "at_most", n.machine.serveWait)
 	})
 	if err != nil {
 		return nil, err

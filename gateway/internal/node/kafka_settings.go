@@ -58,7 +58,7 @@ func (local *localLane) receiverConfig(from config.Source, lane, lanes uint32) (
 		// starts after the sinks have their new routes.
 		settings.Pattern = func(topic string) bool { return matches(topic) && patterns.selects(from, topic) }
 		if out := slices.DeleteFunc(file.SinkTopics(k), func(t string) bool { return !matches(t) }); len(out) > 0 {
-			local.node.logger.Info("the pattern leaves out topics that the gateway's sinks write, unless the log knows them",
+			local.node.logger.Info("excluding topics that this gateway's sinks write to from the topic pattern, unless they are already in the log",
 				"receiver", from.Name, "topics", out)
 		}
 	}

@@ -73,7 +73,7 @@ func (n *Node) awaitLeads(grace time.Duration, ended <-chan struct{}, failed err
 	case <-patience.Done():
 	}
 	if failed == nil {
-		failed = fmt.Errorf("not all has ended within node.stopTimeout (%s): %s; what is not delivered stays in the log",
+		failed = fmt.Errorf("shutdown did not finish within node.stopTimeout (%s): %s; undelivered records remain in the log",
 			time.Duration(n.config.Node.StopTimeout), n.whatHangs())
 	}
 	return abandoned{failed}
@@ -139,7 +139,7 @@ func (local *localLane) open() (*replicate.Lane, *wal.Log, error) {
 	}
 	l, err := replicate.Open(local.laneConfig(path, log))
 	if errors.Is(err, replicate.ErrForeign) {
-		err = fmt.Errorf("%w: `forebay wal verify` says what helps", err)
+		err = fmt.Errorf("%w; run `forebay wal verify` for repair advice", err)
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, log.Close())
@@ -184,7 +184,7 @@ func (local *localLane) laneConfig(path string, log *wal.Log) replicate.Config {
 		Retention: limits.Retention, MaxBytes: limits.MaxBytes, MinFree: limits.MinFree,
 		HardFree: limits.HardFree, Free: local.node.disk.LaneFree(path),
 		ParkedMaxBytes: limits.ParkedMaxBytes, Beside: local.otherLanesBytes, Logger: local.node.partLogger, Registerer: local.node.metrics, Lost: local.lost,
-		AtDisk: func() func() { return local.node.disk.Watch("keeping the term, the vote or a snapshot") },
+		AtDisk: func() func() { return local.node.disk.Watch("writing the Raft term, the vote or a snapshot") },
 	}
 	if local.node.hub() != nil {
 		cfg.Connect, cfg.Readable, cfg.Astray, cfg.Others = local.connect, local.node.lanes.Readable, local.node.clockSkewed, local.otherDisks

@@ -107,10 +107,10 @@ func (n *Node) whatHangs() string {
 		}
 	}
 	if len(busy) == 0 {
-		return "the log or the receiver does not return"
+		return "the log or the receiver is not responding"
 	}
 	slices.Sort(busy)
-	return "no answer from sink " + strings.Join(slices.Compact(busy), ", ")
+	return "no response from sink " + strings.Join(slices.Compact(busy), ", ")
 }
 
 // runTerm receives, cuts and delivers until the term or stop ends. After a failed hand-over it
@@ -212,7 +212,7 @@ func (local *localLane) drain(term context.Context, b *batcher.Batcher, most tim
 	ctx, cancel := context.WithTimeout(term, most)
 	defer cancel()
 	if err := b.Drain(ctx); errors.Is(err, context.DeadlineExceeded) {
-		local.node.logger.Warn("stopped before all that was under way was delivered; it stays in the log", "error", err)
+		local.node.logger.Warn("stopped before all in-flight deliveries finished; undelivered records remain in the log", "error", err)
 	}
 }
 
@@ -226,7 +226,7 @@ func (n *Node) unexpectedEnd(term context.Context, doing string, err error) erro
 	case n.termEnded(term, err):
 		return nil
 	case err == nil:
-		return fmt.Errorf("%s ended although nobody told it to: please report this", doing)
+		return fmt.Errorf("%s stopped unexpectedly; please report this as a bug", doing)
 	}
 	return fmt.Errorf("%s: %w", doing, err)
 }

@@ -95,7 +95,7 @@ func (local *localLane) receive(ctx context.Context, current *lead) error {
 			current = current.with(next)
 			local.setLead(current.Lead)
 			local.catchUp()
-			local.node.logger.Info("the receivers connect again, with their new settings", "lane", local.Number)
+			local.node.logger.Info("reconnecting the receivers with their new settings", "lane", local.Number)
 		}
 	}
 }
@@ -139,7 +139,7 @@ func (local *localLane) followReloads(ctx context.Context, current *lead) (stop 
 				return // the next term begins with the new setup
 			}
 			if c.noteRound(s, errs) {
-				local.node.logger.Error("a part of the reload is not in force, and is tried again", "lane", local.Number, "error", err)
+				local.node.logger.Error("failed to apply part of the configuration reload; retrying", "lane", local.Number, "error", err)
 			}
 			c.showWait(s)
 			again = nil
@@ -269,7 +269,7 @@ func (c *leadChanges) showWait(s *inforce.Setup) {
 	}
 }
 
-var errTopicsWait = errors.New("the receivers get their new topics once all sinks have changed")
+var errTopicsWait = errors.New("the receivers will switch to their new topics once all sinks have applied the new configuration")
 
 // changeIntake replaces the receivers if their keys have changed. Other topics wait until all
 // sinks have their new routes. Otherwise a sink could pass over a batch with records that it is to
@@ -340,16 +340,16 @@ func (local *localLane) awaitsTerm(l *replicate.Lane) (open []string, final bool
 		return nil, true // that node answers for the lane
 	}
 	if why := local.Declines(); why != "" && leader != "" {
-		return []string{"this node cannot lead it: " + why}, true
+		return []string{"this node cannot lead the lane: " + why}, true
 	}
-	return []string{"no leader is at work; the next one begins with the new configuration"}, false
+	return []string{"the lane has no active leader; the next leader will start with the new configuration"}, false
 }
 
 // waiting has a sentence for each sink in which the term differs from a setup.
 func (c *leadChanges) waiting(s *inforce.Setup) (open []string) {
 	gone, added, changed := c.behind(s)
 	for _, name := range slices.Sorted(slices.Values(slices.Concat(gone, added, changed))) {
-		open = append(open, fmt.Sprintf("sink %s changes once the attempts that are under way have ended", name))
+		open = append(open, fmt.Sprintf("sink %s will apply the change once its in-flight delivery attempts have finished", name))
 	}
 	return open
 }
@@ -375,7 +375,7 @@ func (c *leadChanges) WhileClosed(ctx context.Context, s *inforce.Setup, sink st
 
 func (c *leadChanges) restartAround(term context.Context, s *inforce.Setup, sink string, do destinations.Step) (result error) {
 	if _, added, changed := c.behind(s); slices.Contains(added, sink) || slices.Contains(changed, sink) {
-		return fmt.Errorf("a reload of sink %s is not in force yet: see `forebay status`", sink)
+		return fmt.Errorf("a configuration reload has not yet taken effect for sink %s; see `forebay status`", sink)
 	}
 	err := c.batcher.Replace(term, sink, func() (batcher.SinkConfig, error) {
 		result = do(term)

@@ -28,14 +28,14 @@ func (n *Node) unmended(err error) error {
 	if n.standalone() || n.mends() || (!log && !beyond) {
 		return err
 	}
-	return fmt.Errorf("%w; or start the node with wal.onCorruption = \"repair\": it then takes what is bad from the other nodes", err)
+	return fmt.Errorf(`%w; alternatively, start the node with wal.onCorruption = "repair" to restore the damaged data from the other nodes`, err)
 }
 
 // mend prepares a lane that has failed for being opened again. It returns a *mend.RebuildError if
 // the lane needs a new copy, and another error if nothing helps.
 func (local *localLane) mend(ctx context.Context, damaged error) error {
 	if errors.Is(damaged, replicate.ErrOpenAgain) {
-		local.node.logger.Info("the lane is opened again", "lane", local.Number, "reason", damaged)
+		local.node.logger.Info("reopening the lane", "lane", local.Number, "reason", damaged)
 		return nil
 	}
 	log, beyond := mend.Classify(damaged)
@@ -47,7 +47,7 @@ func (local *localLane) mend(ctx context.Context, damaged error) error {
 	if beyond {
 		return local.leaveCluster(ctx, damaged)
 	}
-	local.setStage("the log is damaged, and is being mended from the other nodes: " + advice.Summary(damaged))
+	local.setStage("the log is damaged and is being repaired from the other nodes: " + advice.Summary(damaged))
 	defer local.setStage("")
 	needsCopy, err := mend.Lane(ctx, mend.Config{
 		Dir: local.dir.LanePath(local.Number), Lane: local.Number, Hub: local.node.hub(),
@@ -105,7 +105,7 @@ func (n *Node) quarantineLanes(dir *datadir.Dir, lost *mend.RebuildError) error 
 		if err := mend.QuarantineLane(dir, lost); err != nil {
 			return err
 		}
-		n.logger.Warn("the node comes back without what it had of a lane", "lane", lost.Lane, "reason", lost.Cause)
+		n.logger.Warn("quarantined this node's copy of a lane; the node will rejoin the cluster without it", "lane", lost.Lane, "reason", lost.Cause)
 		select {
 		case err := <-n.fatal:
 			if lost = nil; !errors.As(err, &lost) {

@@ -70,9 +70,9 @@ func (n *Node) clockSkewed() bool {
 	is := clocks > 2 && ahead.Abs() > maxClockSkew
 	if n.skewed.Swap(is) != is {
 		if is {
-			n.logger.Warn("this node's clock is off those of the others: it releases no batches by time until that is fixed", "ahead", ahead.Round(time.Millisecond))
+			n.logger.Warn("clock skew detected between this node and the others; time-based release of batches is suspended on this node until its clock is corrected", "ahead", ahead.Round(time.Millisecond))
 		} else {
-			n.logger.Info("this node's clock agrees with the others again")
+			n.logger.Info("this node's clock is back in sync with the other nodes")
 		}
 	}
 	return is

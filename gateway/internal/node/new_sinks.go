@@ -46,7 +46,7 @@ func (n *Node) historyWarnings(ctx context.Context, next *config.File) (texts []
 				texts = append(texts, text)
 			}
 		case from != "" && from != now.Sinks[former].Backfill:
-			texts = append(texts, fmt.Sprintf("sinks.%s.backfill has no effect, because the log knows the sink already: %s fills it from Kafka",
+			texts = append(texts, fmt.Sprintf("sinks.%s.backfill has no effect because the sink already exists in the log; to backfill it from Kafka, run %s",
 				name, hint.Command("sinks backfill", []string{name}, "--from", from)))
 		}
 	}
@@ -85,7 +85,7 @@ func (local *localLane) warnOfNewSinks(ctx context.Context, lane *replicate.Lane
 			continue
 		}
 		if text := check.warning(ctx, name); text != "" && !errors.Is(ctx.Err(), context.Canceled) {
-			local.node.logger.Warn("a new sink may lack older records", "sink", name, "lane", local.Number, "reason", text)
+			local.node.logger.Warn("a new sink may be missing older records", "sink", name, "lane", local.Number, "reason", text)
 		}
 	}
 }
@@ -118,9 +118,9 @@ func (c historyCheck) shortKafka(ctx context.Context, name string) string {
 	begins, err := kafka.LateStart(ctx, c.file.SinkGets(name), from)
 	switch {
 	case err != nil:
-		return fmt.Sprintf("it is not known whether Kafka reaches back to sinks.%s.backfill: %v", name, err)
+		return fmt.Sprintf("cannot determine whether Kafka retains records as far back as sinks.%s.backfill: %v", name, err)
 	case begins != nil:
-		return fmt.Sprintf("sinks.%s.backfill is before Kafka's oldest record: the sink may lack records before %s", name, begins.Format(time.RFC3339))
+		return fmt.Sprintf("sinks.%s.backfill is earlier than the oldest record in Kafka, so the sink may be missing records from before %s", name, begins.Format(time.RFC3339))
 	}
 	return ""
 }
@@ -128,15 +128,15 @@ func (c historyCheck) shortKafka(ctx context.Context, name string) string {
 func (c historyCheck) shortLog(ctx context.Context, name string) string {
 	kafka := ports{c.n}.History(name)
 	defer kafka.Close()
-	advice := fmt.Sprintf("To get those too, add the sink with sinks.%s.backfill = \"oldest\". Once it is added, use %s",
+	advice := fmt.Sprintf(`To deliver those records too, set sinks.%s.backfill = "oldest" when you add the sink. If the sink has already been added, run %s`,
 		name, hint.Command("sinks backfill", []string{name}, "--from", "oldest"))
 	for _, lane := range c.lanes {
 		older, err := kafka.Shortfall(ctx, lane, c.file.SinkGets(name))
 		switch {
 		case err != nil:
-			return fmt.Sprintf("sink %s gets only what the log has, and Kafka may have older records (%v). %s", name, err, advice)
+			return fmt.Sprintf("sink %s receives only the records in the log, but Kafka may have older records (the check failed: %v). %s", name, err, advice)
 		case older != nil:
-			return fmt.Sprintf("sink %s gets only what the log has, and Kafka has older records, such as %s/%d at %d to %d. %s",
+			return fmt.Sprintf("sink %s receives only the records in the log, but Kafka has older records, such as %s/%d at offsets %d to %d. %s",
 				name, older.Topic, older.Partition, older.First, older.Last, advice)
 		}
 	}

@@ -1,21 +1,25 @@
-// Package node builds a node from its configuration, runs it, and takes it down in reverse order.
-// The order is: HTTP, data directory, the other nodes, each lane's log and Raft group, and a
-// receiver and a batcher for each term that the node leads.
+// Package node builds a node from its configuration, runs it, and shuts it down. Components start
+// in the following order, and stop in the reverse order: the HTTP server, the data directory, the
+// connections to the other nodes, the log and Raft group of each lane, and finally a receiver and a
+// batcher for each term in which the node is the leader.
 //
-// [Run] promises:
+// [Run] makes these guarantees:
 //
-//   - Nothing is written before the data directory is locked and known to be this node's. An
-//     incomplete directory or log does not start.
-//   - A stop ends the intake and the deliveries. Appended blocks are acknowledged, and their
-//     offsets are committed. Running deliveries are finished, and the rest stays in the log. That
-//     takes at most node.stopTimeout and some seconds to close, even if a sink or the disk hangs.
-//   - A failed log, an untrustworthy state or a foreign destination ends the node, and it says
-//     why. A destination that is merely dead does not.
+//   - The node writes nothing until it has locked the data directory and verified that the
+//     directory belongs to this node. It does not start with an incomplete directory or log.
+//   - A shutdown stops ingestion and delivery. Blocks that were already appended are acknowledged,
+//     and their offsets are committed. In-flight deliveries are allowed to finish, and everything
+//     else remains in the log. The shutdown takes at most node.stopTimeout plus a few seconds for
+//     closing, even if a sink or the disk hangs.
+//   - The node exits and reports the reason if the log fails, if its state cannot be trusted, or if
+//     a destination belongs to another owner. A destination that is merely unreachable does not
+//     stop the node.
 //
-// Package control carries out the commands of an operator, and package status reports on the node.
-// Neither imports this package: they share its state through the packages lanes and inforce.
-// Package membership decides who belongs to the cluster. Package destinations ties sinks to their
-// destinations. Package datadir owns the data directory, and argues its crash points.
+// Package control executes operator commands, and package status reports on the node. Neither
+// imports this package; they share its state through the packages lanes and inforce. Package
+// membership decides which nodes belong to the cluster, and package destinations binds sinks to
+// their destinations. Package datadir owns the data directory, and explains why a crash at any
+// point leaves it in a safe state.
 package node
 
 import (
@@ -203,7 +207,7 @@ func (n *Node) current() *config.File { return n.inForce.File() }
 func (n *Node) run(ctx context.Context) error {
 	began := time.Now()
 	c := &n.config.Node
-	n.logger.Info("forebay starts", "version", release.Version, "gateway", c.Gateway, "node", c.ID,
+	n.logger.Info("forebay is starting", "version", release.Version, "gateway", c.Gateway, "node", c.ID,
 		"data_dir", c.DataDir, "config", n.config.Path(), "sinks", sinkList(n.config))
 	warnUnreadTopics(n.config, n.logger)
 	warnLostDeletes(n.config, n.logger)
@@ -211,10 +215,10 @@ func (n *Node) run(ctx context.Context) error {
 	err := resources.Advise(n.unlessHung(ctx, n.build), c.DataDir)
 	ran := time.Since(began).Round(time.Millisecond)
 	if err != nil {
-		n.logger.Error("forebay ends", "error", err, "ran", ran)
+		n.logger.Error("forebay is exiting", "error", err, "ran", ran)
 		return err
 	}
-	n.logger.Info("forebay ends", "reason", "told to stop", "cause", context.Cause(ctx), "ran", ran)
+	n.logger.Info("forebay is exiting", "reason", "stop requested", "cause", context.Cause(ctx), "ran", ran)
 	return nil
 }
 
@@ -228,17 +232,17 @@ func (n *Node) build(ctx context.Context) error {
 		return err
 	}
 	n.currentSetup().Destinations.Locate(ctx)
-	n.lanes.SetStage("waiting for the address of node.http and the data directory")
+	n.lanes.SetStage("waiting for the node.http address and the data directory to become available")
 	// HTTP starts first and stops last, so that it can always tell what the node is doing.
 	stopServing, err := n.serve(ctx)
 	if err != nil {
 		return unlessStopped(ctx, err)
 	}
 	defer stopServing()
-	taken := n.disk.Watch("taking the data directory")
+	taken := n.disk.Watch("opening the data directory")
 	defer taken()
 	dir, err := datadir.Open(ctx, n.config.Node.DataDir, n.config.Node.ID, n.config.Node.Gateway, datadir.Wait{Limit: n.machine.lockWait, Notify: func(holder string) {
-		n.logger.Warn("waiting: another process has the data directory", "data_dir", n.config.Node.DataDir, "holder", holder, "at_most", n.machine.lockWait)
+		n.logger.Warn("the data directory is in use by another process; waiting for it to be released", "data_dir", n.config.Node.DataDir, "holder", holder, "at_most", n.machine.lockWait)
 	}})
 	if err != nil {
 		err = sandbox.ExplainWrite(err, n.config.Node.DataDir)
@@ -246,12 +250,12 @@ func (n *Node) build(ctx context.Context) error {
 	}
 	if datadir.Adopting(dir.Path()) {
 		dir.Close()
-		return fmt.Errorf("starting on %s: %w", dir.Path(), datadir.ErrAdoptAgain)
+		return fmt.Errorf("cannot start with data directory %s: %w", dir.Path(), datadir.ErrAdoptAgain)
 	}
 	if dir.Identity().Recovering {
 		dir.Close()
-		return fmt.Errorf("starting on %s: %w; "+
-			"or, if the other nodes are back and go on without this one, start it with an empty data directory", dir.Path(), datadir.ErrRecoverAgain)
+		return fmt.Errorf("cannot start with data directory %s: %w; alternatively, if the other nodes are back and running without this one, "+
+			"start this node with an empty data directory", dir.Path(), datadir.ErrRecoverAgain)
 	}
 	n.logger.Info("serving HTTP", "address", n.address)
 	n.disk.KeepReserve(dir.Path())
@@ -336,7 +340,7 @@ func (n *Node) logFailed(err error) {
 		n.stalled(err)
 		return
 	case errors.As(err, &write):
-		err = fmt.Errorf("%w; what was acknowledged is on disk: see to the disk and start the node again, which repairs what was being written", err)
+		err = fmt.Errorf("%w; all acknowledged records are on disk. Fix the disk and restart the node, which then repairs the interrupted write", err)
 	}
 	n.fail(err)
 }
@@ -346,7 +350,7 @@ func (n *Node) hub() *peer.Hub { return n.lanes.Hub() }
 
 func buildInfo() prometheus.Collector {
 	info := prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "forebay_build_info", Help: "Always 1; the version is in the label.",
+		Name: "forebay_build_info", Help: "Always 1. The version label contains the Forebay version.",
 		ConstLabels: prometheus.Labels{"version": release.Version},
 	})
 	info.Set(1)

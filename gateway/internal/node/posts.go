@@ -43,9 +43,9 @@ func (p postPorts) notReady() string {
 	case !led:
 		return api.ReasonNoLeader
 	case tooNew:
-		return "the cluster has not recorded yet that all its nodes can take posts"
+		return "the cluster has not yet confirmed that all nodes can receive records over HTTP"
 	case !room:
-		return "the log has no room"
+		return "the log is out of space"
 	}
 	return ""
 }

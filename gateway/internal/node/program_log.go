@@ -38,14 +38,14 @@ func (l *ProgramLog) Close() { l.lines.Close() }
 func (l *ProgramLog) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "forebay_log_lines_dropped_total",
-		Help: "Lines of the program's own log that were left out, since nobody took them.",
+		Help: "Number of process log lines that were dropped because the log output was not being read.",
 	}, func() float64 { return float64(l.lines.LeftOut()) })}
 }
 
 // linesMissing formats the warning about dropped log lines. It ignores node.logLevel.
 func linesMissing(format string, dropped uint64) []byte {
 	var line bytes.Buffer
-	newLogger(&line, format, slog.LevelWarn).Warn("lines of this log are missing here: whoever reads it had stopped", "lines", dropped)
+	newLogger(&line, format, slog.LevelWarn).Warn("dropped process log lines because the log output was not being read", "lines", dropped)
 	return line.Bytes()
 }
 

@@ -14,9 +14,9 @@ func (local *localLane) leaveCluster(ctx context.Context, cause error) error {
 	if len(local.node.hub().Peers()) == 0 {
 		return cause
 	}
-	local.setStage("it cannot be mended, and is brought up anew once the other nodes can do without this one: " + advice.Summary(cause))
+	local.setStage("the lane cannot be repaired, and will be rebuilt once the other nodes can continue without this node: " + advice.Summary(cause))
 	defer local.setStage("")
-	local.node.logger.Warn("the lane cannot be mended, and this node leaves all lanes to come back without it", "lane", local.Number, "reason", cause)
+	local.node.logger.Warn("the lane cannot be repaired; this node will leave all lanes and rejoin without its damaged copy", "lane", local.Number, "reason", cause)
 	if local.node.members.Leave(ctx) != nil {
 		return nil
 	}

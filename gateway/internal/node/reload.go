@@ -87,7 +87,7 @@ func (p reloadPorts) Read(ctx context.Context) (*reload.Snapshot, error) {
 	})
 	switch {
 	case reading.Hung():
-		return nil, errors.New(p.n.config.Path() + ", or a file that it names, cannot be read in time")
+		return nil, errors.New(p.n.config.Path() + " or a file that it references could not be read before the timeout")
 	case err != nil:
 		return nil, err
 	}
@@ -132,7 +132,7 @@ func (p reloadPorts) Store(ctx context.Context, lane uint32, text string) error 
 	}
 	_, lead := local.View()
 	if lead == nil {
-		return forward.Refuse(api.ErrNotLeader, "this node does not lead lane %d at the moment", lane)
+		return forward.Refuse(api.ErrNotLeader, "this node is not currently the leader of lane %d", lane)
 	}
 	if err := control.AllCanFollow(p.n.lanes); err != nil && lane == 0 {
 		return err
@@ -158,7 +158,7 @@ func (p reloadPorts) Members() (nodes []string) {
 func (p reloadPorts) Ask(ctx context.Context, node string, request []byte) ([]byte, error) {
 	hub := p.n.hub()
 	if !slices.ContainsFunc(hub.Peers(), func(s peer.Status) bool { return s.Node == node && s.Reachable }) {
-		return nil, errors.New("it cannot be reached")
+		return nil, errors.New("the node is unreachable")
 	}
 	return hub.Call(ctx, node, reloadStepKind, request)
 }

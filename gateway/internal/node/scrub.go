@@ -60,7 +60,7 @@ func (local *localLane) scrubFound(lifetime context.Context, err error) {
 		ctx, cancel := context.WithTimeout(lifetime, membership.ChangeTimeout+local.node.config.ExtraElectionTime())
 		defer cancel()
 		if err := local.node.members.GiveUpLead(ctx, local.Number); err != nil {
-			local.node.logger.Warn("the lead of a damaged lane was not handed over", "lane", local.Number, "error", err)
+			local.node.logger.Warn("failed to transfer leadership of a damaged lane", "lane", local.Number, "error", err)
 		}
 	}
 	local.closeForRepair(err)

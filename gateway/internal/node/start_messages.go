@@ -16,7 +16,7 @@ import (
 func warnLostDeletes(file *config.File, logger *slog.Logger) {
 	for _, name := range slices.Sorted(maps.Keys(file.Sinks)) {
 		if warning := sinkbuild.TombstoneWarning(file.Sinks[name]); warning != "" {
-			logger.Warn("a sink's mapping keeps it from deleting rows", "sink", name, "reason", warning)
+			logger.Warn("the sink's mapping prevents it from deleting rows", "sink", name, "reason", warning)
 		}
 	}
 }
@@ -26,7 +26,7 @@ func warnLostDeletes(file *config.File, logger *slog.Logger) {
 func warnUnreadTopics(file *config.File, logger *slog.Logger) {
 	for _, name := range slices.Sorted(maps.Keys(file.Sinks)) {
 		for _, topic := range file.UnreadTopics(name) {
-			logger.Warn("a sink is routed a topic that no receiver reads; it gets what the log still holds of it, and nothing else",
+			logger.Warn("the sink is configured for a topic that no receiver consumes; for that topic, it will only receive the records that are still in the log",
 				"sink", name, "topic", topic, "see", file.TopicsKey())
 		}
 	}

@@ -29,7 +29,7 @@ func (n *Node) supervised(ctx context.Context) (stop func()) {
 	sent := func(err error) {
 		if err != nil {
 			warned.Do(func() {
-				n.logger.Warn("systemd cannot be told how the node does, and may end it for that", "error", err)
+				n.logger.Warn("failed to notify systemd of the node's state; systemd may stop the node as a result", "error", err)
 			})
 		}
 	}

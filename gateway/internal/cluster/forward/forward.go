@@ -1,8 +1,9 @@
-// Package forward runs an operation on the leader of a lane, whichever node is asked for it.
+// Package forward runs an operation on the leader of a lane, regardless of which node received the
+// request.
 //
-// Requests and answers travel as JSON in the control call "lane.<name>". A request makes one hop
-// at most: a node that does not lead the lane refuses it. The package has no state, and all of it
-// is safe for concurrent use.
+// Requests and responses are sent as JSON in the control call "lane.<name>". A request is forwarded
+// at most once: a node that receives a forwarded request and does not lead the lane rejects it. The
+// package is stateless and safe for concurrent use.
 package forward
 
 import (
@@ -154,11 +155,11 @@ func (o Op[L, A, R]) CallNode(ctx context.Context, hub *peer.Hub, lane uint32, l
 		_ = answer.Close()
 	}
 	if err != nil {
-		return none, Refuse(api.ErrNotLeader, "%s, which leads lane %d, does not answer: %w", leader, lane, err)
+		return none, Refuse(api.ErrNotLeader, "%s, the leader of lane %d, is not responding: %w", leader, lane, err)
 	}
 	var a response[R]
 	if err := json.Unmarshal(text, &a); err != nil {
-		return none, fmt.Errorf("reading the answer of %s: %w", leader, err)
+		return none, fmt.Errorf("reading the response from %s: %w", leader, err)
 	}
 	if a.Error != "" {
 		if kind := errorKinds[a.Kind]; kind != nil {

@@ -25,8 +25,8 @@ func (m *Manager) AddMember(ctx context.Context, node, address string) (api.Chan
 		return api.Change{}, err
 	}
 	return api.Change{
-		Did:     fmt.Sprintf("%s at %s is recorded as a member", node, address),
-		Then:    []string{"each lane's leader sends it the log as soon as it answers", "it has a vote once it has caught up"},
+		Did:     fmt.Sprintf("%s at %s was added as a member", node, address),
+		Then:    []string{"the leader of each lane will replicate the log to the node as soon as it responds", "the node will become a voter once it has caught up"},
 		Warning: listed.warning(node, address),
 	}, nil
 }
@@ -61,8 +61,8 @@ func (m *Manager) RemoveMember(ctx context.Context, node string) (api.Change, er
 		return api.Change{}, err
 	}
 	return api.Change{
-		Did:  fmt.Sprintf("%s is no member any more", node),
-		Then: []string{"each lane's leader takes it out; what it leads itself, it hands over first", "stop it once it is gone from `forebay operator peers`"},
+		Did:  fmt.Sprintf("%s is no longer a member", node),
+		Then: []string{"each lane's leader will remove the node from its lane, after the node has handed over any lanes that it leads", "stop the node once `forebay operator peers` no longer lists it"},
 	}, nil
 }
 
@@ -76,7 +76,7 @@ func (m *Manager) ReplaceMember(ctx context.Context, old, node, address string) 
 		return api.Change{}, errNoMember(old, now)
 	}
 	if _, ok := now[node]; ok && old != node && now[old].Until != node {
-		return api.Change{}, forward.Refuse(api.ErrConflict, "%s is a member already, and has a place of its own: to go on without %s, `forebay operator remove %s`", node, old, old)
+		return api.Change{}, forward.Refuse(api.ErrConflict, "%s is already a separate member of the cluster; to continue without %s, run `forebay operator remove %s`", node, old, old)
 	}
 	change := now.replacing(old, node, address)
 	if err := m.listed().admits(now.with(change), node, address); err != nil {
@@ -87,17 +87,17 @@ func (m *Manager) ReplaceMember(ctx context.Context, old, node, address string) 
 			return api.Change{}, err
 		}
 	}
-	then := []string{"each lane's leader sends it the log as soon as it answers", "it has a vote once it has caught up"}
+	then := []string{"the leader of each lane will replicate the log to the node as soon as it responds", "the node will become a voter once it has caught up"}
 	if old == node {
 		then[0] += " with an empty data directory"
 	} else {
-		then = append(then, fmt.Sprintf("%s leaves a lane when %s votes there", old, node))
+		then = append(then, fmt.Sprintf("%s will leave each lane once %s is a voter in that lane", old, node))
 	}
 	if _, err := changeRoster.Retry(ctx, router{m}, 0, change); err != nil {
 		return api.Change{}, err
 	}
 	return api.Change{
-		Did: fmt.Sprintf("%s at %s takes the place of %s", node, address, old), Then: then,
+		Did: fmt.Sprintf("%s at %s is replacing %s", node, address, old), Then: then,
 		Warning: m.listed().warning(node, address),
 	}, nil
 }

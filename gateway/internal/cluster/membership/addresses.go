@@ -42,22 +42,22 @@ func (l listed) addAgain(r roster, node, address string) (api.Change, error) {
 	dialled := l.over(r)
 	at := dialled[node].Address
 	if address == at || address == r[node].Address {
-		did := fmt.Sprintf("%s at %s is a member already", node, at)
+		did := fmt.Sprintf("%s at %s is already a member", node, at)
 		return api.Change{Did: did, Warning: l.warning(node, address)}, nil
 	}
 	if err := dialled.admits(node, address); err != nil {
 		return api.Change{}, err
 	}
-	advice := fmt.Sprintf("`forebay operator replace %s %s %s`", node, node, address)
+	advice := fmt.Sprintf("run `forebay operator replace %s %s %s`", node, node, address)
 	switch {
 	case l[node] != "":
 		advice = byFile(node, address)
 	case r.only(node): // nobody can replace the only node
-		advice = fmt.Sprintf("set peers = { %q = %q } under [cluster] in its file, and restart it. %s",
+		advice = fmt.Sprintf("set peers = { %q = %q } under [cluster] in its configuration file, and restart it. %s",
 			node, address, keepsData(node))
 	}
 	return api.Change{}, forward.Refuse(api.ErrConflict,
-		"%s is a member already, at %s: if its address is to change, %s", node, at, advice)
+		"%s is already a member at %s; to change its address, %s", node, at, advice)
 }
 
 // warning says that the file overrules an address. It returns "" if the file does not. That is no
@@ -66,17 +66,14 @@ func (l listed) warning(node, address string) string {
 	if l[node] == "" || l[node] == address {
 		return ""
 	}
-	return fmt.Sprintf("%s is dialled at %s, which cluster.peers gives it, and not at %s. "+
-		"If these are different places, %s", node, l[node], address, byFile(node, address))
+	return fmt.Sprintf("the other nodes connect to %s at %s, as specified in cluster.peers, and not at %s. If these are different endpoints, %s", node, l[node], address, byFile(node, address))
 }
 
 // byFile says how to move a node that cluster.peers names.
 func byFile(node, address string) string {
-	return fmt.Sprintf("set %s to %q in cluster.peers of every node's file, "+
-		"and restart the nodes one by one. %s", node, address, keepsData(node))
+	return fmt.Sprintf("set %s to %q in cluster.peers in every node's configuration file, and restart the nodes one at a time. %s", node, address, keepsData(node))
 }
 
 func keepsData(node string) string {
-	return fmt.Sprintf("Correct cluster.listen of %s too, if it is set. %s keeps its data directory "+
-		"(ops/RUNBOOK.md, Change a node's address)", node, node)
+	return fmt.Sprintf(`If cluster.listen is set on %s, update it too. %s keeps its data directory (see "Change a node's address" in ops/RUNBOOK.md)`, node, node)
 }

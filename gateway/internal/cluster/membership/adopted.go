@@ -56,8 +56,7 @@ func dropUnproven(answers map[string]peer.Identity, self string, lane uint32, al
 func (m *Manager) CheckAdopted(all Reports) error {
 	for _, node := range slices.Sorted(maps.Keys(all)) {
 		if all[m.config.Node.ID].predates(all[node]) {
-			return fmt.Errorf("%w: %s has a log from before the adoption, and %s has the new one. "+
-				"Move that directory away, and start this node again", datadir.ErrForeignData, m.config.Node.DataDir, node)
+			return fmt.Errorf("%w: %s contains a log from before the adoption, and node %s has the new log. Move that directory aside and restart this node", datadir.ErrForeignData, m.config.Node.DataDir, node)
 		}
 	}
 	return nil

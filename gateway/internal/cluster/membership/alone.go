@@ -58,7 +58,7 @@ func (m *Manager) MarkIfAlone() error {
 	if err := m.storage.SetAlone(true); err != nil {
 		return err
 	}
-	m.logger.Info("this node is the only member of its cluster: no other has its log, and it runs with or without [cluster]")
+	m.logger.Info("this node is the only member of its cluster; no other node has a copy of its log, and it can run with or without [cluster]")
 	return nil
 }
 
@@ -76,8 +76,8 @@ func (m *Manager) CheckAlone(lane uint32, l *replicate.Lane, incarnation [16]byt
 	for _, member := range l.Members() {
 		nodes = append(nodes, member.Node)
 	}
-	return fmt.Errorf("%w: the log of lane %d has the members %s, and the configuration has no [cluster]: put that back; "+
-		"or, if the other nodes are gone for good, type `forebay operator recover -c FILE`", datadir.ErrForeignData, lane, joinNames(nodes))
+	return fmt.Errorf("%w: the log of lane %d lists the members %s, but the configuration has no [cluster] section; "+
+		"restore that section or, if the other nodes are permanently lost, run `forebay operator recover -c FILE`", datadir.ErrForeignData, lane, joinNames(nodes))
 }
 
 // notAlone clears the mark durably, and then makes a change that may bring in another node.

@@ -34,8 +34,9 @@ type Bootstrap struct {
 func WithoutCluster(dir *datadir.Dir) (Bootstrap, error) {
 	id := dir.Identity()
 	if id.Member() {
-		return Bootstrap{}, fmt.Errorf("%w: %s belongs to a node of a cluster with %d lanes, and the configuration has no [cluster]: give it that of the other nodes. "+
-			"A node runs without [cluster] only after it has run as the cluster's only member: `forebay operator remove NODE` takes the others out", datadir.ErrForeignData, dir.Path(), id.Cluster)
+		return Bootstrap{}, fmt.Errorf("%w: %s belongs to a node of a cluster with %d lanes, but the configuration has no [cluster] section; "+
+			"add the section that the other nodes use. A node can only run without [cluster] after it has run as the cluster's only member, "+
+			"so first remove the other nodes with `forebay operator remove NODE`", datadir.ErrForeignData, dir.Path(), id.Cluster)
 	}
 	return Bootstrap{Lanes: max(id.Cluster, 1)}, nil
 }
@@ -100,7 +101,7 @@ func (m *Manager) decide(ctx context.Context) (peer.Decision, error) {
 			return peer.Decision{}, fmt.Errorf("%w: %s", datadir.ErrForeignData, d.Words)
 		case d.Action == peer.Form && m.Describe().Plan == nil:
 			if err := config.CheckFounders(len(d.Plan.Members)); err != nil {
-				return peer.Decision{}, fmt.Errorf(`%w: cluster.peers %w; leave out those that join later, by "forebay operator add"`, config.ErrInvalid, err)
+				return peer.Decision{}, fmt.Errorf(`%w: cluster.peers %w; omit the nodes that will join later, and add them with "forebay operator add"`, config.ErrInvalid, err)
 			}
 			return d, nil
 		case d.Lanes > 0:

@@ -40,7 +40,7 @@ type Group interface {
 // The node hands over one lane at a time.
 func (led ledLane) handOver(ctx context.Context, to string) error {
 	if to == "" || to == led.config.Node.ID {
-		return forward.Refuse(api.ErrNotLeader, "no other node can lead lane %d at the moment", led.number)
+		return forward.Refuse(api.ErrNotLeader, "no other node can currently lead lane %d", led.number)
 	}
 	select {
 	case led.handingOver <- struct{}{}:
@@ -55,7 +55,7 @@ func (led ledLane) handOver(ctx context.Context, to string) error {
 	select {
 	case err := <-done:
 		if err == nil {
-			led.logger.Info("lead handed over", "lane", led.number, "to", to)
+			led.logger.Info("leadership transferred", "lane", led.number, "to", to)
 		}
 		return err
 	case <-ctx.Done():
@@ -83,7 +83,7 @@ func (led ledLane) request(ctx context.Context, r HandOver) error {
 }
 
 func (led ledLane) brokenOff(ctx context.Context, to string) error {
-	return fmt.Errorf("handing lane %d over to %s: %w", led.number, to, context.Cause(ctx))
+	return fmt.Errorf("transferring leadership of lane %d to %s: %w", led.number, to, context.Cause(ctx))
 }
 
 // Transfer completes a hand-over, and answers the request. The term's work must have ended. It
@@ -92,7 +92,7 @@ func (led ledLane) brokenOff(ctx context.Context, to string) error {
 func (m *Manager) Transfer(term context.Context, lane uint32, g Group, r *HandOver) error {
 	err := m.transfer(term, g, r.To)
 	if err != nil {
-		m.logger.Warn("the lead was not handed over", "lane", lane, "to", r.To, "error", err)
+		m.logger.Warn("failed to transfer leadership", "lane", lane, "to", r.To, "error", err)
 	}
 	if r.Done != nil {
 		r.Done <- err
@@ -114,7 +114,7 @@ func (m *Manager) transfer(term context.Context, g Group, to string) error {
 		return nil
 	}
 	if err == nil {
-		err = errors.New("the other one did not take the lead")
+		err = errors.New("the other node did not take over as leader")
 	}
 	return err
 }

@@ -104,7 +104,7 @@ func (m *Manager) cluster(all Reports) (api.Cluster, error) {
 			nodes[member.Node] = true
 		}
 		if g.leader == "" {
-			c.Problems = append(c.Problems, fmt.Sprintf("lane %d has no leader: its partitions stand still until more than half of its voters answer", g.lane))
+			c.Problems = append(c.Problems, fmt.Sprintf("lane %d has no leader, so its partitions are stalled until more than half of its voters are reachable", g.lane))
 		} else if s := all[g.leader]; int(g.lane) < len(s.Lanes) && s.Lanes[g.lane].Waits != "" {
 			c.Problems = append(c.Problems, s.Lanes[g.lane].Waits)
 		}
@@ -140,10 +140,10 @@ func (m *Manager) cluster(all Reports) (api.Cluster, error) {
 // problemOf says what keeps a reachable node from doing its part, or returns "".
 func problemOf(member api.Member, s Report) string {
 	for _, l := range member.Closed() {
-		return fmt.Sprintf("lane %d is closed: %s", l.Lane, l.Closed)
+		return fmt.Sprintf("lane %d is not open: %s", l.Lane, l.Closed)
 	}
 	if s.Declines != "" {
-		return "leads nothing: " + s.Declines
+		return "not leading any lane: " + s.Declines
 	}
 	for k, r := range s.Lanes {
 		if r.Declines != "" {
@@ -170,13 +170,13 @@ func (m *Manager) member(node string, p peer.Status, all Reports) api.Member {
 	}
 	if p.Reachable && !answers {
 		outside := m.whyOutside(identityOf(p))
-		member.Problem = cmp.Or(p.LastError, outside, "it does not say how it stands")
+		member.Problem = cmp.Or(p.LastError, outside, "the node is not reporting its state")
 	}
 	if p.Incarnation != [16]byte{} {
 		member.Incarnation = hex.EncodeToString(p.Incarnation[:])
 	}
 	if p.Twin {
-		member.Problem = "two processes run under its id"
+		member.Problem = "two processes are running with this node ID"
 	}
 	return member
 }
@@ -203,7 +203,7 @@ func (g group) replicaOf(node, incarnation string, all Reports) api.MemberLane {
 	case int(g.lane) >= len(s.Lanes):
 		member.Closed = "the node is starting"
 	case s.Lanes[g.lane].Role == "":
-		member.Closed = cmp.Or(s.Lanes[g.lane].Closed, "its log is not open")
+		member.Closed = cmp.Or(s.Lanes[g.lane].Closed, "the node's log is not open")
 	default:
 		r := s.Lanes[g.lane]
 		member.Last, member.Applied, member.Term = r.Last, r.Applied, r.Term

@@ -1,17 +1,18 @@
-// Package membership decides who belongs to the cluster, and which node leads each lane.
+// Package membership decides which nodes belong to the cluster and which node leads each lane.
 //
-// The roster lists the wanted members. It is a value in the state of lane 0. The leader of each
-// lane brings its Raft group in line with the roster, one change at a time. A [Manager] promises:
+// The roster is the list of intended members, and is stored as a value in the state of lane 0. The
+// leader of each lane reconciles its Raft group with the roster, one change at a time. A [Manager]
+// makes these guarantees:
 //
-//   - It removes no node that a lane needs for its majority.
-//   - It clears the mark "alone" durably before any change that may bring in another node.
-//   - It does not take in a data directory that it knows to be replaced.
-//   - It asks for the hand-over of one lane at a time.
+//   - It never removes a node that a lane needs for its majority.
+//   - It durably clears the "alone" flag before any change that could add another node.
+//   - It never admits a data directory that it knows has been replaced.
+//   - It requests a leadership transfer for only one lane at a time.
 //
-// The package reaches the disk only through package datadir, and starts no lasting goroutine. The
-// node calls [Manager.Join] before it opens its lanes, and [Manager.Refresh] at each [Interval].
-// It runs [Manager.Reconcile] for each term that it leads. ../DESIGN.md has the stored values and
-// the crash points.
+// The package accesses the disk only through package datadir, and starts no long-running
+// goroutines. The node calls [Manager.Join] before it opens its lanes, calls [Manager.Refresh] once
+// every [Interval], and runs [Manager.Reconcile] for each term in which it is the leader.
+// ../DESIGN.md describes the stored values and the crash points.
 package membership
 
 import (
@@ -195,7 +196,7 @@ func (m *Manager) Leader(ctx context.Context, number uint32) (string, error) {
 	}
 	if leader == "" || leader == m.config.Node.ID {
 		return "", forward.Refuse(api.ErrNotLeader, "%w", &forward.LaneError{
-			Lane: number, What: "has no leader at the moment: try again, and see `forebay operator peers` if that lasts",
+			Lane: number, What: "currently has no leader; try again, and check `forebay operator peers` if the problem persists",
 		})
 	}
 	return leader, nil

@@ -74,20 +74,20 @@ func (v view) explain(s status, file listed, subject, node, address, dir string)
 	} else if err := file.admits(v.roster, node, address); err != nil {
 		address, taken = "", fmt.Sprintf(" (%v)", err)
 	}
-	add := fmt.Sprintf("`forebay operator add %s` on a member%s", peer.Arguments(node, address), taken)
+	add := fmt.Sprintf("`forebay operator add %s` on an existing member%s", peer.Arguments(node, address), taken)
 	members := joinNames(slices.Sorted(maps.Keys(v.roster)))
-	again := fmt.Sprintf("stop it. To take it in again, move %s away, start it, and type %s", dir, add)
+	again := fmt.Sprintf("stop the node. To add it again, move %s aside, start the node, and run %s", dir, add)
 	say := func(format string, args ...any) string { return api.AboutNode(subject, fmt.Sprintf(format, args...)) }
 	switch s {
 	case notAdded:
-		return say("waits to be added to the cluster of %s: type %s", members, add)
+		return say("is waiting to be added to the cluster of %s; run %s", members, add)
 	case removed:
-		return say("was removed from the cluster of %s, and does no work: %s", members, again)
+		return say("was removed from the cluster of %s, and is now idle; %s", members, again)
 	case replaced:
-		return say("was replaced by %s, and does no work: %s", v.directories[node].By, again)
+		return say("was replaced by %s, and is now idle; %s", v.directories[node].By, again)
 	case superseded:
-		return say("runs on a data directory that was replaced by a newer one of %s, and does no work: stop it. "+
-			"If the newer one is lost, move %s away and start it again; `forebay operator peers --wait` returns when it has the log", node, dir)
+		return say("is idle because its data directory was superseded by a newer data directory of %s; stop the node. "+
+			"If the newer directory is lost, move %s aside and restart the node, then run `forebay operator peers --wait` to wait until it has received the log", node, dir)
 	}
 	return ""
 }
@@ -154,7 +154,7 @@ func (m *Manager) outsiders(c api.Cluster) (problems []string) {
 		}
 		if reason := m.Former(*s.Former); reason != "" {
 			listed[s.Node] = true
-			problems = append(problems, fmt.Sprintf("%s (it connects from %s)", reason, s.Host))
+			problems = append(problems, fmt.Sprintf("%s (the node connects from %s)", reason, s.Host))
 		}
 	}
 	return problems
@@ -170,9 +170,9 @@ func (m *Manager) checkSelf(all Reports) {
 	}
 	reason := now.reason
 	if reason == "" {
-		m.logger.Info("this node is a member of the cluster now")
+		m.logger.Info("this node is now a member of the cluster")
 	} else {
-		m.logger.Warn("this node is outside the cluster", "reason", reason)
+		m.logger.Warn("this node is not a member of the cluster", "reason", reason)
 	}
 	m.setSelfFinding(now)
 	m.node.SetStage(reason)
@@ -252,7 +252,7 @@ func refusedAs(peers []peer.Status, hasLog bool) finding {
 		switch {
 		case p.Refusal == nil:
 		case p.Refusal.Code == peer.CodeFormer:
-			return finding{reason: fmt.Sprintf("this node is refused by %s: %s", p.Node, p.Refusal.Words)}
+			return finding{reason: fmt.Sprintf("this node was rejected by %s: %s", p.Node, p.Refusal.Words)}
 		case p.Refusal.Code == peer.CodeUnknown:
 			unknowing = append(unknowing, p.Node)
 		}
@@ -260,8 +260,8 @@ func refusedAs(peers []peer.Status, hasLog bool) finding {
 	if len(unknowing) == 0 || !hasLog {
 		return finding{}
 	}
-	reason := fmt.Sprintf("this node is not known as a member to %s: it was removed or replaced, or they have not yet heard that it was added. "+
-		"Type `forebay operator peers` on %s, and stop this node if the lanes have leaders there and it is not listed", joinNames(unknowing), unknowing[0])
+	reason := fmt.Sprintf("this node is not recognized as a member by %s: either it was removed or replaced, or its addition has not been replicated there yet. "+
+		"Run `forebay operator peers` on %s, and stop this node if the output shows that the lanes have leaders but does not list this node", joinNames(unknowing), unknowing[0])
 	return finding{reason: reason, guess: true}
 }
 

@@ -47,7 +47,7 @@ func (m *Manager) Reconcile(term context.Context, number uint32, own Lane, l *re
 			r.setWaits("")
 		}
 		if reason != logged && reason != "" {
-			m.logger.Warn("the members of the lane are not as recorded yet", "lane", number, "reason", reason)
+			m.logger.Warn("the lane's membership does not yet match the recorded member list", "lane", number, "reason", reason)
 		}
 		logged = reason
 	}
@@ -77,7 +77,7 @@ func (r *reconciler) check(term context.Context) (err error) {
 	}
 	wanted, err := getRoster.Call(ctx, router{r.Manager}, 0, struct{}{})
 	if err != nil {
-		return fmt.Errorf("asking for the members: %w", err)
+		return fmt.Errorf("fetching the member list: %w", err)
 	}
 	self := r.node.Hub().ID()
 	answers := responders(self, r.node.Hub().Peers(), all, r.whyOutside)
@@ -108,7 +108,7 @@ func (r *reconciler) check(term context.Context) (err error) {
 
 // apply changes the lane's Raft configuration.
 func (r *reconciler) apply(ctx context.Context, m move) error {
-	r.logger.Info("changing the members of the lane", "lane", r.number, "change", m.kind, "node", m.who.String())
+	r.logger.Info("changing the lane's membership", "lane", r.number, "change", m.kind, "node", m.who.String())
 	switch m.kind {
 	case learn:
 		return r.notAlone(func() error { return r.lane.Learn(ctx, m.who) })
@@ -136,7 +136,7 @@ func (r *reconciler) needs(node string, members []replicate.Member, all Reports)
 		err = c.Sparable(r.number, node)
 	}
 	if err != nil {
-		stays := api.AboutNode(node, fmt.Sprintf("stays in lane %d for now", r.number))
+		stays := api.AboutNode(node, fmt.Sprintf("cannot leave lane %d yet", r.number))
 		return &stillNeeded{fmt.Errorf("%s: %w", stays, err)}
 	}
 	return nil
@@ -165,7 +165,7 @@ func (r *reconciler) agreeVersion(ctx context.Context, wanted roster) error {
 	if agreed == recorded {
 		return nil
 	}
-	r.logger.Info("all nodes know a newer version: its entries may be written", "version", agreed.String(), "before", recorded.String())
+	r.logger.Info("all nodes support a newer version; enabling its log entry types", "version", agreed.String(), "before", recorded.String())
 	return term.Set(ctx, state.VersionKey, agreed.String())
 }
 

@@ -91,9 +91,9 @@ func (m *Manager) report() Report {
 		r.Missed = m.missed()
 	}
 	if m.node.Stopping() {
-		r.Declines, r.Stops = "it is stopping", true
+		r.Declines, r.Stops = "the node is stopping", true
 	} else if m.rests() {
-		r.Declines, r.Rests = "it was told to step down", true
+		r.Declines, r.Rests = "the node was asked to step down", true
 	}
 	for k, own := range m.node.Lanes() {
 		r.Lanes = append(r.Lanes, m.laneReport(uint32(k), own))
@@ -114,9 +114,9 @@ func (m *Manager) report() Report {
 	disk := m.storage.Disk()
 	r.Free, r.MinFree, r.Log, r.MaxLog = disk.Free, disk.MinFree, disk.Log, disk.MaxLog
 	if r.Free < r.MinFree && (r.Declines == "" || r.Rests) {
-		r.Declines, r.Rests = "its disk is nearly full", false
+		r.Declines, r.Rests = "the node's disk is nearly full", false
 		if m.storage.OutOfInodes() {
-			r.Declines = "its disk is full: it has no inodes left"
+			r.Declines = "the node's disk is full: it has no inodes left"
 		}
 	}
 	return r
@@ -224,7 +224,7 @@ func missingSink(self string, all Reports) string {
 		}
 		for _, sink := range all[node].Sinks {
 			if !slices.Contains(all[self].Sinks, sink) {
-				return fmt.Sprintf("%s has a sink %q, which this node's configuration lacks: it leads nothing until the files agree", node, sink)
+				return fmt.Sprintf("%s has a sink %q that is missing from this node's configuration; this node will not lead any lane until the configuration files match", node, sink)
 			}
 		}
 	}

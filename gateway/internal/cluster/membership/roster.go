@@ -202,7 +202,7 @@ func (m *Manager) Preferred(lane uint32) string {
 }
 
 func errNoMember(node string, r roster) error {
-	return forward.Refuse(api.ErrNotFound, "%s is no node of this cluster, which has %s", node, strings.Join(slices.Sorted(maps.Keys(r)), ", "))
+	return forward.Refuse(api.ErrNotFound, "%s is not a member of this cluster (members: %s)", node, strings.Join(slices.Sorted(maps.Keys(r)), ", "))
 }
 
 // admits refuses an invalid id, an invalid address, and the address of another node.
@@ -212,7 +212,7 @@ func (r roster) admits(node, address string) error {
 	}
 	for other, e := range r {
 		if other != node && e.Until != node && e.Address == address {
-			return forward.Refuse(api.ErrConflict, "%s is the address of %s", address, other)
+			return forward.Refuse(api.ErrConflict, "address %s is already used by %s", address, other)
 		}
 	}
 	return nil

@@ -29,7 +29,7 @@ func (led ledLane) moveLead(ctx context.Context, to string) (string, error) {
 	all := led.reports(ctx)
 	if to == "" {
 		s := all[led.config.Node.ID]
-		s.Declines = "it is to hand the lead over"
+		s.Declines = "the node is transferring leadership"
 		all[led.config.Node.ID] = s
 		to = led.candidates(l, wanted).successor(all, func(string) bool { return true })
 	} else if err := led.canLead(to, wanted, l.Members(), all); err != nil {
@@ -49,13 +49,13 @@ func (led ledLane) canLead(to string, wanted roster, members []replicate.Member,
 	case wanted[to].Address == "":
 		return errNoMember(to, wanted)
 	case !votes(members, to):
-		return forward.Refuse(api.ErrConflict, "%s has no vote in lane %d, so it cannot lead it (see `forebay operator peers`)", to, led.number)
+		return forward.Refuse(api.ErrConflict, "%s cannot lead lane %d because it is not a voter in that lane (see `forebay operator peers`)", to, led.number)
 	case !answers:
-		return forward.Refuse(api.ErrConflict, "%s does not answer, so it cannot lead lane %d (see `forebay operator peers`)", to, led.number)
+		return forward.Refuse(api.ErrConflict, "%s cannot lead lane %d because it is not responding (see `forebay operator peers`)", to, led.number)
 	case s.Missed != "":
-		return forward.Refuse(api.ErrConflict, "%s cannot lead lane %d. It says: %s", to, led.number, s.Missed)
+		return forward.Refuse(api.ErrConflict, "%s cannot lead lane %d; it reports: %s", to, led.number, s.Missed)
 	case int(led.number) >= len(s.Lanes) || s.Lanes[led.number].Role == "":
-		return forward.Refuse(api.ErrConflict, "%s has lane %d closed, so it cannot lead it (see `forebay operator peers`)", to, led.number)
+		return forward.Refuse(api.ErrConflict, "%s cannot lead lane %d because the lane is not open on that node (see `forebay operator peers`)", to, led.number)
 	}
 	return nil
 }
@@ -66,9 +66,9 @@ func (m *Manager) TransferLead(ctx context.Context, lane uint32, to string) (api
 	if err != nil {
 		return api.Change{}, err
 	}
-	done := api.Change{Did: fmt.Sprintf("%s leads lane %d", got, lane), Then: []string{}}
+	done := api.Change{Did: fmt.Sprintf("%s is now the leader of lane %d", got, lane), Then: []string{}}
 	if home := m.Preferred(lane); home != "" && home != got {
-		done.Then = append(done.Then, fmt.Sprintf("the lane goes back to %s, which is to have it, when that has been well for some seconds", home))
+		done.Then = append(done.Then, fmt.Sprintf("leadership will return to %s, the lane's preferred leader, once that node has been healthy for a few seconds", home))
 	}
 	return done, nil
 }
@@ -82,19 +82,19 @@ func (m *Manager) StepDown(ctx context.Context, node string) (api.Change, error)
 	if node == m.config.Node.ID {
 		err = m.stepDown(ctx)
 	} else if !slices.ContainsFunc(m.node.Hub().Peers(), func(p peer.Status) bool { return p.Node == node }) {
-		err = forward.Refuse(api.ErrNotFound, "%s is no node of this cluster (see `forebay operator peers`)", node)
+		err = forward.Refuse(api.ErrNotFound, "%s is not a member of this cluster (see `forebay operator peers`)", node)
 	} else if _, err = m.node.Hub().Call(ctx, node, stepDownCall, nil); err != nil {
 		var said *peer.RemoteError
 		if errors.As(err, &said) {
 			err = forward.Refuse(api.ErrNotLeader, "%s: %s", node, said.Words)
 		} else {
-			err = forward.Refuse(api.ErrNotLeader, "%s does not answer, and may not have been told; what it leads goes to another node by itself if it is gone: %w", node, err)
+			err = forward.Refuse(api.ErrNotLeader, "%s is not responding and may not have received the request (if it is down, its lanes fail over automatically): %w", node, err)
 		}
 	}
 	if err != nil {
 		return api.Change{}, err
 	}
-	return api.Change{Did: node + " leads no lane", Then: []string{fmt.Sprintf("it takes none back for %s, unless no other node can lead", RestTime)}}, nil
+	return api.Change{Did: node + " is not leading any lane", Then: []string{fmt.Sprintf("the node will not lead any lane for %s, unless no other node can", RestTime)}}, nil
 }
 
 func (m *Manager) stepDown(ctx context.Context) error {
@@ -109,7 +109,7 @@ func (m *Manager) stepDown(ctx context.Context) error {
 			return ledLane{m, own, uint32(k)}.moveLead(ctx, "")
 		})
 		if errors.Is(err, api.ErrNotLeader) {
-			return forward.Refuse(api.ErrNotLeader, "%w; it goes as soon as one can", err)
+			return forward.Refuse(api.ErrNotLeader, "%w; leadership will be transferred as soon as another node can take over", err)
 		}
 		if err != nil {
 			return err

@@ -130,14 +130,14 @@ func Compare(from, to *Snapshot) Plan {
 			decoders = true
 		case k.effect == comesAndGoes && had && has,
 			k.effect == needsRestart && !sameValue: // a renewed certificate needs none
-			refused = append(refused, fmt.Errorf("%s cannot change while the node runs: %s", name, k.reason()))
+			refused = append(refused, fmt.Errorf("%s cannot be changed while the node is running: %s", name, k.reason()))
 			if had != has {
 				whole = name
 			}
 		}
 	}
 	if from.File.HasShortForm() != to.File.HasShortForm() { // its table has no key of its own
-		refused = append(refused, errors.New("receiver.kafka cannot change while the node runs: "+whyReceiver))
+		refused = append(refused, errors.New("receiver.kafka cannot be changed while the node is running: "+whyReceiver))
 	}
 	for name, c := range to.File.Sinks {
 		if from.File.LettersOnly(name) != to.File.LettersOnly(name) || (decoders && c.Mapping != nil && c.Mapping.Decodes()) {

@@ -54,7 +54,7 @@ func (m *Manager) sync() agreement {
 		m.seen[k], m.mirrors[k] = text, a.Revision
 		if err != nil {
 			m.mirrors[k] = ^uint64(0) // never write over it
-			m.Logger.Warn("reloads and limits are not followed", "lane", k, "error", err)
+			m.Logger.Warn("cannot read the stored configuration state; ignoring this lane's reloads and rate limits", "lane", k, "error", err)
 		}
 		if a.Revision > newest.Revision {
 			newest = a
@@ -90,9 +90,9 @@ func (m *Manager) Declines() string {
 	defer m.mu.Unlock()
 	why := m.unadopted
 	if why == "" {
-		why = "its file is being read"
+		why = "the configuration file is being read"
 	}
-	return fmt.Sprintf("this node missed the reload of revision %d, and leads nothing until it has adopted it: %s", a.Reload, why)
+	return fmt.Sprintf("this node missed the configuration reload of revision %d, and will not lead any lane until it has applied that reload: %s", a.Reload, why)
 }
 
 // adopt reads the file of a node that was away, takes it if it fits, and tells the leader.
@@ -119,7 +119,8 @@ func (m *Manager) takeFile(ctx context.Context, a agreement) error {
 		return err
 	}
 	if next.Fingerprint != a.Fingerprint {
-		return fmt.Errorf("its file %s has the fingerprint %s, and the others have agreed on %s. Bring the changes that `forebay config history` lists to that file; the node reads it by itself",
+		return fmt.Errorf("its configuration file %s has fingerprint %s, but the other nodes have agreed on %s. "+
+			"Apply the changes listed by `forebay config history` to that file; the node rereads the file automatically",
 			next.File.Path(), next.Fingerprint, a.Fingerprint)
 	}
 	staged, err := m.stage(ctx, next)
@@ -140,7 +141,7 @@ func (m *Manager) noteUnadopted(err error) {
 	defer m.mu.Unlock()
 	if err != nil && err.Error() != m.unadopted {
 		m.unadopted = err.Error()
-		m.Logger.Warn("this node missed a reload, and cannot adopt it", "revision", m.agreed.Reload, "reason", err)
+		m.Logger.Warn("this node missed a configuration reload and cannot apply it", "revision", m.agreed.Reload, "reason", err)
 	}
 }
 
@@ -164,7 +165,7 @@ func (m *Manager) Adopt(ctx context.Context, by Adoption) error {
 		return nil
 	}
 	if by.Fingerprint != a.Fingerprint && by.Fingerprint != m.Node.InForce().Fingerprint {
-		return forward.Refuse(api.ErrConflict, "%s runs with another configuration", by.Node)
+		return forward.Refuse(api.ErrConflict, "%s is running with a different configuration", by.Node)
 	}
 	a = a.next(api.ConfigEvent{Kind: api.EventAdopt, At: time.Now().UTC(), Who: by.Node, Fingerprint: by.Fingerprint})
 	a.Away = slices.DeleteFunc(slices.Clone(a.Away), func(node string) bool { return node == by.Node })

@@ -37,12 +37,12 @@ type rule struct {
 }
 
 const (
-	whyIdentity = "the data directory and the destinations record it"
-	whyListener = "the listener is opened at the start"
-	whyLog      = "the log is opened with it"
-	whyReceiver = "receivers are added and taken out at a start"
-	whyCluster  = "the connections between the nodes are set up at the start"
-	whyDefault  = "it is read at the start"
+	whyIdentity = "it is recorded in the data directory and in the destinations"
+	whyListener = "the listener is opened at startup"
+	whyLog      = "it is applied when the log is opened"
+	whyReceiver = "receivers can only be added or removed at startup"
+	whyCluster  = "the connections between nodes are set up at startup"
+	whyDefault  = "it is only read at startup"
 )
 
 // rules is the one table of what can change. The first rule that matches counts. The keys of
@@ -57,11 +57,11 @@ var rules = []rule{
 	{pattern: "node.http", own: true, why: whyListener},
 	{pattern: "node.id", own: true, why: whyIdentity},
 	{pattern: "node.gateway", why: whyIdentity},
-	{pattern: "node.dataDir", own: true, why: "the node has its data directory open"},
-	{pattern: "node.memory", own: true, why: "the buffers get their sizes at the start"},
-	{pattern: "node.rack", own: true, why: "a running node does not move"},
+	{pattern: "node.dataDir", own: true, why: "the data directory is in use"},
+	{pattern: "node.memory", own: true, why: "buffers are sized at startup"},
+	{pattern: "node.rack", own: true, why: "a running node cannot move to another rack"},
 	{pattern: "node.**", own: true},
-	{pattern: "cluster.peers.**", effect: comesAndGoes, own: true, why: "a wrong address would cut the node off on all nodes at once"},
+	{pattern: "cluster.peers.**", effect: comesAndGoes, own: true, why: "an incorrect address would disconnect that node from all other nodes at once"},
 	{pattern: "cluster.**", own: true, why: whyCluster},
 	{pattern: "cluster", own: true, why: whyCluster},
 
@@ -69,7 +69,7 @@ var rules = []rule{
 	{pattern: "wal.maxBytes", effect: atOnce, own: true},
 	{pattern: "wal.minFree", effect: atOnce, own: true},
 	{pattern: "wal.snapshotBytes", effect: atOnce, own: true},
-	{pattern: "wal.compression", own: true, why: "the receivers are built with it"},
+	{pattern: "wal.compression", own: true, why: "it is applied when the receivers are created"},
 	{pattern: "wal.**", own: true, why: whyLog},
 	{pattern: "parked.maxBytes", effect: atOnce},
 	{pattern: "batch.interval", effect: atOnce},
@@ -82,7 +82,7 @@ var rules = []rule{
 	{pattern: "receiver.blockBytes", effect: reconnects},
 	{pattern: "receiver.blockInterval", effect: reconnects},
 	{pattern: "receiver.kafka.maxRatePerPartition", effect: atOnce},
-	{pattern: "receiver.kafka.group", why: "the lanes are members of the group, and it holds their offsets"},
+	{pattern: "receiver.kafka.group", why: "the lanes are members of the consumer group, which stores their offsets"},
 	{pattern: "receiver.kafka.brokers", effect: reconnects, own: true},
 	{pattern: "receiver.kafka.clientID", effect: reconnects, own: true},
 	{pattern: "receiver.kafka.tls", effect: reconnects, own: true},
@@ -101,7 +101,7 @@ var rules = []rule{
 	{pattern: "receiver.http.listen", own: true, why: whyListener},
 	{pattern: "receiver.http.maxConnections", own: true, why: whyListener},
 	{pattern: "receiver.http.tls", own: true, why: whyListener},
-	{pattern: "receiver.http.topics", why: "records of a new topic could arrive before the sinks have their routes"},
+	{pattern: "receiver.http.topics", why: "records for a new topic could arrive before the sinks have updated their routes"},
 	{pattern: "receiver.http.tls.*", effect: atOnce, own: true},
 	{pattern: "receiver.http.tokens", effect: atOnce, own: true},
 	{pattern: "receiver.http.signature", effect: atOnce, own: true},

@@ -26,7 +26,7 @@ func (m *Manager) decide(ctx context.Context) (a agreement, done func(), err err
 	select {
 	case m.deciding <- struct{}{}:
 	case <-ctx.Done():
-		return a, nil, forward.Refuse(api.ErrNotLeader, "another change of the configuration is still under way: try again")
+		return a, nil, forward.Refuse(api.ErrNotLeader, "another configuration change is still in progress; try again")
 	}
 	done = func() { <-m.deciding }
 	stored, err := m.first()
@@ -54,7 +54,7 @@ func (m *Manager) record(ctx context.Context, a agreement) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
 	if err := m.Log.Store(ctx, 0, a.encode()); err != nil {
-		return fmt.Errorf("recording the change, which `forebay config history` lists if it was made all the same: %w", err)
+		return fmt.Errorf("failed to record the change (check `forebay config history` to see whether it was applied anyway): %w", err)
 	}
 	m.sync()
 	return nil
@@ -83,7 +83,7 @@ func (m *Manager) Reload(ctx context.Context, o Order) (api.Reloaded, error) {
 	q.Step = stepTry
 	tried, silent := m.askAll(ctx, present, q, tryTimeout)
 	if len(silent) > 0 {
-		return api.Reloaded{}, m.refused(o, forward.Refuse(api.ErrNotLeader, "nothing was changed: %s stopped answering; try again", strings.Join(silent, ", ")))
+		return api.Reloaded{}, m.refused(o, forward.Refuse(api.ErrNotLeader, "nothing was changed: %s stopped responding; try again", strings.Join(silent, ", ")))
 	}
 	if err := refusals(tried); err != nil {
 		return api.Reloaded{}, m.refused(o, err)
@@ -101,7 +101,7 @@ func (m *Manager) Reload(ctx context.Context, o Order) (api.Reloaded, error) {
 }
 
 func (m *Manager) refused(o Order, err error) error {
-	m.Logger.Warn("a reload was refused", "who", o.Who, "reason", err)
+	m.Logger.Warn("configuration reload rejected", "who", o.Who, "reason", err)
 	return err
 }
 
@@ -117,7 +117,7 @@ func (m *Manager) askAll(ctx context.Context, nodes []string, q request, limit t
 			if node == m.Self {
 				all[i] = m.answer(ctx, q)
 			} else if said, err := m.Peers.Ask(ctx, node, text); err != nil || json.Unmarshal(said, &all[i]) != nil {
-				m.Logger.Debug("a node does not answer a step of a reload", "peer", node, "step", q.Step, "error", err)
+				m.Logger.Debug("a node did not respond to a reload step", "peer", node, "step", q.Step, "error", err)
 				all[i] = answer{}
 			}
 		})
@@ -139,11 +139,11 @@ func judge(answers []answer, away []string) error {
 		return err
 	}
 	if len(away) >= len(answers) {
-		return forward.Refuse(api.ErrNotLeader, "nothing was changed: a reload needs more than half of the nodes, and there is no answer from %s", strings.Join(away, ", "))
+		return forward.Refuse(api.ErrNotLeader, "nothing was changed: a reload requires more than half of the nodes, but %s did not respond", strings.Join(away, ", "))
 	}
 	for _, a := range answers[1:] {
 		if a.Fingerprint != answers[0].Fingerprint {
-			return forward.Refuse(api.ErrConflict, "nothing was changed: the files of the nodes differ: %s. Bring the change to the file of each node, then reload again", differences(answers[0], a))
+			return forward.Refuse(api.ErrConflict, "nothing was changed: the nodes' configuration files differ: %s. Make the same change on every node, then reload again", differences(answers[0], a))
 		}
 	}
 	return nil
@@ -216,14 +216,14 @@ func warnings(answers []answer) (all []string) {
 func notInForce(answers []answer, silent []string) (all []string) {
 	for _, a := range answers {
 		if a.Refusal != "" {
-			a.NotInForce = append(a.NotInForce, "it was restarted meanwhile, and follows its file")
+			a.NotInForce = append(a.NotInForce, "the node restarted during the reload and is using its configuration file")
 		}
 		for _, text := range a.NotInForce {
 			all = append(all, a.Node+": "+text)
 		}
 	}
 	for _, node := range silent {
-		all = append(all, node+": it has not confirmed; it takes the change when the log reaches it")
+		all = append(all, node+": the node has not confirmed the change, and will apply it once the log has been replicated to it")
 	}
 	return all
 }

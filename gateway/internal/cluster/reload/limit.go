@@ -71,16 +71,18 @@ func receiverOf(f *config.File, name string) (config.Source, error) {
 		names = append(names, s.Name)
 	}
 	if name == "" {
-		return config.Source{}, forward.Refuse(api.ErrInvalid, "say which receiver, with --receiver: there are %s", strings.Join(names, ", "))
+		return config.Source{}, forward.Refuse(api.ErrInvalid, "specify a receiver with --receiver (configured receivers: %s)", strings.Join(names, ", "))
 	}
-	return config.Source{}, forward.Refuse(api.ErrNotFound, "there is no receiver %q; the configuration has: %s", shorten(name), strings.Join(names, ", "))
+	return config.Source{}, forward.Refuse(api.ErrNotFound, "unknown receiver %q (configured receivers: %s)", shorten(name), strings.Join(names, ", "))
 }
 
-func fromFile(s config.Source) string { return fmt.Sprintf("%d (the file's)", s.MaxRate) }
+func fromFile(s config.Source) string {
+	return fmt.Sprintf("%d (from the configuration file)", s.MaxRate)
+}
 
 func limitText(l api.RateLimit) string {
 	if l.Until == nil {
-		return fmt.Sprintf("%d until it is cleared", l.MaxRate)
+		return fmt.Sprintf("%d until cleared", l.MaxRate)
 	}
 	return fmt.Sprintf("%d until %s", l.MaxRate, l.Until.Format(time.RFC3339))
 }

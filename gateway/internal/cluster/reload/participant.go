@@ -70,17 +70,17 @@ func (m *Manager) answer(ctx context.Context, q request) answer {
 	}
 	switch {
 	case q.Format != format:
-		err = errors.New("a newer version of Forebay asks: upgrade this node")
+		err = errors.New("the reload request came from a newer version of Forebay; upgrade this node")
 	case q.Step == stepRead:
 		err = m.read(ctx, q.Attempt, &a)
 	case staged == nil:
-		err = errors.New("it was restarted or asked for another reload meanwhile: try again")
+		err = errors.New("the node restarted or received another reload request in the meantime; try again")
 	case q.Step == stepTry:
 		err = staged.Try(ctx)
 	case q.Step == stepTake:
 		a.NotInForce = staged.Await(ctx)
 	default:
-		err = fmt.Errorf("a reload has no step %q", q.Step)
+		err = fmt.Errorf("unknown reload step %q", q.Step)
 	}
 	if err != nil {
 		a.Refusal = err.Error()
@@ -112,7 +112,7 @@ func (m *Manager) read(ctx context.Context, id string, a *answer) error {
 
 func (m *Manager) stage(ctx context.Context, next *Snapshot) (Staged, error) {
 	if refusal := Compare(m.Node.InForce(), next).Refusal; refusal != nil {
-		return nil, fmt.Errorf("%w; put that back in %s, or restart the node", refusal, next.File.Path())
+		return nil, fmt.Errorf("%w; revert the change in %s, or restart the node", refusal, next.File.Path())
 	}
 	return m.Node.Stage(ctx, next)
 }
@@ -139,7 +139,7 @@ func (m *Manager) observe(a agreement) {
 	if limits := inForce(m.agreed.Limits, time.Now()); !slices.EqualFunc(limits, m.limits, sameLimit) {
 		m.limits = limits
 		m.Node.Limit(limits)
-		m.Logger.Info("the limits that override the file have changed", "limits", describe(limits))
+		m.Logger.Info("rate limit overrides changed", "limits", describe(limits))
 	}
 }
 

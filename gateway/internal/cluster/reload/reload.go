@@ -1,15 +1,17 @@
 // Package reload changes the configuration of running nodes.
 //
-// Each node reads its own file. The leader of lane 0 checks that the files agree in their shared
-// keys, and records their fingerprint in the log. The package promises:
+// Each node reads its own configuration file. The leader of lane 0 checks that the files agree on
+// their shared keys, and records the fingerprint of those keys in the log. The package makes these
+// guarantees:
 //
-//   - All nodes that answer take a change, or none does.
-//   - A key that cannot change while the node runs refuses the whole reload.
-//   - A node that missed a reload adopts it, or takes no lead and says why.
-//   - Any other node follows its file at a start.
-//   - The log holds no secret, and no digest of one.
+//   - Either all responding nodes apply a change, or none of them does.
+//   - If a changed key cannot be changed while the node is running, the entire reload is rejected.
+//   - A node that missed a reload either applies it later, or declines to lead and reports the
+//     reason.
+//   - Every other node uses its own configuration file when it starts.
+//   - The log never contains a secret or a digest of a secret.
 //
-// ../DESIGN.md has the steps, the stored value and the crash points.
+// ../DESIGN.md describes the steps, the stored value and the crash points.
 package reload
 
 import (

@@ -45,7 +45,7 @@ func parse(text string) (agreement, error) {
 		return a, nil
 	}
 	if err := json.Unmarshal([]byte(text), &a); err != nil || a.Format != format {
-		return agreement{}, fmt.Errorf("the log's value %q does not have format %d: a newer version of Forebay wrote it, so upgrade this node", Key, format)
+		return agreement{}, fmt.Errorf("the value %q in the log is not in format %d because a newer version of Forebay wrote it; upgrade this node", Key, format)
 	}
 	return a, nil
 }

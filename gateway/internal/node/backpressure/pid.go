@@ -1,6 +1,6 @@
-// Package backpressure computes the rate at which a gateway takes records in, from the speed of
-// its sinks. It does no I/O and reads no clock. gateway/DESIGN.md says how the lanes share one
-// decision.
+// Package backpressure computes the rate at which a gateway ingests records from the throughput of
+// its sinks. It performs no I/O and never reads the clock. gateway/DESIGN.md describes how the
+// lanes share a single decision.
 package backpressure
 
 import "time"

@@ -33,7 +33,7 @@ func (ops *Intake) AcceptCluster(ctx context.Context, id string) error {
 	answers, err := lanes.OnAll(ctx, ops.router(), acceptCluster, id)
 	switch {
 	case err != nil && len(answers) > 0:
-		return fmt.Errorf("lane %d and the lanes after it did not accept the Kafka cluster %s: %w", len(answers), id, err)
+		return fmt.Errorf("lane %d and all later lanes did not accept Kafka cluster %s: %w", len(answers), id, err)
 	case err != nil:
 		return err
 	}
@@ -57,16 +57,16 @@ func judgeAcceptances(id string, answers []acceptance, onlyOne bool) error {
 	}
 	switch {
 	case len(failed) > 0 && accepted:
-		return forward.Refuse(api.ErrConflict, "the Kafka cluster %s was accepted, except by %s. Repeat the command when that is fixed",
+		return forward.Refuse(api.ErrConflict, "the Kafka cluster %s was only partially accepted; it was not accepted by %s. Fix the cause and repeat the command",
 			id, strings.Join(failed, "; "))
 	case len(failed) > 0:
 		return forward.Refuse(api.ErrConflict, "the Kafka cluster %s was not accepted by %s", id, strings.Join(failed, "; "))
 	case accepted:
 		return nil
 	case !onlyOne:
-		return forward.Refuse(api.ErrConflict, "no receiver waits for the Kafka cluster %s, or its brokers do not answer: `forebay status` shows which", id)
+		return forward.Refuse(api.ErrConflict, "no receiver is waiting for Kafka cluster %s to be accepted, or the cluster's brokers are unreachable; run `forebay status` to find out which", id)
 	}
-	return forward.Refuse(api.ErrConflict, "%w: there is nothing to accept", receiver.ErrNoOtherCluster)
+	return forward.Refuse(api.ErrConflict, "%w; there is nothing to accept", receiver.ErrNoOtherCluster)
 }
 
 func (local intakeLane) acceptCluster(ctx context.Context, id string) ([]acceptance, error) {
@@ -83,7 +83,7 @@ func (local intakeLane) acceptCluster(ctx context.Context, id string) ([]accepta
 		a := acceptance{Lane: local.Number, Receiver: s.Name}
 		switch {
 		case err == nil:
-			local.ops.Logger.Warn("another Kafka cluster was accepted by an operator", "cluster", id, "receiver", s.Name)
+			local.ops.Logger.Warn("a different Kafka cluster was accepted by an operator", "cluster", id, "receiver", s.Name)
 		case errors.Is(err, record.ErrLeadLost):
 			return nil, err
 		case errors.Is(err, receiver.ErrNoOtherCluster) && s.Log.Cluster(s.Prefix()) == id:

@@ -32,13 +32,13 @@ func (ops *Sinks) DetachSink(ctx context.Context, name string, order api.DetachO
 	case err != nil:
 		return none, err
 	case len(report.Risks) > 0 && !order.AcceptMissing:
-		return none, forward.Refuse(api.ErrConflict, "nothing was changed. %s To detach it all the same: `forebay sinks detach %s --accept-missing`",
+		return none, forward.Refuse(api.ErrConflict, "nothing was changed, because the sink could miss records. %s To detach it anyway, run `forebay sinks detach %s --accept-missing`",
 			strings.Join(report.Risks, " "), name)
 	case order.DryRun:
 		return report, nil
 	}
 	if _, err := ops.detachInAllLanes(ctx, sinkDetachment{name, order}); err != nil {
-		return none, fmt.Errorf("%w. Sink %s may be detached in some lanes: repeat the command", err, name)
+		return none, fmt.Errorf("%w. Sink %s may already be detached in some lanes; repeat the command to finish", err, name)
 	}
 	report.DryRun = false
 	return report, nil
@@ -72,7 +72,7 @@ func (local sinkLane) detachSink(ctx context.Context, d sinkDetachment) (none ap
 	}
 	s := local.ops.InForce.Setup()
 	if s.Versions[d.Name] == nil {
-		return none, forward.Refuse(api.ErrConflict, "sink %q is not configured: put it into the configuration, and reload that", d.Name)
+		return none, forward.Refuse(api.ErrConflict, "sink %q is not configured; add it to the configuration file and reload the configuration", d.Name)
 	}
 	if !d.DryRun {
 		return none, d.refusal(lead.Changes.WhileClosed(ctx, s, d.Name, func(ctx context.Context) error {
@@ -92,5 +92,5 @@ func (d sinkDetachment) refusal(err error) error {
 	if err == nil || errors.Is(err, record.ErrLeadLost) {
 		return err
 	}
-	return forward.Refuse(api.ErrConflict, "sink %s cannot be detached: %s", d.Name, err.Error())
+	return forward.Refuse(api.ErrConflict, "cannot detach sink %s: %s", d.Name, err.Error())
 }

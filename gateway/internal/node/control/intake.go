@@ -87,13 +87,13 @@ func (local intakeLane) skip(ctx context.Context, p topicPartition, do func(*rec
 	read := from.Status().Partitions
 	isAsked := func(q receiver.PartitionStatus) bool { return q.Topic == topic && q.Partition == p.Partition }
 	if err != nil && len(read) > 0 && !slices.ContainsFunc(read, isAsked) {
-		return api.Gap{}, forward.Refuse(api.ErrNotFound, "%s/%d is no partition that is read (`forebay status` lists them)", p.Topic, p.Partition)
+		return api.Gap{}, forward.Refuse(api.ErrNotFound, "partition %s/%d is not being consumed; run `forebay status` to list the partitions that are", p.Topic, p.Partition)
 	}
 	if errors.Is(err, receiver.ErrNotOutOfRange) {
-		return api.Gap{}, forward.Refuse(api.ErrConflict, "%w: there is nothing to skip (`forebay gaps list` shows what waits)", err)
+		return api.Gap{}, forward.Refuse(api.ErrConflict, "%w; there is nothing to skip (run `forebay gaps list` to see which partitions are waiting)", err)
 	}
 	if errors.Is(err, receiver.ErrNotYet) {
-		return api.Gap{}, forward.Refuse(api.ErrConflict, "%w: ask again in a moment", err)
+		return api.Gap{}, forward.Refuse(api.ErrConflict, "%w; try again in a moment", err)
 	}
 	if err != nil {
 		return api.Gap{}, err

@@ -58,7 +58,7 @@ func (ops *Intake) SetOffsets(ctx context.Context, order api.OffsetsOrder) (api.
 
 // partlySet adds the moves that have already succeeded to an error.
 func partlySet(moves []api.OffsetMove, err error) error {
-	const look = "`forebay gaps list` shows each move that was made; name the other partitions with --partition"
+	const look = "run `forebay gaps list` to see which offsets were already moved, and use --partition to select the remaining partitions"
 	if len(moves) == 0 {
 		return fmt.Errorf("%w; %s", err, look)
 	}
@@ -66,7 +66,7 @@ func partlySet(moves []api.OffsetMove, err error) error {
 	for _, m := range moves {
 		set = append(set, fmt.Sprint(m.Partition))
 	}
-	return fmt.Errorf("partitions %s were set, then: %w; %s", strings.Join(set, ","), err, look)
+	return fmt.Errorf("the offsets of partitions %s were set before this error occurred: %w; %s", strings.Join(set, ","), err, look)
 }
 
 func (local intakeLane) planOffsets(ctx context.Context, order api.OffsetsOrder) ([]api.OffsetMove, error) {
@@ -120,7 +120,7 @@ func (local intakeLane) moveOffsets(
 	case err == nil, errors.Is(err, record.ErrLeadLost):
 		return shown, err
 	case errors.Is(err, receiver.ErrNotRead):
-		return shown, forward.Refuse(api.ErrNotFound, "%w (`forebay lag` lists what is read)", err)
+		return shown, forward.Refuse(api.ErrNotFound, "%w (run `forebay lag` to list the partitions that are being consumed)", err)
 	case errors.Is(err, receiver.ErrBadTarget):
 		return shown, forward.Refuse(api.ErrInvalid, "%w", err)
 	}

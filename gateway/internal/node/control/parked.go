@@ -44,11 +44,11 @@ func (local parkedLane) discard(ctx context.Context, ids []uint64) (none struct{
 		return none, err
 	}
 	if len(ids) == 0 {
-		return none, forward.Refuse(api.ErrInvalid, "say which parked records to discard by their IDs")
+		return none, forward.Refuse(api.ErrInvalid, "specify the IDs of the parked records to discard")
 	}
 	for _, id := range ids {
 		if _, ok := l.ParkedRecord(id); !ok {
-			return none, forward.Refuse(api.ErrNotFound, "no parked record has the ID %s; nothing was discarded", local.ParkedID(id))
+			return none, forward.Refuse(api.ErrNotFound, "parked record %s does not exist; nothing was discarded", local.ParkedID(id))
 		}
 	}
 	if err := lead.Term.Discard(ctx, ids); err != nil {
@@ -76,7 +76,7 @@ func (ops *ParkedRecords) DiscardAllParked(ctx context.Context, lane uint32, sin
 
 func (ops *ParkedRecords) allCanDiscardAll() error {
 	if v := ops.Lanes.ClusterVersion(); ops.Lanes.Clustered() && v != 0 && v < discardAllSince {
-		return fmt.Errorf("--all works once all nodes run version %v: upgrade the others, or name the IDs", discardAllSince)
+		return fmt.Errorf("--all requires version %v on every node; upgrade the other nodes, or specify the record IDs", discardAllSince)
 	}
 	return nil
 }
@@ -95,7 +95,7 @@ func (local parkedLane) discardAll(ctx context.Context, sink string) (done api.D
 		local.ops.Logger.Warn("parked records discarded by an operator", "records", done.Count, "lane", local.Number)
 	}
 	if err != nil {
-		return done, fmt.Errorf("%d or more records were discarded, and `forebay parked list` shows the rest: %w", done.Count, err)
+		return done, fmt.Errorf("at least %d records were discarded before an error occurred (run `forebay parked list` to see the remaining records): %w", done.Count, err)
 	}
 	return done, nil
 }

@@ -67,7 +67,7 @@ func (ops *Sinks) ResumeSink(ctx context.Context, name string, accepts api.SinkR
 		needless = needless && !done.Lacked && !done.Rewound
 	}
 	if needless {
-		return report, forward.Refuse(api.ErrConflict, "the destination of sink %q lacks nothing that was delivered, as far as is known: nothing was given up", name)
+		return report, forward.Refuse(api.ErrConflict, "the destination of sink %q is not known to be missing any delivered batches, so no loss was accepted", name)
 	}
 	return report, nil
 }

@@ -58,7 +58,7 @@ func (local parkedLane) redrive(ctx context.Context, r api.Redrive) (done api.Re
 	case errors.Is(err, state.ErrTooNew):
 		return done, forward.Refuse(api.ErrConflict, "%w", err)
 	case err != nil:
-		return done, fmt.Errorf("%d or more records were redriven, and `forebay parked list` shows the rest: %w", done.Redriven, err)
+		return done, fmt.Errorf("at least %d records were redriven before an error occurred (run `forebay parked list` to see the remaining records): %w", done.Redriven, err)
 	}
 	for _, id := range ids {
 		if _, parked := l.ParkedRecord(id); parked {
@@ -74,14 +74,14 @@ func (local parkedLane) redrive(ctx context.Context, r api.Redrive) (done api.Re
 // selectParked returns the ids that a request selects.
 func (local parkedLane) selectParked(l *replicate.Lane, r api.Redrive) ([]uint64, error) {
 	if r.All == (len(r.IDs) > 0) || (r.Sink != "" && !r.All) {
-		return nil, forward.Refuse(api.ErrInvalid, `say which parked records to redrive: either "ids", or "all" with an optional "sink"`)
+		return nil, forward.Refuse(api.ErrInvalid, `specify which parked records to redrive: either "ids", or "all" with an optional "sink"`)
 	}
 	if r.All {
 		return allParked(l, r.Sink)
 	}
 	for _, id := range r.IDs {
 		if _, ok := l.ParkedRecord(id); !ok {
-			return nil, forward.Refuse(api.ErrNotFound, "no parked record has the ID %s; nothing was redriven", local.ParkedID(id))
+			return nil, forward.Refuse(api.ErrNotFound, "parked record %s does not exist; nothing was redriven", local.ParkedID(id))
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(r.IDs))), nil
@@ -121,12 +121,12 @@ func (local parkedLane) awaitRedrivable(ctx context.Context, l *replicate.Lane, 
 		}
 		switch sink, _ := l.Sink(p.Sink); {
 		case sink.Detached:
-			why = fmt.Sprintf("parked record %s is of sink %q, which is detached from the log: ask again when its backfill has ended", local.ParkedID(id), p.Sink)
+			why = fmt.Sprintf("parked record %s belongs to sink %q, which is detached from the log; try again after its backfill has finished", local.ParkedID(id), p.Sink)
 		case errors.Is(err, state.ErrUnderWay):
-			why = fmt.Sprintf("parked record %s is of batch %s, which sink %q has not finished: ask again when `forebay sinks list` shows a later batch",
+			why = fmt.Sprintf("parked record %s belongs to batch %s, which sink %q is still delivering; try again when `forebay sinks list` shows a later batch",
 				local.ParkedID(id), p.Batch, p.Sink)
 		default:
-			why = fmt.Sprintf("parked record %s is of sink %q, which was removed: configure a sink of that name, or discard the record", local.ParkedID(id), p.Sink)
+			why = fmt.Sprintf("parked record %s belongs to sink %q, which has been removed; configure a sink with that name, or discard the record", local.ParkedID(id), p.Sink)
 		}
 	}
 	return why

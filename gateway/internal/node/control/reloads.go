@@ -63,7 +63,7 @@ func AllCanFollow(all *lanes.Set) error {
 	const since state.Version = 0<<16 | 3
 	if v := all.ClusterVersion(); all.Clustered() && v != 0 && v < since {
 		return forward.Refuse(api.ErrNotLeader,
-			"this needs version %v on every node, and the cluster has recorded %v: start or upgrade the other nodes first", since, v)
+			"this operation requires version %v on every node, but the recorded cluster version is %v; start or upgrade the other nodes first", since, v)
 	}
 	return nil
 }

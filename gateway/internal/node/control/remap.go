@@ -64,7 +64,7 @@ func (ops *Mappings) rereadEverywhere(ctx context.Context, name string) {
 			ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
 			defer cancel()
 			if _, err := hub.Call(ctx, p.Node, rereadKind, []byte(name)); err != nil {
-				ops.Logger.Warn("a node has not read the sink's mapping again: if that was changed, resume once more or restart the node",
+				ops.Logger.Warn("a peer failed to reread the sink's mapping; if you changed the mapping, resume the sink again or restart that node",
 					"sink", name, "peer", p.Node, "error", err)
 			}
 		})
@@ -94,15 +94,15 @@ func (ops *Mappings) rereadMapping(ctx context.Context, name string) {
 			now.File = file
 		}
 		if now.Rejected != nil {
-			now.Rejected = fmt.Errorf("the mapping in %s was not taken at the last resume: %s", path, api.OneLine(now.Rejected))
+			now.Rejected = fmt.Errorf("the mapping in %s was not applied at the last resume: %s", path, api.OneLine(now.Rejected))
 		}
 		if !version.Remap.CompareAndSwap(was, now) { // two resumes at once
 			continue
 		}
 		if now.Rejected != nil {
-			ops.Logger.Warn("sink goes on with its former mapping", "sink", name, "reason", now.Rejected)
+			ops.Logger.Warn("the new mapping was not applied; the sink continues with its previous mapping", "sink", name, "reason", now.Rejected)
 		} else if now.Settings != was.Settings {
-			ops.Logger.Info("sink takes its changed mapping", "sink", name, "file", path)
+			ops.Logger.Info("applying the sink's changed mapping", "sink", name, "file", path)
 		}
 		return
 	}
@@ -138,9 +138,9 @@ func remapped(is *config.Sink, file config.Sink) (*config.Sink, error) {
 	case reflect.DeepEqual(&next, is):
 		return is, nil
 	case !reflect.DeepEqual(next.Tables, file.Tables) || !slices.Equal(next.Selectors(), file.Selectors()):
-		return is, errors.New("the sink's topics or destination changed too: restart the node, or reload its configuration")
+		return is, errors.New("the sink's topics or destination also changed; reload the configuration or restart the node")
 	case is.Delivery == sinks.AtMostOnce.String(): // reopening it would cost a batch
-		return is, errors.New("an at-most-once sink takes a new mapping at a start or a reload only: restart the node, or reload its configuration")
+		return is, errors.New("an at-most-once sink can only change its mapping at startup or during a reload; reload the configuration or restart the node")
 	}
 	mapper, err := sinkbuild.Mapper(next.Mapping)
 	if err == nil {
@@ -202,9 +202,9 @@ func (ops *Mappings) checkFiles(ctx context.Context, name string, checksum uint3
 		}
 		switch theirs, err := hub.Call(ctx, p.Node, checksumKind, []byte(name)); {
 		case err != nil:
-			return fmt.Errorf("%s cannot tell the mapping in its file: %w", p.Node, err)
+			return fmt.Errorf("failed to check the mapping in the configuration file of %s: %w", p.Node, err)
 		case string(theirs) != fmt.Sprint(checksum):
-			return fmt.Errorf("%s has another mapping in its file than %s: make the same edit on every node", p.Node, ops.InForce.First.Node.ID)
+			return fmt.Errorf("the mapping in the configuration file of %s differs from the one on %s; make the same edit on every node", p.Node, ops.InForce.First.Node.ID)
 		}
 	}
 	return nil

@@ -63,7 +63,7 @@ func (local sinkLane) serveRewind(ctx context.Context, q rewind.Request) (none r
 	}
 	s := local.ops.InForce.Setup()
 	if s.Versions[q.Sink] == nil {
-		return none, forward.Refuse(api.ErrConflict, "sink %q is not configured: put it into the configuration, and reload that", q.Sink)
+		return none, forward.Refuse(api.ErrConflict, "sink %q is not configured; add it to the configuration file and reload the configuration", q.Sink)
 	}
 	disk := local.ops.Disk()
 	room := disk.Free - disk.MinFree

@@ -1,9 +1,9 @@
-// Package control carries out the commands with which an operator changes a running gateway.
+// Package control executes the operator commands that change a running gateway.
 //
-// Any node accepts a command, and forwards it to the leader of each lane that it concerns. Each
-// exported type covers one subject, and its methods are safe for concurrent use. The package stores
-// nothing itself: a change is durable when it is in a lane's log. The names of the operations travel
-// between nodes, so they must never change.
+// Any node accepts a command and forwards it to the leader of each affected lane. Each exported
+// type covers one group of commands, and its methods are safe for concurrent use. The package
+// stores nothing itself: a change becomes durable when it is in a lane's log. The names of the
+// operations are sent between nodes, so they must never change.
 package control
 
 import (
@@ -63,7 +63,7 @@ func unknownSink(lane *replicate.Lane, name string) error {
 	if len(known) == 0 {
 		known = []string{"none yet"}
 	}
-	return forward.Refuse(api.ErrNotFound, "there is no sink %q; the log knows: %s", name, strings.Join(known, ", "))
+	return forward.Refuse(api.ErrNotFound, "unknown sink %q (sinks recorded in the log: %s)", name, strings.Join(known, ", "))
 }
 
 type sinkRemoval struct {
@@ -88,16 +88,16 @@ func (local sinkLane) removeSink(ctx context.Context, r sinkRemoval) (none struc
 		return none, unknownSink(lane, r.Name)
 	}
 	if _, configured := local.ops.InForce.File().Sinks[r.Name]; configured {
-		return none, forward.Refuse(api.ErrConflict, "sink %q is configured: take it out of the configuration and reload that, then remove it", r.Name)
+		return none, forward.Refuse(api.ErrConflict, "cannot remove sink %q because it is still configured; delete it from the configuration file, reload the configuration, and then repeat the command", r.Name)
 	}
 	from := record.BatchID{Lane: local.Number, Seq: r.From}
 	if state.Cursor != from.Seq {
-		return none, forward.Refuse(api.ErrConflict, "sink %q stands at batch %s, not at %s: it would give up other batches than you looked at",
+		return none, forward.Refuse(api.ErrConflict, "sink %q is at batch %s, not %s, so removing it would abandon different batches from the ones that you specified",
 			r.Name, record.BatchID{Lane: local.Number, Seq: state.Cursor}, from)
 	}
 	if destinations.ModeOf(lane, state) == destinations.Rewound && !r.AcceptRepeats {
-		return none, forward.Refuse(api.ErrConflict, "sink %q is rewound, so a later sink at its destination would repeat the rows that are left there. "+
-			"Configure it again and type `forebay sinks rewind %[1]s --undo`, or add --accept-repeats", r.Name)
+		return none, forward.Refuse(api.ErrConflict, "sink %q has been rewound, so a later sink with the same destination would duplicate the rows that remain there. "+
+			"Add the sink back to the configuration and run `forebay sinks rewind %[1]s --undo`, or add --accept-repeats to remove it anyway", r.Name)
 	}
 	if err := lead.Term.RemoveSink(ctx, r.Name, from.Seq); err != nil {
 		return none, err

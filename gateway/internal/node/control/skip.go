@@ -18,7 +18,7 @@ var skipRecord = forward.New("skipRecord", sinkLane.skipRecord)
 // skipWait bounds the wait for the end of a sink's attempt.
 const skipWait = 20 * time.Second
 
-var errStillTrying = errors.New("the sink's attempt has not ended")
+var errStillTrying = errors.New("the sink's current delivery attempt has not finished")
 
 // SkipRecord parks the record at which a sink stands in one lane.
 func (ops *Sinks) SkipRecord(ctx context.Context, name string, order api.SinkSkip) (api.SinkSkipped, error) {
@@ -27,7 +27,7 @@ func (ops *Sinks) SkipRecord(ctx context.Context, name string, order api.SinkSki
 	}
 	done, err := skipRecord.Call(ctx, ops.router(), order.Lane, sinkSkip{name, order})
 	if errors.Is(err, peer.ErrUnknownKind) {
-		return done, forward.Refuse(api.ErrConflict, "the leader of lane %d cannot skip a record: upgrade it to 0.5", order.Lane)
+		return done, forward.Refuse(api.ErrConflict, "the leader of lane %d does not support skipping records; upgrade it to version 0.5 or later", order.Lane)
 	}
 	return done, err
 }
@@ -47,7 +47,7 @@ func (local sinkLane) skipRecord(ctx context.Context, order sinkSkip) (none api.
 		return none, unknownSink(lane, order.Name)
 	}
 	if state.Paused {
-		return none, forward.Refuse(api.ErrConflict, "sink %q is paused: `forebay sinks resume %[1]s` shows whether a record still fails", order.Name)
+		return none, forward.Refuse(api.ErrConflict, "sink %q is paused; run `forebay sinks resume %[1]s` to find out whether a record still fails", order.Name)
 	}
 	worker, _ := lead.SinkStatus(order.Name)
 	if err := order.check(&worker); err != nil {
@@ -59,7 +59,7 @@ func (local sinkLane) skipRecord(ctx context.Context, order sinkSkip) (none api.
 	}
 	switch {
 	case errors.Is(err, batcher.ErrMovedOn), errors.Is(err, errStillTrying):
-		return none, forward.Refuse(api.ErrConflict, "%w, so nothing was skipped: ask again", err)
+		return none, forward.Refuse(api.ErrConflict, "nothing was skipped: %w; try again", err)
 	case err != nil && !order.DryRun && !errors.Is(err, record.ErrLeadLost):
 		return none, forward.Refuse(api.ErrConflict, "%w", err)
 	}
@@ -70,13 +70,13 @@ func (local sinkLane) skipRecord(ctx context.Context, order sinkSkip) (none api.
 func (order *sinkSkip) check(worker *batcher.SinkStatus) error {
 	switch o := worker.Obstacle; {
 	case o == nil && worker.LastError == "":
-		return forward.Refuse(api.ErrConflict, "sink %q stands at no record: there is nothing to skip", order.Name)
+		return forward.Refuse(api.ErrConflict, "sink %q is not blocked by a record, so there is nothing to skip", order.Name)
 	case o == nil:
-		return forward.Refuse(api.ErrConflict, "no record is known to cause the failure of sink %q: `forebay status` shows the error", order.Name)
+		return forward.Refuse(api.ErrConflict, "the failure of sink %q has not been traced to a specific record; run `forebay status` to see the error", order.Name)
 	case o.Evidence == batcher.EvidenceOthersFail && !order.Force:
-		return forward.Refuse(api.ErrConflict, "each record that sink %q has tried fails, as in an outage: repair the destination, or add --force", order.Name)
+		return forward.Refuse(api.ErrConflict, "every record that sink %q has attempted to deliver has failed, which suggests an outage; fix the destination, or add --force to skip the record anyway", order.Name)
 	case order.Expect != nil && !order.expects(status.ShowObstacle(o)):
-		return forward.Refuse(api.ErrConflict, "sink %q stands at other records by now, so nothing was skipped: ask again", order.Name)
+		return forward.Refuse(api.ErrConflict, "sink %q is now blocked by different records, so nothing was skipped; try again", order.Name)
 	}
 	return nil
 }

@@ -18,8 +18,8 @@ import (
 // since is the first version whose leaders obey the hold.
 const since state.Version = 0<<16 | 4
 
-const keysWarning = "idempotency keys are forgotten with the log: a new log stores a repeated POST a second time. " +
-	"Let the clients finish their repeats before you stop the nodes"
+const keysWarning = "idempotency keys are stored in the log, so a new log will store a retried HTTP request a second time. " +
+	"Let clients finish their retries before you stop the nodes"
 
 // Gateway is all lanes, as one node reaches them.
 type Gateway struct {
@@ -49,7 +49,7 @@ func (g Gateway) Step(ctx context.Context, order api.DrainOrder) (api.Drain, err
 	asking.Wait()
 	if err := cmp.Or(errs...); err != nil {
 		if !order.DryRun && !order.Continue {
-			err = fmt.Errorf("%w; the intake may be held in some lanes: `forebay status` shows that. Repeat the command", err)
+			err = fmt.Errorf("%w; ingestion may already be paused in some lanes (see `forebay status`). Repeat the command", err)
 		}
 		return api.Drain{}, err
 	}
@@ -66,8 +66,8 @@ func (g Gateway) Step(ctx context.Context, order api.DrainOrder) (api.Drain, err
 
 func (g Gateway) upgraded() error {
 	if v := g.Version(); v < since {
-		return forward.Refuse(api.ErrNotLeader, "a drain needs version %v on every node, and the cluster has recorded %v: "+
-			"start or upgrade the other nodes first. `forebay operator peers` shows them", since, v)
+		return forward.Refuse(api.ErrNotLeader, "draining requires version %v on every node, but the recorded cluster version is %v; start or upgrade the other nodes first. "+
+			"Run `forebay operator peers` to list them", since, v)
 	}
 	return nil
 }
@@ -127,7 +127,7 @@ func explain(d *api.Drain, lanes []Progress) {
 	}
 	// The deliveries end first if they can, because they may park more records.
 	if parked > 0 && (delivered || d.DryRun || len(d.Obstacles) > 0) {
-		d.Obstacles = append(d.Obstacles, fmt.Sprintf("Parked records would be lost with the log: %d. `forebay parked list` shows them. "+
-			"Remove the cause and run `forebay parked redrive --all`, or give them up with `forebay parked discard --all`.", parked))
+		d.Obstacles = append(d.Obstacles, fmt.Sprintf("Parked records (%d) would be lost with the log. List them with `forebay parked list`. "+
+			"Then either fix the cause and run `forebay parked redrive --all`, or discard them with `forebay parked discard --all`.", parked))
 	}
 }

@@ -1,8 +1,10 @@
-// Package drain brings a gateway to where its log has nothing that a sink or Kafka still needs.
+// Package drain brings a gateway to a state in which its log contains nothing that still has to be
+// delivered to a sink or committed to Kafka.
 //
-// A drain is a series of short steps, which a client repeats. Its only state is the hold in each
-// lane's log, so any node and any leader can take the next step. Steps may run concurrently.
-// replicate/DESIGN.md, "Draining", has the reasons and the crash points.
+// A drain consists of short steps that a client repeats. Its only state is the flag in each lane's
+// log that pauses ingestion, so any node and any leader can execute the next step, and steps may
+// run concurrently. The section "Draining" in replicate/DESIGN.md explains the design and its crash
+// points.
 package drain
 
 import (
@@ -54,13 +56,13 @@ func (l Lane) Step(ctx context.Context, order api.DrainOrder) (Progress, error) 
 	case !order.Continue:
 		err := l.Term.SetDrained(ctx, !order.Undo)
 		if errors.Is(err, raft.ErrLeadershipTransferInProgress) {
-			err = forward.Refuse(api.ErrNotLeader, "the lead is being handed over")
+			err = forward.Refuse(api.ErrNotLeader, "a leadership transfer is in progress")
 		}
 		if err != nil {
 			return Progress{}, err
 		}
 	case !l.Term.Drained():
-		return Progress{}, forward.Refuse(api.ErrConflict, "the drain was undone meanwhile, and the intake goes on: `forebay drain` begins another")
+		return Progress{}, forward.Refuse(api.ErrConflict, "the drain was undone in the meantime and ingestion has resumed; run `forebay drain` to start a new drain")
 	}
 	last := l.Term.LastSeq()
 	if p := l.look(); !p.Delivered {

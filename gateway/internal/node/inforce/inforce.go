@@ -1,8 +1,9 @@
-// Package inforce holds the configuration that a running node applies at the moment: the file that
-// it started with, the last reload, and the mappings that resumes have read since.
+// Package inforce stores the active configuration of a running node. This consists of the
+// configuration file that the node started with, the most recent reload, and any mappings that were
+// reread since then because a sink was resumed.
 //
-// Package node replaces the setup at a reload, and package control replaces a mapping at a resume.
-// Any goroutine may read them.
+// Package node replaces the setup during a reload, and package control replaces a mapping when a
+// sink is resumed. Both can be read from any goroutine.
 package inforce
 
 import (

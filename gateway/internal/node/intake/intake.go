@@ -1,7 +1,8 @@
-// Package intake runs the Kafka receivers of one lane for one term, and combines their status.
+// Package intake runs the Kafka receivers of one lane for the duration of one term, and combines
+// their status.
 //
-// It also checks what each receiver appends to the log, so that two receivers do not read the same
-// topic by mistake. Package node builds the receivers from the configuration.
+// It also checks what each receiver appends to the log, to prevent two receivers from accidentally
+// consuming the same topic. Package node builds the receivers from the configuration.
 package intake
 
 import (
@@ -98,13 +99,13 @@ func (in *Intake) ReaderOf(named string) (*Source, string, error) {
 		return s, topic, nil
 	}
 	if len(in.Sources) == 0 {
-		return nil, "", forward.Refuse(api.ErrNotFound, "no receiver reads Kafka")
+		return nil, "", forward.Refuse(api.ErrNotFound, "no Kafka receiver is configured")
 	}
 	var names []string
 	for _, s := range in.Sources {
 		names = append(names, record.LogTopic(s.Prefix(), topic))
 	}
-	return nil, "", forward.Refuse(api.ErrNotFound, "%s names no receiver that reads Kafka: write %s", named, strings.Join(names, " or "))
+	return nil, "", forward.Refuse(api.ErrNotFound, "topic %s does not refer to a Kafka receiver; use %s", named, strings.Join(names, " or "))
 }
 
 // status is the receiver's status, with the log's names of its topics.
@@ -137,7 +138,7 @@ func WithWait(problem string, waits *string) string {
 
 // ShowWait reports that topics wait for the sinks, and why, as the intake's problem.
 func (in *Intake) ShowWait(reasons []string) {
-	const narrowed = "the intake is narrowed to the topics that it also read before the reload, until all sinks have changed: "
+	const narrowed = "ingestion is limited to the topics that were also consumed before the reload, until all sinks have applied the new configuration: "
 	in.waits.Store(new(narrowed + strings.Join(reasons, "; ")))
 }
 

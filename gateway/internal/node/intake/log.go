@@ -56,7 +56,7 @@ func (l *Log) SetBases(ctx context.Context, bases []record.Base) error {
 			continue
 		}
 		if len(b.Topic) > record.MaxTopic {
-			return fmt.Errorf("%s is longer than %d characters: list the topic in %s, and read it with the receiver %q",
+			return fmt.Errorf("the qualified topic name %s is longer than %d characters; add the topic to %s and consume it with receiver %q instead",
 				b.Topic, record.MaxTopic, l.from.Key("kafka.topicsExclude"), record.DefaultReceiver)
 		}
 		readers := l.earlierReaders(b, logged)
@@ -103,7 +103,7 @@ func (l *Log) earlierReaders(b record.Base, logged []string) []string {
 func (l *Log) checkOwnGroup(topic string, readers []string) error {
 	for _, name := range readers {
 		if s := l.in.Named(name); s != nil && s.Kafka.Selects(topic) && s.Kafka.Group == l.from.Kafka.Group {
-			return fmt.Errorf("the receiver %q reads topic %q of this Kafka cluster in the same group: set %s to another name",
+			return fmt.Errorf("receiver %q already consumes topic %q from this Kafka cluster in the same consumer group; set %s to a different name",
 				name, topic, l.from.Key("kafka.group"))
 		}
 	}
@@ -122,13 +122,13 @@ func (l *Log) checkUnread(topic string, readers []string) error {
 			if status.Joined && slices.ContainsFunc(status.Partitions, func(p receiver.PartitionStatus) bool { return p.Topic == topic && p.Next >= 0 }) {
 				continue
 			}
-			return fmt.Errorf("topic %q of this Kafka cluster is read by the receiver %q too, and this one waits until that one is at work. "+
-				"To begin without it, %s", topic, was, accept)
+			return fmt.Errorf("topic %q in this Kafka cluster is also consumed by receiver %q, so this receiver is waiting until that one is running. "+
+				"To start without waiting, run %s", topic, was, accept)
 		}
-		return fmt.Errorf("the log has read topic %q of this Kafka cluster with the receiver %q, and this one would repeat or miss records. "+
-			"To go on where the log ends, read the topic in [receivers.%s.kafka]. "+
-			"To begin anew, %s. A new receiver then begins at its group's offsets or at startFrom. "+
-			"One that has read other topics begins at the oldest record, or at the time in startFrom", topic, was, was, accept)
+		return fmt.Errorf("topic %q in this Kafka cluster was previously consumed by receiver %q, so this receiver would duplicate or miss records. "+
+			"To continue from the end of the log, consume the topic in [receivers.%s.kafka]. To start over, run %s. "+
+			"A new receiver then starts at its consumer group's offsets or at startFrom. "+
+			"A receiver that has already consumed other topics starts at the oldest record, or at the time in startFrom", topic, was, was, accept)
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func (s *Set) Readable(entry []byte) error {
 // Upgraded fails while a node of the cluster may run a version before 0.3.
 func (s *Set) Upgraded() error {
 	if s.Clustered() && s.Readable(state.Encode(state.Rewind{})) != nil {
-		return errors.New("that waits until every node runs Forebay 0.3: `forebay operator peers` shows the versions")
+		return errors.New("this operation requires Forebay 0.3 or later on every node; run `forebay operator peers` to check their versions")
 	}
 	return nil
 }

@@ -105,7 +105,7 @@ func (local *Lane) Opened() (*replicate.Lane, *Lead, error) {
 	stopping := local.set.Stopping()
 	switch {
 	case l == nil && stopping:
-		return nil, nil, forward.Refuse(api.ErrNotLeader, "the node is stopping: its log is closed already")
+		return nil, nil, forward.Refuse(api.ErrNotLeader, "the node is stopping and has already closed its log")
 	case l == nil:
 		return nil, nil, forward.Refuse(api.ErrNotLeader, "the log is still being opened")
 	}
@@ -118,7 +118,7 @@ func (local *Lane) Leading() (*replicate.Lane, *Lead, error) {
 	if why := local.Declines(); err == nil && why != "" {
 		err = forward.Refuse(api.ErrNotLeader, "this node cannot lead lane %d: %s", local.Number, why)
 	} else if err == nil && lead == nil {
-		err = forward.Refuse(api.ErrNotLeader, "this node does not lead lane %d at the moment", local.Number)
+		err = forward.Refuse(api.ErrNotLeader, "this node is not currently the leader of lane %d", local.Number)
 	}
 	return l, lead, err
 }

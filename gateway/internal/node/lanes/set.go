@@ -1,9 +1,9 @@
-// Package lanes holds the state of the lanes on this node: which are open, which the node leads, and
-// the parts that work for the current term.
+// Package lanes tracks the state of the lanes on this node: which lanes are open, which lanes the
+// node leads, and which components are running for the current term.
 //
-// Package node changes this state. The operator commands and the status read it, and use it to
-// reach a lane's leader. Everything is safe for concurrent use. No lock of this package is held
-// while another one is acquired, and no method waits for the disk.
+// Package node updates this state. Operator commands and status reporting read it, and use it to
+// reach a lane's leader. Everything in the package is safe for concurrent use. The package never
+// holds one of its locks while it acquires another, and no method blocks on the disk.
 package lanes
 
 import (
@@ -74,7 +74,7 @@ func (s *Set) At(k uint32) (*Lane, error) {
 	case len(s.lanes) == 0:
 		return nil, forward.Refuse(api.ErrNotLeader, "%s", cmp.Or(s.formationWait, "the log is still being opened"))
 	case int(k) >= len(s.lanes):
-		return nil, forward.Refuse(api.ErrNotFound, "there is no lane %d", k)
+		return nil, forward.Refuse(api.ErrNotFound, "lane %d does not exist", k)
 	}
 	return s.lanes[k], nil
 }

@@ -33,7 +33,7 @@ func (v *Lists) Lag(ctx context.Context) (api.Lag, error) {
 		asking.Go(func() {
 			var err error
 			if parts[k], err = laneLag.Retry(ctx, v.router(), uint32(k), struct{}{}); err != nil {
-				parts[k].Problems = []string{fmt.Sprintf("the partitions of lane %d are missing: %v", k, err)}
+				parts[k].Problems = []string{fmt.Sprintf("failed to list the partitions of lane %d: %v", k, err)}
 			}
 		})
 	}
@@ -74,7 +74,7 @@ func (local laneReader) lag(ctx context.Context, _ struct{}) (api.Lag, error) {
 func lagOf(ctx context.Context, s *intake.Source, lane uint32) (part api.Lag) {
 	list, err := s.Lag(ctx)
 	if err != nil {
-		part.Problems = []string{fmt.Sprintf("the lag of receiver %s is not known: %v", s.Name, err)}
+		part.Problems = []string{fmt.Sprintf("cannot determine the lag of receiver %s: %v", s.Name, err)}
 	}
 	for _, l := range list {
 		p := api.PartitionLag{
@@ -85,7 +85,7 @@ func lagOf(ctx context.Context, s *intake.Source, lane uint32) (part api.Lag) {
 		case l.Next >= 0 && l.End >= 0:
 			p.Lag = max(l.End-l.Next, 0)
 		case err == nil:
-			part.Problems = append(part.Problems, fmt.Sprintf("the lag of some partitions of %s is not known: `forebay status` tells why", p.Topic))
+			part.Problems = append(part.Problems, fmt.Sprintf("cannot determine the lag of some partitions of %s; run `forebay status` to see why", p.Topic))
 		}
 		if p.Oldest != nil {
 			p.AgeSeconds = max(time.Since(l.Waiting).Round(time.Millisecond).Seconds(), 0)

@@ -116,7 +116,7 @@ func (local laneReader) parkedRecord(ctx context.Context, id uint64) (record.Rec
 		return record.Record{}, err
 	}
 	if _, ok := l.ParkedRecord(id); !ok {
-		return record.Record{}, forward.Refuse(api.ErrNotFound, "no parked record has the ID %s", local.ParkedID(id))
+		return record.Record{}, forward.Refuse(api.ErrNotFound, "parked record %s does not exist", local.ParkedID(id))
 	}
 	_, found, err := l.ReadParked(ctx, id)
 	if err != nil {

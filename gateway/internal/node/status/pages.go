@@ -58,7 +58,7 @@ func (l longList[T]) open(ctx context.Context, v *Lists, part api.Part) (api.Lis
 	asking.Wait()
 	list := api.List[T]{Items: itemsOf(ctx, lanes)}
 	if err := errors.Join(unasked...); err != nil {
-		list.Lacks = forward.Refuse(api.ErrNotLeader, "this is not all that there may be: %s", api.OneLine(err))
+		list.Lacks = forward.Refuse(api.ErrNotLeader, "the list may be incomplete: %s", api.OneLine(err))
 	}
 	return list, nil
 }

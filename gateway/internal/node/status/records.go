@@ -37,7 +37,7 @@ func (p recordPorts) Logs() ([]recordview.Log, error) {
 			return nil, err
 		}
 		if _, formed := l.Identity(); !formed {
-			return nil, forward.Refuse(api.ErrNotLeader, "this node does not have the log of lane %d yet", local.Number)
+			return nil, forward.Refuse(api.ErrNotLeader, "this node has not received the log of lane %d yet", local.Number)
 		}
 		logs = append(logs, l)
 	}

@@ -1,9 +1,10 @@
-// Package status reports on a running node: its readiness and status, its long lists, the metrics
-// that come from the status, its part of a support bundle, and the data of the web UI.
+// Package status reports on a running node. It provides the node's readiness and status, the long
+// lists such as gaps and parked records, the metrics that are derived from the status, the node's
+// part of a support bundle, and the data for the web UI.
 //
-// Nothing in this package changes the gateway, and all methods are safe for concurrent use. What only
-// a lane's leader knows is requested from that leader. The names of those operations travel between
-// nodes, so they must never change.
+// Nothing in this package modifies the gateway, and all methods are safe for concurrent use.
+// Information that is only available on a lane's leader is requested from that leader. The names of
+// those operations are sent between nodes, so they must never change.
 package status
 
 import (
@@ -76,7 +77,7 @@ func (v *Reporter) Ready() []string {
 	var reasons []string
 	if sink := v.Lanes.FencedSink(); sink != "" {
 		reasons = append(reasons, "a newer log has taken over the destination of sink "+sink+
-			", as after an adoption: this gateway takes no posts. Stop all its nodes")
+			", which happens after an adoption. This gateway no longer accepts records over HTTP; stop all of its nodes")
 	}
 	if missing := v.Members.MissingSink(); missing != "" {
 		reasons = append(reasons, missing)
@@ -115,9 +116,9 @@ func (local laneStatus) ready() []string {
 	case at.Leader == "" || at.Leader == local.of.InForce.First.Node.ID:
 		return []string{api.ReasonNoLeader}
 	case !l.Elects():
-		return []string{"the log is being caught up, and this node has no vote yet"}
+		return []string{"this node is catching up with the log and is not yet a voter"}
 	case !local.CaughtUp.Load():
-		return []string{"the log is being caught up with the leader's"}
+		return []string{"this node is catching up with the leader's log"}
 	}
 	return nil
 }
@@ -143,13 +144,13 @@ func receiverReasons(l *lanes.Lead, s receiver.Status) []string {
 	case s.Problem != "":
 		return []string{s.Problem}
 	case out > 0 && out == len(s.Partitions):
-		return []string{"Kafka has no partition's next offset any more, so all of them wait: see `forebay gaps list`"}
+		return []string{"all partitions are waiting because Kafka no longer has their next offsets; see `forebay gaps list`"}
 	case blocked > 0 && out+blocked == len(s.Partitions):
-		return []string{"every partition waits for an operator: see `forebay gaps list`"}
+		return []string{"all partitions are waiting for an operator; see `forebay gaps list`"}
 	case diverged > 0 && out+blocked+diverged == len(s.Partitions):
-		return []string{"every partition waits for an operator: see `forebay status`"}
+		return []string{"all partitions are waiting for an operator; see `forebay status`"}
 	case !l.Joined.Load():
-		return []string{"the consumer group is being joined"}
+		return []string{"joining the consumer group"}
 	}
 	return nil
 }

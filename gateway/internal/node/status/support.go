@@ -64,7 +64,7 @@ func (rs *SupportReports) Support(ctx context.Context, node string) (r api.Suppo
 	}
 	hub := rs.Own.Lanes.Hub()
 	if hub == nil || !slices.Contains(rs.memberNames(), node) {
-		return r, forward.Refuse(api.ErrNotFound, "this node knows no member %q", node)
+		return r, forward.Refuse(api.ErrNotFound, "%q is not a cluster member known to this node", node)
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*supportTimeout)
 	defer cancel()
@@ -75,9 +75,9 @@ func (rs *SupportReports) Support(ctx context.Context, node string) (r api.Suppo
 	}
 	switch {
 	case errors.Is(err, peer.ErrUnknownKind):
-		return r, forward.Refuse(api.ErrConflict, "%s makes no report: it runs 0.2, or is still starting", node)
+		return r, forward.Refuse(api.ErrConflict, "%s cannot produce a support report because it runs version 0.2 or is still starting", node)
 	case err != nil:
-		return r, forward.Refuse(api.ErrNotLeader, "%s does not answer: %w", node, err)
+		return r, forward.Refuse(api.ErrNotLeader, "%s is not responding: %w", node, err)
 	}
 	return r, nil
 }
@@ -155,7 +155,7 @@ func addList[T any](ctx context.Context, r *support.Report, name string, open fu
 	items, lacks := []T{}, list.Lacks
 	for item, err := range list.Items {
 		if err == nil && len(items) == supportItems {
-			err = fmt.Errorf("only the first %d are listed", supportItems)
+			err = fmt.Errorf("only the first %d items are listed", supportItems)
 		}
 		if err != nil {
 			lacks = errors.Join(lacks, err)
