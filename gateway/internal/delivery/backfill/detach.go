@@ -87,16 +87,16 @@ func (d *Detachment) Look(ctx context.Context, kafka *Kafka) (o Outlook) {
 		err = checkSource(d.term, has)
 	}
 	if err != nil {
-		o.risk("Whether Kafka has the records is not known: %v.", err)
+		o.risk("Forebay cannot verify that Kafka still has the records: %v.", err)
 		return o
 	}
 	c := &comparison{log: d.term, has: has, omitted: OmissionsOf(d.term, d.sink.Name), at: maps.Clone(at), until: ends}
 	c.findMissing()
 	if ranges, n := c.describe(Expired); n > 0 {
-		o.risk("Kafka no longer has %d offsets that the sink lacks: %s.", n, ranges)
+		o.risk("Kafka no longer has %d offsets that the sink has not received: %s.", n, ranges)
 	}
 	if ranges, n := c.describe(Posted); n > 0 {
-		o.risk("Only the log has %d posted records that the sink lacks: %s.", n, ranges)
+		o.risk("The sink has not received %d records that arrived over HTTP and exist only in the log: %s.", n, ranges)
 	}
 	lookAtRetention(ctx, kafka, c.at, &o)
 	return o
@@ -111,7 +111,7 @@ func (d *Detachment) lookInLog(o *Outlook) {
 		}
 	}
 	if letters > 0 {
-		o.risk("Only the log has %d redriven records or dead letters that the sink lacks.", letters)
+		o.risk("The sink has not received %d redriven records or dead letters that exist only in the log.", letters)
 	}
 	oldest, waits := d.term.Batch(d.sink.Needs())
 	if !waits {
@@ -121,12 +121,12 @@ func (d *Detachment) lookInLog(o *Outlook) {
 	since, gets := oldest.CutAt-slack, d.progress.Gets()
 	for _, move := range movesBack(d.term, since) {
 		if gets(move.Topic) {
-			o.risk("The offsets of %v have gone back, so only the log may have some records that the sink lacks.", move.partition())
+			o.risk("The offsets of %v moved backward, so some records that the sink has not received may exist only in the log.", move.partition())
 		}
 	}
 	for _, change := range d.term.TopicChanges() {
 		if change.At > since && gets(change.Topic) {
-			o.risk("Topic %s was made anew, so only the log may have some records that the sink lacks.", change.Topic)
+			o.risk("Topic %s was recreated, so some records that the sink has not received may exist only in the log.", change.Topic)
 		}
 	}
 }
@@ -134,15 +134,15 @@ func (d *Detachment) lookInLog(o *Outlook) {
 func lookAtRetention(ctx context.Context, kafka *Kafka, at positions.Offsets, o *Outlook) {
 	retentions, err := kafka.Retentions(ctx, at)
 	if err != nil {
-		o.risk("Whether its topics are compacted is not known: %v.", err)
+		o.risk("Forebay cannot determine whether the sink's topics are compacted: %v.", err)
 		return
 	}
 	for _, topic := range slices.Sorted(maps.Keys(retentions)) {
 		if retentions[topic].Compacted {
-			o.risk("Topic %s is compacted, so the sink may miss earlier values of a key, and deletes whose tombstones expire.", topic)
+			o.risk("Topic %s is compacted, so the sink may miss earlier values of a key, as well as deletes whose tombstones expire.", topic)
 		}
 		if retentions[topic].BySize {
-			o.Warnings = append(o.Warnings, fmt.Sprintf("Topic %s has retention.bytes, so its records may expire at any time.", topic))
+			o.Warnings = append(o.Warnings, fmt.Sprintf("Topic %s has retention.bytes set, so its records may expire at any time.", topic))
 		}
 	}
 	o.Expires = retentions.Expiry(kafka.Timestamps(ctx, at))

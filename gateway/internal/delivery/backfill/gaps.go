@@ -33,7 +33,9 @@ type Gap struct {
 	At int64 `json:"at"`
 }
 
-func (g Gap) String() string { return fmt.Sprintf("%v at %d to %d", g.partition(), g.First, g.Last) }
+func (g Gap) String() string {
+	return fmt.Sprintf("%v at offsets %d to %d", g.partition(), g.First, g.Last)
+}
 
 func (g Gap) partition() positions.Partition {
 	return positions.Partition{Topic: g.Topic, Number: g.Partition}

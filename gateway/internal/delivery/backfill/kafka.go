@@ -57,7 +57,7 @@ func (k *Kafka) reader(ctx context.Context, from *receiver.Config, topics []stri
 }
 
 func errAsking(from *receiver.Config, err error) error {
-	return fmt.Errorf("asking the brokers of %s: %w", from.KeyPrefix, err)
+	return fmt.Errorf("querying the brokers of %s: %w", from.KeyPrefix, err)
 }
 
 // Extents holds what Kafka has of some partitions.
@@ -168,7 +168,7 @@ func (k *Kafka) ReadNext(ctx context.Context, want record.Range, each func(*reco
 	prefix, topic := record.SplitTopic(name)
 	r := k.readers[prefix]
 	if r == nil {
-		return want.First, fmt.Errorf("no receiver reads %s from Kafka", name)
+		return want.First, fmt.Errorf("no Kafka receiver consumes topic %s", name)
 	}
 	want.Topic = topic
 	return r.ReadNext(ctx, want, func(rec *record.Record) error {

@@ -36,10 +36,10 @@ func checkSource(log *replicate.Term, has Extents) error {
 	for _, p := range slices.SortedFunc(maps.Keys(has), positions.Partition.Compare) {
 		prefix, _ := record.SplitTopic(p.Topic)
 		if cluster, _ := log.Value(receiver.ValueKey(prefix, receiver.ClusterKey)); cluster != "" && cluster != has[p].Cluster {
-			return fmt.Errorf("the brokers are of Kafka cluster %s, and the sink's records came from %s: see `forebay status`", has[p].Cluster, cluster)
+			return fmt.Errorf("the brokers belong to Kafka cluster %s, but the sink's records came from cluster %s; see `forebay status`", has[p].Cluster, cluster)
 		}
 		if id, _ := log.TopicID(p.Topic); !SameTopic(id, has[p].TopicID) {
-			return fmt.Errorf("topic %s was made anew, and the intake has not gone on with it yet", p.Topic)
+			return fmt.Errorf("topic %s was recreated, and ingestion from the new topic has not started yet", p.Topic)
 		}
 	}
 	return nil
@@ -112,13 +112,13 @@ func (c *comparison) describe(why Reason) (ranges string, offsets int64) {
 // these very words, so they do not count posts, which keep coming.
 func (c *comparison) objections(withoutPosts bool) (all []string) {
 	if ranges, n := c.describe(Replaced); n > 0 {
-		all = append(all, "a topic was made anew or its offsets went back, so the sink may lack earlier records, and gets these offsets anew: "+ranges)
+		all = append(all, "a topic was recreated or its offsets moved backward, so the sink may be missing earlier records and will receive these offsets again: "+ranges)
 	}
 	if ranges, n := c.describe(Expired); n > 0 {
-		all = append(all, fmt.Sprintf("Kafka no longer has %d offsets that the sink lacks: %s", n, ranges))
+		all = append(all, fmt.Sprintf("Kafka no longer has %d offsets that the sink has not received: %s", n, ranges))
 	}
 	if c.loses(Posted) && !withoutPosts {
-		all = append(all, "the sink misses posted records, which Kafka does not have")
+		all = append(all, "the sink would miss records that arrived over HTTP and are not in Kafka")
 	}
 	return all
 }

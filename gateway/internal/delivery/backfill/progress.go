@@ -1,8 +1,10 @@
-// Package backfill gives one sink its records straight from Kafka, until it can join the log.
+// Package backfill delivers records to one sink directly from Kafka, until the sink has caught up
+// and can join the log.
 //
-// Such a sink is detached: it holds no batch in the log, and gets chunks of history as ordinary
-// batches. All durable state is its [Progress], which the lane's state keeps with its cursor. Only
-// the sink's worker changes that, or a command while the worker is stopped. DESIGN.md has the
+// Such a sink is detached: it does not keep any batch in the log, and it receives chunks of older
+// records as ordinary batches. The only durable state is the sink's [Progress], which is stored in
+// the lane's state together with the sink's cursor. Only the sink's worker modifies the progress,
+// except that a command may modify it while the worker is stopped. DESIGN.md describes the
 // invariants and the crash points.
 package backfill
 
@@ -74,10 +76,10 @@ func Of(sink record.SinkState) (p Progress, _ error) {
 		return p, nil
 	}
 	if err := json.Unmarshal([]byte(sink.Backfill), &p); err != nil {
-		return Progress{}, fmt.Errorf("reading the backfill of sink %s: %w", sink.Name, err)
+		return Progress{}, fmt.Errorf("reading the backfill state of sink %s: %w", sink.Name, err)
 	}
 	if p.Format != format {
-		return Progress{}, fmt.Errorf("the backfill of sink %s has format %d, which this version does not know: upgrade this node", sink.Name, p.Format)
+		return Progress{}, fmt.Errorf("the backfill state of sink %s has format %d, which this version does not support; upgrade this node", sink.Name, p.Format)
 	}
 	if p.Chunk != nil && p.Chunk.Seq < sink.Cursor {
 		p.At = p.AfterChunk()

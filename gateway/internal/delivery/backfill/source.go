@@ -87,7 +87,7 @@ func CheckTopics(sink record.SinkState, topics []string) error {
 	if len(p.Topics) > 0 {
 		had = fmt.Sprintf("the topics %q", p.Topics)
 	}
-	return sinks.Permanent(fmt.Errorf("its backfill began with %s: set that again, and change it when the backfill has ended", had))
+	return sinks.Permanent(fmt.Errorf("the sink's topics cannot change during a backfill, which started with %s; restore that setting, and change it after the backfill has finished", had))
 }
 
 // FindStart asks Kafka where a new sink begins, unless that is stored.
@@ -104,7 +104,7 @@ func (s *Source) FindStart(ctx context.Context) error {
 		err = checkSource(s.Term, has)
 	}
 	if err != nil {
-		return fmt.Errorf("finding the start of its backfill: %w", err)
+		return fmt.Errorf("finding the start offsets of the backfill: %w", err)
 	}
 	form, _ := s.Term.Identity()
 	start := has.Starts()
@@ -122,7 +122,7 @@ func (s *Source) warnOfLongerLog(ctx context.Context, has Extents) {
 		from, inKafka := oldest[p].Next, has[p]
 		end, _ := s.Term.Position(p.Topic, p.Number)
 		if from < min(inKafka.Oldest, end.Next) && inKafka.AtTime == inKafka.Oldest {
-			s.Logger.Warn("the log has older records than Kafka, and a backfill does not bring those: a sink without that key gets them",
+			s.Logger.Warn("the log contains older records than Kafka, and a backfill does not deliver them; a sink without the backfill key would receive them",
 				"topic", p.Topic, "partition", p.Number, "first", from, "last", inKafka.Oldest-1)
 			return
 		}
@@ -202,8 +202,8 @@ func (s *Source) LeaveOut(ctx context.Context, seq uint64, skipped bool, refusal
 	for _, r := range refusals {
 		gap.Range = record.Range{Topic: r.Topic, Partition: r.Partition, First: r.Offset, Last: r.Offset}
 		if protects && r.Offset < p.Had[gap.partition()].Next {
-			return fmt.Errorf("a backfill drops no record that may have been delivered before: correct the mapping and resume, "+
-				"or drop such records with `forebay sinks resume %s --accept-refusals`", s.Sink)
+			return fmt.Errorf("a backfill does not drop records that may have been delivered before; "+
+				"fix the mapping and resume the sink, or run `forebay sinks resume %s --accept-refusals` to drop such records", s.Sink)
 		}
 		p.Gaps.add(gap)
 	}

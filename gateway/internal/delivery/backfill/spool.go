@@ -43,7 +43,7 @@ type spooledBlock struct {
 func newSpool(dir string) (*spool, error) {
 	file, err := extsort.TempFile(dir)
 	if err != nil {
-		return nil, fmt.Errorf("making the file for a chunk of history: %w", err)
+		return nil, fmt.Errorf("creating the temporary file for a backfill chunk: %w", err)
 	}
 	return &spool{file: file, blocks: map[positions.Partition][]spooledBlock{}, ends: positions.Offsets{}, sealer: record.NewSealer(record.None)}, nil
 }
@@ -77,7 +77,7 @@ func (s *spool) flush() error {
 	}
 	block := s.sealer.Seal([]*record.Buffer{&s.buffer}, nil)
 	if _, err := s.file.WriteAt(block, s.size); err != nil {
-		return fmt.Errorf("writing a chunk of history: %w", err)
+		return fmt.Errorf("writing a backfill chunk: %w", err)
 	}
 	span := s.buffer.Span()
 	p := positions.Partition{Topic: span.Topic, Number: span.Partition}
@@ -122,7 +122,7 @@ func (r *spoolReader) read(block spooledBlock, fn func(*record.Record) error) er
 		return errSpool(err)
 	}
 	if crc32.ChecksumIEEE(r.bytes) != block.checksum {
-		return errSpool(errors.New("its checksum is wrong"))
+		return errSpool(errors.New("checksum mismatch"))
 	}
 	if err := r.decoder.Open(r.bytes, nil); err != nil {
 		return errSpool(err)
@@ -139,5 +139,5 @@ func (r *spoolReader) read(block spooledBlock, fn func(*record.Record) error) er
 
 // errSpool has the sink opened again, so that the chunk is fetched anew.
 func errSpool(err error) error {
-	return sinks.Reopen(fmt.Errorf("reading a chunk of history from the data directory: %w", err))
+	return sinks.Reopen(fmt.Errorf("reading a backfill chunk from the data directory: %w", err))
 }

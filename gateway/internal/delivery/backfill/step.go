@@ -113,7 +113,7 @@ func (s *step) fetch(ctx context.Context, what func() *order) error {
 	}
 	before := s.spool.records
 	if err := s.fetcher.fill(ctx, s.spool, what()); err != nil {
-		return fmt.Errorf("fetching its history: %w", err)
+		return fmt.Errorf("fetching backfill records from Kafka: %w", err)
 	}
 	if s.spool.records == before {
 		return nil
@@ -122,7 +122,7 @@ func (s *step) fetch(ctx context.Context, what func() *order) error {
 }
 
 // errMoved ends a step whose offsets have changed. The next one begins with those.
-var errMoved = errors.New("the offsets have moved past a loss")
+var errMoved = errors.New("the backfill's offsets were moved past lost records")
 
 // check fails if the sink would miss records. It gives up those that an operator has accepted.
 func (s *step) check(ctx context.Context) (err error) {
@@ -142,7 +142,7 @@ func (s *step) check(ctx context.Context) (err error) {
 	if why == "" {
 		return nil
 	}
-	loss := fmt.Errorf("its backfill waits, because %s. To go on all the same: `%s`", why, sinks.Identity{Sink: s.Sink}.AcceptCommand())
+	loss := fmt.Errorf("the backfill is blocked because %s. To continue anyway, run `%s`", why, sinks.Identity{Sink: s.Sink}.AcceptCommand())
 	if !c.absent {
 		loss = sinks.Permanent(loss)
 	}
@@ -155,7 +155,7 @@ func (s *step) check(ctx context.Context) (err error) {
 	if c.loses(Replaced) {
 		s.sink.Joined = 0 // the chunk no longer ends where a batch begins
 	}
-	s.Logger.Warn("a backfill gives records up, as an operator has said", "reason", why)
+	s.Logger.Warn("the backfill is skipping missing records, as accepted by an operator", "reason", why)
 	return cmp.Or(s.Term.Backfill(p.entry(s.sink)), errMoved)
 }
 
@@ -207,7 +207,7 @@ func (s *step) join() error {
 	if err := s.Term.Backfill(e); err != nil {
 		return err
 	}
-	s.Logger.Info("the backfill has ended, and the sink goes on from the log", "next", s.batch(e.Next).String())
+	s.Logger.Info("backfill finished; the sink continues from the log", "next", s.batch(e.Next).String())
 	return nil
 }
 

@@ -53,8 +53,8 @@ func (cl *claimer) checkAdopted(ctx context.Context, name string, sink *sinkbuil
 	if !slices.ContainsFunc(marks, func(m sinks.Mark) bool { return m.Next > 1 && m.Next < first }) {
 		return nil
 	}
-	err = sinks.Permanent(fmt.Errorf("its destination was not part of the adoption, so records would be missing or come twice. "+
-		"Stop the gateway, and type `forebay operator adopt -c FILE` again. Or go on with what this log has: `%s`",
+	err = sinks.Permanent(fmt.Errorf("the destination was not included in the adoption, so records would be missing or duplicated. "+
+		"Stop the gateway and run `forebay operator adopt -c FILE` again, or run `%s` to continue with the records in this log",
 		sinks.Identity{Sink: name}.AcceptCommand()))
 	if cl.shortages.accepted(name, err) {
 		return nil

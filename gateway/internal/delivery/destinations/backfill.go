@@ -47,9 +47,9 @@ func (cl *claimer) beginBackfill(ctx context.Context, name string) error {
 		from, _ := time.Parse(time.RFC3339Nano, text) // the zero time for "oldest"
 		progress := backfill.Progress{Cause: backfill.NewSink, From: from, Topics: cl.topics(name)}
 		if err := backfill.Begin(cl.term, name, cl.firstChunk(), progress); err != nil {
-			return fmt.Errorf("beginning its backfill: %w", err)
+			return fmt.Errorf("starting the backfill: %w", err)
 		}
-		cl.logger.Info("the new sink gets its history from Kafka", "sink", name, "lane", cl.number, "from", text)
+		cl.logger.Info("backfilling the new sink from Kafka", "sink", name, "lane", cl.number, "from", text)
 	}
 	return sinkstate.PlannedBackfill.Remove(ctx, cl.term, name)
 }
@@ -141,7 +141,7 @@ func (cl *claimer) followDestination(ctx context.Context, sink *sinkbuild.Sink, 
 	if err != nil || mark.Next > cl.lane.LastSeq()+1 || !cl.tellsRecords(known, stored) {
 		return false, err
 	}
-	cl.logger.Warn("the destination is not where the log expects it: the backfill goes on at its positions",
+	cl.logger.Warn("the destination's position differs from the one recorded in the log; the backfill continues from the destination's positions",
 		"sink", id.Sink, "lane", cl.number, "reason", failure)
 	return true, backfill.MoveTo(cl.term, id.Sink, stored.Offsets)
 }
@@ -164,9 +164,9 @@ func (cl *claimer) adviseOnHole(name string, sink *sinkbuild.Sink, lacks *sinks.
 	}
 	switch {
 	case !known.Detached && lacks.From.Seq > 0 && cl.storesPositions(name, sink):
-		return fmt.Sprintf("or backfill them from Kafka, by `forebay sinks detach %s` and a resume; ", name)
+		return fmt.Sprintf("or backfill the missing records from Kafka by running `forebay sinks detach %s` and then resuming the sink; ", name)
 	case sink.Repair.Forgets:
-		return fmt.Sprintf("or get them from Kafka: `forebay sinks backfill %s --from oldest`; ", name)
+		return fmt.Sprintf("or backfill the missing records from Kafka by running `forebay sinks backfill %s --from oldest`; ", name)
 	}
 	return ""
 }

@@ -102,7 +102,8 @@ func (r *Registry) claimer(lead Lead) *claimer {
 func (cl *claimer) misrouted(name string) error {
 	for _, topic := range cl.config.UnreadTopics(name) {
 		if !slices.ContainsFunc(cl.lane.Topics(), record.SelectTopics(cl.config.Sinks[name].SelectorsOf(topic))) {
-			return fmt.Errorf("its topics name %q, which %s does not and of which the log holds nothing: it would get nothing of it, in silence. Correct the name in one of the two", topic, cl.config.TopicsKey())
+			return fmt.Errorf("the sink's topics include %q, but %s does not, and the log contains no records of that topic, "+
+				"so the sink would silently receive nothing from it. Correct the topic name in one of the two settings", topic, cl.config.TopicsKey())
 		}
 	}
 	return nil

@@ -1,15 +1,18 @@
-// Package destinations keeps track of which destination belongs to which sink.
+// Package destinations tracks which destination belongs to which sink.
 //
-// At the start of a term, [Registry.Claim] joins the configured sinks with the cursors of the log.
-// Each later opening of a sink compares its destination with the log. The package promises:
+// At the start of a term, [Registry.Claim] matches the configured sinks with the cursors in the
+// log. Every time a sink is opened after that, its destination is compared with the log. The
+// package makes these guarantees:
 //
-//   - An exactly-once sink keeps the first destination that it opens, and follows it if it moves.
-//   - A destination that lacks delivered batches gets them again, if the log still has them.
-//   - The log is changed before the destination is.
-//   - A dead destination holds up no other sink.
+//   - An exactly-once sink stays bound to the first destination that it opens, and follows that
+//     destination if it is moved.
+//   - If a destination is missing batches that were already delivered, they are redelivered,
+//     provided that the log still contains them.
+//   - A change is recorded in the log before it is made in the destination.
+//   - An unreachable destination does not delay any other sink.
 //
-// All durable state is in the lane's log. Package sinkstate declares the values, and DESIGN.md
-// describes them and the crash points.
+// All durable state is in the lane's log. Package sinkstate declares the stored values, and
+// DESIGN.md describes them and the crash points.
 package destinations
 
 import (

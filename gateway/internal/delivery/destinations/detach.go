@@ -12,7 +12,7 @@ import (
 // CanBackfill refuses to detach a sink while a node could not read the entry.
 func (r *Registry) CanBackfill() error {
 	if !r.allRun(version05) {
-		return fmt.Errorf("a sink can be detached or backfilled once all nodes run version %v: upgrade the others", version05)
+		return fmt.Errorf("detaching or backfilling a sink requires version %v on every node; upgrade the other nodes", version05)
 	}
 	return nil
 }
@@ -20,17 +20,17 @@ func (r *Registry) CanBackfill() error {
 // planDetachment refuses what no operator can accept.
 func (cl *claimer) planDetachment(ctx context.Context, name string) (*backfill.Detachment, error) {
 	if senders := cl.config.LetterSenders(name); len(senders) > 0 {
-		return nil, fmt.Errorf("sink %s sends its dead letters there, and Kafka does not have those", senders[0])
+		return nil, fmt.Errorf("it receives the dead letters of sink %s, which cannot be backfilled from Kafka", senders[0])
 	}
 	if len(cl.config.KafkaSources()) == 0 {
-		return nil, errors.New("no receiver reads Kafka, so only the log has its records")
+		return nil, errors.New("no Kafka receiver is configured, so the sink's records exist only in the log")
 	}
 	if known, _ := cl.lane.Sink(name); !known.Detached {
 		if _, planned := sinkstate.PlannedBackfill.Of(cl.lane, name); planned {
-			return nil, errors.New("its backfill has not begun yet")
+			return nil, errors.New("its backfill has not started yet")
 		}
 		if ModeOf(cl.lane, known).InRewind() {
-			return nil, errors.New("its rewind has not ended")
+			return nil, errors.New("its rewind has not finished")
 		}
 	}
 	return backfill.PlanDetachment(ctx, cl.led, cl.term, name, cl.topics(name))
@@ -49,14 +49,14 @@ func (r *Registry) LookAtDetachment(ctx context.Context, lead Lead, name string)
 	defer cancel()
 	o := d.Look(limited, kafka)
 	if r.config.TakesPosts(name) {
-		o.Risks = append(o.Risks, "The sink gets posts, and misses all of them until its backfill has ended.")
+		o.Risks = append(o.Risks, "The sink receives records that arrive over HTTP, and will miss all of them until its backfill has finished.")
 	}
 	known, _ := cl.lane.Sink(name)
 	if !known.Detached && len(pruned(routesOf(cl.lane, name), known.Cursor)) > 1 {
-		o.Risks = append(o.Risks, "Its topics have changed since the first batch that it lacks, and it gets only the present ones.")
+		o.Risks = append(o.Risks, "The sink's topics have changed since its oldest undelivered batch, and the backfill will deliver only the current topics.")
 	}
 	if known.Behind > 0 && !cl.storesPositions(name, r.locators[name].sink) {
-		o.Warnings = append(o.Warnings, "Its destination keeps no positions. Records of a delivery that has failed halfway may come twice.")
+		o.Warnings = append(o.Warnings, "The sink's destination does not store positions, so records from a partially failed delivery may be duplicated.")
 	}
 	return o, nil
 }

@@ -40,7 +40,7 @@ func (cl *claimer) noteFence(ctx context.Context, name string, err error) error 
 		return err
 	}
 	if cl.term.Set(ctx, sinkstate.Fenced.Key(name), name) == nil {
-		cl.logger.Error("a newer log has taken over a destination: this gateway takes no more posts", "sink", name, "lane", cl.number)
+		cl.logger.Error("a newer log has taken over a destination; this gateway no longer accepts records over HTTP", "sink", name, "lane", cl.number)
 	}
 	return err
 }

@@ -32,14 +32,14 @@ func (cl *claimer) setForward(ctx context.Context, name, place string, to uint64
 		if !cl.shortages.accepted(name, err) {
 			return 0, err
 		}
-		cl.logger.Warn("what a destination lacks is given up, as an operator has said", "sink", name, "lane", cl.number, "reason", err)
+		cl.logger.Warn("skipping batches that are missing from the destination, as accepted by an operator", "sink", name, "lane", cl.number, "reason", err)
 	}
 	// The previous holder must have only the batches below the present cursor.
 	if err := cl.noteHolder(ctx, name, place, nil); err != nil {
 		return 0, err
 	}
 	known, _ := cl.lane.Sink(name)
-	cl.logger.Info("the destination has batches for which the cursor was set back: they are not delivered again", "sink", name,
+	cl.logger.Info("the destination already contains batches for which the cursor was moved back; they will not be redelivered", "sink", name,
 		"lane", cl.number, "from", cl.batch(known.Cursor).String(), "next", cl.batch(to).String())
 	err := cl.passOver(ctx, name, to)
 	known, _ = cl.lane.Sink(name)
@@ -52,12 +52,12 @@ func (cl *claimer) passOver(ctx context.Context, name string, to uint64) error {
 	for known.Cursor < to {
 		_, last := cl.lane.RunOf(name, known.Cursor)
 		if last >= to {
-			return sinks.Permanent(fmt.Errorf("the destination's next batch is %v, within batches that the sink gets as one, up to %v: "+
-				"it is not the destination that got them. Put that one back, and `forebay sinks resume %s`", cl.batch(to), cl.batch(last), name))
+			return sinks.Permanent(fmt.Errorf("the destination's next batch is %v, which falls inside a run of gathered batches that ends at %v, "+
+				"so this is not the destination that received that run. Restore the original destination and run `forebay sinks resume %s`", cl.batch(to), cl.batch(last), name))
 		}
 		now := time.Now().UnixMilli()
 		if err := cl.term.Done(ctx, record.Done{Sink: name, Seq: last, Attempts: 1, StartedAt: now, DoneAt: now}); err != nil {
-			return fmt.Errorf("moving the sink's cursor to %v, the destination's next batch: %w", cl.batch(to), err)
+			return fmt.Errorf("moving the sink's cursor to the destination's next batch, %v: %w", cl.batch(to), err)
 		}
 		known, _ = cl.lane.Sink(name)
 	}
@@ -76,12 +76,14 @@ func (cl *claimer) owedElsewhere(name, place string, to uint64) error {
 		if who == cl.holder(name, place) || h.Lacked[who] <= known.Cursor {
 			continue
 		}
-		whose, advice := who, "Point the sink at that destination again"
+		whose, advice := who, "Point the sink back at that destination"
 		if node := nodeOfHolder(who); !cl.shared(name) && node != cl.config.Node.ID {
 			whose = "the destination of node " + node
-			advice = fmt.Sprintf("Let that node lead until it has them: `forebay operator transfer %d %s`, and again if the lead moves away too early", cl.number, node)
+			advice = fmt.Sprintf("Run `forebay operator transfer %d %s` so that the node leads the lane until it has delivered them, "+
+				"and repeat the command if leadership moves away too early", cl.number, node)
 		}
-		return sinks.Permanent(fmt.Errorf("%s was put back from a copy, and may still lack %v to %v. This destination is past those batches, and cannot take them. %s. Or go on without them: `%s`",
+		return sinks.Permanent(fmt.Errorf("%s was restored from a copy and may still be missing batches %v to %v. "+
+			"The current destination is already past those batches and cannot accept them. %s. Alternatively, run `%s` to continue without them",
 			whose, cl.batch(known.Cursor), cl.batch(min(to, h.Lacked[who])-1), advice, sinks.Identity{Sink: name}.AcceptCommand()))
 	}
 	return nil

@@ -45,8 +45,9 @@ func (cl *claimer) checkLettersOnly(ctx context.Context, name string) error {
 	if slices.ContainsFunc(routesOf(cl.lane, name), func(r routing) bool { return len(r.Topics) > 0 }) {
 		return nil // somebody has chosen its topics before
 	}
-	return errors.New("it has had all topics so far. Now another sink names it in refused and it lists no topics, so it would get only dead letters. " +
-		"List its topics to keep them, or send the dead letters to a new sink")
+	return errors.New("the sink has received all topics so far, but would now receive only dead letters, " +
+		"because another sink references it in the refused key and it lists no topics. " +
+		"List the sink's topics to keep receiving them, or send the dead letters to a new sink")
 }
 
 // unlessStale wraps settle so that a replaced mapping refuses nothing. An attempt at the open
@@ -54,7 +55,7 @@ func (cl *claimer) checkLettersOnly(ctx context.Context, name string) error {
 func (r *reloadable) unlessStale(settle sinks.Settle) sinks.Settle {
 	return func(ctx context.Context, refused []record.Refusal) error {
 		if len(refused) > 0 && r.stale() {
-			return sinks.Reopen(errors.New("the mapping has changed, and the sink is opened again"))
+			return sinks.Reopen(errors.New("the mapping has changed; reopening the sink"))
 		}
 		return settle(ctx, refused)
 	}

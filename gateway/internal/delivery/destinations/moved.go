@@ -89,7 +89,7 @@ func (r *Registry) CheckPlaces(l *replicate.Lane, s *LaneState) error {
 		}
 		v, _ := s.moveChecks.Load(known.Name)
 		if v, ok := v.(moveCheck); !ok || v.place != now {
-			return errDestination(known.Name, fmt.Errorf("its destination was %s and is now %s: whether it was moved there is being looked at", known.Destination, now))
+			return errDestination(known.Name, fmt.Errorf("the destination changed from %s to %s; checking whether the data was moved there", known.Destination, now))
 		} else if v.err != nil {
 			return errDestination(known.Name, v.err)
 		}
@@ -112,7 +112,8 @@ func (r *Registry) checkSame(ctx context.Context, l laneFacts, known record.Sink
 	owner := sinks.Claim{Gateway: r.config.Node.Gateway, LogID: identity.LogID.String(), Sink: known.Name, Node: r.config.Node.ID}
 	err := Same(ctx, owner, known, sink, place)
 	if err == nil && !r.allRun(version03) {
-		return fmt.Errorf("its destination went from %s to %s, which can be recorded once all nodes run version %v: upgrade the others, or set the old one again", known.Destination, place, version03)
+		return fmt.Errorf("the destination moved from %s to %s, but recording a move requires version %v on every node; "+
+			"upgrade the other nodes, or configure the old destination again", known.Destination, place, version03)
 	}
 	return err
 }
@@ -131,18 +132,21 @@ func Same(ctx context.Context, owner sinks.Claim, known record.SinkState, sink *
 	case errors.Is(err, sinks.ErrAbsent):
 		return errMoved(known, place)
 	case err != nil:
-		return fmt.Errorf("%w. Whether it was moved there cannot be told: %w", errMoved(known, place), err)
+		return fmt.Errorf("%w. Forebay could not check whether the data was moved there: %w", errMoved(known, place), err)
 	case claim.Differs(owner, "") != "":
 		return errMoved(known, place)
 	case claim.Generation < known.Generation:
-		return fmt.Errorf("%s is a copy that was left behind when its destination went to %s, and lacks what came since: set that one again", place, known.Destination)
+		return fmt.Errorf("%s is an outdated copy that was left behind when the destination moved to %s, and is missing everything delivered since then; "+
+			"configure that newer destination again", place, known.Destination)
 	}
 	return nil
 }
 
 func errMoved(known record.SinkState, now string) error {
-	return fmt.Errorf("its destination was %s and is now %s, which is not the same one, moved: batches that the old one has would be missing in the new one. "+
-		"Give the new destination a new sink name (the old sink keeps its place in the log until `forebay sinks remove %s`), or set the old destination again",
+	return fmt.Errorf("the destination changed from %s to %s, which is not the same destination in a new location, "+
+		"so it would be missing the batches that were already delivered. "+
+		"Use a new sink name for the new destination (the old sink keeps its position in the log until you run `forebay sinks remove %s`), "+
+		"or configure the old destination again",
 		known.Destination, now, known.Name)
 }
 
@@ -163,7 +167,7 @@ func (cl *claimer) followMove(ctx context.Context, name string, sink *sinkbuild.
 	if err != nil {
 		return err
 	}
-	cl.logger.Info("the sink's destination was moved: it goes on there", "sink", name, "lane", cl.number, "from", known.Destination, "to", place)
+	cl.logger.Info("the sink's destination was moved; delivery continues at the new location", "sink", name, "lane", cl.number, "from", known.Destination, "to", place)
 	return cl.recordGeneration(ctx, name, place, max(claim.Generation, known.Generation+1))
 }
 

@@ -28,7 +28,7 @@ func (cl *claimer) checkNeighbours(ctx context.Context, name string, sink *sinkb
 		}
 		if was := cl.formerName(ctx, name, sink); was != "" {
 			if other := cl.rival(ctx, was, neighbours.Apart); other != "" {
-				return fmt.Errorf("either it or sink %s may be sink %s under a new name: rename that sink first, and add the other afterwards", other, was)
+				return fmt.Errorf("cannot determine whether this sink or sink %s is the renamed sink %s; rename that sink first, and add the other one afterward", other, was)
 			}
 			inLog = was
 		}
@@ -49,11 +49,11 @@ func (cl *claimer) checkNeighbours(ctx context.Context, name string, sink *sinkb
 		}
 		switch shares, err := cl.sharesWith(ctx, sink.Ownership.Sharer, place, &other); {
 		case err != nil:
-			return fmt.Errorf("it may repeat records of topic %q that sink %s writes, and its database does not answer: %w. "+
-				"Keep the old names and topics until it does", topic, other.Name, err)
+			return fmt.Errorf("the sink may duplicate records of topic %q that sink %s writes, and the database could not be queried to check: %w. "+
+				"Keep the old sink names and topics until the database responds", topic, other.Name, err)
 		case shares:
-			return fmt.Errorf("it would write records of topic %q that sink %s writes into the same table. "+
-				"Run `forebay drain` with the old topics, and then move the topic. A new sink also needs startFrom = \"newest\"", topic, other.Name)
+			return fmt.Errorf("the sink would duplicate records of topic %q that sink %s writes to the same table. "+
+				"Run `forebay drain` with the old topics before you move the topic. A new sink also needs startFrom = \"newest\"", topic, other.Name)
 		}
 	}
 	return nil

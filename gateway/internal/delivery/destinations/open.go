@@ -108,13 +108,14 @@ func (cl *claimer) open(ctx context.Context, name string, sink *sinkbuild.Sink, 
 				next.Seq = back
 				continue
 			}
-			err = sinks.Permanent(fmt.Errorf("%w, and the log has them no more: nothing is delivered over the hole. Put back what is newer and `forebay sinks resume %s`; %sor go on without them: `%s`",
+			err = sinks.Permanent(fmt.Errorf("%w; the log no longer contains those batches, so delivery has stopped to avoid leaving a hole. "+
+				"Restore a newer copy of the destination and run `forebay sinks resume %s`; %sor continue without the missing batches by running `%s`",
 				err, name, cl.adviseOnHole(name, sink, lacks), id.AcceptCommand()))
 		}
 		if !cl.shortages.accepted(name, err) {
 			return err
 		}
-		cl.logger.Warn("what a destination lacks is given up, as an operator has said", "sink", name, "lane", cl.number, "reason", err)
+		cl.logger.Warn("skipping batches that are missing from the destination, as accepted by an operator", "sink", name, "lane", cl.number, "reason", err)
 		id.Accepted = true
 		if err := sink.Open(ctx, id); err != nil {
 			return err
@@ -130,9 +131,8 @@ func (cl *claimer) explainFence(err error) error {
 	if cl.node.Clustered() || !errors.Is(err, sinks.ErrFenced) {
 		return err
 	}
-	return fmt.Errorf("%w: the data directory is an older copy, or a second gateway runs on a copy of it. "+
-		"Stop this node, and use the newest copy. If there is no newer one, `forebay operator adopt -c FILE` "+
-		"goes on where the destinations end", err)
+	return fmt.Errorf("%w: either the data directory is an outdated copy, or a second gateway is running on a copy of it. "+
+		"Stop this node and use the newest copy. If there is no newer copy, run `forebay operator adopt -c FILE` to continue from the destinations' positions", err)
 }
 
 // setBack moves the cursor back to the first missing batch that the log has, and returns the
@@ -149,13 +149,13 @@ func (cl *claimer) setBack(ctx context.Context, name, place string, lacks *sinks
 	}
 	err := cl.term.SetSinkBack(ctx, name, known.Cursor, to)
 	if errors.Is(err, state.ErrTooNew) {
-		return 0, fmt.Errorf("%w; they are delivered again once all nodes run version %v: %w", lacks, version03, err)
+		return 0, fmt.Errorf("%w; the missing batches will be redelivered once every node runs version %v: %w", lacks, version03, err)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("%w; setting the sink's cursor back: %w", lacks, err)
+		return 0, fmt.Errorf("%w; failed to move the sink's cursor back: %w", lacks, err)
 	}
 	now, _ := cl.lane.Sink(name)
-	cl.logger.Warn("the destination was put back from a copy: what it lacks is delivered again", "sink", name,
+	cl.logger.Warn("the destination was restored from a copy; redelivering the missing batches", "sink", name,
 		"lane", cl.number, "lacks_from", lacks.From.String(), "lacks_to", lacks.To.String(), "again_from", record.BatchID{Lane: cl.number, Seq: now.Cursor}.String())
 	return now.Cursor, nil
 }

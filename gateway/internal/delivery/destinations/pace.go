@@ -22,7 +22,7 @@ func checkOverlap(c *config.Sink, sink *sinkbuild.Sink) error {
 	if sink.Delivery.Overlaps || (c.Concurrency <= 1 && !c.Speculation.Enabled) {
 		return nil
 	}
-	return fmt.Errorf("this %s sink makes one attempt at a time: leave out concurrency and speculation, and please report this", c.Kind())
+	return fmt.Errorf("this %s sink does not support concurrent delivery attempts; remove the concurrency and speculation settings, and please report this as a bug", c.Kind())
 }
 
 var _ batcher.RunLog = (*replicate.Term)(nil)

@@ -91,7 +91,7 @@ func (cl *claimer) withoutPositions(ctx context.Context, name string, err error)
 	if err == nil || ctx.Err() != nil || errors.Is(err, record.ErrLeadLost) {
 		return err
 	}
-	cl.logger.Warn("a mark is stored without positions: an adoption at this moment would repeat records",
+	cl.logger.Warn("failed to determine the sink's positions, so the destination's mark is stored without them; an adoption at this point would duplicate records",
 		"sink", name, "lane", cl.number, "error", err)
 	return nil
 }

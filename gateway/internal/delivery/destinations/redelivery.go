@@ -73,7 +73,7 @@ func (d *redelivery) Preparation(cursor uint64) func(context.Context) error {
 	return func(ctx context.Context) error {
 		plan, err := d.makePlan(ctx, table, cursor)
 		if err != nil {
-			return fmt.Errorf("finding each key's last record among those that come again: %w", err)
+			return fmt.Errorf("finding the last record of each key among the records to redeliver: %w", err)
 		}
 		d.plan.Store(plan)
 		return nil

@@ -86,7 +86,7 @@ func (r *refusal) explained() error {
 	}
 	err := errDestination(r.sinks[0], r.err)
 	if len(r.sinks) > 1 {
-		return fmt.Errorf("%w. The same holds for %s", err, advice.Names("sink", r.sinks[1:]))
+		return fmt.Errorf("%w. The same problem affects %s", err, advice.Names("sink", r.sinks[1:]))
 	}
 	return err
 }
@@ -99,15 +99,15 @@ func (e *otherLogError) Summary() string {
 	if len(e.sinks) == 1 {
 		who += " (" + e.place + ")"
 	}
-	return fmt.Sprintf("the data directory %s is new, or not the one that has delivered to %s: %v log, %s, and this is log %s",
-		log.dataDir, who, sinks.ErrForeign, log.theirs, log.ours)
+	return fmt.Sprintf("the data directory %s is new, or is not the one that previously delivered to %s: the destination belongs to log %s, but this is log %s",
+		log.dataDir, who, log.theirs, log.ours)
 }
 
 // Error names the adoption last, because that shuts out a gateway which still delivers there.
 func (e *otherLogError) Error() string {
-	return e.Summary() + ". If the former directory exists, mount it or correct node.dataDir. " +
-		fmt.Sprintf("If another gateway named %s delivers there, give this one its own name and destinations. ", e.cause.otherLog.gateway) +
-		"If the directory is lost, stop the node and run `forebay operator adopt -c FILE`, which goes on where the destinations end"
+	return e.Summary() + ". If the original directory still exists, mount it or correct node.dataDir. " +
+		fmt.Sprintf("If another gateway named %s delivers to the same destination, configure this gateway with its own name and destinations. ", e.cause.otherLog.gateway) +
+		"If the original directory is lost, stop the node and run `forebay operator adopt -c FILE` to continue from the destinations' positions"
 }
 
 func (e *otherLogError) Unwrap() error { return e.err }

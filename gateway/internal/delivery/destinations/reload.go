@@ -121,7 +121,7 @@ func (r *reloadable) close() error {
 // Deliver implements batcher.Sink.
 func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle) error {
 	if r.stale() {
-		return sinks.Reopen(errors.New("the mapping has changed, and the sink is opened again"))
+		return sinks.Reopen(errors.New("the mapping has changed; reopening the sink"))
 	}
 	now := r.now.Load()
 	sink := now.sink

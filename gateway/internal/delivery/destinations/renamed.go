@@ -80,10 +80,10 @@ func (cl *claimer) checkRenamable(was string) error {
 	old, known := cl.lane.Sink(was)
 	until := sinkstate.RenameWaitsFor(cl.lane, was)
 	if old.Detached {
-		until = "its backfill has ended"
+		until = "its backfill has finished"
 	}
 	if known && until != "" {
-		return fmt.Errorf("it was sink %q, which can be renamed once %s: set the old name again", was, until)
+		return fmt.Errorf("sink %q cannot be renamed until %s; restore the old name", was, until)
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (cl *claimer) checkRenamable(was string) error {
 // crash the next start repeats all steps. Nothing is delivered before the last one.
 func (cl *claimer) rename(ctx context.Context, name, was string, sink *sinkbuild.Sink) error {
 	if !cl.allRun(version03) {
-		return fmt.Errorf("it was sink %q, which can be recorded once all nodes run version %v: upgrade the others, or set the old name again", was, version03)
+		return fmt.Errorf("renaming sink %q requires version %v on every node; upgrade the other nodes, or restore the old name", was, version03)
 	}
 	if err := cl.checkRenamable(was); err != nil {
 		return err
@@ -112,16 +112,16 @@ func (cl *claimer) rename(ctx context.Context, name, was string, sink *sinkbuild
 	now, _ := cl.lane.Sink(name)
 	if now.Cursor > old.Cursor {
 		if err := cl.term.SetSinkBack(ctx, name, now.Cursor, old.Cursor); err != nil {
-			return fmt.Errorf("going on where sink %q stands: %w", was, err)
+			return fmt.Errorf("moving the cursor to the position of sink %q: %w", was, err)
 		}
 	}
 	if err := cl.term.Readdress(ctx, was, name); err != nil {
-		return fmt.Errorf("taking over the letters and parked records of sink %q: %w", was, err)
+		return fmt.Errorf("taking over the dead letters, redriven records and parked records of sink %q: %w", was, err)
 	}
 	if err := cl.inherit(ctx, name, &old, now.Destination); err != nil {
-		return fmt.Errorf("taking over what is known of sink %q: %w", was, err)
+		return fmt.Errorf("taking over the stored state of sink %q: %w", was, err)
 	}
-	cl.logger.Info("sink goes on under a new name", "sink", name, "was", was, "lane", cl.number, "next", record.BatchID{Lane: cl.number, Seq: old.Cursor}.String())
+	cl.logger.Info("sink renamed; delivery continues under the new name", "sink", name, "was", was, "lane", cl.number, "next", record.BatchID{Lane: cl.number, Seq: old.Cursor}.String())
 	if err := cl.term.RemoveSink(ctx, was, old.Cursor); err != nil {
 		return err
 	}
@@ -149,6 +149,7 @@ func (cl *claimer) inherit(ctx context.Context, name string, old *record.SinkSta
 	}
 	var refusals []record.Refusal
 	for _, id := range cl.lane.Excluded(old.Name, old.Cursor) {
+		// This reason is stored unmarked, and record.MarkedReason recognizes it by its exact wording.
 		refusals = append(refusals, record.Refusal{RecordID: id, Reason: fmt.Sprintf("left out for sink %s, as it was named before", old.Name)})
 	}
 	return cl.term.Refuse(ctx, name, old.Cursor, true, refusals)

@@ -111,10 +111,10 @@ func (r *Review) withoutLog(claim sinks.Claim) error {
 	want := claim
 	want.Gateway = r.File.Node.Gateway
 	if of := claim.Differs(want, ""); of != "" {
-		return fmt.Errorf("%w: it is of %s", sinks.ErrForeign, of)
+		return fmt.Errorf("%w: it is owned by %s", sinks.ErrForeign, of)
 	}
 	if r.beginsLog() && r.Stopped() {
-		return fmt.Errorf("%w: it is of log %s, and %s has no log: correct node.dataDir; or, if the log is lost, type `forebay operator adopt -c FILE`; or %s",
+		return fmt.Errorf("%w: it is owned by log %s, but %s contains no log; correct node.dataDir; or, if the log is lost, run `forebay operator adopt -c FILE`; or %s",
 			sinks.ErrForeign, claim.LogID, r.File.Node.DataDir, sinks.Elsewhere("destination"))
 	}
 	return nil
@@ -147,8 +147,8 @@ func (cl *claimer) reviewOwner(ctx context.Context, name string, sink *sinkbuild
 			owner.Sink = claim.Sink // the same sink under a new name
 		}
 	}
-	if of := claim.Differs(owner, "set shared = true when all nodes have one and the same"); of != "" {
-		return fmt.Errorf("%w: it is of %s", sinks.ErrForeign, of)
+	if of := claim.Differs(owner, "set shared = true if all nodes use the same destination"); of != "" {
+		return fmt.Errorf("%w: it is owned by %s", sinks.ErrForeign, of)
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ type Step func(context.Context) error
 // CanRewind refuses a rewind while a node could lead that would ignore it.
 func (r *Registry) CanRewind() error {
 	if !r.allRun(version04) {
-		return fmt.Errorf("a sink can be rewound once all nodes run version %v: upgrade the others", version04)
+		return fmt.Errorf("rewinding a sink requires version %v on every node; upgrade the other nodes", version04)
 	}
 	return nil
 }
@@ -38,7 +38,7 @@ func (r *Registry) CanRewind() error {
 // CanRepair is CanRewind for a rewind with any of the [Options].
 func (r *Registry) CanRepair() error {
 	if !r.allRun(version05) {
-		return fmt.Errorf("--apply and --with-refused work once all nodes run version %v: upgrade the others", version05)
+		return fmt.Errorf("--apply and --with-refused require version %v on every node; upgrade the other nodes", version05)
 	}
 	return nil
 }
@@ -47,8 +47,7 @@ func (r *Registry) CanRepair() error {
 type UnrewindableError struct{ Sink, Because string }
 
 func (e *UnrewindableError) Error() string {
-	return fmt.Sprintf("sink %s cannot be rewound, because %s. "+
-		"Write the range into a new destination: `forebay replay -c FILE --sink NAME --from … --to …`", e.Sink, e.Because)
+	return fmt.Sprintf("cannot rewind sink %s because %s. Instead, write the range to a new destination with `forebay replay -c FILE --sink NAME --from … --to …`", e.Sink, e.Because)
 }
 
 // Rewinder builds a configured sink, and touches nothing. The error says why the sink cannot be
@@ -63,9 +62,9 @@ func (r *Registry) Rewinder(lead Lead, name string) (*Rewinder, error) {
 	w := &Rewinder{cl: cl, name: name, live: live}
 	switch {
 	case !w.sink().Rewindable(cl.exactlyOnce(name)):
-		return nil, &UnrewindableError{name, "its destination never takes a batch twice"}
+		return nil, &UnrewindableError{name, "its destination never accepts the same batch twice"}
 	case w.sink().Repair.Forgets && !cl.shared(name) && !cl.exactlyOnce(name): // exactly-once means a lone node
-		return nil, &UnrewindableError{name, "each node has a destination of its own"}
+		return nil, &UnrewindableError{name, "each node has its own separate destination"}
 	}
 	return w, nil
 }
@@ -115,13 +114,13 @@ func (w *Rewinder) Asked(to logpoint.Point) (uint64, error) {
 	r := RewindOf(w.cl.lane, w.name)
 	switch seq, err := to.First(w.cl.lane); {
 	case known.Detached || (r.FromKafka && r.Holds()):
-		return 0, fmt.Errorf("sink %s gets nothing from the log until its backfill has ended. To set it back in Kafka: %s", w.name, command)
+		return 0, fmt.Errorf("cannot rewind sink %s in the log because it is detached until its backfill has finished; to move it back in Kafka, use %s", w.name, command)
 	case errors.Is(err, record.ErrReleased) && len(w.cl.config.KafkaSources()) > 0:
-		return 0, fmt.Errorf("%w. Kafka may reach further: %s", err, command)
+		return 0, fmt.Errorf("%w. Kafka may still have older records; to deliver them, use %s", err, command)
 	case err != nil:
 		return 0, err
 	case seq < known.Joined && !to.Oldest:
-		return 0, fmt.Errorf("sink %s has got the records before batch %v from Kafka, and only Kafka can give them again: %s",
+		return 0, fmt.Errorf("cannot rewind sink %s past batch %v: earlier records were backfilled from Kafka; use %s instead",
 			w.name, w.cl.batch(known.Joined), command)
 	default:
 		return max(seq, known.Joined), nil

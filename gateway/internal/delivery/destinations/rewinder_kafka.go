@@ -74,7 +74,7 @@ func (w *Rewinder) standingInKafka(known record.SinkState) (Standing, error) {
 		return Standing{}, err
 	}
 	if progress.Start == nil {
-		return Standing{}, fmt.Errorf("sink %s has got nothing yet, and its first backfill waits for Kafka: see `forebay status`", w.name)
+		return Standing{}, fmt.Errorf("sink %s has not received any records yet, because its first backfill is waiting for Kafka; see `forebay status`", w.name)
 	}
 	logged := w.cl.led.Positions()
 	next := positions.Offsets{}

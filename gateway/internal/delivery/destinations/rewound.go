@@ -118,7 +118,7 @@ func (cl *claimer) followRewind(id *sinks.Identity) error {
 	id.Rewinds = r.Count
 	switch {
 	case r.Holds() && !cl.rewinding:
-		return fmt.Errorf("it is rewound, and gets nothing before `forebay sinks resume %s`", id.Sink)
+		return fmt.Errorf("the sink has been rewound and will receive nothing until you run `forebay sinks resume %s`", id.Sink)
 	case r.Phase == Lowering || r.Phase == Released:
 		id.Forget, id.Accepted = true, r.Anew
 	case r.Phase == Undone:

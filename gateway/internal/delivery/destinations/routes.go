@@ -121,7 +121,7 @@ func (cl *claimer) route(ctx context.Context, name string) ([]batcher.Route, err
 		return nil, err
 	}
 	if len(now) > maxRoutesText {
-		cl.logger.Warn("the sink's topics are too many to record in the log, so its configured topics also apply to undelivered batches",
+		cl.logger.Warn("the sink has too many topics to record in the log, so its currently configured topics also apply to undelivered batches",
 			"sink", name, "bytes", len(now))
 		// An outdated value would tell the audit and a rewind other topics than the batcher delivers.
 		return nil, sinkstate.Topics.Remove(ctx, cl.term, name)

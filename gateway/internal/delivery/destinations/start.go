@@ -19,7 +19,7 @@ func (cl *claimer) timedStart(name string) (uint64, error) {
 	}
 	first, err := logpoint.Point{Time: at}.First(cl.lane)
 	if err != nil {
-		return 0, fmt.Errorf(`startFrom: %w: write a later time, or "oldest". To get the older records from Kafka, write backfill = %q in its place`,
+		return 0, fmt.Errorf(`startFrom: %w; specify a later time or "oldest". To backfill the older records from Kafka, replace startFrom with backfill = %q`,
 			err, cl.config.Sinks[name].StartFrom)
 	}
 	if first <= cl.lane.FirstSeq() {
@@ -45,7 +45,7 @@ func (cl *claimer) planStart(ctx context.Context, name string) error {
 	case first == 0:
 		return cl.finishStart(ctx, name)
 	case !cl.allRun(version04):
-		return fmt.Errorf("startFrom can be a time once all nodes run version %v: upgrade the others", version04)
+		return fmt.Errorf("using a time in startFrom requires version %v on every node; upgrade the other nodes", version04)
 	}
 	return cl.term.Set(ctx, sinkstate.PlannedStart.Key(name), strconv.FormatUint(first, 10))
 }
@@ -57,13 +57,13 @@ func (cl *claimer) finishStart(ctx context.Context, name string) error {
 		return nil
 	}
 	if oldest := cl.lane.FirstSeq(); oldest > first {
-		cl.logger.Warn("the log has released the batch of startFrom meanwhile: the sink begins at the oldest",
+		cl.logger.Warn("the batch at startFrom has since been released from the log; the sink starts at the oldest remaining batch",
 			"sink", name, "lane", cl.number, "next", cl.batch(oldest).String())
 		first = oldest
 	}
 	if known, _ := cl.lane.Sink(name); known.Cursor > first {
 		if err := cl.term.SetSinkBack(ctx, name, known.Cursor, first); err != nil {
-			return fmt.Errorf("going back to startFrom: %w", err)
+			return fmt.Errorf("moving the cursor back to startFrom: %w", err)
 		}
 	}
 	return sinkstate.PlannedStart.Remove(ctx, cl.term, name)

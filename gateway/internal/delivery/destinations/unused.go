@@ -37,9 +37,9 @@ func (r *Registry) mayRedirect(l laneFacts, name, place string) bool {
 func (cl *claimer) redirect(ctx context.Context, name, place string) error {
 	known, _ := cl.lane.Sink(name)
 	if !cl.allRun(version04) {
-		return fmt.Errorf("it can take another destination once all nodes run version %v: upgrade the others", version04)
+		return fmt.Errorf("switching the sink to a different destination requires version %v on every node; upgrade the other nodes", version04)
 	}
-	cl.logger.Info("the sink has never opened its destination, and takes another one",
+	cl.logger.Info("switching the sink to a different destination, because it never opened the previous one",
 		"sink", name, "lane", cl.number, "from", known.Destination, "to", place)
 	return cl.recordGeneration(ctx, name, place, known.Generation+1)
 }
@@ -60,7 +60,7 @@ func (cl *claimer) checkAgreed(name string) error {
 		}
 	}
 	if missing > 0 {
-		return fmt.Errorf("it waits until all lanes have taken the destination %s: set it on all nodes", own.Destination)
+		return fmt.Errorf("waiting for all lanes to switch to destination %s; configure that destination on every node", own.Destination)
 	}
 	return nil
 }

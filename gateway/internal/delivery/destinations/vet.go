@@ -118,8 +118,8 @@ func (cl *claimer) vetPlace(ctx context.Context, name string, sink *sinkbuild.Si
 		return err
 	}
 	owner := sinks.Claim{Gateway: cl.config.Node.Gateway, LogID: cl.logID, Sink: name, Node: cl.config.Node.ID}
-	if of := claim.Differs(owner, "set shared = true when all nodes have one and the same"); err == nil && of != "" {
-		return fmt.Errorf("%s: %w: it is of %s", place, sinks.ErrForeign, of)
+	if of := claim.Differs(owner, "set shared = true if all nodes use the same destination"); err == nil && of != "" {
+		return fmt.Errorf("%s: %w: it is owned by %s", place, sinks.ErrForeign, of)
 	}
 	return nil
 }

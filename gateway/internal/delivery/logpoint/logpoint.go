@@ -1,5 +1,6 @@
-// Package logpoint reads the places in the log that an operator names, and finds their batches.
-// A time means a batch's cut, never a record's timestamp. The package keeps no state.
+// Package logpoint parses the log positions that an operator specifies, and resolves them to
+// batches. A time always refers to the moment at which a batch was cut, never to a record's
+// timestamp. The package is stateless.
 package logpoint
 
 import (
@@ -25,7 +26,7 @@ type Point struct {
 }
 
 // ErrUnnamedLane says that a list of batches has none of a lane.
-var ErrUnnamedLane = errors.New("name one batch of each lane, separated by commas")
+var ErrUnnamedLane = errors.New("specify one batch for each lane, separated by commas")
 
 // Parse reads "oldest", a time as setting.ParseTime does, or batches such as "0-42,1-40".
 func Parse(text string, now time.Time) (Point, error) {
@@ -39,10 +40,10 @@ func Parse(text string, now time.Time) (Point, error) {
 	for name := range strings.SplitSeq(text, ",") {
 		id, err := record.ParseBatchID(strings.TrimSpace(name))
 		if err != nil {
-			return Point{}, fmt.Errorf("%q is no place in the log: write oldest, batches such as 0-42,1-40, or %s", text, setting.TimeForms)
+			return Point{}, fmt.Errorf("invalid log position %q: expected oldest, batch IDs such as 0-42,1-40, or %s", text, setting.TimeForms)
 		}
 		if _, twice := p.Batches[id.Lane]; twice {
-			return Point{}, fmt.Errorf("%q names two batches of lane %d", text, id.Lane)
+			return Point{}, fmt.Errorf("%q specifies two batches for lane %d", text, id.Lane)
 		}
 		p.Batches[id.Lane] = id.Seq
 	}
@@ -74,10 +75,10 @@ func (e *ReleasedError) Error() string {
 	// The time is rounded up, so that it can be typed in.
 	since := e.Since.Add(time.Second - 1).UTC().Format(time.RFC3339)
 	if e.Adopted {
-		return fmt.Sprintf("%s lies before the adoption at %s, where lane %d begins with batch %v", e.Wanted, since, e.Oldest.Lane, e.Oldest)
+		return fmt.Sprintf("%s is before the adoption at %s, when lane %d started with batch %v", e.Wanted, since, e.Oldest.Lane, e.Oldest)
 	}
-	return fmt.Sprintf("%s is %v: lane %d reaches back to %s, batch %v (see wal.retention)",
-		e.Wanted, record.ErrReleased, e.Oldest.Lane, since, e.Oldest)
+	return fmt.Sprintf("%s is no longer in the log: lane %d only reaches back to %s, batch %v (see wal.retention)",
+		e.Wanted, e.Oldest.Lane, since, e.Oldest)
 }
 
 // Unwrap returns record.ErrReleased.
@@ -101,16 +102,16 @@ func (p Point) First(l Log) (uint64, error) {
 		return cutFrom(l, p.Time.UnixMilli()), nil
 	}
 	if highest := slices.Max(append(slices.Collect(maps.Keys(p.Batches)), 0)); highest >= form.Lanes {
-		return 0, fmt.Errorf("there is no lane %d: the log has %d, counted from 0", highest, form.Lanes)
+		return 0, fmt.Errorf("lane %d does not exist: the log's lane count is %d, and lanes are numbered from 0", highest, form.Lanes)
 	}
 	switch id := (record.BatchID{Lane: form.Lane, Seq: p.Batches[form.Lane]}); {
 	case id.Seq == 0:
-		return 0, fmt.Errorf("no batch of lane %d is named: %w", form.Lane, ErrUnnamedLane)
+		return 0, fmt.Errorf("no batch was specified for lane %d: %w", form.Lane, ErrUnnamedLane)
 	case id.Seq < oldest:
 		released.Wanted = "batch " + id.String()
 		return 0, released
 	case id.Seq > l.LastSeq()+1:
-		return 0, fmt.Errorf("batch %v has not been cut: the next one is %v", id, record.BatchID{Lane: id.Lane, Seq: l.LastSeq() + 1})
+		return 0, fmt.Errorf("batch %v has not been cut yet; the next batch is %v", id, record.BatchID{Lane: id.Lane, Seq: l.LastSeq() + 1})
 	default:
 		return keptFrom(l, id.Seq), nil
 	}

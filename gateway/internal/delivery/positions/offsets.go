@@ -1,8 +1,9 @@
-// Package positions works out where in Kafka a sink stands: for each partition, the first offset
-// that the sink has not been given. Destinations store that with their marks, and the receivers
-// commit the lowest of all sinks to Kafka. Both outlast the log.
+// Package positions computes a sink's positions in Kafka: for each partition, the first offset that
+// has not been delivered to the sink. Destinations store these positions with their marks, and the
+// receivers commit the lowest position of all sinks to Kafka. Both copies survive the loss of the
+// log.
 //
-// recovery/adopt/DESIGN.md has the formats and the reasons.
+// recovery/adopt/DESIGN.md describes the formats and the reasoning behind them.
 package positions
 
 import (

@@ -15,9 +15,9 @@ func WhyReused(l History, from Offsets) string {
 		case adopted != "":
 			return adopted
 		case reuse[p.Topic] == Recreated:
-			return "topic " + p.Topic + " was made anew, and uses its offsets again"
+			return "topic " + p.Topic + " was recreated and reuses its offsets"
 		case reuse[p.Topic] != "":
-			return "the offsets of topic " + p.Topic + " have gone back"
+			return "the offsets of topic " + p.Topic + " moved backward"
 		}
 	}
 	return ""

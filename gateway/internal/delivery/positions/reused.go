@@ -70,13 +70,13 @@ func Reused(l Values, topic string) (why string) {
 	case "":
 		return ""
 	case Recreated:
-		return "topic " + topic + " was made anew before the adoption"
+		return "topic " + topic + " was recreated before the adoption"
 	case WentBack:
-		return "the offsets of topic " + topic + " went back before the adoption"
+		return "the offsets of topic " + topic + " moved backward before the adoption"
 	case OtherCluster:
-		return "topic " + topic + " came from another Kafka cluster before the adoption"
+		return "topic " + topic + " came from a different Kafka cluster before the adoption"
 	case ReadAgain:
-		return "the adoption read offsets of topic " + topic + " again"
+		return "the adoption consumed offsets of topic " + topic + " again"
 	default:
 		return "topic " + topic + " may have used the same offsets before the adoption"
 	}

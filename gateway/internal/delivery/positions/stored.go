@@ -76,10 +76,10 @@ func Parse(text string) (Stored, error) {
 	}
 	err := json.Unmarshal([]byte(text), &version)
 	if err == nil && version.Format != format {
-		return s, fmt.Errorf("the positions have format %d, which this version does not know: use the version that wrote them", version.Format)
+		return s, fmt.Errorf("the stored positions have format %d, which this version does not support; use the version of Forebay that wrote them", version.Format)
 	}
 	if err := cmp.Or(err, json.Unmarshal([]byte(text), &s)); err != nil {
-		return s, fmt.Errorf("the positions are damaged: %w", err)
+		return s, fmt.Errorf("the stored positions are damaged: %w", err)
 	}
 	return s, nil
 }

@@ -26,7 +26,7 @@ func Preview(ctx context.Context, f *config.File, name string) (sinks.Preview, [
 	return preview, append(mappingWarnings(name, f.Sinks[name]), warningsOf(name, sink, nil)...), nil
 }
 
-var errNoPreview = errors.New("cannot show what it would write")
+var errNoPreview = errors.New("does not support previewing its output")
 
 // PreviewOf is Preview for settings that need not be those of a file.
 func PreviewOf(ctx context.Context, c config.Sink) (*Sink, sinks.Preview, error) {
@@ -90,13 +90,13 @@ func mappingWarnings(name string, c config.Sink) (all []string) {
 func WhyLeftOut(m *sinks.Mapping) string {
 	var ways []string
 	if m == nil || m.When != "" {
-		ways = append(ways, "when is false")
+		ways = append(ways, "mapping.when is false")
 	}
 	if m != nil && m.Each != "" {
-		ways = append(ways, "each gives an empty list")
+		ways = append(ways, "mapping.each returns an empty list")
 	}
 	if m != nil && m.Unwrap != "" {
-		ways = append(ways, "unwrap finds no row")
+		ways = append(ways, "mapping.unwrap finds no row")
 	}
 	return strings.Join(ways, ", or ")
 }

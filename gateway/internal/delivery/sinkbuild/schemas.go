@@ -56,7 +56,7 @@ type Completer struct {
 // Complete fetches the columns and builds the sink. After an error it may be called again.
 func (c *Completer) Complete(ctx context.Context) (sink *Sink, err error) {
 	if sinks.IsProbe(ctx) {
-		return nil, errors.New("the columns are not yet fetched from the schema registry")
+		return nil, errors.New("the columns have not been fetched from the schema registry yet")
 	}
 	settings := c.Settings
 	if c.program == nil {
@@ -65,14 +65,14 @@ func (c *Completer) Complete(ctx context.Context) (sink *Sink, err error) {
 		}
 	}
 	if settings.Fetched, err = c.program.WithSchema(ctx); err != nil {
-		return nil, fmt.Errorf("waiting for its columns: %w", err)
+		return nil, fmt.Errorf("waiting for the sink's columns from the schema registry: %w", err)
 	}
 	if _, err = settings.Settings().Check(ctx, quietEnv(settings.Fetched)); err == nil {
 		sink, err = c.Build(settings)
 	}
 	if err != nil {
 		// This is not permanent: the registry may be the wrong one for now.
-		return nil, fmt.Errorf("the settings do not fit the columns of the schema: %s", api.OneLine(err))
+		return nil, fmt.Errorf("the sink's settings do not match the columns of the schema: %s", api.OneLine(err))
 	}
 	return sink, nil
 }

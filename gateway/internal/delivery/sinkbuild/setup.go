@@ -19,7 +19,7 @@ func Setup(ctx context.Context, f *config.File, o sqlsink.SetupOptions) (sqlsink
 	}
 	server := sink.Diagnostics.Server
 	if server == nil {
-		return nil, fmt.Errorf("sink %s is a %s sink: only one for a database server needs tables and grants", o.Sink, c.Kind())
+		return nil, fmt.Errorf("sink %s is a %s sink, and only sinks that write to a database server need tables and grants", o.Sink, c.Kind())
 	}
 	if sink, o.NoColumns = Whole(ctx, c); o.NoColumns == nil {
 		server = sink.Diagnostics.Server

@@ -1,5 +1,6 @@
-// Package sinkbuild makes sinks and their mappings from the configuration. Making one touches
-// nothing outside the process. The package names no kind of sink: sinks/kinds lists them.
+// Package sinkbuild builds sinks and their mappings from the configuration. Building a sink has no
+// effect outside the process. The package does not refer to any specific kind of sink; the kinds
+// are listed in sinks/kinds.
 package sinkbuild
 
 import (
@@ -121,7 +122,7 @@ func PlaceholderMapper(c config.Sink) sinks.Mapper {
 	}
 	mapper, err := Mapper(&m)
 	if err != nil { // cannot happen: each name occurs once, and each value is nil
-		panic("sinkbuild: a mapping of names does not compile: " + err.Error())
+		panic("sinkbuild: the placeholder mapping does not compile: " + err.Error())
 	}
 	return mapper
 }

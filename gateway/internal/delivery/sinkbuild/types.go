@@ -27,8 +27,8 @@ func ChangedTypes(ctx context.Context, from, to *config.File) (warnings []string
 		was, is := storedTypes(ctx, before), storedTypes(ctx, after)
 		for _, column := range slices.Sorted(maps.Keys(is)) {
 			if old, ok := was[column]; ok && old != is[column] {
-				warnings = append(warnings, fmt.Sprintf("sinks.%s: column %q changes from %s to %s, and readers may fail on a folder "+
-					"that has files of both types: give the column a new name, or write the new type with a new sink", name, column, old, is[column]))
+				warnings = append(warnings, fmt.Sprintf("sinks.%s: the type of column %q changes from %s to %s, and readers may fail on a folder that contains files with both types; "+
+					"rename the column, or write the new type with a new sink", name, column, old, is[column]))
 			}
 		}
 	}

@@ -1,8 +1,8 @@
-// Package sinkstate declares the values that a lane's log stores for each sink, and applies a
-// rename or a removal to all of them.
+// Package sinkstate declares the values that a lane's log stores for each sink, and updates all of
+// them when a sink is renamed or removed.
 //
-// The package knows the keys, but does not interpret the contents. The design page of package
-// destinations describes the contents and the crash points.
+// The package defines the keys, but does not interpret the contents of the values. The design
+// document of package destinations describes the contents and the crash points.
 package sinkstate
 
 import (
@@ -49,8 +49,8 @@ var table = [...]declaration{
 	Topics:          {key: "topics", layout: onePerSink, onRename: copied},
 	FormerName:      {key: "was", layout: onePerSink, onRename: rewritten},
 	Rewind:          {key: "rewind", layout: onePerSink, onRename: copied},
-	PlannedStart:    {key: "start", layout: onePerSink, onRename: prevents, until: "it has been started under that name"},
-	PlannedBackfill: {key: "backfill", layout: onePerSink, onRename: prevents, until: "its backfill has ended"},
+	PlannedStart:    {key: "start", layout: onePerSink, onRename: prevents, until: "it has started under that name"},
+	PlannedBackfill: {key: "backfill", layout: onePerSink, onRename: prevents, until: "its backfill has finished"},
 	Notices:         {key: "misread", layout: onePerSink, onRename: dropped},
 	Adopted:         {key: "adopted", layout: inPieces, onRename: copied},
 	Fenced:          {key: "fenced", layout: onePerLane, onRename: copied},

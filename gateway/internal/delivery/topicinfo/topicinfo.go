@@ -1,5 +1,5 @@
-// Package topicinfo tells a sink about the topics that its records come from. It asks each
-// receiver's brokers with that receiver's login, and keeps no state.
+// Package topicinfo provides a sink with information about the topics that its records come from.
+// It queries each receiver's brokers with that receiver's credentials, and is stateless.
 package topicinfo
 
 import (
@@ -38,7 +38,7 @@ func (f Finder) Find(ctx context.Context, topics, keys []string) ([]sinks.Origin
 		cfg.Topics, cfg.Pattern = names, pattern
 		found, err := receiver.DescribeTopics(ctx, cfg, keys)
 		if err != nil {
-			return nil, fmt.Errorf("asking the brokers of %s: %w", from.Key("kafka"), err)
+			return nil, fmt.Errorf("querying the brokers of %s: %w", from.Key("kafka"), err)
 		}
 		for _, t := range found {
 			all = append(all, sinks.Origin{Topic: record.LogTopic(from.Prefix(), t.Name), Partitions: t.Partitions, Config: t.Config})

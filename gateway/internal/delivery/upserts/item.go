@@ -1,8 +1,10 @@
-// Package upserts follows each key of a table through the batches of a rewind. A [Check] finds what
-// would end wrong, and a [Plan] tells the sink which rows later ones replace.
+// Package upserts tracks each key of a table through the batches that a rewind redelivers. A
+// [Check] finds the keys that would end up in the wrong state, and a [Plan] identifies for the sink
+// which rows are superseded by later ones.
 //
-// Both sort in temporary files, so their memory is bounded. Each value is for one goroutine, unless
-// it says otherwise. recovery/rewind/DESIGN.md has the rules.
+// Both sort their data in temporary files, so their memory use is bounded. Values in this package
+// are not safe for concurrent use unless their documentation states otherwise.
+// recovery/rewind/DESIGN.md describes the rules.
 package upserts
 
 import (
@@ -63,7 +65,7 @@ const runItems = 1 << 16
 
 func newSorter(dir string, order func(a, b item) int) *extsort.Sorter[item] {
 	return extsort.New(extsort.Config[item]{
-		Dir: dir, Advice: "make room in the data directory, or rewind less far", RunItems: runItems, Order: order,
+		Dir: dir, Advice: "free up space in the data directory, or rewind to a later position", RunItems: runItems, Order: order,
 		TextBytes: func(it item) int { return len(it.Version) + len(it.note) },
 		Append:    func(b []byte, it, _ item) []byte { return appendItem(b, it) },
 		Parse:     func(b []byte, _ item) item { return parseItem(b) },

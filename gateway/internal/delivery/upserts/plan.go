@@ -103,7 +103,7 @@ func (r *planReader) rowsAt(slot record.Slot, offset int64, into map[int]record.
 			return nil
 		case it.Index < slot.Index:
 		case it.Offset != offset:
-			return fmt.Errorf("offset %d came in place of %d: please report this", offset, it.Offset)
+			return fmt.Errorf("read offset %d but expected offset %d; please report this as a bug", offset, it.Offset)
 		default:
 			into[int(it.Row)] = record.Superseded{Whole: it.Is(readback.Whole), Columns: it.Columns}
 		}

@@ -39,10 +39,10 @@ func withBody[T any](serve func(r *http.Request, body T) (any, error)) endpoint 
 		d.DisallowUnknownFields()
 		err := d.Decode(&body)
 		if err == nil && d.More() {
-			err = errors.New("more than one value")
+			err = errors.New("expected a single JSON value, but found more than one")
 		}
 		if err != nil {
-			return nil, invalid("the body of the request: " + err.Error())
+			return nil, invalid("cannot parse the request body: " + err.Error())
 		}
 		return serve(r, body)
 	}

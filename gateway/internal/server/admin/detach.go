@@ -16,7 +16,7 @@ type Detacher interface {
 func detachRoutes(node Node) []Route {
 	detacher, able := node.(Detacher)
 	return []Route{{
-		Pattern: "POST /api/v1/sinks/{name}/detach", Summary: "Pauses a sink and frees the log from it. Its resume backfills from Kafka.",
+		Pattern: "POST /api/v1/sinks/{name}/detach", Summary: "Pauses a sink and detaches it from the log. When the sink is resumed, it backfills from Kafka.",
 		Body: api.DetachOrder{DryRun: true, AcceptMissing: true}, Answer: api.SinkDetached{},
 		Serve: withBody(func(r *http.Request, order api.DetachOrder) (any, error) {
 			if !able {

@@ -11,7 +11,7 @@ func serveDiscard(parked ParkedStore) endpoint {
 	return withBody(func(r *http.Request, body api.Discard) (any, error) {
 		switch {
 		case body.All && len(body.IDs) > 0, !body.All && body.Sink != "":
-			return nil, invalid(`say which parked records to discard: either "ids", or "all" with an optional "sink"`)
+			return nil, invalid(`specify which parked records to discard: either "ids", or "all" with an optional "sink"`)
 		case body.All:
 			return parked.DiscardAllParked(r.Context(), body.Lane, body.Sink)
 		}

@@ -17,12 +17,12 @@ type Drainer interface {
 func drainRoutes(node Node) []Route {
 	drainer, ok := node.(Drainer)
 	return []Route{{
-		Pattern: "POST /api/v1/drain", Summary: "Holds the intake and tells what is left to deliver, or lets the intake go on.",
+		Pattern: "POST /api/v1/drain", Summary: "Pauses ingestion and reports what remains to be delivered, or resumes ingestion.",
 		Body: api.DrainOrder{DryRun: true}, Answer: api.Drain{},
 		Serve: withBody(func(r *http.Request, body api.DrainOrder) (any, error) {
 			switch {
 			case body.Continue && body.Undo:
-				return nil, invalid("say either continue or undo")
+				return nil, invalid(`"continue" and "undo" cannot be combined`)
 			case !ok:
 				return nil, api.ErrNotFound
 			}

@@ -76,7 +76,7 @@ func (g *Gate) Guard(s *http.Server) {
 			if !conn.answering(1) {
 				// The connection is being closed. A handler would act, and its answer would be
 				// lost.
-				http.Error(w, "too many connections: try again", http.StatusServiceUnavailable)
+				http.Error(w, "too many connections; try again", http.StatusServiceUnavailable)
 				return
 			}
 			defer conn.answering(-1)

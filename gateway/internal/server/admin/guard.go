@@ -54,7 +54,7 @@ func isToken(given, token string) bool {
 	return subtle.ConstantTimeCompare(a[:], b[:]) == 1 && token != ""
 }
 
-const howToSend = `send it as "Authorization: Bearer …", or set FOREBAY_TOKEN for the commands`
+const howToSend = `send it as "Authorization: Bearer …", or set FOREBAY_TOKEN for the command line`
 
 // readDenial tells why a request may not read, or returns "" if it may.
 func (g *guard) readDenial(r *http.Request) (status int, why string) {
@@ -64,9 +64,9 @@ func (g *guard) readDenial(r *http.Request) (status int, why string) {
 	case tokens.Read == "" || isToken(given, tokens.Read) || isToken(given, tokens.Change):
 		return 0, ""
 	case !sent:
-		return http.StatusUnauthorized, "reading needs the token of node.readToken or node.token: " + howToSend
+		return http.StatusUnauthorized, "read access requires the token in node.readToken or node.token; " + howToSend
 	}
-	return http.StatusUnauthorized, "reading needs the token of node.readToken or node.token, and another one was sent: see FOREBAY_TOKEN"
+	return http.StatusUnauthorized, "invalid token: read access requires the token in node.readToken or node.token; check FOREBAY_TOKEN"
 }
 
 // denial tells why a request does not pass the guard, or returns "" if it does. The request needs
@@ -76,22 +76,22 @@ func (g *guard) denial(r *http.Request) (status int, why string) {
 	given, sent := bearer(r)
 	switch {
 	case g.fromAnotherSite(r, tokens.Change != ""):
-		return http.StatusForbidden, "this is guarded, and a page of another site asks for it"
+		return http.StatusForbidden, "cross-origin request rejected: a web page from another site cannot access this protected endpoint"
 	case isToken(given, tokens.Read):
-		return http.StatusForbidden, "this needs the token of node.token, and that of node.readToken was sent, which may only read"
+		return http.StatusForbidden, "permission denied: this request requires the token in node.token, but the read-only token in node.readToken was sent"
 	case isToken(given, tokens.Change):
 		return 0, ""
 	case tokens.Change != "" && !sent:
-		return http.StatusUnauthorized, "this needs the token: " + howToSend
+		return http.StatusUnauthorized, "this request requires the token in node.token; " + howToSend
 	case tokens.Change != "":
-		return http.StatusUnauthorized, "this needs the token of node.token, and another one was sent: see FOREBAY_TOKEN"
+		return http.StatusUnauthorized, "invalid token: this request requires the token in node.token; check FOREBAY_TOKEN"
 	}
-	const onlyHere = "without node.token this is only possible from the node's own machine, by its loopback address"
+	const onlyHere = "node.token is not set, so this request is only allowed from the node's own machine through its loopback address"
 	if !loopback(r.RemoteAddr) || !loopback(hostOf(r)) {
 		return http.StatusForbidden, onlyHere
 	}
 	if sign := proxySign(r); sign != "" {
-		return http.StatusForbidden, onlyHere + "; " + sign + " is a sign of a proxy: ask the node directly, or set node.token"
+		return http.StatusForbidden, onlyHere + "; " + sign + " indicates that the request passed through a proxy; connect to the node directly, or set node.token"
 	}
 	return 0, ""
 }

@@ -25,7 +25,7 @@ func serveReady(node Reporter, g *guard) http.HandlerFunc {
 		if _, why := g.readDenial(r); why == "" {
 			body.Reasons, body.Problems = append(body.Reasons, reasons...), cache.problems(reasons)
 		} else if !body.Ready {
-			body.Reasons = []string{"the reasons are not shown: " + why}
+			body.Reasons = []string{"the reasons are hidden: " + why}
 		}
 		answer(w, status, body)
 	}
@@ -41,7 +41,7 @@ func serveStatus(node Reporter) endpoint {
 		case "node":
 			return ownStatus(node), nil
 		}
-		return nil, invalid("view takes node, or is left out")
+		return nil, invalid(`"view" must be "node" or omitted`)
 	}
 }
 
@@ -61,7 +61,7 @@ func serveBatches(node Reporter) endpoint {
 			}
 			n, err := strconv.ParseUint(query.Get(name), 10, bits)
 			if err != nil {
-				return 0, invalid(name + " takes a whole number")
+				return 0, invalid(name + " must be a non-negative integer")
 			}
 			return n, nil
 		}
@@ -92,7 +92,7 @@ func serveResume(sinks SinkControl) endpoint {
 		}
 		switch {
 		case err != nil:
-			return nil, invalid("the body of the request: " + err.Error())
+			return nil, invalid("cannot parse the request body: " + err.Error())
 		case rewinds:
 			return rewinder.ResumeSink(r.Context(), r.PathValue("name"), body)
 		case body.AcceptMissing:
@@ -117,7 +117,7 @@ func serveParkedRecord(parked ParkedStore) endpoint {
 		lane, err1 := strconv.ParseUint(r.PathValue("lane"), 10, 32)
 		id, err2 := strconv.ParseUint(r.PathValue("id"), 10, 64)
 		if err1 != nil || err2 != nil {
-			return nil, invalid("want /api/v1/parked/<lane>/<id>")
+			return nil, invalid("expected a path of the form /api/v1/parked/<lane>/<id>")
 		}
 		found, err := parked.ParkedRecord(r.Context(), uint32(lane), id)
 		return api.ShowRecord(found), err
@@ -127,7 +127,7 @@ func serveParkedRecord(parked ParkedStore) endpoint {
 func serveSkip(intake IntakeControl) endpoint {
 	return withBody(func(r *http.Request, body api.Skip) (any, error) {
 		if body.Topic == "" || body.Partition == nil {
-			return nil, invalid("say topic and partition of the gap to skip")
+			return nil, invalid(`"topic" and "partition" are required to identify the gap to skip`)
 		}
 		return intake.SkipGap(r.Context(), body.Topic, *body.Partition, body.DryRun)
 	})
@@ -136,7 +136,7 @@ func serveSkip(intake IntakeControl) endpoint {
 func serveAcceptCluster(intake IntakeControl) endpoint {
 	return withBody(func(r *http.Request, body api.AcceptCluster) (any, error) {
 		if body.Cluster == "" {
-			return nil, invalid("say the id of the Kafka cluster to go on with")
+			return nil, invalid(`"cluster" is required: specify the ID of the Kafka cluster to accept`)
 		}
 		return struct{}{}, intake.AcceptCluster(r.Context(), body.Cluster)
 	})
@@ -149,7 +149,7 @@ func serveCluster(cluster ClusterReporter) endpoint {
 func serveAdd(members Membership) endpoint {
 	return withBody(func(r *http.Request, body api.MemberAddition) (any, error) {
 		if body.Node == "" || body.Address == "" {
-			return nil, invalid("say the node to add and its address")
+			return nil, invalid(`"node" and "address" are required: specify the node to add and its address`)
 		}
 		return members.AddMember(r.Context(), body.Node, body.Address)
 	})
@@ -158,7 +158,7 @@ func serveAdd(members Membership) endpoint {
 func serveRemoveMember(members Membership) endpoint {
 	return withBody(func(r *http.Request, body api.MemberName) (any, error) {
 		if body.Node == "" {
-			return nil, invalid("say the node to remove")
+			return nil, invalid(`"node" is required: specify the node to remove`)
 		}
 		return members.RemoveMember(r.Context(), body.Node)
 	})
@@ -167,7 +167,7 @@ func serveRemoveMember(members Membership) endpoint {
 func serveReplace(members Membership) endpoint {
 	return withBody(func(r *http.Request, body api.MemberReplacement) (any, error) {
 		if body.Old == "" || body.Node == "" || body.Address == "" {
-			return nil, invalid("say the old node, the new one and its address")
+			return nil, invalid(`"old", "node" and "address" are required: specify the old node, the new node and the new node's address`)
 		}
 		return members.ReplaceMember(r.Context(), body.Old, body.Node, body.Address)
 	})
@@ -176,7 +176,7 @@ func serveReplace(members Membership) endpoint {
 func serveTransfer(leads Leadership) endpoint {
 	return withBody(func(r *http.Request, body api.LeadTransfer) (any, error) {
 		if body.Lane == nil {
-			return nil, invalid("say the lane")
+			return nil, invalid(`"lane" is required`)
 		}
 		return leads.TransferLead(r.Context(), *body.Lane, body.To)
 	})
@@ -185,7 +185,7 @@ func serveTransfer(leads Leadership) endpoint {
 func serveStepDown(leads Leadership) endpoint {
 	return withBody(func(r *http.Request, body api.MemberName) (any, error) {
 		if body.Node == "" {
-			return nil, invalid("say the node that is to lead nothing")
+			return nil, invalid(`"node" is required: specify the node that should step down`)
 		}
 		return leads.StepDown(r.Context(), body.Node)
 	})

@@ -18,7 +18,7 @@ func listQuery(query url.Values) (part api.Part, limit uint64, err error) {
 	if query.Has("lane") {
 		lane, err := strconv.ParseUint(query.Get("lane"), 10, 32)
 		if err != nil {
-			return part, 0, invalid("lane takes a whole number")
+			return part, 0, invalid("lane must be a non-negative integer")
 		}
 		part.Lane = new(uint32(lane))
 	}
@@ -30,7 +30,7 @@ func listQuery(query url.Values) (part api.Part, limit uint64, err error) {
 	}
 	if query.Has("limit") {
 		if limit, err = strconv.ParseUint(query.Get("limit"), 10, 64); err != nil || limit == 0 {
-			return part, 0, invalid("limit takes a whole number from 1 on")
+			return part, 0, invalid("limit must be a positive integer")
 		}
 	}
 	return part, limit, nil

@@ -19,7 +19,7 @@ type OffsetControl interface {
 func offsetRoutes(node Node) []Route {
 	offsets, ok := node.(OffsetControl)
 	return []Route{{
-		Pattern: "GET /api/v1/lag", Who: Readers, Summary: "What waits in Kafka for each partition, and since when.",
+		Pattern: "GET /api/v1/lag", Who: Readers, Summary: "Returns the Kafka lag of each partition and the age of its oldest unconsumed record.",
 		Answer: api.Lag{}, Serve: endpoint(func(r *http.Request) (any, error) {
 			if !ok {
 				return api.Lag{Partitions: []api.PartitionLag{}, Problems: []string{}}, nil
@@ -27,12 +27,12 @@ func offsetRoutes(node Node) []Route {
 			return offsets.Lag(r.Context())
 		}),
 	}, {
-		Pattern: "POST /api/v1/offsets/set", Summary: "Sets the next offsets of a topic, and tells what that repeats or skips.",
+		Pattern: "POST /api/v1/offsets/set", Summary: "Sets the next offsets to consume for a topic, and reports how many offsets are repeated or skipped.",
 		Body: api.OffsetsOrder{Topic: "clicks", To: "latest", DryRun: true}, Answer: api.OffsetsSet{},
 		Serve: withBody(func(r *http.Request, body api.OffsetsOrder) (any, error) {
 			switch {
 			case body.Topic == "" || body.To == "":
-				return nil, invalid("say the topic, and where to set it to")
+				return nil, invalid(`"topic" and "to" are required: specify the topic and the position to set its offsets to`)
 			case !ok:
 				return nil, api.ErrNotFound
 			}

@@ -13,7 +13,7 @@ var openAPI string
 
 func openAPIRoutes() []Route {
 	return []Route{{
-		Pattern: "GET /api/v1/openapi.json", Who: Anybody, Summary: "This description of the API.",
+		Pattern: "GET /api/v1/openapi.json", Who: Anybody, Summary: "Returns this OpenAPI description.",
 		Answer: map[string]any{},
 		Serve: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", jsonType)

@@ -29,52 +29,52 @@ func pageRoutes(node Node) []Route {
 		page = n.Page()
 	}
 	all := []Route{{
-		Pattern: "GET /{$}", Who: Anybody, Summary: "The web page.",
+		Pattern: "GET /{$}", Who: Anybody, Summary: "Returns the web UI.",
 		Answer: Media("text/html"), Serve: servePageFile(page),
 	}, {
-		Pattern: "GET /assets/{name}", Who: Anybody, Summary: "A script, style sheet or icon of the web page.",
+		Pattern: "GET /assets/{name}", Who: Anybody, Summary: "Returns a script, style sheet or icon of the web UI.",
 		Answer: Media("*/*"), Serve: servePageFile(page),
 	}, {
-		Pattern: "GET /api/v1/page/events", Who: Readers, Summary: "Server-sent events: the state of the gateway, once a second.",
+		Pattern: "GET /api/v1/page/events", Who: Readers, Summary: "Streams the state of the gateway once per second as server-sent events.",
 		Answer: Media(eventType), Serve: &eventStreams{page: page},
 	}, {
-		Pattern: "GET /api/v1/page/history", Who: Readers, Summary: "Timelines of rates, delays, lag and the log's size.",
+		Pattern: "GET /api/v1/page/history", Who: Readers, Summary: "Returns time series of rates, delays, lag and log size.",
 		Query: []Parameter{
-			{"span", "1h", "How far back, from 1m to 24h. The default is 5m."},
-			{"sink", "files", "The delays of this sink alone, and its rates."},
+			{"span", "1h", "The time span to return, from 1m to 24h. The default is 5m."},
+			{"sink", "files", "Restricts the delays to this sink, and includes the sink's rates."},
 		},
 		Answer: api.History{}, Serve: serveHistory(page),
 	}, {
-		Pattern: "GET /api/v1/page/partitions", Who: Readers, Summary: "100 partitions of all lanes, worst first.",
+		Pattern: "GET /api/v1/page/partitions", Who: Readers, Summary: "Lists up to 100 partitions across all lanes, worst first.",
 		Query: []Parameter{
-			{"match", "clicks", "Words that must each match the topic, the number or the state."},
-			{"topic", "clicks", "Only this topic."},
-			{"sort", "-lag", "One of topic, partition, lane, state, next, end and lag. A - before it descends."},
-			{"skip", uint32(100), "How many partitions to leave out at the start."},
+			{"match", "clicks", "Search terms, each of which must match the topic, the partition number or the state."},
+			{"topic", "clicks", "Restricts the result to this topic."},
+			{"sort", "-lag", "The sort column: topic, partition, lane, state, next, end or lag. Prefix it with - for descending order."},
+			{"skip", uint32(100), "The number of partitions to skip at the start of the list."},
 		},
 		Answer: api.PartitionRows{}, Serve: serveRows(page, WebPage.Partitions),
 	}, {
-		Pattern: "GET /api/v1/page/topics", Who: Readers, Summary: "50 topics with their rates, lag and sinks, worst first.",
+		Pattern: "GET /api/v1/page/topics", Who: Readers, Summary: "Lists up to 50 topics with their rates, lag and sinks, worst first.",
 		Query: []Parameter{
-			{"match", "clicks", "Words that must each match the topic or one of its sinks."},
-			{"topic", "clicks", "Only this topic."},
-			{"sink", "files", "Only the topics of this sink."},
-			{"sort", "-rate", "One of topic, partitions, troubled, lag, rate, lastRecord and sinks. A - before it descends."},
-			{"skip", uint32(50), "How many topics to leave out at the start."},
+			{"match", "clicks", "Search terms, each of which must match the topic or one of its sinks."},
+			{"topic", "clicks", "Restricts the result to this topic."},
+			{"sink", "files", "Restricts the result to the topics of this sink."},
+			{"sort", "-rate", "The sort column: topic, partitions, troubled, lag, rate, lastRecord or sinks. Prefix it with - for descending order."},
+			{"skip", uint32(50), "The number of topics to skip at the start of the list."},
 		},
 		Answer: api.TopicRows{}, Serve: serveRows(page, WebPage.Topics),
 	}, {
-		Pattern: "GET /api/v1/page/sinks/{name}", Who: Readers, Summary: "A sink's kind, destination, topics, mapping and columns, without secrets.",
+		Pattern: "GET /api/v1/page/sinks/{name}", Who: Readers, Summary: "Returns a sink's kind, destination, topics, mapping and columns, without secrets.",
 		Answer: api.SinkSetup{}, Serve: endpoint(func(r *http.Request) (any, error) { return page.Sink(r.Context(), r.PathValue("name")) }),
 	}, {
-		Pattern: "GET /api/v1/page/batches", Who: Readers, Summary: "25 batches of all lanes, without their ranges.",
+		Pattern: "GET /api/v1/page/batches", Who: Readers, Summary: "Lists up to 25 batches across all lanes, without their offset ranges.",
 		Query: []Parameter{
-			{"state", "active", `"active" lists oldest first. "completed", the default, lists newest first.`},
-			{"from", "12.40.33", `The "next" of the page before.`},
+			{"state", "active", `Either "active", which is listed oldest first, or "completed" (the default), which is listed newest first.`},
+			{"from", "12.40.33", `The "next" value of the previous page.`},
 		},
 		Answer: api.BatchRows{}, Serve: serveBatchRows(page),
 	}, {
-		Pattern: "GET /api/v1/page/batches/{batch}", Who: Readers, Summary: "One batch, as the leader of its lane knows it.",
+		Pattern: "GET /api/v1/page/batches/{batch}", Who: Readers, Summary: "Returns one batch, as reported by the leader of its lane.",
 		Answer: api.Batch{}, Serve: serveOneBatch(page),
 	}}
 	if page == nil {
@@ -85,7 +85,7 @@ func pageRoutes(node Node) []Route {
 	return all
 }
 
-var errNoFile = fmt.Errorf("%w: there is nothing at this address", api.ErrNotFound)
+var errNoFile = fmt.Errorf("%w: no resource exists at this path", api.ErrNotFound)
 
 // fileTypes does not depend on the machine's mime.types, which may be wrong about scripts.
 var fileTypes = map[string]string{
@@ -117,7 +117,7 @@ func serveHistory(page PageUpdates) endpoint {
 		query := r.URL.Query()
 		span, err := time.ParseDuration(cmp.Or(query.Get("span"), "5m"))
 		if err != nil || span < time.Minute || span > 24*time.Hour {
-			return nil, invalid("span takes a duration from 1m to 24h")
+			return nil, invalid("span must be a duration between 1m and 24h")
 		}
 		return page.History(span, query.Get("sink")), nil
 	}
@@ -130,9 +130,9 @@ func serveRows[Rows any](page WebPage, list func(WebPage, context.Context, api.R
 		skip, err := strconv.ParseUint(cmp.Or(query.Get("skip"), "0"), 10, 31)
 		switch {
 		case err != nil:
-			return nil, invalid("skip takes a whole number")
+			return nil, invalid("skip must be a non-negative integer")
 		case len(query.Get("match")) > maxMatch:
-			return nil, invalid(fmt.Sprintf("match takes at most %d bytes", maxMatch))
+			return nil, invalid(fmt.Sprintf("match must be at most %d bytes long", maxMatch))
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), eventWait)
 		defer cancel()
@@ -147,13 +147,13 @@ func serveBatchRows(page PageLists) endpoint {
 		query := r.URL.Query()
 		state := cmp.Or(query.Get("state"), "completed")
 		if state != "active" && state != "completed" {
-			return nil, invalid("state takes active or completed")
+			return nil, invalid(`state must be "active" or "completed"`)
 		}
 		var from []uint64
 		for text := range strings.FieldsFuncSeq(query.Get("from"), func(r rune) bool { return r == '.' }) {
 			seq, err := strconv.ParseUint(text, 10, 64)
 			if err != nil {
-				return nil, invalid(`from takes the "next" of the page before, such as 12.40.33`)
+				return nil, invalid(`from must be the "next" value of the previous page, such as 12.40.33`)
 			}
 			from = append(from, seq)
 		}

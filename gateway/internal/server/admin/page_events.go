@@ -40,7 +40,7 @@ func (s *eventStreams) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	number, update, err := s.next(r.Context(), 0)
 	if err != nil {
-		answer(w, http.StatusServiceUnavailable, api.Problem{Error: "the node cannot tell its state: " + api.OneLine(err)})
+		answer(w, http.StatusServiceUnavailable, api.Problem{Error: "the node cannot report its state: " + api.OneLine(err)})
 		return
 	}
 	w.Header().Set("Content-Type", eventType)

@@ -55,8 +55,8 @@ func (p *problemCache) problems(reasons []string) []api.Finding {
 	}
 	return append(api.Diagnose(api.Status{Reasons: reasons}, nil), api.Finding{
 		Severity: api.SeverityWarning, Kind: "incomplete",
-		Text: "This list may lack something: a node or a disk is slow to answer.",
-		Help: "`forebay status` waits longer.",
+		Text: "This list may be incomplete because a node or a disk is responding slowly.",
+		Help: "Run `forebay status`, which waits longer for a response.",
 	})
 }
 

@@ -42,21 +42,21 @@ func recordRoutes(node Node) []Route {
 	readers := &recordReaders{turns: make(chan struct{}, maxReaders)}
 	readers.node, _ = node.(RecordNode)
 	return []Route{{
-		Pattern: "GET /api/v1/tail", Who: Operators, Summary: "The records of all lanes that follow a place in the log.",
+		Pattern: "GET /api/v1/tail", Who: Operators, Summary: "Returns the records that follow a position in the log, across all lanes.",
 		Query: []Parameter{
-			{"after", "now", `The "next" of the answer before. The default is "now", the end of the log.`},
-			{"topic", "clicks", "Only this topic."},
-			{"sink", "files", "Only what this sink gets, and what it would write."},
+			{"after", "now", `The "next" value of the previous response. The default is "now", which means the end of the log.`},
+			{"topic", "clicks", "Restricts the result to this topic."},
+			{"sink", "files", "Restricts the result to the records that this sink receives, and includes what the sink would write."},
 		},
 		Answer: api.Tail{}, Serve: readers.inTurn(readers.tail),
 	}, {
-		Pattern: "GET /api/v1/trace/{topic}/{partition}/{offset}", Who: Operators, Summary: "A record's batch, and its fate at each sink.",
+		Pattern: "GET /api/v1/trace/{topic}/{partition}/{offset}", Who: Operators, Summary: "Returns the batch that contains a record, and the record's outcome at each sink.",
 		Answer: api.Trace{}, Serve: readers.inTurn(readers.trace),
 	}, {
-		Pattern: "GET /api/v1/batches/{batch}/records", Who: Operators, Summary: "The first 10 records of a batch.",
+		Pattern: "GET /api/v1/batches/{batch}/records", Who: Operators, Summary: "Returns the first 10 records of a batch.",
 		Answer: api.BatchRecords{}, Serve: readers.inTurn(readers.first),
 	}, {
-		Pattern: "GET /api/v1/topics/{topic}/records", Who: Operators, Summary: "The newest 10 records of a topic.",
+		Pattern: "GET /api/v1/topics/{topic}/records", Who: Operators, Summary: "Returns the newest 10 records of a topic.",
 		Answer: api.TopicRecords{}, Serve: readers.inTurn(readers.newest),
 	}}
 }
@@ -78,7 +78,7 @@ func (s *recordReaders) inTurn(serve endpoint) http.HandlerFunc {
 		case s.turns <- struct{}{}:
 			defer func() { <-s.turns }()
 		case <-time.After(readerWait):
-			answer(w, http.StatusServiceUnavailable, api.Problem{Error: fmt.Sprintf("this node is reading records for %d others: try again", maxReaders)})
+			answer(w, http.StatusServiceUnavailable, api.Problem{Error: fmt.Sprintf("this node is already reading records for %d other requests; try again", maxReaders)})
 			return
 		}
 		ctx, cancel := context.WithCancel(r.Context())
@@ -105,7 +105,7 @@ func (s *recordReaders) trace(r *http.Request) (any, error) {
 	partition, err1 := strconv.ParseUint(r.PathValue("partition"), 10, 31)
 	offset, err2 := strconv.ParseUint(r.PathValue("offset"), 10, 63)
 	if err1 != nil || err2 != nil {
-		return nil, invalid("the partition and the offset are whole numbers from 0 on")
+		return nil, invalid("the partition and the offset must be non-negative integers")
 	}
 	return s.node.Records().Trace(r.Context(), record.RecordID{Topic: r.PathValue("topic"), Partition: int32(partition), Offset: int64(offset)})
 }

@@ -44,13 +44,13 @@ const maxLimitTime = 366 * 24 * time.Hour
 func reloadRoutes(node Node) []Route {
 	reloader, able := node.(Reloader)
 	all := []Route{{
-		Pattern: "POST /api/v1/config/reload", Summary: "Makes all nodes read their files again, and take the changes.",
+		Pattern: "POST /api/v1/config/reload", Summary: "Rereads the configuration file on every node and applies the changes.",
 		Body: api.ReloadRequest{}, Answer: api.Reloaded{}, Serve: serveReload(reloader),
 	}, {
-		Pattern: "GET /api/v1/config/history", Who: Readers, Summary: "Who changed the configuration, when and how, newest first.",
+		Pattern: "GET /api/v1/config/history", Who: Readers, Summary: "Lists configuration changes, newest first, with who made each change and when.",
 		Answer: []api.ConfigEvent{}, Serve: endpoint(func(r *http.Request) (any, error) { return reloader.ConfigHistory(r.Context()) }),
 	}, {
-		Pattern: "POST /api/v1/receiver/limit", Summary: "Overrides the maxRate of a receiver, or ends that.",
+		Pattern: "POST /api/v1/receiver/limit", Summary: "Overrides a receiver's maxRate, or clears the override.",
 		Body: api.LimitRequest{MaxRate: new(int64(20000)), ForSeconds: 3600}, Answer: api.RateLimits{}, Serve: serveLimit(reloader),
 	}}
 	if able {
@@ -88,11 +88,11 @@ func serveReload(node Reloader) endpoint {
 			d := json.NewDecoder(bytes.NewReader(text))
 			d.DisallowUnknownFields() // a misspelled dryRun must not reload
 			if err = d.Decode(&body); err == nil && d.More() {
-				err = errors.New("more than one value")
+				err = errors.New("expected a single JSON value, but found more than one")
 			}
 		}
 		if err != nil {
-			return nil, invalid("the body of the request: " + err.Error())
+			return nil, invalid("cannot parse the request body: " + err.Error())
 		}
 		return node.Reload(r.Context(), whoAsks(r, body.By), body.DryRun)
 	}
@@ -102,11 +102,11 @@ func serveLimit(node Reloader) endpoint {
 	return withBody(func(r *http.Request, body api.LimitRequest) (any, error) {
 		switch {
 		case body.Clear == (body.MaxRate != nil), body.Clear && body.ForSeconds != 0:
-			return nil, invalid("say either maxRate, with forSeconds if it is to end by itself, or clear")
+			return nil, invalid(`specify either "maxRate" (with "forSeconds" if the limit should expire automatically) or "clear"`)
 		case !body.Clear && *body.MaxRate < 0:
-			return nil, invalid("maxRate takes records per second, or 0 for no cap")
+			return nil, invalid("maxRate must be a number of records per second, or 0 for no limit")
 		case body.ForSeconds != 0 && (body.ForSeconds < 0.001 || body.ForSeconds > maxLimitTime.Seconds()):
-			return nil, invalid("a limit holds for a millisecond to a year; without a time it holds until it is cleared")
+			return nil, invalid("the duration of a limit must be between one millisecond and one year; omit it to keep the limit until it is cleared")
 		}
 		limits, err := node.LimitRate(r.Context(), whoAsks(r, body.By), body.Receiver, body.MaxRate, time.Duration(body.ForSeconds*float64(time.Second)))
 		return api.RateLimits{Limits: limits}, err

@@ -25,14 +25,14 @@ type Rewinder interface {
 func rewindRoutes(node Node) []Route {
 	rewinder, able := node.(Rewinder)
 	return []Route{{
-		Pattern: "POST /api/v1/sinks/{name}/rewind", Summary: "Pauses a sink and sets it back in the log or in Kafka, and tells what comes again.",
+		Pattern: "POST /api/v1/sinks/{name}/rewind", Summary: "Pauses a sink, rewinds it in the log or in Kafka, and reports what will be redelivered.",
 		Body: api.RewindOrder{To: "oldest", DryRun: true}, Answer: api.SinkRewound{},
 		Serve: withBody(func(r *http.Request, body api.RewindOrder) (any, error) {
 			switch {
 			case mixesSources(body):
 				return nil, invalid(mixedSources)
 			case body.Undo == (body.To != "" || body.From != ""):
-				return nil, invalid("say either where to rewind to, or undo")
+				return nil, invalid(`specify either a position to rewind to ("to" or "from") or "undo"`)
 			case !able:
 				return nil, api.ErrNotFound
 			}
@@ -40,13 +40,14 @@ func rewindRoutes(node Node) []Route {
 		}),
 	}, {
 		Pattern: "POST /api/v1/sinks/{name}/repair",
-		Summary: "Rewinds an SQL sink, deletes the rows that come again and resumes it, with server-sent events of progress, result or error.",
-		Body:    api.RewindOrder{To: "oldest", DryRun: true}, Answer: Media(eventType),
+		Summary: "Rewinds an SQL sink, deletes the rows that will be redelivered and resumes the sink, " +
+			"streaming the progress and the result or error as server-sent events.",
+		Body: api.RewindOrder{To: "oldest", DryRun: true}, Answer: Media(eventType),
 		Serve: serveRepair(rewinder),
 	}}
 }
 
-const mixedSources = "from orders a backfill, and does not go with to"
+const mixedSources = `"from" requests a backfill and cannot be combined with "to"`
 
 func mixesSources(order api.RewindOrder) bool {
 	return order.From != "" && order.To != ""
@@ -62,7 +63,7 @@ func serveRepair(rewinder Rewinder) http.HandlerFunc {
 			case mixesSources(order):
 				return nil, invalid(mixedSources)
 			case order.Undo || (order.To == "" && order.From == ""):
-				return nil, invalid("say where to rewind to")
+				return nil, invalid(`specify a position to rewind to ("to" or "from")`)
 			case rewinder == nil:
 				return nil, api.ErrNotFound
 			}

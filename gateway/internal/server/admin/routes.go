@@ -84,28 +84,28 @@ func routes(o Options, g *guard) []Route {
 
 func readingRoutes(o Options, g *guard) []Route {
 	return []Route{{
-		Pattern: "GET /-/healthy", Who: Anybody, Summary: "Answers while the process runs.",
+		Pattern: "GET /-/healthy", Who: Anybody, Summary: "Responds with status 200 as long as the process is running.",
 		Answer: api.Health{}, Serve: endpoint(serveHealthy),
 	}, {
-		Pattern: "GET /-/ready", Who: Anybody, Summary: "Answers 200 if the node is ready, and else 503 with the same body.",
+		Pattern: "GET /-/ready", Who: Anybody, Summary: "Responds with status 200 if the node is ready, and otherwise with status 503 and a body of the same form.",
 		Answer: api.Readiness{}, Serve: serveReady(o.Node, g),
 	}, {
-		Pattern: "GET /metrics", Who: Readers, Summary: "The metrics, for Prometheus.",
+		Pattern: "GET /metrics", Who: Readers, Summary: "Returns the metrics in Prometheus format.",
 		Answer: Media("text/plain"), Serve: promhttp.HandlerFor(o.Metrics, promhttp.HandlerOpts{}),
 	}, {
-		Pattern: "GET /api/v1/status", Who: Readers, Summary: "The problems, and the state of all lanes.",
-		Query:  []Parameter{{"view", "node", `With "node", only what this node knows itself.`}},
+		Pattern: "GET /api/v1/status", Who: Readers, Summary: "Returns the current problems and the state of all lanes.",
+		Query:  []Parameter{{"view", "node", `Set to "node" to return only this node's local view.`}},
 		Answer: api.Status{}, Serve: serveStatus(o.Node),
 	}, {
-		Pattern: "GET /api/v1/batches", Who: Readers, Summary: "The batches of one lane, newest first.",
+		Pattern: "GET /api/v1/batches", Who: Readers, Summary: "Lists the batches of one lane, newest first.",
 		Query: []Parameter{
-			{"lane", uint32(0), "The lane. The default is 0."},
-			{"limit", uint32(50), "The size of the page. The default is 50, and 1,000 is the most."},
-			{"before", uint64(100), `The "next" of the page before.`},
+			{"lane", uint32(0), "The lane number. The default is 0."},
+			{"limit", uint32(50), "The page size. The default is 50, and the maximum is 1,000."},
+			{"before", uint64(100), `The "next" value of the previous page.`},
 		},
 		Answer: api.BatchPage{}, Serve: serveBatches(o.Node),
 	}, {
-		Pattern: "GET /api/v1/config", Who: Readers, Summary: "The configuration in force, with secrets redacted.",
+		Pattern: "GET /api/v1/config", Who: Readers, Summary: "Returns the active configuration, with secrets redacted.",
 		Answer: Media("application/toml"), Serve: serveConfig(o.Node),
 	}}
 }
@@ -113,21 +113,21 @@ func readingRoutes(o Options, g *guard) []Route {
 // paging lists the parameters of a route that [serveList] serves.
 func paging() []Parameter {
 	return []Parameter{
-		{"lane", uint32(0), "Only this lane."},
-		{"limit", uint64(100), "Asks for a page of at most this many items."},
-		{"after", "0-0", `Asks for the page after the one that had this "next".`},
+		{"lane", uint32(0), "Restricts the result to this lane."},
+		{"limit", uint64(100), "Requests a page of at most this many items."},
+		{"after", "0-0", `Requests the next page. Pass the "next" value of the previous page.`},
 	}
 }
 
 func sinkRoutes(sinks SinkControl) []Route {
 	return []Route{{
-		Pattern: "POST /api/v1/sinks/{name}/pause", Summary: "Stops deliveries to a sink.",
+		Pattern: "POST /api/v1/sinks/{name}/pause", Summary: "Pauses delivery to a sink.",
 		Answer: struct{}{}, Serve: servePause(sinks),
 	}, {
-		Pattern: "POST /api/v1/sinks/{name}/resume", Summary: "Lets a sink go on, or retries it at once.",
+		Pattern: "POST /api/v1/sinks/{name}/resume", Summary: "Resumes delivery to a sink, or retries it immediately.",
 		Body: api.SinkResumption{}, Answer: api.SinkResumed{}, Serve: serveResume(sinks),
 	}, {
-		Pattern: "POST /api/v1/sinks/{name}/remove", Summary: "Forgets a sink that is no longer configured, in one lane.",
+		Pattern: "POST /api/v1/sinks/{name}/remove", Summary: "Removes a sink that is no longer configured from one lane.",
 		Body: api.SinkRemoval{GivesUpFrom: "0-42"}, Needs: []string{"givesUpFrom"},
 		Answer: struct{}{}, Serve: serveRemoveSink(sinks),
 	}}
@@ -135,31 +135,31 @@ func sinkRoutes(sinks SinkControl) []Route {
 
 func parkedRoutes(parked ParkedStore) []Route {
 	return []Route{{
-		Pattern: "GET /api/v1/parked", Who: Readers, Summary: "References to the parked records: all as an array, or a page.",
+		Pattern: "GET /api/v1/parked", Who: Readers, Summary: "Lists the parked records without their contents, either as a complete array or as one page.",
 		Query: paging(), Answer: OneOf{[]api.Parked{}, api.ParkedPage{}}, Serve: serveList("parked", parked.ListParked),
 	}, {
 		// Kafka restricts who reads a record, so this server must not show it to everyone.
-		Pattern: "GET /api/v1/parked/{lane}/{id}", Who: Operators, Summary: "One parked record, with its contents.",
+		Pattern: "GET /api/v1/parked/{lane}/{id}", Who: Operators, Summary: "Returns one parked record, including its contents.",
 		Answer: api.Record{}, Serve: serveParkedRecord(parked),
 	}, {
-		Pattern: "POST /api/v1/parked/discard", Summary: "Forgets parked records of one lane for good.",
+		Pattern: "POST /api/v1/parked/discard", Summary: "Permanently discards parked records in one lane.",
 		Body: api.Discard{IDs: []uint64{1}}, Answer: api.Discarded{}, Serve: serveDiscard(parked),
 	}, {
-		Pattern: "POST /api/v1/parked/redrive", Summary: "Gives parked records of one lane to their sinks again.",
+		Pattern: "POST /api/v1/parked/redrive", Summary: "Redelivers parked records in one lane to their sinks.",
 		Body: api.Redrive{IDs: []uint64{1}}, Answer: api.Redriven{}, Serve: serveRedrive(parked),
 	}}
 }
 
 func intakeRoutes(intake IntakeControl) []Route {
 	return []Route{{
-		Pattern: "GET /api/v1/gaps", Who: Readers, Summary: "The gaps: all as an array, or a page.",
+		Pattern: "GET /api/v1/gaps", Who: Readers, Summary: "Lists the gaps, either as a complete array or as one page.",
 		Query: paging(), Answer: OneOf{[]api.Gap{}, api.GapPage{}}, Serve: serveList("gaps", intake.ListGaps),
 	}, {
-		Pattern: "POST /api/v1/gaps/skip", Summary: "Lets a waiting partition go on, and records the gap.",
+		Pattern: "POST /api/v1/gaps/skip", Summary: "Skips the gap at which a partition is waiting, records the gap, and resumes consumption.",
 		Body: api.Skip{Topic: "clicks", Partition: new(int32(0))}, Needs: []string{"topic", "partition"},
 		Answer: api.Gap{}, Serve: serveSkip(intake),
 	}, {
-		Pattern: "POST /api/v1/receiver/accept-cluster", Summary: "Goes on with another Kafka cluster.",
+		Pattern: "POST /api/v1/receiver/accept-cluster", Summary: "Accepts a different Kafka cluster and continues consuming from it.",
 		Body: api.AcceptCluster{Cluster: "MkU3OEVBNTcwNTJENDM2Qk"}, Needs: []string{"cluster"},
 		Answer: struct{}{}, Serve: serveAcceptCluster(intake),
 	}}
@@ -169,25 +169,25 @@ func intakeRoutes(intake IntakeControl) []Route {
 func clusterRoutes(node Node) []Route {
 	cluster, clustered := node.(ClusterNode)
 	all := []Route{{
-		Pattern: "GET /api/v1/cluster", Who: Readers, Summary: "The members, and the state of their replicas.",
+		Pattern: "GET /api/v1/cluster", Who: Readers, Summary: "Returns the cluster's members and the state of their replicas.",
 		Answer: api.Cluster{}, Serve: serveCluster(cluster),
 	}, {
-		Pattern: "POST /api/v1/cluster/add", Summary: "Takes a node into the cluster.",
+		Pattern: "POST /api/v1/cluster/add", Summary: "Adds a node to the cluster.",
 		Body: api.MemberAddition{Node: "n4", Address: "10.0.0.4:8421"}, Needs: []string{"node", "address"},
 		Answer: api.Change{}, Serve: serveAdd(cluster),
 	}, {
-		Pattern: "POST /api/v1/cluster/remove", Summary: "Takes a node out, unless a lane would lose its majority.",
+		Pattern: "POST /api/v1/cluster/remove", Summary: "Removes a node from the cluster, unless a lane would lose its majority.",
 		Body: api.MemberName{Node: "n3"}, Needs: []string{"node"}, Answer: api.Change{}, Serve: serveRemoveMember(cluster),
 	}, {
-		Pattern: "POST /api/v1/cluster/replace", Summary: "Gives a node's place to another, or to itself with an empty disk.",
+		Pattern: "POST /api/v1/cluster/replace", Summary: "Replaces a node with another node, or with the same node on an empty disk.",
 		Body: api.MemberReplacement{Old: "n3", Node: "n4", Address: "10.0.0.4:8421"}, Needs: []string{"old", "node", "address"},
 		Answer: api.Change{}, Serve: serveReplace(cluster),
 	}, {
-		Pattern: "POST /api/v1/cluster/transfer", Summary: "Hands over the lead of a lane.",
+		Pattern: "POST /api/v1/cluster/transfer", Summary: "Transfers the leadership of a lane.",
 		Body: api.LeadTransfer{Lane: new(uint32(0)), To: "n1"}, Needs: []string{"lane"},
 		Answer: api.Change{}, Serve: serveTransfer(cluster),
 	}, {
-		Pattern: "POST /api/v1/cluster/step-down", Summary: "Hands over all lanes of a node.",
+		Pattern: "POST /api/v1/cluster/step-down", Summary: "Transfers the leadership of all lanes away from a node.",
 		Body: api.MemberName{Node: "n3"}, Needs: []string{"node"}, Answer: api.Change{}, Serve: serveStepDown(cluster),
 	}}
 	if !clustered {
@@ -200,15 +200,15 @@ func clusterRoutes(node Node) []Route {
 
 // profileRoutes are for operators, because profiles reveal much and cost time.
 func profileRoutes() []Route {
-	seconds := []Parameter{{"seconds", uint32(1), "How long to measure."}}
+	seconds := []Parameter{{"seconds", uint32(1), "The duration of the measurement, in seconds."}}
 	return []Route{{
-		Pattern: "GET /debug/pprof/", Summary: "The index of Go's profiles. Each profile is below it.",
+		Pattern: "GET /debug/pprof/", Summary: "Returns the index of Go's runtime profiles. Each profile is available below this path.",
 		Answer: Media("text/html"), Serve: http.HandlerFunc(pprof.Index),
 	}, {
-		Pattern: "GET /debug/pprof/profile", Summary: "A CPU profile.",
+		Pattern: "GET /debug/pprof/profile", Summary: "Returns a CPU profile.",
 		Query: seconds, Answer: Media("application/octet-stream"), Serve: http.HandlerFunc(pprof.Profile),
 	}, {
-		Pattern: "GET /debug/pprof/trace", Summary: "An execution trace.",
+		Pattern: "GET /debug/pprof/trace", Summary: "Returns an execution trace.",
 		Query: seconds, Answer: Media("application/octet-stream"), Serve: http.HandlerFunc(pprof.Trace),
 	}}
 }

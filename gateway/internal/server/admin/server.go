@@ -1,11 +1,12 @@
-// Package admin is a node's HTTP server. It offers health checks, metrics and the API.
+// Package admin implements a node's HTTP server, which serves the health checks, the metrics and
+// the API.
 //
-// Anyone who reaches the listener may read, unless a read token is set. Changes, profiles and the
-// contents of records are guarded: they need the token, or a loopback client if no token is set.
-// All other clients get their answers with the quotes of records redacted. Long lists are
-// streamed. routes.go lists the routes.
+// Unless a read token is configured, anyone who can reach the listener has read access. Changes,
+// profiles and the contents of records are protected: they require the token or, if no token is
+// configured, a client on the loopback interface. In responses to all other clients, any text that
+// is quoted from a record is redacted. Long lists are streamed. routes.go lists the routes.
 //
-// The server calls the interfaces in ports.go from many goroutines at once.
+// The server calls the interfaces in ports.go from many goroutines concurrently.
 package admin
 
 import (
@@ -39,7 +40,7 @@ type Tokens struct {
 func New(o Options) *http.Server {
 	g := &guard{tokens: o.Tokens, sameOrigin: http.NewCrossOriginProtection()}
 	g.sameOrigin.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusForbidden, api.Problem{Error: "this changes something, and a page of another site asks for it"})
+		answer(w, http.StatusForbidden, api.Problem{Error: "cross-origin request rejected: a web page from another site cannot make changes"})
 	}))
 	mux := http.NewServeMux()
 	for _, route := range routes(o, g) {
@@ -74,9 +75,9 @@ type unrouted struct {
 func (u *unrouted) WriteHeader(status int) {
 	switch u.refused = status >= 400; {
 	case status == http.StatusMethodNotAllowed:
-		answer(u.ResponseWriter, status, api.Problem{Error: "this address takes " + u.Header().Get("Allow")})
+		answer(u.ResponseWriter, status, api.Problem{Error: "method not allowed: this path supports " + u.Header().Get("Allow")})
 	case u.refused:
-		answer(u.ResponseWriter, status, api.Problem{Error: "there is nothing at this address"})
+		answer(u.ResponseWriter, status, api.Problem{Error: "no resource exists at this path"})
 	default:
 		u.ResponseWriter.WriteHeader(status)
 	}

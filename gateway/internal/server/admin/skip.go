@@ -16,7 +16,7 @@ type Skipper interface {
 func skipRoutes(node Node) []Route {
 	skipper, able := node.(Skipper)
 	return []Route{{
-		Pattern: "POST /api/v1/sinks/{name}/skip", Summary: "Parks the record at which a sink stands in one lane, or shows it.",
+		Pattern: "POST /api/v1/sinks/{name}/skip", Summary: "Parks the record that is blocking a sink in one lane, or shows that record in a dry run.",
 		Body: api.SinkSkip{DryRun: true}, Answer: api.SinkSkipped{},
 		Serve: withBody(func(r *http.Request, order api.SinkSkip) (any, error) {
 			if !able {

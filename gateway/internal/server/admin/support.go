@@ -17,13 +17,13 @@ type Supporter interface {
 
 func supportRoutes(node Node) []Route {
 	return []Route{{
-		Pattern: "GET /api/v1/support", Who: Operators, Summary: "One node's part of a support bundle.",
-		Query:  []Parameter{{"node", "n1", "The member to report on. The default is the node that answers."}},
+		Pattern: "GET /api/v1/support", Who: Operators, Summary: "Returns one node's part of a support bundle.",
+		Query:  []Parameter{{"node", "n1", "The member to report on. The default is the node that receives the request."}},
 		Answer: api.SupportReport{},
 		Serve: endpoint(func(r *http.Request) (any, error) {
 			supporter, ok := node.(Supporter)
 			if !ok {
-				return nil, fmt.Errorf("%w: this node makes no reports", api.ErrNotFound)
+				return nil, fmt.Errorf("%w: this node does not produce support reports", api.ErrNotFound)
 			}
 			return supporter.Support(r.Context(), r.URL.Query().Get("node"))
 		}),

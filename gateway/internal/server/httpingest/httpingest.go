@@ -1,5 +1,6 @@
-// Package httpingest runs a node's HTTP receivers: the listeners, the way to each lane's leader, and a
-// writer for each term that the node leads.
+// Package httpingest runs a node's HTTP receivers. It manages their listeners, routes the received
+// records to the leader of each lane, and runs a writer for each term in which the node is the
+// leader.
 package httpingest
 
 import (
@@ -80,7 +81,7 @@ type Service struct {
 func New(c Config) *Service {
 	metrics, err := httpin.NewMetrics(c.Registerer)
 	if err != nil {
-		panic(fmt.Sprintf("posts: registering the metrics: %v", err))
+		panic(fmt.Sprintf("httpingest: registering the metrics: %v", err))
 	}
 	s := &Service{cfg: c, metrics: metrics, node: &nodeView{copies: c.Copies, current: c.Current}}
 	s.csv = newCSVReporter(s.csvHistory, c.Current, c.ReportCSV)
@@ -91,7 +92,7 @@ func New(c Config) *Service {
 	s.router.UseNode(s.node, c.Logger)
 	s.router.ExtraElectionTime = c.File.ExtraElectionTime()
 	c.Registerer.MustRegister(keyCounts{s, prometheus.NewDesc("forebay_idempotency_keys",
-		"Idempotency keys within their window, in a lane that this node leads.", []string{"receiver", "lane"}, nil)})
+		"Number of idempotency keys that are still within their window, for each lane that this node leads.", []string{"receiver", "lane"}, nil)})
 	return s
 }
 
@@ -99,7 +100,7 @@ func New(c Config) *Service {
 func (s *Service) Router() *httpin.Router { return s.router }
 
 // ReasonFenced tells a client why a gateway that an adoption has replaced takes no posts.
-const ReasonFenced = "a newer gateway has taken over the destinations, so this one takes no records"
+const ReasonFenced = "a newer gateway has taken over the destinations, so this gateway no longer accepts records"
 
 // fencedRetry is how long such a client should wait. Its next attempt may reach the new gateway.
 const fencedRetry = 5 * time.Second

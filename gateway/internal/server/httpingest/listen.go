@@ -51,7 +51,7 @@ func (s *Service) Serve(ctx context.Context, notReady func() string) (stop func(
 	for _, from := range sources {
 		most := resources.PostConns(resources.OpenFiles(), resources.FilesNeeded(&s.cfg.File.Config), len(sources))
 		if most < from.HTTP.MaxConnections {
-			const fewer = "an HTTP receiver takes fewer connections than its maxConnections, so that the log keeps its files: " + resources.MoreFiles
+			const fewer = "limiting an HTTP receiver to fewer connections than its maxConnections, to reserve file descriptors for the log; " + resources.MoreFiles
 			s.cfg.Logger.Warn(fewer, "receiver", from.Name, "takes", most)
 		}
 		handler := &httpin.Handler{
@@ -80,7 +80,7 @@ func (s *Service) serveOne(ctx context.Context, from config.Source, server *http
 	}
 	key := from.Key("http.listen")
 	listener, err := listen.On(ctx, key, from.HTTP.Listen, s.cfg.AddressWait, func() {
-		s.cfg.Logger.Warn("waiting: another process has the address of an HTTP receiver", "key", key, "address", from.HTTP.Listen, "at_most", s.cfg.AddressWait)
+		s.cfg.Logger.Warn("the address of an HTTP receiver is in use by another process; waiting for it to be released", "key", key, "address", from.HTTP.Listen, "at_most", s.cfg.AddressWait)
 	})
 	if err != nil {
 		return nil, err
@@ -88,16 +88,16 @@ func (s *Service) serveOne(ctx context.Context, from config.Source, server *http
 	once := rate.Sometimes{Interval: time.Hour}
 	gate := admin.NewGate(listener, conns, func() {
 		once.Do(func() {
-			s.cfg.Logger.Warn("more connections to an HTTP receiver than it takes: idle ones are closed", "receiver", from.Name, "takes", conns)
+			s.cfg.Logger.Warn("connection limit reached on an HTTP receiver; closing idle connections", "receiver", from.Name, "takes", conns)
 		})
 	})
 	gate.Guard(server)
 	s.cfg.Registerer.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "forebay_post_connections", Help: "Connections to an HTTP receiver that are open.",
+		Name: "forebay_post_connections", Help: "Number of open connections to an HTTP receiver.",
 		ConstLabels: prometheus.Labels{"receiver": from.Name},
 	}, func() float64 { return float64(gate.Open()) }))
 	s.cfg.Track(server)
-	s.cfg.Logger.Info("taking records over HTTP", "receiver", from.Name, "address", listener.Addr().String(), "topics", from.PostedTopics())
+	s.cfg.Logger.Info("accepting records over HTTP", "receiver", from.Name, "address", listener.Addr().String(), "topics", from.PostedTopics())
 	return listen.Serve(server, gate, func(err error) { s.cfg.Fail(fmt.Errorf("serving %s: %w", key, err)) }), nil
 }
 
@@ -181,7 +181,7 @@ func (s *Service) tlsConfig(from config.Source) (*tls.Config, error) {
 		check.Do(func() {
 			if err := load(); err != nil {
 				warn.Do(func() {
-					s.cfg.Logger.Warn("an HTTP receiver keeps its old certificate", "receiver", from.Name, "error", err)
+					s.cfg.Logger.Warn("failed to reload the certificate of an HTTP receiver; continuing with the previous certificate", "receiver", from.Name, "error", err)
 				})
 			}
 		})

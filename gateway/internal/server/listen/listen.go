@@ -1,4 +1,5 @@
-// Package listen takes an address over from a predecessor, and serves HTTP on it.
+// Package listen binds a network address, waiting for a previous process to release it if
+// necessary, and serves HTTP on it.
 package listen
 
 import (
@@ -30,7 +31,7 @@ func On(ctx context.Context, key, address string, limit time.Duration, notify fu
 		case !errors.Is(err, syscall.EADDRINUSE):
 			return nil, fmt.Errorf("listening on %s: %w", key, err)
 		case !time.Now().Before(deadline):
-			return nil, fmt.Errorf("%s %s is %w: end that one (another node runs already?), or set another address", key, address, datadir.ErrInUse)
+			return nil, fmt.Errorf("cannot listen on %s %s: %w; stop that process (another node may already be running), or configure a different address", key, address, datadir.ErrInUse)
 		}
 		notify()
 		if retry.Sleep(ctx, 100*time.Millisecond) != nil {

@@ -1,9 +1,10 @@
-// Package page is the web page of a node: its files, its history, and the updates that it shows.
-// Package admin serves them.
+// Package page implements a node's web UI: its static files, its history, and the live updates that
+// it displays. Package admin serves them.
 //
-// One loop takes samples: every second while somebody watches, and otherwise every five. All
-// viewers share a sample. The history covers 24 hours in bounded memory. Nothing is written to
-// disk. gateway/DESIGN.md tells where each timeline comes from.
+// A single loop samples the node's state every second while at least one viewer is connected, and
+// every five seconds otherwise. All viewers share the same sample. The history covers 24 hours in a
+// bounded amount of memory, and nothing is written to disk. gateway/DESIGN.md describes the source
+// of each timeline.
 //
 // All methods of [Page] are safe for concurrent use.
 package page
@@ -91,7 +92,7 @@ const (
 	freshFor = 1500 * time.Millisecond
 )
 
-var errStopped = fmt.Errorf("%w: the node stops", api.ErrNotLeader)
+var errStopped = fmt.Errorf("%w: the node is stopping", api.ErrNotLeader)
 
 // Page implements [admin.WebPage].
 type Page struct {
@@ -226,7 +227,7 @@ func (p *Page) await(ctx context.Context, after uint64) (*sample, error) {
 		case <-p.stopped:
 			return nil, errStopped
 		case <-ctx.Done():
-			return nil, fmt.Errorf("%w: its disk or another node is slow to answer", api.ErrNotLeader)
+			return nil, fmt.Errorf("%w: the disk or another node is responding slowly", api.ErrNotLeader)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func (o orders[Row]) page(rows []*Row, q api.RowQuery, size int) ([]Row, error) 
 		column, descending := strings.CutPrefix(q.Sort, "-")
 		compare := o[column]
 		if compare == nil {
-			return nil, fmt.Errorf("%w: sort takes one of %s, with a - before it to descend", api.ErrInvalid, strings.Join(slices.Sorted(maps.Keys(o)), ", "))
+			return nil, fmt.Errorf("%w: sort must be one of %s, optionally prefixed with - for descending order", api.ErrInvalid, strings.Join(slices.Sorted(maps.Keys(o)), ", "))
 		}
 		slices.SortStableFunc(rows, func(a, b *Row) int {
 			if descending {

@@ -1,4 +1,5 @@
-// Package pagetest stands in for a gateway that has run for a day, which no test can wait for.
+// Package pagetest simulates a gateway that has been running for a day, so that tests of the web UI
+// do not have to wait for a real one to accumulate that history.
 package pagetest
 
 import (
