@@ -4,23 +4,29 @@ import (
 	"fmt"
 )
 
-// adviceAdopt is the way on for a log that is lost, or older than its destinations.
-const adviceAdopt = "stop the node and run `forebay operator adopt -c FILE`, which moves the present log aside and goes on where the destinations end"
+// adviceAdopt is the next step when the log is lost, or is older than its destinations.
+const adviceAdopt = "stop the node and run `forebay operator adopt -c FILE`, which moves the current log aside and resumes from the positions stored in the destinations"
 
-// CheckHeld returns a permanent ErrAhead if the destination holds batch seq and the log has not
-// cut it. The log's next batch with that number would count as delivered, and be lost. The
-// argument advice describes the operator's alternative to restoring the newer data directory.
+// CheckHeld returns a permanent error that wraps [ErrAhead] if the destination contains batch seq
+// although the log has not cut that batch. Without this check, the batch that the log later cuts
+// with the same number would be treated as already delivered, and its records would be lost.
+//
+// The message recommends restoring the newer data directory. The advice argument is an imperative
+// clause that describes an alternative, such as the result of [Elsewhere].
 func (id Identity) CheckHeld(seq uint64, advice string) error {
 	if seq <= id.Newest.Seq {
 		return nil
 	}
-	return Permanent(fmt.Errorf("%w: it holds batch %v, and the last that this log has cut is %v: the data directory is older than what it delivered; "+
-		"bring the newer one back; if it is lost, %s; or %s", ErrAhead, BatchID{Lane: id.Lane, Seq: seq}, id.Newest, adviceAdopt, advice))
+	return Permanent(fmt.Errorf("%w: the destination contains batch %v, but the last batch that this log has cut is %v, "+
+		"so the data directory is older than the delivered data. Restore the newer data directory. If it is lost, %s. Alternatively, %s",
+		ErrAhead, BatchID{Lane: id.Lane, Seq: seq}, id.Newest, adviceAdopt, advice))
 }
 
-// CheckNext returns a permanent ErrAhead if the destination's next batch lies beyond the log's
-// cursor. The log may still have those batches, for example after it lost its tail or was
-// continued from another disk. The error then names the command that moves the cursor.
+// CheckNext returns a permanent error that wraps [ErrAhead] if next, the first batch that the
+// destination has not received, is beyond the log's cursor. The log may still contain the batches
+// in between, for example if it lost its most recent entries or was resumed from another disk. In
+// that case, the error is an [AheadError], and its message includes the command that advances the
+// cursor. The advice argument is the same as for [Identity.CheckHeld].
 func (id Identity) CheckNext(next uint64, advice string) error {
 	if next <= id.Next.Seq {
 		return nil
@@ -30,44 +36,49 @@ func (id Identity) CheckNext(next uint64, advice string) error {
 		return id.CheckHeld(last.Seq, advice)
 	}
 	if id.New {
-		return Permanent(fmt.Errorf("%w, and this new sink would begin with %v: an earlier sink has delivered there. "+
-			"Add the sink anew with startFrom = \"newest\"; if you have emptied its table or topic, `forebay sinks rewind %s --to oldest` then fills it; or %s",
+		return Permanent(fmt.Errorf("%w, but this new sink would start at batch %v, so an earlier sink has delivered to this destination. "+
+			`Add the sink again with startFrom = "newest". If you have emptied its table or topic, `+
+			"run `forebay sinks rewind %s --to oldest` afterward to refill it. Alternatively, %s",
 			&AheadError{Next: BatchID{Lane: id.Lane, Seq: next}}, id.Next, id.Sink, advice))
 	}
 	lane := ""
 	if id.Lane > 0 {
 		lane = fmt.Sprintf(" --lane %d", id.Lane)
 	}
-	return Permanent(fmt.Errorf("%w, the log's is %v: stop the node, and tell the log that the sink has those before, `forebay wal repair -c FILE%s --sink-has %s=%v` "+
-		"(where several nodes vote, it changes nothing and says how to go on); or %s",
+	return Permanent(fmt.Errorf("%w, but the log's cursor is at batch %v. To record that the sink has already received the batches in between, "+
+		"stop the node and run `forebay wal repair -c FILE%s --sink-has %s=%v` (in a cluster with several voting nodes, "+
+		"that command changes nothing and prints the next step). Alternatively, %s",
 		&AheadError{Next: BatchID{Lane: id.Lane, Seq: next}}, id.Next, lane, id.Sink, last, advice))
 }
 
-// AheadError is the ErrAhead of a destination that is ahead of the log's cursor. It applies only
-// if the log has cut every batch number that the destination holds.
+// AheadError is the form of [ErrAhead] for a destination that is ahead of the log's cursor. Use it
+// only if the log has cut every batch that the destination contains.
 type AheadError struct {
-	// Next is the destination's next batch.
+	// Next is the first batch that the destination has not received.
 	Next BatchID
 }
 
-func (e *AheadError) Error() string { return fmt.Sprintf("%v: its next batch is %v", ErrAhead, e.Next) }
+func (e *AheadError) Error() string {
+	return fmt.Sprintf("%v: the destination expects batch %v next", ErrAhead, e.Next)
+}
 
 // Unwrap returns ErrAhead.
 func (e *AheadError) Unwrap() error { return ErrAhead }
 
-// CheckBatch returns a permanent error for a batch that does not match the identity. Such a batch
-// is a bug of the node, never a mistake of the operator.
+// CheckBatch returns a permanent error if the gateway, log, lane or term of b does not match the
+// identity with which the sink was opened. A mismatch indicates a bug in the node, and is never
+// caused by an operator.
 func (id Identity) CheckBatch(b *Batch) error {
 	switch {
 	case b.Gateway != id.Gateway || b.LogID != id.LogID:
-		return Permanent(fmt.Errorf("batch %v of gateway %q, log %s: %w: opened for gateway %q, log %s",
+		return Permanent(fmt.Errorf("cannot deliver batch %v of gateway %q, log %s: %w: the sink was opened for gateway %q, log %s",
 			b.ID, b.Gateway, b.LogID, ErrForeign, id.Gateway, id.LogID))
 	case b.ID.Lane != id.Lane || b.ID.Seq == 0:
-		return Permanent(fmt.Errorf("batch %v came to the sink of lane %d", b.ID, id.Lane))
+		return Permanent(fmt.Errorf("batch %v was passed to the sink of lane %d", b.ID, id.Lane))
 	case b.Term < id.Term:
-		return Permanent(fmt.Errorf("batch %v of term %d: %w: term %d", b.ID, b.Term, ErrFenced, id.Term))
+		return Permanent(fmt.Errorf("cannot deliver batch %v of term %d: %w: the sink was opened for term %d", b.ID, b.Term, ErrFenced, id.Term))
 	case b.Term > id.Term:
-		return Permanent(fmt.Errorf("batch %v of term %d came to a sink opened for term %d", b.ID, b.Term, id.Term))
+		return Permanent(fmt.Errorf("batch %v of term %d was passed to a sink that was opened for term %d", b.ID, b.Term, id.Term))
 	}
 	return nil
 }

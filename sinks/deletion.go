@@ -5,50 +5,54 @@ import (
 	"errors"
 )
 
-// RowDeleter counts and deletes the rows that come again to an SQL sink. The sink is not open. An
-// error is ErrAbsent if the destination has no owner.
+// RowDeleter counts and deletes the rows of an SQL sink whose records are about to be redelivered.
+// Its methods are called while the sink is closed. They return [ErrAbsent] if the destination has
+// no owner.
 type RowDeleter interface {
-	// WrittenRows sums up what the ledger still says of some batches.
+	// WrittenRows returns the total number of rows that the given batches wrote, according to the
+	// ledger entries that still exist.
 	WrittenRows(ctx context.Context, logID string, batches []BatchRange) (int64, error)
-	// CountRows says what DeleteRows would do. It changes nothing.
+	// CountRows reports what DeleteRows would delete, without modifying the destination.
 	CountRows(ctx context.Context, d Deletion) (RowCount, error)
-	// CheckDelete fails if the destination would not let the sink delete. It changes nothing.
+	// CheckDelete returns an error if the destination would reject the deletion. It does not modify
+	// the destination.
 	CheckDelete(ctx context.Context, d Deletion) error
-	// DeleteRows deletes in one durable transaction. It deletes nothing if more rows than limit
-	// match, or if the ledger has one of the batches.
+	// DeleteRows deletes the rows in a single durable transaction. It deletes nothing if more than
+	// limit rows match, or if the ledger contains one of the batches.
 	DeleteRows(ctx context.Context, d Deletion, limit int64) error
 }
 
-// BatchRange is the batches of a lane from From on and below Until.
+// BatchRange is a range of batches in one lane. It includes From and excludes Until.
 type BatchRange struct {
 	Lane        uint32
 	From, Until uint64
 }
 
-// Deletion selects the rows that some batches have written, as narrowly as the tables allow.
+// Deletion selects the rows that a set of batches wrote, as precisely as the tables' columns allow.
 type Deletion struct {
 	Redelivery
 	LogID   string
 	Batches []BatchRange
-	// Tables lists the topics of each table that those batches name. Only a sink of several tables
-	// reads it, and gives [ErrTablesUnknown] for nil.
+	// Tables maps each table that the batches write to, to the topics that it receives. Only a sink
+	// with several tables uses this field, and it returns [ErrTablesUnknown] if the field is nil.
 	Tables map[string][]string
 }
 
-// ErrTablesUnknown asks for [Deletion.Tables].
-var ErrTablesUnknown = errors.New("only the records tell the sink's tables")
+// ErrTablesUnknown means that the caller must set [Deletion.Tables] and repeat the call.
+var ErrTablesUnknown = errors.New("the sink's tables cannot be determined without reading the records")
 
-// RowCount describes a [Deletion].
+// RowCount describes the effect that a [Deletion] would have.
 type RowCount struct {
 	Statements []string
-	// Empties says why a statement has no condition, or is "".
+	// Empties explains why a statement has no condition and so deletes every row of its table. It
+	// is empty if all statements have a condition.
 	Empties string
-	// Matches counts the rows that the statements delete.
+	// Matches is the number of rows that the statements would delete.
 	Matches int64
-	// Unnamed is true if further rows have no offset.
+	// Unnamed is true if the tables also contain rows without an offset.
 	Unnamed bool
-	// Inherited is true if the tables are known to have had rows before this log.
+	// Inherited is true if the tables are known to have contained rows before this log existed.
 	Inherited bool
-	// Linked is true if a trigger or a foreign key may carry the deletion into other tables.
+	// Linked is true if a trigger or a foreign key may propagate the deletion to other tables.
 	Linked bool
 }

@@ -7,176 +7,199 @@ import (
 	"time"
 )
 
-// Kind describes one type of sink. Each sink's folder has one in kind.go, and package kinds lists
-// them all. DESIGN.md says how to add one. Another module passes its own to gateway.Main.
+// Kind describes a type of sink. Each built-in sink defines its Kind in kind.go, and package kinds
+// lists all of them. DESIGN.md explains how to add a kind. A kind that is defined in another module
+// is registered by passing it to gateway.Main.
 type Kind struct {
-	// Name is the name of the kind's table: [sinks.NAME.<Name>].
+	// Name is the name of the kind's table in the configuration file: [sinks.NAME.<Name>].
 	Name string
-	// Aliases are other tools' names for this kind. They serve only for advice in messages.
+	// Aliases are the names that other tools use for this kind. They are used only for suggestions
+	// in error messages.
 	Aliases []string
-	// Guarantee is the strongest delivery that the kind can do. It is also the default.
+	// Guarantee is the strongest delivery guarantee that the kind supports. It is also the default.
 	Guarantee Guarantee
-	// Speculates is true if two attempts at one batch may run at once. The sink must then be an
-	// [Overlapper]. Both attempts get past settle only if they leave out the same records, and the
-	// destination then takes only one of them. Otherwise settle fails for one attempt. When one
-	// attempt succeeds, the other's context ends. Its cleanup must not touch the delivered batch.
+	// Speculates is true if two attempts to deliver the same batch may run concurrently. The sink
+	// must then implement [Overlapper].
+	//
+	// If both attempts omit the same records, settle may succeed for both, and the destination must
+	// accept only one of them. Otherwise, settle fails for one of the attempts. As soon as one
+	// attempt succeeds, the context of the other is canceled. The canceled attempt must not modify
+	// the delivered batch when it cleans up.
 	Speculates bool
-	// TypedRows is true if the kind calls [ApplyAll], and writes all rows of a record or none.
-	// Only such a kind takes a mapping with "each".
+	// TypedRows is true if the sink maps records with [ApplyAll], and writes either all rows of a
+	// record or none. Only these kinds accept a mapping that uses "each".
 	TypedRows bool
-	// TakesRuns is true if a batch's number may lie above the cursor that the sink was told.
-	// Package sinktest then tests that. An exactly-once kind can gather only with it.
+	// TakesRuns is true if the sink accepts a batch whose number is higher than the last cursor
+	// that it received, as happens when consecutive batches are gathered into a run. Package
+	// sinktest then tests that case. An exactly-once kind supports gathering only if it sets
+	// TakesRuns.
 	TakesRuns bool
-	// WritesFirst is true if the destination rejects records only while it takes others. The sink
-	// then settles after it has written, and a consumer may see a part of a batch. Such a kind
-	// takes neither at-most-once nor a mapping with "each". Because its destination also stores
-	// the records of a [Trial], trials preserve the order of each partition.
+	// WritesFirst is true if the destination rejects individual records only in a request that also
+	// stores the other records. The sink then calls settle after it has written, so consumers may
+	// see a partial batch. Such a kind supports neither at-most-once delivery nor a mapping that
+	// uses "each". Because the destination also stores the records of a [Trial], trials preserve
+	// the order of each partition.
 	WritesFirst bool
-	// WantsLargeFiles is true if each delivery makes files that cost requests or slow down
-	// queries. `forebay validate` then warns of a sink that does not gather.
+	// WantsLargeFiles is true if every delivery creates files, and many small files would incur
+	// request charges or slow down queries. `forebay validate` then warns about a sink that does
+	// not gather batches.
 	WantsLargeFiles bool
-	// GatherTime is the default of gather.time. With 0, a sink gathers only if it is told to.
+	// GatherTime is the default value of gather.time. If it is 0, a sink gathers batches only when
+	// it is configured to.
 	GatherTime time.Duration
-	// Defaults returns a new table that holds the default of each key.
+	// Defaults returns a new Settings value in which every key has its default.
 	Defaults func() Settings
-	// Example is a block of TOML that configures one valid sink of this kind.
+	// Example is a TOML block that configures one valid sink of this kind.
 	Example string
 }
 
-// Settings is a kind's table: a pointer to a struct whose fields have toml tags.
-// The configuration decodes the file over the defaults. A key set to "" keeps its default.
-// Nobody changes the struct afterwards. DESIGN.md lists the types that a field may have.
+// Settings holds a kind's table from the configuration file. It must be a pointer to a struct whose
+// fields have toml tags, and DESIGN.md lists the supported field types.
+//
+// The configuration file is decoded on top of the defaults, and a key that is set to "" keeps its
+// default. The struct must not be modified after decoding.
 type Settings interface {
-	// Validate reports each broken rule, by a key relative to the table. It does no I/O.
-	// Every command that reads the configuration calls it.
+	// Validate reports every invalid setting, using a key relative to the kind's table. It must not
+	// perform I/O, and is called by every command that reads the configuration.
 	Validate(setup Setup, report Report)
-	// Place says where the destination lies. It does no I/O.
+	// Place describes where the destination is located. It must not perform I/O.
 	Place() Place
-	// Check finds the problems that need the compiled mapping or real work, such as SQL that does
-	// not compile. It changes nothing and contacts no server. It also runs after Validate has
-	// found problems, so that a user sees all of them at once.
+	// Check finds the problems that require the compiled mapping or more expensive work, such as
+	// SQL that does not compile. It must not modify anything or contact a server. It is called even
+	// if Validate has reported problems, so that the user sees all problems at once.
 	//
-	// The error joins a [SettingError] for each problem. The destination is that of
-	// [Sink.Destination], or "" if the settings do not say it.
+	// The returned error joins one [SettingError] for each problem. The returned destination must
+	// equal the result of [Sink.Destination], or be empty if the settings do not determine it.
 	Check(ctx context.Context, env Env) (destination string, err error)
-	// New builds a sink for one lane. It touches nothing outside the process.
+	// New creates a sink for one lane. It must not access anything outside the process.
 	New(env Env) (Sink, error)
 }
 
-// ColumnSettings is an optional part of Settings, for a table whose keys name columns of the
+// ColumnSettings is an optional interface for [Settings] whose keys refer to columns of the
 // mapping.
 type ColumnSettings interface {
-	// NamedColumns lists the columns that the keys name. If the mapping does not compile, Check
-	// gets a placeholder mapping that has these columns.
+	// NamedColumns returns the columns that the keys refer to. If the mapping does not compile,
+	// Check receives a placeholder mapping with these columns.
 	NamedColumns() []string
-	// WithColumnsOf returns a copy of the settings. The keys that change with the mapping are
-	// taken from other, which is of the same kind. `forebay sinks resume` rereads those keys.
+	// WithColumnsOf returns a copy of the settings in which the keys that change together with the
+	// mapping are taken from other, which belongs to the same kind. `forebay sinks resume` reloads
+	// those keys.
 	WithColumnsOf(other Settings) Settings
 }
 
-// OverlapSettings is an optional part of Settings, for a kind whose sink is an [Overlapper].
+// OverlapSettings is an optional interface for the [Settings] of a kind whose sink implements
+// [Overlapper].
 type OverlapSettings interface {
-	// NoOverlap says why these settings allow only one batch at a time, or returns "".
-	// The reason goes into the middle of a sentence, so it has no full stop.
+	// NoOverlap explains why these settings allow only one batch at a time, or returns "" if they
+	// allow several. The explanation is embedded in a sentence, so it must not end with a period.
 	NoOverlap() string
 }
 
-// RequestSettings is an optional part of Settings, for a kind that sends parts of a batch side by
-// side.
+// RequestSettings is an optional interface for the [Settings] of a kind that sends parts of a batch
+// concurrently.
 type RequestSettings interface {
-	// RequestsAtOnce bounds the open requests of one lane. Each takes a file descriptor.
+	// RequestsAtOnce returns the maximum number of concurrent requests in one lane. Each request
+	// uses a file descriptor.
 	RequestsAtOnce() int
 }
 
-// BrokerSettings is an optional part of Settings, for a kind that connects to each of several
-// servers.
+// BrokerSettings is an optional interface for the [Settings] of a kind that connects to each of
+// several servers.
 type BrokerSettings interface {
-	// ListedBrokers counts those that the settings name. Each takes file descriptors.
+	// ListedBrokers returns the number of servers that the settings list. Each server uses file
+	// descriptors.
 	ListedBrokers() int
 }
 
-// TopicSettings is an optional part of Settings, for a kind that writes to Kafka.
+// TopicSettings is an optional interface for the [Settings] of a kind that writes to Kafka.
 type TopicSettings interface {
-	// TopicsOn lists the topics that the settings and the mapping name. The list is empty unless
-	// the sink uses one of the given brokers. A receiver's topic pattern skips the listed topics.
-	// mapping may be nil.
+	// TopicsOn returns the topics that the settings and the mapping specify, or an empty list if
+	// the sink uses none of the given brokers. A receiver that subscribes by pattern skips the
+	// returned topics. The mapping may be nil.
 	TopicsOn(brokers []string, mapping *Mapping) []string
 }
 
-// UpdateSettings is an optional part of Settings, for a kind that combines a record with stored
-// values.
+// UpdateSettings is an optional interface for the [Settings] of a kind that combines a record with
+// values that are already stored.
 type UpdateSettings interface {
-	// UpdateRules has the rule of each column. A change of them counts as one of the mapping.
+	// UpdateRules returns the update rule of each column. A change to these rules is treated as a
+	// change to the mapping.
 	UpdateRules() map[string]string
 }
 
-// DeleteSettings is an optional part of Settings, for a kind that can delete rows.
+// DeleteSettings is an optional interface for the [Settings] of a kind that can delete rows.
 type DeleteSettings interface {
 	DeleteRules() DeleteRules
 }
 
-// DeleteRules say which records delete a row, and how. The gateway warns of a mapping that would
-// leave those records out.
+// DeleteRules specifies which records delete a row, and how the row is deleted. The gateway warns
+// about a mapping that would filter those records out.
 type DeleteRules struct {
-	// OnNil is true if a tombstone deletes its row, and OfEvents if the delete of a change event may.
+	// OnNil is true if a tombstone deletes its row. OfEvents is true if a change event with a
+	// delete operation may delete its row.
 	OnNil, OfEvents bool
-	// SoftDelete names the column that a delete sets, or is "" if a delete removes the row. A change of
-	// it counts as a change of the mapping.
+	// SoftDelete is the column that a delete sets, or empty if a delete removes the row. A change
+	// to it is treated as a change to the mapping.
 	SoftDelete string
 }
 
-// Setup holds the other parts of the configuration that a kind's rules may depend on.
+// Setup contains the other parts of the configuration that [Settings.Validate] may depend on.
 type Setup struct {
-	// Mapping is the sink's mapping. It is zero if the sink has none.
+	// Mapping is the sink's mapping, or the zero value if the sink has none.
 	Mapping Mapping
-	// Delivery is the guarantee that the sink is configured for. It is 0 if the key is invalid.
+	// Delivery is the sink's configured guarantee, or 0 if the configured value is invalid.
 	Delivery Guarantee
-	// Brokers and Topics are those that the receiver reads from.
+	// Brokers and Topics are the brokers and topics that a Kafka receiver consumes from. If there
+	// are several Kafka receivers, Validate is called once for each.
 	Brokers, Topics []string
-	// Table is that receiver's table in the configuration, such as "receiver.kafka".
+	// Table is the name of that receiver's table in the configuration file, such as
+	// "receiver.kafka".
 	Table string
 	// Cluster is true if another node may deliver a batch of this node's log.
 	Cluster bool
-	// OnlyPosts is true if all records of the sink come over HTTP.
+	// OnlyPosts is true if all of the sink's records are received over HTTP.
 	OnlyPosts bool
 }
 
-// Place says where a destination lies. The zero value suits a stream.
+// Place describes where a destination is located. The zero value is suitable for a stream.
 type Place struct {
-	// Key is the key that names the destination, such as "dir". Messages point to its line.
+	// Key is the configuration key that specifies the destination, such as "dir". Messages about
+	// the destination refer to the line of that key.
 	Key string
-	// Path is the destination's path on this machine, or "" for a server.
-	// It must lie outside the data directory.
+	// Path is the destination's path on this machine, or empty if the destination is a server. It
+	// must be outside the data directory.
 	Path string
-	// Shared is true if all nodes reach the same destination, as they do with a server.
-	// Exactly-once in a cluster needs that.
+	// Shared is true if all nodes reach the same destination, as they do when it is a server.
+	// Exactly-once delivery in a cluster requires a shared destination.
 	Shared bool
-	// SharedIf completes the advice "set shared = true if ...". A kind that is always shared
-	// leaves it empty.
+	// SharedIf is the clause that completes the advice "set shared = true if ...". Leave it empty
+	// if the kind's destination is always shared.
 	SharedIf string
 }
 
-// Env is what the node gives to a sink besides its table.
+// Env contains the dependencies that the node provides to a sink in addition to its settings.
 type Env struct {
-	// Mapper is the sink's compiled mapping, or nil. Until a schema's columns are fetched, it has
-	// made-up ones in their place. A sink that is built with those is never opened.
+	// Mapper is the sink's compiled mapping, or nil if the sink has none. If the columns come from
+	// a schema that has not been fetched yet, Mapper has placeholder columns instead. A sink that
+	// is created with placeholder columns is never opened.
 	Mapper Mapper
-	// Logger already carries the sink's name.
+	// Logger already includes the sink's name as an attribute.
 	Logger *slog.Logger
 	// Stdout is the standard output of the process.
 	Stdout io.Writer
-	// Reread reads a secret from its file again. It may be nil, so sinks use [Env.Secret].
+	// Reread reloads a secret from its file. It may be nil, so sinks should call [Env.Secret]
+	// instead.
 	Reread func(key string) (Secret, bool)
-	// Delivery is the guarantee that the sink is configured for, or 0 during Check.
+	// Delivery is the sink's configured guarantee. It is 0 during Check.
 	Delivery Guarantee
-	// Neighbours is nil unless the settings have a TopicPattern. See [PatternSettings].
+	// Neighbours is nil unless the settings return a TopicPattern. See [PatternSettings].
 	Neighbours *Neighbours
 }
 
-// Secret returns the current value of a secret. A sink calls it whenever it makes a connection.
-// The key is relative to the kind's table, such as "sasl.password". loaded is the value that was
-// read at startup. Secret returns loaded if the secret did not come from a file, or if the file
-// cannot be read now.
+// Secret returns the current value of a secret. Call it every time the sink establishes a
+// connection, so that a rotated secret takes effect. The key is relative to the kind's table, such
+// as "sasl.password", and loaded is the value that was read at startup. Secret returns loaded if
+// the secret did not come from a file, or if the file is currently unreadable.
 func (e Env) Secret(key string, loaded Secret) string {
 	if e.Reread != nil {
 		if fresh, ok := e.Reread(key); ok {

@@ -6,60 +6,64 @@ import (
 	"forebay/internal/typed"
 )
 
-// The types of what a sink is given. Another module cannot import the package that defines them.
+// These are the types that a sink receives. They are aliased here because other modules cannot
+// import the internal package that defines them.
 type (
-	// Record is one message. A nil Key or Value differs from an empty one.
+	// Record is a single message. A nil Key or Value is distinct from an empty one.
 	Record = record.Record
-	// Header is one header of a Record.
+	// Header is a header of a Record.
 	Header = record.Header
-	// RecordID names a record by topic, partition and offset.
+	// RecordID identifies a record by topic, partition and offset.
 	RecordID = record.RecordID
-	// Batch is one batch as a sink sees it. Its Read streams the records.
+	// Batch is a batch as it is delivered to a sink. Its Read function streams the records.
 	Batch = record.Batch
-	// BatchID names a batch by lane and number.
+	// BatchID identifies a batch by lane and sequence number.
 	BatchID = record.BatchID
-	// Slot is the place of a record in a lane.
+	// Slot is the position of a record within a lane.
 	Slot = record.Slot
-	// Superseded says how much of a row the later records of its key replace.
+	// Superseded describes how much of a row is replaced by later records with the same key.
 	Superseded = record.Superseded
-	// Refusal names a record that a sink cannot take, with the reason.
+	// Refusal identifies a record that a sink cannot accept, and gives the reason.
 	Refusal = record.Refusal
-	// UnexplainedError is an error of a server that a record may cause, or an outage.
+	// UnexplainedError is a server error that may be caused either by a record or by an outage.
 	UnexplainedError = record.UnexplainedError
-	// Trial marks an attempt that searches for the cause of an [UnexplainedError].
+	// Trial marks an attempt whose purpose is to find the cause of an [UnexplainedError].
 	Trial = record.Trial
-	// Presence says whether an attempt delivers a record.
+	// Presence specifies whether an attempt delivers a record.
 	Presence = record.Presence
 )
 
-// The values of [Presence].
+// These are the values of [Presence]. An Included record is delivered. An Excluded record has a
+// refusal in the log. A Withheld record is omitted from a [Trial], and is delivered by a later
+// attempt.
 const (
 	Included = record.Included
 	Excluded = record.Excluded
 	Withheld = record.Withheld
 )
 
-// The types of a row from [ApplyAll].
+// These types describe the rows that [ApplyAll] produces.
 type (
-	// Value is one value of a row.
+	// Value is a single value in a row.
 	Value = typed.Value
-	// Class says what a Value holds.
+	// Class specifies what type of data a Value contains.
 	Class = typed.Class
 	// Type is the type of a column.
 	Type = typed.Type
-	// Field is a named value of a record.
+	// Field is a named value in a record.
 	Field = typed.Field
-	// FieldSchema describes a Field at every depth.
+	// FieldSchema describes a Field, including all of its nested fields.
 	FieldSchema = typed.Schema
-	// Shape is the plain form of a FieldSchema.
+	// Shape is the plain-data form of a FieldSchema.
 	Shape = typed.Shape
-	// Rules are what a mapping says about the values of one column.
+	// Rules are the mapping's conversion settings for the values of one column.
 	Rules = typed.Rules
-	// Unit says what a number in a column for times counts.
+	// Unit is the unit of a number that represents a time, such as seconds.
 	Unit = typed.Unit
 )
 
-// The classes of a [Value]. `go doc forebay/internal/typed.Null` says what each holds.
+// These are the classes of a [Value]. `go doc forebay/internal/typed.Null` describes the content of
+// each class.
 const (
 	ClassNull      = typed.Null
 	ClassBool      = typed.Bool
@@ -78,61 +82,66 @@ const (
 	ClassUnchanged = typed.Unchanged
 )
 
-// The headers that a dead letter has after its own: who refused it, why, and in which batch.
+// These headers are appended to the original headers of a dead letter. They identify the sink that
+// refused the record, the reason and the batch.
 const (
 	HeaderErrorSink   = record.HeaderErrorSink
 	HeaderErrorReason = record.HeaderErrorReason
 	HeaderErrorBatch  = record.HeaderErrorBatch
 )
 
-// DefaultReceiver is the receiver of [receiver.kafka]. Its topics have no prefix.
+// DefaultReceiver is the name of the receiver that [receiver.kafka] configures. Its topic names
+// have no prefix.
 const DefaultReceiver = record.DefaultReceiver
 
-// ErrLeadLost comes from a batch's Read or from settle when the term is over. A sink returns it
-// like any other error of theirs.
+// ErrLeadLost is returned by a batch's Read function or by settle when the leader's term has ended.
+// The sink must return it to the caller, like any other error from those functions.
 var ErrLeadLost = record.ErrLeadLost
 
-// ParseBatchID reads what the String of a [BatchID] writes.
+// ParseBatchID parses the result of the String method of a [BatchID].
 func ParseBatchID(text string) (BatchID, error) { return record.ParseBatchID(text) }
 
-// Private marks text in an error that may hold a part of a record, such as a server's answer.
-// The program's log and support bundles leave it out.
+// Private marks text in an error message that may contain record data, such as a server's response.
+// Marked text is omitted from the process log and from support bundles.
 func Private(text string) string { return record.Private(text) }
 
-// Redact removes what [Private] has marked, as the program's log does.
+// Redact removes the text that [Private] has marked, in the same way as the process log does.
 func Redact(text string) string { return record.Redact(text) }
 
-// The types of a kind's [Settings].
+// These types are used in a kind's [Settings].
 type (
-	// Report records one problem of a key. The configuration adds the file and the line.
+	// Report records a problem with a key. The configuration package adds the file name and the
+	// line number.
 	Report = setting.Report
-	// Secret is a string that is never shown. [Env.Secret] gives its current value.
+	// Secret is a string that is never displayed. [Env.Secret] returns its current value.
 	Secret = setting.Secret
-	// Duration is a time.Duration that is written with its unit, such as "5s".
+	// Duration is a time.Duration that is configured with a unit, such as "5s".
 	Duration = setting.Duration
-	// Size is a number of bytes that is written with its unit, such as "64MiB".
+	// Size is a number of bytes that is configured with a unit, such as "64MiB".
 	Size = setting.Size
-	// ClientTLS is the table tls of a client. Its Load makes a tls.Config.
+	// ClientTLS is a client's tls table. Its Load method creates a tls.Config.
 	ClientTLS = setting.ClientTLS
-	// OAuth is the table oauth of a [Registry].
+	// OAuth is the oauth table of a [Registry].
 	OAuth = setting.OAuth
 )
 
-// ErrRequired says that a key is missing. A [Report] gets it as an argument, alone or wrapped.
+// ErrRequired reports that a required key is missing. Pass it as an argument to a [Report], either
+// directly or wrapped in another error.
 var ErrRequired = setting.ErrRequired
 
-// Required reports an empty value. The example is TOML, with its quotes.
+// Required reports a problem if value is empty. The example is shown in the message, and must be
+// written as TOML, including any quotes.
 func Required[T ~string](report Report, key string, value T, example string) {
 	setting.Required(report, key, value, example)
 }
 
-// OneOf reports a value that is not among the allowed ones.
+// OneOf reports a problem if value is not one of the allowed values.
 func OneOf[T ~string](report Report, key string, value T, allowed ...T) {
 	setting.OneOf(report, key, value, allowed...)
 }
 
-// Within reports a value below least or above most. The message shows the bound as leastText or
-// mostText.
+// Within reports a problem if value is less than least or greater than most. The message shows the
+// violated bound as leastText or mostText.
 func Within[T ~int | ~int64](report Report, key string, value, least, most T, leastText, mostText string) {
 	setting.Within(report, key, value, least, most, leastText, mostText)
 }

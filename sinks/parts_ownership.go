@@ -5,81 +5,90 @@ import (
 	"fmt"
 )
 
-// This file has the optional parts of a Sink that tell who owns its destination, and how far the
-// owner has written.
+// This file defines the optional interfaces that report who owns a Sink's destination, and how far
+// the owner has written.
 
-// Claimant is an optional part of a Sink whose destination stores its owner.
+// Claimant is an optional interface for a [Sink] whose destination stores its owner.
 type Claimant interface {
-	// Claim reads the owner and changes nothing. The sink need not be open. The error is ErrAbsent
-	// if the destination is missing or has no owner.
+	// Claim reads the owner without modifying the destination, and may be called while the sink is
+	// closed. It returns [ErrAbsent] if the destination is missing or has no owner.
 	Claim(ctx context.Context) (Claim, error)
 }
 
-// Inspector is an optional part of a Sink that can tell whether Open would refuse the destination.
+// Inspector is an optional interface for a [Sink] that can predict whether Open would reject the
+// destination.
 type Inspector interface {
-	// Inspect returns the ErrAhead that Open would return, or the ErrForeign for a destination
-	// that has batches but no owner. It changes nothing, and the sink is not open. Another process
-	// may be delivering meanwhile. id has no term.
+	// Inspect returns the [ErrAhead] that Open would return, or [ErrForeign] if the destination
+	// contains batches but has no owner. It is called while the sink is closed, and must not modify
+	// the destination. Another process may be delivering at the same time. The Term of id is not
+	// set.
 	Inspect(ctx context.Context, id Identity) error
 }
 
-// Sharer is an optional part of a Sink with PatternSettings.
+// Sharer is an optional interface for a [Sink] whose settings implement [PatternSettings].
 type Sharer interface {
-	// Owners names all sinks that have claimed the pattern in this destination. It changes
-	// nothing, and the sink need not be open.
+	// Owners returns the names of all sinks that have claimed the pattern in this destination. It
+	// must not modify the destination, and may be called while the sink is closed.
 	Owners(ctx context.Context) ([]string, error)
 }
 
-// Deduplicator is an optional part of a Sink that keeps no positions, and can name what it stores
-// after each record's place in Kafka.
+// Deduplicator is an optional interface for a [Sink] that does not store positions, but can
+// identify each stored record by its location in Kafka.
 type Deduplicator interface {
-	// Deduplicates tells whether a record that another log reads again replaces its first copy. It
-	// changes nothing, and the sink is not open.
+	// Deduplicates reports whether a record that a new log consumes again replaces the copy that is
+	// already stored. It is called while the sink is closed, and must not modify the destination.
 	Deduplicates(ctx context.Context) (bool, error)
 }
 
-// Mark is what a destination knows of one lane of its owner's log.
+// Mark is the progress that a destination has stored for one lane of its owner's log.
 type Mark struct {
 	Lane uint32
 	// Term is the highest term that has opened the lane.
 	Term uint64
-	// Next is above every batch that the destination has, and not below its copy of the cursor.
+	// Next is higher than the number of every batch in the destination, and is at least as high as
+	// the destination's copy of the cursor.
 	Next uint64
-	// Positions is the text that was stored with exactly this mark. It is "" if the mark has moved
-	// without a text, as it does when version 0.3 delivers.
+	// Positions is the text that was stored together with exactly this mark. It is empty if the
+	// mark has since advanced without a text, as happens when version 0.3 delivers a batch.
 	Positions string
 }
 
-// Adoptable is an optional part of an exactly-once Sink. It lets an empty data directory take the
-// destination over, with no record missing and none twice.
+// Adoptable is an optional interface for an exactly-once [Sink]. It allows a node with an empty
+// data directory to take over the destination without losing or duplicating records.
 //
-// The sink stores positions with each lane's mark: one line of text of any length, which says
-// where in Kafka the destination's records end. Deliver gets the text from the batch, and Open
-// from the [Identity]. The sink does not interpret it. After a crash at any moment, [Mark] has
-// the text that belongs to the batches which the destination holds. Advanced keeps the text.
+// The sink stores positions together with each lane's mark. Positions are a single line of text, of
+// any length, that specifies the Kafka offsets at which the destination's records end. Deliver
+// obtains the text from the batch, and Open obtains it from the [Identity]. The sink must treat the
+// text as opaque. After a crash at any point, the [Mark] must contain the text that corresponds to
+// the batches in the destination. Advanced must preserve the stored text.
 //
-// An adoption calls Claim and Marks, and then Fence for each lane. It then opens every old and
-// new lane with a far higher term and cursor, and with new positions.
+// An adoption calls Claim and Marks, and then calls Fence for each lane. Finally, it opens every
+// lane of the old log and of the new log with a much higher term and cursor, and with new
+// positions.
 type Adoptable interface {
 	Claimant
-	// Marks lists the lanes that the owner's log has opened, by number. It changes nothing, and
-	// the sink is not open. The error is ErrAbsent if the destination or its records are missing.
+	// Marks returns the mark of each lane that the owner's log has opened, ordered by lane number.
+	// It is called while the sink is closed, and must not modify the destination. It returns
+	// [ErrAbsent] if the destination or its records are missing.
 	Marks(ctx context.Context) ([]Mark, error)
-	// Fence shuts lower terms out of a lane, and returns the lane's final mark. It completes or
-	// undoes a batch that is partly visible. Of id, only the owner, Node, Lane and Term are set.
-	// Fence can be repeated, also with the same term. The sink is not open, before or after.
+	// Fence prevents lower terms from writing to a lane, and returns the lane's final mark. If a
+	// batch is partially visible, Fence must either complete it or roll it back. Only the owner
+	// fields of id (Gateway, LogID and Sink) and Node, Lane and Term are set. Fence must be safe to
+	// repeat, even with the same term. The sink is closed before the call and remains closed
+	// afterward.
 	Fence(ctx context.Context, id Identity) (Mark, error)
 }
 
-// FencedError is ErrFenced with the two terms. Their distance tells an adoption from an election.
+// FencedError is the form of [ErrFenced] that specifies both terms. The difference between the
+// terms distinguishes an adoption from a leader election.
 type FencedError struct {
-	// Held is the destination's term, and Term is the sink's.
+	// Held is the term that is stored in the destination, and Term is the sink's own term.
 	Held, Term uint64
 }
 
 // Error implements error.
 func (e *FencedError) Error() string {
-	return fmt.Sprintf("%v: term %d, and this is term %d", ErrFenced, e.Held, e.Term)
+	return fmt.Sprintf("%v: the destination is at term %d, but this leader is at term %d", ErrFenced, e.Held, e.Term)
 }
 
 // Unwrap returns ErrFenced.

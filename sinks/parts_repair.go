@@ -2,39 +2,45 @@ package sinks
 
 import "context"
 
-// This file has the optional parts of a Sink that serve a rewind and a backfill.
+// This file defines the optional interfaces through which a Sink supports rewinds and backfills.
 
-// Forgetter is an optional part of a Sink that keeps marks and can be rewound. With
-// [Identity.Forget], Open lowers the lane's mark to Identity.Next, in the same step that fences
-// lower terms. The later batches are then written again. Open removes no records.
+// Forgetter is an optional interface for a [Sink] that stores marks and can be rewound. If
+// [Identity.Forget] is set, Open must lower the lane's mark to Identity.Next in the same step in
+// which it fences lower terms, so that the batches from Next onward are written again. Open must
+// not remove any records.
 type Forgetter interface{ ForgetsBatches() }
 
-// RepeatFinder is an optional part of a Sink whose destination is a table. After a rewind, it
-// tells which rows would be there twice. It changes nothing, and the sink is not open.
+// RepeatFinder is an optional interface for a [Sink] whose destination is a table. It determines
+// which rows would be duplicated after a rewind. Its methods are called while the sink is closed,
+// and must not modify the destination.
 type RepeatFinder interface {
-	// Removal says how an operator removes those rows. If it cannot read the table, it goes by the
-	// settings.
+	// Removal describes how an operator can remove those rows. If the table cannot be read, the
+	// result is based on the settings alone.
 	Removal(ctx context.Context, again Redelivery) Removal
-	// FindRepeats looks for those rows. The error is ErrAbsent if the destination has no owner.
+	// FindRepeats checks whether the table contains those rows. It returns [ErrAbsent] if the
+	// destination has no owner.
 	FindRepeats(ctx context.Context, again Redelivery) (Repeats, error)
 }
 
-// Redelivery describes the records that a rewound sink gets again, in all lanes.
+// Redelivery describes the records, across all lanes, that will be redelivered to a rewound sink.
 type Redelivery struct {
 	Spans []Span `json:"spans"`
-	// Topics lists all topics of the log that the sink gets.
+	// Topics lists every topic in the log that the sink receives.
 	Topics []string `json:"topics"`
-	// Unsure says why offsets do not tell those records from earlier ones, or is "".
+	// Unsure explains why offsets cannot distinguish the redelivered records from earlier ones. It
+	// is empty if they can.
 	Unsure string `json:"unsure,omitempty"`
-	// Complete is true if the spans have all those records, in spite of Unsure.
+	// Complete is true if Spans covers all redelivered records even though Unsure is set.
 	Complete bool `json:"complete,omitempty"`
-	// Whole is true if everything that the sink was ever given comes again.
+	// Whole is true if every record that the sink has ever received will be redelivered.
 	Whole bool `json:"whole,omitempty"`
-	// Renumbered is true if the records come in other batches than before, as in a backfill.
+	// Renumbered is true if the records will be redelivered in different batches, as they are in a
+	// backfill.
 	Renumbered bool `json:"renumbered,omitempty"`
 }
 
-// Span is a run of offsets, both ends included. Topic has the receiver's prefix.
+// Span is a range of offsets that includes both First and Last. Topic includes the receiver's
+// prefix.
 type Span struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -42,29 +48,33 @@ type Span struct {
 	Last      int64  `json:"last"`
 }
 
-// Removal is advice for an operator.
+// Removal contains instructions with which an operator can remove the rows that would be
+// duplicated.
 type Removal struct {
-	// Statements delete the rows. There are none if that is needless, or could delete too much.
+	// Statements are the statements that delete the rows. The list is empty if no deletion is
+	// necessary, or if a statement could delete too many rows.
 	Statements []string `json:"statements,omitempty"`
-	// Note holds whole sentences to read first, or is "".
+	// Note consists of complete sentences that the operator should read first. It may be empty.
 	Note string `json:"note,omitempty"`
-	// Unchecked is true if FindRepeats never finds the rows gone, so a resume must accept repeats.
+	// Unchecked is true if FindRepeats can never confirm that the rows were removed, so the
+	// operator must explicitly accept duplicates in order to resume the sink.
 	Unchecked bool `json:"unchecked,omitempty"`
 }
 
 // Repeats is the result of [RepeatFinder.FindRepeats].
 type Repeats string
 
-// What FindRepeats can find.
+// These are the possible results of FindRepeats.
 const (
-	// RepeatsNone means that the table has no row of those records.
+	// RepeatsNone means that the table contains no rows from the redelivered records.
 	RepeatsNone Repeats = "none"
-	// RepeatsNoTable means that the destination is the sink's, and that its table was dropped.
+	// RepeatsNoTable means that the sink owns the destination, but its table was dropped.
 	RepeatsNoTable Repeats = "noTable"
-	// RepeatsReplace means that the table has rows, and that new rows replace them by their key.
+	// RepeatsReplace means that the table contains rows, and that new rows replace them by key.
 	RepeatsReplace Repeats = "replace"
-	// RepeatsPossible means that there may be rows, of records that the sink cannot tell.
+	// RepeatsPossible means that the table may contain such rows, but the sink cannot determine
+	// which records its rows came from.
 	RepeatsPossible Repeats = "possible"
-	// RepeatsFound means that the table has rows of those records.
+	// RepeatsFound means that the table contains rows from the redelivered records.
 	RepeatsFound Repeats = "found"
 )

@@ -9,31 +9,33 @@ import (
 )
 
 const (
-	// MaxRefusals bounds the records that one attempt may refuse. With more, the fault lies with
-	// the mapping or the encoding, not with the records.
+	// MaxRefusals is the maximum number of records that one attempt may refuse. A higher number
+	// indicates a problem with the mapping or the encoding rather than with individual records.
 	MaxRefusals = 100_000
 	// maxReason bounds the reason of one refusal, in bytes.
 	maxReason = 256
 )
 
-// ErrTooManyRefusals ends an attempt that refused more than MaxRefusals records. It is temporary:
-// the same batch is delivered once the settings are changed.
+// ErrTooManyRefusals fails an attempt that has refused more than [MaxRefusals] records. The error
+// is temporary, because the same batch can be delivered after the settings are corrected.
 var ErrTooManyRefusals = errors.New("too many records refused")
 
-// Refusals collects the records that an attempt leaves out. The zero value is ready to use. It
-// serves one attempt and one goroutine.
+// Refusals collects the records that an attempt refuses. The zero value is ready to use. Use a
+// separate value for each attempt. It is not safe for concurrent use.
 type Refusals struct {
 	list  []Refusal
 	topic string
 }
 
-// Add refuses rec. It keeps no reference to rec's memory.
+// Add records that rec is refused for the given reason, without retaining any of rec's memory. If
+// Add returns an error, the attempt must fail with that error. That happens when [MaxRefusals] is
+// exceeded, or when the reason is a [Missing].
 func (r *Refusals) Add(rec *Record, reason error) error {
 	if errors.As(reason, new(Missing)) { // the sink has called Map, not Apply
 		return reason
 	}
 	if len(r.list) == MaxRefusals {
-		return &record.RefusalsFullError{List: r.list, Err: fmt.Errorf("%w: more than %d in one batch, the last %s/%d offset %d: %w",
+		return &record.RefusalsFullError{List: r.list, Err: fmt.Errorf("%w: more than %d in one batch; the last one was %s/%d offset %d: %w",
 			ErrTooManyRefusals, MaxRefusals, rec.Topic, rec.Partition, rec.Offset, reason)}
 	}
 	if r.topic != rec.Topic {
@@ -46,5 +48,5 @@ func (r *Refusals) Add(rec *Record, reason error) error {
 	return nil
 }
 
-// List returns the refusals in order, or nil if there are none.
+// List returns the refusals in the order in which they were added, or nil if there are none.
 func (r *Refusals) List() []Refusal { return r.list }

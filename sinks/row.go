@@ -4,137 +4,153 @@ import (
 	"context"
 )
 
-// Row is what a sink writes for one record. Its content is valid until the Row is filled again,
-// and no longer than its record.
+// Row is the data that a sink writes for one record. Its content is valid only while its record is
+// valid, and only until the Row is filled again.
 type Row struct {
-	// Record is the record as it was read. Topic, partition, offset, timestamp, key and headers
-	// come from here. A mapping cannot change them.
+	// Record is the original record. It provides the topic, partition, offset, timestamp, key and
+	// headers, which a mapping cannot change.
 	Record *Record
-	// Value is the record's value or the mapping's. Nil differs from empty.
+	// Value is the value that the mapping produced, or otherwise the record's value. A nil value is
+	// distinct from an empty one.
 	Value []byte
-	// Columns holds one value for each column of the mapping, in order. A value is nil, bool,
-	// int64, float64, string or []byte.
+	// Columns contains one value for each column of the mapping, in order. Each value is nil or has
+	// the type bool, int64, float64, string or []byte.
 	Columns []any
 
-	// Cells takes the place of Columns in a row from [ApplyAll], which also sets the fields below.
+	// Cells replaces Columns in a row that [ApplyAll] produces. ApplyAll also sets the fields
+	// below.
 	Cells []Value
-	// Fields holds the record's fields that no column of the mapping has taken, in their order.
+	// Fields contains the record's fields that did not fill a column of the mapping, in their
+	// original order.
 	Fields []Field
-	// Taken has for each cell the field of its name, with its Kind and Key. It may be shorter.
+	// Taken contains, for each cell, the record's field with the same name, including the field's
+	// Kind and Key. It may be shorter than Cells.
 	Taken []Field
-	// ReadKinds has a kind for each cell whose expression only reads a nested field that a schema
-	// describes, and "" for the others. It may be shorter than Cells.
+	// ReadKinds contains the kind of each cell whose expression does nothing but read a nested
+	// field that a schema describes, and "" for every other cell. It may be shorter than Cells.
 	ReadKinds []string
 	Op        Op
-	// Delete removes the row with this key. Only the values of the key can be relied on.
+	// Delete is true if the sink should delete the row with this key. In that case, only the values
+	// of the key columns are reliable.
 	Delete bool
 }
 
-// Mapping is the table [sinks.NAME.mapping]: the source of a [Mapper], in the language expr.
-// An empty expression counts as absent.
+// Mapping is the [sinks.NAME.mapping] table, from which a [Mapper] is compiled. Its expressions are
+// written in the expr language. An empty expression is the same as an omitted one.
 type Mapping struct {
-	// When keeps a record if it is true. Without it, every record is kept.
+	// When is a condition that a record must satisfy to be delivered. If it is omitted, every
+	// record is delivered.
 	When string `toml:"when"`
-	// Value gives the value to write: text, bytes or nil. Without it, the record keeps its value.
+	// Value computes the value to write, which must be text, bytes or nil. If it is omitted, the
+	// record's value is written unchanged.
 	Value string `toml:"value"`
 	// Columns are evaluated in order.
 	Columns []Column `toml:"columns"`
-	// Fields is the format of a value whose fields fill the columns of their names: [FieldsJSON],
-	// [FieldsRegistry], [FieldsAvro] or [FieldsProtobuf].
+	// Fields is the format in which the value is decoded, so that each field fills the column with
+	// the same name. It is [FieldsJSON], [FieldsRegistry], [FieldsAvro] or [FieldsProtobuf].
 	Fields string `toml:"fields,omitempty" since:"0.4"`
-	// SchemaFile is the schema of the values under FieldsAvro and FieldsProtobuf. Message names one
-	// of its Protobuf messages. KeySchemaFile and KeyMessage are the same for the keys.
+	// SchemaFile is the file that contains the schema of the values when Fields is FieldsAvro or
+	// FieldsProtobuf. Message selects one of the file's Protobuf messages. KeySchemaFile and
+	// KeyMessage are the equivalent settings for keys.
 	SchemaFile    string `toml:"schemaFile,omitempty" since:"0.6"`
 	Message       string `toml:"message,omitempty" since:"0.6"`
 	KeySchemaFile string `toml:"keySchemaFile,omitempty" since:"0.6"`
 	KeyMessage    string `toml:"keyMessage,omitempty" since:"0.6"`
-	// SchemaTexts and KeySchemaTexts hold the content of those files, each after the files that it
-	// imports. The configuration fills them.
+	// SchemaTexts and KeySchemaTexts contain the content of those files and of their imports,
+	// ordered so that each file follows the files that it imports. The configuration package sets
+	// them.
 	SchemaTexts    []SchemaText `toml:"-" json:"-"`
 	KeySchemaTexts []SchemaText `toml:"-" json:"-"`
-	// Unwrap takes the fields out of an envelope: "connect", "debezium" or "debezium-flat". It
-	// implies Fields.
+	// Unwrap extracts the fields from an envelope, and is "connect", "debezium" or "debezium-flat".
+	// It implies Fields.
 	Unwrap string `toml:"unwrap,omitempty" since:"0.4"`
-	// AcceptUndecoded ends the warning that Fields reads Debezium's events as plain JSON.
+	// AcceptUndecoded suppresses the warning that Fields is reading Debezium events as plain JSON.
 	AcceptUndecoded bool `toml:"acceptUndecoded,omitempty" since:"0.6"`
-	// Rest names a column for the fields that no other takes, and for the values that their column
-	// cannot hold. It gets a JSON object.
+	// Rest is the name of a column that receives a JSON object with the fields that match no other
+	// column, and with the values that do not fit their column.
 	Rest string `toml:"rest,omitempty" since:"0.5"`
-	// Each gives a list. Each element makes one row.
+	// Each is an expression that returns a list. Each element of the list produces one row.
 	Each string `toml:"each,omitempty" since:"0.4"`
-	// Nils is "pass" if nil passes through the functions that convert a value.
+	// Nils is "pass" if conversion functions should return nil for a nil argument.
 	Nils string `toml:"nils,omitempty" since:"0.4"`
-	// TimeZone is the zone of times that name none. The default is UTC.
+	// TimeZone is the time zone of times that do not specify one. The default is UTC.
 	TimeZone string `toml:"timeZone,omitempty" since:"0.4"`
 
-	// Include and Exclude list the fields to keep and to remove. These keys, Mask, Hash and Rename
-	// name a field by its dotted path in the decoded record.
+	// Include lists the fields to keep, and Exclude lists the fields to remove. Include, Exclude,
+	// Mask, Hash and Rename all identify a field by its dotted path in the decoded record.
 	Include []string `toml:"include,omitempty" since:"0.6"`
 	Exclude []string `toml:"exclude,omitempty" since:"0.6"`
-	// Mask replaces the value of each field with a text.
+	// Mask replaces the value of each listed field with a fixed text.
 	Mask FieldTexts `toml:"mask,omitempty" since:"0.6"`
-	// Hash replaces the value of each field with its HMAC-SHA256 under HashKey, in hex.
+	// Hash replaces the value of each listed field with its hex-encoded HMAC-SHA256, using HashKey
+	// as the key.
 	Hash    []string `toml:"hash,omitempty" since:"0.6"`
 	HashKey Secret   `toml:"hashKey,omitempty" since:"0.6"`
-	// Rename gives each field a new name within its object.
+	// Rename assigns each listed field a new name within the object that contains it.
 	Rename FieldTexts `toml:"rename,omitempty" since:"0.6"`
-	// Flatten is the separator with which the names of nested fields are joined. Without it, nested
-	// objects stay whole.
+	// Flatten is the separator that joins the names of nested fields. If it is omitted, nested
+	// objects are not flattened.
 	Flatten string `toml:"flatten,omitempty" since:"0.6"`
 
-	// Registry names the schema registry. It may be left out if there is only one.
+	// Registry is the name of the schema registry. It may be omitted if only one registry is
+	// configured.
 	Registry string `toml:"registry,omitempty"`
 	// Schema adds a column for each field of a schema.
 	Schema *SchemaColumns `toml:"schema,omitempty"`
-	// RefuseIDs lists schema ids and ranges of them, whose records are refused without a lookup.
+	// RefuseIDs lists schema IDs and ranges of IDs. Records with those IDs are refused without
+	// querying the registry.
 	RefuseIDs []string `toml:"refuseIDs,omitempty"`
-	// Registries holds the configured schema registries, if the mapping decodes records.
+	// Registries contains the configured schema registries if the mapping decodes records.
 	Registries map[string]Registry `toml:"-" json:"-"`
 }
 
-// The values of [Mapping.Fields].
+// These are the values of [Mapping.Fields].
 const (
 	FieldsJSON = "json"
-	// FieldsRegistry reads each record by the schema that it names in a schema registry.
+	// FieldsRegistry decodes each record with the registry schema that the record identifies.
 	FieldsRegistry = "registry"
-	// FieldsAvro and FieldsProtobuf read bare messages by [Mapping.SchemaFile].
+	// FieldsAvro and FieldsProtobuf decode messages that have no schema ID, using
+	// [Mapping.SchemaFile].
 	FieldsAvro     = "avro"
 	FieldsProtobuf = "protobuf"
 )
 
-// FieldTexts has a text for each dotted path of a field.
+// FieldTexts maps the dotted path of a field to a string.
 type FieldTexts map[string]string
 
-// Column is one column of a mapping: its name and the expression that gives it.
+// Column defines one column of a mapping by its name and the expression that computes its value.
 type Column struct {
 	Name string `toml:"name"`
-	// Value may be empty under Mapping.Fields. The field of this name then fills the column.
+	// Value may be empty if Mapping.Fields is set. The field with the same name then fills the
+	// column.
 	Value string `toml:"value"`
-	// Type states the column's kind for any sink, such as "timestamp" or "decimal(12,2)".
+	// Type declares the column's type independently of the sink, such as "timestamp" or
+	// "decimal(12,2)".
 	Type string `toml:"type,omitempty" since:"0.4"`
 	Unit Unit   `toml:"unit,omitempty" since:"0.4"`
 }
 
-// HasFields tells whether the record's fields fill the columns of their names.
+// HasFields reports whether each field of a record fills the column with the same name.
 func (m *Mapping) HasFields() bool { return m.Fields != "" || m.Unwrap != "" }
 
-// DecodesFields tells whether the value is decoded by a schema, and has no envelope.
+// DecodesFields reports whether the value is decoded with a schema and has no envelope.
 func (m *Mapping) DecodesFields() bool {
 	return m.Unwrap == "" && (m.Fields == FieldsRegistry || m.Fields == FieldsAvro || m.Fields == FieldsProtobuf)
 }
 
-// HasEvents tells whether the fields come with the record's key, and usually with a schema. That is
-// so under Unwrap, and if [Mapping.DecodesFields].
+// HasEvents reports whether the fields are accompanied by the record's key, and usually by a
+// schema. That is the case if Unwrap is set or [Mapping.DecodesFields] is true.
 func (m *Mapping) HasEvents() bool { return m.Unwrap != "" || m.DecodesFields() }
 
-// Transforms tells whether the mapping removes, replaces, renames or flattens fields.
+// Transforms reports whether the mapping removes, replaces, renames or flattens fields.
 func (m *Mapping) Transforms() bool { return m.Hides() || len(m.Rename) > 0 || m.Flatten != "" }
 
-// Hides tells whether the mapping keeps the values of some fields out of the destination.
+// Hides reports whether the mapping prevents the values of some fields from reaching the
+// destination.
 func (m *Mapping) Hides() bool { return len(m.Include)+len(m.Exclude)+len(m.Mask)+len(m.Hash) > 0 }
 
-// KindOf returns what a schema says about a cell, or "". computed is true if its column has an
-// expression.
+// KindOf returns the kind that a schema declares for a cell, or "" if there is none. The computed
+// argument must be true if the cell's column has an expression.
 func (r *Row) KindOf(cell int, computed bool) string {
 	switch {
 	case computed && cell < len(r.ReadKinds):
@@ -145,19 +161,20 @@ func (r *Row) KindOf(cell int, computed bool) string {
 	return ""
 }
 
-// Mapper transforms one record as the operator wants. It is deterministic and touches nothing
-// outside its arguments. One goroutine uses it at a time.
+// Mapper transforms records according to a sink's mapping. It is deterministic, and has no effect
+// on anything but its arguments. It is not safe for concurrent use.
 type Mapper interface {
-	// Columns names the columns that Map fills, in order. It is empty if the mapping has none. It
-	// never changes.
+	// Columns returns the names of the columns that Map fills, in order, or an empty list if the
+	// mapping has no columns. The result never changes.
 	Columns() []string
-	// Map fills every field of row for rec. It may reuse the slices of row. If keep is false, the
-	// mapping's "when" leaves the record out. That is not a refusal. An error is the reason to
-	// refuse the record, unless it is a [Missing].
+	// Map fills every field of row from rec, and may reuse the slices in row. If keep is false, the
+	// mapping's "when" condition has filtered the record out, which is not a refusal. A returned
+	// error is the reason to refuse the record, unless the error is a [Missing].
 	Map(rec *Record, row *Row) (keep bool, err error)
 }
 
-// Map fills row through m. A nil m keeps the record as it is. Sinks call [Apply].
+// Map fills row by calling m. If m is nil, the row contains the record unchanged. Sinks should call
+// [Apply] instead, because Apply also handles [Missing] errors.
 func Map(m Mapper, rec *Record, row *Row) (keep bool, err error) {
 	if m != nil {
 		return m.Map(rec, row)
@@ -166,7 +183,7 @@ func Map(m Mapper, rec *Record, row *Row) (keep bool, err error) {
 	return true, nil
 }
 
-// Columns names the columns of m. A nil m has none.
+// Columns returns the names of the columns of m, or nil if m is nil.
 func Columns(m Mapper) []string {
 	if m == nil {
 		return nil
@@ -174,28 +191,32 @@ func Columns(m Mapper) []string {
 	return m.Columns()
 }
 
-// Preview shows what a sink would write. It touches no destination.
+// Preview renders what a sink would write, without accessing the destination.
 type Preview struct {
-	// Mapper is the sink's mapper, or nil.
+	// Mapper is the sink's mapper, or nil if the sink has none.
 	Mapper Mapper
-	// Header stands before the first line. Most formats have none.
+	// Header is printed before the first line. Most formats have no header.
 	Header []byte
-	// Line appends the line for a row. An error is the reason why the sink would refuse it.
+	// Line appends the line for a row to dst. A returned error is the reason why the sink would
+	// refuse the record.
 	Line func(dst []byte, row *Row) ([]byte, error)
-	// Caveat says why the destination may get something else than the lines show, or is "".
+	// Caveat explains why the destination may receive something different from what the lines show.
+	// It may be empty.
 	Caveat string
-	// Types has the type of each column, by name, if files store it. Readers of a whole folder
-	// need the same type in every file, so a reload that changes one warns.
+	// Types maps each column name to its type, if the sink writes files that store column types.
+	// Tools that read a whole folder require the same type in every file, so a reload that changes
+	// a type produces a warning.
 	Types map[string]string
 	// Close releases the resources of the Preview. It may be nil.
 	Close func()
-	// Rows is set if Line takes the rows of [ApplyAll], and has the sink's options. If it is nil,
-	// Line takes the row of [Apply].
+	// Rows must be set, with the sink's options, if Line expects rows from [ApplyAll]. If Rows is
+	// nil, Line receives the row from [Apply].
 	Rows *Rows
 }
 
-// Append appends the lines of all rows of a record, and counts them. It appends nothing if the
-// record is left out or refused. The errors are those of [Apply].
+// Append appends the lines for all rows of a record to dst, and returns the number of rows. It
+// appends nothing if the record is filtered out or refused. The two errors have the same meaning as
+// in [Apply].
 func (p *Preview) Append(ctx context.Context, dst []byte, rec *Record) (out []byte, rows int, refused, err error) {
 	var list []Row
 	if p.Rows != nil {

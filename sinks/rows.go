@@ -8,10 +8,10 @@ import (
 	"forebay/internal/typed"
 )
 
-// Op is the operation of a change event, as Debezium writes it. Other rows have "".
+// Op is the operation of a change event, in Debezium's notation. It is empty for other rows.
 type Op string
 
-// The operations.
+// These are the operations: create, read (during a snapshot), update and delete.
 const (
 	OpCreate Op = "c"
 	OpRead   Op = "r"
@@ -19,45 +19,51 @@ const (
 	OpDelete Op = "d"
 )
 
-// Rows holds the rows of one record. The sink sets the fields before List once, and uses the value
-// for record after record.
+// Rows contains the rows that one record produces. The sink sets the options, which are the fields
+// before List, once, and then reuses the value for every record.
 type Rows struct {
-	// Keyed is true if the sink applies changes by key. A tombstone after a change event then
-	// gives a row that deletes. Otherwise it is left out.
+	// Keyed is true if the sink applies changes by key. The tombstone that follows a change event
+	// then produces a row with Delete set. Otherwise, that tombstone is skipped.
 	Keyed bool
-	// DeleteOnNil makes a nil value give a row that deletes.
+	// DeleteOnNil causes a nil value to produce a row with Delete set.
 	DeleteOnNil bool
-	// StoresNil is true if the sink can store a nil value. A mapping that decodes its fields by a
-	// schema then passes a tombstone on instead of refusing it.
+	// StoresNil is true if the sink can store a nil value. A mapping that decodes its fields with a
+	// schema then passes a tombstone to the sink instead of refusing it.
 	StoresNil bool
-	// Key marks the mapping's columns that are evaluated for a row that deletes.
+	// Key is true for each column of the mapping that is evaluated for a row with Delete set.
 	Key []bool
-	// KeyNames names all columns of the key, also those that only the table has. Under fields, a
-	// record's key that is no JSON object fills the one that has no other source.
+	// KeyNames lists all key columns, including those that exist only in the table. If the mapping
+	// uses fields and a record's key is not a JSON object, the record's key fills the one key
+	// column that has no other source.
 	KeyNames []string
-	// ColumnsOnly is true if the sink does not read Row.Value, so the mapper need not build it.
+	// ColumnsOnly is true if the sink does not read Row.Value, so that the mapper can skip building
+	// it.
 	ColumnsOnly bool
-	// IgnoresTaken is true if the sink does not read Row.Taken, so the mapper need not fill it.
+	// IgnoresTaken is true if the sink does not read Row.Taken, so that the mapper can skip filling
+	// it.
 	IgnoresTaken bool
-	// FillsRest is true if the sink fills the column of Mapping.Rest. Otherwise the mapper puts all
-	// of Row.Fields there.
+	// FillsRest is true if the sink itself fills the column that Mapping.Rest specifies. Otherwise,
+	// the mapper stores all of Row.Fields in that column.
 	FillsRest bool
-	// Room bounds the memory for the rows that "each" makes of a record, in bytes. Beyond it the
-	// mapper gives [ErrNoRoom]. With 0, only the mapper's own limits hold.
+	// Room is the maximum memory, in bytes, for the rows that "each" produces from one record. The
+	// mapper returns [ErrNoRoom] if the rows need more. If Room is 0, only the mapper's own limits
+	// apply.
 	Room int
 
-	// List is valid until the mapper is called again, and no longer than its record. The sink
-	// writes all these rows, or refuses the record.
+	// List is valid only while its record is valid, and only until the next call to the mapper. The
+	// sink must either write all of these rows or refuse the record.
 	List []Row
 }
 
-// ErrNoRoom is no reason to refuse a record. The sink must map it again without [Rows.Room].
-var ErrNoRoom = errors.New("the rows of the record need more room")
+// ErrNoRoom means that a record's rows exceed [Rows.Room]. It is not a reason to refuse the record:
+// the sink must map the record again with Room set to 0.
+var ErrNoRoom = errors.New("the record's rows exceed the available memory")
 
 // keepFields bounds the memory that each further row keeps for the next record.
 const keepFields = 128
 
-// Add appends an empty row for rec to List. It reuses the memory of an earlier one.
+// Add appends an empty row for rec to List and returns the row. It reuses the memory of earlier
+// rows.
 func (r *Rows) Add(rec *Record) *Row {
 	if len(r.List) == cap(r.List) {
 		r.List = append(r.List, Row{})
@@ -79,26 +85,28 @@ func (r *Rows) Add(rec *Record) *Row {
 	return row
 }
 
-// InRow adds to the reason for a refusal which row is at fault, if the record has several.
+// InRow adds the index of the failing row to the reason for a refusal, if the record has more than
+// one row.
 func InRow(reason error, index, rows int) error {
 	if rows < 2 {
 		return reason
 	}
-	return fmt.Errorf("the item at index %d: %w", index, reason)
+	return fmt.Errorf("item at index %d: %w", index, reason)
 }
 
-// RowsMapper is an optional part of a Mapper. It gives typed values, and any number of rows.
+// RowsMapper is an optional interface for a [Mapper] that produces typed values, and any number of
+// rows for each record.
 type RowsMapper interface {
-	// MapRows adds the rows of rec to an empty List. It fills Row.Cells, not Row.Columns. Its
-	// error is that of [Mapper.Map].
+	// MapRows adds the rows of rec to rows.List, which must be empty. It fills Row.Cells instead of
+	// Row.Columns. Errors have the same meaning as in [Mapper.Map].
 	MapRows(rec *Record, rows *Rows) error
-	// Rules returns those of a column, or for -1 those of Row.Fields.
+	// Rules returns the rules of a column, or the rules of Row.Fields if column is -1.
 	Rules(column int) Rules
-	// HasFields tells whether the mapping has fields or unwrap.
+	// HasFields reports whether the mapping sets fields or unwrap.
 	HasFields() bool
 }
 
-// RulesOf returns the rules of any mapper's column. See [RowsMapper].
+// RulesOf returns the rules of a column of m, or the zero value if m is not a [RowsMapper].
 func RulesOf(m Mapper, column int) Rules {
 	if m, ok := m.(RowsMapper); ok {
 		return m.Rules(column)
@@ -106,14 +114,15 @@ func RulesOf(m Mapper, column int) Rules {
 	return Rules{}
 }
 
-// HasFields tells whether a mapper takes its columns from the record's fields.
+// HasFields reports whether m fills its columns from the record's fields.
 func HasFields(m Mapper) bool {
 	rows, ok := m.(RowsMapper)
 	return ok && rows.HasFields()
 }
 
-// ApplyAll is [Apply] for a kind with [Kind.TypedRows]. It fills Row.Cells through any mapper.
-// The List is empty if the record is left out, and after any error.
+// ApplyAll is the equivalent of [Apply] for a kind that sets [Kind.TypedRows]. It fills Row.Cells
+// even if m is not a [RowsMapper]. rows.List is empty if the record is filtered out, and after any
+// error.
 func ApplyAll(ctx context.Context, m Mapper, rec *Record, rows *Rows) (refused, err error) {
 	keep, refused, err := apply(ctx, rec, func() (bool, error) {
 		rows.List = rows.List[:0]
@@ -135,7 +144,7 @@ func ApplyAll(ctx context.Context, m Mapper, rec *Record, rows *Rows) (refused, 
 	return refused, err
 }
 
-// Typed returns Cells. It first fills them from Columns, if the row has those.
+// Typed returns Cells. If the row has Columns, Typed first converts them into Cells.
 func (r *Row) Typed() ([]Value, error) {
 	if len(r.Columns) > 0 {
 		r.Cells = r.Cells[:0]
@@ -143,14 +152,15 @@ func (r *Row) Typed() ([]Value, error) {
 	for i, column := range r.Columns {
 		v, ok := typed.Of(column)
 		if !ok {
-			return nil, fmt.Errorf("the mapping gave a %T for column %d", column, i+1)
+			return nil, fmt.Errorf("the mapping returned the unsupported type %T for column %d", column, i+1)
 		}
 		r.Cells = append(r.Cells, v)
 	}
 	return r.Cells, nil
 }
 
-// Under fields and unwrap, columns of these names say where a row came from. No field fills them.
+// In a mapping that sets fields or unwrap, columns with these names describe the origin of a row.
+// They are never filled from a field of the record.
 const (
 	TopicColumn     = "_topic"
 	PartitionColumn = "_partition"
@@ -158,7 +168,8 @@ const (
 	OpColumn        = "_op"
 )
 
-// OriginKind returns the kind of such a column, or "" for any other name.
+// OriginKind returns the kind of an origin column such as [TopicColumn], or "" for any other column
+// name.
 func OriginKind(column string) string {
 	switch column {
 	case TopicColumn, OpColumn:
@@ -171,7 +182,8 @@ func OriginKind(column string) string {
 	return ""
 }
 
-// Origin returns the value of such a column. The topic has its receiver's prefix.
+// Origin returns the value of an origin column such as [TopicColumn]. The topic includes its
+// receiver's prefix.
 func (r *Row) Origin(column string) Value {
 	switch {
 	case column == TopicColumn:

@@ -2,10 +2,10 @@ package sinks
 
 import "errors"
 
-// SettingError names an invalid setting of a sink or a mapping. The configuration uses the key to
-// find the line.
+// SettingError identifies an invalid setting of a sink or a mapping. The configuration package uses
+// the key to find the line in the configuration file.
 type SettingError struct {
-	// Key is written as in the file, such as "update.score" or "columns[1]".
+	// Key is spelled as in the configuration file, such as "update.score" or "columns[1]".
 	Key string
 	Err error
 }
@@ -16,8 +16,8 @@ func (e *SettingError) Error() string { return e.Key + ": " + e.Err.Error() }
 // Unwrap returns the reason.
 func (e *SettingError) Unwrap() error { return e.Err }
 
-// EachSetting calls fn for each error that err joins. The key is "" for an error that is not a
-// SettingError.
+// EachSetting calls fn for each error that is joined in err. The key is empty for an error that is
+// not a [SettingError].
 func EachSetting(err error, fn func(key string, reason error)) {
 	if all, ok := err.(interface{ Unwrap() []error }); ok {
 		for _, one := range all.Unwrap() {

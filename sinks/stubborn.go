@@ -5,19 +5,20 @@ import (
 	"fmt"
 )
 
-// Stubborn runs calls that cannot be interrupted, such as an fsync on a disk that hangs. The
-// caller can still return when its context ends, and abandons the call.
+// Stubborn runs calls that cannot be interrupted, such as an fsync on a disk that hangs. When the
+// context is canceled, Stubborn abandons the call so that the caller can return.
 //
-// At most one call is abandoned at a time. The next call waits for it, so a late write never mixes
-// with later work. The zero value is ready to use. It serves one goroutine.
+// At most one call is abandoned at any time. The next call waits for the abandoned call to finish,
+// so a delayed write never interleaves with later work. The zero value is ready to use. A Stubborn
+// is not safe for concurrent use.
 type Stubborn struct {
 	// abandoned is closed when the abandoned call has ended. It is nil if there is none.
 	abandoned chan struct{}
 }
 
-// Do runs op in its own goroutine and returns its error. If ctx ends first, Do returns the error
-// of ctx and op goes on. So op must own everything that it touches. Do does not start op if ctx
-// has already ended.
+// Do runs op in a separate goroutine and returns its error. If ctx is canceled first, Do returns an
+// error that wraps the context's cause while op continues to run, so op must have exclusive use of
+// all data that it accesses. Do does not start op if ctx is already canceled.
 func (s *Stubborn) Do(ctx context.Context, op func() error) error {
 	if err := s.Wait(ctx); err != nil {
 		return err
@@ -33,18 +34,19 @@ func (s *Stubborn) Do(ctx context.Context, op func() error) error {
 		return err
 	case <-ctx.Done():
 		s.abandoned = done
-		return fmt.Errorf("the destination did not answer: %w", context.Cause(ctx))
+		return fmt.Errorf("the destination did not respond: %w", context.Cause(ctx))
 	}
 }
 
-// Wait waits for the abandoned call, if any, and ignores its result.
+// Wait waits for the abandoned call to finish, if there is one, and discards its result. It returns
+// an error if ctx is canceled.
 func (s *Stubborn) Wait(ctx context.Context) error {
 	if s.abandoned != nil {
 		select {
 		case <-s.abandoned:
 			s.abandoned = nil
 		case <-ctx.Done():
-			return fmt.Errorf("the destination has still not answered an earlier call: %w", context.Cause(ctx))
+			return fmt.Errorf("the destination has still not responded to an earlier call: %w", context.Cause(ctx))
 		}
 	}
 	if ctx.Err() != nil {
@@ -53,7 +55,7 @@ func (s *Stubborn) Wait(ctx context.Context) error {
 	return nil
 }
 
-// Hung tells whether an abandoned call is still running.
+// Hung reports whether an abandoned call is still running.
 func (s *Stubborn) Hung() bool {
 	if s.abandoned == nil {
 		return false

@@ -7,8 +7,8 @@ import (
 	"forebay/internal/typed"
 )
 
-// ParseType returns the kind for a column's "type". It also takes the usual names of SQL and
-// Parquet, in any case.
+// ParseType returns the kind that corresponds to a column's "type" key. It also accepts the common
+// SQL and Parquet type names, and ignores case.
 func ParseType(text string) (kind string, err error) {
 	name := strings.ToLower(strings.Join(strings.Fields(text), ""))
 	if element, isList := strings.CutSuffix(name, "[]"); isList {
@@ -28,11 +28,11 @@ func ParseType(text string) (kind string, err error) {
 		}
 		usual = append(usual, t.names[0])
 	}
-	return "", fmt.Errorf("%q is no type: want %s or decimal(digits,places). The sink's types takes those of its destination",
+	return "", fmt.Errorf("unknown type %q: expected %s or decimal(digits,places). To use a type that is specific to the destination, set it in the sink's types key",
 		text, strings.Join(usual, ", "))
 }
 
-// TypeName undoes [ParseType].
+// TypeName is the inverse of [ParseType].
 func TypeName(kind string) string {
 	if element, isList := strings.CutSuffix(kind, "[]"); isList {
 		return TypeName(element) + "[]"
@@ -45,9 +45,9 @@ func TypeName(kind string) string {
 	return kind
 }
 
-// TypeOf returns the type for a kind, in a destination without types of its own. Nothing rounds
-// there, so the type is exact. A list is JSON. The kind "any" has no type, and gives the class
-// Null.
+// TypeOf returns the type that represents a kind in a destination that has no type system of its
+// own. Such a destination never rounds values, so the type is exact. Lists are represented as JSON.
+// The kind "any" has no type, so its result has the class Null.
 func TypeOf(kind string) typed.Type {
 	t := typed.Type{SQL: TypeName(kind), Base: kind, Exact: true}
 	is := func(class Class, places int) { t.Class, t.Places, t.NonFinite = class, places, true }
