@@ -19,7 +19,7 @@ func AppendConnectDecimal(dst, text []byte, scale int) ([]byte, error) {
 	var room [48]byte
 	raw, err := base64.StdEncoding.AppendDecode(room[:0], text)
 	if err != nil || len(raw) == 0 {
-		return dst, errors.New("the text is no decimal in base64")
+		return dst, errors.New("the text is not a base64-encoded decimal")
 	}
 	return AppendUnscaled(dst, raw, scale)
 }
@@ -78,7 +78,7 @@ func ConnectTime(class Class, unit Unit, n int64) (Value, error) {
 	case endless && (n == math.MinInt64 || n == ever):
 		n = math.MinInt64
 	case class == Date && n != int64(int32(n)), unit == Millis && (n > math.MaxInt64/1000 || n < math.MinInt64/1000):
-		return Value{}, errors.New("the number is too large for such a time")
+		return Value{}, errors.New("the number is too large for this date or time type")
 	case unit == Millis:
 		n *= 1000
 	case unit == Nanos:
@@ -141,7 +141,7 @@ func (v *Value) fromConnect(t *Type, r *Rules) (err error) {
 	case Bytes:
 		if isUUID := len(v.Bytes) == 36 && v.Bytes[8] == '-'; v.Class == Text && !isUUID {
 			if v.Bytes, err = base64.StdEncoding.AppendDecode([]byte{}, v.Bytes); err != nil {
-				return errors.New("the text is not base64, as Connect writes bytes: use string(row.NAME) to store the text")
+				return errors.New("the text is not base64, which is how Kafka Connect encodes bytes: use string(row.NAME) to store the text itself")
 			}
 			v.Class = Bytes
 		}
@@ -159,12 +159,12 @@ func (v *Value) connectNumber(t *Type) error {
 	case len(v.Bytes) == 0 || len(v.Bytes)%4 != 0 || bytes.ContainsAny(v.Bytes, ".-"):
 		return nil // no base64
 	case len(bytes.TrimLeft(v.Bytes, "0123456789")) == 0:
-		return errors.New("the text can be digits or base64, and the event has no schema: " +
-			"give the column the value string(row.NAME) for digits, or connectDecimal(row.NAME, SCALE) for base64")
+		return errors.New("the text could be digits or base64, and the event has no schema: " +
+			"set the column's value to string(row.NAME) for digits, or to connectDecimal(row.NAME, SCALE) for base64")
 	}
 	digits, err := AppendConnectDecimal(nil, v.Bytes, t.Places)
 	if err == nil && (t.Class != Decimal || t.Digits == 0) {
-		return errors.New("neither it nor the event has the decimal's scale: give the column the value connectDecimal(row.NAME, SCALE)")
+		return errors.New("neither the column type nor the event specifies the decimal's scale: set the column's value to connectDecimal(row.NAME, SCALE)")
 	}
 	*v = Value{Class: Decimal, Checked: true, Bytes: digits}
 	return err
@@ -190,7 +190,8 @@ func (v *Value) connectCount(t *Type, stated Unit) error {
 	case stated != "":
 		return nil
 	case other != "":
-		return fmt.Errorf("so counts %s without a schema, but the number looks like %s: give the column unit = %q or %q", unit, other, other, unit)
+		return fmt.Errorf("without a schema, this column type implies the unit %q, but the number looks like %q: set unit = %q or %q in mapping.columns",
+			unit, other, other, unit)
 	}
 	*v = read
 	return err

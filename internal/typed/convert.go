@@ -62,7 +62,7 @@ func (c Class) IsTemporal() bool { return c == Time || (c >= Local && c <= Inter
 // misfit returns the reason, unless the value is a list or an object, which has better advice.
 func (v *Value) misfit(reason string) error {
 	if v.Class == JSON {
-		reason = "the value is a list or an object: use a column for JSON, or take one element"
+		reason = "the value is a list or an object: use a JSON column, or select one element"
 	}
 	return errors.New(reason)
 }
@@ -92,7 +92,7 @@ func (v *Value) toText(limit int, r *Rules) error {
 	switch v.Class {
 	case Text, JSON, Bytes:
 		if (!v.Checked || v.Class == Bytes) && !utf8.Valid(v.Bytes) {
-			return advice.New("the value is not valid UTF-8", "use a column for bytes")
+			return advice.New("the value is not valid UTF-8", "use a binary column")
 		}
 	case Decimal:
 		if !r.Strict {
@@ -103,7 +103,7 @@ func (v *Value) toText(limit int, r *Rules) error {
 	}
 	v.Class, v.Checked = Text, true
 	if limit > 0 && len(v.Bytes) > limit && utf8.RuneCount(v.Bytes) > limit {
-		return fmt.Errorf("the text has more than %d characters", limit)
+		return fmt.Errorf("the text is longer than %d characters", limit)
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (v *Value) toJSON(r *Rules) error {
 	if quoted {
 		v.Bytes = AppendQuoted(make([]byte, 0, len(v.Bytes)+2), v.Bytes)
 	} else if !json.Valid(v.Bytes) {
-		return advice.New("the value is no JSON document", "use toJSON(…)")
+		return advice.New("the value is not a valid JSON document", "use toJSON(…)")
 	}
 	v.Class = JSON
 	return nil

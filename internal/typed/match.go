@@ -205,10 +205,10 @@ func (m *Matcher) matchLoosely(fields []Field, i int) error {
 		switch {
 		case other >= 0 && string(fields[other].Name) == m.columns[column]:
 		case other >= 0 && !slices.Equal(fields[other].Name, name):
-			return fmt.Errorf("the fields %s and %s both match column %q: give it a value in mapping.columns",
+			return fmt.Errorf("the fields %s and %s both match column %q: set the column's value explicitly in mapping.columns",
 				quoteName(fields[other].Name), quoteName(name), m.columns[column])
 		case m.to[i] >= 0:
-			return fmt.Errorf("the field %s matches the columns %q and %q: give each a value in mapping.columns",
+			return fmt.Errorf("the field %s matches both column %q and column %q: set the value of each column explicitly in mapping.columns",
 				quoteName(name), m.columns[m.to[i]], m.columns[column])
 		default:
 			m.to[i], m.from[column] = column, i

@@ -9,13 +9,13 @@ import (
 )
 
 var (
-	errRange     = errors.New("the number is out of its range")
-	errNonFinite = errors.New("the value is NaN or infinite, which the column does not hold")
-	errNotWhole  = errors.New("the number is no whole one of 64 bits: use scaled(x, places), or a column for decimals")
-	errNoFloat   = errors.New("a float would change the whole number: use a column for integers or decimals, or round it with float(…)")
+	errRange     = errors.New("the number is out of range")
+	errNonFinite = errors.New("the value is NaN or infinite, which the column cannot store")
+	errNotWhole  = errors.New("the number is not a 64-bit integer: use scaled(x, places), or a decimal column")
+	errNoFloat   = errors.New("the integer cannot be stored exactly as a float: use an integer or decimal column, or round it with float(…)")
 )
 
-const noNumber = "the value is no decimal number"
+const noNumber = "the value is not a decimal number"
 
 func finite(f float64) bool { return math.Abs(f) <= math.MaxFloat64 }
 
@@ -38,11 +38,11 @@ func (v *Value) toInt(t *Type, r *Rules) error {
 			v.Class, v.Checked = Decimal, true
 			return nil
 		case ok:
-			return fmt.Errorf("%w: use a column for decimals", errRange)
+			return fmt.Errorf("%w: use a decimal column", errRange)
 		case v.Class == Decimal:
 			return errNotWhole
 		default:
-			return errors.New("the text is no whole number of 64 bits")
+			return errors.New("the text is not a 64-bit integer")
 		}
 	default:
 		if err := v.count(r.Unit); err != nil {
@@ -107,7 +107,7 @@ func (v *Value) parseFloat(t *Type, r *Rules) (err error) {
 		return errors.New("the number is too large")
 	}
 	if _, after := n.size(); v.Float == 0 && after > 0 && r.Strict {
-		return errors.New("the number is too small for a float: use a column for decimals")
+		return errors.New("the number is too small for a float: use a decimal column")
 	}
 	if len(n.fraction) == 0 && n.exponent == 0 && keepsWhole(t, r) && !holds(v.Float, v.Bytes, 64) {
 		return errNoFloat
@@ -159,7 +159,7 @@ func (v *Value) toDecimal(t *Type, r *Rules) error {
 			*v = Value{Class: Float, Float: f}
 			return v.toDecimal(t, r)
 		}
-		return fmt.Errorf("the number has more than %d digits after the point: give the column more places, or round it", t.Places)
+		return fmt.Errorf("the number has more than %d decimal places: increase the column's scale, or round the number", t.Places)
 	}
 	return nil
 }

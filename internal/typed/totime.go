@@ -16,7 +16,7 @@ const (
 	maxMicro = 9e18
 )
 
-var errYears = errors.New("the time lies outside the years 1 to 9999")
+var errYears = errors.New("the time is outside the years 1 to 9999")
 
 // IsInfinite tells whether the value is one of the infinities of Time, Local and Date.
 func (v *Value) IsInfinite() bool {
@@ -33,17 +33,17 @@ func (v *Value) toTime(t *Type, r *Rules) error {
 			return v.place(t, r.Zone)
 		}
 		if !IsNumeral(v.Bytes) {
-			return errors.New("the text is no time in RFC 3339: use parseTime(text, layout)")
+			return errors.New("the text is not an RFC 3339 time: use parseTime(text, layout)")
 		}
 	case Int, Float, Decimal:
 	default:
-		return v.misfit("the value is no date or time")
+		return v.misfit("the value is not a date or time")
 	}
 	was, unit := *v, r.Unit
 	if unit == "" {
 		unit = Millis
 		if r.Strict || v.isString() || v.toInt(&Type{}, r) != nil {
-			return errors.New("a number for a time needs its unit" + was.proposeUnit(""))
+			return errors.New("a numeric timestamp needs a unit" + was.proposeUnit(""))
 		}
 	}
 	err := errYears
@@ -59,14 +59,18 @@ func (v *Value) toTime(t *Type, r *Rules) error {
 	return fmt.Errorf("%w%s", err, was.proposeUnit(unit))
 }
 
-const anyUnit = `: give the column unit = "s", "ms", "us", "ns" or "days" in the mapping's columns`
+const anyUnit = `: set unit = "s", "ms", "us", "ns" or "days" in mapping.columns`
+
+var unitWords = map[Unit]string{
+	Seconds: "seconds", Millis: "milliseconds", Micros: "microseconds", Nanos: "nanoseconds", Days: "days",
+}
 
 // proposeUnit returns advice for a number that is no time in the unit that was tried.
 func (v *Value) proposeUnit(tried Unit) string {
 	n, _, _ := floorScaled(v.AppendText(nil), 0)
 	switch likely := LikelyUnit(n); {
 	case likely != "" && likely != tried:
-		return fmt.Sprintf(": unit = %q fits this number, so give the column that in the mapping's columns", likely)
+		return fmt.Sprintf(": the number looks like %s, so set unit = %q in mapping.columns", unitWords[likely], likely)
 	case tried == "":
 		return anyUnit
 	}
@@ -104,7 +108,7 @@ func (v *Value) micros(unit Unit) (micros int64, ok bool) {
 // count undoes micros, for a column of whole numbers.
 func (v *Value) count(unit Unit) error {
 	if !v.Class.IsTemporal() || v.IsInfinite() {
-		return v.misfit("the value is no whole number")
+		return v.misfit("the value is not an integer")
 	}
 	ok, per := true, int64(1)
 	if v.Class == Date {
@@ -114,7 +118,7 @@ func (v *Value) count(unit Unit) error {
 	}
 	switch unit {
 	case "":
-		return errors.New("a time needs a unit to become a number" + anyUnit)
+		return errors.New("converting a time to a number needs a unit" + anyUnit)
 	case Days:
 		per = day
 	case Seconds:
@@ -125,7 +129,7 @@ func (v *Value) count(unit Unit) error {
 		v.Int, ok = multiply(v.Int, 1000)
 	}
 	if !ok || v.Int%per != 0 {
-		return fmt.Errorf("the time is no whole number of 64 bits with unit = %q", unit)
+		return fmt.Errorf("the time cannot be represented as a 64-bit integer with unit = %q", unit)
 	}
 	v.Int /= per
 	return nil
@@ -163,7 +167,7 @@ func (v *Value) place(t *Type, zone *time.Location) error {
 	if v.IsInfinite() {
 		v.Class = t.Class
 		if !t.NonFinite {
-			return errors.New("the time is infinite, which the column does not hold")
+			return errors.New("the time is infinite, which the column cannot store")
 		}
 		return nil
 	}
@@ -179,7 +183,7 @@ func (v *Value) place(t *Type, zone *time.Location) error {
 		var exists bool
 		midnight := micros%day == 0 // it stands for the day's start, which some zones move
 		if micros, exists = moment(micros, zone); !exists && !midnight {
-			return fmt.Errorf("the clocks of %s skip this time: check the mapping's timeZone", zone)
+			return fmt.Errorf("this local time does not exist in %s, because a clock change skips it: check mapping.timeZone", zone)
 		}
 	}
 	if !ok || (!t.AnyYear && (micros < firstMicro || micros > lastMicro)) {
@@ -191,14 +195,14 @@ func (v *Value) place(t *Type, zone *time.Location) error {
 	}
 	v.Int = floorDiv(micros, day)
 	if t.Exact && micros%day != 0 {
-		return errors.New("the value has a time of day, which a date would lose")
+		return errors.New("the value includes a time of day, which a date column would lose")
 	}
 	return nil
 }
 
 func (t *Type) checkPlaces(micros int64) error {
 	if t.Exact && t.Places < 6 && micros%int64(math.Pow10(6-t.Places)) != 0 {
-		return fmt.Errorf("the time has more than %d digits after the second: use a column with microseconds", t.Places)
+		return fmt.Errorf("the time has more than %d fractional digits: use a column with microsecond precision", t.Places)
 	}
 	return nil
 }
@@ -225,7 +229,7 @@ func (v *Value) toSpan(t *Type, r *Rules) error {
 	switch {
 	case v.IsNumber() || (v.isString() && IsNumeral(v.Bytes)):
 		if r.Unit == "" {
-			return errors.New("a number for a time of day or an interval needs its unit" + anyUnit)
+			return errors.New("a numeric time of day or interval needs a unit" + anyUnit)
 		}
 		if micros, ok = v.micros(r.Unit); !ok || (t.Class == Clock && (micros < 0 || micros > day)) {
 			return fmt.Errorf("%w with unit = %q", errRange, r.Unit)
@@ -237,9 +241,9 @@ func (v *Value) toSpan(t *Type, r *Rules) error {
 	}
 	switch {
 	case t.Class == Clock && (!ok || micros < 0 || micros > day):
-		return v.misfit("the value is no time of day without an offset, such as 13:14:15")
+		return v.misfit("the value is not a time of day without an offset, such as 13:14:15")
 	case !ok:
-		return v.misfit("the value is no interval without months, such as PT1H30M or 01:30:00")
+		return v.misfit("the value is not an interval without months, such as PT1H30M or 01:30:00")
 	}
 	*v = Value{Class: t.Class, Int: micros}
 	return t.checkPlaces(micros)

@@ -1,8 +1,8 @@
-// Package typed is the one system of types for all sinks that have columns. A mapping gives each
-// value as the record has it. [Convert] then makes it a value of its column, as it was meant, or
-// says why that cannot be done.
-//
-// Nothing here does I/O or depends on the machine, so every attempt gives the same result.
+// Package typed defines the type system that all sinks with columns share. A mapping produces each
+// value in the form in which it appears in the record. [Convert] then converts the value to the
+// type of its column while preserving its meaning, or returns an error that explains why it cannot.
+// The package performs no I/O and does not depend on the machine that it runs on, so every delivery
+// attempt produces the same result.
 package typed
 
 import (

@@ -25,7 +25,7 @@ func (r *evaluation) substring(a ...any) (any, error) {
 	for i, v := range a[1:] {
 		n, ok := v.(int)
 		if !ok {
-			return nil, fmt.Errorf("substring(…) wants whole numbers as positions and got %s", typeName(v))
+			return nil, fmt.Errorf("substring(…) expects integer positions, but received %s", typeName(v))
 		}
 		bounds[i] = byteOf(s, n)
 	}
@@ -52,7 +52,7 @@ func (r *evaluation) find(a ...any) (any, error) {
 	if wanted, ok := a[1].(bool); ok { // find(list, predicate) with a constant predicate
 		list := reflect.ValueOf(a[0])
 		if list.Kind() != reflect.Slice {
-			return nil, fmt.Errorf("find(list, predicate) wants a list and got %s", typeName(a[0]))
+			return nil, fmt.Errorf("find(list, predicate) expects a list, but received %s", typeName(a[0]))
 		}
 		if !wanted || list.Len() == 0 {
 			return nil, nil
@@ -88,7 +88,7 @@ func findType(args []reflect.Type) (reflect.Type, error) {
 			return reflect.TypeFor[int](), nil
 		}
 	}
-	return nil, errors.New(`want find(text, text), or find(list, predicate) such as find(list, # == "a")`)
+	return nil, errors.New(`expected find(text, text), or find(list, predicate) as in find(list, # == "a")`)
 }
 
 // renameTextFinds renames each find(text, part) in the source to findName. The parser of expr

@@ -31,7 +31,7 @@ func (p *Program) WithSchema(ctx context.Context) (*Program, error) {
 		fields, err = p.chosen(fields)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("version %d of subject %q gives no columns: %w", s.Version, s.Subject, err)
+		return nil, fmt.Errorf("cannot derive columns from version %d of subject %q: %w", s.Version, s.Subject, err)
 	}
 	c := p.Clone()
 	c.addFields(fields)
@@ -43,27 +43,27 @@ func (p *Program) chosen(all []*registry.Column) (fields []*registry.Column, err
 	exclude, seen := p.config.Schema.Exclude, map[string]bool{}
 	for _, name := range exclude { // a misspelled name would let private data through
 		if !slices.ContainsFunc(all, func(f *registry.Column) bool { return f.Name == name }) {
-			return nil, fmt.Errorf("schema.exclude names %q, which is none of its fields", name)
+			return nil, fmt.Errorf("schema.exclude lists %q, which is not a field of the schema", name)
 		}
 	}
 	for _, f := range all {
 		switch lower := strings.ToLower(f.Name); {
 		case slices.Contains(exclude, f.Name):
 		case lower != "" && strings.EqualFold(f.Name, p.config.Rest):
-			return nil, fmt.Errorf(`field %q has the name of the rest column: set mapping.rest to another name`, f.Name)
+			return nil, fmt.Errorf("field %q has the same name as the rest column: set mapping.rest to another name", f.Name)
 		case seen[lower] || lower == "":
-			return nil, fmt.Errorf("the name of field %q is empty, or differs from another only in case: add it to schema.exclude", f.Name)
+			return nil, fmt.Errorf("the name of field %q is empty, or differs from another field's name only in case: add the field to schema.exclude", f.Name)
 		default:
 			seen[lower], fields = true, append(fields, p.stated(f))
 		}
 	}
 	for i, name := range p.names {
 		if p.cells[i] == nil && i != p.RestColumn() && !seen[strings.ToLower(name)] {
-			return nil, fmt.Errorf("column %q has no value, and no field of that name is left to fill it", name)
+			return nil, fmt.Errorf("column %q has no value expression, and the schema's field of that name is missing or excluded", name)
 		}
 	}
 	if len(fields) == 0 || len(fields)+len(p.names) > MaxColumns {
-		return nil, fmt.Errorf("it has %d fields, and a mapping may have 1 to %d columns", len(fields), MaxColumns)
+		return nil, fmt.Errorf("the schema provides %d fields, but a mapping must have between 1 and %d columns", len(fields), MaxColumns)
 	}
 	return fields, nil
 }
@@ -137,7 +137,7 @@ func (p *Program) schemaValue() (d registry.Decoded, err error) {
 	case err != nil:
 		return d, err
 	case d.Value == nil && p.deletesOnNil: // the usual advice would leave out tombstones too
-		return d, errors.New("the value is null, so it has no fields: leave such records out with when = 'value == nil || decode(value) != nil'")
+		return d, errors.New("the value is null, so it has no fields: skip such records with when = 'value == nil || decode(value) != nil'")
 	}
 	r.value = new(d)
 	return d, nil
@@ -145,9 +145,9 @@ func (p *Program) schemaValue() (d registry.Decoded, err error) {
 
 func (p *Program) nilAdvice() string {
 	if p.deletesOnNil {
-		return "to delete its row, give the column a value from the record's key in mapping.columns, such as 'decode(key).id'"
+		return "to delete the row, compute the column from the record's key in mapping.columns, for example with 'decode(key).id'"
 	}
-	return "leave such records out with when = 'value != nil'"
+	return "skip such records with when = 'value != nil'"
 }
 
 // document writes a decoded value as JSON.

@@ -7,14 +7,14 @@ import (
 )
 
 // nilAdvice ends the refusal of a nil by a function that converts a value.
-const nilAdvice = `set mapping.nils = "pass" to keep the nil, or use x ?? … to say what it becomes`
+const nilAdvice = `set mapping.nils = "pass" to keep nil values, or provide a default with x ?? …`
 
 // gotNil is the result of such a function for nil.
 func (r *evaluation) gotNil(name, wants string) (any, error) {
 	if r.passNils {
 		return nil, nil
 	}
-	return nil, fmt.Errorf("%s(…) wants %s and got nil: %s", name, wants, nilAdvice)
+	return nil, fmt.Errorf("%s(…) expects %s, but received nil: %s", name, wants, nilAdvice)
 }
 
 func (r *evaluation) toInt(v any) (any, error) {
@@ -26,7 +26,7 @@ func (r *evaluation) toInt(v any) (any, error) {
 		if n, fits := d.scaled(0, false); fits {
 			return n, r.payWork(len(v.digits) / readUnit)
 		}
-		return nil, fmt.Errorf("int(%s): does not fit 64 bits", private(v.float))
+		return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", private(v.float))
 	case int:
 		return v, nil
 	case uint8:
@@ -36,7 +36,7 @@ func (r *evaluation) toInt(v any) (any, error) {
 		if v >= -(1<<63) && v < 1<<63 {
 			return int(v), nil
 		}
-		return nil, fmt.Errorf("int(%s): does not fit 64 bits", private(v))
+		return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", private(v))
 	case string:
 		n, err := strconv.ParseInt(v, 10, 64)
 		if paid := r.payWork(len(v) / readUnit); paid != nil {
@@ -44,18 +44,18 @@ func (r *evaluation) toInt(v any) (any, error) {
 		}
 		switch {
 		case errors.Is(err, strconv.ErrRange):
-			return nil, fmt.Errorf("int(%s): does not fit 64 bits", quoteBrief(v))
+			return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", quoteBrief(v))
 		case err != nil:
 			if _, ok := parseDecimal(v); ok {
-				return nil, fmt.Errorf("int(%s): not a whole number: scaled(x, 0) rounds it, float(x) keeps its decimals", quoteBrief(v))
+				return nil, fmt.Errorf("int(%s): not an integer: use scaled(x, 0) to round it, or float(x) to keep the fraction", quoteBrief(v))
 			}
-			return nil, fmt.Errorf("int(%s): not a whole number", quoteBrief(v))
+			return nil, fmt.Errorf("int(%s): not an integer", quoteBrief(v))
 		}
 		return int(n), nil
 	case bigInt:
-		return nil, fmt.Errorf("int(%s): does not fit 64 bits", quoteBrief(string(v)))
+		return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", quoteBrief(string(v)))
 	}
-	return nil, fmt.Errorf("int(…) wants a number or text and got %s", typeName(v))
+	return nil, fmt.Errorf("int(…) expects a number or text, but received %s", typeName(v))
 }
 
 func (r *evaluation) toFloat(v any) (any, error) {
@@ -83,7 +83,7 @@ func (r *evaluation) toFloat(v any) (any, error) {
 		}
 		return f, nil
 	}
-	return nil, fmt.Errorf("float(…) wants a number or text and got %s", typeName(v))
+	return nil, fmt.Errorf("float(…) expects a number or text, but received %s", typeName(v))
 }
 
 // str implements string(…). A number gives its digits, and text and bytes stay as they are. Lists
@@ -112,5 +112,5 @@ func (r *evaluation) str(v any) (any, error) {
 	case bigInt:
 		return string(v), nil
 	}
-	return "", fmt.Errorf("string(…) wants a scalar and got %s; use toJSON(…)", typeName(v))
+	return "", fmt.Errorf("string(…) expects a scalar, but received %s; use toJSON(…)", typeName(v))
 }

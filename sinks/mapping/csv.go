@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-var errSeparator = errors.New("csv(text, separator) wants a separator that is not empty, and has no quote or line break")
+var errSeparator = errors.New("csv(text, separator) expects a non-empty separator without quotes or line breaks")
 
 func validSeparator(s string) bool { return s != "" && !strings.ContainsAny(s, "\"\r\n") }
 
@@ -47,7 +47,7 @@ func (r *evaluation) csv(a ...any) (any, error) {
 func cutField(s, sep string) (field, rest string, more bool, err error) {
 	if !strings.HasPrefix(s, `"`) {
 		if field, rest, more = strings.Cut(s, sep); strings.Contains(field, "\n") {
-			err = errors.New(`has a line break outside quotes: each = 'split(trim(value), "\n")' makes a row of each line`)
+			err = errors.New(`contains a line break outside quotes: set each = 'split(trim(value), "\n")' to produce one row per line`)
 		}
 		return field, rest, more, err
 	}
@@ -58,7 +58,7 @@ func cutField(s, sep string) (field, rest string, more bool, err error) {
 	}
 	field = strings.ReplaceAll(s[1:len(s)-len(rest)-1], `""`, `"`)
 	if rest, more = strings.CutPrefix(rest, sep); !more && rest != "" {
-		err = errors.New("goes on after its closing quote")
+		err = errors.New("has extra characters after its closing quote")
 	}
 	return field, rest, more, err
 }

@@ -50,16 +50,16 @@ func checkModes(c *Config, report setting.Report) {
 		setting.OneOf(report, "fields", c.Fields, sinks.FieldsJSON, sinks.FieldsRegistry, sinks.FieldsAvro, sinks.FieldsProtobuf)
 	}
 	if c.Fields != "" && c.Schema != nil {
-		report("fields", "cannot be used with schema, which gives the columns too: keep one of them")
+		report("fields", "cannot be combined with schema, because both define the columns: remove one of them")
 	}
 	if c.AcceptUndecoded && !c.HasFields() {
 		report("acceptUndecoded", `has no effect without fields: remove it`)
 	}
 	if c.Nils != "" && c.Nils != "pass" {
-		report("nils", `is %q: want "pass", or leave it out`, c.Nils)
+		report("nils", `must be "pass" or omitted, not %q`, c.Nils)
 	}
 	if c.Each != "" && givesChanges(c) {
-		report("each", `cannot be used with unwrap = %q: a change event stands for one row`, c.Unwrap)
+		report("each", "cannot be combined with unwrap = %q, because a change event represents exactly one row", c.Unwrap)
 	}
 }
 
@@ -79,9 +79,9 @@ func declareColumn(column Column, hasFields bool, report setting.Report) declara
 	}
 	switch millis := givesMillis(d.syntax); {
 	case d.unit != "" && !mayBeTime(d.kind):
-		report("unit", `has no effect on the type %q: use a type for times, such as "timestamp"`, column.Type)
+		report("unit", `has no effect with the type %q: use a date or time type, such as "timestamp"`, column.Type)
 	case millis && d.unit != "" && d.unit != typed.Millis:
-		report("unit", "is %q, but the column's value gives milliseconds: leave unit out", d.unit)
+		report("unit", "is %q, but the column's expression returns milliseconds: remove unit", d.unit)
 	case millis && hasFields && mayBeTime(d.kind):
 		d.unit = typed.Millis
 	}

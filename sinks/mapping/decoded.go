@@ -39,21 +39,22 @@ func (s *schemas) compileFiles(c *Config, bad func(key string, err error)) {
 			return nil
 		}
 		if format == "" {
-			bad(fileKey, errors.New(`has no effect without fields = "avro" or "protobuf": set that, or remove the file`))
+			bad(fileKey, errors.New(`has no effect without fields = "avro" or "protobuf": set fields, or remove this key`))
 			return nil
 		}
 		schema, err := registry.CompileFile(format, texts, message)
 		if _, ofMessage := errors.AsType[*registry.MessageError](err); ofMessage {
 			bad(messageKey, err)
 		} else if err != nil {
-			bad(fileKey, fmt.Errorf("%s is no usable schema of %v: %w", path, format, err))
+			bad(fileKey, fmt.Errorf("%s is not a usable %v schema: %w", path, format, err))
 		}
 		return schema
 	}
 	s.value = compile("schemaFile", c.SchemaFile, "message", c.Message, c.SchemaTexts)
 	s.key = compile("keySchemaFile", c.KeySchemaFile, "keyMessage", c.KeyMessage, c.KeySchemaTexts)
 	if format != "" && c.SchemaFile == "" {
-		bad("fields", fmt.Errorf(`is %q, which reads bare messages and needs schemaFile. For records from a schema registry, use "registry"`, c.Fields))
+		bad("fields", fmt.Errorf("is %q, which decodes messages that have no schema ID and therefore requires schemaFile. "+
+			`For records that use a schema registry, set fields = "registry"`, c.Fields))
 	}
 }
 
@@ -77,8 +78,8 @@ func (d *fieldDecoder) decode(dst []typed.Field, data []byte, isKey bool) (envel
 	case !isFramed && isKey:
 		return envelope.Decoded{Foreign: true}, nil
 	case !isFramed:
-		return envelope.Decoded{}, errors.New(`the value has no schema id, so it is not in a schema registry's format: ` +
-			`use fields = "json" for plain JSON, or "avro" or "protobuf" with schemaFile for bare messages`)
+		return envelope.Decoded{}, errors.New("the value has no schema ID, so it is not in the schema registry wire format: " +
+			`use fields = "json" for plain JSON, or "avro" or "protobuf" with schemaFile for messages without an ID`)
 	}
 	schema, err := d.run.recentSchema(f.ref, isKey)
 	if err == nil && f.bare {
@@ -89,9 +90,8 @@ func (d *fieldDecoder) decode(dst []typed.Field, data []byte, isKey bool) (envel
 	}
 	if d.hides && schema.LacksHistory() && schema.Format == registry.Protobuf {
 		d.run.notices.add("history", func() string {
-			return fmt.Sprintf("the schema registry does not list the other versions of schema id %v, so a hidden Protobuf field "+
-				"that is renamed would be stored under its new name. Allow the registry's user to read the subject's versions, "+
-				"or list the fields to keep in mapping.include", f.ref)
+			return fmt.Sprintf("the schema registry does not list the other versions of schema ID %v, so if a hidden Protobuf field is renamed, "+
+				"it will be stored under its new name. Grant the registry user permission to read the subject's versions, or list the fields to keep in mapping.include", f.ref)
 		})
 	}
 	return d.reader.Read(dst, schema, f.payload)
@@ -107,7 +107,7 @@ func (d *fieldDecoder) decodeBare(dst []typed.Field, data []byte, isKey bool) (e
 	}
 	decoded, err := d.reader.Read(dst, schema, view(data))
 	if err != nil && isFramed(data) {
-		err = fmt.Errorf(`%w; if the record begins with a schema id, use fields = "registry"`, err)
+		err = fmt.Errorf(`%w; if the record starts with a schema ID, use fields = "registry"`, err)
 	}
 	return decoded, err
 }
@@ -115,11 +115,11 @@ func (d *fieldDecoder) decodeBare(dst []typed.Field, data []byte, isKey bool) (e
 // UnknownField implements [registry.UnknownFieldWatcher].
 func (d *fieldDecoder) UnknownField(message string, number int) {
 	d.run.notices.add("message "+message, func() string {
-		advice := "Let the producer register the schema that it uses"
+		advice := "Configure the producer to register the schema that it actually uses"
 		if d.run.schemas.value != nil {
 			advice = "Update the schema file, and reload the configuration"
 		}
-		return fmt.Sprintf("messages of type %s have the field number %d, which their schema lacks, so its values are not stored. %s",
+		return fmt.Sprintf("messages of type %s contain field number %d, which is not in their schema, so the field's values are not stored. %s",
 			message, number, advice)
 	})
 }

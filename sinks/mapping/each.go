@@ -77,10 +77,10 @@ func (p *Program) items() (n int, at func(int) any, err error) {
 		return 0, nil, err
 	}
 	if list == nil {
-		return 0, nil, errors.New("gives nil, want a list: add ?? [] to leave such records out")
+		return 0, nil, errors.New("the result is nil, but must be a list: append ?? [] to the expression to skip such records")
 	}
 	if n, at, err = elements(list); err != nil {
-		return 0, nil, fmt.Errorf("gives %s, want a list", typeName(list))
+		return 0, nil, fmt.Errorf("the result is %s, but must be a list", typeName(list))
 	}
 	return n, at, nil
 }
@@ -98,7 +98,7 @@ func (p *Program) addItem(rows *sinks.Rows) (size int, err error) {
 	}
 	size = sizeOf(row)
 	if err := p.run.payBytes(size); err != nil {
-		return 0, fmt.Errorf("mapping each: %w in the rows of one record", err)
+		return 0, fmt.Errorf("mapping each: the rows are too large: %w", err)
 	}
 	return size, nil
 }

@@ -162,7 +162,7 @@ func bytesOf(v any) ([]byte, error) {
 	case []byte:
 		return v, nil
 	}
-	return nil, fmt.Errorf("gives %s, want text or nil; use string(…) or toJSON(…)", typeName(v))
+	return nil, fmt.Errorf("the result is %s, but must be text or nil; use string(…) or toJSON(…)", typeName(v))
 }
 
 // typeName names the type of a value, for messages.
@@ -181,7 +181,7 @@ func typeName(v any) string {
 	case []byte:
 		return "bytes"
 	case bigInt:
-		return "an int beyond 64 bits"
+		return "an int larger than 64 bits"
 	default:
 		if reflect.TypeOf(v).Kind() == reflect.Map {
 			return "a map"
@@ -251,7 +251,7 @@ func (r *evaluation) arithmetic(op byte, a, b any) (any, error) {
 		}
 	}
 	if !isNumber(a) || !isNumber(b) {
-		return nil, fmt.Errorf("cannot do %s %c %s", typeName(a), op, typeName(b))
+		return nil, fmt.Errorf("cannot compute %s %c %s", typeName(a), op, typeName(b))
 	}
 	switch op {
 	case '+':
@@ -285,7 +285,7 @@ func checkedInt(op byte, x, y int) (any, error) {
 		ok = x == 0 || (z/x == y && (x != -1 || y != math.MinInt))
 	}
 	if !ok {
-		return nil, fmt.Errorf("%s %c %s does not fit 64 bits", private(x), op, private(y))
+		return nil, fmt.Errorf("%s %c %s does not fit in 64 bits", private(x), op, private(y))
 	}
 	return z, nil
 }

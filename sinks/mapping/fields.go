@@ -68,20 +68,19 @@ func (p *Program) valueFields(value []byte) (fields []typed.Field, err error) {
 	}
 	switch {
 	case value == nil:
-		return nil, errors.New("the value is nil, so it has no fields: set deleteOnNil to delete the key's row from an upsert table, " +
-			"or else leave such records out with when = 'value != nil'")
+		return nil, errors.New("the value is nil, so it has no fields: set deleteOnNil to delete the key's row from an upsert table, or skip such records with when = 'value != nil'")
 	case isFramed(value):
-		return nil, fmt.Errorf("%s is no JSON, and begins as a schema registry's records do: use fields = \"registry\"", what)
+		return nil, fmt.Errorf(`%s is not valid JSON, and appears to start with a schema ID: use fields = "registry"`, what)
 	case !errors.Is(err, jsonscan.ErrNoObject):
-		return nil, fmt.Errorf("%s is no JSON: %w", what, err)
+		return nil, fmt.Errorf("%s is not valid JSON: %w", what, err)
 	case p.each == nil && string(value) == "null":
-		return nil, errors.New(`the value is no JSON object but null: if it is a delete of Debezium, use unwrap = "debezium-flat"`)
+		return nil, errors.New(`the value is null instead of a JSON object: if it is a Debezium delete event, use unwrap = "debezium-flat"`)
 	case p.each == nil && bytes.TrimSpace(value)[0] == '[':
-		return nil, errors.New("the value is a list: each = 'json(value)' makes a row of each element")
+		return nil, errors.New("the value is a list: set each = 'json(value)' to produce one row per element")
 	case p.each == nil && bytes.HasPrefix(value, []byte(`"{`)):
-		return nil, errors.New("the value is JSON inside a JSON string: value = 'json(value)' takes it out")
+		return nil, errors.New("the value is JSON inside a JSON string: set value = 'json(value)' to extract it")
 	}
-	return nil, fmt.Errorf("%s is no JSON object, so it has no fields", what)
+	return nil, fmt.Errorf("%s is not a JSON object, so it has no fields", what)
 }
 
 // isFramed tells whether data begins with a zero byte and a schema id.
@@ -119,10 +118,9 @@ func (p *Program) keyFields(key []byte, rows *sinks.Rows) (fields []typed.Field,
 	case len(open) == 0:
 		return nil, nil
 	case key == nil:
-		return nil, errors.New("the value and the key are nil, so the record names no row to delete")
+		return nil, errors.New("both the value and the key are nil, so the record does not identify a row to delete")
 	case len(open) > 1 || bytes.IndexByte(key, 0) >= 0:
-		return nil, fmt.Errorf("the value is nil, and the key is no JSON object with the fields %q: "+
-			"give each a value from the key in mapping.columns", open)
+		return nil, fmt.Errorf("the value is nil, and the key is not a JSON object with the fields %q: compute each of these columns from the key in mapping.columns", open)
 	}
 	v, err := scanner.Value(key)
 	if err != nil || (v.Class != typed.Int && v.Class != typed.Text) {

@@ -120,7 +120,7 @@ func (r *evaluation) asText(name string, v any) (string, error) {
 	case []byte:
 		return string(v), r.payBytes(len(v))
 	}
-	return "", fmt.Errorf("%s(…) wants text and got %s", name, typeName(v))
+	return "", fmt.Errorf("%s(…) expects text, but received %s", name, typeName(v))
 }
 
 // header returns the value of the last header with this key, as Kafka's lastHeader does.
@@ -173,7 +173,7 @@ func (r *evaluation) fromBase64(a ...any) (any, error) {
 	}
 	b, err := base64.StdEncoding.DecodeString(s)
 	if err != nil {
-		return nil, fmt.Errorf("fromBase64(%s): not standard base64", quoteBrief(s))
+		return nil, fmt.Errorf("fromBase64(%s): not valid standard base64", quoteBrief(s))
 	}
 	return string(b), nil
 }
@@ -235,7 +235,7 @@ func (r *evaluation) repeat(a ...any) (any, error) {
 	n := a[1].(int)
 	switch {
 	case n < 0:
-		return nil, fmt.Errorf("repeat(…, %s): less than 0 times", private(n))
+		return nil, fmt.Errorf("repeat(…, %s): the count is negative", private(n))
 	case len(s) > 0 && n > MaxGrowth/len(s):
 		return nil, r.payBytes(MaxGrowth + 1)
 	}
@@ -254,7 +254,7 @@ func (r *evaluation) join(a ...any) (any, error) {
 	if !ok {
 		anys, isList := a[0].([]any)
 		if !isList {
-			return nil, fmt.Errorf("join(…) wants a list of text and got %s", typeName(a[0]))
+			return nil, fmt.Errorf("join(…) expects a list of text, but received %s", typeName(a[0]))
 		}
 		if err := r.payBytes(16 * len(anys)); err != nil {
 			return nil, err
@@ -280,7 +280,7 @@ func (r *evaluation) join(a ...any) (any, error) {
 func pairs(v any) (ks, vs []any, err error) {
 	m, ok := v.(map[string]any)
 	if !ok {
-		return nil, nil, fmt.Errorf("keys(…) and values(…) want a map and got %s", typeName(v))
+		return nil, nil, fmt.Errorf("keys(…) and values(…) expect a map, but received %s", typeName(v))
 	}
 	names := make([]string, 0, len(m))
 	for k := range m {
@@ -298,7 +298,7 @@ func (r *evaluation) in(needle, list any) (any, error) {
 	case map[string]any:
 		k, ok := needle.(string)
 		if !ok {
-			return nil, fmt.Errorf("%s in a map: keys are text", typeName(needle))
+			return nil, fmt.Errorf("cannot look up %s in a map, because map keys are text", typeName(needle))
 		}
 		_, ok = l[k]
 		return ok, nil
@@ -308,7 +308,7 @@ func (r *evaluation) in(needle, list any) (any, error) {
 	}
 	v := reflect.ValueOf(list)
 	if list != nil && v.Kind() != reflect.Slice {
-		return nil, fmt.Errorf("cannot look for something in %s", typeName(list))
+		return nil, fmt.Errorf("the in operator expects a list or a map, but received %s", typeName(list))
 	}
 	if list == nil {
 		return false, nil

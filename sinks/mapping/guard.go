@@ -32,11 +32,11 @@ func allowed(name string) bool {
 func refusal(name string) string {
 	switch name {
 	case "now":
-		return "now() would differ from attempt to attempt; use timestamp"
+		return "now() is not available, because its result would differ between delivery attempts; use timestamp"
 	case "date", "duration", "timezone":
-		return name + "() depends on the machine's time zones; use parseTime(text) and formatTime(ms), in UTC"
+		return name + "() is not available, because it depends on the machine's time zone database; use parseTime(text) and formatTime(ms), which default to UTC"
 	case "fromJSON":
-		return "fromJSON() makes floats of whole numbers; use json(text)"
+		return "fromJSON() is not available, because it converts integers to floats; use json(text)"
 	}
 	return name + "() is not available in mappings"
 }
@@ -82,7 +82,7 @@ func (g *guard) Visit(node *ast.Node) {
 			return
 		}
 		if _, ok := g.names[callee.Value]; ok {
-			g.refuse(n, "%s is no function", callee.Value)
+			g.refuse(n, "%s is not a function", callee.Value)
 		}
 		g.uncalled = slices.DeleteFunc(g.uncalled, func(n *ast.IdentifierNode) bool { return n == callee })
 		g.arguments(callee.Value, n.Arguments)
@@ -143,7 +143,7 @@ func (g *guard) arguments(name string, args []ast.Node) {
 	if layout, ok := args[1].(*ast.StringNode); ok && name == "parseTime" {
 		g.run.warnsOfYear = g.run.warnsOfYear || !hasYear(layout.Value)
 		if zone := spelledZone(layout.Value); zone != "" {
-			g.refuse(layout, "the layout has the zone abbreviation %s, whose offset is not known: %s", zone, zoneAdvice)
+			g.refuse(layout, "the layout contains the time zone abbreviation %s, whose offset is unknown: %s", zone, zoneAdvice)
 		}
 	}
 	if sep, ok := args[1].(*ast.StringNode); ok && name == "csv" && !validSeparator(sep.Value) {
@@ -223,11 +223,11 @@ func (g *guard) identifier(n *ast.IdentifierNode) {
 func (g *guard) binary(node *ast.Node, n *ast.BinaryNode) {
 	switch n.Operator {
 	case "**", "^":
-		g.refuse(n, "powers may differ in the last digit between processors; multiply instead")
+		g.refuse(n, "exponentiation is not available, because the last digit of the result may differ between processors; use multiplication instead")
 	case "matches":
 		s, ok := n.Right.(*ast.StringNode)
 		if !ok {
-			g.refuse(n, "matches wants its pattern as a plain string, so that it is compiled once")
+			g.refuse(n, "matches requires its pattern to be a string literal, so that the pattern is compiled only once")
 		} else if _, err := regexp.Compile(s.Value); err != nil {
 			g.refuse(n, "%v", err)
 		}
@@ -284,7 +284,7 @@ func (g *guard) refuse(n ast.Node, format string, args ...any) {
 // err returns the first refusal, or nil.
 func (g *guard) err() error {
 	for _, n := range g.uncalled {
-		g.refuse(n, "%s is a function: call it", n.Value)
+		g.refuse(n, "%s is a function, so it must be called with parentheses", n.Value)
 	}
 	if len(g.errs) == 0 {
 		return nil

@@ -11,7 +11,7 @@ import (
 const (
 	// nameAsIndex is expr's message for a field of a text or a list.
 	nameAsIndex  = "invalid operation: int(string)"
-	decodeAdvice = "text and lists have no fields, and text needs decoding first, as in json(value)"
+	decodeAdvice = "text and lists have no fields; decode text first, as in json(value)"
 )
 
 // member warns of a field of the key or the value, which are text. It is no error, because the
@@ -22,7 +22,7 @@ func (g *guard) member(n *ast.MemberNode) {
 		return
 	}
 	written := n.String()
-	warning := fmt.Sprintf("%s refuses each record, because %s is text: write json(%[2]s)%s, or with a schema registry decode(%[2]s)%[3]s",
+	warning := fmt.Sprintf("%s causes every record to be refused, because %s is text: write json(%[2]s)%s, or decode(%[2]s)%[3]s if you use a schema registry",
 		written, name, strings.TrimPrefix(written, name))
 	if !slices.Contains(g.run.undecoded, warning) {
 		g.run.undecoded = append(g.run.undecoded, warning)

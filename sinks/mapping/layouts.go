@@ -31,8 +31,8 @@ func hasDay(layout string) bool {
 }
 
 // yearAdvice says how to parse a time that has no year.
-const yearAdvice = `the layout of parseTime has no year, so it gives the year 0: add one, ` +
-	`as in parseTime(formatTime(timestamp, "2006 ") + text, "2006 Jan _2 15:04:05")`
+const yearAdvice = "the parseTime layout has no year, so the result is in the year 0: " +
+	`add a year, as in parseTime(formatTime(timestamp, "2006 ") + text, "2006 Jan _2 15:04:05")`
 
 // The parts of other languages' layouts, each followed by Go's.
 const (
@@ -80,8 +80,8 @@ func foreignLayout(text string) error {
 		return ours
 	})
 	if unknown != "" {
-		return fmt.Errorf("the layout is written for %s, and Go's layouts have nothing for %s: they show one fixed time, as in %q",
+		return fmt.Errorf("the layout uses %s syntax, and Go layouts have no equivalent of %s: a Go layout is written as a fixed reference time, such as %q",
 			language, unknown, time.DateTime)
 	}
-	return fmt.Errorf("the layout is written for %s: use Go's layout %q", language, translated)
+	return fmt.Errorf("the layout uses %s syntax: use the equivalent Go layout %q", language, translated)
 }

@@ -1,17 +1,18 @@
-// Package mapping turns a record into a row, by expressions that the operator writes. "when" keeps
-// or drops the record, "value" gives a new value, and each column has an expression.
-//
-// The language is a subset of expr. The same record gives the same row on every machine and in
-// every attempt. DESIGN.md explains why. docs/mapping.md lists what an expression can use.
-//
-// Compile finds the errors that need no record: syntax, unknown names, types that cannot fit, and
-// anything that is not deterministic. Map finds the rest, such as text in place of a number. Its
-// error refuses that one record. No record makes Map panic. The Max constants bound the time and
-// memory for one record.
-//
-// Map does no I/O. If it lacks a schema, its error is a [sinks.Missing], which refuses nothing.
-//
-// One goroutine uses a Program at a time. Clone makes one for another goroutine.
+// Package mapping converts records into rows by evaluating the expressions in a sink's mapping. The
+// "when" expression filters records, the "value" expression computes a new value, and each column
+// has its own expression.
+// Expressions are written in a deterministic subset of the expr language, so a record produces the
+// same row on every machine and in every delivery attempt. DESIGN.md explains why, and
+// docs/mapping.md lists the variables and functions that an expression can use.
+// Compile reports the errors that can be detected without a record: invalid syntax, unknown names,
+// incompatible types and nondeterministic operations. Map reports the remaining errors, such as
+// text where a number is expected, and such an error refuses only the record that caused it. Map
+// never panics, regardless of the record, and the Max constants limit the time and memory that it
+// spends on one record.
+// Map performs no I/O. If it needs a schema that has not been fetched, it returns a [sinks.Missing]
+// error, which does not refuse the record.
+// A [Program] is not safe for concurrent use. Call Clone to create a separate Program for each
+// goroutine.
 package mapping
 
 import (
@@ -49,7 +50,7 @@ const (
 )
 
 // ErrBudget means that a record exceeded one of the bounds. Every attempt gives the same result.
-var ErrBudget = errors.New("the mapping asks for too much")
+var ErrBudget = errors.New("the mapping exceeded a resource limit")
 
 // Config is the source of a mapping.
 type Config = sinks.Mapping
@@ -128,7 +129,7 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 	listsColumns := len(c.Columns) > 0
 	addRestColumn(&c)
 	if len(c.Columns) > MaxColumns {
-		return nil, &sinks.SettingError{Key: "columns", Err: fmt.Errorf("has %d columns, and a mapping may have %d", len(c.Columns), MaxColumns)}
+		return nil, &sinks.SettingError{Key: "columns", Err: fmt.Errorf("has %d columns, but a mapping may have at most %d", len(c.Columns), MaxColumns)}
 	}
 	p := &Program{config: c, listsColumns: listsColumns, uses: map[string]bool{}, env: make(map[string]any, 8), notices: new(notices)}
 	p.vm.MemoryBudget, p.run.literals, p.run.schemas = MaxElements, map[string]bool{}, s
@@ -150,10 +151,10 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 	errs = append(errs, p.declare()...)
 	p.when = one("when", "", c.When, expr.AsBool())
 	if p.each = one("each", "", c.Each); kind(p.each) != "list" && kind(p.each) != "any" {
-		bad("each", "gives %s, want a list such as json(value).items", kind(p.each))
+		bad("each", "returns %s, but must return a list, such as json(value).items", kind(p.each))
 	}
 	if p.value = one("value", "", c.Value); p.value != nil && !fits(p.value, reflect.String, reflect.Slice) {
-		bad("value", "gives %s, want text; use string(…) or toJSON(…)", kind(p.value))
+		bad("value", "returns %s, but must return text; use string(…) or toJSON(…)", kind(p.value))
 	}
 	for i, col := range c.Columns {
 		key, what := fmt.Sprintf("columns[%d]", i), fmt.Sprintf("column %q: ", col.Name)
@@ -161,14 +162,14 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 		case col.Name == "":
 			bad(key, "column %d has no name", i+1)
 		case slices.ContainsFunc(p.names, func(n string) bool { return strings.EqualFold(n, col.Name) }):
-			bad(key, "column %q is there twice (upper and lower case count as the same)", col.Name)
+			bad(key, "column %q is defined twice (column names are case-insensitive)", col.Name)
 		case strings.TrimSpace(col.Value) == "" && !c.HasFields() && c.Schema == nil:
-			bad(key, `column %q has no expression: give it a value, or set fields = "json"`, col.Name)
+			bad(key, `column %q has no expression: set its value, or set fields = "json"`, col.Name)
 		}
 		p.names, p.cells = append(p.names, col.Name), append(p.cells, one(key, what, col.Value))
 	}
 	if c.When == "" && c.Value == "" && c.Each == "" && len(c.Columns) == 0 && c.Schema == nil && !c.HasFields() && !c.Transforms() {
-		errs = append(errs, errors.New("is empty: want fields, when, value, columns or a transform such as exclude"))
+		errs = append(errs, errors.New("is empty: set fields, when, value, columns or a transform such as exclude"))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
@@ -180,7 +181,7 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 func (p *Program) Clone() *Program {
 	c, err := compileWith(p.config, p.run.schemas)
 	if err != nil { // cannot happen: the same source has compiled before
-		panic("mapping: a compiled source does not compile: " + err.Error())
+		panic("mapping: failed to recompile a source that compiled before: " + err.Error())
 	}
 	c.notices, c.run.notices, c.listsColumns = p.notices, p.notices, p.listsColumns
 	if p.fields != nil {
@@ -284,10 +285,10 @@ func (p *Program) compile(source string, perItem bool, opts ...expr.Option) (*vm
 		err = plain
 	}
 	if err != nil && p.each == nil && g.strayItem && !declared["item"] {
-		return nil, fmt.Errorf("%w: only value and columns have an item, under each; filter(list, …) in each leaves items out", oneLine(err))
+		return nil, fmt.Errorf("%w: item is available only in value and columns, and only when each is set; to skip items, use filter(list, …) in each", oneLine(err))
 	}
 	if err != nil && g.foreignNil != "" && !declared[g.foreignNil] {
-		return nil, fmt.Errorf("%w: write nil in place of %s", oneLine(err), g.foreignNil)
+		return nil, fmt.Errorf("%w: write nil instead of %s", oneLine(err), g.foreignNil)
 	}
 	if err != nil {
 		return nil, oneLine(err)

@@ -36,7 +36,7 @@ func (r *evaluation) sha256(a ...any) (any, error) {
 	return hex.EncodeToString(hash.Sum(block[:0])), nil
 }
 
-var errPatternNotLiteral = errors.New("replaceRegex needs its pattern as a string literal, so that it is compiled once")
+var errPatternNotLiteral = errors.New("replaceRegex requires its pattern to be a string literal, so that the pattern is compiled only once")
 
 // compilePattern replaces the pattern among the arguments of replaceRegex with its compiled form.
 func (g *guard) compilePattern(args []ast.Node) {
@@ -52,8 +52,7 @@ func (g *guard) compilePattern(args []ast.Node) {
 	}
 	if replacement, ok := args[2].(*ast.StringNode); ok {
 		if name := compiled.unknownGroup(replacement.Value); name != "" {
-			g.refuse(replacement, "the replacement refers to the group %q, which the pattern does not have: "+
-				"write ${1}x for a group followed by text, and $$ for a dollar sign", name)
+			g.refuse(replacement, "the replacement refers to the group %q, which does not exist in the pattern: write ${1}x for a group followed by text, and $$ for a dollar sign", name)
 		}
 	}
 	ast.Patch(&args[1], &ast.ConstantNode{Value: compiled})

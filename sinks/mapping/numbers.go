@@ -74,7 +74,7 @@ func (r *evaluation) aggregate(name string) func(...any) (any, error) {
 		}
 		v, err := f(a...)
 		if err != nil || (v != nil && !isNumber(v)) {
-			return nil, fmt.Errorf("%s(…) wants numbers or lists of numbers; convert text with int(…) or float(…)", name)
+			return nil, fmt.Errorf("%s(…) expects numbers or lists of numbers; convert text with int(…) or float(…)", name)
 		}
 		return widened(v), nil
 	}
@@ -98,7 +98,7 @@ func (r *evaluation) negate(a ...any) (any, error) {
 	switch v := widened(a[0]).(type) {
 	case int:
 		if v == math.MinInt {
-			return nil, fmt.Errorf("-(%s) does not fit 64 bits", private(v))
+			return nil, fmt.Errorf("-(%s) does not fit in 64 bits", private(v))
 		}
 		return -v, nil
 	case float64:
@@ -112,10 +112,10 @@ func abs(a ...any) (any, error) {
 		return exact{strings.TrimPrefix(e.digits, "-"), math.Abs(e.float)}, nil
 	}
 	if !isNumber(a[0]) {
-		return nil, fmt.Errorf("abs(…) wants a number and got %s", typeName(a[0]))
+		return nil, fmt.Errorf("abs(…) expects a number, but received %s", typeName(a[0]))
 	}
 	if a[0] == math.MinInt {
-		return nil, fmt.Errorf("abs(%s) does not fit 64 bits", private(a[0]))
+		return nil, fmt.Errorf("abs(%s) does not fit in 64 bits", private(a[0]))
 	}
 	return builtin.Abs(a[0]), nil
 }
@@ -125,11 +125,11 @@ func shiftLeft(a ...any) (any, error) {
 	by, byInt := widened(a[1]).(int)
 	switch {
 	case !xInt || !byInt:
-		return nil, fmt.Errorf("bitshl(…) wants whole numbers and got %s and %s", typeName(a[0]), typeName(a[1]))
+		return nil, fmt.Errorf("bitshl(…) expects integers, but received %s and %s", typeName(a[0]), typeName(a[1]))
 	case by < 0:
 		return nil, fmt.Errorf("bitshl(…, %s): the count is negative", private(by))
 	case x<<by>>by != x:
-		return nil, fmt.Errorf("bitshl(%s, %s) does not fit 64 bits", private(x), private(by))
+		return nil, fmt.Errorf("bitshl(%s, %s) does not fit in 64 bits", private(x), private(by))
 	}
 	return x << by, nil
 }
@@ -138,7 +138,7 @@ func shiftLeft(a ...any) (any, error) {
 func (r *evaluation) sum(a ...any) (any, error) {
 	list := reflect.ValueOf(a[0])
 	if list.Kind() != reflect.Slice && list.Kind() != reflect.String {
-		return nil, fmt.Errorf("sum(…) wants a list and got %s", typeName(a[0]))
+		return nil, fmt.Errorf("sum(…) expects a list, but received %s", typeName(a[0]))
 	}
 	if err := r.payWork(list.Len()); err != nil {
 		return nil, err
@@ -156,7 +156,7 @@ func (r *evaluation) sum(a ...any) (any, error) {
 // ends converts the two ends of a range to integers.
 func (r *evaluation) ends(a, b any) (from, to int, err error) {
 	if !isNumber(a) || !isNumber(b) {
-		return 0, 0, fmt.Errorf("cannot do %s..%s", typeName(a), typeName(b))
+		return 0, 0, fmt.Errorf("cannot create a range from %s to %s", typeName(a), typeName(b))
 	}
 	x, err := r.toInt(a)
 	if err != nil {
@@ -231,7 +231,7 @@ func (r *evaluation) scaled(a ...any) (any, error) {
 	case float64:
 		digits = strconv.FormatFloat(v, 'e', -1, 64)
 	default:
-		return nil, fmt.Errorf("scaled(…) wants a number or text and got %s", typeName(v))
+		return nil, fmt.Errorf("scaled(…) expects a number or text, but received %s", typeName(v))
 	}
 	if err := r.payWork(len(digits) / readUnit); err != nil {
 		return nil, err
@@ -242,12 +242,14 @@ func (r *evaluation) scaled(a ...any) (any, error) {
 	}
 	n, ok := d.scaled(places, true)
 	if !ok {
-		return nil, fmt.Errorf("scaled(%s, …): does not fit 64 bits; take fewer places", quoteBrief(digits))
+		return nil, fmt.Errorf("scaled(%s, …): the result does not fit in 64 bits; use fewer decimal places", quoteBrief(digits))
 	}
 	return n, nil
 }
 
-func errPlaces() error { return fmt.Errorf("scaled(x, places) wants 0 to %d places", maxPlaces) }
+func errPlaces() error {
+	return fmt.Errorf("scaled(x, places) expects places to be between 0 and %d", maxPlaces)
+}
 
 // decimal is the number digits × 10^exponent. Its digits are those of head and then of tail. They
 // have no leading zero. For the number 0 they are empty.

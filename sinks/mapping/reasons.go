@@ -35,7 +35,7 @@ type limitError struct {
 }
 
 func (e limitError) Error() string {
-	return fmt.Sprintf("%v for one record: more than %d %s", ErrBudget, e.limit, e.of)
+	return fmt.Sprintf("%v: more than %d %s for one record", ErrBudget, e.limit, e.of)
 }
 
 func (limitError) Unwrap() error { return ErrBudget }
@@ -43,9 +43,9 @@ func (limitError) Unwrap() error { return ErrBudget }
 var (
 	errElements  = limitError{MaxElements, "elements"}
 	errRows      = limitError{MaxRows, "rows"}
-	errWork      = limitError{MaxWork, "steps in loops"}
+	errWork      = limitError{MaxWork, "loop steps"}
 	errGrowth    = limitError{MaxGrowth >> 20, "MiB of text and decoded values"}
-	errDecodings = limitError{maxDecodings, "values to decode by a schema"}
+	errDecodings = limitError{maxDecodings, "values decoded with a schema"}
 )
 
 // reason turns a runtime error into one line for the operator.
@@ -87,7 +87,7 @@ var (
 // a whole.
 func (r *evaluation) reword(msg string) string {
 	if m := conversion.FindStringSubmatch(msg); m != nil {
-		return fmt.Sprintf("wants %s and got %s", m[2], m[1])
+		return fmt.Sprintf("expected %s, but received %s", m[2], m[1])
 	}
 	if m := outOfRange.FindStringSubmatch(msg); m != nil {
 		if !r.literals[m[1]] {
@@ -111,7 +111,7 @@ func (r *evaluation) reword(msg string) string {
 		return "only text and lists can be sliced, not " + quoteBrief(rest)
 	}
 	quoted := strconv.Quote(msg[:min(len(msg), 120)])
-	return "an operation cannot take the value that it got: " + record.Private(quoted[1:len(quoted)-1])
+	return "an operation received an invalid value: " + record.Private(quoted[1:len(quoted)-1])
 }
 
 // oneLine drops the source excerpt that expr prints below a compile error.
@@ -119,7 +119,7 @@ func oneLine(err error) error {
 	var fe *file.Error
 	if errors.As(err, &fe) {
 		if strings.Contains(fe.Message, "exceeds maximum allowed nodes") {
-			return fmt.Errorf("has more than %d operations and values: shorten it", maxNodes)
+			return fmt.Errorf("contains more than %d operations and values: shorten the expression", maxNodes)
 		}
 		return fmt.Errorf("%s (line %d, character %d)", fe.Message, fe.Line, fe.Column+1)
 	}

@@ -33,15 +33,15 @@ func (p *Program) declareRest(report setting.Report) {
 	switch {
 	case name == "":
 	case !p.HasFields() && p.config.Schema == nil:
-		report("rest", `goes with fields, unwrap or schema`)
+		report("rest", "requires fields, unwrap or schema")
 	case sinks.OriginKind(strings.ToLower(name)) != "":
-		report("rest", `is %q, which says where a row came from: choose another name, such as "_rest"`, name)
+		report("rest", `cannot be %q, because that name is reserved for the origin of a row: choose another name, such as "_rest"`, name)
 	case !listed || d.syntax != nil || d.unit != "":
-		report("rest", `is %q, which columns uses for something else: choose another name`, name)
+		report("rest", "cannot be %q, because mapping.columns uses that column for something else: choose another name", name)
 	case d.kind == "":
 		p.declared[name] = declaration{kind: "json"}
 	case d.kind != "json" && d.kind != "string":
-		report("rest", `is %q, whose type holds no JSON object: want "json" or "string"`, name)
+		report("rest", `refers to column %q, whose type cannot store a JSON object: use the type "json" or "string"`, name)
 	}
 }
 

@@ -26,7 +26,7 @@ func (p *Program) Map(rec *record.Record, row *sinks.Row) (bool, error) {
 // A nil key turns this off.
 func (p *Program) MapOrDelete(rec *record.Record, row *sinks.Row, key []bool) (bool, error) {
 	if p.each != nil {
-		return false, lacking(errors.New("the sink takes one row for each record: remove mapping.each"))
+		return false, lacking(errors.New("the sink supports only one row per record: remove mapping.each"))
 	}
 	if p.wouldKeep(rec) {
 		return p.disposableClone().MapOrDelete(rec, row, key)
@@ -55,7 +55,7 @@ func (p *Program) MapOrDelete(rec *record.Record, row *sinks.Row, key []bool) (b
 // MapRows implements [sinks.RowsMapper].
 func (p *Program) MapRows(rec *record.Record, rows *sinks.Rows) error {
 	if p.config.Schema != nil && p.fields == nil {
-		return lacking(errors.New("the mapping has not got the columns of its schema"))
+		return lacking(errors.New("the mapping's columns have not been fetched from the schema registry yet"))
 	}
 	if p.wouldKeep(rec) {
 		return p.disposableClone().MapRows(rec, rows)

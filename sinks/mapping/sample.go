@@ -55,7 +55,7 @@ func UnseenFields(ctx context.Context, c Config, records []record.Record) (warni
 	for key, path := range transform.Paths(&c) {
 		if decoded > 0 && !seen[path] {
 			warnings = append(warnings, fmt.Sprintf("mapping.%s lists %q, but none of the %d sampled records has that field: "+
-				"check the spelling, and use the whole dotted path in the record, before any renaming or flattening", key, path, decoded))
+				"check the spelling, and use the field's full dotted path as it is before any renaming or flattening", key, path, decoded))
 		}
 	}
 	return warnings, nil

@@ -73,7 +73,7 @@ func (r *evaluation) frame(e encoded) (f framed, err error) {
 		isKey, isValue := r.rec.Key != nil && e.data == string(r.rec.Key), r.rec.Value != nil && e.data == string(r.rec.Value)
 		switch {
 		case isKey && isValue && !bytes.Equal(r.idHeader(keyPart), r.idHeader(valuePart)):
-			return f, errors.New("key and value are the same bytes, and their headers name different schemas: pass key or value itself")
+			return f, errors.New("the key and the value are identical, but their headers specify different schemas: pass the variable key or value directly")
 		case isValue:
 			e.part = valuePart
 		case isKey:

@@ -62,7 +62,7 @@ func newSchemas(c *Config) (*schemas, error) {
 	bad := func(key string, err error) { errs = append(errs, &sinks.SettingError{Key: key, Err: err}) }
 	switch _, err := s.client(""); {
 	case c.Registry != "" && !c.Decodes():
-		bad("registry", errors.New("has no effect: the mapping decodes nothing"))
+		bad("registry", errors.New("has no effect, because the mapping does not decode anything"))
 	case c.Registry != "" && err != nil:
 		bad("registry", err)
 	case c.Schema != nil && err != nil:
@@ -78,7 +78,7 @@ func newSchemas(c *Config) (*schemas, error) {
 		}
 		ids, ok := parseIDRange(text)
 		if !ok {
-			bad(fmt.Sprintf("refuseIDs[%d]", i), fmt.Errorf(`is %q: want an id or a range, such as "77", "100-199" or "5000-", or a GUID`, text))
+			bad(fmt.Sprintf("refuseIDs[%d]", i), fmt.Errorf(`must be a schema ID, a range of IDs or a GUID, such as "77", "100-199" or "5000-", not %q`, text))
 		}
 		s.refused = append(s.refused, ids)
 	}
@@ -86,7 +86,7 @@ func newSchemas(c *Config) (*schemas, error) {
 		bad("schema.subject", fmt.Errorf(`%w, such as "orders-value"`, setting.ErrRequired))
 	}
 	if c.Schema != nil && c.Schema.Version < 1 {
-		bad("schema.version", fmt.Errorf("%w, such as 1: the registry lists the numbers at /subjects/SUBJECT/versions", setting.ErrRequired))
+		bad("schema.version", fmt.Errorf("%w, such as 1: the registry lists the version numbers at /subjects/SUBJECT/versions", setting.ErrRequired))
 	}
 	return s, errors.Join(errs...)
 }
@@ -116,11 +116,11 @@ func (s *schemas) client(name string) (*registry.Client, error) {
 	names := strings.Join(slices.Sorted(maps.Keys(s.clients)), ", ")
 	switch {
 	case len(s.clients) == 0:
-		return nil, errors.New("needs a schema registry: add [registries.NAME] with its urls. Only a sink's mapping can use it")
+		return nil, errors.New("no schema registry is available: add [registries.NAME] with its urls. Only a sink's mapping can use a registry")
 	case name == "":
-		return nil, fmt.Errorf("needs to know its schema registry: set mapping.registry to one of %s", names)
+		return nil, fmt.Errorf("several schema registries are configured: set mapping.registry to one of %s", names)
 	}
-	return nil, fmt.Errorf("there is no such schema registry: the file has %s", names)
+	return nil, fmt.Errorf("unknown schema registry: the configuration file defines %s", names)
 }
 
 // missing is the [sinks.Missing] of a mapping.
@@ -138,11 +138,11 @@ func lacking(err error) *missing {
 }
 
 func lackingID(c *registry.Client, id registry.Ref) *missing {
-	return &missing{fmt.Sprintf("schema id %v is not fetched yet", id), func(ctx context.Context) error {
+	return &missing{fmt.Sprintf("schema ID %v has not been fetched yet", id), func(ctx context.Context) error {
 		err := c.FetchRef(ctx, id)
 		if errors.Is(err, registry.ErrUnknown) {
-			return fmt.Errorf(`%w: check that it is the producers' registry and context, and that it is complete. `+
-				`If the record is at fault, add "%v" to mapping.refuseIDs and reload the configuration`, err, id)
+			return fmt.Errorf("%w: check that the producers use this registry and context, and that the registry is not missing any schemas. "+
+				`If the record itself is invalid, add "%v" to mapping.refuseIDs and reload the configuration`, err, id)
 		}
 		return err
 	}}
@@ -219,7 +219,7 @@ func (r *evaluation) decode(e encoded, from string, want registry.Format) (none 
 		}
 	}
 	if want != "" && d.schema.Format != want {
-		return none, fmt.Errorf("schema id %v is %v, not %v", f.ref, d.schema.Format, want)
+		return none, fmt.Errorf("schema ID %v is %v, not %v", f.ref, d.schema.Format, want)
 	}
 	if done < 0 {
 		if d.Decoded, err = f.decode(d.schema, r.host()); err != nil {
@@ -242,11 +242,11 @@ func (s *schemas) refuses(id registry.Ref) bool {
 
 func (r *evaluation) schema(from string, id registry.Ref) (*registry.Schema, error) {
 	if r.schemas.refuses(id) {
-		return nil, fmt.Errorf("schema id %v is in mapping.refuseIDs", id)
+		return nil, fmt.Errorf("schema ID %v is listed in mapping.refuseIDs", id)
 	}
 	client, err := r.schemas.client(from)
 	if err != nil {
-		r.missing = lacking(fmt.Errorf("the mapping names the registry %s, and %w", quoteBrief(from), err))
+		r.missing = lacking(fmt.Errorf("the mapping refers to the registry %s: %w", quoteBrief(from), err))
 		return nil, r.missing
 	}
 	schema := client.CachedRef(id)

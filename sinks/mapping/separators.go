@@ -32,7 +32,7 @@ func (r *evaluation) parseNumber(a ...any) (any, error) {
 	}
 	digits, ok := format.Append(nil, []byte(text))
 	if !ok {
-		return nil, fmt.Errorf("parseNumber(%s, …): not a number with these separators", quoteBrief(text))
+		return nil, fmt.Errorf("parseNumber(%s, …): not a valid number with these separators", quoteBrief(text))
 	}
 	if n, err := strconv.Atoi(string(digits)); err == nil {
 		return n, nil
@@ -93,8 +93,9 @@ func (p *Program) noticeAmbiguousNumber(column int, result any) {
 		return
 	}
 	p.notices.add("column "+name, func() string {
-		return fmt.Sprintf(`column %q gets ambiguous numbers like 1.500 from delimited text, and as a number that is one and a half. `+
-			`Read the cell with parseNumber(cell, ",", ".") if the point separates thousands, or with parseNumber(cell, ".") if it is a decimal point. `+
-			`If the column holds text, give it type = "string"`, name)
+		return fmt.Sprintf("column %q receives ambiguous numbers such as 1.500 from delimited text. "+
+			"When that value is converted to a number, it is read as one and a half. "+
+			`Use parseNumber(cell, ",", ".") if the period is a thousands separator, or parseNumber(cell, ".") if it is a decimal point. `+
+			`If the column stores text, set type = "string"`, name)
 	})
 }

@@ -22,7 +22,7 @@ const (
 // with let.
 func checkSize(source string) (declared map[string]bool, err error) {
 	if len(source) > maxSource {
-		return nil, fmt.Errorf("is %d bytes long, and an expression may have %d: shorten it", len(source), maxSource)
+		return nil, fmt.Errorf("is %d bytes long, but an expression may be at most %d bytes: shorten the expression", len(source), maxSource)
 	}
 	declared = map[string]bool{}
 	l := lexer.New()
@@ -38,5 +38,5 @@ func checkSize(source string) (declared map[string]bool, err error) {
 		}
 		last = token
 	}
-	return nil, fmt.Errorf("has more than %d brackets, operators, names and values: shorten it", maxTokens)
+	return nil, fmt.Errorf("contains more than %d brackets, operators, names and values: shorten the expression", maxTokens)
 }

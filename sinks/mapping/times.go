@@ -10,7 +10,7 @@ import (
 )
 
 // zoneAdvice says how to parse a time that has a zone abbreviation.
-const zoneAdvice = `put its offset in, as in replace(text, "EDT", "-0400"), and write -0700 in the layout`
+const zoneAdvice = `replace the abbreviation with its offset, as in replace(text, "EDT", "-0400"), and write -0700 in the layout`
 
 // parseTime returns the milliseconds since 1970 of a text as columns take it, or in a layout of
 // Go's time package. A time without a zone is in the mapping's, whatever the machine's zone.
@@ -31,7 +31,7 @@ func (r *evaluation) parseTime(a ...any) (any, error) {
 	}
 	if text != r.layout.text {
 		if spelledZone(text) != "" {
-			return nil, errors.New("parseTime(…): the layout has a zone abbreviation: " + zoneAdvice)
+			return nil, errors.New("parseTime(…): the layout contains a time zone abbreviation: " + zoneAdvice)
 		}
 		r.layout = newLayout(text)
 	}
@@ -48,7 +48,7 @@ func (r *evaluation) usualTime(s string) (ms int, err error) {
 	if t, err := time.ParseInLocation(time.RFC3339Nano, s, time.UTC); err == nil {
 		return int(t.UnixMilli()), nil
 	}
-	return 0, fmt.Errorf("parseTime(%s): not a time written as 2006-01-02T15:04:05Z or the like: use parseTime(text, layout)", quoteBrief(s))
+	return 0, fmt.Errorf("parseTime(%s): not in a recognized format such as 2006-01-02T15:04:05Z: use parseTime(text, layout)", quoteBrief(s))
 }
 
 func (r *evaluation) timeIn(l *layout, s string) (ms int, err error) {
@@ -58,11 +58,11 @@ func (r *evaluation) timeIn(l *layout, s string) (ms int, err error) {
 		if !r.literals[shown] {
 			shown = quoteBrief(shown)
 		}
-		return 0, fmt.Errorf("parseTime(%s): not a time written as %s", quoteBrief(s), shown)
+		return 0, fmt.Errorf("parseTime(%s): does not match the layout %s", quoteBrief(s), shown)
 	}
 	// Go treats an unknown abbreviation as UTC. It does so for GMT+3 too.
 	if zone, _ := t.Zone(); !l.offset && zone != "UTC" && zone != "GMT" && zone != "+00" {
-		return 0, fmt.Errorf("parseTime(…): zone %s has no known offset: %s", quoteBrief(zone), zoneAdvice)
+		return 0, fmt.Errorf("parseTime(…): the offset of the time zone %s is unknown: %s", quoteBrief(zone), zoneAdvice)
 	}
 	if l.zoned || !l.year {
 		return int(t.UnixMilli()), nil
@@ -73,7 +73,7 @@ func (r *evaluation) timeIn(l *layout, s string) (ms int, err error) {
 // millisOf places a time in the mapping's zone, as a column would. s is its text.
 func (r *evaluation) millisOf(v *typed.Value, s string) (int, error) {
 	if v.IsInfinite() {
-		return 0, errors.New("parseTime(…): an infinite time has no milliseconds: give the column the text itself")
+		return 0, errors.New("parseTime(…): cannot convert an infinite time to milliseconds: pass the text to the column without parseTime")
 	}
 	if err := typed.Convert(&typed.Type{Class: typed.Time, AnyYear: true}, &r.rules, v); err != nil {
 		return 0, fmt.Errorf("parseTime(%s): %w", quoteBrief(s), err)

@@ -30,7 +30,7 @@ type jsonWriter struct {
 
 func (w *jsonWriter) value(v any, depth int) error {
 	if depth > maxDepth {
-		return fmt.Errorf("toJSON(…): nested deeper than %d", maxDepth)
+		return fmt.Errorf("toJSON(…): the value is nested more than %d levels deep", maxDepth)
 	}
 	before := len(w.b)
 	switch v := v.(type) {
@@ -47,7 +47,7 @@ func (w *jsonWriter) value(v any, depth int) error {
 			return w.value((&typed.Value{Class: typed.Float, Float: v}).AppendText(nil), depth)
 		}
 		if !finite(v) {
-			return fmt.Errorf("toJSON(…): %v is no number of JSON", v)
+			return fmt.Errorf("toJSON(…): JSON cannot represent the number %v", v)
 		}
 		w.b = strconv.AppendFloat(w.b, v, 'g', -1, 64)
 	case exact:
@@ -137,7 +137,7 @@ func elements(v any) (n int, at func(i int) any, err error) {
 	case []float64:
 		return len(l), func(i int) any { return l[i] }, nil
 	}
-	return 0, nil, fmt.Errorf("toJSON(…): cannot write %s", typeName(v))
+	return 0, nil, fmt.Errorf("toJSON(…): cannot encode %s", typeName(v))
 }
 
 // text writes a JSON string. It refuses invalid UTF-8, which JSON cannot hold.

@@ -21,12 +21,12 @@ func (p *Program) TombstoneWarning(onNil, ofEvents bool) string {
 	if onNil && p.Unwraps() { // without deleteOnNil, a test of op ignores deletes on purpose
 		trial.prefix = fmt.Sprintf("let op = %q; ", sinks.OpDelete)
 	}
-	const advice = "so the sink never deletes their rows. To keep them, write when = 'value == nil || (…)'"
+	const advice = "so the sink never deletes their rows. To keep tombstones, write when = 'value == nil || (…)'"
 	switch trial.judge(syntaxOf(p.config.When)) {
 	case verdictFalse:
-		return "when leaves out tombstones (records with a nil value), " + advice + ", or remove when"
+		return "mapping.when filters out tombstones (records with a nil value), " + advice + ", or remove mapping.when"
 	case verdictFails:
-		return "when fails for tombstones (records with a nil value), which are then refused, " + advice
+		return "mapping.when fails for tombstones (records with a nil value), which are then refused, " + advice
 	default:
 		return ""
 	}

@@ -29,7 +29,7 @@ func HashKeyCheck(c *Config) string {
 func (p *Program) declareTransforms(report setting.Report) {
 	c := &p.config
 	if p.transforms = transform.Compile(c, report); p.transforms != nil && c.Schema != nil {
-		report("schema", `cannot be used with include, exclude, mask, hash, rename or flatten: replace it with fields = "registry"`)
+		report("schema", `cannot be combined with include, exclude, mask, hash, rename or flatten: replace it with fields = "registry"`)
 	}
 	if p.transforms != nil {
 		p.run.transformer = p.transforms.New()
@@ -66,8 +66,8 @@ func (p *Program) checkKey(fields []typed.Field, rows *sinks.Rows) error {
 		case f.Masked:
 			return transform.MaskedKey(column)
 		case f.Hashed && hasPlainKey && len(columns) == 1 && !p.hashesPlainKey(column):
-			return fmt.Errorf("the key column %q is hashed under another name of its field, so a tombstone, which has no field names, "+
-				"would not find its row: list the field in mapping.hash under the name that gives this column", column)
+			return fmt.Errorf("key column %q is hashed under another name of its field, so a tombstone, which has no field names, would not match its row: "+
+				"list the field in mapping.hash under the name that fills this column", column)
 		}
 	}
 	return nil
@@ -121,7 +121,7 @@ func (p *Program) transformValue(row *sinks.Row, rows *sinks.Rows) (err error) {
 		return nil
 	}
 	if !p.HasFields() && p.value == nil && isFramed(row.Record.Value) {
-		return fmt.Errorf(`the value begins with a schema id: set fields = "registry" to decode it; %w`, err)
+		return fmt.Errorf(`the value starts with a schema ID: set fields = "registry" to decode it; %w`, err)
 	}
 	return fmt.Errorf("cannot hide or rename fields of the value: %w", err)
 }
@@ -157,7 +157,7 @@ func rawValueWarnings(c *Config) (warnings []string) {
 	if !c.Hides() {
 		return nil
 	}
-	const advice = "%s uses the undecoded value, which still has the hidden fields: decode it, as in toJSON(json(value)) or toJSON(row)"
+	const advice = "%s uses the undecoded value, which still contains the hidden fields: decode the value first, as in toJSON(json(value)) or toJSON(row)"
 	for _, column := range c.Columns {
 		if usesRawValue(syntaxOf(column.Value)) {
 			warnings = append(warnings, fmt.Sprintf(advice, fmt.Sprintf("column %q", column.Name)))

@@ -58,8 +58,8 @@ func (r *evaluation) decodedName(a ...any) (any, error) {
 	record, _ := a[0].(map[string]any)
 	name, ok := r.typeNames[namedOf(record, "")]
 	if !ok {
-		return nil, fmt.Errorf(`typeName(…) wants a record of Avro or Protobuf and got %s: write typeName(row) or typeName(decode(value)), `+
-			`or typeName(decode(value), "FIELD") for a union`, typeName(a[0]))
+		return nil, fmt.Errorf("typeName(…) expects an Avro or Protobuf record, but received %s: "+
+			`write typeName(row) or typeName(decode(value)), or typeName(decode(value), "FIELD") for a union`, typeName(a[0]))
 	}
 	if len(a) == 2 {
 		if name, ok = r.typeNames[namedOf(record, a[1].(string))]; !ok || name == "null" {

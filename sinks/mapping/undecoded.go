@@ -44,13 +44,13 @@ func (p *Program) noticeChangeEvent(fields []typed.Field) {
 	if found.Enveloped {
 		what, unwrap = "Debezium change events", unwrapDebezium
 	}
-	effect := "Read as plain JSON, their decimals are stored as base64 text and their dates and times as bare numbers."
+	effect := "Because the events are read as plain JSON, decimals are stored as base64 text, and dates and times as plain numbers."
 	if p.config.DecodesFields() {
-		effect = "Read as ordinary records, their deletes and their placeholders for unchanged values are stored like any other data."
+		effect = "Because the events are read as ordinary records, deletes and placeholders for unchanged values are stored like any other data."
 	}
 	p.notices.add("topic "+rec.Topic, func() string {
-		return fmt.Sprintf("topic %q appears to contain %s, because its records have %s. %s "+
-			"Replace mapping.fields with unwrap = %q, or set mapping.acceptUndecoded = true if the stored values are right",
+		return fmt.Sprintf("topic %q appears to contain %s, because its records have %s. "+
+			"%s Replace mapping.fields with unwrap = %q, or set mapping.acceptUndecoded = true if the stored values are correct",
 			rec.Topic, what, found.Sign, effect, unwrap)
 	})
 }

@@ -97,9 +97,9 @@ func (p *Program) noticeUnpinned(row *sinks.Row) {
 const unstoredPrefix = "unstored field "
 
 func unstoredNotice(field string, s *sinks.SchemaColumns) string {
-	return fmt.Sprintf(unstoredPrefix+"%s: version %d of subject %q does not have it, so its values are not stored. "+
+	return fmt.Sprintf(unstoredPrefix+"%s: version %d of subject %q does not define this field, so its values are not stored. "+
 		`Set mapping.schema.version to a version that has the field, set mapping.rest = "_rest", or replace mapping.schema with fields = "registry". `+
-		"Then `forebay sinks rewind` delivers the older records again, as far back as the log reaches",
+		"Then run `forebay sinks rewind` to redeliver the older records that are still in the log",
 		record.Private(fmt.Sprintf("%.64q", field)), s.Version, s.Subject)
 }
 

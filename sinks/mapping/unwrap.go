@@ -38,7 +38,7 @@ func OfSameEvents(m sinks.Mapper, columns []Column) (*Program, error) {
 		return derived, err
 	}
 	if c.Unwrap != unwrapDebezium {
-		return nil, errors.New(`only the events of unwrap = "debezium" have a source`)
+		return nil, errors.New(`source is available only with unwrap = "debezium"`)
 	}
 	c.When = "true || source == nil"
 	return compileWith(c, p.run.schemas)
@@ -50,13 +50,13 @@ func checkUnwrap(c *Config, report setting.Report) {
 	}
 	setting.OneOf(report, "unwrap", c.Unwrap, unwrapConnect, unwrapDebezium, unwrapFlat)
 	if FileFormat(c) != "" {
-		report("unwrap", "cannot be used with fields = %q, because it reads Avro only from a schema registry: keep one of them", c.Fields)
+		report("unwrap", "cannot be combined with fields = %q, because unwrap reads Avro only through a schema registry: remove one of them", c.Fields)
 	}
 	if c.Schema != nil {
-		report("unwrap", "cannot be used with schema: leave schema out, because unwrap reads Avro with each record's own")
+		report("unwrap", "cannot be combined with schema, because unwrap decodes each Avro record with the record's own schema: remove schema")
 	}
 	if c.Registry == "" && len(c.Registries) > 1 {
-		report("unwrap", "needs to know which schema registry serves Avro: set mapping.registry")
+		report("unwrap", "requires mapping.registry when several schema registries are configured: set it to the registry that has the Avro schemas")
 	}
 }
 
@@ -172,7 +172,7 @@ func (p *Program) keepsEvent() (bool, error) {
 	}
 	for name := range p.unwrapper.reads[p.when].fields {
 		if envelope.Find(p.event.fields, name) == nil && p.whenNeedsRow() {
-			return false, errors.New(`mapping when: reads a field of row, and a delete has only its key: write op == "d" || … to keep deletes`)
+			return false, errors.New(`mapping when: the condition reads a field of row, but a delete event contains only its key: write op == "d" || … to keep deletes`)
 		}
 	}
 	return false, err
@@ -192,13 +192,12 @@ func (p *Program) whenNeedsRow() bool {
 func (p *Program) checkEvent(rows *sinks.Rows) error {
 	switch u := p.unwrapper; {
 	case u.Op == envelope.OpTruncate:
-		return errors.New(`the event is a truncate, which has no order across partitions: ` +
-			`remove the old rows yourself, and leave it out with when = 'op != "t"'`)
+		return errors.New(`cannot apply a truncate event, because it is not ordered across partitions: delete the old rows manually, and skip the event with when = 'op != "t"'`)
 	case u.Op == envelope.OpMessage:
-		return errors.New(`the event is a message, and changes no row: leave it out with when = 'op != "m"'`)
+		return errors.New(`the event is a message, which does not change a row: skip it with when = 'op != "m"'`)
 	case p.passesTombstone(rows):
 	case u.Tombstone && !p.GivesChanges() && !rows.DeleteOnNil:
-		return errors.New(`the record is a tombstone: leave it out with when = 'op != "d"', or set deleteOnNil for an upsert table`)
+		return errors.New(`the record is a tombstone: skip it with when = 'op != "d"', or set deleteOnNil for an upsert table`)
 	case (p.event.deletes || u.Tombstone) && len(p.event.fields) == 0:
 		return p.nameKey(rows)
 	}
@@ -216,10 +215,10 @@ func (p *Program) nameKey(rows *sinks.Rows) error {
 	switch {
 	case len(open) == 0 && len(rows.KeyNames) > 0: // expressions give the key
 	case key.IsNil() && FileFormat(&p.config) != "" && p.run.rec.Key != nil:
-		return errors.New("the record deletes, and its key is neither JSON nor text: set mapping.keySchemaFile")
+		return errors.New("the record is a delete, but its key is neither JSON nor text: set mapping.keySchemaFile")
 	case len(open) != 1 || key.IsNil():
-		return errors.New("the record deletes, and its key is no struct: name the one column that it holds in the sink's key, " +
-			"or give the key's columns a value in mapping.columns")
+		return errors.New("the record is a delete, but its key is not a struct: " +
+			"set the sink's key to the single column that the record's key contains, or compute the key columns in mapping.columns")
 	default:
 		field := typed.Field{Name: []byte(open[0]), Value: key, Key: true}
 		if field.Schema = p.unwrapper.PlainKeySchema; field.Schema != nil {
@@ -274,12 +273,12 @@ func (p *Program) decodeList(column int, cell *typed.Value) error {
 		list = envelope.AppendJSON(list, &items[i])
 	}
 	if err != nil {
-		return fmt.Errorf("column %q is %s[] and %w", name, element.SQL, err)
+		return fmt.Errorf("column %q is %s[]: %w", name, element.SQL, err)
 	}
 	*cell = typed.Value{Class: typed.JSON, Checked: true, Bytes: append(list, ']')}
 	return nil
 }
 
 func errUnchanged(name string) error {
-	return fmt.Errorf("the event leaves out the unchanged value of %s: set REPLICA IDENTITY FULL on the source table", quoteBrief(name))
+	return fmt.Errorf("the event omits the unchanged value of %s: set REPLICA IDENTITY FULL on the source table", quoteBrief(name))
 }

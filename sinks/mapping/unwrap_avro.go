@@ -13,7 +13,7 @@ func (r *evaluation) connectAvro(dst, data []byte, isKey bool) ([]byte, *envelop
 	case err != nil || !isFramed:
 		return dst, nil, err
 	case len(r.schemas.clients) == 0:
-		return dst, nil, errors.New("the value is no JSON, and has a schema id as Avro does: add [registries.NAME] with its urls")
+		return dst, nil, errors.New("the value is not JSON, and has a schema ID like an Avro record: add [registries.NAME] with the urls of the schema registry")
 	}
 	schema, err := r.recentSchema(f.ref, isKey)
 	if err != nil {

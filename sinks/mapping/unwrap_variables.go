@@ -193,7 +193,7 @@ func (r *evaluation) connectDecimal(a ...any) (any, error) {
 	}
 	scale, ok := a[1].(int)
 	if !ok {
-		return nil, fmt.Errorf("connectDecimal(…) wants a whole number as scale and got %s", typeName(a[1]))
+		return nil, fmt.Errorf("connectDecimal(…) expects an integer scale, but received %s", typeName(a[1]))
 	}
 	digits, err := typed.AppendConnectDecimal(nil, []byte(text), scale)
 	if err != nil {

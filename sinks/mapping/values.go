@@ -66,17 +66,17 @@ func (r *evaluation) scalar(v *typed.Value) any {
 func released(cell *typed.Value, plain any) (any, error) {
 	switch {
 	case cell.Class == typed.Float && !finite(cell.Float):
-		return nil, fmt.Errorf("gives %v, which no column holds", cell.Float)
+		return nil, fmt.Errorf("the result is %v, which cannot be stored in a column", cell.Float)
 	case cell.Class == typed.Decimal:
 		f, err := strconv.ParseFloat(view(cell.Bytes), 64)
 		if err != nil || isBig(view(cell.Bytes)) {
-			return nil, fmt.Errorf("%s does not fit 64 bits; use string(…) to keep its digits", quoteBrief(view(cell.Bytes)))
+			return nil, fmt.Errorf("%s does not fit in 64 bits; use string(…) to keep all digits", quoteBrief(view(cell.Bytes)))
 		}
 		return f, nil
 	case cell.Class == typed.JSON && cell.Bytes[0] == '[':
-		return nil, errors.New("gives a list; use toJSON(…) or take one element")
+		return nil, errors.New("the result is a list; use toJSON(…) or select one element")
 	case cell.Class == typed.JSON:
-		return nil, errors.New("gives a map; use toJSON(…) or take one element")
+		return nil, errors.New("the result is a map; use toJSON(…) or select one element")
 	}
 	return plain, nil
 }

@@ -20,7 +20,7 @@ func (c *avroCodec) read(r avroReader) (Decoded, error) {
 	payload, t := r.data, r.branch(c.root)
 	v, err := r.value(c.root, 0)
 	if err == nil && r.data != "" { // a sign of the wrong schema
-		err = fmt.Errorf("%d bytes are left over", len(r.data))
+		err = fmt.Errorf("%d unexpected trailing bytes", len(r.data))
 	}
 	return Decoded{Value: v, shape: t.shape, avro: c, payload: payload}, err
 }
@@ -67,13 +67,13 @@ func (r *avroReader) value(t *avroType, depth int) (any, error) {
 	case "map":
 		return r.dictionary(t.parts[0], depth)
 	case "enum":
-		i, err := r.index(len(t.names), "an enum has no such symbol")
+		i, err := r.index(len(t.names), "an enum index is out of range")
 		if err != nil {
 			return nil, err
 		}
 		return t.names[i], nil
 	case "union":
-		i, err := r.index(len(t.parts), "a union has no such branch")
+		i, err := r.index(len(t.parts), "a union index is out of range")
 		if err != nil {
 			return nil, err
 		}
@@ -91,7 +91,7 @@ func (r *avroReader) long() (int, error) {
 	for i := range len(r.data) {
 		b := r.data[i]
 		if i == lastByte && b > 1 {
-			return 0, errors.New("a number has more than 64 bits")
+			return 0, errors.New("a number exceeds 64 bits")
 		}
 		if n |= uint64(b&0x7f) << (7 * i & 63); b < 0x80 {
 			r.data = r.data[i+1:]
@@ -101,7 +101,7 @@ func (r *avroReader) long() (int, error) {
 	return 0, errEarlyEnd
 }
 
-var errWideInt = errors.New("an int has more than 32 bits")
+var errWideInt = errors.New("an int exceeds 32 bits")
 
 func (r *avroReader) number(t *avroType) (any, error) {
 	n, err := r.long()
@@ -244,7 +244,7 @@ func (r *avroReader) blocks(item func() error) error {
 		}
 		if count < 0 { // the block's size in bytes follows
 			if count = -count; count < 0 {
-				return errors.New("a count has more than 63 bits")
+				return errors.New("a block count exceeds 63 bits")
 			}
 			if _, err := r.long(); err != nil {
 				return err

@@ -62,9 +62,9 @@ func (c *avroCodec) shape(message string) (*shape, error) {
 	}
 	switch {
 	case len(names) == 0:
-		return nil, fmt.Errorf("it is %q, and only a record has fields", c.root.kind)
+		return nil, fmt.Errorf("the schema's type is %q, but only a record has fields", c.root.kind)
 	case len(found) != 1:
-		return nil, fmt.Errorf("set schema.message to one of its records: %s", strings.Join(names, ", "))
+		return nil, fmt.Errorf("set schema.message to one of the schema's records: %s", strings.Join(names, ", "))
 	}
 	return found[0], nil
 }

@@ -141,7 +141,7 @@ type defaultsHost struct {
 func (h *defaultsHost) Pay(bytes int) error {
 	h.paid += bytes
 	if h.paid > maxText {
-		return errors.New("the default is too large")
+		return errors.New("the default value is too large")
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (w *avroWriter) choose(t *avroType) (*avroType, error) {
 	if t.kind != "union" {
 		return t, nil
 	}
-	i, err := w.index(len(t.parts), "a union has no such branch")
+	i, err := w.index(len(t.parts), "a union index is out of range")
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +147,7 @@ func (w *avroWriter) scalar(t *avroType, v *typed.Value) (err error) {
 		*v, _ = typed.Of(x)
 		return err
 	case "enum":
-		if n, err = w.index(len(t.names), "an enum has no such symbol"); err == nil {
+		if n, err = w.index(len(t.names), "an enum index is out of range"); err == nil {
 			*v = typed.OfText(t.names[n])
 		}
 	case "bytes", "fixed":

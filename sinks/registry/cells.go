@@ -29,7 +29,7 @@ func (c *Column) Cell(d Decoded, toJSON func(any) ([]byte, error)) (cell sinks.V
 		cell.Bytes, err = toJSON(v)
 		return cell, err
 	case !c.stated && !promotes(written.kind, c.field.kind):
-		return cell, fmt.Errorf("the field is %s in the record's schema, and the column is %s", written.kind, c.field.kind)
+		return cell, fmt.Errorf("the field is %s in the record's schema, but the column is %s", written.kind, c.field.kind)
 	case written.kind == kindBytes:
 		cell.Class = typed.Bytes
 		cell.Bytes, err = base64.StdEncoding.AppendDecode([]byte{}, cell.Bytes)
@@ -37,7 +37,7 @@ func (c *Column) Cell(d Decoded, toJSON func(any) ([]byte, error)) (cell sinks.V
 		err = c.fit(&cell)
 	case cell.Class == typed.Int && written.logical != "":
 		// The sink would take it for another unit.
-		err = errors.New("the time is out of its range")
+		err = errors.New("the time is out of range")
 	}
 	if err != nil {
 		return cell, fmt.Errorf("the value does not fit the type %s: %w", c.Kind, err)
@@ -82,7 +82,7 @@ func (c *Column) fit(v *sinks.Value) error {
 	class := c.typ.Class
 	switch {
 	case !isOf(v, class):
-		return errors.New("it is of another type, or out of range")
+		return errors.New("it has a different type, or is out of range")
 	case class == typed.Text:
 		return nil
 	case class == typed.Float:

@@ -1,10 +1,9 @@
-// Package registry gets schemas from a registry with Confluent's API, and decodes records that are
-// in Confluent's wire format: Avro, Protobuf and JSON Schema.
-//
-// Only a [Client] touches the network, and its errors are never the fault of a record. A [Schema]
-// decodes without I/O. The same bytes give the same value or the same error, and no bytes make it
-// panic. Clients and schemas are safe for concurrent use. sinks/mapping/DESIGN.md explains the
-// rules.
+// Package registry fetches schemas from a schema registry that implements Confluent's API, and
+// decodes Avro, Protobuf and JSON Schema records in Confluent's wire format.
+// Only a [Client] accesses the network, and its errors are never attributed to a record. A [Schema]
+// decodes without performing I/O. The same bytes always produce the same value or the same error,
+// and no input causes a panic. Clients and schemas are safe for concurrent use.
+// sinks/mapping/DESIGN.md explains the rules in detail.
 package registry
 
 import (
@@ -39,7 +38,7 @@ const (
 )
 
 // ErrUnknown means that the registry answers, and does not have what was asked for.
-var ErrUnknown = errors.New("does not know")
+var ErrUnknown = errors.New("does not have")
 
 // Client looks up schemas in one context of a registry, and caches them. It starts no goroutine.
 type Client struct {
@@ -216,7 +215,7 @@ func (c *Client) load(ctx context.Context, main lookup) (_ *Schema, named refere
 		}
 		text += len(s.Schema)
 		if text > maxText || len(seen) > maxReferences {
-			return unusableError{fmt.Errorf("has %s, which is too large: the limits are %d MiB and %d references", what, maxText>>20, maxReferences)}
+			return unusableError{fmt.Errorf("returned %s, which is too large: the limits are %d MiB and %d references", what, maxText>>20, maxReferences)}
 		}
 		for _, r := range s.References {
 			if seen[r.Name] {
@@ -238,7 +237,7 @@ func (c *Client) load(ctx context.Context, main lookup) (_ *Schema, named refere
 	}
 	s, err := compile(sources)
 	if err != nil {
-		return nil, named, unusableError{fmt.Errorf("has %s, which Forebay cannot read: %w", what, err)}
+		return nil, named, unusableError{fmt.Errorf("returned %s, which Forebay cannot read: %w", what, err)}
 	}
 	s.text = text
 	last := sources[len(sources)-1]

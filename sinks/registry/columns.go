@@ -122,13 +122,13 @@ func (c *Column) pick(d Decoded) (v any, written *field, err error) {
 	fields, ok := d.Value.(map[string]any)
 	switch {
 	case d.Value == nil:
-		return nil, nil, errors.New("the value is null, so it has no fields: leave such records out with when = 'decode(value) != nil'")
+		return nil, nil, errors.New("the value is null, so it has no fields: skip such records with when = 'decode(value) != nil'")
 	case !ok || (d.shape == nil && c.format != JSON):
-		return nil, nil, errors.New("the value is no record with fields")
+		return nil, nil, errors.New("the value is not a record with fields")
 	case c.format == JSON:
 		written = &c.field
 	case !c.of.takes(d.shape):
-		return nil, nil, fmt.Errorf("the record is of type %s, and the columns are those of %s: choose with typeName(decode(value)) in when",
+		return nil, nil, fmt.Errorf("the record is of type %s, but the columns come from type %s: filter by typeName(decode(value)) in mapping.when",
 			d.shape.name, c.of.name)
 	default:
 		if i := d.shape.find(&c.field, c.index); i >= 0 {
@@ -140,7 +140,7 @@ func (c *Column) pick(d Decoded) (v any, written *field, err error) {
 	}
 	switch n, isInt := v.(int); {
 	case !ok && !c.field.optional:
-		return nil, nil, errors.New("the record lacks the field, and the schema of the columns has no default for it")
+		return nil, nil, errors.New("the record does not have this field, and the schema that defines the columns has no default for it")
 	case !ok:
 		return c.field.absent, &c.field, nil
 	case isInt && written.logical == "" && c.field.logical != "" && c.typ.Class != typed.Decimal:

@@ -19,18 +19,18 @@ const maxConnectTypes = 50_000
 func (s *Schema) AppendConnect(dst []byte, payload string) ([]byte, *envelope.Schema, error) {
 	c, ok := s.codec.(*avroCodec)
 	if !ok {
-		return dst, nil, fmt.Errorf("schema id %v is %v: unwrap reads only Avro and JSON, so use fields = \"registry\" for flat records", s.ref(), s.Format)
+		return dst, nil, fmt.Errorf(`schema ID %v is %v, but unwrap supports only Avro and JSON: use fields = "registry" for flat records`, s.ref(), s.Format)
 	}
 	schema, err := c.connect()
 	if err != nil {
-		return dst, nil, fmt.Errorf("schema id %v: %w", s.ref(), err)
+		return dst, nil, fmt.Errorf("schema ID %v: %w", s.ref(), err)
 	}
 	if c.root.kind == "bytes" { // Confluent writes these without a length
 		return envelope.AppendJSON(dst, &typed.Value{Class: typed.Bytes, Bytes: []byte(payload)}), schema, nil
 	}
 	w := avroWriter{avroReader: avroReader{data: payload}, out: dst}
 	if err = w.write(c.root, 0); err == nil && w.data != "" {
-		err = fmt.Errorf("%d bytes are left over", len(w.data))
+		err = fmt.Errorf("%d unexpected trailing bytes", len(w.data))
 	}
 	if err != nil {
 		return dst, nil, s.misfit(err)
@@ -69,10 +69,10 @@ var (
 func (t *avroType) toConnect(s *envelope.Schema, depth int, left *int) error {
 	*left--
 	if *left < 0 || depth > envelope.MaxDepth {
-		return errors.New("the schema is recursive, or too large")
+		return errors.New("the schema is recursive or too large")
 	}
 	if t, _ = t.withoutNull(); t.kind == "union" || (t.logical != "" && connectNames[t.logical] == "") {
-		return fmt.Errorf("it has a %s, which Connect does not write: use fields = \"registry\"", cmp.Or(t.logical, t.kind))
+		return fmt.Errorf(`the schema contains a %s, which Kafka Connect does not produce: use fields = "registry"`, cmp.Or(t.logical, t.kind))
 	}
 	name, _ := t.props["connect.name"].(string)
 	s.Type, s.Name = cmp.Or(connectTypes[t.kind], t.kind), cmp.Or(name, connectNames[t.logical], t.name)

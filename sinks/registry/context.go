@@ -41,7 +41,7 @@ type lookup struct {
 // in asks for an id within the whole context, not within a subject. A topic may have records of
 // many subjects.
 func (r Ref) in(context string) lookup {
-	l := lookup{path: "/schemas/ids/" + r.String(), what: "schema id " + r.String(), context: context}
+	l := lookup{path: "/schemas/ids/" + r.String(), what: "schema ID " + r.String(), context: context}
 	if r.ByGUID {
 		l.path = "/schemas/guids/" + r.String()
 	} else if context != defaultContext {
@@ -68,7 +68,7 @@ func (r reference) in(context string) lookup {
 func (c *Client) checkContext(asked lookup, subject string) error {
 	inURL := slices.ContainsFunc(c.server.settings.URLs, func(u string) bool { return strings.Contains(u, "/contexts/") })
 	if found := ContextOf(subject); found != "" && found != asked.context && !inURL {
-		return fmt.Errorf("has %s only in context %q, which has its own ids: write subject = %q", asked.what, found, subject)
+		return fmt.Errorf("has %s only in context %q, which uses separate schema IDs: set subject = %q", asked.what, found, subject)
 	}
 	return nil
 }

@@ -96,7 +96,7 @@ func (r *FieldReader) readAvro(d *envelope.Decoded, s *Schema, root *avroType, p
 	}
 	r.nested = w.out
 	if err == nil && w.data != "" { // a sign of the wrong schema
-		err = fmt.Errorf("%d bytes are left over", len(w.data))
+		err = fmt.Errorf("%d unexpected trailing bytes", len(w.data))
 	}
 	return err
 }

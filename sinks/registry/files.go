@@ -71,8 +71,8 @@ func withoutComments(schema string) string {
 func splitDescriptorSet(content []byte) (texts []sinks.SchemaText, err error) {
 	var set descriptorpb.FileDescriptorSet
 	if (proto.UnmarshalOptions{RecursionLimit: maxDepth}).Unmarshal(content, &set) != nil || len(set.GetFile()) == 0 {
-		return nil, errors.New("it is no descriptor set, and its name does not end in .proto: " +
-			"rename a schema's text, or create a set with protoc --include_imports --descriptor_set_out")
+		return nil, errors.New("the file is not a descriptor set, and its name does not end in .proto: " +
+			"rename the file if it contains schema source, or create a descriptor set with protoc --include_imports --descriptor_set_out")
 	}
 	for _, file := range set.GetFile() {
 		encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(file)
@@ -107,7 +107,7 @@ func (w *importWalk) add(file sinks.SchemaText) error {
 			continue
 		}
 		if w.seen[name] = true; len(w.seen) > maxReferences {
-			return fmt.Errorf("it imports more than %d files", maxReferences)
+			return fmt.Errorf("the schema imports more than %d files", maxReferences)
 		}
 		content, err := w.find(name)
 		if err != nil {
@@ -130,7 +130,7 @@ func (w *importWalk) find(name string) ([]byte, error) {
 			return content, err
 		}
 		if dir == filepath.Dir(dir) {
-			return nil, fmt.Errorf("there is no such file in %s or a directory above it: copy it there, or use a descriptor set", w.dir)
+			return nil, fmt.Errorf("the file was not found in %s or any parent directory: copy it there, or use a descriptor set", w.dir)
 		}
 	}
 }
@@ -147,7 +147,7 @@ func isBuiltIn(name string) bool {
 // exactly one message is not a part of another.
 func CompileFile(format Format, texts []sinks.SchemaText, message string) (*Schema, error) {
 	if len(texts) == 0 {
-		return nil, errors.New("its content has not been read")
+		return nil, errors.New("the schema file has not been read")
 	}
 	s, err := compileLast(format, texts)
 	if err != nil || format != Protobuf {
@@ -215,7 +215,7 @@ func (c *protobufCodec) choose(name string) (protoreflect.MessageDescriptor, err
 	}
 	switch {
 	case len(all) == 0:
-		return nil, errors.New("it has no message")
+		return nil, errors.New("the schema does not define a message")
 	case len(found) != 1:
 		return nil, &MessageError{Names: names}
 	}
@@ -229,5 +229,5 @@ type MessageError struct {
 }
 
 func (e *MessageError) Error() string {
-	return "must name the records' message, which is one of " + strings.Join(e.Names, ", ")
+	return "must specify the message type of the records, which is one of " + strings.Join(e.Names, ", ")
 }

@@ -148,14 +148,14 @@ func (w *jsonWalk) follow(from *jsonDocument, ref string) jsonPart {
 func (w *jsonWalk) flatten(part jsonPart, hops int) (nodes []*jsonNode, err error) {
 	w.walked += mapBytes + len(part.raw)
 	if hops > maxHops || w.walked > maxWalked {
-		return nil, errors.New("its $ref and allOf go in a circle, or are too many")
+		return nil, errors.New("the schema's $ref and allOf keywords are circular or too numerous")
 	}
 	n := &jsonNode{document: part.document}
 	_ = json.Unmarshal(part.raw, n) // a keyword of another type says nothing
 	if n.Ref != "" {
 		target := w.follow(n.document, n.Ref)
 		if target.raw == nil {
-			return nil, fmt.Errorf("its $ref or allOf names %q, which is neither in it nor among its references", n.Ref)
+			return nil, fmt.Errorf("a $ref or allOf refers to %q, which is neither in the schema nor among its references", n.Ref)
 		}
 		if nodes, err = w.flatten(target, hops+1); err != nil {
 			return nil, err
@@ -271,7 +271,7 @@ func (n *jsonNode) properties(yield func(string, jsonPart) bool) {
 
 func (c *jsonCodec) shape(message string) (*shape, error) {
 	if message != "" {
-		return nil, errors.New("a JSON Schema has no messages: leave out schema.message")
+		return nil, errors.New("a JSON Schema has no messages: remove schema.message")
 	}
 	w := newJSONWalk(c.sources)
 	nodes, err := w.flatten(w.follow(w.documents[""], "#"), 0)
@@ -298,9 +298,9 @@ func (c *jsonCodec) shape(message string) (*shape, error) {
 	}
 	switch {
 	case len(s.fields) == 0:
-		return nil, errors.New(`it has no "properties"`)
+		return nil, errors.New(`the schema has no "properties"`)
 	case w.walked > maxWalked:
-		return nil, errors.New("its properties have too many $ref and allOf")
+		return nil, errors.New("the schema's properties use too many $ref and allOf keywords")
 	}
 	s.level = func(describer) level { return s.jsonLevel() }
 	w.walked = 0 // this second walk is no longer than the first

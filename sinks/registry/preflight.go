@@ -34,9 +34,9 @@ func (c *Client) Preflight(ctx context.Context, report preflight.Report) {
 	for i, err := range errs {
 		switch about := report.About("server %s", urls[i]); {
 		case err == nil:
-			about.OKf("answers as a schema registry")
+			about.OKf("responds as a schema registry")
 		case httpclient.IsDialError(err):
-			about.Reportf(status, "cannot be reached (%v): correct urls, or start the registry", err)
+			about.Reportf(status, "is unreachable (%v): correct urls, or start the registry", err)
 		default:
 			about.Reportf(status, "%v", err)
 		}
@@ -57,7 +57,7 @@ func (s *server) try(ctx context.Context, address string) error {
 	case err == nil, errors.Is(err, errNotThere):
 		return nil
 	case time.Since(began) >= time.Duration(s.settings.Timeout):
-		return fmt.Errorf("%w: check urls, the firewall, and that the registry runs", err)
+		return fmt.Errorf("%w: check urls and the firewall, and that the registry is running", err)
 	default:
 		return err
 	}

@@ -16,8 +16,8 @@ import (
 )
 
 var (
-	errMalformed     = errors.New("the data is malformed, or ends too early")
-	errOtherWireType = errors.New("the data has another type than the schema")
+	errMalformed     = errors.New("the data is malformed or truncated")
+	errOtherWireType = errors.New("the wire type of the data does not match the schema")
 )
 
 func (c *protobufCodec) decode(payload string, host Host) (Decoded, error) {
@@ -36,7 +36,7 @@ func (c *protobufCodec) decode(payload string, host Host) (Decoded, error) {
 	message := dynamicpb.NewMessage(m)
 	options := proto.UnmarshalOptions{DiscardUnknown: true, RecursionLimit: 2 * maxDepth, Resolver: new(protoregistry.Types)}
 	if options.Unmarshal(data, message) != nil { // the library's error text varies between builds
-		return Decoded{}, errors.New("a text is not valid UTF-8, a required field is missing, or a list is malformed")
+		return Decoded{}, errors.New("a string is not valid UTF-8, a required field is missing, or a list is malformed")
 	}
 	v, err := messageValue(message, host)
 	return Decoded{Value: v, shape: c.shapes[m.FullName()]}, err
@@ -48,7 +48,7 @@ func (c *protobufCodec) message(r *avroReader) (protoreflect.MessageDescriptor, 
 	if c.only != nil {
 		return c.only, nil
 	}
-	const noSuch = "the message indexes name no message of the schema"
+	const noSuch = "the message indexes do not identify a message in the schema"
 	count, err := r.index(maxDepth, noSuch)
 	if err != nil {
 		return nil, err
@@ -75,8 +75,8 @@ func (c *protobufCodec) message(r *avroReader) (protoreflect.MessageDescriptor, 
 		}
 	}
 	if len(found) > 1 {
-		return nil, fmt.Errorf("the message indexes may name %s or %s, because producers count map fields "+
-			"differently; make it a top-level message", found[0].FullName(), found[1].FullName())
+		return nil, fmt.Errorf("the message indexes could refer to either %s or %s, because producers count map fields differently; define the message at the top level",
+			found[0].FullName(), found[1].FullName())
 	}
 	return found[0], nil
 }

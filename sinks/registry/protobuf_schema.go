@@ -48,7 +48,7 @@ func compileProtobuf(sources []source) (*protobufCodec, error) {
 		if found, ok := builtIn(name); ok {
 			return found, nil
 		}
-		return protocompile.SearchResult{}, fmt.Errorf("it imports %q, which is not among its references", name)
+		return protocompile.SearchResult{}, fmt.Errorf("the schema imports %q, which is not among its references", name)
 	}
 	compiler := protocompile.Compiler{
 		Resolver: protocompile.WithStandardImports(protocompile.ResolverFunc(open)), MaxParallelism: 1,
@@ -85,7 +85,7 @@ func (c *protobufCodec) describe(messages protoreflect.MessageDescriptors) {
 func (c *protobufCodec) shape(message string) (*shape, error) {
 	if message == "" {
 		if c.file.Messages().Len() == 0 {
-			return nil, errors.New("it has no message")
+			return nil, errors.New("the schema does not define a message")
 		}
 		message = string(c.file.Messages().Get(0).FullName())
 	}
@@ -94,7 +94,7 @@ func (c *protobufCodec) shape(message string) (*shape, error) {
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("it has no message %q", message)
+	return nil, fmt.Errorf("the schema does not define the message %q", message)
 }
 
 func protobufKind(f protoreflect.FieldDescriptor) string {

@@ -142,7 +142,7 @@ func (w *protobufWriter) add(m opened, i int, o occurrence) error {
 	return nil
 }
 
-var errRequired = errors.New("it is required, and the message lacks it")
+var errRequired = errors.New("the field is required, but is missing from the message")
 
 // field reads the value of a message's field. A nested value is the end of out.
 func (w *protobufWriter) field(m opened, i int, v *typed.Value) (err error) {

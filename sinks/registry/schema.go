@@ -30,8 +30,8 @@ const (
 )
 
 var (
-	errEarlyEnd = errors.New("the data ends too early")
-	errTooDeep  = fmt.Errorf("the data is nested deeper than %d", maxDepth)
+	errEarlyEnd = errors.New("the data is truncated")
+	errTooDeep  = fmt.Errorf("the data is nested more than %d levels deep", maxDepth)
 )
 
 // Host is the part of a mapping that a decoder needs.
@@ -80,9 +80,9 @@ func (s *Schema) ref() Ref { return cmp.Or(s.guid, Ref{ID: s.ID}) }
 // misfit is the reason to refuse data that the schema cannot decode.
 func (s *Schema) misfit(cause error) error {
 	if s.file != "" {
-		return fmt.Errorf("no %v of the schema in %s: %w", s.Format, s.file, cause)
+		return fmt.Errorf("cannot decode %v data with the schema in %s: %w", s.Format, s.file, cause)
 	}
-	return fmt.Errorf("no %v of schema id %v: %w", s.Format, s.ref(), cause)
+	return fmt.Errorf("cannot decode %v data with schema ID %v: %w", s.Format, s.ref(), cause)
 }
 
 // codec is the part of a schema that depends on its format.
@@ -131,7 +131,7 @@ func compile(sources []source) (s *Schema, err error) {
 	case JSON:
 		s.codec = newJSONCodec(sources)
 	default:
-		err = fmt.Errorf("its type is %.20q", string(s.Format))
+		err = fmt.Errorf("unsupported schema type %.20q", string(s.Format))
 	}
 	if c, isAvro := s.codec.(*avroCodec); isAvro && err == nil {
 		s.renames = c.outline().aliases()

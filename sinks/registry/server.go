@@ -39,7 +39,7 @@ type server struct {
 var errNotThere = errors.New("404")
 
 // errNotListed means that the registry lacks a list, or does not let this client read it.
-var errNotListed = errors.New("the registry does not list it")
+var errNotListed = errors.New("the registry does not provide the list")
 
 // responseReader interprets a response. Its errors are those of [server.ask].
 type responseReader func(status int, body []byte) error
@@ -77,7 +77,7 @@ func getList[T reference | int](ctx context.Context, s *server, path, what strin
 // counts only if all say so.
 func (s *server) askAll(ctx context.Context, path, what string, read responseReader) error {
 	if err := s.connect(); err != nil {
-		return fmt.Errorf("cannot be asked for %s: %w", what, err)
+		return fmt.Errorf("cannot be queried for %s: %w", what, err)
 	}
 	urls := s.settings.URLs
 	var failures []string
@@ -95,7 +95,7 @@ func (s *server) askAll(ctx context.Context, path, what string, read responseRea
 	if len(failures) == 0 {
 		return fmt.Errorf("%w %s", ErrUnknown, what)
 	}
-	return fmt.Errorf("does not give %s: %s", what, strings.Join(failures, "; "))
+	return fmt.Errorf("failed to return %s: %s", what, strings.Join(failures, "; "))
 }
 
 func (s *server) connect() error {
@@ -115,7 +115,7 @@ func (s *server) ask(ctx context.Context, address string, read responseReader) e
 		return err
 	}
 	timeout := s.settings.Timeout
-	ctx, cancel := context.WithTimeoutCause(ctx, time.Duration(timeout), fmt.Errorf("no answer within %v", timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, time.Duration(timeout), fmt.Errorf("timed out after %v", timeout))
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
@@ -143,7 +143,7 @@ func (s *server) ask(ctx context.Context, address string, read responseReader) e
 	}
 	body, err := httpclient.ReadBody(answer, maxAnswer)
 	if errors.Is(err, httpclient.ErrTooLarge) {
-		return fmt.Errorf("the answer is larger than %d MiB", maxAnswer>>20)
+		return fmt.Errorf("the response is larger than %d MiB", maxAnswer>>20)
 	}
 	if err != nil {
 		return err
@@ -190,18 +190,18 @@ func parseAnswer(status int, body []byte) (source, error) {
 	}
 	valid := json.Unmarshal(body, &answer) == nil
 	const checkPath = "check the URL and its path, which is /apis/ccompat/v7 for Apicurio"
-	words := fmt.Sprint("answers ", status, " ", http.StatusText(status))
+	words := fmt.Sprint("responded with ", status, " ", http.StatusText(status))
 	switch {
 	case status == http.StatusOK && valid && answer.Schema != "":
 		return answer.source, nil
 	case status == http.StatusOK:
-		return source{}, errors.New("the answer is no schema: " + checkPath)
+		return source{}, errors.New("the response is not a schema: " + checkPath)
 	case status == http.StatusNotFound && answer.Code/100 == http.StatusNotFound: // such as 40403
 		return source{}, errNotThere
 	case status == http.StatusNotFound, status/100 == 3:
 		return source{}, errors.New(words + ": " + checkPath)
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
-		return source{}, errors.New(words + ": check user and password, or token, or oauth, and that they may read schemas")
+		return source{}, errors.New(words + ": check the credentials (user and password, token, or oauth), and that they have permission to read schemas")
 	default:
 		return source{}, errors.New(words)
 	}

@@ -73,7 +73,7 @@ func plain(m protoreflect.Message, fields map[string]any, host Host) (any, error
 		text, _ := fields["value"].(string)
 		unscaled, err := base64.StdEncoding.DecodeString(text)
 		if err != nil {
-			return nil, errors.New("a Decimal has no bytes")
+			return nil, errors.New("a Decimal has no bytes value")
 		}
 		return decimalText(string(unscaled), number("scale"), host)
 	default:
@@ -128,7 +128,7 @@ func isTimestamp(seconds, nanos int) bool {
 
 func timestampText(seconds, nanos int) (string, error) {
 	if !isTimestamp(seconds, nanos) {
-		return "", errors.New("a Timestamp lies outside the years 1 to 9999")
+		return "", errors.New("a Timestamp is outside the years 1 to 9999")
 	}
 	return time.Unix(int64(seconds), 0).UTC().Format("2006-01-02T15:04:05") + fractionText(nanos) + "Z", nil
 }
@@ -155,7 +155,7 @@ func durationText(seconds, nanos int) (string, error) {
 	const most = 315_576_000_000 // 10,000 years
 	switch {
 	case seconds < -most || seconds > most || nanos <= -1e9 || nanos >= 1e9, seconds < 0 && nanos > 0, seconds > 0 && nanos < 0:
-		return "", errors.New("a Duration is out of its range")
+		return "", errors.New("a Duration is out of range")
 	case seconds < 0 || nanos < 0:
 		return fmt.Sprintf("-%d%ss", -seconds, fractionText(-nanos)), nil
 	}

@@ -48,11 +48,11 @@ func ParseGUID(text string) (r Ref, ok bool) {
 func Split(data string) (id int, payload string, err error) {
 	switch {
 	case len(data) < prefixBytes:
-		return 0, "", fmt.Errorf("not in the registry's wire format: %d bytes are too few for a schema id", len(data))
+		return 0, "", fmt.Errorf("not in the schema registry wire format: %d bytes are too few to contain a schema ID", len(data))
 	case data[0] != 0:
-		return 0, "", errors.New("not in the registry's wire format: the first byte is not 0")
+		return 0, "", errors.New("not in the schema registry wire format: the first byte is not 0")
 	case data[1] >= 0x80:
-		return 0, "", errors.New("not in the registry's wire format: the schema id is negative")
+		return 0, "", errors.New("not in the schema registry wire format: the schema ID is negative")
 	}
 	return int(binary.BigEndian.Uint32([]byte(data[1:prefixBytes]))), data[prefixBytes:], nil
 }
@@ -63,7 +63,7 @@ func SplitHeader(header []byte) (r Ref, indexes string, err error) {
 		return Ref{GUID: [guidBytes]byte(header[1:]), ByGUID: true}, string(header[1+guidBytes:]), nil
 	}
 	if r.ID, indexes, err = Split(string(header)); err != nil {
-		return r, "", errors.New("holds neither a schema's GUID nor its id")
+		return r, "", errors.New("contains neither a schema GUID nor a schema ID")
 	}
 	return r, indexes, nil
 }
@@ -86,10 +86,10 @@ func (s *Schema) JoinIndexes(indexes, data string) (payload string, _ error) {
 		_, err = c.message(&r) // so that no data is taken for an index
 	}
 	if err == nil && r.data != "" {
-		err = fmt.Errorf("%d bytes are left over", len(r.data))
+		err = fmt.Errorf("%d unexpected trailing bytes", len(r.data))
 	}
 	if err != nil {
-		return "", fmt.Errorf("the header with schema id %v: %w", s.ref(), err)
+		return "", fmt.Errorf("invalid header for schema ID %v: %w", s.ref(), err)
 	}
 	return indexes + data, nil
 }

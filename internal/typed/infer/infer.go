@@ -1,5 +1,5 @@
-// Package infer proposes columns for the fields of some records. Each column holds all values that
-// were seen without a loss. The same records give the same columns.
+// Package infer proposes columns for the fields of a set of records. Each proposed column can store
+// every observed value without loss, and the same records always produce the same columns.
 package infer
 
 import (

@@ -25,7 +25,7 @@ func (s *Scanner) number(doc []byte, start int, v *typed.Value) int {
 		}
 	}
 	if at == first {
-		return s.wrong("no digit", at)
+		return s.wrong("expected a digit", at)
 	}
 	whole := at
 	if is(doc, at, '.') {
@@ -60,7 +60,7 @@ func digitsEnd(doc []byte, at int) int {
 func (s *Scanner) digits(doc []byte, start int) int {
 	at := digitsEnd(doc, start)
 	if at == start {
-		return s.wrong("no digit", at)
+		return s.wrong("expected a digit", at)
 	}
 	return at
 }
@@ -101,7 +101,7 @@ func (s *Scanner) escaped(doc []byte, start, at int) ([]byte, int) {
 			start, s.texts = len(s.texts), b
 			return b[start:len(b):len(b)], at + 1
 		case c < ' ':
-			at = s.wrong("a control character in text", at)
+			at = s.wrong("unescaped control character in string", at)
 		case c != '\\' || at+1 == len(doc):
 			b, at = append(b, c), at+1
 		case doc[at+1] == 'u':
@@ -112,13 +112,13 @@ func (s *Scanner) escaped(doc []byte, start, at int) ([]byte, int) {
 			i := strings.IndexByte(`"\/bfnrt`, doc[at+1])
 			at += 2
 			if i < 0 {
-				return nil, s.wrong("an unknown escape", at)
+				return nil, s.wrong("invalid escape sequence", at)
 			}
 			b = append(b, "\"\\/\b\f\n\r\t"[i])
 		}
 	}
 	if at >= 0 {
-		at = s.wrong("text without an end", at)
+		at = s.wrong("unterminated string", at)
 	}
 	return nil, at
 }
@@ -137,16 +137,16 @@ func (s *Scanner) unicode(doc []byte, at int) (rune, int) {
 			return r, at
 		}
 	}
-	return 0, s.wrong("half a character", at)
+	return 0, s.wrong("unpaired UTF-16 surrogate", at)
 }
 
 func (s *Scanner) hex(doc []byte, at int) (rune, int) {
 	if at+4 > len(doc) {
-		return 0, s.wrong("an escape without an end", at)
+		return 0, s.wrong("incomplete Unicode escape", at)
 	}
 	n, err := strconv.ParseUint(string(doc[at:at+4]), 16, 16)
 	if err != nil {
-		return 0, s.wrong("an escape that is no number", at)
+		return 0, s.wrong("invalid Unicode escape", at)
 	}
 	return rune(n), at + 4
 }

@@ -1,8 +1,9 @@
-// Package jsonscan reads one level of a JSON document into typed values, in one pass and without
-// maps. It takes strict JSON (RFC 8259) in valid UTF-8, and checks the deeper levels too.
-//
-// A whole number of 64 bits gives an Int, and any other a Decimal with the document's digits.
-// A list or an object gives JSON, as the document spells it.
+// Package jsonscan parses one level of a JSON document into typed values, in a single pass and
+// without building maps. It accepts only strict JSON (RFC 8259) in valid UTF-8, and also validates
+// the nested levels.
+// An integer that fits in 64 bits becomes an Int, and any other number becomes a Decimal that
+// preserves the document's digits. A list or an object becomes a JSON value that preserves the
+// document's text.
 package jsonscan
 
 import (
@@ -24,8 +25,8 @@ const (
 
 // Errors about a whole document. No error quotes the document.
 var (
-	ErrNoObject = errors.New("the document is no object")
-	ErrNoList   = errors.New("the document is no list")
+	ErrNoObject = errors.New("the document is not an object")
+	ErrNoList   = errors.New("the document is not a list")
 	ErrTooMany  = fmt.Errorf("more than %d fields or elements", MaxMembers)
 	errNotUTF8  = errors.New("not valid UTF-8")
 )
@@ -92,7 +93,7 @@ func (s *Scanner) end(doc []byte, at int) error {
 		if at = space(doc, at); at == len(doc) {
 			return nil
 		}
-		s.wrong("something after the end", at)
+		s.wrong("unexpected data after the end of the document", at)
 	}
 	return s.err
 }
@@ -124,7 +125,7 @@ func (s *Scanner) object(doc []byte, at, depth int, dst *[]typed.Field) int {
 			f = &(*dst)[len(*dst)-1]
 		}
 		if !is(doc, at, '"') {
-			return s.wrong("no key", at)
+			return s.wrong("expected an object key", at)
 		}
 		if end := plainEnd(doc, at+1); is(doc, end, '"') {
 			f.Name, at = doc[at+1:end:end], end+1
@@ -132,7 +133,7 @@ func (s *Scanner) object(doc []byte, at, depth int, dst *[]typed.Field) int {
 			return at
 		}
 		if at = space(doc, at); !is(doc, at, ':') {
-			return s.wrong("no colon", at)
+			return s.wrong("expected a colon", at)
 		}
 		if at = s.value(doc, space(doc, at+1), depth, &f.Value); at < 0 {
 			return at
@@ -146,7 +147,7 @@ func (s *Scanner) object(doc []byte, at, depth int, dst *[]typed.Field) int {
 		case is(doc, at, '}'):
 			return at + 1
 		default:
-			return s.wrong("no comma or }", at)
+			return s.wrong("expected a comma or }", at)
 		}
 	}
 	s.err = ErrTooMany
@@ -174,19 +175,19 @@ func (s *Scanner) list(doc []byte, at, depth int, dst *[]typed.Value) int {
 		case is(doc, at, ']'):
 			return at + 1
 		default:
-			return s.wrong("no comma or ]", at)
+			return s.wrong("expected a comma or ]", at)
 		}
 	}
 	s.err = ErrTooMany
 	return -1
 }
 
-var tooDeep = fmt.Sprintf("nested too deep, beyond %d levels,", MaxDepth)
+var tooDeep = fmt.Sprintf("nested more than %d levels deep", MaxDepth)
 
 // value fills v, which is zero.
 func (s *Scanner) value(doc []byte, at, depth int, v *typed.Value) (end int) {
 	if at == len(doc) {
-		return s.wrong("an end too early", at)
+		return s.wrong("unexpected end of input", at)
 	}
 	switch c, rest := doc[at], doc[at:]; {
 	case c == '"':
@@ -210,7 +211,7 @@ func (s *Scanner) value(doc []byte, at, depth int, v *typed.Value) (end int) {
 	case len(rest) >= 4 && string(rest[:4]) == "null":
 		return at + 4
 	default:
-		return s.wrong("no value", at)
+		return s.wrong("expected a value", at)
 	}
 	if end >= 0 {
 		v.Class, v.Checked, v.Bytes = typed.JSON, true, doc[at:end:end]

@@ -1,5 +1,5 @@
-// Package byname holds the rules by which a record's fields meet the columns of a table. The SQL
-// sinks and the Iceberg sink share them.
+// Package byname defines the rules for matching a record's fields to a table's columns by name. The
+// SQL sinks and the Iceberg sink share these rules.
 package byname
 
 import (
@@ -27,7 +27,7 @@ func IsOrigin(name string) bool {
 // CheckName fails for a field that cannot name a column.
 func CheckName(name string) error {
 	if name == "" || len(name) > infer.MaxName || !utf8.ValidString(name) || strings.ContainsRune(name, 0) {
-		return errors.New("the name is empty, too long or no text")
+		return errors.New("the name is empty, too long or not valid text")
 	}
 	return nil
 }
@@ -56,12 +56,12 @@ func LookUp(names []string, name string) int {
 // NoMatch is the reason to refuse a record none of whose fields has a column.
 func NoMatch(fields []typed.Field) error {
 	if len(fields) == 0 {
-		return errors.New("the record has no field for any column")
+		return errors.New("the record has no fields to store in a column")
 	}
 	if unwrap := EnvelopeOf(fields); unwrap != "" {
-		return fmt.Errorf("no field of the record matches a column, and it looks like an envelope: set %s in the mapping", unwrap)
+		return fmt.Errorf("no field of the record matches a column, and the record looks like an envelope: set %s in the mapping", unwrap)
 	}
-	return errors.New("no field of the record matches a column: name the columns as the fields, or fill them in mapping.columns")
+	return errors.New("no field of the record matches a column: name the columns after the fields, or compute them in mapping.columns")
 }
 
 // EnvelopeOf returns the setting that would unwrap a record, or "".
@@ -89,12 +89,12 @@ func FromValue(name, expression string) bool {
 }
 
 // WhyUntyped says why values with [infer.Values.Connect] give a column no type.
-const WhyUntyped = "events without a schema do not tell a time from a number, or a decimal from a text"
+const WhyUntyped = "events without a schema do not distinguish times from numbers, or decimals from text"
 
 // MustExist is the error for a column whose values have [infer.Values.Connect].
 func MustExist(column string, hasTable bool) error {
 	if !hasTable {
-		return errors.New("the table must exist, because " + WhyUntyped + ": make it, and the sink goes on")
+		return errors.New("cannot create the table automatically, because " + WhyUntyped + ": create the table, and the sink will resume")
 	}
-	return fmt.Errorf("column %q must exist, because %s: add it, and the sink goes on", column, WhyUntyped)
+	return fmt.Errorf("cannot add column %q automatically, because %s: add the column, and the sink will resume", column, WhyUntyped)
 }

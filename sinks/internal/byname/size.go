@@ -17,6 +17,6 @@ func CheckSize(rows, columns int) error {
 	if rows*columns <= maxCells {
 		return nil
 	}
-	return fmt.Errorf("%w: %d rows of %d columns take more than %d MiB: send at most %d items in a record",
+	return fmt.Errorf("%w: %d rows of %d columns require more than %d MiB: send at most %d items per record",
 		mapping.ErrBudget, rows, columns, mapping.MaxGrowth>>20, maxCells/columns)
 }

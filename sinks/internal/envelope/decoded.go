@@ -21,8 +21,7 @@ type Decoded struct {
 	Type string
 }
 
-var errNoRecord = errors.New("the value is a list or a single value, so it has no fields: " +
-	"remove mapping.fields, and read it with decode(value) in mapping.columns")
+var errNoRecord = errors.New("the value is a list or a scalar, so it has no fields: remove mapping.fields, and use decode(value) in mapping.columns")
 
 func (r *Reader) decodeValue(e *Event, value []byte) error {
 	d, err := r.Decode(r.outer[:0], value, false)

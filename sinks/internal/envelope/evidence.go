@@ -48,16 +48,16 @@ func (d *Detector) Detect(rec *record.Record, fields []typed.Field) Evidence {
 		case string(f.Name) == "source" && isChangeEvent(fields, f.Bytes):
 			return Evidence{Sign: "the fields op, source and after", Enveloped: true}
 		case string(f.Name) == "schema" && Find(fields, "payload") != nil && bytes.Contains(f.Bytes, []byte(`"io.debezium.`)):
-			return Evidence{Sign: "a schema with Debezium's types", Enveloped: bytes.Contains(f.Bytes, []byte(`.Source"`))}
+			return Evidence{Sign: "a schema with Debezium types", Enveloped: bytes.Contains(f.Bytes, []byte(`.Source"`))}
 		case hasVariableScale(f.Bytes):
-			sign = "a decimal in the form of scale and value"
+			sign = "a decimal that is encoded as scale and value"
 		}
 	}
 	if sign == "" {
 		sign = signOutsideValue(rec)
 	}
 	if sign == "" && hasEncoded && d.looksLikeTableRow(rec, fields) {
-		sign = "values that look like decimals in base64"
+		sign = "values that look like base64-encoded decimals"
 	}
 	return Evidence{Sign: sign}
 }
@@ -126,7 +126,7 @@ func signOutsideValue(rec *record.Record) string {
 	switch key := rec.Key; {
 	case len(key) == 0 || key[0] != '{':
 	case bytes.HasPrefix(key, []byte(`{"schema":`)) && bytes.Contains(key, []byte(`.Key"`)):
-		return "a key with Debezium's schema name"
+		return "a key with a Debezium schema name"
 	case bytes.Contains(key, []byte(`"__dbz__`)):
 		return "a key with a field named __dbz__*"
 	}

@@ -1,5 +1,5 @@
-// Package envelope takes rows out of the envelopes of Kafka Connect and Debezium, and gives each
-// value the meaning of its logical type. It does no I/O. docs/cdc.md lists the types.
+// Package envelope extracts rows from Kafka Connect and Debezium envelopes, and decodes each value
+// according to its logical type. It performs no I/O. docs/cdc.md lists the supported types.
 package envelope
 
 import (
@@ -60,11 +60,11 @@ type Reader struct {
 }
 
 var (
-	errNoStruct  = errors.New("the payload is no struct, so it has no fields")
-	errNoConnect = errors.New(`the value has no "schema" and "payload": use fields = "json" for plain JSON, ` +
-		`unwrap = "debezium" for change events, or "debezium-flat" for flattened ones`)
-	errNoChange = errors.New(`the value is no change event, with "op" and "after" or "before": ` +
-		`use unwrap = "connect", "debezium-flat" or fields = "json" for flat records, and leave out Debezium's topics of heartbeats and schemas`)
+	errNoStruct  = errors.New("the payload is not a struct, so it has no fields")
+	errNoConnect = errors.New(`the value has no "schema" and "payload" fields: ` +
+		`use fields = "json" for plain JSON, unwrap = "debezium" for change events, or unwrap = "debezium-flat" for flattened events`)
+	errNoChange = errors.New(`the value is not a change event with "op" and "after" or "before": ` +
+		`use unwrap = "connect", "debezium-flat" or fields = "json" for flat records, and exclude Debezium's heartbeat and schema topics`)
 	errChange = errors.New(`the value is a change event: use unwrap = "debezium"`)
 )
 
@@ -84,7 +84,7 @@ func (r *Reader) Read(key, value []byte) (e Event, err error) {
 		e.Op = sinks.OpDelete
 	}
 	if err := r.readKey(&e, key); err != nil {
-		return e, fmt.Errorf("the key: %w", err)
+		return e, fmt.Errorf("record key: %w", err)
 	}
 	if len(e.Row) == 0 && e.Op == sinks.OpDelete {
 		e.Row = e.Key
@@ -103,7 +103,7 @@ func (r *Reader) Read(key, value []byte) (e Event, err error) {
 // maxKeyFields bounds the work of finding a key's fields in the row.
 const maxKeyFields = 64
 
-var errLongKey = fmt.Errorf("it has more than %d fields", maxKeyFields)
+var errLongKey = fmt.Errorf("more than %d fields", maxKeyFields)
 
 // readKey takes any key, because producers write all kinds of text and bytes there.
 func (r *Reader) readKey(e *Event, key []byte) error {
@@ -199,7 +199,7 @@ func (r *Reader) readChange(e *Event, schema *Schema) (err error) {
 	case row.IsNil() && e.Op == sinks.OpDelete:
 		return nil
 	case !isObject(&row.Value):
-		return fmt.Errorf("%q is no struct: want the events of a relational database", side)
+		return fmt.Errorf("%q is not a struct: only change events from a relational database are supported", side)
 	case schema != nil:
 		if schema = schema.byName[side]; schema == nil {
 			return inField(side, errNotInSchema)
@@ -218,7 +218,7 @@ func parseOp(text []byte) (sinks.Op, error) {
 			return known, nil
 		}
 	}
-	return "", fmt.Errorf("the operation %s is none of Debezium's", quote(string(text)))
+	return "", fmt.Errorf("unknown Debezium operation %s", quote(string(text)))
 }
 
 // payload describes an opened key or value.
@@ -281,7 +281,7 @@ func (r *Reader) object(dst *[]typed.Field, doc []byte) (null bool, err error) {
 	case err == nil:
 		return false, nil
 	case !errors.Is(err, jsonscan.ErrNoObject):
-		return false, fmt.Errorf("no JSON: %w", err)
+		return false, fmt.Errorf("not valid JSON: %w", err)
 	case string(bytes.TrimSpace(doc)) == "null":
 		return true, nil
 	}

@@ -131,7 +131,7 @@ func (s *Schema) Prepare() error {
 
 func (s *Schema) prepare(depth int) error {
 	if depth > MaxDepth {
-		return fmt.Errorf("the schema is nested deeper than %d", MaxDepth)
+		return fmt.Errorf("the schema is nested more than %d levels deep", MaxDepth)
 	}
 	if err := s.interpret(); err != nil {
 		return inField(s.Field, err)
@@ -163,10 +163,10 @@ func (s *Schema) prepare(depth int) error {
 func (s *Schema) interpret() (err error) {
 	var known bool
 	if s.meaning, known = plainTypes[s.Type]; !known {
-		return fmt.Errorf("the schema has the type %s, which Connect does not have", quote(s.Type))
+		return fmt.Errorf("the schema uses %s, which is not a Kafka Connect type", quote(s.Type))
 	}
 	if (s.Type == "array" && s.Items == nil) || (s.Type == "map" && (s.Keys == nil || s.Values == nil)) {
-		return fmt.Errorf("the schema lacks the type of the %s's elements", s.Type)
+		return fmt.Errorf("the schema does not specify the element type of the %s", s.Type)
 	}
 	if logical, known := logicalTypes[s.Name]; known {
 		s.meaning = logical
@@ -176,7 +176,7 @@ func (s *Schema) interpret() (err error) {
 	switch s.form {
 	case asDecimal:
 		if s.size, err = strconv.Atoi(s.Parameters["scale"]); err != nil {
-			return errors.New("the schema lacks the decimal's scale")
+			return errors.New("the schema does not specify the decimal's scale")
 		}
 		if digits, _ := strconv.Atoi(s.Parameters["connect.decimal.precision"]); s.size >= 0 && digits >= max(1, s.size) {
 			s.kind = sinks.DecimalKind(digits, s.size)
@@ -233,11 +233,11 @@ func (c *cache) parse(text []byte) (*Schema, error) {
 		return c.entries[at].schema, nil
 	}
 	if len(text) > maxSchemaBytes {
-		return nil, fmt.Errorf("the schema has more than %d bytes", maxSchemaBytes)
+		return nil, fmt.Errorf("the schema is larger than %d bytes", maxSchemaBytes)
 	}
 	s := new(Schema)
 	if json.Unmarshal(text, s) != nil {
-		return nil, errors.New(`"schema" is no schema of Kafka Connect`)
+		return nil, errors.New(`the "schema" field is not a valid Kafka Connect schema`)
 	}
 	if err := s.Prepare(); err != nil {
 		return nil, err
@@ -250,5 +250,5 @@ func (c *cache) parse(text []byte) (*Schema, error) {
 }
 
 func (s *Schema) misfit() error {
-	return fmt.Errorf("the value does not fit its schema's type %s", quote(cmp.Or(s.Name, s.Type)))
+	return fmt.Errorf("the value does not match its schema type %s", quote(cmp.Or(s.Name, s.Type)))
 }

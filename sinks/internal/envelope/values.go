@@ -20,9 +20,9 @@ const (
 )
 
 // ErrTooLarge means that a record has exceeded MaxGrowth.
-var ErrTooLarge = fmt.Errorf("the decoded values have more than %d bytes", MaxGrowth)
+var ErrTooLarge = fmt.Errorf("the decoded values exceed %d bytes", MaxGrowth)
 
-var errNotInSchema = errors.New("the schema lacks it")
+var errNotInSchema = errors.New("not defined in the schema")
 
 // decoder gives the values of one record their meaning.
 type decoder struct {
@@ -118,7 +118,7 @@ func (d *decoder) value(s *Schema, v *typed.Value) (err error) {
 	case len(d.made) > MaxGrowth:
 		return ErrTooLarge
 	case s.form == asUnknownTime:
-		return fmt.Errorf("its type %s is not known: use the connector's default time.precision.mode", quote(s.Name))
+		return fmt.Errorf("unknown time type %s: use the connector's default time.precision.mode", quote(s.Name))
 	case v.Class == typed.Text:
 		return d.text(s, v)
 	case s.form == asVariableDecimal && isObject(v):

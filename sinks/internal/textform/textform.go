@@ -1,5 +1,6 @@
-// Package textform spells the values of a mapping's columns where there are no types: in CSV, and
-// in the names of folders. Only a column that states a type or a unit is converted first.
+// Package textform formats the values of a mapping's columns as text, for outputs that have no
+// types: CSV fields and folder names. A value is converted before it is formatted only if its
+// column declares a type or a unit.
 package textform
 
 import (
@@ -15,7 +16,7 @@ import (
 )
 
 // ErrUnchanged refuses a change event that leaves a value out.
-var ErrUnchanged = errors.New("the change event lacks this unchanged value, and a file has no earlier row: give the source table REPLICA IDENTITY FULL")
+var ErrUnchanged = errors.New("the change event omits this unchanged value, and a file has no earlier row to copy it from: set REPLICA IDENTITY FULL on the source table")
 
 // Column is a column of a mapping. The zero value converts nothing. It is safe for concurrent use.
 type Column struct {

@@ -18,7 +18,7 @@ func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 func (t *Transformer) Document(at *Place, doc []byte) (out []byte, err error) {
 	v, err := t.scanner.Value(bytes.TrimPrefix(doc, []byte("\ufeff")))
 	if err != nil {
-		return nil, fmt.Errorf("it is no JSON: %w", err)
+		return nil, fmt.Errorf("not valid JSON: %w", err)
 	}
 	return t.appendDocument(nil, at, &v)
 }
@@ -26,7 +26,7 @@ func (t *Transformer) Document(at *Place, doc []byte) (out []byte, err error) {
 func (t *Transformer) appendDocument(dst []byte, at *Place, v *typed.Value) (_ []byte, err error) {
 	switch {
 	case v.Class != typed.JSON:
-		return nil, errors.New("it is neither a JSON object nor a list of objects, so it has no fields")
+		return nil, errors.New("expected a JSON object or a list of objects")
 	case isObject(v):
 		fields, err := t.scanner.Object(nil, v.Bytes)
 		if err == nil {
@@ -181,8 +181,7 @@ func isDocumentText(v *typed.Value) bool {
 	return len(text) > 1 && (text[0] == '{' || text[0] == '[')
 }
 
-var errBrokenDocument = errors.New("a path of the mapping leads into a text that begins like JSON but is invalid, " +
-	"so its fields cannot be hidden: hide the whole field instead")
+var errBrokenDocument = errors.New("a field path in the mapping points into text that looks like JSON but is invalid, so the fields in it cannot be hidden: hide the entire field instead")
 
 // rewriteText applies the rules for its members to a document in a text.
 func (t *Transformer) rewriteText(p *Place, v *typed.Value, renames bool) error {

@@ -1,8 +1,8 @@
 // Package transform removes, masks, hashes, renames and flattens the fields of decoded records. It
-// works on typed fields and on the JSON of nested values, so it is the same for every format. It does
-// no I/O, and the same fields always give the same result.
-//
-// sinks/mapping/DESIGN.md explains how a path finds its fields.
+// operates on typed fields and on the JSON representation of nested values, so it behaves the same
+// for every record format. It performs no I/O, and always produces the same result for the same
+// fields.
+// sinks/mapping/DESIGN.md explains how a path is matched to fields.
 package transform
 
 import (
@@ -63,12 +63,12 @@ type Rules struct {
 func Compile(m *sinks.Mapping, report setting.Report) *Rules {
 	switch {
 	case len(m.Hash) > 0 && m.HashKey == "":
-		report("hashKey", `%v by hash: set it to a long random secret, such as "${env:HASH_KEY}"`, setting.ErrRequired)
+		report("hashKey", `%v when hash is set: use a long random secret, such as "${env:HASH_KEY}"`, setting.ErrRequired)
 	case len(m.Hash) == 0 && m.HashKey != "":
-		report("hashKey", "has no effect without hash: list the fields to hash, or remove it")
+		report("hashKey", "has no effect without hash: list the fields to hash, or remove hashKey")
 	}
 	if m.Include != nil && len(m.Include) == 0 {
-		report("include", "is empty, so it would keep no field: list the fields to keep, or remove it")
+		report("include", "is empty, so no field would be kept: list the fields to keep, or remove include")
 	}
 	if !m.Transforms() {
 		return nil
@@ -77,7 +77,7 @@ func Compile(m *sinks.Mapping, report setting.Report) *Rules {
 	for key, path := range Paths(m) {
 		steps := strings.Split(path, ".")
 		if slices.Contains(steps, "") || slices.Contains(steps, "*") || (strings.Contains(path, "[") && strings.Contains(path, "]")) {
-			report(key, `has %q, which is no path: join names with dots, as in "items.card", which applies to each element of the list items`, path)
+			report(key, `contains the invalid path %q: join field names with dots, as in "items.card", which applies to every element if items is a list`, path)
 			continue
 		}
 		if err := r.add(m, key, path, steps); err != nil {
@@ -121,7 +121,7 @@ func (r *Rules) add(m *sinks.Mapping, key, path string, steps []string) error {
 		rule.included = true
 	case "rename":
 		if m.Rename[path] == "" {
-			return fmt.Errorf("gives %q an empty name: to remove the field, list it in exclude", path)
+			return fmt.Errorf("renames %q to an empty name: to remove the field, list it in exclude", path)
 		}
 		rule := &r.pick
 		for _, step := range steps {
@@ -134,7 +134,7 @@ func (r *Rules) add(m *sinks.Mapping, key, path string, steps []string) error {
 			rule = rule.add(step)
 		}
 		if rule.listedIn != "" && rule.listedIn != key {
-			return fmt.Errorf("has %q, which %s lists too (case and underscores are ignored): keep it in one of them", path, rule.listedIn)
+			return fmt.Errorf("contains %q, which is also listed in %s (case and underscores are ignored): list the field in only one of them", path, rule.listedIn)
 		}
 		rule.listedIn, rule.mask = key, m.Mask[path]
 		rule.action = map[string]action{"exclude": removed, "mask": masked, "hash": hashed}[key]

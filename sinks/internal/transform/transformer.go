@@ -19,7 +19,7 @@ import (
 // A Transformer keeps buffers up to these sizes from one record to the next.
 const keepBytes, keepFields = 1 << 20, 1 << 14
 
-var errTooLarge = fmt.Errorf("the transformed record has more than %d MiB or %d fields", envelope.MaxGrowth>>20, jsonscan.MaxMembers)
+var errTooLarge = fmt.Errorf("the transformed record exceeds %d MiB or %d fields", envelope.MaxGrowth>>20, jsonscan.MaxMembers)
 
 // Transformer applies Rules to record after record, for one goroutine. Its results are valid until
 // Reset, and no longer than the fields that it was given. It changes none of those fields.
@@ -240,7 +240,7 @@ func (t *Transformer) checkNames(fields []typed.Field) error {
 	for i := range fields {
 		name := view(fields[i].Name)
 		if _, taken := t.names[name]; taken {
-			return fmt.Errorf("two fields have the name %s after mapping.rename or mapping.flatten, so one would overwrite the other: "+
+			return fmt.Errorf("two fields are named %s after mapping.rename or mapping.flatten, so one would overwrite the other: "+
 				"rename or exclude one of them, or flatten with another separator", record.Private(fmt.Sprintf("%.60q", name)))
 		}
 		t.names[name] = struct{}{}
@@ -250,7 +250,7 @@ func (t *Transformer) checkNames(fields []typed.Field) error {
 
 // MaskedKey refuses a row whose key has a masked field.
 func MaskedKey(column string) error {
-	return fmt.Errorf("column %q is part of the key, and mapping.mask gives it the same value in every row, so rows would merge: "+
+	return fmt.Errorf("column %q is part of the key, but mapping.mask sets it to the same value in every row, so distinct rows would be merged: "+
 		"list the field in mapping.hash instead", column)
 }
 

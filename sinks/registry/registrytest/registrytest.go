@@ -1,5 +1,5 @@
-// Package registrytest has schemas and records for tests, and an in-process registry. The code
-// that encodes the records is independent of Forebay's decoders.
+// Package registrytest provides schemas, records and an in-process schema registry for tests. The
+// code that encodes the records is independent of Forebay's decoders.
 package registrytest
 
 import (
