@@ -15,7 +15,7 @@ func kind() sinks.Kind {
 		Defaults:  func() sinks.Settings { return &settings{Encoding: lines.Base64} },
 		Example: `[sinks.hook.httppost]
 url      = "http://127.0.0.1:8422/topics/copies"
-encoding = "utf8"  # of key, value and header values: base64, utf8 or json
+encoding = "utf8"  # how keys, values and header values are encoded: base64, utf8 or json
 # token  = "${env:HOOK_TOKEN}"`,
 	}
 }
@@ -30,7 +30,7 @@ type settings struct {
 func (s *settings) Validate(_ sinks.Setup, report sinks.Report) {
 	u, err := url.Parse(s.URL)
 	if err != nil || u.Host == "" || u.User != nil || (u.Scheme != "http" && u.Scheme != "https") {
-		report("url", "wants an http or https URL without a user or password")
+		report("url", "must be an http or https URL without a user name or password")
 	}
 	sinks.OneOf(report, "encoding", s.Encoding, lines.Base64, lines.UTF8, lines.JSON)
 }

@@ -92,7 +92,7 @@ func (s *sink) post(ctx context.Context, body []byte) error {
 	defer answer.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, 256)) // it may quote a record
 	if answer.StatusCode/100 != 2 {
-		return fmt.Errorf("%s answered %d: %s", request.Host, answer.StatusCode, sinks.Private(string(text)))
+		return fmt.Errorf("%s responded with status %d: %s", request.Host, answer.StatusCode, sinks.Private(string(text)))
 	}
 	return nil
 }

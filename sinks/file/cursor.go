@@ -66,8 +66,8 @@ func (s *Sink) compareCursor() error {
 	if !s.id.Claimed {
 		// `rm *` leaves the mark of a removed sink. Its batches would be skipped in silence.
 		next = max(next, s.mark.next)
-		advice = "if the sink was removed and added again, move everything out of the directory, " +
-			"also the names that begin with a dot, and try again: the log then fills it; or " + advice
+		advice = "if the sink was removed and added again, move all files out of the directory, including those whose names start with a dot, and retry, " +
+			"so that the directory is refilled from the log; or " + advice
 	}
 	return s.id.CheckNext(next, advice)
 }
@@ -80,7 +80,7 @@ func (s *Sink) parseCursor(content []byte, name string) (record.BatchID, error) 
 	id, err := decodeCursor(content)
 	if err != nil || id.Lane != s.id.Lane {
 		// The content is private, because somebody may have copied a batch over the file.
-		return record.BatchID{}, sinks.Permanent(fmt.Errorf("%s is not readable (%s): remove it, and it is written anew from the log",
+		return record.BatchID{}, sinks.Permanent(fmt.Errorf("cursor file %s has invalid content (%s): remove the file, and the sink will recreate it from the log",
 			s.path(name), record.Private(fmt.Sprintf("%.40q", content))))
 	}
 	return id, nil
@@ -101,7 +101,7 @@ func (s *Sink) renameCursor(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("removing %s: %w", s.otherCursorName(), err)
 	}
-	s.cfg.Logger.InfoContext(ctx, "the cursor has another name now, as hideState says",
+	s.cfg.Logger.InfoContext(ctx, "renamed the cursor file to match the hideState setting",
 		"lane", s.id.Lane, "name", s.relativePath(s.cursorName()), "was", s.relativePath(s.otherCursorName()))
 	return s.sync(ctx, filepath.Dir(other))
 }

@@ -150,7 +150,7 @@ func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 		return sinks.ErrNotOpen
 	}
 	if next.Lane != s.id.Lane {
-		return fmt.Errorf("cursor %v came to the sink of lane %d", next, s.id.Lane)
+		return fmt.Errorf("cursor %v was passed to the sink of lane %d", next, s.id.Lane)
 	}
 	if next.Seq <= s.next {
 		return nil
@@ -160,7 +160,7 @@ func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 		err = s.advance(ctx, next)
 	}
 	if err != nil {
-		return fmt.Errorf("moving the cursor of lane %d to %v: %w", next.Lane, next, explain(err))
+		return fmt.Errorf("advancing the cursor of lane %d to %v: %w", next.Lane, next, explain(err))
 	}
 	return nil
 }
@@ -266,11 +266,11 @@ func removeIfThere(fsys files, path string) error {
 func explain(err error) error {
 	switch {
 	case errors.Is(err, syscall.ENOSPC):
-		return fmt.Errorf("the disk is full, and the batch is tried again until there is room: %w", err)
+		return fmt.Errorf("the disk is full; the batch will be retried until space is available: %w", err)
 	case errors.Is(err, syscall.EDQUOT):
-		return fmt.Errorf("the disk quota is used up, and the batch is tried again until there is room: %w", err)
+		return fmt.Errorf("the disk quota is exceeded; the batch will be retried until space is available: %w", err)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("the gateway's user may not write there: %w", err)
+		return fmt.Errorf("the user that runs the gateway does not have write permission: %w", err)
 	case errors.Is(err, syscall.EROFS):
 		return fmt.Errorf("the file system is read-only: %w", err)
 	}

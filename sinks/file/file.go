@@ -1,39 +1,34 @@
-// Package file is the sink that writes one file per batch into a directory.
-//
+// Package file implements the sink that writes each batch to a file in a directory.
 // # What a consumer sees
 //
-//	batch-<lane>-<20 digits>.<format>[.gz|.zst]   one whole batch, never written again
-//	cursor-<lane>                                 the first batch not to take yet, and LF
+//	batch-<lane>-<20 digits>.<format>[.gz|.zst]   a complete batch, which is never rewritten
+//	cursor-<lane>                                 the first batch that must not be removed yet, and LF
 //
-// With a path, a batch has one file in the folder of each partition. They get their names one
-// after the other. A batch below the cursor has all of them.
-//
-// A consumer may read a file as soon as it has its name. It may move or delete only files below
-// the lane's cursor. A batch at or above the cursor may come again, and would be written again.
-//
-// The other files belong to the sink:
+// If a path is configured, a batch has one file in the folder of each partition. Those files
+// receive their final names one at a time, so a batch is guaranteed to be complete only when it is
+// below the cursor.
+// A consumer may read a file as soon as the file has its final name, but may move or delete only
+// the files of batches below the lane's cursor. A batch at or above the cursor may be redelivered,
+// and the sink would then write a removed file again.
+// All other files belong to the sink:
 //
 //	.forebay.json                               the owner: gateway, log and sink
 //	.lane-<lane>                                the lane's lock, term, mark and positions
 //	.tmp-<lane>-<seq>.<opening>-<term>-<node>   a batch that is being written
-//	.files-<lane>                               the files of an unfinished split batch
+//	.files-<lane>                               the list of files of an unfinished split batch
 //
-// A directory that is claimed with [Config.HideState] holds only batches. All other files lie in a
-// folder named .forebay.json. If the directory was claimed without that setting, the setting only
-// renames the cursor, to .cursor-<lane>.
-//
+// If [Config.HideState] is set when the directory is first claimed, the directory contains only
+// batches, and all other files are stored in a folder named .forebay.json. If the setting is
+// enabled later, its only effect is to rename the cursor to .cursor-<lane>.
 // # Delivery
-//
-// Delivery is exactly-once, by name. The sink writes a batch under a temporary name and syncs it.
-// It gives the final name in a step that fails if the name is taken. Then it syncs the directory.
-// A batch counts as delivered if it has a file, whatever the suffix. A batch without records makes
-// no file.
-//
-// Terms fence: once a term has opened the sink, no lower term publishes. DESIGN.md explains why a
-// crash at any step is safe.
-//
-// The file system must have exclusive rename or hard links, flock, and a working fsync. The usual
-// local file systems do, and so does NFS version 4.
+// The sink achieves exactly-once delivery through file names. It writes a batch under a temporary
+// name and syncs the file. It then assigns the final name with an operation that fails if the name
+// already exists, and syncs the directory. A batch is considered delivered if it has a file with
+// any suffix. A batch without records does not create a file.
+// After a term has opened the sink, all lower terms are fenced and can no longer publish a batch.
+// DESIGN.md explains why a crash at any step is safe.
+// The file system must support exclusive rename or hard links, flock, and a working fsync. Common
+// local file systems meet these requirements, and so does NFS version 4.
 package file
 
 import (
@@ -134,7 +129,7 @@ func New(cfg Config) (*Sink, error) {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	if cfg.Dir == "" {
-		errs = append(errs, errors.New("dir is missing"))
+		errs = append(errs, errors.New("dir is required"))
 	} else if dir, err := filepath.Abs(cfg.Dir); err != nil {
 		errs = append(errs, fmt.Errorf("dir: %w", err))
 	} else {
@@ -169,10 +164,10 @@ func destinationOf(dir string) string {
 // Then it moves the lane's cursor up to the log's.
 func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	if s.open {
-		return errors.New("the sink is open already")
+		return errors.New("the sink is already open")
 	}
 	if id.Node == "" || strings.ContainsAny(id.Node, "/\x00") {
-		return sinks.Permanent(fmt.Errorf("node %q cannot be part of a file name", id.Node))
+		return sinks.Permanent(fmt.Errorf("node ID %q cannot be used in a file name", id.Node))
 	}
 	if id.Next.Seq == 0 {
 		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
@@ -290,11 +285,11 @@ func (s *Sink) removeStale(ctx context.Context) error {
 	}
 	for _, name := range leftovers {
 		if err := s.stubborn.Do(ctx, func() error { return removeIfThere(s.fs, s.path(name)) }); err != nil {
-			return fmt.Errorf("removing what an attempt left behind: %w", err)
+			return fmt.Errorf("removing a temporary file left by an earlier attempt: %w", err)
 		}
 	}
 	if len(leftovers) > 0 {
-		s.cfg.Logger.InfoContext(ctx, "removed what unfinished attempts left behind",
+		s.cfg.Logger.InfoContext(ctx, "removed temporary files left by unfinished delivery attempts",
 			"lane", s.id.Lane, "files", len(leftovers))
 		s.mustRescan, s.listed = true, true // one of them may have been published just now
 	}

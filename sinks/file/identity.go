@@ -65,7 +65,7 @@ func (s *Sink) claim(ctx context.Context, id *sinks.Identity) error {
 	got, err := s.adoptIdentity(ctx)
 	fresh := errors.Is(err, fs.ErrNotExist)
 	if fresh {
-		if err := id.Unclaimed("there is no " + s.path(identityName)); err != nil {
+		if err := id.Unclaimed("the owner file " + s.path(identityName) + " does not exist"); err != nil {
 			return err
 		}
 	} else if err != nil {
@@ -79,7 +79,7 @@ func (s *Sink) claim(ctx context.Context, id *sinks.Identity) error {
 			return err
 		}
 		if id.Next.Seq > 1 {
-			s.cfg.Logger.WarnContext(ctx, "sink begins in a directory that holds none of its earlier batches",
+			s.cfg.Logger.WarnContext(ctx, "sink is starting in a directory that contains none of its earlier batches",
 				"dir", s.cfg.Dir, "next", id.Next.String())
 		}
 	}
@@ -93,7 +93,7 @@ func (s *Sink) claim(ctx context.Context, id *sinks.Identity) error {
 	if renamed || got.Generation < want.Generation || got.Format < want.Format {
 		got.Generation, got.Format = max(got.Generation, want.Generation), max(got.Format, want.Format)
 		if err := s.writeIdentity(ctx, &got, s.fs.Replace); err != nil {
-			return fmt.Errorf("recording a new place, name or layout in the directory: %w", err)
+			return fmt.Errorf("updating the location, sink name or layout in the owner file: %w", err)
 		}
 	}
 	s.identity = got
@@ -130,7 +130,7 @@ func (s *Sink) adoptIdentity(ctx context.Context) (got identityFile, err error) 
 func (s *Sink) writeIdentity(ctx context.Context, id *identityFile, rename func(tmp, final string) error) error {
 	content, err := json.Marshal(id)
 	if err != nil {
-		return fmt.Errorf("encoding the identity: %w", err)
+		return fmt.Errorf("encoding the owner file: %w", err)
 	}
 	own := s.ownDir()
 	if s.nested {
@@ -144,7 +144,7 @@ func (s *Sink) writeIdentity(ctx context.Context, id *identityFile, rename func(
 func (s *Sink) readIdentity(ctx context.Context) (got identityFile, nested bool, err error) {
 	content, nested, err := s.findIdentity(ctx)
 	if err != nil {
-		return got, nested, fmt.Errorf("reading whose directory it is: %w", err)
+		return got, nested, fmt.Errorf("reading the directory's owner file: %w", err)
 	}
 	path := filepath.Join(s.cfg.Dir, identityName)
 	if nested {
@@ -157,13 +157,13 @@ func (s *Sink) readIdentity(ctx context.Context) (got identityFile, nested bool,
 func (s *Sink) parseIdentity(content []byte, path string) (got identityFile, err error) {
 	if err := json.Unmarshal(content, &got); err != nil {
 		if s.id.Sink == "" { // Claim runs before Open, and needs the file to recognize a move
-			return got, sinks.Permanent(fmt.Errorf("%s is not readable (%w): restore it", path, err))
+			return got, sinks.Permanent(fmt.Errorf("cannot parse the owner file %s (%w): restore it from a backup", path, err))
 		}
-		return got, sinks.Permanent(fmt.Errorf("%s is not readable (%w): restore it; or remove it and `forebay sinks resume %s`, which says how to go on",
+		return got, sinks.Permanent(fmt.Errorf("cannot parse the owner file %s (%w): restore it from a backup, or remove it and run `forebay sinks resume %s`, which prints the next step",
 			path, err, s.id.Sink))
 	}
 	if got.Format != identityFormat && got.Format != splitFormat {
-		return got, sinks.Permanent(fmt.Errorf("%s has format %d, which this version does not know: use the version that wrote it",
+		return got, sinks.Permanent(fmt.Errorf("%s has format %d, which this version of Forebay does not support: use the version that wrote the file",
 			path, got.Format))
 	}
 	return got, nil
@@ -183,21 +183,21 @@ func (s *Sink) checkNoBatches(ctx context.Context) error {
 		return fmt.Errorf("listing the directory: %w", err)
 	}
 	if found != "" {
-		return sinks.Permanent(fmt.Errorf("%s holds %s but no %s that says whose it is: %w: move its files away, or %s",
+		return sinks.Permanent(fmt.Errorf("%s contains %s, but no owner file (%s): %w: move the files out of the directory, or %s",
 			s.cfg.Dir, found, identityName, sinks.ErrForeign, sinks.Elsewhere("directory")))
 	}
 	return nil
 }
 
 func (s *Sink) compare(got, want *identityFile) error {
-	of := got.claim().Differs(want.claim(), "set shared = true when all nodes see one and the same directory")
+	of := got.claim().Differs(want.claim(), "set shared = true if all nodes access the same directory")
 	if of == "" {
 		return nil
 	}
 	advice := sinks.Elsewhere("directory")
 	// The directory of a lost log has the positions that an adoption needs, so it must stay.
 	if lostLog := got.Gateway == want.Gateway && got.Sink == want.Sink && got.LogID != want.LogID; !lostLog {
-		advice += "; or, if it is certain that nobody else delivers into this one, move its files away, also those whose names begin with a dot"
+		advice += "; or, if you are certain that nothing else delivers to this directory, move all files out of it, including those whose names start with a dot"
 	}
-	return sinks.Permanent(fmt.Errorf("%w: it is of %s: %s", sinks.ErrForeign, of, advice))
+	return sinks.Permanent(fmt.Errorf("%w: it belongs to %s: %s", sinks.ErrForeign, of, advice))
 }

@@ -24,12 +24,12 @@ func Kind() sinks.Kind {
 }
 
 const example = `[sinks.files.file]
-dir         = "/var/lib/forebay-out/files"  # for this sink alone
-format      = "jsonl"   # jsonl, csv (the mapping's columns), raw (one value a line) or parquet
-compression = "none"    # none, gzip or zstd; for parquet also snappy
-encoding    = "utf8"    # of key, value and header values; or json; binary records need base64
-hideState   = true      # readers of the whole directory see only batches
-shared      = false     # true if all nodes of a cluster see the same directory
+dir         = "/var/lib/forebay-out/files"  # must not be used by any other sink
+format      = "jsonl"   # jsonl, csv (the mapping's columns), raw (one value per line) or parquet
+compression = "none"    # none, gzip or zstd; parquet also supports snappy
+encoding    = "utf8"    # for keys, values and header values: utf8, json, or base64 for binary data
+hideState   = true      # hide the sink's state files, so that readers of the directory see only batches
+shared      = false     # set to true if all nodes of a cluster access the same directory
 `
 
 // Settings is the table [sinks.NAME.file]. [Config] explains the fields.
@@ -56,7 +56,7 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	form := format.Config{Format: s.Format, Compression: s.Compression, Encoding: s.Encoding, Layout: s.Layout}
 	form.Validate(setup, report)
 	if s.Dir == "" && s.Path != "" && !strings.Contains(s.Path, "{") {
-		report("path", "names the partitions within the directory; did you mean dir?")
+		report("path", "specifies the partition folders within the directory, not the directory itself; did you mean dir?")
 	}
 }
 
@@ -71,7 +71,7 @@ func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
 func (s *Settings) Place() sinks.Place {
 	return sinks.Place{
 		Key: "dir", Path: s.Dir,
-		Shared: s.Shared, SharedIf: "all nodes see the same directory",
+		Shared: s.Shared, SharedIf: "all nodes access the same directory",
 	}
 }
 

@@ -65,7 +65,7 @@ func (s *Sink) locked(ctx context.Context, op func() error) error {
 			return nil
 		}
 		if retry.Sleep(ctx, lockPause) != nil {
-			return fmt.Errorf("waiting for the lock of lane %d, which another process holds: %w", s.id.Lane, context.Cause(ctx))
+			return fmt.Errorf("waiting for another process to release the lock of lane %d: %w", s.id.Lane, context.Cause(ctx))
 		}
 	}
 }
@@ -104,7 +104,7 @@ func checkTerm(lane laneState, term uint64) error {
 	case held > term:
 		return fenced(held, term)
 	case held < term:
-		return sinks.Permanent(fmt.Errorf("the lock of the lane was changed by another than the sink: it holds term %d, and this is term %d", held, term))
+		return sinks.Permanent(fmt.Errorf("the lane's lock file was modified outside the sink: it contains term %d, but this leader is at term %d", held, term))
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func fenced(held, term uint64) error {
 func heldTerm(lane laneState) (uint64, error) {
 	content, err := lane.Read()
 	if err != nil {
-		return 0, fmt.Errorf("reading the term that holds the lane: %w", err)
+		return 0, fmt.Errorf("reading the term from the lane's lock file: %w", err)
 	}
 	text := strings.TrimRight(strings.TrimRight(string(content), "\x00"), "\n")
 	if text == "" {
@@ -126,7 +126,7 @@ func heldTerm(lane laneState) (uint64, error) {
 	}
 	term, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return 0, sinks.Permanent(fmt.Errorf("the lock of the lane holds %q, not a term: stop all nodes and remove it", text))
+		return 0, sinks.Permanent(fmt.Errorf("the lane's lock file contains %q, which is not a valid term: stop all nodes and remove the lock file", text))
 	}
 	return term, nil
 }

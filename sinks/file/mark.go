@@ -48,7 +48,7 @@ func (s *Sink) readMark(ctx context.Context) error {
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("reading the mark of the lane: %w", err)
+		return fmt.Errorf("reading the lane's delivery mark: %w", err)
 	}
 	s.mark = parseMark(content)
 	return nil
@@ -144,7 +144,7 @@ func (s *Sink) verifyDir(ctx context.Context) error {
 			return err
 		}
 	}
-	s.cfg.Logger.WarnContext(ctx, "the sink's directory was emptied; what it needs there is made again", "dir", s.cfg.Dir, "lane", s.id.Lane)
+	s.cfg.Logger.WarnContext(ctx, "the sink's directory was emptied; recreating the sink's state files", "dir", s.cfg.Dir, "lane", s.id.Lane)
 	return s.restoreOwnFiles(ctx, identity == nil, cursor == nil, !named)
 }
 
@@ -160,7 +160,7 @@ func (s *Sink) dirChanged(err error) error {
 
 // errReplaced asks for a new Open, which decides what to do with the other directory.
 func (s *Sink) errReplaced() error {
-	return sinks.Reopen(fmt.Errorf("%s was replaced, put back from a copy or unmounted while it was open: it is looked at anew", s.cfg.Dir))
+	return sinks.Reopen(fmt.Errorf("%s was replaced, restored from a backup or unmounted while the sink was open; the sink will reopen it", s.cfg.Dir))
 }
 
 // restoreOwnFiles writes the sink's missing files again, in the same order as Open.
@@ -168,7 +168,7 @@ func (s *Sink) restoreOwnFiles(ctx context.Context, identity, cursor, lane bool)
 	s.mustRescan = true // batches may be gone, too
 	if identity {
 		if err := s.writeIdentity(ctx, &s.identity, s.fs.Replace); err != nil {
-			return fmt.Errorf("claiming the emptied directory again: %w", explain(err))
+			return fmt.Errorf("reclaiming the emptied directory: %w", explain(err))
 		}
 	}
 	if lane {
@@ -177,12 +177,12 @@ func (s *Sink) restoreOwnFiles(ctx context.Context, identity, cursor, lane bool)
 			return fmt.Errorf("locking the lane in the emptied directory: %w", explain(err))
 		}
 		if err := errors.Join(s.restorePositions(ctx), s.writeMark(ctx, s.mark, true)); err != nil {
-			return fmt.Errorf("marking the lane in the emptied directory: %w", explain(err))
+			return fmt.Errorf("restoring the lane's delivery mark in the emptied directory: %w", explain(err))
 		}
 	}
 	if cursor {
 		if err := s.writeCursor(ctx, record.BatchID{Lane: s.id.Lane, Seq: s.next}); err != nil {
-			return fmt.Errorf("writing the cursor into the emptied directory: %w", explain(err))
+			return fmt.Errorf("restoring the cursor in the emptied directory: %w", explain(err))
 		}
 	}
 	return nil

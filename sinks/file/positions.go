@@ -118,7 +118,7 @@ func (s *Sink) readPositions(ctx context.Context) error {
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("reading the positions of the lane: %w", err)
+		return fmt.Errorf("reading the lane's positions: %w", err)
 	}
 	s.slots = both
 	return nil
@@ -147,7 +147,7 @@ func (s *Sink) storePositions(ctx context.Context, next uint64, text string) err
 		err = s.stubborn.Do(ctx, lane.Sync) // without the lock, for which a successor would wait
 	}
 	if err != nil {
-		return fmt.Errorf("storing the positions of the lane: %w", err)
+		return fmt.Errorf("storing the lane's positions: %w", err)
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ func (s *Sink) publishSplit(ctx context.Context, d *draft) error {
 		return err
 	}
 	if s.mark.delivered < d.id.Seq {
-		return errors.New("somebody removed its files before they had their names: it is written again")
+		return errors.New("the batch's temporary files were removed before they could be renamed; the batch will be written again")
 	}
 	return nil
 }
@@ -101,10 +101,10 @@ func (s *Sink) completeList(ctx context.Context) error {
 			})
 		}
 		if err := s.nameFiles(ctx, list, whileListed); err != nil {
-			return fmt.Errorf("naming the files of batch %v: %w", record.BatchID{Lane: s.id.Lane, Seq: list.Seq}, err)
+			return fmt.Errorf("renaming the files of batch %v: %w", record.BatchID{Lane: s.id.Lane, Seq: list.Seq}, err)
 		}
 		if err := whileListed(func() error { return removeIfThere(fsys, path) }); err != nil {
-			return fmt.Errorf("removing the list of a batch's files: %w", err)
+			return fmt.Errorf("removing the batch's file list: %w", err)
 		}
 	}
 	s.listed = false
@@ -120,7 +120,7 @@ func (s *Sink) readList(ctx context.Context) (*fileList, []byte, error) {
 		return err
 	})
 	if err != nil {
-		return nil, nil, fmt.Errorf("reading the list of a batch's files: %w", err)
+		return nil, nil, fmt.Errorf("reading the batch's file list: %w", err)
 	}
 	if content == nil {
 		return nil, nil, nil
@@ -133,7 +133,7 @@ func (s *Sink) parseList(content []byte, path string) (*fileList, error) {
 	var list fileList
 	err := json.Unmarshal(content, &list)
 	if err == nil && list.Format > listFormat {
-		return nil, sinks.Permanent(fmt.Errorf("%s has format %d, which this version does not know: use the version that wrote it", path, list.Format))
+		return nil, sinks.Permanent(fmt.Errorf("%s has format %d, which this version of Forebay does not support: use the version that wrote the file", path, list.Format))
 	}
 	foreign := func(n names) bool {
 		id, final := format.BatchOf(n.Name)
@@ -142,7 +142,7 @@ func (s *Sink) parseList(content []byte, path string) (*fileList, error) {
 			!tmp || lane != s.id.Lane || filepath.Base(n.Tmp) != n.Tmp
 	}
 	if err != nil || list.Format != listFormat || len(list.Files) == 0 || slices.ContainsFunc(list.Files, foreign) {
-		return nil, sinks.Permanent(fmt.Errorf("%s is not readable: remove it and all files of the batch at the lane's cursor, which is then written again", path))
+		return nil, sinks.Permanent(fmt.Errorf("cannot parse the file list %s: remove it, together with all files of the batch at the lane's cursor, and the sink will write that batch again", path))
 	}
 	return &list, nil
 }
@@ -171,7 +171,7 @@ func (s *Sink) nameFiles(ctx context.Context, list *fileList, whileListed func(f
 }
 
 // errLost means that a file has neither of its names.
-var errLost = errors.New("the file is gone")
+var errLost = errors.New("the file no longer exists")
 
 func (s *Sink) nameFile(ctx context.Context, n names) error {
 	fsys, tmp, final := s.fs, s.path(n.Tmp), s.path(n.Name)
@@ -209,7 +209,7 @@ func (s *Sink) syncFolders(ctx context.Context, list *fileList) error {
 // withdraw removes what is left of a batch that has lost a file. The batch is then written again.
 // It lies at or above the cursor, so no consumer has taken a part of it.
 func (s *Sink) withdraw(ctx context.Context, list *fileList, whileListed func(func() error) error) error {
-	s.cfg.Logger.WarnContext(ctx, "a file of an unfinished batch is gone, so its other files are removed",
+	s.cfg.Logger.WarnContext(ctx, "a file of an unfinished batch is missing; removing the batch's other files",
 		"batch", record.BatchID{Lane: s.id.Lane, Seq: list.Seq}.String())
 	fsys := s.fs
 	var paths []string

@@ -52,12 +52,12 @@ func (d *drift) notices() (notices []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, c := range d.conflicts {
-		notices = append(notices, fmt.Sprintf("column %s has had values of different types (%s), so readers may fail to combine its Parquet files: "+
-			"state one type for it in types, or give the field a new name", quoteNames(c.Name), strings.Join(c.Types, ", ")))
+		notices = append(notices, fmt.Sprintf("column %s has received values of different types (%s), so readers may fail to combine the Parquet files: "+
+			"set a single type for the column in types, or rename the field", quoteNames(c.Name), strings.Join(c.Types, ", ")))
 	}
 	if len(d.schemaless) > 0 {
-		notices = append(notices, fmt.Sprintf("change events without a schema are stored as JSON, with decimals in base64 and times as bare numbers, "+
-			"in columns such as %s: set value.converter.schemas.enable and key.converter.schemas.enable in the connector, or state the types in types",
+		notices = append(notices, fmt.Sprintf("change events without a schema are stored as JSON, with decimals as base64 and times as plain numbers, in columns such as %s: "+
+			"enable value.converter.schemas.enable and key.converter.schemas.enable in the connector, or declare the column types in types",
 			quoteNames(slices.Sorted(slices.Values(d.schemaless))...)))
 	}
 	return notices

@@ -253,7 +253,7 @@ func (s *files) endPass() (done bool, err error) {
 		case p.pass.Load() > s.pass:
 			done = false
 		case p.got != p.want:
-			return false, fmt.Errorf("one reading of the batch gave %d rows for a partition, and the next gave %d: please report this", p.want, p.got)
+			return false, fmt.Errorf("one read of the batch returned %d rows for a partition, but the next read returned %d: please report this bug", p.want, p.got)
 		case p.rows.size() > 0:
 			if err := s.openPart(p); err != nil {
 				return false, err

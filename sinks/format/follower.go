@@ -14,7 +14,7 @@ import (
 )
 
 // errOtherColumns ends the writing of a batch that needs other columns than were guessed.
-var errOtherColumns = errors.New("the batch has other columns than its files: please report this")
+var errOtherColumns = errors.New("the batch's columns differ from the columns of its files: please report this bug")
 
 // cell is one value of a row, with the column and the type that its own record gives it.
 type cell struct {

@@ -63,8 +63,8 @@ type listedColumn struct {
 func (f *Format) prepareFollowing() (err error) {
 	m, layout := f.cfg.Mapper, &f.cfg.Layout
 	if len(layout.FieldIDs) > 0 {
-		return badKey("fieldIDs", "cannot be used when the columns follow the records' schemas, because a new field would have no id: "+
-			"remove it, or list all columns in mapping.columns without addColumns")
+		return badKey("fieldIDs", "cannot be used when the columns follow the records' schemas, because a new field would have no ID: "+
+			"remove fieldIDs, or list all columns in mapping.columns without addColumns")
 	}
 	s := &following{types: map[string]*parquet.FieldType{}, reserved: map[string]bool{}, nested: layout.Nested, rules: sinks.RulesOf(m, -1)}
 	d := mapped.Describe(m)
@@ -104,7 +104,7 @@ func (s *following) readTypes(types map[string]string, columns []string) (listed
 		column := slices.IndexFunc(columns, func(column string) bool { return strings.ToLower(column) == key })
 		switch other, repeated := seen[key]; {
 		case repeated:
-			errs = append(errs, badKey("types."+name, "names the same column as %q, because case is ignored: remove one of them", other))
+			errs = append(errs, badKey("types."+name, "refers to the same column as %q, because column names are case-insensitive: remove one of them", other))
 		case column >= 0:
 			listed[columns[column]] = types[name]
 		case sinks.OriginKind(key) != "":

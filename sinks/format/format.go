@@ -1,9 +1,10 @@
-// Package format writes a batch as files: JSON lines, CSV, raw lines or Parquet. It splits the
-// batch into one file for each partition of a path. The file sink and the stores use it.
-//
-// The package knows no destination. It writes into what its caller creates, and the caller makes
-// the files of a batch visible. Memory is bounded for any size of batch and any number of
-// partitions. sinks/file/DESIGN.md says how.
+// Package format encodes a batch as JSON lines, CSV, raw lines or Parquet. If a path template is
+// configured, it splits the batch into one file per partition. The file sink and the object store
+// sinks use this package.
+// The package is independent of the destination. It writes to the files that its caller creates,
+// and the caller is responsible for making the files of a batch visible. Memory use is bounded
+// regardless of the size of the batch and the number of partitions; sinks/file/DESIGN.md explains
+// how.
 package format
 
 import (
@@ -114,9 +115,9 @@ type Config struct {
 }
 
 const (
-	needsColumns = "%s has the same columns in every file: %v, which `forebay mapping infer` proposes from your records"
-	needsSchemas = `has no effect unless the records have schemas: set unwrap or fields = "registry" in the mapping, or remove it`
-	onlyParquet  = `has no effect on format %q: remove it, or use format "parquet"`
+	needsColumns = "%s requires the same columns in every file: %v (`forebay mapping infer` proposes columns based on your records)"
+	needsSchemas = `has no effect unless the records have schemas: set unwrap or fields = "registry" in the mapping, or remove this key`
+	onlyParquet  = `has no effect with format %q: remove it, or use format "parquet"`
 )
 
 // Validate reports the broken rules that show without the compiled mapping. [New] finds the rest.
@@ -134,7 +135,7 @@ func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
 	m := &setup.Mapping
 	follows := c.Format == Parquet && m.HasEvents() && (c.Layout.AddColumns || len(m.Columns) == 0)
 	if c.Layout.Nested && m.Schema == nil && !follows {
-		report("nested", `has no effect unless the columns come from a schema: state the types, as in types = { user = "STRUCT<id: INT64>" }`)
+		report("nested", `has no effect unless the columns come from a schema: declare the types instead, as in types = { user = "STRUCT<id: INT64>" }`)
 	}
 	switch {
 	case follows:
@@ -144,7 +145,7 @@ func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
 	case m.HasFields() && (c.Format == lines.CSV || c.Format == Parquet):
 		report("format", needsColumns, c.Format, setting.ErrNoColumns)
 	case c.Format == lines.CSV:
-		report("format", "csv writes the columns of a mapping: %v", setting.ErrNoColumns)
+		report("format", "csv requires a mapping that defines columns: %v", setting.ErrNoColumns)
 	}
 }
 
@@ -263,9 +264,9 @@ func (c *Config) checkFormulas() error {
 	switch f := c.Layout.Formulas; {
 	case f == "":
 	case f != lines.EscapeFormulas && f != lines.KeepFormulas:
-		return badKey("formulas", `is %q: want "escape" or "keep"`, f)
+		return badKey("formulas", `must be "escape" or "keep", not %q`, f)
 	case c.Format != lines.CSV:
-		return badKey("formulas", `has no effect on format %q: remove it, or use format "csv"`, c.Format)
+		return badKey("formulas", `has no effect with format %q: remove it, or use format "csv"`, c.Format)
 	}
 	return nil
 }
@@ -283,13 +284,13 @@ func (f *Format) prepareLines() (err error) {
 	var errs []error
 	format := c.Format
 	if format != lines.JSONL && format != lines.CSV && format != lines.Raw {
-		errs = append(errs, fmt.Errorf(`format %q: want "jsonl", "csv", "raw" or "parquet"`, format))
+		errs = append(errs, fmt.Errorf(`unknown format %q: expected "jsonl", "csv", "raw" or "parquet"`, format))
 		format, columns = lines.JSONL, nil
 	}
 	f.lines, err = lines.New(format, c.Encoding, columns, c.Lines)
 	errs = append(errs, err)
 	if c.Compression != None && c.Compression != Gzip && c.Compression != Zstd {
-		errs = append(errs, fmt.Errorf(`compression %q: want "none", "gzip" or "zstd"`, c.Compression))
+		errs = append(errs, fmt.Errorf(`unsupported compression %q: expected "none", "gzip" or "zstd"`, c.Compression))
 	}
 	if c.Layout.AddColumns {
 		errs = append(errs, badKey("addColumns", onlyParquet, c.Format))
@@ -314,12 +315,12 @@ func (f *Format) preparePages(columns int) error {
 	c := &f.cfg
 	var errs []error
 	if !slices.Contains([]Compression{None, Zstd, Snappy, Gzip}, c.Compression) {
-		errs = append(errs, fmt.Errorf(`compression %q: want "none", "zstd", "snappy" or "gzip"`, c.Compression))
+		errs = append(errs, fmt.Errorf(`unsupported compression %q: expected "none", "zstd", "snappy" or "gzip"`, c.Compression))
 	}
 	f.codec = parquet.NewCodec(string(c.Compression))
 	c.Layout.RowGroupBytes = cmp.Or(c.Layout.RowGroupBytes, defaultRowGroup)
 	if size := c.Layout.RowGroupBytes; size < leastRowGroup || size > mostRowGroup {
-		errs = append(errs, badKey("rowGroupBytes", "is %v: want 1MiB to 1GiB", size))
+		errs = append(errs, badKey("rowGroupBytes", "must be between 1MiB and 1GiB, not %v", size))
 	}
 	f.sizePages(columns)
 	return errors.Join(errs...)
@@ -334,16 +335,16 @@ func (f *Format) prepareParquet() (err error) {
 	c := &f.cfg
 	errs := []error{f.preparePages(len(sinks.Columns(c.Mapper)))}
 	if c.Lines.Newlines != "" && c.Lines.Newlines != lines.KeepNewlines {
-		errs = append(errs, badKey("newlines", `has no effect on format "parquet": remove it`))
+		errs = append(errs, badKey("newlines", `has no effect with format "parquet": remove it`))
 	}
 	hasColumns := len(sinks.Columns(c.Mapper)) > 0 || c.followsSchemas()
 	types := map[lines.Encoding]parquet.Type{lines.Base64: parquet.Bytes, lines.UTF8: parquet.String, lines.JSON: parquet.JSON}
 	typeOf := func(key string, own lines.Encoding, common parquet.Type) parquet.Type {
 		switch {
 		case own != "" && types[own] == "":
-			errs = append(errs, badKey(key, `is %q: want "base64", "utf8" or "json"`, own))
+			errs = append(errs, badKey(key, `must be "base64", "utf8" or "json", not %q`, own))
 		case own != "" && hasColumns:
-			errs = append(errs, badKey(key, "has no effect on the columns of a mapping: remove it, and use types"))
+			errs = append(errs, badKey(key, "has no effect when the mapping defines columns: remove it, and use types instead"))
 		}
 		return cmp.Or(types[own], common)
 	}
@@ -351,7 +352,7 @@ func (f *Format) prepareParquet() (err error) {
 	beside := common
 	switch common {
 	case "":
-		errs = append(errs, fmt.Errorf(`encoding %q: want "base64", "utf8" or "json"`, c.Encoding))
+		errs = append(errs, fmt.Errorf(`unknown encoding %q: expected "base64", "utf8" or "json"`, c.Encoding))
 	case parquet.JSON:
 		beside = parquet.String // keys and headers are seldom documents
 	}
@@ -365,9 +366,9 @@ func (f *Format) prepareParquet() (err error) {
 	case hasColumns:
 		f.schema, err = parquet.OfMapping(c.Mapper, parquet.Options{Types: c.Layout.Types, Nested: c.Layout.Nested, FieldIDs: c.Layout.FieldIDs})
 	case len(c.Layout.FieldIDs) > 0:
-		err = badKey("fieldIDs", "names the ids of a mapping's columns: add mapping.columns")
+		err = badKey("fieldIDs", "applies only to the columns of a mapping: add mapping.columns")
 	case len(c.Layout.Types) > 0:
-		err = badKey("types", "names the types of a mapping's columns: add mapping.columns")
+		err = badKey("types", "applies only to the columns of a mapping: add mapping.columns")
 	default:
 		f.schema = parquet.OfRecord(key, value, header)
 	}
@@ -381,11 +382,11 @@ func (f *Format) Splits() bool { return f.path != nil || (f.table != nil && f.ta
 func (f *Format) Warnings() (warnings []string) {
 	hasListedColumns := f.watched != nil && f.following == nil
 	if mapped.Describe(f.cfg.Mapper).Changes && hasListedColumns && !slices.Contains(f.cfg.Mapper.Columns(), sinks.OpColumn) {
-		warnings = append(warnings, `without its operation, a deleted row looks like a new one: add { name = "_op" } to mapping.columns`)
+		warnings = append(warnings, `the files do not include the operation, so a deleted row looks like a new one: add { name = "_op" } to mapping.columns`)
 	}
 	if f.cfg.Format == lines.CSV && f.cfg.Layout.Formulas == "" {
-		warnings = append(warnings, `a spreadsheet runs text such as =1+1 in CSV: `+
-			`beside format, set formulas = "escape" if people open the files, or "keep" if only programs read them`)
+		warnings = append(warnings, "spreadsheets evaluate CSV text such as =1+1 as a formula: "+
+			`in the same table as format, set formulas = "escape" if people open the files, or "keep" if only programs read them`)
 	}
 	if f.schema == nil {
 		return warnings
@@ -395,7 +396,7 @@ func (f *Format) Warnings() (warnings []string) {
 			continue
 		}
 		warnings = append(warnings, fmt.Sprintf(
-			"the type of column %q depends on the record, so it is STRING and holds numbers as text: give the column a type", name))
+			"the type of column %q depends on the record, so the column is written as STRING and stores numbers as text: set a type for the column", name))
 	}
 	return append(warnings, f.folderClashes()...)
 }

@@ -188,6 +188,6 @@ func (n *namer) field(column, kind string, schema *typed.Schema) *followedField 
 
 // refusal is the reason to refuse a record that has no rest column for this field.
 func (n *naming) refusal() error {
-	return fmt.Errorf(`field %s cannot have a column, because %s: set rest = "_rest" in the mapping to keep such fields`,
+	return fmt.Errorf(`cannot create a column for field %s, because %s: set rest = "_rest" in the mapping to keep such fields`,
 		record.Private(fmt.Sprintf("%.40q", n.name)), n.lacks)
 }

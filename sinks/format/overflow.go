@@ -20,13 +20,13 @@ const (
 
 func (f *Format) overflowAdvice() string {
 	if f.cfg.Layout.MaxPartitions < mostPartitions {
-		return "raise maxPartitions, or use a coarser path"
+		return "increase maxPartitions, or use a coarser path"
 	}
 	return "use a coarser path"
 }
 
 // smallerBatches helps only with batches that are not cut yet.
-const smallerBatches = ", or lower gather.bytes or batch.maxBytes"
+const smallerBatches = ", or reduce gather.bytes or batch.maxBytes"
 
 // excludes tells whether some rows of c need folders that the batch must refuse. Parts are only
 // added, and never beyond the limit. So every reading gives the same answer for one record.
@@ -63,7 +63,7 @@ const maxMisfiled = 1000
 
 // noteOverflow counts a batch once, however often it is tried.
 func (f *Format) noteOverflow(ctx context.Context, batch record.BatchID, rows int) {
-	f.cfg.Logger.WarnContext(ctx, "the batch has too many partitions, so some records go to the default partition",
+	f.cfg.Logger.WarnContext(ctx, "the batch has too many partitions; writing some records to the default partition",
 		"advice", f.overflowAdvice()+smallerBatches,
 		"batch", batch.String(), "max_partitions", f.cfg.Layout.MaxPartitions, "records", rows)
 	m := &f.misfiled
@@ -104,6 +104,7 @@ func (f *Format) overflowNotices() []string {
 	if m.more {
 		count = "at least " + count
 	}
-	return []string{fmt.Sprintf(`rows lie under %s, where a query by folder misses them: %s since batch %v, which had more than %d folders: `+
-		`%s; overflow = "refuse" refuses such records`, partition.Default, count, first, f.cfg.Layout.MaxPartitions, f.overflowAdvice()+smallerBatches)}
+	return []string{fmt.Sprintf("rows were written to %s, where queries that filter by folder will miss them (%s so far, starting with batch %v, "+
+		`which had more than %d folders): %s; set overflow = "refuse" to refuse such records instead`,
+		partition.Default, count, first, f.cfg.Layout.MaxPartitions, f.overflowAdvice()+smallerBatches)}
 }

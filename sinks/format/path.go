@@ -35,12 +35,12 @@ func (f *Format) preparePath() error {
 			f.path = f.path.EscapingTrailingDots()
 		}
 	}
-	const noTime = `has no effect without a time in path, such as "dt={day}": remove it`
+	const noTime = `has no effect unless path contains a time placeholder, as in "dt={day}": remove it`
 	switch timed := f.path != nil && f.path.UsesTime(); {
 	case !timed && l.TimeColumn != "":
 		errs = append(errs, badKey("timeColumn", noTime))
 	case !timed && l.TimeZone != "":
-		errs = append(errs, badKey("timeZone", noTime+", or use {day} with timeColumn for the time in a field"))
+		errs = append(errs, badKey("timeZone", noTime+", or use {day} together with timeColumn to partition by the time in a field"))
 	case l.TimeColumn != "":
 		if f.path, err = f.path.TimeFrom(l.TimeColumn, columns); err != nil {
 			errs = append(errs, badKey("timeColumn", "%w", err))
@@ -56,12 +56,12 @@ func (l *Layout) prepareLimit() error {
 		errs = append(errs, badKey("maxPartitions", noPath))
 	}
 	if l.MaxPartitions = cmp.Or(l.MaxPartitions, mostPartitions); l.MaxPartitions < 1 || l.MaxPartitions > mostPartitions {
-		errs = append(errs, badKey("maxPartitions", "is %d: want 1 to %d", l.MaxPartitions, mostPartitions))
+		errs = append(errs, badKey("maxPartitions", "must be between 1 and %[2]d, not %[1]d", l.MaxPartitions, mostPartitions))
 	}
 	switch {
 	case l.Overflow == "":
 	case l.Overflow != OverflowDefault && l.Overflow != OverflowRefuse:
-		errs = append(errs, badKey("overflow", `is %q: want "default" or "refuse"`, l.Overflow))
+		errs = append(errs, badKey("overflow", `must be "default" or "refuse", not %q`, l.Overflow))
 	case l.Path == "":
 		errs = append(errs, badKey("overflow", noPath))
 	}
@@ -88,8 +88,8 @@ func (f *Format) folderClashes() (warnings []string) {
 	for folder := range strings.SplitSeq(f.cfg.Layout.Path, "/") {
 		name, _, named := strings.Cut(folder, "=")
 		if named && slices.ContainsFunc(columns, func(column string) bool { return strings.EqualFold(column, name) }) {
-			warnings = append(warnings, fmt.Sprintf("%q names both a folder of path and a column of the files, so pandas may fail to read them, "+
-				"and other readers hide the column: in a new destination, write %q", name, "by_"+folder))
+			warnings = append(warnings, fmt.Sprintf("%q is the name of both a folder in path and a column in the files, so pandas may fail to read the files, "+
+				"and other readers hide the column: use %q in the path of a new destination", name, "by_"+folder))
 		}
 	}
 	return warnings

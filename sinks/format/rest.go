@@ -21,12 +21,12 @@ func (f *Format) prepareRest() error {
 		return nil
 	}
 	if slices.Contains(f.cfg.Layout.pathColumns(), column.Name) {
-		return badKey("path", "uses %q, the column of mapping.rest: name folders by other columns", column.Name)
+		return badKey("path", "uses %q, which is the mapping.rest column: use other columns to name folders", column.Name)
 	}
 	if f.schema != nil {
 		typ := parquet.Type(f.schema.Types()[column.Name])
 		if typ != parquet.JSON && typ != parquet.String {
-			return badKey("types."+column.Name, `is for the column of mapping.rest: want "JSON" or "STRING"`)
+			return badKey("types."+column.Name, `must be "JSON" or "STRING", because this is the mapping.rest column`)
 		}
 	}
 	f.rest = column

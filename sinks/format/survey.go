@@ -174,7 +174,7 @@ func (s *surveying) admit() (refused error) {
 	size, rows := e.follower.sizeWith(s.found), max(s.mostRows, len(e.rows.List))
 	if size > s.following.maxSize {
 		return fmt.Errorf("the batch would have more than %d columns: park the record and redrive it, "+
-			"or list the wanted columns in mapping.columns and keep the other fields with mapping.rest", maxBatchColumns)
+			"or list the columns that you need in mapping.columns and keep the other fields with mapping.rest", maxBatchColumns)
 	}
 	if refused = byname.CheckSize(rows, size); refused != nil {
 		return refused

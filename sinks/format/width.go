@@ -58,6 +58,6 @@ func (f *Format) checkNestedSize(rows *sinks.Rows) (refused error) {
 	case rows.Room > 0:
 		return sinks.ErrNoRoom
 	}
-	return fmt.Errorf("%w: %d rows with all members of their structs take more than %d MiB: send fewer items in a record",
+	return fmt.Errorf("%w: %d rows require more than %d MiB when all struct members are included: send fewer items per record",
 		mapping.ErrBudget, len(rows.List), mapping.MaxGrowth>>20)
 }

@@ -1,6 +1,5 @@
-// Package kinds lists the types of sink that this version has.
-//
-// To add a sink, make a folder beside this one and add one line to [All]. sinks/DESIGN.md has the
+// Package kinds lists the kinds of sink that are built into this version of Forebay.
+// To add a kind, create a package for it and add one line to [All]. sinks/DESIGN.md describes the
 // steps.
 package kinds
 

@@ -18,7 +18,7 @@ func appendCompact(dst, src []byte) ([]byte, error) {
 	}
 	out, at, ok := compact(dst, src)
 	if !ok {
-		return nil, fmt.Errorf("%w: byte %d", ErrNotJSON, at)
+		return nil, fmt.Errorf("%w: syntax error at byte %d", ErrNotJSON, at)
 	}
 	return out, nil
 }

@@ -26,7 +26,7 @@ func (e *Encoder) appendCSV(dst []byte, row *sinks.Row) ([]byte, error) {
 		return nil, err
 	}
 	if len(cells) != len(e.columns) {
-		return nil, fmt.Errorf("the mapping gave %d columns, not %d", len(cells), len(e.columns))
+		return nil, fmt.Errorf("the mapping returned %d columns instead of %d", len(cells), len(e.columns))
 	}
 	for i, v := range cells {
 		if i > 0 {

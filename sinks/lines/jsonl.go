@@ -81,7 +81,7 @@ func (e Encoding) appendTo(dst, b []byte) ([]byte, error) {
 // advice names the encoding that can carry the refused bytes.
 func advice(setting string, refusal error) string {
 	if errors.Is(refusal, ErrNotUTF8) {
-		return setting + ` = "base64" carries it`
+		return "set " + setting + ` = "base64" to store such data`
 	}
-	return setting + ` = "utf8" carries it`
+	return "set " + setting + ` = "utf8" to store such data`
 }

@@ -1,40 +1,37 @@
-// Package lines turns rows into lines of text: JSON lines, CSV or raw values. It appends to the
-// caller's buffer and allocates nothing per row.
-//
+// Package lines encodes rows as lines of text, in one of three formats: JSON lines, CSV or raw
+// values. It appends to the caller's buffer, and does not allocate memory per row.
 // # JSON lines
 //
 //	{"topic":…,"partition":…,"offset":…,"timestamp":…,"key":…,"value":…,"headers":[["k",…],…]}
 //
-// Each line has all fields in this order, and ends with LF. The timestamp is in Unix milliseconds.
-// Header keys are always strings. Key, value and header values each follow their encoding:
-//   - base64 and utf8 write a string.
-//   - json writes the document itself, without its white space. If json is the common encoding, a
-//     key or header value that is no document becomes a string.
+// Each line contains all of these fields in this order, and ends with LF. The timestamp is in Unix
+// milliseconds. Header keys are always strings. The key, the value and the header values are each
+// written in their configured encoding:
+//   - The base64 and utf8 encodings write a string.
+//   - The json encoding embeds the document itself, with white space removed. If json is the common
+//     encoding, a key or header value that is not a JSON document is written as a string.
 //   - Every encoding writes nil as null.
 //
-// Strings escape what JSON requires. They also escape U+2028 and U+2029, because some readers
-// break lines there. Nothing is escaped for HTML.
-//
+// Strings are escaped as JSON requires. U+2028 and U+2029 are also escaped, because some readers
+// treat them as line breaks. No HTML escaping is applied.
 // # CSV
-//
-// The mapping's columns stand under a header row, as in RFC 4180 but with LF. An empty string is
-// quoted and nil is not, so that readers can tell them apart. With only one column nil is quoted
-// too, because its line would be blank. Byte columns follow the value's encoding: base64 or text.
-// Nothing is escaped for spreadsheets, except by [Encoder.WithFormulas].
-//
+// The output consists of a header row followed by the mapping's columns. It follows RFC 4180,
+// except that lines end with LF. An empty string is quoted and nil is not, so that readers can
+// distinguish them. If there is only one column, nil is also quoted, because the line would
+// otherwise be blank. Byte columns use the value's encoding, and are written as base64 or as text.
+// Spreadsheet formulas are escaped only if [Encoder.WithFormulas] requests it.
 // # Raw
+// Each line is the value followed by LF, so an empty value produces an empty line. A line break
+// within a value is written unchanged, unless [Options.Newlines] specifies that such records are
+// refused.
+// # Refused records
+// A record is refused if the format or the encoding cannot represent it:
+//   - It contains invalid UTF-8 in data that is encoded as utf8 or json, in a header key, or in a
+//     string column of CSV.
+//   - Its value is not a JSON document, and the encoding is json.
+//   - Its value is nil, and the format is raw.
 //
-// A line is the value and LF. An empty value gives an empty line. A line break within a value
-// stays, unless [Options.Newlines] refuses it.
-//
-// # What is refused
-//
-// A record is refused if the format or the encoding cannot carry it:
-//   - invalid UTF-8 under utf8 and json, in a header key, or in a string column of CSV,
-//   - a value that is no JSON document under json,
-//   - a nil value under raw.
-//
-// A reason marks its quotes of the record as private.
+// Any record data that is quoted in the reason for a refusal is marked as private.
 package lines
 
 import (
@@ -109,17 +106,17 @@ func (o Options) check(format Format) (errs []error) {
 		switch {
 		case part.encoding == "":
 		case !part.encoding.known():
-			bad(part.key, `is %q: want "base64", "utf8" or "json"`, part.encoding)
+			bad(part.key, `must be "base64", "utf8" or "json", not %q`, part.encoding)
 		case !part.used:
-			bad(part.key, `has no effect on format %q: remove it, or use format "jsonl"`, format)
+			bad(part.key, `has no effect with format %q: remove it, or use format "jsonl"`, format)
 		}
 	}
 	switch {
 	case o.Newlines == "" || o.Newlines == KeepNewlines:
 	case o.Newlines != RefuseNewlines:
-		bad("newlines", `is %q: want "keep" or "refuse"`, o.Newlines)
+		bad("newlines", `must be "keep" or "refuse", not %q`, o.Newlines)
 	case format != Raw:
-		bad("newlines", `has no effect on format %q, which escapes or quotes line breaks: remove it`, format)
+		bad("newlines", "has no effect with format %q, which escapes or quotes line breaks: remove it", format)
 	}
 	return errs
 }
@@ -130,8 +127,8 @@ func (e Encoding) known() bool { return e == Base64 || e == UTF8 || e == JSON }
 var (
 	ErrNotUTF8 = errors.New("not valid UTF-8")
 	ErrNotJSON = errors.New("not a JSON document")
-	ErrNil     = errors.New("nil, which raw lines cannot tell from empty")
-	ErrNewline = errors.New("a line break, which raw lines cannot tell from the end of a record")
+	ErrNil     = errors.New(`format "raw" cannot distinguish nil from an empty value`)
+	ErrNewline = errors.New(`format "raw" cannot distinguish a line break from the end of a record`)
 )
 
 // Encoder appends rows as lines. It is immutable, and safe for concurrent use.
@@ -151,11 +148,11 @@ func New(format Format, encoding Encoding, columns []string, o Options) (*Encode
 	switch format {
 	case JSONL, Raw:
 		if len(columns) > 0 {
-			errs = append(errs, fmt.Errorf("format %q writes no columns: let the mapping give a value, or use format \"csv\"", format))
+			errs = append(errs, fmt.Errorf(`format %q does not write columns: set mapping.value instead of mapping.columns, or use format "csv"`, format))
 		}
 	case CSV:
 		if len(columns) == 0 {
-			errs = append(errs, errors.New(`format "csv" needs a mapping that gives columns`))
+			errs = append(errs, errors.New(`format "csv" requires a mapping that defines columns`))
 		}
 		for _, c := range columns {
 			if !utf8.ValidString(c) {
@@ -163,10 +160,10 @@ func New(format Format, encoding Encoding, columns []string, o Options) (*Encode
 			}
 		}
 	default:
-		errs = append(errs, fmt.Errorf(`format %q: want "jsonl", "csv" or "raw"`, format))
+		errs = append(errs, fmt.Errorf(`unknown format %q: expected "jsonl", "csv" or "raw"`, format))
 	}
 	if !encoding.known() {
-		errs = append(errs, fmt.Errorf(`encoding %q: want "base64", "utf8" or "json"`, encoding))
+		errs = append(errs, fmt.Errorf(`unknown encoding %q: expected "base64", "utf8" or "json"`, encoding))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
@@ -222,7 +219,7 @@ func (e *Encoder) appendRaw(dst, value []byte) ([]byte, error) {
 	}
 	// Spark, Python and Java end a line at a lone CR, too.
 	if e.newlines == RefuseNewlines && (bytes.IndexByte(value, '\n') >= 0 || bytes.IndexByte(value, '\r') >= 0) {
-		return nil, fmt.Errorf(`value: byte %d is %w; format "jsonl" carries it`, bytes.IndexAny(value, "\r\n"), ErrNewline)
+		return nil, fmt.Errorf(`value: line break at byte %d: %w; use format "jsonl" to store such values`, bytes.IndexAny(value, "\r\n"), ErrNewline)
 	}
 	return append(append(dst, value...), '\n'), nil
 }

@@ -43,7 +43,7 @@ func (s *Schema) chunksOf(group []*Pages, codec Codec) ([]chunk, error) {
 	work := func() (err error) {
 		defer func() { // the caller cannot catch the panic of another goroutine
 			if cause := recover(); cause != nil {
-				err = fmt.Errorf("encoding a row group: %v: please report this\n%s", cause, debug.Stack())
+				err = fmt.Errorf("encoding a row group: %v: please report this bug\n%s", cause, debug.Stack())
 			}
 		}()
 		b := chunkBuilder{encoder: s.takeEncoder(codec), group: group}

@@ -49,7 +49,7 @@ const (
 	maxDepth = 100
 )
 
-var errTooDeep = fmt.Errorf("want at most %d levels of nesting", maxDepth)
+var errTooDeep = fmt.Errorf("at most %d levels of nesting are supported", maxDepth)
 
 // Field describes a column, or a part of one.
 type Field struct {
@@ -102,15 +102,15 @@ func (f *Field) check(depth int) error {
 	case depth > maxDepth:
 		return errTooDeep
 	case (parts == 0 && typeNamed(string(f.Type)) != f.Type) || f.Type == "":
-		return fmt.Errorf("%q is no type", f.Type)
+		return fmt.Errorf("unknown type %q", f.Type)
 	case len(f.Fields) != parts:
 		return fmt.Errorf("a %s cannot have %d fields", f.Type, len(f.Fields))
 	case f.Type == Decimal && (f.Digits < 1 || f.Digits > digitsIn16 || f.Places < 0 || f.Places > f.Digits):
-		return fmt.Errorf("want 1 to %d digits, and no more places than digits", digitsIn16)
+		return fmt.Errorf("the precision must be between 1 and %d digits, and the scale must not exceed the precision", digitsIn16)
 	case f.Type == Fixed && (f.Length < 1 || f.Length > math.MaxInt16):
-		return fmt.Errorf("want a length of 1 to %d", math.MaxInt16)
+		return fmt.Errorf("the length must be between 1 and %d", math.MaxInt16)
 	case f.ID < 0 || f.ID > math.MaxInt32:
-		return fmt.Errorf("the id %d is out of its range", f.ID)
+		return fmt.Errorf("field ID %d is out of range", f.ID)
 	case !utf8.ValidString(f.Name):
 		return errors.New("the name is not valid UTF-8")
 	}
@@ -130,7 +130,7 @@ func checkNames(fields []Field, fold func(string) string) error {
 	seen := map[string]bool{}
 	for _, f := range fields {
 		if seen[fold(f.Name)] {
-			return fmt.Errorf("the name %q is there twice", f.Name)
+			return fmt.Errorf("the name %q is used twice", f.Name)
 		}
 		seen[fold(f.Name)] = true
 	}

@@ -175,19 +175,19 @@ func giveIDs(columns []column, ids map[string]int) error {
 		case !ok:
 			lacking = append(lacking, name)
 		case id < 1 || id > math.MaxInt32:
-			errs = append(errs, fmt.Errorf("gives %q the id %d: want 1 to %d", name, id, math.MaxInt32))
+			errs = append(errs, fmt.Errorf("assigns %q the ID %d, but IDs must be between 1 and %d", name, id, math.MaxInt32))
 		case owners[id] != "":
-			errs = append(errs, fmt.Errorf("gives %q and %q the same id", owners[id], name))
+			errs = append(errs, fmt.Errorf("assigns the same ID to %q and %q", owners[id], name))
 		default:
 			c.ID, owners[id] = id, name
 		}
 		delete(unused, name)
 	})
 	if len(lacking) > 0 {
-		errs = append(errs, fmt.Errorf("lacks %q: every column and every part of one needs an id", lacking))
+		errs = append(errs, fmt.Errorf("is missing %q: every column and every nested field needs an ID", lacking))
 	}
 	if len(unused) > 0 {
-		errs = append(errs, fmt.Errorf("names %q, which the columns lack", slices.Sorted(maps.Keys(unused))))
+		errs = append(errs, fmt.Errorf("lists %q, but there are no such columns or nested fields", slices.Sorted(maps.Keys(unused))))
 	}
 	return errors.Join(errs...)
 }

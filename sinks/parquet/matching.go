@@ -14,14 +14,14 @@ type matching struct {
 }
 
 func unsupported(name, problem string) error {
-	return fmt.Errorf("%w: its field %q %s", ErrUnsupported, name, problem)
+	return fmt.Errorf("%w: field %q %s", ErrUnsupported, name, problem)
 }
 
 func (m *matching) matchAll(columns []column, group *pq.Column) (_ []storedField, err error) {
 	byID := map[int]*pq.Column{}
 	for _, stored := range group.Columns() {
 		if stored.ID() == 0 || byID[stored.ID()] != nil {
-			return nil, unsupported(stored.Name(), "has no id of its own")
+			return nil, unsupported(stored.Name(), "does not have a unique ID")
 		}
 		byID[stored.ID()] = stored
 	}
@@ -46,7 +46,7 @@ func (m *matching) match(f *storedField, stored *pq.Column) (err error) {
 	f.defined, f.repeated = stored.MaxDefinitionLevel(), stored.MaxRepetitionLevel()
 	switch {
 	case stored.Repeated(), stored.Leaf() == c.nested():
-		return unsupported(stored.Name(), "is no "+c.typeName())
+		return unsupported(stored.Name(), "is not of type "+c.typeName())
 	case stored.Leaf():
 		m.addCursor(stored)
 		f.convert, err = c.conversionFrom(stored)
@@ -66,11 +66,11 @@ func (m *matching) match(f *storedField, stored *pq.Column) (err error) {
 func (m *matching) matchElements(c *column, stored *pq.Column) ([]storedField, error) {
 	inner := stored.Columns()
 	if len(inner) != 1 || !inner[0].Repeated() {
-		return nil, unsupported(stored.Name(), "is no "+c.typeName())
+		return nil, unsupported(stored.Name(), "is not of type "+c.typeName())
 	}
 	parts, err := m.matchAll(c.parts, inner[0])
 	if slices.ContainsFunc(parts, func(f storedField) bool { return f.constant != nil }) {
-		return nil, unsupported(stored.Name(), "lacks the three levels of a list or a map")
+		return nil, unsupported(stored.Name(), "does not use the three-level structure of a list or map")
 	}
 	return parts, err
 }

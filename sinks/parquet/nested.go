@@ -22,7 +22,7 @@ const (
 )
 
 // ErrUnknownMember refuses an object that has a value for which its Struct has no place.
-var ErrUnknownMember = errors.New("the type lacks the member")
+var ErrUnknownMember = errors.New("the struct type does not have the member")
 
 // packer turns the JSON of a nested column into cells. One goroutine uses it at a time.
 type packer struct {
@@ -68,7 +68,7 @@ func (s *Schema) appendNested(dst []byte, c *column, v *typed.Value) ([]byte, er
 func (p *packer) appendPart(dst []byte, c *column, v *typed.Value) (_ []byte, err error) {
 	switch {
 	case len(dst) > p.limit:
-		return nil, errors.New("the value has too many parts: use the type JSON")
+		return nil, errors.New("the value has too many nested elements: use the type JSON")
 	case v.IsNil():
 	case c.Type == List:
 		return p.appendList(dst, c, v.Bytes)
@@ -76,7 +76,7 @@ func (p *packer) appendPart(dst []byte, c *column, v *typed.Value) (_ []byte, er
 		return p.appendObject(dst, c, v.Bytes)
 	case p.base64 && c.takes.Class == typed.Bytes && v.Class == typed.Text:
 		if v.Bytes, err = base64.StdEncoding.AppendDecode([]byte{}, v.Bytes); err != nil {
-			return nil, errors.New("the record has text here, and no bytes: use STRING")
+			return nil, errors.New("the record contains text instead of bytes: use the type STRING")
 		}
 	default:
 		v.Connect = p.connect
@@ -91,7 +91,7 @@ func misshapen(err error, want string) error {
 	if errors.Is(err, jsonscan.ErrTooMany) {
 		return fmt.Errorf("the value has %w", err)
 	}
-	return fmt.Errorf(`the value is no %s: use type = "json" for values of any shape`, want)
+	return fmt.Errorf(`the value is not a JSON %s: use type = "json" to store values of any structure`, want)
 }
 
 func (p *packer) appendList(dst []byte, c *column, document []byte) (_ []byte, err error) {
@@ -103,7 +103,7 @@ func (p *packer) appendList(dst []byte, c *column, document []byte) (_ []byte, e
 	dst = c.appendCount(dst, len(elements))
 	for i := range elements {
 		if dst, err = p.appendPart(dst, &c.parts[0], &elements[i]); err != nil {
-			return nil, fmt.Errorf("the element at index %d: %w", i, err)
+			return nil, fmt.Errorf("element at index %d: %w", i, err)
 		}
 	}
 	p.elements = p.elements[:base]
@@ -127,7 +127,7 @@ func (p *packer) appendObject(dst []byte, c *column, document []byte) (_ []byte,
 func (p *packer) appendStruct(dst []byte, c *column, members []typed.Field) ([]byte, error) {
 	places, err := p.matcher(c).Match(members)
 	if err != nil {
-		return nil, errors.New("names of members differ only in case or underscores: spell each in the type as the record does")
+		return nil, errors.New("member names differ only in case or underscores: spell each member in the type exactly as it is spelled in the record")
 	}
 	base := len(p.elements)
 	p.elements = append(p.elements, make([]typed.Value, len(c.parts))...)
@@ -136,10 +136,10 @@ func (p *packer) appendStruct(dst []byte, c *column, members []typed.Field) ([]b
 		switch member := &members[i]; {
 		case place < 0 && member.IsNil():
 		case place < 0:
-			return nil, fmt.Errorf("%w %s: add it in types, or raise mapping.schema.version if the type comes from there",
+			return nil, fmt.Errorf("%w %s: add the member in types, or increase mapping.schema.version if the type comes from that schema",
 				ErrUnknownMember, record.Private(fmt.Sprintf("%.40q", member.Name)))
 		case !values[place].IsNil():
-			return nil, fmt.Errorf("the object has the member %q twice", c.parts[place].Name)
+			return nil, fmt.Errorf("the object contains the member %q twice", c.parts[place].Name)
 		default:
 			values[place] = member.Value
 		}
@@ -175,11 +175,11 @@ func (p *packer) appendMap(dst []byte, c *column, entries []typed.Field) (_ []by
 			dst, err = part.appendCell(dst, &key)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("the key at index %d: %w", i, err)
+			return nil, fmt.Errorf("key at index %d: %w", i, err)
 		}
 		p.keys = append(p.keys, span{start, len(dst)})
 		if dst, err = p.appendPart(dst, &c.parts[1], &entries[i].Value); err != nil {
-			return nil, fmt.Errorf("the value at index %d: %w", i, err)
+			return nil, fmt.Errorf("value at index %d: %w", i, err)
 		}
 	}
 	// Of two equal keys, some readers drop one. Others fail on the whole file.
@@ -187,7 +187,7 @@ func (p *packer) appendMap(dst []byte, c *column, entries []typed.Field) (_ []by
 	slices.SortFunc(keys, func(a, b span) int { return bytes.Compare(a.in(dst), b.in(dst)) })
 	for i := 1; i < len(keys); i++ {
 		if bytes.Equal(keys[i-1].in(dst), keys[i].in(dst)) {
-			return nil, errors.New("the object has a key twice")
+			return nil, errors.New("the object contains a duplicate key")
 		}
 	}
 	p.keys = p.keys[:base]

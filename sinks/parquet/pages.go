@@ -123,7 +123,7 @@ func (e *pageEncoder) appendPage(dst []byte, header format.PageHeader, body []by
 		stored = e.scratch
 	}
 	if len(stored) > math.MaxInt32 {
-		return nil, none, fmt.Errorf("a page would have %d bytes, which Parquet cannot hold", len(stored))
+		return nil, none, fmt.Errorf("a page would be %d bytes long, which exceeds Parquet's limit", len(stored))
 	}
 	header.UncompressedPageSize, header.CompressedPageSize = int32(len(body)), int32(len(stored))
 	header.CRC = int32(crc32.ChecksumIEEE(stored))

@@ -43,7 +43,7 @@ func (s *Schema) Append(dst []byte, row *sinks.Row) ([]byte, error) {
 func (s *Schema) cellsOf(row *sinks.Row) ([]typed.Value, error) {
 	cells, err := row.Typed()
 	if err == nil && len(cells) != len(s.columns) {
-		err = fmt.Errorf("the mapping gave %d columns, not %d", len(cells), len(s.columns))
+		err = fmt.Errorf("the mapping returned %d columns instead of %d", len(cells), len(s.columns))
 	}
 	return cells, err
 }
@@ -106,7 +106,7 @@ func (c *column) recordRefusal(err error) error {
 	return c.refusal(errors.New(advice.Summary(err) + c.advice))
 }
 
-var errRequired = errors.New("the value is nil or absent, but it is required")
+var errRequired = errors.New("a value is required, but it is nil or absent")
 
 // appendCell appends nil, or the value of a leaf.
 func (c *column) appendCell(dst []byte, v *typed.Value) ([]byte, error) {

@@ -1,11 +1,10 @@
-// Package parquet writes rows as Parquet files.
-//
-// A [Schema] comes from the settings, or from the [Union] of the fields of some records. It is fixed
-// before a file begins. A value that does not fit its column refuses its record.
-//
-// Rows are checked and collected in [Columns]. Any goroutine can seal those into [Pages], and a
-// [Writer] puts the pages into a file. Rows that must first be sorted into files are packed into
-// bytes by [Schema.Append].
+// Package parquet writes rows to Parquet files.
+// A [Schema] is derived either from the sink's settings or from the [Union] of the fields of a set
+// of records, and is fixed before a file is started. If a value does not fit its column, the record
+// is refused.
+// Rows are validated and buffered in [Columns]. Any goroutine can then seal the columns into
+// [Pages], which a [Writer] writes to a file. Rows that must first be sorted into separate files
+// are serialized with [Schema.Append].
 package parquet
 
 import (
@@ -115,7 +114,7 @@ func OfRecord(key, value, header Type) *Schema {
 	settings := map[string]string{"key": "keyEncoding", "value": "valueEncoding", "headers.element.value": "headerEncoding"}
 	walk(s.columns, "", func(c *column, name string) {
 		if setting := settings[name]; setting != "" {
-			c.advice = fmt.Sprintf(`; %s = "base64" keeps any bytes`, setting)
+			c.advice = fmt.Sprintf(`; set %s = "base64" to store arbitrary bytes`, setting)
 		}
 	})
 	s.complete("record")
@@ -127,7 +126,7 @@ func OfRecord(key, value, header Type) *Schema {
 // asks.
 func OfFields(fields []Field) (*Schema, error) {
 	if len(fields) == 0 {
-		return nil, errors.New("a file needs a column")
+		return nil, errors.New("a Parquet file requires at least one column")
 	}
 	if err := checkNames(fields, strings.Clone); err != nil {
 		return nil, err

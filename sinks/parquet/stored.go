@@ -13,7 +13,7 @@ import (
 const rangeBytes, leastRangeBytes = 16 << 20, 32 << 10
 
 // ErrUnsupported marks a file whose values cannot be carried into a schema unchanged.
-var ErrUnsupported = errors.New("the file has a form that Forebay cannot read")
+var ErrUnsupported = errors.New("the file has a structure that Forebay cannot read")
 
 // Source is a file that names its fields by id. Any program may have written it, under any earlier
 // version of the schema.

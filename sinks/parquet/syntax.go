@@ -58,13 +58,13 @@ func ParseType(text string) (Field, error) {
 	p := typeParser{tokens: anyToken.FindAllString(text, -1)}
 	f := p.field(0)
 	if len(p.tokens) > 0 {
-		p.fail("the end")
+		p.fail("the end of the type")
 	}
 	if p.err == nil {
 		p.err = f.check(0)
 	}
 	if p.err != nil {
-		return Field{}, fmt.Errorf("is %q: %w", text, p.err)
+		return Field{}, fmt.Errorf("invalid type %q: %w", text, p.err)
 	}
 	return f, nil
 }
@@ -79,9 +79,9 @@ func (p *typeParser) fail(want string) {
 	switch {
 	case p.err != nil:
 	case len(p.tokens) == 0:
-		p.err = fmt.Errorf("at its end, want %s", want)
+		p.err = fmt.Errorf("the type is incomplete: expected %s", want)
 	default:
-		p.err = fmt.Errorf("at %q, want %s", p.peek(), want)
+		p.err = fmt.Errorf("unexpected %q: expected %s", p.peek(), want)
 	}
 	p.tokens = nil
 }
@@ -155,7 +155,7 @@ func (p *typeParser) parts(typ Type, depth int) Field {
 	case Map:
 		key := p.field(depth)
 		if key.nested() || slices.Contains([]Type{JSON, Float, Double}, key.Type) {
-			p.fail("a key such as STRING or INT64, not " + key.typeName())
+			p.fail("a key type such as STRING or INT64, not " + key.typeName())
 		}
 		p.expect(",")
 		return mapOf(key, p.field(depth))
@@ -173,7 +173,7 @@ func (p *typeParser) parts(typ Type, depth int) Field {
 
 func (p *typeParser) name() string {
 	name := p.peek()
-	p.take(nameToken.MatchString(name), "the name of a member")
+	p.take(nameToken.MatchString(name), "a member name")
 	if p.err != nil {
 		return ""
 	}

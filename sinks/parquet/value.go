@@ -28,7 +28,7 @@ const (
 func (s *Schema) Plain(dst []byte, column int, v *typed.Value) ([]byte, error) {
 	c := &s.columns[column]
 	if c.nested() || textform.IsNil(v) {
-		return dst, c.refusal(errors.New("it has no single value"))
+		return dst, c.refusal(errors.New("the value is nested or nil"))
 	}
 	out, err := c.appendPlain(dst, v)
 	if err != nil {
@@ -73,18 +73,18 @@ func (c *column) appendConverted(dst []byte, v *typed.Value) ([]byte, error) {
 	case v.Class == typed.Text:
 		id, ok := typed.ParseUUID(v.Bytes)
 		if !ok {
-			return dst, errors.New("the value is no UUID")
+			return dst, errors.New("the value is not a valid UUID")
 		}
 		return append(dst, id[:]...), nil
 	case v.Class == typed.Bytes:
 		if len(v.Bytes) != c.width {
-			return dst, fmt.Errorf("the value has %d bytes", len(v.Bytes))
+			return dst, fmt.Errorf("the value has the wrong length (%d bytes)", len(v.Bytes))
 		}
 		return append(dst, v.Bytes...), nil
 	case v.Class == typed.Decimal:
 		high, low, ok := typed.Unscaled(v.Bytes, c.Places)
 		if !ok {
-			return dst, errors.New("the number is out of its range")
+			return dst, errors.New("the number is out of range")
 		}
 		n = low
 		if c.physical == pq.FixedLenByteArray {
@@ -96,7 +96,7 @@ func (c *column) appendConverted(dst []byte, v *typed.Value) ([]byte, error) {
 	case v.Class == typed.Time && c.Type == Timestamp:
 		n = uint64(v.Int / 1000)
 	case v.Class == typed.Clock && n >= dayMicros:
-		return dst, errors.New("the time of day is not between 00:00 and the day's last microsecond")
+		return dst, errors.New("the time of day is not between 00:00:00 and 23:59:59.999999")
 	}
 	return c.appendBits(dst, n), nil
 }

@@ -31,7 +31,7 @@ func (c *column) conversionFrom(stored *pq.Column) (conversion, error) {
 	case kind != pq.FixedLenByteArray || t.Length() == c.width:
 		return copyFixed, nil
 	}
-	return nil, unsupported(stored.Name(), fmt.Sprintf("is %v, and the column is %s", t, c.typeName()))
+	return nil, unsupported(stored.Name(), fmt.Sprintf("is %v, but the column is %s", t, c.typeName()))
 }
 
 // means tells whether a stored number has the column's scale, unit and sign.
@@ -84,7 +84,7 @@ func (c *column) appendUnscaled(dst, number []byte) ([]byte, error) {
 		number = number[1:]
 	}
 	if len(number) == 0 || len(number) > c.width {
-		return nil, errors.New("a stored decimal does not fit")
+		return nil, errors.New("a stored decimal does not fit the column type")
 	}
 	start := len(dst)
 	sign := byte(int8(number[0]) >> 7)

@@ -24,7 +24,7 @@ func (t *Template) TimeFrom(name string, columns []string) (*Template, error) {
 	with := *t
 	with.event = &eventTime{name: name, column: slices.Index(columns, name), instant: sinks.TypeOf(sinks.KindMicros)}
 	if with.event.column < 0 {
-		return nil, fmt.Errorf("names %q, which is not in mapping.columns: add it there, with a type or a unit", name)
+		return nil, fmt.Errorf("refers to %q, which is not in mapping.columns: add that column, with a type or a unit", name)
 	}
 	return &with, nil
 }
@@ -61,7 +61,7 @@ func (t *Template) momentOf(row *sinks.Row) (moment, error) {
 	v := cells[t.event.column]
 	switch err := t.toTime(&v); {
 	case err != nil:
-		return moment{}, fmt.Errorf("column %q is the timeColumn: %w", t.event.name, err)
+		return moment{}, fmt.Errorf("timeColumn %q: %w", t.event.name, err)
 	case v.IsNil() || v.IsInfinite():
 		return moment{}, nil
 	case v.Class == typed.Date:
@@ -80,7 +80,7 @@ func (t *Template) toTime(v *typed.Value) error {
 		return err
 	}
 	if unit := typed.LikelyUnit(v.Time().UnixMilli()); unit != "" && unit != typed.Millis {
-		return fmt.Errorf("the number does not seem to count milliseconds: give the column its unit, such as unit = %q", unit)
+		return fmt.Errorf("the timestamp does not appear to be in milliseconds: set the column's unit, such as unit = %q", unit)
 	}
 	return nil
 }

@@ -1,8 +1,9 @@
-// Package partition names the folder of a row, from a template such as "source={topic}/dt={day}".
-//
-// The folders follow Hive's conventions, which Spark, Athena, DuckDB and pyarrow read. Whatever a
-// record holds, its folder lies below the sink's, and no reader takes it for a hidden one.
-// A Template is immutable, and safe for concurrent use.
+// Package partition computes the folder in which a row is stored, from a path template such as
+// "source={topic}/dt={day}".
+// Folder names follow the Hive partitioning conventions, which Spark, Athena, DuckDB and pyarrow
+// support. Regardless of a record's content, the resulting folder is always inside the sink's own
+// folder, and never has a name that readers treat as hidden. A [Template] is immutable and safe for
+// concurrent use.
 package partition
 
 import (
@@ -103,14 +104,14 @@ func (t *Template) EscapingTrailingDots() *Template {
 func parseFolder(name string, columns []string) (pieces []piece, err error) {
 	switch {
 	case name == "":
-		return nil, errors.New(`has an empty folder name: want a relative path such as "source={topic}/dt={day}"`)
+		return nil, errors.New(`contains an empty folder name: expected a relative path such as "source={topic}/dt={day}"`)
 	case name[0] == '.' || name[0] == '_':
-		return nil, fmt.Errorf("has the folder %q, which readers would skip: begin it with a letter", name)
+		return nil, fmt.Errorf("contains the folder %q, which query engines would skip as hidden: start the name with a letter", name)
 	}
 	holes := braces.FindAllString(name, -1)
 	for i, text := range braces.Split(name, -1) {
 		if !plainText.MatchString(text) {
-			return nil, fmt.Errorf("has the text %q: want letters, digits, . _ = - and placeholders such as {day}", text)
+			return nil, fmt.Errorf("contains the invalid text %q: use only letters, digits, the characters . _ = - and placeholders such as {day}", text)
 		}
 		pieces = append(pieces, piece{text: text})
 		if i < len(holes) {
@@ -131,7 +132,7 @@ func parsePlaceholder(name string, columns []string) (piece, error) {
 	}
 	i := slices.Index(columns, column)
 	if i < 0 {
-		return piece{}, fmt.Errorf("names %q, which is not a column of the mapping", column)
+		return piece{}, fmt.Errorf("refers to %q, which is not a column of the mapping", column)
 	}
 	return piece{field: f, text: column, column: i}, nil
 }
@@ -177,11 +178,11 @@ func (t *Template) Append(dst []byte, row *sinks.Row) ([]byte, error) {
 			dst = slices.Replace(dst, start, start+1, appendEscape(nil, dst[start])...)
 		}
 		if n := len(dst) - start; n > maxName {
-			return dst[:begin], fmt.Errorf("folder %d of the path would have a name of %d bytes, and the limit is %d", i+1, n, maxName)
+			return dst[:begin], fmt.Errorf("the name of folder %d in the path would be %d bytes long, which exceeds the limit of %d", i+1, n, maxName)
 		}
 	}
 	if n := len(dst) - begin; n > MaxPath {
-		return dst[:begin], fmt.Errorf("the path would have %d bytes, and the limit is %d", n, MaxPath)
+		return dst[:begin], fmt.Errorf("the path would be %d bytes long, which exceeds the limit of %d", n, MaxPath)
 	}
 	if t.escapesDots {
 		dst = escapeTrailingDots(dst, begin)

@@ -35,11 +35,11 @@ func Zone(name string) (*time.Location, error) {
 	}
 	archive, err := zip.NewReader(strings.NewReader(tables), int64(len(tables)))
 	if err != nil {
-		return nil, fmt.Errorf("reading the tables of time zones: %w", err)
+		return nil, fmt.Errorf("reading the time zone database: %w", err)
 	}
 	rules, err := fs.ReadFile(archive, name)
 	if err != nil {
-		return nil, fmt.Errorf(`is %q: want "UTC", an offset such as "+05:30", or a zone such as "Europe/Berlin"`, name)
+		return nil, fmt.Errorf(`must be "UTC", an offset such as "+05:30", or a time zone such as "Europe/Berlin", not %q`, name)
 	}
 	return time.LoadLocationFromTZData(name, rules)
 }

@@ -1,6 +1,6 @@
-// Package s3 is the sink for Amazon S3 and stores that speak its protocol.
-//
-// It holds only the settings. Package store delivers, exactly once, through the driver s3store.
+// Package s3 defines the sink for Amazon S3 and S3-compatible object stores.
+// It contains only the sink's settings. Exactly-once delivery is implemented by package store,
+// which accesses the bucket through the driver in package s3store.
 package s3
 
 import (
@@ -35,18 +35,18 @@ func Kind() sinks.Kind {
 }
 
 const example = `[sinks.lake]
-gather = { time = "5m", bytes = "256MiB" }  # few large objects
+gather = { time = "5m", bytes = "256MiB" }  # write fewer, larger objects
 
 [sinks.lake.s3]
 bucket      = "lake"
-prefix      = "clicks"        # for this sink alone
+prefix      = "clicks"        # must not be used by any other sink
 region      = "eu-central-1"
-credentials = "sdk"           # from the environment, a profile or a role; or set accessKey and secretKey
+credentials = "sdk"           # use the environment, a profile or a role; or set accessKey and secretKey
 format      = "parquet"       # jsonl, csv, raw or parquet
-compression = "zstd"          # none, gzip or zstd; for parquet also snappy
-encoding    = "utf8"          # or json; binary records need base64
-path        = "dt={day}"      # without it, a batch is one object
-# endpoint  = "https://minio.example.com:9000"  # for a store other than Amazon's
+compression = "zstd"          # none, gzip or zstd; parquet also supports snappy
+encoding    = "utf8"          # utf8, json, or base64 for binary data
+path        = "dt={day}"      # partition folders; if omitted, each batch is a single object
+# endpoint  = "https://minio.example.com:9000"  # only for S3-compatible stores other than Amazon S3
 `
 
 // Settings is the table [sinks.NAME.s3]. docs/sinks/s3.md explains the keys.
@@ -96,7 +96,7 @@ func defaults() *Settings {
 func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	setting.Required(report, "bucket", s.Bucket, `"lake"`)
 	if s.Bucket != "" && s3utils.CheckValidBucketName(s.Bucket) != nil {
-		report("bucket", `%q is not the name of a bucket: want the name alone, such as "lake", and folders in prefix`, s.Bucket)
+		report("bucket", `%q is not a valid bucket name: specify only the name, such as "lake", and put any folders in prefix`, s.Bucket)
 	}
 	storekind.ValidatePrefixes(report, s.Prefix, s.StatePrefix)
 	s.access().ValidateAccess(report)

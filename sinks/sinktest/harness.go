@@ -1,8 +1,8 @@
-// Package sinktest is the suite that every sink passes. A sink's test describes the sink in a
-// [Harness] and calls [Run].
-//
-// Each case gets its own destination. Sink values open and close on it, as processes, nodes and
-// terms would. In the end, each case checks what a consumer of the destination sees.
+// Package sinktest is the conformance test suite that every sink must pass. To run it, a sink's
+// test describes the sink in a [Harness] and calls [Run].
+// Each test case uses its own destination. The case opens and closes Sink instances on that
+// destination to simulate different processes, nodes and terms, and finally checks what a consumer
+// of the destination would see.
 package sinktest
 
 import (

@@ -24,7 +24,7 @@ func Kind() sinks.Kind {
 
 const example = `[sinks.console.stdout]
 format   = "jsonl"  # jsonl or raw
-encoding = "utf8"   # of key, value and header values: base64, utf8 or json
+encoding = "utf8"   # how keys, values and header values are encoded: base64, utf8 or json
 `
 
 // Settings is the table [sinks.NAME.stdout]. [Config] explains the fields.

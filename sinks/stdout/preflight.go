@@ -10,5 +10,5 @@ var _ preflight.Checker = (*Sink)(nil)
 
 // Preflight gives the sink's line of `forebay validate --connect`.
 func (*Sink) Preflight(_ context.Context, _ preflight.Request, report preflight.Report) {
-	report.About("standard output").OKf("needs no connection")
+	report.About("standard output").OKf("does not require a connection")
 }

@@ -1,12 +1,12 @@
-// Package stdout is the sink for people and pipes. It writes the lines of each batch to a stream.
-//
-// It is at-least-once at best, because a stream does not record how far an attempt came.
-//
-// The sink reads each batch twice. The first reading finds the refused records, so that they are
-// settled before anything is written. The second reading writes.
-//
-// Each write holds whole lines, so the lines of several lanes do not mix. If a write stops within
-// a line, the next attempt begins on a new line.
+// Package stdout implements a sink that writes each batch to a stream as lines of text, to be read
+// by a person or piped into another program.
+// The strongest guarantee that it supports is at-least-once, because a stream does not record how
+// much of a batch an earlier attempt wrote.
+// The sink reads each batch twice. The first pass finds the refused records, so that they are
+// settled before any output is written. The second pass writes the lines.
+// Every write contains only complete lines, so the output of different lanes never interleaves
+// within a line. If a write is interrupted in the middle of a line, the next attempt starts on a
+// new line.
 package stdout
 
 import (
@@ -64,10 +64,10 @@ func New(cfg Config) (*Sink, error) {
 	cfg.Format = cmp.Or(cfg.Format, d.Format)
 	cfg.Encoding = cmp.Or(cfg.Encoding, d.Encoding)
 	if cfg.Writer == nil {
-		errs = append(errs, errors.New("writer is missing"))
+		errs = append(errs, errors.New("a writer is required"))
 	}
 	if cfg.Format == lines.CSV {
-		errs = append(errs, errors.New(`format "csv": want "jsonl" or "raw"`))
+		errs = append(errs, errors.New(`format "csv" is not supported: use "jsonl" or "raw"`))
 	}
 	encoder, err := lines.New(cfg.Format, cfg.Encoding, sinks.Columns(cfg.Mapper), cfg.Lines)
 	if err := errors.Join(append(errs, err)...); err != nil {

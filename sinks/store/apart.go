@@ -56,6 +56,7 @@ func (s *Sink) checkApart(ctx context.Context) error {
 	if _, err := s.judge(ctx, got, err); err != nil {
 		return err
 	}
-	return fmt.Errorf("%[1]s is set, but _forebay/ is still under %[2]s: pause the sink, move _forebay/ from %[2]s to %[1]s, and resume it; or remove %[1]s",
+	return fmt.Errorf("%[1]s is set, but _forebay/ is still under %[2]s: pause the sink, move _forebay/ from %[2]s to %[1]s, and resume the sink; "+
+		"or remove %[1]s from the configuration",
 		s.cfg.stateKey(), s.cfg.FolderKey)
 }

@@ -39,10 +39,10 @@ func (s *Sink) read(ctx context.Context, name string, into any) error {
 	}
 	var head struct{ Format int }
 	if err = json.Unmarshal(content, &head); err == nil && head.Format != objectFormat {
-		return sinks.Permanent(fmt.Errorf("%s has format %d, which this version does not know: use the version that wrote it", name, head.Format))
+		return sinks.Permanent(fmt.Errorf("%s has format %d, which this version of Forebay does not support: use the version that wrote the object", name, head.Format))
 	}
 	if err != nil || json.Unmarshal(content, into) != nil {
-		return sinks.Permanent(fmt.Errorf("%s is not readable: restore it, or %s", name, sinks.Elsewhere(s.cfg.folderKeys())))
+		return sinks.Permanent(fmt.Errorf("cannot parse %s: restore it from a backup, or %s", name, sinks.Elsewhere(s.cfg.folderKeys())))
 	}
 	return nil
 }
@@ -62,8 +62,8 @@ func asAbsent(err error) error {
 }
 
 var (
-	errUnowned  = errors.New("nothing says whose it is")
-	errChanging = errors.New("the lane's objects under _forebay/ keep changing: it is looked at anew")
+	errUnowned  = errors.New("no owner is recorded")
+	errChanging = errors.New("the lane's objects under _forebay/ keep changing; the sink will check them again")
 )
 
 // findOwner reads the owner. A rule that expires old objects removes the owner's object first, so
@@ -111,7 +111,7 @@ func (s *Sink) claim(ctx context.Context) error {
 			return err
 		}
 	}
-	return errors.New("the store does not list the owner that was just written: it must list each object as soon as it is written")
+	return errors.New("the store does not list the owner object that was just written: the sink requires a store that lists every object as soon as it is written")
 }
 
 // judge takes the result of findOwner, and returns the owner that the store should have.
@@ -127,9 +127,9 @@ func (s *Sink) judge(ctx context.Context, got owner, err error) (owner, error) {
 		if absent := id.Unclaimed(missing.Error()); absent != nil {
 			return want, absent
 		}
-		return want, fmt.Errorf("%w: make it, or correct its name", missing)
+		return want, fmt.Errorf("%w: create it, or correct its name", missing)
 	case errors.Is(err, errUnowned):
-		found := "there is nothing under _forebay/ (if " + s.cfg.stateKey() + " was changed, move _forebay/ along)"
+		found := "_forebay/ is empty (if you changed " + s.cfg.stateKey() + ", move _forebay/ to the new location)"
 		if err := id.Unclaimed(found); err != nil || id.Accepted {
 			return want, err
 		}
@@ -141,7 +141,7 @@ func (s *Sink) judge(ctx context.Context, got owner, err error) (owner, error) {
 		got.Sink = id.Sink
 	}
 	if of := got.claim().Differs(want.claim(), ""); of != "" {
-		return want, sinks.Permanent(fmt.Errorf("%w: it is of %s: %s", sinks.ErrForeign, of, sinks.Elsewhere(s.cfg.folderKeys())))
+		return want, sinks.Permanent(fmt.Errorf("%w: it belongs to %s: %s", sinks.ErrForeign, of, sinks.Elsewhere(s.cfg.folderKeys())))
 	}
 	want.Generation = max(want.Generation, got.Generation)
 	return want, nil
@@ -156,11 +156,11 @@ func (s *Sink) checkNoBatches(ctx context.Context) error {
 		}
 		if id, ok := format.BatchOf(name); ok {
 			if _, _, err := s.findOwner(ctx); err == nil {
-				return errors.New("somebody has claimed it just now: it is looked at anew")
+				return errors.New("the destination was claimed concurrently; the sink will check its owner again")
 			} else if !errors.Is(err, errUnowned) {
 				return err
 			}
-			return sinks.Permanent(fmt.Errorf("it holds a file of batch %v, but nothing under _forebay/ says whose it is: %w: move its objects away, or %s",
+			return sinks.Permanent(fmt.Errorf("found a file of batch %v, but no owner under _forebay/: %w: move the existing objects elsewhere, or %s",
 				id, sinks.ErrForeign, sinks.Elsewhere(s.cfg.FolderKey)))
 		}
 		seen++
@@ -179,7 +179,7 @@ func (s *Sink) probe(ctx context.Context) error {
 	}
 	second := s.state.PutIfAbsent(ctx, e.name(), []byte("a second put\n"))
 	if second != nil && !errors.Is(second, ErrExists) {
-		return fmt.Errorf("trying a conditional write: %w", second)
+		return fmt.Errorf("testing conditional writes: %w", second)
 	}
 	// A newer leader removes the probes of lower terms, perhaps between the two puts.
 	if second == nil {
@@ -193,7 +193,7 @@ func (s *Sink) probe(ctx context.Context) error {
 		return fmt.Errorf("deleting %s: %w", e.name(), err)
 	}
 	if second == nil {
-		return sinks.Permanent(errors.New("the store ignores If-None-Match, so two leaders could both write a batch: use a store, or a version of it, that has conditional writes"))
+		return sinks.Permanent(errors.New("the store ignores If-None-Match, so two leaders could write the same batch: use a store, or a version of this store, that supports conditional writes"))
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 		return sinks.ErrNotOpen
 	}
 	if next.Lane != s.id.Lane {
-		return fmt.Errorf("cursor %v came to the sink of lane %d", next, s.id.Lane)
+		return fmt.Errorf("cursor %v was passed to the sink of lane %d", next, s.id.Lane)
 	}
 	leaveToReview := func(p *progress) { p.idle.told = max(p.idle.told, next.Seq) }
 	switch at := s.progress(); {
@@ -50,7 +50,7 @@ func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 }
 
 func (s *Sink) errMoving(next uint64, err error) error {
-	return fmt.Errorf("moving the cursor in %s to %v: %w", s.cfg.Destination, s.batchID(next), err)
+	return fmt.Errorf("advancing the cursor in %s to %v: %w", s.cfg.Destination, s.batchID(next), err)
 }
 
 // advance makes the batches below next whole, and moves the cursor there.
@@ -174,9 +174,9 @@ func (s *Sink) sweep(ctx context.Context, cursor uint64, opening bool) {
 	}
 	switch {
 	case failed != nil:
-		s.cfg.Logger.WarnContext(ctx, "abandoned uploads could not be removed: allow the sink to list and abort uploads, or let the store expire them",
+		s.cfg.Logger.WarnContext(ctx, "failed to remove abandoned uploads; grant the sink permission to list and abort uploads, or configure the store to expire them",
 			"lane", s.id.Lane, "error", failed)
 	case len(stale) > 0:
-		s.cfg.Logger.InfoContext(ctx, "removed what unfinished attempts left behind", "lane", s.id.Lane, "files", len(stale))
+		s.cfg.Logger.InfoContext(ctx, "removed uploads left by unfinished delivery attempts", "lane", s.id.Lane, "files", len(stale))
 	}
 }

@@ -93,7 +93,7 @@ func (s *Sink) findEarlier(ctx context.Context, b *record.Batch, next *manifest)
 	}
 	err = s.complete(ctx, m)
 	if errors.Is(err, errLost) {
-		s.cfg.Logger.WarnContext(ctx, "the store has lost an upload of an unfinished batch, so the batch is written anew", "batch", b.ID.String())
+		s.cfg.Logger.WarnContext(ctx, "the store has lost an upload of an unfinished batch; writing the batch again", "batch", b.ID.String())
 		next.revision, next.Replaces = revision+1, slices.Concat(m.Replaces, m.Files)
 		return false, nil
 	}

@@ -60,7 +60,7 @@ func (s *Sink) readManifest(ctx context.Context, seq uint64, revision int) (*man
 	}
 	for _, u := range slices.Concat(m.Files, m.Replaces) {
 		if id, ok := format.BatchOf(u.Name); !ok || id != s.batchID(seq) {
-			return nil, sinks.Permanent(fmt.Errorf("%s lists a file that is not of its batch: restore it, or %s", name, sinks.Elsewhere(s.cfg.folderKeys())))
+			return nil, sinks.Permanent(fmt.Errorf("manifest %s lists a file that does not belong to its batch: restore the manifest from a backup, or %s", name, sinks.Elsewhere(s.cfg.folderKeys())))
 		}
 	}
 	m.void = v.voids(m)
@@ -69,7 +69,7 @@ func (s *Sink) readManifest(ctx context.Context, seq uint64, revision int) (*man
 
 // errLost means that an upload of a manifest is gone, and has made no object. Stores discard
 // uploads after some days, and backups lack them.
-var errLost = errors.New("the store has lost an upload of the batch, so it is written anew")
+var errLost = errors.New("the store has lost one of the batch's uploads; the batch will be written again")
 
 // complete makes all files of a manifest visible. It may be repeated, by any process and at any
 // time: an upload makes its object only once, and no later revision uses a replaced name.

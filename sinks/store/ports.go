@@ -113,7 +113,7 @@ func (e *NoBucketError) Unwrap() error { return ErrNoBucket }
 
 // Errors of a [Store].
 var (
-	ErrExists   = errors.New("the object exists already")
+	ErrExists   = errors.New("the object already exists")
 	ErrNotFound = errors.New("no such object")
 	// ErrNoBucket means that the store's bucket does not exist. Any call may give it.
 	ErrNoBucket = errors.New("the bucket does not exist")

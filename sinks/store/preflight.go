@@ -21,7 +21,7 @@ type writeChecker interface {
 func (s *Sink) Preflight(ctx context.Context, _ preflight.Request, report preflight.Report) {
 	checkFolder(ctx, s.store, report.About("%s", s.cfg.Destination), report)
 	if s.cfg.State != nil {
-		checkFolder(ctx, s.state, report.About("the folder of the sink's own objects"), report)
+		checkFolder(ctx, s.state, report.About("the sink's state folder"), report)
 	}
 }
 
@@ -32,19 +32,19 @@ func checkFolder(ctx context.Context, folder Store, about preflight.Subject, rep
 	}
 	switch network, _ := errors.AsType[*net.OpError](err); {
 	case errors.Is(err, ErrNoBucket):
-		about.Failf("%v: correct its name, or make it", err)
+		about.Failf("%v: create it, or correct its name", err)
 		return
 	case network != nil && network.Op == "dial":
-		about.Failf("cannot be reached (%v): correct the address, or start the server", network)
+		about.Failf("is unreachable (%v): correct the address, or start the server", network)
 		return
 	case err != nil:
 		about.Failf("cannot be listed: %v", err)
 		return
 	}
-	about.OKf("answers, and can be listed")
+	about.OKf("is reachable and can be listed")
 	if checker, ok := folder.(writeChecker); ok {
 		checker.CheckWrites(ctx, report)
 	} else {
-		about.Uncheckedf("only a write shows whether the sink may put and delete objects")
+		about.Uncheckedf("permission to write and delete objects cannot be checked without writing")
 	}
 }

@@ -11,7 +11,7 @@ import (
 func (s *Sink) ReadBack(context.Context) (readback.Reader, error) {
 	folder, ok := s.store.(readback.Folder)
 	if !ok {
-		return nil, errors.New("this kind of store cannot be read back")
+		return nil, errors.New("this kind of store does not support reading files back")
 	}
 	return s.cfg.Format.ReadBack(folder), nil
 }

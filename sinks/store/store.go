@@ -1,21 +1,20 @@
-// Package store is the sink for object stores. A kind such as s3 supplies a [Store], and this
-// package does the rest: owner, fencing, exactly-once delivery and the consumers' cursor.
-//
+// Package store implements the sink for object stores. A kind such as s3 provides a [Store], and
+// this package implements everything else: ownership, fencing, exactly-once delivery and the cursor
+// for consumers.
 // # What a consumer sees
 //
-//	[<folder>/]batch-<lane>-<20 digits>.<format>   a file of a batch, never written again
-//	_forebay/_cursor-<lane>-<20 digits>            the first batch that may not be whole yet
+//	[<folder>/]batch-<lane>-<20 digits>.<format>   a file of a batch, which is never rewritten
+//	_forebay/_cursor-<lane>-<20 digits>            the first batch that may still be incomplete
 //
-// A lane may have several cursors for a moment. The highest counts. A consumer may read a file as
-// soon as it is there. It may move or delete only the files of batches below the cursor.
-//
+// A lane may briefly have several cursor objects, in which case the highest one applies. A consumer
+// may read a file as soon as it exists, but may move or delete only the files of batches below the
+// cursor.
 // # Delivery
-//
-// The sink uploads the files of a batch, but does not yet complete the uploads. After settle, it
-// puts the batch's manifest, unless one exists. The manifest lists the uploads, and its name does
-// not depend on the format. So the first manifest decides the batch's content. Only the uploads in
-// that manifest are ever completed, by any sink that finds it. DESIGN.md explains why a
-// crash at any step is safe.
+// The sink first uploads the files of a batch without completing the uploads. After settle returns,
+// it writes the batch's manifest, unless a manifest already exists. The manifest lists the uploads,
+// and its name does not depend on the format, so the first manifest to be written determines the
+// content of the batch. Only the uploads in that manifest are ever completed, and any sink instance
+// that finds the manifest can complete them. DESIGN.md explains why a crash at any step is safe.
 package store
 
 import (
@@ -124,7 +123,7 @@ func (s *Sink) Notices() []string {
 // unfinished, and moves the lane's cursor up to the log's.
 func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	if s.open {
-		return errors.New("the sink is open already")
+		return errors.New("the sink is already open")
 	}
 	if id.Next.Seq == 0 {
 		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
@@ -153,8 +152,8 @@ func (s *Sink) openLane(ctx context.Context) error {
 	newest := v.newest()
 	advice := sinks.Elsewhere(s.cfg.folderKeys())
 	if !s.id.Claimed {
-		advice = "if the sink was removed and added again, move everything out of the " + s.cfg.folderKeys() +
-			", also _forebay/, and try again: the log then fills it; or " + advice
+		advice = "if the sink was removed and added again, move all objects out of the " + s.cfg.folderKeys() +
+			", including _forebay/, and retry, so that the destination is refilled from the log; or " + advice
 	}
 	if err := cmp.Or(s.id.CheckNext(v.cursor, advice), s.id.CheckHeld(newest, advice)); err != nil {
 		return err

@@ -121,7 +121,7 @@ func (u *upload) Close() error {
 func (u *upload) send(last bool) error {
 	d, size, part := u.draft, u.draft.uploader.partBytes, u.part
 	if len(u.tags) == maxParts {
-		return fmt.Errorf("a file needs more than %d parts of %d bytes: raise partBytes", maxParts, size)
+		return fmt.Errorf("a file requires more than %d parts of %d bytes: increase partBytes", maxParts, size)
 	}
 	full, units := cap(part) >= size, int64(1)
 	if full {

@@ -121,7 +121,7 @@ func (s *Sink) look(ctx context.Context) (*view, error) {
 	v, ours := &view{lanes: map[uint32]bool{}, manifests: map[uint64]int{}}, s.termEntry()
 	for name, err := range s.ownNames(ctx) {
 		if err != nil {
-			return nil, fmt.Errorf("listing the sink's own objects: %w", err)
+			return nil, fmt.Errorf("listing the sink's state objects: %w", err)
 		}
 		e, ok := parseEntry(name)
 		if !ok {
@@ -203,7 +203,7 @@ func (s *Sink) verify(ctx context.Context, need uint64) (*view, error) {
 			return v, nil
 		}
 	}
-	return nil, sinks.Reopen(fmt.Errorf("%s was emptied, replaced or put back from a copy while it was open: it is looked at anew", s.cfg.Destination))
+	return nil, sinks.Reopen(fmt.Errorf("%s was emptied, replaced or restored from a backup while the sink was open; the sink will reopen it", s.cfg.Destination))
 }
 
 func (s *Sink) fenced(v *view) error {

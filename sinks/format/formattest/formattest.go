@@ -1,4 +1,5 @@
-// Package formattest reads the files of package format back, for the tests of sinks.
+// Package formattest reads the files that package format writes, so that the tests of sinks can
+// check their content.
 package formattest
 
 import (

@@ -1,16 +1,17 @@
-// Package crosstest is the suite that crosses record formats with the sinks that have columns.
-//
-// From a seed it draws a story: a schema with compatible changes, a set of transforms, and batches that
-// mix the schema's versions. It encodes the story in each format, delivers it, and checks that:
-//
+// Package crosstest is a test suite that checks each record format against the sinks that have
+// columns.
+// From a seed, it randomly generates a scenario that consists of a schema with compatible changes,
+// a set of transforms, and batches that mix the schema's versions. It encodes the scenario in each
+// format, delivers it, and checks that:
 //   - no record is refused;
-//   - each value is in its column or else in the rest column, and a row has nothing more;
+//   - each value is stored in its own column or in the rest column, and a row contains nothing
+//     else;
 //   - a renamed field keeps its column;
-//   - no hidden value occurs anywhere in the destination;
-//   - the reader of an audit finds no difference.
+//   - no hidden value appears anywhere in the destination;
+//   - the sink's audit reader finds no differences.
 //
-// The oracle uses neither Forebay's decoders nor its transforms. A sink's test describes the sink in a
-// [Sink] and calls [Run].
+// The expected results are computed without Forebay's decoders or transforms. To run the suite, a
+// sink's test describes the sink in a [Sink] and calls [Run].
 package crosstest
 
 import (

@@ -1,5 +1,5 @@
-// Package deletion builds the statements that delete the rows which a rewind delivers again. It does
-// no I/O.
+// Package deletion builds the SQL statements that delete the rows whose records a rewind will
+// redeliver. It performs no I/O.
 package deletion
 
 import (
@@ -78,7 +78,7 @@ type Table struct {
 func (t Table) Untraceable(again sinks.Redelivery) string {
 	switch {
 	case t.Combines:
-		return "a row combines many records"
+		return "each row combines several records"
 	case t.Partition == "" || t.Offset == "":
 		return "the table has no columns for partition and offset"
 	case t.TextOffsets:
@@ -88,7 +88,7 @@ func (t Table) Untraceable(again sinks.Redelivery) string {
 	for _, topic := range again.Topics {
 		key := strings.ToLower(t.topicCondition(topic)) // a collation may ignore case
 		if other, twice := seen[key]; twice {
-			return fmt.Sprintf("no column tells topic %s from %s", other, topic)
+			return fmt.Sprintf("no column distinguishes topic %s from topic %s", other, topic)
 		}
 		seen[key] = topic
 	}
@@ -109,16 +109,17 @@ func (t Table) Removal(again sinks.Redelivery) (r sinks.Removal) {
 	switch why := t.Untraceable(again); {
 	case len(again.Spans) == 0:
 	case why != "" && !again.Whole:
-		r.Note = "No statement deletes just the rows that come again, because " + why + ". " + t.Instead
+		r.Note = "No statement can delete only the rows that will be redelivered, because " + why + ". " + t.Instead
 	case why != "":
 		r.Statements = []string{deletion + ";"}
-		r.Note = "The statement empties the table, because " + why + ". All records of this log come again. Rows from other sources do not."
+		r.Note = "The statement deletes every row in the table, because " + why +
+			". All records from this log will be redelivered, but rows from other sources will not be restored."
 	default:
 		for _, condition := range t.Conditions(again.Spans) {
 			r.Statements = append(r.Statements, deletion+" WHERE\n     "+condition+";")
 		}
 		if t.Topic == "" {
-			r.Note = "No column holds the topic. The statement is right only if all rows are of topic " + again.Spans[0].Topic + "."
+			r.Note = "The table has no column for the topic, so the statement is correct only if all rows came from topic " + again.Spans[0].Topic + "."
 		}
 	}
 	return r

@@ -1,5 +1,6 @@
-// Package placeholder is the one table of the names in braces that paths, indexes and URLs take.
-// Each of those escapes the values in its own way.
+// Package placeholder is the single definition of the placeholders, such as {topic}, that can be
+// used in paths, index names and URLs. Each of those users escapes the substituted values in its
+// own way.
 package placeholder
 
 import (
@@ -44,7 +45,7 @@ func Parse(name string) (f Field, column string, err error) {
 	if i := slices.Index(names, name); i >= int(Topic) {
 		return Field(i), "", nil
 	}
-	return None, "", fmt.Errorf("has {%s}: want {%s}, {column.NAME} or {meta.NAME}", name, strings.Join(names[Topic:], "}, {"))
+	return None, "", fmt.Errorf("contains the unknown placeholder {%s}: expected {%s}, {column.NAME} or {meta.NAME}", name, strings.Join(names[Topic:], "}, {"))
 }
 
 // IsTime tells whether the field is a part of a time.

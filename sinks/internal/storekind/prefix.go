@@ -24,10 +24,10 @@ var badFolder = regexp.MustCompile(`(^|/)\.{0,2}/|[\x00-\x1f\\]`)
 func ValidatePrefixes(report setting.Report, prefix, state string) {
 	for i, path := range []string{prefix, state} {
 		if len(path) > maxPrefix || badFolder.MatchString(Folder(path)) {
-			report([]string{"prefix", "statePrefix"}[i], `%q is not a folder: want a relative path of at most %d bytes, such as "raw/clicks"`, path, maxPrefix)
+			report([]string{"prefix", "statePrefix"}[i], `%q is not a valid folder: expected a relative path of at most %d bytes, such as "raw/clicks"`, path, maxPrefix)
 		}
 	}
 	if state != "" && strings.HasPrefix(Folder(state), Folder(prefix)) {
-		report("statePrefix", `%q lies within prefix, where loaders would read it: want two separate folders, such as "clicks" and "state/clicks"`, state)
+		report("statePrefix", `%q is inside prefix, where data loaders would read the state objects: use two separate folders, such as "clicks" and "state/clicks"`, state)
 	}
 }

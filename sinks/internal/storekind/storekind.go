@@ -1,4 +1,5 @@
-// Package storekind holds what the kinds for stores have in common.
+// Package storekind contains the settings, validation and read-back helpers that the sink kinds for
+// object stores have in common.
 package storekind
 
 import (

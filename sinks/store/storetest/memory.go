@@ -1,5 +1,5 @@
-// Package storetest holds a store in memory, and runs sinktest on any store with faults at each of
-// its calls.
+// Package storetest provides an in-memory object store, and runs the sinktest suite against any
+// store while injecting faults into each of the store's calls.
 package storetest
 
 import (
