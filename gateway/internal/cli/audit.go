@@ -142,7 +142,7 @@ func auditTable(t *terminal.Table, report *audit.Report) {
 		}
 		for _, u := range check.Unproved {
 			if len(u.Keys) > 0 {
-				t.Wrapped("  not verified: ", fmt.Sprintf("%s (%d): %s", u.What, u.Count, auditKeys(u.Keys, u.Count)))
+				t.Wrapped("  not verified: ", fmt.Sprintf("%s (%d): %s", u.Meaning(), u.Count, auditKeys(u.Keys, u.Count)))
 			}
 		}
 		for _, note := range check.Notes {
