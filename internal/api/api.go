@@ -374,6 +374,22 @@ type SinkResumed struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
+// ResumePreview reports what resuming a sink would do.
+type ResumePreview struct {
+	Sink string `json:"sink"`
+	// DryRun is always true.
+	DryRun bool `json:"dryRun"`
+	// Paused is true if the sink is currently paused in at least one lane.
+	Paused bool `json:"paused"`
+	// Batches is the number of batches in the log that are waiting for the sink.
+	Batches uint64 `json:"batches"`
+	// FromKafka is true if the sink would backfill its next records from Kafka.
+	FromKafka bool `json:"fromKafka"`
+	// NewMapping is true if the sink would switch to a changed mapping in the configuration file.
+	NewMapping bool     `json:"newMapping"`
+	Warnings   []string `json:"warnings"`
+}
+
 // Discard is the request body of parked/discard. Set either IDs or All.
 type Discard struct {
 	Lane uint32   `json:"lane"`

@@ -116,6 +116,7 @@ func (p *program) sinkResumeCommand() *cobra.Command {
 	var (
 		r       remote
 		accepts api.SinkResumption
+		dryRun  bool
 	)
 	c := &cobra.Command{
 		Use:   "resume NAME",
@@ -135,14 +136,24 @@ writes those records a second time.
 
 A detached sink consumes its records directly from Kafka, starting where it left
 off. It stops if Kafka has already deleted some of them. With --accept-missing,
-it then continues without those records.`,
+it then continues without those records.
+
+With --dry-run, the command runs its checks and reports what it would do, but
+changes nothing. It fails if the sink could not be resumed. It does not attempt
+a delivery, so it cannot predict whether the destination will accept the batch.`,
 		Example: `  # Resume the sink orders
   forebay sinks resume orders
+
+  # Check first whether a rewound sink can be resumed
+  forebay sinks resume orders --dry-run
 
   # Resume it even though its destination is missing delivered batches
   forebay sinks resume orders --accept-missing`,
 		Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
+			if dryRun {
+				return p.previewResume(c.Context(), &r, args[0], accepts)
+			}
 			result, words := map[string]any{"sink": args[0], "paused": false}, "sink %s resumed"
 			if accepts.AcceptMissing {
 				result["acceptedMissing"], words = true, "sink %s resumed; any records missing from its destination are skipped"
@@ -161,6 +172,7 @@ it then continues without those records.`,
 		},
 	}
 	r.register(p, c)
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "run the checks and report what would happen, without resuming the sink")
 	c.Flags().BoolVar(&accepts.AcceptRepeats, "accept-repeats", false, "resume after a rewind even if the destination may still contain the redelivered records")
 	c.Flags().BoolVar(&accepts.AcceptRefusals, "accept-refusals", false, "allow a rewound or backfilling sink to drop records that it previously accepted")
 	c.Flags().BoolVar(&accepts.AcceptMissing, "accept-missing", false, "resume even if the destination is missing delivered batches, which are not redelivered")

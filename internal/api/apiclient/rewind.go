@@ -23,6 +23,12 @@ func (c *Client) ResumeSink(ctx context.Context, name string, accepts api.SinkRe
 	return call[api.SinkResumed](ctx, c, http.MethodPost, "/api/v1/sinks/"+url.PathEscape(name)+"/resume", accepts)
 }
 
+// PreviewResume reports what ResumeSink would do. It has a route of its own, because a node of 0.5
+// ignores unknown fields in a resume request, and would resume the sink.
+func (c *Client) PreviewResume(ctx context.Context, name string, accepts api.SinkResumption) (api.ResumePreview, error) {
+	return call[api.ResumePreview](ctx, c, http.MethodPost, "/api/v1/sinks/"+url.PathEscape(name)+"/resume/preview", accepts)
+}
+
 // RepairSink rewinds a sink, deletes its rows and resumes it. It returns when they are back.
 func (c *Client) RepairSink(ctx context.Context, name string, order api.RewindOrder, progress func(string)) (none api.SinkRepaired, _ error) {
 	answer, err := c.send(ctx, http.MethodPost, "/api/v1/sinks/"+url.PathEscape(name)+"/repair", order, 0)

@@ -206,6 +206,25 @@ func (l *LaneState) AcceptMissing(name string) bool {
 	return inDestination || inKafka
 }
 
+// Missing describes the losses that AcceptMissing would accept.
+func (l *LaneState) Missing(name string) (reasons []string) {
+	for _, s := range []*shortages{&l.shortages, &l.losses} {
+		if reason, short := s.reason(name); short {
+			reasons = append(reasons, reason)
+		}
+	}
+	return reasons
+}
+
+func (s *shortages) reason(name string) (reason string, short bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now := s.of[name]; now != nil {
+		return now.reason, true
+	}
+	return "", false
+}
+
 func (s *shortages) accept(name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -67,9 +67,13 @@ func (ops *Sinks) ResumeSink(ctx context.Context, name string, accepts api.SinkR
 		needless = needless && !done.Lacked && !done.Rewound
 	}
 	if needless {
-		return report, forward.Refuse(api.ErrConflict, "the destination of sink %q is not known to be missing any delivered batches, so no loss was accepted", name)
+		return report, errNothingMissing(name)
 	}
 	return report, nil
+}
+
+func errNothingMissing(sink string) error {
+	return forward.Refuse(api.ErrConflict, "the destination of sink %q is not known to be missing any delivered batches, so no loss was accepted", sink)
 }
 
 func (local sinkLane) pauseSink(ctx context.Context, p sinkPause) (done sinkPaused, err error) {

@@ -180,6 +180,27 @@ func (ops *Mappings) pending(ctx context.Context, name string) (*config.Sink, er
 	return remapped(inForce, file.Sinks[name])
 }
 
+// mappingPreview describes what a resume would do with a sink's mapping.
+type mappingPreview struct {
+	changed bool
+	// rejected is the reason why this node would keep its current mapping.
+	rejected error
+	// elsewhere is the reason why another node might not end up with the same mapping.
+	elsewhere error
+}
+
+func (ops *Mappings) preview(ctx context.Context, name string) mappingPreview {
+	settings, err := ops.pending(ctx, name)
+	if err != nil {
+		return mappingPreview{rejected: err}
+	}
+	version := ops.InForce.Setup().Versions[name]
+	return mappingPreview{
+		changed:   version != nil && settings != version.Remap.Load().Settings,
+		elsewhere: ops.checkFiles(ctx, name, destinations.MappingChecksum(settings)),
+	}
+}
+
 func (ops *Mappings) writeChecksum(ctx context.Context, name string, out io.Writer) error {
 	settings, err := ops.pending(ctx, name)
 	if err == nil {

@@ -214,31 +214,66 @@ func sameRewind(lanes []Answer) bool {
 	})
 }
 
-// Release checks that a rewound sink may go on, and records that in all lanes. The caller then
-// ends the pause.
+// Release checks that a rewound sink may resume, and records that in all lanes. The caller has made
+// the nodes reread the mapping, and ends the pause afterwards.
 func (s Sink) Release(ctx context.Context, accepts api.SinkResumption) (report api.SinkResumed, _ error) {
-	lanes, err := s.all(ctx, Request{Verb: look})
-	switch {
-	case err != nil:
+	lanes, err := s.lookAtCompleteRewind(ctx)
+	if err != nil {
 		return report, err
-	case slices.ContainsFunc(lanes, undoing):
-		return report, s.errUndoing()
-	case !sameRewind(lanes):
-		return report, conflict("sink %s is only partly rewound: run the interrupted command again, or undo it with `forebay sinks rewind %[1]s --undo`", s.Name)
 	}
 	for _, l := range lanes {
 		if l.Rejected != "" {
-			return report, conflict("sink %s remains paused, because it would write with its previous mapping: %s", s.Name, l.Rejected)
+			return report, s.errPreviousMapping(l.Rejected)
 		}
 	}
-	q := Request{Verb: release, ID: lanes[0].Rewind.ID, Anew: lanes[0].Rewind.Anew}
-	if !partlyResumed(lanes) { // otherwise the check has passed, and new rows may be there
-		if q.Anew, err = s.check(ctx, lanes, accepts, &report); err != nil {
-			return report, err
-		}
+	q, err := s.releaseRequest(ctx, lanes, accepts, &report)
+	if err != nil {
+		return report, err
 	}
 	_, err = s.all(ctx, q)
 	return report, err
+}
+
+// CheckRelease runs the checks of Release, and changes nothing. The nodes have not reread the
+// mapping, so the caller passes the reason, if any, why they would reject it.
+func (s Sink) CheckRelease(ctx context.Context, accepts api.SinkResumption, rejected error) (report api.SinkResumed, _ error) {
+	lanes, err := s.lookAtCompleteRewind(ctx)
+	if err != nil {
+		return report, err
+	}
+	if rejected != nil {
+		return report, s.errPreviousMapping(api.OneLine(rejected))
+	}
+	_, err = s.releaseRequest(ctx, lanes, accepts, &report)
+	return report, err
+}
+
+// lookAtCompleteRewind surveys the lanes, and fails if a rewind or its undo was interrupted.
+func (s Sink) lookAtCompleteRewind(ctx context.Context) ([]Answer, error) {
+	lanes, err := s.all(ctx, Request{Verb: look})
+	switch {
+	case err != nil:
+		return nil, err
+	case slices.ContainsFunc(lanes, undoing):
+		return nil, s.errUndoing()
+	case !sameRewind(lanes):
+		return nil, conflict("sink %s is only partly rewound: run the interrupted command again, or undo it with `forebay sinks rewind %[1]s --undo`", s.Name)
+	}
+	return lanes, nil
+}
+
+func (s Sink) errPreviousMapping(why string) error {
+	return conflict("sink %s remains paused, because it would write with its previous mapping: %s", s.Name, why)
+}
+
+// releaseRequest checks the destination, and returns the request that releases the sink.
+func (s Sink) releaseRequest(ctx context.Context, lanes []Answer, accepts api.SinkResumption, report *api.SinkResumed) (q Request, err error) {
+	q = Request{Verb: release, ID: lanes[0].Rewind.ID, Anew: lanes[0].Rewind.Anew}
+	if partlyResumed(lanes) { // the check has already passed, and new rows may be there
+		return q, nil
+	}
+	q.Anew, err = s.check(ctx, lanes, accepts, report)
+	return q, err
 }
 
 // check refuses repeats and holes that the operator has not accepted. anew is true if the table

@@ -60,6 +60,10 @@ func (n *wholeNode) RewindSink(_ context.Context, name string, _ api.RewindOrder
 	return api.SinkRewound{Sink: name}, nil
 }
 
+func (n *wholeNode) PreviewResume(_ context.Context, name string, _ api.SinkResumption) (api.ResumePreview, error) {
+	return api.ResumePreview{Sink: name, DryRun: true, Warnings: []string{}}, nil
+}
+
 func (n *wholeNode) ResumeSink(ctx context.Context, name string, _ api.SinkResumption) (api.SinkResumed, error) {
 	return api.SinkResumed{}, n.PauseSink(ctx, name, false)
 }

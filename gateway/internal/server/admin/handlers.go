@@ -85,7 +85,11 @@ func servePause(sinks SinkControl) endpoint {
 func serveResume(sinks SinkControl) endpoint {
 	rewinder, rewinds := sinks.(Rewinder)
 	return func(r *http.Request) (any, error) {
-		var body api.SinkResumption
+		var body struct {
+			api.SinkResumption
+			// Other routes have this field, so a caller who sends it does not expect a change.
+			DryRun bool `json:"dryRun"`
+		}
 		text, err := io.ReadAll(r.Body)
 		if err == nil && len(bytes.TrimSpace(text)) > 0 {
 			err = json.Unmarshal(text, &body)
@@ -93,8 +97,10 @@ func serveResume(sinks SinkControl) endpoint {
 		switch {
 		case err != nil:
 			return nil, invalid("cannot parse the request body: " + err.Error())
+		case body.DryRun:
+			return nil, invalid(`this route does not support "dryRun"; add /preview to the path instead`)
 		case rewinds:
-			return rewinder.ResumeSink(r.Context(), r.PathValue("name"), body)
+			return rewinder.ResumeSink(r.Context(), r.PathValue("name"), body.SinkResumption)
 		case body.AcceptMissing:
 			return struct{}{}, sinks.AcceptMissing(r.Context(), r.PathValue("name"))
 		}

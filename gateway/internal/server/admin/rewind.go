@@ -20,6 +20,8 @@ type Rewinder interface {
 	RepairSink(ctx context.Context, name string, order api.RewindOrder, progress func(string)) (api.SinkRepaired, error)
 	// ResumeSink lets a sink go on, in all lanes.
 	ResumeSink(ctx context.Context, name string, accepts api.SinkResumption) (api.SinkResumed, error)
+	// PreviewResume runs the checks of ResumeSink, and changes nothing.
+	PreviewResume(ctx context.Context, name string, accepts api.SinkResumption) (api.ResumePreview, error)
 }
 
 func rewindRoutes(node Node) []Route {
@@ -44,6 +46,15 @@ func rewindRoutes(node Node) []Route {
 			"streaming the progress and the result or error as server-sent events.",
 		Body: api.RewindOrder{To: "oldest", DryRun: true}, Answer: Media(eventType),
 		Serve: serveRepair(rewinder),
+	}, {
+		Pattern: "POST /api/v1/sinks/{name}/resume/preview", Summary: "Reports what resuming a sink would do, without changing anything.",
+		Body: api.SinkResumption{}, Answer: api.ResumePreview{},
+		Serve: withBody(func(r *http.Request, accepts api.SinkResumption) (any, error) {
+			if !able {
+				return nil, api.ErrNotFound
+			}
+			return rewinder.PreviewResume(r.Context(), r.PathValue("name"), accepts)
+		}),
 	}}
 }
 
