@@ -57,7 +57,7 @@ func (d auditHarness) loseLogAndAdopt() {
 	d.t.Helper()
 	d.must(os.RemoveAll(d.path("data")))
 	var out bytes.Buffer
-	if (&program{out: &out, err: &out}).run(d.t.Context(), []string{"operator", "adopt", "-c", d.path("forebay.toml")}) != exitOK {
+	if (&program{out: &out, err: &out}).run(bounded(d.t), []string{"operator", "adopt", "-c", d.path("forebay.toml")}) != exitOK {
 		d.t.Fatal(&out)
 	}
 }

@@ -41,7 +41,7 @@ func TestAuditProvesNoMoreThanItCompared(t *testing.T) {
 
 	d.must(os.RemoveAll(d.path("data")))
 	var out bytes.Buffer
-	if (&program{out: &out, err: &out}).run(t.Context(), []string{"operator", "adopt", "-c", d.path("forebay.toml")}) != exitOK {
+	if (&program{out: &out, err: &out}).run(bounded(t), []string{"operator", "adopt", "-c", d.path("forebay.toml")}) != exitOK {
 		t.Fatal(&out)
 	}
 	d.produce(0, "3")
@@ -83,7 +83,7 @@ picky.mapping.value = "string(int(value))"
 		d.must(os.WriteFile(d.path("replay.toml"), []byte(elsewhere), 0o600))
 		var out bytes.Buffer
 		args := []string{"replay", "-c", d.path("replay.toml"), "--sink", sink, "--from", "oldest", "--as-delivered"}
-		if (&program{out: &out, err: &out}).run(t.Context(), args) != exitOK {
+		if (&program{out: &out, err: &out}).run(bounded(t), args) != exitOK {
 			t.Fatal(&out)
 		}
 		d.moveBatches(d.path("new-"+sink), d.path(sink))

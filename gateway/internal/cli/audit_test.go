@@ -35,7 +35,7 @@ func (d auditHarness) says(code int, flags string, patterns ...string) {
 	await.Success(d.t, "the audit", func() error {
 		var out bytes.Buffer
 		args := append([]string{"audit", "-c", d.path("forebay.toml")}, strings.Fields(flags)...)
-		if got := (&program{out: &out, err: &out}).run(d.t.Context(), args); got != code {
+		if got := (&program{out: &out, err: &out}).run(bounded(d.t), args); got != code {
 			d.t.Fatalf("exit code %d, want %d:\n%s", got, code, &out)
 		}
 		for _, pattern := range patterns {

@@ -142,7 +142,7 @@ func TestMappingTestReadsTheLog(t *testing.T) {
 	try := func(flags ...string) string {
 		var out, errs bytes.Buffer
 		args := append([]string{"mapping", "test", "-c", d.path("forebay.toml"), "--sink", "files"}, flags...)
-		if code := (&program{out: &out, err: &errs}).run(t.Context(), args); code != exitOK {
+		if code := (&program{out: &out, err: &errs}).run(bounded(t), args); code != exitOK {
 			return errs.String()
 		}
 		return strings.Join(strings.Fields(out.String()), " ")

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime/pprof"
 	"slices"
 	"strings"
 	"sync"
@@ -32,6 +33,15 @@ import (
 
 // patience bounds every wait of these tests.
 const patience = 30 * time.Second
+
+// bounded returns the context for a command that must finish. Without a limit, a command that waits
+// forever, or a node that starts although it should fail, would stall the whole package until its
+// timeout, and its output would be lost.
+func bounded(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), await.Patience)
+	t.Cleanup(cancel)
+	return ctx
+}
 
 // harness has a fake Kafka, a node that may be running, and runs commands against that node.
 type harness struct {
@@ -137,8 +147,15 @@ func (d *harness) start() (stop func()) {
 	}()
 	stop = sync.OnceFunc(func() {
 		cancel()
-		if code := <-ended; code != exitOK {
-			d.t.Errorf("run ended with %d:\n%s", code, log.String())
+		select {
+		case code := <-ended:
+			if code != exitOK {
+				d.t.Errorf("run ended with %d:\n%s", code, log.String())
+			}
+		case <-time.After(await.Patience):
+			var stacks strings.Builder
+			_ = pprof.Lookup("goroutine").WriteTo(&stacks, 1)
+			d.t.Errorf("the node did not stop:\n%s", &stacks)
 		}
 	})
 	d.t.Cleanup(stop)
@@ -208,7 +225,7 @@ func (d *harness) command(line string) (out, errs string, code int) {
 	if !strings.Contains(line, "wal ") && !strings.Contains(line, "validate") && args[0] != "audit" {
 		args = append(args, "--addr", d.address)
 	}
-	code = (&program{out: &stdout, err: &stderr, extra: d.extra}).run(d.t.Context(), args)
+	code = (&program{out: &stdout, err: &stderr, extra: d.extra}).run(bounded(d.t), args)
 	return stdout.String(), stderr.String(), code
 }
 
@@ -353,7 +370,7 @@ func TestARunThatFailsSaysItOnce(t *testing.T) {
 				t.Fatal(err)
 			}
 			var out, log bytes.Buffer
-			code := (&program{out: &out, err: &log}).run(t.Context(), []string{"run", "--config", d.path("forebay.toml")})
+			code := (&program{out: &out, err: &log}).run(bounded(t), []string{"run", "--config", d.path("forebay.toml")})
 			if code != c.code || strings.Count(log.String(), c.words) != 1 || out.Len() > 0 {
 				t.Errorf("exit code %d, want %d; %q must be said once:\n%s%s", code, c.code, c.words, log.String(), out.String())
 			}

@@ -157,7 +157,7 @@ func (n *postNode) awaitReady() {
 func (g *postGateway) command(args ...string) string {
 	g.t.Helper()
 	var out bytes.Buffer
-	if code := (&program{out: &out, err: &out}).run(g.t.Context(), args); code != 0 {
+	if code := (&program{out: &out, err: &out}).run(bounded(g.t), args); code != 0 {
 		g.t.Fatalf("forebay %s: exit code %d\n%s", strings.Join(args, " "), code, &out)
 	}
 	return out.String()

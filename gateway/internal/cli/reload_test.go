@@ -116,7 +116,7 @@ func TestAReloadFindsTheNodeInItsFile(t *testing.T) {
 	defer cancel()
 	reload := func(file string) (string, int) {
 		var out bytes.Buffer
-		code := (&program{out: &out, err: &out}).run(t.Context(), []string{"config", "reload", "-c", file})
+		code := (&program{out: &out, err: &out}).run(bounded(t), []string{"config", "reload", "-c", file})
 		return out.String(), code
 	}
 	d.await("a reload", func() bool { _, code := reload(d.path("forebay.toml")); return code == exitOK })

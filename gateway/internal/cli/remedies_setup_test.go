@@ -61,7 +61,7 @@ func TestRemediesForAnotherProcess(t *testing.T) {
 		{"or set another node.dataDir", d.path("data"), d.path("other")},
 	} {
 		var log bytes.Buffer
-		code := (&program{out: &log, err: &log}).run(t.Context(), []string{"run", "-c", d.path("forebay.toml")})
+		code := (&program{out: &log, err: &log}).run(bounded(t), []string{"run", "-c", d.path("forebay.toml")})
 		if code != exitTryAgain || !strings.Contains(log.String(), c.says) {
 			t.Errorf("exit code %d\n%s", code, log.String())
 		}

@@ -28,8 +28,9 @@ func commandsIn(message string) []string {
 // directory than the test, as an operator's would.
 func shell(t *testing.T, command string) (out string, code int) {
 	t.Helper()
-	sh := exec.CommandContext(t.Context(), "sh", "-c", command)
+	sh := exec.CommandContext(bounded(t), "sh", "-c", command)
 	sh.Dir = t.TempDir()
+	sh.WaitDelay = patience // a child of the killed shell may keep the pipe open
 	text, err := sh.CombinedOutput()
 	if sh.ProcessState == nil {
 		t.Fatal(err)
@@ -42,7 +43,7 @@ func (d *harness) fails() string {
 	d.t.Helper()
 	d.anywhere()
 	var log bytes.Buffer
-	if code := (&program{out: &log, err: &log}).run(d.t.Context(), []string{"run", "-c", d.path("forebay.toml")}); code != exitFailure {
+	if code := (&program{out: &log, err: &log}).run(bounded(d.t), []string{"run", "-c", d.path("forebay.toml")}); code != exitFailure {
 		d.t.Fatalf("run ended with %d:\n%s", code, log.String())
 	}
 	lines := strings.Split(strings.TrimSpace(log.String()), "\n")

@@ -169,7 +169,7 @@ func forebay(t *testing.T, stdin string, args ...string) (code int, out, say str
 	t.Helper()
 	var stdout, stderr bytes.Buffer
 	p := &program{in: strings.NewReader(stdin), out: &stdout, err: &stderr}
-	code = p.run(t.Context(), args)
+	code = p.run(bounded(t), args)
 	return code, stdout.String(), stderr.String()
 }
 

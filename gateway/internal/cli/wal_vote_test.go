@@ -57,7 +57,7 @@ func TestANodeGoesOnWithoutItsTermAndVote(t *testing.T) {
 		}
 		d.anywhere()
 		var log bytes.Buffer
-		if code := (&program{out: &log, err: &log}).run(t.Context(), []string{"run", "-c", d.path("forebay.toml")}); code != exitFailure ||
+		if code := (&program{out: &log, err: &log}).run(bounded(t), []string{"run", "-c", d.path("forebay.toml")}); code != exitFailure ||
 			!strings.Contains(log.String(), c.says) || !strings.Contains(log.String(), "`forebay wal repair -c "+d.path("forebay.toml")+"`") {
 			t.Fatalf("%s: run ends with %d:\n%s", c.name, code, log.String())
 		}
