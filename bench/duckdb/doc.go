@@ -1,9 +1,10 @@
-// Package duckdb measures the way from JSON, Avro and Protobuf to typed Parquet, beside DuckDB. `make bench-typed`
-// runs it. It holds no product code.
+// Package duckdb measures the conversion of JSON, Avro and Protobuf to typed Parquet, and compares
+// Forebay with DuckDB. Run it with `make bench-typed`. It contains no product code.
 //
-// Both read the same file of lines, know the types, compress with snappy and sync their output.
-// Forebay's side is one delivery of the file sink, without Kafka and the log. In another row, a
-// running node delivers from its log. Each run has a process of its own, whose start is not timed.
+// Both programs read the same line-delimited file, know the column types in advance, compress with
+// snappy and sync their output. Forebay is measured as a single delivery to the file sink, without
+// Kafka and the log. A separate row measures a running node that delivers from its log. Each run
+// uses its own process, whose startup is not timed.
 //
-// `make bench-size` compares the sizes of Parquet files with pyarrow's.
+// `make bench-size` compares the size of Forebay's Parquet files with those that pyarrow writes.
 package duckdb

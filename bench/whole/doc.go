@@ -1,61 +1,68 @@
-// Package whole measures the whole program from Kafka into files, with a real broker on the same
-// machine.
+// Package whole benchmarks the whole program as it copies records from Kafka into files, with a
+// real broker on the same machine.
 //
 // `make bench` measures Forebay alone:
 //
-//   - curves_test.go: its cost with more partitions, sinks, bytes and so on;
-//   - spread_test.go: its cost with more partitions and topics, beside a bare consumer's;
-//   - pairs_test.go: a plain and a demanding setting in turns, beside earlier releases;
-//   - commits_test.go: the pauses of the group's commits through kills;
-//   - recovery_test.go: its restart with gigabytes in the log;
+//   - curves_test.go: how its cost grows with the number of partitions, sinks, bytes and so on;
+//   - spread_test.go: how its cost grows with partitions and topics, compared with a bare consumer;
+//   - pairs_test.go: a simple and a demanding configuration, run alternately and compared with
+//     earlier releases;
+//   - commits_test.go: how long the consumer group's commits pause when nodes are killed;
+//   - recovery_test.go: the time to restart with gigabytes in the log;
 //   - latency_test.go: the latency of records at a given load;
 //   - profile.go: the CPU time of each stage.
 //
-// `make bench-replay` runs replay_test.go: a replay beside that restart, and the delay of one sink
-// while another is rewound. `make bench-backfill` runs backfill_test.go: a backfill beside the
-// ordinary intake of the same history.
+// `make bench-replay` runs replay_test.go, which compares a replay with that restart, and measures
+// the delay of one sink while another is rewound. `make bench-backfill` runs backfill_test.go,
+// which compares a backfill with normal ingestion of the same records.
 //
 // # Peers
 //
-// `make peers` compares it with other programs that copy records from Kafka into files: Kafka
-// Connect, Flume with its file channel, and Spark's receiver with its log. All drain the same
-// topic in turns, for several rounds. Each scenario gives one table. Only the ratios count.
+// `make peers` compares Forebay with other programs that copy records from Kafka into files: Kafka
+// Connect, Flume with its file channel, and Spark's receiver with its write-ahead log. The programs
+// take turns consuming the same topic, for several rounds. Each scenario produces one table, in
+// which only the ratios are meaningful.
 //
 // # The clock
 //
-// The clock starts when the broker has sent the first half MiB of records, by the broker's own
-// count. It stops when the last record is in the peer's files, under their final names. So nobody
-// pays for starting a virtual machine, which has the column "start". Nobody gains by fetching long
-// before writing either. The column "durable" says whether the bytes are on disk by then.
+// The clock starts when the broker's own counter shows that it has sent the first half MiB of
+// records. It stops when the last record is in the peer's files, and the files have their final
+// names. As a result, no peer is charged for starting a virtual machine (the "start" column reports
+// that time), and no peer gains by fetching long before it writes. The "durable" column shows
+// whether the bytes are on disk when the clock stops.
 //
-// CPU time covers all threads of the peer's processes while the clock runs. The figure in brackets
-// includes the start. The broker's CPU time is not counted, but it shares the machine. Memory is
-// the peak resident memory, summed over the processes. "Written" is the bytes written to disk per
-// byte of the records' values.
+// CPU time covers all threads of the peer's processes while the clock runs, and the figure in
+// brackets includes startup. The broker's CPU time is not counted, although the broker shares the
+// machine. Memory is the peak resident memory, summed over the processes. "Written" is the number
+// of bytes written to disk per byte of record values.
 //
-// Each record holds its number, so the files show how many records were lost or repeated.
+// Each record contains its sequence number, so the files reveal how many records were lost or
+// duplicated.
 //
 // # Into PostgreSQL
 //
-// `make bench-jdbc` runs jdbc_test.go. Forebay and Debezium's JDBC sink take turns to append the
-// same records to equal tables with a primary key. Each first copies some records to warm up. The
-// timed ones then wait in an open Kafka transaction. The clock runs from its commit to the last
-// row, so it covers Forebay's intake and log, but no start and no producer. A second test does
-// the same with change events. It has no deletes, so that the peer can fill its batches.
+// `make bench-jdbc` runs jdbc_test.go. Forebay and Debezium's JDBC sink take turns appending the
+// same records to identical tables with a primary key. Each program first copies some records to
+// warm up. The timed records then wait in an open Kafka transaction. The clock runs from the commit
+// of that transaction until the last row is written, so it covers Forebay's ingestion and log, but
+// neither startup nor the producer. A second test does the same with change events. It contains no
+// deletes, so that the peer can fill its batches.
 //
 // # Into Iceberg
 //
-// `make bench-iceberg` runs iceberg_test.go in the same way, beside iceberg-kafka-connect. Both
-// commit every two seconds to equal tables on the file system, with zstd. The clock stops at the
-// commit of the last row. `make bench-runs` runs runs_test.go: peak memory by the size of a run.
+// `make bench-iceberg` runs iceberg_test.go, which uses the same method to compare Forebay with
+// iceberg-kafka-connect. Both commit every two seconds to identical tables on the file system, with
+// zstd compression. The clock stops when the last row is committed. `make bench-runs` runs
+// runs_test.go, which measures peak memory for different sizes of a run.
 //
-// `make bench-merge` runs merge_test.go. Spark fills two equal tables. Forebay applies change events
-// to one, and its clock runs from Kafka to the commit. Spark merges the same events into the other,
-// from a table of changes. Neither the filling of that table nor the start of Spark is counted.
+// `make bench-merge` runs merge_test.go. Spark first fills two identical tables. Forebay applies
+// change events to one of them, and is timed from Kafka to the commit. Spark merges the same events
+// into the other, reading them from a table of changes. Neither the time to fill that table nor
+// Spark's startup is counted.
 //
 // # Files
 //
-// scenario.go defines the topics, and peer.go the participants. forebay.go, connect.go, flume.go,
-// spark.go and limits.go start them. watch.go runs and measures them, and count.go checks the
-// records. table.go and plot.go show the results.
+// scenario.go defines the topics, and peer.go defines the participants, which forebay.go,
+// connect.go, flume.go, spark.go and limits.go start. watch.go runs and measures the participants,
+// and count.go verifies the records. table.go and plot.go present the results.
 package whole

@@ -1,5 +1,6 @@
-// Package orders makes the records of the benchmarks with typed columns: JSON objects of 20 fields
-// and about 500 bytes. A record depends only on its number.
+// Package orders generates the records for the benchmarks with typed columns: JSON objects with 20
+// fields and a size of about 500 bytes. The content of a record depends only on its sequence
+// number.
 package orders
 
 import (

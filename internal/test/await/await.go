@@ -1,5 +1,6 @@
-// Package await lets a test wait for a condition that nothing announces. It works in real time and
-// in the virtual time of testing/synctest. Call it on the test's own goroutine.
+// Package await lets a test poll for a condition for which there is no notification. It works both
+// in real time and in the virtual time of testing/synctest. Call its functions only from the test's
+// own goroutine.
 package await
 
 import (

@@ -1,5 +1,5 @@
-// Package changes draws random changes of a table for tests of upserts. The table has the key id,
-// and the columns region, n and body.
+// Package changes generates random changes to a table, for tests of upserts. The table has the key
+// column id, and the columns region, n and body.
 package changes
 
 import (

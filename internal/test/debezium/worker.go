@@ -1,5 +1,5 @@
 // Package debezium runs the real Debezium in Kafka Connect, for tests and benchmarks. It also
-// holds events that Debezium has written, for tests that need no Java.
+// provides events that were recorded from Debezium, so that other tests can run without Java.
 package debezium
 
 import (

@@ -1,4 +1,4 @@
-// Package fakekafka works around faults of kfake, the in-process Kafka broker of the tests.
+// Package fakekafka works around defects in kfake, the in-process Kafka broker that the tests use.
 package fakekafka
 
 import (

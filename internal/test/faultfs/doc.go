@@ -1,16 +1,18 @@
-// Package faultfs is a FUSE file system for tests. It can lose unsynced changes on command, as a
-// power cut does. It also injects faults by rule, and records every change so that crash states
-// can be made offline.
+// Package faultfs is a FUSE file system for tests. On request, it discards unsynced changes in the
+// same way as a power failure. It also injects faults according to rules, and records every change
+// so that crash states can be reconstructed offline.
 //
 // # Durability
 //
-// Only what POSIX promises is durable:
+// A change is durable only if POSIX guarantees it:
 //
-//   - A file's bytes and size are durable after a sync of that file. fdatasync counts.
-//   - A created, renamed or unlinked name is durable after a sync of its directory. So a synced
-//     file in an unsynced directory is gone after a power cut.
-//   - A rename within one directory is atomic. A rename between two needs a sync of both.
-//   - Modes and times are durable at once.
+//   - A file's content and size are durable after that file has been synced. fdatasync is
+//     sufficient.
+//   - A created, renamed or unlinked name is durable after its directory has been synced. A synced
+//     file in an unsynced directory therefore disappears in a power failure.
+//   - A rename within one directory is atomic. A rename between two directories requires a sync of
+//     both.
+//   - Modes and timestamps are durable immediately.
 //
 // # Use
 //
@@ -21,17 +23,18 @@
 //	err = fs.Restore(ctx, faultfs.KeepTorn(seed))
 //	…start it again…
 //
-// The workload must run in another process. A process can deadlock if it maps a file that it
-// serves itself: a page fault may hold what the server needs. Plain reads and writes from the
-// serving process are fine.
+// The workload must run in a separate process. A process that memory-maps a file that it serves
+// itself can deadlock, because a page fault may hold a resource that the server needs. Ordinary
+// reads and writes from the serving process are safe.
 //
-// The kernel caches reads but not writes. Every write, sync and change of a name reaches this
-// package during the call. Reads from the page cache are not seen, so [FS.Inject] empties that
-// cache for a rule on reads. The kernel handles locks, which end with their process.
+// The kernel caches reads but not writes, so every write, sync and change of a name reaches this
+// package during the system call. Reads that the page cache serves do not reach it, so [FS.Inject]
+// drops that cache when a rule applies to reads. The kernel handles locks, and releases them when
+// their process exits.
 //
-// # Not modelled
+// # Not modeled
 //
-// Symbolic links, extended attributes, device files, moving a directory into another directory
-// (EXDEV), RENAME_EXCHANGE and hole punching. Space is counted by file size, so a hole takes as
-// much as data.
+// The package does not model symbolic links, extended attributes, device files, moving a directory
+// into another directory (EXDEV), RENAME_EXCHANGE or hole punching. Used space is calculated from
+// file sizes, so a hole occupies as much space as data.
 package faultfs

@@ -1,13 +1,14 @@
-// Command flatapi prints the Go API of the module in the current directory as one package without
-// imports, for .ci/api.
+// Command flatapi prints the Go API of the module in the current directory as a single package
+// without imports. The script .ci/api uses it.
 //
-// apidiff compares a type of another package only by its path and name. So it takes a type that
-// moved behind an alias for a break, and overlooks a field that an internal type lost. Within one
-// package it follows renamed types, and compares all their fields and methods.
+// apidiff compares a type from another package only by its path and name. It therefore reports a
+// breaking change when a type moves behind an alias, and misses a field that is removed from an
+// internal type. Within a single package, however, it follows renamed types and compares all their
+// fields and methods. The flattened package uses three forms of name:
 //
-//	Forebay_wal__Open                a name of an importable package
-//	forebay_internal_record__Batch   a type of ours that such a name reaches; it may be renamed
-//	Foreign_time__Duration           a type of another module; only its name counts
+//	Forebay_wal__Open                a name in an importable package
+//	forebay_internal_record__Batch   a Forebay type reachable from such a name; it may be renamed
+//	Foreign_time__Duration           a type from another module; only its name is compared
 package main
 
 import (

@@ -1,5 +1,5 @@
-// Package icebergrows reads an Iceberg table for tests, with none of the sink's code. The catalog
-// must need no login, and the table must lie on the file system.
+// Package icebergrows reads an Iceberg table for tests, without using any of the sink's code. The
+// catalog must not require authentication, and the table must be stored on the file system.
 package icebergrows
 
 import (

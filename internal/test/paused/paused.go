@@ -1,5 +1,5 @@
-// Package paused lets a test take the CPU away from its own process. Virtual time cannot do that,
-// because its timers are never late.
+// Package paused lets a test suspend its own process, as if the process were starved of CPU time.
+// Virtual time cannot simulate this, because its timers never fire late.
 package paused
 
 import (

@@ -1,5 +1,5 @@
-// Package pyspark runs Spark and pyiceberg on an Iceberg catalog, for tests and benchmarks.
-// .ci/install-readers installs them.
+// Package pyspark runs Spark and pyiceberg against an Iceberg catalog, for tests and benchmarks.
+// The script .ci/install-readers installs both.
 package pyspark
 
 import (

@@ -1,6 +1,7 @@
-// Package realkafka starts a real Apache Kafka for tests, with one node or three. It uses
-// Maven Central's jars, free ports of 127.0.0.1, and the test's own directory. The brokers die
-// with the test process, however that ends. [Version] says which release runs.
+// Package realkafka starts a real Apache Kafka cluster with one or three nodes for tests. It uses
+// the jars from Maven Central, free ports on 127.0.0.1, and the test's own directory. The brokers
+// are killed when the test process exits, for whatever reason. [Version] reports which Kafka
+// release is used.
 package realkafka
 
 import (

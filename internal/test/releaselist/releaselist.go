@@ -1,4 +1,5 @@
-// Package releaselist reads releases.txt, the list of Forebay's releases. .ci/api reads it too.
+// Package releaselist reads releases.txt, the list of Forebay's releases. The script .ci/api reads
+// the same file.
 package releaselist
 
 import (

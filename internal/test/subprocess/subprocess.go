@@ -1,7 +1,8 @@
-// Package subprocess starts, watches and kills the child processes of tests and benchmarks. On
-// Linux a child dies with the test's process, however that ends.
+// Package subprocess starts, monitors and kills the child processes of tests and benchmarks. On
+// Linux, a child is killed when the test process exits, for whatever reason.
 //
-// A command that needs its own process group or user takes its SysProcAttr from [system.Child].
+// A command that needs its own process group or user must obtain its SysProcAttr from
+// [system.Child].
 package subprocess
 
 import (

@@ -1,5 +1,6 @@
-// Package testcache keeps what tests download or build once, from one run to the next. It uses
-// the directory FOREBAY_TEST_CACHE, or "forebay-tests" in the user's cache.
+// Package testcache caches the files that tests download or build, so that later runs can reuse
+// them. It uses the directory named by FOREBAY_TEST_CACHE, or "forebay-tests" in the user's cache
+// directory if that variable is not set.
 package testcache
 
 import (

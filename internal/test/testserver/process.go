@@ -1,9 +1,10 @@
-// Package testserver starts real servers for tests: PostgreSQL, MariaDB, MySQL and MinIO.
-// Each listens on a free port of 127.0.0.1, and ends with its test. A [Proxy] in front of a
-// server breaks its connections.
+// Package testserver starts real servers for tests, such as PostgreSQL, MariaDB, MySQL and MinIO.
+// Each server listens on a free port of 127.0.0.1, and stops when its test finishes. To break a
+// server's connections, place a [Proxy] in front of it.
 //
-// A test that needs a server is skipped unless FOREBAY_E2E is set, so `go test ./...` needs
-// Go alone. With FOREBAY_E2E a missing server fails the test. `.ci/servers` installs them all.
+// A test that requires a server is skipped unless FOREBAY_E2E is set, so `go test ./...` requires
+// only Go. If FOREBAY_E2E is set, a missing server fails the test. `.ci/servers` installs the four
+// servers named above, and the `.ci/install-*` scripts install the others.
 package testserver
 
 import (

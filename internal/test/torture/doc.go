@@ -1,12 +1,14 @@
-// Package torture tests the log and the lane in every state that a power cut can leave, and under
-// every kind of damage. It has only tests. wal/DESIGN.md describes the states and what is required
-// of them.
+// Package torture tests the log and the lane in every state that a power failure can leave behind,
+// and with every kind of damage. It contains only tests. wal/DESIGN.md describes these states and
+// the requirements for each.
 //
-// A child process works in a file system of internal/test/faultfs, which records each file
+// A child process runs on a file system from internal/test/faultfs, which records each file
 // operation. The child writes its claims through the same file system, so the recording shows
-// exactly when each was made. A test replays the recording and cuts the power after each
-// operation. It opens each new state, and checks the claims that the child had made by then.
+// exactly when each claim was made. A test then replays the recording and simulates a power failure
+// after each operation. It opens each new state, and verifies the claims that the child had made up
+// to that point.
 //
-// The tests need FUSE and root, and print their seeds. FOREBAY_E2E=1 runs a short selection.
-// FOREBAY_TORTURE=10m runs for about that long; `make torture` sets it, and also fuzzes.
+// The tests require FUSE and root, and print their seeds. FOREBAY_E2E=1 runs a short selection.
+// FOREBAY_TORTURE=10m runs the tests for about the given duration; `make torture` sets that
+// variable, and also runs the fuzz tests.
 package torture

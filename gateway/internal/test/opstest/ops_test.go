@@ -1,4 +1,5 @@
-// Package opstest_test checks the files that an operator starts from.
+// Package opstest_test tests the files that operators use to deploy Forebay: the sample
+// configurations, the systemd unit, the packages, the Helm chart and the monitoring files.
 package opstest_test
 
 import (
