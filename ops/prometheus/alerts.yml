@@ -74,7 +74,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Partitions that are not being consumed: {{ $value }}. Run `forebay status` to see why."
-          runbook: ops/RUNBOOK.md#a-partition-is-not-read
+          runbook: ops/RUNBOOK.md#a-partition-is-not-consumed
 
       - alert: ForebayKafkaLagGrows
         expr: |
@@ -84,7 +84,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The consumer lag of gateway {{ $labels.job }} exceeds 10,000 records and is growing."
-          runbook: ops/RUNBOOK.md#the-intake-stands-still
+          runbook: ops/RUNBOOK.md#ingestion-is-stalled
 
       - alert: ForebayGapRecorded
         expr: time() - (max by (job) (forebay_last_gap_timestamp_seconds) > 0) < 3600
@@ -115,7 +115,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Ingestion is paused because a storage limit was reached ({{ $labels.reason }}). New records are waiting in Kafka."
-          runbook: ops/RUNBOOK.md#the-intake-stands-still
+          runbook: ops/RUNBOOK.md#ingestion-is-stalled
 
       # Clients retry after 408, 429 and 503, so those codes trigger the alert only while they persist.
       - alert: ForebayPostsRefused
@@ -126,7 +126,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Receiver {{ $labels.receiver }} has rejected HTTP requests with status {{ $labels.code }}."
-          runbook: ops/RUNBOOK.md#posts-are-refused
+          runbook: ops/RUNBOOK.md#http-requests-are-rejected
 
       - alert: ForebayLeftDrained
         expr: max by (job) (max_over_time(forebay_intake_drained[1m])) == 1
@@ -134,7 +134,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Gateway {{ $labels.job }} is still drained, so it is not ingesting records."
-          runbook: ops/RUNBOOK.md#the-intake-stands-still
+          runbook: ops/RUNBOOK.md#ingestion-is-stalled
 
       - alert: ForebaySinkStopped
         expr: max by (job, sink, state) (forebay_sink_state{state=~"blocked|failed"}) == 1
@@ -142,7 +142,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Sink {{ $labels.sink }} is in the {{ $labels.state }} state and needs an operator. Run `forebay status` to see the cause."
-          runbook: ops/RUNBOOK.md#a-sink-stands-still
+          runbook: ops/RUNBOOK.md#a-sink-is-blocked-or-failing
 
       - alert: ForebaySinkFailing
         expr: max by (job, sink) (forebay_sink_retries) > 0
@@ -150,7 +150,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Deliveries to sink {{ $labels.sink }} keep failing and are being retried. Run `forebay status` to see the error."
-          runbook: ops/RUNBOOK.md#a-sink-stands-still
+          runbook: ops/RUNBOOK.md#a-sink-is-blocked-or-failing
 
       - alert: ForebaySinkBehind
         expr: |
@@ -168,7 +168,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Sink {{ $labels.sink }} is detached from the log and is not catching up."
-          runbook: ops/RUNBOOK.md#a-backfill-does-not-end
+          runbook: ops/RUNBOOK.md#a-backfill-does-not-finish
 
       - alert: ForebayBackfillNearRetention
         expr: |
@@ -178,7 +178,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Kafka is about to delete, or has already deleted, records that sink {{ $labels.sink }} has not received."
-          runbook: ops/RUNBOOK.md#a-backfill-does-not-end
+          runbook: ops/RUNBOOK.md#a-backfill-does-not-finish
 
       - alert: ForebayRecordsParked
         expr: job_sink:forebay_sink_parked_records:sum > 0

@@ -151,7 +151,7 @@ tests:
           - exp_labels: { job: "forebay", severity: "critical" }
             exp_annotations:
               summary: "Partitions that are not being consumed: 2. Run `forebay status` to see why."
-              runbook: ops/RUNBOOK.md#a-partition-is-not-read
+              runbook: ops/RUNBOOK.md#a-partition-is-not-consumed
       - { alertname: ForebayPartitionStopped, eval_time: 80m }
 
   - interval: 1m
@@ -166,7 +166,7 @@ tests:
           - exp_labels: { job: "forebay", severity: "warning" }
             exp_annotations:
               summary: "The consumer lag of gateway forebay exceeds 10,000 records and is growing."
-              runbook: ops/RUNBOOK.md#the-intake-stands-still
+              runbook: ops/RUNBOOK.md#ingestion-is-stalled
       - { alertname: ForebayKafkaLagGrows, eval_time: 80m }
 
   - interval: 1m
@@ -234,7 +234,7 @@ tests:
           - exp_labels: { job: "forebay", reason: "wal.maxBytes", severity: "critical" }
             exp_annotations:
               summary: "Ingestion is paused because a storage limit was reached (wal.maxBytes). New records are waiting in Kafka."
-              runbook: ops/RUNBOOK.md#the-intake-stands-still
+              runbook: ops/RUNBOOK.md#ingestion-is-stalled
       - { alertname: ForebayIntakeHeld, eval_time: 80m }
 
   - interval: 1m
@@ -249,7 +249,7 @@ tests:
           - exp_labels: { job: "forebay", severity: "warning" }
             exp_annotations:
               summary: "Gateway forebay is still drained, so it is not ingesting records."
-              runbook: ops/RUNBOOK.md#the-intake-stands-still
+              runbook: ops/RUNBOOK.md#ingestion-is-stalled
       - { alertname: ForebayLeftDrained, eval_time: 80m }
 
   # One wrong token, a lasting limit, and one election.
@@ -269,11 +269,11 @@ tests:
           - exp_labels: { job: "forebay", receiver: "web", code: "401", severity: "warning" }
             exp_annotations:
               summary: "Receiver web has rejected HTTP requests with status 401."
-              runbook: ops/RUNBOOK.md#posts-are-refused
+              runbook: ops/RUNBOOK.md#http-requests-are-rejected
           - exp_labels: { job: "forebay", receiver: "web", code: "429", severity: "warning" }
             exp_annotations:
               summary: "Receiver web has rejected HTTP requests with status 429."
-              runbook: ops/RUNBOOK.md#posts-are-refused
+              runbook: ops/RUNBOOK.md#http-requests-are-rejected
       - { alertname: ForebayPostsRefused, eval_time: 80m }
 
   - interval: 1m
@@ -288,7 +288,7 @@ tests:
           - exp_labels: { job: "forebay", sink: "pages", state: "blocked", severity: "critical" }
             exp_annotations:
               summary: "Sink pages is in the blocked state and needs an operator. Run `forebay status` to see the cause."
-              runbook: ops/RUNBOOK.md#a-sink-stands-still
+              runbook: ops/RUNBOOK.md#a-sink-is-blocked-or-failing
       - { alertname: ForebaySinkStopped, eval_time: 80m }
 
   - interval: 1m
@@ -303,7 +303,7 @@ tests:
           - exp_labels: { job: "forebay", sink: "pages", severity: "critical" }
             exp_annotations:
               summary: "Deliveries to sink pages keep failing and are being retried. Run `forebay status` to see the error."
-              runbook: ops/RUNBOOK.md#a-sink-stands-still
+              runbook: ops/RUNBOOK.md#a-sink-is-blocked-or-failing
       - { alertname: ForebaySinkFailing, eval_time: 80m }
 
   - interval: 1m
@@ -471,7 +471,7 @@ tests:
           - exp_labels: { job: "forebay", sink: "a", severity: "warning" }
             exp_annotations:
               summary: "Sink a is detached from the log and is not catching up."
-              runbook: ops/RUNBOOK.md#a-backfill-does-not-end
+              runbook: ops/RUNBOOK.md#a-backfill-does-not-finish
       - { alertname: ForebayBackfillStalled, eval_time: 80m }
 
   - interval: 1m
@@ -486,7 +486,7 @@ tests:
           - exp_labels: { job: "forebay", sink: "a", severity: "critical" }
             exp_annotations:
               summary: "Kafka is about to delete, or has already deleted, records that sink a has not received."
-              runbook: ops/RUNBOOK.md#a-backfill-does-not-end
+              runbook: ops/RUNBOOK.md#a-backfill-does-not-finish
       - { alertname: ForebayBackfillNearRetention, eval_time: 80m }
 
   # A sink at work may have fetched the deleted offsets in time.
@@ -504,5 +504,5 @@ tests:
           - exp_labels: { job: "forebay", sink: "a", severity: "critical" }
             exp_annotations:
               summary: "Kafka is about to delete, or has already deleted, records that sink a has not received."
-              runbook: ops/RUNBOOK.md#a-backfill-does-not-end
+              runbook: ops/RUNBOOK.md#a-backfill-does-not-finish
       - { alertname: ForebayBackfillNearRetention, eval_time: 80m }
