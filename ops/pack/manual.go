@@ -12,7 +12,7 @@ import (
 // places relative to one another, so that their links work.
 var manualFiles = []string{
 	"LICENSE", "README.md", "CHANGELOG.md", "ARCHITECTURE.md",
-	"docs/*.*", "docs/*/*.md", "bench/*.svg", openAPISource,
+	"docs/*.*", "docs/*/*.md", "docs/*/*/*.md", "bench/*.svg", openAPISource,
 	"ops/*.md", "ops/*.toml", "ops/forebay.service",
 	"ops/kubernetes/*.yaml", "ops/kubernetes/*/*.yaml", "ops/kubernetes/*.example",
 	"ops/helm/forebay/*.*", "ops/helm/forebay/templates/*",
