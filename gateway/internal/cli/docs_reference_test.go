@@ -37,6 +37,8 @@ func TestDocsReferenceIsComplete(t *testing.T) {
 			for _, name := range names {
 				if on := entries[name]; len(on) != 1 {
 					t.Errorf("%s has %d entries %v, want 1", name, len(on), on)
+				} else if !strings.HasPrefix(on[0], "docs/reference/") {
+					t.Errorf("the entry of %s is in %s, outside the reference", name, on[0])
 				}
 			}
 			for _, name := range slices.Sorted(maps.Keys(entries)) {
@@ -49,7 +51,7 @@ func TestDocsReferenceIsComplete(t *testing.T) {
 }
 
 func TestDocsHaveEveryCommandOnOnePage(t *testing.T) {
-	const page = "docs/commands.md"
+	const page = "docs/reference/commands.md"
 	entries := referenceEntries(markdownPages(t), "command")
 	for _, name := range commandPaths(docCommandTree()) {
 		if !slices.Contains(entries[name], page) {
