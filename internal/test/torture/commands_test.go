@@ -158,7 +158,7 @@ func (b *bench) interrupt(program, base string, c *command, share time.Duration)
 		if err == nil {
 			break
 		}
-		if try == 9 || !strings.Contains(err.Error(), "this damage cannot be repaired here") {
+		if try == 9 || !strings.Contains(err.Error(), "the damage cannot be repaired in place") {
 			must(err)
 		}
 	}

@@ -142,7 +142,7 @@ func TestStartsOnADiskThatHangs(t *testing.T) {
 				t.Fatal(err)
 			}
 			g := startGateway(t, program, disk.Dir(), "2s")
-			g.await("the reason", func() bool { return strings.Contains(g.said.String(), "has not answered within wal.stallTimeout (2s)") })
+			g.await("the reason", func() bool { return strings.Contains(g.said.String(), "did not respond within wal.stallTimeout (2s)") })
 			if hang.Hits() == 0 {
 				t.Errorf("nothing hung:\n%s", g.said)
 			}

@@ -14,7 +14,7 @@ import (
 	"forebay/internal/test/realkafka"
 )
 
-// acl is one entry of the table in docs/kafka.md. name follows the test's prefix.
+// acl is one entry of the table in docs/reference/kafka.md. name follows the test's prefix.
 type acl struct {
 	resource func(*kadm.ACLBuilder, ...string) *kadm.ACLBuilder
 	name     string // a prefix, if it ends in a colon
@@ -122,12 +122,12 @@ func TestTheACLsOfTheManual(t *testing.T) {
 		g.stop()
 	})
 	t.Run("like", func(t *testing.T) {
-		likeNeeds(newBroker(t, cluster), acl{(*kadm.ACLBuilder).Topics, "-source", kadm.OpDescribeConfigs}, "needs DescribeConfigs")
+		likeNeeds(newBroker(t, cluster), acl{(*kadm.ACLBuilder).Topics, "-source", kadm.OpDescribeConfigs}, "needs the DescribeConfigs permission")
 	})
 	t.Run("like adds partitions", func(t *testing.T) {
 		b := newBroker(t, cluster)
 		b.topic("copy", 1)
-		likeNeeds(b, acl{(*kadm.ACLBuilder).Topics, "-copy", kadm.OpAlter}, "allow Alter")
+		likeNeeds(b, acl{(*kadm.ACLBuilder).Topics, "-copy", kadm.OpAlter}, "grant Alter")
 	})
 	refusal := regexp.MustCompile(`(?i).*authoriz.*`)
 	for i, lacking := range aclsOfTheManual() {

@@ -96,7 +96,7 @@ func (g *gateway) adoptThroughAKill(random *rand.Rand) {
 	}
 	process.Kill()
 	out, err := exec.CommandContext(g.t.Context(), program(g.t), args...).CombinedOutput()
-	if err != nil || !bytes.Contains(out, []byte("No record is missing")) {
+	if err != nil || !bytes.Contains(out, []byte("No records will be lost")) {
 		g.t.Fatalf("after a kill at %q: %v\n%s", said.Text(), err, out)
 	}
 	g.t.Logf("killed at %q", said.Text())

@@ -42,7 +42,7 @@ func (c *cluster) restartEnded(node int) {
 		if code := n.exit(time.Second); code != 1 {
 			c.t.Errorf("%s: exit code %d, want 1", nodeID(node), code)
 		}
-		if !strings.Contains(n.sinceStart(), "forebay ends") {
+		if !strings.Contains(n.sinceStart(), "forebay is exiting") {
 			c.t.Errorf("%s does not say why it ended", nodeID(node))
 		}
 		n.start()

@@ -78,13 +78,13 @@ compression = "none"`)
 		words      string
 		slow       bool // a snapshot is retried after 10 s
 	}{
-		{"write of a file", files, faultfs.OpWrite, syscall.ENOSPC, "sink failed, trying again", false},
-		{"sync of a file", files, faultfs.OpSync, syscall.EIO, "sink failed, trying again", false},
-		{"publishing a file", files, faultfs.OpRename | faultfs.OpLink, syscall.EIO, "sink failed, trying again", false},
-		{"sync of the directory of files", "**/files", faultfs.OpSyncDir, syscall.EIO, "sink failed, trying again", false},
-		{"sync of a snapshot", snapshots, faultfs.OpSync, syscall.EIO, "snapshot failed", false},
-		{"write of a snapshot", snapshots, faultfs.OpWrite, syscall.ENOSPC, "snapshot failed", true},
-		{"name of a snapshot", snapshots, faultfs.OpRename, syscall.EIO, "snapshot failed", true},
+		{"write of a file", files, faultfs.OpWrite, syscall.ENOSPC, "sink failed; retrying", false},
+		{"sync of a file", files, faultfs.OpSync, syscall.EIO, "sink failed; retrying", false},
+		{"publishing a file", files, faultfs.OpRename | faultfs.OpLink, syscall.EIO, "sink failed; retrying", false},
+		{"sync of the directory of files", "**/files", faultfs.OpSyncDir, syscall.EIO, "sink failed; retrying", false},
+		{"sync of a snapshot", snapshots, faultfs.OpSync, syscall.EIO, "failed to take a snapshot", false},
+		{"write of a snapshot", snapshots, faultfs.OpWrite, syscall.ENOSPC, "failed to take a snapshot", true},
+		{"name of a snapshot", snapshots, faultfs.OpRename, syscall.EIO, "failed to take a snapshot", true},
 	} {
 		if c.slow && !soak() {
 			continue

@@ -104,7 +104,7 @@ func (f *faulty) ends(within time.Duration, words ...string) {
 		f.t.Errorf("exit code %d, want 1", code)
 	}
 	said := f.g.sinceStart()
-	i := strings.LastIndex(said, "forebay ends")
+	i := strings.LastIndex(said, "forebay is exiting")
 	if i < 0 {
 		f.t.Fatalf("it does not say why it ends:\n%s", said)
 	}

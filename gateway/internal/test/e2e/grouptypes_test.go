@@ -57,7 +57,7 @@ func TestAnApplicationKeepsItsGroup(t *testing.T) {
 		})
 	}
 	getsAll := func(output func() string) {
-		g.unready("no Forebay gateway (host 127.0.0.1; client id billing")
+		g.unready("consumers other than Forebay (host 127.0.0.1; client ID billing")
 		send()
 		if out := output(); strings.Count(out, "invoice\n") != 300 {
 			t.Fatalf("the application did not get its 300 records:\n%s", out)
@@ -129,7 +129,7 @@ func TestShareAndStreamsGroups(t *testing.T) {
 		return kerr.ErrorForCode(resp.ErrorCode)
 	}
 	b.retry("a member of a streams group", beat)
-	g := refused(streams.Group, "belongs to a Kafka Streams application (host 127.0.0.1")
+	g := refused(streams.Group, "is in use by a Kafka Streams application (host 127.0.0.1")
 	streams.MemberEpoch, streams.Topology = -1, nil
 	b.retry("the member to leave", beat)
 	g.ready(await.Patience)

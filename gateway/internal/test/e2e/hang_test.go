@@ -35,7 +35,7 @@ compression = "none"`)
 			t.Fatalf("%s: never came", step.name)
 		}
 		await.That(t, "the reason", func() bool {
-			return strings.Contains(f.g.log()[logged:], "has not answered within wal.stallTimeout (2s)")
+			return strings.Contains(f.g.log()[logged:], "did not respond within wal.stallTimeout (2s)")
 		}, f.g.show)
 		hang.Remove()
 		if code := f.g.exit(30 * time.Second); code != 1 {

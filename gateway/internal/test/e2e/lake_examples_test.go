@@ -51,7 +51,7 @@ for folder in sys.argv[2:]:
 
 func TestLakeReadersReadEachExample(t *testing.T) {
 	testserver.Needed(t, "pandas, Polars, DuckDB and Spark")
-	examples := fencedBlocks(t, "toml", "README.md", "docs/*.md", "docs/*/*.md")
+	examples := fencedBlocks(t, "toml", "README.md", "docs/*.md", "docs/*/*.md", "docs/*/*/*.md")
 	for _, kind := range kinds.All() {
 		examples = append(examples, kind.Example)
 	}

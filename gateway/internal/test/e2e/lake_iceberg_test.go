@@ -79,7 +79,7 @@ func TestLakeIcebergBesideSparkAndPyiceberg(t *testing.T) {
 	e.eachOnce("before the rollback")
 	e.SQL(fmt.Sprintf("CALL system.rollback_to_snapshot('db.events', %d)", snapshot))
 	e.send(30)
-	e.g.awaitLog("what it lacks is delivered again", await.Patience)
+	e.g.awaitLog("redelivering the missing batches", await.Patience)
 	e.eachOnce("after the rollback")
 	e.g.audits("lake", "equal")
 	e.auditChanges()

@@ -56,7 +56,7 @@ func TestOneMessageStopsNobody(t *testing.T) {
 	await.That(t, "the record to be found",
 		func() bool { return g.partition(topic, 0).State == "blocked" }, g.show)
 	if detail := g.partition(topic, 0).Detail; !strings.Contains(detail,
-		fmt.Sprintf("unpacks to more than %d MiB", limit>>20)) {
+		fmt.Sprintf("is larger than %d MiB when decompressed", limit>>20)) {
 		t.Errorf("it says %q", detail)
 	}
 	await.That(t, "the largest record that is always taken",

@@ -175,7 +175,7 @@ func (l *logins) tokenFile(t *testing.T, file string) login {
 	}()
 	t.Cleanup(func() { <-done })
 	return login{
-		address: l.cluster.Listener(0), refusal: "the broker refuses the token from the file", secrets: []string{"eyJ"},
+		address: l.cluster.Listener(0), refusal: "the broker rejected the token from the file", secrets: []string{"eyJ"},
 		toml: fmt.Sprintf("sasl = { mechanism = \"OAUTHBEARER\", oauth = { tokenFile = %q } }\n", file),
 		mend: func() { close(mended) },
 	}
@@ -188,7 +188,7 @@ func (l *logins) keytab(t *testing.T, file string) login {
 	renewed := l.kdc.Keytab(user)
 	// The broker's default rule takes the first part of a principal in its own realm.
 	return login{
-		address: l.cluster.Listener(1), refusal: "getting a Kerberos ticket as " + user,
+		address: l.cluster.Listener(1), refusal: "requesting a Kerberos ticket as " + user,
 		toml: fmt.Sprintf("sasl = { mechanism = \"GSSAPI\", user = \"%s@%s\", kerberos = { keytab = %q, config = %q } }\n",
 			user, testserver.Realm, file, l.kdc.Config),
 		mend: func() { replaceBy(t, file, renewed) },

@@ -61,7 +61,7 @@ func TestOddBatchesThatABrokerAccepts(t *testing.T) {
 	o.complete(30 * time.Second)
 	o.g.stop()
 	o.verify()
-	if n := strings.Count(o.g.log(), "numbers the records in its batches wrongly"); n != 1 {
+	if n := strings.Count(o.g.log(), "invalid offsets in a producer's record batch"); n != 1 {
 		t.Errorf("%d warnings of the wrong offsets, want 1", n)
 	}
 }

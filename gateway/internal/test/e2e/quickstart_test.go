@@ -145,7 +145,7 @@ func (n *newcomer) typeQuickstart(topic, flags string, whileRunning func(shop *s
 			last = n.types(line)
 		}
 	}
-	if !strings.Contains(last, "Proved for these batches: topic "+topic+", sink "+table+".") {
+	if !strings.Contains(last, "Verified for these batches: topic "+topic+", sink "+table+".") {
 		t.Error("the page does not end with a proof")
 	}
 	return shop, table

@@ -148,7 +148,7 @@ func TestAnotherGatewayUnderTheSameName(t *testing.T) {
 	sessions := g.generation()
 	other := newGateway(t, b.settings(topic))
 	other.start()
-	other.awaitLog("belongs to another gateway", 30*time.Second)
+	other.awaitLog("is in use by another gateway", 30*time.Second)
 	other.unready("receiver.kafka.group")
 	other.stop()
 	if now := g.generation(); now != sessions {
@@ -161,7 +161,7 @@ func TestAnotherGatewayUnderTheSameName(t *testing.T) {
 	g.kill9()
 	anew := newGateway(t, b.settings(topic))
 	anew.up()
-	anew.awaitLog("begins at offsets that an earlier gateway", 30*time.Second)
+	anew.awaitLog("starts at offsets that a previous gateway", 30*time.Second)
 	if strings.Contains(anew.log(), "receiver.kafka.group to a name that only") {
 		t.Errorf("a false alarm:\n%s", anew.log())
 	}

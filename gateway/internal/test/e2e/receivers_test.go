@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -115,13 +116,14 @@ func TestTwoClustersWithTheSameTopic(t *testing.T) {
 	}
 
 	second.Kill9(0)
+	problem := regexp.MustCompile(`Receiver us( in lane[^:]+)?: `)
 	await.That(t, "status to name the receiver that is down", func() bool {
 		out, _, _ := g.command("status")
-		return strings.Contains(out, "Receiver us has trouble") && strings.Contains(out, "us:orders") && !strings.Contains(out, "Receiver default has")
+		return problem.MatchString(out) && strings.Contains(out, "us:orders") && !strings.Contains(out, "Receiver default")
 	}, g.show)
 	put(home, "home", 100, 110)
 	awaitOrigins(t, g.files(), slices.Concat(both("", "home", 110), both("us", "us", 100)))
-	if out, errs, code := g.command("lag"); code != 1 || !strings.Contains(errs, "receiver us is not known") || !strings.Contains(out, "110") {
+	if out, errs, code := g.command("lag"); code != 1 || !strings.Contains(errs, "cannot determine the lag of receiver us") || !strings.Contains(out, "110") {
 		t.Errorf("lag exits with %d and says\n%s%s", code, out, errs)
 	}
 	g.stop()

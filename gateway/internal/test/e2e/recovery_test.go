@@ -51,7 +51,7 @@ func TestRecoveryRecipes(t *testing.T) {
 	k.cook("Wrong mapping", 0)
 
 	k.sql("DELETE FROM orders WHERE part = 1 AND pos = 7; INSERT INTO orders SELECT * FROM orders WHERE part = 2 AND pos = 9")
-	k.differs(`1 record absent: \S+/1 offset 7\n`, `1 record there too often: \S+/2 offset 9\n`)
+	k.differs(`1 record absent: \S+/1 offset 7\n`, `1 record duplicated: \S+/2 offset 9\n`)
 	k.sql("DELETE FROM orders WHERE ctid = (SELECT ctid FROM orders WHERE part = 2 AND pos = 9 LIMIT 1)")
 	k.differs("absent")
 	k.repairWithoutThePrivilege(k.find("`(forebay sinks rewind [^`]+)`"))
@@ -114,7 +114,7 @@ func (k *kitchen) repairWithoutThePrivilege(apply string) {
 	if k.exitOf(apply) != 1 || k.g.status().Lanes[0].Sinks[0].State == "paused" {
 		k.t.Fatal("the command has changed something")
 	}
-	k.types(k.find("1\\. `([^`]+)`") + "\n# run the DELETE that it prints\n" + k.find("3\\. `([^`]+)`") + "\nforebay audit --strict")
+	k.types(k.find("1\\. Run `([^`]+)`") + "\n# run the DELETE that it prints\n" + k.find("3\\. Run `([^`]+)`") + "\nforebay audit --strict")
 	k.sql("GRANT DELETE ON orders TO forebay")
 }
 

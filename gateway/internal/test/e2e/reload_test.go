@@ -183,9 +183,9 @@ func TestClusterFiftyReloadsWithANodeAway(t *testing.T) {
 	var reasons []string
 	await.That(t, "the node to say why it leads nothing", func() bool {
 		reasons, _ = away.client.Ready(t.Context())
-		return len(reasons) == 1 && strings.Contains(reasons[0], "missed the reload") && strings.Contains(reasons[0], away.path("forebay.toml"))
+		return len(reasons) == 1 && strings.Contains(reasons[0], "missed the configuration reload") && strings.Contains(reasons[0], away.path("forebay.toml"))
 	}, func() string { return lines(reasons) })
-	if out, errs, code := c.nodes[0].command("operator", "transfer", "2", "n3"); code == 0 || !strings.Contains(errs, "missed the reload") {
+	if out, errs, code := c.nodes[0].command("operator", "transfer", "2", "n3"); code == 0 || !strings.Contains(errs, "missed the configuration reload") {
 		t.Errorf("handing a lane to the node exits with %d: %s%s", code, out, errs)
 	}
 	write(2+reloads, away)

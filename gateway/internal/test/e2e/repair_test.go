@@ -120,7 +120,7 @@ func TestADamagedLogIsCutAndReadAgain(t *testing.T) {
 	flip(t, g.lastSegment(), 20_000)
 	g.fails(1, "log is damaged")
 	said := g.runbook("forebay wal repair -c FILE --lose-acknowledged", "forebay", nil)
-	if !strings.Contains(said, topic+"/0 is read from Kafka again from offset ") {
+	if !strings.Contains(said, topic+"/0 will be consumed from Kafka again, starting at offset ") {
 		t.Errorf("it does not say from where Kafka is read again:\n%s", said)
 	}
 	g.runbook("forebay wal verify -c FILE", "", nil)
@@ -159,7 +159,7 @@ func TestASinkAheadOfARepairedLog(t *testing.T) {
 	st := g.cutBeforeDelivery(had + 3)
 	g.fails(1, "log is damaged")
 	said := g.runbook("forebay wal repair -c FILE --lose-acknowledged", "forebay", nil)
-	if !strings.Contains(said, "it may have more") {
+	if !strings.Contains(said, "it may have received more batches") {
 		t.Errorf("it does not say that the sink may have more:\n%s", said)
 	}
 	g.fails(1, "ahead of the log")

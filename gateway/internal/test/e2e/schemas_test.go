@@ -157,24 +157,24 @@ func TestSchemasFromTheRegistry(t *testing.T) {
 	produce(orders, shop.OrderV1, shop.OrderV2, shop.OrderV2[:9])
 	g.up()
 	hasLines("plain", 3)
-	isHeld("no answer within 3s", "json", "table", "lake", "csv")
+	isHeld("timed out after 3s", "json", "table", "lake", "csv")
 	registry.trouble.Store(http.StatusServiceUnavailable)
 	produce(others, shop.Visit, shop.Payment, shop.Review, nil)
 	hasLines("plain", 7)
-	isHeld("answers 503", "json", "table")
+	isHeld("responded with 503", "json", "table")
 	if out, _, _ := g.command("status"); !strings.Contains(out, "schema registry main") {
 		t.Errorf("status does not name the registry:\n%s", out)
 	}
 	must(t, os.WriteFile(dir+"/password", []byte("wrong-sesame"), 0o600))
 	registry.trouble.Store(0)
-	isHeld("answers 401", "json")
+	isHeld("responded with 401", "json")
 	must(t, os.WriteFile(dir+"/password", []byte("open-sesame"), 0o600))
 	hasLines("json", 6)
 
 	// An id that the registry lacks holds the sink until the registry has it.
 	next := int(shop.Review[4]) + 1
 	produce(others, rt.Frame(9999), rt.Frame(next, 14))
-	isHeld(fmt.Sprint("does not know schema id ", next), "json")
+	isHeld(fmt.Sprint("does not have schema ID ", next), "json")
 	g.kill9()
 	g.up()
 	if id := registry.add("late", rt.Schema{Text: `{"type":"long"}`}); id != next {
@@ -195,7 +195,7 @@ func TestSchemasFromTheRegistry(t *testing.T) {
 	sameText(t, []string{"serial,amount,at,note,kind", payment}, linesIn(t, dir, "csv"))
 	checkOrdersTable(t, dsn)
 	checkOrdersParquet(t, dir)
-	if log := g.log(); strings.Contains(log, "sesame") || !strings.Contains(log, `no Avro of schema id`) {
+	if log := g.log(); strings.Contains(log, "sesame") || !strings.Contains(log, `cannot decode Avro data with schema ID`) {
 		t.Errorf("the log shows the password, or does not name the malformed record:\n%s", log)
 	}
 

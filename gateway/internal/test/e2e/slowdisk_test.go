@@ -72,7 +72,7 @@ func (f *faulty) hangs(rule faultfs.Rule) {
 	<-hang.Hit()
 	at := time.Now()
 	await.Within(f.t, "the reason", 10*time.Second, func() bool {
-		return strings.Contains(f.g.log()[logged:], "has not answered within wal.stallTimeout (2s)")
+		return strings.Contains(f.g.log()[logged:], "did not respond within wal.stallTimeout (2s)")
 	})
 	await.Within(f.t, "the sockets to be closed", 2*time.Second, func() bool { return sockets(f.t, pid) == 0 })
 	if took := time.Since(at); took > 4*time.Second {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -55,7 +56,7 @@ func TestStoresAreRewoundAndReplayedInto(t *testing.T) {
 
 	for _, server := range servers {
 		renamed := strings.NewReplacer("sinks."+server.live.name, "sinks.again").Replace
-		g.refusesReplay(server.live.name+"-rows", server.spare.sinks, "another name")
+		g.refusesReplay(server.live.name+"-rows", server.spare.sinks, "a different name")
 		g.refusesReplay("again-rows", renamed(server.live.sinks), "belongs to sink "+server.live.name)
 		g.replayThroughAKill("again-rows", renamed(server.spare.sinks), server.spareHas(t, "views"))
 		g.replayThroughAKill("again-counts", renamed(server.spare.sinks), server.spareHas(t, "counts"))
@@ -121,7 +122,8 @@ func (d twoDatabases) rewindAndDelete(g *gateway, sink, to string) {
 	g.t.Helper()
 	var done api.SinkRewound
 	g.ask(&done, "sinks", "rewind", sink, "--to", to)
-	if _, said, code := g.command("sinks", "resume", sink); code != 1 || !strings.Contains(said, "twice") {
+	repeats := regexp.MustCompile(`would be (duplicated|counted twice)`)
+	if _, said, code := g.command("sinks", "resume", sink); code != 1 || !repeats.MatchString(said) {
 		g.t.Fatalf("the resume of %s ends with %d: %s", sink, code, said)
 	}
 	for _, statement := range done.Statements {

@@ -62,7 +62,7 @@ func TestABrokerThatIsNotThereIsSaid(t *testing.T) {
 	g := newGateway(t, s)
 	g.start()
 	g.unready(s.brokers[0])
-	g.awaitLog("intake problem", time.Second)
+	g.awaitLog("receiver problem detected", time.Second)
 	g.stop()
 }
 

@@ -128,25 +128,25 @@ func TestValidateConnectNamesEachMistake(t *testing.T) {
 	fieldsInto := "[sinks.db]\nmapping.fields = 'json'\n[sinks.db.postgres]\ndsn = 'postgres://shopper:db-password@" + server.Addr + "/shop'\n"
 
 	for _, m := range []mistake{
-		{want: `ok +sinks.db: table "orders": does not exist yet, and the user may make it`},
-		{s.brokers[0], fmt.Sprint("127.0.0.1:", realkafka.FreePort(t)), `FAILED +receiver.kafka: broker .*cannot be reached.*correct brokers`},
-		{fmt.Sprintf("password = %q", realkafka.Password), `password = "wrong"`, `FAILED +receiver.kafka: broker .*refuses the login.*sasl.password`},
-		{s.kafka, "", `FAILED +receiver.kafka: broker .*add the table sasl`},
+		{want: `ok +sinks.db: table "orders": does not exist yet; the user has permission to create it`},
+		{s.brokers[0], fmt.Sprint("127.0.0.1:", realkafka.FreePort(t)), `FAILED +receiver.kafka: broker .*cannot connect.*correct the address in brokers`},
+		{fmt.Sprintf("password = %q", realkafka.Password), `password = "wrong"`, `FAILED +receiver.kafka: broker .*authentication failed.*sasl.password`},
+		{s.kafka, "", `FAILED +receiver.kafka: broker .*add a sasl or tls table`},
 		{"-orders", "-ordres", `FAILED +receiver.kafka: topic .*does not exist: did you mean "` + topic},
-		{"-orders", "-secret", `FAILED +receiver.kafka: topic .*allow Read on the topic`},
-		{group, `"other"`, `FAILED +receiver.kafka: group "other": .*allow Read on the group`},
+		{"-orders", "-secret", `FAILED +receiver.kafka: topic .*grant the user Read on the topic`},
+		{group, `"other"`, `FAILED +receiver.kafka: group "other": .*grant the user Read on the group`},
 		{`"shop"`, `"shpo"`, `FAILED +sinks.db: database "shpo" .*does not exist`},
 		{`"shopper"`, `"shoper"`, `FAILED +sinks.db: database "shop" .*"shoper"`},
 		{"db-password", "wrong", `FAILED +sinks.db: database "shop" .*password`},
-		{table, `table = "watched"`, `FAILED +sinks.db: table "watched": the user lacks INSERT: .*forebay sinks ddl db`},
-		{table, table + "\nschema = 'closed'", `FAILED +sinks.db: table "orders": does not exist, and the user lacks CREATE`},
+		{table, `table = "watched"`, `FAILED +sinks.db: table "watched": missing privileges: the user needs INSERT; .*forebay sinks ddl db`},
+		{table, table + "\nschema = 'closed'", `FAILED +sinks.db: table "orders": does not exist, and the user is missing privileges \(CREATE`},
 		{table, `table = "narrow"`, `FAILED +sinks.db: table "narrow": .*no column named country`},
 		{table, `table = "numbers"`, `FAILED +sinks.db: mapping: refuses 5 of the newest 5 records.*country`},
 		{s.sinks, fieldsInto + "table = 'numbers'", `FAILED +sinks.db: mapping: refuses 5 of the newest 5 records.*country`},
-		{s.sinks, fieldsInto + "table = 'narrow'\nmode = 'upsert'", `FAILED +sinks.db: table "narrow": does not fit.*primary key`},
-		{s.sinks, fieldsInto + "table = 'keyed'\nmode = 'upsert'", `ok +sinks.db: mapping: takes the newest 5 records, with the types`},
-		{s.sinks, fieldsInto + "table = 'keyed'\naddColumns = true", `warning +sinks.db: table "keyed": the user may not alter it`},
-		{s.sinks, fieldsInto + "table = 'keyed'", `warning +sinks.db: table "keyed": the user lacks USAGE on the sequence keyed_id_seq`},
+		{s.sinks, fieldsInto + "table = 'narrow'\nmode = 'upsert'", `FAILED +sinks.db: table "narrow": is incompatible with the sink.*primary key`},
+		{s.sinks, fieldsInto + "table = 'keyed'\nmode = 'upsert'", `ok +sinks.db: mapping: accepts the newest 5 records \(checked against the table's column types`},
+		{s.sinks, fieldsInto + "table = 'keyed'\naddColumns = true", `warning +sinks.db: table "keyed": the user has no permission to alter the table`},
+		{s.sinks, fieldsInto + "table = 'keyed'", `warning +sinks.db: table "keyed": missing USAGE privilege on sequence keyed_id_seq`},
 		{"json(value).country", "value.country", `FAILED +sinks.db: mapping: refuses 5 of the newest 5 records.*json\(value\)`},
 		{`dir = "`, `dir = "` + g.path("forebay.toml"), `FAILED +sinks.files: directory .*is a file, not a directory`},
 	} {
@@ -160,13 +160,13 @@ func TestValidateConnectNamesEachMistake(t *testing.T) {
 
 	g.up()
 	g.awaitDeliveryOf(b.ends(topic))
-	g.connects(mistake{want: `ok +receiver.kafka: group .*the user has Read`})
-	g.connects(mistake{group, fmt.Sprintf("%q", s.group+"-seen"), `FAILED +receiver.kafka: group .*allow Read on the group`})
+	g.connects(mistake{want: `ok +receiver.kafka: group .*the user has the Read permission`})
+	g.connects(mistake{group, fmt.Sprintf("%q", s.group+"-seen"), `FAILED +receiver.kafka: group .*grant the user Read on the group`})
 	b.sendOrders(topic)
 	await.That(t, "the node to go on", func() bool { return countOf(t, db, "orders") == 10 }, g.show)
 	g.stop()
 	must(t, os.RemoveAll(g.dataDir()))
-	g.connects(mistake{want: `FAILED +sinks.db.*: start: would be refused: .*operator adopt`})
+	g.connects(mistake{want: `FAILED +sinks.db.*: start: the node would fail to start: .*operator adopt`})
 }
 
 func TestValidateConnectAsksMySQLForRights(t *testing.T) {
@@ -189,11 +189,11 @@ func TestValidateConnectAsksMySQLForRights(t *testing.T) {
 			g, table, upsert := newNode(t, s), `table    = "orders"`, "\nmode = 'upsert'\nkey = ['id']\ndeleteOnNil = true"
 			g.configure()
 			for _, m := range []mistake{
-				{want: `ok +sinks.db: table "orders": does not exist yet, and the user may make it`},
+				{want: `ok +sinks.db: table "orders": does not exist yet; the user has permission to create it`},
 				{"db-password", "wrong", `FAILED +sinks.db: database "shop" .*Access denied`},
 				{`"shop"`, `"shpo"`, `FAILED +sinks.db: database "shpo"`},
-				{table, `table = "other"`, `FAILED +sinks.db: table "other": the user lacks SELECT, INSERT and CREATE`},
-				{table, `table = "watched"` + upsert, `FAILED +sinks.db: table "watched": the user lacks UPDATE and DELETE`},
+				{table, `table = "other"`, `FAILED +sinks.db: table "other": missing privileges: the user needs SELECT, INSERT and CREATE`},
+				{table, `table = "watched"` + upsert, `FAILED +sinks.db: table "watched": missing privileges: the user needs UPDATE and DELETE`},
 				{table, "table = 'watched'\naddColumns = true", `unchecked +sinks.db: table "watched": .*ALTER`},
 				{table, "table = 'kept'\naddColumns = true" + upsert, `ok +sinks.db: table "kept": the user has SELECT, INSERT, UPDATE and DELETE`},
 			} {
@@ -213,7 +213,7 @@ func connectsAround(t *testing.T, sinks string, mistakes ...mistake) {
 	b.producer(topic, 10).send(t.Context(), 10, pageView)
 	s := b.settings(topic)
 	s.sinks = sinks
-	g, passes := newNode(t, s), mistake{want: `ok +sinks.*: takes the newest 10 records`}
+	g, passes := newNode(t, s), mistake{want: `ok +sinks.*: accepts the newest 10 records`}
 	g.configure()
 	for _, m := range append(mistakes, passes) {
 		g.connects(m)
@@ -227,8 +227,8 @@ func connectsAround(t *testing.T, sinks string, mistakes ...mistake) {
 func TestValidateConnectTriesABucket(t *testing.T) {
 	connectsAround(t, s3Store(t).sinks,
 		mistake{`"lake"`, `"laek"`, `FAILED +sinks.s3: .*the bucket does not exist`},
-		mistake{fmt.Sprintf("secretKey = %q", testserver.SecretKey), `secretKey = "wrong"`, `FAILED +sinks.s3: .*does not accept the credentials`},
-		mistake{want: `unchecked +sinks.s3: .*only a write shows`})
+		mistake{fmt.Sprintf("secretKey = %q", testserver.SecretKey), `secretKey = "wrong"`, `FAILED +sinks.s3: .*rejected the credentials`},
+		mistake{want: `unchecked +sinks.s3: .*cannot be checked without writing`})
 }
 
 func TestLakeIsTriedByValidateConnect(t *testing.T) {

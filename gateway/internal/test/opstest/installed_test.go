@@ -45,7 +45,7 @@ func TestTheInstallerMovesTheUnitToItsPrefix(t *testing.T) {
 		return string(out), err
 	}
 	for _, prefix := range []string{"relative", "/a b", "/a|b"} {
-		if out, err := install(prefix); err == nil || !strings.Contains(out, "want an absolute path") {
+		if out, err := install(prefix); err == nil || !strings.Contains(out, "expected an absolute path") {
 			t.Errorf("PREFIX=%s: %v\n%s", prefix, err, out)
 		}
 	}
@@ -78,8 +78,8 @@ func TestManShowsEveryPageWithoutAWarning(t *testing.T) {
 		t.Error(out)
 	}
 	contains(t, run(t, "env", "LC_ALL=C.UTF-8", "MANWIDTH=200", "MANOPT=", "man", "-M", dir, "forebay", "demo"),
-		"forebay-demo - See Forebay at work", "--for duration", "(default 20s)", "page|clicks|minutes|like", "2026-01-02")
-	contains(t, run(t, "lexgrog", dir+"/man1/forebay.1"), "forebay - A receiver-mode")
+		"forebay-demo - Run a self-contained demo", "--for duration", "(default 20s)", "page|clicks|minutes|like", "2026-01-02")
+	contains(t, run(t, "lexgrog", dir+"/man1/forebay.1"), "forebay - Deliver records from Kafka")
 }
 
 func TestShellsComplete(t *testing.T) {

@@ -153,19 +153,19 @@ func TestKubernetesChartRefusesMistakes(t *testing.T) {
 	for _, c := range []struct{ name, config, set, says string }{
 		{"forebay", "", "", "config is required"},
 		{"forebay", good + "dir = \n", "", "config: toml: line 2"},
-		{"forebay", "[node]\ndataDir = 'data'\ntls.cert = 'c'\n[cluster.peers]\nn1 = 'a:1'", "", "take out what the chart sets: cluster.peers, node.dataDir, node.tls"},
+		{"forebay", "[node]\ndataDir = 'data'\ntls.cert = 'c'\n[cluster.peers]\nn1 = 'a:1'", "", "remove these keys, because the chart sets them: cluster.peers, node.dataDir, node.tls"},
 		{"forebay", "[node]\nstopTimeout = '${env:STOP}'", "", "node.stopTimeout"},
 		{"forebay", "[receiver.kafka]\ntopics = ['a']", "", "set receiver.kafka.group"},
 		{"forebay", "[receivers.eu.kafka]\ntopics = ['a']", "", "set receivers.eu.kafka.group"},
-		{"forebay", "[receivers.web.http]\nlisten = '127.0.0.1:8080'", "", "no Service can reach receivers.web.http.listen"},
-		{"forebay", "[sinks.files.file]\ndir = '/tmp/out'", "", "the sink files writes to /tmp/out, which is on no lasting volume"},
-		{"forebay", "[sinks.files.file]\ndir = '/var/lib/forebay/out'", "", "on the log's volume, which a recovery deletes"},
-		{"forebay", "[sinks.db.sqlite]\npath = 'out.db'", "", "the sink db writes to out.db"},
+		{"forebay", "[receivers.web.http]\nlisten = '127.0.0.1:8080'", "", "a Service cannot reach the address in receivers.web.http.listen"},
+		{"forebay", "[sinks.files.file]\ndir = '/tmp/out'", "", "sink files writes to /tmp/out, which is not on a persistent volume"},
+		{"forebay", "[sinks.files.file]\ndir = '/var/lib/forebay/out'", "", "on the log's volume and would be deleted during a recovery"},
+		{"forebay", "[sinks.db.sqlite]\npath = 'out.db'", "", "sink db writes to out.db"},
 		{"forebay", good, "replicas=2", "replicas"},
 		{"forebay", good, "storage.log.sice=1Gi", "sice"},
 		{"forebay", good, "storage.log.size=50GB", "size"},
 		{"forebay", good, "secrets.values.pin=12345678", "pin"},
-		{"for.bay", good, "", "the release names a Service"},
+		{"for.bay", good, "", "invalid release name: it is used to name a Service"},
 	} {
 		out, err := template(t, c.name, c.config, "--set="+c.set).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), c.says) {

@@ -85,7 +85,7 @@ func anUpgradeKeepsTheMajority(n namespace) {
 	n.awaitReady("forebay", 2)
 	n.run(upgrade) // restarts nothing
 	pods := n.uids("pods")
-	n.refuses(upgrade+" --set image.tag=bad", "restarting forebay-2 would cost the majority", "forebay-0")
+	n.refuses(upgrade+" --set image.tag=bad", "restarting forebay-2 would leave the cluster without a majority", "forebay-0")
 	n.run(upgrade + " --set image.tag=bad,checkMajority=false --dry-run=server")
 	same(n.t, map[string][2]any{"the pods": {n.uids("pods"), pods}})
 
@@ -108,9 +108,9 @@ func anUpgradeKeepsTheMajority(n namespace) {
 
 func theChartsVolumesGrow(n namespace) {
 	installChart(n)
-	n.refuses(upgradeRelease("forebay")+" --set storage.log.class=fast", "storage.log.class", "cannot change")
+	n.refuses(upgradeRelease("forebay")+" --set storage.log.class=fast", "storage.log.class", "cannot be changed")
 	n.edit("values.yaml", "50Gi", "100Gi")
-	n.refuses(upgradeRelease("forebay"), "grow the claims first")
+	n.refuses(upgradeRelease("forebay"), "expand the volume claims first")
 	contains(n.t, n.get("configmap forebay").at("data").String(), `maxBytes = "40960MiB"`)
 	growClaims(n)
 	n.typed("helm upgrade")

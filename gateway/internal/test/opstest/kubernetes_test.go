@@ -219,7 +219,7 @@ func TestWithoutTheSecretForPostsNoReceiverListens(t *testing.T) {
 		"an optional Secret": {d.pod.at("spec.volumes").named("posts").at("secret.optional"), true},
 	})
 	_, err = config.Parse("forebay.toml", []byte(d.below(dir, d.withPosts().config)))
-	contains(t, fmt.Sprint(err), "posts-token} cannot be read")
+	contains(t, fmt.Sprint(err), "cannot read ${file:"+dir+"/etc/forebay-posts/posts-token}")
 }
 
 func TestTheJobSeesWhatANodeSees(t *testing.T) {

@@ -20,7 +20,7 @@ func textOf(t *testing.T, path string) string {
 }
 
 func TestEachAlertHasACaseAndARunbookEntry(t *testing.T) {
-	cases, manual := textOf(t, "prometheus/alerts_test.yml"), textOf(t, "../docs/monitoring.md")
+	cases, manual := textOf(t, "prometheus/alerts_test.yml"), textOf(t, "../docs/reference/alerts.md")
 	headings := strings.ReplaceAll(strings.ToLower(textOf(t, "RUNBOOK.md")), " ", "-")
 	alerts := strings.Split(textOf(t, "prometheus/alerts.yml"), "- alert: ")[1:]
 	if len(alerts) == 0 {
@@ -33,7 +33,7 @@ func TestEachAlertHasACaseAndARunbookEntry(t *testing.T) {
 			t.Errorf("%s names no entry of the runbook", name)
 		}
 		if !strings.Contains(cases, "- alertname: "+name+"\n") || !strings.Contains(manual, "| `"+name+"` |") {
-			t.Errorf("%s lacks a case in alerts_test.yml, or a row in docs/monitoring.md", name)
+			t.Errorf("%s lacks a case in alerts_test.yml, or a row in docs/reference/alerts.md", name)
 		}
 	}
 }

@@ -88,7 +88,7 @@ func startUnit(t *testing.T, unit string) (stop func()) {
 
 func demo(t *testing.T, program ...string) {
 	t.Helper()
-	contains(t, run(t, slices.Concat(program, []string{"demo", "--for", "2s", "--rate", "500"})...), "each once, in order")
+	contains(t, run(t, slices.Concat(program, []string{"demo", "--for", "2s", "--rate", "500"})...), "each exactly once, in order")
 }
 
 // use runs the demo and a real configuration with what is installed below a prefix.
@@ -153,7 +153,7 @@ func (tr *trial) deb(t *testing.T) {
 	tr.use(t, "/usr")
 	run(t, "dpkg", "--remove", "forebay")
 	contains(t, read(t, installedConfig), "54321")
-	contains(t, run(t, "dpkg", "--purge", "forebay"), "/var/lib/forebay is not empty, and stays")
+	contains(t, run(t, "dpkg", "--purge", "forebay"), "keeping /var/lib/forebay, because it is not empty")
 	gone(t, files+"/etc/forebay")
 	dataStays(t)
 }

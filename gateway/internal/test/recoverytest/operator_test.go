@@ -109,7 +109,7 @@ func (o operator) attempt(line string) said {
 
 // interrupt kills a node at some step of a repair.
 func (o operator) interrupt(line string) {
-	step := pick(o.rand, []string{"rewinding", "deleting", "delivering"})
+	step := pick(o.rand, []string{"rewinding", "deleting", "redelivering"})
 	victim := pick(o.rand, o.gateway.nodes)
 	cmd := o.gateway.command(line)
 	process, progress := subprocess.ForTestPiped(o.t, cmd, &cmd.Stderr)
@@ -153,11 +153,11 @@ func (o operator) apply() bool {
 	}
 	for range 2 * users {
 		s := o.attempt(line)
-		next := find("Rewind further: `([^`]+)`", s.errs)
+		next := find("To (?:include those records|start from the oldest record instead|restore those too), run `([^`]+)`", s.errs)
 		split := strings.Contains(s.errs, "several lanes")
 		// The operator knows that the table has no rows but those of this log.
 		if !o.sink.olderThanLog && !split {
-			next = cmp.Or(next, find("(?:written anew|no record the key).*`([^`]+)`", s.errs))
+			next = cmp.Or(next, find("(?:rewrite all rows of the range|does not produce the row's key).*`([^`]+)`", s.errs))
 		}
 		switch {
 		case s.code == 0 && !strings.Contains(s.out, "--with-refused"):
@@ -168,7 +168,7 @@ func (o operator) apply() bool {
 			o.t.Fatal("the audit has advised a repair that is refused")
 		case strings.Contains(s.errs, "Change that value"):
 			o.changeValue(s.errs)
-		case strings.Contains(s.errs, "Offsets may name earlier rows") && !strings.Contains(line, "oldest"):
+		case strings.Contains(s.errs, "Their offsets may also match older rows") && !strings.Contains(line, "oldest"):
 			line = o.fromOldest() + " --apply"
 		case next != "":
 			line = next
@@ -192,7 +192,7 @@ func (o operator) rewindByHand() bool {
 	var r api.SinkRewound
 	must(o.t, json.Unmarshal([]byte(o.gateway.insists(o.fromOldest()+" --with-refused -o json").out), &r))
 	o.t.Logf("%+v", r)
-	if strings.Contains(strings.Join(r.Warnings, " "), "Delete nothing") {
+	if strings.Contains(strings.Join(r.Warnings, " "), "Do not delete anything") {
 		o.gateway.insists("forebay sinks rewind " + o.sink.name() + " --undo")
 		return false
 	}
