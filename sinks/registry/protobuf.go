@@ -75,7 +75,7 @@ func (c *protobufCodec) message(r *avroReader) (protoreflect.MessageDescriptor, 
 		}
 	}
 	if len(found) > 1 {
-		return nil, fmt.Errorf("the message indexes could refer to either %s or %s, because producers count map fields differently; define the message at the top level",
+		return nil, fmt.Errorf("the message indexes are ambiguous, so define the message at the top level: producers count map fields differently, and could mean %s or %s",
 			found[0].FullName(), found[1].FullName())
 	}
 	return found[0], nil

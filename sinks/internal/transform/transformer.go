@@ -240,8 +240,8 @@ func (t *Transformer) checkNames(fields []typed.Field) error {
 	for i := range fields {
 		name := view(fields[i].Name)
 		if _, taken := t.names[name]; taken {
-			return fmt.Errorf("two fields are named %s after mapping.rename or mapping.flatten, so one would overwrite the other: "+
-				"rename or exclude one of them, or flatten with another separator", record.Private(fmt.Sprintf("%.60q", name)))
+			return fmt.Errorf("two fields are named %s after mapping.rename or mapping.flatten, so one would be lost: "+
+				"rename or exclude one of them, or change the flatten separator", record.Private(fmt.Sprintf("%.60q", name)))
 		}
 		t.names[name] = struct{}{}
 	}
