@@ -3,7 +3,7 @@
 // has its own expression.
 // Expressions are written in a deterministic subset of the expr language, so a record produces the
 // same row on every machine and in every delivery attempt. DESIGN.md explains why, and
-// docs/mapping.md lists the variables and functions that an expression can use.
+// docs/reference/mapping.md lists the variables and functions that an expression can use.
 // Compile reports the errors that can be detected without a record: invalid syntax, unknown names,
 // incompatible types and nondeterministic operations. Map reports the remaining errors, such as
 // text where a number is expected, and such an error refuses only the record that caused it. Map

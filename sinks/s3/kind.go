@@ -49,7 +49,7 @@ path        = "dt={day}"      # partition folders; if omitted, each batch is a s
 # endpoint  = "https://minio.example.com:9000"  # only for S3-compatible stores other than Amazon S3
 `
 
-// Settings is the table [sinks.NAME.s3]. docs/sinks/s3.md explains the keys.
+// Settings is the table [sinks.NAME.s3]. docs/reference/sinks/s3.md explains the keys.
 type Settings struct {
 	Bucket          string             `toml:"bucket"`
 	Prefix          string             `toml:"prefix"`

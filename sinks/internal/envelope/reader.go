@@ -1,5 +1,5 @@
 // Package envelope extracts rows from Kafka Connect and Debezium envelopes, and decodes each value
-// according to its logical type. It performs no I/O. docs/cdc.md lists the supported types.
+// according to its logical type. It performs no I/O. docs/reference/cdc.md lists the supported types.
 package envelope
 
 import (
