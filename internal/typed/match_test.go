@@ -20,7 +20,7 @@ func TestMatcherPrefersExactNames(t *testing.T) {
 		{fields: "userId UserID", refusal: `both match column "user_id"`},
 		{fields: ""},
 		{fields: "aB ab", want: []int{4, 3}},
-		{fields: "aB", refusal: `matches the columns "ab" and "a_b"`},
+		{fields: "aB", refusal: `matches both column "ab" and column "a_b"`},
 	} {
 		var fields []typed.Field
 		for name := range strings.FieldsSeq(c.fields) {

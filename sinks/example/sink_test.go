@@ -107,7 +107,7 @@ func TestARedirectIsNoDelivery(t *testing.T) {
 	s := newSink(t, web.URL)
 	must(t, s.Open(t.Context(), sinktest.Identity(1, 1)))
 	err := s.Deliver(t.Context(), sinktest.NewBatch(1, 1, sinktest.Records(0, 1)), sinktest.Accept)
-	if logged := sinks.Redact(fmt.Sprint(err)); !strings.Contains(logged, "answered 302") || strings.Contains(logged, "quoted") {
+	if logged := sinks.Redact(fmt.Sprint(err)); !strings.Contains(logged, "responded with status 302") || strings.Contains(logged, "quoted") {
 		t.Errorf("the log would say %s", logged)
 	}
 }

@@ -37,7 +37,7 @@ func TestErrorsGiveAdviceThatWorks(t *testing.T) {
 			"the identity is not readable",
 			[]func(*testing.T, string){used, write(identityName, "{")},
 			deliveredBelow(2, 3),
-			"remove it and `forebay sinks resume pages`, which says how to go on",
+			"remove it and run `forebay sinks resume pages`, which prints the next step",
 			func(t *testing.T, dir string, id *sinks.Identity) {
 				remove(t, dir, identityName)
 				err := newSink(t, Config{Dir: dir}).Open(t.Context(), *id)
@@ -51,21 +51,21 @@ func TestErrorsGiveAdviceThatWorks(t *testing.T) {
 			"the cursor is not readable",
 			[]func(*testing.T, string){used, write("cursor-0", "what")},
 			deliveredBelow(2, 3),
-			"remove it, and it is written anew from the log",
+			"remove the file, and the sink will recreate it from the log",
 			func(t *testing.T, dir string, _ *sinks.Identity) { remove(t, dir, "cursor-0") },
 		},
 		{
 			"the lock is not readable",
 			[]func(*testing.T, string){used, write(".lane-0", strings.Repeat("what", 30))},
 			deliveredBelow(2, 3),
-			"stop all nodes and remove it",
+			"stop all nodes and remove the lock file",
 			func(t *testing.T, dir string, _ *sinks.Identity) { remove(t, dir, ".lane-0") },
 		},
 		{
 			"batches of nobody",
 			[]func(*testing.T, string){write("batch-0-00000000000000000007.csv", "x")},
 			deliveredBelow(2, 1),
-			"move its files away",
+			"move the files out of the directory",
 			func(t *testing.T, dir string, _ *sinks.Identity) { remove(t, dir, "batch-*") },
 		},
 		{
@@ -76,14 +76,14 @@ func TestErrorsGiveAdviceThatWorks(t *testing.T) {
 				id.Gateway = "another"
 				return id
 			}(),
-			"move its files away, also those whose names begin with a dot",
+			"move all files out of it, including those whose names start with a dot",
 			func(t *testing.T, dir string, _ *sinks.Identity) { remove(t, dir, "*", ".*") },
 		},
 		{
 			"added again after rm *",
 			[]func(*testing.T, string){used, func(t *testing.T, dir string) { remove(t, dir, "batch-*", "cursor-0") }},
 			deliveredBelow(2, 1),
-			"move everything out of the directory, also the names that begin with a dot",
+			"move all files out of the directory, including those whose names start with a dot",
 			func(t *testing.T, dir string, _ *sinks.Identity) { remove(t, dir, ".*") },
 		},
 		{
@@ -94,7 +94,7 @@ func TestErrorsGiveAdviceThatWorks(t *testing.T) {
 				id.Node = "n2"
 				return id
 			}(),
-			"set shared = true when all nodes see one and the same directory", nil,
+			"set shared = true if all nodes access the same directory", nil,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -118,7 +118,7 @@ func TestEitherCursorCounts(t *testing.T) {
 				must(t, os.WriteFile(filepath.Join(cfg.Dir, name), []byte(record.BatchID{Seq: seq}.String()+"\n"), 0o600))
 			}
 			err := newSink(t, cfg).Open(t.Context(), sinktest.Identity(2, 5))
-			if !errors.Is(err, sinks.ErrAhead) || !strings.Contains(err.Error(), "next batch is 0-00000000000000000009") {
+			if !errors.Is(err, sinks.ErrAhead) || !strings.Contains(err.Error(), "expects batch 0-00000000000000000009 next") {
 				t.Errorf("hidden %v, %s beyond the log: %v", hide, higher, err)
 			}
 			id := sinktest.Identity(3, 9)

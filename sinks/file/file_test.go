@@ -262,15 +262,15 @@ func TestOpenRefuses(t *testing.T) {
 		want  error
 		says  string
 	}{
-		{"another node", []func(*testing.T, string){first}, id(func(i *sinks.Identity) { i.Node = "n2" }), sinks.ErrForeign, `it is of node "n1", and this is node "n2" (set shared = true`},
-		{"another log", []func(*testing.T, string){first}, id(func(i *sinks.Identity) { i.LogID = "x" }), sinks.ErrForeign, "it is of log log-a, and this is log x (either another gateway named \"gw\" delivers into it, perhaps now, or this one's data directory was made anew"},
-		{"an older log", []func(*testing.T, string){first}, id(func(i *sinks.Identity) { i.Next.Seq = 4 }), sinks.ErrAhead, "its next batch is 0-00000000000000000005, the log's is 0-00000000000000000004: stop the node, and tell the log that the sink has those before, `forebay wal repair -c FILE --sink-has pages=0-00000000000000000004` (where"},
-		{"batches of nobody", []func(*testing.T, string){write("batch-3-00000000000000000001.csv", "x")}, sinktest.Identity(1, 1), sinks.ErrForeign, "holds batch-3-00000000000000000001.csv but no .forebay.json"},
-		{"a newer format", []func(*testing.T, string){write(identityName, `{"format":3}`)}, sinktest.Identity(1, 1), nil, "has format 3, which this version does not know"},
-		{"a broken identity", []func(*testing.T, string){write(identityName, `{`)}, sinktest.Identity(1, 1), nil, "is not readable"},
-		{"a broken cursor", []func(*testing.T, string){first, write("cursor-0", "")}, sinktest.Identity(1, 5), nil, "remove it, and it is written anew"},
-		{"a broken lock", []func(*testing.T, string){first, write(".lane-0", "what is this")}, sinktest.Identity(1, 5), nil, "not a term"},
-		{"a node with a slash", nil, id(func(i *sinks.Identity) { i.Node = "a/b" }), nil, "cannot be part of a file name"},
+		{"another node", []func(*testing.T, string){first}, id(func(i *sinks.Identity) { i.Node = "n2" }), sinks.ErrForeign, `it belongs to node "n1", but this is node "n2" (set shared = true`},
+		{"another log", []func(*testing.T, string){first}, id(func(i *sinks.Identity) { i.LogID = "x" }), sinks.ErrForeign, "it belongs to log log-a, but this is log x (either another gateway named \"gw\" delivers to this destination and may still be running, or this gateway's data directory was recreated"},
+		{"an older log", []func(*testing.T, string){first}, id(func(i *sinks.Identity) { i.Next.Seq = 4 }), sinks.ErrAhead, "the destination expects batch 0-00000000000000000005 next, but the log's cursor is at batch 0-00000000000000000004. To record that the sink has already received the batches in between, stop the node and run `forebay wal repair -c FILE --sink-has pages=0-00000000000000000004` (in a cluster"},
+		{"batches of nobody", []func(*testing.T, string){write("batch-3-00000000000000000001.csv", "x")}, sinktest.Identity(1, 1), sinks.ErrForeign, "contains batch-3-00000000000000000001.csv, but no owner file (.forebay.json)"},
+		{"a newer format", []func(*testing.T, string){write(identityName, `{"format":3}`)}, sinktest.Identity(1, 1), nil, "has format 3, which this version of Forebay does not support"},
+		{"a broken identity", []func(*testing.T, string){write(identityName, `{`)}, sinktest.Identity(1, 1), nil, "cannot parse the owner file"},
+		{"a broken cursor", []func(*testing.T, string){first, write("cursor-0", "")}, sinktest.Identity(1, 5), nil, "remove the file, and the sink will recreate it"},
+		{"a broken lock", []func(*testing.T, string){first, write(".lane-0", "what is this")}, sinktest.Identity(1, 5), nil, "not a valid term"},
+		{"a node with a slash", nil, id(func(i *sinks.Identity) { i.Node = "a/b" }), nil, "cannot be used in a file name"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -291,10 +291,10 @@ func TestOpenRefuses(t *testing.T) {
 
 func TestNewRefuses(t *testing.T) {
 	_, err := New(Config{Format: "xml", Encoding: "hex", Compression: "lz4"})
-	want := `dir is missing
-format "xml": want "jsonl", "csv", "raw" or "parquet"
-encoding "hex": want "base64", "utf8" or "json"
-compression "lz4": want "none", "gzip" or "zstd"`
+	want := `dir is required
+unknown format "xml": expected "jsonl", "csv", "raw" or "parquet"
+unknown encoding "hex": expected "base64", "utf8" or "json"
+unsupported compression "lz4": expected "none", "gzip" or "zstd"`
 	if err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
@@ -326,9 +326,9 @@ func TestErrorsAnOperatorCures(t *testing.T) {
 		err  error
 		says string
 	}{
-		{syscall.ENOSPC, "the disk is full, and the batch is tried again until there is room"},
-		{syscall.EDQUOT, "the disk quota is used up"},
-		{syscall.EACCES, "the gateway's user may not write there"},
+		{syscall.ENOSPC, "the disk is full; the batch will be retried until space is available"},
+		{syscall.EDQUOT, "the disk quota is exceeded"},
+		{syscall.EACCES, "the user that runs the gateway does not have write permission"},
 		{syscall.EROFS, "the file system is read-only"},
 	} {
 		dir := t.TempDir()

@@ -193,7 +193,7 @@ func TestAJobsTroubleReachesTheCaller(t *testing.T) {
 	b := formattest.Large(1, 1, 2000)
 	for want, fetch := range map[string]func() error{
 		"2000 lines, 0 refused, <nil>": func() error { return nil },
-		"offset 700 waits: down":       func() error { return errors.New("down") },
+		"offset 700 yet: down":         func() error { return errors.New("down") },
 		"panic in a job: broken":       func() error { panic("broken") },
 	} {
 		f, shared := newFormat(t, format.Config{Mapper: &stumbling{fetch: fetch}}), budget.New(1<<30)

@@ -460,9 +460,9 @@ func TestSettingsOfFollowedColumns(t *testing.T) {
 		{format.Parquet, sinks.Mapping{Fields: "json", Columns: listed}, format.Layout{AddColumns: true}, "unless the records have schemas"},
 		{lines.CSV, connect, format.Layout{}, "add mapping.columns"},
 		{lines.JSONL, connect, format.Layout{AddColumns: true}, `use format "parquet"`},
-		{format.Parquet, connect, format.Layout{FieldIDs: map[string]int{"n": 1}}, "would have no id"},
-		{format.Parquet, connect, format.Layout{Types: map[string]string{"n": "NUMBER"}}, `is "NUMBER"`},
-		{format.Parquet, connect, format.Layout{Types: map[string]string{"n": "INT", "N": "INT"}}, "names the same column"},
+		{format.Parquet, connect, format.Layout{FieldIDs: map[string]int{"n": 1}}, "would have no ID"},
+		{format.Parquet, connect, format.Layout{Types: map[string]string{"n": "NUMBER"}}, `invalid type "NUMBER"`},
+		{format.Parquet, connect, format.Layout{Types: map[string]string{"n": "INT", "N": "INT"}}, "refers to the same column"},
 		{format.Parquet, connect, format.Layout{Types: map[string]string{"_offset": "INT"}}, "not a column of the mapping"},
 	} {
 		cfg, got := format.Config{Format: c.format, Compression: format.None, Encoding: lines.Base64, Layout: c.layout}, ""

@@ -181,16 +181,16 @@ func TestValuesFitOrAreRefused(t *testing.T) {
 
 func TestBadSettings(t *testing.T) {
 	for says, cfg := range map[string]format.Config{
-		"types: has no effect":         {Layout: format.Layout{Types: map[string]string{"part": "INT32"}}},
-		`types.part: is "WORD"`:        {Format: format.Parquet, Mapper: formattest.Spread(1), Layout: format.Layout{Types: map[string]string{"part": "WORD"}}},
-		"timeZone: has no effect":      {Layout: format.Layout{Path: "{topic}", TimeZone: "UTC"}},
-		`timeZone: is "Berlin"`:        {Layout: format.Layout{Path: "{day}", TimeZone: "Berlin"}},
-		"timeColumn: has no effect":    {Layout: format.Layout{Path: "{topic}", TimeColumn: "at"}},
-		`timeColumn: names "at"`:       {Layout: format.Layout{Path: "{day}", TimeColumn: "at"}},
-		`overflow: is "drop"`:          {Layout: format.Layout{Path: "{day}", Overflow: "drop"}},
-		"overflow: has no effect":      {Layout: format.Layout{Overflow: "refuse"}},
-		"maxPartitions: is -1":         {Layout: format.Layout{Path: "{day}", MaxPartitions: -1}},
-		`format "jsonl" writes no col`: {Mapper: formattest.Spread(1)},
+		"types: has no effect":            {Layout: format.Layout{Types: map[string]string{"part": "INT32"}}},
+		`types.part: invalid type "WORD"`: {Format: format.Parquet, Mapper: formattest.Spread(1), Layout: format.Layout{Types: map[string]string{"part": "WORD"}}},
+		"timeZone: has no effect":         {Layout: format.Layout{Path: "{topic}", TimeZone: "UTC"}},
+		`timeZone: must be "UTC", an offset such as "+05:30", or a time zone such as "Europe/Berlin", not "Berlin"`: {Layout: format.Layout{Path: "{day}", TimeZone: "Berlin"}},
+		"timeColumn: has no effect":                           {Layout: format.Layout{Path: "{topic}", TimeColumn: "at"}},
+		`timeColumn: refers to "at"`:                          {Layout: format.Layout{Path: "{day}", TimeColumn: "at"}},
+		`overflow: must be "default" or "refuse", not "drop"`: {Layout: format.Layout{Path: "{day}", Overflow: "drop"}},
+		"overflow: has no effect":                             {Layout: format.Layout{Overflow: "refuse"}},
+		"maxPartitions: must be between 1 and 10000, not -1":  {Layout: format.Layout{Path: "{day}", MaxPartitions: -1}},
+		`format "jsonl" does not write columns`:               {Mapper: formattest.Spread(1)},
 	} {
 		if _, err := format.New(cfg); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("got %v, want %q", err, says)

@@ -49,29 +49,29 @@ func TestNestedValuesFitOrAreRefused(t *testing.T) {
 	}
 	for _, c := range [][3]string{
 		{"STRUCT<user_id: INT, b: JSON, c: DATE>", `{"b":"1","userId":1,"other":null}`, `x={user_id=1 b="\"1\"" c=null}`},
-		{"STRUCT<a: INT>[]", `[{"a":1},{"a":1,"b":0}]`, `index 1: the type lacks the member "b"`},
+		{"STRUCT<a: INT>[]", `[{"a":1},{"a":1,"b":0}]`, `index 1: the struct type does not have the member "b"`},
 		{"STRUCT<a: INT>", `{"a":1,"a":2}`, `member "a" twice`},
-		{"STRUCT<a: INT>", `{"a":1,"A":2}`, `lacks the member "A"`},
+		{"STRUCT<a: INT>", `{"a":1,"A":2}`, `does not have the member "A"`},
 		{"STRUCT<a: INT>", `{"a":1.5}`, `member "a" is INT32: the number`},
-		{"STRUCT<a: INT NOT NULL>", `{}`, "it is required"},
-		{"STRUCT<a: INT>", `[]`, "no object"},
+		{"STRUCT<a: INT NOT NULL>", `{}`, "a value is required"},
+		{"STRUCT<a: INT>", `[]`, "not a JSON object"},
 		{"MAP<INT, DECIMAL(20,1)[]>", `{"2":[-1],"1":[],"0":null}`, "x={2:[-1.0],1:[],0:null}"},
 		{"MAP<BINARY, FIXED(2)>", `{"":"ab"}`, `x={"":"ab"}`},
-		{"MAP<INT, INT>", `{"1":1,"2":2,"1.0":3}`, "a key twice"},
-		{"MAP<INT, INT>", `{"a":1}`, "the key at index 0"},
-		{"FIXED(2)", `"abc"`, "has 3 bytes"},
-		{"FLOAT", "16777217", "would change"},
+		{"MAP<INT, INT>", `{"1":1,"2":2,"1.0":3}`, "a duplicate key"},
+		{"MAP<INT, INT>", `{"a":1}`, "key at index 0"},
+		{"FIXED(2)", `"abc"`, "wrong length (3 bytes)"},
+		{"FLOAT", "16777217", "cannot be stored exactly"},
 		{"UUID", `"123E4567e89b12d3a456426614174000"`, "x=123e4567-e89b-12d3-a456-426614174000"},
-		{"UUID", `"123"`, "no UUID"},
-		{"STRUCT<" + strings.Join(members, ",") + ">[]", "[" + strings.Repeat("null,", 20_000) + "null]", "too many parts"},
+		{"UUID", `"123"`, "not a valid UUID"},
+		{"STRUCT<" + strings.Join(members, ",") + ">[]", "[" + strings.Repeat("null,", 20_000) + "null]", "too many nested elements"},
 		{"INT" + strings.Repeat("[]", 100), "[[]]", "x=[[]]"},
 		{"INT" + strings.Repeat("[]", 101), "", "at most 100 levels"},
-		{"STRUCT<a: INT, A: INT>", "", `"A" is there twice`},
-		{"STRUCT<>", "", `at ">", want the name of a member`},
-		{"ARRAY<INT", "", `at its end, want ">"`},
-		{"MAP<INT[], INT>", "", "want a key such as"},
-		{"DECIMAL(39,0)[]", "", "1 to 38 digits"},
-		{"INT INT", "", "want the end"},
+		{"STRUCT<a: INT, A: INT>", "", `"A" is used twice`},
+		{"STRUCT<>", "", `unexpected ">": expected a member name`},
+		{"ARRAY<INT", "", `the type is incomplete: expected ">"`},
+		{"MAP<INT[], INT>", "", "expected a key type such as"},
+		{"DECIMAL(39,0)[]", "", "between 1 and 38 digits"},
+		{"INT INT", "", "expected the end of the type"},
 	} {
 		if got := shown(t, columnX(t), format.Layout{Types: map[string]string{"x": c[0]}}, []byte(`{"x":`+c[1]+`}`)); !strings.Contains(got, c[2]) {
 			t.Errorf("%.80s as %.80s: got %.300s, want %s", c[1], c[0], got, c[2])
@@ -145,11 +145,11 @@ func TestBytesWithinAStructOfConnect(t *testing.T) {
 
 func TestEveryFieldHasAnIDOrNone(t *testing.T) {
 	for want, ids := range map[string]map[string]int{
-		"x=null":              {"x": 7, "x.element": 2},
-		`lacks ["x.element"]`: {"x": 7},
-		"the same id":         {"x": 7, "x.element": 7},
-		"the id 0":            {"x": 7, "x.element": 0},
-		`names ["y"]`:         {"x": 7, "x.element": 2, "y": 3},
+		"x=null":                   {"x": 7, "x.element": 2},
+		`is missing ["x.element"]`: {"x": 7},
+		"the same ID":              {"x": 7, "x.element": 7},
+		"the ID 0":                 {"x": 7, "x.element": 0},
+		`lists ["y"]`:              {"x": 7, "x.element": 2, "y": 3},
 	} {
 		if got := shown(t, columnX(t), format.Layout{Types: map[string]string{"x": "INT[]"}, FieldIDs: ids}, []byte("{}")); !strings.Contains(got, want) {
 			t.Errorf("%v: got %s, want %s", ids, got, want)

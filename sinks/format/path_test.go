@@ -35,7 +35,7 @@ func TestMisfiledRowsAreCountedOnce(t *testing.T) {
 	f := newFormat(t, format.Config{Layout: format.Layout{Path: "h={hour}", MaxPartitions: 3}})
 	discard(t, f, hourly(10))
 	discard(t, f, hourly(10))
-	if got := fmt.Sprint(f.Notices()); !strings.Contains(got, ": 7 since batch "+hourly(1).ID.String()) {
+	if got := fmt.Sprint(f.Notices()); !strings.Contains(got, "(7 so far, starting with batch "+hourly(1).ID.String()) {
 		t.Errorf("the notices are %s", got)
 	}
 }
@@ -43,7 +43,7 @@ func TestMisfiledRowsAreCountedOnce(t *testing.T) {
 func TestOverflowDoesNotAdviseALimitAboveTheMaximum(t *testing.T) {
 	f := newFormat(t, format.Config{Layout: format.Layout{Path: "{day}/{hour}"}})
 	discard(t, f, hourly(10_001))
-	if got := f.Notices(); len(got) != 1 || strings.Contains(got[0], "raise") {
+	if got := f.Notices(); len(got) != 1 || strings.Contains(got[0], "increase") {
 		t.Errorf("the notices are %q", got)
 	}
 }
@@ -78,12 +78,12 @@ func TestFoldersByEventTimeFollowTheZone(t *testing.T) {
 		{"", "", `1772332200`, `unit = "s"`},
 		{"timestamp", "", `1772332200`, `unit = "s"`},
 		{"datetime", "", `1772332200`, `unit = "s"`},
-		{"", "", `"1772332200"`, `is the timeColumn`},
+		{"", "", `"1772332200"`, `timeColumn "at": `},
 		{"", "", `"2026-03-01"`, "2026-03-01/00"},
 		{"date", "", `"2026-03-01"`, "2026-03-01/00"},
 		{"datetime", "", `"2026-03-01 02:30:00"`, "2026-03-01/02"},
 		{"timestamp", "", `null`, none},
-		{"", "", `"soon"`, `column "at" is the timeColumn`},
+		{"", "", `"soon"`, `timeColumn "at": `},
 	} {
 		m := compile(t, sinks.Mapping{Columns: []sinks.Column{{Name: "at", Value: "json(value).at", Type: c.typ, Unit: sinks.Unit(c.unit)}}})
 		f := newFormat(t, format.Config{Mapper: m, Layout: format.Layout{Path: "{day}/{hour}", TimeColumn: "at", TimeZone: "America/New_York"}})

@@ -175,10 +175,10 @@ func TestNewRefuses(t *testing.T) {
 		columns  []string
 		want     string
 	}{
-		{"xml", Base64, nil, `format "xml": want "jsonl", "csv" or "raw"`},
-		{JSONL, "hex", nil, `encoding "hex": want "base64", "utf8" or "json"`},
-		{CSV, Base64, nil, `format "csv" needs a mapping that gives columns`},
-		{JSONL, Base64, []string{"a"}, `format "jsonl" writes no columns: let the mapping give a value, or use format "csv"`},
+		{"xml", Base64, nil, `unknown format "xml": expected "jsonl", "csv" or "raw"`},
+		{JSONL, "hex", nil, `unknown encoding "hex": expected "base64", "utf8" or "json"`},
+		{CSV, Base64, nil, `format "csv" requires a mapping that defines columns`},
+		{JSONL, Base64, []string{"a"}, `format "jsonl" does not write columns: set mapping.value instead of mapping.columns, or use format "csv"`},
 		{CSV, Base64, []string{"\xff"}, `column "\xff": not valid UTF-8`},
 	} {
 		if _, err := New(c.format, c.encoding, c.columns, Options{}); err == nil || err.Error() != c.want {

@@ -33,15 +33,15 @@ func TestEncodingsApart(t *testing.T) {
 		"json alone, text":       {JSON, Options{}, "user-17", `{"a": 1}`, "00-abc", `"key":"user-17","value":{"a":1},"headers":[["h","00-abc"]]}`},
 		"json alone, documents":  {JSON, Options{}, "17", "1", `{ "b":2}`, `"key":17,"value":1,"headers":[["h",{"b":2}]]}`},
 		"json alone, half a one": {JSON, Options{}, `{ "a" : `, "1", "", `"key":"{ \"a\" : ","value":1,"headers":[["h",""]]}`},
-		"json alone, text value": {JSON, Options{}, "k", "v", "h", `value: not a JSON document: byte 0; valueEncoding = "utf8" carries it`},
-		"json alone, binary key": {JSON, Options{}, "\xff", "1", "h", `key: not valid UTF-8 at byte 0; keyEncoding = "base64" carries it`},
+		"json alone, text value": {JSON, Options{}, "k", "v", "h", `value: not a JSON document: syntax error at byte 0; set valueEncoding = "utf8" to store such data`},
+		"json alone, binary key": {JSON, Options{}, "\xff", "1", "h", `key: not valid UTF-8 at byte 0; set keyEncoding = "base64" to store such data`},
 		"each its own": {
 			Base64,
 			Options{ValueEncoding: JSON, KeyEncoding: UTF8},
 			"17", "[ 1 ]", "\xff", `"key":"17","value":[1],"headers":[["h","/w=="]]}`,
 		},
 		"headers apart":      {JSON, Options{HeaderEncoding: Base64}, "k", "1", "1", `"key":"k","value":1,"headers":[["h","MQ=="]]}`},
-		"json named for key": {JSON, Options{KeyEncoding: JSON}, "k", "1", "1", `key: not a JSON document: byte 0; keyEncoding = "utf8" carries it`},
+		"json named for key": {JSON, Options{KeyEncoding: JSON}, "k", "1", "1", `key: not a JSON document: syntax error at byte 0; set keyEncoding = "utf8" to store such data`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := line(t, JSONL, c.all, c.apart, record.Record{

@@ -154,9 +154,9 @@ func TestRecordsOfConfluentsSerializers(t *testing.T) {
 func TestColumnsThatASchemaCannotGive(t *testing.T) {
 	s, _ := recorded(t)
 	for want, c := range map[string]mapping.Config{
-		`write subject = ":.shop:sales-value"`:         columnsOf("sales-value", 1),
-		"one of its records: shop.Opened, shop.Closed": columnsOf("events-value", 1),
-		`column "prize" has no value`:                  columnsOf("lines-value", 1, mapping.Column{Name: "prize", Type: "int"}),
+		`set subject = ":.shop:sales-value"`:                    columnsOf("sales-value", 1),
+		"one of the schema's records: shop.Opened, shop.Closed": columnsOf("events-value", 1),
+		`column "prize" has no value`:                           columnsOf("lines-value", 1, mapping.Column{Name: "prize", Type: "int"}),
 	} {
 		c.Registries = map[string]sinks.Registry{"main": s.settings}
 		p, err := mapping.Compile(c)
@@ -182,15 +182,15 @@ func TestSchemaIDsInHeaders(t *testing.T) {
 		config mapping.Config
 		rec    *sinks.Record
 	}{
-		"500":                             {price, with(rt.Frame(1))},
-		"__value_schema_id holds neither": {price, with(unknown[:16])},
-		"1 bytes are left over":           {price, with(rt.Frame(1, 0))},
-		`add "` + guid + `" to`:           {price, with(unknown)},
-		guid + " is in mapping.refuseIDs": {mapping.Config{Value: price.Value, RefuseIDs: []string{guid}}, with(unknown)},
-		"id=" + guid:                      {mapping.Config{Value: `"id=" + schemaID(value)`}, with(unknown)},
-		"pass key or value itself":        {mapping.Config{Value: "let k = key; avro(k)"}, records["user"][1]},
-		"or typeName(decode(value))":      {mapping.Config{Value: "typeName(value)"}, line},
-		"when = 'decode(value) != nil'":   {columnsOf("rows-value", 1), &sinks.Record{Value: []byte{0}, Headers: records["nullable"][1].Headers}},
+		"500":                                     {price, with(rt.Frame(1))},
+		"__value_schema_id contains neither":      {price, with(unknown[:16])},
+		"1 unexpected trailing bytes":             {price, with(rt.Frame(1, 0))},
+		`add "` + guid + `" to`:                   {price, with(unknown)},
+		guid + " is listed in mapping.refuseIDs":  {mapping.Config{Value: price.Value, RefuseIDs: []string{guid}}, with(unknown)},
+		"id=" + guid:                              {mapping.Config{Value: `"id=" + schemaID(value)`}, with(unknown)},
+		"pass the variable key or value directly": {mapping.Config{Value: "let k = key; avro(k)"}, records["user"][1]},
+		"or typeName(decode(value))":              {mapping.Config{Value: "typeName(value)"}, line},
+		"when = 'decode(value) != nil'":           {columnsOf("rows-value", 1), &sinks.Record{Value: []byte{0}, Headers: records["nullable"][1].Headers}},
 	} {
 		if got := typedRow(t, s.program(c.config), c.rec); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %s", got, want)

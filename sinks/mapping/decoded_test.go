@@ -143,7 +143,7 @@ func TestFieldsOfEachFormat(t *testing.T) {
 		"a recursive type":      {s.avro(avroList, 2, 2, 0), `next:json={"next":{"next":null}}`},
 		"an empty text":         {one(`"string"`, 0), `x:string=""`},
 		"invalid UTF-8":         {one(`"string"`, 2, 0xff), `refused: field "x": a string is not valid UTF-8`},
-		"bytes left over":       {one(`"int"`, 2, 2), "refused: 1 bytes are left over"},
+		"bytes left over":       {one(`"int"`, 2, 2), "refused: 1 unexpected trailing bytes"},
 		"no record":             {s.Key, "refused: it has no fields"},
 		"plain JSON":            {[]byte(`{"id":1}`), `refused: use fields = "json"`},
 		"a tombstone":           {nil, "refused: the record is a tombstone"},
@@ -176,8 +176,8 @@ func TestATombstoneDeletesByAKeyOfAnyFormat(t *testing.T) {
 		"JSON Schema":      {s.jsonOf("j", `{"type":"object","properties":{"id":{"type":"integer"}}}`, `{"id":7}`), upsert("id"), `delete id:int=7`},
 		"plain JSON":       {[]byte(`{"id":7}`), upsert("id"), `delete id:=7`},
 		"text":             {[]byte("7"), upsert("id"), `delete id:=7`},
-		"a binary number":  {[]byte{0, 0, 0, 0, 0, 0, 0, 7}, upsert("id"), "refused: its key is no struct"},
-		"a key of too few": {s.Key, upsert("shop", "id"), "refused: its key is no struct"},
+		"a binary number":  {[]byte{0, 0, 0, 0, 0, 0, 0, 7}, upsert("id"), "refused: its key is not a struct"},
+		"a key of too few": {s.Key, upsert("shop", "id"), "refused: its key is not a struct"},
 	} {
 		t.Run(name, func(t *testing.T) { expectText(t, rowsText(t, p, record.Record{Key: c.key}, c.rows), c.want) })
 	}
@@ -385,17 +385,17 @@ func TestSchemaFiles(t *testing.T) {
 		"imports":                {protobuf("shop/order.proto", ""), record.Record{Value: anOrder}, onlyColumns, asFields},
 		"a descriptor set":       {protobuf("order.desc", "shop.Order"), record.Record{Value: anOrder}, onlyColumns, asFields},
 		"an empty message":       {protobuf("two.proto", "B"), record.Record{Value: []byte{}}, onlyColumns, "b:int32=0"},
-		"several messages":       {protobuf("two.proto", ""), record.Record{}, onlyColumns, "refused: must name the records' message, which is one of A, B"},
+		"several messages":       {protobuf("two.proto", ""), record.Record{}, onlyColumns, "refused: must specify the message type of the records, which is one of A, B"},
 		"a missing import":       {protobuf("lost.proto", ""), record.Record{}, onlyColumns, `refused: lost.proto imports "nowhere/lost.proto"`},
 		"another extension":      {protobuf("order.txt", ""), record.Record{}, onlyColumns, "refused: does not end in .proto"},
 		"a record with an id":    {protobuf("two.proto", "A"), record.Record{Value: rt.Frame(1, 0, 8, 1)}, onlyColumns, `refused: use fields = "registry"`},
 		"a key with its schema":  {withKey, record.Record{Key: []byte{8, 7}}, upsert, "delete a:int32=7"},
 		"a key without a schema": {protobuf("two.proto", "B"), record.Record{Key: []byte{8, 7}}, upsert, "refused: set mapping.keySchemaFile"},
 		"Avro":                   {avro, record.Record{Value: []byte{14}}, onlyColumns, "id:int32=7"},
-		"other Avro":             {avro, record.Record{Value: []byte{14, 2}}, onlyColumns, "refused: no Avro of the schema in order.avsc"},
+		"other Avro":             {avro, record.Record{Value: []byte{14, 2}}, onlyColumns, "refused: cannot decode Avro data with the schema in order.avsc"},
 		"comments":               {mapping.Config{Fields: "avro", SchemaFile: "commented.avsc"}, record.Record{Value: []byte{14}}, onlyColumns, "id:int32=7"},
 		"an empty file":          {mapping.Config{Fields: "avro", SchemaFile: "empty.avsc"}, record.Record{}, onlyColumns, "refused: is empty"},
-		"an invalid schema":      {mapping.Config{Fields: "avro", SchemaFile: "bad.avsc"}, record.Record{}, onlyColumns, "refused: bad.avsc is no usable schema"},
+		"an invalid schema":      {mapping.Config{Fields: "avro", SchemaFile: "bad.avsc"}, record.Record{}, onlyColumns, "refused: bad.avsc is not a usable Avro schema"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if p, err := compile(c.config); err != nil {

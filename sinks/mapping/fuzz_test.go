@@ -96,7 +96,7 @@ func FuzzJSON(f *testing.F) {
 			t.Fatalf("takes %q", s)
 		}
 		if err != nil {
-			if why := err.Error(); valid && !strings.Contains(why, "half a character") && !strings.Contains(why, "too deep") && !strings.Contains(why, "out of range") {
+			if why := err.Error(); valid && !strings.Contains(why, "unpaired UTF-16 surrogate") && !strings.Contains(why, "levels deep") && !strings.Contains(why, "out of range") {
 				t.Fatalf("refuses %q: %v", s, err)
 			}
 			return

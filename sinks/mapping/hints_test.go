@@ -29,7 +29,7 @@ func TestAFieldOfUndecodedTextGetsAHint(t *testing.T) {
 func TestNullGetsAHintAtNil(t *testing.T) {
 	for _, word := range []string{"null", "NULL", "None"} {
 		_, err := mapping.Compile(mapping.Config{When: "value != " + word})
-		if err == nil || !strings.Contains(err.Error(), "write nil in place of "+word) {
+		if err == nil || !strings.Contains(err.Error(), "write nil instead of "+word) {
 			t.Errorf("%s: got %v", word, err)
 		}
 	}

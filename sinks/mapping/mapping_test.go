@@ -69,7 +69,7 @@ func TestExpressions(t *testing.T) {
 		{`let f = split(value, "|"); 8*int(f[1]) + 8*int(f[2]) + 10*int(f[3])`, sample(), int64(142)},
 		{`split(value, "|", 2)[1]`, sample(), "7|12|-1"},
 		{`fields(" a  b ")[1]`, sample(), "b"},
-		{`toJSON(sort(json(value).t))`, js, "[]"}, // no list, as docs/mapping.md warns
+		{`toJSON(sort(json(value).t))`, js, "[]"}, // no list, as docs/reference/mapping.md warns
 		{`toJSON(sort(json(value).missing))`, js, "[]"},
 		{`value == nil`, tomb, true},
 		{`value ?? "gone"`, tomb, "gone"},
@@ -133,27 +133,27 @@ func TestRuntimeErrorsRefuseTheRecord(t *testing.T) {
 		rec    *record.Record
 		want   string
 	}{
-		{`int(split(value, "|")[0])`, sample(), `mapping column "c": int("p1"): not a whole number (at character 1)`},
+		{`int(split(value, "|")[0])`, sample(), `mapping column "c": int("p1"): not an integer (at character 1)`},
 		{`split(value, "|")[9]`, sample(), `index out of range: 9 (array length is 4)`},
-		{`split(value, "|")[0]`, tomb, `split(…) wants text and got nil`},
-		{`trim(value)`, tomb, `wants string and got nil`},
-		{`value + 1`, sample(), `cannot do text + an int`},
+		{`split(value, "|")[0]`, tomb, `split(…) expects text, but received nil`},
+		{`trim(value)`, tomb, `expected string, but received nil`},
+		{`value + 1`, sample(), `cannot compute text + an int`},
 		{`json(value)`, bad, `json(…): not valid UTF-8`},
-		{`json("{\"a\":1,}").a`, sample(), `json(…): no key at byte 7`},
-		{`json("\"\\ud800\"")`, sample(), `half a character`},
-		{`json("[1] 2")`, sample(), `something after the end`},
-		{`json("01")`, sample(), `something after the end`},
-		{`json("18446744073709551615")`, sample(), `"18446744073709551615" does not fit 64 bits; use string(…)`},
-		{`json("18446744073709551615") + 1`, sample(), `cannot do an int beyond 64 bits + an int`},
-		{`json("[1]")`, sample(), `gives a list; use toJSON(…)`},
-		{`offset + 9223372036854775807`, sample(), `42 + 9223372036854775807 does not fit 64 bits`},
-		{`reduce(1..100, #acc * #, 1)`, sample(), `does not fit 64 bits`},
-		{`int(1e300)`, sample(), `int(1e+300): does not fit 64 bits`},
+		{`json("{\"a\":1,}").a`, sample(), `json(…): expected an object key at byte 7`},
+		{`json("\"\\ud800\"")`, sample(), `unpaired UTF-16 surrogate`},
+		{`json("[1] 2")`, sample(), `unexpected data after the end`},
+		{`json("01")`, sample(), `unexpected data after the end`},
+		{`json("18446744073709551615")`, sample(), `"18446744073709551615" does not fit in 64 bits; use string(…)`},
+		{`json("18446744073709551615") + 1`, sample(), `cannot compute an int larger than 64 bits + an int`},
+		{`json("[1]")`, sample(), `the result is a list; use toJSON(…)`},
+		{`offset + 9223372036854775807`, sample(), `42 + 9223372036854775807 does not fit in 64 bits`},
+		{`reduce(1..100, #acc * #, 1)`, sample(), `does not fit in 64 bits`},
+		{`int(1e300)`, sample(), `int(1e+300): the number does not fit in 64 bits`},
 		{`float("NaN")`, sample(), `float("NaN"): not a finite number`},
-		{`1 / (offset - 42)`, sample(), `gives +Inf, which no column holds`},
+		{`1 / (offset - 42)`, sample(), `the result is +Inf, which cannot be stored in a column`},
 		{`offset % (offset - 42)`, sample(), `integer divide by zero`},
 		{`string(value)`, tomb, `string(nil)`},
-		{`parseTime(value)`, sample(), `parseTime("p1|7|12|-1"): not a time written as`},
+		{`parseTime(value)`, sample(), `parseTime("p1|7|12|-1"): not in a recognized format`},
 		{`toJSON(key)`, &record.Record{Key: []byte{0xff}}, `toJSON(…): not valid UTF-8`},
 	} {
 		t.Run(tc.source, func(t *testing.T) {
@@ -178,24 +178,24 @@ func TestCompileErrors(t *testing.T) {
 		c    Config
 		want string
 	}{
-		{"empty", Config{}, `is empty: want fields, when, value, columns or`},
+		{"empty", Config{}, `is empty: set fields, when, value, columns or`},
 		{"unknown name", col(`vlaue`), `column "c": unknown name vlaue (line 1, character 1)`},
 		{"unknown function", col(`1 + foo(1)`), `unknown name foo`},
 		{"syntax", col(`1 +`), `unexpected token EOF (line 1, character 3)`},
 		{"when no bool", Config{When: `offset`}, `when: expected bool, but got int`},
-		{"value no text", Config{Value: `offset`}, `value: gives int, want text; use string(…) or toJSON(…)`},
+		{"value no text", Config{Value: `offset`}, `value: returns int, but must return text; use string(…) or toJSON(…)`},
 		{"types", col(`topic * 2`), `invalid operation: * (mismatched types string and int)`},
 		{"unnamed column", Config{Columns: []Column{{Name: "", Value: `1`}}}, `column 1 has no name`},
-		{"column twice", Config{Columns: []Column{{Name: "a", Value: `1`}, {Name: "A", Value: `2`}}}, `column "A" is there twice`},
+		{"column twice", Config{Columns: []Column{{Name: "a", Value: `1`}, {Name: "A", Value: `2`}}}, `column "A" is defined twice`},
 		{"no expression", Config{Columns: []Column{{Name: "a", Value: " "}}}, `column "a" has no expression`},
 		{"pattern", col(`value matches "("`), `missing closing )`},
-		{"pattern of a record", col(`value matches key`), `matches wants its pattern as a plain string`},
-		{"power", col(`2 ** 3`), `powers may differ`},
+		{"pattern of a record", col(`value matches key`), `matches requires its pattern to be a string literal`},
+		{"power", col(`2 ** 3`), `exponentiation is not available`},
 		{"env", col(`$env`), `$env is not available in mappings`},
-		{"function as value", col(`string(header)`), `header is a function: call it`},
-		{"builtin as value", col(`string(len)`), `len is a function: call it`},
+		{"function as value", col(`string(header)`), `header is a function, so it must be called`},
+		{"builtin as value", col(`string(len)`), `len is a function, so it must be called`},
 		{"method", col(`headers.String()`), `only functions can be called`},
-		{"value called", col(`value(1)`), `value is no function`},
+		{"value called", col(`value(1)`), `value is not a function`},
 		{"mistake among a function's arguments", col(`upper(trim(5))`), `line 1, character 7`},
 		{"deep among arguments", col(`float(string(trim(topic - 1)))`), `invalid operation: -`},
 		{"unknown name among arguments", col(`int(scroe)`), `unknown name scroe (line 1, character 5)`},
@@ -255,7 +255,7 @@ func TestEveryBuiltinIsJudged(t *testing.T) {
 
 func TestClockIsRefused(t *testing.T) {
 	_, err := Compile(Config{Columns: []Column{{Name: "at", Value: `string(now())`}}})
-	want := `columns[0]: column "at": now() would differ from attempt to attempt; use timestamp (line 1, character 8)`
+	want := `columns[0]: column "at": now() is not available, because its result would differ between delivery attempts; use timestamp (line 1, character 8)`
 	if err == nil || err.Error() != want {
 		t.Errorf("error %v, want %s", err, want)
 	}

@@ -33,7 +33,7 @@ func TestMaskingFunctionsPassNilOnlyIfAsked(t *testing.T) {
 			t.Errorf("%s: %v", absent, err)
 		}
 		_, err := eval(t, fmt.Sprintf(call, "pin"), valued(string(rec.Value)))
-		if err == nil || !strings.Contains(err.Error(), "wants text and got an int") || strings.Contains(err.Error(), "4711") {
+		if err == nil || !strings.Contains(err.Error(), "expects text, but received an int") || strings.Contains(err.Error(), "4711") {
 			t.Errorf("%s of a number: %v", call, err)
 		}
 		p, err := Compile(Config{Nils: "pass", Columns: []Column{{Name: "a", Value: absent}, {Name: "b", Value: absent + ` == nil`}}})

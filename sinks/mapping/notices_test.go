@@ -34,9 +34,9 @@ func TestDebeziumEventsUnderFieldsAreNoticed(t *testing.T) {
 		"a placeholder":           {"t", "", `{"n":"__debezium_unavailable_value"}`, "", "placeholder"},
 		"a key's schema":          {"t", `{"schema":{"name":"dbz.shop.t.Key"},"payload":{"id":1}}`, `{"id":1}`, "", "schema name"},
 		"a routed key":            {"t", `{"id":1,"__dbz__physicalTableIdentifier":"x"}`, `{"id":1}`, "", "__dbz__"},
-		"a default schema":        {"dbz.public.t", "", `{"n":"B88="}`, "", "look like decimals"},
-		"a primary key":           {"dbz.shop.t", `{"id":1}`, `{"id":1,"n":"B88="}`, "", "look like decimals"},
-		"a table's name":          {"t", "", `{"__table":"t","n":"B88="}`, "", "look like decimals"},
+		"a default schema":        {"dbz.public.t", "", `{"n":"B88="}`, "", "look like base64-encoded decimals"},
+		"a primary key":           {"dbz.shop.t", `{"id":1}`, `{"id":1,"n":"B88="}`, "", "look like base64-encoded decimals"},
+		"a table's name":          {"t", "", `{"__table":"t","n":"B88="}`, "", "look like base64-encoded decimals"},
 		"ordinary JSON":           {"dbz.public.t", `{"id":1}`, `{"id":1,"city":"Oslo","op":"c","source":{},"after":1,"schema":{}}`, "", ""},
 		"other underscores":       {"t", "", `{"__op":"Increment","__deleted":false,"__typename":"A","__table":"t"}`, "", ""},
 		"another scale":           {"t", "", `{"a":{"scale":2,"value":"1999"},"b":{"scale":1,"value":"high!"},"c":{"scale":2,"value":5}}`, "", ""},
@@ -106,7 +106,7 @@ func TestParseNumber(t *testing.T) {
 		}
 	}
 	c := Config{Columns: expressions(`parseNumber(value, ",", ".")`)}
-	expectRows(t, c, &record.Record{Value: []byte("19.90")}, sinks.Rows{}, "!not a number with these separators")
+	expectRows(t, c, &record.Record{Value: []byte("19.90")}, sinks.Rows{}, "!not a valid number with these separators")
 	for _, source := range []string{`parseNumber(value, ";")`, `parseNumber(value, ",", ",")`} {
 		if _, err := Compile(Config{Columns: expressions(source)}); err == nil || !strings.Contains(err.Error(), "separator must") {
 			t.Errorf("%s: %v", source, err)

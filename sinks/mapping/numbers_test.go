@@ -87,7 +87,7 @@ func TestWholeNumbersNeverWrap(t *testing.T) {
 		for _, declare := range []string{`let hi = json(value).hi; let lo = json(value).lo; `, `let hi = int(json(value).hi); let lo = int(json(value).lo); `} {
 			for _, around := range []string{`%s`, `string(%s)`, `map(1..1, %s)[0]`} {
 				whole := declare + fmt.Sprintf(around, source)
-				if got, err := eval(t, whole, rec); err == nil || !strings.Contains(err.Error(), "does not fit 64 bits") {
+				if got, err := eval(t, whole, rec); err == nil || !strings.Contains(err.Error(), "does not fit in 64 bits") {
 					t.Errorf("%s gave %v, %v", whole, got, err)
 				}
 			}
@@ -129,11 +129,11 @@ func TestScaled(t *testing.T) {
 			t.Errorf("%q gave %v", text, got)
 		}
 	}
-	if _, err := Compile(Config{Value: `string(scaled(value, 19))`}); err == nil || !strings.Contains(err.Error(), "0 to 18 places") {
+	if _, err := Compile(Config{Value: `string(scaled(value, 19))`}); err == nil || !strings.Contains(err.Error(), "places to be between 0 and 18") {
 		t.Errorf("19 places: %v", err)
 	}
 	_, err := eval(t, `int(value)`, valued("1.5119122"))
-	if err == nil || !strings.Contains(record.Redact(err.Error()), "scaled(x, 0) rounds it, float(x) keeps its decimals") {
+	if err == nil || !strings.Contains(record.Redact(err.Error()), "use scaled(x, 0) to round it, or float(x) to keep the fraction") {
 		t.Errorf("int of a decimal: %v", err)
 	}
 }

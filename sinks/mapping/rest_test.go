@@ -45,11 +45,11 @@ func TestRestOfEachItem(t *testing.T) {
 
 func TestRestWithWrongSettings(t *testing.T) {
 	for want, c := range map[string]Config{
-		"goes with fields":     {Rest: "r", When: "true"},
-		"where a row came":     {Rest: "_topic", Fields: "json"},
-		"something else":       {Rest: "r", Fields: "json", Columns: []Column{{Name: "r", Value: "1"}}},
-		"choose another name":  {Rest: "r", Fields: "json", Columns: []Column{{Name: "R"}}},
-		"holds no JSON object": {Rest: "r", Fields: "json", Columns: []Column{{Name: "r", Type: "int"}}},
+		"requires fields":                  {Rest: "r", When: "true"},
+		"reserved for the origin of a row": {Rest: "_topic", Fields: "json"},
+		"something else":                   {Rest: "r", Fields: "json", Columns: []Column{{Name: "r", Value: "1"}}},
+		"choose another name":              {Rest: "r", Fields: "json", Columns: []Column{{Name: "R"}}},
+		"cannot store a JSON object":       {Rest: "r", Fields: "json", Columns: []Column{{Name: "r", Type: "int"}}},
 	} {
 		if _, err := Compile(c); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%+v: got %v, want %q", c, err, want)

@@ -84,19 +84,19 @@ func TestEachAndFields(t *testing.T) {
 		{Config{Each: "filter(json(value).items, .sku == 'a')", Fields: "json"}, order, `p=1.50 sku='a'`},
 		{Config{Each: `split(value, "\n")`, Fields: "json"}, "{\"a\":1}\n{\"a\":2}", `a=1; a=2`},
 		{Config{Each: "json(value)"}, `[1,"a",null,true]`, `1; a; null; true`},
-		{Config{Each: items, Columns: expressions("int(item.p)")}, order, `!the item at index 1: mapping column "c0"`},
+		{Config{Each: items, Columns: expressions("int(item.p)")}, order, `!item at index 1: mapping column "c0"`},
 		{Config{Each: items}, `{"items":[]}`, ``},
 		{Config{Each: items + " ?? []"}, `{}`, ``},
-		{Config{Each: items}, `{}`, `!add ?? []`},
-		{Config{Each: items}, `{"items":{}}`, `!gives a map, want a list`},
+		{Config{Each: items}, `{}`, `!append ?? []`},
+		{Config{Each: items}, `{"items":{}}`, `!the result is a map, but must be a list`},
 		{Config{Each: "0..100000"}, ``, `!more than 100000 rows`},
-		{Config{Each: "1..100", Columns: expressions("value")}, strings.Repeat("a", 1<<20), `!in the rows of one record`},
-		{Config{Each: "1..100", Columns: expressions("value matches '^b'")}, strings.Repeat("a", 1<<20), `!asks for too much`},
+		{Config{Each: "1..100", Columns: expressions("value")}, strings.Repeat("a", 1<<20), `!the rows are too large`},
+		{Config{Each: "1..100", Columns: expressions("value matches '^b'")}, strings.Repeat("a", 1<<20), `!exceeded a resource limit`},
 		{fields, "\ufeff" + `{"a":[1.0],"b":null}`, `a=[1.0] b=nil`},
 		{fields, ` [{}]`, `!each = 'json(value)'`},
 		{fields, "\x00\x00\x00\x00\x01{}", `!fields = "registry"`},
 		{fields, `"{}"`, `!value = 'json(value)'`},
-		{fields, `{"a":`, `!the value is no JSON: an end too early`},
+		{fields, `{"a":`, `!the value is not valid JSON: unexpected end of input`},
 		{Config{Fields: "json", Value: "json(value)"}, `"{\"a\":1}"`, `a=1`},
 		{Config{Fields: "json", Columns: []Column{{Name: "a_b"}, {Name: "c"}}}, `{"aB":1,"d":2}`, `1 absent d=2`},
 		{Config{Fields: "json", Columns: []Column{{Name: "a_b"}}}, `{"aB":1,"AB":2}`, `!both match`},
@@ -122,9 +122,9 @@ func TestATombstoneDeletesByItsKey(t *testing.T) {
 	} {
 		expectRows(t, c, &record.Record{Key: []byte(key)}, rows, want)
 	}
-	expectRows(t, c, &record.Record{}, rows, "!names no row")
+	expectRows(t, c, &record.Record{}, rows, "!does not identify a row")
 	rows.KeyNames = []string{"id", "shop"}
-	expectRows(t, c, &record.Record{Key: []byte("1")}, rows, "!no JSON object")
+	expectRows(t, c, &record.Record{Key: []byte("1")}, rows, "!not a JSON object")
 	c.Columns, rows.Key = []Column{{Name: "shop", Value: "topic"}, {Name: "n", Value: "json(value).n"}}, []bool{true, false}
 	expectRows(t, c, &record.Record{Topic: "t", Key: []byte("1")}, rows, "delete 't' absent id=1")
 }
@@ -158,9 +158,9 @@ func TestValuesOfExpressions(t *testing.T) {
 		{source: `parseTime(value)`, value: `1970-01-01 02:00:00.123999+02`, want: `123`},
 		{source: `parseTime(value)`, value: `1969-12-31T23:59:59.9999Z`, want: `-1`},
 		{source: `parseTime(value)`, value: `1970-01-01T0:00:01Z`, want: `1000`},
-		{source: `parseTime(value)`, value: `infinity`, want: `!no milliseconds`},
+		{source: `parseTime(value)`, value: `infinity`, want: `!cannot convert an infinite time to milliseconds`},
 		{berlin, `parseTime(value)`, `1970-01-01`, `-3600000`},
-		{berlin, `parseTime(value)`, `2024-03-31 02:30`, `!skip this time`},
+		{berlin, `parseTime(value)`, `2024-03-31 02:30`, `!a clock change skips it`},
 		{berlin, `parseTime(value, "2.1.2006 15:04")`, `1.1.1970 01:00`, `0`},
 		{berlin, `parseTime(value, "2006-01-02T15:04Z")`, `1970-01-01T00:00Z`, `0`},
 		{source: `formatTime(parseTime(value, "3:04PM"), "15:04")`, value: `1:30PM`, want: `'13:30'`},
@@ -175,7 +175,7 @@ func TestValuesOfExpressions(t *testing.T) {
 		{source: `csv(value)`, value: `a,"b,""c""","",5" disk,` + "\r\n", want: `["a","b,\"c\"","","5\" disk",""]`},
 		{source: `csv(value, ";")[1]`, value: "a,b;\"c\nd\"", want: "'c\nd'"},
 		{source: `csv(value)`, value: `a,"b`, want: `!field 2 has no closing quote`},
-		{source: `csv(value)`, value: `"a"b`, want: `!goes on after`},
+		{source: `csv(value)`, value: `"a"b`, want: `!has extra characters after`},
 		{source: `csv(value)`, value: "a\nb", want: `!line break`},
 	} {
 		tc.c.Columns = expressions(tc.source)
@@ -200,21 +200,21 @@ func TestLongDecimalsComputeAsFloats(t *testing.T) {
 
 func TestMistakesInSettings(t *testing.T) {
 	for want, c := range map[string]Config{
-		`fields: is "avro"`:                   {Fields: "avro"},
-		`nils: is "keep"`:                     {Fields: "json", Nils: "keep"},
-		`timeZone: `:                          {Fields: "json", TimeZone: "Berlin"},
-		`each: gives int`:                     {Each: "offset"},
-		`stands for one row`:                  {Each: "[]", Unwrap: "debezium"},
-		`only value and columns have an item`: {Each: "[]", When: "item > 1"},
-		`columns[0].unit: "sec"`:              {Fields: "json", Columns: []Column{{Name: "a", Unit: "sec"}}},
-		`columns[0].type: "tim"`:              {Fields: "json", Columns: []Column{{Name: "a", Type: "tim"}}},
-		`has no effect on the type`:           {Fields: "json", Columns: []Column{{Name: "a", Type: "int", Unit: "s"}}},
-		`gives milliseconds`:                  {Columns: []Column{{Name: "a", Value: "timestamp", Unit: "s"}}},
-		`"2006-01-02T15:04:05.000Z07:00"`:     {Columns: expressions(`parseTime(value, "yyyy-MM-dd'T'HH:mm:ss.SSSXXX")`)},
-		`"02/Jan/2006:15:04:05 -0700"`:        {Value: `formatTime(0, "%d/%b/%Y:%H:%M:%S %z")`},
-		`nothing for %U`:                      {Value: `formatTime(0, "%Y-%U")`},
-		`has no year`:                         {Columns: expressions(`parseTime(value, "Jan _2 15:04:05")`)},
-		`wants a separator`:                   {Value: `csv(value, "")[0]`},
+		`fields: is "avro"`:                           {Fields: "avro"},
+		`nils: must be "pass" or omitted, not "keep"`: {Fields: "json", Nils: "keep"},
+		`timeZone: `:                                  {Fields: "json", TimeZone: "Berlin"},
+		`each: returns int`:                           {Each: "offset"},
+		`represents exactly one row`:                  {Each: "[]", Unwrap: "debezium"},
+		`item is available only in value and columns`: {Each: "[]", When: "item > 1"},
+		`columns[0].unit: invalid value "sec"`:        {Fields: "json", Columns: []Column{{Name: "a", Unit: "sec"}}},
+		`columns[0].type: unknown type "tim"`:         {Fields: "json", Columns: []Column{{Name: "a", Type: "tim"}}},
+		`has no effect with the type`:                 {Fields: "json", Columns: []Column{{Name: "a", Type: "int", Unit: "s"}}},
+		`returns milliseconds`:                        {Columns: []Column{{Name: "a", Value: "timestamp", Unit: "s"}}},
+		`"2006-01-02T15:04:05.000Z07:00"`:             {Columns: expressions(`parseTime(value, "yyyy-MM-dd'T'HH:mm:ss.SSSXXX")`)},
+		`"02/Jan/2006:15:04:05 -0700"`:                {Value: `formatTime(0, "%d/%b/%Y:%H:%M:%S %z")`},
+		`no equivalent of %U`:                         {Value: `formatTime(0, "%Y-%U")`},
+		`has no year`:                                 {Columns: expressions(`parseTime(value, "Jan _2 15:04:05")`)},
+		`expects a non-empty separator`:               {Value: `csv(value, "")[0]`},
 	} {
 		if _, err := Compile(c); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)

@@ -138,30 +138,30 @@ func TestMalformedRecordsAreRefusedByName(t *testing.T) {
 	}
 	p := s.program(mapping.Config{Value: "toJSON(decode(value))", RefuseIDs: []string{"999", "5000-"}})
 	for want, value := range map[string][]byte{
-		"0 bytes are too few":                          {},
-		"the first byte is not 0":                      []byte(`{"plain":1}`),
-		"the schema id is negative":                    {0, 255, 0, 0, 0},
-		"schema id 999 is in mapping.refuseIDs":        rt.Frame(999),
-		"schema id 70000 is in mapping.refuseIDs":      rt.Frame(70000),
-		`no Avro of schema id 3: field "city": the da`: s.OrderV1[:len(s.OrderV1)-1],
-		"1 bytes are left over":                        append(slices.Clone(s.OrderV1), 0),
-		"a union has no such branch":                   s.avro(avroList, 4),
-		"a length is negative":                         s.avro(`"string"`, 1),
-		"an int has more than 32 bits":                 s.avro(`"int"`, zigzag(1<<31)...),
-		`"next": the data is nested deeper than 100`:   s.avro(avroList, slices.Repeat([]byte{2}, 1000)...),
-		`"inner": the data is nested deeper than 100`:  s.protobuf(protoMany, nested...),
-		"a decimal has more than 1000 digits":          s.protobuf(protoDecimal, 10, 4, 24, 0xff, 0xff, 0x7f),
-		"the message indexes name no message":          append(slices.Clone(s.Visit[:5]), 2, 8),
-		"the data is malformed":                        s.Payment[:len(s.Payment)-1],
-		`field "f": the data has another type`:         s.protobuf(protoMany, 7<<3, 1),
-		"not valid UTF-8":                              s.protobuf(protoMany, 3<<3|2, 1, 0xff),
-		"no JSON Schema of schema id 7":                s.Review[:len(s.Review)-1],
+		"0 bytes are too few":                                            {},
+		"the first byte is not 0":                                        []byte(`{"plain":1}`),
+		"the schema ID is negative":                                      {0, 255, 0, 0, 0},
+		"schema ID 999 is listed in mapping.refuseIDs":                   rt.Frame(999),
+		"schema ID 70000 is listed in mapping.refuseIDs":                 rt.Frame(70000),
+		`cannot decode Avro data with schema ID 3: field "city": the da`: s.OrderV1[:len(s.OrderV1)-1],
+		"1 unexpected trailing bytes":                                    append(slices.Clone(s.OrderV1), 0),
+		"a union index is out of range":                                  s.avro(avroList, 4),
+		"a length is negative":                                           s.avro(`"string"`, 1),
+		"an int exceeds 32 bits":                                         s.avro(`"int"`, zigzag(1<<31)...),
+		`"next": the data is nested more than 100 levels deep`:           s.avro(avroList, slices.Repeat([]byte{2}, 1000)...),
+		`"inner": the data is nested more than 100 levels deep`:          s.protobuf(protoMany, nested...),
+		"a decimal has more than 1000 digits":                            s.protobuf(protoDecimal, 10, 4, 24, 0xff, 0xff, 0x7f),
+		"the message indexes do not identify a message":                  append(slices.Clone(s.Visit[:5]), 2, 8),
+		"the data is malformed":                                          s.Payment[:len(s.Payment)-1],
+		`field "f": the wire type of the data does not match`:            s.protobuf(protoMany, 7<<3, 1),
+		"not valid UTF-8":                                                s.protobuf(protoMany, 3<<3|2, 1, 0xff),
+		"cannot decode JSON Schema data with schema ID 7":                s.Review[:len(s.Review)-1],
 	} {
 		if got := s.outcome(p, value); !strings.HasPrefix(got, "refused: ") || !strings.Contains(got, want) {
 			t.Errorf("got %s, want a refusal with %q", got, want)
 		}
 	}
-	if got := s.outcome(s.program(mapping.Config{Value: "avro(value).page"}), s.Visit); !strings.Contains(got, "refused: mapping value: avro(…): schema id 6 is Protobuf, not Avro") {
+	if got := s.outcome(s.program(mapping.Config{Value: "avro(value).page"}), s.Visit); !strings.Contains(got, "refused: mapping value: avro(…): schema ID 6 is Protobuf, not Avro") {
 		t.Error(got)
 	}
 }
@@ -177,7 +177,7 @@ func TestSmallRecordsCannotTakeMuchMemory(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		got := s.outcome(p, value)
 		runtime.ReadMemStats(&after)
-		if took := after.TotalAlloc - before.TotalAlloc; !strings.Contains(got, "refused: mapping when: the mapping asks for too much") || took > 3*mapping.MaxGrowth {
+		if took := after.TotalAlloc - before.TotalAlloc; !strings.Contains(got, "refused: mapping when: the mapping exceeded a resource limit") || took > 3*mapping.MaxGrowth {
 			t.Errorf("got %.80s, and allocated %d bytes", got, took)
 		}
 	}
@@ -193,7 +193,7 @@ func TestARegistryInTroubleRefusesNothing(t *testing.T) {
 			{Columns: []mapping.Column{{Name: "n", Value: `get(avro(key), "x") ?? 0`}}},
 		} {
 			p := s.program(c)
-			if got := s.outcome(p, s.OrderV1); !strings.HasPrefix(got, "held: t/0 offset 0 waits: schema registry main does not give schema id") {
+			if got := s.outcome(p, s.OrderV1); !strings.HasPrefix(got, "held: cannot map t/0 offset 0 yet: schema registry main failed to return schema ID") {
 				t.Errorf("status %d: %s", status, got)
 			}
 			// A sink that forgets to fetch cannot refuse the record either.
@@ -233,15 +233,15 @@ func TestEachCallNamesItsRegistry(t *testing.T) {
 		t.Error(got)
 	}
 	p = s.program(mapping.Config{Registries: both, Value: `avro(value, topic + "x")`})
-	if got := s.outcome(p, value); !strings.HasPrefix(got, "held: ") || !strings.Contains(got, "no such schema registry") {
+	if got := s.outcome(p, value); !strings.HasPrefix(got, "held: ") || !strings.Contains(got, "unknown schema registry") {
 		t.Error(got)
 	}
 	for want, c := range map[string]mapping.Config{
-		"add [registries.NAME]":       {Value: "avro(value)"},
-		"set mapping.registry to one": {Value: "value | avro()", Registries: both},
-		"the file has main, t":        {Value: `avro(value, "eu")`, Registries: both},
-		"schema.version: is required": {Schema: &sinks.SchemaColumns{Subject: "s"}, Registry: "t", Registries: both},
-		"want an id or a range":       {Value: `avro(value, "t")`, RefuseIDs: []string{"9-1"}, Registries: both},
+		"add [registries.NAME]":                  {Value: "avro(value)"},
+		"set mapping.registry to one":            {Value: "value | avro()", Registries: both},
+		"the configuration file defines main, t": {Value: `avro(value, "eu")`, Registries: both},
+		"schema.version: is required":            {Schema: &sinks.SchemaColumns{Subject: "s"}, Registry: "t", Registries: both},
+		"must be a schema ID, a range of IDs":    {Value: `avro(value, "t")`, RefuseIDs: []string{"9-1"}, Registries: both},
 	} {
 		if _, err := mapping.Compile(c); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
@@ -275,8 +275,8 @@ func TestColumnsOfASchema(t *testing.T) {
 			{s.OrderV1, `[1 -0.05 2024-02-29T12:00:00.000001Z old {"city":"Köln"} 1970-01-02 <nil> [255]]`},
 			{s.OrderV2, `[9007199254740993 12345678901234567890.10 1969-12-31T23:59:59.999999Z <nil> {"city":"Oslo"} 2024-03-01 123e4567-e89b-12d3-a456-426614174000 [0 1]]`},
 			{nil, `refused: mapping column "id": the value is nil`},
-			{s.Key, `refused: mapping column "id": the value is no record`},
-			{s.Visit, `refused: mapping column "id": schema id 6 is Protobuf, not Avro`},
+			{s.Key, `refused: mapping column "id": the value is not a record`},
+			{s.Visit, `refused: mapping column "id": schema ID 6 is Protobuf, not Avro`},
 		}},
 		{
 			sinks.SchemaColumns{Subject: "orders", Version: 1, Exclude: []string{"price", "at"}},
@@ -289,7 +289,7 @@ func TestColumnsOfASchema(t *testing.T) {
 			{record("R", fmt.Sprintf(decimal, 2), 2, 11), `refused: mapping column "d": the value does not fit`},
 			{record("R", `{"name":"t","type":"long"},{"name":"d","type":"int"}`, 2, 4), `[2 1970-01-01T00:00:00.001Z]`},
 			{record("R", `{"name":"d","type":"string"}`, 2, '1'), `refused: mapping column "d": the field is string in the record's schema`},
-			{record("R", `{"name":"x","type":"int"}`, 0), `refused: mapping column "d": the record lacks the field`},
+			{record("R", `{"name":"x","type":"int"}`, 0), `refused: mapping column "d": the record does not have this field`},
 			{record("Q", fmt.Sprintf(decimal, 1), 2, 1), `refused: mapping column "d": the record is of type Q`},
 		}},
 		{sinks.SchemaColumns{Subject: "events", Version: 1, Message: "Till.Payment"}, nil, "[serial amount at note kind] [decimal(20,0) json micros string string]", []row{
@@ -301,7 +301,7 @@ func TestColumnsOfASchema(t *testing.T) {
 		{sinks.SchemaColumns{Subject: "reviews", Version: 1}, nil, "[stars text at tags] [int string micros json]", []row{
 			{s.Review, `[5 <nil> 2024-02-29T12:00:00.000000Z ["a"]]`},
 			{rt.Frame(7, []byte(`{"stars":"5"}`)...), `refused: mapping column "stars": the value does not fit`},
-			{rt.Frame(7, []byte(`{}`)...), `refused: mapping column "stars": the record lacks the field`},
+			{rt.Frame(7, []byte(`{}`)...), `refused: mapping column "stars": the record does not have this field`},
 		}},
 	} {
 		p := s.program(mapping.Config{Schema: &c.schema, Columns: c.columns})
@@ -341,7 +341,7 @@ func FuzzDecode(f *testing.F) {
 				var row sinks.Row
 				_, err := p.Map(rec, &row)
 				// The VM turns a panic into an error.
-				if err != nil && (errors.As(err, new(sinks.Missing)) || strings.Contains(err.Error(), "an operation cannot take")) {
+				if err != nil && (errors.As(err, new(sinks.Missing)) || strings.Contains(err.Error(), "an operation received an invalid value")) {
 					t.Fatal(err)
 				}
 				return fmt.Sprint(string(row.Value), row.Columns, err)

@@ -38,7 +38,7 @@ func TestCharactersAndBytes(t *testing.T) {
 		`find([7, 8], offset > 1)`:                    int64(7),
 		`find(headers, #[0] == "a")[1]`:               "1",
 	})
-	if _, err := Compile(Config{When: `find(["a"], "a") == 0`}); err == nil || !strings.Contains(err.Error(), "want find(text, text), or") {
+	if _, err := Compile(Config{When: `find(["a"], "a") == 0`}); err == nil || !strings.Contains(err.Error(), "expected find(text, text), or") {
 		t.Errorf("text in a list: %v", err)
 	}
 }
@@ -122,13 +122,13 @@ func TestReasonsQuoteRecordsPrivately(t *testing.T) {
 		t.Errorf("%d expressions failed and %d quoted the record: too few to show anything", failed, quoted)
 	}
 	for source, want := range map[string]string{
-		`int(key)`:                    `int(‹…›): not a whole number`,
-		`json(value).big`:             `‹…› does not fit 64 bits`,
+		`int(key)`:                    `int(‹…›): not an integer`,
+		`json(value).big`:             `‹…› does not fit in 64 bits`,
 		`json(value).none.deep`:       `cannot fetch deep from <nil>`,
 		`json(value).l[5]`:            `index out of range: 5 (array length is 2)`,
 		`json(value).s < 1`:           `invalid operation: string < int`,
-		`parseTime(key, "2006-01")`:   `parseTime(‹…›): not a time written as 2006-01`,
-		`json(value).hi * offset * 9`: `‹…› * ‹…› does not fit 64 bits`,
+		`parseTime(key, "2006-01")`:   `parseTime(‹…›): does not match the layout 2006-01`,
+		`json(value).hi * offset * 9`: `‹…› * ‹…› does not fit in 64 bits`,
 	} {
 		if _, err := eval(t, source, rec); err == nil || !strings.Contains(record.Redact(err.Error()), want) {
 			t.Errorf("%s: %v, want %s", source, err, want)
@@ -142,13 +142,13 @@ func TestHugeMappingsAreRefusedInWords(t *testing.T) {
 	for i := range columns {
 		columns[i] = Column{Name: fmt.Sprint("c", i), Value: "1"}
 	}
-	const tokens = "has more than 20000 brackets"
+	const tokens = "contains more than 20000 brackets"
 	for _, tc := range []struct {
 		name string
 		c    Config
 		want string
 	}{
-		{"columns", Config{Columns: columns}, "has 1000000 columns, and a mapping may have 10000"},
+		{"columns", Config{Columns: columns}, "has 1000000 columns, but a mapping may have at most 10000"},
 		{"pairs", Config{When: strings.Repeat("(", million) + "true" + strings.Repeat(")", million)}, "is 2000004 bytes long"},
 		{"round", Config{When: strings.Repeat("(", million)}, tokens},
 		{"square", Config{Value: "find" + strings.Repeat("[", million)}, tokens},

@@ -10,7 +10,7 @@ import (
 func TestAWhenThatLosesTombstonesIsAWarning(t *testing.T) {
 	registries := map[string]sinks.Registry{"r": {URLs: []string{"http://127.0.0.1:1"}}}
 	for want, conditions := range map[string][]string{
-		"leaves out": {
+		"filters out": {
 			`value != nil`, `nil != value`, `!(value == nil)`, `decode(value) != nil`, `decode(value)?.x == "a"`,
 			`value != nil && topic == "a"`, `topic == "a" and value != nil`, `header("h") == "x" && value != nil`,
 			`value != nil && topic == "a" || value != nil && key == "k"`, `value == nil ? false : topic == "a"`,

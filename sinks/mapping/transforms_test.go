@@ -68,7 +68,7 @@ func TestTransforms(t *testing.T) {
 		"a name with dots":          {excluding("user.ssn", "card"), `{"user.ssn":1,"card.cvc":2,"user.n":3}`, `{"user.n":3}`},
 		"through lists":             {masking("a.b"), `{"a":[{"b":1},[{"b":2}],3,null]}`, `{"a":[{"b":"***"},[{"b":"***"}],3,null]}`},
 		"into a text":               {excluding("a.b"), `{"a":"{\"b\":1,\"c\":2}"}`, `{"a":"{\"c\":2}"}`},
-		"into a broken text":        {excluding("a.b"), `{"a":"{\"b\":1"}`, "refused: hide the whole field"},
+		"into a broken text":        {excluding("a.b"), `{"a":"{\"b\":1"}`, "refused: hide the entire field"},
 		"include":                   {including("id", "a.b"), `{"id":{"x":1},"a":{"b":1,"c":2},"d":3}`, `{"id":{"x":1},"a":{"b":1}}`},
 		"include of a scalar":       {including("a.b", "c.d"), `{"a":"secret","c":["secret",{"d":1}]}`, `{"c":[null,{"d":1}]}`},
 		"include prefers its name":  {including("id", "user_id"), `{"_id":1,"id":2,"userId":3}`, `{"id":2,"userId":3}`},
@@ -79,15 +79,15 @@ func TestTransforms(t *testing.T) {
 		"rename within an object":   {renaming("a.b", "c"), `{"a":[{"b":1}]}`, `{"a":[{"c":1}]}`},
 		"rename prefers its name":   {renaming("id", "n"), `{"_id":1,"id":2}`, `{"_id":1,"n":2}`},
 		"a swap":                    {mapping.Config{Rename: sinks.FieldTexts{"a": "b", "b": "a"}}, `{"a":1,"b":2}`, `{"b":1,"a":2}`},
-		"rename onto a field":       {renaming("a", "b"), `{"a":1,"b":2}`, `refused: two fields have the name "b"`},
-		"rename onto a member":      {renaming("o.a", "b"), `{"o":{"a":1,"b":2}}`, `refused: two fields have the name "b"`},
+		"rename onto a field":       {renaming("a", "b"), `{"a":1,"b":2}`, `refused: two fields are named "b"`},
+		"rename onto a member":      {renaming("o.a", "b"), `{"o":{"a":1,"b":2}}`, `refused: two fields are named "b"`},
 		"mask before rename":        {with(masking("a"), func(c *mapping.Config) { c.Rename = sinks.FieldTexts{"a": "b"} }), `{"a":1}`, `{"b":"***"}`},
 		"flatten":                   {flattened(excluding("a.b.d")), `{"a":{"b":{"c":1,"d":2},"l":[{"x":1}],"e":{}}}`, `{"a_b_c":1,"a_l":[{"x":1}]}`},
 		"flatten after rename":      {flattened(mapping.Config{Rename: sinks.FieldTexts{"a": "x", "a.b": "y"}}), `{"a":{"b":1}}`, `{"x_y":1}`},
 		"flatten of a masked field": {flattened(masking("a")), `{"a":{"b":1}}`, `{"a":"***"}`},
-		"flatten onto a field":      {flattened(mapping.Config{}), `{"a":{"b":1},"a_b":2}`, `refused: two fields have the name "a_b"`},
+		"flatten onto a field":      {flattened(mapping.Config{}), `{"a":{"b":1},"a_b":2}`, `refused: two fields are named "a_b"`},
 		"a byte order mark":         {excluding("a"), "\ufeff{\"a\":1}", `{}`},
-		"no JSON":                   {excluding("a"), `a=1`, "refused: no JSON"},
+		"no JSON":                   {excluding("a"), `a=1`, "refused: not valid JSON"},
 		"a JSON string":             {excluding("a"), `"{\"a\":1}"`, "refused: JSON"},
 		"an Avro record":            {excluding("a"), "\x00\x00\x00\x00\x01\x02a", `refused: fields = "registry"`},
 	} {
@@ -183,8 +183,8 @@ func TestTransformsOfKeys(t *testing.T) {
 		"under a new name":   {renamed, "m", "", upsert("user_ref"), "delete user_ref:=" + hashOf("m")},
 		"a renamed key":      {renaming("id", "n"), `{"id":7}`, "", upsert("n"), "delete n:=7"},
 		"a renamed plain":    {with(renaming("id", "n"), func(c *mapping.Config) { c.Include = []string{"id"} }), "7", "", upsert("n"), "delete n:=7"},
-		"a masked key":       {masking("mail"), `{"mail":"m"}`, "", upsert("mail"), "refused: rows would merge"},
-		"a masked plain key": {masking("mail"), "m", "", upsert("mail"), "refused: rows would merge"},
+		"a masked key":       {masking("mail"), `{"mail":"m"}`, "", upsert("mail"), "refused: rows would be merged"},
+		"a masked plain key": {masking("mail"), "m", "", upsert("mail"), "refused: rows would be merged"},
 	} {
 		for _, c.config.Fields = range []string{"json", "registry"} {
 			t.Run(name+" "+c.config.Fields, func(t *testing.T) {
@@ -199,7 +199,7 @@ func TestTransformsOfKeys(t *testing.T) {
 	// The rules name the field mail, and the key column has its earlier name.
 	aliased := record.Record{Key: []byte("m"), Value: s.avroOf("users", avroRecord("R", `{"name":"mail","aliases":["login"],"type":"string"}`), map[string]any{"mail": "m"})}
 	for want, c := range map[string]mapping.Config{
-		"refused: would not find its row": hashing("mail"), "refused: rows would merge": masking("mail"), "mail:string=" + hashOf("m"): hashing("login"),
+		"refused: would not match its row": hashing("mail"), "refused: rows would be merged": masking("mail"), "mail:string=" + hashOf("m"): hashing("login"),
 	} {
 		c.Fields = "registry"
 		expectText(t, rowsText(t, s.program(c), aliased, upsert("login")), want)
@@ -217,17 +217,17 @@ func TestANullStructGivesNullForEachFlattenedColumn(t *testing.T) {
 func TestMistakesInTransforms(t *testing.T) {
 	pinned := &sinks.SchemaColumns{Subject: "s", Version: 1}
 	for want, c := range map[string]mapping.Config{
-		"is required by hash":                     {Hash: []string{"a"}},
+		"is required when hash is set":            {Hash: []string{"a"}},
 		"has no effect without hash":              {Fields: "json", HashKey: "k"},
-		"would keep no field":                     {Fields: "json", Include: []string{}},
-		`"a..b", which is no path`:                excluding("a..b"),
-		`"a[0].b", which is no path`:              excluding("a[0].b"),
-		`"a.*", which is no path`:                 excluding("a.*"),
-		"which exclude lists too":                 with(masking("S_SN"), func(c *mapping.Config) { c.Exclude = []string{"ssn"} }),
+		"no field would be kept":                  {Fields: "json", Include: []string{}},
+		`invalid path "a..b"`:                     excluding("a..b"),
+		`invalid path "a[0].b"`:                   excluding("a[0].b"),
+		`invalid path "a.*"`:                      excluding("a.*"),
+		"which is also listed in exclude":         with(masking("S_SN"), func(c *mapping.Config) { c.Exclude = []string{"ssn"} }),
 		"an empty name":                           renaming("a", ""),
 		`replace it with fields`:                  with(excluding("a"), func(c *mapping.Config) { c.Schema = pinned }),
-		"needs schemaFile":                        {Fields: "avro"},
-		"needs a schema registry":                 {Fields: "registry"},
+		"requires schemaFile":                     {Fields: "avro"},
+		"no schema registry is available":         {Fields: "registry"},
 		"has no effect without fields = \"avro\"": {Fields: "json", SchemaFile: "a.avsc"},
 	} {
 		if _, err := mapping.Compile(c); err == nil || !strings.Contains(err.Error(), want) {

@@ -91,7 +91,7 @@ func TestRestCannotHaveTheNameOfAPinnedField(t *testing.T) {
 	if err == nil {
 		_, err = p.WithSchema(t.Context())
 	}
-	if !strings.Contains(fmt.Sprint(err), "name of the rest column") {
+	if !strings.Contains(fmt.Sprint(err), "same name as the rest column") {
 		t.Errorf("got %v", err)
 	}
 }

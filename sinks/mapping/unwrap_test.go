@@ -83,7 +83,7 @@ func TestUnwrap(t *testing.T) {
 		"TOAST beside an expression": {column("x", "row.qty + 1"), upsert, toasted, "<3 id=5>"},
 		"TOAST in a line":            {Config{}, lines, toasted, "REPLICA IDENTITY FULL"},
 		"TOAST in a file's column":   {column("body", ""), files, toasted, "REPLICA IDENTITY FULL"},
-		"a truncate":                 {Config{}, upsert, truncate, "is a truncate"},
+		"a truncate":                 {Config{}, upsert, truncate, "cannot apply a truncate event"},
 		"a truncate, left out":       {Config{When: `op != "t"`}, upsert, truncate, "left out"},
 		"when forgets deletes":       {Config{When: `row.mood == "glad"`}, upsert, deleted, `write op == "d"`},
 		"when names another op":      {Config{When: `op != "t" && row.mood == "glad"`}, upsert, deleted, `write op == "d"`},
@@ -109,9 +109,9 @@ func TestUnwrap(t *testing.T) {
 		"a change as Connect's":      {connect, lines, first, `use unwrap = "debezium"`},
 		"Connect's as a change":      {Config{}, lines, flat[0], `use unwrap = "connect"`},
 		"plain JSON":                 {connect, lines, value(`{"a":1}`), `use fields = "json"`},
-		"no JSON":                    {Config{}, lines, value(""), "no JSON"},
+		"no JSON":                    {Config{}, lines, value(""), "not valid JSON"},
 		"Avro without a registry":    {Config{}, lines, value("\x00\x00\x00\x00\x01a"), "[registries.NAME]"},
-		"an unknown envelope":        {Config{Unwrap: "maxwell"}, lines, first, "none of connect, debezium"},
+		"an unknown envelope":        {Config{Unwrap: "maxwell"}, lines, first, "expected one of connect, debezium"},
 	} {
 		if got := unwrapped(t, c.config, c.rows, c.rec); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %.400s, want %s", name, got, c.want)
@@ -154,7 +154,7 @@ func TestUnwrapAvro(t *testing.T) {
 	}
 	cut := debezium.RecordedAvro(t, "usual", register)[0]
 	cut.Value = cut.Value[:40]
-	if got := unwrapped(t, c, sinks.Rows{}, cut); !strings.Contains(got, "ends too early") {
+	if got := unwrapped(t, c, sinks.Rows{}, cut); !strings.Contains(got, "is truncated") {
 		t.Errorf("a cut record gives %s", got)
 	}
 }

@@ -106,13 +106,13 @@ func TestBadPaths(t *testing.T) {
 	for path, says := range map[string]string{
 		"/dt={day}":              "empty folder name",
 		"a//b":                   "empty folder name",
-		"../{day}":               "readers would skip",
-		"_x={day}":               "readers would skip",
-		"dt={date}":              "has {date}: want {topic}",
-		"dt={day":                `has the text "dt={day"`,
-		"a b":                    "has the text",
+		"../{day}":               "query engines would skip",
+		"_x={day}":               "query engines would skip",
+		"dt={date}":              "unknown placeholder {date}: expected {topic}",
+		"dt={day":                `contains the invalid text "dt={day"`,
+		"a b":                    "contains the invalid text",
 		"c={column.d}":           "not a column of the mapping",
-		strings.Repeat("x", 256): "limit is 255",
+		strings.Repeat("x", 256): "exceeds the limit of 255",
 	} {
 		if _, err := Parse(path, []string{"c"}, time.UTC); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: got %v, want %q", path, err, says)

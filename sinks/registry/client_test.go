@@ -98,7 +98,7 @@ func TestSeveralServers(t *testing.T) {
 			}
 		}
 		err := c.Fetch(t.Context(), 9)
-		wantError(t, err, "http://hung: no answer within 10s")
+		wantError(t, err, "http://hung: timed out after 10s")
 		if errors.Is(err, ErrUnknown) {
 			t.Error("an id counts as unknown, although a server did not answer")
 		}
@@ -112,11 +112,11 @@ func TestSchemasThatCannotBeUsed(t *testing.T) {
 		c := clientOf(r, "http://a")
 		onDisk := `syntax = "proto3"; import "registrytest/../confluent/meta.proto";`
 		for want, s := range map[string]rt.Schema{
-			"which Forebay cannot read":            {Text: `{"type":"nothing"}`},
-			`its type is "XML"`:                    {Type: "XML", Text: "<a/>"},
-			"which is not among its references":    {Type: "PROTOBUF", Text: onDisk},
-			"which is too large":                   {Type: "JSON", Text: strings.Repeat(" ", maxText+1)},
-			`know version 3 of subject "a/b", whi`: {Text: `"X"`, References: []rt.Reference{{Name: "X", Subject: "a/b", Version: 3}}},
+			"which Forebay cannot read":                {Text: `{"type":"nothing"}`},
+			`unsupported schema type "XML"`:            {Type: "XML", Text: "<a/>"},
+			"which is not among its references":        {Type: "PROTOBUF", Text: onDisk},
+			"which is too large":                       {Type: "JSON", Text: strings.Repeat(" ", maxText+1)},
+			`not have version 3 of subject "a/b", whi`: {Text: `"X"`, References: []rt.Reference{{Name: "X", Subject: "a/b", Version: 3}}},
 		} {
 			wantError(t, c.Fetch(t.Context(), r.Add("s", s)), want)
 		}
@@ -158,7 +158,7 @@ func TestTLSAndCredentials(t *testing.T) {
 	}
 	wantError(t, fetch(sinks.Registry{Token: "rotated"}), "certificate")
 	err := fetch(sinks.Registry{TLS: trust, Token: "expired"})
-	wantError(t, err, "401 Unauthorized: check user and password, or token")
+	wantError(t, err, "401 Unauthorized: check the credentials (user and password, token")
 	if strings.Contains(err.Error(), "expired") {
 		t.Errorf("the error shows the token: %v", err)
 	}

@@ -16,8 +16,8 @@ func TestColumnsOfAJSONSchema(t *testing.T) {
 		{`{"properties":{"a":{"oneOf":[{"const":"x"},{"const":"y"}]},"b":{"type":["string","integer"]}}}`, "a string b json"},
 		{`{"properties":{"a":{"allOf":[{"type":"string"},{"format":"date"}]},"b":{"$ref":"#/properties/a/allOf/0"}}}`, "a date b string"},
 		{`{"oneOf":[{"type":"null"},{"properties":{"a":{"$ref":"#/properties/a"},"b":{"$ref":"#"}}}]}`, "a json b json"},
-		{`{"allOf":[{"$ref":"gone.json"}],"properties":{"a":{}}}`, `allOf names "gone.json"`},
-		{`{"allOf":[{"$ref":"#"},{"$ref":"#"}]}`, "go in a circle"},
+		{`{"allOf":[{"$ref":"gone.json"}],"properties":{"a":{}}}`, `allOf refers to "gone.json"`},
+		{`{"allOf":[{"$ref":"#"},{"$ref":"#"}]}`, "are circular"},
 	} {
 		s, err := newJSONCodec([]source{base, {Schema: c.schema}}).shape("")
 		if err != nil {

@@ -23,9 +23,9 @@ func TestProtobufIndexesAfterAMapField(t *testing.T) {
 		"the entry is counted":            {tags + a + b, 2, "map[b:x]"},
 		"it could be either":              {tags + a + b, 1, "Order.A or Order.B"},
 		"one of two entries is counted":   {tags + `map<string, string> more = 2; ` + a + b, 1, "Order.A or Order.B"},
-		"it is neither":                   {tags + a + b, 3, "name no message"},
+		"it is neither":                   {tags + a + b, 3, "do not identify a message"},
 		"the map comes last":              {a + b + tags, 1, "map[b:x]"},
-		"an entry is no record":           {a + tags, 1, "name no message"},
+		"an entry is no record":           {a + tags, 1, "do not identify a message"},
 		"the schema spells the entry out": {spelled + a + b, 1, "map[a:x]"},
 	} {
 		s, err := compile([]source{{Type: Protobuf, Schema: `syntax = "proto3"; message Order { ` + c.body + `}`}})

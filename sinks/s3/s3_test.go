@@ -265,9 +265,9 @@ func serverSettings(t *testing.T, server *testserver.Server) {
 	}))
 	defer careless.Close()
 	for says, change := range map[string]func(*Settings){
-		"ignores If-None-Match":           func(s *Settings) { s.Endpoint = careless.URL },
-		"the bucket does not exist":       func(s *Settings) { s.Bucket = "other" },
-		"does not accept the credentials": func(s *Settings) { s.SecretKey = "a-wrong-secret" },
+		"ignores If-None-Match":     func(s *Settings) { s.Endpoint = careless.URL },
+		"the bucket does not exist": func(s *Settings) { s.Bucket = "other" },
+		"rejected the credentials":  func(s *Settings) { s.SecretKey = "a-wrong-secret" },
 	} {
 		s := settingsAt(server.Addr)
 		change(s)

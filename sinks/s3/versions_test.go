@@ -88,7 +88,7 @@ func versionedBucket(t *testing.T, server *testserver.Server) {
 				}
 			}
 		}
-		if warned := strings.Count(logged.String(), "versioning") == 1; passed > 4 || (markers > 0) != denied || warned != denied {
+		if warned := strings.Count(logged.String(), "versioned bucket") == 1; passed > 4 || (markers > 0) != denied || warned != denied {
 			t.Errorf("denied %v: listings pass %d of %d markers, and the log has %q", denied, passed, markers, &logged)
 		}
 		if names := storetest.Names(t, bucketOf(t, s), ""); len(names) != batches {

@@ -227,9 +227,9 @@ func TestNewRefuses(t *testing.T) {
 		cfg  Config
 		want string
 	}{
-		{Config{}, "writer is missing"},
-		{Config{Writer: &short{}, Format: lines.CSV}, `format "csv": want "jsonl" or "raw"`},
-		{Config{Writer: &short{}, Encoding: "hex"}, `encoding "hex": want "base64", "utf8" or "json"`},
+		{Config{}, "a writer is required"},
+		{Config{Writer: &short{}, Format: lines.CSV}, `format "csv" is not supported: use "jsonl" or "raw"`},
+		{Config{Writer: &short{}, Encoding: "hex"}, `unknown encoding "hex": expected "base64", "utf8" or "json"`},
 	} {
 		if _, err := New(c.cfg); err == nil || !strings.HasPrefix(err.Error(), c.want) {
 			t.Errorf("got %v, want %s", err, c.want)

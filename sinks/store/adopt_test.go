@@ -126,7 +126,7 @@ func TestASinkIsAddedAgain(t *testing.T) {
 	deliver(t, opened(t, s, format.Config{}, 1, 1), 1, 1, 1)
 	must(t, s.Delete(t.Context(), storetest.Names(t, s, "batch-")[0]))
 	err := storetest.NewSink(t, s, format.Config{}).Open(t.Context(), identity(1, 1))
-	if err == nil || !strings.Contains(err.Error(), "move everything out of the prefix, also _forebay/") {
+	if err == nil || !strings.Contains(err.Error(), "move all objects out of the prefix, including _forebay/") {
 		t.Fatalf("got %v, want a way on", err)
 	}
 	storetest.Replace(t, s, nil)

@@ -34,8 +34,8 @@ func TestTheStateMovesApart(t *testing.T) {
 	for _, name := range storetest.Names(t, files, store.OwnFolder) {
 		must(t, files.Delete(t.Context(), name))
 	}
-	refused(nil, "if stateDir was changed")
-	refused(storetest.NewMemory(), "if stateDir was changed")
+	refused(nil, "if you changed stateDir")
+	refused(storetest.NewMemory(), "if you changed stateDir")
 	sink := apart(t, files, state)
 	must(t, sink.Open(t.Context(), identity(2, 2)))
 	deliver(t, sink, 2, 2, 4)

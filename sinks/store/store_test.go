@@ -326,10 +326,10 @@ func TestOpenRefuses(t *testing.T) {
 		store.Store
 		objects map[string][]byte
 	}{
-		"ignores If-None-Match": {Store: replacing{storetest.NewMemory()}},
-		"says whose it is":      {storetest.NewMemory(), map[string][]byte{"a=b/batch-0-00000000000000000009.1.csv": {1}}},
-		"has format 2":          {storetest.NewMemory(), map[string][]byte{owner: []byte(`{"format":2,"sink":[]}`)}},
-		"is not readable":       {storetest.NewMemory(), map[string][]byte{owner: []byte(`{`)}},
+		"ignores If-None-Match":        {Store: replacing{storetest.NewMemory()}},
+		"but no owner under _forebay/": {storetest.NewMemory(), map[string][]byte{"a=b/batch-0-00000000000000000009.1.csv": {1}}},
+		"has format 2":                 {storetest.NewMemory(), map[string][]byte{owner: []byte(`{"format":2,"sink":[]}`)}},
+		"cannot parse":                 {storetest.NewMemory(), map[string][]byte{owner: []byte(`{`)}},
 	} {
 		storetest.Replace(t, s, s.objects)
 		err := storetest.NewSink(t, s, parquet).Open(t.Context(), identity(1, 1))

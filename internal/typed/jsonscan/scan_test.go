@@ -61,7 +61,7 @@ func compare(t *testing.T, doc []byte) {
 	}
 	var s Scanner
 	v, err := s.Value(doc)
-	if err != nil && (strings.Contains(err.Error(), "half a character") || strings.Contains(err.Error(), "too deep")) {
+	if err != nil && (strings.Contains(err.Error(), "unpaired UTF-16 surrogate") || strings.Contains(err.Error(), "levels deep")) {
 		return // encoding/json is more lenient
 	}
 	if valid := json.Valid(doc) && utf8.Valid(doc); valid != (err == nil) {

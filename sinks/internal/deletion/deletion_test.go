@@ -18,7 +18,7 @@ func TestStatementsOfMappings(t *testing.T) {
 		stored, want string
 	}{
 		{mapped.Mapping{}, "topic partition offset", "(topic = 'eu:a' AND partition = 3 AND offset BETWEEN 5 AND 9)"},
-		{mapped.Mapping{Columns: listed}, "part pos", "(part = 3 AND pos BETWEEN 5 AND 9);] No column holds the topic"},
+		{mapped.Mapping{Columns: listed}, "part pos", "(part = 3 AND pos BETWEEN 5 AND 9);] The table has no column for the topic"},
 		{mapped.Mapping{Fields: true, Columns: listed}, "_topic part pos", "(_topic = 'eu:a' AND part = 3 AND pos BETWEEN"},
 		{mapped.Mapping{Fields: true}, "topic partition offset", "[] No statement"},
 		{mapped.Mapping{Fields: true, Columns: []mapped.Column{{Name: "_offset", Expression: "1"}}}, "_partition _offset", "[] No statement"},
