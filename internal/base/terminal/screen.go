@@ -81,7 +81,7 @@ func (s Screen) Redraw(frame string, first bool) string {
 	}
 	out.WriteString(home)
 	lines := strings.Split(strings.TrimRight(frame, "\n"), "\n")
-	footer, free := s.Now.UTC().Format("15:04:05Z")+", press Ctrl-C to exit", s.Height-spareRows
+	footer, free := s.Now.UTC().Format("15:04:05Z")+", Ctrl-C exits", s.Height-spareRows
 	for i, line := range lines {
 		line = Plain(line)
 		free -= s.rowsOf(line)

@@ -59,7 +59,7 @@ func TestColumnsGrowFromChunkToChunkAndNeverShrink(t *testing.T) {
 func TestAWatchedFrameKeepsItsTop(t *testing.T) {
 	on := Screen{Width: 40, Height: 6, Now: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}
 	got := on.Redraw("ERROR\n"+strings.Repeat("x", 41)+"\n\x1b[2Jthird\nfourth\nfifth\n", false)
-	want := "\x1b[H\x1b[KERROR\n\x1b[K" + strings.Repeat("x", 41) + "\n\x1b[K\\x1b[2Jthird\n\x1b[K12:00:00Z, Ctrl-C ends; 2 more lines\n\x1b[J"
+	want := "\x1b[H\x1b[KERROR\n\x1b[K" + strings.Repeat("x", 41) + "\n\x1b[K\\x1b[2Jthird\n\x1b[K12:00:00Z, Ctrl-C exits; 2 more lines\n\x1b[J"
 	if got != want {
 		t.Errorf("got\n%q, want\n%q", got, want)
 	}
