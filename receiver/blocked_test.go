@@ -34,7 +34,7 @@ func TestRecordBeyondTheLimitsHoldsItsPartitionAlone(t *testing.T) {
 	r := start(t, cfg, l)
 	blocked := func(s Status) bool { return s.partition("a", 0).State == StateBlocked }
 	s := r.awaitStatus("the record to be found", blocked)
-	if d := s.partition("a", 0).Detail; !strings.Contains(d, "a/0: the record at offset 20 cannot be kept: too many headers") || !strings.Contains(d, "`forebay gaps skip a 0`") {
+	if d := s.partition("a", 0).Detail; !strings.Contains(d, "a/0: the record at offset 20 cannot be stored in the log: too many headers") || !strings.Contains(d, "`forebay gaps skip a 0`") {
 		t.Errorf("detail %q", d)
 	}
 	l.await("all that can be read", func() bool { return l.total() == 50 })

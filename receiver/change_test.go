@@ -190,7 +190,7 @@ func TestTopicMadeAgain(t *testing.T) {
 	if pos := l.positions[partKey("a", 1)]; pos.Next != 30 || pos.TopicID != c.New {
 		t.Errorf("position %+v", pos)
 	}
-	if s := r.Status(); len(s.Notes) == 0 || !strings.Contains(s.Notes[0].Text, "deleted and made again") || !strings.Contains(s.Notes[0].Text, "last seen as before at") {
+	if s := r.Status(); len(s.Notes) == 0 || !strings.Contains(s.Notes[0].Text, "deleted and recreated") || !strings.Contains(s.Notes[0].Text, "the old topic was last seen at") {
 		t.Errorf("notes %+v", s.Notes)
 	}
 }

@@ -100,8 +100,8 @@ func TestANewLogStartsAtTheSafeOffsets(t *testing.T) {
 		first     int64
 		says      string
 	}{
-		"safe":                   {text: " safe=3 of=8", first: 3, says: "5 offsets that some of its sinks may have lacked. They are read again"},
-		"inherit = committed":    {text: " safe=3 of=8", committed: true, first: 8, says: "They are not read"},
+		"safe":                   {text: " safe=3 of=8", first: 3, says: "5 offsets that some of its sinks may not have received. These offsets will be consumed again"},
+		"inherit = committed":    {text: " safe=3 of=8", committed: true, first: 8, says: "These offsets are skipped"},
 		"all was delivered":      {text: " safe=8 of=8", first: 8},
 		"a commit of 0.3":        {first: 8},
 		"mirrored with its text": {text: " safe=3 of=700", first: 8},
@@ -119,7 +119,7 @@ func TestANewLogStartsAtTheSafeOffsets(t *testing.T) {
 			if got := recordsOf(l, "a", 0)[0].Offset; got != c.first {
 				t.Errorf("reading began at %d, want %d", got, c.first)
 			}
-			if s := r.Status(); (c.says == "" && s.hasNote("may have lacked")) || (c.says != "" && !s.hasNote(c.says)) {
+			if s := r.Status(); (c.says == "" && s.hasNote("may not have received")) || (c.says != "" && !s.hasNote(c.says)) {
 				t.Errorf("notes %+v", s.Notes)
 			}
 		})

@@ -39,7 +39,7 @@ func TestOneFailedQueryLetsNoRivalIn(t *testing.T) {
 			run(t, b.of("first", 1, "a"), newMemLog(t)).reads()
 			b.failDescribe(2, code)
 			second := run(t, b.of("second", 2, "a"), newMemLog(t))
-			second.refuses("belongs to another gateway")
+			second.refuses("is in use by another gateway")
 			if n, topics := second.sessions(), second.log.Topics(); n != 0 || len(topics) > 0 {
 				t.Errorf("the second gateway had %v sessions, and has offsets of %q", n, topics)
 			}

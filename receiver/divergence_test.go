@@ -125,7 +125,7 @@ func TestKafkaDivergesBelowTheOldestKnownEpoch(t *testing.T) {
 		says  string
 	}{
 		"more elections than the log knows":  {[]int{10, 0, 0, 20}, 10, "offsets 0 to 9 cannot be compared"},
-		"fewer elections than the log knows": {[]int{10, 20}, 0, "offsets 0 to 19 may come twice"},
+		"fewer elections than the log knows": {[]int{10, 20}, 0, "offsets 0 to 19 cannot be compared, and may be delivered twice"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -311,7 +311,7 @@ func TestPreviewSkipChangesNothing(t *testing.T) {
 
 func TestATruncationNamesWhatMayBeUnread(t *testing.T) {
 	t.Parallel()
-	const says = "records below offset 10 may never have been read"
+	const says = "records below offset 10 may never have been consumed"
 	_, l, r := truncated(t)
 	if detail := r.Status().partition("a", 0).Detail; !strings.Contains(detail, says) {
 		t.Errorf("the status says %q", detail)

@@ -34,7 +34,7 @@ func TestOnlyALongTransactionIsSaid(t *testing.T) {
 				// The partition ends at 9, and grows by one offset with each response.
 				f.add(&kmsg.FetchResponseTopicPartition{HighWatermark: int64(9 + i), LastStableOffset: stable}, nil, at)
 				if c.held > 0 && i == c.since {
-					want = fmt.Sprintf("an open transaction has held back %d offsets since at least %s: they are read when it is committed or aborted",
+					want = fmt.Sprintf("an open transaction has been blocking %d offsets since at least %s; they will be consumed when the transaction is committed or aborted",
 						c.held, at.UTC().Format(time.RFC3339))
 				}
 			}

@@ -172,7 +172,7 @@ func TestRecordsThatNeverComeAreSaid(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 2, "a")
 	b.answerFetches(func(*kmsg.FetchRequest, *fetched) {})
-	checkWayOut(t, b.config("a"), "sends none")
+	checkWayOut(t, b.config("a"), "sent none")
 }
 
 func TestALengthThatIsTooLargeHoldsItsPartitionAlone(t *testing.T) {
@@ -182,5 +182,5 @@ func TestALengthThatIsTooLargeHoldsItsPartitionAlone(t *testing.T) {
 		part.RecordBatches = plainBatch(10, 10)
 		part.RecordBatches[9] = 0x7f // in the length
 	})
-	checkWayOut(t, b.config("a"), "damaged")
+	checkWayOut(t, b.config("a"), "it is corrupt")
 }

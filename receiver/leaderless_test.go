@@ -76,7 +76,7 @@ func TestAStartWhileTheMetadataNamesNoLeader(t *testing.T) {
 			show := b.hideLeaders()
 			r := start(t, b.config("a"), l)
 			l.await("the partition with a leader", func() bool { return l.positions[partKey("a", 0)].Next == 50 })
-			s := r.awaitPartition("a", 1, StateNoLeader, "no broker leads", -1)
+			s := r.awaitPartition("a", 1, StateNoLeader, "has no leader", -1)
 			if p := s.partition("a", 1); p.Next != c.read {
 				t.Errorf("without a leader: %+v", p)
 			}

@@ -44,7 +44,7 @@ func TestMisnumberedRecordsGetTheOffsetsOfTheirPlaces(t *testing.T) {
 						t.Errorf("record %d of the batch has offset %d", rec.Value[0], rec.Offset)
 					}
 				}
-				if !r.Status().hasNote("a/0: the records of offsets 3 to 5") {
+				if !r.Status().hasNote("a/0: the records at offsets 3 to 5") {
 					t.Errorf("notes %+v", s.Notes)
 				}
 			})
@@ -58,10 +58,10 @@ func TestRecordsWithoutAnOffsetBlockAndSayWhy(t *testing.T) {
 		count  int32
 		deltas []int32
 	}{
-		"4 records for the offsets 3 to 5":      {4, []int32{0, 1, 2, 3}},
-		"more than the 3 records that it count": {3, []int32{0, 1, 2, 3}},
-		"a record states the offset 5":          {2, []int32{2, 3}},
-		"a record states the offset 3":          {2, []int32{0, 0}},
+		"4 records for offsets 3 to 5":                     {4, []int32{0, 1, 2, 3}},
+		"more than the 3 records that the header declares": {3, []int32{0, 1, 2, 3}},
+		"a record declares offset 5":                       {2, []int32{2, 3}},
+		"a record declares offset 3":                       {2, []int32{0, 0}},
 	} {
 		t.Run(says, func(t *testing.T) {
 			t.Parallel()

@@ -99,9 +99,9 @@ func TestTruncatedPartition(t *testing.T) {
 			if err := r.stop(); err != nil {
 				t.Fatal(err)
 			}
-			const doubt = "records below offset 10 may never have been read"
+			const doubt = "records below offset 10 may never have been consumed"
 			const wayOut = "`forebay offsets set a --partition 0 --to OFFSET`"
-			if s := r.Status(); !s.hasNote(doubt + ". " + wayOut) {
+			if s := r.Status(); !s.hasNote(doubt + ". To consume from a different offset, run " + wayOut) {
 				t.Errorf("notes %+v", s.Notes)
 			}
 			warns := func(line string) bool {

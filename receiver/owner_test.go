@@ -124,11 +124,11 @@ func TestASecondGatewayLeavesTheFirstInPeace(t *testing.T) {
 		name, topic   string
 		word          string
 	}{
-		"same name, same topics":   {1, 2, "gw", "a", "belongs to"},
-		"same name, other topics":  {1, 2, "gw", "b", "belongs to"},
-		"other name, same topics":  {1, 2, "two", "a", "belongs to"},
-		"other name, other topics": {1, 2, "two", "b", "belongs to"},
-		"the second is older":      {2, 1, "gw", "a", "belongs to"},
+		"same name, same topics":   {1, 2, "gw", "a", "is in use by"},
+		"same name, other topics":  {1, 2, "gw", "b", "is in use by"},
+		"other name, same topics":  {1, 2, "two", "a", "is in use by"},
+		"other name, other topics": {1, 2, "two", "b", "is in use by"},
+		"the second is older":      {2, 1, "gw", "a", "is in use by"},
 		"0.2, other topics":        {0, 2, "gw", "b", "still lists"},
 		"0.2, other name":          {0, 2, "two", "a", "still lists"},
 	} {
@@ -137,7 +137,7 @@ func TestASecondGatewayLeavesTheFirstInPeace(t *testing.T) {
 			b := newBroker(t, 2, "a", "b")
 			first := run(t, b.of("gw", c.first, "a"), newMemLog(t)).reads()
 			second := run(t, b.of(c.name, c.second, c.topic), newMemLog(t))
-			s := second.refuses(c.word, `another gateway, "gw"`, "127.0.0.1", "topics a)", "set receiver.kafka.group")
+			s := second.refuses(c.word, `another gateway named "gw"`, "127.0.0.1", "topics a)", "set receiver.kafka.group")
 			if c.first > 0 && !strings.Contains(s.Problem, host) {
 				t.Errorf("no host name in %q", s.Problem)
 			}
@@ -168,7 +168,7 @@ func TestAFirstGatewayOf02TakesItsPlaceBack(t *testing.T) {
 	b := newBroker(t, 2, "a")
 	first := run(t, b.of("gw", 0, "a"), newMemLog(t)).reads()
 	second := run(t, b.of("gw", 2, "a"), newMemLog(t))
-	second.refuses("belongs to another gateway", "set receiver.kafka.group")
+	second.refuses("is in use by another gateway", "set receiver.kafka.group")
 	first.reads()
 	if n := first.sessions(); n != 2 {
 		t.Errorf("the first has had %v sessions, want 2", n)
@@ -185,7 +185,7 @@ func TestAGatewayThatWasSilentKeepsItsGroup(t *testing.T) {
 	first := run(t, cfg, newMemLog(t)).reads()
 	poll(t, "its only pulse", func() int64 { return b.committed("g", "a", 0) }, func(o int64) bool { return o == 0 })
 	second := run(t, b.of("gw", 2, "a"), newMemLog(t), func(o *ownership) { o.silence = 0 })
-	second.refuses("belongs to another gateway")
+	second.refuses("is in use by another gateway")
 	first.reads()
 }
 
@@ -202,13 +202,13 @@ func TestTwoGatewaysStartAtOnce(t *testing.T) {
 			poll(t, "both to be about to join", func() int { return len(one.log.Topics()) + len(two.log.Topics()) }, func(n int) bool { return n == 2 })
 			blind.Remove()
 			closed.Remove()
-			waits := func(g *gateway) bool { return strings.Contains(g.Status().Problem, "belongs to another gateway") }
+			waits := func(g *gateway) bool { return strings.Contains(g.Status().Problem, "is in use by another gateway") }
 			poll(t, "one to give way", func() bool { return waits(one) || waits(two) }, func(ok bool) bool { return ok })
 			if waits(one) {
 				one, two = two, one
 			}
 			one.reads()
-			two.refuses("belongs to another gateway")
+			two.refuses("is in use by another gateway")
 			if _, err := b.k.WaitGroupStable(t.Context(), "g", 1); err != nil {
 				t.Fatal(err)
 			}
@@ -225,7 +225,7 @@ func TestAGroupOfOtherConsumers(t *testing.T) {
 		t.Fatal(err)
 	}
 	g := run(t, b.of("gw", 1, "a"), newMemLog(t))
-	g.refuses("no Forebay gateway", "client id billing", "topics a", "set receiver.kafka.group")
+	g.refuses("consumers other than Forebay", "client ID billing", "topics a", "set receiver.kafka.group")
 	other.Close()
 	g.reads()
 }
@@ -275,7 +275,7 @@ func TestNoFalseAlarm(t *testing.T) {
 				log = newMemLog(t)
 			}
 			next := run(t, b.of("gw", c.after, c.topic), log, c.new).reads()
-			if strings.Contains(next.logged(), "intake problem") {
+			if strings.Contains(next.logged(), "receiver problem") {
 				t.Error("an alarm was logged")
 			}
 		})
@@ -293,7 +293,7 @@ func TestLanesOfTwoReleasesAreOneGateway(t *testing.T) {
 		lanes = append(lanes, run(t, cfg, newMemLog(t)).reads())
 	}
 	for _, g := range lanes {
-		if strings.Contains(g.reads().logged(), "intake problem") {
+		if strings.Contains(g.reads().logged(), "receiver problem") {
 			t.Error("an alarm was logged")
 		}
 	}
@@ -319,7 +319,7 @@ func TestAGroupThatCannotBeDescribedIsJoined(t *testing.T) {
 			b.produce(numbered("a", 1, 0, 10)...)
 			g := run(t, b.of("gw", 1, "a"), newMemLog(t)).reads()
 			g.log.await("the records", func() bool { return g.log.total() == 10 })
-			if strings.Contains(g.logged(), "intake problem") {
+			if strings.Contains(g.logged(), "receiver problem") {
 				t.Error("an alarm was logged")
 			}
 		})
@@ -334,10 +334,10 @@ func TestAMemberThatOutlastsItsSessionRuns(t *testing.T) {
 	e := evidence{now: time.Unix(0, 0), view: groupView{stable: true, protocol: strategyName, members: []groupMember{
 		{id: "m", instance: "old-lane-0", address: "10.0.0.1", topics: []string{"a\x1b"}, data: memberData{Lanes: 1}},
 	}}}
-	const hint = "set receiver.kafka.group to a name that only this gateway uses, and restart it"
+	const hint = "set receiver.kafka.group to a name that only this gateway uses, and restart this gateway"
 	for _, want := range []string{
-		`consumer group "g" still lists another gateway, "old" (host 10.0.0.1; topics a\x1b). If that has stopped, this gateway goes on by itself within 30s. If it runs, ` + hint,
-		`consumer group "g" belongs to another gateway, "old" (host 10.0.0.1; topics a\x1b). This gateway reads nothing while the group is in use: ` + hint,
+		`consumer group "g" still lists another gateway named "old" (host 10.0.0.1; topics a\x1b) as a member. If that gateway has stopped, this gateway will start consuming automatically within 30s. If it is still running, ` + hint,
+		`consumer group "g" is in use by another gateway named "old" (host 10.0.0.1; topics a\x1b). This gateway will not consume until the group is free. To fix this, ` + hint,
 	} {
 		if got := o.judge(e); got == nil || got.text != want {
 			t.Errorf("got  %v\nwant %s", got, want)

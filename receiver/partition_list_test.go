@@ -20,7 +20,7 @@ func TestManyPartitionsWithoutALeaderDoNotStopTheLane(t *testing.T) {
 	if err := r.recordAwaited(t.Context(), lane, leaderless); err != nil {
 		t.Fatal(err)
 	}
-	if n := len(r.awaited()); n < 300 || !r.Status().hasNote("cannot list") {
+	if n := len(r.awaited()); n < 300 || !r.Status().hasNote("too many partitions to list") {
 		t.Errorf("%d topics are listed, notes %+v", n, r.Status().Notes)
 	}
 }

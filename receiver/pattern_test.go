@@ -72,7 +72,7 @@ func TestADeletedTopicOfAPatternIsNoProblem(t *testing.T) {
 	b.remove("a")
 	calm := func(s Status) bool { return s.Problem == "" && len(s.Partitions) == 0 && s.Joined }
 	s := r.awaitStatus("the topic to go", calm)
-	if len(s.Notes) != 1 || !strings.Contains(s.Notes[0].Text, "at least 5 of its offsets were not read") {
+	if len(s.Notes) != 1 || !strings.Contains(s.Notes[0].Text, "at least 5 of its offsets were not consumed") {
 		t.Errorf("the notes are %v, want one of the unread offsets", s.Notes)
 	}
 	if err := r.stop(); err != nil {
@@ -121,7 +121,7 @@ func TestLanesAgreeOnAPatternOrSaySo(t *testing.T) {
 	}
 	b.makeFilled("a2", 2, 2)
 	lanes[1].awaitStatus("the difference", func(s Status) bool {
-		return strings.Contains(s.Problem, "other lanes read topics that this lane does not, such as a2:")
+		return strings.Contains(s.Problem, "other lanes consume topics that this lane does not, such as a2,")
 	})
 	b.remove("a2")
 	for _, r := range lanes {

@@ -43,7 +43,7 @@ func TestAGroupOfTheNewProtocol(t *testing.T) {
 			fakekafka.HideGroups(b.k, code)
 			app := b.application(kgo.ConsumerGroup("g"), kgo.ServerSideBalancer())
 			g := run(t, b.of("gw", 1, "a"), newMemLog(t))
-			g.staysOut("no Forebay gateway", "client id billing", "topics a")
+			g.staysOut("consumers other than Forebay", "client ID billing", "topics a")
 			if err := app.CommitUncommittedOffsets(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -63,7 +63,7 @@ func TestAGroupWhoseTopicsAreHidden(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "a")
 	b.k.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupDescribe}, Err: kerr.TopicAuthorizationFailed, Count: -1})
-	run(t, b.of("gw", 1, "a"), newMemLog(t)).staysOut("no Forebay gateway", "hides the members")
+	run(t, b.of("gw", 1, "a"), newMemLog(t)).staysOut("consumers other than Forebay", "does not list the members")
 }
 
 // A broker or a proxy may announce the requests for the newer groups, and then fail them.

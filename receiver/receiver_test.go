@@ -341,7 +341,7 @@ func TestNoBrokerIsSaidAndTriedAgain(t *testing.T) {
 
 func TestConfigSaysAllThatIsWrong(t *testing.T) {
 	_, err := New(Config{Lane: 3, Lanes: 2, IsolationLevel: "x", OffsetOutOfRange: "y", MaxRate: -1, SASL: SASL{Mechanism: "GSSAPI"}, KafkaVersion: "9"}, nil)
-	for _, want := range []string{"no brokers", "no consumer group", "no topics", "lane 3 of 2", `"x"`, `"y"`, "negative", "GSSAPI", `"9"`} {
+	for _, want := range []string{"no brokers", "no consumer group", "no topics", "lane 3 is out of range for 2 lanes", `"x"`, `"y"`, "negative", "GSSAPI", `"9"`} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("no %q in %v", want, err)
 		}

@@ -112,7 +112,7 @@ func TestADivergedPartitionGoesOnAtTheSameOffset(t *testing.T) {
 	if _, err := r.Move(t.Context(), MoveOrder{Topic: "a", Partitions: []int32{0}, To: Target{offset: 15}}); err != nil {
 		t.Fatal(err)
 	}
-	if s := r.Status(); !s.hasNote("stay unread") || s.partition("a", 0).State == StateDiverged {
+	if s := r.Status(); !s.hasNote("before that offset will not be consumed") || s.partition("a", 0).State == StateDiverged {
 		t.Errorf("status %+v", s)
 	}
 	x.restart(r, x.restored)

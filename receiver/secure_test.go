@@ -72,8 +72,8 @@ func TestTLSAndSASL(t *testing.T) {
 		{SASL{"SCRAM-SHA-256", "s256", "pw"}, ""},
 		{SASL{"SCRAM-SHA-512", "s512", "pw"}, ""},
 		{SASL{"SCRAM-SHA-256", "square", "5m²µ"}, ""}, // unchanged: SASLprep would give 5m2μ
-		{SASL{"PLAIN", "plain", "wrong"}, "no broker of"},
-		{SASL{"SCRAM-SHA-512", "s512", "wrong"}, "no broker of"},
+		{SASL{"PLAIN", "plain", "wrong"}, "cannot reach any Kafka broker"},
+		{SASL{"SCRAM-SHA-512", "s512", "wrong"}, "cannot reach any Kafka broker"},
 	} {
 		t.Run(c.Mechanism+" "+c.Password, func(t *testing.T) {
 			cfg := b.config("a")
@@ -100,7 +100,7 @@ func TestTLSAndSASL(t *testing.T) {
 			})
 			l := newMemLog(t)
 			r := start(t, cfg, l)
-			r.awaitStatus("the problem", func(s Status) bool { return strings.Contains(s.Problem, "no broker of") })
+			r.awaitStatus("the problem", func(s Status) bool { return strings.Contains(s.Problem, "cannot reach any Kafka broker") })
 			password.Store("pw")
 			l.await("records", func() bool { return l.total() == 10 })
 		})

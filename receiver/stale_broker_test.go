@@ -25,7 +25,7 @@ func TestBrokerThatLagsBehindAfterARestart(t *testing.T) {
 	r := start(t, b.config("a", "b"), l)
 	l.await("the other topic", func() bool { return len(l.records[partKey("b", 0)]) == 5 })
 	r.awaitStatus("the topic that waits", func(s Status) bool {
-		return strings.Contains(s.Problem, "still tells of the incarnation that was deleted")
+		return strings.Contains(s.Problem, "still reports the ID of a deleted topic")
 	})
 	l.mu.Lock()
 	defer l.mu.Unlock()

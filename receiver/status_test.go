@@ -66,7 +66,7 @@ func TestStatusWhileNoBrokerAnswers(t *testing.T) {
 	r.awaitPartition("a", 0, StateConsuming, "", 10)
 
 	c.pull(true)
-	if s := r.awaitPartition("a", 0, StateUnreachable, "no broker answers", -1); !strings.Contains(s.Problem, "no broker of") {
+	if s := r.awaitPartition("a", 0, StateUnreachable, "no broker is reachable", -1); !strings.Contains(s.Problem, "cannot reach any Kafka broker") {
 		t.Errorf("problem %q", s.Problem)
 	}
 	if n := testutil.CollectAndCount(r.metrics.lag); n != 0 {
@@ -76,7 +76,7 @@ func TestStatusWhileNoBrokerAnswers(t *testing.T) {
 		t.Fatal(err)
 	}
 	r = start(t, cfg, l)
-	if p := r.awaitPartition("a", 0, StateUnreachable, "no broker answers", -1).partition("a", 0); p.Next != 10 {
+	if p := r.awaitPartition("a", 0, StateUnreachable, "no broker is reachable", -1).partition("a", 0); p.Next != 10 {
 		t.Errorf("after a restart: %+v", p)
 	}
 	c.pull(false)
@@ -129,7 +129,7 @@ func TestStatusOfAPartitionThatLosesItsLeader(t *testing.T) {
 		answer.Version = req.GetVersion()
 		return &answer, nil, true
 	})
-	r.awaitPartition("a", 1, StateNoLeader, "no broker leads", -1)
+	r.awaitPartition("a", 1, StateNoLeader, "has no leader", -1)
 	r.awaitPartition("a", 0, StateConsuming, "", 0)
 }
 
@@ -138,7 +138,7 @@ func TestStatusOfAMissingTopicAndOfARefusedJoin(t *testing.T) {
 	b := newBroker(t, 1, "a")
 	refused := b.k.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.JoinGroup}, Err: kerr.GroupAuthorizationFailed, Count: -1})
 	r := start(t, b.config("a", "later"), newMemLog(t))
-	r.awaitPartition("a", 0, StateUnassigned, `joining group "g"`, 0)
+	r.awaitPartition("a", 0, StateUnassigned, `failed to join consumer group "g" (GROUP_AUTHORIZATION_FAILED: `, 0)
 	r.awaitPartition("later", -1, StateNoTopic, `topic "later" does not exist`, -1)
 	refused.Remove()
 	if err := b.k.CreateTopic("later", 1, nil); err != nil {

@@ -58,20 +58,20 @@ func TestABatchThatCannotBeTakenHoldsItsPartitionAlone(t *testing.T) {
 		last  int64
 		says  string
 	}{
-		"damaged": {func(b *broker) { b.write("a", 0, garbage()) }, 12, "cannot be unpacked"},
+		"damaged": {func(b *broker) { b.write("a", 0, garbage()) }, 12, "cannot decompress offsets"},
 		"damaged before its checksum was made": {func(b *broker) {
 			batch := plainBatch(3, 10)
 			batch[61] = 0x7f // the length of its first record
 			binary.BigEndian.PutUint32(batch[17:], crc32.Checksum(batch[21:], crc32.MakeTable(crc32.Castagnoli)))
 			b.write("a", 0, batch)
-		}, 12, "cannot be read"},
+		}, 12, "cannot decode a record"},
 		"unpacks to more than there is room for": {func(b *broker) {
 			cl := b.client(kgo.ProducerBatchCompression(kgo.ZstdCompression()))
 			defer cl.Close()
 			if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "a", Value: make([]byte, 32<<20)}).FirstErr(); err != nil {
 				t.Error(err)
 			}
-		}, 10, "unpacks to more than 4 MiB"},
+		}, 10, "larger than 4 MiB when decompressed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -7,7 +7,7 @@ import (
 
 const (
 	withHeader    = ofType + "text/csv; header=present"
-	headerWarning = "header row of posted CSV has changed"
+	headerWarning = "header row of CSV received over HTTP has changed"
 )
 
 func TestAChangedHeaderGivesAWarning(t *testing.T) {

@@ -36,7 +36,7 @@ func TestNumbersThatContradictTheSeparatorsStoreNothing(t *testing.T) {
 		settings    Settings
 		body, words string
 	}{
-		"a decimal point": {withNumbers(",", "."), "secret;b\n1,5;x\n77.75;x", "in line 3"},
+		"a decimal point": {withNumbers(",", "."), "secret;b\n1,5;x\n77.75;x", "on line 3"},
 		"no thousands":    {withNumbers(",", ""), "secret;b\n77.750;x", "csv.thousandsSeparator"},
 		"IP addresses":    {withNumbers(",", "."), "secret;b\n192.168.100.200;x\n10.0.0.1;x", "csv.textColumns"},
 	} {
@@ -94,5 +94,5 @@ func TestARepeatIsRecognizedAfterTheSeparatorsAreSet(t *testing.T) {
 	settings.CSVObjects = withNumbers(",", ".").CSVObjects
 	post("text", "a;b\n1.500;2", `"repeated":true`)
 	post("objects", "a;b\n1.500;2", `"repeated":true`)
-	post("objects", "a;b\n1.501;2", "other records")
+	post("objects", "a;b\n1.501;2", "different records")
 }

@@ -68,17 +68,17 @@ func TestAmbiguousTablesStoreNothing(t *testing.T) {
 		words        string
 	}{
 		"no declared header": {ofType + "text/csv", "a\n1", 415, "header=present"},
-		"a short row":        {withHeader, "a,b\r1,2\rsecret", 400, "is 1 in line 3, but 2"},
-		"a decimal comma":    {withHeader, "a,b\n1,50,", 400, "is 3 in line 2, but 2"},
-		"a title":            {withHeader, "secret\na;b\n1;2", 400, "remove titles"},
-		"a padded title":     {withHeader, "secret,\na,b\n1,2", 400, "column 2 has a value in line 2, but no name"},
+		"a short row":        {withHeader, "a,b\r1,2\rsecret", 400, "found 1 on line 3, but 2"},
+		"a decimal comma":    {withHeader, "a,b\n1,50,", 400, "found 3 on line 2, but 2"},
+		"a title":            {withHeader, "secret\na;b\n1;2", 400, "remove any title lines"},
+		"a padded title":     {withHeader, "secret,\na,b\n1,2", 400, "column 2 has a value on line 2, but no name"},
 		"a name twice":       {withHeader, "secret,b, \"secret\"\n1,2,3", 400, "columns 1 and 3"},
 		"two separators":     {withHeader, "a,b;c\n1,2;3", 400, "csv.separator"},
-		"a wrong separator":  {tsvWithHeader, "a,b\n1,2", 400, "another separator"},
-		"joined files":       {withHeader, "a,b\n1,2\n\ufeff\"b\",a\n2,1", 400, "line 3 is a second header"},
-		"an open quote":      {withHeader, "a\n\"secret\n2", 400, "quoted field in line 2"},
-		"text after a quote": {withHeader, "a\n\"5\\\" disk\"", 400, "quoted field in line 2"},
-		"a stray CR":         {withHeader, "a\n1\r2\n", 400, "has a CR"},
+		"a wrong separator":  {tsvWithHeader, "a,b\n1,2", 400, "does not use the separator"},
+		"joined files":       {withHeader, "a,b\n1,2\n\ufeff\"b\",a\n2,1", 400, "line 3 repeats the header row"},
+		"an open quote":      {withHeader, "a\n\"secret\n2", 400, "quoted field on line 2"},
+		"text after a quote": {withHeader, "a\n\"5\\\" disk\"", 400, "quoted field on line 2"},
+		"a stray CR":         {withHeader, "a\n1\r2\n", 400, "contains a CR"},
 		"Latin-1":            {withHeader, "a\n\ufffd\n\xfc", 400, "line 3 is not valid UTF-8"},
 		"bare UTF-16":        {withHeader, "a\x00\n\x001\x00", 400, "utf-16le"},
 		"too many cells":     {withHeader, strings.Repeat(",", maxColumns), 400, "fewer columns"},
@@ -130,9 +130,9 @@ func TestRepeatsOfObjects(t *testing.T) {
 		post("text", "a,b\n1,2", `"repeated":false`)
 		settings.CSVObjects = &CSVObjects{}
 		post("text", "a,b\n1,2", `"repeated":true`)
-		post("text", "a,b\n1,3", "other records")
+		post("text", "a,b\n1,3", "different records")
 		post("objects", "a,b\n1,2", `"repeated":false`)
 		post("objects", "a; b\r\n1; 2", `"repeated":true`)
-		post("objects", "b,a\n1,2", "other records")
+		post("objects", "b,a\n1,2", "different records")
 	}
 }

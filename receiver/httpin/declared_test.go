@@ -120,42 +120,42 @@ func TestDeclaredBodiesThatAreRefused(t *testing.T) {
 		{"", "text/csv", "1,\"say \\\"hi\\\"\nsecret\"\n", 400, "line 1 of the CSV"},
 		{"", "text/csv", "1,\"5\\\", a\nb\nc\"\n", 400, "line 1 of the CSV"},
 		{"", "text/csv", "0\n1;\"say \"hi\"\r\nbye\";2", 400, "line 2 of the CSV"},
-		{"", "text/csv", "1,a\rb\n2,c\n", 400, "line 1 of the body has a CR"},
-		{"", "text/tsv", "1\tc\r\n2\ta\rb", 400, "line 2 of the body has a CR"},
-		{"", "application/json-seq", "\x1e12\x1e3\n", 400, "cut off"},
-		{"", "application/json-seq", "\x1e12", 400, "cut off"},
+		{"", "text/csv", "1,a\rb\n2,c\n", 400, "line 1 of the body contains a CR"},
+		{"", "text/tsv", "1\tc\r\n2\ta\rb", 400, "line 2 of the body contains a CR"},
+		{"", "application/json-seq", "\x1e12\x1e3\n", 400, "may be truncated"},
+		{"", "application/json-seq", "\x1e12", 400, "may be truncated"},
 		{"", "text/plain; charset=utf-16", "\xff\xfe\x00\x00a\x00\x00\x00", 415, "utf-32"},
 		{"", "text/tsv", "1\t\"\n2\t\"\n", 400, "one row or several"},
 		{"", "text/csv; header=yes", "a", 415, "header=present"},
-		{"", "text/csv; header", "a", 415, "cannot be read"},
+		{"", "text/csv; header", "a", 415, "invalid Content-Type"},
 		{"", "text/plain; charset=utf-32", "a", 415, "charset"},
 		{"", "text/plain; charset=utf-16", "a\x00", 400, "utf-16le or utf-16be"},
 		{"", "text/plain; charset=utf-16le", "a\x00b", 400, "not valid in the charset"},
 		{"", "text/plain; charset=windows-1252", "secret\n\x81", 400, "line 2"},
-		{"", "text/plain; charset=latin1", "\ufeffü", 400, "mark of utf-8"},
+		{"", "text/plain; charset=latin1", "\ufeffü", 400, "utf-8 byte order mark"},
 		{"", "text/plain; charset=latin1", gzipped("a"), 400, "compressed"},
-		{"", "text/plain; charset=latin1", strings.Repeat("\xfc", testBodyBytes), 413, "as UTF-8"},
-		{"", "application/x-ndjson", "{}\n{\"secret\n{}", 400, "in line 2"},
+		{"", "text/plain; charset=latin1", strings.Repeat("\xfc", testBodyBytes), 413, "converted to UTF-8"},
+		{"", "application/x-ndjson", "{}\n{\"secret\n{}", 400, "(line 2)"},
 		{"", "application/json", "200 512", 400, "at byte 5"},
 		{"", "multipart/mixed; boundary=x", "a", 415, "multipart"},
 		{"?Key=secret", "", "a", 400, "use ?key="},
 		{"?kye=a", "", "a", 400, "use ?key="},
 		{"?key[]=a", "", "a", 400, "use ?key="},
-		{"?key=a&key=b", "", "a", 400, "twice"},
-		{"?idempotency_key=a", "", "a", 400, "header Idempotency-Key"},
+		{"?key=a&key=b", "", "a", 400, "more than once"},
+		{"?idempotency_key=a", "", "a", 400, "Idempotency-Key header"},
 		{"", "application/vnd.kafka.avro.v2+json", "{}", 415, "avro.v2"},
-		{"2", proxyJSON, "{}", 404, `{"error_code":40401,"message":"there is no such topic`},
-		{"/partitions/0", proxyJSON, "{}", 404, `40402,"message":"a sender cannot choose the partition`},
-		{"?key=a", proxyJSON, "{}", 400, "no parameter key"},
+		{"2", proxyJSON, "{}", 404, `{"error_code":40401,"message":"unknown topic`},
+		{"/partitions/0", proxyJSON, "{}", 404, `40402,"message":"clients cannot choose a partition`},
+		{"?key=a", proxyJSON, "{}", 400, "the key parameter is not allowed"},
 		{"", proxyJSON, `{"records":[ ]}`, 422, `{"error_code":422,`},
-		{"", proxyJSON, `{"records":[{}`, 400, "no valid JSON"},
-		{"", proxyJSON, `{"records":[{}],"records":[{}]}`, 422, "twice"},
+		{"", proxyJSON, `{"records":[{}`, 400, "not valid JSON"},
+		{"", proxyJSON, `{"records":[{}],"records":[{}]}`, 422, "more than once"},
 		{"", proxyJSON, `{"records":[{},null]}`, 422, "record 2"},
-		{"", proxyJSON, `{"records":[{"partition":0}]}`, 422, "names a partition"},
+		{"", proxyJSON, `{"records":[{"partition":0}]}`, 422, "specifies a partition"},
 		{"", proxyJSON, `{"records":[{"headers":["secret"]}]}`, 422, "headers"},
 		{"", proxyJSON, `{"records":[{"key":` + strings.Repeat("1", 1025) + `}]}`, 422, "1024 bytes"},
-		{"", proxyBinary, `{"records":[{"value":"secret!"}]}`, 400, "value that is no base64"},
-		{"", proxyBinary, `{"records":[{"key":1234}]}`, 400, "key that is no base64"},
+		{"", proxyBinary, `{"records":[{"value":"secret!"}]}`, 400, "value that is not a valid base64"},
+		{"", proxyBinary, `{"records":[{"key":1234}]}`, 400, "key that is not a valid base64"},
 	} {
 		w := ask(d.Handler, events+c.suffix, c.body, ofType+c.contentType)
 		if text := w.Body.String(); w.Code != c.code || !strings.Contains(text, c.words) || strings.Contains(text, "secret") || d.last != nil {
@@ -205,7 +205,7 @@ func TestOneWarningAnHourForEachFormat(t *testing.T) {
 			d.takes(t, events, "secret", ofType+"application/x-ndjson")
 			time.Sleep(noticeInterval * 2 / 3)
 		}
-		if log := d.log.String(); strings.Count(log, "would refuse it") != 4 || strings.Contains(log, "secret") {
+		if log := d.log.String(); strings.Count(log, "would reject the request") != 4 || strings.Contains(log, "secret") {
 			t.Error(log)
 		}
 	})
@@ -254,7 +254,7 @@ func TestTheSignatureIsNeverKept(t *testing.T) {
 }
 
 func TestOnlyTheSenderSeesQuotesOfItsRequest(t *testing.T) {
-	for query, quote := range map[string]string{"": `field \"secret\",`, "?format=json?token=secret": `format \"json?token=secret\" is`} {
+	for query, quote := range map[string]string{"": `field \"secret\",`, "?format=json?token=secret": `unknown format \"json?token=secret\":`} {
 		d := newDesk(Settings{Declared: true})
 		w := ask(d.Handler, events+query, `{"records":[{"secret":1}]}`, ofType+proxyJSON)
 		if shown := fmt.Sprint(&d.log, d.Metrics.Refusals()); strings.Contains(shown, "secret") || !strings.Contains(w.Body.String(), quote) {

@@ -102,19 +102,19 @@ func TestBadRequestsStoreNothing(t *testing.T) {
 		code               int
 		words              string
 	}{
-		{"GET /topics/events", "", "", 405, "only POST"},
+		{"GET /topics/events", "", "", 405, "use POST or PUT"},
 		{"POST /topics/other", "", "a", 404, "one of events"},
 		{events, "Origin: null", "a", 403, "web page"},
 		{events + "?fromat=raw", "", "a", 400, "fromat"},
 		{events + "?format=xml", "", "a", 400, "use lines, json, csv, tsv or raw"},
-		{events + "?key=" + much[:1025], "", "a", 400, "at most 1024"},
+		{events + "?key=" + much[:1025], "", "a", 400, "the limit is 1024"},
 		{events, "Idempotency-Key: ", "a", 400, "1 to 255"},
-		{events, asJSON, `["secret", 2`, 400, "no valid JSON at byte 12"},
-		{events, asJSON, "{}\n{", 400, "in line 2"},
+		{events, asJSON, `["secret", 2`, 400, "invalid JSON at byte 12"},
+		{events, asJSON, "{}\n{", 400, "(line 2)"},
 		{events, "", "\xff\xfea\x00", 400, "UTF-16"},
 		{events, "", gzipped("a"), 400, "Content-Encoding: gzip"},
-		{events, "Content-Encoding: gzip", gzipped("a\nb\n")[:22], 400, "no valid gzip"},
-		{events, "Content-Encoding: zstd", "secret", 400, "no valid zstd"},
+		{events, "Content-Encoding: gzip", gzipped("a\nb\n")[:22], 400, "not valid gzip"},
+		{events, "Content-Encoding: zstd", "secret", 400, "not valid zstd"},
 		{events, "Content-Encoding: br", "a", 415, "gzip or zstd"},
 		{events, "Content-Type: multipart/form-data; boundary=x", "a", 415, "--data-binary"},
 		{events, "", much, 413, "maxBodyBytes"},
@@ -122,8 +122,8 @@ func TestBadRequestsStoreNothing(t *testing.T) {
 		{events, "Content-Encoding: gzip", gzipped(much), 413, "decompressed"},
 		{events, "Content-Encoding: zstd", strings.Repeat(zstded(much[1:]), 4000), 413, "decompressed"},
 		{events, "Content-Encoding: zstd", "\x28\xb5\x2f\xfd\x00\x88\x09\x00\x00a", 413, "window"},
-		{events, "", strings.Repeat("a\n", maxRecords+1), 413, "100000 records"},
-		{events + "?key=" + much[:1000], "", strings.Repeat("a\n", 1000), 413, "key in each record"},
+		{events, "", strings.Repeat("a\n", maxRecords+1), 413, "too many records: a request can contain at most 100000"},
+		{events + "?key=" + much[:1000], "", strings.Repeat("a\n", 1000), 413, "key added to each record"},
 	} {
 		w := ask(h, c.line, c.body, c.header)
 		if text := w.Body.String(); w.Code != c.code || !strings.Contains(text, c.words) || !strings.Contains(text, `"stored":"no"`) || strings.Contains(text, "secret") {
@@ -160,7 +160,7 @@ func TestAnswers(t *testing.T) {
 		}
 		want(ask(h, events+"?key=user", "1\n2", "Idempotency-Key: k"), 200, "", `{"topic":"events","records":2,"partition":0,"offset":0,"repeated":false}`)
 		want(ask(h, events+"?key=user", gzipped("[1,2]"), `Idempotency-Key: "k"`, asJSON, "Content-Encoding: gzip"), 200, "", `"offset":0,"repeated":true`)
-		want(ask(h, events+"?key=user", "1\n3", "Idempotency-Key: k"), 422, "", "other records")
+		want(ask(h, events+"?key=user", "1\n3", "Idempotency-Key: k"), 422, "", "different records")
 		if got := r.log.records[1]; string(got.Key) != "user" || got.Topic != "web:events" || got.Timestamp != time.Now().UnixMilli() {
 			t.Errorf("the record is %+v", got)
 		}
@@ -170,7 +170,7 @@ func TestAnswers(t *testing.T) {
 		r.log.with(func() { r.log.held = "disk" })
 		want(ask(h, events, "a"), 503, "5", `"stored":"no"`)
 		r.log.with(func() { r.log.held, r.log.slow = "", true })
-		want(ask(h, events, "a", "Idempotency-Key: late"), 503, "1", `same Idempotency-Key, and it counts once","stored":"unknown"`)
+		want(ask(h, events, "a", "Idempotency-Key: late"), 503, "1", `same Idempotency-Key, and the records will be stored only once","stored":"unknown"`)
 		r.log.hurry()
 		want(ask(h, events, "a", "Idempotency-Key: late"), 200, "", `"repeated":true`)
 		r.has("1", "2", "a")

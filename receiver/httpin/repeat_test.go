@@ -68,7 +68,7 @@ func TestEventsUnderOneKey(t *testing.T) {
 	}
 	send("", "")
 	send("data", "")
-	const repeat, reuse = `"repeated":true`, "a key of its own"
+	const repeat, reuse = `"repeated":true`, "use a unique key"
 	for _, c := range []struct{ body, changed, want string }{
 		{"", "", repeat},
 		{"", "time", repeat},
