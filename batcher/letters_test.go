@@ -177,6 +177,6 @@ func TestALateWriteUnparksWhatItHolds(t *testing.T) {
 		pass(time.Minute)
 		expect(t, "unparked", l.unparked, []uint64{2, 3})
 		expect(t, "cursor", l.cursor("a"), 2)
-		expect(t, "said", strings.Count(said.String(), `has them all the same" lane=7 sink=a batch=7-00000000000000000001 records=1`), 1)
+		expect(t, "said", strings.Count(said.String(), `contains them anyway" lane=7 sink=a batch=7-00000000000000000001 records=1`), 1)
 	})
 }

@@ -65,7 +65,7 @@ func TestTroubleWithAnOpenBatchIsSaidAtOnce(t *testing.T) {
 				return context.Cause(ctx)
 			}
 			return nil
-		}, said: "no success within 30s: context deadline exceeded", tries: 2},
+		}, said: "timed out after 30s: context deadline exceeded", tries: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -109,7 +109,7 @@ func TestTheTimeOfASinkBeginsWithTheCut(t *testing.T) {
 		expect(t, "state", r.state("a").State, StateDelivering)
 		pass(1500 * time.Millisecond)
 		expect(t, "state", r.state("a").State, StateRetrying)
-		expect(t, "error", r.state("a").LastError, "no success within 30s: context deadline exceeded")
+		expect(t, "error", r.state("a").LastError, "timed out after 30s: context deadline exceeded")
 		pass(time.Second)
 		expect(t, "attempts", r.Deliveries(1)[0].Attempts, 2)
 		expect(t, "durable", len(sink.took()), 1)
@@ -271,7 +271,7 @@ func TestASinkThatHangsWithABatchThatWasOpen(t *testing.T) {
 		expect(t, "lag", r.state("a").Lag, 1)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := r.Drain(ctx); err == nil || err.Error() != "waiting for the deliveries under way (a): context deadline exceeded" {
+		if err := r.Drain(ctx); err == nil || err.Error() != "waiting for deliveries in progress (a): context deadline exceeded" {
 			t.Errorf("Drain gave %v", err)
 		}
 		r.cancel(errTermOver)
@@ -320,7 +320,7 @@ func TestAStopThatWaitsForTheLogBlamesNoSink(t *testing.T) {
 		r := run(t, testConfig(sink.config("a")), l)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := r.Drain(ctx); err == nil || err.Error() != "waiting for the deliveries under way (the log): context deadline exceeded" {
+		if err := r.Drain(ctx); err == nil || err.Error() != "waiting for deliveries in progress (the log): context deadline exceeded" {
 			t.Errorf("Drain gave %v", err)
 		}
 		r.cancel(errTermOver)

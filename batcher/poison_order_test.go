@@ -134,7 +134,7 @@ func TestASkipTestsTheRecordThatWasHeldBack(t *testing.T) {
 		pass(time.Minute)
 		o := r.standsAt(t, 1, EvidenceUntested)
 		err := r.Skip(t.Context(), "a", o)
-		expect(t, fmt.Sprint("an outage in ", err), strings.Contains(fmt.Sprint(err), "as in an outage"), true)
+		expect(t, fmt.Sprint("an outage in ", err), strings.Contains(fmt.Sprint(err), "which suggests an outage"), true)
 		o.Evidence = EvidenceOthersFail
 		r.skips(t, o)
 		pass(time.Minute)
@@ -169,7 +169,7 @@ func TestRecordsOvertakeOnlyAfterRefuseAfter(t *testing.T) {
 		defer r.end()
 		pass(59 * time.Minute)
 		r.standsAt(t, 1, EvidenceUntested)
-		expect(t, "the time is named", strings.Contains(r.state("a").LastError, "held back until 2000-01-01T01:00:"), true)
+		expect(t, "the time is named", strings.Contains(r.state("a").LastError, "withheld until 2000-01-01T01:00:"), true)
 		expect(t, "stored", sink.offsets("t"), []int64(nil))
 		pass(time.Hour)
 		r.standsAt(t, 1, EvidenceOthersPass)

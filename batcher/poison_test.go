@@ -221,7 +221,7 @@ func TestTheStatusSaysWhyNoSearchIsPossible(t *testing.T) {
 		r := run(t, testConfig(cfg), l)
 		defer r.end()
 		pass(time.Minute)
-		expect(t, "error", r.state("a").LastError, "500; searching for a record that causes it: a grant is missing")
+		expect(t, "error", r.state("a").LastError, "500; the search for a record that causes this error also failed: a grant is missing")
 	})
 }
 

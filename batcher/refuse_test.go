@@ -182,7 +182,7 @@ func TestFullParkingBlocks(t *testing.T) {
 		s := r.state("a")
 		expect(t, "state", s.State, StateBlocked)
 		expect(t, "error", s.LastError, "record t/0@1 of batch 7-00000000000000000001 was refused: odd; "+
-			"it could not be left out: parked.maxBytes is reached")
+			"it could not be excluded from the batch: parked.maxBytes is reached")
 		room.Store(true)
 		pass(time.Minute)
 		expect(t, "goes on by itself", sink.took(), []try{{Seq: 1, Offsets: []int64{2}, At: time.Minute}})
@@ -336,7 +336,7 @@ func TestSinkThatHasTheBatchNeedNotSettle(t *testing.T) {
 
 func TestBlockedErrorText(t *testing.T) {
 	err := &BlockedError{Batch: record.BatchID{Seq: 1}, First: refusal(4), Count: 1, Cause: errDown}
-	if diff := cmp.Diff("record t/0@4 of batch 0-00000000000000000001 was refused: odd; it could not be left out: connection refused", err.Error()); diff != "" {
+	if diff := cmp.Diff("record t/0@4 of batch 0-00000000000000000001 was refused: odd; it could not be excluded from the batch: connection refused", err.Error()); diff != "" {
 		t.Error(diff)
 	}
 	if !errors.Is(err, errDown) {

@@ -173,7 +173,7 @@ func TestCloseThatFailsIsSaid(t *testing.T) {
 		whole := testConfig(cfg)
 		whole.Logger = textLogger(&out)
 		run(t, whole, l).end()
-		expect(t, "said", strings.Count(out.String(), "closing the sink failed"), 1)
+		expect(t, "said", strings.Count(out.String(), "failed to close the sink"), 1)
 	})
 }
 
@@ -193,7 +193,7 @@ func TestAdvancedFailsAtNoCost(t *testing.T) {
 		cfg.Logger = textLogger(&out)
 		r := run(t, cfg, l)
 		expect(t, "durable", times(sink.took()), seconds(0, 0))
-		expect(t, "said once", strings.Count(out.String(), "telling the sink its cursor failed"), 1)
+		expect(t, "said once", strings.Count(out.String(), "failed to notify the sink of its new cursor"), 1)
 		r.end()
 	})
 }
@@ -237,7 +237,7 @@ func TestDrainEndsWithItsContext(t *testing.T) {
 		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("Drain returned %v", err)
 		}
-		expect(t, "error", err.Error(), "waiting for the deliveries under way (a): context deadline exceeded")
+		expect(t, "error", err.Error(), "waiting for deliveries in progress (a): context deadline exceeded")
 		r.end()
 		expect(t, "dones", l.doneCount(), 0)
 	})
@@ -266,16 +266,16 @@ func TestConfigSaysAllThatIsWrong(t *testing.T) {
 	good := sink.config("good")
 	bad := SinkConfig{Guarantee: "often", Refused: "eat", Timeout: -1, Backoff: Backoff{Initial: 2, Max: 1, Multiplier: 0.5}}
 	_, err := New(Config{Interval: -1, MaxBytes: -1, Sinks: []SinkConfig{good, good, bad}}, newFakeLog())
-	want := `batcher: interval -1ns: want more than 0
-max bytes, max records and history: want 0 or more
+	want := `batcher: invalid interval -1ns: must be greater than 0
+max bytes, max records and history must not be negative
 sink "good": configured twice
-sink "": has no name
-sink "": has nothing to deliver to
-sink "": delivery "often": want "at-most-once", "at-least-once" or "exactly-once"
-sink "": refused "eat": want "block", "park", "drop" or "sink:NAME"
-sink "": timeout and blocked retry: want more than 0
-sink "": backoff: want 0 < initial <= max
-sink "": backoff: want multiplier >= 1 and jitter <= 1`
+sink "": the name is missing
+sink "": the sink implementation is missing
+sink "": invalid delivery guarantee "often": expected "at-most-once", "at-least-once" or "exactly-once"
+sink "": invalid refused policy "eat": expected "block", "park", "drop" or "sink:NAME"
+sink "": timeout and blocked retry must be greater than 0
+sink "": invalid backoff: expected 0 < initial <= max
+sink "": invalid backoff: expected multiplier >= 1 and jitter <= 1`
 	if err == nil {
 		t.Fatal("accepted")
 	}

@@ -66,7 +66,7 @@ func TestOnlyWorkCountsAgainstTheTimeout(t *testing.T) {
 		// Batch 4 works for 5 s, waits until 65 s, and then works for 25 s more.
 		pass(90 * time.Second)
 		expect(t, "durable", times(sink.took()), seconds(25, 45, 65))
-		if s := r.state("a"); s.State != StateRetrying || !strings.Contains(s.LastError, "no success within 30s") {
+		if s := r.state("a"); s.State != StateRetrying || !strings.Contains(s.LastError, "timed out after 30s") {
 			t.Errorf("the sink is %s: %s", s.State, s.LastError)
 		}
 		r.end()

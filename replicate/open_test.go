@@ -34,22 +34,22 @@ func TestOpenRefuses(t *testing.T) {
 		edit  func(*Config)
 		want  string
 	}{
-		{name: "no node", edit: func(c *Config) { c.NodeID = "" }, want: "node's id is missing"},
+		{name: "no node", edit: func(c *Config) { c.NodeID = "" }, want: "node ID is missing"},
 		{name: "voters without transport", edit: func(c *Config) { c.Voters = make([]peer.Identity, 3) }, want: "transport"},
 		{name: "no directory", edit: func(c *Config) { c.Dir += "/missing" }, want: "no such file"},
 		{name: "log lost", make: func(t *testing.T, dir string) {
 			putTerm(t, dir, 4)
-		}, want: "has seen term 4: the log of this directory is lost: where other nodes keep this log, move the data directory away and start: "},
+		}, want: "records term 4: the log in this directory has been lost: if other nodes have a copy of this log, move the data directory away and start the node, "},
 		{name: "log shorter than the snapshot", store: entries(3), make: func(t *testing.T, dir string) {
 			putTerm(t, dir, 9)
 			writeSnapshot(t, openTestSnapshots(t, dir), 9, "x", true)
-		}, want: "entries are lost"},
+		}, want: "log entries are missing: the log ends at"},
 		{name: "state of a newer version", store: entries(9), make: func(t *testing.T, dir string) {
 			putTerm(t, dir, 9)
 			data := lanefile.NewPayload(state.New()).At(9, 9)
 			data[0]++ // the format
 			writeSnapshot(t, openTestSnapshots(t, dir), 9, string(data), true)
-		}, want: "a format that this program does not know"},
+		}, want: "a format that this version of Forebay does not support"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -235,15 +235,15 @@ func TestSnapshotsAgainstTheLog(t *testing.T) {
 		{name: "log without its beginning", first: 5, last: 9, err: "no snapshot"},
 		{name: "log from the snapshot on", snapshots: []uint64{4}, first: 5, last: 9},
 		{name: "log with the snapshot's entry", snapshots: []uint64{4}, first: 4, last: 9},
-		{name: "hole after the snapshot", snapshots: []uint64{4}, first: 6, last: 9, err: "entries between are lost"},
-		{name: "log ends before the snapshot", snapshots: []uint64{20}, first: 1, last: 9, err: "entries are lost"},
-		{name: "log is gone", snapshots: []uint64{20}, err: "entries are lost"},
+		{name: "hole after the snapshot", snapshots: []uint64{4}, first: 6, last: 9, err: "entries are missing between"},
+		{name: "log ends before the snapshot", snapshots: []uint64{20}, first: 1, last: 9, err: "log entries are missing: the log ends at"},
+		{name: "log is gone", snapshots: []uint64{20}, err: "log entries are missing: the log ends at"},
 		{name: "crash within an install", snapshots: []uint64{20}, installed: true, first: 1, last: 9, empty: 20},
 		{name: "install into an empty log", snapshots: []uint64{20}, installed: true, empty: 20},
 		{name: "newest damaged, older will do", snapshots: []uint64{4, 8}, damaged: 8, first: 4, last: 9},
 		{name: "newest damaged, log from the beginning", snapshots: []uint64{8}, damaged: 8, first: 1, last: 9},
-		{name: "newest damaged, nothing replaces it", snapshots: []uint64{4, 8}, damaged: 8, first: 7, last: 9, err: "checksum is wrong"},
-		{name: "only one, damaged", snapshots: []uint64{8}, damaged: 8, first: 7, last: 9, err: "cannot replace it"},
+		{name: "newest damaged, nothing replaces it", snapshots: []uint64{4, 8}, damaged: 8, first: 7, last: 9, err: "checksum mismatch"},
+		{name: "only one, damaged", snapshots: []uint64{8}, damaged: 8, first: 7, last: 9, err: "cannot replace the snapshot"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := t.TempDir()

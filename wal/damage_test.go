@@ -78,7 +78,7 @@ func TestDamageIsSaid(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-		}, 0, 1, "no segment at all"},
+		}, 0, 1, "no segments"},
 		"swapped segments": {func(t *testing.T, _ string, segs []string) {
 			a, b := logtest.ReadFile(t, segs[2]), logtest.ReadFile(t, segs[5])
 			logtest.PutFile(t, segs[2], b)
@@ -104,15 +104,15 @@ func TestDamageIsSaid(t *testing.T) {
 		}, 3, 37, "length 0"},
 		"foreign file": {func(t *testing.T, dir string, _ []string) {
 			logtest.PutFile(t, filepath.Join(dir, logfile.SegmentsDir, "00000000000000000002.bak"), nil)
-		}, -1, 0, "foreign file"},
+		}, -1, 0, "an unrelated file"},
 		"leftover of the library's truncation": {func(t *testing.T, dir string, _ []string) {
 			logtest.PutFile(t, filepath.Join(dir, logfile.SegmentsDir, "00000000000000000025.START"), nil)
-		}, -1, 0, "foreign file"},
+		}, -1, 0, "an unrelated file"},
 		"directory among the segments": {func(t *testing.T, dir string, _ []string) {
 			if err := os.Mkdir(filepath.Join(dir, logfile.SegmentsDir, "00000000000000000002"), 0o750); err != nil {
 				t.Fatal(err)
 			}
-		}, -1, 0, "foreign file"},
+		}, -1, 0, "an unrelated file"},
 		"no mark": {func(t *testing.T, dir string, _ []string) {
 			if err := os.Remove(logfile.PathsOf(dir).Mark); err != nil {
 				t.Fatal(err)

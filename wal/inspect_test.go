@@ -74,8 +74,8 @@ func TestErrorTexts(t *testing.T) {
 		Expected: "an entry with checksum 00000001", Found: "checksum 00000002",
 	}).Error()
 	want := "log is damaged: /data/lanes/0/log/00000000000000000013 at byte 366, entry 14: expected an entry with checksum 00000001, " +
-		"found checksum 00000002; nothing was changed: `forebay wal verify` lists all the damage, " +
-		"and what can be done (ops/RUNBOOK.md, The log is damaged)"
+		"found checksum 00000002; nothing was changed. Run `forebay wal verify` to list all damage " +
+		`and the repair options (see "The log is damaged" in ops/RUNBOOK.md)`
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
@@ -89,15 +89,15 @@ func TestTornTailIsLoggedAndCounted(t *testing.T) {
 	im.cfg.Registerer, im.cfg.Lane = reg, "3"
 	im.cfg.Logger = slog.New(slog.NewTextHandler(&lines, nil))
 	l := mustOpen(t, im.cfg)
-	if n := strings.Count(lines.String(), "\n"); n != 1 || !strings.Contains(lines.String(), "torn tail cut off") {
+	if n := strings.Count(lines.String(), "\n"); n != 1 || !strings.Contains(lines.String(), "truncated a torn tail") {
 		t.Fatalf("logged %q", lines.String())
 	}
 	logtest.MustStore(t, l, logtest.Entry(20, 1, 10))
 	want := `
-# HELP forebay_wal_bytes Bytes of the segments on disk.
+# HELP forebay_wal_bytes Total size of the segments on disk, in bytes.
 # TYPE forebay_wal_bytes gauge
 forebay_wal_bytes{lane="3"} 2070
-# HELP forebay_wal_torn_tails_total Torn tails cut off at open; they were never acknowledged.
+# HELP forebay_wal_torn_tails_total Torn tails truncated when the log was opened. A torn tail was never acknowledged.
 # TYPE forebay_wal_torn_tails_total counter
 forebay_wal_torn_tails_total{lane="3"} 1
 `

@@ -22,7 +22,7 @@ func TestAFallingTermIsRefused(t *testing.T) {
 			if group[0] > term {
 				logs[0].Term = 99
 			}
-			if err := l.StoreLogs(logs); !errors.Is(err, ErrOutOfOrder) || !strings.Contains(err.Error(), "of term") {
+			if err := l.StoreLogs(logs); !errors.Is(err, ErrOutOfOrder) || !strings.Contains(err.Error(), "but the previous entry has term") {
 				t.Errorf("%s: an entry of term %d ended with: %v", when, term, err)
 			}
 		}

@@ -290,7 +290,7 @@ func TestErrorsSayWhereInTheBody(t *testing.T) {
 func TestVersionIsNamed(t *testing.T) {
 	block, _ := crafted(func(l *layout) { l.version = 9 })
 	_, err := record.ParseSummary(block)
-	if want := "unknown format version 9"; !errors.Is(err, record.ErrVersion) || !strings.HasPrefix(fmt.Sprint(err), want) {
+	if want := "unknown format version: the block has version 9"; !errors.Is(err, record.ErrVersion) || !strings.HasPrefix(fmt.Sprint(err), want) {
 		t.Errorf("got %v, want %s…", err, want)
 	}
 }

@@ -32,27 +32,27 @@ func TestAdmission(t *testing.T) {
 		{name: "control needs no lane", them: them(func(h *hello) { h.purpose, h.lane = forControl, 9 })},
 		{
 			name: "two versions before", them: them(func(h *hello) { h.oldest, h.newest, h.release = 1, 1, "0.1.0" }),
-			want: &Refusal{CodeVersion, "n2 (release 0.1.0) speaks peer protocol 1, n1 (release 0.3.0) speaks 2 to 3: upgrade one minor version at a time", "n1"},
+			want: &Refusal{CodeVersion, "incompatible peer protocols: n2 (release 0.1.0) supports version 1, but n1 (release 0.3.0) supports version 2 to 3; upgrade one minor version at a time", "n1"},
 		},
 		{
 			name: "two versions after", them: them(func(h *hello) { h.oldest, h.newest, h.release = 4, 5, "0.5.0" }),
-			want: &Refusal{CodeVersion, "n2 (release 0.5.0) speaks peer protocol 4 to 5, n1 (release 0.3.0) speaks 2 to 3: upgrade one minor version at a time", "n1"},
+			want: &Refusal{CodeVersion, "incompatible peer protocols: n2 (release 0.5.0) supports version 4 to 5, but n1 (release 0.3.0) supports version 2 to 3; upgrade one minor version at a time", "n1"},
 		},
 		{
 			name: "another gateway", them: them(func(h *hello) { h.gateway = "other" }),
-			want: &Refusal{CodeGateway, `n2 belongs to gateway "other", n1 to "shop": correct cluster.peers or node.gateway`, "n1"},
+			want: &Refusal{CodeGateway, `gateway mismatch: n2 belongs to gateway "other", but n1 belongs to "shop"; correct cluster.peers or node.gateway`, "n1"},
 		},
 		{
 			name: "itself", them: them(func(h *hello) { h.id = Identity{"n1", [16]byte{1}} }),
-			want: &Refusal{CodeSelf, "node n1 has connected to itself: in cluster.peers its own address stands under another id", "n1"},
+			want: &Refusal{CodeSelf, "node n1 connected to itself: cluster.peers lists its address under a different node ID", "n1"},
 		},
 		{
 			name: "its own id, another directory", them: them(func(h *hello) { h.id = Identity{"n1", [16]byte{9}} }),
-			want: &Refusal{CodeSelf, "two processes run as node n1, with data directories n1/01000000 and n1/09000000: stop one of them, or give it another node.id", "n1"},
+			want: &Refusal{CodeSelf, "duplicate node ID: two processes are running as node n1, with data directories n1/01000000 and n1/09000000; stop one of them, or change its node.id", "n1"},
 		},
 		{
 			name: "an unknown id", them: them(func(h *hello) { h.id.Node = "n9" }),
-			want: &Refusal{CodeUnknown, "\"n9\" is neither in cluster.peers of n1 nor a member of the cluster: add it there, or take it in, by `forebay operator add n9 ADDRESS` on n1, with the address at which the others reach its cluster.listen", "n1"},
+			want: &Refusal{CodeUnknown, "\"n9\" is not in cluster.peers of n1 and is not a cluster member: add it to cluster.peers, or run `forebay operator add n9 ADDRESS` on n1, using the address at which the other nodes reach its cluster.listen", "n1"},
 		},
 		{
 			name: "a certificate of somebody else", them: them(func(*hello) {}),
@@ -63,19 +63,19 @@ func TestAdmission(t *testing.T) {
 		},
 		{
 			name: "another node answers", them: them(func(*hello) {}), change: func(p *admission) { p.target = "n3" },
-			want: &Refusal{CodeMisdirected, "n3 was meant, and n2 answers: correct the address of n3", "n1"},
+			want: &Refusal{CodeMisdirected, "expected node n3, but reached node n2: correct the address of n3", "n1"},
 		},
 		{
 			name: "it means another node", them: them(func(h *hello) { h.target = "n3" }),
-			want: &Refusal{CodeMisdirected, "n3 was meant, and this is n1: correct the address of n3", "n1"},
+			want: &Refusal{CodeMisdirected, "the connection was intended for node n3, but reached node n1: correct the address of n3", "n1"},
 		},
 		{
 			name: "other lanes", them: them(func(h *hello) { h.lanes = 2 }),
-			want: &Refusal{CodeLanes, "n2 has 2 lanes, n1 has 3: leave cluster.lanes out, or set it to what the cluster was formed with", "n1"},
+			want: &Refusal{CodeLanes, "lane count mismatch: n2 has 2 lanes, but n1 has 3; omit cluster.lanes, or set it to the number of lanes that the cluster was formed with", "n1"},
 		},
 		{
 			name: "a purpose of later", them: them(func(h *hello) { h.purpose = 7 }),
-			want: &Refusal{CodeVersion, "streams of kind 7 are not known to release 0.3.0 of n1", "n1"},
+			want: &Refusal{CodeVersion, "stream kind 7 is not supported by release 0.3.0 on node n1", "n1"},
 		},
 		{
 			name: "a lane that is not open", them: them(func(h *hello) { h.lane = 2 }),
@@ -85,7 +85,7 @@ func TestAdmission(t *testing.T) {
 			name: "the first reason counts", them: them(func(h *hello) {
 				h.gateway, h.lanes, h.id.Node = "other", 1, "n9"
 			}),
-			want: &Refusal{CodeGateway, `n9 belongs to gateway "other", n1 to "shop": correct cluster.peers or node.gateway`, "n1"},
+			want: &Refusal{CodeGateway, `gateway mismatch: n9 belongs to gateway "other", but n1 belongs to "shop"; correct cluster.peers or node.gateway`, "n1"},
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -109,7 +109,7 @@ func TestASlowReaderHoldsTheHandlerUp(t *testing.T) {
 	}
 	defer answer.Close()
 	start := time.Now()
-	mustFail(t, <-ended, "sending the answer to n1")
+	mustFail(t, <-ended, "sending the response to n1")
 	if took := time.Since(start); took > testTimeout/2 {
 		t.Errorf("it was given up after %s", took)
 	}
@@ -145,7 +145,7 @@ func TestTheDeadlineReachesTheHandler(t *testing.T) {
 	if got := <-left; got <= 0 || got > time.Second {
 		t.Errorf("the handler has %s, want up to a second", got)
 	}
-	if err := <-ended; !errors.Is(err, context.DeadlineExceeded) && err.Error() != "the caller is gone" {
+	if err := <-ended; !errors.Is(err, context.DeadlineExceeded) && err.Error() != "the caller disconnected" {
 		t.Errorf("the handler ended for %v", err)
 	}
 }
@@ -165,7 +165,7 @@ func TestACallerThatIsGoneEndsTheHandler(t *testing.T) {
 	<-entered
 	cancel(errors.New("enough"))
 	mustFail(t, <-result, "n2", "calling wait", "enough")
-	mustFail(t, <-ended, "the caller is gone")
+	mustFail(t, <-ended, "the caller disconnected")
 }
 
 func TestTooManyCallsAreRefused(t *testing.T) {

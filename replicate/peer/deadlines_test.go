@@ -65,11 +65,11 @@ func TestARequestHasASize(t *testing.T) {
 		return n, nil
 	}
 	n, err := read(0, 2*maxRPCBytes)
-	mustFail(t, err, "a request of more than")
+	mustFail(t, err, "the request is larger than")
 	if n > maxRPCBytes+int64(len(buf)) {
 		t.Errorf("%d bytes were taken in", n)
 	}
-	if n := h.log.count("a peer's Raft request is not taken"); n != 1 {
+	if n := h.log.count("rejected a Raft request from a peer"); n != 1 {
 		t.Errorf("said %d times", n)
 	}
 	if n, err := read(installSnapshot, 2*maxRPCBytes); err != nil {

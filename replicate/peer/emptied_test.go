@@ -59,7 +59,7 @@ func TestAnEmptiedNodeDoesNotVote(t *testing.T) {
 	t.Parallel()
 	c, b, _ := emptied(t, nil)
 	kept := func() bool {
-		return c.log.count("kept out of the lane", "direction=out", "n2/ee02") == 1
+		return c.log.count("node is excluded from the lane", "direction=out", "n2/ee02") == 1
 	}
 	await.That(t, "C has asked for votes", kept)
 	// Wait for several rounds of elections.
@@ -96,7 +96,7 @@ func TestAnEmptiedNodeComesBack(t *testing.T) {
 	leader := awaitLeader(t, a) // C lacks E, so it cannot lead
 	await.That(t, "C has E", func() bool { return c.fsm.has("E") })
 	await.That(t, "A has met the emptied node", func() bool {
-		return a.log.count("kept out of the lane", "n2/ee02", "direction=out") == 1
+		return a.log.count("node is excluded from the lane", "n2/ee02", "direction=out") == 1
 	})
 	if b.fsm.count() != 0 || b.CurrentTerm() != 0 {
 		t.Errorf("the emptied node got %d entries in term %d before it was demoted", b.fsm.count(), b.CurrentTerm())
@@ -117,7 +117,7 @@ func TestAnEmptiedNodeComesBack(t *testing.T) {
 	commit(t, leader, "F")
 	await.That(t, "it has all", func() bool { return b.fsm.has("F") })
 	await.That(t, "it is said to take part", func() bool {
-		return a.log.count("node takes part in the lane", "n2/ee02", "direction=out") == 1
+		return a.log.count("node now participates in the lane", "n2/ee02", "direction=out") == 1
 	})
 	a.crash(t)
 	commitOn(t, "G", b, c)
@@ -298,7 +298,7 @@ func TestTheGateIsAskedOfEveryRequest(t *testing.T) {
 					t.Errorf("raft takes %q for a vote", err)
 				}
 			}
-			mustFail(t, send(peer, header("n3")), `speaks for "n3"`)
+			mustFail(t, send(peer, header("n3")), `on behalf of a different node, "n3"`)
 			if len(reached) > 0 {
 				t.Errorf("raft was given %T", <-reached)
 			}

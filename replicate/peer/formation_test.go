@@ -58,7 +58,7 @@ func TestDecide(t *testing.T) {
 	}{
 		{
 			name: "one node that lists none", self: self(func(s *Self) { s.Listed = nil }),
-			want: Decision{Action: Form, Plan: planOf(1, memberOf("n1", 1)), Lanes: 1}, words: "all of n1 are empty",
+			want: Decision{Action: Form, Plan: planOf(1, memberOf("n1", 1)), Lanes: 1}, words: "all nodes (n1) are empty",
 		},
 		{
 			name: "one node that lists itself, and says lanes",
@@ -67,11 +67,11 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "three, all empty in two rounds", self: self(nil), before: all, now: all,
-			want: Decision{Action: Form, Plan: plan, Lanes: 3}, words: "all of n1, n2, n3 are empty: forming 3 lanes",
+			want: Decision{Action: Form, Plan: plan, Lanes: 3}, words: "all nodes (n1, n2, n3) are empty; forming a cluster with 3 lanes",
 		},
 		{
 			name: "three, one round", self: self(nil), now: all,
-			want: Decision{Action: Wait, For: []string{"n2"}}, words: "asking once more",
+			want: Decision{Action: Wait, For: []string{"n2"}}, words: "checking again to confirm",
 		},
 		{
 			name: "one was wiped between the rounds", self: self(nil), before: all,
@@ -90,7 +90,7 @@ func TestDecide(t *testing.T) {
 		{
 			name: "nobody was asked", self: self(nil),
 			want:  Decision{Action: Wait, For: []string{"n2", "n3"}},
-			words: "n2 was not asked yet; n3 was not asked yet",
+			words: "n2 has not been contacted yet; n3 has not been contacted yet",
 		},
 		{
 			name: "one refuses", self: self(nil), before: all,
@@ -99,13 +99,13 @@ func TestDecide(t *testing.T) {
 				Err:    &Error{Node: "n3", Err: &Refusal{CodeGateway, "n1 belongs to gateway \"g\"", "n3"}},
 			}),
 
-			want: Decision{Action: Wait, For: []string{"n3"}}, words: `n3 refuses (gateway): n1 belongs to gateway "g"`,
+			want: Decision{Action: Wait, For: []string{"n3"}}, words: `n3 rejected the connection (gateway): n1 belongs to gateway "g"`,
 		},
 		{
 			name: "one lists others", self: self(nil), before: all,
 			now:   round(empty("n2", func(a *Answer) { a.Listed = []string{"n1", "n2", "n4"} }), empty("n3", nil)),
 			want:  Decision{Action: Wait, For: []string{"n2"}},
-			words: "n2 lists n1, n2, n4, this node n1, n2, n3: make cluster.peers the same on all",
+			words: "n2 lists the peers n1, n2, n4, but this node lists n1, n2, n3: use the same cluster.peers on all nodes",
 		},
 		{
 			name: "one says how many lanes", self: self(nil), before: all,
@@ -115,19 +115,19 @@ func TestDecide(t *testing.T) {
 		{
 			name: "two say different numbers", self: self(nil), before: all,
 			now:  round(empty("n2", func(a *Answer) { a.Lanes = 5 }), empty("n3", func(a *Answer) { a.Lanes = 2 })),
-			want: Decision{Action: Wait, For: []string{"n3"}}, words: "n2 says cluster.lanes = 5, n3 says 2",
+			want: Decision{Action: Wait, For: []string{"n3"}}, words: "n2 has cluster.lanes = 5, but node n3 has 2",
 		},
 		{
 			name: "a peer forms with this node", self: self(nil), now: round(empty("n2", func(a *Answer) {
 				a.Plan = plan
 			})),
-			want: Decision{Action: Form, Plan: plan, Lanes: 3}, words: "n2 forms with this node",
+			want: Decision{Action: Form, Plan: plan, Lanes: 3}, words: "n2 is forming a cluster that includes this node",
 		},
 		{
 			name: "a peer formed with another directory of this node: it was emptied (HARD-CASES 11)", before: all,
 			self: self(func(s *Self) { s.Incarnation[1] = 2 }),
 			now:  round(empty("n2", func(a *Answer) { a.Plan = plan }), empty("n3", nil)),
-			want: Decision{Action: Join, Lanes: 3}, words: "n2 has a cluster: its leader brings this node up",
+			want: Decision{Action: Join, Lanes: 3}, words: "n2 already belongs to a cluster, whose leader will bring this node up to date",
 		},
 		{
 			name: "the plan has this node, and the state has replaced it", self: self(nil),
@@ -151,24 +151,24 @@ func TestDecide(t *testing.T) {
 			now: round(empty("n2", func(a *Answer) {
 				a.Empty, a.Lanes, a.Cluster, a.Members = []bool{false}, 3, "abc", plan.Members
 			}), away("n1")),
-			want: Decision{Action: Join, Lanes: 3}, words: "no member: waiting for `forebay operator add n4 ADDRESS`",
+			want: Decision{Action: Join, Lanes: 3}, words: "does not include n4; waiting for `forebay operator add n4 ADDRESS`",
 		},
 		{
 			name: "a cluster with another number of lanes", self: self(func(s *Self) { s.Lanes = 2 }),
 			now:  round(empty("n2", func(a *Answer) { a.Plan = plan })),
-			want: Decision{Action: Refuse}, words: "the cluster was formed with 3 lanes, cluster.lanes says 2",
+			want: Decision{Action: Refuse}, words: "the cluster was formed with 3 lanes, but cluster.lanes is 2",
 		},
 		{
 			name: "two clusters", self: self(nil),
 			now: round(empty("n2", func(a *Answer) { a.Cluster = "abc" }),
 				empty("n3", func(a *Answer) { a.Cluster = "def" })),
 
-			want: Decision{Action: Refuse}, words: "n2 and n3 belong to two clusters (log ids abc and def)",
+			want: Decision{Action: Refuse}, words: "nodes from different clusters: n2 and n3 have log IDs abc and def",
 		},
 		{
 			name: "not in its own list", self: self(func(s *Self) { s.Member = memberOf("n4", 1) }), now: all,
 			want:  Decision{Action: Wait, For: []string{"n3", "n1", "n2"}},
-			words: "this node, n4, is none of n3, n1, n2, which cluster.peers lists: it waits until it is taken in",
+			words: "this node, n4, is not among the nodes in cluster.peers (n3, n1, n2), so it is waiting to be added",
 		},
 		{
 			name: "the lanes are there", self: self(func(s *Self) { s.Empty, s.Lanes = []bool{false, false}, 2 }),
@@ -181,7 +181,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "stopped before it formed its first lane", self: self(func(s *Self) { s.Plan = plan }),
-			want: Decision{Action: Form, Plan: plan, Lanes: 3}, words: "going on with the formation",
+			want: Decision{Action: Form, Plan: plan, Lanes: 3}, words: "resuming an interrupted cluster formation",
 		},
 		{
 			name: "stopped between two lanes",
@@ -194,7 +194,7 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			name: "a plan of another directory", self: self(func(s *Self) { s.Plan, s.Incarnation[1] = plan, 2 }),
-			want: Decision{Action: Refuse}, words: "the plan in the data directory is not for n1/ee02",
+			want: Decision{Action: Refuse}, words: "the formation plan in the data directory does not belong to n1/ee02",
 		},
 		{
 			name: "a plan, and another number of lanes", self: self(func(s *Self) { s.Plan, s.Lanes = plan, 2 }),

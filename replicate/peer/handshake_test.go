@@ -57,13 +57,13 @@ func TestBothSidesSayWhyOnce(t *testing.T) {
 		words string
 	}{
 		{name: "another gateway", n2: func(c *Config) { c.Gateway = "other" }, code: CodeGateway, words: `belongs to gateway`},
-		{name: "another number of lanes", n2: func(c *Config) { c.Lanes = 2 }, code: CodeLanes, words: "leave cluster.lanes out"},
+		{name: "another number of lanes", n2: func(c *Config) { c.Lanes = 2 }, code: CodeLanes, words: "omit cluster.lanes"},
 		{
-			name: "an unknown id", code: CodeUnknown, words: `"n2" is neither in cluster.peers of n1`,
+			name: "an unknown id", code: CodeUnknown, words: `"n2" is not in cluster.peers of n1`,
 			meet: func(n1, n2 *testHub) { n2.SetPeer("n1", n1.Addr().String()) },
 		},
 		{
-			name: "two processes with one id", code: CodeSelf, words: "two processes run as node n1",
+			name: "two processes with one id", code: CodeSelf, words: "two processes are running as node n1",
 			n2: func(c *Config) { c.ID = Identity{"n1", incarnationOf("n1", 2)} },
 			meet: func(n1, n2 *testHub) {
 				n2.SetPeer("n3", n1.Addr().String())
@@ -71,7 +71,7 @@ func TestBothSidesSayWhyOnce(t *testing.T) {
 			},
 		},
 		{
-			name: "a wrong address", code: CodeMisdirected, words: "n3 was meant, and this is n1",
+			name: "a wrong address", code: CodeMisdirected, words: "the connection was intended for node n3, but reached node n1",
 			meet: func(n1, n2 *testHub) {
 				n1.SetPeer("n2", n2.Addr().String())
 				n2.SetPeer("n3", n1.Addr().String())
@@ -95,7 +95,7 @@ func TestBothSidesSayWhyOnce(t *testing.T) {
 				return nil
 			}
 			await.That(t, "n1 has refused it several times", func() bool { s := refused(); return s != nil && s.Times > 3 })
-			await.That(t, "n1 says so", func() bool { return n1.log.count("peer refused", "remote=") > 0 })
+			await.That(t, "n1 says so", func() bool { return n1.log.count("peer connection rejected", "remote=") > 0 })
 			var seen *Refusal
 			for _, s := range n2.Peers() {
 				seen = s.Refusal
@@ -103,10 +103,10 @@ func TestBothSidesSayWhyOnce(t *testing.T) {
 			if seen == nil || seen.Code != tc.code || !strings.Contains(seen.Words, tc.words) {
 				t.Errorf("n2 was told %+v, want %s: %s", seen, tc.code, tc.words)
 			}
-			if n := n1.log.count("peer refused", "remote=", "reason="+tc.code.String()); n != 1 {
+			if n := n1.log.count("peer connection rejected", "remote=", "reason="+tc.code.String()); n != 1 {
 				t.Errorf("n1 says it %d times, want once:\n%s", n, n1.log)
 			}
-			if n := n2.log.count("peer refused", "address="+n1.Addr().String(), "reason="+tc.code.String()); n != 1 {
+			if n := n2.log.count("peer connection rejected", "address="+n1.Addr().String(), "reason="+tc.code.String()); n != 1 {
 				t.Errorf("n2 says it %d times, want once:\n%s", n, n2.log)
 			}
 		})
@@ -116,7 +116,7 @@ func TestBothSidesSayWhyOnce(t *testing.T) {
 func TestAnAddressThatLeadsBack(t *testing.T) {
 	n1 := openHub(t, "n1", nil)
 	n1.SetPeer("n2", n1.Addr().String())
-	await.That(t, "it is said", func() bool { return n1.log.count("n1 has connected to itself") > 0 })
+	await.That(t, "it is said", func() bool { return n1.log.count("n1 connected to itself") > 0 })
 	// The accepting end may log before the dialling end records the refusal.
 	await.That(t, "it is recorded", func() bool { return n1.status("n2").LastError != "" })
 	if s := n1.status("n2"); s.Reachable || s.Refusal == nil || s.Refusal.Code != CodeSelf {
@@ -131,7 +131,7 @@ func TestARefusalThatIsOverIsSaid(t *testing.T) {
 	n1.SetPeer("n2", n2.Addr().String())
 	await.That(t, "n2 is welcome", func() bool { return n2.status("n1").Reachable })
 	await.That(t, "both say so", func() bool {
-		return n2.log.count("peer is back", "peer=n1") == 1 && n1.log.count("peer welcome now", "peer=n2") == 1
+		return n2.log.count("peer is reachable again", "peer=n1") == 1 && n1.log.count("handshake with a peer succeeded after earlier failures", "peer=n2") == 1
 	})
 	// A refusal may be recorded late, after a successful handshake. The next handshake clears it.
 	await.That(t, "no rejection is left", func() bool { return len(n1.Rejections()) == 0 })
@@ -145,7 +145,7 @@ func TestAPeerThatIsAway(t *testing.T) {
 	gone := refusingAddress(t)
 	n1.SetPeer("n2", gone)
 	await.That(t, "it is noticed and said", func() bool {
-		return n1.status("n2").LastError != "" && n1.log.count("peer is away") > 0
+		return n1.status("n2").LastError != "" && n1.log.count("peer is unreachable") > 0
 	})
 	ctx := awaitCtx(t)
 	_, err := n1.Call(ctx, "n2", "anything", nil)
@@ -157,7 +157,7 @@ func TestAPeerThatIsAway(t *testing.T) {
 	if !errors.Is(err, ErrUnknownNode) {
 		t.Errorf("error %v, want ErrUnknownNode", err)
 	}
-	if n := n1.log.count("peer is away", "peer=n2"); n != 1 {
+	if n := n1.log.count("peer is unreachable", "peer=n2"); n != 1 {
 		t.Errorf("said %d times:\n%s", n, n1.log)
 	}
 }
@@ -240,8 +240,8 @@ func TestGarbageIsAnsweredAndSaidOnce(t *testing.T) {
 		}
 	}
 	await.That(t, "all were noticed", func() bool { s := n1.Rejections(); return len(s) == 1 && s[0].Times == 5 })
-	await.That(t, "it is said", func() bool { return n1.log.count("came to nothing") > 0 })
-	if n := n1.log.count("came to nothing"); n != 1 {
+	await.That(t, "it is said", func() bool { return n1.log.count("handshake failed on an incoming connection") > 0 })
+	if n := n1.log.count("handshake failed on an incoming connection"); n != 1 {
 		t.Errorf("said %d times:\n%s", n, n1.log)
 	}
 }
@@ -268,7 +268,7 @@ func TestNoStreamWithoutConfirmation(t *testing.T) {
 	_ = q.write(c)
 	_, _ = io.Copy(io.Discard, c)
 	await.That(t, "the acceptor knows why", func() bool {
-		return n1.log.count("peer refused", "n2 refuses (misdirected): n9 was meant") == 1
+		return n1.log.count("peer connection rejected", "n2 rejected the connection (misdirected): n9 was meant") == 1
 	})
 	select {
 	case <-called:
@@ -294,7 +294,7 @@ func TestTwinsAreSaid(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	await.That(t, "it is said", func() bool { return n1.log.count("two processes run under one node id", "peer=n2") == 1 })
+	await.That(t, "it is said", func() bool { return n1.log.count("two processes are running as the same node", "peer=n2") == 1 })
 	if !n1.status("n2").Twin {
 		t.Error("the status does not say so")
 	}
@@ -319,7 +319,7 @@ func TestAbortWaitsForNothing(t *testing.T) {
 	go func() { _, err := n2.Call(ctx, "n1", "hang", nil); ended <- err }()
 	<-entered
 	n1.Abort()
-	mustFail(t, <-ended, "n1", "cut off")
+	mustFail(t, <-ended, "n1", "the response was interrupted")
 	if _, err := net.Dial("tcp", n1.Addr().String()); err == nil {
 		t.Error("it still listens")
 	}
@@ -335,7 +335,7 @@ func TestNeighbouringVersionsSpeak(t *testing.T) {
 		refused        string
 	}{
 		{newestProtocol, newestProtocol + 1, ""},
-		{newestProtocol + 1, newestProtocol + 2, "n2 (release 9.9.9) speaks peer protocol 2 to 3, n1 (release 0.2.0) speaks 1: upgrade one minor version at a time"},
+		{newestProtocol + 1, newestProtocol + 2, "incompatible peer protocols: n2 (release 9.9.9) supports version 2 to 3, but n1 (release 0.2.0) supports version 1; upgrade one minor version at a time"},
 	} {
 		c := dialRaw(t, n1)
 		them := hello{

@@ -18,7 +18,7 @@ func TestALaneThatStartsRefusesVotesWithoutAWarning(t *testing.T) {
 		t.Helper()
 		request := &raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("n2")}, Term: 1}
 		mustFail(t, n2.RequestPreVote("n1", AddressOf(n1.ID()), request, &raft.RequestPreVoteResponse{}), reason.Error())
-		if got := n1.log.count("kept out of the lane"); got != warnings {
+		if got := n1.log.count("node is excluded from the lane"); got != warnings {
 			t.Errorf("%d warnings, want %d", got, warnings)
 		}
 	}

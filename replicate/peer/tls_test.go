@@ -123,31 +123,31 @@ func TestCertificatesThatAreNoGood(t *testing.T) {
 		code  Code
 		words string
 	}{
-		{name: "a name of another node", code: CodeName, words: `the certificate of n2 names n3: it needs the DNS name "n2" or the URI "forebay://g/n2"`, files: func(t *testing.T) *TLSFiles {
+		{name: "a name of another node", code: CodeName, words: `the certificate of node n2 is issued for n3, but its subject alternative names must include the DNS name "n2" or the URI "forebay://g/n2"`, files: func(t *testing.T) *TLSFiles {
 			return ca.issue(t, t.TempDir(), named("n3"))
 		}},
-		{name: "a wildcard", code: CodeName, words: `the certificate of n2 names *`, files: func(t *testing.T) *TLSFiles {
+		{name: "a wildcard", code: CodeName, words: `the certificate of node n2 is issued for *`, files: func(t *testing.T) *TLSFiles {
 			return ca.issue(t, t.TempDir(), named("*"))
 		}},
-		{name: "no names", code: CodeName, words: `the certificate of n2 names nobody`, files: func(t *testing.T) *TLSFiles {
+		{name: "no names", code: CodeName, words: `the certificate of node n2 is issued for no DNS name or URI`, files: func(t *testing.T) *TLSFiles {
 			return ca.issue(t, t.TempDir(), named())
 		}},
-		{name: "the URI of another gateway", code: CodeName, words: `names forebay://other/n2`, files: func(t *testing.T) *TLSFiles {
+		{name: "the URI of another gateway", code: CodeName, words: `is issued for forebay://other/n2`, files: func(t *testing.T) *TLSFiles {
 			return ca.issue(t, t.TempDir(), func(c *x509.Certificate) {
 				c.URIs = []*url.URL{{Scheme: "forebay", Host: "other", Path: "/n2"}}
 			})
 		}},
-		{name: "signed by another CA", code: CodeTLS, words: "its certificate (CN=node, serial", files: func(t *testing.T) *TLSFiles {
+		{name: "signed by another CA", code: CodeTLS, words: "the certificate (CN=node, serial", files: func(t *testing.T) *TLSFiles {
 			files := good(t)
 			foreign := newAuthority(t).issue(t, t.TempDir(), named("n2"))
 			return &TLSFiles{Cert: foreign.Cert, Key: foreign.Key, CA: files.CA}
 		}},
-		{name: "trusting another CA", code: CodeTLS, words: "its certificate (CN=node, serial", files: func(t *testing.T) *TLSFiles {
+		{name: "trusting another CA", code: CodeTLS, words: "the certificate (CN=node, serial", files: func(t *testing.T) *TLSFiles {
 			files := good(t)
 			place(t, files.CA, newAuthority(t).pem)
 			return files
 		}},
-		{name: "expired", code: CodeTLS, words: "its certificate (CN=node, serial", files: func(t *testing.T) *TLSFiles {
+		{name: "expired", code: CodeTLS, words: "the certificate (CN=node, serial", files: func(t *testing.T) *TLSFiles {
 			return ca.issue(t, t.TempDir(), func(c *x509.Certificate) {
 				c.DNSNames, c.NotAfter = []string{"n2"}, time.Now().Add(-time.Minute)
 			})
@@ -165,13 +165,13 @@ func TestCertificatesThatAreNoGood(t *testing.T) {
 			n1.SetPeer("n2", "127.0.0.1:1") // before n2 dials, or n1 refuses it as unknown
 			n2.SetPeer("n1", n1.Addr().String())
 			await.That(t, "n2 knows why", func() bool { r := n2.status("n1").Refusal; return r != nil })
-			await.That(t, "n1 says why", func() bool { return n1.log.count("peer refused", "reason="+tc.code.String()) > 0 })
+			await.That(t, "n1 says why", func() bool { return n1.log.count("peer connection rejected", "reason="+tc.code.String()) > 0 })
 			if r := n2.status("n1").Refusal; r.Code != tc.code {
 				t.Errorf("n2 knows %+v, want %s", r, tc.code)
 			}
 			mustFail(t, n2.status("n1").Refusal, tc.words)
 			await.That(t, "n2 tries again", func() bool { return n1.Rejections()[0].Times > 2 })
-			if n := n1.log.count("peer refused"); n != 1 {
+			if n := n1.log.count("peer connection rejected"); n != 1 {
 				t.Errorf("n1 says it %d times:\n%s", n, n1.log)
 			}
 		})
@@ -184,8 +184,8 @@ func TestTLSMeetsNone(t *testing.T) {
 	n2 := openHub(t, "n2", nil)
 	n1.SetPeer("n2", n2.Addr().String())
 	await.That(t, "n1 knows why", func() bool { r := n1.status("n2").Refusal; return r != nil && r.Code == CodeTLS })
-	mustFail(t, n1.status("n2").Refusal, "it speaks no TLS")
-	await.That(t, "n2 noticed", func() bool { return n2.log.count("came to nothing") == 1 })
+	mustFail(t, n1.status("n2").Refusal, "the other node does not use TLS")
+	await.That(t, "n2 noticed", func() bool { return n2.log.count("handshake failed on an incoming connection") == 1 })
 }
 
 func TestCertificatesAreSwappedWithoutRestart(t *testing.T) {
@@ -203,26 +203,26 @@ func TestCertificatesAreSwappedWithoutRestart(t *testing.T) {
 	// A pair that does not load changes nothing, and is logged once.
 	place(t, files.Key, []byte("rubbish"))
 	await.That(t, "it is said", func() bool {
-		return n2.log.count("the new certificates cannot be used", "failed to find any PEM data") == 1
+		return n2.log.count("cannot use the new cluster TLS certificates", "failed to find any PEM data") == 1
 	})
 	since := n1.status("n2").Contact
 	await.That(t, "it goes on", func() bool { return n1.status("n2").Contact.Sub(since) > 200*time.Millisecond })
 	if !n2.status("n1").Reachable {
 		t.Errorf("status %+v", n2.status("n1"))
 	}
-	if n := n2.log.count("the new certificates cannot be used", "failed to find any PEM data"); n != 1 {
+	if n := n2.log.count("cannot use the new cluster TLS certificates", "failed to find any PEM data"); n != 1 {
 		t.Errorf("said %d times:\n%s", n, n2.log)
 	}
 	if err := os.Remove(files.CA); err != nil {
 		t.Fatal(err)
 	}
 	await.That(t, "that is said too", func() bool {
-		return n2.log.count("the new certificates cannot be used", "ca.crt") == 1
+		return n2.log.count("cannot use the new cluster TLS certificates", "ca.crt") == 1
 	})
 
 	since = n1.status("n2").Contact
 	await.That(t, "it goes on", func() bool { return n1.status("n2").Contact.Sub(since) > 200*time.Millisecond })
-	if n := n2.log.count("the new certificates cannot be used", "ca.crt"); n != 1 {
+	if n := n2.log.count("cannot use the new cluster TLS certificates", "ca.crt"); n != 1 {
 		t.Errorf("that is said %d times:\n%s", n, n2.log)
 	}
 
@@ -243,7 +243,7 @@ func TestAGoodCertificateStays(t *testing.T) {
 		change func(*x509.Certificate)
 		words  string
 	}{
-		"of another node":  {ca, named("n2"), "the certificate of n1 names n2"},
+		"of another node":  {ca, named("n2"), "the certificate of node n1 is issued for n2"},
 		"of an unknown CA": {newAuthority(t), named("n1"), "unknown authority"},
 		"expired": {ca, func(c *x509.Certificate) {
 			c.DNSNames, c.NotAfter = []string{"n1"},
@@ -277,7 +277,7 @@ func TestAGoodCertificateStays(t *testing.T) {
 					t.Fatal("it was given up")
 				}
 			}
-			if n := log.count("the new certificates cannot be used, the old ones stay", tc.words); n != 1 {
+			if n := log.count("cannot use the new cluster TLS certificates; keeping the previous ones", tc.words); n != 1 {
 				t.Errorf("said %d times:\n%s", n, log)
 			}
 			clock = now.Add(2 * time.Minute)
@@ -302,7 +302,7 @@ func TestCertificatesMustBeInOrderAtFirst(t *testing.T) {
 		"a wrong key": {func(f *TLSFiles) {
 			f.Key = ca.issue(t, t.TempDir(), named("n1")).Key
 		}, "reading the certificate"},
-		"an empty CA": {func(f *TLSFiles) { place(t, f.CA, nil) }, "there is none in it"},
+		"an empty CA": {func(f *TLSFiles) { place(t, f.CA, nil) }, "the file contains no PEM certificate"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			files := ca.issue(t, t.TempDir(), named("n1"))

@@ -30,7 +30,7 @@ func TestADetachedSinkHoldsTheLogOnlyFromWhereItJoins(t *testing.T) {
 	l.ok(Release{Term: 1, Seq: 3})
 	l.restart()
 	l.ok(chunkDone(1))
-	l.no(SinkBack{Name: "a", Term: 1, Cursor: 2, To: 1}, "until its backfill has ended")
+	l.no(SinkBack{Name: "a", Term: 1, Cursor: 2, To: 1}, "until its backfill has finished")
 
 	last := Backfill{Sink: "a", Term: 1, Cursor: 2, Next: 2, Detached: true, Joined: 3, Progress: "q"}
 	l.no(last, "cannot join")
@@ -63,7 +63,7 @@ func TestADetachedRunKeepsItsRefusals(t *testing.T) {
 
 	parking := dropping(2, 101)
 	parking.Drop = false
-	l.no(parking, "until its backfill has ended")
+	l.no(parking, "until its backfill has finished")
 	l.ok(chunkDone(2))
 	diff(t, 0, len(l.s.Excluded("a", 3)))
 	l.no(chunkDone(3), "has not been cut")

@@ -131,7 +131,7 @@ func TestValuesAreBounded(t *testing.T) {
 	for i := range maxValues {
 		l.ok(Set{fmt.Sprint("k", i), "v"})
 	}
-	l.no(Set{"more", "v"}, "there are 1024 values already")
+	l.no(Set{"more", "v"}, "the lane already stores 1024")
 	l.ok(Set{"k0", "w"})
 	l.ok(Set{"k0", ""})
 	l.ok(Set{"more", "v"})

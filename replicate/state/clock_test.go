@@ -18,16 +18,16 @@ func TestClockBack(t *testing.T) {
 	cutAt(t, l, at0+tenYears)
 	cutAt(t, l, at0+2)
 	latest := at0 + tenYears + 1
-	l.no(ClockBack{Term: 2, From: latest, At: at0 + 3}, "it is of term 2")
-	l.no(ClockBack{Term: 1, From: latest - 1, At: at0 + 3}, "cannot go back")
-	l.no(ClockBack{Term: 1, From: latest, At: latest}, "cannot go back")
-	l.no(ClockBack{Term: 1, From: latest, At: -1}, "broken")
+	l.no(ClockBack{Term: 2, From: latest, At: at0 + 3}, "belongs to term 2")
+	l.no(ClockBack{Term: 1, From: latest - 1, At: at0 + 3}, "cannot set the log's time back")
+	l.no(ClockBack{Term: 1, From: latest, At: latest}, "cannot set the log's time back")
+	l.no(ClockBack{Term: 1, From: latest, At: -1}, "the clock is wrong")
 	back := ClockBack{Term: 1, From: latest, At: at0 + 3}
 	l.ok(back)
 	l.restart()
 	diff(t, at0+3, l.s.Clock())
 	cutAt(t, l, at0+9)
-	l.no(back, "cannot go back")
+	l.no(back, "cannot set the log's time back")
 	l.restart()
 	var got []int64
 	for _, b := range l.s.Batches(1, 10) {

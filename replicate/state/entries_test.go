@@ -54,7 +54,7 @@ func wantNext(t *testing.T, l *log, topic string, partition int32, id record.Top
 }
 
 func TestForm(t *testing.T) {
-	runSteps(t, []step{{name: "a second one", entry: entry(theForm()), words: "the lane is formed already, as log 0102"}})
+	runSteps(t, []step{{name: "a second one", entry: entry(theForm()), words: "the lane has already been formed with log ID 0102"}})
 	for name, change := range map[string]func(*Form){
 		"no gateway":   func(f *Form) { f.Gateway = "" },
 		"no node":      func(f *Form) { f.Node = "" },
@@ -65,14 +65,14 @@ func TestForm(t *testing.T) {
 			l := &log{t: t, s: New(), entries: map[uint64][]byte{}}
 			f := theForm()
 			change(&f)
-			l.no(f, "a lane needs")
+			l.no(f, "forming a lane requires")
 		})
 	}
 	t.Run("is the first entry", func(t *testing.T) {
 		l := &log{t: t, s: New(), entries: map[uint64][]byte{}}
-		l.no(Begin{Term: 1, Node: "n1", At: at0}, "the lane is not formed")
-		l.no(Cut{Term: 0, Seq: 1, At: at0}, "the lane is not formed")
-		l.no(small(t, from("t", 0, 0, 1)), "the lane is not formed")
+		l.no(Begin{Term: 1, Node: "n1", At: at0}, "the lane has not been formed")
+		l.no(Cut{Term: 0, Seq: 1, At: at0}, "the lane has not been formed")
+		l.no(small(t, from("t", 0, 0, 1)), "the lane has not been formed")
 		l.ok(theForm())
 		if f, ok := l.s.Identity(); !ok || f != theForm() {
 			t.Errorf("identity %v, %t", f, ok)
@@ -87,8 +87,8 @@ func TestBegin(t *testing.T) {
 				t.Errorf("term %d, clock %d", l.s.Term(), l.s.Clock())
 			}
 		}},
-		{name: "the same term", entry: entry(Begin{Term: 1, Node: "n2", At: at0}), words: "term 1 does not follow term 1"},
-		{name: "a broken clock", entry: entry(Begin{Term: 2, Node: "n2", At: math.MaxInt64}), words: "broken"},
+		{name: "the same term", entry: entry(Begin{Term: 1, Node: "n2", At: at0}), words: "term 1 is not later than term 1"},
+		{name: "a broken clock", entry: entry(Begin{Term: 2, Node: "n2", At: math.MaxInt64}), words: "the clock is wrong"},
 	})
 }
 
@@ -107,10 +107,10 @@ func TestBases(t *testing.T) {
 				}
 			},
 		},
-		{name: "another id", entry: bases(record.Base{Topic: "v", TopicID: idA}, record.Base{Topic: "t", TopicID: idB, Partition: 9}), words: `topic "t" is 0a`},
-		{name: "two ids at once", entry: bases(record.Base{Topic: "v", TopicID: idA}, record.Base{Topic: "v", TopicID: idB, Partition: 1}), words: `topic "v" is 0a`},
-		{name: "one twice", entry: bases(record.Base{Topic: "v", TopicID: idA}, record.Base{Topic: "v", TopicID: idA, Next: 1}), words: "begins twice"},
-		{name: "below zero", entry: bases(record.Base{Topic: "v", TopicID: idA, Next: -1}), words: "cannot begin at -1"},
+		{name: "another id", entry: bases(record.Base{Topic: "v", TopicID: idA}, record.Base{Topic: "t", TopicID: idB, Partition: 9}), words: `topic "t" has ID 0a`},
+		{name: "two ids at once", entry: bases(record.Base{Topic: "v", TopicID: idA}, record.Base{Topic: "v", TopicID: idB, Partition: 1}), words: `topic "v" has ID 0a`},
+		{name: "one twice", entry: bases(record.Base{Topic: "v", TopicID: idA}, record.Base{Topic: "v", TopicID: idA, Next: 1}), words: "two start offsets"},
+		{name: "below zero", entry: bases(record.Base{Topic: "v", TopicID: idA, Next: -1}), words: "cannot start at offset -1"},
 	})
 }
 
@@ -132,14 +132,14 @@ func TestAdvance(t *testing.T) {
 		{name: "expired", entry: advance(100, 150, record.AdvanceExpired), check: gaps(150, 100, 149, 1)},
 		{name: "skipped", entry: advance(100, 101, record.AdvanceSkipped), check: gaps(101, 100, 100, 1)},
 		{name: "truncated goes back", entry: advance(100, 80, record.AdvanceTruncated), check: gaps(80, 80, 99, 1)},
-		{name: "truncated forward", entry: advance(100, 120, record.AdvanceTruncated), words: "cannot advance from 100 to 120"},
-		{name: "expired backward", entry: advance(100, 80, record.AdvanceExpired), words: "cannot advance from 100 to 80"},
+		{name: "truncated forward", entry: advance(100, 120, record.AdvanceTruncated), words: `cannot advance "t"/0 from offset 100 to 120`},
+		{name: "expired backward", entry: advance(100, 80, record.AdvanceExpired), words: `cannot advance "t"/0 from offset 100 to 80`},
 		{name: "nowhere", entry: advance(100, 100, record.AdvanceControl), words: "cannot advance"},
 		{name: "below zero", entry: advance(100, -1, record.AdvanceTruncated), words: "cannot advance"},
-		{name: "another base", entry: advance(99, 150, record.AdvanceControl), words: "goes on at 100, not at 99"},
+		{name: "another base", entry: advance(99, 150, record.AdvanceControl), words: `the next offset of "t"/0 is 100, not 99`},
 		{name: "no reason", entry: advance(100, 150, 0), words: "reason 0"},
-		{name: "unknown partition", entry: entry(Advance{Advance: record.Advance{Topic: "t", TopicID: idA, Partition: 5, Next: 1, Reason: 1}}), words: "its base comes first"},
-		{name: "another id", entry: entry(Advance{Advance: record.Advance{Topic: "t", TopicID: idB, Base: 100, Next: 101, Reason: 1}}), words: `topic "t" is 0a`},
+		{name: "unknown partition", entry: entry(Advance{Advance: record.Advance{Topic: "t", TopicID: idA, Partition: 5, Next: 1, Reason: 1}}), words: "its start offset must be recorded first"},
+		{name: "another id", entry: entry(Advance{Advance: record.Advance{Topic: "t", TopicID: idB, Base: 100, Next: 101, Reason: 1}}), words: `topic "t" has ID 0a`},
 	})
 }
 
@@ -156,10 +156,10 @@ func TestTopicChange(t *testing.T) {
 				t.Errorf("changes %v", c)
 			}
 		}},
-		{name: "another old id", entry: change("t", idB, record.TopicID{0xc}, 0), words: `topic "t" is 0a`},
+		{name: "another old id", entry: change("t", idB, record.TopicID{0xc}, 0), words: `topic "t" has ID 0a`},
 		{name: "no change", entry: change("t", idA, idA, 0), words: "already"},
 		{name: "unknown topic", entry: change("x", idA, idB, 0), words: "has no positions"},
-		{name: "suspect in the future", entry: change("t", idA, idB, 1000), words: "comes after the change"},
+		{name: "suspect in the future", entry: change("t", idA, idB, 1000), words: "is later than the topic change"},
 	})
 }
 
@@ -174,10 +174,10 @@ func TestBlock(t *testing.T) {
 			}
 		}},
 		{name: "holes", entry: blocks(claim{"t", idA, 0, 100, []int64{103, 110}}), check: func(t *testing.T, l *log) { wantNext(t, l, "t", 0, idA, 111) }},
-		{name: "one span that does not fit refuses all", entry: blocks(from("u", 0, 0, 2), from("t", 0, 99, 5)), words: "goes on at 100, not at 99", check: func(t *testing.T, l *log) { wantNext(t, l, "u", 0, idA, 0) }},
-		{name: "another id", entry: blocks(from("t", 0, 100, 5).of(idB)), words: `topic "t" is 0a`},
-		{name: "no base", entry: blocks(from("t", 7, 0, 5)), words: "its base comes first"},
-		{name: "again", setup: func(l *log) { l.ok(small(l.t, from("t", 0, 100, 5))) }, entry: blocks(from("t", 0, 100, 5)), words: "goes on at 105, not at 100"},
+		{name: "one span that does not fit refuses all", entry: blocks(from("u", 0, 0, 2), from("t", 0, 99, 5)), words: `the next offset of "t"/0 is 100, not 99`, check: func(t *testing.T, l *log) { wantNext(t, l, "u", 0, idA, 0) }},
+		{name: "another id", entry: blocks(from("t", 0, 100, 5).of(idB)), words: `topic "t" has ID 0a`},
+		{name: "no base", entry: blocks(from("t", 7, 0, 5)), words: "its start offset must be recorded first"},
+		{name: "again", setup: func(l *log) { l.ok(small(l.t, from("t", 0, 100, 5))) }, entry: blocks(from("t", 0, 100, 5)), words: `the next offset of "t"/0 is 105, not 100`},
 	})
 }
 
@@ -189,13 +189,13 @@ func TestBlockThatCannotBe(t *testing.T) {
 	}{
 		"good":              {[]record.Span{good}, ""},
 		"twice":             {[]record.Span{good, good}, "twice"},
-		"none":              {nil, "without spans"},
-		"first before base": {[]record.Span{{Topic: "t", TopicID: idA, Base: 100, First: 99, Last: 99, Records: 1}}, "cannot be"},
-		"last before first": {[]record.Span{{Topic: "t", TopicID: idA, Base: 100, First: 105, Last: 104, Records: 1}}, "cannot be"},
-		"no records":        {[]record.Span{{Topic: "t", TopicID: idA, Base: 100, First: 100, Last: 104}}, "cannot be"},
-		"too many records":  {[]record.Span{{Topic: "t", TopicID: idA, Base: 100, First: 100, Last: 101, Records: 3}}, "cannot be"},
-		"the end of time":   {[]record.Span{{Topic: "t", TopicID: idA, Base: 100, First: 100, Last: math.MaxInt64, Records: 3}}, "cannot be"},
-		"bytes below zero":  {[]record.Span{{Topic: "t", TopicID: idA, Base: 100, First: 100, Last: 101, Records: 1, Bytes: -1}}, "cannot be"},
+		"none":              {nil, "has no spans"},
+		"first before base": {[]record.Span{{Topic: "t", TopicID: idA, Base: 100, First: 99, Last: 99, Records: 1}}, "invalid span"},
+		"last before first": {[]record.Span{{Topic: "t", TopicID: idA, Base: 100, First: 105, Last: 104, Records: 1}}, "invalid span"},
+		"no records":        {[]record.Span{{Topic: "t", TopicID: idA, Base: 100, First: 100, Last: 104}}, "invalid span"},
+		"too many records":  {[]record.Span{{Topic: "t", TopicID: idA, Base: 100, First: 100, Last: 101, Records: 3}}, "invalid span"},
+		"the end of time":   {[]record.Span{{Topic: "t", TopicID: idA, Base: 100, First: 100, Last: math.MaxInt64, Records: 3}}, "invalid span"},
+		"bytes below zero":  {[]record.Span{{Topic: "t", TopicID: idA, Base: 100, First: 100, Last: 101, Records: 1, Bytes: -1}}, "invalid span"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLog(t)
@@ -230,9 +230,9 @@ func TestCut(t *testing.T) {
 				t.Errorf("open batch %+v", o)
 			}
 		}},
-		{name: "of another term", setup: one, entry: entry(Cut{Term: 2, Seq: 1, At: at0}), words: "it is of term 2, the term is 1"},
+		{name: "of another term", setup: one, entry: entry(Cut{Term: 2, Seq: 1, At: at0}), words: "belongs to term 2, but the current term is 1"},
 		{name: "of another number", setup: one, entry: entry(Cut{Term: 1, Seq: 2, At: at0}), words: "the next batch is 1, not 2"},
-		{name: "a broken clock", setup: one, entry: entry(Cut{Term: 1, Seq: 1, At: -1}), words: "broken"},
+		{name: "a broken clock", setup: one, entry: entry(Cut{Term: 1, Seq: 1, At: -1}), words: "the clock is wrong"},
 	})
 	t.Run("outcome", func(t *testing.T) {
 		l := newLog(t)
@@ -258,8 +258,8 @@ func TestSet(t *testing.T) {
 				t.Errorf("value %q", v)
 			}
 		}},
-		{name: "no key", entry: entry(Set{"", "v"}), words: "a key has 1 to 256 bytes"},
-		{name: "too large", entry: entry(Set{"k", strings.Repeat("v", MaxValue+1)}), words: "a value up to 65536"},
+		{name: "no key", entry: entry(Set{"", "v"}), words: "a key must be 1 to 256 bytes"},
+		{name: "too large", entry: entry(Set{"k", strings.Repeat("v", MaxValue+1)}), words: "a value at most 65536"},
 	})
 }
 

@@ -55,7 +55,7 @@ func TestOnlyHolesKeepAFingerprint(t *testing.T) {
 
 func TestTheLastPartBringsTheFingerprint(t *testing.T) {
 	l := withFingerprints(t)
-	l.no(fingerprinted(t, 10, from("t", 0, 104, 1)), "goes on at 103")
+	l.no(fingerprinted(t, 10, from("t", 0, 104, 1)), `the next offset of "t"/0 is 103`)
 	for i, part := range record.Split(fingerprinted(t, record.MaxEntry, from("t", 0, 103, 2))) {
 		if got := l.s.Fingerprint("t", 0); got.Offset != 102 {
 			t.Errorf("before part %d: %+v", i, got)

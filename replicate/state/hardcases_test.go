@@ -16,7 +16,7 @@ import (
 func TestLostPredecessorLooksLikeAHole(t *testing.T) {
 	l := newLog(t)
 	p1, p2 := small(t, from("t", 0, 100, 100)), small(t, from("t", 0, 200, 100))
-	l.no(p2, `"t"/0 goes on at 100, not at 200`)
+	l.no(p2, `the next offset of "t"/0 is 100, not 200`)
 	l.ok(p1) // the receiver resumes at the state's position
 	l.ok(p2)
 	l.cut()
@@ -27,11 +27,11 @@ func TestLostPredecessorLooksLikeAHole(t *testing.T) {
 func TestRefusedBlocksStayInTheLog(t *testing.T) {
 	l := newLog(t)
 	l.ok(small(t, from("t", 0, 100, 2)))
-	r1 := l.no(small(t, from("t", 0, 100, 2)), "goes on at 102")
+	r1 := l.no(small(t, from("t", 0, 100, 2)), `the next offset of "t"/0 is 102`)
 	l.ok(small(t, from("t", 0, 102, 2)))
-	l.no(small(t, from("t", 0, 100, 2)), "goes on at 104") // after the last block of batch 1
+	l.no(small(t, from("t", 0, 100, 2)), `the next offset of "t"/0 is 104`) // after the last block of batch 1
 	l.cut()
-	l.no(small(t, from("t", 0, 100, 2)), "goes on at 104") // before the first block of batch 2
+	l.no(small(t, from("t", 0, 100, 2)), `the next offset of "t"/0 is 104`) // before the first block of batch 2
 	l.ok(small(t, from("t", 0, 104, 2)))
 	l.cut()
 	one, _ := l.s.Layout(1)
@@ -62,7 +62,7 @@ func TestEntryThatComesTwice(t *testing.T) {
 	l.cut()
 	l.no(Cut{Term: 1, Seq: 2, At: at0}, "the next batch is 3")
 	l.ok(Release{Term: 1, Seq: 1, At: at0})
-	l.no(Release{Term: 1, Seq: 1, At: at0}, "released already")
+	l.no(Release{Term: 1, Seq: 1, At: at0}, "already been released")
 }
 
 // HARD-CASES 3: late entries of a deposed leader change nothing.
@@ -71,11 +71,11 @@ func TestDeposedLeadersEntries(t *testing.T) {
 	withSink(l)
 	l.ok(small(t, from("t", 0, 106, 1)))
 	l.ok(Begin{Term: 3, Node: "n2", At: at0})
-	l.no(Cut{Term: 1, Seq: 3, At: at0}, "it is of term 1, the term is 3")
-	l.no(Done{Term: 1, Done: record.Done{Sink: "a", Seq: 1}}, "it is of term 1")
-	l.no(Refuse{Term: 1, Sink: "a", Seq: 1, Refusals: []RefusedRecord{refusal(100)}}, "it is of term 1")
-	l.no(Release{Term: 1, Seq: 1}, "it is of term 1")
-	l.no(Begin{Term: 2, Node: "n1", At: at0}, "term 2 does not follow term 3")
+	l.no(Cut{Term: 1, Seq: 3, At: at0}, "belongs to term 1, but the current term is 3")
+	l.no(Done{Term: 1, Done: record.Done{Sink: "a", Seq: 1}}, "belongs to term 1")
+	l.no(Refuse{Term: 1, Sink: "a", Seq: 1, Refusals: []RefusedRecord{refusal(100)}}, "belongs to term 1")
+	l.no(Release{Term: 1, Seq: 1}, "belongs to term 1")
+	l.no(Begin{Term: 2, Node: "n1", At: at0}, "term 2 is not later than term 3")
 }
 
 // HARD-CASES 4: control records and holes at a partition's end are no gap.
@@ -119,9 +119,9 @@ func TestTopicMadeAgain(t *testing.T) {
 	l.ok(small(t, from("t", 1, 0, 3)))
 	suspect := l.index + 1
 	l.ok(TopicChange{TopicChange: record.TopicChange{Topic: "t", Old: idA, New: idB}, Suspect: suspect, At: at0})
-	l.no(small(t, from("t", 1, 3, 3)), `topic "t" is 0b`)
-	l.no(small(t, from("t", 0, 0, 3)), `topic "t" is 0b`)
-	l.no(Bases{At: at0, Bases: []record.Base{{Topic: "t", TopicID: idA, Partition: 4, Next: 1}}}, `topic "t" is 0b`)
+	l.no(small(t, from("t", 1, 3, 3)), `topic "t" has ID 0b`)
+	l.no(small(t, from("t", 0, 0, 3)), `topic "t" has ID 0b`)
+	l.no(Bases{At: at0, Bases: []record.Base{{Topic: "t", TopicID: idA, Partition: 4, Next: 1}}}, `topic "t" has ID 0b`)
 	l.restart()
 	l.ok(small(t, from("t", 1, 0, 4).of(idB)))
 	l.ok(Bases{At: at0, Bases: []record.Base{{Topic: "t", TopicID: idB, Partition: 4, Next: 1}}})
@@ -135,7 +135,7 @@ func TestTopicMadeAgain(t *testing.T) {
 // HARD-CASES 6: a block is refused until its partition's first offset is recorded.
 func TestFirstOffsetIsRecordedFirst(t *testing.T) {
 	l := newLog(t)
-	l.no(small(t, from("t", 2, 50, 1)), `"t"/2 has no position yet: its base comes first`)
+	l.no(small(t, from("t", 2, 50, 1)), `"t"/2 has no position yet; its start offset must be recorded first`)
 	l.ok(Bases{At: at0, Bases: []record.Base{{Topic: "t", TopicID: idA, Partition: 2, Next: 50}}})
 	l.ok(small(t, from("t", 2, 50, 1)))
 	// A later leader may find another first offset in Kafka. The position does not move.
@@ -253,7 +253,7 @@ func TestSequenceNumbers(t *testing.T) {
 	if l.s.LastSeq() != 2 || l.s.FirstSeq() != 1 {
 		t.Errorf("after two cuts: last %d, first %d", l.s.LastSeq(), l.s.FirstSeq())
 	}
-	l.no(Done{Term: 1, Done: record.Done{Sink: "a", Seq: 2}}, "needs batch 1 next")
+	l.no(Done{Term: 1, Done: record.Done{Sink: "a", Seq: 2}}, `the next batch for sink "a" is 1`)
 }
 
 // HARD-CASES 23: the log has an identity of its own, for ever.
@@ -261,7 +261,7 @@ func TestLogIDIsMadeOnce(t *testing.T) {
 	l := newLog(t)
 	other := theForm()
 	other.LogID = LogID{9}
-	l.no(other, "formed already")
+	l.no(other, "already been formed")
 	l.restart()
 	f, _ := l.s.Identity()
 	if f.LogID != (LogID{1, 2, 3}) || f.LogID.String() != "010203"+strings.Repeat("0", 26) {
@@ -289,7 +289,7 @@ func parkedBlock(l *log, id uint64) []string {
 	l.t.Helper()
 	ref, ok := l.s.ParkedRecord(id)
 	if !ok {
-		l.t.Fatalf("parked record %d is not there", id)
+		l.t.Fatalf("parked record %d does not exist", id)
 	}
 	b, err := ref.Block(l.fetch)
 	if err != nil {
@@ -306,7 +306,7 @@ func TestParkedRecordHoldsTheFloor(t *testing.T) {
 	l.ok(Refuse{Sink: "a", Term: 1, Seq: 1, Refusals: []RefusedRecord{refusal(101)}, At: at0})
 	l.done("a")
 	l.done("a")
-	l.no(Release{Term: 1, Seq: 2, At: at0}, "batch 1 holds parked records that were not copied")
+	l.no(Release{Term: 1, Seq: 2, At: at0}, "batch 1 contains parked records that have not been copied")
 	diff(t, listed("t", 0, 100, 3), parkedBlock(l, 1))
 	if refs := l.s.ToCopy(2, 0, 10); len(refs) != 1 || refs[0].ID != 1 {
 		t.Errorf("to copy: %v", refs)
@@ -370,8 +370,8 @@ func TestLargeParkedRecord(t *testing.T) {
 	if got := l.s.Floor(); got != first {
 		t.Errorf("floor %d, want %d", got, first)
 	}
-	l.no(Copies(2, []byte{1})[0], "parked record 2 is not there")
-	l.no(Copy{ID: 1, Part: 1, Parts: 1, Data: []byte{1}}, "cannot be")
+	l.no(Copies(2, []byte{1})[0], "parked record 2 does not exist")
+	l.no(Copy{ID: 1, Part: 1, Parts: 1, Data: []byte{1}}, "invalid part")
 }
 
 // HARD-CASES 28: a sink that left the configuration still holds the floor. It is removed only if
@@ -380,7 +380,7 @@ func TestRemovedSinkGivesUpTheFloor(t *testing.T) {
 	l := newLog(t)
 	withSink(l)
 	l.no(Release{Term: 1, Seq: 2, At: at0}, `sink "a" still needs batch 1`)
-	l.no(SinkRemove{Name: "a", GivesUpFrom: 2, At: at0}, "needs batch 1 next, not 2")
+	l.no(SinkRemove{Name: "a", GivesUpFrom: 2, At: at0}, `the next batch for sink "a" is 1, not 2`)
 	l.ok(SinkRemove{Name: "a", GivesUpFrom: 1, At: at0})
 	l.ok(Release{Term: 1, Seq: 2, At: at0})
 	if got := l.s.Floor(); got != l.index+1 {

@@ -63,13 +63,13 @@ func TestEpochs(t *testing.T) {
 				t.Errorf("epochs %v", got)
 			}
 		}},
-		{name: "lower", setup: epochs(3), entry: of(other, epochAt(2, 110)), words: "the last one known is 3"},
-		{name: "below zero", entry: of(epochAt(-1, 100)), words: "cannot have leader epoch -1"},
-		{name: "elsewhere", entry: of(other, epochAt(3, 99)), words: "goes on at 100, not at 99"},
-		{name: "of another topic id", entry: of(foreign), words: `topic "t" is 0a`},
-		{name: "of an unknown partition", entry: of(unknown), words: "its base comes first"},
-		{name: "twice at once", entry: of(epochAt(3, 100), epochAt(4, 100)), words: "two epochs at once"},
-		{name: "a broken clock", entry: entry(Epochs{At: -1}), words: "broken"},
+		{name: "lower", setup: epochs(3), entry: of(other, epochAt(2, 110)), words: "the last recorded epoch is 3"},
+		{name: "below zero", entry: of(epochAt(-1, 100)), words: "invalid leader epoch -1"},
+		{name: "elsewhere", entry: of(other, epochAt(3, 99)), words: `the next offset of "t"/0 is 100, not 99`},
+		{name: "of another topic id", entry: of(foreign), words: `topic "t" has ID 0a`},
+		{name: "of an unknown partition", entry: of(unknown), words: "its start offset must be recorded first"},
+		{name: "twice at once", entry: of(epochAt(3, 100), epochAt(4, 100)), words: "two leader epochs"},
+		{name: "a broken clock", entry: entry(Epochs{At: -1}), words: "the clock is wrong"},
 	})
 }
 
@@ -92,13 +92,13 @@ func TestRewind(t *testing.T) {
 		}},
 		{name: "gives up a large block", setup: func(l *log) { l.ok(large(l.t, from("t", 0, 100, 2))[0]) }, entry: back(100, 90), check: func(t *testing.T, l *log) {
 			wantNext(t, l, "t", 0, idA, 90)
-			l.no(large(t, from("t", 0, 100, 2))[1], "follows none")
+			l.no(large(t, from("t", 0, 100, 2))[1], "has no preceding part")
 		}},
 		{name: "records of others may be in the open batch", setup: func(l *log) { l.ok(small(l.t, from("t", 1, 0, 2))) }, entry: back(100, 90)},
-		{name: "nowhere", entry: back(100, 100), words: "cannot go back from 100 to 100"},
-		{name: "below zero", entry: back(100, -1), words: "cannot go back"},
-		{name: "from elsewhere", entry: back(99, 90), words: "goes on at 100, not at 99"},
-		{name: "before the cut", setup: epochs(3), entry: back(110, 105), words: "the open batch holds records of the partition"},
+		{name: "nowhere", entry: back(100, 100), words: `cannot rewind "t"/0 from offset 100 to 100`},
+		{name: "below zero", entry: back(100, -1), words: "cannot rewind"},
+		{name: "from elsewhere", entry: back(99, 90), words: `the next offset of "t"/0 is 100, not 99`},
+		{name: "before the cut", setup: epochs(3), entry: back(110, 105), words: "the open batch contains records from the partition"},
 	})
 	l := newLog(t)
 	epochs(3)(l)
@@ -187,13 +187,13 @@ func TestSinkBack(t *testing.T) {
 				t.Errorf("sink %+v", k)
 			}
 		}},
-		{name: "a batch that was released", setup: func(l *log) { allDone(l); l.ok(Discard{IDs: []uint64{1}}); l.ok(Release{Term: 1, Seq: 1}) }, entry: back(4, 1), words: "batch 1 was released, the oldest that is there is 2"},
-		{name: "all released", setup: func(l *log) { allDone(l); l.ok(Discard{IDs: []uint64{1, 2}}); l.ok(Release{Term: 1, Seq: 3}) }, entry: back(4, 3), words: "batch 3 was released, and so were all others"},
-		{name: "before the first", setup: allDone, entry: back(4, 0), words: "batch 0 was released"},
-		{name: "forward", setup: allDone, entry: back(4, 4), words: "cannot go back from batch 4 to 4"},
-		{name: "from elsewhere", setup: allDone, entry: back(3, 1), words: "needs batch 4 next, not 3"},
-		{name: "of a deposed leader", setup: allDone, entry: entry(SinkBack{Name: "a", Cursor: 4, To: 1}), words: "it is of term 0"},
-		{name: "unknown", entry: back(4, 1), words: `there is no sink "a"`},
+		{name: "a batch that was released", setup: func(l *log) { allDone(l); l.ok(Discard{IDs: []uint64{1}}); l.ok(Release{Term: 1, Seq: 1}) }, entry: back(4, 1), words: "batch 1 has been released; the oldest batch in the log is 2"},
+		{name: "all released", setup: func(l *log) { allDone(l); l.ok(Discard{IDs: []uint64{1, 2}}); l.ok(Release{Term: 1, Seq: 3}) }, entry: back(4, 3), words: "batch 3 has been released, and the log contains no other batches"},
+		{name: "before the first", setup: allDone, entry: back(4, 0), words: "batch 0 has been released"},
+		{name: "forward", setup: allDone, entry: back(4, 4), words: `cannot rewind sink "a" from batch 4 to batch 4`},
+		{name: "from elsewhere", setup: allDone, entry: back(3, 1), words: `the next batch for sink "a" is 4, not 3`},
+		{name: "of a deposed leader", setup: allDone, entry: entry(SinkBack{Name: "a", Cursor: 4, To: 1}), words: "belongs to term 0"},
+		{name: "unknown", entry: back(4, 1), words: `sink "a" does not exist`},
 	})
 }
 
@@ -208,9 +208,9 @@ func TestSinkPlace(t *testing.T) {
 			}
 		}},
 		{name: "twice", setup: func(l *log) { setBack(true)(l); l.ok(of("old", "new", 1)(l)) }, entry: of("old", "new", 1), words: `writes to "new", not to "old"`},
-		{name: "of another generation", setup: setBack(true), entry: of("old", "new", 2), words: "is at generation 0, which 2 does not follow"},
-		{name: "the last generation", setup: setBack(true), entry: of("old", "new", math.MaxUint64), words: "does not follow"},
-		{name: "unknown", entry: of("old", "new", 1), words: `there is no sink "a"`},
+		{name: "of another generation", setup: setBack(true), entry: of("old", "new", 2), words: "is at generation 0, so its next generation cannot be 2"},
+		{name: "the last generation", setup: setBack(true), entry: of("old", "new", math.MaxUint64), words: "its next generation cannot be"},
+		{name: "unknown", entry: of("old", "new", 1), words: `sink "a" does not exist`},
 	})
 }
 

@@ -113,7 +113,7 @@ func (l *log) release() {
 func TestADeadLetterOutlivesItsBatch(t *testing.T) {
 	l := lettersLog(t)
 	l.ok(send("a", 101, 103))
-	l.no(send("a", 101, 103), "left out of batch 1 already")
+	l.no(send("a", 101, 103), "already excluded from batch 1")
 	l.finish("a", "b", "dead")
 	l.release()
 	l.restart()
@@ -158,26 +158,26 @@ func TestEntriesOfLettersThatAreRefused(t *testing.T) {
 		entry any
 		words string
 	}{
-		{sent(func(e *Send) { e.Term = 0 }), "the term is 1"},
-		{sent(func(e *Send) { e.Seq = 2 }), "needs batch 1 next"},
-		{sent(func(e *Send) { e.To = "nobody" }), "there is no sink"},
+		{sent(func(e *Send) { e.Term = 0 }), "the current term is 1"},
+		{sent(func(e *Send) { e.Seq = 2 }), `the next batch for sink "a" is 1`},
+		{sent(func(e *Send) { e.To = "nobody" }), `sink "nobody" does not exist`},
 		{sent(func(e *Send) { e.To = "a" }), "to itself"},
-		{sent(func(e *Send) { e.Letters = nil }), "not 0"},
-		{sent(func(e *Send) { e.Letters[0].Indexes = []uint64{3} }), "does not hold"},
-		{sent(func(e *Send) { e.Letters[0].Indexes = nil }), "does not hold"},
-		{sent(func(e *Send) { e.Letters[0].Bytes = -1 }), "cannot be"},
-		{sent(func(e *Send) { e.Letters[0].Reason = strings.Repeat("x", 2000) }), "a reason has at most"},
+		{sent(func(e *Send) { e.Letters = nil }), "but contains 0"},
+		{sent(func(e *Send) { e.Letters[0].Indexes = []uint64{3} }), "does not contain"},
+		{sent(func(e *Send) { e.Letters[0].Indexes = nil }), "does not contain"},
+		{sent(func(e *Send) { e.Letters[0].Bytes = -1 }), "invalid record"},
+		{sent(func(e *Send) { e.Letters[0].Reason = strings.Repeat("x", 2000) }), "a reason is longer than the limit"},
 		{send("a", 102, 102), "already"},
 		{send("a", 102, 100), "already"},
-		{Park{Sink: "b", Term: 1, Seq: 1, Letters: lettersOf(103)}, "needs batch 2 next"},
-		{redriven(func(e *Redrive) { e.Sink = "dead" }), "not what the letter says"},
-		{redriven(func(e *Redrive) { e.Letters[1].Indexes = []uint64{5} }), "not what the letter says"},
-		{redriven(func(e *Redrive) { e.Letters[1].ID = 9 }), "is not there"},
+		{Park{Sink: "b", Term: 1, Seq: 1, Letters: lettersOf(103)}, `the next batch for sink "b" is 2`},
+		{redriven(func(e *Redrive) { e.Sink = "dead" }), "does not match the letter"},
+		{redriven(func(e *Redrive) { e.Letters[1].Indexes = []uint64{5} }), "does not match the letter"},
+		{redriven(func(e *Redrive) { e.Letters[1].ID = 9 }), "does not exist"},
 		{redriven(func(e *Redrive) { e.Letters[1] = e.Letters[0] }), "out of order"},
 		{underWay, "still being delivered"},
-		{Unpark{Sink: "a", Term: 1, Seq: 1, IDs: []uint64{1}}, "is not one of sink"},
-		{Unpark{Sink: "a", Term: 2, Seq: 1, IDs: []uint64{3}}, "the term is 1"},
-		{Readdress{From: "a", To: "b"}, "cannot take the place"},
+		{Unpark{Sink: "a", Term: 1, Seq: 1, IDs: []uint64{1}}, "does not belong to sink"},
+		{Unpark{Sink: "a", Term: 2, Seq: 1, IDs: []uint64{3}}, "the current term is 1"},
+		{Readdress{From: "a", To: "b"}, "cannot replace sink"},
 	} {
 		l.no(tt.entry, tt.words)
 	}
@@ -206,12 +206,12 @@ func TestARedrivenRecordIsParkedAgain(t *testing.T) {
 			for _, piece := range Copies(id, block) {
 				l.ok(piece)
 			}
-			l.no(stale, "not what the letter says")
+			l.no(stale, "does not match the letter")
 			l.release()
 		}
 		e := l.redrive(id)
 		l.ok(e)
-		l.no(e, "is not there")
+		l.no(e, "does not exist")
 		diff(t, int64(0), l.s.ParkedBytes())
 		l.restart()
 		l.cut()

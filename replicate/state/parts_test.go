@@ -52,13 +52,13 @@ func TestPartThatDoesNotFit(t *testing.T) {
 	open := func(l *log) { l.ok(parts[0]) }
 	runSteps(t, []step{
 		{name: "first", entry: entry(parts[0]), check: func(t *testing.T, l *log) { wantNext(t, l, "t", 0, idA, 100) }},
-		{name: "first at another base", entry: func(*log) any { return large(t, from("t", 0, 99, 2))[0] }, words: "goes on at 100, not at 99"},
+		{name: "first at another base", entry: func(*log) any { return large(t, from("t", 0, 99, 2))[0] }, words: `the next offset of "t"/0 is 100, not 99`},
 		{name: "second without the first", entry: entry(parts[1]), words: "part 1 of 3", check: nil},
-		{name: "third without the second", setup: open, entry: entry(parts[2]), words: "came when part 1 was due"},
-		{name: "second twice", setup: func(l *log) { open(l); l.ok(parts[1]) }, entry: entry(parts[1]), words: "came when part 2 was due"},
-		{name: "of another block", setup: open, entry: entry(other[1]), words: "of another block"},
+		{name: "third without the second", setup: open, entry: entry(parts[2]), words: "but expected part 1"},
+		{name: "second twice", setup: func(l *log) { open(l); l.ok(parts[1]) }, entry: entry(parts[1]), words: "but expected part 2"},
+		{name: "of another block", setup: open, entry: entry(other[1]), words: "belongs to a different block"},
 		{name: "first again starts anew", setup: func(l *log) { open(l); l.ok(parts[1]) }, entry: entry(parts[0]), check: func(t *testing.T, l *log) {
-			l.no(parts[2], "came when part 1 was due")
+			l.no(parts[2], "but expected part 1")
 		}},
 	})
 }
@@ -101,9 +101,9 @@ func TestRefusedEntryVoidsNothing(t *testing.T) {
 	l := newLog(t)
 	parts := large(t, from("t", 0, 100, 2))
 	l.ok(parts[0])
-	l.no(small(t, from("t", 0, 99, 1)), "goes on at 100")
-	l.no(Begin{Term: 1, Node: "n1", At: at0}, "does not follow")
-	l.no(Advance{Advance: record.Advance{Topic: "t", TopicID: idA, Base: 99, Next: 101, Reason: 1}}, "goes on at 100")
+	l.no(small(t, from("t", 0, 99, 1)), `the next offset of "t"/0 is 100`)
+	l.no(Begin{Term: 1, Node: "n1", At: at0}, "is not later than")
+	l.no(Advance{Advance: record.Advance{Topic: "t", TopicID: idA, Base: 99, Next: 101, Reason: 1}}, `the next offset of "t"/0 is 100`)
 	l.ok(parts[1])
 	l.ok(parts[2])
 	l.cut()
@@ -189,7 +189,7 @@ func TestLayoutIsNoLargerThanItMustBe(t *testing.T) {
 	l := newLog(t)
 	a, b := large(t, from("t", 0, 100, 2)), large(t, from("t", 1, 0, 2))
 	a0 := l.ok(a[0])
-	l.no(small(t, from("t", 0, 99, 1)), "goes on at 100")
+	l.no(small(t, from("t", 0, 99, 1)), `the next offset of "t"/0 is 100`)
 	b0 := l.ok(b[0])
 	first := l.ok(small(t, from("u", 0, 0, 1)))
 	a1 := l.ok(a[1])
@@ -217,7 +217,7 @@ func TestVoidPartsOfAnEarlierBatch(t *testing.T) {
 	l.ok(small(t, from("u", 0, 2, 1)))
 	l.ok(parts[1])
 	l.ok(Begin{Term: 2, Node: "n2", At: at0})
-	l.no(parts[2], "follows none")
+	l.no(parts[2], "has no preceding part")
 	for _, p := range parts {
 		l.ok(p)
 	}
@@ -257,18 +257,18 @@ func TestRefusalsBeforeABatchAreNotKept(t *testing.T) {
 	l := newLog(t)
 	stale := small(t, from("t", 0, 90, 1))
 	for range 10 {
-		l.no(stale, "goes on at 100")
+		l.no(stale, `the next offset of "t"/0 is 100`)
 	}
 	p0 := l.ok(large(t, from("t", 0, 100, 2))[0])
-	l.no(stale, "goes on at 100")
+	l.no(stale, `the next offset of "t"/0 is 100`)
 	l.ok(Begin{Term: 2, Node: "n2", At: at0})
 	if len(l.s.open.skip) != 0 {
 		t.Errorf("indexes %v are kept, parts began at %d", l.s.open.skip, p0)
 	}
 	l.ok(small(t, from("t", 0, 100, 1)))
-	no := l.no(stale, "goes on at 101")
+	no := l.no(stale, `the next offset of "t"/0 is 101`)
 	l.ok(small(t, from("t", 0, 101, 1)))
-	l.no(stale, "goes on at 102")
+	l.no(stale, `the next offset of "t"/0 is 102`)
 	l.cut()
 	layout, _ := l.s.Layout(1)
 	diff(t, []uint64{no}, layout.Skip)

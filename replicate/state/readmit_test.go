@@ -24,7 +24,7 @@ func TestReadmitTakesRefusalsBack(t *testing.T) {
 	readmit := Readmit{Sink: "a", Term: 1, Seq: 1, Records: ids[:2]}
 	diff(t, "2c010161010102017400c801017400ca0100", fmt.Sprintf("%x", Encode(readmit)))
 	diff(t, true, errors.Is(v04.Allows(Encode(readmit)), ErrTooNew))
-	l.no(readmit, "needs batch 2")
+	l.no(readmit, `the next batch for sink "a" is 2`)
 	l.ok(SinkBack{Name: "a", Term: 1, Cursor: 2, To: 1})
 	l.ok(readmit)
 	l.ok(readmit)

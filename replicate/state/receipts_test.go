@@ -75,9 +75,9 @@ func TestALargePostIsAllOrNothing(t *testing.T) {
 	if _, known := l.s.Receipt(&record.Posted{Receiver: "web", Window: testWindow}, record.PostKey{1}); known || l.s.Open().Records > 0 {
 		t.Fatal("half a post counts")
 	}
-	l.no(second[1], "another block") // it has the same spans
+	l.no(second[1], "a different block") // it has the same spans
 	l.ok(Begin{Term: l.s.Term() + 1, Node: "n2", At: at0})
-	l.no(first[1], "follows none")
+	l.no(first[1], "has no preceding part")
 	l.ok(second[0])
 	l.ok(second[1])
 	l.no(parts('b', 1)[0], "idempotency key")

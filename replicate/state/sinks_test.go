@@ -51,8 +51,8 @@ func TestSinkAdd(t *testing.T) {
 			l.ok(Release{Term: 1, Seq: 2, At: at0})
 		}, entry: entry(SinkAdd{Name: "a", At: at0}), check: func(t *testing.T, l *log) { wantCursor(t, l, "a", 3) }},
 		{name: "before the first batch", entry: entry(SinkAdd{Name: "a", At: at0}), check: func(t *testing.T, l *log) { wantCursor(t, l, "a", 1) }},
-		{name: "known", setup: withSink, entry: entry(SinkAdd{Name: "a", At: at0}), words: `sink "a" is there already`},
-		{name: "no name", entry: entry(SinkAdd{At: at0}), words: "needs a name"},
+		{name: "known", setup: withSink, entry: entry(SinkAdd{Name: "a", At: at0}), words: `sink "a" already exists`},
+		{name: "no name", entry: entry(SinkAdd{At: at0}), words: "the sink name is empty"},
 	})
 }
 
@@ -63,8 +63,8 @@ func TestSinkRemove(t *testing.T) {
 				t.Errorf("sinks %v, dones %v", l.s.Sinks(), l.s.Dones(1))
 			}
 		}},
-		{name: "elsewhere", setup: withSink, entry: entry(SinkRemove{Name: "a", GivesUpFrom: 2, At: at0}), words: `sink "a" needs batch 1 next, not 2`},
-		{name: "unknown", entry: entry(SinkRemove{Name: "a", GivesUpFrom: 1, At: at0}), words: `there is no sink "a"`},
+		{name: "elsewhere", setup: withSink, entry: entry(SinkRemove{Name: "a", GivesUpFrom: 2, At: at0}), words: `the next batch for sink "a" is 1, not 2`},
+		{name: "unknown", entry: entry(SinkRemove{Name: "a", GivesUpFrom: 1, At: at0}), words: `sink "a" does not exist`},
 	})
 }
 
@@ -79,7 +79,7 @@ func TestSinkPause(t *testing.T) {
 	runSteps(t, []step{
 		{name: "pauses", setup: withSink, entry: entry(SinkPause{Name: "a", Paused: true, At: at0}), check: paused(true)},
 		{name: "resumes", setup: func(l *log) { withSink(l); l.ok(SinkPause{Name: "a", Paused: true, At: at0}) }, entry: entry(SinkPause{Name: "a", At: at0}), check: paused(false)},
-		{name: "unknown", entry: entry(SinkPause{Name: "a", At: at0}), words: `there is no sink "a"`},
+		{name: "unknown", entry: entry(SinkPause{Name: "a", At: at0}), words: `sink "a" does not exist`},
 	})
 }
 
@@ -95,11 +95,11 @@ func TestDone(t *testing.T) {
 				t.Errorf("clock %d", l.s.Clock())
 			}
 		}},
-		{name: "of a later batch", setup: withSink, entry: of("a", 1, 2), words: "needs batch 1 next, not 2"},
-		{name: "of a deposed leader", setup: func(l *log) { withSink(l); l.ok(Begin{Term: 2, Node: "n2", At: at0}) }, entry: of("a", 1, 1), words: "it is of term 1, the term is 2"},
-		{name: "twice", setup: func(l *log) { withSink(l); l.done("a") }, entry: of("a", 1, 1), words: "needs batch 2 next, not 1"},
+		{name: "of a later batch", setup: withSink, entry: of("a", 1, 2), words: `the next batch for sink "a" is 1, not 2`},
+		{name: "of a deposed leader", setup: func(l *log) { withSink(l); l.ok(Begin{Term: 2, Node: "n2", At: at0}) }, entry: of("a", 1, 1), words: "belongs to term 1, but the current term is 2"},
+		{name: "twice", setup: func(l *log) { withSink(l); l.done("a") }, entry: of("a", 1, 1), words: `the next batch for sink "a" is 2, not 1`},
 		{name: "not cut", setup: func(l *log) { withSink(l); l.done("a"); l.done("a") }, entry: of("a", 1, 3), words: "batch 3 has not been cut"},
-		{name: "unknown sink", setup: withSink, entry: of("b", 1, 1), words: `there is no sink "b"`},
+		{name: "unknown sink", setup: withSink, entry: of("b", 1, 1), words: `sink "b" does not exist`},
 	})
 }
 
@@ -159,11 +159,11 @@ func TestRefuse(t *testing.T) {
 				t.Errorf("reason of %d bytes", len(got))
 			}
 		}},
-		{name: "of another term", setup: withSink, entry: entry(of(2, 1, false, refusal(101))), words: "it is of term 2"},
-		{name: "of another batch", setup: withSink, entry: entry(of(1, 2, false, refusal(101))), words: "needs batch 1 next, not 2"},
+		{name: "of another term", setup: withSink, entry: entry(of(2, 1, false, refusal(101))), words: "belongs to term 2"},
+		{name: "of another batch", setup: withSink, entry: entry(of(1, 2, false, refusal(101))), words: `the next batch for sink "a" is 1, not 2`},
 		{name: "not cut", setup: func(l *log) { l.ok(SinkAdd{Name: "a", At: at0}) }, entry: entry(of(1, 1, false)), words: "has not been cut"},
-		{name: "in an entry of another batch", setup: withSink, entry: entry(of(1, 1, false, refusal(100), elsewhere)), words: "does not hold the record"},
-		{name: "in no entry", setup: withSink, entry: entry(of(1, 1, false, RefusedRecord{})), words: "does not hold the record"},
+		{name: "in an entry of another batch", setup: withSink, entry: entry(of(1, 1, false, refusal(100), elsewhere)), words: "does not contain the record"},
+		{name: "in no entry", setup: withSink, entry: entry(of(1, 1, false, RefusedRecord{})), words: "does not contain the record"},
 	})
 }
 
@@ -188,7 +188,7 @@ func TestDiscard(t *testing.T) {
 				t.Errorf("parked %v", l.s.Parked())
 			}
 		}},
-		{name: "unknown", setup: parked, entry: entry(Discard{IDs: []uint64{1, 4}, At: at0}), words: "parked record 4 is not there"},
+		{name: "unknown", setup: parked, entry: entry(Discard{IDs: []uint64{1, 4}, At: at0}), words: "parked record 4 does not exist"},
 	})
 }
 
@@ -215,9 +215,9 @@ func TestRelease(t *testing.T) {
 			l.done("a")
 		}, entry: of(1, 3), check: kept(2, 3)},
 		{name: "nothing that a sink does not need", setup: withSink, entry: of(1, 2), words: `sink "a" still needs batch 1`},
-		{name: "again", setup: func(l *log) { batches(3)(l); l.ok(Release{Term: 1, Seq: 2, At: at0}) }, entry: of(1, 2), words: "batch 2 was released already"},
+		{name: "again", setup: func(l *log) { batches(3)(l); l.ok(Release{Term: 1, Seq: 2, At: at0}) }, entry: of(1, 2), words: "batch 2 has already been released"},
 		{name: "not cut", setup: batches(3), entry: of(1, 4), words: "batch 4 has not been cut"},
-		{name: "of another term", setup: batches(3), entry: of(0, 2), words: "it is of term 0"},
+		{name: "of another term", setup: batches(3), entry: of(0, 2), words: "belongs to term 0"},
 	})
 }
 

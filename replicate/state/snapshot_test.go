@@ -23,7 +23,7 @@ func fullLog(t testing.TB) *log {
 	first := l.ok(small(t, from("t", 0, 100, 3), from("u", 0, 0, 2)))
 	part := large(t, from("t", 1, 0, 2))
 	l.ok(part[0])
-	l.no(small(t, from("t", 0, 100, 3)), "goes on at 103")
+	l.no(small(t, from("t", 0, 100, 3)), `the next offset of "t"/0 is 103`)
 	l.ok(Advance{At: at0 + 2, Advance: record.Advance{Topic: "t", TopicID: idA, Base: 103, Next: 110, Reason: record.AdvanceExpired}})
 	l.ok(small(t, from("t", 0, 110, 3)))
 	l.ok(Cut{Term: 1, Seq: 1, At: at0 + 5000})
@@ -45,7 +45,7 @@ func fullLog(t testing.TB) *log {
 	l.ok(SinkRemove{Name: "gone", GivesUpFrom: 1, At: at0 + 5400})
 	l.ok(Set{Key: "voters", Value: "n1,n2,n3"})
 	l.ok(small(t, from("u", 0, 0, 1).of(idB)))
-	l.no(small(t, from("u", 0, 0, 1)), `topic "u" is 0b`)
+	l.no(small(t, from("u", 0, 0, 1)), `topic "u" has ID 0b`)
 	l.ok(large(t, from("t", 0, 113, 1))[0])
 	return l
 }
@@ -133,12 +133,12 @@ func TestSnapshotThatIsNone(t *testing.T) {
 		data  []byte
 		words string
 	}{
-		"empty":      {nil, "this is no snapshot of a lane at byte 0"},
-		"another":    {[]byte("something else altogether"), "this is no snapshot of a lane at byte 0"},
-		"newer":      {sealed(newer), "unknown format version: snapshot in version 9"},
-		"short":      {good[:len(good)-5], "checksum of the snapshot is wrong"},
+		"empty":      {nil, "not a lane snapshot at byte 0"},
+		"another":    {[]byte("something else altogether"), "not a lane snapshot at byte 0"},
+		"newer":      {sealed(newer), "unknown format version: snapshot version 9"},
+		"short":      {good[:len(good)-5], "snapshot checksum mismatch"},
 		"after":      {sealed(append(bytes.Clone(good[:len(good)-4]), 0)), "bytes after the snapshot"},
-		"not formed": {sealed([]byte("FBst\x01\x00\x80\x00")), "bad number"},
+		"not formed": {sealed([]byte("FBst\x01\x00\x80\x00")), "invalid number"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var format *FormatError
@@ -176,7 +176,7 @@ func TestSnapshotInAnotherForm(t *testing.T) {
 	}
 	_, err := Unmarshal(binary.LittleEndian.AppendUint32(swapped, castagnoli(swapped)))
 	var format *FormatError
-	if !errors.As(err, &format) || format.What != "snapshot is not in its one form" || format.Offset == 0 {
+	if !errors.As(err, &format) || format.What != "snapshot is not in canonical form" || format.Offset == 0 {
 		t.Errorf("error %v", err)
 	}
 }
@@ -214,7 +214,7 @@ func TestDescribe(t *testing.T) {
 		entry        []byte
 		kind, detail string
 	}{
-		"nothing": {nil, "unknown", "state: entry without a kind and a version at byte 0"},
+		"nothing": {nil, "unknown", "state: entry is too short to contain a kind and a version at byte 0"},
 		"foreign": {[]byte{0xee, 1}, "unknown", "unknown format version: entry kind 0xee"},
 		"block":   {small(t, from("t", 0, 100, 3), claim{"u", idA, 2, 5, []int64{7}}), "block", "4 records, 40 bytes: t/0 100-102 u/2 7-7 (after 5)"},
 		"part":    {large(t, from("t", 0, 100, 2))[1], "part", "2 of 3: 2 records, 2621440 bytes: t/0 100-101"},

@@ -112,7 +112,7 @@ func TestUnknownEntriesEndTheNode(t *testing.T) {
 			before := l.meaning()
 			out := l.s.Apply(l.index+1, entry)
 			var fatal *FatalError
-			if !errors.As(out.Err, &fatal) || !strings.Contains(out.Err.Error(), "a newer version of Forebay wrote it: upgrade this node") {
+			if !errors.As(out.Err, &fatal) || !strings.Contains(out.Err.Error(), "written by a newer version of Forebay, so upgrade this node") {
 				t.Errorf("outcome %v", out.Err)
 			}
 			if l.meaning() != before || l.s.AppliedIndex() != l.index {

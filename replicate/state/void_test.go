@@ -19,13 +19,13 @@ func TestVoid(t *testing.T) {
 				}
 			},
 		},
-		{name: "another term", entry: entry(Void{Term: 2, Seq: 3}), words: "the term is 1"},
+		{name: "another term", entry: entry(Void{Term: 2, Seq: 3}), words: "the current term is 1"},
 		{
 			name: "numbers that are used", setup: func(l *log) { l.ok(small(t, from("t", 0, 100, 1))); l.cut() },
-			entry: entry(Void{Term: 1, Seq: 1}), words: "number 1 is used already",
+			entry: entry(Void{Term: 1, Seq: 1}), words: "number 1 is already used",
 		},
-		{name: "too many", entry: entry(Void{Term: 1, Seq: maxVoid + 1}), words: "at most 100000"},
-		{name: "a clock that is broken", entry: entry(Void{Term: 1, Seq: 1, At: -1}), words: "is broken"},
+		{name: "too many", entry: entry(Void{Term: 1, Seq: maxVoid + 1}), words: "the limit is 100000"},
+		{name: "a clock that is broken", entry: entry(Void{Term: 1, Seq: 1, At: -1}), words: "the clock is wrong"},
 	})
 }
 

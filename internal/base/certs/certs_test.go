@@ -89,7 +89,7 @@ func TestAServersCertificateFollowsItsFiles(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "n1.key"), []byte("half a key"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if after := []*x509.Certificate{served(), served()}; !after[1].Equal(second) || strings.Count(log.String(), "the old one stays") != 1 {
+	if after := []*x509.Certificate{served(), served()}; !after[1].Equal(second) || strings.Count(log.String(), "continuing with the previous one") != 1 {
 		t.Errorf("with a bad key: %s", log.String())
 	}
 	renew(-time.Minute)

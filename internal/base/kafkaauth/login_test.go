@@ -153,7 +153,7 @@ func TestATokenFile(t *testing.T) {
 	check(t, os.Remove(path))
 	check(t, syscall.Mkfifo(path, 0o600))
 	_, err = sent(t, fixed(s))
-	wantError(t, err, "no regular file", "\x00")
+	wantError(t, err, "not a regular file", "\x00")
 }
 
 // withoutAWS hides this machine's AWS files and variables from the SDK. It also points all the
@@ -227,9 +227,9 @@ func TestKerberosFilesAreChecked(t *testing.T) {
 	key := string(keys.Entries[0].Key.KeyValue)
 	for name, c := range map[string]struct{ user, config, keytab, says string }{
 		"all is well":   {"alice", "[libdefaults]\r\ndefault_realm = A.TEST\r\n", string(whole), ""},
-		"no realm":      {"alice", "", string(whole), `write the user as "alice@REALM"`},
-		"another user":  {"bob@A.TEST", "", string(whole), "no key of bob@A.TEST, only of [alice@A.TEST]"},
-		"a torn keytab": {"alice@A.TEST", "", string(whole[:len(whole)-1]), "is cut short"},
+		"no realm":      {"alice", "", string(whole), `include the realm in the user name, as in "alice@REALM"`},
+		"another user":  {"bob@A.TEST", "", string(whole), "no key for bob@A.TEST, only for [alice@A.TEST]"},
+		"a torn keytab": {"alice@A.TEST", "", string(whole[:len(whole)-1]), "is truncated"},
 	} {
 		err := Check(&setting.SASL{Mechanism: setting.GSSAPI, User: c.user, Kerberos: &setting.Kerberos{
 			Config: write(t, filepath.Join(dir, "krb5.conf"), c.config), Keytab: write(t, filepath.Join(dir, "keytab"), c.keytab),

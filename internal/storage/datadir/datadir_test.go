@@ -84,23 +84,23 @@ func TestADataDirectoryThatIsNotThisNodes(t *testing.T) {
 		change func(t *testing.T, path string)
 		words  string
 	}{
-		"of another node":                               {set("node", "n2"), `belongs to node "n2", this is node "n1": correct node.id or node.dataDir`},
-		"of another gateway":                            {set("gateway", "h"), `belongs to gateway "h", this is gateway "g": correct node.gateway or node.dataDir`},
-		"of a newer version":                            {set("version", 2), "has format version 2, this program reads version 1: run the version of Forebay that wrote it; nothing was touched"},
+		"of another node":                               {set("node", "n2"), `belongs to node "n2", but this is node "n1": correct node.id or node.dataDir`},
+		"of another gateway":                            {set("gateway", "h"), `belongs to gateway "h", but this is gateway "g": correct node.gateway or node.dataDir`},
+		"of a newer version":                            {set("version", 2), "has format version 2, but this version of Forebay reads format version 1: run the version of Forebay that wrote it; nothing was changed"},
 		"of a newer version with fields of other kinds": {write(`{"version": 7, "node": {"id": "n1"}}`), "has format version 7"},
-		"of no version":                                 {write(`{}`), "node.json is damaged (it has no version)"},
+		"of no version":                                 {write(`{}`), "node.json is damaged (the version field is missing)"},
 		"torn":                                          {write(`{"version": 1, "no`), "node.json is damaged"},
 		"emptied":                                       {write(""), "node.json is damaged"},
 		"with a number for a name":                      {set("node", 7), "Go struct field identity.node of type string"},
-		"with no incarnation":                           {set("incarnation", ""), `node.json is damaged (incarnation "")`},
-		"with a short incarnation":                      {set("incarnation", "00ff"), `node.json is damaged (incarnation "00ff")`},
+		"with no incarnation":                           {set("incarnation", ""), `node.json is damaged (invalid incarnation "")`},
+		"with a short incarnation":                      {set("incarnation", "00ff"), `node.json is damaged (invalid incarnation "00ff")`},
 		"with a long incarnation":                       {set("incarnation", strings.Repeat("0", 34)), "node.json is damaged"},
 		"with a log and no node.json": {func(t *testing.T, path string) {
 			t.Helper()
 			if err := errors.Join(os.Remove(filepath.Join(path, "node.json")), os.WriteFile(filepath.Join(path, "lanes/0/mark"), nil, 0o600)); err != nil {
 				t.Fatal(err)
 			}
-		}, "holds a log but no node.json"},
+		}, "contains a log but no node.json"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := claimed(t)

@@ -14,11 +14,11 @@ func TestTheStatusOfARepairGivesNoAdvice(t *testing.T) {
 	corrupt := &logfile.CorruptError{Dir: "d", Segment: "log/1", Offset: -1, Expected: "a", Found: "b"}
 	stable := &lanefile.StableError{Path: "stable.db", What: "it is empty"}
 	for want, err := range map[string]error{
-		"opening: log is damaged: d/log/1: expected a, found b":                            advice.While(corrupt, "opening"),
-		"the log of lane 2 cannot be mended: log is damaged: d/log/1: expected a, found b": &Error{Lane: 2, Err: corrupt},
-		"the log of lane 2 cannot be mended; n2: away":                                     &Error{Lane: 2, Peers: []PeerError{{Node: "n2", Err: errors.New("away")}}},
-		"stable.db, which holds Raft's term and vote, cannot be used: it is empty":         stable,
-		"lane 2 of node n1: log is damaged: d/log/1: expected a, found b":                  &RotError{Node: "n1", Lane: 2, Damage: []*logfile.CorruptError{corrupt, corrupt}},
+		"opening: log is damaged: d/log/1: expected a, found b":                         advice.While(corrupt, "opening"),
+		"cannot repair the log of lane 2: log is damaged: d/log/1: expected a, found b": &Error{Lane: 2, Err: corrupt},
+		"cannot repair the log of lane 2; n2: away":                                     &Error{Lane: 2, Peers: []PeerError{{Node: "n2", Err: errors.New("away")}}},
+		"cannot use stable.db, which stores the Raft term and vote: it is empty":        stable,
+		"lane 2 of node n1: log is damaged: d/log/1: expected a, found b":               &RotError{Node: "n1", Lane: 2, Damage: []*logfile.CorruptError{corrupt, corrupt}},
 		"no advice": errors.New("no advice"),
 	} {
 		if got := advice.Summary(err); got != want {

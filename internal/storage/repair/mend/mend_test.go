@@ -107,7 +107,7 @@ func TestTheSameEntryBadOnAll(t *testing.T) {
 	for _, n := range nodes {
 		flip(t, n.cfg.Dir, 3, 2*frame+200)
 	}
-	const want = "the log of lane 7 cannot be mended: no node has entry 39; n2: not whole there either; n3: not whole there either"
+	const want = "cannot repair the log of lane 7: no node has entry 39; n2: its copy of the entries is not intact either; n3: its copy of the entries is not intact either"
 	cfg := mending(nodes, damageOf(t, nodes[0].cfg))
 
 	// Nobody leads the lane. Mend logs the problem and gives nothing up.
@@ -155,7 +155,7 @@ func TestPeersThatAreAway(t *testing.T) {
 	_, err := Mend(t.Context(), cfg)
 	var failed *Error
 	if !errors.As(err, &failed) || !failed.Again() || !failed.Rebuild ||
-		!strings.Contains(err.Error(), "no node has entry 39; n2: not whole there either; n3: node n3 (") || !strings.Contains(err.Error(), "lane 7 is not here") {
+		!strings.Contains(err.Error(), "no node has entry 39; n2: its copy of the entries is not intact either; n3: node n3 (") || !strings.Contains(err.Error(), "lane 7 is not available on this node") {
 		t.Fatalf("%v", err)
 	}
 	cfg.Patience = patience

@@ -146,7 +146,7 @@ func TestScrubFindsADifference(t *testing.T) {
 	nodes := cluster(t, 3, 125)
 	differing(t, nodes[0])
 	err := scrub(t, nodes[0], nodes)
-	const want = "entry 39 of lane 7 is not the same on all nodes: n1 differs from the majority (n1 has "
+	const want = "entry 39 of lane 7 differs between nodes: n1 disagrees with the majority (n1 has "
 	if !strings.HasPrefix(err.Error(), want) {
 		t.Fatalf("got  %v\nwant %s", err, want)
 	}
