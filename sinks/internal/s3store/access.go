@@ -24,7 +24,7 @@ const (
 	sdkChain     = "sdk"
 )
 
-// Access says how a store is reached. The zero value works. docs/sinks/s3.md explains the keys.
+// Access says how a store is reached. The zero value works. docs/reference/sinks/s3.md explains the keys.
 type Access struct {
 	Endpoint        string             `toml:"endpoint,omitempty"`
 	Region          string             `toml:"region,omitempty"`

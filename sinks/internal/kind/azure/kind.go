@@ -32,7 +32,7 @@ path        = "dt={day}"
 # Without accountKey, sasToken or connectionString, the sink uses the identity of its environment.
 `
 
-// Settings is the table [sinks.NAME.azure]. docs/sinks/azure.md explains the keys.
+// Settings is the table [sinks.NAME.azure]. docs/reference/sinks/azure.md explains the keys.
 type Settings struct {
 	Account     string `toml:"account,omitempty" since:"0.4"`
 	Container   string `toml:"container" since:"0.4"`

@@ -29,7 +29,7 @@ path        = "dt={day}"
 # Without credentialsFile, the sink uses the application default credentials.
 `
 
-// Settings is the table [sinks.NAME.gcs]. docs/sinks/gcs.md explains the keys.
+// Settings is the table [sinks.NAME.gcs]. docs/reference/sinks/gcs.md explains the keys.
 type Settings struct {
 	Bucket      string `toml:"bucket" since:"0.4"`
 	Prefix      string `toml:"prefix" since:"0.4"`

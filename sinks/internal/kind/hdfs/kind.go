@@ -50,7 +50,7 @@ path        = "dt={day}"
 # kerberos  = { keytab = "/etc/forebay/forebay.keytab" }
 `
 
-// Settings is the table [sinks.NAME.hdfs]. docs/sinks/hdfs.md explains the keys.
+// Settings is the table [sinks.NAME.hdfs]. docs/reference/sinks/hdfs.md explains the keys.
 type Settings struct {
 	Dir      string `toml:"dir" since:"0.4"`
 	StateDir string `toml:"stateDir,omitempty" since:"0.4"`

@@ -63,7 +63,7 @@ type (
 	RowKeys = datafile.Settings
 )
 
-// Settings is the table [sinks.NAME.iceberg]. docs/sinks/iceberg.md explains the keys.
+// Settings is the table [sinks.NAME.iceberg]. docs/reference/sinks/iceberg.md explains the keys.
 type Settings struct {
 	CatalogKeys
 
