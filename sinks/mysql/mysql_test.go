@@ -78,7 +78,7 @@ func TestMySQL(t *testing.T) {
 
 func unfitTables(t *testing.T, d *sqltest.DB) {
 	for definition, want := range map[string]string{
-		"(page VARCHAR(9) PRIMARY KEY, score INT) ENGINE=MyISAM": "has no transactions",
+		"(page VARCHAR(9) PRIMARY KEY, score INT) ENGINE=MyISAM": "does not support transactions",
 		"(page VARCHAR(9), score INT, UNIQUE (page(3)))":         "needs a primary key",
 	} {
 		d.Exec(t, "DROP TABLE IF EXISTS pages", "CREATE TABLE pages "+definition)

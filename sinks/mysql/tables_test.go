@@ -67,7 +67,7 @@ func zones(t *testing.T, d *sqltest.DB) {
 	open("00:00", "")
 	open("08:00", "")
 	sink := open("07:00", "Europe/Berlin")
-	if said := log.String(); strings.Count(said, "time zone") != 1 || !strings.Contains(said, "+08:00") {
+	if said := log.String(); strings.Count(said, "time zone is not UTC") != 1 || !strings.Contains(said, "+08:00") {
 		t.Errorf("want one warning, of +08:00:\n%s", said)
 	}
 	recs := sqltest.Lines("summer", "winter") // both are 02:30 in Berlin

@@ -37,7 +37,7 @@ func upserts(t *testing.T, d *sqltest.DB) {
 		},
 		"second index": {
 			table: "k INT PRIMARY KEY, mail VARCHAR(9) UNIQUE, a TEXT", rows: "1,m,a 2,m,thief 1,n,b 3,m,c",
-			read: "*", want: "1|n|b 3|m|c", refused: "another key has the same value in a unique index: `mail`",
+			read: "*", want: "1|n|b 3|m|c", refused: "a different key has the same value in a unique index: `mail`",
 		},
 		"duplicates": {
 			table: "mail VARCHAR(9) PRIMARY KEY, k INT UNIQUE, a TEXT NOT NULL", rows: "m,1,a n,2,b n,1,c m,1,d o,3,nil",

@@ -52,17 +52,17 @@ func TestAURLGetsTheTLSThatItAsksFor(t *testing.T) {
 func TestARefusedURLNamesTheCauseAndNoPassword(t *testing.T) {
 	const base = "jdbc:mysql://u:hush@db/d?"
 	for dsn, want := range map[string]string{
-		base + "sslMod=REQUIRED": "sslMod is unknown", base + "sslMode=hush": "sslMode wants",
-		base + "sslMode=REQUIRED": `dsn asks for "require"`, base + "ssl-ca=f": "allows plain text",
+		base + "sslMod=REQUIRED": "sslMod is unknown", base + "sslMode=hush": "sslMode must be",
+		base + "sslMode=REQUIRED": `dsn requires the stricter mode "require"`, base + "ssl-ca=f": "allows unencrypted connections",
 		base + "sslMode=REQUIRED&ssl-mode=DISABLED": "twice", base + "tlsVersions=TLSv1": "tlsVersions",
 		base + "trustStorePassword=hush": "trustStorePassword", base + "serverTimezone=Asia/Tokyo": "mapping.timeZone",
 		base + "allowPublicKeyRetrieval=false": "only with TLS", base + "password=a&hush": "number 2",
 		base + "user=u;password=hush": "percent", "mysql://db/d;password=hush": "percent",
 		"mysql://u:1/hush@db": "percent", "mysql://u:1/a?hush@db/d": "percent", "mysql://u:hush?@db/d": "percent",
-		"mysql://u:%hush@db/d": "percent", "mysql://u:hush@a,b/d": "several hosts", "mysql://db/d": "no user",
-		"jdbc:mysql:loadbalance://u:hush@db/d": "another kind", "u:hush@tcp(db)/d?useSSL=true": "useSSL",
-		base + "password=hush+a": "%2B", base + `ssl={"ca":"hush"}`: "ssl wants",
-		"u:hush@tcp(db)/d?tls=true": `dsn asks for "verify-full"`,
+		"mysql://u:%hush@db/d": "percent", "mysql://u:hush@a,b/d": "several hosts", "mysql://db/d": "does not specify a user",
+		"jdbc:mysql:loadbalance://u:hush@db/d": "unsupported URL scheme", "u:hush@tcp(db)/d?useSSL=true": "useSSL",
+		base + "password=hush+a": "%2B", base + `ssl={"ca":"hush"}`: "ssl supports only",
+		"u:hush@tcp(db)/d?tls=true": `dsn requires the stricter mode "verify-full"`,
 	} {
 		_, err := (&Settings{DSN: setting.Secret(dsn), SSLMode: "prefer"}).driverConfig(sinks.Env{})
 		if got := fmt.Sprint(err); !strings.Contains(got, want) || strings.Contains(got, "hush") {
@@ -91,7 +91,7 @@ func stockCertificate(t *testing.T, d *sqltest.DB) {
 		{"", "verify-ca", nil, "copy of ca.pem"},
 		{"", "", own, `set sslmode = "verify-ca"`},
 		{"sslMode=VERIFY_CA&tlsVersions=TLSv1.3&useCompression=true", "", own, "<nil>"},
-		{"sslMode=VERIFY_IDENTITY", "", own, "names no host"},
+		{"sslMode=VERIFY_IDENTITY", "", own, "contains no host name"},
 	} {
 		s := &Settings{
 			DSN:  setting.Secret("jdbc:mysql://" + d.Addr + "/" + d.Space + "?" + c.query),

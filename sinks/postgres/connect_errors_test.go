@@ -55,27 +55,27 @@ func TestAFailedConnectionGivesItsCauseFirst(t *testing.T) {
 	down := gone.Addr().String()
 	byName := strings.Replace(noDatabase, "127.0.0.1", "localhost", 1)
 
-	const missing, create = `: database "shop" does not exist (SQLSTATE 3D000)`, ". Create the database, or correct its name"
+	const missing, create = `: database "shop" does not exist (SQLSTATE 3D000)`, ". Create the database, or correct the database name"
 	for _, c := range []struct{ hosts, mode, want string }{
 		{noDatabase, "prefer", noDatabase + missing + create},
 		{noDatabase, "allow", noDatabase + missing + create},
 		{byName, "prefer", byName + missing + create},
-		{down + "," + noDatabase, "prefer", noDatabase + missing + "; nor to " + down + ": connection refused" + create},
-		{noDatabase, "require", noDatabase + ": the server offers no TLS. Give it a certificate, or lower sslmode"},
-		{wrongPassword, "prefer", wrongPassword + `: password authentication failed for user "u" (SQLSTATE 28P01). Check the user and the password`},
-		{noRule, "allow", noRule + ": no pg_hba.conf entry for host (SQLSTATE 28000). Allow the user in pg_hba.conf, or set the sslmode that it asks for"},
-		{down, "prefer", down + ": connection refused. Check the host and the port, and that the server runs"},
-		{hangsUp, "prefer", hangsUp + ": the server closed the connection. Check that the port is the database's, and see the server's log"},
-		{stranger, "prefer", stranger + ": the server does not answer as PostgreSQL does. Check the port"},
+		{down + "," + noDatabase, "prefer", noDatabase + missing + "; cannot connect to " + down + ": connection refused" + create},
+		{noDatabase, "require", noDatabase + ": the server does not support TLS. Configure a certificate on the server, or choose a less strict sslmode"},
+		{wrongPassword, "prefer", wrongPassword + `: password authentication failed for user "u" (SQLSTATE 28P01). Check the user name and password`},
+		{noRule, "allow", noRule + ": no pg_hba.conf entry for host (SQLSTATE 28000). Allow the user in pg_hba.conf, or set the sslmode that pg_hba.conf requires"},
+		{down, "prefer", down + ": connection refused. Check the host and port, and that the server is running"},
+		{hangsUp, "prefer", hangsUp + ": the server closed the connection. Check that the database listens on this port, and look for the reason in the server's log"},
+		{stranger, "prefer", stranger + ": the server's response is not valid in the PostgreSQL protocol. Check the port"},
 		// No resolver is asked for a name with an empty label.
-		{"db..shop", "prefer", "db..shop: no such host. Correct the host's name"},
+		{"db..shop", "prefer", "db..shop: no such host. Correct the host name"},
 	} {
 		s := &Settings{DSN: setting.Secret("postgres://u:hush@" + c.hosts + "/shop"), SSLMode: c.mode, Schema: defaultSchema, Target: sqltest.Raw()}
 		sink, err := s.New(sinks.Env{})
 		sqltest.Must(t, err)
 		_, err = sink.(sinks.Claimant).Claim(t.Context())
 		sqltest.Temporary(t, err)
-		if want := "no connection to " + c.want; !strings.HasSuffix(fmt.Sprint(err), want) {
+		if want := "cannot connect to " + c.want; !strings.HasSuffix(fmt.Sprint(err), want) {
 			t.Errorf("sslmode %s:\n got %v\nwant %s", c.mode, err, want)
 		}
 	}

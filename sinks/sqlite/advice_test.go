@@ -21,7 +21,7 @@ func TestErrorsGiveAdviceThatWorks(t *testing.T) {
 	}{
 		{
 			"another gateway's table", nil, func(id *sinks.Identity) { id.Gateway, id.LogID = "other", "another" },
-			"run in the database: DELETE FROM forebay_sinks WHERE target = 'pages'",
+			"run this in the database: DELETE FROM forebay_sinks WHERE target = 'pages'",
 			func(t *testing.T, path string) { run(t, path, `DELETE FROM forebay_sinks WHERE target = 'pages'`) }, "a|2",
 		},
 		{
@@ -31,11 +31,11 @@ func TestErrorsGiveAdviceThatWorks(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-			}, nil, "move it away", func(t *testing.T, path string) { rename(t, path, path+".bad", os.Rename) }, "a|1",
+			}, nil, "move it elsewhere", func(t *testing.T, path string) { rename(t, path, path+".bad", os.Rename) }, "a|1",
 		},
 		{
 			"no table", func(t *testing.T, path string) { run(t, path, `DROP TABLE pages`) }, nil,
-			"`forebay sinks resume pages --accept-missing` begins an empty one", func(*testing.T, string) {}, "a|1",
+			"`forebay sinks resume pages --accept-missing` to continue with an empty table", func(*testing.T, string) {}, "a|1",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

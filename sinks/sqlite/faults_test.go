@@ -55,19 +55,19 @@ func TestErrorsAreToldApart(t *testing.T) {
 		permanent bool
 		want      string
 	}{
-		{"no directory", func(*testing.T, string) {}, func(c *Config) { c.Path += "/no/such.db" }, false, "the database cannot be opened: the directory must be there"},
-		{"no database and create = false", func(*testing.T, string) {}, func(c *Config) { c.Create = false }, false, "there is no database at "},
+		{"no directory", func(*testing.T, string) {}, func(c *Config) { c.Path += "/no/such.db" }, false, "cannot open the database: its directory must exist"},
+		{"no database and create = false", func(*testing.T, string) {}, func(c *Config) { c.Create = false }, false, "x.db does not exist and create = false"},
 		{
 			"no table and create = false", func(t *testing.T, p string) { run(t, p, `CREATE TABLE x (y)`) }, func(c *Config) { c.Create = false }, true,
-			`there is no such table, and create = false: make it, as in: CREATE TABLE "pages" ("page" TEXT NOT NULL CHECK (typeof("page") IN ('text', 'null')), "score" INTEGER NOT NULL`,
+			`the table does not exist and create = false: create the table with a statement such as: CREATE TABLE "pages" ("page" TEXT NOT NULL CHECK (typeof("page") IN ('text', 'null')), "score" INTEGER NOT NULL`,
 		},
 		{
 			"other columns", func(t *testing.T, p string) { run(t, p, `CREATE TABLE pages (page PRIMARY KEY)`) }, nil, true,
-			"the table does not fit the sink, whose columns are page, score, n: table pages has no column named score",
+			"the table is incompatible with the sink, whose columns are page, score, n: table pages has no column named score",
 		},
 		{
 			"no unique key", func(t *testing.T, p string) { run(t, p, `CREATE TABLE pages (page, score, n)`) }, nil, true,
-			"the table does not fit the sink, whose columns are page, score, n: ON CONFLICT clause does not match any PRIMARY KEY or UNIQUE constraint",
+			"the table is incompatible with the sink, whose columns are page, score, n: ON CONFLICT clause does not match any PRIMARY KEY or UNIQUE constraint",
 		},
 		{"not a database", func(t *testing.T, p string) {
 			if err := os.WriteFile(p, []byte(strings.Repeat("not a database. ", 500)), 0o600); err != nil {
@@ -77,11 +77,11 @@ func TestErrorsAreToldApart(t *testing.T) {
 		{"newer ledger", func(t *testing.T, p string) {
 			open(t, newSink(t, totals(t, p)), identity(1, 1))
 			run(t, p, `UPDATE forebay_sinks SET format = 9`)
-		}, nil, true, "the ledger has format 9, which this version does not know"},
+		}, nil, true, "unsupported ledger format 9: use the version of Forebay that wrote the ledger"},
 		{"table gone", func(t *testing.T, p string) {
 			open(t, newSink(t, totals(t, p)), identity(1, 1))
 			run(t, p, `DROP TABLE pages`)
-		}, nil, false, "the table is gone"},
+		}, nil, false, "the table no longer exists"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			cfg := totals(t, dbPath(t))
@@ -203,8 +203,8 @@ func TestCorruptDatabaseIsPermanent(t *testing.T) {
 // A full disk or a read-only file is cured from outside. Then the same batch is applied.
 func TestFullAndReadOnlyAreTemporary(t *testing.T) {
 	for _, tc := range []struct{ pragma, want string }{
-		{"max_page_count = 1", "the disk is full, and the batch is tried again until there is room"},
-		{"query_only = 1", "the database is read-only: the gateway's user must be able to write the file and its directory"},
+		{"max_page_count = 1", "the disk is full; the batch will be retried until space is available"},
+		{"query_only = 1", "the database is read-only: the user that runs Forebay needs write permission on the file and its directory"},
 	} {
 		path := dbPath(t)
 		s := newSink(t, totals(t, path))

@@ -31,7 +31,7 @@ func TestNewTablesCheckTheirTypes(t *testing.T) {
 	})
 	open(t, s, identity(1, 1))
 	refused := deliver(t, s, batch(1, 1, lines(0, `[2.0,1,"b","007"]`, `[null,null,null,1.0]`, `[1.5,1,"",1]`, `["x",1,"",1]`, `[1,"x","",1]`, `[1,1,1,1]`)...))
-	for i, want := range []string{`or declare it "REAL" in types`, `"i" is INTEGER`, `"r" is REAL`, `"b" is BLOB`} {
+	for i, want := range []string{`or declare the column as "REAL" in types`, `"i" is INTEGER`, `"r" is REAL`, `"b" is BLOB`} {
 		if len(refused) != 4 || !strings.Contains(refused[i].Reason, want) {
 			t.Fatalf("refused %v, want %s in reason %d", refused, want, i)
 		}
@@ -49,7 +49,7 @@ func TestATotalNeverBecomesAFloatByOverflow(t *testing.T) {
 				s := newSink(t, scores(t, path, function, ""))
 				open(t, s, identity(1, 1))
 				refused := deliver(t, s, batch(1, 1, lines(0, "a|9223372036854775807", "a|1", "b|-9223372036854775808", "b|-1", "a|-1")...))
-				if len(refused) != 2 || !strings.Contains(refused[0].Reason, "does not fit 64 bits") {
+				if len(refused) != 2 || !strings.Contains(refused[0].Reason, "does not fit in 64 bits") {
 					t.Errorf("refused %v", refused)
 				}
 				expect(t, path, `SELECT * FROM pages ORDER BY 1`, "a|9223372036854775806|2\nb|-9223372036854775808|1")
@@ -100,9 +100,9 @@ func TestAnIntegerColumnIsWidenedForDecimals(t *testing.T) {
 
 func TestWhatIsNotWidened(t *testing.T) {
 	for _, tc := range []struct{ name, change, kind, want string }{
-		{"declared INTEGER", "", "INTEGER", `declare it "REAL" in types`},
-		{"altered by its user", `ALTER TABLE pages ADD COLUMN note TEXT DEFAULT 'x'`, "", "the sink cannot change that"},
-		{"a number would be rounded", `UPDATE pages SET score = 9007199254740993`, "", "the sink cannot change that"},
+		{"declared INTEGER", "", "INTEGER", `declare the column as "REAL" in types`},
+		{"altered by its user", `ALTER TABLE pages ADD COLUMN note TEXT DEFAULT 'x'`, "", "the sink cannot widen it"},
+		{"a number would be rounded", `UPDATE pages SET score = 9007199254740993`, "", "the sink cannot widen it"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			path := dbPath(t)
@@ -135,7 +135,7 @@ func TestWhatSQLiteQuotesIsPrivate(t *testing.T) {
 	})
 	open(t, s, identity(1, 1))
 	refused := deliver(t, s, batch(1, 1, lines(0, "a|hunter2|1", "a|hunter2-path|1", "trigger|hunter2|1", "b|hunter2|1", "c|hunter2-check|1", "d|x|hunter2")...))
-	for i, want := range []string{"fails on the row: ‹…›", "a trigger of the table refuses the row: ‹…›", "UNIQUE", "CHECK", "cannot store TEXT"} {
+	for i, want := range []string{"failed for the row: ‹…›", "a trigger on the table rejected the row: ‹…›", "UNIQUE", "CHECK", "cannot store TEXT"} {
 		if len(refused) != 5 {
 			t.Fatalf("refused %v", refused)
 		}

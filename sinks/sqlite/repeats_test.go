@@ -56,10 +56,10 @@ func TestTheRemovalFitsTheStoredTable(t *testing.T) {
 		ignores             bool
 	}{
 		"all of the origin": {columns: ", _topic text, _partition int, _offset int", want: `("_topic" = 'a' AND "_partition"`},
-		"no topic":          {columns: ", _partition int, _offset int", want: `("_partition"`, note: "No column holds the topic"},
+		"no topic":          {columns: ", _partition int, _offset int", want: `("_partition"`, note: "no column for the topic"},
 		"no origin":         {want: `DELETE FROM "t";`, note: "no columns for partition"},
 		"offsets as text":   {columns: ", _partition int, _offset text", want: `DELETE FROM "t";`, note: "as text"},
-		"ignoreDuplicates":  {ignores: true, note: "stay as they are"},
+		"ignoreDuplicates":  {ignores: true, note: "existing rows are not updated"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg := ofFields(t, dbPath(t), "t")

@@ -155,10 +155,10 @@ func TestForeignDestinationIsRefused(t *testing.T) {
 		change func(*sinks.Identity)
 		want   string
 	}{
-		{"gateway", func(id *sinks.Identity) { id.Gateway = "gw2" }, `gateway "gw", and this is gateway "gw2"`},
-		{"log", func(id *sinks.Identity) { id.LogID = "log-b" }, `log log-a, and this is log log-b (either another gateway named`},
-		{"sink", func(id *sinks.Identity) { id.Sink = "other" }, `sink "pages", and this is sink "other"`},
-		{"node", func(id *sinks.Identity) { id.Node = "n2" }, `node "n1", and this is node "n2" (set shared = true`},
+		{"gateway", func(id *sinks.Identity) { id.Gateway = "gw2" }, `gateway "gw", but this is gateway "gw2"`},
+		{"log", func(id *sinks.Identity) { id.LogID = "log-b" }, `log log-a, but this is log log-b (either another gateway named`},
+		{"sink", func(id *sinks.Identity) { id.Sink = "other" }, `sink "pages", but this is sink "other"`},
+		{"node", func(id *sinks.Identity) { id.Node = "n2" }, `node "n1", but this is node "n2" (set shared = true`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			id := identity(9, 2)
@@ -232,12 +232,12 @@ func TestRefusedRecordsAreSettledBeforeTheCommit(t *testing.T) {
 		got = append(got, fmt.Sprintf("%s/%d/%d %s", f.Topic, f.Partition, f.Offset, f.Reason))
 	}
 	want := []string{
-		`t/1/1 mapping column "score": json(…): no value at byte 0 (at character 1)`,
+		`t/1/1 mapping column "score": json(…): expected a value at byte 0 (at character 1)`,
 		`t/1/2 UNIQUE constraint failed: pages.page`,
 		`t/1/3 CHECK constraint failed: score < 100`,
 		`t/1/4 cannot store TEXT value in INTEGER column pages.score`,
-		`t/1/6 column "page" takes text and this is not valid UTF-8: declare it BLOB in types`,
-		`t/1/7 mapping column "score": json(…): an end too early at byte 0 (at character 1)`,
+		`t/1/6 column "page" stores text, but the value is not valid UTF-8: declare the column as BLOB in types`,
+		`t/1/7 mapping column "score": json(…): unexpected end of input at byte 0 (at character 1)`,
 	}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
@@ -372,23 +372,23 @@ func TestBadConfiguration(t *testing.T) {
 		want string
 	}{
 		{"nothing", Config{}, "path: is required\ntable: is required"},
-		{"memory", base(func(c *Config) { c.Path = ":memory:" }), `path: ":memory:": want the path of a file`},
-		{"own table", base(func(c *Config) { c.Table = "Forebay_ledger" }), `names that begin with forebay_`},
-		{"mode", base(func(c *Config) { c.Mode = "append" }), `mode: "append": want "insert", "upsert" or "accumulate"`},
+		{"memory", base(func(c *Config) { c.Path = ":memory:" }), `path: ":memory:" is not a valid file path`},
+		{"own table", base(func(c *Config) { c.Table = "Forebay_ledger" }), `names that start with forebay_`},
+		{"mode", base(func(c *Config) { c.Mode = "append" }), `mode: "append" is not a valid mode: expected "insert", "upsert" or "accumulate"`},
 		{"key missing", base(func(c *Config) { c.Mode = Upsert }), `key: is required with mode = "upsert"`},
-		{"key unknown", base(func(c *Config) { c.Mode, c.Key = Upsert, []string{"pgae"} }), `key[0]: "pgae" is no column of the mapping: there are page, score`},
-		{"key with insert", base(func(c *Config) { c.Key = []string{"page"} }), `key: has no meaning`},
-		{"update missing", base(func(c *Config) { c.Mode, c.Key = Accumulate, []string{"page"} }), `update: and mode = "accumulate" go together`},
-		{"type", base(func(c *Config) { c.Types = map[string]string{"page": "VARCHAR"} }), `types.page: "VARCHAR": want INTEGER, REAL, TEXT, BLOB or ANY`},
+		{"key unknown", base(func(c *Config) { c.Mode, c.Key = Upsert, []string{"pgae"} }), `key[0]: "pgae" is not a column of the mapping, whose columns are page, score`},
+		{"key with insert", base(func(c *Config) { c.Key = []string{"page"} }), `key: has no effect`},
+		{"update missing", base(func(c *Config) { c.Mode, c.Key = Accumulate, []string{"page"} }), `update: must be set if and only if mode = "accumulate"`},
+		{"type", base(func(c *Config) { c.Types = map[string]string{"page": "VARCHAR"} }), `types.page: "VARCHAR": expected INTEGER, REAL, TEXT, BLOB or ANY`},
 		{"update of key", base(func(c *Config) {
 			c.Mode, c.Key, c.Update = Accumulate, []string{"page"}, map[string]string{"page": "1"}
-		}), `update.page: changes "page", which is part of the key`},
+		}), `update.page: cannot change column "page", which is part of the key`},
 		{"second statement", base(func(c *Config) {
 			c.Mode, c.Key, c.Update = Accumulate, []string{"page"}, map[string]string{"score": "1); DROP TABLE t; --"}
-		}), `a ) too many`},
+		}), `unmatched closing parenthesis`},
 		{"parameter", base(func(c *Config) {
 			c.Mode, c.Key, c.Update = Accumulate, []string{"page"}, map[string]string{"score": "score + ?1"}
-		}), `parameters have no value here`},
+		}), `parameter placeholders (?) are not allowed`},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			_, err := New(tc.c)
@@ -438,11 +438,11 @@ func TestCheckFindsEverything(t *testing.T) {
 		Mapper: program(t, `page=split(value, "|")[0]`, `score=1`, `tag=2`),
 	})
 	want := `path: is required
-table: "sqlite_t": names that begin with forebay_ and sqlite_ are taken
-key[0]: "pgae" is no column of the mapping: there are page, score, tag
-types.page: "VARCHAR": want INTEGER, REAL, TEXT, BLOB or ANY
-update.sum: "sum" is no column of the mapping: there are page, score, tag
-update.sum: "1;": want one expression
+table: "sqlite_t": names that start with forebay_ or sqlite_ are reserved
+key[0]: "pgae" is not a column of the mapping, whose columns are page, score, tag
+types.page: "VARCHAR": expected INTEGER, REAL, TEXT, BLOB or ANY
+update.sum: "sum" is not a column of the mapping, whose columns are page, score, tag
+update.sum: "1;": expected a single expression
 update.score: "score + excluded.scroe": no such column: excluded.scroe
 update.tag: "nofn(tag)": no such function: nofn`
 	if err == nil || err.Error() != want {
@@ -453,7 +453,7 @@ update.tag: "nofn(tag)": no such function: nofn`
 		Update: map[string]string{"score": "score + excluded.scroe", "tag": "nofn(tag)"},
 		Mapper: program(t, `page=split(value, "|")[0]`, `score=1`, `tag=2`),
 	})
-	want = `key[0]: "pgae" is no column of the mapping: there are page, score, tag
+	want = `key[0]: "pgae" is not a column of the mapping, whose columns are page, score, tag
 update.score: "score + excluded.scroe": no such column: excluded.scroe
 update.tag: "nofn(tag)": no such function: nofn`
 	if err == nil || err.Error() != want {

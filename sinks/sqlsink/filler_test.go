@@ -27,10 +27,10 @@ func TestFillingARowAllocatesNothing(t *testing.T) {
 
 func TestVersionAndIgnoreDuplicatesNeedAnUpsert(t *testing.T) {
 	for want, target := range map[string]Target{
-		`version: goes with`:          {Mode: Insert, Version: "v"},
-		`ignoreDuplicates: goes with`: {Mode: Insert, IgnoreDuplicates: true},
-		`choose one`:                  {Mode: Upsert, Version: "v", IgnoreDuplicates: true},
-		`part of the key`:             {Mode: Upsert, Version: "v", Key: []string{"V"}},
+		`version: requires mode = "upsert"`:          {Mode: Insert, Version: "v"},
+		`ignoreDuplicates: requires mode = "upsert"`: {Mode: Insert, IgnoreDuplicates: true},
+		`remove one of the two settings`:             {Mode: Upsert, Version: "v", IgnoreDuplicates: true},
+		`part of the key`:                            {Mode: Upsert, Version: "v", Key: []string{"V"}},
 	} {
 		if errs := target.checkMode(true); len(errs) != 1 || !strings.Contains(errs[0].Error(), want) {
 			t.Errorf("got %v, want %q", errs, want)

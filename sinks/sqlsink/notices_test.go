@@ -15,7 +15,7 @@ func TestNoNoticeIsDroppedInSilence(t *testing.T) {
 		last           string
 	}{
 		{64, 64, "refuses"},
-		{70, 70, "only in the node's log: 6"},
+		{70, 70, "only in the node's log output: 6"},
 		{2000, 1025, "neither shown nor logged"},
 	} {
 		for n := range c.tables {

@@ -236,10 +236,10 @@ func (d *DB) example(t *testing.T, file, name, table string) sinks.Sink {
 	return Open(t, d.Sink(t, target, columns...), 1, 1)
 }
 
-// examples runs the example on the kind's documentation page. It also runs the manual's sink
+// examples runs the example on the kind's reference page. It also runs the manual's sink
 // "popularity", and checks its top ten.
 func examples(t *testing.T, d *DB) {
-	Deliver(t, d.example(t, "docs/sinks/"+d.Kind.Name+".md", "pages", d.Kind.Name), 1, 1, Lines("a|1", "a|2"))
+	Deliver(t, d.example(t, "docs/reference/sinks/"+d.Kind.Name+".md", "pages", d.Kind.Name), 1, 1, Lines("a|1", "a|2"))
 	d.Expect(t, "SELECT * FROM pages", "a|3")
 
 	sink := d.example(t, "docs/totals.md", "popularity", "sqlite")

@@ -134,10 +134,10 @@ func (c FieldCases) lastingResets(t *testing.T) {
 	target.Preserve = []string{"typo"}
 	l := c.leaders(t, target, ofJSON())
 	l.deliver(Lines(`{"id":1,"a":1,"b":1}`)...)
-	l.restartWarns(`["c" "d"]`, `["typo"]`)
+	l.restartWarns(`["typo"]`, `["c" "d"]`)
 	l.deliver(Lines(`{"id":1,"a":1,"c":1,"d":1}`)...)
-	l.restartWarns(`["b" "c" "d"]`, `["typo"]`)
-	l.alterWarns([]string{"ALTER TABLE reset DROP COLUMN d"}, `["b" "c"]`, `["typo"]`)
+	l.restartWarns(`["typo"]`, `["b" "c" "d"]`)
+	l.alterWarns([]string{"ALTER TABLE reset DROP COLUMN d"}, `["typo"]`, `["b" "c"]`)
 
 	l.target.Preserve = []string{"c"}
 	l.restartWarns(`["b"]`)
@@ -150,7 +150,7 @@ func (c FieldCases) lastingResets(t *testing.T) {
 }
 
 func (c FieldCases) lastingKeys(t *testing.T) {
-	const otherKey, longerKey = "another key than its events", "key has more columns"
+	const otherKey, longerKey = "a different key than its events", "key has more columns"
 	c.DB.Exec(t, "CREATE TABLE rekeyed (id int, region int PRIMARY KEY)")
 	target := upsertInto("rekeyed")
 	target.Absent = sqlsink.Keep
@@ -178,7 +178,7 @@ func (c FieldCases) lastingTypes(t *testing.T) {
 	target.Absent = sqlsink.Keep
 	l := c.leaders(t, target, ofEvents())
 	l.deliver(inserted(1, intColumn("id", 1), textColumn("a", "secret")), inserted(1, intColumn("id", 1), textColumn("b", "007")))
-	l.restartWarns(`refuses records: column "a"`, `refuses records: column "b"`)
+	l.restartWarns(`records to be refused: column "a"`, `records to be refused: column "b"`)
 	l.expectNotes("secret", 0)
 	l.alterWarns(retyped("mistyped", "a", "text"), `column "b"`)
 	l.restartWarns(`column "b"`)
@@ -191,7 +191,7 @@ func (c FieldCases) lastingNarrow(t *testing.T) {
 	if !c.isFile() && c.DB.Kind.Name != "postgres" {
 		t.Skip("a view does not keep this database from changing a column")
 	}
-	const narrow = `narrower than its source in column "v"`
+	const narrow = `narrower type than its source in column "v"`
 	target := copyOf("pinned")
 	target.Absent = sqlsink.Keep
 	l := c.leaders(t, target, ofEvents())
@@ -210,7 +210,7 @@ func (c FieldCases) lastingNarrow(t *testing.T) {
 func (c FieldCases) lastingMisfit(t *testing.T) {
 	l := c.leaders(t, copyOf("keyless_{topic}"), ofEvents())
 	l.deliver(inserted(0, intColumn("id", 1)))
-	l.restartWarns(`"keyless_t" refuses records: a new table needs a key`)
+	l.restartWarns(`"keyless_t" is causing records to be refused: a new table needs a key`)
 	c.DB.Exec(t, "CREATE TABLE keyless_t (id int PRIMARY KEY)")
 	l.restartWarns()
 }

@@ -91,7 +91,7 @@ func (c FieldCases) changes(t *testing.T) {
 	target := sqlsink.Target{Table: "copy_{topic}", Mode: sqlsink.Upsert, Create: true}
 	sink := Open(t, c.sink(t, target, source), 1, 1)
 	Deliver(t, sink, 1, 1, changeEvents(true, "d"))
-	refusesUnlessDropped(t, sink, 2, changeEvents(false, "c"), "the table must exist")
+	refusesUnlessDropped(t, sink, 2, changeEvents(false, "c"), "cannot create the table automatically")
 	Deliver(t, sink, 1, 3, changeEvents(true, "ccud"))
 	noticesHave(t, sink)
 	c.DB.Expect(t, "SELECT * FROM copy_t", "0|7|2|t|0|2")

@@ -23,7 +23,7 @@ func noticesHave(t *testing.T, sink sinks.Sink, parts ...string) {
 func (c FieldCases) unstored(t *testing.T) {
 	target := insertInto("lossy")
 	sink := c.oneByOne(t, target, ofJSON(), Lines(`{"id":1}`, `{"id":2,"_id":0,"shipTo":"x","coupon":"y","none":null}`, `{"id":3}`))
-	noticesHave(t, sink, `for "_id", "coupon", "shipTo", whose`)
+	noticesHave(t, sink, `for "_id", "coupon", "shipTo", so those values are not stored`)
 
 	// Neither a refused record nor a batch that was rolled back has lost anything.
 	Deliver(t, sink, 3, 4, Lines(`{"id":"x","refused":1}`), 0)
@@ -34,7 +34,7 @@ func (c FieldCases) unstored(t *testing.T) {
 	sink = Open(t, c.sink(t, target, ofJSON()), 4, 5)
 	c.DB.Exec(t, "ALTER TABLE lossy ADD COLUMN ship_to text", "ALTER TABLE lossy ADD COLUMN other text")
 	Must(t, sink.(sinks.Watcher).Watch(t.Context()))
-	noticesHave(t, sink, `for "_id", "coupon", whose`)
+	noticesHave(t, sink, `for "_id", "coupon", so those values are not stored`)
 	if n := Open(t, c.sink(t, target, ofJSON()), 5, 5).(sinks.UnstoredCounter).UnstoredFields(); n != 2 {
 		t.Errorf("%d unstored fields after a restart", n)
 	}

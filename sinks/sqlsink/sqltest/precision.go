@@ -119,11 +119,11 @@ func (c FieldCases) roundsAndWarns(t *testing.T) {
 }
 
 func (c FieldCases) precisionSettings(t *testing.T) {
-	const refuses = `refuses records: column "seen"`
+	const refuses = `records to be refused: column "seen"`
 	target, rounded := c.coarseTable(t, "chosen_loss")
 	target.PrecisionLoss = "refuse"
 	l := c.leaders(t, target, ofEvents())
-	l.refuses(fineRow(1), "cannot hold the source's value")
+	l.refuses(fineRow(1), "cannot store the source value")
 	l.restartWarns(refuses)
 
 	l.target.PrecisionLoss = ""
@@ -135,7 +135,7 @@ func (c FieldCases) precisionSettings(t *testing.T) {
 	l.restartWarns()
 	l.accepts(fineRow(1))
 	l.restartWarns()
-	l.refuses(inserted(1, intColumn("id", 1), textColumn("price", "007")), "cannot hold the source's value")
+	l.refuses(inserted(1, intColumn("id", 1), textColumn("price", "007")), "cannot store the source value")
 }
 
 func (c FieldCases) precisionWithAddColumns(t *testing.T) {
@@ -181,11 +181,11 @@ func (c FieldCases) otherCoarseTypes(t *testing.T) {
 		l.accepts(inserted(1, intColumn("id", 1), sourceColumn{"v", v.schema, v.exact}))
 		l.restartWarns()
 		l.accepts(finer)
-		l.restartWarns(`coarser than their source: ["v"]`)
+		l.restartWarns(`less precise than their source: ["v"]`)
 
 		l.target.PrecisionLoss = "refuse"
 		l.restartWarns()
-		l.refuses(finer, "cannot hold the source's value")
+		l.refuses(finer, "cannot store the source value")
 		l.target.PrecisionLoss = "round"
 		l.restartWarns()
 		l.accepts(finer)
@@ -213,7 +213,7 @@ func (c FieldCases) growingArrays(t *testing.T) {
 func (c FieldCases) timeAsNumber(t *testing.T) {
 	c.DB.Exec(t, "CREATE TABLE time_as_number (id int PRIMARY KEY, seen bigint)")
 	l := c.leaders(t, upsertInto("time_as_number"), ofEvents())
-	l.refuses(inserted(1, intColumn("id", 1), timeColumn("seen", 0)), "give the column a unit")
+	l.refuses(inserted(1, intColumn("id", 1), timeColumn("seen", 0)), "set a unit in mapping.columns")
 }
 
 func (c FieldCases) coarseKey(t *testing.T) {

@@ -69,7 +69,7 @@ func (c FieldCases) spellings(t *testing.T) {
 
 // splitFields follows both remedies that the warning about two spellings offers.
 func (c FieldCases) splitFields(t *testing.T) {
-	const warning = `field "ship_to" in column "ship_to", and its other spelling "shipTo" in column "shipTo"`
+	const warning = `field "ship_to" in column "ship_to", and the differently spelled field "shipTo" in column "shipTo"`
 	target := growing("split")
 	sink := c.oneByOne(t, target, ofJSON(), Lines(`{"id":1,"_id":1,"ship_to":1}`, `{"id":2,"shipTo":2}`))
 	noticesHave(t, sink, warning)

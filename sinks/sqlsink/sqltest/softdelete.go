@@ -214,7 +214,7 @@ func (c FieldCases) softSwitched(t *testing.T) {
 	off := on
 	off.SoftDelete = ""
 	Deliver(t, Open(t, c.sink(t, off, ofJSON()), 1, 1), 1, 1, Lines(`{"id":1,"n":1}`, `{"id":2,"n":2}`))
-	c.failsToFit(t, on, 2, `"deleted" of softDelete does not exist`)
+	c.failsToFit(t, on, 2, `softDelete column "deleted" does not exist`)
 	on.AddColumns = true
 	sink := Open(t, c.sink(t, on, ofJSON()), 2, 2)
 	Deliver(t, sink, 2, 2, withTombstones("-2"))
@@ -224,7 +224,7 @@ func (c FieldCases) softSwitched(t *testing.T) {
 	c.failsToFit(t, off, 4, "marks soft-deleted rows")
 
 	c.DB.Exec(t, "CREATE TABLE soft_text (id int PRIMARY KEY, deleted text)")
-	c.failsToFit(t, softlyInto("soft_text"), 1, "name a boolean column")
+	c.failsToFit(t, softlyInto("soft_text"), 1, "choose a boolean column")
 }
 
 // softNamesake has records with a field of the flag's name.
@@ -234,23 +234,23 @@ func (c FieldCases) softNamesake(t *testing.T) {
 	c.DB.Expect(t, "SELECT deleted_, "+flagSQL+" FROM own_column ORDER BY id", "7|live NULL|live")
 
 	c.DB.Exec(t, "CREATE TABLE no_column (id int PRIMARY KEY, deleted boolean)")
-	reasonsHave(t, Deliver(t, Open(t, c.sink(t, softlyInto("no_column"), ofJSON()), 1, 1), 1, 1, recs, 0), "also the flag of softDelete")
+	reasonsHave(t, Deliver(t, Open(t, c.sink(t, softlyInto("no_column"), ofJSON()), 1, 1), 1, 1, recs, 0), "same name as the softDelete column")
 
 	target := softlyInto("was_field")
 	target.SoftDelete, target.AddColumns = "", true
 	Deliver(t, Open(t, c.sink(t, target, ofJSON()), 1, 1), 1, 1, recs)
 	target.SoftDelete = "deleted"
-	c.failsToFit(t, target, 2, "stores a field")
+	c.failsToFit(t, target, 2, "already stores a record field")
 }
 
 func (c FieldCases) softSettings(t *testing.T) {
 	program, err := mapping.Compile(ofJSON(mapping.Column{Name: "is_gone"}))
 	Must(t, err)
 	for want, change := range map[string]func(*sqlsink.Target){
-		"ignoreDuplicates prevents": func(t *sqlsink.Target) { t.IgnoreDuplicates = true },
-		`names "isGone"`:            func(t *sqlsink.Target) { t.SoftDelete = "isGone" },
-		`names "deleted"`:           func(t *sqlsink.Target) { t.Preserve = []string{"deleted"} },
-		"cannot be the name":        func(t *sqlsink.Target) { t.SoftDelete = "_offset" },
+		"combined with ignoreDuplicates": func(t *sqlsink.Target) { t.IgnoreDuplicates = true },
+		`cannot be column "isGone"`:      func(t *sqlsink.Target) { t.SoftDelete = "isGone" },
+		`cannot be column "deleted"`:     func(t *sqlsink.Target) { t.Preserve = []string{"deleted"} },
+		"is not a valid name":            func(t *sqlsink.Target) { t.SoftDelete = "_offset" },
 	} {
 		target := softlyInto("unmade")
 		change(&target)

@@ -77,7 +77,9 @@ func (c FieldCases) database(t *testing.T) {
 
 	f := c.feed(t, copyOf("db_{source.table}"), ofEvents())
 	refused := f.deliver(t, recs, 30)
-	noticesHave(t, f.sink, `"db_no_key" refuses records: a new table needs a key`, `"db_wider_key" refuses records: the event's key`)
+	noticesHave(t, f.sink,
+		`"db_no_key" is causing records to be refused: a new table needs a key`,
+		`"db_wider_key" is causing records to be refused: the event's key`)
 	for _, r := range refused {
 		if !strings.HasSuffix(r.Topic, "_key") {
 			t.Errorf("refused %v", r)
@@ -144,7 +146,7 @@ func (c FieldCases) eventKeys(t *testing.T) {
 	target.Key = []string{"region"}
 	f = c.feed(t, target, ofEvents())
 	f.deliver(t, events[:2], 2)
-	noticesHave(t, f.sink, "another key than its events")
+	noticesHave(t, f.sink, "a different key than its events")
 
 	target = copyOf("renamed_key")
 	target.Key = []string{"number"}
