@@ -72,7 +72,7 @@ func TestCheckNamesEveryProblem(t *testing.T) {
 	destination, err := s.Check(t.Context(), compiled(t, mappingOf("page", "key", "partition", "topic", "header.a", "1")))
 	var got []string
 	sinks.EachSetting(err, func(key string, reason error) { got = append(got, key+" "+reason.Error()) })
-	if len(got) != 3 || !strings.Contains(got[0], `"page" is none of`) || !strings.Contains(got[1], "want int") || !strings.HasPrefix(got[2], "tls") {
+	if len(got) != 3 || !strings.Contains(got[0], `"page" is not supported`) || !strings.Contains(got[1], "expected int") || !strings.HasPrefix(got[2], "tls") {
 		t.Errorf("the problems are %q", got)
 	}
 	if want := "kafka://a:1,b:1/forebay-clean"; destination != want {
@@ -99,12 +99,12 @@ func TestPreviewShowsWhatTheColumnsDo(t *testing.T) {
 		{[]string{"header.a", "1.5", "header.b", "nil", "header.c", "true"}, `"headers":[["a","1.5"],["c","true"]]}`},
 		{[]string{"headers", `toJSON(filter(headers, #[0] == "b"))`}, `"headers":[["b",null]]}`},
 		{[]string{"headers", `toJSON({"y": topic, "x": ""})`}, `"headers":[["x",""],["y","in"]]}`},
-		{[]string{"headers", "value"}, `refused: column "headers" gives ‹…›, want JSON`},
+		{[]string{"headers", "value"}, `refused: column "headers" returned ‹…›, expected JSON`},
 		{[]string{"headers", `"[[\"a\"]]"`}, `refused: column "headers"`},
-		{[]string{"topic", "value"}, `refused: column "topic" gives ‹…›`},
+		{[]string{"topic", "value"}, `refused: column "topic" returned ‹…›`},
 		{[]string{"partition", "value"}, `refused: column "partition"`},
 		{[]string{"timestamp", "value"}, `refused: column "timestamp"`},
-		{[]string{"timestamp", "-2"}, `refused: its timestamp ‹…› lies outside`},
+		{[]string{"timestamp", "-2"}, `refused: the record's timestamp ‹…› is outside`},
 	} {
 		cfg := defaults()
 		cfg.Brokers, cfg.Topic = []string{"never-asked:1"}, "out"

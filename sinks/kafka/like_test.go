@@ -102,10 +102,10 @@ func TestEachTopicIsMadeLikeItsSource(t *testing.T) {
 	}
 	awaitNotice(t, s, "")
 	sources[0].Partitions = 4
-	awaitNotice(t, s, `has 3 partitions, and its source "table" has 4`)
+	awaitNotice(t, s, `has 3 partitions, but its source "table" has 4`)
 	sources[0].Partitions = 3
 	deliver(t, s, 2, recordOf("long", 0, 0))
-	awaitNotice(t, s, `"events" keeps records for 1h0m0s, and its source "long" for ever`)
+	awaitNotice(t, s, `"events" retains records for 1h0m0s, but its source "long" retains them for an unlimited time`)
 }
 
 func TestANewCopyOfACompactedTopicSuggestsLike(t *testing.T) {
@@ -138,7 +138,7 @@ func TestKeptPartitionsAreMade(t *testing.T) {
 		c.holds(t, cfg.Topic, recs)
 		if c.fake != nil {
 			c.fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.CreatePartitions}, Err: kerr.TopicAuthorizationFailed})
-			refusedAre(t, deliver(t, s, 3, recordOf("in", 13, 0)), map[int64]string{0: "allow Alter"})
+			refusedAre(t, deliver(t, s, 3, recordOf("in", 13, 0)), map[int64]string{0: "grant Alter"})
 			refusedAre(t, deliver(t, s, 4, recordOf("gone", 13, 0)), nil)
 		}
 	})
@@ -175,7 +175,7 @@ func TestRecordsOlderThanTheRetention(t *testing.T) {
 	awaitNotice(t, s, "")
 	deliver(t, s, 2, recordOf("in", 0, 30*day))
 	deliver(t, s, 3, recordOf("in", 0, 0))
-	awaitNotice(t, s, "keeps records for 7 days")
+	awaitNotice(t, s, "retains records for 7 days")
 	_, err := c.admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: retentionMs, Value: kmsg.StringPtr("-1")}}, s.cfg.Topic)
 	check(t, err)
 	awaitNotice(t, s, "")

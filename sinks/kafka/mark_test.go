@@ -32,7 +32,7 @@ func TestTheFormatOfTheMark(t *testing.T) {
 		if o, _ := c.offset(t, topic); o.At != 42 || o.Metadata != want {
 			t.Errorf("the mark is %d %s, want 42 %s", o.At, o.Metadata, want)
 		}
-		for metadata, words := range map[string]string{"": "no sink wrote", `{"format":2}`: "format 2"} {
+		for metadata, words := range map[string]string{"": "not written by a Forebay sink", `{"format":2}`: "format 2"} {
 			c.setOffset(t, kadm.Offset{Topic: topic, At: 7, LeaderEpoch: -1, Metadata: metadata})
 			err := made(t, c.settings(topic)).Open(t.Context(), sinktest.Identity(4, 43))
 			if !sinks.IsPermanent(err) || !strings.Contains(err.Error(), words) {

@@ -70,7 +70,7 @@ func TestRefusedPositionsDoNotStopDeliveries(t *testing.T) {
 			deliverWith(t, s, 2, threeParts())
 			c.holds(t, cfg.Topic, sinktest.Records(1, 1), sinktest.Records(2, 1))
 			hasMarks(t, cfg, sinks.Mark{Term: 1, Next: 3})
-			if strings.Count(log.String(), "without storing its positions") != 1 {
+			if strings.Count(log.String(), "failed to store the sink's positions") != 1 {
 				t.Errorf("want one warning, got %s", &log)
 			}
 			refusing.Remove()

@@ -24,7 +24,7 @@ func TestTheMessagesOfARecordAreRefusedTogether(t *testing.T) {
 	for i, value := range []string{`[{"k":"lost"},{"p":9}]`, `[]`, `[{"k":1.50},{"k":"b"}]`} {
 		recs[i].Value = []byte(value)
 	}
-	refusedAre(t, deliver(t, opened(t, s), 1, recs), map[int64]string{0: "the item at index 1"})
+	refusedAre(t, deliver(t, opened(t, s), 1, recs), map[int64]string{0: "item at index 1"})
 	got := ""
 	for _, r := range c.committed(t, topic) {
 		got += fmt.Sprintf("%s %s %d %s;", r.Key, r.Value, r.Timestamp.UnixMilli(), r.Headers)

@@ -105,7 +105,7 @@ func TestTopicByExpression(t *testing.T) {
 		}
 		s := opened(t, made(t, c.settings(own), "topic", "key"))
 		refused := deliver(t, s, 1, recs)
-		refusedAre(t, refused, map[int64]string{2: "does not exist", 3: "the name of a topic", 4: "does not exist"})
+		refusedAre(t, refused, map[int64]string{2: "does not exist", 3: "expected a topic name", 4: "does not exist"})
 		if reason := record.Redact(refused[0].Reason); strings.Contains(reason, missing) {
 			t.Errorf("the reason %q shows a part of the record", reason)
 		}
@@ -274,7 +274,7 @@ func TestAMissingPermissionRefusesNoRecord(t *testing.T) {
 	c.fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.TopicAuthorizationFailed})
 	err := s.Deliver(t.Context(), sinktest.NewBatch(1, 1, recs), sinktest.Accept)
 	temporary(t, err)
-	if !strings.Contains(err.Error(), "the sink needs Write") || !strings.Contains(err.Error(), "Create") {
+	if !strings.Contains(err.Error(), "the sink needs the permissions Write") || !strings.Contains(err.Error(), "Create") {
 		t.Errorf("got %v, want the permissions to be named", err)
 	}
 	refusedAre(t, deliver(t, s, 1, recs), nil)
@@ -290,7 +290,7 @@ func TestATopicThatTheBrokersDenyRefusesItsRecords(t *testing.T) {
 		kfake.Fault{Topic: "hidden", Err: kerr.TopicAuthorizationFailed, Count: -1},
 		kfake.Fault{Keys: []kmsg.Key{kmsg.CreateTopics}, Topic: "forbidden", Err: kerr.PolicyViolation, Count: -1},
 	)
-	refusedAre(t, deliver(t, opened(t, made(t, cfg, "topic", "key")), 1, recs), map[int64]string{0: "no permission", 1: "a policy"})
+	refusedAre(t, deliver(t, opened(t, made(t, cfg, "topic", "key")), 1, recs), map[int64]string{0: "no permission", 1: "a broker policy"})
 	c.holds(t, cfg.Topic, recs[2:])
 }
 

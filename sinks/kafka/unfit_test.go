@@ -42,7 +42,7 @@ func TestTooFewBrokersAreNamed(t *testing.T) {
 
 	c.fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeConfigs}, Err: kerr.ClusterAuthorizationFailed, Count: -1})
 	check(t, p.tooFewBrokers(t.Context(), p.name, false))
-	if err := p.tooFewBrokers(t.Context(), p.name, true); err == nil || !strings.Contains(err.Error(), "may have Kafka's defaults") {
+	if err := p.tooFewBrokers(t.Context(), p.name, true); err == nil || !strings.Contains(err.Error(), "may be using Kafka's defaults") {
 		t.Errorf("with hidden settings: got %v", err)
 	}
 }

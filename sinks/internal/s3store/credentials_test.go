@@ -61,11 +61,11 @@ func TestCredentials(t *testing.T) {
 			t.Errorf("got the key %q and %v, want %q", got.AccessKeyID, err, want)
 		}
 	}
-	gives("there are no credentials")
+	gives("no AWS credentials found")
 	gives("instance", "AWS_EC2_METADATA_DISABLED", "")
 	gives("container", "AWS_CONTAINER_CREDENTIALS_FULL_URI", server.URL+"/container", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", token)
 	gives("default", "AWS_SHARED_CREDENTIALS_FILE", profiles)
-	gives(`getting the credentials of profile "missing"`, "AWS_PROFILE", "missing")
+	gives(`retrieving credentials for profile "missing"`, "AWS_PROFILE", "missing")
 	gives("AssumeRoleWithWebIdentity", "AWS_WEB_IDENTITY_TOKEN_FILE", token, "AWS_ROLE_ARN", "arn:aws:iam::1:role/web")
 	gives("environment", "AWS_ACCESS_KEY_ID", "environment", "AWS_SECRET_ACCESS_KEY", "s")
 	s.Profile = "named"
@@ -91,8 +91,8 @@ func TestTheChainOfTheSDK(t *testing.T) {
 	withMock(t, "[profile base]\naws_access_key_id = base\naws_secret_access_key = s\n"+
 		"[profile role]\nsource_profile = base\nexternal_id = external\nrole_arn = "+role+"\n")
 	for a, want := range map[Access]string{
-		{}:                                 "the AWS SDK gets no credentials",
-		{Profile: "missing"}:               "reading the configuration",
+		{}:                                 "the AWS SDK could not obtain credentials",
+		{Profile: "missing"}:               "cannot load the AWS SDK configuration",
 		{Profile: "base"}:                  "base",
 		{Profile: "role"}:                  "AssumeRole",
 		{AccessKey: "own", SecretKey: "s"}: "own",

@@ -84,9 +84,9 @@ func logins(t *testing.T, addr string) {
 		cloudtest.Deliver(t, cloudtest.Open(t, s), formattest.Large(1, 1, 1))
 	}
 	for says, change := range map[string]func(*Settings){
-		"the container does not exist":    func(s *Settings) { s.Container = "other" },
-		"does not accept the credentials": func(s *Settings) { s.AccountKey = "d3Jvbmc=" },
-		"may not do this":                 func(s *Settings) { s.AccountKey, s.SASToken = "", setting.Secret(sas("rl")) },
+		"the container does not exist": func(s *Settings) { s.Container = "other" },
+		"rejected the credentials":     func(s *Settings) { s.AccountKey = "d3Jvbmc=" },
+		"access denied":                func(s *Settings) { s.AccountKey, s.SASToken = "", setting.Secret(sas("rl")) },
 	} {
 		s := settingsAt(addr)
 		change(s)
@@ -105,7 +105,7 @@ func vended(t *testing.T, addr string) {
 		return s
 	}
 	s := open(Access{})
-	cloudtest.Says(t, s.PutIfAbsent(t.Context(), "a", nil), "may not do this")
+	cloudtest.Says(t, s.PutIfAbsent(t.Context(), "a", nil), "access denied")
 	must(t, open(Access{AccountKey: testserver.AzureKey}).PutIfAbsent(t.Context(), "a", nil))
 	given["adls.sas-token."+host] = sas("rwdl")
 	must(t, s.PutIfAbsent(t.Context(), "b", nil))

@@ -76,7 +76,7 @@ func TestIdentities(t *testing.T) {
 	_, err := authorize("https", Access{TenantID: "tenant", ClientID: "app", ClientSecret: "wrong"})
 	cloudtest.Says(t, err, "invalid_client")
 	_, err = authorize("http", Access{})
-	cloudtest.Says(t, err, "needs an endpoint with https")
+	cloudtest.Says(t, err, "requires an https endpoint")
 }
 
 func TestASignatureIsRereadAndNeverShown(t *testing.T) {

@@ -64,10 +64,10 @@ func (d *database) addsWithinLimits(t *testing.T) {
 	sink := bulktest.Open(t, s, fields())
 	odd := `{"n":1,"":1,"a":1,"a.null":2,"_row_exists":3,"_part":4,"` + "`'" + `\\\n":5,"x.y":6,"x":7}`
 	bulktest.Deliver(t, sink, bulktest.Batch(1, odd), nil)
-	warns(t, sink, "are not stored")
+	warns(t, sink, "are not being stored")
 	d.holds(t, s, "1 1 2 3 4 5 6 7")
 
-	bulktest.Waits(t, bulktest.Open(t, s, unwrapped()), batchOf(2, change(0, "c", 1, `"day":20513`)), `column "day" must exist`)
+	bulktest.Waits(t, bulktest.Open(t, s, unwrapped()), batchOf(2, change(0, "c", 1, `"day":20513`)), `cannot add column "day" automatically`)
 	b := bulktest.Batch(2, `{"z":1}`)
 	s.User, s.Password = "writer", "secret"
 	bulktest.Waits(t, bulktest.Open(t, s, fields()), b, "grant ALTER ADD COLUMN")

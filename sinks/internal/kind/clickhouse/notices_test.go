@@ -50,7 +50,7 @@ func (d *database) savedNotices(t *testing.T) {
 }
 
 func (d *database) savedKeyNotice(t *testing.T) {
-	const words = "not the events' key (n)"
+	const words = "differs from the events' key (n)"
 	s := d.create(t, "n UInt8, v UInt8"+marks, byVersion+"(n, v)"+window)
 	narrowKey := change(0, "c", 1, `"v":1`)
 	sink := bulktest.Open(t, s, unwrapped())
@@ -86,7 +86,7 @@ func (d *database) savedVersionNotice(t *testing.T) {
 const (
 	zonedColumns = "n UInt8, at DateTime('Asia/Tokyo')"
 	withoutZone  = `{"n":1,"at":"2026-03-01 10:00:00"}`
-	zoneWords    = "without a zone"
+	zoneWords    = "without a time zone"
 )
 
 func (d *database) savedZoneNotice(t *testing.T) {
@@ -111,7 +111,7 @@ func (d *database) savedColumnNotices(t *testing.T) {
 	bulktest.Deliver(t, bulktest.Open(t, s, fields()), b, bulktest.Refused{1: `column "a"`})
 	restarted := bulktest.Open(t, s, fields())
 	warnsOnce(t, restarted, "too narrow", `"a"`)
-	warnsOnce(t, restarted, "not stored")
+	warnsOnce(t, restarted, "not being stored")
 
 	d.sql(t, "ALTER TABLE %s DROP INDEX i", s.Table)
 	restarted = bulktest.Open(t, s, withRest())

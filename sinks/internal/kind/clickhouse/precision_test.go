@@ -17,7 +17,7 @@ func (d *database) coarserColumns(t *testing.T) {
 	d.holds(t, s, "1 2026-03-01 10:00:00 0.33333334")
 
 	s = d.create(t, "n Int32, price Decimal(10, 2)", plain)
-	bulktest.Deliver(t, bulktest.Open(t, s, unwrapped()), bulktest.Batch(1, event), bulktest.Refused{0: "more than 2 digits after the point"})
+	bulktest.Deliver(t, bulktest.Open(t, s, unwrapped()), bulktest.Batch(1, event), bulktest.Refused{0: "more than 2 decimal places"})
 }
 
 func (d *database) overflows(t *testing.T) {

@@ -128,13 +128,13 @@ func (d *database) auditFloats(t *testing.T) {
 func (d *database) auditOrigin(t *testing.T) {
 	for _, added := range []string{"_offset Int64", "_offset Nullable(Int64)"} {
 		table := deliver(t, d.create(t, "n UInt8, _partition Int32", plain), fields(), `{"n":1}`, `{"n":2}`)
-		table.finds("!do not name their records")
+		table.finds("!do not identify their source records")
 		d.alter(t, table.Table, "ADD COLUMN "+added)
-		table.finds("!older than the columns")
+		table.finds("!written before the columns")
 	}
 	table := deliver(t, d.create(t, "n UInt8, _partition Int32, _offset Int64", plain), fields(), `{"n":1}`)
 	deliver(t, table.Settings, fields(), `{"n":2}`)
-	table.finds("!other sinks may fill")
+	table.finds("!may come from other sinks")
 }
 
 func (d *database) auditBrokenAnswers(t *testing.T) {
@@ -178,12 +178,12 @@ func (d *database) auditEngines(t *testing.T) {
 		"Log":                                 "equal",
 		"ReplacingMergeTree ORDER BY _offset": "equal",
 		"ReplacingMergeTree ORDER BY n":       "!same sorting key",
-		"SummingMergeTree ORDER BY n":         "!combines rows",
-		"Null":                                "!engine Null",
+		"SummingMergeTree ORDER BY n":         "!engine aggregates rows",
+		"Null":                                "!the Null engine",
 
 		byOffset + " TTL day + INTERVAL 90 YEAR":                "equal",
 		byOffset + " TTL day + INTERVAL 1 DAY":                  "!TTL may have removed",
-		byOffset + " TTL day + INTERVAL 1 DAY GROUP BY _offset": "!TTL combines rows",
+		byOffset + " TTL day + INTERVAL 1 DAY GROUP BY _offset": "!TTL aggregates rows",
 	} {
 		const value = `{"n":1,"day":"2001-01-01"}`
 		table := deliver(t, d.create(t, origin+"n UInt8, day Date", engine), fields(), value, value)

@@ -56,5 +56,5 @@ func (d *database) registry(t *testing.T) {
 	d.holds(t, s, `1 \N {"v":1099511627776}`)
 
 	s = d.create(t, "n UInt8, v Int64, _rest Nullable(String), _version UInt64, _is_deleted UInt8", "ReplacingMergeTree(_version, _is_deleted) ORDER BY (n, v)")
-	bulktest.Deliver(t, bulktest.Open(t, s, m), bulktest.Batch(1, long, `nil {"n":1}`), bulktest.Refused{1: "names no row"})
+	bulktest.Deliver(t, bulktest.Open(t, s, m), bulktest.Batch(1, long, `nil {"n":1}`), bulktest.Refused{1: "does not identify a row"})
 }

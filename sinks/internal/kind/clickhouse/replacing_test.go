@@ -151,8 +151,8 @@ func (d *database) changeWarnings(t *testing.T) {
 		engine, words string
 		second        sinks.Record
 	}{
-		{byVersion + "n", "go back", early},
-		{byVersion + "(n, v)", "not the events' key (n)", change(1, "u", 1, `"v":2`)},
+		{byVersion + "n", "go backward", early},
+		{byVersion + "(n, v)", "differs from the events' key (n)", change(1, "u", 1, `"v":2`)},
 		{byField, "REPLICA IDENTITY FULL", change(1, "d", 1, `"v":0`)},
 		{byField, "only some events", change(1, "u", 1, `"w":0`)},
 	} {

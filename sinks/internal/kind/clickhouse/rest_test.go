@@ -49,7 +49,7 @@ func (d *database) restColumns(t *testing.T) {
 	bulktest.Deliver(t, sink, b, bulktest.Refused{3: "UInt8"})
 	d.holds(t, s, `0 \N {"x":null} 1 a \N 2 \N {"Rest":1,"_rest":2}`)
 
-	bulktest.Waits(t, bulktest.Open(t, d.create(t, "_rest UInt8", plain), withRest()), b, "make it Nullable(String)")
+	bulktest.Waits(t, bulktest.Open(t, d.create(t, "_rest UInt8", plain), withRest()), b, "change the type to Nullable(String)")
 
 	s = d.create(t, "n Nullable(UInt8), _rest JSON", plain)
 	b = bulktest.Batch(1, `{"op":"c","source":{},"after":{"n":1,"x":"y"}}`, `{"op":"c","source":{},"after":{"n":"x"}}`)

@@ -33,7 +33,7 @@ func TestARemovalSaysWhyTheTableWasNotRead(t *testing.T) {
 	s.Table = "t"
 	s.URL = bulktest.Serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
 	removal := bulktest.Make(t, s, fields()).(sinks.RepeatFinder).Removal(t.Context(), sinks.Redelivery{})
-	if !strings.Contains(removal.Note, "check the login") {
+	if !strings.Contains(removal.Note, "check the credentials") {
 		t.Errorf("the note is %q", removal.Note)
 	}
 }

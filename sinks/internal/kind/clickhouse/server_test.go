@@ -93,8 +93,8 @@ func TestOnDebiansServer(t *testing.T) {
 	s := d.create(t, "n UInt8, s String DEFAULT '7', m UInt8 MATERIALIZED toUInt8(s)", plain)
 	s.Compression, s.User = bulk.Gzip, "default"
 	sink := bulktest.Open(t, s, fields())
-	warns(t, sink, "too old")
-	bulktest.Deliver(t, sink, bulktest.Batch(1, `{"n":1}`, `{"n":2,"s":"x"}`, `{"n":3,"s":"4"}`), bulktest.Refused{0: "old server", 1: "Cannot parse"})
+	warns(t, sink, "this ClickHouse version does not support deduplication tokens")
+	bulktest.Deliver(t, sink, bulktest.Batch(1, `{"n":1}`, `{"n":2,"s":"x"}`, `{"n":3,"s":"4"}`), bulktest.Refused{0: "too old to apply the DEFAULT", 1: "Cannot parse"})
 	d.holds(t, s, "3 4")
 	s.Password = "wrong"
 	bulktest.Waits(t, sink, bulktest.Batch(2, `{"n":1}`), "Wrong password")
@@ -148,14 +148,14 @@ func (d *database) columns(t *testing.T) {
 	d.holds(t, s, `1 \');-- 5 1000 [] 2 none 0 2000 [1,0]`)
 
 	typo := &sinks.Mapping{Columns: []sinks.Column{{Name: "nn", Value: "1"}}}
-	bulktest.Waits(t, bulktest.Open(t, s, typo), bulktest.Batch(3, `{}`), `no column "nn"`)
+	bulktest.Waits(t, bulktest.Open(t, s, typo), bulktest.Batch(3, `{}`), `no insertable column "nn"`)
 	for name, value := range map[string]string{"no_such_setting": "1", "insert_quorum": "many", "max_threads": "-"} {
 		s.Settings = map[string]string{name: value}
 		bulktest.Says(t, bulktest.Make(t, s, fields()).Open(t.Context(), sinktest.Identity(1, 1)), name)
 	}
 	s.Settings = nil
 	d.sql(t, "DROP TABLE %s", s.Table)
-	bulktest.Waits(t, sink, bulktest.Batch(3, `{"n":1}`), "does not exist: make it")
+	bulktest.Waits(t, sink, bulktest.Batch(3, `{"n":1}`), "does not exist; create it")
 }
 
 func (d *database) rejections(t *testing.T) {
@@ -176,10 +176,10 @@ func (d *database) rejections(t *testing.T) {
 }
 
 func TestAnotherKindOfServerGetsNoRows(t *testing.T) {
-	for _, answer := range []string{"", "Ok.\n", "{}"} {
+	for answer, advice := range map[string]string{"": "check the url", "Ok.\n": "set url to", "{}": "set url to"} {
 		s := defaults()
 		s.Table, s.URL = "t", bulktest.Serve(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, answer) })
-		bulktest.Says(t, bulktest.Make(t, s, fields()).Open(t.Context(), sinktest.Identity(1, 1)), "the url")
+		bulktest.Says(t, bulktest.Make(t, s, fields()).Open(t.Context(), sinktest.Identity(1, 1)), advice)
 	}
 }
 

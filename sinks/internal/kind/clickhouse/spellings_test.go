@@ -11,9 +11,9 @@ func (d *database) spellings(t *testing.T) {
 	s := d.growing(t, "n UInt8, _offset Int64")
 	sink := bulktest.Open(t, s, fields())
 	bulktest.Deliver(t, sink, bulktest.Batch(1, `{"n":1,"amount":10,"offset":1,"_offset":1}`, `{"N":2}`), nil)
-	bulktest.Equal(t, "notices", noticesWith(sink, "spelling"), nil)
+	bulktest.Equal(t, "notices", noticesWith(sink, "differently spelled"), nil)
 	bulktest.Deliver(t, sink, bulktest.Batch(2, `{"n":3,"Amount":10}`), nil)
-	notice := warnsOnce(t, sink, "spelling", `"amount"`, `"Amount"`)
+	notice := warnsOnce(t, sink, "differently spelled", `"amount"`, `"Amount"`)
 	warns(t, bulktest.Open(t, s, fields()), notice)
 
 	separate := *s

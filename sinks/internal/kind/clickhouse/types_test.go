@@ -35,11 +35,11 @@ func typeCases() []typeCase {
 		{"Decimal(9, 2)", true, "", []string{`19.99`, "19.99", `"-.25"`, "-0.25", `1.2500`, "1.25", `125e-2`, "1.25", `1.255`, "!Decimal", `1e7`, "!Decimal"}},
 		{"Nullable(String)", true, "", []string{`"é\n\""`, `é\n"`, `1.50`, "1.50", `{"a":[1]}`, `{"a":[1]}`, `null`, `\N`}},
 		{"LowCardinality(Nullable(FixedString(2)))", false, "", []string{`"de"`, "de", `"deu"`, "!3 bytes", `null`, `\N`}},
-		{`Enum8('a, (b' = 1, 'c\'' = -2, '1' = 3)`, true, "", []string{`"a, (b"`, "a, (b", `-2`, `c\'`, `"1"`, "1", `"z"`, "!members"}},
-		{"UUID", true, "", []string{`"0123456789ABCDEF0123456789abcdef"`, "01234567-89ab-cdef-0123-456789abcdef", `"zz234567-89ab-cdef-0123-456789abcdef"`, "!no UUID"}},
+		{`Enum8('a, (b' = 1, 'c\'' = -2, '1' = 3)`, true, "", []string{`"a, (b"`, "a, (b", `-2`, `c\'`, `"1"`, "1", `"z"`, "!not a member"}},
+		{"UUID", true, "", []string{`"0123456789ABCDEF0123456789abcdef"`, "01234567-89ab-cdef-0123-456789abcdef", `"zz234567-89ab-cdef-0123-456789abcdef"`, "!not a valid UUID"}},
 		{"IPv4", false, "", []string{`"10.0.0.1"`, "10.0.0.1", `"::1"`, "!address"}},
 		{"IPv6", false, "", []string{`"10.0.0.1"`, "::ffff:10.0.0.1", `"::1"`, "::1"}},
-		{"Date", true, "", []string{`"2024-06-10"`, "2024-06-10", `"1969-12-31"`, "!range", `"2024-02-30"`, "!no time", `"9999-12-31"`, "!range"}},
+		{"Date", true, "", []string{`"2024-06-10"`, "2024-06-10", `"1969-12-31"`, "!range", `"2024-02-30"`, "!not an RFC 3339 time", `"9999-12-31"`, "!range"}},
 		{"Date32", false, "", []string{`"1900-01-01"`, "1900-01-01", `"2299-12-31"`, "2299-12-31", `"1899-12-31"`, "!range"}},
 		{"DateTime('Asia/Tokyo')", true, "", []string{
 			`"2024-06-10T08:00:00.9+02:00"`, "2024-06-10 15:00:00", `"1970-01-01 00:33:44"`, "1970-01-01 09:33:44", `1718000000`, "!unit", `"1969-01-01"`, "!range",
@@ -51,11 +51,11 @@ func typeCases() []typeCase {
 			`"1999-06-10T06:13:20.12345678Z"`, "1999-06-10 06:13:20.123456780", `"2270-01-01"`, "!range",
 		}},
 		{"DateTime64(9, 'UTC')", false, "s", []string{`1718000000.123456789`, "2024-06-10 06:13:20.123456789"}},
-		{"Array(Array(UInt8))", true, "", []string{`[[1,"2"],[]]`, "[[1,2],[]]", `[[256]]`, "!at index 0", `null`, "[]", `[null]`, "[[]]", `[[null]]`, "!null", `1`, "!no list"}},
-		{"Map(UInt8, String)", false, "", []string{`{"1":2,"3":"x"}`, "{1:'2',3:'x'}", `{"300":1}`, "!a key", `null`, "{}"}},
+		{"Array(Array(UInt8))", true, "", []string{`[[1,"2"],[]]`, "[[1,2],[]]", `[[256]]`, "!at index 0", `null`, "[]", `[null]`, "[[]]", `[[null]]`, "!null", `1`, "!not a list"}},
+		{"Map(UInt8, String)", false, "", []string{`{"1":2,"3":"x"}`, "{1:'2',3:'x'}", `{"300":1}`, "!map key", `null`, "{}"}},
 		{"Tuple(user_id Int8, `b, c` Decimal(4, 2))", false, "", []string{`{"userId":1,"b, c":0.25}`, "(1,0.25)", `{"user_id":1}`, "(1,0)", `{"x":1}`, "!no member"}},
-		{"Tuple(Int8, Decimal(4, 2))", false, "", []string{`[1,0.25]`, "(1,0.25)", `[1]`, "!want 2"}},
-		{"JSON", false, "", []string{"{\"a\":\n{\"b\":\"x\"}}", `{"a":{"b":"x"}}`, `5`, "!ClickHouse's error"}},
+		{"Tuple(Int8, Decimal(4, 2))", false, "", []string{`[1,0.25]`, "(1,0.25)", `[1]`, "!requires 2"}},
+		{"JSON", false, "", []string{"{\"a\":\n{\"b\":\"x\"}}", `{"a":{"b":"x"}}`, `5`, "!ClickHouse error"}},
 	}
 }
 

@@ -102,13 +102,13 @@ func (d *database) viewTokens(t *testing.T) {
 	}
 	bulktest.Equal(t, "total", d.sql(t, "SELECT sum(total) FROM takings"), "200")
 	s.Settings = map[string]string{viewTokensSetting: "0"}
-	warns(t, bulktest.Open(t, s, fields()), "views get no tokens")
+	warns(t, bulktest.Open(t, s, fields()), "tokens are not passed to views")
 }
 
 func (d *database) uncheckedView(t *testing.T) {
 	s := d.create(t, "n String", plain)
 	name := d.view(t, s, d.create(t, "m UInt8", plain), "SELECT toUInt8(n) AS m FROM SOURCE")
-	why := "against it: the server is too old"
+	why := "before they are inserted: this ClickHouse version is too old"
 	if !d.old {
 		s.User, s.Password = "writer", "secret"
 		why = "CREATE TEMPORARY TABLE"
@@ -131,7 +131,7 @@ func (d *database) viewChoices(t *testing.T) {
 	d.view(t, s, d.create(t, "m UInt8", heeding), "SELECT toUInt8(n) AS m FROM SOURCE")
 	b := bulktest.Batch(1, `{"n":"1"}`, `{"n":"x"}`)
 	s.CheckViews = false
-	bulktest.Waits(t, bulktest.Open(t, s, fields()), b, "fails: ClickHouse's error 6")
+	bulktest.Waits(t, bulktest.Open(t, s, fields()), b, "failed: ClickHouse error 6")
 	s.CheckViews = true
 	s.Settings = map[string]string{viewErrorsSetting: "1"}
 	bulktest.Deliver(t, bulktest.Open(t, s, fields()), b, nil)
@@ -195,7 +195,7 @@ func (d *database) expiry(t *testing.T) {
 		w.WriteHeader(answer.Code)
 		fmt.Fprint(w, strings.ReplaceAll(answer.Body.String(), `"MergeTree`, `"ReplicatedMergeTree`))
 	})
-	for age, words := range map[time.Duration]string{time.Minute: "", 2 * time.Hour: "forgets tokens after 1h"} {
+	for age, words := range map[time.Duration]string{time.Minute: "", 2 * time.Hour: "tokens expire after 1h"} {
 		s := d.create(t, "n UInt8", heeding)
 		s.URL = relay
 		sink := bulktest.Open(t, s, fields())

@@ -123,7 +123,7 @@ func TestManyPartsAreComposedAfterAStopAtEachStep(t *testing.T) {
 				}
 				forward.ServeHTTP(w, r)
 			})
-			cloudtest.Says(t, bucketOf(t, s).Complete(t.Context(), u), "may not do this")
+			cloudtest.Says(t, bucketOf(t, s).Complete(t.Context(), u), "access denied")
 			if err := b.Complete(t.Context(), u); !errors.Is(err, store.ErrExists) {
 				must(t, err)
 			}

@@ -67,7 +67,7 @@ func TestLogins(t *testing.T) {
 	sends(s, "key1")
 	sends(s, "key1")
 	_, err = s.Get(t.Context(), "refused")
-	cloudtest.Says(t, err, "does not accept the credentials")
+	cloudtest.Says(t, err, "rejected the credentials")
 	sends(s, "key2")
 	for _, token := range []string{"vended", "renewed"} {
 		given["gcs.oauth2.token"] = token
@@ -78,7 +78,7 @@ func TestLogins(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	for says, status := range map[string]int{"the bucket does not exist": 404, "objectUser": 403, "a policy of the organization": 412} {
+	for says, status := range map[string]int{"the bucket does not exist": 404, "objectUser": 403, "an organization policy": 412} {
 		b := bucketOf(t, settingsAt(cloudtest.Serve(t, func(w http.ResponseWriter, _ *http.Request) {
 			http.Error(w, `{"error":{"message":"constraints/gcp.restrictNonCmekServices"}}`, status)
 		})))
@@ -90,7 +90,7 @@ func TestAFailedPreconditionWithoutAFileKeepsTheParts(t *testing.T) {
 	b := bucketOf(t, settingsAt(cloudtest.Serve(t, func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(map[string]int{"POST": 412, "GET": 404, "DELETE": 403}[r.Method])
 	})))
-	cloudtest.Says(t, b.Complete(t.Context(), store.Upload{Name: "file", Tags: []string{"1"}}), "the file does not exist")
+	cloudtest.Says(t, b.Complete(t.Context(), store.Upload{Name: "file", Tags: []string{"1"}}), "the object does not exist")
 }
 
 func TestListingsHavePagesAndRateLimits(t *testing.T) {
@@ -132,7 +132,7 @@ func TestAWebServersPageIsNoMissingBucket(t *testing.T) {
 	b := bucketOf(t, settingsAt(cloudtest.Serve(t, func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "<html>Not here</html>", http.StatusNotFound)
 	})))
-	if err := b.PutIfAbsent(t.Context(), "file", nil); err == nil || !strings.Contains(err.Error(), "check endpoint") {
+	if err := b.PutIfAbsent(t.Context(), "file", nil); err == nil || !strings.Contains(err.Error(), "check the endpoint setting") {
 		t.Errorf("got %v, want advice about endpoint", err)
 	}
 }

@@ -75,7 +75,7 @@ func TestADeadDataNodeIsLeftOut(t *testing.T) {
 		t.Errorf("the other DataNode got %q: %v", got.Load(), err)
 	}
 	_, err = f.Get(t.Context(), "x")
-	says(t, err, "reaching the DataNode")
+	says(t, err, "cannot connect to DataNode")
 	if strings.Contains(fmt.Sprint(err), "the-token") {
 		t.Error("the error shows the token")
 	}
@@ -133,25 +133,25 @@ func TestAGatewayWithPasswords(t *testing.T) {
 	s.Password, s.TLS = "right", &setting.ClientTLS{CA: t.TempDir() + "/ca.pem"}
 	must(t, os.WriteFile(s.TLS.CA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: knox.Certificate().Raw}), 0o600))
 	must(t, folderOf(t, s).fs.create(t.Context(), "/x", payload{}))
-	says(t, folderOf(t, s).fs.create(t.Context(), "/y", payload{}), "without TLS")
+	says(t, folderOf(t, s).fs.create(t.Context(), "/y", payload{}), "does not use TLS")
 	s.Password = "wrong"
-	says(t, tryOpen(t, s), "check user and password")
+	says(t, tryOpen(t, s), "check the user and password settings")
 }
 
 func TestBadSettings(t *testing.T) {
 	for want, change := range map[string]func(*Settings){
-		`such as "http://nn:9870"`:       func(s *Settings) { s.NameNodes[0] = "hdfs://nn:8020" },
-		`as "https://nn:50470"`:          func(s *Settings) { s.NameNodes[0] = "swebhdfs://nn:50470" },
-		"nameNodes: want http":           func(s *Settings) { s.NameNodes[0] = "nn:9870" },
-		`dir: want the path alone, "/a"`: func(s *Settings) { s.Dir = "hdfs://nn:8020/a" },
-		`dir: "a" is not`:                func(s *Settings) { s.Dir = "a" },
-		`dir: "/a/.." is not`:            func(s *Settings) { s.Dir = "/a/.." },
-		"dir: is taken as it is":         func(s *Settings) { s.Dir = "/a/%Y-%m-%d" },
-		"lies within dir":                func(s *Settings) { s.StateDir = s.Dir + "/state" },
-		"path: ":                         func(s *Settings) { s.Path = "{hour}:{minute}" },
-		"password: would be sent":        func(s *Settings) { s.Password = "x" },
-		"kerberos: want either":          func(s *Settings) { s.Kerberos = &setting.Kerberos{} },
-		`umask: "644" is not`:            func(s *Settings) { s.Umask = "644" },
+		`such as "http://nn:9870"`:           func(s *Settings) { s.NameNodes[0] = "hdfs://nn:8020" },
+		`use "https://nn:50470"`:             func(s *Settings) { s.NameNodes[0] = "swebhdfs://nn:50470" },
+		"nameNodes: expected an http":        func(s *Settings) { s.NameNodes[0] = "nn:9870" },
+		`dir: expected only the path, "/a"`:  func(s *Settings) { s.Dir = "hdfs://nn:8020/a" },
+		`dir: "a" is not`:                    func(s *Settings) { s.Dir = "a" },
+		`dir: "/a/.." is not`:                func(s *Settings) { s.Dir = "/a/.." },
+		"dir: does not support placeholders": func(s *Settings) { s.Dir = "/a/%Y-%m-%d" },
+		"is inside dir":                      func(s *Settings) { s.StateDir = s.Dir + "/state" },
+		"path: ":                             func(s *Settings) { s.Path = "{hour}:{minute}" },
+		"password: would be sent":            func(s *Settings) { s.Password = "x" },
+		"kerberos: requires exactly one":     func(s *Settings) { s.Kerberos = &setting.Kerberos{} },
+		`umask: invalid umask "644"`:         func(s *Settings) { s.Umask = "644" },
 	} {
 		s := settingsAt("http://nn:9870")
 		change(s)

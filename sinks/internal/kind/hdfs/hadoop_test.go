@@ -248,7 +248,7 @@ func serverSettings(t *testing.T, h *testserver.HDFS) {
 		}
 	}
 	says(t, tryOpen(t, settingsAt("http://"+h.RPC)), "RPC port")
-	says(t, tryOpen(t, settingsAt(h.URL+"/data")), "not WebHDFS")
+	says(t, tryOpen(t, settingsAt(h.URL+"/data")), "not a WebHDFS endpoint")
 	s = settingsAt(h.URL)
 	s.Dir = "/of-another"
 	says(t, tryOpen(t, s), "-chown")
@@ -301,13 +301,13 @@ func killedServers(t *testing.T, h *testserver.HDFS) {
 	sink := storetest.NewSink(t, storetest.Hooked{Store: folderOf(t, s), Hook: func(ctx context.Context, call string, do func(context.Context) error) error {
 		if call == storetest.Complete && !killed.Swap(true) {
 			h.DataNode.Kill9()
-			says(t, tryOpen(t, settingsAt(h.URL)), "reaching the DataNode")
+			says(t, tryOpen(t, settingsAt(h.URL)), "cannot connect to DataNode")
 			h.Kill9()
 		}
 		return do(ctx)
 	}}, format.Config{})
 	must(t, sink.Open(t.Context(), sinktest.Identity(1, 1)))
-	says(t, deliver(t, sink, large), "check that it runs")
+	says(t, deliver(t, sink, large), "check that the NameNode is running")
 	h.Boot()
 	await.Success(t, "the delivery", func() error { return deliver(t, sink, large) })
 	deliveredOnce(t, sink, s, large)
@@ -318,9 +318,9 @@ func TestKerberos(t *testing.T) {
 	h := testserver.SecureHadoop(t, kdc)
 	kdc.AddUser(testserver.HadoopAdmin, "right")
 	s := settingsAt(h.URL)
-	says(t, tryOpen(t, s), "it wants Kerberos")
+	says(t, tryOpen(t, s), "the server requires Kerberos")
 	s.User, s.Password, s.Kerberos = testserver.HadoopAdmin, "wrong", &setting.Kerberos{Config: kdc.Config}
-	says(t, tryOpen(t, s), "getting a Kerberos ticket as hdfs@")
+	says(t, tryOpen(t, s), "requesting a Kerberos ticket as hdfs@")
 	s.Password = "right"
 	must(t, tryOpen(t, s))
 	s.Password, s.Kerberos.Keytab = "", kdc.Keytab(s.User)

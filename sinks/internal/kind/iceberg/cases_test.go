@@ -239,10 +239,10 @@ func refusedTables(t *testing.T, l *lake) {
 	says(t, l.sink().Open(t.Context(), at(0, 1)), "create = true")
 	l.settings.Create = true
 	for want, properties := range map[string]map[string]string{
-		"has format 1, and the sink writes only format 2: upgrade it": {"format-version": "1"},
-		"has format 3, and the sink writes only format 2":             {"format-version": "3"},
-		"has format 3, which this version does not know":              {ownerKey: `{"format":3}`},
-		"forebay.lane.0 is not readable":                              {ownerKey: `{"format":1}`, laneKey(0): "{"},
+		"has format version 1, but the sink supports only format version 2; upgrade the table": {"format-version": "1"},
+		"has format version 3, but the sink supports only format version 2":                    {"format-version": "3"},
+		"has format 3, which this version of Forebay does not support":                         {ownerKey: `{"format":3}`},
+		"cannot parse forebay.lane.0":                                                          {ownerKey: `{"format":1}`, laneKey(0): "{"},
 	} {
 		l.settings.Table, l.settings.Properties = l.settings.Table+"x", properties
 		for range 2 {

@@ -190,7 +190,7 @@ func TestFailedCompactionFailsNoDelivery(t *testing.T) {
 			s.settings.Compact = true
 			l.deliver(s, 3, "f")
 			l.summarySays("operation=append")
-			says(t, fmt.Errorf("%q", s.Notices()), "could not be merged")
+			says(t, fmt.Errorf("%q", s.Notices()), "failed to compact small files")
 			l.compactLater(s)
 			l.hasFiles(s, 1)
 			l.has("value", "a", "b", "c", "d", "e", "f")

@@ -105,9 +105,9 @@ func TestTheTablesOwnRetentionWins(t *testing.T) {
 		snapshots          int
 	}{
 		{maxSnapshotAgeKey, "3600000", "", 5},
-		{maxSnapshotAgeKey, "1h", "is no number", 5},
+		{maxSnapshotAgeKey, "1h", "is not a valid integer", 5},
 		{minSnapshotsKey, "3", "", 4},
-		{"gc.enabled", "FALSE", "gc.enabled forbids", 5},
+		{"gc.enabled", "FALSE", "gc.enabled disables", 5},
 	} {
 		l := newLake(t, "")
 		l.settings.Properties = map[string]string{c.key: c.value}

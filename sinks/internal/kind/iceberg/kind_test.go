@@ -10,12 +10,12 @@ import (
 
 func TestIcebergSettings(t *testing.T) {
 	for want, change := range map[string]func(*Settings){
-		"table: wants a namespace":          func(s *Settings) { s.Table = "events" },
-		"table: names one table":            func(s *Settings) { s.Table = "db.{topic}" },
-		"location: wants the table's whole": func(s *Settings) { s.Location = "lake/events" },
-		`properties: the sink sets "format`: func(s *Settings) { s.Properties = map[string]string{"format-version": "3"} },
-		`properties: the sink sets "foreb`:  func(s *Settings) { s.Properties = map[string]string{ownerKey: ""} },
-		"warnSnapshots: ":                   func(s *Settings) { s.WarnSnapshots = 0 },
+		"table: expected a namespace":                       func(s *Settings) { s.Table = "events" },
+		"table: must be a single table":                     func(s *Settings) { s.Table = "db.{topic}" },
+		"location: expected the table's full":               func(s *Settings) { s.Location = "lake/events" },
+		`properties: "format-version" is set by the sink`:   func(s *Settings) { s.Properties = map[string]string{"format-version": "3"} },
+		`properties: "` + ownerKey + `" is set by the sink`: func(s *Settings) { s.Properties = map[string]string{ownerKey: ""} },
+		"warnSnapshots: ":                                   func(s *Settings) { s.WarnSnapshots = 0 },
 	} {
 		s := defaults()
 		s.Catalog, s.Table = "http://127.0.0.1:8181", "db.events"

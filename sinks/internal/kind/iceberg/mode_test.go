@@ -42,26 +42,26 @@ func TestSwitchOfMode(t *testing.T) {
 	l.send(s, `{"id":1,"a":"c"}`)
 	l.hasLines("id,a", "1,c 2,b")
 
-	says(t, old.Deliver(t.Context(), keyedBatch(old, `{"id":1}`), sinktest.Accept), "unset the table's property forebay.key")
+	says(t, old.Deliver(t.Context(), keyedBatch(old, `{"id":1}`), sinktest.Accept), "unset the table property forebay.key")
 	check(t, old.Close())
-	says(t, old.Open(t.Context(), at(1, 2)), "unset the table's property forebay.key")
+	says(t, old.Open(t.Context(), at(1, 2)), "unset the table property forebay.key")
 	var results []string
 	old.Preflight(t.Context(), preflight.Request{}, func(r preflight.Result) { results = append(results, r.Message) })
-	mentions(t, results, "unset the table's property forebay.key")
-	if slices.Contains(results, "exists, and fits the sink") {
+	mentions(t, results, "unset the table property forebay.key")
+	if slices.Contains(results, "exists and is compatible with the sink") {
 		t.Errorf("the results contradict each other: %q", results)
 	}
 
 	key := l.metadata().Properties[keyKey]
 	l.update(catalog.SetProperties(map[string]string{keyKey: ""}))
 	l.appendFirst(2, `{"id":1,"a":"d"}`)
-	says(t, s.Deliver(t.Context(), keyedBatch(s, "2|"), sinktest.Accept), "several rows of one key")
+	says(t, s.Deliver(t.Context(), keyedBatch(s, "2|"), sinktest.Accept), "several rows for one key")
 
 	// It now looks as if another program had added the row.
 	l.update(catalog.SetProperties(map[string]string{keyKey: key}))
 	l.send(s, `{"id":1,"a":"e"}`)
 	l.hasLines("id,a", "1,e 2,b")
-	notifies(t, s, "other keys may repeat")
+	notifies(t, s, "other keys may still have duplicates")
 }
 
 func TestUpsertRefusesAHistory(t *testing.T) {
@@ -70,7 +70,7 @@ func TestUpsertRefusesAHistory(t *testing.T) {
 		l := keyedLake(t)
 		l.takeEvents()
 		l.appendFirst(0, changeEvent("c", 1, "a", "b"), second)
-		says(t, l.sink().Open(t.Context(), at(0, 2)), "no identifier fields: set key")
+		says(t, l.sink().Open(t.Context(), at(0, 2)), "no identifier fields; set key")
 		l.settings.Key = []string{"id"}
 		says(t, l.sink().Open(t.Context(), at(0, 2)), "upsert into a new table")
 		l.hasOwnerFormat(marksFormat)
@@ -88,12 +88,12 @@ func TestUpsertRefusesFilesThatItCannotChange(t *testing.T) {
 	orc, err := iceberg.NewDataFileBuilder(*l.metadata().Spec(), iceberg.EntryContentData, first.FilePath()+".orc", iceberg.OrcFile, nil, nil, nil, 1, 1)
 	check(t, err)
 	l.addFile(iceberg.ManifestContentData, orc.Build())
-	says(t, s.Deliver(t.Context(), keyedBatch(s, "1|"), sinktest.Accept), "other formats than Parquet")
+	says(t, s.Deliver(t.Context(), keyedBatch(s, "1|"), sinktest.Accept), "a format other than Parquet")
 }
 
 func TestNewTableNeedsAKey(t *testing.T) {
 	t.Parallel()
-	for key, want := range map[string]string{"": "a new table needs a key", "other": `a value for "other"`, "f": "cannot be part of a key"} {
+	for key, want := range map[string]string{"": "cannot create the table without a key", "other": `a value for "other"`, "f": "cannot be part of a key"} {
 		l := keyedLake(t)
 		l.settings.Key = strings.Fields(key)
 		s := l.open(at(0, 1))
@@ -113,11 +113,11 @@ func TestUpsertSettings(t *testing.T) {
 		change func(*Settings)
 		want   string
 	}{
-		{func(s *Settings) { s.Mode = "" }, `key: goes with mode = "upsert"`},
+		{func(s *Settings) { s.Mode = "" }, `key: requires mode = "upsert"`},
 		{func(s *Settings) { s.Deletes = "equality" }, "deletes: "},
 		{func(s *Settings) { s.Absent = "null" }, "absent: "},
-		{rewrite(0, true), "set the sink's gather.time and keepSnapshots"},
-		{rewrite(time.Hour, false), "set the sink's gather.time and keepSnapshots"},
+		{rewrite(0, true), "requires the sink's gather.time and keepSnapshots"},
+		{rewrite(time.Hour, false), "requires the sink's gather.time and keepSnapshots"},
 		{rewrite(24*time.Hour, true), "1440 times the table's size"},
 	} {
 		l := keyedLake(t)

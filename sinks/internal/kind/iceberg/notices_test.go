@@ -41,7 +41,7 @@ func TestTheRulesOfS3Tables(t *testing.T) {
 	l.byFields()
 	s := l.open(at(0, 1))
 	mentions(t, s.Warnings(), maxSnapshotAgeKey)
-	mentions(t, s.Notices(), "expires no snapshots")
+	mentions(t, s.Notices(), "from expiring snapshots")
 	if vended, err := s.table.catalog.(*catalog.Client).Vended(t.Context()); vended["client.region"] != "eu-west-1" {
 		t.Errorf("the storage gets %v, %v", vended, err)
 	}
@@ -54,5 +54,5 @@ func TestUnityTakesNoPartitionTransform(t *testing.T) {
 	s.Catalog, s.PartitionBy = "https://workspace.invalid/api/2.1/unity-catalog/iceberg-rest/", []string{"country"}
 	mentions(t, s.serviceWarnings(), "")
 	s.PartitionBy = append(s.PartitionBy, "days(at)")
-	mentions(t, s.serviceWarnings(), "no days(at)")
+	mentions(t, s.serviceWarnings(), "do not support days(at)")
 }

@@ -143,7 +143,7 @@ func upsertCases() map[string]upsertCase {
 		"a longer key": {
 			prepare: (*lake).takeEvents,
 			records: []string{event("c", 1, "a", "b"), strings.Replace(event("c", 1, "c", "d"), "}", `,"a":"c"}`, 1)},
-			columns: "id,a", rows: "1,a", refused: []string{"rows would merge"},
+			columns: "id,a", rows: "1,a", refused: []string{"rows would be merged"},
 		},
 		"versions": {
 			prepare: func(l *lake) { l.settings.Version = "v" },
@@ -151,7 +151,7 @@ func upsertCases() map[string]upsertCase {
 				`{"id":1,"v":256,"a":"a"}`, `{"id":1,"v":256,"a":"b"}`, `{"id":1,"v":-1,"a":"c"}`, `{"id":1,"a":"d"}`, `{"id":1,"v":9}|`,
 				`{"id":2,"a":"e"}`, `{"id":2,"v":1,"a":"f"}`, `{"id":3,"v":7}`, `3|`, `{"id":3,"v":2}`, `{"v":1}`,
 			},
-			columns: "id,v,a", rows: "1,256,b 2,1,f 3,2,-", refused: []string{"part of the key"},
+			columns: "id,v,a", rows: "1,256,b 2,1,f 3,2,-", refused: []string{`key column "id" has no value`},
 		},
 		"a version that comes later": {
 			prepare: func(l *lake) {
@@ -192,7 +192,7 @@ func upsertCases() map[string]upsertCase {
 				`{"id":1,"v":1,"a":"a","b":"b","s":{"l":[7,8],"p":"p"}}`, `{"id":1,"v":3,"b":null}`, `{"id":1,"v":2,"a":"old"}`, `{"id":1,"a":"c"}`,
 				`{"id":2,"v":1,"a":"a"}`, `2|`, `{"id":2,"v":1,"b":"b"}`,
 			},
-			columns: "id,a,b,s.p", rows: "1,a,-,p 2,-,b,-", refused: []string{"is the version"},
+			columns: "id,a,b,s.p", rows: "1,a,-,p 2,-,b,-", refused: []string{`version column "v" has no value`},
 		},
 		"an exact column follows its field": {
 			prepare: func(l *lake) {
@@ -371,7 +371,7 @@ func TestUpsertReadsOnlyFilesThatMayHaveAKey(t *testing.T) {
 	check(t, os.Remove(icebergrows.Path(first.FilePath())))
 	l.send(s, "-1|", "9|", "256|")
 	l.summarySays("total-records=9")
-	says(t, s.Deliver(t.Context(), keyedBatch(s, "8|"), sinktest.Accept), "is gone")
+	says(t, s.Deliver(t.Context(), keyedBatch(s, "8|"), sinktest.Accept), "does not exist. If its snapshot has just expired")
 }
 
 func TestUpsertMeetsOtherWriters(t *testing.T) {
@@ -497,13 +497,13 @@ func TestUpsertNotices(t *testing.T) {
 	}
 	s.scans.interval = 0
 	l.send(s, `{"id":1,"v":1}`)
-	notifies(t, s, `resets, because its record lacks their fields: ["a" "b"]`)
-	notifies(t, s, "raise gather.time")
+	notifies(t, s, `reset by upserts whose records do not contain their fields: ["a" "b"]`)
+	notifies(t, s, "Increase gather.time")
 
 	l = keyedLake(t)
 	l.takeEvents()
 	l.settings.Key = []string{"a"}
 	s = l.open(at(0, 1))
 	l.send(s, changeEvent("c", 1, "a", "b"))
-	notifies(t, s, "another key than its events")
+	notifies(t, s, "a different key than its events")
 }

@@ -83,7 +83,7 @@ func auditDifferences(t *testing.T, l *lake) {
 	check(t, os.Truncate(icebergrows.Path(file.FilePath()), 20))
 	l.finds("!reading", first)
 	check(t, os.Remove(icebergrows.Path(file.FilePath())))
-	l.finds("!is gone", first)
+	l.finds("!does not exist. If its snapshot has just expired", first)
 	l.finds("equal", second)
 
 	l.addFile(iceberg.ManifestContentDeletes, l.deleteFile(iceberg.EntryContentEqDeletes, file, 0).EqualityFieldIDs([]int{3}).Build())
@@ -155,10 +155,10 @@ func auditOrigin(_ *testing.T, l *lake) {
 	l.settings.AddColumns = true
 	l.mapping = &mapping.Config{Each: "json(value)", Columns: []sinks.Column{{Name: "v", Value: "string(item)"}}}
 	first := l.fill(l.open(at(0, 1)), 1, `["a"]`)
-	l.finds("!do not name their records", first)
+	l.finds("!do not identify their source records", first)
 	l.mapping.Columns = append(l.mapping.Columns, sinks.Column{Name: "p", Value: "partition"}, sinks.Column{Name: "o", Value: "offset"})
-	l.finds("!lacks columns of today's mapping", first)
+	l.finds("!missing columns of the current mapping", first)
 	second := l.fill(l.open(at(0, 2)), 2, `["b","b","c"]`, `[]`)
-	l.finds("!older than the columns", first, second)
+	l.finds("!written before the columns", first, second)
 	l.finds("equal", second)
 }

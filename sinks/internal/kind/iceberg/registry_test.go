@@ -191,7 +191,7 @@ func TestUpsertsFollowRenamedFields(t *testing.T) {
 	l.auditKeys(first, second).finds()
 
 	l.mapping.Mask = sinks.FieldTexts{"no": "0"}
-	l.apply(pairBatch(3, key(1), after(1, 7, "e")), "rows would merge")
+	l.apply(pairBatch(3, key(1), after(1, 7, "e")), "rows would be merged")
 }
 
 func TestUpsertsWithATransformedKey(t *testing.T) {

@@ -28,9 +28,9 @@ func TestSoftDeleteOnAnExistingTable(t *testing.T) {
 		check(t, s.Close())
 	}
 	l.settings.SoftDelete = "a"
-	refuses(3, "name a boolean column")
+	refuses(3, "choose a boolean column")
 	l.settings.SoftDelete = "deleted"
-	refuses(3, `"deleted" of softDelete does not exist`)
+	refuses(3, `softDelete column "deleted" does not exist`)
 
 	l.settings.AddColumns = true
 	s = l.open(at(0, 3))
@@ -58,7 +58,7 @@ func TestSoftDeleteRefusesAFieldThatItWouldHide(t *testing.T) {
 	l.settings.SoftDelete, l.settings.AddColumns = "deleted", false
 	s := l.open(at(0, 1))
 	l.send(s, `{"id":1}`)
-	says(t, fmt.Errorf("%s", l.send(s, `{"id":2,"deleted":true}`)), "also the flag of softDelete")
+	says(t, fmt.Errorf("%s", l.send(s, `{"id":2,"deleted":true}`)), "same name as the softDelete column")
 	l.hasLines("id,deleted", "1,false")
 }
 

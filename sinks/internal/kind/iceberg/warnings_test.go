@@ -71,7 +71,7 @@ func TestTheWarningOfAnotherKeyOutlivesItsLeader(t *testing.T) {
 				t.Fatalf("refused %q", refused)
 			}
 			s = l.failOver(s)
-			mentions(t, s.Notices(), "another key than its events")
+			mentions(t, s.Notices(), "a different key than its events")
 
 			fix(l.settings)
 			s = l.failOver(s)

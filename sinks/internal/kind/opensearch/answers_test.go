@@ -95,20 +95,20 @@ func TestAnotherServerTakesOver(t *testing.T) {
 
 func TestBadSettings(t *testing.T) {
 	for want, change := range map[string]func(*Settings){
-		"url: wants a URL":    func(s *Settings) { s.URL = "localhost:9200" },
-		"is in lower case":    func(s *Settings) { s.Index = "Logs" },
-		"write {day}":         func(s *Settings) { s.Index = "logs-%m" },
-		"document to update":  func(s *Settings) { s.Absent = keep },
-		"order of the log":    func(s *Settings) { s.Absent, s.Key, s.Order = keep, []string{"id"}, byOffset },
-		"would run again":     func(s *Settings) { s.Absent, s.Key, s.Pipeline = keep, []string{"id"}, "p" },
-		"document to mark":    func(s *Settings) { s.SoftDelete = "gone" },
-		"no record deletes":   func(s *Settings) { s.SoftDelete, s.Key = "gone", []string{"id"} },
-		"ids: ":               func(s *Settings) { s.IDs = "kafka" },
-		"without its partner": func(s *Settings) { s.Routing = "{topic" },
-		"between the braces":  func(s *Settings) { s.Immutable = []string{"day"} },
-		"needs key":           func(s *Settings) { s.DeleteOnNil = true },
-		`set fields = "json"`: func(s *Settings) { s.Key = []string{"id"} },
-		"must be 1 with key":  func(s *Settings) { s.Key, s.InFlight = []string{"id"}, 2 },
+		"url: expected an http or https URL": func(s *Settings) { s.URL = "localhost:9200" },
+		"must be lowercase":                  func(s *Settings) { s.Index = "Logs" },
+		"use {day}":                          func(s *Settings) { s.Index = "logs-%m" },
+		"document to update":                 func(s *Settings) { s.Absent = keep },
+		"in log order":                       func(s *Settings) { s.Absent, s.Key, s.Order = keep, []string{"id"}, byOffset },
+		"would run again":                    func(s *Settings) { s.Absent, s.Key, s.Pipeline = keep, []string{"id"}, "p" },
+		"document to mark":                   func(s *Settings) { s.SoftDelete = "gone" },
+		"no record is treated as a delete":   func(s *Settings) { s.SoftDelete, s.Key = "gone", []string{"id"} },
+		"ids: ":                              func(s *Settings) { s.IDs = "kafka" },
+		"unmatched brace":                    func(s *Settings) { s.Routing = "{topic" },
+		"without their braces":               func(s *Settings) { s.Immutable = []string{"day"} },
+		"requires key":                       func(s *Settings) { s.DeleteOnNil = true },
+		`set fields = "json"`:                func(s *Settings) { s.Key = []string{"id"} },
+		"must be 1 when key is set":          func(s *Settings) { s.Key, s.InFlight = []string{"id"}, 2 },
 	} {
 		s := defaults()
 		s.URL, s.Index = "http://localhost:9200", "logs"

@@ -101,7 +101,7 @@ func (c cluster) loginThatOnlyWrites(t *testing.T) {
 	sink := bulktest.Open(t, s, unwrapped())
 	bulktest.Deliver(t, sink, bulktest.Batch(1, event(`{"id":1,"day":20513}`)), nil)
 	c.holds(t, "window", `{"id":1,"day":20513}`)
-	warns(t, sink, "may not read the mapping")
+	warns(t, sink, "does not have permission to read the index mapping")
 
 	s.Absent = keep
 	fails(t, bulktest.Open(t, s, fields()), bulktest.Batch(2, `{"id":1}`), bulk.Failed, "permissions")

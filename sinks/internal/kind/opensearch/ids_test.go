@@ -99,7 +99,7 @@ func (c cluster) origins(t *testing.T) {
 	older := deliver(t, c.into("origins"), 3, `{"n":4}`)
 	c.Call(t, http.MethodPost, "/origins/_refresh", "")
 	deduplicates(t, s, false)
-	finds(t, s, "!another setting of ids", older)
+	finds(t, s, "!a different ids setting", older)
 }
 
 func (c cluster) originsInAStream(t *testing.T) {
@@ -122,7 +122,7 @@ func (c cluster) routing(t *testing.T) {
 		s.Routing, s.Absent, s.DeleteOnNil = "{column.shop}", absent, true
 		c.Call(t, http.MethodPut, "/"+s.Index, `{"settings":{"number_of_shards":3},"mappings":{"_routing":{"required":true}}}`)
 		b := bulktest.Batch(1, `{"id":1,"shop":"a"}`, `{"id":2,"shop":"b\""}`, `nil {"id":2,"shop":"b\""}`, `{"id":3,"shop":""}`, `nil {"id":1}`)
-		bulktest.Deliver(t, bulktest.Open(t, s, fields()), b, bulktest.Refused{3: "1 to 512", 4: "a delete has only"})
+		bulktest.Deliver(t, bulktest.Open(t, s, fields()), b, bulktest.Refused{3: "1 to 512", 4: "a delete contains only"})
 		c.holds(t, s.Index, `{"id":1,"shop":"a"}`)
 		c.Call(t, http.MethodGet, "/"+s.Index+"/_doc/1?routing=a", "")
 		finds(t, s, "equal", b)

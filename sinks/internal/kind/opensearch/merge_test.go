@@ -38,7 +38,7 @@ func (c cluster) partialUpdates(t *testing.T) {
 	c.holds(t, "parts", `{"b":[3],"c":1,"d":1,"id":2}`)
 
 	c.Call(t, http.MethodPut, "/lossy", `{"mappings":{"_source":{"excludes":["a"]}}}`)
-	bulktest.Waits(t, bulktest.Open(t, c.keeping("lossy"), fields()), first, "whole _source")
+	bulktest.Waits(t, bulktest.Open(t, c.keeping("lossy"), fields()), first, "complete _source")
 
 	// Together, the stored documents are more than one answer can hold.
 	c.Call(t, http.MethodPut, "/large", `{"mappings":{"enabled":false}}`)
@@ -60,7 +60,7 @@ func (c cluster) softDeletes(t *testing.T) {
 		second := bulktest.Batch(2, "nil 1", "nil 1", "nil 2", `{"id":2,"b":2}`, `{"id":3,"a":3}`, "nil 3", "nil 4", `{"id":5,"gone":true}`)
 		for _, most := range []int{100, 1} { // the second is a repeat
 			s.MaxRecords = most
-			bulktest.Deliver(t, bulktest.Open(t, s, fields()), second, bulktest.Refused{7: "also the flag of softDelete"})
+			bulktest.Deliver(t, bulktest.Open(t, s, fields()), second, bulktest.Refused{7: "same name as the softDelete column"})
 			c.holds(t, index, `{"a":1,"gone":true,"id":1}`, rewritten, `{"a":3,"gone":true,"id":3}`)
 		}
 		finds(t, s, "equal", first, second)
@@ -79,7 +79,7 @@ func (c cluster) unchangedValues(t *testing.T) {
 	deliver(t, s, 1, `{"id":1,"v":"large"}`, `{"id":2,"v":"large"}`)
 	b := bulktest.Batch(2, without(1), without(2), `nil {"id":2}`, without(3))
 	for range 2 { // the repeat finds no document 2
-		bulktest.Deliver(t, bulktest.Open(t, s, unwrapped()), b, bulktest.Refused{3: "not stored"})
+		bulktest.Deliver(t, bulktest.Open(t, s, unwrapped()), b, bulktest.Refused{3: "missing from the stored document"})
 		c.holds(t, "toast", `{"id":1,"n":2,"v":"large"}`)
 	}
 }
@@ -134,7 +134,7 @@ func (c cluster) partialUpdatesAfterARollover(t *testing.T) {
 	bulktest.Deliver(t, sink, bulktest.Batch(2, `{"id":1,"b":2}`, `{"id":1,"c":3}`), nil)
 	c.holds(t, "kept-000001", `{"a":1,"id":1}`)
 	c.holds(t, "kept-000002", `{"b":2,"c":3,"id":1}`)
-	warns(t, sink, "go stale", "at least once")
+	warns(t, sink, "become stale", "at least once")
 
 	// A rollover within a batch must not separate a document's read from its write.
 	b := bulktest.Batch(3, `{"id":2,"a":1}`, `{"id":2,"b":2}`)

@@ -119,7 +119,7 @@ func (c cluster) auditPipelines(t *testing.T) {
 		bulktest.Equal(t, "unproved", len(finds(t, s, "equal", kept)), 1)
 		finds(t, s, "!may drop or move", kept, dropped)
 		s.Key = []string{"n"}
-		finds(t, s, "!the document of a key", kept)
+		finds(t, s, "!cannot be compared by key", kept)
 	}
 }
 
@@ -157,7 +157,7 @@ func TestAPartialSearchIsNoDifference(t *testing.T) {
 				fmt.Fprint(w, answer)
 			}
 		})
-		finds(t, s, "!left out documents", bulktest.Batch(1, `{}`))
+		finds(t, s, "!search results are incomplete", bulktest.Batch(1, `{}`))
 	}
 }
 

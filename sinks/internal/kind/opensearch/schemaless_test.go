@@ -50,7 +50,7 @@ func TestValuesAreReadByTheirFields(t *testing.T) {
 		{property{Type: "double"}, `"B88="`, "!connectDecimal"},
 		{property{Type: "long"}, `"1234"`, "1234"},
 		{property{Type: "keyword"}, `["B88=", "a"]`, `["B88=", "a"]`},
-		{property{Type: "object"}, `"{"`, "!no JSON"},
+		{property{Type: "object"}, `"{"`, "!not a valid JSON"},
 	} {
 		s := schemaless{index: "i"}
 		s.use(func(string) *indexMapping { return &indexMapping{Properties: map[string]property{"f": c.field}} })
@@ -75,7 +75,7 @@ func TestNothingIsSentWhileTheMappingIsUnknown(t *testing.T) {
 		}
 		fmt.Fprint(w, `{"version":{"number":"3"}}`)
 	})
-	fails(t, bulktest.Open(t, s, unwrapped()), bulktest.Batch(1, event(`{"day":20513}`)), bulk.Failed, "describing the index")
+	fails(t, bulktest.Open(t, s, unwrapped()), bulktest.Batch(1, event(`{"day":20513}`)), bulk.Failed, "describing index")
 }
 
 func (c cluster) schemaless(t *testing.T) {

@@ -154,7 +154,7 @@ func (c cluster) refusals(t *testing.T) {
 	}
 	long := func(n int) string { return `{"k":"` + strings.Repeat("x", n) + `"}` }
 	bulktest.Deliver(t, sink, bulktest.Batch(1, `{"n":"x"}`, `{"n":1}`, `[1]`, `{"_id":1}`, `{"a":1,"a":2}`, long(40_000), `{"":1}`, `{"m":[1,"x"]}`, `{"n":{"a":1}}`, `{"n":2}`),
-		bulktest.Refused{0: "field [n] of type [long]", 2: "no JSON object", 3: "metadata", 4: "Duplicate", 5: tooLong, 6: "empty", 7: "[m]", 8: "[n]"})
+		bulktest.Refused{0: "field [n] of type [long]", 2: "not a JSON object", 3: "metadata", 4: "Duplicate", 5: tooLong, 6: "empty", 7: "[m]", 8: "[n]"})
 	again := sinktest.Records(1009, 1) // now the first of its batch
 	again[0].Value = []byte(`{"n":2}`)
 	bulktest.Deliver(t, sink, sinktest.NewBatch(1, 1, again), nil)
@@ -186,7 +186,7 @@ func (c cluster) indexByExpression(t *testing.T) {
 	m := &sinks.Mapping{Columns: []sinks.Column{{Name: "meta.shop", Value: "json(value).s"}}}
 	sink := bulktest.Open(t, c.into("{meta.shop}-{day}"), m)
 	bulktest.Deliver(t, sink, bulktest.Batch(1, `{"s":"a"}`, `{"s":"é"}`, `{"s":"A"}`, `{"s":".tasks"}`, `{"s":"a\"}}\n"}`, `{}`),
-		bulktest.Refused{2: "lower case", 3: "lower case", 4: "lower case", 5: "has no value"})
+		bulktest.Refused{2: "lowercase", 3: "lowercase", 4: "lowercase", 5: "has no value"})
 	c.holds(t, "a-2023-11-14", `{"s":"a"}`)
 	c.holds(t, "é-2023-11-14", `{"s":"é"}`)
 	bulktest.Equal(t, "notices", sink.(sinks.Notifier).Notices(), nil)
@@ -224,7 +224,7 @@ func (c cluster) aliasesAndStreams(t *testing.T) {
 		bulktest.Equal(t, "notices", len(sink.(sinks.Notifier).Notices()), 1)
 	}
 	bulktest.Deliver(t, bulktest.Open(t, c.into("stream"), nil), bulktest.Batch(2, `{}`), bulktest.Refused{0: "timestamp"})
-	bulktest.Waits(t, bulktest.Open(t, c.into("stream", "id"), fields()), bulktest.Batch(3, `{"id":1}`), "leave key out")
+	bulktest.Waits(t, bulktest.Open(t, c.into("stream", "id"), fields()), bulktest.Batch(3, `{"id":1}`), "remove key")
 }
 
 func (c cluster) keys(t *testing.T) {
@@ -241,7 +241,7 @@ func (c cluster) keys(t *testing.T) {
 		c.holds(t, s.Index, `{"id":1,"v":2}`, `{"id":3,"v":2}`)
 
 		c.Call(t, http.MethodPut, "/"+s.Index+"/_doc/4?version_type=external&version=9000000000000000000", `{}`)
-		bulktest.Deliver(t, sink, bulktest.Batch(4, `{"id":4}`), bulktest.Refused{0: "wrong clock"})
+		bulktest.Deliver(t, sink, bulktest.Batch(4, `{"id":4}`), bulktest.Refused{0: "incorrect clock"})
 	}
 	anew := sinktest.Records(0, 1) // the topic was made anew
 	anew[0].Value = []byte(`{"id":1,"v":3}`)

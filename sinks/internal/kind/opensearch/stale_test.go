@@ -35,14 +35,14 @@ func (c cluster) rollover(t *testing.T) {
 	warns(t, k)
 	c.Call(t, http.MethodPost, "/rolls/_rollover/rolls-next", "")
 	bulktest.Deliver(t, k, bulktest.Batch(2, `{"id":1}`), nil)
-	warns(t, k, "go stale")
+	warns(t, k, "become stale")
 	c.Call(t, http.MethodDelete, "/rolls-000001,rolls-next", "")
 	c.Call(t, http.MethodPut, "/rolls-whole", `{"aliases":{"rolls":{}}}`)
 	bulktest.Deliver(t, k, bulktest.Batch(3, `{"id":1}`), nil)
 	warns(t, k)
 	c.Call(t, http.MethodPost, "/rolls/_rollover/rolls-000002", "") // takes the alias along
 	bulktest.Deliver(t, k, bulktest.Batch(4, `{"id":1}`), nil)
-	warns(t, k, "go stale")
+	warns(t, k, "become stale")
 }
 
 // edits raises versions as _update_by_query does.
@@ -78,7 +78,7 @@ func (c cluster) warningsOfAnAliasAfterARestart(t *testing.T) {
 	c.Call(t, http.MethodPut, "/again-000001", `{"aliases":{"again":{"is_write_index":true}}}`)
 	warns(t, bulktest.Open(t, c.into("again"), nil), "at least once")
 	c.Call(t, http.MethodPost, "/again/_rollover", `{"settings":{"index.default_pipeline":"any"}}`)
-	warns(t, bulktest.Open(t, c.keeping("again"), fields()), "go stale", "runs again", "at least once")
+	warns(t, bulktest.Open(t, c.keeping("again"), fields()), "become stale", "runs again", "at least once")
 	c.Call(t, http.MethodDelete, "/again-000001,again-000002", "")
 	c.Call(t, http.MethodPut, "/again", "")
 	warns(t, bulktest.Open(t, c.keeping("again"), fields()))

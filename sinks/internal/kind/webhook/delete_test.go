@@ -61,7 +61,7 @@ func TestDeletesKeepTheirPlace(t *testing.T) {
 		s := server.settings("/{key}")
 		s.Format = f
 		batch := bulktest.Batch(1, "nil a", "1", "2", "nil a", "nil a", "nil b/c", "nil ..", "3")
-		refused := bulktest.Refused{6: "deleteURL: {key} is empty or only dots"}
+		refused := bulktest.Refused{6: "deleteURL: placeholder {key} is empty or consists only of dots"}
 		for range 2 { // as after a restart
 			bulktest.Deliver(t, bulktest.Open(t, s, nil), batch, refused)
 			bulktest.Equal(t, "requests", server.done, want)
@@ -91,7 +91,7 @@ func TestWhatADeleteNames(t *testing.T) {
 		"the mapping's nil":  {mapping: &sinks.Mapping{Value: "json(value).gone ? nil : value"}, path: "/{key}", key: "7", value: `{"gone":true}`, want: "/7"},
 		"an expression":      {mapping: changes(sinks.Column{Name: "meta.id", Value: "row.id + 1"}), path: "/{meta.id}", key: `{"id":7}`, want: "/8"},
 		"a header":           {mapping: changes(sinks.Column{Name: "header.X-Who", Value: "row.id"}), path: "/{column.id}", key: `{"id":7}`, want: "/7 7"},
-		"a lacking header":   {mapping: changes(sinks.Column{Name: "header.X-Who", Value: "row.who"}), path: "/{column.id}", key: `{"id":7}`, refused: "only its key"},
+		"a lacking header":   {mapping: changes(sinks.Column{Name: "header.X-Who", Value: "row.who"}), path: "/{column.id}", key: `{"id":7}`, refused: "has only a key"},
 		"no part of the key": {mapping: changes(), path: "/{column.who}", key: `{"id":7}`, value: event, refused: "has no value"},
 		"an empty query":     {path: "?id={key}", refused: "could remove other rows"},
 	} {

@@ -169,7 +169,7 @@ func TestAKeyChangesWithTheBodyAndWithARewind(t *testing.T) {
 // HARD-CASES 130.
 func TestAWrongAddressOrTokenRefusesNothing(t *testing.T) {
 	for status, words := range map[int]string{
-		301: "give the final url", 400: "rejects every request", 401: "check the login", 403: "check the login", 404: "check the url",
+		301: "set url to the final address", 400: "rejects every request", 401: "check the credentials", 403: "check the credentials", 404: "check the url",
 		405: "check the url", 409: "not to my taste", 415: "check the format", 422: "rejects every request", 429: "429", 500: "500",
 	} {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
@@ -243,6 +243,6 @@ func TestABusyServerIsAskedAgain(t *testing.T) {
 	})), nil)
 	bulktest.Deliver(t, sink, bulktest.Batch(1, "1"), nil)
 	for range 2 {
-		bulktest.Waits(t, sink, bulktest.Batch(2, "1"), "as Retry-After demands")
+		bulktest.Waits(t, sink, bulktest.Batch(2, "1"), "the server requested a pause with Retry-After")
 	}
 }

@@ -35,8 +35,8 @@ func TestBodies(t *testing.T) {
 		want        []string
 		refused     bulktest.Refused
 	}{
-		"lines":     {jsonl, document, nil, []string{pretty, "1\n2", "nil k", "[]"}, "application/x-ndjson", []string{flat + "\n[]\n"}, bulktest.Refused{1: "no JSON", 2: "nil"}},
-		"array":     {array, document, nil, []string{pretty, "1,2", "3"}, "application/json", []string{"[" + flat + ",3]"}, bulktest.Refused{1: "no JSON"}},
+		"lines":     {jsonl, document, nil, []string{pretty, "1\n2", "nil k", "[]"}, "application/x-ndjson", []string{flat + "\n[]\n"}, bulktest.Refused{1: "not valid JSON", 2: "nil"}},
+		"array":     {array, document, nil, []string{pretty, "1,2", "3"}, "application/json", []string{"[" + flat + ",3]"}, bulktest.Refused{1: "not valid JSON"}},
 		"raw":       {single, raw, nil, []string{"a\n\xff", ""}, "application/octet-stream", []string{"a\n\xff", ""}, nil},
 		"raw lines": {jsonl, raw, nil, []string{"a", "b\nc"}, "text/plain", []string{"a\n"}, bulktest.Refused{1: "line break"}},
 		"record": {
@@ -44,7 +44,7 @@ func TestBodies(t *testing.T) {
 			[]string{"a", "\xff"},
 			"application/json",
 			[]string{`{"topic":"user-behavior-topic","partition":3,"offset":1000,"timestamp":1700000001000,"key":"page-6","value":"a","headers":[]}`},
-			bulktest.Refused{1: `: encoding = "base64"`},
+			bulktest.Refused{1: `; set encoding = "base64"`},
 		},
 		"fields": {
 			single, document, &sinks.Mapping{Fields: "json", Columns: []sinks.Column{{Name: "t", Unit: "s"}, {Name: "none"}, {Name: "_offset"}, {Name: "meta.a", Value: "1"}}},
@@ -86,7 +86,7 @@ func TestARecordsTextStaysText(t *testing.T) {
 		s.Format = f
 		m := &sinks.Mapping{Fields: "json", Columns: []sinks.Column{{Name: "header.X-Who", Value: "json(value).h"}}}
 		b := bulktest.Batch(1, `{"p":"../a?b=1&c#d %+","h":"x: y"}`, `{"p":".."}`, `{"p":""}`, `{}`, `{"p":1,"h":"a\r\nB: c"}`, `{"p":7}`)
-		bulktest.Deliver(t, bulktest.Open(t, s, m), b, bulktest.Refused{1: "another path", 2: "another path", 3: "has no value", 4: "control character"})
+		bulktest.Deliver(t, bulktest.Open(t, s, m), b, bulktest.Refused{1: "a different path", 2: "a different path", 3: "has no value", 4: "control character"})
 		var got []string
 		for _, request := range r.requests {
 			got = append(got, request.RequestURI, request.Header.Get("X-Who"))
@@ -145,7 +145,7 @@ func TestLoginsOverTLS(t *testing.T) {
 		set(s)
 		sink := bulktest.Open(t, s, nil)
 		wanted.Store(new("another"))
-		bulktest.Waits(t, sink, b, "check the login")
+		bulktest.Waits(t, sink, b, "check the credentials")
 		wanted.Store(&header)
 		bulktest.Deliver(t, sink, b, nil)
 	}
@@ -165,27 +165,27 @@ func TestTheURLIsNeverShown(t *testing.T) {
 
 func TestBadSettings(t *testing.T) {
 	for want, change := range map[string]func(*Settings){
-		"url: wants a URL":              func(s *Settings) { s.URL = "example.com/s3cret" },
-		"url: holds a user":             func(s *Settings) { s.URL = "https://u:s3cret@example.com" },
-		"only after the host":           func(s *Settings) { s.URL = "https://example.com{key}" },
-		"brace without":                 func(s *Settings) { s.URL += "/{topic" },
-		"has {id}: want":                func(s *Settings) { s.URL += "/{id}" },
-		`the mapping has no column "x"`: func(s *Settings) { s.URL += "/{column.x}" },
-		"exclude each other":            func(s *Settings) { s.User, s.Token = "u", "s3cret" },
-		"sets Idempotency-Key itself":   func(s *Settings) { s.Headers = map[string]sinks.Secret{"idempotency-key": "1"} },
-		"429 says nothing":              func(s *Settings) { s.RefuseOn = []int{429} },
-		"in place of one value":         func(s *Settings) { s.Envelope = `{"key":"s3cret"}` },
-		"without quotes":                func(s *Settings) { s.Envelope = `{"s3cret":"{records}"}` },
-		"envelope: wants JSON":          func(s *Settings) { s.Envelope = `[{records},"{records}"]` },
-		"cannot hold lines":             func(s *Settings) { s.Envelope = events },
-		"cannot hold raw":               func(s *Settings) { s.Envelope, s.Format, s.Content = events, single, raw },
-		"half of maxBytes":              func(s *Settings) { s.Envelope, s.Format, s.MaxBytes = events, array, 20 },
-		"needs deleteURL":               func(s *Settings) { s.DeleteOnNil = true },
-		"deleteURL: has no effect":      func(s *Settings) { s.DeleteURL = s.URL + "/{key}" },
-		"names no single row":           func(s *Settings) { s.DeleteURL = s.URL + "/{topic}" },
-		"host and port of url":          func(s *Settings) { s.DeleteURL = "https://example.org/s3cret/{key}" },
-		"must be 1 with deleteURL":      func(s *Settings) { s.DeleteURL, s.InFlight = s.URL+"/{key}", 2 },
-		"make no JSON array":            func(s *Settings) { s.Content, s.Format = raw, array },
+		"url: expected an http or https URL":   func(s *Settings) { s.URL = "example.com/s3cret" },
+		"url: must not contain a user":         func(s *Settings) { s.URL = "https://u:s3cret@example.com" },
+		"only after the host":                  func(s *Settings) { s.URL = "https://example.com{key}" },
+		"unmatched brace":                      func(s *Settings) { s.URL += "/{topic" },
+		"unknown placeholder {id}":             func(s *Settings) { s.URL += "/{id}" },
+		`the mapping has no column "x"`:        func(s *Settings) { s.URL += "/{column.x}" },
+		"only one authentication method":       func(s *Settings) { s.User, s.Token = "u", "s3cret" },
+		"Idempotency-Key is set by Forebay":    func(s *Settings) { s.Headers = map[string]sinks.Secret{"idempotency-key": "1"} },
+		"429 does not indicate":                func(s *Settings) { s.RefuseOn = []int{429} },
+		"replaces exactly one value":           func(s *Settings) { s.Envelope = `{"key":"s3cret"}` },
+		"an unquoted {records}":                func(s *Settings) { s.Envelope = `{"s3cret":"{records}"}` },
+		"envelope: expected JSON":              func(s *Settings) { s.Envelope = `[{records},"{records}"]` },
+		`cannot be used with format = "jsonl"`: func(s *Settings) { s.Envelope = events },
+		`cannot be used with content = "raw"`:  func(s *Settings) { s.Envelope, s.Format, s.Content = events, single, raw },
+		"half of maxBytes":                     func(s *Settings) { s.Envelope, s.Format, s.MaxBytes = events, array, 20 },
+		"requires deleteURL":                   func(s *Settings) { s.DeleteOnNil = true },
+		"deleteURL: has no effect":             func(s *Settings) { s.DeleteURL = s.URL + "/{key}" },
+		"does not identify a single row":       func(s *Settings) { s.DeleteURL = s.URL + "/{topic}" },
+		"host and port as url":                 func(s *Settings) { s.DeleteURL = "https://example.org/s3cret/{key}" },
+		"must be 1 when deleteURL is set":      func(s *Settings) { s.DeleteURL, s.InFlight = s.URL+"/{key}", 2 },
+		"cannot be sent as a JSON array":       func(s *Settings) { s.Content, s.Format = raw, array },
 	} {
 		s := at("https://example.com/s3cret")
 		change(s)

@@ -197,15 +197,15 @@ func TestABadAnswerIsNamedAndIsNoMissingTable(t *testing.T) {
 		code       int
 		body, want string
 	}{
-		{serve, 200, "<html>", "not JSON. Check the key catalog"},
-		{serve, 200, `{"ok":true}`, "not that of an Iceberg catalog"},
-		{serve, 302, "", "302 Found. Check the key catalog"},
-		{serve, 404, `{"error":{"message":"no such warehouse"}}`, "(no such warehouse). Check the keys warehouse"},
-		{serve, 401, `{"error":{"message":"bad token s3cret"}}`, "(bad token [redacted]). Check the login in token"},
-		{serveTable, 403, `{"message":"denied\nthe request was s3cret"}`, "(denied). Check the login in token, and its permissions"},
-		{serveTable, 404, "no backend", "404 Not Found. Check the key catalog"},
-		{serveTable, 200, "{}", "has no table"},
-		{serveTable, 200, "{" + strings.Replace(table, "{", `{"current-snapshot-id":5,`, 1) + "}", "lacks the current snapshot 5"},
+		{serve, 200, "<html>", "not JSON. Check the catalog setting"},
+		{serve, 200, `{"ok":true}`, "not from an Iceberg REST catalog"},
+		{serve, 302, "", "302 Found. Check the catalog setting"},
+		{serve, 404, `{"error":{"message":"no such warehouse"}}`, "(no such warehouse). Check the warehouse and catalog settings"},
+		{serve, 401, `{"error":{"message":"bad token s3cret"}}`, "(bad token [redacted]). Check the credentials in token"},
+		{serveTable, 403, `{"message":"denied\nthe request was s3cret"}`, "(denied). Check the credentials in token and their permissions"},
+		{serveTable, 404, "no backend", "404 Not Found. Check the catalog setting"},
+		{serveTable, 200, "{}", "does not contain table metadata"},
+		{serveTable, 200, "{" + strings.Replace(table, "{", `{"current-snapshot-id":5,`, 1) + "}", "is missing the current snapshot 5"},
 	} {
 		address := c.serve(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Location", "/login")

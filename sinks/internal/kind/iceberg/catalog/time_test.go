@@ -40,7 +40,7 @@ func TestASilentCatalogIsNamedWithinSeconds(t *testing.T) {
 			<-r.Context().Done()
 			return "", r.Context().Err()
 		}).client(t).LoadTable(t.Context())
-		if took := time.Since(began); took > 10*time.Second || !strings.Contains(fmt.Sprint(err), "Check that the catalog runs") {
+		if took := time.Since(began); took > 10*time.Second || !strings.Contains(fmt.Sprint(err), "Check that the catalog is running") {
 			t.Errorf("after %s: %v", took, err)
 		}
 	})

@@ -16,7 +16,7 @@ const origins = " _topic:string _kafka_partition:int _offset:long"
 func TestANewTableHoldsEveryValueOfItsFirstBatch(t *testing.T) {
 	l := newLake(t, Settings{AddColumns: true, Types: map[string]string{"tags": "array<string>"}}, fields(t), nil)
 	l.deliver(`[]`, `{"a":null}`)
-	l.wantRefusals("is a list", "no field from which")
+	l.wantRefusals("is a list", "no usable fields")
 	l.deliver(`{"n":1,"price":10,"ok":true,"at":"2024-06-10T06:00:00Z","o":{"a":1},"none":null,"_file":1,"_topic":1}`,
 		`{"price":10.75,"ok":"yes","ratio":0.30000000000000004,"long":0.12345678901234567890123}`)
 	l.wantRefusals()
@@ -30,7 +30,7 @@ func TestANewTableHoldsEveryValueOfItsFirstBatch(t *testing.T) {
 func TestNoValueIsForcedIntoItsColumn(t *testing.T) {
 	l := newLake(t, Settings{AddColumns: true}, fields(t), tableOf(t, "n:long,ok:boolean,d:decimal(5,2)"))
 	l.deliver(`{"n":10.75}`, `{"ok":"yes"}`, `{"d":1.005}`, `{"N":10.0,"ok":true,"d":3}`)
-	l.wantRefusals("cannot widen", "cannot widen", "cannot widen")
+	l.wantRefusals("cannot be widened", "cannot be widened", "cannot be widened")
 	l.wantRows("[10 true 300]")
 }
 
@@ -43,7 +43,7 @@ func TestColumnsGrowOnlyWhereAllowed(t *testing.T) {
 	s := Settings{Types: map[string]string{"stated": "int", "s": "struct<a:long,b:int>"}}
 	l := newLake(t, s, fields(t), table)
 	l.deliver(values...)
-	l.wantRefusals("addColumns", "addColumns", "addColumns", "range", "range", "lacks the member")
+	l.wantRefusals("addColumns", "addColumns", "addColumns", "range", "range", "does not have the member")
 	same(t, l.tally.Findings().Unused, map[string]struct{}{"x": {}})
 
 	s.AddColumns = true
@@ -87,14 +87,14 @@ func TestARenamedColumnKeepsItsField(t *testing.T) {
 
 func TestRequiredAndMissingColumns(t *testing.T) {
 	l := newLake(t, Settings{}, fields(t), tableOf(t, "id!:long,x:long"))
-	fails(t, l.try(`{"x":1}`), "The sink waits")
+	fails(t, l.try(`{"x":1}`), "Delivery is on hold")
 	l.deliver(`{"id":1}`)
 	l.table = tableOf(t, "id!:long,x:long,y:long")
 	l.deliver(`{"x":1}`, `{"other":1}`)
 	l.wantRefusals(`column "id"`, "no field of the record matches")
 
 	m := compiled(t, sinks.Mapping{Columns: []sinks.Column{{Name: "x", Value: "offset"}}})
-	fails(t, newLake(t, Settings{}, m, l.table).try("a"), "nothing fills it")
+	fails(t, newLake(t, Settings{}, m, l.table).try("a"), "the mapping does not provide a value")
 	fails(t, newLake(t, Settings{}, m, tableOf(t, "y:long")).try("a"), "no column named x")
 	l = newLake(t, Settings{AddColumns: true}, m, tableOf(t, "y:long", "y"))
 	l.deliver("a")
@@ -131,9 +131,9 @@ func TestTheRecordsTimeIsNoField(t *testing.T) {
 
 func TestWrongSettings(t *testing.T) {
 	for text, words := range map[string]string{
-		"week(timestamp)": "want a column", "bucket(0, key)": "want a column", "days(3, timestamp)": "want a column",
-		"days(timestamp": "want a column", "days(at)": "no column", "days(topic)": "does not take", "headers": "does not take",
-		"days(timestamp);hour(timestamp)": "finer one",
+		"week(timestamp)": "expected a column", "bucket(0, key)": "expected a column", "days(3, timestamp)": "expected a column",
+		"days(timestamp": "expected a column", "days(at)": "no column", "days(topic)": "does not support", "headers": "does not support",
+		"days(timestamp);hour(timestamp)": "finer of the two",
 	} {
 		_, err := New(&Settings{PartitionBy: strings.Split(text, ";")}, sinks.Env{})
 		fails(t, err, words)

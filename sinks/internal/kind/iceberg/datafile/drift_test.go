@@ -27,7 +27,7 @@ func (l *lake) wantNotices(words ...string) {
 func TestDriftAddsMembers(t *testing.T) {
 	l := newLake(t, Settings{AddColumns: true}, fields(t), tableOf(t, "a:struct<b:long>,l:list<struct<b:long>>,m:map<string,struct<b:long>>"))
 	l.deliver(`{"a":{"b":1,"B":2,"none":null,"o":{"x":1}},"l":[{"c":"x"}],"m":{"k":{"d":true}}}`, `{"a":5}`, `{"a":{"":1}}`)
-	l.wantRefusals("no object", "lacks the member")
+	l.wantRefusals("not a JSON object", "does not have the member")
 	l.wantPaths("a a.b a.B_ a.o l l.element l.element.b l.element.c m m.key m.value m.value.b m.value.d")
 	l.wantRows(`[1 2 {"x":1} <null> x k <null> true]`)
 }
@@ -138,5 +138,5 @@ func TestIgnoredPropertiesAreNamed(t *testing.T) {
 		"write.object-storage.enabled": "false", "write.merge.mode": "merge-on-read", "write.metadata.metrics.default": "full",
 	}
 	l.deliver(`{"n":1}`)
-	l.wantNotices("table: write.format.default, write.parquet.compression-codec. Unset")
+	l.wantNotices("table properties: write.format.default, write.parquet.compression-codec. Unset")
 }

@@ -56,7 +56,7 @@ func TestAPartitionByAMemberOfPlainJSON(t *testing.T) {
 	fails(t, newLake(t, s, fields(t), nil).try(value), `value = 'json(value).address?.country'`)
 	// No field would ever fill this column.
 	s.Types = map[string]string{"address.country": "string"}
-	fails(t, newLake(t, s, fields(t), nil).try(value), "no struct")
+	fails(t, newLake(t, s, fields(t), nil).try(value), "not stored as a struct")
 
 	s = Settings{PartitionBy: []string{"address_country"}}
 	l := newLake(t, s, fields(t, sinks.Column{Name: "address_country", Value: "json(value).address?.country"}), nil)

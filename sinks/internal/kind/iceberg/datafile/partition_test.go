@@ -56,7 +56,7 @@ func TestThePartitionsAreThoseOfTheTable(t *testing.T) {
 	l := newLake(t, Settings{PartitionBy: []string{"n"}}, fields(t), tableOf(t, "n:int,to:struct<zip_code:string>", "to.zip_code", "truncate(10,n)"))
 	l.deliver(`{"n":-1,"to":{"zipCode":"a/b"}}`, `{"n":-1,"to":{"zipCode":"a b"}}`, `{"to":{}}`, `{"to":1}`, `{"n":-2147483648}`,
 		`{"to":{"zip_code":"`+strings.Repeat("x", 2000)+`"}}`)
-	l.wantRefusals("no object", "no partition", "1 KiB")
+	l.wantRefusals("not a JSON object", "out of range for the partition", "1 KiB")
 	l.wantRows("zip_code=a_b/n_trunc=-10[-1 a/b]", "zip_code=a_b/n_trunc=-10[-1 a b]", "zip_code=null/n_trunc=null[<null> <null>]")
 	same(t, len(l.files), 3)
 	same(t, len(l.Notices()), 1)

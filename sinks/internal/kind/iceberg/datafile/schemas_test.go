@@ -231,7 +231,7 @@ func TestColumnsWidenWithTheSchema(t *testing.T) {
 		"a fraction":       {"long", fraction, "long", "ADD COLUMN user_id double"},
 		"more places":      {"decimal(10,2)", finer, "decimal(10,2)", "ADD COLUMN user_id decimal(11,3)"},
 		"a list of longs":  {"list<int>", one(avroList(`"long"`), []any{1}), "list<long>", ""},
-		"a list of floats": {"list<long>", one(avroList(`"double"`), []any{1.5}), "list<long>", "no whole one"},
+		"a list of floats": {"list<long>", one(avroList(`"double"`), []any{1.5}), "list<long>", "not a 64-bit integer"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, rest := range []string{"", "_rest"} {

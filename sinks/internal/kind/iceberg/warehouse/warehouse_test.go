@@ -100,7 +100,7 @@ func TestTheFileSystem(t *testing.T) {
 func TestAnUnknownStoreIsNamed(t *testing.T) {
 	for _, table := range []string{"oss://bucket/t", "relative/t"} {
 		err := warehouse.New(&warehouse.Access{}, sinks.Env{}, nil).Put(t.Context(), table+dataFile, nil)
-		if !strings.Contains(fmt.Sprint(err), "lies in "+table+"/data, which") {
+		if !strings.Contains(fmt.Sprint(err), "unsupported table location "+table+"/data: expected") {
 			t.Errorf("got %v", err)
 		}
 	}
