@@ -49,7 +49,7 @@ func TestTheInstalledManualHasNoDeadLink(t *testing.T) {
 	code := regexp.MustCompile("(?s:```.*?```)|`[^`]+`")
 	link := regexp.MustCompile(`\]\(([^)#\s]+)`)
 	// Users need pictures, and all that lies in docs/ and ops/. They cannot be sent to the sources.
-	needed := regexp.MustCompile("`((docs|ops)/[^`]*|[^`]*\\.(png|svg))` in the sources")
+	needed := regexp.MustCompile("`((docs|ops)/[^`]*|[^`]*\\.(png|svg))` in the source repository")
 	links := 0
 	eachFile(t, installed, ".", func(name, text string) {
 		if path.Ext(name) != ".md" {
@@ -76,9 +76,9 @@ func TestTheInstalledManualHasNoDeadLink(t *testing.T) {
 func TestLinksToTheSourcesBecomeText(t *testing.T) {
 	installed := map[string]bool{"docs/b.md": true}
 	for text, want := range map[string]string{
-		"[The\ndesign](../wal/DESIGN.md#cut).":  "The\ndesign (`wal/DESIGN.md` in the sources).",
-		"[`sinks/example`](../sinks/example)":   "`sinks/example` in the sources",
-		"[`[wal]`](../wal/doc.go)":              "`[wal]` (`wal/doc.go` in the sources)",
+		"[The\ndesign](../wal/DESIGN.md#cut).":  "The\ndesign (`wal/DESIGN.md` in the source repository).",
+		"[`sinks/example`](../sinks/example)":   "`sinks/example` in the source repository",
+		"[`[wal]`](../wal/doc.go)":              "`[wal]` (`wal/doc.go` in the source repository)",
 		"[b](b.md#x), [c](#c), [d](https://d/)": "[b](b.md#x), [c](#c), [d](https://d/)",
 		"`f[0](x)`\n```go\ng[1](y)\n```":        "`f[0](x)`\n```go\ng[1](y)\n```",
 	} {
