@@ -224,7 +224,7 @@ func exactly(names ...string) cobra.PositionalArgs {
 		case len(args) == len(names):
 			return nil
 		case len(names) == 0:
-			return wrongArguments(c, "no arguments, but received "+strings.Join(args, " "))
+			return wrongArguments(c, fmt.Sprintf("no arguments, but received %q", strings.Join(args, " ")))
 		}
 		return wrongArguments(c, strings.Join(names, " "))
 	}

@@ -116,7 +116,9 @@ func laneRow(t *terminal.Table, c api.Cluster, lane uint32) {
 // count formats a number with its noun: "1 node", "3 nodes".
 func count(n int, noun string) string {
 	if n != 1 {
-		noun += "s"
+		noun = cmp.Or(irregularPlurals[noun], noun+"s")
 	}
 	return fmt.Sprintf("%d %s", n, noun)
 }
+
+var irregularPlurals = map[string]string{"batch": "batches", "entry": "entries"}

@@ -138,7 +138,8 @@ func replayText(r *replay.Result, refused string) string {
 		for _, s := range r.Lanes {
 			t.Row(s.Lane, s.Batches, api.ShortBatch(s.First), timeText(&s.FirstCut), api.ShortBatch(s.Last), timeText(&s.LastCut))
 		}
-		what := fmt.Sprintf("%d records (%s) in %d batches; destination: %s", r.Records, bytesText(r.Bytes), r.Written, r.Destination)
+		what := fmt.Sprintf("%s (%s) in %s; destination: %s",
+			count(int(r.Records), "record"), bytesText(r.Bytes), count(int(r.Written), "batch"), r.Destination)
 		switch {
 		case r.Batches == 0:
 			t.Line("the range contains no batches, so nothing was written")

@@ -27,7 +27,7 @@ func findingLines(t *terminal.Table, f api.Finding) {
 	}
 }
 
-// problemGroup is a problem, with the further sinks that have the same error.
+// problemGroup is a problem, with the other sinks or receivers that have the same error.
 type problemGroup struct {
 	api.Finding
 	others []string
@@ -35,7 +35,15 @@ type problemGroup struct {
 	earlier int
 }
 
-// groupProblems gives each error once, however many sinks it stops.
+// noun returns the word for the group's subjects.
+func (g problemGroup) noun() string {
+	if g.OfSink() {
+		return "sink"
+	}
+	return "receiver"
+}
+
+// groupProblems lists each error once, however many sinks or receivers it affects.
 func groupProblems(problems []api.Finding) []problemGroup {
 	var groups []problemGroup
 	ofKind := map[string]int{}
@@ -64,7 +72,7 @@ func groupLines(t *terminal.Table, groups []problemGroup, shown int) {
 		case slices.Contains(turns[:shown], i):
 			findingLines(t, g.Finding)
 			if len(g.others) > 0 {
-				t.Wrapped(problemIndent, "The same error affects "+advice.Names("sink", g.others)+" (--all).")
+				t.Wrapped(problemIndent, "The same error affects "+advice.Names(g.noun(), g.others)+" (--all).")
 			}
 		case g.Severity == api.SeverityWarning:
 			warnings += 1 + len(g.others)

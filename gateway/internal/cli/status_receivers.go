@@ -51,7 +51,8 @@ func receiversTable(t *terminal.Table, lanes []api.Lane) {
 			limit = fmt.Sprintf("%d/s", r.Limit)
 		}
 		held := hold.Short(r.HeldBy)
-		g.Row(r.Name, r.Kind, state, fmt.Sprintf("%.0f", r.RecordsPerSecond), bytesText(int64(r.BytesPerSecond)), limit, terminal.Brief{Full: r.HeldBy, Short: held})
+		g.Row(r.Name, r.Kind, stateOn(t.Screen, terminal.Brief{Full: state, Short: state}),
+			fmt.Sprintf("%.0f", r.RecordsPerSecond), bytesText(int64(r.BytesPerSecond)), limit, terminal.Brief{Full: r.HeldBy, Short: held})
 	}
 	t.Line("")
 	t.Grid(g)

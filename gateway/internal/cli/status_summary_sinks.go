@@ -134,7 +134,7 @@ func sinkSumsTable(t *terminal.Table, sums []sinkSum, shown int) {
 			written = fmt.Sprint(s.Counts.Written)
 		}
 		cells := []any{
-			s.Name, s.state(), behindText(s.Sink, s.tellsBehind), strings.Join(s.cursors, ","), s.Retries,
+			s.Name, stateOn(t.Screen, s.state()), behindText(s.Sink, s.tellsBehind), strings.Join(s.cursors, ","), s.Retries,
 			timeCell(t.Screen, s.LastSuccess), written, s.Parked, s.Dropped,
 		}
 		if letters {
@@ -150,7 +150,7 @@ func sinkSumsTable(t *terminal.Table, sums []sinkSum, shown int) {
 	for _, s := range sums[shown:] {
 		state := s.State
 		if s.outsideLog() {
-			state = sinkState(s.Sink).Short
+			state = stateOn(t.Screen, sinkState(s.Sink)).Short
 		}
 		states = append(states, state)
 	}

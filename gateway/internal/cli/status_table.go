@@ -216,7 +216,7 @@ func sinksTable(t *terminal.Table, lanes []api.Lane, allErrors bool) {
 		if !allErrors && s.State != "idle" && s.State != "paused" {
 			s.LastError = ""
 		}
-		cells := []any{name, cursor, sinkState(s.Sink), s.behind, s.Retries, timeCell(t.Screen, s.LastSuccess), s.Parked, s.Dropped}
+		cells := []any{name, cursor, stateOn(t.Screen, sinkState(s.Sink)), s.behind, s.Retries, timeCell(t.Screen, s.LastSuccess), s.Parked, s.Dropped}
 		if letters {
 			cells = append(cells, s.Sent, s.Redriven)
 		}
@@ -245,6 +245,23 @@ func behindText(s api.Sink, told bool) string {
 		return fmt.Sprint(s.Behind)
 	}
 	return fmt.Sprintf("%d, %s", s.Behind, api.Age(s.BehindSeconds))
+}
+
+// terminalStates rewords some STATE cells for people. Piped tables keep the original values, because
+// scripts may match them.
+var terminalStates = strings.NewReplacer(
+	"waits for resume", "waiting to be resumed",
+	"waits for the log", "waiting for the log",
+	"holds the log", "batches retained",
+	"in trouble", "has a problem",
+)
+
+// stateOn returns a STATE cell as the screen shows it.
+func stateOn(on terminal.Screen, state terminal.Brief) terminal.Brief {
+	if !on.Terminal {
+		return state
+	}
+	return terminal.Brief{Full: terminalStates.Replace(state.Full), Short: terminalStates.Replace(state.Short)}
 }
 
 func sinkState(s api.Sink) terminal.Brief {

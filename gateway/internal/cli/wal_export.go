@@ -60,7 +60,7 @@ func (p *program) walExport(ctx context.Context, at *place, what waltool.ExportR
 	if err != nil {
 		return offlineError(err)
 	}
-	text := fmt.Sprintf("%d entries written to %s\n", entries, file)
+	text := fmt.Sprintf("%s written to %s\n", count(int(entries), "entry"), file)
 	for _, r := range lacking {
 		text += fmt.Sprintf("damaged or missing, so not exported: %s\n", waltool.EntriesText(r.First, r.Last))
 	}
@@ -121,8 +121,8 @@ func (p *program) walImport(at *place, file string, output textOutput) error {
 	switch {
 	case done.Quarantine != "":
 		quarantine = filepath.Join(target.Dir, done.Quarantine)
-		text = fmt.Sprintf("%d entries restored in %d segments; the replaced files were moved to %s\n",
-			done.Entries, len(done.Segments), quarantine)
+		text = fmt.Sprintf("%s restored in %s; the replaced files were moved to %s\n",
+			count(int(done.Entries), "entry"), count(len(done.Segments), "segment"), quarantine)
 	case len(done.Lacking) == 0:
 		text = "nothing to import: no entries are damaged or missing\n"
 	}

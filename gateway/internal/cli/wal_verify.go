@@ -110,8 +110,8 @@ func verificationTable(t *terminal.Table, v *waltool.Verification) {
 	case v.Torn != "":
 		t.Line("%s", v.Torn)
 	default:
-		t.Line("intact: every entry was read and has a valid checksum; %d snapshots and %d batches were also verified",
-			v.Snapshots, v.Batches)
+		t.Line("intact: every entry was read and has a valid checksum; %s and %s were also verified",
+			count(int(v.Snapshots), "snapshot"), count(int(v.Batches), "batch"))
 	}
 }
 
