@@ -68,30 +68,30 @@ func TestTheProofFindsWhatIsWrong(t *testing.T) {
 		words string
 	}{
 		"all is well":                  {func(*testing.T, *producer, *fleet) {}, ""},
-		"the last one is missing":      {func(t *testing.T, _ *producer, g *fleet) { t.Helper(); write(t, g, 2, "0/2 l02") }, "the files hold 4 records, Kafka confirmed 5"},
-		"one in the middle is missing": {func(t *testing.T, _ *producer, g *fleet) { t.Helper(); write(t, g, 1, "0/0 l00", "1/0 l10") }, "partition 0 has offset 2 where 1 is due"},
+		"the last one is missing":      {func(t *testing.T, _ *producer, g *fleet) { t.Helper(); write(t, g, 2, "0/2 l02") }, "the files contain 4 records, but Kafka acknowledged 5"},
+		"one in the middle is missing": {func(t *testing.T, _ *producer, g *fleet) { t.Helper(); write(t, g, 1, "0/0 l00", "1/0 l10") }, "partition 0 has offset 2 where 1 was expected"},
 		"one is there twice": {func(t *testing.T, _ *producer, g *fleet) {
 			t.Helper()
 			write(t, g, 2, "0/1 l01", "0/2 l02", "1/1 l11")
-		}, "partition 0 has offset 1 where 2 is due"},
+		}, "partition 0 has offset 1 where 2 was expected"},
 		"two are in the wrong order": {func(t *testing.T, _ *producer, g *fleet) {
 			t.Helper()
 			write(t, g, 1, "0/1 l01", "0/0 l00", "1/0 l10")
-		}, "partition 0 has offset 1 where 0 is due"},
-		"one says something else": {func(t *testing.T, _ *producer, g *fleet) { t.Helper(); write(t, g, 2, "0/2 l03", "1/1 l11") }, `partition 0 offset 2 holds "l03", the producer sent "l02"`},
-		"one that nobody sent":    {func(t *testing.T, _ *producer, g *fleet) { t.Helper(); write(t, g, 3, "1/2 l12") }, `partition 1 offset 2 holds "l12", the producer sent ""`},
+		}, "partition 0 has offset 1 where 0 was expected"},
+		"one says something else": {func(t *testing.T, _ *producer, g *fleet) { t.Helper(); write(t, g, 2, "0/2 l03", "1/1 l11") }, `partition 0 offset 2 contains "l03", but the producer sent "l02"`},
+		"one that nobody sent":    {func(t *testing.T, _ *producer, g *fleet) { t.Helper(); write(t, g, 3, "1/2 l12") }, `partition 1 offset 2 contains "l12", but the producer sent ""`},
 		"a file is gone": {func(t *testing.T, _ *producer, g *fleet) {
 			t.Helper()
 			os.Remove(filepath.Join(g.files(), "batch-0-00000000000000000001.jsonl"))
-		}, "offset 2 where 0 is due"},
+		}, "offset 2 where 0 was expected"},
 		"a total is off": {func(t *testing.T, p *producer, g *fleet) {
 			t.Helper()
 			off := maps.Clone(p.scores)
 			off["a"]++
 			table(t, g, off)
-		}, "a: the table says 31 tenths, the producer 30"},
-		"a page is missing":    {func(t *testing.T, _ *producer, g *fleet) { t.Helper(); table(t, g, map[string]int64{"a": 30}) }, "the table has 1 pages, the producer 2"},
-		"the table is missing": {func(t *testing.T, _ *producer, g *fleet) { t.Helper(); os.Remove(g.database()) }, "the table has 0 pages"},
+		}, "a: the table's score is 31 tenths, but the producer calculated 30"},
+		"a page is missing":    {func(t *testing.T, _ *producer, g *fleet) { t.Helper(); table(t, g, map[string]int64{"a": 30}) }, "the table contains 1 pages, but the producer counted 2"},
+		"the table is missing": {func(t *testing.T, _ *producer, g *fleet) { t.Helper(); os.Remove(g.database()) }, "the table contains 0 pages"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, g := account(t)

@@ -16,7 +16,7 @@ func TestTheCommandThatAMessageNames(t *testing.T) {
 	stop := d.run(fmt.Sprintf("[sinks.files.file]\ndir = %q\nencoding = \"utf8\"\n", d.path("files")))
 	d.produce(0, "one")
 	d.awaitSinks("idle", 2, "files")
-	if out, errs, code := d.command("sinks resume files --accept-missing"); code != exitFailure || !strings.Contains(errs, "lacks nothing") {
+	if out, errs, code := d.command("sinks resume files --accept-missing"); code != exitFailure || !strings.Contains(errs, "not known to be missing any delivered batches") {
 		t.Errorf("with everything there: exit code %d\n%s%s", code, out, errs)
 	}
 	if err := os.RemoveAll(d.path("files")); err != nil {
@@ -32,7 +32,7 @@ func TestTheCommandThatAMessageNames(t *testing.T) {
 		return typed != ""
 	})
 	out, errs, code := d.command(typed)
-	if code != exitOK || out != "sink files resumed; it goes on without what its destination lacks\n" {
+	if code != exitOK || out != "sink files resumed; any records missing from its destination are skipped\n" {
 		t.Errorf("%s: exit code %d\n%s%s", typed, code, out, errs)
 	}
 	d.awaitSinks("idle", 3, "files")

@@ -77,20 +77,20 @@ func TestAuditFromKafkaProvesTheSeamOfAnAdoption(t *testing.T) {
 	d.allEqual("", 6)
 	stop()
 	d.numbered(0, 7)
-	d.proves(fromKafka, "clicks/0 offsets 0 to 4; clicks/1 offset 0\n", "yet to reach, not compared: 1", `sink raw, sink rows\.\n$`)
+	d.proves(fromKafka, "clicks/0 offsets 0 to 4; clicks/1 offset 0\n", "has not reached yet, not compared: 1", `sink raw, sink rows\.\n$`)
 	d.says(exitUsage, fromKafka+"--since 0-1")
 
 	d.exec("DELETE FROM t WHERE n = 6")
-	d.says(1, fromKafka, "mend: The log still reaches these offsets")
+	d.says(1, fromKafka, "repair: The log still contains these offsets")
 	d.exec(`DELETE FROM t WHERE n = 2; UPDATE t SET n = 9 WHERE n = 3; INSERT INTO t SELECT * FROM t WHERE n = 4;
 		DELETE FROM keys WHERE n = 3; UPDATE keys SET n = 9 WHERE n = 4; INSERT INTO keys VALUES ('x', 1)`)
-	d.says(1, fromKafka+"--sink rows", "absent: clicks/0 offsets 1, 4\n", "other values: clicks/0 offset 2\n", "too often: clicks/0 offset 3\n",
+	d.says(1, fromKafka+"--sink rows", "absent: clicks/0 offsets 1, 4\n", "different values: clicks/0 offset 2\n", "duplicated: clicks/0 offset 3\n",
 		"forebay sinks backfill rows --from 2023-01-01T00:00:02Z --apply")
-	d.says(1, fromKafka+"--sink keys", "absent: clicks/0 offset 2\n", "other values: clicks/0 offset 3\n +keys: ", "whose key no record has: 1")
+	d.says(1, fromKafka+"--sink keys", "absent: clicks/0 offset 2\n", "different values: clicks/0 offset 3\n +keys: ", "whose key matches no record: 1")
 	d.says(1, fromKafka+"-o json", `"fromKafka": true`, `"offsets": \[`, `"kind": "repeated"`)
 
 	d.must(os.WriteFile(d.path("raw/batch-"+record.BatchID{Lane: 7, Seq: 1}.String()+".raw"), []byte("4\nx\n"), 0o600))
-	d.says(1, fromKafka+"--sink raw", "too often: clicks/0 offset 3\n", "1 row matching no record")
+	d.says(1, fromKafka+"--sink raw", "duplicated: clicks/0 offset 3\n", "1 row matching no record")
 	d.moveBatches(d.path("lines"), t.TempDir())
 	d.says(1, fromKafka+"--sink lines", "absent: clicks/0 offset 4\n", "before its first rows: 5", "backfill lines --from oldest")
 }
@@ -105,7 +105,7 @@ func TestAuditFromKafkaTellsALateSinkFromADamagedOne(t *testing.T) {
 	stop()
 	sinks := first + d.auditedKinds(`startFrom = "newest"`)
 	d.configure(sinks)
-	d.says(exitUnproved, strictFromKafka, "rows: not checkable: the log does not know it")
+	d.says(exitUnproved, strictFromKafka, "rows: not checkable: the sink is not registered in the log")
 	stop = d.run(sinks)
 	d.numbered(0, 3, 4)
 	d.says(0, fromKafka, "first: equal, 4 ")
@@ -131,8 +131,8 @@ func TestAuditFromKafkaKnowsWhatWasLeftOut(t *testing.T) {
 	d.keyed("a", "bad", "b", "13", "c", "3")
 	d.exec("CREATE TABLE t (p INTEGER, o INTEGER, n INTEGER CHECK (n != 13)); CREATE TABLE keys (k BLOB PRIMARY KEY, n INTEGER CHECK (n != 13))")
 	d.run(d.inDir(auditedRows + "refused = 'sink:dead'\n" + upsertOf("keys", keyAndNumber, `key = ["k"]`) + "refused = 'park'\n[sinks.dead]\nfile.dir = 'DIR/dead'\n"))
-	d.says(0, fromKafka, "rows: equal, 2 ", "keys: equal, 2 ", "dead: not checkable: it gets no topic")
-	d.says(exitUnproved, strictFromKafka, `Not proved: sink keys \(refused records: 2\), sink rows \(refused records: 2\)\.`)
+	d.says(0, fromKafka, "rows: equal, 2 ", "keys: equal, 2 ", "dead: not checkable: the sink does not receive any Kafka topic")
+	d.says(exitUnproved, strictFromKafka, `Not verified: sink keys \(refused records: 2\), sink rows \(refused records: 2\)\.`)
 
 	d.order("parked discard --all")
 	d.order("drain")
@@ -155,7 +155,7 @@ func TestAuditFromKafkaFollowsCompactionAndRetention(t *testing.T) {
 	_, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact,delete")}}, "clicks")
 	d.must(err)
 	d.kafka.Compact()
-	d.says(exitUnproved, strictFromKafka, "compaction, not compared: 1", `Not proved: sink raw \(rows beyond Kafka's records: 1\)\.`)
+	d.says(exitUnproved, strictFromKafka, "compaction, not compared: 1", `Not verified: sink raw \(rows beyond Kafka's records: 1\)\.`)
 
 	d.kafka.ControlKey(kmsg.Fetch.Int16(), func(request kmsg.Request) (kmsg.Response, error, bool) {
 		// Only the audit's fetch may trigger the deletion, and not a late one of the stopped node.
@@ -171,7 +171,7 @@ func TestAuditFromKafkaFollowsCompactionAndRetention(t *testing.T) {
 		})
 		return nil, nil, false
 	})
-	d.says(exitUnproved, strictFromKafka, "clicks/0 offsets 1 to 4\n", "overtook the audit: 1", "older than these offsets.*: 1",
+	d.says(exitUnproved, strictFromKafka, "clicks/0 offsets 1 to 4\n", "expired from Kafka during the audit: 1", "older than these offsets.*: 1",
 		"offsets: sink keys, sink lines, sink rows", "before Kafka's oldest offsets were not compared")
 }
 
@@ -186,11 +186,11 @@ func TestAuditFromKafkaProvesABackfill(t *testing.T) {
 	stop()
 	const oldest = "backfill = 'oldest'\n"
 	d.run(first + d.auditedKinds(oldest) + d.inDir("[sinks.stuck]\nfile.dir = 'DIR/stuck'\nmapping.value = 'string(int(topic))'\n"+oldest))
-	d.says(0, "", "(?s)(by the end of its backfill was not compared.*){4}", "stuck: not checkable: .*--from-kafka")
+	d.says(0, "", "(?s)(up to the end of its backfill were not compared.*){4}", "stuck: not checkable: .*--from-kafka")
 	d.numbered(0, 5)
-	d.says(0, fromKafka, "(?s)(: equal, 5 .*){5}", `Not proved: sink stuck \(its backfill is not finished\)\.`)
+	d.says(0, fromKafka, "(?s)(: equal, 5 .*){5}", `Not verified: sink stuck \(its backfill is not finished\)\.`)
 	d.proves(fromKafka + "--sink keys")
-	d.says(exitUnproved, "--strict --sink keys", "keys: equal, 1 ", `Not proved: sink keys \(batches before the end of its backfill[^;]*\)`)
+	d.says(exitUnproved, "--strict --sink keys", "keys: equal, 1 ", `Not verified: sink keys \(batches before the end of its backfill[^;]*\)`)
 	d.says(0, "", "(?s)(: equal, 1 .*){4}")
 
 	d.exec("DELETE FROM t WHERE n = 1; DELETE FROM keys WHERE n = 1")

@@ -67,10 +67,10 @@ gather.time = "200ms"
 	d.exec(`UPDATE plain SET a = 'y' WHERE id = 2; DELETE FROM plain WHERE id = 1; INSERT INTO plain (id) VALUES (3);
 		UPDATE newest SET v = 99 WHERE id = 1; UPDATE first SET a = 'z'; UPDATE partial SET _rest = '{"other":[2]}' WHERE id = 1;
 		DELETE FROM raw_clicks`)
-	d.says(1, "--sink plain", "absent: clicks/0 offset 3\n", `other values: clicks/0 offset 4\n +keys: plain\(id=2\)`, "still there: clicks/0 offset 5\n")
-	d.says(1, "--sink newest", "1 record with a greater version", "Lower the version")
-	d.says(1, "--sink first", "2 records with other values, which no later", "Delete the rows")
-	d.says(1, "--sink partial", "1 record with other values")
+	d.says(1, "--sink plain", "absent: clicks/0 offset 3\n", `different values: clicks/0 offset 4\n +keys: plain\(id=2\)`, "still present: clicks/0 offset 5\n")
+	d.says(1, "--sink newest", "1 record whose row has a higher version", "Lower the version")
+	d.says(1, "--sink first", "2 records with different values that no later", "Delete the rows")
+	d.says(1, "--sink partial", "1 record with different values")
 	d.says(1, "--sink raw", "2 records absent")
 	d.exec("UPDATE newest SET v = NULL WHERE id = 1")
 	for _, sink := range []string{"plain", "newest", "partial", "raw"} {
@@ -78,8 +78,8 @@ gather.time = "200ms"
 		d.proves("--sink " + sink)
 	}
 	d.exec("INSERT INTO plain (id) VALUES (4)")
-	d.says(exitUnproved, "--sink plain --strict", `no record has \(1\): plain\(id=4\)`)
-	d.proves("--sink plain --since oldest", "left out for sink plain")
+	d.says(exitUnproved, "--sink plain --strict", `matches no record \(1\): plain\(id=4\)`)
+	d.proves("--sink plain --since oldest", "excluded for sink plain")
 	d.exec("DROP TABLE plain")
 	d.says(1, "--sink plain", "absent")
 }
@@ -105,7 +105,7 @@ sqlite = { path = "DIR/out.db", table = "copy_{source.table}", mode = "upsert" }
 	d.says(0, "", "copy: equal, 3 ")
 	d.says(exitUnproved, "--strict", `sink copy \(fields that are not stored; refused records: 1\)`)
 	d.exec("UPDATE copy_t SET big = NULL")
-	d.says(1, "", "other values: clicks/0 offset 2\n")
+	d.says(1, "", "different values: clicks/0 offset 2\n")
 }
 
 func TestAuditNamesRowsOfAnEarlierMapping(t *testing.T) {
@@ -123,7 +123,7 @@ func TestAuditNamesRowsOfAnEarlierMapping(t *testing.T) {
 	d.says(0, "--since 0-2", "t: equal, 1 ")
 	d.proves("--since 0-2")
 	d.says(1, "", "earlier mapping.*--since 0-2", "1 record absent")
-	d.says(1, "--strict", `1 row matching no record\n +keys: t\(id=101\)\n`, "mend: Delete the rows that match no record")
+	d.says(1, "--strict", `1 row matching no record\n +keys: t\(id=101\)\n`, "repair: Delete the rows that match no record")
 	d.exec("DELETE FROM t WHERE id = 101")
 	d.followRewind("t")
 	d.proves("")
@@ -147,11 +147,11 @@ func TestAStrictAuditFailsWhileASinkLacksRecords(t *testing.T) {
 	d.proves("--sink rows")
 	d.says(exitUnproved, "--strict", "rewind last --to 0-2 --apply --with-refused")
 	d.order("parked redrive --all")
-	d.says(exitUnproved, "--strict --wait 2m", `sink last \(keys whose older record came last: 1\)`)
+	d.says(exitUnproved, "--strict --wait 2m", `sink last \(keys whose older record was delivered last: 1\)`)
 	d.order("sinks pause rows")
 	d.produce(0, "3")
 	d.says(0, "", "clicks: equal, 4 ")
-	d.says(exitUnproved, "--strict --wait 1h", `sink last\. Not proved: sink rows \(batches not delivered: 1\)\.\n$`)
+	d.says(exitUnproved, "--strict --wait 1h", `sink last\. Not verified: sink rows \(batches not delivered: 1\)\.\n$`)
 }
 
 func TestAuditProvesAnUpsertWhileItsKeysChange(t *testing.T) {

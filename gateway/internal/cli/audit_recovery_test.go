@@ -17,7 +17,7 @@ func TestAuditNamesEachPartitionOnce(t *testing.T) {
 		d.Ranges = append(d.Ranges, record.Range{Topic: "t", First: 2 * i, Last: 2 * i})
 	}
 	d.Ranges = append(d.Ranges, record.Range{Topic: "t", Partition: 1, First: 7, Last: 7})
-	const want = "24 records absent: t/0 offsets 0, 2, 4, 6, …; t/1 offset 7; t/2 offsets 4 to 6 (--output json has more)"
+	const want = "24 records absent: t/0 offsets 0, 2, 4, 6, …; t/1 offset 7; t/2 offsets 4 to 6 (use --output json for more)"
 	if got := auditDifference(d); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
@@ -28,12 +28,12 @@ func TestAuditProvesNoMoreThanItCompared(t *testing.T) {
 	d := auditHarness{newHarness(t)}
 	d.produce(0, "1")
 	stop := d.run(d.inDir(auditedRows))
-	d.says(0, "", "rows: equal, 1 ", `Proved for these batches: topic clicks, sink rows\.\n$`)
+	d.says(0, "", "rows: equal, 1 ", `Verified for these batches: topic clicks, sink rows\.\n$`)
 	d.produce(0, "2")
 	d.says(0, "", "rows: equal, 2 ")
 	d.order("sinks rewind rows --to 0-2")
 	d.exec("DELETE FROM t WHERE n = 2")
-	d.says(0, "", "rows: not checkable: its rewind is not finished")
+	d.says(0, "", "rows: not checkable: the sink's rewind is not finished")
 	d.order("sinks resume rows")
 	d.says(0, "", "rows: equal, 2 ")
 	d.says(0, "--since 0-2", "before --since were not compared")
@@ -48,7 +48,7 @@ func TestAuditProvesNoMoreThanItCompared(t *testing.T) {
 	d.run(d.inDir(auditedRows))
 	d.says(0, "", "rows: equal, 1 ", "before the adoption were not compared")
 	d.says(0, "-o json", `"notCompared": "beforeAdoption"`)
-	d.says(exitUnproved, "--strict", "Not proved: what was delivered before the adoption")
+	d.says(exitUnproved, "--strict", "Not verified: records delivered before the adoption")
 	d.says(0, "--strict --since oldest")
 	d.says(1, "--since 1h", "before the adoption at .*without --since")
 	if said, _, _ := d.command("trace clicks 0 0"); !strings.Contains(said, "adoption") {
@@ -58,7 +58,7 @@ func TestAuditProvesNoMoreThanItCompared(t *testing.T) {
 	d.exec("INSERT INTO t VALUES (0, 2, 77)") // as of an earlier topic of that name
 	d.says(exitUnproved, "--strict --since oldest", "rows: equal", "offsets that also have other rows: 1")
 	d.exec("UPDATE t SET n = 78 WHERE n = 3")
-	d.says(1, "", "could delete rows that do not come again: these offsets have more rows", "forebay replay")
+	d.says(1, "", "could delete rows that would not be redelivered: these offsets have more rows", "forebay replay")
 	d.exec("DELETE FROM t")
 	d.says(1, "", "rewind rows --to oldest ")
 }
@@ -78,7 +78,7 @@ picky.mapping.value = "string(int(value))"
 	d.must(err)
 	for _, sink := range []string{"dead", "picky"} {
 		d.moveBatches(d.path(sink), t.TempDir())
-		d.says(1, "--sink "+sink, "--as-delivered`\n.*in place of the old ones")
+		d.says(1, "--sink "+sink, "--as-delivered`\n.*Replace the old files with the new ones")
 		elsewhere := strings.ReplaceAll(string(settings), d.path(sink), d.path("new-"+sink))
 		d.must(os.WriteFile(d.path("replay.toml"), []byte(elsewhere), 0o600))
 		var out bytes.Buffer
@@ -113,7 +113,7 @@ func TestAuditAdvisesNoRewindThatWouldBeRefused(t *testing.T) {
 	d.exec("DELETE FROM t WHERE n = 2")
 	d.says(1, "", "rewind rows --to oldest --apply")
 	d.configure(strings.Replace(sinks, `!= "0"`, `!= "1"`, 1))
-	d.says(1, "", "earlier mapping", "mend: If today's filter is right.*\n\n")
+	d.says(1, "", "earlier mapping", "repair: If the current filter is correct.*\n\n")
 	d.configure(strings.Replace(sinks, "int(value)", "int(key)", 1))
-	d.says(1, "", "mend: Today's mapping refuses.*\n\n")
+	d.says(1, "", "repair: The current mapping refuses.*\n\n")
 }

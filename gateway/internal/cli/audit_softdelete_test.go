@@ -13,7 +13,7 @@ func TestSoftDeletesSurviveAuditRewindAndBackfill(t *testing.T) {
 	d.proves(fromKafka)
 
 	d.exec("UPDATE plain SET deleted = 1 - deleted; DELETE FROM ordered WHERE id = 1")
-	d.says(1, "--sink plain", "2 records with other values")
+	d.says(1, "--sink plain", "2 records with different values")
 	d.says(1, "--sink ordered", "absent: clicks/0 offset 2\n")
 	for _, sink := range []string{"plain", "ordered"} {
 		d.followRewind(sink)
@@ -21,7 +21,7 @@ func TestSoftDeletesSurviveAuditRewindAndBackfill(t *testing.T) {
 	}
 
 	d.exec("UPDATE plain SET a = 'edited' WHERE id = 1")
-	d.says(1, fromKafka+"--sink plain", "1 record with other values")
+	d.says(1, fromKafka+"--sink plain", "1 record with different values")
 	d.order("sinks backfill plain --from oldest --apply")
 	d.proves(fromKafka + "--sink plain")
 }

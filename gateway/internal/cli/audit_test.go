@@ -97,19 +97,19 @@ mapping.columns = [{ name = "p", value = "partition" }, { name = "o", value = "o
 
 	d.exec("DELETE FROM t WHERE n = 2; INSERT INTO t SELECT * FROM t WHERE n = 3; UPDATE t SET n = 9 WHERE n = 4; DELETE FROM raw_clicks; DROP TABLE own")
 	d.configure(strings.Replace(sinks, `value != "0"`, `value > "1"`, 1))
-	d.says(1, "--since 1h", "1 record absent: clicks/0 offset 2\n", "too often: clicks/0 offset 3\n", "other values: clicks/0 offset 4\n",
-		"filter: clicks/0 offset 1\n", `mend: Delete the extra rows.*\n\n`, `rewind raw --to 0-\d+,1-\d+ --apply --addr`,
-		"raw: differs.*\n  8 records absent: .*clicks/0 offsets 0 to 5", `no table "own"`)
+	d.says(1, "--since 1h", "1 record absent: clicks/0 offset 2\n", "duplicated: clicks/0 offset 3\n", "different values: clicks/0 offset 4\n",
+		"filter: clicks/0 offset 1\n", `repair: Delete the extra rows.*\n\n`, `rewind raw --to 0-\d+,1-\d+ --apply --addr`,
+		"raw: differs.*\n  8 records absent: .*clicks/0 offsets 0 to 5", `Table "own" does not exist`)
 	d.says(1, "--sink rows -o json", `"verdict": "differs"`, `"kind": "repeated"`)
 	d.says(0, "--sink last")
-	d.says(exitUnproved, "--sink last --strict", `Not proved: sink last \(not checkable\)\.\n$`)
+	d.says(exitUnproved, "--sink last --strict", `Not verified: sink last \(not checkable\)\.\n$`)
 	d.says(2, "--sink none", "last, own, raw, rows")
 
 	d.configure(fmt.Sprintf("[sinks.rows.postgres]\ndsn = \"postgres://u@%s/d\"\ntable = \"t\"\n", freeAddress(t)))
 	change(t, d.path("forebay.toml"), func(text []byte) []byte {
 		return bytes.Replace(text, []byte(d.kafka.ListenAddrs()[0]), []byte(freeAddress(t)), 1)
 	})
-	d.says(0, "", "clicks: not checkable: Kafka cannot be read", "rows: not checkable: .*no connection")
+	d.says(0, "", "clicks: not checkable: cannot read from Kafka", "rows: not checkable: .*cannot connect")
 }
 
 func TestAuditReadsFilesBack(t *testing.T) {
@@ -140,9 +140,9 @@ typed.mapping.columns = [{ name = "z", value = "offset > 1" }, { name = "d", val
 	d.must(os.Remove(first("split/*")))
 	d.must(os.Truncate(first("whole"), 100))
 	d.configure(strings.NewReplacer("offset * 2", "offset * 7", `format = "csv"`, `format = "parquet"`).Replace(sinks))
-	d.says(1, "", "plain: differs.*\n.*other values: clicks/0 offset 0\n", "forebay replay -c replay.toml --sink plain --from 0-1 --to 0-1 --as-delivered`",
-		"raw: differs.*\n.*too often", "split: differs.*\n.*absent", "parquet cannot be decoded",
-		"3 rows matching no record", "absent: clicks/0 offsets 1 to 3", "csv: not checkable.*\n.*another format")
+	d.says(1, "", "plain: differs.*\n.*different values: clicks/0 offset 0\n", "forebay replay -c replay.toml --sink plain --from 0-1 --to 0-1 --as-delivered`",
+		"raw: differs.*\n.*duplicated", "split: differs.*\n.*absent", "parquet cannot be decoded",
+		"3 rows matching no record", "absent: clicks/0 offsets 1 to 3", "csv: not checkable.*\n.*different format")
 }
 
 func TestAuditRaisesNoFalseAlarm(t *testing.T) {
@@ -177,14 +177,14 @@ sqlite = { path = "DIR/out.db", table = "dead" }
 	next := status.Lanes[0].Sinks[2].Cursor // that of parks
 	d.order("offsets set clicks --partition 0 --to 2")
 	d.produce(0, "4")
-	d.says(0, "", "clicks: equal, 5 ", "rows: equal, 4 ", "late: equal, 3 ", "still to be delivered")
-	d.says(0, "--since "+next, "rows: equal, 3 .*\n.*further rows.*: 2")
+	d.says(0, "", "clicks: equal, 5 ", "rows: equal, 4 ", "late: equal, 3 ", "have not been delivered yet")
+	d.says(0, "--since "+next, "rows: equal, 3 .*\n.*additional rows.*: 2")
 
 	_, err = kadm.NewClient(d.cl).DeleteRecords(t.Context(), kadm.Offsets{"clicks": {0: {Topic: "clicks", At: 2}}})
 	d.must(err)
 	d.says(0, "", "clicks: equal, 3 .*\n.*only in the log.*: 2")
 	d.exec("INSERT INTO t VALUES (0, 2, 2)")
-	d.says(1, "", "too often: clicks/0 offset 2\n")
+	d.says(1, "", "duplicated: clicks/0 offset 2\n")
 }
 
 func TestAuditOfPostsOnEveryNode(t *testing.T) {
@@ -200,7 +200,7 @@ func TestAuditOfPostsOnEveryNode(t *testing.T) {
 		g.await(n.name+" finds the posts in the files", func() bool {
 			n.awaitReady()
 			out := g.command("audit", "-c", n.config())
-			return strings.Contains(out, "files: equal, 4 ") && strings.Contains(out, "web:events: not checkable: its records were posted")
+			return strings.Contains(out, "files: equal, 4 ") && strings.Contains(out, "web:events: not checkable: the topic's records were received over HTTP")
 		})
 	}
 }

@@ -39,7 +39,7 @@ func TestCertificatesNameTheirNode(t *testing.T) {
 		if err := files.Check("clicks", node); err != nil {
 			t.Errorf("%s: %v", node, err)
 		}
-		if err := files.Check("clicks", "n3"); err == nil || !strings.Contains(err.Error(), "names "+node) {
+		if err := files.Check("clicks", "n3"); err == nil || !strings.Contains(err.Error(), "is issued for "+node) {
 			t.Errorf("%s as n3: %v", node, err)
 		}
 		text, err := os.ReadFile(files.Cert)

@@ -29,16 +29,16 @@ func TestDemoCrash(t *testing.T) {
 		"a node by itself": {
 			[]string{"--crashes", "3", "--for", "6s"},
 			map[string]int{
-				`(?m)^ *\d+\.\ds  kill -9: the gateway is gone`:               3,
-				`(?m)started again, ready after .*; it goes on from its log$`: 3,
+				`(?m)^ *\d+\.\ds  kill -9: killed the gateway`:                          3,
+				`(?m)restarted the gateway: ready after .*, and resuming from its log$`: 3,
 			},
 			"forebay.toml",
 		},
 		"a cluster": {
 			[]string{"--crashes", "2", "--for", "6s", "--nodes", "3"},
 			map[string]int{
-				`(?m)^ *\d+\.\ds  kill -9: n[12] is gone, which led `:               2,
-				`(?m)n[12] started again, and has its votes back .* after its end$`: 2,
+				`(?m)^ *\d+\.\ds  kill -9: killed n[12], which led `:                      2,
+				`(?m)restarted n[12]: voting in every lane again .* after it was killed$`: 2,
 			},
 			"n2/forebay.toml",
 		},
@@ -47,19 +47,19 @@ func TestDemoCrash(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join(t.TempDir(), "demo")
 			text := playDemo(t, program, append(c.args, "--crash", "--rate", "2000", "--dir", dir, "--listen", freeAddresses(t, 1)[0])...)
-			c.said[`(?m)proved: \d+ records in \d+ files, each once, in order, as it was produced$`] = 1
-			c.said[`(?m)proved: the popularity of \d+ pages equals the producer's own arithmetic$`] = 1
+			c.said[`(?m)verified: \d+ records in \d+ files, each exactly once, in order and unchanged$`] = 1
+			c.said[`(?m)verified: the popularity totals of \d+ pages match the producer's own totals$`] = 1
 			for pattern, times := range c.said {
 				if got := len(regexp.MustCompile(pattern).FindAllString(text, -1)); got != times {
 					t.Errorf("%q is there %d times, want %d", pattern, got, times)
 				}
 			}
-			if !regexp.MustCompile(`batch 0-\d{20}: \d+ records, in both sinks .* after its cut`).MatchString(text) {
+			if !regexp.MustCompile(`batch 0-\d{20}: \d+ records, delivered to both sinks .* after it was cut`).MatchString(text) {
 				t.Error("no batch is shown")
 			}
 			// Other commands must understand the directory that the demo leaves.
 			verify := exec.CommandContext(t.Context(), program, "wal", "verify", "-c", filepath.Join(dir, c.config))
-			if text, err := verify.CombinedOutput(); err != nil || !strings.Contains(string(text), "whole") {
+			if text, err := verify.CombinedOutput(); err != nil || !strings.Contains(string(text), "intact") {
 				t.Errorf("wal verify: %v\n%s", err, text)
 			}
 			if t.Failed() {
@@ -76,7 +76,7 @@ func TestDemoReplay(t *testing.T) {
 	}
 	t.Parallel()
 	text := playDemo(t, "forebay", "--replay", "--rate", "300", "--listen", freeAddresses(t, 1)[0])
-	story := `(?s)config reload.*differs.*sinks rewind visits --to 0-.* --apply.*deleting [1-9].*equal.*proved: the table visits`
+	story := `(?s)config reload.*differs.*sinks rewind visits --to 0-.* --apply.*deleting [1-9].*equal.*verified: the visits table`
 	if !regexp.MustCompile(story).MatchString(text) {
 		t.Errorf("the demo said:\n%s", text)
 	}
@@ -103,7 +103,7 @@ func TestDemoInADirectoryThatIsNotEmpty(t *testing.T) {
 	}
 	var out, errs bytes.Buffer
 	code := (&program{out: &out, err: &errs}).run(t.Context(), []string{"demo", "--dir", d})
-	if code != exitFailure || errs.String() != "forebay: "+d+" is not empty: the demo begins in an empty directory\n" {
+	if code != exitFailure || errs.String() != "forebay: "+d+" is not empty: the demo requires an empty directory\n" {
 		t.Errorf("exit code %d: %s", code, errs.String())
 	}
 }

@@ -102,7 +102,7 @@ func TestADrainOfSpareLanesWaitsForKafka(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	_, err := d.client.DrainAndAwait(ctx, func(now api.Drain) {
-		if strings.Contains(fmt.Sprint(now.Delays), "committing the offsets") {
+		if strings.Contains(fmt.Sprint(now.Delays), "committing offsets") {
 			interrupt()
 		}
 	})
@@ -119,16 +119,16 @@ func TestADrainNamesWhatIsInItsWay(t *testing.T) {
 	stop := d.runUncut("park")
 	d.drainSays("sinks pause files", exitOK)
 	d.statusNames("forebay sinks resume files")
-	said := d.drainSays("drain", exitFailure, "Sink files is paused", "stays held")
+	said := d.drainSays("drain", exitFailure, "Sink files is paused", "ingestion remains paused")
 	d.drainSays("drain --dry-run", exitFailure, "Sink files is paused")
 	wants(t, exitOK, only(t, said, "forebay sinks resume"))
-	parked := d.drainSays("drain", exitFailure, "Parked records would be lost with the log: 1")
+	parked := d.drainSays("drain", exitFailure, "Parked records (1) would be lost with the log")
 
 	stop()
 	d.edit(`"json"`, `"utf8"`)
 	d.edit("[sinks.other.file]\ndir", "# dir")
 	d.start()
-	said = d.drainSays("drain", exitFailure, "Sink other is not configured")
+	said = d.drainSays("drain", exitFailure, "Sink other is no longer configured")
 	wants(t, exitOK, only(t, said, "forebay sinks remove"))
 	wants(t, exitOK, only(t, parked, "forebay parked redrive"))
 	d.drainSays("drain", exitOK)
@@ -163,7 +163,7 @@ func TestADrainUnderLoadOutlastsAFailOver(t *testing.T) {
 		})
 	}
 	g.await("posts are stored", func() bool { return stored.Load() > 50 })
-	if said := g.command("drain", "--addr", n2.admin); !strings.Contains(said, "idempotency keys are forgotten") {
+	if said := g.command("drain", "--addr", n2.admin); !strings.Contains(said, "a new log will store a retried HTTP request a second time") {
 		t.Errorf("no warning in:\n%s", said)
 	}
 	delivered := len(g.delivered(0))

@@ -64,7 +64,7 @@ func TestAnUnstoredFieldIsMended(t *testing.T) {
 	d.produce(0, `{"id":"n/a"}`)
 	d.awaitSinks("idle", 4, "orders")
 	awaitMetric("rest_values_total", 1)
-	says("status", "kept in _rest: id (1)")
+	says("status", "stored in _rest: id (1)")
 	says(audit, "equal")
 	want := map[string]string{"0": "1", "1": "2|SPRING", "2": `{"id":"n/a"}`}
 	if got := d.table(db, `SELECT _offset, concat_ws('|', id, coupon, _rest) FROM orders`); !maps.Equal(got, want) {

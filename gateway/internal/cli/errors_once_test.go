@@ -90,7 +90,7 @@ func TestAnotherGatewaysDestinationsAreExplainedOnce(t *testing.T) {
 		return []byte(strings.Replace(string(text), d.path("data")+`"`, d.path("other")+"\"\ngateway = \"other\"", 1))
 	})
 	said := d.fails()
-	if strings.Count(said, "deliver into another") != 1 || !strings.Contains(said, "The same holds for sinks files1, files2, files3, rows0 and 3 more") {
+	if strings.Count(said, "deliver to another") != 1 || !strings.Contains(said, "The same problem affects sinks files1, files2, files3, rows0 and 3 more") {
 		t.Error(said)
 	}
 }

@@ -77,7 +77,7 @@ func TestAnAddedKindIsAudited(t *testing.T) {
 		t.Errorf("the audit ended with %d:\n%s%s", code, out, errs)
 	}
 	values.Store(int64(0), "coffee")
-	if out, errs, code := d.command(audit); code == exitOK || !strings.Contains(out, "1 record with other values") {
+	if out, errs, code := d.command(audit); code == exitOK || !strings.Contains(out, "1 record with different values") {
 		t.Errorf("the audit of a changed value ended with %d:\n%s%s", code, out, errs)
 	}
 }

@@ -131,7 +131,7 @@ func (e *extended) says(line string, wantCode int, want string) string {
 func (e *extended) start() {
 	e.t.Helper()
 	var running sync.WaitGroup
-	running.Go(func() { e.says("run -c FILE", exitOK, "forebay starts") })
+	running.Go(func() { e.says("run -c FILE", exitOK, "forebay is starting") })
 	e.t.Cleanup(running.Wait)
 	await.That(e.t, "the node to be ready", func() bool {
 		code, _ := e.command("status --check --addr " + e.address)
@@ -213,5 +213,5 @@ func TestTheSchemaHasAnAddedKind(t *testing.T) {
 func TestAnAddedKindWithATakenNameEndsTheProgram(t *testing.T) {
 	e := newExtended(t)
 	e.extra[0].Name = "file"
-	e.says("config example", exitFailure, `cannot add the kind of sink "file": its Name is taken by a built-in kind`)
+	e.says("config example", exitFailure, `cannot register sink kind "file": its Name is already used by a built-in kind`)
 }

@@ -20,7 +20,7 @@ func TestASkipSaysThatRecordsMayBeUnread(t *testing.T) {
 		t.Cleanup(node.Close)
 		for _, flag := range []string{"", " --dry-run"} {
 			out, _ := shell(t, "forebay gaps skip clicks 2 --addr "+node.Listener.Addr().String()+flag)
-			if !strings.Contains(out, "offsets 70 to 99") || strings.Contains(out, "below offset 70 may never have been read") != want {
+			if !strings.Contains(out, "offsets 70 to 99") || strings.Contains(out, "below offset 70 may never have been consumed") != want {
 				t.Errorf("%s%s: %s", reason, flag, out)
 			}
 		}

@@ -128,7 +128,7 @@ func TestTheRunbookGrowsOneNodeToThreeAndToFive(t *testing.T) {
 func TestTwoEmptyNodesFormNoCluster(t *testing.T) {
 	t.Parallel()
 	g := newPostGateway(t, 2, postFiles)
-	const rule = "a new cluster is formed of 1, 3 or 5"
+	const rule = "a new cluster must have 1, 3 or 5"
 	for _, n := range g.nodes {
 		if said := g.command("validate", "-c", n.config()); !strings.Contains(said, rule) {
 			t.Errorf("validate says %s", said)

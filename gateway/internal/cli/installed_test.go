@@ -26,8 +26,8 @@ func TestHealthExitsWithZeroOrOne(t *testing.T) {
 		"plain":          {at(plain), "", ""},
 		"every address":  {strings.TrimPrefix(at(plain), "127.0.0.1"), "insecure = true", ""},
 		"TLS":            {at(secure), `tls = { cert = "n.crt", key = "n.key" }`, ""},
-		"another server": {at(other), "", "answers 404"},
-		"no TLS there":   {at(plain), `tls = { cert = "n.crt", key = "n.key" }`, "does not answer"},
+		"another server": {at(other), "", "responded with 404"},
+		"no TLS there":   {at(plain), `tls = { cert = "n.crt", key = "n.key" }`, "is not responding"},
 		"a bad file":     {at(plain), "colour = 1", "colour"},
 	} {
 		t.Run(name, func(t *testing.T) {

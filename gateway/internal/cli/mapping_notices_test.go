@@ -42,7 +42,7 @@ file = { dir = "DIR/sheet", format = "csv", formulas = "keep" }
 
 func TestTheWarningOfAnHTTPSinkAboutUndecodedEventsSurvivesARestart(t *testing.T) {
 	t.Parallel()
-	const warning = "change events come without schemas"
+	const warning = "change events arrive without schemas"
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(server.Close)
 	g := newPostGateway(t, 1, postFiles+`[sinks.crm]

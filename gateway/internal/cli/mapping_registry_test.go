@@ -31,8 +31,8 @@ func TestInferReadsTheRecordsOfARegistry(t *testing.T) {
 		{order, "--registry URL --unwrap connect", exitOK, `{ name = "due", type = "date" }`},
 		{order, "--registry URL --dialect clickhouse --sql", exitOK, "`price` Nullable(Decimal(22, 2))"},
 		{null, "--registry URL", exitOK, `{ name = "day", type = "date" }`},
-		{order, "", exitFailure, "give --registry URL"},
-		{order, "--registry me:hunter2@registry", exitUsage, "--registry takes http://"},
+		{order, "", exitFailure, "pass --registry URL"},
+		{order, "--registry me:hunter2@registry", exitUsage, "invalid --registry: expected http://"},
 		{order, "--registry URL --sink s", exitUsage, "cannot be used with --sink"},
 	} {
 		args := strings.Fields("mapping infer --base64 " + strings.ReplaceAll(c.flags, "URL", server.URL))
@@ -160,7 +160,7 @@ file.dir = "DIR/bare"
 `)
 	stop := d.run(sinks)
 	d.says(exitOK, "", "users: equal, 3 ", "built: equal, 2 ")
-	if trace := d.prints("trace clicks 0 1 -o json", "Today's mapping keeps the record"); strings.Contains(trace, "mapping fails") {
+	if trace := d.prints("trace clicks 0 1 -o json", "The current mapping keeps the record"); strings.Contains(trace, "mapping fails") {
 		t.Errorf("trace prints %s", trace)
 	}
 	if row := d.tailedRow(); !strings.Contains(row, `"ssn":"***"`) || strings.Contains(row, hiddenSSN) {
@@ -187,5 +187,5 @@ file.dir = "DIR/bare"
 
 	// A node is often down because a file is missing.
 	d.must(os.Remove(d.path("user.avsc")))
-	wantIn(t, bundle(t, "", "-c", config), map[string]string{"manifest.json": "is not valid", "disk/files.txt": "node.json"})
+	wantIn(t, bundle(t, "", "-c", config), map[string]string{"manifest.json": "is invalid", "disk/files.txt": "node.json"})
 }

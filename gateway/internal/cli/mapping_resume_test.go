@@ -46,7 +46,7 @@ update = { minutes = "minutes + excluded.minutes" }
 	d.awaitSinks("idle", 2, "totals")
 	d.produce(0, "a|1.5")
 	d.awaitSinks("blocked", 2, "totals")
-	says("float(x) keeps its decimals")
+	says("float(x) to keep the fraction")
 
 	edit("'int(", "'flaot(")
 	resume()
@@ -65,7 +65,7 @@ update = { minutes = "minutes + excluded.minutes" }
 	edit("'flaot(", "'float(")
 	edit(`table = "totals"`, `table = "other"`)
 	resume()
-	says("destination changed too: restart the node")
+	says("destination also changed; reload the configuration or restart the node")
 	edit(`table = "other"`, `table = "totals"`)
 	resume()
 	d.awaitSinks("idle", 3, "totals")
@@ -75,7 +75,7 @@ update = { minutes = "minutes + excluded.minutes" }
 	stop()
 
 	edit(`mode =`, "types = { minutes = \"INTEGER\" }\nmode =")
-	if _, errs, code := d.command("validate -c " + d.path("forebay.toml")); code != exitOK || !strings.Contains(errs, `warning: sinks.totals: column "minutes" is INTEGER`) {
+	if _, errs, code := d.command("validate -c " + d.path("forebay.toml")); code != exitOK || !strings.Contains(errs, `warning: sinks.totals: column "minutes" has type INTEGER`) {
 		t.Errorf("validate ended with %d: %s", code, errs)
 	}
 }
@@ -122,6 +122,6 @@ func TestResumeReachesANodeThatLeadsNothing(t *testing.T) {
 	}
 	f.on(0, "forebay sinks resume out")
 	for i := range 3 {
-		f.says(i, "sink takes its changed mapping")
+		f.says(i, "applying the sink's changed mapping")
 	}
 }

@@ -28,8 +28,8 @@ func TestMappingTestAsksTheRegistry(t *testing.T) {
 		{`mysql = { dsn = "u@tcp(127.0.0.1:1)/d", table = "t" }`, shop.OrderV2, `"at":"1969-12-31T23:59:59.999999Z"`},
 		{`file = { dir = "out", format = "parquet", path = "day={column.due}" }`, shop.OrderV2, `price=12345678901234567890.10 at=1969-12-31T23:59:59.999999Z`},
 		{`file = { dir = "out", format = "csv" }`, shop.OrderV1, "id,price,at,note,address,due,token,seal"},
-		{`file = { dir = "out", format = "csv" }`, rt.Frame(99), "line 1: the sink would be held: schema registry r does not know schema id 99"},
-		{`sqlite = { path = "a.db", table = "t", mode = "upsert", key = ["di"] }`, nil, `the settings do not fit the columns of the schema`},
+		{`file = { dir = "out", format = "csv" }`, rt.Frame(99), "line 1: the sink would be unable to continue: schema registry r does not have schema ID 99"},
+		{`sqlite = { path = "a.db", table = "t", mode = "upsert", key = ["di"] }`, nil, `the sink's settings do not match the columns of the schema`},
 		{`kafka = { brokers = ["127.0.0.1:1"], topic = "u" }`, nil, `"mapping.schema"`},
 	} {
 		text := fmt.Sprintf(`node.dataDir = "data"

@@ -21,7 +21,7 @@ func TestANewClusterDoesNotAskForAnUpgrade(t *testing.T) {
 			// Waiting for the first delivery beforehand would also wait for the version.
 			await.That(t, line, func() bool {
 				_, errs, code := d.command(line)
-				if code != exitOK && !strings.Contains(errs, "there is nothing to rewind") {
+				if code != exitOK && !strings.Contains(errs, "nothing to rewind") {
 					t.Fatalf("%s: %s", line, errs)
 				}
 				return code == exitOK

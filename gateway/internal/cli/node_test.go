@@ -316,7 +316,7 @@ func TestCommandsAgainstANode(t *testing.T) {
 	d.transcript("gaps", "gaps list", "gaps skip clicks 1", "gaps skip clicks 0 -o json", "gaps list")
 	d.awaitSinks("idle", 5, "files", "strict")
 	d.transcript("after", "gaps skip clicks 0", "status", "wal verify --data-dir "+d.dir+"/nowhere")
-	if out, errs, code := d.command("wal verify -c " + d.path("forebay.toml")); code != exitOK || !strings.Contains(out, "whole") {
+	if out, errs, code := d.command("wal verify -c " + d.path("forebay.toml")); code != exitOK || !strings.Contains(out, "intact") {
 		t.Errorf("verify of a running node: exit code %d\n%s%s", code, out, errs)
 	}
 	for _, line := range []string{"status", "batches", "sinks list", "parked list", "gaps list"} {
@@ -350,7 +350,7 @@ func TestARunThatFailsSaysItOnce(t *testing.T) {
 				d.t.Fatal(err)
 			}
 			d.t.Cleanup(func() { l.Close() })
-		}, exitTryAgain, "in use by another process"},
+		}, exitTryAgain, ": in use by another process; stop that process"},
 		"another node's directory": {"json", func(d *harness) {
 			if err := os.MkdirAll(d.path("data"), 0o750); err != nil {
 				d.t.Fatal(err)

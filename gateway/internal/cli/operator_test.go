@@ -162,7 +162,7 @@ func (f *fakeCluster) TransferLead(_ context.Context, lane uint32, to string) (a
 	case lane >= f.cluster.Lanes:
 		return api.Change{}, fmt.Errorf("%w: there are lanes 0 to 2", api.ErrNotFound)
 	case f.status.Lanes[lane].Leader == "":
-		return api.Change{}, fmt.Errorf("%w of lane %d at the moment: try again in some seconds", api.ErrNotLeader, lane)
+		return api.Change{}, fmt.Errorf("%w: lane %d has no leader at the moment: try again in some seconds", api.ErrNotLeader, lane)
 	case to == "":
 		to = fmt.Sprintf("n%d", lane+1)
 	}

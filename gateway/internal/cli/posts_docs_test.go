@@ -44,7 +44,7 @@ func TestPostsOfTheCurlExamples(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), "forebay", "demo", "--for", "0", "--rate", "10", "--dir", g.dir, "--listen", listen)
 	cmd.Stdout, cmd.Stderr = out, out
 	process := subprocess.ForTest(t, cmd)
-	const invitation = "post your own: "
+	const invitation = "send your own record: "
 	g.await("the demo is ready", func() bool { return strings.Contains(said(), invitation) })
 	_, own, _ := strings.Cut(said(), invitation)
 	own, _, _ = strings.Cut(own, "\n")
@@ -85,7 +85,7 @@ func TestPostsOfTheCurlExamples(t *testing.T) {
 		return len(values) >= want
 	})
 	_ = process.Signal(syscall.SIGINT)
-	if err := process.Wait(); err != nil || !strings.Contains(said(), "proved: ") || !strings.Contains(said(), `: "hello"`) {
+	if err := process.Wait(); err != nil || !strings.Contains(said(), "verified: ") || !strings.Contains(said(), `: "hello"`) {
 		t.Errorf("%v; the demo said:\n%s", err, said())
 	}
 	for _, value := range []string{"second", `{"item": "cup"}`, "one record\nof two lines", "smaller"} {

@@ -114,7 +114,7 @@ func TestPostsThroughHAProxy(t *testing.T) {
 		postTo(t.Context(), http.DefaultClient, "http://"+n.listen, strings.NewReader("a"), "Content-Encoding", "br")
 	}
 	g.await("one node tells of the refusals of all", func() bool {
-		return strings.Contains(g.command("status", "-o", "json", "--addr", n2.admin), "refused 3 posts with 415 on n1, n2, n3")
+		return strings.Contains(g.command("status", "-o", "json", "--addr", n2.admin), "rejected 3 HTTP requests with status 415 on n1, n2, n3")
 	})
 
 	proxy := haproxyBefore(t, n1.listen, n2.listen, n3.listen)

@@ -77,11 +77,11 @@ format = "csv"
 	n.says(wal("ls", "--entries"), "posted to web with 1 idempotency keys")
 	wal("export", export)
 	n.damage(large[1<<20:][:100])
-	n.says(wal("import", export), "entries put in")
-	n.says(wal("verify"), "whole")
+	n.says(wal("import", export), " restored in ")
+	n.says(wal("verify"), "intact")
 
 	n.damage(last)
-	n.says(wal("repair", "--lose-acknowledged", "--yes-lose", "forebay"), "web:events/0 came over HTTP: it is LOST from offset 3 on")
+	n.says(wal("repair", "--lose-acknowledged", "--yes-lose", "forebay"), "web:events/0 was received over HTTP: its records from offset 3 onward will be LOST")
 	n.start()
 	if a, b := n.post("large", large), n.post("last", last); !a.Repeated || b.Repeated || b.Offset <= 3 {
 		t.Errorf("after the repair, a kept POST gets %+v and the lost one %+v", a, b)
@@ -182,10 +182,10 @@ func TestPostsToAFullLog(t *testing.T) {
 			break
 		}
 	}
-	if a.Code != http.StatusServiceUnavailable || a.Stored != "no" || !strings.Contains(a.Error, "no room") {
+	if a.Code != http.StatusServiceUnavailable || a.Stored != "no" || !strings.Contains(a.Error, "out of space") {
 		t.Fatalf("after %d POSTs: %+v", stored, a)
 	}
-	n.awaitProbe(http.StatusServiceUnavailable, "no room")
+	n.awaitProbe(http.StatusServiceUnavailable, "out of space")
 	if a := n.post("first", "first"); !a.Repeated {
 		t.Errorf("a repeat gets %+v", a)
 	}

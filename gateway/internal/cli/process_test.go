@@ -72,7 +72,7 @@ func TestAReaderOfTheLogThatHangs(t *testing.T) {
 		t.Error(err)
 	}
 	text := <-log
-	if paused := strings.Count(text, "sink paused"); paused != 30 || !strings.Contains(text, "forebay ends") {
+	if paused := strings.Count(text, "sink paused"); paused != 30 || !strings.Contains(text, "forebay is exiting") {
 		t.Errorf("%d lines say that the sink was paused:\n%s", paused, text)
 	}
 }
@@ -117,8 +117,8 @@ func TestLinesThatNobodyReadsAreCounted(t *testing.T) {
 		if err != nil {
 			t.Fatalf("no line says that lines are missing: %v", err)
 		}
-		kept += strings.Count(line, "a reload was refused")
-		missing = numberIn(t, `lines of this log are missing here.* lines=(\d+)`, line)
+		kept += strings.Count(line, "configuration reload rejected")
+		missing = numberIn(t, `dropped process log lines.* lines=(\d+)`, line)
 	}
 	if counted := d.droppedLines(); missing != counted || kept >= refused || kept+missing < refused {
 		t.Errorf("the log has %d of %d refusals, and says that %d lines are missing; the metric says %d", kept, refused, missing, counted)

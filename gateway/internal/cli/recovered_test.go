@@ -55,17 +55,17 @@ func TestARecoveryThatEndsHalfWay(t *testing.T) {
 	wants(exitFailure, "recovering lane 1", "operator recover --yes-recover forebay")
 	_, out, say := forebay(t, "", "run", "-c", config)
 	again := only(t, out+say, "forebay operator recover")
-	if !strings.Contains(say, "a recovery of this disk was begun and has not ended: type `"+again+"` again, with the same --sink-has") {
+	if !strings.Contains(say, "a recovery of this data directory was interrupted: run `"+again+"` again, with the same --sink-has") {
 		t.Error(say)
 	}
-	wants(exitFailure, "a recovery of this disk was begun and has not ended", "wal verify")
+	wants(exitFailure, "a recovery of this data directory was interrupted", "wal verify")
 	if err := os.Remove(filepath.Join(second, "stable.db")); err != nil {
 		t.Fatal(err)
 	}
-	if code, out, say := forebay(t, "forebay\n", strings.Fields(again)[1:]...); code != exitOK || !strings.Contains(out+say, "lane 1 goes on") {
+	if code, out, say := forebay(t, "forebay\n", strings.Fields(again)[1:]...); code != exitOK || !strings.Contains(out+say, "lane 1 resumes") {
 		t.Fatalf("%s: exit code %d\n%s%s", again, code, out, say)
 	}
-	wants(exitOK, "whole", "wal verify")
+	wants(exitOK, "intact", "wal verify")
 }
 
 // lastDisk returns the data directory and configuration of the first of three nodes. lanes is the

@@ -44,32 +44,32 @@ func TestReloadHistoryAndLimit(t *testing.T) {
 	got = regexp.MustCompile(`\d{4}-\S+Z`).ReplaceAllString(got, "TIME")
 	got = regexp.MustCompile(`fingerprint \w{16}`).ReplaceAllString(got, "fingerprint F")
 	const want = `$ config history (0)
-no reload and no limit so far
+no reloads or rate overrides have been recorded
 $ config reload (0)
-nothing to change: n1 already runs with what DIR/forebay.toml says
+nothing to change: n1 is already running with the configuration in DIR/forebay.toml
 $ config reload --dry-run (0)
-a reload would change this on n1:
+a reload would apply these changes on n1:
   receiver.maxRate: 5000 -> 7000
 $ config reload (0)
 reloaded on n1: revision 1, fingerprint F
   receiver.maxRate: 5000 -> 7000
 $ receiver limit --max-rate 20000 --for 1h (0)
-override: maxRate is 20000/s until TIME, in place of the file's (7000/s); set by ME from 127.0.0.1
+override: maxRate is 20000/s until TIME (configured: 7000/s); set by ME from 127.0.0.1
 $ config reload (1)
-forebay: nothing was changed: on n1: node.memory cannot change while the node runs: the buffers get their sizes at the start; put that back in DIR/forebay.toml, or restart the node
+forebay: nothing was changed: on n1: node.memory cannot be changed while the node is running: buffers are sized at startup; revert the change in DIR/forebay.toml, or restart the node
 $ receiver limit --for 1h (2)
-forebay: --for goes with --max-rate, and takes a time such as 1h
+forebay: --for requires --max-rate and a positive duration such as 1h
 $ receiver limit --receiver web --max-rate 1 (1)
-forebay: there is no receiver "web"; the configuration has: default
+forebay: unknown receiver "web" (configured receivers: default)
 $ receiver limit --clear (0)
-no limit overrides the file
+no rate overrides are active
 $ receiver limit (0)
-no limit overrides the file
+no rate overrides are active
 $ config history (0)
 revision 3, TIME: limit by ME from 127.0.0.1
-  receiver.maxRate: 20000 until TIME -> 7000 (the file's)
+  receiver.maxRate: 20000 until TIME -> 7000 (from the configuration file)
 revision 2, TIME: limit by ME from 127.0.0.1
-  receiver.maxRate: 7000 (the file's) -> 20000 until TIME
+  receiver.maxRate: 7000 (from the configuration file) -> 20000 until TIME
 revision 1, TIME: reload by ME from 127.0.0.1, fingerprint F
   receiver.maxRate: 5000 -> 7000
   first batches: 0-1
@@ -127,10 +127,10 @@ func TestAReloadFindsTheNodeInItsFile(t *testing.T) {
 	copyFile(t, d.path("forebay.toml"), d.path("old.toml"))
 	d.edit(`"old-token"`, "\"new-token\"\nlogLevel = \"debug\"")
 	out, code := reload(d.path("forebay.toml"))
-	if code != exitOK || !strings.Contains(out, `node.token: "[redacted]", with new content`) || !strings.Contains(out, "node.tls.cert") {
+	if code != exitOK || !strings.Contains(out, `node.token: "[redacted]" (content changed)`) || !strings.Contains(out, "node.tls.cert") {
 		t.Fatalf("exit code %d: %s", code, out)
 	}
-	if out, code := reload(d.path("old.toml")); code == exitOK || !strings.Contains(out, "needs the token") {
+	if out, code := reload(d.path("old.toml")); code == exitOK || !strings.Contains(out, "requires the token") {
 		t.Errorf("with the old token, exit code %d: %s", code, out)
 	}
 	d.produce(0, "a")

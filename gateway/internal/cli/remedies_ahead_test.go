@@ -68,7 +68,7 @@ func TestRemediesForASinkAheadOfTheLog(t *testing.T) {
 	stop = d.startAtTerm(0, fence, func() func() { d.move(); return d.run(d.pagesSink()) })
 	d.types("forebay sinks resume pages --addr " + d.address) // the copy has it paused
 	repair := d.statusNames("forebay wal repair")
-	if status, _, _ := d.command("status"); !strings.Contains(status, "tell the log that the sink has those before") {
+	if status, _, _ := d.command("status"); !strings.Contains(status, "To record that the sink has already received the batches in between") {
 		t.Fatal(status)
 	}
 	if batches, _, _ := d.command("batches"); !strings.Contains(batches, "`"+repair+"`") {
@@ -102,7 +102,7 @@ func TestRemediesForADestinationOfAHigherTerm(t *testing.T) {
 	d.produce(0, "two")
 	d.awaitSinks("failed", 2, "pages")
 	status, _, _ := d.command("status")
-	if !strings.Contains(strings.Join(strings.Fields(status), " "), "an older copy") {
+	if !strings.Contains(strings.Join(strings.Fields(status), " "), "an outdated copy") {
 		t.Errorf("the status names no cause:\n%s", status)
 	}
 	stop()
@@ -144,7 +144,7 @@ func TestRestartsDoNotHideABatchOfANewerCopy(t *testing.T) {
 	stop()
 	stop = d.startAtTerm(0, fence, restart)
 	d.awaitSinks("failed", 2, "pages")
-	if status, _, _ := d.command("status"); !strings.Contains(status, "the data directory is older than what it delivered") {
+	if status, _, _ := d.command("status"); !strings.Contains(status, "the data directory is older than the delivered data") {
 		t.Errorf("the status does not say that the sink is ahead:\n%s", status)
 	}
 	stop()
@@ -162,7 +162,7 @@ func TestRemediesForAPrunedLedger(t *testing.T) {
 		`UPDATE forebay_lanes SET had = 2, next = 3, pruned_below = 3`)
 	d.produce(0, "two")
 	repair := d.statusNames("forebay wal repair")
-	if status, _, _ := d.command("status"); !strings.Contains(status, "the ledger was pruned") {
+	if status, _, _ := d.command("status"); !strings.Contains(status, "the ledger has been pruned") {
 		t.Fatal(status)
 	}
 	stop()

@@ -120,7 +120,7 @@ func (f *fleet) on(i int, command string) string {
 // ends waits until a node has ended by itself, and gives its last line.
 func (f *fleet) ends(i int) string {
 	f.t.Helper()
-	line := f.says(i, "forebay ends")
+	line := f.says(i, "forebay is exiting")
 	<-f.running[i].Done()
 	return line
 }
@@ -187,7 +187,7 @@ func (f *fleet) otherLanes(t *testing.T) {
 	f.stop(2)
 	f.more[2] = "lanes = 5\n"
 	f.start(2)
-	_, right, found := strings.Cut(f.ends(2), "leave it out, or set it to ")
+	_, right, found := strings.Cut(f.ends(2), "Remove that key, or set it to ")
 	if !found {
 		t.Fatal("it does not say what to set")
 	}

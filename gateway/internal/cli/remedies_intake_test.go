@@ -32,7 +32,7 @@ func TestRemediesForPartitionsThatWait(t *testing.T) {
 		status, _ = shell(t, "forebay status --addr "+d.address)
 		return strings.Contains(status, "gaps skip")
 	})
-	d.awaitProblems(d.address, exitErrors, "ERROR Partition 0 of clicks is out of range", "`forebay gaps skip clicks 0")
+	d.awaitProblems(d.address, exitErrors, "ERROR Partition 0 of topic clicks is out of range", "`forebay gaps skip clicks 0")
 	wants(t, exitOK, only(t, status, "forebay gaps skip"))
 	d.awaitSinks("idle", 3, "files")
 	stop()

@@ -200,11 +200,11 @@ func TestRemediesForDamageThatADeliveryFinds(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.command("sinks resume files") // the node may end before it answers
-	d.await("the node to end", func() bool { return d.logLine("forebay ends") != "" })
+	d.await("the node to end", func() bool { return d.logLine("forebay is exiting") != "" })
 	if err := gateway.Wait(); err == nil {
 		t.Error("the node ended without an error")
 	}
-	wants(t, exitFailure, only(t, d.logLine("forebay ends"), "forebay wal verify"))
+	wants(t, exitFailure, only(t, d.logLine("forebay is exiting"), "forebay wal verify"))
 }
 
 // A refused repair suggests another command. That command keeps the flags that the operator gave.

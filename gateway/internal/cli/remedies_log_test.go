@@ -188,7 +188,7 @@ func TestRemediesForFilesBesideTheLog(t *testing.T) {
 		if err := os.RemoveAll(d.path("data/lanes/0")); err != nil {
 			t.Fatal(err)
 		}
-		if message := d.fails(); !strings.Contains(message, "restore the whole directory from a copy") {
+		if message := d.fails(); !strings.Contains(message, "restore the entire data directory from an up-to-date copy") {
 			t.Error(message)
 		}
 		if err := errors.Join(os.RemoveAll(d.path("data")), os.Rename(copied, d.path("data"))); err != nil {

@@ -78,7 +78,7 @@ func (f *fleet) addFourth() {
 // correctFiles gives n3 the address that a message names, and restarts the nodes one by one.
 func (f *fleet) correctFiles(said string, nodes ...int) {
 	f.t.Helper()
-	found := regexp.MustCompile(`set n3 to "(.+)" in cluster.peers of every node's file, and restart`).FindStringSubmatch(said)
+	found := regexp.MustCompile(`set n3 to "(.+)" in cluster.peers in every node's configuration file, and restart`).FindStringSubmatch(said)
 	if found == nil {
 		f.t.Fatalf("it does not say what to correct: %s", said)
 	}
@@ -133,17 +133,17 @@ func TestAMemberGetsAnotherAddress(t *testing.T) {
 		if now := f.incarnation("n3"); now != disk {
 			t.Errorf("n3 votes with the data directory %s, and had %s", now, disk)
 		}
-		f.has(f.ask(0, exitOK, "add n3", address), "n3 at "+address+" is a member already")
-		f.has(f.ask(0, exitOK, "add n3", old), "n3 is dialled at "+address)
-		f.has(f.ask(0, exitOK, "replace n3 n3", old), "n3 is dialled at "+address)
-		f.has(f.ask(0, exitFailure, "add n2", address), "is the address of n3")
+		f.has(f.ask(0, exitOK, "add n3", address), "n3 at "+address+" is already a member")
+		f.has(f.ask(0, exitOK, "add n3", old), "the other nodes connect to n3 at "+address)
+		f.has(f.ask(0, exitOK, "replace n3 n3", old), "the other nodes connect to n3 at "+address)
+		f.has(f.ask(0, exitFailure, "add n2", address), "is already used by n3")
 		f.ask(0, exitOK, "add n4", old) // nobody is there any more
 	})
 	t.Run("added later", func(t *testing.T) {
 		t.Parallel()
 		f := formedFleet(t)
 		f.addFourth()
-		for address, words := range map[string]string{"here": "wants host and port", f.peers[0]: "is the address of n1"} {
+		for address, words := range map[string]string{"here": "expected a host and port", f.peers[0]: "is already used by n1"} {
 			said, code := shell(t, "forebay operator add n4 "+address+" --addr "+f.http[0])
 			if code == exitOK || !strings.Contains(said, words) || len(commandsIn(said)) > 0 {
 				t.Errorf("%s: exit code %d: %s", address, code, said)
@@ -180,7 +180,7 @@ func TestAMemberGetsAnotherAddress(t *testing.T) {
 		})
 		f.launch(3)
 		f.awaitVoter(3, 3)
-		f.has(f.ask(3, exitOK, "add n4", f.peers[3]), "is a member already")
+		f.has(f.ask(3, exitOK, "add n4", f.peers[3]), "is already a member")
 	})
 }
 
@@ -190,7 +190,7 @@ func TestANodeReplacesItself(t *testing.T) {
 	f := formedFleet(t)
 	f.peers[3] = strings.Replace(f.peers[3], "127.0.0.1", "localhost", 1)
 	f.addFourth()
-	f.has(f.ask(3, exitOK, "replace n4"), "n4 at "+f.peers[3]+" takes the place of n4")
+	f.has(f.ask(3, exitOK, "replace n4"), "n4 at "+f.peers[3]+" is replacing n4")
 }
 
 // TestAReplacedNodeHasLostItsAddress: n4 is at the address that the files give n3. n3 comes back
@@ -205,7 +205,7 @@ func TestAReplacedNodeHasLostItsAddress(t *testing.T) {
 	f.start(3)
 	f.ask(0, exitOK, "replace n3 n4", f.peers[3], "--wait")
 	f.start(2)
-	add := only(t, f.says(2, "is the address of n4"), "forebay operator add")
+	add := only(t, f.says(2, "is already used by n4"), "forebay operator add")
 	if add != "forebay operator add n3 ADDRESS" {
 		t.Fatal(add)
 	}
@@ -215,7 +215,7 @@ func TestAReplacedNodeHasLostItsAddress(t *testing.T) {
 	}
 	f.start(2)
 	said := f.led(exitOK, strings.Replace(add, "ADDRESS", address, 1)+" --addr "+f.http[0])
-	f.has(said, "warning: n3 is dialled at "+f.peers[3])
+	f.has(said, "warning: the other nodes connect to n3 at "+f.peers[3])
 	f.correctFiles(said, 0, 1, 3, 2)
 	f.awaitVoter(0, 2)
 }

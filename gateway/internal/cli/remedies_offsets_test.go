@@ -64,7 +64,7 @@ func TestRemediesForARenamedReceiver(t *testing.T) {
 	d.nameReceiver("eu")
 	gateway := d.logged()
 	accept := d.statusNames("forebay receiver accept-cluster")
-	if status, _, _ := d.command("status"); !strings.Contains(status, "would repeat or miss records") {
+	if status, _, _ := d.command("status"); !strings.Contains(status, "would duplicate or miss records") {
 		t.Fatal(status)
 	}
 	d.types(accept)
@@ -159,7 +159,7 @@ func TestRemediesForAKafkaThatLostItsEnd(t *testing.T) {
 	gateway := d.logged()
 	ofStatus := d.statusNames("forebay offsets set")
 	ofSkip := only(t, d.types(d.statusNames("forebay gaps skip")), "forebay offsets set")
-	const doubt = "it is not certain where Kafka's new records begin"
+	const doubt = "cannot determine the offset at which Kafka's new records start"
 	d.await("the log to doubt", func() bool { return d.logLine(doubt) != "" })
 	for i, set := range []string{ofSkip, only(t, d.logLine(doubt), "forebay offsets set"), ofStatus} {
 		d.types(strings.Replace(set, "OFFSET", "1", 1))

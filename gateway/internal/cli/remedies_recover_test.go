@@ -93,7 +93,7 @@ func TestStatusWithoutAMajorityNamesRecover(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	f.awaitProblems(f.http[0], exitErrors, "ERROR Lanes 0, 1, 2 have no leader", "Start n2 again with its data directory")
+	f.awaitProblems(f.http[0], exitErrors, "ERROR Lanes 0, 1, 2 have no leader", "Start n2 again with its existing data directory")
 	said := wants(t, exitOK, "forebay status --addr "+f.http[0])
 	if strings.Contains(said, "--wait") {
 		t.Errorf("nothing returns without a leader: %s", said)

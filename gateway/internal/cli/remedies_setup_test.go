@@ -28,8 +28,8 @@ func TestRemediesForAWrongConfiguration(t *testing.T) {
 		name, lines string
 		says        string // ends with the key to set or to leave out
 	}{
-		{"another node", "id = \"n2\"\n", `belongs to node \"n1\", this is node \"n2\": correct node.id or node.dataDir`},
-		{"another gateway", "gateway = \"other\"\n", `belongs to gateway \"forebay\", this is gateway \"other\": correct node.gateway or node.dataDir`},
+		{"another node", "id = \"n2\"\n", `belongs to node \"n1\", but this is node \"n2\": correct node.id or node.dataDir`},
+		{"another gateway", "gateway = \"other\"\n", `belongs to gateway \"forebay\", but this is gateway \"other\": correct node.gateway or node.dataDir`},
 	} {
 		d.withNode(c.lines)
 		if message := d.fails(); !strings.Contains(message, c.says) {
@@ -57,8 +57,8 @@ func TestRemediesForAnotherProcess(t *testing.T) {
 	stop := d.run("[sinks.out.stdout]\n")
 	taken := d.address
 	for _, c := range []struct{ says, old, new string }{
-		{"or set another address", taken, "127.0.0.1:0"},
-		{"or set another node.dataDir", d.path("data"), d.path("other")},
+		{"or configure a different address", taken, "127.0.0.1:0"},
+		{"or set a different node.dataDir", d.path("data"), d.path("other")},
 	} {
 		var log bytes.Buffer
 		code := (&program{out: &log, err: &log}).run(bounded(t), []string{"run", "-c", d.path("forebay.toml")})
@@ -92,7 +92,7 @@ func TestRemediesForAnUnreachableNode(t *testing.T) {
 		return err == nil
 	})
 	wantsTLS := wants(t, exitUnavailable, "forebay status --addr localhost:"+port)
-	address := regexp.MustCompile(`ask for (https://\S+) \(--addr`).FindStringSubmatch(wantsTLS)
+	address := regexp.MustCompile(`use (https://\S+) as the address \(--addr`).FindStringSubmatch(wantsTLS)
 	if address == nil {
 		t.Fatal(wantsTLS)
 	}
@@ -102,7 +102,7 @@ func TestRemediesForAnUnreachableNode(t *testing.T) {
 		return (code == exitOK && strings.Contains(out, "stdout")) || strings.Contains(out, "out ")
 	})
 	refused := wants(t, exitFailure, ask+"forebay sinks pause out --addr "+address[1])
-	if !strings.Contains(refused, "set FOREBAY_TOKEN for the commands") {
+	if !strings.Contains(refused, "set FOREBAY_TOKEN for the command line") {
 		t.Error(refused)
 	}
 	wants(t, exitOK, ask+"FOREBAY_TOKEN=secret forebay sinks pause out --addr "+address[1])

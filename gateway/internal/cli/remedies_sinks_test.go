@@ -16,7 +16,7 @@ func TestRemediesForRemovingASink(t *testing.T) {
 	d.produce(0, "one")
 	d.awaitSinks("idle", 2, "files", "old", "older")
 	at := " --addr " + d.address
-	if said := wants(t, exitFailure, "forebay sinks remove old --gives-up-from 0-2"+at); !strings.Contains(said, "take it out of the configuration and reload that, then remove it") {
+	if said := wants(t, exitFailure, "forebay sinks remove old --gives-up-from 0-2"+at); !strings.Contains(said, "delete it from the configuration file, reload the configuration, and then repeat the command") {
 		t.Error(said)
 	}
 	stop()
@@ -63,7 +63,7 @@ func TestRemediesForTooManyParkedRecords(t *testing.T) {
 	d.awaitSinks("blocked", 2, "files")
 	at := " --addr " + d.address
 	said := wants(t, exitOK, "forebay sinks list"+at)
-	if !strings.Contains(said, "discard parked records, raise the limit, or mend the destination") || !strings.Contains(said, "parked.maxBytes") {
+	if !strings.Contains(said, "discard parked records, raise the limit, or fix the destination") || !strings.Contains(said, "parked.maxBytes") {
 		t.Error(said)
 	}
 	parked := wants(t, exitOK, "forebay parked list"+at)

@@ -90,10 +90,10 @@ func TestADataDirectoryThatLostItsNodeJSON(t *testing.T) {
 		}
 		message := d.fails()
 		commands := commandsIn(message)
-		if len(commands) != 1 || strings.Contains(message, "anew without") || strings.Contains(message, "move") {
+		if len(commands) != 1 || strings.Contains(message, "start over") || strings.Contains(message, "move") {
 			t.Fatalf("%s: %s", c.name, message)
 		}
-		if out, code := shell(t, commands[0]); code != exitOK || !strings.Contains(out, "node.json is made anew") {
+		if out, code := shell(t, commands[0]); code != exitOK || !strings.Contains(out, "recreated node.json") {
 			t.Fatalf("%s: exit code %d\n%s", c.name, code, out)
 		}
 		d.move()

@@ -53,7 +53,7 @@ func TestRemediesForRecordsParkedBeforeAnUpgrade(t *testing.T) {
 	var teller *harness
 	away.await("the log to say that records are parked", func() bool {
 		for _, teller = range present {
-			if said = teller.logLine("dead letters need version 0.3"); said != "" {
+			if said = teller.logLine("dead letters require version 0.3"); said != "" {
 				return true
 			}
 		}

@@ -36,7 +36,7 @@ func TestCommandsFindTheNodeInItsFile(t *testing.T) {
 	d.edit("[node]", "[node]\ntoken = \"a-token\"")
 	d.edit("[sinks.files.file]", "[sinks.files]\nmapping.columns = [{ name = 'v', value = 'value' }]\n[sinks.files.file]\nformat = 'csv'")
 	says("config reload --dry-run -o json", exitOK, `"warnings"`, "formulas")
-	says("config reload", exitOK, "reloaded on n1", "forebay: warning: sinks.files: a spreadsheet runs")
+	says("config reload", exitOK, "reloaded on n1", "forebay: warning: sinks.files: spreadsheets evaluate CSV text")
 
 	d.edit("'csv'", "'${env:FOREBAY_ONLY_THE_SERVICE_HAS_IT}'")
 	says("sinks pause files", exitOK, "files")
@@ -45,7 +45,7 @@ func TestCommandsFindTheNodeInItsFile(t *testing.T) {
 	says("config reload", exitBadConfig, "FOREBAY_ONLY_THE_SERVICE_HAS_IT")
 
 	d.edit("a-token", "${file:not-for-this-user}")
-	says("sinks resume files", exitFailure, "needs the token")
+	says("sinks resume files", exitFailure, "requires the token")
 	d.edit("[node]", "[nod]") // the default address may be another gateway's
 	says("status", exitBadConfig, "nod")
 }

@@ -65,7 +65,7 @@ func TestAReplaySurvivesKills(t *testing.T) {
 			}
 		}
 		d.configure(fmt.Sprintf(killedSink, 0, kind+" = "+c.table))
-		if code, out, say := forebay(t, "", args...); code != exitOK || !strings.Contains(out, "has 240 refused records") {
+		if code, out, say := forebay(t, "", args...); code != exitOK || !strings.Contains(out, "contains 240 refused records") {
 			t.Fatalf("%s: exit code %d\n%s%s", kind, code, out, say)
 		}
 		got := slices.Concat(slices.Sorted(slices.Values(c.read())), slices.Sorted(slices.Values(namesIn(t, textOfFiles(list)))))
@@ -144,9 +144,9 @@ func TestAReplayBesideItsGateway(t *testing.T) {
 	}
 	replay(kafka(broker, "copy", "g"), "", exitFailure, "set a new group")
 	replay(kafka(alias, "other", "g"), "", exitFailure, "belongs to sink live")
-	replay(kafka(alias, "clicks", "loop"), "", exitFailure, "would come back for ever")
-	replay(kafka(broker, "copy", "h"), " --to end", exitFailure, "a node runs on")
-	replay(kafka(broker, "copy", "h"), " --dry-run", exitOK, "would get 2 records")
+	replay(kafka(alias, "clicks", "loop"), "", exitFailure, "would be consumed again in an endless loop")
+	replay(kafka(broker, "copy", "h"), " --to end", exitFailure, "a node is running on")
+	replay(kafka(broker, "copy", "h"), " --dry-run", exitOK, "would receive 2 records")
 	replay(kafka(broker, "copy", "h"), " -o json", exitOK, `"records": 2,`)
 
 	postTo(t.Context(), http.DefaultClient, "http://"+posts, strings.NewReader("posted"))
@@ -157,13 +157,13 @@ func TestAReplayBesideItsGateway(t *testing.T) {
 	}
 	stop()
 	backup := " --to end --data-dir " + copyData(t, d.path("data"))
-	if out := replay(`receivers = ["web"]`+"\nstdout.format = \"raw\"", backup, exitOK, "got 1 records"); out != "posted\n" {
+	if out := replay(`receivers = ["web"]`+"\nstdout.format = \"raw\"", backup, exitOK, "received 1 record "); out != "posted\n" {
 		t.Errorf("the backup's posts are %q", out)
 	}
 
 	e := newExtended(t)
 	e.configure(spyExample)
-	e.says("replay -c FILE --sink a --from 0-1,1-1"+backup, exitOK, "sink a got")
+	e.says("replay -c FILE --sink a --from 0-1,1-1"+backup, exitOK, "sink a received")
 	if _, opened := e.opened.Load(spyOpening{box: "a", guarded: true}); !opened {
 		t.Error("the added kind was not opened with its guard")
 	}

@@ -20,7 +20,7 @@ import (
 // A secret in a refused record can be read only with the token. The test uses a real node whose
 // sinks block, park and drop.
 func TestARefusedSecretIsReadWithTheTokenOnly(t *testing.T) {
-	const secret, token, why = "hunter2", "open-sesame-0123456789", "not a whole number"
+	const secret, token, why = "hunter2", "open-sesame-0123456789", "not an integer"
 	// quoting is an expression whose error quotes the value.
 	const quoting = `string(int(value))`
 	d := newHarness(t)

@@ -9,7 +9,7 @@ import (
 func TestSinkHasWithSeveralVoters(t *testing.T) {
 	_, config := lastDisk(t, `"lanes":[0],"cluster":1`)
 	code, _, say := forebay(t, "", strings.Fields("wal repair --sink-has fast=0-1 -c "+config)...)
-	if code != exitFailure || !strings.Contains(say, "--sink-has would change only this copy") {
+	if code != exitFailure || !strings.Contains(say, "--sink-has would change only this node's copy") {
 		t.Fatalf("exit code %d\n%s", code, say)
 	}
 	remedy := strings.Replace(only(t, say, "forebay operator recover"), "-c FILE", "-c "+config, 1)

@@ -83,7 +83,9 @@ func TestADryRunOfResumeDoesNotResumeAnOlderNode(t *testing.T) {
 	t.Parallel()
 	routes := http.NewServeMux()
 	routes.HandleFunc("POST /api/v1/sinks/rows/resume", func(http.ResponseWriter, *http.Request) { t.Error("the sink was resumed") })
-	routes.HandleFunc("GET /api/v1/status", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"node":"n1","version":"0.5.0","lanes":[]}`) })
+	routes.HandleFunc("GET /api/v1/status", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"node":"n1","version":"0.5.0","lanes":[]}`)
+	})
 	routes.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, `{"error":"not found"}`, http.StatusNotFound)
 	})

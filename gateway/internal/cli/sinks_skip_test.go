@@ -78,28 +78,28 @@ func TestASinkGoesOnPastAPoisonRecord(t *testing.T) {
 	t.Parallel()
 	n, picky := startPickyHook(t)
 	n.awaitOutput("sinks skip hook", "there is nothing to skip")
-	n.awaitOutput("sinks skip hok", `there is no sink "hok"`)
+	n.awaitOutput("sinks skip hok", `unknown sink "hok"`)
 
 	n.post("a", "1\n666\n2\n")
-	n.awaitOutput("status", "is blocked", "web:events/0@1 fails each time", "forebay sinks skip hook")
+	n.awaitOutput("status", "is blocked", "web:events/0@1 fails on every attempt", "forebay sinks skip hook")
 	n.awaitOutput("sinks skip hook --dry-run", `"666"`, "stopped by the firewall", "nothing was parked")
 	n.awaitOutput("sinks skip hook", `"666"`, "records parked: 1")
 	n.await("the other records", picky.has("1 2"))
 
 	picky.fails("")
 	n.post("b", "3\n4\n")
-	n.awaitOutput("status", "@3 fails", "held back to preserve their partition's order")
-	n.awaitOutput("sinks skip hook", "as in an outage")
+	n.awaitOutput("status", "@3 fails", "withheld to preserve the order of their partition")
+	n.awaitOutput("sinks skip hook", "which suggests an outage")
 	picky.fails("777")
 	n.awaitOutput("parked redrive --all", "redriven: 1")
 	n.await("the redriven record", picky.has("1 2 3 4 666"))
 
 	n.edit("backoff ", "refuseAfter = '100ms'\nbackoff ")
-	n.awaitOutput("config reload", "has no effect while a refused record blocks")
+	n.awaitOutput("config reload", "has no effect with refused = \"block\"")
 	n.edit("backoff ", "refused = 'park'\nbackoff ")
 	n.command("config", "reload", "--addr", n.admin)
 	n.post("c", "777\n")
-	n.awaitOutput("status", "@5 fails, and no other record shows")
+	n.awaitOutput("status", "@5 fails, and no other record is available to test")
 	n.post("d", "8\n")
 	n.awaitOutput("parked list", "403 Forbidden")
 	n.post("e", "9\n")
@@ -119,7 +119,7 @@ func TestASkipParksOnlyWhatTheOperatorHasAskedFor(t *testing.T) {
 	n.awaitOutput("sinks skip hook", "records parked: 1")
 	n.awaitOutput("sinks skip hook --dry-run", `"y"`)
 	_, err = client.SkipRecord(t.Context(), "hook", api.SinkSkip{Expect: &shown.Obstacle})
-	if err == nil || !strings.Contains(err.Error(), "stands at other records") {
+	if err == nil || !strings.Contains(err.Error(), "is now blocked by different records") {
 		t.Fatalf("a repeated skip gives %v", err)
 	}
 

@@ -18,11 +18,11 @@ func TestStatusOfASinkOutsideTheLog(t *testing.T) {
 		sink                  api.Sink
 		state, note, problems string
 	}{
-		{detached("delivering", api.SinkBackfill{OffsetsPerSecond: new(5.0), SecondsToGo: new(12.0)}), "backfilling", "100 offsets left to backfill, 10/s, 12s to go", ""},
+		{detached("delivering", api.SinkBackfill{OffsetsPerSecond: new(5.0), SecondsToGo: new(12.0)}), "backfilling", "100 offsets left to backfill, 10/s, 12s remaining", ""},
 		{detached("delivering", api.SinkBackfill{NotCatchingUp: true}), "backfilling", "100 offsets", "sinkNotCatchingUp"},
 		{detached("delivering", api.SinkBackfill{KafkaBegins: new(time.Now())}), "backfilling", "100 offsets", "sinkHistoryShort"},
-		{detached("retrying", api.SinkBackfill{Starting: true}), "retrying", "yet to find its start", "sinkFailing"},
-		{detached("paused", api.SinkBackfill{Retention: near}), "detached", "3 offsets behind it, and may reach that point in 1m0s", "sinkNearRetention sinkDetached"},
+		{detached("retrying", api.SinkBackfill{Starting: true}), "retrying", "still looking up its starting offsets", "sinkFailing"},
+		{detached("paused", api.SinkBackfill{Retention: near}), "detached", "3 offsets ahead of Kafka's retention, which may overtake it in 1m0s", "sinkNearRetention sinkDetached"},
 		{detached("paused", api.SinkBackfill{Retention: &api.BackfillRetention{Expired: 2}}), "detached", "deleted 4", "sinkOvertaken sinkDetached"},
 		{api.Sink{State: "idle", AheadOfLog: 4}, "waits for the log", "8 offsets left", ""},
 	} {

@@ -102,7 +102,7 @@ func TestTheSummaryEndsWithEachCauseOnce(t *testing.T) {
 		t.Errorf("the problems:\n%s", problems)
 	}
 	all := onTerminal(t, troubledStatus(), statusScope{all: true}, 100, 24)
-	if accounted(all, "topic") != 600 || strings.Count(all, "connection refused") != 20 || !strings.HasSuffix(all, "lets it go on.\n") {
+	if accounted(all, "topic") != 600 || strings.Count(all, "connection refused") != 20 || !strings.HasSuffix(all, "to resume delivery.\n") {
 		t.Errorf("--all:\n%s", all)
 	}
 }
@@ -130,13 +130,13 @@ func TestStatusOfSomeSinksAndTopics(t *testing.T) {
 		code       int
 		has, lacks []string
 	}{
-		{"--sink sink09", exitOK, []string{"sink09 0-43 idle", "1-43 paused", "20 problems of other"}, []string{"sink10", "TOPIC"}},
+		{"--sink sink09", exitOK, []string{"sink09 0-43 idle", "1-43 paused", "20 problems with other"}, []string{"sink10", "TOPIC"}},
 		// The node's own list names only the first three topics.
-		{"--sink sink00 --topic topic055 --check", exitErrors, []string{"Partition 1 of topic055", "topic055 2 2 5 60"}, []string{"topic050"}},
+		{"--sink sink00 --topic topic055 --check", exitErrors, []string{"Partition 1 of topic topic055", "topic055 2 2 5 60"}, []string{"topic050"}},
 		{"--sink sink00,sink01 --topic topic001 --check", exitOK, []string{"sink01", "topic001"}, []string{"Sink ", "Partition "}},
 		{"--topic topic001", exitOK, []string{"Sink sink10 is failing", "maxRate 19900"}, []string{"SINK"}},
-		{"--sink snik --check", exitFailure, []string{`there is no sink "snik"`}, nil},
-		{"--topic t --lane 2", exitFailure, []string{`there is no topic "t"`}, nil},
+		{"--sink snik --check", exitFailure, []string{`found no sink "snik"`}, nil},
+		{"--topic t --lane 2", exitFailure, []string{`found no topic "t"`}, nil},
 		{"--sink sink01 --topic topic002 -o json", exitOK, []string{`"problems": []`, `"sink01"`, `"topic002"`}, []string{"sink02", "topic003"}},
 	} {
 		code, text := status(c.flags)
@@ -153,7 +153,7 @@ func TestStatusOfSomeSinksAndTopics(t *testing.T) {
 func TestALaneWithoutALeaderMayHideATopic(t *testing.T) {
 	s := largeStatus(1, 0, func(l *api.Lane) { l.Leader = "" })
 	text := onTerminal(t, s, statusScope{topics: []string{"orders"}}, 80, 24)
-	if !containsAll(text, []string{`no topic "orders" is known at present`, "have no leader"}) {
+	if !containsAll(text, []string{`no topic "orders" is currently known`, "have no leader"}) {
 		t.Error(text)
 	}
 }

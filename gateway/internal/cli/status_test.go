@@ -76,7 +76,7 @@ func TestStatusBeginsWithABlockedSink(t *testing.T) {
 	d.run(fmt.Sprintf("[sinks.files.file]\ndir = %q\n[sinks.files.mapping]\nvalue = 'split(value, \"|\")[1]'\n", d.path("files")))
 	d.allIsWell(d.address)
 	d.produce(0, "no second part")
-	help := d.awaitProblems(d.address, exitErrors, "ERROR Sink files is blocked, 1 batch and", "record clicks/0@0")
+	help := d.awaitProblems(d.address, exitErrors, "ERROR Sink files is blocked (1 batch and", "record clicks/0@0")
 	wants(t, exitOK, help[len(help)-1])
 	if _, _, code := d.command("status"); code != exitOK {
 		t.Errorf("without --check the exit code is %d", code)
@@ -102,7 +102,7 @@ func TestStatusBeginsWithAFullLog(t *testing.T) {
 		_, _ = rand.Read(noise)
 		d.produce(0, string(noise))
 	}
-	for _, command := range d.awaitProblems(d.address, exitErrors, "ERROR The intake is held: the log is full", "Sink files holds the log") {
+	for _, command := range d.awaitProblems(d.address, exitErrors, "ERROR Ingestion is paused: the log is full", "Sink files is preventing the log from releasing old batches") {
 		wants(t, exitOK, command)
 	}
 	d.await("the intake to go on", func() bool { return d.next(0) == 100 })
@@ -119,9 +119,9 @@ func TestStatusBeginsWithADeadNode(t *testing.T) {
 	f.start(0, 1, 2)
 	f.allIsWell(f.http[0])
 	kill(2)
-	help := f.awaitProblems(f.http[0], exitWarnings, "WARNING Node n3 ("+f.peers[2]+") is away", "Start n3 again")
+	help := f.awaitProblems(f.http[0], exitWarnings, "WARNING Node n3 ("+f.peers[2]+")", "unreachable", "Start n3 again")
 	kill(1)
-	f.awaitProblems(f.http[0], exitErrors, "ERROR Lanes 0, 1, 2 have no leader", "n2 and n3 are away")
+	f.awaitProblems(f.http[0], exitErrors, "ERROR Lanes 0, 1, 2 have no leader", "n2 and n3 are unreachable")
 	if all := rowOf(t, wants(t, exitOK, "forebay status --addr "+f.http[0]), "all"); all[len(all)-5] != "-" {
 		t.Errorf("a lag that nobody knows: %q", all)
 	}
@@ -139,7 +139,7 @@ func TestStatusBeginsWithAForeignGroup(t *testing.T) {
 	second.move()
 	second.configure("[sinks.out.stdout]\n")
 	gateway := second.process(nil, nil)
-	help := second.awaitProblems(second.address, exitErrors, "ERROR Trouble with Kafka", "belongs to another gateway", "set receiver.kafka.group")
+	help := second.awaitProblems(second.address, exitErrors, "ERROR Kafka receiver", "is in use by another gateway", "set receiver.kafka.group")
 	wants(t, exitOK, help[0])
 	first.allIsWell(first.address)
 	if _, err := gateway.stop(); err != nil {
@@ -169,7 +169,7 @@ func TestWatchOutlivesTheNode(t *testing.T) {
 		}
 		t.Fatalf("it never showed %q", start)
 	}
-	shows("ERROR    no node answers")
+	shows("ERROR    cannot reach a Forebay node")
 	d.run("[sinks.out.stdout]\n")
 	shows("ready")
 	interrupt()

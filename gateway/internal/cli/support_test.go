@@ -113,33 +113,33 @@ mapping.columns = [{ name = "v", value = "value" }]
 	files := bundle(t, "", "-c", config) // it takes address and token from the file
 	clean(files)
 	wantIn(t, files, map[string]string{
-		"nodes/n1/status.json": "no such key as [redacted]", "nodes/n1/parked.json": "int(‹…›): not a whole number",
-		"nodes/n1/log.txt": "forebay starts", "nodes/n1/config.toml": "readToken = '[redacted]'", "nodes/n1/gaps.json": `"pending": true`,
+		"nodes/n1/status.json": "no such key as [redacted]", "nodes/n1/parked.json": "int(‹…›): not an integer",
+		"nodes/n1/log.txt": "forebay is starting", "nodes/n1/config.toml": "readToken = '[redacted]'", "nodes/n1/gaps.json": `"pending": true`,
 		"nodes/n1/metrics.txt": "forebay_build_info", "nodes/n1/goroutine.txt": "supportReport(...)", "nodes/n1/heap.txt": "HeapAlloc",
 		"nodes/n1/config-history.json": "[",
 		"nodes/n1/batches-0.json":      "clicks", "nodes/n1/files.txt": "node.json", "nodes/n1/system.json": "cpus", "disk/wal-0.json": "segments",
 	})
 	t.Setenv("FOREBAY_TOKEN", readToken)
-	if _, errs, code := d.command("support bundle " + d.path("none.tar.gz")); code != exitFailure || !strings.Contains(errs, "may only read") {
+	if _, errs, code := d.command("support bundle " + d.path("none.tar.gz")); code != exitFailure || !strings.Contains(errs, "the read-only token") {
 		t.Errorf("with the read token: exit code %d, %s", code, errs)
 	}
 
 	stop()
-	journal := "time=2026-01-01T00:00:00Z level=ERROR msg=\"forebay ends\" error=\"" + fromEnv + " ‹" + refusedValue + "›\"\r\n" +
+	journal := "time=2026-01-01T00:00:00Z level=ERROR msg=\"forebay is exiting\" error=\"" + fromEnv + " ‹" + refusedValue + "›\"\r\n" +
 		`{"topic":"clicks","value":"` + refusedValue + "\"}\n" + refusedValue + "\n" +
 		"goroutine 7 [running]:\nforebay/wal.(*Log).Append(0xc0001, {0x34313131, 0x4})\n\t/src/wal/log.go:12 +0x1d\n"
 	files = bundle(t, journal, "-c", config, "--log", "-")
 	clean(files)
 	wantIn(t, files, map[string]string{
 		"disk/log.txt": "[redacted] ‹…›\"\ngoroutine 7 [running]:\nforebay/wal.(*Log).Append(...)\n\t/src/wal/log.go:12", "disk/config.toml": "[sinks.db.postgres]",
-		"disk/wal-0.json": `"parked": 2`, "disk/owner.json": "n1", "manifest.json": "no node answers",
+		"disk/wal-0.json": `"parked": 2`, "disk/owner.json": "n1", "manifest.json": "cannot reach a Forebay node",
 	})
 	// A node is often down because its file is wrong.
 	d.withNode("logLevel = \"" + inDSN + "\"\n")
 	files = bundle(t, "", "-c", config)
 	clean(files)
-	wantIn(t, files, map[string]string{"manifest.json": "line 2 is not valid", "disk/files.txt": "node.json"})
-	wantIn(t, bundle(t, "", "--data-dir", d.path("data")), map[string]string{"manifest.json": "none was asked", "disk/wal-0.json": "segments"})
+	wantIn(t, files, map[string]string{"manifest.json": "line 2 is invalid", "disk/files.txt": "node.json"})
+	wantIn(t, bundle(t, "", "--data-dir", d.path("data")), map[string]string{"manifest.json": "no node was queried", "disk/wal-0.json": "segments"})
 
 	if _, errs, code := d.command("support bundle " + d.path("none.tar.gz")); code != exitUnavailable || !strings.Contains(errs, "--config FILE") {
 		t.Errorf("without a node: exit code %d, %s", code, errs)
@@ -181,7 +181,7 @@ func TestAClusterOnItsOwnCertificates(t *testing.T) {
 	f.await("a change through another node", func() bool { return client.PauseSink(t.Context(), "out", true) == nil })
 	wants(t, exitOK, "forebay status"+flags)
 	wantIn(t, bundle(t, "", "--ca", ca, "--addr", f.http[2]), map[string]string{
-		"manifest.json": "n1 does not answer", "nodes/n2/config.toml": "clusterTLS = true", "nodes/n3/config.toml": "id = 'n3'",
+		"manifest.json": "n1 is not responding", "nodes/n2/config.toml": "clusterTLS = true", "nodes/n3/config.toml": "id = 'n3'",
 	})
 }
 

@@ -59,16 +59,16 @@ dir = %q
 	}
 	all, rows, letters := d.tail("-n 4"), d.tail("--sink db -n 1"), d.tail("--sink dead -n 1")
 	d.produce(0, "1", "\x1b[2J\nx", "2")
-	expect(rows(), `^exit 0\n.*"n":2}\n`, "1 left out", "clicks/0@1: refused")
+	expect(rows(), `^exit 0\n.*"n":2}\n`, "1 filtered out", "clicks/0@1: refused")
 	expect(letters(), `"offset":1`)
-	d.await("the counts", func() bool { return strings.Contains(printed("status"), "sink db: 1 written, 1 left out") })
+	d.await("the counts", func() bool { return strings.Contains(printed("status"), "sink db: 1 written and 1 filtered out") })
 	expect(printed("trace clicks 0 0"), `db +filtered`, `dead +not routed`)
-	expect(printed("trace clicks 0 1"), `db +dead letter +Sent to dead: .*not a whole number`, "as a dead letter")
-	expect(printed("tail --sink none"), "the sinks are db, dead")
+	expect(printed("trace clicks 0 1"), `db +dead letter +Sent to dead: .*not an integer`, "as a dead letter")
+	expect(printed("tail --sink none"), "the configured sinks are db, dead")
 
 	change(t, d.path("forebay.toml"), func(text []byte) []byte { return bytes.Replace(text, []byte(`!= "1"`), []byte(`!= "2"`), 1) })
 	printed("sinks resume db")
-	expect(printed("trace clicks 0 2"), `db +filtered .*Today's mapping`)
+	expect(printed("trace clicks 0 2"), `db +filtered .*The current mapping`)
 
 	stop()
 	d.start()

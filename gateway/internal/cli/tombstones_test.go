@@ -20,7 +20,7 @@ func TestValidateWarnsOfAWhenThatLosesDeletes(t *testing.T) {
 		text += fmt.Sprintf("[sinks.%s]\nmapping = { when = 'value != nil', %s }\n%[1]s = { %[3]s }\n", name, sink.mapping, sink.table)
 	}
 	e.configure(text)
-	if said := e.says("validate -c FILE", exitOK, "is valid"); strings.Count(said, "leaves out tombstones") != 5 {
+	if said := e.says("validate -c FILE", exitOK, "is valid"); strings.Count(said, "filters out tombstones") != 5 {
 		t.Errorf("want a warning for each sink:\n%s", said)
 	}
 }

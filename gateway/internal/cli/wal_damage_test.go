@@ -52,7 +52,7 @@ func testImport(t *testing.T, data string) {
 						t.Errorf("import %d, verify %d: %s%s", code, after, out, say)
 					}
 				case "no manifest":
-					if code != exitFailure || !strings.Contains(say, "cannot make a manifest") || !cmp.Equal(before, snapshotTree(t, hurt)) {
+					if code != exitFailure || !strings.Contains(say, "cannot recreate the manifest") || !cmp.Equal(before, snapshotTree(t, hurt)) {
 						t.Errorf("import %d: %s%s", code, out, say)
 					}
 				default:
@@ -198,7 +198,7 @@ func testBesideARunningLane(t *testing.T, data string) {
 	go func() {
 		defer close(done)
 		for range 20 {
-			if code, out, say := forebay(t, "", "wal", "verify", "--data-dir", data); code != exitOK || !strings.Contains(out, "a node runs on the directory") {
+			if code, out, say := forebay(t, "", "wal", "verify", "--data-dir", data); code != exitOK || !strings.Contains(out, "a node is running on this directory") {
 				t.Errorf("verify: %d\n%s%s", code, out, say)
 			}
 			if code, out, say := forebay(t, "", "wal", "ls", "--data-dir", data); code != exitOK {

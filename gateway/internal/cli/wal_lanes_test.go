@@ -29,20 +29,20 @@ func TestWalCommandsOnSeveralLanes(t *testing.T) {
 		}
 		return out
 	}
-	wal("verify", exitOK, "all 2 lanes are whole", "^$")
-	wal("cat --raw", exitOK, "^zero\n$", "only lane 0 of 2 lanes: --lane names another, or all")
+	wal("verify", exitOK, "all 2 lanes are intact", "^$")
+	wal("cat --raw", exitOK, "^zero\n$", "only lane 0 of 2 lanes; select another with --lane, or --lane all")
 	wal("cat --raw --lane 0", exitOK, "^zero\n$", "^$")
 	wal("cat --lane all --since 1d", exitOK, `^{"lane":0,.*\n{"lane":1,`, "^$")
-	wal("cat --lane all --from 3", exitUsage, "^$", "need one --lane")
+	wal("cat --lane all --from 3", exitUsage, "^$", "cannot be used with --lane all")
 	wal("ls --lane all", exitOK, "^lane 0\n.*\nlane 1\n", "^$")
 	wal("ls --lane all -o json", exitOK, `"lanes":.*"lane": 1,\s+"dir"`, "^$")
 	wal("ls --lane all --entries", exitOK, "\nlane 1\t1\t", "^$")
 	wal("repair", exitOK, "", "only lane 0 of 2")
-	wal("repair --lane all", exitUsage, "^$", "one lane")
+	wal("repair --lane all", exitUsage, "^$", "a single lane")
 
 	segments, _ := filepath.Glob(d.path("data/lanes/*/log/*"))
 	change(t, segments[0], func(b []byte) []byte { return append(b, "\xff\x01half a frame"...) })
-	wal("verify", exitTorn, "of 2 lanes, lane 0 has a torn tail", "^$")
+	wal("verify", exitTorn, "checked 2 lanes: lane 0 has a torn tail", "^$")
 	wal("cat --raw --lane all", exitTorn, "^zero\none\n$", "")
 	if err := flipped(segments[1]); err != nil {
 		t.Fatal(err)

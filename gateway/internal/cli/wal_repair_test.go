@@ -158,9 +158,9 @@ func repairOne(t *testing.T, data string, contents map[uint64][]string) string {
 	}
 	checkRepaired(t, data, contents, out)
 	switch {
-	case strings.Contains(out, "is read from Kafka again"):
+	case strings.Contains(out, "will be consumed from Kafka again"):
 		return "cut back"
-	case strings.Contains(out, "goes: "):
+	case strings.Contains(out, "to remove: "):
 		return "begins later"
 	}
 	return "nothing lost"
@@ -282,5 +282,5 @@ func sinkLineOf(report, sink string) string {
 }
 
 func mayHaveMore(report, sink string) bool {
-	return strings.Contains(sinkLineOf(report, sink), "it may have more")
+	return strings.Contains(sinkLineOf(report, sink), "it may have received more")
 }

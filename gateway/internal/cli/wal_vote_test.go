@@ -39,8 +39,8 @@ func TestANodeGoesOnWithoutItsTermAndVote(t *testing.T) {
 		hurt func() error
 		says string
 	}{
-		{"older", func() error { return os.WriteFile(path, older, 0o600) }, "it has seen term "},
-		{"gone", func() error { return os.Remove(path) }, "there is no such file"},
+		{"older", func() error { return os.WriteFile(path, older, 0o600) }, "the file records term "},
+		{"gone", func() error { return os.Remove(path) }, "the file is missing"},
 		{"flipped", func() error {
 			text, err := os.ReadFile(path)
 			for i := range text {
@@ -87,7 +87,7 @@ func TestALogWithoutItsSnapshotsIsNotWhole(t *testing.T) {
 	}
 	for _, command := range []string{"verify", "repair"} {
 		code, out, say := forebay(t, "", "wal", command, "--data-dir", data)
-		if code != exitFailure || !strings.Contains(out+say, "no whole snapshot") || !strings.Contains(out+say, "restore the snapshots") {
+		if code != exitFailure || !strings.Contains(out+say, "no intact snapshot") || !strings.Contains(out+say, "Restore the snapshots") {
 			t.Errorf("%s: %d\n%s%s", command, code, out, say)
 		}
 	}
