@@ -1,6 +1,7 @@
 package api
 
 import (
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,11 +26,19 @@ func (d *diagnosis) linkCauses() {
 			}
 			d.link(earlier, i)
 			if c.kind == "error" {
-				what, _, _ := strings.Cut(f.Text, ": ")
-				f.Brief = what + ", for the same reason."
+				f.Brief = f.brief(d.found[earlier])
 			}
 		}
 	}
+}
+
+// brief shortens a finding whose error an earlier finding already includes.
+func (f Finding) brief(earlier Finding) string {
+	what, _, _ := strings.Cut(f.Text, ": ")
+	if f.OfSink() {
+		return what + ", for the same reason."
+	}
+	return what + ": same error as receiver " + earlier.Subject + "."
 }
 
 // link gives the later finding, and all that are linked to it, the number of the earlier one.
@@ -57,6 +66,9 @@ func (d *diagnosis) causesOf(f Finding) (causes []cause) {
 	add(f.Kind == "intake" || f.Kind == "partitionWithoutLeader", f.Kind, receiverOf(f))
 	root := f.errorRoot()
 	add(root != "", "error", root)
+	if _, why, ok := strings.Cut(f.Text, ": "); ok {
+		add(f.Kind == "lane", "lane", rootOf(laneNumber.ReplaceAllString(why, "")))
+	}
 	for _, node := range d.away() {
 		add(f.Kind == "laneWithoutLeader" || (f.Kind == "cluster" && slices.Contains(strings.Fields(f.Text), node)), "node", node)
 	}
@@ -83,16 +95,46 @@ func receiverOf(f Finding) string {
 	return record.ReceiverOf(f.Subject)
 }
 
-// errorRoot is the root of the error that stops a sink. It is "" for any other finding.
+// errorRoot returns a key that is equal for sinks, or for named receivers, that have the same
+// error. It returns "" for any other finding.
 func (f Finding) errorRoot() string {
-	_, why, ok := strings.Cut(record.Redact(f.Text), ": ")
-	if !ok || !slices.Contains([]string{"sinkFailed", "sinkFailing", "sinkBlocked"}, f.Kind) {
+	what, why, ok := strings.Cut(record.Redact(f.Text), ": ")
+	if !ok || f.Subject == "" {
 		return ""
 	}
-	return rootOf(why)
+	switch f.Kind {
+	case "sinkFailed", "sinkFailing", "sinkBlocked":
+		return rootOf(why)
+	case "intake":
+		return f.Kind + " " + receiverRootOf(why)
+	case "receiverRefusing":
+		// Other status codes are caused by a client or by the receiver's own settings.
+		if strings.Contains(what, withStatus(http.StatusServiceUnavailable)) {
+			return f.Kind + " " + why
+		}
+	}
+	return ""
 }
 
-var serverAddress = regexp.MustCompile(`[\w.\[\]-]+:\d{2,5}\b`)
+var (
+	serverAddress = regexp.MustCompile(`[\w.\[\]-]+:\d{2,5}\b`)
+	groupName     = regexp.MustCompile(`group "[^"]*"`)
+	laneNumber    = regexp.MustCompile(`\blanes?[ /-]\d+`)
+)
+
+// receiverRootOf removes the details in which two receivers with the same error can differ: the
+// name of the consumer group, the order of the brokers, and the broker that was tried last. It
+// keeps the configured brokers, which precede the first colon, so that outages of two Kafka
+// clusters remain two causes.
+func receiverRootOf(text string) string {
+	summary, _, _ := strings.Cut(text, ": ")
+	servers := serverAddress.FindAllString(strings.ReplaceAll(summary, "[", " "), -1)
+	if len(servers) == 0 {
+		servers = serverAddress.FindAllString(text, 1)
+	}
+	slices.Sort(servers)
+	return strings.Join(servers, ",") + " " + groupName.ReplaceAllString(serverAddress.ReplaceAllString(text, ""), "group")
+}
 
 // rootOf reduces a sink's error to what other sinks would say of the same trouble: the server and
 // the innermost error. "Permission denied" alone would link sinks that have nothing in common.

@@ -2,6 +2,8 @@ package api_test
 
 import (
 	"cmp"
+	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,13 +19,36 @@ func TestFindingsOfOneCauseAreLinked(t *testing.T) {
 			}
 		}
 	}
+	receivers := func(a, b string) func(*api.Status, *api.Cluster) {
+		return func(s *api.Status, _ *api.Cluster) { setReceiverProblems(s, a, b) }
+	}
+	rejecting := func(code int) func(*api.Status, *api.Cluster) {
+		return func(s *api.Status, _ *api.Cluster) {
+			s.RefusedPosts = []api.RefusedPosts{
+				{Node: "n1", Receiver: "a", Code: code, Posts: 3, Client: "10.0.0.1", Reason: "the same reason"},
+				{Node: "n1", Receiver: "b", Code: code, Posts: 5, Client: "10.0.0.2", Reason: "the same reason"},
+			}
+		}
+	}
+	lanes := func(a, b string) func(*api.Status, *api.Cluster) {
+		return func(s *api.Status, _ *api.Cluster) { s.Lanes[0].Problem, s.Lanes[1].Problem = a, b }
+	}
 	for name, c := range map[string]struct {
 		hurt   func(*api.Status, *api.Cluster)
 		causes int
 	}{
-		"one server":      {failing("table a: dial tcp db:5432: refused", "table b: dial tcp db:5432: refused"), 1},
-		"two servers":     {failing("dial tcp db:5432: refused", "dial tcp other:5432: refused"), 2},
-		"two directories": {failing("open /a: permission denied", "open /b: permission denied"), 2},
+		"one server":         {failing("table a: dial tcp db:5432: refused", "table b: dial tcp db:5432: refused"), 1},
+		"two servers":        {failing("dial tcp db:5432: refused", "dial tcp other:5432: refused"), 2},
+		"two directories":    {failing("open /a: permission denied", "open /b: permission denied"), 2},
+		"one Kafka cluster":  {receivers(unreachable("k1:9092 k2:9092", "10.0.0.1:9092"), unreachable("k2:9092 k1:9092", "10.0.0.2:9092")), 1},
+		"two Kafka clusters": {receivers(unreachable("k1:9092", "10.0.0.1:9092"), unreachable("other:9092", "10.0.0.1:9092")), 2},
+		"one coordinator":    {receivers(`failed to join consumer group "a" (NOT_COORDINATOR)`, `failed to join consumer group "b" (NOT_COORDINATOR)`), 1},
+		"two group errors":   {receivers(`failed to join consumer group "a" (NOT_COORDINATOR)`, `failed to join consumer group "b" (GROUP_AUTHORIZATION_FAILED)`), 2},
+		"two missing topics": {receivers(`topic "a" does not exist`, `topic "b" does not exist`), 2},
+		"an unavailable log": {rejecting(http.StatusServiceUnavailable), 1},
+		"two bad clients":    {rejecting(http.StatusUnauthorized), 2},
+		"lanes on one disk":  {lanes("read /data/lanes/0/wal: input/output error", "read /data/lanes/1/wal: input/output error"), 1},
+		"two lane errors":    {lanes("read /data/lanes/0/wal: input/output error", "read /data/lanes/1/wal: permission denied"), 2},
 		"a sink fills the log": {func(s *api.Status, _ *api.Cluster) {
 			s.Lanes[0].Intake.HeldBy, s.Lanes[0].Sinks[0].State, s.Lanes[1].Sinks[0].BehindSeconds = "wal.maxBytes", "failed", 99
 		}, 1},
@@ -44,6 +69,38 @@ func TestFindingsOfOneCauseAreLinked(t *testing.T) {
 		if len(found) < 2 || len(causes) != c.causes {
 			t.Errorf("%s: want %d causes in %+v", name, c.causes, found)
 		}
+	}
+}
+
+func unreachable(brokers, tried string) string {
+	return "cannot reach any Kafka broker in [" + brokers + "], and will keep retrying: " + tried + ": connect: connection refused"
+}
+
+// setReceiverProblems gives every lane one receiver for each problem, named a, b and so on.
+func setReceiverProblems(s *api.Status, problems ...string) {
+	for k := range s.Lanes {
+		for i, problem := range problems {
+			s.Lanes[k].Receivers = append(s.Lanes[k].Receivers, api.Receiver{Name: string(rune('a' + i)), Problem: problem})
+		}
+	}
+}
+
+// Programs read "problems" by kind and subject, so linking must not merge the findings.
+func TestReceiversWithTheSameErrorKeepTheirOwnFindings(t *testing.T) {
+	s, cluster := healthy()
+	problem := unreachable("k1:9092", "k1:9092")
+	setReceiverProblems(s, problem, problem)
+	found := api.Diagnose(*s, cluster)
+	if len(found) != 2 {
+		t.Fatalf("want one finding for each receiver, got %+v", found)
+	}
+	for i, name := range []string{"a", "b"} {
+		if f := found[i]; f.Kind != "intake" || f.Subject != name || f.Cause != 1 || !strings.Contains(f.Text, problem) {
+			t.Errorf("receiver %s: got %+v", name, f)
+		}
+	}
+	if !found[0].SameError(found[1]) || found[0].Brief != "" || found[1].Brief != "Receiver b: same error as receiver a." {
+		t.Errorf("the second finding does not refer to the first: %+v", found)
 	}
 }
 

@@ -12,7 +12,8 @@ func (f Finding) OfSink() bool { return strings.HasPrefix(f.Kind, "sink") }
 // OfTopic tells whether the subject is a topic.
 func (f Finding) OfTopic() bool { return strings.HasPrefix(f.Kind, "partition") }
 
-// SameError tells whether two sinks are in the same state because of the same error.
+// SameError reports whether two sinks, or two receivers, are in the same state because of the same
+// error.
 func (f Finding) SameError(other Finding) bool {
 	root := f.errorRoot()
 	return f.Kind == other.Kind && root != "" && root == other.errorRoot()

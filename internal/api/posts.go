@@ -52,11 +52,13 @@ func (d *diagnosis) refusing(runs []RefusedPosts) Finding {
 		where = " on " + strings.Join(nodes, ", ")
 	}
 	f := Finding{Kind: "receiverRefusing", Subject: last.Receiver, Help: "Fix the client or the receiver's configuration, and then resend the rejected records."}
-	f.Text = fmt.Sprintf("Receiver %s has rejected %d HTTP %s with status %d%s since %s UTC. The most recent came from %s at %s: %s.",
-		last.Receiver, posts, plural(posts, "request", "requests"), last.Code, where, first.First.UTC().Format(time.DateTime),
+	f.Text = fmt.Sprintf("Receiver %s has rejected %d HTTP %s %s%s since %s UTC. The most recent came from %s at %s: %s.",
+		last.Receiver, posts, plural(posts, "request", "requests"), withStatus(last.Code), where, first.First.UTC().Format(time.DateTime),
 		last.Client, last.Last.UTC().Format(time.TimeOnly), strings.TrimRight(last.Reason, ". "))
 	if last.Code == http.StatusTooManyRequests || last.Code == http.StatusServiceUnavailable {
 		f.Help = "Make sure that the client retries these requests."
 	}
 	return f
 }
+
+func withStatus(code int) string { return fmt.Sprintf("with status %d", code) }
