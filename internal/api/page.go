@@ -67,8 +67,14 @@ type SinkSetup struct {
 	// Destination identifies where the sink writes, such as a directory, a table or a topic. The
 	// remaining details are in Settings.
 	Destination string `json:"destination"`
-	Delivery    string `json:"delivery"`
-	Refused     string `json:"refused"`
+	// Host is the address of the server that the sink writes to, without credentials. Several
+	// addresses are separated by commas. It is omitted if the destination is local or its address
+	// is unknown.
+	Host string `json:"host,omitempty"`
+	// Database is the name of a PostgreSQL or MySQL sink's database.
+	Database string `json:"database,omitempty"`
+	Delivery string `json:"delivery"`
+	Refused  string `json:"refused"`
 	// Gather is the value of gather.time. It is omitted unless the sink gathers batches.
 	Gather string `json:"gather,omitempty"`
 	// Topics is empty if the sink receives all topics or, if LettersOnly is set, no topics.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"forebay/internal/base/preflight"
+	"forebay/sinks"
 	"forebay/sinks/internal/rights"
 	"forebay/sinks/sqlsink"
 )
@@ -22,11 +23,21 @@ var (
 
 // Address implements [rights.Server].
 func (d *dialect) Address() string {
-	config, err := d.settings.driverConfig(d.env)
-	if err != nil {
+	hosts, database := d.settings.HostsAndDatabase(d.env)
+	if len(hosts) == 0 {
 		return "MySQL"
 	}
-	return fmt.Sprintf("database %q at %s", config.DBName, config.Addr)
+	return fmt.Sprintf("database %q at %s", database, hosts[0])
+}
+
+// HostsAndDatabase returns the server address and the database that the sink connects to, without
+// credentials. It does not contact a server, and returns no hosts if the settings are invalid.
+func (s *Settings) HostsAndDatabase(env sinks.Env) (hosts []string, database string) {
+	config, err := s.driverConfig(env)
+	if err != nil {
+		return nil, ""
+	}
+	return []string{config.Addr}, config.DBName
 }
 
 // CheckDatabase implements [rights.Asker].

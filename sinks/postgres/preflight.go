@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"forebay/internal/base/preflight"
+	"forebay/sinks"
 	"forebay/sinks/internal/rights"
 	"forebay/sinks/sqlsink"
 )
@@ -20,11 +21,26 @@ var (
 
 // Address implements [rights.Server].
 func (d *dialect) Address() string {
-	config, err := d.settings.connConfig(d.env)
-	if err != nil {
+	hosts, database := d.settings.HostsAndDatabase(d.env)
+	if len(hosts) == 0 {
 		return "PostgreSQL"
 	}
-	return fmt.Sprintf("database %q at %s", cmp.Or(config.Database, config.User), net.JoinHostPort(config.Host, strconv.Itoa(int(config.Port))))
+	return fmt.Sprintf("database %q at %s", database, hosts[0])
+}
+
+// HostsAndDatabase returns the server addresses and the database that the sink connects to, without
+// credentials. It does not contact a server, and returns no hosts if the settings are invalid.
+func (s *Settings) HostsAndDatabase(env sinks.Env) (hosts []string, database string) {
+	config, err := s.connConfig(env)
+	if err != nil {
+		return nil, ""
+	}
+	hosts = []string{net.JoinHostPort(config.Host, strconv.Itoa(int(config.Port)))}
+	for _, fallback := range config.Fallbacks {
+		hosts = append(hosts, net.JoinHostPort(fallback.Host, strconv.Itoa(int(fallback.Port))))
+	}
+	// The driver lists a host twice if it tries it both with and without TLS.
+	return slices.Compact(hosts), cmp.Or(config.Database, config.User)
 }
 
 // databaseSQL gives "" in its last column if the schema is missing.

@@ -3,6 +3,7 @@ package status
 import (
 	"context"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"forebay/internal/api"
 	"forebay/internal/base/setting"
 	"forebay/internal/record"
+	"forebay/sinks"
 )
 
 var filledColumns = forward.New("filledColumns", laneReader.filledColumns)
@@ -45,10 +47,43 @@ func (p pagePorts) Sink(ctx context.Context, name string) (api.SinkSetup, error)
 	if s.Destination == "" || s.Destination == setting.Redacted || strings.Contains(s.Destination, "${") {
 		s.Destination = scrub(p.recordedDestination(name))
 	}
+	host, database := p.server(name, c)
+	s.Host, s.Database = scrub(host), scrub(database)
 	for _, k := range shown.Mapping {
 		s.Mapping = append(s.Mapping, api.Setting(k))
 	}
 	return s, nil
+}
+
+// databaseSettings is implemented by the kinds whose destination fingerprint omits the server,
+// because a failover can change its address.
+type databaseSettings interface {
+	HostsAndDatabase(env sinks.Env) (hosts []string, database string)
+}
+
+var (
+	// fingerprintHost matches the server in the destination fingerprint of the other kinds. The
+	// fingerprints are stored in the log, so their format does not change.
+	fingerprintHost = regexp.MustCompile(`^(?:(?:clickhouse:)?\w+://|(?:azure|gcs|hdfs|iceberg|opensearch|s3):)([^/?@]+)(?:/|$)`)
+	// dsnSyntax matches the separators of connection strings. If a DSN is written in another
+	// driver's syntax, such as "host=db;pwd=x", the password can end up in the host or database.
+	dsnSyntax = regexp.MustCompile(`[=;&?@]`)
+)
+
+// server returns the host and database that a sink writes to, even if the configuration specifies
+// them inside a secret or through a reference. A value that is unknown or does not apply is "".
+func (p pagePorts) server(name string, c *config.Sink) (host, database string) {
+	if settings, ok := c.Settings().(databaseSettings); ok {
+		hosts, database := settings.HostsAndDatabase(sinks.Env{Reread: c.Secrets.Reread})
+		if host = strings.Join(hosts, ","); dsnSyntax.MatchString(host + database) {
+			return "", ""
+		}
+		return host, database
+	}
+	if found := fingerprintHost.FindStringSubmatch(p.recordedDestination(name)); found != nil {
+		return found[1], ""
+	}
+	return "", ""
 }
 
 // recordedDestination is what the sink has told the log. That holds no secret, but may end in the
