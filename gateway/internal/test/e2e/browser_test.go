@@ -44,6 +44,13 @@ type object = map[string]any
 // browserWait bounds each wait for the page.
 const browserWait = 90 * time.Second
 
+// The window widths that every view must fit. Chromium runs without scrollbars here, so the width
+// of a vertical scrollbar is subtracted from the laptop's 1,366 px.
+const (
+	phoneWidth  = 360
+	laptopWidth = 1366 - 17
+)
+
 func newBrowser(t *testing.T) *browser {
 	t.Helper()
 	//nolint:usetesting // Its children write a moment longer than the test lasts.
@@ -84,7 +91,7 @@ func newBrowser(t *testing.T) *browser {
 		b.call(domain+".enable", nil, nil)
 	}
 	b.call("Emulation.setFocusEmulationEnabled", object{"enabled": true}, nil)
-	b.screen(1400, "light")
+	b.screen(laptopWidth, "light")
 	return b
 }
 
@@ -170,7 +177,7 @@ func (b *browser) open(url string) { b.t.Helper(); b.call("Page.navigate", objec
 
 func (b *browser) screen(width int, scheme string) {
 	b.t.Helper()
-	height := map[bool]int{true: 900, false: 740}[width > 700]
+	height := map[bool]int{true: 768, false: 740}[width > 700]
 	b.call("Emulation.setDeviceMetricsOverride", object{"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false}, nil)
 	b.call("Emulation.setEmulatedMedia", object{"features": []object{{"name": "prefers-color-scheme", "value": scheme}}}, nil)
 }
@@ -257,7 +264,7 @@ func (b *browser) photograph(name string) {
 	if dir == "" {
 		return
 	}
-	for _, width := range []int{360, 1400} {
+	for _, width := range []int{phoneWidth, laptopWidth} {
 		for _, scheme := range []string{"dark", "light"} {
 			b.screen(width, scheme)
 			height := b.eval("Math.min(Math.max(document.body.scrollHeight, innerHeight), 2200)")

@@ -179,7 +179,7 @@ func (m *manyTrial) showsADeadProducer() {
 	m.shows("[aria-sort=ascending]", "Last record")
 	m.shows(sinkTable+" tbody", `^webhook\s.*\n.*\ns07\s`)
 	m.press("Enter")
-	m.shows(`[aria-label="Sinks"] .aside`, "30, worst first")
+	m.shows(`[aria-label="Sinks"] .aside`, "30, problems first")
 	m.fill("Sink, state or error", "s2")
 	m.hasRows(sinkTable, 7)
 	m.fill("Sink, state or error", "w")
@@ -187,7 +187,7 @@ func (m *manyTrial) showsADeadProducer() {
 
 func (m *manyTrial) describesSinks() {
 	m.activate("webhook")
-	m.shows(`[aria-label="Destination"]`, `Kind\s+http[^]*http://127.0.0.1:\d+/[^]*X-Key\s+\[redacted\]`)
+	m.shows(`[aria-label="Destination"]`, `Kind\s+http\s+Host\s+127.0.0.1:\d+\s[^]*http://127.0.0.1:\d+/[^]*X-Key\s+\[redacted\]`)
 	m.inspect("many-sink-webhook")
 	if html := fmt.Sprint(m.eval("document.documentElement.outerHTML")); strings.Contains(html, hookSecret) {
 		m.t.Errorf("the page has a secret: %s", html)
@@ -203,7 +203,7 @@ func (m *manyTrial) describesSinks() {
 
 func (m *manyTrial) listsTopics() {
 	m.visit("Topics")
-	m.shows("#view", "1 to 50 of 200, worst first")
+	m.shows("#view", "1 to 50 of 200, problems first")
 	m.inspect("many-topics")
 	m.activate("Next topics")
 	m.shows("#view", "51 to 100 of 200")
@@ -216,20 +216,20 @@ func (m *manyTrial) listsTopics() {
 }
 
 func (m *manyTrial) showsRecordsOnlyToOperators() {
-	m.shows(`[aria-label="Newest records"]`, "Only operators see records")
+	m.shows(`[aria-label="Newest records"]`, "Only operators can view records")
 	m.fill("offset", "0")
 	m.press("Enter")
-	m.shows(`[aria-label="Look up a record"]`, "Only operators see records")
+	m.shows(`[aria-label="Look up a record"]`, "Only operators can view records")
 	m.activate("Token")
 	m.fill("token", pageToken)
 	m.press("Enter")
-	m.shows(`table[aria-label="Newest records"]`, `user-\d+\s+\{"page"`)
-	m.shows(`[aria-label="Look up a record"]`, `The log has this record[^]*user-\d+[^]*all\s+written[^]*s07\s+written`)
-	m.hasRows(`table[aria-label="Fates"]`, 2)
+	m.shows(`table[aria-label="Newest records"]`, `user-\d+\s+\{\n  "page": "/p/\d+"\n\}`)
+	m.shows(`[aria-label="Look up a record"]`, `The record is in the log[^]*user-\d+[^]*all\s+written[^]*s07\s+written`)
+	m.hasRows(`table[aria-label="Outcomes"]`, 2)
 	m.inspect("many-topic")
 	m.fill("offset", "1,000,000")
 	m.press("Enter")
-	m.shows(`[aria-label="Look up a record"]`, "Offset 1000000 of partition 0: It has not been read yet")
+	m.shows(`[aria-label="Look up a record"]`, "Offset 1000000 in partition 0: The record has not been consumed yet")
 	m.quiet("status of 403")
 }
 
@@ -240,18 +240,18 @@ func (m *manyTrial) rewind(sink string, partitions int) {
 	m.activate("Rewind sink " + sink)
 	m.fill("to", "yesterday noon")
 	m.press("Enter")
-	m.shows("dialog[open] .failure", "is no place in the log")
+	m.shows("dialog[open] .failure", "[Ii]nvalid log position")
 	m.fill("to", "oldest")
 	m.press("Enter")
 	m.hasRows("dialog[open]", partitions)
 	m.until("document.querySelector('dialog[open] [type=submit]').getBoundingClientRect().bottom <= innerHeight")
 	m.inspect("many-rewind-" + sink)
 	m.confirmWithRetries("Rewind")
-	m.shows("dialog[open]", "is paused and rewound[^]*DELETE FROM")
+	m.shows("dialog[open]", "is paused and has been rewound[^]*DELETE FROM")
 	m.until("document.querySelector('dialog[open]').scrollHeight <= innerHeight")
 	m.inspect("many-rewound-" + sink)
 	m.press("Escape")
-	m.shows("#view", "waits for its resume")
+	m.shows("#view", "is waiting for you to resume it")
 }
 
 func (m *manyTrial) rewinds() {
@@ -281,7 +281,7 @@ func (m *manyTrial) remembersAfterARestart() {
 	const lastRecord = `document.querySelector('[aria-label="Sink s07"] .facts span[title]').title`
 	before := m.eval(lastRecord)
 	m.g.kill9()
-	m.shows("#lost", "lost node")
+	m.shows("#lost", "Lost the connection to node")
 	m.g.up()
 	m.until("document.getElementById('lost').innerText === ''")
 	m.showsAnOldRecord()

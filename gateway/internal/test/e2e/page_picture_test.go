@@ -17,7 +17,7 @@ import (
 func TestPictureOfThePage(t *testing.T) {
 	path := os.Getenv("FOREBAY_PICTURE")
 	if path == "" {
-		t.Skip("takes six minutes: set FOREBAY_E2E=1, and FOREBAY_PICTURE to the full path of docs/page.png")
+		t.Skip("takes six minutes: set FOREBAY_E2E=1, and FOREBAY_PICTURE to the full path of docs/web-ui.png")
 	}
 	b, out := newBroker(t, sharedKafka(t)), t.TempDir()
 	clicks, orders, refunds := b.topic("clicks", 12), b.topic("orders", 6), b.topic("refunds", 3)
@@ -47,9 +47,9 @@ func TestPictureOfThePage(t *testing.T) {
 	})
 	await.Within(t, "the charts to fill", 10*time.Minute, func() bool { return time.Since(began) > 330*time.Second })
 	page := newBrowser(t)
-	page.call("Emulation.setDeviceMetricsOverride", object{"width": 1280, "height": 772, "deviceScaleFactor": 1, "mobile": false}, nil)
+	page.call("Emulation.setDeviceMetricsOverride", object{"width": 1366, "height": 772, "deviceScaleFactor": 1, "mobile": false}, nil)
 	page.open("http://" + c.nodes[0].http + "/")
-	page.shows("#problems", "All is well")
+	page.shows("#problems", "No problems")
 	page.until("[...document.querySelectorAll('.chart .line')].filter((line) => line.getAttribute('d').startsWith('M0 ')).length === 4")
 	var shot struct{ Data []byte }
 	page.call("Page.captureScreenshot", nil, &shot)

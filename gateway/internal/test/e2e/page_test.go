@@ -102,8 +102,15 @@ func (p *pageTrial) visit(view string) {
 	p.shows("nav [aria-current]", view)
 }
 
-// inspect checks that the page's elements have accessible names, and that the page fits into 360
-// px.
+// overflowing lists the elements whose content is too wide for them, so that it is clipped or has to be
+// scrolled horizontally. It ignores elements that are only present for screen readers.
+const overflowing = `[document.documentElement, ...document.querySelectorAll('body *:not(input, svg, svg *)')]
+	.filter((e) => e.clientWidth > 1 && e.scrollWidth > e.clientWidth + 1)
+	.filter((e) => e === document.documentElement || e.matches('.tile, td, th, li, figcaption') || getComputedStyle(e).overflowX !== 'visible')
+	.map((e) => e.localName + ': ' + e.innerText.slice(0, 80)).join()`
+
+// inspect checks that the view's elements have accessible names, and that the view fits both a
+// phone and a laptop.
 func (p *pageTrial) inspect(name string) {
 	p.t.Helper()
 	p.until("!document.body.innerText.includes('Loading…')")
@@ -113,13 +120,12 @@ func (p *pageTrial) inspect(name string) {
 	if odd := p.eval(`document.body.innerText.match(/.*\b(undefined|NaN|Infinity|object Object)\b.*/)?.[0]`); odd != nil {
 		p.t.Errorf("%s shows %q", name, odd)
 	}
-	p.screen(360, "dark")
-	wide := p.eval(`[document.documentElement, ...document.querySelectorAll('.card, .scroll, .tile, dialog[open]')]
-		.filter((e) => e.scrollWidth > e.clientWidth + 1).map((e) => e.innerText.slice(0, 80)).join()`)
-	if wide != "" {
-		p.t.Errorf("%s is wider than 360 px: %q", name, wide)
+	for _, width := range []int{phoneWidth, laptopWidth} {
+		p.screen(width, "light")
+		if wide := p.eval(overflowing); wide != "" {
+			p.t.Errorf("%s is wider than %d px: %q", name, width, wide)
+		}
 	}
-	p.screen(1400, "light")
 	p.photograph(name)
 }
 
@@ -151,24 +157,24 @@ func (p *pageTrial) onFirstScreen(name, pattern string, since time.Time) {
 		.some((e) => RegExp(%q).test(e.innerText) && e.getBoundingClientRect().bottom <= innerHeight)`
 	p.until(found, pattern)
 	p.t.Logf("%s: on the first screen after %s", name, time.Since(since).Round(100*time.Millisecond))
-	p.screen(360, "light")
+	p.screen(phoneWidth, "light")
 	p.until(found, pattern)
-	p.screen(1400, "light")
+	p.screen(laptopWidth, "light")
 	p.until(`/^\d+ problem/.test(document.title) && /problem/.test(document.getElementById('said').textContent)`)
 	p.inspect(name)
 }
 
-// allIsWell allows for a late sink, which a busy machine causes.
+// allIsWell allows for a lagging sink, which a busy machine causes.
 func (p *pageTrial) allIsWell() {
 	p.t.Helper()
 	p.until(`document.getElementById('problems').innerText &&
-		[...document.querySelectorAll('.problems .what')].every((e) => e.innerText.includes(' is late'))`)
+		[...document.querySelectorAll('.problems .what')].every((e) => e.innerText.includes(' is lagging'))`)
 }
 
 func (p *pageTrial) signsIn(node int) {
 	p.open("http://" + p.c.nodes[node].http + "/")
 	p.until("location.host === %q", p.c.nodes[node].http)
-	p.shows("#view", "needs a token")
+	p.shows("#view", "requires a token")
 	p.inspect("sign-in")
 	p.tabTo("token")
 	p.typeText(pageReadToken)
@@ -182,8 +188,8 @@ func (p *pageTrial) signsIn(node int) {
 
 // showsTheWholeCluster checks the page of a node that does not lead lane 0.
 func (p *pageTrial) showsTheWholeCluster(node string) {
-	p.shows("#link", "live from "+node)
-	p.shows(".tiles", `3 of 3\s+up\s+3 of 3 lanes led`)
+	p.shows("#link", "connected to "+node)
+	p.shows(".tiles", `3 of 3\s+up\s+leader in 3 of 3 lanes`)
 	p.visit("Batches")
 	p.shows(`table[aria-label="Completed batches"]`, `(?=[^]*\n0-\d)(?=[^]*\n1-\d)(?=[^]*\n2-\d)`)
 }
@@ -191,19 +197,19 @@ func (p *pageTrial) showsTheWholeCluster(node string) {
 func (p *pageTrial) aGoodDay() {
 	p.until("[...document.querySelectorAll('.chart .line')].filter((line) => line.getAttribute('d')).length === 4")
 	p.shows(`[aria-label="Processing time"]`, "interval 2 s")
-	p.shows(`table[aria-label="Sinks"]`, `archive\s+(running|late)\s+[1-9]`)
+	p.shows(`table[aria-label="Sinks"]`, `archive\s+(running|lagging)\s+[1-9]`)
 	p.inspect("overview")
 	p.focus("Input rate over time")
 	p.press("Home")
 	p.until("document.activeElement.ariaValueText.endsWith('no data')") // before the first start
 
 	for _, view := range [][3]string{
-		{"Intake", `table[aria-label="Partitions"]`, p.topic + `\s+5\s+\d\s+consuming`},
+		{"Ingestion", `table[aria-label="Partitions"]`, p.topic + `\s+5\s+\d\s+consuming`},
 		{"Log", `table[aria-label="Limits"]`, `50 GiB`},
-		{"Gaps", "#view", "No gap is recorded"},
-		{"Parked", "#view", "No record is parked"},
+		{"Gaps", "#view", "No gaps have been recorded"},
+		{"Parked", "#view", "There are no parked records"},
 		{"Cluster", `table[aria-label="Lanes"]`, `Lane 2\s+n\d`},
-		{"Sinks", `table[aria-label="Sinks"]`, `files\s+(running|late)`},
+		{"Sinks", `table[aria-label="Sinks"]`, `files\s+(running|lagging)`},
 		{"Batches", `table[aria-label="Completed batches"]`, `(?=[^]*\n0-\d)(?=[^]*\n1-\d)(?=[^]*\n2-\d)`},
 	} {
 		p.visit(view[0])
@@ -213,7 +219,7 @@ func (p *pageTrial) aGoodDay() {
 	p.opensABatchOfLane1("Completed batches")
 	p.shows(`table[aria-label="Offset ranges"]`, p.topic)
 	p.shows(`table[aria-label="Deliveries"]`, `archive\s+done\s+\d`)
-	p.shows(`[aria-label="First records"]`, "Only operators see records")
+	p.shows(`[aria-label="First records"]`, "Only operators can view records")
 	p.inspect("batch")
 	p.quiet("status of 403")
 }
@@ -244,7 +250,7 @@ func (p *pageTrial) pausesAndResumes() {
 	p.press("Enter")
 	p.tabTo("Pause")
 	p.press("Enter")
-	p.shows("dialog[open] .failure", "may only read")
+	p.shows("dialog[open] .failure", "the read-only token in node.readToken was sent")
 	if p.isPaused() {
 		p.t.Error("the sink was paused without a confirmation, or with the token that may only read")
 	}
@@ -279,7 +285,7 @@ func (p *pageTrial) handlesParkedRecords() {
 	p.confirm(fmt.Sprint("Redrive parked record ", id), "Redrive")
 	p.until(shownID+" !== %q", id) // the sink refuses it again
 	p.confirm(fmt.Sprint("Discard parked record ", p.eval(shownID)), "Discard")
-	p.shows("#view", "No record is parked")
+	p.shows("#view", "There are no parked records")
 	p.until("!document.body.innerText.includes('Sinks with parked records')")
 	p.quiet("status of 503")
 }
@@ -290,7 +296,7 @@ func (p *pageTrial) skipsARecord() {
 	})
 	p.visit("Sinks")
 	p.shows(`table[aria-label="Sinks"]`, `strict\s+blocked`)
-	p.focus("Skip the record of sink strict")
+	p.focus("Skip the record that is blocking sink strict")
 	p.press("Enter")
 	p.focus("Show")
 	p.press("Enter")
@@ -322,7 +328,7 @@ func (p *pageTrial) aSinkIsDown() {
 	p.shows(`table[aria-label="Active batches"]`, `archive\s+(retrying|failed)`)
 	p.inspect("batches-active")
 	p.visit("Log")
-	p.shows("#view", "Sink archive holds the log")
+	p.shows("#view", "Sink archive is preventing the log from releasing old batches")
 	p.visit("Sinks")
 	p.focus("Retry sink archive")
 	p.press("Enter")
@@ -342,9 +348,9 @@ func (p *pageTrial) transfersALane() {
 func (p *pageTrial) aNodeIsDead() {
 	p.visit("Overview")
 	p.c.nodes[2].kill9()
-	p.onFirstScreen("node-dead", `Node n3 .* is away`, time.Now())
+	p.onFirstScreen("node-dead", `Node n3 .* (is|has been) unreachable`, time.Now())
 	p.visit("Cluster")
-	p.shows(`table[aria-label="Nodes"]`, `n3\s+away`)
+	p.shows(`table[aria-label="Nodes"]`, `n3\s+unreachable`)
 	p.inspect("cluster-node-dead")
 	p.quiet()
 }
@@ -354,7 +360,7 @@ func (p *pageTrial) aPartitionIsOutOfRange() {
 	p.visit("Overview")
 	p.c.nodes[0].kill9()
 	p.c.nodes[1].kill9()
-	p.shows("#lost", "lost node n1")
+	p.shows("#lost", "Lost the connection to node n1")
 	p.inspect("lost")
 	lost := partitionID{p.topic, 1}
 	read := p.c.b.ends(p.topic)[lost] // the log has no more than this
@@ -368,7 +374,7 @@ func (p *pageTrial) aPartitionIsOutOfRange() {
 	p.onFirstScreen("out-of-range", "Partition 1 of .* is out of range", time.Now())
 	p.until("document.getElementById('lost').innerText === ''")
 	p.visit("Gaps")
-	p.shows(`table[aria-label="Waiting gaps"]`, "expired")
+	p.shows(`table[aria-label="Pending gaps"]`, "expired")
 	p.inspect("gap-waiting")
 	p.confirm("Skip the gap in partition 1 of "+p.topic, "Skip")
 	p.shows(`table[aria-label="Recorded gaps"]`, p.topic)

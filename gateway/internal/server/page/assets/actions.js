@@ -4,7 +4,7 @@ import { h, render } from './dom.js';
 import { count, plural } from './format.js';
 import { ask, hasToken, refresh, setToken } from './node.js';
 import { facts, prose } from './parts.js';
-import { contents } from './records.js';
+import { contents, formatted } from './records.js';
 
 const dialog = document.getElementById('dialog');
 const notice = document.getElementById('done');
@@ -22,7 +22,7 @@ function tell(text) {
 export const tokenField = (label, hint) => h('label.field', { key: 'token' }, label,
   h('input', { type: 'password', name: 'token', autocomplete: 'off' }), h('small', {}, hint));
 
-const TOKEN_HINT = 'It is kept until this tab is closed.';
+const TOKEN_HINT = 'The browser stores the token until you close this tab.';
 
 /**
  * Asks, then calls run(request, form). request is ask() with the token. What run returns is shown
@@ -54,8 +54,8 @@ export function confirm({ title, text, verb, danger, fields, run }) {
       }
     } catch (error) {
       const refused = error.status === 401 || error.status === 403;
-      let failure = error.status ? error.message : 'The node did not answer. The change may have been made all the same: look before you try again.';
-      if (error.status === 401) failure = typed || hasToken() ? 'That is not the token of node.token.' : 'This needs the token of node.token.';
+      let failure = error.status ? error.message : 'The node did not respond, but it may have applied the change anyway. Check the current state before you try again.';
+      if (error.status === 401) failure = typed || hasToken() ? 'The token does not match node.token.' : 'This action requires the token in node.token.';
       draw({ busy: false, failure, needsToken: now.needsToken || refused });
       if (key !== openings || !dialog.open) tell(`${verb} failed: ${failure}`);
       else if (refused) dialog.querySelector('[name=token]').select();
@@ -68,7 +68,7 @@ export function confirm({ title, text, verb, danger, fields, run }) {
     render(dialog, h('form', { key, onsubmit },
       h('h2', { id: 'dialog-title' }, title),
       h('div', { id: 'dialog-text' }, now.result ?? h('p', {}, text)),
-      !now.result && [fields, now.needsToken && tokenField('Token', `The value of node.token. Leave it empty if none is set. ${TOKEN_HINT}`)],
+      !now.result && [fields, now.needsToken && tokenField('Token', `Enter the value of node.token, or leave the field empty if no token is configured. ${TOKEN_HINT}`)],
       h('p.failure', { role: 'alert' }, prose(now.failure)),
       h('div.buttons', {},
         h('button', { type: 'button', autofocus: true, onclick: () => dialog.close() }, now.result ? 'Close' : 'Cancel'),
@@ -85,12 +85,12 @@ export function editToken() {
   const use = (value) => { setToken(value); dialog.close(); };
   render(dialog, h('form', { key: ++openings, onsubmit: (event) => { event.preventDefault(); use(new FormData(event.target).get('token').trim()); } },
     h('h2', { id: 'dialog-title' }, 'Token'),
-    h('p', { id: 'dialog-text' }, `This tab has ${hasToken() ? 'a' : 'no'} token. With that of node.token you may change things, and errors show the records that they quote.`),
+    h('p', { id: 'dialog-text' }, `${hasToken() ? 'A' : 'No'} token is stored in this tab. The token in node.token lets you make changes and see the contents of records, including those quoted in error messages.`),
     tokenField('New token', TOKEN_HINT),
     h('div.buttons', {},
       h('button', { type: 'button', onclick: () => dialog.close() }, 'Cancel'),
-      hasToken() && h('button', { type: 'button', onclick: () => use('') }, 'Forget the token'),
-      h('button.primary', { type: 'submit' }, 'Use the token'))));
+      hasToken() && h('button', { type: 'button', onclick: () => use('') }, 'Remove token'),
+      h('button.primary', { type: 'submit' }, 'Use token'))));
   dialog.showModal();
 }
 
@@ -98,74 +98,74 @@ export const sinkPath = (name, verb) => `sinks/${encodeURIComponent(name)}/${ver
 
 export const pauseSink = (name) => confirm({
   title: `Pause sink ${name}?`, verb: 'Pause',
-  text: 'It gets no batches until it is resumed. The log keeps them and grows. When the log is full, the intake stops.',
-  run: (request) => request(sinkPath(name, 'pause'), {}).then(() => `Sink ${name} is paused.`),
+  text: 'The sink will receive no batches until you resume it. The log retains the undelivered batches, so it keeps growing. If the log fills up, ingestion pauses for all sinks.',
+  run: (request) => request(sinkPath(name, 'pause'), {}).then(() => `Paused sink ${name}.`),
 });
 
 export const resumeSink = (name, verb) => confirm({
   title: `${verb} sink ${name}?`, verb,
-  text: 'It goes on at once, with the oldest batch that it lacks.',
-  run: (request) => request(sinkPath(name, 'resume'), {}).then(() => `Sink ${name} goes on.`),
+  text: 'Delivery resumes immediately, starting with the oldest batch that the sink has not received.',
+  run: (request) => request(sinkPath(name, 'resume'), {}).then(() => `Resumed delivery to sink ${name}.`),
 });
 
 export const skipGap = (gap) => confirm({
   title: `Skip the gap in partition ${gap.partition} of ${gap.topic}?`, verb: 'Skip', danger: true,
-  text: `Offsets ${count(gap.first)} to ${count(gap.last)} are given up for good, and more if Kafka has deleted more since. The gap is recorded, and the partition is read again.`,
+  text: `Offsets ${count(gap.first)} to ${count(gap.last)} will be skipped permanently, along with any further offsets that Kafka has deleted in the meantime. Forebay records the gap and resumes consuming the partition.`,
   run: async (request) => {
     const done = await request('gaps/skip', { topic: gap.topic, partition: gap.partition });
-    return `Offsets ${count(done.first)} to ${count(done.last)} of partition ${done.partition} of ${done.topic} are skipped.`;
+    return `Skipped offsets ${count(done.first)} to ${count(done.last)} in partition ${done.partition} of ${done.topic}.`;
   },
 });
 
-export const recordName = (p) => `offset ${count(p.offset)} of partition ${p.partition} of ${p.topic}`;
+export const recordName = (p) => `the record at offset ${count(p.offset)} in partition ${p.partition} of ${p.topic}`;
 
 // One request for each lane. After a failure, the lanes before it are done.
 async function redriveAll(request, bodies) {
   let [redriven, left, why] = [0, 0, ''];
   for (const body of bodies) {
     const done = await request('parked/redrive', body).catch((error) => {
-      if (redriven) error.message = `${plural(redriven, 'record')} redriven; then: ${error.message}`;
+      if (redriven) error.message = `Redrove ${plural(redriven, 'record')} before this error occurred: ${error.message}`;
       throw error;
     });
     [redriven, left, why] = [redriven + done.redriven, left + done.left, why || done.why];
   }
-  const text = `${plural(redriven, 'record')} redriven.`;
-  return left ? h('p', {}, prose(`${text} ${count(left)} left parked: ${why}`)) : text;
+  const text = `Redrove ${plural(redriven, 'record')}.`;
+  return left ? h('p', {}, prose(`${text} ${plural(left, 'record remains', 'records remain')} parked: ${why}`)) : text;
 }
 
-const REDRIVE = 'A record that the sink refuses again is parked again.';
+const REDRIVE = 'If the sink refuses a record again, that record is parked again.';
 
 export const redrive = (p) => confirm({
   title: `Redrive parked record ${p.lane}-${p.id}?`, verb: 'Redrive',
-  text: `Sink ${p.sink} gets ${recordName(p)} again, in a later batch. ${REDRIVE}`,
+  text: `Forebay will redeliver ${recordName(p)} to sink ${p.sink} in a later batch. ${REDRIVE}`,
   run: (request) => redriveAll(request, [{ lane: p.lane, ids: [p.id] }]),
 });
 
 export const redriveSink = (sink, lanes) => confirm({
   title: `Redrive all parked records of sink ${sink}?`, verb: 'Redrive all',
-  text: `The sink gets them again, in later batches. ${REDRIVE}`,
+  text: `Forebay will redeliver the records to the sink in later batches. ${REDRIVE}`,
   run: (request) => redriveAll(request, lanes.map((lane) => ({ lane, all: true, sink }))),
 });
 
 export const discard = (p) => confirm({
   title: `Discard parked record ${p.lane}-${p.id}?`, verb: 'Discard', danger: true,
-  text: `Sink ${p.sink} will never get ${recordName(p)}. This cannot be undone.`,
-  run: (request) => request('parked/discard', { lane: p.lane, ids: [p.id] }).then(() => `Parked record ${p.lane}-${p.id} is discarded.`),
+  text: `Sink ${p.sink} will never receive ${recordName(p)}. This cannot be undone.`,
+  run: (request) => request('parked/discard', { lane: p.lane, ids: [p.id] }).then(() => `Discarded parked record ${p.lane}-${p.id}.`),
 });
 
 export const recordFacts = (r) => [
-  ['Key', contents(r.key)], ['Value', contents(r.value)], ...r.headers.map(([name, value]) => ['Header', [contents(name), contents(value)]]),
+  ['Key', formatted(r.key)], ['Value', formatted(r.value)], ...r.headers.map(([name, value]) => ['Header', [contents(name), contents(value)]]),
 ];
 
 export const showParked = (p) => confirm({
   title: `Parked record ${p.lane}-${p.id}`, verb: 'Show',
-  text: `This reads ${recordName(p)} from the log, and shows its key, value and headers.`,
+  text: `Read ${recordName(p)} from the log, and show its key, value and headers.`,
   run: async (request) => facts(recordFacts(await request(`parked/${p.lane}/${p.id}`))),
 });
 
 export const transfer = (lane, candidates) => confirm({
-  title: `Transfer lane ${lane.lane}?`, verb: 'Transfer',
-  text: `${lane.leader} hands over the lead. The lane's intake and deliveries stand still for a moment. Nothing is lost.`,
+  title: `Transfer leadership of lane ${lane.lane}?`, verb: 'Transfer',
+  text: `Node ${lane.leader} will hand the lane over to the new leader. Ingestion and delivery in this lane pause briefly, and no records are lost.`,
   fields: h('label.field', {}, 'New leader', h('select', { name: 'to' }, candidates.map((node) => h('option', { value: node, selected: node === lane.preferred }, node)))),
   run: async (request, form) => {
     const change = await request('cluster/transfer', { lane: lane.lane, to: form.get('to') ?? '' });

@@ -23,7 +23,7 @@ export function backfillOf(s) {
 
 function margin(b) {
   if (b.error) return `unknown: ${b.error}`;
-  if (b.expired) return `none, ${plural(b.expired, 'offset')} deleted`;
+  if (b.expired) return `none: Kafka has already deleted ${plural(b.expired, 'offset')}`;
   if (b.marginOffsets == null) return UNKNOWN;
   const offsets = plural(b.marginOffsets, 'offset');
   return b.marginSeconds == null ? offsets : `${offsets}, ${b.estimated ? 'about ' : ''}${seconds(b.marginSeconds)}`;
@@ -31,13 +31,13 @@ function margin(b) {
 
 export function historyNote(s) {
   const b = backfillOf(s);
-  if (!b) return s.aheadOfLog > 0 && `Since the adoption, the log reads again what the sink has: ${plural(s.aheadOfLog, 'offset')} left.`;
-  if (b.left == null) return 'Its backfill has yet to find its start in Kafka.';
+  if (!b) return s.aheadOfLog > 0 && `The adopted destination is ahead of the log. Delivery resumes after the log has consumed ${plural(s.aheadOfLog, 'more offset')}.`;
+  if (b.left == null) return 'The backfill has not yet determined its starting offsets in Kafka.';
   const parts = [
     `${plural(b.left, 'offset')} left to backfill`,
-    b.rate != null && `${rate(b.rate)} a second`,
-    b.toGo != null && `${seconds(b.toGo)} to go`,
-    s.heldBy && `held by its ${s.heldBy}`,
+    b.rate != null && `${rate(b.rate)} per second`,
+    b.toGo != null && `${seconds(b.toGo)} remaining`,
+    s.heldBy && `limited by the sink's ${s.heldBy}`,
   ];
   return `${parts.filter(Boolean).join(', ')}.`;
 }
@@ -45,7 +45,7 @@ export function historyNote(s) {
 export function backfillFacts(s) {
   const b = backfillOf(s);
   return b && [
-    ['Offsets left', count(b.left)], ['Offsets/s', rate(b.rate)], ['Time to go', seconds(b.toGo)],
-    ["Margin to Kafka's retention", margin(b)],
+    ['Offsets remaining', count(b.left)], ['Offsets/s', rate(b.rate)], ['Time remaining', seconds(b.toGo)],
+    ['Kafka retention margin', margin(b)],
   ];
 }

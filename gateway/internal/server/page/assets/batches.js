@@ -66,8 +66,8 @@ export function activeBatches(update, most) {
   const all = sum(update.status.lanes, (l) => l.batches.active);
   return list('active', 'Active batches', [
     ['Age', (b) => seconds(between(b.cutAt, update.at)), 'number'],
-    ['Waits for', (b) => waitsFor(update, b), 'wide'],
-  ], { most, aside: all > 0 && `${count(all)}, oldest first`, none: 'Every sink has every batch.' });
+    ['Waiting for', (b) => waitsFor(update, b), 'wide'],
+  ], { most, aside: all > 0 && `${count(all)}, oldest first`, none: 'All batches have been delivered.' });
 }
 
 export function completedBatches(most) {
@@ -76,7 +76,7 @@ export function completedBatches(most) {
     ['Processing time', (b) => slowest(b, 'processing'), 'number'],
     ['Total delay', (b) => slowest(b, 'total'), 'number'],
     ['Attempts', (b) => count(Math.max(0, ...b.sinks.map((s) => s.attempts))), 'number'],
-  ], { most, aside: most ? link('batches', 'All batches') : 'Newest first, each at its slowest sink', none: 'The log holds no completed batch.' });
+  ], { most, aside: most ? link('batches', 'All batches') : 'Newest first, with the times of the slowest sink', none: 'The log contains no completed batches.' });
 }
 
 const RANGES = 100;
@@ -93,7 +93,7 @@ function rangesCard(batch) {
       ['First offset', (r) => count(r.first), 'number', (r) => r.first],
       ['Last offset', (r) => count(r.last), 'number', (r) => r.last],
       ['Offsets', (r) => count(r.last - r.first + 1), 'number', (r) => r.last - r.first],
-    ], found.slice(skip, skip + RANGES), { listing: ranges, none: batch.records ? 'The log no longer keeps the ranges of this batch.' : 'None.' }),
+    ], found.slice(skip, skip + RANGES), { listing: ranges, none: batch.records ? 'The log no longer retains the offset ranges of this batch.' : 'None.' }),
     ranges.pager.buttons('ranges', skip + RANGES < found.length && skip + RANGES));
 }
 
@@ -107,7 +107,7 @@ function deliveriesCard(update, b) {
     ['State', (s) => badge(s.state), null, (s) => s.state],
     ['Attempts', (s) => count(s.attempts), 'number', (s) => s.attempts],
     ['Started', (s) => time(s.startedAt, true), 'number', (s) => Date.parse(s.startedAt) || null],
-    ['Done', (s) => (s.doneAt ? time(s.doneAt, true) : dim(UNKNOWN)), 'number', (s) => Date.parse(s.doneAt) || null],
+    ['Finished', (s) => (s.doneAt ? time(s.doneAt, true) : dim(UNKNOWN)), 'number', (s) => Date.parse(s.doneAt) || null],
     delay('Scheduling delay', 'scheduling'),
     delay('Processing time', 'processing'),
     delay('Total delay', 'total', (s) => (s.doneAt || s.state === 'lost' ? seconds(delaysOf(b, s).total) : `${seconds(between(b.cutAt, update.at))} so far`)),
@@ -123,7 +123,7 @@ function batchView(update, id) {
   return [
     card(`Batch ${batchName(b.id)}`, neighbours, answered(answer, () => facts([
       ['Lane', b.lane], ['Cut at', time(b.cutAt, true)], ['Records', count(b.records)], ['Size', bytes(b.bytes)],
-      ...(b.letters ?? []).map((l) => [`Only for ${l.sink}`, `${plural(l.deadLetters, 'dead letter')}, ${count(l.redriven)} redriven`]),
+      ...(b.letters ?? []).map((l) => [`Only for sink ${l.sink}`, `${plural(l.deadLetters, 'dead letter')}, ${count(l.redriven)} redriven`]),
     ]))),
     deliveriesCard(update, b),
     firstRecords(b),

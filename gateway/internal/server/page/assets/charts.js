@@ -73,13 +73,13 @@ function histogram(title, known, top, unit) {
   const bins = Array(BINS).fill(0);
   for (const value of known) bins[Math.min(Math.floor((value / top) * BINS), BINS - 1)]++;
   const most = largest(bins);
-  const says = (i) => `${Math.round((100 * bins[i]) / known.length)} % from ${unit.axis((top * i) / BINS)} to ${unit.axis((top * (i + 1)) / BINS)}`;
+  const says = (i) => `${Math.round((100 * bins[i]) / known.length)}% from ${unit.axis((top * i) / BINS)} to ${unit.axis((top * (i + 1)) / BINS)}`;
   const all = bins.map((n, i) => n && says(i)).filter(Boolean).join(', ');
   return h('svg.histogram', { role: 'img', 'aria-label': `Histogram of ${title}: ${all || 'no data'}` },
     h('line.axis', { y2: '100%' }),
     bins.map((n, i) => n > 0 && h('rect', { y: percent(1 - (i + 0.92) / BINS), height: percent(0.84 / BINS), width: percent(Math.max(n / most, 0.02)), x: 1, rx: 1 },
       h('title', {}, says(i)))),
-    most > 0 && h('text', { x: '100%', y: '100%', dy: 15, 'text-anchor': 'end' }, `${Math.round((100 * most) / known.length)} %`));
+    most > 0 && h('text', { x: '100%', y: '100%', dy: 15, 'text-anchor': 'end' }, `${Math.round((100 * most) / known.length)}%`));
 }
 
 const drawings = new WeakMap(); // by timeline: one that has not changed is not drawn again
@@ -107,7 +107,7 @@ function drawing(history, { title, name, unit, mark }) {
         h('path.area', { d: path(line.max ?? line.mean, top, true) }),
         inReach && h('path.mark', { d: path(marks, top) }),
         h('path.line', { d: path(line.mean, top) })),
-      !known.length && h('text.x', { x: '50%', y: '32%' }, 'Nothing is known of this time')),
+      !known.length && h('text.x', { x: '50%', y: '32%' }, 'No data for this period')),
   };
   drawings.set(line, made);
   return made;
@@ -154,14 +154,14 @@ export function history(sink = '') {
 
 /** A card of charts. Each is {title, about, name, unit, mark}, and name is that of its timeline. */
 export function timelines(title, charts, sink) {
-  const spans = h('div.choice', { role: 'group', 'aria-label': 'Span of time' }, SPANS.map((s) => (
+  const spans = h('div.choice', { role: 'group', 'aria-label': 'Time range' }, SPANS.map((s) => (
     h('button', { 'aria-pressed': String(s === span), onclick: () => { span = s; redraw(); } }, s.label))));
   return card(title, spans, answered(history(sink), (data) => charts.map((spec) => chart(data, spec))));
 }
 
 export const INPUT = {
   title: 'Input rate', name: 'input', unit: UNITS.rate, mark: { name: 'limit', label: 'limit' },
-  about: 'Records that enter the log each second, in all lanes',
+  about: 'Records written to the log per second, summed over all lanes',
 };
 
 /** The three delays of a batch, as Spark names them. */
@@ -169,8 +169,8 @@ export function delays(update) {
   const interval = largest(update.status.lanes.map((l) => l.batches.intervalSeconds));
   const mark = { value: interval, label: 'interval', reach: Infinity };
   return [
-    { title: 'Scheduling delay', name: 'scheduling', unit: UNITS.seconds, about: 'From the cut of a batch until a sink begins with it' },
-    { title: 'Processing time', name: 'processing', unit: UNITS.seconds, mark, about: 'From the first attempt until the sink has the batch' },
-    { title: 'Total delay', name: 'total', unit: UNITS.seconds, about: 'From the cut of a batch until the sink has it, or until now if a sink is stuck' },
+    { title: 'Scheduling delay', name: 'scheduling', unit: UNITS.seconds, about: 'Time from the cut of a batch until its delivery to a sink starts' },
+    { title: 'Processing time', name: 'processing', unit: UNITS.seconds, mark, about: 'Time from the first delivery attempt until the sink has received the batch' },
+    { title: 'Total delay', name: 'total', unit: UNITS.seconds, about: 'Time from the cut of a batch until the sink has received it, or until now if the sink is stalled' },
   ];
 }

@@ -9,6 +9,7 @@ import { Listing, table } from './tables.js';
 const holdName = (heldBy) => (heldBy === 'backpressure' ? 'back-pressure' : heldBy);
 const holds = (parts) => [...new Set(parts.map((p) => p.heldBy).filter(Boolean))].map(holdName).join(', ');
 const perSecond = (limit) => (limit ? `${count(limit)} records/s` : 'none');
+const rateLimit = (limit) => (limit ? `a rate limit of ${perSecond(limit)}` : 'no rate limit');
 
 /** Sums up the intake over the lanes. pressure is back-pressure's limit, if it has one. */
 export function intakeOf({ status }) {
@@ -19,7 +20,7 @@ export function intakeOf({ status }) {
   const heldBy = holds(lanes);
   const lowest = Math.min(limit || Infinity, pressure?.rate || Infinity);
   let brief = lowest < Infinity ? `limit ${short(lowest)}` : 'no limit';
-  if (heldBy) brief = `held by ${heldBy}`;
+  if (heldBy) brief = `limited by ${heldBy}`;
   if (overrides.length) brief += ', maxRate overridden';
   return { rate: sum(lanes, (l) => l.recordsPerSecond), bytes: sum(lanes, (l) => l.bytesPerSecond), limit, heldBy, pressure, overrides, brief };
 }
@@ -35,7 +36,7 @@ function receiversOf({ status }) {
     const override = status.config?.limits?.find((l) => l.receiver === name);
     return {
       name, problem, heldBy, kind: { kafka: 'Kafka', http: 'HTTP' }[lanes[0].kind] ?? lanes[0].kind,
-      state: problem ? 'failing' : heldBy ? 'held' : 'running',
+      state: problem ? 'failing' : heldBy ? 'limited' : 'running',
       rate: sum(lanes, (p) => p.recordsPerSecond), bytes: sum(lanes, (p) => p.bytesPerSecond),
       limit: override?.maxRate ?? Math.max(...lanes.map((p) => p.limit)),
     };
@@ -53,23 +54,23 @@ export function receiverTable(update, brief) {
     ['Kind', (r) => r.kind, 'number', (r) => r.kind],
     !brief && ['Bytes/s', (r) => bytes(r.bytes), 'number', (r) => r.bytes],
     ['Limit', (r) => (r.limit ? count(r.limit) : dim('none')), 'number'],
-    !brief && ['Held by', (r) => r.heldBy || dim('nothing')],
+    !brief && ['Limited by', (r) => r.heldBy || dim('nothing')],
   ], worstFirst(receiversOf(update), (r) => toneOf(r.state)), { listing: brief ? null : receivers, key: (r) => r.name, note: (r) => r.problem, none: 'The log is not open yet.' });
 }
 
 function summary(update) {
   const { pressure, overrides, ...intake } = intakeOf(update);
-  return card('Intake', null,
+  return card('Ingestion', null,
     facts([
       ['Rate', `${rate(intake.rate)} records/s, ${bytes(intake.bytes)}/s`],
-      ['Limit', perSecond(intake.limit)],
-      pressure && ['Back-pressure', [pressure.rate ? perSecond(pressure.rate) : 'in some lanes', pressure.sink && [', follows sink ', sinkLink(pressure.sink)]]],
-      ['Held by', intake.heldBy || 'nothing'],
-      ['Lag in Kafka', plural(update.total.lag, 'record')],
+      ['Rate limit', perSecond(intake.limit)],
+      pressure && ['Back-pressure', [pressure.rate ? perSecond(pressure.rate) : 'active in some lanes', pressure.sink && [', determined by sink ', sinkLink(pressure.sink)]]],
+      ['Limited by', intake.heldBy || 'nothing'],
+      ['Consumer lag', plural(update.total.lag, 'record')],
     ]),
     overrides.map((o) => h('p.lead', {}, badge('overridden', 'warning'),
-      ` The limit of receiver ${o.receiver} is ${perSecond(o.maxRate)} ${o.until ? `until ${time(o.until)}` : 'until it is cleared'}.`,
-      ` In the file it is ${perSecond(o.fileRate)}. Set at ${time(o.since)} by ${o.who}.`)));
+      ` Receiver ${o.receiver} has ${rateLimit(o.maxRate)} until ${o.until ? time(o.until) : 'the override is cleared'}.`,
+      ` The configuration file specifies ${rateLimit(o.fileRate)}. The override was set by ${o.who} at ${time(o.since)}.`)));
 }
 
 const ROWS = 100; // of one answer
@@ -88,14 +89,14 @@ export function partitionCard(topic = '') {
       ['Lane', (r) => r.lane, 'number', 'lane'],
       ['State', (r) => badge(r.partition.state), null, 'state'],
       ['Next offset', (r) => offset(r.partition.next), 'number', 'next'],
-      ['End in Kafka', (r) => offset(r.partition.end), 'number', 'end'],
+      ['End offset', (r) => offset(r.partition.end), 'number', 'end'],
       ['Lag', (r) => h('span.lag', {}, offset(r.lag), bar(r.lag / Math.max(most, 1000))), 'number', 'lag'],
-    ], rows, { listing: partitions, note: (r) => r.partition.detail, none: 'No partition is read.' }),
+    ], rows, { listing: partitions, note: (r) => r.partition.detail, none: 'No partitions are being consumed.' }),
     buttons,
   ]));
 }
 
-const LAG = { title: 'Lag in Kafka', name: 'lag', unit: UNITS.records, about: 'Offsets that Kafka has and the log has not, in all partitions' };
+const LAG = { title: 'Consumer lag', name: 'lag', unit: UNITS.records, about: 'Offsets in Kafka that have not been written to the log yet, summed over all partitions' };
 
 export function intakeView(update) {
   return [

@@ -25,41 +25,41 @@ function limits(update) {
   const held = holder(update);
   const rows = [
     { name: 'Size', key: 'wal.maxBytes', now: bytes(room.log), limit: bytes(room.maxLog), share: room.log / room.maxLog },
-    room.free > 0 && { name: 'Free disk', key: 'wal.minFree', now: bytes(room.free), limit: `at least ${bytes(room.minFree)}`, share: room.minFree / room.free },
-    { name: 'Batches in a lane', key: '', now: count(room.batches), limit: count(room.maxBatches), share: room.batches / room.maxBatches },
+    room.free > 0 && { name: 'Free disk space', key: 'wal.minFree', now: bytes(room.free), limit: `at least ${bytes(room.minFree)}`, share: room.minFree / room.free },
+    { name: 'Batches per lane', key: '', now: count(room.batches), limit: count(room.maxBatches), share: room.batches / room.maxBatches },
     { name: 'Parked records', key: 'parked.maxBytes', now: bytes(room.parked), limit: bytes(room.maxParked), share: room.parked / room.maxParked || 0 },
   ];
   return card(`The log on ${update.status.node}`, null,
-    h('p.lead', {}, held ? ['Sink ', sinkLink(held.name), ` holds the log: it is behind by ${held.text}. `] : 'No sink holds the log. ',
-      reach && `The log goes back ${seconds(reach.seconds)}, to ${reach.whole ? 'its start at ' : ''}${time(reach.since)}. `,
-      `Delivered batches stay for ${seconds(room.retentionSeconds)}, or until a limit is reached.`),
+    h('p.lead', {}, held ? ['Sink ', sinkLink(held.name), ` is preventing the log from releasing old batches (backlog: ${held.text}). `] : 'No sink is preventing the log from releasing old batches. ',
+      reach && `The log covers the last ${seconds(reach.seconds)}, since ${reach.whole ? 'its creation at ' : ''}${time(reach.since)}. `,
+      `Delivered batches are retained for ${seconds(room.retentionSeconds)}, or until a limit is reached.`),
     table('Limits', [
       ['Limit', (r) => r.name],
-      ['Now', (r) => r.now, 'number'],
+      ['Current', (r) => r.now, 'number'],
       ['Allowed', (r) => r.limit, 'number long'],
-      ['Towards the limit', (r) => h('span.share', {}, bar(r.share, toneOfShare(r.share)), `${Math.round(Math.min(r.share, 1) * 100)} %`), 'wide'],
-      ['Setting', (r) => (r.key ? h('code', {}, r.key) : 'fixed'), 'wide'],
+      ['Usage', (r) => h('span.share', {}, bar(r.share, toneOfShare(r.share)), `${Math.round(Math.min(r.share, 1) * 100)}%`), 'wide'],
+      ['Setting', (r) => (r.key ? h('code', {}, r.key) : 'not configurable'), 'wide'],
     ], rows.filter(Boolean)));
 }
 
 export function logView(update) {
   return [
     limits(update),
-    card('Lanes', 'As their leaders have them', table('The log of each lane', [
+    card('Lanes', 'As reported by each lane’s leader', table('The log of each lane', [
       ['Lane', (l) => `Lane ${l.lane}`],
       ['Size', (l) => bytes(l.log.bytes), 'number'],
-      ['Goes back to', (l) => time(l.log.reach?.since), 'number'],
+      ['Covers data since', (l) => time(l.log.reach?.since), 'number'],
       ['First entry', (l) => count(l.log.first), 'number'],
       ['Floor', (l) => count(l.log.floor), 'number'],
       ['Last entry', (l) => count(l.log.last), 'number'],
       ['Newest batch', (l) => batchLink(l.batches.lastCut), 'number'],
-      ['Held by', (l) => {
+      ['Retained for', (l) => {
         const held = holder(update, [l]);
         return held ? [sinkLink(held.name), `: ${held.text}`] : 'no sink';
       }, 'wide'],
     ], update.status.lanes, { key: (l) => l.lane })),
     timelines('Timelines', [{
-      title: 'Size of the log', name: 'log', unit: UNITS.bytes, mark: { value: update.room.maxLog, label: 'limit' }, about: 'All lanes together',
+      title: 'Log size', name: 'log', unit: UNITS.bytes, mark: { value: update.room.maxLog, label: 'limit' }, about: 'Size of the log on disk, summed over all lanes',
     }]),
   ];
 }
@@ -76,12 +76,12 @@ function longList({ name, title, about, filter, subject }, textOf, show) {
   const page = error?.known ? { [name]: error.known } : data;
   const rows = page?.[name] ?? [];
   const partial = (page?.next || pager.place) && (listing.column || listing.match);
-  return card(title, [h('span', {}, partial ? 'The order and the filter cover only this page' : about), listing.field(filter, rows.length)],
+  return card(title, [h('span', {}, partial ? 'Sorting and filtering apply only to the rows on this page' : about), listing.field(filter, rows.length)],
     answered({ data: page, error }, ({ next }) => [show(listing.filtered(rows, textOf), listing), pager.buttons(subject, next)]));
 }
 
-const GAPS = { name: 'gaps', title: 'Recorded gaps', about: 'Offsets that Kafka no longer had', filter: 'Topic or reason', subject: 'gaps' };
-const PARKED = { name: 'parked', title: 'Parked records', about: 'Records that a sink refused', filter: 'Sink, topic or reason', subject: 'parked records' };
+const GAPS = { name: 'gaps', title: 'Recorded gaps', about: 'Offsets that were deleted from Kafka or skipped before Forebay consumed them', filter: 'Topic or reason', subject: 'gaps' };
+const PARKED = { name: 'parked', title: 'Parked records', about: 'Records that a sink refused, and that the log retains for a retry', filter: 'Sink, topic or reason', subject: 'parked records' };
 
 const gapColumns = [
   ['Topic', (g) => topicLink(g.topic), null, (g) => g.topic],
@@ -99,8 +99,8 @@ function waitingGaps(update) {
   if (!update.total.waiting) return null;
   const answers = update.status.lanes.map((l) => polled(`waiting ${l.lane}`, `gaps?lane=${l.lane}&limit=${PAGE}&after=${l.lane}-${WAITING_AT}`, 2000));
   const gaps = answers.flatMap((a) => a.data?.gaps ?? []);
-  return card('Partitions that wait for you', plural(update.total.waiting, 'partition'),
-    answered({ data: answers.some((a) => a.data), error: answers.find((a) => a.error)?.error }, () => table('Waiting gaps', [
+  return card('Partitions waiting for an operator', plural(update.total.waiting, 'partition'),
+    answered({ data: answers.some((a) => a.data), error: answers.find((a) => a.error)?.error }, () => table('Pending gaps', [
       ...gapColumns,
       ['Reason', (g) => badge(g.reason)],
       ['Actions', (g) => button('Skip', `the gap in partition ${g.partition} of ${g.topic}`, () => skipGap(g)), 'actions'],
@@ -112,12 +112,12 @@ export function gapsView(update) {
     waitingGaps(update),
     longList(GAPS, (g) => `${g.topic} ${words(g.reason)} ${g.sink ?? ''}`, (gaps, listing) => table('Recorded gaps', [
       ...gapColumns,
-      ['Reason', (g) => words(g.reason), null, (g) => g.reason],
+      ['Reason', (g) => words(g.reason), 'label', (g) => g.reason],
       ['Recorded at', (g) => time(g.at), 'number', (g) => Date.parse(g.at)],
     ], gaps.filter((g) => !g.pending), {
-      listing, none: 'No gap is recorded.',
-      note: (g) => (g.sink ? `The backfill of sink ${g.sink} has left these out.`
-        : g.rewound && `The log has these records. ${g.reason === 'setBack' ? 'An operator had them read again.' : 'Kafka lost them later.'}`),
+      listing, none: 'No gaps have been recorded.',
+      note: (g) => (g.sink ? `The backfill of sink ${g.sink} skipped these offsets.`
+        : g.rewound && `These records are not missing from the log. ${g.reason === 'setBack' ? 'An operator reset the offsets to consume them again.' : 'Kafka lost them after they were consumed.'}`),
     })),
   ];
 }
@@ -143,6 +143,6 @@ export function parkedView(update) {
       ['Batch', (p) => batchLink(p.batch), 'number', (p) => p.batch],
       ['Parked at', (p) => time(p.at), 'number', (p) => Date.parse(p.at)],
       ['Actions', rowActions, 'actions'],
-    ], parked, { listing, key: name, note: (p) => p.reason, none: 'No record is parked.' })),
+    ], parked, { listing, key: name, note: (p) => p.reason, none: 'There are no parked records.' })),
   ];
 }

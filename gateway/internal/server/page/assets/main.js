@@ -14,7 +14,7 @@ import { sinksView } from './sinks.js';
 import { topicsView } from './topics.js';
 
 const VIEWS = [
-  ['', 'Overview', overview], ['intake', 'Intake', intakeView], ['topics', 'Topics', topicsView], ['batches', 'Batches', batchesView],
+  ['', 'Overview', overview], ['intake', 'Ingestion', intakeView], ['topics', 'Topics', topicsView], ['batches', 'Batches', batchesView],
   ['sinks', 'Sinks', sinksView], ['log', 'Log', logView], ['gaps', 'Gaps', gapsView], ['parked', 'Parked', parkedView], ['cluster', 'Cluster', clusterView],
 ];
 
@@ -35,25 +35,25 @@ function signIn() {
     event.preventDefault();
     setToken(new FormData(event.target).get('token').trim());
   };
-  return h('div.narrow', { key: 'sign in' }, card('This node needs a token', null, h('form', { onsubmit },
-    tokenField('Token', 'The value of node.readToken, or of node.token. It is kept until this tab is closed.'),
-    h('p.failure', { role: 'alert' }, hasToken() && 'The node does not take that token.'),
-    h('div.buttons', {}, h('button.primary', { type: 'submit' }, 'Open the page')))));
+  return h('div.narrow', { key: 'sign in' }, card('This node requires a token', null, h('form', { onsubmit },
+    tokenField('Token', 'Enter the value of node.readToken for read-only access, or node.token for full access. The browser stores the token until you close this tab.'),
+    h('p.failure', { role: 'alert' }, hasToken() && 'The node rejected this token.'),
+    h('div.buttons', {}, h('button.primary', { type: 'submit' }, 'Sign in')))));
 }
 
 function lostNotice({ update, lost, heardAt }) {
   if (!lost) return null;
   const others = update?.cluster?.members.map((m) => m.node).filter((node) => node !== update.status.node) ?? [];
   return h('p', {},
-    h('strong', {}, update ? `This page has lost node ${update.status.node}: ${lost}.` : `The node does not answer: ${lost}.`),
-    update && ` What you see is from ${time(heardAt)}.`, ' The page keeps trying.',
-    others.length > 0 && ` The page of ${others.join(' or ')} shows the same cluster.`);
+    h('strong', {}, update ? `Lost the connection to node ${update.status.node}: ${lost}.` : `Cannot connect to the node: ${lost}.`),
+    update && ` The data below was last updated at ${time(heardAt)}.`, ' The web UI will reconnect automatically.',
+    others.length > 0 && ` In the meantime, you can open the web UI of ${others.join(' or ')}, which shows the same cluster.`);
 }
 
 function content({ path, view, item, place }) {
   if (state.locked) return signIn();
-  if (!state.update) return !state.lost && empty('Asking the node…');
-  return h('div.stack', { key: `${path}/${item}` }, view ? view(state.update, item, place) : empty('There is no such view. ', link('', 'Go to the overview.')));
+  if (!state.update) return !state.lost && empty('Connecting to the node…');
+  return h('div.stack', { key: `${path}/${item}` }, view ? view(state.update, item, place) : empty('This view does not exist. ', link('', 'Go to the overview.')));
 }
 
 let announced = '';
@@ -63,7 +63,7 @@ function announce(problems) {
   const kinds = problems.map((p) => `${p.kind} ${p.subject}`).sort().join();
   if (kinds === announced) return;
   announced = kinds;
-  render(byId('said'), problems.length ? `${plural(causesOf(problems).length, 'problem')}. ${problems[0].text}` : 'All is well again.');
+  render(byId('said'), problems.length ? `${plural(causesOf(problems).length, 'problem')}. ${problems[0].text}` : 'All problems are resolved.');
 }
 
 function draw() {
@@ -73,14 +73,14 @@ function draw() {
   render(byId('nav'), VIEWS.map(([path, name]) => h('a', { href: `#/${path}`, 'aria-current': path === at.path && 'page' }, name)));
   const gateway = status?.gateway !== 'forebay' && status?.gateway; // the default tells nothing
   render(byId('gateway'), gateway);
-  render(byId('link'), lost ? badge('no answer', 'error') : status && h('span.badge.good', {}, `live from ${status.node}`));
+  render(byId('link'), lost ? badge('disconnected', 'error') : status && h('span.badge.good', {}, `connected to ${status.node}`));
   render(byId('lost'), lostNotice(state));
-  // An old "All is well" would mislead.
+  // An outdated "No problems" would be misleading.
   render(byId('problems'), update && (!lost || status.problems.length > 0) && problemList(update));
   render(byId('view'), content(at));
-  render(byId('footer'), status && `Forebay ${status.version} on ${status.node}. Times are in ${ZONE}.`);
+  render(byId('footer'), status && `Forebay ${status.version} on ${status.node}. Times are shown in the ${ZONE} time zone.`);
   document.body.classList.toggle('stale', Boolean(lost));
-  const alarm = lost ? 'No answer' : locked ? 'Token needed' : status?.problems.length > 0 && plural(causesOf(status.problems).length, 'problem');
+  const alarm = lost ? 'Disconnected' : locked ? 'Token required' : status?.problems.length > 0 && plural(causesOf(status.problems).length, 'problem');
   const title = [alarm, at.item || at.name, gateway, 'Forebay'].filter(Boolean).join(' · ');
   if (document.title !== title) document.title = title;
   if (status) announce(status.problems);

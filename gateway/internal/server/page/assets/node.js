@@ -109,7 +109,7 @@ export function refresh() {
 
 // Reads one stream to its end. EventSource cannot send a token, so this uses fetch.
 async function readStream(abort, heard) {
-  const silent = () => abort.abort(new Error(`no update for ${SILENCE_MS / 1000} s`));
+  const silent = () => abort.abort(new Error(`no update received for ${SILENCE_MS / 1000} s`));
   let watchdog = setTimeout(silent, SILENCE_MS);
   try {
     const response = await send('page/events', { signal: abort.signal });

@@ -23,7 +23,7 @@ export const prose = (text) => text.split(/`([^`]*)`/).map((part, i) => (i % 2 ?
 const TONES = {
   good: ['idle', 'gathering', 'delivering', 'done', 'consuming', 'leader', 'running', 'backfilling', 'reading', 'listening'],
   plain: ['waiting', 'waitsForTheLog', 'follower'],
-  warning: ['paused', 'detached', 'notConfigured', 'learner', 'unassigned', 'late', 'held', 'leaving', 'removed'],
+  warning: ['paused', 'detached', 'notConfigured', 'learner', 'unassigned', 'lagging', 'limited', 'leaving', 'removed'],
 };
 
 export const toneOf = (name) => Object.keys(TONES).find((tone) => TONES[tone].includes(name)) ?? 'error';
@@ -33,8 +33,13 @@ const TROUBLE = { error: 2, warning: 1 };
 /** Puts rows with an error first, and then those with a warning. Others keep their order. */
 export const worstFirst = (rows, tone) => rows.toSorted((a, b) => (TROUBLE[tone(b)] ?? 0) - (TROUBLE[tone(a)] ?? 0));
 
-/** A state in words, after a mark whose shape and colour tell how bad it is. */
-export const badge = (name, tone = toneOf(name)) => h('span.badge', { class: tone }, words(name));
+const LABELS = { waitsForTheLog: 'waiting for the log' };
+
+/** Returns the text that is shown for a state. */
+export const labelOf = (name) => LABELS[name] ?? words(name);
+
+/** A state's label, after a mark whose shape and color show its severity. */
+export const badge = (name, tone = toneOf(name)) => h('span.badge', { class: tone }, labelOf(name));
 
 /** A button. Its label also names the subject, for those who do not see the row. */
 export const button = (text, subject, onclick, tone) => h('button', { 'aria-label': `${text} ${subject}`, onclick, class: tone }, text);
@@ -56,5 +61,5 @@ export function bar(share, tone) {
 
 /** Shows the data of polled(), or why there is none. Old data stays below an error. */
 export function answered({ data, error }, show) {
-  return [error && h('p.failure', {}, error.status ? prose(`The node answers: ${error.message}`) : 'The node does not answer.'), data ? show(data) : !error && empty('Loading…')];
+  return [error && h('p.failure', {}, error.status ? prose(`Failed to load the data: ${error.message}`) : 'Failed to load the data, because the node did not respond.'), data ? show(data) : !error && empty('Loading…')];
 }

@@ -2,29 +2,44 @@
 
 import { h } from './dom.js';
 import { bytes, plural, time } from './format.js';
+import { indentJSON } from './json.js';
 import { forget, polled } from './node.js';
 import { answered, badge, button, card, dim, empty, prose, recordLink, topicLink } from './parts.js';
 import { table } from './tables.js';
 
-const SHOWN_BYTES = 4096;
+const SHOWN_BYTES = 64 * 1024;
 
 // These characters are invisible, or reorder the text around them.
-const HIDDEN = /(?![\n\t])[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu;
+const HIDDEN = /(?![\n\t])[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}\ufeff]/gu;
 const escaped = (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`;
+const visible = (text) => text.replace(HIDDEN, escaped);
 
-/** Shows the start of some bytes as text, or in hex if they are not UTF-8. Clipped ones may end within a character. */
-export function contents(base64, clipped) {
-  if (base64 == null) return dim('null');
+// Decodes the first bytes as text, or as hex if they are not UTF-8. Truncated bytes may end in the
+// middle of a character.
+function decode(base64, clipped) {
   const all = atob(base64);
   const head = Uint8Array.from(all.slice(0, SHOWN_BYTES), (c) => c.charCodeAt(0));
   const cut = all.length > head.length;
-  let text;
+  const note = cut && ` … (truncated, ${plural(all.length, 'byte')} in total)`;
   try {
-    text = new TextDecoder('utf-8', { fatal: true }).decode(head, { stream: cut || clipped }).replace(HIDDEN, escaped);
+    return { text: new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(head, { stream: cut || clipped }), note };
   } catch {
-    text = `hex: ${Array.from(head, (b) => b.toString(16).padStart(2, '0')).join(' ')}`;
+    return { text: `hex: ${Array.from(head, (b) => b.toString(16).padStart(2, '0')).join(' ')}`, note };
   }
-  return h('pre', {}, text, cut && ` … (${plural(all.length, 'byte')} in all)`);
+}
+
+const raw = ({ text, note }) => h('pre', {}, visible(text), note);
+
+/** Shows bytes without formatting. clipped is true if the node has truncated the record. */
+export const contents = (base64, clipped) => (base64 == null ? dim('null') : raw(decode(base64, clipped)));
+
+/** Like contents, but indents complete JSON, and offers the raw text below it. */
+export function formatted(base64, clipped) {
+  if (base64 == null) return dim('null');
+  const decoded = decode(base64, clipped);
+  const json = clipped || decoded.note ? null : indentJSON(decoded.text);
+  if (json == null || json === decoded.text) return raw(decoded);
+  return [h('pre.json', {}, visible(json)), h('details.raw', {}, h('summary', {}, 'Raw text'), raw(decoded))];
 }
 
 export const timestamp = (r) => (r.timestamp > 0 && r.timestamp < 8e15 ? time(r.timestamp, true) : r.timestamp);
@@ -32,7 +47,7 @@ export const timestamp = (r) => (r.timestamp > 0 && r.timestamp < 8e15 ? time(r.
 /** Is answered() for an answer that holds records. */
 export function forOperators(answer, show) {
   if (![401, 403].includes(answer.error?.status)) return answered(answer, show);
-  return empty('Only operators see records. Enter node.token under Token, at the top. If none is set, open the page on the node’s own machine.');
+  return empty('Only operators can view records. Select Token at the top, and enter the value of node.token. If no token is configured, open the web UI on the machine that runs the node.');
 }
 
 const recordTable = (label, records, withTopic) => h('div.records', {}, table(label, [
@@ -40,10 +55,10 @@ const recordTable = (label, records, withTopic) => h('div.records', {}, table(la
   ['Partition', (r) => r.partition, 'number'],
   ['Offset', recordLink, 'number'],
   ['Timestamp', timestamp, 'number'],
-  ['Key', (r) => contents(r.key, r.clipped), 'wide'],
-  ['Value', (r) => [contents(r.value, r.clipped), r.clipped && dim(`… (${bytes(r.bytes)} in all)`)], 'wide value-of'],
+  ['Key', (r) => formatted(r.key, r.clipped), 'wide'],
+  ['Value', (r) => [formatted(r.value, r.clipped), r.clipped && dim(`… (truncated, ${bytes(r.bytes)} in total)`)], 'wide value-of'],
   records.some((r) => r.headers.length) && ['Headers', (r) => r.headers.map((pair) => h('div.header', {}, pair.map((part) => contents(part, r.clipped)))), 'wide'],
-], records, { none: 'The log has none.' }));
+], records, { none: 'No records were found in the log.' }));
 
 const AGAIN_MS = 30000; // a batch never changes, but a request may fail
 

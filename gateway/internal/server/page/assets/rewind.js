@@ -11,12 +11,12 @@ const warnings = (r) => r.warnings.map((text) => h('p', {}, prose(text)));
 const summary = (r) => [
   facts([
     ['First batches', r.to],
-    ['Comes again', `${plural(r.records, 'record')} in ${plural(r.batches, 'batch', 'batches')}`],
-    r.since && ['Cut since', time(r.since)],
-    r.refused > 0 && ['Refused, and stays out', plural(r.refused, 'record') + (r.retriable ? '. The command delivers them with --with-refused.' : '')],
-    ['Room in the log', bytes(r.roomBytes)],
+    ['To be redelivered', `${plural(r.records, 'record')} in ${plural(r.batches, 'batch', 'batches')}`],
+    r.since && ['Oldest batch cut at', time(r.since)],
+    r.refused > 0 && ['Previously refused, and not redelivered', plural(r.refused, 'record') + (r.retriable ? '. To include refused records, run the rewind from the command line with --with-refused.' : '')],
+    ['Free space in the log', bytes(r.roomBytes)],
   ]),
-  h('div.offsets', { tabindex: 0, role: 'group', 'aria-label': plural(r.partitions.length, 'partition') }, table('Offsets that come again', [
+  h('div.offsets', { tabindex: 0, role: 'group', 'aria-label': plural(r.partitions.length, 'partition') }, table('Offsets to be redelivered', [
     ['Partition', (p) => `${p.topic}/${p.partition}`],
     ['First offset', (p) => count(p.first), 'number'],
     ['Last offset', (p) => count(p.last), 'number'],
@@ -26,23 +26,23 @@ const summary = (r) => [
 
 const carryOut = (name, to, preview) => confirm({
   title: `Rewind sink ${name}?`, verb: 'Rewind', danger: true,
-  text: 'The sink is paused and set back. It gets nothing until you resume it.',
+  text: 'Forebay will pause the sink and move it back to the batches below. Delivery does not start until you resume the sink.',
   fields: summary(preview),
   run: async (request) => {
     const r = await request(sinkPath(name, 'rewind'), { to });
     return [
-      h('p', {}, `Sink ${name} is paused and rewound to ${r.to}.`), warnings(r),
-      r.statements.length > 0 && [h('p', {}, 'Delete the rows that come again:'), h('pre.statement', {}, r.statements.join('\n'))],
-      h('p', {}, 'Correct the mapping in the file if it was wrong. Then resume the sink.'),
+      h('p', {}, `Sink ${name} is paused and has been rewound to ${r.to}.`), warnings(r),
+      r.statements.length > 0 && [h('p', {}, 'Before you resume the sink, delete the rows that will be redelivered:'), h('pre.statement', {}, r.statements.join('\n'))],
+      h('p', {}, 'If the mapping was wrong, correct it in the configuration file. Then resume the sink.'),
     ];
   },
 });
 
 const rewind = (name) => confirm({
   title: `Rewind sink ${name}`, verb: 'Preview',
-  text: 'The sink gets batches again, through its current mapping. The preview changes nothing.',
-  fields: h('label.field', {}, 'Back to', h('input', { name: 'to', required: true, autocomplete: 'off' }),
-    h('small', {}, 'oldest, a time such as 2026-01-31T12:00:00Z, a duration ago such as 90m, or batches such as 0-42,1-40')),
+  text: 'A rewind redelivers batches from the log to this sink, using its current mapping. The preview shows what would be redelivered, and changes nothing.',
+  fields: h('label.field', {}, 'Rewind to', h('input', { name: 'to', required: true, autocomplete: 'off' }),
+    h('small', {}, 'Enter oldest, a time such as 2026-01-31T12:00:00Z, a duration before now such as 90m, or batch IDs such as 0-42,1-40.')),
   run: async (request, form) => {
     const to = form.get('to').trim();
     const preview = await request(sinkPath(name, 'rewind'), { to, dryRun: true });
@@ -53,20 +53,20 @@ const rewind = (name) => confirm({
 
 const resume = (name) => confirm({
   title: `Resume rewound sink ${name}?`, verb: 'Resume',
-  text: 'It reads its mapping from the file, and gets the batches again.',
-  fields: h('label.field', {}, 'If the destination may still have those records', h('select', { name: 'repeats' },
-    h('option', { value: 'refuse' }, 'Stay paused'), h('option', { value: 'accept' }, 'Accept repeats'))),
+  text: 'Forebay will reload the sink’s mapping from the configuration file, and then redeliver the rewound batches.',
+  fields: h('label.field', {}, 'If the destination may still contain these records', h('select', { name: 'repeats' },
+    h('option', { value: 'refuse' }, 'Keep the sink paused'), h('option', { value: 'accept' }, 'Resume and accept duplicates'))),
   run: async (request, form) => {
     const r = await request(sinkPath(name, 'resume'), { acceptRepeats: form.get('repeats') === 'accept' });
-    const text = `Sink ${name} goes on.`;
+    const text = `Resumed delivery to sink ${name}.`;
     return r.warnings ? [h('p', {}, text), warnings(r)] : text;
   },
 });
 
 const undo = (name) => confirm({
   title: `Undo the rewind of sink ${name}?`, verb: 'Undo', danger: true,
-  text: 'The sink returns to where it stood, and stays paused. Any rows that you have deleted stay missing.',
-  run: (request) => request(sinkPath(name, 'rewind'), { undo: true }).then((r) => `Sink ${name} is back at ${r.to}.`),
+  text: 'The sink returns to its position before the rewind, and remains paused. Rows that you have already deleted from the destination are not restored.',
+  run: (request) => request(sinkPath(name, 'rewind'), { undo: true }).then((r) => `Undid the rewind. Sink ${name} is back at ${r.to}.`),
 });
 
 export const rewindButton = (s) => s.lanes.every((l) => l.configured) && button('Rewind', `sink ${s.name}`, () => rewind(s.name));
@@ -80,7 +80,7 @@ export const rewoundActions = (s) => s.lanes.some((l) => l.rewind && l.rewind.st
 /** The progress of a sink, or of one of its lanes. */
 export function rewindNote(s) {
   const all = (s.lanes ?? [s]).map((l) => l.rewind).filter(Boolean);
-  if (all.some((r) => r.state === 'incomplete')) return 'It is only partly rewound. Rewind again, or undo.';
-  if (all.some((r) => r.state === 'waiting')) return 'It is rewound, and waits for its resume.';
-  return all.length ? `It has got ${count(sum(all, (r) => r.done))} of ${count(sum(all, (r) => r.batches))} rewound batches.` : '';
+  if (all.some((r) => r.state === 'incomplete')) return 'The sink is only partly rewound. Repeat the rewind, or undo it.';
+  if (all.some((r) => r.state === 'waiting')) return 'The sink has been rewound, and is waiting for you to resume it.';
+  return all.length ? `The sink has received ${count(sum(all, (r) => r.done))} of ${count(sum(all, (r) => r.batches))} rewound batches.` : '';
 }

@@ -35,13 +35,14 @@ function refusedOf({ refused }) {
 
 const destinationCard = (setup) => card('Destination', null,
   facts([
-    ['Kind', setup.kind], setup.destination && ['Writes to', code(setup.destination)], ['Topics', topicsOf(setup)],
+    ['Kind', setup.kind], setup.host && ['Host', code(setup.host)], setup.database && ['Database', code(setup.database)],
+    setup.destination && ['Writes to', code(setup.destination)], ['Topics', topicsOf(setup)],
     setup.lettersFrom && ['Dead letters from', few(setup.lettersFrom.map(sinkLink), 6)],
-    ['Delivery', setup.delivery], ['Refused records', refusedOf(setup)], setup.gather && ['Gathers for', setup.gather],
+    ['Delivery', setup.delivery], ['Refused records', refusedOf(setup)], setup.gather && ['Gather time', setup.gather],
   ]),
   keys(setup.settings.filter(({ value }) => unquoted(value) !== setup.destination)));
 
-const SOURCES = { mapping: 'the field of its name', schema: 'the field of its name, by the schema', destination: 'the field of its name' };
+const SOURCES = { mapping: 'the field with the same name', schema: 'the schema field with the same name', destination: 'the field with the same name' };
 
 // Joins what the lanes' leaders have found out about a column.
 function findingsOf(name, lanes) {
@@ -50,7 +51,7 @@ function findingsOf(name, lanes) {
   const unit = found.find((c) => c.units?.[name])?.units[name];
   return [
     found.length > 0 && found.every((c) => c.alwaysNil?.includes(name)) && 'always nil',
-    misfits > 0 && `${count(misfits)} values in the rest column`,
+    misfits > 0 && `${plural(misfits, 'value')} stored in the rest column`,
     unit && (unit === 'unknown' ? 'needs a unit' : `unit looks like ${unit}`),
   ].filter(Boolean).join(', ');
 }
@@ -62,15 +63,15 @@ function mappingCard({ name, mapping, columns }, lanes) {
   const byName = mapping.some(({ key }) => key === 'fields' || key === 'unwrap');
   return card('Mapping', listing.field('Column or expression', all.length),
     keys(mapping),
-    !mapping.length && !all.length && h('p.empty', {}, 'None: records are written as they are.'),
+    !mapping.length && !all.length && h('p.empty', {}, 'This sink has no mapping, so it writes records unchanged.'),
     all.length > 0 && table('Columns', [
       ['Column', (c) => c.name, null, (c) => c.name],
       ['Value', (c) => (c.value ? code(c.value) : dim(SOURCES[c.from])), 'wide', (c) => c.value],
       all.some((c) => c.type || c.unit) && ['Type', (c) => [c.type, c.unit && `in ${c.unit}`].filter(Boolean).join(', '), null, (c) => c.type],
-      all.some((c) => c.findings) && ['Findings', (c) => c.findings && badge(c.findings, 'warning'), null, (c) => c.findings],
+      all.some((c) => c.findings) && ['Notes', (c) => c.findings && badge(c.findings, 'warning'), null, (c) => c.findings],
     ], rows.toSorted((a, b) => Boolean(b.findings) - Boolean(a.findings)), { listing, key: (c) => c.name }),
-    byName && !all.length && h('p.empty', {}, 'The columns appear once the sink has written rows.'),
-    unused.length > 0 && h('p.lead.rest', {}, 'Fields without a column: ', few(unused, 20)));
+    byName && !all.length && h('p.empty', {}, 'The columns will be listed after the sink has written its first rows.'),
+    unused.length > 0 && h('p.lead.rest', {}, 'Fields that have no column: ', few(unused, 20)));
 }
 
 /** The cards that stand before and after the timelines of a sink. */

@@ -4,8 +4,8 @@ import { pauseSink, resumeSink } from './actions.js';
 import { backfillFacts, backfillOf, historyNote } from './backfill.js';
 import { UNITS, delays, timelines } from './charts.js';
 import { h } from './dom.js';
-import { UNKNOWN, count, plural, seconds, sum, time, words } from './format.js';
-import { badge, batchLink, button, card, empty, facts, link, sinkLink, toneOf, worstFirst } from './parts.js';
+import { UNKNOWN, count, plural, seconds, sum, time } from './format.js';
+import { badge, batchLink, button, card, empty, facts, labelOf, link, sinkLink, toneOf, worstFirst } from './parts.js';
 import { rewindButton, rewindNote, rewoundActions } from './rewind.js';
 import { setupCards } from './setup.js';
 import { skipButton } from './skip.js';
@@ -41,7 +41,7 @@ export function sinksOf({ status, sinkTraffic, room }) {
     const total = (field) => sum(lanes, (l) => l[field]);
     const counted = (field) => (lanes.every((l) => l.counts) ? sum(lanes, (l) => l.counts[field]) : null);
     return {
-      name, lanes, traffic: sinkTraffic[name] ?? {}, state: working ? (late ? 'late' : 'running') : worst.state,
+      name, lanes, traffic: sinkTraffic[name] ?? {}, state: working ? (late ? 'lagging' : 'running') : worst.state,
       behind: total('behind'), behindSeconds: Math.max(...lanes.map((l) => l.behindSeconds)),
       written: counted('written'), leftOut: counted('leftOut'), aheadOfLog: total('aheadOfLog'),
       parked: total('parked'), dropped: total('dropped'), sent: total('sent'), redriven: total('redriven'),
@@ -65,9 +65,9 @@ function actions(s) {
 const writesNothing = (s) => s.written === 0 && s.leftOut > 0;
 
 const noteOf = (s) => s.lastError || (s.state !== 'backfilling' && rewindNote(s)) || historyNote(s)
-  || (s.heldBy && `Its ${s.heldBy} holds it.`)
-  || (writesNothing(s) && `It has written nothing: its mapping has left out ${plural(s.leftOut, 'record')}.`)
-  || (s.gathersUntil && `It gathers batches until ${time(s.gathersUntil)}.`);
+  || (s.heldBy && `The sink is limited by its ${s.heldBy}.`)
+  || (writesNothing(s) && `The sink has written no records, because its mapping has omitted ${plural(s.leftOut, 'record')}.`)
+  || (s.gathersUntil && `The sink is gathering batches until ${time(s.gathersUntil)}.`);
 
 // A sink that works has trouble too if it writes nothing, or holds parked records.
 const troubleOf = (s) => (s.state === 'running' && (s.parked > 0 || writesNothing(s)) ? 'warning' : toneOf(s.state));
@@ -86,7 +86,7 @@ const FIRST_COLUMNS = [
   ['Records/s', (s) => rateOf(s.traffic), 'number', (s) => s.traffic.recordsPerSecond],
   ['Last record', (s) => lastRecord(s.traffic), 'number', (s) => Date.parse(s.traffic.lastRecord) || null],
 ];
-const NO_SINK = 'The log knows no sink yet.';
+const NO_SINK = 'No sinks have been registered in the log yet.';
 const BRIEF_ROWS = 8;
 
 /** The worst sinks, for the overview. */
@@ -101,34 +101,34 @@ const listing = new Listing();
 
 function sinkCard(update) {
   const sinks = ranked(update);
-  const rows = listing.filtered(sinks, (s) => `${s.name} ${words(s.state)} ${s.lastError ?? ''}`);
-  const extent = sinks.length > 1 && h('span', {}, count(rows.length), !listing.column && ', worst first');
+  const rows = listing.filtered(sinks, (s) => `${s.name} ${labelOf(s.state)} ${s.lastError ?? ''}`);
+  const extent = sinks.length > 1 && h('span', {}, count(rows.length), !listing.column && ', problems first');
   return card('Sinks', [extent, listing.field('Sink, state or error', sinks.length)], table('Sinks', [
     ...FIRST_COLUMNS,
     ['Batches behind', batchesBehind, 'number', (s) => s.behind],
     ['Time behind', timeBehind, 'number', (s) => s.behindSeconds],
     ['Written', (s) => count(s.written), 'number', (s) => s.written],
-    ['Left out', (s) => count(s.leftOut), 'number', (s) => s.leftOut],
+    ['Omitted', (s) => count(s.leftOut), 'number', (s) => s.leftOut],
     ['Parked', (s) => (s.parked ? link('parked', count(s.parked)) : '0'), 'number', (s) => s.parked],
     ['Dropped', (s) => count(s.dropped), 'number', (s) => s.dropped],
     ['Actions', actions, 'actions'],
   ], rows, { listing, key: (s) => s.name, note: noteOf, none: NO_SINK }));
 }
 
-const BEHIND = { title: 'Time behind', name: 'behind', unit: UNITS.seconds, about: 'The age of the oldest batch that waits' };
-const OUTPUT = { title: 'Output rate', name: 'own', unit: UNITS.rate, about: 'Records of its topics that the sink takes each second, before its filters' };
+const BEHIND = { title: 'Time behind', name: 'behind', unit: UNITS.seconds, about: 'Age of the oldest batch that is waiting for delivery' };
+const OUTPUT = { title: 'Output rate', name: 'own', unit: UNITS.rate, about: 'Records that the sink processes per second, counted before its filters are applied' };
 
 export function sinksView(update, name) {
   if (!name) return [sinkCard(update), timelines('All sinks', [BEHIND, ...delays(update)])];
   const s = sinksOf(update).find((one) => one.name === name);
-  if (!s) return card(`Sink ${name}`, null, empty('There is no such sink. ', link('sinks', 'See all sinks.')));
+  if (!s) return card(`Sink ${name}`, null, empty('This sink does not exist. ', link('sinks', 'See all sinks.')));
   const [settings, topics] = setupCards(s);
   return [
     card(`Sink ${name}`, h('div.actions', {}, actions(s), rewindButton(s)),
       facts([
         ['State', badge(s.state)], ...trafficFacts(s.traffic),
         ...backfillFacts(s) ?? [['Behind', `${plural(s.behind, 'batch', 'batches')}, ${seconds(s.behindSeconds)}`]],
-        ['Written', count(s.written)], ['Left out by its mapping', count(s.leftOut)],
+        ['Written', count(s.written)], ['Omitted by the mapping', count(s.leftOut)],
         ['Parked', s.parked ? link('parked', count(s.parked)) : '0'], ['Redriven', count(s.redriven)],
         ['Dead letters sent', count(s.sent)], ['Dropped', count(s.dropped)],
       ]),
@@ -139,9 +139,9 @@ export function sinksView(update, name) {
         ['Batches behind', batchesBehind, 'number'],
         ['Time behind', timeBehind, 'number'],
         ['Written', (l) => count(l.counts?.written), 'number'],
-        ['Left out', (l) => count(l.counts?.leftOut), 'number'],
+        ['Omitted', (l) => count(l.counts?.leftOut), 'number'],
         ['Counted since', (l) => time(l.counts?.since), 'number'],
-        ['Failures in a row', (l) => count(l.retries), 'number'],
+        ['Consecutive failures', (l) => count(l.retries), 'number'],
         ['Last success', (l) => time(l.lastSuccess), 'number'],
       ], s.lanes, { key: (l) => l.lane, note: noteOf })),
     settings,

@@ -101,7 +101,7 @@ export class Listing {
     const { rows = [], matching = 0 } = answer.data ?? {};
     const shown = matching > size && rows.length ? `${count(skip + 1)} to ${count(skip + rows.length)} of ${count(matching)}` : count(matching);
     return {
-      answer, rows, matching, extent: h('span', {}, shown, !this.column && matching > 1 && ', worst first'),
+      answer, rows, matching, extent: h('span', {}, shown, !this.column && matching > 1 && ', problems first'),
       buttons: this.pager.buttons(name, skip + size < matching && skip + size),
     };
   }
@@ -118,7 +118,7 @@ function heading(column, listing) {
 function orderMenu(label, columns, listing) {
   const choices = columns.filter((c) => c[3]).flatMap((c) => [[c, false], [c, true]]);
   const onchange = (event) => listing.sortBy(...choices[event.target.selectedIndex - 1] ?? [null, false]);
-  return h('select.order', { 'aria-label': `Order of ${label}`, onchange }, h('option', {}, 'Usual order'),
+  return h('select.order', { 'aria-label': `Sort order of ${label}`, onchange }, h('option', {}, 'Default order'),
     choices.map(([c, descending]) => h('option', { selected: listing.sorts(c) && listing.descending === descending }, `${c[0]}, ${descending ? 'descending' : 'ascending'}`)));
 }
 
@@ -127,7 +127,7 @@ function orderMenu(label, columns, listing) {
  * screen each row becomes a block. note gives a line of text below a row. A listing lets it sort.
  */
 export function table(label, columns, rows, { key, note, listing, none = 'None.' } = {}) {
-  if (!rows.length) return empty(listing?.match ? 'Nothing matches the filter.' : none);
+  if (!rows.length) return empty(listing?.match ? 'No rows match the filter.' : none);
   const shown = columns.filter(Boolean);
   const body = (listing?.sorted(rows) ?? rows).map((row) => {
     const id = key?.(row);

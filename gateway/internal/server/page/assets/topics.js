@@ -28,9 +28,9 @@ export function topicCard(sink = '') {
       ['Last record', lastRecord, 'number', 'lastRecord'],
       ['Lag', (t) => ofKafka(t, t.lag), 'number', 'lag'],
       ['Partitions', (t) => ofKafka(t, t.partitions), 'number', 'partitions'],
-      ['Not read', notRead, 'number', 'troubled'],
+      ['Not being consumed', notRead, 'number', 'troubled'],
       ['Sinks', (t) => sinksOf(t, 4), 'wide', 'sinks'],
-    ], rows, { listing, key: (t) => t.topic, none: sink ? 'The log has no topic of this sink.' : 'The log has no topic yet.' }),
+    ], rows, { listing, key: (t) => t.topic, none: sink ? 'The log contains none of this sink’s topics.' : 'The log contains no topics yet.' }),
     buttons,
   ]));
 }
@@ -42,10 +42,10 @@ export function topicsView(update, name, place) {
   return [
     card(`Topic ${name}`, link('topics', 'All topics'), answered(answer, () => (topic ? facts([
       ...trafficFacts(topic),
-      topic.partitions > 0 && ['Lag in Kafka', plural(topic.lag, 'record')],
-      topic.partitions > 0 && ['Partitions', [count(topic.partitions), topic.troubled > 0 && h('span', {}, ', ', badge(`${count(topic.troubled)} not read`, 'error'))]],
+      topic.partitions > 0 && ['Consumer lag', plural(topic.lag, 'record')],
+      topic.partitions > 0 && ['Partitions', [count(topic.partitions), topic.troubled > 0 && h('span', {}, ', ', badge(`${count(topic.troubled)} not being consumed`, 'error'))]],
       ['Sinks', sinksOf(topic, Infinity)],
-    ]) : empty('The log has no such topic.')))),
+    ]) : empty('The log does not contain this topic.')))),
     topic && [lookupCard(name, place), newestRecords(name), topic.partitions > 0 && partitionCard(name)],
   ];
 }

@@ -4,7 +4,7 @@ import { h } from './dom.js';
 import { bytes, time, words } from './format.js';
 import { forget, polled } from './node.js';
 import { badge, batchLink, card, dim, facts, prose, recordPath, sinkLink, worstFirst } from './parts.js';
-import { contents, forOperators, timestamp } from './records.js';
+import { contents, forOperators, formatted, timestamp } from './records.js';
 import { Listing, table } from './tables.js';
 
 const TONES = { written: 'good', redriven: 'good', waiting: 'warning', unknown: 'warning', parked: 'error', dropped: 'error', refused: 'error', deadLetter: 'error' };
@@ -16,26 +16,26 @@ function passage({ batch, cutAt, as, record: r, sinks }) {
   const others = sinks.filter((s) => s.fate === 'notRouted').length;
   return h('div.passage.records', {},
     facts([
-      [AS[as] ?? 'Batch', cutAt ? [batchLink(batch), dim(`, cut at ${time(cutAt, true)}`)] : dim(r ? 'not cut yet' : 'released')],
+      [AS[as] ?? 'Batch', cutAt ? [batchLink(batch), dim(`, cut at ${time(cutAt, true)}`)] : dim(r ? 'not cut yet' : 'no longer in the log')],
       r && ['Timestamp', timestamp(r)], r && ['Size', bytes(r.bytes)],
     ]),
     r && h('div.contents', {}, facts([
-      ['Key', contents(r.key, r.clipped)], ['Value', [contents(r.value, r.clipped), r.clipped && dim('… (clipped)')]],
+      ['Key', formatted(r.key, r.clipped)], ['Value', [formatted(r.value, r.clipped), r.clipped && dim('… (truncated)')]],
       ...r.headers.map((pair) => ['Header', h('div.header', {}, pair.map((part) => contents(part, r.clipped)))]),
     ])),
-    table('Fates', [
+    table('Outcomes', [
       ['Sink', (s) => sinkLink(s.sink), null, (s) => s.sink],
-      ['Fate', (s) => badge(s.fate, toneOf(s)), null, (s) => words(s.fate)],
+      ['Outcome', (s) => badge(s.fate, toneOf(s)), null, (s) => words(s.fate)],
       ['Detail', (s) => prose(s.detail), 'wide'],
-    ], worstFirst(sinks.filter((s) => s.fate !== 'notRouted'), toneOf), { listing, key: (s) => s.sink, none: 'No sink gets it.' }),
-    others > 0 && others < sinks.length && h('p.aside.rest', {}, 'The other sinks do not get this topic.'));
+    ], worstFirst(sinks.filter((s) => s.fate !== 'notRouted'), toneOf), { listing, key: (s) => s.sink, none: 'No sink receives this record.' }),
+    others > 0 && others < sinks.length && h('p.aside.rest', {}, 'The other sinks do not receive this topic.'));
 }
 
 function found(topic, partition, offset) {
   const path = `trace/${[topic, partition, offset].map(encodeURIComponent).join('/')}`;
   // A search may be long, so it is repeated only on request.
   return forOperators(polled(path, path, Infinity), (trace) => [
-    h('p.lead', { role: 'status' }, h('strong', {}, `Offset ${offset} of partition ${partition}: `), prose(trace.detail)),
+    h('p.lead', { role: 'status' }, h('strong', {}, `Offset ${offset} in partition ${partition}: `), prose(trace.detail)),
     trace.warnings?.map((text) => h('p.lead', {}, badge('warning', 'warning'), ' ', prose(text))),
     trace.passages.map(passage),
   ]);
@@ -50,7 +50,7 @@ export function lookupCard(topic, [partition, offset]) {
     forget('trace/');
   };
   const field = (label, name, value) => h('label', {}, label, ' ', h('input', {
-    name, value, required: true, inputmode: 'numeric', pattern: '\\s*[0-9][0-9,]*\\s*', title: 'A whole number', autocomplete: 'off', class: name,
+    name, value, required: true, inputmode: 'numeric', pattern: '\\s*[0-9][0-9,]*\\s*', title: 'Enter a non-negative integer', autocomplete: 'off', class: name,
   }));
   return card('Look up a record', h('form.lookup', { key: `${partition} ${offset}`, onsubmit },
     field('Partition', 'partition', partition ?? '0'), field('Offset', 'offset', offset), h('button', { type: 'submit' }, 'Look up')),

@@ -18,7 +18,7 @@ export const isSilent = (t) => t.recordsPerSecond === 0 && between(t.lastRecord,
 export function lastRecord(traffic) {
   const { lastRecord: at, noneSince } = traffic;
   if (at) return h('span', { title: time(at), class: isSilent(traffic) && 'silent' }, `${age(at)} ago`);
-  return noneSince ? h('span.dim', { title: `None since ${time(noneSince)}` }, `none for ${age(noneSince)}`) : dim('unknown');
+  return noneSince ? h('span.dim', { title: `No records since ${time(noneSince)}` }, `none for ${age(noneSince)}`) : dim('unknown');
 }
 
 export const trafficFacts = (t) => [

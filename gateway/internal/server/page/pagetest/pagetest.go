@@ -111,6 +111,8 @@ type Node struct {
 	Partitions int32
 	// Change may change each status.
 	Change func(*api.Status)
+	// Cluster is returned with each status. It is nil for a single node.
+	Cluster *api.Cluster
 	// Surveys counts the samples.
 	Surveys atomic.Int64
 
@@ -136,7 +138,7 @@ func (n *Node) Survey(context.Context, bool) (api.Status, *api.Cluster) {
 	if n.Change != nil {
 		n.Change(&s)
 	}
-	return WithProblems(s), nil
+	return WithProblems(s), n.Cluster
 }
 
 // WithProblems adds the problems that a single node would report with this status.
