@@ -72,7 +72,7 @@ func syntaxMessage(kinds kindList, path string, text []byte, number int, parser 
 	case yamlLine.MatchString(line):
 		hint = `use an equals sign: key = "value"`
 	case bareValue.MatchString(line):
-		hint = `strings, sizes and durations must be quoted: key = "5s"`
+		hint = `put text, sizes and durations in quotes: key = "5s"`
 	case strings.HasPrefix(line, "```"):
 		hint = "remove the Markdown code fence around the configuration"
 	case strings.HasPrefix(line, "//") || strings.HasPrefix(line, ";"):

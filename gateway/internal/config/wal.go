@@ -66,7 +66,7 @@ func (w *WAL) validate(cluster *Cluster, report Report) {
 	setting.Within(report, "stallTimeout", w.StallTimeout, Duration(time.Second), Duration(time.Hour), "1s", "1h")
 	setting.OneOf(report, "onCorruption", w.OnCorruption, "repair", "stop")
 	if w.OnCorruption == "repair" && cluster == nil {
-		report("onCorruption", `"repair" copies damaged data from another node, so it requires [cluster]; a single node supports only "stop"`)
+		report("onCorruption", `"repair" restores damaged data from another node, so it requires [cluster]; a single node supports only "stop"`)
 	}
 	setting.Within(report, "scrubRate", w.ScrubRate, 0, math.MaxInt64, "0 (scrubbing disabled)", "")
 }

@@ -114,7 +114,7 @@ func (r *Review) withoutLog(claim sinks.Claim) error {
 		return fmt.Errorf("%w: it is owned by %s", sinks.ErrForeign, of)
 	}
 	if r.beginsLog() && r.Stopped() {
-		return fmt.Errorf("%w: it is owned by log %s, but %s contains no log; correct node.dataDir; or, if the log is lost, run `forebay operator adopt -c FILE`; or %s",
+		return fmt.Errorf("%w: it belongs to log %s, but %s contains no log; correct node.dataDir; or, if the log is lost, run `forebay operator adopt -c FILE`; or %s",
 			sinks.ErrForeign, claim.LogID, r.File.Node.DataDir, sinks.Elsewhere("destination"))
 	}
 	return nil
