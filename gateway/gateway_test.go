@@ -52,9 +52,9 @@ receivers.web.http = { listen = %q, topics = ["t"] }
 %s`, address, tee.Example), 0o600))
 
 	for want, o := range map[string]gateway.Options{
-		"has no ConfigFile":       {},
-		"a.toml:5: sinks.out.tee": {ConfigFile: "a.toml"},
-		"its Name is taken":       {ConfigFile: "a.toml", Kinds: []sinks.Kind{tee, tee}},
+		"ConfigFile is required":   {},
+		"a.toml:5: sinks.out.tee":  {ConfigFile: "a.toml"},
+		"its Name is already used": {ConfigFile: "a.toml", Kinds: []sinks.Kind{tee, tee}},
 	} {
 		if err := gateway.Run(t.Context(), o); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)

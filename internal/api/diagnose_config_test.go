@@ -15,7 +15,7 @@ func TestDifferingConfigurationsAreSaidOnce(t *testing.T) {
 		"all agree":             {},
 		"a member differs":      {api.ConfigStatus{Differing: map[string]string{"n2": "b"}}, "n2 has b"},
 		"an outsider differs":   {api.ConfigStatus{Differing: map[string]string{"n9": "b"}}, ""},
-		"a member has to adopt": {api.ConfigStatus{Away: []string{"n2"}, Differing: map[string]string{"n2": "b"}}, "n2 has not adopted"},
+		"a member has to adopt": {api.ConfigStatus{Away: []string{"n2"}, Differing: map[string]string{"n2": "b"}}, "n2 has not applied"},
 	} {
 		cluster := &api.Cluster{Members: []api.Member{{Node: "n1", Reachable: true}, {Node: "n2", Reachable: true}}}
 		found := api.Diagnose(api.Status{Node: "n1", Config: &c.config}, cluster)

@@ -45,55 +45,55 @@ func TestWhatIsWrongIsSaidWorstFirst(t *testing.T) {
 		}, nil},
 		"a sink that is late by more than two intervals": {func(s *api.Status, _ *api.Cluster) {
 			s.Lanes[1].Sinks[0].BehindSeconds = 61
-		}, []string{"warning sinkBehind: Sink db is late in lane 1, 2 batches and 1m1s behind."}},
+		}, []string{"warning sinkBehind: Sink db is lagging in lane 1 (2 batches and 1m1s behind)."}},
 		"a sink between two failures": {func(s *api.Status, _ *api.Cluster) {
 			all(s, func(l *api.Lane) { l.Sinks[0].Retries, l.Sinks[0].LastError = 3, "connection refused" })
-		}, []string{"error sinkFailing: Sink db is failing, 6 batches and 59s behind: connection refused."}},
+		}, []string{"error sinkFailing: Sink db is failing (6 batches and 59s behind): connection refused."}},
 		"a reason that a sink has told": {func(s *api.Status, _ *api.Cluster) {
 			s.Lanes[0].Sinks[0].State, s.Lanes[0].Sinks[0].LastError = "failed", "it lacks batches"
 			s.Reasons = []string{"lane 0: sink db: it lacks batches"}
-		}, []string{"error sinkFailed: Sink db has failed in lane 0, 2 batches and 59s behind: it lacks batches."}},
+		}, []string{"error sinkFailed: Sink db has failed in lane 0 (2 batches and 59s behind): it lacks batches."}},
 		"a full log behind a paused sink": {func(s *api.Status, _ *api.Cluster) {
 			all(s, func(l *api.Lane) {
 				l.Intake.HeldBy, l.Partitions[0].State, l.Sinks[0].State, l.Sinks[0].BehindSeconds = "wal.maxBytes", "paused", "paused", 7300
 			})
 		}, []string{
-			"error logFull: The intake is held: the log is full (wal.maxBytes). Records wait in Kafka. Sink db holds the log.",
-			"warning sinkPaused: Sink db is paused, 6 batches and 2h2m behind.",
+			"error logFull: Ingestion is paused: the log is full (wal.maxBytes). New records remain in Kafka. Sink db is preventing the log from releasing old batches.",
+			"warning sinkPaused: Sink db is paused (6 batches and 2h2m behind).",
 		}},
 		"a sink that is not configured": {func(s *api.Status, _ *api.Cluster) {
 			all(s, func(l *api.Lane) { l.Sinks[0].Configured = false })
-		}, []string{"warning sinkNotConfigured: Sink db is not configured, 6 batches and 59s behind: the log keeps its batches."}},
+		}, []string{"warning sinkNotConfigured: Sink db is no longer configured (6 batches and 59s behind): the log still retains its undelivered batches."}},
 		"partitions": {func(s *api.Status, _ *api.Cluster) {
 			s.Lanes[0].Partitions[0].State, s.Lanes[1].Partitions[0].State = "unassigned", "noLeader"
 			s.Lanes[2].Partitions[0].State, s.Lanes[2].Partitions[0].Detail = "outOfRange", "see `forebay gaps skip clicks 2`"
 		}, []string{
-			"error partitionOutOfRange: Partition 2 of clicks is out of range: see `forebay gaps skip clicks 2`.",
-			"error partitionWithoutLeader: Partition 1 of clicks has no leader in Kafka.",
-			"error partitionUnread: Partition 0 of clicks is not assigned.",
+			"error partitionOutOfRange: Partition 2 of topic clicks is out of range: see `forebay gaps skip clicks 2`.",
+			"error partitionWithoutLeader: Partition 1 of topic clicks has no leader in Kafka.",
+			"error partitionUnread: Partition 0 of topic clicks is not assigned.",
 		}},
 		"a partition that may not be read": {func(s *api.Status, _ *api.Cluster) {
 			s.Lanes[0].Partitions[0].State, s.Lanes[0].Partitions[0].Detail = "failing", "fetching fails: not authorized"
-		}, []string{"error partitionUnread: Partition 0 of clicks is not read: fetching fails: not authorized."}},
+		}, []string{"error partitionUnread: Partition 0 of topic clicks is not being consumed: fetching fails: not authorized."}},
 		"no broker, said once for all lanes and partitions": {func(s *api.Status, _ *api.Cluster) {
 			all(s, func(l *api.Lane) { l.Intake.Problem, l.Partitions[0].State = "no broker answers", "unassigned" })
 			s.Reasons = []string{"lane 0: no broker answers"}
-		}, []string{"error intake: Trouble with Kafka: no broker answers."}},
+		}, []string{"error intake: Kafka receiver: no broker answers."}},
 		"a node that is away, and one that catches up": {func(_ *api.Status, c *api.Cluster) {
 			c.Members[1].Lanes[0].Voter = false
 			c.Members[2].Reachable, c.Members[2].Problem = false, "connection refused"
 		}, []string{
-			"warning nodeAway: Node n3 (n3:8421) is away: connection refused.",
-			"warning node: Node n2 is catching up: it has no vote yet in 1 of 3 lanes.",
+			"warning nodeAway: Node n3 (n3:8421) is unreachable: connection refused.",
+			"warning node: Node n2 is catching up, and is not yet a voter in 1 of 3 lanes.",
 		}},
 		"two nodes away": {func(s *api.Status, c *api.Cluster) {
 			all(s, func(l *api.Lane) { l.Leader, l.Problem, l.Partitions = "", "has no leader at the moment", nil })
 			s.Reasons, c.Problems = []string{"lane 0: " + api.ReasonNoLeader}, []string{"lane 0 has no leader"}
 			c.Members[1].Reachable, c.Members[2].Reachable = false, false
 		}, []string{
-			"error laneWithoutLeader: Lanes 0, 1, 2 have no leader: nothing is taken in or delivered there. n2 and n3 are away.",
-			"warning nodeAway: Node n2 (n2:8421) is away.",
-			"warning nodeAway: Node n3 (n3:8421) is away.",
+			"error laneWithoutLeader: Lanes 0, 1, 2 have no leader, so ingestion and delivery have stopped there. n2 and n3 are unreachable.",
+			"warning nodeAway: Node n2 (n2:8421) is unreachable.",
+			"warning nodeAway: Node n3 (n3:8421) is unreachable.",
 		}},
 		"a node that was removed": {func(s *api.Status, c *api.Cluster) {
 			all(s, func(l *api.Lane) { l.Leader = "" })
@@ -126,7 +126,7 @@ func TestThousandsOfPartitionsMakeAFewLines(t *testing.T) {
 		s.Lanes[0].Partitions = append(s.Lanes[0].Partitions, api.Partition{Topic: fmt.Sprint("t", i%100), Partition: int32(i / 100), State: "noLeader"})
 	}
 	found := api.Diagnose(*s, cluster)
-	const want = "Partitions 0, 1, 2, 3, 4, 5, 6, 7 and 42 more of t10 have no leader in Kafka. The same holds in 97 more topics."
+	const want = "Partitions 0, 1, 2, 3, 4, 5, 6, 7 and 42 more of topic t10 have no leader in Kafka. The same problem affects 97 more topics."
 	if len(found) != 3 || found[2].Text != want {
 		t.Errorf("got %+v", found)
 	}

@@ -40,3 +40,13 @@ func TestAReasonOfSeveralLanesIsGivenOnce(t *testing.T) {
 		t.Errorf("got %+v", found)
 	}
 }
+
+// A client diagnoses the status of a 0.2 node itself, and can only match the reasons by their text.
+func TestOpeningSinksIsRecognizedInBothWordings(t *testing.T) {
+	for _, reason := range []string{ReasonOpeningSinks, "the destinations of the sinks are being looked at"} {
+		s := Status{Node: "n1", Reasons: []string{"lane 0: " + reason}, Lanes: []Lane{{Leader: "n1", Problem: "the disk is lost"}}}
+		if found := Diagnose(s, nil); len(found) != 1 || found[0].Kind != "lane" {
+			t.Errorf("%s: got %+v, want only the lane's problem", reason, found)
+		}
+	}
+}

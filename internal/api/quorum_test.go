@@ -42,21 +42,21 @@ func TestWhatARemovalWouldCost(t *testing.T) {
 	}{
 		{cluster("n1", "n2", "n3"), "n3", nil, ""},
 		{cluster("n1", "n2", "n3 away"), "n3", nil, ""},
-		{cluster("n1", "n2", "n3 away"), "n2", api.ErrConflict, "only 1 of the 2 votes of lane 0 would answer, and it would stand still: bring back or replace n3 first"},
+		{cluster("n1", "n2", "n3 away"), "n2", api.ErrConflict, "only 1 of the 2 voters in lane 0 would be reachable, so the lane would stall; restore or replace n3 first"},
 		{cluster("n1", "n2"), "n1", nil, ""},
-		{cluster("n1", "n2 away"), "n1", api.ErrConflict, "only 0 of the 1 votes"},
-		{cluster("n1", "n2 learner"), "n1", api.ErrConflict, "nobody else has all of lane 0 yet"},
-		{cluster("n1", "n2 half"), "n1", api.ErrConflict, "nobody else has all of lane 1 yet"},
+		{cluster("n1", "n2 away"), "n1", api.ErrConflict, "only 0 of the 1 voters"},
+		{cluster("n1", "n2 learner"), "n1", api.ErrConflict, "no other node has a complete copy of lane 0 yet"},
+		{cluster("n1", "n2 half"), "n1", api.ErrConflict, "no other node has a complete copy of lane 1 yet"},
 		{cluster("n1", "n2 learner"), "n2", nil, ""},
 		{cluster("n1", "n2", "n3", "n4 away", "n5 away"), "n1", api.ErrConflict, "replace n4 and n5 first"},
 		{cluster("n1", "n2", "n3", "n4", "n5 away"), "n1", nil, ""},
-		{in(cluster("n1", "n2", "n3"), 1, 1, behind), "n3", api.ErrConflict, "without n3 only 1 of 2 nodes would have all of lane 1: wait until n2 has caught up"},
-		{in(cluster("n1", "n2", "n3"), 1, 1, closed), "n3", api.ErrConflict, "without n3 only 1 of 2 nodes would have all of lane 1: wait until n2"},
-		{cluster("n1", "n2 learner", "n3"), "n3", api.ErrConflict, "only 1 of 2 nodes would have all of lane 0: wait until n2"},
+		{in(cluster("n1", "n2", "n3"), 1, 1, behind), "n3", api.ErrConflict, "without n3 only 1 of 2 nodes would have a complete copy of lane 1; wait for n2 to catch up"},
+		{in(cluster("n1", "n2", "n3"), 1, 1, closed), "n3", api.ErrConflict, "without n3 only 1 of 2 nodes would have a complete copy of lane 1; wait for n2"},
+		{cluster("n1", "n2 learner", "n3"), "n3", api.ErrConflict, "only 1 of 2 nodes would have a complete copy of lane 0; wait for n2"},
 		{in(cluster("n1", "n2", "n3 away"), 1, 0, behind), "n3", nil, ""}, // n2 is needed anyway
 		{cluster("n1", "n2 learner", "n3 learner"), "n3", nil, ""},
 		{cluster("n1"), "n1", api.ErrConflict, "the only node"},
-		{cluster("n1", "n2", "n3"), "n9", api.ErrNotFound, "no node of this cluster, which has n1, n2, n3"},
+		{cluster("n1", "n2", "n3"), "n9", api.ErrNotFound, "not a member of this cluster (members: n1, n2, n3)"},
 	} {
 		err := c.cluster.Removable(c.remove)
 		if !errors.Is(err, c.kind) || (err != nil && !strings.Contains(err.Error(), c.words)) {
@@ -77,12 +77,12 @@ func TestWhatAReplacementWouldCost(t *testing.T) {
 		{cluster("n1", "n2", "n3 away"), "n3", "n4", nil, ""},
 		{cluster("n1", "n2", "n3 away"), "n3", "n3", nil, ""},
 		{cluster("n1", "n2", "n3 learner"), "n3", "n3", nil, ""},
-		{cluster("n1", "n2 away", "n3"), "n3", "n4", api.ErrConflict, "only 1 of the 2 votes of lane 0 would answer, and it would stand still: bring back or replace n2 first"},
-		{cluster("n1", "n2 away", "n3"), "n3", "n3", api.ErrConflict, "bring back or replace n2 first"},
-		{cluster("n1", "n2 learner", "n3"), "n3", "n4", api.ErrConflict, "wait until n2 has caught up"},
+		{cluster("n1", "n2 away", "n3"), "n3", "n4", api.ErrConflict, "only 1 of the 2 voters in lane 0 would be reachable, so the lane would stall; restore or replace n2 first"},
+		{cluster("n1", "n2 away", "n3"), "n3", "n3", api.ErrConflict, "restore or replace n2 first"},
+		{cluster("n1", "n2 learner", "n3"), "n3", "n4", api.ErrConflict, "wait for n2 to catch up"},
 		{cluster("n1"), "n1", "n4", nil, ""},
-		{cluster("n1"), "n1", "n1", api.ErrConflict, "n1 is the only node: nobody else has what is on its disk"},
-		{cluster("n1", "n2"), "n9", "n4", api.ErrNotFound, "no node of this cluster"},
+		{cluster("n1"), "n1", "n1", api.ErrConflict, "cannot replace n1 with an empty disk because it is the only node, so no other node has a copy of its data"},
+		{cluster("n1", "n2"), "n9", "n4", api.ErrNotFound, "not a member of this cluster"},
 	} {
 		err := c.cluster.Replaceable(c.old, c.node)
 		if !errors.Is(err, c.kind) || (err != nil && !strings.Contains(err.Error(), c.words)) {

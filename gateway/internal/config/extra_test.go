@@ -38,30 +38,30 @@ func TestAMalformedKindIsRefused(t *testing.T) {
 	if err := config.CheckKinds([]sinks.Kind{good}); err != nil {
 		t.Fatal(err)
 	}
-	if err := config.CheckKinds([]sinks.Kind{good, good}); !strings.Contains(fmt.Sprint(err), "taken by another added kind") {
+	if err := config.CheckKinds([]sinks.Kind{good, good}); !strings.Contains(fmt.Sprint(err), "already used by another custom kind") {
 		t.Errorf("one kind twice: %v", err)
 	}
 	for want, spoil := range map[string]func(*sinks.Kind){
-		"taken by a built-in kind":  func(k *sinks.Kind) { k.Name = "file" },
-		"taken by a key":            func(k *sinks.Kind) { k.Name = "mapping" },
-		"its Name wants":            func(k *sinks.Kind) { k.Name = "My.queue" },
-		"its Guarantee wants":       func(k *sinks.Kind) { k.Guarantee = 0 },
-		"its Defaults is nil":       func(k *sinks.Kind) { k.Defaults = nil },
-		"gives a <nil>":             func(k *sinks.Kind) { k.Defaults = func() sinks.Settings { return nil } },
-		"want a pointer":            func(k *sinks.Kind) { k.Defaults = func() sinks.Settings { return oneKey[int]{} } },
-		"the same struct twice":     func(k *sinks.Kind) { k.Defaults = sync.OnceValue(k.Defaults) },
-		"reading its Example":       func(k *sinks.Kind) { k.Example = "[" },
-		"its Example lacks":         func(k *sinks.Kind) { k.Example = "[sinks.q.file]" },
-		"the type uint16":           withKeyOf[uint16],
-		"the type map[int]string":   withKeyOf[map[int]string],
-		"the type []map[string]int": withKeyOf[[]map[string]int],
-		"use sinks.Duration":        withKeyOf[time.Duration],
-		"time.Time has no field":    withKeyOf[time.Time],
-		"field URL: it wants a tag": withKeyOf[struct{ URL string }],
-		"embed the struct itself":   withKeyOf[struct{ *sinks.Column }],
-		"contains itself":           withKeyOf[tree],
-		`has the key "name"`:        withKeyOf[twice],
-		"only a string":             withKeyOf[files],
+		"already used by a built-in kind":   func(k *sinks.Kind) { k.Name = "file" },
+		"already used by a key":             func(k *sinks.Kind) { k.Name = "mapping" },
+		"its Name must start":               func(k *sinks.Kind) { k.Name = "My.queue" },
+		"its Guarantee must be":             func(k *sinks.Kind) { k.Guarantee = 0 },
+		"its Defaults function is nil":      func(k *sinks.Kind) { k.Defaults = nil },
+		"returned <nil>":                    func(k *sinks.Kind) { k.Defaults = func() sinks.Settings { return nil } },
+		"must return a non-nil pointer":     func(k *sinks.Kind) { k.Defaults = func() sinks.Settings { return oneKey[int]{} } },
+		"the same struct twice":             func(k *sinks.Kind) { k.Defaults = sync.OnceValue(k.Defaults) },
+		"parsing its Example":               func(k *sinks.Kind) { k.Example = "[" },
+		"its Example must contain":          func(k *sinks.Kind) { k.Example = "[sinks.q.file]" },
+		"unsupported type uint16":           withKeyOf[uint16],
+		"unsupported type map[int]string":   withKeyOf[map[int]string],
+		"unsupported type []map[string]int": withKeyOf[[]map[string]int],
+		"use sinks.Duration":                withKeyOf[time.Duration],
+		"time.Time has no field":            withKeyOf[time.Time],
+		"field URL: the field needs a tag":  withKeyOf[struct{ URL string }],
+		"embed the struct itself":           withKeyOf[struct{ *sinks.Column }],
+		"contains itself":                   withKeyOf[tree],
+		`already uses the key "name"`:       withKeyOf[twice],
+		"only a string":                     withKeyOf[files],
 	} {
 		kind := good
 		spoil(&kind)

@@ -70,7 +70,7 @@ cluster = { peers = { n1 = "127.0.0.1:8421" }, tls = { cert = "here", key = "bot
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
-	wantWords(t, f.CheckTLS("node.tls", func() error { return os.ErrNotExist }), "in the working directory and in etc")
+	wantWords(t, f.CheckTLS("node.tls", func() error { return os.ErrNotExist }), "searched the working directory and etc")
 }
 
 func inUTF16(order binary.AppendByteOrder, text string) string {
@@ -131,12 +131,12 @@ receiver.kafka = { brokers = "${env:BROKERS}", topics = "${env:LIST}" }`
 		}
 	}
 	for _, c := range []struct{ name, value, words string }{
-		{"NUMBER", "1.5", "f.toml:3: receiver.maxRate: wants a whole number, and ${env:NUMBER} gives something else"},
-		{"NUMBER", "-1", "is less than 0"},
-		{"FLAG", "maybe", "wants true or false, and ${env:FLAG} gives"},
-		{"LIST", " ", "sinks.files.topics[1]: ${env:LIST} gives nothing"},
-		{"LIST", `["a", 1]`, "gives no list of strings"},
-		{"LIST", strings.Repeat("a,", 30_000), "more than the limit of 20000 values"},
+		{"NUMBER", "1.5", "f.toml:3: receiver.maxRate: expected a whole number, but ${env:NUMBER} expands to something else"},
+		{"NUMBER", "-1", "must be at least 0"},
+		{"FLAG", "maybe", "expected true or false, but ${env:FLAG} expands"},
+		{"LIST", " ", "sinks.files.topics[1]: ${env:LIST} is empty"},
+		{"LIST", `["a", 1]`, "does not expand to a list of strings"},
+		{"LIST", strings.Repeat("a,", 30_000), "exceed the limit of 20000 values"},
 	} {
 		good(t)
 		t.Setenv(c.name, c.value)
@@ -151,9 +151,9 @@ func TestWhatHasNoEndIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, words := range map[string][2]string{
-		"/dev/zero": {"/dev/zero is a device", "is no regular file"},
-		"pipe":      {"pipe is a pipe that nobody writes to", "is no regular file"},
-		"large":     {"large is larger than the limit of 1MiB", "larger than the limit of 16MiB"},
+		"/dev/zero": {"/dev/zero is a device", "is not a regular file"},
+		"pipe":      {"pipe is a pipe with no writer", "is not a regular file"},
+		"large":     {"large exceeds the size limit of 1MiB", "exceeds the size limit of 16MiB"},
 	} {
 		_, err := config.Load(path)
 		wantWords(t, err, words[0])
@@ -190,16 +190,16 @@ func TestShapesBeyondTheBounds(t *testing.T) {
 		return b.String()
 	}
 	for _, c := range []struct{ text, words string }{
-		{"columns = [" + strings.Repeat(`{name="a",value="1"},`, 1_000_000) + "]", "larger than the limit of 1MiB"},
-		{"columns = [" + strings.Repeat(`{},`, 300_000) + "]", "f.toml:6: there are more keys and values than the limit of 20000"},
-		{lines(80_000, "k%d=1\n"), "more keys and values"},
+		{"columns = [" + strings.Repeat(`{name="a",value="1"},`, 1_000_000) + "]", "exceeds the size limit of 1MiB"},
+		{"columns = [" + strings.Repeat(`{},`, 300_000) + "]", "f.toml:6: the file has too many keys and values: the limit is 20000"},
+		{lines(80_000, "k%d=1\n"), "too many keys and values"},
 		{"a = " + strings.Repeat("[", 1_000_000), "nested more than"},
-		{"a = " + strings.Repeat("[", 99) + strings.Repeat("]", 99), "nested deeper than the limit of 16"},
-		{"a = " + strings.Repeat("{a=", 99) + "1" + strings.Repeat("}", 99), "nested deeper"},
-		{"[" + strings.Repeat("a.", 400_000) + "a]", "nested deeper"},
-		{strings.Repeat("a", 900_000) + " = 1", "a key is longer than the limit"},
-		{`group = "` + strings.Repeat("${file:part}", 50_000) + `"`, "together give more than the limit of 4MiB"},
-		{lines(5000, "k%d=1\n"), "there are more problems than these 200"},
+		{"a = " + strings.Repeat("[", 99) + strings.Repeat("]", 99), "nested too deeply: the limit is 16 levels"},
+		{"a = " + strings.Repeat("{a=", 99) + "1" + strings.Repeat("}", 99), "nested too deeply"},
+		{"[" + strings.Repeat("a.", 400_000) + "a]", "nested too deeply"},
+		{strings.Repeat("a", 900_000) + " = 1", "a key is too long: the limit"},
+		{`group = "` + strings.Repeat("${file:part}", 50_000) + `"`, "together exceed the size limit of 4MiB"},
+		{lines(5000, "k%d=1\n"), "too many problems; only the first 200 are shown"},
 	} {
 		_, err := config.Parse("f.toml", []byte(least+c.text))
 		wantWords(t, err, c.words)

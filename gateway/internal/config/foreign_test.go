@@ -15,17 +15,17 @@ func TestOtherFormatsLeadOn(t *testing.T) {
 		{"a.yml", "---\nkafka: {}\n", "looks like YAML"},
 		{"a.toml", "\ufeff{\n\"node\": {}}", "looks like JSON"},
 		{"a.toml", "<?xml version=\"1.0\"?>", "looks like XML"},
-		{"a.toml", "[\x00n\x00", "save the file as UTF-8"},
-		{"a.toml", least + "# gr\xfcn\n", "save the file as UTF-8"},
-		{"a.toml", least + "group = hunter2", "stand in quotes"},
-		{"a.toml", least + "sessionTimeout = 30s", "stand in quotes"},
-		{"a.toml", least + "group: hunter2", "with an equals sign"},
+		{"a.toml", "[\x00n\x00", "save it as UTF-8"},
+		{"a.toml", least + "# gr\xfcn\n", "save it as UTF-8"},
+		{"a.toml", least + "group = hunter2", "sizes and durations in quotes"},
+		{"a.toml", least + "sessionTimeout = 30s", "sizes and durations in quotes"},
+		{"a.toml", least + "group: hunter2", "use an equals sign"},
 		{"a.toml", least + "group = “a”", "straight quotes"},
 		{"a.toml", least + "group\u00a0= 'a'", "invisible character"},
-		{"a.toml", least + "maxRatePerPartition = ${env:RATE}", "a reference stands in quotes"},
+		{"a.toml", least + "maxRatePerPartition = ${env:RATE}", "a reference must be quoted"},
 		{"a.toml", least + `tls.ca = "C:\certs\ca.pem"`, "single quotes"},
-		{"a.toml", "```toml\n" + least + "```", "Markdown fence"},
-		{"a.toml", least + "// note", "a comment begins with #"},
+		{"a.toml", "```toml\n" + least + "```", "Markdown code fence"},
+		{"a.toml", least + "// note", "comments start with #"},
 		{"a.toml", strings.ReplaceAll(least, "\n", "\r"), "LF or CRLF"},
 	} {
 		_, err := config.Parse(c.name, []byte(c.text))
@@ -48,35 +48,35 @@ func TestTheSmallestConfigurationWorksAsTold(t *testing.T) {
 }
 
 func TestWordsOfOtherToolsLeadOn(t *testing.T) {
-	const brokers = `write brokers = ["host:9092"] in [receiver.kafka]`
+	const brokers = `set brokers = ["host:9092"] in [receiver.kafka]`
 	for line, words := range map[string]string{
 		`bootstrap_servers = "a:1"`:          brokers,
 		`bootstrap.servers = "a:1"`:          brokers,
 		`"bootstrap.servers" = "a:1"`:        brokers,
-		`group.id = "a"`:                     `write group = "name"`,
-		`group_id = "a"`:                     `write group = "name"`,
-		`client.id = "a"`:                    "write clientID in [receiver.kafka]",
-		`auto.offset.reset = "earliest"`:     "write startFrom",
+		`group.id = "a"`:                     `set group = "name"`,
+		`group_id = "a"`:                     `set group = "name"`,
+		`client.id = "a"`:                    "set clientID in [receiver.kafka]",
+		`auto.offset.reset = "earliest"`:     "set startFrom",
 		`security.protocol = "SSL"`:          "add [receiver.kafka.tls]",
-		`sasl.jaas.config = "a"`:             "write mechanism, user and password",
+		`sasl.jaas.config = "a"`:             "set mechanism, user and password",
 		`isolation_level = "a"`:              "did you mean isolationLevel?",
 		`topic = "a"`:                        "did you mean topics?",
-		`retention = "1h"`:                   "write retention in [wal]",
-		"[kafka]\nx = 1":                     "is written in [receiver.kafka]",
+		`retention = "1h"`:                   "set retention in [wal]",
+		"[kafka]\nx = 1":                     "the source of the records in [receiver.kafka]",
 		"[sinks.a.elasticsearch]":            "did you mean [sinks.a.opensearch]?",
 		"[output.file]":                      "[sinks.NAME.file]",
-		"[sinks.a]\ntype = \"file\"":         "write [sinks.a.file] in place of this line",
-		"[sinks.a]\ntype = \"snowflake\"":    "this version has [sinks.a.file], ",
-		"[sinks.a]\ndir = \"out\"":           "write dir in [sinks.a.file]",
+		"[sinks.a]\ntype = \"file\"":         "replace this line with [sinks.a.file]",
+		"[sinks.a]\ntype = \"snowflake\"":    "this version supports [sinks.a.file], ",
+		"[sinks.a]\ndir = \"out\"":           "set dir in [sinks.a.file]",
 		"[sinks.a.file]\npath = \"out\"":     "did you mean dir?",
-		"[sinks.a]\ntopics = \"a\"":          "write it in brackets",
-		"[sinks.a.file]\nrefused = \"park\"": "write refused in [sinks.a]",
+		"[sinks.a]\ntopics = \"a\"":          "enclose the values in brackets",
+		"[sinks.a.file]\nrefused = \"park\"": "set refused in [sinks.a]",
 	} {
 		_, err := config.Parse("a.toml", []byte(least+line))
 		wantWords(t, err, words)
 	}
 	_, err := config.Parse("a.toml", []byte("[[sinks]]\ntype = \"file\""))
-	wantWords(t, err, "not [[sinks]]")
+	wantWords(t, err, "instead of [[sinks]]")
 }
 
 func TestSecretsInClearText(t *testing.T) {

@@ -43,6 +43,6 @@ func TestEachListedKeyIsKnown(t *testing.T) {
 			text = fmt.Sprintf("%s = [{ %s }]", list, inner)
 		}
 		_, err := config.Parse("a.toml", []byte(text))
-		wantWords(t, err, strings.Replace(key.Name, "[]", "[0]", 1)+": wants ")
+		wantWords(t, err, strings.Replace(key.Name, "[]", "[0]", 1)+": expected ")
 	}
 }

@@ -50,21 +50,21 @@ func TestWhichSinksMayOverlap(t *testing.T) {
 		"store = {}\nconcurrency = 2\n" + on:                     "",
 		"store = {}\nspeculation.multiplier = 2":                 "",
 
-		"stdout = {}\nconcurrency = 2":         ":5: sinks.a.concurrency: a stdout sink works on one batch at a time",
-		"table.upsert = true\nconcurrency = 2": ":5: sinks.a.concurrency: this sink must work on one batch at a time: an older upsert could",
-		"table = {}\nconcurrency = 0":          "sinks.a.concurrency: is less than 1",
-		"table = {}\nconcurrency = 65":         "sinks.a.concurrency: is more than 64",
-		"table = {}\nmaxRate = -1":             "sinks.a.maxRate: is less than 0",
+		"stdout = {}\nconcurrency = 2":         ":5: sinks.a.concurrency: sink kind stdout delivers one batch at a time",
+		"table.upsert = true\nconcurrency = 2": ":5: sinks.a.concurrency: this sink must deliver one batch at a time: an older upsert could",
+		"table = {}\nconcurrency = 0":          "sinks.a.concurrency: must be at least 1",
+		"table = {}\nconcurrency = 65":         "sinks.a.concurrency: must be at most 64",
+		"table = {}\nmaxRate = -1":             "sinks.a.maxRate: must be at least 0",
 
-		"http.url = 'http://127.0.0.1:1'\nconcurrency = 2": "for several requests at a time, set http.inFlight",
+		"http.url = 'http://127.0.0.1:1'\nconcurrency = 2": "set http.inFlight if you want concurrent requests",
 
-		"table = {}\n" + on:                            ":5: sinks.a.speculation.enabled: a table sink cannot make two attempts",
-		"store.upsert = true\n" + on:                   "one attempt at a time: an older upsert could",
-		"store = {}\ndelivery = 'at-most-once'\n" + on: "delivery is at-most-once",
-		"store = {}\nspeculation.quantile = 90":        "sinks.a.speculation.quantile: wants a share from 0 to 1",
-		"store = {}\nspeculation.quantile = nan":       "sinks.a.speculation.quantile: wants a share from 0 to 1",
-		"store = {}\nspeculation.multiplier = 0.5":     "sinks.a.speculation.multiplier: wants a number from 1",
-		"store = {}\nspeculation.interval = '0s'":      "sinks.a.speculation.interval: is less than 1ms",
+		"table = {}\n" + on:                            ":5: sinks.a.speculation.enabled: sink kind table does not support two concurrent attempts",
+		"store.upsert = true\n" + on:                   "cannot run concurrent delivery attempts: an older upsert could",
+		"store = {}\ndelivery = 'at-most-once'\n" + on: "at-most-once delivery does not allow",
+		"store = {}\nspeculation.quantile = 90":        "sinks.a.speculation.quantile: must be a fraction between 0 and 1",
+		"store = {}\nspeculation.quantile = nan":       "sinks.a.speculation.quantile: must be a fraction between 0 and 1",
+		"store = {}\nspeculation.multiplier = 0.5":     "sinks.a.speculation.multiplier: must be between 1 and",
+		"store = {}\nspeculation.interval = '0s'":      "sinks.a.speculation.interval: must be at least 1ms",
 	} {
 		_, err := parseWithServers("forebay.toml", beforeSinks+"[sinks.a]\n"+text)
 		if want != "" {

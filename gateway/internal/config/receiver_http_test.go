@@ -13,14 +13,14 @@ func parseHTTPReceiver(keys string) (*File, error) {
 func TestHTTPReceiverProblems(t *testing.T) {
 	const listen = "listen = \"127.0.0.1:8421\"\n"
 	for keys, words := range map[string]string{
-		`listen = "8421"`:                          "address with its port",
-		`listen = "127.0.0.1:8420"`:                "also the address of node.http",
-		listen + `topics = ["a:b"]`:                "no name for a topic",
+		`listen = "8421"`:                          "address with a port",
+		`listen = "127.0.0.1:8420"`:                "already used by node.http",
+		listen + `topics = ["a:b"]`:                "invalid topic name",
 		listen + `topics = ["a", "a"]`:             "twice",
 		listen + `tokens = ["hunter2", ""]`:        "token 2 is empty",
 		listen + `maxBodyBytes = "65MiB"`:          "64MiB",
 		listen + `maxKeys = 0`:                     "maxKeys",
-		listen + "[receivers.two.http]\n" + listen: "also the address of receivers.two.http.listen",
+		listen + "[receivers.two.http]\n" + listen: "already used by receivers.two.http.listen",
 	} {
 		if _, err := parseHTTPReceiver(keys); err == nil || !strings.Contains(err.Error(), words) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: %v", keys, err)
@@ -32,7 +32,7 @@ func TestHTTPReceiverWarnsAndHidesItsTokens(t *testing.T) {
 	t.Setenv("WEB_TOKEN", "hunter3")
 	for keys, words := range map[string]string{
 		`listen = "127.0.0.1:8421"`: "[]",
-		`listen = ":8421"`:          "has no token",
+		`listen = ":8421"`:          "requires no token",
 		"listen = \":8421\"\ntokens = [\"hunter2\", \"${env:WEB_TOKEN}\"]": "clear text",
 	} {
 		f, err := parseHTTPReceiver(keys)

@@ -80,7 +80,7 @@ func TestOffsetsOfTwoReceiversInOneColumn(t *testing.T) {
 		offset + "]\nreceivers = [\"eu\"]":               false,
 		offset + `, { name = "r", value = "receiver" }]`: false,
 	} {
-		if got := parseReceivers(t, "file.format = \"csv\"\n"+keys).Warnings(); strings.Contains(fmt.Sprint(got), "tell their records apart") != warns {
+		if got := parseReceivers(t, "file.format = \"csv\"\n"+keys).Warnings(); strings.Contains(fmt.Sprint(got), "do not identify a record uniquely") != warns {
 			t.Errorf("%s: the warnings are %v", keys, got)
 		}
 	}
@@ -88,7 +88,7 @@ func TestOffsetsOfTwoReceiversInOneColumn(t *testing.T) {
 
 func TestTwoReceiversBringOneTopicToOneSink(t *testing.T) {
 	const (
-		surely, perhaps = "gets each record twice", "if both have it"
+		surely, perhaps = "receives every record twice", "if both have it"
 		orders, both    = `topics = ["orders"]`, `receivers = ["default", "b"]`
 	)
 	for name, c := range map[string]struct{ a, b, broker, sink, want string }{

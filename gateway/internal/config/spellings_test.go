@@ -48,7 +48,7 @@ func TestBothSpellingsGiveTheSameValues(t *testing.T) {
 
 func TestAKeyTakesOneSpellingAtATime(t *testing.T) {
 	_, err := config.Parse("a.toml", []byte("[receiver.kafka]\nclientID = 'a'\nclientId = 'a'"))
-	wantWords(t, err, "a.toml:3: receiver.kafka.clientId: is another spelling of clientID")
+	wantWords(t, err, "a.toml:3: receiver.kafka.clientId: is an alternative spelling of clientID")
 }
 
 func TestKeysAreShownAsTheyWereReleased(t *testing.T) {

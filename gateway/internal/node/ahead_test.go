@@ -28,7 +28,7 @@ func TestADestinationThatIsMountedLater(t *testing.T) {
 	place.Store("not mounted")
 	r = p.start()
 	await.That(t, "the reason to be said", func() bool {
-		return strings.Contains(strings.Join(r.Ready(), "\n"), "was mounted and is now not mounted")
+		return strings.Contains(strings.Join(r.Ready(), "\n"), "changed from mounted to not mounted")
 	}, func() string { return fmt.Sprintf("%+v", r.Ready()) })
 	place.Store("mounted")
 	r.awaitLead()
@@ -86,7 +86,7 @@ func TestAForeignDestinationHoldsUpNoCluster(t *testing.T) {
 	b.produce("clicks", 0, numbers(10, 10)...)
 	r.awaitDelivered("files", 20)
 	await.That(t, "the reason to be said", func() bool {
-		return strings.Contains(r.sink("other").LastError, `it is of gateway "other"`)
+		return strings.Contains(r.sink("other").LastError, `it belongs to gateway "other"`)
 	}, func() string { return fmt.Sprintf("%+v", r.sink("other")) })
 	giveBack()
 	if err := r.PauseSink(t.Context(), "other", false); err != nil {

@@ -147,5 +147,5 @@ func TestDamageIsNamedWhenNoOtherNodeCanBeAsked(t *testing.T) {
 	})
 	p.wantMember(true)
 	p.rewrite("data/lanes/0/log/*", flipMiddle)
-	_ = p.mustFail("cannot be mended", "log is damaged: ", "`forebay wal verify -c ")
+	_ = p.mustFail("cannot repair the log", "log is damaged: ", "`forebay wal verify -c ")
 }

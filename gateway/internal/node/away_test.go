@@ -48,12 +48,12 @@ func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 		}, func() string { return fmt.Sprintf("%+v", err) })
 	}
 	for _, to := range []string{"n3", "n4"} {
-		refused(to+" in the place of n3", "bring back or replace n2 first", func() error {
+		refused(to+" in the place of n3", "restore or replace n2 first", func() error {
 			_, err := n1.ReplaceMember(t.Context(), "n3", to, freeAddress(t))
 			return err
 		})
 	}
-	refused("a lead for a node that is away", "n2 does not answer, so it cannot lead", func() error {
+	refused("a lead for a node that is away", "n2 cannot lead lane 0 because it is not responding", func() error {
 		_, err := n1.TransferLead(t.Context(), 0, "n2")
 		return err
 	})
@@ -73,9 +73,9 @@ func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 		return false
 	})
 	for _, n := range []clusterNode{n1, n3} {
-		for _, words := range []string{"n3 stays in lane 0", "n3 stays in lane 1", "n3 stays in lane 2"} {
+		for _, words := range []string{"n3 cannot leave lane 0", "n3 cannot leave lane 1", "n3 cannot leave lane 2"} {
 			await.That(t, words, func() bool {
-				return n.says(t.Context(), words) && n.says(t.Context(), "bring back or replace n2 first")
+				return n.says(t.Context(), words) && n.says(t.Context(), "restore or replace n2 first")
 			})
 		}
 	}
@@ -85,9 +85,9 @@ func TestWhatOperatorsSeeAndMayDoWhileANodeIsAway(t *testing.T) {
 	c.nodes[2].localLanes()[1].closeForRepair(&replicate.StableError{Path: "stable.db", What: "it is empty"})
 	for _, n := range []clusterNode{n1, n3} {
 		await.That(t, "lane 1 to stand still", func() bool {
-			return n.says(t.Context(), "lane 1 has no leader") && n.says(t.Context(), "n3: lane 1 is closed: it cannot be mended")
+			return n.says(t.Context(), "lane 1 has no leader") && n.says(t.Context(), "n3: lane 1 is not open: the lane cannot be repaired")
 		}, n.account)
-		for _, words := range []string{"n3 stays in lane 0", "n3 stays in lane 2"} {
+		for _, words := range []string{"n3 cannot leave lane 0", "n3 cannot leave lane 2"} {
 			await.That(t, words, func() bool { return n.says(t.Context(), words) }, n.account)
 		}
 		await.That(t, "the gaps to be told in part", func() bool {

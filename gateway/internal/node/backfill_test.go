@@ -140,7 +140,7 @@ func TestARefusedRecordInTheHistoryIsSkippedAndListed(t *testing.T) {
 	p, _ := placeWithHistory(t, "0", "bad", "2", "worse", "4")
 	p.sinks = p.numberSink(backfillsAll + `refused = "park"`)
 	r := p.up()
-	r.awaitStopped("rows", "blocked", "a backfill parks nothing")
+	r.awaitStopped("rows", "blocked", "records cannot be parked or sent as dead letters during a backfill")
 	shown, err := r.SkipRecord(t.Context(), "rows", api.SinkSkip{DryRun: true})
 	if err != nil || string(shown.Record.Value) != "bad" {
 		t.Fatalf("%+v, %v", shown, err)
@@ -159,7 +159,7 @@ func TestARefusedRecordInTheHistoryIsSkippedAndListed(t *testing.T) {
 	p.sinks = p.numberSink(backfillsAll + `refused = "drop"`)
 	r = p.up()
 	r.awaitJoined("rows", 5)
-	r.wantLeftOut("rows", "skipped clicks/0 at 1 to 1", "dropped clicks/0 at 3 to 3")
+	r.wantLeftOut("rows", "skipped clicks/0 at offsets 1 to 1", "dropped clicks/0 at offsets 3 to 3")
 	if dropped := r.sink("rows").Dropped; dropped != 2 {
 		t.Errorf("%d records count as dropped", dropped)
 	}
@@ -182,7 +182,7 @@ func TestABackfillRefusesTheTableOfAnEarlierSink(t *testing.T) {
 	}
 	r.stop()
 	p.sinks = files + p.rowsSink("rows.db", backfillsAll)
-	_ = p.mustFail("an earlier sink has delivered there")
+	_ = p.mustFail("an earlier sink has delivered to this destination")
 	p.wantRowsInOrder(numbers(0, 3))
 }
 
@@ -222,12 +222,12 @@ func TestAPoisonRecordInTheHistoryIsFoundAndSkipped(t *testing.T) {
 	p, _ := placeWithHistory(t, "1", "2", "666", "3")
 	p.sinks = fmt.Sprintf("[sinks.hook]\n%sbackoff = { initial = '10ms', max = '50ms' }\nhttp.url = %q\n", backfillsAll, server.URL)
 	r := p.up()
-	r.awaitStopped("hook", "blocked", "clicks/0@2 fails each time")
+	r.awaitStopped("hook", "blocked", "clicks/0@2 fails on every attempt")
 	if _, err := r.SkipRecord(t.Context(), "hook", api.SinkSkip{}); err != nil {
 		t.Fatal(err)
 	}
 	r.awaitJoined("hook", 4)
-	r.wantLeftOut("hook", "skipped clicks/0 at 2 to 2")
+	r.wantLeftOut("hook", "skipped clicks/0 at offsets 2 to 2")
 	mu.Lock()
 	defer mu.Unlock()
 	if diff := cmp.Diff([]string{"1", "2", "3"}, taken); diff != "" {

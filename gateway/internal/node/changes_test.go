@@ -53,7 +53,7 @@ func TestANodeIsReplaced(t *testing.T) {
 	fourth.node = strings.Replace(c.places[0].node, `id = "n1"`, `id = "n4"`, 1) + fmt.Sprintf("\nlisten = %q", address)
 	fourth.sinks = c.places[0].sinks
 	n4 := fourth.start()
-	await.That(t, "the fourth node to wait", func() bool { return len(n4.logs.lines("waits until it is taken in")) == 1 }, func() string { return fmt.Sprintf("%+v", n4.logs.lines("")) })
+	await.That(t, "the fourth node to wait", func() bool { return len(n4.logs.lines("is waiting to be added")) == 1 }, func() string { return fmt.Sprintf("%+v", n4.logs.lines("")) })
 	c.nodes[2].stop()
 	n1 := c.nodes[0].inCluster()
 	c.nodes[0].change(func(n clusterNode) (api.Change, error) { return n.ReplaceMember(t.Context(), "n3", "n4", address) })

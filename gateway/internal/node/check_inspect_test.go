@@ -10,7 +10,7 @@ import (
 func TestValidateLooksIntoADirectory(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ file, words string }{
-		"batches without an owner": {"new/batch-0-00000000000000000007.jsonl", "but no .forebay.json"},
+		"batches without an owner": {"new/batch-0-00000000000000000007.jsonl", "but no owner file (.forebay.json)"},
 		"a batch that is ahead":    {"files/batch-0-00000000000000000007.jsonl", sinks.ErrAhead.Error()},
 		"a cursor that is ahead":   {"files/cursor-0", sinks.ErrAhead.Error()},
 	} {

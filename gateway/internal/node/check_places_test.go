@@ -34,7 +34,7 @@ func TestValidateKnowsWhatWouldNotStart(t *testing.T) {
 	check("")
 	before := p.sinks
 	p.sinks = strings.ReplaceAll(before, p.path("files"), p.path("elsewhere"))
-	check("is now file:" + p.path("elsewhere"))
+	check(" to file:" + p.path("elsewhere"))
 	if _, err := os.Stat(p.path("elsewhere")); err == nil {
 		t.Error("the new place was touched")
 	}
@@ -43,7 +43,7 @@ func TestValidateKnowsWhatWouldNotStart(t *testing.T) {
 	check("")
 	moved := p.sinks
 	p.sinks = before
-	check("a copy that was left behind")
+	check("an outdated copy that was left behind")
 	p.sinks = strings.ReplaceAll(moved, "sinks.rows", "sinks.lines")
 	check("")
 	p.sinks = p.fileSink("new", "") + p.sinks
@@ -53,7 +53,7 @@ func TestValidateKnowsWhatWouldNotStart(t *testing.T) {
 	if err := os.WriteFile(p.path("new/.forebay.json"), []byte(foreign), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	check(`it is of gateway "other"`)
+	check(`it is owned by gateway "other"`)
 }
 
 // The check changes nothing.

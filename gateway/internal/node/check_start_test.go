@@ -50,22 +50,22 @@ func TestValidateRefusesWhatAStartRefuses(t *testing.T) {
 		change func(p *place)
 		words  string
 	}{
-		"node.json is lost":    {func(p *place) { p.move("data/node.json", "gone") }, "no node.json: `forebay wal repair"},
+		"node.json is lost":    {func(p *place) { p.move("data/node.json", "gone") }, "no node.json: run `forebay wal repair"},
 		"node.json is damaged": {func(p *place) { p.overwrite("data/node.json", "{") }, "node.json is damaged"},
 		"another node":         {func(p *place) { p.node = `id = "n2"` }, `belongs to node "n1"`},
-		"a lane is gone":       {func(p *place) { p.move("data/lanes/0", "gone") }, "is gone or empty"},
+		"a lane is gone":       {func(p *place) { p.move("data/lanes/0", "gone") }, "is missing or empty"},
 		"a recovery is open":   {func(p *place) { edit(p, `"recovering":true`) }, datadir.ErrRecovering.Error()},
 		"no cluster":           {func(p *place) { edit(p, `"cluster":1`) }, "the configuration has no [cluster]"},
 		"other lanes": {func(p *place) {
 			p.node = newClusterOfOne(p.t.(*testing.T), nil).node + "\nlanes = 2"
-		}, "cluster.lanes says 2"},
-		"a first start":     {func(p *place) { p.move("data", "gone") }, "the destination belongs to another"},
-		"an unread topic":   {func(p *place) { p.sinks = p.fileSink("files", `topics = ["klicks"]`) }, `its topics name "klicks"`},
-		"only dead letters": {func(p *place) { p.sinks += p.fileSink("main", `refused = "sink:files"`) }, "it would get only dead letters"},
+		}, "cluster.lanes is 2"},
+		"a first start":     {func(p *place) { p.move("data", "gone") }, "belongs to log "},
+		"an unread topic":   {func(p *place) { p.sinks = p.fileSink("files", `topics = ["klicks"]`) }, `the sink's topics include "klicks"`},
+		"only dead letters": {func(p *place) { p.sinks += p.fileSink("main", `refused = "sink:files"`) }, "would now receive only dead letters"},
 		"an unread topic at the first start": {func(p *place) {
 			p.move("data", "gone")
 			p.sinks = p.fileSink("new", `topics = ["klicks"]`)
-		}, `its topics name "klicks"`},
+		}, `the sink's topics include "klicks"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

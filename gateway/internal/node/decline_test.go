@@ -39,7 +39,7 @@ func TestANodeWhoseSinkPointsElsewhereLeadsNothing(t *testing.T) {
 		if len(reasons) == 0 {
 			t.Fatal("the node says that it is ready")
 		}
-		return strings.Contains(strings.Join(reasons, "\n"), "is now file:"+after)
+		return strings.Contains(strings.Join(reasons, "\n"), " to file:"+after)
 	}, func() string { return fmt.Sprintf("%+v", n1.Ready()) })
 
 	await.That(t, "the node to be given a lead", func() bool {

@@ -39,7 +39,7 @@ func TestAStorePutBackFromACopyGetsWhatItLacks(t *testing.T) {
 	r := p.up()
 	p.take(r, b, 30, 10)
 	for _, sink := range []string{"files", "rows"} {
-		if said := r.logs.lines("level=WARN", "sink="+sink, "what it lacks is delivered again"); len(said) != 1 {
+		if said := r.logs.lines("level=WARN", "sink="+sink, "redelivering the missing batches"); len(said) != 1 {
 			t.Errorf("the log says of %s: %q", sink, said)
 		}
 	}
@@ -241,7 +241,7 @@ func TestADestinationIsMoved(t *testing.T) {
 	}
 	now := p.sinks
 	p.sinks = old
-	_ = p.mustFail("sink files: ", p.path("files"), "is a copy that was left behind", p.path("big/files"))
+	_ = p.mustFail("sink files: ", p.path("files"), "is an outdated copy that was left behind", p.path("big/files"))
 	p.wantValues("files", numbers(0, 10))
 	p.sinks = now // this is the remedy
 	p.run(b, 30, 10)
@@ -362,7 +362,7 @@ func TestAnotherDestinationTakesAnotherName(t *testing.T) {
 	p := newPlace(t, b, "clicks")
 	next := p.run(b, 0, 10)
 	p.sinks = strings.ReplaceAll(p.sinks, p.path("files"), p.path("new"))
-	_ = p.mustFail("Give the new destination a new sink name", "`forebay sinks remove files")
+	_ = p.mustFail("Use a new sink name for the new destination", "`forebay sinks remove files")
 	p.sinks = p.fileSink("new", `startFrom = "newest"`)
 	r := p.up()
 	p.take(r, b, 10, 10)

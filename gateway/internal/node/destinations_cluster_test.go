@@ -57,7 +57,7 @@ func TestASharedDestinationIsMovedNodeByNode(t *testing.T) {
 	c.places[0].sinks = strings.Replace(now, after, before, 1)
 	c.start(0)
 	await.That(t, "the node to say that it has a copy", func() bool {
-		return strings.Contains(strings.Join(c.nodes[0].Ready(), "\n"), "a copy that was left behind")
+		return strings.Contains(strings.Join(c.nodes[0].Ready(), "\n"), "an outdated copy that was left behind")
 	}, func() string { return fmt.Sprintf("%+v", c.nodes[0].Ready()) })
 	c.produce(50, 10)
 	c.awaitDelivered(60)
@@ -95,7 +95,7 @@ func TestADiskThatOneNodeHasNotMounted(t *testing.T) {
 	c.start(0)
 	await.That(t, "the node to be given a lead", func() bool {
 		_, _ = c.nodes[1].inCluster().TransferLead(t.Context(), 0, "n1")
-		return len(c.nodes[0].logs.lines("this node cannot lead the lane", "lane=0", "is its disk mounted?")) > 0
+		return len(c.nodes[0].logs.lines("this node cannot lead the lane", "lane=0", "Check that its disk is mounted")) > 0
 	}, func() string { return fmt.Sprintf("%+v", c.leaders()) })
 	c.produce(10, 10)
 	c.awaitDelivered(20)
@@ -141,7 +141,7 @@ func TestEachNodeHasItsOwnDestination(t *testing.T) {
 		c.awaitReady()
 	}
 	for i, n := range c.nodes {
-		if said := n.logs.lines("put back from a copy"); len(said) > 0 {
+		if said := n.logs.lines("restored from a copy"); len(said) > 0 {
 			t.Errorf("n%d says of a healthy directory: %q", i+1, said)
 		}
 		for _, l := range n.Status().Lanes {
@@ -184,7 +184,7 @@ func TestEachNodeHasItsOwnDestination(t *testing.T) {
 	}
 	c.start(0)
 	await.That(t, "n1 to get back what it had", func() bool { return len(n1.values("own")) >= had1 }, func() string { return fmt.Sprintf("%+v", len(n1.values("own"))) })
-	if said := c.nodes[0].logs.lines("put back from a copy", "lane=0"); len(said) != 1 {
+	if said := c.nodes[0].logs.lines("restored from a copy", "lane=0"); len(said) != 1 {
 		t.Errorf("n1 says %q", said)
 	}
 }

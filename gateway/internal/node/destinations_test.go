@@ -27,7 +27,7 @@ func TestAnExactlyOnceSinkKeepsItsDestination(t *testing.T) {
 	r.stop()
 	before, after := p.path("files"), p.path("elsewhere")
 	p.sinks = strings.ReplaceAll(p.sinks, before, after)
-	_ = p.mustFail("sink files", "file:"+before, "is now file:"+after, "a new sink name", "or set the old destination again")
+	_ = p.mustFail("sink files", "file:"+before, " to file:"+after, "a new sink name", "or configure the old destination again")
 	if _, err := os.Stat(after); !errors.Is(err, os.ErrNotExist) {
 		t.Error("the new destination was touched")
 	}
@@ -55,14 +55,14 @@ func TestADestinationOfAnotherStopsTheStart(t *testing.T) {
 		"another gateway": {func(p *place) error {
 			p.node = `gateway = "other"`
 			return os.RemoveAll(p.path("data"))
-		}, `it is of gateway "forebay", and this is gateway "other"`},
-		"another log": {func(p *place) error { return os.RemoveAll(p.path("data")) }, "is new, or not the one that has delivered to sink files"},
+		}, `it belongs to gateway "forebay", but this is gateway "other"`},
+		"another log": {func(p *place) error { return os.RemoveAll(p.path("data")) }, "is new, or is not the one that previously delivered to sink files"},
 		"another sink": {func(p *place) error {
 			others := strings.ReplaceAll(p.sinks, "sinks.files", "sinks.others")
 			p.sinks = others + p.fileSink("moved", "") + strings.ReplaceAll(p.sinks, p.path("files"), p.path("new"))
 			p.sinks = strings.Replace(p.sinks, "[sinks.files]", "[sinks.files]\ndelivery = \"at-least-once\"", 1)
 			return nil
-		}, `it is of sink "files", and this is sink "others"`},
+		}, `it belongs to sink "files", but this is sink "others"`},
 		"a log that is ahead": {func(p *place) error {
 			return os.WriteFile(p.path("files/cursor-0"), []byte("0-00000000000000000007\n"), 0o600)
 		}, sinks.ErrAhead.Error()},
@@ -85,7 +85,7 @@ func TestTwoDestinationsOfOthersAreBothSaid(t *testing.T) {
 	for _, name := range []string{"a", "b"} {
 		p.with(&fakeSink{name: name, open: func(context.Context, sinks.Identity) error { return sinks.Permanent(sinks.ErrForeign) }})
 	}
-	if err := p.mustFail(); err.Error() != "sink a: "+sinks.ErrForeign.Error()+". The same holds for sink b" {
+	if err := p.mustFail(); err.Error() != "sink a: "+sinks.ErrForeign.Error()+". The same problem affects sink b" {
 		t.Errorf("got %q", err)
 	}
 }
@@ -175,7 +175,7 @@ func TestASinkDroppedFromTheConfigurationHoldsTheLog(t *testing.T) {
 	r := p.up()
 	b.produce("clicks", 0, numbers(0, 10)...)
 	r.awaitDelivered("old", 10)
-	if err := r.RemoveSink(t.Context(), "old", batchID(2), false); !errors.Is(err, api.ErrConflict) || !strings.Contains(err.Error(), "take it out of the configuration") {
+	if err := r.RemoveSink(t.Context(), "old", batchID(2), false); !errors.Is(err, api.ErrConflict) || !strings.Contains(err.Error(), "delete it from the configuration file") {
 		t.Errorf("removing a configured sink: %v", err)
 	}
 	stands := r.awaitSink("old", "idle").Cursor
@@ -205,9 +205,9 @@ func TestASinkDroppedFromTheConfigurationHoldsTheLog(t *testing.T) {
 		want  error
 		words string
 	}{
-		{"none", at, api.ErrNotFound, `no sink "none"; the log knows: files, old`},
-		{"old", batchID(at.Seq + 1), api.ErrConflict, "stands at batch " + stands},
-		{"old", record.BatchID{Lane: 3, Seq: at.Seq}, api.ErrNotFound, "no lane 3"},
+		{"none", at, api.ErrNotFound, `unknown sink "none" (sinks recorded in the log: files, old)`},
+		{"old", batchID(at.Seq + 1), api.ErrConflict, "is at batch " + stands},
+		{"old", record.BatchID{Lane: 3, Seq: at.Seq}, api.ErrNotFound, "lane 3 does not exist"},
 	} {
 		if err := r.RemoveSink(t.Context(), c.name, c.from, false); !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.words) {
 			t.Errorf("removing %s from %s: %v, want %v and %q", c.name, c.from, err, c.want, c.words)
@@ -322,7 +322,7 @@ func TestAClusterGoesOnBesideADestinationOfAnother(t *testing.T) {
 	r = p.up()
 	b.produce("clicks", 0, numbers(10, 10)...)
 	r.awaitDelivered("files", 20)
-	if s := r.awaitSink("taken", "failed"); !strings.Contains(s.LastError, `it is of gateway "other"`) {
+	if s := r.awaitSink("taken", "failed"); !strings.Contains(s.LastError, `it belongs to gateway "other"`) {
 		t.Errorf("the sink shows as %+v", s)
 	}
 	r.stop()

@@ -37,7 +37,7 @@ func TestAnUnusedSinkTakesAnotherDestination(t *testing.T) {
 	r.awaitDelivered("files", 5)
 
 	p.save(p.path("second"), p.path("fourth"))
-	r.refusesReload("its destination was file:" + p.path("third"))
+	r.refusesReload("the destination changed from file:" + p.path("third"))
 	r.stop()
 	p.wantValues("third", numbers(0, 5))
 }
@@ -57,7 +57,7 @@ func TestWhatOlderVersionsStoredIsNotUnused(t *testing.T) {
 			}
 			r.stop()
 			p.sinks = strings.Replace(p.sinks, p.path("files"), p.path("second"), 1)
-			_ = p.mustFail("its destination was")
+			_ = p.mustFail("the destination changed from")
 		})
 	}
 }
@@ -82,7 +82,7 @@ func TestAnUnusedSinkIsCorrectedNodeByNode(t *testing.T) {
 		}
 		await.That(t, "one lane to wait for the others", func() bool {
 			_, _ = c.nodes[1].inCluster().TransferLead(t.Context(), 0, "n1")
-			return len(c.nodes[0].logs.lines("it waits until all lanes")) > 0
+			return len(c.nodes[0].logs.lines("waiting for all lanes")) > 0
 		}, c.nodes[0].logs.String)
 		if _, err := os.Stat(c.shared); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("the new destination was touched: %v", err)

@@ -83,10 +83,10 @@ func TestASinkIsNotRenamedBeforeItHasReachedItsStart(t *testing.T) {
 	r = p.start()
 	await.That(t, "the node to end or to lead", func() bool {
 		_, lead := r.view()
-		return lead != nil || len(r.logs.lines("forebay ends")) > 0
+		return lead != nil || len(r.logs.lines("forebay is exiting")) > 0
 	})
 	r.cancel()
-	if err := r.end(); err == nil || !strings.Contains(err.Error(), "can be renamed once it has been started under that name") {
+	if err := r.end(); err == nil || !strings.Contains(err.Error(), "cannot be renamed until it has started under that name") {
 		t.Errorf("the node ended with: %v", err)
 	}
 }
@@ -163,5 +163,5 @@ func TestARenamedSinkRemembersWhereItJoinedTheLog(t *testing.T) {
 
 	p.sinks = strings.ReplaceAll(p.sinks, "sinks.rows", "sinks.renamed")
 	r = p.up()
-	r.refusesRewind("renamed", api.RewindOrder{To: "0-1", DryRun: true}, "only Kafka can give them again")
+	r.refusesRewind("renamed", api.RewindOrder{To: "0-1", DryRun: true}, "earlier records were backfilled from Kafka")
 }

@@ -116,11 +116,11 @@ func TestABackfillWaitsAtExpiredOffsets(t *testing.T) {
 	r.passBy(b, 5, 5)
 	b.expire("clicks", 0, 8)
 	r.resumeRewound("files", "")
-	r.awaitStopped("files", "failed", "Kafka no longer has 3 offsets that the sink lacks: clicks/0 at 5 to 7")
+	r.awaitStopped("files", "failed", "Kafka no longer has 3 offsets that the sink has not received: clicks/0 at offsets 5 to 7")
 	p.wantValues("files", numbers(0, 5))
 	r.acceptsMissing("files")
 	r.awaitJoined("files", 10)
-	r.wantLeftOut("files", "expired clicks/0 at 5 to 7")
+	r.wantLeftOut("files", "expired clicks/0 at offsets 5 to 7")
 	p.wantValues("files", slices.Concat(numbers(0, 5), numbers(8, 2)))
 }
 
@@ -136,7 +136,7 @@ func TestABackfillWaitsAtATopicThatWasMadeAnew(t *testing.T) {
 	b.produce("clicks", 0, numbers(5, 8)...)
 	r.awaitNext("clicks", 0, 8)
 	r.resumeRewound("files", "")
-	r.awaitStopped("files", "failed", "a topic was made anew")
+	r.awaitStopped("files", "failed", "a topic was recreated")
 	r.acceptsMissing("files")
 	r.awaitJoined("files", 8)
 	p.wantValues("files", numbers(0, 13))
@@ -204,16 +204,16 @@ func TestADetachmentNamesWhatKafkaCannotBring(t *testing.T) {
 	if _, err := b.admin.AlterTopicConfigs(t.Context(), compact, "clicks"); err != nil {
 		t.Fatal(err)
 	}
-	for _, words := range []string{"no longer has 1 offsets", "2 posted records", "gets posts", "clicks is compacted"} {
+	for _, words := range []string{"no longer has 1 offsets", "2 records that arrived over HTTP", "receives records that arrive over HTTP", "clicks is compacted"} {
 		r.detaches("files", api.DetachOrder{}, words)
 	}
-	r.detaches("dead", api.DetachOrder{AcceptMissing: true}, "sends its dead letters there")
+	r.detaches("dead", api.DetachOrder{AcceptMissing: true}, "receives the dead letters of sink")
 	r.detaches("files", api.DetachOrder{AcceptMissing: true}, "")
 
 	p.save("[sinks.files]\n", "[sinks.files]\ntopics = [\"clicks\"]\n")
-	r.refusesReload("its backfill began with all topics")
+	r.refusesReload("a backfill, which started with all topics")
 	p.save("[sinks.files", "[sinks.other")
-	r.refusesReload("can be renamed once its backfill has ended")
+	r.refusesReload("cannot be renamed until its backfill has finished")
 	p.save()
 
 	r.post("orders", 1)
@@ -223,7 +223,7 @@ func TestADetachmentNamesWhatKafkaCannotBring(t *testing.T) {
 	r.awaitStopped("files", "failed", "Kafka no longer has 1 offsets")
 	r.acceptsMissing("files")
 	r.awaitJoined("files", 4)
-	r.wantLeftOut("files", "expired clicks/0 at 0 to 0", "posted web:orders/0 at 0 to 2")
+	r.wantLeftOut("files", "expired clicks/0 at offsets 0 to 0", "posted web:orders/0 at offsets 0 to 2")
 }
 
 func TestParkedRecordsWaitForTheEndOfABackfill(t *testing.T) {

@@ -37,7 +37,7 @@ func TestAnyNodeDiscardsAllParkedRecords(t *testing.T) {
 		return count
 	}
 	awaitParked(3 * each)
-	discardAll("typo", `there is no sink "typo"`)
+	discardAll("typo", `unknown sink "typo"`)
 	if first, second := discardAll("a", ""), discardAll("a", ""); first != each || second != 0 {
 		t.Errorf("%d records were discarded, and then %d", first, second)
 	}

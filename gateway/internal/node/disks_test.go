@@ -42,7 +42,7 @@ func TestTwoFullDisksOfThreeHoldTheIntake(t *testing.T) {
 	full[2].Store(true)
 	await.That(t, "the intake of all lanes to be held", all(replicate.HeldOthers+": n2, n3"), func() string { return fmt.Sprintf("%+v", held()) })
 	c.produce(20, 20)
-	if said := c.nodes[0].logs.lines("intake held"); !strings.Contains(strings.Join(said, ""), "n2, n3") {
+	if said := c.nodes[0].logs.lines("ingestion paused for lack of space"); !strings.Contains(strings.Join(said, ""), "n2, n3") {
 		t.Errorf("the log does not name the nodes: %q", said)
 	}
 	full[2].Store(false)

@@ -52,7 +52,7 @@ func TestALogThatLostWhatItsSnapshotHeld(t *testing.T) {
 		damage func() error
 		words  string
 	}{
-		"the log's directory is emptied": {func() error { return remove(ofTheLog...) }, "no log at all"},
+		"the log's directory is emptied": {func() error { return remove(ofTheLog...) }, "found no log"},
 		"an older copy of the log is put back": {func() error {
 			errs := []error{remove(ofTheLog...)}
 			errs = append(errs, os.CopyFS(lane+"/log", os.DirFS(older+"/log")))
@@ -61,10 +61,10 @@ func TestALogThatLostWhatItsSnapshotHeld(t *testing.T) {
 				errs = append(errs, err, os.WriteFile(lane+"/"+part, text, 0o600))
 			}
 			return errors.Join(errs...)
-		}, "a log that ends with entry"},
+		}, "a log that ends at entry"},
 		"the segments are gone":                {func() error { return remove("log") }, "log"},
-		"everything but the snapshots is gone": {func() error { return remove(append(ofTheLog, "stable.db", "lock")...) }, "no log at all"},
-		"everything but raft's memory is gone": {func() error { return remove(append(ofTheLog, "snapshots")...) }, "the log of this directory is lost"},
+		"everything but the snapshots is gone": {func() error { return remove(append(ofTheLog, "stable.db", "lock")...) }, "found no log"},
+		"everything but raft's memory is gone": {func() error { return remove(append(ofTheLog, "snapshots")...) }, "the log in this directory has been lost"},
 		"the snapshots are gone":               {func() error { return remove("snapshots") }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -28,7 +28,7 @@ func (p *place) startChanged(change func(*config.File)) *running {
 	return r
 }
 
-const inherited = "begins at offsets that an earlier gateway or consumer committed"
+const inherited = "starts at offsets that a previous gateway or consumer committed"
 
 func TestANewDataDirectorySaysWhereItBegins(t *testing.T) {
 	t.Parallel()
@@ -75,7 +75,7 @@ func TestASecondGatewayIsNotReadyUntilItHasAGroupOfItsOwn(t *testing.T) {
 	p := newPlace(t, b, "clicks")
 	second := p.start()
 	await.That(t, "the second to say whose the group is", func() bool {
-		return strings.Contains(strings.Join(second.Ready(), "\n"), `belongs to another gateway, "forebay"`)
+		return strings.Contains(strings.Join(second.Ready(), "\n"), `is in use by another gateway named "forebay"`)
 	}, func() string { return fmt.Sprintf("%+v", second.Ready()) })
 	second.stop()
 
@@ -83,7 +83,7 @@ func TestASecondGatewayIsNotReadyUntilItHasAGroupOfItsOwn(t *testing.T) {
 	own.awaitLead()
 	await.That(t, "the second to be ready", func() bool { return len(own.Ready()) == 0 }, func() string { return fmt.Sprintf("%+v", own.Ready()) })
 	await.That(t, "the first one's readiness", func() bool { return len(first.Ready()) == 0 })
-	if len(second.logs.lines("joined the group")) > 0 {
+	if len(second.logs.lines("joined the consumer group")) > 0 {
 		return // the first node stalled for seconds, so it seemed to have stopped
 	}
 	own.awaitDelivered("files", 10) // the first one's offsets were not taken over

@@ -56,7 +56,7 @@ func TestAHandOverThatNeverEnds(t *testing.T) {
 	c.produce(100, 100)
 	reopened := func() (times int) {
 		for _, n := range c.nodes {
-			times += len(n.logs.lines("the lane is opened again", "hand-over"))
+			times += len(n.logs.lines("reopening the lane", "leadership transfer"))
 		}
 		return times
 	}

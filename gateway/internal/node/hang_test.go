@@ -41,7 +41,7 @@ func TestAHungDiskEndsTheNode(t *testing.T) {
 	layer.onSync(func() error { select {} })
 	b.produce("clicks", 0, "one")
 	err := r.end()
-	if err == nil || !strings.Contains(err.Error(), "has not answered within wal.stallTimeout (1s)") || !strings.Contains(err.Error(), p.path("data")) {
+	if err == nil || !strings.Contains(err.Error(), "did not respond within wal.stallTimeout (1s)") || !strings.Contains(err.Error(), p.path("data")) {
 		t.Errorf("the node ended with: %v", err)
 	}
 	if connected == 0 || r.connections.open() > 0 {
@@ -125,7 +125,7 @@ func TestAStartOnAHungDisk(t *testing.T) {
 		time.AfterFunc(time.Hour, cancel)
 		began := time.Now()
 		err := told.unlessHung(ctx, hangs)
-		if took := time.Since(began) - time.Hour; err == nil || !strings.Contains(err.Error(), "does not return") || took < time.Minute || took > 2*time.Minute {
+		if took := time.Since(began) - time.Hour; err == nil || !strings.Contains(err.Error(), "the node is unresponsive") || took < time.Minute || took > 2*time.Minute {
 			t.Errorf("after %s: %v", took, err)
 		}
 	})
@@ -156,7 +156,7 @@ func TestAStartThatHangsAtTheDisk(t *testing.T) {
 	}
 	starts := map[string]*running{}
 	for name, says := range map[string]string{
-		"node.json": "taking the data directory", "lanes/0/segments": "opening the log", "lanes/0/mark": "opening the log",
+		"node.json": "opening the data directory", "lanes/0/segments": "opening the log", "lanes/0/mark": "opening the log",
 	} {
 		p := newPlace(t, nil, "clicks")
 		r := p.start()
@@ -171,11 +171,11 @@ func TestAStartThatHangsAtTheDisk(t *testing.T) {
 		if err := syscall.Mkfifo(path, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		starts[says+" in "+p.path("data")+" gets no further"] = p.start()
+		starts["no progress while "+says+" in "+p.path("data")] = p.start()
 	}
 	for says, r := range starts {
 		err := r.end()
-		if err == nil || !strings.Contains(err.Error(), "has not answered within wal.stallTimeout (1s)") || !strings.Contains(err.Error(), says) {
+		if err == nil || !strings.Contains(err.Error(), "did not respond within wal.stallTimeout (1s)") || !strings.Contains(err.Error(), says) {
 			t.Errorf("ended with %v, want %q", err, says)
 		}
 	}

@@ -111,7 +111,10 @@ func TestBadRequestsGetNoServerErrorAndLeaveNothing(t *testing.T) {
 			}
 			said, err := io.ReadAll(answer.Body)
 			_ = answer.Body.Close()
-			if err != nil || answer.StatusCode >= 500 {
+			// A transfer without a target is a valid request, but this cluster has no other node.
+			noSuccessor := target == "/api/v1/cluster/transfer?" && answer.StatusCode == http.StatusServiceUnavailable &&
+				strings.Contains(string(said), "no other node can currently lead lane 0")
+			if err != nil || (answer.StatusCode >= 500 && !noSuccessor) {
 				t.Errorf("%s %s %s: %d %s, %v", method, target, body, answer.StatusCode, said, err)
 			}
 		}

@@ -24,7 +24,7 @@ func TestASinkInsideTheDataDirectory(t *testing.T) {
 		} {
 			text := "[node]\ndataDir = \"data\"\n[receiver.kafka]\nbrokers = [\"h:1\"]\ntopics = [\"t\"]\n" + sink
 			_, err := Parse("forebay.toml", []byte(text))
-			if refused := err != nil && strings.Contains(err.Error(), "in node.dataDir"); refused != c.refused || (err != nil && !c.refused) {
+			if refused := err != nil && strings.Contains(err.Error(), "inside node.dataDir"); refused != c.refused || (err != nil && !c.refused) {
 				t.Errorf("%s: %v\n%s", name, err, sink)
 			}
 		}

@@ -138,7 +138,7 @@ func TestALaterReceiverHasItsOwnFormation(t *testing.T) {
 		kafkaReceiver("down", []string{"127.0.0.1:1"}, "")
 	r = p.start()
 	r.awaitNext("us:orders", 0, 1)
-	r.awaitFinding("down", "no broker")
+	r.awaitFinding("down", "cannot reach any Kafka broker")
 	us.produce("orders", 0, "u1")
 	home.produce("orders", 0, "h1")
 	p.awaitValues("files", "h0", "h1", "e2", "u1")
@@ -185,7 +185,7 @@ func TestARenamedReceiverIsRefused(t *testing.T) {
 	renamed := files + kafkaReceiver("eu", p.brokers, `group = "other"`)
 	p.sinks = renamed
 	r = p.startWithout()
-	r.awaitFinding("eu", `with the receiver "default"`, "[receivers.default.kafka]", "accept-cluster kfake")
+	r.awaitFinding("eu", `consumed by receiver "default"`, "[receivers.default.kafka]", "accept-cluster kfake")
 	r.stop()
 	p.wantValues("files", []string{"0"})
 
@@ -264,7 +264,7 @@ func TestAnotherClusterIsAcceptedForOneReceiver(t *testing.T) {
 	r.stop()
 	p.sinks = files + eu(second)
 	r = p.start()
-	r.awaitFinding("eu", "Set receivers.eu.kafka.brokers")
+	r.awaitFinding("eu", "Point receivers.eu.kafka.brokers")
 	if err := r.AcceptCluster(t.Context(), "kfake"); err != nil {
 		t.Fatal(err)
 	}

@@ -121,7 +121,7 @@ func TestAStopBreaksOffASinkThatDoesNotAnswer(t *testing.T) {
 	b.produce("clicks", 0, "one")
 	<-entered
 	r.stop()
-	if said := r.logs.lines("WARN", "stays in the log", "slow"); len(said) != 1 {
+	if said := r.logs.lines("WARN", "remain in the log", "slow"); len(said) != 1 {
 		t.Errorf("the log says %q of the batch that was broken off", said)
 	}
 	if committed := b.committed("clicks", 0); committed != 1 {
@@ -149,8 +149,8 @@ func TestAStopEndsAlthoughASinkHangs(t *testing.T) {
 	<-entered
 	r.cancel()
 	err := r.end()
-	if err == nil || !strings.Contains(err.Error(), "no answer from sink slow") || !strings.Contains(err.Error(), "node.stopTimeout (300ms)") ||
-		!strings.Contains(err.Error(), "stays in the log") {
+	if err == nil || !strings.Contains(err.Error(), "no response from sink slow") || !strings.Contains(err.Error(), "node.stopTimeout (300ms)") ||
+		!strings.Contains(err.Error(), "remain in the log") {
 		t.Errorf("the stop ended with %v", err)
 	}
 	if _, err := datadir.Open(t.Context(), p.path("data"), "n1", "forebay", datadir.Wait{}); !errors.Is(err, datadir.ErrInUse) {
@@ -171,7 +171,7 @@ func TestAStopWhileDestinationsAreLookedAt(t *testing.T) {
 	}})
 	r := p.start()
 	<-looking
-	if got := r.Ready(); len(got) != 1 || got[0] != "the destinations of the sinks are being looked at" {
+	if got := r.Ready(); len(got) != 1 || got[0] != "the node is checking the destinations of its sinks" {
 		t.Errorf("reasons against being ready: %q", got)
 	}
 	r.stop()
@@ -189,7 +189,7 @@ func TestAStopWhileTheDirectoryIsInUse(t *testing.T) {
 	defer holder.Close()
 	r := p.start()
 	await.That(t, "the wait to be said", func() bool {
-		return len(r.logs.lines("waiting: another process has the data directory", p.path("data"), fmt.Sprint("pid ", os.Getpid()), "at_most=1h")) == 1
+		return len(r.logs.lines("the data directory is in use by another process; waiting", p.path("data"), fmt.Sprint("pid ", os.Getpid()), "at_most=1h")) == 1
 	})
 	if got := r.Ready(); len(got) != 1 || !strings.Contains(got[0], "waiting for") {
 		t.Errorf("reasons against being ready: %q", got)
@@ -211,10 +211,10 @@ func TestAFailedSyncEndsTheNodeWithTheReason(t *testing.T) {
 	layer.onSync(func() error { return errDisk })
 	b.produce("clicks", 0, numbers(10, 10)...)
 	err := r.end()
-	if !errors.Is(err, errDisk) || !strings.Contains(err.Error(), "start the node again") || !strings.Contains(err.Error(), p.path("data")) {
+	if !errors.Is(err, errDisk) || !strings.Contains(err.Error(), "restart the node") || !strings.Contains(err.Error(), p.path("data")) {
 		t.Errorf("the node ended with: %v", err)
 	}
-	if said := r.logs.lines(errDisk.Error(), "ERROR"); len(said) != 1 || !strings.Contains(said[0], "forebay ends") {
+	if said := r.logs.lines(errDisk.Error(), "ERROR"); len(said) != 1 || !strings.Contains(said[0], "forebay is exiting") {
 		t.Errorf("the reason must be said once, at the end:\n%s", strings.Join(said, ""))
 	}
 	if committed := b.committed("clicks", 0); committed > 10 {
@@ -260,7 +260,7 @@ func TestAPartThatEndsByItself(t *testing.T) {
 		want     string
 	}{
 		{"with an error", other, false, 0, "receiving: other"},
-		{"with none", nil, false, 0, "receiving ended although nobody told it to: please report this"},
+		{"with none", nil, false, 0, "receiving stopped unexpectedly; please report this as a bug"},
 		{"with its term", other, true, 0, ""},
 		{"a moment before its term", record.ErrLeadLost, false, time.Second, ""},
 		{"as if the term were over, and it is not", record.ErrLeadLost, false, 0, "receiving: " + record.ErrLeadLost.Error()},

@@ -162,7 +162,7 @@ func TestASinkDoesNotLoseItsTopicsByBecomingATarget(t *testing.T) {
 	p := newPlace(t, b, "clicks")
 	p.run(b, 0, 1)
 	p.sinks += p.pickyRows(`refused = "sink:files"`)
-	_ = p.mustFail("sink files: it has had all topics so far", "List its topics")
+	_ = p.mustFail("sink files: the sink has received all topics so far", "List the sink's topics")
 
 	p.sinks = p.fileSink("files", `topics = ["clicks"]`) + p.pickyRows(`refused = "sink:files"`)
 	r := p.up()
@@ -176,10 +176,10 @@ func TestASinkDoesNotLoseItsTopicsByBecomingATarget(t *testing.T) {
 
 func TestTargetsThatTheConfigurationRefuses(t *testing.T) {
 	for policies, want := range map[[3]string]string{
-		{"sink:d", "park", "park"}:     `sinks.a.refused: there is no sink "d" to send refused records to; the sinks are a, b, c`,
-		{"sink:", "park", "park"}:      `there is no sink ""`,
+		{"sink:d", "park", "park"}:     `sinks.a.refused: cannot send refused records to unknown sink "d"; the configured sinks are a, b, c`,
+		{"sink:", "park", "park"}:      `unknown sink ""`,
 		{"sink:a", "park", "park"}:     "sinks.a.refused: a sink cannot send refused records to itself",
-		{"sink:b", "sink:c", "sink:b"}: "sinks.b.refused: refused records would go round for ever (b to c to b)",
+		{"sink:b", "sink:c", "sink:b"}: "sinks.b.refused: refused records would be forwarded in an endless loop (b to c to b)",
 		{"sink:b", "sink:c", "drop"}:   "",
 	} {
 		text := strings.Replace(beforeSinks, "cluster.", "# cluster.", 1)

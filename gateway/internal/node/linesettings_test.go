@@ -65,7 +65,7 @@ func TestLineSettingsReachTheSinks(t *testing.T) {
 
 func TestWrongLineSettingsAreNamedWithTheirLine(t *testing.T) {
 	_, err := Parse("forebay.toml", []byte(lineSettingsHead+"[sinks.f.file]\ndir = '/out'\nkeyEncoding = 'text'\n[sinks.o.stdout]\nnewlines = 'refuse'\n"))
-	for _, want := range []string{":8", `sinks.f.file.keyEncoding: is "text"`, ":10", "sinks.o.stdout.newlines: has no effect"} {
+	for _, want := range []string{":8", `sinks.f.file.keyEncoding: must be "base64", "utf8" or "json", not "text"`, ":10", "sinks.o.stdout.newlines: has no effect"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q in it", err, want)
 		}

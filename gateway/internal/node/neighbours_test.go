@@ -34,7 +34,7 @@ func TestSinksWithDifferentTopicsShareAPattern(t *testing.T) {
 	r.awaitDelivered("b", 2)
 
 	set(sink("a", "rows", "clicks") + sink("b", "orders", "rows"))
-	r.refusesReload("the same place as sinks.a")
+	r.refusesReload("the same destination as sinks.a")
 	set(sink("a", "clicks") + sink("b", "orders") + sink("c", "rows"))
 	r.refusesReload(`topic "rows" that sink a writes`)
 	set(sink("c", "clicks") + sink("b", "orders") + sink("d", "rows"))
@@ -91,7 +91,7 @@ func TestNoTopicMovesWhileTheDatabaseIsAway(t *testing.T) {
 	r.awaitLead()
 	b.produce("rows", 0, "2")
 	r.awaitNext("rows", 0, 2)
-	refuses(moved, "does not answer")
-	refuses(sink("b", "orders", "rows", "clicks"), "does not answer")
-	refuses(sink("c", "rows", "clicks")+sink("b", "orders"), "does not answer")
+	refuses(moved, "could not be queried")
+	refuses(sink("b", "orders", "rows", "clicks"), "could not be queried")
+	refuses(sink("c", "rows", "clicks")+sink("b", "orders"), "could not be queried")
 }

@@ -33,13 +33,13 @@ func TestOneLineAtTheStartAndOneAtTheEnd(t *testing.T) {
 	b.produce("clicks", 0, numbers(0, 10)...)
 	r.awaitDelivered("files", 10)
 	r.stop()
-	start := r.logs.lines("forebay starts")
-	if len(start) != 1 || len(r.logs.lines("forebay starts", "version="+release.Version, "gateway=forebay", "node=n1",
+	start := r.logs.lines("forebay is starting")
+	if len(start) != 1 || len(r.logs.lines("forebay is starting", "version="+release.Version, "gateway=forebay", "node=n1",
 		"data_dir="+p.path("data"), "config="+p.path("forebay.toml"), `sinks="files (file)"`)) != 1 {
 		t.Errorf("the first line is %q", start)
 	}
-	end := r.logs.lines("forebay ends")
-	if len(end) != 1 || len(r.logs.lines("forebay ends", `reason="told to stop"`, "ran=")) != 1 {
+	end := r.logs.lines("forebay is exiting")
+	if len(end) != 1 || len(r.logs.lines("forebay is exiting", `reason="stop requested"`, "ran=")) != 1 {
 		t.Errorf("the last line is %q", end)
 	}
 	if text := strings.TrimSpace(r.logs.String()); !strings.HasSuffix(text, strings.TrimSpace(end[0])) {
@@ -65,7 +65,7 @@ func TestAnAddressInUse(t *testing.T) {
 	if !errors.Is(err, datadir.ErrInUse) || !strings.Contains(err.Error(), l.Addr().String()) || strings.Contains(err.Error(), "data directory") {
 		t.Errorf("got %v, want ErrInUse with the address alone", err)
 	}
-	if got := said.lines("level=WARN", "waiting: another process has the address", l.Addr().String(), "at_most=150ms"); len(got) != 1 {
+	if got := said.lines("level=WARN", "address is in use by another process; waiting", l.Addr().String(), "at_most=150ms"); len(got) != 1 {
 		t.Errorf("the wait is said %d times in %s", len(got), &said)
 	}
 	holder, err := datadir.Open(t.Context(), p.path("data"), "n1", "forebay", datadir.Wait{})
@@ -73,7 +73,7 @@ func TestAnAddressInUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer holder.Close()
-	if err := n.run(t.Context()); !errors.Is(err, datadir.ErrInUse) || !strings.Contains(err.Error(), p.path("data")+" is in use, too") {
+	if err := n.run(t.Context()); !errors.Is(err, datadir.ErrInUse) || !strings.Contains(err.Error(), p.path("data")+" is also in use") {
 		t.Errorf("got %v, want ErrInUse with the data directory", err)
 	}
 }

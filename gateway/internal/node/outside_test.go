@@ -126,7 +126,7 @@ func (r *running) awaitRefused(outside *running, words string) {
 		}, func() string { return fmt.Sprintf("%+v", err) })
 	}
 	await.That(r.t, "a member to say "+words, func() bool {
-		return len(r.logs.lines("peer refused", "reason=former", words)) > 0 && n.says(r.t.Context(), words)
+		return len(r.logs.lines("peer connection rejected", "reason=former", words)) > 0 && n.says(r.t.Context(), words)
 	}, n.account)
 }
 
@@ -149,14 +149,14 @@ func TestAReplacedNodeComesBack(t *testing.T) {
 	n1.awaitRecorded()
 	fourth, address := c.another("n4")
 	n4 := fourth.start()
-	n4.awaitSays("waits until it is taken in", "`forebay operator add n4 "+address+"`")
+	n4.awaitSays("is waiting to be added", "`forebay operator add n4 "+address+"`")
 	c.nodes[2].stop()
 	n1.change(func(n clusterNode) (api.Change, error) { return n.ReplaceMember(t.Context(), "n3", "n4", address) })
 	n1.awaitMembers("n1", "n2", "n4")
 	c.nodes[2] = n4
 
 	n3, idle := c.comeBack(c.places[2])
-	n3.awaitSays("this node was replaced by n4", "stop it")
+	n3.awaitSays("this node was replaced by n4", "stop the node")
 	n1.awaitRefused(n3, "n3 was replaced by n4")
 	c.produce(0, 20)
 	c.awaitDelivered(20)
@@ -166,7 +166,7 @@ func TestAReplacedNodeComesBack(t *testing.T) {
 
 	// No other node's file names n4. Once n4 is removed, they refuse all its requests.
 	n1.remove("n4")
-	n4.awaitSays("was removed from the cluster", "stop it")
+	n4.awaitSays("was removed from the cluster", "stop the node")
 	// While only one of them refuses it, n4 may take the members of a lane from its own old copy.
 	await.That(t, "`operator remove n4 --wait` to return on n4", func() bool {
 		now, err := n4.inCluster().Cluster(t.Context())
@@ -200,7 +200,7 @@ func TestANodeThatWasRemovedWhileItWasDown(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.start(2)
-	c.nodes[2].awaitSays("this node waits to be added", "`forebay operator add n3 "+address+"`")
+	c.nodes[2].awaitSays("this node is waiting to be added", "`forebay operator add n3 "+address+"`")
 	n1.change(func(n clusterNode) (api.Change, error) { return n.AddMember(t.Context(), "n3", address) })
 	n1.awaitMembers("n1", "n2", "n3")
 	c.awaitReady()
@@ -230,8 +230,8 @@ func TestAnOldDataDirectoryComesBack(t *testing.T) {
 
 	// The old directory starts on another machine, while its successor runs.
 	n3, idle := c.comeBack(old)
-	n3.awaitSays("this node runs on a data directory that was replaced", old.path("data"))
-	n1.awaitRefused(n3, "n3 runs on a data directory that was replaced")
+	n3.awaitSays("this node is idle because its data directory was superseded", old.path("data"))
+	n1.awaitRefused(n3, "n3 is idle because its data directory was superseded")
 	c.produce(0, 20)
 	c.awaitDelivered(20)
 	c.awaitReady()
@@ -245,13 +245,13 @@ func TestAnOldDataDirectoryComesBack(t *testing.T) {
 	c.nodes[2].stop()
 	old.node, old.sinks = p.node, p.sinks
 	n3, idle = c.comeBack(old)
-	n3.awaitSays("this node runs on a data directory that was replaced")
+	n3.awaitSays("this node is idle because its data directory was superseded")
 	member := func() api.Member {
 		now, _ := n1.inCluster().Cluster(t.Context())
 		m, _ := now.Member("n3")
 		return m
 	}
-	await.That(t, "n1 to say who answers", func() bool { return strings.Contains(member().Problem, "was replaced") }, func() string { return fmt.Sprintf("%+v", member()) })
+	await.That(t, "n1 to say who answers", func() bool { return strings.Contains(member().Problem, "was superseded") }, func() string { return fmt.Sprintf("%+v", member()) })
 	c.produce(20, 20)
 	c.awaitDelivered(40)
 	idle()

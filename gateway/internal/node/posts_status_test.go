@@ -36,7 +36,7 @@ func TestAClusterWithoutAVersionIsNotReadyForPosts(t *testing.T) {
 	await.That(t, "the version to be the reason", func() bool {
 		for _, n := range c.nodes {
 			if _, lead := n.view(); lead != nil && lead.Term.Set(t.Context(), state.VersionKey, state.First.String()) == nil {
-				return strings.Contains(postPorts{n.Node}.notReady(), "has not recorded")
+				return strings.Contains(postPorts{n.Node}.notReady(), "has not yet confirmed")
 			}
 		}
 		return false

@@ -35,7 +35,7 @@ func TestAKafkaReceiverCannotTakeTheNameOfAnHTTPReceiver(t *testing.T) {
 
 	p.sinks = files + kafkaReceiver("web", b.k.ListenAddrs(), "")
 	r = p.startWithout()
-	r.awaitFinding("web", "HTTP receiver", "another name")
+	r.awaitFinding("web", "HTTP receiver", "rename this receiver")
 	r.stop()
 
 	p.sinks = files + kafkaReceiver("shop", b.k.ListenAddrs(), `startFrom = "earliest"`)

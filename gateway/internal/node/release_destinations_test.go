@@ -58,7 +58,7 @@ func TestTheDestinationsOfTheLastRelease(t *testing.T) {
 		}
 		r.stop()
 		check(append(had, numbers(30, 10)...))
-		if said := r.logs.lines("put back from a copy"); len(said) != round {
+		if said := r.logs.lines("restored from a copy"); len(said) != round {
 			t.Errorf("round %d: the log says %q", round, said)
 		}
 		if round == 0 {

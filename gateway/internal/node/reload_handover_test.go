@@ -62,7 +62,7 @@ func TestASinkThatIsAddedDuringAHandOverFailsAlone(t *testing.T) {
 		b.produce("clicks", 0, numbers(i, 1)...)
 		r.awaitDelivered("files", int64(i+1))
 		r.awaitSink("ahead", "failed")
-		r.awaitProblem("intake", "narrowed", "sink ahead")
+		r.awaitProblem("intake", "ingestion is limited", "sink ahead")
 		if got := r.topicsRead(); !slices.Equal(got, []string{"clicks"}) {
 			t.Errorf("the topics %q are read", got)
 		}

@@ -81,7 +81,7 @@ func TestTheCommonTopicsAreReadWhileTheSinksChange(t *testing.T) {
 			await.That(t, "the intake to be narrowed", func() bool { _, now := r.view(); return now != before })
 			b.produce("kept", 0, "second")
 			r.awaitDelivered("files", 2)
-			r.awaitProblem("intake", "narrowed", "slow")
+			r.awaitProblem("intake", "ingestion is limited", "slow")
 			if got := r.topicsRead(); !slices.Equal(got, []string{"kept"}) {
 				t.Errorf("the topics %q are read", got)
 			}
@@ -115,7 +115,7 @@ func TestAnIntakeThatWaitsForASinkSaysWhy(t *testing.T) {
 	if _, err := r.tryReload(); err != nil {
 		t.Fatal(err)
 	}
-	r.awaitProblem("intake", "narrowed", "sink ahead", sinks.ErrAhead.Error())
+	r.awaitProblem("intake", "ingestion is limited", "sink ahead", sinks.ErrAhead.Error())
 	r.awaitProblem("sinkFailed", sinks.ErrAhead.Error())
 
 	p.save()

@@ -159,12 +159,12 @@ func TestARefusedReloadChangesNothing(t *testing.T) {
 	}
 	files := p.sinks
 	for _, c := range []struct{ old, new, words string }{
-		{"[wal]", "memory = \"1GiB\"\n[wal]", "node.memory cannot change while the node runs: the buffers"},
+		{"[wal]", "memory = \"1GiB\"\n[wal]", "node.memory cannot be changed while the node is running: buffers"},
 		{"[wal]", "[wal]\nmaxByte = 1", `forebay.toml:6`},
 		{"[sinks.files]", "[sinks.files]\nmapping.when = 'nonsense('", "sinks.files.mapping"},
-		{p.path("files"), p.path("elsewhere"), "which is not the same one"},
+		{p.path("files"), p.path("elsewhere"), "which is not the same destination"},
 		{"[sinks.files]", "[sinks.files]\ntopics = [\"clacks\"]", `"clacks"`},
-		{files, files + p.fileSink("taken", ""), `it is of gateway "other"`},
+		{files, files + p.fileSink("taken", ""), `it is owned by gateway "other"`},
 		{files, files + "[sinks.ahead.stdout]\n", sinks.ErrAhead.Error()},
 	} {
 		p.save(c.old, c.new, blockInterval, blockInterval+"\nmaxRate = 1")
@@ -299,7 +299,7 @@ func TestAReloadWaitsForTheAttemptAndAStopEndsIt(t *testing.T) {
 	b.produce("clicks", 0, "second")
 	r.awaitDelivered("files", 2)
 	hangUp()
-	if result := <-answered; len(result.NotInForce) != 1 || !strings.Contains(result.NotInForce[0], "sink slow changes once") {
+	if result := <-answered; len(result.NotInForce) != 1 || !strings.Contains(result.NotInForce[0], "sink slow will apply the change once") {
 		t.Errorf("the answer is %+v", result)
 	}
 	r.cancel()
@@ -380,7 +380,7 @@ func TestAClusterAgreesOnAReload(t *testing.T) {
 	c.start(2)
 	await.That(t, "n3 to say why it leads nothing", func() bool {
 		said := strings.Join(c.nodes[2].Ready(), "\n")
-		return strings.Contains(said, "missed the reload of revision 1") && strings.Contains(said, c.places[2].path("forebay.toml"))
+		return strings.Contains(said, "missed the configuration reload of revision 1") && strings.Contains(said, c.places[2].path("forebay.toml"))
 	}, func() string { return fmt.Sprintf("%+v", c.nodes[2].Ready()) })
 	c.produce(0, 10)
 	c.awaitDelivered(10)
@@ -443,6 +443,6 @@ func TestAReloadWaitsForTheUpgradeOfAllNodes(t *testing.T) {
 	c.start(0, 1)
 	await.That(t, "the reload to be refused for the version", func() bool {
 		_, err = c.nodes[0].Reload(t.Context(), "ada", false)
-		return err != nil && strings.Contains(err.Error(), "needs version 0.3 on every node, and the cluster has recorded 0.2")
+		return err != nil && strings.Contains(err.Error(), "requires version 0.3 on every node, but the recorded cluster version is 0.2")
 	}, func() string { return fmt.Sprintf("%+v", err) })
 }

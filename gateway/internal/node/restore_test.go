@@ -25,10 +25,10 @@ func TestANodeOfAClusterLosesItsIdentity(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		_ = c.places[2].mustFail("holds a log but no node.json", "`forebay wal repair -c ")
+		_ = c.places[2].mustFail("contains a log but no node.json", "`forebay wal repair -c ")
 		said := repairLane0(t, data, waltool.ExpectedOwner{Node: "n3", Gateway: "forebay", Member: true})
 		copied := len(names) == 1
-		if strings.Contains(said, "made anew, by its copy") != copied || (c.places[2].incarnation() == before) != copied || strings.Contains(said, "by the log: n1, n2 vote on it") == copied {
+		if strings.Contains(said, "recreated node.json from its backup copy") != copied || (c.places[2].incarnation() == before) != copied || strings.Contains(said, "from the log. The other voters (n1, n2)") == copied {
 			t.Errorf("without %q: %q, incarnation %s, was %s", names, said, c.places[2].incarnation(), before)
 		}
 		c.start(2)

@@ -54,7 +54,7 @@ func TestAResumeWarnsIfTheKeysCannotBeChecked(t *testing.T) {
 			report, err = sink.Release(t.Context(), api.SinkResumption{})
 			return err
 		}, "")
-		if !strings.Contains(strings.Join(report.Warnings, " "), "were not checked") {
+		if !strings.Contains(strings.Join(report.Warnings, " "), "could not be checked") {
 			t.Errorf("the warnings are %q", report.Warnings)
 		}
 	}
@@ -87,7 +87,7 @@ func TestARepeatedRepairReportsWhatTheDatabaseHasRefused(t *testing.T) {
 	p.save("offset < 1", "offset < 3")
 	r.untilLed(interrupt, "cut off")
 	for range 2 { // before the sink's last batch, and after it
-		r.repairRows(oldest(), "has refused 2 records that it took before")
+		r.repairRows(oldest(), "refused 2 records that it had accepted before")
 	}
 	p.save("offset < 1", "offset < 0")
 	r.repairRows(api.RewindOrder{To: "oldest", WithRefused: true}, "")
@@ -106,7 +106,7 @@ func TestARewindKnowsThatKafkaHasTruncatedAPartition(t *testing.T) {
 	if err := lead.Term.Advance(t.Context(), record.Advance{Topic: "clicks", TopicID: id, Base: 10, Next: 3, Reason: record.AdvanceTruncated}); err != nil {
 		t.Fatal(err)
 	}
-	r.repairRows(api.RewindOrder{To: to}, "the offsets of topic clicks have gone back")
+	r.repairRows(api.RewindOrder{To: to}, "the offsets of topic clicks moved backward")
 }
 
 // guardedTable stands for a user without the privilege DELETE. SQLite has no users.
@@ -136,7 +136,7 @@ func TestTheStepsForAUserWhoMayNotDeleteWork(t *testing.T) {
 		r.untilLed(func() error {
 			_, err := guarded.Repair(t.Context(), r.RepairCluster("rows"), oldest(), func(string) {})
 			return err
-		}, "3. `"+resume+"`")
+		}, "3. Run `"+resume+"`")
 		p.execute(r.rewindRows(oldest()).Statements...)
 		accepts := api.SinkResumption{AcceptRepeats: strings.HasSuffix(resume, "--accept-repeats")}
 		r.untilLed(func() error { return resumeError(r.ResumeSink(t.Context(), "rows", accepts)) }, "")

@@ -38,7 +38,7 @@ func TestARepairRefusesBeforeItChangesAnything(t *testing.T) {
 		"is NOT NULL":                           {rightValue, "nil"},
 		"cannot be used":                        {rightValue, "string("},
 		"no column named w":                     {`name = "v"`, `name = "w"`},
-		"gives only 2":                          {"columns =", "when = 'offset < 2'\ncolumns ="},
+		"produces only 2":                       {"columns =", "when = 'offset < 2'\ncolumns ="},
 	} {
 		p.save(edit...)
 		r.repairRows(oldest(), words)
@@ -48,7 +48,7 @@ func TestARepairRefusesBeforeItChangesAnything(t *testing.T) {
 		t.Errorf("the dry run says %+v", plan)
 	}
 	p.execute("INSERT INTO rows VALUES ('older', 'clicks', 0, 3)")
-	r.repairRows(oldest(), "matches 6 rows, and the batches that come again have written 5")
+	r.repairRows(oldest(), "matches 6 rows, and the batches to be redelivered wrote 5")
 	p.take(r, b, 5, 5)
 	p.wantRowsOnce(append(numbers(0, 10), "older"))
 
@@ -110,7 +110,7 @@ func TestTotalsThatTheSinkHasFoundAreNotDeleted(t *testing.T) {
 	p.sinks = tracedSink(p.path("rows.db"), "1") + "mode = 'accumulate'\nkey = ['t']\nupdate = { v = 'v + excluded.v' }\n"
 	r := p.up()
 	p.take(r, b, 0, 5)
-	r.repairRows(oldest(), "earlier rows")
+	r.repairRows(oldest(), "older rows")
 	p.wantRowsOnce([]string{"105"})
 }
 
@@ -222,7 +222,7 @@ func TestAnUpsertEndsWithEachKeysLastRecord(t *testing.T) {
 			p.execute("UPDATE users SET n = 0", c.after)
 			r.repairRows(oldest(), "")
 			p.save("mapping.fields", "mapping.columns = [{ name = 'email', value = 'topic' }]\nmapping.fields")
-			r.repairRows(oldest(), "another key's last has too")
+			r.repairRows(oldest(), "the same value in a unique index as the latest record of another key")
 			p.wantRowsOnce([]string{"1b7", "2a8"})
 		})
 	}
@@ -235,9 +235,9 @@ func TestInflatedVersionsStopARepairAndAResume(t *testing.T) {
 	r := p.up()
 	p.take(r, b, 0, 5)
 	p.save("* 1000", "+ 0")
-	r.repairRows(oldest(), "greater version")
+	r.repairRows(oldest(), "higher version")
 	r.rewindRows(oldest())
-	r.resumeRewound("rows", "greater version")
+	r.resumeRewound("rows", "higher version")
 	r.repairRows(api.RewindOrder{To: "oldest", AcceptMissing: true}, "")
 	p.wantRowsOnce([]string{"4"})
 }
@@ -250,7 +250,7 @@ func TestAnUpsertIsNotDeletedIfThatReachesOtherTables(t *testing.T) {
 	p.take(r, b, 0, 5)
 	p.execute("CREATE TABLE notes (t)", "CREATE TRIGGER gone AFTER DELETE ON rows BEGIN DELETE FROM notes; END")
 	p.save("* 1000", "+ 0")
-	r.repairRows(oldest(), "--accept-missing leaves them")
+	r.repairRows(oldest(), "To leave them unchanged, add --accept-missing")
 	if done := r.repairRows(api.RewindOrder{To: "oldest", AcceptMissing: true}, ""); done.Deleted > 0 || len(done.Warnings) == 0 {
 		t.Errorf("the repair says %+v", done)
 	}
@@ -273,5 +273,5 @@ func TestARepairOfACluster(t *testing.T) {
 	})
 	r.repairRows(oldest(), "several lanes")
 	p.save(rightValue, wrongValue)
-	r.repairRows(oldest(), "another mapping in its file")
+	r.repairRows(oldest(), "the mapping in the configuration file of")
 }

@@ -82,7 +82,7 @@ func TestABackfillByHand(t *testing.T) {
 	p.take(r, b, 0, 5)
 	r.rewindRows(oldest())
 	r.rewindRows(allOfKafka())
-	r.refusesRewind("rows", oldest(), "until its backfill has ended")
+	r.refusesRewind("rows", oldest(), "until its backfill has finished")
 	r.rewindRows(api.RewindOrder{Undo: true})
 	r.resumeRewound("rows", "")
 	r.awaitRowsOnTheLog()
@@ -96,9 +96,9 @@ func TestABackfillByHand(t *testing.T) {
 	if !slices.Equal(done.Partitions, []api.RewoundPartition{{Topic: "clicks", First: 2, Last: 4}}) || done.Expires == nil {
 		t.Errorf("a repetition with a later time says %+v", done)
 	}
-	r.resumeRewound("rows", "Delete them first: `forebay sinks backfill")
+	r.resumeRewound("rows", "Delete them first; `forebay sinks backfill")
 	p.execute(done.Statements...)
-	r.refusesRewind("rows", api.RewindOrder{Undo: true}, "are deleted")
+	r.refusesRewind("rows", api.RewindOrder{Undo: true}, "have been deleted")
 	r.resumeRewound("rows", "")
 	r.awaitRowsOnTheLog()
 	p.wantRowsOnce(append(numbers(2, 5), "wrong", "wrong"))
@@ -144,7 +144,7 @@ func TestABackfillDeletesOnlyWhatKafkaHas(t *testing.T) {
 	r.stop()
 	p.release()
 	r = p.up()
-	if done := r.repairRows(allOfKafka(), ""); done.Deleted != 3 || !strings.Contains(fmt.Sprint(done.Warnings), "only from offset 2") {
+	if done := r.repairRows(allOfKafka(), ""); done.Deleted != 3 || !strings.Contains(fmt.Sprint(done.Warnings), "starts at offset 2") {
 		t.Errorf("the backfill says %+v", done)
 	}
 	p.execute("INSERT INTO rows VALUES ('older', 'clicks', 0, 3)")
@@ -159,7 +159,7 @@ func TestABackfillDeletesOnlyWhatKafkaHas(t *testing.T) {
 	b.produce("clicks", 0, numbers(5, 3)...)
 	r.awaitNext("clicks", 0, 8)
 	b.expire("clicks", 0, 7)
-	r.repairRows(allOfKafka(), "yet to get 2 records that Kafka cannot")
+	r.repairRows(allOfKafka(), "not yet received 2 records that are not available from Kafka")
 	p.wantRowsOnce(append(numbers(0, 5), "older"))
 }
 
@@ -173,7 +173,7 @@ func TestABackfillOfTotalsNeedsAllRecordsOrAnEmptyTable(t *testing.T) {
 	p.take(r, b, 5, 1)
 	r.repairRows(oldest(), "sinks backfill rows --from oldest")
 	b.expire("clicks", 0, 3)
-	r.repairRows(allOfKafka(), "Kafka lacks some")
+	r.repairRows(allOfKafka(), "Kafka does not have all")
 	p.wantRowsOnce([]string{"6"})
 	p.execute("DELETE FROM rows")
 	r.repairRows(allOfKafka(), "")
@@ -190,7 +190,7 @@ func TestABackfillByCommandAndRefusedRecords(t *testing.T) {
 		t.Errorf("the backfill says %+v", done)
 	}
 	p.save("offset < 1", "offset < 3")
-	r.repairRows(allOfKafka(), "parks nothing")
+	r.repairRows(allOfKafka(), "cannot park records")
 	p.save("offset < 1", "offset < 3", `"park"`, `"drop"`)
 	r.reload()
 	r.repairRows(allOfKafka(), "refuses 2 of the records")
@@ -337,7 +337,7 @@ func TestABackfillByCommandKeepsPostedRows(t *testing.T) {
 	r.post("orders", 2)
 	p.take(r, b, 0, 5)
 	want := p.rows(patientRows)
-	r.repairRows(allOfKafka(), "The sink gets posts")
+	r.repairRows(allOfKafka(), "The sink receives records over HTTP")
 	if done := r.repairRows(api.RewindOrder{From: "oldest", AcceptMissing: true}, ""); done.Deleted != 5 {
 		t.Errorf("the backfill says %+v", done)
 	}

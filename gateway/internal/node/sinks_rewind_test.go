@@ -53,13 +53,13 @@ func TestARewindMendsAWrongMapping(t *testing.T) {
 				t.Errorf("the rewind says %+v", done)
 			}
 			r.awaitSink("rows", "paused")
-			if found := fmt.Sprint(api.Diagnose(r.Status(), nil)); !strings.Contains(found, "waits for its resume") {
+			if found := fmt.Sprint(api.Diagnose(r.Status(), nil)); !strings.Contains(found, "is waiting to be resumed") {
 				t.Errorf("the status finds %s", found)
 			}
-			r.resumeRewound("rows", "still has rows that would come twice")
+			r.resumeRewound("rows", "still contains rows that would be duplicated")
 			p.execute(done.Statements...)
 			p.save(wrongValue, "string(")
-			r.resumeRewound("rows", "former mapping")
+			r.resumeRewound("rows", "previous mapping")
 			p.sinks = right
 			p.save()
 			r.resumeRewound("rows", "")
@@ -137,7 +137,7 @@ func TestACrashBetweenTheStepsOfARewind(t *testing.T) {
 				r.resumeRewound("rows", "--undo")
 				if wayOn == "repeat" {
 					p.execute(r.rewindRows(api.RewindOrder{To: to}).Statements...)
-					r.refusesRewind("rows", api.RewindOrder{Undo: true}, "would leave them missing")
+					r.refusesRewind("rows", api.RewindOrder{Undo: true}, "would remain missing")
 					r.stopAfter(func(w *destinations.Rewinder) steps { return steps{w.Release(false)} })
 				} else {
 					r.stopAfter(func(w *destinations.Rewinder) steps { return w.Undo()[:min(taken-1, 4)] })
@@ -189,7 +189,7 @@ func TestARewindOfThreeLanesWithAFailOver(t *testing.T) {
 	r.rewindRows(api.RewindOrder{To: "oldest"})
 	c.nodes[0].stop()
 	r.untilLed(func() error { return resumeError(withoutLane2.Release(t.Context(), api.SinkResumption{})) }, "cut off")
-	r.refusesRewind("rows", api.RewindOrder{Undo: true}, "has not reached all lanes")
+	r.refusesRewind("rows", api.RewindOrder{Undo: true}, "did not reach all lanes")
 	r.resumeRewound("rows", "")
 	deliver(5)
 	c.awaitDelivered(10)
@@ -206,9 +206,9 @@ func TestARewindIsRefused(t *testing.T) {
 	p.release()
 	r := p.up()
 	r.refusesRewind("files", api.RewindOrder{To: "oldest"}, "forebay replay -c FILE")
-	r.refusesRewind("none", api.RewindOrder{To: "oldest"}, "there is no sink")
-	r.refusesRewind("rows", api.RewindOrder{Undo: true}, "no rewind that waits")
-	for to, words := range map[string]string{"0-1": "reaches back to", "1h": "reaches back to", "oldest": "nothing to rewind", "soon": "no place"} {
+	r.refusesRewind("none", api.RewindOrder{To: "oldest"}, "unknown sink")
+	r.refusesRewind("rows", api.RewindOrder{Undo: true}, "no pending rewind")
+	for to, words := range map[string]string{"0-1": "reaches back to", "1h": "reaches back to", "oldest": "nothing to rewind", "soon": "invalid log position"} {
 		r.refusesRewind("rows", api.RewindOrder{To: to}, words)
 	}
 	p.take(r, b, 5, 5) // nothing was paused
@@ -240,7 +240,7 @@ func TestARewoundSinkIsRenamedAndRemoved(t *testing.T) {
 	done := r.rewindRows(api.RewindOrder{To: "oldest"})
 	p.save("sinks.rows", "sinks.renamed")
 	r.reload()
-	r.resumeRewound("renamed", "would come twice")
+	r.resumeRewound("renamed", "would be duplicated")
 	p.execute(done.Statements...)
 	r.resumeRewound("renamed", "")
 	await.That(t, "the rewind to end", func() bool { return r.sink("renamed").Rewind == nil })

@@ -157,23 +157,23 @@ sasl = { mechanism = "PLAIN", user = "u", password = "${file:password}" }
 func TestANewKindHasItsProblemsNamed(t *testing.T) {
 	const table = "[sinks.q.queue]\ntopic = 'clean'\n" // lines 6 and 7
 	for text, want := range map[string]string{
-		"[sinks.q]":                 ":6: sinks.q: does not say what it is: add one of [sinks.q.file], ",
+		"[sinks.q]":                 ":6: sinks.q: the sink's kind is not specified: add one of [sinks.q.file], ",
 		"[sinks.q]\ntype = 'x'":     " and [sinks.q.queue]",
-		"[sinks.q]\ntype = 'Queue'": "write [sinks.q.queue] in place of this line",
+		"[sinks.q]\ntype = 'Queue'": "replace this line with [sinks.q.queue]",
 		"[sinks.q.queu]":            ":6: sinks.q.queu: unknown key; did you mean queue?",
-		"[sinks.q]\nlinger = '1s'":  ":7: sinks.q.linger: unknown key; write linger in [sinks.q.queue]",
+		"[sinks.q]\nlinger = '1s'":  ":7: sinks.q.linger: unknown key; set linger in [sinks.q.queue]",
 		"[sinks.q.queue]":           `:6: sinks.q.queue.topic: is required, such as "clean"`,
 
 		table + "lingre = '1s'":        ":8: sinks.q.queue.lingre: unknown key; did you mean linger?",
-		table + "linger = 5":           ":8: sinks.q.queue.linger: wants a string with its unit",
-		table + "share = 'half'":       ":8: sinks.q.queue.share: wants a number, not a string",
-		table + "acks = 'two'":         `:8: sinks.q.queue.acks: "two" is none of all, one`,
+		table + "linger = 5":           ":8: sinks.q.queue.linger: expected a string with a unit",
+		table + "share = 'half'":       ":8: sinks.q.queue.share: expected a number, but found a string",
+		table + "acks = 'two'":         `:8: sinks.q.queue.acks: invalid value "two": expected one of all, one`,
 		table + "port = 1":             ":8: sinks.q.queue.port: is reserved",
 		table + "tls.sert = 'a'":       ":8: sinks.q.queue.tls.sert: unknown key; did you mean cert?",
-		table + "tls.cert = 'a'":       ":8: sinks.q.queue.tls: cert and key go together",
-		table + "tls.ca = '/dev/null'": ":8: sinks.q.queue.tls: /dev/null is no regular file",
+		table + "tls.cert = 'a'":       ":8: sinks.q.queue.tls: cert and key must be set together",
+		table + "tls.ca = '/dev/null'": ":8: sinks.q.queue.tls: /dev/null is not a regular file",
 
-		table + "[sinks.r.queue]\ntopic = 'clean'":                         ":9: sinks.r.queue.topic: writes to the same place as sinks.q",
+		table + "[sinks.r.queue]\ntopic = 'clean'":                         ":9: sinks.r.queue.topic: writes to the same destination as sinks.q",
 		table + "[sinks.q.mapping]\ncolumns = [{name = 'a', value = '1'}]": ":6: sinks.q.queue: takes no columns in a cluster",
 		"[sinks.q.queue]\nbrokers = ['127.0.0.1:9092']\ntopic = 'clicks'":  ":8: sinks.q.queue.topic: is read by this gateway",
 	} {

@@ -26,7 +26,7 @@ topic = "in"
 	r := p.start()
 	b.produce("in", 0, numbers(0, 10)...)
 	r.awaitDelivered("clean", 10)
-	if got := r.awaitSink("loop", "failed").LastError; !strings.Contains(got, "is among receiver.kafka.topics") {
+	if got := r.awaitSink("loop", "failed").LastError; !strings.Contains(got, "is also listed in receiver.kafka.topics") {
 		t.Errorf("the sink says %q, want it to name the loop", got)
 	}
 	r.stop()
@@ -118,7 +118,7 @@ func TestASinkThatAPatternCannotLeaveOutIsRefused(t *testing.T) {
 		p.brokers[0], testserver.NewProxy(t, p.brokers[0]).Addr)
 	r = p.start()
 	for _, name := range []string{"known", "far"} {
-		if got := r.awaitSink(name, "failed").LastError; !strings.Contains(got, "Add it to topicsExclude") {
+		if got := r.awaitSink(name, "failed").LastError; !strings.Contains(got, "Add the topic to topicsExclude") {
 			t.Errorf("sink %s says %q, want it to name the loop", name, got)
 		}
 	}

@@ -42,7 +42,7 @@ func TestWhatWasPutAsideIsSaidOfAFullDisk(t *testing.T) {
 		n := newNode(Options{Config: newPlace(t, nil, "clicks").config(), Logger: slog.New(slog.NewTextHandler(&said, nil))}, m)
 		free = n.disk.MinFree() + beyond
 		n.disk.WarnQuarantine(data)
-		if got := said.lines("level=WARN", "may be deleted", filepath.Join(data, "quarantine"), "bytes=1234"); len(got) != want {
+		if got := said.lines("level=WARN", "you can delete them", filepath.Join(data, "quarantine"), "bytes=1234"); len(got) != want {
 			t.Errorf("with %d bytes free it is said %d times in %s", free, len(got), &said)
 		}
 		if _, err := os.Stat(segment); err != nil {

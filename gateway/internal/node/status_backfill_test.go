@@ -40,16 +40,16 @@ func TestANewSinkIsToldOfKafkasHistory(t *testing.T) {
 	lane, _ := r.view()
 	await.That(t, "an empty log", func() bool { return lane.KeptBatches() == 0 })
 	b.expire("clicks", 0, 2)
-	warns(more, `clicks/0 at 2 to 9. To get those too, add the sink with sinks.more.backfill = "oldest"`)
+	warns(more, `clicks/0 at offsets 2 to 9. To deliver those records too, set sinks.more.backfill = "oldest" when you add the sink`)
 	warns(p.sinks+p.fileSink("more", `backfill = "oldest"`), "")
-	warns(p.sinks+p.fileSink("more", `backfill = "1970-01-01T00:00:00.001Z"`), "before Kafka's oldest record")
+	warns(p.sinks+p.fileSink("more", `backfill = "1970-01-01T00:00:00.001Z"`), "earlier than the oldest record in Kafka")
 	warns(strings.ReplaceAll(p.sinks, "sinks.files", "sinks.renamed"), "")
 	warns(p.fileSink("files", `backfill = "oldest"`), "`forebay sinks backfill files --from oldest`")
 
 	r.stop()
 	p.sinks = more
 	r = p.up()
-	await.That(t, "the warning of a start", func() bool { return len(r.logs.lines("may lack older records", "sinks.more.backfill")) == 1 })
+	await.That(t, "the warning of a start", func() bool { return len(r.logs.lines("may be missing older records", "sinks.more.backfill")) == 1 })
 }
 
 func TestASinkThatIsAheadOfAnAdoptedLogSaysSo(t *testing.T) {
@@ -114,7 +114,7 @@ func TestKafkaIsWatchedForADetachedSink(t *testing.T) {
 		t.Errorf("a batch waits for the detached sink: %+v", newest)
 	}
 	d, err := r.Drain(t.Context(), api.DrainOrder{DryRun: true})
-	if err != nil || !strings.Contains(strings.Join(d.Obstacles, " "), "7 offsets behind: only Kafka keeps") {
+	if err != nil || !strings.Contains(strings.Join(d.Obstacles, " "), "7 offsets behind): only Kafka retains") {
 		t.Errorf("the drain gives %+v and %v", d, err)
 	}
 }

@@ -13,7 +13,7 @@ func TestAStartWarnsOfAWhenThatLosesDeletes(t *testing.T) {
 mapping = { fields = "json", when = "value != nil" }
 sqlite = { path = %q, table = "orders", mode = "upsert", key = ["id"], deleteOnNil = true }
 `, p.path("orders.db"))
-	if logged := p.up().logs.String(); !strings.Contains(logged, "leaves out tombstones") {
+	if logged := p.up().logs.String(); !strings.Contains(logged, "filters out tombstones") {
 		t.Error("the log has no warning")
 	}
 }

@@ -29,7 +29,7 @@ func TestAChangeWithoutAnAnswerMayHaveBeenDone(t *testing.T) {
 		go func() { <-asked; cancel() }()
 		return do(ctx)
 	}
-	const words = "may have been done"
+	const words = "may have been applied"
 	err := ask(func(ctx context.Context) error { return c.PauseSink(ctx, "pages", true) })
 	if !errors.Is(err, apiclient.ErrUnavailable) || !strings.Contains(err.Error(), words) {
 		t.Errorf("a change: %v", err)

@@ -28,10 +28,10 @@ func TestWhatAnswersIsNoNode(t *testing.T) {
 		server *httptest.Server
 		words  string
 	}{
-		"a page":         {httptest.NewServer(page(200, "text/html", "<html>")), "but something else does (200 OK, text/html)"},
-		"none there":     {httptest.NewServer(http.NotFoundHandler()), "but something else does (404 Not Found, text/plain"},
-		"another's JSON": {httptest.NewServer(page(200, "application/json", `{"status":"green"}`)), "but something else does"},
-		"a node's TLS":   {httptest.NewTLSServer(http.NotFoundHandler()), "ask for https://127.0.0.1:"},
+		"a page":         {httptest.NewServer(page(200, "text/html", "<html>")), "a different service responded (200 OK, text/html)"},
+		"none there":     {httptest.NewServer(http.NotFoundHandler()), "a different service responded (404 Not Found, text/plain"},
+		"another's JSON": {httptest.NewServer(page(200, "application/json", `{"status":"green"}`)), "a different service responded"},
+		"a node's TLS":   {httptest.NewTLSServer(http.NotFoundHandler()), "use https://127.0.0.1:"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			defer c.server.Close()
@@ -60,7 +60,7 @@ func TestANodeThatHangs(t *testing.T) {
 		client := apiclient.NewOver("node:8420", func() (net.Conn, error) { return here, nil })
 		began := time.Now()
 		_, err := client.Status(t.Context())
-		if took := time.Since(began); !errors.Is(err, apiclient.ErrUnavailable) || took != 10*time.Second || !strings.Contains(err.Error(), "within 10s") {
+		if took := time.Since(began); !errors.Is(err, apiclient.ErrUnavailable) || took != 10*time.Second || !strings.Contains(err.Error(), "timed out after 10s") {
 			t.Errorf("after %s: %v", took, err)
 		}
 	})

@@ -28,11 +28,11 @@ func TestWhatAClientMakesOfAList(t *testing.T) {
 		{503, `{"error":"no leader","known":[{}]}`, 0, "1 {true } no leader"},
 		{503, `{"error":"no log"}`, 0, "0 {false } no log"},
 		{400, `{"error":"no sense"}`, 0, "0 {false } no sense"},
-		{200, `[{},{}]`, 1, "this node gives no pages"},
-		{200, `[{},{}`, 0, "the list is not whole"},
-		{200, `[{"topic":"` + strings.Repeat("x", 16<<20) + `"}]`, 0, "an item has more than"},
-		{200, `{"status":"green"}`, 0, "something else does"},
-		{503, `<html>`, 0, "something else does"},
+		{200, `[{},{}]`, 1, "this node does not support pagination"},
+		{200, `[{},{}`, 0, "the list is incomplete"},
+		{200, `[{"topic":"` + strings.Repeat("x", 16<<20) + `"}]`, 0, "a list item exceeds"},
+		{200, `{"status":"green"}`, 0, "a different service responded"},
+		{503, `<html>`, 0, "a different service responded"},
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(c.status)

@@ -47,7 +47,7 @@ func TestAChangeIsNeverSentTwice(t *testing.T) {
 		serve http.HandlerFunc
 		words string
 	}{
-		"no answer": {hangUp, "may have been done"},
+		"no answer": {hangUp, "may have been applied"},
 		"the lead was lost meanwhile": {func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			fmt.Fprint(w, `{"error":"the lead was lost"}`)

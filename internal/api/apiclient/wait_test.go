@@ -36,8 +36,8 @@ func TestWhatIsStillToHappen(t *testing.T) {
 	}{
 		"all is well":             {func(*api.Cluster) {}, ""},
 		"some entries on the way": {func(c *api.Cluster) { c.Members[1].Lanes[2].Behind = 30 }, ""},
-		"after a restart":         {func(c *api.Cluster) { c.Members[1].Lanes[2].Behind = 3000 }, "n2 is catching up: it has a vote in 3 of 3 lanes, and 3000 entries to go"},
-		"one is away":             {func(c *api.Cluster) { c.Members[0].Reachable = false }, "n1 does not answer at 10.0.0.1:8421"},
+		"after a restart":         {func(c *api.Cluster) { c.Members[1].Lanes[2].Behind = 3000 }, "n2 is catching up: it is a voter in 3 of 3 lanes, with 3000 log entries remaining"},
+		"one is away":             {func(c *api.Cluster) { c.Members[0].Reachable = false }, "n1 is not responding at 10.0.0.1:8421"},
 		"one cannot lead":         {func(c *api.Cluster) { c.Members[0].Problem = "leads nothing: sink files: …" }, "n1: leads nothing: sink files: …"},
 		"one leaves":              {func(c *api.Cluster) { c.Members[2].Wanted = false }, "n3 is leaving"},
 		"nobody leads":            {func(c *api.Cluster) { c.Members[2].Lanes[2].Role = api.RoleFollower }, "lane 2 has no leader"},

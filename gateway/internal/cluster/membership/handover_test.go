@@ -101,7 +101,7 @@ func TestTransfer(t *testing.T) {
 	}{
 		{"the other node wins", "n2", 3, nil, election, "", election},
 		{"any node wins", "", 3, nil, election, "", election},
-		{"nobody wins", "n2", 3, nil, time.Hour, "the other one did not take the lead", transferTimeout},
+		{"nobody wins", "n2", 3, nil, time.Hour, "the other node did not take over as leader", transferTimeout},
 		{"Raft refuses", "n2", 3, errRaft, time.Hour, errRaft.Error(), 0},
 		{"Raft refuses, and the term is over", "n2", 3, errRaft, 0, "", 0},
 		{"the only member", "", 1, errRaft, time.Hour, "", 0},

@@ -102,12 +102,12 @@ func TestCompare(t *testing.T) {
 			want: Plan{Changes: []change{{Key: "sinks.a.b.refused", Old: `"block"`, New: `"sink:rows"`}}, Sinks: []string{"a.b", "rows"}},
 		},
 		"TLS for the API": {
-			old: "[node]", new: "[node]\ntls = { cert = \"a\", key = \"b\" }", refusal: "node.tls cannot change while the node runs: " + whyListener,
+			old: "[node]", new: "[node]\ntls = { cert = \"a\", key = \"b\" }", refusal: "node.tls cannot be changed while the node is running: " + whyListener,
 			want: Plan{Changes: []change{{Key: "node.tls", New: "{…}"}}},
 		},
 		"a receiver": {
 			old: "[node]", new: "[receivers.web.http]\nlisten = \"127.0.0.1:1\"\n[node]", shared: true,
-			refusal: "receivers.web cannot change while the node runs: " + whyReceiver,
+			refusal: "receivers.web cannot be changed while the node is running: " + whyReceiver,
 			want:    Plan{Changes: []change{{Key: "receivers.web", New: "{…}"}}},
 		},
 	} {
@@ -194,7 +194,7 @@ func TestTheShortFormNeitherComesNorGoes(t *testing.T) {
 	short := base[strings.Index(base, "[receiver.kafka]"):strings.Index(base, "[sinks.")]
 	with, without := f.snapshot("[node]", web), f.snapshot("[node]", web, short, "")
 	for _, p := range []Plan{Compare(with, without), Compare(without, with)} {
-		if p.Refusal == nil || !strings.Contains(p.Refusal.Error(), "receiver.kafka cannot change while the node runs: "+whyReceiver) {
+		if p.Refusal == nil || !strings.Contains(p.Refusal.Error(), "receiver.kafka cannot be changed while the node is running: "+whyReceiver) {
 			t.Errorf("the refusal is %v", p.Refusal)
 		}
 	}

@@ -25,7 +25,7 @@ func TestMembersAreListedAndUnlistedByAReload(t *testing.T) {
 			t.Errorf("n1 and %v: the plan is %+v, the fingerprint %s, not %s", nodes, p, next.Fingerprint, three.Fingerprint)
 		}
 	}
-	if p := Compare(three, f.listing(10, 2, 3)); !strings.Contains(fmt.Sprint(p.Refusal), "cluster.peers.n2.eu cannot change") {
+	if p := Compare(three, f.listing(10, 2, 3)); !strings.Contains(fmt.Sprint(p.Refusal), "cluster.peers.n2.eu cannot be changed") {
 		t.Errorf("another address gives the refusal %v", p.Refusal)
 	}
 }

@@ -85,7 +85,7 @@ func TestAFullDiskIsCalledByItsName(t *testing.T) {
 	}{
 		"device: free some space": {syscall.ENOSPC, diskSpace{0, 300, 200}},
 		"no inodes left":          {syscall.ENOSPC, diskSpace{900, 300, 0}},
-		"the quota of bytes":      {syscall.EDQUOT, diskSpace{900, 300, 200}},
+		"the byte or inode quota": {syscall.EDQUOT, diskSpace{900, 300, 200}},
 	} {
 		err := diskFull(c.err, "/data", func(string) (diskSpace, error) { return c.space, nil })
 		if !errors.Is(err, c.err) || !strings.Contains(err.Error(), want) {

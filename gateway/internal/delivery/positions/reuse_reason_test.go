@@ -34,11 +34,11 @@ func TestWhyReused(t *testing.T) {
 		first     int64
 		want      string
 	}{
-		{Partition{"t", 0}, 9, "the offsets of topic t have gone back"},
+		{Partition{"t", 0}, 9, "the offsets of topic t moved backward"},
 		{Partition{"t", 0}, 10, ""},
-		{Partition{"t", 1}, 0, "the offsets of topic t have gone back"},
+		{Partition{"t", 1}, 0, "the offsets of topic t moved backward"},
 		{Partition{"t", 2}, 0, ""},
-		{Partition{"new", 0}, 99, "topic new was made anew, and uses its offsets again"},
+		{Partition{"new", 0}, 99, "topic new was recreated and reuses its offsets"},
 	} {
 		from := Offsets{}
 		for _, offset := range []int64{100, c.first, 200} {

@@ -50,13 +50,13 @@ func TestFind(t *testing.T) {
 	keys := []string{"retention.ms"}
 	home.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeConfigs}, Err: kerr.TopicAuthorizationFailed, Count: -1})
 	expect("all", nil, nil, "[{orders 2 false map[]} {eu:orders 5 false map[]} {web:events 3 true map[]}]")
-	expect("all", nil, keys, `receiver.kafka: the receiver's user needs DescribeConfigs on topic "orders"`)
+	expect("all", nil, keys, `receiver.kafka: the receiver's Kafka user needs the DescribeConfigs permission on topic "orders"`)
 	expect("all", []string{"eu:orders"}, keys, "[{eu:orders 5 false map[retention.ms:604800000]}]")
 	expect("dead", nil, nil, "[{eu:orders 5 false map[]}]")
 	expect("posts", nil, keys, "[{web:events 3 true map[]}]")
 
 	_, err = config.Parse(path, []byte(strings.Replace(text, "create =", `like = "source", create =`, 1)))
-	if err == nil || !strings.Contains(err.Error(), "only posted records") {
+	if err == nil || !strings.Contains(err.Error(), "only records sent over HTTP") {
 		t.Errorf("like for posts: got %v", err)
 	}
 }

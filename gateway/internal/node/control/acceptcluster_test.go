@@ -16,8 +16,8 @@ func TestAcceptancesOfSeveralLanes(t *testing.T) {
 		want    string // "": success
 	}{
 		"an unrelated receiver is down": {[]acceptance{accepted, unrelated}, false, ""},
-		"one lane fails":                {[]acceptance{accepted, unrelated, failed}, false, "except by lane 1, receiver eu: no broker answers. Repeat"},
-		"nobody waits":                  {[]acceptance{unrelated}, false, "no receiver waits"},
+		"one lane fails":                {[]acceptance{accepted, unrelated, failed}, false, "it was not accepted by lane 1, receiver eu: no broker answers. Fix the cause and repeat"},
+		"nobody waits":                  {[]acceptance{unrelated}, false, "no receiver is waiting"},
 		"the only receiver fails":       {[]acceptance{failed}, true, "not accepted by lane 1, receiver eu"},
 		"all lanes have the cluster":    {nil, true, "nothing to accept"},
 	} {

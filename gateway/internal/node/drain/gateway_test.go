@@ -19,7 +19,7 @@ func TestNoLaneIsHeldWhileANodeRunsAnOlderVersion(t *testing.T) {
 			t.Error("a lane was asked")
 			return Progress{}, nil
 		}
-		if _, err := g.Step(t.Context(), api.DrainOrder{}); !strings.Contains(fmt.Sprint(err), "has recorded 0.3") {
+		if _, err := g.Step(t.Context(), api.DrainOrder{}); !strings.Contains(fmt.Sprint(err), "recorded cluster version is 0.3") {
 			t.Errorf("the error is %v", err)
 		}
 	})
@@ -37,7 +37,7 @@ func TestOneLaneKeepsTheGatewayFromBeingDrained(t *testing.T) {
 		"blocked":           {lane: Progress{Sinks: sink("blocked")}, obstacle: "`forebay sinks resume db`"},
 		"retrying":          {lane: Progress{Sinks: sink("retrying")}, delay: "no table"},
 		"without Kafka":     {lane: Progress{Delivered: true, Delay: "no broker"}, delay: "no broker"},
-		"parked":            {lane: Progress{Delivered: true, Committed: true, Parked: 2}, obstacle: "with the log: 2"},
+		"parked":            {lane: Progress{Delivered: true, Committed: true, Parked: 2}, obstacle: "Parked records (2) would be lost with the log"},
 		"parked, under way": {lane: Progress{Parked: 2, Uncut: 1}},
 	} {
 		g := Gateway{Lanes: 2, OnLeader: func(_ context.Context, lane uint32, _ api.DrainOrder) (Progress, error) {

@@ -10,7 +10,7 @@ import (
 // A leader that has joined the consumer group once stays ready during a rebalance.
 func TestARebalanceIsNoReason(t *testing.T) {
 	l := &lanes.Lead{}
-	if got := receiverReasons(l, receiver.Status{}); len(got) != 1 || got[0] != "the consumer group is being joined" {
+	if got := receiverReasons(l, receiver.Status{}); len(got) != 1 || got[0] != "joining the consumer group" {
 		t.Errorf("before the first join: %q", got)
 	}
 	if got := receiverReasons(l, receiver.Status{Joined: true}); len(got) != 0 {

@@ -90,7 +90,7 @@ func TestLanesChangeThroughACrashBeforeEachStep(t *testing.T) {
 				s.runUntil(n)
 			}
 			for n := 0; s.runUntil(n); n++ {
-				s.refusesToStart("an adoption was begun")
+				s.refusesToStart("an adoption of this data directory was interrupted")
 			}
 			if old := must(filepath.Glob(s.path("data/before-adoption-*/lanes/*")))(t); len(old) != max(1, lanes[0]) {
 				t.Errorf("of the old log, %v is kept", old)
@@ -113,13 +113,13 @@ func TestTheOldGatewayIsRefusedAndThenFenced(t *testing.T) {
 	_, err := s.command().Run(t.Context())
 	fails(t, err, "stop the node first")
 	_, err = elsewhere.Run(t.Context())
-	fails(t, err, "still commits")
+	fails(t, err, "still committing")
 	s.stop()
 	must(elsewhere.Run(t.Context()))(t)
 
 	s.start()
 	s.produce()
-	s.awaitError("files", "a higher term holds the destination")
+	s.awaitError("files", "the destination is fenced by a leader with a higher term")
 	s.loseDisk()
 	check(t, os.Rename(s.path("new"), s.path("data")))
 	s.goesOn()
@@ -160,7 +160,7 @@ func TestADestinationThatMissedTheAdoptionWaits(t *testing.T) {
 	s.sinks += rowsSink
 	s.start()
 	s.produce("files")
-	s.awaitError("rows", "not part of the adoption")
+	s.awaitError("rows", "not included in the adoption")
 	s.stop()
 	s.adopt()
 	s.goesOn()
@@ -176,7 +176,7 @@ func TestADestinationRestoredToBeforeTheAdoptionWaits(t *testing.T) {
 	s.adopt()
 	restore()
 	s.start()
-	s.awaitError("files", "lacks batches")
+	s.awaitError("files", "is missing batches")
 	s.stop()
 	s.adopt()
 	s.goesOn()
@@ -230,7 +230,7 @@ func TestDeadLettersThroughAnAdoption(t *testing.T) {
 	s.produce("rows")
 	s.loseDisk()
 	plan := must(s.command().Preview(t.Context()))(t)
-	if got := strings.Join(plan.Missing, " "); !strings.Contains(got, "Sink files may lack 1 records") || !strings.Contains(got, "t/0 at 21") {
+	if got := strings.Join(plan.Missing, " "); !strings.Contains(got, "Sink files may be missing 1 records") || !strings.Contains(got, "t/0 at 21") {
 		t.Errorf("missing: %s", got)
 	}
 }
@@ -250,7 +250,7 @@ func TestPostsThatOnlyThePresentLogHas(t *testing.T) {
 	s.stop()
 	plan, err := s.command().Run(t.Context())
 	fails(t, err, "--accept-missing")
-	if len(plan.Missing) != 1 || !strings.Contains(plan.Missing[0], "posted records that sink rows lacks") {
+	if len(plan.Missing) != 1 || !strings.Contains(plan.Missing[0], "records received over HTTP that have not been delivered to sink rows") {
 		t.Errorf("missing: %q", plan.Missing)
 	}
 	s.start()
@@ -287,7 +287,7 @@ func TestTheDiskIsLostBetweenARewindAndItsResume(t *testing.T) {
 	db := must(sql.Open("sqlite", s.path("rows.db")))(t)
 	must(db.ExecContext(t.Context(), "DELETE FROM numbers WHERE n >= 40"))(t)
 	check(t, db.Close())
-	s.wantCost("", "Sink rows is rewound")
+	s.wantCost("", "Sink rows was rewound")
 	c.AcceptRepeats = true
 	must(c.Run(t.Context()))(t)
 	s.goesOn()

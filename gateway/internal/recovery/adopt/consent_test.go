@@ -58,9 +58,9 @@ func TestParkedRecordsOfASinkWithoutPositionsNeedConsentAndStayListed(t *testing
 	}
 	s.drainAndStop()
 	s.loseDisk()
-	s.wantCost("it is not known whether", "")
+	s.wantCost("it is unknown whether", "")
 	restore()
-	s.wantCost("it is not known whether", "")
+	s.wantCost("it is unknown whether", "")
 }
 
 func TestDeadLettersOfASinkWithoutPositionsNeedConsent(t *testing.T) {
@@ -72,7 +72,7 @@ func TestDeadLettersOfASinkWithoutPositionsNeedConsent(t *testing.T) {
 	check(t, s.producer.ProduceSync(t.Context(), &kgo.Record{Value: []byte("x")}).FirstErr())
 	await.That(t, "the letter to be reported", func() bool {
 		plan, err := s.command().Preview(t.Context())
-		return err == nil && strings.Contains(strings.Join(plan.Missing, " "), "Sink files may lack 1 records that sink quiet had refused")
+		return err == nil && strings.Contains(strings.Join(plan.Missing, " "), "Sink files may be missing 1 records that sink quiet refused")
 	})
 }
 
@@ -80,7 +80,7 @@ func TestOnlyAWaitingRewindNeedsConsent(t *testing.T) {
 	s := newSite(t, 0)
 	s.goesOn()
 	s.rewind()
-	s.wantCost("", "Sink rows is rewound")
+	s.wantCost("", "Sink rows was rewound")
 	must(s.client.RewindSink(t.Context(), "rows", api.RewindOrder{Undo: true}))(t)
 	s.loseDisk()
 	s.wantCost("", "")
@@ -102,7 +102,7 @@ func TestAFromThatAppliesToNoSinkLeavesTheLog(t *testing.T) {
 	c := s.command()
 	c.From, c.AcceptMissing = adopt.Oldest(), true
 	_, err := c.Run(t.Context())
-	fails(t, err, "--from applies to no sink")
+	fails(t, err, "--from does not apply to any sink")
 	s.goesOn()
 }
 
@@ -120,7 +120,7 @@ func TestAFromThatAppliesToNoSinkLeavesALogThatLacksADoneEntry(t *testing.T) {
 	c := s.command()
 	c.From, c.AcceptMissing = adopt.Oldest(), true
 	_, err := c.Run(t.Context())
-	fails(t, err, "--from applies to no sink")
+	fails(t, err, "--from does not apply to any sink")
 }
 
 func TestAFromThatAppliesToNoSinkIsANoteWithoutAUsableLog(t *testing.T) {

@@ -21,9 +21,9 @@ func TestRepeatsThatReplaceTheirCopiesNeedNoConsent(t *testing.T) {
 	s.loseDisk()
 	s.wantCost("", "")
 	configure("log", index)
-	s.wantCost("", "Sink search goes on")
+	s.wantCost("", "Sink search resumes")
 	configure("origin", `{"aliases":[{}]}`)
-	s.wantCost("", "Sink search goes on")
+	s.wantCost("", "Sink search resumes")
 	configure("origin", "no answer")
-	s.wantCost("", "Sink search goes on")
+	s.wantCost("", "Sink search resumes")
 }

@@ -75,7 +75,7 @@ func TestWhereASinkGoesOn(t *testing.T) {
 		"0.3 delivered last":         {change: remains.of03, at: 30, repeats: "the 50 offsets"},
 		"0.3, and --from":            {change: func(r remains) { r.of03(); r.timed = true }, at: 20, repeats: "the 60 offsets"},
 		"no positions after a drain": {change: func(r remains) { r.of03(); r.survey.Stopped, r.in.Safe = true, 80 }, at: 80},
-		"no positions after a crash": {change: func(r remains) { r.of03(); r.in.Safe = 80 }, at: 80, repeats: "some after it"},
+		"no positions after a crash": {change: func(r remains) { r.of03(); r.in.Safe = 80 }, at: 80, repeats: "some later ones"},
 		"--from above the safe offset": {change: func(r remains) {
 			r.of03()
 			r.timed, r.in.AtStart = true, 50
@@ -93,13 +93,13 @@ func TestWhereASinkGoesOn(t *testing.T) {
 			r.stored.Adoption, r.a.marks = 9, append(r.a.marks, sinks.Mark{Lane: 1, Positions: storedAt("t", 0).Text()})
 		}, at: 30, repeats: "interrupted adoption"},
 		"expired":   {change: func(r remains) { r.in.Oldest = 45 }, at: 40, missing: "t/0 40 to 44"},
-		"recreated": {change: func(r remains) { r.in.TopicID[0] = 2 }, at: 10, missing: "made again: t"},
-		"absent":    {change: func(r remains) { r.a.absent, r.a.marks = true, nil }, at: 30, missing: "is not there"},
+		"recreated": {change: func(r remains) { r.in.TopicID[0] = 2 }, at: 10, missing: "recreated: t"},
+		"absent":    {change: func(r remains) { r.a.absent, r.a.marks = true, nil }, at: 30, missing: "does not exist"},
 		"parked": {change: func(r remains) {
 			r.stored.Pending = []positions.Pending{{Records: 3, First: map[string][]int64{"t/0": {11, 12}}}}
 		}, at: 40, missing: "t/0 at 11 12, 1 more"},
-		"letters that wait":    {change: letters(0), at: 40, missing: "Sink b may lack 2"},
-		"letters on their way": {change: letters(9), at: 40, missing: "Sink b may lack 2"},
+		"letters that wait":    {change: letters(0), at: 40, missing: "Sink b may be missing 2"},
+		"letters on their way": {change: letters(9), at: 40, missing: "Sink b may be missing 2"},
 		"letters that arrived": {change: letters(8), at: 40},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -126,13 +126,13 @@ func says(t *testing.T, list []string, want string) {
 
 func TestWhatAnAdoptionRefuses(t *testing.T) {
 	for want, change := range map[string]func(remains){
-		"Add --from TIME":                func(r remains) { r.of03(); r.in.Safe = -1 },
-		"the brokers are of cluster c2":  func(r remains) { r.survey.Cluster = "c2" },
-		"where Kafka ends at 60":         func(r remains) { r.in.End = 60 },
-		"belongs to log 02":              func(r remains) { r.a.claim.LogID = "02" },
-		"give the receiver its old name": func(r remains) { *r.stored = storedAt("eu:t", 40) },
-		"no safe offset of t/0":          func(r remains) { r.of03(); r.survey.LogID = "02" },
-		"nothing to adopt":               func(r remains) { r.destinations, r.survey.LogID = nil, "" },
+		"Add --from TIME": func(r remains) { r.of03(); r.in.Safe = -1 },
+		"the configured brokers belong to cluster c2": func(r remains) { r.survey.Cluster = "c2" },
+		"ends at offset 60 in Kafka":                  func(r remains) { r.in.End = 60 },
+		"belongs to log 02":                           func(r remains) { r.a.claim.LogID = "02" },
+		"restore the receiver's previous name":        func(r remains) { *r.stored = storedAt("eu:t", 40) },
+		"no applicable safe offset for t/0":           func(r remains) { r.of03(); r.survey.LogID = "02" },
+		"nothing to adopt":                            func(r remains) { r.destinations, r.survey.LogID = nil, "" },
 	} {
 		_, err := planOf(t, change)
 		says(t, []string{fmt.Sprint(err)}, want)

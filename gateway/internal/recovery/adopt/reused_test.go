@@ -30,7 +30,7 @@ func (s *site) wantReused(want string) {
 }
 
 func TestAdoptionsRememberThatATopicWasMadeAnew(t *testing.T) {
-	const why = "topic t was made anew before the adoption"
+	const why = "topic t was recreated before the adoption"
 	s := newSite(t, 0)
 	s.goesOn()
 	s.stop()

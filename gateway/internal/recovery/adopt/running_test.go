@@ -54,7 +54,7 @@ func TestAGatewayWithoutKafkaIsRefusedAndThenFenced(t *testing.T) {
 	}
 	s.loseDisk()
 	_, err := s.command().Run(t.Context())
-	fails(t, err, "the gateway still answers (n2 at ")
+	fails(t, err, "the gateway is still running (n2 at ")
 
 	left := nodes[:2]
 	await.That(t, "a post after the change of the leader", func() bool { return posts[left[0]]() == http.StatusOK })
@@ -77,7 +77,7 @@ func TestAFencedNodeTakesPostsAgainWithItsOwnDestination(t *testing.T) {
 	beside := s.command()
 	beside.File.Node.DataDir = s.path("new")
 	_, err := beside.Run(t.Context())
-	fails(t, err, "a node still answers at "+s.http)
+	fails(t, err, "a node is still responding at "+s.http)
 	s.stop()
 	restore := s.backUp("files")
 	must(beside.Run(t.Context()))(t)

@@ -71,7 +71,7 @@ func TestAsDeliveredGoesOnOnlyAsItBegan(t *testing.T) {
 	}
 	w.run(toFiles, all, "canceled")
 	w.asDelivered = false
-	w.run(toFiles, all, "holds another replay")
+	w.run(toFiles, all, "already contains a different replay")
 	w.asDelivered = true
 	w.release(1)
 	w.run(toFiles, all, "")
@@ -82,12 +82,12 @@ func TestAsDeliveredLeavesNoHole(t *testing.T) {
 	w := gatheredWorld(t)
 	w.run(toFiles, Range{"oldest", "0-2"}, "")
 	w.release(3)
-	w.run(toFiles, Range{"oldest", "newest"}, "would have a hole")
+	w.run(toFiles, Range{"oldest", "newest"}, "would be missing records")
 }
 
 func TestWhatAsDeliveredRefuses(t *testing.T) {
 	w, all := newWorld(t), Range{"oldest", "newest"}
 	w.asDelivered = true
-	w.run(toFiles, all, "the log has no sink s")
+	w.run(toFiles, all, "the log has no sink named s")
 	gatheredWorld(t).run(toStdout, all, "kind stdout")
 }

@@ -25,8 +25,8 @@ func TestReplayRanges(t *testing.T) {
 		{"0-3", "0-5", "3 4 5", ""},
 		{"1m", "newest", "", ""},
 		{"0-3", "0-6", "", "not known to be committed"},
-		{"0-4", "0-2", "", "lies before"},
-		{"2h", "4h", "", "lies before"},
+		{"0-4", "0-2", "", "is earlier than"},
+		{"2h", "4h", "", "is earlier than"},
 		{"6h", "newest", "", "reaches back to 2026-01-31T02:00:00Z"},
 	} {
 		t.Run(c.from+" to "+c.to, func(t *testing.T) {
@@ -116,28 +116,28 @@ func TestNoReplayGoesBeyondAnOpenBatch(t *testing.T) {
 	w.run(toFiles, Range{"oldest", ToEnd}, "")
 	w.append(w.block(8), state.Cut{Term: 1, Seq: 7, At: hour(7)}, done(6), done(7))
 	w.run(toFiles, Range{"oldest", ToEnd}, "the log has changed")
-	w.run(toFiles, everything, "one with --to end")
+	w.run(toFiles, everything, "a run with --to end")
 	w.wantValues("1 2 3 4 5 6 7")
 }
 
 func TestWhatAReplayRefuses(t *testing.T) {
 	w := newWorld(t)
 	w.run(strings.Replace(toFiles, "/out", "/live", 1), everything, "belongs to sink live of gateway g")
-	w.run(strings.Replace(toFiles, "/out", "/data/out", 1), everything, "lies in the data directory")
-	w.run(toFiles+`sinks.s.topics = ["u"]`, everything, "the log has nothing of")
+	w.run(strings.Replace(toFiles, "/out", "/data/out", 1), everything, "is inside the data directory")
+	w.run(toFiles+`sinks.s.topics = ["u"]`, everything, "the log contains no records that match")
 	w.run(toFiles, everything, "")
-	w.run(toFiles, Range{"0-2", ToNewest}, "holds another replay")
-	w.run(toFiles+`sinks.s.topics = ["t"]`, everything, "holds another replay")
+	w.run(toFiles, Range{"0-2", ToNewest}, "already contains a different replay")
+	w.run(toFiles+`sinks.s.topics = ["t"]`, everything, "already contains a different replay")
 	w.must(os.WriteFile(w.path("out/.forebay.json"), []byte(`{"format":1,"gateway":"h","logId":"ab","sink":"x"}`), 0o600))
 	w.run(toFiles, everything, "belongs to sink x of gateway h")
 	w.must(os.Remove(w.path("out/.forebay.json")))
-	w.run(toFiles, everything, "is not new")
+	w.run(toFiles, everything, "is not a new destination")
 	w.wantValues("1 2 3 4 5")
 }
 
 func TestTheFileOfRefusalsHasEachOnce(t *testing.T) {
 	w, fixed := newWorld(t), Range{"0-1", ToNewest}
-	w.run(toStdout+strict, fixed, "first t/0 offset 3")
+	w.run(toStdout+strict, fixed, "starting with t/0 offset 3")
 	w.wantValues("1 2")
 	w.refused = w.path("refused")
 	w.run(toStdout+strict, fixed, "")
@@ -153,9 +153,9 @@ func TestTheFileOfRefusalsHasEachOnce(t *testing.T) {
 		}
 		w.wantValues("1 2 4 5")
 	}
-	w.after = func(uint64, func()) { w.run(toStdout, fixed, "another replay is writing it") }
+	w.after = func(uint64, func()) { w.run(toStdout, fixed, "another replay is writing to this file") }
 	w.run(toStdout+strict, fixed, "")
-	w.run(toFiles, fixed, "line 1 is not of this replay")
+	w.run(toFiles, fixed, "line 1 does not belong to this replay")
 }
 
 func TestAReplayTakesColumnsFromTheRegistry(t *testing.T) {

@@ -44,10 +44,10 @@ func TestWhatTheLanesSayOfTheirNode(t *testing.T) {
 		"the last of three":             {all, []stopped.Ownership{lane(2, voter("n1", ours)), lane(2, voter("n1", ours))}, true, 2, []uint32{0, 1}, "", false, ""},
 		"the last, which lacks a lane":  {all, []stopped.Ownership{lane(2, voter("n1", ours))}, true, 2, []uint32{0, 1}, "", false, ""},
 		"a recovery that did not end":   {all, []stopped.Ownership{lane(3, voter("n1", ours)), three, three}, true, 3, []uint32{0, 1, 2}, "n2 n3", true, ""},
-		"of another node":               {ExpectedOwner{"n2", "g", false}, []stopped.Ownership{alone}, false, 0, nil, "", false, `belongs to node "n1", this is node "n2"`},
-		"of another gateway":            {ExpectedOwner{"n1", "h", false}, []stopped.Ownership{alone}, false, 0, nil, "", false, `belongs to gateway "g", this is gateway "h"`},
-		"put together from two nodes'":  {ExpectedOwner{}, []stopped.Ownership{alone, {Node: "n2", Gateway: "g"}}, false, 0, nil, "", false, `belongs to node "n2", this is node "n1"`},
-		"with nothing that tells whose": {ExpectedOwner{}, []stopped.Ownership{{Gateway: "g"}}, false, 0, nil, "", false, "name the node's configuration, with -c"},
+		"of another node":               {ExpectedOwner{"n2", "g", false}, []stopped.Ownership{alone}, false, 0, nil, "", false, `belongs to node "n1", but this is node "n2"`},
+		"of another gateway":            {ExpectedOwner{"n1", "h", false}, []stopped.Ownership{alone}, false, 0, nil, "", false, `belongs to gateway "g", but this is gateway "h"`},
+		"put together from two nodes'":  {ExpectedOwner{}, []stopped.Ownership{alone, {Node: "n2", Gateway: "g"}}, false, 0, nil, "", false, `belongs to node "n2", but this is node "n1"`},
+		"with nothing that tells whose": {ExpectedOwner{}, []stopped.Ownership{{Gateway: "g"}}, false, 0, nil, "", false, "specify the node's configuration file with -c"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			found := map[uint32]stopped.Ownership{}

@@ -55,12 +55,12 @@ func TestTheFormsOfAList(t *testing.T) {
 		{"parked?limit=4", nil, 200, `{"parked":[P,P,P,P],"next":null}`},
 		{"parked?after=1-1", nil, 200, `{"parked":[P],"next":null}`},
 		{"gaps?limit=1", nil, 200, `{"gaps":[],"next":null}`},
-		{"parked", api.ErrNotLeader, 503, `{"error":"no leader here","known":[P,P,P,P]}`},
-		{"parked?limit=1", api.ErrNotLeader, 503, `{"error":"no leader here","known":[P],"next":"0-1"}`},
-		{"gaps", api.ErrNotLeader, 503, `{"error":"no leader here"}`},
-		{"gaps?limit=0", nil, 400, `{"error":"invalid argument: limit takes a whole number from 1 on"}`},
-		{"gaps?lane=-1", nil, 400, `{"error":"invalid argument: lane takes a whole number"}`},
-		{"gaps?after=1-", nil, 400, `{"error":"invalid argument: after: want where the page before ended, such as 0-1000"}`},
+		{"parked", api.ErrNotLeader, 503, `{"error":"service unavailable","known":[P,P,P,P]}`},
+		{"parked?limit=1", api.ErrNotLeader, 503, `{"error":"service unavailable","known":[P],"next":"0-1"}`},
+		{"gaps", api.ErrNotLeader, 503, `{"error":"service unavailable"}`},
+		{"gaps?limit=0", nil, 400, `{"error":"invalid argument: limit must be a positive integer"}`},
+		{"gaps?lane=-1", nil, 400, `{"error":"invalid argument: lane must be a non-negative integer"}`},
+		{"gaps?after=1-", nil, 400, `{"error":"invalid argument: after: expected the position at which the previous page ended, such as 0-1000"}`},
 	} {
 		w := request(&fakeNode{err: c.err}, "", "GET", "/api/v1/"+c.path, "", nil)
 		if got := strings.ReplaceAll(w.Body.String(), string(item), "P"); w.Code != c.status || got != c.want+"\n" {
@@ -101,7 +101,7 @@ func TestAListIsStreamedAndOneThatBreaksOffIsAnError(t *testing.T) {
 		}
 		return nil
 	})
-	if listed.Complete || !errors.Is(err, apiclient.ErrUnavailable) || !strings.Contains(err.Error(), "the list is not whole") {
+	if listed.Complete || !errors.Is(err, apiclient.ErrUnavailable) || !strings.Contains(err.Error(), "the list is incomplete") {
 		t.Errorf("after %d items: %+v, %v", got, listed, err)
 	}
 }

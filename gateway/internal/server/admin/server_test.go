@@ -133,7 +133,7 @@ func TestWhoMayChangeAnything(t *testing.T) {
 			if w.Code != c.want {
 				t.Errorf("got %d %s, want %d", w.Code, w.Body, c.want)
 			}
-			if wrong := c.name == "loopback with a wrong token"; wrong != strings.Contains(w.Body.String(), "another one was sent") {
+			if wrong := c.name == "loopback with a wrong token"; wrong != strings.Contains(w.Body.String(), "invalid token") {
 				t.Errorf("it says %s", w.Body)
 			}
 			if changed := len(node.changes) > 0; changed != (c.want == http.StatusOK) {

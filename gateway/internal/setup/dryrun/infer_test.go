@@ -72,9 +72,9 @@ func TestOrdinaryInput(t *testing.T) {
 		" \n":              "no records",
 		"[]":               "no records",
 		"{}":               "no fields",
-		"\na,b\n":          "line 2: mapping fields: the value is no JSON",
-		"[\n{\"a\":1},\n]": "line 3 of stdin is no JSON",
-		"[\n{\"a\":1}\n":   "has no end",
+		"\na,b\n":          "line 2: mapping fields: the value is not valid JSON",
+		"[\n{\"a\":1},\n]": "line 3 of stdin is not valid JSON",
+		"[\n{\"a\":1}\n":   "is incomplete",
 		"{\"a\":\n" + two:  "refuse 1 of 3",
 		"\x1f\x8b\x08":     "compressed",
 	} {

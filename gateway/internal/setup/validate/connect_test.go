@@ -188,11 +188,11 @@ func TestConnectPassesAGoodFile(t *testing.T) {
 	got := s.connect(t.Context(), t, good)
 	wantLines(t, got,
 		`ok node: directory .*/data: does not exist yet`,
-		`ok receiver.kafka: broker .*: answers and takes the login`,
-		`ok receiver.kafka: topic "orders": has 1 partition, and the user has Read`,
-		`ok receiver.kafka: group "forebay": the user has Read`,
-		`ok sinks.files: mapping: takes the newest 3 records`,
-		`ok sinks.db: table "orders": exists, and fits`,
+		`ok receiver.kafka: broker .*: connected and authenticated`,
+		`ok receiver.kafka: topic "orders": has 1 partition, and the user has been granted Read`,
+		`ok receiver.kafka: group "forebay": the user has the Read permission`,
+		`ok sinks.files: mapping: accepts the newest 3 records`,
+		`ok sinks.db: table "orders": exists and is compatible`,
 		`ok sinks.copy: topic "copy": .* Write, Read and DescribeConfigs`,
 		`unchecked sinks.copy: transactional id "forebay-copy:0"`)
 	if regexp.MustCompile(`(?m)^(failed|warning)`).MatchString(got) {
@@ -206,40 +206,40 @@ func TestConnectNamesEachMistakeAndChangesNothing(t *testing.T) {
 	before := s.contents(t)
 	const login = `sasl = { mechanism = "PLAIN", user = "gateway", password = "right-password" }`
 	for name, c := range map[string]struct{ from, to, want string }{
-		"broker":           {`$KAFKA`, dead, `failed receiver.kafka: broker ` + dead + `: cannot be reached .*correct brokers`},
-		"one dead broker":  {`$KAFKA`, dead + `", "$KAFKA`, `warning receiver.kafka: broker ` + dead + `: cannot be reached`},
-		"password":         {`right-password`, `wrong-password`, `failed receiver.kafka: broker .*(sasl.password|the login in the table sasl)`},
-		"no login":         {login, ``, `failed receiver.kafka: broker .*add the table sasl`},
+		"broker":           {`$KAFKA`, dead, `failed receiver.kafka: broker ` + dead + `: cannot connect .*correct the address in brokers`},
+		"one dead broker":  {`$KAFKA`, dead + `", "$KAFKA`, `warning receiver.kafka: broker ` + dead + `: cannot connect`},
+		"password":         {`right-password`, `wrong-password`, `failed receiver.kafka: broker .*(sasl.password|the credentials in the sasl table)`},
+		"no login":         {login, ``, `failed receiver.kafka: broker .*add a sasl or tls table`},
 		"topic":            {`["orders"]`, `["ordres"]`, `failed receiver.kafka: topic "ordres": does not exist: did you mean "orders"\?`},
-		"right on topic":   {`["orders"]`, `["orders", "secret"]`, `failed receiver.kafka: topic "secret": .*allow Read on the topic`},
-		"right on group":   {`group = "forebay"`, `group = "seen"`, `failed receiver.kafka: group "seen": .*allow Read on the group`},
-		"hidden group":     {`group = "forebay"`, `group = "other"`, `failed receiver.kafka: group "other": .*allow Read on the group`},
+		"right on topic":   {`["orders"]`, `["orders", "secret"]`, `failed receiver.kafka: topic "secret": .*grant the user Read on the topic`},
+		"right on group":   {`group = "forebay"`, `group = "seen"`, `failed receiver.kafka: group "seen": .*grant the user Read on the group`},
+		"hidden group":     {`group = "forebay"`, `group = "other"`, `failed receiver.kafka: group "other": .*grant the user Read on the group`},
 		"pattern":          {`topics = ["orders"]`, `topicsPattern = "oredr.*"`, `failed receiver.kafka: pattern .*did you mean "order", as in "orders"`},
-		"part of a name":   {`topics = ["orders"]`, `topicsPattern = "ord"`, `failed receiver.kafka: pattern .*only a part of "orders"`},
-		"right in pattern": {`topics = ["orders"]`, `topicsPattern = "orders|secret"`, `failed receiver.kafka: topic "secret": .*allow Read`},
-		"no records":       {`["orders"]`, `["empty"]`, `unchecked sinks.files: mapping: its topics have no records yet`},
-		"store":            {`[sinks.files]`, "[sinks.lake.s3]\nendpoint = 'http://" + dead + "'\nbucket = 'lake'\naccessKey = 'a'\nsecretKey = 'b'\n[sinks.files]", `failed sinks.lake: .*cannot be reached.*correct the address`},
-		"sink's topics":    {`[sinks.files]`, "topicsPattern = 'emp.*'\n[sinks.files]\ntopics = ['empyt']", `warning sinks.files: topics: the receivers find none`},
+		"part of a name":   {`topics = ["orders"]`, `topicsPattern = "ord"`, `failed receiver.kafka: pattern .*only part of "orders"`},
+		"right in pattern": {`topics = ["orders"]`, `topicsPattern = "orders|secret"`, `failed receiver.kafka: topic "secret": .*grant the user Read`},
+		"no records":       {`["orders"]`, `["empty"]`, `unchecked sinks.files: mapping: the sink's topics have no records yet`},
+		"store":            {`[sinks.files]`, "[sinks.lake.s3]\nendpoint = 'http://" + dead + "'\nbucket = 'lake'\naccessKey = 'a'\nsecretKey = 'b'\n[sinks.files]", `failed sinks.lake: .*is unreachable.*correct the address`},
+		"sink's topics":    {`[sinks.files]`, "topicsPattern = 'emp.*'\n[sinks.files]\ntopics = ['empyt']", `warning sinks.files: topics: none of the sink's topics is available`},
 		"data directory":   {`$DIR/data`, `$DIR/text/data`, `failed node: directory .*text is a file, not a directory`},
-		"address":          {`127.0.0.1:0`, taken, `failed node: address .*is in use.*node.http`},
-		"posts":            {`[sinks.files]`, "[receivers.web.http]\nlisten = '" + taken + "'\n[sinks.files]", `failed receivers.web.http: address .*is in use`},
+		"address":          {`127.0.0.1:0`, taken, `failed node: address .*is already in use.*node.http`},
+		"posts":            {`[sinks.files]`, "[receivers.web.http]\nlisten = '" + taken + "'\n[sinks.files]", `failed receivers.web.http: address .*is already in use`},
 		"directory":        {`$DIR/out`, `$DIR/text`, `failed sinks.files: directory .*is a file, not a directory`},
-		"database":         {`shop.db`, `shpo.db`, `failed sinks.db: database .*shpo.db: does not exist, and create = false`},
+		"database":         {`shop.db`, `shpo.db`, `failed sinks.db: database .*shpo.db: does not exist and create = false`},
 		"no database":      {`shop.db`, `text`, `failed sinks.db: database .*not a database`},
-		"its directory":    {`shop.db`, `db/shop.db`, `failed sinks.db: database .*there is no directory`},
-		"table":            {`table = "orders"`, `table = "ordres"`, `failed sinks.db: table "ordres": does not exist, and create = false`},
+		"its directory":    {`shop.db`, `db/shop.db`, `failed sinks.db: database .*directory .*/db does not exist`},
+		"table":            {`table = "orders"`, `table = "ordres"`, `failed sinks.db: table "ordres": does not exist and create = false`},
 		"new table":        {`"orders", create = false`, `"t_{topic}"`, `ok sinks.db: table "t_orders": does not exist yet`},
-		"column":           {`name = "id"`, `name = "number"`, `failed sinks.db: table "orders": does not fit the sink: .*number`},
+		"column":           {`name = "id"`, `name = "number"`, `failed sinks.db: table "orders": is incompatible with the sink: .*number`},
 		"sink's topic":     {`topic = "copy"`, `topic = "cpoy"`, `failed sinks.copy: topic "cpoy": does not exist: did you mean "copy"\?`},
-		"right to write":   {`topic = "copy"`, `topic = "empty"`, `failed sinks.copy: topic "empty": .*allow Write and DescribeConfigs`},
-		"right to create":  {`topic = "copy"`, "topic = 'other'\ncreate = true", `failed sinks.copy: topic "other": .*allow Create`},
-		"new topic":        {`topic = "copy"`, "topic = 'new'\ncreate = true", `unchecked sinks.copy: topic "new": does not exist yet, and the sink may make it`},
-		"transactions":     {`topic = "copy"`, "topic = 'copy'\ngroup = 'g'", `failed sinks.copy: transactional id "g:0": .*allow Write`},
-		"mapping":          {`json(value).country`, `value.country`, `failed sinks.files: mapping: refuses 3 of the newest 3 records, first orders/0 offset 0: .*json\(value\)`},
-		"some records":     {`json(value).country" }]`, `int(json(value).country)" }]`, `failed sinks.files: mapping: refuses 2 of .*would stop`},
+		"right to write":   {`topic = "copy"`, `topic = "empty"`, `failed sinks.copy: topic "empty": .*grant the user Write and DescribeConfigs`},
+		"right to create":  {`topic = "copy"`, "topic = 'other'\ncreate = true", `failed sinks.copy: topic "other": .*grant Create`},
+		"new topic":        {`topic = "copy"`, "topic = 'new'\ncreate = true", `unchecked sinks.copy: topic "new": does not exist yet; the sink can create it`},
+		"transactions":     {`topic = "copy"`, "topic = 'copy'\ngroup = 'g'", `failed sinks.copy: transactional id "g:0": .*grant the user Write`},
+		"mapping":          {`json(value).country`, `value.country`, `failed sinks.files: mapping: refuses 3 of the newest 3 records; the first is orders/0 offset 0: .*json\(value\)`},
+		"some records":     {`json(value).country" }]`, `int(json(value).country)" }]`, `failed sinks.files: mapping: refuses 2 of .*would block`},
 		"parked records":   {`json(value).country" }]`, "int(json(value).country)\" }]\nrefused = 'park'", `warning sinks.files: mapping: refuses 2 of`},
-		"filter":           {`file = `, "mapping.when = 'offset < 0'\nfile = ", `warning sinks.files: mapping: leaves out all .*when is false`},
-		"registry":         {`[sinks.files]`, "[registries.main]\nurls = ['http://" + dead + "']\n[sinks.files]", `failed registries.main: server .*cannot be reached`},
+		"filter":           {`file = `, "mapping.when = 'offset < 0'\nfile = ", `warning sinks.files: mapping: skips all .*when is false`},
+		"registry":         {`[sinks.files]`, "[registries.main]\nurls = ['http://" + dead + "']\n[sinks.files]", `failed registries.main: server .*is unreachable`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := s.connect(t.Context(), t, strings.Replace(good, c.from, c.to, 1))
@@ -260,14 +260,14 @@ func TestConnectNamesADirectoryThatMayNotBeWritten(t *testing.T) {
 	}
 	s := newSite(t)
 	must(t, os.Mkdir(filepath.Join(s.dir, "out"), 0o500))
-	wantLines(t, s.connect(t.Context(), t, good), `failed sinks.files: directory .*may not write .*change its owner`)
+	wantLines(t, s.connect(t.Context(), t, good), `failed sinks.files: directory .*cannot write to .*change its owner`)
 }
 
 func TestConnectWarnsOfAnotherConsumerInTheGroup(t *testing.T) {
 	s := newSite(t)
 	spark := s.admin(t, kgo.ClientID("spark"), kgo.ConsumerGroup("forebay"), kgo.ConsumeTopics("orders"))
 	must(t, spark.PollFetches(t.Context()).Err())
-	wantLines(t, s.connect(t.Context(), t, good), `warning receiver.kafka: group "forebay": is in use by the client "spark"`)
+	wantLines(t, s.connect(t.Context(), t, good), `warning receiver.kafka: group "forebay": is in use by client "spark"`)
 }
 
 // advertising is a listener that gives out another address than its own.
@@ -304,7 +304,7 @@ func TestConnectNamesMistakesOfTLS(t *testing.T) {
 	s := &site{cluster, t.TempDir()}
 	must(t, os.WriteFile(filepath.Join(s.dir, "ca.pem"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: issuer.Certificate().Raw}), 0o600))
 	for keys, want := range map[string]string{
-		"":                       `failed receiver.kafka: broker .*add the table sasl or tls`,
+		"":                       `failed receiver.kafka: broker .*add a sasl or tls table`,
 		"tls = {}":               `failed receiver.kafka: broker .*not trusted.*set tls.ca`,
 		"tls.ca = '$DIR/ca.pem'": `ok receiver.kafka: pattern "t-.\*": selects 1 topic: t-1`,
 	} {
@@ -327,7 +327,7 @@ func TestConnectSamplesEachOfManyTopics(t *testing.T) {
 	defer client.Close()
 	must(t, client.ProduceSync(t.Context(), records...).FirstErr())
 	got := (&site{cluster, t.TempDir()}).connect(t.Context(), t, onlyKafka+"brokers = ['$KAFKA']")
-	wantLines(t, got, `ok receiver.kafka: pattern .*selects 200 topics: .* and 195 more`, `ok receiver.kafka: group`, `ok sinks.out: format: takes the newest 200 records`)
+	wantLines(t, got, `ok receiver.kafka: pattern .*selects 200 topics: .* and 195 more`, `ok receiver.kafka: group`, `ok sinks.out: format: accepts the newest 200 records`)
 }
 
 func TestConnectGivesEachServerThatHangsALine(t *testing.T) {
@@ -344,7 +344,7 @@ sinks.search.opensearch = { url = "http://HANGS", index = "t" }
 sinks.copy.kafka = { brokers = ["HANGS"], topic = "copy" }
 `, "HANGS", silent(t).Addr().String()))
 	for _, key := range []string{"receiver.kafka", "registries.main", "sinks.pg", "sinks.my", "sinks.hook", "sinks.search", "sinks.copy"} {
-		wantLines(t, got, `failed `+key+`: .*no answer within`)
+		wantLines(t, got, `failed `+key+`: .*no response within`)
 	}
 }
 
@@ -373,8 +373,8 @@ url = "%s/secret-path"
 good = { urls = [%[2]q], user = "u", password = "right" }
 bad = { urls = [%[2]q], user = "u", password = "wrong" }
 `, hook.URL, registry.URL))
-	wantLines(t, got, `ok sinks.hook: server .*answers`, `unchecked sinks.hook: url: only a request with records`,
-		`ok registries.good: `, `failed registries.bad: .*401.*check user and password`)
+	wantLines(t, got, `ok sinks.hook: server .*is reachable`, `unchecked sinks.hook: url: .*cannot be checked without sending records`,
+		`ok registries.good: `, `failed registries.bad: .*401.*check the credentials \(user and password`)
 	mu.Lock()
 	defer mu.Unlock()
 	if !slices.Equal(hookGot, []string{"HEAD /"}) || strings.Contains(got, "secret-path") {
@@ -397,7 +397,7 @@ func (foreignSink) Destination() string                                   { retu
 func TestConnectDoesNotVouchForAForeignKind(t *testing.T) {
 	kind := sinks.Kind{Name: "queue", Guarantee: sinks.AtLeastOnce, Defaults: func() sinks.Settings { return new(foreignSettings) }}
 	got := newSite(t).connect(t.Context(), t, good+"[sinks.own]\nmapping.value = 'value.country'\nqueue = {}\n", kind)
-	wantLines(t, got, `unchecked sinks.own: destination queue:q: the kind queue cannot try it`, `failed sinks.own: mapping: refuses 3 of`)
+	wantLines(t, got, `unchecked sinks.own: destination queue:q: sink kind queue cannot check the destination`, `failed sinks.own: mapping: refuses 3 of`)
 }
 
 func TestConnectWarnsOfDebeziumEventsReadAsJSON(t *testing.T) {
@@ -452,7 +452,7 @@ topics = ["bare"]
 mapping = { fields = "avro", schemaFile = "$DIR/a.avsc", rename = { id = "n", di = "m" } }
 sqlite = { path = "$DIR/b.db", table = "t" }`)
 	wantLines(t, got, `warning sinks.lines: mapping: mapping.mask lists "ssn"`, `warning sinks.typed: mapping: mapping.exclude lists "adress.city"`,
-		`warning sinks.bare: mapping: mapping.rename lists "di"`, `ok sinks.typed: mapping: takes the newest 1 record`)
+		`warning sinks.bare: mapping: mapping.rename lists "di"`, `ok sinks.typed: mapping: accepts the newest 1 record`)
 	if strings.Count(got, "sampled records has that field") != 3 {
 		t.Errorf("want three warnings about fields in:\n%s", got)
 	}

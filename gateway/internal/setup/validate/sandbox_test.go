@@ -24,7 +24,7 @@ receivers.web.http.tls = { cert = "/own/a.crt", key = "/etc/forebay/a.key" }
 	want := []string{
 		"f.toml:1: node.dataDir: /own/data would be deleted",
 		"f.toml:2: sinks.files.file.dir: /own/out would be deleted",
-		"f.toml:5: receivers.web.http.tls: /own/a.crt cannot be read; the systemd unit",
+		"f.toml:5: receivers.web.http.tls: cannot read /own/a.crt: the systemd unit",
 	}
 	problems, _ := errors.AsType[config.Problems](err)
 	if len(problems) != len(want) {
