@@ -185,9 +185,11 @@ type Sink struct {
 	Retries     int        `json:"retries"`
 	LastError   string     `json:"lastError"`
 	LastSuccess *time.Time `json:"lastSuccess,omitempty"`
-	Parked      int64      `json:"parked"`
-	Dropped     int64      `json:"dropped"`
-	Configured  bool       `json:"configured"`
+	// Parked is the total number of records that the sink has ever parked. It does not decrease
+	// when records are redriven or discarded.
+	Parked     int64 `json:"parked"`
+	Dropped    int64 `json:"dropped"`
+	Configured bool  `json:"configured"`
 	// Sent is the number of dead letters that this sink has sent to another sink. Redriven is the
 	// number of parked records that were redriven to this sink. Each is omitted while it is 0.
 	Sent     int64 `json:"sent,omitempty"`

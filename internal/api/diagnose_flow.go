@@ -215,6 +215,7 @@ func (d *diagnosis) partitionFinding(t *partitionProblem) Finding {
 	is, detail := plural(n, "is", "are"), d.quote(first.Detail)
 	switch first.State {
 	case "outOfRange":
+		detail = strings.TrimPrefix(detail, "offset out of range: ") // the finding starts with those words
 		f.Kind, is, f.Help = "partitionOutOfRange", is+" out of range", "Run `forebay gaps list` to see all partitions that are waiting for an operator."
 	case "blocked":
 		f.Kind, is, f.Help = "partitionBlocked", is+" blocked", "Run `forebay gaps list` to see all partitions that are waiting for an operator."

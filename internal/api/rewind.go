@@ -159,7 +159,7 @@ func (r *SinkRewind) Add(lane *SinkRewind) {
 func (t *sinkProblem) rewound(is, help string) (newIs, newHelp string) {
 	switch r := t.rewind; {
 	case t.kind == "sinkPaused" && r.State == RewindIncomplete:
-		return "is only partially rewound", "Repeat the interrupted command, or undo the rewind with `forebay sinks rewind " + t.name + " --undo`."
+		return "is only partly rewound", "Repeat the interrupted command, or undo the rewind with `forebay sinks rewind " + t.name + " --undo`."
 	case t.kind == "sinkPaused" && r.State == RewindWaiting:
 		return "has been rewound and is waiting to be resumed", "Before you resume the sink, delete the rows that will be redelivered and correct the mapping. " + help
 	case t.kind == "sinkBehind" && r.State == RewindResumed:

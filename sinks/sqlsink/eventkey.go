@@ -78,7 +78,7 @@ func (l *layout) keyAdvice(t *Table, further []string) string {
 		advice = "run " + d.AlterKeySQL(t, &t.Stored.Unique[primary], columns)
 	}
 	if len(l.target.Key) > 0 {
-		return "extend the key setting and " + advice
+		return "extend key, and " + advice
 	}
 	return advice
 }

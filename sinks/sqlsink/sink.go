@@ -16,7 +16,7 @@
 // table. If that table does not exist, the sink creates it from the first batch that contains
 // fields.
 //
-// The sink keeps its state in four internal tables, which nothing else may write to:
+// The sink keeps its state in these internal tables, which nothing else may write to:
 //
 //	forebay_sinks     the owner of each target: gateway, log and sink
 //	forebay_lanes     per target and lane: the term, the cursor and the pruning bound

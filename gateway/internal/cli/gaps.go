@@ -19,10 +19,9 @@ func (p *program) gapsCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "gaps",
 		Short: "List and skip offsets that could not be consumed",
-		Long: `A gap is a range of offsets that Forebay never consumed, because Kafka deleted
-them first or because an operator skipped them. When a partition reaches missing
-offsets, or a record that the log cannot store, the partition is blocked until
-you skip them. The other partitions continue.`,
+		Long: "A gap is a range of offsets that Forebay never consumed, because Kafka deleted\nthem first or because an operator skipped them. " +
+			"When a partition reaches missing\noffsets, or a record that the log cannot store, the partition is blocked until\nyou skip them. " +
+			"The other partitions continue. If receiver.kafka.offsetOutOfRange\nis earliest or latest, missing offsets are skipped automatically instead.",
 		Example: `  # List recorded gaps and blocked partitions
   forebay gaps list
 

@@ -182,12 +182,11 @@ func (p *program) transferCommand() *cobra.Command {
 	return p.clusterCommand(clusterChange{
 		use:   "transfer LANE [NODE]",
 		short: "Transfer the leadership of a lane to another node",
-		long: `Makes NODE the leader of a lane. The leader consumes the lane's partitions and
-delivers its batches, so a transfer moves that load to NODE.
-
-Without NODE, leadership moves to the lane's preferred node, or to another node
-if the preferred node is already the leader. "forebay operator peers" shows the
-leader and the preferred node of each lane.`,
+		long: "Makes NODE the leader of a lane. The leader consumes the lane's partitions and\ndelivers its batches. " +
+			"Leadership returns automatically to the lane's preferred\nnode once that node has been healthy for a few seconds. " +
+			"To keep the load off a\nnode for longer, use \"forebay operator step-down\".\n\n" +
+			"Without NODE, leadership moves to the lane's preferred node, or to another node\nif the preferred node is already the leader. " +
+			"\"forebay operator peers\" shows the\nleader and the preferred node of each lane.",
 		example: `  # Make n2 the leader of lane 0
   forebay operator transfer 0 n2
 

@@ -20,27 +20,19 @@ func (p *program) recoverCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "recover",
 		Short: "Rebuild a cluster from one node after losing the majority",
-		Long: `Turns one stopped node into a single-node cluster. Use this command only when
-more than half of the cluster's disks are permanently lost. If you can still
-start a majority of the nodes, do that instead: no data is lost, and
-"forebay operator replace" restores the other nodes.
-
-If several disks remain, use the one with the most recent logs. The command
-prints how far each lane's log extends and then asks for confirmation. It
-changes nothing unless you confirm.
-
-Log entries that existed only on the other nodes are lost. Their records are
-consumed from Kafka again if Kafka still has them, but records that were
-received over HTTP cannot be recovered.
-
-A sink may have received batches that this disk does not list as delivered. Such
-a sink fails to start, and reports that it is "ahead of the log". Use --sink-has
-NAME=BATCH, once for each lane, to record that the sink has received every batch
-up to and including BATCH. Check the destination first, because if one of those
-batches is missing, it will never be delivered.
-
-Afterwards, never start another node of the old cluster with its old data
-directory.`,
+		Long: "Turns one stopped node into a single-node cluster. Use this command when half or\n" +
+			"more of the cluster's disks are permanently lost, or when \"forebay wal repair\"\ntells you to. " +
+			"Otherwise, if you can still start a majority of the nodes, do that\ninstead: " +
+			"no data is lost, and \"forebay operator replace\" restores the other\nnodes.\n\n" +
+			"If several disks remain, use the one with the most recent logs. The command\n" +
+			"prints how far each lane's log extends and then asks for confirmation. It\nchanges nothing unless you confirm.\n\n" +
+			"Log entries that existed only on the other nodes are lost. Their records are\n" +
+			"consumed from Kafka again if Kafka still has them, but records that were\nreceived over HTTP cannot be recovered.\n\n" +
+			"A sink may have received batches that this disk does not list as delivered. Such\n" +
+			"a sink fails to start, and reports that it is \"ahead of the log\". Use --sink-has\n" +
+			"NAME=BATCH, once for each lane, to record that the sink has received every batch\nup to and including BATCH. " +
+			"Check the destination first, because if one of those\nbatches is missing, it will never be delivered.\n\n" +
+			"Afterwards, never start another node of the old cluster with its old data\ndirectory.",
 		Example: `  # Show what a recovery would lose, and ask for confirmation
   forebay operator recover -c forebay.toml
 

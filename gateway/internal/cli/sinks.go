@@ -54,8 +54,9 @@ func (p *program) sinksListCommand() *cobra.Command {
 		Use:   "list",
 		Short: "List each sink's state and next batch in every lane",
 		Long: `Lists every sink in each lane, with its state, its cursor (the next batch that
-it needs), the number of parked and dropped records, and its last error. Use it
-to find out why a sink is not delivering. It changes nothing.`,
+it needs), the total number of records that it has ever parked or dropped, and
+its last error. Use it to find out why a sink is not delivering. It changes
+nothing.`,
 		Example: `  # List all sinks
   forebay sinks list
 
@@ -121,26 +122,18 @@ func (p *program) sinkResumeCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "resume NAME",
 		Short: "Resume a paused sink, or retry a blocked or failed sink now",
-		Long: `Resumes delivery to a paused sink. A blocked or failed sink retries immediately.
-The sink also reloads its mapping from the configuration file, so you can use
-this command after correcting a mapping.
-
-A sink stops if its destination is missing batches that were already delivered,
-which happens when the destination is restored from a backup or replaced with an
-empty one. "forebay sinks list" shows the error. With --accept-missing, the sink
-resumes anyway: it delivers the following batches, but not the missing ones.
-
-A rewound sink stays paused while its destination may still contain the records
-that are about to be redelivered. With --accept-repeats, it resumes anyway and
-writes those records a second time.
-
-A detached sink consumes its records directly from Kafka, starting where it left
-off. It stops if Kafka has already deleted some of them. With --accept-missing,
-it then continues without those records.
-
-With --dry-run, the command runs its checks and reports what it would do, but
-changes nothing. It fails if the sink could not be resumed. It does not attempt
-a delivery, so it cannot predict whether the destination will accept the batch.`,
+		Long: "Resumes delivery to a paused sink. A blocked or failed sink retries immediately.\n" +
+			"The sink also reloads its mapping from the configuration file, so you can use\nthis command after correcting a mapping. " +
+			"An at-most-once sink, or a sink whose\ntopics or destination also changed, needs \"forebay config reload\" instead.\n\n" +
+			"A sink stops if its destination is missing batches that were already delivered,\n" +
+			"which happens when the destination is restored from a backup or replaced with an\nempty one. \"forebay sinks list\" shows the error. " +
+			"With --accept-missing, the sink\nresumes anyway: it delivers the following batches, but not the missing ones.\n\n" +
+			"A rewound sink stays paused while its destination may still contain the records\nthat are about to be redelivered. " +
+			"With --accept-repeats, it resumes anyway and\nwrites those records a second time.\n\n" +
+			"A detached sink consumes its records directly from Kafka, starting where it left\noff. " +
+			"It stops if Kafka has already deleted some of them. With --accept-missing,\nit then continues without those records.\n\n" +
+			"With --dry-run, the command runs its checks and reports what it would do, but\nchanges nothing. " +
+			"It fails if the sink could not be resumed. It does not attempt\na delivery, so it cannot predict whether the destination will accept the batch.",
 		Example: `  # Resume the sink orders
   forebay sinks resume orders
 

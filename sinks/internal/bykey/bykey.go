@@ -25,7 +25,7 @@ func NothingToKeep(column string) error {
 
 // LongerKey refuses an event whose key has more fields than the table's.
 func LongerKey(advice string) error {
-	return fmt.Errorf("the event's key has more columns than the table's, so rows would be merged: %s", advice)
+	return fmt.Errorf("the event has more key columns than the table, so rows would be merged: %s", advice)
 }
 
 // OtherKeyNotice follows the name of a table.

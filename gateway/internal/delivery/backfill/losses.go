@@ -112,7 +112,8 @@ func (c *comparison) describe(why Reason) (ranges string, offsets int64) {
 // these very words, so they do not count posts, which keep coming.
 func (c *comparison) objections(withoutPosts bool) (all []string) {
 	if ranges, n := c.describe(Replaced); n > 0 {
-		all = append(all, "a topic was recreated or its offsets moved backward, so the sink may be missing earlier records and will receive these offsets again: "+ranges)
+		all = append(all, "a topic was recreated or its offsets moved backward, "+
+			"so the sink may be missing earlier records and will receive the records that now have these offsets: "+ranges)
 	}
 	if ranges, n := c.describe(Expired); n > 0 {
 		all = append(all, fmt.Sprintf("Kafka no longer has %d offsets that the sink has not received: %s", n, ranges))

@@ -41,6 +41,6 @@ func GivenUpValues(list []api.GivenUp) []state.Set {
 			return []state.Set{{Key: givenUpKey, Value: string(text)}}
 		}
 		list = list[1:]
-		list[0].Kind, list[0].Text = api.GivenUpMissing, "Earlier adoptions accepted further losses or duplicates, which do not fit in this list."
+		list[0].Kind, list[0].Text = api.GivenUpMissing, "Further losses or duplicates were accepted, but they do not fit in this list."
 	}
 }

@@ -19,7 +19,7 @@ func TestALongListOfWhatWasGivenUpKeepsTheNewest(t *testing.T) {
 	list := slices.Repeat([]api.GivenUp{{Text: strings.Repeat("x", state.MaxValue)}}, 30)
 	list = append(list, api.GivenUp{Text: "newest"})
 	got := GivenUp(oneValue{GivenUpValues(list)[0]})
-	if !strings.HasPrefix(got[0].Text, "Earlier adoptions accepted further losses") || got[len(got)-1].Text != "newest" {
+	if !strings.HasPrefix(got[0].Text, "Further losses or duplicates were accepted") || got[len(got)-1].Text != "newest" {
 		t.Errorf("it goes from %.40q to %.40q", got[0].Text, got[len(got)-1].Text)
 	}
 }

@@ -124,7 +124,7 @@ func (j *judge) delivered(ctx context.Context, sink string, rec *record.Record, 
 	case err != nil:
 		return api.FateUnknown, " The current mapping fails: " + record.Shorten(api.OneLine(err), maxReason)
 	case !keep:
-		return api.FateFiltered, " The current mapping skips the record."
+		return api.FateFiltered, " The current mapping filters the record out."
 	case !sure:
 		return api.FateUnknown, " The log no longer records which of the batch's records the sink refused."
 	case c.Delivery == sinks.AtMostOnce.String():

@@ -101,7 +101,7 @@ func (a *adviser) advise(ctx context.Context, lanes []Answer, r *api.SinkRewound
 	case a.local == nil:
 		a.warn("The rows to delete could not be determined (%s). Run the command again to see them.", api.OneLine(a.failure))
 	case a.local.Built.Repair.Finder == nil:
-		a.warn("Records cannot be deleted from this destination, so its readers will see the redelivered records twice.")
+		a.warn("The destination keeps the records that it has already received, so its readers will see the redelivered records twice.")
 		if again := redelivery(lanes); again.Unsure != "" && !again.Whole {
 			a.warn("Do not delete anything based on these offsets alone. They may also match earlier records, because %s.", again.Unsure)
 		}

@@ -127,7 +127,7 @@ func (r *trial) try(ctx context.Context, where string, rec *record.Record) error
 		fmt.Fprintf(r.Notes, "%s: refused: %s\n", where, record.Reveal(err.Error()))
 	case rows == 0:
 		r.LeftOut++
-		fmt.Fprintf(r.Notes, "%s: skipped: %s\n", where, sinkbuild.WhyLeftOut(r.File.Sinks[r.Sink].Mapping))
+		fmt.Fprintf(r.Notes, "%s: filtered out: %s\n", where, sinkbuild.WhyLeftOut(r.File.Sinks[r.Sink].Mapping))
 	default:
 		r.Written++
 		_, err = r.Rows.Write(r.line)

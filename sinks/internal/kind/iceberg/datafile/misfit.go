@@ -37,7 +37,7 @@ func (s *shaper) guard(i int, v *typed.Value) (refused error) {
 	case c.guarded == typed.Float && (text || v.Class == typed.Decimal) && rounds(v) && s.fits(i, v):
 		return c.wouldChange("round the number", c.typeFor(*v))
 	case !c.surelyHolds(v) && !s.fits(i, v):
-		return fmt.Errorf("column %q (%v) cannot be widened in Iceberg to store this value; %s",
+		return fmt.Errorf("column %q (%v) cannot be widened in Iceberg for this value; %s",
 			c.field.Name, c.field.Type, c.replacement(s.betterType(i, *v)))
 	}
 	return nil
