@@ -2,10 +2,8 @@ package mysql
 
 import (
 	"context"
-	"fmt"
 
 	"forebay/internal/base/preflight"
-	"forebay/sinks"
 	"forebay/sinks/internal/rights"
 	"forebay/sinks/sqlsink"
 )
@@ -21,19 +19,9 @@ var (
 	_ rights.Asker  = (*conn)(nil)
 )
 
-// Address implements [rights.Server].
-func (d *dialect) Address() string {
-	hosts, database := d.settings.HostsAndDatabase(d.env)
-	if len(hosts) == 0 {
-		return "MySQL"
-	}
-	return fmt.Sprintf("database %q at %s", database, hosts[0])
-}
-
-// HostsAndDatabase returns the server address and the database that the sink connects to, without
-// credentials. It does not contact a server, and returns no hosts if the settings are invalid.
-func (s *Settings) HostsAndDatabase(env sinks.Env) (hosts []string, database string) {
-	config, err := s.driverConfig(env)
+// HostsAndDatabase implements [rights.Server].
+func (d *dialect) HostsAndDatabase() (hosts []string, database string) {
+	config, err := d.settings.driverConfig(d.env)
 	if err != nil {
 		return nil, ""
 	}

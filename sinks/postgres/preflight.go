@@ -3,13 +3,11 @@ package postgres
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net"
 	"slices"
 	"strconv"
 
 	"forebay/internal/base/preflight"
-	"forebay/sinks"
 	"forebay/sinks/internal/rights"
 	"forebay/sinks/sqlsink"
 )
@@ -19,19 +17,9 @@ var (
 	_ rights.Asker  = (*conn)(nil)
 )
 
-// Address implements [rights.Server].
-func (d *dialect) Address() string {
-	hosts, database := d.settings.HostsAndDatabase(d.env)
-	if len(hosts) == 0 {
-		return "PostgreSQL"
-	}
-	return fmt.Sprintf("database %q at %s", database, hosts[0])
-}
-
-// HostsAndDatabase returns the server addresses and the database that the sink connects to, without
-// credentials. It does not contact a server, and returns no hosts if the settings are invalid.
-func (s *Settings) HostsAndDatabase(env sinks.Env) (hosts []string, database string) {
-	config, err := s.connConfig(env)
+// HostsAndDatabase implements [rights.Server].
+func (d *dialect) HostsAndDatabase() (hosts []string, database string) {
+	config, err := d.settings.connConfig(d.env)
 	if err != nil {
 		return nil, ""
 	}

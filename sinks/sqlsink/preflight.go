@@ -12,11 +12,20 @@ import (
 
 var _ preflight.Checker = ServerSink{}
 
+// HostsAndDatabase returns the server addresses and the database that the sink connects to, without
+// credentials. It does not contact a server, and returns no hosts if they are unknown.
+func (s ServerSink) HostsAndDatabase() (hosts []string, database string) {
+	if server, ok := s.dialect.(rights.Server); ok {
+		return server.HostsAndDatabase()
+	}
+	return nil, ""
+}
+
 // Preflight tries the login, the tables and the rights, for `forebay validate --connect`.
 func (s ServerSink) Preflight(ctx context.Context, r preflight.Request, report preflight.Report) {
 	about := report.About("%s", s.traits.Where)
-	if server, ok := s.dialect.(rights.Server); ok {
-		about = report.About("%s", server.Address())
+	if hosts, database := s.HostsAndDatabase(); len(hosts) > 0 {
+		about = report.About("database %q at %s", database, hosts[0])
 	}
 	err := s.ask(ctx, func(ctx context.Context, tx Tx) error {
 		asker, ok := tx.(rights.Asker)

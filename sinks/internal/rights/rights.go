@@ -37,8 +37,10 @@ type Answer struct {
 
 // Server is the part of a dialect that names its server.
 type Server interface {
-	// Address names the database and the server for a message, without secrets.
-	Address() string
+	// HostsAndDatabase returns the server addresses and the database that the sink connects to,
+	// without credentials. It does not contact a server, and returns no hosts if the settings are
+	// invalid.
+	HostsAndDatabase() (hosts []string, database string)
 }
 
 // Asker is the part of a server's connection that knows its privileges. It changes nothing.

@@ -26,6 +26,7 @@ type Diagnostics struct {
 // SQLServer is what [sqlsink.ServerSink] tells about its database server.
 type SQLServer interface {
 	sqlsink.Inspector
+	HostsAndDatabase() (hosts []string, database string)
 	KeepInspecting(sizeNow func() sqlsink.BatchSize)
 	Setup(sqlsink.SetupOptions) (sqlsink.Script, error)
 }

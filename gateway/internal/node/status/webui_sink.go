@@ -2,6 +2,8 @@ package status
 
 import (
 	"context"
+	"io"
+	"log/slog"
 	"maps"
 	"regexp"
 	"slices"
@@ -10,10 +12,10 @@ import (
 
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/api"
 	"forebay/internal/base/setting"
 	"forebay/internal/record"
-	"forebay/sinks"
 )
 
 var filledColumns = forward.New("filledColumns", laneReader.filledColumns)
@@ -55,15 +57,10 @@ func (p pagePorts) Sink(ctx context.Context, name string) (api.SinkSetup, error)
 	return s, nil
 }
 
-// databaseSettings is implemented by the kinds whose destination fingerprint omits the server,
-// because a failover can change its address.
-type databaseSettings interface {
-	HostsAndDatabase(env sinks.Env) (hosts []string, database string)
-}
-
 var (
-	// fingerprintHost matches the server in the destination fingerprint of the other kinds. The
-	// fingerprints are stored in the log, so their format does not change.
+	// fingerprintHost matches the server in the destination fingerprint of a sink. The
+	// fingerprints are stored in the log, so their format does not change. Those of SQL sinks omit
+	// the server, because a failover can change its address.
 	fingerprintHost = regexp.MustCompile(`^(?:(?:clickhouse:)?\w+://|(?:azure|gcs|hdfs|iceberg|opensearch|s3):)([^/?@]+)(?:/|$)`)
 	// dsnSyntax matches the separators of connection strings. If a DSN is written in another
 	// driver's syntax, such as "host=db;pwd=x", the password can end up in the host or database.
@@ -73,8 +70,9 @@ var (
 // server returns the host and database that a sink writes to, even if the configuration specifies
 // them inside a secret or through a reference. A value that is unknown or does not apply is "".
 func (p pagePorts) server(name string, c *config.Sink) (host, database string) {
-	if settings, ok := c.Settings().(databaseSettings); ok {
-		hosts, database := settings.HostsAndDatabase(sinks.Env{Reread: c.Secrets.Reread})
+	sink, err := sinkbuild.New(name, *c, io.Discard, slog.New(slog.DiscardHandler))
+	if err == nil && sink.Diagnostics.Server != nil {
+		hosts, database := sink.Diagnostics.Server.HostsAndDatabase()
 		if host = strings.Join(hosts, ","); dsnSyntax.MatchString(host + database) {
 			return "", ""
 		}
