@@ -115,7 +115,7 @@ func TestDocsSchemaRefusesMistakes(t *testing.T) {
 	// The schema agrees with the program on each wrong key and type that the program has a test
 	// for.
 	names, _ := filepath.Glob(projectRoot + "/gateway/internal/config/testdata/*.bad.txt")
-	mistake, tried := regexp.MustCompile(`unknown key|: wants (a string|a list|a table|a whole number|true or false), not`), 0
+	mistake, tried := regexp.MustCompile(`unknown key|: expected (a string|a list|a table|a whole number|true or false), but found`), 0
 	for _, name := range names {
 		name = strings.TrimPrefix(name, projectRoot+"/")
 		if mistake.MatchString(projectFile(t, name)) {

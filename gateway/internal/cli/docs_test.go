@@ -228,12 +228,15 @@ func findMentionedCommand(args []string) error {
 	return nil
 }
 
+// startAndExit matches the log messages that start with the program's name, and are not commands.
+var startAndExit = regexp.MustCompile(`^forebay (is starting|is exiting|starts|ends)$`)
+
 func TestDocsCommandsParse(t *testing.T) {
 	found := 0
 	for _, page := range markdownPages(t) {
 		check := func(commands [][]string, parse func([]string) error) {
 			for _, words := range commands {
-				if args, ok := forebayArguments(words); ok {
+				if args, ok := forebayArguments(words); ok && !startAndExit.MatchString(strings.Join(words, " ")) {
 					found++
 					if err := parse(args); err != nil {
 						t.Errorf("%s: %s: %v", page.path, strings.Join(words, " "), err)

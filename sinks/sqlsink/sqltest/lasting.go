@@ -150,7 +150,7 @@ func (c FieldCases) lastingResets(t *testing.T) {
 }
 
 func (c FieldCases) lastingKeys(t *testing.T) {
-	const otherKey, longerKey = "a different key than its events", "key has more columns"
+	const otherKey, longerKey = "a different key than its events", "more key columns than the table"
 	c.DB.Exec(t, "CREATE TABLE rekeyed (id int, region int PRIMARY KEY)")
 	target := upsertInto("rekeyed")
 	target.Absent = sqlsink.Keep

@@ -79,7 +79,7 @@ func (c FieldCases) database(t *testing.T) {
 	refused := f.deliver(t, recs, 30)
 	noticesHave(t, f.sink,
 		`"db_no_key" is causing records to be refused: a new table needs a key`,
-		`"db_wider_key" is causing records to be refused: the event's key`)
+		`"db_wider_key" is causing records to be refused: the event has more key columns`)
 	for _, r := range refused {
 		if !strings.HasSuffix(r.Topic, "_key") {
 			t.Errorf("refused %v", r)
