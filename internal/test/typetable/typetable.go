@@ -1,4 +1,5 @@
-// Package typetable holds the one table of values and types that every typed sink must pass.
+// Package typetable defines the shared table of test values and column types. Every sink with typed
+// columns runs the same table, so that the sinks convert and refuse values consistently.
 package typetable
 
 import (
