@@ -119,6 +119,11 @@ func TestResumeReachesANodeThatLeadsNothing(t *testing.T) {
 	f.allIsWell(f.http[0])
 	for i := range 3 {
 		change(t, f.config(i), func(text []byte) []byte { return append(text, "[sinks.out.mapping]\nvalue = 'upper(value)'\n"...) })
+		// A dry run works on every node, and warns until all nodes have the same mapping.
+		said := f.on(i, "forebay sinks resume out --dry-run")
+		if !strings.Contains(said, "changed mapping") || strings.Contains(said, "might not apply the same mapping") != (i < 2) {
+			t.Errorf("the dry run on n%d prints:\n%s", i+1, said)
+		}
 	}
 	f.on(0, "forebay sinks resume out")
 	for i := range 3 {
