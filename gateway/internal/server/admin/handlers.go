@@ -87,24 +87,28 @@ func serveResume(sinks SinkControl) endpoint {
 	return func(r *http.Request) (any, error) {
 		var body struct {
 			api.SinkResumption
-			// Other routes have this field, so a caller who sends it does not expect a change.
-			DryRun bool `json:"dryRun"`
+			// Other routes have this field. This route has always ignored it, whatever its type.
+			DryRun json.RawMessage `json:"dryRun"`
 		}
 		text, err := io.ReadAll(r.Body)
 		if err == nil && len(bytes.TrimSpace(text)) > 0 {
 			err = json.Unmarshal(text, &body)
 		}
+		var report api.SinkResumed
 		switch {
 		case err != nil:
 			return nil, invalid("cannot parse the request body: " + err.Error())
-		case body.DryRun:
-			return nil, invalid(`this route does not support "dryRun"; add /preview to the path instead`)
 		case rewinds:
-			return rewinder.ResumeSink(r.Context(), r.PathValue("name"), body.SinkResumption)
+			report, err = rewinder.ResumeSink(r.Context(), r.PathValue("name"), body.SinkResumption)
 		case body.AcceptMissing:
-			return struct{}{}, sinks.AcceptMissing(r.Context(), r.PathValue("name"))
+			err = sinks.AcceptMissing(r.Context(), r.PathValue("name"))
+		default:
+			err = sinks.PauseSink(r.Context(), r.PathValue("name"), false)
 		}
-		return struct{}{}, sinks.PauseSink(r.Context(), r.PathValue("name"), false)
+		if string(body.DryRun) == "true" {
+			report.Warnings = append(report.Warnings, `The sink was resumed, because this route ignores "dryRun". For a dry run, add /preview to the path.`)
+		}
+		return report, err
 	}
 }
 

@@ -211,3 +211,16 @@ func TestClientSpeaksToServer(t *testing.T) {
 		t.Errorf("a node that is gone: %v, want ErrUnavailable", err)
 	}
 }
+
+// Release 0.5 ignores unknown fields of a resume, so a program that sends dryRun must keep working.
+func TestResumeIgnoresDryRunAndWarns(t *testing.T) {
+	for body, warns := range map[string]bool{`{"dryRun": true}`: true, `{"dryRun": "no"}`: false, `{"dryRun": false}`: false, ``: false} {
+		node, response := &fakeNode{}, httptest.NewRecorder()
+		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "http://127.0.0.1/api/v1/sinks/pages/resume", strings.NewReader(body))
+		request.Header.Set("Content-Type", "application/json")
+		admin.NewServer(node, "", prometheus.NewRegistry()).Handler.ServeHTTP(response, request)
+		if response.Code != http.StatusOK || len(node.changes) != 1 || strings.Contains(response.Body.String(), "/preview") != warns {
+			t.Errorf("%q: %d %s, changes %q", body, response.Code, response.Body, node.changes)
+		}
+	}
+}
