@@ -99,7 +99,7 @@ func TestTextsUseStandardTerms(t *testing.T) {
 		}
 	}
 	for _, s := range programTexts(t) {
-		if strings.Contains(s.text, " ") && s.text != releasedHeader {
+		if strings.Contains(s.text, " ") && s.text != releasedHeader && s.text != detachedFrom.piped {
 			check(s.file, s.text)
 		}
 	}

@@ -28,7 +28,7 @@ func recoveryTable(t *terminal.Table, r *waltool.Recovery) {
 		for _, s := range l.Sinks {
 			from := api.ShortBatch(s.Next)
 			if s.Detached {
-				from = "none: it resumes from Kafka, and does not need --sink-has"
+				from = detachedFrom.on(t.Screen)
 			}
 			t.Row(s.Name, l.Lane, from)
 		}

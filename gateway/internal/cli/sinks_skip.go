@@ -128,7 +128,7 @@ func obstacleTable(t *terminal.Table, shown api.SinkSkipped) {
 	}
 	t.Row("reason", shown.Reason)
 	if more := shown.Obstacle.Count - 1; more > 0 {
-		t.Row("more", fmt.Sprintf("%d in this batch; use --all to park them too", more))
+		t.Row("more", fmt.Sprint(more, " ", moreInBatch.on(t.Screen)))
 	}
 }
 

@@ -247,6 +247,21 @@ func behindText(s api.Sink, told bool) string {
 	return fmt.Sprintf("%d, %s", s.Behind, api.Age(s.BehindSeconds))
 }
 
+// rewordedCell is a table cell whose released text is kept for pipes, because scripts may match it.
+type rewordedCell struct{ piped, terminal string }
+
+var (
+	detachedFrom = rewordedCell{"none: it goes on from Kafka, and needs no --sink-has", "none: it resumes from Kafka, and does not need --sink-has"}
+	moreInBatch  = rewordedCell{"in this batch, which --all parks too", "in this batch; use --all to park them too"}
+)
+
+func (c rewordedCell) on(screen terminal.Screen) string {
+	if screen.Terminal {
+		return c.terminal
+	}
+	return c.piped
+}
+
 // terminalStates rewords some STATE cells for people. Piped tables keep the original values, because
 // scripts may match them.
 var terminalStates = strings.NewReplacer(
