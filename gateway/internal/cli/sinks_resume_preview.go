@@ -40,7 +40,7 @@ func explainMissingPreview(ctx context.Context, r *remote, notFound error) error
 func resumeSummary(preview api.ResumePreview) string {
 	text := "dry run: sink " + preview.Sink + " can be resumed"
 	if !preview.Paused {
-		text = "dry run: sink " + preview.Sink + " is not paused, so it would only retry a failed delivery immediately"
+		text = "dry run: sink " + preview.Sink + " is not paused; resuming it would retry a failed delivery immediately"
 	}
 	if preview.FromKafka {
 		text += "\nIt would backfill its next records from Kafka."

@@ -41,7 +41,7 @@ func TestADryRunOfResumeRunsItsChecksAndChangesNothing(t *testing.T) {
 	d.configure(strings.ReplaceAll(sinks, "int(value)", "int(value"))
 	d.previewSays("", exitFailure, "previous mapping")
 	d.configure(strings.ReplaceAll(sinks, "int(value)", "int(value) + 1"))
-	d.previewSays("", exitOK, "can be resumed", "changed mapping")
+	d.previewSays("", exitOK, "can be resumed", "switch to the changed mapping", "repeats the check with the changed mapping")
 	d.previewSays("-o json", exitOK, `"dryRun": true`, `"newMapping": true`, `"paused": true`)
 
 	// The dry runs have neither applied the mapping nor released the rewind, so it can still be checked.

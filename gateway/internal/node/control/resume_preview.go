@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"forebay/gateway/internal/cluster/forward"
@@ -10,6 +11,10 @@ import (
 )
 
 var previewResume = forward.New("previewResume", sinkLane.previewResume)
+
+// A dry run must not apply a changed mapping, so it cannot ask the destination with that mapping.
+const checkedWithPreviousMapping = "The dry run checked the destination with the sink's previous mapping. " +
+	"Resuming repeats the check with the changed mapping, and can have a different result."
 
 // resumeOutlook is the state that a resume would find in one lane.
 type resumeOutlook struct {
@@ -34,10 +39,16 @@ func (ops *Sinks) PreviewResume(ctx context.Context, name string, accepts api.Si
 	switch {
 	case all.Rewound:
 		report, err := ops.InAllLanes(name).CheckRelease(ctx, accepts, mapping.rejected)
+		if err != nil && mapping.changed {
+			return none, fmt.Errorf("%w. %s", err, checkedWithPreviousMapping)
+		}
 		if err != nil {
 			return none, err
 		}
 		preview.Warnings = append(preview.Warnings, report.Warnings...)
+		if mapping.changed {
+			preview.Warnings = append(preview.Warnings, checkedWithPreviousMapping)
+		}
 	case accepts.AcceptMissing && len(all.Missing) == 0:
 		return none, errNothingMissing(name)
 	case mapping.rejected != nil:
