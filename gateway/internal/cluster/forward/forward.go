@@ -154,6 +154,9 @@ func (o Op[L, A, R]) CallNode(ctx context.Context, hub *peer.Hub, lane uint32, l
 		text, err = io.ReadAll(io.LimitReader(answer, maxAnswer))
 		_ = answer.Close()
 	}
+	if errors.Is(err, peer.ErrUnknownKind) {
+		return none, Refuse(api.ErrNotLeader, "%s, the leader of lane %d, runs an older version of Forebay or is still starting: %w", leader, lane, err)
+	}
 	if err != nil {
 		return none, Refuse(api.ErrNotLeader, "%s, the leader of lane %d, is not responding: %w", leader, lane, err)
 	}
