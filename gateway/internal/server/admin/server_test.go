@@ -218,6 +218,7 @@ func TestResumeIgnoresDryRunAndWarns(t *testing.T) {
 		node, response := &fakeNode{}, httptest.NewRecorder()
 		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "http://127.0.0.1/api/v1/sinks/pages/resume", strings.NewReader(body))
 		request.Header.Set("Content-Type", "application/json")
+		request.RemoteAddr = "127.0.0.1:50000"
 		admin.NewServer(node, "", prometheus.NewRegistry()).Handler.ServeHTTP(response, request)
 		if response.Code != http.StatusOK || len(node.changes) != 1 || strings.Contains(response.Body.String(), "/preview") != warns {
 			t.Errorf("%q: %d %s, changes %q", body, response.Code, response.Body, node.changes)
