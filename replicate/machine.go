@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -31,9 +32,10 @@ type machine struct {
 	mu sync.RWMutex
 	st *state.State
 	// changed is closed and replaced after entries are applied, but only if watched is set.
-	changed chan struct{}
-	watched bool
-	broken  error
+	changed     chan struct{}
+	watched     bool
+	sinkWatches sinkWatches
+	broken      error
 
 	// floorMu keeps moves of the floor in order.
 	floorMu sync.Mutex
@@ -59,7 +61,7 @@ type response struct {
 }
 
 func newMachine(store ProgressTracker, snapshots *snapshotStore, m *laneMetrics) *machine {
-	return &machine{store: store, snapshots: snapshots, metrics: m, st: state.New(), changed: make(chan struct{})}
+	return &machine{store: store, snapshots: snapshots, metrics: m, st: state.New(), changed: make(chan struct{}), sinkWatches: sinkWatches{}}
 }
 
 // Apply implements raft.FSM.
@@ -82,6 +84,9 @@ func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 	}
 	broken := m.broken
 	m.notify()
+	if slices.ContainsFunc(logs, mayConcernSinks) {
+		m.sinkWatches.notify(m.st)
+	}
 	m.mu.Unlock()
 
 	if broken != nil {
@@ -220,6 +225,7 @@ func (m *machine) restored(st *state.State, index uint64) {
 	m.st = st
 	m.large.restore(index)
 	m.notify()
+	m.sinkWatches.notify(st)
 	m.mu.Unlock()
 	m.bytes.Store(0)
 	m.entries.Store(0)

@@ -70,6 +70,11 @@ func (s *State) Open() record.OpenBatch {
 	}
 }
 
+// OpenBatchHas reports whether the blocks of the open batch have records of a topic that want accepts.
+func (s *State) OpenBatchHas(want func(topic string) bool) bool {
+	return slices.ContainsFunc(s.open.touched, func(p *partition) bool { return want(p.topic.name) })
+}
+
 // LastSeq is the last batch number that was used or given up. It is 0 at first.
 func (s *State) LastSeq() uint64 { return s.lastSeq }
 
