@@ -29,6 +29,10 @@ type attempt struct {
 
 	memory *budget.Reservation // for the batch's large blocks; may be nil
 
+	atCursor   bool // no earlier batch is under way
+	tentative  bool // the parts are a run that the log does not have yet
+	passedOver bool // the parts are empty, and the sink is not called
+
 	cut     bool        // the parts are looked up
 	job     *job        // nil until the attempt has seen the cut
 	began   time.Time   // when it saw the cut
@@ -60,16 +64,30 @@ func newAttempt(ctx context.Context, w *worker, seq uint64) *attempt {
 func blankAttempt(ctx context.Context, w *worker, seq uint64) *attempt {
 	a := &attempt{
 		w: w, sink: w.cfg.Sink, reader: w.reader, refusals: w.refusals, term: ctx, created: time.Now(),
-		parts: w.partsAt(seq), excluded: map[record.RecordID]struct{}{}, leftOut: map[record.RecordID]struct{}{},
+		atCursor: true,
+		excluded: map[record.RecordID]struct{}{}, leftOut: map[record.RecordID]struct{}{},
 	}
 	a.info.ID = w.b.id(seq)
-	for i := range a.parts {
-		for _, id := range a.refusals.Excluded(w.cfg.Name, a.parts[i].seq) {
-			a.excluded[id] = struct{}{}
-			a.parts[i].refused++
-		}
+	for _, p := range w.partsAt(seq) {
+		a.add(p)
 	}
 	return a
+}
+
+func (a *attempt) add(p part) {
+	for _, id := range a.refusals.Excluded(a.w.cfg.Name, p.seq) {
+		a.excluded[id] = struct{}{}
+		p.refused++
+	}
+	a.parts = append(a.parts, p)
+}
+
+// extendTo makes the attempt a tentative run, if it ends before the batch last.
+func (a *attempt) extendTo(last uint64) {
+	for seq := a.last() + 1; seq <= last; seq++ {
+		a.add(part{seq: seq, selected: a.w.rules.At(seq)})
+		a.tentative = true
+	}
 }
 
 // noteCut looks up the batch, which has been cut, and attaches the attempt to the batch's job.
@@ -126,7 +144,7 @@ func (a *attempt) batch() record.Batch {
 		ID: a.w.b.id(a.last()), Gateway: cfg.Gateway, LogID: cfg.LogID, Term: cfg.Term, Verify: a.w.log.Verify,
 		CutAt: a.info.CutAt, Read: a.read, LastRefusal: a.lastRefusal, Found: a.found,
 		DropsRefused: a.w.cfg.Refused == Drop, Blocks: a.w.blocks() && !a.retries(),
-		Slot: func() record.Slot { return a.slot },
+		Slot: func() record.Slot { return a.slot }, AtCursor: a.atCursor,
 	}
 	if len(a.excluded) > 0 {
 		b.ReadAll = a.readAll
@@ -209,6 +227,11 @@ func (a *attempt) permit(ctx context.Context, refused []record.Refusal) error {
 	if a.job == nil {
 		a.w.awaitCut = a.info.ID.Seq
 		return a.giveUp()
+	}
+	if a.tentative {
+		if err := a.fixRun(refused); err != nil {
+			return err
+		}
 	}
 	if err := a.settleRetried(refused); err != nil {
 		return err

@@ -120,6 +120,12 @@ type SinkConfig struct {
 
 	// Gather delivers many batches as one. It turns OpenBatches and Concurrency off.
 	Gather Gather
+	// CatchesUp delivers the batches that wait for the sink as one run. The log must be a RunLog. It
+	// has no effect together with Gather, Concurrency, Speculation, MaxRate or AtMostOnce.
+	CatchesUp bool
+	// Empty is nil if every batch must be delivered, even one that has nothing for the sink.
+	// Otherwise the log must be a RunLog.
+	Empty EmptyBatches
 	// Sink is called from one goroutine, except with Concurrency or Speculation. Required.
 	Sink Sink
 	// Open claims the destination; next is the batch that the sink needs next. It is called before

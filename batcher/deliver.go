@@ -24,26 +24,39 @@ type job struct {
 
 // deliver makes one attempt at a cut batch, and moves the cursor if it succeeds.
 func (w *worker) deliver(ctx context.Context, seq uint64) error {
-	memory, err := w.awaitMemory(ctx, w.memoryFor(ctx, seq))
-	if err != nil {
+	_, last := w.gather.runOf(seq)
+	a, err := w.attemptAt(ctx, seq, last)
+	if a == nil {
 		return err
 	}
-	defer memory.Release()
+	defer a.memory.Release()
+	return w.conclude(ctx, a, err)
+}
+
+// attemptAt gives the sink the batches from the cursor to last as one, and returns the result of
+// Deliver. The attempt is nil if the sink was not called. Otherwise the caller releases its memory.
+func (w *worker) attemptAt(ctx context.Context, cursor, last uint64) (*attempt, error) {
+	memory, err := w.awaitMemory(ctx, w.memoryForBatches(ctx, cursor, last))
+	if err != nil {
+		return nil, err
+	}
 	// Verify has no timeout, because a slow majority is not the sink's failure. A leader that is
 	// cut off gets an error when its lease ends.
 	if err := w.log.Verify(ctx); err != nil {
-		return err
+		memory.Release()
+		return nil, err
 	}
-	a := newAttempt(ctx, w, seq)
+	a := newAttempt(ctx, w, cursor)
 	a.memory = memory
+	a.extendTo(last)
 	if err := a.noteCut(); err != nil {
-		return err
+		memory.Release()
+		return nil, err
 	}
 	w.metrics.attempts.Inc()
 	limited, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
-	err = w.call(ctx, limited, "deliver", &a.logPanicked, a.deliver)
-	cancel()
-	return w.conclude(ctx, a, err)
+	defer cancel()
+	return a, w.call(ctx, limited, "deliver", &a.logPanicked, a.deliver)
 }
 
 // beginAttempt counts an attempt at a cut batch, and returns the batch's job.
@@ -135,7 +148,9 @@ func (w *worker) finish(ctx context.Context, a *attempt, outcome error) (deliver
 	w.reportDelivered(a)
 	w.reportAcceptance(ctx, a.job)
 	w.gather.untouched = a.settled || (a.readWhole && a.records == 0)
-	w.watchAt = time.Now().Add(watchInterval) // the delivery has checked the destination
+	if !a.passedOver {
+		w.noteMarked()
+	}
 	w.job = nil
 	return true, nil
 }

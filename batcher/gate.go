@@ -62,6 +62,7 @@ type gatedAttempt struct {
 func newGatedAttempt(ctx context.Context, w *worker, sl *slot) (*gatedAttempt, error) {
 	g := &gatedAttempt{slot: sl, exclusions: w.countExcluded(sl.seq)}
 	g.attempt = newAttempt(ctx, w, sl.seq)
+	g.atCursor = w.window.isFirst(sl.seq)
 	if err := g.noteCut(); err != nil {
 		return nil, err
 	}

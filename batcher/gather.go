@@ -53,6 +53,8 @@ type gatherer struct {
 	plan  record.RunPlan
 	first uint64
 	due   time.Time
+	// planned is the cursor whose plan was last concluded, as a run or as a single batch.
+	planned uint64
 	// warned says that the wait for an upgrade was logged.
 	warned bool
 }
@@ -86,23 +88,25 @@ const noticeTooOld = "gather requires version 0.4 or later on every node; until 
 
 func (g *gatherer) tooOld() bool { return g.on() && g.log.CanFixRuns() != nil }
 
-// mayBegin tells whether a new run may begin at the cursor.
+// mayBegin reports whether the sink gathers, and a new run may begin at the cursor.
 func (g *gatherer) mayBegin(cursor uint64) bool {
-	if !g.on() || !g.untouched {
+	if !g.on() || !g.untouched || g.planned == cursor {
 		return false
 	}
 	if g.first == cursor {
 		return true
 	}
-	if g.tooOld() {
-		if !g.warned {
-			g.w.logger.Warn(noticeTooOld)
-		}
+	if !g.warned && g.tooOld() {
+		g.w.logger.Warn(noticeTooOld)
 		g.warned = true
-		return false
 	}
+	return g.canBeginAt(cursor)
+}
+
+// canBeginAt reports whether a new run at the cursor is safe, whatever the reason for it is.
+func (g *gatherer) canBeginAt(cursor uint64) bool {
 	first, last := g.runOf(cursor)
-	return first == last && g.limit(cursor) > cursor
+	return g.untouched && first == last && g.log.CanFixRuns() == nil && g.limit(cursor) > cursor
 }
 
 // limit returns the first batch that a new run from the cursor cannot have.
@@ -118,7 +122,16 @@ func (g *gatherer) limit(cursor uint64) uint64 {
 }
 
 // reset drops the plan. The next delivery is a fixed run, or a single batch.
-func (g *gatherer) reset() { g.untouched, g.first, g.plan = false, 0, record.RunPlan{} }
+func (g *gatherer) reset() {
+	g.untouched = false
+	g.dropPlan(0)
+}
+
+// dropPlan forgets the plan, and prevents another one at a cursor.
+func (g *gatherer) dropPlan(cursor uint64) {
+	g.planned = cursor
+	g.first, g.plan = 0, record.RunPlan{}
+}
 
 // step fixes the run at the cursor if it is due. Otherwise it waits for the next change.
 func (g *gatherer) step(ctx context.Context, cursor uint64, changed <-chan struct{}) error {
@@ -160,29 +173,46 @@ func (g *gatherer) extend(ctx context.Context, cursor uint64) error {
 		g.first, g.plan = cursor, record.RunPlan{MaxBytes: g.maxBytes()}
 		g.due = time.Now().Add(w.cfg.Gather.Time - w.sinceCut(info))
 	}
-	limit := g.limit(cursor)
-	for seq := max(cursor, g.plan.Last+1); !g.plan.Full && seq <= w.log.LastSeq(); seq++ {
+	return g.addBatches(ctx, &g.plan, cursor, g.limit(cursor))
+}
+
+// addBatches extends a plan that begins at the cursor with the cut batches below limit.
+func (g *gatherer) addBatches(ctx context.Context, plan *record.RunPlan, cursor, limit uint64) error {
+	w := g.w
+	for seq := max(cursor, plan.Last+1); !plan.Full && seq <= w.log.LastSeq(); seq++ {
 		info, ok := w.reader.Batch(seq)
 		if first, last := g.runOf(seq); !ok || first < last {
-			g.plan.Full = true
+			plan.Full = true
 			break
 		}
-		part := record.RunPart{Seq: seq, Bytes: info.Bytes, Want: w.rules.Routes.At(seq)}
-		var err error
-		if part.Ranges, err = g.log.RangesOf(ctx, info); err == nil && len(info.Letters) > 0 {
-			err = g.addLetters(ctx, &part)
-		}
+		part, err := g.partOf(ctx, info)
 		if errors.Is(err, errLeftQueue) {
 			return err
 		}
 		if err != nil { // its own delivery reports that, after the batches before it
-			g.plan.Full = true
+			plan.Full = true
 			break
 		}
-		g.plan.Add(part)
-		g.plan.Full = g.plan.Full || seq+1 == limit
+		plan.Add(part)
+		plan.Full = plan.Full || seq+1 == limit
 	}
 	return context.Cause(ctx)
+}
+
+// partOf describes a batch for a plan. A gathered run keeps its batches in the log, so all of them
+// count toward its size. A run that catches up counts only those that have something for the sink.
+func (g *gatherer) partOf(ctx context.Context, info record.BatchInfo) (part record.RunPart, err error) {
+	part = record.RunPart{Seq: info.ID.Seq, Want: g.w.rules.Routes.At(info.ID.Seq)}
+	if part.Ranges, err = g.log.RangesOf(ctx, info); err != nil {
+		return part, err
+	}
+	if g.on() || g.w.concerns(info, part.Ranges) {
+		part.Bytes, part.Records = info.Bytes, info.Records
+	}
+	if len(info.Letters) > 0 {
+		err = g.addLetters(ctx, &part)
+	}
+	return part, err
 }
 
 func (g *gatherer) addLetters(ctx context.Context, part *record.RunPart) error {
@@ -200,7 +230,7 @@ func (g *gatherer) addLetters(ctx context.Context, part *record.RunPart) error {
 
 // fix records the plan. A single batch needs no entry.
 func (g *gatherer) fix() error {
-	defer g.reset()
+	defer g.dropPlan(g.first)
 	if g.plan.Last <= g.first {
 		return nil
 	}

@@ -99,7 +99,7 @@ func (w *worker) load() Load {
 	}
 	var waiting float64
 	l.Next, waiting = w.waitingRecords(status.Cursor.Seq)
-	if _, last := w.gather.runOf(status.Cursor.Seq); last > status.Cursor.Seq {
+	if _, last := w.gather.runOf(status.Cursor.Seq); last > status.Cursor.Seq && !w.cfg.CatchesUp {
 		// A sink that just keeps up has one run under way, and one of the same size to come.
 		_, later := w.waitingRecords(last + 1)
 		run := max(0, waiting-later)

@@ -18,14 +18,50 @@ import (
 // errStillOpen ends an attempt that no longer waits for the cut.
 var errStillOpen = errors.New("the batch is still open")
 
-// mayStartOpen reports whether the sink needs the open batch next, and may start it. A window
-// takes only cut batches, because it needs their sizes and compares their durations.
+// startsEarly reports whether the sink may start a batch before its cut. A window takes only cut
+// batches, because it needs their sizes and compares their durations.
+func (w *worker) startsEarly(next uint64) bool {
+	return w.cfg.OpenBatches && w.window == nil && !w.gather.on() && w.awaitCut != next
+}
+
+// mayStartOpen reports whether the sink needs the open batch next, and has something to start with.
 func (w *worker) mayStartOpen(next uint64) bool {
-	if !w.cfg.OpenBatches || w.window != nil || w.gather.on() || w.awaitCut == next {
+	if !w.startsEarly(next) {
 		return false
 	}
-	open := w.log.Open()
-	return open.Records > 0 && open.Seq == next
+	if open := w.log.Open(); open.Records == 0 || open.Seq != next {
+		return false
+	}
+	log, selective := w.b.log.(selectiveLog)
+	want := w.rules.Routes.At(next)
+	return !selective || want == nil || log.OpenBatchHas(want)
+}
+
+// awaitOwnRecords waits until the open batch has records for the sink, or the worker has other work.
+func (w *worker) awaitOwnRecords(ctx context.Context, next uint64, changed <-chan struct{}) {
+	for watchDue := w.watchTimer(); ; {
+		appended := w.log.Changed()
+		if w.mayStartOpen(next) {
+			return
+		}
+		if w.log.Open().Records > 0 {
+			w.linger(ctx, changed)
+		}
+		select {
+		case <-appended:
+			if closed(changed) {
+				return
+			}
+		case <-changed:
+			return
+		case <-watchDue:
+			return
+		case <-w.stop:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // deliverOpen makes an attempt at the open batch. At the cut it becomes an ordinary attempt.
@@ -60,7 +96,7 @@ func (a *attempt) readUntilCut(
 ) (soFar record.ReadSoFar, err error) {
 	w := a.w
 	for {
-		changed := w.log.Changed()
+		changed, sinkChanged := w.log.Changed(), w.sinkChanged()
 		a.limit.Reset(w.cfg.Timeout)
 		if w.log.LastSeq() >= a.info.ID.Seq {
 			if err := a.awaitMemory(ctx); err != nil {
@@ -86,7 +122,7 @@ func (a *attempt) readUntilCut(
 		}
 		a.limit.Stop()
 		idle := time.Now()
-		w.linger(ctx)
+		w.linger(ctx, sinkChanged)
 		select {
 		case <-changed:
 		case <-w.watchTimer():
@@ -118,10 +154,11 @@ func (a *attempt) awaitMemory(ctx context.Context) (err error) {
 
 // Each further sink of a lane adds lingerPerSink to the time between two reads of the open batch.
 // Otherwise every small block would wake all of them.
-const lingerPerSink, maxLinger = 2 * time.Millisecond, 50 * time.Millisecond
+const lingerPerSink, maxLinger = 2 * time.Millisecond, 500 * time.Millisecond
 
-// linger lets some blocks collect. A cut ends it, so no delivery is later for it.
-func (w *worker) linger(ctx context.Context) {
+// linger lets some blocks collect. A cut ends it, so no delivery is later for it. So does the
+// channel changed, which may be nil.
+func (w *worker) linger(ctx context.Context, changed <-chan struct{}) {
 	others := time.Duration(len(w.b.sinks()) - 1)
 	if others <= 0 {
 		return
@@ -129,6 +166,7 @@ func (w *worker) linger(ctx context.Context) {
 	select {
 	case <-time.After(min(others*lingerPerSink, maxLinger)):
 	case <-w.wasCut:
+	case <-changed:
 	case <-w.stop:
 	case <-ctx.Done():
 	}

@@ -118,7 +118,7 @@ func (w *worker) awaitRetry(ctx context.Context, wait time.Duration) {
 	before, _ := w.log.Sink(w.cfg.Name)
 	endAtCut := w.log.LastSeq() < before.Cursor && wait != never
 	for {
-		changed := w.log.Changed()
+		changed := w.changed()
 		now, known := w.log.Sink(w.cfg.Name)
 		if !known || now.Paused || now.Cursor != before.Cursor ||
 			(endAtCut && w.log.LastSeq() >= before.Cursor) {

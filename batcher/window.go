@@ -67,7 +67,7 @@ func (win *window) run(ctx context.Context, cursor uint64) error {
 		check = ticker.C
 	}
 	for {
-		changed := win.w.log.Changed()
+		changed := win.w.changed()
 		win.concludeFirst(ctx)
 		if win.w.mustStop(ctx) {
 			win.withdraw(1) // the batch at the cursor finishes
@@ -116,7 +116,7 @@ func (win *window) wait(ctx context.Context, changed <-chan struct{}, check <-ch
 // rate, or 0.
 func (win *window) fill(ctx context.Context) (held time.Duration) {
 	for !win.closing && len(win.slots) < win.width() && win.next <= win.w.log.LastSeq() && !win.w.mustStop(ctx) {
-		if !win.isNext(win.next) {
+		if !win.isNext(win.next) || win.isLeftToWorker(ctx, win.next) {
 			win.closing = true
 			break
 		}
@@ -159,6 +159,12 @@ func (win *window) isNext(seq uint64) bool {
 	}
 	_, there := win.w.reader.Batch(seq)
 	return there
+}
+
+// isLeftToWorker reports whether the window must end before a batch, so that the worker can pass
+// over it.
+func (win *window) isLeftToWorker(ctx context.Context, seq uint64) bool {
+	return seq != win.cursor && win.w.cfg.Empty != nil && win.w.isEmpty(ctx, seq)
 }
 
 func (win *window) atCursor(seq uint64) bool {

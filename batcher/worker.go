@@ -48,6 +48,10 @@ type worker struct {
 	awaitCut uint64
 	// watchAt is when the destination is checked next. Changes of the log do not postpone it.
 	watchAt time.Time
+	// markAt is when an empty batch must be delivered again, so that it leaves a mark.
+	markAt time.Time
+	// catchUpBatches bounds the next run that catches up. A run that fails halves it.
+	catchUpBatches uint64
 	// loggedFailure and loggedAdvance are the errors that were logged last, or "".
 	loggedFailure, loggedAdvance string
 
@@ -71,15 +75,16 @@ type worker struct {
 func newWorker(b *Batcher, cfg SinkConfig) *worker {
 	w := &worker{
 		b: b, cfg: cfg, log: b.log, reader: b.log, refusals: b.log,
-		logger:    b.logger.With("sink", cfg.Name),
-		metrics:   b.metrics.forSink(b.lane, cfg.Name),
-		rules:     cfg.selectionRules(),
-		resumed:   make(chan struct{}, 1),
-		wasCut:    make(chan struct{}, 1),
-		skips:     make(chan skipRequest),
-		lifecycle: lifecycle{stop: make(chan struct{})},
-		shown:     SinkStatus{Name: cfg.Name, State: StateIdle},
-		history:   history{ring: make([]Delivery, b.cfg.History)},
+		logger:         b.logger.With("sink", cfg.Name),
+		metrics:        b.metrics.forSink(b.lane, cfg.Name),
+		rules:          cfg.selectionRules(),
+		catchUpBatches: maxCatchUpBatches,
+		resumed:        make(chan struct{}, 1),
+		wasCut:         make(chan struct{}, 1),
+		skips:          make(chan skipRequest),
+		lifecycle:      lifecycle{stop: make(chan struct{})},
+		shown:          SinkStatus{Name: cfg.Name, State: StateIdle},
+		history:        history{ring: make([]Delivery, b.cfg.History)},
 	}
 	if b.log != nil { // New also checks a configuration without a log
 		if state, _ := b.log.Sink(cfg.Name); state.Paused {
@@ -104,7 +109,7 @@ func newWorker(b *Batcher, cfg SinkConfig) *worker {
 func (w *worker) run(ctx context.Context) error {
 	defer w.close()
 	for ctx.Err() == nil && !closed(w.stop) {
-		changed := w.log.Changed()
+		changed := w.changed()
 		state, known := w.log.Sink(w.cfg.Name)
 		w.showCursor()
 		var err error
@@ -120,11 +125,15 @@ func (w *worker) run(ctx context.Context) error {
 		case w.mayStartOpen(state.Cursor):
 			err = w.deliverOpen(ctx, state.Cursor)
 		case state.Cursor > w.log.LastSeq():
-			err = w.idle(ctx, changed)
+			err = w.idle(ctx, state.Cursor, changed)
 		case w.needsPreparation(state.Cursor):
 			err = w.prepare(ctx, state.Cursor)
 		case w.gather.mayBegin(state.Cursor):
 			err = w.gather.step(ctx, state.Cursor, changed)
+		case w.mayPassOver(ctx, state.Cursor):
+			err = w.passOver(ctx, state.Cursor)
+		case w.mayCatchUp(state.Cursor):
+			err = w.catchUp(ctx, state.Cursor)
 		case w.window != nil:
 			err = w.window.run(ctx, state.Cursor)
 		default:
@@ -205,12 +214,16 @@ func (w *worker) waitIn(
 
 // idle checks the destination if that is due. Then it waits for the log to change, or for the next
 // check.
-func (w *worker) idle(ctx context.Context, changed <-chan struct{}) error {
+func (w *worker) idle(ctx context.Context, cursor uint64, changed <-chan struct{}) error {
 	w.showState(StateIdle)
 	if err := w.watchIfDue(ctx); err != nil {
 		return err
 	}
-	w.waitIn(ctx, StateIdle, changed, w.watchTimer())
+	if w.startsEarly(cursor) {
+		w.awaitOwnRecords(ctx, cursor, changed)
+	} else {
+		w.waitIn(ctx, StateIdle, changed, w.watchTimer())
+	}
 	return nil
 }
 

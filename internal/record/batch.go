@@ -50,6 +50,9 @@ type Batch struct {
 	// nothing to write may call it. If it returns nil, the log has noted that the batch was empty,
 	// and the sink need keep no mark. It may be nil.
 	Unmarked func(ctx context.Context) error
+	// AtCursor is true if every earlier batch is known to be finished. The batch's number cannot
+	// show that, because a run has the number of its last batch, and empty batches may be left out.
+	AtCursor bool
 	// Blocks is true if settle fails for any refusal. A sink that writes before it settles then
 	// writes nothing after the first one.
 	Blocks bool

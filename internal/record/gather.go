@@ -8,13 +8,14 @@ const maxRunLetters = 100_000
 // RunPlan decides which consecutive batches a sink can get as one. Such a run must keep the
 // promise of a [Batch], that no two records have the same name.
 type RunPlan struct {
-	// MaxBytes bounds a run of more than one batch.
-	MaxBytes int64
+	// MaxBytes and MaxRecords bound a run of more than one batch. A MaxRecords of 0 is no bound.
+	MaxBytes, MaxRecords int64
 	// Last is the newest batch of the run, or 0. Full says that no further one fits.
 	Last uint64
 	Full bool
 
 	bytes   int64
+	records int64
 	spans   map[RecordID]Range // of the blocks, by topic and partition
 	above   map[RecordID]int64 // the offset after all blocks and letters, by the same key
 	letters map[RecordID]bool
@@ -24,6 +25,7 @@ type RunPlan struct {
 type RunPart struct {
 	Seq     uint64
 	Bytes   int64
+	Records int64
 	Ranges  []Range
 	Letters []RecordID
 	// Want selects the topics of Ranges. Nil selects all.
@@ -33,6 +35,7 @@ type RunPart struct {
 // AddLetter adds a dead letter or a redriven record. It keeps no reference to rec's memory.
 func (b *RunPart) AddLetter(rec *Record) {
 	b.Bytes += rec.Size()
+	b.Records++
 	b.Letters = append(b.Letters, RecordID{Topic: strings.Clone(rec.Topic), Partition: rec.Partition, Offset: rec.Offset})
 }
 
@@ -40,7 +43,7 @@ func (b *RunPart) AddLetter(rec *Record) {
 func (p *RunPlan) Add(b RunPart) {
 	if p.Last == 0 {
 		p.spans, p.above, p.letters = map[RecordID]Range{}, map[RecordID]int64{}, map[RecordID]bool{}
-	} else if p.Full || b.Seq != p.Last+1 || p.bytes+b.Bytes > p.MaxBytes || p.mayRepeat(&b) {
+	} else if p.Full || b.Seq != p.Last+1 || !p.hasRoomFor(&b) || p.mayRepeat(&b) {
 		p.Full = true
 		return
 	}
@@ -59,7 +62,12 @@ func (p *RunPlan) Add(b RunPart) {
 		p.letters[id], p.above[key] = true, max(p.above[key], id.Offset+1)
 	}
 	p.Last, p.bytes = b.Seq, p.bytes+b.Bytes
+	p.records += b.Records
 	p.Full = p.bytes >= p.MaxBytes || len(p.letters) >= maxRunLetters
+}
+
+func (p *RunPlan) hasRoomFor(b *RunPart) bool {
+	return p.bytes+b.Bytes <= p.MaxBytes && (p.MaxRecords == 0 || p.records+b.Records <= p.MaxRecords)
 }
 
 // mayRepeat tells whether the batch may have a name that the run has.
