@@ -34,6 +34,15 @@ type Kind struct {
 	// sinktest then tests that case. An exactly-once kind supports gathering only if it sets
 	// TakesRuns.
 	TakesRuns bool
+	// OmitsEmptyBatches is true if the sink does not need the batches that contain no records of its
+	// topics. Deliver and Advanced are then called for such a batch only about every five minutes.
+	// The kind must set TakesRuns, and Open must store a mark that covers all batches below
+	// [Identity.Next].
+	OmitsEmptyBatches bool
+	// CatchesUpInRuns is true if consumers cannot see where one batch ends and the next begins. A
+	// sink that is behind then receives the waiting batches as one run, unless it is configured not
+	// to. The kind must set TakesRuns, and must not set WritesFirst.
+	CatchesUpInRuns bool
 	// WritesFirst is true if the destination rejects individual records only in a request that also
 	// stores the other records. The sink then calls settle after it has written, so consumers may
 	// see a partial batch. Such a kind supports neither at-most-once delivery nor a mapping that

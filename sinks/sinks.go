@@ -68,7 +68,8 @@
 //     lower term with the same LogID must fail with [ErrFenced].
 //   - Empty batches. A batch is delivered even if it contains no records for the sink. It must be
 //     invisible to consumers, but an exactly-once sink must still store a mark for it, unless the
-//     sink calls Batch.Unmarked.
+//     sink calls Batch.Unmarked. A kind that sets [Kind.OmitsEmptyBatches] receives few such
+//     batches.
 //   - Detection of changed destinations. Before it writes, the sink must detect that its
 //     destination was restored, emptied, unmounted or replaced. [Identity] specifies what the
 //     destination is expected to contain.
@@ -213,8 +214,8 @@ type Identity struct {
 	// only until the mark changes.
 	Positions string
 	// Unmarked is the first of a range of batches, ending just before Next, that were empty and may
-	// have no marks. It is 0 unless the sink has called Batch.Unmarked. Open must store a mark that
-	// covers those batches.
+	// have no marks. It is 0 unless the sink has called Batch.Unmarked, or its kind sets
+	// OmitsEmptyBatches. Held is not above it. Open must store a mark that covers those batches.
 	Unmarked uint64
 }
 

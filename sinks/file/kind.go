@@ -13,13 +13,14 @@ import (
 // Kind describes the file sink.
 func Kind() sinks.Kind {
 	return sinks.Kind{
-		Name:      "file",
-		Aliases:   []string{"parquet", "csv"},
-		Guarantee: sinks.ExactlyOnce,
-		TakesRuns: true,
-		TypedRows: true,
-		Defaults:  func() sinks.Settings { return defaults() },
-		Example:   example,
+		Name:              "file",
+		Aliases:           []string{"parquet", "csv"},
+		Guarantee:         sinks.ExactlyOnce,
+		TakesRuns:         true,
+		OmitsEmptyBatches: true,
+		TypedRows:         true,
+		Defaults:          func() sinks.Settings { return defaults() },
+		Example:           example,
 	}
 }
 

@@ -21,12 +21,13 @@ import (
 // Kind describes the Kafka sink.
 func Kind() sinks.Kind {
 	return sinks.Kind{
-		Name:      "kafka",
-		Guarantee: sinks.ExactlyOnce,
-		TakesRuns: true,
-		TypedRows: true,
-		Defaults:  func() sinks.Settings { return defaults() },
-		Example:   example,
+		Name:              "kafka",
+		Guarantee:         sinks.ExactlyOnce,
+		TakesRuns:         true,
+		OmitsEmptyBatches: true,
+		TypedRows:         true,
+		Defaults:          func() sinks.Settings { return defaults() },
+		Example:           example,
 	}
 }
 

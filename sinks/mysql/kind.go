@@ -23,8 +23,12 @@ func Kind() sinks.Kind {
 		Guarantee: sinks.ExactlyOnce,
 		TakesRuns: true,
 		TypedRows: true,
-		Defaults:  func() sinks.Settings { return defaults() },
-		Example:   example,
+
+		OmitsEmptyBatches: true,
+		CatchesUpInRuns:   true,
+
+		Defaults: func() sinks.Settings { return defaults() },
+		Example:  example,
 	}
 }
 

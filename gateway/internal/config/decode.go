@@ -221,7 +221,7 @@ func (d *decoder) decodeSink(key string, value any, sink *Sink) {
 		fields = append(fields, field{key: kind.Name, value: reflect.ValueOf(settings).Elem()})
 		if _, given := table[kind.Name]; given {
 			sink.Tables = append(sink.Tables, Table{kind.Name, settings})
-			sink.WritesFirst = kind.WritesFirst
+			sink.WritesFirst, sink.OmitsEmptyBatches = kind.WritesFirst, kind.OmitsEmptyBatches
 			defer fillEmptyStrings(settings, kind.Defaults())
 		}
 	}

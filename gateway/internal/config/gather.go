@@ -35,6 +35,7 @@ type gatherer interface {
 
 // fillGather sets the defaults that depend on the kind, and on the keys that the table gives.
 func (s *Sink) fillGather(kinds kindList, table map[string]any) {
+	s.CatchesUpInRuns = s.Kind() != "" && kinds.named(s.Kind()).CatchesUpInRuns && s.CatchUp != catchUpInBatches
 	usual := defaultGather()
 	given, _ := table["gather"].(map[string]any)
 	if s.Kind() != "" && given["time"] == nil {
@@ -70,6 +71,27 @@ func (s Sink) validateGather(kinds kindList, report Report) {
 	}
 	if kind := kinds.named(s.Kind()); kind.Guarantee == sinks.ExactlyOnce && !kind.TakesRuns {
 		report("gather", "sink kind %s accepts only single batches: remove this key, or ask the kind's author to set Kind.TakesRuns", kind.Name)
+	}
+}
+
+// The values of the key catchUp.
+const (
+	catchUpInRuns    = "runs"
+	catchUpInBatches = "batches"
+)
+
+func (s Sink) validateCatchUp(report Report) {
+	if s.CatchUp == "" {
+		return
+	}
+	setting.OneOf(report, "catchUp", s.CatchUp, catchUpInRuns, catchUpInBatches)
+	if s.CatchUp != catchUpInRuns || len(s.Tables) != 1 {
+		return
+	}
+	if !s.CatchesUpInRuns {
+		report("catchUp", "sink kind %s does not support catching up in runs: remove this key, or use gather to combine batches", s.Kind())
+	} else if s.Concurrency > 1 || s.MaxRate > 0 || s.Delivery == sinks.AtMostOnce.String() {
+		report("catchUp", "a sink with concurrency, maxRate or at-most-once delivery always catches up in single batches: remove this key")
 	}
 }
 

@@ -37,6 +37,9 @@ type Sink struct {
 	Backpressure bool `toml:"backpressure"`
 	// Gather is nil unless the file or the kind asks for it. See Gathering.
 	Gather *Gather `toml:"gather" since:"0.4"`
+	// CatchUp says whether a sink that is behind gets the waiting batches in runs or as single
+	// batches. The default depends on the kind. See CatchesUpInRuns.
+	CatchUp string `toml:"catchUp,omitempty" since:"0.6"`
 	// Concurrency is how many batches of a lane the sink works on at a time.
 	Concurrency int            `toml:"concurrency"`
 	Speculation Speculation    `toml:"speculation"`
@@ -45,8 +48,11 @@ type Sink struct {
 
 	// Tables are the kinds' tables that the file gives for this sink. A valid sink has one.
 	Tables []Table `toml:"-"`
-	// WritesFirst is that of the sink's kind.
-	WritesFirst bool `toml:"-"`
+	// WritesFirst and OmitsEmptyBatches are those of the sink's kind.
+	WritesFirst       bool `toml:"-"`
+	OmitsEmptyBatches bool `toml:"-"`
+	// CatchesUpInRuns is true if the sink's kind can do that, and CatchUp allows it.
+	CatchesUpInRuns bool `toml:"-"`
 	// Secrets are the secrets of the kind's table that came from files.
 	Secrets FileSecrets `toml:"-"`
 	// Neighbours is nil unless the sink gives each topic a place of its own.
@@ -154,6 +160,7 @@ func (c *Config) validateSinks(kinds kindList, report Report) {
 		sink.validateCommonKeys(report)
 		sink.validatePace(kinds, report)
 		sink.validateGather(kinds, report)
+		sink.validateCatchUp(report)
 		setup := c.setupOf(sink)
 		setup.OnlyPosts = c.getsOnlyPosts(name)
 		for _, table := range sink.Tables {

@@ -138,6 +138,7 @@ func (cl *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkCon
 			Concurrency: c.Concurrency, Speculation: speculationOf(c.Speculation), MaxRate: float64(c.MaxRate),
 			Gather: cl.gatherOf(name), OpenBatches: sink.Delivery.TakesOpenBatches, Sink: live, Open: live.open, Close: live.close,
 			Rewind: live.again, Backfill: live.history, RefuseAfter: time.Duration(c.RefuseAfter),
+			CatchesUp: c.CatchesUpInRuns, Empty: live.emptyBatches(),
 		})
 	}
 	errs := cl.probeAll(ctx, configured)
@@ -259,8 +260,8 @@ func (cl *claimer) identity(name, place string, next record.BatchID) sinks.Ident
 	}
 	id.New = cl.neverOpened(name)
 	h, _ := cl.holders(name)
-	if claimed {
-		id.Unmarked = h.Unmarked
+	if claimed && h.Unmarked > 0 && (h.By == cl.holder(name, place) || cl.exactlyOnce(name)) {
+		id.Unmarked, id.Held = h.Unmarked, min(held, h.Unmarked)
 	}
 	if cl.term != nil {
 		id.Term = cl.term.Number()

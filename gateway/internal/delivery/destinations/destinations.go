@@ -143,6 +143,7 @@ const (
 	version03 state.Version = 0<<16 | 3
 	version04 state.Version = 0<<16 | 4
 	version05 state.Version = 0<<16 | 5
+	version06 state.Version = 0<<16 | 6
 )
 
 // allRun tells whether every node knows the entries and values of a version.

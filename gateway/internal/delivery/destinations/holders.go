@@ -129,7 +129,7 @@ func (cl *claimer) noteSetBack(ctx context.Context, name, place string, to, last
 func (h *holders) setBack(who string, cursor, to, last uint64) {
 	if h.Others[who] > 0 && h.By != who {
 		h.Others[who] = to
-		h.Others[h.By] = max(h.Others[h.By], cursor) // handTo will see only the lower cursor
+		h.retire(cursor) // handTo will see only the lower cursor
 	} else {
 		h.Below = to
 		delete(h.Others, h.By)
@@ -142,6 +142,14 @@ func (h *holders) setBack(who string, cursor, to, last uint64) {
 	h.Lacked[who] = max(h.Lacked[who], last+1)
 }
 
+// retire notes which batches the present holder must have when it is opened again.
+func (h *holders) retire(cursor uint64) {
+	if h.Unmarked > 0 {
+		cursor = min(cursor, h.Unmarked)
+	}
+	h.Others[h.By] = max(h.Others[h.By], cursor)
+}
+
 // handTo notes that the holder `who` takes over from the present holder, at the cursor.
 func (h *holders) handTo(who string, cursor uint64) {
 	if h.Others == nil {
@@ -150,7 +158,7 @@ func (h *holders) handTo(who string, cursor uint64) {
 	if len(h.Others) >= maxHolders {
 		delete(h.Others, slices.MinFunc(slices.Collect(maps.Keys(h.Others)), func(a, b string) int { return int(h.Others[a]) - int(h.Others[b]) }))
 	}
-	h.Others[h.By] = max(h.Others[h.By], cursor)
+	h.retire(cursor)
 	delete(h.Others, who)
 	h.By, h.Below = who, 0
 }

@@ -49,15 +49,17 @@ func (cl *claimer) storesPositions(name string, sink *sinkbuild.Sink) bool {
 	return sink.Ownership.Adoptable != nil && cl.exactlyOnce(name)
 }
 
-// positionsBefore returns the positions for an opening. A probe gets none where it would have to
-// wait for a backlog to be read.
+// positionsBefore returns the positions for an opening. A probe gets none, because it might have to
+// wait for a backlog to be read. The exception is a probe that moves the mark past empty batches,
+// which invalidates the stored positions.
 func (cl *claimer) positionsBefore(ctx context.Context, name string, sink *sinkbuild.Sink, next uint64) (string, error) {
+	h, _ := cl.holders(name)
 	switch known, _ := cl.lane.Sink(name); {
 	case !cl.storesPositions(name, sink):
 		return "", nil
 	case known.Detached:
 		return cl.chunkPositions(ctx, known, next)
-	case sinks.IsProbe(ctx):
+	case sinks.IsProbe(ctx) && h.Unmarked == 0:
 		return "", nil
 	}
 	stored, err := cl.positions.Before(ctx, name, next)

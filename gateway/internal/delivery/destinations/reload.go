@@ -142,6 +142,27 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 	return r.cl.noteFence(ctx, r.name, err)
 }
 
+// emptyBatches returns nil if the sink needs every batch.
+func (r *reloadable) emptyBatches() batcher.EmptyBatches {
+	if !r.now.Load().settings.OmitsEmptyBatches {
+		return nil
+	}
+	return r
+}
+
+// Excuse implements batcher.EmptyBatches. A leader of 0.5 would take the missing marks for a
+// restore, and a changed mapping is only applied by a delivery.
+func (r *reloadable) Excuse(ctx context.Context, last uint64) (bool, error) {
+	if !r.cl.allRun(version06) || r.stale() {
+		return false, nil
+	}
+	if err := r.unmarked.note(ctx, last, true); err != nil {
+		return false, err
+	}
+	r.again.advanced(last + 1)
+	return true, nil
+}
+
 // TrialsStore tells the batcher whether the destination stores what the search for a poison record
 // sends.
 func (r *reloadable) TrialsStore() bool {

@@ -63,3 +63,14 @@ func TestOnlyEmptyBatchesGoUnmarked(t *testing.T) {
 		}
 	}
 }
+
+// In a cluster, each node may have a destination of its own.
+func TestAFormerHolderIsExcusedFromItsEmptyBatches(t *testing.T) {
+	for unmarked, want := range map[uint64]uint64{0: 9, 4: 4} {
+		h := holders{By: "n1 dir", Unmarked: unmarked}
+		h.handTo("n2 dir", 9)
+		if got := h.Others["n1 dir"]; got != want {
+			t.Errorf("unmarked from %d: the former holder must have the batches below %d, want %d", unmarked, got, want)
+		}
+	}
+}

@@ -88,9 +88,12 @@ func (t *Tracker) After(ctx context.Context, sink string, seq uint64) (string, e
 // Safe returns each partition's first offset that some sink still lacks. gets returns the filter
 // of a sink's topics, which is nil for all. detached returns the offsets of a sink that is off the log.
 func (t *Tracker) Safe(ctx context.Context, gets func(record.SinkState) func(topic string) bool, detached func(record.SinkState) (Offsets, error)) (Offsets, error) {
-	uncut, _ := t.lane.Uncut()
+	uncut, last := t.lane.Uncut()
 	safe := lowest(uncut, nil)
 	for _, sink := range t.lane.Sinks() {
+		if !sink.Detached && sink.Cursor > last {
+			continue // it lacks only what is not cut yet
+		}
 		offsets, err := t.offsets(ctx, sink.Name, func(w *window) (Offsets, error) {
 			// A delivery may have moved the window since the list was read.
 			sink, _ = t.lane.Sink(sink.Name)

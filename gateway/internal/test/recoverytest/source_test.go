@@ -31,8 +31,9 @@ type source struct {
 	brokers        []string
 	client         *kgo.Client
 	plain, changes string
-	// quiet is never made anew. If all topics of a lane were, it would suspect another cluster.
-	quiet            string
+	// other goes only to the witness. It is never recreated, because a lane in which all topics were
+	// would suspect another cluster.
+	other            string
 	partitions, sent int
 	poisons          int
 	last             map[int]change
@@ -40,9 +41,9 @@ type source struct {
 }
 
 func newSource(t *testing.T, r *rand.Rand, brokers []string, name string) *source {
-	s := &source{t: t, rand: r, brokers: brokers, plain: name + "-plain", changes: name + "-changes", quiet: name + "-quiet", last: map[int]change{}}
+	s := &source{t: t, rand: r, brokers: brokers, plain: name + "-plain", changes: name + "-changes", other: name + "-other", last: map[int]change{}}
 	s.connect()
-	s.createTopic(s.quiet, groups)
+	s.createTopic(s.other, groups)
 	s.createTopics(1 + r.IntN(2))
 	return s
 }
@@ -120,6 +121,24 @@ func (s *source) draw() change {
 		c.op = "d"
 	}
 	return c
+}
+
+// workElsewhere writes to each partition of the topic that only the witness receives.
+func (s *source) workElsewhere() {
+	for partition := range int32(groups) {
+		must(s.t, s.client.ProduceSync(s.t.Context(), &kgo.Record{Topic: s.other, Partition: partition, Value: []byte("{}")}).FirstErr())
+		s.sent++
+	}
+}
+
+// expireElsewhere deletes all records of that topic, as Kafka's retention does after a long time.
+func (s *source) expireElsewhere() {
+	admin := kadm.NewClient(s.client)
+	ends, err := admin.ListEndOffsets(s.t.Context(), s.other)
+	must(s.t, err)
+	deleted, err := admin.DeleteRecords(s.t.Context(), ends.Offsets())
+	must(s.t, err)
+	must(s.t, deleted.Error())
 }
 
 // poison writes a record that every mapping refuses.

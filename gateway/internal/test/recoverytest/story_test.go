@@ -70,7 +70,7 @@ func (s *story) folder() string { return filepath.Join(s.dir, "files") }
 func (s *story) settings(folder string) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "receiver.kafka = { brokers = %q, topics = [%q, %q, %q], group = %[2]q, sessionTimeout = '6s', metadataRefresh = '200ms' }\n",
-		s.source.brokers, s.source.plain, s.source.changes, s.source.quiet)
+		s.source.brokers, s.source.plain, s.source.changes, s.source.other)
 	for _, name := range []string{"dead", "witness"} {
 		fmt.Fprintf(&text, "sinks.%s.file = { dir = %q, shared = true }\n", name, filepath.Join(s.dir, name))
 	}
@@ -160,6 +160,7 @@ func (s *story) run() {
 	all := []func(*sink){
 		s.breakMapping, s.breakMapping, s.breakMapping, s.truncate, s.repair, s.repair, s.repair,
 		s.poison, s.addPartition, s.makeTopicsAnew, s.kill, s.loseDisks, s.expire, s.addSink, s.detach,
+		s.beQuiet, s.beQuiet, s.fallBehind, s.fallBehind,
 	}
 	for ; s.drawn < events; s.drawn++ {
 		if k := pick(s.rand, s.sinks); !k.givenUp {
@@ -225,6 +226,37 @@ func (s *story) makeTopicsAnew(*sink) {
 	s.source.makeAnew()
 	s.anew = true
 	s.settle()
+}
+
+// beQuiet cuts batches that are empty for the sinks, so their marks and positions fall behind the
+// log. A mishap follows before their next records.
+func (s *story) beQuiet(k *sink) {
+	s.t.Log("event: a long quiet period")
+	for range 3 {
+		s.source.workElsewhere()
+		s.settle()
+	}
+	s.source.expireElsewhere()
+	pick(s.rand, []func(*sink){s.loseDisks, s.loseDisks, s.kill, s.repair, s.detach, s.expire})(k)
+}
+
+// fallBehind lets batches collect, which a table then receives as one run. A kill may interrupt it.
+func (s *story) fallBehind(k *sink) {
+	if s.blocked[k.name()] {
+		return
+	}
+	s.t.Log("event: a backlog for", k.kind)
+	s.gateway.insists("forebay sinks pause " + k.name())
+	for range 2 {
+		s.source.work()
+		s.awaitCut()
+		s.source.workElsewhere()
+		s.awaitCut()
+	}
+	s.gateway.insists("forebay sinks resume " + k.name())
+	if s.rand.IntN(3) == 0 {
+		s.kill(k)
+	}
 }
 
 func (s *story) kill(*sink) {
