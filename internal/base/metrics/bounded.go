@@ -60,17 +60,13 @@ func grouped(all []*dto.Metric, by func(label string) bool) (groups [][]*dto.Met
 
 func sumOver(all []*dto.Metric, label string) (sums []*dto.Metric) {
 	for _, group := range grouped(all, func(name string) bool { return name != label }) {
-		var sum float64
-		for _, series := range group {
-			sum += series.GetGauge().GetValue()
-		}
 		pairs := slices.Clone(group[0].GetLabel()) // the gauge owns the originals
 		for i, pair := range pairs {
 			if pair.GetName() == label {
 				pairs[i] = &dto.LabelPair{Name: &label, Value: new(All)}
 			}
 		}
-		sums = append(sums, &dto.Metric{Label: pairs, Gauge: &dto.Gauge{Value: &sum}})
+		sums = append(sums, &dto.Metric{Label: pairs, Gauge: Sum.combineGauges(group)})
 	}
 	return sums
 }

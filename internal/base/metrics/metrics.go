@@ -1,5 +1,6 @@
-// Package metrics registers Prometheus collectors. Each package declares its own metrics. Both ways
-// of registering a collector accept a nil Registerer, in which case nothing is exported.
+// Package metrics registers Prometheus collectors, and reduces the number of series in a scrape.
+// Each package declares its own metrics. Both ways of registering a collector accept a nil
+// Registerer, in which case nothing is exported.
 package metrics
 
 import (
