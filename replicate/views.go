@@ -104,6 +104,11 @@ func (v views) Dones(seq uint64) []record.Done {
 	return query(v, func(st *state.State) []record.Done { return st.Dones(seq) })
 }
 
+// DoneOf returns the delivery of a kept batch to one sink, or false if there is none.
+func (v views) DoneOf(sink string, seq uint64) (record.Done, bool) {
+	return query2(v, func(st *state.State) (record.Done, bool) { return st.DoneOf(sink, seq) })
+}
+
 // Excluded lists the records that a sink has refused in a batch from its cursor on.
 func (v views) Excluded(sink string, seq uint64) []record.RecordID {
 	return query(v, func(st *state.State) []record.RecordID { return st.Excluded(sink, seq) })

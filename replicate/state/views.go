@@ -206,9 +206,23 @@ func (s *State) Dones(seq uint64) []record.Done {
 	}
 	out := make([]record.Done, 0, len(b.dones))
 	for _, d := range b.dones {
-		out = append(out, record.Done{Sink: d.sink, Seq: seq, Attempts: d.attempts, StartedAt: d.startedAt, DoneAt: d.doneAt})
+		out = append(out, d.view(seq))
 	}
 	return out
+}
+
+// DoneOf returns the delivery of a kept batch to one sink, or false if there is none.
+func (s *State) DoneOf(sink string, seq uint64) (record.Done, bool) {
+	if b := s.batch(seq); b != nil {
+		if i, found := b.doneAt(sink); found {
+			return b.dones[i].view(seq), true
+		}
+	}
+	return record.Done{}, false
+}
+
+func (d done) view(seq uint64) record.Done {
+	return record.Done{Sink: d.sink, Seq: seq, Attempts: d.attempts, StartedAt: d.startedAt, DoneAt: d.doneAt}
 }
 
 // Excluded lists the records that a sink has refused in batch seq, in order. It returns nil for a

@@ -9,10 +9,12 @@ import (
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/replicate"
+	"forebay/replicate/state"
 )
 
-// showBackfill adds to a sink whose state is set.
-func (local laneStatus) showBackfill(shown *api.Sink, lane *replicate.Lane, s record.SinkState) {
+// showBackfill adds to a sink whose state is set. logged returns the positions of the log, which
+// only a detached sink needs.
+func (local laneStatus) showBackfill(shown *api.Sink, s record.SinkState, logged func() []state.PartitionPosition) {
 	progress, _ := backfill.Of(s) // the sink fails with that error
 	shown.UnlistedGapOffsets = progress.Gaps.Unlisted
 	if !s.Detached {
@@ -21,7 +23,7 @@ func (local laneStatus) showBackfill(shown *api.Sink, lane *replicate.Lane, s re
 	if shown.State == string(batcher.StateIdle) {
 		shown.State = string(batcher.StateDelivering)
 	}
-	shown.Backfill = local.BackfillMeter.Show(*shown, &progress, lane.Positions())
+	shown.Backfill = local.BackfillMeter.Show(*shown, &progress, logged())
 }
 
 // showAdoption says how far each sink is ahead of the log, in the partitions that are read.

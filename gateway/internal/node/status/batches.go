@@ -51,18 +51,24 @@ func failingSinks(l *lanes.Lead) map[string]batcher.SinkStatus {
 	return failing
 }
 
+// deliveriesOf returns this term's deliveries of a batch, by sink. A nil lead knows of none.
+func deliveriesOf(lead *lanes.Lead, seq uint64) map[string]batcher.Delivery {
+	deliveries := map[string]batcher.Delivery{}
+	if lead != nil {
+		for _, d := range lead.Batcher.Deliveries(seq) {
+			deliveries[d.Sink] = d
+		}
+	}
+	return deliveries
+}
+
 func batchOf(l *replicate.Lane, lead *lanes.Lead, info record.BatchInfo, failing map[string]batcher.SinkStatus) api.Batch {
 	b := api.Batch{
 		ID: info.ID.String(), Lane: info.ID.Lane, Seq: info.ID.Seq, CutAt: millis(info.CutAt),
 		Records: info.Records, Bytes: info.Bytes, Ranges: append([]record.Range{}, info.Ranges...), Sinks: []api.BatchSink{},
 		Letters: info.Letters,
 	}
-	underWay := map[string]batcher.Delivery{}
-	if lead != nil {
-		for _, d := range lead.Batcher.Deliveries(info.ID.Seq) {
-			underWay[d.Sink] = d
-		}
-	}
+	underWay := deliveriesOf(lead, info.ID.Seq)
 	done := map[string]bool{}
 	for _, d := range l.Dones(info.ID.Seq) {
 		started, finished := millis(d.StartedAt), millis(d.DoneAt)

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"forebay/batcher"
@@ -205,7 +206,7 @@ func (local laneStatus) rawStatus() api.Lane {
 		l.Preferred, l.From = local.of.Members.Preferred(local.Number), local.of.InForce.First.Node.ID
 	}
 	l.Sinks = local.sinkStatus(lane, lead)
-	for _, s := range lane.Sinks() {
+	for _, s := range l.Sinks {
 		l.Batches.Active = max(l.Batches.Active, int(s.Behind))
 	}
 	if lead == nil {
@@ -261,8 +262,9 @@ func (local laneStatus) sinkStatus(lane *replicate.Lane, lead *lanes.Lead) []api
 			doing[s.Name] = s
 		}
 	}
-	list := []api.Sink{}
-	for _, s := range lane.Sinks() {
+	known, logged := lane.Sinks(), sync.OnceValue(lane.Positions)
+	list := make([]api.Sink, 0, len(known))
+	for _, s := range known {
 		settings, configured := local.of.InForce.File().Sinks[s.Name]
 		shown := api.Sink{
 			Name: s.Name, Cursor: record.BatchID{Lane: local.Number, Seq: s.Cursor}.String(), State: "idle",
@@ -297,7 +299,7 @@ func (local laneStatus) sinkStatus(lane *replicate.Lane, lead *lanes.Lead) []api
 				shown.Refusing = &api.SinkRefusing{Records: recent.Records(), Refused: recent.Refused, Reason: recent.Reason}
 			}
 		}
-		local.showBackfill(&shown, lane, s)
+		local.showBackfill(&shown, s, logged)
 		list = append(list, shown)
 		delete(doing, s.Name)
 	}

@@ -3,10 +3,8 @@ package status
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
-	"forebay/batcher"
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/inspect/recordview"
@@ -41,7 +39,10 @@ type WebUIConfig struct {
 // NewWebUI takes no samples until Run is called.
 func NewWebUI(c WebUIConfig) *WebUI {
 	records := recordview.New(recordPorts{c.Lists.Lanes, c.InForce})
-	ports := pagePorts{lanes: c.Lists.Lanes, inForce: c.InForce, lists: c.Lists, records: records, survey: c.Survey, disk: c.Disk}
+	ports := pagePorts{
+		lanes: c.Lists.Lanes, inForce: c.InForce, routing: &routingCache{inForce: c.InForce},
+		lists: c.Lists, records: records, survey: c.Survey, disk: c.Disk,
+	}
 	return &WebUI{page: page.New(ports), records: records}
 }
 
@@ -74,6 +75,7 @@ func (v *WebUI) Run() (stop func()) {
 type pagePorts struct {
 	lanes   *lanes.Set
 	inForce *inforce.Config
+	routing *routingCache
 	lists   *Lists
 	records *recordview.Reader
 	survey  func(ctx context.Context, watched bool) (api.Status, *api.Cluster)
@@ -89,7 +91,7 @@ func (p pagePorts) Logs() []page.Log {
 	logs := make([]page.Log, len(lanes))
 	for k, local := range lanes {
 		if l, _ := local.View(); l != nil {
-			logs[k] = pageLog{l, local, p.inForce}
+			logs[k] = pageLog{l, local, p.routing}
 		}
 	}
 	return logs
@@ -99,7 +101,7 @@ func (p pagePorts) Logs() []page.Log {
 type pageLog struct {
 	*replicate.Lane
 	local   *lanes.Lane
-	inForce *inforce.Config
+	routing *routingCache
 }
 
 func (l pageLog) Current() bool {
@@ -110,16 +112,10 @@ func (l pageLog) Current() bool {
 }
 
 func (l pageLog) Routes(sink string) func(seq uint64) func(topic string) bool {
-	return destinations.RoutesOf(l.Lane, sink, destinations.ConfiguredTopics(&l.inForce.File().Config, sink)).At
+	return destinations.RoutesOf(l.Lane, sink, l.routing.current().topics[sink]).At
 }
 
-func (p pagePorts) Configured() map[string]page.Sink {
-	c, all := p.inForce.File(), map[string]page.Sink{}
-	for name, sink := range c.Sinks {
-		all[name] = page.Sink{Gets: c.SinkGets(name), Gather: time.Duration(sink.Gathering().Time)}
-	}
-	return all
-}
+func (p pagePorts) Configured() map[string]page.Sink { return p.routing.current().sinks }
 
 func (p pagePorts) Room() api.Room {
 	c, disk := p.inForce.File(), p.disk()
@@ -177,11 +173,10 @@ func (local laneReader) oneBatch(_ context.Context, seq uint64) (api.Batch, erro
 	if lead == nil {
 		return b, nil
 	}
-	deliveries := lead.Batcher.Deliveries(seq)
+	deliveries := deliveriesOf(lead, seq)
 	for i := range b.Sinks {
-		shown := &b.Sinks[i]
-		if at := slices.IndexFunc(deliveries, func(d batcher.Delivery) bool { return d.Sink == shown.Name }); at >= 0 {
-			shown.Error = deliveries[at].Error
+		if d, attempted := deliveries[b.Sinks[i].Name]; attempted {
+			b.Sinks[i].Error = d.Error
 		}
 	}
 	return completeBatch(local.Lane, b), nil

@@ -3,6 +3,7 @@ package page
 import (
 	"context"
 	"iter"
+	"math"
 	"time"
 
 	"forebay/internal/record"
@@ -57,11 +58,16 @@ func (h *history) follow(ctx context.Context, at time.Time, logs []Log) {
 
 // batchesFrom yields the kept batches from a number on.
 func batchesFrom(ctx context.Context, log Log, from uint64) iter.Seq[record.BatchInfo] {
+	return batchesBetween(ctx, log, from, math.MaxUint64)
+}
+
+// batchesBetween yields the kept batches from a number on, up to but not including end.
+func batchesBetween(ctx context.Context, log Log, from, end uint64) iter.Seq[record.BatchInfo] {
 	return func(yield func(record.BatchInfo) bool) {
-		for ctx.Err() == nil {
-			page := log.Batches(from, readAtOnce)
+		for from < end && ctx.Err() == nil {
+			page := log.Batches(from, int(min(end-from, readAtOnce)))
 			for _, b := range page {
-				if !yield(b) {
+				if b.ID.Seq >= end || !yield(b) {
 					return
 				}
 				from = b.ID.Seq + 1
@@ -87,15 +93,10 @@ func (h *history) addCut(now int64, b record.BatchInfo, before progress) {
 }
 
 func (h *history) followSink(ctx context.Context, now int64, log Log, s record.SinkState, p progress) progress {
-	for b := range batchesFrom(ctx, log, p.next) {
-		if b.ID.Seq >= s.Cursor {
-			break
-		}
-		for _, d := range log.Dones(b.ID.Seq) {
-			if d.Sink == s.Name && (b.ID.Seq >= p.reached || d.DoneAt > p.at) {
-				h.addDone(now, b, d, p.at)
-				p.at = d.DoneAt
-			}
+	for b := range batchesBetween(ctx, log, p.next, s.Cursor) {
+		if d, delivered := log.DoneOf(s.Name, b.ID.Seq); delivered && (b.ID.Seq >= p.reached || d.DoneAt > p.at) {
+			h.addDone(now, b, d, p.at)
+			p.at = d.DoneAt
 		}
 	}
 	return progress{next: s.Cursor, at: p.at, reached: max(p.reached, s.Cursor)}

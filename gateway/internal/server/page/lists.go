@@ -168,7 +168,7 @@ func (p *Page) Batches(active bool, from []uint64) api.BatchRows {
 	rows := api.BatchRows{Batches: []api.Batch{}}
 	for _, b := range infos[:min(len(infos), batchRows)] {
 		k := b.ID.Lane
-		rows.Batches = append(rows.Batches, rowOf(b, logs[k].Dones(b.ID.Seq), sinks[k]))
+		rows.Batches = append(rows.Batches, rowOf(b, logs[k], sinks[k]))
 		places[k] = b.ID.Seq
 		if active {
 			places[k]++
@@ -184,14 +184,13 @@ func (p *Page) Batches(active bool, from []uint64) api.BatchRows {
 	return rows
 }
 
-func rowOf(b record.BatchInfo, dones []record.Done, sinks []record.SinkState) api.Batch {
+func rowOf(b record.BatchInfo, log deliveryIndex, sinks []record.SinkState) api.Batch {
 	row := api.Batch{
 		ID: b.ID.String(), Lane: b.ID.Lane, Seq: b.ID.Seq, CutAt: *instant(b.CutAt), Records: b.Records, Bytes: b.Bytes,
 		Ranges: []record.Range{}, Sinks: []api.BatchSink{},
 	}
 	for _, s := range sinks {
-		if i := slices.IndexFunc(dones, func(d record.Done) bool { return d.Sink == s.Name }); i >= 0 {
-			d := dones[i]
+		if d, delivered := log.DoneOf(s.Name, b.ID.Seq); delivered {
 			row.Sinks = append(row.Sinks, api.BatchSink{
 				Name: s.Name, State: "done", Attempts: int(d.Attempts), StartedAt: instant(d.StartedAt), DoneAt: instant(d.DoneAt),
 			})

@@ -36,7 +36,8 @@ type Node interface {
 	Logs() []Log
 	// Batch describes one batch, with the attempts that only its lane's leader knows.
 	Batch(ctx context.Context, lane uint32, seq uint64) (api.Batch, error)
-	// Configured returns the sinks of the configuration in force, by name.
+	// Configured returns the sinks of the configuration in force, by name. The caller must not
+	// change the result.
 	Configured() map[string]Sink
 	// Sink describes the settings of a sink, without secrets.
 	Sink(ctx context.Context, name string) (api.SinkSetup, error)
@@ -76,7 +77,7 @@ type topicIndex interface {
 }
 
 type deliveryIndex interface {
-	Dones(seq uint64) []record.Done
+	DoneOf(sink string, seq uint64) (record.Done, bool)
 	Sinks() []record.SinkState
 	// Routes gives the test for the topics that a sink gets of each batch. A nil test takes all.
 	Routes(sink string) func(seq uint64) (gets func(topic string) bool)

@@ -75,7 +75,7 @@ func (t *traffic) followLane(p *pass, lane *laneCounter, configured map[string]S
 			lane.sinks[s.Name] = &sinkCounter{}
 		}
 		passes[s.Name] = sinkPass{
-			pass: p, SinkState: s, routes: p.log.Routes(s.Name), gather: configured[s.Name].Gather.Milliseconds(),
+			pass: p, SinkState: s, routes: lazyRoutes(p.log, s.Name), gather: configured[s.Name].Gather.Milliseconds(),
 			plot: func(over period, records int64, known bool) { t.history.addOwn(p.now, s.Name, over, records, known) },
 		}
 		lane.sinks[s.Name].follow(passes[s.Name])
@@ -85,6 +85,18 @@ func (t *traffic) followLane(p *pass, lane *laneCounter, configured map[string]S
 		c.search(passes[name])
 	}
 	lane.topics.search(p)
+}
+
+// lazyRoutes reads the routes of a sink at the first call. That parses and compiles them, which a
+// pass without new batches does not need.
+func lazyRoutes(log Log, sink string) func(seq uint64) func(topic string) bool {
+	var routes func(uint64) func(string) bool
+	return func(seq uint64) func(string) bool {
+		if routes == nil {
+			routes = log.Routes(sink)
+		}
+		return routes(seq)
+	}
 }
 
 // sum adds up a topic or a sink over the lanes.

@@ -1,7 +1,7 @@
 package page
 
 import (
-	"slices"
+	"math"
 
 	"forebay/internal/record"
 )
@@ -61,10 +61,13 @@ func (c *sinkCounter) follow(p sinkPass) {
 		}
 	}
 	c.forget(p.shown())
-	gathering := p.gathersOnTime()
-	for b := range batchesFrom(p.ctx, p.log, c.next) {
+	end := p.Cursor
+	if p.gathersOnTime() {
+		end = math.MaxUint64
+	}
+	for b := range batchesBetween(p.ctx, p.log, c.next, end) {
 		first := b.ID.Seq >= c.reached
-		if b.ID.Seq >= p.Cursor && (!gathering || !first) {
+		if b.ID.Seq >= p.Cursor && !first {
 			break
 		}
 		c.take(p, b, first)
@@ -181,14 +184,7 @@ func (p sinkPass) gathersOnTime() bool {
 	return p.now-oldest[0].CutAt <= p.onTime()
 }
 
-func (p sinkPass) delivery(seq uint64) (record.Done, bool) {
-	dones := p.log.Dones(seq)
-	i := slices.IndexFunc(dones, func(d record.Done) bool { return d.Sink == p.Name })
-	if i < 0 {
-		return record.Done{}, false
-	}
-	return dones[i], true
-}
+func (p sinkPass) delivery(seq uint64) (record.Done, bool) { return p.log.DoneOf(p.Name, seq) }
 
 // deliveryBefore returns the kept batch before a number, if the sink has it.
 func (p sinkPass) deliveryBefore(seq uint64) (uint64, record.Done, bool) {

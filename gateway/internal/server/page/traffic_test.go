@@ -16,7 +16,7 @@ const epoch = 1_800_000_000_000
 // memoryLog is the real state machine, with its entries in memory.
 type memoryLog struct {
 	*state.State
-	t       *testing.T
+	t       testing.TB
 	entries [][]byte
 	stale   bool
 	reads   int // of batches
@@ -78,14 +78,14 @@ func (l *memoryLog) cursor(sink string) uint64 {
 
 // story is a gateway of two lanes, with an interval of a second. Times are seconds from its start.
 type story struct {
-	t       *testing.T
+	t       testing.TB
 	now     int64
 	lanes   []*memoryLog
 	sinks   map[string]Sink
 	traffic *traffic
 }
 
-func newStory(t *testing.T) *story {
+func newStory(t testing.TB) *story {
 	t.Helper()
 	s := &story{t: t, now: epoch, sinks: map[string]Sink{}}
 	for k := range uint32(2) {
@@ -115,11 +115,13 @@ func (s *story) restart() {
 	s.traffic.began = s.now + 1
 }
 
-func (s *story) sample() {
-	status, logs := api.Status{}, []Log{}
-	for _, l := range s.lanes {
+func (s *story) sample() { s.sampleOf(s.lanes[0], s.lanes[1]) }
+
+func (s *story) sampleOf(logs ...Log) {
+	var status api.Status
+	for range logs {
 		lane := api.Lane{Leader: "n1", Batches: api.Batches{IntervalSeconds: 1}, Sinks: []api.Sink{{Name: "a"}, {Name: "b"}}}
-		status.Lanes, logs = append(status.Lanes, lane), append(logs, l)
+		status.Lanes = append(status.Lanes, lane)
 	}
 	now := time.UnixMilli(s.now)
 	s.traffic.history.observe(now, status)

@@ -60,13 +60,13 @@ func (l *Log) BatchesBefore(before uint64, limit int) []record.BatchInfo {
 	return l.Batches(from, int(end-min(end, from)))
 }
 
-// Dones implements [page.Log].
-func (l *Log) Dones(seq uint64) []record.Done {
-	if seq+l.Behind > l.last() {
-		return nil
+// DoneOf implements [page.Log].
+func (l *Log) DoneOf(sink string, seq uint64) (record.Done, bool) {
+	if sink != "files" || seq+l.Behind > l.last() {
+		return record.Done{}, false
 	}
 	started := l.cutAt(seq) + l.scale(seq, 100)
-	return []record.Done{{Sink: "files", Seq: seq, Attempts: 1, StartedAt: started, DoneAt: started + l.scale(seq, 300)}}
+	return record.Done{Sink: sink, Seq: seq, Attempts: 1, StartedAt: started, DoneAt: started + l.scale(seq, 300)}, true
 }
 
 // Sinks implements [page.Log].

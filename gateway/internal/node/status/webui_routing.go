@@ -1,0 +1,39 @@
+package status
+
+import (
+	"sync/atomic"
+	"time"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/node/inforce"
+	"forebay/gateway/internal/server/page"
+)
+
+// routingCache computes the routing once for each configuration. The web UI needs it for every
+// sample, and determining the topics of one sink can require a search through all other sinks.
+type routingCache struct {
+	inForce *inforce.Config
+	latest  atomic.Pointer[routing]
+}
+
+// routing says which topics the sinks of one configuration receive. It never changes.
+type routing struct {
+	file   *config.File
+	sinks  map[string]page.Sink
+	topics map[string][]string
+}
+
+func (c *routingCache) current() *routing {
+	file := c.inForce.File()
+	if r := c.latest.Load(); r != nil && r.file == file {
+		return r
+	}
+	r := &routing{file: file, sinks: map[string]page.Sink{}, topics: map[string][]string{}}
+	for name, sink := range file.Sinks {
+		r.sinks[name] = page.Sink{Gets: file.SinkGets(name), Gather: time.Duration(sink.Gathering().Time)}
+		r.topics[name] = destinations.ConfiguredTopics(&file.Config, name)
+	}
+	c.latest.Store(r)
+	return r
+}
