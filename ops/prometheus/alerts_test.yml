@@ -506,3 +506,173 @@ tests:
               summary: "Kafka is about to delete, or has already deleted, records that sink a has not received."
               runbook: ops/RUNBOOK.md#a-backfill-does-not-finish
       - { alertname: ForebayBackfillNearRetention, eval_time: 80m }
+
+  # With node.sinkSeries = "compact", n1 and n2 each report the sink for the lanes that they lead.
+  - interval: 1m
+    input_series:
+      - series: 'forebay_lane_leading{job="forebay",instance="n1",lane="0"}'
+        values: 1x139
+      - series: 'forebay_lane_leading{job="forebay",instance="n2",lane="1"}'
+        values: 1x139
+      - series: 'forebay_batch_interval_seconds{job="forebay",instance="n1"}'
+        values: 5x139
+      - series: 'forebay_sink_behind_seconds{job="forebay",instance="n1",sink="a"}'
+        values: 6x139
+      - series: 'forebay_sink_behind_seconds{job="forebay",instance="n2",sink="a"}'
+        values: 6x9 90x29 6x99
+      - series: 'forebay_sink_parked_records{job="forebay",instance="n1",sink="a"}'
+        values: 0x9 2x29 0x99
+      - series: 'forebay_sink_parked_records{job="forebay",instance="n2",sink="a"}'
+        values: 0x9 3x29 0x99
+      - series: 'forebay_sink_dropped_records{job="forebay",instance="n1",sink="a"}'
+        values: 3x9 4x129
+      - series: 'forebay_sink_dropped_records{job="forebay",instance="n2",sink="a"}'
+        values: 3x10 4x128
+      - series: 'forebay_sink_state{job="forebay",instance="n1",sink="a",state="idle"}'
+        values: 1x139
+      - series: 'forebay_sink_state{job="forebay",instance="n1",sink="a",state="blocked"}'
+        values: _x10 1x29 stale
+      - series: 'forebay_sink_retries{job="forebay",instance="n1",sink="a"}'
+        values: 0x9 7x29 0x99
+      - series: 'forebay_backfill_stalled{job="forebay",instance="n2",sink="a"}'
+        values: 0x9 1x29 0x99
+      - series: 'forebay_backfill_expired_offsets{job="forebay",instance="n2",sink="a"}'
+        values: 7x139
+    alert_rule_test:
+      - alertname: ForebaySinkBehind
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "a", severity: "warning" }
+            exp_annotations:
+              summary: "Sink a is 1m 30s behind."
+              runbook: ops/RUNBOOK.md#a-sink-is-behind
+      - { alertname: ForebaySinkBehind, eval_time: 80m }
+      - alertname: ForebayRecordsParked
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "a", severity: "warning" }
+            exp_annotations:
+              summary: "Sink a has parked records (5). Run `forebay parked list` to review them."
+              runbook: ops/RUNBOOK.md#records-are-parked
+      - { alertname: ForebayRecordsParked, eval_time: 80m }
+      - alertname: ForebayRecordsDropped
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "a", severity: "warning" }
+            exp_annotations:
+              summary: "Sink a has dropped records."
+              runbook: ops/RUNBOOK.md#records-are-lost
+      - { alertname: ForebayRecordsDropped, eval_time: 80m }
+      - alertname: ForebaySinkStopped
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "a", state: "blocked", severity: "critical" }
+            exp_annotations:
+              summary: "Sink a is in the blocked state and needs an operator. Run `forebay status` to see the cause."
+              runbook: ops/RUNBOOK.md#a-sink-is-blocked-or-failing
+      - { alertname: ForebaySinkStopped, eval_time: 80m }
+      - alertname: ForebaySinkFailing
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "a", severity: "critical" }
+            exp_annotations:
+              summary: "Deliveries to sink a keep failing and are being retried. Run `forebay status` to see the error."
+              runbook: ops/RUNBOOK.md#a-sink-is-blocked-or-failing
+      - { alertname: ForebaySinkFailing, eval_time: 80m }
+      - alertname: ForebayBackfillStalled
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "a", severity: "warning" }
+            exp_annotations:
+              summary: "Sink a is detached from the log and is not catching up."
+              runbook: ops/RUNBOOK.md#a-backfill-does-not-finish
+      - { alertname: ForebayBackfillStalled, eval_time: 80m }
+      - alertname: ForebayBackfillNearRetention
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "a", severity: "critical" }
+            exp_annotations:
+              summary: "Kafka is about to delete, or has already deleted, records that sink a has not received."
+              runbook: ops/RUNBOOK.md#a-backfill-does-not-finish
+      - { alertname: ForebayBackfillNearRetention, eval_time: 80m }
+
+  # With compact series, n2 takes over n1's lane in minute 10. No total changes.
+  - interval: 1m
+    input_series:
+      - series: 'forebay_sink_parked_records{job="forebay",instance="n1",sink="a"}'
+        values: 2x9 stale
+      - series: 'forebay_sink_parked_records{job="forebay",instance="n2",sink="a"}'
+        values: 3x9 5x9
+      - series: 'forebay_sink_dropped_records{job="forebay",instance="n1",sink="a"}'
+        values: 4x19
+      - series: 'forebay_sink_dropped_records{job="forebay",instance="n2",sink="a"}'
+        values: 4x19
+      - series: 'forebay_sink_delivered_records_total{job="forebay",instance="n1",sink="a"}'
+        values: 0+600x9 5400x9
+      - series: 'forebay_sink_delivered_records_total{job="forebay",instance="n2",sink="a"}'
+        values: 0+600x9 6600+1200x9
+      - series: 'forebay_batch_total_delay_seconds_bucket{job="forebay",instance="n2",sink="(all)",le="1"}'
+        values: 0+60x19
+      - series: 'forebay_batch_total_delay_seconds_bucket{job="forebay",instance="n2",sink="(all)",le="+Inf"}'
+        values: 0+60x19
+    alert_rule_test:
+      - { alertname: ForebayRecordsDropped, eval_time: 12m }
+    promql_expr_test:
+      - expr: job_sink:forebay_sink_parked_records:sum
+        eval_time: 8m
+        exp_samples: [{ labels: 'job_sink:forebay_sink_parked_records:sum{job="forebay",sink="a"}', value: 5 }]
+      - expr: job_sink:forebay_sink_parked_records:sum
+        eval_time: 12m
+        exp_samples: [{ labels: 'job_sink:forebay_sink_parked_records:sum{job="forebay",sink="a"}', value: 5 }]
+      - expr: job_sink:forebay_sink_delivered_records:rate5m
+        eval_time: 12m
+        exp_samples: [{ labels: 'job_sink:forebay_sink_delivered_records:rate5m{job="forebay",sink="a"}', value: 20 }]
+      - expr: job_sink:forebay_batch_total_delay_seconds:p99_5m
+        eval_time: 12m
+        exp_samples: [{ labels: 'job_sink:forebay_batch_total_delay_seconds:p99_5m{job="forebay",sink="(all)"}', value: 0.99 }]
+
+  # n1 has compact series and leads lane 0. n2 has full series, leads lane 1, and has a stale copy of
+  # lane 0. The leader of lane 2 is not scraped.
+  - interval: 1m
+    input_series:
+      - series: 'forebay_lane_leading{job="forebay",instance="n1",lane="0"}'
+        values: 1x9
+      - series: 'forebay_lane_leading{job="forebay",instance="n2",lane="0"}'
+        values: 0x9
+      - series: 'forebay_lane_leading{job="forebay",instance="n2",lane="1"}'
+        values: 1x9
+      - series: 'forebay_lane_leading{job="forebay",instance="n2",lane="2"}'
+        values: 0x9
+      - series: 'forebay_sink_parked_records{job="forebay",instance="n1",sink="a"}'
+        values: 1x9
+      - series: 'forebay_sink_parked_records{job="forebay",instance="n2",lane="0",sink="a"}'
+        values: 1000x9
+      - series: 'forebay_sink_parked_records{job="forebay",instance="n2",lane="1",sink="a"}'
+        values: 10x9
+      - series: 'forebay_sink_parked_records{job="forebay",instance="n2",lane="2",sink="a"}'
+        values: 100x9
+      - series: 'forebay_sink_behind_seconds{job="forebay",instance="n1",sink="a"}'
+        values: 7x9
+      - series: 'forebay_sink_behind_seconds{job="forebay",instance="n2",lane="0",sink="a"}'
+        values: 500x9
+      - series: 'forebay_sink_behind_seconds{job="forebay",instance="n2",lane="1",sink="a"}'
+        values: 1x9
+    promql_expr_test:
+      - expr: job_sink:forebay_sink_parked_records:sum
+        eval_time: 8m
+        exp_samples: [{ labels: 'job_sink:forebay_sink_parked_records:sum{job="forebay",sink="a"}', value: 111 }]
+      - expr: job_sink:forebay_sink_behind_seconds:max
+        eval_time: 8m
+        exp_samples: [{ labels: 'job_sink:forebay_sink_behind_seconds:max{job="forebay",sink="a"}', value: 7 }]
+
+  # A reload switches to compact series in minute 10. The sum of earlier drops is not a new drop.
+  - interval: 1m
+    input_series:
+      - series: 'forebay_sink_dropped_records{job="forebay",instance="n1",lane="0",sink="a"}'
+        values: 3x9 stale
+      - series: 'forebay_sink_dropped_records{job="forebay",instance="n1",lane="1",sink="a"}'
+        values: 4x9 stale
+      - series: 'forebay_sink_dropped_records{job="forebay",instance="n1",sink="a"}'
+        values: _x10 7x9
+    alert_rule_test:
+      - { alertname: ForebayRecordsDropped, eval_time: 15m }
