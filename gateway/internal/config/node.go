@@ -38,10 +38,28 @@ type Node struct {
 	LogFormat   string   `toml:"logFormat"`
 	// LagSeries is the most series of lag that a lane exports. 0 means one for each partition.
 	LagSeries int `toml:"lagSeries"`
+	// SinkSeries selects how many series the metrics of a sink have. If it is not set, they have
+	// the full series.
+	SinkSeries SinkSeries `toml:"sinkSeries,omitempty" since:"0.6"`
 	// Rack is the broker.rack of the Kafka brokers near this node. It lets the node fetch from
 	// them.
 	Rack string `toml:"rack" since:"0.4"`
 }
+
+// SinkSeries is a value of node.sinkSeries.
+type SinkSeries string
+
+const (
+	// FullSinkSeries exports each metric of a sink once for every lane.
+	FullSinkSeries SinkSeries = "full"
+	// CompactSinkSeries aggregates the metrics of a sink over the node's lanes, and exports no
+	// histogram buckets for individual sinks.
+	CompactSinkSeries SinkSeries = "compact"
+)
+
+// manySinks is the number of sinks above which the full series cause a warning. At this number,
+// they amount to about 10,000 series for each lane.
+const manySinks = 100
 
 // ServerTLS names the PEM files of a certificate and its key.
 type ServerTLS struct {
@@ -95,6 +113,9 @@ func (n *Node) validate(cluster *Cluster, report Report) {
 	setting.Within(report, "memory", n.Memory, 64<<20, math.MaxInt64, "64MiB", "")
 	setting.Within(report, "stopTimeout", n.StopTimeout, Duration(time.Second), Duration(time.Hour), "1s", "1h")
 	setting.Within(report, "lagSeries", n.LagSeries, 0, math.MaxInt, "0", "")
+	if n.SinkSeries != "" {
+		setting.OneOf(report, "sinkSeries", n.SinkSeries, FullSinkSeries, CompactSinkSeries)
+	}
 	switch {
 	case n.ReadToken != "" && n.Token == "":
 		report("readToken", "requires node.token as well; without it, any user on this machine can make changes and view records")
@@ -112,5 +133,13 @@ func (n *Node) validate(cluster *Cluster, report Report) {
 	}
 	if !isLoopback(host) && !n.Insecure && (n.Token == "" || (n.TLS == nil && !n.ClusterTLS)) {
 		report("http", "listening on a non-loopback address requires node.token and node.tls: set both, or set node.insecure = true to accept the risk")
+	}
+}
+
+// warnOfLargeScrapes does not warn if node.sinkSeries is set, because either value is a decision.
+func (f *File) warnOfLargeScrapes(report Report) {
+	if f.Node.SinkSeries == "" && len(f.Sinks) > manySinks {
+		report("node.sinkSeries", "/metrics will be large, because each of the %d sinks exports about 100 time series for each lane: "+
+			"add sinkSeries = %q to [node] to aggregate them, or sinkSeries = %q to keep them", len(f.Sinks), CompactSinkSeries, FullSinkSeries)
 	}
 }

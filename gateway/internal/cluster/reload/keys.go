@@ -50,6 +50,7 @@ const (
 var rules = []rule{
 	{pattern: "node.logLevel", effect: atOnce, own: true},
 	{pattern: "node.lagSeries", effect: atOnce, own: true},
+	{pattern: "node.sinkSeries", effect: atOnce, own: true},
 	{pattern: "node.token", effect: atOnce, own: true},
 	{pattern: "node.readToken", effect: atOnce, own: true},
 	{pattern: "node.tls.*", effect: atOnce, own: true},

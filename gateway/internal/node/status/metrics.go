@@ -2,16 +2,20 @@ package status
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 
+	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/config/resources"
 	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/server/page"
 	"forebay/internal/api"
 	"forebay/internal/base/metrics"
+	"forebay/replicate"
 )
 
 // Metrics exports what the alerts need of the status. It reads the state at each scrape, so the
@@ -27,145 +31,202 @@ type Metrics struct {
 	SinkTraffic func() map[string]page.SinkTraffic
 }
 
-// Gatherer returns all metrics for /metrics.
+// Gatherer returns all metrics for /metrics. Each scrape follows the configuration in force.
 func (m *Metrics) Gatherer() prometheus.Gatherer {
-	status := prometheus.NewRegistry()
-	status.MustRegister(m)
 	lagSeries := func() int { return m.Status.InForce.File().Node.LagSeries }
-	return prometheus.Gatherers{metrics.Bounded(m.Registered, "forebay_receiver_lag_records", lagSeries, "partition", "topic"), status}
+	registered, rules := metrics.Bounded(m.Registered, "forebay_receiver_lag_records", lagSeries, "partition", "topic"), SinkRules()
+	full := prometheus.Gatherers{registered, m.derived(config.FullSinkSeries)}
+	compact := prometheus.Gatherers{metrics.OverLanes(registered, rules), metrics.OverLanes(m.derived(config.CompactSinkSeries), rules)}
+	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+		if m.Status.InForce.File().Node.SinkSeries == config.CompactSinkSeries {
+			return compact.Gather()
+		}
+		return full.Gather()
+	})
 }
 
-// Describe describes nothing, which makes the collector an unchecked one.
-func (*Metrics) Describe(chan<- *prometheus.Desc) {}
+// Describe describes the metrics that are derived from the status.
+func (*Metrics) Describe(to chan<- *prometheus.Desc) { declare().Describe(to) }
 
-// gauges sends gauges that have the same labels.
+func (m *Metrics) derived(series config.SinkSeries) prometheus.Gatherer {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collector{declared: declare(), of: m, compact: series == config.CompactSinkSeries})
+	return registry
+}
+
+// collector derives metrics from the status.
+type collector struct {
+	*declared
+	of *Metrics
+	// compact is true if the series of a sink will be aggregated over the lanes. gateway/DESIGN.md
+	// explains which lanes may contribute to them.
+	compact bool
+}
+
+// gauges sends gauges that have the same label values.
 type gauges struct {
 	to     chan<- prometheus.Metric
-	labels prometheus.Labels
+	labels []string
 }
 
-func (g gauges) with(label, value string) gauges {
-	labels := prometheus.Labels{label: value}
-	for name, value := range g.labels {
-		labels[name] = value
-	}
-	return gauges{g.to, labels}
+// with adds the value of the next label.
+func (g gauges) with(value string) gauges { return gauges{g.to, append(slices.Clip(g.labels), value)} }
+
+func (g gauges) set(desc *prometheus.Desc, value float64) {
+	g.to <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, g.labels...)
 }
 
-func (g gauges) set(name, help string, value float64) {
-	g.to <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, g.labels), prometheus.GaugeValue, value)
-}
-
-func (g gauges) setIfKnown(name, help string, value *float64) {
+func (g gauges) setIfKnown(desc *prometheus.Desc, value *float64) {
 	if value != nil {
-		g.set(name, help, *value)
+		g.set(desc, *value)
 	}
 }
 
-func (g gauges) flag(name, help string, on bool) {
+func (g gauges) flag(desc *prometheus.Desc, on bool) {
 	value := 0.0
 	if on {
 		value = 1
 	}
-	g.set(name, help, value)
+	g.set(desc, value)
 }
 
+// scrapedLane is what one scrape has read of a lane.
+type scrapedLane struct {
+	api.Lane
+	// log is nil while the lane is closed.
+	log *replicate.Lane
+	// leading is true while this node is ingesting and delivering.
+	leading bool
+	damaged bool
+}
+
+func (l scrapedLane) label() string { return strconv.FormatUint(uint64(l.Lane.Lane), 10) }
+
+func (l scrapedLane) closed() bool { return l.log == nil || l.Role == api.RoleClosed }
+
 // Collect implements prometheus.Collector.
-func (m *Metrics) Collect(to chan<- prometheus.Metric) {
-	g, c := gauges{to: to}, m.Status.InForce.File()
-	g.flag("forebay_ready", "1 while /-/ready responds with status 200.", len(m.Status.Ready()) == 0)
-	g.set("forebay_batch_interval_seconds", "The value of batch.interval.", time.Duration(c.Batch.Interval).Seconds())
-	g.set("forebay_log_limit_bytes", "The value of wal.maxBytes.", float64(c.WAL.MaxBytes))
-	g.set("forebay_last_damage_timestamp_seconds", "Unix time at which this process last started to repair a lane, or 0 if it never has.", float64(m.DamagedAt()))
-	if free, err := m.Disk.Free(c.Node.DataDir); err == nil {
-		g.set("forebay_disk_free_bytes", "Free space on the disk that holds the data directory.", float64(free))
-		g.set("forebay_disk_min_free_bytes", "Free disk space below which ingestion pauses.", float64(m.Disk.MinFree()))
+func (c collector) Collect(to chan<- prometheus.Metric) {
+	g, status := gauges{to: to}, c.of.Status
+	c.collectNode(g)
+	var all []scrapedLane
+	for _, local := range status.Lanes.All() {
+		now := local.State()
+		l := scrapedLane{Lane: status.lane(local).rawStatus(), log: now.Copy, leading: now.Lead != nil, damaged: now.Damage != ""}
+		all = append(all, l)
+		c.collectLane(g.with(l.label()), l)
 	}
-	for _, local := range m.Status.Lanes.All() {
-		m.Status.lane(local).collect(g.with("lane", strconv.FormatUint(uint64(local.Number), 10)))
+	c.collectDropped(g, all)
+	for name, traffic := range c.of.SinkTraffic() {
+		c.collectTraffic(g.with(name), traffic)
 	}
-	for name, traffic := range m.SinkTraffic() {
-		collectTraffic(g.with("sink", name), traffic)
+}
+
+func (c collector) collectNode(g gauges) {
+	file := c.of.Status.InForce.File()
+	g.flag(c.ready, len(c.of.Status.Ready()) == 0)
+	g.set(c.interval, time.Duration(file.Batch.Interval).Seconds())
+	g.set(c.logLimit, float64(file.WAL.MaxBytes))
+	g.set(c.lastDamage, float64(c.of.DamagedAt()))
+	if free, err := c.of.Disk.Free(file.Node.DataDir); err == nil {
+		g.set(c.diskFree, float64(free))
+		g.set(c.diskMinFree, float64(c.of.Disk.MinFree()))
 	}
 }
 
 // collectTraffic leaves out a time that is not known.
-func collectTraffic(g gauges, t page.SinkTraffic) {
-	own := prometheus.NewDesc("forebay_sink_own_records_total", "Number of records that the sink has processed in all lanes, counting only its own topics and the dead letters and redriven records addressed to it.", nil, g.labels)
-	g.to <- prometheus.MustNewConstMetric(own, prometheus.CounterValue, float64(t.Total))
+func (c collector) collectTraffic(g gauges, t page.SinkTraffic) {
+	g.to <- prometheus.MustNewConstMetric(c.ownRecords, prometheus.CounterValue, float64(t.Total), g.labels...)
 	if t.LastRecord != nil {
-		g.set("forebay_sink_last_record_timestamp_seconds", "Unix time at which the batch containing the sink's most recent record was cut.", float64(t.LastRecord.UnixMilli())/1e3)
+		g.set(c.lastRecord, float64(t.LastRecord.UnixMilli())/1e3)
 	}
 	if since := cmp.Or(t.LastRecord, t.NoneSince); since != nil {
-		g.set("forebay_sink_idle_seconds", "Age of the sink's most recent record, or a lower bound on that age if it is unknown.", max(time.Since(*since).Seconds(), 0))
+		g.set(c.idle, max(time.Since(*since).Seconds(), 0))
 	}
 }
 
-func (local laneStatus) collect(g gauges) {
-	now := local.State()
-	lane, lead, damage := now.Copy, now.Lead, now.Damage
-	status := local.rawStatus()
+func (c collector) collectLane(g gauges, l scrapedLane) {
+	elected := l.Leader == c.of.Status.InForce.First.Node.ID
 	// A node that declines the lane stays Raft's leader until another one takes over.
-	idle := status.Leader == local.of.InForce.First.Node.ID && lead == nil
-	g.flag("forebay_lane_has_leader", "1 while this node knows of a leader for the lane. On the leader itself, 1 only while it is receiving and delivering.", status.Leader != "" && !idle)
-	g.flag("forebay_log_damaged", "1 while a single node continues to run with a damaged log.", damage != "")
-	if lane == nil {
+	idle := elected && !l.leading
+	g.flag(c.hasLeader, l.Leader != "" && !idle)
+	g.flag(c.damaged, l.damaged)
+	if l.closed() {
 		return
 	}
-	g.set("forebay_log_undelivered_bytes", "Size of the part of the log that at least one sink still needs.", float64(lane.UndeliveredBytes()))
-	var lastGap int64
-	for _, gap := range lane.Gaps() {
-		lastGap = gap.At
-	}
-	for _, gap := range backfillGaps(local.Number, lane) {
-		if gap.Reason != string(backfill.Dropped) { // those have their own alert
-			lastGap = max(lastGap, gap.At.UnixMilli())
+	g.set(c.undelivered, float64(l.log.UndeliveredBytes()))
+	g.set(c.lastGap, float64(l.lastGap())/1e3)
+	// Without the label lane, a query could not distinguish a follower's stale values.
+	if elected || !c.compact {
+		parked := l.log.ParkedBySink()
+		for _, s := range l.Sinks {
+			sink := g.with(s.Name)
+			sink.set(c.behind, s.BehindSeconds)
+			sink.set(c.parked, float64(parked[s.Name]))
 		}
 	}
-	g.set("forebay_last_gap_timestamp_seconds", "Unix time at which the most recent gap was recorded, or 0 if there is none.", float64(lastGap)/1e3)
-	parked := lane.ParkedBySink()
-	for _, s := range status.Sinks {
-		sink := g.with("sink", s.Name)
-		sink.set("forebay_sink_behind_seconds", "Age of the oldest batch that the sink has not received.", s.BehindSeconds)
-		sink.set("forebay_sink_parked_records", "Number of records that are currently parked for the sink.", float64(parked[s.Name]))
-		sink.set("forebay_sink_dropped_records", "Total number of records that the sink has dropped, as recorded in the log.", float64(s.Dropped))
-		if lead != nil {
-			sink.set("forebay_sink_retries", "Number of consecutive failed delivery attempts.", float64(s.Retries))
-			collectBackfill(sink, s)
+	if l.leading {
+		c.collectIntake(g, l.Lane)
+		for _, s := range l.Sinks {
+			c.collectDelivery(g.with(s.Name), s)
 		}
-	}
-	if lead != nil {
-		collectIntake(g, status)
 	}
 }
 
-func collectIntake(g gauges, status api.Lane) {
-	g.flag("forebay_intake_problem", "1 while the status reports a problem with a receiver.", status.Intake.Problem != "")
+// lastGap returns the time of the most recent gap in Unix milliseconds, or 0.
+func (l scrapedLane) lastGap() (at int64) {
+	for _, gap := range l.log.Gaps() {
+		at = gap.At
+	}
+	for _, gap := range backfillGaps(l.Lane.Lane, l.log) {
+		if gap.Reason != string(backfill.Dropped) { // those have their own alert
+			at = max(at, gap.At.UnixMilli())
+		}
+	}
+	return at
+}
+
+// collectDropped includes the lanes that this node follows, because an alert fires whenever the
+// value rises. For the same reason, it sends nothing for a sum that would lack a closed lane.
+func (c collector) collectDropped(g gauges, all []scrapedLane) {
+	if c.compact && slices.ContainsFunc(all, scrapedLane.closed) {
+		return
+	}
+	for _, l := range all {
+		lane := g.with(l.label())
+		for _, s := range l.Sinks {
+			lane.with(s.Name).set(c.dropped, float64(s.Dropped))
+		}
+	}
+}
+
+func (c collector) collectIntake(g gauges, status api.Lane) {
+	g.flag(c.intakeProblem, status.Intake.Problem != "")
 	states := map[string]float64{}
 	for _, p := range status.Partitions {
 		states[p.State]++
 	}
 	for state, count := range states {
-		g.with("state", state).set("forebay_intake_partitions", "Number of partitions in each state.", count)
+		g.with(state).set(c.partitions, count)
 	}
 }
 
-// collectBackfill leaves out what is not known.
-func collectBackfill(g gauges, s api.Sink) {
-	g.flag("forebay_sink_detached", "1 while the sink is detached and receives nothing from the log.", s.Backfill != nil)
-	g.set("forebay_sink_ahead_of_log_offsets", "Number of offsets that the sink already has and that the log must consume again after an adoption.", float64(s.AheadOfLog))
+// collectDelivery sends what only the lane's leader knows of a sink. It leaves out what is not known.
+func (c collector) collectDelivery(g gauges, s api.Sink) {
+	g.set(c.retries, float64(s.Retries))
+	g.flag(c.detached, s.Backfill != nil)
+	g.set(c.aheadOfLog, float64(s.AheadOfLog))
 	b := s.Backfill
 	if b == nil || b.Starting {
 		return
 	}
-	g.set("forebay_backfill_left_offsets", "Number of offsets between the sink's position and the end of the log.", float64(b.Left))
-	g.flag("forebay_backfill_stalled", "1 while the sink is not delivering or is not catching up.", !s.Works() || b.NotCatchingUp)
-	g.setIfKnown("forebay_backfill_offsets_per_second", "Backfill rate in offsets per second.", b.OffsetsPerSecond)
-	g.setIfKnown("forebay_backfill_left_seconds", "Estimated time until the backfill finishes and the sink joins the log.", b.SecondsToGo)
+	g.set(c.backfill.leftOffsets, float64(b.Left))
+	g.flag(c.backfill.stalled, !s.Works() || b.NotCatchingUp)
+	g.setIfKnown(c.backfill.rate, b.OffsetsPerSecond)
+	g.setIfKnown(c.backfill.leftSeconds, b.SecondsToGo)
 	if r := b.Retention; r != nil {
-		g.set("forebay_backfill_retention_margin_offsets", "Number of offsets between Kafka's oldest offset and the sink's position, in the partition with the smallest margin.", float64(r.MarginOffsets))
-		g.setIfKnown("forebay_backfill_retention_margin_seconds", "Time until Kafka may delete the sink's next record.", r.MarginSeconds)
-		g.flag("forebay_backfill_retention_near", "1 while the sink is stalled within the last quarter of Kafka's retention period.", r.Near)
-		g.set("forebay_backfill_expired_offsets", "Number of offsets that Kafka has deleted before the sink received them.", float64(r.Expired))
+		g.set(c.backfill.marginOffsets, float64(r.MarginOffsets))
+		g.setIfKnown(c.backfill.marginSeconds, r.MarginSeconds)
+		g.flag(c.backfill.nearRetention, r.Near)
+		g.set(c.backfill.expired, float64(r.Expired))
 	}
 }

@@ -1,0 +1,33 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestManySinksWarnUnlessSinkSeriesIsSet(t *testing.T) {
+	for _, c := range []struct {
+		sinks int
+		key   string
+		warns bool
+	}{
+		{manySinks, "", false},
+		{manySinks + 1, "", true},
+		{manySinks + 1, "node.sinkSeries = 'full'", false},
+		{manySinks + 1, "node.sinkSeries = 'compact'", false},
+	} {
+		var text strings.Builder
+		text.WriteString("node.dataDir = 'data'\nreceiver.kafka = { brokers = ['127.0.0.1:1'], topics = ['t'] }\n" + c.key + "\n")
+		for i := range c.sinks {
+			fmt.Fprintf(&text, "[sinks.s%d.file]\ndir = '/out/%d'\n", i, i)
+		}
+		f, err := Parse("f.toml", []byte(text.String()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(f.Warnings()); strings.Contains(got, `sinkSeries = "compact"`) != c.warns {
+			t.Errorf("%d sinks with %q have the warnings %s", c.sinks, c.key, got)
+		}
+	}
+}
