@@ -17,7 +17,7 @@ import (
 // Kind describes the clickhouse sink.
 func Kind() sinks.Kind {
 	return sinks.Kind{
-		Name: "clickhouse", Guarantee: sinks.AtLeastOnce, TakesRuns: true, WritesFirst: true,
+		Name: "clickhouse", Guarantee: sinks.AtLeastOnce, TakesRuns: true, WritesFirst: true, OmitsEmptyBatches: true,
 		Defaults: func() sinks.Settings { return defaults() }, Example: example,
 	}
 }

@@ -18,7 +18,7 @@ import (
 func Kind() sinks.Kind {
 	return sinks.Kind{
 		Name: "opensearch", Aliases: []string{"elasticsearch", "elastic", "es"},
-		Guarantee: sinks.ExactlyOnce, TakesRuns: true, WritesFirst: true,
+		Guarantee: sinks.ExactlyOnce, TakesRuns: true, WritesFirst: true, OmitsEmptyBatches: true,
 		Defaults: func() sinks.Settings { return defaults() }, Example: example,
 	}
 }

@@ -23,7 +23,7 @@ import (
 func Kind() sinks.Kind {
 	return sinks.Kind{
 		Name: "http", Aliases: []string{"webhook", "https", "http_client", "rest"},
-		Guarantee: sinks.AtLeastOnce, TakesRuns: true, WritesFirst: true,
+		Guarantee: sinks.AtLeastOnce, TakesRuns: true, WritesFirst: true, OmitsEmptyBatches: true,
 		Defaults: func() sinks.Settings { return defaults() }, Example: example,
 	}
 }
