@@ -31,3 +31,17 @@ func TestManySinksWarnUnlessSinkSeriesIsSet(t *testing.T) {
 		}
 	}
 }
+
+func TestTooManySinksWarn(t *testing.T) {
+	for count, warns := range map[int]bool{maxSafeSinks: false, maxSafeSinks + 1: true} {
+		f := &File{Config: Config{Sinks: map[string]Sink{}}}
+		for i := range count {
+			f.Sinks[fmt.Sprint(i)] = Sink{}
+		}
+		warned := false
+		f.warnOfTooManySinks(func(string, string, ...any) { warned = true })
+		if warned != warns {
+			t.Errorf("%d sinks: warned is %t", count, warned)
+		}
+	}
+}

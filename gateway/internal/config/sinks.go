@@ -172,6 +172,17 @@ func (c *Config) validateSinks(kinds kindList, report Report) {
 	}
 }
 
+// maxSafeSinks leaves each sink three of a lane's 1,024 administrative values, which is what it needs
+// while its destination is unreachable. The rest are for the receivers.
+const maxSafeSinks = 330
+
+func (f *File) warnOfTooManySinks(report Report) {
+	if len(f.Sinks) > maxSafeSinks {
+		report("sinks", "with %d sinks, a lane may be unable to start while their destinations are unreachable, because it can store only a limited amount of state about sinks: "+
+			`use at most %d, for example by replacing several SQL sinks with one that has table = "{topic}"`, len(f.Sinks), maxSafeSinks)
+	}
+}
+
 // validateTable checks a kind's table against each receiver that reads Kafka. It reports a problem
 // only once.
 func (c *Config) validateTable(table Table, setup sinks.Setup, report Report) {

@@ -21,6 +21,7 @@ func (f *File) Warnings() []Problem {
 	f.warnOfRetention(s.add)
 	f.warnOfSmallFiles(s.add)
 	f.warnOfLargeScrapes(s.add)
+	f.warnOfTooManySinks(s.add)
 	f.warnOfEqualOffsets(s.add)
 	f.warnOfOverlaps(s.add)
 	f.warnOfUnorderedPosts(s.add)
