@@ -44,7 +44,7 @@
 #   make seeds-recovery   Run 300 randomly generated scenarios of failures and repairs, and 20 more
 #                         against real servers. Requires Java 17, Maven and .ci/servers.
 #
-# Benchmarks (with bench-typed, bench-jdbc, bench-iceberg and bench-merge, PROFILE=DIR saves CPU profiles)
+# Benchmarks (PROFILE=DIR saves CPU profiles of bench-typed, -jdbc, -tables, -iceberg and -merge)
 #   make bench            Measure the gateway's resource usage as the workload grows, its recovery time,
 #                         record latency, and where it spends its time. Requires root, Java 17, Maven
 #                         and 70 GB of disk space.
@@ -62,6 +62,11 @@
 #   make bench-jdbc       Deliver RECORDS=600000 records from Kafka to PostgreSQL, and compare with
 #                         Debezium's JDBC sink. ONLY=JDBC or ONLY=JDBCUpserts selects one part.
 #                         Requires Java 17, Maven and PostgreSQL.
+#   make bench-tables     Deliver 200 topics to 200 PostgreSQL tables, and compare with Debezium's JDBC
+#                         sink (ONLY=Tables, or Tables/many-sinks, Tables/one-sink or Tables/jdbc).
+#                         Also measures a backlog of 10,000 batches (ONLY=CatchUp) and 300 Parquet
+#                         sinks (ONLY=ParquetSinks). SCALE=0.1 runs a tenth of that, and IDLE=600
+#                         extends the idle phase to 600 s. Requires Java 17, Maven and PostgreSQL.
 #   make bench-iceberg    Deliver RECORDS=3000000 records from Kafka to Iceberg, and compare with
 #                         iceberg-kafka-connect. Requires .ci/install-iceberg and .ci/install-readers.
 #   make bench-merge      Apply 100,000 upserts to an Iceberg table of 10 million rows, and compare with
@@ -85,7 +90,7 @@ NFPM     := $(TOOLS)/nfpm
 # debuggers, which does not change the machine code. Only the race detector needs cgo.
 BUILDING = build demo install uninstall
 TESTING = test test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk kubernetes debezium soak-sinks soak faults soak-cluster \
-  torture torture-quick seeds seeds-recovery fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-iceberg bench-merge bench-runs
+  torture torture-quick seeds seeds-recovery fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-tables bench-iceberg bench-merge bench-runs
 $(BUILDING) $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 $(BUILDING) $(filter-out check race race-rest,$(TESTING)): export CGO_ENABLED := 0
 
@@ -326,6 +331,11 @@ bench-size: $(TOOLS)/python/pyarrow
 bench-jdbc:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
 	  $(GO) test -count 1 -timeout 60m -v -run '^Test($(or $(ONLY),JDBC|JDBCUpserts))$$' ./bench/whole
+
+bench-tables: test-program
+	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_BENCH_IDLE=$(IDLE) \
+	  FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
+	  $(GO) test -count 1 -timeout 60m -v -run '^Test$(or $(ONLY),(Tables|CatchUp|ParquetSinks))' ./bench/whole
 
 bench-iceberg:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \

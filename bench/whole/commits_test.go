@@ -121,12 +121,7 @@ func (w *commitWatch) awaitBalance(running *live) {
 	var balanced atomic.Bool
 	go func() { // a slow status must not look like a pause
 		for pace := rate.NewLimiter(5, 1); !balanced.Load() && pace.Wait(w.t.Context()) == nil; {
-			status, _ := running.client.Status(w.t.Context())
-			leaders := map[string]bool{}
-			for _, lane := range status.Lanes {
-				leaders[lane.Leader] = true
-			}
-			balanced.Store(len(leaders) == 3 && !leaders[""])
+			balanced.Store(running.balanced(w.t.Context(), 3))
 		}
 	}()
 	running.until(w.t, "a lane for each node", func(ctx context.Context) bool {

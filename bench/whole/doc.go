@@ -48,6 +48,17 @@
 // neither startup nor the producer. A second test does the same with change events. It contains no
 // deletes, so that the peer can fill its batches.
 //
+// # Many tables and sinks
+//
+// `make bench-tables` runs three benchmarks, whose method docs/figures.md describes:
+//
+//   - tables_test.go: 200 topics into 200 PostgreSQL tables, with 200 sinks, with one sink, and
+//     with Debezium's JDBC sink;
+//   - catchup_test.go: the transactions that a sink needs for 10,000 waiting batches;
+//   - parquet_test.go: the cost of 30 and of 300 Parquet sinks for the same records.
+//
+// workload_test.go produces and verifies their records, and database_test.go measures PostgreSQL.
+//
 // # Into Iceberg
 //
 // `make bench-iceberg` runs iceberg_test.go, which uses the same method to compare Forebay with

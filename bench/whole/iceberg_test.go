@@ -127,7 +127,7 @@ func (k *lake) byConnect() contender {
 		fmt.Sprint("iceberg.control.commit.interval-ms=", commitInterval.Milliseconds()), "iceberg.control.commit.timeout-ms=5000",
 	}}, "offset.flush.interval.ms=200")
 	k.t.Cleanup(w.Kill9)
-	k.awaitBothTasks(w, byConnect)
+	k.awaitTasks(w, byConnect, 2)
 	k.warmUp(byConnect, func(done func() bool) { w.Await("the warm-up", done) })
 	return contender{table: byConnect, pid: w.PID(), log: w.Log}
 }

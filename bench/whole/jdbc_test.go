@@ -82,12 +82,8 @@ func newCopying(t *testing.T, record func([]byte, int) []byte, key func(int) []b
 	c.db, err = pgx.Connect(t.Context(), c.dsn())
 	c.check(err)
 	t.Cleanup(func() { _ = c.db.Close(context.WithoutCancel(t.Context())) })
-	var columns string
-	for _, f := range orders.New() {
-		columns += f.Name + " " + f.SQL + ", "
-	}
 	for _, name := range []string{byForebay, byJDBC} {
-		_, err = c.db.Exec(t.Context(), "CREATE TABLE "+name+" ("+columns+"PRIMARY KEY (id))")
+		_, err = c.db.Exec(t.Context(), createOrders(name))
 		c.check(err)
 		c.createTopic(name, orderPartitions)
 		c.stage(name, 0, c.warm)
@@ -122,7 +118,7 @@ func (c *copying) byJDBC() contender {
 	w := c.worker(debezium.Sink(byJDBC, c.address, byJDBC, set...))
 	c.t.Cleanup(w.Kill9)
 	w.Await("the warm-up", func() bool { return c.arrived(byJDBC, c.warm) })
-	c.awaitBothTasks(w, byJDBC)
+	c.awaitTasks(w, byJDBC, 2)
 	return contender{table: byJDBC, pid: w.PID(), log: w.Log}
 }
 

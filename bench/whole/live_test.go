@@ -13,7 +13,7 @@ import (
 	"forebay/internal/api/apiclient"
 )
 
-// live is a gateway of one node that a test starts, watches and stops itself.
+// live is a gateway that a test starts, watches and stops itself. Most have a single node.
 type live struct {
 	*plan
 	job
@@ -89,6 +89,16 @@ func (l *live) until(t *testing.T, what string, is func(context.Context) bool) t
 		}
 	}
 	return time.Now()
+}
+
+// balanced reports whether every lane has a leader, and each of so many nodes leads a lane.
+func (l *live) balanced(ctx context.Context, nodes int) bool {
+	status, _ := l.client.Status(ctx)
+	leaders := map[string]bool{}
+	for _, lane := range status.Lanes {
+		leaders[lane.Leader] = true
+	}
+	return len(leaders) == nodes && !leaders[""]
 }
 
 // errNotYet means that not all partitions are being consumed.

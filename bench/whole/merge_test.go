@@ -46,7 +46,7 @@ func TestMerge(t *testing.T) {
 	m.awaitKeyCheck(upserts)
 	appends := m.start("changes", "")
 	var ours, theirs [mergeRounds]copied
-	keepProfile := m.startProfile(upserts, "merge")
+	keepProfile := m.startProfile(upserts, "merge", profileSeconds)
 	for round := range ours {
 		ours[round] = m.deliver(upserts, round)
 	}

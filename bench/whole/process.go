@@ -109,17 +109,56 @@ func usageOf(pid int) (usage, error) {
 }
 
 // cpuOf returns seconds. It works for another user's process too.
-func cpuOf(pid int) (float64, error) {
-	const ticks = 100 // per second, as Linux reports them whatever its own clock is
+func cpuOf(pid int) (float64, error) { return statSeconds(pid, statOwnTime) }
+
+// endedChildrenCPU returns the CPU seconds of the children that a process has waited for.
+func endedChildrenCPU(pid int) (float64, error) { return statSeconds(pid, statChildrenTime) }
+
+// These are indexes into the result of statFields. Each time in user mode is followed by the
+// corresponding time in the kernel.
+const (
+	statParent       = 1
+	statOwnTime      = 11
+	statChildrenTime = 13
+)
+
+// statFields returns the fields of /proc/PID/stat that follow the name, which may contain anything.
+func statFields(pid int) ([]string, error) {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	if err != nil {
+		return nil, err
+	}
+	return strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:])), nil
+}
+
+func statSeconds(pid, index int) (float64, error) {
+	const ticks = 100 // per second, as Linux reports them whatever its own clock is
+	fields, err := statFields(pid)
 	if err != nil {
 		return 0, err
 	}
-	// The name in brackets may hold anything. utime and stime are fields 12 and 13 after it.
-	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-	user, err1 := strconv.ParseFloat(fields[11], 64)
-	kernel, err2 := strconv.ParseFloat(fields[12], 64)
+	user, err1 := strconv.ParseFloat(fields[index], 64)
+	kernel, err2 := strconv.ParseFloat(fields[index+1], 64)
 	return (user + kernel) / ticks, cmp.Or(err1, err2)
+}
+
+// childrenOf returns the process ids of a process's children.
+func childrenOf(parent int) ([]int, error) {
+	entries, err := os.ReadDir("/proc")
+	if err != nil {
+		return nil, err
+	}
+	var children []int
+	for _, entry := range entries {
+		pid, err := strconv.Atoi(entry.Name())
+		if err != nil {
+			continue // not a process
+		}
+		if fields, err := statFields(pid); err == nil && fields[statParent] == strconv.Itoa(parent) {
+			children = append(children, pid)
+		}
+	}
+	return children, nil
 }
 
 // procField reads one number from a file of /proc/PID that has one key per line.

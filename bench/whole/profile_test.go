@@ -34,7 +34,7 @@ func TestProfile(t *testing.T) {
 		l := h.live(t, s, topic, false)
 		var taken []byte
 		l.until(t, "a profile", func(ctx context.Context) (ok bool) {
-			taken, ok = l.profile(ctx)
+			taken, ok = l.profile(ctx, profileSeconds)
 			return ok
 		})
 		l.until(t, "all records in the files", func(context.Context) bool { return l.delivered(t) == l.bytes })
@@ -55,8 +55,8 @@ func TestProfile(t *testing.T) {
 }
 
 // profile returns a CPU profile of the gateway, or false if it does not answer yet.
-func (l *live) profile(ctx context.Context) ([]byte, bool) {
-	url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", l.address(1), profileSeconds)
+func (l *live) profile(ctx context.Context, seconds int) ([]byte, bool) {
+	url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", l.address(1), seconds)
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, false

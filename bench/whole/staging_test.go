@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -88,23 +89,23 @@ func (s *staging) worker(connector debezium.Connector, set ...string) *debezium.
 	})
 }
 
-func (s *staging) awaitBothTasks(w *debezium.Worker, connector string) {
-	w.Await("both tasks to have partitions", func() bool {
+func (s *staging) awaitTasks(w *debezium.Worker, connector string, tasks int) {
+	w.Await("all tasks to have partitions", func() bool {
 		groups, _ := kadm.NewClient(s.producer).DescribeGroups(s.t.Context(), "connect-"+connector)
 		group := groups["connect-"+connector]
-		return group.State == "Stable" && len(group.Members) == 2
+		return group.State == "Stable" && len(group.Members) == tasks
 	})
 }
 
 // startProfile begins a CPU profile, if FOREBAY_BENCH_PROFILE names a directory for it.
-func (s *staging) startProfile(l *live, name string) (keep func()) {
+func (s *staging) startProfile(l *live, name string, seconds int) (keep func()) {
 	dir, profile := os.Getenv("FOREBAY_BENCH_PROFILE"), make(chan []byte, 1)
 	if dir == "" {
 		return func() {}
 	}
 	go func() {
 		defer close(profile)
-		if taken, ok := l.profile(s.t.Context()); ok {
+		if taken, ok := l.profile(s.t.Context(), seconds); ok {
 			profile <- taken
 		}
 	}()
@@ -114,6 +115,6 @@ func (s *staging) startProfile(l *live, name string) (keep func()) {
 			s.t.Fatal("the gateway gave no profile")
 		}
 		s.check(os.MkdirAll(dir, 0o755))
-		s.check(os.WriteFile(filepath.Join(dir, name+".pprof"), taken, 0o644))
+		s.check(os.WriteFile(filepath.Join(dir, strings.ReplaceAll(name, "/", "-")+".pprof"), taken, 0o644))
 	}
 }

@@ -44,7 +44,7 @@ func (s *staging) inTurns(c course, both [2]contender, warm, timed int) (ours, t
 			c.stage(by.table, first, timed)
 			keepProfile := func() {}
 			if by.gateway != nil && round == 0 {
-				keepProfile = s.startProfile(by.gateway, s.t.Name())
+				keepProfile = s.startProfile(by.gateway, s.t.Name(), profileSeconds)
 			}
 			rounds[round][i] = c.drain(by, first+timed)
 			keepProfile()
