@@ -17,6 +17,8 @@ type detail struct {
 	// ordered is true if the order of deletes matters: the table has triggers, or refers to
 	// itself.
 	ordered bool
+	// attributes has, for each column, what follows its type in SHOW CREATE TABLE.
+	attributes map[string]string
 }
 
 func detailOf(stored *sqlsink.Stored) *detail { return stored.Detail.(*detail) }
@@ -77,6 +79,9 @@ func (c *conn) readDefinition(ctx context.Context, name string) (*sqlsink.Stored
 		stored.Unfit = fmt.Sprintf("the table's storage engine %s does not support transactions: use ALTER TABLE … ENGINE=InnoDB", is[1])
 	}
 	if err := c.describeColumns(ctx, name, stored); err != nil {
+		return nil, err
+	}
+	if err := c.readAttributes(ctx, stored); err != nil {
 		return nil, err
 	}
 	return stored, c.findJSON(ctx, stored)

@@ -91,7 +91,11 @@ func (c *conn) CreateSQL(t *sqlsink.Table) string {
 }
 
 func (*conn) AddSQL(t *sqlsink.Table, c *sqlsink.Column) string {
-	return "ALTER TABLE " + quote(t.Name) + " ADD COLUMN " + quote(c.Name) + " " + c.SQL + flagSQL(c) + commentSQL(c)
+	return "ALTER TABLE " + quote(t.Name) + " " + addClause(c)
+}
+
+func addClause(c *sqlsink.Column) string {
+	return "ADD COLUMN " + quote(c.Name) + " " + c.SQL + flagSQL(c) + commentSQL(c)
 }
 
 func flagSQL(c *sqlsink.Column) string {
@@ -125,54 +129,6 @@ func (c *conn) LockDefinitions(ctx context.Context, change func() error) error {
 	return cmp.Or(c.Exec(ctx, "DO RELEASE_LOCK(?)", name), err)
 }
 
-// Widen implements [sqlsink.Widener]. MODIFY forgets all that it does not repeat, so it gets the
-// server's own definition of the column.
-func (c *conn) Widen(ctx context.Context, t *sqlsink.Table, column *sqlsink.Column) error {
-	stored, err := c.Describe(ctx, t.Name)
-	if err != nil {
-		return err
-	}
-	if stored == nil {
-		return sqlsink.Misfit.Mark(errors.New("the table no longer exists"))
-	}
-	made, err := c.Query(ctx, "SHOW CREATE TABLE "+quote(stored.Name))
-	if err != nil {
-		return err
-	}
-	current := &sqlsink.Table{Columns: t.Columns, Stored: stored}
-	for _, is := range stored.Columns {
-		_, rest, found := strings.Cut(made[0][1], "\n  "+quote(is.Name)+" "+is.SQL)
-		if found && is.Name == column.Name {
-			rest, _, _ = strings.Cut(rest, "\n")
-			return c.Define(ctx, modifySQL(current, column.Name, column.SQL)+strings.TrimSuffix(rest, ","))
-		}
-	}
-	return sqlsink.Misfit.Mark(errors.New("the column's definition was not found in the output of SHOW CREATE TABLE"))
-}
-
-// modifySQL begins the statement that gives a column another type.
-func modifySQL(t *sqlsink.Table, column, typ string) string {
-	at := slices.IndexFunc(t.Columns, func(c sqlsink.Column) bool { return c.Name == column })
-	if at >= 0 {
-		changed := &sqlsink.Table{Columns: slices.Clone(t.Columns)}
-		changed.Columns[at].Type = typeOf(typ)
-		typ = typeSQL(changed, &changed.Columns[at])
-	}
-	return "ALTER TABLE " + quote(t.Stored.Name) + " MODIFY " + quote(column) + " " + typ
-}
-
-// AlterTypeSQL implements [sqlsink.Alterer].
-func (*dialect) AlterTypeSQL(t *sqlsink.Table, c *sqlsink.StoredColumn, typ string) string {
-	sql := modifySQL(t, c.Name, typ)
-	if !c.Nullable {
-		sql += " NOT NULL"
-	}
-	if c.HasDefault {
-		sql += " /* repeat its DEFAULT or AUTO_INCREMENT */"
-	}
-	return sql
-}
-
 // AlterKeySQL implements [sqlsink.Alterer]. The columns of text share the bytes of the key anew.
 func (*dialect) AlterKeySQL(t *sqlsink.Table, _ *sqlsink.Index, columns []string) string {
 	changed := &sqlsink.Table{Columns: slices.Clone(t.Columns)}
@@ -186,7 +142,8 @@ func (*dialect) AlterKeySQL(t *sqlsink.Table, _ *sqlsink.Index, columns []string
 	sql := "ALTER TABLE " + quote(t.Stored.Name)
 	for _, c := range changed.Columns {
 		if c.Key && unbounded(&c) {
-			sql += " MODIFY " + quote(c.Name) + " " + typeSQL(changed, &c) + ","
+			typ := typeSQL(changed, &c)
+			sql += " MODIFY " + quote(c.Name) + " " + typ + adaptAttributes(detailOf(t.Stored).attributes[c.Name], typeOf(typ)) + ","
 		}
 	}
 	return sql + " DROP PRIMARY KEY, ADD PRIMARY KEY (" + strings.Join(columns, ", ") + ")"

@@ -25,6 +25,7 @@ func applicationTables(t *testing.T, f *sqltest.Flavor) {
 	t.Run("ChangeEvents", func(t *testing.T) { changeEvents(t, d) })
 	t.Run("Namesakes", func(t *testing.T) { namesakes(t, d) })
 	t.Run("Zones", func(t *testing.T) { zones(t, d) })
+	t.Run("Alterations", func(t *testing.T) { alterations(t, f.New(t)) })
 	t.Run("Partition", func(t *testing.T) {
 		d.Exec(t, "CREATE TABLE parted (id INT) PARTITION BY RANGE (id) (PARTITION a VALUES LESS THAN (10))")
 		d.MissingPartition(t, "ALTER TABLE parted ADD PARTITION (PARTITION b VALUES LESS THAN (20))")

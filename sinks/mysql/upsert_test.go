@@ -62,7 +62,7 @@ func upserts(t *testing.T, d *sqltest.DB) {
 	t.Run("widening", func(t *testing.T) {
 		d.Exec(t, "CREATE TABLE w (n BIGINT UNSIGNED NOT NULL DEFAULT 3 COMMENT 'kept', id SERIAL)", "INSERT INTO w (n) VALUES (~0)")
 		widen := func(name string) error {
-			return tx.Widen(t.Context(), &sqlsink.Table{Name: "w"}, &sqlsink.Column{Name: name, Type: typeOf("DECIMAL(30,2)")})
+			return tx.Alter(t.Context(), sqlsink.BriefRewrite, widening(t, tx, "w", name, "DECIMAL(30,2)"))
 		}
 		sqltest.Must(t, widen("n"))
 		sqltest.Must(t, widen("n"))

@@ -12,8 +12,7 @@ import (
 	"forebay/sinks/sqlsink"
 )
 
-// Bounds of the waits for a lock. A waiting ALTER TABLE blocks all users of its table, so it gives
-// up early.
+// Bounds of the waits for a lock. defineWait applies when a table is created.
 const (
 	lockWait   = "30s"
 	defineWait = "5s"
@@ -35,7 +34,6 @@ type conn struct {
 
 var (
 	_ sqlsink.ServerTx = (*conn)(nil)
-	_ sqlsink.Widener  = (*conn)(nil)
 	_ sqlsink.Deferrer = (*conn)(nil)
 )
 

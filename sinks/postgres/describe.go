@@ -16,7 +16,8 @@ SELECT a.attname, format_type(b.id, b.modifier), format_type(b.id, -1), NOT (a.a
 	a.attgenerated <> '', a.attidentity, t.typtype = 'd', CASE
 	WHEN a.attidentity = '' THEN coalesce(pg_get_expr(d.adbin, d.adrelid), pg_get_expr(t.typdefaultbin, 0))
 	ELSE (SELECT format('nextval(%L)', s) FROM pg_get_serial_sequence(a.attrelid::regclass::text, a.attname) s
-		WHERE has_sequence_privilege(s, 'USAGE')) END, col_description(a.attrelid, a.attnum)
+		WHERE has_sequence_privilege(s, 'USAGE')) END, col_description(a.attrelid, a.attnum),
+	` + attributesSQL + `
 FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
 	LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum, LATERAL (SELECT
 	CASE t.typtype WHEN 'd' THEN t.typbasetype ELSE t.oid END AS id,
@@ -69,7 +70,8 @@ type columnDetail struct {
 	id, always bool
 	domain     bool
 	// required is true for NOT NULL without a default.
-	required bool
+	required   bool
+	attributes attributes
 }
 
 func detailOf(t *sqlsink.Table) *detail { return t.Stored.Detail.(*detail) }
@@ -149,6 +151,8 @@ func columnsOf(rows [][]string, unique []sqlsink.Index, view bool) (all []sqlsin
 			defaultSQL: sql, hidden: c.HasDefault && (view || sql == ""), always: identity == "a", domain: row[6] == "t",
 			required: !c.Nullable && !c.HasDefault,
 			id:       identity != "" || strings.Contains(sql, "nextval(") || (identifies && strings.Contains(sql, "(")),
+
+			attributes: attributes{collation: row[9], storage: row[10], compression: row[11]},
 		}
 		all = append(all, c)
 	}

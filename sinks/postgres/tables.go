@@ -11,10 +11,15 @@ import (
 
 // LockDefinitions implements [sqlsink.DefinitionLocker]. All changes are one transaction.
 func (c *conn) LockDefinitions(ctx context.Context, change func() error) error {
+	return c.transact(ctx, c.lockSQL("define", false), change)
+}
+
+// transact runs change in a transaction that begins with the statements in lock.
+func (c *conn) transact(ctx context.Context, lock string, change func() error) error {
 	if err := c.Begin(ctx); err != nil {
 		return err
 	}
-	err := c.Lock(ctx, "define", false)
+	_, err := c.run(ctx, lock)
 	if err == nil {
 		err = change()
 	}
@@ -95,8 +100,10 @@ func (c *conn) commentSQL(t *sqlsink.Table, columns ...sqlsink.Column) string {
 }
 
 func (c *conn) AddSQL(t *sqlsink.Table, column *sqlsink.Column) string {
-	return "ALTER TABLE " + c.Qualify(t.Name) + " ADD COLUMN IF NOT EXISTS " + columnSQL(column) + c.commentSQL(t, *column)
+	return "ALTER TABLE " + c.Qualify(t.Name) + " " + addClause(column) + c.commentSQL(t, *column)
 }
+
+func addClause(c *sqlsink.Column) string { return "ADD COLUMN IF NOT EXISTS " + columnSQL(c) }
 
 // columnSQL defines a column in a form that a table with rows accepts.
 func columnSQL(c *sqlsink.Column) string {
@@ -104,33 +111,6 @@ func columnSQL(c *sqlsink.Column) string {
 		return quote(c.Name) + " " + c.SQL + " NOT NULL DEFAULT false"
 	}
 	return quote(c.Name) + " " + c.SQL
-}
-
-// Widen implements [sqlsink.Widener]. It rewrites the table.
-func (c *conn) Widen(ctx context.Context, t *sqlsink.Table, column *sqlsink.Column) error {
-	if detailOf(t).columns[column.Name].domain {
-		return sqlsink.Misfit.Mark(fmt.Errorf("column %q would lose the rules of its domain", column.Name))
-	}
-	err := c.Define(ctx, c.retypeSQL(t, column.Name, column.SQL))
-	switch stateOf(err) {
-	case "0A000", "22023", "42804", "42883", "42P16":
-		// A view, an identity, a check, a foreign key or a partition needs it.
-		return sqlsink.Misfit.Mark(err)
-	}
-	return err
-}
-
-func (d *dialect) retypeSQL(t *sqlsink.Table, column, typ string) string {
-	return "ALTER TABLE " + d.Qualify(t.Name) + " ALTER COLUMN " + quote(column) + " TYPE " + typ
-}
-
-// AlterTypeSQL implements [sqlsink.Alterer].
-func (d *dialect) AlterTypeSQL(t *sqlsink.Table, c *sqlsink.StoredColumn, typ string) string {
-	sql := d.retypeSQL(t, c.Name, typ)
-	if class := typeOf(typ).Class; class == c.Class || class == sqlsink.Text {
-		return sql
-	}
-	return sql + " USING " + quote(c.Name) + "::" + typ
 }
 
 // AlterKeySQL implements [sqlsink.Alterer].

@@ -20,6 +20,7 @@ func tables(t *testing.T, d *sqltest.DB) {
 	for name, test := range map[string]func(*testing.T, *sqltest.DB){
 		"Names": spellings, "IDs": generatedIDs, "Hidden": hiddenDefaults, "Deferred": deferred,
 		"Trigger": trigger, "HotKey": hotKey, "Partition": partition, "Definition": definition, "ChildrenFirst": childrenFirst,
+		"SlowIndex": slowIndex, "OrphanedRewrite": orphanedRewrite, "Predictions": predictions, "Attributes": keptAttributes, "Blocked": blockedChanges,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, d) })
 	}
@@ -186,9 +187,13 @@ func definition(t *testing.T, d *sqltest.DB) {
 	if _, n := shapeOf(table, rows); n != 2 {
 		t.Error("rows that lack different fields take two statements")
 	}
-	if err := c.Widen(t.Context(), table, &table.Columns[0]); !sqlsink.Misfit.Is(err) {
+	widen := func(column int) error {
+		a := &sqlsink.Alteration{Table: table, Column: &table.Columns[column], Stored: &stored.Columns[column]}
+		return c.LockAlterations(t.Context(), table.Name, func() error { return c.Alter(t.Context(), sqlsink.BriefRewrite, a) })
+	}
+	if err := widen(0); !sqlsink.Misfit.Is(err) {
 		t.Errorf("widening a column that another is computed from gave %v", err)
 	}
-	sqltest.Must(t, c.Widen(t.Context(), table, &table.Columns[1]))
+	sqltest.Must(t, widen(1))
 	d.Expect(t, "INSERT INTO defined (n) VALUES (DEFAULT), (10.75) RETURNING n::text", "3 10.75")
 }

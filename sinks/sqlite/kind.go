@@ -58,6 +58,9 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	setting.Required(report, "path", s.Path, `"/var/lib/forebay-out/pages.db"`)
 	s.validateURL(report)
 	s.Target.Validate(setup, report)
+	if s.RewriteTables {
+		report("rewriteTables", "has no effect with SQLite, where rebuilding a table does not block its readers: remove this setting")
+	}
 }
 
 // Place implements [sinks.Settings].

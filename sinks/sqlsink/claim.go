@@ -49,6 +49,7 @@ type claim struct {
 	// fixed becomes Sink.fixed.
 	fixed string
 	notes *storedNotes
+	sink  *Sink
 }
 
 // newClaim gives the sink the ledger of an identity.
@@ -58,7 +59,7 @@ func (s *Sink) newClaim(id sinks.Identity) *claim {
 	}
 	s.ledger, s.abandoned = &ledger{s.layout, id, s.target.Table}, nil
 	s.positions = &positionsTable{ledger: s.ledger}
-	return &claim{ledger: s.ledger, positions: s.positions}
+	return &claim{ledger: s.ledger, positions: s.positions, sink: s}
 }
 
 func (c *claim) run(ctx context.Context, conn Conn) error {
@@ -233,6 +234,9 @@ func (c *claim) table(ctx context.Context, tx Tx, owned bool) error {
 	name := c.target.Table
 	if c.names != nil && c.traits.Server {
 		return nil
+	}
+	if err := c.sink.checkRewrites(ctx, tx); err != nil {
+		return err
 	}
 	stored, gone, err := c.findFixed(ctx, tx)
 	// Version 0.2 treats braces as part of the name. If a database file has a table with that

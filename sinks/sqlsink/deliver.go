@@ -94,6 +94,9 @@ func (a *attempt) run(ctx context.Context, settle sinks.Settle) error {
 	if applied, err := a.look(ctx); applied || err != nil {
 		return err
 	}
+	if err := a.checkRewrites(ctx); err != nil {
+		return err
+	}
 	p, err := a.prepare(ctx)
 	if err != nil {
 		return err

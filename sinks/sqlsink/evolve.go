@@ -98,6 +98,7 @@ func (f *filler) compareKind(column int, kind string) {
 		text := fmt.Sprintf("has a narrower type than its source in column %q: %s", c.Name, l.alterAdvice(f.table, c, wide.SQL))
 		f.note(finding{cause: causeNarrow, column: c.Name, text: text})
 		f.narrow = true
+		f.want(want{subject: c.Name, optional: true})
 	}
 }
 
@@ -112,7 +113,7 @@ func (f *filler) fitSchemaOrMove(column int, field *typed.Field, v *Value) error
 		return nil
 	}
 	if wide, ok := l.widerColumn(c, field.Kind); ok && c.stored != nil && !l.accepts(c, given) && l.accepts(&wide, given) {
-		f.outgrown = f.outgrown || l.target.AddColumns
+		f.wantWider(c)
 	}
 	f.watch.Misfit(column)
 	return f.rest.Add(field.Name, &given)
@@ -133,7 +134,9 @@ func (f *filler) refuseSource(c *Column, field *typed.Field, cause noticeCause, 
 	if c.stored == nil || !l.accepts(&wide, field.Value) {
 		return reason
 	}
-	f.outgrown = f.outgrown || (ok && l.target.AddColumns)
+	if ok {
+		f.wantWider(c)
+	}
 	alter := l.alterAdvice(f.table, c, wide.SQL)
 	switch {
 	case cause == causeCoarse:

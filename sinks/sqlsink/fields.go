@@ -29,6 +29,11 @@ func (s *Stored) names() []string {
 	return names
 }
 
+// columnNamed takes the exact name of one of the table's columns.
+func (t *Table) columnNamed(name string) *Column {
+	return &t.Columns[slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == name })]
+}
+
 func (t *Table) keyNames() []string {
 	return namesOf(slices.DeleteFunc(slices.Clone(t.Columns), func(c Column) bool { return !c.Key }))
 }

@@ -49,7 +49,39 @@ type filler struct {
 	marksDeletes bool
 	// outgrown is true once a row has needed a change that addColumns allows.
 	outgrown bool
+	// wants lists the changes that rows have called for, as long as needsSurvey has not looked at them.
+	// wanted has all of them.
+	wants  []want
+	wanted map[want]bool
 	schemaCheck
+}
+
+// want is a change to the table that addColumns allows.
+type want struct {
+	// subject is the [change.subject].
+	subject string
+	// optional is true if the row can be stored without the change.
+	optional bool
+}
+
+func (f *filler) want(w want) {
+	f.outgrown = f.outgrown || !w.optional
+	if f.wanted[w] {
+		return
+	}
+	if f.wanted == nil || len(f.wanted) == maxObstacles {
+		f.wanted, f.wants = map[want]bool{}, nil // an audit never looks at them
+	}
+	w.subject = strings.Clone(w.subject)
+	f.wanted[w] = true
+	f.wants = append(f.wants, w)
+}
+
+// wantWider notes a value that only a wider type of its column can store.
+func (f *filler) wantWider(c *Column) {
+	if f.layout.target.AddColumns {
+		f.want(want{subject: c.Name})
+	}
 }
 
 // schemaCheck is what a filler finds as it compares the events' schemas and keys with its table.
@@ -236,8 +268,8 @@ func (f *filler) placeCells(values []Value, from *sinks.Row, deletes bool) (matc
 			values[column] = *v
 			f.fields[column] = f.layout.fieldOfCell(from, cell)
 		case !v.IsNil() && !deletes:
-			f.outgrown = true
-			if err := f.leaveOut(&typed.Field{Name: rest.NameOf(from, cell, c.Name), Value: *v}); err != nil {
+			f.want(want{subject: c.Name})
+			if err := f.keepAside(&typed.Field{Name: rest.NameOf(from, cell, c.Name), Value: *v}); err != nil {
 				return false, err
 			}
 		}
@@ -251,7 +283,15 @@ func (f *filler) leaveOut(field *typed.Field) error {
 	if field.Class == typed.Absent || (l.target.AddColumns && field.IsNil() && field.Kind == "") {
 		return nil // its first value brings the column
 	}
-	f.outgrown = f.outgrown || l.mayAdd(f.table, field.Name)
+	if l.mayAdd(f.table, field.Name) {
+		f.want(want{subject: string(field.Name)})
+	}
+	return f.keepAside(field)
+}
+
+// keepAside stores a field in the rest column, or notes that it is lost. An error refuses the record.
+func (f *filler) keepAside(field *typed.Field) error {
+	l := f.layout
 	f.watch.Unused(field.Name)
 	if f.rest != nil {
 		return f.rest.Add(field.Name, &field.Value)

@@ -27,8 +27,15 @@ const (
 	causeCoarse noticeCause = "coarse"
 	// causeRounds is a column that rounds values although the settings do not ask for that.
 	causeRounds noticeCause = "rounds"
-	// causeNarrow is a column that addColumns has failed to widen.
+	// causeNarrow is a column that addColumns has not yet widened for a new schema.
 	causeNarrow noticeCause = "narrow"
+	// causeBlocked is a column that a missing privilege or a dependent object keeps from being added or
+	// widened.
+	causeBlocked noticeCause = "blocked"
+	// causeUnaltered is a column that was not added or widened for any other lasting reason.
+	causeUnaltered noticeCause = "unaltered"
+	// causeDiverted is a column whose values went into the rest column while its table was locked.
+	causeDiverted noticeCause = "diverted"
 	// causeResets is a column that upserts reset because their records lack its field.
 	causeResets noticeCause = "resets"
 	// causePreserve is a name in preserve that matches no column.
@@ -36,6 +43,11 @@ const (
 	// causeSpelling is a column that addColumns has created for a second spelling of a field.
 	causeSpelling noticeCause = "spelling"
 )
+
+// isAboutAlteration tells whether a finding advises the statement that addColumns has not run.
+func (c noticeCause) isAboutAlteration() bool {
+	return c == causeNarrow || c == causeBlocked || c == causeUnaltered
+}
 
 // summary returns one warning for all columns that have this cause. It returns "" if each finding
 // has a text of its own.
@@ -66,6 +78,8 @@ type finding struct {
 	basis string
 	// restored is true if the finding was read from the ledger, and no batch has repeated it.
 	restored bool
+	// diversion is zero unless the cause is causeDiverted.
+	diversion
 }
 
 func byColumn(a, b finding) int { return strings.Compare(a.column, b.column) }
@@ -93,6 +107,9 @@ func (e *evidence) basis(cause noticeCause, column string) string {
 		facts = e.tableFacts()
 	case cause == causeLongerKey, cause == causeOtherKey:
 		facts = e.keyFacts()
+	case cause == causeDiverted: // adding the column does not move the values
+	case cause == causeBlocked, cause == causeUnaltered:
+		facts = e.columnFacts(cause, column) + fmt.Sprintln(e.target.AddColumns, e.target.RewriteTables, e.rest != nil)
 	case cause == causePreserve:
 		facts = fmt.Sprint(slices.Contains(e.target.Preserve, column), e.planned().hasColumn(column))
 	case cause == causeSpelling:

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"forebay/internal/record"
 )
@@ -15,17 +16,27 @@ import (
 const (
 	findingFormat = "warning %s %s %+q %+q %+q"
 	findingScan   = "warning %s %s %q %q %q"
+	// diversionFormat follows the note of a finding of causeDiverted.
+	diversionFormat = " %d %d %d"
 )
 
 // maxNoteText keeps a note within a TEXT column of MySQL, even if every character is escaped.
 const maxNoteText = 4096
 
 func (f *finding) note() string {
-	return fmt.Sprintf(findingFormat, f.cause, f.basis, f.table, f.column, record.Shorten(f.text, maxNoteText))
+	note := fmt.Sprintf(findingFormat, f.cause, f.basis, f.table, f.column, record.Shorten(f.text, maxNoteText))
+	if f.cause == causeDiverted {
+		note += fmt.Sprintf(diversionFormat, f.firstBatch, f.since, f.until)
+	}
+	return note
 }
 
 func parseFinding(note string) (f finding, ok bool) {
-	_, err := fmt.Sscanf(note, findingScan, &f.cause, &f.basis, &f.table, &f.column, &f.text)
+	text := strings.NewReader(note)
+	_, err := fmt.Fscanf(text, findingScan, &f.cause, &f.basis, &f.table, &f.column, &f.text)
+	if err == nil && f.cause == causeDiverted {
+		_, err = fmt.Fscanf(text, diversionFormat, &f.firstBatch, &f.since, &f.until)
+	}
 	f.restored = true
 	return f, err == nil
 }

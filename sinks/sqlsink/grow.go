@@ -16,9 +16,13 @@ import (
 func (a *attempt) growTables(ctx context.Context) error {
 	a.unmade, a.grown = map[string]error{}, true
 	surveys := map[string]*survey{}
+	var first record.Slot
 	err := a.read(ctx, a.newRows(nil), func(rec *record.Record, rows []sinks.Row, name []byte, refused error) (err error) {
 		if refused != nil {
 			return nil //nolint:nilerr // the next pass refuses the record
+		}
+		if len(surveys) == 0 {
+			first = slotOf(a.batch)
 		}
 		s, known := surveys[string(name)]
 		if !known && len(surveys) < maxTables && a.checkTableName(string(name)) == nil {
@@ -35,7 +39,7 @@ func (a *attempt) growTables(ctx context.Context) error {
 	})
 	for _, name := range slices.Sorted(maps.Keys(surveys)) {
 		if err == nil && surveys[name] != nil {
-			if err = a.grow(ctx, surveys[name]); err != nil && a.fixed == "" {
+			if err = a.grow(ctx, surveys[name], first); err != nil && a.fixed == "" {
 				err = errTable(name, err)
 			}
 		}
@@ -65,7 +69,8 @@ func (a *attempt) beginSurvey(ctx context.Context, name string) (*survey, error)
 	return l.newSurvey(t), nil
 }
 
-func (a *attempt) grow(ctx context.Context, s *survey) error {
+// grow creates or alters the table of a survey. first is the place of the batch's first record.
+func (a *attempt) grow(ctx context.Context, s *survey, first record.Slot) error {
 	t, err := s.propose()
 	if Misfit.Is(err) {
 		a.unmade[s.table.Name] = err
@@ -75,18 +80,21 @@ func (a *attempt) grow(ctx context.Context, s *survey) error {
 		a.unfit[s.table.Name] = err
 		return nil
 	}
-	if err != nil || (len(s.wider) == 0 && !slices.ContainsFunc(t.Columns, func(c Column) bool { return c.stored == nil })) {
+	if err != nil {
 		return err
 	}
+	changes := slices.Concat(additionsTo(t), s.widenings(t))
+	if len(changes) == 0 {
+		return nil
+	}
 	l, changed := a.layout, true
-	err = a.step(ctx, "define", func(ctx context.Context, tx Tx) error {
-		return lockDefinitions(ctx, tx, func() (err error) {
-			if t.Stored == nil {
-				return l.create(ctx, tx, t)
-			}
-			changed, err = l.alter(ctx, tx, t, s.wider)
-			return err
-		})
+	err = a.step(ctx, "define", func(ctx context.Context, tx Tx) (err error) {
+		if t.Stored == nil {
+			return lockDefinitions(ctx, tx, func() error { return a.create(ctx, tx, t) })
+		}
+		run := &alterRun{sink: a.sink, ledger: a.ledger, tx: tx, table: t, changes: changes, first: first, dropsRefused: a.batch.DropsRefused}
+		changed, err = run.apply(ctx)
+		return err
 	})
 	if Misfit.Is(err) && t.Stored == nil && a.fixed == "" {
 		a.unmade[t.Name] = err
@@ -115,65 +123,22 @@ func lockDefinitions(ctx context.Context, tx Definer, change func() error) error
 	return change()
 }
 
-func (l *layout) create(ctx context.Context, tx Definer, t *Table) error {
+func (lg *ledger) create(ctx context.Context, tx Tx, t *Table) error {
 	if stored, err := tx.Describe(ctx, t.Name); stored != nil || err != nil {
 		return err // another lane or another spelling of the name was faster
 	}
-	if err := l.warnOfNamesake(ctx, tx, t.Name); err != nil {
+	if err := lg.warnOfNamesake(ctx, tx, t.Name); err != nil {
 		return err
+	}
+	if lg.traits.Server { // a dropped table of this name may have left a history
+		if err := lg.historyNotes().deleteRow(ctx, tx, historySeq(t.Name)); err != nil {
+			return err
+		}
 	}
 	statement := tx.CreateSQL(t)
 	if err := tx.Define(ctx, statement); err != nil {
 		return fmt.Errorf("creating the table: %w; an administrator can create it instead with: %s", err, statement)
 	}
-	l.logger.Info("created a table", "table", t.Name, "statement", statement)
-	return nil
-}
-
-// alter adds the columns that are not stored, and gives some their wider type.
-func (l *layout) alter(ctx context.Context, tx Definer, t *Table, wider map[string]Column) (changed bool, err error) {
-	if now, err := tx.Describe(ctx, t.Name); err != nil || !now.sameAs(t.Stored) {
-		return true, err // the survey is out of date
-	}
-	for _, c := range t.Columns {
-		if c.stored == nil {
-			err = l.addColumn(ctx, tx, t, &c)
-		} else if wide, ok := wider[c.Name]; ok {
-			err = l.widenColumn(ctx, tx, t, &wide)
-		}
-		if err != nil {
-			return false, err
-		}
-	}
-	now, err := tx.Describe(ctx, t.Name)
-	return !now.sameAs(t.Stored), err
-}
-
-func (l *layout) addColumn(ctx context.Context, tx Definer, t *Table, c *Column) error {
-	statement := tx.AddSQL(t, c)
-	switch err := tx.Define(ctx, statement); {
-	case err == nil:
-		l.logger.Info("added a column to the table", "table", t.Name, "statement", statement)
-	case Misfit.Is(err) && l.rest != nil && c.cell == 0 && !c.NotNull() && !c.Version && !c.MarksDeleted:
-		l.logger.Warn("failed to add a column; storing its field in the rest column instead", "table", t.Name, "column", c.Name, "reason", err)
-	default:
-		return fmt.Errorf("adding column %q: %w", c.Name, err)
-	}
-	return nil
-}
-
-func (l *layout) widenColumn(ctx context.Context, tx Definer, t *Table, wide *Column) error {
-	err := Misfit.Mark(errors.ErrUnsupported)
-	if widener, ok := tx.(Widener); ok {
-		err = widener.Widen(ctx, t, wide)
-	}
-	switch {
-	case err == nil:
-		l.logger.Info("widened a column of the table", "table", t.Name, "column", wide.Name, "type", wide.SQL)
-	case Misfit.Is(err): // one record must not stop the sink
-		l.logger.Warn("failed to widen a column", "table", t.Name, "column", wide.Name, "type", wide.SQL, "reason", err)
-	default:
-		return fmt.Errorf("widening column %q to %s: %w", wide.Name, wide.SQL, err)
-	}
+	lg.logger.Info("created a table", "table", t.Name, "statement", statement)
 	return nil
 }

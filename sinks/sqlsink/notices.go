@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 )
 
 const (
@@ -120,6 +121,27 @@ func (n *tableNotices) failedToWiden(table string) bool {
 	})
 }
 
+// list returns the findings of one table and cause. The caller must not modify them.
+func (n *tableNotices) list(table string, cause noticeCause) []finding {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, notice := range n.notices {
+		if notice.table == table && notice.cause == cause {
+			return notice.findings
+		}
+	}
+	return nil
+}
+
+func (n *tableNotices) find(table string, cause noticeCause, column string) (_ finding, found bool) {
+	for _, f := range n.list(table, cause) {
+		if f.column == column {
+			return f, true
+		}
+	}
+	return finding{}, false
+}
+
 // remove ends those findings about a table for which fixed returns true.
 func (n *tableNotices) remove(table string, fixed func(finding) bool) {
 	n.mu.Lock()
@@ -157,7 +179,7 @@ func (s *Sink) logWarnings(table string, texts []string) {
 
 // Notices implements [sinks.Notifier].
 func (s *Sink) Notices() []string {
-	texts := s.unstoredNotices()
+	texts := append(s.unstoredNotices(), s.rewriter.notices()...)
 	for _, notice := range s.notices.oldest(maxShownNotices) {
 		for _, text := range notice.texts() {
 			texts = append(texts, fmt.Sprintf("table %q %s", notice.table, text))
@@ -169,6 +191,11 @@ func (s *Sink) Notices() []string {
 
 // RefreshNotices ends the notices that a change of their table has fixed. It only reads.
 func (s *Sink) RefreshNotices(ctx context.Context, tx Definer) error {
+	if server, ok := tx.(Tx); ok && len(s.rewriter.notices()) > 0 && !s.rewriter.latest().isRunning() {
+		if _, err := s.findRewrites(ctx, server); err != nil {
+			return err
+		}
+	}
 	return s.refreshOldest(ctx, tx, maxShownNotices)
 }
 
@@ -184,8 +211,14 @@ func (s *Sink) refreshOldest(ctx context.Context, tx Definer, limit int) error {
 		if transient(ctx, err) {
 			return err
 		}
-		if err == nil {
-			s.endMended(name, stored)
+		if err != nil {
+			continue
+		}
+		s.endMended(name, stored)
+		if server, isLive := tx.(LiveAlterer); isLive && stored != nil && stored.Unfit == "" {
+			if err := s.endUnblocked(ctx, server, name, stored); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -196,5 +229,8 @@ func (s *Sink) refreshOldest(ctx context.Context, tx Definer, limit int) error {
 func (s *Sink) endMended(table string, stored *Stored) {
 	s.unstored.remove(func(f unstoredField) bool { return f.table == table && s.hasPlace(stored, f) })
 	evidence := s.evidenceOf(table, stored)
-	s.notices.remove(table, func(f finding) bool { return f.basis != evidence.basis(f.cause, f.column) })
+	s.notices.remove(table, func(f finding) bool {
+		hasExpired := f.cause == causeDiverted && time.Now().UnixMilli() > f.until
+		return hasExpired || f.basis != evidence.basis(f.cause, f.column)
+	})
 }

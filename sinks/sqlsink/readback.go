@@ -94,6 +94,8 @@ type readTable struct {
 	// that some record has left to it.
 	defaulted []int
 	lacked    map[int]bool
+	// folder is nil unless values may have waited in the rest column for a change of the table.
+	folder *restFolder
 }
 
 func (r *tableSet) Close() { r.release() }
@@ -143,7 +145,7 @@ func (r *tableSet) table(ctx context.Context, name string) (*readTable, error) {
 
 func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 	if r.fields {
-		t.Table = r.fieldTable(t.Name, t.Stored)
+		t.Table = r.auditedTable(t.Name, t.Stored)
 		t.at, t.comparisons = r.originIn(t.Columns), make([]Comparison, len(t.Columns))
 		if t.Mode == Insert && !t.at.HasOffsets() {
 			return errors.New("the rows do not identify their source records: add the columns _topic, _partition and _offset to the table")
@@ -154,6 +156,7 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 		return Misfit.Mark(err)
 	}
 	r.markKept(t.Table)
+	t.folder = r.newRestFolder(t)
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		is := t.Stored.column(c.Name)

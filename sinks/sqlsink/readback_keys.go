@@ -49,6 +49,7 @@ func (r *keyReader) withRows(t *readTable, _ *record.Record, into *readback.Outc
 	}
 	r.noteOpaque(t)
 	for _, row := range r.chunk.rows {
+		t.folder.foldWrite(&row)
 		w, err := r.writeOf(t, row.Values, row.Delete)
 		if err != nil {
 			return err
@@ -217,6 +218,7 @@ func (r *keyReader) found(t *readTable, values []Value, each func(*readback.Keye
 		row.Origin = &from
 	}
 	r.parse(t, values)
+	t.folder.foldRow(values)
 	if err := t.reduce(values); err != nil {
 		return err
 	}

@@ -72,6 +72,7 @@ func (r *rowReader) withRows(t *readTable, rec *record.Record, into *readback.Ou
 		return err
 	}
 	for _, row := range r.chunk.rows {
+		t.folder.foldRow(row.Values)
 		r.blank(stream, rec.Offset, t.defaulted, row.Values)
 		sum, err := digestValues(&r.digest, t.comparisons, row.Values)
 		if err != nil {
@@ -166,8 +167,9 @@ func (r *rowReader) found(t *readTable, values []Value, each func(readback.Row) 
 	}
 	row := readback.Row{Stream: from.Stream, Offset: from.Offset}
 	row.Stream.Table = t.Name
-	r.blank(row.Stream, row.Offset, t.defaulted, values)
 	r.parse(t, values)
+	t.folder.foldRow(values)
+	r.blank(row.Stream, row.Offset, t.defaulted, values)
 	if row.Digest, err = digestValues(&r.digest, t.comparisons, values); err != nil {
 		return err
 	}

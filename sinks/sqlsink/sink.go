@@ -79,6 +79,8 @@ type Sink struct {
 	exclusive atomic.Bool
 
 	inspection inspection
+	obstacles  obstacleSet
+	rewriter   rewriter
 	unstored   unstoredSet
 	notices    tableNotices
 
@@ -135,6 +137,7 @@ func (s *Sink) Destination() string { return s.destination }
 
 // Close ends the sink's connections.
 func (s *Sink) Close() error {
+	s.rewriter.stop()
 	s.ledger = nil
 	s.closeIdle()
 	return nil

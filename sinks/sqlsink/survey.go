@@ -24,6 +24,8 @@ type survey struct {
 	fields infer.Fields
 	// wider has the new type of each stored column that is too narrow, by its name.
 	wider map[string]Column
+	// overflowing marks those of them that cannot store some value of the rows.
+	overflowing map[string]bool
 	// filled is true if some row had a value. unwrap is the result of byname.EnvelopeOf.
 	filled bool
 	unwrap string
@@ -35,7 +37,7 @@ type survey struct {
 func (l *layout) newSurvey(t *Table) *survey {
 	return &survey{
 		layout: l, table: t, matcher: l.newMatcher(t),
-		cells: make([]infer.Values, len(l.columns)), wider: map[string]Column{},
+		cells: make([]infer.Values, len(l.columns)), wider: map[string]Column{}, overflowing: map[string]bool{},
 		fields: infer.Fields{Apart: l.keepsApart},
 	}
 }
@@ -61,12 +63,26 @@ func (s *survey) widenFor(c *Column, field *typed.Field, v *Value) {
 	case !c.followsSchema(field):
 		if !widened && l.widens(s.table, c, v) {
 			s.wider[c.Name] = l.widened(*c)
+			s.overflowing[c.Name] = true
 		}
 	case l.hasNewSchema(c, field.Kind) || !holds(&now):
 		if wide, ok := l.widerColumn(&now, field.Kind); ok && holds(&wide) {
 			s.wider[c.Name] = wide
 		}
 	}
+	if _, widened := s.wider[c.Name]; widened && c.followsSchema(field) && !s.overflowing[c.Name] {
+		s.overflowing[c.Name] = !holds(c)
+	}
+}
+
+// widenings returns a change for each column of a table that the rows have shown to be too narrow.
+func (s *survey) widenings(t *Table) (changes []*change) {
+	for _, c := range t.Columns {
+		if wide, ok := s.wider[c.Name]; ok && c.stored != nil {
+			changes = append(changes, &change{Alteration: Alteration{Table: t, Column: &wide, Stored: c.stored}, optional: !s.overflowing[c.Name]})
+		}
+	}
+	return changes
 }
 
 func (s *survey) add(row *sinks.Row) {
@@ -111,10 +127,10 @@ func (l *layout) widens(t *Table, c *Column, v *Value) bool {
 }
 
 // errNarrow is the reason to refuse a value for which widens is true.
-func (l *layout) errNarrow() error {
+func (l *layout) errNarrow(t *Table, c *Column) error {
 	const what = "the number has a fractional part or is too large: "
 	if l.target.AddColumns {
-		return errors.New(what + "the sink could not widen the column, so change its type manually")
+		return errors.New(what + "the sink did not widen the column, so " + l.alterAdvice(t, c, l.widened(*c).SQL))
 	}
 	if !l.traits.Server {
 		return errors.New(what + "set addColumns = true if the sink created the table; otherwise, change the column's type")

@@ -55,6 +55,8 @@ type Target struct {
 	AddColumns bool `toml:"addColumns"`
 	// AddColumnsStated is true if the file has that key. With false, unstored fields are then meant.
 	AddColumnsStated bool `toml:"-" json:"-" stated:"addColumns"`
+	// RewriteTables lets AddColumns start a change that rewrites a large table on a server.
+	RewriteTables bool `toml:"rewriteTables,omitempty" since:"0.6"`
 	// DeleteOnNil makes a record with a nil value delete the row with its key, in Upsert.
 	DeleteOnNil bool `toml:"deleteOnNil"`
 	// SoftDelete names a boolean column, in Upsert. A delete then sets it and keeps the row, and any
@@ -100,6 +102,9 @@ func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 	}
 	if t.Mode != Upsert && t.DeleteOnNil {
 		report("deleteOnNil", `requires mode = "upsert"`)
+	}
+	if t.RewriteTables && !t.AddColumns {
+		report("rewriteTables", "requires addColumns = true, because the sink does not alter its tables otherwise")
 	}
 	t.validateConflicts(report)
 	t.validateSoftDelete(nil, report)
@@ -194,7 +199,7 @@ func (t *Target) TakeColumnsOf(other *Target) {
 	t.Types, t.Update, t.AddColumns = other.Types, other.Update, other.AddColumns
 	t.AddColumnsStated, t.IgnoreEventKey = other.AddColumnsStated, other.IgnoreEventKey
 	t.Absent, t.Preserve = other.Absent, other.Preserve
-	t.SoftDelete = other.SoftDelete
+	t.SoftDelete, t.RewriteTables = other.SoftDelete, other.RewriteTables
 	t.PrecisionLoss, t.SeparateSpellings = other.PrecisionLoss, other.SeparateSpellings
 }
 

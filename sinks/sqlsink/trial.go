@@ -43,11 +43,16 @@ type trial struct {
 	// unfit holds the reason for each table that refuses all its records.
 	unfit map[string]error
 	exact maphash.Hash
+	// possible holds the results of foreseeWidening, by table and change.
+	possible map[[2]string]bool
 }
 
 // Try implements [readback.Evaluator].
 func (r *trial) Try(ctx context.Context, rec *record.Record, into *readback.Outcome) error {
-	return r.evaluate(ctx, r, rec, into)
+	if err := r.evaluate(ctx, r, rec, into); err != nil {
+		return err
+	}
+	return r.excuseByAlteration(ctx, into)
 }
 
 // bind implements [purpose]. It also clears what the table's filler has found in earlier records.
@@ -137,10 +142,6 @@ func (r *trial) withRows(t *readTable, _ *record.Record, into *readback.Outcome)
 	if refused := cmp.Or(into.Refused, r.foreseeNull(t.Table)); refused != nil {
 		into.Rows = 0
 		into.Refused = refused
-		if f := r.fillerOf(t.Table); f.outgrown || f.narrow { // the sink would first alter the table
-			into.Rows = len(r.rows.List)
-			into.Refused = nil
-		}
 		return r.addKeys(t, into)
 	}
 	if t.Mode == Insert {

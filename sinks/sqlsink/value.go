@@ -69,8 +69,8 @@ func (f *filler) fit(column int, v *Value) error {
 	case err == nil:
 		return nil
 	case l.widens(f.table, c, &given):
-		f.outgrown = f.outgrown || l.target.AddColumns
-		return c.Refuse(l.errNarrow())
+		f.wantWider(c)
+		return c.Refuse(l.errNarrow(f.table, c))
 	default:
 		return l.advise(c, &given, err)
 	}

@@ -31,6 +31,7 @@ func (f *Flavor) Cases(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		t.Run(name, func(t *testing.T) { cases[name](t, f.New(t)) })
 	}
+	t.Run("LiveTables", f.liveTables)
 	t.Run("Fields", f.fields)
 }
 

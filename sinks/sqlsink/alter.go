@@ -1,0 +1,308 @@
+package sqlsink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"forebay/internal/record"
+)
+
+// maxSmallTable is the size in bytes, with indexes, up to which the sink rewrites a table unasked.
+const maxSmallTable = 32 << 20
+
+// minInterrupted is how long a statement must have run for the sink's timeout to count against it.
+const minInterrupted = time.Second
+
+// change is an alteration that a batch or the settings call for.
+type change struct {
+	Alteration
+	// optional is true if the column can store the batch's values as it is.
+	optional bool
+	// obstacle is nil unless the change was attempted in vain.
+	obstacle *obstacle
+}
+
+// id identifies a change among those of its table.
+func (c *change) id() string { return c.Column.Name + " " + c.Column.SQL }
+
+// subject is the name under which a filler asks for the change.
+func (c *change) subject() string {
+	if c.Stored != nil {
+		return c.Column.Name
+	}
+	return c.Column.fieldName()
+}
+
+// additionsTo returns a change for each column of a table that is not stored.
+func additionsTo(t *Table) (changes []*change) {
+	for i := range t.Columns {
+		if c := &t.Columns[i]; c.stored == nil {
+			changes = append(changes, &change{Alteration: Alteration{Table: t, Column: c}})
+		}
+	}
+	return changes
+}
+
+// define is [layout.define] for a batch.
+func (a *attempt) define(ctx context.Context, tx Tx, name string, stored *Stored) error {
+	return a.sink.defineListed(ctx, a.ledger, tx, name, stored)
+}
+
+// define is [layout.define] for Open.
+func (c *claim) define(ctx context.Context, tx Tx, name string, stored *Stored) error {
+	return c.sink.defineListed(ctx, c.ledger, tx, name, stored)
+}
+
+// defineListed creates a table of the mapping's columns on a server, or adds the missing ones.
+func (s *Sink) defineListed(ctx context.Context, lg *ledger, tx Tx, name string, stored *Stored) error {
+	if _, isLive := tx.(LiveAlterer); stored == nil || !isLive {
+		return s.define(ctx, tx, name, stored)
+	}
+	t, statements, err := s.plan(tx, name, stored)
+	if err != nil || len(statements) == 0 {
+		return err
+	}
+	run := &alterRun{sink: s, ledger: lg, tx: tx, table: t, changes: additionsTo(t)}
+	_, err = run.apply(ctx)
+	return err
+}
+
+// alterRun is one attempt to alter one table.
+type alterRun struct {
+	sink   *Sink
+	ledger *ledger
+	tx     Tx
+	// table has the definition on which the changes are based.
+	table   *Table
+	changes []*change
+	// first is the place of the first record that the attempt delivers.
+	first record.Slot
+	// dropsRefused is [record.Batch.DropsRefused].
+	dropsRefused bool
+
+	// server and history are nil unless tx is a LiveAlterer.
+	server  LiveAlterer
+	history *alterHistory
+	// forRewrite lists the changes that are left to a full rewrite.
+	forRewrite []*change
+}
+
+// apply makes the changes that are possible now. It fails if the batch has to wait for one of the
+// others. changed is true if the table no longer has the definition on which the changes are based.
+func (r *alterRun) apply(ctx context.Context) (changed bool, err error) {
+	change := func() (err error) {
+		changed, err = r.tryAll(ctx)
+		return err
+	}
+	if r.server, _ = r.tx.(LiveAlterer); r.server != nil {
+		err = r.server.LockAlterations(ctx, r.table.Name, change)
+	} else {
+		err = lockDefinitions(ctx, r.tx, change)
+	}
+	if err != nil {
+		return false, err
+	}
+	if len(r.forRewrite) > 0 {
+		if changed {
+			return true, nil // the rewrite needs a survey of the new definition
+		}
+		r.sink.startRewrite(r.ledger, r.table, r.forRewrite)
+	}
+	return changed, r.judge()
+}
+
+// tryAll runs under the lock. It returns nil after an obstacle, so that the other changes and the
+// history are committed.
+func (r *alterRun) tryAll(ctx context.Context) (changed bool, err error) {
+	t := r.table
+	if err := r.loadHistory(ctx); err != nil {
+		return false, err
+	}
+	now, err := r.tx.Describe(ctx, t.Name)
+	if err != nil || !now.sameAs(t.Stored) {
+		return true, err // the survey is out of date
+	}
+	t.Stored = now // a column's comment or collation may have changed
+	began := time.Now()
+	for _, c := range r.changes {
+		if changed && time.Since(began) > AlterTimeLimit {
+			break // commit, so that the table's other users get their turn
+		}
+		if c.obstacle, err = r.try(ctx, c); err != nil {
+			return false, fmt.Errorf("%s: %w", c.gerund(), err)
+		}
+		if c.obstacle == nil {
+			changed = true
+			r.sink.obstacles.remove(t.Name, c.subject())
+			r.logMade(c)
+		}
+	}
+	if r.server != nil {
+		if err := r.ledger.saveHistory(ctx, r.tx, r.history); err != nil {
+			return false, err
+		}
+	}
+	if !changed {
+		return false, nil
+	}
+	now, err = r.tx.Describe(ctx, t.Name)
+	return !now.sameAs(t.Stored), err
+}
+
+// loadHistory fails while the table is being rewritten.
+func (r *alterRun) loadHistory(ctx context.Context) (err error) {
+	if r.server == nil {
+		return nil
+	}
+	if r.history, err = r.sink.readHistory(ctx, r.tx, r.table.Name); err != nil {
+		return err
+	}
+	switch running, err := r.history.isRewriting(ctx, r.server); {
+	case err != nil:
+		return err
+	case running:
+		return errRewriting(r.table.Name)
+	}
+	r.history.endRewrite(false)
+	return nil
+}
+
+func (r *alterRun) logMade(c *change) {
+	if c.Stored == nil {
+		r.sink.logger.Info("added a column to the table", "table", r.table.Name, "statement", r.tx.AddSQL(r.table, c.Column))
+	} else {
+		r.sink.logger.Info("widened a column of the table", "table", r.table.Name, "column", c.Column.Name, "type", c.Column.SQL)
+	}
+}
+
+// try makes one change, or returns what prevents it.
+func (r *alterRun) try(ctx context.Context, c *change) (*obstacle, error) {
+	if r.server == nil {
+		return obstacleOf(r.alterPlainly(ctx, c))
+	}
+	h, id := r.history, c.id()
+	switch known, found := r.sink.obstacles.find(r.table.Name, c.subject()); {
+	case !found || known.id != id:
+	case known.kind == rejected && !known.isDue(): // each attempt takes the table's lock
+		return &known, nil
+	case known.kind == interrupted && !slices.Contains(h.Slow, id):
+		h.Slow = remember(h.Slow, id)
+	}
+	assessment, err := r.server.Assess(ctx, &c.Alteration)
+	if err != nil {
+		return nil, err
+	}
+	if o := assessment.obstacle(); o != nil {
+		return o, nil
+	}
+	scope, costly := h.scopeFor(&assessment)
+	if slices.Contains(h.Slow, id) {
+		return r.leaveToRewrite(c, costly), nil
+	}
+	if h.pause(time.Now()) > 0 {
+		return r.lockObstacle(), nil
+	}
+	switch err := r.alterLive(ctx, c, scope); {
+	case err == nil:
+		h.noteUnlocked()
+		return nil, nil
+	case errors.Is(err, ErrNeedsRewrite):
+		return r.leaveToRewrite(c, costly), nil
+	case errors.Is(err, ErrTooSlow):
+		h.Slow = remember(h.Slow, id)
+		return r.leaveToRewrite(c, reasonSlow), nil
+	case errors.Is(err, ErrTableBusy), LockWait.Is(err):
+		h.noteLocked(time.Now(), errors.Is(err, ErrTableBusy))
+		return r.lockObstacle(), nil
+	default:
+		return obstacleOf(err)
+	}
+}
+
+// alterLive remembers a statement that the sink's timeout has ended, because the connection is then
+// closed, and only the next attempt can add the statement to the history.
+func (r *alterRun) alterLive(ctx context.Context, c *change, scope Scope) error {
+	began := time.Now()
+	err := r.server.Alter(ctx, scope, &c.Alteration)
+	if err != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded) && time.Since(began) >= minInterrupted {
+		r.sink.obstacles.put(r.table.Name, c.subject(), obstacle{kind: interrupted, id: c.id()})
+	}
+	return err
+}
+
+// alterPlainly serves a file, and a server whose dialect is no [LiveAlterer].
+func (r *alterRun) alterPlainly(ctx context.Context, c *change) error {
+	if c.Stored == nil {
+		return r.tx.Define(ctx, r.tx.AddSQL(r.table, c.Column))
+	}
+	if widener, ok := r.tx.(Widener); ok {
+		return widener.Widen(ctx, r.table, c.Column)
+	}
+	return Misfit.Mark(errors.ErrUnsupported)
+}
+
+// obstacleOf turns an error that would recur into an obstacle.
+func obstacleOf(err error) (*obstacle, error) {
+	switch {
+	case errors.Is(err, ErrAlterDenied):
+		return &obstacle{kind: denied, reason: ErrAlterDenied.Error()}, nil
+	case Misfit.Is(err):
+		return &obstacle{kind: rejected, reason: fmt.Sprintf("the change was rejected (%v)", err)}, nil
+	}
+	return nil, err
+}
+
+// obstacle returns nil if the catalog shows none.
+func (a *Assessment) obstacle() *obstacle {
+	switch {
+	case a.Denied:
+		return &obstacle{kind: denied, reason: ErrAlterDenied.Error()}
+	case a.Dependent != "":
+		return &obstacle{kind: dependent, reason: a.Dependent + " depends on the column's type"}
+	}
+	return nil
+}
+
+// The reasons for which the sink does not start a rewrite.
+const (
+	reasonLarge  = "that would rewrite a large table and block other sessions in the meantime"
+	reasonSlow   = "an earlier attempt to rewrite the table took too long"
+	reasonFailed = "the rewrite of the table failed or was interrupted, and is not repeated"
+)
+
+// scopeFor returns how much work the sink may cause unasked, and the reason why it may not do more.
+func (h *alterHistory) scopeFor(a *Assessment) (scope Scope, reason string) {
+	switch {
+	case len(h.Slow) > 0:
+		return CatalogOnly, reasonSlow
+	case a.TableBytes > maxSmallTable:
+		return CatalogOnly, reasonLarge
+	}
+	return BriefRewrite, ""
+}
+
+// leaveToRewrite handles a change that only a full rewrite can make.
+func (r *alterRun) leaveToRewrite(c *change, reason string) *obstacle {
+	switch {
+	case r.history.hasTried(c.id()):
+		return &obstacle{kind: tooCostly, reason: reasonFailed}
+	case !r.sink.target.RewriteTables:
+		return &obstacle{kind: tooCostly, reason: reason}
+	case r.history.pause(time.Now()) > 0:
+		return r.lockObstacle()
+	}
+	r.forRewrite = append(r.forRewrite, c)
+	return &obstacle{kind: rewriting}
+}
+
+func (r *alterRun) lockObstacle() *obstacle {
+	now := time.Now()
+	o := &obstacle{kind: busy, reason: "another transaction, such as a backup, holds a lock on the table", retryAt: now.Add(r.history.pause(now))}
+	if !o.retryAt.After(now) {
+		o.kind = contended
+	}
+	return o
+}

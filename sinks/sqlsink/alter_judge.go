@@ -1,0 +1,215 @@
+package sqlsink
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"forebay/internal/base/hint"
+	"forebay/internal/record"
+)
+
+// judge decides what becomes of the values for which the table was not changed, and warns about them.
+// It returns an error if the batch has to wait.
+func (r *alterRun) judge() (wait error) {
+	failed := slices.DeleteFunc(slices.Clone(r.changes), func(c *change) bool { return c.obstacle == nil })
+	for _, c := range failed {
+		c.obstacle.bypassed = r.restTakes(c)
+		if err := r.waitFor(c); err != nil {
+			wait = cmp.Or(wait, err)
+		} else if c.obstacle.isLasting() {
+			r.warnOfLasting(c)
+		}
+	}
+	for _, c := range failed {
+		o := *c.obstacle
+		o.id, o.column = c.id(), c.Column.Name
+		if !o.isLasting() { // later batches skip their survey only once there is a warning
+			o.bypassed = o.bypassed && wait == nil && !c.optional
+		}
+		if o.bypassed && !o.isLasting() {
+			r.warnOfDiverted(c)
+		}
+		r.sink.obstacles.put(r.table.Name, c.subject(), o)
+	}
+	return wait
+}
+
+// restTakes tells whether the rest column may store the values that need a change. While a lock is the
+// only obstacle, it may do so only if the values can later reach their column.
+func (r *alterRun) restTakes(c *change) bool {
+	l, column := r.sink.layout, c.Column
+	var takes bool
+	if c.Stored != nil {
+		takes = l.usesRest(r.table, r.table.columnNamed(column.Name))
+	} else {
+		isNeeded := column.NotNull() || column.Version || column.MarksDeleted || column.isRest
+		takes = l.fields && l.rest != nil && !isNeeded && (column.cell == 0 || r.awaitsValue(column))
+	}
+	if !takes || c.obstacle.isLasting() {
+		return takes
+	}
+	// A later change event may omit a large value as unchanged, and would then erase it from the rest.
+	mayBeOmitted := l.changes && l.target.Mode == Upsert &&
+		column.Class != Int && column.Class != Float && column.Class != Bool && !column.Class.IsTemporal()
+	return c.obstacle.kind == busy && r.isReplaceable(column) && !mayBeOmitted
+}
+
+// awaitsValue is [layout.awaitsValue] for a column to which a survey has already given a type.
+func (r *alterRun) awaitsValue(c *Column) bool { return r.sink.awaitsValue(&r.sink.columns[c.cell-1]) }
+
+// isReplaceable tells whether a rewind writes a column and the rest column again.
+func (r *alterRun) isReplaceable(c *Column) bool {
+	target := &r.sink.target
+	isPreserved := func(name string) bool {
+		i := r.table.lookUp(name)
+		return i >= 0 && (r.table.Columns[i].Name == c.Name || r.table.Columns[i].isRest)
+	}
+	return target.Mode != Accumulate && !target.IgnoreDuplicates && !slices.ContainsFunc(target.Preserve, isPreserved)
+}
+
+// waitFor returns nil if the batch can be delivered without a change. A record is never refused because
+// of a lock, and never dropped because of a missing privilege.
+func (r *alterRun) waitFor(c *change) error {
+	o := c.obstacle
+	mayRefuse := c.Stored != nil && o.isLasting() && (o.kind != denied || !r.dropsRefused)
+	switch {
+	case o.kind == rewriting:
+		return errRewriting(r.table.Name)
+	case o.bypassed, c.optional && o.kind != contended, mayRefuse:
+		return nil
+	}
+	err := fmt.Errorf("%s failed, because %s. The batch will be retried; to make the change yourself, %s", c.gerund(), o.reason, r.advice(c))
+	switch o.kind {
+	case contended:
+		return LockWait.Mark(err)
+	case rejected:
+		return Misfit.Mark(err)
+	}
+	return err
+}
+
+func (c *change) gerund() string {
+	if c.Stored == nil {
+		return fmt.Sprintf("adding column %q", c.Column.Name)
+	}
+	return fmt.Sprintf("widening column %q to %s", c.Column.Name, c.Column.SQL)
+}
+
+// advice ends with the statement, so that it can be copied.
+func (r *alterRun) advice(c *change) string {
+	var advice string
+	if c.Stored == nil {
+		advice = "run " + r.tx.AddSQL(r.table, c.Column)
+	} else {
+		advice = r.sink.alterAdvice(r.table, &Column{stored: c.Stored}, c.Column.SQL)
+	}
+	switch o := c.obstacle; {
+	case o.kind == tooCostly && o.reason != reasonFailed:
+		return "set rewriteTables = true, or " + advice
+	case o.kind == denied:
+		return "grant that permission, or " + advice
+	case o.kind == dependent:
+		return "drop that object, and " + advice
+	}
+	return advice
+}
+
+// rewindCommand returns "" if a rewind cannot replace the rows that have a column's values in the rest.
+func (r *alterRun) rewindCommand(c *Column, to string) string {
+	findsRows := r.table.Mode != Insert || r.sink.originIn(r.table.Columns).HasOffsets()
+	if !findsRows || !r.isReplaceable(c) {
+		return ""
+	}
+	return "`forebay sinks rewind " + hint.Word(r.ledger.id.Sink) + " --to " + to + " --apply`"
+}
+
+func (r *alterRun) warnOfLasting(c *change) {
+	o, name := c.obstacle, c.Column.Name
+	f := finding{cause: causeUnaltered, column: name}
+	if o.kind == denied || o.kind == dependent {
+		f.cause = causeBlocked
+	}
+	if c.Stored == nil {
+		f.text = fmt.Sprintf("has no column %q, and the sink did not add it, because %s. ", name, o.reason)
+	} else {
+		f.text = fmt.Sprintf("has a narrower type than its source in column %q, and the sink did not widen it, because %s. ", name, o.reason)
+	}
+	if o.bypassed {
+		f.text += fmt.Sprintf("The affected values are stored in %q", r.sink.rest.Name)
+		if command := r.rewindCommand(c.Column, "oldest"); command != "" {
+			f.text += "; after the change, " + command + " moves them into the column"
+		}
+	} else {
+		f.text += "Records with values that do not fit are not delivered"
+	}
+	f.text += ". To change the table, " + r.advice(c)
+	r.sink.notices.remove(r.table.Name, func(old finding) bool {
+		return old.column == name && old.cause != f.cause && old.cause.isAboutAlteration()
+	})
+	r.sink.warn(r.table.Name, r.table.Stored, f)
+}
+
+// warnOfDiverted keeps the beginning of an earlier diversion, so that one rewind covers both.
+func (r *alterRun) warnOfDiverted(c *change) {
+	d := diversion{firstBatch: r.first.Seq, since: cmp.Or(r.first.CutAt, time.Now().UnixMilli())}
+	if earlier, found := r.sink.notices.find(r.table.Name, causeDiverted, c.Column.Name); found {
+		d.firstBatch, d.since = min(d.firstBatch, earlier.firstBatch), min(d.since, earlier.since)
+	}
+	d.until = time.Now().Truncate(time.Hour).Add(time.Hour + divertedFor).UnixMilli()
+	// Whole minutes let the status merge the warnings of several lanes.
+	since := time.UnixMilli(d.since).UTC().Truncate(time.Minute).Format(time.RFC3339)
+	text := fmt.Sprintf("has values of column %q in %q, because another transaction held a lock on the table when the sink had to change that column. "+
+		"The sink makes the change once the lock is released", c.Column.Name, r.sink.rest.Name)
+	if command := r.rewindCommand(c.Column, since); command != "" {
+		text += ". After that, " + command + " moves the values into the column"
+	}
+	r.sink.warn(r.table.Name, r.table.Stored, finding{cause: causeDiverted, column: c.Column.Name, text: text, diversion: d})
+}
+
+// divertedFor is how long a finding of causeDiverted outlasts the lock. It matches the default of
+// wal.retention, after which a rewind no longer reaches the records.
+const divertedFor = 24 * time.Hour
+
+// diversion is the time in which values went into the rest column because their table was locked.
+type diversion struct {
+	// firstBatch is the first batch that may have such values, and since is the time of its cut.
+	firstBatch uint64
+	// until is the time at which the finding ends. Both times are in Unix milliseconds.
+	since, until int64
+}
+
+// endRewound ends the findings about diverted values that a rewind is delivering again. Only a restored
+// finding can qualify, because a rewind reopens the sink.
+func (s *Sink) endRewound(table string) {
+	known := s.known()
+	next := max(known.next, known.firstNew)
+	s.notices.remove(table, func(f finding) bool { return f.cause == causeDiverted && f.restored && next <= f.firstBatch })
+}
+
+// endUnblocked ends the findings about a privilege that was granted, or an object that was dropped.
+// Neither shows in the table's definition.
+func (s *Sink) endUnblocked(ctx context.Context, server LiveAlterer, name string, stored *Stored) error {
+	for _, f := range s.notices.list(name, causeBlocked) {
+		t := s.evidenceOf(name, stored).planned()
+		found, err := server.Assess(ctx, &Alteration{Table: t, Column: &Column{Name: f.column}, Stored: stored.column(f.column)})
+		if transient(ctx, err) {
+			return err
+		}
+		if err == nil && found.obstacle() == nil && !found.MayBeDenied {
+			s.notices.remove(name, func(other finding) bool { return other == f })
+			s.obstacles.removeColumn(name, f.column)
+		}
+	}
+	return nil
+}
+
+// slotOf returns the place of the record that a batch is reading.
+func slotOf(b *record.Batch) record.Slot {
+	if b.Slot == nil {
+		return record.Slot{Seq: b.ID.Seq, CutAt: b.CutAt}
+	}
+	return b.Slot()
+}

@@ -1,0 +1,65 @@
+package sqlsink
+
+import (
+	"context"
+	"slices"
+
+	"forebay/internal/readback"
+)
+
+// excuseByAlteration withdraws the refusal of a record if the sink would first alter its table.
+func (r *trial) excuseByAlteration(ctx context.Context, outcome *readback.Outcome) error {
+	t := r.tables[outcome.Table]
+	if outcome.Refused == nil || t == nil || t.filler == nil || (!t.filler.outgrown && !t.filler.narrow) {
+		return nil
+	}
+	s := r.newSurvey(t.Table)
+	for i := range r.rows.List {
+		s.add(&r.rows.List[i])
+	}
+	for _, c := range s.widenings(t.Table) {
+		if c.optional || r.usesRest(t.Table, t.columnNamed(c.Column.Name)) {
+			continue
+		}
+		if possible, err := r.foreseeWidening(ctx, c); !possible || err != nil {
+			return err
+		}
+	}
+	outcome.Rows, outcome.Refused = len(r.rows.List), nil
+	return nil
+}
+
+// foreseeWidening tells whether the sink would attempt a change. It asks the server once for each.
+func (r *trial) foreseeWidening(ctx context.Context, c *change) (possible bool, err error) {
+	key := [2]string{c.Table.Name, c.id()}
+	if possible, known := r.possible[key]; known {
+		return possible, nil
+	}
+	err = r.access(ctx, func(db TableReader) error {
+		server, isLive := db.(LiveAlterer)
+		if !isLive {
+			possible = true
+			return nil
+		}
+		assessment, err := server.Assess(ctx, &c.Alteration)
+		if err != nil {
+			return err
+		}
+		h, err := r.readHistory(ctx, db.(Querier), c.Table.Name)
+		if err != nil && !NoTable.Is(err) {
+			return err
+		}
+		scope, _ := h.scopeFor(&assessment)
+		needsFullRewrite := slices.Contains(h.Slow, c.id()) || (assessment.Rewrites && scope == CatalogOnly)
+		possible = assessment.obstacle() == nil && (!needsFullRewrite || (r.target.RewriteTables && !h.hasTried(c.id())))
+		return nil
+	})
+	if err != nil {
+		return false, err
+	}
+	if r.possible == nil {
+		r.possible = map[[2]string]bool{}
+	}
+	r.possible[key] = possible
+	return possible, nil
+}

@@ -1,0 +1,93 @@
+package sqlsink
+
+import (
+	"maps"
+	"sync"
+	"time"
+)
+
+// maxObstacles bounds an obstacleSet. Records may choose their tables and columns.
+const maxObstacles = 4096
+
+// obstacleKind says why a change to a table was not made.
+type obstacleKind uint8
+
+const (
+	// contended is a lock that the next attempt will probably get.
+	contended obstacleKind = iota
+	// busy is a lock that another program holds for a long time.
+	busy
+	// rewriting means that a full rewrite of the table is under way, or about to begin.
+	rewriting
+	// interrupted means that the sink's timeout has ended the statement.
+	interrupted
+
+	// The following kinds last until an operator acts.
+
+	// denied is a missing privilege.
+	denied
+	// dependent is an object that the catalog shows to need the column's type, such as a view.
+	dependent
+	// rejected is any other reason for which the database has refused the statement.
+	rejected
+	// tooCostly is a rewrite that the sink may not start.
+	tooCostly
+)
+
+// obstacle is the reason why one change was not made.
+type obstacle struct {
+	kind obstacleKind
+	// reason completes a sentence after "because".
+	reason string
+	// id is the [change.id], and column the name of its column.
+	id, column string
+	// retryAt is the time until which the obstacle is assumed to remain. failures counts the attempts.
+	retryAt  time.Time
+	failures int
+	// bypassed is true if the rest column stores the values in the meantime.
+	bypassed bool
+}
+
+func (o *obstacle) isLasting() bool { return o.kind >= denied }
+func (o *obstacle) isDue() bool     { return !time.Now().Before(o.retryAt) }
+
+// obstacleSet holds a lane's latest obstacles, by table and [change.subject]. It spares the following
+// batches a survey that would end at the same obstacle. It is safe for concurrent use.
+type obstacleSet struct {
+	mu    sync.Mutex
+	known map[[2]string]obstacle
+}
+
+func (s *obstacleSet) find(table, subject string) (o obstacle, found bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	o, found = s.known[[2]string{table, subject}]
+	return o, found
+}
+
+// put gives an obstacle without a retryAt one that grows with each failure.
+func (s *obstacleSet) put(table, subject string, o obstacle) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	key := [2]string{table, subject}
+	if o.retryAt.IsZero() {
+		o.failures = s.known[key].failures + 1
+		o.retryAt = time.Now().Add(alterDelay(o.failures))
+	}
+	if s.known == nil || len(s.known) == maxObstacles {
+		s.known = map[[2]string]obstacle{}
+	}
+	s.known[key] = o
+}
+
+func (s *obstacleSet) remove(table, subject string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.known, [2]string{table, subject})
+}
+
+func (s *obstacleSet) removeColumn(table, column string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.known, func(key [2]string, o obstacle) bool { return key[0] == table && o.column == column })
+}

@@ -1,0 +1,178 @@
+package sqlsink
+
+import (
+	"bytes"
+	"encoding/base64"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"forebay/internal/typed"
+	"forebay/internal/typed/jsonscan"
+	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/rest"
+)
+
+// auditedTable is fieldTable with the columns that a delivery fills. A column of the mapping that
+// has not been added yet is not among them, so its values belong in the rest column.
+func (l *layout) auditedTable(name string, stored *Stored) *Table {
+	t := l.fieldTable(name, stored)
+	if l.rest != nil {
+		t.Columns = slices.DeleteFunc(t.Columns, func(c Column) bool { return c.stored == nil && !c.isRest && l.awaitsValue(&c) })
+	}
+	return t
+}
+
+// restFolder lets an audit compare rows that were written before a column was added or widened. It
+// moves each member of the rest column to where a delivery would put it today. The audit folds both
+// the expected and the stored rows, so rows that were equal before remain equal. A nil restFolder
+// does nothing.
+type restFolder struct {
+	layout *layout
+	table  *readTable
+	// column is the index of the rest column.
+	column  int
+	matcher *typed.Matcher
+
+	scanner jsonscan.Scanner
+	members []typed.Field
+	kept    rest.Builder
+}
+
+func (l *layout) newRestFolder(t *readTable) *restFolder {
+	if !l.fields || l.rest == nil || !l.target.AddColumns {
+		return nil
+	}
+	names := make([]string, len(t.Columns))
+	for i := range t.Columns {
+		if c := &t.Columns[i]; !c.isRest && !c.NotNull() && !c.Version && !c.MarksDeleted && !byname.IsOrigin(c.Name) {
+			names[i] = c.fieldName()
+		}
+	}
+	f := &restFolder{layout: l, table: t, column: t.restColumn(), matcher: typed.NewMatcher(names)}
+	f.matcher.SkipAmbiguous = true
+	for i := range t.Columns {
+		if t.Columns[i].note.field != "" {
+			f.matcher.RequireExact(i)
+		}
+	}
+	return f
+}
+
+// foldRow folds a row that has its whole rest column. The values are valid until the next call.
+func (f *restFolder) foldRow(values []Value) {
+	if f == nil {
+		return
+	}
+	v := &values[f.column]
+	if object, ok := f.fold(values, v.Bytes, false); ok && object == nil {
+		*v = Value{}
+	} else if ok {
+		v.Bytes = object
+	}
+}
+
+// foldWrite is foldRow for a row of an upsert, which may have a patch for the rest column.
+func (f *restFolder) foldWrite(row *Row) {
+	switch {
+	case f == nil || row.Delete:
+	case f.table.merger == nil:
+		f.foldRow(row.Values)
+	default:
+		if patch, ok := f.fold(row.Values, row.restPatch, true); ok {
+			row.restPatch = patch
+		}
+	}
+}
+
+// fold returns the members that remain, sorted by name, because their order depends on which columns
+// existed. The nulls of a patch remain too. ok is false if object is not a JSON object.
+func (f *restFolder) fold(values []Value, object []byte, isPatch bool) (remaining []byte, ok bool) {
+	if len(object) == 0 {
+		return nil, false
+	}
+	f.scanner.Reset()
+	f.kept.Reset()
+	var err error
+	if f.members, err = f.scanner.Object(f.members[:0], object); err != nil {
+		return nil, false
+	}
+	slices.SortStableFunc(f.members, func(a, b typed.Field) int { return bytes.Compare(a.Name, b.Name) })
+	for i := range f.members {
+		m := &f.members[i]
+		if column := f.columnOf(i); column >= 0 && !(isPatch && m.IsNil()) && f.move(column, *m, &values[column]) {
+			continue
+		}
+		if f.kept.Add(m.Name, &m.Value) != nil {
+			return nil, false
+		}
+	}
+	return f.kept.Take().Bytes, true
+}
+
+// columnOf matches one member at a time, because a patch may name a field twice.
+func (f *restFolder) columnOf(member int) int {
+	to, err := f.matcher.Match(f.members[member : member+1])
+	if err != nil || to[0] < 0 || f.table.Columns[to[0]].stored == nil {
+		return -1
+	}
+	return to[0]
+}
+
+// move gives a column what it can store of a member, and tells whether that is all of it. A value that
+// the column already has stays, unless it is the member's value with fewer digits.
+func (f *restFolder) move(column int, member typed.Field, held *Value) (whole bool) {
+	if member.IsNil() {
+		return true
+	}
+	v, whole := f.convert(column, &member)
+	isRounded := whole && f.table.Columns[column].expression == "" && (f.table.comparisons[column].opaque || isRounding(held, &v))
+	if !held.IsNil() && !isRounded {
+		return false
+	}
+	if !v.IsNil() {
+		*held = v
+	}
+	return whole
+}
+
+// convert treats a member as a delivery treats a field. It returns NULL if the column rejects it.
+func (f *restFolder) convert(column int, member *typed.Field) (v Value, whole bool) {
+	l, t := f.layout, f.table.Table
+	c, filler := &t.Columns[column], l.fillerOf(t)
+	if l.unwraps { // JSON has lost the field's schema, and has spelled its bytes in base64
+		member.Kind = "string"
+		if decoded, err := base64.StdEncoding.AppendDecode(nil, member.Bytes); c.Class == Bytes && member.Class == Text && err == nil {
+			member.Value = Value{Class: Bytes, Bytes: decoded}
+		}
+	}
+	v = member.Value
+	filler.rest.Reset()
+	filler.fields[column] = member
+	if l.convert(t, column, &v) != nil {
+		return Value{}, false
+	}
+	misfits := filler.rest.Take()
+	return v, misfits.IsNil()
+}
+
+// isRounding tells whether a narrower type could have stored exact as held.
+func isRounding(held, exact *Value) bool {
+	switch {
+	case held.Class != exact.Class:
+		return false
+	case held.Class == Float:
+		return float32(held.Float) == float32(exact.Float)
+	case held.Class == Decimal:
+		_, fraction, _ := bytes.Cut(held.Bytes, []byte("."))
+		a, errHeld := strconv.ParseFloat(string(held.Bytes), 64)
+		b, errExact := strconv.ParseFloat(string(exact.Bytes), 64)
+		return errHeld == nil && errExact == nil && math.Abs(a-b) < math.Pow10(-len(bytes.TrimRight(fraction, "0")))
+	case held.Class.IsTemporal():
+		const second, day = int64(time.Second / time.Microsecond), int64(24 * time.Hour / time.Microsecond)
+		distance := max(held.Int-exact.Int, exact.Int-held.Int)
+		return distance < second || (held.Int%day == 0 && distance < day)
+	}
+	return false
+}

@@ -1,0 +1,236 @@
+package sqlsink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// handOverWait is how long after its start a rewrite may delay Close. By then the statement either
+// runs and needs no client, or its failure to get the table's lock has been recorded.
+const handOverWait = 7 * time.Second
+
+func errRewriting(table string) error {
+	return fmt.Errorf("table %q is being rewritten, and delivery resumes when the rewrite has finished", table)
+}
+
+func (h *alterHistory) rewriteNotice() string {
+	return fmt.Sprintf("table %q is being rewritten since %s, as rewriteTables allows, to change these columns: %s. Delivery to the table resumes afterward",
+		h.Table, h.StartedAt.UTC().Format(time.RFC3339), strings.Join(h.Running, ", "))
+}
+
+// rewriter runs a lane's full rewrites, one at a time, and knows of those that others run. It is safe
+// for concurrent use.
+type rewriter struct {
+	mu sync.Mutex
+	// own is the latest rewrite that this lane has started, or nil.
+	own *rewrite
+	// seen describes the rewrites that were running at the last look.
+	seen []string
+	// newest is the highest batch that has been attempted.
+	newest uint64
+}
+
+// rewrite is the goroutine of one full rewrite.
+type rewrite struct {
+	table  string
+	began  time.Time
+	cancel context.CancelFunc
+	done   chan struct{}
+}
+
+func (r *rewrite) isRunning() bool {
+	if r == nil {
+		return false
+	}
+	select {
+	case <-r.done:
+		return false
+	default:
+		return true
+	}
+}
+
+func (w *rewriter) latest() *rewrite {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.own
+}
+
+// start calls run on a goroutine, unless an earlier call is still running.
+func (w *rewriter) start(table string, run func(context.Context)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.own.isRunning() {
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	own := &rewrite{table: table, began: time.Now(), cancel: cancel, done: make(chan struct{})}
+	w.own = own
+	go func() {
+		defer close(own.done)
+		defer cancel()
+		run(ctx)
+	}()
+}
+
+// stop ends the goroutine, and leaves a running statement to the server.
+func (w *rewriter) stop() {
+	own := w.latest()
+	if own == nil {
+		return
+	}
+	timer := time.AfterFunc(handOverWait-time.Since(own.began), own.cancel)
+	defer timer.Stop()
+	<-own.done
+}
+
+func (w *rewriter) notices() []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Clone(w.seen)
+}
+
+func (w *rewriter) show(notices ...string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.seen = notices
+}
+
+// isRepeated tells whether a batch may have been attempted before.
+func (w *rewriter) isRepeated(seq uint64) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	repeated := seq <= w.newest
+	w.newest = max(w.newest, seq)
+	return repeated
+}
+
+// startRewrite makes changes in the background, where the sink's timeout does not apply.
+func (s *Sink) startRewrite(lg *ledger, t *Table, changes []*change) {
+	s.rewriter.start(t.Name, func(ctx context.Context) {
+		defer s.rewriter.show()
+		err := ServerSink{Sink: s}.ask(ctx, func(ctx context.Context, tx Tx) error {
+			return (&alterRun{sink: s, ledger: lg, tx: tx, server: tx.(LiveAlterer), table: t, changes: changes}).rewrite(ctx)
+		})
+		switch {
+		case err == nil:
+		case ctx.Err() != nil:
+			s.logger.Info("the sink is closing while its table is being rewritten; the database server continues the rewrite", "table", t.Name)
+		default:
+			s.logger.Warn("failed to rewrite the table", "table", t.Name, "error", err)
+		}
+	})
+}
+
+// rewrite records its start before it runs the statement, so that no crash can lead to a second run.
+func (r *alterRun) rewrite(ctx context.Context) error {
+	name, logger := r.table.Name, r.sink.logger
+	if ours, err := r.claimRewrite(ctx); !ours || err != nil {
+		return err
+	}
+	r.sink.rewriter.show(r.history.rewriteNotice())
+	logger.Info("rewriting the table", "table", name, "columns", strings.Join(r.history.Running, ", "))
+	alterations := make([]*Alteration, len(r.changes))
+	for i, c := range r.changes {
+		alterations[i] = &c.Alteration
+	}
+	failure := r.server.Alter(ctx, FullRewrite, alterations...)
+	if Lost.Is(failure) || (failure != nil && ctx.Err() != nil) {
+		return failure // the server may still be working
+	}
+	if failure == nil {
+		logger.Info("rewrote the table", "table", name, "duration", time.Since(r.history.StartedAt).Round(time.Second))
+	}
+	return errors.Join(failure, r.server.LockAlterations(ctx, name, func() error { return r.recordRewrite(ctx, failure) }))
+}
+
+// claimRewrite returns false if another lane has changed the table or its history since the survey.
+func (r *alterRun) claimRewrite(ctx context.Context) (ours bool, err error) {
+	err = r.server.LockAlterations(ctx, r.table.Name, func() (err error) {
+		if r.history, err = r.sink.readHistory(ctx, r.tx, r.table.Name); err != nil {
+			return err
+		}
+		h, now := r.history, time.Now()
+		if len(h.Running) > 0 || h.pause(now) > 0 || slices.ContainsFunc(r.changes, func(c *change) bool { return h.hasTried(c.id()) }) {
+			return nil
+		}
+		stored, err := r.tx.Describe(ctx, r.table.Name)
+		if err != nil || !stored.sameAs(r.table.Stored) {
+			return err
+		}
+		for _, c := range r.changes {
+			h.Running = append(h.Running, c.id())
+		}
+		h.StartedAt, ours = now, true
+		return r.ledger.saveHistory(ctx, r.tx, h)
+	})
+	return ours, err
+}
+
+// recordRewrite lets a rewrite be repeated only if it has done no work.
+func (r *alterRun) recordRewrite(ctx context.Context, failure error) error {
+	h, err := r.sink.readHistory(ctx, r.tx, r.table.Name)
+	if err != nil {
+		return err
+	}
+	isBusy := errors.Is(failure, ErrTableBusy)
+	isLocked := isBusy || LockWait.Is(failure)
+	if isLocked {
+		h.noteLocked(time.Now(), isBusy)
+	} else {
+		h.noteUnlocked()
+	}
+	h.endRewrite(failure == nil || isLocked)
+	return r.ledger.saveHistory(ctx, r.tx, h)
+}
+
+// checkRewrites makes a repeated attempt fail at once while a table is being rewritten. The attempt
+// would otherwise occupy a connection until its wait for the table's lock times out.
+func (a *attempt) checkRewrites(ctx context.Context) error {
+	s := a.sink
+	if !a.traits.Server || !a.target.AddColumns || !s.rewriter.isRepeated(a.batch.ID.Seq) {
+		return nil
+	}
+	if own := s.rewriter.latest(); own.isRunning() {
+		return errRewriting(own.table)
+	}
+	return a.step(ctx, "", func(ctx context.Context, tx Tx) error { return s.checkRewrites(ctx, tx) })
+}
+
+// checkRewrites fails while any lane or node is rewriting one of the sink's tables, and shows that
+// rewrite in the status.
+func (s *Sink) checkRewrites(ctx context.Context, tx Tx) error {
+	running, err := s.findRewrites(ctx, tx)
+	if err != nil || len(running) == 0 {
+		return err
+	}
+	return errRewriting(running[0].Table)
+}
+
+func (s *Sink) findRewrites(ctx context.Context, tx Tx) (running []*alterHistory, err error) {
+	server, isLive := tx.(LiveAlterer)
+	if !isLive || !s.target.AddColumns {
+		return nil, nil
+	}
+	histories, err := s.readHistories(ctx, tx, seqHistories, math.MaxInt64)
+	if err != nil {
+		return nil, err
+	}
+	var notices []string
+	for _, h := range histories {
+		switch isRunning, err := h.isRewriting(ctx, server); {
+		case err != nil:
+			return nil, err
+		case isRunning:
+			running, notices = append(running, h), append(notices, h.rewriteNotice())
+		}
+	}
+	s.rewriter.show(notices...)
+	return running, nil
+}
