@@ -53,28 +53,81 @@ func (ses *session) Widen(_ context.Context, t *sqlsink.Table, c *sqlsink.Column
 	return err
 }
 
-// widen changes an INTEGER column to the configured type, inside the open transaction. It does
-// nothing if the sink did not make the table, if somebody altered it, or if the new type would
-// round a stored number.
+// maxSmallDatabase is the size in bytes up to which a table is rebuilt in the batch's transaction.
+const maxSmallDatabase = 32 << 20
+
+// widen changes an INTEGER column to the configured type. It does nothing if the sink did not create
+// the table, if somebody altered it, or if the new type would round a stored number.
+//
+// A large table may take longer than the sink's timeout, whose rollback would undo the work in every
+// attempt. So widen then gives up the open transaction, commits the new table on its own, and fails.
 func (ses *session) widen(name string, want column) (done bool, err error) {
-	is, definition, err := ses.describe(name)
+	statements, err := ses.rebuildSQL(name, want)
+	if err != nil || len(statements) == 0 {
+		return false, err
+	}
+	large, err := ses.Query(uncancelled(), `SELECT 1 FROM pragma_page_count, pragma_page_size WHERE page_count * page_size > ?`, maxSmallDatabase)
 	if err != nil {
 		return false, err
 	}
+	if len(large) == 0 {
+		err := ses.rebuild(want, statements)
+		return err == nil, err
+	}
+	if err := ses.widenAlone(name, want); err != nil {
+		return false, err
+	}
+	return false, fmt.Errorf("table %q was rebuilt to widen column %q; the batch will be retried", name, want.name)
+}
+
+// widenAlone reads the table again, because another writer may change it between the two transactions.
+func (ses *session) widenAlone(name string, want column) error {
+	ses.cfg.Logger.Info("rebuilding a table to widen a column; this may outlast the sink's timeout", "table", name, "column", want.name, "type", want.kind)
+	if err := ses.exec("ROLLBACK; BEGIN IMMEDIATE"); err != nil {
+		return err
+	}
+	statements, err := ses.rebuildSQL(name, want)
+	if err != nil {
+		return err
+	}
+	if err := ses.rebuild(want, statements); err != nil {
+		return err
+	}
+	if err := ses.CheckFile(); err != nil {
+		return err
+	}
+	return ses.exec("COMMIT")
+}
+
+func (ses *session) rebuild(want column, statements []string) error {
+	for _, q := range statements {
+		if err := ses.exec(q); err != nil {
+			return fmt.Errorf("changing column %q to %s: %w", want.name, want.kind, err)
+		}
+	}
+	return nil
+}
+
+// rebuildSQL returns no statements for a column that widen must leave alone.
+func (ses *session) rebuildSQL(name string, want column) ([]string, error) {
+	is, definition, err := ses.describe(name)
+	if err != nil {
+		return nil, err
+	}
 	at := slices.IndexFunc(is.cols, func(c column) bool { return sqlsink.SameName(c.name, want.name) })
 	if at < 0 || definition != is.createSQL() {
-		return false, nil
+		return nil, nil
 	}
 	table, col := quote(is.name), quote(is.cols[at].name)
 	if want.kind == "REAL" {
 		rounded, err := ses.Query(uncancelled(), `SELECT 'x' FROM `+table+` WHERE `+col+` <> CAST(`+col+` AS REAL) LIMIT 1`)
 		if err != nil || len(rounded) > 0 {
-			return false, err
+			return nil, err
 		}
 	}
 	attached, err := ses.Query(uncancelled(), `SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND type IN ('index', 'trigger') AND sql IS NOT NULL ORDER BY rowid`, name)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	is.cols[at].kind = want.kind
 	names := make([]string, len(is.cols))
@@ -95,12 +148,7 @@ func (ses *session) widen(name string, want column) (done bool, err error) {
 	for _, row := range attached {
 		statements = append(statements, row[0])
 	}
-	for _, q := range statements {
-		if err := ses.exec(q); err != nil {
-			return false, fmt.Errorf("changing column %q to %s: %w", want.name, want.kind, err)
-		}
-	}
-	return true, nil
+	return statements, nil
 }
 
 // describe reads the columns of an existing table, and the statement that made it.
