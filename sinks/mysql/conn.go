@@ -37,7 +37,6 @@ type conn struct {
 	offset time.Duration
 	// referred holds the tables that foreign keys refer to, once this transaction has asked.
 	referred map[string]bool
-	cached   cachedTable
 }
 
 var _ sqlsink.ServerTx = (*conn)(nil)

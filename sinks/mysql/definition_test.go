@@ -1,46 +1,105 @@
 package mysql
 
 import (
+	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
-	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 	"forebay/sinks/sqlsink/sqltest"
 )
 
-// cachedDefinition: a connection reads the columns again exactly when the table has changed.
 func cachedDefinition(t *testing.T, d *sqltest.DB) {
-	dialed, err := d.Config(d.Addr, d.Space, sqltest.Raw(), sinks.Env{}).Dialect.Dial(t.Context(), sqlsink.Mark{})
-	sqltest.Must(t, err)
-	defer dialed.Close()
-	tx := dialed.(*conn)
-	for _, step := range []struct {
-		statement string
-		reads     int
-	}{
-		{"CREATE TABLE raw (id INT AUTO_INCREMENT PRIMARY KEY, n SMALLINT)", 1},
-		{"INSERT INTO raw (n) VALUES (1)", 0},
-		{"ALTER TABLE raw MODIFY n INT", 1},
-		{"ALTER TABLE raw ALTER n SET DEFAULT 1", 1},
-		{"ALTER TABLE raw ADD UNIQUE (n)", 1},
-		{"CREATE TRIGGER fires BEFORE UPDATE ON raw FOR EACH ROW SET NEW.n = 1", 1},
-		{"DROP TRIGGER fires", 1},
-		{"ALTER TABLE raw ADD FOREIGN KEY (n) REFERENCES raw (id)", 1},
-		{"INSERT INTO raw (n) VALUES (NULL)", 0},
-	} {
-		d.Exec(t, step.statement)
+	t.Run("FixedTable", func(t *testing.T) { changedDefinitions(t, d.New(t), "t") })
+	t.Run("Pattern", func(t *testing.T) { changedDefinitions(t, d.New(t), sqltest.ScriptTable) })
+	t.Run("Outcomes", d.CachedDefinitions)
+	t.Run("Costs", func(t *testing.T) { costs(t, d.New(t)) })
+	t.Run("Locks", func(t *testing.T) { lockedDefinitions(t, d.New(t)) })
+}
+
+// changedDefinitions: the batch after each change reads the columns again, and no other does.
+func changedDefinitions(t *testing.T, d *sqltest.DB, table string) {
+	d.Exec(t, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, v SMALLINT)", "CREATE TABLE parent (id INT PRIMARY KEY)")
+	feed := &sqltest.Feed{Sink: d.Scripted(t, sqlsink.Target{Table: table, Mode: sqlsink.Insert}, "v")}
+	rereads := func() bool {
 		before := serverCount(t, d, "Com_show_fields")
-		got, err := tx.Describe(t.Context(), "raw")
-		sqltest.Must(t, err)
-		if reads := serverCount(t, d, "Com_show_fields") - before; reads != step.reads {
-			t.Errorf("%s: the columns were read %d times, want %d", step.statement, reads, step.reads)
+		feed.Next(t, "t:1")
+		return serverCount(t, d, "Com_show_fields") > before
+	}
+	rereads()
+	changes := []string{
+		"ALTER TABLE t MODIFY v INT",
+		"ALTER TABLE t MODIFY v INT NOT NULL",
+		"ALTER TABLE t ALTER v SET DEFAULT 1",
+		"ALTER TABLE t MODIFY v INT NOT NULL DEFAULT 1 COMMENT 'note'",
+		"ALTER TABLE t ADD s VARCHAR(9)",
+		"ALTER TABLE t MODIFY s VARCHAR(9) COLLATE utf8mb4_bin",
+		"ALTER TABLE t CHANGE s word VARCHAR(9) COLLATE utf8mb4_bin",
+		"ALTER TABLE t ADD UNIQUE by_word (word)",
+		"ALTER TABLE t DROP INDEX by_word, ADD UNIQUE by_word (word(3))",
+		"ALTER TABLE t ADD doc LONGTEXT COLLATE utf8mb4_bin",
+		"ALTER TABLE t MODIFY doc JSON",
+		"ALTER TABLE t ADD twice INT AS (2 * v), ADD up INT",
+		"CREATE TRIGGER fires BEFORE UPDATE ON t FOR EACH ROW SET NEW.v = 1",
+		"DROP TRIGGER fires",
+		"ALTER TABLE t ADD CONSTRAINT link FOREIGN KEY (up) REFERENCES parent (id)",
+		"ALTER TABLE t DROP FOREIGN KEY link",
+		"ALTER TABLE t ADD FOREIGN KEY (up) REFERENCES t (id)",
+		"RENAME TABLE t TO earlier; CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, v BIGINT)",
+	}
+	if table == sqltest.ScriptTable { // these would not matter to a fixed table, or would stop its sink
+		changes = append(changes, "CREATE TABLE child (id INT, FOREIGN KEY (id) REFERENCES t (id))", "DROP TABLE child",
+			"ALTER TABLE t ENGINE=MyISAM")
+	}
+	for _, change := range changes {
+		d.Exec(t, strings.Split(change, "; ")...)
+		if !rereads() {
+			t.Errorf("%s: the sink used its stale definition", change)
 		}
-		want, err := tx.readDefinition(t.Context(), "raw")
-		sqltest.Must(t, err)
-		if diff := cmp.Diff(want, got, cmp.AllowUnexported(detail{})); diff != "" {
-			t.Errorf("%s (-stored +cached):\n%s", step.statement, diff)
+		if !strings.Contains(change, "MyISAM") && rereads() {
+			t.Errorf("%s: the sink read the unchanged definition again", change)
 		}
 	}
+}
+
+// costs: a further table adds only the statement with its rows. Each statement is a round trip.
+func costs(t *testing.T, d *sqltest.DB) {
+	const tables = 20
+	all := d.ManyTables(t, tables)
+	for _, c := range []struct {
+		table, records string
+		want           int
+	}{{"t0", "1,1", 14}, {sqltest.ScriptTable, all, 13 + tables}} {
+		feed := &sqltest.Feed{Sink: d.Scripted(t, sqltest.ByID(c.table), "id", "v")}
+		feed.Next(t, c.records)
+		questions := func() int { return serverCount(t, d, "Questions") }
+		first := questions()
+		before := questions()
+		feed.Next(t, c.records)
+		if got := questions() - before - (before - first); got != c.want {
+			t.Errorf("table = %s: a batch took %d statements, want %d", c.table, got, c.want)
+		}
+	}
+}
+
+// lockedDefinitions: a batch locks the tables for which it has rows, and only those.
+func lockedDefinitions(t *testing.T, d *sqltest.DB) {
+	records := d.ManyTables(t, 3)
+	sink := d.Scripted(t, sqltest.ByID(sqltest.ScriptTable), "id", "v")
+	sqltest.Play(t, sink, 1, records)
+	other, err := d.SQL.Conn(t.Context())
+	sqltest.Must(t, err)
+	defer other.Close()
+	exec := func(statement string) {
+		_, err := other.ExecContext(t.Context(), statement)
+		sqltest.Must(t, err)
+	}
+	exec("LOCK TABLES t1 WRITE")
+	sqltest.Play(t, sink, 2, "t0:3,3 t2:3,3")
+
+	done := sqltest.Start(t.Context(), sink, 1, 3, "t1:3,word")
+	d.Await(t, "SELECT 1 FROM information_schema.PROCESSLIST WHERE state LIKE 'Waiting for table metadata lock'")
+	exec("ALTER TABLE t1 MODIFY v TEXT")
+	exec("UNLOCK TABLES")
+	sqltest.Must(t, <-done)
+	d.Expect(t, "SELECT v FROM t1 WHERE id = 3", "word")
 }

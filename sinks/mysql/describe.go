@@ -38,20 +38,25 @@ func fileBytes(name string) (n int) {
 	return n
 }
 
-// Describe first reads from the table. That locks its definition until the transaction ends.
 func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, error) {
-	_, err := c.Query(ctx, "SELECT 1 FROM "+quote(name)+" LIMIT 0")
-	switch number := numberOf(err); {
-	case (sqlsink.NoTable.Is(err) || number == errNoFile) && fileBytes(name) > maxFileBytes:
-		return nil, sqlsink.Misfit.Mark(errors.New("the table name is too long for the server's file names: use fewer characters other than A to Z, digits and _"))
-	case sqlsink.NoTable.Is(err):
-		return nil, nil
-	case number == errWrongTableName || number == errNameTooLong || number == errPathTooLong:
-		return nil, sqlsink.Misfit.Mark(err)
-	case err != nil:
+	if exists, err := c.lockDefinition(ctx, name); !exists {
 		return nil, err
 	}
-	return c.definition(ctx, name)
+	return c.readDefinition(ctx, name)
+}
+
+// lockDefinition reads from a table, which locks its definition until the transaction ends.
+func (c *conn) lockDefinition(ctx context.Context, name string) (exists bool, err error) {
+	_, err = c.Query(ctx, "SELECT 1 FROM "+quote(name)+" LIMIT 0")
+	switch number := numberOf(err); {
+	case (sqlsink.NoTable.Is(err) || number == errNoFile) && fileBytes(name) > maxFileBytes:
+		return false, sqlsink.Misfit.Mark(errors.New("the table name is too long for the server's file names: use fewer characters other than A to Z, digits and _"))
+	case sqlsink.NoTable.Is(err):
+		return false, nil
+	case number == errWrongTableName || number == errNameTooLong || number == errPathTooLong:
+		return false, sqlsink.Misfit.Mark(err)
+	}
+	return err == nil, err
 }
 
 func (c *conn) readDefinition(ctx context.Context, name string) (*sqlsink.Stored, error) {

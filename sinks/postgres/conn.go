@@ -41,8 +41,9 @@ var (
 func (c *conn) Begin(ctx context.Context) error {
 	clear(c.staged)
 	_, err := c.run(ctx, `BEGIN ISOLATION LEVEL READ COMMITTED; SET CONSTRAINTS ALL DEFERRED;
-		SET LOCAL application_name = `+literal(c.lane+c.session)+`; SET LOCAL lock_timeout = '`+lockWait+`'; SET LOCAL jit = off;
-		SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') <> 'remote_apply'`)
+		SELECT set_config('application_name', `+literal(c.lane+c.session)+`, true),
+			set_config('lock_timeout', '`+lockWait+`', true), set_config('jit', 'off', true),
+			CASE WHEN current_setting('synchronous_commit') <> 'remote_apply' THEN set_config('synchronous_commit', 'on', true) END`)
 	return err
 }
 

@@ -28,11 +28,7 @@ func (c *conn) CheckDeferred(ctx context.Context) error {
 
 // Write sends rows by one COPY, in one round trip. Careful puts a savepoint around it.
 func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row, careful bool) (int, error) {
-	s, n := shapeOf(t, rows)
-	rows = rows[:n]
-	if s.ordered() {
-		rows = s.thin(rows)
-	}
+	s, rows, n := nextCopy(t, rows)
 	err := c.send(ctx, s, rows, careful)
 	var e *serverError
 	if errors.As(err, &e) && e.state == stateDuplicate && s.blamesTable(e.constraint) {
@@ -43,6 +39,15 @@ func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row,
 		err = c.nameOverflow(ctx, s, rows, careful, err)
 	}
 	return n, err
+}
+
+// nextCopy returns the shape and the rows of the COPY that applies the first n rows.
+func nextCopy(t *sqlsink.Table, rows []*sqlsink.Row) (s *shape, sent []*sqlsink.Row, n int) {
+	s, n = shapeOf(t, rows)
+	if s.ordered() {
+		return s, s.thin(rows[:n]), n
+	}
+	return s, rows[:n], n
 }
 
 // recoverFrom returns to the savepoint of a careful statement that a row has failed.
@@ -62,14 +67,10 @@ func (c *conn) send(ctx context.Context, of *shape, rows []*sqlsink.Row, careful
 		sql = "SAVEPOINT forebay; " + sql + "; " + checkSQL + "; RELEASE forebay"
 	}
 	if s.stage != "" {
-		empty := "DELETE FROM "
-		if c.staged[s.stage] > truncateAbove {
-			empty, c.staged[s.stage] = "TRUNCATE ", 0
-		}
 		// A rollback to the caller's savepoint may have removed the stage.
-		sql = s.makeStage + "; " + empty + s.stage + "; " + sql
+		sql = s.makeStage + "; " + c.emptyStageSQL(s.stage) + "; " + sql
 	}
-	from := &encoder{shape: of, columns: of.t.Columns, rows: rows, buffer: append(c.buffer[:0], copyHeader...)}
+	from := newEncoder(of, rows, c.buffer)
 	c.buffer = nil // after a broken connection the driver may still read it
 	_, err := c.pg.CopyFrom(ctx, from, sql)
 	if err = classify(ctx, err, true); err != nil && !sqlsink.BadRow.Is(err) {
@@ -80,6 +81,15 @@ func (c *conn) send(ctx context.Context, of *shape, rows []*sqlsink.Row, careful
 		c.buffer = from.buffer
 	}
 	return err
+}
+
+// emptyStageSQL returns the statement that removes the rows of an earlier COPY from a stage.
+func (c *conn) emptyStageSQL(stage string) string {
+	if c.staged[stage] <= truncateAbove {
+		return "DELETE FROM " + stage
+	}
+	c.staged[stage] = 0
+	return "TRUNCATE " + stage
 }
 
 // copyHeader begins the binary format of COPY: a signature, no flags and no extension.
@@ -95,6 +105,11 @@ type encoder struct {
 	buffer         []byte
 	at, next, sent int
 	ended          bool
+}
+
+// newEncoder overwrites the buffer.
+func newEncoder(s *shape, rows []*sqlsink.Row, buffer []byte) *encoder {
+	return &encoder{shape: s, columns: s.t.Columns, rows: rows, buffer: append(buffer[:0], copyHeader...)}
 }
 
 func (e *encoder) Read(p []byte) (int, error) {

@@ -8,11 +8,10 @@ import (
 	"forebay/sinks/sqlsink"
 )
 
-// describeSQL locks a table against changes of its definition. It then reads the columns, the
-// unique indexes, the traits of the table and its partitions, and detail.indexed. A domain counts
-// as its base.
-const describeSQL = `LOCK TABLE ONLY $table IN ROW EXCLUSIVE MODE;
-SELECT a.attname, format_type(b.id, b.modifier), format_type(b.id, -1), NOT (a.attnotnull OR t.typnotnull),
+// describeSQL reads a table's columns, its unique indexes, the traits of the table and its
+// partitions, their triggers, and detail.indexed. A domain counts as its base. Anything that is
+// added here must also be added to fingerprintSQL.
+const describeSQL = `SELECT a.attname, format_type(b.id, b.modifier), format_type(b.id, -1), NOT (a.attnotnull OR t.typnotnull),
 	a.attgenerated <> '', a.attidentity, t.typtype = 'd', CASE
 	WHEN a.attidentity = '' THEN coalesce(pg_get_expr(d.adbin, d.adrelid), pg_get_expr(t.typdefaultbin, 0))
 	ELSE (SELECT format('nextval(%L)', s) FROM pg_get_serial_sequence(a.attrelid::regclass::text, a.attname) s
@@ -77,23 +76,47 @@ type columnDetail struct {
 func detailOf(t *sqlsink.Table) *detail { return t.Stored.Detail.(*detail) }
 
 func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, error) {
+	// Outside Begin, the server would spend far longer compiling the queries than running them.
+	stored, _, err := c.describeAfter(ctx, name, "SET LOCAL jit = off")
+	return stored, err
+}
+
+// DescribeWithFingerprint implements [sqlsink.Fingerprinter].
+func (c *conn) DescribeWithFingerprint(ctx context.Context, name string) (*sqlsink.Stored, string, error) {
+	stored, rows, err := c.describeAfter(ctx, name, fingerprintQuery(c.Qualify(name)))
+	if len(rows) == 0 {
+		return stored, "", err
+	}
+	return stored, fingerprintsOf(rows)[0], nil
+}
+
+// describeAfter locks a table against changes of its definition, runs the statement first, and then
+// reads the definition. It also returns the rows of that statement.
+func (c *conn) describeAfter(ctx context.Context, name, first string) (*sqlsink.Stored, [][]string, error) {
 	found, err := c.Query(ctx, `SELECT c.relkind FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 		WHERE n.nspname = ? AND c.relname = ?`, c.settings.Schema, name)
 	if err != nil || len(found) == 0 {
-		return nil, err
+		return nil, nil, err
 	}
-	stored := &sqlsink.Stored{Name: name}
-	if !strings.Contains("rpv", found[0][0]) {
-		stored.Unfit = "the name refers to a foreign table, an index or a similar object instead of a table in this database"
-		return stored, nil
+	kind := found[0][0]
+	if !strings.Contains("rpv", kind) {
+		const unfit = "the name refers to a foreign table, an index or a similar object instead of a table in this database"
+		return &sqlsink.Stored{Name: name, Unfit: unfit}, nil, nil
 	}
 	oid := literal(c.Qualify(name)) + "::regclass::oid"
 	tree := "ARRAY(SELECT relid::oid FROM pg_partition_tree(" + oid + ")) || " + oid
-	results, err := c.run(ctx, strings.NewReplacer("$table", c.Qualify(name), "$oid", oid, "$tree", tree).Replace(describeSQL))
+	results, err := c.run(ctx, "LOCK TABLE ONLY "+c.Qualify(name)+" IN ROW EXCLUSIVE MODE; "+first+"; "+
+		strings.NewReplacer("$oid", oid, "$tree", tree).Replace(describeSQL))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	traits, links := results[3][0], results[4][0]
+	return storedOf(name, kind == "v", results[2:]), results[1], nil
+}
+
+// storedOf builds a definition from the results of describeSQL.
+func storedOf(name string, view bool, results [][][]string) *sqlsink.Stored {
+	stored := &sqlsink.Stored{Name: name}
+	columns, indexes, traits, links, indexed := results[0], results[1], results[2][0], results[3][0], results[4]
 	if traits[0] == "t" {
 		stored.Unfit = "the table or one of its partitions is unlogged or foreign, so a crash could lose rows that the ledger records as delivered: " +
 			"use ALTER TABLE … SET LOGGED"
@@ -101,10 +124,10 @@ func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, erro
 	refers, referred := links[1] == "t", links[2] == "t"
 	d := &detail{noCopy: traits[2] == "t", triggers: traits[3] == "t" || links[0] == "t", cyclic: refers && referred, checks: traits[4] == "t"}
 	stored.Detail, stored.Triggers, stored.OnlyRefers = d, traits[1] == "t", !d.triggers && !referred
-	stored.Unique, d.collations = indexesOf(results[2])
-	d.indexed = slices.Concat(results[5]...)
-	stored.Columns, d.columns = columnsOf(results[1], stored.Unique, found[0][0] == "v")
-	return stored, nil
+	stored.Unique, d.collations = indexesOf(indexes)
+	d.indexed = slices.Concat(indexed...)
+	stored.Columns, d.columns = columnsOf(columns, stored.Unique, view)
+	return stored
 }
 
 func indexesOf(rows [][]string) (all []sqlsink.Index, collations map[indexPart]string) {

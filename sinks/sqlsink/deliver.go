@@ -37,11 +37,13 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	a := &attempt{ledger: lg, sink: s, call: f, batch: &b, fixed: s.fixed, careful: s.careful.Load(), unfit: map[string]error{}}
 	defer a.abandon()
 	err := a.run(ctx, settle)
-	switch {
-	case err == nil:
+	if err == nil {
 		s.release(a.session)
 		a.session = nil
 		return nil
+	}
+	s.noteFailed(b.ID.Seq)
+	switch {
 	case a.settleErr != nil:
 		return a.settleErr
 	case errors.Is(context.Cause(ctx), errPreempted):
@@ -52,6 +54,25 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	return fmt.Errorf("applying batch %v to %s, table %q: %w", b.ID, s.traits.Where, s.target.Table, s.explain(err))
 }
 
+func (s *Sink) noteFailed(seq uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.progress.failed = max(s.progress.failed, seq)
+}
+
+func (s *Sink) noteCommitted(seq uint64) {
+	s.saw(seq)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.progress.committed = max(s.progress.committed, seq)
+}
+
+// isCertainlyNew tells whether no commit of a batch can be under way, because this opening knows
+// the outcome of the lane's last commit, and that was the commit of an earlier batch.
+func (p progress) isCertainlyNew(seq uint64) bool {
+	return p.committed > 0 && p.committed >= p.failed && seq > p.committed
+}
+
 // attempt is one attempt at one batch.
 type attempt struct {
 	*ledger
@@ -60,8 +81,14 @@ type attempt struct {
 	batch   *record.Batch
 	fixed   string
 	session *session
+	// inTransaction is true if the session has an open transaction for the next or current pass.
+	inTransaction bool
 	// careful is true if a bad row must leave the transaction open.
 	careful bool
+	// bypassesCache is true once a table is known or likely to differ from its cached definition.
+	bypassesCache bool
+	// unpipelined is true once pipelined writes have failed.
+	unpipelined bool
 	// unmade holds the reason for each table that could not be made.
 	unmade map[string]error
 	// unfit holds the reason for each table that refuses all its records until an operator acts.
@@ -117,32 +144,27 @@ func (a *attempt) run(ctx context.Context, settle sinks.Settle) error {
 
 // look gets a session, and checks whether the batch is applied. If it is, look makes it durable,
 // because the process that committed it may have died before the sync. If the batch is not
-// applied, look leaves the transaction open in a file database, and rolls it back on a server.
+// applied, look leaves the transaction open for the rows, unless it has locked the lane's row on a
+// server.
 func (a *attempt) look(ctx context.Context) (applied bool, err error) {
 	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.known()
 	var lane laneRow
+	var open bool
 	a.session, err = a.sink.start(ctx, func(n *session) error {
 		if err := n.conn.Begin(ctx); err != nil {
 			return err
 		}
 		return n.conn.Step(ctx, "look", func(ctx context.Context, tx Tx) (err error) {
-			if err := checkFile(tx); err != nil {
-				return err
-			}
-			if lane, err = lg.checkLane(ctx, tx, known, locked); err != nil {
-				return err
-			}
-			if seq < lane.pruned {
-				return lg.errPruned(seq, lane.pruned)
-			}
-			if server, ok := tx.(ServerTx); ok && seq > lane.applied {
-				return server.Rollback(ctx) // frees the lane's row for earlier batches
-			}
-			return nil
+			lane, open, err = lg.lookAtLane(ctx, tx, known, seq)
+			return err
 		})
 	})
-	if err != nil || seq > lane.applied { // batches are applied in order
+	if err != nil {
 		return false, err
+	}
+	a.inTransaction = open
+	if seq > lane.applied { // batches are applied in order
+		return false, nil
 	}
 	var notes *storedNotes // the attempt that committed may not have learnt of it
 	err = a.step(ctx, "confirm", func(ctx context.Context, tx Tx) (err error) {
@@ -162,6 +184,32 @@ func (a *attempt) look(ctx context.Context) (applied bool, err error) {
 	return true, a.sink.restoreNotices(ctx, a.session.conn, notes.unstored)
 }
 
+// lookAtLane reads and checks the lane's row. If the batch is applied, the row is locked afterwards.
+// open is false if lookAtLane has ended the transaction, to free the row for earlier batches.
+func (lg *ledger) lookAtLane(ctx context.Context, tx Tx, known progress, seq uint64) (lane laneRow, open bool, err error) {
+	if err := checkFile(tx); err != nil {
+		return lane, true, err
+	}
+	server, isServer := tx.(ServerTx)
+	if isServer && known.isCertainlyNew(seq) {
+		// There is no commit to wait for. The check is still needed, so that a deposed leader takes
+		// no locks, and so that a restored database causes no refusals and gets no tables.
+		lane, err = lg.checkLane(ctx, tx, known, unlocked)
+		if err != nil || (seq > lane.applied && seq >= lane.pruned) {
+			return lane, true, err
+		}
+	}
+	lane, err = lg.checkLane(ctx, tx, known, locked)
+	switch {
+	case err != nil:
+	case seq < lane.pruned:
+		err = lg.errPruned(seq, lane.pruned)
+	case isServer && seq > lane.applied:
+		return lane, false, server.Rollback(ctx)
+	}
+	return lane, true, err
+}
+
 // checkFile fails if the database is a file that was moved or replaced. The lane's row cannot show
 // that, because the transaction still reads the old file.
 func checkFile(tx Tx) error {
@@ -174,10 +222,11 @@ func checkFile(tx Tx) error {
 // prepare writes the rows into a transaction and leaves it open. On a server, it restarts the
 // transaction in four cases. After a bad row, it restarts in careful mode. After a deadlock, it
 // takes an exclusive lock. If a table or a column is missing, it creates that first. If one of
-// several tables fails, it leaves that out. A file needs the last two restarts too.
+// several tables fails, it leaves that out. A file needs the last two restarts too. The cache of
+// definitions and the pipelining of writes are shortcuts, and a restart turns off one that fails.
 func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 	for restarts := 0; ; restarts++ {
-		p := &pass{attempt: a, tables: map[string]binding{}}
+		p := &pass{attempt: a, tables: map[string]binding{}, byStoredName: map[string]binding{}}
 		err := p.run(ctx)
 		if err == nil {
 			a.sink.careful.Store(p.badRows)
@@ -190,6 +239,12 @@ func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 			restarts-- // each table gets here once
 		case errors.Is(err, errSuperseded):
 			restarts-- // each record gets here once
+		case errors.Is(err, errStale):
+			a.bypassesCache = true
+			restarts-- // an attempt gets here once
+		case errors.Is(err, errPipeline):
+			a.unpipelined = true
+			restarts-- // likewise
 		case errors.Is(err, errCareful):
 			a.careful = true
 		case Deadlock.Is(err):
@@ -202,6 +257,7 @@ func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 		}
 		undefined := errors.Is(err, errUndefined)
 		if err = a.rollBack(ctx); err == nil && undefined {
+			a.bypassesCache = true
 			err = a.defineTables(ctx)
 		}
 		if err != nil {
@@ -210,7 +266,7 @@ func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 	}
 }
 
-// rollBack undoes a pass. It leaves the connection as look does.
+// rollBack undoes a pass. In a file, which changes tables inside a transaction, it begins a new one.
 func (a *attempt) rollBack(ctx context.Context) error {
 	err := a.step(ctx, "rollback", func(ctx context.Context, tx Tx) error {
 		if server, ok := tx.(ServerTx); ok {
@@ -218,7 +274,8 @@ func (a *attempt) rollBack(ctx context.Context) error {
 		}
 		return tx.Exec(ctx, `ROLLBACK`)
 	})
-	if err != nil || a.traits.Server {
+	a.inTransaction = !a.traits.Server
+	if err != nil || !a.inTransaction {
 		return err
 	}
 	return a.session.conn.Begin(ctx)
@@ -241,24 +298,29 @@ func (a *attempt) commit(ctx context.Context, rows int64, unstored []unstoredFie
 		if seq <= lane.applied {
 			return errors.New("another attempt has concurrently committed this batch or a later one")
 		}
+		queue := &statementQueue{tx: tx}
 		if lg.fields && lg.names == nil && rows > 0 {
-			if err := lg.endAwaited(ctx, tx); err != nil {
+			if err := lg.endAwaited(ctx, queue); err != nil {
 				return err
 			}
 		}
-		if err := lg.noteUnstored(ctx, tx, unstored); err != nil {
+		if err := lg.noteUnstored(ctx, queue, unstored); err != nil {
 			return err
 		}
-		if err := lg.saveFindings(ctx, tx, findings); err != nil {
+		if err := lg.saveFindings(ctx, queue, findings); err != nil {
 			return err
 		}
-		if err := lg.enter(ctx, tx, seq, rows); err != nil {
+		if err := lg.enter(ctx, queue, seq, rows); err != nil {
 			return err
 		}
-		if err := lg.advance(ctx, tx, lane, seq, known); err != nil || text == "" {
+		if err := lg.advance(ctx, queue, lane, seq, known); err != nil {
 			return err
 		}
-		return positions.store(ctx, tx, seq+1, text)
+		if text == "" {
+			_, err := queue.flush(ctx)
+			return err
+		}
+		return positions.flushAndStore(ctx, queue, seq+1, text)
 	})
 	if err != nil {
 		return err
@@ -266,7 +328,7 @@ func (a *attempt) commit(ctx context.Context, rows int64, unstored []unstoredFie
 	if err := a.step(ctx, "commit", func(ctx context.Context, tx Tx) error { return tx.Commit(ctx) }); err != nil {
 		return err
 	}
-	a.sink.saw(seq)
+	a.sink.noteCommitted(seq)
 	a.sink.notices.markSaved(findings)
 	if len(unstored) > 0 {
 		a.sink.unstored.add(unstored)
@@ -279,6 +341,7 @@ func (a *attempt) commit(ctx context.Context, rows int64, unstored []unstoredFie
 // which may lead to another server by now. Without an answer, the next attempt asks.
 func (a *attempt) askLedger(ctx context.Context, lost error) error {
 	a.abandon()
+	a.sink.noteFailed(a.batch.ID.Seq) // so that look waits for the commit
 	applied, err := a.look(ctx)
 	if applied || (err != nil && !Lost.Is(err)) {
 		return err

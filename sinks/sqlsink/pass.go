@@ -19,7 +19,12 @@ var errTooManyTables = fmt.Errorf("the batch would write to more than %d tables:
 // writes the other.
 type pass struct {
 	*attempt
-	tables   map[string]binding
+	tables map[string]binding
+	// byStoredName has the bindings with a table, by the database's own spelling of its name.
+	byStoredName map[string]binding
+	// unverified lists the cached definitions that this transaction has yet to confirm.
+	unverified []cachedDefinition
+
 	refusals sinks.Refusals
 	rows     int64
 	// unstored lists the fields of which the sink warns once the batch is committed.
@@ -107,14 +112,15 @@ func (p *pass) run(ctx context.Context) error {
 	return p.review(ctx)
 }
 
-// begin starts the transaction on a server. In upsert mode, lanes take a shared lock until they
-// hit a deadlock, and an exclusive lock afterwards. In accumulate mode the lock is always
-// exclusive, because lanes are expected to update the same keys.
+// begin starts the transaction, unless look has left one open. In upsert mode, lanes take a shared
+// lock until they hit a deadlock, and an exclusive lock afterwards. In accumulate mode the lock is
+// always exclusive, because lanes are expected to update the same keys.
 func (p *pass) begin(ctx context.Context) error {
-	if p.traits.Server {
+	if !p.inTransaction {
 		if err := p.session.conn.Begin(ctx); err != nil {
 			return err
 		}
+		p.inTransaction = true
 	}
 	// This comes before the lock, because it can take longer than writing a small batch.
 	if err := p.bindFixed(ctx); err != nil {
@@ -129,7 +135,7 @@ func (p *pass) begin(ctx context.Context) error {
 	})
 }
 
-// bindFixed reads the table's definition, unless an expression names the tables.
+// bindFixed locks and binds the sink's table, unless an expression names the tables.
 func (p *pass) bindFixed(ctx context.Context) error {
 	if p.fixed == "" {
 		return nil
@@ -138,8 +144,11 @@ func (p *pass) bindFixed(ctx context.Context) error {
 	if Misfit.Is(err) {
 		return errNoLongerFits(err)
 	}
+	if err != nil {
+		return err
+	}
 	p.tables[p.fixed] = b
-	return err
+	return p.verifyCached(ctx)
 }
 
 func errNoLongerFits(err error) error {
@@ -201,24 +210,34 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 		return b, errTable(name, err)
 	case b.table != nil:
 		// Two spellings may name one table. Their rows must stay in one order.
-		for _, other := range p.tables {
-			if other.table != nil && other.table.Stored.Name == b.table.Stored.Name {
-				b = other
-			}
+		if other, known := p.byStoredName[b.table.Stored.Name]; known {
+			b = other
 		}
+		p.byStoredName[b.table.Stored.Name] = b
 	}
 	p.tables[name] = b
 	return b, nil
 }
 
-// bindTable reads a table's definition in this transaction. A definition from an earlier
-// transaction could be stale, and the bulk path would then write values of the wrong type.
+// bindTable binds a table to its cached definition if it can, and otherwise reads the definition.
 func (p *pass) bindTable(ctx context.Context, name string) (binding, error) {
-	l, fixed := p.layout, p.fixed != ""
+	t, err := p.bindCached(ctx, name)
+	switch {
+	case err != nil:
+		return binding{}, err
+	case t == nil:
+		return p.readAndBind(ctx, name)
+	}
+	return p.bindingOf(ctx, name, t)
+}
+
+// readAndBind locks a table, and reads its definition in this transaction.
+func (p *pass) readAndBind(ctx context.Context, name string) (binding, error) {
+	l, fixed, cache := p.layout, p.fixed != "", &p.sink.definitions
 	var t *Table
 	var stored *Stored
 	err := p.step(ctx, "table", func(ctx context.Context, tx Tx) (err error) {
-		stored, err = l.describe(ctx, tx, name, fixed)
+		stored, err = l.describe(ctx, cachingTx{tx, cache}, name, fixed)
 		if err == nil {
 			t, err = l.bind(ctx, tx, name, stored)
 		}
@@ -240,6 +259,11 @@ func (p *pass) bindTable(ctx context.Context, name string) (binding, error) {
 	if err != nil {
 		return binding{}, err
 	}
+	return p.bindingOf(ctx, name, t)
+}
+
+// bindingOf waits for the earlier batches, if the table's rows can depend on theirs.
+func (p *pass) bindingOf(ctx context.Context, name string, t *Table) (_ binding, err error) {
 	if t.Entangled() {
 		err = p.sink.awaitTurn(ctx, p.call)
 	}

@@ -48,16 +48,24 @@ func (p *positionsTable) define(ctx context.Context, tx Definer) error {
 // store writes the text for the mark next. The transaction has locked the lane's row. If the
 // database refuses the write, store warns and the transaction goes on.
 func (p *positionsTable) store(ctx context.Context, tx Querier, next uint64, text string) error {
+	return p.flushAndStore(ctx, &statementQueue{tx: tx}, next, text)
+}
+
+// flushAndStore is store after the pending statements of a queue, in the same round trip.
+func (p *positionsTable) flushAndStore(ctx context.Context, queue *statementQueue, next uint64, text string) error {
 	if p.traits.CreatePositions == "" || p.pausing() {
-		return nil
-	}
-	if err := tx.Exec(ctx, `SAVEPOINT forebay_positions`); err != nil {
+		_, err := queue.flush(ctx)
 		return err
 	}
-	err := tx.Exec(ctx, `INSERT INTO `+p.own("positions")+` (next, target, log_id, lane, positions) VALUES (?, ?, ?, ?, ?) `+p.traits.ReplacePositions,
+	queue.add(`SAVEPOINT forebay_positions`)
+	queue.add(`INSERT INTO `+p.own("positions")+` (next, target, log_id, lane, positions) VALUES (?, ?, ?, ?, ?) `+p.traits.ReplacePositions,
 		append(p.withLane(next), text)...)
+	refused, err := queue.flush(ctx)
+	if transient(ctx, err) || (err != nil && !refused) {
+		return err
+	}
 	// The savepoint is gone if the error has ended the whole transaction.
-	if transient(ctx, err) || (err != nil && tx.Exec(ctx, `ROLLBACK TO SAVEPOINT forebay_positions`) != nil) {
+	if refused && queue.tx.Exec(ctx, `ROLLBACK TO SAVEPOINT forebay_positions`) != nil {
 		return err
 	}
 	if text != "" {

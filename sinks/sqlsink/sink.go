@@ -84,6 +84,8 @@ type Sink struct {
 	unstored   unstoredSet
 	notices    tableNotices
 
+	definitions definitionCache
+
 	mu       sync.Mutex
 	progress progress
 	idle     []*session
@@ -104,6 +106,9 @@ type progress struct {
 	// firstNew is the first batch that this value has not seen in the database. A database that
 	// lacks an earlier one was restored from a backup.
 	firstNew uint64
+	// committed is the newest batch that this opening has committed, and failed is the newest batch
+	// at which one of its attempts has failed. Each is 0 if there is no such batch.
+	committed, failed uint64
 }
 
 // New checks cfg, and its SQL as far as possible without a database. It touches nothing outside

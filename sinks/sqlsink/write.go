@@ -7,19 +7,29 @@ import (
 	"forebay/internal/record"
 )
 
-// flush starts to write the filled chunk, once the one before is written.
+// flush starts to write the filled chunk, once the one before is written and the definitions of
+// the chunk's tables are verified.
 func (p *pass) flush(ctx context.Context) error {
-	if err := p.wait(); err != nil || len(p.filling.rows) == 0 {
+	if err := p.wait(); err != nil {
+		return err
+	}
+	if err := p.verifyCached(ctx); err != nil || len(p.filling.rows) == 0 {
 		return err
 	}
 	p.filling, p.writing = p.writing, p.filling
 	c, conn, written := p.writing, p.session.conn, make(chan error, 1)
 	search := search{careful: p.careful, aborts: p.traits.Aborts, drops: p.batch.DropsRefused}
-	server := p.traits.Server
+	server, mayPipeline := p.traits.Server, !p.careful && !p.unpipelined
 	p.written = written
 	go func() {
 		written <- conn.Step(ctx, "rows", func(ctx context.Context, tx Tx) error {
-			for _, rows := range c.groups(server) {
+			groups := c.groups(server)
+			if pipeliner, ok := tx.(Pipeliner); ok && mayPipeline {
+				if writes := tableWrites(groups); len(writes) > 1 {
+					return writePipelined(ctx, pipeliner, writes)
+				}
+			}
+			for _, rows := range groups {
 				if err := search.write(ctx, tx, rows); err != nil {
 					return err
 				}
