@@ -116,9 +116,10 @@ type catalogView struct {
 
 // catalogViews covers everything that readDefinition reads, except for isReferred.
 func (c *conn) catalogViews() []catalogView {
+	const ofColumn = "ordinal_position column_name column_type collation_name is_nullable column_default extra generation_expression column_comment"
 	views := []catalogView{
 		{"TABLES", "table_schema", "table_name", "engine", ""},
-		{"COLUMNS", "table_schema", "table_name", "ordinal_position column_name column_type collation_name is_nullable column_default extra column_comment", ""},
+		{"COLUMNS", "table_schema", "table_name", ofColumn, ""},
 		{"STATISTICS", "table_schema", "table_name", "index_name seq_in_index column_name sub_part", "AND non_unique = 0"},
 		{"TRIGGERS", "event_object_schema", "event_object_table", "trigger_name", ""},
 		{"KEY_COLUMN_USAGE", "table_schema", "table_name", "referenced_table_name", "AND referenced_table_name IS NOT NULL"},

@@ -27,9 +27,7 @@ type conn struct {
 	pg *pgconn.PgConn
 	// lane and session make up the application_name of each transaction.
 	lane, session string
-	// staged counts the bytes that this transaction has copied into each temporary table.
-	staged map[string]int
-	buffer []byte
+	buffer        []byte
 }
 
 var (
@@ -39,7 +37,6 @@ var (
 
 // Begin turns synchronous_commit on, unless it is stronger already.
 func (c *conn) Begin(ctx context.Context) error {
-	clear(c.staged)
 	_, err := c.run(ctx, `BEGIN ISOLATION LEVEL READ COMMITTED; SET CONSTRAINTS ALL DEFERRED;
 		SELECT set_config('application_name', `+literal(c.lane+c.session)+`, true),
 			set_config('lock_timeout', '`+lockWait+`', true), set_config('jit', 'off', true),

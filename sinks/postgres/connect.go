@@ -138,5 +138,5 @@ func (d *dialect) Dial(ctx context.Context, mark sqlsink.Mark) (sqlsink.Conn, er
 		return nil, explainConnect(err)
 	}
 	lane := "forebay " + sqlsink.Digest(d.settings.Schema, mark.Lane) + " "
-	return &conn{dialect: d, pg: pg, lane: lane, session: mark.Session, staged: map[string]int{}}, nil
+	return &conn{dialect: d, pg: pg, lane: lane, session: mark.Session}, nil
 }

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -10,13 +11,8 @@ import (
 	"forebay/sinks/sqlsink"
 )
 
-const (
-	// truncateAbove is the size in bytes above which a stage is truncated, not deleted from.
-	// Deleted rows stay until the transaction ends, and each later statement reads past them.
-	truncateAbove = 256 << 10
-	// pieceBytes is how much is encoded at a time. It is the size of the driver's buffer.
-	pieceBytes = 64 << 10
-)
+// pieceBytes is how much is encoded at a time. It is the size of the driver's buffer.
+const pieceBytes = 64 << 10
 
 // checkSQL checks the deferred constraints of the rows so far.
 const checkSQL = "SET CONSTRAINTS ALL IMMEDIATE; SET CONSTRAINTS ALL DEFERRED"
@@ -37,6 +33,9 @@ func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row,
 	}
 	if err = c.recoverFrom(ctx, err, careful); stateOf(err) == stateOutOfRange {
 		err = c.nameOverflow(ctx, s, rows, careful, err)
+	}
+	if careful && sqlsink.BadRow.Is(err) && !s.direct && truncationDue(rows) { // the rollback has left dead rows
+		err = cmp.Or(c.Exec(ctx, "TRUNCATE "+c.statementsFor(s).stage), err)
 	}
 	return n, err
 }
@@ -68,7 +67,7 @@ func (c *conn) send(ctx context.Context, of *shape, rows []*sqlsink.Row, careful
 	}
 	if s.stage != "" {
 		// A rollback to the caller's savepoint may have removed the stage.
-		sql = s.makeStage + "; " + c.emptyStageSQL(s.stage) + "; " + sql
+		sql = s.makeStage + "; " + sql + "; " + emptyStageSQL(s.stage, rows)
 	}
 	from := newEncoder(of, rows, c.buffer)
 	c.buffer = nil // after a broken connection the driver may still read it
@@ -76,20 +75,10 @@ func (c *conn) send(ctx context.Context, of *shape, rows []*sqlsink.Row, careful
 	if err = classify(ctx, err, true); err != nil && !sqlsink.BadRow.Is(err) {
 		return err
 	}
-	c.staged[s.stage] += from.sent
 	if cap(from.buffer) <= 4*pieceBytes {
 		c.buffer = from.buffer
 	}
 	return err
-}
-
-// emptyStageSQL returns the statement that removes the rows of an earlier COPY from a stage.
-func (c *conn) emptyStageSQL(stage string) string {
-	if c.staged[stage] <= truncateAbove {
-		return "DELETE FROM " + stage
-	}
-	c.staged[stage] = 0
-	return "TRUNCATE " + stage
 }
 
 // copyHeader begins the binary format of COPY: a signature, no flags and no extension.
@@ -102,9 +91,9 @@ type encoder struct {
 	shape   *shape
 
 	// buffer is unread from at on. next is the first row that is not in it yet.
-	buffer         []byte
-	at, next, sent int
-	ended          bool
+	buffer   []byte
+	at, next int
+	ended    bool
 }
 
 // newEncoder overwrites the buffer.
@@ -126,7 +115,7 @@ func (e *encoder) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n := copy(p, e.buffer[e.at:])
-	e.at, e.sent = e.at+n, e.sent+n
+	e.at += n
 	return n, nil
 }
 

@@ -15,11 +15,12 @@ var _ sqlsink.Fingerprinter = (*conn)(nil)
 // only three kinds of facts are spelled out: those that VACUUM updates in place, the names and
 // privileges of other objects, and the types, on which the binary format of COPY depends.
 //
-// The query is planned for every batch, so it uses no joins. Types below OID 10000 are built in.
+// The query is planned for every batch, so it uses no joins. Objects below OID 10000 are built in.
 const fingerprintSQL = `SELECT ROW(
 	ARRAY(SELECT (a.attnum, a.xmin, a.atttypid, a.atttypmod,
 		CASE WHEN a.atttypid >= 10000 THEN (SELECT concat_ws(' ', xmin, format_type(oid, -1), format_type(typbasetype, -1),
 			pg_get_expr(typdefaultbin, 0)) FROM pg_type WHERE oid = a.atttypid) END,
+		CASE WHEN a.attcollation >= 10000 THEN pg_identify_object('pg_collation'::regclass, a.attcollation, 0) END,
 		CASE WHEN a.attidentity <> '' AND NOT a.attisdropped THEN (SELECT s FROM pg_get_serial_sequence(t.id::regclass::text, a.attname) s
 			WHERE has_sequence_privilege(s, 'USAGE')) END)
 		FROM pg_attribute a WHERE a.attrelid = t.id AND a.attnum > 0),
@@ -29,7 +30,7 @@ const fingerprintSQL = `SELECT ROW(
 		(SELECT concat_ws(' ', xmin, relhastriggers, relhasrules) FROM pg_class WHERE oid = member),
 		ARRAY(SELECT oid FROM pg_trigger WHERE tgrelid = member),
 		ARRAY(SELECT concat_ws(' ', indexrelid::regclass, xmin, indisvalid,
-			ARRAY(SELECT (SELECT collnamespace::regnamespace || '.' || collname FROM pg_collation WHERE oid = c) FROM unnest(indcollation) c WHERE c >= 10000))
+			ARRAY(SELECT pg_identify_object('pg_collation'::regclass, c, 0) FROM unnest(indcollation) c WHERE c >= 10000))
 			FROM pg_index WHERE indrelid = member AND (indisunique OR indisexclusion)))
 		FROM unnest(ARRAY(SELECT relid::oid FROM pg_partition_tree(t.id)) || t.id) member))
 FROM unnest($oids) t(id)`

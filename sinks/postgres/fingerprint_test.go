@@ -3,11 +3,10 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"strings"
 	"sync/atomic"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 
 	"forebay/internal/base/setting"
 	"forebay/internal/test/testserver"
@@ -23,6 +22,7 @@ func TestDefinitionsAndPipelines(t *testing.T) {
 	t.Run("Outcomes", f.CachedDefinitions)
 	t.Run("Changes", func(t *testing.T) { changedDefinitions(t, f.New(t)) })
 	t.Run("Locks", func(t *testing.T) { lockedDefinitions(t, f.New(t)) })
+	t.Run("Stage", func(t *testing.T) { stageSpace(t, f.New(t)) })
 	t.Run("LongPipeline", func(t *testing.T) { longPipeline(t, f.New(t)) })
 	t.Run("BrokenPipeline", func(t *testing.T) { brokenPipeline(t, f.New(t)) })
 }
@@ -124,7 +124,7 @@ func changedDefinitions(t *testing.T, d *sqltest.DB) {
 		d.Exec(t, change)
 		after, err := dialed.(*conn).Describe(t.Context(), "t")
 		sqltest.Must(t, err)
-		if cmp.Equal(before, after, cmp.AllowUnexported(detail{}, columnDetail{})) {
+		if reflect.DeepEqual(before, after) {
 			t.Errorf("%s: the definition is the same, so this case tests nothing", change)
 		}
 		if !rereads() {

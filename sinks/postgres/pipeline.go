@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -72,7 +73,7 @@ type copyPipeline struct {
 	sql    strings.Builder
 	copies []pipelinedCopy
 	// stages has the temporary tables that the query has created so far.
-	stages map[string]bool
+	stages []string
 }
 
 type pipelinedCopy struct {
@@ -87,18 +88,14 @@ func (p *copyPipeline) add(sql string) {
 
 func (c *conn) addCopy(p *copyPipeline, of *shape, rows []*sqlsink.Row) {
 	s := c.statementsFor(of)
-	if s.stage != "" {
-		if !p.stages[s.stage] {
-			if p.stages == nil {
-				p.stages = map[string]bool{}
-			}
-			p.stages[s.stage] = true
-			p.add(s.makeStage)
-		}
-		p.add(c.emptyStageSQL(s.stage))
-		c.staged[s.stage] += stagedBytes(rows)
+	if s.stage != "" && !slices.Contains(p.stages, s.stage) {
+		p.stages = append(p.stages, s.stage)
+		p.add(s.makeStage)
 	}
 	p.add(s.write)
+	if s.stage != "" {
+		p.add(emptyStageSQL(s.stage, rows))
+	}
 	p.copies = append(p.copies, pipelinedCopy{of, rows})
 }
 
@@ -151,16 +148,4 @@ func (p *copyPipeline) writeData(socket io.Writer) error {
 		buffer = from.buffer
 	}
 	return out.Flush()
-}
-
-// stagedBytes estimates the space that rows occupy in a stage.
-func stagedBytes(rows []*sqlsink.Row) (n int) {
-	const rowOverhead, valueOverhead = 32, 8
-	for _, row := range rows {
-		n += rowOverhead
-		for i := range row.Values {
-			n += valueOverhead + len(row.Values[i].Bytes)
-		}
-	}
-	return n
 }

@@ -49,10 +49,9 @@ func flavor(server *testserver.Server) *sqltest.Flavor {
 	}
 }
 
-// quick turns off syncs, because the tests kill processes and never the machine. It also turns off JIT,
-// which would compile the catalog queries of each sink that opens.
+// quick turns off syncs, because the tests kill processes and never the machine.
 func quick() testserver.Options {
-	return testserver.Options{Args: []string{"-c", "fsync=off", "-c", "jit=off"}}
+	return testserver.Options{Args: []string{"-c", "fsync=off"}}
 }
 
 func TestPostgres(t *testing.T) {

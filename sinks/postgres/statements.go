@@ -47,11 +47,13 @@ func (d *dialect) statementsFor(s *shape) statements {
 		fmt.Fprintf(&values, "%s%s AS c%d, ", value, collateKey(s.t, c), i)
 	}
 	columns.WriteString("n integer, gone boolean, marks bytea")
-	stage := "pg_temp.forebay_stage_" + sqlsink.Digest(columns.String())
+	// ON COMMIT DELETE ROWS would make each commit truncate every stage of the connection, for all
+	// tables and sinks. So the statements that fill a stage also empty it.
+	stage := "pg_temp.forebay_staged_" + sqlsink.Digest(columns.String())
 	m := merge{shape: s, table: table, source: "(SELECT " + values.String() + "n, gone, marks FROM " + stage + ") s"}
 	return statements{
 		stage:     stage,
-		makeStage: "CREATE TEMP TABLE IF NOT EXISTS " + stage + " (" + columns.String() + ") ON COMMIT DELETE ROWS",
+		makeStage: "CREATE TEMP TABLE IF NOT EXISTS " + stage + " (" + columns.String() + ")",
 		write:     "COPY " + stage + " FROM STDIN (FORMAT binary); " + m.sql(),
 	}
 }

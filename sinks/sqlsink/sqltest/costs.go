@@ -1,6 +1,8 @@
 package sqltest
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -49,6 +51,7 @@ func (d *DB) ManyTables(t testing.TB, n int) (records string) {
 func (f *Flavor) CachedDefinitions(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *DB, sinks.Sink){
 		"Retyped": retypedTable, "Dropped": droppedTable, "BadRow": badRowAmongTables, "Widened": widenedTable,
+		"Deposed": deposedBetweenBatches, "Restored": restoredBetweenBatches,
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := f.New(t)
@@ -90,4 +93,28 @@ func widenedTable(t *testing.T, d *DB, sink sinks.Sink) {
 	d.Exec(t, "DROP TABLE t1", "CREATE TABLE t1 (id INT PRIMARY KEY, v TEXT)")
 	Play(t, sink, 2, "t1:1,word")
 	d.Expect(t, "SELECT v FROM t1", "word")
+}
+
+// deposedBetweenBatches: a sink that expects its next batch to be new still checks the term first.
+func deposedBetweenBatches(t *testing.T, d *DB, sink sinks.Sink) {
+	d.Exec(t, "UPDATE forebay_lanes SET term = 2")
+	if err := deliverUnsettled(t, sink, 2, "t0:3,3"); !errors.Is(err, sinks.ErrFenced) {
+		t.Errorf("got %v, want %v", err, sinks.ErrFenced)
+	}
+}
+
+// restoredBetweenBatches: the backup lacks a table, which must not cause a refusal.
+func restoredBetweenBatches(t *testing.T, d *DB, sink sinks.Sink) {
+	d.Exec(t, "UPDATE forebay_lanes SET had = 0", "DROP TABLE t0")
+	if err := deliverUnsettled(t, sink, 2, "t0:3,3"); !strings.Contains(fmt.Sprint(err), "restored from a backup") {
+		t.Errorf("got %v, want the restore to be reported", err)
+	}
+}
+
+// deliverUnsettled delivers one record, and expects the attempt to end before it settles.
+func deliverUnsettled(t *testing.T, sink sinks.Sink, seq uint64, line string) error {
+	return sink.Deliver(t.Context(), sinktest.NewBatch(1, seq, Lines(line)), func(context.Context, []sinks.Refusal) error {
+		t.Error("the batch was settled")
+		return nil
+	})
 }
