@@ -64,6 +64,8 @@ func (s *Server) bootMySQL(server string, args []string) {
 	s.command = append([]string{
 		server, "--no-defaults", "--datadir=" + s.Dir + "/data", "--bind-address=127.0.0.1",
 		"--port=" + s.port(), "--socket=" + s.Dir + "/socket", "--pid-file=" + s.Dir + "/pid",
+		// A starting server deletes the temporary files in this directory, which can crash another.
+		"--tmpdir=" + s.Dir,
 	}, args...)
 	s.ready = func(ctx context.Context) error { return greets(ctx, s.Addr) }
 	s.Boot()
