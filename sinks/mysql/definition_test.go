@@ -1,9 +1,12 @@
 package mysql
 
 import (
+	"context"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"forebay/internal/test/testserver"
 	"forebay/sinks/sqlsink"
 	"forebay/sinks/sqlsink/sqltest"
 )
@@ -65,17 +68,23 @@ func changedDefinitions(t *testing.T, d *sqltest.DB, table string) {
 func costs(t *testing.T, d *sqltest.DB) {
 	const tables = 20
 	all := d.ManyTables(t, tables)
+	var queries atomic.Int64
+	d.Proxy(t).Judge(func(_ context.Context, sent []byte) testserver.Verdict {
+		// After its length, a query's packet has the sequence number 0 and the command 3.
+		if len(sent) > 4 && sent[3] == 0 && sent[4] == 3 {
+			queries.Add(1)
+		}
+		return testserver.Pass
+	})
 	for _, c := range []struct {
 		table, records string
-		want           int
+		want           int64
 	}{{"t0", "1,1", 14}, {sqltest.ScriptTable, all, 13 + tables}} {
 		feed := &sqltest.Feed{Sink: d.Scripted(t, sqltest.ByID(c.table), "id", "v")}
 		feed.Next(t, c.records)
-		questions := func() int { return serverCount(t, d, "Questions") }
-		first := questions()
-		before := questions()
+		queries.Store(0)
 		feed.Next(t, c.records)
-		if got := questions() - before - (before - first); got != c.want {
+		if got := queries.Load(); got != c.want {
 			t.Errorf("table = %s: a batch took %d statements, want %d", c.table, got, c.want)
 		}
 	}
