@@ -12,7 +12,7 @@ const maxCachedColumns = 32 * maxTables
 // errStale ends a pass that has relied on a cached definition which the database did not confirm.
 var errStale = errors.New("the definition of a table has changed")
 
-// Fingerprinter is an optional part of a server's Definer, which lets the sink reuse definitions
+// Fingerprinter is an optional part of a Definer, which lets the sink reuse definitions
 // across transactions. A fingerprint is a text that changes whenever the result of Describe would
 // change. The empty fingerprint means that the definition must not be reused. Both methods are
 // called in a transaction, and lock their tables as Describe does before they read anything.
