@@ -18,14 +18,24 @@ type driverConn interface {
 	driver.Conn
 	driver.ExecerContext
 	driver.QueryerContext
+	driver.Validator
 }
 
 // conn is one connection.
 type conn struct {
 	*dialect
 	raw driverConn
-	// lane is the prefix of the names of the locks that mark this connection.
-	lane string
+	// lane is the prefix of the names of the locks that mark this connection. session ends the name
+	// of one of them, and is "" unless the connection holds the locks.
+	lane, session string
+	// brief is true if the session has briefLockWaits.
+	brief bool
+	// inTransaction is true from Begin until Commit or Rollback has succeeded.
+	inTransaction bool
+	// serverZone is the server's default time zone, or "" if that is UTC.
+	serverZone string
+	// skipsSyncs is true if the server does not sync its commits to disk.
+	skipsSyncs bool
 	// collation is that of new tables. maxPacket bounds a statement, in bytes.
 	collation string
 	maxPacket int
@@ -42,13 +52,19 @@ type conn struct {
 var _ sqlsink.ServerTx = (*conn)(nil)
 
 func (c *conn) Begin(ctx context.Context) error {
-	c.referred = nil
+	c.referred, c.inTransaction = nil, true
 	return c.Exec(ctx, "START TRANSACTION")
 }
 
-func (c *conn) Commit(ctx context.Context) error   { return c.Exec(ctx, "COMMIT") }
-func (c *conn) Rollback(ctx context.Context) error { return c.Exec(ctx, "ROLLBACK") }
+func (c *conn) Commit(ctx context.Context) error   { return c.endTransaction(ctx, "COMMIT") }
+func (c *conn) Rollback(ctx context.Context) error { return c.endTransaction(ctx, "ROLLBACK") }
 func (c *conn) Close()                             { _ = c.raw.Close() }
+
+func (c *conn) endTransaction(ctx context.Context, statement string) error {
+	err := c.Exec(ctx, statement)
+	c.inTransaction = err != nil
+	return err
+}
 
 func (c *conn) Step(ctx context.Context, _ string, op func(context.Context, sqlsink.Tx) error) error {
 	return op(ctx, c)
@@ -113,7 +129,7 @@ func (c *conn) Lock(ctx context.Context, name string, shared bool) error {
 	return c.Exec(ctx, "INSERT INTO forebay_locks (name) VALUES (?) ON DUPLICATE KEY UPDATE name = name", name)
 }
 
-// Evict finds connections by the named locks that setUp has taken.
+// Evict finds connections by the named locks that label has taken.
 func (c *conn) Evict(ctx context.Context, session string) error {
 	query := "SELECT IS_USED_LOCK(?)"
 	if session == "" {
@@ -122,10 +138,21 @@ func (c *conn) Evict(ctx context.Context, session string) error {
 	rows, err := c.Query(ctx, query, c.lane+session)
 	for _, row := range rows {
 		if id, none := strconv.ParseUint(row[0], 10, 64); none == nil && err == nil {
-			err = unlessRefused(c.Exec(ctx, fmt.Sprint("KILL ", id))) // it may be gone
+			err = c.kill(ctx, id)
 		}
 	}
 	return unlessRefused(err)
+}
+
+// kill ends a connection if it still serves the lane. The statement looks at the label again,
+// because the connection may have moved to another sink since it was found.
+func (c *conn) kill(ctx context.Context, id uint64) error {
+	const errSyntax = 1064
+	err := c.Exec(ctx, "KILL IS_USED_LOCK(?)", fmt.Sprint(c.lane, id))
+	if numberOf(err) == errSyntax { // a proxy may accept only a number
+		err = c.Exec(ctx, fmt.Sprint("KILL ", id))
+	}
+	return unlessRefused(err) // the connection may be gone
 }
 
 func (c *conn) Define(ctx context.Context, statement string) error {

@@ -93,11 +93,11 @@ func parseDSN(dsn string) *mysql.Config {
 }
 
 // sessionSQL replaces the server's defaults. Without the strict mode, the server would cut or
-// replace a value that does not fit.
+// replace a value that does not fit, and a default sql_select_limit would hide rows.
 const sessionSQL = `SET NAMES utf8mb4, SESSION
 	sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,ERROR_FOR_DIVISION_BY_ZERO,NO_ZERO_DATE,NO_ZERO_IN_DATE,NO_AUTO_VALUE_ON_ZERO',
 	time_zone = '+00:00', autocommit = 1, completion_type = 'NO_CHAIN', unique_checks = 1, foreign_key_checks = 1,
-	innodb_lock_wait_timeout = 30, lock_wait_timeout = 5, sql_quote_show_create = 1`
+	sql_quote_show_create = 1, sql_select_limit = 18446744073709551615, ` + longLockWaits
 
 // Dial implements [sqlsink.Dialect]. A refused password is a temporary error, because the next
 // attempt reads the secret again.
@@ -116,8 +116,7 @@ func (d *dialect) Dial(ctx context.Context, mark sqlsink.Mark) (sqlsink.Conn, er
 	if err != nil {
 		return nil, &dbdial.Error{Failures: []dbdial.Failure{describeConnect(config.Addr, err)}, Err: err}
 	}
-	// Named locks belong to the whole server, so their names include the database.
-	c := &conn{dialect: d, raw: raw.(driverConn), database: config.DBName, lane: "forebay " + sqlsink.Digest(config.DBName, mark.Lane) + " "}
+	c := &conn{dialect: d, raw: raw.(driverConn), database: config.DBName}
 	if err := c.setUp(ctx, mark); err != nil {
 		c.Close()
 		return nil, err
@@ -126,10 +125,8 @@ func (d *dialect) Dial(ctx context.Context, mark sqlsink.Mark) (sqlsink.Conn, er
 }
 
 func (c *conn) setUp(ctx context.Context, mark sqlsink.Mark) error {
-	if mark.Session != "" {
-		if err := c.checkZone(ctx); err != nil {
-			return err
-		}
+	if err := c.readServerZone(ctx); err != nil {
+		return err
 	}
 	for _, statement := range []string{sessionSQL, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED"} {
 		if err := c.Exec(ctx, statement); err != nil {
@@ -149,14 +146,22 @@ func (c *conn) setUp(ctx context.Context, mark sqlsink.Mark) error {
 	if c.maxPacket, err = strconv.Atoi(rows[0][1]); err != nil {
 		return errors.New("the server did not report a valid max_allowed_packet")
 	}
-	if mark.Session == "" {
-		return nil
+	c.skipsSyncs = rows[0][2] == "0" || rows[0][2] == "2"
+	return c.label(ctx, mark)
+}
+
+// warnOfServer logs each of the server's doubtful settings once for the sink.
+func (c *conn) warnOfServer() {
+	logger := c.env.Logger
+	if logger == nil {
+		return
 	}
-	if flush := rows[0][2]; (flush == "0" || flush == "2") && c.env.Logger != nil && !c.warned.Swap(true) {
-		c.env.Logger.Warn("the database server does not sync commits to disk, so it can lose batches in a power failure: set innodb_flush_log_at_trx_commit = 1")
+	if c.serverZone != "" && c.settings.TimeZone == "" && !c.zoneChecked.Swap(true) {
+		logger.Warn("the database server's time zone is not UTC but the sink uses UTC, "+
+			"so CURRENT_TIMESTAMP yields a different local time for the sink than for other clients: "+
+			`set mysql.timeZone to the server's time zone, or to "UTC" to keep this behavior`, "zone", c.serverZone)
 	}
-	// Evict finds a connection by these two locks. On a server without named locks, the sink works
-	// without eviction.
-	_, err = c.Query(ctx, "SELECT GET_LOCK(CONCAT(?, CONNECTION_ID()), 0), GET_LOCK(?, 0)", c.lane, c.lane+mark.Session)
-	return unlessRefused(err)
+	if c.skipsSyncs && !c.warned.Swap(true) {
+		logger.Warn("the database server does not sync commits to disk, so it can lose batches in a power failure: set innodb_flush_log_at_trx_commit = 1")
+	}
 }

@@ -63,6 +63,7 @@ type Settings struct {
 	SSLMode string `toml:"sslmode,omitempty" since:"0.4"`
 	// TimeZone is the zone of the sessions that write rows. The default is UTC.
 	TimeZone string `toml:"timeZone,omitempty" since:"0.4"`
+	sqlsink.PoolSettings
 	sqlsink.Target
 }
 
@@ -94,6 +95,7 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 		setting.OneOf(report, "sslmode", s.SSLMode, "disable", "prefer", "require", "verify-ca", "verify-full")
 	}
 	s.TLS.Validate(report.Under("tls"))
+	s.ValidatePool(report)
 	s.Target.Validate(setup, report)
 }
 
@@ -122,8 +124,9 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 // config leaves the address out of the destination, because a fail-over changes it. The owner
 // that the database stores tells one database from another.
 func (s *Settings) config(env sinks.Env) sqlsink.Config {
+	d := &dialect{settings: s, env: env}
 	return sqlsink.Config{
-		Target: s.Target, Dialect: &dialect{settings: s, env: env},
+		Target: s.Target, Dialect: d, Pooler: d, Pool: s.PoolSettings,
 		Destination: "mysql:" + s.Table, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours,
 	}
 }

@@ -45,10 +45,6 @@ func (c *conn) Comparison(column *sqlsink.StoredColumn) sqlsink.Comparison {
 
 // Stream implements [sqlsink.TableReader]. After an error the connection must be closed.
 func (c *conn) Stream(ctx context.Context, query string, each func([]sqlsink.Value) error) error {
-	// The server's own limit would hide rows.
-	if err := c.Exec(ctx, "SET SESSION sql_select_limit = 18446744073709551615"); err != nil {
-		return err
-	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	rows, err := c.raw.QueryContext(ctx, query, nil)

@@ -7,18 +7,13 @@ import (
 	"forebay/sinks/partition"
 )
 
-// checkZone warns of a server outside UTC. It must run before the session has its own zone.
-func (c *conn) checkZone(ctx context.Context) error {
-	if c.settings.TimeZone != "" || c.env.Logger == nil || c.zoneChecked.Load() {
-		return nil
-	}
+// readServerZone must run before the session has its own zone.
+func (c *conn) readServerZone(ctx context.Context) error {
 	// Some zones agree with UTC for half of the year.
 	zones, err := c.Query(ctx, `SELECT IF(@@time_zone = 'SYSTEM', @@system_time_zone, @@time_zone) FROM DUAL
 		WHERE NOW() <> UTC_TIMESTAMP() OR FROM_UNIXTIME(UNIX_TIMESTAMP() + 182 * 86400) <> UTC_TIMESTAMP() + INTERVAL 182 DAY`)
-	if err == nil && !c.zoneChecked.Swap(true) && len(zones) > 0 {
-		c.env.Logger.Warn("the database server's time zone is not UTC but the sink uses UTC, "+
-			"so CURRENT_TIMESTAMP yields a different local time for the sink than for other clients: "+
-			`set mysql.timeZone to the server's time zone, or to "UTC" to keep this behavior`, "zone", zones[0][0])
+	if len(zones) > 0 {
+		c.serverZone = zones[0][0]
 	}
 	return unlessRefused(err)
 }
@@ -40,4 +35,13 @@ func (c *conn) setZone(ctx context.Context) (err error) {
 		c.offset = offset
 	}
 	return nil
+}
+
+// resetZone undoes setZone.
+func (c *conn) resetZone(ctx context.Context) error {
+	if c.offset == 0 {
+		return nil
+	}
+	c.offset = 0
+	return c.Exec(ctx, "SET SESSION time_zone = '+00:00'")
 }

@@ -3,8 +3,8 @@ package postgres
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -14,9 +14,12 @@ import (
 
 // Bounds of the waits for a lock. defineWait applies when a table is created.
 const (
-	lockWait   = "30s"
-	defineWait = "5s"
+	longLockWait = "30s"
+	defineWait   = "5s"
 )
+
+// briefLockWait bounds the wait for a lock on a brief lease of the pool.
+const briefLockWait = "250ms"
 
 // closeWait bounds the graceful close of a connection.
 const closeWait = 100 * time.Millisecond
@@ -27,7 +30,11 @@ type conn struct {
 	pg *pgconn.PgConn
 	// lane and session make up the application_name of each transaction.
 	lane, session string
-	buffer        []byte
+	// brief is true if the connection waits only for briefLockWait.
+	brief bool
+	// stages has the temporary tables that may exist on the connection.
+	stages map[string]bool
+	buffer []byte
 }
 
 var (
@@ -39,7 +46,7 @@ var (
 func (c *conn) Begin(ctx context.Context) error {
 	_, err := c.run(ctx, `BEGIN ISOLATION LEVEL READ COMMITTED; SET CONSTRAINTS ALL DEFERRED;
 		SELECT set_config('application_name', `+literal(c.lane+c.session)+`, true),
-			set_config('lock_timeout', '`+lockWait+`', true), set_config('jit', 'off', true),
+			set_config('lock_timeout', '`+c.lockTimeout()+`', true), set_config('jit', 'off', true),
 			CASE WHEN current_setting('synchronous_commit') <> 'remote_apply' THEN set_config('synchronous_commit', 'on', true) END`)
 	return err
 }
@@ -57,10 +64,15 @@ func (c *conn) Close() {
 
 // run sends statements without arguments, in one round trip. It returns the rows of each.
 func (c *conn) run(ctx context.Context, statements string) ([][][]string, error) {
+	added := 0
+	if c.lacksLockTimeout() && !strings.HasPrefix(statements, "BEGIN") {
+		statements, added = "SET LOCAL lock_timeout = '"+briefLockWait+"'; "+statements, 1
+	}
 	results, err := c.pg.Exec(ctx, statements).ReadAll()
 	if err != nil {
 		return nil, classify(ctx, err, false)
 	}
+	results = results[added:]
 	all := make([][][]string, len(results))
 	for i, result := range results {
 		all[i] = texts(result)
@@ -84,11 +96,9 @@ func (c *conn) Exec(ctx context.Context, query string, args ...any) error {
 }
 
 func (c *conn) Query(ctx context.Context, query string, args ...any) ([][]string, error) {
-	values := make([][]byte, len(args))
-	for i, arg := range args {
-		if arg != nil {
-			values[i] = fmt.Append([]byte{}, arg)
-		}
+	values := textArguments(args)
+	if c.lacksLockTimeout() {
+		return c.queryBriefly(ctx, numbered(query), values)
 	}
 	result := c.pg.ExecParams(ctx, numbered(query), values, nil, nil, nil).Read()
 	if result.Err != nil {
@@ -139,7 +149,8 @@ func (c *conn) Lock(ctx context.Context, name string, shared bool) error {
 	return c.Exec(ctx, c.lockSQL(name, shared))
 }
 
-// Evict finds open transactions by their application_name. An idle connection holds no lock.
+// Evict finds open transactions by their application_name. An idle connection holds no lock,
+// and no longer has that name, so it is safe to lend to another sink.
 func (c *conn) Evict(ctx context.Context, session string) error {
 	err := c.Exec(ctx, `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
 		WHERE datname = current_database() AND usename = session_user AND pid <> pg_backend_pid() AND application_name LIKE ?`, c.lane+session+"%")

@@ -137,6 +137,7 @@ func (d *dialect) Dial(ctx context.Context, mark sqlsink.Mark) (sqlsink.Conn, er
 	if err != nil {
 		return nil, explainConnect(err)
 	}
-	lane := "forebay " + sqlsink.Digest(d.settings.Schema, mark.Lane) + " "
-	return &conn{dialect: d, pg: pg, lane: lane, session: mark.Session}, nil
+	c := &conn{pg: pg, stages: map[string]bool{}}
+	c.serve(d, mark)
+	return c, nil
 }

@@ -66,6 +66,7 @@ func (c *conn) send(ctx context.Context, of *shape, rows []*sqlsink.Row, careful
 		sql = "SAVEPOINT forebay; " + sql + "; " + checkSQL + "; RELEASE forebay"
 	}
 	if s.stage != "" {
+		c.stages[s.stage] = true
 		// A rollback to the caller's savepoint may have removed the stage.
 		sql = s.makeStage + "; " + sql + "; " + emptyStageSQL(s.stage, rows)
 	}

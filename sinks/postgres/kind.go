@@ -66,6 +66,7 @@ type Settings struct {
 
 	// Schema is the database schema for both the target tables and the sink's own tables.
 	Schema string `toml:"schema"`
+	sqlsink.PoolSettings
 	sqlsink.Target
 }
 
@@ -96,6 +97,7 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 		setting.OneOf(report, "sslmode", s.SSLMode, "disable", "allow", "prefer", "require", "verify-ca", "verify-full")
 	}
 	s.validateNames(report)
+	s.ValidatePool(report)
 	s.Target.Validate(setup, report)
 }
 
@@ -119,8 +121,9 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) { return sqlsink.NewSe
 // that the database stores tells one database from another.
 func (s *Settings) config(env sinks.Env) sqlsink.Config {
 	s, qualified := s.resolved()
+	d := &dialect{settings: s, env: env, qualified: qualified}
 	return sqlsink.Config{
-		Target: s.Target, Dialect: &dialect{settings: s, env: env, qualified: qualified},
+		Target: s.Target, Dialect: d, Pooler: d, Pool: s.PoolSettings,
 		Destination: "postgres:" + s.Schema + "." + s.Table, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours,
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"forebay/internal/base/preflight"
 	"forebay/sinks/internal/rights"
 	"forebay/sinks/sqlsink"
@@ -23,12 +25,16 @@ func (d *dialect) HostsAndDatabase() (hosts []string, database string) {
 	if err != nil {
 		return nil, ""
 	}
-	hosts = []string{net.JoinHostPort(config.Host, strconv.Itoa(int(config.Port)))}
+	return addressesOf(config), cmp.Or(config.Database, config.User)
+}
+
+func addressesOf(config *pgconn.Config) []string {
+	hosts := []string{net.JoinHostPort(config.Host, strconv.Itoa(int(config.Port)))}
 	for _, fallback := range config.Fallbacks {
 		hosts = append(hosts, net.JoinHostPort(fallback.Host, strconv.Itoa(int(fallback.Port))))
 	}
 	// The driver lists a host twice if it tries it both with and without TLS.
-	return slices.Compact(hosts), cmp.Or(config.Database, config.User)
+	return slices.Compact(hosts)
 }
 
 // databaseSQL gives "" in its last column if the schema is missing.

@@ -37,7 +37,7 @@ func (c *conn) Stream(ctx context.Context, query string, each func([]sqlsink.Val
 	const byteaOID = 17
 	// With row_security off, a policy that would hide rows gives an error.
 	_, err := c.run(ctx, `BEGIN READ ONLY; SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = 'ISO'; SET LOCAL bytea_output = 'hex';
-		SET LOCAL extra_float_digits = 3; SET LOCAL row_security = off; SET LOCAL lock_timeout = '`+lockWait+`'`)
+		SET LOCAL extra_float_digits = 3; SET LOCAL row_security = off; SET LOCAL lock_timeout = '`+longLockWait+`'`)
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ var _ sinks.Adoptable = ServerSink{}
 
 // Marks implements [sinks.Adoptable].
 func (s ServerSink) Marks(ctx context.Context) (marks []sinks.Mark, err error) {
-	err = s.ask(ctx, func(ctx context.Context, tx Tx) (err error) {
+	err = s.askBriefly(ctx, func(ctx context.Context, tx Tx) (err error) {
 		marks, err = s.ReadMarks(ctx, tx, s.traits.Applied)
 		return err
 	})

@@ -177,7 +177,7 @@ func (d Deleter) lockRewound(ctx context.Context, tx Querier, what sinks.Deletio
 
 // inTransaction rolls back unless op commits.
 func (d Deleter) inTransaction(ctx context.Context, what sinks.Deletion, op func(context.Context, Tx, []selection) error) error {
-	conn, err := d.sink.dialect.Dial(ctx, Mark{})
+	conn, err := d.sink.dial(ctx)
 	if err != nil {
 		return d.about(err)
 	}

@@ -112,7 +112,8 @@ func (a *attempt) step(ctx context.Context, name string, op func(context.Context
 	return a.session.conn.Step(ctx, name, op)
 }
 
-func (a *attempt) run(ctx context.Context, settle sinks.Settle) error {
+// try delivers the batch on one connection.
+func (a *attempt) try(ctx context.Context, settle sinks.Settle) error {
 	if a.target.Mode != Insert || a.sharesMapper() {
 		if err := a.sink.awaitTurn(ctx, a.call); err != nil {
 			return err

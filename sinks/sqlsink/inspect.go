@@ -23,23 +23,47 @@ type Inspector interface {
 	Inspect(ctx context.Context, size BatchSize) (warnings []string, err error)
 }
 
-// inspection is a running sink's last look at its server.
+// inspection is what a running sink reports about its server.
 type inspection struct {
 	// sizeNow is nil if the sink does not inspect.
 	sizeNow func() BatchSize
 
+	mu       sync.Mutex
+	warnings []string
+}
+
+// serverInspection is the last inspection by any sink of a pool.
+type serverInspection struct {
 	mu       sync.Mutex
 	at       time.Time
 	size     BatchSize
 	warnings []string
 }
 
-// Inspect asks the server on a connection of its own. The sink need not be open.
+func (i *serverInspection) isDue(size BatchSize) bool {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return size != i.size || time.Since(i.at) >= inspectEvery
+}
+
+func (i *serverInspection) store(size BatchSize, warnings []string) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.at, i.size, i.warnings = time.Now(), size, warnings
+}
+
+func (i *serverInspection) result() []string {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.warnings
+}
+
+// Inspect asks the server now. The sink need not be open.
 func (s ServerSink) Inspect(ctx context.Context, size BatchSize) (warnings []string, err error) {
 	if _, ok := s.dialect.(InspectingDialect); !ok {
 		return nil, nil
 	}
-	err = s.ask(ctx, func(ctx context.Context, tx Tx) (err error) {
+	err = s.askBriefly(ctx, func(ctx context.Context, tx Tx) (err error) {
 		warnings, err = tx.(Inspector).Inspect(ctx, size)
 		return err
 	})
@@ -50,33 +74,39 @@ func (s ServerSink) Inspect(ctx context.Context, size BatchSize) (warnings []str
 // Open. sizeNow returns the size in force, to any goroutine.
 func (s ServerSink) KeepInspecting(sizeNow func() BatchSize) { s.inspection.sizeNow = sizeNow }
 
-// inspectIfDue inspects on a session that has no transaction.
+// inspectIfDue inspects on a session that has no transaction, unless another sink of the pool has
+// done so recently.
 func (s *Sink) inspectIfDue(ctx context.Context, n *session) error {
-	last := &s.inspection
 	inspector, ok := n.conn.(Inspector)
-	if !ok || last.sizeNow == nil {
+	if !ok || s.inspection.sizeNow == nil {
 		return nil
 	}
-	size := last.sizeNow()
-	last.mu.Lock()
-	due := size != last.size || time.Since(last.at) >= inspectEvery
-	last.mu.Unlock()
-	if !due {
-		return nil
-	}
-	warnings, err := inspector.Inspect(ctx, size)
+	pool, _, err := s.member.find()
 	if err != nil {
 		return err
 	}
-	last.mu.Lock()
-	defer last.mu.Unlock()
+	if size := s.inspection.sizeNow(); pool.inspection.isDue(size) {
+		warnings, err := inspector.Inspect(ctx, size)
+		if err != nil {
+			return err
+		}
+		pool.inspection.store(size, warnings)
+	}
+	s.showInspection(pool)
+	return nil
+}
+
+// showInspection adopts the warnings of the pool's last inspection, and logs the new ones.
+func (s *Sink) showInspection(pool *pool) {
+	shown, warnings := &s.inspection, pool.inspection.result()
+	shown.mu.Lock()
+	defer shown.mu.Unlock()
 	for _, warning := range warnings {
-		if !slices.Contains(last.warnings, warning) {
+		if !slices.Contains(shown.warnings, warning) {
 			s.logger.Warn("the database server's version or limits may block the sink", "reason", warning)
 		}
 	}
-	last.at, last.size, last.warnings = time.Now(), size, warnings
-	return nil
+	shown.warnings = warnings
 }
 
 // Notices implements [sinks.Notifier]. It includes the warnings of the last inspection.

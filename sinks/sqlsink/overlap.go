@@ -13,11 +13,13 @@ const turnGrace = time.Second
 // errPreempted ends an attempt that may hold a lock which an earlier batch needs.
 var errPreempted = errors.New("the attempt was canceled because an earlier batch must write to the table first")
 
-// call is one running call of Deliver. Sink.mu guards hasTurn.
+// call is one running call of Deliver. Sink.mu guards hasTurn and claim.
 type call struct {
 	seq     uint64
 	cancel  context.CancelCauseFunc
 	hasTurn bool
+
+	claim connectionClaim
 }
 
 // beginCall registers a call. Its context ends if it must give way to an earlier batch.
@@ -27,6 +29,7 @@ func (s *Sink) beginCall(ctx context.Context, seq uint64) (context.Context, *cal
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.calls[f] = struct{}{}
+	s.requeueLater(f)
 	return ctx, f
 }
 
@@ -35,6 +38,7 @@ func (s *Sink) endCall(f *call) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.calls, f)
+	s.admitEarliest()
 	close(s.callEnded)
 	s.callEnded = make(chan struct{})
 }

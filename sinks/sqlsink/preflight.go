@@ -7,6 +7,7 @@ import (
 
 	"forebay/internal/base/hint"
 	"forebay/internal/base/preflight"
+	"forebay/sinks/internal/connpool"
 	"forebay/sinks/internal/rights"
 )
 
@@ -43,9 +44,24 @@ func (s ServerSink) Preflight(ctx context.Context, r preflight.Request, report p
 		}
 		return nil
 	})
-	if err != nil {
+	if errors.Is(err, connpool.ErrExhausted) {
+		about.Uncheckedf("the time limit was reached while other sinks of this database were being checked")
+	} else if err != nil {
 		about.Fail(err)
 	}
+}
+
+// ConnectionLimits returns the server's limits that apply to the sink's pool. It returns none if
+// the sink has no [Pooler].
+func (s ServerSink) ConnectionLimits(ctx context.Context) (limits []ConnectionLimit, err error) {
+	if s.member.pooler == nil {
+		return nil, nil
+	}
+	err = s.askBriefly(ctx, func(ctx context.Context, tx Tx) (err error) {
+		limits, err = tx.(PooledTx).ConnectionLimits(ctx)
+		return err
+	})
+	return limits, err
 }
 
 // PreflightTables compares the tables of a database file with the settings. It only reads.

@@ -13,7 +13,7 @@ func (s ServerSink) PreviewStored(ctx context.Context) (preview sinks.Preview, o
 		return preview, false
 	}
 	var t *Table
-	err := s.ask(ctx, func(ctx context.Context, tx Tx) error {
+	err := s.askBriefly(ctx, func(ctx context.Context, tx Tx) error {
 		stored, err := tx.Describe(ctx, s.target.Table)
 		if stored != nil && err == nil {
 			t, _, err = s.plan(tx, s.target.Table, stored)

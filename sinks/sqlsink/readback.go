@@ -30,14 +30,14 @@ type TableReader interface {
 // TableAccess calls use with a connection.
 type TableAccess func(ctx context.Context, use func(TableReader) error) error
 
-// ReadBack lets an audit read the tables. Each step has its own connection, because a server may
-// close one that is idle while the log is read.
+// ReadBack lets an audit read the tables. It holds a connection only during each query, because
+// reading the log may take long.
 func (s ServerSink) ReadBack(ctx context.Context) (readback.Reader, error) {
 	return s.ReadBackBy(ctx, s.accessTables, func() {})
 }
 
 func (s ServerSink) accessTables(ctx context.Context, use func(TableReader) error) error {
-	return s.ask(ctx, func(_ context.Context, tx Tx) error {
+	return s.read(ctx, func(_ context.Context, tx Tx) error {
 		if db, ok := tx.(TableReader); ok {
 			return use(db)
 		}

@@ -5,10 +5,13 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/connpool"
 	"forebay/sinks/mapping"
 )
 
@@ -16,15 +19,25 @@ import (
 // ones come from attempts that failed early.
 const maxAbandoned = 256
 
-// session is one connection, with all that one attempt needs for itself.
+// detachTimeout bounds the statements that clean up a connection after its work has succeeded.
+const detachTimeout = 2 * time.Second
+
+// session is one connection, with all that one attempt needs for itself. The chunks stay with the
+// connection in the pool, so their memory depends on the pool's limit and not on the number of sinks.
 type session struct {
-	conn Conn
-	mark string
-	// mapper and names are made when the first batch is read.
-	mapper sinks.Mapper
-	names  *names
+	conn   Conn
 	chunks [2]chunk
+
+	// The remaining fields belong to the sink that holds the session.
+	lease *connpool.Lease[*session]
+	// mark is the [Mark.Session], or "" if the connection has no mark.
+	mark string
+	// rowMapper is empty until a batch is read, unless the sink had an idle one.
+	rowMapper
 }
+
+// Close implements [connpool.Conn].
+func (n *session) Close() { n.conn.Close() }
 
 // Digest returns a short fingerprint of some names, for locks and marks.
 func Digest(parts ...string) string {
@@ -32,66 +45,141 @@ func Digest(parts ...string) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// start calls the function first with an idle session or a new one. If that succeeds, the caller
-// must release or abandon the session. The function may run twice, because an idle connection may
-// have broken unnoticed.
+// need describes the connection that some work needs.
+type need struct {
+	// lane is the [Mark.Lane], or "" if no other leader has to be able to end the work.
+	lane string
+	// long is true if the work may take long, or cannot be repeated after a lock timeout.
+	long bool
+	// fresh is true if the connection must be new.
+	fresh bool
+}
+
+// start is connect for the work of the sink's lane.
 func (s *Sink) start(ctx context.Context, first func(*session) error) (*session, error) {
-	n := s.takeIdle()
+	id := &s.ledger.id
+	n, err := s.connect(ctx, need{lane: Digest(s.ledger.key, id.LogID, fmt.Sprint(id.Lane))}, func(n *session) error {
+		if err := s.evictAbandoned(ctx, n); err != nil {
+			return err
+		}
+		if err := s.inspectIfDue(ctx, n); err != nil {
+			return err
+		}
+		return first(n)
+	})
+	if err == nil {
+		n.rowMapper = s.mappers.take()
+	}
+	return n, err
+}
+
+// connect takes a session from the pool, and calls first with it. If that succeeds, the caller must
+// release or abandon the session. first may run several times, because an idle connection may have
+// broken unnoticed, and because a brief lease may be too short for a lock.
+func (s *Sink) connect(ctx context.Context, wanted need, first func(*session) error) (*session, error) {
 	for {
-		fresh := n == nil
-		if fresh {
-			id := &s.ledger.id
-			mark := Mark{Lane: Digest(s.ledger.key, id.LogID, fmt.Sprint(id.Lane)), Session: rand.Text()[:16]}
-			conn, err := s.dialect.Dial(ctx, mark)
-			if err != nil {
-				return nil, err
-			}
-			n = &session{conn: conn, mark: mark.Session}
+		mark := Mark{Lane: wanted.lane}
+		if mark.Lane != "" {
+			mark.Session = rand.Text()[:16]
 		}
-		err := s.evictAbandoned(ctx, n)
-		if err == nil {
-			err = s.inspectIfDue(ctx, n)
+		n, err := s.acquire(ctx, wanted, mark)
+		if err != nil {
+			return nil, err
 		}
-		if err == nil {
-			err = first(n)
-		}
-		if err == nil {
+		if err = s.attachAndRun(ctx, n, mark, first); err == nil {
 			return n, nil
 		}
+		wanted.fresh = Lost.Is(err) && n.lease.Reused
+		if ctx.Err() == nil && s.lockWaits.retries(err, n.lease.Long()) {
+			s.giveBack(n)
+			continue
+		}
 		s.abandon(n)
-		n = nil
-		if fresh || !Lost.Is(err) || ctx.Err() != nil {
+		if !wanted.fresh || ctx.Err() != nil {
 			return nil, err
 		}
 	}
 }
 
-func (s *Sink) takeIdle() *session {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.idle) == 0 {
-		return nil
+// acquire waits for a connection of the pool.
+func (s *Sink) acquire(ctx context.Context, wanted need, mark Mark) (*session, error) {
+	pool, variant, err := s.member.find()
+	if err != nil {
+		return nil, err
 	}
-	last := len(s.idle) - 1
-	n := s.idle[last]
-	s.idle = slices.Delete(s.idle, last, last+1)
-	return n
+	request := connpool.Request[*session]{
+		Variant: variant, Borrower: s.destination, Fresh: wanted.fresh, Long: wanted.long, Retry: s.lockWaits.isBlocked(),
+		Dial: func(ctx context.Context) (*session, string, error) { return s.member.dial(ctx, s.dialect, mark) },
+	}
+	f, delivers := ctx.Value(callKey{}).(*call)
+	if delivers = delivers && wanted.lane != "" && s.member.pooler != nil; delivers {
+		request.Until = s.queueCall(f)
+		request.Long = request.Until != nil
+	}
+	lease, err := pool.Acquire(ctx, request)
+	if errors.Is(err, connpool.ErrExhausted) {
+		return nil, fmt.Errorf("%w; all of this node's sinks for the database share the pool, so raise maxConnections, "+
+			"or check the database for slow or blocked transactions", err)
+	} else if err != nil {
+		return nil, err
+	}
+	if delivers {
+		s.noteLease(f, lease.Long())
+	}
+	lease.Conn.lease = lease
+	return lease.Conn, nil
 }
 
-// release keeps a session that has no transaction, for the next attempt.
+// attachAndRun makes a session serve this sink, and calls first. If either of them panics, it
+// abandons the session, because the pool would otherwise lose a connection for good.
+func (s *Sink) attachAndRun(ctx context.Context, n *session, mark Mark, first func(*session) error) (err error) {
+	returned := false
+	defer func() {
+		if !returned {
+			s.abandon(n)
+		}
+	}()
+	if pooler := s.member.pooler; pooler != nil {
+		n.mark = mark.Session
+		brief := !n.lease.Long()
+		err = n.conn.Step(ctx, "", func(ctx context.Context, tx Tx) error { return pooler.Attach(ctx, tx, mark, brief) })
+	}
+	if err == nil {
+		err = first(n)
+	}
+	returned = true
+	return err
+}
+
+// release returns a session to the pool after its work has succeeded.
 func (s *Sink) release(n *session) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.idle = append(s.idle, n)
+	s.lockWaits.clear()
+	s.giveBack(n)
+}
+
+// giveBack returns a session to the pool in a clean state, or else abandons it.
+func (s *Sink) giveBack(n *session) {
+	s.mappers.put(n.rowMapper)
+	n.rowMapper = rowMapper{}
+	if s.member.pooler != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), detachTimeout)
+		defer cancel()
+		if n.conn.Step(ctx, "", func(ctx context.Context, tx Tx) error { return tx.(PooledTx).Detach(ctx) }) != nil {
+			s.abandon(n)
+			return
+		}
+		n.mark = ""
+	}
+	n.lease.Release()
 }
 
 // abandon closes a session whose state is unknown. That rolls back its transaction, once the
 // server learns of it.
 func (s *Sink) abandon(n *session) {
-	n.conn.Close()
+	n.lease.Discard()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.traits.Server && len(s.abandoned) < maxAbandoned {
+	if s.traits.Server && n.mark != "" && len(s.abandoned) < maxAbandoned {
 		s.abandoned = append(s.abandoned, n.mark)
 	}
 }
@@ -112,12 +200,6 @@ func (s *Sink) evictAbandoned(ctx context.Context, n *session) error {
 		s.mu.Unlock()
 	}
 	return nil
-}
-
-func (s *Sink) closeIdle() {
-	for n := s.takeIdle(); n != nil; n = s.takeIdle() {
-		n.conn.Close()
-	}
 }
 
 // sharesMapper tells whether all sessions must use the one mapper, because it cannot be copied.

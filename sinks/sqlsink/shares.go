@@ -119,7 +119,7 @@ func (s *Sink) startClaim(ctx context.Context, first func(*session) error) (*ses
 
 // Owners implements [sinks.Sharer].
 func (s ServerSink) Owners(ctx context.Context) (names []string, err error) {
-	err = s.ask(ctx, func(ctx context.Context, tx Tx) (err error) {
+	err = s.askBriefly(ctx, func(ctx context.Context, tx Tx) (err error) {
 		names, err = s.OwnersIn(ctx, tx)
 		return err
 	})

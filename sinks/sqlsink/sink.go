@@ -57,12 +57,21 @@ type Config struct {
 	Logger *slog.Logger
 	// Neighbours lets sinks with different topics share a table with {topic}. It may be nil.
 	Neighbours *sinks.Neighbours
+	// Pooler lets the sink share connections with other sinks. Without one, the sink keeps a
+	// connection for each concurrent batch, and Pool does not apply.
+	Pooler Pooler
+	Pool   PoolSettings
 }
 
 // Sink is the sink of one lane. Package sinks has the rules for calling it.
 type Sink struct {
 	*layout
 	destination string
+
+	member    poolMember
+	mappers   idleMappers
+	lockWaits lockWaits
+	watch     sharedWatch
 
 	// These fields change only in Open and Close. ledger is nil while the sink is closed.
 	ledger    *ledger
@@ -88,7 +97,6 @@ type Sink struct {
 
 	mu       sync.Mutex
 	progress progress
-	idle     []*session
 	// abandoned lists the sessions that were closed in an unknown state.
 	abandoned []string
 	// given holds the tables and NOT NULL columns whose field some record has had.
@@ -119,7 +127,7 @@ func New(cfg Config) (*Sink, error) {
 	l, err := newLayout(&cfg)
 	l.neighbours = cfg.Neighbours
 	return &Sink{
-		layout: l, destination: cfg.Destination,
+		layout: l, destination: cfg.Destination, member: poolMember{pooler: cfg.Pooler, settings: cfg.Pool},
 		calls: map[*call]struct{}{}, callEnded: make(chan struct{}), given: map[[2]string]bool{},
 	}, err
 }
@@ -140,11 +148,13 @@ func (s *Sink) Table() *Table {
 // Destination returns [Config.Destination].
 func (s *Sink) Destination() string { return s.destination }
 
-// Close ends the sink's connections.
+// Close ends the sink's connections, unless it shares them with other sinks.
 func (s *Sink) Close() error {
 	s.rewriter.stop()
 	s.ledger = nil
-	s.closeIdle()
+	s.watch.leave()
+	s.mappers.drop()
+	s.member.closeOwnPool()
 	return nil
 }
 
@@ -209,7 +219,7 @@ func (s ServerSink) Preview(context.Context) (sinks.Preview, error) { return s.P
 
 // Claim reads the owner that the database has stored.
 func (s ServerSink) Claim(ctx context.Context) (found sinks.Claim, err error) {
-	err = s.ask(ctx, func(ctx context.Context, tx Tx) (err error) {
+	err = s.askBriefly(ctx, func(ctx context.Context, tx Tx) (err error) {
 		found, err = s.Owner(ctx, tx, "generation")
 		return err
 	})
@@ -219,20 +229,13 @@ func (s ServerSink) Claim(ctx context.Context) (found sinks.Claim, err error) {
 	return found, nil
 }
 
-// ask runs op on a connection of its own, outside a transaction.
-func (s ServerSink) ask(ctx context.Context, op func(context.Context, Tx) error) error {
-	conn, err := s.dialect.Dial(ctx, Mark{})
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	return conn.Step(ctx, "", op)
-}
-
 // Watch checks that the database still has the table, and all batches that the sink has seen.
 func (s ServerSink) Watch(ctx context.Context) error {
 	if s.ledger == nil {
 		return sinks.ErrNotOpen
+	}
+	if s.passesSharedCheck(ctx) {
+		return nil
 	}
 	known := s.known()
 	n, err := s.start(ctx, func(n *session) error {

@@ -33,6 +33,7 @@ func (f *Flavor) Cases(t *testing.T) {
 	}
 	t.Run("LiveTables", f.liveTables)
 	t.Run("Fields", f.fields)
+	t.Run("Pool", f.pool)
 }
 
 const page, score = `page=split(value, "|")[0]`, `score=int(split(value, "|")[1])`

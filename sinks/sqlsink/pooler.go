@@ -1,0 +1,100 @@
+package sqlsink
+
+import (
+	"cmp"
+	"context"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks/internal/connpool"
+)
+
+// DefaultMaxConnections is the limit of a pool if none of its sinks states one.
+const DefaultMaxConnections = 16
+
+// PoolSettings holds the keys of the connection pool. A kind with a [Pooler] embeds it in its
+// settings.
+type PoolSettings struct {
+	// MaxConnections limits a node's connections to the sink's database as the sink's user, for all
+	// sinks together. The lowest value that any of these sinks states applies. The default is 16.
+	MaxConnections int `toml:"maxConnections,omitempty" since:"0.6"`
+	// MaxConnectionsStated is true if the file has that key.
+	MaxConnectionsStated bool `toml:"-" json:"-" stated:"maxConnections"`
+}
+
+// ValidatePool reports a limit that is too low.
+func (p *PoolSettings) ValidatePool(report setting.Report) {
+	if (p.MaxConnectionsStated || p.MaxConnections != 0) && p.MaxConnections < connpool.MinLimit {
+		report("maxConnections", "must be at least %d, so that one connection remains available while another waits for a lock", connpool.MinLimit)
+	}
+}
+
+// StatedConnections implements a part of [PooledSettings].
+func (p *PoolSettings) StatedConnections() int { return p.MaxConnections }
+
+func (p *PoolSettings) limit() int { return cmp.Or(p.MaxConnections, DefaultMaxConnections) }
+
+// PooledSettings is implemented by the settings of a kind with a [Pooler].
+type PooledSettings interface {
+	// PoolKey is that of the sink's Pooler.
+	PoolKey() (PoolKey, error)
+	// StatedConnections returns the sink's maxConnections, or 0 if the sink states none.
+	StatedConnections() int
+}
+
+// PoolKey identifies a pool. Sinks with equal keys share one limit.
+type PoolKey struct {
+	// Server lists the addresses of the server, in sorted order.
+	Server, Database, User string
+}
+
+// Pooler lets a sink share connections with other sinks of its kind. Each [Tx] of the sink's
+// dialect must then be a [PooledTx]. A Pooler must be safe for concurrent use.
+type Pooler interface {
+	// PoolKey identifies the sink's pool. It may read files, but contacts no server.
+	PoolKey() (PoolKey, error)
+	// Variant is a digest of everything that Dial would now use to configure a connection,
+	// including the secrets. Two sinks share connections only if their variants are equal.
+	Variant() string
+	// Attach makes a connection serve this sink, as if the sink's dialect had dialed it with mark.
+	// The connection is either new or detached. If brief is true, the connection waits at most a
+	// second for a lock, and then fails with [LockWait].
+	Attach(ctx context.Context, tx Tx, mark Mark, brief bool) error
+}
+
+// PooledTx is the part of a [ServerTx] that a shared connection needs.
+type PooledTx interface {
+	// WaitLonger restores the normal timeouts for locks, for the rest of the open transaction.
+	WaitLonger(ctx context.Context) error
+	// Detach rolls back any transaction, and removes the mark and the sink's session settings. After
+	// an error, the connection must be closed.
+	Detach(ctx context.Context) error
+	// ListTables finds out in one query, and without locking them, which of the tables that
+	// forebay_lanes names exist.
+	ListTables(ctx context.Context) (exists func(table string) bool, err error)
+	// ConnectionLimits returns the server's limits that apply to this connection.
+	ConnectionLimits(ctx context.Context) ([]ConnectionLimit, error)
+}
+
+// ConnectionLimit is one of a server's limits on the number of connections.
+type ConnectionLimit struct {
+	Scope LimitScope
+	// Setting names the limit as an administrator knows it, such as "max_connections".
+	Setting string
+	// Connections does not include those that are reserved for administrators.
+	Connections int
+}
+
+// LimitScope says which connections count toward a [ConnectionLimit].
+type LimitScope string
+
+// The scopes.
+const (
+	OfServer   LimitScope = "server"
+	OfDatabase LimitScope = "database"
+	OfUser     LimitScope = "user"
+)
+
+// Covers tells whether the connections of pool b count toward a limit that applies to pool a.
+func (s LimitScope) Covers(a, b PoolKey) bool {
+	return a.Server == b.Server && (s != OfDatabase || a.Database == b.Database) && (s != OfUser || a.User == b.User)
+}
