@@ -109,6 +109,7 @@ type Node struct {
 	unreadable   atomic.Value   // string: which certificate for Kafka cannot be read, and why
 	reloads      *reload.Manager
 	setups       setups
+	pools        sinkbuild.Pools
 	damagedAt    atomic.Int64 // Unix time of the last damage that closed a lane, or 0
 	// alone mirrors datadir.Identity.Alone.
 	alone atomic.Bool
@@ -228,6 +229,8 @@ func (n *Node) build(ctx context.Context) error {
 	if err := validate.Lasting(n.config, sandbox); err != nil {
 		return err
 	}
+	n.pools.SetLimits(&n.config.Config)
+	defer n.pools.Close() // after the lanes, whose sinks use the connections
 	if err := n.currentSetup().Destinations.Prepare(); err != nil {
 		return err
 	}

@@ -60,6 +60,7 @@ func (p ports) Build(name string, settings config.Sink) (*sinkbuild.Sink, error)
 	}
 	sink := sinkbuild.Describe(value)
 	p.tellSource(name, sink)
+	p.n.pools.Join(sink)
 	sinkbuild.KeepInspecting(sink, func() config.Batch { return p.n.current().Batch })
 	return sink, nil
 }

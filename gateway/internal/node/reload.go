@@ -97,7 +97,7 @@ func (p reloadPorts) Read(ctx context.Context) (*reload.Snapshot, error) {
 func (p reloadPorts) Warnings(ctx context.Context, next *reload.Snapshot) (texts []string) {
 	history := make(chan []string, 1) // each check may wait for a server
 	go func() { history <- p.n.historyWarnings(ctx, next.File) }()
-	for _, warning := range validate.Warnings(ctx, next.File) {
+	for _, warning := range validate.WarningsWith(ctx, next.File, &p.n.pools) {
 		texts = append(texts, warning.Text)
 	}
 	return slices.Concat(texts, sinkbuild.ChangedTypes(ctx, p.InForce().File, next.File), <-history)

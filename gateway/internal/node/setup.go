@@ -122,6 +122,7 @@ func (s *setup) Try(ctx context.Context) error {
 // Take implements reload.Staged.
 func (s *setup) Take() {
 	n := s.n
+	n.pools.SetLimits(&s.File.Config)
 	n.setups.mu.Lock()
 	defer n.setups.mu.Unlock()
 	n.inForce.SetSetup(s.Setup)

@@ -60,7 +60,12 @@ func FilesNeeded(c *config.Config) int {
 	for _, s := range c.Sinks {
 		perLane += sinkFiles(s)
 	}
-	return process + lanes*perLane
+	pooled := 0
+	for _, pool := range c.ConnectionPools() {
+		pooled += min(pool.Limit, lanes*pool.Attempts)
+		perLane -= pool.Attempts // sinkFiles has counted a connection for each
+	}
+	return process + lanes*perLane + pooled
 }
 
 // sinkFiles estimates the open files of one sink in one lane. Each attempt has a connection.

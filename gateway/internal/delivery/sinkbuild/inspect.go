@@ -1,6 +1,7 @@
 package sinkbuild
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -18,26 +19,36 @@ func batchSize(b config.Batch) sqlsink.BatchSize {
 	return sqlsink.BatchSize{MaxBytes: int64(b.MaxBytes), MaxRecords: b.MaxRecords}
 }
 
-// ServerWarnings asks the sinks' databases what may hold up a batch. It skips a server that does
-// not answer, because a file is often checked far from its servers.
-func ServerWarnings(ctx context.Context, f *config.File) []string {
+// ServerWarnings asks the sinks' databases what may hold up a batch, once for each pool. It skips a
+// server that does not answer, because a file is often checked far from its servers.
+func ServerWarnings(ctx context.Context, f *config.File, pools *Pools) (all []string) {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
+	askedFor := map[string]string{}
+	for _, pool := range f.ConnectionPools() {
+		for _, name := range pool.Sinks {
+			askedFor[name] = pool.Sinks[0]
+		}
+	}
+	names := slices.Sorted(maps.Keys(f.Sinks))
+	answers := make([][]string, len(names))
 	var asking sync.WaitGroup
-	all := make([][]string, len(f.Sinks))
-	for i, name := range slices.Sorted(maps.Keys(f.Sinks)) {
-		sink, err := Quiet(f, name)
-		if err == nil && sink.Diagnostics.Server != nil {
-			asking.Go(func() {
-				warnings, _ := sink.Diagnostics.Server.Inspect(ctx, batchSize(f.Batch))
-				for _, warning := range warnings {
-					all[i] = append(all[i], "sinks."+name+": "+warning)
-				}
-			})
+	for i, name := range names {
+		if askedFor[name] = cmp.Or(askedFor[name], name); askedFor[name] != name {
+			continue
+		}
+		if sink, err := Quiet(f, name); err == nil && sink.Diagnostics.Server != nil {
+			pools.Join(sink)
+			asking.Go(func() { answers[i], _ = sink.Diagnostics.Server.Inspect(ctx, batchSize(f.Batch)) })
 		}
 	}
 	asking.Wait()
-	return slices.Concat(all...)
+	for _, name := range names {
+		for _, warning := range answers[slices.Index(names, askedFor[name])] {
+			all = append(all, "sinks."+name+": "+warning)
+		}
+	}
+	return all
 }
 
 // KeepInspecting makes a sink give the warnings of [ServerWarnings] while it runs. inForce returns

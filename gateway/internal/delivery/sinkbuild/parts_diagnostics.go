@@ -1,6 +1,8 @@
 package sinkbuild
 
 import (
+	"context"
+
 	"forebay/internal/base/preflight"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
@@ -28,6 +30,8 @@ type SQLServer interface {
 	sqlsink.Inspector
 	HostsAndDatabase() (hosts []string, database string)
 	KeepInspecting(sizeNow func() sqlsink.BatchSize)
+	UsePools(*sqlsink.Pools)
+	ConnectionLimits(context.Context) ([]sqlsink.ConnectionLimit, error)
 	Setup(sqlsink.SetupOptions) (sqlsink.Script, error)
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/base/preflight"
 	"forebay/sinks/registry"
 )
@@ -36,7 +37,7 @@ func (f Finding) Failed() bool { return f.Status == preflight.Failed }
 //
 // It returns within [ConnectTimeout], or by the deadline of ctx. A server that does not answer by
 // then is a failed finding. The node's findings come first, then those of the receivers, the
-// registries and the sinks.
+// registries, the sinks and their connection pools.
 func Connect(ctx context.Context, f *config.File) []Finding {
 	limit := ConnectTimeout
 	if deadline, ok := ctx.Deadline(); ok {
@@ -55,11 +56,15 @@ func Connect(ctx context.Context, f *config.File) []Finding {
 	for _, name := range slices.Sorted(maps.Keys(f.Registries)) {
 		all.start("registries."+name, "servers", registry.New(name, f.Registries[name]).Preflight)
 	}
+	pools := new(sinkbuild.Pools)
+	pools.SetLimits(&f.Config)
+	defer pools.Close()
 	for _, name := range slices.Sorted(maps.Keys(f.Sinks)) {
-		s := sinkCheck{file: f, name: name, intakes: intakes}
+		s := sinkCheck{file: f, name: name, intakes: intakes, pools: pools}
 		all.start("sinks."+name, "destination", s.checkDestination)
 		all.start("sinks."+name, "mapping", s.checkMapping)
 	}
+	startConnectionLimits(all, f, pools)
 	return all.wait(config.Scrubber(f))
 }
 

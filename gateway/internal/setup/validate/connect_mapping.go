@@ -78,6 +78,7 @@ func reportMisreads(mapper sinks.Mapper, m *sinks.Mapping, tried sample, about p
 func (s sinkCheck) preview(ctx context.Context, sink *sinkbuild.Sink) (_ sinks.Preview, judge string, _ error) {
 	limited, cancel := within(ctx, 0.5)
 	defer cancel()
+	s.pools.Join(sink)
 	if preview, ok := sink.ReadBack.PreviewStored(limited); ok {
 		return preview, " (checked against the table's column types)", nil
 	}

@@ -16,6 +16,7 @@ type sinkCheck struct {
 	file    *config.File
 	name    string
 	intakes intakes
+	pools   *sinkbuild.Pools
 }
 
 // build gives a schema registry half of the time, and leaves the rest to the destination.
@@ -36,6 +37,7 @@ func (s sinkCheck) checkDestination(ctx context.Context, report preflight.Report
 		report.About("destination").Fail(err)
 		return
 	}
+	s.pools.Join(sink)
 	if sink.Diagnostics.Checker == nil {
 		s.checkForeign(ctx, sink, report)
 		return

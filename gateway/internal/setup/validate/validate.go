@@ -31,7 +31,14 @@ func All(ctx context.Context, path string, more ...sinks.Kind) ([]Warning, error
 }
 
 // Warnings lists the warnings of a valid file. It may wait three seconds for the databases.
-func Warnings(ctx context.Context, f *config.File) (warnings []Warning) {
+func Warnings(ctx context.Context, f *config.File) []Warning {
+	var pools sinkbuild.Pools
+	defer pools.Close()
+	return WarningsWith(ctx, f, &pools)
+}
+
+// WarningsWith is [Warnings] for a running node, which must stay within its connection pools.
+func WarningsWith(ctx context.Context, f *config.File, pools *sinkbuild.Pools) (warnings []Warning) {
 	for _, problem := range f.Warnings() {
 		warnings = append(warnings, Warning{Text: problem.String()})
 	}
@@ -39,7 +46,7 @@ func Warnings(ctx context.Context, f *config.File) (warnings []Warning) {
 	if text := f.EventHubsWarning(); text != "" {
 		warnings = append(warnings, Warning{Text: text, Notice: true})
 	}
-	for _, text := range append(sinkbuild.Warnings(f), sinkbuild.ServerWarnings(ctx, f)...) {
+	for _, text := range append(sinkbuild.Warnings(f), sinkbuild.ServerWarnings(ctx, f, pools)...) {
 		warnings = append(warnings, Warning{Text: text})
 	}
 	return warnings
