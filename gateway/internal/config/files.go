@@ -144,8 +144,12 @@ func (c *Config) findPEMFiles(dir string) {
 // first refuses a device, a pipe or a file that is too large, because reading those might never
 // end.
 func (f *File) CheckTLS(table string, load func() error) error {
+	return f.checkPEMFiles(f.pemFiles()[table], load)
+}
+
+func (f *File) checkPEMFiles(paths []*string, load func() error) error {
 	elsewhere := false
-	for _, path := range f.pemFiles()[table] {
+	for _, path := range paths {
 		switch info, err := os.Stat(*path); {
 		case err != nil:
 			elsewhere = elsewhere || (*path != "" && !filepath.IsAbs(*path) && missing(*path))
@@ -166,9 +170,10 @@ func (f *File) CheckTLS(table string, load func() error) error {
 // It tells whether the sink may read them.
 func (f *File) CheckSinkFiles(name string, report Report) (ok bool) {
 	ok = true
-	tables := pemFilesIn(f.Sinks[name].allFields("sinks."+name), "pem")
-	for _, table := range slices.Sorted(maps.Keys(tables)) {
-		if err := f.CheckTLS(table, func() error { return nil }); err != nil {
+	fields := f.Sinks[name].allFields("sinks." + name)
+	paths := pemFilesIn(fields, "pem", "other")
+	for _, table := range slices.Sorted(maps.Keys(pemFilesIn(fields, "pem"))) {
+		if err := f.checkPEMFiles(paths[table], func() error { return nil }); err != nil {
 			report(table, "%v", err)
 			ok = false
 		}
