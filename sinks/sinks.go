@@ -217,6 +217,9 @@ type Identity struct {
 	// have no marks. It is 0 unless the sink has called Batch.Unmarked, or its kind sets
 	// OmitsEmptyBatches. Held is not above it. Open must store a mark that covers those batches.
 	Unmarked uint64
+	// Topics lets a sink with a TopicPattern hand a topic to another gateway, or receive one. It is
+	// nil for other sinks, and unless the lane's leader is opening the sink.
+	Topics *LaneTopics
 }
 
 // Settle records the refusals of an attempt according to the sink's configured policy. If it

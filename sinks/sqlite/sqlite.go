@@ -218,6 +218,9 @@ func (s *Sink) Watch(ctx context.Context) error {
 	if !s.open {
 		return sinks.ErrNotOpen
 	}
+	if err := s.shared.ReleaseTables(ctx); err != nil {
+		return err
+	}
 	if s.session == nil || s.broken {
 		return nil // the next attempt checks
 	}

@@ -31,7 +31,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 		return fmt.Errorf("opening %s, table %q: %w", s.traits.Where, s.target.Table, s.explain(err))
 	}
 	s.release(n)
-	s.fixed, s.found = c.fixed, c.notes.found
+	s.fixed, s.found, s.owned = c.fixed, c.notes.found, c.owned
 	s.progress = progress{next: id.Next.Seq, oldest: c.lane.pruned, firstNew: id.Next.Seq}
 	adopted := id.Positions != "" && !id.New && !id.Claimed // other lanes have its earlier records
 	if c.lane.isNew && id.Next.Seq > 1 && !adopted {
@@ -49,6 +49,8 @@ type claim struct {
 	// fixed becomes Sink.fixed.
 	fixed string
 	notes *storedNotes
+	// owned becomes Sink.owned.
+	owned *ownedTables
 	sink  *Sink
 }
 
@@ -152,13 +154,24 @@ func (c *claim) make(ctx context.Context, tx Tx) error {
 	if err != nil {
 		return err
 	}
+	if !owned && c.names == nil {
+		if err := c.refuseClaimedTable(ctx, tx); err != nil {
+			return err
+		}
+	}
 	if err := c.table(ctx, tx, owned); err != nil {
 		return err
 	}
 	if err := c.writeOwner(ctx, tx, is, owned); err != nil {
 		return err
 	}
+	if err := c.noteOpening(ctx, tx); err != nil {
+		return err
+	}
 	if err := c.raiseTerm(ctx, tx); err != nil {
+		return err
+	}
+	if c.owned, err = c.readOwnedTables(ctx, tx); err != nil {
 		return err
 	}
 	if c.notes, err = c.readNotes(ctx, tx); err != nil {
@@ -201,14 +214,22 @@ func (c *claim) checkOwner(ctx context.Context, tx Querier) (is owner, owned boo
 		return is, true, sinks.Permanent(fmt.Errorf("%w: the table is owned by %s. A second gateway needs its own node.gateway and its own %s",
 			sinks.ErrForeign, of, c.traits.Elsewhere))
 	}
-	table := "forebay_sinks"
-	if c.traits.Server {
-		table = c.own("sinks")
-	}
-	release := fmt.Sprintf("DELETE FROM %s WHERE target = '%s'", table, strings.ReplaceAll(c.key, "'", "''"))
 	return is, true, sinks.Permanent(fmt.Errorf("%w: the table is owned by %s. Either %s; or, if you want to keep the existing rows and add to them, "+
 		"and you are certain that nothing else delivers to the table, run this in the database: %s",
-		sinks.ErrForeign, of, c.elsewhere(), release))
+		sinks.ErrForeign, of, c.elsewhere(), c.releaseSQL(c.key)))
+}
+
+// ownForOperator is [layout.own] for a statement that an operator runs.
+func (l *layout) ownForOperator(name string) string {
+	if l.traits.Server {
+		return l.own(name)
+	}
+	return "forebay_" + name
+}
+
+// releaseSQL returns the statement with which an operator removes the owner of a key.
+func (l *layout) releaseSQL(key string) string {
+	return fmt.Sprintf("DELETE FROM %s WHERE target = '%s'", l.ownForOperator("sinks"), strings.ReplaceAll(key, "'", "''"))
 }
 
 func (c *claim) writeOwner(ctx context.Context, tx Querier, is owner, owned bool) error {

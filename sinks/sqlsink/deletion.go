@@ -157,7 +157,7 @@ func (d Deleter) DeleteRows(ctx context.Context, what sinks.Deletion, limit int6
 }
 
 // lockRewound keeps all lanes from writing until the transaction ends. It fails if one has gone on.
-func (d Deleter) lockRewound(ctx context.Context, tx Querier, what sinks.Deletion) error {
+func (d Deleter) lockRewound(ctx context.Context, tx Tx, what sinks.Deletion) error {
 	lg, err := d.sink.ledgerOf(ctx, tx, what.LogID)
 	if err != nil {
 		return err
@@ -172,7 +172,7 @@ func (d Deleter) lockRewound(ctx context.Context, tx Querier, what sinks.Deletio
 			return errors.New("another command has resumed the sink or undone its rewind")
 		}
 	}
-	return nil
+	return lg.retainTables(ctx, tx, what.Tables)
 }
 
 // inTransaction rolls back unless op commits.

@@ -32,6 +32,9 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	case b.ID.Seq < known.next:
 		return nil
 	}
+	if err := s.releaseTablesIfDue(ctx); err != nil {
+		return err
+	}
 	ctx, f := s.beginCall(ctx, b.ID.Seq)
 	defer s.endCall(f)
 	a := &attempt{ledger: lg, sink: s, call: f, batch: &b, fixed: s.fixed, careful: s.careful.Load(), unfit: map[string]error{}}

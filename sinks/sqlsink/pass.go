@@ -195,6 +195,9 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 	if len(p.tables) == maxTables {
 		return binding{refused: errTooManyTables}, nil
 	}
+	if p.sink.owned.lacks(name) {
+		return binding{}, cmp.Or(p.wait(), errUnclaimed)
+	}
 	var b binding
 	err := p.unmade[name]
 	if err == nil || p.fields {
@@ -272,6 +275,9 @@ func (p *pass) bindingOf(ctx context.Context, name string, t *Table) (_ binding,
 
 // defineTables makes and changes all tables of the batch on a server, outside any transaction.
 func (a *attempt) defineTables(ctx context.Context) error {
+	if err := a.claimTables(ctx); err != nil {
+		return err
+	}
 	if a.fields {
 		return a.growTables(ctx)
 	}

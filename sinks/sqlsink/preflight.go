@@ -104,7 +104,9 @@ func (c *tableCheck) eachTable(ctx context.Context, check func(context.Context, 
 			about.Failf("%v: correct the table setting", err)
 			continue
 		}
-		check(ctx, name, about)
+		if c.mayClaim(ctx, name, about) {
+			check(ctx, name, about)
+		}
 		if ctx.Err() != nil {
 			return
 		}

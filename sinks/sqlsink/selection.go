@@ -26,6 +26,9 @@ func (l *layout) selectRows(ctx context.Context, tx Tx, what sinks.Deletion) (al
 	if err != nil {
 		return nil, err
 	}
+	if err := l.refuseForeignTables(ctx, tx, tables); err != nil {
+		return nil, err
+	}
 	definitions, topics := map[string]*Stored{}, map[string][]string{}
 	for name, ofName := range tables {
 		stored, err := tx.Describe(ctx, name)

@@ -1,6 +1,7 @@
 package sqlsink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +11,10 @@ import (
 	"forebay/sinks"
 )
 
-// Sinks with different topics may share a Target.Table that has {topic}. Each has its own key in
-// the column target of the sink's own tables. The first has Target.Table, as every other sink.
-// The others put sharePrefix, a Digest and a colon before it. No table can have such a name.
+// Sinks with different topics, of one gateway or of several, may share a Target.Table that has
+// {topic}. Each has its own key in the column target of the sink's own tables. The first has
+// Target.Table, as every other sink. The others put sharePrefix, a Digest and a colon before it. No
+// table can have such a name.
 const (
 	sharePrefix = "forebay_"
 	shareBytes  = len(sharePrefix) + 16 + len(":")
@@ -26,21 +28,56 @@ func (t *Target) TopicPattern() string {
 	return t.Table
 }
 
-// share is one owner of a pattern.
-type share struct{ key, gateway, sink string }
+// share is a row of forebay_sinks.
+type share struct{ key, gateway, logID, sink string }
 
-func (l *layout) readShares(ctx context.Context, tx Querier) (all []share, err error) {
-	rows, err := tx.Query(ctx, `SELECT target, gateway, sink FROM `+l.own("sinks")+` ORDER BY sink`)
+// pattern returns the Target.Table of the share's sink.
+func (s share) pattern() string {
+	if strings.HasPrefix(s.key, sharePrefix) && len(s.key) > shareBytes {
+		return s.key[shareBytes:]
+	}
+	return s.key
+}
+
+// readAllShares returns the owners of all tables and patterns.
+func (l *layout) readAllShares(ctx context.Context, tx Querier) (all []share, err error) {
+	rows, err := tx.Query(ctx, `SELECT target, gateway, log_id, sink FROM `+l.own("sinks")+` ORDER BY sink`)
 	for _, row := range rows {
-		pattern := row[0]
-		if strings.HasPrefix(pattern, sharePrefix) && len(pattern) > shareBytes {
-			pattern = pattern[shareBytes:]
-		}
-		if pattern == l.target.Table || (!l.traits.Server && SameName(pattern, l.target.Table)) {
-			all = append(all, share{key: row[0], gateway: row[1], sink: row[2]})
-		}
+		all = append(all, share{key: row[0], gateway: row[1], logID: row[2], sink: row[3]})
 	}
 	return all, err
+}
+
+func (l *layout) hasPatternOf(s share) bool {
+	return s.pattern() == l.target.Table || (!l.traits.Server && SameName(s.pattern(), l.target.Table))
+}
+
+// readShares returns the owners of the sink's pattern, divided into those of a gateway and those of
+// other gateways. Without a gateway's name, all owners count as its own.
+func (l *layout) readShares(ctx context.Context, tx Querier, gateway string) (ours, theirs []share, err error) {
+	all, err := l.readAllShares(ctx, tx)
+	for _, s := range all {
+		switch {
+		case !l.hasPatternOf(s):
+		case gateway == "" || s.gateway == gateway:
+			ours = append(ours, s)
+		default:
+			theirs = append(theirs, s)
+		}
+	}
+	return ours, theirs, err
+}
+
+// configuredGateway is the gateway's name for a sink that is not open, or "" if it is unknown.
+func (l *layout) configuredGateway() string {
+	if l.neighbours == nil {
+		return ""
+	}
+	return l.neighbours.Gateway
+}
+
+func errForeign(format string, args ...any) error {
+	return sinks.Permanent(fmt.Errorf("%w: %s", sinks.ErrForeign, fmt.Sprintf(format, args...)))
 }
 
 // findKey returns the key that the sink has, or would claim. id is zero outside a claim.
@@ -48,22 +85,41 @@ func (l *layout) findKey(ctx context.Context, tx Querier, id *sinks.Identity) (s
 	if l.neighbours == nil || l.names == nil {
 		return l.target.Table, nil
 	}
-	shares, err := l.readShares(ctx, tx)
-	if err != nil || len(shares) == 0 {
+	gateway := cmp.Or(id.Gateway, l.neighbours.Gateway)
+	ours, theirs, err := l.readShares(ctx, tx, gateway)
+	if err != nil || len(ours)+len(theirs) == 0 {
 		return l.target.Table, err
 	}
-	foreign := func(format string, args ...any) error {
-		return sinks.Permanent(fmt.Errorf("%w: %s", sinks.ErrForeign, fmt.Sprintf(format, args...)))
+	if key, err := l.keyAmong(ours, id.Was); key != "" || err != nil {
+		return cmp.Or(key, l.target.Table), err
 	}
+	for _, s := range theirs {
+		if s.logID == id.LogID {
+			return s.key, nil // the gateway has changed its name, which checkOwner refuses
+		}
+		if err := l.checkRecordsOwners(ctx, tx, s); err != nil {
+			return l.target.Table, err
+		}
+	}
+	taken := slices.Concat(ours, theirs)
+	for n := 0; ; n++ { // a renamed sink keeps the key of its first name
+		key := sharePrefix + Digest(gateway, l.neighbours.Self, fmt.Sprint(n)) + ":" + l.target.Table
+		if !slices.ContainsFunc(taken, func(s share) bool { return SameName(s.key, key) }) {
+			return key, nil
+		}
+	}
+}
+
+// keyAmong finds the sink's key among the shares of its own gateway. It returns "" if the sink needs
+// a new key. was is the sink's former name, or "".
+func (l *layout) keyAmong(shares []share, was string) (string, error) {
 	var own, strangers []share
 	for _, s := range shares {
 		switch {
-		case id.Gateway != "" && s.gateway != id.Gateway:
-			return s.key, nil // checkOwner refuses it
-		case s.sink == l.neighbours.Self || s.sink == id.Was:
+		case s.sink == l.neighbours.Self || s.sink == was:
 			own = append(own, s)
 		case slices.Contains(l.neighbours.Overlapping, s.sink):
-			return l.target.Table, foreign("the tables are owned by sink %q, which receives some of the same topics: configure the sinks so that their topics do not overlap", s.sink)
+			return "", errForeign("the tables are owned by sink %q, which receives some of the same topics: configure the sinks so that their topics do not overlap", s.sink)
 		case !slices.Contains(l.neighbours.Apart, s.sink):
 			strangers = append(strangers, s)
 		}
@@ -74,15 +130,33 @@ func (l *layout) findKey(ctx context.Context, tx Querier, id *sinks.Identity) (s
 	case len(strangers) == 1:
 		return strangers[0].key, nil // either this sink had that name, or it is refused
 	case len(strangers) > 1:
-		return l.target.Table, foreign("the tables are owned by sinks %q and %q, which are not in the configuration: "+
+		return "", errForeign("the tables are owned by sinks %q and %q, which are not in the configuration: "+
 			"rename only one sink at a time, and delete the row of any removed sink from forebay_sinks", strangers[0].sink, strangers[1].sink)
 	}
-	for n := 0; ; n++ { // a renamed sink keeps the key of its first name
-		key := sharePrefix + Digest(l.neighbours.Self, fmt.Sprint(n)) + ":" + l.target.Table
-		if !slices.ContainsFunc(shares, func(s share) bool { return SameName(s.key, key) }) {
-			return key, nil
+	return "", nil
+}
+
+// checkRecordsOwners refuses to share the pattern with a sink of another gateway if any of its
+// lanes was last opened by a version that writes tables without claiming them.
+func (l *layout) checkRecordsOwners(ctx context.Context, tx Querier, other share) error {
+	opened, err := l.readOpenings(ctx, tx, other)
+	if err != nil {
+		return err
+	}
+	rows, err := tx.Query(ctx, `SELECT lane, term FROM `+l.own("lanes")+` WHERE target = ? AND log_id = ?`, other.key, other.logID)
+	for _, row := range rows {
+		var lane, term uint64
+		if err := numbers(row, &lane, &term); err != nil {
+			return err
+		}
+		givenUp := opened.lanes > 0 && lane >= opened.lanes // by an adoption
+		if !givenUp && opened.terms[lane] != term {
+			return errForeign("the tables are owned by sink %q of gateway %q, which does not yet record which of them it writes. "+
+				"Upgrade all nodes of that gateway to version 0.6 or later, and start it; or, if that gateway no longer exists, run this in the database: %s",
+				other.sink, other.gateway, l.releaseSQL(other.key))
 		}
 	}
+	return err
 }
 
 // errOtherKey ends a connection whose Mark has the key of another sink.
@@ -126,9 +200,9 @@ func (s ServerSink) Owners(ctx context.Context) (names []string, err error) {
 	return names, err
 }
 
-// OwnersIn is Owners on a given connection.
+// OwnersIn is Owners on a given connection. It lists only the sinks of this gateway.
 func (s *Sink) OwnersIn(ctx context.Context, tx Querier) (names []string, err error) {
-	shares, err := s.readShares(ctx, tx)
+	shares, _, err := s.readShares(ctx, tx, s.configuredGateway())
 	if NoTable.Is(err) {
 		return nil, nil
 	}

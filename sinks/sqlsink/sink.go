@@ -80,6 +80,8 @@ type Sink struct {
 	fixed string
 	// found is true if that table was there before the sink.
 	found bool
+	// owned is nil unless the sink records an owner for each of its tables.
+	owned *ownedTables
 
 	// careful is true if the server refused a row of the last batch.
 	careful atomic.Bool
@@ -233,6 +235,9 @@ func (s ServerSink) Claim(ctx context.Context) (found sinks.Claim, err error) {
 func (s ServerSink) Watch(ctx context.Context) error {
 	if s.ledger == nil {
 		return sinks.ErrNotOpen
+	}
+	if err := s.ReleaseTables(ctx); err != nil {
+		return err
 	}
 	if s.passesSharedCheck(ctx) {
 		return nil

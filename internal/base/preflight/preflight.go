@@ -70,6 +70,8 @@ func (s Subject) Fail(err error) { s.Failf("%v", err) }
 type Request struct {
 	// Sink is the sink's name, for the commands in cures.
 	Sink string
+	// Gateway is the gateway's name, which distinguishes its tables from those of other gateways.
+	Gateway string
 	// Topics returns Kafka's names of the topics that the sink gets. It may wait for Kafka.
 	Topics func() []string
 	// NoColumns is true if the mapping's columns are made up, since the schema registry failed.

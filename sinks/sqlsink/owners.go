@@ -1,0 +1,196 @@
+package sqlsink
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"forebay/internal/base/preflight"
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+// tableOwners finds out which gateway owns a table. It only reads.
+type tableOwners struct {
+	*layout
+	tx      Tx
+	gateway string
+	shares  []share
+}
+
+func (l *layout) readTableOwners(ctx context.Context, tx Tx, gateway string) (*tableOwners, error) {
+	shares, err := l.readAllShares(ctx, tx)
+	return &tableOwners{layout: l, tx: tx, gateway: gateway, shares: shares}, err
+}
+
+// tableOwner is the sink that owns a table.
+type tableOwner struct {
+	share
+	// note is zero for a sink with a single table, which never releases that table.
+	note tableNote
+}
+
+// ownerOfTable returns nil if the table is free. topic is that of the table's records, or "".
+func (o *tableOwners) ownerOfTable(ctx context.Context, table, topic string) (*tableOwner, error) {
+	if fixed := o.foreignFixedOwner(table); fixed != nil {
+		return fixed, nil
+	}
+	notes, err := o.readTableNotes(ctx, o.tx, table)
+	if err != nil {
+		return nil, err
+	}
+	for _, note := range notes {
+		isOwner := func(s share) bool { return s.key == note.Key && s.gateway == note.gateway }
+		if i := slices.IndexFunc(o.shares, isOwner); i >= 0 {
+			return &tableOwner{o.shares[i], note}, nil
+		}
+	}
+	return o.earlierOwner(ctx, table, topic)
+}
+
+// foreignFixedOwner returns the sink of another gateway that has the table as its only one, or nil.
+func (o *tableOwners) foreignFixedOwner(table string) *tableOwner {
+	for _, s := range o.shares {
+		if s.gateway != o.gateway && SameName(s.key, table) {
+			return &tableOwner{share: s}
+		}
+	}
+	return nil
+}
+
+// earlierOwner returns the sink of another gateway that has probably filled a table before it
+// claimed its tables, or nil.
+func (o *tableOwners) earlierOwner(ctx context.Context, table, topic string) (*tableOwner, error) {
+	for _, s := range o.shares {
+		if topic == "" || s.gateway == o.gateway || !o.hasPatternOf(s) {
+			continue
+		}
+		notes, err := readNotesAbout[topicNote](ctx, o.tx, o.layout, targetEarlier, s.scope(), topic)
+		if err != nil {
+			return nil, err
+		}
+		if len(notes) == 0 {
+			continue
+		}
+		if stored, err := o.tx.Describe(ctx, table); stored == nil {
+			return nil, err
+		}
+		return &tableOwner{s, tableNote{Table: table, Topic: LowerASCII(topic)}}, nil
+	}
+	return nil, nil //nolint:nilnil // the table is free
+}
+
+func (o *tableOwners) isForeign(owner *tableOwner) bool {
+	return owner != nil && owner.gateway != o.gateway
+}
+
+// handOver returns the ends at which this gateway must continue in another gateway's table. It
+// fails unless that gateway has released the topic.
+func (o *tableOwners) handOver(ctx context.Context, owner *tableOwner, table, topic string) (sinks.TopicEnds, error) {
+	if !SameName(owner.note.Topic, topic) {
+		return nil, o.errOwned(owner, table, "Change the topics or the table setting in one of the two gateways")
+	}
+	ends, err := o.readRelease(ctx, o.tx, owner.share, topic)
+	if err != nil {
+		return nil, err
+	}
+	if ends == nil {
+		return nil, o.errOwned(owner, table, fmt.Sprintf("To move topic %q to this gateway, remove it from the receiver of gateway %q, which then releases the table. "+
+			"To leave the topic there, remove it from this gateway, and exclude the records that are already in the log with mapping.when", topic, owner.gateway))
+	}
+	ends.Merge(owner.note.Pending)
+	return ends, nil
+}
+
+// errOwned is temporary, so that the sink resumes by itself when the table is released.
+func (o *tableOwners) errOwned(owner *tableOwner, table, advice string) error {
+	return fmt.Errorf("table %q is owned by sink %q of gateway %q. %s. %s", table, owner.sink, owner.gateway, advice, o.adviceToForce(owner))
+}
+
+// adviceToForce gives the statement that frees a table without a release.
+func (o *tableOwners) adviceToForce(owner *tableOwner) string {
+	statement := o.releaseSQL(owner.key)
+	if note := owner.note; note.Topic != "" {
+		statement = fmt.Sprintf("DELETE FROM %s WHERE (target = '%s' AND seq = %d) OR (target = '%s' AND seq = %d)",
+			o.ownForOperator("ledger"), targetTables, seqOfName(note.Table), targetEarlier, seqOfName(note.Topic))
+	}
+	return "If no other gateway delivers to the table any more, and you want to add to its rows without a check for missing or duplicate records, " +
+		"run this in the database: " + statement
+}
+
+// refuseClaimedTable stops a new sink with a single table that a pattern of another gateway fills.
+func (c *claim) refuseClaimedTable(ctx context.Context, tx Tx) error {
+	owners, err := c.readTableOwners(ctx, tx, c.id.Gateway)
+	if err != nil {
+		return err
+	}
+	owner, err := owners.ownerOfTable(ctx, c.target.Table, "")
+	if !owners.isPatternOfOther(owner) {
+		return err
+	}
+	return errForeign("%v", owners.errOwned(owner, c.target.Table, "Choose another table"))
+}
+
+// isPatternOfOther leaves out a sink with a single table, whose key decides what it owns.
+func (o *tableOwners) isPatternOfOther(owner *tableOwner) bool {
+	return o.isForeign(owner) && owner.note.Topic != ""
+}
+
+// refuseForeignTables stops a rewind whose records belong in a table of another gateway. tables has
+// the log's topics of each table.
+func (l *layout) refuseForeignTables(ctx context.Context, tx Tx, tables map[string][]string) error {
+	if l.names == nil || l.configuredGateway() == "" {
+		return nil
+	}
+	owners, err := l.readTableOwners(ctx, tx, l.configuredGateway())
+	if err != nil {
+		return err
+	}
+	for _, table := range slices.Sorted(maps.Keys(tables)) {
+		for _, logged := range tables[table] {
+			_, topic := record.SplitTopic(logged)
+			switch owner, err := owners.ownerOfTable(ctx, table, topic); {
+			case err != nil:
+				return err
+			case owners.isForeign(owner):
+				return fmt.Errorf("the records to redeliver include topic %q, whose table %q is owned by sink %q of gateway %q: "+
+					"exclude the topic with mapping.when, or choose a later starting point", topic, table, owner.sink, owner.gateway)
+			}
+		}
+	}
+	return nil
+}
+
+// mayClaim returns false, and reports why, if another gateway's ownership would block the sink.
+func (c *tableCheck) mayClaim(ctx context.Context, table string, about preflight.Subject) bool {
+	owners, err := c.readTableOwners(ctx, c.tx, c.request.Gateway)
+	if err != nil || c.request.Gateway == "" {
+		return true // the check of the ledger reports why it cannot be read
+	}
+	topic := c.topicOf(table)
+	owner, err := owners.ownerOfTable(ctx, table, topic)
+	if err != nil || !owners.isForeign(owner) || (c.names == nil && !owners.isPatternOfOther(owner)) {
+		return true
+	}
+	if _, err := owners.handOver(ctx, owner, table, topic); err != nil {
+		about.Fail(err)
+		return false
+	}
+	about.OKf("was released by gateway %q; the sink will continue where that gateway stopped", owner.gateway)
+	return true
+}
+
+// topicOf returns the topic from which a table's name is derived, or "" for a single table.
+func (c *tableCheck) topicOf(table string) string {
+	if c.names == nil {
+		return ""
+	}
+	for _, topic := range c.request.Topics() {
+		if strings.ReplaceAll(c.target.Table, "{topic}", topic) == table {
+			return topic
+		}
+	}
+	return ""
+}

@@ -1,0 +1,294 @@
+package sqlsink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+// ownedTables is what one opening knows about its gateway's tables. It saves a query for each table
+// in each batch. It cannot be out of date, because a table changes its owner only after this lane
+// has released it.
+type ownedTables struct {
+	// changing has an element while a claim or a release is under way.
+	changing chan struct{}
+
+	mu sync.Mutex
+	// topics has the [tableNote.Topic] of each table that the lane may write, by its name in lower case.
+	topics map[string]string
+	// released has the topics that the lane has released in the database.
+	released map[string]bool
+	// checked is when the lane last looked for topics to release.
+	checked time.Time
+}
+
+// errUnclaimed ends a transaction, so that the batch's tables can be claimed before the next.
+var errUnclaimed error = unclaimedError{}
+
+type unclaimedError struct{}
+
+func (unclaimedError) Error() string { return "the sink has not claimed one of the batch's tables" }
+func (unclaimedError) Unwrap() error { return errUndefined }
+
+// lacks tells whether a table must be claimed before it is used. o may be nil.
+func (o *ownedTables) lacks(table string) bool {
+	if o == nil {
+		return false
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	_, owned := o.topics[LowerASCII(table)]
+	return !owned
+}
+
+func (o *ownedTables) add(notes []tableNote) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, note := range notes {
+		o.topics[LowerASCII(note.Table)] = note.Topic
+		delete(o.released, note.Topic)
+	}
+}
+
+// change runs op while no other claim or release of this opening is under way.
+func (o *ownedTables) change(ctx context.Context, op func() error) error {
+	select {
+	case o.changing <- struct{}{}:
+		defer func() { <-o.changing }()
+		return op()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// claimsTables tells whether the sink records an owner for each of its tables.
+func (c *claim) claimsTables() bool {
+	return c.names != nil && c.fixed == "" && c.target.TopicPattern() != ""
+}
+
+// noteOpening records that the lane claims its tables in this term. If it has not always done so,
+// it also records the topics whose tables it may have filled. It must come before raiseTerm.
+func (c *claim) noteOpening(ctx context.Context, tx Querier) error {
+	if !c.claimsTables() || c.id.Topics == nil {
+		return nil
+	}
+	opened, err := c.readOpenings(ctx, tx, share{key: c.key, gateway: c.id.Gateway})
+	if err != nil {
+		return err
+	}
+	noted, wasNoted := opened.terms[uint64(c.id.Lane)]
+	switch lane, err := c.readLane(ctx, tx, unlocked); {
+	case errors.Is(err, errNoRow):
+	case err != nil:
+		return err
+	case !wasNoted || noted != lane.term:
+		if err := c.noteEarlierTopics(ctx, tx); err != nil {
+			return err
+		}
+	}
+	return putNote(ctx, tx, c.ledger, notePlace{target: targetOpened, scope: c.scope(), lane: c.id.Lane}, openingNote{Lanes: uint64(c.id.Topics.Lanes)})
+}
+
+func (c *claim) noteEarlierTopics(ctx context.Context, tx Querier) error {
+	// An older version cannot open a pattern that two gateways share, so the unnoted opening was
+	// that of an adoption.
+	if _, theirs, err := c.readShares(ctx, tx, c.id.Gateway); len(theirs) > 0 || err != nil {
+		return err
+	}
+	notes, err := readNotesAbout[topicNote](ctx, tx, c.layout, targetEarlier, c.scope(), "")
+	if err != nil {
+		return err
+	}
+	current, former := c.id.Topics.List()
+	for _, topic := range slices.Concat(current, former) {
+		if slices.ContainsFunc(notes, func(n storedNote[topicNote]) bool { return n.content.Topic == topic }) {
+			continue
+		}
+		if err := putNote(ctx, tx, c.ledger, notePlace{target: targetEarlier, scope: c.scope(), seq: seqOfName(topic)}, topicNote{Topic: topic}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readOwnedTables returns nil for a sink that claims no tables. The transaction has locked the
+// lane's row, so no earlier leader can still release a topic.
+func (c *claim) readOwnedTables(ctx context.Context, tx Tx) (*ownedTables, error) {
+	if !c.claimsTables() {
+		return nil, nil //nolint:nilnil // see Sink.owned
+	}
+	owned := &ownedTables{changing: make(chan struct{}, 1), topics: map[string]string{}, released: map[string]bool{}}
+	releases, err := readNotesAbout[topicNote](ctx, tx, c.layout, targetReleased, c.scope(), "")
+	if err != nil {
+		return nil, err
+	}
+	unusable := map[string]bool{}
+	for _, n := range releases {
+		ofThisLog := c.id.Topics != nil && n.content.Lanes == c.id.Topics.Lanes
+		switch ofThisLane := n.lane == uint64(c.id.Lane); {
+		case ofThisLane && ofThisLog:
+			owned.released[n.content.Topic], unusable[n.content.Topic] = true, true
+		case !ofThisLog:
+			unusable[n.content.Topic] = true
+		}
+	}
+	owners, err := c.readTableOwners(ctx, tx, c.id.Gateway)
+	if err != nil {
+		return nil, err
+	}
+	notes, err := c.readTableNotes(ctx, tx, "")
+	owned.add(slices.DeleteFunc(notes, func(n tableNote) bool {
+		isOwn := n.gateway == c.id.Gateway && n.Key == c.key
+		return !isOwn || unusable[n.Topic] || len(n.Pending) > 0 || owners.foreignFixedOwner(n.Table) != nil
+	}))
+	return owned, err
+}
+
+// lockOwners keeps all other claims of a pattern's tables out, until the transaction ends.
+func lockOwners(ctx context.Context, tx Tx) error {
+	if server, ok := tx.(ServerTx); ok {
+		return server.Lock(ctx, "owners of tables", false)
+	}
+	return nil // a file has only one writer
+}
+
+// claimTables makes the gateway the owner of all tables of the batch, in a transaction of its own.
+// It claims either all of them or none, and leaves the connection as rollBack does.
+func (a *attempt) claimTables(ctx context.Context) error {
+	owned := a.sink.owned
+	if owned == nil {
+		return nil
+	}
+	topics, err := a.unclaimedTables(ctx)
+	if err != nil || len(topics) == 0 {
+		return err
+	}
+	return owned.change(ctx, func() error {
+		if a.traits.Server {
+			if err := a.session.conn.Begin(ctx); err != nil {
+				return err
+			}
+		}
+		var notes []tableNote
+		known := a.sink.known()
+		err := a.step(ctx, "tables", func(ctx context.Context, tx Tx) (err error) {
+			notes, err = a.commitClaims(ctx, tx, known, topics)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		owned.add(notes)
+		if a.traits.Server {
+			return nil
+		}
+		return a.session.conn.Begin(ctx)
+	})
+}
+
+// unclaimedTables returns the topic of the first record of each table that must be claimed.
+func (a *attempt) unclaimedTables(ctx context.Context) (map[string]string, error) {
+	topics, seen := map[string]string{}, map[string]bool{}
+	err := a.read(ctx, a.newRows(nil), func(rec *record.Record, _ []sinks.Row, named []byte, refused error) error {
+		if refused != nil || seen[string(named)] || len(seen) == maxTables {
+			return nil //nolint:nilerr // the next pass refuses the record
+		}
+		if name := string(named); a.checkTableName(name) == nil {
+			seen[name] = true
+			if a.sink.owned.lacks(name) {
+				topics[name] = strings.Clone(rec.SourceTopic())
+			}
+		}
+		return nil
+	})
+	return topics, err
+}
+
+func (lg *ledger) commitClaims(ctx context.Context, tx Tx, known progress, topics map[string]string) (notes []tableNote, err error) {
+	if _, err := lg.checkLane(ctx, tx, known, locked); err != nil {
+		return nil, err
+	}
+	if err := lockOwners(ctx, tx); err != nil {
+		return nil, err
+	}
+	tables := slices.Sorted(maps.Keys(topics))
+	if server, ok := tx.(ServerTx); ok {
+		for _, table := range tables { // a sink with only this table takes the same lock
+			if err := server.Lock(ctx, "claim "+table, false); err != nil {
+				return nil, err
+			}
+		}
+	}
+	owners, err := lg.readTableOwners(ctx, tx, lg.id.Gateway)
+	if err != nil {
+		return nil, err
+	}
+	var reopen error // continuing lets the log adopt all topics in one attempt
+	for _, table := range tables {
+		note, err := lg.claimTable(ctx, owners, table, topics[table])
+		switch {
+		case asksToReopen(err):
+			reopen = err
+		case err != nil:
+			return nil, err
+		}
+		notes = append(notes, note)
+	}
+	if reopen != nil {
+		return nil, reopen
+	}
+	return notes, commitFlushed(ctx, tx)
+}
+
+// claimTable writes the table's note, and withdraws the lane's release of the topic.
+func (lg *ledger) claimTable(ctx context.Context, owners *tableOwners, table, topic string) (tableNote, error) {
+	note, tx := tableNote{Table: table, Topic: LowerASCII(topic), Key: lg.key}, owners.tx
+	owner, err := owners.ownerOfTable(ctx, table, topic)
+	switch {
+	case owners.isForeign(owner):
+		if note.Pending, err = owners.handOver(ctx, owner, table, topic); err == nil {
+			// A rewind must know that this log cannot restore all rows of the sink's tables.
+			err = lg.notesOf(laneFilled).replaceRow(ctx, tx, seqFound)
+		}
+	case owner != nil:
+		// Other lanes rely on the topic that the note names, even if two topics share the table.
+		note.Topic, note.Pending = owner.note.Topic, owner.note.Pending
+	}
+	if err != nil {
+		return note, err
+	}
+	if len(note.Pending) > 0 {
+		handover := sinks.Handover{Topic: note.Topic, Ends: note.Pending, Begins: owners.isForeign(owner)}
+		if note.Pending, err = lg.continueTopic(ctx, handover); err != nil && !asksToReopen(err) {
+			err = fmt.Errorf("cannot take over table %q from another gateway: %w. %s", table, err, owners.adviceToForce(owner))
+		}
+		if err != nil {
+			return note, err
+		}
+	}
+	if err := lg.deleteNote(ctx, tx, lg.placeOfRelease(note.Topic)); err != nil {
+		return note, err
+	}
+	return note, putNote(ctx, tx, lg, placeOfTable(table), note)
+}
+
+func (lg *ledger) continueTopic(ctx context.Context, h sinks.Handover) (left sinks.TopicEnds, err error) {
+	if lg.id.Topics == nil {
+		return nil, errors.New("only a running gateway can continue where the other gateway stopped")
+	}
+	return lg.id.Topics.Continue(ctx, h)
+}
+
+// asksToReopen tells whether err was marked by [sinks.Reopen].
+func asksToReopen(err error) bool {
+	var marked interface{ Reopens() bool }
+	return errors.As(err, &marked) && marked.Reopens()
+}
