@@ -28,8 +28,9 @@ type memberData struct {
 	// Skip lists partitions that the lane must not get at the moment. A claim that starts out of
 	// range would end the whole session.
 	Skip map[string][]int32 `json:"skip,omitempty"`
-	// Seen is a fingerprint of the topics as the member last saw them. Nonce counts incomplete
-	// assignments. If either differs at the next join, Kafka rebalances, whoever leads the group.
+	// Seen is a fingerprint of the topics as the member last saw them. Nonce counts incomplete and
+	// rejected assignments. If either differs at the next join, Kafka rebalances, whoever leads
+	// the group.
 	Seen  string `json:"seen,omitempty"`
 	Nonce uint64 `json:"nonce,omitempty"`
 	identity

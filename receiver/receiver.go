@@ -222,6 +222,14 @@ func (r *Receiver) rejoinDelay(complete bool) (time.Duration, bool) {
 	return schedule.Delay(r.incomplete), false
 }
 
+// rejectAssignment makes the next join cause a rebalance. Kafka would otherwise keep returning a
+// static member's old assignment, for example with a topic that a reload has removed.
+func (r *Receiver) rejectAssignment() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.nonce++
+}
+
 // joined makes a session the current one. left undoes that.
 func (r *Receiver) joined(s *session) {
 	r.metrics.sessions.Inc()

@@ -121,6 +121,7 @@ func (s *session) setup(assigned map[string][]int32) error {
 			k := key{Topic: topic, Partition: p}
 			pos, ok := s.r.offsetLog.Position(topic, p)
 			if !ok || !s.plan.want[k] {
+				s.r.rejectAssignment()
 				return fmt.Errorf("%w: %s", errUnprepared, k)
 			}
 			s.start[k] = pos
