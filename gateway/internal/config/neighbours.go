@@ -18,7 +18,7 @@ func (c *Config) fillNeighbours() {
 		if pattern == "" {
 			continue
 		}
-		n := &sinks.Neighbours{Self: name}
+		n := &sinks.Neighbours{Gateway: c.Node.Gateway, Self: name}
 		for _, other := range names {
 			switch o := c.Sinks[other]; {
 			case other == name || o.Kind() != sink.Kind() || !strings.EqualFold(o.topicPattern(), pattern):

@@ -259,6 +259,8 @@ func (local *localLane) newLead(ctx context.Context, l *replicate.Lane, t *repli
 func (local *localLane) buildLead(ctx context.Context, s *inforce.Setup, claim destinations.Lead) (*lead, error) {
 	identity, _ := claim.Lane.Identity()
 	t, changes := claim.Term, newLeadChanges(claim, s)
+	claim.Consuming = func() func(string) bool { return changes.intake.Load().Consuming() }
+	changes.claim = claim
 	local.setStage(api.ReasonOpeningSinks)
 	defer local.setStage("")
 	before := claim.Lane.Sinks()

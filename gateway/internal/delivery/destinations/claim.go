@@ -31,6 +31,9 @@ type Lead struct {
 	// LastResort says that this node declined the lane, and that no other node took it. A known
 	// sink whose destination is foreign or absent then fails alone.
 	LastResort bool
+	// Consuming returns the test for the topics that the term's running receivers consume, or nil
+	// if there are no receivers yet. The field may be nil too.
+	Consuming func() func(topic string) bool
 }
 
 // claimer joins the configured sinks with the cursors of one lane, for one term.
@@ -41,6 +44,7 @@ type claimer struct {
 	led        *replicate.Lane    // nil if the claimer only reads
 	term       *replicate.Term    // nil if the claimer only reads
 	positions  *positions.Tracker // nil if the claimer only reads
+	consuming  func() func(topic string) bool
 	number     uint32
 	logID      string
 	lastResort bool
@@ -93,7 +97,7 @@ func (r *Registry) claimer(lead Lead) *claimer {
 	identity, _ := lead.Lane.Identity()
 	return &claimer{
 		Registry: r, LaneState: lead.State, lane: lead.Lane, led: lead.Lane, term: lead.Term, positions: lead.State.tracker(lead.Lane),
-		number: identity.Lane, logID: identity.LogID.String(), lastResort: lead.LastResort,
+		number: identity.Lane, logID: identity.LogID.String(), lastResort: lead.LastResort, consuming: lead.Consuming,
 	}
 }
 
@@ -232,7 +236,7 @@ func (cl *claimer) enroll(ctx context.Context, c *batcher.SinkConfig, sink *sink
 	if err != nil {
 		return err
 	}
-	c.Omits = adopted.Omits
+	c.Omits = adopted.Following(c.Name)
 	c.Routes, err = cl.route(ctx, c.Name)
 	return err
 }
@@ -264,7 +268,7 @@ func (cl *claimer) identity(name, place string, next record.BatchID) sinks.Ident
 		id.Unmarked, id.Held = h.Unmarked, min(held, h.Unmarked)
 	}
 	if cl.term != nil {
-		id.Term = cl.term.Number()
+		id.Term, id.Topics = cl.term.Number(), cl.laneTopics(name)
 	}
 	return id
 }

@@ -115,6 +115,7 @@ type LaneState struct {
 	moveChecks sync.Map // by sink: the last moveCheck
 	shortages  shortages
 	losses     shortages // what Kafka cannot give to a backfill
+	holes      shortages // what lies between another gateway's end of a topic and this log's start
 	tracked    atomic.Pointer[positions.Tracker]
 }
 

@@ -203,12 +203,12 @@ func (s *shortages) accepted(name string, err error) bool {
 // they lack nothing.
 func (l *LaneState) AcceptMissing(name string) bool {
 	inDestination, inKafka := l.shortages.accept(name), l.losses.accept(name)
-	return inDestination || inKafka
+	return l.holes.accept(name) || inDestination || inKafka
 }
 
 // Missing describes the losses that AcceptMissing would accept.
 func (l *LaneState) Missing(name string) (reasons []string) {
-	for _, s := range []*shortages{&l.shortages, &l.losses} {
+	for _, s := range []*shortages{&l.shortages, &l.losses, &l.holes} {
 		if reason, short := s.reason(name); short {
 			reasons = append(reasons, reason)
 		}

@@ -115,7 +115,7 @@ func (cl *claimer) route(ctx context.Context, name string) ([]batcher.Route, err
 	if open.Records > 0 {
 		next++
 	}
-	routes := reroute(known, cl.topics(name), cl.lane.FirstSeq(), sink.Cursor, next)
+	routes := reroute(known, cl.topics(name), cl.firstRouted(name), sink.Cursor, next)
 	now, err := json.Marshal(routes)
 	if err != nil {
 		return nil, err

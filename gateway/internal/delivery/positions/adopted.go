@@ -138,7 +138,7 @@ type Leader interface {
 func EndOmitting(ctx context.Context, log Leader, partitions ...Partition) error {
 	e := new(ends).follow(log)
 	partitions = slices.DeleteFunc(slices.Clone(partitions), func(p Partition) bool { return e.of(p) != never })
-	if Adoption(log) == 0 || len(partitions) == 0 {
+	if !mayOmit(log) || len(partitions) == 0 {
 		return nil
 	}
 	if err := log.CutOpenBatch(ctx); err != nil {

@@ -27,7 +27,7 @@ func (s sinkCheck) build(ctx context.Context) (*sinkbuild.Sink, error) {
 }
 
 func (s sinkCheck) checkDestination(ctx context.Context, report preflight.Report) {
-	request := preflight.Request{Sink: s.name, Topics: func() []string { return s.intakes.of(s.file, s.name).topics }}
+	request := preflight.Request{Sink: s.name, Gateway: s.file.Node.Gateway, Topics: func() []string { return s.intakes.of(s.file, s.name).topics }}
 	sink, err := s.build(ctx)
 	if err != nil { // checkMapping reports why
 		request.NoColumns = true
