@@ -35,7 +35,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	if err := s.releaseTablesIfDue(ctx); err != nil {
 		return err
 	}
-	ctx, f := s.beginCall(ctx, b.ID.Seq)
+	ctx, f := s.beginCall(ctx, &b)
 	defer s.endCall(f)
 	a := &attempt{ledger: lg, sink: s, call: f, batch: &b, fixed: s.fixed, careful: s.careful.Load(), unfit: map[string]error{}}
 	defer a.abandon()

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"forebay/internal/record"
 )
 
 // turnGrace is how long a batch waits for an earlier batch that is neither known to be applied nor
@@ -15,17 +17,19 @@ var errPreempted = errors.New("the attempt was canceled because an earlier batch
 
 // call is one running call of Deliver. Sink.mu guards hasTurn and claim.
 type call struct {
-	seq     uint64
-	cancel  context.CancelCauseFunc
-	hasTurn bool
+	seq uint64
+	// atCursor is true if no earlier batch is still to come, although their numbers may be unknown.
+	atCursor bool
+	cancel   context.CancelCauseFunc
+	hasTurn  bool
 
 	claim connectionClaim
 }
 
 // beginCall registers a call. Its context ends if it must give way to an earlier batch.
-func (s *Sink) beginCall(ctx context.Context, seq uint64) (context.Context, *call) {
+func (s *Sink) beginCall(ctx context.Context, b *record.Batch) (context.Context, *call) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	f := &call{seq: seq, cancel: cancel}
+	f := &call{seq: b.ID.Seq, atCursor: b.AtCursor, cancel: cancel}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.calls[f] = struct{}{}
@@ -81,7 +85,7 @@ func (s *Sink) takeTurn(f *call, waited bool) <-chan struct{} {
 	if f.hasTurn {
 		return nil
 	}
-	ready := waited || f.seq <= max(s.progress.firstNew, s.progress.next)
+	ready := waited || f.atCursor || f.seq <= max(s.progress.firstNew, s.progress.next)
 	for other := range s.calls {
 		if other.seq < f.seq || other.hasTurn {
 			ready = false

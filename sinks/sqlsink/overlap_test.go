@@ -1,0 +1,18 @@
+package sqlsink
+
+import (
+	"testing"
+
+	"forebay/internal/record"
+)
+
+func TestABatchAtTheCursorHasTheTurnAtOnce(t *testing.T) {
+	for _, atCursor := range []bool{false, true} {
+		s := &Sink{calls: map[*call]struct{}{}, callEnded: make(chan struct{}), progress: progress{next: 3}}
+		_, f := s.beginCall(t.Context(), &record.Batch{ID: record.BatchID{Seq: 90}, AtCursor: atCursor})
+		if hasTurn := s.takeTurn(f, false) == nil; hasTurn != atCursor {
+			t.Errorf("with AtCursor = %v, the batch has the turn: %v", atCursor, hasTurn)
+		}
+		s.endCall(f)
+	}
+}
