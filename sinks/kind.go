@@ -150,6 +150,9 @@ type DeleteRules struct {
 	// SoftDelete is the column that a delete sets, or empty if a delete removes the row. A change
 	// to it is treated as a change to the mapping.
 	SoftDelete string
+	// ByArrival is true if a key's older record undoes a newer upsert or delete when it arrives later.
+	// The gateway then warns about receivers that do not preserve the order of a key's records.
+	ByArrival bool
 }
 
 // Setup contains the other parts of the configuration that [Settings.Validate] may depend on.

@@ -213,7 +213,7 @@ func (t *Target) Ordered() string {
 
 // DeleteRules implements [sinks.DeleteSettings].
 func (t *Target) DeleteRules() sinks.DeleteRules {
-	return sinks.DeleteRules{OnNil: t.DeleteOnNil, OfEvents: t.Mode == Upsert, SoftDelete: t.SoftDelete}
+	return sinks.DeleteRules{OnNil: t.DeleteOnNil, OfEvents: t.Mode == Upsert, SoftDelete: t.SoftDelete, ByArrival: t.UpsertsByArrival()}
 }
 
 // UpsertsByArrival reports whether a key's older record undoes a newer one if it arrives later.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"forebay/internal/record"
+	"forebay/sinks"
 )
 
 // Values of [HTTPReceiver.Order].
@@ -15,16 +16,13 @@ const (
 	OrderByKey = "key"
 )
 
-// upserter is the settings of a kind of sink that can replace rows.
-type upserter interface{ UpsertsByArrival() bool }
-
 // warnOfUnorderedPosts warns if an older post can overwrite a newer one. One lane keeps the order.
 func (c *Config) warnOfUnorderedPosts(report Report) {
 	if c.Cluster == nil || c.Cluster.Lanes == 1 || (c.Cluster.Lanes == 0 && len(c.Cluster.Peers) == 1) {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Sinks)) {
-		if sink, ok := c.Sinks[name].Settings().(upserter); !ok || !sink.UpsertsByArrival() {
+		if settings, ok := c.Sinks[name].Settings().(sinks.DeleteSettings); !ok || !settings.DeleteRules().ByArrival {
 			continue
 		}
 		for _, from := range c.HTTPSources() {

@@ -42,14 +42,12 @@ type ModeKeys struct {
 
 // DeleteRules implements [sinks.DeleteSettings].
 func (m *ModeKeys) DeleteRules() sinks.DeleteRules {
-	return sinks.DeleteRules{OnNil: m.DeleteOnNil, OfEvents: m.Upserts(), SoftDelete: m.SoftDelete}
+	byArrival := m.Upserts() && (m.Version == "" || m.DeleteOnNil)
+	return sinks.DeleteRules{OnNil: m.DeleteOnNil, OfEvents: m.Upserts(), SoftDelete: m.SoftDelete, ByArrival: byArrival}
 }
 
 // Upserts tells whether the table has one row for each key.
 func (m *ModeKeys) Upserts() bool { return m.Mode == Upsert }
-
-// UpsertsByArrival tells whether a key's older record undoes a newer one if it arrives later.
-func (m *ModeKeys) UpsertsByArrival() bool { return m.Upserts() && (m.Version == "" || m.DeleteOnNil) }
 
 func (m *ModeKeys) validateMode(fields bool, report setting.Report) {
 	if m.Mode != "" {
