@@ -27,9 +27,9 @@
 //
 // The ledger makes delivery exactly-once. A single transaction writes both the rows of a batch and
 // the batch's number, and a batch whose number is in the ledger is never applied again. The same
-// transaction checks the Raft term, which fences earlier leaders. Batches that produce no rows are
-// recorded in the ledger too. DESIGN.md describes the tables and explains why a crash at any step
-// is safe.
+// transaction checks the Raft term, which fences earlier leaders. A batch that is delivered but
+// produces no rows is recorded in the ledger too. DESIGN.md describes the tables and explains why a
+// crash at any step is safe.
 package sqlsink
 
 import (

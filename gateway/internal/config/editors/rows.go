@@ -18,7 +18,7 @@ var sharedRows = []struct {
 	},
 	{
 		regexp.MustCompile(`^sinks\.NAME\.(?:mysql|sqlite)\.(mode|key|update|addColumns|deleteOnNil|softDelete|version|` +
-			`ignoreDuplicates|absent|preserve|ignoreEventKey|precisionLoss|separateSpellings)$`),
+			`ignoreDuplicates|absent|preserve|ignoreEventKey|precisionLoss|rewriteTables|separateSpellings)$`),
 		"sinks.NAME.postgres.$1",
 	},
 }
