@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"time"
 
 	"forebay/sinks/sqlsink"
@@ -157,6 +158,10 @@ func (c *conn) kill(ctx context.Context, id uint64) error {
 
 func (c *conn) Define(ctx context.Context, statement string) error {
 	err := c.Exec(ctx, statement)
+	if sqlsink.Deadlock.Is(err) && strings.HasPrefix(statement, "CREATE TABLE") {
+		// Sessions that create the same table can deadlock, and the survivor then creates it.
+		err = c.Exec(ctx, statement)
+	}
 	switch numberOf(err) {
 	case errTableExists, errColumnExists:
 		return nil

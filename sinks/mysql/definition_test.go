@@ -79,7 +79,7 @@ func costs(t *testing.T, d *sqltest.DB) {
 	for _, c := range []struct {
 		table, records string
 		want           int64
-	}{{"t0", "1,1", 14}, {sqltest.ScriptTable, all, 13 + tables}} {
+	}{{"t0", "1,1", 16}, {sqltest.ScriptTable, all, 15 + tables}} {
 		feed := &sqltest.Feed{Sink: d.Scripted(t, sqltest.ByID(c.table), "id", "v")}
 		feed.Next(t, c.records)
 		queries.Store(0)

@@ -116,7 +116,11 @@ func commentSQL(c *sqlsink.Column) string {
 // commits. A server without named locks goes on without one.
 func (c *conn) LockDefinitions(ctx context.Context, change func() error) error {
 	name := "forebay define " + sqlsink.Digest(c.database, c.settings.Table)
-	granted, err := c.Query(ctx, "SELECT GET_LOCK(?, 30)", name)
+	lock := "SELECT GET_LOCK(?, 30)"
+	if c.brief {
+		lock = "SELECT GET_LOCK(?, 1)"
+	}
+	granted, err := c.Query(ctx, lock, name)
 	switch {
 	case unlessRefused(err) != nil:
 		return err
