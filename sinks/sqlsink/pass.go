@@ -52,9 +52,7 @@ type binding struct {
 
 // run leaves the transaction open. No write is under way when it returns.
 func (p *pass) run(ctx context.Context) error {
-	p.filling, p.writing = &p.session.chunks[0], &p.session.chunks[1]
-	p.filling.reset()
-	p.writing.reset()
+	defer p.takeChunks()()
 	ctx, cancel := context.WithCancel(ctx)
 	defer func() {
 		cancel()
@@ -92,7 +90,7 @@ func (p *pass) run(ctx context.Context) error {
 				return cmp.Or(p.wait(), errUndefined)
 			}
 		}
-		if len(p.filling.rows) < p.traits.ChunkRows && p.filling.size < p.traits.ChunkBytes {
+		if len(p.filling.rows) < p.traits.ChunkRows && p.filling.size < p.session.supply.share(p.traits.ChunkBytes) {
 			return nil
 		}
 		return p.flush(ctx)
@@ -110,6 +108,18 @@ func (p *pass) run(ctx context.Context) error {
 		return errSuperseded
 	}
 	return p.review(ctx)
+}
+
+// takeChunks counts the pass among the writers of its pool, until the caller calls done.
+func (p *pass) takeChunks() (done func()) {
+	n := p.session
+	if n.chunks == nil {
+		n.chunks = n.supply.take()
+	}
+	n.chunks.reset()
+	p.filling, p.writing = &n.chunks[0], &n.chunks[1]
+	n.supply.writers.Add(1)
+	return func() { n.supply.writers.Add(-1) }
 }
 
 // begin starts the transaction, unless look has left one open. In upsert mode, lanes take a shared

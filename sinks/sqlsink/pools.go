@@ -28,6 +28,7 @@ type pool struct {
 	*connpool.Pool[*session]
 	inspection serverInspection
 	watches    watchGroups
+	chunks     chunkSupply
 }
 
 // SetLimits replaces the limits of all pools. A pool that limits does not list has the limit

@@ -22,16 +22,17 @@ const maxAbandoned = 256
 // detachTimeout bounds the statements that clean up a connection after its work has succeeded.
 const detachTimeout = 2 * time.Second
 
-// session is one connection, with all that one attempt needs for itself. The chunks stay with the
-// connection in the pool, so their memory depends on the pool's limit and not on the number of sinks.
+// session is one connection, with all that one attempt needs for itself.
 type session struct {
 	conn   Conn
-	chunks [2]chunk
+	supply *chunkSupply
 
 	// The remaining fields belong to the sink that holds the session.
 	lease *connpool.Lease[*session]
 	// mark is the [Mark.Session], or "" if the connection has no mark.
 	mark string
+	// chunks is nil until a batch is read.
+	chunks *chunkPair
 	// rowMapper is empty until a batch is read, unless the sink had an idle one.
 	rowMapper
 }
@@ -126,7 +127,7 @@ func (s *Sink) acquire(ctx context.Context, wanted need, mark Mark) (*session, e
 	if delivers {
 		s.noteLease(f, lease.Long())
 	}
-	lease.Conn.lease = lease
+	lease.Conn.lease, lease.Conn.supply = lease, &pool.chunks
 	return lease.Conn, nil
 }
 
@@ -160,7 +161,8 @@ func (s *Sink) release(n *session) {
 // giveBack returns a session to the pool in a clean state, or else abandons it.
 func (s *Sink) giveBack(n *session) {
 	s.mappers.put(n.rowMapper)
-	n.rowMapper = rowMapper{}
+	n.supply.put(n.chunks)
+	n.rowMapper, n.chunks = rowMapper{}, nil
 	if s.member.pooler != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), detachTimeout)
 		defer cancel()

@@ -1,0 +1,47 @@
+package sqlsink
+
+import (
+	"sync"
+	"sync/atomic"
+)
+
+// fullSizeWriters is how many passes of a pool can fill chunks of the dialect's full size. Further
+// passes share that much memory.
+const fullSizeWriters = 2
+
+// chunkPair is the memory of a pass, which fills one chunk while the database writes the other.
+type chunkPair [2]chunk
+
+// chunkSupply bounds the memory that the sinks of a pool use for rows, however many of them are
+// writing. The garbage collector frees the chunks that nobody uses. It is safe for concurrent use.
+type chunkSupply struct {
+	spare sync.Pool
+	// writers counts the running passes.
+	writers atomic.Int64
+}
+
+func (s *chunkSupply) take() *chunkPair {
+	if pair, ok := s.spare.Get().(*chunkPair); ok {
+		return pair
+	}
+	return new(chunkPair)
+}
+
+// put accepts nil. No write of the chunks may be under way.
+func (s *chunkSupply) put(pair *chunkPair) {
+	if pair != nil {
+		pair.reset()
+		s.spare.Put(pair)
+	}
+}
+
+// share returns the bytes at which a chunk is full, given the dialect's limit.
+func (s *chunkSupply) share(limit int) int {
+	sharing := max(int(s.writers.Load()), fullSizeWriters)
+	return max(limit*fullSizeWriters/sharing, min(limit, blockBytes))
+}
+
+func (p *chunkPair) reset() {
+	p[0].reset()
+	p[1].reset()
+}
