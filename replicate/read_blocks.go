@@ -107,7 +107,7 @@ func (r *blockReader) skips(summary []byte) bool {
 	if string(summary) == noRecords {
 		return true
 	}
-	sum, err := record.ParseSummary(summary)
+	sum, err := r.bodies.Summary(r.index, summary)
 	if err != nil || r.wanted(sum.Spans) > 0 {
 		return false
 	}

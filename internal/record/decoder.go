@@ -21,26 +21,26 @@ type Decoder struct {
 // accepts all. If no span is wanted, nothing is decompressed. The block must not change until the
 // next Open. Errors are *FormatError and ErrVersion.
 func (d *Decoder) Open(block []byte, want func(topic string) bool) error {
-	stored, wanted := d.readHeader(block, want)
-	if !wanted {
+	h, stored := parseHeader(block)
+	if !d.takeHeader(&h, stored.err, want) {
 		return d.err
 	}
 	return d.readBody(&stored)
 }
 
-// readHeader returns the stored body, and whether a span of it is wanted.
-func (d *Decoder) readHeader(block []byte, want func(topic string) bool) (stored wire, wanted bool) {
+// takeHeader starts a block with the result of parseHeader, and reports whether a span is wanted.
+func (d *Decoder) takeHeader(h *header, err error, want func(topic string) bool) (wanted bool) {
 	d.Close()
-	d.header, stored = parseHeader(block)
-	if d.err = stored.err; d.err == nil && d.header.Parts != 0 {
+	d.header = *h
+	if d.err = err; d.err == nil && d.header.Parts != 0 {
 		d.err = &FormatError{What: "expected a complete block, but found a part"}
 	}
 	d.want = want
 	if d.err != nil || !d.wantsAny() {
 		d.span = len(d.header.Spans)
-		return stored, false
+		return false
 	}
-	return stored, true
+	return true
 }
 
 func (d *Decoder) readBody(stored *wire) error {

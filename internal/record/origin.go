@@ -2,6 +2,7 @@ package record
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 )
 
@@ -60,15 +61,15 @@ func SelectTopics(selectors []string) func(logged string) bool {
 	if len(selectors) == 0 {
 		return nil
 	}
-	type choice struct{ receiver, topic string }
-	set := make(map[choice]bool, len(selectors))
+	receiversOf := make(map[string][]string, len(selectors)) // "" stands for every receiver
 	for _, s := range selectors {
 		receiver, topic := SplitTopic(s)
-		set[choice{receiver, topic}] = true
+		receiversOf[topic] = append(receiversOf[topic], receiver)
 	}
+	whole := receiversOf[AllTopics]
 	return func(logged string) bool {
 		prefix, topic := SplitTopic(logged)
-		receiver := cmp.Or(prefix, DefaultReceiver)
-		return set[choice{"", topic}] || set[choice{receiver, topic}] || set[choice{receiver, AllTopics}]
+		receiver, named := cmp.Or(prefix, DefaultReceiver), receiversOf[topic]
+		return slices.Contains(named, "") || slices.Contains(named, receiver) || slices.Contains(whole, receiver)
 	}
 }
