@@ -5,12 +5,15 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"forebay/internal/record"
 	"forebay/receiver"
 	"forebay/replicate"
+	"forebay/replicate/state"
 )
 
 // Tracker follows the positions of one lane's sinks. It is safe for concurrent use. The first
@@ -20,6 +23,13 @@ type Tracker struct {
 
 	mu    sync.Mutex
 	sinks map[string]*tracked
+	// encoded is the last result of After. Sinks that have caught up store the same text.
+	encoded atomic.Pointer[encodedPositions]
+}
+
+type encodedPositions struct {
+	Stored
+	text string
 }
 
 // tracked is the window of one sink.
@@ -82,7 +92,43 @@ func (t *Tracker) After(ctx context.Context, sink string, seq uint64) (string, e
 	if err != nil {
 		return "", err
 	}
-	return t.Describe(ctx, sink, offsets).Text(), nil
+	return t.encode(t.Describe(ctx, sink, offsets)), nil
+}
+
+func (t *Tracker) encode(s Stored) string {
+	if last := t.encoded.Load(); last != nil && maps.Equal(last.Offsets, s.Offsets) {
+		rest := s
+		rest.Offsets = last.Offsets // DeepEqual recognizes the same map at once
+		if reflect.DeepEqual(last.Stored, rest) {
+			return last.text
+		}
+	}
+	text := s.Text()
+	t.encoded.Store(&encodedPositions{s, text})
+	return text
+}
+
+// someUncut is a lane whose Uncut was read earlier, and lists only some partitions.
+type someUncut struct {
+	*replicate.Lane
+	positions []state.PartitionPosition
+	last      uint64
+}
+
+func (u someUncut) Uncut() ([]state.PartitionPosition, uint64) { return u.positions, u.last }
+
+// ofTopics returns the positions of the topics that a filter accepts. A nil filter accepts all.
+func ofTopics(positions []state.PartitionPosition, wanted func(topic string) bool) []state.PartitionPosition {
+	if wanted == nil {
+		return positions
+	}
+	var own []state.PartitionPosition
+	for _, p := range positions {
+		if wanted(p.Topic) {
+			own = append(own, p)
+		}
+	}
+	return own
 }
 
 // Safe returns each partition's first offset that some sink still lacks. gets returns the filter
@@ -100,7 +146,7 @@ func (t *Tracker) Safe(ctx context.Context, gets func(record.SinkState) func(top
 			if sink.Detached {
 				return Offsets{}, nil
 			}
-			return w.before(ctx, t.lane, sink.Cursor)
+			return w.before(ctx, someUncut{t.lane, ofTopics(uncut, gets(sink)), last}, sink.Cursor)
 		})
 		if sink.Detached {
 			offsets, err = detached(sink)
