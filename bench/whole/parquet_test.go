@@ -38,7 +38,7 @@ func TestParquetSinks(t *testing.T) {
 		sinks int
 	}{{"few", few}, {"many", topics}} {
 		t.Run(c.name, func(t *testing.T) {
-			w := newWorkload(t, orders.New().Append, spread{topics: topics, partitions: 1, topicOf: func(n int) int { return n % topics }})
+			w := newWorkload(t, parquetFields().Append, spread{topics: topics, partitions: 1, topicOf: func(n int) int { return n % topics }})
 			dirs, sinks := newParquetDirs(t, w.names, c.sinks)
 			l := w.deploy(deployment{nodes: 1, Sinks: sinks})
 			arrived := func(context.Context) bool { return w.arrived(dirs) }
@@ -61,6 +61,9 @@ func TestParquetSinks(t *testing.T) {
 		fmt.Fprintf(&table, "\nTen times as many sinks use %.2f times the CPU.\n", cpu[1]/cpu[0])
 	}
 }
+
+// parquetFields has only as many fields as a configuration file can list for 300 sinks.
+func parquetFields() orders.Fields { return orders.New()[:14] }
 
 // scrapeBytes returns the uncompressed size of the node's metrics.
 func (l *live) scrapeBytes(t *testing.T) int64 {
@@ -88,7 +91,7 @@ type parquetDirs struct {
 func newParquetDirs(t *testing.T, topics []string, count int) (*parquetDirs, []sinkTable) {
 	t.Helper()
 	var columns string
-	for _, f := range orders.New() {
+	for _, f := range parquetFields() {
 		columns += fmt.Sprintf("{ name = %q, type = %q }, ", f.Name, f.Type)
 	}
 	d, root := &parquetDirs{t: t, byTopic: map[string]string{}, read: map[string][]int64{}}, t.TempDir()
