@@ -3,7 +3,6 @@ package sqlsink
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"unicode/utf8"
 	"unsafe"
@@ -39,14 +38,18 @@ type Row struct {
 // blockBytes is the unit in which a chunk takes memory. A larger value has memory of its own.
 const blockBytes = 256 << 10
 
-// keepValues bounds the room for values that a chunk keeps after a record with many rows.
-const keepValues = 256 << 10
+// slabValues is the unit in which a chunk takes room for values. A record with very many values has
+// room of its own.
+const slabValues = 4 << 10
 
 // chunk holds the rows of one step, in the order of their records. It owns all its memory, so a
 // call that hangs can keep it.
 type chunk struct {
-	rows   []Row
-	values []Value
+	rows []Row
+	// values is the room that is being filled. It is normally slabs[usedSlabs-1].
+	values    []Value
+	slabs     [][]Value
+	usedSlabs int
 	// blocks hold the bytes of the values. Those after the current one are empty.
 	blocks  [][]byte
 	current int
@@ -56,16 +59,30 @@ type chunk struct {
 
 func (c *chunk) reset() {
 	clear(c.rows) // frees large values
-	clear(c.values)
+	for _, slab := range c.slabs[:c.usedSlabs] {
+		clear(slab)
+	}
 	for i := range c.blocks {
 		c.blocks[i] = c.blocks[i][:0]
 	}
-	c.rows, c.values, c.current, c.size = c.rows[:0], c.values[:0], 0, 0
-	if cap(c.values) > keepValues {
-		c.values = nil
-	}
+	c.rows, c.values, c.usedSlabs, c.current, c.size = c.rows[:0], nil, 0, 0, 0
 	if cap(c.headers) > blockBytes {
 		c.headers = nil
+	}
+}
+
+// reserve makes room for n more values. It never moves the values of earlier rows.
+func (c *chunk) reserve(n int) {
+	switch {
+	case cap(c.values)-len(c.values) >= n:
+	case n > slabValues/4:
+		c.values = make([]Value, 0, n)
+	default:
+		if c.usedSlabs == len(c.slabs) {
+			c.slabs = append(c.slabs, make([]Value, slabValues))
+		}
+		c.values = c.slabs[c.usedSlabs][:0]
+		c.usedSlabs++
 	}
 }
 
@@ -89,8 +106,7 @@ func (c *chunk) addKeeping(l *layout, t *Table, rows []sinks.Row, kept []uint64)
 		c.note(rows[0].Record, Row{Refused: err})
 		return
 	}
-	// Growing by steps would leave each smaller copy in use by its rows.
-	c.values = slices.Grow(c.values, len(rows)*len(t.Columns))
+	c.reserve(len(rows) * len(t.Columns))
 	first := len(c.rows)
 	for i := range rows {
 		var columns uint64
