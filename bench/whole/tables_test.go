@@ -141,7 +141,7 @@ func (r *tablesRun) measure(start func(*tablesRun) tableWriter) (result tablesRe
 
 	r.db.exec("CHECKPOINT")
 	r.stageBacklog(r.size.backlog)
-	result.backlog = r.phase(writer, "backlog", r.size.steady, func() {
+	result.backlog = r.phase(writer, "backlog", 3*r.size.steady, func() {
 		r.commit()
 		awaitRows("the backlog")
 	})

@@ -131,6 +131,8 @@ type machine struct {
 	retryLead time.Duration
 	// quickOpen is destinations.Config.QuickOpenTimeout.
 	quickOpen time.Duration
+	// limitsHeap is true if the node sets Go's soft memory limit for the whole process.
+	limitsHeap bool
 	// free gives the disk space that may still be written at a path, in bytes.
 	free func(path string) (int64, error)
 	// allocate extends an empty file to a size, and takes the disk space for it.
@@ -157,14 +159,20 @@ const closeTimeout = 10 * time.Second
 // Run runs a node. When ctx ends, it stops gracefully and returns nil. If the node fails, Run logs
 // and returns the reason. The caller must then end the process, because hung parts may remain.
 func Run(ctx context.Context, o Options) error {
-	if o.OwnsProcess && os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(resources.GoLimit(int64(o.Config.Node.Memory)))
-	}
 	m := thisMachine()
+	m.limitsHeap = o.OwnsProcess && os.Getenv("GOMEMLIMIT") == ""
 	if !o.OwnsProcess {
 		m.manager = systemd.Manager{}
 	}
-	return newNode(o, m).run(ctx)
+	n := newNode(o, m)
+	n.limitHeap(len(o.Config.Sinks))
+	return n.run(ctx)
+}
+
+func (n *Node) limitHeap(sinks int) {
+	if n.machine.limitsHeap {
+		debug.SetMemoryLimit(resources.GoLimit(int64(n.config.Node.Memory), sinks, resources.AvailableMemory()))
+	}
 }
 
 func newNode(o Options, m machine) *Node {

@@ -123,6 +123,7 @@ func (s *setup) Try(ctx context.Context) error {
 func (s *setup) Take() {
 	n := s.n
 	n.pools.SetLimits(&s.File.Config)
+	n.limitHeap(len(s.File.Sinks))
 	n.setups.mu.Lock()
 	defer n.setups.mu.Unlock()
 	n.inForce.SetSetup(s.Setup)
