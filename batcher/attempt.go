@@ -144,7 +144,7 @@ func (a *attempt) batch() record.Batch {
 		ID: a.w.b.id(a.last()), Gateway: cfg.Gateway, LogID: cfg.LogID, Term: cfg.Term, Verify: a.w.log.Verify,
 		CutAt: a.info.CutAt, Read: a.read, LastRefusal: a.lastRefusal, Found: a.found,
 		DropsRefused: a.w.cfg.Refused == Drop, Blocks: a.w.blocks() && !a.retries(),
-		Slot: func() record.Slot { return a.slot }, AtCursor: a.atCursor,
+		Slot: func() record.Slot { return a.slot }, AtCursor: a.atCursor, Tentative: a.tentative,
 	}
 	if len(a.excluded) > 0 {
 		b.ReadAll = a.readAll

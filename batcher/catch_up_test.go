@@ -35,8 +35,9 @@ func TestABacklogIsDeliveredInRuns(t *testing.T) {
 		synctest.Wait()
 		expect(t, "deliveries", seqs(sink.took()), []uint64{1, 1 + maxCatchUpBatches, 1 + 2*maxCatchUpBatches, batches})
 		expect(t, "written", r.Counts()["a"].Written, 2*batches)
-		expect(t, "at the cursor", sink.batch.AtCursor, true)
+		expect(t, "at the cursor, and tentative", []bool{sink.batch.AtCursor, sink.batch.Tentative}, []bool{true, true})
 		l.cut("own")
+		expect(t, "a single batch is tentative", sink.batch.Tentative, false)
 		expect(t, "no delay and no run afterwards", []int{len(sink.took()), len(l.runs)}, []int{5, 3})
 	})
 }

@@ -53,6 +53,9 @@ type Batch struct {
 	// AtCursor is true if every earlier batch is known to be finished. The batch's number cannot
 	// show that, because a run has the number of its last batch, and empty batches may be left out.
 	AtCursor bool
+	// Tentative is true for a run that is delivered in smaller parts if the attempt fails before it
+	// settles. The sink must then fail rather than refuse a record because the batch is too large.
+	Tentative bool
 	// Blocks is true if settle fails for any refusal. A sink that writes before it settles then
 	// writes nothing after the first one.
 	Blocks bool

@@ -1,6 +1,10 @@
 package sqlite
 
-import "testing"
+import (
+	"testing"
+
+	"forebay/sinks"
+)
 
 func TestTablesByExpressionDeletesAndNewColumns(t *testing.T) {
 	path := dbPath(t)
@@ -31,4 +35,20 @@ func TestAnExistingTableWithBracesStays(t *testing.T) {
 	open(t, s, identity(1, 1))
 	deliver(t, s, batch(1, 1, lines(0, "a")...))
 	expect(t, path, `SELECT * FROM "of_{topic}"`, "a")
+}
+
+// Refusing the record would lose it under refused = "drop", although its own batch has few tables.
+func TestATentativeRunWithTooManyTablesFails(t *testing.T) {
+	path := dbPath(t)
+	s := newSink(t, Config{Path: path, Table: "t{offset}", Mode: Insert, Create: true, Mapper: program(t, "v=offset")})
+	open(t, s, identity(1, 1))
+	run := batch(1, 2, lines(0, make([]string, 1001)...)...)
+	run.Tentative = true
+	var r recorder
+	if err := s.Deliver(t.Context(), run, r.settle); err == nil || sinks.IsPermanent(err) || r.calls > 0 {
+		t.Fatalf("got %v and %d calls of settle, want a temporary error and none", err, r.calls)
+	}
+	deliver(t, s, batch(1, 1, lines(0, "")...))
+	deliver(t, s, batch(1, 2, lines(1000, "")...))
+	expect(t, path, "SELECT * FROM t0, t1000", "0|1000")
 }

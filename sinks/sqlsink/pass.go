@@ -202,6 +202,9 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 	if err := p.checkTableName(name); err != nil {
 		return binding{refused: errTable(name, err)}, nil
 	}
+	if len(p.tables) == maxTables && p.batch.Tentative {
+		return binding{}, errTooManyTables // each of the run's batches may be within the limit
+	}
 	if len(p.tables) == maxTables {
 		return binding{refused: errTooManyTables}, nil
 	}
