@@ -107,7 +107,7 @@ func orphanedRewrite(t *testing.T, d *sqltest.DB) {
 	const widened = "SELECT 1 FROM information_schema.COLUMNS WHERE table_schema = DATABASE() AND table_name = 'orphan' AND data_type = 'decimal'"
 	d.Await(t, "SELECT 1 FROM information_schema.PROCESSLIST WHERE state = 'copy to tmp table' UNION "+widened)
 	cancel()
-	<-done // a fast server may have finished
+	_ = <-done // a fast server may have finished
 	c.Close()
 	d.Await(t, widened)
 	d.Await(t, "SELECT 1 FROM DUAL WHERE IS_FREE_LOCK('"+observer.rewriteLock("orphan")+"')")

@@ -97,7 +97,7 @@ func lockedDefinitions(t *testing.T, d *sqltest.DB) {
 	sqltest.Play(t, sink, 1, records)
 	other, err := d.SQL.Conn(t.Context())
 	sqltest.Must(t, err)
-	defer other.Close()
+	defer func() { _ = other.Close() }()
 	exec := func(statement string) {
 		_, err := other.ExecContext(t.Context(), statement)
 		sqltest.Must(t, err)

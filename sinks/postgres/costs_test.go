@@ -42,11 +42,11 @@ func newMeter(t *testing.T, d *sqltest.DB) *meter {
 				return
 			}
 			work.Go(func() {
-				defer server.Close()
+				defer func() { _ = server.Close() }()
 				_, _ = io.Copy(server, client)
 			})
 			work.Go(func() {
-				defer client.Close()
+				defer func() { _ = client.Close() }()
 				m.relayResponses(client, bufio.NewReader(server))
 			})
 			context.AfterFunc(t.Context(), func() { _ = client.Close() })

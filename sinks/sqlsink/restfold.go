@@ -101,7 +101,8 @@ func (f *restFolder) fold(values []Value, object []byte, isPatch bool) (remainin
 	slices.SortStableFunc(f.members, func(a, b typed.Field) int { return bytes.Compare(a.Name, b.Name) })
 	for i := range f.members {
 		m := &f.members[i]
-		if column := f.columnOf(i); column >= 0 && !(isPatch && m.IsNil()) && f.move(column, *m, &values[column]) {
+		removesMember := isPatch && m.IsNil()
+		if column := f.columnOf(i); column >= 0 && !removesMember && f.move(column, *m, &values[column]) {
 			continue
 		}
 		if f.kept.Add(m.Name, &m.Value) != nil {

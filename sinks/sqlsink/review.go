@@ -46,7 +46,7 @@ func (p *pass) needsSurvey(b binding) bool {
 	return slices.ContainsFunc(wants, func(w want) bool {
 		if o, known := p.sink.obstacles.find(b.table.Name, w.subject); known {
 			// A record is never refused for an obstacle that may have been removed.
-			return o.isDue() || !(w.optional || o.bypassed)
+			return o.isDue() || (!w.optional && !o.bypassed)
 		}
 		return !w.optional || !b.staysNarrow
 	})

@@ -36,7 +36,7 @@ func (d *DB) ManyTables(t testing.TB, n int) (records string) {
 	t.Helper()
 	client, err := d.SQL.Conn(t.Context())
 	Must(t, err)
-	defer client.Close()
+	defer func() { _ = client.Close() }()
 	var first, second []string
 	for i := range n {
 		_, err := client.ExecContext(t.Context(), fmt.Sprintf("CREATE TABLE t%d (id INT PRIMARY KEY, v INT)", i))

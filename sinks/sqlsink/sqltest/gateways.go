@@ -36,7 +36,7 @@ func GatewayCases() map[string]func(Gateways, *testing.T) {
 func twoGateways(t *testing.T, first *DB) {
 	for name, test := range GatewayCases() {
 		t.Run(name, func(t *testing.T) {
-			d := first.Flavor.New(t)
+			d := first.New(t)
 			test(Gateways{
 				New: func(t *testing.T, table string, n *sinks.Neighbours) sinks.Sink {
 					target := Raw()
