@@ -33,7 +33,7 @@ func (r *tableSet) evaluate(ctx context.Context, p purpose, rec *record.Record, 
 	case len(r.rows.List) == 0:
 		into.Refused = refused
 		return err
-	case errors.Is(noTable, errTombstone):
+	case errors.Is(noTable, errTombstone), errors.Is(noTable, errHandedOver):
 		return nil
 	case noTable != nil:
 		into.Refused = noTable

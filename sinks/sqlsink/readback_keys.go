@@ -22,6 +22,8 @@ type keyReader struct {
 	readback.KeyedOnly
 	spelling readback.Digest
 	members  audited.Members
+	// foreignOwners is nil until the first record is evaluated.
+	foreignOwners map[uint64]string
 }
 
 // Try implements [readback.Evaluator].

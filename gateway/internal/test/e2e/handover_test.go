@@ -181,7 +181,9 @@ func TestTopicsMove(t *testing.T) {
 		d.hasEachRecordOnce(b, west, topic)
 	}
 	for _, g := range []*gateway{east, west} {
-		if out, said, code := g.command("audit", "--sink", "rows", "-c", g.path("forebay.toml")); code != 0 {
+		out, said, code := g.command("audit", "-c", g.path("forebay.toml"))
+		skipsMoved := g == west || strings.Contains(out, "tables that belong to another gateway")
+		if code != 0 || !skipsMoved {
 			t.Errorf("the audit exits with %d:\n%s%s", code, out, said)
 		}
 		g.stop()

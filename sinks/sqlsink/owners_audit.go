@@ -1,0 +1,52 @@
+package sqlsink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+)
+
+// errHandedOver keeps a record out of an audit, because another gateway has taken over its table.
+var errHandedOver = errors.New("the table belongs to another gateway")
+
+// bind implements [purpose]. It leaves out the tables that another gateway has taken over, because
+// that gateway's upserts replace rows with records that this log does not have.
+func (r *keyReader) bind(ctx context.Context, name string) (t *readTable, unfit, err error) {
+	if r.foreignOwners == nil {
+		if r.foreignOwners, err = r.readForeignOwners(ctx); err != nil {
+			return nil, nil, fmt.Errorf("reading the owners of the tables in %s: %w", r.traits.Where, err)
+		}
+	}
+	if len(r.foreignOwners) == 0 {
+		return r.tableSet.bind(ctx, name)
+	}
+	gateway, isForeign := r.foreignOwners[seqOfName(name)]
+	if !isForeign {
+		return r.tableSet.bind(ctx, name)
+	}
+	r.note("Table %q was not compared, because it now belongs to gateway %q. Run the audit there.", name, gateway)
+	r.leaveUnproved("tables that belong to another gateway")
+	return nil, errHandedOver, nil
+}
+
+// readForeignOwners returns the gateway of each table that another gateway has claimed, by the
+// table's [seqOfName].
+func (r *keyReader) readForeignOwners(ctx context.Context) (map[uint64]string, error) {
+	owners, own := map[uint64]string{}, r.configuredGateway()
+	if r.names == nil || own == "" {
+		return owners, nil
+	}
+	query := `SELECT seq, gateway FROM ` + r.own("ledger") + ` WHERE target = '` + targetTables + `' AND gateway IN (SELECT gateway FROM ` + r.own("sinks") + `)`
+	err := r.access(ctx, func(db TableReader) error {
+		if ledger, err := db.Describe(ctx, "forebay_ledger"); ledger == nil {
+			return err
+		}
+		return db.Stream(ctx, query, func(values []Value) error {
+			if seq, ok := wholeNumber(values[0]); ok && string(values[1].Bytes) != own {
+				owners[uint64(seq)] = string(values[1].Bytes)
+			}
+			return nil
+		})
+	})
+	return owners, err
+}
