@@ -178,6 +178,9 @@ func appliesOver(n namespace, old releaselist.Release) {
 			t.Errorf("the uncommented receiver differs from that of %s:\n%s", old.Version, diff)
 		}
 	}
+	if !strings.Contains(before, "kind: PersistentVolumeClaim") { // from 0.5 on, the shared claim has its own file
+		before = run(t, "git", "show", old.Commit+":ops/kubernetes/claims/forebay-out.yaml") + "\n---\n" + before
+	}
 	write(t, n.dir+"/before.yaml", before)
 	n.run("kubectl apply -f before.yaml")
 	n.allReady("forebay")
