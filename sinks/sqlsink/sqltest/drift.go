@@ -108,6 +108,9 @@ func (c FieldCases) deliverInLanes(t *testing.T, target sqlsink.Target, lanes []
 				for tries := 1; err != nil && tries < 4; tries++ { // a lane may lose many races in a row
 					t.Logf("lane %d tries again: %v", lane, err)
 					err = opened[lane].Deliver(t.Context(), batch, refuseNone)
+					for isBeingAltered(err) {
+						err = opened[lane].Deliver(t.Context(), batch, refuseNone)
+					}
 				}
 				if err != nil {
 					t.Error(err)
@@ -118,6 +121,9 @@ func (c FieldCases) deliverInLanes(t *testing.T, target sqlsink.Target, lanes []
 	}
 	group.Wait()
 }
+
+// isBeingAltered recognizes MySQL's temporary error, which lasts until another lane's ALTER has ended.
+func isBeingAltered(err error) bool { return err != nil && strings.Contains(err.Error(), "error 1684") }
 
 // columnUse is the column of a field, and the one type of JSON that it stands for.
 type columnUse struct{ column, jsonType string }
