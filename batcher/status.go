@@ -119,46 +119,33 @@ func (b *Batcher) Recent(sink string, limit int) []Delivery {
 }
 
 // history keeps the newest deliveries of one sink. Its owner's lock guards it.
-type history struct {
-	size int
-	// bySlot has an entry for each batch number modulo size. A map keeps a quiet sink's history small.
-	bySlot map[uint64]*Delivery
-}
+type history struct{ ring []Delivery }
 
 // slot returns the entry of a batch. It overwrites any other batch in that place.
 func (h *history) slot(id record.BatchID) *Delivery {
-	slot := id.Seq % uint64(h.size)
-	if d := h.bySlot[slot]; d == nil || d.Batch != id {
-		h.bySlot[slot] = &Delivery{Batch: id}
+	d := &h.ring[id.Seq%uint64(len(h.ring))]
+	if d.Batch != id {
+		*d = Delivery{Batch: id}
 	}
-	return h.bySlot[slot]
+	return d
 }
 
 // forget removes the entry of a batch.
 func (h *history) forget(id record.BatchID) {
-	if d, found := h.find(id.Seq); found && d.Batch == id {
-		delete(h.bySlot, id.Seq%uint64(h.size))
+	if d := &h.ring[id.Seq%uint64(len(h.ring))]; d.Batch == id {
+		*d = Delivery{}
 	}
 }
 
 func (h *history) find(seq uint64) (Delivery, bool) {
-	if d := h.bySlot[seq%uint64(h.size)]; d != nil && seq != 0 && d.Batch.Seq == seq {
-		return *d, true
-	}
-	return Delivery{}, false
-}
-
-// takeOver copies the entries of a replaced worker.
-func (h *history) takeOver(old *history) {
-	for _, d := range old.bySlot {
-		*h.slot(d.Batch) = *d
-	}
+	d := h.ring[seq%uint64(len(h.ring))]
+	return d, seq != 0 && d.Batch.Seq == seq
 }
 
 // recent lists deliveries from batch from backwards.
 func (h *history) recent(from uint64, limit int) []Delivery {
 	var all []Delivery
-	for seq, n := from, 0; seq > 0 && n < h.size && len(all) < limit; seq, n = seq-1, n+1 {
+	for seq, n := from, 0; seq > 0 && n < len(h.ring) && len(all) < limit; seq, n = seq-1, n+1 {
 		if d, ok := h.find(seq); ok {
 			all = append(all, d)
 		}
