@@ -59,15 +59,26 @@ type chunk struct {
 
 func (c *chunk) reset() {
 	clear(c.rows) // frees large values
-	for _, slab := range c.slabs[:c.usedSlabs] {
-		clear(slab)
-	}
+	c.clearValues()
 	for i := range c.blocks {
 		c.blocks[i] = c.blocks[i][:0]
 	}
 	c.rows, c.values, c.usedSlabs, c.current, c.size = c.rows[:0], nil, 0, 0, 0
 	if cap(c.headers) > blockBytes {
 		c.headers = nil
+	}
+}
+
+// clearValues frees the values in use. An audit resets the chunk for each record, so clearValues
+// leaves out the unused part of the current slab.
+func (c *chunk) clearValues() {
+	full := c.slabs[:c.usedSlabs]
+	if last := len(full) - 1; last >= 0 && unsafe.SliceData(c.values) == unsafe.SliceData(full[last]) {
+		clear(c.values)
+		full = full[:last]
+	}
+	for _, slab := range full {
+		clear(slab)
 	}
 }
 

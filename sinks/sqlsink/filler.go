@@ -47,6 +47,8 @@ type filler struct {
 	absences *absences
 	// marksDeletes is true if the table has a column for the operation.
 	marksDeletes bool
+	// narrowErrors has the refusal of each column that has been too narrow for a value.
+	narrowErrors map[int]error
 	// outgrown is true once a row has needed a change that addColumns allows.
 	outgrown bool
 	// wants lists the changes that rows have called for, as long as needsSurvey has not looked at them.

@@ -13,20 +13,30 @@ var errHandedOver = errors.New("the table belongs to another gateway")
 // that gateway's upserts replace rows with records that this log does not have.
 func (r *keyReader) bind(ctx context.Context, name string) (t *readTable, unfit, err error) {
 	if r.foreignOwners == nil {
-		if r.foreignOwners, err = r.readForeignOwners(ctx); err != nil {
+		owners, err := r.readForeignOwners(ctx)
+		if err != nil {
 			return nil, nil, fmt.Errorf("reading the owners of the tables in %s: %w", r.traits.Where, err)
 		}
+		r.foreignOwners, r.handedOver = owners, map[string]bool{}
 	}
-	if len(r.foreignOwners) == 0 {
-		return r.tableSet.bind(ctx, name)
+	if len(r.foreignOwners) > 0 && r.isHandedOver(name) {
+		return nil, errHandedOver, nil
 	}
-	gateway, isForeign := r.foreignOwners[seqOfName(name)]
-	if !isForeign {
-		return r.tableSet.bind(ctx, name)
+	return r.tableSet.bind(ctx, name)
+}
+
+// isHandedOver looks up a table's owner at the table's first use, and reports a foreign owner.
+func (r *keyReader) isHandedOver(table string) bool {
+	if isForeign, known := r.handedOver[table]; known {
+		return isForeign
 	}
-	r.note("Table %q was not compared, because it now belongs to gateway %q. Run the audit there.", name, gateway)
-	r.leaveUnproved("tables that belong to another gateway")
-	return nil, errHandedOver, nil
+	gateway, isForeign := r.foreignOwners[seqOfName(table)]
+	if isForeign {
+		r.note("Table %q was not compared, because it now belongs to gateway %q. Run the audit there.", table, gateway)
+		r.leaveUnproved("tables that belong to another gateway")
+	}
+	r.handedOver[table] = isForeign
+	return isForeign
 }
 
 // readForeignOwners returns the gateway of each table that another gateway has claimed, by the

@@ -22,8 +22,9 @@ type keyReader struct {
 	readback.KeyedOnly
 	spelling readback.Digest
 	members  audited.Members
-	// foreignOwners is nil until the first record is evaluated.
+	// foreignOwners and handedOver are nil until the first record is evaluated.
 	foreignOwners map[uint64]string
+	handedOver    map[string]bool
 }
 
 // Try implements [readback.Evaluator].

@@ -70,10 +70,21 @@ func (f *filler) fit(column int, v *Value) error {
 		return nil
 	case l.widens(f.table, c, &given):
 		f.wantWider(c)
-		return c.Refuse(l.errNarrow(f.table, c))
+		return c.Refuse(f.errNarrow(column))
 	default:
 		return l.advise(c, &given, err)
 	}
+}
+
+// errNarrow builds the advice only once for each column, because every record may need it.
+func (f *filler) errNarrow(column int) error {
+	if f.narrowErrors == nil {
+		f.narrowErrors = map[int]error{}
+	}
+	if f.narrowErrors[column] == nil {
+		f.narrowErrors[column] = f.layout.errNarrow(f.table, &f.table.Columns[column])
+	}
+	return f.narrowErrors[column]
 }
 
 // rounds tells whether the database would drop digits of a value that fits its column.
