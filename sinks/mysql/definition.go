@@ -114,7 +114,8 @@ type catalogView struct {
 	columns, filter string
 }
 
-// catalogViews covers everything that readDefinition reads, except for isReferred.
+// catalogViews covers what readDefinition reads, except for isReferred and the column attributes
+// that only SHOW CREATE TABLE reports. An ALTER reads those again, so only printed advice can be stale.
 func (c *conn) catalogViews() []catalogView {
 	const ofColumn = "ordinal_position column_name column_type collation_name is_nullable column_default extra generation_expression column_comment"
 	views := []catalogView{

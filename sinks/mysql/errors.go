@@ -95,6 +95,8 @@ func classify(ctx context.Context, err error, writing bool) error {
 		return sqlsink.Deadlock.Mark(with("deadlock with another transaction that writes the same rows; the batch will be retried", false))
 	case 1205:
 		return sqlsink.LockWait.Mark(with("timed out waiting for a lock that another transaction holds; the batch will be retried, and SHOW PROCESSLIST shows the other transaction", false))
+	case 1684:
+		return sqlsink.LockWait.Mark(with("another connection is altering the table; the batch will be retried", false))
 	case 3, 1021, 1114:
 		return with("the server's disk is full; the batch will be retried until space is available", false)
 	case errNoAccess, 1142, 1143, 1227, 1370:

@@ -104,13 +104,11 @@ func (c FieldCases) deliverInLanes(t *testing.T, target sqlsink.Target, lanes []
 			for i, recs := range batches {
 				batch := sinktest.NewBatch(1, uint64(i+1), recs)
 				batch.ID.Lane = uint32(lane)
-				err := opened[lane].Deliver(t.Context(), batch, refuseNone)
+				deliver := func() error { return opened[lane].Deliver(t.Context(), batch, refuseNone) }
+				err := again(t, deliver)
 				for tries := 1; err != nil && tries < 4; tries++ { // a lane may lose many races in a row
 					t.Logf("lane %d tries again: %v", lane, err)
-					err = opened[lane].Deliver(t.Context(), batch, refuseNone)
-					for isBeingAltered(err) {
-						err = opened[lane].Deliver(t.Context(), batch, refuseNone)
-					}
+					err = again(t, deliver)
 				}
 				if err != nil {
 					t.Error(err)
@@ -121,9 +119,6 @@ func (c FieldCases) deliverInLanes(t *testing.T, target sqlsink.Target, lanes []
 	}
 	group.Wait()
 }
-
-// isBeingAltered recognizes MySQL's temporary error, which lasts until another lane's ALTER has ended.
-func isBeingAltered(err error) bool { return err != nil && strings.Contains(err.Error(), "error 1684") }
 
 // columnUse is the column of a field, and the one type of JSON that it stands for.
 type columnUse struct{ column, jsonType string }
