@@ -49,6 +49,22 @@ func (c *conn) Fingerprints(ctx context.Context, tables []string) (all []string,
 	return all, nil
 }
 
+var _ sqlsink.DurabilityChecker = (*conn)(nil)
+
+// AreDurable implements [sqlsink.DurabilityChecker]. It accepts only InnoDB, and leaves other engines
+// to Describe.
+func (c *conn) AreDurable(ctx context.Context, tables []string) (bool, error) {
+	args := make([]any, len(tables))
+	for i, table := range tables {
+		args[i] = table
+	}
+	found, err := c.Query(ctx, `SELECT table_name FROM information_schema.TABLES
+		WHERE table_schema = DATABASE() AND engine = 'InnoDB' AND table_name IN (?`+strings.Repeat(", ?", len(tables)-1)+`)`, args...)
+	names := slices.Concat(found...)
+	isMissing := func(table string) bool { return !slices.Contains(names, table) }
+	return err == nil && !slices.ContainsFunc(tables, isMissing), err
+}
+
 // readFingerprints examines locked tables. The fingerprints are empty if the server refuses that.
 func (c *conn) readFingerprints(ctx context.Context, names []string) ([]string, error) {
 	read := c.catalogFacts

@@ -90,6 +90,20 @@ func (c *conn) DescribeWithFingerprint(ctx context.Context, name string) (*sqlsi
 	return stored, fingerprintsOf(rows)[0], nil
 }
 
+var _ sqlsink.DurabilityChecker = (*conn)(nil)
+
+// AreDurable implements [sqlsink.DurabilityChecker]. It accepts only ordinary logged tables, and leaves
+// views and partitioned tables to Describe.
+func (c *conn) AreDurable(ctx context.Context, tables []string) (bool, error) {
+	args := []any{c.settings.Schema}
+	for _, table := range tables {
+		args = append(args, table)
+	}
+	found, err := c.Query(ctx, `SELECT 1 FROM pg_class WHERE relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = ?)
+		AND relkind = 'r' AND relpersistence = 'p' AND relname IN (?`+strings.Repeat(", ?", len(tables)-1)+`)`, args...)
+	return err == nil && len(found) == len(tables), err
+}
+
 // describeAfter locks a table against changes of its definition, runs the statement first, and then
 // reads the definition. It also returns the rows of that statement.
 func (c *conn) describeAfter(ctx context.Context, name, first string) (*sqlsink.Stored, [][]string, error) {

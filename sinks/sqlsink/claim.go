@@ -104,19 +104,7 @@ func (c *claim) prepareServer(ctx context.Context, tx Tx) error {
 	if err != nil {
 		return err
 	}
-	for _, own := range server.OwnTables() {
-		switch stored, err := tx.Describe(ctx, own.Name); {
-		case err != nil:
-			return err
-		case stored == nil:
-			if err := tx.Define(ctx, own.SQL); err != nil {
-				return fmt.Errorf("creating table %s: %w", own.Name, err)
-			}
-		case stored.Unfit != "":
-			return sinks.Permanent(fmt.Errorf("table %s cannot be used for the sink's ledger: %s", own.Name, stored.Unfit))
-		}
-	}
-	if err := c.positions.define(ctx, tx); err != nil {
+	if err := c.defineOwnTables(ctx, server); err != nil {
 		return err
 	}
 	lane, err := c.readLane(ctx, tx, unlocked)
@@ -130,6 +118,32 @@ func (c *claim) prepareServer(ctx context.Context, tx Tx) error {
 		return nil // the other connections may be the neighbour's
 	}
 	return server.Evict(ctx, "")
+}
+
+// defineOwnTables creates those of the sink's own tables that are missing, and checks the others.
+func (c *claim) defineOwnTables(ctx context.Context, tx ServerTx) error {
+	if checker, ok := tx.(DurabilityChecker); ok {
+		names := []string{"forebay_positions"}
+		for _, own := range tx.OwnTables() {
+			names = append(names, own.Name)
+		}
+		if durable, err := checker.AreDurable(ctx, names); durable || err != nil {
+			return err
+		}
+	}
+	for _, own := range tx.OwnTables() {
+		switch stored, err := tx.Describe(ctx, own.Name); {
+		case err != nil:
+			return err
+		case stored == nil:
+			if err := tx.Define(ctx, own.SQL); err != nil {
+				return fmt.Errorf("creating table %s: %w", own.Name, err)
+			}
+		case stored.Unfit != "":
+			return sinks.Permanent(fmt.Errorf("table %s cannot be used for the sink's ledger: %s", own.Name, stored.Unfit))
+		}
+	}
+	return c.positions.define(ctx, tx)
 }
 
 // lock keeps other claims out until the transaction ends. A file has only one writer anyway, and

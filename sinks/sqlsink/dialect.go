@@ -206,6 +206,13 @@ type ServerTx interface {
 	Try(ctx context.Context, t *Table) error
 }
 
+// DurabilityChecker is an optional part of a ServerTx. Every sink checks the same own tables each time
+// that it opens, and AreDurable is much cheaper than describing them.
+type DurabilityChecker interface {
+	// AreDurable returns true only if all tables exist, and Describe would find none of them unfit.
+	AreDurable(ctx context.Context, tables []string) (bool, error)
+}
+
 // OwnTable is one of the sink's own tables, with the statement that makes it.
 type OwnTable struct{ Name, SQL string }
 
