@@ -67,7 +67,14 @@ func SelectTopics(selectors []string) func(logged string) bool {
 		receiversOf[topic] = append(receiversOf[topic], receiver)
 	}
 	whole := receiversOf[AllTopics]
+	var onlyTopic string
+	if len(receiversOf) == 1 && whole == nil {
+		_, onlyTopic = SplitTopic(selectors[0])
+	}
 	return func(logged string) bool {
+		if !strings.HasSuffix(logged, onlyTopic) {
+			return false // with a sink for each topic, this saves the lookup in nearly all calls
+		}
 		prefix, topic := SplitTopic(logged)
 		receiver, named := cmp.Or(prefix, DefaultReceiver), receiversOf[topic]
 		return slices.Contains(named, "") || slices.Contains(named, receiver) || slices.Contains(whole, receiver)

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -40,12 +41,17 @@ func (s *State) Position(topic string, partition int32) (record.Position, bool) 
 
 // Positions lists all positions, by topic and partition.
 func (s *State) Positions() []PartitionPosition {
-	var out []PartitionPosition
+	count := 0
+	for _, t := range s.topics {
+		count += len(t.partitions)
+	}
+	out := slices.Grow([]PartitionPosition(nil), count)
 	for _, name := range s.Topics() {
-		t := s.topics[name]
-		for _, n := range slices.Sorted(maps.Keys(t.partitions)) {
-			out = append(out, PartitionPosition{name, n, record.Position{TopicID: t.id, Next: t.partitions[n].next}})
+		t, first := s.topics[name], len(out)
+		for n, p := range t.partitions {
+			out = append(out, PartitionPosition{name, n, record.Position{TopicID: t.id, Next: p.next}})
 		}
+		slices.SortFunc(out[first:], func(a, b PartitionPosition) int { return cmp.Compare(a.Partition, b.Partition) })
 	}
 	return out
 }

@@ -222,6 +222,9 @@ func missingSink(self string, all Reports) string {
 		if all[self].Changing || all[self].Missed != "" || all[node].Missed != "" {
 			continue // a reload explains the difference
 		}
+		if slices.Equal(all[node].Sinks, all[self].Sinks) {
+			continue
+		}
 		for _, sink := range all[node].Sinks {
 			if !slices.Contains(all[self].Sinks, sink) {
 				return fmt.Sprintf("%s has a sink %q that is missing from this node's configuration; this node will not lead any lane until the configuration files match", node, sink)
