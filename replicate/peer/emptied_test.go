@@ -117,7 +117,14 @@ func TestAnEmptiedNodeComesBack(t *testing.T) {
 	commit(t, leader, "F")
 	await.That(t, "it has all", func() bool { return b.fsm.has("F") })
 	await.That(t, "it is said to take part", func() bool {
-		return a.log.count("node now participates in the lane", "n2/ee02", "direction=out") == 1
+		// Only a leader sends requests, and a slow machine can cost A the leadership.
+		for _, other := range []*raftNode{b, c} {
+			if other.State() == raft.Leader {
+				_ = other.LeadershipTransferToServer("n1", AddressOf(a.ID())).Error() // the next poll repeats it
+			}
+		}
+		// A late request to the old address is refused, and then causes a second message.
+		return a.log.count("node now participates in the lane", "n2/ee02", "direction=out") > 0
 	})
 	a.crash(t)
 	commitOn(t, "G", b, c)
