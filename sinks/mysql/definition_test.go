@@ -16,6 +16,9 @@ func cachedDefinition(t *testing.T, d *sqltest.DB) {
 	t.Run("Pattern", func(t *testing.T) { changedDefinitions(t, d.New(t), sqltest.ScriptTable) })
 	t.Run("Outcomes", d.CachedDefinitions)
 	t.Run("Costs", func(t *testing.T) { costs(t, d.New(t)) })
+	t.Run("UnsafeLedger", func(t *testing.T) {
+		d.New(t).UnsafeLedger(t, "ALTER TABLE %s ENGINE=MyISAM", "ALTER TABLE %s ENGINE=InnoDB")
+	})
 	t.Run("Locks", func(t *testing.T) { lockedDefinitions(t, d.New(t)) })
 }
 

@@ -22,6 +22,9 @@ func TestDefinitionsAndPipelines(t *testing.T) {
 	t.Run("Outcomes", f.CachedDefinitions)
 	t.Run("Changes", func(t *testing.T) { changedDefinitions(t, f.New(t)) })
 	t.Run("Locks", func(t *testing.T) { lockedDefinitions(t, f.New(t)) })
+	t.Run("UnsafeLedger", func(t *testing.T) {
+		f.New(t).UnsafeLedger(t, "ALTER TABLE %s SET UNLOGGED", "ALTER TABLE %s SET LOGGED")
+	})
 	t.Run("Stage", func(t *testing.T) { stageSpace(t, f.New(t)) })
 	t.Run("LongPipeline", func(t *testing.T) { longPipeline(t, f.New(t)) })
 	t.Run("BrokenPipeline", func(t *testing.T) { brokenPipeline(t, f.New(t)) })

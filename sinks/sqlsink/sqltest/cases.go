@@ -168,6 +168,24 @@ func lanesMeet(t *testing.T, d *DB) {
 	d.Expect(t, "SELECT count(*) FROM pages", fmt.Sprint(keys))
 }
 
+// UnsafeLedger checks that a sink does not open while one of its own tables could lose rows. The
+// statements make the table %s unsafe, and safe again.
+func (d *DB) UnsafeLedger(t *testing.T, spoil, repair string) {
+	open := func() error {
+		sink := d.Sink(t, Raw(), "v=string(value)")
+		return errors.Join(sink.Open(t.Context(), Identity(1, 1)), sink.Close())
+	}
+	Must(t, open())
+	for _, table := range []string{"forebay_sinks", "forebay_lanes", "forebay_ledger"} {
+		d.Exec(t, fmt.Sprintf(spoil, table))
+		if err := open(); !sinks.IsPermanent(err) || !strings.Contains(err.Error(), table+" cannot be used") {
+			t.Errorf("%s: got %v, want a permanent error that names the table", table, err)
+		}
+		d.Exec(t, fmt.Sprintf(repair, table))
+		Must(t, open())
+	}
+}
+
 // again repeats a call after a lock was not granted, as the batcher does.
 func again(t testing.TB, call func() error) error {
 	for {
