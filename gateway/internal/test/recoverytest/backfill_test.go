@@ -63,10 +63,13 @@ func (s *story) detach(k *sink) {
 		}
 	}
 	s.t.Log("event: a detachment of", k.kind)
+	// The command assumes that a batch which was cut within a second of a recreation may predate it.
+	isJustRecreated := s.anew && time.Since(s.anewSeenBy) <= time.Second
 	s.source.work()
 	line := "forebay sinks detach " + k.name()
 	if first := s.gateway.types(line); first.code != 0 {
-		if !strings.Contains(first.errs, "--accept-missing") || (!s.poisoned && !k.damaged) {
+		mayLackRecords := s.poisoned || k.damaged || (isJustRecreated && strings.Contains(first.errs, "was recreated"))
+		if !strings.Contains(first.errs, "--accept-missing") || !mayLackRecords {
 			s.t.Fatal("the detachment is refused, although Kafka has all that the sink lacks")
 		}
 		s.gateway.insists(line + " --accept-missing")

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"forebay/internal/test/await"
 )
@@ -32,6 +33,8 @@ type story struct {
 	drawn    int // events, with the mishaps within others
 	// These say what has happened so far.
 	poisoned, moved, anew, adopted, released bool
+	// anewSeenBy is a time by which the gateway had noticed the latest recreation of the topics.
+	anewSeenBy time.Time
 }
 
 func newStory(t *testing.T, seed int, on servers) *story {
@@ -141,6 +144,9 @@ func (s *story) work() {
 	s.awaitCut()
 	s.source.work()
 	s.settle()
+	if s.anew && s.anewSeenBy.IsZero() {
+		s.anewSeenBy = time.Now()
+	}
 }
 
 func (s *story) rows(k *sink) []row {
@@ -224,7 +230,7 @@ func (s *story) makeTopicsAnew(*sink) {
 	s.unblock()
 	s.t.Log("event: the topics are made anew")
 	s.source.makeAnew()
-	s.anew = true
+	s.anew, s.anewSeenBy = true, time.Time{}
 	s.settle()
 }
 
