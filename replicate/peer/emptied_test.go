@@ -123,7 +123,8 @@ func TestAnEmptiedNodeComesBack(t *testing.T) {
 				_ = other.LeadershipTransferToServer("n1", AddressOf(a.ID())).Error() // the next poll repeats it
 			}
 		}
-		// A late request to the old address is refused, and then causes a second message.
+		// A late request to the old address begins a second exclusion, whose end is logged too.
+		// TestAnExclusionAndItsEndAreEachLoggedOnce counts the messages with a controlled clock.
 		return a.log.count("node now participates in the lane", "n2/ee02", "direction=out") > 0
 	})
 	a.crash(t)
