@@ -62,13 +62,12 @@ func (s *story) detach(k *sink) {
 			s.repair(other)
 		}
 	}
+	s.workPastRecreation()
 	s.t.Log("event: a detachment of", k.kind)
-	// The command assumes that a batch which was cut within a second of a recreation may predate it.
-	isJustRecreated := s.anew && time.Since(s.anewSeenBy) <= time.Second
 	s.source.work()
 	line := "forebay sinks detach " + k.name()
 	if first := s.gateway.types(line); first.code != 0 {
-		mayLackRecords := s.poisoned || k.damaged || (isJustRecreated && strings.Contains(first.errs, "was recreated"))
+		mayLackRecords := s.poisoned || k.damaged
 		if !strings.Contains(first.errs, "--accept-missing") || !mayLackRecords {
 			s.t.Fatal("the detachment is refused, although Kafka has all that the sink lacks")
 		}
@@ -206,4 +205,13 @@ func (g *gateway) obstacles(name string) (errs []string) {
 		errs = append(errs, s.LastError)
 	}
 	return errs
+}
+
+// workPastRecreation delivers records until the gateway cuts batches that are clearly newer than
+// the latest recreation of the topics. The detach command assumes that a batch which was cut within
+// a second of a recreation may predate it.
+func (s *story) workPastRecreation() {
+	for s.anew && (s.recreationSeenBy.IsZero() || time.Since(s.recreationSeenBy) <= time.Second) {
+		s.work()
+	}
 }

@@ -33,8 +33,8 @@ type story struct {
 	drawn    int // events, with the mishaps within others
 	// These say what has happened so far.
 	poisoned, moved, anew, adopted, released bool
-	// anewSeenBy is a time by which the gateway had noticed the latest recreation of the topics.
-	anewSeenBy time.Time
+	// recreationSeenBy is a time by which the gateway had noticed the latest recreation of the topics.
+	recreationSeenBy time.Time
 }
 
 func newStory(t *testing.T, seed int, on servers) *story {
@@ -144,8 +144,8 @@ func (s *story) work() {
 	s.awaitCut()
 	s.source.work()
 	s.settle()
-	if s.anew && s.anewSeenBy.IsZero() {
-		s.anewSeenBy = time.Now()
+	if s.anew && s.recreationSeenBy.IsZero() {
+		s.recreationSeenBy = time.Now()
 	}
 }
 
@@ -230,7 +230,7 @@ func (s *story) makeTopicsAnew(*sink) {
 	s.unblock()
 	s.t.Log("event: the topics are made anew")
 	s.source.makeAnew()
-	s.anew, s.anewSeenBy = true, time.Time{}
+	s.anew, s.recreationSeenBy = true, time.Time{}
 	s.settle()
 }
 
