@@ -42,8 +42,7 @@ func (o *tableOwners) ownerOfTable(ctx context.Context, table, topic string) (*t
 		return nil, err
 	}
 	for _, note := range notes {
-		isOwner := func(s share) bool { return s.key == note.Key && s.gateway == note.gateway }
-		if i := slices.IndexFunc(o.shares, isOwner); i >= 0 {
+		if i := slices.IndexFunc(o.shares, note.belongsTo); i >= 0 {
 			return &tableOwner{o.shares[i], note}, nil
 		}
 	}

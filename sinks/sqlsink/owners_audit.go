@@ -2,6 +2,7 @@ package sqlsink
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 )
@@ -46,14 +47,24 @@ func (r *keyReader) readForeignOwners(ctx context.Context) (map[uint64]string, e
 	if r.names == nil || own == "" {
 		return owners, nil
 	}
-	query := `SELECT seq, gateway FROM ` + r.own("ledger") + ` WHERE target = '` + targetTables + `' AND gateway IN (SELECT gateway FROM ` + r.own("sinks") + `)`
+	query := `SELECT l.seq, l.sink, s.gateway, s.target FROM ` + r.own("ledger") + ` l JOIN ` + r.own("sinks") + ` s ON s.gateway = l.gateway
+		WHERE l.target = '` + targetTables + `'`
 	err := r.access(ctx, func(db TableReader) error {
 		if ledger, err := db.Describe(ctx, "forebay_ledger"); ledger == nil {
 			return err
 		}
 		return db.Stream(ctx, query, func(values []Value) error {
-			if seq, ok := wholeNumber(values[0]); ok && string(values[1].Bytes) != own {
-				owners[uint64(seq)] = string(values[1].Bytes)
+			candidate := share{gateway: string(values[2].Bytes), key: string(values[3].Bytes)}
+			seq, ok := wholeNumber(values[0])
+			if !ok || candidate.gateway == own {
+				return nil
+			}
+			note := tableNote{gateway: candidate.gateway}
+			if err := json.Unmarshal(values[1].Bytes, &note); err != nil {
+				return errDamagedNote(targetTables, err)
+			}
+			if note.belongsTo(candidate) {
+				owners[uint64(seq)] = candidate.gateway
 			}
 			return nil
 		})

@@ -36,6 +36,9 @@ type tableNote struct {
 	gateway string
 }
 
+// belongsTo reports whether the share has written the note.
+func (n tableNote) belongsTo(s share) bool { return s.key == n.Key && s.gateway == n.gateway }
+
 // topicNote describes a topic of a share. Only a release has Lanes and Ends.
 type topicNote struct {
 	Topic string          `json:"topic"`
@@ -116,10 +119,14 @@ func readNotesAbout[T any](ctx context.Context, tx Querier, l *layout, target, s
 			return nil, err
 		}
 		if err := json.Unmarshal([]byte(row[3]), &n.content); err != nil {
-			return nil, fmt.Errorf("a row of forebay_ledger with the target %s is damaged: %w; restore that table from a backup", target, err)
+			return nil, errDamagedNote(target, err)
 		}
 	}
 	return notes, err
+}
+
+func errDamagedNote(target string, err error) error {
+	return fmt.Errorf("a row of forebay_ledger with the target %s is damaged: %w; restore that table from a backup", target, err)
 }
 
 // readTableNotes returns the note of one table, or with "" those of all tables.
