@@ -19,6 +19,7 @@ func cachedDefinition(t *testing.T, d *sqltest.DB) {
 	t.Run("UnsafeLedger", func(t *testing.T) {
 		d.New(t).UnsafeLedger(t, "ALTER TABLE %s ENGINE=MyISAM", "ALTER TABLE %s ENGINE=InnoDB")
 	})
+	t.Run("QuickLedgerCheck", func(t *testing.T) { d.New(t).QuickLedgerCheck(t, "`forebay_lanes` LIMIT 0") })
 	t.Run("Locks", func(t *testing.T) { lockedDefinitions(t, d.New(t)) })
 }
 

@@ -25,6 +25,9 @@ func TestDefinitionsAndPipelines(t *testing.T) {
 	t.Run("UnsafeLedger", func(t *testing.T) {
 		f.New(t).UnsafeLedger(t, "ALTER TABLE %s SET UNLOGGED", "ALTER TABLE %s SET LOGGED")
 	})
+	t.Run("QuickLedgerCheck", func(t *testing.T) {
+		f.New(t).QuickLedgerCheck(t, `"forebay_lanes" IN ROW EXCLUSIVE MODE; SET LOCAL jit`)
+	})
 	t.Run("Stage", func(t *testing.T) { stageSpace(t, f.New(t)) })
 	t.Run("LongPipeline", func(t *testing.T) { longPipeline(t, f.New(t)) })
 	t.Run("BrokenPipeline", func(t *testing.T) { brokenPipeline(t, f.New(t)) })

@@ -123,8 +123,8 @@ func (c *claim) prepareServer(ctx context.Context, tx Tx) error {
 // defineOwnTables creates those of the sink's own tables that are missing, and checks the others.
 func (c *claim) defineOwnTables(ctx context.Context, tx ServerTx) error {
 	if checker, ok := tx.(DurabilityChecker); ok {
-		names := []string{"forebay_positions"}
-		for _, own := range tx.OwnTables() {
+		var names []string
+		for _, own := range c.withPositions(tx.OwnTables()) {
 			names = append(names, own.Name)
 		}
 		if durable, err := checker.AreDurable(ctx, names); durable || err != nil {

@@ -34,7 +34,7 @@ func (p *positionsTable) define(ctx context.Context, tx Definer) error {
 	if p.traits.CreatePositions == "" {
 		return nil
 	}
-	stored, err := tx.Describe(ctx, "forebay_positions")
+	stored, err := tx.Describe(ctx, positionsName)
 	if err == nil && stored == nil {
 		err = tx.Define(ctx, p.traits.CreatePositions)
 		p.unmade = err
@@ -98,3 +98,11 @@ func (p *positionsTable) note(err error) {
 }
 
 func oneLine(statement string) string { return strings.Join(strings.Fields(statement), " ") }
+
+// positionsName is the only internal table without which a sink can deliver.
+const positionsName = "forebay_positions"
+
+// withPositions completes a dialect's list of the sink's internal tables.
+func (l *layout) withPositions(required []OwnTable) []OwnTable {
+	return append(required, OwnTable{Name: positionsName, SQL: l.traits.CreatePositions})
+}

@@ -175,13 +175,13 @@ func (c *serverCheck) checkLedger(ctx context.Context) {
 	wanted := append(allRowRights(), rights.Create)
 	var missing bool
 	var unknown []rights.Right
-	for _, own := range append(c.tx.(ServerTx).OwnTables(), OwnTable{Name: "forebay_positions"}) {
+	for _, own := range c.withPositions(c.tx.(ServerTx).OwnTables()) {
 		answer, err := c.asker.AskRights(ctx, own.Name, wanted)
 		switch {
 		case err != nil:
 			about.Fail(err)
 			return
-		case len(answer.Denied) > 0 && own.SQL == "":
+		case len(answer.Denied) > 0 && own.Name == positionsName:
 			about.Warnf("missing privileges for table %[2]s, so records would be duplicated if the log were lost: "+
 				"the user needs %[1]s; %[3]s", rights.List(answer.Denied), own.Name, c.setup)
 			return

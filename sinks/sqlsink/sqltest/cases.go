@@ -1,6 +1,7 @@
 package sqltest
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,11 +10,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/pelletier/go-toml/v2"
 
 	"forebay/internal/record"
+	"forebay/internal/test/testserver"
 	"forebay/sinks"
 	"forebay/sinks/sinktest"
 	"forebay/sinks/sqlsink"
@@ -186,10 +189,41 @@ func (d *DB) UnsafeLedger(t *testing.T, spoil, repair string) {
 	}
 }
 
+// QuickLedgerCheck checks that a sink describes its own tables only if they may be missing or
+// unsafe. description is part of the statement with which the dialect describes forebay_lanes.
+func (d *DB) QuickLedgerCheck(t *testing.T, description string) {
+	var isDescribed atomic.Bool
+	d.Proxy(t).Judge(func(_ context.Context, sent []byte) testserver.Verdict {
+		if bytes.Contains(sent, []byte(description)) {
+			isDescribed.Store(true)
+		}
+		return testserver.Pass
+	})
+	opensWithDescription := func() bool {
+		isDescribed.Store(false)
+		sink := d.Sink(t, Raw(), "v=string(value)")
+		Must(t, errors.Join(sink.Open(t.Context(), Identity(1, 1)), sink.Close()))
+		return isDescribed.Load()
+	}
+	opensWithDescription()
+	if opensWithDescription() {
+		t.Error("the sink described its ledger, although all of its tables exist")
+	}
+	d.Exec(t, "DROP TABLE forebay_positions")
+	if !opensWithDescription() {
+		t.Error("the sink did not describe its ledger, although a table is missing")
+	}
+}
+
+// maxLockAttempts bounds [again], so that a lock that is never granted fails the test.
+const maxLockAttempts = 100
+
 // again repeats a call after a lock was not granted, as the batcher does.
 func again(t testing.TB, call func() error) error {
-	for {
-		if err := call(); (!sqlsink.LockWait.Is(err) && !sqlsink.Deadlock.Is(err)) || t.Context().Err() != nil {
+	for attempt := 1; ; attempt++ {
+		err := call()
+		isContended := sqlsink.LockWait.Is(err) || sqlsink.Deadlock.Is(err)
+		if !isContended || attempt == maxLockAttempts || t.Context().Err() != nil {
 			return err
 		}
 	}
