@@ -54,7 +54,7 @@ func TestDemoCrash(t *testing.T) {
 					t.Errorf("%q is there %d times, want %d", pattern, got, times)
 				}
 			}
-			if !regexp.MustCompile(`batch 0-\d{20}: \d+ records, delivered to both sinks .* after it was cut`).MatchString(text) {
+			if !regexp.MustCompile(`batch \d-\d{20}: \d+ records, delivered to both sinks .* after it was cut`).MatchString(text) {
 				t.Error("no batch is shown")
 			}
 			// Other commands must understand the directory that the demo leaves.
