@@ -47,6 +47,11 @@ type Write struct {
 	Cells []Cell
 	// Members are applied in order. The row keeps the members that they do not name.
 	Members []Member
+	// Amounts has one item for each running total, if [Traits.Totals] is true. Cells then has the
+	// values that only the first write of a key sets.
+	Amounts []Amount
+	// Locator is zero unless [KeyFinder.UseLocators] was called.
+	Locator Locator
 
 	// A [Trial] sets the following fields, with which a rewind decides what later writes replace.
 

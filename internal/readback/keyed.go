@@ -43,6 +43,8 @@ type Place struct {
 	LogID string
 	Lane  uint32
 	record.Slot
+	// Rewinds counts the sink's rewinds so far. The record may have been delivered before any of them.
+	Rewinds uint64
 }
 
 // Key names a row.
@@ -82,6 +84,8 @@ type KeyedRow struct {
 	// Cells has the digests, in the order of [Write.Cells].
 	Cells   []uint64
 	Members []Member
+	// Totals has decimal numbers in the order of [Write.Amounts], and "" for any other value.
+	Totals []string
 	// Origin is nil if the row does not name its last record.
 	Origin *Origin
 	// Batch is set if the row names a batch of this log, as an id made of a [Place] does. A row that

@@ -48,6 +48,11 @@ type Mismatch struct{ Absent, Extra int64 }
 type Traits struct {
 	// Files is true if each row has its batch. Anonymous is true if it has no stream and offset.
 	Files, Anonymous bool
+	// Totals is true if each row combines all records of its key.
+	Totals bool
+	// UnsetColumns names the columns that have values in the scanned rows, although neither the
+	// mapping nor any record sets them. They were not compared. It is complete after Scan.
+	UnsetColumns []string
 	// Untraceable says why no statement can select rows by their offsets, or is "".
 	Untraceable string
 	// Confuses tells whether rows of two topics of the log look alike. It may be nil.
