@@ -206,6 +206,9 @@ type Env struct {
 	Delivery Guarantee
 	// Neighbours is nil unless the settings return a TopicPattern. See [PatternSettings].
 	Neighbours *Neighbours
+	// Audited is true if the continuous audit reads the destination back, so a new table should
+	// make that cheap.
+	Audited bool
 }
 
 // Secret returns the current value of a secret. Call it every time the sink establishes a

@@ -127,7 +127,7 @@ func (s *Settings) config(env sinks.Env) sqlsink.Config {
 	d := &dialect{settings: s, env: env}
 	return sqlsink.Config{
 		Target: s.Target, Dialect: d, Pooler: d, Pool: s.PoolSettings,
-		Destination: "mysql:" + s.Table, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours,
+		Destination: "mysql:" + s.Table, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours, Audited: env.Audited,
 	}
 }
 

@@ -17,8 +17,14 @@ var _ sqlsink.TableReader = (*conn)(nil)
 func (c *conn) Comparison(column *sqlsink.StoredColumn) sqlsink.Comparison {
 	how := sqlsink.CompareAs(column, quote(column.Name))
 	switch base := column.Base; {
-	case base == "year", column.Class == sqlsink.Float && strings.Contains(column.SQL, ","):
+	case column.Class == sqlsink.Float && strings.Contains(column.SQL, ","):
 		return how.Opaque()
+	case base == "year":
+		return how.Exact(reduceYear)
+	case base == "enum", base == "set":
+		return how.Exact(membersOf(column).reduce)
+	case base == "time", base == "inet4", base == "inet6":
+		how.ServerParses = true
 	case base == "float": // by itself it is printed with six digits
 		how.Select, how.Single = how.Select+" + 0e0", true
 	case base == "bit":

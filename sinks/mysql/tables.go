@@ -86,6 +86,9 @@ func (c *conn) CreateSQL(t *sqlsink.Table) string {
 	if key == "" {
 		columns, key = columns+", forebay_id BIGINT UNSIGNED NOT NULL AUTO_INCREMENT INVISIBLE", "forebay_id"
 	}
+	if x, ok := t.AuditIndex(); ok {
+		columns += ", " + indexClause(x)
+	}
 	return "CREATE TABLE IF NOT EXISTS " + quote(t.Name) + " (" + columns + ", PRIMARY KEY (" + key + ")) " +
 		"ENGINE=InnoDB ROW_FORMAT=DYNAMIC DEFAULT CHARSET=utf8mb4 COLLATE=" + c.collation
 }

@@ -168,6 +168,13 @@ func (d *IDDigester) Fills(id int) bool {
 	})
 }
 
+// DigestOfColumn returns what one of the schema's columns contributes to the current row's digest.
+func (d *IDDigester) DigestOfColumn(index int) uint64 {
+	var ids []int
+	walk(d.schema.columns[index:index+1], "", func(c *column, _ string) { ids = append(ids, c.ID) })
+	return d.digestOf(slices.DeleteFunc(slices.Clone(d.row), func(v pq.Value) bool { return !slices.Contains(ids, d.leaves[v.Column()].id) }))
+}
+
 // Digest returns that of the current row.
 func (d *IDDigester) Digest() uint64 { return d.digestOf(d.row) }
 

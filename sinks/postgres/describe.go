@@ -178,7 +178,7 @@ func columnsOf(rows [][]string, unique []sqlsink.Index, view bool) (all []sqlsin
 		if typ.Class == sqlsink.Other { // a cast to a type with a length would cut the value
 			typ.SQL = row[2]
 		}
-		c := sqlsink.StoredColumn{Name: row[0], Type: typ, Nullable: row[3] == "t", Computed: row[4] == "t", Comment: row[8]}
+		c := sqlsink.StoredColumn{Name: row[0], Type: typ, Nullable: row[3] == "t", Computed: row[4] == "t", Comment: row[8], FullType: row[1]}
 		identity, sql := row[5], row[7]
 		c.HasDefault = !c.Computed && (view || identity != "" || sql != "")
 		identifies := typ.Base == "uuid" || slices.ContainsFunc(unique, func(x sqlsink.Index) bool {

@@ -124,7 +124,7 @@ func (s *Settings) config(env sinks.Env) sqlsink.Config {
 	d := &dialect{settings: s, env: env, qualified: qualified}
 	return sqlsink.Config{
 		Target: s.Target, Dialect: d, Pooler: d, Pool: s.PoolSettings,
-		Destination: "postgres:" + s.Schema + "." + s.Table, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours,
+		Destination: "postgres:" + s.Schema + "." + s.Table, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours, Audited: env.Audited,
 	}
 }
 

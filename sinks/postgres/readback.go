@@ -14,6 +14,7 @@ var _ sqlsink.TableReader = (*conn)(nil)
 func (*conn) Comparison(c *sqlsink.StoredColumn) sqlsink.Comparison {
 	how := sqlsink.CompareAs(c, quote(c.Name))
 	how.Single = c.Base == "float4"
+	how.ServerParses = how.Caveat != ""
 	if name, _ := sqlsink.SplitType(c.SQL); name == "character" || name == "bpchar" {
 		how.Padding = " "
 	}
@@ -32,12 +33,14 @@ func (*conn) Comparison(c *sqlsink.StoredColumn) sqlsink.Comparison {
 	return how
 }
 
+// outputSettings fix how the server prints values, until the transaction ends.
+const outputSettings = `SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = 'ISO'; SET LOCAL bytea_output = 'hex'; SET LOCAL extra_float_digits = 3`
+
 // Stream implements [sqlsink.TableReader]. After an error the connection must be closed.
 func (c *conn) Stream(ctx context.Context, query string, each func([]sqlsink.Value) error) error {
 	const byteaOID = 17
 	// With row_security off, a policy that would hide rows gives an error.
-	_, err := c.run(ctx, `BEGIN READ ONLY; SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = 'ISO'; SET LOCAL bytea_output = 'hex';
-		SET LOCAL extra_float_digits = 3; SET LOCAL row_security = off; SET LOCAL lock_timeout = '`+longLockWait+`'`)
+	_, err := c.run(ctx, `BEGIN READ ONLY; `+outputSettings+`; SET LOCAL row_security = off; SET LOCAL lock_timeout = '`+longLockWait+`'`)
 	if err != nil {
 		return err
 	}

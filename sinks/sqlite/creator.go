@@ -8,7 +8,7 @@ import (
 )
 
 // CreateSQL implements [sqlsink.Creator].
-func (dialect) CreateSQL(t *sqlsink.Table) string { return tableOf(t).createSQL() }
+func (dialect) CreateSQL(t *sqlsink.Table) string { return tableOf(t).createSQL() + auditIndexSQL(t) }
 
 // ProposeTable implements [sqlsink.Proposer].
 func (s *Sink) ProposeTable(name string, rows iter.Seq[*sinks.Row]) (string, error) {

@@ -88,7 +88,7 @@ func (s *Settings) config(env sinks.Env) Config {
 		Create: s.Create, AddColumns: s.AddColumns, AddColumnsStated: s.AddColumnsStated, DeleteOnNil: s.DeleteOnNil,
 		SoftDelete: s.SoftDelete, Version: s.Version, IgnoreDuplicates: s.IgnoreDuplicates, IgnoreEventKey: s.IgnoreEventKey,
 		Absent: s.Absent, Preserve: s.Preserve, PrecisionLoss: s.PrecisionLoss, SeparateSpellings: s.SeparateSpellings,
-		Shared: s.Shared, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours,
+		Shared: s.Shared, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours, Audited: env.Audited,
 	}
 }
 

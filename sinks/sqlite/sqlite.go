@@ -86,6 +86,8 @@ type Config struct {
 	Logger *slog.Logger
 	// Neighbours lets sinks with different topics share a table with {topic}. It may be nil.
 	Neighbours *sinks.Neighbours
+	// Audited gives new tables the index that the continuous audit needs.
+	Audited bool
 }
 
 // Bounds of time and memory.
@@ -173,7 +175,7 @@ func build(cfg Config) (*Sink, error) {
 	s := &Sink{cfg: cfg, dialed: make(chan *session, 1)}
 	var err error
 	s.shared, err = sqlsink.New(sqlsink.Config{
-		Dialect: dialect{s}, Mapper: cfg.Mapper, Logger: cfg.Logger, Neighbours: cfg.Neighbours,
+		Dialect: dialect{s}, Mapper: cfg.Mapper, Logger: cfg.Logger, Neighbours: cfg.Neighbours, Audited: cfg.Audited,
 		Target: sqlsink.Target{
 			Table: cfg.Table, Mode: cfg.Mode, Key: cfg.Key, Update: cfg.Update, Types: cfg.Types,
 			Create: cfg.Create, AddColumns: cfg.AddColumns, AddColumnsStated: cfg.AddColumnsStated, DeleteOnNil: cfg.DeleteOnNil,

@@ -128,7 +128,7 @@ func (ses *session) Flush(ctx context.Context) error {
 	return dirs.Sync(filepath.Dir(ses.cfg.Path))
 }
 
-func (*session) CreateSQL(t *sqlsink.Table) string { return tableOf(t).createSQL() }
+func (*session) CreateSQL(t *sqlsink.Table) string { return dialect{}.CreateSQL(t) }
 
 func (*session) AddSQL(t *sqlsink.Table, c *sqlsink.Column) string {
 	added := columnOf(c)

@@ -288,7 +288,7 @@ func (c *claim) table(ctx context.Context, tx Tx, owned bool) error {
 	if err == nil && stored != nil && !owned && c.fields && looksMade(stored) {
 		err = c.notesOf(0).replaceRow(ctx, tx, seqFound)
 	}
-	if err == nil && stored != nil && !owned && c.target.Mode == Accumulate {
+	if err == nil && stored != nil && !owned && c.target.Mode != Insert {
 		err = c.noteFilled(ctx, tx)
 	}
 	if err != nil {

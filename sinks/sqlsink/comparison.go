@@ -25,6 +25,9 @@ type Comparison struct {
 	Padding string
 	// Single is true if a Float has 32 bits. RoughJSON compares the fractions in JSON like that.
 	Single, RoughJSON bool
+	// ServerParses is true if the [TableReader] is a [Normalizer] for this column. An audit then
+	// compares the server's texts exactly, even if the comparison is opaque.
+	ServerParses bool
 
 	opaque, uuid bool
 	// rounds is true if a Decimal has a fixed number of places.
@@ -48,6 +51,11 @@ func CompareAs(c *StoredColumn, selected string) Comparison {
 // Opaque returns a comparison that only tells NULL from other values.
 func (c Comparison) Opaque() Comparison {
 	return Comparison{Select: c.Select, opaque: true, Caveat: "the server may rewrite values of this type, so they were not compared"}
+}
+
+// Exact returns the comparison of a column for which the dialect has a rule of its own.
+func (c Comparison) Exact(reduce func(v *Value) error) Comparison {
+	return Comparison{Select: c.Select, Reduce: reduce}
 }
 
 // TimeUnit returns the microseconds that a type of class Time can tell apart. digits is the

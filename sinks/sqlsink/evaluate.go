@@ -45,7 +45,13 @@ func (r *tableSet) evaluate(ctx context.Context, p purpose, rec *record.Record, 
 	r.chunk.reset()
 	r.chunk.addAll(r.layout, t.Table, r.rows.List)
 	if into.Refused = r.chunk.firstRefusal(); into.Refused == nil {
+		if into.Refused, err = r.normalizeChunk(ctx, t); err != nil || r.isPrefetching {
+			return err
+		}
+	}
+	if into.Refused == nil {
 		into.Rows = len(r.rows.List)
+		t.noteSetColumns(r.chunk.rows)
 	}
 	return p.withRows(t, rec, into)
 }

@@ -96,6 +96,8 @@ type layout struct {
 	names *names
 	// neighbours is [Config.Neighbours].
 	neighbours *sinks.Neighbours
+	// isAudited is [Config.Audited].
+	isAudited bool
 	// doubts are settings that are valid, and probably mistakes.
 	doubts []string
 }
@@ -144,6 +146,7 @@ func newLayout(cfg *Config) (*layout, error) {
 		mapper: cfg.Mapper, logger: cfg.Logger, columns: mappedColumns(described), described: described, mapped: true,
 		fields: described.Fields, changes: described.Changes, unwraps: described.Unwraps, fieldRules: sinks.RulesOf(cfg.Mapper, -1),
 	}
+	l.isAudited = cfg.Audited
 	l.findRest()
 	if l.changes && l.target.Mode == Insert && byname.LookUp(namesOf(l.columns), sinks.OpColumn) < 0 {
 		l.doubts = append(l.doubts, `every change event inserts a row, even if it is an update or a delete. To keep a copy of the source table, set mode = "upsert". `+

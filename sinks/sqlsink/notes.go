@@ -13,6 +13,8 @@ const (
 	seqFound = 1
 	// In this lane, seqFound says that a sink of totals has found rows in it.
 	laneFilled = 1
+	// In this lane, seqFound says the same of an upsert. Only an audit reads that.
+	laneTakenOver = 2
 	// From seqUnstored on, a note names a field that its lane has not stored.
 	seqUnstored = 2
 	// From seqFindings on, a note is a finding of its lane.
@@ -110,12 +112,15 @@ func (s *Sink) restoreNotices(ctx context.Context, conn Conn, noted []unstoredFi
 	return err
 }
 
-// noteFilled remembers that a table has totals which no batch of this log explains. A count of its
-// rows would not show that.
+// noteFilled remembers that a table with a key has rows which no batch of this log explains. A count
+// of its rows would not show that.
 func (c *claim) noteFilled(ctx context.Context, tx Querier) error {
 	rows, err := tx.Query(ctx, `SELECT 1 FROM `+c.dialect.Qualify(c.target.Table)+` LIMIT 1`)
 	if len(rows) == 0 {
 		return err
+	}
+	if c.target.Mode == Upsert {
+		return c.notesOf(laneTakenOver).replaceRow(ctx, tx, seqFound)
 	}
 	return c.notesOf(laneFilled).replaceRow(ctx, tx, seqFound)
 }

@@ -2,7 +2,6 @@ package sqlsink
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 )
@@ -44,30 +43,12 @@ func (r *keyReader) isHandedOver(table string) bool {
 // table's [seqOfName].
 func (r *keyReader) readForeignOwners(ctx context.Context) (map[uint64]string, error) {
 	owners, own := map[uint64]string{}, r.configuredGateway()
-	if r.names == nil || own == "" {
+	if own == "" {
 		return owners, nil
 	}
-	query := `SELECT l.seq, l.sink, s.gateway, s.target FROM ` + r.own("ledger") + ` l JOIN ` + r.own("sinks") + ` s ON s.gateway = l.gateway
-		WHERE l.target = '` + targetTables + `'`
-	err := r.access(ctx, func(db TableReader) error {
-		if ledger, err := db.Describe(ctx, "forebay_ledger"); ledger == nil {
-			return err
+	return owners, r.eachTableNote(ctx, func(note tableNote, owner share) {
+		if owner.gateway != own {
+			owners[seqOfName(note.Table)] = owner.gateway
 		}
-		return db.Stream(ctx, query, func(values []Value) error {
-			candidate := share{gateway: string(values[2].Bytes), key: string(values[3].Bytes)}
-			seq, ok := wholeNumber(values[0])
-			if !ok || candidate.gateway == own {
-				return nil
-			}
-			note := tableNote{gateway: candidate.gateway}
-			if err := json.Unmarshal(values[1].Bytes, &note); err != nil {
-				return errDamagedNote(targetTables, err)
-			}
-			if note.belongsTo(candidate) {
-				owners[uint64(seq)] = candidate.gateway
-			}
-			return nil
-		})
 	})
-	return owners, err
 }

@@ -145,6 +145,7 @@ func (c *tableCheck) checkFit(ctx context.Context, name string, stored *Stored, 
 	t, changes, err := c.plan(c.tx, name, stored)
 	if errors.Is(err, errUndefined) || (err == nil && len(changes) > 0) {
 		about.OKf("exists; the sink will add the missing columns")
+		c.checkAuditIndex(ctx, t, about)
 		return
 	}
 	if err == nil && !c.traits.Server { // in a file, only the statements tell
@@ -158,6 +159,7 @@ func (c *tableCheck) checkFit(ctx context.Context, name string, stored *Stored, 
 		about.Uncheckedf("has the required columns and key. The update expressions are not checked until the sink starts")
 	default:
 		about.OKf("exists and is compatible with the sink")
+		c.checkAuditIndex(ctx, t, about)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/audited"
+	"forebay/sinks/internal/byname"
 )
 
 // TableReader reads tables back for an audit. It is an optional part of a [ServerTx], and is used
@@ -52,8 +53,8 @@ func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func(
 		access: access, release: release, tables: map[string]*readTable{},
 	}
 	switch {
-	case s.target.Mode == Accumulate:
-		return nil, fmt.Errorf("with mode = %q, a row does not correspond to a single record", s.target.Mode)
+	case s.target.Mode == Accumulate && !s.hasKnownTotal():
+		return nil, fmt.Errorf("with mode = %q, only sums, counts, minimums and maximums can be verified, and no expression in update is one of those", s.target.Mode)
 	case s.target.Mode == Insert && !r.at.HasOffsets():
 		return nil, errors.New("the rows do not identify their source records: add columns with the values topic, partition and offset to the mapping")
 	case s.names == nil:
@@ -64,7 +65,7 @@ func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func(
 		r.at = t.at
 		r.rows = s.newRows(t.Table)
 	}
-	if s.target.Mode == Upsert {
+	if s.target.Mode != Insert {
 		return &keyReader{tableSet: r}, nil
 	}
 	return &rowReader{tableSet: r}, nil
@@ -83,6 +84,8 @@ type tableSet struct {
 	rows   *sinks.Rows
 	chunk  chunk
 	digest readback.Digest
+	// asksServer is true once a value has needed a normal form.
+	asksServer, isPrefetching bool
 }
 
 // readTable is a table with a comparison for each column. Stored is nil if it is missing.
@@ -96,12 +99,23 @@ type readTable struct {
 	lacked    map[int]bool
 	// folder is nil unless values may have waited in the rest column for a change of the table.
 	folder *restFolder
+	normal normalForms
+	unset  audited.Unset
+	// functions has the function of each column that is a known total, and is nil in other modes.
+	functions   []readback.Function
+	hasFloatSum bool
 }
 
 func (r *tableSet) Close() { r.release() }
 
 func (r *tableSet) Traits() readback.Traits {
-	return readback.Traits{Notes: r.notes, Unproved: r.unproved}
+	traits := readback.Traits{Notes: r.notes, Unproved: r.unproved, Totals: r.target.Mode == Accumulate}
+	for _, t := range r.tables {
+		traits.UnsetColumns = append(traits.UnsetColumns, t.unset.WithValues()...)
+	}
+	slices.Sort(traits.UnsetColumns)
+	traits.UnsetColumns = slices.Compact(traits.UnsetColumns)
+	return traits
 }
 
 func (r *tableSet) leaveUnproved(what string) {
@@ -176,17 +190,40 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 		if r.traits.Server {
 			c.Type = is.Type
 		}
-		if t.comparisons[i] = db.Comparison(is); t.comparisons[i].Caveat != "" {
-			r.note("Column %q has type %s: %s.", c.Name, is.SQL, t.comparisons[i].Caveat)
+		how := db.Comparison(is)
+		if how.ServerParses {
+			how = Comparison{Select: how.Select, ServerParses: true}
+			t.normal.addColumn(i, is)
+		}
+		if t.comparisons[i] = how; how.Caveat != "" {
+			r.note("Column %q has type %s: %s.", c.Name, is.SQL, how.Caveat)
+		}
+		if r.fields && !isPart && c.mayBelongToApplication() {
+			t.unset.Add(i, c.Name)
 		}
 	}
+	r.findTotals(t)
 	return nil
 }
 
-// findKeyColumns marks the key of an upsert, if the settings leave it to the table.
+// mayBelongToApplication reports whether a stored column is the application's, unless some record
+// has a field for it. The comparison of a column that keeps absent values already allows for that.
+func (c *Column) mayBelongToApplication() bool {
+	isSinks := c.cell > 0 || c.isRest || c.MarksDeleted || c.note.field != "" || byname.IsOrigin(c.Name)
+	return !isSinks && !c.NotNull() && !c.Version && !c.KeepsAbsent && !c.stored.HasDefault
+}
+
+// noteSetColumns takes the rows of one record. A field that is null sets its column too.
+func (t *readTable) noteSetColumns(rows []Row) {
+	t.unset.NoteRecord(func(i int) bool {
+		return t.filler.fields[i] != nil || slices.ContainsFunc(rows, func(row Row) bool { return !row.Values[i].IsNil() })
+	})
+}
+
+// findKeyColumns marks the key of a table, if the settings leave it to the table.
 func (r *tableSet) findKeyColumns(t *Table) error {
 	switch {
-	case t.Mode != Upsert:
+	case t.Mode == Insert:
 		return nil
 	case len(r.target.Key) == 0:
 		return r.takePrimaryKey(t)
@@ -235,13 +272,46 @@ func (r *tableSet) noteUnstored(t *readTable) {
 // scanTable sends one query. where is a WHERE clause, or "".
 func (r *tableSet) scanTable(ctx context.Context, t *readTable, where string, each func([]Value) error) error {
 	r.noteUnstored(t)
+	if t.hasFloatSum {
+		r.note("Table %q has sums of floats, which were compared within the rounding error of their additions.", t.Name)
+	}
 	selected := List(t.Columns, func(i int, _ *Column) string { return t.comparisons[i].Select })
 	query := "SELECT " + selected + " FROM " + r.dialect.Qualify(t.Name) + where
-	err := r.access(ctx, func(db TableReader) error { return db.Stream(ctx, query, each) })
-	if err != nil {
+	// The scan has the connection, so a row that needs another query waits for its end.
+	var postponed [][]Value
+	take := func(values []Value) error {
+		switch {
+		case !r.lacksForms(t, values):
+			return each(values)
+		case len(postponed) == maxPostponedRows:
+			return errors.New("too many rows have values in the rest column that belong in a column of their own: move them with a rewind")
+		}
+		postponed = append(postponed, cloneValues(values))
+		return nil
+	}
+	if err := r.access(ctx, func(db TableReader) error { return db.Stream(ctx, query, take) }); err != nil {
 		return fmt.Errorf("reading table %q in %s: %w", t.Name, r.traits.Where, err)
 	}
+	if err := r.fetchForms(ctx, t); err != nil {
+		return err
+	}
+	for _, values := range postponed {
+		if err := each(values); err != nil {
+			return err
+		}
+	}
 	return nil
+}
+
+// prepareRow gives a stored row the form in which it is compared.
+func (r *tableSet) prepareRow(t *readTable, values []Value) {
+	t.unset.ClearRow(func(i int) bool {
+		hadValue := !values[i].IsNil()
+		values[i] = Value{}
+		return hadValue
+	})
+	r.parse(t, values)
+	t.folder.foldRow(values)
 }
 
 // parse converts a server's texts. One that the sink cannot have written stays, and so it differs.

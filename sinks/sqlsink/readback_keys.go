@@ -16,12 +16,15 @@ import (
 	"forebay/sinks/internal/audited"
 )
 
-// keyReader reads back the tables of an upsert. Each column outside the key is a cell.
+// keyReader reads back the tables of an upsert or of totals. Each column outside the key is a cell,
+// unless it is a known total.
 type keyReader struct {
 	*tableSet
 	readback.KeyedOnly
 	spelling readback.Digest
 	members  audited.Members
+	// locates is true if writes get locators.
+	locates bool
 	// foreignOwners and handedOver are nil until the first record is evaluated.
 	foreignOwners map[uint64]string
 	handedOver    map[string]bool
@@ -32,16 +35,21 @@ func (r *keyReader) Try(ctx context.Context, rec *record.Record, into *readback.
 	return r.evaluate(ctx, r, rec, into)
 }
 
+// Prefetch implements a part of [readback.Prefetcher].
+func (r *keyReader) Prefetch(ctx context.Context, records []*record.Record) error {
+	return r.prefetch(ctx, r, records)
+}
+
 // withoutColumns implements [purpose]. It gives the record a key of its own, because only the table
 // would tell the real one. The record's row is absent in any case.
-func (r *keyReader) withoutColumns(_ *readTable, rec *record.Record, into *readback.Outcome) error {
+func (r *keyReader) withoutColumns(t *readTable, rec *record.Record, into *readback.Outcome) error {
 	if r.rows.List[0].Delete {
 		return nil
 	}
 	r.digest.Bytes(0, []byte(rec.Topic))
 	r.digest.Number(0, uint64(rec.Partition))
 	r.digest.Number(0, uint64(rec.Offset))
-	into.Writes = append(into.Writes, readback.Write{Key: readback.Key{Digest: r.digest.Take()}})
+	into.Writes = append(into.Writes, readback.Write{Key: readback.Key{Digest: r.digest.Take()}, Locator: r.locatorOf(t, nil)})
 	return nil
 }
 
@@ -62,7 +70,9 @@ func (r *keyReader) withRows(t *readTable, _ *record.Record, into *readback.Outc
 		} else if !row.Delete {
 			w.Cells = r.cellsOf(t, row.Values)
 			w.Members = r.membersOf(t, row.restPatch)
+			w.Amounts = r.amountsOf(t, row.Values)
 		}
+		w.Locator = r.locatorOf(t, row.Values)
 		into.Writes = append(into.Writes, w)
 	}
 	return nil
@@ -82,7 +92,7 @@ func (t *readTable) versionColumn() int {
 }
 
 func (t *readTable) isCell(column int) bool {
-	return !t.Columns[column].Key && (t.merger == nil || t.merger.column != column)
+	return !t.Columns[column].Key && !t.isTotal(column) && (t.merger == nil || t.merger.column != column)
 }
 
 func (r *keyReader) cellsOf(t *readTable, values []Value) []readback.Cell {
@@ -111,10 +121,10 @@ func (r *keyReader) softDeleteCells(t *readTable, values []Value) (cells []readb
 }
 
 func (r *keyReader) cellOf(t *readTable, column int, v Value) readback.Cell {
-	if v.Class == typed.Unchanged {
+	c := &t.Columns[column]
+	if v.Class == typed.Unchanged || c.Update != "" {
 		return readback.Cell{Keeps: true, Open: true}
 	}
-	c := &t.Columns[column]
 	absent := v.Class == typed.Absent
 	cell := readback.Cell{Unset: absent && c.KeepsAbsent}
 	cell.Keeps = cell.Unset || c.Preserved || t.IgnoreDuplicates
@@ -173,6 +183,9 @@ func foldKey(key string) string {
 	}, norm.NFD.String(key))
 }
 
+// AreAlike reports whether a usual collation takes two texts for equal.
+func AreAlike(a, b string) bool { return foldKey(a) == foldKey(b) }
+
 // foldWidely is foldKey with the further rules of MySQL's default collations.
 func foldWidely(key []byte) string {
 	return strings.Map(func(r rune) rune {
@@ -220,8 +233,7 @@ func (r *keyReader) found(t *readTable, values []Value, each func(*readback.Keye
 	if from, named := t.originOf(values); named {
 		row.Origin = &from
 	}
-	r.parse(t, values)
-	t.folder.foldRow(values)
+	r.prepareRow(t, values)
 	if err := t.reduce(values); err != nil {
 		return err
 	}
@@ -234,6 +246,7 @@ func (r *keyReader) found(t *readTable, values []Value, each func(*readback.Keye
 			row.Cells = append(row.Cells, r.digestOf(t, i, v))
 		}
 	}
+	row.Totals = t.totalsOf(values)
 	if t.merger != nil {
 		row.Members = r.membersOf(t, values[t.merger.column].Bytes)
 	}

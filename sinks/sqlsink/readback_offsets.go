@@ -48,6 +48,11 @@ func (r *rowReader) Try(ctx context.Context, rec *record.Record, into *readback.
 	return err
 }
 
+// Prefetch implements a part of [readback.Prefetcher].
+func (r *rowReader) Prefetch(ctx context.Context, records []*record.Record) error {
+	return r.prefetch(ctx, r, records)
+}
+
 // streamOf names the table too, because one partition can have rows in several tables.
 func (t *readTable) streamOf(rec *record.Record) readback.Stream {
 	stream := t.at.StreamOf(rec)
@@ -107,7 +112,7 @@ func (r *rowReader) noteFilled(t *readTable, s readback.Stream, offset int64) er
 	return nil
 }
 
-// Scan sends one query for each table.
+// Scan sends one query for each table, or more if the table has very many partitions.
 func (r *rowReader) Scan(ctx context.Context, scope readback.Scope, each func(readback.Row) error) error {
 	if r.filled.Full() {
 		r.note("Columns with a default were compared only for the earliest records. To check later records, run an audit with --since.")
@@ -125,8 +130,7 @@ func (r *rowReader) Scan(ctx context.Context, scope readback.Scope, each func(re
 		if t == nil || t.Stored == nil {
 			continue
 		}
-		err := r.scanTable(ctx, t, r.within(t, byTable[name]), func(values []Value) error { return r.found(t, values, each) })
-		if err != nil {
+		if err := r.scanSpans(ctx, t, byTable[name], each); err != nil {
 			return err
 		}
 	}
@@ -136,25 +140,51 @@ func (r *rowReader) Scan(ctx context.Context, scope readback.Scope, each func(re
 // plainTopic matches a name that needs no escapes in any dialect.
 var plainTopic = regexp.MustCompile(`^[\w.:-]+$`)
 
-// within returns a WHERE clause that keeps at least the rows of the spans, or "".
-func (r *rowReader) within(t *readTable, spans map[readback.Stream]readback.Span) string {
-	const maxTerms = 256
-	is := func(i int, class Class) bool { return i >= 0 && t.Stored.column(t.Columns[i].Name).Class == class }
-	name := func(i int) string { return r.dialect.Quote(t.Columns[i].Name) }
-	if !is(t.at.Partition, Int) || !is(t.at.Offset, Int) {
+// maxSpans bounds the ranges of offsets in one query.
+const maxSpans = 256
+
+// scanSpans reads at least the rows of some spans, each once. A query may return more than its own
+// spans, so it passes on only the rows of its own streams if there are several queries.
+func (r *rowReader) scanSpans(ctx context.Context, t *readTable, spans map[readback.Stream]readback.Span, each func(readback.Row) error) error {
+	streams := slices.Collect(maps.Keys(spans))
+	if len(streams) <= maxSpans || !t.hasNumericOffsets() {
+		return r.scanTable(ctx, t, r.within(t, streams, spans), func(values []Value) error { return r.found(t, values, each) })
+	}
+	for group := range slices.Chunk(streams, maxSpans) {
+		own := func(row readback.Row) error {
+			if !slices.Contains(group, row.Stream) {
+				return nil
+			}
+			return each(row)
+		}
+		if err := r.scanTable(ctx, t, r.within(t, group, spans), func(values []Value) error { return r.found(t, values, own) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *readTable) storesAs(column int, class Class) bool {
+	return column >= 0 && t.Stored.column(t.Columns[column].Name).Class == class
+}
+
+func (t *readTable) hasNumericOffsets() bool {
+	return t.storesAs(t.at.Partition, Int) && t.storesAs(t.at.Offset, Int)
+}
+
+// within returns a WHERE clause that keeps at least the rows of the streams' spans, or "".
+func (r *rowReader) within(t *readTable, streams []readback.Stream, spans map[readback.Stream]readback.Span) string {
+	if !t.hasNumericOffsets() {
 		return ""
 	}
+	name := func(i int) string { return r.dialect.Quote(t.Columns[i].Name) }
 	var terms []string
-	var firsts []int64
-	for s, span := range spans {
-		term := fmt.Sprintf("%s = %d AND %s BETWEEN %d AND %d", name(t.at.Partition), s.Partition, name(t.at.Offset), span.First, span.Last)
-		if is(t.at.Topic, Text) && plainTopic.MatchString(s.Topic) {
+	for _, s := range streams {
+		term := fmt.Sprintf("%s = %d AND %s BETWEEN %d AND %d", name(t.at.Partition), s.Partition, name(t.at.Offset), spans[s].First, spans[s].Last)
+		if t.storesAs(t.at.Topic, Text) && plainTopic.MatchString(s.Topic) {
 			term += " AND " + name(t.at.Topic) + " = '" + s.Topic + "'"
 		}
-		terms, firsts = append(terms, term), append(firsts, span.First)
-	}
-	if len(terms) > maxTerms {
-		return fmt.Sprintf(" WHERE %s >= %d", name(t.at.Offset), slices.Min(firsts))
+		terms = append(terms, term)
 	}
 	return " WHERE " + strings.Join(terms, " OR ")
 }
@@ -167,8 +197,7 @@ func (r *rowReader) found(t *readTable, values []Value, each func(readback.Row) 
 	}
 	row := readback.Row{Stream: from.Stream, Offset: from.Offset}
 	row.Stream.Table = t.Name
-	r.parse(t, values)
-	t.folder.foldRow(values)
+	r.prepareRow(t, values)
 	r.blank(row.Stream, row.Offset, t.defaulted, values)
 	if row.Digest, err = digestValues(&r.digest, t.comparisons, values); err != nil {
 		return err

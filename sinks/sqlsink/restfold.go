@@ -38,6 +38,8 @@ type restFolder struct {
 	scanner jsonscan.Scanner
 	members []typed.Field
 	kept    rest.Builder
+	// lacksForm is set when a member has needed a normal form that is not known yet.
+	lacksForm bool
 }
 
 func (l *layout) newRestFolder(t *readTable) *restFolder {
@@ -128,7 +130,14 @@ func (f *restFolder) move(column int, member typed.Field, held *Value) (whole bo
 		return true
 	}
 	v, whole := f.convert(column, &member)
-	isRounded := whole && f.table.Columns[column].expression == "" && (f.table.comparisons[column].opaque || isRounding(held, &v))
+	if normal := f.table.normal.column(column); normal != nil && !v.IsNil() {
+		var known bool
+		v, known = normal.form(&v)
+		f.lacksForm = f.lacksForm || !known
+		whole = whole && !v.IsNil()
+	}
+	how := &f.table.comparisons[column]
+	isRounded := whole && f.table.Columns[column].expression == "" && (how.opaque || how.ServerParses || isRounding(held, &v))
 	if !held.IsNil() && !isRounded {
 		return false
 	}

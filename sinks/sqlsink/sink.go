@@ -57,6 +57,8 @@ type Config struct {
 	Logger *slog.Logger
 	// Neighbours lets sinks with different topics share a table with {topic}. It may be nil.
 	Neighbours *sinks.Neighbours
+	// Audited gives new tables the index that the continuous audit needs.
+	Audited bool
 	// Pooler lets the sink share connections with other sinks. Without one, the sink keeps a
 	// connection for each concurrent batch, and Pool does not apply.
 	Pooler Pooler

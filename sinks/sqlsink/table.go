@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/audited"
 )
 
 // Table is one table with the columns that the sink fills. If the table exists on a server, the
@@ -24,6 +25,9 @@ type Table struct {
 	Stored *Stored
 	// Prepared belongs to [Tx.Prepare].
 	Prepared any
+
+	// findOrigin is nil unless a new table gets an index for the continuous audit.
+	findOrigin func([]Column) audited.Origin
 
 	filler *filler
 	// bits is nil until columnBits is called.
@@ -62,6 +66,8 @@ type StoredColumn struct {
 	Computed bool
 	// Comment is the column's comment in the database.
 	Comment string
+	// FullType is the type with its length or precision, if Type.SQL leaves those out.
+	FullType string
 }
 
 // Index is a unique index or an exclusion constraint.
@@ -102,10 +108,14 @@ func (t *Table) Entangled() bool {
 }
 
 func (l *layout) newTable(name string) *Table {
-	return &Table{
+	t := &Table{
 		Name: name, Mode: l.target.Mode, Columns: slices.Concat(l.columns, l.flag), IgnoreDuplicates: l.target.IgnoreDuplicates,
 		Deletes: l.target.DeleteOnNil || (l.changes && l.target.Mode == Upsert),
 	}
+	if l.isAudited && t.Mode == Insert {
+		t.findOrigin = l.originIn
+	}
+	return t
 }
 
 // sameAs tells whether two definitions have the same columns, types and unique indexes. Either may

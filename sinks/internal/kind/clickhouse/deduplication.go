@@ -105,7 +105,7 @@ func (d *deduplication) expired(age time.Duration) (found []finding) {
 	for _, e := range d.expiries {
 		if age > e.after {
 			text := fmt.Sprintf("table %s may contain duplicate rows: its deduplication tokens expire after %s, "+
-				"and a batch that it may already have received was sent again later than that. Check for duplicates with forebay audit, and increase %s", e.table, e.after, expirySetting)
+				"and a batch that it may already have received was sent again later than that. Check for duplicates with forebay audit --strict, and increase %s", e.table, e.after, expirySetting)
 			found = append(found, newFinding(causeRepeats, text, "", text))
 		}
 	}

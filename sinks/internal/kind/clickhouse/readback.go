@@ -31,6 +31,7 @@ type reader struct {
 	notes  audited.Notes
 	filled audited.Filled
 	firsts audited.Firsts
+	unset  audited.Unset
 
 	rows     sinks.Rows
 	line     []byte
@@ -107,6 +108,9 @@ func (r *reader) addColumn(c *column) {
 	if defaulted {
 		r.notes.Add("Column %q has a default, so it was not compared where a record has no value for it.", c.name)
 	}
+	if c.cell < 0 && !defaulted {
+		r.unset.Add(len(r.columns), c.name)
+	}
 	r.places[c.name] = len(r.columns)
 	r.columns = append(r.columns, comparedColumn{
 		column: c, expression: r.selector.expression(c.name, d.Type),
@@ -127,7 +131,7 @@ func (r *reader) Close() { r.selector.client.Close() }
 
 func (r *reader) Traits() readback.Traits {
 	traits := r.notes.Traits()
-	traits.Confuses = r.origin.Confuses
+	traits.Confuses, traits.UnsetColumns = r.origin.Confuses, r.unset.WithValues()
 	if !r.columns[r.origin.Offset].kind.isInteger() {
 		traits.Untraceable = audited.TextOffsets
 	}
@@ -154,6 +158,7 @@ func (r *reader) Expect(ctx context.Context, rec *sinks.Record, into *readback.E
 	if err := r.placeValues(r.line); err != nil {
 		return err
 	}
+	r.unset.NoteRecord(func(i int) bool { return r.values[i].Class != typed.Absent })
 	at := readback.Origin{Stream: into.Stream, Offset: rec.Offset}
 	if err := r.noteFilled(at); err != nil {
 		return err
@@ -263,6 +268,11 @@ func (r *reader) found(line []byte, scope readback.Scope, each func(readback.Row
 	if !named || !audited.Within(scope, row) {
 		return nil
 	}
+	r.unset.ClearRow(func(i int) bool {
+		hadValue := !r.digester.isZero(r.columns[i].kind, &r.values[i])
+		r.values[i] = typed.Value{Class: typed.Absent}
+		return hadValue
+	})
 	at := readback.Origin{Stream: row.Stream, Offset: row.Offset}
 	for _, i := range r.firsts.At(at) {
 		if c := r.columns[i]; r.digester.isZero(c.kind, &r.values[i]) {

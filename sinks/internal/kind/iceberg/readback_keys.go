@@ -36,8 +36,27 @@ func (r *keyReader) Try(ctx context.Context, rec *sinks.Record, into *readback.O
 	return r.rows.Try(ctx, rec, into)
 }
 
-// ScanKeyed loads the table again, because the first snapshot may have expired while the log was read.
+var _ readback.KeyFinder = (*keyReader)(nil)
+
+func (r *keyReader) UseLocators() { r.rows.UseLocators() }
+
+// FindKeyed reads the files that may have the keys.
+func (r *keyReader) FindKeyed(ctx context.Context, locators readback.Locators, each func(*readback.KeyedRow) error) error {
+	wanted, err := r.rows.FilesFor(locators)
+	if err != nil {
+		return err
+	}
+	return r.read(ctx, wanted, each)
+}
+
 func (r *keyReader) ScanKeyed(ctx context.Context, each func(*readback.KeyedRow) error) error {
+	return r.read(ctx, allFiles, each)
+}
+
+func allFiles(iceberg.DataFile) bool { return true }
+
+// read loads the table again, because the first snapshot may have expired while the log was read.
+func (r *keyReader) read(ctx context.Context, wanted func(iceberg.DataFile) bool, each func(*readback.KeyedRow) error) error {
 	v, err := r.table.load(ctx)
 	if err != nil {
 		return err
@@ -45,11 +64,11 @@ func (r *keyReader) ScanKeyed(ctx context.Context, each func(*readback.KeyedRow)
 	if v.UUID != r.bound.UUID || v.CurrentSchemaID != r.bound.CurrentSchemaID {
 		return r.table.about(errAltered)
 	}
-	return r.table.scanKeyed(ctx, v, r.rows.Describe, each)
+	return r.table.scanKeyed(ctx, v, wanted, r.rows.Describe, each)
 }
 
-// scanKeyed passes on all rows of main.
-func (t *table) scanKeyed(ctx context.Context, v *view, describe func(*parquet.StoredRow) readback.KeyedRow, each func(*readback.KeyedRow) error) error {
+// scanKeyed passes on the rows in the wanted files of main.
+func (t *table) scanKeyed(ctx context.Context, v *view, wanted func(iceberg.DataFile) bool, describe func(*parquet.StoredRow) readback.KeyedRow, each func(*readback.KeyedRow) error) error {
 	schema, err := v.shape().Stored()
 	if err != nil {
 		return t.about(err)
@@ -60,6 +79,5 @@ func (t *table) scanKeyed(ctx context.Context, v *view, describe func(*parquet.S
 		row.Name = func() string { return t.name + "(" + key() + ")" }
 		return each(&row)
 	}
-	all := func(iceberg.DataFile) bool { return true }
-	return t.about(t.scan(ctx, v, all, func(f *liveFile) error { return t.readRows(ctx, v, f, schema, take) }))
+	return t.about(t.scan(ctx, v, wanted, func(f *liveFile) error { return t.readRows(ctx, v, f, schema, take) }))
 }

@@ -73,5 +73,5 @@ func (t *trial) ScanStored(ctx context.Context, each func(*readback.KeyedRow, []
 	if err != nil {
 		return table.about(err)
 	}
-	return table.scanKeyed(ctx, v, identifier.Describe, func(row *readback.KeyedRow) error { return each(row, nil) })
+	return table.scanKeyed(ctx, v, allFiles, identifier.Describe, func(row *readback.KeyedRow) error { return each(row, nil) })
 }

@@ -38,7 +38,9 @@ type reader struct {
 	largest int
 	// otherIDs is true once a document was found that has the ids of the other setting.
 	otherIDs bool
-	notes    audited.Notes
+	// locates is true if writes get locators.
+	locates bool
+	notes   audited.Notes
 
 	rows     sinks.Rows
 	source   []byte
@@ -134,7 +136,7 @@ func (r *reader) tryRow(ctx context.Context, row *sinks.Row, at readback.Place, 
 		into.Refused = refused
 		return nil
 	}
-	change := readback.Write{Key: r.keyOf(t, id)}
+	change := readback.Write{Key: r.keyOf(t, id), Locator: r.locatorOf(t, id, at)}
 	if row.Delete {
 		change.Flags = readback.DeleteFlag(r.settings.SoftDelete != "")
 	}
@@ -208,14 +210,15 @@ func (r *reader) digestsOf(t *target, source []byte) (whole uint64, fields []rea
 // ScanKeyed reads each index whole, because ids cannot be searched by a prefix.
 func (r *reader) ScanKeyed(ctx context.Context, each func(*readback.KeyedRow) error) error {
 	for _, name := range slices.Sorted(maps.Keys(r.targets)) {
-		if err := r.scan(ctx, r.targets[name], each); err != nil {
+		if err := r.scan(ctx, r.targets[name], nil, each); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *reader) scan(ctx context.Context, t *target, each func(*readback.KeyedRow) error) error {
+// scan reads the documents with some ids, or all.
+func (r *reader) scan(ctx context.Context, t *target, ids []string, each func(*readback.KeyedRow) error) error {
 	if len(t.indexes) == 0 {
 		r.notes.Add("Index %s does not exist. If it was deleted on purpose, use --since to audit only later batches.", t.name)
 	}
@@ -227,12 +230,18 @@ func (r *reader) scan(ctx context.Context, t *target, each func(*readback.KeyedR
 	for index, info := range t.indexes {
 		q := query{
 			index: index, pageSize: min(1+pageBytes/(1+r.largest), maxPageSize),
-			withSource: t.opaque == "", primaries: info.Settings.Replication == "SEGMENT",
+			withSource: t.opaque == "", primaries: info.Settings.Replication == "SEGMENT", ids: ids,
+		}
+		if !t.isRefreshed {
+			if err := r.searcher.refresh(ctx, index); err != nil {
+				return fmt.Errorf("reading index %s: %w", index, err)
+			}
 		}
 		if err := r.searcher.scroll(ctx, q, func(d *document) error { return r.found(t, d, each) }); err != nil {
 			return fmt.Errorf("reading index %s: %w", index, err)
 		}
 	}
+	t.isRefreshed = true
 	return nil
 }
 

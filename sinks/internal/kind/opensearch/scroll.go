@@ -62,6 +62,29 @@ type query struct {
 	withSource bool
 	// primaries is true if replicas may be behind even after a refresh.
 	primaries bool
+	// ids selects the documents. Nil selects all.
+	ids []string
+}
+
+func (q query) body() string {
+	type byIDs struct {
+		IDs struct {
+			Values []string `json:"values"`
+		} `json:"ids"`
+	}
+	body := struct {
+		Size    int      `json:"size"`
+		Sort    []string `json:"sort"`
+		Version bool     `json:"version"`
+		Source  bool     `json:"_source"`
+		Query   *byIDs   `json:"query,omitempty"`
+	}{Size: q.pageSize, Sort: []string{"_doc"}, Version: true, Source: q.withSource}
+	if q.ids != nil {
+		body.Query = new(byIDs)
+		body.Query.IDs.Values = q.ids
+	}
+	text, _ := json.Marshal(body) // it has only strings, numbers and booleans
+	return string(text)
 }
 
 func (q query) path() string {
@@ -84,13 +107,10 @@ func (s searcher) refresh(ctx context.Context, index string) error {
 	return nil
 }
 
-// scroll passes on all documents that an index has at one moment.
+// scroll passes on the documents that an index has had at its last refresh.
 func (s searcher) scroll(ctx context.Context, q query, each func(*document) error) error {
-	if err := s.refresh(ctx, q.index); err != nil {
-		return err
-	}
 	var p page
-	body := fmt.Sprintf(`{"size":%d,"sort":["_doc"],"version":true,"_source":%t}`, q.pageSize, q.withSource)
+	body := q.body()
 	if err := s.call(ctx, http.MethodPost, q.path(), body, &p); err != nil {
 		return err
 	}

@@ -29,6 +29,8 @@ type target struct {
 	vectors []string
 	// mayLack says why a document that the server has taken may not be there, or is "".
 	mayLack string
+	// isRefreshed is true once an audit has refreshed the indexes.
+	isRefreshed bool
 }
 
 // indexInfo is the part of an index's description that the sink needs.

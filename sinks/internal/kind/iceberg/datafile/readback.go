@@ -27,6 +27,7 @@ type Comparer struct {
 	origin audited.Origin
 	watch  *typed.Watch
 	firsts audited.Firsts
+	unset  audited.Unset
 	notes  audited.Notes
 
 	rows   sinks.Rows
@@ -63,6 +64,11 @@ func (w *Writer) newComparer(table *Table) (*Comparer, error) {
 		rows: sinks.Rows{ColumnsOnly: !b.bare, FillsRest: true},
 	}
 	c.digester = b.schema.NewIDDigester(c.replacedColumns(), c.widenedFloats())
+	for i, column := range b.columns {
+		if column.cell < 0 && column.origin == "" && !column.isFlag && !column.key {
+			c.unset.Add(i, column.field.Name)
+		}
+	}
 	return c, nil
 }
 
@@ -121,7 +127,7 @@ func (c *Comparer) widenedFloats() (ids []int) {
 // Traits is that of [readback.Reader].
 func (c *Comparer) Traits() readback.Traits {
 	traits := c.notes.Traits()
-	traits.Confuses = c.origin.Confuses
+	traits.Confuses, traits.UnsetColumns = c.origin.Confuses, c.unset.WithValues()
 	if t, _ := c.shaper.table.Schema.FindTypeByID(c.origin.Offset); !isWhole(t) {
 		traits.Untraceable = audited.TextOffsets
 	}
@@ -143,6 +149,7 @@ func (c *Comparer) Expect(ctx context.Context, rec *sinks.Record, into *readback
 		if refused = c.pack(row); refused == nil {
 			digests = append(digests, c.digester.Packed(c.packed))
 			c.noteUnstored(row)
+			c.unset.NoteRecord(func(i int) bool { return !row.Cells[i].IsNil() })
 		}
 	}
 	if refused != nil {
@@ -201,6 +208,13 @@ func (c *Comparer) Read(from io.ReaderAt, size int64, deleted func(position int6
 		}
 		row, named := c.origin.RowOf(c.digester.Text)
 		row.Digest = c.digester.Digest()
+		c.unset.ClearRow(func(i int) bool {
+			if !c.digester.Fills(c.shaper.columns[i].field.ID) {
+				return false
+			}
+			row.Digest -= c.digester.DigestOfColumn(i) // the digest is a sum
+			return true
+		})
 		for _, i := range c.firsts.At(readback.Origin{Stream: row.Stream, Offset: row.Offset}) {
 			if f := c.shaper.columns[i].field; named && !c.digester.Fills(f.ID) {
 				c.notes.AddedLater(f.Name)

@@ -21,6 +21,8 @@ type KeyedComparer struct {
 	// its members, or else -1.
 	cells  []int
 	merged int
+	// locates is true if writes get locators.
+	locates bool
 
 	members audited.Members
 	digest  readback.Digest
@@ -46,7 +48,11 @@ func (w *Writer) NewKeyedComparer(table *Table) (*KeyedComparer, error) {
 }
 
 // Traits is that of [readback.Reader].
-func (c *KeyedComparer) Traits() readback.Traits { return c.values.notes.Traits() }
+func (c *KeyedComparer) Traits() readback.Traits {
+	traits := c.values.notes.Traits()
+	traits.UnsetColumns = c.values.unset.WithValues()
+	return traits
+}
 
 // Try implements [readback.Evaluator].
 func (c *KeyedComparer) Try(ctx context.Context, rec *sinks.Record, into *readback.Outcome) error {
@@ -63,10 +69,17 @@ func (c *KeyedComparer) Try(ctx context.Context, rec *sinks.Record, into *readba
 }
 
 func (c *KeyedComparer) addCells(w *readback.Write, from *Change) {
+	if c.locates {
+		w.Locator.Key = locatorPrefix + string(c.identifier.keys.Part(from.Key, 0))
+	}
 	if w.Is(readback.Deletes) {
 		return
 	}
 	digests := c.values.digester.PackedColumns(from.Row)
+	// The comparison of a kept column already allows for an application's values.
+	c.values.unset.NoteRecord(func(i int) bool {
+		return digests[i] != 0 || slices.Contains(from.Kept, i) || !slices.Contains(c.cells, i)
+	})
 	for _, i := range c.cells {
 		cell := readback.Cell{Digest: digests[i], Keeps: slices.Contains(from.Kept, i)}
 		cell.Open = cell.Keeps && from.Needs >= 0 // it cannot have made the row
@@ -85,6 +98,11 @@ func (c *KeyedComparer) digestJSON(text []byte) uint64 {
 func (c *KeyedComparer) Describe(stored *parquet.StoredRow) readback.KeyedRow {
 	row := c.identifier.Describe(stored)
 	digests := c.values.digester.PackedColumns(stored.Packed)
+	c.values.unset.ClearRow(func(i int) bool {
+		hadValue := digests[i] != 0
+		digests[i] = 0
+		return hadValue
+	})
 	for _, i := range c.cells {
 		row.Cells = append(row.Cells, digests[i])
 	}

@@ -1,0 +1,43 @@
+package audited
+
+import "slices"
+
+// Unset follows the columns of a table that neither the mapping nor any record so far has set. Such
+// a column belongs to an application, so an audit does not compare it. The zero value is ready to use.
+type Unset struct{ columns []unsetColumn }
+
+type unsetColumn struct {
+	index    int
+	name     string
+	hasValue bool
+}
+
+// Add adds a column that only a record's field could set.
+func (u *Unset) Add(index int, name string) {
+	u.columns = append(u.columns, unsetColumn{index: index, name: name})
+}
+
+// NoteRecord removes the columns that a record sets.
+func (u *Unset) NoteRecord(sets func(index int) bool) {
+	u.columns = slices.DeleteFunc(u.columns, func(c unsetColumn) bool { return sets(c.index) })
+}
+
+// ClearRow calls clearValue for each remaining column of a stored row. That function excludes the
+// value from the comparison, and reports whether there was one.
+func (u *Unset) ClearRow(clearValue func(index int) (hadValue bool)) {
+	for i := range u.columns {
+		if clearValue(u.columns[i].index) {
+			u.columns[i].hasValue = true
+		}
+	}
+}
+
+// WithValues names the columns in which ClearRow has met a value.
+func (u *Unset) WithValues() (names []string) {
+	for _, c := range u.columns {
+		if c.hasValue {
+			names = append(names, c.name)
+		}
+	}
+	return names
+}

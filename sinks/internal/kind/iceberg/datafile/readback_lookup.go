@@ -1,0 +1,44 @@
+package datafile
+
+import (
+	"slices"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/readback"
+)
+
+// A locator's key is this prefix, which keeps it from being empty, and the key's first column.
+const locatorPrefix = "k"
+
+// maxLocated bounds the keys by which an audit selects files. More keys would exclude few files.
+const maxLocated = 100_000
+
+// UseLocators is that of [readback.KeyFinder].
+func (c *KeyedComparer) UseLocators() { c.locates = true }
+
+// FilesFor returns the test for the data files whose statistics admit one of the located keys.
+func (c *KeyedComparer) FilesFor(locators readback.Locators) (func(iceberg.DataFile) bool, error) {
+	keys := &c.identifier.keys
+	order := keys.OrderOfPart(0)
+	var values [][]byte
+	err := locators(func(_ string, group []string) error {
+		for _, key := range group[:min(len(group), maxLocated+1-len(values))] {
+			values = append(values, []byte(key[len(locatorPrefix):]))
+		}
+		return nil
+	})
+	if err != nil || order == nil || len(values) > maxLocated {
+		return func(iceberg.DataFile) bool { return true }, err
+	}
+	slices.SortFunc(values, order)
+	id := keys.KeyIDs()[0]
+	return func(f iceberg.DataFile) bool {
+		lower, upper := f.LowerBoundValues()[id], f.UpperBoundValues()[id]
+		if len(lower) == 0 || len(upper) == 0 {
+			return len(values) > 0
+		}
+		i, _ := slices.BinarySearchFunc(values, lower, order)
+		return i < len(values) && order(values[i], upper) <= 0
+	}, nil
+}

@@ -1,0 +1,47 @@
+package postgres
+
+import (
+	"context"
+
+	"forebay/sinks/sqlsink"
+)
+
+var (
+	_ sqlsink.KeySelector = (*dialect)(nil)
+	_ sqlsink.Indexer     = (*dialect)(nil)
+)
+
+// KeyColumn implements a part of [sqlsink.KeySelector].
+func (*dialect) KeyColumn(t *sqlsink.Table, c *sqlsink.Column) string {
+	return quote(c.Name) + collateKey(t, c)
+}
+
+// KeyLiteral implements a part of [sqlsink.KeySelector].
+func (*dialect) KeyLiteral(c *sqlsink.Column, v *sqlsink.Value) string { return valueSQL(c, v) }
+
+// IndexedColumns implements a part of [sqlsink.Indexer].
+func (d *dialect) IndexedColumns(ctx context.Context, tx sqlsink.Querier, table string) ([][]string, error) {
+	return tx.Query(ctx, `SELECT i.indexrelid, coalesce(a.attname, '') FROM pg_index i
+		JOIN pg_class t ON t.oid = i.indrelid JOIN pg_namespace n ON n.oid = t.relnamespace
+		JOIN pg_class x ON x.oid = i.indexrelid JOIN pg_am m ON m.oid = x.relam
+		CROSS JOIN generate_series(0, i.indnkeyatts - 1) k
+		LEFT JOIN pg_attribute a ON a.attrelid = t.oid AND a.attnum = i.indkey[k]
+		WHERE n.nspname = ? AND t.relname = ? AND m.amname = 'btree' AND i.indisvalid AND i.indpred IS NULL ORDER BY 1, k`, d.settings.Schema, table)
+}
+
+// AddIndexSQL implements a part of [sqlsink.Indexer].
+func (d *dialect) AddIndexSQL(t *sqlsink.Table, x sqlsink.Index) string {
+	return "CREATE INDEX CONCURRENTLY " + d.indexClause(t, x)
+}
+
+// auditIndexSQL returns the statement that follows the one which creates a table, or "".
+func (d *dialect) auditIndexSQL(t *sqlsink.Table) string {
+	if x, ok := t.AuditIndex(); ok {
+		return "; CREATE INDEX IF NOT EXISTS " + d.indexClause(t, x)
+	}
+	return ""
+}
+
+func (d *dialect) indexClause(t *sqlsink.Table, x sqlsink.Index) string {
+	return quote(x.Name) + " ON " + d.Qualify(t.Name) + " (" + x.List(quote) + ")"
+}

@@ -1,0 +1,77 @@
+package sqlsink
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"forebay/internal/base/preflight"
+)
+
+// Indexer is an optional part of a Dialect. It serves the index by which the continuous audit finds
+// the rows of a range of offsets.
+type Indexer interface {
+	// IndexedColumns returns a row with the names of the index and the column for each key column of
+	// a table's ordered, complete indexes. The columns of an index are together and in order.
+	IndexedColumns(ctx context.Context, tx Querier, table string) ([][]string, error)
+	// AddIndexSQL returns the statement with which an operator adds the index to a table in use.
+	AddIndexSQL(t *Table, x Index) string
+}
+
+// AuditIndex returns the index that a new table gets for the continuous audit. ok is false if the
+// table needs none, or if its rows do not have numeric offsets.
+func (t *Table) AuditIndex() (_ Index, ok bool) {
+	if t.findOrigin == nil {
+		return Index{}, false
+	}
+	at := t.findOrigin(t.Columns)
+	if !at.HasOffsets() || t.Columns[at.Partition].StoredType().Class != Int || t.Columns[at.Offset].StoredType().Class != Int {
+		return Index{}, false
+	}
+	// In most databases, the name must be unique among all tables.
+	name := "forebay_audit_" + Digest(t.Name)[:16]
+	return Index{Name: name, Columns: []string{t.Columns[at.Partition].Name, t.Columns[at.Offset].Name}}, true
+}
+
+// List joins the identifiers of the index's columns with commas.
+func (x *Index) List(quote func(name string) string) string {
+	identifiers := make([]string, len(x.Columns))
+	for i, name := range x.Columns {
+		identifiers[i] = quote(name)
+	}
+	return strings.Join(identifiers, ", ")
+}
+
+// checkAuditIndex warns if the continuous audit would have to scan a stored table.
+func (c *tableCheck) checkAuditIndex(ctx context.Context, t *Table, about preflight.Subject) {
+	indexer, ok := c.dialect.(Indexer)
+	wanted, isNeeded := t.AuditIndex()
+	if !ok || !isNeeded {
+		return
+	}
+	rows, err := indexer.IndexedColumns(ctx, c.tx, t.Name)
+	if err != nil {
+		about.Uncheckedf("cannot list the table's indexes: %v", err)
+	} else if !t.hasOffsetIndex(rows) {
+		about.Warnf("has no index on its partition and offset columns, so the continuous audit has to scan the table, and verifies it less often as it grows. "+
+			"To add the index, run: %s", indexer.AddIndexSQL(t, wanted))
+	}
+}
+
+// hasOffsetIndex takes the result of [Indexer.IndexedColumns]. An index serves if only columns that
+// the audit compares for equality precede the offset.
+func (t *Table) hasOffsetIndex(rows [][]string) bool {
+	at := t.findOrigin(t.Columns)
+	isNamed := func(name string, columns ...int) bool {
+		return slices.ContainsFunc(columns, func(i int) bool { return i >= 0 && SameName(t.Columns[i].Name, name) })
+	}
+	unusable := map[string]bool{}
+	for _, row := range rows {
+		index, column := row[0], row[1]
+		if isNamed(column, at.Offset) && !unusable[index] {
+			return true
+		}
+		unusable[index] = unusable[index] || !isNamed(column, at.Topic, at.Partition)
+	}
+	return false
+}

@@ -1,0 +1,79 @@
+package sqlsink
+
+import (
+	"context"
+	"strings"
+
+	"forebay/internal/readback"
+)
+
+// KeySelector is an optional part of a Dialect. It lets an audit select rows by their keys.
+type KeySelector interface {
+	// KeyColumn returns a key column of a stored table in a form that compares as the key's index does.
+	KeyColumn(t *Table, c *Column) string
+	// KeyLiteral returns a literal that equals what the column stores of a value, or "" if there is none.
+	KeyLiteral(c *Column, v *Value) string
+}
+
+var _ readback.KeyFinder = (*keyReader)(nil)
+
+// UseLocators implements a part of [readback.KeyFinder].
+func (r *keyReader) UseLocators() { _, r.locates = r.dialect.(KeySelector) }
+
+// locatorOf has the literal of a key with one column, and otherwise the condition for the row.
+func (r *keyReader) locatorOf(t *readTable, values []Value) readback.Locator {
+	switch {
+	case !r.locates:
+		return readback.Locator{}
+	case t.Stored == nil:
+		return readback.Locator{Table: t.Name, Key: "NULL"}
+	}
+	selector := r.dialect.(KeySelector)
+	var literals []string
+	var columns []*Column
+	for i := range t.Columns {
+		if c := &t.Columns[i]; c.Key {
+			if c.stored == nil {
+				return readback.Locator{}
+			}
+			columns, literals = append(columns, c), append(literals, selector.KeyLiteral(c, &values[i]))
+		}
+	}
+	if len(literals) == 1 {
+		return readback.Locator{Table: t.Name, Key: literals[0]}
+	}
+	for i, c := range columns {
+		if literals[i] == "" {
+			return readback.Locator{}
+		}
+		literals[i] = selector.KeyColumn(t.Table, c) + " = " + literals[i]
+	}
+	return readback.Locator{Table: t.Name, Key: strings.Join(literals, " AND ")}
+}
+
+// FindKeyed implements a part of [readback.KeyFinder]. It holds a connection only during each query.
+func (r *keyReader) FindKeyed(ctx context.Context, locators readback.Locators, each func(*readback.KeyedRow) error) error {
+	read := map[*readTable]bool{}
+	err := locators(func(table string, keys []string) error {
+		t := r.tables[table]
+		if t.Stored == nil {
+			return nil
+		}
+		read[t] = true
+		return r.scanTable(ctx, t, " WHERE "+r.conditionFor(t, keys), func(values []Value) error { return r.found(t, values, each) })
+	})
+	for t := range read {
+		if err == nil {
+			err = r.checkUnaltered(ctx, t)
+		}
+	}
+	return err
+}
+
+func (r *keyReader) conditionFor(t *readTable, keys []string) string {
+	names := t.keyNames()
+	if len(names) > 1 {
+		return strings.Join(keys, " OR ")
+	}
+	return r.dialect.(KeySelector).KeyColumn(t.Table, t.columnNamed(names[0])) + " IN (" + strings.Join(keys, ", ") + ")"
+}
