@@ -28,6 +28,16 @@ func (v views) Changed() <-chan struct{} { return v.m.wait() }
 // Identity returns the lane's Form entry, or false if the lane is not formed yet.
 func (v views) Identity() (state.Form, bool) { return query2(v, (*state.State).Identity) }
 
+// After is the number of the first kept batch after seq, or LastSeq+1 if there is none.
+func (v views) After(seq uint64) uint64 {
+	return query(v, func(st *state.State) uint64 { return st.After(seq) })
+}
+
+// Kept counts the kept batches up to seq.
+func (v views) Kept(seq uint64) uint64 {
+	return query(v, func(st *state.State) uint64 { return st.Kept(seq) })
+}
+
 // AppliedIndex is the index of the last applied entry.
 func (v views) AppliedIndex() uint64 { return query(v, (*state.State).AppliedIndex) }
 

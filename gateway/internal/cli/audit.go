@@ -20,11 +20,16 @@ import (
 	"forebay/internal/record"
 )
 
+// auditPatience is how long a strict audit waits by default for the intake, and then for each sink
+// beyond its gathering.
+const auditPatience = 15 * time.Second
+
 // auditFlags are the flags of audit.
 type auditFlags struct {
 	path, since, sink string
 	output            output
 	strict, fromKafka bool
+	delivered         bool
 	wait              time.Duration
 }
 
@@ -50,7 +55,11 @@ For each difference, the report lists the offsets and the command that repairs
 it. The last line states what was verified and what was not.
 
 The exit code is 1 if anything differs. With --strict, it is 6 if nothing
-differs but something could not be verified. We recommend --strict in scripts.`,
+differs but something could not be verified. We recommend --strict in scripts.
+
+A strict audit covers all records that Kafka has when the audit starts, so it
+first waits for the gateway to read and deliver them. With --delivered, it
+covers only the records that the gateway has already read.`,
 		Example: `  # Audit every batch in the log, and fail unless everything is verified
   forebay audit -c forebay.toml --strict
 
@@ -68,7 +77,8 @@ differs but something could not be verified. We recommend --strict in scripts.`,
 	c.Flags().StringVar(&f.sink, "sink", "", "audit only the sink with this `NAME`, and its topics")
 	c.Flags().BoolVar(&f.fromKafka, "from-kafka", false, "compare Kafka directly with the sinks, including records older than the log")
 	c.Flags().BoolVar(&f.strict, "strict", false, "exit with 6 if anything cannot be verified")
-	c.Flags().DurationVar(&f.wait, "wait", 15*time.Second, "how long --strict waits for the sinks to deliver the records in the log")
+	c.Flags().BoolVar(&f.delivered, "delivered", false, "verify only the records that the gateway has already read from Kafka")
+	c.Flags().DurationVar(&f.wait, "wait", 0, "how long --strict waits for records to be delivered (default: as long as each sink gathers, plus 15s)")
 	return c
 }
 
@@ -93,10 +103,10 @@ func (p *program) audit(c *cobra.Command, f *auditFlags) error {
 	progress := terminal.NewProgress(p.rawErr)
 	cfg := audit.Config{
 		File: file, Since: since, SinceStated: c.Flags().Changed("since"), Sink: f.sink,
-		FromKafka: f.fromKafka, Kafka: topicinfo.KafkaReader, Progress: progress.Showf,
+		FromKafka: f.fromKafka, Delivered: f.delivered, Kafka: topicinfo.KafkaReader, Progress: progress.Showf,
 	}
-	if f.strict {
-		cfg.Wait = f.wait
+	if cfg.Wait = f.wait; f.strict && !c.Flags().Changed("wait") {
+		cfg.Wait, cfg.AllowsGathering = auditPatience, true
 	}
 	report, err := audit.Run(c.Context(), cfg)
 	progress.Clear()

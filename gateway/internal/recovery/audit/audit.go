@@ -4,6 +4,9 @@
 // their records from a source, which is either the log (fromlog*.go) or Kafka (fromkafka*.go). When
 // the log is the source, the audit also compares the log itself with Kafka (kafka.go).
 //
+// [Run] serves the command, and reads the log's files. [Live.Verify] makes the same comparison for a
+// range of batches inside a running node, on behalf of package continuous.
+//
 // An audit changes nothing, takes no locks and sends no requests to any node. Its memory use grows
 // with the number of partitions and batches, but hardly with the number of records, because those
 // are sorted in a temporary file. DESIGN.md explains the rules behind the verdicts and the reasons
@@ -18,11 +21,8 @@ import (
 	"time"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/logpoint"
-	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/base/extsort"
-	"forebay/internal/record"
 	"forebay/receiver"
 )
 
@@ -36,14 +36,30 @@ type Config struct {
 	Since logpoint.Point
 	// SinceStated is true if the operator has chosen Since, and so wants no proof of what is older.
 	SinceStated bool
-	// Wait is how long the sinks get to deliver what the log has at the start.
+	// Delivered limits the claim to the records that the gateway has read. Otherwise the audit also
+	// owes the records that Kafka has at its start.
+	Delivered bool
+	// Wait is how long the gateway gets to read and deliver the records that the audit owes.
 	Wait time.Duration
+	// AllowsGathering gives each sink as much further time as its settings may delay a record.
+	AllowsGathering bool
 	// Sink narrows the audit to one sink and its topics. "" is all.
 	Sink string
 	// Kafka gives the settings with which a receiver reads.
 	Kafka func(config.Source) receiver.Config
 	// Progress shows how far the audit is. It is called often.
 	Progress func(format string, args ...any)
+
+	scratch Scratch
+	// live is nil unless the audit runs inside a node.
+	live *liveRun
+}
+
+func (c *Config) settingsOf(sink string) config.Sink {
+	if c.live != nil {
+		return c.live.Destination.settings
+	}
+	return c.File.Sinks[sink]
 }
 
 func (c *Config) sinkNames() []string {
@@ -56,11 +72,13 @@ func (c *Config) sinkNames() []string {
 // audit is what all checks of one run share.
 type audit struct {
 	Config
-	views   []*waltool.View
+	views   []*view
 	history *history
 	// owed has each lane's last batch that a proof must cover.
-	owed  []uint64
-	sinks []*sinkCheck
+	owed []uint64
+	// unread has what the gateway had not read of Kafka when the wait ended.
+	unread unread
+	sinks  []*sinkCheck
 }
 
 // pass reads the log or Kafka once, and is the source of every sink's check.
@@ -73,22 +91,23 @@ type pass interface {
 // Run audits a node's data directory. It fails if the log cannot be read. A topic or a destination
 // that cannot be read is not checkable.
 func Run(ctx context.Context, cfg Config) (*Report, error) {
-	views, err := waltool.OpenViews(cfg.File.Node.DataDir)
-	if err != nil {
+	a := &audit{Config: cfg}
+	if err := a.awaitDeliveries(ctx); err != nil {
 		return nil, err
 	}
-	owed := owedBatches(views)
-	if views, err = cfg.awaitSinks(ctx, views, owed); err != nil {
-		return nil, err
-	}
-	a := &audit{Config: cfg, views: views, history: historyOf(views), owed: owed}
+	return a.run(ctx)
+}
+
+// run compares what the views describe.
+func (a *audit) run(ctx context.Context) (*Report, error) {
+	a.history = historyOf(a.views)
 	defer a.close()
 	p, err := a.newPass(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer p.close()
-	report := &Report{FromKafka: cfg.FromKafka, Lanes: []Batches{}, Checks: []*Check{}}
+	report := &Report{FromKafka: a.FromKafka, Lanes: []Batches{}, Checks: []*Check{}}
 	if err := p.read(ctx, report); err != nil {
 		return nil, err
 	}
@@ -99,9 +118,9 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 		report.Checks = append(report.Checks, s.Check)
 	}
 	if report.Differs() {
-		err = a.dropOutdated(report)
+		err = a.dropOutdated(report.Checks)
 	}
-	report.conclude(cfg.SinceStated)
+	report.conclude(a.SinceStated)
 	return report, errors.Join(err, context.Cause(ctx))
 }
 
@@ -133,55 +152,4 @@ func (a *audit) counter(phase string) func() {
 // endsAudit tells whether an error concerns all checks.
 func endsAudit(ctx context.Context, err error) bool {
 	return err != nil && (ctx.Err() != nil || errors.Is(err, extsort.ErrTempFile))
-}
-
-// dropOutdated takes back the differences that an operator's command during the audit may explain.
-func (a *audit) dropOutdated(report *Report) error {
-	now, err := waltool.OpenViews(a.File.Node.DataDir)
-	if err != nil {
-		return err
-	}
-	restarted := historyOf(now).restarts != a.history.restarts
-	for _, c := range report.Checks {
-		if c.Verdict != Differs {
-			continue
-		}
-		switch {
-		case restarted:
-			c.giveUp("offsets moved backward during the audit: run the audit again")
-		case c.Sink != "" && beganBackfill(c.Sink, a.views, now):
-			c.giveUp("a backfill of the sink started during the audit: run the audit again")
-		case c.Sink != "" && wentBack(c.Sink, a.views, now):
-			c.giveUp("the sink was rewound or removed during the audit: run the audit again")
-		case c.Sink != "" && wasRemapped(c.Sink, a.views, now):
-			c.giveUp("the sink's mapping changed during the audit: run the audit again")
-		}
-	}
-	return nil
-}
-
-// wentBack tells whether a sink's newest done entry of some lane has been undone.
-func wentBack(sink string, then, now []*waltool.View) bool {
-	for k, v := range then {
-		if destinations.RewindOf(v, sink).ID != destinations.RewindOf(now[k], sink).ID {
-			return true
-		}
-		state, _ := v.Sink(sink)
-		for _, b := range v.BatchesBefore(state.Cursor, 1) {
-			if _, kept := now[k].Batch(b.ID.Seq); kept && doneOf(v, sink, b.ID.Seq) != doneOf(now[k], sink, b.ID.Seq) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// doneOf returns the zero value if the sink has not been given the batch.
-func doneOf(v *waltool.View, sink string, seq uint64) record.Done {
-	for _, done := range v.Dones(seq) {
-		if done.Sink == sink {
-			return done
-		}
-	}
-	return record.Done{}
 }

@@ -3,15 +3,18 @@ package audit
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
+	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/destinations"
-	"forebay/gateway/internal/recovery/waltool"
+	"forebay/internal/base/retry"
+	"forebay/replicate"
 	"forebay/sinks"
 )
 
 // owedBatches returns each lane's last batch with a record, which may still be open.
-func owedBatches(views []*waltool.View) []uint64 {
+func owedBatches(views []*view) []uint64 {
 	owed := make([]uint64, len(views))
 	for k, v := range views {
 		if open := v.Open(); open.Records > 0 {
@@ -26,9 +29,18 @@ func owedBatches(views []*waltool.View) []uint64 {
 }
 
 // firstUndelivered is the first batch that a sink's destination may lack.
-func (c *Config) firstUndelivered(v *waltool.View, sink string) uint64 {
+func (c *Config) firstUndelivered(v *view, sink string) uint64 {
+	settings := c.settingsOf(sink)
+	return undeliveredFrom(v, sink, &settings)
+}
+
+// FirstUndelivered returns the first batch of a running lane that a sink's destination may lack.
+func FirstUndelivered(lane *replicate.Lane, sink string, settings *config.Sink) uint64 {
+	return undeliveredFrom(liveView(lane), sink, settings)
+}
+
+func undeliveredFrom(v *view, sink string, settings *config.Sink) uint64 {
 	state, _ := v.Sink(sink)
-	settings := c.File.Sinks[sink]
 	if settings.Delivery != sinks.AtMostOnce.String() {
 		return state.Cursor
 	}
@@ -42,39 +54,67 @@ func (c *Config) firstUndelivered(v *waltool.View, sink string) uint64 {
 	return state.Cursor
 }
 
-// awaitSinks waits for the owed batches. The log does not say whether a sink is blocked or busy,
-// so only time tells them apart.
-func (c *Config) awaitSinks(ctx context.Context, views []*waltool.View, owed []uint64) ([]*waltool.View, error) {
-	return c.watch(ctx, views, c.Wait, func(views []*waltool.View) bool {
-		for _, sink := range c.sinkNames() {
-			for k, v := range views {
-				state, known := v.Sink(sink)
-				held := state.Paused || destinations.RewindOf(v, sink).Holds()
-				if known && !held && state.Detached {
-					c.Progress("waiting for the backfill of sink %s", sink)
-					return false
-				}
-				if known && !held && c.firstUndelivered(v, sink) <= owed[k] {
-					c.Progress("waiting for sink %s to deliver batch %d-%d", sink, k, owed[k])
-					return false
-				}
-			}
+// awaitDeliveries gives the gateway time to read and deliver the records that the audit owes. It
+// then fixes the views.
+func (a *audit) awaitDeliveries(ctx context.Context) (err error) {
+	if a.views, err = a.openViews(); err != nil {
+		return err
+	}
+	began := time.Now()
+	if !a.Delivered {
+		if err := a.awaitIntake(ctx); err != nil {
+			return err
 		}
-		return true
+	}
+	a.owed = owedBatches(a.views)
+	deadlineOf := func(string) time.Time { return began.Add(a.Wait) }
+	if hasRead := time.Now(); a.AllowsGathering && len(a.unread.partitions) == 0 {
+		deadlineOf = func(sink string) time.Time { return hasRead.Add(a.Wait + a.usualDelay(sink)) }
+	}
+	a.views, err = a.watch(ctx, a.views, func(views []*view) bool {
+		return !slices.ContainsFunc(a.sinkNames(), func(sink string) bool { return a.awaits(views, sink, time.Until(deadlineOf(sink))) })
 	})
+	return err
 }
 
-// watch reads the lanes' states again until a condition holds or the time is up.
-func (c *Config) watch(ctx context.Context, views []*waltool.View, limit time.Duration, holds func([]*waltool.View) bool) (_ []*waltool.View, err error) {
-	const shortest, longest = 25 * time.Millisecond, time.Second
-	deadline := time.Now().Add(limit)
-	for pause := shortest; time.Now().Before(deadline) && !holds(views); pause = min(2*pause, longest) {
-		select {
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		case <-time.After(min(pause, time.Until(deadline))):
+// usualDelay is how long a healthy sink's settings may delay a record.
+func (c *Config) usualDelay(sink string) time.Duration {
+	return time.Duration(c.File.Batch.Interval + c.settingsOf(sink).Gathering().Time)
+}
+
+// awaits reports whether a sink may still deliver owed batches, and shows that. The log does not say
+// whether a sink is blocked or busy, so only time distinguishes the two.
+func (a *audit) awaits(views []*view, sink string, left time.Duration) bool {
+	if left <= 0 {
+		return false
+	}
+	for k, v := range views {
+		state, known := v.Sink(sink)
+		switch {
+		case !known, state.Paused, destinations.RewindOf(v, sink).Holds():
+		case state.Detached:
+			a.Progress("waiting up to %v for the backfill of sink %s", left.Round(time.Second), sink)
+			return true
+		case a.firstUndelivered(v, sink) <= a.owed[k]:
+			why := ""
+			if gathers := a.settingsOf(sink).Gathering().Time; gathers > 0 {
+				why = fmt.Sprintf(", which gathers for %v,", time.Duration(gathers))
+			}
+			a.Progress("waiting up to %v for sink %s%s to deliver batch %d-%d", left.Round(time.Second), sink, why, k, a.owed[k])
+			return true
 		}
-		if views, err = waltool.OpenViews(c.File.Node.DataDir); err != nil {
+	}
+	return false
+}
+
+// watch reads the lanes' states again until there is no reason to wait any longer.
+func (c *Config) watch(ctx context.Context, views []*view, isOver func([]*view) bool) (_ []*view, err error) {
+	const shortest, longest = 25 * time.Millisecond, 500 * time.Millisecond
+	for pause := shortest; !isOver(views); pause = min(2*pause, longest) {
+		if err := retry.Sleep(ctx, pause); err != nil {
+			return nil, context.Cause(ctx)
+		}
+		if views, err = c.openViews(); err != nil {
 			return nil, err
 		}
 	}
@@ -104,8 +144,8 @@ func (s *sinkCheck) addUndelivered() {
 		return
 	}
 	note := "The sink has not caught up. `forebay status` shows whether it is blocked, paused or lagging."
-	if usual := time.Duration(s.audit.File.Batch.Interval + s.audit.File.Sinks[s.Sink].Gathering().Time); usual >= s.audit.Wait {
-		note += fmt.Sprintf(" Its settings can delay a record for up to %v, so set --wait to a longer duration.", usual)
+	if usual := s.audit.usualDelay(s.Sink); usual >= s.audit.Wait && !s.audit.AllowsGathering {
+		note += fmt.Sprintf(" Its settings can delay a record for up to %v, so omit --wait or set it to a longer duration.", usual)
 	}
 	s.Notes = append(s.Notes, note)
 }

@@ -15,30 +15,64 @@ import (
 	"forebay/sinks/mapping"
 )
 
-// openReader fails if the destination cannot be read back.
-func (s *sinkCheck) openReader(ctx context.Context) error {
-	settings := s.audit.File.Sinks[s.Sink]
+// Destination is a sink that has been built for audits. One audit at a time may use it.
+type Destination struct {
+	settings config.Sink
+	sink     *sinkbuild.Sink
+	// pinned is nil unless the sink's columns come from mapping.schema.
+	pinned *mapping.Program
+}
+
+// lastingError says why a sink cannot be verified for as long as its settings stay the same.
+type lastingError struct{ error }
+
+func lastingf(format string, args ...any) error { return lastingError{fmt.Errorf(format, args...)} }
+
+// IsLasting reports whether an error will recur until the sink's settings change.
+func IsLasting(err error) bool {
+	_, lasts := errors.AsType[lastingError](err)
+	return lasts
+}
+
+// NewDestination fails if the sink's destination can never be read back. join receives each sink
+// that is built, before it connects.
+func NewDestination(ctx context.Context, file *config.File, name string, settings config.Sink, join func(*sinkbuild.Sink)) (_ *Destination, err error) {
+	d := &Destination{settings: settings}
 	build := func(c config.Sink) (*sinkbuild.Sink, error) {
-		s.pinned, _ = c.Fetched.(*mapping.Program)
-		return sinkbuild.New(s.Sink, c, io.Discard, slog.New(slog.DiscardHandler))
+		d.pinned, _ = c.Fetched.(*mapping.Program)
+		sink, err := sinkbuild.New(name, c, io.Discard, slog.New(slog.DiscardHandler))
+		if err == nil {
+			join(sink)
+		}
+		return sink, err
 	}
-	sink, err := build(settings)
+	d.sink, err = build(settings)
 	if err == nil && sinkbuild.LacksColumns(settings) {
-		sink, err = (&sinkbuild.Completer{Settings: settings, Build: build}).Complete(ctx)
+		d.sink, err = (&sinkbuild.Completer{Settings: settings, Build: build}).Complete(ctx)
 	}
 	switch {
 	case err != nil:
-		return err
-	case sink.ReadBack.Rows == nil:
-		return fmt.Errorf("a sink of kind %s cannot be read back", settings.Kind())
-	case s.audit.File.WritesPerNode(s.Sink):
-		return errors.New("each node writes to its own destination, and the log does not record which destination received each batch")
+		return nil, err
+	case d.sink.ReadBack.Rows == nil:
+		return nil, lastingf("a sink of kind %s cannot be read back", settings.Kind())
+	case file.WritesPerNode(name):
+		return nil, lastingf("each node writes to its own destination, and the log does not record which destination received each batch")
 	}
-	if s.reader, err = sink.ReadBack.Rows.ReadBack(ctx); err != nil {
+	return d, nil
+}
+
+// openReader fails if the destination cannot be read back.
+func (s *sinkCheck) openReader(ctx context.Context) (err error) {
+	var d *Destination
+	if live := s.audit.live; live != nil {
+		d = live.Destination
+	} else if d, err = NewDestination(ctx, s.audit.File, s.Sink, s.audit.settingsOf(s.Sink), func(*sinkbuild.Sink) {}); err != nil {
 		return err
 	}
-	s.traits = s.reader.Traits()
-	s.built = sink
+	if s.reader, err = d.sink.ReadBack.Rows.ReadBack(ctx); err != nil {
+		return err
+	}
+	s.traits, s.built, s.pinned = s.reader.Traits(), d.sink, d.pinned
 	return nil
 }
 

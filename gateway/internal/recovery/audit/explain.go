@@ -26,5 +26,30 @@ func (s *sinkCheck) checkMismatch(ctx context.Context) error {
 	if err != nil || cause == "" {
 		return err
 	}
-	return fmt.Errorf("the destination does not contain each record exactly once (%d absent, %d extra), but %s", m.Absent, m.Extra, cause)
+	return &explainedMismatch{m, cause}
+}
+
+// explainedMismatch is the error for a mismatch that need not be a fault.
+type explainedMismatch struct {
+	readback.Mismatch
+	cause string
+}
+
+func (e *explainedMismatch) Error() string {
+	return fmt.Sprintf("the destination does not contain each record exactly once (%d absent, %d extra), but %s", e.Absent, e.Extra, e.cause)
+}
+
+// noteUnsetColumns reports the values that the comparison has left to an application. After a
+// change of the mapping, they may instead be left over from the earlier one.
+func (s *sinkCheck) noteUnsetColumns() {
+	columns := s.traits.UnsetColumns
+	switch {
+	case len(columns) == 0:
+	case s.remapped:
+		s.unproved("columns with values that no record sets")
+		s.Notes = append(s.Notes, fmt.Sprintf("No record or mapping sets the columns %.64q, but they have values. "+
+			"Those were written either by an application or by the sink's earlier mapping. If they are unwanted, set them to NULL.", columns))
+	default:
+		s.Notes = append(s.Notes, fmt.Sprintf("No record or mapping sets the columns %.64q, so their values belong to an application and were not compared.", columns))
+	}
 }

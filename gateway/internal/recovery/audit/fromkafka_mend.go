@@ -47,7 +47,7 @@ func (s *kafkaSource) advise() {
 		s.Notes = append(s.Notes, "Kafka has records that are older than the sink's first rows in this range. Either the sink started later, or those rows were lost. "+
 			"If the sink does not need those records, audit only the later ones with "+later+".")
 	}
-	keysInDoubt := s.excused.has(strayKey) || s.excused.has(keptValues) || s.excused.has(unsetValues)
+	keysInDoubt := s.excused.has(strayKey) || s.excused.has(strayOrOlderKey) || s.excused.has(keptValues) || s.excused.has(unsetValues)
 	if s.remapped && (s.Verdict == Differs || keysInDoubt) {
 		s.Notes = append(s.Notes, "The sink used a different mapping earlier. If the rows written by that mapping should remain unchanged, use --since to start the audit later.")
 	}
@@ -88,10 +88,12 @@ func (s *kafkaSource) mend() (steps []string) {
 		steps = append(steps, "Delete the rows that have a higher version than their records, and the rows whose values no later record can replace.")
 	}
 	switch {
+	case s.lack.some && s.traits.Totals: // they can only be computed again as a whole
+		steps = append(steps, hint.Command("sinks backfill", []string{s.Sink}, "--from oldest --apply"))
 	case s.lack.beyondLog:
 		steps = append(steps, s.backfillCommand())
 	case s.lack.some:
-		steps = append(steps, "The log still contains these offsets, so run "+hint.Command("audit", nil, "--sink", hint.Word(s.Sink))+" to see the repair steps.")
+		steps = append(steps, "The log still contains these offsets, so run "+auditCommand("--sink", hint.Word(s.Sink))+" to see the repair steps.")
 	}
 	return steps
 }

@@ -8,12 +8,11 @@ import (
 
 	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/positions"
-	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/record"
 )
 
 // placeShares finds out from one lane where the sink began, where it stands and what it left out.
-func (s *kafkaSource) placeShares(ctx context.Context, v *waltool.View) error {
+func (s *kafkaSource) placeShares(ctx context.Context, v *view) error {
 	state, known := v.Sink(s.Sink)
 	if !known {
 		return errors.New("the sink is not registered in the log yet: start or reload the gateway with this configuration")
@@ -51,7 +50,7 @@ func (s *kafkaSource) placeShares(ctx context.Context, v *waltool.View) error {
 }
 
 // noteDelivered finds the offsets that the sink got with the batches that a lane still has.
-func (s *kafkaSource) noteDelivered(v *waltool.View) error {
+func (s *kafkaSource) noteDelivered(v *view) error {
 	rules, err := s.rulesIn(v)
 	if err != nil {
 		return err
@@ -79,7 +78,7 @@ func (s *kafkaSource) noteDelivered(v *waltool.View) error {
 }
 
 // noteRefused collects the refusals that a lane still knows.
-func (s *kafkaSource) noteRefused(v *waltool.View) {
+func (s *kafkaSource) noteRefused(v *view) {
 	add := func(id record.RecordID) {
 		if sh := s.byPartition[partition{Topic: id.Topic, Number: id.Partition}]; sh != nil {
 			sh.refused.add(id.Offset, id.Offset)
@@ -126,14 +125,14 @@ func (s *kafkaSource) noteBackfill(progress *backfill.Progress) {
 }
 
 // rangedView is a view as [positions.Batches].
-type rangedView struct{ *waltool.View }
+type rangedView struct{ *view }
 
 // RangesOf reads a batch whose offsets the state has forgotten.
 func (v rangedView) RangesOf(ctx context.Context, b record.BatchInfo) (ranges []record.Range, err error) {
 	if len(b.Ranges) > 0 || b.Records == 0 {
 		return b.Ranges, nil
 	}
-	reader := v.NewBatchReader()
+	reader := v.newReader()
 	defer reader.Close()
 	index := map[partition]int{}
 	err = reader.ReadBatch(ctx, b.ID.Seq, nil, func(rec *record.Record) error {

@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"forebay/gateway/internal/delivery/destinations"
-	"forebay/gateway/internal/recovery/waltool"
+	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/sinks"
@@ -38,7 +39,7 @@ func newKafkaSource(ctx context.Context, kafka *kafkaTopics, name string) *kafka
 	s.premises = premises{empty: true, whyRefused: lackedRefusal, whyRepeated: sharedOffset}
 	err := s.connect(ctx, kafka)
 	if err != nil {
-		s.giveUp("%v", err)
+		s.abandon(err)
 	}
 	if errors.Is(err, errNoKafka) {
 		s.Unproved = nil
@@ -51,7 +52,7 @@ func (s *kafkaSource) connect(ctx context.Context, kafka *kafkaTopics) error {
 	if err != nil {
 		return err
 	}
-	if s.detached() && s.audit.File.Sinks[s.Sink].Delivery == sinks.AtMostOnce.String() {
+	if s.detached() && s.audit.settingsOf(s.Sink).Delivery == sinks.AtMostOnce.String() {
 		return errors.New("the sink's backfill is not finished, and with at-most-once delivery the log does not record which records have arrived")
 	}
 	if err := s.openDestination(ctx); err != nil {
@@ -114,10 +115,10 @@ func (s *kafkaSource) give(ctx context.Context, sh *share, rec *record.Record) e
 		return nil
 	}
 	s.empty = false
-	return s.failed(ctx, s.comparison.expect(ctx, given{Record: rec, share: sh}))
+	return s.failed(ctx, s.supply(ctx, given{Record: rec, share: sh}))
 }
 
-func (s *kafkaSource) prepare() error {
+func (s *kafkaSource) prepare(ctx context.Context) error {
 	if s.rewinding() { // no offset says which rows the rewind has deleted
 		return errRewinding
 	}
@@ -130,19 +131,61 @@ func (s *kafkaSource) prepare() error {
 		s.holes = s.holes || from.cleanup != deletesOnly
 	}
 	s.remapped = s.usedOtherMapping()
+	return s.noteTakeover(ctx)
+}
+
+// noteTakeover leaves out the records that another writer has delivered before the sink, if the log
+// shows exactly where the sink began.
+func (s *kafkaSource) noteTakeover(ctx context.Context) (err error) {
+	hasEarlyRecords := slices.ContainsFunc(s.shares, func(sh *share) bool { return sh.first < min(sh.began, sh.end) })
+	if s.empty || (!hasEarlyRecords && !s.hasKeys()) {
+		return nil
+	}
+	if s.takenOver, err = s.hasOlderRows(ctx); err != nil || !s.takenOver {
+		return err
+	}
+	if !hasEarlyRecords || s.traits.Totals || !logIsWhole(s.audit.views) || s.backfilled() || s.detached() {
+		return nil
+	}
+	for _, sh := range s.shares {
+		sh.first = max(sh.first, min(sh.began, sh.end))
+	}
+	s.past, s.Older = true, true
+	s.Notes = append(s.Notes, "The table had rows before the sink took it over. The records from before that takeover are outside the range, and were not compared.")
 	return nil
+}
+
+// deliveredBy asks the log at which offsets the marks stand.
+func (s *kafkaSource) deliveredBy(ctx context.Context, marks []sinks.Mark) (func(given) bool, error) {
+	views, err := s.currentViews(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ends := positions.Offsets{}
+	for _, m := range marks {
+		if int(m.Lane) >= len(views) {
+			continue // an earlier log had more lanes
+		}
+		v := views[m.Lane]
+		at, err := positions.Before(ctx, rangedView{v}, max(m.Next, v.FirstSeq()))
+		if err != nil {
+			return nil, fmt.Errorf("determining the destination's position: %w", err)
+		}
+		maps.Copy(ends, at)
+	}
+	return func(g given) bool { return g.Offset < ends[g.share.partition].Next }, nil
 }
 
 // usedOtherMapping reports whether a compared record may have met another mapping than today's.
 // The log dates mappings by time and not by offset, so this relies on the records' timestamps.
 func (s *kafkaSource) usedOtherMapping() bool {
-	settings := s.audit.File.Sinks[s.Sink]
+	settings := s.audit.settingsOf(s.Sink)
 	oldest := int64(never)
 	for _, from := range s.readers {
 		oldest = min(oldest, from.firstTimestamp)
 	}
 	changedSince := func(m destinations.Mapped) bool { return m.At > max(oldest, 0) }
-	return slices.ContainsFunc(s.audit.views, func(v *waltool.View) bool {
+	return slices.ContainsFunc(s.audit.views, func(v *view) bool {
 		used := destinations.MappingsOf(v, s.Sink)
 		return len(used) > 0 && (!used[len(used)-1].Is(&settings) || slices.ContainsFunc(used, changedSince))
 	})
@@ -228,7 +271,7 @@ func (s *kafkaSource) readLater(ctx context.Context, each func(given) error) err
 }
 
 // finish says what lies outside the compared offsets.
-func (s *kafkaSource) finish(context.Context) error {
+func (s *kafkaSource) finish(ctx context.Context) error {
 	if s.skippedFiles && (s.has(Absent) || s.excused.has(beforeFirstRows)) {
 		return errors.New("records are absent, but some files have a different format: use --since to start the audit after the format change")
 	}
@@ -236,7 +279,7 @@ func (s *kafkaSource) finish(context.Context) error {
 	for i, sh := range s.shares {
 		extent := s.readers[i].extent
 		ahead += max(0, extent.End-max(sh.end, sh.first))
-		overtaken += sh.first - extent.AtTime
+		overtaken += s.readers[i].first - extent.AtTime
 		s.countUnproved("recorded gaps that cannot be read", int64(len(sh.unread)))
 	}
 	s.noteCount("Offsets in Kafka that the sink has not reached yet, not compared", ahead)
@@ -247,5 +290,5 @@ func (s *kafkaSource) finish(context.Context) error {
 	if s.getsMore {
 		s.Notes = append(s.Notes, "The sink's dead letters and records received over HTTP were not compared, because they are not in Kafka.")
 	}
-	return nil
+	return s.addKnownLosses(ctx)
 }

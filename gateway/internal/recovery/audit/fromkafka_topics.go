@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/record"
 	"forebay/receiver"
 )
@@ -101,7 +100,7 @@ func (s *kafkaTopics) clusterOf(ctx context.Context, topic string) *cluster {
 // isLogged tells whether an id may be that of the log's topic. Brokers before 2.8 have no ids.
 func (s *kafkaTopics) isLogged(topic string, id record.TopicID) bool {
 	var none record.TopicID
-	return id == none || !slices.ContainsFunc(s.audit.views, func(v *waltool.View) bool {
+	return id == none || !slices.ContainsFunc(s.audit.views, func(v *view) bool {
 		logged, _ := v.TopicID(topic)
 		return logged != none && logged != id
 	})

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"forebay/gateway/internal/delivery/positions"
-	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/internal/selection"
@@ -19,6 +18,8 @@ type logPass struct {
 	// firsts has each lane's first audited batch, and before says what precedes those.
 	firsts []uint64
 	before Past
+	// overtaken is true if retention has released a batch before it was read.
+	overtaken bool
 	// adopted is true if the log began with an adoption.
 	adopted bool
 	kafka   *kafkaCheck
@@ -28,7 +29,9 @@ type logPass struct {
 func newLogPass(ctx context.Context, a *audit) (_ *logPass, err error) {
 	p := &logPass{audit: a, firsts: make([]uint64, len(a.views)), adopted: positions.Adoption(a.views[0]) > 0}
 	for k, v := range a.views {
-		if p.firsts[k], err = firstBatch(a.Since, v); err != nil {
+		if a.live != nil {
+			p.firsts[k] = a.live.window.Spans[k].First
+		} else if p.firsts[k], err = firstBatch(a.Since, v); err != nil {
 			return nil, err
 		}
 	}
@@ -62,12 +65,20 @@ func (p *logPass) read(ctx context.Context, report *Report) (err error) {
 	return err
 }
 
-func (p *logPass) readLane(ctx context.Context, v *waltool.View, first uint64) (read Batches, err error) {
-	reader := v.NewBatchReader()
+func (p *logPass) readLane(ctx context.Context, v *view, first uint64) (read Batches, err error) {
+	reader := v.newReader()
 	defer reader.Close()
-	for seq := first; seq <= v.LastSeq(); seq = v.After(seq) {
-		b, _ := v.Batch(seq)
-		p.Progress("reading the log: lane %d, batch %d of %d", b.ID.Lane, seq, v.LastSeq())
+	last := v.LastSeq()
+	if p.live != nil {
+		last = p.live.window.Spans[v.Form.Lane].End - 1
+	}
+	for seq := first; seq <= last; seq = v.After(seq) {
+		b, kept := v.Batch(seq)
+		if !kept && seq >= v.FirstSeq() {
+			continue // the number was given up
+		}
+		b.ID = record.BatchID{Lane: v.Form.Lane, Seq: seq}
+		p.Progress("reading the log: lane %d, batch %d of %d", b.ID.Lane, seq, last)
 		switch err := p.readBatch(ctx, reader, &b); {
 		case errors.Is(err, record.ErrReleased) && p.Since.Oldest: // retention was faster
 			p.kafka.forget(b.ID)
@@ -75,7 +86,7 @@ func (p *logPass) readLane(ctx context.Context, v *waltool.View, first uint64) (
 				s.forget(b.ID.Lane)
 			}
 			read = Batches{}
-			p.before = BeforeLog
+			p.before, p.overtaken = BeforeLog, true
 		case err != nil:
 			return read, fmt.Errorf("reading batch %v: %w", b.ID, err)
 		default:
@@ -91,14 +102,18 @@ func (p *logPass) readLane(ctx context.Context, v *waltool.View, first uint64) (
 	return read, nil
 }
 
-func (p *logPass) readBatch(ctx context.Context, reader *waltool.BatchReader, b *record.BatchInfo) error {
+func (p *logPass) readBatch(ctx context.Context, reader batchReader, b *record.BatchInfo) error {
 	var deliveries []*delivery
 	for _, s := range p.sources {
 		if d := s.deliveryOf(b.ID); d != nil {
 			deliveries = append(deliveries, d)
 		}
 	}
-	err := reader.ReadBatch(ctx, b.ID.Seq, nil, func(rec *record.Record) error {
+	var want func(topic string) bool
+	if p.live != nil && len(deliveries) == 1 { // nothing is compared with Kafka
+		want = deliveries[0].selection.Topics()
+	}
+	err := reader.ReadBatch(ctx, b.ID.Seq, want, func(rec *record.Record) error {
 		for _, d := range deliveries {
 			if err := d.record(ctx, rec); err != nil {
 				return err
@@ -126,13 +141,14 @@ type delivery struct {
 	redrives bool
 }
 
-func (s *logSource) newDelivery(v *waltool.View, rules selection.Rules, seq uint64) *delivery {
+func (s *logSource) newDelivery(v *view, rules selection.Rules, seq uint64) *delivery {
 	b, _ := v.Batch(seq)
 	refused, _ := v.RefusedIn(s.Sink, seq)
 	d := &delivery{
 		to: s, selection: rules.At(seq).WithRefusals(refused), batch: record.BatchID{Lane: v.Form.Lane, Seq: seq},
 		place: readback.Place{LogID: v.Form.LogID.String(), Lane: v.Form.Lane, Slot: record.Slot{Seq: seq, CutAt: b.CutAt}},
 	}
+	d.place.Rewinds = s.rewinds[v.Form.Lane]
 	d.pass = d.selection.Begin()
 	for _, letters := range b.Letters {
 		d.redrives = d.redrives || (letters.Sink == s.Sink && letters.Redriven > 0)
@@ -178,7 +194,7 @@ func (d *delivery) give(ctx context.Context, it selection.Item) error {
 		if !g.letter {
 			widen(&g.share.logged, g.Offset)
 		}
-		return s.failed(ctx, s.comparison.expect(ctx, g))
+		return s.failed(ctx, s.supply(ctx, g))
 	}
 	s.excused.add(recordedRefusal, 1)
 	today, err := s.comparison.try(ctx, g)

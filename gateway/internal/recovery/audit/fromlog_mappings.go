@@ -5,21 +5,26 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/destinations"
-	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/base/hint"
 )
 
 // todayFrom is the first batch of a lane from which the sink has used only today's mapping.
 func (s *logSource) todayFrom(lane int) uint64 {
-	settings := s.audit.File.Sinks[s.Sink]
-	from := s.undelivered[lane]
-	used := destinations.MappingsOf(s.audit.views[lane], s.Sink)
+	settings := s.audit.settingsOf(s.Sink)
+	return MappedSince(destinations.MappingsOf(s.audit.views[lane], s.Sink), &settings, s.undelivered[lane])
+}
+
+// MappedSince returns the first batch from which a sink has used only the mapping of some settings,
+// considering the batches before end.
+func MappedSince(used []destinations.Mapped, settings *config.Sink, end uint64) uint64 {
 	if len(used) == 0 {
 		return 0
 	}
+	from := end
 	for _, m := range slices.Backward(used) {
-		if m.From < from && !m.Is(&settings) {
+		if m.From < from && !m.Is(settings) {
 			break
 		}
 		from = min(from, m.From)
@@ -55,13 +60,7 @@ func (s *logSource) noteEarlierMapping() {
 		return
 	}
 	s.Since = strings.Join(places, ",")
-	command := hint.Command("audit", nil, "--sink", hint.Word(s.Sink), "--since", s.Since)
+	command := auditCommand("--sink", hint.Word(s.Sink), "--since", s.Since)
 	s.Notes = append(s.Notes, "The batches before "+s.Since+" were written with an earlier mapping. "+
 		"If their rows should remain unchanged, audit only the later batches with "+command+".")
-}
-
-func wasRemapped(sink string, then, now []*waltool.View) bool {
-	return !slices.EqualFunc(then, now, func(a, b *waltool.View) bool {
-		return slices.Equal(destinations.MappingsOf(a, sink), destinations.MappingsOf(b, sink))
-	})
 }

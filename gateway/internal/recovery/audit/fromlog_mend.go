@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"forebay/gateway/internal/delivery/positions"
-	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/base/hint"
 	"forebay/internal/record"
 	"forebay/sinks"
@@ -62,7 +61,7 @@ func (s *logSource) bounds() (from, to string) {
 func (s *logSource) damagedFromOldest() bool {
 	// "oldest" would also bring the batches from before the sink's start.
 	startedLate := s.excused.has(beforeStart) || s.excused.has(beforeJoin)
-	return !startedLate && s.audit.Since.Oldest && slices.ContainsFunc(s.audit.views, func(v *waltool.View) bool {
+	return !startedLate && s.audit.Since.Oldest && slices.ContainsFunc(s.audit.views, func(v *view) bool {
 		_, whole := v.Reach()
 		return !whole && s.damage[v.Form.Lane].first == v.FirstSeq()
 	})
@@ -138,6 +137,8 @@ func (s *logSource) mendKeys() (steps []string) {
 	switch {
 	case len(s.damage) == 0:
 		return steps
+	case s.traits.Totals: // they can only be computed again as a whole
+		return append(steps, s.rewindCommand("--to oldest --apply"))
 	case s.has(Ahead):
 		return append(steps, "A record cannot replace a row that has a higher version. Lower the version of those rows or set it to NULL, and then run the audit again.")
 	case s.has(Kept):
@@ -175,7 +176,7 @@ func (s *logSource) mendOffsets(rows *offsetComparison) []string {
 		if s.backfilled() {
 			return s.copySteps(why + ", and a rewind cannot redeliver the records that the sink backfilled from Kafka")
 		}
-		if !s.log.logIsWhole() {
+		if !logIsWhole(s.audit.views) {
 			return s.copySteps(why + ", and the log no longer contains all records")
 		}
 		from = "oldest"

@@ -19,11 +19,11 @@ type refusals struct {
 	lowest map[uint32]positions.Offsets
 }
 
-func newRefusals() refusals {
+func newRefusals(scratch Scratch) refusals {
 	inTurn := func(a, b item) int {
 		return cmp.Or(byOffset(a, b), cmp.Compare(a.seq, b.seq), cmp.Compare(a.role, b.role))
 	}
-	return refusals{items: newSorter(inTurn), passing: damage{}, lowest: map[uint32]positions.Offsets{}}
+	return refusals{items: scratch.newSorter(inTurn), passing: damage{}, lowest: map[uint32]positions.Offsets{}}
 }
 
 func (r *refusals) add(g given, as role) error {

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"strings"
 
 	"forebay/gateway/internal/delivery/destinations"
-	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/internal/selection"
@@ -21,6 +21,8 @@ type logSource struct {
 	*sinkCheck
 	log   *logPass
 	rules []selection.Rules // by lane
+	// rewinds has the count of the sink's rewinds in each lane.
+	rewinds []uint64
 	// recent is the share of the previous record.
 	recent   *share
 	refusals refusals
@@ -30,11 +32,11 @@ type logSource struct {
 }
 
 func newLogSource(ctx context.Context, log *logPass, name string) *logSource {
-	s := &logSource{sinkCheck: newSinkCheck(log.audit, name), log: log, damage: damage{}, refusals: newRefusals()}
+	s := &logSource{sinkCheck: newSinkCheck(log.audit, name), log: log, damage: damage{}, refusals: newRefusals(log.scratch)}
 	s.source = s
 	s.premises = premises{knowsBatches: true, whyRefused: unmappable}
 	if err := s.connect(ctx); err != nil {
-		s.giveUp("%v", err)
+		s.abandon(err)
 	}
 	return s
 }
@@ -49,12 +51,19 @@ func (s *logSource) connect(ctx context.Context) error {
 			return err
 		}
 		s.rules = append(s.rules, rules)
+		s.rewinds = append(s.rewinds, destinations.RewindOf(v, s.Sink).Count)
 	}
-	return s.openDestination(ctx)
+	if err := s.openDestination(ctx); err != nil {
+		return err
+	}
+	if s.traits.Totals && s.log.before != "" { // no need to read the log first
+		return s.errPartialHistory()
+	}
+	return nil
 }
 
 // rulesIn returns the rules that select the sink's records from the batches of a lane.
-func (s *sinkCheck) rulesIn(v *waltool.View) (selection.Rules, error) {
+func (s *sinkCheck) rulesIn(v *view) (selection.Rules, error) {
 	return destinations.SelectionRules(v, s.Sink, s.configuredTopics())
 }
 
@@ -119,7 +128,7 @@ func (s *logSource) forget(lane uint32) {
 	}
 }
 
-func (s *logSource) prepare() error {
+func (s *logSource) prepare(ctx context.Context) (err error) {
 	s.empty = len(s.batches) == 0
 	s.past = s.log.before != "" || s.excused.has(beforeStart) || s.backfilled()
 	s.remapped = s.usedOtherMapping()
@@ -127,7 +136,19 @@ func (s *logSource) prepare() error {
 	if s.expectsOlderRows() && !s.remapped {
 		s.whyRepeated = olderDelivery
 	}
-	return nil
+	if s.hasKeys() && !s.empty && (s.audit.live == nil || s.traits.Totals) {
+		s.takenOver, err = s.hasOlderRows(ctx)
+		s.takenOver = s.takenOver || (!s.traits.Totals && s.continuesAConsumer())
+	}
+	return err
+}
+
+// continuesAConsumer reports whether the sink's very first records were not the first of their
+// partition, as when it takes over the consumer group of another writer.
+func (s *logSource) continuesAConsumer() bool {
+	return !s.past && slices.ContainsFunc(s.shares, func(sh *share) bool {
+		return s.audit.File.ReadsFromKafka(sh.Topic) && 0 < sh.logged.First && sh.logged.First < never
+	})
 }
 
 func (s *logSource) scope(streams []stream) readback.Scope {

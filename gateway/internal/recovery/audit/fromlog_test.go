@@ -8,18 +8,17 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/positions"
-	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/record"
 	"forebay/replicate/state"
 )
 
-func viewOf(t *testing.T, entries ...any) []*waltool.View {
+func viewOf(t *testing.T, entries ...any) []*view {
 	t.Helper()
 	st := state.New()
 	for i, e := range entries {
 		must(t, st.Apply(uint64(i+1), state.Encode(e)).Err)
 	}
-	return []*waltool.View{{State: st}}
+	return []*view{{laneState: st}}
 }
 
 func TestOnlyWhatASinkWasGivenIsExpected(t *testing.T) {
@@ -59,7 +58,7 @@ func TestOnlyWhatASinkWasGivenIsExpected(t *testing.T) {
 	if !slices.Equal(got, []int64{21, 32}) || s.excused.count != [reasons]int64{beforeStart: 1, notDelivered: 1, adoptedRecord: 1} {
 		t.Errorf("it expects offsets %v, and leaves out %+v", got, s.excused.count)
 	}
-	if before := viewOf(t, log[:len(log)-1]...); !wentBack("s", before, views) || wentBack("s", views, before) {
+	if before := viewOf(t, log[:len(log)-1]...); !wentBack(before, views) || wentBack(views, before) {
 		t.Error("a rewind during an audit is not told from a delivery")
 	}
 
@@ -75,4 +74,9 @@ func TestOnlyWhatASinkWasGivenIsExpected(t *testing.T) {
 			t.Errorf("batch %d is expected as %+v", seq, d)
 		}
 	}
+}
+
+func wentBack(then, now []*view) bool {
+	epoch := epochOf(then[0], "s")
+	return epoch.checkUnchanged(now[0], "s") != nil
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"forebay/gateway/internal/delivery/positions"
-	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/record"
 )
 
@@ -23,7 +22,7 @@ type history struct {
 	restarts int
 }
 
-func historyOf(views []*waltool.View) *history {
+func historyOf(views []*view) *history {
 	h := &history{gaps: map[partition][]move{}, backs: map[partition][]move{}}
 	for _, v := range views {
 		for _, g := range v.Gaps() {

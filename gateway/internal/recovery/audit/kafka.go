@@ -43,7 +43,10 @@ type partitionCheck struct {
 }
 
 func newKafkaCheck(a *logPass) *kafkaCheck {
-	k := &kafkaCheck{audit: a, topics: map[string]*topicCheck{}, partitions: map[partition]*partitionCheck{}, items: newSorter(byOffset)}
+	k := &kafkaCheck{audit: a, topics: map[string]*topicCheck{}, partitions: map[partition]*partitionCheck{}, items: a.scratch.newSorter(byOffset)}
+	if a.live != nil { // it verifies deliveries only
+		return k
+	}
 	chosen := record.SelectTopics(a.File.Sinks[a.Sink].Selectors())
 	for _, v := range a.views {
 		for _, at := range v.Positions() {
@@ -146,6 +149,9 @@ func (k *kafkaCheck) digestOf(rec *record.Record) uint64 {
 
 // compare reads Kafka, and returns a check for each topic.
 func (k *kafkaCheck) compare(ctx context.Context) ([]*Check, error) {
+	if len(k.topics) == 0 {
+		return []*Check{}, nil
+	}
 	for _, source := range k.audit.File.KafkaSources() {
 		if err := k.readReceiver(ctx, source.Name, k.audit.Kafka(source)); err != nil {
 			return nil, err

@@ -35,13 +35,14 @@ type effect struct {
 	Version readback.Version
 	Cells   []readback.Cell
 	Members []readback.Member
+	Amounts []readback.Amount
 	// These are flags of the write.
 	Delete, SoftDelete, Unordered bool
 }
 
 func effectOf(w *readback.Write) effect {
 	return effect{
-		Key: w.Key, Version: w.Version, Cells: w.Cells, Members: w.Members,
+		Key: w.Key, Version: w.Version, Cells: w.Cells, Members: w.Members, Amounts: w.Amounts,
 		Delete: w.Is(readback.Deletes), SoftDelete: w.Is(readback.SoftDeletes), Unordered: w.Is(readback.Unordered),
 	}
 }
@@ -54,8 +55,8 @@ type change struct {
 	offset    int64
 	timestamp int64
 	letter    bool
-	// later is true if the record was not delivered when the audit began.
-	later bool
+	// These are those of [given].
+	later, certain, earlier bool
 }
 
 // sequence numbers the changes that reach the sink in a known order. Those are the changes of one
@@ -78,7 +79,7 @@ func (c *change) item(w *restWriter, at int64, nth uint64) item {
 	w.word(uint64(at))
 	w.word(nth)
 	w.word(uint64(c.timestamp))
-	w.flags(c.Delete, c.SoftDelete, c.Unordered, c.letter)
+	w.flags(c.Delete, c.SoftDelete, c.Unordered, c.letter, c.certain, c.earlier)
 	w.text(string(c.Version))
 	w.number(len(c.Cells))
 	for _, cell := range c.Cells {
@@ -86,6 +87,12 @@ func (c *change) item(w *restWriter, at int64, nth uint64) item {
 		w.flags(cell.Keeps, cell.Unset, cell.Open)
 	}
 	w.members(c.Members)
+	w.number(len(c.Amounts))
+	for _, amount := range c.Amounts {
+		w.number(int(amount.Function))
+		w.number(int(amount.FloatBits))
+		w.text(amount.Number)
+	}
 	return item{role: wanted, digest: c.Key.Digest, lane: c.batch.Lane, seq: c.batch.Seq, stream: c.stream, offset: c.offset, rest: w.take()}
 }
 
@@ -97,7 +104,7 @@ func (it item) change() *change {
 	r.word() // time
 	r.word() // nth
 	c.timestamp = int64(r.word())
-	r.flags(&c.Delete, &c.SoftDelete, &c.Unordered, &c.letter)
+	r.flags(&c.Delete, &c.SoftDelete, &c.Unordered, &c.letter, &c.certain, &c.earlier)
 	c.Version = readback.Version(r.text())
 	c.Cells = make([]readback.Cell, r.number())
 	for i := range c.Cells {
@@ -106,6 +113,9 @@ func (it item) change() *change {
 		r.flags(&cell.Keeps, &cell.Unset, &cell.Open)
 	}
 	c.Members = r.members()
+	for range r.number() {
+		c.Amounts = append(c.Amounts, readback.Amount{Function: readback.Function(r.number()), FloatBits: uint8(r.number()), Number: r.text()})
+	}
 	return c
 }
 
@@ -115,6 +125,7 @@ type storedRow struct {
 	version readback.Version
 	cells   []uint64
 	members []readback.Member
+	totals  []string
 	batch   record.BatchID
 	origin  origin
 	// placed is true if stream and offset are those of the record that the row names.
@@ -135,6 +146,10 @@ func (s *storedRow) item(w *restWriter, key readback.Key) item {
 		w.word(digest)
 	}
 	w.members(s.members)
+	w.number(len(s.totals))
+	for _, total := range s.totals {
+		w.text(total)
+	}
 	return item{role: found, digest: key.Digest, lane: s.batch.Lane, seq: s.batch.Seq, stream: s.stream, offset: s.offset, rest: w.take()}
 }
 
@@ -152,6 +167,9 @@ func (it item) storedRow() *storedRow {
 		s.cells[i] = r.word()
 	}
 	s.members = r.members()
+	for range r.number() {
+		s.totals = append(s.totals, r.text())
+	}
 	return s
 }
 

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"forebay/internal/readback"
@@ -15,23 +16,34 @@ type keyComparison struct {
 	origins map[readback.Stream]*share
 	// items sorts by key, and findings by the offset of each key's last record.
 	items, findings *sorter
-	changes         readback.Outcome
-	writer          restWriter
+	// lookup is nil if all rows are read.
+	lookup  *keyLookup
+	changes readback.Outcome
+	writer  restWriter
 	// clocks has the latest time of each sequence of changes. nth counts the changes.
 	clocks map[uint32]int64
 	nth    uint64
 }
 
 func newKeyComparison(s *sinkCheck, keyed readback.KeyedReader) *keyComparison {
-	return &keyComparison{
+	scratch := s.audit.scratch
+	k := &keyComparison{
 		sinkCheck: s, keyed: keyed, origins: map[readback.Stream]*share{}, clocks: map[uint32]int64{},
-		items: newSorter(byKey), findings: newSorter(byOffset),
+		items: scratch.newSorter(byKey), findings: scratch.newSorter(byOffset),
 	}
+	// Only a scan finds the rows that no record explains, and totals must be read at one moment.
+	if finder, ok := keyed.(readback.KeyFinder); ok && s.audit.live != nil && !s.traits.Totals {
+		k.lookup = newKeyLookup(finder, scratch)
+	}
+	return k
 }
 
 func (k *keyComparison) close() {
 	k.items.Close()
 	k.findings.Close()
+	if k.lookup != nil {
+		k.lookup.locators.Close()
+	}
 }
 
 func (k *keyComparison) try(ctx context.Context, g given) (role, error) {
@@ -75,7 +87,8 @@ func (k *keyComparison) noteOrigin(name readback.Stream, sh *share) {
 // addChanges adds the result of try. Changes of different sequences are merged by the time of their
 // cut, or else by their timestamps. Within a sequence, that time must never decrease.
 func (k *keyComparison) addChanges(g given) error {
-	c := change{batch: g.batch, stream: g.share.number, offset: g.Offset, timestamp: g.Timestamp, letter: g.letter, later: g.later}
+	c := change{batch: g.batch, stream: g.share.number, offset: g.Offset, timestamp: g.Timestamp, letter: g.letter}
+	c.later, c.certain, c.earlier = g.later, g.certain, g.earlier
 	at := g.Timestamp
 	if k.knowsBatches {
 		at = g.place.CutAt
@@ -83,7 +96,16 @@ func (k *keyComparison) addChanges(g given) error {
 	at = max(at, k.clocks[c.sequence()])
 	k.clocks[c.sequence()] = at
 	for i := range k.changes.Writes {
-		c.effect = effectOf(&k.changes.Writes[i])
+		w := &k.changes.Writes[i]
+		if !k.audit.live.samples(w.Key) {
+			continue
+		}
+		if k.lookup != nil && !g.later {
+			if err := k.lookup.add(w); err != nil {
+				return err
+			}
+		}
+		c.effect = effectOf(w)
 		k.nth++
 		if err := k.items.Add(c.item(&k.writer, at, k.nth)); err != nil {
 			return err
@@ -96,11 +118,14 @@ func (k *keyComparison) compare(ctx context.Context) error {
 	if k.rewinding() { // keys go back and forth until it ends
 		return errRewinding
 	}
+	if k.traits.Totals {
+		return k.compareTotals(ctx)
+	}
 	if err := k.scan(ctx); err != nil {
 		return err
 	}
 	// The later records can only explain a mismatch, so without one their absence does no harm.
-	incomplete := k.source.readLater(ctx, func(g given) error { return k.expect(ctx, g) })
+	incomplete := k.supplyLater(ctx, func(g given) error { return k.supply(ctx, g) })
 	if endsAudit(ctx, incomplete) {
 		return incomplete
 	}
@@ -113,19 +138,30 @@ func (k *keyComparison) compare(ctx context.Context) error {
 	return nil
 }
 
+// supplyLater is [keySource.readLater] for a function that may call supply.
+func (k *keyComparison) supplyLater(ctx context.Context, each func(given) error) error {
+	err := k.source.readLater(ctx, each)
+	return errors.Join(err, k.held.flush(ctx, k))
+}
+
 func (k *keyComparison) scan(ctx context.Context) error {
+	defer k.audit.live.timeScan()()
 	step := k.audit.counter("reading the rows of sink " + k.Sink)
-	return k.keyed.ScanKeyed(ctx, func(row *readback.KeyedRow) error {
+	add := func(row *readback.KeyedRow) error {
 		step()
-		if ctx.Err() != nil {
+		if ctx.Err() != nil || !k.audit.live.samples(row.Key) {
 			return context.Cause(ctx)
 		}
-		stored := storedRow{name: nameOf(row), version: row.Version, cells: row.Cells, members: row.Members, batch: row.Batch}
+		stored := storedRow{name: nameOf(row), version: row.Version, cells: row.Cells, members: row.Members, totals: row.Totals, batch: row.Batch}
 		if row.Origin != nil {
 			k.placeRow(&stored, row.Origin)
 		}
 		return k.items.Add(stored.item(&k.writer, row.Key))
-	})
+	}
+	if k.lookup != nil && !k.lookup.needsScan {
+		return k.lookup.find(ctx, add)
+	}
+	return k.keyed.ScanKeyed(ctx, add)
 }
 
 // placeRow finds out which record a row names.

@@ -24,6 +24,9 @@ type keyHistory struct {
 }
 
 func (h *keyHistory) add(c *change, sh *share) {
+	if c.earlier && (h.final == nil || h.final.sequence() == c.sequence()) {
+		return // its own lane has delivered the last change after it
+	}
 	h.fold.add(c)
 	if c.later {
 		h.hasLater = true
@@ -88,6 +91,10 @@ func (k *keyComparison) judgeAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return k.countFindings(ctx)
+}
+
+func (k *keyComparison) countFindings(ctx context.Context) error {
 	return k.findings.Drain(ctx, func(it item) error {
 		k.count(it)
 		return nil
@@ -139,7 +146,7 @@ func (k *keyComparison) judge(h *keyHistory, hasAlike bool) error {
 	} else if sh := k.shares[h.final.stream]; h.row != nil && !h.racy {
 		sh.began = min(sh.began, h.final.offset)
 	}
-	return k.findings.Add(k.findingOf(h, o))
+	return k.findings.Add(k.findingOf(h, o, h.missed()))
 }
 
 // reasonFor returns noReason for a key that is equal or differs.
@@ -188,6 +195,8 @@ func (k *keyComparison) judgeStray(h *keyHistory, hasAlike bool) {
 		d.Keys.add(row.name)
 	case row.origin == outside, mayBeOlder:
 		k.excused.add(olderKey, h.rows)
+	case k.takenOver && row.origin == unnamed:
+		k.excused.addKey(strayOrOlderKey, row.name)
 	default:
 		k.excused.addKey(strayKey, row.name)
 	}
@@ -195,12 +204,11 @@ func (k *keyComparison) judgeStray(h *keyHistory, hasAlike bool) {
 
 // findingOf has the outcome as its digest. The rest of a difference has the key's name, and the
 // record that the sink may have missed.
-func (k *keyComparison) findingOf(h *keyHistory, o outcome) item {
+func (k *keyComparison) findingOf(h *keyHistory, o outcome, missed *change) item {
 	it := item{stream: h.last.stream, offset: h.last.offset, digest: uint64(o)}
 	if o.kind() == "" {
 		return it
 	}
-	missed := h.missed()
 	k.writer.text(h.name())
 	k.writer.flags(missed != nil)
 	if missed != nil {

@@ -25,7 +25,7 @@ func must(t *testing.T, err error) {
 func TestTheSorterMergesRunsAndLeavesNoFile(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
-	s, random := newSorter(byOffset), rand.New(rand.NewPCG(1, 2))
+	s, random := (Scratch{}).newSorter(byOffset), rand.New(rand.NewPCG(1, 2))
 	s.RunItems = 1000
 	var want, got []item
 	for i := range 20_000 {
@@ -46,7 +46,7 @@ func TestTheSorterMergesRunsAndLeavesNoFile(t *testing.T) {
 	}
 
 	t.Setenv("TMPDIR", dir+"/missing")
-	s = newSorter(byOffset)
+	s = (Scratch{}).newSorter(byOffset)
 	s.RunItems = 1
 	if err := s.Add(item{}); !errors.Is(err, extsort.ErrTempFile) {
 		t.Errorf("without a directory: %v", err)
@@ -54,7 +54,7 @@ func TestTheSorterMergesRunsAndLeavesNoFile(t *testing.T) {
 }
 
 func TestRowsWithoutOffsetsArePairedByContent(t *testing.T) {
-	anonymous, located := newSorter(byContent), newSorter(byOffset)
+	anonymous, located := (Scratch{}).newSorter(byContent), (Scratch{}).newSorter(byOffset)
 	for offset, digest := range []uint64{7, 7, 8, 9} {
 		must(t, anonymous.Add(item{role: wanted, seq: 1, offset: int64(offset), digest: digest}))
 	}

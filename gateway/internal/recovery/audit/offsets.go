@@ -39,7 +39,7 @@ type stream struct {
 func newOffsetComparison(s *sinkCheck) *offsetComparison {
 	return &offsetComparison{
 		sinkCheck: s, numbers: map[readback.Stream]uint32{}, routes: routesTo(s.audit.File, s.Sink), surplus: damage{},
-		items: newSorter(byOffset), anonymous: newSorter(byContent), evaluator: readback.EvaluatorOf(s.reader),
+		items: s.audit.scratch.newSorter(byOffset), anonymous: s.audit.scratch.newSorter(byContent), evaluator: readback.EvaluatorOf(s.reader),
 	}
 }
 
@@ -156,6 +156,7 @@ func (c *offsetComparison) add(it item) error {
 }
 
 func (c *offsetComparison) scan(ctx context.Context) error {
+	defer c.audit.live.timeScan()()
 	scope := c.source.scope(c.streams)
 	for i := range c.streams {
 		c.streams[i].span = scope.Spans[c.streams[i].name]

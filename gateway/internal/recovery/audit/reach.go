@@ -6,7 +6,6 @@ import (
 
 	"forebay/gateway/internal/delivery/logpoint"
 	"forebay/gateway/internal/delivery/positions"
-	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/record"
 )
 
@@ -32,7 +31,7 @@ func (p Past) Meaning() string {
 }
 
 // pastOf says what lies before each lane's first audited batch, or returns "" if nothing does.
-func pastOf(views []*waltool.View, firsts []uint64) (past Past) {
+func pastOf(views []*view, firsts []uint64) (past Past) {
 	for k, v := range views {
 		switch _, whole := v.Reach(); {
 		case firsts[k] > v.FirstSeq():
@@ -46,10 +45,10 @@ func pastOf(views []*waltool.View, firsts []uint64) (past Past) {
 	return past
 }
 
-func beginsWithAdoption(v *waltool.View) bool { return positions.Adoption(v) >= v.FirstSeq() }
+func beginsWithAdoption(v *view) bool { return positions.Adoption(v) >= v.FirstSeq() }
 
 // firstBatch finds where the audit of a lane begins.
-func firstBatch(since logpoint.Point, v *waltool.View) (uint64, error) {
+func firstBatch(since logpoint.Point, v *view) (uint64, error) {
 	first, err := since.First(v)
 	if errors.Is(err, record.ErrReleased) {
 		err = fmt.Errorf("%w; run the audit without --since", err)
@@ -68,9 +67,9 @@ func (p *logPass) began(lane uint32) int64 {
 }
 
 // logIsWhole tells whether the log has every batch that the gateway has ever cut.
-func (p *logPass) logIsWhole() bool {
-	for _, v := range p.views {
-		if _, whole := v.Reach(); !whole || p.adopted {
+func logIsWhole(views []*view) bool {
+	for _, v := range views {
+		if _, whole := v.Reach(); !whole || positions.Adoption(views[0]) > 0 {
 			return false
 		}
 	}

@@ -45,6 +45,7 @@ const (
 	uncertainOrder
 	similarKey
 	strayKey
+	strayOrOlderKey
 
 	reasons
 )
@@ -131,6 +132,11 @@ func (r reason) wording() wording {
 			note: "A row whose key matches no record is older than the range, was written by another application, " +
 				"was left by an earlier mapping or filter, or missed a tombstone that Kafka no longer has. " +
 				"Delete any such rows that are wrong, because neither a rewind nor a backfill removes them.",
+		},
+		strayOrOlderKey: {
+			unproved: "rows whose key no record has",
+			note: "A row whose key matches no record may be from before the sink took over the table, or may have been left by an earlier mapping or filter. " +
+				"To leave out the time of the earlier mapping, start the audit later with --since.",
 		},
 	}[r]
 }

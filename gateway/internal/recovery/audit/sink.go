@@ -7,7 +7,6 @@ import (
 
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/sinkbuild"
-	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/sinks/mapping"
@@ -19,6 +18,10 @@ type sinkCheck struct {
 	audit *audit
 	// undelivered has each lane's first batch that the destination may lack.
 	undelivered []uint64
+	// epochs has the sink's state in each lane at the start.
+	epochs []sinkEpoch
+	// cause is the error that has made the sink not checkable, or nil.
+	cause error
 
 	// The destination. The comparison is nil if it cannot be read.
 	built      *sinkbuild.Sink
@@ -35,6 +38,9 @@ type sinkCheck struct {
 	byPartition map[partition]*share
 	// batches holds the compared batches, if the source knows them.
 	batches map[record.BatchID]bool
+
+	// held has the records that wait for a [readback.Prefetcher].
+	held heldRecords
 
 	excused excuses
 	// earlyUntil is the latest timestamp of the records that are excused as beforeFirstRows.
@@ -55,8 +61,12 @@ type comparison interface {
 // newSinkCheck adds a check to the audit. The caller sets its source.
 func newSinkCheck(a *audit, name string) *sinkCheck {
 	s := &sinkCheck{tally: tally{Check: &Check{Sink: name}}, audit: a, byPartition: map[partition]*share{}, batches: map[record.BatchID]bool{}}
-	for _, v := range a.views {
+	for k, v := range a.views {
+		s.epochs = append(s.epochs, epochOf(v, name))
 		s.undelivered = append(s.undelivered, a.firstUndelivered(v, name))
+		if a.live != nil {
+			s.undelivered[k] = min(s.undelivered[k], a.live.window.Spans[k].End)
+		}
 	}
 	a.sinks = append(a.sinks, s)
 	return s
@@ -67,6 +77,7 @@ func (s *sinkCheck) openDestination(ctx context.Context) error {
 	if err := s.openReader(ctx); err != nil {
 		return err
 	}
+	s.held.prefetcher, _ = s.reader.(readback.Prefetcher)
 	if keyed, ok := s.reader.(readback.KeyedReader); ok {
 		s.comparison = newKeyComparison(s, keyed)
 		return nil
@@ -95,7 +106,7 @@ func (s *sinkCheck) addShare(sh *share) {
 }
 
 // expectsOlderRows reports whether rows may predate the range. With --since, the operator says so.
-func (s *sinkCheck) expectsOlderRows() bool { return s.past || s.audit.SinceStated }
+func (s *sinkCheck) expectsOlderRows() bool { return s.past || s.takenOver || s.audit.SinceStated }
 
 // includes reports whether an item is in the range. Retention can take a batch or the first
 // offsets of a partition out of the range after their items have been added.
@@ -111,7 +122,9 @@ func (s *sinkCheck) excuseIfEarly(at spot) bool {
 	}
 	s.excused.add(beforeFirstRows, 1)
 	s.earlyUntil = max(s.earlyUntil, at.timestamp)
-	s.source.noteDamage(Absent, at)
+	if !s.takenOver { // a backfill would delete or repeat the earlier writer's rows
+		s.source.noteDamage(Absent, at)
+	}
 	return true
 }
 
@@ -120,7 +133,10 @@ func (s *sinkCheck) compare(ctx context.Context) error {
 	if !s.pending() {
 		return nil
 	}
-	if err := s.source.prepare(); err != nil {
+	if err := s.held.flush(ctx, s.comparison); err != nil {
+		return err
+	}
+	if err := s.source.prepare(ctx); err != nil {
 		return err
 	}
 	if !s.empty {
@@ -133,6 +149,7 @@ func (s *sinkCheck) compare(ctx context.Context) error {
 	}
 	s.traits = s.currentTraits()
 	s.Notes = slices.Concat(s.traits.Notes, s.Notes)
+	s.noteUnsetColumns()
 	s.excused.addTo(s.Check, rangeUnit(s.audit.FromKafka))
 	for _, what := range s.traits.Unproved {
 		s.unproved(what)
@@ -141,6 +158,7 @@ func (s *sinkCheck) compare(ctx context.Context) error {
 		return err
 	}
 	s.addUndelivered()
+	s.addUnread()
 	s.conclude("the sink has no rows for these " + rangeUnit(s.audit.FromKafka) + " that can be compared")
 	if s.Verdict != Differs && s.rewinding() {
 		return errRewinding
@@ -154,8 +172,30 @@ func (s *sinkCheck) failed(ctx context.Context, err error) error {
 	if err == nil || endsAudit(ctx, err) {
 		return err
 	}
-	s.giveUp("%s", record.Reveal(err.Error()))
+	s.abandon(err)
 	return nil
+}
+
+// abandon makes the sink not checkable.
+func (s *sinkCheck) abandon(err error) {
+	s.cause = err
+	s.giveUp("%s", record.Reveal(err.Error()))
+}
+
+// supply passes a record to the comparison, now or before the next flush of the held records.
+func (s *sinkCheck) supply(ctx context.Context, g given) error {
+	if err := s.audit.live.pace(ctx); err != nil {
+		return err
+	}
+	return s.held.add(ctx, s.comparison, g)
+}
+
+// hasOlderRows asks the destination whether it had rows before the sink.
+func (s *sinkCheck) hasOlderRows(ctx context.Context) (bool, error) {
+	if historian, ok := s.reader.(readback.Historian); ok {
+		return historian.HasOlderRows(ctx)
+	}
+	return false, nil
 }
 
 var errRewinding = errors.New("the sink's rewind is not finished: `forebay status` shows its progress")
@@ -163,7 +203,7 @@ var errRewinding = errors.New("the sink's rewind is not finished: `forebay statu
 // rewinding reports whether batches have yet to be redelivered, so that their rows may be wrong or
 // deleted. A detached sink gets no batches.
 func (s *sinkCheck) rewinding() bool {
-	return !s.detached() && slices.ContainsFunc(s.audit.views, func(v *waltool.View) bool {
+	return !s.detached() && slices.ContainsFunc(s.audit.views, func(v *view) bool {
 		state, _ := v.Sink(s.Sink)
 		return destinations.ModeOf(v, state).InRewind()
 	})

@@ -69,16 +69,26 @@ func byContent(a, b item) int {
 	return cmp.Or(cmp.Compare(b.timestamp, a.timestamp), byOffset(b, a))
 }
 
-// runItems bounds the items that a sorter has in memory, to 16 MiB.
+// runItems bounds the items that a sorter of the command has in memory, to 16 MiB.
 const runItems = 1 << 18
 
 type sorter = extsort.Sorter[item]
 
-func newSorter(order func(a, b item) int) *sorter {
+// Scratch says where an audit sorts. The zero value suits the command.
+type Scratch struct {
+	// Dir takes the temporary files. The default is [TempDir].
+	Dir string
+	// RunItems bounds the records and rows that each sorter has in memory.
+	RunItems int
+}
+
+// TempDir is the default directory for temporary files. It is not /tmp, which often lies in memory.
+func TempDir() string { return cmp.Or(os.Getenv("TMPDIR"), "/var/tmp") }
+
+func (s Scratch) newSorter(order func(a, b item) int) *sorter {
 	return extsort.New(extsort.Config[item]{
-		Dir:      cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), // /tmp often lies in memory
-		Advice:   "set TMPDIR to a directory with enough free space",
-		RunItems: runItems, Order: order, Append: appendItem, Parse: parseItem,
+		Dir: cmp.Or(s.Dir, TempDir()), Advice: "set TMPDIR to a directory with enough free space",
+		RunItems: cmp.Or(s.RunItems, runItems), Order: order, Append: appendItem, Parse: parseItem,
 		TextBytes: func(it item) int { return len(it.rest) },
 	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"forebay/internal/readback"
 	"forebay/internal/record"
+	"forebay/sinks"
 )
 
 // source is the log or Kafka, as the check of one sink sees it. It passes the records that the sink
@@ -13,7 +14,7 @@ import (
 // It never compares a record with a row.
 type source interface {
 	// prepare follows the last record. It completes the premises and the shares.
-	prepare() error
+	prepare(ctx context.Context) error
 	offsetSource
 	keySource
 	// finish follows the comparison, and adds what only this source knows to be missing or unproved.
@@ -40,6 +41,8 @@ type keySource interface {
 	// readLater follows the scan. It passes on every record that the sink may have delivered since
 	// the audit began.
 	readLater(ctx context.Context, each func(given) error) error
+	// deliveredBy returns the test for the later records that a destination with some marks has.
+	deliveredBy(ctx context.Context, marks []sinks.Mark) (func(given) bool, error)
 	// noteDamagedKey notes a key that differs, so that the advice covers the records that restore it.
 	noteDamagedKey(key *keyHistory)
 }
@@ -52,6 +55,8 @@ type premises struct {
 	empty bool
 	// past is true if the destination may have rows of records from before the range.
 	past bool
+	// takenOver is true if another writer may have filled the destination before the sink began.
+	takenOver bool
 	// holes is true if the source may have lost records within the range that the sink has written.
 	holes bool
 	// remapped is true if another mapping than today's may have written rows of the range.
@@ -123,6 +128,11 @@ type given struct {
 	letter bool
 	// later is true if the sink had not delivered the record when the audit began.
 	later bool
+	// certain is true for a later record that the destination is known to have had before the scan.
+	certain bool
+	// earlier is true for a record from just before the range. It counts as later, because its lane
+	// may have delivered it after a record of another lane that is in the range.
+	earlier bool
 }
 
 // spot names a record for a repair, which finds it by its batch in the log or by its timestamp in Kafka.

@@ -83,7 +83,7 @@ func (a *adviser) checkKeys(ctx context.Context, lanes []Answer) error {
 func (a *adviser) checkResume(ctx context.Context, lanes []Answer) error {
 	v, err := a.judgeKeys(ctx, lanes)
 	if err != nil {
-		a.warn("The keys and versions could not be checked (%s). After the sink has caught up, run `forebay audit --sink %s` to verify the table.", api.OneLine(err), a.command.sink)
+		a.warn("The keys and versions could not be checked (%s). After the sink has caught up, run `forebay audit --sink %s --strict` to verify the table.", api.OneLine(err), a.command.sink)
 	}
 	if why := v.outdated(); why != "" {
 		return conflict("sink %s remains paused: %s To resume it anyway, run `forebay sinks resume %[1]s --accept-missing`", a.command.sink, why)

@@ -1,0 +1,76 @@
+package audit
+
+import (
+	"context"
+	"fmt"
+
+	"forebay/gateway/internal/delivery/backfill"
+	"forebay/internal/readback"
+	"forebay/internal/record"
+)
+
+// addKnownLosses reports the records that the sink is known to lack although no comparison can show
+// it, because Kafka does not have them. An operator accepts a loss with a later --since.
+func (s *kafkaSource) addKnownLosses(ctx context.Context) error {
+	var latest int64 // the time of the last loss
+	count := func(what string, n, at int64) {
+		if n > 0 && (s.audit.Since.Time.IsZero() || at >= s.audit.Since.Time.UnixMilli()) {
+			s.countUnproved(what, n)
+			latest = max(latest, at)
+		}
+	}
+	gets := s.audit.File.SinkGets(s.Sink)
+	for p, gaps := range s.audit.history.gaps {
+		for _, gap := range gaps {
+			if gets(p.Topic) {
+				count("offsets in recorded gaps", s.uncompared(record.Range{Topic: p.Topic, Partition: p.Number, First: gap.first, Last: gap.last}), gap.at)
+			}
+		}
+	}
+	for _, v := range s.audit.views {
+		state, _ := v.Sink(s.Sink)
+		progress, _ := backfill.Of(state) // placeShares has reported an error
+		for _, gap := range progress.Gaps.List {
+			if gap.Reason != backfill.Replaced {
+				count("offsets that a backfill left out", s.uncompared(gap.Range), gap.At)
+			}
+		}
+		count("offsets that a backfill left out", progress.Gaps.Unlisted, progress.CutAt)
+		for _, parked := range v.Parked() {
+			if id := parked.Record; parked.Sink == s.Sink {
+				count("parked records", s.uncompared(record.Range{Topic: id.Topic, Partition: id.Partition, First: id.Offset, Last: id.Offset}), parked.At)
+			}
+		}
+	}
+	if latest > 0 {
+		later := s.fromKafkaCommand("--since", timeText(latest+1))
+		s.Notes = append(s.Notes, "The sink is missing records that this audit could not read from Kafka. `forebay gaps list` and `forebay parked list` show them. "+
+			"If you accept that loss, audit only the later records with "+later+".")
+	}
+	return s.addDroppedTables(ctx)
+}
+
+// uncompared counts the offsets of a range that precede the compared ones.
+func (s *kafkaSource) uncompared(r record.Range) int64 {
+	if sh := s.byPartition[partition{Topic: r.Topic, Number: r.Partition}]; sh != nil {
+		r.Last = min(r.Last, sh.first-1)
+	}
+	return max(0, r.Last-r.First+1)
+}
+
+func (s *kafkaSource) addDroppedTables(ctx context.Context) error {
+	historian, ok := s.reader.(readback.Historian)
+	if !ok || !s.audit.Since.Time.IsZero() {
+		return nil
+	}
+	dropped, err := historian.DroppedTables(ctx)
+	if len(dropped) > 0 {
+		s.countUnproved("tables that were dropped", int64(len(dropped)))
+		s.Notes = append(s.Notes, fmt.Sprintf("The sink has written to the tables %q, which no longer exist. "+
+			"If they were dropped on purpose, use --since to audit only the later records.", dropped[:min(len(dropped), maxNamedTables)]))
+	}
+	return err
+}
+
+// maxNamedTables bounds the tables that a note lists.
+const maxNamedTables = 10

@@ -1,0 +1,175 @@
+package audit
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/logpoint"
+	"forebay/internal/readback"
+	"forebay/replicate"
+)
+
+// Live compares one sink's destination with the log of the node in which it runs. All fields are
+// required.
+type Live struct {
+	File *config.File
+	// Lanes has this node's copies of all lanes.
+	Lanes       []*replicate.Lane
+	Sink        string
+	Destination *Destination
+	Scratch     Scratch
+	// Pace is called with the number of records that have been read since the last call. It may block.
+	Pace func(ctx context.Context, records int) error
+	// Progress is called now and then while the comparison advances.
+	Progress func()
+}
+
+// Shape says which windows suit a destination.
+type Shape uint8
+
+// The shapes.
+const (
+	// Appended rows do not change, so any window can be verified by itself.
+	Appended Shape = iota + 1
+	// Keyed rows are replaced, so the cost of a window includes all later batches.
+	Keyed
+	// Totals need a window with all batches.
+	Totals
+)
+
+// Shape connects to the destination, and fails if it cannot be read back at present.
+func (d *Destination) Shape(ctx context.Context) (Shape, error) {
+	reader, err := d.sink.ReadBack.Rows.ReadBack(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer reader.Close()
+	if reader.Traits().Totals {
+		return Totals, nil
+	}
+	if _, keyed := reader.(readback.KeyedReader); keyed {
+		return Keyed, nil
+	}
+	return Appended, nil
+}
+
+// Span is the batches of one lane from First on and below End.
+type Span struct {
+	First uint64 `json:"first"`
+	End   uint64 `json:"end"`
+}
+
+// IsEmpty reports whether the span has no batch.
+func (s Span) IsEmpty() bool { return s.First >= s.End }
+
+// Window selects what [Live.Verify] compares.
+type Window struct {
+	// Spans has one item for each lane. An empty span stands where the lane's later batches begin.
+	Spans []Span
+	// LooksBack takes care to rule out races: it waits for this node's copies of the lanes, and lets
+	// the deliveries just before the window explain a row whose key has records in several lanes.
+	LooksBack bool
+	// If KeyGroups is above 1, the keys are divided into that many groups, and only KeyGroup is compared.
+	KeyGroups, KeyGroup uint64
+}
+
+// Result is what [Live.Verify] has found.
+type Result struct {
+	Differences []*Difference
+	// Damage has the batches with differences in each lane, and Repair the steps that remove them.
+	Damage []Span
+	Repair []string
+	// Unverified describes for people what may be wrong, although it was not found to differ.
+	Unverified []string
+	// Inconclusive is true if some of the window's records could not be judged, and never will be.
+	Inconclusive bool
+	// ScanTime is how long the destination was read.
+	ScanTime time.Duration
+}
+
+// Verify compares the deliveries of a window with the destination. Record data in the error is marked
+// as private, and the keys of differences are not.
+func (l *Live) Verify(ctx context.Context, window Window) (*Result, error) {
+	run := &liveRun{Live: l, window: window}
+	a := &audit{
+		Config: Config{
+			File: l.File, Sink: l.Sink, Since: logpoint.Point{Oldest: true}, SinceStated: true,
+			Progress: func(string, ...any) { l.Progress() }, scratch: l.Scratch, live: run,
+		},
+		owed: make([]uint64, len(l.Lanes)),
+	}
+	a.views, _ = a.openViews() // those of a running node are always there
+	if _, err := a.run(ctx); err != nil {
+		return nil, err
+	}
+	if err := l.Pace(ctx, run.unpaced); err != nil {
+		return nil, err
+	}
+	return run.resultOf(a.sinks[0])
+}
+
+// liveRun is one call of [Live.Verify]. Its methods do nothing if it is nil.
+type liveRun struct {
+	*Live
+	window   Window
+	unpaced  int
+	scanTime time.Duration
+}
+
+func (r *liveRun) resultOf(s *sinkCheck) (*Result, error) {
+	result := &Result{ScanTime: r.scanTime}
+	if explained, ok := errors.AsType[*explainedMismatch](s.cause); ok {
+		result.Inconclusive, result.Unverified = true, []string{"missing or additional rows, because " + explained.cause}
+		return result, nil
+	}
+	if s.cause != nil {
+		return nil, s.cause
+	}
+	source := s.source.(*logSource)
+	result.Inconclusive = source.log.overtaken
+	for _, u := range s.Unproved {
+		result.Unverified = append(result.Unverified, u.Meaning())
+	}
+	if s.Verdict != Differs {
+		return result, nil
+	}
+	result.Differences, result.Repair = s.Differences, s.Mend
+	for k, span := range r.window.Spans {
+		if lane, isDamaged := source.damage[uint32(k)]; isDamaged && lane.first > 0 {
+			span = Span{First: lane.first, End: lane.last + 1}
+		} else if len(source.damage) > 0 { // otherwise the rows that differ name no batch
+			span = Span{}
+		}
+		result.Damage = append(result.Damage, span)
+	}
+	return result, nil
+}
+
+// pace counts one record.
+func (r *liveRun) pace(ctx context.Context) error {
+	const step = 256
+	if r == nil {
+		return nil
+	}
+	if r.unpaced++; r.unpaced < step {
+		return nil
+	}
+	r.unpaced = 0
+	return r.Pace(ctx, step)
+}
+
+func (r *liveRun) samples(key readback.Key) bool {
+	return r == nil || r.window.KeyGroups <= 1 || key.Digest%r.window.KeyGroups == r.window.KeyGroup
+}
+
+// timeScan measures the time until its result is called.
+func (r *liveRun) timeScan() (stop func()) {
+	began := time.Now()
+	return func() {
+		if r != nil {
+			r.scanTime += time.Since(began)
+		}
+	}
+}
