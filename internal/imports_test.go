@@ -60,7 +60,11 @@ var allowed = map[string][]string{
 	},
 	recovery + "audit": {
 		gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "positions",
-		delivery + "backfill", delivery + "sinkbuild", "internal/readback", "receiver", "sinks",
+		delivery + "backfill", delivery + "sinkbuild", "internal/readback", "receiver", "replicate", "sinks",
+	},
+	recovery + "audit/continuous": {
+		recovery + "audit", gateway + "config", delivery + "backfill", delivery + "destinations", delivery + "positions",
+		delivery + "sinkbuild", "internal/api", "replicate", "sinks",
 	},
 	recovery + "waltool": {
 		gateway + "config", storage + "datadir", storage + "lanefile", storage + "logfile", storage + "repair",
@@ -126,7 +130,6 @@ var allowedInTests = map[string][]string{
 	"receiver":              {"replicate"},
 	server + "admin":        {server + "page"},
 	recovery + "adopt":      {"gateway", gateway + "node", delivery + "topicinfo", "wal"},
-	recovery + "audit":      {"replicate"},
 	recovery + "waltool":    {"wal"},
 	recovery + "replay":     {"replicate", "wal"},
 	server + "page":         {server + "admin", "replicate"},

@@ -211,6 +211,8 @@ type Sink struct {
 	Notices []string `json:"notices,omitempty"`
 	// Refusing is present while the sink has refused most of its recent records.
 	Refusing *SinkRefusing `json:"refusing,omitempty"`
+	// Audit is present only in lane 0, whose leader runs the continuous audit for all lanes.
+	Audit *SinkAudit `json:"audit,omitempty"`
 	// Rewind is present from the start of a rewind until the sink has reached its previous cursor.
 	Rewind *SinkRewind `json:"rewind,omitempty"`
 	// Backfill is present while the sink is detached from the log. During that time, Cursor refers

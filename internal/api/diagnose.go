@@ -72,6 +72,7 @@ var kinds = []struct{ kind, severity string }{
 	{"node", SeverityWarning},
 	{"cluster", SeverityWarning},
 	{"config", SeverityWarning},
+	{"sinkDiffers", SeverityWarning},
 	{"sinkRefusing", SeverityWarning},
 	{"sinkDestination", SeverityWarning},
 	{"receiverRefusing", SeverityWarning},
@@ -84,6 +85,7 @@ var kinds = []struct{ kind, severity string }{
 	{"sinkNotCatchingUp", SeverityWarning},
 	{"sinkBehind", SeverityWarning},
 	{"sinkHistoryShort", SeverityWarning},
+	{"sinkAuditStalled", SeverityWarning},
 }
 
 func rankOf(kind string) int {
@@ -103,6 +105,7 @@ func Diagnose(s Status, cluster *Cluster) []Finding {
 		d.units()
 		d.refusals()
 		d.notices()
+		d.audits()
 		d.postedCSV()
 		d.partitions()
 		d.members()

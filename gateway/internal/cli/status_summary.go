@@ -134,6 +134,14 @@ func leadersText(lanes []api.Lane) string {
 }
 
 func (m *summary) noteLines(t *terminal.Table) {
+	const maxAuditLines = 3
+	if lines := auditLines(m.status.Lanes); len(lines) > maxAuditLines || (len(lines) > 1 && !m.shown.notes) {
+		t.Wrapped("", "audit: "+auditSummary(m.status.Lanes)+" (--sink NAME, --all)")
+	} else {
+		for _, line := range lines {
+			t.Wrapped("", line)
+		}
+	}
 	notes := slices.Concat(leftOutNotes(m.status.Lanes), columnNotes(m.status.Lanes))
 	if len(notes) > 0 && !m.shown.notes {
 		t.Wrapped("", fmt.Sprintf("... %s on data that mappings omit (--sink NAME, --all)", count(len(notes), "note")))

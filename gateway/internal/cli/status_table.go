@@ -46,6 +46,7 @@ func statusTables(t *terminal.Table, s scopedStatus) {
 		t.Line("")
 		sinksTable(t, s.Lanes, repeatProblems)
 		noteLines(t, historyNotes(sumSinks(s.Status)))
+		noteLines(t, auditLines(s.Lanes))
 		noteLines(t, leftOutNotes(s.Lanes))
 		noteLines(t, columnNotes(s.Lanes))
 	}

@@ -44,6 +44,7 @@ type Config struct {
 	Receivers map[string]NamedReceiver `toml:"receivers,omitempty"` // see Sources
 	Batch     Batch                    `toml:"batch"`
 	Parked    Parked                   `toml:"parked"`
+	Audit     Audit                    `toml:"audit"`
 	Sinks     map[string]Sink          `toml:"sinks"`
 
 	Registries map[string]Registry `toml:"registries,omitempty"`
@@ -73,6 +74,7 @@ func Default() Config {
 		Receiver: defaultReceiver(),
 		Batch:    defaultBatch(),
 		Parked:   defaultParked(),
+		Audit:    defaultAudit(),
 		Sinks:    map[string]Sink{},
 	}
 }
@@ -84,6 +86,7 @@ func (c *Config) fill(id string, kinds kindList) {
 	c.fillSinks(kinds)
 	c.fillRegistries()
 	c.fillNeighbours()
+	c.fillAudit()
 }
 
 // validate checks the rules that the types cannot express.
@@ -97,6 +100,7 @@ func (c *Config) validate(kinds kindList, s *source) {
 	c.validateReceivers(s.lines["receiver.kafka"] != 0, report)
 	c.Batch.validate(report.Under("batch"))
 	c.Parked.validate(report.Under("parked"))
+	c.Audit.validate(report.Under("audit"))
 	c.validateSinks(kinds, report)
 	c.validateRegistries(report)
 }

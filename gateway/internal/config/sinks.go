@@ -35,6 +35,9 @@ type Sink struct {
 	MaxRate int64 `toml:"maxRate"`
 	// Backpressure says whether the intake follows this sink, if receiver.backpressure is enabled.
 	Backpressure bool `toml:"backpressure"`
+	// Audit says whether the continuous audit verifies this sink, if audit.enabled is true. Set it to
+	// false if consumers remove or change the sink's data.
+	Audit bool `toml:"audit" since:"0.6"`
 	// Gather is nil unless the file or the kind asks for it. See Gathering.
 	Gather *Gather `toml:"gather" since:"0.4"`
 	// CatchUp says whether a sink that is behind gets the waiting batches in runs or as single
@@ -53,6 +56,8 @@ type Sink struct {
 	OmitsEmptyBatches bool `toml:"-"`
 	// CatchesUpInRuns is true if the sink's kind can do that, and CatchUp allows it.
 	CatchesUpInRuns bool `toml:"-"`
+	// IsAudited is true if both audit.enabled and Audit are.
+	IsAudited bool `toml:"-"`
 	// Secrets are the secrets of the kind's table that came from files.
 	Secrets FileSecrets `toml:"-"`
 	// Neighbours is nil unless the sink gives each topic a place of its own.
@@ -83,6 +88,7 @@ func defaultSink() Sink {
 		Backoff:   Backoff{Initial: Duration(retry.SinkInitial), Max: Duration(retry.SinkMax)},
 
 		Backpressure: true,
+		Audit:        true,
 		Concurrency:  1,
 		Speculation:  defaultSpeculation(),
 	}

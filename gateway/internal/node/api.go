@@ -71,7 +71,7 @@ type services struct {
 // newServices connects the packages control and status with the parts of a node.
 func newServices(n *Node) *services {
 	s := &services{clustered: n.config.Cluster != nil}
-	own := &status.Reporter{Lanes: n.lanes, InForce: n.inForce, Members: n.members, Posts: n.posts, ConfigStatus: n.reloads.Status}
+	own := &status.Reporter{Lanes: n.lanes, InForce: n.inForce, Members: n.members, Posts: n.posts, ConfigStatus: n.reloads.Status, Audit: n.auditor.Report}
 	lists := &status.Lists{Lanes: n.lanes, StoredHistory: n.reloads.History}
 	ui := status.NewWebUI(status.WebUIConfig{InForce: n.inForce, Lists: lists, Survey: s.survey, Disk: ports{n}.Disk})
 	s.metrics = &status.Metrics{Status: own, Registered: n.metrics, Disk: n.disk, DamagedAt: n.damagedAt.Load, SinkTraffic: ui.SinkTraffic}

@@ -288,12 +288,16 @@ func (local *localLane) buildLead(ctx context.Context, s *inforce.Setup, claim d
 	return &lead{Lead: shared, changes: changes, before: before}, nil
 }
 
-// watchHistory compares the lane's sinks with Kafka in the background, until stop is called.
+// watchHistory compares the lane's sinks with Kafka in the background, until stop is called. In lane 0,
+// it also runs the continuous audit.
 func (local *localLane) watchHistory(work context.Context, current *lead) (stop func()) {
 	ctx, cancel := context.WithCancel(work)
 	lane := current.Claim.Lane
 	var watching sync.WaitGroup
 	watching.Go(func() { local.warnOfNewSinks(ctx, lane, current.before) })
+	if local.Number == 0 {
+		watching.Go(func() { local.node.auditor.Run(ctx, current.Term) })
+	}
 	watching.Go(func() {
 		local.BackfillMeter.Run(ctx, backfill.Watched{Log: lane, Activity: current.activityOf, History: ports{local.node}.History})
 	})

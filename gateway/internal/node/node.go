@@ -46,6 +46,7 @@ import (
 	"forebay/gateway/internal/node/inforce"
 	"forebay/gateway/internal/node/lanes"
 	"forebay/gateway/internal/node/status"
+	"forebay/gateway/internal/recovery/audit/continuous"
 	"forebay/gateway/internal/server/httpingest"
 	"forebay/gateway/internal/setup/validate"
 	"forebay/internal/base/budget"
@@ -110,6 +111,7 @@ type Node struct {
 	reloads      *reload.Manager
 	setups       setups
 	pools        sinkbuild.Pools
+	auditor      *continuous.Auditor
 	damagedAt    atomic.Int64 // Unix time of the last damage that closed a lane, or 0
 	// alone mirrors datadir.Identity.Alone.
 	alone atomic.Bool
@@ -205,6 +207,7 @@ func newNode(o Options, m machine) *Node {
 		File: o.Config, Current: n.current, Cluster: postPorts{n}, Copies: postPorts{n}, AddressWait: m.serveWait,
 		Track: n.connections.addReceiver, Fail: n.fail, Registerer: n.metrics, Logger: n.logger, ReportCSV: postPorts{n}.reportCSV,
 	})
+	n.auditor = n.newAuditor()
 	n.services = newServices(n)
 	return n
 }

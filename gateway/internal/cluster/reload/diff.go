@@ -37,13 +37,30 @@ func NewSnapshot(f *config.File) *Snapshot {
 		k.own = k.own || value.Credential || (k.sink != "" && name == localPlace(k.sink, f.Sinks[k.sink]))
 		s.keys[name] = k
 	}
-	shared, sum := s.shared(), sha256.New()
-	for _, name := range slices.Sorted(maps.Keys(shared)) {
-		fmt.Fprintf(sum, "%q %q\n", name, shared[name])
-	}
-	s.Fingerprint = hex.EncodeToString(sum.Sum(nil)[:8])
+	s.Fingerprint = digestOf(s.shared())
 	return s
 }
+
+// KindFingerprint is a digest of the shared keys in the table of a sink's kind.
+func (s *Snapshot) KindFingerprint(sink string) string {
+	keys, prefix := map[string]string{}, "sinks."+sink+"."+s.File.Sinks[sink].Kind()+"."
+	for name, k := range s.keys {
+		if k.sink == sink && k.isShared() && strings.HasPrefix(name, prefix) {
+			keys[name] = k.Shown
+		}
+	}
+	return digestOf(keys)
+}
+
+func digestOf(keys map[string]string) string {
+	sum := sha256.New()
+	for _, name := range slices.Sorted(maps.Keys(keys)) {
+		fmt.Fprintf(sum, "%q %q\n", name, keys[name])
+	}
+	return hex.EncodeToString(sum.Sum(nil)[:8])
+}
+
+func (k key) isShared() bool { return !k.own && !k.NewDefault }
 
 // sinkOf names the sink that a key belongs to, or returns "". The longest name that fits wins.
 func sinkOf(f *config.File, key string) (sink string) {
@@ -69,7 +86,7 @@ func localPlace(name string, c config.Sink) string {
 func (s *Snapshot) shared() map[string]string {
 	shared := map[string]string{}
 	for name, k := range s.keys {
-		if !k.own && !k.NewDefault {
+		if k.isShared() {
 			shared[name] = k.Shown
 		}
 	}
@@ -140,7 +157,8 @@ func Compare(from, to *Snapshot) Plan {
 		refused = append(refused, errors.New("receiver.kafka cannot be changed while the node is running: "+whyReceiver))
 	}
 	for name, c := range to.File.Sinks {
-		if from.File.LettersOnly(name) != to.File.LettersOnly(name) || (decoders && c.Mapping != nil && c.Mapping.Decodes()) {
+		changesRole := from.File.LettersOnly(name) != to.File.LettersOnly(name) || from.File.Sinks[name].IsAudited != c.IsAudited
+		if changesRole || (decoders && c.Mapping != nil && c.Mapping.Decodes()) {
 			p.Sinks = append(p.Sinks, name)
 		}
 	}

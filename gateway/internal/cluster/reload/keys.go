@@ -73,6 +73,7 @@ var rules = []rule{
 	{pattern: "wal.compression", own: true, why: "it is applied when the receivers are created"},
 	{pattern: "wal.**", own: true, why: whyLog},
 	{pattern: "parked.maxBytes", effect: atOnce},
+	{pattern: "audit.*", effect: atOnce},
 	{pattern: "batch.interval", effect: atOnce},
 	{pattern: "batch.maxBytes", effect: atOnce},
 	{pattern: "batch.maxRecords", effect: atOnce},

@@ -41,7 +41,7 @@ func NewValue(name string, c config.Sink, out io.Writer, logger *slog.Logger) (s
 	delivery, _ := sinks.ParseGuarantee(c.Delivery) // package config has checked it
 	return c.Settings().New(sinks.Env{
 		Mapper: mapper, Logger: logger.With("sink", name), Stdout: out, Reread: c.Secrets.Reread, Neighbours: c.Neighbours,
-		Delivery: delivery,
+		Delivery: delivery, Audited: c.IsAudited,
 	})
 }
 

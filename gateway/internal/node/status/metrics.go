@@ -168,6 +168,7 @@ func (c collector) collectLane(g gauges, l scrapedLane) {
 		c.collectIntake(g, l.Lane)
 		for _, s := range l.Sinks {
 			c.collectDelivery(g.with(s.Name), s)
+			c.collectAudit(gauges{to: g.to}.with(s.Name), s.Audit)
 		}
 	}
 }
@@ -228,5 +229,25 @@ func (c collector) collectDelivery(g gauges, s api.Sink) {
 		g.setIfKnown(c.backfill.marginSeconds, r.MarginSeconds)
 		g.flag(c.backfill.nearRetention, r.Near)
 		g.set(c.backfill.expired, float64(r.Expired))
+	}
+}
+
+// collectAudit sends series without the label lane, because one node audits a sink in all lanes.
+func (c collector) collectAudit(g gauges, a *api.SinkAudit) {
+	if a == nil {
+		return
+	}
+	state := a.State
+	if a.Stalled && state != api.AuditDiffers {
+		state = "stalled"
+	}
+	g.with(state).set(c.audit.state, 1)
+	g.set(c.audit.different, float64(a.DifferentRecords()))
+	g.set(c.audit.coverage, a.Coverage())
+	if a.VerifiedTo != nil {
+		g.set(c.audit.verified, float64(a.VerifiedTo.UnixMilli())/1e3)
+	}
+	if a.RecheckedAt != nil {
+		g.set(c.audit.rechecked, float64(a.RecheckedAt.UnixMilli())/1e3)
 	}
 }

@@ -14,9 +14,15 @@ type declared struct {
 	partitions *prometheus.Desc
 	// sink
 	ownRecords, lastRecord, idle *prometheus.Desc
+	audit                        declaredAudit
 	// lane, sink
 	behind, parked, dropped, retries, detached, aheadOfLog *prometheus.Desc
 	backfill                                               declaredBackfill
+}
+
+type declaredAudit struct {
+	// state also has the label state.
+	state, different, coverage, verified, rechecked *prometheus.Desc
 }
 
 type declaredBackfill struct {
@@ -52,6 +58,14 @@ func declare() *declared {
 		ownRecords: sink("forebay_sink_own_records_total", "Number of records that the sink has processed in all lanes, counting only its own topics and the dead letters and redriven records addressed to it."),
 		lastRecord: sink("forebay_sink_last_record_timestamp_seconds", "Unix time at which the batch containing the sink's most recent record was cut."),
 		idle:       sink("forebay_sink_idle_seconds", "Age of the sink's most recent record, or a lower bound on that age if it is unknown."),
+
+		audit: declaredAudit{
+			state:     by("sink", "state")("forebay_audit_state", "1 for the current state of the sink's continuous audit: verified, differs, stalled or unverified."),
+			different: sink("forebay_audit_different_records", "Number of records that currently differ in the sink's destination."),
+			coverage:  sink("forebay_audit_coverage_ratio", "Share of the delivered records that the audit has compared instead of skipping them."),
+			verified:  sink("forebay_audit_verified_timestamp_seconds", "Unix time up to which the sink's deliveries have been verified."),
+			rechecked: sink("forebay_audit_rechecked_timestamp_seconds", "Unix time at which the last complete recheck of older deliveries began."),
+		},
 
 		behind:     laneAndSink("forebay_sink_behind_seconds", "Age of the oldest batch that the sink has not received."),
 		parked:     laneAndSink("forebay_sink_parked_records", "Number of records that are currently parked for the sink."),

@@ -37,6 +37,8 @@ type Reporter struct {
 	Posts   Posts
 	// ConfigStatus tells which configuration and which limits are in force.
 	ConfigStatus func() *api.ConfigStatus
+	// Audit returns nil unless this node is auditing the sink.
+	Audit func(sink string) *api.SinkAudit
 }
 
 // Members is what the status needs to know about the cluster. No method blocks.
@@ -299,6 +301,9 @@ func (local laneStatus) sinkStatus(lane *replicate.Lane, lead *lanes.Lead) []api
 				shown.Refusing = &api.SinkRefusing{Records: recent.Records(), Refused: recent.Refused, Reason: recent.Reason}
 			}
 		}
+		if local.Number == 0 {
+			shown.Audit = local.audit(s.Name)
+		}
 		local.showBackfill(&shown, s, logged)
 		list = append(list, shown)
 		delete(doing, s.Name)
@@ -307,6 +312,20 @@ func (local laneStatus) sinkStatus(lane *replicate.Lane, lead *lanes.Lead) []api
 		list = append(list, api.Sink{Name: name, State: string(doing[name].State), LastError: doing[name].LastError, Configured: true})
 	}
 	return list
+}
+
+// audit completes the commands in the state of a sink's audit.
+func (local laneStatus) audit(sink string) *api.SinkAudit {
+	report := local.of.Audit(sink)
+	if report == nil {
+		return nil
+	}
+	shown := *report
+	shown.Reason, shown.Repair = local.Complete(report.Reason), nil
+	for _, step := range report.Repair {
+		shown.Repair = append(shown.Repair, local.Complete(step))
+	}
+	return &shown
 }
 
 // Instant returns a time as the API shows it: in UTC, or nil for the zero time.

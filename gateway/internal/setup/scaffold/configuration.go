@@ -17,6 +17,7 @@ const (
 func (p *plan) configuration(n node) document {
 	d := append(document{nodeTable(n)}, p.clusterTables(n)...)
 	d = append(d, p.kafkaTable())
+	d = append(d, table{name: "audit", entries: []entry{literal("enabled", "true").because("read each delivery back and compare it; see `forebay status`")}})
 	if p.content.framed {
 		d = append(d, p.registry.table())
 	}

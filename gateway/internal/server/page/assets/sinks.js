@@ -1,6 +1,7 @@
 // The sinks: a table of all, and a view of one.
 
 import { pauseSink, resumeSink } from './actions.js';
+import { auditBadge, auditFacts, auditNote, auditOf, auditWarns } from './audit.js';
 import { backfillFacts, backfillOf, historyNote } from './backfill.js';
 import { UNITS, delays, timelines } from './charts.js';
 import { h } from './dom.js';
@@ -65,12 +66,13 @@ function actions(s) {
 const writesNothing = (s) => s.written === 0 && s.leftOut > 0;
 
 const noteOf = (s) => s.lastError || (s.state !== 'backfilling' && rewindNote(s)) || historyNote(s)
+  || (s.lanes && auditNote(s))
   || (s.heldBy && `The sink is limited by its ${s.heldBy}.`)
   || (writesNothing(s) && `The sink has written no records, because its mapping has omitted ${plural(s.leftOut, 'record')}.`)
   || (s.gathersUntil && `The sink is gathering batches until ${time(s.gathersUntil)}.`);
 
-// A sink that works has trouble too if it writes nothing, or holds parked records.
-const troubleOf = (s) => (s.state === 'running' && (s.parked > 0 || writesNothing(s)) ? 'warning' : toneOf(s.state));
+// A sink that works has trouble too if it writes nothing, holds parked records, or fails its audit.
+const troubleOf = (s) => (s.state === 'running' && (s.parked > 0 || writesNothing(s) || auditWarns(s)) ? 'warning' : toneOf(s.state));
 
 // Of the sinks without trouble, those whose records have stopped come first.
 const ranked = (update) => worstFirst(sinksOf(update).toSorted((a, b) => isSilent(b.traffic) - isSilent(a.traffic)), troubleOf);
@@ -111,6 +113,7 @@ function sinkCard(update) {
     ['Omitted', (s) => count(s.leftOut), 'number', (s) => s.leftOut],
     ['Parked', (s) => (s.parked ? link('parked', count(s.parked)) : '0'), 'number', (s) => s.parked],
     ['Dropped', (s) => count(s.dropped), 'number', (s) => s.dropped],
+    ...sinks.some(auditOf) ? [['Audit', auditBadge, null, (s) => auditOf(s)?.state]] : [],
     ['Actions', actions, 'actions'],
   ], rows, { listing, key: (s) => s.name, note: noteOf, none: NO_SINK }));
 }
@@ -131,6 +134,7 @@ export function sinksView(update, name) {
         ['Written', count(s.written)], ['Omitted by the mapping', count(s.leftOut)],
         ['Parked', s.parked ? link('parked', count(s.parked)) : '0'], ['Redriven', count(s.redriven)],
         ['Dead letters sent', count(s.sent)], ['Dropped', count(s.dropped)],
+        ...auditFacts(s),
       ]),
       table(`Lanes of sink ${name}`, [
         ['Lane', (l) => `Lane ${l.lane}`],

@@ -1,0 +1,162 @@
+package continuous
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+	"time"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/recovery/audit"
+	"forebay/internal/record"
+	"forebay/internal/selection"
+	"forebay/replicate"
+)
+
+// history is what the lanes say about one sink's deliveries.
+type history struct {
+	lanes []*replicate.Lane
+	sink  string
+	rules []selection.Rules
+	// kept has the delivered batches that the log still has. comparable has those of them whose rows
+	// must match the sink's present settings.
+	kept, comparable spans
+	// knownTo is a time before which every batch that was cut has been delivered.
+	knownTo time.Time
+}
+
+// readHistory leaves out of comparable the deliveries that began before since, in Unix milliseconds.
+func readHistory(w *world, sink string, settings *config.Sink, since int64) (*history, error) {
+	h := &history{lanes: w.lanes, sink: sink, knownTo: time.Now()}
+	topics := destinations.ConfiguredTopics(&w.setup.File.Config, sink)
+	for _, lane := range w.lanes {
+		rules, err := destinations.SelectionRules(lane, sink, topics)
+		if err != nil {
+			return nil, err
+		}
+		state, _ := lane.Sink(sink)
+		end := max(audit.FirstUndelivered(lane, sink, settings), 1)
+		if waiting, found := lane.Batch(end); found && waiting.CutAt < h.knownTo.UnixMilli() {
+			h.knownTo = time.UnixMilli(waiting.CutAt)
+		}
+		kept := audit.Span{First: min(max(lane.FirstSeq(), state.Joined), end), End: end}
+		first := max(kept.First, audit.MappedSince(destinations.MappingsOf(lane, sink), settings, end))
+		first += uint64(sort.Search(int(end-first), func(n int) bool {
+			done, _ := lane.DoneOf(sink, lane.After(first+uint64(n)-1))
+			return done.StartedAt >= max(since, 1) // a batch from before the sink's start has no done entry
+		}))
+		h.rules, h.kept, h.comparable = append(h.rules, rules), append(h.kept, kept), append(h.comparable, audit.Span{First: first, End: end})
+	}
+	return h, nil
+}
+
+// delivery is one batch, or the batches that a sink has received as one run.
+type delivery struct {
+	lane int
+	audit.Span
+	cutAt int64
+	// records is an upper bound, because it counts offsets.
+	records int64
+}
+
+// deliveries lists those within some spans that have records for the sink, oldest first. It stops in
+// each lane once it has more records than limit.
+func (h *history) deliveries(in spans, limit int64) (all []delivery) {
+	for k, span := range in {
+		all = append(all, h.deliveriesOf(k, span, limit)...)
+	}
+	slices.SortStableFunc(all, func(a, b delivery) int { return cmp.Compare(a.cutAt, b.cutAt) })
+	return all
+}
+
+func (h *history) deliveriesOf(k int, span audit.Span, limit int64) (all []delivery) {
+	const page = 256
+	lane := h.lanes[k]
+	var sum int64
+	for next := span.First; next < span.End; {
+		batches := lane.Batches(next, int(min(page, span.End-next)))
+		if len(batches) == 0 {
+			break
+		}
+		for i := range batches {
+			b := &batches[i]
+			next = b.ID.Seq + 1
+			records := h.recordsIn(b)
+			switch n := len(all); {
+			case b.ID.Seq >= span.End, records == 0:
+			case n > 0 && b.ID.Seq < all[n-1].End:
+				all[n-1].records += records
+			case sum > limit:
+				return all
+			default:
+				first, last := lane.RunOf(h.sink, b.ID.Seq)
+				run := audit.Span{First: max(first, span.First), End: min(last+1, span.End)}
+				all = append(all, delivery{lane: k, Span: run, cutAt: b.CutAt, records: records})
+			}
+			sum += records
+		}
+	}
+	return all
+}
+
+func (h *history) recordsIn(b *record.BatchInfo) (records int64) {
+	selected := h.rules[b.ID.Lane].At(b.ID.Seq)
+	for _, r := range selected.Ranges(b.Ranges) {
+		records += r.Last - r.First + 1
+	}
+	if len(b.Ranges) == 0 || records > b.Records {
+		records = b.Records
+	}
+	for _, letters := range b.Letters {
+		if letters.Sink == h.sink {
+			records += letters.DeadLetters + letters.Redriven
+		}
+	}
+	return records
+}
+
+func recordsOf(all []delivery) (sum int64) {
+	for _, d := range all {
+		sum += d.records
+	}
+	return sum
+}
+
+// fitting counts the first deliveries that have at most limit records together. That is at least one.
+func fitting(all []delivery, limit int64) int {
+	for i, d := range all {
+		if limit -= d.records; limit < 0 && i > 0 {
+			return i
+		}
+	}
+	return len(all)
+}
+
+// newest returns the end of some spans that has at most limit records, but at least one delivery.
+func newest(in spans, all []delivery, limit int64) (_ spans, records int64) {
+	all = slices.Clone(all)
+	slices.Reverse(all)
+	all = all[:fitting(all, limit)]
+	chosen := make(spans, len(in))
+	for k, span := range in {
+		chosen[k] = audit.Span{First: span.End, End: span.End}
+	}
+	for _, d := range all {
+		chosen[d.lane].First = d.First
+	}
+	return chosen, recordsOf(all)
+}
+
+// oldest is newest for the start of the spans.
+func oldest(in spans, all []delivery, limit int64) (_ spans, records int64) {
+	all = all[:fitting(all, limit)]
+	chosen := make(spans, len(in))
+	for k, span := range in {
+		chosen[k] = audit.Span{First: span.First, End: span.First}
+	}
+	for _, d := range all {
+		chosen[d.lane].End = d.End
+	}
+	return chosen, recordsOf(all)
+}

@@ -1,0 +1,212 @@
+package continuous
+
+import (
+	"fmt"
+	"hash/crc32"
+	"log/slog"
+	"slices"
+	"time"
+
+	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/delivery/positions"
+	"forebay/gateway/internal/recovery/audit"
+)
+
+// sink is the audit of one sink. This file follows its settings and its state in the lanes, plan.go
+// chooses its checks, and outcome.go applies their results.
+type sink struct {
+	name   string
+	logger *slog.Logger
+	progress
+	// needsSave is true after a change that a crash should not undo.
+	needsSave bool
+
+	settings    *config.Sink
+	fingerprint string
+	// generation counts the events after which the result of a running check is out of date.
+	generation int
+	// shape is 0 until the destination has been probed with the present settings.
+	shape audit.Shape
+	// suspended says why nothing is verified at present, or is "".
+	suspended string
+
+	slots [slotKinds]slot
+	// demand is the number of new records at the last plan.
+	demand int64
+	// rest is how long the destination is left alone after the last check of new deliveries.
+	rest time.Duration
+	// confirmAt is when the batches in doubt are verified next.
+	confirmAt time.Time
+	// laterDamage is what other checks have added to the doubt since the last confirmation began.
+	laterDamage spans
+	// recheckFailures counts the failures of the recheck's present window.
+	recheckFailures int
+}
+
+// slot is the state of a sink's checks of one kind.
+type slot struct {
+	due       time.Time
+	isRunning bool
+	// purpose is that of the running check.
+	purpose purpose
+	// destination is kept between checks, because its mapping caches schemas. It may be nil.
+	destination *audit.Destination
+	usedAt      time.Time
+}
+
+// keepDestination is how long an unused destination stays in memory.
+const keepDestination = 5 * time.Minute
+
+// newSink continues with the stored progress, which may be nil.
+func newSink(name string, stored *progress, logger *slog.Logger) *sink {
+	s := &sink{name: name, logger: logger.With("sink", name)}
+	if stored != nil {
+		s.progress = *stored
+	}
+	s.slots[quick].due = time.Now()
+	return s
+}
+
+// follow applies the settings in force.
+func (s *sink) follow(w *world) {
+	for kind := range s.slots {
+		if time.Since(s.slots[kind].usedAt) > keepDestination {
+			s.slots[kind].destination = nil
+		}
+	}
+	settings := w.setup.Settings(s.name)
+	if settings == s.settings || settings == nil {
+		return
+	}
+	if s.settings != nil {
+		s.Failure = nil
+	}
+	s.settings, s.fingerprint, s.shape, s.rest = settings, w.setup.Fingerprint(s.name), 0, 0
+	s.slots[quick].destination, s.slots[long].destination = nil, nil
+	s.interrupt()
+	switch {
+	case s.Exempt == !settings.Audit:
+	case s.Exempt: // consumers may have removed what was delivered in the meantime
+		s.progress, s.needsSave = progress{Since: time.Now().UnixMilli()}, true
+	default:
+		s.progress, s.needsSave = progress{Exempt: true}, true
+	}
+}
+
+// interrupt discards the results of the running checks, and has the sink looked at soon.
+func (s *sink) interrupt() {
+	s.generation++
+	s.slots[quick].due, s.confirmAt = time.Now(), time.Time{}
+}
+
+func (s *sink) isDue(kind slotKind, now time.Time) bool {
+	return s.settings != nil && !s.Exempt && !s.slots[kind].isRunning && !now.Before(s.slots[kind].due)
+}
+
+// observe brings the progress in line with the lanes. It returns nil while nothing can be verified.
+func (s *sink) observe(w *world) *history {
+	if s.suspended = s.whySuspended(w); s.suspended != "" {
+		return nil
+	}
+	if len(s.Next) != len(w.lanes) {
+		s.progress = progress{Since: s.Since, Next: make([]uint64, len(w.lanes)), Rewinds: make([]string, len(w.lanes))}
+	}
+	s.followTarget(w)
+	h, err := readHistory(w, s.name, s.settings, s.Since)
+	if err != nil {
+		s.suspended = err.Error()
+		return nil
+	}
+	for k, lane := range w.lanes {
+		s.Next[k] = min(s.Next[k], h.kept[k].End)
+		if rewind := destinations.RewindOf(lane, s.name); rewind.ID != s.Rewinds[k] {
+			s.Rewinds[k], s.Next[k] = rewind.ID, min(s.Next[k], rewind.To)
+			s.interrupt()
+		}
+	}
+	s.followFinding(w, h)
+	return h
+}
+
+func (s *sink) whySuspended(w *world) string {
+	for _, lane := range w.lanes {
+		state, known := lane.Sink(s.name)
+		switch {
+		case !known:
+			return "the sink has not started yet"
+		case state.Detached:
+			return "the sink is detached or backfilling, so it receives nothing from the log"
+		case destinations.ModeOf(lane, state).InRewind():
+			return "the sink's rewind is not finished"
+		}
+	}
+	return ""
+}
+
+// followTarget excludes the earlier deliveries once the destination or its settings have changed,
+// because those rows may be elsewhere or in another encoding. Other nodes may take a moment longer
+// to apply the change.
+func (s *sink) followTarget(w *world) {
+	text := []byte(s.fingerprint)
+	for _, lane := range w.lanes {
+		state, _ := lane.Sink(s.name)
+		text = fmt.Appendf(text, " %d", state.Generation)
+	}
+	target := fmt.Sprintf("%08x", crc32.ChecksumIEEE(text))
+	if s.Target != "" && s.Target != target {
+		s.Since, s.needsSave = time.Now().Add(w.interval()).UnixMilli(), true
+		s.interrupt()
+	}
+	s.Target = target
+}
+
+// followFinding narrows the doubt to what can still be verified, and ends a finding that a backfill
+// has replaced.
+func (s *sink) followFinding(w *world, h *history) {
+	if s.Finding != nil && s.isBackfilled(w) {
+		s.clearFinding()
+	}
+	if s.Doubt == nil {
+		return
+	}
+	limits := h.comparable
+	if s.Finding != nil { // a repair may well come with other settings
+		limits = h.kept
+	}
+	for k, span := range s.Doubt {
+		if !span.IsEmpty() && span.First < limits[k].First {
+			s.Doubt[k].First = limits[k].First
+			if s.Finding != nil && !s.Finding.Expired {
+				s.Finding.Expired, s.needsSave = true, true
+			}
+		}
+	}
+	if s.Doubt.isEmpty() {
+		s.Doubt = nil
+	}
+}
+
+// isBackfilled reports whether a backfill since the finding has delivered its records again.
+func (s *sink) isBackfilled(w *world) bool {
+	starts := positions.Offsets{}
+	for _, lane := range w.lanes {
+		state, _ := lane.Sink(s.name)
+		p, err := backfill.Of(state)
+		if err != nil || p.Cause == backfill.Detached || !p.Began.After(s.Finding.FoundAt) {
+			return false
+		}
+		for partition, start := range p.Start {
+			starts[partition] = start
+		}
+	}
+	return !slices.ContainsFunc(s.Finding.Differences, func(d difference) bool {
+		for _, r := range d.Ranges {
+			if start, known := starts[positions.Partition{Topic: r.Topic, Number: r.Partition}]; !known || start.Next > r.First {
+				return true
+			}
+		}
+		return false
+	})
+}

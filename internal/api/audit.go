@@ -1,0 +1,120 @@
+package api
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// The states of a [SinkAudit].
+const (
+	AuditVerified   = "verified"
+	AuditDiffers    = "differs"
+	AuditUnverified = "unverified"
+)
+
+// SinkAudit is the state of a sink's continuous audit, for all lanes together.
+type SinkAudit struct {
+	// State is "verified", "differs" or "unverified".
+	State string `json:"state"`
+	// VerifiedTo is the time up to which all batches that were cut have been delivered and checked.
+	// It is omitted until a delivery has been compared, and does not advance while the sink differs.
+	VerifiedTo *time.Time `json:"verifiedTo,omitempty"`
+	// Reason explains why the sink cannot be verified, or why its audit has stalled.
+	Reason string `json:"reason,omitempty"`
+	// Stalled is true if the sink was verified earlier, but its checks have stopped succeeding.
+	Stalled bool `json:"stalled,omitempty"`
+	// Compared and Skipped count the delivered records since the last complete recheck began, and
+	// those of that recheck. The audit skips records if it cannot keep up within audit.maxRate.
+	Compared int64 `json:"compared"`
+	Skipped  int64 `json:"skipped"`
+	// Except lists what the checks could not verify, such as refused records.
+	Except []string `json:"except,omitempty"`
+	// IntervalSeconds is the time between two checks of new deliveries. It grows if the destination
+	// is slow to read.
+	IntervalSeconds float64 `json:"intervalSeconds"`
+	// RecheckedAt is the time at which the last complete recheck of older deliveries began.
+	RecheckedAt *time.Time `json:"recheckedAt,omitempty"`
+	// FoundAt, Differences and Repair are present while the sink differs. Repair lists the steps that
+	// remove the differences, with commands in backquotes.
+	FoundAt     *time.Time        `json:"foundAt,omitempty"`
+	Differences []AuditDifference `json:"differences,omitempty"`
+	Repair      []string          `json:"repair,omitempty"`
+}
+
+// AuditDifference describes the records that differ in one way.
+type AuditDifference struct {
+	// Kind is a type of difference as `forebay audit` reports it, such as "absent" or "changed".
+	Kind  string `json:"kind"`
+	Count int64  `json:"count"`
+	// Ranges has the first ranges of offsets.
+	Ranges []AuditRange `json:"ranges,omitempty"`
+	Text   string       `json:"text"`
+}
+
+// AuditRange is a range of offsets in one partition. Both ends are included.
+type AuditRange struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	First     int64  `json:"first"`
+	Last      int64  `json:"last"`
+}
+
+// Coverage is the share of the records that were compared, from 0 to 1.
+func (a *SinkAudit) Coverage() float64 {
+	if a.Skipped == 0 {
+		return 1
+	}
+	return float64(a.Compared) / float64(a.Compared+a.Skipped)
+}
+
+// DifferentRecords counts the records and rows of all differences.
+func (a *SinkAudit) DifferentRecords() (sum int64) {
+	for _, d := range a.Differences {
+		sum += d.Count
+	}
+	return sum
+}
+
+// DifferencesText describes all differences in one phrase.
+func (a *SinkAudit) DifferencesText() string {
+	texts := make([]string, len(a.Differences))
+	for i, d := range a.Differences {
+		texts[i] = d.Text
+	}
+	return strings.Join(texts, "; ")
+}
+
+// audits reports the sinks whose destinations differ from the log, and the audits that have stalled.
+func (d *diagnosis) audits() {
+	for _, l := range d.status.Lanes {
+		for _, s := range l.Sinks {
+			switch a := s.Audit; {
+			case a == nil:
+			case a.State == AuditDiffers:
+				d.add(Finding{
+					Kind: "sinkDiffers", Subject: s.Name,
+					Text: fmt.Sprintf("The destination of sink %s differs from the records that were delivered: %s.", s.Name, a.DifferencesText()),
+					Help: repairHelp(s.Name, a.Repair),
+				})
+			case a.Stalled:
+				d.add(Finding{
+					Kind: "sinkAuditStalled", Subject: s.Name,
+					Text: fmt.Sprintf("The continuous audit of sink %s has stalled: %s", s.Name, d.quote(a.Reason)),
+					Help: fmt.Sprintf("Delivery is not affected. Fix the cause, or run `forebay audit --sink %s --strict` to see more.", s.Name),
+				})
+			}
+		}
+	}
+}
+
+func repairHelp(sink string, steps []string) string {
+	if len(steps) == 0 {
+		steps = []string{fmt.Sprintf("`forebay audit --sink %s --strict` shows the repair.", sink)}
+	}
+	help := "To repair it:"
+	for _, step := range steps {
+		help += " " + strings.TrimSuffix(step, ".") + "."
+	}
+	return help + " If consumers remove or change this data on purpose, set audit = false for the sink."
+}
