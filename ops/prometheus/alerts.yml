@@ -180,6 +180,14 @@ groups:
           summary: "Kafka is about to delete, or has already deleted, records that sink {{ $labels.sink }} has not received."
           runbook: ops/RUNBOOK.md#a-backfill-does-not-finish
 
+      - alert: ForebayAuditFailed
+        expr: max by (job, sink, state) (forebay_audit_state{state=~"differs|stalled"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The continuous audit of sink {{ $labels.sink }} is in the state {{ $labels.state }}. Run `forebay status` to see the cause and the next step."
+          runbook: ops/RUNBOOK.md#the-audit-has-failed
+
       - alert: ForebayRecordsParked
         expr: job_sink:forebay_sink_parked_records:sum > 0
         for: 5m

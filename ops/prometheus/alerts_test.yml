@@ -596,6 +596,44 @@ tests:
               runbook: ops/RUNBOOK.md#a-backfill-does-not-finish
       - { alertname: ForebayBackfillNearRetention, eval_time: 80m }
 
+  # Sink a differs from minute 10 to minute 39, and n2 takes over the audit in minute 20. The audit of
+  # sink b stalls. Sink c cannot be verified, which is not a failure.
+  - interval: 1m
+    input_series:
+      - series: 'forebay_audit_state{job="forebay",instance="n1",sink="a",state="verified"}'
+        values: 1x9 stale
+      - series: 'forebay_audit_state{job="forebay",instance="n1",sink="a",state="differs"}'
+        values: _x10 1x9 stale
+      - series: 'forebay_audit_state{job="forebay",instance="n2",sink="a",state="differs"}'
+        values: _x20 1x19 stale
+      - series: 'forebay_audit_state{job="forebay",instance="n2",sink="a",state="verified"}'
+        values: _x40 1x19
+      - series: 'forebay_audit_state{job="forebay",instance="n2",sink="b",state="stalled"}'
+        values: _x25 1x14 stale
+      - series: 'forebay_audit_state{job="forebay",instance="n2",sink="c",state="unverified"}'
+        values: _x20 1x39
+    alert_rule_test:
+      - { alertname: ForebayAuditFailed, eval_time: 14m }
+      - alertname: ForebayAuditFailed
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "a", state: "differs", severity: "warning" }
+            exp_annotations:
+              summary: "The continuous audit of sink a is in the state differs. Run `forebay status` to see the cause and the next step."
+              runbook: ops/RUNBOOK.md#the-audit-has-failed
+      - alertname: ForebayAuditFailed
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", sink: "a", state: "differs", severity: "warning" }
+            exp_annotations:
+              summary: "The continuous audit of sink a is in the state differs. Run `forebay status` to see the cause and the next step."
+              runbook: ops/RUNBOOK.md#the-audit-has-failed
+          - exp_labels: { job: "forebay", sink: "b", state: "stalled", severity: "warning" }
+            exp_annotations:
+              summary: "The continuous audit of sink b is in the state stalled. Run `forebay status` to see the cause and the next step."
+              runbook: ops/RUNBOOK.md#the-audit-has-failed
+      - { alertname: ForebayAuditFailed, eval_time: 45m }
+
   # With compact series, n2 takes over n1's lane in minute 10. No total changes.
   - interval: 1m
     input_series:
