@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"bytes"
 	"context"
 
 	"forebay/sinks/sqlsink"
@@ -19,6 +20,9 @@ func (*dialect) KeyLiteral(c *sqlsink.Column, v *sqlsink.Value) string {
 	isPadded := c.Base == "binary" && 8*len(v.Bytes) != c.Bits
 	if c.Class == sqlsink.Float || isPadded {
 		return ""
+	}
+	if c.Base == "char" { // the column drops trailing spaces, but a NO PAD collation compares them
+		v = &sqlsink.Value{Class: v.Class, Bytes: bytes.TrimRight(v.Bytes, " ")}
 	}
 	return rounded(c, appendValue(nil, v))
 }
