@@ -41,11 +41,13 @@ func NewSnapshot(f *config.File) *Snapshot {
 	return s
 }
 
-// KindFingerprint is a digest of the shared keys in the table of a sink's kind.
+// KindFingerprint is a digest of the shared keys in the table of a sink's kind, except for those that
+// are known to have no effect on what the sink stores.
 func (s *Snapshot) KindFingerprint(sink string) string {
 	keys, prefix := map[string]string{}, "sinks."+sink+"."+s.File.Sinks[sink].Kind()+"."
 	for name, k := range s.keys {
-		if k.sink == sink && k.isShared() && strings.HasPrefix(name, prefix) {
+		isOperational := name == prefix+"maxConnections" || name == prefix+"rewriteTables"
+		if k.sink == sink && k.isShared() && strings.HasPrefix(name, prefix) && !isOperational {
 			keys[name] = k.Shown
 		}
 	}

@@ -104,3 +104,25 @@ func TestAKeyIsJudgedByAllItsChanges(t *testing.T) {
 		}
 	}
 }
+
+// A total may include any deliveries that were committed during the scan, but only whole batches,
+// and only in the order of each lane.
+func TestTotalsMayIncludeWhatWasDeliveredDuringTheScan(t *testing.T) {
+	var f totalsFold
+	add := func(lane uint32, seq uint64, amount string, later bool) {
+		f.add(&change{effect: effect{Amounts: []readback.Amount{{Function: readback.Sum, Number: amount}}}, batch: record.BatchID{Lane: lane, Seq: seq}, later: later})
+	}
+	add(0, 1, "0.5", false)
+	add(0, 2, "1", true)
+	add(1, 1, "100", true)
+	add(0, 2, "2", true)
+	add(0, 3, "10", true)
+	for total, want := range map[string]outcome{
+		"0.5": same, "3.50": same, "13.5": same, "100.5": same, "113.5": same,
+		"1.5": rowChanged, "10.5": rowChanged, "3": rowChanged, "": rowChanged,
+	} {
+		if got := f.compare(&storedRow{totals: []string{total}}); got != want {
+			t.Errorf("the total %q gives outcome %d, want %d", total, got, want)
+		}
+	}
+}

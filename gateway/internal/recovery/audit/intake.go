@@ -80,11 +80,11 @@ func (a *audit) addEnds(ctx context.Context, brokers *receiver.Rereader, source 
 		audited = append(audited, a.File.SinkGets(sink))
 	}
 	topics = slices.DeleteFunc(topics, func(topic string) bool {
-		return !slices.ContainsFunc(audited, func(gets func(string) bool) bool { return gets(record.LogTopic(source.Name, topic)) })
+		return !slices.ContainsFunc(audited, func(gets func(string) bool) bool { return gets(record.LogTopic(source.Prefix(), topic)) })
 	})
 	extents, err := brokers.Extents(ctx, topics, func(string, int32) bool { return true }, time.Time{})
 	for _, e := range extents {
-		p := partition{Topic: record.LogTopic(source.Name, e.Topic), Number: e.Partition}
+		p := partition{Topic: record.LogTopic(source.Prefix(), e.Topic), Number: e.Partition}
 		a.unread.partitions = append(a.unread.partitions, &partitionEnd{partition: p, brokers: brokers, extent: e, next: -1, owedAt: -1})
 	}
 	return err

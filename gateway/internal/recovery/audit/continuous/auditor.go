@@ -73,6 +73,8 @@ const (
 	tickInterval = 250 * time.Millisecond
 	// saveInterval is how often mere progress is stored. A finding is stored at once.
 	saveInterval = 30 * time.Second
+	// retrySaveInterval is how soon a finding is stored again after a failure.
+	retrySaveInterval = 2 * time.Second
 	// lastSaveTimeout bounds the time that the end of a term waits for the last save.
 	lastSaveTimeout = time.Second
 	// quickSlots is the number of quick checks that run at a time, beside one long one.
@@ -244,11 +246,19 @@ func (r *run) save(ctx context.Context, isLast bool) {
 		all[name] = &s.progress
 	}
 	hasRefreshed := r.setup.File != nil
-	if !hasRefreshed || (!isLast && !isUrgent && time.Since(r.savedAt) < saveInterval) {
+	interval := saveInterval
+	if isUrgent && r.store.isFailing {
+		interval = retrySaveInterval
+	} else if isUrgent || isLast {
+		interval = 0
+	}
+	if !hasRefreshed || time.Since(r.savedAt) < interval {
 		return
 	}
 	r.savedAt = time.Now()
-	r.store.save(ctx, all)
+	if r.store.save(ctx, all); r.store.isFailing {
+		return
+	}
 	for _, s := range r.sinks {
 		s.needsSave = false
 	}

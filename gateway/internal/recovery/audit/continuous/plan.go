@@ -124,7 +124,7 @@ func (s *sink) planTotals(w *world, h *history, kind slotKind) *check {
 		s.advance(pending, h.knownTo)
 	case kind == quick, s.Doubt != nil: // a confirmation covers everything
 	case !slices.Equal(h.kept, h.comparable) && s.hasOtherSettings(h):
-		s.fail("the totals include deliveries that were made with other settings", false)
+		s.fail("the totals include deliveries that were made with other settings", true)
 	case hasNews || s.isRecheckDue(w):
 		return s.checkOfTotals(verifyingNew, h)
 	}

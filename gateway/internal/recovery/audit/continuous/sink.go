@@ -122,7 +122,7 @@ func (s *sink) observe(w *world) *history {
 	for k, lane := range w.lanes {
 		s.Next[k] = min(s.Next[k], h.kept[k].End)
 		if rewind := destinations.RewindOf(lane, s.name); rewind.ID != s.Rewinds[k] {
-			s.Rewinds[k], s.Next[k] = rewind.ID, min(s.Next[k], rewind.To)
+			s.Rewinds[k], s.Next[k], s.Failure = rewind.ID, min(s.Next[k], rewind.To), nil
 			s.interrupt()
 		}
 	}
