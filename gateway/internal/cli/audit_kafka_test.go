@@ -77,7 +77,7 @@ func TestAuditFromKafkaProvesTheSeamOfAnAdoption(t *testing.T) {
 	d.allEqual("", 6)
 	stop()
 	d.numbered(0, 7)
-	d.proves(fromKafka, "clicks/0 offsets 0 to 4; clicks/1 offset 0\n", "has not reached yet, not compared: 1", `sink raw, sink rows\.\n$`)
+	d.proves(fromKafka+"--delivered", "clicks/0 offsets 0 to 4; clicks/1 offset 0\n", "has not reached yet, not compared: 1", `sink raw, sink rows\.\n$`)
 	d.says(exitUsage, fromKafka+"--since 0-1")
 
 	d.exec("DELETE FROM t WHERE n = 6")

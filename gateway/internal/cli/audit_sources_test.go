@@ -134,6 +134,7 @@ func (d auditHarness) findings(sink, flags string) string {
 func (d auditHarness) keepFiles() (restore func()) {
 	kept := d.t.TempDir()
 	d.must(os.CopyFS(kept, os.DirFS(d.path("out"))))
+	d.exec("PRAGMA wal_checkpoint(TRUNCATE)") // sinks that close at the same moment each leave that to the other
 	database, err := os.ReadFile(d.path("out.db"))
 	d.must(err)
 	return func() {

@@ -83,7 +83,7 @@ func TestAuditNamesWrongRows(t *testing.T) {
 [sinks.raw]
 sqlite = { path = "DIR/out.db", table = "raw_{topic}" }
 [sinks.last]
-sqlite = { path = "DIR/out.db", table = "last", mode = "accumulate", key = ["k"], update = { n = "n + excluded.n" } }
+sqlite = { path = "DIR/out.db", table = "last", mode = "accumulate", key = ["k"], update = { n = "2 * n + excluded.n" } }
 mapping.columns = [{ name = "k", value = "key" }, { name = "n", value = "1" }]
 [sinks.own]
 sqlite = { path = "DIR/out.db", table = "own" }
