@@ -58,7 +58,7 @@ func (g *gateway) configure(name, shared string) {
 	}
 	for _, n := range g.nodes {
 		text := fmt.Sprintf("node = { id = %q, dataDir = %q, http = %q }\nwal.minFree = '0B'\nbatch.interval = '100ms'\n", n.id, n.path("data"), n.http)
-		text += fmt.Sprintf("wal.retention = %q\n", g.retention)
+		text += fmt.Sprintf("wal.retention = %q\naudit = { enabled = true, recheck = '1s' }\n", g.retention)
 		if len(g.nodes) > 1 {
 			text += "cluster.electionTimeout = '2s'\n"
 		}

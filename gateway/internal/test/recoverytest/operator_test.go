@@ -185,6 +185,7 @@ func (o operator) apply() bool {
 // changeValue frees the unique value that a refusal names.
 func (o operator) changeValue(refusal string) {
 	id := find(`\(id=(\d+)\)`, refusal)
+	o.sink.tampered = true
 	o.database.exec("UPDATE uniques SET note = 'was " + id + "' WHERE id = " + id)
 }
 

@@ -64,6 +64,8 @@ type sink struct {
 
 	// damaged is true from a mishap until its repair.
 	damaged bool
+	// tampered is true once something other than the sink has changed its destination.
+	tampered bool
 	// olderThanLog is true if the sink has got records that no rewind reaches.
 	olderThanLog bool
 	// beyondLog is true if the log lacks records that the repair would need.

@@ -183,6 +183,7 @@ func (s *story) run() {
 	for _, k := range s.sinks {
 		s.judge(k)
 	}
+	s.judgeContinuousAudit()
 }
 
 func (s *story) breakMapping(k *sink) {
@@ -196,7 +197,7 @@ func (s *story) truncate(k *sink) {
 	if k.kind.isTable() {
 		s.t.Log("event: TRUNCATE", k.kind)
 		s.database.truncate(k.kind)
-		k.damaged = true
+		k.damaged, k.tampered = true, true
 		k.beyondLog = k.olderThanLog
 	}
 }
@@ -309,7 +310,8 @@ func (s *story) judge(k *sink) {
 		s.t.Fatalf("%s has\n%v, want\n%v", k.kind, s.rows(k), k.kind.model(s.source.history))
 	}
 	line := "forebay audit -c forebay.toml --strict --sink " + k.name()
-	provable := k.kind != totals && k.kind != requests && !s.poisoned && !s.moved && !s.anew
+	lacksHistory := k.kind == totals && k.olderThanLog
+	provable := !lacksHistory && k.kind != requests && !s.poisoned && !s.moved && !s.anew
 	if k.olderThanLog && !s.anew {
 		s.judgeAudit(k, line+" --from-kafka", provable)
 	}
