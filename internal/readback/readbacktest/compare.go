@@ -2,6 +2,7 @@ package readbacktest
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,14 +16,18 @@ import (
 
 // Finds compares a destination with batches of one partition. want is "equal", a list such as
 // "100 absent, 101 changed, 102 extra", or "!" and words of the reason why it is not checkable.
+// It also applies [FindsByKey] to a destination that can be read.
 func Finds(t testing.TB, sink readback.Source, want string, batches ...record.Batch) (traits readback.Traits) {
 	t.Helper()
 	var got string
 	r, err := sink.ReadBack(t.Context())
 	if err == nil {
-		defer r.Close()
 		got, err = compare(t, r, batches)
 		traits = r.Traits()
+		r.Close()
+	}
+	if _, isFinder := r.(readback.KeyFinder); isFinder && err == nil {
+		FindsByKey(t, sink, batches...)
 	}
 	if words, fails := strings.CutPrefix(want, "!"); fails && err != nil && strings.Contains(err.Error(), words) {
 		return traits
@@ -120,38 +125,25 @@ func readByKey(t testing.TB, reader readback.Reader, batches []record.Batch) (wa
 	wanted, found = digests{-1: nil}, digests{}
 	offsets := map[readback.Key]int64{}
 	rows := map[readback.Key]readback.KeyedRow{}
-	for _, b := range batches {
-		at := readback.Place{LogID: b.LogID, Lane: b.ID.Lane, Slot: record.Slot{Seq: b.ID.Seq, CutAt: b.CutAt}}
-		err := b.Read(t.Context(), func(rec *record.Record) error {
-			if b.LogID == "" {
-				at = readback.Place{}
-			}
-			var outcome readback.Outcome
-			r.SetPlace(at)
-			err := r.Try(t.Context(), rec, &outcome)
-			at.Index++
-			for _, c := range outcome.Writes {
-				row, exists := rows[c.Key]
-				if c.Version != "" && c.Version < row.Version {
-					continue
-				}
-				if earlier, ok := offsets[c.Key]; ok {
-					delete(wanted, earlier)
-				}
-				offsets[c.Key] = rec.Offset
-				wanted[rec.Offset] = nil
-				if c.Is(readback.Deletes) || (c.Is(readback.SoftDeletes) && !exists) {
-					delete(rows, c.Key)
-					continue
-				}
-				rows[c.Key] = applied(row, &c)
-				wanted[rec.Offset] = []uint64{digestOf(rows[c.Key])}
-			}
-			return err
-		})
-		if err != nil {
-			return nil, nil, err
+	err = eachWrite(t.Context(), r, batches, func(rec *record.Record, c *readback.Write) {
+		row, exists := rows[c.Key]
+		if c.Version != "" && c.Version < row.Version {
+			return
 		}
+		if earlier, ok := offsets[c.Key]; ok {
+			delete(wanted, earlier)
+		}
+		offsets[c.Key] = rec.Offset
+		wanted[rec.Offset] = nil
+		if c.Is(readback.Deletes) || (c.Is(readback.SoftDeletes) && !exists) {
+			delete(rows, c.Key)
+			return
+		}
+		rows[c.Key] = applied(row, c)
+		wanted[rec.Offset] = []uint64{digestOf(rows[c.Key])}
+	})
+	if err != nil {
+		return nil, nil, err
 	}
 	err = r.ScanKeyed(t.Context(), func(row *readback.KeyedRow) error {
 		if offset, ok := offsets[row.Key]; ok {
@@ -162,6 +154,33 @@ func readByKey(t testing.TB, reader readback.Reader, batches []record.Batch) (wa
 		return nil
 	})
 	return wanted, found, err
+}
+
+// maxRewinds is how often a test may have rewound its sink. A reader must accept fewer.
+const maxRewinds = 2
+
+// eachWrite evaluates the records of the batches at their places in the log.
+func eachWrite(ctx context.Context, r readback.KeyedReader, batches []record.Batch, each func(*record.Record, *readback.Write)) error {
+	for _, b := range batches {
+		at := readback.Place{LogID: b.LogID, Lane: b.ID.Lane, Slot: record.Slot{Seq: b.ID.Seq, CutAt: b.CutAt}, Rewinds: maxRewinds}
+		err := b.Read(ctx, func(rec *record.Record) error {
+			if b.LogID == "" {
+				at = readback.Place{}
+			}
+			var outcome readback.Outcome
+			r.SetPlace(at)
+			err := r.Try(ctx, rec, &outcome)
+			at.Index++
+			for i := range outcome.Writes {
+				each(rec, &outcome.Writes[i])
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // applied returns a row after a change. The row is zero if its key has none.

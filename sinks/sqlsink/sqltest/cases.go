@@ -25,7 +25,7 @@ import (
 // Cases runs the modes, the changes of tables, and the faults of the network and the server.
 func (f *Flavor) Cases(t *testing.T) {
 	cases := map[string]func(*testing.T, *DB){
-		"ReadBack": readBack, "ReadBackTypes": readBackTypes,
+		"ReadBack": readBack, "ReadBackTypes": readBackTypes, "ReadBackKeys": readBackKeys,
 		"Accumulate": accumulate, "UpsertAndDelete": upsertAndDelete, "BadRows": badRows,
 		"TablesAndColumns": tablesAndColumns, "LanesMeet": lanesMeet, "Overlap": overlap, "SharedPattern": sharedPattern,
 		"TwoGateways": twoGateways,

@@ -139,7 +139,9 @@ func (c FieldCases) existing(t *testing.T) {
 	reasonsHave(t, Deliver(t, sink, 1, 1, recs, 3, 4, 5, 6), "both match", "unwrap", "no field", "addColumns")
 	c.DB.Expect(t, "SELECT * FROM has ORDER BY _offset", "1|new|2|NULL|t|0|0 2|NULL|4|NULL|t|0|1 NULL|paid|NULL|NULL|t|0|2")
 	c.DB.Exec(t, "UPDATE has SET never = 1 WHERE _offset = 1")
-	auditFinds(t, sink, recs[:3], 1)
+	auditFinds(t, sink, recs[:3]) // no record sets the column, so it is the application's
+	c.DB.Exec(t, "UPDATE has SET user_id = 1 WHERE _offset = 2")
+	auditFinds(t, sink, recs[:3], 2)
 
 	var tally record.Tally
 	ctx := tally.Attach(t.Context())

@@ -8,7 +8,10 @@ import (
 
 	"forebay/internal/readback"
 	"forebay/internal/readback/readbacktest"
+	"forebay/sinks"
+	"forebay/sinks/mapping"
 	"forebay/sinks/sinktest"
+	"forebay/sinks/sqlsink"
 )
 
 // readBack finds rows that were deleted, repeated and changed by hand.
@@ -35,9 +38,14 @@ func rewritten(kind string) map[string][]string {
 	maps.Copy(types, map[string]map[string][]string{
 		"postgres": {
 			"timestamptz": times, "timestamp(0)": times, "timestamptz(3)": times, "jsonb": documents,
+			"time(3)": {"8:05", "08:05:00.12345", "23:59:59.9996"}, "interval": {"90 minutes", "P1Y2M"}, "inet": {"192.0.2.1/32", "2001:DB8:0::1"},
+			"int[]": {"{ 1, 02 }", "{}"}, "timetz": {"8:05+1", "08:06"},
 			"uuid": {"A0EEBC999C0B4EF8BB6D6BB9BD380A11", "{a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a12}"},
 		},
-		"mysql": {"datetime": times, "datetime(3)": times, "binary(4)": {"a", "b"}, "bit(9)": {"300", "1"}, "bigint unsigned": {"1", "2"}},
+		"mysql": {
+			"time(3)": {"08:05:00", "08:05:00.120000"}, "year": {"26", "1999"}, "enum('a','b')": {"b ", "a"}, "set('a','b')": {"b,a", "b,b", ""},
+			"datetime": times, "datetime(3)": times, "binary(4)": {"a", "b"}, "bit(9)": {"300", "1"}, "bigint unsigned": {"1", "2"},
+		},
 	}[kind])
 	return types
 }
@@ -59,4 +67,36 @@ func readBackTypes(t *testing.T, d *DB) {
 			t.Errorf("%s: another value passes as equal", typ)
 		}
 	}
+}
+
+// FindsKeys checks that a lookup finds the row of a key in each column type, alone and as a part of the
+// key, although the column may store the key in another form. A float or a padded binary may need a scan.
+func FindsKeys(t *testing.T, types map[string][]string, newSink func(sqlsink.Target, sinks.Env) (sinks.Sink, error)) {
+	program, err := mapping.Compile(mapping.Config{Columns: []mapping.Column{{Name: "p", Value: "partition"}, {Name: "o", Value: "offset"}, {Name: "v", Value: "string(value)"}}})
+	Must(t, err)
+	for i, typ := range slices.Sorted(maps.Keys(types)) {
+		for _, key := range [][]string{{"v"}, {"p", "v"}} {
+			t.Run(fmt.Sprint(typ, key), func(t *testing.T) {
+				target := sqlsink.Target{Table: fmt.Sprint("keys", i, "_", len(key)), Mode: sqlsink.Upsert, Key: key, Create: true, Types: map[string]string{"v": typ}}
+				recs := Lines(types[typ]...)
+				sink, err := newSink(target, sinks.Env{Mapper: program})
+				Must(t, err)
+				t.Cleanup(func() { _ = sink.Close() })
+				Deliver(t, Open(t, sink, 1, 1), 1, 1, recs)
+				source, batch := sink.(readback.Source), sinktest.NewBatch(1, 1, recs)
+				readbacktest.Finds(t, source, "equal", batch)
+				if mayScan := slices.Contains([]string{"real", "float", "double precision", "binary(4)"}, typ); !mayScan && !readbacktest.FindsByKey(t, source, batch) {
+					t.Error("a key has no locator")
+				}
+			})
+		}
+	}
+}
+
+func readBackKeys(t *testing.T, d *DB) {
+	types := rewritten(d.Kind.Name)
+	delete(types, "json") // it cannot be a key
+	FindsKeys(t, types, func(target sqlsink.Target, env sinks.Env) (sinks.Sink, error) {
+		return sqlsink.NewServer(d.Config(d.Addr, d.Space, target, env))
+	})
 }

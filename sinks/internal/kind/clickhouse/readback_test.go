@@ -51,6 +51,7 @@ func (d *database) alter(t *testing.T, table, how string) {
 
 func (d *database) audit(t *testing.T) {
 	t.Run("Differences", d.auditDifferences)
+	t.Run("ApplicationColumns", d.auditApplicationColumns)
 	t.Run("Types", d.auditTypes)
 	t.Run("Floats", d.auditFloats)
 	t.Run("Origin", d.auditOrigin)
@@ -72,6 +73,17 @@ func (d *database) auditDifferences(t *testing.T) {
 	d.alter(t, table.Table, "UPDATE n = 7 WHERE n = 2")
 	d.sql(t, "INSERT INTO %s SELECT * FROM %[1]s WHERE n = 3", table.Table)
 	table.finds("1000 absent, 1001 changed, 1003 extra")
+}
+
+// A column that no record sets is the application's, but one that any record sets is compared in all rows.
+func (d *database) auditApplicationColumns(t *testing.T) {
+	s := d.create(t, origin+"n UInt8, rare UInt8, remark String, score Nullable(Int32), untouched UInt8", byOffset)
+	table := deliver(t, s, fields(), `{"n":1}`, `{"n":2,"rare":1}`)
+	bulktest.Equal(t, "unset columns", table.finds("equal").UnsetColumns, nil)
+	d.alter(t, s.Table, "UPDATE remark = 'seen', score = 7 WHERE n = 1")
+	bulktest.Equal(t, "unset columns", table.finds("equal").UnsetColumns, []string{"remark", "score"})
+	d.alter(t, s.Table, "UPDATE rare = 5 WHERE n = 1")
+	table.finds("1000 changed")
 }
 
 // Each type's values equal their rows, and its first one differs from the zero.

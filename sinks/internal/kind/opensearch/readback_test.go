@@ -26,6 +26,12 @@ func finds(t *testing.T, s *Settings, want string, batches ...sinks.Batch) (unpr
 	return readbacktest.Finds(t, bulktest.Make(t, s, fields()).(sinks.Auditable), want, batches...).Unproved
 }
 
+// findsByKey requires that the documents can be looked up, which finds leaves open.
+func findsByKey(t *testing.T, s *Settings, b sinks.Batch) {
+	t.Helper()
+	bulktest.Equal(t, "located", readbacktest.FindsByKey(t, bulktest.Make(t, s, fields()).(sinks.Auditable), b), true)
+}
+
 // pathOf is that of the document of an offset, without key.
 func pathOf(index string, b sinks.Batch, offset int) string {
 	return fmt.Sprintf("/%s/_doc/%s~0-%d~user-behavior-topic~3~%d", index, b.LogID, b.ID.Seq, offset)
@@ -54,6 +60,7 @@ func (c cluster) auditRecords(t *testing.T) {
 	first := deliver(t, s, 1, `{"n":1}`, `{"n":2}`, `{"n":3,"p":1.50,"s":"\u00e9"}`, `refused`)
 	many := deliver(t, s, 2, slices.Repeat([]string{`{"n":4}`}, 2*maxPageSize)...)
 	bulktest.Equal(t, "unproved", finds(t, s, "equal", first, many), nil)
+	findsByKey(t, s, first)
 
 	c.Call(t, http.MethodDelete, pathOf(index, first, 1000), "")
 	c.Call(t, http.MethodPut, pathOf(index, first, 1001), `{"n":"2"}`)
@@ -81,6 +88,7 @@ func (c cluster) auditKeys(t *testing.T) {
 	s.DeleteOnNil = true
 	b := deliver(t, s, 1, `{"id":1,"v":1}`, `{"id":2}`, `{"id":1,"v":2}`, "nil 2", `{"id":3}`, `{"v":1}`)
 	finds(t, s, "equal", b)
+	findsByKey(t, s, b)
 	c.Call(t, http.MethodPut, "/people/_doc/1", `{"id":1,"v":1}`)
 	c.Call(t, http.MethodPut, "/people/_doc/2", `{"id":2}`)
 	c.Call(t, http.MethodDelete, "/people/_doc/3", "")
