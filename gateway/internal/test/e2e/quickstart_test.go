@@ -212,7 +212,7 @@ func TestInitWritesWhatWorks(t *testing.T) {
 		n.edit(`time = "5m"`, `time = "1s"`)
 		n.types(regexp.MustCompile(`forebay validate.*`).FindString(steps))
 		n.run(topic)
-		n.types(regexp.MustCompile(`forebay audit[^#]*`).FindString(steps) + " --wait 1m")
+		n.types(regexp.MustCompile(`forebay audit[^#]*`).FindString(steps))
 	}
 	put := func(n *newcomer, records []record.Record) (topic string) {
 		topic = n.b.topic("events", 1)
@@ -224,8 +224,7 @@ func TestInitWritesWhatWorks(t *testing.T) {
 		topic := put(n, debezium.Recorded(t, "schemas", "whole"))
 		n.initialize(fmt.Sprintf("forebay init --brokers %s --topic %s --table copied --to %s", n.b.settings().brokers[0], topic, dsn))
 		n.run(topic)
-		n.types("forebay drain")
-		n.types("forebay audit")
+		n.types("forebay audit --strict")
 		db := openPostgres(t, dsn)
 		_, err := db.ExecContext(t.Context(), debezium.SQL(t, "source", debezium.Table, debezium.First, debezium.Changes))
 		must(t, err)
