@@ -3,10 +3,12 @@ package e2e_test
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,6 +39,7 @@ func TestAlerts(t *testing.T) {
 	a := newAlerted(t)
 	a.missingTopicAndOldCertificates()
 	a.refusalsAndAFullLog()
+	a.deliveredFileDisappears()
 	a.drainIsForgotten()
 	a.detachedSinkIsOvertaken()
 	a.nodesDie()
@@ -61,9 +64,9 @@ func newAlerted(t *testing.T) *alerted {
 			s.receiver = "backpressure = { enabled = true, initialRate = 100000, minRate = 100000 }"
 			own := filepath.Join(a.keys, nodeID(node))
 			s.cluster += fmt.Sprintf("\ntls = { cert = %q, key = %q, ca = %q }", own+".crt", own+".key", filepath.Join(a.keys, "ca.crt"))
-			s.sinks = ""
+			s.sinks = continuousAudit
 			for _, policy := range []string{"block", "park", "drop"} {
-				s.sinks += fmt.Sprintf("[sinks.%s]\ntopics = [%q]\nrefused = %[1]q\nfile = { dir = %[3]q, shared = true, encoding = \"utf8\" }\n",
+				s.sinks += fmt.Sprintf("[sinks.%s]\ntopics = [%q]\nrefused = %[1]q\naudit = false\nfile = { dir = %[3]q, shared = true, encoding = \"utf8\" }\n",
 					policy, a.odd, filepath.Join(a.out, policy))
 			}
 			s.sinks += fmt.Sprintf("[sinks.files]\nbackoff.max = \"500ms\"\nfile = { dir = %q, shared = true }\n", filepath.Join(a.out, "files"))
@@ -149,6 +152,39 @@ func (a *alerted) refusalsAndAFullLog() {
 	}
 	a.do("config", "reload")
 	a.resolve(append(full, "SinkStopped")...)
+}
+
+// deliveredFileDisappears hides the file of a new batch, which the log is certain to have still.
+func (a *alerted) deliveredFileDisappears() {
+	a.t.Helper()
+	older := a.deliveredFiles()
+	a.p.send(a.t.Context(), 10, small)
+	var file string
+	await.That(a.t, "a new file", func() bool {
+		for _, file = range a.deliveredFiles() {
+			if !slices.Contains(older, file) {
+				return true
+			}
+		}
+		return false
+	})
+	hidden := filepath.Join(a.out, "hidden")
+	a.must(os.Rename(file, hidden))
+	a.fire("AuditFailed")
+	a.must(os.Rename(hidden, file))
+	a.resolve("AuditFailed")
+}
+
+// deliveredFiles lists the finished files of the sink "files".
+func (a *alerted) deliveredFiles() (files []string) {
+	a.t.Helper()
+	a.must(filepath.WalkDir(filepath.Join(a.out, "files"), func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && strings.HasSuffix(path, ".jsonl") && !strings.HasPrefix(entry.Name(), ".") {
+			files = append(files, path)
+		}
+		return err
+	}))
+	return files
 }
 
 // drainIsForgotten holds the intake. The drain itself may fail, because a record is parked.
