@@ -33,7 +33,14 @@ func must(t *testing.T, err error) {
 
 func postgresStore(t *testing.T) store {
 	server := testserver.Postgres(t, testserver.Options{})
-	return sqlStore(t, "postgres", server, "pgx", "postgres://postgres@"+server.Addr+"/postgres")
+	dsn := "postgres://postgres@" + server.Addr + "/postgres"
+	st := sqlStore(t, "postgres", server, "pgx", dsn)
+	st.deleteRow = func() string {
+		_, err := openPostgres(t, dsn).ExecContext(t.Context(), "DELETE FROM views WHERE ctid = (SELECT ctid FROM views ORDER BY o DESC LIMIT 1)")
+		must(t, err)
+		return "postgres-rows"
+	}
+	return st
 }
 
 // postgresUpsertStore has a third sink, which keeps the last record of every 50 offsets.

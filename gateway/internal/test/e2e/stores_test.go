@@ -26,6 +26,8 @@ type store struct {
 	heavy bool
 	// read returns what the server holds, as a consumer reads it.
 	read func() ledger
+	// deleteRow deletes a recent row, and returns the sink that wrote it. It may be nil.
+	deleteRow func() (sink string)
 }
 
 // holds fails the test unless the store has exactly these records. want must be sorted.
@@ -61,11 +63,13 @@ func throughKills(t *testing.T, rate int, stores ...store) {
 	random := newRandom(t)
 	c := newCluster(t, 181, clusterOptions{settings: func(s *settings) {
 		s.batch = `interval = "500ms"`
+		s.sinks += "\n[audit]\nenabled = true\nrecheck = \"30s\"\n" // more rechecks would starve the servers
 		for _, st := range stores {
 			s.sinks += "\n" + st.sinks
 		}
 	}})
 	c.up()
+	allowDifferences := c.forbidDifferences()
 	c.awaitBalanced(time.Minute)
 	c.loadOf(rate, pageView)
 	c.sinksGoOn()
@@ -104,6 +108,10 @@ func throughKills(t *testing.T, rate int, stores ...store) {
 	t.Logf("%d kills of nodes, and %d of each server", nodeKills, serverKills)
 	for _, st := range stores {
 		st.holds(t, c.sorted())
+	}
+	allowDifferences()
+	if i := slices.IndexFunc(stores, func(st store) bool { return st.deleteRow != nil }); i >= 0 {
+		c.findsDeletedRow(stores[i])
 	}
 }
 
