@@ -27,6 +27,8 @@ type logSource struct {
 	recent   *share
 	refusals refusals
 	damage   damage
+	// damagedKey is the digest of the last key that was found to differ.
+	damagedKey uint64
 	// deletion is what a rewind would find in a table that is compared by offset.
 	deletion sinks.RowCount
 }
@@ -192,6 +194,7 @@ func (s *logSource) originOf(sh *share, named *readback.Origin) origin {
 func (s *logSource) noteDamage(_ Kind, at spot) { s.damage.add(at.batch) }
 
 func (s *logSource) noteDamagedKey(key *keyHistory) {
+	s.damagedKey = key.last.Key.Digest
 	for _, c := range key.firsts {
 		s.damage.add(c.batch)
 	}

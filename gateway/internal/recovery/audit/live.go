@@ -72,6 +72,7 @@ type Window struct {
 	// the deliveries just before the window explain a row whose key has records in several lanes.
 	LooksBack bool
 	// If KeyGroups is above 1, the keys are divided into that many groups, and only KeyGroup is compared.
+	// The group of a key is the remainder of its digest.
 	KeyGroups, KeyGroup uint64
 }
 
@@ -81,6 +82,8 @@ type Result struct {
 	// Damage has the batches with differences in each lane, and Repair the steps that remove them.
 	Damage []Span
 	Repair []string
+	// DamagedKey is the digest of one key that differs, in a destination with keys.
+	DamagedKey uint64
 	// Unverified describes for people what may be wrong, although it was not found to differ.
 	Unverified []string
 	// Inconclusive is true if some of the window's records could not be judged, and never will be.
@@ -135,7 +138,7 @@ func (r *liveRun) resultOf(s *sinkCheck) (*Result, error) {
 	if s.Verdict != Differs {
 		return result, nil
 	}
-	result.Differences, result.Repair = s.Differences, s.Mend
+	result.Differences, result.Repair, result.DamagedKey = s.Differences, s.Mend, source.damagedKey
 	for k, span := range r.window.Spans {
 		if lane, isDamaged := source.damage[uint32(k)]; isDamaged && lane.first > 0 {
 			span = Span{First: lane.first, End: lane.last + 1}

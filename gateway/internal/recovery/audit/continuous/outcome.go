@@ -115,8 +115,9 @@ func (s *sink) noteDoubt(w *world, c *check) {
 	}
 	if s.Doubt == nil {
 		s.confirmAt = time.Now().Add(w.interval())
-		s.DoubtGroups, s.DoubtGroup, s.needsSave = c.window.KeyGroups, c.window.KeyGroup, true
+		s.needsSave = true
 	}
+	s.DoubtKey = c.result.DamagedKey
 	s.Doubt = s.Doubt.hull(c.result.Damage)
 	s.laterDamage = s.laterDamage.hull(c.result.Damage)
 }
@@ -161,7 +162,7 @@ func (s *sink) finishConfirmation(c *check) {
 	case c.err != nil:
 		s.fail(api.OneLine(c.err), false)
 	case len(c.result.Differences) > 0:
-		s.Doubt = s.laterDamage.hull(c.result.Damage)
+		s.Doubt, s.DoubtKey = s.laterDamage.hull(c.result.Damage), c.result.DamagedKey
 		s.noteFinding(c.result)
 	case c.result.Inconclusive && s.Finding != nil:
 	case s.laterDamage != nil:
@@ -185,6 +186,5 @@ func (s *sink) clearFinding() {
 	if s.Finding != nil {
 		s.logger.Info("the continuous audit no longer finds a difference in the destination")
 	}
-	s.Doubt, s.Finding, s.needsSave = nil, nil, true
-	s.DoubtGroups, s.DoubtGroup = 0, 0
+	s.Doubt, s.DoubtKey, s.Finding, s.needsSave = nil, 0, nil, true
 }

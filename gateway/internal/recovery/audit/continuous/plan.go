@@ -50,7 +50,7 @@ func (s *sink) isRecheckDue(w *world) bool {
 
 func (s *sink) choose(w *world, h *history, kind slotKind) *check {
 	if s.shape == 0 {
-		return s.planProbe(h)
+		return s.planProbe()
 	}
 	if c := s.planConfirmation(h, kind); c != nil {
 		return c
@@ -73,10 +73,9 @@ func (s *sink) unverified(h *history) spans {
 	return all
 }
 
-// planProbe does not repeat a failed probe for a sink that delivers nothing.
-func (s *sink) planProbe(h *history) *check {
-	hasFailed := s.Failure != nil && !s.slots[quick].usedAt.IsZero()
-	if hasFailed && (s.Failure.Lasting || len(h.deliveries(s.unverified(h), 0)) == 0) {
+// planProbe repeats a lasting failure only after a restart, at which the settings may have changed.
+func (s *sink) planProbe() *check {
+	if s.Failure != nil && s.Failure.Lasting && !s.slots[quick].usedAt.IsZero() {
 		return nil
 	}
 	return &check{purpose: probing}
@@ -218,8 +217,8 @@ func (s *sink) planConfirmation(h *history, kind slotKind) *check {
 		return nil
 	}
 	c.window.LooksBack, s.laterDamage = true, nil
-	if c.window.KeyGroups > 1 { // only the group in which the difference was seen can confirm it
-		c.window.KeyGroups, c.window.KeyGroup = max(s.DoubtGroups, 1), s.DoubtGroup
+	if c.window.KeyGroups > 1 {
+		c.window.KeyGroup = s.DoubtKey % c.window.KeyGroups
 	}
 	return c
 }

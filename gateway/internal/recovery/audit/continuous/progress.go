@@ -35,9 +35,8 @@ type progress struct {
 
 	// Doubt has the batches in which a check has seen differences. It is nil if there are none.
 	Doubt spans `json:"doubt,omitempty"`
-	// DoubtGroups and DoubtGroup are the sample of keys in which they were seen, or are 0 for all keys.
-	DoubtGroups uint64 `json:"doubtGroups,omitempty"`
-	DoubtGroup  uint64 `json:"doubtGroup,omitempty"`
+	// DoubtKey is the digest of a key that differs. A confirmation that samples keys includes it.
+	DoubtKey uint64 `json:"doubtKey,omitempty"`
 	// Finding is nil until a second check has confirmed them.
 	Finding *finding `json:"finding,omitempty"`
 }
