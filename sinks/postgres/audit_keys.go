@@ -31,6 +31,9 @@ func (d *dialect) IndexedColumns(ctx context.Context, tx sqlsink.Querier, table 
 
 // AddIndexSQL implements a part of [sqlsink.Indexer].
 func (d *dialect) AddIndexSQL(t *sqlsink.Table, x sqlsink.Index) string {
+	if detailOf(t).partitioned { // PostgreSQL cannot index it concurrently
+		return "CREATE INDEX " + d.indexClause(t, x)
+	}
 	return "CREATE INDEX CONCURRENTLY " + d.indexClause(t, x)
 }
 

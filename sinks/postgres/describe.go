@@ -45,6 +45,8 @@ type detail struct {
 	noCopy bool
 	// triggers is true if the table has rules, or triggers beside those of its constraints.
 	triggers bool
+	// partitioned is true for a table that has partitions instead of rows.
+	partitioned bool
 	// checks is true if it has CHECK constraints or row security.
 	checks bool
 	// cyclic is true if foreign keys lead both to and from the table. Deleting one of its rows may
@@ -124,7 +126,11 @@ func (c *conn) describeAfter(ctx context.Context, name, first string) (*sqlsink.
 	if err != nil {
 		return nil, nil, err
 	}
-	return storedOf(name, kind == "v", results[2:]), results[1], nil
+	stored := storedOf(name, kind == "v", results[2:])
+	if d, ok := stored.Detail.(*detail); ok {
+		d.partitioned = kind == "p"
+	}
+	return stored, results[1], nil
 }
 
 // storedOf builds a definition from the results of describeSQL.
