@@ -335,7 +335,7 @@ bench-jdbc:
 bench-tables: test-program
 	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_BENCH_IDLE=$(IDLE) \
 	  FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^Test$(or $(ONLY),(Tables|CatchUp|ParquetSinks))' ./bench/whole
+	  $(GO) test -count 1 -timeout 60m -v -run '^Test$(or $(ONLY),(Tables|CatchUp|ParquetSinks|Audit))' ./bench/whole
 
 bench-iceberg:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
