@@ -68,7 +68,7 @@ func (a *audit) awaitDeliveries(ctx context.Context) (err error) {
 	}
 	a.owed = owedBatches(a.views)
 	deadlineOf := func(string) time.Time { return began.Add(a.Wait) }
-	if hasRead := time.Now(); a.AllowsGathering && len(a.unread.partitions) == 0 {
+	if hasRead := time.Now(); a.AllowsGathering && len(a.unread.partitions) == 0 { // otherwise the audit cannot pass anyway
 		deadlineOf = func(sink string) time.Time { return hasRead.Add(a.Wait + a.usualDelay(sink)) }
 	}
 	a.views, err = a.watch(ctx, a.views, func(views []*view) bool {
