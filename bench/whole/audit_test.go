@@ -119,7 +119,8 @@ func (b *auditBench) steadyDelay(rate, seconds int) (longest time.Duration, last
 	began, acked := time.Now(), kgo.AbortingFirstErrPromise(b.direct)
 	look := func(ctx context.Context) time.Time {
 		verified := began
-		if last = b.audit(ctx); last.State == api.AuditDiffers {
+		last = b.audit(ctx)
+		if last.State == api.AuditDiffers {
 			b.t.Fatalf("the audit finds a difference: %+v", last)
 		} else if last.VerifiedTo != nil {
 			verified = *last.VerifiedTo

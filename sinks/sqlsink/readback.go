@@ -195,7 +195,8 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 			how = Comparison{Select: how.Select, ServerParses: true}
 			t.normal.addColumn(i, is)
 		}
-		if t.comparisons[i] = how; how.Caveat != "" {
+		t.comparisons[i] = how
+		if how.Caveat != "" {
 			r.note("Column %q has type %s: %s.", c.Name, is.SQL, how.Caveat)
 		}
 		if r.fields && !isPart && c.mayBelongToApplication() {

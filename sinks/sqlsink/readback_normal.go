@@ -131,7 +131,8 @@ func (r *tableSet) normalizeChunk(ctx context.Context, t *readTable) (refused, e
 		return nil, err
 	}
 	t.normal.eachValue(r.chunk.rows, func(c *normalColumn, v *Value) {
-		if *v, _ = c.form(v); v.IsNil() {
+		*v, _ = c.form(v)
+		if v.IsNil() {
 			refused = fmt.Errorf("column %q rejects the value", c.stored.Name)
 		}
 	})

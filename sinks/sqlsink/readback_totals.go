@@ -49,7 +49,8 @@ func (r *tableSet) findTotals(t *readTable) {
 		if c.Update == "" {
 			continue
 		}
-		if t.functions[i] = r.functionOf(c.Name, c.Update); t.functions[i] == 0 {
+		t.functions[i] = r.functionOf(c.Name, c.Update)
+		if t.functions[i] == 0 {
 			r.note("Column %q was not compared, because its update expression is not a sum, a count, a minimum or a maximum.", c.Name)
 			r.leaveUnproved(unknownTotals)
 		}

@@ -105,7 +105,8 @@ func (p *program) audit(c *cobra.Command, f *auditFlags) error {
 		File: file, Since: since, SinceStated: c.Flags().Changed("since"), Sink: f.sink,
 		FromKafka: f.fromKafka, Delivered: f.delivered, Kafka: topicinfo.KafkaReader, Progress: progress.Showf,
 	}
-	if cfg.Wait = f.wait; f.strict && !c.Flags().Changed("wait") {
+	cfg.Wait = f.wait
+	if f.strict && !c.Flags().Changed("wait") {
 		cfg.Wait, cfg.AllowsGathering = auditPatience, true
 	}
 	report, err := audit.Run(c.Context(), cfg)

@@ -31,7 +31,8 @@ func newKeyLookup(finder readback.KeyFinder, scratch Scratch) *keyLookup {
 }
 
 func (l *keyLookup) add(w *readback.Write) error {
-	if l.needsScan = l.needsScan || w.Locator.Key == ""; l.needsScan {
+	l.needsScan = l.needsScan || w.Locator.Key == ""
+	if l.needsScan {
 		return nil
 	}
 	number, known := l.numbers[w.Locator.Table]
@@ -53,7 +54,8 @@ func (l *keyLookup) drain(ctx context.Context, ask func(table string, keys []str
 	var last item
 	flush := func() error {
 		group := keys
-		if keys = nil; len(group) == 0 {
+		keys = nil
+		if len(group) == 0 {
 			return nil
 		}
 		return ask(l.tables[last.stream], group)

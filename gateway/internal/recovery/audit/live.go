@@ -156,7 +156,8 @@ func (r *liveRun) pace(ctx context.Context) error {
 	if r == nil {
 		return nil
 	}
-	if r.unpaced++; r.unpaced < step {
+	r.unpaced++
+	if r.unpaced < step {
 		return nil
 	}
 	r.unpaced = 0

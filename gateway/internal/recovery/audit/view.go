@@ -85,7 +85,8 @@ func (l liveLane) RefusedIn(sink string, seq uint64) (refused func(record.Record
 	for _, id := range l.Refusals(sink, seq) {
 		ids[id] = true
 	}
-	if _, known = l.HasRefused(sink, seq, record.RecordID{}); len(ids) == 0 {
+	_, known = l.HasRefused(sink, seq, record.RecordID{})
+	if len(ids) == 0 {
 		return nil, known
 	}
 	return func(id record.RecordID) bool { return ids[id] }, known

@@ -257,7 +257,8 @@ func addAuditIndexes(g *gateway, servers []auditedServer) {
 		must(t, server.db.QueryRowContext(t.Context(), indexed[server.kind]).Scan(&tables))
 		sameText(t, "created inserted", tables)
 	}
-	if statements, output = validate(); len(statements) > 0 {
+	statements, output = validate()
+	if len(statements) > 0 {
 		t.Errorf("validate still asks for an index:\n%s", output)
 	}
 }

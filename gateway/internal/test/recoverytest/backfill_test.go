@@ -32,7 +32,7 @@ func (s *story) releaseBatches() {
 
 // addSink gives a new sink the history, by the key backfill.
 func (s *story) addSink(*sink) {
-	if s.anew || len(s.unused) == 0 {
+	if s.recreated || len(s.unused) == 0 {
 		return
 	}
 	policies := []string{"block", "park", "drop"}
@@ -131,7 +131,7 @@ func (o operator) passPoison() {
 
 // mayBackfill tells whether Kafka alone can repair the destination.
 func (o operator) mayBackfill() bool {
-	return o.sink.kind != files && !o.anew && !o.reorders(o.sink)
+	return o.sink.kind != files && !o.recreated && !o.reorders(o.sink)
 }
 
 // backfill repairs a destination from Kafka, and must succeed.
@@ -211,7 +211,7 @@ func (g *gateway) obstacles(name string) (errs []string) {
 // the latest recreation of the topics. The detach command assumes that a batch which was cut within
 // a second of a recreation may predate it.
 func (s *story) workPastRecreation() {
-	for s.anew && (s.recreationSeenBy.IsZero() || time.Since(s.recreationSeenBy) <= time.Second) {
+	for s.recreated && (s.recreationSeenBy.IsZero() || time.Since(s.recreationSeenBy) <= time.Second) {
 		s.work()
 	}
 }

@@ -32,7 +32,7 @@ type story struct {
 	blocked  map[string]bool
 	drawn    int // events, with the mishaps within others
 	// These say what has happened so far.
-	poisoned, moved, anew, adopted, released bool
+	poisoned, moved, recreated, adopted, released bool
 	// recreationSeenBy is a time by which the gateway had noticed the latest recreation of the topics.
 	recreationSeenBy time.Time
 }
@@ -144,7 +144,7 @@ func (s *story) work() {
 	s.awaitCut()
 	s.source.work()
 	s.settle()
-	if s.anew && s.recreationSeenBy.IsZero() {
+	if s.recreated && s.recreationSeenBy.IsZero() {
 		s.recreationSeenBy = time.Now()
 	}
 }
@@ -231,7 +231,7 @@ func (s *story) makeTopicsAnew(*sink) {
 	s.unblock()
 	s.t.Log("event: the topics are made anew")
 	s.source.makeAnew()
-	s.anew, s.recreationSeenBy = true, time.Time{}
+	s.recreated, s.recreationSeenBy = true, time.Time{}
 	s.settle()
 }
 
@@ -311,8 +311,8 @@ func (s *story) judge(k *sink) {
 	}
 	line := "forebay audit -c forebay.toml --strict --sink " + k.name()
 	lacksHistory := k.kind == totals && k.olderThanLog
-	provable := !lacksHistory && k.kind != requests && !s.poisoned && !s.moved && !s.anew
-	if k.olderThanLog && !s.anew {
+	provable := !lacksHistory && k.kind != requests && !s.poisoned && !s.moved && !s.recreated
+	if k.olderThanLog && !s.recreated {
 		s.judgeAudit(k, line+" --from-kafka", provable)
 	}
 	if s.released && (k.beyondLog || k.givenUp) {

@@ -256,7 +256,8 @@ func (r *run) save(ctx context.Context, isLast bool) {
 		return
 	}
 	r.savedAt = time.Now()
-	if r.store.save(ctx, all); r.store.isFailing {
+	r.store.save(ctx, all)
+	if r.store.isFailing {
 		return
 	}
 	for _, s := range r.sinks {

@@ -126,7 +126,8 @@ func recordsOf(all []delivery) (sum int64) {
 // fitting counts the first deliveries that have at most limit records together. That is at least one.
 func fitting(all []delivery, limit int64) int {
 	for i, d := range all {
-		if limit -= d.records; limit < 0 && i > 0 {
+		limit -= d.records
+		if limit < 0 && i > 0 {
 			return i
 		}
 	}

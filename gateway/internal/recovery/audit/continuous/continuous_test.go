@@ -37,7 +37,8 @@ func (l *memoryLog) Set(_ context.Context, key, text string) error {
 		return errors.New("not stored")
 	}
 	l.writes--
-	if l.values[key] = text; text == "" {
+	l.values[key] = text
+	if text == "" {
 		delete(l.values, key)
 	}
 	return nil

@@ -66,7 +66,8 @@ func later(a, b time.Time) time.Time {
 
 func coverageOf(c *check) coverage {
 	covered := c.covered
-	if covered.Except = c.result.Unverified; c.result.Inconclusive {
+	covered.Except = c.result.Unverified
+	if c.result.Inconclusive {
 		covered.Compared, covered.Skipped = 0, covered.Compared+covered.Skipped
 	}
 	return covered
@@ -140,7 +141,8 @@ func (s *sink) finishRecheck(c *check, covered coverage) {
 
 // failRecheck skips a window that keeps failing, so that it does not hide the later ones.
 func (s *sink) failRecheck(c *check) {
-	if s.recheckFailures++; s.recheckFailures == maxRecheckFailures {
+	s.recheckFailures++
+	if s.recheckFailures == maxRecheckFailures {
 		reason := "older deliveries whose recheck failed: " + record.Redact(api.OneLine(c.err))
 		s.finishRecheck(c, coverage{Skipped: c.covered.Compared + c.covered.Skipped, Except: []string{reason}})
 	}
@@ -156,7 +158,8 @@ func (s *sink) endRecheck(skipped int64) {
 func (s *sink) finishConfirmation(c *check) {
 	switch {
 	case c.err != nil && audit.IsLasting(c.err): // the totals' history has left the log
-		if s.Doubt = nil; s.Finding != nil {
+		s.Doubt = nil
+		if s.Finding != nil {
 			s.Finding.Expired, s.needsSave = true, true
 		}
 	case c.err != nil:

@@ -56,7 +56,8 @@ func (c *coverage) add(more coverage) {
 	c.Compared += more.Compared
 	c.Skipped += more.Skipped
 	for _, what := range more.Except {
-		if what = shorten(what); len(c.Except) < maxExcepted && !slices.Contains(c.Except, what) {
+		what = shorten(what)
+		if len(c.Except) < maxExcepted && !slices.Contains(c.Except, what) {
 			c.Except = append(slices.Clip(c.Except), what)
 		}
 	}

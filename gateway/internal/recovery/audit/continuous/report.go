@@ -23,7 +23,8 @@ func (s *sink) report(w *world) *api.SinkAudit {
 	}
 	stall := s.whyStalled(w)
 	r.Stalled = stall != ""
-	if r.Reason = cmp.Or(stall, s.whyUnverified()); r.Reason != "" {
+	r.Reason = cmp.Or(stall, s.whyUnverified())
+	if r.Reason != "" {
 		r.State = api.AuditUnverified
 	}
 	if f := s.Finding; f != nil {

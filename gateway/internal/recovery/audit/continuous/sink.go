@@ -107,7 +107,8 @@ func (s *sink) isDue(kind slotKind, now time.Time) bool {
 
 // observe brings the progress in line with the lanes. It returns nil while nothing can be verified.
 func (s *sink) observe(w *world) *history {
-	if s.suspended = s.whySuspended(w); s.suspended != "" {
+	s.suspended = s.whySuspended(w)
+	if s.suspended != "" {
 		return nil
 	}
 	if len(s.Next) != len(w.lanes) {
