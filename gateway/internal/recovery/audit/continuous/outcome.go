@@ -1,6 +1,7 @@
 package continuous
 
 import (
+	"slices"
 	"time"
 
 	"forebay/gateway/internal/recovery/audit"
@@ -118,7 +119,7 @@ func (s *sink) noteDoubt(w *world, c *check) {
 		s.confirmAt = time.Now().Add(w.interval())
 		s.needsSave = true
 	}
-	s.DoubtKey = c.result.DamagedKey
+	s.DoubtKey, s.sweep = c.result.DamagedKey, sweep{}
 	s.Doubt = s.Doubt.hull(c.result.Damage)
 	s.laterDamage = s.laterDamage.hull(c.result.Damage)
 }
@@ -159,22 +160,44 @@ func (s *sink) finishConfirmation(c *check) {
 	switch {
 	case c.err != nil && audit.IsLasting(c.err): // the totals' history has left the log
 		s.Doubt = nil
-		if s.Finding != nil {
-			s.Finding.Expired, s.needsSave = true, true
-		}
+		s.noteUnconfirmable()
 	case c.err != nil:
 		s.fail(api.OneLine(c.err), false)
 	case len(c.result.Differences) > 0:
 		s.Doubt, s.DoubtKey = s.laterDamage.hull(c.result.Damage), c.result.DamagedKey
+		s.sweep = sweep{}
 		s.noteFinding(c.result)
 	case c.result.Inconclusive && s.Finding != nil:
+	case c.result.Inconclusive:
+		s.Doubt = s.laterDamage
+		s.noteUnconfirmable()
+	case s.Finding != nil && s.sweep.equal+1 < c.window.KeyGroups: // other groups may still differ
+		s.sweep = sweep{groups: c.window.KeyGroups, equal: s.sweep.equal + 1}
+		s.DoubtKey = c.window.KeyGroup + 1
 	case s.laterDamage != nil:
 		s.Doubt = s.laterDamage
 	case s.Finding != nil && s.Finding.Expired:
-		s.Doubt, s.Finding.Repair, s.needsSave = nil, nil, true
+		s.Doubt, s.sweep, s.Finding.Repair, s.needsSave = nil, sweep{}, nil, true
 	default:
 		s.clearFinding()
 	}
+}
+
+// unconfirmed is the exception for a difference that only one check could look at.
+const unconfirmed = "deliveries in which one check saw a difference that could not be checked again"
+
+// noteUnconfirmable records that some batches in doubt cannot be verified again.
+func (s *sink) noteUnconfirmable() {
+	if s.Finding != nil {
+		s.needsSave = s.needsSave || !s.Finding.Expired
+		s.Finding.Expired = true
+		return
+	}
+	if !slices.Contains(s.Coverage.Except, unconfirmed) {
+		s.needsSave = true
+		s.logger.Warn("the continuous audit saw a difference once and cannot check it again; run `forebay audit --from-kafka` for this sink")
+	}
+	s.cover(coverage{Except: []string{unconfirmed}})
 }
 
 func (s *sink) noteFinding(result *audit.Result) {
@@ -189,5 +212,6 @@ func (s *sink) clearFinding() {
 	if s.Finding != nil {
 		s.logger.Info("the continuous audit no longer finds a difference in the destination")
 	}
-	s.Doubt, s.DoubtKey, s.Finding, s.needsSave = nil, 0, nil, true
+	s.Doubt, s.DoubtKey, s.sweep = nil, 0, sweep{}
+	s.Finding, s.needsSave = nil, true
 }

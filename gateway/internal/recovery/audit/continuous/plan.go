@@ -1,6 +1,7 @@
 package continuous
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -209,15 +210,18 @@ func (s *sink) planConfirmation(h *history, kind slotKind) *check {
 			window[k].End = h.kept[k].End
 		}
 	}
-	c := s.checkOf(confirming, window, recordsOf(h.deliveries(window, math.MaxInt64)))
+	var c *check
 	if s.shape == audit.Totals {
 		c = s.checkOfTotals(confirming, h)
+	} else {
+		c = s.checkOf(confirming, window, recordsOf(h.deliveries(window, math.MaxInt64)))
 	}
 	if isLong := c.covered.Compared+c.covered.Skipped > windowRecords; isLong != (kind == long) {
 		return nil
 	}
 	c.window.LooksBack, s.laterDamage = true, nil
 	if c.window.KeyGroups > 1 {
+		c.window.KeyGroups = cmp.Or(s.sweep.groups, c.window.KeyGroups) // the groups stay the same during a sweep
 		c.window.KeyGroup = s.DoubtKey % c.window.KeyGroups
 	}
 	return c

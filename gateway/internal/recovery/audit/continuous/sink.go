@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
@@ -41,9 +42,14 @@ type sink struct {
 	confirmAt time.Time
 	// laterDamage is what other checks have added to the doubt since the last confirmation began.
 	laterDamage spans
+	// sweep is zero unless a confirmation has found a sample of a finding's keys repaired.
+	sweep sweep
 	// recheckFailures counts the failures of the recheck's present window.
 	recheckFailures int
 }
+
+// sweep counts the groups of keys in which consecutive confirmations have found no difference.
+type sweep struct{ groups, equal uint64 }
 
 // slot is the state of a sink's checks of one kind.
 type slot struct {
@@ -179,9 +185,7 @@ func (s *sink) followFinding(w *world, h *history) {
 	for k, span := range s.Doubt {
 		if !span.IsEmpty() && span.First < limits[k].First {
 			s.Doubt[k].First = limits[k].First
-			if s.Finding != nil && !s.Finding.Expired {
-				s.Finding.Expired, s.needsSave = true, true
-			}
+			s.noteUnconfirmable()
 		}
 	}
 	if s.Doubt.isEmpty() {
@@ -191,23 +195,31 @@ func (s *sink) followFinding(w *world, h *history) {
 
 // isBackfilled reports whether a backfill since the finding has delivered its records again.
 func (s *sink) isBackfilled(w *world) bool {
-	starts := positions.Offsets{}
+	starts, isFromOldest := positions.Offsets{}, true
 	for _, lane := range w.lanes {
 		state, _ := lane.Sink(s.name)
 		p, err := backfill.Of(state)
 		if err != nil || p.Cause == backfill.Detached || !p.Began.After(s.Finding.FoundAt) {
 			return false
 		}
-		for partition, start := range p.Start {
-			starts[partition] = start
+		maps.Copy(starts, p.Start)
+		isFromOldest = isFromOldest && p.From.IsZero()
+	}
+	return !slices.ContainsFunc(s.Finding.Differences, func(d difference) bool { return !d.isRepairedBy(starts, isFromOldest) })
+}
+
+// isRepairedBy reports whether a backfill from the given offsets has replaced all of the difference.
+func (d *difference) isRepairedBy(starts positions.Offsets, isFromOldest bool) bool {
+	if d.Kind == audit.Unknown { // a backfill may leave rows that belong to no record
+		return false
+	}
+	if hasUnlisted := d.More || len(d.Ranges) == 0; hasUnlisted && !isFromOldest {
+		return false
+	}
+	for _, r := range d.Ranges {
+		if start, known := starts[positions.Partition{Topic: r.Topic, Number: r.Partition}]; !known || start.Next > r.First {
+			return false
 		}
 	}
-	return !slices.ContainsFunc(s.Finding.Differences, func(d difference) bool {
-		for _, r := range d.Ranges {
-			if start, known := starts[positions.Partition{Topic: r.Topic, Number: r.Partition}]; !known || start.Next > r.First {
-				return true
-			}
-		}
-		return false
-	})
+	return true
 }
