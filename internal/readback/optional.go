@@ -33,6 +33,13 @@ type Locator struct{ Table, Key string }
 // table, and all keys with the same [Key.Digest] are in one group.
 type Locators func(each func(table string, keys []string) error) error
 
+// ColumnJudge is a Reader that leaves a column to an application unless some record sets it.
+type ColumnJudge interface {
+	// AssumeSet has some columns compared even if no record sets them. It precedes the first record,
+	// and identifies the columns as [Traits.SetColumns] does.
+	AssumeSet(isSet func(column string) bool)
+}
+
 // Historian is a Reader that knows what has happened to its tables outside the audited range.
 type Historian interface {
 	// HasOlderRows reports whether the destination had rows before the sink first wrote to it. For

@@ -50,6 +50,10 @@ type Traits struct {
 	Files, Anonymous bool
 	// Totals is true if each row combines all records of its key.
 	Totals bool
+	// KnowsTakeover is true if [Historian.HasOlderRows] never misses another writer's rows.
+	KnowsTakeover bool
+	// SetColumns identifies the columns that are compared only because some record sets them.
+	SetColumns []string
 	// UnsetColumns names the columns that have values in the scanned rows, although neither the
 	// mapping nor any record sets them. They were not compared. It is complete after Scan.
 	UnsetColumns []string

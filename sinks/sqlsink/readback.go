@@ -86,6 +86,8 @@ type tableSet struct {
 	digest readback.Digest
 	// asksServer is true once a value has needed a normal form.
 	asksServer, isPrefetching bool
+	// isAssumedSet is nil unless AssumeSet was called.
+	isAssumedSet func(column string) bool
 }
 
 // readTable is a table with a comparison for each column. Stored is nil if it is missing.
@@ -110,13 +112,35 @@ func (r *tableSet) Close() { r.release() }
 
 func (r *tableSet) Traits() readback.Traits {
 	traits := readback.Traits{Notes: r.notes, Unproved: r.unproved, Totals: r.target.Mode == Accumulate}
+	traits.KnowsTakeover = r.names == nil // the tables of a pattern have no such note
 	for _, t := range r.tables {
 		traits.UnsetColumns = append(traits.UnsetColumns, t.unset.WithValues()...)
+		for _, column := range t.unset.Set() {
+			traits.SetColumns = append(traits.SetColumns, t.qualified(column))
+		}
 	}
 	slices.Sort(traits.UnsetColumns)
 	traits.UnsetColumns = slices.Compact(traits.UnsetColumns)
 	return traits
 }
+
+var _ readback.ColumnJudge = (*tableSet)(nil)
+
+// AssumeSet implements [readback.ColumnJudge].
+func (r *tableSet) AssumeSet(isSet func(column string) bool) {
+	r.isAssumedSet = isSet
+	for _, t := range r.tables {
+		r.applyAssumption(t)
+	}
+}
+
+func (r *tableSet) applyAssumption(t *readTable) {
+	if r.isAssumedSet != nil {
+		t.unset.AssumeSet(func(column string) bool { return r.isAssumedSet(t.qualified(column)) })
+	}
+}
+
+func (t *readTable) qualified(column string) string { return t.Name + "." + column }
 
 func (r *tableSet) leaveUnproved(what string) {
 	if !slices.Contains(r.unproved, what) {
@@ -203,6 +227,7 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 			t.unset.Add(i, c.Name)
 		}
 	}
+	r.applyAssumption(t)
 	r.findTotals(t)
 	return nil
 }

@@ -4,7 +4,11 @@ import "slices"
 
 // Unset follows the columns of a table that neither the mapping nor any record so far has set. Such
 // a column belongs to an application, so an audit does not compare it. The zero value is ready to use.
-type Unset struct{ columns []unsetColumn }
+type Unset struct {
+	columns []unsetColumn
+	// set names the columns that have been removed from columns.
+	set []string
+}
 
 type unsetColumn struct {
 	index    int
@@ -19,8 +23,26 @@ func (u *Unset) Add(index int, name string) {
 
 // NoteRecord removes the columns that a record sets.
 func (u *Unset) NoteRecord(sets func(index int) bool) {
-	u.columns = slices.DeleteFunc(u.columns, func(c unsetColumn) bool { return sets(c.index) })
+	u.remove(func(c unsetColumn) bool { return sets(c.index) })
 }
+
+// AssumeSet removes the columns that records outside the audited range are known to set.
+func (u *Unset) AssumeSet(isSet func(name string) bool) {
+	u.remove(func(c unsetColumn) bool { return isSet(c.name) })
+}
+
+func (u *Unset) remove(isSet func(unsetColumn) bool) {
+	u.columns = slices.DeleteFunc(u.columns, func(c unsetColumn) bool {
+		if !isSet(c) {
+			return false
+		}
+		u.set = append(u.set, c.name)
+		return true
+	})
+}
+
+// Set names the columns that were added and have turned out to be set.
+func (u *Unset) Set() []string { return u.set }
 
 // ClearRow calls clearValue for each remaining column of a stored row. That function excludes the
 // value from the comparison, and reports whether there was one.

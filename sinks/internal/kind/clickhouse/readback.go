@@ -42,6 +42,8 @@ type reader struct {
 
 type comparedColumn struct {
 	*column
+	// position is the column's index in the table.
+	position   int
 	expression string
 	// defaulted is true if the server computes a value that a row leaves out.
 	defaulted bool
@@ -72,8 +74,8 @@ func (k *sink) ReadBack(ctx context.Context) (_ readback.Reader, err error) {
 	}
 	r.digester.roundsFloats = !k.server.readsFloatsExactly(ctx, s.capabilities)
 	for i := range r.table.columns {
-		if c := &r.table.columns[i]; c.members == nil {
-			r.addColumn(c)
+		if r.table.columns[i].members == nil {
+			r.addColumn(i)
 		}
 	}
 	r.values = make([]typed.Value, len(r.columns))
@@ -84,7 +86,8 @@ func (k *sink) ReadBack(ctx context.Context) (_ readback.Reader, err error) {
 }
 
 // addColumn compares a column as far as possible, and notes the rest.
-func (r *reader) addColumn(c *column) {
+func (r *reader) addColumn(position int) {
+	c := &r.table.columns[position]
 	d := r.described[slices.IndexFunc(r.described, func(d resultRow) bool { return d.Name == c.name })]
 	switch {
 	case d.Default == "EPHEMERAL":
@@ -113,7 +116,7 @@ func (r *reader) addColumn(c *column) {
 	}
 	r.places[c.name] = len(r.columns)
 	r.columns = append(r.columns, comparedColumn{
-		column: c, expression: r.selector.expression(c.name, d.Type),
+		column: c, position: position, expression: r.selector.expression(c.name, d.Type),
 		defaulted: defaulted, partly: defaulted || rounded || c.kind.has((*kind).hasUnsureZero),
 	})
 }
@@ -131,12 +134,17 @@ func (r *reader) Close() { r.selector.client.Close() }
 
 func (r *reader) Traits() readback.Traits {
 	traits := r.notes.Traits()
-	traits.Confuses, traits.UnsetColumns = r.origin.Confuses, r.unset.WithValues()
+	traits.Confuses = r.origin.Confuses
+	traits.SetColumns, traits.UnsetColumns = r.unset.Set(), r.unset.WithValues()
 	if !r.columns[r.origin.Offset].kind.isInteger() {
 		traits.Untraceable = audited.TextOffsets
 	}
 	return traits
 }
+
+var _ readback.ColumnJudge = (*reader)(nil)
+
+func (r *reader) AssumeSet(isSet func(column string) bool) { r.unset.AssumeSet(isSet) }
 
 func (r *reader) Expect(ctx context.Context, rec *sinks.Record, into *readback.Expected) error {
 	refused, err := r.table.apply(ctx, r.mapper, rec, &r.rows)
@@ -158,7 +166,9 @@ func (r *reader) Expect(ctx context.Context, rec *sinks.Record, into *readback.E
 	if err := r.placeValues(r.line); err != nil {
 		return err
 	}
-	r.unset.NoteRecord(func(i int) bool { return r.values[i].Class != typed.Absent })
+	r.unset.NoteRecord(func(i int) bool { // the line of an INSERT omits most nulls
+		return r.values[i].Class != typed.Absent || r.table.values[r.columns[i].position].Class != typed.Absent
+	})
 	at := readback.Origin{Stream: into.Stream, Offset: rec.Offset}
 	if err := r.noteFilled(at); err != nil {
 		return err

@@ -84,6 +84,13 @@ func (d *database) auditApplicationColumns(t *testing.T) {
 	bulktest.Equal(t, "unset columns", table.finds("equal").UnsetColumns, []string{"remark", "score"})
 	d.alter(t, s.Table, "UPDATE rare = 5 WHERE n = 1")
 	table.finds("1000 changed")
+
+	s = d.create(t, origin+"n UInt8, plain UInt8", byOffset)
+	s.Nulls = "default"
+	table = deliver(t, s, fields(), `{"n":1,"plain":null}`)
+	table.finds("equal")
+	d.alter(t, s.Table, "UPDATE plain = 5 WHERE n = 1")
+	table.finds("1000 changed")
 }
 
 // Each type's values equal their rows, and its first one differs from the zero.

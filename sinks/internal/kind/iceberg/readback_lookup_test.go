@@ -58,6 +58,7 @@ func TestAColumnThatNothingSetsIsNotCompared(t *testing.T) {
 				t.Errorf("the unset columns are %q", traits.UnsetColumns)
 			}
 			readbacktest.Finds(t, l.sink(), "100 changed", batch(s, 1, `{"id":1}`, `{"id":2,"n":2}`))
+			readbacktest.Finds(t, l.sink(), "100 changed", batch(s, 1, `{"id":1,"n":1,"remark":null}`, `{"id":2,"n":2}`))
 		})
 	}
 }

@@ -127,7 +127,8 @@ func (c *Comparer) widenedFloats() (ids []int) {
 // Traits is that of [readback.Reader].
 func (c *Comparer) Traits() readback.Traits {
 	traits := c.notes.Traits()
-	traits.Confuses, traits.UnsetColumns = c.origin.Confuses, c.unset.WithValues()
+	traits.Confuses = c.origin.Confuses
+	traits.SetColumns, traits.UnsetColumns = c.unset.Set(), c.unset.WithValues()
 	if t, _ := c.shaper.table.Schema.FindTypeByID(c.origin.Offset); !isWhole(t) {
 		traits.Untraceable = audited.TextOffsets
 	}
@@ -149,7 +150,7 @@ func (c *Comparer) Expect(ctx context.Context, rec *sinks.Record, into *readback
 		if refused = c.pack(row); refused == nil {
 			digests = append(digests, c.digester.Packed(c.packed))
 			c.noteUnstored(row)
-			c.unset.NoteRecord(func(i int) bool { return !row.Cells[i].IsNil() })
+			c.noteSetColumns(row)
 		}
 	}
 	if refused != nil {
@@ -161,6 +162,14 @@ func (c *Comparer) Expect(ctx context.Context, rec *sinks.Record, into *readback
 	}
 	return nil
 }
+
+// noteSetColumns takes a shaped row. A field that is null sets its column too.
+func (c *Comparer) noteSetColumns(row *sinks.Row) {
+	c.unset.NoteRecord(func(i int) bool { return row.Cells[i].Class != typed.Absent })
+}
+
+// AssumeSet is that of [readback.ColumnJudge].
+func (c *Comparer) AssumeSet(isSet func(column string) bool) { c.unset.AssumeSet(isSet) }
 
 // noteFirsts counts a column as filled if all rows of the record fill it.
 func (c *Comparer) noteFirsts(at readback.Origin) {

@@ -50,9 +50,12 @@ func (w *Writer) NewKeyedComparer(table *Table) (*KeyedComparer, error) {
 // Traits is that of [readback.Reader].
 func (c *KeyedComparer) Traits() readback.Traits {
 	traits := c.values.notes.Traits()
-	traits.UnsetColumns = c.values.unset.WithValues()
+	traits.SetColumns, traits.UnsetColumns = c.values.unset.Set(), c.values.unset.WithValues()
 	return traits
 }
+
+// AssumeSet is that of [readback.ColumnJudge].
+func (c *KeyedComparer) AssumeSet(isSet func(column string) bool) { c.values.AssumeSet(isSet) }
 
 // Try implements [readback.Evaluator].
 func (c *KeyedComparer) Try(ctx context.Context, rec *sinks.Record, into *readback.Outcome) error {
@@ -63,7 +66,11 @@ func (c *KeyedComparer) Try(ctx context.Context, rec *sinks.Record, into *readba
 		err = c.identifier.evaluate(ctx, k, rec, into, c.addCells)
 	}
 	for i := range into.Rows {
-		c.values.noteUnstored(&k.rows.List[i])
+		row := &k.rows.List[i]
+		c.values.noteUnstored(row)
+		if !row.Delete {
+			c.values.noteSetColumns(row)
+		}
 	}
 	return err
 }
