@@ -60,9 +60,13 @@ type AuditRange struct {
 	Last      int64  `json:"last"`
 }
 
-// Coverage is the share of the records that were compared, from 0 to 1.
+// Coverage is the share of the records that were compared, from 0 to 1. It is 0 until a delivery has been
+// verified.
 func (a *SinkAudit) Coverage() float64 {
-	if a.Skipped == 0 {
+	switch {
+	case a.Compared == 0 && a.VerifiedTo == nil:
+		return 0
+	case a.Skipped == 0:
 		return 1
 	}
 	return float64(a.Compared) / float64(a.Compared+a.Skipped)

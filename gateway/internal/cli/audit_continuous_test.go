@@ -132,4 +132,21 @@ func TestTheContinuousAuditLeavesDeliberateChangesAlone(t *testing.T) {
 	d.produce(0, "3")
 	awaitRecheck("files")
 	awaitRecheck("rows")
+	d.statusShows("audit of rows: verified up to .*, except for deliveries from before the sink's mapping")
+}
+
+// The second check reads only the batch that differs, in which no record sets the column.
+func TestTheContinuousAuditConfirmsADifferenceInARareColumn(t *testing.T) {
+	t.Parallel()
+	d := auditHarness{newHarness(t)}
+	d.exec("CREATE TABLE added (id INTEGER, rare INTEGER, _topic TEXT, _partition INTEGER, _offset INTEGER)")
+	defer d.run(d.inDir(auditOn + "[sinks.added]\nmapping.fields = 'json'\nsqlite = { path = 'DIR/out.db', table = 'added' }\n"))()
+	for _, value := range []string{`{"id":1,"rare":1}`, `{"id":2}`} {
+		d.produce(0, value)
+		d.proves("")
+	}
+	d.exec("UPDATE added SET rare = 7 WHERE id = 2")
+	d.awaitAudit("added", api.AuditDiffers, nil)
+	d.exec("UPDATE added SET rare = NULL WHERE id = 2")
+	d.awaitAudit("added", api.AuditVerified, nil)
 }

@@ -144,8 +144,7 @@ func TestAuditFromKafkaKnowsWhatWasLeftOut(t *testing.T) {
 	d.says(1, fromKafka, "1 row matching no record: clicks/0 offset 1\n")
 
 	// Once Kafka has deleted the skipped record, only the log knows that the sink lacks it.
-	_, err = kadm.NewClient(d.cl).DeleteRecords(t.Context(), kadm.Offsets{"clicks": {0: {Topic: "clicks", At: 7}}})
-	d.must(err)
+	d.expire(0, 7)
 	d.says(exitUnproved, strictFromKafka+"--sink rows", `Not verified: sink rows \(offsets in recorded gaps: \d\)`, "--since .* --strict")
 	since := "--since " + time.Now().Format(time.RFC3339Nano)
 	d.must(d.cl.ProduceSync(t.Context(), &kgo.Record{Topic: "clicks", Key: []byte("k"), Value: []byte("8"), Timestamp: time.Now().Add(time.Second)}).FirstErr())

@@ -1,8 +1,13 @@
 package cli
 
 import (
+	"fmt"
+	"net/http"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 func TestAStrictAuditCoversWhatKafkaHas(t *testing.T) {
@@ -86,4 +91,60 @@ func TestAuditFromKafkaKnowsOfADroppedTable(t *testing.T) {
 	d.proves("--from-kafka")
 	d.exec("DROP TABLE clicks")
 	d.says(exitFailure, "--from-kafka --strict", `tables \["clicks"\], which no longer exist`, "tables that were dropped: 1")
+
+	// Once Kafka has deleted the table's record, only a start after its delivery accepts the loss.
+	d.expire(0, 1)
+	d.says(exitUnproved, "--from-kafka --strict --since 2020-01-01", "tables that were dropped: 1")
+	d.says(exitUnproved, "--from-kafka --strict --since "+time.Now().Format(time.RFC3339Nano), `Not verified: the sinks \(no row to compare\)`)
+}
+
+// expire deletes the records of a partition below an offset.
+func (d auditHarness) expire(partition int32, below int64) {
+	d.t.Helper()
+	_, err := kadm.NewClient(d.cl).DeleteRecords(d.t.Context(), kadm.Offsets{"clicks": {partition: {Topic: "clicks", Partition: partition, At: below}}})
+	d.must(err)
+}
+
+func TestAStrayRowIsNoTakeoverIfTheTableWasEmpty(t *testing.T) {
+	t.Parallel()
+	d := auditHarness{newHarness(t)}
+	d.produce(0, `{"id":1}`, `{"id":2}`)
+	d.expire(0, 1)
+	defer d.run(d.inDir(upsertOf("latest", `fields = "json"`, `key = ["id"]`)))()
+	d.proves("", "latest: equal, 1 ")
+	d.exec("INSERT INTO latest (id) VALUES (99)")
+	d.says(exitUnproved, "--strict", "rows whose key matches no record: 1")
+}
+
+func TestAStrictAuditFailsWhileAPartitionIsStuck(t *testing.T) {
+	t.Parallel()
+	d := auditHarness{newHarness(t)}
+	d.produce(0, "1")
+	stop := d.run(d.inDir(auditedRows))
+	d.proves("")
+	stop()
+	d.produce(0, "2", "3")
+	d.expire(0, 2)
+	d.produce(1, "4")
+	defer d.start()()
+	d.says(exitUnproved, "--strict --wait 1s", "rows: equal, 2 ", "has not read these records from Kafka: clicks/0 offsets 1 to 2\\.")
+}
+
+func TestAuditFromKafkaKnowsOfPostsThatABackfillLeftOut(t *testing.T) {
+	t.Parallel()
+	d := auditHarness{newHarness(t)}
+	listen := freeAddress(t)
+	d.produce(0, "1")
+	defer d.run(d.inDir("[sinks.files]\nfile.dir = 'DIR/files'\n") + fmt.Sprintf("[receivers.web.http]\nlisten = %q\ntopics = ['events']\n", listen))()
+	d.proves("--from-kafka")
+	d.order("sinks detach files --accept-missing")
+	d.await("a post to be stored", func() bool {
+		return postTo(t.Context(), http.DefaultClient, "http://"+listen, strings.NewReader("2"), "Idempotency-Key", "one").Code == http.StatusOK
+	})
+	d.await("the post's batch to be cut", func() bool {
+		status, err := d.client.Status(t.Context())
+		return err == nil && strings.HasSuffix(status.Lanes[0].Batches.LastCut, "02")
+	})
+	d.order("sinks resume files")
+	d.says(exitUnproved, "--from-kafka --strict", `sink files \(offsets that a backfill left out: 1\)`)
 }

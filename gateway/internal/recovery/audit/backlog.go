@@ -67,9 +67,12 @@ func (a *audit) awaitDeliveries(ctx context.Context) (err error) {
 		}
 	}
 	a.owed = owedBatches(a.views)
-	deadlineOf := func(string) time.Time { return began.Add(a.Wait) }
-	if hasRead := time.Now(); a.AllowsGathering && len(a.unread.partitions) == 0 { // otherwise the audit cannot pass anyway
-		deadlineOf = func(sink string) time.Time { return hasRead.Add(a.Wait + a.usualDelay(sink)) }
+	hasRead := time.Now()
+	deadlineOf := func(sink string) time.Time {
+		if !a.AllowsGathering || a.unread.affects(a.File.SinkGets(sink)) { // such a sink cannot pass anyway
+			return began.Add(a.Wait)
+		}
+		return hasRead.Add(a.Wait + a.usualDelay(sink))
 	}
 	a.views, err = a.watch(ctx, a.views, func(views []*view) bool {
 		return !slices.ContainsFunc(a.sinkNames(), func(sink string) bool { return a.awaits(views, sink, time.Until(deadlineOf(sink))) })

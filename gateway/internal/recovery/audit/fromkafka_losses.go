@@ -60,16 +60,36 @@ func (s *kafkaSource) uncompared(r record.Range) int64 {
 
 func (s *kafkaSource) addDroppedTables(ctx context.Context) error {
 	historian, ok := s.reader.(readback.Historian)
-	if !ok || !s.audit.Since.Time.IsZero() {
+	if !ok || s.hasAllSince() {
 		return nil
 	}
 	dropped, err := historian.DroppedTables(ctx)
 	if len(dropped) > 0 {
 		s.countUnproved("tables that were dropped", int64(len(dropped)))
 		s.Notes = append(s.Notes, fmt.Sprintf("The sink has written to the tables %q, which no longer exist. "+
-			"If they were dropped on purpose, use --since to audit only the later records.", dropped[:min(len(dropped), maxNamedTables)]))
+			"If they were dropped on purpose, set --since to a time after their last records.", dropped[:min(len(dropped), maxNamedTables)]))
 	}
 	return err
+}
+
+// hasAllSince reports whether --since names a time from which Kafka still has all of the sink's records.
+// The comparison itself then shows whether a dropped table had some of those.
+func (s *kafkaSource) hasAllSince() bool {
+	since := s.audit.Since.Time
+	if since.IsZero() {
+		return false
+	}
+	for i, sh := range s.shares {
+		if s.readers[i].past() != BeforeKafka {
+			continue
+		}
+		v := s.audit.views[sh.lane]
+		oldest, _ := v.Batch(v.FirstSeq())
+		if since.UnixMilli() < oldest.CutAt || s.readers[i].expiredAt >= since.UnixMilli() {
+			return false
+		}
+	}
+	return true
 }
 
 // maxNamedTables bounds the tables that a note lists.

@@ -25,6 +25,8 @@ type partitionReader struct {
 	first int64
 	// firstTimestamp is that of the first record that was read, or never.
 	firstTimestamp int64
+	// expiredAt is when the log last cut a batch with an offset that Kafka no longer has, or 0.
+	expiredAt int64
 	// gaps has the log's gaps. unread has the parts of them that cannot be read.
 	gaps, unread offsetSet
 }

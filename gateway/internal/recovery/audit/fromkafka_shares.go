@@ -69,6 +69,9 @@ func (s *kafkaSource) noteDelivered(v *view) error {
 			widen(&sh.logged, r.First)
 			widen(&sh.logged, r.Last)
 			sh.began = min(sh.began, r.First)
+			if from := s.readers[sh.number]; r.First < from.extent.Oldest {
+				from.expiredAt = max(from.expiredAt, b.CutAt)
+			}
 			if r.Last >= sh.first {
 				s.inRange[b.ID] = true
 			}

@@ -140,7 +140,7 @@ func (s *logSource) prepare(ctx context.Context) (err error) {
 	}
 	if s.hasKeys() && !s.empty && (s.audit.live == nil || s.traits.Totals) {
 		s.takenOver, err = s.hasOlderRows(ctx)
-		s.takenOver = s.takenOver || (!s.traits.Totals && s.continuesAConsumer())
+		s.takenOver = s.takenOver || (!s.traits.KnowsTakeover && !s.traits.Totals && s.continuesAConsumer())
 	}
 	return err
 }

@@ -21,6 +21,10 @@ type unread struct {
 	unknown map[string]error
 }
 
+func (u *unread) affects(gets func(topic string) bool) bool {
+	return slices.ContainsFunc(u.partitions, func(p *partitionEnd) bool { return gets(p.Topic) })
+}
+
 // partitionEnd follows the log on its way to the end that a partition had at the start of the audit.
 type partitionEnd struct {
 	partition

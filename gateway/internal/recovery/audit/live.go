@@ -3,6 +3,8 @@ package audit
 import (
 	"context"
 	"errors"
+	"hash/crc32"
+	"slices"
 	"time"
 
 	"forebay/gateway/internal/config"
@@ -74,6 +76,24 @@ type Window struct {
 	// If KeyGroups is above 1, the keys are divided into that many groups, and only KeyGroup is compared.
 	// The group of a key is the remainder of its digest.
 	KeyGroups, KeyGroup uint64
+	// Columns are compared even if none of the window's records sets them.
+	Columns Columns
+}
+
+// Columns has the sorted digests of some columns that a window without their records would leave to
+// an application.
+type Columns []uint32
+
+func digestOfColumn(name string) uint32 { return crc32.ChecksumIEEE([]byte(name)) }
+
+// With returns the union of both.
+func (c Columns) With(more Columns) Columns {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(c, more))))
+}
+
+func (c Columns) has(name string) bool {
+	_, found := slices.BinarySearch(c, digestOfColumn(name))
+	return found
 }
 
 // Result is what [Live.Verify] has found.
@@ -84,6 +104,8 @@ type Result struct {
 	Repair []string
 	// DamagedKey is the digest of one key that differs, in a destination with keys.
 	DamagedKey uint64
+	// Columns has those that a smaller window needs to find the same differences.
+	Columns Columns
 	// Unverified describes for people what may be wrong, although it was not found to differ.
 	Unverified []string
 	// Inconclusive is true if some of the window's records could not be judged, and never will be.
@@ -139,6 +161,10 @@ func (r *liveRun) resultOf(s *sinkCheck) (*Result, error) {
 		return result, nil
 	}
 	result.Differences, result.Repair, result.DamagedKey = s.Differences, s.Mend, source.damagedKey
+	for _, name := range s.traits.SetColumns {
+		result.Columns = append(result.Columns, digestOfColumn(name))
+	}
+	result.Columns = result.Columns.With(r.window.Columns)
 	for k, span := range r.window.Spans {
 		if lane, isDamaged := source.damage[uint32(k)]; isDamaged && lane.first > 0 {
 			span = Span{First: lane.first, End: lane.last + 1}
@@ -148,6 +174,12 @@ func (r *liveRun) resultOf(s *sinkCheck) (*Result, error) {
 		result.Damage = append(result.Damage, span)
 	}
 	return result, nil
+}
+
+func (r *liveRun) assumeColumns(reader readback.Reader) {
+	if judge, ok := reader.(readback.ColumnJudge); ok && r != nil {
+		judge.AssumeSet(r.window.Columns.has)
+	}
 }
 
 // pace counts one record.

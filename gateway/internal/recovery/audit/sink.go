@@ -77,6 +77,7 @@ func (s *sinkCheck) openDestination(ctx context.Context) error {
 	if err := s.openReader(ctx); err != nil {
 		return err
 	}
+	s.audit.live.assumeColumns(s.reader)
 	s.held.prefetcher, _ = s.reader.(readback.Prefetcher)
 	if keyed, ok := s.reader.(readback.KeyedReader); ok {
 		s.comparison = newKeyComparison(s, keyed)

@@ -149,24 +149,27 @@ func (w *world) interval() time.Duration {
 func (r *run) refresh() {
 	r.setup, r.lanes = r.Setup(), r.Lanes()
 	file := r.setup.File
-	for name := range r.sinks {
+	for name, p := range r.stored {
+		r.sinks[name] = newSink(name, p, r.Logger)
+	}
+	r.stored = nil
+	for name, s := range r.sinks {
 		if _, isConfigured := file.Sinks[name]; !isConfigured || !file.Audit.Enabled {
+			s.warnOfOpenFinding()
 			delete(r.sinks, name)
 		}
 	}
 	if !file.Audit.Enabled {
-		r.stored = nil
 		return
 	}
 	var demands []int64
 	for name := range file.Sinks {
 		if r.sinks[name] == nil {
-			r.sinks[name] = newSink(name, r.stored[name], r.Logger)
+			r.sinks[name] = newSink(name, nil, r.Logger)
 		}
 		r.sinks[name].follow(&r.world)
 		demands = append(demands, r.sinks[name].demand)
 	}
-	r.stored = nil
 	r.isCatchingUp = isCatchingUp(r.lanes, file)
 	r.pacer.setRate(file.Audit.MaxRate, r.isCatchingUp)
 	r.share = fairShare(demands, r.pacer.recordsIn(roundTime))
@@ -240,10 +243,8 @@ func (r *run) reports() map[string]*api.SinkAudit {
 // save stores the progress if that is due.
 func (r *run) save(ctx context.Context, isLast bool) {
 	isUrgent := false
-	all := make(map[string]*progress, len(r.sinks))
-	for name, s := range r.sinks {
+	for _, s := range r.sinks {
 		isUrgent = isUrgent || s.needsSave
-		all[name] = &s.progress
 	}
 	hasRefreshed := r.setup.File != nil
 	interval := saveInterval
@@ -256,6 +257,10 @@ func (r *run) save(ctx context.Context, isLast bool) {
 		return
 	}
 	r.savedAt = time.Now()
+	all := make(map[string]*progress, len(r.sinks))
+	for name, s := range r.sinks {
+		all[name] = &s.progress
+	}
 	r.store.save(ctx, all)
 	if r.store.isFailing {
 		return

@@ -51,6 +51,29 @@ func readHistory(w *world, sink string, settings *config.Sink, since int64) (*hi
 	return h, nil
 }
 
+// hasOtherSettings reports whether a lane still has deliveries that are not comparable. The batches from
+// before a sink's start are not deliveries.
+func (h *history) hasOtherSettings(lane int) bool {
+	first := h.comparable[lane].First
+	if first == h.kept[lane].First {
+		return false
+	}
+	for _, previous := range h.lanes[lane].BatchesBefore(first, 1) {
+		_, isDelivered := h.lanes[lane].DoneOf(h.sink, previous.ID.Seq)
+		return isDelivered
+	}
+	return false
+}
+
+func (h *history) hasAnyOtherSettings() bool {
+	for k := range h.lanes {
+		if h.hasOtherSettings(k) {
+			return true
+		}
+	}
+	return false
+}
+
 // delivery is one batch, or the batches that a sink has received as one run.
 type delivery struct {
 	lane int

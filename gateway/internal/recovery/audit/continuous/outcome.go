@@ -117,9 +117,10 @@ func (s *sink) noteDoubt(w *world, c *check) {
 	}
 	if s.Doubt == nil {
 		s.confirmAt = time.Now().Add(w.interval())
-		s.needsSave = true
+		s.DoubtColumns, s.needsSave = nil, true
 	}
 	s.DoubtKey, s.sweep = c.result.DamagedKey, sweep{}
+	s.DoubtColumns = s.DoubtColumns.With(c.result.Columns)
 	s.Doubt = s.Doubt.hull(c.result.Damage)
 	s.laterDamage = s.laterDamage.hull(c.result.Damage)
 }
@@ -165,7 +166,7 @@ func (s *sink) finishConfirmation(c *check) {
 		s.fail(api.OneLine(c.err), false)
 	case len(c.result.Differences) > 0:
 		s.Doubt, s.DoubtKey = s.laterDamage.hull(c.result.Damage), c.result.DamagedKey
-		s.sweep = sweep{}
+		s.DoubtColumns, s.sweep = s.DoubtColumns.With(c.result.Columns), sweep{}
 		s.noteFinding(c.result)
 	case c.result.Inconclusive && s.Finding != nil:
 	case c.result.Inconclusive:
@@ -212,6 +213,6 @@ func (s *sink) clearFinding() {
 	if s.Finding != nil {
 		s.logger.Info("the continuous audit no longer finds a difference in the destination")
 	}
-	s.Doubt, s.DoubtKey, s.sweep = nil, 0, sweep{}
+	s.Doubt, s.DoubtKey, s.DoubtColumns, s.sweep = nil, 0, nil, sweep{}
 	s.Finding, s.needsSave = nil, true
 }

@@ -90,6 +90,7 @@ func (s *sink) planNew(w *world, h *history) *check {
 	all := h.deliveries(comparable, math.MaxInt64)
 	s.demand = recordsOf(all)
 	s.noteReleased(h)
+	s.noteIncomparable(h, pending)
 	if len(all) == 0 {
 		s.advance(pending, h.knownTo)
 		return nil
@@ -114,6 +115,32 @@ func (s *sink) noteReleased(h *history) {
 	}
 }
 
+// The exceptions for deliveries that the log still has, but that no check compares.
+const (
+	otherSettings = "deliveries from before the sink's mapping or settings changed"
+	backfilled    = "backfilled records"
+)
+
+// noteIncomparable makes the deliveries visible that the verified time passes without a comparison. It
+// moves Next past them, so that each is counted once.
+func (s *sink) noteIncomparable(h *history, pending spans) {
+	for k, lane := range h.lanes {
+		if state, _ := lane.Sink(s.name); state.Joined > 0 && state.Joined >= lane.FirstSeq() {
+			s.cover(coverage{Except: []string{backfilled}})
+		}
+		if !h.hasOtherSettings(k) {
+			continue
+		}
+		passed := audit.Span{First: pending[k].First, End: h.comparable[k].First}
+		excluded := coverage{Except: []string{otherSettings}}
+		if s.Next[k] > 0 { // otherwise the audit was off, or the sink exempt, when they were delivered
+			excluded.Skipped = recordsOf(h.deliveriesOf(k, passed, math.MaxInt64))
+		}
+		s.cover(excluded)
+		s.Next[k] = max(s.Next[k], passed.End)
+	}
+}
+
 // planTotals verifies all of the log at once, because each total depends on all of it.
 func (s *sink) planTotals(w *world, h *history, kind slotKind) *check {
 	pending := s.unverified(h)
@@ -123,22 +150,12 @@ func (s *sink) planTotals(w *world, h *history, kind slotKind) *check {
 	case kind == quick && !hasNews:
 		s.advance(pending, h.knownTo)
 	case kind == quick, s.Doubt != nil: // a confirmation covers everything
-	case !slices.Equal(h.kept, h.comparable) && s.hasOtherSettings(h):
+	case h.hasAnyOtherSettings():
 		s.fail("the totals include deliveries that were made with other settings", true)
 	case hasNews || s.isRecheckDue(w):
 		return s.checkOfTotals(verifyingNew, h)
 	}
 	return nil
-}
-
-// hasOtherSettings distinguishes deliveries with other settings from the batches before a sink's start.
-func (s *sink) hasOtherSettings(h *history) bool {
-	for k, span := range h.comparable {
-		if _, isDelivered := h.lanes[k].DoneOf(s.name, span.First-1); isDelivered {
-			return true
-		}
-	}
-	return false
 }
 
 func (s *sink) checkOfTotals(why purpose, h *history) *check {
@@ -219,7 +236,7 @@ func (s *sink) planConfirmation(h *history, kind slotKind) *check {
 	if isLong := c.covered.Compared+c.covered.Skipped > windowRecords; isLong != (kind == long) {
 		return nil
 	}
-	c.window.LooksBack, s.laterDamage = true, nil
+	c.window.LooksBack, c.window.Columns, s.laterDamage = true, s.DoubtColumns, nil
 	if c.window.KeyGroups > 1 {
 		c.window.KeyGroups = cmp.Or(s.sweep.groups, c.window.KeyGroups) // the groups stay the same during a sweep
 		c.window.KeyGroup = s.DoubtKey % c.window.KeyGroups

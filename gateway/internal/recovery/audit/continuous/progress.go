@@ -37,6 +37,9 @@ type progress struct {
 	Doubt spans `json:"doubt,omitempty"`
 	// DoubtKey is the digest of a key that differs. A confirmation that samples keys includes it.
 	DoubtKey uint64 `json:"doubtKey,omitempty"`
+	// DoubtColumns has the columns that the records around the doubt set. A confirmation compares them
+	// even if its own records do not set them.
+	DoubtColumns audit.Columns `json:"doubtColumns,omitempty"`
 	// Finding is nil until a second check has confirmed them.
 	Finding *finding `json:"finding,omitempty"`
 }

@@ -101,6 +101,14 @@ func (s *sink) follow(w *world) {
 	}
 }
 
+// warnOfOpenFinding precedes the loss of the sink's progress.
+func (s *sink) warnOfOpenFinding() {
+	if s.Finding != nil {
+		s.logger.Warn("the continuous audit no longer tracks a difference that was not repaired, because the sink was renamed or removed, " +
+			"or the audit was disabled; to check the destination, run `forebay audit --from-kafka --strict`")
+	}
+}
+
 // interrupt discards the results of the running checks, and has the sink looked at soon.
 func (s *sink) interrupt() {
 	s.generation++

@@ -132,7 +132,7 @@ func encode(sinks map[string]*progress) (string, error) {
 }
 
 func dropDetails(p *progress) {
-	p.Coverage.Except = nil
+	p.Coverage.Except, p.DoubtColumns = nil, nil
 	if p.Failure != nil {
 		p.Failure = &failure{Reason: "the last check has failed", Since: p.Failure.Since, Lasting: p.Failure.Lasting}
 	}
