@@ -53,9 +53,14 @@ func TestLakeUpsertsThroughKills(t *testing.T) {
 	u.killBesideSpark(18)
 	u.compare("after the kills", "pyiceberg", "duckdb", "spark")
 	u.audit("--strict")
-	whileSending(t, func() { u.send(5) }, func() { u.g.audits("lake", "equal") })
+	whileSending(t, func() { u.send(5) }, func() {
+		u.g.audits("lake", "equal")
+		u.audit("--strict", "--sink", "lake", "--from-kafka=false")
+	})
 
 	u.g.awaitDeliveryOf(u.p.b.ends(u.p.topic))
+	u.spark.SQL("DELETE FROM db.orders WHERE id IN (SELECT max(id) FROM db.orders)")
+	u.g.audits("lake", "1 absent")
 	u.spark.SQL("DELETE FROM db.orders WHERE id % 7 = 0")
 	u.insist("sinks", "rewind", "lake", "--to", "oldest")
 	u.insist("sinks", "resume", "lake")

@@ -248,13 +248,8 @@ func TestInitWritesWhatWorks(t *testing.T) {
 		prove(n, n.orders(100), "--to mysql://root@"+server+"/shop")
 	})
 	t.Run("JSON into S3", func(t *testing.T) {
-		n, server := newNewcomer(t), testserver.MinIO(t, testserver.Options{}).Addr
-		client, err := minio.New(server, &minio.Options{Creds: credentials.NewStaticV4(testserver.AccessKey, testserver.SecretKey, "")})
-		must(t, err)
-		await.That(t, "a bucket", func() bool { return client.MakeBucket(t.Context(), "lake", minio.MakeBucketOptions{}) == nil })
-		t.Setenv("AWS_ACCESS_KEY_ID", testserver.AccessKey)
-		t.Setenv("AWS_SECRET_ACCESS_KEY", testserver.SecretKey)
-		t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+		n := newNewcomer(t)
+		server, _ := newLakeBucket(t)
 		prove(n, n.orders(100), "--to s3://lake/orders?endpoint=http://"+server)
 	})
 	for _, format := range []string{"parquet", "jsonl"} {
@@ -279,4 +274,17 @@ func TestInitWritesWhatWorks(t *testing.T) {
 		}
 		prove(n, n.orders(100), "--to out --nodes "+strings.Join(hosts, ","))
 	})
+}
+
+// newLakeBucket starts MinIO with the bucket "lake", and puts its credentials into the environment.
+func newLakeBucket(t *testing.T) (address string, _ *minio.Client) {
+	t.Helper()
+	address = testserver.MinIO(t, testserver.Options{}).Addr
+	client, err := minio.New(address, &minio.Options{Creds: credentials.NewStaticV4(testserver.AccessKey, testserver.SecretKey, "")})
+	must(t, err)
+	await.That(t, "a bucket", func() bool { return client.MakeBucket(t.Context(), "lake", minio.MakeBucketOptions{}) == nil })
+	t.Setenv("AWS_ACCESS_KEY_ID", testserver.AccessKey)
+	t.Setenv("AWS_SECRET_ACCESS_KEY", testserver.SecretKey)
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	return address, client
 }

@@ -30,20 +30,33 @@ func (c *cluster) forbidDifferences() (stop func()) {
 	return stop
 }
 
-// findsDeletedRow starts a stopped cluster, and waits until its audit misses a row that was deleted.
+// findsDeletedRow starts a stopped cluster, and waits until its audit misses a row that was deleted. The
+// finding must then survive the loss of the node that made it.
 func (c *cluster) findsDeletedRow(st store) {
 	c.t.Helper()
 	sink := st.deleteRow()
 	for _, n := range c.nodes {
 		n.start()
 	}
-	var audit api.SinkAudit
+	found := c.awaitOneDifference(sink, c.g)
+	c.awaitHealthy(2 * time.Minute)
+	leader := c.leaders()[0]
+	c.nodes[leader].kill9()
+	if again := c.awaitOneDifference(sink, c.nodes[(leader+1)%nodes]); !again.FoundAt.Equal(*found.FoundAt) {
+		c.t.Errorf("the difference was found at %v, and after the failover at %v", found.FoundAt, again.FoundAt)
+	}
+	c.up()
+	c.stop()
+}
+
+func (c *cluster) awaitOneDifference(sink string, asked *gateway) (audit api.SinkAudit) {
+	c.t.Helper()
 	poll := time.NewTicker(250 * time.Millisecond) // each status takes CPU time from the nodes
 	defer poll.Stop()
 	await.That(c.t, "the audit of "+sink+" to miss one row", func() bool {
 		<-poll.C
-		audit = c.g.auditStates()[sink]
+		audit = asked.auditStates()[sink]
 		return audit.State == api.AuditDiffers && audit.DifferentRecords() == 1
 	}, func() string { return fmt.Sprintf("%+v", audit) })
-	c.stop()
+	return audit
 }
