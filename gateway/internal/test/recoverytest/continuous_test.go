@@ -22,7 +22,7 @@ func (s *story) judgeContinuousAudit() {
 		}
 	}
 	for _, name := range s.gateway.reportedSinks() {
-		if !slices.ContainsFunc(s.sinks, func(k *sink) bool { return k.name() == name && s.mayHaveDiffered(k) }) {
+		if !slices.ContainsFunc(s.sinks, func(k *sink) bool { return k.name() == name && k.tampered }) {
 			s.t.Fatalf("the continuous audit has reported the healthy sink %s: %+v", name, s.gateway.auditOf(name))
 		}
 	}
@@ -41,10 +41,6 @@ func (s *story) judgeContinuousAudit() {
 	}
 }
 
-// mayHaveDiffered includes an upsert whose keys have moved to another partition during a backfill, which
-// can then overwrite a newer row with an older record.
-func (s *story) mayHaveDiffered(k *sink) bool { return k.tampered || (s.reorders(k) && k.olderThanLog) }
-
 // awaitVerdict reports whether a right destination is verified. It may not be for two reasons: its
 // totals are older than the log, or the log has released the batches of a difference.
 func (s *story) awaitVerdict(k *sink) (isVerified bool) {
@@ -56,7 +52,7 @@ func (s *story) awaitVerdict(k *sink) (isVerified bool) {
 	s.awaitAudit(k, "to verify it", func(a *api.SinkAudit) bool {
 		isVerified = a.State == api.AuditVerified
 		hasExpired := strings.Contains(strings.Join(a.Repair, " "), "no longer has")
-		return isVerified || (hasExpired && s.mayHaveDiffered(k) && (s.released || k.olderThanLog))
+		return isVerified || (hasExpired && k.tampered && (s.released || k.olderThanLog))
 	})
 	return isVerified
 }

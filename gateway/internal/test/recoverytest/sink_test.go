@@ -64,7 +64,7 @@ type sink struct {
 
 	// damaged is true from a mishap until its repair.
 	damaged bool
-	// tampered is true once something other than the sink has changed its destination.
+	// tampered is true once the destination has differed from what the log delivered.
 	tampered bool
 	// olderThanLog is true if the sink has got records that no rewind reaches.
 	olderThanLog bool

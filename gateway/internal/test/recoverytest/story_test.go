@@ -309,6 +309,8 @@ func (s *story) judge(k *sink) {
 	if !s.isRight(k) && !k.givenUp && !k.damaged {
 		s.t.Fatalf("%s has\n%v, want\n%v", k.kind, s.rows(k), k.kind.model(s.source.history))
 	}
+	// If keys have moved to another partition, a backfill can overwrite a row with an older record.
+	k.tampered = k.tampered || (s.reorders(k) && k.olderThanLog && !s.isRight(k))
 	line := "forebay audit -c forebay.toml --strict --sink " + k.name()
 	lacksHistory := k.kind == totals && k.olderThanLog
 	provable := !lacksHistory && k.kind != requests && !s.poisoned && !s.moved && !s.recreated
@@ -327,7 +329,8 @@ func (s *story) judge(k *sink) {
 func (s *story) judgeAudit(k *sink, line string, provable bool) {
 	s.t.Helper()
 	if !s.isRight(k) {
-		if audit := s.gateway.run(line + " --wait 0s"); audit.code == 0 {
+		// An audit expects what the present mapping writes, so it may pass rows that all have its mistake.
+		if audit := s.gateway.run(line + " --wait 0s"); audit.code == 0 && k.mistake == none {
 			s.t.Fatalf("the audit passes %s with\n%v, want\n%v\n%s", k.kind, s.rows(k), k.kind.model(s.source.history), audit.out)
 		}
 	} else if provable && !k.givenUp && !k.damaged {
