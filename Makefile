@@ -64,9 +64,10 @@
 #                         Requires Java 17, Maven and PostgreSQL.
 #   make bench-tables     Deliver 200 topics to 200 PostgreSQL tables, and compare with Debezium's JDBC
 #                         sink (ONLY=Tables, or Tables/many-sinks, Tables/one-sink or Tables/jdbc).
-#                         Also measures a backlog of 10,000 batches (ONLY=CatchUp) and 300 Parquet
-#                         sinks (ONLY=ParquetSinks). SCALE=0.1 runs a tenth of that, and IDLE=600
-#                         extends the idle phase to 600 s. Requires Java 17, Maven and PostgreSQL.
+#                         Also measures a backlog of 10,000 batches (ONLY=CatchUp), 300 Parquet sinks
+#                         (ONLY=ParquetSinks) and the cost of the continuous audit (ONLY=Audit).
+#                         SCALE=0.1 runs a tenth of that, and IDLE=600 extends the idle phase to 600 s.
+#                         Requires Java 17, Maven and PostgreSQL.
 #   make bench-iceberg    Deliver RECORDS=3000000 records from Kafka to Iceberg, and compare with
 #                         iceberg-kafka-connect. Requires .ci/install-iceberg and .ci/install-readers.
 #   make bench-merge      Apply 100,000 upserts to an Iceberg table of 10 million rows, and compare with
