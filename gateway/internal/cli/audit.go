@@ -64,7 +64,7 @@ covers only the records that the gateway has already read.`,
   forebay audit -c forebay.toml --strict
 
   # Audit the last hour of one sink
-  forebay audit -c forebay.toml --since 1h --sink orders
+  forebay audit -c forebay.toml --since 1h --sink orders --strict
 
   # Verify a backfill by comparing the destinations directly with Kafka
   forebay audit -c forebay.toml --from-kafka --strict`,

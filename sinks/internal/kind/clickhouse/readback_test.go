@@ -86,7 +86,7 @@ func (d *database) auditApplicationColumns(t *testing.T) {
 	table.finds("1000 changed")
 
 	s = d.create(t, origin+"n UInt8, plain UInt8", byOffset)
-	s.Nulls = "default"
+	s.Nulls = defaultNulls
 	table = deliver(t, s, fields(), `{"n":1,"plain":null}`)
 	table.finds("equal")
 	d.alter(t, s.Table, "UPDATE plain = 5 WHERE n = 1")

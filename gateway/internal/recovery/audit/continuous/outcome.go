@@ -196,7 +196,7 @@ func (s *sink) noteUnconfirmable() {
 	}
 	if !slices.Contains(s.Coverage.Except, unconfirmed) {
 		s.needsSave = true
-		s.logger.Warn("the continuous audit saw a difference once and cannot check it again; run `forebay audit --from-kafka` for this sink")
+		s.logger.Warn("the continuous audit saw a difference once and cannot check it again; run `forebay audit --from-kafka --strict` for this sink")
 	}
 	s.cover(coverage{Except: []string{unconfirmed}})
 }
