@@ -74,6 +74,21 @@ func (h *history) hasAnyOtherSettings() bool {
 	return false
 }
 
+// incomparable describes the deliveries within the log's reach that no check compares.
+func (h *history) incomparable() (all []string) {
+	if h.hasAnyOtherSettings() {
+		all = append(all, "deliveries from before the sink's mapping or settings changed")
+	}
+	hasJoined := func(lane *replicate.Lane) bool {
+		state, _ := lane.Sink(h.sink)
+		return state.Joined > 0 && state.Joined >= lane.FirstSeq()
+	}
+	if slices.ContainsFunc(h.lanes, hasJoined) {
+		all = append(all, "backfilled records")
+	}
+	return all
+}
+
 // delivery is one batch, or the batches that a sink has received as one run.
 type delivery struct {
 	lane int

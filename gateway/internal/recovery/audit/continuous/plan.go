@@ -90,7 +90,7 @@ func (s *sink) planNew(w *world, h *history) *check {
 	all := h.deliveries(comparable, math.MaxInt64)
 	s.demand = recordsOf(all)
 	s.noteReleased(h)
-	s.noteIncomparable(h, pending)
+	s.skipIncomparable(h, pending)
 	if len(all) == 0 {
 		s.advance(pending, h.knownTo)
 		return nil
@@ -115,29 +115,15 @@ func (s *sink) noteReleased(h *history) {
 	}
 }
 
-// The exceptions for deliveries that the log still has, but that no check compares.
-const (
-	otherSettings = "deliveries from before the sink's mapping or settings changed"
-	backfilled    = "backfilled records"
-)
-
-// noteIncomparable makes the deliveries visible that the verified time passes without a comparison. It
-// moves Next past them, so that each is counted once.
-func (s *sink) noteIncomparable(h *history, pending spans) {
-	for k, lane := range h.lanes {
-		if state, _ := lane.Sink(s.name); state.Joined > 0 && state.Joined >= lane.FirstSeq() {
-			s.cover(coverage{Except: []string{backfilled}})
+// skipIncomparable counts the deliveries that had other settings by the time of their check. It moves Next
+// past them, so that each is counted once.
+func (s *sink) skipIncomparable(h *history, pending spans) {
+	for k, span := range pending {
+		// If Next is 0, the audit was off, or the sink was exempt, when they were delivered.
+		if passed := (audit.Span{First: span.First, End: h.comparable[k].First}); s.Next[k] > 0 && h.hasOtherSettings(k) {
+			s.cover(coverage{Skipped: recordsOf(h.deliveriesOf(k, passed, math.MaxInt64))})
+			s.Next[k] = max(s.Next[k], passed.End)
 		}
-		if !h.hasOtherSettings(k) {
-			continue
-		}
-		passed := audit.Span{First: pending[k].First, End: h.comparable[k].First}
-		excluded := coverage{Except: []string{otherSettings}}
-		if s.Next[k] > 0 { // otherwise the audit was off, or the sink exempt, when they were delivered
-			excluded.Skipped = recordsOf(h.deliveriesOf(k, passed, math.MaxInt64))
-		}
-		s.cover(excluded)
-		s.Next[k] = max(s.Next[k], passed.End)
 	}
 }
 

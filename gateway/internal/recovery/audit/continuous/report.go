@@ -3,6 +3,7 @@ package continuous
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,7 +19,7 @@ const stallFactor = 60
 func (s *sink) report(w *world) *api.SinkAudit {
 	r := &api.SinkAudit{
 		State: api.AuditVerified, VerifiedTo: instant(s.VerifiedTo), RecheckedAt: instant(s.RecheckedAt),
-		Compared: s.Coverage.Compared, Skipped: s.Coverage.Skipped, Except: s.Coverage.Except,
+		Compared: s.Coverage.Compared, Skipped: s.Coverage.Skipped, Except: slices.Concat(s.Coverage.Except, s.incomparable),
 		IntervalSeconds: max(w.interval(), s.rest).Round(time.Second).Seconds(),
 	}
 	stall := s.whyStalled(w)

@@ -32,6 +32,8 @@ type sink struct {
 	shape audit.Shape
 	// suspended says why nothing is verified at present, or is "".
 	suspended string
+	// incomparable describes the deliveries that the verified time has passed without a comparison.
+	incomparable []string
 
 	slots [slotKinds]slot
 	// demand is the number of new records at the last plan.
@@ -142,6 +144,7 @@ func (s *sink) observe(w *world) *history {
 		}
 	}
 	s.followFinding(w, h)
+	s.incomparable = h.incomparable()
 	return h
 }
 
