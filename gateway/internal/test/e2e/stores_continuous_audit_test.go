@@ -217,6 +217,11 @@ func TestStoresAreAuditedContinuously(t *testing.T) {
 			return a.State == api.AuditVerified && len(a.Except) == 0 && a.VerifiedTo.After(updated) && a.RecheckedAt != nil && a.RecheckedAt.After(updated)
 		})
 	})
+	// A mismatch beside a similar key, such as "a" beside "A", is only reported as not verified.
+	for _, server := range servers {
+		server.columns[0].values = []string{`"it's"`}
+	}
+	send()
 	g.awaitDeliveryOf(b.ends(s.topics...))
 	addAuditIndexes(g, servers)
 
