@@ -150,12 +150,22 @@ func (in *intake) fetch(ctx context.Context, l *link, t turn) (err error) {
 	return nil
 }
 
-func (in *intake) request(broker int32, feeds []*feed, most int64) (req *kmsg.FetchRequest, byID bool) {
-	req = kmsg.NewPtrFetchRequest()
-	req.MinBytes, req.MaxBytes, req.Rack = 1, int32(most), in.s.r.cfg.Rack
-	if in.s.r.cfg.IsolationLevel == ReadCommitted {
+// newFetchRequest returns a request without partitions, which a broker answers as soon as it has a record.
+func newFetchRequest(committed bool, maxBytes int64) *kmsg.FetchRequest {
+	req := kmsg.NewPtrFetchRequest()
+	req.MinBytes, req.MaxBytes = 1, int32(maxBytes)
+	if committed {
 		req.IsolationLevel = 1
 	}
+	return req
+}
+
+// longerPoll returns the wait that follows one in which a broker has sent none of the records that it has.
+func longerPoll(last time.Duration) time.Duration { return min(longestPoll, 2*max(longPoll, last)) }
+
+func (in *intake) request(broker int32, feeds []*feed, most int64) (req *kmsg.FetchRequest, byID bool) {
+	req = newFetchRequest(in.s.r.cfg.IsolationLevel == ReadCommitted, most)
+	req.Rack = in.s.r.cfg.Rack
 	usual, limit := in.readAhead(), int(min(most, in.s.r.cfg.fetchSize(len(in.feeds))))
 	byID = true
 	now := time.Now()

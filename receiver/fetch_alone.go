@@ -167,12 +167,9 @@ func (f *feed) answeredAlone(got, committed bool, took time.Duration) error {
 	case f.partial: // a broker sends the first batch of a response whole
 		f.failure = &unreadableError{offset: f.fetchOffset(), why: "it is corrupt: its header declares more bytes than the broker sends"}
 	case f.wait < longestPoll:
-		f.wait = min(longestPoll, 2*max(longPoll, f.wait))
+		f.wait = longerPoll(f.wait)
 	default:
-		f.failure = &unreadableError{
-			offset: f.fetchOffset(),
-			why:    fmt.Sprintf("the broker has records but sent none within %v; its tiered storage may be slow or unavailable", longestPoll),
-		}
+		f.failure = errSlowStorage(f.fetchOffset())
 	}
 	return f.failure
 }

@@ -19,6 +19,11 @@ func (e *unreadableError) Error() string {
 	return fmt.Sprintf("the record batch at offset %d is unavailable: %s", e.offset, strings.TrimSuffix(e.why, "."))
 }
 
+func errSlowStorage(offset int64) error {
+	why := fmt.Sprintf("the broker has records but sent none within %v; its tiered storage may be slow or unavailable", longestPoll)
+	return &unreadableError{offset: offset, why: why}
+}
+
 // failureDetail explains a failed fetch to the operator.
 func (r *Receiver) failureDetail(k key, err error) string {
 	text := "fetch requests are failing: " + err.Error()

@@ -22,11 +22,7 @@ func TestOldRecordsFromATieredStorage(t *testing.T) {
 		if req.MaxWaitMillis > 1500 || len(req.Topics) == 0 {
 			return nil, nil, false
 		}
-		resp := req.ResponseKind().(*kmsg.FetchResponse)
-		part := kmsg.NewFetchResponseTopicPartition()
-		part.HighWatermark, part.LastStableOffset = 10, 10
-		resp.Topics = []kmsg.FetchResponseTopic{{Topic: req.Topics[0].Topic, TopicID: req.Topics[0].TopicID, Partitions: []kmsg.FetchResponseTopicPartition{part}}}
-		return resp, nil, true
+		return withoutRecords(req, 0), nil, true
 	})
 	l := newMemLog(t)
 	start(t, b.config("a"), l)

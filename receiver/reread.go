@@ -10,27 +10,33 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"forebay/internal/base/retry"
 	"forebay/internal/record"
 	"forebay/receiver/internal/kafkaconn"
 	"forebay/receiver/recordset"
 )
 
+// The values for [Rereader.Patience].
 const (
-	// rereadBytes is what one fetch of a Rereader asks for.
-	rereadBytes = 4 << 20
-	// rereadTries bounds the fetches in a row that bring nothing. rereadPause lies between them.
-	rereadTries, rereadPause = 5, 500 * time.Millisecond
+	// ShortPatience suits a caller that has a person waiting, or that retries by itself.
+	ShortPatience = 2 * time.Second
+	// ElectionPatience outlasts the election that follows the crash of a partition's leader.
+	ElectionPatience = 25 * time.Second
 )
 
 // Rereader reads ranges of offsets with a receiver's login and isolation level. It joins no group
 // and commits nothing. Topics have Kafka's names. One goroutine uses it.
 type Rereader struct {
+	// Patience is how long a request is repeated after a failure that may pass, such as a change of
+	// leader. It starts as ShortPatience.
+	Patience time.Duration
+
 	client    *kafkaconn.Client
 	committed bool
 	metadata  kafkaconn.Metadata
 	unpacking *Unpacking
 	reader    recordset.Reader
+	// poll is how long a broker may wait with the next fetch. It is 0 unless tiered storage is slow.
+	poll time.Duration
 }
 
 // NewRereader asks the brokers for some topics. Its connections end with ctx, or with Close.
@@ -41,7 +47,7 @@ func NewRereader(ctx context.Context, cfg Config, topics []string) (*Rereader, e
 	if err != nil {
 		return nil, err
 	}
-	r := &Rereader{client: client, committed: cfg.IsolationLevel == ReadCommitted, unpacking: unpacking}
+	r := &Rereader{Patience: ShortPatience, client: client, committed: cfg.IsolationLevel == ReadCommitted, unpacking: unpacking}
 	if r.metadata, err = client.Metadata(ctx, topics); err != nil {
 		client.Close()
 		return nil, err
@@ -60,59 +66,55 @@ func (r *Rereader) TopicID(topic string) (record.TopicID, error) {
 // Read passes on the records that Kafka still has of a range, in order. A record is valid only
 // during the call, and has no topic and partition.
 func (r *Rereader) Read(ctx context.Context, want record.Range, each func(*record.Record) error) error {
-	p := key{Topic: want.Topic, Partition: want.Partition}
-	for tries := 1; want.First <= want.Last; tries++ {
-		from := want.First
-		part, err := r.fetch(ctx, p, from)
-		if err == nil {
-			if err := r.take(ctx, part, &want, each); err != nil {
-				return fmt.Errorf("fetching %v at offset %d: %w", p, want.First, err)
+	for want.First <= want.Last {
+		next, err := r.ReadNext(ctx, want, each)
+		want.First = next
+		if errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, errNoRecords) {
+			r.narrow(ctx, &want)
+			if want.First > next || want.First > want.Last {
+				continue
 			}
-			err = errors.New("the broker returned no records")
 		}
-		if want.First == from {
-			r.narrow(ctx, p, &want)
-		}
-		if want.First > from || want.First > want.Last {
-			tries = 0
-		} else if tries == rereadTries || retry.Sleep(ctx, rereadPause) != nil {
-			return fmt.Errorf("fetching %v at offset %d: %w", p, from, err)
+		if err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// narrow finds the partition's leader again, and cuts a range to what Kafka has. After a failure
-// the range stays, and the next fetch reports the cause.
-func (r *Rereader) narrow(ctx context.Context, p key, want *record.Range) {
-	_, _ = r.client.Metadata(ctx, []string{p.Topic})
+// narrow cuts a range to what Kafka has. After a failure the range stays.
+func (r *Rereader) narrow(ctx context.Context, want *record.Range) {
+	p := key{Topic: want.Topic, Partition: want.Partition}
 	ranges, _ := r.client.Ranges(ctx, []key{p}, r.committed)
 	if has, ok := ranges[p]; ok {
 		want.First, want.Last = max(want.First, has.Oldest), min(want.Last, has.Latest-1)
 	}
 }
 
-func (r *Rereader) fetch(ctx context.Context, p key, from int64) (*kmsg.FetchResponseTopicPartition, error) {
-	leader, ok := r.client.Leader(p)
-	if !ok {
-		return nil, kerr.LeaderNotAvailable
+// ReadNext passes on the records of one response at the start of a range, and returns the offset at
+// which to continue. Unlike Read, it fails if Kafka lacks that start. It waits for a quota and for
+// tiered storage, and follows a leader that has moved.
+func (r *Rereader) ReadNext(ctx context.Context, want record.Range, each func(*record.Record) error) (next int64, _ error) {
+	p, from := key{Topic: want.Topic, Partition: want.Partition}, want.First
+	var part *kmsg.FetchResponseTopicPartition
+	err := r.retrying(ctx, func(isRepeat bool) (err error) {
+		if isRepeat {
+			_, _ = r.client.Metadata(ctx, []string{p.Topic}) // after a failure, the fetch reports the cause
+		}
+		part, err = r.fetch(ctx, p, from)
+		return err
+	})
+	if err == nil {
+		err = r.take(ctx, part, &want, each)
 	}
-	req, part := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.Partition, from, rereadBytes
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
-	req.MaxBytes = rereadBytes
-	if r.committed {
-		req.IsolationLevel = 1
+	switch {
+	case err != nil:
+	case want.First > from:
+		return min(want.First, want.Last+1), nil
+	default:
+		err = errNoRecords
 	}
-	resp, err := r.client.Fetch(ctx, leader.Broker, req, false)
-	if err != nil {
-		return nil, err
-	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, errors.Join(errors.New("the broker's response does not include the partition"), kerr.ErrorForCode(resp.ErrorCode))
-	}
-	answer := &resp.Topics[0].Partitions[0]
-	return answer, kerr.ErrorForCode(answer.ErrorCode)
+	return from, fmt.Errorf("fetching %v at offset %d: %w", p, want.First, err)
 }
 
 // take reads the whole batches of a response, and moves want.First past them.

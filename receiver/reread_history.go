@@ -27,10 +27,18 @@ type Extent struct {
 
 // Extents asks afresh for the wanted partitions of some topics. It leaves out a topic that does not
 // exist. The zero time means the oldest record.
-func (r *Rereader) Extents(ctx context.Context, topics []string, want func(topic string, partition int32) bool, at time.Time) ([]Extent, error) {
+func (r *Rereader) Extents(ctx context.Context, topics []string, want func(topic string, partition int32) bool, at time.Time) (all []Extent, err error) {
 	if len(topics) == 0 {
 		return nil, nil
 	}
+	err = r.retrying(ctx, func(bool) error {
+		all, err = r.askExtents(ctx, topics, want, at)
+		return err
+	})
+	return all, err
+}
+
+func (r *Rereader) askExtents(ctx context.Context, topics []string, want func(topic string, partition int32) bool, at time.Time) ([]Extent, error) {
 	found, err := r.client.Metadata(ctx, topics)
 	if err != nil {
 		return nil, err
@@ -64,24 +72,6 @@ func (r *Rereader) Extents(ctx context.Context, topics []string, want func(topic
 		})
 	}
 	return all, nil
-}
-
-// ReadNext makes one fetch at the start of a range, and returns the offset at which to go on.
-// Unlike Read, it fails if Kafka lacks that start. Extents finds a leader that has moved.
-func (r *Rereader) ReadNext(ctx context.Context, want record.Range, each func(*record.Record) error) (next int64, _ error) {
-	p, from := key{Topic: want.Topic, Partition: want.Partition}, want.First
-	part, err := r.fetch(ctx, p, from)
-	if err == nil {
-		err = r.take(ctx, part, &want, each)
-	}
-	switch {
-	case err != nil:
-	case want.First > from:
-		return min(want.First, want.Last+1), nil
-	default:
-		err = errors.New("the broker returned no records")
-	}
-	return from, fmt.Errorf("fetching %v at offset %d: %w", p, want.First, err)
 }
 
 // Timestamps returns that of the first record at or after each offset, where a broker tells it.

@@ -6,13 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"forebay/internal/base/retry"
 	"forebay/internal/record"
 	"forebay/receiver"
 )
-
-// fetchTries bounds the failed fetches in a row. fetchPause lies between them.
-const fetchTries, fetchPause = 5, 500 * time.Millisecond
 
 // partitionReader reads one partition of Kafka.
 type partitionReader struct {
@@ -85,25 +81,23 @@ func (r *partitionReader) read(ctx context.Context, end int64, each func(*record
 		stopped = each(rec)
 		return stopped
 	}
-	for failures := 0; next < end; {
+	for next < end {
 		want := record.Range{Topic: r.extent.Topic, Partition: r.Number, First: next, Last: min(end-1, r.gaps.lastAlike(next))}
 		after, err := r.brokers.ReadNext(ctx, want, take)
 		if stopped != nil {
 			return stopped
 		}
 		if err == nil {
-			next, failures = after, 0
+			next = after
 			continue
 		}
-		failures++
 		switch now, unknown := r.extentNow(ctx); {
 		case unknown == nil && now.Oldest > next:
-			r.first = now.Oldest
-			next, failures = now.Oldest, 0
+			r.first, next = now.Oldest, now.Oldest
 		case unknown == nil && r.gaps.has(want.First): // it may have been skipped for that reason
 			r.unread.add(want.First, want.Last)
-			next, failures = want.Last+1, 0
-		case failures == fetchTries || retry.Sleep(ctx, fetchPause) != nil:
+			next = want.Last + 1
+		default:
 			return cmp.Or(unknown, err)
 		}
 	}

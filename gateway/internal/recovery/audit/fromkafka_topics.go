@@ -33,6 +33,15 @@ type cluster struct {
 	err     error
 }
 
+// connect returns a reader that outlasts a change of leader, because an audit may have run for hours.
+func connect(ctx context.Context, cfg receiver.Config, topics []string) (*receiver.Rereader, error) {
+	brokers, err := receiver.NewRereader(ctx, cfg, topics)
+	if err == nil {
+		brokers.Patience = receiver.ElectionPatience
+	}
+	return brokers, err
+}
+
 func newKafkaTopics(a *audit) *kafkaTopics {
 	return &kafkaTopics{audit: a, clusters: map[string]*cluster{}, topics: map[string][]*partitionReader{}}
 }
@@ -91,7 +100,7 @@ func (s *kafkaTopics) clusterOf(ctx context.Context, topic string) *cluster {
 		from, _ := s.audit.File.Source(owner)
 		_, name := record.SplitTopic(topic)
 		c = &cluster{config: s.audit.Kafka(from)}
-		c.brokers, c.err = receiver.NewRereader(ctx, c.config, []string{name})
+		c.brokers, c.err = connect(ctx, c.config, []string{name})
 		s.clusters[owner] = c
 	}
 	return c

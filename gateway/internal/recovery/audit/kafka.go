@@ -209,7 +209,7 @@ func (k *kafkaCheck) readReceiver(ctx context.Context, name string, cfg receiver
 		return nil
 	}
 	names := slices.Sorted(maps.Keys(topics))
-	brokers, unreachable := receiver.NewRereader(ctx, cfg, names)
+	brokers, unreachable := connect(ctx, cfg, names)
 	if unreachable == nil {
 		defer brokers.Close()
 	}
