@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"forebay/batcher"
 	"forebay/gateway/internal/delivery/positions"
@@ -45,16 +46,21 @@ func (o *order) rest(s *spool) positions.Offsets {
 	return rest
 }
 
-// fill adds to a spool until it is full or complete. The oldest records come first, because they
-// expire first. After an error the spool is useless.
+// fillTime is how long a chunk that has records waits for more. Under a quota, a full chunk may take
+// so long that the sink would seem stalled, and that any failure would cost much work.
+const fillTime = 10 * time.Second
+
+// fill adds to a spool until it is full or complete, or has taken long enough. The oldest records come
+// first, because they expire first. After an error the spool is useless.
 func (f *fetcher) fill(ctx context.Context, s *spool, o *order) error {
 	rest := o.rest(s)
 	if f.times == nil {
 		f.times = f.kafka.Timestamps(ctx, rest)
 	}
 	open := rest.Partitions()
-	for len(open) > 0 && !o.fills(s) {
-		if o.limits != nil && s.size >= fetchMemory && f.budget.diskIsLow() {
+	for began := time.Now(); len(open) > 0 && !o.fills(s); {
+		mayEnd := o.limits != nil && s.records > 0
+		if mayEnd && (time.Since(began) > fillTime || (s.size >= fetchMemory && f.budget.diskIsLow())) {
 			break
 		}
 		p := slices.MinFunc(open, func(a, b positions.Partition) int { return cmp.Compare(f.times[a], f.times[b]) })
@@ -63,7 +69,10 @@ func (f *fetcher) fill(ctx context.Context, s *spool, o *order) error {
 		at.Next = o.until[p].Next
 		if found {
 			var err error
-			if at.Next, err = f.fetch(ctx, s, o, want); err != nil {
+			at.Next, err = f.fetch(ctx, s, o, want)
+			if mayEnd && errors.As(err, new(unansweredError)) && ctx.Err() == nil {
+				return nil // the next chunk meets the failure again, if it lasts
+			} else if err != nil {
 				return err
 			}
 		}
@@ -77,6 +86,11 @@ func (f *fetcher) fill(ctx context.Context, s *spool, o *order) error {
 
 // errFetchLater ends a fetch before a record, because the chunk is full or memory is short.
 var errFetchLater = errors.New("the record must be fetched again")
+
+// unansweredError is the failure of a fetch that has left the spool as it was.
+type unansweredError struct{ error }
+
+func (e unansweredError) Unwrap() error { return e.error }
 
 // fetch adds one response, and returns the offset at which its partition continues. If there is no
 // memory for a large record, it drops the response. The next call waits for the memory before it
@@ -94,7 +108,8 @@ func (f *fetcher) fetch(ctx context.Context, s *spool, o *order, want record.Ran
 	}
 	defer done()
 	p := positions.Partition{Topic: want.Topic, Number: want.Partition}
-	offset, timestamp := want.First, f.times[p]
+	offset, timestamp, before := want.First, f.times[p], s.records
+	var spoolErr error
 	next, err := f.kafka.ReadNext(ctx, want, func(rec *record.Record) error {
 		offset, timestamp = rec.Offset, rec.Timestamp
 		switch {
@@ -107,13 +122,16 @@ func (f *fetcher) fetch(ctx context.Context, s *spool, o *order, want record.Ran
 			f.need = need
 			return errFetchLater
 		}
-		return s.add(rec)
+		spoolErr = s.add(rec)
+		return spoolErr
 	})
 	f.times[p] = timestamp
-	if errors.Is(err, errFetchLater) {
-		next, err = offset, nil
-	}
-	if err != nil {
+	switch {
+	case errors.Is(err, errFetchLater):
+		next = offset
+	case err != nil && spoolErr == nil && s.records == before:
+		return 0, unansweredError{err}
+	case err != nil:
 		return 0, err
 	}
 	return next, s.flush()

@@ -18,11 +18,13 @@ type Kafka struct {
 	sources []receiver.Config
 	readers map[string]*receiver.Rereader // by prefix
 	ends    []context.CancelFunc
+	// patience is that of the readers.
+	patience time.Duration
 }
 
 // NewKafka connects to nothing yet. The caller closes it.
 func NewKafka(sources []receiver.Config) *Kafka {
-	return &Kafka{sources: sources, readers: map[string]*receiver.Rereader{}}
+	return &Kafka{sources: sources, readers: map[string]*receiver.Rereader{}, patience: receiver.ElectionPatience}
 }
 
 // Close ends the connections.
@@ -51,6 +53,7 @@ func (k *Kafka) reader(ctx context.Context, from *receiver.Config, topics []stri
 		end()
 		return nil, err
 	}
+	r.Patience = k.patience
 	k.readers[from.Prefix] = r
 	k.ends = append(k.ends, end)
 	return r, nil
@@ -160,7 +163,7 @@ func LaneOf(p positions.Partition, lanes uint32) uint32 {
 	return receiver.Lane(topic, p.Number, lanes)
 }
 
-// ReadNext makes one fetch at the start of a range, and returns the offset at which to go on. It
+// ReadNext reads one response at the start of a range, and returns the offset at which to continue. It
 // fails if Kafka lacks that start. Survey or Extents must have found the partition. A record is
 // valid only during the call.
 func (k *Kafka) ReadNext(ctx context.Context, want record.Range, each func(*record.Record) error) (int64, error) {

@@ -13,6 +13,7 @@ import (
 	"forebay/batcher"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/record"
+	"forebay/receiver"
 	"forebay/replicate"
 	"forebay/sinks"
 )
@@ -62,6 +63,13 @@ func (s *Source) Close() {
 	s.dropChunk()
 }
 
+// connect returns a reader that reports a failure soon, because the sink retries it and shows it meanwhile.
+func (s *Source) connect() *Kafka {
+	kafka := s.Connect()
+	kafka.patience = receiver.ShortPatience
+	return kafka
+}
+
 func (s *Source) dropChunk() {
 	if old := s.chunk.Swap(nil); old != nil {
 		old.spool.close()
@@ -96,7 +104,7 @@ func (s *Source) FindStart(ctx context.Context) error {
 	if err != nil || !sink.Detached || p.Start != nil {
 		return err
 	}
-	kafka := s.Connect()
+	kafka := s.connect()
 	defer kafka.Close()
 	logged := s.Term.Positions() // first, so that a partition which appears meanwhile counts as new
 	has, err := kafka.Survey(ctx, p.Gets(), p.From)
@@ -140,7 +148,7 @@ func (s *Source) Prepare(ctx context.Context, limits batcher.ChunkLimits) error 
 		return err
 	}
 	if s.fetcher == nil {
-		s.fetcher = &fetcher{kafka: s.Connect(), budget: s.Budget}
+		s.fetcher = &fetcher{kafka: s.connect(), budget: s.Budget}
 	}
 	step := &step{Config: &s.Config, fetcher: s.fetcher, sink: sink, progress: p, limits: limits}
 	if s.ahead != nil {
