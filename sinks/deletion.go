@@ -36,6 +36,15 @@ type Deletion struct {
 	// Tables maps each table that the batches write to, to the topics that it receives. Only a sink
 	// with several tables uses this field, and it returns [ErrTablesUnknown] if the field is nil.
 	Tables map[string][]string
+	// Filled lists, for each table, the columns in which some record of the batches has a value. If it
+	// is nil, no [Casualties] are determined.
+	Filled map[string][]string
+	// Remapped is true if an earlier mapping may have written the rows. Values in the columns that the
+	// sink itself has created then count as that mapping's.
+	Remapped bool
+	// SparesValues and SparesReferred make DeleteRows fail instead of deleting a row that has an
+	// unrestorable value, or to which another row refers.
+	SparesValues, SparesReferred bool
 }
 
 // ErrTablesUnknown means that the caller must set [Deletion.Tables] and repeat the call.
@@ -55,4 +64,19 @@ type RowCount struct {
 	Inherited bool
 	// Linked is true if a trigger or a foreign key may propagate the deletion to other tables.
 	Linked bool
+	Casualties
+}
+
+// Casualties is what a [Deletion] would cost besides the sink's own values.
+type Casualties struct {
+	// Unrestorable has the columns in which the rows have values that no redelivery would write again.
+	Unrestorable []NamedRows
+	// Referring has the tables whose rows refer to the rows by a foreign key.
+	Referring []NamedRows
+}
+
+// NamedRows counts the rows of a column or a table. Rows is negative if they cannot be counted.
+type NamedRows struct {
+	Name string
+	Rows int64
 }

@@ -19,6 +19,8 @@ type detail struct {
 	ordered bool
 	// attributes has, for each column, what follows its type in SHOW CREATE TABLE.
 	attributes map[string]string
+	// computedDefaults marks the columns whose default may be an expression.
+	computedDefaults map[string]bool
 }
 
 func detailOf(stored *sqlsink.Stored) *detail { return stored.Detail.(*detail) }
@@ -75,7 +77,7 @@ func (c *conn) readDefinition(ctx context.Context, name string) (*sqlsink.Stored
 	refers, ordered := is[4] != "", is[3] == "1" || is[4] == "1"
 	stored := &sqlsink.Stored{
 		Name: is[0], Triggers: refers || referred || ordered, OnlyRefers: refers && !referred && !ordered,
-		Detail: &detail{ordered: ordered},
+		Detail: &detail{ordered: ordered, computedDefaults: map[string]bool{}},
 	}
 	switch {
 	case is[1] == "":
@@ -104,6 +106,9 @@ func (c *conn) describeColumns(ctx context.Context, name string, stored *sqlsink
 		serial := strings.Contains(extra, "auto_increment")
 		if serial {
 			detailOf(stored).serial = row[0]
+		}
+		if strings.Contains(extra, "DEFAULT_GENERATED") || strings.Contains(fallback, "(") { // MariaDB shows only the call
+			detailOf(stored).computedDefaults[row[0]] = true
 		}
 		generated[row[0]] = strings.Contains(extra, " GENERATED")
 		typ := typeOf(row[1])

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"forebay/sinks"
 )
@@ -92,6 +93,9 @@ func (d Deleter) CountRows(ctx context.Context, what sinks.Deletion) (sinks.RowC
 		if count, err = describeSelections(ctx, tx, selections); err != nil {
 			return err
 		}
+		if count.Casualties, err = lg.casualtiesOf(ctx, tx, selections, what); err != nil {
+			return err
+		}
 		count.Inherited, err = lg.inherited(ctx, tx)
 		return err
 	})
@@ -140,20 +144,35 @@ func (d Deleter) DeleteRows(ctx context.Context, what sinks.Deletion, limit int6
 			return fmt.Errorf("%d rows match now, but only %d matched a moment ago: another client is writing to the table", n, limit)
 		}
 		for _, s := range selections {
-			for _, from := range s.clauses {
-				if err := tx.Exec(ctx, "DELETE "+from); err != nil {
-					return err
-				}
+			if err := d.sink.deleteSparing(ctx, tx, &s, what); err != nil {
+				return err
 			}
 		}
 		switch n, err := countSelected(ctx, tx, selections); {
 		case err != nil:
 			return err
 		case n > 0:
-			return fmt.Errorf("%d rows remain after the DELETE: a trigger or a row-level security policy prevents their deletion", n)
+			return fmt.Errorf("%d rows remain after the DELETE: another client has just changed them, "+
+				"or a trigger or a row-level security policy prevents their deletion", n)
+		}
+		if err := d.forgetRows(ctx, tx, selections, what); err != nil {
+			return err
 		}
 		return commitFlushed(ctx, tx)
 	})
+}
+
+// forgetRows clears the ledger's counts after a backfill has emptied the table. A backfill keeps the
+// ledger's entries, so a later one would otherwise count the deleted rows as the sink's.
+func (d Deleter) forgetRows(ctx context.Context, tx Tx, selections []selection, what sinks.Deletion) error {
+	if !what.Renumbered || !slices.ContainsFunc(selections, func(s selection) bool { return s.empties != "" }) {
+		return nil
+	}
+	lg, err := d.sink.ledgerOf(ctx, tx, what.LogID)
+	if err != nil {
+		return err
+	}
+	return tx.Exec(ctx, `UPDATE `+lg.own("ledger")+` SET `+lg.dialect.Quote("rows")+` = 0 WHERE target = ? AND log_id = ?`, lg.key, what.LogID)
 }
 
 // lockRewound keeps all lanes from writing until the transaction ends. It fails if one has gone on.

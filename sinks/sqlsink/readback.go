@@ -102,7 +102,8 @@ type readTable struct {
 	// folder is nil unless values may have waited in the rest column for a change of the table.
 	folder *restFolder
 	normal normalForms
-	unset  audited.Unset
+	// Only an audit uses unset, and only a trial uses unfilled, for which a null sets no column.
+	unset, unfilled audited.Unset
 	// functions has the function of each column that is a known total, and is nil in other modes.
 	functions   []readback.Function
 	hasFloatSum bool

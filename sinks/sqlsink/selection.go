@@ -12,12 +12,52 @@ import (
 
 // selection is the rows that a deletion takes from one table.
 type selection struct {
-	// table is an identifier. Each of the clauses begins with FROM.
-	table   string
-	clauses []string
+	stored *Stored
+	// table is an identifier. A row is selected if it meets one of the conditions, of which "" is true.
+	table      string
+	conditions []string
+	// names has the names by which the records know the table.
+	names []string
 	// empties is sinks.RowCount.Empties. Otherwise unnamed is the condition for rows without offsets.
 	empties, unnamed string
 	linked           bool
+}
+
+// clauses returns a FROM clause for each condition. also is a further condition for all of them, or "".
+func (s *selection) clauses(also string) (all []string) {
+	for _, condition := range s.conditions {
+		if also != "" && condition != "" {
+			condition = "(" + condition + ") AND " + also
+		}
+		clause := "FROM " + s.table
+		if condition = cmp.Or(condition, also); condition != "" {
+			clause += " WHERE\n     " + condition
+		}
+		all = append(all, clause)
+	}
+	return all
+}
+
+// count counts the selected rows that also meet a condition, which may be "".
+func (s *selection) count(ctx context.Context, tx Querier, also string) (sum int64, err error) {
+	for _, from := range s.clauses(also) {
+		n, err := queryNumber(ctx, tx, "SELECT COUNT(*) "+from)
+		if err != nil {
+			return 0, err
+		}
+		sum += n
+	}
+	return sum, nil
+}
+
+// delete deletes the selected rows that also meet a condition, which may be "".
+func (s *selection) delete(ctx context.Context, tx Querier, also string) error {
+	for _, from := range s.clauses(also) {
+		if err := tx.Exec(ctx, "DELETE "+from); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // selectRows leaves out the tables that do not exist.
@@ -29,7 +69,7 @@ func (l *layout) selectRows(ctx context.Context, tx Tx, what sinks.Deletion) (al
 	if err := l.refuseForeignTables(ctx, tx, tables); err != nil {
 		return nil, err
 	}
-	definitions, topics := map[string]*Stored{}, map[string][]string{}
+	definitions, topics, names := map[string]*Stored{}, map[string][]string{}, map[string][]string{}
 	for name, ofName := range tables {
 		stored, err := tx.Describe(ctx, name)
 		if err != nil {
@@ -38,6 +78,7 @@ func (l *layout) selectRows(ctx context.Context, tx Tx, what sinks.Deletion) (al
 		if stored != nil { // two spellings may name one table
 			definitions[stored.Name] = stored
 			topics[stored.Name] = append(topics[stored.Name], ofName...)
+			names[stored.Name] = append(names[stored.Name], name)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(definitions)) {
@@ -47,7 +88,9 @@ func (l *layout) selectRows(ctx context.Context, tx Tx, what sinks.Deletion) (al
 			again.Spans = slices.DeleteFunc(slices.Clone(again.Spans), func(s sinks.Span) bool { return !slices.Contains(again.Topics, s.Topic) })
 		}
 		if len(again.Spans) > 0 {
-			all = append(all, l.selectIn(definitions[name], again))
+			s := l.selectIn(definitions[name], again)
+			s.names = names[name]
+			all = append(all, s)
 		}
 	}
 	return all, nil
@@ -74,38 +117,33 @@ func (l *layout) selectIn(stored *Stored, again sinks.Redelivery) selection {
 	if l.names != nil {
 		name = stored.Name
 	}
-	s := selection{table: l.dialect.Qualify(name), linked: stored.hasDependents(), empties: "the table has no partition and offset columns"}
+	s := selection{stored: stored, table: l.dialect.Qualify(name), linked: stored.hasDependents(), empties: "the table has no partition and offset columns"}
 	if columns, unnamed, ok := l.storedOrigin(stored); ok {
 		table := l.deletionOf(columns)
 		table.Combines = l.target.Mode == Accumulate
 		if s.empties = table.Unselectable(again); s.empties == "" {
-			s.unnamed = unnamed
-			for _, condition := range table.Conditions(again.Spans) {
-				s.clauses = append(s.clauses, "FROM "+s.table+" WHERE\n     "+condition)
-			}
+			s.unnamed, s.conditions = unnamed, table.Conditions(again.Spans)
 			return s
 		}
 	}
-	s.clauses = []string{"FROM " + s.table}
+	s.conditions = []string{""}
 	return s
 }
 
 func countSelected(ctx context.Context, tx Querier, selections []selection) (sum int64, err error) {
 	for _, s := range selections {
-		for _, from := range s.clauses {
-			n, err := queryNumber(ctx, tx, "SELECT COUNT(*) "+from)
-			if err != nil {
-				return 0, err
-			}
-			sum += n
+		n, err := s.count(ctx, tx, "")
+		if err != nil {
+			return 0, err
 		}
+		sum += n
 	}
 	return sum, nil
 }
 
 func describeSelections(ctx context.Context, tx Querier, selections []selection) (count sinks.RowCount, err error) {
 	for _, s := range selections {
-		for _, from := range s.clauses {
+		for _, from := range s.clauses("") {
 			count.Statements = append(count.Statements, "DELETE "+from+";")
 		}
 		count.Empties = cmp.Or(count.Empties, s.empties)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"slices"
 
 	"forebay/internal/readback"
 	"forebay/internal/record"
@@ -121,10 +122,11 @@ func (r *trial) planned(name string, stored *Stored) (*Table, error) {
 // readable uses db only for stored columns.
 func (r *trial) readable(t *Table, db TableReader) *readTable {
 	read := &readTable{Table: t, at: r.originIn(t.Columns)}
-	for _, c := range t.Columns {
+	for i, c := range t.Columns {
 		how := Comparison{Select: "NULL"}
 		if c.stored != nil {
 			how = db.Comparison(c.stored)
+			read.unfilled.Add(i, c.stored.Name)
 		}
 		read.comparisons = append(read.comparisons, how)
 	}
@@ -144,6 +146,7 @@ func (r *trial) withRows(t *readTable, _ *record.Record, into *readback.Outcome)
 		into.Refused = refused
 		return r.addKeys(t, into)
 	}
+	t.noteFilledColumns(r.chunk.rows)
 	if t.Mode == Insert {
 		return nil
 	}
@@ -160,6 +163,23 @@ func (r *trial) withRows(t *readTable, _ *record.Record, into *readback.Outcome)
 		into.Writes = append(into.Writes, w)
 	}
 	return nil
+}
+
+func (t *readTable) noteFilledColumns(rows []Row) {
+	t.unfilled.NoteRecord(func(i int) bool {
+		return slices.ContainsFunc(rows, func(row Row) bool { return !row.Values[i].IsNil() })
+	})
+}
+
+var _ readback.ColumnFiller = (*trial)(nil)
+
+// FilledColumns implements [readback.ColumnFiller].
+func (r *trial) FilledColumns() map[string][]string {
+	filled := map[string][]string{}
+	for name, t := range r.tables {
+		filled[name] = t.unfilled.Set()
+	}
+	return filled
 }
 
 // guessKey gives a missing table the columns that its first row would make.

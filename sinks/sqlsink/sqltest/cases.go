@@ -28,8 +28,8 @@ func (f *Flavor) Cases(t *testing.T) {
 		"ReadBack": readBack, "ReadBackTypes": readBackTypes, "ReadBackKeys": readBackKeys,
 		"Accumulate": accumulate, "UpsertAndDelete": upsertAndDelete, "BadRows": badRows,
 		"TablesAndColumns": tablesAndColumns, "LanesMeet": lanesMeet, "Overlap": overlap, "SharedPattern": sharedPattern,
-		"TwoGateways": twoGateways,
-		"Examples":    examples, "Network": network, "LateCommit": lateCommit, "Replaced": replaced, "Killed": killed,
+		"TwoGateways": twoGateways, "Casualties": casualties, "Rehearsal": rehearsal,
+		"Examples": examples, "Network": network, "LateCommit": lateCommit, "Replaced": replaced, "Killed": killed,
 		"Renamed": renamed, "OddTableNames": oddTableNames, "PositionsRefused": positionsRefused, "AddedAgain": addedAgain,
 	}
 	for _, name := range slices.Sorted(maps.Keys(cases)) {

@@ -1,0 +1,33 @@
+package readback
+
+import (
+	"fmt"
+
+	"forebay/internal/record"
+)
+
+// ColumnFiller is a [Trial] that knows which columns its records fill.
+type ColumnFiller interface {
+	// FilledColumns lists, for each table, the columns in which one of the records so far has a value.
+	FilledColumns() map[string][]string
+}
+
+// Feed passes on records, each of which is valid only during the call.
+type Feed func(each func(*record.Record) error) error
+
+// Rehearsed is the result of a redelivery in a transaction that was rolled back.
+type Rehearsed struct {
+	// Refused counts the records that the database has refused, and Example describes the first.
+	Refused int64
+	Example string
+	// Untested names the tables that would have to be altered first.
+	Untested []string
+}
+
+// Refuse counts one record.
+func (r *Rehearsed) Refuse(id record.RecordID, why error) {
+	if r.Refused == 0 {
+		r.Example = fmt.Sprintf("%s/%d@%d: %v", id.Topic, id.Partition, id.Offset, why)
+	}
+	r.Refused++
+}

@@ -1,0 +1,186 @@
+package sqlsink
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"forebay/sinks"
+	"forebay/sinks/internal/byname"
+)
+
+// ConstraintReader is an optional part of a [Tx]. It describes what a repair has to respect in a table
+// that the sink shares with an application.
+type ConstraintReader interface {
+	// ReferringColumns returns a row for each column of each foreign key that refers to a table. A row
+	// has the key's id, the identifier and the name of the key's table, the column, and the column to
+	// which it refers. The columns of a key are together.
+	ReferringColumns(ctx context.Context, stored *Stored) ([][]string, error)
+	// HasChecks reports whether the table may reject a row that fits its column types, for a reason other
+	// than a unique index, a foreign key or a trigger.
+	HasChecks(ctx context.Context, stored *Stored) (bool, error)
+	// ChangedSQL returns the condition for the rows in which a column no longer has its default. It returns
+	// "" if the default is different for each row.
+	ChangedSQL(stored *Stored, c *StoredColumn) string
+}
+
+// foreignColumn is a column that a redelivery would not fill. hasValue is the condition for the rows in
+// which the deletion would change it.
+type foreignColumn struct{ name, hasValue string }
+
+// foreignColumns returns nothing if the deletion does not say which columns its records fill.
+func (l *layout) foreignColumns(tx Tx, s *selection, what sinks.Deletion) (all []foreignColumn) {
+	if what.Filled == nil {
+		return nil
+	}
+	own := l.ownColumns(s, what)
+	for i := range s.stored.Columns {
+		c := &s.stored.Columns[i]
+		if c.Computed || c.Name == ownID || own[c] {
+			continue
+		}
+		hasValue := l.dialect.Quote(c.Name) + " IS NOT NULL"
+		if reader, ok := tx.(ConstraintReader); ok && c.HasDefault {
+			hasValue = cmp.Or(reader.ChangedSQL(s.stored, c), hasValue)
+		}
+		all = append(all, foreignColumn{name: c.Name, hasValue: hasValue})
+	}
+	return all
+}
+
+// ownColumns returns the columns whose values come from the sink.
+func (l *layout) ownColumns(s *selection, what sinks.Deletion) map[*StoredColumn]bool {
+	own := map[*StoredColumn]bool{}
+	for _, name := range s.names {
+		for _, column := range what.Filled[name] {
+			own[s.stored.column(column)] = true
+		}
+	}
+	columns := l.newTable(s.stored.Name).Columns
+	if l.fields {
+		columns = l.fieldTable(s.stored.Name, s.stored).Columns
+	}
+	for _, c := range columns {
+		isMapped := !l.fields || c.cell > 0 || c.isRest || c.MarksDeleted || byname.IsOrigin(c.Name)
+		if isMapped || (what.Remapped && c.note.field != "") {
+			own[s.stored.column(c.Name)] = true
+		}
+	}
+	return own
+}
+
+// foreignKey refers to a table. table is the identifier of its own table.
+type foreignKey struct {
+	table, name       string
+	columns, referred []string
+}
+
+func (l *layout) foreignKeysTo(ctx context.Context, tx Tx, stored *Stored) (all []foreignKey, err error) {
+	reader, ok := tx.(ConstraintReader)
+	if !ok {
+		return nil, nil
+	}
+	rows, err := reader.ReferringColumns(ctx, stored)
+	for i, row := range rows {
+		if i == 0 || row[0] != rows[i-1][0] {
+			all = append(all, foreignKey{table: row[1], name: row[2]})
+		}
+		key := &all[len(all)-1]
+		key.columns, key.referred = append(key.columns, l.dialect.Quote(row[3])), append(key.referred, l.dialect.Quote(row[4]))
+	}
+	return all, err
+}
+
+// referringRows counts, for each foreign key, the rows that refer to the selected ones.
+func (l *layout) referringRows(ctx context.Context, tx Tx, s *selection) (all []sinks.NamedRows, err error) {
+	keys, err := l.foreignKeysTo(ctx, tx, s.stored)
+	for _, key := range keys {
+		found := sinks.NamedRows{Name: key.name}
+		for _, from := range s.clauses("") {
+			query := fmt.Sprintf("SELECT COUNT(*) FROM %s WHERE (%s) IN (SELECT %s %s)", key.table, strings.Join(key.columns, ", "), strings.Join(key.referred, ", "), from)
+			n, err := queryNumber(ctx, tx, query)
+			if err != nil { // the sink's user need not have access to that table
+				found.Rows = -1
+				break
+			}
+			found.Rows += n
+		}
+		if found.Rows != 0 {
+			all = append(all, found)
+		}
+	}
+	return all, err
+}
+
+func (l *layout) casualtiesOf(ctx context.Context, tx Tx, selections []selection, what sinks.Deletion) (all sinks.Casualties, _ error) {
+	if what.Filled == nil {
+		return all, nil
+	}
+	for _, s := range selections {
+		columns := l.foreignColumns(tx, &s, what)
+		counts, err := s.countEach(ctx, tx, columns)
+		if err != nil {
+			return all, err
+		}
+		for i, n := range counts {
+			if n > 0 {
+				all.Unrestorable = append(all.Unrestorable, sinks.NamedRows{Name: s.stored.Name + "." + columns[i].name, Rows: n})
+			}
+		}
+		referring, err := l.referringRows(ctx, tx, &s)
+		if err != nil {
+			return all, err
+		}
+		all.Referring = slices.Concat(all.Referring, referring)
+	}
+	return all, nil
+}
+
+// countEach counts the selected rows with a value in each of some columns, in one scan.
+func (s *selection) countEach(ctx context.Context, tx Querier, columns []foreignColumn) ([]int64, error) {
+	if len(columns) == 0 {
+		return nil, nil
+	}
+	terms, sums := make([]string, len(columns)), make([]int64, len(columns))
+	for i, c := range columns {
+		terms[i] = "COUNT(CASE WHEN " + c.hasValue + " THEN 1 END)"
+	}
+	for _, from := range s.clauses("") {
+		rows, err := tx.Query(ctx, "SELECT "+strings.Join(terms, ", ")+" "+from)
+		if err != nil {
+			return nil, err
+		}
+		for i, text := range rows[0] {
+			n, err := strconv.ParseInt(text, 10, 64)
+			if err != nil {
+				return nil, err
+			}
+			sums[i] += n
+		}
+	}
+	return sums, nil
+}
+
+// deleteSparing repeats the checks that the operator has not waived, because an application may have
+// written since they were made. The DELETE itself leaves out the rows with unrestorable values, so that
+// none can be added in between.
+func (l *layout) deleteSparing(ctx context.Context, tx Tx, s *selection, what sinks.Deletion) error {
+	if what.SparesReferred {
+		switch referring, err := l.referringRows(ctx, tx, s); {
+		case err != nil:
+			return err
+		case len(referring) > 0:
+			return fmt.Errorf("table %q now has rows that refer to the rows which would be deleted", referring[0].Name)
+		}
+	}
+	var terms []string
+	if what.SparesValues {
+		for _, c := range l.foreignColumns(tx, s, what) {
+			terms = append(terms, "NOT ("+c.hasValue+")")
+		}
+	}
+	return s.delete(ctx, tx, strings.Join(terms, " AND "))
+}

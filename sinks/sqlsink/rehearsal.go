@@ -1,0 +1,152 @@
+package sqlsink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"forebay/internal/readback"
+	"forebay/internal/record"
+	"forebay/sinks"
+)
+
+// Rehearse deletes the rows, writes the records that feed passes on, and rolls all of that back. It thereby
+// finds the records that only the database would refuse. It leaves out the tables without any such
+// constraint, and does nothing for an upsert, whose refusals depend on the later records.
+func (d Deleter) Rehearse(ctx context.Context, what sinks.Deletion, feed readback.Feed) (readback.Rehearsed, error) {
+	if d.sink.target.Mode == Upsert {
+		return readback.Rehearsed{}, nil
+	}
+	conn, err := d.sink.dial(ctx)
+	if err != nil {
+		return readback.Rehearsed{}, d.about(err)
+	}
+	defer conn.Close()
+	own := *d.sink.layout
+	own.mapper, own.names, own.logger = d.sink.ownMapper(), d.sink.names.clone(), slog.New(slog.DiscardHandler)
+	r := &rehearsal{layout: &own, conn: conn, tables: map[string]*Table{}}
+	if err := r.run(ctx, what, feed); err != nil {
+		return readback.Rehearsed{}, d.about(err)
+	}
+	return r.Rehearsed, nil
+}
+
+// rehearsal is one transaction that is never committed.
+type rehearsal struct {
+	*layout
+	readback.Rehearsed
+	conn Conn
+	// tables has the rehearsed tables, by the names that records give them.
+	tables map[string]*Table
+	rows   *sinks.Rows
+	chunk  chunk
+}
+
+func (r *rehearsal) run(ctx context.Context, what sinks.Deletion, feed readback.Feed) error {
+	if err := r.conn.Begin(ctx); err != nil {
+		return err
+	}
+	err := r.conn.Step(ctx, "rehearse", func(ctx context.Context, tx Tx) error { return r.deleteAndBind(ctx, tx, what) })
+	if err != nil || len(r.tables) == 0 {
+		return err
+	}
+	r.rows = r.newRows(nil)
+	if r.names == nil {
+		r.rows = r.newRows(r.tables[r.target.Table])
+	}
+	if err := feed(func(rec *record.Record) error { return r.add(ctx, rec) }); err != nil {
+		return err
+	}
+	return r.flush(ctx)
+}
+
+func (r *rehearsal) deleteAndBind(ctx context.Context, tx Tx, what sinks.Deletion) error {
+	selections, err := r.selectRows(ctx, tx, what)
+	if err != nil {
+		return err
+	}
+	for _, s := range selections {
+		switch isNeeded, err := hasConstraints(ctx, tx, s.stored); {
+		case err != nil:
+			return err
+		case !isNeeded:
+			continue
+		}
+		t, err := r.bind(ctx, tx, s.names[0], s.stored)
+		if errors.Is(err, errUndefined) { // a server cannot roll a change of the table back
+			r.Untested = append(r.Untested, s.stored.Name)
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if err := s.delete(ctx, tx, ""); err != nil {
+			return fmt.Errorf("the DELETE would fail: %w", err)
+		}
+		for _, name := range s.names {
+			r.tables[name] = t
+		}
+	}
+	return nil
+}
+
+// hasConstraints reports whether the database may refuse a row that a trial accepts.
+func hasConstraints(ctx context.Context, tx Tx, stored *Stored) (bool, error) {
+	isWritable := func(name string) bool { return name != ownID }
+	isParsedByServer := func(c StoredColumn) bool { return c.Class == Other }
+	isUnique := slices.ContainsFunc(stored.Unique, func(x Index) bool { return slices.ContainsFunc(x.Columns, isWritable) })
+	reader, ok := tx.(ConstraintReader)
+	if !ok || stored.Triggers || isUnique || slices.ContainsFunc(stored.Columns, isParsedByServer) {
+		return true, nil
+	}
+	return reader.HasChecks(ctx, stored)
+}
+
+// add ignores a record that the mapping or the conversion refuses, because the trial has found that one.
+func (r *rehearsal) add(ctx context.Context, rec *record.Record) error {
+	name := r.target.Table
+	if r.names != nil {
+		named, refused, err := r.names.fetching(ctx, rec)
+		if refused != nil || err != nil {
+			return err
+		}
+		name = string(named)
+	}
+	t := r.tables[name]
+	if t == nil {
+		return nil
+	}
+	if _, err := r.deleteVersion.ApplyAll(ctx, r.mapper, rec, r.rows); len(r.rows.List) == 0 {
+		return err
+	}
+	r.chunk.addAll(r.layout, t, r.rows.List)
+	if len(r.chunk.rows) < r.traits.ChunkRows && r.chunk.size < r.traits.ChunkBytes {
+		return nil
+	}
+	return r.flush(ctx)
+}
+
+func (r *rehearsal) flush(ctx context.Context) error {
+	groups := r.chunk.groups(r.traits.Server)
+	tried := slices.Concat(groups...) // a search reorders its rows
+	err := r.conn.Step(ctx, "rehearse", func(ctx context.Context, tx Tx) error {
+		for _, rows := range groups {
+			if err := (search{careful: true, aborts: r.traits.Aborts}).write(ctx, tx, rows); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, row := range tried {
+		if row.Refused != nil && !row.more {
+			r.Refuse(row.id, row.Refused)
+		}
+	}
+	r.chunk.reset()
+	return nil
+}
