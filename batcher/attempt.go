@@ -143,7 +143,7 @@ func (a *attempt) batch() record.Batch {
 	b := record.Batch{
 		ID: a.w.b.id(a.last()), Gateway: cfg.Gateway, LogID: cfg.LogID, Term: cfg.Term, Verify: a.w.log.Verify,
 		CutAt: a.info.CutAt, Read: a.read, LastRefusal: a.lastRefusal, Found: a.found,
-		DropsRefused: a.w.cfg.Refused == Drop, Blocks: a.w.blocks() && !a.retries(),
+		DropsRefused: a.w.policy() == Drop, Blocks: a.w.blocks() && !a.retries(),
 		Slot: func() record.Slot { return a.slot }, AtCursor: a.atCursor, Tentative: a.tentative,
 	}
 	if len(a.excluded) > 0 {

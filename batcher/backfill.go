@@ -2,7 +2,6 @@ package batcher
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"forebay/internal/record"
@@ -35,9 +34,6 @@ const (
 	// chunksPerTimeout is how many chunks a sink should manage within its timeout.
 	chunksPerTimeout = 8
 )
-
-var errNoParking = errors.New("records cannot be parked or sent as dead letters during a backfill. " +
-	`Correct the mapping, skip the record, or set refused = "drop" until the backfill has finished`)
 
 // backfills tells whether the sink gets chunks.
 func (w *worker) backfills() bool {
@@ -135,7 +131,7 @@ func (l chunkLog) Read(ctx context.Context, seq uint64, soFar record.ReadSoFar, 
 	return l.Log.Read(ctx, seq, soFar, want, fn)
 }
 
-// Refuse takes a request to park for a skip, because the policy Park blocks a detached sink.
+// Refuse takes a request to park for an operator's skip, because every policy drops records from a chunk.
 func (l chunkLog) Refuse(ctx context.Context, sink string, seq uint64, drop bool, refusals []record.Refusal) error {
 	if l.w.backfills() {
 		return l.w.cfg.Backfill.LeaveOut(ctx, seq, !drop, refusals)

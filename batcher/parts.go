@@ -152,11 +152,7 @@ func (a *attempt) refuseParts(lists [][]record.Refusal) error {
 		if len(list) == 0 {
 			continue
 		}
-		policy := a.w.cfg.Refused
-		if a.w.blocks() {
-			policy = Block
-		}
-		a.w.metrics.refused(policy, len(list))
+		a.w.metrics.refused(a.w.policy(), len(list))
 		if err := a.applyPolicy(&a.parts[i], list); err != nil {
 			return err
 		}

@@ -69,9 +69,6 @@ func (a *attempt) applyPolicy(p *part, fresh []record.Refusal) error {
 	cfg, batch := &a.w.cfg, a.w.b.id(p.seq)
 	blocked := &BlockedError{Batch: batch, First: fresh[0], Count: len(fresh)}
 	blocked.Cause = a.checkProtected(p.seq)
-	if a.w.blocks() && cfg.Refused != Block {
-		blocked.Cause = errNoParking
-	}
 	if cfg.Refused == Block || blocked.Cause != nil {
 		return a.block(blocked, fresh)
 	}
@@ -98,9 +95,16 @@ func (a *attempt) applyPolicy(p *part, fresh []record.Refusal) error {
 	return nil
 }
 
-// blocks tells whether each refusal stops the sink. Only a record in the log can be parked or sent.
-func (w *worker) blocks() bool {
-	return w.cfg.Refused == Block || (w.cfg.Refused != Drop && w.backfills())
+// blocks reports whether each refusal stops the sink.
+func (w *worker) blocks() bool { return w.cfg.Refused == Block }
+
+// policy returns what happens to a record that the sink refuses now. Only a record in the log can be
+// parked or sent, so a backfill lists its offset instead.
+func (w *worker) policy() Policy {
+	if !w.blocks() && w.backfills() {
+		return Drop
+	}
+	return w.cfg.Refused
 }
 
 // block stops the sink at records that it has refused.
@@ -122,7 +126,7 @@ func forStorage(refused []record.Refusal) []record.Refusal {
 // entries ignore the attempt's timeout. The next attempt must not start while they may still be
 // applied.
 func (a *attempt) recordRefusals(batch record.BatchID, refusals []record.Refusal) (Policy, error) {
-	name, seq, policy := a.w.cfg.Name, batch.Seq, a.w.cfg.Refused
+	name, seq, policy := a.w.cfg.Name, batch.Seq, a.w.policy()
 	if to := policy.target(); to != "" {
 		err := a.refusals.Send(a.term, name, seq, to, refusals)
 		if !errors.Is(err, record.ErrTooNew) {

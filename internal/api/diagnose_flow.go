@@ -96,7 +96,7 @@ func (d *diagnosis) sink(t *sinkProblem) {
 		is = "is blocked"
 		f.Help = "Fix the destination or the mapping in the configuration file, then run " + resume + ". " +
 			`To park such records and continue delivery, set refused = "park" and reload the configuration.`
-		if t.backfill != nil { // a backfill cannot park
+		if t.backfill != nil { // with a policy that parks, a backfill is blocked only for other reasons
 			f.Help = "Fix the destination or the mapping in the configuration file, then run " + resume + "."
 		}
 	case "sinkFailing":

@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,8 +22,10 @@ type RewindOrder struct {
 	DryRun bool `json:"dryRun,omitempty"`
 	// WithRefused also redelivers the records that were dropped, parked or sent as dead letters.
 	WithRefused bool `json:"withRefused,omitempty"`
-	// AcceptMissing allows rows to be deleted even if they may not be redelivered, and allows rows
-	// to remain outdated.
+	// Accept lists the reasons for a refusal that the operator overrides: "rows", "filtered", "values",
+	// "linked", "order", "outdated", "rewrite", "empty" or "records".
+	Accept Risks `json:"accept,omitempty"`
+	// AcceptMissing accepts all of those reasons.
 	AcceptMissing bool `json:"acceptMissing,omitempty"`
 	// AcceptRefusals allows a mapping that refuses records that were previously delivered.
 	AcceptRefusals bool `json:"acceptRefusals,omitempty"`
@@ -41,8 +45,15 @@ func (o RewindOrder) Command(sink string) string {
 	}
 	if o.AcceptMissing {
 		text += " --accept-missing"
+	} else if len(o.Accept) > 0 {
+		text += " --accept=" + o.Accept.With().String()
 	}
 	return text
+}
+
+// Accepts reports whether the operator has accepted a risk.
+func (o RewindOrder) Accepts(risk Risk) bool {
+	return o.AcceptMissing || slices.Contains(o.Accept, risk)
 }
 
 // RepairEvent is one event of sinks/NAME/repair. The last has Result or Error.
@@ -134,6 +145,9 @@ type SinkRewind struct {
 	// received.
 	Batches uint64 `json:"batches"`
 	Done    uint64 `json:"done"`
+	// Next is the command to run again if it was interrupted or has stopped. It is omitted if the
+	// operator is to delete the rows and resume the sink.
+	Next string `json:"next,omitempty"`
 }
 
 // MappingChange records where a sink started to use a new mapping.
@@ -149,6 +163,7 @@ func (r *SinkRewind) Add(lane *SinkRewind) {
 		return
 	}
 	r.Batches, r.Done = r.Batches+lane.Batches, r.Done+lane.Done
+	r.Next = cmp.Or(r.Next, lane.Next)
 	if r.State == "" || r.State == RewindResumed || lane.State == RewindIncomplete {
 		r.State = lane.State
 	}
@@ -158,6 +173,10 @@ func (r *SinkRewind) Add(lane *SinkRewind) {
 // arguments.
 func (t *sinkProblem) rewound(is, help string) (newIs, newHelp string) {
 	switch r := t.rewind; {
+	case t.kind == "sinkPaused" && r.Next != "":
+		return "is paused in an unfinished repair", "To finish it, run `" + r.Next + "` again, unless that command is still running."
+	case (t.kind == "sinkBlocked" || t.kind == "sinkFailed") && r.Next != "":
+		return is + " in an unfinished repair", "Fix the cause, then run `" + r.Next + "` again."
 	case t.kind == "sinkPaused" && r.State == RewindIncomplete:
 		return "is only partly rewound", "Repeat the interrupted command, or undo the rewind with `forebay sinks rewind " + t.name + " --undo`."
 	case t.kind == "sinkPaused" && r.State == RewindWaiting:

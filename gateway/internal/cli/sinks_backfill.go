@@ -52,6 +52,5 @@ compared with the timestamps of the records.`,
 	f.register(p, c)
 	c.Flags().StringVar(&f.order.From, "from", "", "`POSITION` in Kafka to start from: oldest or a time")
 	c.Flags().BoolVar(&f.order.WithRefused, "with-refused", false, "also deliver parked records, which unparks them")
-	c.Flags().BoolVar(&f.order.AcceptMissing, "accept-missing", false, "proceed even if records or rows that Kafka may not have are lost, or rows stay outdated")
 	return c
 }

@@ -24,6 +24,8 @@ func (f *rewindFlags) register(p *program, c *cobra.Command) {
 	c.Flags().BoolVar(&f.order.DryRun, "dry-run", false, "show what would be redelivered, without changing anything")
 	c.Flags().BoolVar(&f.apply, "apply", false, "perform the whole repair of an SQL table or Iceberg upsert: test the mapping, rewind, delete and resume")
 	c.Flags().BoolVar(&f.all, "all", false, "print every partition, warning and SQL statement, even on a terminal")
+	c.Flags().Var(&f.order.Accept, "accept", "proceed despite these `REASONS`, which a refusal names, separated by commas")
+	c.Flags().BoolVar(&f.order.AcceptMissing, "accept-missing", false, "accept all of those reasons, even if rows, values or records are lost")
 	c.Flags().BoolVar(&f.order.AcceptRefusals, "accept-refusals", false, "proceed even if the mapping refuses records that were previously delivered")
 }
 
@@ -72,8 +74,9 @@ used a mapping, run "forebay config history".`,
 			if _, err := logpoint.Parse(order.To, time.Now()); err != nil && !order.Undo {
 				return usageError{fmt.Errorf("--to: %w", err)}
 			}
-			if order.Undo && (f.apply || order.WithRefused || order.AcceptMissing || order.AcceptRefusals) {
-				return usageError{errors.New("--undo cannot be used with --apply, --with-refused, --accept-missing or --accept-refusals")}
+			acceptsAny := len(order.Accept) > 0 || order.AcceptMissing || order.AcceptRefusals
+			if order.Undo && (f.apply || order.WithRefused || acceptsAny) {
+				return usageError{errors.New("--undo cannot be used with --apply, --with-refused, --accept, --accept-missing or --accept-refusals")}
 			}
 			return p.rewindSink(c, &f, args[0])
 		},
@@ -82,7 +85,6 @@ used a mapping, run "forebay config history".`,
 	c.Flags().StringVar(&order.To, "to", "", "`POSITION` to rewind to: oldest, a time, or one batch ID per lane")
 	c.Flags().BoolVar(&order.Undo, "undo", false, "cancel a rewind or backfill that has not been resumed yet")
 	c.Flags().BoolVar(&order.WithRefused, "with-refused", false, "also deliver the records that were dropped, parked or sent as dead letters")
-	c.Flags().BoolVar(&order.AcceptMissing, "accept-missing", false, "allow deleting rows that may not be redelivered, and allow rows to stay outdated")
 	return c
 }
 

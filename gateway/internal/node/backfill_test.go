@@ -138,9 +138,9 @@ func (p *place) numberSink(more string) string {
 func TestARefusedRecordInTheHistoryIsSkippedAndListed(t *testing.T) {
 	t.Parallel()
 	p, _ := placeWithHistory(t, "0", "bad", "2", "worse", "4")
-	p.sinks = p.numberSink(backfillsAll + `refused = "park"`)
+	p.sinks = p.numberSink(backfillsAll + `refused = "block"`)
 	r := p.up()
-	r.awaitStopped("rows", "blocked", "records cannot be parked or sent as dead letters during a backfill")
+	r.awaitStopped("rows", "blocked", "clicks/0@1")
 	shown, err := r.SkipRecord(t.Context(), "rows", api.SinkSkip{DryRun: true})
 	if err != nil || string(shown.Record.Value) != "bad" {
 		t.Fatalf("%+v, %v", shown, err)
@@ -165,6 +165,27 @@ func TestARefusedRecordInTheHistoryIsSkippedAndListed(t *testing.T) {
 	}
 	r.stop()
 	p.wantRowsInOrder([]string{"0", "2", "4"})
+}
+
+func TestABackfillListsWhatItCannotParkAndAnUndoKeepsThat(t *testing.T) {
+	t.Parallel()
+	p, _ := placeWithHistory(t, "0", "bad", "2")
+	p.sinks = p.numberSink(backfillsAll + `refused = "park"`)
+	r := p.up()
+	r.awaitJoined("rows", 3)
+	r.wantLeftOut("rows", "skipped clicks/0 at offsets 1 to 1")
+	r.rewindRows(allOfKafka())
+	r.rewindRows(api.RewindOrder{Undo: true})
+	r.wantLeftOut("rows", "skipped clicks/0 at offsets 1 to 1")
+	r.stop()
+	p.wantRowsInOrder([]string{"0", "2"})
+}
+
+func TestABackfillThatCannotListARefusalIsBlocked(t *testing.T) {
+	t.Parallel()
+	p, _ := placeWithHistory(t, slices.Repeat([]string{"bad", "0"}, 1001)...)
+	p.sinks = p.numberSink(backfillsAll + `refused = "park"`)
+	p.up().awaitStopped("rows", "blocked", "can list only 1000 ranges")
 }
 
 func TestABackfillRefusesTheTableOfAnEarlierSink(t *testing.T) {

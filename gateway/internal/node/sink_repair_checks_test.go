@@ -77,14 +77,17 @@ func TestARepeatedRepairReportsWhatTheDatabaseHasRefused(t *testing.T) {
 	p.sinks = tracedSink(p.path("rows.db"), "offset < 1 ? "+wrongValue+" : "+rightValue)
 	r := p.up()
 	p.take(r, b, 0, 5)
+	cluster := r.RepairCluster("rows")
 	interrupt := func() error {
-		_, err := r.InAllLanes("rows").Repair(t.Context(), cutOffAtResume{r.RepairCluster("rows"), r.InAllLanes("rows")}, oldest(), func(string) {})
+		_, err := r.InAllLanes("rows").Repair(t.Context(), cutOffAtResume{cluster, r.InAllLanes("rows")}, oldest(), func(string) {})
 		return err
 	}
 	r.untilLed(interrupt, "cut off")
 	r.repairRows(oldest(), "") // the one refusal is older than the repair
 
-	p.save("offset < 1", "offset < 3")
+	// The checks cannot foresee a constraint that is added after them.
+	p.save("offset < 1 ? "+wrongValue, "offset < 4 ? 'same'")
+	cluster = writingAtRemap{cluster, func() { p.execute("CREATE UNIQUE INDEX IF NOT EXISTS one ON rows (v)") }}
 	r.untilLed(interrupt, "cut off")
 	for range 2 { // before the sink's last batch, and after it
 		r.repairRows(oldest(), "refused 2 records that it had accepted before")

@@ -250,7 +250,7 @@ func TestAnUpsertIsNotDeletedIfThatReachesOtherTables(t *testing.T) {
 	p.take(r, b, 0, 5)
 	p.execute("CREATE TABLE notes (t)", "CREATE TRIGGER gone AFTER DELETE ON rows BEGIN DELETE FROM notes; END")
 	p.save("* 1000", "+ 0")
-	r.repairRows(oldest(), "To leave them unchanged, add --accept-missing")
+	r.repairRows(oldest(), "To leave them unchanged, add --accept=outdated")
 	if done := r.repairRows(api.RewindOrder{To: "oldest", AcceptMissing: true}, ""); done.Deleted > 0 || len(done.Warnings) == 0 {
 		t.Errorf("the repair says %+v", done)
 	}

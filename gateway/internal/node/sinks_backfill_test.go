@@ -190,7 +190,7 @@ func TestABackfillByCommandAndRefusedRecords(t *testing.T) {
 		t.Errorf("the backfill says %+v", done)
 	}
 	p.save("offset < 1", "offset < 3")
-	r.repairRows(allOfKafka(), "cannot park records")
+	r.repairRows(allOfKafka(), "refuses 2 of the records")
 	p.save("offset < 1", "offset < 3", `"park"`, `"drop"`)
 	r.reload()
 	r.repairRows(allOfKafka(), "refuses 2 of the records")

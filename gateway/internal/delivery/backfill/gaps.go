@@ -19,7 +19,7 @@ const (
 	Posted Reason = "posted"
 	// Replaced offsets name other records by now. The sink gets those, and may lack the earlier ones.
 	Replaced Reason = "replaced"
-	// Skipped records were passed by `forebay sinks skip`.
+	// Skipped records were passed by `forebay sinks skip`, or refused under a policy that would have kept them.
 	Skipped Reason = "skipped"
 	// Dropped records were refused under the policy drop.
 	Dropped Reason = "dropped"

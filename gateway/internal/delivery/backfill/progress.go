@@ -177,15 +177,24 @@ func Begin(term *replicate.Term, name string, next uint64, p Progress) error {
 		p.MovesSeen = earlier.MovesSeen
 	}
 	p.Gaps = earlier.Gaps
-	if p.Cause != Detached {
-		p.Gaps.forgetFrom(p.Start)
-	}
 	if p.Start != nil && p.At == nil {
 		p.startAt(p.Start, term.Positions())
 	}
 	e := p.entry(sink)
 	e.Next, e.Joined = next, 0
 	return term.Backfill(e)
+}
+
+// ForgetRefusals takes the records that a detached sink is about to receive again off its list of gaps.
+// The sink must be closed.
+func ForgetRefusals(term *replicate.Term, name string) error {
+	sink, _ := term.Sink(name)
+	p, err := Of(sink)
+	if err != nil {
+		return err
+	}
+	p.Gaps.forgetFrom(p.At)
+	return term.Backfill(p.entry(sink))
 }
 
 // startAt sets Start and At. A partition without a start goes on where the sink stood, or else where

@@ -32,7 +32,9 @@ type Config struct {
 	Accepted func(loss error) bool
 	// AcceptsRefusals tells whether the policy may drop records that the sink has had before.
 	AcceptsRefusals func() bool
-	Logger          *slog.Logger
+	// KeepsRefused is true if the sink's policy must not lose track of a refused record.
+	KeepsRefused bool
+	Logger       *slog.Logger
 }
 
 // Source is the batcher.Backfill of one sink. It can be used again after Close.
@@ -203,17 +205,23 @@ func (s *Source) LeaveOut(ctx context.Context, seq uint64, skipped bool, refusal
 		return err
 	}
 	gap := Gap{Reason: Dropped, At: time.Now().UnixMilli()}
-	if skipped {
+	keeps := !skipped && s.KeepsRefused
+	if skipped || keeps {
 		gap.Reason = Skipped
 	}
+	unlisted := p.Gaps.Unlisted
 	protects := !skipped && !s.AcceptsRefusals()
 	for _, r := range refusals {
 		gap.Range = record.Range{Topic: r.Topic, Partition: r.Partition, First: r.Offset, Last: r.Offset}
 		if protects && r.Offset < p.Had[gap.partition()].Next {
-			return fmt.Errorf("a backfill does not drop records that may have been delivered before; "+
-				"fix the mapping and resume the sink, or run `forebay sinks resume %s --accept-refusals` to drop such records", s.Sink)
+			return fmt.Errorf("a backfill does not skip records that may have been delivered before; "+
+				"fix the mapping and resume the sink, or run `forebay sinks resume %s --accept-refusals` to skip such records", s.Sink)
 		}
 		p.Gaps.add(gap)
+	}
+	if keeps && p.Gaps.Unlisted > unlisted {
+		return fmt.Errorf("a backfill cannot park records or send dead letters, and can list only %d ranges of refused offsets; "+
+			`correct the mapping, or set refused = "drop" until the backfill has finished`, maxGaps)
 	}
 	if err := s.Term.Backfill(p.entry(sink)); err != nil {
 		return err

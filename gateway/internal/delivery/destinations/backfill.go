@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"forebay/batcher"
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/positions"
@@ -61,6 +62,7 @@ func (cl *claimer) historyOf(name string) *backfill.Source {
 		Logger:          cl.logger.With("sink", name, "lane", cl.number),
 		Connect:         func() *backfill.Kafka { return cl.history(name) },
 		AcceptsRefusals: func() bool { return RewindOf(cl.lane, name).AcceptRefusals },
+		KeepsRefused:    batcher.Policy(cl.config.Sinks[name].Refused) != batcher.Drop,
 		Accepted: func(loss error) bool {
 			accepted := cl.losses.accepted(name, loss)
 			if accepted {

@@ -163,7 +163,7 @@ func (w *Rewinder) Undo() []Step {
 func (w *Rewinder) Release(anew bool) Step {
 	release := w.change(func(r *Rewind) { r.Phase, r.Anew, r.Count = Released, anew, r.Count+1 })
 	return func(ctx context.Context) error {
-		if err := w.unpark(ctx); err != nil {
+		if err := w.forgetRefusals(ctx); err != nil {
 			return err
 		}
 		return release(ctx)

@@ -175,12 +175,15 @@ func (w *Rewinder) enterDetached(phase Phase) Step {
 	})
 }
 
-// unpark forgets the parked records that a backfill with WithRefused brings. It runs only at the
-// resume, so that an undo keeps them.
-func (w *Rewinder) unpark(ctx context.Context) error {
+// forgetRefusals forgets the listed records that a backfill brings again, and with WithRefused the parked
+// ones too. It runs only at the resume, so that an undo keeps them.
+func (w *Rewinder) forgetRefusals(ctx context.Context) error {
 	known, _ := w.cl.lane.Sink(w.name)
-	if !known.Detached || !RewindOf(w.cl.lane, w.name).WithRefused {
+	if !known.Detached {
 		return nil
+	}
+	if err := backfill.ForgetRefusals(w.cl.term, w.name); err != nil || !RewindOf(w.cl.lane, w.name).WithRefused {
+		return err
 	}
 	progress, err := backfill.Of(known)
 	ids := backfill.OmissionsOf(w.cl.led, w.name).Unpark(progress.At)

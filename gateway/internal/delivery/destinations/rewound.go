@@ -70,6 +70,8 @@ type Options struct {
 	AcceptRefusals bool `json:"acceptRefusals,omitempty"`
 	// Repair is the digest of a command with --apply, by which a repetition finds its own rewind.
 	Repair string `json:"repair,omitempty"`
+	// Command is the command line that finishes the rewind if it is interrupted. Releases before 0.6 omit it.
+	Command string `json:"command,omitempty"`
 	// Foreseen counts the records that the sink never got and that command's trial refuses, in all lanes.
 	Foreseen int64 `json:"foreseen,omitempty"`
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"forebay/gateway/internal/delivery/destinations"
@@ -61,8 +62,8 @@ func (a *adviser) unchecked(err error) string {
 // checkKeys refuses what no edit and no deletion can mend before the resume.
 func (a *adviser) checkKeys(ctx context.Context, lanes []Answer) error {
 	v, err := a.judgeKeys(ctx, lanes)
-	if err != nil && a.command.backfills() && !a.command.AcceptMissing {
-		return errUnchanged(a.unchecked(err) + " To continue without the check, add --accept-missing.")
+	if err != nil && a.command.backfills() && !a.command.Accepts(api.RiskOrder) {
+		return errUnchanged(a.unchecked(err) + " If the cause is permanent, add --accept=order to continue without the check.")
 	}
 	if err != nil && a.local != nil { // advise reports the other case
 		a.warn("%s", a.unchecked(err))
@@ -70,7 +71,7 @@ func (a *adviser) checkKeys(ctx context.Context, lanes []Answer) error {
 	if why := v.parked(); why != "" {
 		return errUnchanged(why)
 	}
-	if why := v.split(); why != "" && !a.command.AcceptMissing {
+	if why := v.split(); why != "" && !a.command.Accepts(api.RiskOrder) {
 		return errUnchanged(why)
 	}
 	a.warn("%s", v.outdated())
@@ -120,7 +121,9 @@ func (a *adviser) adviseByLedger(ctx context.Context, lanes []Answer, r *api.Sin
 	if unlisted {
 		r.Next += " --accept-repeats"
 	}
-	if unlisted || (err == nil && d.fromKafka && d.Matches > d.written) { // a record may give several rows
+	// A record may give several rows, and may fill columns that the mapping does not name.
+	needsRecords := err == nil && ((d.fromKafka && d.Matches > d.written) || len(d.Unrestorable) > 0)
+	if unlisted || needsRecords {
 		var found *forecast
 		if found, err = a.local.try(ctx, lanes, false, func() {}); err == nil {
 			d, err = a.local.countDeletion(ctx, lanes, found)
@@ -130,7 +133,7 @@ func (a *adviser) adviseByLedger(ctx context.Context, lanes []Answer, r *api.Sin
 	case errors.Is(err, sinks.ErrAbsent), err == nil && len(d.Statements) == 0:
 		a.warn("No table contains rows from these batches, so there is nothing to delete.")
 	case err != nil:
-		a.offer(a.removal(ctx, lanes), uncounted(err), r)
+		a.offer(a.removal(ctx, lanes), r, concern{api.RiskRows, uncounted(err)})
 	case d.tooShort():
 		a.warn("No statement can delete only the rows that will be redelivered, because %s. To start from the oldest record instead, run %s.", d.Empties, a.command.to("oldest"))
 	default:
@@ -139,10 +142,12 @@ func (a *adviser) adviseByLedger(ctx context.Context, lanes []Answer, r *api.Sin
 		if d.Empties != "" {
 			removal.Note = "The statement deletes every row in the table, because " + d.Empties + "."
 		}
-		if d.Linked {
-			a.warn(noteLinked)
+		concerns := d.concerns()
+		if len(d.Referring) == 0 { // the operator who runs the statement knows the triggers better
+			a.warn("%s", d.linked())
+			concerns = slices.DeleteFunc(concerns, func(c concern) bool { return c.risk == api.RiskLinked })
 		}
-		a.offer(removal, d.danger(), r)
+		a.offer(removal, r, concerns...)
 	}
 }
 
@@ -167,27 +172,28 @@ func (a *adviser) adviseByKind(ctx context.Context, lanes []Answer, r *api.SinkR
 		r.Next += " --accept-repeats"
 	}
 	if len(removal.Statements) == 0 || a.local.Built.ReadBack.Rows == nil {
-		a.offer(removal, "", r)
+		a.offer(removal, r)
 		return
 	}
 	d, err := a.local.countByReading(ctx, lanes)
 	if err != nil {
-		a.offer(removal, uncounted(err), r)
+		a.offer(removal, r, concern{api.RiskRows, uncounted(err)})
 		return
 	}
 	r.Matches = &d.Matches
-	a.offer(removal, d.danger(), r)
+	a.offer(removal, r, d.concerns()...)
 }
 
-// offer gives the statements, unless they have a danger that the operator has not accepted.
-func (a *adviser) offer(removal sinks.Removal, danger string, r *api.SinkRewound) {
-	if danger != "" && !a.command.AcceptMissing {
-		a.warn("%s The statement is therefore not shown. Delete only the rows that will be redelivered, or undo the rewind. "+
-			"To see the statement and accept the loss of the other rows, run %s.",
-			danger, a.command.acceptingMissing())
+// offer gives the statements, unless they have a risk that the operator has not accepted.
+func (a *adviser) offer(removal sinks.Removal, r *api.SinkRewound, concerns ...concern) {
+	if why, next := a.command.unaccepted(concerns...); why != "" {
+		a.warn("%s The statement is therefore not shown. Delete only what will be redelivered, or undo the rewind. "+
+			"To see the statement and accept that loss, run %s.", why, next)
 		return
 	}
-	a.warn("%s", danger)
+	for _, c := range concerns {
+		a.warn("%s", c.text)
+	}
 	a.warn("%s", removal.Note)
 	r.Statements = append(r.Statements, removal.Statements...)
 }

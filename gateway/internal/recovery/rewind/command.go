@@ -30,13 +30,15 @@ func (c command) source() string {
 	return "the log"
 }
 
-func (c command) String() string {
-	text := c.Command(c.sink)
+// line returns the command as an operator types it.
+func (c command) line() string {
 	if c.apply {
-		text += " --apply"
+		return c.Command(c.sink) + " --apply"
 	}
-	return "`" + text + "`"
+	return c.Command(c.sink)
 }
+
+func (c command) String() string { return "`" + c.line() + "`" }
 
 func (c command) to(place string) command {
 	if c.backfills() {
@@ -47,9 +49,27 @@ func (c command) to(place string) command {
 	return c
 }
 
-func (c command) acceptingMissing() command {
-	c.AcceptMissing = true
+func (c command) accepting(risks ...api.Risk) command {
+	c.Accept = c.Accept.With(risks...)
 	return c
+}
+
+// concern is a risk that applies, with its description in whole sentences. One without a text does not apply.
+type concern struct {
+	risk api.Risk
+	text string
+}
+
+// unaccepted returns the descriptions of the concerns that the operator has not accepted, or "". next is
+// the command that accepts exactly those too.
+func (c command) unaccepted(concerns ...concern) (why string, next command) {
+	next = c
+	for _, one := range concerns {
+		if one.text != "" && !c.Accepts(one.risk) {
+			why, next = sentences(why, one.text), next.accepting(one.risk)
+		}
+	}
+	return why, next
 }
 
 func (c command) applied() command {

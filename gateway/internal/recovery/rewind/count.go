@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"forebay/internal/readback"
+	"forebay/sinks"
 )
 
 // countByReading counts the deletion of a table without a ledger, through the reader of the audit.
@@ -46,6 +47,9 @@ func (l *Local) countByReading(ctx context.Context, lanes []Answer) (*deletion, 
 		}
 		return nil
 	})
+	for _, name := range reader.Traits().UnsetColumns {
+		d.Unrestorable = append(d.Unrestorable, sinks.NamedRows{Name: name, Rows: -1})
+	}
 	return d, err
 }
 

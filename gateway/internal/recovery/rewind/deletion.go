@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"forebay/gateway/internal/delivery/positions"
+	"forebay/internal/api"
 	"forebay/internal/readback"
 	"forebay/sinks"
 )
@@ -21,6 +23,8 @@ type deletion struct {
 	oldest, posted bool
 	// fromKafka says that no ledger knows the rows, so that written is an estimate.
 	fromKafka bool
+	// byLedger is true if the ledger has lowered that estimate.
+	byLedger bool
 	// thinned is KafkaRange.Thinned.
 	thinned string
 }
@@ -37,14 +41,15 @@ func newDeletion(lanes []Answer) *deletion {
 }
 
 // countDeletion counts the table before the ledger, so that a running sink adds no unexplained rows.
-// found may be nil.
+// found may be nil, in which case every column that only records can fill counts as unrestorable.
 func (l *Local) countDeletion(ctx context.Context, lanes []Answer, found *forecast) (_ *deletion, err error) {
 	form, _ := l.Lanes[0].Identity()
 	d := newDeletion(lanes)
 	d.LogID = form.LogID.String()
 	d.posted = slices.ContainsFunc(d.Spans, func(s sinks.Span) bool { return !l.Config.ReadsFromKafka(s.Topic) })
+	d.Filled, d.Remapped = map[string][]string{}, l.remapped()
 	if found != nil {
-		d.Tables = found.tables
+		d.Tables, d.Filled = found.tables, found.filled
 	}
 	var inLedger, later []sinks.BatchRange
 	for k, lane := range lanes {
@@ -73,7 +78,24 @@ func (l *Local) countDeletion(ctx context.Context, lanes []Answer, found *foreca
 	if err == nil && d.Empties != "" {
 		d.newer, err = deleter.WrittenRows(ctx, d.LogID, later)
 	}
+	if err == nil && d.fromKafka && d.Empties != "" && l.mode() == readback.Appends {
+		err = d.limitToLedger(ctx, deleter)
+	}
 	return d, err
+}
+
+// limitToLedger replaces the estimate for a table whose rows name no records. Kafka may have records that
+// the sink never received, and another writer's rows would pass for theirs.
+func (d *deletion) limitToLedger(ctx context.Context, deleter sinks.RowDeleter) error {
+	all := slices.Clone(d.Batches)
+	for k := range all {
+		all[k].From = 0
+	}
+	rows, err := deleter.WrittenRows(ctx, d.LogID, all)
+	if rows < d.written {
+		d.written, d.byLedger = rows, true
+	}
+	return err
 }
 
 // tooShort tells whether the table would be emptied although the source has more for it.
@@ -97,6 +119,8 @@ func (d *deletion) danger() string {
 		why = "it empties the table, because " + d.Empties + ", and the log does not have the older records"
 	case d.Unsure != "" && !d.Whole:
 		why = "its offsets may also match older rows, because " + d.Unsure
+	case d.Matches > d.written+d.newer && d.byLedger:
+		why = "it empties the table, because " + d.Empties + ", and the extra rows are either older than the log or from another writer"
 	case d.Matches > d.written+d.newer:
 		why = "the extra rows are older rows with the same offsets, duplicates, or rows from another writer"
 	default:
@@ -107,6 +131,9 @@ func (d *deletion) danger() string {
 
 // explained says in a clause how many rows are those of the range.
 func (d *deletion) explained() string {
+	if d.byLedger {
+		return fmt.Sprintf("the sink's ledger accounts for %d", d.written)
+	}
 	if d.fromKafka {
 		return fmt.Sprintf("the records in Kafka account for %d", d.written)
 	}
@@ -129,4 +156,44 @@ func (d *deletion) shortfall(mode readback.Mode, found *forecast) string {
 	return ""
 }
 
-const noteLinked = "The table has triggers, or foreign keys in other tables refer to it, so the DELETE may change rows that will not be redelivered."
+// concerns lists what the deletion may cost, whatever the mapping writes afterwards.
+func (d *deletion) concerns() []concern {
+	return []concern{{api.RiskRows, d.danger()}, {api.RiskValues, d.unrestorable()}, {api.RiskLinked, d.linked()}}
+}
+
+// unrestorable names the values that only the table has, or returns "".
+func (d *deletion) unrestorable() string {
+	if len(d.Unrestorable) == 0 {
+		return ""
+	}
+	return "The rows that would be deleted have values that no record sets, in " + listRows("column", d.Unrestorable) + ". " +
+		"Those values come from an application, a default such as a serial id, or an earlier mapping, and the redelivery would not restore them."
+}
+
+// linked says how the deletion may affect other rows, or returns "".
+func (d *deletion) linked() string {
+	switch {
+	case len(d.Referring) > 0:
+		return "Foreign keys refer to the rows that would be deleted, from " + listRows("table", d.Referring) + ". " +
+			"The DELETE would fail, or would delete, change or orphan those rows."
+	case d.Linked && d.Matches > 0:
+		return "The table has triggers, or foreign keys in other tables refer to it, so the DELETE may change rows that will not be redelivered."
+	}
+	return ""
+}
+
+func listRows(noun string, all []sinks.NamedRows) string {
+	const shown = 10
+	var parts []string
+	for _, one := range all[:min(len(all), shown)] {
+		part := noun + " " + one.Name
+		if one.Rows > 0 {
+			part += fmt.Sprintf(" (rows: %d)", one.Rows)
+		}
+		parts = append(parts, part)
+	}
+	if len(all) > shown {
+		parts = append(parts, fmt.Sprintf("and %d more", len(all)-shown))
+	}
+	return strings.Join(parts, ", ")
+}

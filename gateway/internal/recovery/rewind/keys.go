@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"forebay/gateway/internal/delivery/upserts"
+	"forebay/internal/api"
 )
 
 // keyVerdict puts the findings about an upsert into words.
@@ -35,7 +36,7 @@ func (l *Local) judgeKeys(ctx context.Context, c command, lanes []Answer, found 
 		v.undeletable = uncounted(err)
 	case d.Inherited || d.Empties != "" || (d.Unsure != "" && !d.Whole):
 		v.undeletable = "Their offsets may also match older rows, so some of those rows may be correct."
-	case d.Linked:
+	case d.linked() != "":
 		v.undeletable = "Before you delete rows, check the effect of the table's triggers and foreign keys."
 	case v.Partial > 0:
 		v.undeletable = "Before you delete rows, note that some events depend on the stored row, because they omit an unchanged value or are soft deletes."
@@ -43,8 +44,7 @@ func (l *Local) judgeKeys(ctx context.Context, c command, lanes []Answer, found 
 	return v
 }
 
-// sentences joins the texts that are not empty. One flag accepts them all, so the operator must see
-// them all.
+// sentences joins the texts that are not empty.
 func sentences(texts ...string) string {
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), " ")
 }
@@ -57,12 +57,12 @@ func (v keyVerdict) split() string {
 	if v.command.backfills() {
 		return fmt.Sprintf("%d keys have records in several partitions. A backfill preserves order only within a partition, "+
 			"so an older record could overwrite a newer one. If partitions were added to the topic, backfill from a time after that. "+
-			"Alternatively, give the table a version that increases across partitions, such as the timestamp. To accept the risk, add --accept-missing.", v.Split)
+			"Alternatively, give the table a version that increases across partitions, such as the timestamp. To accept the risk, add --accept=order.", v.Split)
 	}
 	after := batchList(len(v.lanes), func(k int) uint64 { return max(v.lanes[k].From, v.SplitUntil[uint32(k)]) })
 	return fmt.Sprintf("%d keys have records in several lanes, for example because partitions were added, so an older record could overwrite a newer one. "+
 		"To rewind only as far as the point where those keys moved, run %s. "+
-		"Alternatively, give the table a version that increases across partitions, such as the timestamp. To accept the risk, add --accept-missing.", v.Split, v.command.to(after))
+		"Alternatively, give the table a version that increases across partitions, such as the timestamp. To accept the risk, add --accept=order.", v.Split, v.command.to(after))
 }
 
 // parked says why a backfill with a corrected mapping would leave rows outdated, or returns "".
@@ -78,7 +78,10 @@ func (v keyVerdict) parked() string {
 }
 
 // outdated says why stored rows would stay wrong, or returns "".
-func (v keyVerdict) outdated() string {
+func (v keyVerdict) outdated() string { return sentences(v.unrepaired(), v.rewrite()) }
+
+// unrepaired describes the wrong rows that no deletion of the range would repair, or returns "".
+func (v keyVerdict) unrepaired() string {
 	if v.remapped && v.Overwritten.Count > 0 {
 		return v.overwritten() + " To include those records, run " + v.command.to("oldest").String() + "."
 	}
@@ -90,18 +93,25 @@ func (v keyVerdict) outdated() string {
 	}
 	var all []string
 	if v.remapped && v.Ahead.Count > 0 {
-		all = append(all, v.ahead(), "Delete those rows or lower their versions, and run the command again. If the rows are correct, add --accept-missing to keep them.")
+		all = append(all, v.ahead(), "Delete those rows or lower their versions, and run the command again. If the rows are correct, add --accept=outdated to keep them.")
 	}
-	if v.mayDelete() {
-		all = append(all, v.ofRange(), "Delete those rows, and run the command again. Alternatively, to delete and rewrite all rows of the range, "+
-			"losing any values that the range does not contain, run "+v.command.applied().acceptingMissing().String()+".")
-		if !v.command.backfills() && fromOldest(v.lanes) && !redelivery(v.lanes).Whole {
-			all = append(all, adviceToBackfill(v.command.sink))
-		}
-	} else if v.ofRange() != "" {
-		all = append(all, v.ofRange(), v.undeletable, "Correct or delete the rows that are wrong, and run the command again. To leave them unchanged, add --accept-missing.")
+	if v.ofRange() != "" && !v.mayDelete() {
+		all = append(all, v.ofRange(), v.undeletable, "Correct or delete the rows that are wrong, and run the command again. To leave them unchanged, add --accept=outdated.")
 	}
 	return sentences(all...)
+}
+
+// rewrite describes the wrong rows that a deletion of the whole range would repair, or returns "".
+func (v keyVerdict) rewrite() string {
+	if !v.mayDelete() {
+		return ""
+	}
+	text := v.ofRange() + " Delete those rows, and run the command again. Alternatively, to delete and rewrite all rows of the range, " +
+		"losing any values that the range does not contain, run " + v.command.applied().accepting(api.RiskRewrite).String() + "."
+	if !v.command.backfills() && fromOldest(v.lanes) && !redelivery(v.lanes).Whole {
+		return sentences(text, adviceToBackfill(v.command.sink))
+	}
+	return text
 }
 
 func (v keyVerdict) duplicates() string {
@@ -149,13 +159,13 @@ func (v keyVerdict) warnings() (all []string) {
 	if v.command.backfills() && (v.refusedBefore || v.command.AcceptRefusals) {
 		all = append(all, "Previously refused records will be redelivered. If the database refuses the latest record of a key, no earlier record is written in its place.")
 	}
-	if v.command.AcceptMissing && v.ofRange() != "" && !v.mayDelete() {
+	if v.command.Accepts(api.RiskOutdated) && v.ofRange() != "" && !v.mayDelete() {
 		all = append(all, v.ofRange())
 	}
-	if v.command.AcceptMissing && v.remapped && v.Overwritten.Count > 0 {
+	if v.command.Accepts(api.RiskOutdated) && v.remapped && v.Overwritten.Count > 0 {
 		all = append(all, v.overwritten())
 	}
-	if v.Ahead.Count > 0 && (!v.remapped || v.command.AcceptMissing) {
+	if v.Ahead.Count > 0 && (!v.remapped || v.command.Accepts(api.RiskOutdated)) {
 		all = append(all, v.ahead())
 	}
 	if v.remapped && v.Unexplained.Count > 0 && redelivery(v.lanes).Whole {

@@ -166,7 +166,7 @@ func (l Leader) planBackfill(ctx context.Context, w *destinations.Rewinder, q Re
 		return backfill.Progress{}, err
 	}
 	if why := s.Kafka.Losses.describe(q.Sink); why != "" && !q.AcceptMissing {
-		return backfill.Progress{}, object("%s To accept the loss of those records, add --accept-missing", why)
+		return backfill.Progress{}, object("%s To accept the loss of those records, add --accept=records", why)
 	}
 	return s.planned, nil
 }

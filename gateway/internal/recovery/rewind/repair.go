@@ -30,6 +30,8 @@ type repair struct {
 	progress *progress
 	// digest is destinations.Options.Repair.
 	digest string
+	// hasPaused is true once the checks have passed.
+	hasPaused bool
 }
 
 // Repair rewinds a sink, deletes the rows that come again, resumes it, and waits until they are
@@ -48,12 +50,7 @@ func (s Sink) Repair(ctx context.Context, cluster Cluster, order api.RewindOrder
 		return none, err
 	}
 	if !order.DryRun && r.wasResumed(lanes) {
-		r.progress.say("an earlier run of this command already deleted the rows")
-		r.progress.say("resuming that run. If the table has been emptied since then, start over with `%s`", order.Command(s.Name))
-		if err := cluster.Resume(ctx, api.SinkResumption{}); err != nil {
-			return none, err
-		}
-		return r.finish(ctx, lanes, api.SinkRepaired{SinkRewound: s.report(lanes, false)})
+		return r.takeUp(ctx, lanes)
 	}
 	return r.run(ctx)
 }
@@ -107,6 +104,7 @@ func (r *repair) run(ctx context.Context) (none api.SinkRepaired, err error) {
 		return v.result(), nil
 	}
 	r.progress.say("rewinding sink %s", r.Name)
+	r.hasPaused = true
 	if err := r.cluster.Remap(ctx); err != nil {
 		return none, fmt.Errorf("%w. Sink %s may be paused; run the command again", err, r.Name)
 	}
@@ -119,7 +117,8 @@ func (r *repair) run(ctx context.Context) (none api.SinkRepaired, err error) {
 	if err := r.deleteRows(ctx, v, lanes); err != nil {
 		return none, fmt.Errorf("%w\nSink %s is paused and rewound. Run the command again, or undo the rewind with `forebay sinks rewind %[2]s --undo`", err, r.Name)
 	}
-	if err := r.cluster.Resume(ctx, api.SinkResumption{AcceptRepeats: true, AcceptMissing: r.command.AcceptMissing}); err != nil {
+	acceptsHoles := r.command.Accepts(api.RiskEmpty) || r.command.Accepts(api.RiskRecords)
+	if err := r.cluster.Resume(ctx, api.SinkResumption{AcceptRepeats: true, AcceptMissing: acceptsHoles}); err != nil {
 		return none, fmt.Errorf("%w. Run the command again to finish the repair", err)
 	}
 	return r.finish(ctx, lanes, v.result())
@@ -144,7 +143,9 @@ func (r *repair) deleteRows(ctx context.Context, v *vetting, lanes []Answer) err
 		return err
 	}
 	r.progress.say("deleting %d rows", v.deletion.Matches)
-	return r.local.Built.Repair.Table.Deleter().DeleteRows(ctx, v.deletion.Deletion, v.deletion.Matches)
+	what := v.deletion.Deletion
+	what.SparesValues, what.SparesReferred = !r.command.Accepts(api.RiskValues), !r.command.Accepts(api.RiskLinked)
+	return r.local.Built.Repair.Table.Deleter().DeleteRows(ctx, what, v.deletion.Matches)
 }
 
 // finish waits for the sink, and counts what stays out.

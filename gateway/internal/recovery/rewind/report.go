@@ -104,14 +104,21 @@ func warningsOf(lanes []Answer) []string {
 // Progress describes a sink's rewind for the status. It returns nil if none is under way.
 func Progress(lane positions.Values, sink record.SinkState) *api.SinkRewind {
 	r := destinations.RewindOf(lane, sink.Name)
+	var repair string
+	if r.Repair != "" {
+		repair = r.Command
+	}
 	switch r.ModeOf(sink) {
 	case destinations.Rewound:
-		if r.Phase != destinations.Waiting {
-			return &api.SinkRewind{State: api.RewindIncomplete}
+		if r.Phase == destinations.Undoing {
+			return &api.SinkRewind{State: api.RewindIncomplete, Next: "forebay sinks rewind " + sink.Name + " --undo"}
 		}
-		return &api.SinkRewind{State: api.RewindWaiting, Batches: r.Until - r.To}
+		if r.Phase != destinations.Waiting {
+			return &api.SinkRewind{State: api.RewindIncomplete, Next: r.Command}
+		}
+		return &api.SinkRewind{State: api.RewindWaiting, Batches: r.Until - r.To, Next: repair}
 	case destinations.Replaying:
-		return &api.SinkRewind{State: api.RewindResumed, Batches: r.Until - r.To, Done: sink.Cursor - r.To}
+		return &api.SinkRewind{State: api.RewindResumed, Batches: r.Until - r.To, Done: sink.Cursor - r.To, Next: repair}
 	}
 	return nil
 }

@@ -81,9 +81,12 @@ func (s Sink) Rewind(ctx context.Context, order api.RewindOrder) (none api.SinkR
 // requestFor fixes the time that a duration means.
 func requestFor(order api.RewindOrder) (q Request, err error) {
 	q = Request{Verb: look, Options: destinations.Options{WithRefused: order.WithRefused, AcceptRefusals: order.AcceptRefusals}}
+	if err := order.Accept.Validate(); err != nil {
+		return q, err
+	}
 	switch {
 	case order.From != "":
-		q.AcceptMissing = order.AcceptMissing
+		q.AcceptMissing = order.Accepts(api.RiskRecords)
 		q.From = new(time.Time)
 		*q.From, err = config.ParseBackfill(order.From, time.Now())
 	case !order.Undo:
@@ -98,6 +101,7 @@ func (s Sink) look(ctx context.Context, order command) (q Request, lanes []Answe
 	if q, err = requestFor(order.RewindOrder); err != nil {
 		return q, nil, forward.Refuse(api.ErrInvalid, "%w", err)
 	}
+	q.Command = order.line()
 	lanes, err = s.all(ctx, q)
 	switch {
 	case err != nil:
@@ -117,8 +121,8 @@ func (s Sink) look(ctx context.Context, order command) (q Request, lanes []Answe
 }
 
 func checkBackfill(c command, lanes []Answer) error {
-	if why := lossesOf(lanes).describe(c.sink); why != "" && !c.AcceptMissing {
-		return errUnchanged(fmt.Sprintf("%s To backfill anyway and accept the loss of those records, run %s.", why, c.acceptingMissing()))
+	if why := lossesOf(lanes).describe(c.sink); why != "" && !c.Accepts(api.RiskRecords) {
+		return errUnchanged(fmt.Sprintf("%s To backfill anyway and accept the loss of those records, run %s.", why, c.accepting(api.RiskRecords)))
 	}
 	if !slices.ContainsFunc(lanes, func(l Answer) bool { return l.Records > 0 || holds(l) }) {
 		return conflict("nothing to backfill: from %s onward, Kafka has no record that sink %s has already processed", c.From, c.sink)
@@ -311,6 +315,8 @@ func (s Sink) check(ctx context.Context, lanes []Answer, accepts api.SinkResumpt
 		return fills, err
 	case len(q.Again.Spans) == 0, a.Repeats == sinks.RepeatsNone, a.Repeats == sinks.RepeatsReplace:
 		return fills, nil
+	case lanes[0].Rewind.Repair != "" && lanes[0].Rewind.Command != "":
+		why = "its repair was interrupted, and its table may still have the old rows. To finish the repair, run `" + lanes[0].Rewind.Command + "` again."
 	case a.Repeats == sinks.RepeatsFound:
 		why = fmt.Sprintf("its table still contains rows that would be duplicated. Delete them first; %s prints the statement again.", again)
 	case a.Repeats == sinks.RepeatsPossible:

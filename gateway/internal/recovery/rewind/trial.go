@@ -18,9 +18,9 @@ type forecast struct {
 	rowless int64
 	// refused has those records that it refuses. firstRefused has refused records that the sink never got.
 	refused, firstRefused upserts.Cases
-	// tables is sinks.Deletion.Tables.
-	tables map[string][]string
-	keys   upserts.Findings
+	// tables and filled are those of a sinks.Deletion.
+	tables, filled map[string][]string
+	keys           upserts.Findings
 }
 
 // trial makes a forecast.
@@ -55,6 +55,10 @@ func (l *Local) try(ctx context.Context, lanes []Answer, keys bool, each func())
 		if err := t.read(ctx, k, &lanes[k].Survey, inRange); err != nil {
 			return nil, err
 		}
+	}
+	t.filled = map[string][]string{}
+	if filler, ok := table.(readback.ColumnFiller); ok { // before the records outside the range are tried
+		t.filled = filler.FilledColumns()
 	}
 	if keys {
 		if err := t.followKeys(ctx, lanes); err != nil {

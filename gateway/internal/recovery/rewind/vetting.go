@@ -10,10 +10,11 @@ import (
 
 	"forebay/internal/api"
 	"forebay/internal/readback"
+	"forebay/internal/record"
 	"forebay/sinks"
 )
 
-// vetting holds the checks of a repair. It changes nothing.
+// vetting holds the checks of a repair. It commits no change.
 type vetting struct {
 	*repair
 	lanes []Answer
@@ -56,7 +57,10 @@ func (v *vetting) run(ctx context.Context) (err error) {
 	if err := v.checkDeletion(ctx); err != nil || v.deletion == nil || v.deletion.Matches == 0 {
 		return err
 	}
-	return v.checkPrivilege(ctx)
+	if err := v.checkPrivilege(ctx); err != nil {
+		return err
+	}
+	return v.checkConstraints(ctx)
 }
 
 // checkPresent refuses now what the resume would refuse later.
@@ -66,9 +70,9 @@ func (v *vetting) checkPresent(ctx context.Context) error {
 	switch {
 	case err != nil && !errors.Is(err, sinks.ErrAbsent):
 		return object("The destination could not be queried: %v", err)
-	case v.command.AcceptMissing:
+	case v.command.Accepts(api.RiskEmpty):
 	case err != nil:
-		return object("The database is missing or empty. Check that its disk is mounted. If the database is permanently lost, run %s to fill a new one.", v.command.acceptingMissing())
+		return object("The database is missing or empty. Check that its disk is mounted. If the database is permanently lost, run %s to fill a new one.", v.command.accepting(api.RiskEmpty))
 	case found == sinks.RepeatsNoTable && !fromOldest(v.lanes):
 		return object("The table no longer exists, and %s has older records than the selected range. To restore those too, run %s.", v.command.source(), v.command.to("oldest"))
 	}
@@ -79,10 +83,10 @@ func (v *vetting) checkRefusals() error {
 	lost, all := v.found.refused, v.found.refused
 	all.Add(v.found.firstRefused.Count, v.found.firstRefused.Example)
 	switch {
-	case lost.Count > 0 && v.command.backfills() && v.local.Settings.Refused != "drop":
+	case lost.Count > 0 && v.command.backfills() && v.local.Settings.Refused == "block":
 		return object("The sink would be blocked partway through by one of %d refused records, such as %s\n"+
-			"A backfill cannot park records or send dead letters. Correct the mapping, or filter those records out. "+
-			`To drop them instead, set refused = "drop", reload the configuration, and add --accept-refusals.`,
+			"Correct the mapping, or filter those records out. "+
+			`To skip them instead, set refused = "park", reload the configuration, and add --accept-refusals.`,
 			lost.Count, lost.Example)
 	case lost.Count > 0 && v.command.backfills() && !v.command.AcceptRefusals:
 		return object("The mapping in the configuration file refuses %d of the records in Kafka, such as %s\nCorrect the mapping, and run the command again. "+
@@ -103,7 +107,8 @@ func (v *vetting) checkKeys(ctx context.Context) (deletes bool, _ error) {
 	if why := keys.parked(); why != "" {
 		return false, objection(why)
 	}
-	if why := sentences(keys.split(), keys.outdated()); why != "" && !v.command.AcceptMissing {
+	concerns := []concern{{api.RiskOrder, keys.split()}, {api.RiskOutdated, keys.unrepaired()}, {api.RiskRewrite, keys.rewrite()}}
+	if why, _ := v.command.unaccepted(concerns...); why != "" {
 		return false, objection(why)
 	}
 	v.warnings = append(v.warnings, keys.warnings()...)
@@ -127,17 +132,41 @@ func (v *vetting) checkDeletion(ctx context.Context) error {
 			"Run `%s`, and then manually delete the rows that will be redelivered.", d.Matches, d.explained(), v.command.Command(v.Name))
 	}
 	v.deletion = d
-	why := sentences(d.danger(), d.shortfall(v.local.mode(), v.found))
-	if d.Linked && d.Matches > 0 {
-		why = sentences(why, noteLinked)
+	why, next := v.command.unaccepted(append(d.concerns(), concern{api.RiskFiltered, d.shortfall(v.local.mode(), v.found)})...)
+	if why == "" {
+		return nil
 	}
-	if why != "" && !v.command.AcceptMissing {
-		if d.Empties != "" && !d.Whole && !d.fromKafka && !d.posted {
-			why = sentences(why, adviceToBackfill(v.Name))
-		}
-		return object("%s To continue anyway and accept the loss of the affected rows, run %s.", why, v.command.acceptingMissing())
+	if d.Empties != "" && !d.Whole && !d.fromKafka && !d.posted {
+		why = sentences(why, adviceToBackfill(v.Name))
 	}
-	return nil
+	return object("%s To continue anyway and accept that loss, run %s.", why, next)
+}
+
+// rehearser is a [sinks.RowDeleter] that can try a redelivery, and roll it back.
+type rehearser interface {
+	Rehearse(ctx context.Context, what sinks.Deletion, feed readback.Feed) (readback.Rehearsed, error)
+}
+
+// checkConstraints finds the delivered records that the database would refuse once their rows are deleted.
+func (v *vetting) checkConstraints(ctx context.Context) error {
+	table, ok := v.local.Built.Repair.Table.Deleter().(rehearser)
+	if !ok {
+		return nil
+	}
+	result, err := table.Rehearse(ctx, v.deletion.Deletion, func(each func(*record.Record) error) error {
+		v.progress.say("testing the table's constraints in a transaction that is rolled back")
+		return v.local.readDelivered(ctx, v.lanes, v.progress.counter(), each)
+	})
+	if err != nil {
+		return object("The repair could not be tested against the table's constraints: %v", err)
+	}
+	if len(result.Untested) > 0 {
+		warning := fmt.Sprintf("The constraints of the tables %q were not tested, because the sink first has to add columns.", result.Untested)
+		v.progress.say("%s", warning)
+		v.warnings = append(v.warnings, warning)
+	}
+	v.found.refused.Add(result.Refused, result.Example)
+	return v.checkRefusals()
 }
 
 // passedBefore tells whether the same command holds the sink, and may have deleted the rows.
@@ -181,6 +210,9 @@ func (v *vetting) extend(ctx context.Context, lanes []Answer) error {
 	for name, topics := range more.tables {
 		v.found.tables[name] = append(v.found.tables[name], topics...)
 	}
+	for name, columns := range more.filled {
+		v.found.filled[name] = append(v.found.filled[name], columns...)
+	}
 	if err := v.checkRefusals(); err != nil {
 		return err
 	}
@@ -190,7 +222,7 @@ func (v *vetting) extend(ctx context.Context, lanes []Answer) error {
 func (v *vetting) result() api.SinkRepaired {
 	r := api.SinkRepaired{SinkRewound: v.report(v.lanes, v.command.DryRun)}
 	r.Warnings = append(warningsOf(v.lanes), v.warnings...)
-	r.Next = strings.Trim(v.command.String(), "`")
+	r.Next = v.command.line()
 	if d := v.deletion; d != nil {
 		r.Statements = append(r.Statements, d.Statements...)
 		r.Deleted = d.Matches

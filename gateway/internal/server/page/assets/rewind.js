@@ -73,13 +73,15 @@ export const rewindButton = (s) => s.lanes.every((l) => l.configured) && button(
 
 /** The buttons of a sink that a rewind holds, or false. */
 export const rewoundActions = (s) => s.lanes.some((l) => l.rewind && l.rewind.state !== 'resumed') && [
-  button('Resume', `sink ${s.name}`, () => resume(s.name)),
+  !s.lanes.some((l) => l.rewind?.next) && button('Resume', `sink ${s.name}`, () => resume(s.name)),
   button('Undo rewind', `of sink ${s.name}`, () => undo(s.name)),
 ];
 
 /** The progress of a sink, or of one of its lanes. */
 export function rewindNote(s) {
   const all = (s.lanes ?? [s]).map((l) => l.rewind).filter(Boolean);
+  const next = all.find((r) => r.next && r.state !== 'resumed')?.next;
+  if (next) return `The repair is unfinished. Run \`${next}\` again, unless that command is still running.`;
   if (all.some((r) => r.state === 'incomplete')) return 'The sink is only partly rewound. Repeat the rewind, or undo it.';
   if (all.some((r) => r.state === 'waiting')) return 'The sink has been rewound, and is waiting for you to resume it.';
   return all.length ? `The sink has received ${count(sum(all, (r) => r.done))} of ${count(sum(all, (r) => r.batches))} rewound batches.` : '';
