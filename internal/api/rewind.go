@@ -23,7 +23,7 @@ type RewindOrder struct {
 	// WithRefused also redelivers the records that were dropped, parked or sent as dead letters.
 	WithRefused bool `json:"withRefused,omitempty"`
 	// Accept lists the reasons for a refusal that the operator overrides: "rows", "filtered", "values",
-	// "linked", "order", "outdated", "rewrite", "empty" or "records".
+	// "linked", "order", "outdated", "rewrite", "empty", "records" or "expiring".
 	Accept Risks `json:"accept,omitempty"`
 	// AcceptMissing accepts all of those reasons.
 	AcceptMissing bool `json:"acceptMissing,omitempty"`

@@ -20,6 +20,7 @@ const (
 	RiskRewrite  Risk = "rewrite"
 	RiskEmpty    Risk = "empty"
 	RiskRecords  Risk = "records"
+	RiskExpiring Risk = "expiring"
 )
 
 // Risks is a set of risks, in the order of [AllRisks].
@@ -27,7 +28,7 @@ type Risks []Risk
 
 // AllRisks returns every risk.
 func AllRisks() Risks {
-	return Risks{RiskRows, RiskFiltered, RiskValues, RiskLinked, RiskOrder, RiskOutdated, RiskRewrite, RiskEmpty, RiskRecords}
+	return Risks{RiskRows, RiskFiltered, RiskValues, RiskLinked, RiskOrder, RiskOutdated, RiskRewrite, RiskEmpty, RiskRecords, RiskExpiring}
 }
 
 // With returns the union of the set and some risks.

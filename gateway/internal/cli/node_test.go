@@ -69,6 +69,7 @@ func newHarness(t *testing.T) *harness {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cl.Close(); cluster.Close() })
+	fakekafka.SetRetention(t, cl, "clicks", fakekafka.Century)
 	d := &harness{t: t, dir: t.TempDir(), kafka: cluster, cl: cl}
 	d.move()
 	return d

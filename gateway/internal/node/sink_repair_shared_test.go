@@ -3,12 +3,17 @@ package node
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/gateway/internal/recovery/rewind"
 	"forebay/internal/api"
 	"forebay/internal/test/await"
+	"forebay/internal/test/fakekafka"
 )
 
 func accepting(order api.RewindOrder, risks ...api.Risk) api.RewindOrder {
@@ -162,4 +167,44 @@ func TestARepeatedRepairNoticesASecondTruncation(t *testing.T) {
 		p.up().repairRows(oldest(), "")
 		p.wantRowsOnce(want)
 	}
+}
+
+func TestABackfillDoesNotOverwriteAPostedValue(t *testing.T) {
+	t.Parallel()
+	p, b := tracedPlace(t)
+	p.sinks += "mode = 'upsert'\nkey = ['o']\n" + webReceiver(t)
+	r := p.up()
+	p.take(r, b, 0, 2)
+	r.post("orders", 1)
+	p.take(r, b, 2, 1)
+	want := []string{"v", "value-1", "value-2"}
+	r.repairRows(allOfKafka(), "1 records that the sink has received over HTTP")
+	r.repairRows(accepting(allOfKafka(), api.RiskRecords), "`forebay sinks rewind rows --to oldest --apply` redelivers both")
+	r.repairRows(oldest(), "")
+	p.wantRowsOnce(want)
+}
+
+func TestABackfillKeepsTheRowsOfRecordsThatAreAboutToExpire(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	p, b := tracedPlace(t)
+	fakekafka.SetRetention(t, b.cl, "clicks", 2*day)
+	for _, age := range []time.Duration{2*day - time.Minute, day} {
+		record := &kgo.Record{Topic: "clicks", Value: []byte("right"), Timestamp: time.Now().Add(-age)}
+		if err := b.cl.ProduceSync(t.Context(), record).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r := p.up()
+	r.awaitNext("clicks", 0, 2)
+	r.awaitCaughtUp()
+	p.execute("UPDATE rows SET v = 'old'")
+	r.repairRows(allOfKafka(), "--accept=expiring")
+	_, err := r.RepairSink(t.Context(), "rows", allOfKafka(), func(string) {})
+	advised := regexp.MustCompile(`as they are with .* --from (\S+) --apply`).FindStringSubmatch(fmt.Sprint(err))
+	if advised == nil {
+		t.Fatal(err)
+	}
+	r.repairRows(api.RewindOrder{From: advised[1]}, "")
+	p.wantRowsOnce([]string{"old", "right"})
 }

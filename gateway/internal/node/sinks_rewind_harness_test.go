@@ -13,6 +13,7 @@ import (
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/internal/test/await"
+	"forebay/internal/test/fakekafka"
 )
 
 // tracedSink is a SQLite sink whose rows name their records, in columns with names of their own.
@@ -37,6 +38,7 @@ const (
 func tracedPlace(t *testing.T) (*place, *broker) {
 	t.Helper()
 	b := newBroker(t, 1, "clicks")
+	fakekafka.SetRetention(t, b.cl, "clicks", fakekafka.Century)
 	p := reloadablePlace(t, b, "clicks")
 	p.sinks += tracedSink(p.path("rows.db"), rightValue)
 	return p, b

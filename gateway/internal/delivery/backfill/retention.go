@@ -68,3 +68,20 @@ func (r Retentions) Expiry(timestamps map[positions.Partition]int64) (first time
 	}
 	return first
 }
+
+// SafeStart returns the zero time unless some of the records are about to expire. Otherwise it returns a
+// timestamp from which on they are not, with enough to spare for an operator to repeat a command.
+func (r Retentions) SafeStart(timestamps map[positions.Partition]int64, now time.Time) (start time.Time) {
+	const longestMargin, marginShare = time.Hour, 10
+	for p, ms := range timestamps {
+		keeps := r[p.Topic].Time
+		margin := min(longestMargin, keeps/marginShare)
+		if keeps == 0 || ms <= 0 || time.UnixMilli(ms).Add(keeps).Sub(now) > margin {
+			continue
+		}
+		if safe := now.Add(2*margin - keeps).Truncate(time.Second).UTC(); safe.After(start) {
+			start = safe
+		}
+	}
+	return start
+}

@@ -71,7 +71,7 @@ func (a *adviser) checkKeys(ctx context.Context, lanes []Answer) error {
 	if why := v.parked(); why != "" {
 		return errUnchanged(why)
 	}
-	if why := v.split(); why != "" && !a.command.Accepts(api.RiskOrder) {
+	if why := v.disorder(); why != "" && !a.command.Accepts(api.RiskOrder) {
 		return errUnchanged(why)
 	}
 	a.warn("%s", v.outdated())
@@ -142,7 +142,7 @@ func (a *adviser) adviseByLedger(ctx context.Context, lanes []Answer, r *api.Sin
 		if d.Empties != "" {
 			removal.Note = "The statement deletes every row in the table, because " + d.Empties + "."
 		}
-		concerns := d.concerns()
+		concerns := d.concerns(a.command)
 		if len(d.Referring) == 0 { // the operator who runs the statement knows the triggers better
 			a.warn("%s", d.linked())
 			concerns = slices.DeleteFunc(concerns, func(c concern) bool { return c.risk == api.RiskLinked })
@@ -181,7 +181,7 @@ func (a *adviser) adviseByKind(ctx context.Context, lanes []Answer, r *api.SinkR
 		return
 	}
 	r.Matches = &d.Matches
-	a.offer(removal, r, d.concerns()...)
+	a.offer(removal, r, d.concerns(a.command)...)
 }
 
 // offer gives the statements, unless they have a risk that the operator has not accepted.

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/api"
@@ -25,8 +26,9 @@ type deletion struct {
 	fromKafka bool
 	// byLedger is true if the ledger has lowered that estimate.
 	byLedger bool
-	// thinned is KafkaRange.Thinned.
-	thinned string
+	// thinned and safeFrom are those of the KafkaRanges.
+	thinned  string
+	safeFrom time.Time
 }
 
 func newDeletion(lanes []Answer) *deletion {
@@ -35,6 +37,9 @@ func newDeletion(lanes []Answer) *deletion {
 		if l.Kafka != nil {
 			d.fromKafka = true
 			d.thinned = cmp.Or(d.thinned, l.Kafka.Thinned)
+			if l.Kafka.SafeFrom.After(d.safeFrom) {
+				d.safeFrom = l.Kafka.SafeFrom
+			}
 		}
 	}
 	return d
@@ -157,8 +162,20 @@ func (d *deletion) shortfall(mode readback.Mode, found *forecast) string {
 }
 
 // concerns lists what the deletion may cost, whatever the mapping writes afterwards.
-func (d *deletion) concerns() []concern {
-	return []concern{{api.RiskRows, d.danger()}, {api.RiskValues, d.unrestorable()}, {api.RiskLinked, d.linked()}}
+func (d *deletion) concerns(c command) []concern {
+	return []concern{{api.RiskRows, d.danger()}, {api.RiskValues, d.unrestorable()}, {api.RiskLinked, d.linked()}, {api.RiskExpiring, d.expiring(c)}}
+}
+
+// expiring says that Kafka may delete records between the DELETE and their redelivery, or returns "".
+func (d *deletion) expiring(c command) string {
+	const why = "The oldest records are about to expire, so Kafka may delete them after their rows are deleted and before they are redelivered. "
+	switch {
+	case d.Matches == 0 || d.safeFrom.IsZero():
+		return ""
+	case d.Empties != "":
+		return why + "Raise the topic's retention.ms until the backfill has finished."
+	}
+	return why + "Raise the topic's retention.ms, or leave the oldest rows as they are with " + c.to(d.safeFrom.Format(time.RFC3339)).String() + "."
 }
 
 // unrestorable names the values that only the table has, or returns "".

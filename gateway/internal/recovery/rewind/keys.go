@@ -18,12 +18,15 @@ type keyVerdict struct {
 	remapped bool
 	// refusedBefore is true if the sink has dropped records, or sent dead letters.
 	refusedBefore bool
+	// overwritesPosts is true if a backfill may replace rows that records received over HTTP have written.
+	overwritesPosts bool
 	// undeletable says why the rows of the range must not be deleted as a whole, or is "".
 	undeletable string
 }
 
 func (l *Local) judgeKeys(ctx context.Context, c command, lanes []Answer, found *forecast) keyVerdict {
 	v := keyVerdict{Findings: found.keys, command: c, lanes: lanes, remapped: l.remapped(), refusedBefore: l.refusedBefore()}
+	v.overwritesPosts = c.backfills() && found.isUnversioned && l.hasPosts()
 	if v.ofRange() == "" {
 		return v
 	}
@@ -49,7 +52,15 @@ func sentences(texts ...string) string {
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), " ")
 }
 
-// split says why older records may overtake newer ones, or returns "".
+// disorder says why older records may overtake newer ones, or returns "".
+func (v keyVerdict) disorder() string {
+	if !v.overwritesPosts {
+		return v.split()
+	}
+	return sentences(v.split(), "The sink has also received records over HTTP. If those have the same keys as records in Kafka, a backfill overwrites their values with older ones. "+
+		"`forebay sinks rewind "+v.command.sink+" --to oldest --apply` redelivers both in their original order. To accept the risk, add --accept=order.")
+}
+
 func (v keyVerdict) split() string {
 	if v.Split == 0 {
 		return ""

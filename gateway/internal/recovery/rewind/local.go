@@ -38,6 +38,12 @@ func (l *Local) refusedBefore() bool {
 	})
 }
 
+// hasPosts reports whether the sink may have received records over HTTP.
+func (l *Local) hasPosts() bool {
+	gets := l.Config.SinkGets(l.Name)
+	return slices.ContainsFunc(l.Lanes, func(lane *replicate.Lane) bool { return hasPosts(lane, gets) })
+}
+
 // mode is Appends for a sink that cannot be repaired.
 func (l *Local) mode() readback.Mode {
 	if l.Built.Repair.Table == nil {

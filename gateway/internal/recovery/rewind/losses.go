@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/record"
+	"forebay/replicate"
 )
 
 const (
@@ -30,6 +32,8 @@ type Losses struct {
 	Compactable int64 `json:"compactable,omitempty"`
 	// Letters counts the redriven records and dead letters that are on their way to it.
 	Letters int64 `json:"letters,omitempty"`
+	// Posted counts the posts since the backfill's start that the log could still redeliver.
+	Posted int64 `json:"posted,omitempty"`
 	// Further names a partition of which the log has wanted records that Kafka has deleted, or is "".
 	Further string `json:"further,omitempty"`
 }
@@ -43,6 +47,7 @@ func lossesOf(lanes []Answer) (all Losses) {
 		all.Undelivered += l.Kafka.Losses.Undelivered
 		all.Compactable += l.Kafka.Losses.Compactable
 		all.Letters += l.Kafka.Losses.Letters
+		all.Posted += l.Kafka.Losses.Posted
 		all.Further = cmp.Or(all.Further, l.Kafka.Losses.Further)
 	}
 	return all
@@ -62,6 +67,10 @@ func (l Losses) describe(sink string) string {
 	}
 	if l.Letters > 0 {
 		all = append(all, fmt.Sprintf("The sink has not yet received %d redriven records or dead letters that exist only in the log.", l.Letters))
+	}
+	if l.Posted > 0 {
+		all = append(all, fmt.Sprintf("The log contains %d records that the sink has received over HTTP, which a backfill does not redeliver. "+
+			"If their rows are wrong or missing, first run `forebay sinks rewind %s --to oldest`, which cannot redeliver them after a backfill.", l.Posted, sink))
 	}
 	if l.Further != "" {
 		all = append(all, fmt.Sprintf("The log contains older records than Kafka, for example in %s. "+
@@ -84,6 +93,9 @@ func (s *kafkaSurveyor) countLosses(ctx context.Context) (l Losses, err error) {
 		}
 	}
 	if err := s.countBacklog(ctx, &l); err != nil {
+		return l, err
+	}
+	if l.Posted, err = s.countPosted(ctx); err != nil {
 		return l, err
 	}
 	l.Further, err = s.furtherInLog(ctx)
@@ -128,6 +140,38 @@ func (s *kafkaSurveyor) countBacklog(ctx context.Context, l *Losses) error {
 		l.Undelivered += s.expiredFrom(p, max(at.Next, s.standing.Next[p].Next))
 	}
 	return nil
+}
+
+// countPosted gives Losses.Posted.
+func (s *kafkaSurveyor) countPosted(ctx context.Context) (n int64, _ error) {
+	if !hasPosts(s.leader.Lane, s.planned.Gets()) {
+		return 0, nil
+	}
+	for b := range destinations.BatchesBetween(s.leader.Lane, s.sink.Joined, s.Cursor) {
+		if time.UnixMilli(b.CutAt).Before(s.planned.From) {
+			continue
+		}
+		ranges, err := s.rangesOf(ctx, b)
+		if err != nil {
+			return 0, err
+		}
+		for _, r := range ranges {
+			if isPosted(s.leader.Lane, r.Topic) {
+				n += r.Last - r.First + 1
+			}
+		}
+	}
+	return n, nil
+}
+
+func isPosted(lane *replicate.Lane, topic string) bool {
+	id, _ := lane.TopicID(topic)
+	return id == record.PostedTopicID()
+}
+
+// hasPosts reports whether a lane has ever had a post of a topic that a sink receives.
+func hasPosts(lane *replicate.Lane, gets func(topic string) bool) bool {
+	return slices.ContainsFunc(lane.Topics(), func(topic string) bool { return gets(topic) && isPosted(lane, topic) })
 }
 
 // furtherInLog gives Losses.Further.

@@ -30,6 +30,8 @@ type KafkaRange struct {
 	Thinned string `json:"thinned,omitempty"`
 	// Expires is when Kafka may delete the first record of the range for its age, or zero.
 	Expires time.Time `json:"expires,omitzero"`
+	// SafeFrom is zero unless some records of the range are about to expire. It is a start without those.
+	SafeFrom time.Time `json:"safeFrom,omitzero"`
 	// Parked counts the parked records of the range that stay out.
 	Parked int64  `json:"parked,omitempty"`
 	Losses Losses `json:"losses,omitzero"`
@@ -195,7 +197,7 @@ func (s *kafkaSurveyor) askRetention(ctx context.Context) {
 	}
 	retentions, _ := s.feed.Kafka.Retentions(ctx, first) // a topic without an answer counts as compacted
 	timestamps := s.feed.Kafka.Timestamps(ctx, first)
-	s.Kafka.Expires = retentions.Expiry(timestamps)
+	s.Kafka.Expires, s.Kafka.SafeFrom = retentions.Expiry(timestamps), retentions.SafeStart(timestamps, time.Now())
 	for _, p := range first.Partitions() {
 		switch r, known := retentions[p.Topic]; {
 		case !known:

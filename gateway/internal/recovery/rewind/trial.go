@@ -16,6 +16,8 @@ type forecast struct {
 	rows int64
 	// rowless counts those records that give no row.
 	rowless int64
+	// isUnversioned is true if some write of the range replaces any stored row of its key.
+	isUnversioned bool
 	// refused has those records that it refuses. firstRefused has refused records that the sink never got.
 	refused, firstRefused upserts.Cases
 	// tables and filled are those of a sinks.Deletion.
@@ -99,6 +101,7 @@ func (t *trial) read(ctx context.Context, k int, s *Survey, which part) error {
 		}
 		if which == inRange {
 			t.noteOrigin(rec)
+			t.isUnversioned = t.isUnversioned || slices.ContainsFunc(t.outcome.Writes, func(w readback.Write) bool { return w.Version == "" && !w.Is(readback.Yields) })
 		}
 		if rec.role == upserts.Repeated && (t.outcome.Refused != nil || t.outcome.Rows == 0) {
 			t.rowless++

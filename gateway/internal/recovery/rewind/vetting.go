@@ -107,7 +107,7 @@ func (v *vetting) checkKeys(ctx context.Context) (deletes bool, _ error) {
 	if why := keys.parked(); why != "" {
 		return false, objection(why)
 	}
-	concerns := []concern{{api.RiskOrder, keys.split()}, {api.RiskOutdated, keys.unrepaired()}, {api.RiskRewrite, keys.rewrite()}}
+	concerns := []concern{{api.RiskOrder, keys.disorder()}, {api.RiskOutdated, keys.unrepaired()}, {api.RiskRewrite, keys.rewrite()}}
 	if why, _ := v.command.unaccepted(concerns...); why != "" {
 		return false, objection(why)
 	}
@@ -132,7 +132,7 @@ func (v *vetting) checkDeletion(ctx context.Context) error {
 			"Run `%s`, and then manually delete the rows that will be redelivered.", d.Matches, d.explained(), v.command.Command(v.Name))
 	}
 	v.deletion = d
-	why, next := v.command.unaccepted(append(d.concerns(), concern{api.RiskFiltered, d.shortfall(v.local.mode(), v.found)})...)
+	why, next := v.command.unaccepted(append(d.concerns(v.command), concern{api.RiskFiltered, d.shortfall(v.local.mode(), v.found)})...)
 	if why == "" {
 		return nil
 	}
