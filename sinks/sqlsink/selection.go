@@ -38,18 +38,6 @@ func (s *selection) clauses(also string) (all []string) {
 	return all
 }
 
-// count counts the selected rows that also meet a condition, which may be "".
-func (s *selection) count(ctx context.Context, tx Querier, also string) (sum int64, err error) {
-	for _, from := range s.clauses(also) {
-		n, err := queryNumber(ctx, tx, "SELECT COUNT(*) "+from)
-		if err != nil {
-			return 0, err
-		}
-		sum += n
-	}
-	return sum, nil
-}
-
 // delete deletes the selected rows that also meet a condition, which may be "".
 func (s *selection) delete(ctx context.Context, tx Querier, also string) error {
 	for _, from := range s.clauses(also) {
@@ -132,11 +120,13 @@ func (l *layout) selectIn(stored *Stored, again sinks.Redelivery) selection {
 
 func countSelected(ctx context.Context, tx Querier, selections []selection) (sum int64, err error) {
 	for _, s := range selections {
-		n, err := s.count(ctx, tx, "")
-		if err != nil {
-			return 0, err
+		for _, from := range s.clauses("") {
+			n, err := queryNumber(ctx, tx, "SELECT COUNT(*) "+from)
+			if err != nil {
+				return 0, err
+			}
+			sum += n
 		}
-		sum += n
 	}
 	return sum, nil
 }
