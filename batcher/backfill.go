@@ -2,6 +2,7 @@ package batcher
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"forebay/internal/record"
@@ -34,6 +35,9 @@ const (
 	// chunksPerTimeout is how many chunks a sink should manage within its timeout.
 	chunksPerTimeout = 8
 )
+
+var errNoDeadLetters = errors.New("dead letters cannot be sent during a backfill. " +
+	`Correct the mapping, skip the record, or set refused = "park" until the backfill has finished`)
 
 // backfills tells whether the sink gets chunks.
 func (w *worker) backfills() bool {
@@ -131,7 +135,7 @@ func (l chunkLog) Read(ctx context.Context, seq uint64, soFar record.ReadSoFar, 
 	return l.Log.Read(ctx, seq, soFar, want, fn)
 }
 
-// Refuse takes a request to park for an operator's skip, because every policy drops records from a chunk.
+// Refuse takes a request to park for an operator's skip, because the policy Park drops records from a chunk.
 func (l chunkLog) Refuse(ctx context.Context, sink string, seq uint64, drop bool, refusals []record.Refusal) error {
 	if l.w.backfills() {
 		return l.w.cfg.Backfill.LeaveOut(ctx, seq, !drop, refusals)

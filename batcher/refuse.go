@@ -69,6 +69,9 @@ func (a *attempt) applyPolicy(p *part, fresh []record.Refusal) error {
 	cfg, batch := &a.w.cfg, a.w.b.id(p.seq)
 	blocked := &BlockedError{Batch: batch, First: fresh[0], Count: len(fresh)}
 	blocked.Cause = a.checkProtected(p.seq)
+	if a.w.blocks() && cfg.Refused != Block {
+		blocked.Cause = errNoDeadLetters
+	}
 	if cfg.Refused == Block || blocked.Cause != nil {
 		return a.block(blocked, fresh)
 	}
@@ -95,13 +98,18 @@ func (a *attempt) applyPolicy(p *part, fresh []record.Refusal) error {
 	return nil
 }
 
-// blocks reports whether each refusal stops the sink.
-func (w *worker) blocks() bool { return w.cfg.Refused == Block }
+// blocks reports whether each refusal stops the sink. Only a record in the log can become a dead letter.
+func (w *worker) blocks() bool {
+	return w.cfg.Refused == Block || (w.cfg.Refused.target() != "" && w.backfills())
+}
 
 // policy returns what happens to a record that the sink refuses now. Only a record in the log can be
-// parked or sent, so a backfill lists its offset instead.
+// parked, so a backfill lists its offset instead.
 func (w *worker) policy() Policy {
-	if !w.blocks() && w.backfills() {
+	switch {
+	case w.blocks():
+		return Block
+	case w.backfills():
 		return Drop
 	}
 	return w.cfg.Refused

@@ -181,6 +181,13 @@ func TestABackfillListsWhatItCannotParkAndAnUndoKeepsThat(t *testing.T) {
 	p.wantRowsInOrder([]string{"0", "2"})
 }
 
+func TestABackfillIsBlockedByARecordThatWouldBeADeadLetter(t *testing.T) {
+	t.Parallel()
+	p, _ := placeWithHistory(t, "0", "bad", "2")
+	p.sinks = p.numberSink(backfillsAll+`refused = "sink:dead"`) + p.fileSink("dead", "")
+	p.up().awaitStopped("rows", "blocked", "dead letters cannot be sent during a backfill")
+}
+
 func TestABackfillThatCannotListARefusalIsBlocked(t *testing.T) {
 	t.Parallel()
 	p, _ := placeWithHistory(t, slices.Repeat([]string{"bad", "0"}, 1001)...)

@@ -220,7 +220,7 @@ func (s *Source) LeaveOut(ctx context.Context, seq uint64, skipped bool, refusal
 		p.Gaps.add(gap)
 	}
 	if keeps && p.Gaps.Unlisted > unlisted {
-		return fmt.Errorf("a backfill cannot park records or send dead letters, and can list only %d ranges of refused offsets; "+
+		return fmt.Errorf("a backfill cannot park records, and can list only %d ranges of refused offsets; "+
 			`correct the mapping, or set refused = "drop" until the backfill has finished`, maxGaps)
 	}
 	if err := s.Term.Backfill(p.entry(sink)); err != nil {

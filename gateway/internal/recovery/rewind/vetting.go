@@ -82,8 +82,9 @@ func (v *vetting) checkPresent(ctx context.Context) error {
 func (v *vetting) checkRefusals() error {
 	lost, all := v.found.refused, v.found.refused
 	all.Add(v.found.firstRefused.Count, v.found.firstRefused.Example)
+	blocksBackfill := v.local.Settings.Refused != "drop" && v.local.Settings.Refused != "park"
 	switch {
-	case lost.Count > 0 && v.command.backfills() && v.local.Settings.Refused == "block":
+	case lost.Count > 0 && v.command.backfills() && blocksBackfill:
 		return object("The sink would be blocked partway through by one of %d refused records, such as %s\n"+
 			"Correct the mapping, or filter those records out. "+
 			`To skip them instead, set refused = "park", reload the configuration, and add --accept-refusals.`,
