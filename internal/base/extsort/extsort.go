@@ -142,6 +142,12 @@ func (s *Sorter[T]) writeError(err error) error {
 // Drain passes on all items in order, and empties the sorter.
 func (s *Sorter[T]) Drain(ctx context.Context, each func(T) error) error {
 	defer s.Close()
+	return s.Scan(ctx, each)
+}
+
+// Scan passes on all items in order, and keeps them, so that more can be added. After an error, the sorter
+// can only be closed.
+func (s *Sorter[T]) Scan(ctx context.Context, each func(T) error) error {
 	if s.file != nil {
 		return s.merge(ctx, each)
 	}

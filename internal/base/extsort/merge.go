@@ -19,6 +19,7 @@ func (s *Sorter[T]) merge(ctx context.Context, each func(T) error) error {
 	for {
 		some := s.takeRuns()
 		if len(s.stored) == 0 {
+			s.stored = some
 			return s.mergeRuns(ctx, some, each)
 		}
 		if err := s.writeRun(func(write func(T) error) error { return s.mergeRuns(ctx, some, write) }); err != nil {

@@ -60,7 +60,7 @@ func (f *fetcher) fill(ctx context.Context, s *spool, o *order) error {
 	open := rest.Partitions()
 	for began := time.Now(); len(open) > 0 && !o.fills(s); {
 		mayEnd := o.limits != nil && s.records > 0
-		if mayEnd && (time.Since(began) > fillTime || (s.size >= fetchMemory && f.budget.diskIsLow())) {
+		if mayEnd && (time.Since(began) > fillTime || (s.size >= fetchMemory && f.budget.DiskIsLow())) {
 			break
 		}
 		p := slices.MinFunc(open, func(a, b positions.Partition) int { return cmp.Compare(f.times[a], f.times[b]) })

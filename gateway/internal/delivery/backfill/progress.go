@@ -59,6 +59,9 @@ type Progress struct {
 	MovesSeen int64 `json:"movesSeen,omitempty"`
 	// WithoutPosts says that an operator has given up the posts until the sink joins.
 	WithoutPosts bool `json:"withoutPosts,omitempty"`
+	// Split blocks the backfill of an upsert. Unordered says that an operator has accepted that risk.
+	Split     *Split `json:"split,omitempty"`
+	Unordered bool   `json:"unordered,omitempty"`
 	// Gaps outlast later backfills, except for what those bring.
 	Gaps Gaps `json:"gaps,omitzero"`
 }
@@ -162,7 +165,7 @@ func (p *Progress) entry(sink record.SinkState) state.Backfill {
 // Begin detaches a sink, or gives a detached one another start. The sink must be closed. next
 // numbers its first chunk: Term.LastSeq()+1 is above all that the destination may have.
 //
-// The caller sets Cause and Topics, and what it knows of From, Start, Had and WithoutPosts.
+// The caller sets Cause and Topics, and what it knows of From, Start, Had, WithoutPosts and Unordered.
 func Begin(term *replicate.Term, name string, next uint64, p Progress) error {
 	sink, _ := term.Sink(name)
 	earlier, err := Of(sink)

@@ -34,6 +34,8 @@ type Config struct {
 	AcceptsRefusals func() bool
 	// KeepsRefused is true if the sink's policy must not lose track of a refused record.
 	KeepsRefused bool
+	// NewKeyCheck returns nil unless the sink is an upsert. It does not connect yet.
+	NewKeyCheck func(first positions.Offsets) KeyCheck
 	Logger       *slog.Logger
 }
 
@@ -43,6 +45,7 @@ type Source struct {
 	fetcher *fetcher  // nil while it is not connected
 	ahead   *prefetch // of what follows the prepared chunk, or nil
 	chunk   atomic.Pointer[preparedChunk]
+	order   *orderGuard // nil until an upsert has its first chunk
 }
 
 type preparedChunk struct {
@@ -54,6 +57,11 @@ var _ batcher.Backfill = (*Source)(nil)
 
 // Close frees the chunks and the connections.
 func (s *Source) Close() {
+	s.closeOrder()
+	s.disconnect()
+}
+
+func (s *Source) disconnect() {
 	if s.ahead != nil {
 		s.ahead.stop()
 		s.ahead = nil
@@ -149,18 +157,36 @@ func (s *Source) Prepare(ctx context.Context, limits batcher.ChunkLimits) error 
 	if err := CheckTopics(sink, s.Topics); err != nil {
 		return err
 	}
+	if joins := p.Chunk == nil && sink.Joined > 0; joins || p.Split != nil {
+		if err := s.checkOrder(ctx); err != nil {
+			return err
+		}
+	}
+	return s.takeStep(ctx, limits)
+}
+
+func (s *Source) takeStep(ctx context.Context, limits batcher.ChunkLimits) error {
+	sink, p, err := s.load()
+	if err != nil {
+		return err
+	}
 	if s.fetcher == nil {
 		s.fetcher = &fetcher{kafka: s.connect(), budget: s.Budget}
 	}
-	step := &step{Config: &s.Config, fetcher: s.fetcher, sink: sink, progress: p, limits: limits}
+	step := &step{Config: &s.Config, fetcher: s.fetcher, sink: sink, progress: p, limits: limits, mayJoin: !s.order.isBusy()}
 	if s.ahead != nil {
 		step.spool = s.ahead.take(ctx)
 		s.ahead = nil
 	}
-	if err := step.take(ctx); err != nil {
+	err = step.take(ctx)
+	if err == nil && step.progress.Chunk != nil {
+		err = s.checkOrder(ctx)
+	}
+	if err != nil {
 		step.spool.close()
-		s.Close() // a reload may have corrected the brokers
+		s.disconnect() // a reload may have corrected the brokers
 		if errors.Is(err, errMoved) {
+			s.closeOrder()
 			return nil
 		}
 		return err

@@ -34,6 +34,8 @@ type step struct {
 	spool    *spool
 	end      logEnd
 	has      Extents
+	// mayJoin is false while the log would have to keep its batches for a long check of the keys.
+	mayJoin bool
 }
 
 // logEnd is where the log's last batch ends, in the sink's partitions.
@@ -164,7 +166,7 @@ func (s *step) check(ctx context.Context) (err error) {
 func (s *step) fix(ctx context.Context) error {
 	p := &s.progress
 	p.Chunk = &Chunk{Seq: s.sink.Cursor, Ends: s.spool.ends}
-	if s.meetsLog(p.AfterChunk()) {
+	if s.mayJoin && s.meetsLog(p.AfterChunk()) {
 		s.sink.Joined = s.end.seq + 1
 	}
 	if s.spool.records > 0 {

@@ -43,6 +43,7 @@ func (cl *claimer) reloadable(name string) (*reloadable, error) {
 	r := &reloadable{cl: cl, name: name, unmarked: unmarked{name: name, lane: cl.lane, set: cl.term.Set}}
 	r.again = &redelivery{live: r, feed: NewFeed(cl.led, name, cl.topics(name))}
 	r.history = cl.historyOf(name)
+	r.history.NewKeyCheck = r.newKeyCheck
 	return r, r.build()
 }
 

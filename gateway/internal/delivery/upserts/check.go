@@ -3,6 +3,7 @@ package upserts
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"forebay/internal/base/extsort"
 	"forebay/internal/readback"
@@ -26,6 +27,29 @@ func (c *Cases) Add(n int64, example string) {
 	c.Count += n
 }
 
+// Moves says when keys have moved from one lane to another, by the timestamps of their records.
+type Moves struct {
+	// lastOld is the newest timestamp in a lane that its key has left. firstNew is the oldest one in a lane
+	// in which its key has ended up. Both are zero until isSet is true.
+	lastOld, firstNew int64
+	isSet bool
+}
+
+func (m *Moves) add(lastOld, firstNew int64) {
+	if m.isSet {
+		lastOld, firstNew = max(lastOld, m.lastOld), min(firstNew, m.firstNew)
+	}
+	*m = Moves{lastOld: lastOld, firstNew: firstNew, isSet: true}
+}
+
+// Time returns a time that separates the keys' old lanes from their last ones, or zero if there is none.
+func (m Moves) Time() time.Time {
+	if !m.isSet || m.lastOld >= m.firstNew {
+		return time.Time{}
+	}
+	return time.UnixMilli(m.lastOld + 1).UTC()
+}
+
 // Findings is what a rewind of a table with keys would get wrong.
 type Findings struct {
 	// Refused has the Failing writes whose key has no later one.
@@ -34,6 +58,8 @@ type Findings struct {
 	// the batch after the last one with an older record of such a key.
 	Split      int64
 	SplitUntil map[uint32]uint64
+	// Moves covers all keys with records in several lanes, whether or not those would race.
+	Moves Moves
 	// Stale has the rows that the range has written, and that it would not replace.
 	Stale Cases
 	// Overwritten has the rows that the range has written over an earlier record which should win.
@@ -94,7 +120,7 @@ func (c *Check) AddStored(row *readback.KeyedRow, unique []readback.UniqueValue,
 	return c.items.Add(it)
 }
 
-// Findings ends the check.
+// Findings evaluates all that has been added so far.
 func (c *Check) Findings(ctx context.Context) (Findings, error) {
 	found := Findings{SplitUntil: map[uint32]uint64{}}
 	var previous item
@@ -107,7 +133,7 @@ func (c *Check) Findings(ctx context.Context) (Findings, error) {
 		row.end(&found)
 		return unique.endKey()
 	}
-	err := c.items.Drain(ctx, func(it item) error {
+	err := c.items.Scan(ctx, func(it item) error {
 		if it.Key.Digest != previous.Key.Digest {
 			if err := endRow(); err != nil {
 				return err

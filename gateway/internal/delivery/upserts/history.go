@@ -19,7 +19,8 @@ type keyHistory struct {
 type laneWrites struct {
 	lane    uint32
 	lastSeq uint64
-	newest  int64
+	// oldest and newest are timestamps.
+	oldest, newest int64
 }
 
 func (k *keyHistory) add(it item) {
@@ -32,10 +33,10 @@ func (k *keyHistory) add(it item) {
 	}
 	k.byArrival = k.byArrival || it.Is(readback.Deletes|readback.SoftDeletes) || (it.Version == "" && !it.Is(readback.Yields))
 	if n := len(k.lanes); n == 0 || k.lanes[n-1].lane != it.Lane {
-		k.lanes = append(k.lanes, laneWrites{lane: it.Lane})
+		k.lanes = append(k.lanes, laneWrites{lane: it.Lane, oldest: it.Timestamp})
 	}
 	l := &k.lanes[len(k.lanes)-1]
-	l.newest = max(l.newest, it.Timestamp)
+	l.oldest, l.newest = min(l.oldest, it.Timestamp), max(l.newest, it.Timestamp)
 	if it.role == Repeated || it.role == Untried {
 		l.lastSeq = it.Seq
 	}
@@ -54,7 +55,11 @@ func (k *keyHistory) noteSplit(found *Findings) {
 	winner := slices.MaxFunc(k.lanes, func(a, b laneWrites) int { return cmp.Compare(a.newest, b.newest) })
 	split := false
 	for _, l := range k.lanes {
-		if l.lane != winner.lane && l.lastSeq > 0 {
+		if l.lane == winner.lane {
+			continue
+		}
+		found.Moves.add(l.newest, winner.oldest)
+		if l.lastSeq > 0 {
 			split = true
 			found.SplitUntil[l.lane] = max(found.SplitUntil[l.lane], l.lastSeq+1)
 		}

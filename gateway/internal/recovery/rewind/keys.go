@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"forebay/gateway/internal/delivery/upserts"
 	"forebay/internal/api"
@@ -66,9 +67,12 @@ func (v keyVerdict) split() string {
 		return ""
 	}
 	if v.command.backfills() {
-		return fmt.Sprintf("%d keys have records in several partitions. A backfill preserves order only within a partition, "+
-			"so an older record could overwrite a newer one. If partitions were added to the topic, backfill from a time after that. "+
-			"Alternatively, give the table a version that increases across partitions, such as the timestamp. To accept the risk, add --accept=order.", v.Split)
+		later := "If partitions were added to the topic, backfill from a time after that."
+		if moved := v.Moves.Time(); !moved.IsZero() {
+			later = "To backfill only the records since those keys moved, run " + v.command.to(moved.Format(time.RFC3339Nano)).String() + "."
+		}
+		return fmt.Sprintf("%d keys have records in several partitions. A backfill preserves order only within a partition, so an older record could overwrite a newer one. %s "+
+			"Alternatively, give the table a version that increases across partitions, such as the timestamp. To accept the risk, add --accept=order.", v.Split, later)
 	}
 	after := batchList(len(v.lanes), func(k int) uint64 { return max(v.lanes[k].From, v.SplitUntil[uint32(k)]) })
 	return fmt.Sprintf("%d keys have records in several lanes, for example because partitions were added, so an older record could overwrite a newer one. "+

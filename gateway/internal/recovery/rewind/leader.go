@@ -52,6 +52,8 @@ type Request struct {
 	Again sinks.Redelivery `json:"again,omitzero"`
 	// AcceptMissing accepts the Losses of a backfill.
 	AcceptMissing bool `json:"acceptMissing,omitempty"`
+	// Unordered is as in backfill.Progress.
+	Unordered bool `json:"unordered,omitempty"`
 }
 
 // Answer is the result of a Request.

@@ -86,7 +86,7 @@ func requestFor(order api.RewindOrder) (q Request, err error) {
 	}
 	switch {
 	case order.From != "":
-		q.AcceptMissing = order.Accepts(api.RiskRecords)
+		q.AcceptMissing, q.Unordered = order.Accepts(api.RiskRecords), order.Accepts(api.RiskOrder)
 		q.From = new(time.Time)
 		*q.From, err = config.ParseBackfill(order.From, time.Now())
 	case !order.Undo:
@@ -124,7 +124,7 @@ func checkBackfill(c command, lanes []Answer) error {
 	if why := lossesOf(lanes).describe(c.sink); why != "" && !c.Accepts(api.RiskRecords) {
 		return errUnchanged(fmt.Sprintf("%s To backfill anyway and accept the loss of those records, run %s.", why, c.accepting(api.RiskRecords)))
 	}
-	if !slices.ContainsFunc(lanes, func(l Answer) bool { return l.Records > 0 || holds(l) }) {
+	if !slices.ContainsFunc(lanes, func(l Answer) bool { return l.Records > 0 || holds(l) || l.Kafka.Split }) {
 		return conflict("nothing to backfill: from %s onward, Kafka has no record that sink %s has already processed", c.From, c.sink)
 	}
 	return nil

@@ -32,6 +32,8 @@ type KafkaRange struct {
 	Expires time.Time `json:"expires,omitzero"`
 	// SafeFrom is zero unless some records of the range are about to expire. It is a start without those.
 	SafeFrom time.Time `json:"safeFrom,omitzero"`
+	// Split is true if keys in several partitions block the backfill that is under way.
+	Split bool `json:"split,omitempty"`
 	// Parked counts the parked records of the range that stay out.
 	Parked int64  `json:"parked,omitempty"`
 	Losses Losses `json:"losses,omitzero"`
@@ -69,9 +71,9 @@ func (l Leader) surveyKafka(ctx context.Context, w *destinations.Rewinder, q Req
 	}
 	s.planned = backfill.Progress{
 		Cause: backfill.Ordered, From: s.earlier.From, Topics: l.Config.Sinks[q.Sink].Selectors(),
-		Start: maps.Clone(s.standing.Next), Had: s.standing.Had, WithoutPosts: l.Config.TakesPosts(q.Sink),
+		Start: maps.Clone(s.standing.Next), Had: s.standing.Had, WithoutPosts: l.Config.TakesPosts(q.Sink), Unordered: q.Unordered,
 	}
-	s.Kafka = &KafkaRange{From: s.planned.From, Start: s.planned.Start, Had: s.planned.Had}
+	s.Kafka = &KafkaRange{From: s.planned.From, Start: s.planned.Start, Had: s.planned.Had, Split: s.earlier.Split != nil}
 	s.Planned.WithRefused = s.Planned.WithRefused || q.WithRefused
 	if q.From == nil {
 		s.lookAtStored(ctx)
