@@ -3,7 +3,6 @@ package node
 import (
 	"fmt"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -101,9 +100,8 @@ func TestAVersionUnblocksAResumedSinkWhoseKeysHaveMoved(t *testing.T) {
 	p.awaitCut(r)
 	r.resumeRewound("rows", "")
 	r.awaitStopped("rows", "failed", "`forebay sinks backfill rows --from oldest --apply`")
-	r.stop()
-	p.sinks = strings.Replace(p.sinks, "mode =", "version = 'n', mode =", 1)
-	r = p.start()
+	p.save("mode =", "version = 'n', mode =")
+	r.reload()
 	r.repairRows(allOfKafka(), "")
 	p.wantRowsOnce([]string{"1=3", "2=4"})
 }

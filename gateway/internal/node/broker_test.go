@@ -60,6 +60,14 @@ func (b *broker) produce(topic string, partition int32, values ...string) {
 	}
 }
 
+// configure changes one setting of a topic.
+func (b *broker) configure(topic, name, value string) {
+	b.t.Helper()
+	if _, err := b.admin.AlterTopicConfigs(b.t.Context(), []kadm.AlterConfig{{Name: name, Value: &value}}, topic); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
 // numbers makes n values, each of which contains its number.
 func numbers(from, n int) []string {
 	var values []string

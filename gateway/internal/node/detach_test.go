@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -12,12 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"forebay/gateway/internal/config"
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/internal/test/await"
+	"forebay/internal/test/fakekafka"
 	"forebay/sinks"
 	"forebay/sinks/file"
 )
@@ -200,10 +200,8 @@ func TestADetachmentNamesWhatKafkaCannotBring(t *testing.T) {
 	r.awaitNext("clicks", 0, 4)
 	r.post("orders", 2)
 	b.expire("clicks", 0, 1)
-	compact := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}
-	if _, err := b.admin.AlterTopicConfigs(t.Context(), compact, "clicks"); err != nil {
-		t.Fatal(err)
-	}
+	b.configure("clicks", "cleanup.policy", "compact")
+	b.configure("clicks", "delete.retention.ms", fmt.Sprint(fakekafka.Century.Milliseconds()))
 	for _, words := range []string{"no longer has 1 offsets", "2 records that arrived over HTTP", "receives records that arrive over HTTP", "clicks is compacted"} {
 		r.detaches("files", api.DetachOrder{}, words)
 	}

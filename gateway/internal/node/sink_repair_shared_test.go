@@ -99,6 +99,7 @@ func TestARepairNoticesAValueThatIsWrittenAfterItsChecks(t *testing.T) {
 func TestABackfillDoesNotEmptyATableWithAnotherWritersRows(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1, "clicks")
+	fakekafka.SetRetention(t, b.cl, "clicks", fakekafka.Century)
 	p := reloadablePlace(t, b, "clicks")
 	r := p.up()
 	p.take(r, b, 0, 2)
@@ -207,4 +208,17 @@ func TestABackfillKeepsTheRowsOfRecordsThatAreAboutToExpire(t *testing.T) {
 	}
 	r.repairRows(api.RewindOrder{From: advised[1]}, "")
 	p.wantRowsOnce([]string{"old", "right"})
+}
+
+func TestABackfillKeepsTheRowsAtTheEndOfATopicThatIsLimitedBySize(t *testing.T) {
+	t.Parallel()
+	p, b := tracedPlace(t)
+	b.configure("clicks", "retention.bytes", "1000000")
+	r := p.up()
+	p.take(r, b, 0, 5)
+	r.repairRows(allOfKafka(), "")
+	b.expire("clicks", 0, 1)
+	r.repairRows(allOfKafka(), "sets retention.bytes")
+	r.repairRows(api.RewindOrder{From: thirdRecord}, "")
+	p.wantRowsOnce(numbers(0, 5))
 }

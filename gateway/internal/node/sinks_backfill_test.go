@@ -15,6 +15,7 @@ import (
 	"forebay/gateway/internal/recovery/rewind"
 	"forebay/internal/api"
 	"forebay/internal/test/await"
+	"forebay/internal/test/fakekafka"
 )
 
 // thirdRecord is the timestamp that broker.produce gives its third value.
@@ -300,6 +301,7 @@ func TestABackfillByCommandSurvivesACrashAfterEachStep(t *testing.T) {
 func TestAnInterruptedBackfillOfTwoLanesIsFinishedByItsRepetition(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 2, "clicks")
+	fakekafka.SetRetention(t, b.cl, "clicks", fakekafka.Century)
 	p := reloadablePlace(t, b, "clicks")
 	p.node = newClusterOfOne(t, nil).node + "\nlanes = 2"
 	p.sinks = tracedSink(p.path("rows.db"), rightValue)

@@ -15,7 +15,7 @@ const (
 // concurrent use.
 type Budget struct {
 	fetches, checks chan struct{}
-	room    func() int64
+	room            func() int64
 }
 
 // NewBudget returns that of a node.memory. room tells the free bytes above wal.minFree.

@@ -102,9 +102,13 @@ func (k *Kafka) Survey(ctx context.Context, gets func(topic string) bool, at tim
 // Extents asks for the partitions of some offsets. It leaves out those that Kafka does not have, and
 // those of other receivers.
 func (k *Kafka) Extents(ctx context.Context, of positions.Offsets) (Extents, error) {
+	return k.extentsAt(ctx, of, time.Time{})
+}
+
+func (k *Kafka) extentsAt(ctx context.Context, of positions.Offsets, at time.Time) (Extents, error) {
 	all := Extents{}
 	for _, from := range k.sources {
-		found, err := k.extentsIn(ctx, &from, extentQuery{topics: topicsOf(from.Prefix, of), only: of})
+		found, err := k.extentsIn(ctx, &from, extentQuery{topics: topicsOf(from.Prefix, of), only: of, at: at})
 		if err != nil {
 			return nil, err
 		}

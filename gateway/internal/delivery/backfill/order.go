@@ -183,7 +183,7 @@ func (s *Split) refusal(sink string) error {
 	}
 	return sinks.Permanent(fmt.Errorf("the backfill is blocked because %d keys have records in several partitions, for example because partitions were added. "+
 		"A backfill preserves order only within a partition, so an older record could overwrite a newer one. To continue anyway, run `%s`%s "+
-		"Alternatively, give the table a version that increases across partitions, such as the timestamp, restart the nodes, and run `%s`",
+		"Alternatively, give the table a version that increases across partitions, such as the timestamp, reload the configuration, and run `%s`",
 		s.Keys, sinks.Identity{Sink: sink}.AcceptCommand(), afterwards, backfill("oldest")))
 }
 

@@ -1,6 +1,7 @@
 package backfill
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"strconv"
@@ -69,19 +70,54 @@ func (r Retentions) Expiry(timestamps map[positions.Partition]int64) (first time
 	return first
 }
 
-// SafeStart returns the zero time unless some of the records are about to expire. Otherwise it returns a
-// timestamp from which on they are not, with enough to spare for an operator to repeat a command.
-func (r Retentions) SafeStart(timestamps map[positions.Partition]int64, now time.Time) (start time.Time) {
+// Edge says how close some offsets are to being deleted by Kafka.
+type Edge struct {
+	// SafeFrom is zero unless some records are about to expire for their age. It is a timestamp from which
+	// on they are not, with enough to spare for an operator to repeat a command.
+	SafeFrom time.Time `json:"safeFrom,omitzero"`
+	// Full names a topic that sets retention.bytes, and whose next deletion would take some of the offsets.
+	Full string `json:"full,omitempty"`
+}
+
+// Join returns the edge of two sets of offsets.
+func (e Edge) Join(other Edge) Edge {
+	if other.SafeFrom.After(e.SafeFrom) {
+		e.SafeFrom = other.SafeFrom
+	}
+	e.Full = cmp.Or(e.Full, other.Full)
+	return e
+}
+
+// EdgeOf asks the brokers' time index, because a quota or tiered storage can delay the records themselves.
+func (k *Kafka) EdgeOf(ctx context.Context, first positions.Offsets, retentions Retentions) (edge Edge, _ error) {
 	const longestMargin, marginShare = time.Hour, 10
-	for p, ms := range timestamps {
-		keeps := r[p.Topic].Time
-		margin := min(longestMargin, keeps/marginShare)
-		if keeps == 0 || ms <= 0 || time.UnixMilli(ms).Add(keeps).Sub(now) > margin {
-			continue
+	groups := map[Retention]positions.Offsets{}
+	for p, at := range first {
+		r := retentions[p.Topic]
+		if groups[r] == nil {
+			groups[r] = positions.Offsets{}
 		}
-		if safe := now.Add(2*margin - keeps).Truncate(time.Second).UTC(); safe.After(start) {
-			start = safe
+		groups[r][p] = at
+	}
+	now := time.Now()
+	for r, group := range groups {
+		margin := min(longestMargin, r.Time/marginShare)
+		var expiring time.Time
+		if limit := now.Add(margin - r.Time); r.Time > 0 && limit.Unix() > 0 {
+			expiring = limit
+		}
+		extents, err := k.extentsAt(ctx, group, expiring)
+		if err != nil {
+			return edge, err
+		}
+		for p, has := range extents {
+			if has.AtTime > max(group[p].Next, has.Oldest) {
+				edge = edge.Join(Edge{SafeFrom: expiring.Add(margin).Truncate(time.Second).UTC()})
+			}
+			if r.BySize && has.Oldest > 0 && group[p].Next <= has.Oldest {
+				edge = edge.Join(Edge{Full: p.Topic})
+			}
 		}
 	}
-	return start
+	return edge, nil
 }

@@ -36,7 +36,7 @@ type Config struct {
 	KeepsRefused bool
 	// NewKeyCheck returns nil unless the sink is an upsert. It does not connect yet.
 	NewKeyCheck func(first positions.Offsets) KeyCheck
-	Logger       *slog.Logger
+	Logger      *slog.Logger
 }
 
 // Source is the batcher.Backfill of one sink. It can be used again after Close.

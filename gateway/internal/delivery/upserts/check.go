@@ -32,7 +32,7 @@ type Moves struct {
 	// lastOld is the newest timestamp in a lane that its key has left. firstNew is the oldest one in a lane
 	// in which its key has ended up. Both are zero until isSet is true.
 	lastOld, firstNew int64
-	isSet bool
+	isSet             bool
 }
 
 func (m *Moves) add(lastOld, firstNew int64) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/api"
 	"forebay/internal/readback"
@@ -26,9 +27,9 @@ type deletion struct {
 	fromKafka bool
 	// byLedger is true if the ledger has lowered that estimate.
 	byLedger bool
-	// thinned and safeFrom are those of the KafkaRanges.
-	thinned  string
-	safeFrom time.Time
+	// thinned and edge are those of the KafkaRanges.
+	thinned string
+	edge    backfill.Edge
 }
 
 func newDeletion(lanes []Answer) *deletion {
@@ -37,9 +38,7 @@ func newDeletion(lanes []Answer) *deletion {
 		if l.Kafka != nil {
 			d.fromKafka = true
 			d.thinned = cmp.Or(d.thinned, l.Kafka.Thinned)
-			if l.Kafka.SafeFrom.After(d.safeFrom) {
-				d.safeFrom = l.Kafka.SafeFrom
-			}
+			d.edge = d.edge.Join(l.Kafka.Edge)
 		}
 	}
 	return d
@@ -170,12 +169,14 @@ func (d *deletion) concerns(c command) []concern {
 func (d *deletion) expiring(c command) string {
 	const why = "The oldest records are about to expire, so Kafka may delete them after their rows are deleted and before they are redelivered. "
 	switch {
-	case d.Matches == 0 || d.safeFrom.IsZero():
+	case d.Matches == 0 || d.edge == backfill.Edge{}:
 		return ""
+	case d.edge.SafeFrom.IsZero():
+		return why + "Topic " + d.edge.Full + " sets retention.bytes, and Kafka has begun to delete its records. Remove that limit until the backfill has finished, or start at a later time."
 	case d.Empties != "":
 		return why + "Raise the topic's retention.ms until the backfill has finished."
 	}
-	return why + "Raise the topic's retention.ms, or leave the oldest rows as they are with " + c.to(d.safeFrom.Format(time.RFC3339)).String() + "."
+	return why + "Raise the topic's retention.ms, or leave the oldest rows as they are with " + c.to(d.edge.SafeFrom.Format(time.RFC3339)).String() + "."
 }
 
 // unrestorable names the values that only the table has, or returns "".

@@ -30,8 +30,8 @@ type KafkaRange struct {
 	Thinned string `json:"thinned,omitempty"`
 	// Expires is when Kafka may delete the first record of the range for its age, or zero.
 	Expires time.Time `json:"expires,omitzero"`
-	// SafeFrom is zero unless some records of the range are about to expire. It is a start without those.
-	SafeFrom time.Time `json:"safeFrom,omitzero"`
+	// Edge says whether Kafka is about to delete some records of the range.
+	Edge backfill.Edge `json:"edge,omitzero"`
 	// Split is true if keys in several partitions block the backfill that is under way.
 	Split bool `json:"split,omitempty"`
 	// Parked counts the parked records of the range that stay out.
@@ -126,8 +126,7 @@ func (s *kafkaSurveyor) lookAtOrdered(ctx context.Context, from time.Time) (err 
 		}
 	}
 	s.addSpans()
-	s.askRetention(ctx)
-	return nil
+	return s.askRetention(ctx)
 }
 
 // lower sets a partition's start, which never lies above where the sink stands.
@@ -190,7 +189,7 @@ func (s *kafkaSurveyor) addSpans() {
 }
 
 // askRetention finds out what Kafka has removed from the range, and when it will remove more.
-func (s *kafkaSurveyor) askRetention(ctx context.Context) {
+func (s *kafkaSurveyor) askRetention(ctx context.Context) (err error) {
 	first := positions.Offsets{}
 	for p, has := range s.extents {
 		if from := max(s.planned.Start[p].Next, has.Oldest); from < has.End {
@@ -199,7 +198,10 @@ func (s *kafkaSurveyor) askRetention(ctx context.Context) {
 	}
 	retentions, _ := s.feed.Kafka.Retentions(ctx, first) // a topic without an answer counts as compacted
 	timestamps := s.feed.Kafka.Timestamps(ctx, first)
-	s.Kafka.Expires, s.Kafka.SafeFrom = retentions.Expiry(timestamps), retentions.SafeStart(timestamps, time.Now())
+	s.Kafka.Expires = retentions.Expiry(timestamps)
+	if s.Kafka.Edge, err = s.feed.Kafka.EdgeOf(ctx, first, retentions); err != nil {
+		return err
+	}
 	for _, p := range first.Partitions() {
 		switch r, known := retentions[p.Topic]; {
 		case !known:
@@ -216,6 +218,7 @@ func (s *kafkaSurveyor) askRetention(ctx context.Context) {
 	if s.Kafka.Thinned != "" {
 		s.warn("Records that compaction has removed cannot be redelivered, and " + s.Kafka.Thinned + ".")
 	}
+	return nil
 }
 
 func (s *kafkaSurveyor) warnOfReach(p positions.Partition, timestamp int64) {
