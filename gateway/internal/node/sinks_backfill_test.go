@@ -310,6 +310,7 @@ func TestAnInterruptedBackfillOfTwoLanesIsFinishedByItsRepetition(t *testing.T) 
 	b.produce("clicks", 1, numbers(3, 3)...)
 	r := p.up()
 	await.That(t, "all rows", func() bool { return len(p.rows(patientRows)) == 6 })
+	r.repairRows(api.RewindOrder{From: "oldest", DryRun: true}, "") // this waits for the cluster's version
 	for _, failing := range []rewind.Verb{"back", "watch"} {
 		p.execute("UPDATE rows SET v = 'wrong'")
 		sink := r.InAllLanes("rows")
