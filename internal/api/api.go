@@ -218,6 +218,9 @@ type Sink struct {
 	// Backfill is present while the sink is detached from the log. During that time, Cursor refers
 	// to backfill chunks instead of the log's batches.
 	Backfill *SinkBackfill `json:"backfill,omitempty"`
+	// MissedDeletes is present if a backfill of a compacted topic did not finish by its deadline, until
+	// the rows that may remain have been dealt with.
+	MissedDeletes *TombstoneDeadline `json:"missedDeletes,omitempty"`
 	// UnlistedGapOffsets is the number of offsets that the sink's backfills have skipped in
 	// addition to those in the list of gaps.
 	UnlistedGapOffsets int64 `json:"unlistedGapOffsets,omitempty"`

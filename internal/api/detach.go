@@ -23,6 +23,8 @@ type SinkDetached struct {
 	// ExpiresAt is the time at which Kafka may delete the first of those offsets because of its
 	// age.
 	ExpiresAt *time.Time `json:"expiresAt,omitempty"`
+	// Tombstones is present if one of the sink's topics is compacted.
+	Tombstones *TombstoneDeadline `json:"tombstones,omitempty"`
 	// Risks describes the records that the sink may never receive.
 	Risks    []string `json:"risks"`
 	Warnings []string `json:"warnings"`
@@ -35,6 +37,7 @@ func (d *SinkDetached) Add(lane SinkDetached) {
 	if at := lane.ExpiresAt; at != nil && (d.ExpiresAt == nil || at.Before(*d.ExpiresAt)) {
 		d.ExpiresAt = at
 	}
+	d.Tombstones = d.Tombstones.Earlier(lane.Tombstones)
 	d.Risks = appendOnce(d.Risks, lane.Risks)
 	d.Warnings = appendOnce(d.Warnings, lane.Warnings)
 }

@@ -73,6 +73,7 @@ var kinds = []struct{ kind, severity string }{
 	{"cluster", SeverityWarning},
 	{"config", SeverityWarning},
 	{"sinkDiffers", SeverityWarning},
+	{"sinkDeletesMissed", SeverityWarning},
 	{"sinkRefusing", SeverityWarning},
 	{"sinkDestination", SeverityWarning},
 	{"receiverRefusing", SeverityWarning},
@@ -102,6 +103,7 @@ func Diagnose(s Status, cluster *Cluster) []Finding {
 		d.drained()
 		d.sinks()
 		d.backfills()
+		d.missedDeletes()
 		d.units()
 		d.refusals()
 		d.notices()

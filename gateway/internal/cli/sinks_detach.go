@@ -60,5 +60,8 @@ func detachSummary(done api.SinkDetached) string {
 	if done.ExpiresAt != nil {
 		text += ", which may start deleting them at " + done.ExpiresAt.Format(time.RFC3339)
 	}
+	if d := done.Tombstones; d != nil {
+		text += fmt.Sprintf("\nthe sink must catch up by %s, or it may miss deletes (delete.retention.ms of topic %s)", d.At.Format(time.RFC3339), d.Topic)
+	}
 	return text
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/delivery/positions"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/replicate"
 )
@@ -65,6 +66,8 @@ type Outlook struct {
 	Offsets int64
 	// Expires is when Kafka may delete the first of those, or is zero.
 	Expires time.Time
+	// Tombstones is nil unless a topic is known to be compacted.
+	Tombstones *api.TombstoneDeadline
 	// Risks says in whole sentences what the sink may never get.
 	Risks    []string
 	Warnings []string
@@ -98,7 +101,7 @@ func (d *Detachment) Look(ctx context.Context, kafka *Kafka) (o Outlook) {
 	if ranges, n := c.describe(Posted); n > 0 {
 		o.risk("The sink has not received %d records that arrived over HTTP and exist only in the log: %s.", n, ranges)
 	}
-	lookAtRetention(ctx, kafka, c.at, &o)
+	d.lookAtRetention(ctx, kafka, c.at, &o)
 	return o
 }
 
@@ -131,7 +134,7 @@ func (d *Detachment) lookInLog(o *Outlook) {
 	}
 }
 
-func lookAtRetention(ctx context.Context, kafka *Kafka, at positions.Offsets, o *Outlook) {
+func (d *Detachment) lookAtRetention(ctx context.Context, kafka *Kafka, at positions.Offsets, o *Outlook) {
 	retentions, err := kafka.Retentions(ctx, at)
 	if err != nil {
 		o.risk("Forebay cannot determine whether the sink's topics are compacted: %v.", err)
@@ -145,7 +148,22 @@ func lookAtRetention(ctx context.Context, kafka *Kafka, at positions.Offsets, o 
 			o.Warnings = append(o.Warnings, fmt.Sprintf("Topic %s has retention.bytes set, so its records may expire at any time.", topic))
 		}
 	}
-	o.Expires = retentions.Expiry(kafka.Timestamps(ctx, at))
+	timestamps := kafka.Timestamps(ctx, at)
+	o.Expires, o.Tombstones = retentions.Expiry(timestamps), DeadlineOf(d.term, d.sink.Name)
+	if o.Tombstones == nil {
+		o.Tombstones = retentions.TombstoneDeadline(at, d.behindSince(), timestamps)
+	}
+}
+
+// behindSince returns when the log had the first record that the sink lacks, as far as the log tells.
+func (d *Detachment) behindSince() time.Time {
+	if d.sink.Detached {
+		return d.progress.Began
+	}
+	if oldest, waits := d.term.Batch(d.sink.Needs()); waits {
+		return time.UnixMilli(oldest.CutAt)
+	}
+	return time.Now()
 }
 
 // Apply detaches the sink, which must have been closed since the plan. One that was about to join

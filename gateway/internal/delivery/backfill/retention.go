@@ -16,6 +16,8 @@ import (
 // Retention says how Kafka cleans a topic up.
 type Retention struct {
 	Compacted bool
+	// Tombstones is how long a compacted topic keeps them.
+	Tombstones time.Duration
 	// Time is 0 if records do not expire by their age. BySize says that they may go earlier.
 	Time   time.Duration
 	BySize bool
@@ -29,7 +31,7 @@ func (k *Kafka) Retentions(ctx context.Context, of positions.Offsets) (Retention
 	all := Retentions{}
 	for _, from := range k.sources {
 		from.Topics, from.Pattern = topicsOf(from.Prefix, of), nil
-		described, err := receiver.DescribeTopics(ctx, from, []string{"cleanup.policy", "retention.ms", "retention.bytes"})
+		described, err := receiver.DescribeTopics(ctx, from, []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms"})
 		if err != nil {
 			return nil, errAsking(&from, err)
 		}
@@ -40,9 +42,18 @@ func (k *Kafka) Retentions(ctx context.Context, of positions.Offsets) (Retention
 	return all, nil
 }
 
+// defaultTombstones is Kafka's default for delete.retention.ms.
+const defaultTombstones = 24 * time.Hour
+
 func retentionOf(config map[string]string) Retention {
 	policy := config["cleanup.policy"]
 	r := Retention{Compacted: strings.Contains(policy, "compact")}
+	if r.Compacted {
+		r.Tombstones = defaultTombstones
+		if ms, err := strconv.ParseInt(config["delete.retention.ms"], 10, 64); err == nil {
+			r.Tombstones = time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
+		}
+	}
 	if r.Compacted && !strings.Contains(policy, "delete") {
 		return r
 	}

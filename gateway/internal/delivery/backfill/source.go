@@ -34,6 +34,8 @@ type Config struct {
 	AcceptsRefusals func() bool
 	// KeepsRefused is true if the sink's policy must not lose track of a refused record.
 	KeepsRefused bool
+	// MayDelete is false if a tombstone cannot remove anything from the sink's destination.
+	MayDelete func() bool
 	// NewKeyCheck returns nil unless the sink is an upsert. It does not connect yet.
 	NewKeyCheck func(first positions.Offsets) KeyCheck
 	Logger      *slog.Logger
@@ -128,6 +130,12 @@ func (s *Source) FindStart(ctx context.Context) error {
 	start := has.Starts()
 	maps.DeleteFunc(start, func(p positions.Partition, _ record.Position) bool { return LaneOf(p, form.Lanes) != form.Lane })
 	s.warnOfLongerLog(ctx, has)
+	if s.MayDelete() {
+		retentions, _ := kafka.Retentions(ctx, start) // a backfill does not require the permission for this
+		if err := SetDeadline(ctx, s.Term, s.Sink, retentions.TombstoneDeadline(start, time.Now(), nil)); err != nil {
+			return err
+		}
+	}
 	p.startAt(start, logged)
 	p.MovesSeen = lastMove(s.Term)
 	return s.Term.Backfill(p.entry(sink))

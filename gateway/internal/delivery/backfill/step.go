@@ -47,7 +47,7 @@ type logEnd struct {
 
 func (s *step) take(ctx context.Context) (err error) {
 	if s.progress.Chunk == nil && s.sink.Joined > 0 {
-		return s.join()
+		return s.join(ctx)
 	}
 	if s.spool == nil {
 		if s.spool, err = newSpool(s.Dir); err != nil {
@@ -203,7 +203,10 @@ func (s *step) store() error {
 	return err
 }
 
-func (s *step) join() error {
+func (s *step) join(ctx context.Context) error {
+	if err := meetDeadline(ctx, s.Term, s.Sink); err != nil {
+		return err
+	}
 	e := s.progress.entry(s.sink)
 	e.Next, e.Detached = s.sink.Joined, false
 	if err := s.Term.Backfill(e); err != nil {

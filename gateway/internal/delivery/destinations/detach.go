@@ -7,6 +7,7 @@ import (
 
 	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/sinkstate"
+	"forebay/internal/api"
 )
 
 // CanBackfill refuses to detach a sink while a node could not read the entry.
@@ -48,6 +49,9 @@ func (r *Registry) LookAtDetachment(ctx context.Context, lead Lead, name string)
 	limited, cancel := context.WithTimeout(ctx, OpenTimeout)
 	defer cancel()
 	o := d.Look(limited, kafka)
+	if !r.locators[name].sink.Repair.MayDelete() {
+		o.Tombstones = nil
+	}
 	if r.config.TakesPosts(name) {
 		o.Risks = append(o.Risks, "The sink receives records that arrive over HTTP, and will miss all of them until its backfill has finished.")
 	}
@@ -61,14 +65,17 @@ func (r *Registry) LookAtDetachment(ctx context.Context, lead Lead, name string)
 	return o, nil
 }
 
-// Detach pauses a sink and takes it off the log. The sink must be closed.
-func (r *Registry) Detach(ctx context.Context, lead Lead, name string, acceptMissing bool) error {
+// Detach pauses a sink and takes it off the log. The sink must be closed. tombstones may be nil.
+func (r *Registry) Detach(ctx context.Context, lead Lead, name string, acceptMissing bool, tombstones *api.TombstoneDeadline) error {
 	cl := r.claimer(lead)
 	d, err := cl.planDetachment(ctx, name)
 	if err != nil {
 		return err
 	}
 	if err := cl.term.PauseSink(ctx, name, true); err != nil {
+		return err
+	}
+	if err := backfill.SetDeadline(ctx, cl.term, name, tombstones); err != nil {
 		return err
 	}
 	if err := d.Apply(acceptMissing && r.config.TakesPosts(name)); err != nil {

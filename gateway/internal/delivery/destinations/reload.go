@@ -44,6 +44,7 @@ func (cl *claimer) reloadable(name string) (*reloadable, error) {
 	r.again = &redelivery{live: r, feed: NewFeed(cl.led, name, cl.topics(name))}
 	r.history = cl.historyOf(name)
 	r.history.NewKeyCheck = r.newKeyCheck
+	r.history.MayDelete = func() bool { return r.now.Load().sink.Repair.MayDelete() }
 	return r, r.build()
 }
 

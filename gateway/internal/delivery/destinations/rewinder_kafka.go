@@ -9,6 +9,7 @@ import (
 
 	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/positions"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/replicate/state"
 )
@@ -117,6 +118,14 @@ func (w *Rewinder) Backfill(id string, options Options, plan func(context.Contex
 		w.openIfThere,
 		w.enterDetached(Waiting),
 	}
+}
+
+// SetDeadline stores the deadline of a backfill, if a missed tombstone would matter to the sink.
+func (w *Rewinder) SetDeadline(ctx context.Context, deadline *api.TombstoneDeadline) error {
+	if !w.sink().Repair.MayDelete() {
+		return nil
+	}
+	return backfill.SetDeadline(ctx, w.cl.term, w.name, deadline)
 }
 
 // passLanded appends the done entry of a delivery that has landed without one.

@@ -14,6 +14,9 @@ type Repair struct {
 	Table   RepairableTable
 }
 
+// MayDelete is false for a table from which no record deletes a row.
+func (r Repair) MayDelete() bool { return r.Table == nil || r.Table.Mode() == readback.Replaces }
+
 // RepairableTable is the part of a sink that serves `forebay sinks rewind --apply`. The sink need
 // not be open.
 type RepairableTable interface {

@@ -39,6 +39,8 @@ const (
 	Adopted
 	// Fenced says that a newer log has taken over the destination.
 	Fenced
+	// Tombstones is the time by which a backfill must finish, or else the sink may miss deletes.
+	Tombstones
 )
 
 // table declares every value. The keys are stored, so they must never change. The removal of a sink
@@ -54,6 +56,7 @@ var table = [...]declaration{
 	Notices:         {key: "misread", layout: onePerSink, onRename: dropped},
 	Adopted:         {key: "adopted", layout: inPieces, onRename: copied},
 	Fenced:          {key: "fenced", layout: onePerLane, onRename: copied},
+	Tombstones:      {key: "tombstones", layout: onePerSink, onRename: copied},
 }
 
 type declaration struct {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/delivery/destinations"
@@ -20,6 +21,8 @@ var detachSink = forward.New("detachSink", sinkLane.detachSink)
 type sinkDetachment struct {
 	Name string `json:"name"`
 	api.DetachOrder
+	// Tombstones is what the dry run has found.
+	Tombstones *api.TombstoneDeadline `json:"tombstones,omitempty"`
 }
 
 // DetachSink frees the log from a sink. It changes nothing unless all lanes pass their checks.
@@ -27,17 +30,20 @@ func (ops *Sinks) DetachSink(ctx context.Context, name string, order api.DetachO
 	if err := ops.awaitAble(ctx, (*destinations.Registry).CanBackfill); err != nil {
 		return none, err
 	}
-	report, err := ops.detachInAllLanes(ctx, sinkDetachment{name, api.DetachOrder{DryRun: true}})
+	report, err := ops.detachInAllLanes(ctx, sinkDetachment{Name: name, DetachOrder: api.DetachOrder{DryRun: true}})
 	switch {
 	case err != nil:
 		return none, err
 	case len(report.Risks) > 0 && !order.AcceptMissing:
+		if d := report.Tombstones; d != nil {
+			report.Risks = append(report.Risks, "The tombstones of topic "+d.Topic+" may expire from "+d.At.Format(time.RFC3339)+" onward.")
+		}
 		return none, forward.Refuse(api.ErrConflict, "nothing was changed, because the sink could miss records. %s To detach it anyway, run `forebay sinks detach %s --accept-missing`",
 			strings.Join(report.Risks, " "), name)
 	case order.DryRun:
 		return report, nil
 	}
-	if _, err := ops.detachInAllLanes(ctx, sinkDetachment{name, order}); err != nil {
+	if _, err := ops.detachInAllLanes(ctx, sinkDetachment{name, order, report.Tombstones}); err != nil {
 		return none, fmt.Errorf("%w. Sink %s may already be detached in some lanes; repeat the command to finish", err, name)
 	}
 	report.DryRun = false
@@ -76,14 +82,14 @@ func (local sinkLane) detachSink(ctx context.Context, d sinkDetachment) (none ap
 	}
 	if !d.DryRun {
 		return none, d.refusal(lead.Changes.WhileClosed(ctx, s, d.Name, func(ctx context.Context) error {
-			return s.Destinations.Detach(ctx, lead.Claim, d.Name, d.AcceptMissing)
+			return s.Destinations.Detach(ctx, lead.Claim, d.Name, d.AcceptMissing, d.Tombstones)
 		}))
 	}
 	o, err := s.Destinations.LookAtDetachment(ctx, lead.Claim, d.Name)
 	for errors.Is(err, record.ErrReleased) && ctx.Err() == nil { // the sink has delivered meanwhile
 		o, err = s.Destinations.LookAtDetachment(ctx, lead.Claim, d.Name)
 	}
-	report := api.SinkDetached{Batches: known.Behind, Offsets: o.Offsets, ExpiresAt: status.Instant(o.Expires), Risks: o.Risks, Warnings: o.Warnings}
+	report := api.SinkDetached{Batches: known.Behind, Offsets: o.Offsets, ExpiresAt: status.Instant(o.Expires), Tombstones: o.Tombstones, Risks: o.Risks, Warnings: o.Warnings}
 	return report, d.refusal(err)
 }
 

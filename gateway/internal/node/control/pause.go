@@ -6,6 +6,7 @@ import (
 
 	"forebay/batcher"
 	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/node/lanes"
 	"forebay/internal/api"
@@ -29,6 +30,8 @@ type sinkPaused struct {
 	Lacked bool `json:"lacked,omitempty"`
 	// Rewound is true if the sink stays paused, because a rewind holds it.
 	Rewound bool `json:"rewound,omitempty"`
+	// MissedDeletes is as in api.Sink.
+	MissedDeletes *api.TombstoneDeadline `json:"missedDeletes,omitempty"`
 }
 
 // PauseSink pauses or resumes a sink, in all lanes.
@@ -47,13 +50,30 @@ func (ops *Sinks) AcceptMissing(ctx context.Context, name string) error {
 	return err
 }
 
-// ResumeSink resumes a sink, in all lanes. A rewound sink must first pass its checks.
-func (ops *Sinks) ResumeSink(ctx context.Context, name string, accepts api.SinkResumption) (report api.SinkResumed, _ error) {
+// ResumeSink resumes a sink, in all lanes. A rewound sink must first pass its checks. Missed deletes
+// count as accepted only if the command has accepted nothing else, because the advice for any other loss
+// names the same flag.
+func (ops *Sinks) ResumeSink(ctx context.Context, name string, accepts api.SinkResumption) (api.SinkResumed, error) {
+	report, all, err := ops.resume(ctx, name, accepts)
+	acceptsNothingElse := accepts.AcceptMissing && !all.Lacked && !all.Rewound
+	switch {
+	case err != nil:
+	case all.MissedDeletes != nil && acceptsNothingElse:
+		err = ops.InAllLanes(name).ForgetMissedDeletes(ctx)
+	case all.MissedDeletes != nil:
+		err = errMissedDeletes("sink "+name+" was resumed", name, all.MissedDeletes)
+	case acceptsNothingElse:
+		err = errNothingMissing(name)
+	}
+	return report, err
+}
+
+// resume also returns what it has found in any lane.
+func (ops *Sinks) resume(ctx context.Context, name string, accepts api.SinkResumption) (report api.SinkResumed, all sinkPaused, _ error) {
 	if _, err := ops.Lanes.At(0); err != nil {
-		return report, err
+		return report, all, err
 	}
 	ops.Mappings.rereadEverywhere(ctx, name)
-	needless := accepts.AcceptMissing
 	for k := 0; k < len(ops.Lanes.All()); {
 		done, err := pauseSink.Retry(ctx, ops.router(), uint32(k), sinkPause{Name: name, AcceptMissing: accepts.AcceptMissing, AcceptRefusals: accepts.AcceptRefusals})
 		if done.Rewound {
@@ -62,14 +82,15 @@ func (ops *Sinks) ResumeSink(ctx context.Context, name string, accepts api.SinkR
 			k++
 		}
 		if err != nil {
-			return report, err
+			return report, all, err
 		}
-		needless = needless && !done.Lacked && !done.Rewound
+		all = sinkPaused{all.Lacked || done.Lacked, all.Rewound || done.Rewound, all.MissedDeletes.Earlier(done.MissedDeletes)}
 	}
-	if needless {
-		return report, errNothingMissing(name)
-	}
-	return report, nil
+	return report, all, nil
+}
+
+func errMissedDeletes(outcome, sink string, deadline *api.TombstoneDeadline) error {
+	return forward.Refuse(api.ErrConflict, "%s, but it may have missed deletes. %s %s", outcome, deadline.Missed(sink), api.AdviceOnMissedDeletes(sink))
 }
 
 func errNothingMissing(sink string) error {
@@ -101,6 +122,7 @@ func (local sinkLane) pauseSink(ctx context.Context, p sinkPause) (done sinkPaus
 	} else {
 		local.ops.Logger.Info("sink resumed by an operator", "sink", p.Name, "lane", local.Number)
 	}
+	done.MissedDeletes = backfill.MissedDeletes(lane, p.Name)
 	done.Lacked = p.AcceptMissing && local.Destinations.AcceptMissing(p.Name)
 	if p.Paused {
 		awaitSink(ctx, lead, p.Name, func(s batcher.SinkStatus) bool { return s.State == batcher.StatePaused })

@@ -60,6 +60,6 @@ func (r repairedSink) Remap(ctx context.Context) error {
 
 // Resume implements rewind.Cluster.
 func (r repairedSink) Resume(ctx context.Context, accepts api.SinkResumption) error {
-	_, err := r.ops.ResumeSink(ctx, r.name, accepts)
+	_, _, err := r.ops.resume(ctx, r.name, accepts)
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/internal/api"
 )
@@ -24,6 +25,8 @@ type resumeOutlook struct {
 	Batches  uint64 `json:"batches,omitempty"`
 	// Missing describes the losses that have stopped the sink.
 	Missing []string `json:"missing,omitempty"`
+	// MissedDeletes is as in api.Sink.
+	MissedDeletes *api.TombstoneDeadline `json:"missedDeletes,omitempty"`
 }
 
 // PreviewResume reports what ResumeSink would do, or returns the error with which it would fail.
@@ -49,10 +52,15 @@ func (ops *Sinks) PreviewResume(ctx context.Context, name string, accepts api.Si
 		if mapping.changed {
 			preview.Warnings = append(preview.Warnings, checkedWithPreviousMapping)
 		}
+	case accepts.AcceptMissing && len(all.Missing) == 0 && all.MissedDeletes != nil:
+		all.Missing, all.MissedDeletes = []string{all.MissedDeletes.Missed(name)}, nil
 	case accepts.AcceptMissing && len(all.Missing) == 0:
 		return none, errNothingMissing(name)
 	case mapping.rejected != nil:
 		preview.Warnings = append(preview.Warnings, "The mapping in the configuration file would not be applied: "+api.OneLine(mapping.rejected))
+	}
+	if all.MissedDeletes != nil {
+		return none, errMissedDeletes("sink "+name+" can be resumed", name, all.MissedDeletes)
 	}
 	if mapping.elsewhere != nil {
 		preview.Warnings = append(preview.Warnings, "The nodes might not apply the same mapping: "+api.OneLine(mapping.elsewhere))
@@ -79,6 +87,7 @@ func (ops *Sinks) outlookOfAllLanes(ctx context.Context, name string) (all resum
 		all.Paused = all.Paused || lane.Paused
 		all.Detached = all.Detached || lane.Detached
 		all.Rewound = all.Rewound || lane.Rewound
+		all.MissedDeletes = all.MissedDeletes.Earlier(lane.MissedDeletes)
 		all.Batches += lane.Batches
 		all.Missing = append(all.Missing, lane.Missing...)
 	}
@@ -101,6 +110,8 @@ func (local sinkLane) previewResume(_ context.Context, name string) (none resume
 		Detached: sink.Detached,
 		Rewound:  destinations.ModeOf(lane, sink) == destinations.Rewound,
 		Missing:  local.Destinations.Missing(name),
+
+		MissedDeletes: backfill.MissedDeletes(lane, name),
 	}
 	if !sink.Detached { // the log keeps no batches for a detached sink
 		outlook.Batches = sink.Behind

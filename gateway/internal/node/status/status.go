@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"forebay/batcher"
+	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/node/inforce"
 	"forebay/gateway/internal/node/lanes"
@@ -271,7 +272,7 @@ func (local laneStatus) sinkStatus(lane *replicate.Lane, lead *lanes.Lead) []api
 		shown := api.Sink{
 			Name: s.Name, Cursor: record.BatchID{Lane: local.Number, Seq: s.Cursor}.String(), State: "idle",
 			Parked: s.Parked, Dropped: s.Dropped, Configured: configured, Behind: s.Behind,
-			Sent: s.Sent, Redriven: s.Redriven, Rewind: rewind.Progress(lane, s),
+			Sent: s.Sent, Redriven: s.Redriven, Rewind: rewind.Progress(lane, s), MissedDeletes: backfill.MissedDeletes(lane, s.Name),
 		}
 		if oldest := lane.Batches(s.Needs(), 1); len(oldest) > 0 {
 			age := time.Since(millis(oldest[0].CutAt))

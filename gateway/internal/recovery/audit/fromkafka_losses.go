@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"forebay/gateway/internal/delivery/backfill"
+	"forebay/internal/api"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 )
@@ -48,6 +49,18 @@ func (s *kafkaSource) addKnownLosses(ctx context.Context) error {
 			"If you accept that loss, audit only the later records with "+later+".")
 	}
 	return s.addDroppedTables(ctx)
+}
+
+// addMissedDeletes applies to every source, because neither has a record for a row that should be gone.
+func (s *sinkCheck) addMissedDeletes() {
+	var first *api.TombstoneDeadline
+	for _, v := range s.audit.views {
+		first = first.Earlier(backfill.MissedDeletes(v, s.Sink))
+	}
+	if first != nil {
+		s.unproved("deletes whose tombstones may have expired")
+		s.Notes = append(s.Notes, first.Missed(s.Sink)+" "+api.AdviceOnMissedDeletes(s.Sink))
+	}
 }
 
 // uncompared counts the offsets of a range that precede the compared ones.

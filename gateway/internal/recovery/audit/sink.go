@@ -159,6 +159,7 @@ func (s *sinkCheck) compare(ctx context.Context) error {
 		return err
 	}
 	s.addUndelivered()
+	s.addMissedDeletes()
 	s.addUnread()
 	s.conclude("the sink has no rows for these " + rangeUnit(s.audit.FromKafka) + " that can be compared")
 	if s.Verdict != Differs && s.rewinding() {

@@ -28,6 +28,8 @@ const (
 	release Verb = "release"
 	undo    Verb = "undo"
 	watch   Verb = "watch"
+	// forgetDeletes exists since 0.6, like the deadline that it removes.
+	forgetDeletes Verb = "forgetDeletes"
 )
 
 const (
@@ -104,6 +106,9 @@ func (l Leader) Serve(ctx context.Context, q Request) (a Answer, err error) {
 	if q.Verb == watch {
 		return l.watch(q.Sink), nil
 	}
+	if q.Verb == forgetDeletes {
+		return a, backfill.ForgetMissedDeletes(ctx, l.Term, q.Sink)
+	}
 	w, err := l.Registry.Rewinder(l.Lead, q.Sink)
 	if cannot, is := errors.AsType[*destinations.UnrewindableError](err); is && q.From != nil {
 		return a, conflict(`cannot backfill sink %s, because %s. Add a sink with a new name, a new destination and backfill = "oldest" (or a time), `+
@@ -170,7 +175,7 @@ func (l Leader) planBackfill(ctx context.Context, w *destinations.Rewinder, q Re
 	if why := s.Kafka.Losses.describe(q.Sink); why != "" && !q.AcceptMissing {
 		return backfill.Progress{}, object("%s To accept the loss of those records, add --accept=records", why)
 	}
-	return s.planned, nil
+	return s.planned, w.SetDeadline(ctx, s.tombstones)
 }
 
 // change takes the steps of a request, while the sink is closed.

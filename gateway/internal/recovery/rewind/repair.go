@@ -163,7 +163,7 @@ func (r *repair) finish(ctx context.Context, before []Answer, result api.SinkRep
 	if r.command.backfills() { // it stops at each refusal that nobody has accepted
 		result.From = cmp.Or(result.From, r.command.From)
 		result.Next = "forebay audit --sink " + r.Name + " --from-kafka --strict"
-		return result, nil
+		return result, r.settleDeletes(ctx)
 	}
 	return result, r.checkAllTaken(after)
 }

@@ -38,18 +38,24 @@ func (r *repair) hasAllRows(ctx context.Context) bool {
 		return false
 	}
 	r.progress.say("counting the redelivered rows")
-	q, err := requestFor(r.command.RewindOrder)
-	if err != nil {
-		return false
-	}
-	lanes, err := r.all(ctx, q)
-	if err != nil {
-		return false
-	}
-	found, err := r.local.try(ctx, lanes, false, r.progress.counter())
+	lanes, found, err := r.tryAfresh(ctx, false)
 	if err != nil {
 		return false
 	}
 	d, err := r.local.countDeletion(ctx, lanes, found)
 	return err == nil && d.Matches >= found.rows
+}
+
+// tryAfresh surveys the command's range again, and runs the mapping over it.
+func (r *repair) tryAfresh(ctx context.Context, keys bool) ([]Answer, *forecast, error) {
+	q, err := requestFor(r.command.RewindOrder)
+	if err != nil {
+		return nil, nil, err
+	}
+	lanes, err := r.all(ctx, q)
+	if err != nil {
+		return nil, nil, err
+	}
+	found, err := r.local.try(ctx, lanes, keys, r.progress.counter())
+	return lanes, found, err
 }

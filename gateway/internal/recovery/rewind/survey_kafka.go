@@ -11,6 +11,7 @@ import (
 	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/positions"
+	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/internal/selection"
 	"forebay/receiver"
@@ -50,6 +51,8 @@ type kafkaSurveyor struct {
 	rules            selection.Rules
 	feed             destinations.KafkaFeed
 	extents          backfill.Extents
+	// tombstones is the deadline of the planned backfill, or nil.
+	tombstones *api.TombstoneDeadline
 }
 
 // surveyKafka describes the backfill that a request orders, or else the one under way.
@@ -196,9 +199,10 @@ func (s *kafkaSurveyor) askRetention(ctx context.Context) (err error) {
 			first.Include(p, from)
 		}
 	}
-	retentions, _ := s.feed.Kafka.Retentions(ctx, first) // a topic without an answer counts as compacted
+	retentions, _ := s.feed.Kafka.Retentions(ctx, s.extents.Starts()) // a topic without an answer counts as compacted
 	timestamps := s.feed.Kafka.Timestamps(ctx, first)
 	s.Kafka.Expires = retentions.Expiry(timestamps)
+	s.tombstones = retentions.TombstoneDeadline(s.planned.Start, time.Now(), nil)
 	if s.Kafka.Edge, err = s.feed.Kafka.EdgeOf(ctx, first, retentions); err != nil {
 		return err
 	}
