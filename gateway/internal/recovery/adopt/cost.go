@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"forebay/gateway/internal/delivery/positions"
-	"forebay/internal/base/hint"
 	"forebay/internal/record"
 	"forebay/receiver"
 )
@@ -48,10 +47,6 @@ func (p *planner) reportCost(d *destination, s *SinkPlan, c *sinkCost) {
 		p.missing("The destination of sink %s, %s, does not exist. Mount or restore it; otherwise the sink starts with an empty destination. "+
 			"After the gateway has started, `forebay sinks backfill %[1]s --from oldest` can fill it with all records that Kafka still has, "+
 			"while the other sinks continue.", d.name, d.place)
-	}
-	if from := p.file.Sinks[d.name].Backfill; from != "" && s.Basis != ByPositions {
-		p.Notes = append(p.Notes, fmt.Sprintf("sinks.%s.backfill has no effect during an adoption. If the sink is missing older records, run %s after the gateway has started.",
-			d.name, hint.Command("sinks backfill", []string{d.name}, "--from", from)))
 	}
 	if len(c.expired) > 0 {
 		p.missing("Sink %s has not received these offsets, and Kafka no longer has them: %s.", d.name, strings.Join(c.expired, ", "))

@@ -56,6 +56,8 @@ func planOf(t *testing.T, change func(remains)) (*Plan, error) {
 	return f.plan()
 }
 
+func (r remains) backfills() { r.file.Sinks = map[string]config.Sink{"a": {Backfill: "oldest"}} }
+
 func (r remains) of03() { r.a.marks[0].Positions = "" }
 
 func TestWhereASinkGoesOn(t *testing.T) {
@@ -89,6 +91,12 @@ func TestWhereASinkGoesOn(t *testing.T) {
 			r.timed, r.survey.Stopped, r.in.Safe, r.in.AtStart = true, true, 80, 70
 			r.destinations[1].absent = true
 		}, at: 80, missing: "sink b"},
+		"a backfill with positions": {change: remains.backfills, at: 40},
+		"a backfill without positions": {
+			change: func(r remains) { r.backfills(); r.of03() },
+			at:     30, repeats: "the 50 offsets", missing: "nothing shows that this backfill had finished",
+		},
+		"a backfill that starts again": {change: func(r remains) { r.backfills(); r.of03(); r.in.Safe = 10 }, at: 10, repeats: "the 70 offsets"},
 		"half adopted": {change: func(r remains) {
 			r.stored.Adoption, r.a.marks = 9, append(r.a.marks, sinks.Mark{Lane: 1, Positions: storedAt("t", 0).Text()})
 		}, at: 30, repeats: "interrupted adoption"},

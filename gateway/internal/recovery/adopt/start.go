@@ -164,6 +164,7 @@ func (p *planner) addSink(d *destination) error {
 		s.Basis = NewDestination
 	}
 	p.reportCost(d, &s, &cost)
+	p.reportBackfill(d, &s, &cost)
 	p.Sinks = append(p.Sinks, s)
 	return nil
 }
