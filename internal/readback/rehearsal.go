@@ -13,7 +13,16 @@ type ColumnFiller interface {
 }
 
 // Feed passes on records, each of which is valid only during the call.
-type Feed func(each func(*record.Record) error) error
+type Feed func(each func(Redelivered) error) error
+
+// Redelivered is a record of a [Feed].
+type Redelivered struct {
+	*record.Record
+	// Superseded is as in record.Batch. It is nil unless the sink is an upsert.
+	Superseded func(row int) record.Superseded
+	// IsNew is true if the sink has never accepted the record, so that a refusal would lose nothing.
+	IsNew bool
+}
 
 // Rehearsed is the result of a redelivery in a transaction that was rolled back.
 type Rehearsed struct {

@@ -14,11 +14,8 @@ import (
 
 // Rehearse deletes the rows, writes the records that feed passes on, and rolls all of that back. It thereby
 // finds the records that only the database would refuse. It leaves out the tables without any such
-// constraint, and does nothing for an upsert, whose refusals depend on the later records.
+// constraint.
 func (d Deleter) Rehearse(ctx context.Context, what sinks.Deletion, feed readback.Feed) (readback.Rehearsed, error) {
-	if d.sink.target.Mode == Upsert {
-		return readback.Rehearsed{}, nil
-	}
 	conn, err := d.sink.dial(ctx)
 	if err != nil {
 		return readback.Rehearsed{}, d.about(err)
@@ -56,7 +53,7 @@ func (r *rehearsal) run(ctx context.Context, what sinks.Deletion, feed readback.
 	if r.names == nil {
 		r.rows = r.newRows(r.tables[r.target.Table])
 	}
-	if err := feed(func(rec *record.Record) error { return r.add(ctx, rec) }); err != nil {
+	if err := feed(func(rec readback.Redelivered) error { return r.add(ctx, rec) }); err != nil {
 		return err
 	}
 	return r.flush(ctx)
@@ -68,7 +65,7 @@ func (r *rehearsal) deleteAndBind(ctx context.Context, tx Tx, what sinks.Deletio
 		return err
 	}
 	for _, s := range selections {
-		switch isNeeded, err := hasConstraints(ctx, tx, s.stored); {
+		switch isNeeded, err := r.hasConstraints(ctx, tx, s.stored); {
 		case err != nil:
 			return err
 		case !isNeeded:
@@ -93,10 +90,12 @@ func (r *rehearsal) deleteAndBind(ctx context.Context, tx Tx, what sinks.Deletio
 }
 
 // hasConstraints reports whether the database may refuse a row that a trial accepts.
-func hasConstraints(ctx context.Context, tx Tx, stored *Stored) (bool, error) {
+func (r *rehearsal) hasConstraints(ctx context.Context, tx Tx, stored *Stored) (bool, error) {
 	isWritable := func(name string) bool { return name != ownID }
 	isParsedByServer := func(c StoredColumn) bool { return c.Class == Other }
-	isUnique := slices.ContainsFunc(stored.Unique, func(x Index) bool { return slices.ContainsFunc(x.Columns, isWritable) })
+	// A conflict in the only unique index of an upsert is an update.
+	isKey := r.target.Mode == Upsert && len(stored.Unique) == 1
+	isUnique := !isKey && slices.ContainsFunc(stored.Unique, func(x Index) bool { return slices.ContainsFunc(x.Columns, isWritable) })
 	reader, ok := tx.(ConstraintReader)
 	if !ok || stored.Triggers || isUnique || slices.ContainsFunc(stored.Columns, isParsedByServer) {
 		return true, nil
@@ -105,10 +104,10 @@ func hasConstraints(ctx context.Context, tx Tx, stored *Stored) (bool, error) {
 }
 
 // add ignores a record that the mapping or the conversion refuses, because the trial has found that one.
-func (r *rehearsal) add(ctx context.Context, rec *record.Record) error {
+func (r *rehearsal) add(ctx context.Context, rec readback.Redelivered) error {
 	name := r.target.Table
 	if r.names != nil {
-		named, refused, err := r.names.fetching(ctx, rec)
+		named, refused, err := r.names.fetching(ctx, rec.Record)
 		if refused != nil || err != nil {
 			return err
 		}
@@ -118,14 +117,37 @@ func (r *rehearsal) add(ctx context.Context, rec *record.Record) error {
 	if t == nil {
 		return nil
 	}
-	if _, err := r.deleteVersion.ApplyAll(ctx, r.mapper, rec, r.rows); len(r.rows.List) == 0 {
+	if _, err := r.deleteVersion.ApplyAll(ctx, r.mapper, rec.Record, r.rows); len(r.rows.List) == 0 {
 		return err
 	}
-	r.chunk.addAll(r.layout, t, r.rows.List)
+	r.addNeeded(t, rec)
 	if len(r.chunk.rows) < r.traits.ChunkRows && r.chunk.size < r.traits.ChunkBytes {
 		return nil
 	}
 	return r.flush(ctx)
+}
+
+// addNeeded leaves out the rows that later records replace. It marks a record whose refusal does not count.
+func (r *rehearsal) addNeeded(t *Table, rec readback.Redelivered) {
+	var needed []sinks.Row
+	mayFail := rec.IsNew
+	for i, row := range r.rows.List {
+		var later record.Superseded
+		if rec.Superseded != nil {
+			later = rec.Superseded(i)
+		}
+		if !later.Whole {
+			needed = append(needed, row)
+			mayFail = mayFail || later.Columns != 0
+		}
+	}
+	if len(needed) == 0 {
+		return
+	}
+	r.chunk.addAll(r.layout, t, needed)
+	if mayFail {
+		r.chunk.rows[len(r.chunk.rows)-1].staleness = partlyStale
+	}
 }
 
 func (r *rehearsal) flush(ctx context.Context) error {
@@ -143,7 +165,7 @@ func (r *rehearsal) flush(ctx context.Context) error {
 		return err
 	}
 	for _, row := range tried {
-		if row.Refused != nil && !row.more {
+		if row.Refused != nil && !row.more && row.staleness == current {
 			r.Refuse(row.id, row.Refused)
 		}
 	}

@@ -222,3 +222,30 @@ func TestABackfillKeepsTheRowsAtTheEndOfATopicThatIsLimitedBySize(t *testing.T) 
 	r.repairRows(api.RewindOrder{From: thirdRecord}, "")
 	p.wantRowsOnce(numbers(0, 5))
 }
+
+func TestAnUpsertMeetsTheConstraintsBeforeItDeletes(t *testing.T) {
+	t.Parallel()
+	for name, order := range map[string]api.RewindOrder{"rewind": oldest(), "backfill": allOfKafka()} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p, b := tracedPlace(t)
+			p.execute("CREATE TABLE users (id INTEGER PRIMARY KEY, n INTEGER CHECK (n < 100), p INTEGER, o INTEGER)",
+				"CREATE VIEW rows AS SELECT id || '=' || n AS v, id AS rowid FROM users")
+			p.sinks = fmt.Sprintf(`[sinks.rows]
+sqlite = { path = %q, table = "users", mode = "upsert", key = ["id"] }
+mapping.columns = [{ name = "id", value = "7" }, { name = "n", value = "int(value) * 1" }, { name = "p", value = "partition" }, { name = "o", value = "offset" }]
+`, p.path("rows.db"))
+			r := p.up()
+			b.produce("clicks", 0, "50", "2")
+			r.awaitNext("clicks", 0, 2)
+			r.awaitCaughtUp()
+			order = accepting(order, api.RiskRewrite)
+			p.save(`"7"`, `"1"`, "* 1", "* 100")
+			r.repairRows(order, "CHECK constraint failed")
+			p.wantRowsOnce([]string{"7=2"})
+			p.save(`"7"`, `"1"`, "* 1", "* 10") // only a superseded record violates the constraint
+			r.repairRows(order, "")
+			p.wantRowsOnce([]string{"1=20"})
+		})
+	}
+}

@@ -69,9 +69,9 @@ func rehearsal(t *testing.T, d *DB) {
 }
 
 func feedOf(recs []record.Record) readback.Feed {
-	return func(each func(*record.Record) error) error {
+	return func(each func(readback.Redelivered) error) error {
 		for _, rec := range recs {
-			if err := each(&rec); err != nil {
+			if err := each(readback.Redelivered{Record: &rec}); err != nil {
 				return err
 			}
 		}

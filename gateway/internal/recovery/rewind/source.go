@@ -59,25 +59,6 @@ func (s *source) read(ctx context.Context, k int, survey *Survey, which part, fn
 	return s.readLog(ctx, lane, survey, which, fn)
 }
 
-// readDelivered passes on the records of the range that the sink has accepted before. It calls step for each.
-func (l *Local) readDelivered(ctx context.Context, lanes []Answer, step func(), each func(*record.Record) error) error {
-	records := l.newSource()
-	defer records.close()
-	for k := range lanes {
-		err := records.read(ctx, k, &lanes[k].Survey, inRange, func(rec placed) error {
-			if rec.role != upserts.Repeated {
-				return nil
-			}
-			step()
-			return each(rec.Record)
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // readLog passes over a batch that the log releases meanwhile.
 func (s *source) readLog(ctx context.Context, lane *replicate.Lane, survey *Survey, which part, fn func(placed) error) error {
 	from, until, role := survey.From, survey.until(), upserts.Repeated

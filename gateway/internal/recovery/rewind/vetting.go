@@ -10,7 +10,6 @@ import (
 
 	"forebay/internal/api"
 	"forebay/internal/readback"
-	"forebay/internal/record"
 	"forebay/sinks"
 )
 
@@ -141,33 +140,6 @@ func (v *vetting) checkDeletion(ctx context.Context) error {
 		why = sentences(why, adviceToBackfill(v.Name))
 	}
 	return object("%s To continue anyway and accept that loss, run %s.", why, next)
-}
-
-// rehearser is a [sinks.RowDeleter] that can try a redelivery, and roll it back.
-type rehearser interface {
-	Rehearse(ctx context.Context, what sinks.Deletion, feed readback.Feed) (readback.Rehearsed, error)
-}
-
-// checkConstraints finds the delivered records that the database would refuse once their rows are deleted.
-func (v *vetting) checkConstraints(ctx context.Context) error {
-	table, ok := v.local.Built.Repair.Table.Deleter().(rehearser)
-	if !ok {
-		return nil
-	}
-	result, err := table.Rehearse(ctx, v.deletion.Deletion, func(each func(*record.Record) error) error {
-		v.progress.say("testing the table's constraints in a transaction that is rolled back")
-		return v.local.readDelivered(ctx, v.lanes, v.progress.counter(), each)
-	})
-	if err != nil {
-		return object("The repair could not be tested against the table's constraints: %v", err)
-	}
-	if len(result.Untested) > 0 {
-		warning := fmt.Sprintf("The constraints of the tables %q were not tested, because the sink first has to add columns.", result.Untested)
-		v.progress.say("%s", warning)
-		v.warnings = append(v.warnings, warning)
-	}
-	v.found.refused.Add(result.Refused, result.Example)
-	return v.checkRefusals()
 }
 
 // passedBefore tells whether the same command holds the sink, and may have deleted the rows.
