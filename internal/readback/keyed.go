@@ -91,6 +91,9 @@ type KeyedRow struct {
 	// Batch is set if the row names a batch of this log, as an id made of a [Place] does. A row that
 	// no record explains is then a difference if that batch is audited, and is ignored otherwise.
 	Batch record.BatchID
+	// Foreign is set only by a [Trial]. It names a column in which the row has a value that an upsert would
+	// reset, and that none of the records so far has filled.
+	Foreign string
 	// Name shows the key to an operator who has to delete the row. It may be nil.
 	Name func() string
 }

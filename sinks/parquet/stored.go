@@ -40,6 +40,9 @@ type StoredRow struct {
 // Cell returns one column's part of Packed.
 func (r *StoredRow) Cell(column int) []byte { return r.Packed[r.starts[column]:r.starts[column+1]] }
 
+// IsNull reports whether a column has no value.
+func (r *StoredRow) IsNull(column int) bool { return r.Cell(column)[0] == cellNull }
+
 // Plain returns the value of a flat column in the form of [Schema.Plain]. ok is false for nil.
 func (r *StoredRow) Plain(column int) (value []byte, ok bool) {
 	cell := r.Cell(column)

@@ -236,8 +236,12 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 // mayBelongToApplication reports whether a stored column is the application's, unless some record
 // has a field for it. The comparison of a column that keeps absent values already allows for that.
 func (c *Column) mayBelongToApplication() bool {
-	isSinks := c.cell > 0 || c.isRest || c.MarksDeleted || c.note.field != "" || byname.IsOrigin(c.Name)
-	return !isSinks && !c.NotNull() && !c.Version && !c.KeepsAbsent && !c.stored.HasDefault
+	return !c.isSinks() && !c.NotNull() && !c.Version && !c.KeepsAbsent && !c.stored.HasDefault
+}
+
+// isSinks reports whether the mapping or the sink itself fills a column, or the sink has created it for a field.
+func (c *Column) isSinks() bool {
+	return c.cell > 0 || c.isRest || c.MarksDeleted || c.note.field != "" || byname.IsOrigin(c.Name)
 }
 
 // noteSetColumns takes the rows of one record. A field that is null sets its column too.

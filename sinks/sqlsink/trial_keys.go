@@ -118,11 +118,20 @@ func (r *trial) ScanStored(ctx context.Context, each func(*readback.KeyedRow, []
 			continue
 		}
 		err := r.scanTable(ctx, t, "", func(values []Value) error {
-			return r.found(t, values, func(row *readback.KeyedRow) error { return each(row, r.uniqueValues(t, values)) })
+			foreign := t.unfilled.First(func(i int) bool { return !values[i].IsNil() && r.resets(&t.Columns[i]) })
+			return r.found(t, values, func(row *readback.KeyedRow) error {
+				row.Foreign = foreign
+				return each(row, r.uniqueValues(t, values))
+			})
 		})
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// resets reports whether an upsert overwrites a column that the sink neither maps nor has created.
+func (r *trial) resets(c *Column) bool {
+	return r.fields && r.target.Mode == Upsert && !c.isSinks() && !c.Key && !c.Version && !c.KeepsAbsent
 }

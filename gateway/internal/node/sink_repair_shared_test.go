@@ -249,3 +249,23 @@ mapping.columns = [{ name = "id", value = "7" }, { name = "n", value = "int(valu
 		})
 	}
 }
+
+func TestARepairOfAnUpsertDoesNotResetAnApplicationsValues(t *testing.T) {
+	t.Parallel()
+	p := newUsersPlace(t, 1, "")
+	p.execute("ALTER TABLE users ADD COLUMN note TEXT", "DROP VIEW rows",
+		"CREATE VIEW rows AS SELECT id || coalesce(note, '') AS v, id AS rowid FROM users", "INSERT INTO users VALUES (9, 9, 'theirs')")
+	r := p.up()
+	p.write(0, 1, 1)
+	p.awaitCut(r)
+	r.awaitCaughtUp()
+	r.repairRows(oldest(), "") // no record rewrites row 9
+	p.execute("UPDATE users SET note = 'called' WHERE id = 1")
+	r.repairRows(oldest(), "1 rows have values that no record sets, such as column note")
+	r.repairRows(allOfKafka(), "--accept=values")
+	r.refusesRewind("rows", oldest(), "--accept=values")
+	p.save("mode =", "absent = 'keep', mode =")
+	r.reload()
+	r.repairRows(oldest(), "")
+	p.wantRowsOnce([]string{"1called", "9theirs"})
+}

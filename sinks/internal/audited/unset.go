@@ -54,6 +54,16 @@ func (u *Unset) ClearRow(clearValue func(index int) (hadValue bool)) {
 	}
 }
 
+// First names the first remaining column that passes a test, or returns "".
+func (u *Unset) First(test func(index int) bool) string {
+	for _, c := range u.columns {
+		if test(c.index) {
+			return c.name
+		}
+	}
+	return ""
+}
+
 // WithValues names the columns in which ClearRow has met a value.
 func (u *Unset) WithValues() (names []string) {
 	for _, c := range u.columns {

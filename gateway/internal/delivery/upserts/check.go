@@ -3,6 +3,7 @@ package upserts
 import (
 	"cmp"
 	"context"
+	"strings"
 	"time"
 
 	"forebay/internal/base/extsort"
@@ -12,6 +13,9 @@ import (
 
 // maxNote bounds an example, in bytes.
 const maxNote = 300
+
+// foreignMark separates the name of a stored row from that of its foreign column.
+const foreignMark = "\x00foreign\x00"
 
 // Cases counts one kind of finding.
 type Cases struct {
@@ -68,6 +72,8 @@ type Findings struct {
 	Ahead Cases
 	// Unexplained has other rows whose key no record of the log gives.
 	Unexplained Cases
+	// Reset has the rows in which the range would overwrite a value that no record has.
+	Reset Cases
 	// Blocking has the rows of the range that hold a unique value when another key needs it.
 	// BlockingOlder has all other such rows.
 	Blocking, BlockingOlder Cases
@@ -114,6 +120,9 @@ func (c *Check) Add(writes []readback.Write, at Place, role Role, reason string)
 func (c *Check) AddStored(row *readback.KeyedRow, unique []readback.UniqueValue, byRange bool) error {
 	it := item{Write: readback.Write{Key: row.Key, Version: row.Version, Unique: unique}, role: stored}
 	it.note = record.Shorten(record.Private(row.Name()), maxNote)
+	if row.Foreign != "" {
+		it.note += foreignMark + record.Shorten(row.Foreign, maxNote)
+	}
 	if byRange {
 		it.role = storedByRange
 	}
@@ -143,6 +152,10 @@ func (c *Check) Findings(ctx context.Context) (Findings, error) {
 		}
 		previous = it
 		if it.isStored() {
+			var column string
+			if it.note, column, _ = strings.Cut(it.note, foreignMark); column != "" && row.isLastWritten() {
+				found.Reset.Add(1, "column "+column+" of "+it.note)
+			}
 			row.judge(it, &found)
 			return unique.addStored(it)
 		}

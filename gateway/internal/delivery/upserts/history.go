@@ -130,6 +130,9 @@ func (r *rowHistory) add(it item) {
 	}
 }
 
+// isLastWritten reports whether the range has the last write of the row.
+func (r *rowHistory) isLastWritten() bool { return r.inRange > 0 && !r.hasLater }
+
 // judge takes a stored row, after all writes.
 func (r *rowHistory) judge(row item, found *Findings) {
 	r.isStored = true

@@ -71,7 +71,7 @@ func (a *adviser) checkKeys(ctx context.Context, lanes []Answer) error {
 	if why := v.parked(); why != "" {
 		return errUnchanged(why)
 	}
-	if why := v.disorder(); why != "" && !a.command.Accepts(api.RiskOrder) {
+	if why, _ := a.command.unaccepted(concern{api.RiskOrder, v.disorder()}, concern{api.RiskValues, v.reset()}); why != "" {
 		return errUnchanged(why)
 	}
 	a.warn("%s", v.outdated())

@@ -95,6 +95,15 @@ func (v keyVerdict) parked() string {
 // outdated says why stored rows would stay wrong, or returns "".
 func (v keyVerdict) outdated() string { return sentences(v.unrepaired(), v.rewrite()) }
 
+// reset describes the values that the redelivery would erase without any deletion, or returns "".
+func (v keyVerdict) reset() string {
+	if v.Reset.Count == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d rows have values that no record sets, such as %s, and the upsert would reset them. "+
+		`To keep them, set absent = "keep" and reload the configuration. To accept that loss, add --accept=values.`, v.Reset.Count, v.Reset.Example)
+}
+
 // unrepaired describes the wrong rows that no deletion of the range would repair, or returns "".
 func (v keyVerdict) unrepaired() string {
 	if v.remapped && v.Overwritten.Count > 0 {

@@ -107,7 +107,12 @@ func (v *vetting) checkKeys(ctx context.Context) (deletes bool, _ error) {
 	if why := keys.parked(); why != "" {
 		return false, objection(why)
 	}
-	concerns := []concern{{api.RiskOrder, keys.disorder()}, {api.RiskOutdated, sentences(keys.unrepaired(), v.undeleted(v.found.keys))}, {api.RiskRewrite, keys.rewrite()}}
+	concerns := []concern{
+		{api.RiskOrder, keys.disorder()},
+		{api.RiskValues, keys.reset()},
+		{api.RiskOutdated, sentences(keys.unrepaired(), v.undeleted(v.found.keys))},
+		{api.RiskRewrite, keys.rewrite()},
+	}
 	if why, _ := v.command.unaccepted(concerns...); why != "" {
 		return false, objection(why)
 	}

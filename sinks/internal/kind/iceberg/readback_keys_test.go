@@ -181,3 +181,25 @@ func TestTrialFollowsKeys(t *testing.T) {
 		t.Error("the trial has altered the table")
 	}
 }
+
+func TestTrialFindsValuesThatAnUpsertWouldReset(t *testing.T) {
+	t.Parallel()
+	for absent, want := range map[string]string{"reset": "note", "keep": ""} {
+		l := jsonUpserts(t, fmt.Sprintf(`key = ["id"], absent = %q`, absent))
+		l.deliver(l.open(at(0, 1)), 1, `{"id":1,"n":1,"note":"called"}`, `{"id":2,"n":2}`)
+		trial, err := l.sink().Trial(t.Context())
+		check(t, err)
+		rec := sinktest.Records(0, 1)[0]
+		rec.Value = []byte(`{"id":1,"n":1}`)
+		check(t, trial.Try(t.Context(), &rec, new(readback.Outcome)))
+		var got string
+		check(t, trial.ScanStored(t.Context(), func(row *readback.KeyedRow, _ []readback.UniqueValue) error {
+			got += row.Foreign
+			return nil
+		}))
+		trial.Close()
+		if got != want {
+			t.Errorf("with absent = %q, the foreign columns are %q, want %q", absent, got, want)
+		}
+	}
+}

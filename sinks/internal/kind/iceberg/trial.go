@@ -69,9 +69,9 @@ func (t *trial) ScanStored(ctx context.Context, each func(*readback.KeyedRow, []
 	case err != nil || v.shape() == nil:
 		return err
 	}
-	identifier, err := t.own.rows.NewIdentifier(v.shape())
+	describe, err := t.rows.Describer(v.shape())
 	if err != nil {
 		return table.about(err)
 	}
-	return table.scanKeyed(ctx, v, allFiles, identifier.Describe, func(row *readback.KeyedRow) error { return each(row, nil) })
+	return table.scanKeyed(ctx, v, allFiles, describe, func(row *readback.KeyedRow) error { return each(row, nil) })
 }

@@ -31,15 +31,6 @@ type Identifier struct {
 	joined []byte
 }
 
-// NewIdentifier fails if the table does not fit the settings.
-func (w *Writer) NewIdentifier(table *Table) (*Identifier, error) {
-	b, err := w.layout.bind(table)
-	if err != nil {
-		return nil, err
-	}
-	return b.newIdentifier(), nil
-}
-
 func (b *binding) newIdentifier() *Identifier {
 	d := &Identifier{keys: Keys{bound: b}}
 	origin, err := audited.OriginOf(mapped.Describe(b.mapper), func(name string) int {

@@ -9,6 +9,7 @@ import (
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/parquet"
 )
 
 // maxTrialPlans bounds how often one record changes the columns of a trial.
@@ -23,11 +24,13 @@ type Trial struct {
 	keyed      *Keyed
 	identifier *Identifier
 	seed       maphash.Seed
+	// filled has the ids of the columns in which some record has a value.
+	filled map[int]bool
 }
 
 // NewTrial takes the writer for itself. table may be nil.
 func (w *Writer) NewTrial(table *Table) (*Trial, error) {
-	t := &Trial{writer: w, seed: maphash.MakeSeed()}
+	t := &Trial{writer: w, seed: maphash.MakeSeed(), filled: map[int]bool{}}
 	if table == nil {
 		return t, nil
 	}
@@ -84,7 +87,37 @@ func (t *Trial) try(ctx context.Context, rec *sinks.Record, into *readback.Outco
 	if into.Refused != nil {
 		return t.addKeys(ctx, rec, into)
 	}
+	for _, row := range t.keyed.rows.List[:into.Rows] {
+		for i, c := range t.keyed.bound.columns {
+			if !row.Delete && !row.Cells[i].IsNil() {
+				t.filled[c.field.ID] = true
+			}
+		}
+	}
 	return err
+}
+
+// Describer returns [Identifier.Describe] for the rows of a table, together with their foreign values.
+func (t *Trial) Describer(table *Table) (func(*parquet.StoredRow) readback.KeyedRow, error) {
+	b, err := t.writer.layout.bind(table)
+	if err != nil {
+		return nil, err
+	}
+	var reset []int
+	for i, c := range b.columns {
+		isSinks := c.cell >= 0 || c.origin != "" || c.isFlag || c.key || c.isExact
+		if b.fields && b.Absent != Keep && !isSinks && !t.filled[c.field.ID] {
+			reset = append(reset, i)
+		}
+	}
+	identifier := b.newIdentifier()
+	return func(stored *parquet.StoredRow) readback.KeyedRow {
+		row := identifier.Describe(stored)
+		if at := slices.IndexFunc(reset, func(i int) bool { return !stored.IsNull(i) }); at >= 0 {
+			row.Foreign = b.columns[reset[at]].field.Name
+		}
+		return row
+	}, nil
 }
 
 // addKeys adds the keys and versions of a refused record, if it has them. A delete converts just those.
