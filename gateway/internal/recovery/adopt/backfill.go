@@ -16,10 +16,15 @@ func (p *planner) reportBackfill(d *destination, s *SinkPlan, c *sinkCost) {
 	if deadline := p.present.missedDeletes(d.name); deadline != nil {
 		p.missing("%s The new log will not warn about that.", deadline.Missed(d.name))
 	}
+	from := p.file.Sinks[d.name].Backfill
 	if s.Basis == ByPositions {
+		mayBeBackfilling := (from != "" || len(p.present.lanes) > 0) && !p.present.hasJoined(d.name)
+		if d.upserts && s.Behind > 0 && mayBeBackfilling {
+			p.Notes = append(p.Notes, "If sink "+d.name+" was backfilling, it receives the remaining records from the new log, which does not check for keys that have moved between partitions. "+
+				"When it has caught up, verify it with "+hint.Command("audit", nil, "--sink", hint.Word(d.name), "--from-kafka", "--strict")+".")
+		}
 		return
 	}
-	from := p.file.Sinks[d.name].Backfill
 	isExact := c.whyRepeats == "" // the gateway was drained, or the operator is asked about a new destination
 	switch {
 	case p.present.backfillsBelow(s):

@@ -13,6 +13,7 @@ import (
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -31,6 +32,8 @@ type destination struct {
 	// exact says that the sink is exactly-once.
 	exact bool
 	marks []sinks.Mark
+	// upserts says that the destination is a table with one row for each key.
+	upserts bool
 	// deduplicates says that a record which is read again replaces its first copy. unasked is the
 	// reason why that is not known, or nil.
 	deduplicates bool
@@ -67,6 +70,7 @@ func (c *Command) readDestination(ctx context.Context, name string) (*destinatio
 		return nil, err
 	}
 	d.sink = sink.Ownership.Adoptable
+	d.upserts = sink.Repair.Table != nil && sink.Repair.Table.Mode() == readback.Replaces
 	d.deduplicates, d.unasked = sink.Ownership.Deduplicates(ctx)
 	if sink.Ownership.Claimant == nil {
 		return d, nil

@@ -167,3 +167,15 @@ func TestWhichOffsetsComeTwice(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanWarnsThatAnUpsertsBackfillContinuesUnchecked(t *testing.T) {
+	for _, upserts := range []bool{false, true} {
+		plan, err := planOf(t, func(r remains) { r.backfills(); r.a.upserts = upserts })
+		if err != nil {
+			t.Fatal(err)
+		}
+		if warns := strings.Contains(strings.Join(plan.Notes, " "), "keys that have moved"); warns != upserts {
+			t.Errorf("with upserts = %t, the notes are %q", upserts, plan.Notes)
+		}
+	}
+}
