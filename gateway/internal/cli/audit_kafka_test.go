@@ -182,6 +182,26 @@ func TestAuditFromKafkaFollowsCompactionAndRetention(t *testing.T) {
 		"offsets: sink keys, sink lines, sink rows", "before Kafka's oldest offsets were not compared")
 }
 
+func TestAuditDoesNotVerifyASinkThatMayHaveMissedDeletes(t *testing.T) {
+	t.Parallel()
+	d := auditHarness{newHarness(t)}
+	d.keyed("a", "1", "b", "2")
+	compacted := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}, {Name: "delete.retention.ms", Value: new("0")}}
+	_, err := kadm.NewClient(d.cl).AlterTopicConfigs(t.Context(), compacted, "clicks")
+	d.must(err)
+	d.run(d.auditedKinds(""))
+	d.proves(fromKafka + "--sink keys")
+	if out, errs, _ := d.command("sinks detach keys --accept-missing"); !strings.Contains(out, "the sink must catch up by") {
+		t.Fatal(out, errs)
+	}
+	if _, errs, code := d.command("sinks resume keys"); code != exitFailure || !strings.Contains(errs, "it may have missed deletes") {
+		t.Fatal(code, errs)
+	}
+	d.says(exitUnproved, strictFromKafka+" --sink keys", "deletes whose tombstones may have expired")
+	d.order("sinks resume keys --accept-missing")
+	d.proves(fromKafka + "--sink keys")
+}
+
 func TestAuditFromKafkaProvesABackfill(t *testing.T) {
 	t.Parallel()
 	d := auditHarness{newHarness(t)}

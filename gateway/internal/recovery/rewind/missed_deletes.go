@@ -38,9 +38,9 @@ func (r *repair) undeleted(keys upserts.Findings) string {
 	case rows.Count == 0:
 		return ""
 	}
-	return fmt.Sprintf("%s %d rows, such as %s, match no record in Kafka; `forebay audit --sink %s --from-kafka` names more of them. "+
-		"Delete those rows, and run the command again. If they belong to another writer or to records that have expired, add --accept=outdated.",
-		deadline.Missed(r.Name), rows.Count, rows.Example, r.Name)
+	return fmt.Sprintf("%s %d rows, such as %s, match no record in Kafka. Delete those rows, and run the command again. "+
+		"To find them all, backfill a new sink into an empty table, and compare the keys. If they belong to another writer or to records that have expired, add --accept=outdated.",
+		deadline.Missed(r.Name), rows.Count, rows.Example)
 }
 
 // settleDeletes follows a backfill. The table is checked again, because a tombstone may have expired
