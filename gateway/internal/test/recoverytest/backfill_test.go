@@ -32,7 +32,7 @@ func (s *story) releaseBatches() {
 
 // addSink gives a new sink the history, by the key backfill.
 func (s *story) addSink(*sink) {
-	if s.recreated || len(s.unused) == 0 {
+	if s.recreated || s.thinned || len(s.unused) == 0 {
 		return
 	}
 	policies := []string{"block", "park", "drop"}
@@ -43,9 +43,20 @@ func (s *story) addSink(*sink) {
 	s.t.Log("event: a backfill of the new sink", k.kind)
 	k.backfills = true
 	k.slow = true
-	k.damaged = s.reorders(k)
 	s.applyFile()
 	s.finishBackfill(k)
+}
+
+// addPartitionAndBackfill moves the keys, and then has Kafka supply records from both sides of the move.
+func (s *story) addPartitionAndBackfill(k *sink) {
+	s.addPartition(k)
+	s.work()
+	if s.rand.IntN(2) == 0 {
+		s.addSink(k)
+	} else if !k.givenUp {
+		s.expire(k)
+		s.repair(k)
+	}
 }
 
 // reorders tells whether a backfill may change the result. Kafka has no order between partitions,
@@ -67,7 +78,7 @@ func (s *story) detach(k *sink) {
 	s.source.work()
 	line := "forebay sinks detach " + k.name()
 	if first := s.gateway.types(line); first.code != 0 {
-		mayLackRecords := s.poisoned || k.damaged
+		mayLackRecords := s.poisoned || k.damaged || k.takesPosts || s.compacted
 		if !strings.Contains(first.errs, "--accept-missing") || !mayLackRecords {
 			s.t.Fatal("the detachment is refused, although Kafka has all that the sink lacks")
 		}
@@ -87,7 +98,7 @@ func (s *story) detach(k *sink) {
 func (s *story) disturb(k *sink) {
 	mishaps := []func(*sink){s.kill, s.kill, s.loseDisks, s.poison, s.truncate}
 	if len(s.blocked) == 0 && !s.poisoned {
-		mishaps = append(mishaps, s.addPartitionBehind)
+		mishaps = append(mishaps, s.addPartitionBehind, s.trimBehind)
 	}
 	s.drawn++
 	pick(s.rand, mishaps)(k)
@@ -98,7 +109,16 @@ func (s *story) disturb(k *sink) {
 func (s *story) addPartitionBehind(k *sink) {
 	s.gateway.settle(k.name())
 	s.addPartition(k)
-	k.damaged = k.damaged || s.reorders(k)
+}
+
+func (s *story) trimBehind(k *sink) {
+	s.gateway.settle(k.name())
+	await.That(s.t, "the start of the backfill", func() bool {
+		return !slices.ContainsFunc(s.gateway.inEachLane(k.name()), func(l api.Sink) bool {
+			return l.Backfill != nil && l.Backfill.Starting
+		})
+	})
+	s.trim(k)
 }
 
 // finishBackfill disturbs a slow backfill, and then lets it reach the log.
@@ -107,13 +127,36 @@ func (s *story) finishBackfill(k *sink) {
 	k.slow = false
 	s.reload(k)
 	k.outgrowLog()
+	operator{s, k}.acceptObstacles()
 	operator{s, k}.passPoison()
-	if s.blocked[k.name()] {
+	if s.blocked[k.name()] || k.hasAccepted {
 		k.damaged = k.damaged || s.poisoned
+		k.hasAccepted = false
 		k.outgrowLog()
 		s.repair(k)
 	}
 	s.judge(k)
+}
+
+// acceptObstacles continues a backfill that has stopped at expired records or at moved keys. Only such
+// a stop excuses a wrong result.
+func (o operator) acceptObstacles() {
+	for k := o.sink; o.blocked[k.name()]; {
+		before := o.gateway.obstacles(k.name())
+		text := strings.Join(before, "\n")
+		hasExpired, hasMoved := strings.Contains(text, "Kafka no longer has"), strings.Contains(text, "several partitions")
+		if !hasExpired && !hasMoved {
+			return
+		}
+		if (hasExpired && !o.thinned) || (hasMoved && !o.moved) {
+			o.t.Fatal("the backfill has stopped for no reason: ", text)
+		}
+		o.t.Log("event: the operator accepts that", text)
+		k.damaged, k.tampered, k.hasAccepted = true, true, true
+		o.gateway.insists("forebay sinks resume " + k.name() + " --accept-missing")
+		await.That(o.t, "the backfill to continue", func() bool { return !slices.Equal(before, o.gateway.obstacles(k.name())) })
+		o.settle()
+	}
 }
 
 // passPoison skips each poison record at which the backfill of a sound sink stands.
@@ -126,26 +169,31 @@ func (o operator) passPoison() {
 		o.gateway.insists("forebay sinks skip " + o.sink.name())
 		await.That(o.t, "the skip", func() bool { return !slices.Equal(before, o.gateway.obstacles(o.sink.name())) })
 		o.settle()
+		o.acceptObstacles()
 	}
 }
 
-// mayBackfill tells whether Kafka alone can repair the destination.
+// mayBackfill tells whether the operator tries a repair from Kafka. Only a table's repair has checks.
 func (o operator) mayBackfill() bool {
-	return o.sink.kind != files && !o.recreated && !o.reorders(o.sink)
+	return !o.recreated && (o.sink.kind.isTable() || (o.sink.kind == requests && o.kafkaSuffices(o.sink)))
 }
 
-// backfill repairs a destination from Kafka, and must succeed.
-func (o operator) backfill() {
+// backfill repairs a destination from Kafka. If Kafka suffices, that must succeed. Otherwise it may be
+// refused, or repair only some rows.
+func (o operator) backfill() (done bool) {
+	k := o.sink
 	// Only the policy drop passes a poison record in the history.
-	o.sink.skipsPoison = o.poisoned && o.sink.policy != "drop"
+	k.skipsPoison = o.poisoned && k.policy != "drop"
 	o.save()
-	if o.sink.kind == requests {
+	if k.kind == requests {
 		o.backfillByHand()
-	} else {
-		o.applyBackfill()
+	} else if !o.applyBackfill() {
+		return false
 	}
-	o.sink.damaged = false
-	o.sink.outgrowLog()
+	k.damaged = k.damaged && !o.kafkaSuffices(k)
+	k.wasBackfilled = true
+	k.outgrowLog()
+	return true
 }
 
 func (o operator) backfillByHand() {
@@ -161,38 +209,52 @@ func (o operator) backfillByHand() {
 	o.settle()
 }
 
-func (o operator) applyBackfill() {
+func (o operator) applyBackfill() (done bool) {
 	advised := find("^`(forebay sinks backfill [^`]*--apply[^`]*)`$", o.advice(" --from-kafka"))
 	line := cmp.Or(advised, "forebay sinks backfill "+o.sink.name()+" --from oldest --apply")
+	line = o.follow(line, line)
 	if o.rand.IntN(3) == 0 {
 		o.interrupt(line)
 	}
 	for range 2 * users {
 		switch s := o.attempt(line); {
 		case s.code != 0:
-			line = o.nextBackfill(line, s.errs)
+			if line = o.nextBackfill(line, s.errs); line == "" {
+				return false
+			}
 		case strings.Contains(s.out, "--with-refused"):
 			line += " --with-refused"
 		default:
-			return
+			return true
 		}
 	}
 	o.t.Fatal("the advice goes round in circles")
+	return false
 }
 
-// nextBackfill follows the advice of a refusal.
+// nextBackfill follows the advice of a refusal, or returns "".
 func (o operator) nextBackfill(line, refusal string) string {
 	switch next := find("`(forebay sinks backfill [^`]+)`", refusal); {
-	case o.poisoned && strings.Contains(refusal, "add --accept-refusals"):
+	case o.poisoned && strings.Contains(refusal, "add --accept-refusals") && !strings.Contains(line, "--accept-refusals"):
 		return line + " --accept-refusals"
-	case strings.Contains(refusal, "Change that value"):
+	case strings.Contains(refusal, "Change that value") && o.kafkaSuffices(o.sink):
 		o.changeValue(refusal)
 		return line
-	case next != "":
-		return next
+	case strings.Contains(next, "--apply") && o.isHarmless(next):
+		return o.follow(line, next)
+	case o.withdraw():
+		return line
+	case o.kafkaSuffices(o.sink):
+		o.t.Fatal("the backfill is refused, although Kafka has all that it needs")
 	}
-	o.t.Fatal("the backfill is refused, although Kafka has all that it needs")
 	return ""
+}
+
+// isHarmless reports whether the operator knows that what a command accepts costs none of the sink's rows.
+// A post cannot be missed, because none arrives during a repair.
+func (o operator) isHarmless(line string) bool {
+	acceptsOnlyPosts := o.sink.takesPosts && !o.thinned && slices.Equal(acceptedBy(line), api.Risks{api.RiskRecords})
+	return o.kafkaSuffices(o.sink) || len(acceptedBy(line)) == 0 || acceptsOnlyPosts
 }
 
 func (g *gateway) isDetached(name string) bool {

@@ -17,7 +17,8 @@ func (s *story) judgeContinuousAudit() {
 	s.t.Helper()
 	var verified []*sink
 	for _, k := range s.sinks {
-		if k.kind != requests && !k.givenUp && !s.blocked[k.name()] && s.isRight(k) && s.awaitVerdict(k) {
+		isComparable := k.kind != requests && !k.takesPosts // no column distinguishes a post from Kafka's record
+		if isComparable && !k.givenUp && !s.blocked[k.name()] && s.isRight(k) && s.awaitVerdict(k) {
 			verified = append(verified, k)
 		}
 	}

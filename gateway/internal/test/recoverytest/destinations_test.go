@@ -54,6 +54,12 @@ func (d database) exec(statement string) {
 	must(d.t, err)
 }
 
+func (d database) count(query string) (n int) {
+	d.t.Helper()
+	must(d.t, d.db.QueryRowContext(d.t.Context(), query).Scan(&n))
+	return n
+}
+
 func (d database) truncate(table kind) {
 	if d.kind == "sqlite" {
 		d.exec("DELETE FROM " + string(table))
@@ -63,7 +69,7 @@ func (d database) truncate(table kind) {
 }
 
 func (d database) rows(table kind) (all []row) {
-	found, err := d.db.QueryContext(d.t.Context(), "SELECT id, seq, total, note FROM "+string(table))
+	found, err := d.db.QueryContext(d.t.Context(), fmt.Sprintf("SELECT id, seq, total, note FROM %s WHERE id < %d", table, firstForeignID))
 	must(d.t, err)
 	defer found.Close()
 	for found.Next() {

@@ -26,11 +26,13 @@ type gateway struct {
 	lanes     int
 	nodes     []*node
 	retention time.Duration
+	// takesPosts adds an HTTP receiver.
+	takesPosts bool
 }
 
 type node struct {
-	id, dir, http, peer string
-	process             *subprocess.Process
+	id, dir, http, peer, web string
+	process                  *subprocess.Process
 }
 
 func (n *node) path(name string) string { return filepath.Join(n.dir, name) }
@@ -38,8 +40,9 @@ func (n *node) path(name string) string { return filepath.Join(n.dir, name) }
 func newGateway(t *testing.T, on servers, lanes int) *gateway {
 	g := &gateway{t: t, program: on.program, lanes: lanes, retention: time.Hour}
 	for i := range on.nodes {
-		ports := realkafka.FreePorts(t, 2)
+		ports := realkafka.FreePorts(t, 3)
 		n := &node{id: fmt.Sprint("n", i), dir: t.TempDir(), http: fmt.Sprint("127.0.0.1:", ports[0]), peer: fmt.Sprint("127.0.0.1:", ports[1])}
+		n.web = fmt.Sprint("127.0.0.1:", ports[2])
 		g.nodes = append(g.nodes, n)
 		t.Cleanup(func() {
 			if log, _ := os.ReadFile(n.path("log")); t.Failed() {
@@ -59,6 +62,9 @@ func (g *gateway) configure(name, shared string) {
 	for _, n := range g.nodes {
 		text := fmt.Sprintf("node = { id = %q, dataDir = %q, http = %q }\nwal.minFree = '0B'\nbatch.interval = '100ms'\n", n.id, n.path("data"), n.http)
 		text += fmt.Sprintf("wal.retention = %q\naudit = { enabled = true, recheck = '1s' }\n", g.retention)
+		if g.takesPosts {
+			text += fmt.Sprintf("receivers.web.http = { listen = %q, topics = ['users'] }\n", n.web)
+		}
 		if len(g.nodes) > 1 {
 			text += "cluster.electionTimeout = '2s'\n"
 		}
@@ -184,7 +190,8 @@ func atRest(status api.Status, except []string) (map[string]bool, error) {
 			if slices.Contains(except, s.Name) {
 				continue
 			}
-			if s.State == "blocked" || s.State == "paused" {
+			asksForConsent := s.State == "failed" && strings.Contains(s.LastError, "the backfill is blocked")
+			if s.State == "blocked" || s.State == "paused" || asksForConsent {
 				stopped[s.Name] = true
 			} else if s.Behind > 0 || s.State != "idle" || s.Backfill != nil {
 				return nil, fmt.Errorf("a sink is busy: %+v", s)

@@ -33,6 +33,8 @@ type servers struct {
 	brokers  []string
 	database database
 	nodes    int
+	// compact runs the log cleaner.
+	compact func()
 }
 
 func TestRecovery(t *testing.T) {
@@ -42,7 +44,7 @@ func TestRecovery(t *testing.T) {
 		must(t, err)
 		t.Cleanup(kafka.Close)
 		fakekafka.LimitRebalances(kafka, 5*time.Second)
-		return servers{program: program, brokers: kafka.ListenAddrs(), database: newSQLite(t), nodes: 1}
+		return servers{program: program, brokers: kafka.ListenAddrs(), database: newSQLite(t), nodes: 1, compact: kafka.Compact}
 	})
 }
 
@@ -51,7 +53,8 @@ func TestRecoveryOnRealServers(t *testing.T) {
 	kafka := realkafka.Start(t, realkafka.Options{Set: []string{"auto.create.topics.enable=false"}})
 	program := buildProgram(t)
 	eachSeed(t, 2, func(t *testing.T, seed int) servers {
-		s, name := servers{program: program, brokers: kafka.Brokers(), nodes: 3}, fmt.Sprint("seed", seed)
+		// A real broker never compacts the active segment, so only the policy changes.
+		s, name := servers{program: program, brokers: kafka.Brokers(), nodes: 3, compact: func() {}}, fmt.Sprint("seed", seed)
 		if seed%2 == 0 {
 			s.database = newDatabase(t, "mysql", "mysql", "root@tcp("+mysql.Addr+")/", name)
 		} else {

@@ -32,6 +32,9 @@ func (s *story) repair(k *sink) {
 	k.mistake = none
 	s.save()
 	s.judge(k)
+	if k.kind.isTable() && s.rand.IntN(2) == 0 {
+		o.share()
+	}
 	var done bool
 	switch {
 	case detached:
@@ -46,9 +49,9 @@ func (s *story) repair(k *sink) {
 		done = o.apply()
 	}
 	if !done && o.mayBackfill() {
-		o.backfill()
-		done = true
+		done = o.backfill()
 	}
+	o.withdraw()
 	if !done || k.beyondLog {
 		o.goOn()
 	}
@@ -70,7 +73,7 @@ func (o operator) goOn() {
 
 func (o operator) checkUnharmed(before []row) {
 	now := o.rows(o.sink)
-	for _, r := range o.sink.kind.model(o.source.history) {
+	for _, r := range o.model(o.sink) {
 		if slices.Contains(before, r) && !slices.Contains(now, r) {
 			o.t.Fatalf("the repair has cost %s the row %v", o.sink.kind, r)
 		}
@@ -86,6 +89,9 @@ func (o operator) fromOldest() string {
 
 func (o operator) correctWithTypo() {
 	o.sink.mistake = typo
+	if deletesRows := o.sink.kind == inserts || o.sink.kind == totals; deletesRows && len(o.rows(o.sink)) > 0 && o.rand.IntN(2) == 0 {
+		o.sink.mistake = violation
+	}
 	o.save()
 	if o.sink.kind == requests {
 		o.sink.damaged = true
@@ -100,7 +106,8 @@ func (o operator) attempt(line string) said {
 	before, stopped := o.rows(o.sink), o.blocked[o.sink.name()]
 	s := o.gateway.types(line)
 	o.settle()
-	refused := strings.Contains(s.errs, "nothing was changed") || strings.Contains(s.errs, "nothing to rewind")
+	o.checkForeignData()
+	refused := strings.Contains(s.errs, "nothing was changed") || find("(nothing to (rewind|backfill))", s.errs) != ""
 	if s.code != 0 && (!refused || !slices.Equal(before, o.rows(o.sink)) || stopped != o.blocked[o.sink.name()]) {
 		o.t.Fatalf("a command that fails has changed %s from\n%v to\n%v", o.sink.kind, before, o.rows(o.sink))
 	}
@@ -123,6 +130,7 @@ func (o operator) interrupt(line string) {
 	process.Kill()
 	o.gateway.start()
 	o.settle()
+	o.checkForeignData()
 }
 
 func find(pattern, text string) string {
@@ -148,6 +156,7 @@ func (o operator) advice(flags string) string {
 func (o operator) apply() bool {
 	advised := find("^`(forebay sinks rewind [^`]*--apply[^`]*)`$", o.advice(""))
 	line := cmp.Or(advised, o.fromOldest()+" --apply")
+	line = o.follow(line, line)
 	if o.rand.IntN(4) == 0 {
 		o.interrupt(line)
 	}
@@ -164,15 +173,16 @@ func (o operator) apply() bool {
 			return true
 		case s.code == 0, strings.Contains(s.errs, "add --with-refused"):
 			line += " --with-refused"
-		case line == advised && strings.Contains(s.errs, "The DELETE matches"):
+		case next == "" && o.withdraw():
+		case line == advised && o.sink.foreign == nil && strings.Contains(s.errs, "The DELETE matches"):
 			o.t.Fatal("the audit has advised a repair that is refused")
 		case strings.Contains(s.errs, "Change that value"):
 			o.changeValue(s.errs)
 		case strings.Contains(s.errs, "Their offsets may also match older rows") && !strings.Contains(line, "oldest"):
 			line = o.fromOldest() + " --apply"
 		case next != "":
-			line = next
-		case o.sink.olderThanLog, o.moved && split:
+			line = o.follow(line, next)
+		case o.sink.olderThanLog, split && (o.moved || o.sink.takesPosts):
 			return false
 		default:
 			o.t.Fatal("the repair is refused, although the log has all that it needs")
@@ -191,7 +201,11 @@ func (o operator) changeValue(refusal string) {
 
 func (o operator) rewindByHand() bool {
 	var r api.SinkRewound
-	must(o.t, json.Unmarshal([]byte(o.gateway.insists(o.fromOldest()+" --with-refused -o json").out), &r))
+	line := o.fromOldest() + " --with-refused -o json"
+	if o.sink.olderThanLog && strings.Contains(o.gateway.run(line+" --dry-run").errs, "nothing to rewind") {
+		return false
+	}
+	must(o.t, json.Unmarshal([]byte(o.gateway.insists(line).out), &r))
 	o.t.Logf("%+v", r)
 	if strings.Contains(strings.Join(r.Warnings, " "), "Do not delete anything") {
 		o.gateway.insists("forebay sinks rewind " + o.sink.name() + " --undo")

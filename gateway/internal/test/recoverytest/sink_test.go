@@ -33,6 +33,8 @@ const (
 	wrongFilter  mistake = "filter"
 	wrongKey     mistake = "key"
 	wrongVersion mistake = "version"
+	// violation gives values that only the table's CHECK refuses.
+	violation mistake = "violation"
 )
 
 func (k kind) mistakes() []mistake {
@@ -61,6 +63,9 @@ type sink struct {
 	skipsPoison bool
 	// backfills sets the key backfill. slow sets a maxRate, so that a mishap meets a backfill.
 	backfills, slow bool
+	takesPosts      bool
+	// foreign is nil except during some repairs.
+	foreign *foreignData
 
 	// damaged is true from a mishap until its repair.
 	damaged bool
@@ -70,6 +75,10 @@ type sink struct {
 	olderThanLog bool
 	// beyondLog is true if the log lacks records that the repair would need.
 	beyondLog bool
+	// hasAccepted is true between the operator's consent to a loss in a backfill and the next repair.
+	hasAccepted bool
+	// wasBackfilled is true once an operator has repaired the sink from Kafka.
+	wasBackfilled bool
 	// givenUp is true if the advice has not led to the right data, for a good reason.
 	givenUp bool
 }
@@ -87,6 +96,8 @@ func (s *sink) mapping() string {
 	switch s.mistake {
 	case wrongValue:
 		total += " * 100"
+	case violation:
+		total += " * 1000000000"
 	case typo:
 		total = "int(R.totl + 0)"
 	case wrongFilter:
@@ -123,7 +134,7 @@ func (k kind) tableKeys() string {
 }
 
 func (k kind) createTable() string {
-	columns := "id bigint, seq bigint NOT NULL, total bigint NOT NULL, note varchar(40), part bigint, pos bigint"
+	columns := "id bigint, seq bigint NOT NULL, total bigint NOT NULL CHECK (total < 1000000000), note varchar(40), part bigint, pos bigint, theirs varchar(40)"
 	if k != inserts {
 		columns += ", PRIMARY KEY (id)"
 	}

@@ -22,6 +22,8 @@ type change struct {
 	email          string
 	// op is Debezium's. An update leaves out the body, which is that of the last create.
 	op, body string
+	// isPosted is true for a change that arrives over HTTP instead.
+	isPosted bool
 }
 
 // source is the application that writes to Kafka.
@@ -132,13 +134,29 @@ func (s *source) workElsewhere() {
 }
 
 // expireElsewhere deletes all records of that topic, as Kafka's retention does after a long time.
-func (s *source) expireElsewhere() {
+func (s *source) expireElsewhere() { s.expire(func(end int64) int64 { return end }, s.other) }
+
+// expire deletes the records of each partition below an offset, which it derives from the partition's end.
+func (s *source) expire(below func(end int64) int64, topics ...string) {
 	admin := kadm.NewClient(s.client)
-	ends, err := admin.ListEndOffsets(s.t.Context(), s.other)
+	ends, err := admin.ListEndOffsets(s.t.Context(), topics...)
 	must(s.t, err)
-	deleted, err := admin.DeleteRecords(s.t.Context(), ends.Offsets())
+	starts, err := admin.ListStartOffsets(s.t.Context(), topics...)
+	must(s.t, err)
+	var offsets kadm.Offsets
+	for _, end := range ends.Offsets().Sorted() {
+		start, _ := starts.Lookup(end.Topic, end.Partition)
+		offsets.AddOffset(end.Topic, end.Partition, max(start.Offset, below(end.At)), -1)
+	}
+	deleted, err := admin.DeleteRecords(s.t.Context(), offsets)
 	must(s.t, err)
 	must(s.t, deleted.Error())
+}
+
+// configure changes a setting of the sinks' topics.
+func (s *source) configure(name, value string) {
+	_, err := kadm.NewClient(s.client).AlterTopicConfigs(s.t.Context(), []kadm.AlterConfig{{Name: name, Value: &value}}, s.plain, s.changes)
+	must(s.t, err)
 }
 
 // poison writes a record that every mapping refuses.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -20,25 +21,28 @@ const events = 7
 
 // story is the run of one seed.
 type story struct {
-	t        *testing.T
-	rand     *rand.Rand
-	source   *source
-	gateway  *gateway
-	database database
-	service  *service
-	url, dir string
-	sinks    []*sink
-	unused   []kind // in the order in which they become sinks
-	blocked  map[string]bool
-	drawn    int // events, with the mishaps within others
+	t            *testing.T
+	rand         *rand.Rand
+	source       *source
+	gateway      *gateway
+	database     database
+	service      *service
+	url, dir     string
+	sinks        []*sink
+	unused       []kind // in the order in which they become sinks
+	blocked      map[string]bool
+	drawn        int // events, with the mishaps within others
+	compactKafka func()
 	// These say what has happened so far.
-	poisoned, moved, recreated, adopted, released bool
+	poisoned, moved, recreated, adopted, released, compacted bool
+	// thinned is true once Kafka may lack some records of the sinks.
+	thinned bool
 	// recreationSeenBy is a time by which the gateway had noticed the latest recreation of the topics.
 	recreationSeenBy time.Time
 }
 
 func newStory(t *testing.T, seed int, on servers) *story {
-	s := &story{t: t, rand: rand.New(rand.NewPCG(uint64(seed), 0)), database: on.database, service: &service{}, dir: t.TempDir()}
+	s := &story{t: t, rand: rand.New(rand.NewPCG(uint64(seed), 0)), database: on.database, service: &service{}, dir: t.TempDir(), compactKafka: on.compact}
 	server := httptest.NewServer(s.service)
 	t.Cleanup(server.Close)
 	s.url = server.URL
@@ -49,7 +53,11 @@ func newStory(t *testing.T, seed int, on servers) *story {
 		s.unused = append(s.unused, kinds[i])
 	}
 	for range 3 {
-		s.drawSink("block", "park", "drop", "sink:dead")
+		k := s.drawSink("block", "park", "drop", "sink:dead")
+		if k.kind.isTable() && k.kind != debezium && s.rand.IntN(8) == 0 {
+			t.Log("it also receives posts")
+			k.takesPosts, s.gateway.takesPosts = true, true
+		}
 	}
 	return s
 }
@@ -78,11 +86,14 @@ func (s *story) settings(folder string) string {
 		fmt.Fprintf(&text, "sinks.%s.file = { dir = %q, shared = true }\n", name, filepath.Join(s.dir, name))
 	}
 	for _, k := range s.sinks {
-		topic := s.source.plain
+		topics := strconv.Quote(s.source.plain)
 		if k.kind == debezium {
-			topic = s.source.changes
+			topics = strconv.Quote(s.source.changes)
 		}
-		fmt.Fprintf(&text, "[sinks.%s]\ntopics = [%q]\nrefused = %q\nmapping = %s\n", k.kind, topic, k.policy, k.mapping())
+		if k.takesPosts {
+			topics += ", " + strconv.Quote(postedTopic)
+		}
+		fmt.Fprintf(&text, "[sinks.%s]\ntopics = [%s]\nrefused = %q\nmapping = %s\n", k.kind, topics, k.policy, k.mapping())
 		if k.backfills {
 			text.WriteString("backfill = 'oldest'\n")
 		}
@@ -147,6 +158,9 @@ func (s *story) work() {
 	if s.recreated && s.recreationSeenBy.IsZero() {
 		s.recreationSeenBy = time.Now()
 	}
+	if s.gateway.takesPosts {
+		s.post()
+	}
 }
 
 func (s *story) rows(k *sink) []row {
@@ -166,7 +180,7 @@ func (s *story) run() {
 	all := []func(*sink){
 		s.breakMapping, s.breakMapping, s.breakMapping, s.truncate, s.repair, s.repair, s.repair,
 		s.poison, s.addPartition, s.makeTopicsAnew, s.kill, s.loseDisks, s.expire, s.addSink, s.detach,
-		s.beQuiet, s.beQuiet, s.fallBehind, s.fallBehind,
+		s.beQuiet, s.beQuiet, s.fallBehind, s.fallBehind, s.compact, s.addPartitionAndBackfill,
 	}
 	for ; s.drawn < events; s.drawn++ {
 		if k := pick(s.rand, s.sinks); !k.givenUp {
@@ -231,7 +245,7 @@ func (s *story) makeTopicsAnew(*sink) {
 	s.unblock()
 	s.t.Log("event: the topics are made anew")
 	s.source.makeAnew()
-	s.recreated, s.recreationSeenBy = true, time.Time{}
+	s.recreated, s.recreationSeenBy, s.compacted = true, time.Time{}, false
 	s.settle()
 }
 
@@ -293,7 +307,10 @@ func (s *story) loseDisks(*sink) {
 	s.adopted = true
 	for _, k := range s.sinks {
 		// Kafka may not know yet that a new sink lacks the history.
-		if k.slow && strings.Contains(last.out, "sinks."+k.name()+".backfill has no effect") {
+		givesUp := strings.Contains(last.out+last.errs, "sinks."+k.name()+".backfill has no effect during an adoption, and nothing shows")
+		isUnchecked := s.reorders(k) && strings.Contains(last.out+last.errs, "If sink "+k.name()+" was backfilling")
+		k.tampered = k.tampered || isUnchecked
+		if (k.slow && (givesUp || isUnchecked)) || strings.Contains(last.out+last.errs, "Sink "+k.name()+" has not received these offsets") {
 			k.damaged = true
 		}
 		k.outgrowLog()
@@ -301,23 +318,22 @@ func (s *story) loseDisks(*sink) {
 	s.gateway.start()
 }
 
-func (s *story) isRight(k *sink) bool { return slices.Equal(s.rows(k), k.kind.model(s.source.history)) }
+func (s *story) isRight(k *sink) bool { return slices.Equal(s.rows(k), s.model(k)) }
 
 // judge compares a destination with the model, and the audit with both.
 func (s *story) judge(k *sink) {
 	s.t.Helper()
 	if !s.isRight(k) && !k.givenUp && !k.damaged {
-		s.t.Fatalf("%s has\n%v, want\n%v", k.kind, s.rows(k), k.kind.model(s.source.history))
+		s.t.Fatalf("%s has\n%v, want\n%v", k.kind, s.rows(k), s.model(k))
 	}
-	// If keys have moved to another partition, a backfill can overwrite a row with an older record.
-	k.tampered = k.tampered || (s.reorders(k) && k.olderThanLog && !s.isRight(k))
 	line := "forebay audit -c forebay.toml --strict --sink " + k.name()
 	lacksHistory := k.kind == totals && k.olderThanLog
-	provable := !lacksHistory && k.kind != requests && !s.poisoned && !s.moved && !s.recreated
-	if k.olderThanLog && !s.recreated {
+	provable := !lacksHistory && k.kind != requests && !s.poisoned && !s.moved && !s.recreated && !s.thinned && !k.takesPosts
+	kafkaHasAll := !s.recreated && !s.thinned && !k.takesPosts
+	if k.olderThanLog && kafkaHasAll {
 		s.judgeAudit(k, line+" --from-kafka", provable)
 	}
-	if s.released && (k.beyondLog || k.givenUp) {
+	if (s.released || k.wasBackfilled) && (k.beyondLog || k.givenUp) {
 		return // the log's audit covers only the batches that are left
 	}
 	if s.adopted && !k.beyondLog && !k.givenUp {
@@ -331,7 +347,7 @@ func (s *story) judgeAudit(k *sink, line string, provable bool) {
 	if !s.isRight(k) {
 		// An audit expects what the present mapping writes, so it may pass rows that all have its mistake.
 		if audit := s.gateway.run(line + " --wait 0s"); audit.code == 0 && k.mistake == none {
-			s.t.Fatalf("the audit passes %s with\n%v, want\n%v\n%s", k.kind, s.rows(k), k.kind.model(s.source.history), audit.out)
+			s.t.Fatalf("the audit passes %s with\n%v, want\n%v\n%s", k.kind, s.rows(k), s.model(k), audit.out)
 		}
 	} else if provable && !k.givenUp && !k.damaged {
 		s.gateway.insists(line) // the first node may lag
