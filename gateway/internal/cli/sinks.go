@@ -131,7 +131,8 @@ func (p *program) sinkResumeCommand() *cobra.Command {
 			"A rewound sink stays paused while its destination may still contain the records\nthat are about to be redelivered. " +
 			"With --accept-repeats, it resumes anyway and\nwrites those records a second time.\n\n" +
 			"A detached sink consumes its records directly from Kafka, starting where it left\noff. " +
-			"It stops if Kafka has already deleted some of them. With --accept-missing,\nit then continues without those records.\n\n" +
+			"It stops if Kafka has already deleted some of them. With --accept-missing,\nit then continues without those records. " +
+			"The flag also continues the backfill\nof an upsert whose keys have moved between partitions, and clears the warning\nabout deletes that a sink may have missed in a compacted topic.\n\n" +
 			"With --dry-run, the command runs its checks and reports what it would do, but\nchanges nothing. " +
 			"It fails if the sink could not be resumed. It does not attempt\na delivery, so it cannot predict whether the destination will accept the batch.",
 		Example: `  # Resume the sink orders

@@ -26,7 +26,9 @@ last long enough to fill the log.
 When you run "forebay sinks resume", the sink consumes those records directly
 from Kafka, starting where it left off. This works only while Kafka still
 retains them, so the command prints the deadline. If the sink could miss records
-even before that deadline, the command fails unless you add --accept-missing.`,
+even before that deadline, the command fails unless you add --accept-missing.
+For a compacted topic, it also prints the time by which the sink must have
+caught up, because Kafka may remove tombstones after that.`,
 		Example: `  # Check whether the sink can be detached safely
   forebay sinks detach orders --dry-run
 
