@@ -108,7 +108,11 @@ func (o operator) attempt(line string) said {
 	o.settle()
 	o.checkForeignData()
 	refused := strings.Contains(s.errs, "nothing was changed") || find("(nothing to (rewind|backfill))", s.errs) != ""
-	if s.code != 0 && (!refused || !slices.Equal(before, o.rows(o.sink)) || stopped != o.blocked[o.sink.name()]) {
+	// After an accepted gap, a record that the sink has never received may conflict with a row.
+	staysBlocked := stopped && o.thinned && o.sink.kind == uniques && strings.Contains(s.errs, "stopped before the repair was complete")
+	if staysBlocked {
+		o.checkUnharmed(before)
+	} else if s.code != 0 && (!refused || !slices.Equal(before, o.rows(o.sink)) || stopped != o.blocked[o.sink.name()]) {
 		o.t.Fatalf("a command that fails has changed %s from\n%v to\n%v", o.sink.kind, before, o.rows(o.sink))
 	}
 	return s
