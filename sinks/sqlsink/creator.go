@@ -36,12 +36,12 @@ func (s *Sink) ProposeTable(name string, rows iter.Seq[*sinks.Row]) (string, err
 
 // TableOf implements [Proposer].
 func (s *Sink) TableOf() func(*sinks.Record) (string, error) {
-	names := s.names.clone()
+	names := s.names.Clone()
 	return func(rec *sinks.Record) (string, error) {
 		if names == nil {
 			return s.target.Table, nil
 		}
-		name, err := names.of(rec)
+		name, err := names.Of(rec)
 		if err != nil {
 			return "", err
 		}

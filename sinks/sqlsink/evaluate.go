@@ -6,6 +6,7 @@ import (
 
 	"forebay/internal/readback"
 	"forebay/internal/record"
+	"forebay/sinks/internal/tablename"
 )
 
 // purpose is what distinguishes the dry runs of an audit and of a rewind. An audit evaluates a record
@@ -33,7 +34,7 @@ func (r *tableSet) evaluate(ctx context.Context, p purpose, rec *record.Record, 
 	case len(r.rows.List) == 0:
 		into.Refused = refused
 		return err
-	case errors.Is(noTable, errTombstone), errors.Is(noTable, errHandedOver):
+	case errors.Is(noTable, tablename.ErrTombstone), errors.Is(noTable, errHandedOver):
 		return nil
 	case noTable != nil:
 		into.Refused = noTable
@@ -61,7 +62,7 @@ func (r *tableSet) evaluate(ctx context.Context, p purpose, rec *record.Record, 
 func (r *tableSet) tableFor(ctx context.Context, p purpose, rec *record.Record, into *readback.Outcome) (t *readTable, noTable, err error) {
 	name := r.target.Table
 	if r.names != nil {
-		named, refused, err := r.names.fetching(ctx, rec)
+		named, refused, err := r.names.Fetching(ctx, rec)
 		if refused != nil || err != nil {
 			return nil, refused, err
 		}

@@ -15,6 +15,7 @@ import (
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/rest"
+	"forebay/sinks/internal/tablename"
 )
 
 // Column is one column that the sink fills.
@@ -93,7 +94,7 @@ type layout struct {
 	// named holds what key, types, update and version say about fields.
 	named []Column
 	// names gives each record's table. It is nil if Target.Table has no expression.
-	names *names
+	names *tablename.Pattern
 	// neighbours is [Config.Neighbours].
 	neighbours *sinks.Neighbours
 	// isAudited is [Config.Audited].

@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/tablename"
 )
 
 // rowMapper turns records into rows, for one goroutine.
 type rowMapper struct {
 	mapper sinks.Mapper
-	names  *names
+	names  *tablename.Pattern
 }
 
 // idleMappers keeps a sink's mappers from one batch to the next. A mapper has buffers, so they are

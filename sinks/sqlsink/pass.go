@@ -8,6 +8,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/internal/tablename"
 )
 
 // maxTables bounds the tables of one batch. The transaction holds locks on each.
@@ -170,7 +171,7 @@ func errNoLongerFits(err error) error {
 func (a *attempt) read(ctx context.Context, rows *sinks.Rows, fn func(rec *record.Record, rows []sinks.Row, name []byte, refused error) error) error {
 	n := a.session
 	if n.mapper == nil && n.names == nil {
-		n.mapper, n.names = a.ownMapper(), a.names.clone()
+		n.mapper, n.names = a.ownMapper(), a.names.Clone()
 	}
 	fixed := []byte(a.fixed)
 	return a.batch.Read(ctx, func(rec *record.Record) error {
@@ -180,11 +181,11 @@ func (a *attempt) read(ctx context.Context, rows *sinks.Rows, fn func(rec *recor
 		}
 		name := fixed
 		if refused == nil && a.fixed == "" {
-			if name, refused, err = n.names.fetching(ctx, rec); err != nil {
+			if name, refused, err = n.names.Fetching(ctx, rec); err != nil {
 				return err
 			}
 		}
-		if errors.Is(refused, errTombstone) {
+		if errors.Is(refused, tablename.ErrTombstone) {
 			record.NoteLeftOut(ctx, rec)
 			return nil
 		}

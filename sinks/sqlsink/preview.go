@@ -12,6 +12,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/tablename"
 )
 
 // PreviewBy returns a preview whose lines are JSON objects of the columns. Bytes are written as in
@@ -22,7 +23,7 @@ import (
 // try may be nil. It gets each row, and may refuse it. Under fields it is not called, and each row
 // is shown in the table that the sink would make of it alone.
 func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
-	t, names, c := s.Table(), s.names.clone(), new(chunk)
+	t, names, c := s.Table(), s.names.Clone(), new(chunk)
 	line := func(dst []byte, from *sinks.Row) ([]byte, error) {
 		if s.deleteVersion.Skips(from.Record) {
 			return dst, nil
@@ -50,8 +51,8 @@ func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 		}
 		var table []byte
 		if names != nil {
-			name, err := names.of(from.Record)
-			if errors.Is(err, errTombstone) {
+			name, err := names.Of(from.Record)
+			if errors.Is(err, tablename.ErrTombstone) {
 				return dst, nil
 			}
 			if err != nil {

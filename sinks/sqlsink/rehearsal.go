@@ -22,7 +22,7 @@ func (d Deleter) Rehearse(ctx context.Context, what sinks.Deletion, feed readbac
 	}
 	defer conn.Close()
 	own := *d.sink.layout
-	own.mapper, own.names, own.logger = d.sink.ownMapper(), d.sink.names.clone(), slog.New(slog.DiscardHandler)
+	own.mapper, own.names, own.logger = d.sink.ownMapper(), d.sink.names.Clone(), slog.New(slog.DiscardHandler)
 	r := &rehearsal{layout: &own, conn: conn, tables: map[string]*Table{}}
 	if err := r.run(ctx, what, feed); err != nil {
 		return readback.Rehearsed{}, d.about(err)
@@ -107,7 +107,7 @@ func (r *rehearsal) hasConstraints(ctx context.Context, tx Tx, stored *Stored) (
 func (r *rehearsal) add(ctx context.Context, rec readback.Redelivered) error {
 	name := r.target.Table
 	if r.names != nil {
-		named, refused, err := r.names.fetching(ctx, rec.Record)
+		named, refused, err := r.names.Fetching(ctx, rec.Record)
 		if refused != nil || err != nil {
 			return err
 		}

@@ -33,7 +33,7 @@ func (s ServerSink) Trial(context.Context) (readback.Trial, error) {
 func (s *Sink) TrialBy(access TableAccess, release func()) readback.Trial {
 	own := *s.layout
 	own.mapper = s.ownMapper()
-	own.names = s.names.clone()
+	own.names = s.names.Clone()
 	tables := &tableSet{layout: &own, rows: s.newRows(nil), access: access, release: release, tables: map[string]*readTable{}}
 	return &trial{keyReader: &keyReader{tableSet: tables}, unfit: map[string]error{}}
 }
