@@ -29,8 +29,8 @@ var allowed = map[string][]string{
 	server + "admin":              {"internal/api"},
 	gateway + "node/backpressure": {},
 	gateway + "config":            {"sinks"},
-	delivery + "backfill":         {delivery + "positions", "batcher", "internal/api", "receiver", "replicate", "sinks"},
-	delivery + "destinations":     {delivery + "sinkstate", delivery + "backfill", gateway + "config", delivery + "logpoint", delivery + "positions", delivery + "sinkbuild", delivery + "upserts", "batcher", "internal/readback", "replicate", "sinks"},
+	delivery + "backfill":         {delivery + "positions", delivery + "sinkstate", "batcher", "internal/api", "receiver", "replicate", "sinks"},
+	delivery + "destinations":     {delivery + "sinkstate", delivery + "backfill", gateway + "config", delivery + "logpoint", delivery + "positions", delivery + "sinkbuild", delivery + "upserts", "batcher", "internal/api", "internal/readback", "replicate", "sinks"},
 	gateway + "test/recoverytest": {"internal/api"},
 	delivery + "sinkstate":        {"replicate"},
 	delivery + "upserts":          {"internal/readback"},
@@ -60,7 +60,7 @@ var allowed = map[string][]string{
 	},
 	recovery + "audit": {
 		gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "positions",
-		delivery + "backfill", delivery + "sinkbuild", "internal/readback", "receiver", "replicate", "sinks",
+		delivery + "backfill", delivery + "sinkbuild", "internal/api", "internal/readback", "receiver", "replicate", "sinks",
 	},
 	recovery + "audit/continuous": {
 		recovery + "audit", gateway + "config", delivery + "backfill", delivery + "destinations", delivery + "positions",
@@ -72,7 +72,8 @@ var allowed = map[string][]string{
 	},
 	recovery + "adopt": {
 		delivery + "backfill", cluster + "membership", gateway + "config", delivery + "destinations", recovery + "waltool", delivery + "positions",
-		delivery + "sinkbuild", "internal/api", storage + "datadir", storage + "repair/stopped", "receiver", "replicate", "sinks",
+		delivery + "sinkbuild", delivery + "sinkstate", "internal/api", "internal/readback", storage + "datadir", storage + "repair/stopped",
+		"receiver", "replicate", "sinks",
 	},
 	recovery + "replay": {
 		gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "topicinfo",
