@@ -171,7 +171,8 @@ func (local *localLane) work(stop, term context.Context, current *lead) (*member
 	received, delivered := make(chan error, 1), make(chan error, 1)
 	go func() { received <- local.receive(receiving, current) }()
 	go func() {
-		delivered <- current.Batcher.Run(local.node.reservations.Attach(local.node.encoding.Attach(work)))
+		budgets := local.node.encoding.Attach(local.node.caches.AttachAsCache(work))
+		delivered <- current.Batcher.Run(local.node.reservations.Attach(budgets))
 	}()
 	defer local.followReloads(work, current)()
 	defer local.watchHistory(work, current)()

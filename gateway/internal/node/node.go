@@ -105,6 +105,7 @@ type Node struct {
 	unpacking    *receiver.Unpacking // shared by all lanes
 	fetchBudget  *backfill.Budget
 	encoding     *budget.Budget // likewise
+	caches       *budget.Budget // likewise
 	reservations *budget.Queue  // likewise
 	skewed       atomic.Bool    // the last answer of clockSkewed
 	unreadable   atomic.Value   // string: which certificate for Kafka cannot be read, and why
@@ -183,6 +184,7 @@ func newNode(o Options, m machine) *Node {
 		metrics: prometheus.NewRegistry(), fatal: make(chan error, 1), hung: make(chan error, 1),
 		unpacking: receiver.NewUnpacking(resources.MaxUnpacked()),
 		encoding:  resources.Encoding(int64(o.Config.Node.Memory)),
+		caches:    resources.Caches(int64(o.Config.Node.Memory)),
 	}
 	n.reservations = resources.Reservations(int64(o.Config.Node.Memory))
 	n.fetchBudget = backfill.NewBudget(int64(o.Config.Node.Memory), n.diskRoom)

@@ -49,3 +49,16 @@ func Of(ctx context.Context) *Budget {
 	b, _ := ctx.Value(key{}).(*Budget)
 	return b
 }
+
+type cacheKey struct{}
+
+// AttachAsCache returns a context in which [CacheOf] finds b.
+func (b *Budget) AttachAsCache(ctx context.Context) context.Context {
+	return context.WithValue(ctx, cacheKey{}, b)
+}
+
+// CacheOf returns the Budget for what sinks keep between their deliveries, or nil.
+func CacheOf(ctx context.Context) *Budget {
+	b, _ := ctx.Value(cacheKey{}).(*Budget)
+	return b
+}

@@ -71,6 +71,12 @@ const encodingShare = 5
 // Encoding returns the budget that all sinks and lanes of a node share for that.
 func Encoding(nodeMemory int64) *budget.Budget { return budget.New(nodeMemory / encodingShare) }
 
+// cacheShare is the fraction of node.memory that sinks may keep between their deliveries.
+const cacheShare = 8
+
+// Caches returns the budget that all sinks and lanes of a node share for that.
+func Caches(nodeMemory int64) *budget.Budget { return budget.New(nodeMemory / cacheShare) }
+
 // Reservations returns the queue through which all sinks and lanes of a node take turns with large
 // records and compactions. They share half of node.memory. If some are slow, the others may proceed
 // within half of the memory that the process can have.
