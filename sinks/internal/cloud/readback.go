@@ -16,9 +16,13 @@ func (c *Client) OpenFile(ctx context.Context, whole Request) (readback.Content,
 		return nil, 0, storekind.AsNotExist(err)
 	}
 	return &storekind.Download{Size: size, Body: body, Open: func(offset, length int64) (io.ReadCloser, error) {
-		r := whole
-		r.Header = map[string]string{"Range": fmt.Sprintf("bytes=%d-%d", offset, offset+length-1)}
-		part, _, err := c.Open(ctx, r)
-		return part, err
+		return c.OpenRange(ctx, whole, offset, length)
 	}}, size, nil
+}
+
+// OpenRange does the work of [storekind.RangeReader], given the request for the whole file.
+func (c *Client) OpenRange(ctx context.Context, r Request, offset, length int64) (io.ReadCloser, error) {
+	r.Header = map[string]string{"Range": fmt.Sprintf("bytes=%d-%d", offset, offset+length-1)}
+	part, _, err := c.Open(ctx, r)
+	return part, err
 }

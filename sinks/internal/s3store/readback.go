@@ -24,11 +24,16 @@ func (b *Bucket) OpenFile(ctx context.Context, name string) (readback.Content, i
 		return nil, 0, storekind.AsNotExist(b.translate(err))
 	}
 	return &storekind.Download{Size: info.Size, Body: body, Open: func(offset, length int64) (io.ReadCloser, error) {
-		var options minio.GetObjectOptions
-		if err := options.SetRange(offset, offset+length-1); err != nil {
-			return nil, err
-		}
-		part, _, _, err := b.client.GetObject(ctx, b.name, b.folder+name, options)
-		return part, b.translate(err)
+		return b.OpenRange(ctx, name, offset, length)
 	}}, info.Size, nil
+}
+
+// OpenRange implements [storekind.RangeReader].
+func (b *Bucket) OpenRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
+	var options minio.GetObjectOptions
+	if err := options.SetRange(offset, offset+length-1); err != nil {
+		return nil, err
+	}
+	part, _, _, err := b.client.GetObject(ctx, b.name, b.folder+name, options)
+	return part, b.translate(err)
 }

@@ -40,6 +40,11 @@ type Download struct {
 	Body io.ReadCloser
 }
 
+// RangeReader is a store that can read a part of a file with a single request.
+type RangeReader interface {
+	OpenRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error)
+}
+
 // Read implements [io.Reader].
 func (d *Download) Read(p []byte) (n int, err error) {
 	if d.Body == nil {

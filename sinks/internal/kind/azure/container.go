@@ -9,6 +9,7 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"net/http"
 	"net/url"
@@ -200,6 +201,10 @@ func (c *container) Walk(ctx context.Context, each func(name string) error) erro
 
 func (c *container) OpenFile(ctx context.Context, name string) (readback.Content, int64, error) {
 	return c.client.OpenFile(ctx, c.request(http.MethodGet, name))
+}
+
+func (c *container) OpenRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
+	return c.client.OpenRange(ctx, c.request(http.MethodGet, name), offset, length)
 }
 
 func (c *container) Close() { c.client.Close() }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"iter"
 	"net/http"
 	"net/url"
@@ -172,6 +173,10 @@ func (b *bucket) Walk(ctx context.Context, each func(name string) error) error {
 
 func (b *bucket) OpenFile(ctx context.Context, name string) (readback.Content, int64, error) {
 	return b.client.OpenFile(ctx, b.download(name))
+}
+
+func (b *bucket) OpenRange(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
+	return b.client.OpenRange(ctx, b.download(name), offset, length)
 }
 
 func (b *bucket) Close() { b.client.Close() }
