@@ -20,6 +20,9 @@ import (
 // The term covers the field's id and its indexes in the lists around it. So names, the order of the
 // fields, the width of numbers and added fields play no part.
 type IDDigester struct {
+	// Names serves the files without ids. It may be nil.
+	Names NameMapping
+
 	schema *Schema
 	// compared has the fields by id. narrow lists the doubles that are compared as floats.
 	compared map[int]*column
@@ -57,13 +60,14 @@ func (s *Schema) NewIDDigester(ignored, narrow []int) *IDDigester {
 			walk(s.columns[i:i+1], "", func(c *column, _ string) { d.compared[c.ID] = c })
 		}
 	}
-	d.own = d.leavesOf(s.root, idGroup{})
+	d.own = d.leavesOf(s.root, idGroup{}, fieldIDs{})
 	return d
 }
 
 // leavesOf describes the leaves below a group.
-func (d *IDDigester) leavesOf(node pq.Node, outer idGroup) (leaves []idLeaf) {
-	for _, field := range node.Fields() {
+func (d *IDDigester) leavesOf(node pq.Node, outer idGroup, ids fieldIDs) (leaves []idLeaf) {
+	for i, field := range node.Fields() {
+		id, idsBelow := ids.of(node, i)
 		inner := outer
 		if !field.Required() {
 			inner.defined++
@@ -71,13 +75,13 @@ func (d *IDDigester) leavesOf(node pq.Node, outer idGroup) (leaves []idLeaf) {
 		if field.Repeated() {
 			inner.repeated++
 		} else {
-			inner.id = field.ID()
+			inner.id = id
 		}
 		if field.Leaf() {
-			leaves = append(leaves, idLeaf{id: field.ID(), field: d.compared[field.ID()], repeated: inner.repeated})
+			leaves = append(leaves, idLeaf{id: id, field: d.compared[id], repeated: inner.repeated})
 			continue
 		}
-		below := d.leavesOf(field, inner)
+		below := d.leavesOf(field, inner, idsBelow)
 		if len(below) > 0 && d.compared[inner.id] != nil {
 			below[0].groups = append(below[0].groups, inner)
 		}
@@ -137,7 +141,7 @@ func (d *IDDigester) unpack(c *Columns, row []byte) {
 // Read calls each for the rows of a file, in order. Text, Fills and Digest then describe the row.
 func (d *IDDigester) Read(from io.ReaderAt, size int64, each func() error) error {
 	return eachGroup(from, size, func(group pq.RowGroup) error {
-		d.leaves = d.leavesOf(group.Schema(), idGroup{})
+		d.leaves = d.leavesOf(group.Schema(), idGroup{}, d.Names.idsOf(group.Schema()))
 		return eachRow(group, func(row pq.Row) error {
 			d.row = row
 			return each()

@@ -17,20 +17,27 @@ func unsupported(name, problem string) error {
 	return fmt.Errorf("%w: field %q %s", ErrUnsupported, name, problem)
 }
 
-func (m *matching) matchAll(columns []column, group *pq.Column) (_ []storedField, err error) {
+func (m *matching) matchAll(columns []column, group *pq.Column, ids fieldIDs) (_ []storedField, err error) {
 	byID := map[int]*pq.Column{}
-	for _, stored := range group.Columns() {
-		if stored.ID() == 0 || byID[stored.ID()] != nil {
+	inner := map[int]fieldIDs{}
+	for i, stored := range group.Columns() {
+		id, below := ids.of(group, i)
+		switch {
+		case id == 0 && ids.isMapped:
+			continue
+		case id == 0:
+			return nil, unsupported(stored.Name(), "has no ID, and no name mapping applies to the file")
+		case byID[id] != nil:
 			return nil, unsupported(stored.Name(), "does not have a unique ID")
 		}
-		byID[stored.ID()] = stored
+		byID[id], inner[id] = stored, below
 	}
 	fields := make([]storedField, len(columns))
 	for i := range columns {
 		f := &fields[i]
 		f.column = &columns[i]
 		if stored := byID[f.column.ID]; stored != nil {
-			err = m.match(f, stored)
+			err = m.match(f, stored, inner[f.column.ID])
 		} else {
 			f.constant, err = m.constantOf(f.column)
 		}
@@ -41,7 +48,7 @@ func (m *matching) matchAll(columns []column, group *pq.Column) (_ []storedField
 	return fields, nil
 }
 
-func (m *matching) match(f *storedField, stored *pq.Column) (err error) {
+func (m *matching) match(f *storedField, stored *pq.Column, ids fieldIDs) (err error) {
 	c, first := f.column, len(m.cursors)
 	f.defined, f.repeated = stored.MaxDefinitionLevel(), stored.MaxRepetitionLevel()
 	switch {
@@ -51,24 +58,24 @@ func (m *matching) match(f *storedField, stored *pq.Column) (err error) {
 		m.addCursor(stored)
 		f.convert, err = c.conversionFrom(stored)
 	case c.Type == Struct:
-		f.parts, err = m.matchAll(c.parts, stored)
+		f.parts, err = m.matchAll(c.parts, stored, ids)
 		f.probes = len(m.cursors) == first
 		if f.probes {
 			m.addCursor(stored)
 		}
 	default:
-		f.parts, err = m.matchElements(c, stored)
+		f.parts, err = m.matchElements(c, stored, ids)
 	}
 	f.cursors = m.cursors[first:]
 	return err
 }
 
-func (m *matching) matchElements(c *column, stored *pq.Column) ([]storedField, error) {
+func (m *matching) matchElements(c *column, stored *pq.Column, ids fieldIDs) ([]storedField, error) {
 	inner := stored.Columns()
 	if len(inner) != 1 || !inner[0].Repeated() {
 		return nil, unsupported(stored.Name(), "is not of type "+c.typeName())
 	}
-	parts, err := m.matchAll(c.parts, inner[0])
+	parts, err := m.matchAll(c.parts, inner[0], ids.elements())
 	if slices.ContainsFunc(parts, func(f storedField) bool { return f.constant != nil }) {
 		return nil, unsupported(stored.Name(), "does not use the three-level structure of a list or map")
 	}

@@ -96,7 +96,7 @@ func withFile(from io.ReaderAt, size int64, buffer int, use func(*pq.File) error
 			err = fmt.Errorf("the file is damaged: %v", cause)
 		}
 	}()
-	file, err := pq.OpenFile(from, size, pq.SkipPageIndex(true), pq.SkipBloomFilters(true), pq.ReadBufferSize(buffer))
+	file, err := pq.OpenFile(from, size, pq.SkipMagicBytes(true), pq.SkipPageIndex(true), pq.SkipBloomFilters(true), pq.ReadBufferSize(buffer))
 	if err != nil {
 		return err
 	}

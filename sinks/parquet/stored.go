@@ -1,6 +1,7 @@
 package parquet
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -23,6 +24,10 @@ type Source struct {
 	// Constants has values for fields that the file lacks, by id. They are in the form of
 	// [Schema.Plain], except that every decimal is big-endian and of any length.
 	Constants map[int][]byte
+	// Names may be nil.
+	Names NameMapping
+	// BufferBytes is what the columns share for their reads, as a power of two. 0 means 16 MiB.
+	BufferBytes int
 }
 
 // StoredRow is a row of a [Source]. It is valid until the next one is read.
@@ -55,10 +60,10 @@ func (r *StoredRow) Plain(column int) (value []byte, ok bool) {
 // ReadRows passes on the rows of a file in order. It reads only the schema's columns. Numbers are
 // widened to the schema's types, and fields that the file lacks are nil.
 func (s *Schema) ReadRows(src Source, each func(*StoredRow) error) error {
-	buffer := max(rangeBytes>>bits.Len(uint(len(s.leaves))), leastRangeBytes)
+	buffer := max(cmp.Or(src.BufferBytes, rangeBytes)>>bits.Len(uint(len(s.leaves))), leastRangeBytes)
 	return withFile(src.From, src.Size, buffer, func(file *pq.File) error {
 		m := matching{constants: src.Constants}
-		fields, err := m.matchAll(s.columns, file.Root())
+		fields, err := m.matchAll(s.columns, file.Root(), src.Names.idsOf(file.Root()))
 		if err != nil {
 			return err
 		}
