@@ -190,6 +190,9 @@ func (p *Program) Clone() *Program {
 	return c
 }
 
+// SplitsRecords reports whether the mapping has each.
+func (p *Program) SplitsRecords() bool { return p.config.Each != "" }
+
 // Cloner returns a function that copies a mapper for another goroutine. It returns nil unless the
 // mapper is a Program.
 func Cloner(m sinks.Mapper) func() sinks.Mapper {

@@ -18,6 +18,8 @@ type Mapping struct {
 	Fields, Unwraps, Changes bool
 	// IsCopy is true under mapping.unwrap, whose rows must not differ from those of their source.
 	IsCopy bool
+	// Splits is true if a record may have several rows.
+	Splits bool
 	// ListsColumns is true if mapping.columns has any.
 	ListsColumns bool
 	// ValueReplacesEvent is true if a row's fields are those of the event, and not of its value.
@@ -55,6 +57,7 @@ type (
 		Unwraps() bool
 		IsCopy() bool
 		ListsColumns() bool
+		SplitsRecords() bool
 		ValueReplacesEvent() bool
 		RestColumn() int
 	}
@@ -83,7 +86,7 @@ func Describe(m sinks.Mapper) Mapping {
 	}
 	if m, ok := m.(withSource); ok {
 		d.Unwraps, d.ValueReplacesEvent, d.Rest = m.Unwraps(), m.ValueReplacesEvent(), m.RestColumn()
-		d.IsCopy, d.ListsColumns = m.IsCopy(), m.ListsColumns()
+		d.IsCopy, d.ListsColumns, d.Splits = m.IsCopy(), m.ListsColumns(), m.SplitsRecords()
 	}
 	return d
 }
