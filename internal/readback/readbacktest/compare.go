@@ -90,10 +90,11 @@ func compare(t testing.TB, r readback.Reader, batches []record.Batch) (string, e
 func readByOffset(t testing.TB, r readback.Reader, batches []record.Batch) (wanted, found digests, err error) {
 	wanted, found = digests{}, digests{}
 	var e readback.Outcome
-	evaluator := readback.EvaluatorOf(r)
+	evaluator, spans := readback.EvaluatorOf(r), map[readback.Stream]readback.Span{}
 	for _, b := range batches {
 		err := b.Read(t.Context(), func(rec *record.Record) error {
 			err := evaluator.Try(t.Context(), rec, &e)
+			spans[e.Stream] = readback.Span{}
 			wanted[rec.Offset] = slices.Clone(e.Digests)
 			return err
 		})
@@ -105,12 +106,14 @@ func readByOffset(t testing.TB, r readback.Reader, batches []record.Batch) (want
 	if r.Traits().Anonymous {
 		wanted[-1] = nil
 	}
-	spans := map[readback.Stream]readback.Span{e.Stream: {First: slices.Min(offsets), Last: slices.Max(offsets)}}
+	for stream := range spans {
+		spans[stream] = readback.Span{First: slices.Min(offsets), Last: slices.Max(offsets)}
+	}
 	err = r.Scan(t.Context(), readback.Scope{Spans: spans, Has: func(record.BatchID) bool { return true }}, func(row readback.Row) error {
 		if r.Traits().Anonymous {
 			row.Stream, row.Offset = e.Stream, wanted.offsetOf(row.Digest)
 		}
-		if row.Stream == e.Stream {
+		if _, isWanted := spans[row.Stream]; isWanted {
 			found[row.Offset] = append(found[row.Offset], row.Digest)
 		}
 		return nil
