@@ -36,7 +36,7 @@ func (s *Sink) Fence(ctx context.Context, id sinks.Identity) (final sinks.Mark, 
 		return final, err
 	}
 	id.Claimed = true
-	l := lane{id: id, uuid: v.UUID}
+	l := lane{id: id, uuid: v.UUID, format: marksFormat}
 	err = s.table.fence(ctx, v, func(v *view) (change, error) {
 		c, err := l.take(v)
 		final = c.mark.of(id.Lane)

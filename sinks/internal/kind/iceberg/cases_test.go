@@ -28,6 +28,8 @@ func runCases(t *testing.T, url string) {
 		"DeleteFile": deleteFileReplacesTheLast, "CompactionDeletes": compactionAppliesDeletes,
 		"CompactionMarks": compactionKeepsMarks, "CompactionValues": compactionKeepsValues,
 		"UpsertEvents": upsertRecordedEvents, "UpsertLanes": upsertLanesCollide,
+		"ExpiryOfRefs": expiryOfRefs, "WideningUnderAPartition": wideningUnderAPartition, "CrashedCompaction": crashedCompaction,
+		"SetAppends": setAppends, "SetUpserts": setUpserts, "SetCrash": setCompletesAfterACrash,
 		"AuditReplaced": auditReplaced, "AuditOrigin": auditOrigin,
 	} {
 		t.Run(name, func(t *testing.T) { run(t, newLake(t, url)) })
@@ -241,7 +243,7 @@ func refusedTables(t *testing.T, l *lake) {
 	for want, properties := range map[string]map[string]string{
 		"has format version 1, but the sink supports only format version 2; upgrade the table": {"format-version": "1"},
 		"has format version 3, but the sink supports only format version 2":                    {"format-version": "3"},
-		"has format 3, which this version of Forebay does not support":                         {ownerKey: `{"format":3}`},
+		"has format 4, which this version of Forebay does not support":                         {ownerKey: `{"format":4}`},
 		"cannot parse forebay.lane.0":                                                          {ownerKey: `{"format":1}`, laneKey(0): "{"},
 	} {
 		l.settings.Table, l.settings.Properties = l.settings.Table+"x", properties

@@ -48,12 +48,15 @@ func (t *table) commit(ctx context.Context, v *view, d *draft, decide decision) 
 	}
 }
 
+// isInDoubt reports whether an earlier commit may still be applied.
+func (t *table) isInDoubt() bool { return t.doubt || len(t.offers.files) > 0 }
+
 // try sends one commit. It adds a snapshot only for rows, or to shut out other commits.
 func (t *table) try(ctx context.Context, v *view, d *draft, c change) error {
 	requirements := []catalog.Requirement{v.SameTable(), v.SameMain()}
 	var updates []catalog.Update
 	t.offers.review(v, c.lane, d)
-	withSnapshot := d.changesFiles() || d.fences || t.doubt || len(t.offers.files) > 0
+	withSnapshot := d.changesFiles() || d.fences || t.isInDoubt()
 	if withSnapshot {
 		snapshot, err := d.snapshot(ctx, v)
 		if err != nil {
@@ -70,6 +73,7 @@ func (t *table) try(ctx context.Context, v *view, d *draft, c change) error {
 	}
 	updates = append(updates, catalog.SetProperties(v.properties(c, withSnapshot)))
 	updates = append(updates, v.findingsUpdates(c)...)
+	updates = append(updates, c.further...)
 	send := t.catalog.Commit
 	if withSnapshot && !d.fences {
 		send = t.commitExpiring

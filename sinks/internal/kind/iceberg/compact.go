@@ -21,11 +21,19 @@ const (
 // errNothingToMerge ends a compaction that has no work.
 var errNothingToMerge = errors.New("no files are left to merge")
 
-// compact merges small files in a snapshot of their own. A failure only gives a notice.
+func (s *Settings) merges() bool { return s.Compact || s.Upserts() }
+
+// compact merges small files and removes spent delete files, in a snapshot of their own. A failure only
+// gives a notice.
 func (s *Sink) compact(ctx context.Context, v *view) {
-	if (!s.settings.Compact && !s.settings.Upserts()) || v.shape() == nil || v.Main() == nil {
+	if v.shape() == nil || v.Main() == nil {
 		return
 	}
+	mayHaveSpentDeletes := s.settings.KeepSnapshots > 0 && v.Main().Summary["total-delete-files"] != "0"
+	if !s.settings.merges() && !mayHaveSpentDeletes {
+		return
+	}
+	s.removeOrphans(ctx, v)
 	c, now := &s.compactor, time.Now()
 	c.observe(now, v.LastSequenceNumber)
 	rule := c.tiering(now, s.lane.id.Lane, v.shape().TargetBytes())
@@ -84,6 +92,8 @@ func (c *compaction) run(ctx context.Context, v *view) error {
 	c.draft = c.table.newDraft(v)
 	c.draft.compacts = true
 	c.draft.admitRow = func(bytes int64) error { return c.admitRow(memory, bytes) }
+	endJournal := c.beginJournal(ctx, v, groups)
+	defer endJournal()
 	defer c.draft.close(ctx)
 	failure := c.mergeSome(ctx, v, groups)
 	if v, err = c.table.load(ctx); err == nil {
@@ -106,13 +116,16 @@ func (c *compaction) plan(ctx context.Context, v *view) ([]mergeGroup, error) {
 	if err != nil {
 		return nil, err
 	}
-	groups := c.rule.groups(in.files)
+	var groups []mergeGroup
+	if c.settings.merges() {
+		groups = c.rule.groups(in.files)
+	}
 	if len(groups) == 0 && len(in.dangling) == 0 {
 		return nil, errNothingToMerge
 	}
 	// Lanes that share a backlog then seldom take the same.
 	rand.Shuffle(len(groups), func(i, k int) { groups[i], groups[k] = groups[k], groups[i] })
-	return groups, nil
+	return groups[:min(len(groups), maxGroups)], nil
 }
 
 // mergeSome stops at the first failure. The merges before it can still be committed.
@@ -125,6 +138,7 @@ func (c *compaction) mergeSome(ctx context.Context, v *view, groups []mergeGroup
 		if i > 0 && (size > maxMergeBytes || time.Now().After(lastStart)) {
 			break
 		}
+		c.draft.created = i // the journal has given the file this number
 		e, err := c.draft.rewrite(ctx, v, c.rows, c.rule.lane, g...)
 		if err != nil {
 			return c.learnFrom(ctx, g, err)

@@ -36,6 +36,10 @@ type compactor struct {
 	forgiveAt time.Time
 	trouble   notice
 
+	// hasNoJournal is true once the lane's journal is known not to exist.
+	hasNoJournal    bool
+	rereadJournalAt time.Time
+
 	// deferredSince is when compactions began to be put off for lack of memory, or zero.
 	deferredSince time.Time
 	// largestRow is the size of the large row for which a compaction was put off, or 0.

@@ -59,9 +59,11 @@ func (f *liveFile) deletedPositions(yield func(int64) bool) {
 	}
 }
 
-// isSparse goes by the manifests while the deletes are not loaded.
-func (f *liveFile) isSparse() bool {
-	dead := f.dead
+func (f *liveFile) isSparse() bool { return f.isSparseWithout(0) }
+
+// isSparseWithout counts some more rows as deleted. It goes by the manifests while the deletes are not loaded.
+func (f *liveFile) isSparseWithout(rows int64) bool {
+	dead := f.dead + rows
 	if !f.loaded {
 		for _, d := range f.ownDeletes() {
 			dead += d.rows
@@ -99,16 +101,28 @@ func (f *tableFile) mayDeleteFrom(data *tableFile) bool {
 type deleteIndex struct {
 	byTarget    map[string][]*tableFile
 	byPartition map[partitionID][]*tableFile
-	// lastEquality is the highest sequence number of equality deletes. They spare their own commit.
-	lastEquality int64
+	// lastEquality has the highest sequence number of the equality deletes in each scope. They spare
+	// their own commit.
+	lastEquality map[partitionID]int64
 }
 
-func newDeleteIndex(deletes []*tableFile) *deleteIndex {
-	x := &deleteIndex{byTarget: map[string][]*tableFile{}, byPartition: map[partitionID][]*tableFile{}}
+// everyPartition is the scope of an equality delete whose spec is unpartitioned.
+var everyPartition = partitionID{spec: -1}
+
+// scopeOf returns the partition to whose older files an equality delete applies.
+func (v *view) scopeOf(d *tableFile) partitionID {
+	if spec := v.SpecByID(int(d.partition.id.spec)); spec == nil || spec.IsUnpartitioned() {
+		return everyPartition
+	}
+	return d.partition.id
+}
+
+func newDeleteIndex(v *view, deletes []*tableFile) *deleteIndex {
+	x := &deleteIndex{byTarget: map[string][]*tableFile{}, byPartition: map[partitionID][]*tableFile{}, lastEquality: map[partitionID]int64{}}
 	for _, d := range deletes {
 		switch {
 		case d.content == iceberg.EntryContentEqDeletes:
-			x.lastEquality = max(x.lastEquality, d.sequence)
+			x.lastEquality[v.scopeOf(d)] = max(x.lastEquality[v.scopeOf(d)], d.sequence)
 		case d.hasOneTarget():
 			target := string(d.bounds[0].lower)
 			x.byTarget[target] = append(x.byTarget[target], d)
@@ -120,7 +134,7 @@ func newDeleteIndex(deletes []*tableFile) *deleteIndex {
 }
 
 func (x *deleteIndex) attach(data *tableFile) *liveFile {
-	f := &liveFile{tableFile: data, underEquality: data.sequence < x.lastEquality}
+	f := &liveFile{tableFile: data, underEquality: data.sequence < max(x.lastEquality[data.partition.id], x.lastEquality[everyPartition])}
 	for _, d := range slices.Concat(x.byTarget[data.location], x.byPartition[data.partition.id]) {
 		if d.mayDeleteFrom(data) {
 			f.deletes = append(f.deletes, d)

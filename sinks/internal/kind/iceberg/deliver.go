@@ -32,12 +32,14 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	a := &attempt{Sink: s, batch: &b}
 	err := a.run(ctx, settle)
 	if errors.Is(err, errFound) {
-		err = a.reportFound(ctx)
+		err = a.seen.reportFound(ctx, &b)
 	}
 	if err != nil {
 		return reopenIfDropped(err)
 	}
-	s.lane.held, s.lane.stranded = max(s.lane.held, b.ID.Seq+1), 0
+	if !a.isUnmarked {
+		s.lane.noteMarked(&b)
+	}
 	return nil
 }
 
@@ -47,6 +49,8 @@ type attempt struct {
 	batch *record.Batch
 	// seen is the lane's mark at the last check.
 	seen mark
+	// isUnmarked is true if the log has noted the batch instead of the table.
+	isUnmarked bool
 }
 
 func (a *attempt) run(ctx context.Context, settle sinks.Settle) error {
@@ -75,6 +79,8 @@ func (a *attempt) check(v *view) error {
 type content interface {
 	// write writes the rows for the draft's base.
 	write(ctx context.Context) ([]record.Refusal, error)
+	// changesRows follows a write that has succeeded.
+	changesRows() bool
 	// fit makes the draft right for the table as it is now. It runs before each try to commit.
 	fit(ctx context.Context, v *view) error
 	// close releases the memory that was needed until the commit.
@@ -90,8 +96,10 @@ type addition struct {
 func (n addition) write(ctx context.Context) (refusals []record.Refusal, err error) {
 	b, d := n.attempt.batch, n.draft
 	d.data, refusals, err = n.attempt.rows.Write(ctx, d.base.shape(), b, d.creator(ctx, b.ID))
-	return refusals, err
+	return refusals, cmp.Or(err, d.flush())
 }
+
+func (n addition) changesRows() bool { return len(n.draft.data) > 0 }
 
 func (n addition) fit(_ context.Context, v *view) error {
 	if len(n.draft.data) > 0 && !v.takesFilesOf(n.draft.base) {
@@ -132,6 +140,10 @@ func (a *attempt) deliver(ctx context.Context, v *view, settle sinks.Settle) err
 	if err := settle(ctx, refusals); err != nil {
 		return err
 	}
+	savesFindings := a.rows.Findings() != v.Properties[findingsKey(a.batch.ID.Lane)]
+	if a.isUnmarked = !rows.changesRows() && !savesFindings && a.lane.mayOmitMark(a.table, a.batch); a.isUnmarked {
+		return a.batch.Unmarked(ctx)
+	}
 	if len(d.data) > 0 { // other lanes have probably committed meanwhile
 		if v, err = a.table.load(ctx); err != nil {
 			return err
@@ -145,10 +157,7 @@ func (a *attempt) deliver(ctx context.Context, v *view, settle sinks.Settle) err
 
 func (a *attempt) commit(ctx context.Context, v *view, d *draft, rows content) error {
 	b := a.batch
-	next := mark{Term: b.Term, Next: b.ID.Seq + 1, Cursor: a.lane.id.Next.Seq, Positions: b.StoredPositions()}
-	if b.LastRefusal != nil {
-		next.LastRefusal = b.LastRefusal()
-	}
+	next := a.lane.markOf(b)
 	return a.table.commit(ctx, v, d, func(v *view) (change, error) {
 		err := a.check(v)
 		if err == nil {
@@ -184,8 +193,8 @@ func (a *attempt) probe(ctx context.Context, v *view) error {
 }
 
 // reportFound tells the log which refusals the stored batch leaves out, if the mark knows that.
-func (a *attempt) reportFound(ctx context.Context) error {
-	if b, m := a.batch, a.seen; b.Found != nil && m.Next == b.ID.Seq+1 && m.Cursor < m.Next {
+func (m mark) reportFound(ctx context.Context, b *record.Batch) error {
+	if b.Found != nil && m.Next == b.ID.Seq+1 && m.Cursor < m.Next {
 		return b.Found(ctx, m.LastRefusal)
 	}
 	return nil

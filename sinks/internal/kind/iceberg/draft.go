@@ -10,18 +10,24 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/apache/iceberg-go"
+	"golang.org/x/sync/errgroup"
 
 	"forebay/internal/record"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/fanout"
 	"forebay/sinks/internal/kind/iceberg/warehouse"
 )
 
 // undoTimeout bounds the removal of one unused file, and that of all once the attempt's context
 // has ended. What stays is an orphan.
 const undoTimeout = 2 * time.Second
+
+// backgroundBytes is the size up to which a batch's file is sent while the next one is written.
+const backgroundBytes = 1 << 20
 
 // draft holds the files of one attempt, and knows which of them no snapshot can have.
 type draft struct {
@@ -49,6 +55,11 @@ type draft struct {
 	// numbered counts the metadata files, and created the others.
 	numbered, created int
 
+	// mu guards created, open and unused while several data files are written or closed.
+	mu sync.Mutex
+	// closing has the small files of a batch that are being closed. closeFailed is set by the first error.
+	closing     *errgroup.Group
+	closeFailed atomic.Bool
 	// open has the data files that are not closed yet.
 	open map[*dataStream]bool
 	// unused has the locations that close deletes.
@@ -57,7 +68,7 @@ type draft struct {
 
 func (t *table) newDraft(base *view) *draft {
 	return &draft{
-		table: t, base: base, token: strings.ToLower(rand.Text()),
+		table: t, base: base, token: strings.ToLower(rand.Text()), snapshotID: newSnapshotID(),
 		written: map[string]iceberg.ManifestFile{}, open: map[*dataStream]bool{}, unused: map[string]bool{},
 	}
 }
@@ -68,30 +79,90 @@ func (v *view) folder(of string) string {
 	return strings.TrimRight(cmp.Or(v.Properties["write."+of+".path"], usual), "/") + "/"
 }
 
-// creator returns the function that makes the data files of a batch.
+// creator returns the function that makes the data files of a batch. They are whole only after flush.
 func (d *draft) creator(ctx context.Context, id record.BatchID) datafile.Create {
-	return d.creatorOf(ctx, fmt.Sprintf("batch-%d-%020d", id.Lane, id.Seq))
+	return func(folder string, _ int) (io.WriteCloser, string, error) {
+		f, err := d.create(ctx, fmt.Sprintf("batch-%d-%020d", id.Lane, id.Seq), folder)
+		if err != nil {
+			return nil, "", err
+		}
+		return batchFile{f}, f.location, nil
+	}
 }
 
 func (d *draft) creatorOf(ctx context.Context, prefix string) datafile.Create {
 	return func(folder string, _ int) (io.WriteCloser, string, error) {
-		d.created++
-		name := fmt.Sprintf("%s-%s-%05d.parquet", prefix, d.token, d.created)
-		location := d.base.folder("data") + path.Join(folder, name)
-		stream, err := d.table.files.Create(ctx, location)
-		f := &dataStream{draft: d, file: stream, private: folder != ""}
+		f, err := d.create(ctx, prefix, folder)
 		if err != nil {
-			return nil, "", f.redact(err)
+			return nil, "", err
 		}
-		d.open[f], d.unused[location] = true, true
-		return f, location, nil
+		return f, f.location, nil
 	}
 }
+
+// locationOf names the data file with a number.
+func (d *draft) locationOf(prefix, folder string, number int) string {
+	return d.base.folder("data") + path.Join(folder, fmt.Sprintf("%s-%s-%05d.parquet", prefix, d.token, number))
+}
+
+func (d *draft) create(ctx context.Context, prefix, folder string) (_ *dataStream, err error) {
+	d.mu.Lock()
+	d.created++
+	f := &dataStream{draft: d, location: d.locationOf(prefix, folder, d.created), private: folder != ""}
+	d.mu.Unlock()
+	if f.file, err = d.table.files.Create(ctx, f.location); err != nil {
+		return nil, f.redact(err)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.open[f], d.unused[f.location] = true, true
+	return f, nil
+}
+
+// flush waits until the closed files of a batch are whole.
+func (d *draft) flush() error {
+	closing := d.closing
+	if d.closing = nil; closing == nil {
+		return nil
+	}
+	return closing.Wait()
+}
+
+// batchFile is a data file of a batch, which may have one for each of a thousand partitions.
+type batchFile struct{ *dataStream }
+
+func (f batchFile) Close() error {
+	if f.size > backgroundBytes {
+		return f.dataStream.Close()
+	}
+	d := f.draft
+	if d.closeFailed.Swap(false) {
+		return cmp.Or(d.flush(), f.dataStream.Close())
+	}
+	if d.closing == nil {
+		d.closing = new(errgroup.Group)
+		d.closing.SetLimit(fanout.Width)
+	}
+	d.closing.Go(func() error {
+		err := f.dataStream.Close()
+		if err != nil {
+			d.closeFailed.Store(true)
+		}
+		return err
+	})
+	return nil
+}
+
+func (d *draft) metadataLocation(prefix string, number int) string {
+	return fmt.Sprintf("%s%s%s-%d.avro", d.base.folder("metadata"), prefix, d.token, number)
+}
+
+func (d *draft) listPrefix() string { return fmt.Sprintf("snap-%d-", d.snapshotID) }
 
 // put writes a manifest or a manifest list.
 func (d *draft) put(ctx context.Context, prefix string, content []byte) (location string, err error) {
 	d.numbered++
-	location = fmt.Sprintf("%s%s%s-%d.avro", d.base.folder("metadata"), prefix, d.token, d.numbered)
+	location = d.metadataLocation(prefix, d.numbered)
 	d.unused[location] = true
 	if err := d.table.files.Put(ctx, location, content); err != nil {
 		return "", fmt.Errorf("writing to %s: %w", d.base.folder("metadata"), err)
@@ -132,6 +203,7 @@ func (d *draft) files() []string {
 
 // close deletes the files that no snapshot can have, even if ctx has ended.
 func (d *draft) close(ctx context.Context) {
+	_ = d.flush() // the files are deleted anyway
 	start := time.Now()
 	var aborts sync.WaitGroup
 	for f := range d.open {
@@ -150,18 +222,23 @@ func (d *draft) close(ctx context.Context) {
 
 // dataStream marks a file's errors as private if they may name a partition, which quotes records.
 type dataStream struct {
-	draft   *draft
-	file    warehouse.File
-	private bool
+	draft    *draft
+	file     warehouse.File
+	location string
+	size     int
+	private  bool
 }
 
 func (f *dataStream) Write(p []byte) (int, error) {
 	n, err := f.file.Write(p)
+	f.size += n
 	return n, f.redact(err)
 }
 
 func (f *dataStream) Close() error {
+	f.draft.mu.Lock()
 	delete(f.draft.open, f)
+	f.draft.mu.Unlock()
 	return f.redact(f.file.Close())
 }
 

@@ -59,6 +59,8 @@ func (d *draft) writeDeletes(ctx context.Context, v *view, f *liveFile) (edit, e
 	return e, nil
 }
 
+func mergedPrefix(lane uint32) string { return fmt.Sprint("merged-", lane) }
+
 // rewrite copies the rows that are not deleted from some files of one partition into one file.
 func (d *draft) rewrite(ctx context.Context, v *view, w *datafile.Writer, lane uint32, files ...*liveFile) (edit, error) {
 	e := edit{basis: files, base: v}
@@ -74,7 +76,7 @@ func (d *draft) rewrite(ctx context.Context, v *view, w *datafile.Writer, lane u
 	if err := d.table.readDeletes(ctx, files...); err != nil {
 		return e, err
 	}
-	out := w.NewOutput(shape, schema, place.Partition, d.creatorOf(ctx, fmt.Sprint("merged-", lane)))
+	out := w.NewOutput(shape, schema, place.Partition, d.creatorOf(ctx, mergedPrefix(lane)))
 	write := func(row *parquet.StoredRow) error {
 		if d.admitRow != nil && len(row.Packed) >= record.LargeBytes {
 			if err := d.admitRow(int64(len(row.Packed))); err != nil {

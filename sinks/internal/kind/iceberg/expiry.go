@@ -47,12 +47,16 @@ func (e *expiry) close() {
 // commitExpiring sends the commit of a snapshot, which has the marks of all lanes. If an expiry is
 // due, that goes with it. So no expiry erases the trace of a rollback that is not corrected yet.
 func (t *table) commitExpiring(ctx context.Context, requirements []catalog.Requirement, updates []catalog.Update) (*catalog.Metadata, error) {
-	before, old := t.findExpired(ctx)
-	if len(old) == 0 {
+	old := t.findExpired(ctx)
+	if old == nil {
 		return t.catalog.Commit(ctx, requirements, updates)
 	}
-	requirements = append(requirements, before.SameRefs()...)
-	for _, s := range old { // older catalogs take only one in an update
+	requirements = append(requirements, old.before.SameRefs()...)
+	for _, name := range old.refs {
+		updates = append(updates, catalog.RemoveRef(name))
+	}
+	for _, s := range old.snapshots { // older catalogs take only one in an update
+		updates = append(updates, old.before.RemoveStatistics(s.ID)...)
 		updates = append(updates, catalog.RemoveSnapshots(s.ID))
 	}
 	after, err := t.catalog.Commit(ctx, requirements, updates)
@@ -65,17 +69,30 @@ func (t *table) commitExpiring(ctx context.Context, requirements []catalog.Requi
 		return nil, fmt.Errorf("%w, or the catalog does not allow snapshots to be expired", catalog.ErrConflict) // the next try has none
 	case err != nil:
 		t.reportExpiry(ctx, err)
-	default:
+	case len(old.snapshots) > 0:
 		t.startSweep(ctx, *after, old)
 	}
 	return after, err
 }
 
-// findExpired loads the table just before the commit, because no requirement can rule out a new tag.
-func (t *table) findExpired(ctx context.Context) (*catalog.Metadata, []catalog.Snapshot) {
+// expired is what one commit removes from a table.
+type expired struct {
+	before *catalog.Metadata
+	refs   []string
+	// snapshots has the oldest first.
+	snapshots []catalog.Snapshot
+}
+
+// allowsCleanup is false if a table shares its files, for example with a copy of itself.
+func allowsCleanup(m *catalog.Metadata) bool {
+	return m.Properties["gc.enabled"] == "" || strings.EqualFold(m.Properties["gc.enabled"], "true")
+}
+
+// findExpired returns nil if nothing is due. It loads the table just before the commit, because no requirement can rule out a new tag.
+func (t *table) findExpired(ctx context.Context) *expired {
 	e, now := &t.expiry, time.Now()
 	if e.keep == 0 || now.Before(e.due) || e.sweeping.Load() {
-		return nil, nil
+		return nil
 	}
 	e.due = now.Add(e.pause())
 	m, err := t.catalog.LoadTable(ctx)
@@ -86,21 +103,21 @@ func (t *table) findExpired(ctx context.Context) (*catalog.Metadata, []catalog.S
 	switch {
 	case err != nil:
 		t.reportExpiry(ctx, err)
-	case len(rule.expired(m, now.Add(-e.pause()/2))) == 0: // or another lane has just done it
+	case len(rule.expired(m, now.Add(-e.pause()/2)))+len(rule.expiredRefs(m, now)) == 0: // or another lane has just done it
 		e.trouble.set("")
-	case m.Properties["gc.enabled"] != "" && !strings.EqualFold(m.Properties["gc.enabled"], "true"):
+	case !allowsCleanup(m):
 		t.reportExpiry(ctx, errors.New("the table property gc.enabled disables snapshot expiration"))
 	default:
 		old := rule.expired(m, now)
-		return m, old[:min(len(old), maxExpired)]
+		return &expired{m, rule.expiredRefs(m, now), old[:min(len(old), maxExpired)]}
 	}
-	return nil, nil
+	return nil
 }
 
 // startSweep deletes files while deliveries go on. It takes a copy of the catalog's response.
-func (t *table) startSweep(ctx context.Context, after catalog.Metadata, old []catalog.Snapshot) {
+func (t *table) startSweep(ctx context.Context, after catalog.Metadata, old *expired) {
 	e := &t.expiry
-	if len(old) == maxExpired {
+	if len(old.snapshots) == maxExpired {
 		e.due = time.Time{}
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sweepTimeout)

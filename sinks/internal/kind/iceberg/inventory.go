@@ -9,6 +9,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/datafile"
 )
 
 // maxListed bounds the data files of an inventory, and also the delete files.
@@ -20,7 +21,7 @@ const rewriteAdvice = "compact the table, for example with rewrite_data_files in
 type inventory struct {
 	files      []*liveFile
 	byLocation map[string]*liveFile
-	// dangling has the files of position deletes that apply to no data file.
+	// dangling has the delete files that apply to no data file.
 	dangling []*tableFile
 	// partial is true if the table has more data files. dangling is then empty.
 	partial bool
@@ -33,10 +34,10 @@ func (t *table) liveFiles(ctx context.Context, v *view, boundsOf ...int) (*inven
 	if err != nil {
 		return nil, err
 	}
-	return t.inventoryOf(ctx, all, boundsOf)
+	return t.inventoryOf(ctx, v, all, boundsOf)
 }
 
-func (t *table) inventoryOf(ctx context.Context, all []iceberg.ManifestFile, boundsOf []int) (*inventory, error) {
+func (t *table) inventoryOf(ctx context.Context, v *view, all []iceberg.ManifestFile, boundsOf []int) (*inventory, error) {
 	manifests, err := listable(all)
 	if err != nil {
 		return nil, err
@@ -50,7 +51,7 @@ func (t *table) inventoryOf(ctx context.Context, all []iceberg.ManifestFile, bou
 	if err != nil {
 		return nil, err
 	}
-	return newInventory(data, deletes, len(manifests) < len(all)), nil
+	return newInventory(v, data, deletes, len(manifests) < len(all)), nil
 }
 
 // listable leaves out the data manifests after maxListed files. The newest come first in a list.
@@ -68,15 +69,16 @@ func listable(all []iceberg.ManifestFile) (manifests []iceberg.ManifestFile, _ e
 		manifests = append(manifests, m)
 	}
 	if deletes > maxListed {
-		return nil, fmt.Errorf("the table has more than %d delete files; %s", maxListed, rewriteAdvice)
+		return nil, datafile.Unfit(fmt.Errorf("the table has more than %d delete files; %s", maxListed, rewriteAdvice))
 	}
 	return manifests, nil
 }
 
-func newInventory(data, deletes []*tableFile, partial bool) *inventory {
+func newInventory(v *view, data, deletes []*tableFile, partial bool) *inventory {
 	in := &inventory{byLocation: make(map[string]*liveFile, len(data)), partial: partial}
-	index := newDeleteIndex(deletes)
+	index := newDeleteIndex(v, deletes)
 	used := map[*tableFile]bool{}
+	oldest := map[partitionID]int64{}
 	for _, listed := range data {
 		f := index.attach(listed)
 		if other := in.byLocation[f.location]; other != nil {
@@ -87,9 +89,18 @@ func newInventory(data, deletes []*tableFile, partial bool) *inventory {
 		for _, d := range f.deletes {
 			used[d] = true
 		}
+		for _, scope := range []partitionID{f.partition.id, everyPartition} {
+			if sequence, known := oldest[scope]; !known || f.sequence < sequence {
+				oldest[scope] = f.sequence
+			}
+		}
 	}
 	for _, d := range deletes {
-		if !partial && !used[d] && d.content == iceberg.EntryContentPosDeletes {
+		if d.content == iceberg.EntryContentEqDeletes {
+			sequence, hasFiles := oldest[v.scopeOf(d)]
+			used[d] = hasFiles && sequence < d.sequence
+		}
+		if !partial && !used[d] {
 			in.dangling = append(in.dangling, d)
 		}
 	}
@@ -116,7 +127,8 @@ func (in *inventory) holds(f *liveFile) bool {
 	return now != nil && now.twice == f.twice && now.underEquality == f.underEquality && slices.EqualFunc(now.deletes, f.deletes, same)
 }
 
-var errEqualityDeletes = errors.New("the table has equality deletes, which Forebay does not support; " + rewriteAdvice)
+var errEqualityDeletes = errors.New("the table has equality deletes, which Forebay does not support. Stop the program that writes them, and apply them in Spark with " +
+	"CALL CATALOG.system.rewrite_data_files(table => 'TABLE', options => map('rewrite-all', 'true'))")
 
 // check says why the sink cannot change the file's rows.
 func (f *liveFile) check() error {

@@ -15,6 +15,8 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/fanout"
+	"forebay/sinks/internal/kind/iceberg/upsert"
 	"forebay/sinks/internal/kind/iceberg/warehouse"
 	"forebay/sinks/internal/mapped"
 )
@@ -22,14 +24,15 @@ import (
 // Kind describes the Iceberg sink.
 func Kind() sinks.Kind {
 	return sinks.Kind{
-		Name:            "iceberg",
-		Guarantee:       sinks.ExactlyOnce,
-		TakesRuns:       true,
-		TypedRows:       true,
-		WantsLargeFiles: true,
-		GatherTime:      time.Minute,
-		Defaults:        func() sinks.Settings { return defaults() },
-		Example:         example,
+		Name:              "iceberg",
+		Guarantee:         sinks.ExactlyOnce,
+		TakesRuns:         true,
+		OmitsEmptyBatches: true,
+		TypedRows:         true,
+		WantsLargeFiles:   true,
+		GatherTime:        time.Minute,
+		Defaults:          func() sinks.Settings { return defaults() },
+		Example:           example,
 	}
 }
 
@@ -43,7 +46,7 @@ columns = [{ name = "kafka_time", value = "timestamp", type = "timestamp" }]
 
 [sinks.events.iceberg]
 catalog       = "http://localhost:8181"
-table         = "db.events"
+table         = "db.events"           # or a table for each topic: "db.{topic}"
 partitionBy   = ["days(kafka_time)"]  # or use a field: "days(at)", "bucket(16, user)", "country"
 addColumns    = true                  # adds columns when new fields appear
 keepSnapshots = "24h"                 # expires older snapshots and deletes their files
@@ -73,6 +76,8 @@ type Settings struct {
 	Properties    map[string]string `toml:"properties,omitempty" since:"0.4"`
 	WarnSnapshots int               `toml:"warnSnapshots" since:"0.4"`
 
+	Ledger string `toml:"ledger,omitempty" since:"0.6"`
+
 	KeepSnapshots sinks.Duration `toml:"keepSnapshots,omitempty" since:"0.5"`
 	Compact       bool           `toml:"compact,omitempty" since:"0.5"`
 	Deletes       Deletes        `toml:"deletes,omitempty" since:"0.5"`
@@ -97,11 +102,7 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	s.RowKeys.Validate(setup, report)
 	s.validateDeletes(report)
 	setting.Required(report, "table", s.Table, `"db.events"`)
-	if _, err := catalog.ParseName(s.Table); err != nil && s.Table != "" {
-		report("table", "%v", err)
-	} else if strings.ContainsAny(s.Table, "{}") {
-		report("table", "must be a single table name without placeholders such as {topic}; create one sink for each table, and select its topics")
-	}
+	s.validateNames(report)
 	if _, local := warehouse.LocalPath(s.Location); s.Location != "" && !local && !strings.Contains(s.Location, "://") {
 		report("location", `expected the table's full location, such as "s3://lake/db/events"`)
 	}
@@ -124,6 +125,9 @@ func (s *Settings) destination() string {
 	if s.Warehouse != "" {
 		place += "/" + s.Warehouse
 	}
+	if s.Ledger != "" {
+		return "iceberg:" + place + "/" + s.Table + "?ledger=" + s.Ledger
+	}
 	return "iceberg:" + place + "/" + s.Table
 }
 
@@ -140,34 +144,57 @@ func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
 // Check implements [sinks.Settings].
 func (s *Settings) Check(ctx context.Context, env sinks.Env) (destination string, err error) {
 	_, err = datafile.New(&s.RowKeys, env)
+	if s.hasPattern() {
+		_, invalid := s.newRouter(env.Mapper)
+		err = errors.Join(err, invalid)
+	}
 	return s.destination(), errors.Join(err, s.CheckLogin(), s.CheckStores(ctx, env))
 }
 
 // New implements [sinks.Settings].
 func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 	env.Logger = cmp.Or(env.Logger, slog.New(slog.DiscardHandler))
+	if s.hasPattern() {
+		return s.newTableSet(env)
+	}
 	name, err := catalog.ParseName(s.Table)
 	if err != nil {
 		return nil, &sinks.SettingError{Key: "table", Err: err}
-	}
-	rowKeys := s.RowKeys
-	if s.Service() == catalog.S3Tables {
-		rowKeys.FoldNewColumns()
-	}
-	rows, err := datafile.New(&rowKeys, env)
-	if err != nil {
-		return nil, err
 	}
 	rest, err := catalog.New(&s.CatalogKeys, env, name)
 	if err != nil {
 		return nil, err
 	}
-	sink := &Sink{settings: s, env: env, rows: rows, mapping: mapped.Describe(env.Mapper), table: &table{
-		name: s.Table, catalog: rest, files: warehouse.New(&s.StorageKeys, env, rest.Vended),
-		logger: env.Logger, warnSnapshots: s.WarnSnapshots, service: s.Service(),
-		expiry: expiry{keep: time.Duration(s.KeepSnapshots)},
-	}}
-	sink.passBytes = passBytes
+	sink, err := s.newSink(env, rest, fanout.NewPool())
+	if err != nil {
+		return nil, err
+	}
+	return sink, nil
+}
+
+func (s *Settings) newSink(env sinks.Env, rest *catalog.Client, pool *fanout.Pool) (*Sink, error) {
+	rows, err := s.newWriter(env)
+	if err != nil {
+		return nil, err
+	}
+	sink := &Sink{settings: s, env: env, rows: rows, mapping: mapped.Describe(env.Mapper), table: s.newTable(env, rest, pool)}
+	sink.passBytes, sink.filters = passBytes, upsert.NewFilters()
 	sink.scans.interval = cmp.Or(time.Duration(s.GatherTime), time.Minute)
 	return sink, nil
+}
+
+func (s *Settings) newWriter(env sinks.Env) (*datafile.Writer, error) {
+	rowKeys := s.RowKeys
+	if s.Service() == catalog.S3Tables {
+		rowKeys.FoldNewColumns()
+	}
+	return datafile.New(&rowKeys, env)
+}
+
+func (s *Settings) newTable(env sinks.Env, rest *catalog.Client, pool *fanout.Pool) *table {
+	return &table{
+		name: s.Table, catalog: rest, files: warehouse.New(&s.StorageKeys, env, rest.Vended), pool: pool,
+		logger: env.Logger, warnSnapshots: s.WarnSnapshots, service: s.Service(),
+		expiry: expiry{keep: time.Duration(s.KeepSnapshots)},
+	}
 }

@@ -61,6 +61,11 @@ func says(t testing.TB, err error, text string) {
 
 func (l *lake) sink() *Sink {
 	l.t.Helper()
+	return l.build().(*Sink)
+}
+
+func (l *lake) build() sinks.Sink {
+	l.t.Helper()
 	var env sinks.Env
 	if l.mapping != nil {
 		program, err := mapping.Compile(*l.mapping)
@@ -70,7 +75,7 @@ func (l *lake) sink() *Sink {
 	sink, err := new(*l.settings).New(env)
 	check(l.t, err)
 	l.t.Cleanup(func() { check(l.t, sink.Close()) })
-	return sink.(*Sink)
+	return sink
 }
 
 // at returns the identity of a lane that has delivered the batches below next, in term 1.

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"time"
 
+	"forebay/internal/record"
 	"forebay/sinks"
 )
 
@@ -12,11 +14,14 @@ import (
 type lane struct {
 	// id.Next follows the log's cursor.
 	id sinks.Identity
-	// upserts raises the owner to upsertFormat.
-	upserts bool
+	// format is the lowest that the owner must have, and name is the Name of a new owner.
+	format int
+	name   string
 	// uuid is that of the opened table, which must have all batches below held.
 	uuid string
 	held uint64
+	// markedAt is when the table last received the lane's positions.
+	markedAt time.Time
 	// skips is the number of idle checks to leave out.
 	skips int64
 	// stranded counts the attempts at the present batch whose files had to stay. strandedAt is the
@@ -30,10 +35,39 @@ var (
 	errRolledBack = sinks.Reopen(errors.New("the table was rolled back or restored"))
 )
 
+// refreshEvery is how often a table without changes receives a commit with the lane's positions.
+const refreshEvery = 6 * time.Hour
+
+// mayOmitMark reports whether a settled batch that changes no row needs no commit. After a refusal, the
+// positions must list the record, and the mark must decide against a late commit that may contain it.
+func (l *lane) mayOmitMark(t *table, b *record.Batch) bool {
+	hasRefusals := b.LastRefusal != nil && b.LastRefusal() > 0
+	return b.Unmarked != nil && !hasRefusals && !t.isInDoubt() && time.Since(l.markedAt) < refreshEvery
+}
+
+// markOf returns the mark that covers a settled batch, without its Sequence.
+func (l *lane) markOf(b *record.Batch) mark {
+	m := mark{Term: b.Term, Next: b.ID.Seq + 1, Cursor: l.id.Next.Seq, Positions: b.StoredPositions()}
+	if b.LastRefusal != nil {
+		m.LastRefusal = b.LastRefusal()
+	}
+	return m
+}
+
+// noteMarked follows a delivery whose mark the table has.
+func (l *lane) noteMarked(b *record.Batch) {
+	l.held, l.stranded, l.markedAt = max(l.held, b.ID.Seq+1), 0, time.Now()
+}
+
 // mayClaim refuses a table without an owner if the sink has delivered before.
 func (l *lane) mayClaim(found string) error {
 	if l.id.Unclaimed(found) == nil {
 		return nil
+	}
+	if l.format == ledgerFormat {
+		return sinks.Reopen(fmt.Errorf("%w: %s, although it is the ledger in which the sink records its progress. The sink will write nothing until the ledger is restored. "+
+			"If it was renamed, update the ledger setting. If it was dropped permanently, run `%s` to continue with a new one, and then audit the sink",
+			sinks.ErrAbsent, found, l.id.AcceptCommand()))
 	}
 	return sinks.Reopen(fmt.Errorf("%w: %s, although the sink has delivered to it before. The sink will write nothing until the original table is restored. "+
 		"If the table was renamed, update the table setting. "+
@@ -45,12 +79,9 @@ func (l *lane) mayClaim(found string) error {
 func (l *lane) take(v *view) (change, error) {
 	id := &l.id
 	c := change{lane: id.Lane, mark: v.marks[id.Lane], owner: owner{
-		Format: max(marksFormat, v.owner.Format), Gateway: id.Gateway, LogID: id.LogID, Sink: id.Sink,
-		Generation: max(id.Generation, v.owner.Generation), Since: v.owner.Since,
+		Format: max(l.format, v.owner.Format), Gateway: id.Gateway, LogID: id.LogID, Sink: id.Sink,
+		Generation: max(id.Generation, v.owner.Generation), Since: v.owner.Since, Name: cmp.Or(v.owner.Name, l.name),
 	}}
-	if l.upserts {
-		c.owner.Format = upsertFormat
-	}
 	c.mark.Term = id.Term
 	is := v.owner.claim()
 	if id.Was != "" && is.Sink == id.Was {
@@ -63,6 +94,8 @@ func (l *lane) take(v *view) (change, error) {
 		return c, l.mayClaim("the table with this name does not have the property " + ownerKey)
 	case of != "":
 		return c, sinks.Permanent(fmt.Errorf("%w: the table is owned by %s: %s", sinks.ErrForeign, of, sinks.Elsewhere("table")))
+	case (v.owner.Format == ledgerFormat) != (l.format == ledgerFormat):
+		return c, sinks.Permanent(fmt.Errorf("%w: a table cannot serve both for rows and as a ledger: %s", sinks.ErrForeign, sinks.Elsewhere("table")))
 	}
 	return c, l.checkTerm(v.marks[id.Lane])
 }

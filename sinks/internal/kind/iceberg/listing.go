@@ -9,6 +9,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/fanout"
 )
 
 // tableFile is what the sink keeps of a manifest's entry. Nobody changes one.
@@ -50,7 +51,7 @@ func (all partitions) describe(f iceberg.DataFile, sequence int64, boundsOf []in
 		all[id] = &partition{id, p}
 	}
 	return &tableFile{
-		location: f.FilePath(), content: f.ContentType(), format: f.FileFormat(),
+		location: f.FilePath(), content: f.ContentType(), format: iceberg.FileFormat(strings.ToUpper(string(f.FileFormat()))),
 		rows: f.Count(), size: f.FileSizeBytes(), sequence: sequence,
 		partition: all[id], bounds: boundsIn(f, boundsOf),
 	}, nil
@@ -118,18 +119,23 @@ func (t *table) listManifests(ctx context.Context, l *listings, manifests []iceb
 	if l.files == nil {
 		l.files = map[string][]*tableFile{}
 	}
+	manifests = slices.DeleteFunc(slices.Clone(manifests), func(m iceberg.ManifestFile) bool {
+		return m.ManifestContent() != content || liveFiles(m) == 0
+	})
+	unread := slices.DeleteFunc(slices.Clone(manifests), func(m iceberg.ManifestFile) bool { return l.files[m.FilePath()] != nil })
+	listed := make([][]*tableFile, len(unread))
+	err = fanout.Each(ctx, t.pool, unread, iceberg.ManifestFile.Length, func(i int, m iceberg.ManifestFile) (err error) {
+		listed[i], err = t.listManifest(ctx, m, l.boundsOf)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for i, m := range unread {
+		l.files[m.FilePath()] = listed[i]
+	}
 	for _, m := range manifests {
-		if m.ManifestContent() != content || liveFiles(m) == 0 {
-			continue
-		}
-		files, known := l.files[m.FilePath()]
-		if !known {
-			if files, err = t.listManifest(ctx, m, l.boundsOf); err != nil {
-				return nil, err
-			}
-			l.files[m.FilePath()] = files
-		}
-		all = append(all, files...)
+		all = append(all, l.files[m.FilePath()]...)
 	}
 	return all, nil
 }

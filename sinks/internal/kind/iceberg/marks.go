@@ -18,14 +18,16 @@ const (
 	// These are properties of the table.
 	ownerKey   = ownPrefix + "owner"
 	lanePrefix = ownPrefix + "lane."
+	// fencePrefix begins the properties in which a ledger keeps each lane's term apart from its mark.
+	fencePrefix = ownPrefix + "fence."
 	// These are in the summary of a snapshot.
 	marksKey     = ownPrefix + "marks"
 	positionsKey = ownPrefix + "positions"
 )
 
 // marksFormat is the version of all those values. upsertFormat has the same ones, and keeps version
-// 0.4 from appending to a table of upserts.
-const marksFormat, upsertFormat = 1, 2
+// 0.4 from appending to a table of upserts. ledgerFormat is that of the ledger of a [TableSet].
+const marksFormat, upsertFormat, ledgerFormat = 1, 2, 3
 
 // maxSummaryPositions bounds the positions in a summary, in bytes. Every reader of the table loads
 // all summaries.
@@ -40,6 +42,9 @@ type owner struct {
 	Generation uint64 `json:"generation,omitempty"`
 	// Since is the sequence number of the owner's first snapshot. Older marks are another's.
 	Since int64 `json:"since"`
+	// Name is set only by a [TableSet]. A member has the name that the records give it. A ledger has the
+	// name under which it was created, which its members have as their Sink.
+	Name string `json:"name,omitempty"`
 }
 
 func (o owner) claim() sinks.Claim {
@@ -78,7 +83,8 @@ func (v *view) owned() bool { return v.owner != owner{} }
 // readView finds the marks that describe the rows of the main branch.
 func readView(m *catalog.Metadata) (*view, error) {
 	v := &view{Metadata: m, marks: marks{}, undone: map[uint32]bool{}}
-	if err := v.readProperties(); err != nil || !v.owned() {
+	// A rollback does not change a ledger, which has no rows.
+	if err := v.readProperties(); err != nil || !v.owned() || v.owner.Format == ledgerFormat {
 		return v, err
 	}
 	var oldest *catalog.Snapshot
@@ -156,11 +162,26 @@ func (v *view) readProperties() error {
 	if err := decode(v.Properties, ownerKey, &v.owner); err != nil {
 		return err
 	}
-	if v.owner.Format != marksFormat && v.owner.Format != upsertFormat {
+	if v.owner.Format < marksFormat || v.owner.Format > ledgerFormat {
 		return sinks.Permanent(fmt.Errorf("the table property %s has format %d, which this version of Forebay does not support; use the version that wrote it", ownerKey, v.owner.Format))
 	}
+	if err := v.readMarks(lanePrefix, v.marks); err != nil || v.owner.Format != ledgerFormat {
+		return err
+	}
+	fences := marks{}
+	err := v.readMarks(fencePrefix, fences)
+	for lane, fence := range fences {
+		m := v.marks[lane]
+		m.Term, m.Sequence = max(m.Term, fence.Term), max(m.Sequence, fence.Sequence)
+		v.marks[lane] = m
+	}
+	return err
+}
+
+// readMarks leaves out the marks of earlier owners.
+func (v *view) readMarks(prefix string, into marks) error {
 	for key := range v.Properties {
-		number, ours := strings.CutPrefix(key, lanePrefix)
+		number, ours := strings.CutPrefix(key, prefix)
 		lane, err := strconv.ParseUint(number, 10, 32)
 		if !ours || err != nil {
 			continue
@@ -170,7 +191,7 @@ func (v *view) readProperties() error {
 			return err
 		}
 		if stored.Sequence >= v.owner.Since {
-			v.marks[uint32(lane)] = stored
+			into[uint32(lane)] = stored
 		}
 	}
 	return nil
@@ -218,8 +239,12 @@ type change struct {
 	owner owner
 	lane  uint32
 	mark  mark
+	// isTermOnly stores just the mark's term, in the lane's fence property.
+	isTermOnly bool
 	// findings is the new value of the lane's property of warnings. It is nil if that stays.
 	findings *string
+	// further has the other updates of the commit.
+	further []catalog.Update
 }
 
 // properties returns the properties that a change sets. With a snapshot it also corrects those of
@@ -234,7 +259,11 @@ func (v *view) properties(c change, withSnapshot bool) map[string]string {
 			all[laneKey(lane)] = encode(v.marks[lane])
 		}
 	}
-	all[laneKey(c.lane)] = encode(c.mark)
+	if c.isTermOnly {
+		all[fmt.Sprint(fencePrefix, c.lane)] = encode(mark{Term: c.mark.Term, Sequence: c.mark.Sequence})
+	} else {
+		all[laneKey(c.lane)] = encode(c.mark)
+	}
 	return all
 }
 
@@ -254,12 +283,17 @@ func (v *view) addMarks(summary map[string]string, c change) {
 
 func laneKey(lane uint32) string { return fmt.Sprint(lanePrefix, lane) }
 
-func encode[T owner | mark | marks](value T) string {
+// storedValue lists the types of the sink's properties.
+type storedValue interface {
+	owner | mark | marks | intent | entry
+}
+
+func encode[T storedValue](value T) string {
 	text, _ := json.Marshal(value) // cannot fail for these types
 	return string(text)
 }
 
-func decode[T owner | mark | marks](values map[string]string, key string, into *T) error {
+func decode[T storedValue](values map[string]string, key string, into *T) error {
 	if err := json.Unmarshal([]byte(values[key]), into); err != nil {
 		return sinks.Permanent(fmt.Errorf("cannot parse %s in the table's metadata (%w); restore the value, or %s", key, err, sinks.Elsewhere("table")))
 	}

@@ -9,6 +9,7 @@ import (
 	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/datafile"
 	"forebay/sinks/internal/kind/iceberg/upsert"
 )
 
@@ -48,6 +49,13 @@ func (s *Settings) copyWarnings() []string {
 		"to reduce this, increase gather.time or decrease keepSnapshots", copies)}
 }
 
+func (s *Settings) ownerFormat() int {
+	if s.Upserts() {
+		return upsertFormat
+	}
+	return marksFormat
+}
+
 // keyKey is the property with the field ids of the key, once the table has one row for each key.
 const keyKey = ownPrefix + "key"
 
@@ -61,7 +69,7 @@ var (
 // checkAppends keeps a sink that appends out of a table of upserts.
 func (s *Sink) checkAppends(v *view) error {
 	if !s.settings.Upserts() && v.Properties[keyKey] != "" {
-		return errKeyed
+		return datafile.Unfit(errKeyed)
 	}
 	return nil
 }
@@ -105,9 +113,9 @@ func (s *Sink) checkKey(ctx context.Context, v *view) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	history, err := upsert.IsHistory(ctx, stored.all(), keys)
+	history, err := upsert.IsHistory(ctx, s.table.pool, stored.all(), keys)
 	if history {
-		return "", errHistory
+		return "", datafile.Unfit(errHistory)
 	}
 	return key, err
 }

@@ -13,6 +13,7 @@ import (
 const (
 	deletesMetadataKey = "write.metadata.delete-after-commit.enabled"
 	maxSnapshotAgeKey  = "history.expire.max-snapshot-age-ms"
+	maxRefAgeKey       = "history.expire.max-ref-age-ms"
 	minSnapshotsKey    = "history.expire.min-snapshots-to-keep"
 )
 

@@ -1,9 +1,12 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"forebay/internal/record"
+	"forebay/sinks/internal/kind/iceberg/fanout"
 	"forebay/sinks/internal/kind/iceberg/upsert"
 )
 
@@ -31,6 +34,7 @@ func (o *overwrite) write(ctx context.Context) (_ []record.Refusal, err error) {
 	a, v := o.attempt, o.draft.base
 	o.run, err = upsert.New(upsert.Config{
 		Batch: a.batch, Writer: a.rows, Table: v.shape(), Create: o.draft.creator(ctx, a.batch.ID), Memory: a.passBytes,
+		Filters: a.filters, Pool: a.table.pool,
 	})
 	if err != nil {
 		return nil, err
@@ -47,13 +51,15 @@ func (o *overwrite) write(ctx context.Context) (_ []record.Refusal, err error) {
 func (o *overwrite) apply(ctx context.Context) (err error) {
 	o.outcome, err = o.run.Apply(ctx, o.stored.all())
 	o.attempt.scans.note(o.run, o.outcome)
-	if err != nil {
+	if err = cmp.Or(err, o.draft.flush()); err != nil {
 		return err
 	}
 	o.edits = map[string]edit{}
 	o.draft.data = o.outcome.Data
 	return nil
 }
+
+func (o *overwrite) changesRows() bool { return len(o.outcome.Data) > 0 || o.outcome.ReplacesRows() }
 
 func (o *overwrite) close() {
 	if o.run != nil {
@@ -98,18 +104,25 @@ func (o *overwrite) touchedSince(ctx context.Context, before *storedRows) (touch
 			return true, nil
 		}
 	}
+	var added []upsert.File
+	var changed []*liveFile
 	for _, f := range o.stored.files {
 		switch old := before.byLocation[f.location]; {
 		case old == nil:
-			touched, err = o.run.MayMatch(ctx, o.outcome, keyedFile{o.stored, f})
+			added = append(added, keyedFile{o.stored, f})
 		case o.outcome.Matches[f.location] != nil && !o.stored.holds(old):
-			touched, err = o.deletesTouch(ctx, before, f.location)
-		}
-		if touched || err != nil {
-			break
+			changed = append(changed, f)
 		}
 	}
-	return touched, err
+	touches := make([]bool, len(changed))
+	err = fanout.Each(ctx, o.attempt.table.pool, changed, fanout.Small, func(i int, f *liveFile) (err error) {
+		touches[i], err = o.deletesTouch(ctx, before, f.location)
+		return err
+	})
+	if touched = slices.Contains(touches, true); touched || err != nil {
+		return touched, err
+	}
+	return o.run.MayMatch(ctx, o.outcome, added)
 }
 
 // deletesTouch tells whether a file has lost a matched row, or has got any row back.
@@ -132,42 +145,67 @@ func (o *overwrite) deletesTouch(ctx context.Context, before *storedRows, locati
 }
 
 // removeRows gives the draft an edit for each file with replaced rows.
-func (o *overwrite) removeRows(ctx context.Context, v *view) (err error) {
+func (o *overwrite) removeRows(ctx context.Context, v *view) error {
 	o.draft.edits = nil
+	var due []*removal
 	var rewritten int64
 	for _, f := range o.stored.files {
 		m := o.outcome.Matches[f.location]
 		if m == nil || m.Replaced.Empty() {
 			continue
 		}
-		e, written := o.edits[f.location]
-		if !written || !e.fits(v, o.stored.inventory) {
-			if e, err = o.removeFrom(ctx, v, f, rewritten < maxRewrittenBytes); err != nil {
-				return err
-			}
+		if e, written := o.edits[f.location]; written && e.fits(v, o.stored.inventory) {
+			o.draft.edits = append(o.draft.edits, e)
+			continue
 		}
-		for _, added := range e.added {
-			rewritten += added.FileSizeBytes()
+		r := &removal{listed: f, replaced: &m.Replaced, mustRewrite: o.attempt.settings.Deletes == ByRewrite}
+		if r.mayRewrite = f.isSparseWithout(m.Replaced.Count()) && rewritten < maxRewrittenBytes; r.mayRewrite {
+			rewritten += f.size
 		}
-		o.edits[f.location] = e
-		o.draft.edits = append(o.draft.edits, e)
+		due = append(due, r)
+	}
+	err := fanout.Each(ctx, o.attempt.table.pool, due, (*removal).memoryBytes, func(_ int, r *removal) error { return o.removeFrom(ctx, v, r) })
+	if err != nil {
+		return err
+	}
+	for _, r := range due {
+		o.edits[r.listed.location] = r.edit
+		o.draft.edits = append(o.draft.edits, r.edit)
 	}
 	return nil
 }
 
-func (o *overwrite) removeFrom(ctx context.Context, v *view, listed *liveFile, mayRewrite bool) (e edit, err error) {
-	a, f := o.attempt, listed.clone()
-	if err := a.table.readDeletes(ctx, f); err != nil {
-		return e, err
+// removal takes the replaced rows out of one data file.
+type removal struct {
+	listed                  *liveFile
+	replaced                *upsert.Positions
+	mayRewrite, mustRewrite bool
+	edit                    edit
+}
+
+// compressionRatio estimates how much larger a file's rows are in memory.
+const compressionRatio = 8
+
+func (r *removal) memoryBytes() int64 {
+	if r.mayRewrite || r.mustRewrite {
+		return r.listed.readBytes() + compressionRatio*r.listed.size
 	}
-	for position := range o.outcome.Matches[f.location].Replaced.All {
+	return 0
+}
+
+func (o *overwrite) removeFrom(ctx context.Context, v *view, r *removal) (err error) {
+	a, f := o.attempt, r.listed.clone()
+	if err := a.table.readDeletes(ctx, f); err != nil {
+		return err
+	}
+	for position := range r.replaced.All {
 		f.delete(position)
 	}
-	if a.settings.Deletes == ByRewrite || f.dead == f.rows || (mayRewrite && f.isSparse()) {
-		e, err = o.draft.rewrite(ctx, v, a.rows, a.batch.ID.Lane, f)
+	if r.mustRewrite || r.mayRewrite || f.dead == f.rows {
+		r.edit, err = o.draft.rewrite(ctx, v, a.rows, a.batch.ID.Lane, f)
 	} else {
-		e, err = o.draft.writeDeletes(ctx, v, f)
+		r.edit, err = o.draft.writeDeletes(ctx, v, f)
 	}
-	e.basis = []*liveFile{listed} // this frees the bits of f
-	return e, err
+	r.edit.basis = []*liveFile{r.listed} // this frees the bits of f
+	return err
 }

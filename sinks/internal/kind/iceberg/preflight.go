@@ -42,12 +42,12 @@ func (s *Sink) Preflight(ctx context.Context, r preflight.Request, report prefli
 	if s.settings.Upserts() && v.Properties[keyKey] == "" {
 		about.Uncheckedf("whether the table has one row per key is checked only when the sink starts")
 	}
-	s.checkStorage(ctx, v, report)
+	s.table.checkStorage(ctx, v, report)
 	about.Uncheckedf("permission to add files and commit cannot be checked without writing")
 }
 
 // checkStorage reads a file of the table, if it has any.
-func (s *Sink) checkStorage(ctx context.Context, v *view, report preflight.Report) {
+func (t *table) checkStorage(ctx context.Context, v *view, report preflight.Report) {
 	if dir, local := warehouse.LocalPath(v.Location); local {
 		preflight.Directory(dir, report)
 		return
@@ -57,7 +57,7 @@ func (s *Sink) checkStorage(ctx context.Context, v *view, report preflight.Repor
 		about.Uncheckedf("access cannot be checked because the table has no files yet")
 		return
 	}
-	if _, err := s.table.files.Get(ctx, main.ManifestList); err != nil {
+	if _, err := t.files.Get(ctx, main.ManifestList); err != nil {
 		about.Fail(err)
 		return
 	}

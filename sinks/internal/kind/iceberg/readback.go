@@ -35,6 +35,10 @@ func (s *Sink) ReadBack(ctx context.Context) (readback.Reader, error) {
 	if v.shape() == nil {
 		return nil, s.table.about(errors.New("the table has no columns yet"))
 	}
+	return s.readerOf(v)
+}
+
+func (s *Sink) readerOf(v *view) (readback.Reader, error) {
 	if s.settings.Upserts() {
 		return s.readKeys(v)
 	}

@@ -38,7 +38,7 @@ func (r *auditedRow) merge(members []readback.Member) {
 }
 
 func (l *lake) auditKeys(batches ...sinks.Batch) *keyAudit {
-	r, err := l.sink().ReadBack(l.t.Context())
+	r, err := l.build().(sinks.Auditable).ReadBack(l.t.Context())
 	check(l.t, err)
 	a := &keyAudit{t: l.t, reader: r.(readback.KeyedReader), rows: map[readback.Key]*auditedRow{}}
 	for _, b := range batches {

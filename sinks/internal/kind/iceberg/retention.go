@@ -14,12 +14,14 @@ import (
 type retention struct {
 	ageMS int64
 	count int64
+	// refAgeMS serves the branches and tags that have no age of their own. With 0, they stay.
+	refAgeMS int64
 }
 
 // retentionOf joins keepSnapshots with the table's properties. The longer retention wins.
 func retentionOf(m *catalog.Metadata, keep time.Duration) (retention, error) {
 	r := retention{ageMS: keep.Milliseconds(), count: 1}
-	for key, bound := range map[string]*int64{maxSnapshotAgeKey: &r.ageMS, minSnapshotsKey: &r.count} {
+	for key, bound := range map[string]*int64{maxSnapshotAgeKey: &r.ageMS, minSnapshotsKey: &r.count, maxRefAgeKey: &r.refAgeMS} {
 		n, err := strconv.ParseInt(cmp.Or(m.Properties[key], "0"), 10, 64)
 		if err != nil {
 			return r, fmt.Errorf("the table property %s is not a valid integer", key)
@@ -48,10 +50,40 @@ func (h history) parent(s *catalog.Snapshot) *catalog.Snapshot {
 	return h[*s.ParentID]
 }
 
-// headsOf lists the branches and tags. An old table names main only by its current snapshot.
-func headsOf(m *catalog.Metadata) (heads []catalog.Ref) {
-	for _, ref := range m.Refs {
-		heads = append(heads, ref)
+// expiredRefs names the branches and tags whose newest snapshot is older than they may become.
+func (r retention) expiredRefs(m *catalog.Metadata, now time.Time) (names []string) {
+	all := historyOf(m)
+	for name, ref := range m.Refs {
+		limit, head := cmp.Or(ref.MaxRefAgeMS, r.refAgeMS), all[ref.SnapshotID]
+		if name != catalog.MainBranch && limit > 0 && head != nil && now.UnixMilli()-head.TimestampMS > limit {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// unpublished returns the snapshots that a writer has staged for an audit, and that may still be cherry-picked.
+func unpublished(m *catalog.Metadata) map[int64]bool {
+	all, staged := historyOf(m), map[int64]bool{}
+	picked := map[string]bool{}
+	for _, s := range m.Snapshots {
+		picked[s.Summary["source-snapshot-id"]] = true
+	}
+	for _, s := range m.Snapshots {
+		staged[s.ID] = s.Summary["wap.id"] != "" && !picked[strconv.FormatInt(s.ID, 10)]
+	}
+	for s := m.Main(); s != nil; s = all.parent(s) { // a cherry-pick may only have moved main
+		delete(staged, s.ID)
+	}
+	return staged
+}
+
+// headsOf lists the branches and tags, apart from some. An old table names main only by its current snapshot.
+func headsOf(m *catalog.Metadata, without ...string) (heads []catalog.Ref) {
+	for name, ref := range m.Refs {
+		if !slices.Contains(without, name) {
+			heads = append(heads, ref)
+		}
 	}
 	if _, named := m.Refs[catalog.MainBranch]; !named && m.Main() != nil {
 		heads = append(heads, catalog.Ref{SnapshotID: m.Main().ID})
@@ -64,7 +96,7 @@ func headsOf(m *catalog.Metadata) (heads []catalog.Ref) {
 func (r retention) expired(m *catalog.Metadata, now time.Time) (old []catalog.Snapshot) {
 	all, kept := historyOf(m), map[int64]bool{}
 	age := func(s *catalog.Snapshot) int64 { return now.UnixMilli() - s.TimestampMS }
-	for _, ref := range headsOf(m) {
+	for _, ref := range headsOf(m, r.expiredRefs(m, now)...) {
 		left := max(r.count, int64(ref.MinSnapshotsToKeep))
 		for s := all[ref.SnapshotID]; s != nil; s = all.parent(s) {
 			kept[s.ID] = true
@@ -74,9 +106,9 @@ func (r retention) expired(m *catalog.Metadata, now time.Time) (old []catalog.Sn
 			}
 		}
 	}
+	staged := unpublished(m)
 	for _, s := range m.Snapshots {
-		staged := s.Summary["wap.id"] != ""
-		if !kept[s.ID] && !staged && age(&s) > r.ageMS {
+		if !kept[s.ID] && !staged[s.ID] && age(&s) > r.ageMS {
 			old = append(old, s)
 		}
 	}

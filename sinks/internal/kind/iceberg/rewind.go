@@ -13,6 +13,7 @@ import (
 	"forebay/sinks/internal/deletion"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/mapped"
 )
 
 // ForgetsBatches implements [sinks.Forgetter].
@@ -68,28 +69,34 @@ func (s *Sink) Removal(ctx context.Context, again sinks.Redelivery) (r sinks.Rem
 	if len(again.Spans) == 0 {
 		return r
 	}
-	var schema *iceberg.Schema
-	switch v, err := s.table.load(ctx); {
+	v, err := s.table.load(ctx)
+	switch {
 	case errors.Is(err, catalog.ErrNoTable):
 		return sinks.Removal{Note: "The table no longer exists, so there is nothing to delete."}
 	case err == nil && v.shape() == nil:
 		return sinks.Removal{Note: "The table is new and empty, so there is nothing to delete."}
 	case s.settings.Upserts():
 		return sinks.Removal{Note: strings.TrimSpace(deletion.ReplacedByKey + " " + s.Keeps())}
-	case err == nil:
-		schema = v.Schema()
 	}
-	table := deletion.Table{
-		Identifier: strings.ReplaceAll(quote(s.table.name), ".", "`.`"),
-		Origin:     deletion.OriginOf(s.mapping, func(name string) deletion.Column { return findColumn(schema, name) }),
-		Instead:    "Instead, roll the table back to a snapshot from before those records, and resume the sink with --accept-repeats.",
-	}
-	r = table.Removal(again)
+	r = s.table.deletionIn(v, s.mapping).Removal(again)
 	if len(r.Statements) > 0 {
 		r.Note = strings.TrimSpace("The statement is written for Spark SQL. " +
 			"Resuming the sink does not check the table's rows, so it requires --accept-repeats unless the table is empty. " + r.Note)
 	}
 	return r
+}
+
+// deletionIn takes a nil view if the table could not be loaded.
+func (t *table) deletionIn(v *view, m mapped.Mapping) deletion.Table {
+	var schema *iceberg.Schema
+	if v != nil {
+		schema = v.Schema()
+	}
+	return deletion.Table{
+		Identifier: strings.ReplaceAll(quote(t.name), ".", "`.`"),
+		Origin:     deletion.OriginOf(m, func(name string) deletion.Column { return findColumn(schema, name) }),
+		Instead:    "Instead, roll the table back to a snapshot from before those records, and resume the sink with --accept-repeats.",
+	}
 }
 
 // findColumn takes every column for present if the schema is nil, because it could not be read.

@@ -1,5 +1,6 @@
-// Package iceberg implements the sink that appends or upserts rows into an Apache Iceberg table,
-// with exactly-once delivery.
+// Package iceberg implements the sink that appends or upserts rows into Apache Iceberg tables,
+// with exactly-once delivery. A [Sink] writes one table, and a [TableSet] one for each name that a
+// pattern gives.
 //
 // Each lane commits independently. A single commit adds a batch's data files and advances the
 // lane's mark, which records the batches that the table contains. The commit succeeds only if the
@@ -17,11 +18,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/upsert"
 	"forebay/sinks/internal/mapped"
 )
 
@@ -32,8 +35,9 @@ type Sink struct {
 	table    *table
 	rows     *datafile.Writer
 	mapping  mapped.Mapping
-	// passBytes and scans serve upserts.
+	// passBytes, filters and scans serve upserts.
 	passBytes int
+	filters   *upsert.Filters
 	scans     scans
 	// lane is nil unless the sink is open.
 	lane *lane
@@ -76,7 +80,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 		return errors.New("the sink is already open")
 	}
 	id.Next = record.BatchID{Lane: id.Lane, Seq: max(id.Next.Seq, 1)}
-	l := &lane{id: id, upserts: s.settings.Upserts()}
+	l := &lane{id: id, format: s.settings.ownerFormat()}
 	v, err := s.table.load(ctx)
 	if errors.Is(err, catalog.ErrNoTable) {
 		v, err = s.create(ctx, l, err)
@@ -103,7 +107,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	if err := s.table.fence(ctx, v, admit); err != nil {
 		return err
 	}
-	s.lane = l
+	s.lane, l.markedAt = l, time.Now()
 	return nil
 }
 
@@ -133,8 +137,14 @@ func (s *Sink) grow(ctx context.Context, v *view, b *record.Batch) (*view, error
 
 // Close implements [sinks.Sink].
 func (s *Sink) Close() error {
-	s.lane = nil
-	s.table.listed = listings{}
-	s.table.close()
+	s.lane, s.compactor.hasNoJournal = nil, false
+	s.release()
 	return nil
+}
+
+// release frees the caches and connections. The sink may be used again.
+func (s *Sink) release() {
+	s.table.listed = listings{}
+	s.filters.Release()
+	s.table.close()
 }

@@ -13,13 +13,16 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/datafile"
 )
+
+func newSnapshotID() int64 { return 1 + rand.Int64N(math.MaxInt64) }
 
 // snapshot writes the metadata files of a snapshot that follows main and has the draft's changes.
 func (d *draft) snapshot(ctx context.Context, v *view) (catalog.Snapshot, error) {
 	d.manifests = nil
-	if len(d.written) == 0 {
-		d.snapshotID = 1 + rand.Int64N(math.MaxInt64)
+	if d.list != "" && len(d.written) == 0 { // a fence that has conflicted may have been applied too
+		d.snapshotID = newSnapshotID()
 	}
 	s := catalog.Snapshot{
 		ID: d.snapshotID, SequenceNumber: v.LastSequenceNumber + 1, SchemaID: new(v.CurrentSchemaID),
@@ -41,7 +44,7 @@ func (d *draft) snapshot(ctx context.Context, v *view) (catalog.Snapshot, error)
 	if err := iceberg.WriteManifestList(tableFormat, &list, s.ID, s.ParentID, &s.SequenceNumber, 0, manifests); err != nil {
 		return s, fmt.Errorf("encoding a manifest list: %w", err)
 	}
-	d.list, err = d.put(ctx, fmt.Sprintf("snap-%d-", s.ID), list.Bytes())
+	d.list, err = d.put(ctx, d.listPrefix(), list.Bytes())
 	// A table's history must not go back in time, whatever the clocks of its writers say.
 	s.ManifestList, s.TimestampMS = d.list, max(time.Now().UnixMilli(), v.LastUpdatedMS+1)
 	return s, err
@@ -63,7 +66,7 @@ func (t *table) manifests(ctx context.Context, v *view) ([]iceberg.ManifestFile,
 	}
 	for _, m := range all { // format 2 cannot say "unknown", and readers would skip the manifest
 		if min(m.AddedDataFiles(), m.ExistingDataFiles()) < 0 || min(m.AddedRows(), m.ExistingRows()) < 0 {
-			return nil, errors.New("the table has format version 1 manifests without file and row counts; rewrite them, for example with rewrite_manifests in Spark")
+			return nil, datafile.Unfit(errors.New("the table has format version 1 manifests without file and row counts; rewrite them, for example with rewrite_manifests in Spark"))
 		}
 	}
 	return all, nil
@@ -106,7 +109,7 @@ func (d *draft) planRemovals(ctx context.Context, v *view, parent []iceberg.Mani
 	if len(d.edits) == 0 {
 		return nil, parent, nil
 	}
-	in, err := d.table.inventoryOf(ctx, parent, nil)
+	in, err := d.table.inventoryOf(ctx, v, parent, nil)
 	if err != nil {
 		return nil, nil, err
 	}

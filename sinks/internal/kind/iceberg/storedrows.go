@@ -2,6 +2,7 @@ package iceberg
 
 import (
 	"context"
+	"sync/atomic"
 
 	"forebay/sinks/internal/kind/iceberg/datafile"
 	"forebay/sinks/internal/kind/iceberg/upsert"
@@ -14,7 +15,7 @@ type storedRows struct {
 	table *table
 	view  *view
 	// loadedRows counts the rows of the files whose deletes stay in memory.
-	loadedRows int64
+	loadedRows atomic.Int64
 }
 
 // storedRows fails if the sink cannot change every row.
@@ -23,7 +24,7 @@ func (t *table) storedRows(ctx context.Context, v *view, keys *datafile.Keys) (*
 	if err != nil {
 		return nil, err
 	}
-	return &storedRows{inventory: in, table: t, view: v}, in.check()
+	return &storedRows{inventory: in, table: t, view: v}, datafile.Unfit(in.check())
 }
 
 func (s *storedRows) all() (files []upsert.File) {
@@ -38,9 +39,8 @@ func (s *storedRows) all() (files []upsert.File) {
 func (s *storedRows) withDeletes(ctx context.Context, f *liveFile) (*liveFile, error) {
 	switch {
 	case f.loaded, len(f.deletes) == 0:
-	case s.loadedRows+f.rows <= maxGroupRows:
-		s.loadedRows += f.rows
-	default:
+	case s.loadedRows.Add(f.rows) > maxGroupRows:
+		s.loadedRows.Add(-f.rows)
 		f = f.clone()
 	}
 	return f, s.table.readDeletes(ctx, f)
@@ -53,6 +53,22 @@ type keyedFile struct {
 }
 
 func (k keyedFile) Location() string { return k.file.location }
+
+func (k keyedFile) Rows() int64 { return k.file.rows }
+
+func (k keyedFile) ReadBytes() int64 { return k.file.readBytes() }
+
+// readBytes estimates the memory for reading all columns.
+func (f *tableFile) readBytes() int64 { return min(f.size, 2*wholeBytes) + keyBufferBytes }
+
+func (k keyedFile) ReadKeys(ctx context.Context, s *parquet.Schema, each func(*parquet.StoredRow) error) error {
+	return k.of.table.readKeys(ctx, k.of.view, k.file.tableFile, s, each)
+}
+
+func (k keyedFile) Deleted(ctx context.Context) (func(position int64) bool, error) {
+	f, err := k.of.withDeletes(ctx, k.file)
+	return f.isDeleted, err
+}
 
 func (k keyedFile) Bounds(part int) (lower, upper []byte) {
 	return k.file.bounds[part].lower, k.file.bounds[part].upper

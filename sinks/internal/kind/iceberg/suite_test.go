@@ -3,6 +3,8 @@ package iceberg
 import (
 	"context"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"unicode/utf8"
 
@@ -102,8 +104,11 @@ type step func(ctx context.Context, point string) error
 
 // faulty returns the step of one process.
 func faulty(armed **sinktest.Fault) step {
+	var mu sync.Mutex
 	dead := false
 	return func(ctx context.Context, point string) error {
+		mu.Lock()
+		defer mu.Unlock()
 		f := *armed
 		switch {
 		case dead:
@@ -126,11 +131,11 @@ func intercept(s *Sink, step step) {
 
 // once runs a function the next time that a sink reaches a point.
 func once(s *Sink, point string, do func() error) {
+	var passed atomic.Bool
 	intercept(s, func(_ context.Context, reached string) error {
-		if reached != point {
+		if reached != point || passed.Swap(true) {
 			return nil
 		}
-		point = ""
 		return do()
 	})
 }

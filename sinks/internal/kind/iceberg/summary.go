@@ -21,8 +21,12 @@ func (t tally) add(content iceberg.ManifestEntryContent, rows, size int64) {
 		return
 	}
 	t["delete-files"]++
-	t["position-delete-files"]++
-	t["position-deletes"] += rows
+	kind := "position"
+	if content == iceberg.EntryContentEqDeletes {
+		kind = "equality"
+	}
+	t[kind+"-delete-files"]++
+	t[kind+"-deletes"] += rows
 }
 
 func (d *draft) operation() string {

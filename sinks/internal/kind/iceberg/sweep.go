@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"path"
 	"slices"
-	"strings"
 
 	"github.com/apache/iceberg-go"
 	"golang.org/x/sync/errgroup"
@@ -25,7 +23,7 @@ const (
 )
 
 // sweep deletes the files that only some old snapshots have reached. m is the table without them.
-func (t *table) sweep(ctx context.Context, m *catalog.Metadata, old []catalog.Snapshot) error {
+func (t *table) sweep(ctx context.Context, m *catalog.Metadata, old *expired) error {
 	for try := 1; ; try++ {
 		failure := (&sweeper{table: t, now: &view{Metadata: m}}).run(ctx, old)
 		if failure == nil || try == sweepTries {
@@ -39,8 +37,7 @@ func (t *table) sweep(ctx context.Context, m *catalog.Metadata, old []catalog.Sn
 	}
 }
 
-// sweeper is one try of a sweep. It deletes a file only after it has read all witnesses. Files count
-// as the same by their base names, because writers spell one location in several ways.
+// sweeper is one try of a sweep. It deletes a file only after it has read all witnesses.
 type sweeper struct {
 	table *table
 	now   *view
@@ -48,7 +45,8 @@ type sweeper struct {
 	kept map[string]iceberg.ManifestFile
 }
 
-func (s *sweeper) run(ctx context.Context, old []catalog.Snapshot) error {
+func (s *sweeper) run(ctx context.Context, removed *expired) error {
+	old := removed.snapshots
 	remaining := historyOf(s.now.Metadata)
 	if slices.ContainsFunc(old, func(gone catalog.Snapshot) bool { return remaining[gone.ID] != nil }) {
 		return errors.New("the catalog still lists the expired snapshots")
@@ -59,7 +57,7 @@ func (s *sweeper) run(ctx context.Context, old []catalog.Snapshot) error {
 			return err
 		}
 	}
-	reached, lists := map[string]iceberg.ManifestFile{}, candidates{}
+	reached, lists := map[string]iceberg.ManifestFile{}, s.newCandidates()
 	for _, gone := range old {
 		if err := s.readList(ctx, gone.ManifestList, reached); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -68,6 +66,14 @@ func (s *sweeper) run(ctx context.Context, old []catalog.Snapshot) error {
 	}
 	for _, stays := range remaining {
 		lists.spare(stays.ManifestList)
+	}
+	for _, f := range slices.Concat(removed.before.Statistics, removed.before.PartitionStatistics) {
+		if slices.ContainsFunc(old, func(gone catalog.Snapshot) bool { return gone.ID == f.SnapshotID }) {
+			lists.add(f.Path)
+		}
+	}
+	for _, f := range slices.Concat(s.now.Statistics, s.now.PartitionStatistics) {
+		lists.spare(f.Path)
 	}
 	if err := s.deleteManifests(ctx, reached); err != nil {
 		return err
@@ -89,25 +95,25 @@ func (s *sweeper) readList(ctx context.Context, location string, into map[string
 
 // deleteManifests deletes those that no witness has, after the files that only they list.
 func (s *sweeper) deleteManifests(ctx context.Context, reached map[string]iceberg.ManifestFile) error {
-	dead, files := candidates{}, candidates{}
+	dead, files := s.newCandidates(), s.newCandidates()
 	for location := range reached {
 		dead.add(location)
 	}
 	for location := range s.kept {
 		dead.spare(location)
 	}
-	for _, location := range dead {
+	for location := range dead.all {
 		// Another lane's sweep may have deleted the manifest, and its files before.
 		if err := s.eachFile(ctx, reached[location], files.add); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		if len(files) < maxCandidates {
+		if files.count < maxCandidates {
 			continue
 		}
 		if err := s.deleteUnlisted(ctx, files); err != nil {
 			return err
 		}
-		clear(files)
+		files = s.newCandidates()
 	}
 	if err := s.deleteUnlisted(ctx, files); err != nil {
 		return err
@@ -115,9 +121,9 @@ func (s *sweeper) deleteManifests(ctx context.Context, reached map[string]iceber
 	return s.delete(ctx, dead)
 }
 
-func (s *sweeper) deleteUnlisted(ctx context.Context, files candidates) error {
+func (s *sweeper) deleteUnlisted(ctx context.Context, files *candidates) error {
 	for _, m := range s.kept {
-		if len(files) == 0 {
+		if files.count == 0 {
 			break
 		}
 		if err := s.eachFile(ctx, m, files.spare); err != nil {
@@ -135,11 +141,11 @@ func (s *sweeper) eachFile(ctx context.Context, m iceberg.ManifestFile, each fun
 }
 
 // delete leaves a file outside the table's folders, which somebody has imported and may still use.
-func (s *sweeper) delete(ctx context.Context, files candidates) error {
+func (s *sweeper) delete(ctx context.Context, files *candidates) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(deletesAtOnce)
-	for _, location := range files {
-		if strings.HasPrefix(location, s.now.folder("data")) || strings.HasPrefix(location, s.now.folder("metadata")) {
+	for location := range files.all {
+		if files.isInside(location) {
 			group.Go(func() error { return s.table.files.Delete(ctx, location) })
 		}
 	}
@@ -149,8 +155,6 @@ func (s *sweeper) delete(ctx context.Context, files candidates) error {
 	return nil
 }
 
-// candidates has the locations of files to delete, by their base names.
-type candidates map[string]string
-
-func (c candidates) add(location string)   { c[path.Base(location)] = location }
-func (c candidates) spare(location string) { delete(c, path.Base(location)) }
+func (s *sweeper) newCandidates() *candidates {
+	return &candidates{folders: []string{s.now.folder("data"), s.now.folder("metadata")}, byName: map[string]map[string]string{}}
+}

@@ -12,6 +12,8 @@ import (
 	"forebay/internal/readback"
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/fanout"
 	"forebay/sinks/internal/kind/iceberg/warehouse"
 )
 
@@ -36,6 +38,7 @@ type storage interface {
 	Put(ctx context.Context, location string, content []byte) error
 	Get(ctx context.Context, location string) ([]byte, error)
 	Open(ctx context.Context, location string) (content readback.Content, size int64, err error)
+	OpenRanges(ctx context.Context, location string, size int64) (readback.Content, error)
 	Delete(ctx context.Context, location string) error
 	Close()
 }
@@ -46,6 +49,8 @@ type table struct {
 	catalog client
 	files   storage
 	logger  *slog.Logger
+	// pool may be shared with other tables of the lane.
+	pool *fanout.Pool
 
 	service catalog.Service
 
@@ -107,7 +112,7 @@ func (t *table) read(m *catalog.Metadata) (*view, error) {
 		if m.FormatVersion < tableFormat {
 			advice = fmt.Sprintf("upgrade the table, for example in Spark with ALTER TABLE %s SET TBLPROPERTIES ('format-version' = '2')", t.name)
 		}
-		return nil, sinks.Permanent(fmt.Errorf("table %s has format version %d, but the sink supports only format version 2; %s", t.name, m.FormatVersion, advice))
+		return nil, sinks.Permanent(datafile.Unfit(fmt.Errorf("table %s has format version %d, but the sink supports only format version 2; %s", t.name, m.FormatVersion, advice)))
 	}
 	t.neglected.set(t.neglect(m))
 	v, err := readView(m)

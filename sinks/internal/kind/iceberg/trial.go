@@ -32,7 +32,12 @@ func (s *Sink) Trial(ctx context.Context) (readback.Trial, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &trial{own: own.(*Sink)}
+	return own.(*Sink).ownTrial(ctx)
+}
+
+// ownTrial takes the sink for itself.
+func (s *Sink) ownTrial(ctx context.Context) (readback.Trial, error) {
+	t := &trial{own: s}
 	if err := t.begin(ctx); err != nil {
 		t.Close()
 		return nil, err

@@ -1,6 +1,10 @@
 package catalog
 
-import "github.com/apache/iceberg-go"
+import (
+	"slices"
+
+	"github.com/apache/iceberg-go"
+)
 
 // Requirement is what must hold for a commit to be applied. The methods Same… of [Metadata] make
 // them.
@@ -84,6 +88,21 @@ func (m *Metadata) MoveMain(snapshotID int64) Update {
 // RemoveSnapshots expires snapshots. It deletes no file.
 func RemoveSnapshots(ids ...int64) Update {
 	return Update{Action: "remove-snapshots", SnapshotIDs: ids}
+}
+
+// RemoveRef removes a branch or a tag.
+func RemoveRef(name string) Update { return Update{Action: "remove-snapshot-ref", RefName: name} }
+
+// RemoveStatistics returns the updates that remove a snapshot's statistics files from the metadata.
+func (m *Metadata) RemoveStatistics(snapshotID int64) (updates []Update) {
+	describes := func(f StatisticsFile) bool { return f.SnapshotID == snapshotID }
+	if slices.ContainsFunc(m.Statistics, describes) {
+		updates = append(updates, Update{Action: "remove-statistics", Ref: &Ref{SnapshotID: snapshotID}})
+	}
+	if slices.ContainsFunc(m.PartitionStatistics, describes) {
+		updates = append(updates, Update{Action: "remove-partition-statistics", Ref: &Ref{SnapshotID: snapshotID}})
+	}
+	return updates
 }
 
 // SetSchema adds a schema and makes it the current one. The catalog chooses the schema's id.

@@ -36,10 +36,12 @@ var (
 
 // Client reads and changes one table.
 type Client struct {
-	name    Name
-	rest    *rest
-	routes  atomic.Pointer[routes]
-	storage auth.Cache[map[string]string]
+	name Name
+	rest *rest
+	// layout is shared with the clients from [Client.For]. Only the first client closes it and rest.
+	layout     *atomic.Pointer[layout]
+	isBorrowed bool
+	storage    auth.Cache[map[string]string]
 }
 
 // New returns a client. It contacts nobody.
@@ -48,13 +50,20 @@ func New(a *Access, env sinks.Env, name Name) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{name: name, rest: r}, nil
+	return &Client{name: name, rest: r, layout: new(atomic.Pointer[layout])}, nil
+}
+
+// For returns a client for another table that uses the same connections and login.
+func (c *Client) For(name Name) *Client {
+	return &Client{name: name, rest: c.rest, layout: c.layout, isBorrowed: true}
 }
 
 // Close releases idle connections. The client may be used again.
 func (c *Client) Close() {
-	c.routes.Store(nil)
-	c.rest.http.Close()
+	if !c.isBorrowed {
+		c.layout.Store(nil)
+		c.rest.http.Close()
+	}
 }
 
 // LoadTable returns the table as it is now, or ErrNoTable.
@@ -185,12 +194,14 @@ func (c *Client) usualLocation(ctx context.Context, to *routes) string {
 func (c *Client) exchange(ctx context.Context, doing string, ask func(*routes, *tableAnswer) error) (*tableAnswer, *routes, error) {
 	var answer tableAnswer
 	var err error
-	to := c.routes.Load()
-	if to == nil {
-		to, err = fetchRoutes(ctx, c.rest, c.name)
-		c.routes.Store(to)
+	var to *routes
+	layout := c.layout.Load()
+	if layout == nil {
+		layout, err = fetchLayout(ctx, c.rest)
+		c.layout.Store(layout)
 	}
 	if err == nil {
+		to = layout.routesOf(c.name)
 		err = ask(to, &answer)
 	}
 	if err == nil {
@@ -201,6 +212,9 @@ func (c *Client) exchange(ctx context.Context, doing string, ask func(*routes, *
 	}
 	return &answer, to, nil
 }
+
+// IsInvalid reports whether the catalog has rejected a request for its content, such as a name or a schema.
+func IsInvalid(err error) bool { return answered(err, http.StatusBadRequest) }
 
 // mark gives a status its meaning.
 func mark(err error, code int, meaning error) error {

@@ -29,6 +29,9 @@ type Metadata struct {
 	// Snapshots are in no order. Those that have expired are missing.
 	Snapshots []Snapshot     `json:"snapshots"`
 	Refs      map[string]Ref `json:"refs"`
+	// Statistics and PartitionStatistics are written by other programs.
+	Statistics          []StatisticsFile `json:"statistics,omitempty"`
+	PartitionStatistics []StatisticsFile `json:"partition-statistics,omitempty"`
 	// Bytes is the size of the response that had this metadata.
 	Bytes int `json:"-"`
 }
@@ -45,10 +48,16 @@ type Snapshot struct {
 	SchemaID *int              `json:"schema-id,omitempty"`
 }
 
+// StatisticsFile describes one snapshot for query planners.
+type StatisticsFile struct {
+	SnapshotID int64  `json:"snapshot-id"`
+	Path       string `json:"statistics-path"`
+}
+
 // Ref is a branch or a tag, with its owner's rules for expiry.
 type Ref struct {
 	SnapshotID         int64  `json:"snapshot-id"`
-	Type               string `json:"type"`
+	Type               string `json:"type,omitempty"`
 	MinSnapshotsToKeep int    `json:"min-snapshots-to-keep,omitempty"`
 	MaxSnapshotAgeMS   int64  `json:"max-snapshot-age-ms,omitempty"`
 	MaxRefAgeMS        int64  `json:"max-ref-age-ms,omitempty"`

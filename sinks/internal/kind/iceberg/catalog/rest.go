@@ -26,6 +26,8 @@ const (
 	maxAnswer = 128 << 20
 	// maxComplaint bounds the body of an error, which may hold a stack trace.
 	maxComplaint = 1 << 20
+	// idleConnections serves the tables that one lane writes at a time.
+	idleConnections = 8
 	// statusLoginExpired is the specification's AuthenticationTimeoutResponse.
 	statusLoginExpired = 419
 
@@ -45,7 +47,7 @@ func newREST(a *Access, env sinks.Env) (*rest, error) {
 		return nil, &sinks.SettingError{Key: "tls", Err: err}
 	}
 	// Servers often close after 30 s. A commit that meets the close would be in doubt.
-	client := httpclient.New(httpclient.Config{TLS: trusted, IdleTimeout: 20 * time.Second, Gzip: true})
+	client := httpclient.New(httpclient.Config{TLS: trusted, IdleTimeout: 20 * time.Second, IdleConnections: idleConnections, Gzip: true})
 	return &rest{access: a, login: httplogin.New(*a.login(), a.URL(), env, client), http: client}, nil
 }
 

@@ -11,13 +11,19 @@ import (
 	"strings"
 )
 
-// routes holds what /v1/config says: the URLs for one table, and the catalog's properties.
+// layout holds what /v1/config says.
+type layout struct {
+	namespaces string
+	properties map[string]string
+}
+
+// routes holds the URLs for one table, and the catalog's properties.
 type routes struct {
 	namespaces, namespace, table string
 	properties                   map[string]string
 }
 
-func fetchRoutes(ctx context.Context, r *rest, name Name) (*routes, error) {
+func fetchLayout(ctx context.Context, r *rest) (*layout, error) {
 	ctx, cancel := within(ctx, firstTimeout)
 	defer cancel()
 	address := r.access.URL() + "/v1/config"
@@ -41,14 +47,18 @@ func fetchRoutes(ctx context.Context, r *rest, name Name) (*routes, error) {
 
 	// The prefix and the separator come escaped. The prefix may have several segments.
 	base := moved(r.access.URL(), config.Overrides["uri"]) + "/v1/" + strings.Trim(all["prefix"], "/")
+	return &layout{namespaces: strings.TrimSuffix(base, "/") + "/namespaces", properties: all}, nil
+}
+
+func (l *layout) routesOf(name Name) *routes {
 	levels := make([]string, len(name.Namespace))
 	for i, level := range name.Namespace {
 		levels[i] = escape(level)
 	}
-	to := &routes{properties: all, namespaces: strings.TrimSuffix(base, "/") + "/namespaces"}
-	to.namespace = to.namespaces + "/" + strings.Join(levels, cmp.Or(all["namespace-separator"], "%1F"))
+	to := &routes{properties: l.properties, namespaces: l.namespaces}
+	to.namespace = to.namespaces + "/" + strings.Join(levels, cmp.Or(l.properties["namespace-separator"], "%1F"))
 	to.table = to.namespace + "/tables/" + escape(name.Table)
-	return to, nil
+	return to
 }
 
 // moved follows a catalog to another path. It never follows to another host, which would get the

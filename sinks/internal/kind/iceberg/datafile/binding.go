@@ -39,6 +39,8 @@ type column struct {
 	members *part
 	// guarded is the result of guardedClass.
 	guarded typed.Class
+	// hasFixedForm is true if the function of that name is, and if the settings do not choose the type.
+	hasFixedForm bool
 	// wide is the type to which the column may grow, and widened converts to it. They may be nil.
 	wide    iceberg.Type
 	widened *parquet.Schema
@@ -69,7 +71,8 @@ type binding struct {
 	flag int
 }
 
-func (l *layout) bind(t *Table) (*binding, error) {
+func (l *layout) bind(t *Table) (_ *binding, err error) {
+	defer func() { err = Unfit(err) }()
 	b := &binding{layout: l, table: t}
 	b.names, b.owners = t.allNames()
 	for _, f := range t.Schema.Fields() {
@@ -115,6 +118,7 @@ func (l *layout) bind(t *Table) (*binding, error) {
 	}
 	for i, c := range b.columns {
 		c.guarded = b.guardedClass(i)
+		c.hasFixedForm = hasFixedForm(c.field.Type) && c.origin == "" && !c.from.fixed && !c.from.computed && !l.bare
 	}
 	if err := b.bindMembers(); err != nil {
 		return nil, err
@@ -181,7 +185,7 @@ func (b *binding) bindTypes() (err error) {
 
 func (b *binding) widerOf(c *column) iceberg.Type {
 	switch {
-	case len(b.table.Spec.FieldsBySourceID(c.field.ID)) > 0, b.table.identifiesBy(c.field.ID) && !c.key:
+	case b.table.pinsType(c.field, c.key):
 		return nil
 	case c.from.fixed:
 		return wider(c.field.Type, c.from.typ)
@@ -227,7 +231,7 @@ func (b *binding) checkRequired() (err error) {
 				"To refuse such records instead, add { name = %[1]q } to mapping.columns", c.field.Name)
 		}
 	}
-	return err
+	return Unfit(err)
 }
 
 // inherit keeps what an earlier binding has learned about required columns.

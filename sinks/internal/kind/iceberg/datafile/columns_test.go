@@ -43,14 +43,14 @@ func TestColumnsGrowOnlyWhereAllowed(t *testing.T) {
 	s := Settings{Types: map[string]string{"stated": "int", "s": "struct<a:long,b:int>"}}
 	l := newLake(t, s, fields(t), table)
 	l.deliver(values...)
-	l.wantRefusals("addColumns", "addColumns", "addColumns", "range", "range", "does not have the member")
+	l.wantRefusals("addColumns", "addColumns", "addColumns", "range", "addColumns", "does not have the member")
 	same(t, l.tally.Findings().Unused, map[string]struct{}{"x": {}})
 
 	s.AddColumns = true
 	l = newLake(t, s, fields(t), table)
 	l.deliver(values...)
-	l.wantRefusals("range", "range")
-	l.wantColumns("i:long f:double d:decimal(38,2) stated:int part:int s:struct<7:a:optionallong,21:b:optionalint> x:long")
+	l.wantRefusals("range")
+	l.wantColumns("i:long f:double d:decimal(38,2) stated:int part:long s:struct<7:a:optionallong,21:b:optionalint> x:long")
 	same(t, l.table.Schema.Field(6).ID, 22)
 }
 

@@ -44,3 +44,19 @@ type Create func(folder string, number int) (file io.WriteCloser, location strin
 
 // ErrOutgrown says that the table must be made or changed before it takes the batch.
 var ErrOutgrown = errors.New("the batch requires columns that the table does not have")
+
+// Unfit marks an error, which may be nil, as one that lasts until the table or the settings are changed, and
+// that says nothing about other tables.
+func Unfit(err error) error {
+	if err == nil {
+		return nil
+	}
+	return unfitError{err}
+}
+
+// IsUnfit reports whether [Unfit] has marked an error.
+func IsUnfit(err error) bool { return errors.As(err, new(unfitError)) }
+
+type unfitError struct{ error }
+
+func (e unfitError) Unwrap() error { return e.error }

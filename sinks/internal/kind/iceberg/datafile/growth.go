@@ -54,7 +54,7 @@ func (g growth) widened(f iceberg.NestedField, want iceberg.Type) iceberg.Type {
 	switch {
 	case g.table == nil || f.ID > g.table.LastColumnID:
 		return commonType(f.Type, want)
-	case wider(f.Type, want) != nil && !g.table.identifiesBy(f.ID):
+	case wider(f.Type, want) != nil && !g.table.pinsType(f, false):
 		return want
 	}
 	return f.Type

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"fmt"
 	"math"
 
 	"github.com/apache/iceberg-go"
@@ -33,6 +34,19 @@ type Keys struct {
 func (w *Writer) Keys(table *Table) (*Keys, error) {
 	b, err := w.layout.bind(table)
 	return &Keys{bound: b}, err
+}
+
+// Clone returns Keys for another goroutine.
+func (k *Keys) Clone() *Keys { return &Keys{bound: k.bound} }
+
+// Form is equal for two states of a table in which each stored row has the same key bytes.
+func (k *Keys) Form() string {
+	form := k.bound.table.Properties[NameMappingKey]
+	for _, i := range k.bound.key {
+		f := k.bound.columns[i].field
+		form += fmt.Sprintf(" %d:%v", f.ID, f.Type)
+	}
+	return form
 }
 
 // KeyIDs returns the field ids of the key, in rising order.

@@ -29,18 +29,57 @@ func (s *shaper) guard(i int, v *typed.Value) (refused error) {
 	c, text := s.columns[i], v.Class == typed.Text
 	switch {
 	case v.Class == typed.Bool && c.guarded != typed.Bool && s.fields && c.from.typ == nil && s.fits(i, v):
-		return c.wouldChange("store true and false as numbers", iceberg.StringType{})
+		return s.wouldChange(c, "store true and false as numbers", iceberg.StringType{})
 	case text && v.Connect, !text && !v.IsNumber() && v.Class != typed.JSON:
 		// The converter knows more.
 	case text && s.fields && c.from.typ == nil && isCode(v.Bytes) && s.fits(i, v):
-		return c.wouldChange("drop the leading 0 or +", iceberg.StringType{})
+		return s.wouldChange(c, "drop the leading 0 or +", iceberg.StringType{})
 	case c.guarded == typed.Float && (text || v.Class == typed.Decimal) && rounds(v) && s.fits(i, v):
-		return c.wouldChange("round the number", c.typeFor(*v))
+		return s.wouldChange(c, "round the number", c.typeFor(*v))
 	case !c.surelyHolds(v) && !s.fits(i, v):
-		return fmt.Errorf("column %q (%v) cannot be widened in Iceberg for this value; %s",
-			c.field.Name, c.field.Type, c.replacement(s.betterType(i, *v)))
+		return s.cannotWiden(c, s.betterType(i, *v))
 	}
 	return nil
+}
+
+func (b *binding) cannotWiden(c *column, better iceberg.Type) error {
+	return fmt.Errorf("column %q (%v) cannot be widened in Iceberg for this value; %s", c.field.Name, c.field.Type, b.replacement(c, better))
+}
+
+// hasFixedForm is true for the types, besides numbers, that Iceberg cannot promote to one that accepts more.
+func hasFixedForm(t iceberg.Type) bool {
+	switch t.(type) {
+	case iceberg.DateType, iceberg.TimeType, iceberg.TimestampType, iceberg.TimestampTzType, iceberg.UUIDType, iceberg.FixedType:
+		return true
+	}
+	return false
+}
+
+// guardForm refuses a value whose source has changed the type of such a column. It leaves a value without a
+// type of its own to the converter, because that is more likely a bad record.
+func (s *shaper) guardForm(i int, v *typed.Value) (refused error) {
+	var better iceberg.Type = iceberg.StringType{}
+	switch {
+	case v.Class == s.schema.Class(i), isInfinite(v):
+		return nil
+	case v.Class == typed.Local:
+		better = iceberg.TimestampType{}
+	case v.Class == typed.Time:
+		better = iceberg.TimestampTzType{}
+	case v.Class == typed.Date:
+		better = iceberg.DateType{}
+	case !s.unwraps || v.Connect:
+		return nil
+	}
+	if s.fits(i, v) {
+		return nil
+	}
+	return s.cannotWiden(s.columns[i], better)
+}
+
+// isInfinite is true for PostgreSQL's infinite times, which are no sign of a new type.
+func isInfinite(v *typed.Value) bool {
+	return v.IsInfinite() || (v.Class == typed.Text && bytes.HasSuffix(v.Bytes, []byte("infinity")))
 }
 
 // isCode tells whether a text begins as a postal code or a telephone number may, and no number
@@ -86,17 +125,30 @@ func (c *column) typeFor(v typed.Value) iceberg.Type {
 	return iceberg.StringType{}
 }
 
-func (c *column) wouldChange(how string, better iceberg.Type) error {
+func (b *binding) wouldChange(c *column, how string, better iceberg.Type) error {
 	return fmt.Errorf("column %q (%v) would %s; specify that type in types to allow this, or %s",
-		c.field.Name, c.field.Type, how, c.replacement(better))
+		c.field.Name, c.field.Type, how, b.replacement(c, better))
 }
 
-// replacement is short, because the reason for a refusal is cut at 256 bytes.
-func (c *column) replacement(t iceberg.Type) string {
+// replacement is written for Spark. It is short, because the reason for a refusal is cut at 256 bytes.
+func (b *binding) replacement(c *column, t iceberg.Type) string {
+	if c.key || c.version || c.field.Required || b.table.identifiesBy(c.field.ID) {
+		return "the table depends on this column, so backfill a new table in which it has the type " + strings.ReplaceAll(t.String(), " ", "")
+	}
 	name, old := c.field.Name, c.field.Name+"_old"
 	if notAvro.MatchString(name) {
 		name, old = "`"+name+"`", "`"+old+"`"
 	}
-	return fmt.Sprintf("alter the table with RENAME COLUMN %s TO %s, then ADD COLUMN %[1]s %[3]s, and copy the old values",
-		name, old, strings.ReplaceAll(t.String(), " ", ""))
+	return fmt.Sprintf("alter the table with RENAME COLUMN %s TO %s, then ADD COLUMN %[1]s %[3]s, and copy the old values", name, old, sparkName(t))
+}
+
+// sparkName differs from Iceberg's name for timestamps.
+func sparkName(t iceberg.Type) string {
+	switch t.(type) {
+	case iceberg.TimestampType:
+		return "timestamp_ntz"
+	case iceberg.TimestampTzType:
+		return "timestamp"
+	}
+	return strings.ReplaceAll(t.String(), " ", "")
 }

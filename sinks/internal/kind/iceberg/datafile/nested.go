@@ -31,7 +31,7 @@ func typeOfShape(s typed.Shape) iceberg.Type {
 // the ids after last.
 func (t *Table) grown(have, want iceberg.Type, last *int) iceberg.Type {
 	part := func(id int, have, want iceberg.Type) iceberg.Type {
-		if wider(have, want) != nil && !t.identifiesBy(id) {
+		if wider(have, want) != nil && !t.pinsType(iceberg.NestedField{ID: id, Type: have}, false) {
 			return want
 		}
 		return t.grown(have, want, last)
@@ -65,7 +65,15 @@ func (t *Table) grown(have, want iceberg.Type, last *int) iceberg.Type {
 	return have
 }
 
-// identifiesBy tells whether a field identifies a row or a partition. The sink does not widen it.
+// pinsType tells whether the sink must not widen a field. An int has the same partition as the long with
+// its value, under each transform that takes both. isKey is true for a column in the key of an upsert.
+func (t *Table) pinsType(f iceberg.NestedField, isKey bool) bool {
+	partitions := len(t.Spec.FieldsBySourceID(f.ID)) > 0
+	isIdentifier := slices.Contains(t.Schema.IdentifierFieldIDs, f.ID)
+	return (partitions && f.Type != iceberg.Int32Type{}) || (isIdentifier && !isKey)
+}
+
+// identifiesBy tells whether a field identifies a row or a partition.
 func (t *Table) identifiesBy(id int) bool {
 	return len(t.Spec.FieldsBySourceID(id)) > 0 || slices.Contains(t.Schema.IdentifierFieldIDs, id)
 }

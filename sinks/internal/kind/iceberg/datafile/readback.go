@@ -64,6 +64,9 @@ func (w *Writer) newComparer(table *Table) (*Comparer, error) {
 		rows: sinks.Rows{ColumnsOnly: !b.bare, FillsRest: true},
 	}
 	c.digester = b.schema.NewIDDigester(c.replacedColumns(), c.widenedFloats())
+	if c.digester.Names, err = table.NameMapping(); err != nil {
+		return nil, err
+	}
 	for i, column := range b.columns {
 		if column.cell < 0 && column.origin == "" && !column.isFlag && !column.key {
 			c.unset.Add(i, column.field.Name)
@@ -85,7 +88,7 @@ func (b *binding) originID(name string) int {
 }
 
 // replacedColumns lists those whose earlier name now belongs to another column, as
-// [column.replacement] advises. Older rows have values there, which today go to the other.
+// [binding.replacement] advises. Older rows have values there, which today go to the other.
 func (c *Comparer) replacedColumns() (ids []int) {
 	table := c.shaper.table
 	for _, column := range c.shaper.columns {

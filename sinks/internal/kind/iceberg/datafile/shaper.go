@@ -197,6 +197,9 @@ func (s *shaper) admit(i int, v *typed.Value) (refused error) {
 	if refused == nil && c.guarded != typed.Null && !v.IsNil() && !c.surelyHolds(v) && !s.isStatedFloat(i) {
 		refused = s.guard(i, v)
 	}
+	if refused == nil && c.hasFixedForm && !v.IsNil() {
+		refused = s.guardForm(i, v)
+	}
 	return refused
 }
 

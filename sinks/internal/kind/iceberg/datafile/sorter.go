@@ -16,6 +16,9 @@ const waitingBytes = 32 << 20
 
 // Sorter writes packed rows into the files of their partitions. One file is open at a time.
 type Sorter struct {
+	// Written is told each row with the location of its file. It may be nil.
+	Written func(location string, row []byte)
+
 	writer      *Writer
 	made        *made
 	partitioner *partitioner
@@ -55,7 +58,7 @@ func (s *Sorter) Write(row []byte) (err error) {
 	s.held += heldBytes(row)
 	switch {
 	case len(s.waiting)+len(s.made.files) > format.MaxTablePartitions:
-		return fmt.Errorf("%w: %s", format.ErrPartitions, coarser)
+		return Unfit(fmt.Errorf("%w: %s", format.ErrPartitions, coarser))
 	case s.held > waitingBytes:
 		return s.drainTo(waitingBytes * 3 / 4)
 	}
@@ -87,7 +90,11 @@ func (s *Sorter) writeTo(key string, row []byte) error {
 		}
 	}
 	s.room -= int64(len(row))
-	return s.open.Write(row)
+	err := s.open.Write(row)
+	if err == nil && s.Written != nil {
+		s.Written(s.open.file.location, row)
+	}
+	return err
 }
 
 func (s *Sorter) beginFile(key string) error {

@@ -3,6 +3,7 @@ package datafile
 import (
 	"encoding"
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math"
@@ -37,6 +38,21 @@ func (t *Table) Stored(ids ...int) (_ *parquet.Schema, err error) {
 		}
 	}
 	return parquet.OfFields(fields)
+}
+
+// NameMappingKey is the table property that gives ids to the fields of imported files.
+const NameMappingKey = "schema.name-mapping.default"
+
+// NameMapping returns nil if the table has none.
+func (t *Table) NameMapping() (names parquet.NameMapping, _ error) {
+	text := t.Properties[NameMappingKey]
+	if text == "" {
+		return nil, nil
+	}
+	if err := json.Unmarshal([]byte(text), &names); err != nil {
+		return nil, fmt.Errorf("cannot parse the table property %s: %w", NameMappingKey, err)
+	}
+	return names, nil
 }
 
 // Partition is the place of a file within a spec.

@@ -54,7 +54,7 @@ func (t *Trial) Try(ctx context.Context, rec *sinks.Record, into *readback.Outco
 		if err := t.try(ctx, rec, into); !errors.Is(err, ErrOutgrown) {
 			return err
 		}
-		grown, err := t.writer.Plan(ctx, t.table, batchOf(rec))
+		grown, err := t.writer.Plan(ctx, t.table, BatchOf(rec))
 		if err == nil && grown != nil {
 			err = t.follow(grown)
 		}
@@ -65,13 +65,14 @@ func (t *Trial) Try(ctx context.Context, rec *sinks.Record, into *readback.Outco
 	return ErrOutgrown
 }
 
-func batchOf(rec *sinks.Record) *record.Batch {
+// BatchOf returns a batch that has only Read, with one record.
+func BatchOf(rec *sinks.Record) *record.Batch {
 	return &record.Batch{Read: func(_ context.Context, fn func(*sinks.Record) error) error { return fn(rec) }}
 }
 
 func (t *Trial) try(ctx context.Context, rec *sinks.Record, into *readback.Outcome) error {
 	if t.table == nil {
-		refusals, err := t.writer.layout.refuseAll(ctx, batchOf(rec))
+		refusals, err := t.writer.layout.refuseAll(ctx, BatchOf(rec))
 		if len(refusals) > 0 {
 			into.Refused = errors.New(refusals[0].Reason)
 		}

@@ -97,7 +97,7 @@ func (w *Writer) Plan(ctx context.Context, table *Table, b *record.Batch) (_ *Ta
 	if want != nil && found.unwrap != "" {
 		w.logger.WarnContext(ctx, "sink created columns from what looks like an event envelope; the mapping may need unwrap", "setting", found.unwrap)
 	}
-	return want, err
+	return want, Unfit(err)
 }
 
 func (w *Writer) bind(table *Table) (*binding, error) {
@@ -136,7 +136,7 @@ func (w *Writer) Write(ctx context.Context, table *Table, b *record.Batch, creat
 	refusals, err := w.files.Write(ctx, b, made.begin)
 	w.tooFine.Store(made.count > manyFiles)
 	if errors.Is(err, format.ErrPartitions) {
-		err = fmt.Errorf("%w: %s", err, coarser)
+		err = Unfit(fmt.Errorf("%w: %s", err, coarser))
 	}
 	if err = cmp.Or(err, w.bound.checkRequired()); err != nil {
 		return nil, nil, err
@@ -166,9 +166,21 @@ func (l *layout) refuseAll(ctx context.Context, b *record.Batch) ([]record.Refus
 	return refusals.List(), err
 }
 
+// Keeps reports whether the mapping makes rows of a record, or refuses it.
+func (w *Writer) Keeps(ctx context.Context, rec *record.Record) (kept bool, _ error) {
+	err := w.layout.read(ctx, BatchOf(rec), w.layout.rowsFor(nil), func(_ *record.Record, rows []sinks.Row, refused error) error {
+		kept = len(rows) > 0 || refused != nil
+		return nil
+	})
+	return kept, err
+}
+
+// Release frees the buffers of the last Write.
+func (w *Writer) Release() { w.files = nil }
+
 // follow binds again if the table has changed.
 func (w *Writer) follow(table *Table) error {
-	if w.bound != nil && w.bound.table.writesLike(table) {
+	if w.files != nil && w.bound.table.writesLike(table) {
 		w.ofProperties.Store(new(w.layout.propertyNotices(table)))
 		return nil
 	}
@@ -180,7 +192,7 @@ func (w *Writer) follow(table *Table) error {
 	case b.incomplete(), b.AddColumns && b.lacksOffset():
 		return ErrOutgrown
 	case b.schema == nil:
-		return errors.New("the table has no columns; add a column, or drop the table")
+		return Unfit(errors.New("the table has no columns; add a column, or drop the table"))
 	case w.bound != nil:
 		b.inherit(w.bound)
 	}

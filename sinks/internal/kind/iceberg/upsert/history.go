@@ -4,15 +4,17 @@ import (
 	"context"
 	"hash/maphash"
 	"slices"
+	"sync"
 
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/fanout"
 	"forebay/sinks/parquet"
 )
 
 // IsHistory tells whether files have the row of a delete event, or several rows of one key. It
 // reads them once. Of more than maxHashes rows, it compares a random share of the keys.
-func IsHistory(ctx context.Context, files []File, keys *datafile.Keys) (bool, error) {
+func IsHistory(ctx context.Context, pool *fanout.Pool, files []File, keys *datafile.Keys) (bool, error) {
 	opID, opAt := keys.OpID(), len(keys.KeyIDs())
 	schema, err := keys.KeySchema(opID)
 	if err != nil {
@@ -20,7 +22,10 @@ func IsHistory(ctx context.Context, files []File, keys *datafile.Keys) (bool, er
 	}
 	seen := sample{seed: maphash.MakeSeed()}
 	deletes := false
-	add := func(row *parquet.StoredRow) error {
+	var mu sync.Mutex
+	add := func(row *parquet.StoredRow) {
+		mu.Lock()
+		defer mu.Unlock()
 		if opID != 0 {
 			op, _ := row.Plain(opAt)
 			deletes = deletes || string(op) == string(sinks.OpDelete)
@@ -28,12 +33,21 @@ func IsHistory(ctx context.Context, files []File, keys *datafile.Keys) (bool, er
 		if key, ok := keys.StoredKey(row); ok {
 			seen.add(key)
 		}
-		return nil
 	}
-	for i := 0; i < len(files) && !deletes; i++ {
-		if err := files[i].Read(ctx, schema, add); err != nil {
-			return false, err
+	err = fanout.Each(ctx, pool, files, fanout.Small, func(_ int, f File) error {
+		isDeleted, err := f.Deleted(ctx)
+		if err != nil {
+			return err
 		}
+		return f.ReadKeys(ctx, schema, func(row *parquet.StoredRow) error {
+			if !isDeleted(row.Position) {
+				add(row)
+			}
+			return nil
+		})
+	})
+	if err != nil {
+		return false, err
 	}
 	return deletes || seen.hasRepeats(), nil
 }

@@ -8,7 +8,7 @@ import (
 
 const (
 	// The memory of an entry with its slots, of a state, and of a match, besides keys and values.
-	entryBytes, stateBytes, matchBytes = 88, 64, 24
+	entryBytes, stateBytes, matchBytes = 96, 64, 48
 	leastSlots                         = 1 << 10
 )
 

@@ -15,13 +15,30 @@ const hashBytes = 8
 // batch's keys have the same rows.
 type Outcome struct {
 	Data []iceberg.DataFile
-	// Matches has an entry for the location of each file that was read.
+	// Matches has an entry for the location of each file with a key of the batch, even in a deleted row.
 	Matches map[string]*Matches
 	// Repeats counts the keys that had several stored rows.
 	Repeats int
 
 	hashes   []uint64
 	manyKeys bool
+}
+
+func (o *Outcome) matchesIn(location string) *Matches {
+	if o.Matches[location] == nil {
+		o.Matches[location] = new(Matches)
+	}
+	return o.Matches[location]
+}
+
+// ReplacesRows reports whether some stored row is to be deleted.
+func (o *Outcome) ReplacesRows() bool {
+	for _, m := range o.Matches {
+		if !m.Replaced.Empty() {
+			return true
+		}
+	}
+	return false
 }
 
 func (o *Outcome) remember(hash uint64) {
@@ -50,14 +67,18 @@ type Matches struct {
 
 // Positions lists rows by their distances, each of which takes a byte or two.
 type Positions struct {
-	steps []byte
-	last  int64
+	steps       []byte
+	last, count int64
 }
 
 func (p *Positions) add(position int64) {
 	p.steps = binary.AppendVarint(p.steps, position-p.last)
 	p.last = position
+	p.count++
 }
+
+// Count returns the number of positions.
+func (p *Positions) Count() int64 { return p.count }
 
 // Empty is true without a position.
 func (p *Positions) Empty() bool { return len(p.steps) == 0 }

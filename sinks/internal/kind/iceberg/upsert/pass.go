@@ -224,10 +224,7 @@ func (p *pass) finish(found []*matchedFile) error {
 		p.outcome.remember(e.hash)
 	}
 	for _, f := range found {
-		if p.outcome.Matches[f.Location()] == nil {
-			p.outcome.Matches[f.Location()] = new(Matches)
-		}
-		all := p.outcome.Matches[f.Location()]
+		all := p.outcome.matchesIn(f.Location())
 		for _, m := range f.matches {
 			switch {
 			case !p.keys.holds(m.entry):

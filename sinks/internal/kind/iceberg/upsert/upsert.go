@@ -1,16 +1,16 @@
 // Package upsert applies a batch to the rows of a table by key. It writes the new rows, and finds
-// the positions of the stored rows that they replace. It keeps no state between batches.
+// the positions of the stored rows that they replace. Between batches, it keeps only [Filters].
 //
 // A batch is applied in one or more passes. Each pass handles as many of the keys as fit in memory,
 // which is usually all of them, in four steps:
 //
 //  1. It reads the batch to collect the keys.
-//  2. It looks up the keys in the data files whose column bounds could contain one of them.
+//  2. It looks up the keys in the data files whose column bounds and filter admit one of them.
 //  3. It fetches the stored rows from which a change retains columns.
 //  4. It reads the batch again and applies the changes in order. The row for a key is written after
 //     the key's last change.
 //
-// The types of this package are not safe for concurrent use.
+// Steps 2 and 3 read several files at a time. A Run itself is not safe for concurrent use.
 package upsert
 
 import (
@@ -21,12 +21,21 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/fanout"
 	"forebay/sinks/parquet"
 )
 
-// File is a data file of the table.
+// File is a data file of the table. Different files may be read concurrently.
 type File interface {
 	Location() string
+	// Rows includes the deleted ones.
+	Rows() int64
+	// ReadBytes estimates the memory that Read needs.
+	ReadBytes() int64
+	// ReadKeys passes on a few columns of all rows, including the deleted ones, in order.
+	ReadKeys(ctx context.Context, s *parquet.Schema, each func(*parquet.StoredRow) error) error
+	// Deleted returns the test for the positions of deleted rows.
+	Deleted(ctx context.Context) (func(position int64) bool, error)
 	// Bounds returns those of one of the key's columns. An empty one is unknown.
 	Bounds(part int) (lower, upper []byte)
 	// Read passes on the rows that are not deleted, in order.
@@ -39,6 +48,9 @@ type Config struct {
 	Writer *datafile.Writer
 	Table  *datafile.Table
 	Create datafile.Create
+	// Filters belongs to the table, and Pool to the lane.
+	Filters *Filters
+	Pool    *fanout.Pool
 	// Memory bounds the keys and rows of a pass, in bytes. The budget of the context may lend more.
 	Memory int
 }
@@ -51,7 +63,6 @@ type Run struct {
 	keySchema *parquet.Schema
 	// observer is nil once it has seen the batch.
 	observer *datafile.Observer
-	seed     maphash.Seed
 	refusals refusals
 	// outcomeMemory is that of the last outcome, which is needed until the commit.
 	outcomeMemory debt
@@ -66,7 +77,7 @@ func New(cfg Config) (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Run{cfg: cfg, keyed: keyed, observer: cfg.Writer.NewObserver(keyed), seed: maphash.MakeSeed()}
+	r := &Run{cfg: cfg, keyed: keyed, observer: cfg.Writer.NewObserver(keyed)}
 	r.keySchema, err = keyed.KeySchema(keyed.VersionID())
 	return r, err
 }
@@ -89,6 +100,7 @@ func (r *Run) Apply(ctx context.Context, files []File) (*Outcome, error) {
 	defer memory.giveBack()
 	r.Close()
 	r.outcomeMemory.lender = memory.lender
+	r.cfg.Filters.keepOnly(ctx, r.keyed.Form(), files)
 	for {
 		t := &try{
 			Run: r, files: files, memory: memory,
@@ -118,6 +130,12 @@ type try struct {
 }
 
 func (t *try) run(ctx context.Context) (err error) {
+	written, keys := writtenKeys{filters: t.cfg.Filters}, t.Keys().Clone()
+	var key []byte
+	t.out.Written = func(location string, row []byte) {
+		key = keys.KeyOf(key[:0], row)
+		written.add(location, t.hash(key))
+	}
 	for share := (share{0, buckets}); share.from < buckets; {
 		p := &pass{try: t, keys: newKeySet(share, t.memory)}
 		if err := p.run(ctx); err != nil {
@@ -126,29 +144,32 @@ func (t *try) run(ctx context.Context) (err error) {
 		t.outcomeMemory.set(t.outcome.memory())
 		share = p.keys.nextShare()
 	}
-	t.outcome.Data, err = t.out.Close()
+	if t.outcome.Data, err = t.out.Close(); err == nil {
+		written.endFile()
+	}
 	return err
 }
 
-func (r *Run) hash(key []byte) uint64 { return maphash.Bytes(r.seed, key) }
+func (r *Run) hash(key []byte) uint64 { return maphash.Bytes(r.cfg.Filters.seed, key) }
 
-// MayMatch tells whether a file that an outcome has not seen may have one of its keys.
-func (r *Run) MayMatch(ctx context.Context, o *Outcome, f File) (matches bool, err error) {
-	if o.manyKeys || len(o.hashes) == 0 {
-		return o.manyKeys, nil
+// MayMatch tells whether files that an outcome has not seen may have one of its keys.
+func (r *Run) MayMatch(ctx context.Context, o *Outcome, files []File) (bool, error) {
+	if o.manyKeys || len(o.hashes) == 0 || len(files) == 0 {
+		return o.manyKeys && len(files) > 0, nil
 	}
 	defer r.addScanning(ctx, time.Now())
 	slices.Sort(o.hashes)
-	if o.Matches[f.Location()] == nil {
-		o.Matches[f.Location()] = new(Matches)
-	}
-	err = f.Read(ctx, r.keySchema, func(row *parquet.StoredRow) error {
-		if key, ok := r.keyed.StoredKey(row); ok && !matches {
-			_, matches = slices.BinarySearch(o.hashes, r.hash(key))
-		}
-		return nil
+	found, err := r.search(ctx, files, o.hashes, func(_ []byte, hash uint64) (*entry, bool) {
+		_, matches := slices.BinarySearch(o.hashes, hash)
+		return nil, matches
 	})
-	return matches, err
+	for _, f := range found {
+		if len(f.matches) > 0 {
+			return true, nil
+		}
+		o.matchesIn(f.Location())
+	}
+	return false, err
 }
 
 func (r *Run) addScanning(ctx context.Context, since time.Time) {

@@ -23,6 +23,23 @@ func (f *Files) Open(ctx context.Context, location string) (content readback.Con
 	return in.open(ctx, name)
 }
 
+// OpenRanges is Open for a caller that knows the file's size and uses only ReadAt. In an object store,
+// that saves the request which would begin to download the whole file.
+func (f *Files) OpenRanges(ctx context.Context, location string, size int64) (readback.Content, error) {
+	in, name, err := f.find(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	folder, _ := in.(remote)
+	ranges, ok := folder.store.(storekind.RangeReader)
+	if !ok {
+		content, _, err := in.open(ctx, name)
+		return content, err
+	}
+	open := func(offset, length int64) (io.ReadCloser, error) { return ranges.OpenRange(ctx, name, offset, length) }
+	return &storekind.Download{Size: size, Open: open}, nil
+}
+
 func (local) open(ctx context.Context, path string) (readback.Content, int64, error) {
 	var info os.FileInfo
 	err := new(sinks.Stubborn).Do(ctx, func() (err error) {

@@ -73,6 +73,12 @@ func update(m *catalog.Metadata, u catalog.Update) error {
 		if m.Main() == nil {
 			m.CurrentSnapshotID = nil
 		}
+	case "remove-snapshot-ref":
+		delete(m.Refs, u.RefName)
+	case "remove-statistics":
+		m.Statistics = slices.DeleteFunc(m.Statistics, func(f catalog.StatisticsFile) bool { return f.SnapshotID == u.SnapshotID })
+	case "remove-partition-statistics":
+		m.PartitionStatistics = slices.DeleteFunc(m.PartitionStatistics, func(f catalog.StatisticsFile) bool { return f.SnapshotID == u.SnapshotID })
 	case "add-schema":
 		u.Schema.ID = m.Schemas[len(m.Schemas)-1].ID + 1
 		m.Schemas, m.LastColumnID = append(m.Schemas, u.Schema), max(m.LastColumnID, u.Schema.HighestFieldID())

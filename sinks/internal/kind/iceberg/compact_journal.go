@@ -1,0 +1,154 @@
+package iceberg
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/sinks/internal/kind/iceberg/catalog"
+)
+
+const (
+	journalFormat = 1
+	// maxGroups bounds the merges of one compaction, and so the size of its journal.
+	maxGroups = 1000
+	// journaledMetadata is how many metadata files of a crashed compaction are looked for.
+	journaledMetadata = 16
+	// With more than maxLaterSnapshots since a crash, its orphans stay.
+	maxLaterSnapshots = 200
+)
+
+// journal names the files that a lane's compaction may create. It exists from before the first of them
+// until each is either committed or deleted.
+type journal struct {
+	Format int    `json:"format"`
+	Term   uint64 `json:"term"`
+	// Sequence is the table's at the start, so only later snapshots can have the files.
+	Sequence int64    `json:"sequence"`
+	Files    []string `json:"files"`
+}
+
+// journalOf has the table's UUID, because several tables may share a folder.
+func (v *view) journalOf(lane uint32) string {
+	return fmt.Sprintf("%sforebay-compaction-%s-%d.json", v.folder("metadata"), v.UUID, lane)
+}
+
+func (s *Sink) keepsJournal(v *view) bool {
+	return s.settings.KeepSnapshots > 0 && s.settings.merges() && allowsCleanup(v.Metadata)
+}
+
+// beginJournal returns the function that ends the journal, after the draft has been closed. A compaction
+// also runs without a journal.
+func (c *compaction) beginJournal(ctx context.Context, v *view, groups []mergeGroup) (end func()) {
+	if !c.keepsJournal(v) || !c.compactor.hasNoJournal {
+		return func() {}
+	}
+	j := journal{Format: journalFormat, Term: c.lane.id.Term, Sequence: v.LastSequenceNumber}
+	for i, g := range groups {
+		j.Files = append(j.Files, c.draft.locationOf(mergedPrefix(c.rule.lane), g[0].partition.Folder, i+1))
+	}
+	for number := 1; number <= journaledMetadata; number++ {
+		for _, prefix := range []string{manifestPrefix, editPrefix, c.draft.listPrefix()} {
+			j.Files = append(j.Files, c.draft.metadataLocation(prefix, number))
+		}
+	}
+	text, _ := json.Marshal(j) // cannot fail for this type
+	location := v.journalOf(c.rule.lane)
+	c.compactor.hasNoJournal = false
+	if c.table.files.Put(ctx, location, text) != nil {
+		return func() {}
+	}
+	return func() {
+		isSettled := len(c.table.offers.files) == 0 && ctx.Err() == nil
+		c.compactor.hasNoJournal = isSettled && c.table.files.Delete(ctx, location) == nil
+	}
+}
+
+// removeOrphans deletes what an interrupted compaction of this lane has left.
+func (s *Sink) removeOrphans(ctx context.Context, v *view) {
+	c := &s.compactor
+	if c.hasNoJournal || !s.keepsJournal(v) || time.Now().Before(c.rereadJournalAt) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxCompactTime)
+	defer cancel()
+	err := s.followJournal(ctx, v.journalOf(s.lane.id.Lane))
+	if c.hasNoJournal = err == nil; err != nil && !errors.Is(err, errStale) {
+		c.rereadJournalAt = time.Now().Add(forgiveAfter)
+		s.table.reportExpiry(ctx, fmt.Errorf("failed to delete the files of an interrupted compaction: %w", err))
+	}
+}
+
+func (s *Sink) followJournal(ctx context.Context, location string) error {
+	text, err := s.table.files.Get(ctx, location)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	var j journal
+	if json.Unmarshal(text, &j) == nil && j.Format == journalFormat { // a torn journal has no files yet
+		if err := s.shutOut(ctx, j); err != nil {
+			return err
+		}
+		if err := s.table.deleteUncommitted(ctx, j); err != nil {
+			return err
+		}
+	}
+	return s.table.files.Delete(ctx, location)
+}
+
+// shutOut returns nil once the journal's commit can no longer be applied. The table is loaded after the
+// journal was read, so a deposed leader never takes its successor's journal for an old one.
+func (s *Sink) shutOut(ctx context.Context, j journal) error {
+	v, err := s.table.load(ctx)
+	if err != nil {
+		return err
+	}
+	keepMark := func(v *view) (change, error) {
+		if s.lane.verify(v) != nil {
+			return change{}, errStale
+		}
+		return change{owner: v.owner, lane: s.lane.id.Lane, mark: v.marks[s.lane.id.Lane]}, nil
+	}
+	if _, err := keepMark(v); err != nil || j.Term < s.lane.id.Term {
+		return err
+	}
+	return s.table.fence(ctx, v, keepMark)
+}
+
+// deleteUncommitted deletes those files of a journal that no snapshot has.
+func (t *table) deleteUncommitted(ctx context.Context, j journal) error {
+	m, err := t.catalog.LoadTable(ctx)
+	if err != nil {
+		return err
+	}
+	later := slices.DeleteFunc(slices.Clone(m.Snapshots), func(s catalog.Snapshot) bool { return s.SequenceNumber <= j.Sequence })
+	if len(later) > maxLaterSnapshots || m.IsNessie() { // Nessie shows only one snapshot of one branch
+		return nil
+	}
+	s := &sweeper{table: t, now: &view{Metadata: m}, kept: map[string]iceberg.ManifestFile{}}
+	files := s.newCandidates()
+	for _, location := range j.Files {
+		files.add(location)
+	}
+	for _, snapshot := range later {
+		if err := s.readList(ctx, snapshot.ManifestList, s.kept); err != nil {
+			return err
+		}
+		files.spare(snapshot.ManifestList)
+	}
+	for location := range s.kept {
+		files.spare(location)
+	}
+	maps.DeleteFunc(s.kept, func(_ string, m iceberg.ManifestFile) bool { return m.SequenceNum() <= j.Sequence })
+	return s.deleteUnlisted(ctx, files)
+}

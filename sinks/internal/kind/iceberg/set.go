@@ -1,0 +1,310 @@
+package iceberg
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/fanout"
+	"forebay/sinks/internal/tablename"
+	"forebay/sinks/mapping"
+)
+
+// TableSet delivers one lane into the tables that a pattern names, which are its members. A further table
+// without rows, the ledger, holds the owner and the marks, so a member receives a commit only if its rows change.
+type TableSet struct {
+	settings *Settings
+	env      sinks.Env
+	router   *router
+	// model answers the questions that concern no particular table.
+	model  *Sink
+	ledger *table
+	// catalog and pool are shared by all tables.
+	catalog *catalog.Client
+	pool    *fanout.Pool
+	// newMember is sinkOf, except in tests that inject faults.
+	newMember func(memberName, sinks.Env) (*Sink, error)
+	// bufferBytes bounds the records that a delivery holds in memory.
+	bufferBytes int64
+
+	// lane is the ledger's. It is nil unless the sink is open.
+	lane *lane
+	// stranded has the staged files of an intent that may or may not have reached the ledger.
+	stranded []stagedFiles
+	// written has the members of the last delivery. checked is the last one that Watch has looked at.
+	written []*member
+	checked memberName
+
+	// mu guards the following fields, which Notices reads.
+	mu      sync.Mutex
+	members map[memberName]*member
+	losses  []string
+}
+
+var (
+	_ sinks.Advancer     = (*TableSet)(nil)
+	_ sinks.Watcher      = (*TableSet)(nil)
+	_ sinks.Notifier     = (*TableSet)(nil)
+	_ sinks.Adoptable    = (*TableSet)(nil)
+	_ sinks.Auditable    = (*TableSet)(nil)
+	_ sinks.Forgetter    = (*TableSet)(nil)
+	_ sinks.RepeatFinder = (*TableSet)(nil)
+	_ sinks.Previewer    = (*TableSet)(nil)
+	_ sinks.Warner       = (*TableSet)(nil)
+)
+
+func (s *Settings) newTableSet(env sinks.Env) (sinks.Sink, error) {
+	name, err := catalog.ParseName(s.ledgerName())
+	if err != nil {
+		return nil, &sinks.SettingError{Key: "ledger", Err: err}
+	}
+	set := &TableSet{settings: s, env: env, pool: fanout.NewPool(), bufferBytes: bufferBytes, members: map[memberName]*member{}}
+	set.newMember = set.sinkOf
+	if set.router, err = s.newRouter(env.Mapper); err != nil {
+		return nil, err
+	}
+	if set.catalog, err = catalog.New(&s.CatalogKeys, env, name); err != nil {
+		return nil, err
+	}
+	if set.model, err = s.newSink(env, set.catalog, set.pool); err != nil {
+		return nil, err
+	}
+	set.ledger = s.forTable(name.String()).newTable(env, set.catalog, set.pool)
+	return set, nil
+}
+
+// sinkOf returns a new Sink for one table.
+func (s *TableSet) sinkOf(name memberName, env sinks.Env) (*Sink, error) {
+	settings, client := s.access(name)
+	return settings.newSink(env, client, s.pool)
+}
+
+// tableOf returns a new table, for reading.
+func (s *TableSet) tableOf(name memberName) *table {
+	settings, client := s.access(name)
+	return settings.newTable(s.env, client, s.pool)
+}
+
+func (s *TableSet) access(name memberName) (*Settings, *catalog.Client) {
+	table, _ := catalog.ParseName(s.settings.tableOf(name)) // the router has accepted the name
+	return s.settings.forTable(table.String()), s.catalog.For(table)
+}
+
+// ownEnv has a mapper for another goroutine.
+func (s *TableSet) ownEnv() sinks.Env {
+	env := s.env
+	if clone := mapping.Cloner(env.Mapper); clone != nil {
+		env.Mapper = clone()
+	}
+	return env
+}
+
+// member returns the lane's state for a table. id is the result of [memberIdentity].
+func (s *TableSet) member(name memberName, id sinks.Identity) (*member, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m := s.members[name]
+	if m == nil {
+		sink, err := s.newMember(name, s.ownEnv())
+		if err != nil {
+			return nil, err
+		}
+		sink.lane = &lane{id: id, format: s.settings.ownerFormat(), name: string(name)}
+		m = &member{Sink: sink, name: name}
+		s.members[name] = m
+	}
+	m.usedAt = time.Now()
+	return m, nil
+}
+
+// Destination implements [sinks.Sink].
+func (s *TableSet) Destination() string { return s.settings.destination() }
+
+// Warnings implements [sinks.Warner].
+func (s *TableSet) Warnings() []string { return s.model.Warnings() }
+
+// Preview implements [sinks.Previewer]. Each line begins with the table and a tab.
+func (s *TableSet) Preview(context.Context) (sinks.Preview, error) {
+	preview := s.model.rows.Preview()
+	names, err := s.settings.newRouter(s.ownEnv().Mapper)
+	if err != nil {
+		return preview, err
+	}
+	line := preview.Line
+	preview.Line = func(dst []byte, row *sinks.Row) ([]byte, error) {
+		name, err := names.pattern.Of(row.Record)
+		if errors.Is(err, tablename.ErrTombstone) {
+			return dst, nil
+		}
+		if err == nil {
+			err = names.accept(name)
+		}
+		if err != nil {
+			return dst, err
+		}
+		start := append(dst, s.settings.tableOf(names.last)+"\t"...)
+		out, err := line(start, row)
+		if err != nil || len(out) == len(start) {
+			return dst, err
+		}
+		return out, nil
+	}
+	return preview, nil
+}
+
+// Open claims the ledger, and concludes the batch that an earlier leader was committing.
+func (s *TableSet) Open(ctx context.Context, id sinks.Identity) error {
+	if s.lane != nil {
+		return errors.New("the sink is already open")
+	}
+	id.Next = record.BatchID{Lane: id.Lane, Seq: max(id.Next.Seq, 1)}
+	l := &lane{id: id, format: ledgerFormat, name: s.ledger.name}
+	v, err := s.ledger.load(ctx)
+	if errors.Is(err, catalog.ErrNoTable) {
+		v, err = s.createLedger(ctx, l)
+	}
+	if err != nil {
+		return err
+	}
+	l.uuid = v.UUID
+	var held uint64
+	err = s.takeOver(ctx, v, l, func(v *view) (change, error) {
+		c, err := l.admit(v)
+		if held = c.mark.Next; err == nil {
+			err = l.tidyLedger(v, &c)
+		}
+		return c, s.ledger.about(err)
+	})
+	if err != nil {
+		s.dropMembers(func(*member) bool { return true })
+		return err
+	}
+	s.lane, l.held, l.markedAt = l, held, time.Now()
+	s.noteLosses(s.ledger.last.Load())
+	return nil
+}
+
+// createLedger ignores the setting create, which concerns the tables that users query.
+func (s *TableSet) createLedger(ctx context.Context, l *lane) (*view, error) {
+	if err := l.mayClaim("the table does not exist in the catalog"); err != nil {
+		return nil, s.ledger.about(err)
+	}
+	settings := s.settings.forTable(s.ledger.name)
+	settings.Properties = map[string]string{"comment": "Forebay records its progress for the tables " + s.settings.Table + " here. Do not drop this table."}
+	unused := iceberg.NestedField{ID: 1, Name: "unused", Type: iceberg.StringType{}} // some catalogs require a column
+	return s.ledger.create(ctx, &datafile.Table{Schema: iceberg.NewSchema(0, unused), Spec: iceberg.NewPartitionSpec()}, settings)
+}
+
+var errPartlyAppended = sinks.Permanent(errors.New("cannot rewind while only some tables contain the batch at the cursor; " +
+	"undo the rewind, and resume the sink until it has delivered that batch"))
+
+// tidyLedger makes an opening remove what no longer applies. Any intent is a partial one by now.
+func (l *lane) tidyLedger(v *view, c *change) error {
+	id := &l.id
+	if !v.owned() {
+		if main := v.Main(); main != nil && main.Summary["total-records"] != "0" {
+			return sinks.Permanent(errors.New("the table has rows, so it cannot be the sink's ledger; set ledger to another name"))
+		}
+		c.unset(v.keysWith(intentPrefix, entryPrefix, lossPrefix)...)
+		return nil
+	}
+	switch in, err := v.intentOf(id.Lane); {
+	case err != nil:
+		return err
+	case in == nil:
+	case id.Forget && !in.Upserts:
+		return errPartlyAppended
+	case id.Forget, id.New, id.Next.Seq >= in.Mark.Next:
+		c.unset(intentKey(id.Lane))
+	}
+	if !id.Forget {
+		return nil
+	}
+	entries, err := v.entriesOf(id.Lane)
+	var forgotten []share
+	for name, e := range entries {
+		e.Next = 0
+		forgotten = append(forgotten, share{Name: name, entry: e})
+	}
+	c.record(forgotten)
+	c.unset(v.keysWith(lossPrefix)...)
+	return err
+}
+
+// Close implements [sinks.Sink].
+func (s *TableSet) Close() error {
+	s.lane, s.stranded, s.written = nil, nil, nil
+	s.dropMembers(func(*member) bool { return true })
+	s.ledger.close()
+	return nil
+}
+
+// Claim implements [sinks.Claimant].
+func (s *TableSet) Claim(ctx context.Context) (sinks.Claim, error) {
+	v, err := s.ledger.loadOwned(ctx)
+	if err != nil {
+		return sinks.Claim{}, err
+	}
+	return v.owner.claim(), nil
+}
+
+// Marks implements [sinks.Adoptable].
+func (s *TableSet) Marks(ctx context.Context) (all []sinks.Mark, _ error) {
+	v, err := s.ledger.loadOwned(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, lane := range slices.Sorted(maps.Keys(v.marks)) {
+		m, err := v.ledgerMark(lane)
+		if err != nil {
+			return nil, s.ledger.about(err)
+		}
+		all = append(all, m.of(lane))
+	}
+	return all, nil
+}
+
+// ledgerMark is the mark from which a new log continues. A staged batch is as good as delivered, and an
+// upsert can be applied again.
+func (v *view) ledgerMark(lane uint32) (mark, error) {
+	m := v.marks[lane]
+	switch in, err := v.intentOf(lane); {
+	case err != nil:
+		return m, err
+	case in == nil || in.Upserts:
+	case in.Partial:
+		m.Positions = ""
+	default:
+		m.Next, m.Positions = in.Mark.Next, in.Mark.Positions
+	}
+	return m, nil
+}
+
+// Fence implements [sinks.Adoptable].
+func (s *TableSet) Fence(ctx context.Context, id sinks.Identity) (final sinks.Mark, _ error) {
+	v, err := s.ledger.loadOwned(ctx)
+	if err != nil {
+		return final, err
+	}
+	defer s.dropMembers(func(*member) bool { return true })
+	id.Claimed = true
+	l := &lane{id: id, uuid: v.UUID, format: ledgerFormat}
+	err = s.takeOver(ctx, v, l, func(v *view) (change, error) {
+		c, untaken := l.take(v)
+		m, err := v.ledgerMark(id.Lane)
+		m.Term = id.Term
+		final = m.of(id.Lane)
+		return c, s.ledger.about(cmp.Or(untaken, err))
+	})
+	return final, err
+}

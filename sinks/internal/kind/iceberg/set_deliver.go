@@ -1,0 +1,201 @@
+package iceberg
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/datafile"
+)
+
+// maxConnected is the number of tables in one delivery up to which they keep their idle connections.
+const maxConnected = 16
+
+// Deliver writes the data files of all tables, announces them in the ledger, and commits to each table.
+func (s *TableSet) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle) error {
+	if s.lane == nil {
+		return sinks.ErrNotOpen
+	}
+	if err := s.lane.id.CheckBatch(&b); err != nil {
+		return err
+	}
+	v, err := s.currentLedger(ctx)
+	if err != nil {
+		return err
+	}
+	if m := v.marks[b.ID.Lane]; m.Next > b.ID.Seq {
+		if err = m.reportFound(ctx, &b); err == nil {
+			s.lane.noteMarked(&b)
+		}
+		return err
+	}
+	d := &delivery{TableSet: s, batch: &b, state: v}
+	defer d.close(ctx)
+	return d.run(ctx, settle)
+}
+
+// delivery is one attempt of a [TableSet].
+type delivery struct {
+	*TableSet
+	batch *record.Batch
+	// state is the ledger as of the attempt's last commit to it.
+	state   *view
+	routing *routing
+	// done has the shares that an earlier attempt has committed, and due the portions of all other tables.
+	done []share
+	due  []*portion
+}
+
+func (d *delivery) run(ctx context.Context, settle sinks.Settle) (err error) {
+	if d.routing, err = route(ctx, d.batch, d.router); err != nil {
+		return err
+	}
+	if err := d.findDue(); err != nil {
+		return err
+	}
+	if err := d.writeAll(ctx); err != nil {
+		return fmt.Errorf("writing batch %v: %w", d.batch.ID, err)
+	}
+	refusals, err := d.routing.allRefusals(ctx)
+	if err != nil {
+		return err
+	}
+	d.routing.reportCounts(ctx)
+	if err := settle(ctx, refusals); err != nil {
+		return err
+	}
+	return d.commitAll(ctx)
+}
+
+func (d *delivery) findDue() error {
+	id := d.lane.id
+	partial, err := d.state.intentOf(id.Lane)
+	if err != nil {
+		return err
+	}
+	if partial != nil && partial.Mark.Next == d.batch.ID.Seq+1 {
+		d.done = partial.Shares
+	}
+	for _, p := range d.routing.portions {
+		if slices.ContainsFunc(d.done, func(s share) bool { return s.Name == p.name }) {
+			continue
+		}
+		if p.member, err = d.member(p.name, memberIdentity(id, d.state)); err != nil {
+			return err
+		}
+		if p.expected, err = d.state.entryOf(id.Lane, p.name); err != nil {
+			return err
+		}
+		d.due = append(d.due, p)
+	}
+	return nil
+}
+
+func (d *delivery) writeAll(ctx context.Context) error {
+	limit := d.bufferBytes
+	if d.batch.Superseded != nil && d.model.mapping.Splits { // a buffer has that only for the first row
+		limit = 0
+	}
+	buffered, large := groups(d.due, limit)
+	for _, group := range buffered {
+		if err := d.routing.fill(ctx, group); err != nil {
+			return err
+		}
+		if err := eachTable(group, func(_ int, p *portion) error { return d.write(ctx, p) }); err != nil {
+			return err
+		}
+	}
+	for _, p := range large {
+		if err := d.write(ctx, p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// write refuses the records of a table that does not fit, so that the other tables continue. It waits
+// instead if refused records would be lost.
+func (d *delivery) write(ctx context.Context, p *portion) error {
+	defer d.rest(p)
+	err := p.write(ctx, d.routing.batchOf(p))
+	p.buffer = nil
+	switch isUnfit := datafile.IsUnfit(err) || catalog.IsInvalid(err); {
+	case err == nil:
+		p.member.trouble.set("")
+	case isUnfit && !d.batch.DropsRefused:
+		p.close(ctx)
+		p.unfit, p.refusals = err, nil
+		p.member.trouble.set("the sink refuses all records for " + err.Error())
+		return nil
+	}
+	return err
+}
+
+// rest closes a table's connections, of which hundreds of tables would have too many.
+func (d *delivery) rest(p *portion) {
+	if len(d.due) > maxConnected {
+		p.member.table.files.Close()
+	}
+}
+
+func (d *delivery) commitAll(ctx context.Context) (err error) {
+	b := d.batch
+	changing := slices.DeleteFunc(slices.Clone(d.due), func(p *portion) bool { return p.draft == nil })
+	in := &intent{Mark: d.lane.markOf(b), Upserts: d.settings.Upserts(), Shares: d.done}
+	for _, p := range changing {
+		in.Shares = append(in.Shares, p.share)
+	}
+	if len(in.Shares) == 0 && d.lane.mayOmitMark(d.ledger, b) {
+		return b.Unmarked(ctx)
+	}
+	if err := d.announce(ctx, in, changing); err != nil {
+		return err
+	}
+	err = eachTable(changing, func(_ int, p *portion) error {
+		defer d.rest(p)
+		defer p.close(ctx)
+		return p.member.commit(ctx, p.draft, p.share, in.Mark.Next, p.rows)
+	})
+	if err != nil {
+		return err
+	}
+	if _, err := d.updateLedger(ctx, d.state, d.lane, func(c *change) { c.complete(in) }); err != nil {
+		return err
+	}
+	d.lane.noteMarked(b)
+	d.written = nil
+	for _, p := range changing {
+		d.written = append(d.written, p.member)
+	}
+	return nil
+}
+
+// announce stores the intent, which a deposed leader cannot do.
+func (d *delivery) announce(ctx context.Context, in *intent, changing []*portion) (err error) {
+	if len(changing) == 0 {
+		return nil
+	}
+	properties := map[string]string{intentKey(d.batch.ID.Lane): encode(*in)}
+	for _, p := range changing {
+		if p.loss != noLoss {
+			properties[lossKey(p.name)] = string(p.loss)
+		}
+		if p.share.Staged != nil {
+			d.stranded = append(d.stranded, p.keepStaged())
+		}
+	}
+	if d.state, err = d.updateLedger(ctx, d.state, d.lane, func(c *change) { c.set(properties) }); err == nil {
+		d.stranded = nil
+	}
+	return err
+}
+
+func (d *delivery) close(ctx context.Context) {
+	_ = eachTable(d.due, func(_ int, p *portion) error { // cannot fail
+		p.close(ctx)
+		return nil
+	})
+}

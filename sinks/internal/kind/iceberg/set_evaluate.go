@@ -1,0 +1,175 @@
+package iceberg
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"forebay/internal/readback"
+	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/datafile"
+)
+
+// part evaluates the records of one table, for an audit or a rewind.
+type part interface {
+	readback.Evaluator
+	Close()
+}
+
+// evaluators passes each record to the part for its table. One goroutine uses it.
+type evaluators[P part] struct {
+	set *TableSet
+	// env has a mapper that all parts share.
+	env    sinks.Env
+	router *router
+	// owner is that of the members, without its Name. It is zero if there is no ledger yet.
+	owner owner
+	// open returns a part. The view is nil if the table does not exist.
+	open func(ctx context.Context, name memberName, s *Sink, v *view) (P, error)
+
+	parts map[memberName]P
+	unfit map[memberName]error
+}
+
+// begin takes a nil ledger if there is none.
+func (e *evaluators[P]) begin(s *TableSet, ledger *view) (err error) {
+	e.set, e.env, e.parts, e.unfit = s, s.env, map[memberName]P{}, map[memberName]error{}
+	e.env.Logger = slog.New(slog.DiscardHandler) // what a part plans does not happen
+	if ledger != nil {
+		e.owner = owner{Gateway: ledger.owner.Gateway, LogID: ledger.owner.LogID, Sink: ledger.owner.Name}
+	}
+	e.router, err = s.settings.newRouter(e.env.Mapper)
+	return err
+}
+
+func (e *evaluators[P]) partOf(ctx context.Context, name memberName) (p P, err error) {
+	if p, known := e.parts[name]; known || e.unfit[name] != nil {
+		return p, e.unfit[name]
+	}
+	if p, err = e.openPart(ctx, name); err == nil {
+		e.parts[name] = p
+	} else if datafile.IsUnfit(err) {
+		e.unfit[name] = err
+	}
+	return p, err
+}
+
+func (e *evaluators[P]) openPart(ctx context.Context, name memberName) (none P, _ error) {
+	sink, err := e.set.sinkOf(name, e.env)
+	if err != nil {
+		return none, err
+	}
+	v, err := sink.table.load(ctx)
+	if want := e.owner; err == nil && want != (owner{}) {
+		want.Name = string(name)
+		err = sink.table.about(checkOwner(v, want))
+	}
+	if err != nil && !errors.Is(err, catalog.ErrNoTable) {
+		return none, err
+	}
+	return e.open(ctx, name, sink, v)
+}
+
+// Try implements [readback.Evaluator].
+func (e *evaluators[P]) Try(ctx context.Context, rec *sinks.Record, into *readback.Outcome) error {
+	into.Reset()
+	name, refused, err := e.router.route(ctx, rec)
+	if name == "" {
+		into.Refused = refused
+		return err
+	}
+	p, err := e.partOf(ctx, name)
+	if err == nil {
+		err = p.Try(ctx, rec, into)
+	}
+	if datafile.IsUnfit(err) {
+		into.Reset()
+		unfit, kept := err, false
+		if kept, err = e.set.model.rows.Keeps(ctx, rec); kept {
+			into.Refused = unfit
+		}
+	}
+	into.Table = e.set.settings.tableOf(name)
+	into.Stream.Table = into.Table
+	for i := range into.Writes {
+		w := &into.Writes[i]
+		w.Key, w.Locator.Table = keyIn(name, w.Key), string(name)
+	}
+	return err
+}
+
+// keyIn distinguishes the equal keys of different tables.
+func keyIn(name memberName, key readback.Key) readback.Key {
+	var both [16]byte
+	binary.LittleEndian.PutUint64(both[:], xxhash.Sum64String(string(name)))
+	binary.LittleEndian.PutUint64(both[8:], key.Digest)
+	key.Digest = xxhash.Sum64(both[:])
+	return key
+}
+
+// place makes a stored row match the writes of its table.
+func (e *evaluators[P]) place(name memberName, row *readback.KeyedRow) *readback.KeyedRow {
+	row.Key = keyIn(name, row.Key)
+	if row.Origin != nil {
+		row.Origin.Stream.Table = e.set.settings.tableOf(name)
+	}
+	return row
+}
+
+// each visits the tables that records have named so far, and releases their connections afterwards.
+func (e *evaluators[P]) each(visit func(memberName, P) error) error {
+	for _, name := range slices.Sorted(maps.Keys(e.parts)) {
+		err := visit(name, e.parts[name])
+		if e.parts[name].Close(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Close releases the connections.
+func (e *evaluators[P]) Close() {
+	for _, p := range e.parts {
+		p.Close()
+	}
+	e.set.ledger.close()
+}
+
+// setTrial is the [readback.Trial] of a [TableSet].
+type setTrial struct{ evaluators[readback.Trial] }
+
+// Trial is that of [Sink].
+func (s *TableSet) Trial(ctx context.Context) (readback.Trial, error) {
+	if !s.settings.Upserts() {
+		return nil, errors.ErrUnsupported
+	}
+	created, err := s.settings.newTableSet(s.ownEnv())
+	if err != nil {
+		return nil, err
+	}
+	own := created.(*TableSet)
+	ledger, err := own.ledger.loadOwned(ctx)
+	if err != nil && !errors.Is(err, sinks.ErrAbsent) {
+		own.ledger.close()
+		return nil, err
+	}
+	t := new(setTrial)
+	t.open = func(ctx context.Context, _ memberName, s *Sink, _ *view) (readback.Trial, error) {
+		return s.ownTrial(ctx)
+	}
+	return t, t.begin(own, ledger)
+}
+
+func (t *setTrial) ScanStored(ctx context.Context, each func(*readback.KeyedRow, []readback.UniqueValue) error) error {
+	return t.each(func(name memberName, one readback.Trial) error {
+		return one.ScanStored(ctx, func(row *readback.KeyedRow, unique []readback.UniqueValue) error {
+			return each(t.place(name, row), unique)
+		})
+	})
+}

@@ -1,0 +1,184 @@
+package iceberg
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"forebay/sinks/internal/kind/iceberg/catalog"
+)
+
+// These begin the properties of a ledger. DESIGN.md shows their values.
+const (
+	intentPrefix = ownPrefix + "intent."
+	entryPrefix  = ownPrefix + "table."
+	lossPrefix   = ownPrefix + "lost."
+)
+
+// intent names the tables to which a lane may be committing one batch.
+type intent struct {
+	// Mark becomes the lane's mark once each table has its share.
+	Mark mark `json:"mark"`
+	// Upserts is true if applying the batch again gives the same rows.
+	Upserts bool `json:"upserts,omitempty"`
+	// Partial is true if Shares has just the tables that contain the batch, and the others are fenced.
+	Partial bool    `json:"partial,omitempty"`
+	Shares  []share `json:"tables"`
+}
+
+// share is one table's part of a batch.
+type share struct {
+	Name memberName `json:"name"`
+	// Next is that of the lane's mark in the table, once the table has the share.
+	entry
+	// Staged is nil for an upsert, whose deletes depend on the table at the time of the commit.
+	Staged *staged `json:"staged,omitempty"`
+}
+
+// staged is the manifest of an append that has been written but perhaps not committed.
+type staged struct {
+	Manifest string `json:"manifest"`
+	Files    int32  `json:"files"`
+	SchemaID int    `json:"schema"`
+	SpecID   int    `json:"spec"`
+}
+
+// entry is what a ledger knows of one lane in one table.
+type entry struct {
+	UUID string `json:"uuid"`
+	// Next is 0 if nothing is expected of the table, as after a rewind.
+	Next uint64 `json:"next"`
+	// Topics is sorted, and has all topics that the lane has written there.
+	Topics []string `json:"topics"`
+}
+
+func intentKey(lane uint32) string { return fmt.Sprint(intentPrefix, lane) }
+
+func entryKey(lane uint32, name memberName) string {
+	return fmt.Sprint(entryPrefix, lane, ".") + string(name)
+}
+
+// intentOf returns nil if the lane has no batch in progress.
+func (v *view) intentOf(lane uint32) (*intent, error) {
+	if !v.owned() || v.Properties[intentKey(lane)] == "" {
+		return nil, nil
+	}
+	in := new(intent)
+	return in, decode(v.Properties, intentKey(lane), in)
+}
+
+// entryOf returns the zero value for a table that the lane has never written.
+func (v *view) entryOf(lane uint32, name memberName) (e entry, err error) {
+	if key := entryKey(lane, name); v.Properties[key] != "" {
+		err = decode(v.Properties, key, &e)
+	}
+	return e, err
+}
+
+// entriesOf returns the tables that a lane has written.
+func (v *view) entriesOf(lane uint32) (_ map[memberName]entry, err error) {
+	all, prefix := map[memberName]entry{}, entryKey(lane, "")
+	for key := range v.Properties {
+		if name, found := strings.CutPrefix(key, prefix); found {
+			if all[memberName(name)], err = v.entryOf(lane, memberName(name)); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return all, nil
+}
+
+// memberTopics returns each table that any lane has written or is writing, with its topics.
+func (v *view) memberTopics() (map[memberName][]string, error) {
+	all := map[memberName][]string{}
+	for lane := range v.marks {
+		entries, err := v.entriesOf(lane)
+		if err != nil {
+			return nil, err
+		}
+		in, err := v.intentOf(lane)
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range in.shares() {
+			entries[s.Name] = s.entry
+		}
+		for name, e := range entries {
+			all[name] = union(all[name], e.Topics)
+		}
+	}
+	return all, nil
+}
+
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+// shares accepts nil.
+func (in *intent) shares() []share {
+	if in == nil {
+		return nil
+	}
+	return in.Shares
+}
+
+// keysWith lists the properties that begin with one of some prefixes.
+func (v *view) keysWith(prefixes ...string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.Properties)), func(key string) bool {
+		return !slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+	})
+}
+
+func (c *change) set(properties map[string]string) {
+	if len(properties) > 0 {
+		c.further = append(c.further, catalog.SetProperties(properties))
+	}
+}
+
+func (c *change) unset(keys ...string) {
+	if len(keys) > 0 {
+		c.further = append(c.further, catalog.RemoveProperties(keys...))
+	}
+}
+
+// record makes a change note that some tables have their shares.
+func (c *change) record(shares []share) {
+	entries := map[string]string{}
+	for _, s := range shares {
+		entries[entryKey(c.lane, s.Name)] = encode(s.entry)
+	}
+	c.set(entries)
+}
+
+// complete makes a change end an intent whose tables all have their shares.
+func (c *change) complete(in *intent) {
+	term, sequence := c.mark.Term, c.mark.Sequence
+	c.mark = in.Mark
+	c.mark.Term, c.mark.Sequence = term, sequence
+	c.record(in.Shares)
+	c.unset(intentKey(c.lane))
+}
+
+// loss says what has happened to the rows that a table had received.
+type loss string
+
+const (
+	noLoss     loss = ""
+	rolledBack loss = "rolled back"
+	replaced   loss = "dropped and created again"
+)
+
+// lossIn compares a table with the lane's entry, which must have been read first.
+func (e entry) lossIn(table *view, lane uint32) loss {
+	switch {
+	case e.Next == 0:
+	case e.UUID != table.UUID:
+		return replaced
+	case table.owned() && table.marks[lane].Next < e.Next:
+		return rolledBack
+	}
+	return noLoss
+}
+
+func lossKey(name memberName) string { return lossPrefix + string(name) }

@@ -1,0 +1,156 @@
+package iceberg
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"forebay/internal/base/setting"
+	"forebay/internal/record"
+	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/tablename"
+)
+
+// ledgerPrefix begins the default name of a ledger, and that of no member.
+const ledgerPrefix = "forebay_"
+
+// memberName is what the pattern gives for a record, with a slash for each dot within a placeholder's value.
+// It keeps apart the topics a.b and a_b, which name the same table.
+type memberName string
+
+func (s *Settings) hasPattern() bool { return strings.Contains(s.Table, "{") }
+
+func (s *Settings) validateNames(report setting.Report) {
+	texts, _, err := tablename.Split(s.Table)
+	example := strings.Join(texts, "x")
+	if err == nil && strings.Contains(example, "}") {
+		err = errors.New("a closing } has no matching {")
+	}
+	if err == nil && s.Table != "" {
+		_, err = catalog.ParseName(example)
+	}
+	if err != nil {
+		report("table", "%v", err)
+	}
+	switch _, err := catalog.ParseName(s.Ledger); {
+	case s.Ledger == "":
+	case !s.hasPattern():
+		report("ledger", "requires a placeholder such as {topic} in table; a single table stores its own progress")
+	case err != nil:
+		report("ledger", "%v", err)
+	case strings.ContainsAny(s.Ledger, "{}"):
+		report("ledger", "must be a single table name without placeholders")
+	}
+}
+
+// ledgerName is by default in the innermost namespace that the pattern spells out.
+func (s *Settings) ledgerName() string {
+	if s.Ledger != "" {
+		return s.Ledger
+	}
+	namespace := "forebay"
+	literal, _, _ := strings.Cut(s.Table, "{")
+	if end := strings.LastIndex(literal, "."); end > 0 {
+		namespace = literal[:end]
+	}
+	digest := sha256.Sum256([]byte(s.Table))
+	return fmt.Sprintf("%s.%sledger_%x", namespace, ledgerPrefix, digest[:4])
+}
+
+// tableOf returns the name of a member in the catalog.
+func (s *Settings) tableOf(name memberName) string {
+	table := strings.ReplaceAll(string(name), "/", "_")
+	if s.Service() == catalog.S3Tables {
+		return strings.ToLower(table)
+	}
+	return table
+}
+
+// forTable returns the settings of one table of a pattern. Its folder is below location.
+func (s *Settings) forTable(table string) *Settings {
+	one := *s
+	one.Table, one.Ledger = table, ""
+	if s.Location != "" {
+		one.Location = strings.TrimRight(s.Location, "/") + "/" + strings.ReplaceAll(table, ".", "/")
+	}
+	return &one
+}
+
+// router names the table of each record. One goroutine uses it.
+type router struct {
+	settings *Settings
+	ledger   string
+	pattern  *tablename.Pattern
+	// last is the last valid name.
+	last memberName
+	// mapper is asked only about the records that name no table.
+	mapper sinks.Mapper
+	rows   sinks.Rows
+}
+
+func (s *Settings) newRouter(mapper sinks.Mapper) (*router, error) {
+	pattern, err := tablename.Compile(s.Table, mapper)
+	if err != nil {
+		return nil, &sinks.SettingError{Key: "table", Err: err}
+	}
+	pattern.Rewrite = markDots
+	rows := sinks.Rows{FillsRest: true, Keyed: s.Upserts(), DeleteOnNil: s.DeleteOnNil, KeyNames: s.Key}
+	return &router{settings: s, ledger: s.ledgerName(), pattern: pattern, mapper: mapper, rows: rows}, nil
+}
+
+// markDots keeps a record from choosing a namespace that the pattern does not provide for.
+func markDots(value []byte) error {
+	if bytes.ContainsRune(value, '/') {
+		return errors.New("the table name would contain a slash; remove it in the table setting, for example with replace()")
+	}
+	for i, c := range value {
+		if c == '.' {
+			value[i] = '/'
+		}
+	}
+	return nil
+}
+
+// route returns "" for a record that is refused or left out. Its errors are those of [sinks.Apply].
+func (r *router) route(ctx context.Context, rec *record.Record) (_ memberName, refused, err error) {
+	name, unnamed, err := r.pattern.Fetching(ctx, rec)
+	switch {
+	case err != nil:
+		return "", nil, err
+	case errors.Is(unnamed, tablename.ErrTombstone):
+		record.NoteLeftOut(ctx, rec)
+		return "", nil, nil
+	case unnamed == nil:
+		if unnamed = r.accept(name); unnamed == nil {
+			return r.last, nil, nil
+		}
+	}
+	if refused, err = sinks.ApplyAll(ctx, r.mapper, rec, &r.rows); len(r.rows.List) == 0 {
+		return "", refused, err
+	}
+	return "", unnamed, nil
+}
+
+// accept makes a valid name the last one.
+func (r *router) accept(name []byte) (refused error) {
+	if len(name) > 0 && string(name) == string(r.last) {
+		return nil
+	}
+	table := r.settings.tableOf(memberName(name))
+	switch parsed, err := catalog.ParseName(table); {
+	case !utf8.Valid(name) || bytes.ContainsFunc(name, unicode.IsControl):
+		return errors.New("the table name would contain a control character or invalid UTF-8")
+	case err != nil:
+		return fmt.Errorf("the table name %s has an empty part", record.Private(table))
+	case strings.HasPrefix(strings.ToLower(parsed.Table), ledgerPrefix), strings.EqualFold(table, r.ledger):
+		return fmt.Errorf("the table name %s is reserved for a ledger", record.Private(table))
+	}
+	r.last = memberName(name)
+	return nil
+}

@@ -1,0 +1,148 @@
+package iceberg
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/datafile"
+)
+
+// portion is the records that one attempt has for one table, and what becomes of them.
+type portion struct {
+	name   memberName
+	topics []string
+	// bytes is the memory that buffer needs. buffer is nil unless the table is being written from memory.
+	bytes  int64
+	buffer []bufferedRecord
+	tally  record.Tally
+
+	member *member
+	// expected is the lane's entry in the ledger.
+	expected entry
+	// unfit refuses all records. Otherwise, refusals has those that the table cannot store.
+	unfit    error
+	refusals []record.Refusal
+	// draft is nil unless the table's rows change. rows, share and loss belong to it.
+	draft *draft
+	rows  content
+	share share
+	loss  loss
+}
+
+// write writes the data files, and creates or changes the table as they require.
+func (p *portion) write(ctx context.Context, b *record.Batch) error {
+	m := p.member
+	defer m.rows.Release()
+	ctx = p.tally.Attach(ctx)
+	v, err := m.table.load(ctx)
+	if errors.Is(err, catalog.ErrNoTable) {
+		v, err = p.create(ctx, b, err)
+	}
+	for plans := 0; err == nil && v != nil; plans++ {
+		if err = p.writeTo(ctx, v, b); !errors.Is(err, datafile.ErrOutgrown) || plans == maxPlans {
+			break
+		}
+		v, err = m.grow(ctx, v, b)
+	}
+	return err
+}
+
+// create returns nil if no record needs the table. missing is the catalog's error.
+func (p *portion) create(ctx context.Context, b *record.Batch, missing error) (_ *view, err error) {
+	m := p.member
+	if _, p.refusals, err = m.rows.Write(ctx, nil, b, nil); !errors.Is(err, datafile.ErrOutgrown) {
+		return nil, err
+	}
+	if !m.settings.Create {
+		return nil, datafile.Unfit(m.table.about(errors.New("the table does not exist; create it, or set create = true")))
+	}
+	want, err := m.rows.Plan(ctx, nil, b)
+	switch {
+	case err != nil:
+		return nil, m.table.about(err)
+	case want == nil:
+		return nil, missing
+	}
+	return m.table.create(ctx, want, m.settings)
+}
+
+func (p *portion) writeTo(ctx context.Context, v *view, b *record.Batch) (err error) {
+	m := p.member
+	if err := p.admit(v, b.ID); err != nil {
+		return m.table.about(err)
+	}
+	if v, err = m.claimKey(ctx, v); err != nil {
+		return err
+	}
+	p.draft = m.table.newDraft(v)
+	p.rows = (&attempt{Sink: m.Sink, batch: b}).contentOf(p.draft)
+	if p.refusals, err = p.rows.write(ctx); err != nil || !p.rows.changesRows() {
+		p.close(ctx)
+		return m.table.about(err)
+	}
+	if m.settings.Upserts() {
+		return nil
+	}
+	manifest, err := p.draft.manifest(ctx, v, planAdditions(p.draft.data)[0]) // the commit uses it again
+	if err != nil {
+		return m.table.about(err)
+	}
+	p.share.Staged = &staged{Manifest: manifest.FilePath(), Files: int32(len(p.draft.data)), SchemaID: v.CurrentSchemaID, SpecID: v.DefaultSpecID}
+	return nil
+}
+
+// admit compares the table with the ledger, and chooses the share's number.
+func (p *portion) admit(v *view, batch record.BatchID) error {
+	m := p.member
+	m.lane.uuid = v.UUID
+	c, err := m.take(v)
+	if err != nil {
+		return err
+	}
+	if err := m.checkAppends(v); err != nil {
+		return err
+	}
+	if p.loss = p.expected.lossIn(v, batch.Lane); p.loss == noLoss && p.expected.Next > 0 && c.mark.Cursor > batch.Seq {
+		return sinks.Permanent(fmt.Errorf("it already contains batch %v, which the sink's ledger does not record, so the ledger was restored without it. "+
+			"Restore the newer ledger and resume the sink, or backfill the sink", record.BatchID{Lane: batch.Lane, Seq: c.mark.Cursor - 1}))
+	}
+	if !m.hasFindings {
+		m.rows.RestoreFindings(v.Properties[findingsKey(batch.Lane)], v.shape())
+		m.hasFindings = true
+	}
+	next := max(c.mark.Next, p.expected.Next, batch.Seq) + 1
+	p.share = share{Name: p.name, entry: entry{UUID: v.UUID, Next: next, Topics: union(p.expected.Topics, p.topics)}}
+	return nil
+}
+
+// refuse adds a record of an unfit table to a list, unless the mapping leaves the record out.
+func (p *portion) refuse(ctx context.Context, rec *record.Record, list *sinks.Refusals) error {
+	if kept, err := p.member.rows.Keeps(ctx, rec); err != nil || !kept {
+		return err
+	}
+	return list.Add(rec, p.unfit)
+}
+
+// keepStaged protects the staged files from deletion, before an intent names them.
+func (p *portion) keepStaged() stagedFiles {
+	files := stagedFiles{member: p.member, locations: []string{p.share.Staged.Manifest}}
+	for _, f := range p.draft.data {
+		files.locations = append(files.locations, f.FilePath())
+	}
+	for _, location := range files.locations {
+		delete(p.draft.unused, location)
+	}
+	return files
+}
+
+func (p *portion) close(ctx context.Context) {
+	if p.draft != nil {
+		p.rows.close()
+		p.draft.close(ctx)
+		p.draft, p.rows = nil, nil
+	}
+}

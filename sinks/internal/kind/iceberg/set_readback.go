@@ -1,0 +1,276 @@
+package iceberg
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/readback"
+	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/datafile"
+)
+
+// maxLocatedKeys bounds the keys by which an audit selects the files of all tables together.
+const maxLocatedKeys = 100_000
+
+// memberReader reads one table for an audit.
+type memberReader struct {
+	sink *Sink
+	// stored is nil if the table does not exist, or has no columns.
+	stored readback.Reader
+	// expects is stored, or else compares with the table that a record would create. It is nil until then.
+	expects readback.Evaluator
+	// locates is true if writes get locators.
+	locates bool
+}
+
+func (r *memberReader) Close() { r.sink.table.close() }
+
+func (r *memberReader) Try(ctx context.Context, rec *sinks.Record, into *readback.Outcome) error {
+	if r.expects == nil {
+		_, refusals, err := r.sink.rows.Write(ctx, nil, datafile.BatchOf(rec), nil)
+		if len(refusals) > 0 {
+			into.Refused = errors.New(refusals[0].Reason)
+		}
+		if !errors.Is(err, datafile.ErrOutgrown) {
+			return err
+		}
+		if err := r.plan(ctx, rec); err != nil {
+			return err
+		}
+	}
+	return r.expects.Try(ctx, rec, into)
+}
+
+// plan lets the audit report the rows of a dropped table as missing.
+func (r *memberReader) plan(ctx context.Context, rec *sinks.Record) error {
+	want, err := r.sink.rows.Plan(ctx, nil, datafile.BatchOf(rec))
+	if err != nil || want == nil {
+		return r.sink.table.about(cmp.Or(err, datafile.ErrOutgrown))
+	}
+	planned, err := r.sink.readerOf(&view{Metadata: &catalog.Metadata{
+		Schemas: []*iceberg.Schema{want.Schema}, Specs: []iceberg.PartitionSpec{want.Spec}, LastColumnID: want.LastColumnID,
+	}})
+	if err == nil {
+		r.use(planned)
+	}
+	return err
+}
+
+func (r *memberReader) use(reader readback.Reader) {
+	r.expects = readback.EvaluatorOf(reader)
+	if finder, ok := reader.(readback.KeyFinder); ok && r.locates {
+		finder.UseLocators()
+	}
+}
+
+// setReader reads the tables of a [TableSet] that appends.
+type setReader struct {
+	evaluators[*memberReader]
+	// known has the topics of the tables that the ledger lists.
+	known map[memberName][]string
+	// isSet is nil unless AssumeSet was called.
+	isSet   func(column string) bool
+	locates bool
+}
+
+var (
+	_ readback.Explainer   = (*setReader)(nil)
+	_ readback.Historian   = (*setReader)(nil)
+	_ readback.ColumnJudge = (*setReader)(nil)
+	_ readback.KeyedReader = setKeyReader{}
+	_ readback.KeyFinder   = setKeyReader{}
+)
+
+// ReadBack implements [sinks.Auditable].
+func (s *TableSet) ReadBack(ctx context.Context) (readback.Reader, error) {
+	defer s.ledger.close()
+	ledger, known, err := s.knownMembers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r := &setReader{known: known}
+	r.open = r.openMember
+	if err := r.begin(s, ledger); err != nil {
+		return nil, err
+	}
+	if s.settings.Upserts() {
+		return setKeyReader{r}, nil
+	}
+	for name, topics := range known {
+		if len(topics) < 2 { // the traits must say at once whether a table confuses its topics
+			continue
+		}
+		if _, err := r.partOf(ctx, name); err != nil && !datafile.IsUnfit(err) {
+			return nil, err
+		}
+	}
+	return r, nil
+}
+
+func (r *setReader) openMember(_ context.Context, _ memberName, s *Sink, v *view) (_ *memberReader, err error) {
+	m := &memberReader{sink: s, locates: r.locates}
+	if v == nil || v.shape() == nil {
+		return m, nil
+	}
+	if m.stored, err = s.readerOf(v); err != nil {
+		return nil, err
+	}
+	m.use(m.stored)
+	r.assumeSetIn(m)
+	return m, nil
+}
+
+// AssumeSet implements [readback.ColumnJudge].
+func (r *setReader) AssumeSet(isSet func(column string) bool) {
+	r.isSet = isSet
+	for _, m := range r.parts {
+		r.assumeSetIn(m)
+	}
+}
+
+func (r *setReader) assumeSetIn(m *memberReader) {
+	if judge, ok := m.stored.(readback.ColumnJudge); ok && r.isSet != nil {
+		judge.AssumeSet(func(column string) bool { return r.isSet(m.sink.table.name + "." + column) })
+	}
+}
+
+// Traits joins those of all tables.
+func (r *setReader) Traits() (all readback.Traits) {
+	var confusions []func(a, b string) bool
+	for _, name := range slices.Sorted(maps.Keys(r.parts)) {
+		m := r.parts[name]
+		if m.stored == nil {
+			continue
+		}
+		one, table := m.stored.Traits(), m.sink.table.name
+		all.SetColumns = appendPrefixed(all.SetColumns, table+".", one.SetColumns)
+		all.UnsetColumns = appendPrefixed(all.UnsetColumns, table+".", one.UnsetColumns)
+		all.Notes = appendPrefixed(all.Notes, "Table "+table+": ", one.Notes)
+		all.Unproved = union(all.Unproved, one.Unproved)
+		all.Untraceable = cmp.Or(all.Untraceable, one.Untraceable)
+		if topics := r.known[name]; one.Confuses != nil && len(topics) > 1 {
+			confusions = append(confusions, func(a, b string) bool {
+				return slices.Contains(topics, a) && slices.Contains(topics, b) && one.Confuses(a, b)
+			})
+		}
+	}
+	all.Confuses = func(a, b string) bool {
+		return slices.ContainsFunc(confusions, func(confuses func(a, b string) bool) bool { return confuses(a, b) })
+	}
+	return all
+}
+
+func appendPrefixed(dst []string, prefix string, texts []string) []string {
+	for _, text := range texts {
+		dst = append(dst, prefix+text)
+	}
+	return dst
+}
+
+func (r *setReader) Expect(ctx context.Context, rec *sinks.Record, into *readback.Expected) error {
+	return readback.ExpectBy(ctx, r, rec, into)
+}
+
+func (r *setReader) Scan(ctx context.Context, scope readback.Scope, each func(readback.Row) error) error {
+	return r.each(func(_ memberName, m *memberReader) error {
+		table, own := m.sink.table.name, readback.Scope{Spans: map[readback.Stream]readback.Span{}}
+		for stream, span := range scope.Spans {
+			if stream.Table == table {
+				own.Spans[stream] = span
+			}
+		}
+		if m.stored == nil || len(own.Spans) == 0 {
+			return nil
+		}
+		return m.stored.Scan(ctx, own, func(row readback.Row) error {
+			row.Stream.Table = table
+			return each(row)
+		})
+	})
+}
+
+// Explain implements [readback.Explainer].
+func (r *setReader) Explain(ctx context.Context, mismatch readback.Mismatch) (cause string, err error) {
+	for _, m := range r.parts {
+		if explainer, ok := m.stored.(readback.Explainer); ok {
+			if cause, err = explainer.Explain(ctx, mismatch); cause != "" || err != nil {
+				break
+			}
+		}
+	}
+	return cause, err
+}
+
+// HasOlderRows is false, because no table records that.
+func (r *setReader) HasOlderRows(context.Context) (bool, error) { return false, nil }
+
+// DroppedTables implements a part of [readback.Historian].
+func (r *setReader) DroppedTables(ctx context.Context) ([]string, error) {
+	names := slices.Sorted(maps.Keys(r.known))
+	dropped := make([]string, len(names))
+	err := eachTable(names, func(i int, name memberName) error {
+		t := r.set.tableOf(name)
+		_, err := t.catalog.LoadHeads(ctx)
+		if errors.Is(err, catalog.ErrNoTable) {
+			dropped[i] = t.name
+			return nil
+		}
+		return err
+	})
+	return slices.DeleteFunc(dropped, func(name string) bool { return name == "" }), err
+}
+
+// setKeyReader reads the tables of a [TableSet] that upserts.
+type setKeyReader struct{ *setReader }
+
+func (setKeyReader) SetPlace(readback.Place) {}
+
+func (r setKeyReader) UseLocators() { r.locates = true }
+
+func (r setKeyReader) ScanKeyed(ctx context.Context, each func(*readback.KeyedRow) error) error {
+	return r.eachStored(each, func(_ memberName, one *keyReader, each func(*readback.KeyedRow) error) error {
+		return one.ScanKeyed(ctx, each)
+	})
+}
+
+// FindKeyed scans the tables whose keys find no memory.
+func (r setKeyReader) FindKeyed(ctx context.Context, locators readback.Locators, each func(*readback.KeyedRow) error) error {
+	located, scanned, count := map[string][]string{}, map[string]bool{}, 0
+	err := locators(func(table string, keys []string) error {
+		if count += len(keys); count > maxLocatedKeys {
+			scanned[table] = true
+		} else {
+			located[table] = append(located[table], keys...)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return r.eachStored(each, func(name memberName, one *keyReader, each func(*readback.KeyedRow) error) error {
+		keys := located[string(name)]
+		switch {
+		case scanned[string(name)]:
+			return one.ScanKeyed(ctx, each)
+		case len(keys) == 0:
+			return nil
+		}
+		return one.FindKeyed(ctx, func(take func(string, []string) error) error { return take("", keys) }, each)
+	})
+}
+
+func (r setKeyReader) eachStored(each func(*readback.KeyedRow) error, read func(memberName, *keyReader, func(*readback.KeyedRow) error) error) error {
+	return r.each(func(name memberName, m *memberReader) error {
+		one, exists := m.stored.(*keyReader)
+		if !exists {
+			return nil
+		}
+		return read(name, one, func(row *readback.KeyedRow) error { return each(r.place(name, row)) })
+	})
+}
