@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 
 	"forebay/gateway/internal/setup/scaffold"
 	"forebay/internal/base/hint"
+	"forebay/internal/base/preflight"
 )
 
 func (p *program) initCommand() *cobra.Command {
@@ -20,10 +22,12 @@ func (p *program) initCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "init --brokers HOST:PORT --topic TOPIC --to URL",
 		Short: "Generate a configuration file for a topic and a destination",
-		Long: `Generates a configuration file that delivers one Kafka topic to a database, a
-directory or a bucket. Use it to set up your first pipeline.
+		Long: `Generates a configuration file that delivers Kafka topics to a database, an
+Iceberg catalog, a directory or a bucket. Use it to set up your first pipeline.
+With --topic-pattern, each matching topic gets its own table or folder,
+including the topics that are created later.
 
-The command samples the topic's newest records to detect whether they contain
+The command samples the newest records to detect whether they contain
 JSON, Debezium events, schema registry data or raw values, and tests the sink's
 configuration against them. It does not join a consumer group, access the
 destination or overwrite existing files.
@@ -33,6 +37,7 @@ destination or overwrite existing files.
   postgres://USER:PASSWORD@HOST/DATABASE
   mysql://USER:PASSWORD@HOST/DATABASE
   sqlite:FILE
+  iceberg:https://CLIENT:SECRET@HOST/PATH?warehouse=NAME&namespace=NAME
   DIRECTORY
   s3://BUCKET/PREFIX?endpoint=URL&region=REGION
   gs://BUCKET/PREFIX
@@ -47,12 +52,15 @@ contains the node's configuration file and certificates.`,
 		Example: `  # Deliver the topic orders to a PostgreSQL table
   forebay init --brokers localhost:9092 --topic orders --to postgres://forebay@db/shop
 
+  # Copy each table that Debezium captures into the Iceberg namespace shop
+  forebay init --brokers kafka:9092 --topic-pattern 'dbz\.shop\..+' --to 'iceberg:http://catalog:8181?namespace=shop'
+
   # Deliver the topic clicks to S3 from a three-node cluster
   forebay init --brokers kafka:9092 --topic clicks --to s3://lake/clicks --nodes gw1,gw2,gw3`,
 		Args: func(c *cobra.Command, args []string) error {
 			// The arguments are not quoted, because one may be a URL with a password.
-			if len(args) > 0 || len(o.Brokers) == 0 || o.Topic == "" || o.To == "" {
-				return wrongArguments(c, "--brokers, --topic and --to, and no arguments")
+			if len(args) > 0 || len(o.Brokers) == 0 || o.Topic+o.TopicPattern == "" || o.To == "" {
+				return wrongArguments(c, "--brokers, --topic or --topic-pattern, and --to, and no arguments")
 			}
 			return nil
 		},
@@ -69,7 +77,7 @@ contains the node's configuration file and certificates.`,
 					fmt.Fprintln(p.err, "forebay: warning: "+warning)
 				}
 			}
-			return output.write(p.out, result, "%s\n%s", initSummary(o.Topic, result), initSteps(result))
+			return output.write(p.out, result, "%s\n%s", initSummary(o, result), initSteps(result))
 		},
 	}
 	initFlags(c, &o)
@@ -85,11 +93,12 @@ func initFlags(c *cobra.Command, o *scaffold.Options) {
 	f := c.Flags()
 	f.StringSliceVar(&o.Brokers, "brokers", nil, "Kafka brokers, as a comma-separated list of `HOST:PORT`")
 	f.StringVar(&o.Topic, "topic", "", "Kafka `TOPIC` to consume")
+	f.StringVar(&o.TopicPattern, "topic-pattern", "", "consume all topics whose whole names match this `REGEX`, instead of --topic")
 	f.StringVar(&o.To, "to", "", "destination, as a `URL` or a directory")
 	f.StringVarP(&o.Path, "config", "c", "forebay.toml", "configuration `FILE` to create")
 	f.StringSliceVar(&o.Nodes, "nodes", nil, "the 3 or 5 `HOSTS` of a cluster, each as [ID=]HOST[:PORT], or 3 for a cluster on this machine")
 	f.StringVar((*string)(&o.Records), "records", "", "`FORM` of the records, instead of detecting it: "+strings.Join(forms, ", "))
-	f.StringVar(&o.Table, "table", "", "destination `TABLE` (default: named after the topic)")
+	f.StringVar(&o.Table, "table", "", "destination `TABLE`, which may contain placeholders such as {source.table} (default: named after the topic)")
 	f.StringVar(&o.Format, "format", "", "file `FORMAT`: jsonl (default for a directory) or parquet (default for a bucket)")
 	f.StringVar(&o.Group, "group", "", "consumer `GROUP` whose committed offsets the gateway starts from (default: a new group)")
 	f.StringVar(&o.DataDir, "data-dir", "", "data `DIRECTORY` in which to store the log")
@@ -104,7 +113,7 @@ func initFlags(c *cobra.Command, o *scaffold.Options) {
 	_ = c.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{"jsonl", "parquet"}, cobra.ShellCompDirectiveNoFileComp))
 }
 
-func initSummary(topic string, r *scaffold.Result) string {
+func initSummary(o scaffold.Options, r *scaffold.Result) string {
 	wrote := r.Files
 	if len(r.Configurations) > 1 {
 		wrote = nil
@@ -112,8 +121,12 @@ func initSummary(topic string, r *scaffold.Result) string {
 			wrote = append(wrote, filepath.Dir(path)+"/")
 		}
 	}
-	return fmt.Sprintf("Topic %s will be read as %s (records sampled: %d).\nSink %s will write %s.\nCreated %s.\n",
-		topic, r.Records, r.Sampled, r.Sink, r.Destination, strings.Join(wrote, ", "))
+	topics := "Topic " + o.Topic
+	if o.TopicPattern != "" {
+		topics = fmt.Sprintf("The topics that match %s (now: %s)", o.TopicPattern, cmp.Or(preflight.List(r.Topics), "none found"))
+	}
+	return fmt.Sprintf("%s will be read as %s (records sampled: %d).\nSink %s will write %s.\nCreated %s.\n",
+		topics, r.Records, r.Sampled, r.Sink, r.Destination, strings.Join(wrote, ", "))
 }
 
 // initSteps lists the commands to type next.

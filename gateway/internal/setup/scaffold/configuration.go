@@ -3,6 +3,7 @@ package scaffold
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"forebay/sinks"
 )
@@ -12,6 +13,9 @@ const (
 	formatLines   = "jsonl"
 	formatParquet = "parquet"
 )
+
+// tablePerTopic keeps the whole of a topic's name, because two schemas of a database may have tables of the same name.
+const tablePerTopic = "{topic}"
 
 // configuration returns the file of one node.
 func (p *plan) configuration(n node) document {
@@ -26,7 +30,12 @@ func (p *plan) configuration(n node) document {
 
 func (p *plan) kafkaTable() table {
 	t := table{name: "receiver.kafka"}
-	t.add(list("brokers", p.Brokers...), list("topics", p.Topic))
+	t.add(list("brokers", p.Brokers...))
+	if p.TopicPattern != "" {
+		t.add(text("topicsPattern", p.TopicPattern).because("also selects the topics that are created later"))
+	} else {
+		t.add(list("topics", p.Topic))
+	}
 	t.add(text("group", p.group).because("must be unique to this gateway; do not change it after the first start"))
 	if p.KafkaCA != "" {
 		t.add(inline("tls", text("ca", p.KafkaCA)))
@@ -42,7 +51,7 @@ func (p *plan) kafkaTable() table {
 
 func (p *plan) sinkTable() table {
 	t := table{name: "sinks." + p.name}
-	if p.upserts() {
+	if p.blocks() {
 		t.add(text("refused", "block").because("a parked change would be applied after newer ones"))
 	} else {
 		t.add(text("refused", "park").because("set bad records aside and continue; see `forebay parked list`"))
@@ -60,7 +69,12 @@ func (p *plan) format() string {
 }
 
 // upserts tells whether the sink keeps a copy of a source table.
-func (p *plan) upserts() bool { return p.to.isDatabase() && p.content.isChanges() && p.content.keyed }
+func (p *plan) upserts() bool { return p.to.hasTables() && p.content.isChanges() && p.content.keyed }
+
+// blocks tells whether a refused record stops the sink. One table must not stop the copies of the others.
+func (p *plan) blocks() bool { return p.upserts() && !p.hasManyTables() }
+
+func (p *plan) hasManyTables() bool { return p.to.hasTables() && strings.Contains(p.table(), "{") }
 
 // hasColumns tells whether the records' fields become columns. Files keep whole records where
 // nothing says what the types are.
@@ -68,7 +82,7 @@ func (p *plan) hasColumns() bool {
 	switch {
 	case p.content.form == Raw:
 		return false
-	case p.to.isDatabase():
+	case p.to.hasTables():
 		return true
 	case p.format() != formatParquet || p.content.schemaless:
 		return false
@@ -80,7 +94,7 @@ func (p *plan) hasColumns() bool {
 // needsColumns tells whether the configuration must list the columns. Parquet files otherwise follow
 // the records' schemas.
 func (p *plan) needsColumns() bool {
-	return p.hasColumns() && !p.to.isDatabase() && p.content.form == JSON
+	return p.hasColumns() && !p.to.hasTables() && p.content.form == JSON
 }
 
 func (p *plan) mappingTable() table {
@@ -95,7 +109,7 @@ func (p *plan) mappingTable() table {
 	case c.isEnvelope() && (p.hasColumns() || c.framed):
 		t.add(text("unwrap", string(c.form)))
 	}
-	if isCopy := p.to.isDatabase() && p.content.isEnvelope(); p.hasColumns() && !isCopy {
+	if isCopy := p.to.hasTables() && p.content.isEnvelope(); p.hasColumns() && !isCopy {
 		t.add(recommended("postgres", "rest")...)
 	}
 	if p.columns != "" {
@@ -107,7 +121,7 @@ func (p *plan) mappingTable() table {
 func (p *plan) kindTable() table {
 	t := table{name: "sinks." + p.name + "." + p.to.kind}
 	t.add(p.to.keys...)
-	if p.to.isDatabase() {
+	if p.to.hasTables() {
 		t.add(p.tableKeys()...)
 	} else {
 		t.add(p.fileKeys()...)
@@ -118,7 +132,12 @@ func (p *plan) kindTable() table {
 	return t
 }
 
-func (p *plan) table() string { return cmp.Or(p.Table, p.name) }
+func (p *plan) table() string {
+	if p.TopicPattern != "" {
+		return p.to.qualified(cmp.Or(p.Table, tablePerTopic))
+	}
+	return p.to.qualified(cmp.Or(p.Table, p.name))
+}
 
 func (p *plan) tableKeys() []entry {
 	keys := []entry{text("table", p.table())}
@@ -128,6 +147,9 @@ func (p *plan) tableKeys() []entry {
 	if p.upserts() {
 		keys = append(keys, text("mode", "upsert").because("match rows by the key of each event"))
 		keys = append(keys, text("absent", "keep").because("an event updates only the columns that it contains"))
+	}
+	if p.to.kind == kindIceberg {
+		keys = append(keys, recommended(kindIceberg, "keepSnapshots", "compact")...)
 	}
 	return keys
 }
@@ -140,6 +162,10 @@ func (p *plan) fileKeys() []entry {
 	if !p.hasColumns() {
 		keys = append(keys, p.content.encodings()...)
 	}
+	if p.TopicPattern != "" {
+		keys = append(keys, text("path", "source={topic}/dt={day}").because("a folder for each topic and day"))
+		return append(keys, recommended(p.to.kind, "credentials", "hideState")...)
+	}
 	return append(keys, recommended(p.to.kind, "credentials", "path", "hideState")...)
 }
 
@@ -148,7 +174,7 @@ func (p *plan) describe() string {
 	switch {
 	case p.upserts():
 		return fmt.Sprintf("a copy to table %s in %s", p.table(), p.to.place)
-	case p.to.isDatabase():
+	case p.to.hasTables():
 		return fmt.Sprintf("to table %s in %s", p.table(), p.to.place)
 	case p.format() == formatParquet:
 		return "Parquet to " + p.to.place

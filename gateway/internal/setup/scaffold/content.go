@@ -23,7 +23,7 @@ type content struct {
 	lacksFields bool
 	// schemaless is true for change events that do not state their types.
 	schemaless bool
-	// keyed is true if nine in ten records have a key. A truncate has none.
+	// keyed is true if nine in ten records have a key, or any if there is a table for each topic. A truncate has none.
 	keyed bool
 	// debeziumTypes is true if a schema names a logical type of Debezium.
 	debeziumTypes bool
@@ -116,12 +116,15 @@ func (p *plan) chooseForm(ctx context.Context) error {
 	case p.Records != "":
 		c.form = p.Records
 	case !c.hasValues:
-		return fmt.Errorf("cannot detect the record format, because topic %s has no records to sample: produce some records, or set --records to one of %v", p.Topic, Forms)
+		return fmt.Errorf("cannot detect the record format, because %s has no records to sample: produce some records, or set --records to one of %v", p.selection(), Forms)
 	case prevails:
 		c.form = found
 	default:
 		c.form = Raw
 		p.warn("only %d of %d sampled values share the most common format (%s), so all values will be stored unchanged. Use --records to choose a format", n.forms[found], n.values, found)
+	}
+	if p.hasManyTables() { // a table without a key must not turn the copies of the others into logs
+		c.keyed = c.keyed || n.keys > 0
 	}
 	usesRegistry := found == Registry || (!c.hasValues && p.Registry != "")
 	c.framed = c.form == Registry || (c.isEnvelope() && usesRegistry)
@@ -147,20 +150,24 @@ func (p *plan) warnOfContent(n census) {
 	if p.Subject != "" {
 		p.warn("--subject has no effect, because each record references its own schema")
 	}
-	if c.schemaless && p.to.isDatabase() {
+	if c.schemaless && p.to.hasTables() {
 		p.warn("the events have no schemas, so the sink will wait until you create table %s. "+
 			"Give its columns the same types, scales and precisions as in the source table", p.table())
 	}
-	if c.schemaless && !p.to.isDatabase() {
+	if c.schemaless && !p.to.hasTables() {
 		p.warn("the events have no schemas, so the files will contain undecoded values: decimals as base64, and times as numbers")
 	}
-	if c.isChanges() && !c.keyed && p.to.isDatabase() {
+	if p.upserts() && !p.blocks() {
+		p.warn("the sink will park the events that a table refuses, so that the other tables continue. " +
+			`A redriven event can overwrite newer values; set refused = "block" if you prefer that the sink stops`)
+	}
+	if c.isChanges() && !c.keyed && p.to.hasTables() {
 		p.warn("%d of %d events have no key, so each change will be inserted as a new row, with its operation in the _op column", len(p.records)-n.keys, len(p.records))
 	}
 	const advice = "If these are flattened Debezium events, pass --records %s to decode their values and apply deletes"
 	switch {
 	case c.isChanges() || c.form == Raw || !p.hasColumns():
-	case n.tombstones > 0 && c.form == Registry && p.to.isDatabase():
+	case n.tombstones > 0 && c.form == Registry && p.to.hasTables():
 		p.warn(`the topic contains tombstones, which this sink will refuse. To keep one row per key, set mode = "upsert" and deleteOnNil = true. `+advice, DebeziumFlat)
 	case n.tombstones > 0:
 		p.warn("the topic contains tombstones. "+advice, DebeziumFlat)

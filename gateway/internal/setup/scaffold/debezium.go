@@ -2,6 +2,7 @@ package scaffold
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,7 +40,8 @@ func (p *plan) warnOfDebezium(ctx context.Context) error {
 
 // warnOfConnectorTopics ignores connection errors, which the step sample has reported.
 func (p *plan) warnOfConnectorTopics(ctx context.Context) {
-	if strings.Count(p.Topic, ".") < 2 { // not named PREFIX.SCHEMA.TABLE
+	isNamedLikeTable := func(topic string) bool { return strings.Count(topic, ".") >= 2 } // PREFIX.SCHEMA.TABLE
+	if !slices.ContainsFunc(p.topics, isNamedLikeTable) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
@@ -48,7 +50,7 @@ func (p *plan) warnOfConnectorTopics(ctx context.Context) {
 	brokers := kafkacheck.Config{Brokers: k.Brokers, ClientID: k.ClientID, TLS: k.TLS, SASL: k.SASL}
 	kafkacheck.Run(ctx, brokers, func(preflight.Result) {}, func(cluster *kafkacheck.Cluster) {
 		defer cancel() // the checks of the other brokers are not needed
-		for _, warning := range cluster.DebeziumTables(ctx, []string{p.Topic}) {
+		for _, warning := range cluster.DebeziumTables(ctx, p.topics) {
 			p.warn("%s. To generate a configuration that decodes them, pass --records %s", warning, DebeziumFlat)
 		}
 	})

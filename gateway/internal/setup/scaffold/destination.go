@@ -17,13 +17,15 @@ type destination struct {
 	// place describes it for people. path is the absolute path of a directory or an SQLite file.
 	place, path string
 	secrets     []file
+	// namespace is that of an Iceberg table whose name has none.
+	namespace string
 }
 
-func (d destination) isDatabase() bool {
-	return slices.Contains([]string{"postgres", "mysql", "sqlite"}, d.kind)
+func (d destination) hasTables() bool {
+	return slices.Contains([]string{"postgres", "mysql", "sqlite", kindIceberg}, d.kind)
 }
 
-const destinationForms = "postgres://USER@HOST/DATABASE, mysql://USER@HOST/DATABASE, sqlite:FILE, a directory, " +
+const destinationForms = "postgres://USER@HOST/DATABASE, mysql://USER@HOST/DATABASE, sqlite:FILE, iceberg:URL, a directory, " +
 	"s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/PREFIX"
 
 var (
@@ -45,6 +47,8 @@ func parseDestination(to, sink string) (destination, error) {
 		return database("mysql", to, sink)
 	case "sqlite":
 		return local("sqlite", "path", strings.TrimPrefix(rest, "//"))
+	case kindIceberg:
+		return icebergCatalog(rest, sink)
 	case "file":
 		return local("file", "dir", strings.TrimPrefix(rest, "//"))
 	case "s3", "s3a":

@@ -14,10 +14,12 @@ import (
 // KafkaPassword is the variable from which the configuration takes the password of KafkaUser.
 const KafkaPassword = "KAFKA_PASSWORD"
 
-// Options are the flags of `forebay init`. Brokers, Topic, To and Path are required.
+// Options are the flags of `forebay init`. Brokers, To, Path, and either Topic or TopicPattern are required.
 type Options struct {
 	Brokers []string
 	Topic   string
+	// TopicPattern is a regular expression that selects topics by their whole names.
+	TopicPattern string
 	// To is the destination: a URL, or the path of a directory.
 	To string
 	// Path is the configuration to write. All other files go beside it.
@@ -49,7 +51,7 @@ func usage(format string, args ...any) error { return usageError{fmt.Errorf(form
 
 // newPlan checks the options, and derives the names.
 func newPlan(o Options) (p *plan, err error) {
-	p = &plan{Options: o, dir: filepath.Dir(o.Path), name: identifier(cmp.Or(o.Table, o.Topic))}
+	p = &plan{Options: o, dir: filepath.Dir(o.Path), name: o.sinkName()}
 	// A group that an earlier gateway has used would make this one begin at its offsets.
 	p.group = cmp.Or(o.Group, "forebay-"+p.name+"-"+strings.ToLower(rand.Text()[:4]))
 	if o.Records != "" && !slices.Contains(Forms, o.Records) {
@@ -74,9 +76,11 @@ func newPlan(o Options) (p *plan, err error) {
 
 func (p *plan) checkCombination() error {
 	switch {
-	case p.Table != "" && !p.to.isDatabase():
-		return usage("--table applies only when --to is a database")
-	case p.Format != "" && p.to.isDatabase():
+	case p.Topic != "" && p.TopicPattern != "":
+		return usage("specify either --topic or --topic-pattern, but not both")
+	case p.Table != "" && !p.to.hasTables():
+		return usage("--table applies only when --to is a database or an Iceberg catalog")
+	case p.Format != "" && p.to.hasTables():
 		return usage("--format applies only when --to is a directory or a bucket")
 	case !slices.Contains([]string{"", formatLines, formatParquet}, p.Format):
 		return usage("invalid --format %q: expected %s or %s", p.Format, formatLines, formatParquet)
@@ -89,6 +93,21 @@ func (p *plan) checkCombination() error {
 		return usage("nodes on different machines cannot share an SQLite file: specify a database server in --to")
 	}
 	return nil
+}
+
+// sinkName follows the table if there is only one, and otherwise the topics.
+func (o Options) sinkName() string {
+	if o.Table != "" && !strings.Contains(o.Table, "{") {
+		return identifier(o.Table)
+	}
+	if o.TopicPattern == "" {
+		return identifier(o.Topic)
+	}
+	var prefix string
+	if pattern, err := regexp.Compile(strings.TrimPrefix(o.TopicPattern, "^")); err == nil { // loading the draft reports an error
+		prefix, _ = pattern.LiteralPrefix()
+	}
+	return identifier(cmp.Or(strings.Trim(prefix, "._-"), "topics"))
 }
 
 // maxIdentifier leaves room within the 63 bytes of PostgreSQL.

@@ -59,7 +59,7 @@ func (p *plan) askRegistry(ctx context.Context, n census) (err error) {
 		return err
 	}
 	p.content.lacksFields = p.content.hasValues && len(types) == 0
-	if len(types) > 1 && p.to.isDatabase() {
+	if len(types) > 1 && p.to.hasTables() && !p.hasManyTables() {
 		p.warn(`the topic contains the record types %q, which will all be written to table %s. To use one table per type, set table = "{lower(recordType)}"`,
 			types, p.table())
 	}

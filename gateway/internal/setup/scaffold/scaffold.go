@@ -1,4 +1,4 @@
-// Package scaffold generates an initial configuration for `forebay init`. It samples the topic's
+// Package scaffold generates an initial configuration for `forebay init`. It samples the topics'
 // newest records to choose a mapping, and tests the configuration on those records before it writes
 // any file.
 //
@@ -27,6 +27,8 @@ const sampleSize = 1000
 
 // Result says what was found and written.
 type Result struct {
+	// Topics lists the topics that are selected now.
+	Topics []string `json:"topics"`
 	// Records is the form of the records. Sampled counts those that were read from Kafka, and
 	// Refused those of them that the sink would refuse.
 	Records Form `json:"records"`
@@ -84,6 +86,7 @@ type plan struct {
 
 	// source is a configuration of the receiver and the registry alone.
 	source  *config.File
+	topics  []string
 	records []record.Record
 	content content
 	// columns is the value of mapping.columns, or "".
@@ -110,7 +113,7 @@ func (p *plan) sample(ctx context.Context) error {
 	if p.source, err = p.load(draft, validate.Load); err != nil {
 		return err
 	}
-	p.records, err = topicsample.Records(ctx, p.source.KafkaSources()[0], []string{p.Topic}, topicsample.Limits{Records: sampleSize})
+	err = p.readNewest(ctx, p.source.KafkaSources()[0])
 	var missing *topicsample.MissingTopicError
 	switch {
 	case err == nil:
@@ -120,11 +123,36 @@ func (p *plan) sample(ctx context.Context) error {
 	case p.Records != "":
 		p.warn("the configuration was not tested on any records: %v", err)
 		return nil
-	case errors.As(err, &missing):
+	case errors.As(err, &missing), errors.Is(err, errNoMatch):
 		return err
 	default:
 		return fmt.Errorf("%w\nCheck --brokers and the --kafka-… flags, or pass --records FORM to write the configuration file without sampling Kafka", err)
 	}
+}
+
+var errNoMatch = errors.New("selects no topics. It is a regular expression that must match a topic's whole name, such as 'shop\\..+'")
+
+// readNewest gives each topic an equal share of the sample.
+func (p *plan) readNewest(ctx context.Context, from config.Source) (err error) {
+	p.topics = []string{p.Topic}
+	if p.TopicPattern != "" {
+		if p.topics, err = topicsample.Matching(ctx, from); err != nil {
+			return err
+		}
+		if len(p.topics) == 0 {
+			return fmt.Errorf("--topic-pattern %s %w", p.TopicPattern, errNoMatch)
+		}
+	}
+	p.records, err = topicsample.Records(ctx, from, p.topics, topicsample.Limits{Records: max(1, sampleSize/len(p.topics))})
+	return err
+}
+
+// selection describes the topics for people.
+func (p *plan) selection() string {
+	if p.TopicPattern != "" {
+		return "the pattern " + p.TopicPattern
+	}
+	return "topic " + p.Topic
 }
 
 func (p *plan) trial(f *config.File, warn func(string)) dryrun.Config {
@@ -173,7 +201,7 @@ func (p *plan) try(ctx context.Context) error {
 	case counts.Refused > 0 && counts.Written == 0:
 		return fmt.Errorf("when read as %s, all %d sampled records would be refused, for example %s\nPass --records raw to store the records unchanged",
 			p.content.form, counts.Refused, counts.FirstRefusal)
-	case counts.Refused > 0 && p.upserts():
+	case counts.Refused > 0 && p.blocks():
 		p.warn("%d of the %d sampled records would block the sink, for example %s", counts.Refused, len(p.records), counts.FirstRefusal)
 	case counts.Refused > 0:
 		p.warn("%d of the %d sampled records would be parked, for example %s", counts.Refused, len(p.records), counts.FirstRefusal)
@@ -184,7 +212,7 @@ func (p *plan) try(ctx context.Context) error {
 func (p *plan) report(files []file) *Result {
 	r := &Result{
 		Records: p.content.form, Sampled: len(p.records), Refused: p.refused, Sink: p.name, Destination: p.describe(),
-		Remote: p.nodes[0].remote, Warnings: append([]string{}, p.warnings...),
+		Topics: append([]string{}, p.topics...), Remote: p.nodes[0].remote, Warnings: append([]string{}, p.warnings...),
 	}
 	for _, n := range p.nodes {
 		r.Configurations = append(r.Configurations, p.outside(p.configurationOf(n)))

@@ -3,6 +3,7 @@ package scaffold
 import (
 	"errors"
 	"io/fs"
+	"maps"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -41,15 +42,22 @@ var orders = values(`{"id":1,"city":"Köln"}`, `{"id":2,"city":"Oslo","paid":tru
 // options starts a broker whose topic orders has these records. The files go into a new folder.
 func options(t *testing.T, to string, records []record.Record) Options {
 	t.Helper()
-	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
+	return optionsOfTopics(t, to, map[string][]record.Record{"orders": records})
+}
+
+func optionsOfTopics(t *testing.T, to string, topics map[string][]record.Record) Options {
+	t.Helper()
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, slices.Collect(maps.Keys(topics))...))
 	must(t, err)
 	t.Cleanup(cluster.Close)
 	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...))
 	must(t, err)
 	defer client.Close()
 	var sent []*kgo.Record
-	for _, rec := range records {
-		sent = append(sent, &kgo.Record{Topic: "orders", Key: rec.Key, Value: rec.Value})
+	for topic, records := range topics {
+		for _, rec := range records {
+			sent = append(sent, &kgo.Record{Topic: topic, Key: rec.Key, Value: rec.Value})
+		}
 	}
 	must(t, client.ProduceSync(t.Context(), sent...).FirstErr())
 	return Options{Brokers: cluster.ListenAddrs(), Topic: "orders", To: to, Path: filepath.Join(t.TempDir(), "forebay.toml")}
@@ -84,6 +92,7 @@ func tree(t *testing.T, dir string) map[string]string {
 const (
 	postgres = "postgres://forebay@db.invalid/shop"
 	lake     = "s3://lake/orders?endpoint=http://127.0.0.1:1"
+	catalog  = "iceberg:http://127.0.0.1:1/api?warehouse=lake&namespace=shop"
 )
 
 func TestTheRecordsChooseTheSettings(t *testing.T) {
@@ -135,15 +144,22 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 			records: orders, to: "abfss://lake@shop.dfs.core.windows.net/a/b/", want: JSON,
 			has: []string{`account = "shop"`, `container = "lake"`, `prefix = "a/b"`},
 		},
-		"a byte order mark": {records: values("\uFEFF" + `{"id":1}`), to: postgres, want: JSON},
-		"a stray value":     {records: stray, to: postgres, want: JSON, warning: "1 of the 11 sampled records would be parked, for example orders/0@10: "},
-		"mixed values":      {records: values(`{}`, "a", `{}`), to: postgres, want: Raw, lacks: []string{"mapping"}, warning: "only 2 of 3 sampled values"},
-		"tombstones":        {records: append(slices.Clone(orders), record.Record{Key: []byte("1")}), to: postgres, want: JSON, warning: "--records debezium-flat"},
-		"text":              {records: values("a|1"), to: "/srv/out", want: Raw, has: []string{`encoding = "utf8"`}, lacks: []string{"keyEncoding"}},
-		"bytes":             {records: values("\x00\x00\x00\x00\x00\x00\x00\x07"), to: lake, want: Raw, has: []string{`encoding = "base64"`, `keyEncoding = "utf8"`}},
-		"a stated form":     {records: orders, to: postgres, stated: Raw, want: Raw, lacks: []string{"mapping"}},
-		"an empty topic":    {to: lake, stated: JSON, want: JSON, has: []string{`encoding = "json"`}, lacks: []string{"columns"}},
-		"Connect":           {records: connect, to: postgres, want: Connect, has: []string{`unwrap = "connect"`}, lacks: []string{"upsert"}},
+		"JSON into Iceberg": {
+			records: orders, to: catalog, want: JSON,
+			has: []string{`catalog = "http://127.0.0.1:1/api"`, `warehouse = "lake"`, `table = "shop.orders"`, `fields = "json"`, "addColumns = true", "gather = {", "keepSnapshots", "compact"},
+		},
+		"text into Iceberg":     {records: values("a|1"), to: catalog, want: Raw, lacks: []string{"mapping"}},
+		"Avro into Iceberg":     {records: avro, to: catalog, want: Registry, has: []string{`fields = "registry"`, "addColumns = true"}},
+		"Debezium into Iceberg": {records: events, to: catalog, want: Debezium, has: []string{`mode = "upsert"`, `refused = "block"`}, warning: "infinite"},
+		"a byte order mark":     {records: values("\uFEFF" + `{"id":1}`), to: postgres, want: JSON},
+		"a stray value":         {records: stray, to: postgres, want: JSON, warning: "1 of the 11 sampled records would be parked, for example orders/0@10: "},
+		"mixed values":          {records: values(`{}`, "a", `{}`), to: postgres, want: Raw, lacks: []string{"mapping"}, warning: "only 2 of 3 sampled values"},
+		"tombstones":            {records: append(slices.Clone(orders), record.Record{Key: []byte("1")}), to: postgres, want: JSON, warning: "--records debezium-flat"},
+		"text":                  {records: values("a|1"), to: "/srv/out", want: Raw, has: []string{`encoding = "utf8"`}, lacks: []string{"keyEncoding"}},
+		"bytes":                 {records: values("\x00\x00\x00\x00\x00\x00\x00\x07"), to: lake, want: Raw, has: []string{`encoding = "base64"`, `keyEncoding = "utf8"`}},
+		"a stated form":         {records: orders, to: postgres, stated: Raw, want: Raw, lacks: []string{"mapping"}},
+		"an empty topic":        {to: lake, stated: JSON, want: JSON, has: []string{`encoding = "json"`}, lacks: []string{"columns"}},
+		"Connect":               {records: connect, to: postgres, want: Connect, has: []string{`unwrap = "connect"`}, lacks: []string{"upsert"}},
 		"Debezium into a table": {
 			records: events, to: postgres, want: Debezium,
 			has: []string{`unwrap = "debezium"`, `mode = "upsert"`, `absent = "keep"`, `refused = "block"`},
@@ -202,6 +218,37 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 	}
 }
 
+func TestAPatternGivesEachTopicItsOwnPlace(t *testing.T) {
+	events := debezium.Recorded(t, "schemas", "whole")
+	keyless := slices.Repeat([]record.Record{{Value: events[0].Value}}, len(events))
+	topics := map[string][]record.Record{"dbz.shop.orders": events, "dbz.shop.notes": keyless, "other": values("a", "b", "c")}
+	for _, c := range []struct{ to, table, want string }{
+		{postgres, "", `table = "{topic}"`},
+		{catalog, "", `table = "shop.{topic}"`},
+		{catalog, "{source.table}", `table = "shop.{source.table}"`},
+		{catalog, "copy.{source.table}", `table = "copy.{source.table}"`},
+		{lake, "", `path = "source={topic}/dt={day}"`},
+		{"/srv/out", "", `path = "source={topic}/dt={day}"`},
+	} {
+		o := optionsOfTopics(t, c.to, topics)
+		o.Topic, o.TopicPattern, o.Table = "", `dbz\.shop\..+`, c.table
+		result, err := Write(t.Context(), o)
+		must(t, err)
+		if want := []string{"dbz.shop.notes", "dbz.shop.orders"}; !slices.Equal(result.Topics, want) || result.Sink != "dbz_shop" {
+			t.Errorf("sink %s gets the topics %q", result.Sink, result.Topics)
+		}
+		wanted := []string{c.want, "topicsPattern", `refused = "park"`}
+		if strings.HasPrefix(c.want, "table") {
+			wanted = append(wanted, `mode = "upsert"`)
+		}
+		for _, part := range wanted {
+			if text := written(t, o.Path); !strings.Contains(text, part) {
+				t.Errorf("%s is missing in\n%s", part, text)
+			}
+		}
+	}
+}
+
 func TestAvrosOwnLogicalTypesAreNoSignOfDebezium(t *testing.T) {
 	schemas := new(registrytest.Registry)
 	server := httptest.NewServer(schemas)
@@ -256,6 +303,8 @@ func TestPasswordsStayOutOfTheConfiguration(t *testing.T) {
 		{"jdbc:postgresql://db.invalid/shop?user=me&PASSWORD=hunter2", "orders.dsn", "jdbc:postgresql://db.invalid/shop?user=me&PASSWORD=hunter2"},
 		{"postgres://me:a@db.invalid/shop?sslpassword=hunter2", "orders.dsn", "postgres://me:a@db.invalid/shop?sslpassword=hunter2"},
 		{to: "postgres://me:${env:DB_PASSWORD}@db.invalid/shop"},
+		{"iceberg:https://me:hunter2%2F@catalog.invalid/api", "orders.secret", "hunter2/"},
+		{to: "iceberg:https://me:${env:DB_PASSWORD}@catalog.invalid/api"},
 	} {
 		o := options(t, c.to, orders)
 		result, err := Write(t.Context(), o)
@@ -300,6 +349,12 @@ func TestAnErrorNamesItsCauseAndLeavesNothing(t *testing.T) {
 		"a key as a parameter":  {func(o *Options) { o.To = "s3://lake/x?secretKey=hunter2" }, "endpoint, region", true},
 		"the log's own folder":  {func(o *Options) { o.To = filepath.Dir(o.Path) }, "its own directory", true},
 		"a table of files":      {func(o *Options) { o.To, o.Table = "/srv/out", "t" }, "--table applies only when --to is a database", true},
+		"a token of a catalog":  {func(o *Options) { o.To = catalog + "&token=hunter2" }, "warehouse, namespace", true},
+		"a catalog's host":      {func(o *Options) { o.To = "iceberg://me:hunter2@catalog.invalid" }, "URL of a REST catalog", true},
+		"a client alone":        {func(o *Options) { o.To = "iceberg:https://hunter2@catalog.invalid" }, "both a client and", true},
+		"a topic and a pattern": {func(o *Options) { o.TopicPattern = ".+" }, "not both", true},
+		"a pattern of a prefix": {func(o *Options) { o.Topic, o.TopicPattern = "", "ord" }, "selects no topics", false},
+		"a shell's pattern":     {func(o *Options) { o.Topic, o.TopicPattern = "", "*ers" }, "topicsPattern", true},
 		"two nodes":             {func(o *Options) { o.Nodes = []string{"a", "b"} }, "3 or 5 hosts", true},
 		"a path as a node's id": {func(o *Options) { o.Nodes = []string{"../a=a", "b", "c"} }, "expected HOST", true},
 		"loopback and a host":   {func(o *Options) { o.Nodes = []string{"localhost", "b", "c"} }, "mixes loopback", true},

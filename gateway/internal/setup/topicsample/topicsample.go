@@ -19,6 +19,8 @@ import (
 	"forebay/receiver"
 )
 
+const defaultTime = 10 * time.Second
+
 // Limits bound a reading. Zero values take the default.
 type Limits struct {
 	// Records is the most records of each topic; default 100.
@@ -54,7 +56,7 @@ func Records(ctx context.Context, from config.Source, topics []string, limits Li
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(limits.Time, 10*time.Second))
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(limits.Time, defaultTime))
 	defer cancel()
 	brokers, err := receiver.NewRereader(ctx, topicinfo.KafkaReader(from), topics)
 	if err != nil {
@@ -75,6 +77,20 @@ func Records(ctx context.Context, from config.Source, topics []string, limits Li
 		return records, nil
 	}
 	return records, err
+}
+
+// Matching returns the sorted topics that a receiver's pattern selects now.
+func Matching(ctx context.Context, from config.Source) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, defaultTime)
+	defer cancel()
+	brokers, err := receiver.NewRereader(ctx, topicinfo.KafkaReader(from), nil)
+	if err != nil {
+		return nil, fmt.Errorf("fetching topic metadata from Kafka: %w", err)
+	}
+	defer brokers.Close()
+	all, err := brokers.AllTopics(ctx)
+	matches := from.Kafka.Matcher()
+	return slices.DeleteFunc(all, func(topic string) bool { return !matches(topic) }), err
 }
 
 func checkTopics(ctx context.Context, brokers *receiver.Rereader, topics []string) error {
