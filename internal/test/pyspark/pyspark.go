@@ -33,6 +33,11 @@ type Options struct {
 	Functions string
 }
 
+// OnS3 returns the settings for a catalog that vends the address and the keys of an S3 store.
+func OnS3() map[string]string {
+	return map[string]string{"spark.driver.extraClassPath": testserver.Installed("iceberg", "lib", "iceberg-aws-bundle-1.10.0.jar")}
+}
+
 // Session is a process that ends with the test. One goroutine uses it at a time.
 type Session struct {
 	tb        testing.TB
@@ -47,7 +52,8 @@ func Start(tb testing.TB, o Options) *Session {
 	settings, errSettings := json.Marshal(o.Settings)
 	cmd := exec.Command("python3", "-c", script, o.Catalog, string(settings), o.Functions)
 	cmd.Dir = tb.TempDir()
-	cmd.Env = append(os.Environ(), "PYTHONPATH="+testserver.Installed("readers"), "SPARK_LOCAL_IP=127.0.0.1")
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+testserver.Installed("readers"), "SPARK_LOCAL_IP=127.0.0.1",
+		"AWS_EC2_METADATA_DISABLED=true", "AWS_REGION=us-east-1")
 	cmd.SysProcAttr = system.Child(true)
 	log, errLog := os.Create(filepath.Join(cmd.Dir, "log"))
 	questions, errIn := cmd.StdinPipe()

@@ -30,13 +30,30 @@ iceberg = { catalog = %q, table = %q, mode = "upsert", key = ["id"], absent = "r
 func TestLakeUpsertsAreRepaired(t *testing.T) {
 	sharedKafka(t)
 	catalog := "http://" + testserver.Iceberg(t, testserver.Options{}).Addr
+	t.Run("table", func(t *testing.T) { repairUpserts(t, catalog, "") })
+	t.Run("pattern", func(t *testing.T) { repairUpserts(t, catalog, "_{partition}") })
+	t.Run("partitions", func(t *testing.T) {
+		r := newLakeRepair(t, catalog, "", "")
+		r.start(lakeID, lakeN)
+		r.send(1, "1=1")
+		r.send(0, "1=2")
+		r.says("sinks backfill lake --from oldest", 1, "several partitions")
+		r.has("1=2")
+	})
+}
+
+// lakeID and lakeN are the right expressions of the two columns.
+const lakeID, lakeN = "int(string(key))", "json(value).n"
+
+// repairUpserts uses only partition 0. suffix ends the setting table.
+func repairUpserts(t *testing.T, catalog, suffix string) {
 	const (
-		id, n    = "int(string(key))", "json(value).n"
+		id, n    = lakeID, lakeN
 		rewind   = "sinks rewind lake --to oldest"
 		backfill = "sinks backfill lake --from oldest"
 	)
 	t.Run("value", func(t *testing.T) {
-		r := newLakeRepair(t, catalog, "")
+		r := newLakeRepair(t, catalog, suffix, "")
 		r.start(id, n+" * 10")
 		r.send(0, "1=1", "2=2", "1=", "1=3", "3=4", "3=")
 		r.remap(id, n)
@@ -48,7 +65,7 @@ func TestLakeUpsertsAreRepaired(t *testing.T) {
 		r.has("1=4", "2=3")
 	})
 	t.Run("dropped", func(t *testing.T) {
-		r := newLakeRepair(t, catalog, "")
+		r := newLakeRepair(t, catalog, suffix, "")
 		r.start(id, n)
 		r.send(0, "3=", "1=1", "2=2", "1=3", "2=")
 		for _, command := range []string{rewind, backfill} {
@@ -58,7 +75,7 @@ func TestLakeUpsertsAreRepaired(t *testing.T) {
 		}
 	})
 	t.Run("key", func(t *testing.T) {
-		r := newLakeRepair(t, catalog, "")
+		r := newLakeRepair(t, catalog, suffix, "")
 		r.start(id+" + 100", n)
 		r.send(0, "1=1", "2=2")
 		r.remap(id, n)
@@ -70,7 +87,7 @@ func TestLakeUpsertsAreRepaired(t *testing.T) {
 		r.g.auditsWith("--from-kafka=false", "lake", "2 unknown")
 	})
 	t.Run("version", func(t *testing.T) {
-		r := newLakeRepair(t, catalog, `, version = "n"`)
+		r := newLakeRepair(t, catalog, suffix, `, version = "n"`)
 		r.start(id, n+" * 1000")
 		r.send(0, "1=256", "1=1", "1=-1")
 		r.has("1=256000")
@@ -78,16 +95,8 @@ func TestLakeUpsertsAreRepaired(t *testing.T) {
 		r.g.audits("lake", "1 ahead")
 		r.says(rewind+" --apply", 1, "(id=1)")
 	})
-	t.Run("partitions", func(t *testing.T) {
-		r := newLakeRepair(t, catalog, "")
-		r.start(id, n)
-		r.send(1, "1=1")
-		r.send(0, "1=2")
-		r.says(backfill, 1, "several partitions")
-		r.has("1=2")
-	})
 	t.Run("parked", func(t *testing.T) {
-		r := newLakeRepair(t, catalog, "")
+		r := newLakeRepair(t, catalog, suffix, "")
 		r.start(id, n)
 		r.send(0, "1=1", "1=2.5", "2=3.5", "2=4")
 		r.remap(id, "int("+n+")")
@@ -100,20 +109,26 @@ func TestLakeUpsertsAreRepaired(t *testing.T) {
 // lakeRepair is a node with an Iceberg upsert. Its records and rows are written as "ID=N".
 type lakeRepair struct {
 	*producer
-	g                    *gateway
-	catalog, table, keys string
+	g             *gateway
+	catalog, keys string
+	// setting may have a placeholder, and table is what it gives for partition 0.
+	setting, table string
 }
 
-func newLakeRepair(t *testing.T, catalog, keys string) *lakeRepair {
+func newLakeRepair(t *testing.T, catalog, suffix, keys string) *lakeRepair {
 	b := newBroker(t, sharedKafka(t))
 	topic := b.topic("t", 2)
 	_, name, _ := strings.Cut(t.Name(), "/")
-	return &lakeRepair{producer: b.producer(topic, 1), g: newNode(t, b.settings(topic)), catalog: catalog, table: "db." + name, keys: keys}
+	setting := "db." + strings.ReplaceAll(name, "/", "_") + suffix
+	return &lakeRepair{
+		producer: b.producer(topic, 1), g: newNode(t, b.settings(topic)), catalog: catalog, keys: keys,
+		setting: setting, table: strings.Replace(setting, "{partition}", "0", 1),
+	}
 }
 
 // remap writes the expressions of both columns into the file.
 func (r *lakeRepair) remap(id, n string) {
-	r.g.settings.sinks = fmt.Sprintf(repairedSink, id, n, r.catalog, r.table, r.keys)
+	r.g.settings.sinks = fmt.Sprintf(repairedSink, id, n, r.catalog, r.setting, r.keys)
 	r.g.configure()
 }
 
@@ -122,8 +137,8 @@ func (r *lakeRepair) start(id, n string) {
 	r.g.up()
 }
 
-// send returns once the records are delivered. One without N is a tombstone.
-func (r *lakeRepair) send(partition int32, records ...string) {
+// produce sends a record without N as a tombstone.
+func (r *lakeRepair) produce(partition int32, records ...string) {
 	client := r.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for _, text := range records {
 		id, n, _ := strings.Cut(text, "=")
@@ -133,6 +148,11 @@ func (r *lakeRepair) send(partition int32, records ...string) {
 		}
 		must(r.t, client.ProduceSync(r.t.Context(), record).FirstErr())
 	}
+}
+
+// send returns once the records are delivered.
+func (r *lakeRepair) send(partition int32, records ...string) {
+	r.produce(partition, records...)
 	end := r.b.ends(r.topic)[partitionID{r.topic, partition}]
 	await.That(r.t, "the intake", func() bool { return r.g.partition(r.topic, partition).Next >= end }, r.g.show)
 	await.That(r.t, "the delivery", func() bool { // a real drain would object to parked records

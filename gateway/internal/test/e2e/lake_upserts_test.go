@@ -112,15 +112,17 @@ func newUpserting(t *testing.T) *upserting {
 	return &upserting{backfilling: b, source: changes.NewSource(b.random, 2000), postgres: db, spark: session}
 }
 
-// send uses one client, which keeps each key's order.
-func (u *upserting) send(n int) {
+func (u *upserting) send(n int) { sendChanges(u.cluster, u.source, u.p.topic, n) }
+
+// sendChanges uses one client, which keeps each key's order.
+func sendChanges(c *cluster, source *changes.Source, topic string, n int) {
 	var records []*kgo.Record
 	for range n {
-		for _, m := range u.source.Debezium() {
-			records = append(records, &kgo.Record{Key: m.Key, Value: m.Value})
+		for _, m := range source.Debezium() {
+			records = append(records, &kgo.Record{Topic: topic, Key: m.Key, Value: m.Value})
 		}
 	}
-	must(u.t, u.p.clients[0].ProduceSync(u.t.Context(), records...).FirstErr())
+	must(c.t, c.p.clients[0].ProduceSync(c.t.Context(), records...).FirstErr())
 }
 
 // killBesideSpark kills leaders while changes are on their way. Those come in bursts, because Spark

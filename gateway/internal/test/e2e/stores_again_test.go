@@ -141,6 +141,13 @@ func (d twoDatabases) refill(g *gateway, what, to string) {
 // awaitDeliveryOf waits until all sinks have the records below the ends.
 func (g *gateway) awaitDeliveryOf(ends map[partitionID]int64) {
 	g.t.Helper()
+	g.awaitLogged(ends)
+	g.ask(&struct{}{}, "drain")
+	g.ask(&struct{}{}, "drain", "--undo")
+}
+
+func (g *gateway) awaitLogged(ends map[partitionID]int64) {
+	g.t.Helper()
 	await.That(g.t, "the log to reach the ends", func() bool {
 		for p, end := range ends {
 			if end > 0 && g.partition(p.topic, p.partition).Next < end {
@@ -149,8 +156,6 @@ func (g *gateway) awaitDeliveryOf(ends map[partitionID]int64) {
 		}
 		return true
 	}, g.show)
-	g.ask(&struct{}{}, "drain")
-	g.ask(&struct{}{}, "drain", "--undo")
 }
 
 // replayArgs writes a copy of the configuration with other sinks, and returns the command.
