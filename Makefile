@@ -73,6 +73,9 @@
 #   make bench-merge      Apply 100,000 upserts to an Iceberg table of 10 million rows, and compare with
 #                         Spark's MERGE. SCALE=0.1 runs a tenth of that. Has the same requirements as
 #                         bench-iceberg.
+#   make bench-slow-store Add 30 ms to each request to MinIO. ONLY=Files applies 1,000 upserts to 1,000
+#                         files, and compares with Spark's MERGE. ONLY=Tables copies 200 tables with one
+#                         sink. Takes 15 minutes. Has the same requirements as bench-iceberg, and .ci/servers.
 #   make bench-runs       Measure peak memory when delivering runs of 64 MiB and 1 GiB to Iceberg and S3.
 #                         Requires .ci/install-iceberg and .ci/servers.
 #   make bench-replay     Compare a replay of GB=5 gigabytes with a recovery, and measure a sink's delay
@@ -91,7 +94,7 @@ NFPM     := $(TOOLS)/nfpm
 # debuggers, which does not change the machine code. Only the race detector needs cgo.
 BUILDING = build demo install uninstall
 TESTING = test test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk kubernetes debezium soak-sinks soak faults soak-cluster \
-  torture torture-quick seeds seeds-recovery fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-tables bench-iceberg bench-merge bench-runs
+  torture torture-quick seeds seeds-recovery fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-tables bench-iceberg bench-merge bench-slow-store bench-runs
 $(BUILDING) $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 $(BUILDING) $(filter-out check race race-rest,$(TESTING)): export CGO_ENABLED := 0
 
@@ -345,6 +348,10 @@ bench-iceberg:
 bench-merge:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
 	  $(GO) test -count 1 -timeout 60m -v -run '^TestMerge$$' ./bench/whole
+
+bench-slow-store:
+	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
+	  $(GO) test -count 1 -timeout 60m -v -run '^TestSlowStore$(ONLY)' ./bench/whole
 
 bench-runs:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_BENCH_OUT='$(abspath $(OUT))' \

@@ -71,6 +71,10 @@
 // into the other, reading them from a table of changes. Neither the time to fill that table nor
 // Spark's startup is counted.
 //
+// `make bench-slow-store` runs slow_store_test.go, which puts a proxy in front of MinIO that delays
+// each request. One part repeats the comparison with Spark on a table of 1,000 files, and the other
+// copies 200 tables with one sink.
+//
 // # Files
 //
 // scenario.go defines the topics, and peer.go defines the participants, which forebay.go,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"strings"
@@ -41,7 +42,15 @@ func TestMerge(t *testing.T) {
 		t.Skip("skipped: measures Iceberg upserts beside Spark's MERGE; run it with `make bench-merge`")
 	}
 	scale := setting(t, "FOREBAY_BENCH_SCALE", 1)
-	m := newMerging(t, changeEvents{rows: max(10_000, int(10e6*scale)), perRound: max(100, int(100e3*scale))})
+	events := changeEvents{rows: max(10_000, int(10e6*scale)), perRound: max(100, int(100e3*scale))}
+	m := newMerging(t, events, testserver.Iceberg(t, testserver.Options{}), "")
+	report := m.run()
+	m.compare()
+	publish(t, "merge", report)
+}
+
+// run measures both programs, and returns the report.
+func (m *merging) run() string {
 	upserts := m.start(byForebay, `mode = "upsert"`+"\n"+`key = ["id"]`)
 	m.awaitKeyCheck(upserts)
 	appends := m.start("changes", "")
@@ -57,8 +66,7 @@ func TestMerge(t *testing.T) {
 		theirs[round] = m.measure(m.spark.PID(), func() { m.spark.SQL(mergeStatement) })
 		m.spark.SQL("DELETE FROM db.changes")
 	}
-	m.compare()
-	publish(t, "merge", m.report(ours, theirs))
+	return m.report(ours, theirs)
 }
 
 // changeEvents draws Debezium's events: eight updates for each create and each delete.
@@ -101,17 +109,21 @@ type merging struct {
 	checked usage
 }
 
-func newMerging(t *testing.T, events changeEvents) *merging {
-	m := &merging{events: events, catalog: "http://" + testserver.Iceberg(t, testserver.Options{}).Addr}
-	m.spark = pyspark.Start(t, pyspark.Options{Catalog: m.catalog, Functions: hasKey, Settings: map[string]string{
-		"spark.driver.memory": "2g", "spark.driver.extraJavaOptions": "-XX:+UseParallelGC", "spark.sql.shuffle.partitions": "4",
-	}})
+// newMerging fills both tables. partitioning is a clause of CREATE TABLE, or "".
+func newMerging(t *testing.T, events changeEvents, catalog *testserver.Server, partitioning string) *merging {
+	m := &merging{events: events, catalog: "http://" + catalog.Addr}
+	settings := map[string]string{"spark.driver.memory": "2g", "spark.driver.extraJavaOptions": "-XX:+UseParallelGC", "spark.sql.shuffle.partitions": "4"}
+	maps.Copy(settings, pyspark.OnS3())
+	if partitioning != "" { // Spark then sorts, instead of keeping a file of each partition open
+		settings["spark.sql.catalog.lake.table-default.write.spark.fanout.enabled"] = "false"
+	}
+	m.spark = pyspark.Start(t, pyspark.Options{Catalog: m.catalog, Functions: hasKey, Settings: settings})
 	m.staging = newStaging(t, events.value)
 	m.key = events.key
 	m.spark.SQL("CREATE NAMESPACE db")
 	m.spark.SQL("CREATE TABLE db.changes (" + mergeColumns + ", _op string, _offset bigint)")
 	for _, table := range []string{byForebay, "by_spark"} {
-		m.spark.SQL(fmt.Sprintf("CREATE TABLE db.%s (%s) TBLPROPERTIES ('write.merge.mode' = 'merge-on-read')", table, mergeColumns))
+		m.spark.SQL(fmt.Sprintf("CREATE TABLE db.%s (%s) %s TBLPROPERTIES ('write.merge.mode' = 'merge-on-read')", table, mergeColumns, partitioning))
 		m.spark.SQL(fmt.Sprintf("INSERT INTO db.%s "+mergeRows, table, events.rows))
 	}
 	return m
