@@ -64,13 +64,7 @@ func TestLakeDatabaseThroughKills(t *testing.T) {
 	d.unsent = d.events(func(table string, offset int64) bool { return offset < beforeAlter && table != "no_key" })
 	d.killWhileSending(12)
 	d.sendOrders(100)
-	d.nodes[0].killSoon(d.random)
-	d.killAll()
-	for i := range d.nodes {
-		d.wipe(i)
-	}
-	d.nodes[1].adoptThroughAKill(d.random)
-	d.up()
+	d.adoptUnderLoad()
 	d.unsent = d.events(func(table string, offset int64) bool { return offset >= beforeAlter || table == "no_key" })
 	d.killWhileSending(8)
 	d.followAdvice()

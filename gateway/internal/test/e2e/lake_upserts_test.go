@@ -74,7 +74,8 @@ func TestLakeUpsertsThroughKills(t *testing.T) {
 	u.killBesideSpark(4)
 	u.compare("after the backfill", "pyiceberg")
 
-	u.adopt()
+	u.send(150)
+	u.adoptUnderLoad()
 	u.killBesideSpark(4)
 	u.send(100) // so that the readers meet delete files
 	u.compare("after the adoption", "pyiceberg", "duckdb", "spark")
@@ -155,16 +156,15 @@ func (u *upserting) killBesideSpark(times int) {
 	u.t.Logf("%d kills; Spark has compacted %d times, and lost %d races", times, won.Load(), lost.Load())
 }
 
-// adopt loses all disks while changes are on their way.
-func (u *upserting) adopt() {
-	u.send(150)
-	u.nodes[0].killSoon(u.random)
-	u.killAll()
-	for i := range u.nodes {
-		u.wipe(i)
+// adoptUnderLoad loses all disks while the records that were just sent are on their way.
+func (b *backfilling) adoptUnderLoad() {
+	b.nodes[0].killSoon(b.random)
+	b.killAll()
+	for i := range b.nodes {
+		b.wipe(i)
 	}
-	u.nodes[1].adoptThroughAKill(u.random)
-	u.up()
+	b.nodes[1].adoptThroughAKill(b.random)
+	b.up()
 }
 
 // compare expects the source's rows in PostgreSQL, and those from each reader of Iceberg.
