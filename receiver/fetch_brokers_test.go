@@ -2,6 +2,7 @@ package receiver
 
 import (
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,20 +27,29 @@ func TestManyQuietBrokersArePolledAtOnce(t *testing.T) {
 	}
 	polling, all, over := map[int32]bool{}, make(chan struct{}), make(chan struct{})
 	allPoll := sync.OnceFunc(func() { close(all) })
+	var sleeping atomic.Int32
 	cluster.ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
 		polling[cluster.CurrentNode()] = true
 		if len(polling) == brokers {
 			allPoll()
 		}
-		cluster.SleepControl(func() { <-over })
+		sleeping.Add(1)
+		defer sleeping.Add(-1)
+		select {
+		case <-over:
+		default:
+			cluster.SleepControl(func() { <-over })
+		}
 		return nil, nil, false
 	})
 	start(t, (&broker{k: cluster}).config("a"), newMemLog(t))
-	defer close(over)
 	select {
 	case <-all:
 	case <-time.After(8 * time.Second): // before a request times out and frees its share
 		t.Error("some brokers are not polled while the others wait for records")
 	}
+	close(over)
+	// kfake leaks the control functions that are still asleep when it closes.
+	poll(t, "the end of the long polls", sleeping.Load, func(n int32) bool { return n == 0 })
 }
