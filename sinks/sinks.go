@@ -205,6 +205,10 @@ type Identity struct {
 	// Forget instructs a [Forgetter] to lower its mark to Next, because an operator has rewound the
 	// sink.
 	Forget bool
+	// Redelivers is set in the opening that resumes a rewind or a backfill. The sink will receive the
+	// records of all batches from Redelivers on again, as far as they still exist. It is 0 if that
+	// is not known of any batch, as in a backfill from a given time.
+	Redelivers uint64
 	// Rewinds increases each time the sink is resumed after a rewind. If the sink sends keys that a
 	// server uses for deduplication, it must include Rewinds in those keys. Otherwise, the server
 	// would discard the rewound batches as duplicates.

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/delivery/sinkstate"
+	"forebay/internal/record"
 	"forebay/replicate"
 	"forebay/sinks"
 )
@@ -123,10 +125,26 @@ func (cl *claimer) followRewind(id *sinks.Identity) error {
 		return fmt.Errorf("the sink has been rewound and will receive nothing until you run `forebay sinks resume %s`", id.Sink)
 	case r.Phase == Lowering || r.Phase == Released:
 		id.Forget, id.Accepted = true, r.Anew
+		known, _ := cl.lane.Sink(id.Sink)
+		id.Redelivers = r.redelivers(known)
 	case r.Phase == Undone:
 		id.Held = min(id.Held, r.To)
 	}
 	return nil
+}
+
+// redelivers is [sinks.Identity.Redelivers]. A rewind that has not been resumed may still be undone.
+func (r Rewind) redelivers(known record.SinkState) uint64 {
+	if r.Phase != Released {
+		return 0
+	}
+	if !r.FromKafka {
+		return r.To
+	}
+	if p, err := backfill.Of(known); err == nil && p.From.IsZero() {
+		return 1
+	}
+	return 0
 }
 
 // endRewind runs after an opening and before any delivery. A later opening with Forget would
