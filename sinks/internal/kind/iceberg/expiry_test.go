@@ -38,11 +38,16 @@ func (l *lake) deliverExpiring(s *Sink, seq uint64, value string) {
 // hasSnapshots also expects each to have all its files.
 func (l *lake) hasSnapshots(want int) {
 	l.t.Helper()
-	all := l.metadata().Snapshots
-	if len(all) != want {
-		l.t.Fatalf("%d snapshots, want %d", len(all), want)
+	if got := len(l.metadata().Snapshots); got != want {
+		l.t.Fatalf("%d snapshots, want %d", got, want)
 	}
-	for _, s := range all {
+	l.hasAllFiles()
+}
+
+// hasAllFiles checks that every snapshot can still be read.
+func (l *lake) hasAllFiles() {
+	l.t.Helper()
+	for _, s := range l.metadata().Snapshots {
 		_, entries := icebergrows.Snapshot(l.t, s.ManifestList)
 		for _, entry := range entries {
 			_, err := os.Stat(icebergrows.Path(entry.DataFile().FilePath()))

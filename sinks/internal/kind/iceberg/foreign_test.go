@@ -180,7 +180,8 @@ func TestFilesAreComparedByTheirWholePaths(t *testing.T) {
 		for location := range c.all {
 			folders = append(folders, partitionFolder(location))
 		}
-		if slices.Sort(folders); fmt.Sprint(folders) != want || c.count != len(folders) || c.isInside("s3://b/t/data/../../other/f") {
+		slices.Sort(folders)
+		if fmt.Sprint(folders) != want || c.count != len(folders) || c.isInside("s3://b/t/data/../../other/f") {
 			t.Errorf("beside %s, the candidates are in %v, want %s", kept, folders, want)
 		}
 	}
@@ -196,7 +197,8 @@ func crashedCompaction(t *testing.T, l *lake) {
 		var isMerging, isDead bool
 		intercept(s, func(_ context.Context, reached string) error {
 			isMerging = isMerging || reached == "create"
-			if isDead = isDead || (isMerging && reached == point); isDead {
+			isDead = isDead || (isMerging && reached == point)
+			if isDead {
 				return sinktest.ErrCrashed
 			}
 			return nil
@@ -207,7 +209,7 @@ func crashedCompaction(t *testing.T, l *lake) {
 		}
 		l.compactLater(l.open(inTerm(uint64(2*term+2), next+2)))
 		l.hasNoOrphans()
-		l.hasSnapshots(len(l.metadata().Snapshots))
+		l.hasAllFiles()
 		l.has("value", slices.Repeat([]string{"a", "b"}, term+1)...)
 	}
 }

@@ -60,6 +60,8 @@ type mark struct {
 	Cursor uint64 `json:"cursor"`
 	// LastRefusal belongs to batch Next-1, if Cursor is below Next.
 	LastRefusal uint64 `json:"lastRefusal,omitempty"`
+	// Rewinds is set only in a member of a [TableSet]. It is the sink's number of rewinds at the commit.
+	Rewinds uint64 `json:"rewinds,omitempty"`
 	// Sequence is the sequence number of the lane's newest snapshot.
 	Sequence  int64  `json:"sequence"`
 	Positions string `json:"positions,omitempty"`
@@ -285,7 +287,7 @@ func laneKey(lane uint32) string { return fmt.Sprint(lanePrefix, lane) }
 
 // storedValue lists the types of the sink's properties.
 type storedValue interface {
-	owner | mark | marks | intent | entry
+	owner | mark | marks | intent | entry | loss | uint64
 }
 
 func encode[T storedValue](value T) string {

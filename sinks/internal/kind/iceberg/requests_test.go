@@ -45,7 +45,8 @@ func (s *meteredStorage) Open(ctx context.Context, location string) (readback.Co
 	if strings.HasPrefix(path.Base(location), "deletes-") {
 		return content, size, err
 	}
-	if s.files.Add(1); s.arrive != nil {
+	s.files.Add(1)
+	if s.arrive != nil {
 		s.arrive()
 	}
 	return meteredContent{content, &s.bytes}, size, err
@@ -83,7 +84,8 @@ func TestANewKeyReadsNoFile(t *testing.T) {
 	reads := meter(s)
 	wantReads := func(what string, want int64, line string) {
 		t.Helper()
-		if l.send(s, line); reads.files.Swap(0) != want {
+		l.send(s, line)
+		if reads.files.Swap(0) != want {
 			t.Errorf("%s did not read %d files", what, want)
 		}
 	}
@@ -128,7 +130,8 @@ func TestFiltersStayWithinTheNodesBudget(t *testing.T) {
 	if n := reads.files.Load(); n < 20 || n >= 40 {
 		t.Errorf("%d files were read again, want only those without room for a filter", n)
 	}
-	if check(t, s.Close()); !memory.Take(bytes) || memory.Take(1) {
+	check(t, s.Close())
+	if !memory.Take(bytes) || memory.Take(1) {
 		t.Error("the closed sink has not returned exactly its memory")
 	}
 }

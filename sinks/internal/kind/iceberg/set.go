@@ -180,7 +180,8 @@ func (s *TableSet) Open(ctx context.Context, id sinks.Identity) error {
 	var held uint64
 	err = s.takeOver(ctx, v, l, func(v *view) (change, error) {
 		c, err := l.admit(v)
-		if held = c.mark.Next; err == nil {
+		held = c.mark.Next
+		if err == nil {
 			err = l.tidyLedger(v, &c)
 		}
 		return c, s.ledger.about(err)
@@ -215,8 +216,10 @@ func (l *lane) tidyLedger(v *view, c *change) error {
 		if main := v.Main(); main != nil && main.Summary["total-records"] != "0" {
 			return sinks.Permanent(errors.New("the table has rows, so it cannot be the sink's ledger; set ledger to another name"))
 		}
-		c.unset(v.keysWith(intentPrefix, entryPrefix, lossPrefix)...)
-		return nil
+		c.unset(v.keysWith(intentPrefix, entryPrefix, lossPrefix, startPrefix)...)
+	}
+	if _, knowsLane := v.marks[id.Lane]; !knowsLane || id.New || id.Accepted {
+		c.set(map[string]string{startKey(id.Lane): encode(c.mark.Next)})
 	}
 	switch in, err := v.intentOf(id.Lane); {
 	case err != nil:
@@ -227,18 +230,10 @@ func (l *lane) tidyLedger(v *view, c *change) error {
 	case id.Forget, id.New, id.Next.Seq >= in.Mark.Next:
 		c.unset(intentKey(id.Lane))
 	}
-	if !id.Forget {
+	if id.Redelivers == 0 || !v.owned() {
 		return nil
 	}
-	entries, err := v.entriesOf(id.Lane)
-	var forgotten []share
-	for name, e := range entries {
-		e.Next = 0
-		forgotten = append(forgotten, share{Name: name, entry: e})
-	}
-	c.record(forgotten)
-	c.unset(v.keysWith(lossPrefix)...)
-	return err
+	return c.excuseFrom(v, id.Redelivers)
 }
 
 // Close implements [sinks.Sink].

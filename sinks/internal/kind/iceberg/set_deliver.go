@@ -79,7 +79,12 @@ func (d *delivery) findDue() error {
 	if partial != nil && partial.Mark.Next == d.batch.ID.Seq+1 {
 		d.done = partial.Shares
 	}
+	start, err := d.state.startOf(id.Lane)
+	if err != nil {
+		return err
+	}
 	for _, p := range d.routing.portions {
+		p.ledgerStart = start
 		if slices.ContainsFunc(d.done, func(s share) bool { return s.Name == p.name }) {
 			continue
 		}
@@ -178,16 +183,21 @@ func (d *delivery) announce(ctx context.Context, in *intent, changing []*portion
 	if len(changing) == 0 {
 		return nil
 	}
-	properties := map[string]string{intentKey(d.batch.ID.Lane): encode(*in)}
 	for _, p := range changing {
-		if p.loss != noLoss {
-			properties[lossKey(p.name)] = string(p.loss)
-		}
 		if p.share.Staged != nil {
 			d.stranded = append(d.stranded, p.keepStaged())
 		}
 	}
-	if d.state, err = d.updateLedger(ctx, d.state, d.lane, func(c *change) { c.set(properties) }); err == nil {
+	ledger := d.state
+	d.state, err = d.updateLedger(ctx, ledger, d.lane, func(c *change) {
+		c.set(map[string]string{intentKey(c.lane): encode(*in)})
+		for _, p := range changing {
+			if p.loss != nil {
+				c.reportLoss(ledger, p.name, *p.loss)
+			}
+		}
+	})
+	if err == nil {
 		d.stranded = nil
 	}
 	return err

@@ -126,7 +126,8 @@ func (e *evaluators[P]) place(name memberName, row *readback.KeyedRow) *readback
 func (e *evaluators[P]) each(visit func(memberName, P) error) error {
 	for _, name := range slices.Sorted(maps.Keys(e.parts)) {
 		err := visit(name, e.parts[name])
-		if e.parts[name].Close(); err != nil {
+		e.parts[name].Close()
+		if err != nil {
 			return err
 		}
 	}

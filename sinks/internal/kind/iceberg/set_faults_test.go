@@ -30,7 +30,8 @@ type process struct {
 func (p *process) step(context.Context, string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.left--; p.left == 0 || (p.left < 0 && p.isDead) {
+	p.left--
+	if p.left == 0 || (p.left < 0 && p.isDead) {
 		return sinktest.ErrInjected
 	}
 	return nil
@@ -163,7 +164,8 @@ func (f *faultyLane) step() (done bool) {
 		return false
 	}
 	says(f.t, err, "injected")
-	if f.letArrive(); f.process.isDead {
+	f.letArrive()
+	if f.process.isDead {
 		if f.id.Claimed && f.rand.IntN(2) == 0 {
 			f.adopt()
 		}

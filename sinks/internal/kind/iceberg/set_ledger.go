@@ -14,6 +14,7 @@ const (
 	intentPrefix = ownPrefix + "intent."
 	entryPrefix  = ownPrefix + "table."
 	lossPrefix   = ownPrefix + "lost."
+	startPrefix  = ownPrefix + "start."
 )
 
 // intent names the tables to which a lane may be committing one batch.
@@ -47,8 +48,12 @@ type staged struct {
 // entry is what a ledger knows of one lane in one table.
 type entry struct {
 	UUID string `json:"uuid"`
-	// Next is 0 if nothing is expected of the table, as after a rewind.
 	Next uint64 `json:"next"`
+	// First is the lowest batch that the lane has written there.
+	First uint64 `json:"first"`
+	// Excused is 0, or the batch from which the table may lack rows, because that loss has been reported
+	// or a rewind delivers them again. The next share resets it.
+	Excused uint64 `json:"excused,omitempty"`
 	// Topics is sorted, and has all topics that the lane has written there.
 	Topics []string `json:"topics"`
 }
@@ -160,25 +165,12 @@ func (c *change) complete(in *intent) {
 	c.unset(intentKey(c.lane))
 }
 
-// loss says what has happened to the rows that a table had received.
-type loss string
+func startKey(lane uint32) string { return fmt.Sprint(startPrefix, lane) }
 
-const (
-	noLoss     loss = ""
-	rolledBack loss = "rolled back"
-	replaced   loss = "dropped and created again"
-)
-
-// lossIn compares a table with the lane's entry, which must have been read first.
-func (e entry) lossIn(table *view, lane uint32) loss {
-	switch {
-	case e.Next == 0:
-	case e.UUID != table.UUID:
-		return replaced
-	case table.owned() && table.marks[lane].Next < e.Next:
-		return rolledBack
+// startOf returns the batch from which the ledger records all shares of a lane.
+func (v *view) startOf(lane uint32) (start uint64, err error) {
+	if key := startKey(lane); v.Properties[key] != "" {
+		err = decode(v.Properties, key, &start)
 	}
-	return noLoss
+	return start, err
 }
-
-func lossKey(name memberName) string { return lossPrefix + string(name) }

@@ -72,7 +72,7 @@ func (m *member) commit(ctx context.Context, d *draft, s share, batchEnd uint64,
 		case c.mark.Next >= s.Next:
 			return c, errFound
 		}
-		c.mark.Next, c.mark.Cursor = s.Next, batchEnd
+		c.mark.Next, c.mark.Cursor, c.mark.Rewinds = s.Next, batchEnd, m.lane.id.Rewinds
 		if m.hasFindings {
 			c.findings = new(m.rows.Findings())
 		}
@@ -107,7 +107,8 @@ func (m *member) conclude(ctx context.Context, s share, batchEnd uint64) (has bo
 			return c, m.table.about(err)
 		})
 	}
-	if has = errors.Is(err, errFound); has || datafile.IsUnfit(err) || errors.Is(err, catalog.ErrNoTable) {
+	has = errors.Is(err, errFound)
+	if has || datafile.IsUnfit(err) || errors.Is(err, catalog.ErrNoTable) {
 		return has, nil
 	}
 	return false, err
@@ -148,5 +149,5 @@ func (n memberName) String() string { return strings.ReplaceAll(string(n), "/", 
 
 // memberIdentity is that of a lane towards the members of a ledger.
 func memberIdentity(id sinks.Identity, ledger *view) sinks.Identity {
-	return sinks.Identity{Gateway: id.Gateway, LogID: id.LogID, Sink: ledger.owner.Name, Lane: id.Lane, Term: id.Term}
+	return sinks.Identity{Gateway: id.Gateway, LogID: id.LogID, Sink: ledger.owner.Name, Lane: id.Lane, Term: id.Term, Rewinds: id.Rewinds}
 }

@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,8 +22,9 @@ type portion struct {
 	tally  record.Tally
 
 	member *member
-	// expected is the lane's entry in the ledger.
-	expected entry
+	// expected is the lane's entry in the ledger, which records the shares of all batches from ledgerStart on.
+	expected    entry
+	ledgerStart uint64
 	// unfit refuses all records. Otherwise, refusals has those that the table cannot store.
 	unfit    error
 	refusals []record.Refusal
@@ -30,7 +32,7 @@ type portion struct {
 	draft *draft
 	rows  content
 	share share
-	loss  loss
+	loss  *loss
 }
 
 // write writes the data files, and creates or changes the table as they require.
@@ -106,7 +108,9 @@ func (p *portion) admit(v *view, batch record.BatchID) error {
 	if err := m.checkAppends(v); err != nil {
 		return err
 	}
-	if p.loss = p.expected.lossIn(v, batch.Lane); p.loss == noLoss && p.expected.Next > 0 && c.mark.Cursor > batch.Seq {
+	p.loss = p.expected.lossIn(v, batch.Lane)
+	isUnrecorded := c.mark.Next > p.expected.Next && c.mark.Cursor > p.ledgerStart
+	if wasRewoundSince := c.mark.Rewinds != m.lane.id.Rewinds; isUnrecorded && !wasRewoundSince {
 		return sinks.Permanent(fmt.Errorf("it already contains batch %v, which the sink's ledger does not record, so the ledger was restored without it. "+
 			"Restore the newer ledger and resume the sink, or backfill the sink", record.BatchID{Lane: batch.Lane, Seq: c.mark.Cursor - 1}))
 	}
@@ -115,7 +119,8 @@ func (p *portion) admit(v *view, batch record.BatchID) error {
 		m.hasFindings = true
 	}
 	next := max(c.mark.Next, p.expected.Next, batch.Seq) + 1
-	p.share = share{Name: p.name, entry: entry{UUID: v.UUID, Next: next, Topics: union(p.expected.Topics, p.topics)}}
+	first := min(cmp.Or(p.expected.First, batch.Seq), batch.Seq)
+	p.share = share{Name: p.name, entry: entry{UUID: v.UUID, Next: next, First: first, Topics: union(p.expected.Topics, p.topics)}}
 	return nil
 }
 

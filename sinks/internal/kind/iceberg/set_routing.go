@@ -62,7 +62,8 @@ func route(ctx context.Context, b *record.Batch, names *router) (*routing, error
 			endRun()
 			current, length = number, 0
 		}
-		if length++; number > 0 {
+		length++
+		if number > 0 {
 			r.portions[number-1].count(rec)
 		}
 		if refused != nil {
@@ -96,7 +97,8 @@ func (r *routing) read(ctx context.Context, each func(*portion, *record.Record) 
 				return errOtherRecords
 			}
 		}
-		if left--; number == 0 {
+		left--
+		if number == 0 {
 			return each(nil, rec)
 		}
 		return each(r.portions[number-1], rec)

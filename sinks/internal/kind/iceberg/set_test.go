@@ -81,7 +81,8 @@ func TestTroubleWithOneTableRefusesOnlyItsRecords(t *testing.T) {
 	}
 	recs := topicRecords(100, lines...)
 	for i := range recs {
-		if recs[i].Key = []byte(key); recs[i].Topic == "keyless" {
+		recs[i].Key = []byte(key)
+		if recs[i].Topic == "keyless" {
 			recs[i].Key = nil
 		}
 	}
@@ -157,15 +158,81 @@ func TestTheLossOfATablesRowsIsReportedUntilARewind(t *testing.T) {
 	l.write(s, 3, `b {"id":3}`)
 	mentions(t, l.openSet(inTerm(2, 4)).Notices(), "table "+l.prefix+"b was dropped")
 
-	rewound := inTerm(3, 1)
-	rewound.Forget, rewound.Claimed = true, true
-	s = l.openSet(rewound)
+	waiting := inTerm(3, 2)
+	waiting.Forget, waiting.Claimed = true, true
+	if notices := l.openSet(waiting).Notices(); len(notices) != 2 {
+		t.Errorf("a rewind that was not resumed leaves the notices %q", notices)
+	}
+	s = l.openSet(resumedAt(3, 2))
+	l.write(s, 2, second...)
+	if notices := s.Notices(); len(notices) != 1 || !strings.Contains(notices[0], "b was dropped") {
+		t.Errorf("a rewind that restores only table a leaves the notices %q", notices)
+	}
+	s = l.openSet(resumedAt(4, 1))
 	l.write(s, 1, first...)
 	l.write(s, 2, second...)
 	check(t, s.Watch(t.Context()))
 	mentions(t, s.Notices(), "")
 	l.topic("a").hasLines("id", "1 2")
 	l.topic("b").hasLines("id", "1 2 3")
+}
+
+// resumedAt is the identity of an opening that resumes a rewind. Each term has one rewind.
+func resumedAt(term, next uint64) sinks.Identity {
+	id := inTerm(term, next)
+	id.Forget, id.Claimed, id.Redelivers, id.Rewinds = true, true, next, term
+	return id
+}
+
+func TestARewindExcusesOnlyTheRowsThatItRedelivers(t *testing.T) {
+	t.Parallel()
+	l := newSetLake(newLake(t, ""), datafile.Upsert)
+	s := l.openSet(at(0, 1))
+	l.write(s, 1, `early {"id":1}`)
+	l.write(s, 2, `early {"id":2}`, `late {"id":2}`)
+	l.topic("early").takeAway()
+	l.topic("late").takeAway()
+	s = l.openSet(resumedAt(2, 2))
+	l.write(s, 2, `early {"id":2}`, `late {"id":2}`)
+	if notices := s.Notices(); len(notices) != 1 || !strings.Contains(notices[0], "early was dropped") {
+		t.Errorf("the notices are %q", notices)
+	}
+}
+
+func TestARestoredLedgerDoesNotRepeatATablesRows(t *testing.T) {
+	t.Parallel()
+	// A backfill continues from the ledger's positions with new batch numbers.
+	for name, again := range map[string]uint64{"from the log": 2, "in a backfill": 3} {
+		for _, topic := range []string{"known", "new"} {
+			t.Run(name+"/"+topic, func(t *testing.T) {
+				t.Parallel()
+				l := newSetLake(newLake(t, ""), datafile.Insert)
+				s, ledger, line := l.openSet(at(0, 1)), l.settings.ledgerName(), topic+` {"id":2}`
+				l.write(s, 1, `known {"id":1}`)
+				backup := l.fake.Table(ledger)
+				l.write(s, 2, line)
+				l.fake.SetTable(ledger, backup)
+				id := inTerm(2, again)
+				id.Held = 2
+				s = l.openSet(id)
+				says(t, s.Deliver(t.Context(), setBatch(s, again, line), sinktest.Accept), "restored without it")
+				refusalsAre(t, l.write(l.openSet(resumedAt(3, 1)), 1, line))
+			})
+		}
+	}
+}
+
+func TestTablesContinueUnderANewLedgerOnceItIsAccepted(t *testing.T) {
+	t.Parallel()
+	l := newSetLake(newLake(t, ""), datafile.Insert)
+	l.write(l.openSet(at(0, 1)), 1, `a {"id":1}`, `b {"id":1}`)
+	l.fake.SetTable(l.settings.ledgerName(), nil)
+	accepted := inTerm(2, 2)
+	accepted.Accepted = true
+	l.write(l.openSet(accepted), 2, `a {"id":2}`)
+	l.write(l.openSet(inTerm(3, 3)), 3, `b {"id":3}`)
+	l.topic("a").hasLines("id", "1 2")
+	l.topic("b").hasLines("id", "1 3")
 }
 
 func TestALedgerThatIsOlderThanItsTablesStopsTheSink(t *testing.T) {
@@ -315,7 +382,8 @@ func TestABatchWithoutChangesNeedsNoCommit(t *testing.T) {
 			t.Errorf("many = %t: only a batch with a refusal needs a commit", many)
 		}
 		opened := laneOf(s)
-		if opened.markedAt = opened.markedAt.Add(-refreshEvery); !commits(4, 0) || commits(5, 0) {
+		opened.markedAt = opened.markedAt.Add(-refreshEvery)
+		if !commits(4, 0) || commits(5, 0) {
 			t.Errorf("many = %t: old positions are not refreshed once", many)
 		}
 	}

@@ -96,11 +96,10 @@ func (s *TableSet) watchMember(ctx context.Context, ledger *view, name memberNam
 	case err != nil:
 		return err
 	}
-	if lost := expected.lossIn(v, s.lane.id.Lane); lost != noLoss && !s.ledger.isInDoubt() { // or the mark may be outdated
-		expected.Next = 0
+	if lost := expected.lossIn(v, s.lane.id.Lane); lost != nil && !s.ledger.isInDoubt() { // or the mark may be outdated
 		_, err = s.updateLedger(ctx, ledger, s.lane, func(c *change) {
-			c.record([]share{{Name: name, entry: expected}})
-			c.set(map[string]string{lossKey(name): string(lost)})
+			c.record([]share{{Name: name, entry: expected.excusing(lost.From)}})
+			c.reportLoss(ledger, name, *lost)
 		})
 	}
 	if m != nil && err == nil {
@@ -135,18 +134,6 @@ func (s *TableSet) dropMembers(drops func(*member) bool) {
 	_ = eachTable(dropped, func(_ int, m *member) error { return m.Close() }) // cannot fail
 }
 
-func (s *TableSet) noteLosses(v *view) {
-	var losses []string
-	for _, key := range v.keysWith(lossPrefix) {
-		table := s.settings.tableOf(memberName(strings.TrimPrefix(key, lossPrefix)))
-		losses = append(losses, fmt.Sprintf("table %s was %s, so it may be missing rows that the sink had delivered. Rewind or backfill the sink to restore them, "+
-			"or unset the property %s of table %s to accept the loss", table, v.Properties[key], key, s.ledger.name))
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.losses = losses
-}
-
 // Notices implements [sinks.Notifier].
 func (s *TableSet) Notices() []string {
 	s.mu.Lock()
@@ -161,7 +148,8 @@ func (s *TableSet) Notices() []string {
 			others = append(others, m.notices()...)
 		}
 	}
-	if all = append(all, others...); len(all) > maxTableNotices {
+	all = append(all, others...)
+	if len(all) > maxTableNotices {
 		all = append(all[:maxTableNotices], fmt.Sprintf("%d further warnings about its tables are not shown", len(all)-maxTableNotices))
 	}
 	return append(all, s.ledger.notices()...)

@@ -138,13 +138,8 @@ func (s *Sink) grow(ctx context.Context, v *view, b *record.Batch) (*view, error
 // Close implements [sinks.Sink].
 func (s *Sink) Close() error {
 	s.lane, s.compactor.hasNoJournal = nil, false
-	s.release()
-	return nil
-}
-
-// release frees the caches and connections. The sink may be used again.
-func (s *Sink) release() {
 	s.table.listed = listings{}
 	s.filters.Release()
 	s.table.close()
+	return nil
 }
