@@ -72,7 +72,10 @@ func (p *plan) format() string {
 func (p *plan) upserts() bool { return p.to.hasTables() && p.content.isChanges() && p.content.keyed }
 
 // blocks tells whether a refused record stops the sink. One table must not stop the copies of the others.
-func (p *plan) blocks() bool { return p.upserts() && !p.hasManyTables() }
+func (p *plan) blocks() bool { return p.upserts() && !p.copiesDatabase() }
+
+// copiesDatabase tells whether the sink writes the topics of a pattern into separate tables.
+func (p *plan) copiesDatabase() bool { return p.TopicPattern != "" && p.hasManyTables() }
 
 func (p *plan) hasManyTables() bool { return p.to.hasTables() && strings.Contains(p.table(), "{") }
 

@@ -123,7 +123,7 @@ func (p *plan) chooseForm(ctx context.Context) error {
 		c.form = Raw
 		p.warn("only %d of %d sampled values share the most common format (%s), so all values will be stored unchanged. Use --records to choose a format", n.forms[found], n.values, found)
 	}
-	if p.hasManyTables() { // a table without a key must not turn the copies of the others into logs
+	if p.copiesDatabase() { // a table without a key must not turn the copies of the others into logs
 		c.keyed = c.keyed || n.keys > 0
 	}
 	usesRegistry := found == Registry || (!c.hasValues && p.Registry != "")

@@ -95,13 +95,10 @@ func (p *plan) checkCombination() error {
 	return nil
 }
 
-// sinkName follows the table if there is only one, and otherwise the topics.
+// sinkName follows the table or the topic. If there are many of both, it follows the start of the pattern.
 func (o Options) sinkName() string {
-	if o.Table != "" && !strings.Contains(o.Table, "{") {
-		return identifier(o.Table)
-	}
-	if o.TopicPattern == "" {
-		return identifier(o.Topic)
+	if hasOneTable := o.Table != "" && !strings.Contains(o.Table, "{"); hasOneTable || o.TopicPattern == "" {
+		return identifier(cmp.Or(o.Table, o.Topic))
 	}
 	var prefix string
 	if pattern, err := regexp.Compile(strings.TrimPrefix(o.TopicPattern, "^")); err == nil { // loading the draft reports an error

@@ -249,6 +249,16 @@ func TestAPatternGivesEachTopicItsOwnPlace(t *testing.T) {
 	}
 }
 
+func TestOneTopicKeepsItsDefaultsUnderATablePattern(t *testing.T) {
+	o := optionsOfTopics(t, postgres, map[string][]record.Record{"orders": debezium.Recorded(t, "schemas", "whole")})
+	o.Topic, o.Table = "orders", "copy_{source.table}"
+	result, err := Write(t.Context(), o)
+	must(t, err)
+	if text := written(t, o.Path); result.Sink != identifier(o.Table) || !strings.Contains(text, `refused = "block"`) {
+		t.Errorf("sink %s has the configuration\n%s", result.Sink, text)
+	}
+}
+
 func TestAvrosOwnLogicalTypesAreNoSignOfDebezium(t *testing.T) {
 	schemas := new(registrytest.Registry)
 	server := httptest.NewServer(schemas)

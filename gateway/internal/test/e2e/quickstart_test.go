@@ -238,6 +238,19 @@ func TestInitWritesWhatWorks(t *testing.T) {
 			t.Error(differences)
 		}
 	})
+	t.Run("topics with dots into PostgreSQL", func(t *testing.T) {
+		n, dsn := newNewcomer(t), "postgres://postgres@"+testserver.Postgres(t, testserver.Options{}).Addr+"/postgres"
+		topic := n.b.topic("db.shop.orders", 1)
+		n.b.putRecords(topic, []record.Record{{Value: []byte(`{"id":1}`)}})
+		n.initialize(fmt.Sprintf("forebay init --brokers %s --topic-pattern %s-db.shop.+ --to %s", n.b.settings().brokers[0], n.b.prefix, dsn))
+		n.run(topic)
+		n.types("forebay audit --strict")
+		var table string
+		must(t, openPostgres(t, dsn).QueryRowContext(t.Context(), "SELECT relname FROM pg_stat_user_tables WHERE schemaname = 'public' AND relname LIKE '%orders'").Scan(&table))
+		if want := strings.ReplaceAll(topic, ".", "_"); table != want {
+			t.Errorf("the table is %s, want %s", table, want)
+		}
+	})
 	t.Run("JSON into MariaDB", func(t *testing.T) {
 		n, server := newNewcomer(t), testserver.MariaDB(t, testserver.Options{}).Addr
 		db, err := sql.Open("mysql", "root@tcp("+server+")/")
