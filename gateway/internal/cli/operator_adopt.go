@@ -142,4 +142,7 @@ func adoptionTable(t *terminal.Table, plan *adopt.Plan) {
 	if len(plan.Missing)+len(plan.Repeats)+len(plan.Notes) == 0 {
 		t.Line("No records will be lost or duplicated.")
 	}
+	for _, text := range plan.Advice {
+		t.Wrapped("advice   ", text)
+	}
 }

@@ -20,7 +20,7 @@ func (p *planner) reportBackfill(d *destination, s *SinkPlan, c *sinkCost) {
 	if s.Basis == ByPositions {
 		mayBeBackfilling := (from != "" || len(p.present.lanes) > 0) && !p.present.hasJoined(d.name)
 		if d.upserts && s.Behind > 0 && mayBeBackfilling {
-			p.Notes = append(p.Notes, "If sink "+d.name+" was backfilling, it receives the remaining records from the new log, which does not check for keys that have moved between partitions. "+
+			p.Advice = append(p.Advice, "If sink "+d.name+" was backfilling, it receives the remaining records from the new log, which does not check for keys that have moved between partitions. "+
 				"When it has caught up, verify it with "+hint.Command("audit", nil, "--sink", hint.Word(d.name), "--from-kafka", "--strict")+".")
 		}
 		return

@@ -46,6 +46,8 @@ type Plan struct {
 	Missing []string `json:"missing,omitempty"`
 	Repeats []string `json:"repeats,omitempty"`
 	Notes   []string `json:"notes,omitempty"`
+	// Advice differs from Notes in that it does not concern lost or duplicated records.
+	Advice []string `json:"advice,omitempty"`
 }
 
 // Basis says how it is known where a sink goes on.

@@ -174,8 +174,8 @@ func TestPlanWarnsThatAnUpsertsBackfillContinuesUnchecked(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if warns := strings.Contains(strings.Join(plan.Notes, " "), "keys that have moved"); warns != upserts {
-			t.Errorf("with upserts = %t, the notes are %q", upserts, plan.Notes)
+		if warns := strings.Contains(strings.Join(plan.Advice, " "), "keys that have moved"); warns != upserts || len(plan.Notes) > 0 {
+			t.Errorf("with upserts = %t, the advice is %q, and the notes are %q", upserts, plan.Advice, plan.Notes)
 		}
 	}
 }
