@@ -238,7 +238,7 @@ func TestInitWritesWhatWorks(t *testing.T) {
 			t.Error(differences)
 		}
 	})
-	t.Run("topics with dots into PostgreSQL", func(t *testing.T) {
+	t.Run("dotted topics", func(t *testing.T) {
 		n, dsn := newNewcomer(t), "postgres://postgres@"+testserver.Postgres(t, testserver.Options{}).Addr+"/postgres"
 		topic := n.b.topic("db.shop.orders", 1)
 		n.b.putRecords(topic, []record.Record{{Value: []byte(`{"id":1}`)}})
@@ -247,8 +247,8 @@ func TestInitWritesWhatWorks(t *testing.T) {
 		n.types("forebay audit --strict")
 		var table string
 		must(t, openPostgres(t, dsn).QueryRowContext(t.Context(), "SELECT relname FROM pg_stat_user_tables WHERE schemaname = 'public' AND relname LIKE '%orders'").Scan(&table))
-		if want := strings.ReplaceAll(topic, ".", "_"); table != want {
-			t.Errorf("the table is %s, want %s", table, want)
+		if table != topic {
+			t.Errorf("the table is %s, want %s", table, topic)
 		}
 	})
 	t.Run("JSON into MariaDB", func(t *testing.T) {
