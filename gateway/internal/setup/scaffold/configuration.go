@@ -51,6 +51,9 @@ func (p *plan) kafkaTable() table {
 
 func (p *plan) sinkTable() table {
 	t := table{name: "sinks." + p.name}
+	if p.Topic != "" {
+		t.add(list("topics", p.Topic).because("without this key, the sink also receives the topics that you add later"))
+	}
 	if p.blocks() {
 		t.add(text("refused", "block").because("a parked change would be applied after newer ones"))
 	} else {
