@@ -32,6 +32,7 @@ type Rereader struct {
 
 	client    *kafkaconn.Client
 	committed bool
+	start     startRules
 	metadata  kafkaconn.Metadata
 	unpacking *Unpacking
 	reader    recordset.Reader
@@ -48,6 +49,7 @@ func NewRereader(ctx context.Context, cfg Config, topics []string) (*Rereader, e
 		return nil, err
 	}
 	r := &Rereader{Patience: ShortPatience, client: client, committed: cfg.IsolationLevel == ReadCommitted, unpacking: unpacking}
+	r.start = startRules{from: cfg.StartFrom, at: cfg.StartAt, inheritsCommitted: cfg.InheritCommitted}
 	if r.metadata, err = client.Metadata(ctx, topics); err != nil {
 		client.Close()
 		return nil, err

@@ -1,5 +1,7 @@
 package api
 
+import "forebay/internal/base/preflight"
+
 import (
 	"time"
 )
@@ -32,6 +34,8 @@ type Reloaded struct {
 	NotInForce []string `json:"notInForce,omitempty"`
 	// Warnings are the warnings that `forebay validate` reports for the configuration files.
 	Warnings []string `json:"warnings,omitempty"`
+	// Plan says what the changed receivers and sinks would do. Only a dry run with changes has it.
+	Plan *preflight.Plan `json:"plan,omitempty"`
 	// Limits lists the rate limits that still override the configuration files.
 	Limits []RateLimit `json:"limits,omitempty"`
 }

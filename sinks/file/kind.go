@@ -24,7 +24,10 @@ func Kind() sinks.Kind {
 	}
 }
 
-const example = `[sinks.files.file]
+const example = `[sinks.files]
+topics = ["events"]  # without this key, the sink receives every topic
+
+[sinks.files.file]
 dir         = "/var/lib/forebay-out/files"  # must not be used by any other sink
 format      = "jsonl"   # jsonl, csv (the mapping's columns), raw (one value per line) or parquet
 compression = "none"    # none, gzip or zstd; parquet also supports snappy

@@ -12,3 +12,8 @@ var _ preflight.Checker = (*Sink)(nil)
 func (s *Sink) Preflight(_ context.Context, _ preflight.Request, report preflight.Report) {
 	preflight.Directory(s.cfg.Dir, report)
 }
+
+// Plan implements [preflight.Checker].
+func (s *Sink) Plan(ctx context.Context, sample preflight.Sample, into *preflight.SinkPlan) error {
+	return s.format.Plan(ctx, sample, into)
+}

@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"regexp"
 	"slices"
 	"sync"
 
@@ -388,6 +389,9 @@ func (f *Format) Warnings() (warnings []string) {
 		warnings = append(warnings, "spreadsheets evaluate CSV text such as =1+1 as a formula: "+
 			`in the same table as format, set formulas = "escape" if people open the files, or "keep" if only programs read them`)
 	}
+	if misusesDay(f.cfg.Layout.Path) {
+		warnings = append(warnings, "{day} in path is the whole date, such as 2026-03-04. Next to a folder for the year or the month, you probably mean {dayOfMonth}, such as 04")
+	}
 	if f.schema == nil {
 		return warnings
 	}
@@ -399,6 +403,16 @@ func (f *Format) Warnings() (warnings []string) {
 			"the type of column %q depends on the record, so the column is written as STRING and stores numbers as text: set a type for the column", name))
 	}
 	return append(warnings, f.folderClashes()...)
+}
+
+var (
+	dayFolder         = regexp.MustCompile(`(?i)(^|/)(day=|dd?=)?\{day\}`)
+	yearOrMonthFolder = regexp.MustCompile(`(?i)(^|/)((year|month)=|\w*=?\{(year|month)\})`)
+)
+
+// misusesDay accepts a folder such as dt={day}, whose name announces a date.
+func misusesDay(path string) bool {
+	return dayFolder.MatchString(path) && yearOrMonthFolder.MatchString(path)
 }
 
 // Preview shows rows as [Format.Write] would write them. A line begins with its folder and a tab,

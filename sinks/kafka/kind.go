@@ -31,7 +31,10 @@ func Kind() sinks.Kind {
 	}
 }
 
-const example = `[sinks.clean.mapping]
+const example = `[sinks.clean]
+topics = ["events"]  # without this key, the sink receives every topic
+
+[sinks.clean.mapping]
 when    = 'value != nil'
 columns = [{ name = "key", value = 'split(value, "|")[0]' }]
 

@@ -66,3 +66,6 @@ func (s *Sink) checkCreation(ctx context.Context, about preflight.Subject) {
 		about.Uncheckedf("does not exist yet; the sink can create it. The other permissions can be checked once the topic exists")
 	}
 }
+
+// Plan implements [preflight.Checker]. A topic has no tables, columns or files to add to a plan.
+func (*Sink) Plan(context.Context, preflight.Sample, *preflight.SinkPlan) error { return nil }

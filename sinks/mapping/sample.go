@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"regexp"
+	"slices"
+	"strings"
 
 	"forebay/internal/record"
 	"forebay/internal/typed"
@@ -17,22 +20,7 @@ func UnseenFields(ctx context.Context, c Config, records []record.Record) (warni
 	if !c.Transforms() {
 		return nil, nil
 	}
-	plain := c
-	plain.Include, plain.Exclude, plain.Mask, plain.Hash, plain.HashKey, plain.Rename, plain.Flatten = nil, nil, nil, nil, "", nil, ""
-	plain.When, plain.Each, plain.Columns, plain.Rest = "true", "", nil, ""
-	if c.Each != "" || c.HasEvents() {
-		plain.Value = ""
-	}
-	if !c.HasEvents() {
-		plain.Fields, plain.AcceptUndecoded = "", false
-	}
-	if c.Each != "" && !c.HasEvents() && c.Decodes() {
-		plain.Value = "toJSON(decode(value))"
-	}
-	if !plain.Decodes() {
-		plain.Registry = ""
-	}
-	p, err := Compile(plain)
+	p, err := Compile(untransformed(c))
 	if err != nil {
 		return nil, err
 	}
@@ -59,6 +47,88 @@ func UnseenFields(ctx context.Context, c Config, records []record.Record) (warni
 		}
 	}
 	return warnings, nil
+}
+
+// untransformed returns a mapping whose rows have all fields that the transforms of c start from.
+func untransformed(c Config) Config {
+	plain := c
+	plain.Include, plain.Exclude, plain.Mask, plain.Hash, plain.HashKey, plain.Rename, plain.Flatten = nil, nil, nil, nil, "", nil, ""
+	plain.When, plain.Each, plain.Columns, plain.Rest = "true", "", nil, ""
+	if c.Each != "" || c.HasEvents() {
+		plain.Value = ""
+	}
+	if !c.HasEvents() {
+		plain.Fields, plain.AcceptUndecoded = "", false
+	}
+	if c.Each != "" && !c.HasEvents() && c.Decodes() {
+		plain.Value = "toJSON(decode(value))"
+	}
+	if !plain.Decodes() {
+		plain.Registry = ""
+	}
+	return plain
+}
+
+// OmittedFields lists the paths that a mapping excludes, and the top-level fields of some records that
+// it does not include or that none of its columns reads. Its error is that of a registry.
+func OmittedFields(ctx context.Context, c Config, records []record.Record) ([]string, error) {
+	omitted, isKept := slices.Clone(c.Exclude), keptFields(c)
+	if c.Schema != nil {
+		omitted = append(omitted, c.Schema.Exclude...)
+	}
+	if isKept == nil {
+		return omitted, nil
+	}
+	plain := untransformed(c)
+	if !plain.HasEvents() {
+		plain.Fields = sinks.FieldsJSON
+	}
+	p, err := Compile(plain)
+	if err != nil {
+		return nil, err
+	}
+	rows := sinks.Rows{ColumnsOnly: true}
+	for i := range records {
+		if _, err := sinks.ApplyAll(ctx, p, &records[i], &rows); err != nil {
+			return nil, err
+		}
+		for _, row := range rows.List {
+			for _, f := range row.Fields {
+				if name := string(f.Name); !isKept(name) && !slices.Contains(omitted, name) {
+					omitted = append(omitted, name)
+				}
+			}
+		}
+	}
+	return omitted, nil
+}
+
+// wholeValue matches an expression that may read the value without naming a field.
+var wholeValue = regexp.MustCompile(`(^|[^(.\w])value\b|\(value\)($|[^.?\[])|\(value[^)]`)
+
+// keptFields returns nil if the mapping keeps all fields that it does not exclude, or if that is unknown.
+func keptFields(c Config) func(field string) bool {
+	if len(c.Include) > 0 {
+		return func(field string) bool {
+			return slices.ContainsFunc(c.Include, func(path string) bool {
+				first, _, _ := strings.Cut(path, ".")
+				return path == field || typed.Fold(first) == typed.Fold(field)
+			})
+		}
+	}
+	var expressions string
+	for _, column := range c.Columns {
+		if !strings.HasPrefix(column.Name, "meta.") {
+			expressions += column.Value + "\n"
+		}
+	}
+	readsFields := strings.Contains(expressions, "json(value)") && !wholeValue.MatchString(expressions)
+	if !readsFields || c.HasFields() || c.Schema != nil || c.Value+c.Each != "" {
+		return nil
+	}
+	return func(field string) bool {
+		return strings.Contains(expressions, `"`+field+`"`) || regexp.MustCompile(`\.`+regexp.QuoteMeta(field)+`\b`).MatchString(expressions)
+	}
 }
 
 // pathFinder returns nil for a row whose value is no JSON object or list.

@@ -43,3 +43,9 @@ func (c *conn) spelling(ctx context.Context, database, name string) (string, err
 	}
 	return "", unlessRefused(err)
 }
+
+// TableNames lists the tables and views of the sink's database.
+func (c *conn) TableNames(ctx context.Context) ([]string, error) {
+	found, err := c.Query(ctx, "SHOW TABLES FROM "+quote(c.database))
+	return slices.Concat(found...), unlessRefused(err)
+}

@@ -31,7 +31,10 @@ func Kind() sinks.Kind {
 	}
 }
 
-const example = `[sinks.orders.mapping]
+const example = `[sinks.orders]
+topics = ["orders"]  # without this key, the sink receives every topic
+
+[sinks.orders.mapping]
 fields = "json"   # store each field in the column with the same name
 rest   = "_rest"  # a JSON column for values that no other column can store
 

@@ -3,6 +3,7 @@ package postgres
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"forebay/internal/base/setting"
@@ -80,4 +81,12 @@ func (c *conn) Namesake(ctx context.Context, table string) (meant, why string, e
 		return meant, "The sink does not use search_path", nil
 	}
 	return meant, "The sink uses names exactly as written, so they are case-sensitive", nil
+}
+
+// TableNames lists the tables and views. Those outside the sink's schema are qualified.
+func (c *conn) TableNames(ctx context.Context) ([]string, error) {
+	found, err := c.Query(ctx, `SELECT CASE WHEN n.nspname = ?::text THEN '' ELSE n.nspname || '.' END || c.relname
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+WHERE c.relkind IN ('r', 'p', 'v', 'f') AND n.nspname NOT IN ('pg_catalog', 'information_schema')`, c.settings.Schema)
+	return slices.Concat(found...), err
 }

@@ -35,6 +35,7 @@ func Kind() sinks.Kind {
 }
 
 const example = `[sinks.lake]
+topics = ["events"]  # without this key, the sink receives every topic
 gather = { time = "5m", bytes = "256MiB" }  # write fewer, larger objects
 
 [sinks.lake.s3]

@@ -24,7 +24,10 @@ func Kind() sinks.Kind {
 	}
 }
 
-const example = `[sinks.pages.mapping]
+const example = `[sinks.pages]
+topics = ["clicks"]  # without this key, the sink receives every topic
+
+[sinks.pages.mapping]
 columns = [
   { name = "page",   value = 'split(value, "|")[0]' },
   { name = "clicks", value = 'int(split(value, "|")[1])' },

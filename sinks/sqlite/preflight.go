@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"forebay/internal/base/preflight"
+	"forebay/sinks/sqlsink"
 )
 
 var _ preflight.Checker = (*Sink)(nil)
@@ -49,4 +50,26 @@ func (s *Sink) checkDatabase(ctx context.Context, r preflight.Request, about pre
 		s.shared.PreflightTables(ctx, ses, r, report)
 		return nil
 	}))
+}
+
+// Plan implements [preflight.Checker].
+func (s *Sink) Plan(ctx context.Context, sample preflight.Sample, into *preflight.SinkPlan) error {
+	tables, err := s.newTableReader()
+	if err != nil {
+		return err
+	}
+	defer tables.close()
+	return s.shared.PlanBy(ctx, tables.access, sample, into)
+}
+
+// TableNames lists the tables and views.
+func (r *tableReader) TableNames(ctx context.Context) (names []string, _ error) {
+	if _, err := os.Stat(r.path); errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	err := r.Stream(ctx, "SELECT name FROM sqlite_schema WHERE type IN ('table', 'view')", func(row []sqlsink.Value) error {
+		names = append(names, string(row[0].Bytes))
+		return nil
+	})
+	return names, err
 }

@@ -22,7 +22,10 @@ func Kind() sinks.Kind {
 	}
 }
 
-const example = `[sinks.console.stdout]
+const example = `[sinks.console]
+topics = ["events"]  # without this key, the sink receives every topic
+
+[sinks.console.stdout]
 format   = "jsonl"  # jsonl or raw
 encoding = "utf8"   # how keys, values and header values are encoded: base64, utf8 or json
 `

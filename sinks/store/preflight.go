@@ -48,3 +48,8 @@ func checkFolder(ctx context.Context, folder Store, about preflight.Subject, rep
 		about.Uncheckedf("permission to write and delete objects cannot be checked without writing")
 	}
 }
+
+// Plan implements [preflight.Checker].
+func (s *Sink) Plan(ctx context.Context, sample preflight.Sample, into *preflight.SinkPlan) error {
+	return s.cfg.Format.Plan(ctx, sample, into)
+}

@@ -31,6 +31,9 @@ Nothing is changed if a file is invalid, if a changed key requires a restart, if
 a destination belongs to another owner, or if the files differ in settings that
 all nodes must share.
 
+With --dry-run, the command also shows the plan for each changed receiver and
+sink, as "forebay validate --connect" does.
+
 With --config, the command reads the node's address, certificate and token from
 that file. The node still reloads the file that it was started with.`,
 		Example: `  # Validate the files, and list the changes
@@ -91,6 +94,9 @@ func reloadedLines(t *terminal.Table, r api.Reloaded) {
 		}
 	}
 	changeLines(t, r.Changes)
+	if r.Plan != nil {
+		planLines(t, *r.Plan)
+	}
 	for _, node := range r.Away {
 		t.Wrapped("unreachable: ", node+" did not respond. After a reload, it cannot lead any lane until its configuration file matches")
 	}

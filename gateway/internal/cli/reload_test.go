@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"forebay/internal/base/certs"
 )
@@ -19,6 +22,34 @@ import (
 func (d *harness) edit(from, to string) {
 	d.t.Helper()
 	change(d.t, d.path("forebay.toml"), func(text []byte) []byte { return bytes.Replace(text, []byte(from), []byte(to), 1) })
+}
+
+func TestTheDryRunOfAReloadShowsThePlan(t *testing.T) {
+	t.Parallel()
+	d := newHarness(t)
+	d.run(fmt.Sprintf("[sinks.rows]\nmapping.fields = \"json\"\nsqlite = { path = %q, table = \"clicks\" }\n", d.path("rows.db")))
+	d.produce(0, `{"id":"1","page":"a"}`)
+	d.await("the row", func() bool { return d.table(d.path("rows.db"), "SELECT id, page FROM clicks")["1"] == "a" })
+	views := &kgo.Record{Topic: "views", Value: []byte(`{"id":"2","seconds":3}`)}
+	_, err := kadm.NewClient(d.cl).CreateTopic(t.Context(), 1, 1, nil, views.Topic)
+	if err = errors.Join(err, d.cl.ProduceSync(t.Context(), views).FirstErr()); err != nil {
+		t.Fatal(err)
+	}
+	d.edit(`["clicks"]`, `["clicks", "views"]`)
+	d.edit(`table = "clicks"`, `table = "clicks", addColumns = true`)
+	out, errs, code := d.command("config reload --dry-run")
+	said := strings.Join(strings.Fields(out+errs), " ")
+	for _, want := range []string{
+		"2 partitions of clicks at the offsets in the log",
+		"1 partition of views at the oldest record, because the log does not know the partition, with 1 record to consume",
+		"sink rows receives clicks and views; NEW: views",
+		`writes the existing table "clicks"; ADDS seconds`,
+		"sink rows does not list its topics, so it also writes views",
+	} {
+		if code != exitOK || !strings.Contains(said, want) {
+			t.Errorf("the exit code is %d, and the output should contain %q:\n%s%s", code, want, out, errs)
+		}
+	}
 }
 
 func TestReloadHistoryAndLimit(t *testing.T) {

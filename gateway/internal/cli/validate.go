@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -33,10 +32,12 @@ limits. It skips a server that rejects the credentials or does not respond
 within 3 seconds.
 
 With --connect, it also checks connectivity, topics, permissions and
-directories, and tests each mapping against the newest records in Kafka. It
-prints one line for each check within 15 seconds, and exits with 1 if any check
-failed. It does not join a consumer group, so it is safe to run while the node
-is running. Run it on the node's machine, as the node's user.`,
+directories, and tests each mapping against the newest records in Kafka. It then
+prints the plan: where each receiver starts, which tables and columns each sink
+creates, and which fields it leaves out. It finishes within 15 seconds, and
+exits with 1 if any check failed. It does not join a consumer group, so it is
+safe to run while the node is running. Run it on the node's machine, as the
+node's user.`,
 		Example: `  # Check forebay.toml in the current directory
   forebay validate
 
@@ -51,7 +52,7 @@ is running. Run it on the node's machine, as the node's user.`,
 		},
 	}
 	configFlag(c, &path)
-	c.Flags().BoolVar(&connect, "connect", false, "also check brokers, topics, databases, permissions and directories, and test the mappings on real records")
+	c.Flags().BoolVar(&connect, "connect", false, "also check brokers, topics, databases, permissions and directories, test the mappings on real records, and show the plan")
 	output.register(c)
 	return c
 }
@@ -97,19 +98,19 @@ func (p *program) validateConnections(c *cobra.Command, path string, output text
 	var warnings []validate.Warning
 	var asking sync.WaitGroup
 	asking.Go(func() { warnings = validate.Warnings(c.Context(), file) })
-	findings := validate.Connect(c.Context(), file)
+	findings, plan := validate.Connect(c.Context(), file)
 	asking.Wait()
 	if err := context.Cause(c.Context()); err != nil {
 		return err
 	}
 	failed := slices.ContainsFunc(findings, validate.Finding.Failed)
 	if output.json {
-		result := connectValidation{newValidation(path, warnings, nil), findings}
+		result := connectValidation{newValidation(path, warnings, nil), findings, plan}
 		result.Valid = !failed
 		err = outputJSON.write(p.out, result, nil)
 	} else {
 		p.printWarnings(warnings)
-		_, err = fmt.Fprint(p.out, renderFindings(p.screenOf(c), path, findings))
+		_, err = fmt.Fprint(p.out, renderFindings(p.screenOf(c), path, findings, plan))
 	}
 	if err == nil && failed {
 		return &exitError{code: exitFailure}
@@ -121,24 +122,37 @@ func (p *program) validateConnections(c *cobra.Command, path string, output text
 type connectValidation struct {
 	validation
 	Checks []validate.Finding `json:"checks"`
+	Plan   preflight.Plan     `json:"plan"`
 }
 
-// renderFindings gives each finding a line. The worst come last, where the eye is.
-func renderFindings(screen terminal.Screen, path string, findings []validate.Finding) string {
-	order := []preflight.Status{preflight.OK, preflight.Unchecked, preflight.Warning, preflight.Failed}
-	sorted := slices.SortedStableFunc(slices.Values(findings), func(a, b validate.Finding) int {
-		return cmp.Compare(slices.Index(order, a.Status), slices.Index(order, b.Status))
-	})
+// mostRoutineLines is the number of ok or unchecked findings above which they share one line.
+const mostRoutineLines = 24
+
+// renderFindings gives each finding a line. The plan and the problems come last, where the eye is.
+func renderFindings(screen terminal.Screen, path string, findings []validate.Finding, plan preflight.Plan) string {
 	return terminal.Render(screen, func(t *terminal.Table) {
-		for _, f := range sorted {
-			label := string(f.Status)
-			if f.Failed() {
-				label = strings.ToUpper(label)
-			}
-			t.Wrapped(fmt.Sprintf("%-10s", label), f.Key+": "+f.Subject+": "+f.Message)
-		}
+		checkLines(t, findings, preflight.OK)
+		checkLines(t, findings, preflight.Unchecked)
+		planLines(t, plan)
+		checkLines(t, findings, preflight.Warning)
+		checkLines(t, findings, preflight.Failed)
 		t.Line("%s: %s", terminal.Plain(path), summarizeFindings(findings))
 	})
+}
+
+func checkLines(t *terminal.Table, all []validate.Finding, status preflight.Status) {
+	findings := slices.DeleteFunc(slices.Clone(all), func(f validate.Finding) bool { return f.Status != status })
+	label := fmt.Sprintf("%-10s", status)
+	if status == preflight.Failed {
+		label = strings.ToUpper(label)
+	}
+	if isRoutine := status == preflight.OK || status == preflight.Unchecked; isRoutine && len(findings) > mostRoutineLines {
+		t.Wrapped(label, fmt.Sprintf("%d checks, which -o json lists", len(findings)))
+		return
+	}
+	for _, f := range findings {
+		t.Wrapped(label, f.Key+": "+f.Subject+": "+f.Message)
+	}
 }
 
 func summarizeFindings(findings []validate.Finding) string {

@@ -28,7 +28,7 @@ func (c *Config) OriginSelectors(sink string) (all []string) {
 func (s Source) Feeds(selectors []string) bool {
 	return len(selectors) == 0 || slices.ContainsFunc(selectors, func(selector string) bool {
 		receiver, topic := record.SplitTopic(selector)
-		return (receiver == "" || receiver == s.Name) && (topic == record.AllTopics || s.mayGive(topic))
+		return (receiver == "" || receiver == s.Name) && (topic == record.AllTopics || s.MayGive(topic))
 	})
 }
 

@@ -32,8 +32,8 @@ func (s Sink) Selectors() []string {
 	return list
 }
 
-// mayGive reports whether the receiver can take in records of a topic.
-func (s Source) mayGive(topic string) bool {
+// MayGive reports whether the receiver can take in records of a topic.
+func (s Source) MayGive(topic string) bool {
 	return slices.Contains(s.NamedTopics(), topic) || (s.Kafka != nil && s.Kafka.Selects(topic))
 }
 
@@ -56,7 +56,7 @@ func (c *Config) ExampleTopic(sink string) string {
 	for _, named := range s.Topics {
 		_, topic := record.SplitTopic(named)
 		for _, from := range c.Sources() {
-			if logged := record.LogTopic(from.Prefix(), topic); wants(logged) && from.mayGive(topic) {
+			if logged := record.LogTopic(from.Prefix(), topic); wants(logged) && from.MayGive(topic) {
 				return logged
 			}
 		}
@@ -81,7 +81,7 @@ func (c *Config) UnreadTopics(sink string) []string {
 		_, topic := record.SplitTopic(named)
 		wants := record.SelectTopics(s.SelectorsOf(named))
 		return slices.ContainsFunc(c.Sources(), func(from Source) bool {
-			return wants(record.LogTopic(from.Prefix(), topic)) && from.mayGive(topic)
+			return wants(record.LogTopic(from.Prefix(), topic)) && from.MayGive(topic)
 		})
 	})
 }
@@ -212,7 +212,7 @@ func (c *Config) overlaps(sink string) (found []overlap) {
 		}
 	}
 	brings := func(from Source, topic string) bool {
-		gives := from.mayGive(topic) || (from.Kafka != nil && from.Kafka.TopicsPattern == topic)
+		gives := from.MayGive(topic) || (from.Kafka != nil && from.Kafka.TopicsPattern == topic)
 		excluded := from.Kafka != nil && slices.Contains(from.Kafka.TopicsExclude, topic) && !slices.Contains(from.Kafka.Topics, topic)
 		return gives && !excluded && c.SinkGets(sink)(record.LogTopic(from.Prefix(), topic))
 	}

@@ -65,6 +65,9 @@ func (f *File) Values() map[string]Value {
 	return values
 }
 
+// States reports whether the file itself has a key, as opposed to its default.
+func (f *File) States(key string) bool { return f.source != nil && f.source.lines[key] != 0 }
+
 func holdsSecret(t reflect.Type) bool {
 	return t == reflect.TypeFor[Secret]() || (t.Kind() == reflect.Slice && holdsSecret(t.Elem()))
 }

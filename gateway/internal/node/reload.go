@@ -14,6 +14,7 @@ import (
 	"forebay/gateway/internal/node/control"
 	"forebay/gateway/internal/setup/validate"
 	"forebay/internal/api"
+	"forebay/internal/base/preflight"
 	"forebay/internal/base/systemd"
 	"forebay/replicate/peer"
 	"forebay/sinks"
@@ -100,7 +101,27 @@ func (p reloadPorts) Warnings(ctx context.Context, next *reload.Snapshot) (texts
 	for _, warning := range validate.WarningsWith(ctx, next.File, &p.n.pools) {
 		texts = append(texts, warning.Text)
 	}
-	return slices.Concat(texts, sinkbuild.ChangedTypes(ctx, p.InForce().File, next.File), <-history)
+	now := p.InForce().File
+	return slices.Concat(texts, sinkbuild.ChangedTypes(ctx, now, next.File), <-history, validate.Change{Now: now, Next: next.File}.UnlistedTopics())
+}
+
+func (p reloadPorts) Plan(ctx context.Context, changes []api.KeyChange) (_ *preflight.Plan, warnings []string) {
+	next, err := p.Read(ctx)
+	if err != nil {
+		return nil, []string{"cannot show the plan: " + err.Error()}
+	}
+	change := validate.Change{Now: p.InForce().File, Next: next.File, Pools: &p.n.pools}
+	for _, c := range changes {
+		change.Keys = append(change.Keys, c.Key)
+	}
+	for lane := range p.n.lanes.OpenLanes() {
+		change.Positions = append(change.Positions, lane.Positions()...)
+	}
+	findings, plan := change.Plan(ctx)
+	for _, f := range findings {
+		warnings = append(warnings, f.Key+": "+f.Subject+": "+f.Message)
+	}
+	return &plan, warnings
 }
 
 func (p reloadPorts) Stage(ctx context.Context, next *reload.Snapshot) (reload.Staged, error) {

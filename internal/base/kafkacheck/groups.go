@@ -18,9 +18,16 @@ type Member struct {
 	Host     string
 }
 
-// CheckGroup reports whether the user has Read on a group, and returns the group's members. scope
-// names what an ACL must cover, such as "the group".
-func (c *Cluster) CheckGroup(ctx context.Context, name, scope string, report preflight.Report) (members []Member) {
+// Group is what the brokers say about a consumer group.
+type Group struct {
+	Members []Member
+	// LacksCoordinator is true if the cluster has never had a group, or is electing the coordinator.
+	LacksCoordinator bool
+}
+
+// CheckGroup reports whether the user has Read on a group, and describes the group. scope names what
+// an ACL must cover, such as "the group".
+func (c *Cluster) CheckGroup(ctx context.Context, name, scope string, report preflight.Report) (found Group) {
 	about := report.About("group %q", name)
 	group, err := c.describeGroup(ctx, name)
 	switch rights := Rights(group.AuthorizedOperations); {
@@ -40,9 +47,22 @@ func (c *Cluster) CheckGroup(ctx context.Context, name, scope string, report pre
 		if m.InstanceID != nil {
 			member.Instance = *m.InstanceID
 		}
-		members = append(members, member)
+		found.Members = append(found.Members, member)
 	}
-	return members
+	found.LacksCoordinator = notCoordinator(err)
+	return found
+}
+
+// Groups lists the groups that the user may describe. It skips a broker that does not respond.
+func (c *Cluster) Groups(ctx context.Context) (names []string) {
+	for _, b := range c.brokers {
+		if resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c.client.Broker(int(b.NodeID))); err == nil {
+			for _, g := range resp.Groups {
+				names = append(names, g.Group)
+			}
+		}
+	}
+	return names
 }
 
 func notCoordinator(err error) bool {

@@ -83,6 +83,9 @@ type Checker interface {
 	// Preflight tries the destination, and reports at least one result. It returns soon after ctx
 	// ends, unless a disk hangs.
 	Preflight(ctx context.Context, r Request, report Report)
+	// Plan adds the tables, the sample path and the fields that the sink itself omits to a plan. It
+	// changes nothing.
+	Plan(ctx context.Context, sample Sample, into *SinkPlan) error
 }
 
 // List joins names as in a sentence: "a, b and c". It counts those beyond the fifth.

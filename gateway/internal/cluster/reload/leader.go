@@ -76,6 +76,10 @@ func (m *Manager) Reload(ctx context.Context, o Order) (api.Reloaded, error) {
 	result := summarize(answers, away)
 	result.Revision, result.DryRun, result.Limits = agreed.Reload, o.DryRun, m.withFileRates(inForce(agreed.Limits, time.Now()))
 	known := agreed.Fingerprint == result.Fingerprint || agreed.Reload == 0
+	if o.DryRun && len(result.Changes) > 0 {
+		plan, warnings := m.Node.Plan(ctx, result.Changes)
+		result.Plan, result.Warnings = plan, append(result.Warnings, warnings...)
+	}
 	if o.DryRun || (len(result.Changes) == 0 && known && slices.Equal(away, agreed.Away)) {
 		return result, nil
 	}

@@ -22,6 +22,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/internal/api"
+	"forebay/internal/base/preflight"
 )
 
 // Node is the process whose configuration changes. It must be safe for concurrent use.
@@ -32,6 +33,8 @@ type Node interface {
 	Read(ctx context.Context) (*Snapshot, error)
 	// Warnings lists those of `forebay validate`. It may ask servers.
 	Warnings(ctx context.Context, next *Snapshot) []string
+	// Plan says what the node's file would do differently, and warns about that. It may ask servers.
+	Plan(ctx context.Context, changes []api.KeyChange) (*preflight.Plan, []string)
 	// Stage checks the destinations of a new configuration, and changes nothing.
 	Stage(ctx context.Context, next *Snapshot) (Staged, error)
 	// Limit overrides the rates of receivers. Each call replaces all earlier limits. It does not

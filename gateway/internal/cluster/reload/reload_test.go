@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"forebay/internal/api"
+	"forebay/internal/base/preflight"
 )
 
 // fleet is three managers on one log of two lanes. It can lose any step of a reload.
@@ -93,7 +94,11 @@ type fakeProcess struct{ n *fakeNode }
 func (p fakeProcess) InForce() *Snapshot                         { return p.n.running }
 func (p fakeProcess) Read(context.Context) (*Snapshot, error)    { return p.n.file, nil }
 func (fakeProcess) Warnings(context.Context, *Snapshot) []string { return nil }
-func (p fakeProcess) Limit([]api.RateLimit)                      {}
+
+func (fakeProcess) Plan(context.Context, []api.KeyChange) (*preflight.Plan, []string) {
+	return nil, nil
+}
+func (p fakeProcess) Limit([]api.RateLimit) {}
 
 func (p fakeProcess) Stage(_ context.Context, next *Snapshot) (Staged, error) {
 	return fakeStaged{p.n, next}, nil

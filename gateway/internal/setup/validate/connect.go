@@ -5,11 +5,13 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/base/preflight"
+	"forebay/replicate/state"
 	"forebay/sinks/registry"
 )
 
@@ -37,8 +39,8 @@ func (f Finding) Failed() bool { return f.Status == preflight.Failed }
 //
 // It returns within [ConnectTimeout], or by the deadline of ctx. A server that does not answer by
 // then is a failed finding. The node's findings come first, then those of the receivers, the
-// registries, the sinks and their connection pools.
-func Connect(ctx context.Context, f *config.File) []Finding {
+// registries, the sinks and their connection pools. The plan lacks the parts whose checks timed out.
+func Connect(ctx context.Context, f *config.File) ([]Finding, preflight.Plan) {
 	limit := ConnectTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(deadline))
@@ -49,9 +51,10 @@ func Connect(ctx context.Context, f *config.File) []Finding {
 	if f.Cluster != nil {
 		all.start("cluster", "peers", func(ctx context.Context, report preflight.Report) { checkPeers(ctx, f, report) })
 	}
+	plan := &planner{file: f, positions: sync.OnceValue(func() []state.PartitionPosition { return positionsIn(f.Node.DataDir) })}
 	var intakes intakes
 	for _, from := range f.Sources() {
-		intakes = append(intakes, startReceiver(all, f, from))
+		intakes = append(intakes, startReceiver(all, plan, from))
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.Registries)) {
 		all.start("registries."+name, "servers", registry.New(name, f.Registries[name]).Preflight)
@@ -63,9 +66,10 @@ func Connect(ctx context.Context, f *config.File) []Finding {
 		s := sinkCheck{file: f, name: name, intakes: intakes, pools: pools}
 		all.start("sinks."+name, "destination", s.checkDestination)
 		all.start("sinks."+name, "mapping", s.checkMapping)
+		all.start("sinks."+name, "", func(ctx context.Context, report preflight.Report) { plan.addSink(ctx, s, report) })
 	}
 	startConnectionLimits(all, f, pools)
-	return all.wait(config.Scrubber(f))
+	return all.wait(config.Scrubber(f)), plan.result()
 }
 
 // checkPlaces gives a finding for each problem of [Places]. It also asks the servers whose each

@@ -43,7 +43,7 @@ func newChecks(ctx context.Context, limit time.Duration) *checks {
 // add returns the report of a check that the caller runs.
 func (c *checks) add(key string) preflight.Report { return c.reportOf(c.register(key, "")) }
 
-// start runs a check. subject names it if it never returns.
+// start runs a check. subject names it if it never returns; if it is "", that is no failure.
 func (c *checks) start(key, subject string, run func(context.Context, preflight.Report)) {
 	own := c.register(key, subject)
 	c.running.Go(func() {

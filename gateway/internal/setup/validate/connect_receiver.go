@@ -40,8 +40,9 @@ type intakes []*intake
 
 // sample is the part of all intakes that one sink gets.
 type sample struct {
-	topics  []string
-	records []record.Record
+	// topics has Kafka's names, and logTopics the log's.
+	topics, logTopics []string
+	records           []record.Record
 	// incomplete is true if Kafka has not given the records of some topic. fromKafka is false if
 	// all records are posted.
 	incomplete, fromKafka bool
@@ -60,8 +61,8 @@ func (all intakes) of(f *config.File, sink string) (s sample) {
 		s.fromKafka = s.fromKafka || in.from.Kafka != nil
 		s.incomplete = s.incomplete || len(in.topics) == 0
 		for _, topic := range in.topics {
-			if gets(record.LogTopic(in.from.Prefix(), topic)) {
-				s.topics = append(s.topics, topic)
+			if inLog := record.LogTopic(in.from.Prefix(), topic); gets(inLog) {
+				s.topics, s.logTopics = append(s.topics, topic), append(s.logTopics, inLog)
 				s.debezium = cmp.Or(s.debezium, in.debezium[topic])
 				s.incomplete = s.incomplete || slices.Contains(in.unread, topic)
 			}
@@ -75,18 +76,18 @@ func (all intakes) of(f *config.File, sink string) (s sample) {
 	return s
 }
 
-func startReceiver(all *checks, f *config.File, from config.Source) *intake {
+func startReceiver(all *checks, plan *planner, from config.Source) *intake {
 	in := &intake{from: from, ready: make(chan struct{}), topics: slices.Clone(from.NamedTopics())}
 	if from.Kafka == nil {
 		close(in.ready)
-		all.start(from.Key("http"), "listener", func(ctx context.Context, report preflight.Report) { checkHTTPReceiver(ctx, f, from, report) })
+		all.start(from.Key("http"), "listener", func(ctx context.Context, report preflight.Report) { checkHTTPReceiver(ctx, plan.file, from, report) })
 		return in
 	}
 	in.unread = slices.Clone(in.topics)
 	all.start(from.Key("kafka"), "brokers", func(ctx context.Context, report preflight.Report) {
 		ctx, cancel := within(ctx, kafkaShare)
 		defer cancel()
-		c := kafkaReceiverCheck{file: f, intake: in, report: blamingSilence(ctx, report)}
+		c := kafkaReceiverCheck{file: plan.file, plan: plan, intake: in, report: blamingSilence(ctx, report)}
 		c.run(ctx)
 	})
 	return in
@@ -96,6 +97,7 @@ func startReceiver(all *checks, f *config.File, from config.Source) *intake {
 type kafkaReceiverCheck struct {
 	*intake
 	file   *config.File
+	plan   *planner
 	report preflight.Report
 }
 
@@ -107,7 +109,7 @@ func (c *kafkaReceiverCheck) run(ctx context.Context) {
 	kafkacheck.Run(ctx, brokers, c.report, func(cluster *kafkacheck.Cluster) {
 		readable := c.checkTopics(ctx, cluster)
 		var group sync.WaitGroup
-		group.Go(func() { c.checkGroup(ctx, cluster) })
+		group.Go(func() { c.planStart(ctx, cluster, c.checkGroup(ctx, cluster), readable) })
 		c.readNewest(ctx, readable)
 		c.debezium = cluster.DebeziumTables(ctx, readable)
 		release()
@@ -163,15 +165,17 @@ func (c *kafkaReceiverCheck) checkPattern(all []kafkacheck.Topic) []kafkacheck.T
 }
 
 // checkGroup also warns of members that are not lanes of this gateway.
-func (c *kafkaReceiverCheck) checkGroup(ctx context.Context, cluster *kafkacheck.Cluster) {
+func (c *kafkaReceiverCheck) checkGroup(ctx context.Context, cluster *kafkacheck.Cluster) kafkacheck.Group {
 	name, lanes := c.from.Kafka.Group, strings.TrimSuffix(receiver.InstanceID(c.file.Node.Gateway, 0), "0")
-	for _, m := range cluster.CheckGroup(ctx, name, "the group", c.report) {
+	group := cluster.CheckGroup(ctx, name, "the group", c.report)
+	for _, m := range group.Members {
 		if !strings.HasPrefix(m.Instance, lanes) {
 			c.report.About("group %q", name).Warnf("is in use by client %q at %s, and the gateway will not consume while that client is in the group: stop the client first, or change %s",
 				m.ClientID, strings.TrimPrefix(m.Host, "/"), c.from.Key("kafka.group"))
-			return
+			break
 		}
 	}
+	return group
 }
 
 func (c *kafkaReceiverCheck) readNewest(ctx context.Context, topics []string) {

@@ -25,6 +25,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/setup/validate"
 	"forebay/sinks"
 	"forebay/sinks/registry/registrytest"
@@ -113,12 +114,22 @@ func (s *site) admin(t *testing.T, more ...kgo.Opt) *kgo.Client {
 // connect returns the findings as lines.
 func (s *site) connect(ctx context.Context, t *testing.T, text string, kinds ...sinks.Kind) string {
 	t.Helper()
+	findings, _ := validate.Connect(ctx, s.load(t, text, kinds...))
+	return linesOf(findings)
+}
+
+func (s *site) load(t *testing.T, text string, kinds ...sinks.Kind) *config.File {
+	t.Helper()
 	path := filepath.Join(t.TempDir(), "forebay.toml")
 	must(t, os.WriteFile(path, []byte(strings.NewReplacer("$DIR", s.dir, "$KAFKA", s.kafka.ListenAddrs()[0]).Replace(text)), 0o600))
 	f, err := validate.Load(path, kinds...)
 	must(t, err)
+	return f
+}
+
+func linesOf(findings []validate.Finding) string {
 	var lines strings.Builder
-	for _, finding := range validate.Connect(ctx, f) {
+	for _, finding := range findings {
 		fmt.Fprintf(&lines, "%s %s: %s: %s\n", finding.Status, finding.Key, finding.Subject, finding.Message)
 	}
 	return lines.String()
@@ -149,7 +160,7 @@ func (s *site) contents(t *testing.T) map[string]string {
 func (s *site) forbidChanges(t *testing.T) {
 	reads := []kmsg.Key{
 		kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate, kmsg.ListOffsets, kmsg.Fetch,
-		kmsg.DescribeGroups, kmsg.DescribeTransactions, kmsg.DescribeConfigs,
+		kmsg.FindCoordinator, kmsg.OffsetFetch, kmsg.ListGroups, kmsg.DescribeGroups, kmsg.DescribeTransactions, kmsg.DescribeConfigs,
 	}
 	s.kafka.Control(func(req kmsg.Request) (kmsg.Response, error, bool) {
 		harmless := slices.Contains(reads, kmsg.Key(req.Key()))

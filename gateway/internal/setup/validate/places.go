@@ -94,6 +94,14 @@ func statesIn(dataDir string) []*state.State {
 	return all
 }
 
+// positionsIn returns the next offsets that the log in a data directory has.
+func positionsIn(dataDir string) (all []state.PartitionPosition) {
+	for _, st := range statesIn(dataDir) {
+		all = append(all, st.Positions()...)
+	}
+	return all
+}
+
 // stateIn returns a lane's state at the end of its log.
 func stateIn(dir string) (*state.State, error) {
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {

@@ -19,6 +19,7 @@ import (
 )
 
 const example = `[sinks.blobs]
+topics = ["events"]  # without this key, the sink receives every topic
 gather = { time = "5m", bytes = "256MiB" }  # write fewer, larger blobs
 
 [sinks.blobs.azure]

@@ -23,6 +23,7 @@ func Kind() sinks.Kind {
 }
 
 const example = `[sinks.events]
+topics  = ["events"]  # without this key, the sink receives every topic
 mapping = { fields = "json", rest = "_rest" }
 
 [sinks.events.clickhouse]  # experimental

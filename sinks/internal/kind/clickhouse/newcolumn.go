@@ -30,8 +30,7 @@ type newColumn struct {
 	notNull bool
 }
 
-// String returns the column's definition.
-func (c newColumn) String() string {
+func (c newColumn) sqlType() string {
 	kind := c.values.Kind
 	if strings.Contains(c.name, ".") && strings.HasSuffix(kind, "[]") { // it would join a Nested
 		kind = "json"
@@ -40,6 +39,12 @@ func (c newColumn) String() string {
 	if !c.notNull {
 		sql = nullable(sql)
 	}
+	return sql
+}
+
+// String returns the column's definition.
+func (c newColumn) String() string {
+	sql := c.sqlType()
 	if c.field != "" {
 		sql += " COMMENT 'forebay: field=" + url.QueryEscape(c.field) + "'"
 	}

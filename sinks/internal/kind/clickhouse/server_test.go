@@ -69,6 +69,7 @@ func TestOnChDB(t *testing.T) {
 	t.Run("Zones", d.zones)
 	t.Run("Changes", d.changes)
 	t.Run("AddColumns", d.addColumns)
+	t.Run("Plan", d.plan)
 	t.Run("Truncation", d.truncation)
 	t.Run("Spellings", d.spellings)
 	t.Run("SavedNotices", d.savedNotices)

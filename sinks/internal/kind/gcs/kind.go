@@ -17,6 +17,7 @@ import (
 )
 
 const example = `[sinks.bucket]
+topics = ["events"]  # without this key, the sink receives every topic
 gather = { time = "5m", bytes = "256MiB" }  # write fewer, larger objects
 
 [sinks.bucket.gcs]

@@ -37,6 +37,7 @@ func Kind() sinks.Kind {
 }
 
 const example = `[sinks.lake]
+topics = ["events"]  # without this key, the sink receives every topic
 gather = { time = "5m", bytes = "256MiB" }  # fewer, larger files reduce NameNode load
 
 [sinks.lake.hdfs]

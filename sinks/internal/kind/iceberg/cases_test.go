@@ -29,7 +29,7 @@ func runCases(t *testing.T, url string) {
 		"CompactionMarks": compactionKeepsMarks, "CompactionValues": compactionKeepsValues,
 		"UpsertEvents": upsertRecordedEvents, "UpsertLanes": upsertLanesCollide,
 		"ExpiryOfRefs": expiryOfRefs, "WideningUnderAPartition": wideningUnderAPartition, "CrashedCompaction": crashedCompaction,
-		"SetAppends": setAppends, "SetUpserts": setUpserts, "SetCrash": setCompletesAfterACrash,
+		"SetAppends": setAppends, "SetUpserts": setUpserts, "SetCrash": setCompletesAfterACrash, "SetPlan": setPlan,
 		"AuditReplaced": auditReplaced, "AuditOrigin": auditOrigin,
 	} {
 		t.Run(name, func(t *testing.T) { run(t, newLake(t, url)) })

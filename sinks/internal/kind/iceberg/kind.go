@@ -37,6 +37,7 @@ func Kind() sinks.Kind {
 }
 
 const example = `[sinks.events]
+topics = ["events"]  # without this key, the sink receives every topic
 gather = { time = "1m", bytes = "256MiB" }  # each lane commits when it reaches either limit
 
 [sinks.events.mapping]

@@ -23,7 +23,10 @@ func Kind() sinks.Kind {
 	}
 }
 
-const example = `[sinks.search.opensearch]
+const example = `[sinks.search]
+topics = ["events"]  # without this key, the sink receives every topic
+
+[sinks.search.opensearch]
 url   = "http://localhost:9200"
 index = "{topic}-{day}"
 ids   = "origin"

@@ -117,6 +117,7 @@ func (c cluster) common(t *testing.T) {
 	t.Run("OtherWriters", c.otherWriters)
 	t.Run("DeposedLeader", c.deposedLeader)
 	t.Run("Audit", c.audit)
+	t.Run("Plan", c.plan)
 }
 
 func (c cluster) contract(t *testing.T) {

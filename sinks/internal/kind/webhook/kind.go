@@ -28,7 +28,10 @@ func Kind() sinks.Kind {
 	}
 }
 
-const example = `[sinks.hook.http]
+const example = `[sinks.hook]
+topics = ["events"]  # without this key, the sink receives every topic
+
+[sinks.hook.http]
 url    = "https://api.example.com/events"
 format = "jsonl"  # jsonl, array, or single for one request per record
 # token = "${env:API_TOKEN}"

@@ -24,3 +24,6 @@ func (k *sink) Preflight(ctx context.Context, _ preflight.Request, report prefli
 		report.About("url").Uncheckedf("the path and the credentials cannot be checked without sending records")
 	}
 }
+
+// Plan implements [preflight.Checker]. A URL has no tables, columns or files to add to a plan.
+func (*sink) Plan(context.Context, preflight.Sample, *preflight.SinkPlan) error { return nil }

@@ -190,6 +190,29 @@ func (c *Client) usualLocation(ctx context.Context, to *routes) string {
 	return strings.TrimRight(namespace.Properties["location"], "/") + "/" + c.name.Table
 }
 
+// Neighbours lists the tables of the table's namespace. It returns those that it has found so far if a
+// request fails. LoadTable must have been called.
+func (c *Client) Neighbours(ctx context.Context) (names []string) {
+	layout := c.layout.Load()
+	for query := ""; layout != nil; {
+		var page struct {
+			Identifiers []Name
+			Next        string `json:"next-page-token"`
+		}
+		if c.rest.get(ctx, layout.routesOf(c.name).namespace+"/tables"+query, &page) != nil {
+			break
+		}
+		for _, name := range page.Identifiers {
+			names = append(names, name.String())
+		}
+		if page.Next == "" {
+			break
+		}
+		query = "?pageToken=" + escape(page.Next)
+	}
+	return names
+}
+
 // exchange runs requests whose answer is a table.
 func (c *Client) exchange(ctx context.Context, doing string, ask func(*routes, *tableAnswer) error) (*tableAnswer, *routes, error) {
 	var answer tableAnswer

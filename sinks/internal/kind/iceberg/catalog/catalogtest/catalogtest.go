@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -64,6 +65,7 @@ func New(tb testing.TB) *Server {
 	})
 	s.routes.HandleFunc("POST /v1/test/namespaces", s.createNamespace)
 	s.routes.HandleFunc("POST /v1/test/namespaces/{namespace}/tables", s.createTable)
+	s.routes.HandleFunc("GET /v1/test/namespaces/{namespace}/tables", s.listTables)
 	s.routes.HandleFunc("/v1/test/namespaces/{namespace}/tables/{table}", s.serveTable)
 	server := httptest.NewServer(s)
 	tb.Cleanup(server.Close)
@@ -129,6 +131,18 @@ func decode(w http.ResponseWriter, r *http.Request, request any) bool {
 		Refuse(w, http.StatusBadRequest, err.Error())
 	}
 	return err == nil
+}
+
+// listTables answers with one table on each page.
+func (s *Server) listTables(w http.ResponseWriter, r *http.Request) {
+	for _, name := range slices.Sorted(maps.Keys(s.tables)) {
+		table, isInNamespace := strings.CutPrefix(name, namespaceOf(r)+".")
+		if isInNamespace && table > r.FormValue("pageToken") {
+			fmt.Fprintf(w, `{"identifiers":[{"namespace":[%q],"name":%q}],"next-page-token":%[2]q}`, namespaceOf(r), table)
+			return
+		}
+	}
+	fmt.Fprint(w, `{"identifiers":[]}`)
 }
 
 func namespaceOf(r *http.Request) string {
