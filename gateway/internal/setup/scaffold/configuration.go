@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"forebay/gateway/internal/setup/tomldoc"
 	"forebay/sinks"
 )
 
@@ -18,48 +19,48 @@ const (
 const tablePerTopic = "{topic}"
 
 // configuration returns the file of one node.
-func (p *plan) configuration(n node) document {
-	d := append(document{nodeTable(n)}, p.clusterTables(n)...)
+func (p *plan) configuration(n node) tomldoc.Document {
+	d := append(tomldoc.Document{nodeTable(n)}, p.clusterTables(n)...)
 	d = append(d, p.kafkaTable())
-	d = append(d, table{name: "audit", entries: []entry{literal("enabled", "true").because("read each delivery back and compare it; see `forebay status`")}})
+	d = append(d, tomldoc.Table{Name: "audit", Entries: []tomldoc.Entry{tomldoc.Literal("enabled", "true").Because("read each delivery back and compare it; see `forebay status`")}})
 	if p.content.framed {
 		d = append(d, p.registry.table())
 	}
 	return append(d, p.sinkTable(), p.mappingTable(), p.kindTable())
 }
 
-func (p *plan) kafkaTable() table {
-	t := table{name: "receiver.kafka"}
-	t.add(list("brokers", p.Brokers...))
+func (p *plan) kafkaTable() tomldoc.Table {
+	t := tomldoc.Table{Name: "receiver.kafka"}
+	t.Add(tomldoc.List("brokers", p.Brokers...))
 	if p.TopicPattern != "" {
-		t.add(text("topicsPattern", p.TopicPattern).because("also selects the topics that are created later"))
+		t.Add(tomldoc.Text("topicsPattern", p.TopicPattern).Because("also selects the topics that are created later"))
 	} else {
-		t.add(list("topics", p.Topic))
+		t.Add(tomldoc.List("topics", p.Topic))
 	}
-	t.add(text("group", p.group).because("must be unique to this gateway; do not change it after the first start"))
+	t.Add(tomldoc.Text("group", p.group).Because("must be unique to this gateway; do not change it after the first start"))
 	if p.KafkaCA != "" {
-		t.add(inline("tls", text("ca", p.KafkaCA)))
+		t.Add(tomldoc.Inline("tls", tomldoc.Text("ca", p.KafkaCA)))
 	} else if p.KafkaTLS {
-		t.add(inline("tls"))
+		t.Add(tomldoc.Inline("tls"))
 	}
 	if p.KafkaUser != "" {
-		mechanism := text("mechanism", cmp.Or(p.KafkaMechanism, "SCRAM-SHA-512"))
-		t.add(inline("sasl", mechanism, text("user", p.KafkaUser), text("password", "${env:"+KafkaPassword+"}")))
+		mechanism := tomldoc.Text("mechanism", cmp.Or(p.KafkaMechanism, "SCRAM-SHA-512"))
+		t.Add(tomldoc.Inline("sasl", mechanism, tomldoc.Text("user", p.KafkaUser), tomldoc.Text("password", "${env:"+KafkaPassword+"}")))
 	}
 	return t
 }
 
-func (p *plan) sinkTable() table {
-	t := table{name: "sinks." + p.name}
+func (p *plan) sinkTable() tomldoc.Table {
+	t := tomldoc.Table{Name: "sinks." + p.name}
 	if p.Topic != "" {
-		t.add(list("topics", p.Topic).because("without this key, the sink also receives the topics that you add later"))
+		t.Add(tomldoc.List("topics", p.Topic).Because("without this key, the sink also receives the topics that you add later"))
 	}
 	if p.blocks() {
-		t.add(text("refused", "block").because("a parked change would be applied after newer ones"))
+		t.Add(tomldoc.Text("refused", "block").Because("a parked change would be applied after newer ones"))
 	} else {
-		t.add(text("refused", "park").because("set bad records aside and continue; see `forebay parked list`"))
+		t.Add(tomldoc.Text("refused", "park").Because("set bad records aside and continue; see `forebay parked list`"))
 	}
-	t.add(recommended(p.to.kind, "gather")...)
+	t.Add(recommended(p.to.kind, "gather")...)
 	return t
 }
 
@@ -103,37 +104,37 @@ func (p *plan) needsColumns() bool {
 	return p.hasColumns() && !p.to.hasTables() && p.content.form == JSON
 }
 
-func (p *plan) mappingTable() table {
-	t := table{name: "sinks." + p.name + ".mapping"}
+func (p *plan) mappingTable() tomldoc.Table {
+	t := tomldoc.Table{Name: "sinks." + p.name + ".mapping"}
 	switch c := p.content; {
 	case c.form == Registry && c.lacksFields && !p.hasColumns():
-		t.add(text("value", "toJSON(decode(value))").because("the values of this topic have no fields"))
+		t.Add(tomldoc.Text("value", "toJSON(decode(value))").Because("the values of this topic have no fields"))
 	case c.form == Registry:
-		t.add(text("fields", sinks.FieldsRegistry).because("decode each record with its own schema"))
+		t.Add(tomldoc.Text("fields", sinks.FieldsRegistry).Because("decode each record with its own schema"))
 	case c.form == JSON && p.hasColumns():
-		t.add(recommended("postgres", "fields")...)
+		t.Add(recommended("postgres", "fields")...)
 	case c.isEnvelope() && (p.hasColumns() || c.framed):
-		t.add(text("unwrap", string(c.form)))
+		t.Add(tomldoc.Text("unwrap", string(c.form)))
 	}
 	if isCopy := p.to.hasTables() && p.content.isEnvelope(); p.hasColumns() && !isCopy {
-		t.add(recommended("postgres", "rest")...)
+		t.Add(recommended("postgres", "rest")...)
 	}
 	if p.columns != "" {
-		t.add(literal("columns", p.columns))
+		t.Add(tomldoc.Literal("columns", p.columns))
 	}
 	return t
 }
 
-func (p *plan) kindTable() table {
-	t := table{name: "sinks." + p.name + "." + p.to.kind}
-	t.add(p.to.keys...)
+func (p *plan) kindTable() tomldoc.Table {
+	t := tomldoc.Table{Name: "sinks." + p.name + "." + p.to.kind}
+	t.Add(p.to.keys...)
 	if p.to.hasTables() {
-		t.add(p.tableKeys()...)
+		t.Add(p.tableKeys()...)
 	} else {
-		t.add(p.fileKeys()...)
+		t.Add(p.fileKeys()...)
 	}
 	if p.to.path != "" && len(p.nodes) > 1 {
-		t.add(literal("shared", "true").because("all nodes must see the same files"))
+		t.Add(tomldoc.Literal("shared", "true").Because("all nodes must see the same files"))
 	}
 	return t
 }
@@ -145,14 +146,14 @@ func (p *plan) table() string {
 	return p.to.qualified(cmp.Or(p.Table, p.name))
 }
 
-func (p *plan) tableKeys() []entry {
-	keys := []entry{text("table", p.table())}
+func (p *plan) tableKeys() []tomldoc.Entry {
+	keys := []tomldoc.Entry{tomldoc.Text("table", p.table())}
 	if p.hasColumns() {
 		keys = append(keys, recommended(p.to.kind, "addColumns")...)
 	}
 	if p.upserts() {
-		keys = append(keys, text("mode", "upsert").because("match rows by the key of each event"))
-		keys = append(keys, text("absent", "keep").because("an event updates only the columns that it contains"))
+		keys = append(keys, tomldoc.Text("mode", "upsert").Because("match rows by the key of each event"))
+		keys = append(keys, tomldoc.Text("absent", "keep").Because("an event updates only the columns that it contains"))
 	}
 	if p.to.kind == kindIceberg {
 		keys = append(keys, recommended(kindIceberg, "keepSnapshots", "compact")...)
@@ -160,16 +161,16 @@ func (p *plan) tableKeys() []entry {
 	return keys
 }
 
-func (p *plan) fileKeys() []entry {
-	keys := []entry{text("format", p.format())}
+func (p *plan) fileKeys() []tomldoc.Entry {
+	keys := []tomldoc.Entry{tomldoc.Text("format", p.format())}
 	if p.to.kind != "file" || p.format() == formatParquet {
-		keys = append(keys, text("compression", "zstd"))
+		keys = append(keys, tomldoc.Text("compression", "zstd"))
 	}
 	if !p.hasColumns() {
 		keys = append(keys, p.content.encodings()...)
 	}
 	if p.TopicPattern != "" {
-		keys = append(keys, text("path", "source={topic}/dt={day}").because("a folder for each topic and day"))
+		keys = append(keys, tomldoc.Text("path", "source={topic}/dt={day}").Because("a folder for each topic and day"))
 		return append(keys, recommended(p.to.kind, "credentials", "hideState")...)
 	}
 	return append(keys, recommended(p.to.kind, "credentials", "path", "hideState")...)

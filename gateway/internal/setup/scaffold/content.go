@@ -9,6 +9,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"forebay/gateway/internal/setup/tomldoc"
 	"forebay/internal/record"
 )
 
@@ -36,18 +37,18 @@ func (c content) isChanges() bool { return c.form == Debezium || c.form == Debez
 func (c content) isEnvelope() bool { return c.isChanges() || c.form == Connect }
 
 // encodings returns the keys by which files hold whole records.
-func (c content) encodings() []entry {
+func (c content) encodings() []tomldoc.Entry {
 	value := "json"
 	if c.form == Raw {
 		// Nothing says that the values of an empty topic will be text.
 		value = encodingOf(c.binaryValues || !c.hasValues)
 	}
-	keys := []entry{text("encoding", value)}
+	keys := []tomldoc.Entry{tomldoc.Text("encoding", value)}
 	if key := encodingOf(c.binaryKeys); key != value {
-		keys = append(keys, text("keyEncoding", key))
+		keys = append(keys, tomldoc.Text("keyEncoding", key))
 	}
 	if header := encodingOf(c.binaryHeaders); header != value {
-		keys = append(keys, text("headerEncoding", header))
+		keys = append(keys, tomldoc.Text("headerEncoding", header))
 	}
 	return keys
 }

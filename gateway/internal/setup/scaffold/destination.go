@@ -7,13 +7,15 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"forebay/gateway/internal/setup/tomldoc"
 )
 
 // destination is what --to says. No error about it quotes the URL, which may hold a password.
 type destination struct {
 	// kind is a kind of sink, and keys say where it writes.
 	kind string
-	keys []entry
+	keys []tomldoc.Entry
 	// place describes it for people. path is the absolute path of a directory or an SQLite file.
 	place, path string
 	secrets     []file
@@ -79,7 +81,7 @@ func local(kind, key, path string) (destination, error) {
 		return destination{}, usage("--to requires a path, and the path cannot start with ~")
 	}
 	path, err := filepath.Abs(path)
-	return destination{kind: kind, keys: []entry{text(key, path)}, place: path, path: path}, err
+	return destination{kind: kind, keys: []tomldoc.Entry{tomldoc.Text(key, path)}, place: path, path: path}, err
 }
 
 func database(kind, dsn, sink string) (destination, error) {
@@ -89,13 +91,13 @@ func database(kind, dsn, sink string) (destination, error) {
 	d := destination{kind: kind, place: map[string]string{"postgres": "PostgreSQL", "mysql": "MySQL"}[kind]}
 	switch public, password, found := cutPassword(dsn); {
 	case !mayHoldPassword(dsn):
-		d.keys = []entry{text("dsn", dsn)}
+		d.keys = []tomldoc.Entry{tomldoc.Text("dsn", dsn)}
 	case found && !mayHoldPassword(public):
 		d.secrets = []file{secret(sink+".password", password)}
-		d.keys = []entry{text("dsn", public), d.secrets[0].reference("password")}
+		d.keys = []tomldoc.Entry{tomldoc.Text("dsn", public), d.secrets[0].reference("password")}
 	default: // only the sink knows the parameters of each driver
 		d.secrets = []file{secret(sink+".dsn", dsn)}
-		d.keys = []entry{d.secrets[0].reference("dsn")}
+		d.keys = []tomldoc.Entry{d.secrets[0].reference("dsn")}
 	}
 	return d, nil
 }
@@ -110,7 +112,7 @@ func bucket(kind, to string, parameters ...string) (destination, error) {
 		return destination{}, usage("invalid --to: the URL cannot contain credentials or a port, so use BUCKET/PREFIX?endpoint=URL after the two slashes. " +
 			"The sink reads its credentials from the environment")
 	}
-	return inStore(kind, u, []entry{text("bucket", u.Host)}, parameters)
+	return inStore(kind, u, []tomldoc.Entry{tomldoc.Text("bucket", u.Host)}, parameters)
 }
 
 func container(to string) (destination, error) {
@@ -122,12 +124,12 @@ func container(to string) (destination, error) {
 	if domain != "" && !strings.HasSuffix(domain, ".core.windows.net") {
 		return destination{}, usage("invalid --to: outside the Azure public cloud, use abfss://CONTAINER@ACCOUNT/PREFIX?endpoint=URL")
 	}
-	return inStore("azure", u, []entry{text("account", account), text("container", u.User.Username())}, []string{"endpoint"})
+	return inStore("azure", u, []tomldoc.Entry{tomldoc.Text("account", account), tomldoc.Text("container", u.User.Username())}, []string{"endpoint"})
 }
 
-func inStore(kind string, u *url.URL, keys []entry, parameters []string) (destination, error) {
+func inStore(kind string, u *url.URL, keys []tomldoc.Entry, parameters []string) (destination, error) {
 	if prefix := strings.Trim(u.Path, "/"); prefix != "" {
-		keys = append(keys, text("prefix", prefix).because("must be used only by this sink"))
+		keys = append(keys, tomldoc.Text("prefix", prefix).Because("must be used only by this sink"))
 	}
 	query, err := url.ParseQuery(u.RawQuery)
 	refusal := usage("invalid --to: this destination accepts only these URL parameters: %s. The sink reads its credentials from the environment", strings.Join(parameters, ", "))
@@ -138,7 +140,7 @@ func inStore(kind string, u *url.URL, keys []entry, parameters []string) (destin
 		if !slices.Contains(parameters, name) || mayHoldPassword(query.Get(name)) {
 			return destination{}, refusal
 		}
-		keys = append(keys, text(name, query.Get(name)))
+		keys = append(keys, tomldoc.Text(name, query.Get(name)))
 	}
 	u.RawQuery = ""
 	return destination{kind: kind, keys: keys, place: u.String()}, nil

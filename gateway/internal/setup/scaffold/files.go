@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/setup/tomldoc"
 	"forebay/internal/base/dirs"
 	"forebay/sinks"
 )
@@ -27,8 +28,8 @@ func (p *plan) outside(path string) string { return filepath.Join(p.dir, path) }
 func (p *plan) configurationOf(n node) string { return filepath.Join(n.id, filepath.Base(p.Path)) }
 
 // filesOf returns a configuration with all that it names.
-func (p *plan) filesOf(n node, d document, withRegistry bool) []file {
-	files := []file{{path: p.configurationOf(n), data: d.bytes(), mode: 0o644}}
+func (p *plan) filesOf(n node, d tomldoc.Document, withRegistry bool) []file {
+	files := []file{{path: p.configurationOf(n), data: d.Bytes(), mode: 0o644}}
 	secrets := p.to.secrets
 	if withRegistry {
 		secrets = slices.Concat(secrets, p.registry.secrets)
@@ -84,7 +85,7 @@ func errExists(path string) error {
 
 // load reads a draft of the first node's configuration. Its problems are about the options, and
 // name neither the temporary file nor a line of it.
-func (p *plan) load(d document, read func(string, ...sinks.Kind) (*config.File, error)) (*config.File, error) {
+func (p *plan) load(d tomldoc.Document, read func(string, ...sinks.Kind) (*config.File, error)) (*config.File, error) {
 	dir, err := os.MkdirTemp(p.staging, "draft")
 	if err != nil {
 		return nil, err

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"net/url"
 	"strings"
+
+	"forebay/gateway/internal/setup/tomldoc"
 )
 
 const (
@@ -31,17 +33,17 @@ func icebergCatalog(address, sink string) (destination, error) {
 		return d, usage("invalid --to: OAuth requires both a client and its percent-encoded secret, as in %s", icebergForm)
 	}
 	u.User, u.RawQuery = nil, ""
-	d.place, d.keys = "the Iceberg catalog "+u.String(), []entry{text("catalog", u.String())}
+	d.place, d.keys = "the Iceberg catalog "+u.String(), []tomldoc.Entry{tomldoc.Text("catalog", u.String())}
 	if warehouse != "" {
-		d.keys = append(d.keys, text("warehouse", warehouse))
+		d.keys = append(d.keys, tomldoc.Text("warehouse", warehouse))
 	}
 	if client != nil {
-		stored := text("clientSecret", clientSecret)
+		stored := tomldoc.Text("clientSecret", clientSecret)
 		if reference.FindString(clientSecret) != clientSecret {
 			d.secrets = []file{secret(sink+".secret", clientSecret)}
 			stored = d.secrets[0].reference("clientSecret")
 		}
-		d.keys = append(d.keys, inline("oauth", text("clientID", client.Username()), stored))
+		d.keys = append(d.keys, tomldoc.Inline("oauth", tomldoc.Text("clientID", client.Username()), stored))
 	}
 	return d, nil
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"forebay/gateway/internal/setup/tomldoc"
 	"forebay/internal/base/certs"
 )
 
@@ -139,39 +140,31 @@ func checkNodes(nodes []node) error {
 	return nil
 }
 
-func nodeTable(n node) table {
-	t := table{name: "node"}
+func nodeTable(n node) tomldoc.Table {
+	t := tomldoc.Table{Name: "node"}
 	if n.id != "" {
-		t.add(text("id", n.id))
+		t.Add(tomldoc.Text("id", n.id))
 	}
-	t.add(text("dataDir", n.dataDir).because("where the write-ahead log is stored"))
+	t.Add(tomldoc.Text("dataDir", n.dataDir).Because("where the write-ahead log is stored"))
 	if n.http != "" {
-		t.add(text("http", n.http))
+		t.Add(tomldoc.Text("http", n.http))
 	}
 	return t
 }
 
-func (p *plan) clusterTables(own node) []table {
+func (p *plan) clusterTables(own node) []tomldoc.Table {
 	if own.id == "" {
 		return nil
 	}
-	var peers []entry
+	var peers []tomldoc.Entry
 	for _, n := range p.nodes {
-		peers = append(peers, text(keyOf(n.id), n.address()))
+		peers = append(peers, tomldoc.Text(tomldoc.Key(n.id), n.address()))
 	}
-	lanes := literal("lanes", strconv.Itoa(lanesPerNode*len(p.nodes))).because("cannot change after the first start; leaves capacity for more nodes")
-	return []table{
-		{name: "cluster", entries: []entry{inline("peers", peers...), lanes}},
-		{name: "cluster.tls", entries: []entry{text("cert", own.id+".crt"), text("key", own.id+".key"), text("ca", "ca.crt")}},
+	lanes := tomldoc.Literal("lanes", strconv.Itoa(lanesPerNode*len(p.nodes))).Because("cannot change after the first start; leaves capacity for more nodes")
+	return []tomldoc.Table{
+		{Name: "cluster", Entries: []tomldoc.Entry{tomldoc.Inline("peers", peers...), lanes}},
+		{Name: "cluster.tls", Entries: []tomldoc.Entry{tomldoc.Text("cert", own.id+".crt"), tomldoc.Text("key", own.id+".key"), tomldoc.Text("ca", "ca.crt")}},
 	}
-}
-
-// keyOf quotes an id with a dot, which TOML would take for two keys.
-func keyOf(id string) string {
-	if strings.Contains(id, ".") {
-		return strconv.Quote(id)
-	}
-	return id
 }
 
 func (p *plan) makeCertificates(context.Context) error {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"forebay/gateway/internal/setup/dryrun"
+	"forebay/gateway/internal/setup/tomldoc"
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
@@ -18,7 +19,7 @@ const registryName = "main"
 
 // registryAccess is what --registry says. It is empty without that flag.
 type registryAccess struct {
-	keys    []entry
+	keys    []tomldoc.Entry
 	secrets []file
 }
 
@@ -30,16 +31,16 @@ func parseRegistry(address string) (r registryAccess, _ error) {
 	if err != nil {
 		return r, usageError{err}
 	}
-	r.keys = []entry{list("urls", settings.URLs...)}
+	r.keys = []tomldoc.Entry{tomldoc.List("urls", settings.URLs...)}
 	if settings.User != "" || settings.Password != "" {
 		r.secrets = []file{secret("schema-registry.password", string(settings.Password))}
-		r.keys = append(r.keys, text("user", settings.User), r.secrets[0].reference("password"))
+		r.keys = append(r.keys, tomldoc.Text("user", settings.User), r.secrets[0].reference("password"))
 	}
 	return r, nil
 }
 
-func (r registryAccess) table() table {
-	return table{name: "registries." + registryName, entries: r.keys}
+func (r registryAccess) table() tomldoc.Table {
+	return tomldoc.Table{Name: "registries." + registryName, Entries: r.keys}
 }
 
 // askRegistry finds out whether the records are change events, and otherwise which types they have.

@@ -17,6 +17,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/setup/dryrun"
+	"forebay/gateway/internal/setup/tomldoc"
 	"forebay/gateway/internal/setup/topicsample"
 	"forebay/gateway/internal/setup/validate"
 	"forebay/internal/record"
@@ -108,7 +109,7 @@ func (p *plan) warnOnce(text string) {
 
 // sample reads the newest records. A stated form of the records makes Kafka optional.
 func (p *plan) sample(ctx context.Context) error {
-	draft := document{nodeTable(p.nodes[0]), p.kafkaTable(), p.registry.table(), {name: "sinks.unused.stdout", always: true}}
+	draft := tomldoc.Document{nodeTable(p.nodes[0]), p.kafkaTable(), p.registry.table(), {Name: "sinks.unused.stdout", Always: true}}
 	var err error
 	if p.source, err = p.load(draft, validate.Load); err != nil {
 		return err

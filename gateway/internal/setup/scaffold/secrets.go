@@ -3,6 +3,8 @@ package scaffold
 import (
 	"net/url"
 	"regexp"
+
+	"forebay/gateway/internal/setup/tomldoc"
 )
 
 var (
@@ -32,4 +34,4 @@ func secret(name, value string) file {
 }
 
 // reference returns a key that takes its value from the file, beside the configuration.
-func (f file) reference(key string) entry { return text(key, "${file:"+f.path+"}") }
+func (f file) reference(key string) tomldoc.Entry { return tomldoc.Text(key, "${file:"+f.path+"}") }
