@@ -23,9 +23,13 @@ func wholeName(pattern string) (*regexp.Regexp, error) {
 // Matcher returns a function that tells whether TopicsPattern selects a topic and TopicsExclude
 // does not. It is safe for concurrent use.
 func (k *Kafka) Matcher() func(topic string) bool {
+	none := func(string) bool { return false }
+	if k.TopicsPattern == "" {
+		return none
+	}
 	include, err := wholeName(k.TopicsPattern)
-	if k.TopicsPattern == "" || err != nil {
-		return func(string) bool { return false }
+	if err != nil {
+		return none
 	}
 	var exclude []*regexp.Regexp
 	for _, pattern := range k.TopicsExclude {

@@ -199,7 +199,8 @@ type overlap struct {
 // overlaps lists one overlap for each pair of receivers that has any. It tries the topics that the
 // file names. It also tries each pattern as a name, which finds "orders-.*" within "orders.*".
 func (c *Config) overlaps(sink string) (found []overlap) {
-	sources := c.Sources()
+	selectors, gets := c.Sinks[sink].Selectors(), c.SinkGets(sink)
+	sources := slices.DeleteFunc(slices.Clone(c.Sources()), func(from Source) bool { return !from.Feeds(selectors) })
 	var topics []string
 	for _, named := range c.Sinks[sink].Topics {
 		_, topic := record.SplitTopic(named)
@@ -211,17 +212,30 @@ func (c *Config) overlaps(sink string) (found []overlap) {
 			topics = append(topics, from.Kafka.TopicsPattern)
 		}
 	}
-	brings := func(from Source, topic string) bool {
-		gives := from.MayGive(topic) || (from.Kafka != nil && from.Kafka.TopicsPattern == topic)
-		excluded := from.Kafka != nil && slices.Contains(from.Kafka.TopicsExclude, topic) && !slices.Contains(from.Kafka.Topics, topic)
-		return gives && !excluded && c.SinkGets(sink)(record.LogTopic(from.Prefix(), topic))
+	brought := make([][]string, len(sources))
+	for i, from := range sources {
+		brought[i] = slices.DeleteFunc(from.among(topics), func(topic string) bool { return !gets(record.LogTopic(from.Prefix(), topic)) })
 	}
 	for i, a := range sources {
-		for _, b := range sources[i+1:] {
-			if at := slices.IndexFunc(topics, func(topic string) bool { return brings(a, topic) && brings(b, topic) }); at >= 0 {
-				found = append(found, overlap{topics[at], a, b})
+		for j := i + 1; j < len(sources); j++ {
+			at := slices.IndexFunc(brought[i], func(topic string) bool { return slices.Contains(brought[j], topic) })
+			if at >= 0 {
+				found = append(found, overlap{brought[i][at], a, sources[j]})
 			}
 		}
 	}
 	return found
+}
+
+// among returns those of the topics and patterns that the receiver reads, in their order.
+func (s Source) among(topics []string) []string {
+	named := s.NamedTopics()
+	selects := func(string) bool { return false }
+	if s.Kafka != nil {
+		matches := s.Kafka.Matcher()
+		selects = func(topic string) bool {
+			return (matches(topic) || topic == s.Kafka.TopicsPattern) && !slices.Contains(s.Kafka.TopicsExclude, topic)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return !slices.Contains(named, topic) && !selects(topic) })
 }
