@@ -48,6 +48,7 @@ func (local *localLane) newIntakeOf(all []intake.Selection, identity state.Form,
 		settings.LogID, settings.Formed = identity.LogID.String(), time.UnixMilli(identity.At)
 		settings.Throttle = &local.throttle
 		settings.MemoryBytes /= int64(len(all))
+		settings.BlockBytes = blockShare(settings.BlockBytes, len(all))
 		local.nameReceiver(from, &settings)
 		log := in.NewLog(t, from, local.node.lanes.Upgraded)
 		r, err := receiver.New(settings, log)
@@ -57,6 +58,13 @@ func (local *localLane) newIntakeOf(all []intake.Selection, identity state.Form,
 		in.Sources = append(in.Sources, &intake.Source{Selection: chosen, Receiver: r, Log: log})
 	}
 	return in, nil
+}
+
+// blockShare returns the size of one receiver's blocks. Each receiver keeps buffers for several blocks, so
+// many receivers get smaller blocks.
+func blockShare(blockBytes, receivers int) int {
+	const fullSizedReceivers, smallest = 16, 16 << 10
+	return min(blockBytes, max(smallest, blockBytes*fullSizedReceivers/receivers))
 }
 
 // nameReceiver sets a receiver apart from the others: in the log, in its group, in metrics and in
