@@ -48,8 +48,9 @@ var allowed = map[string][]string{
 		"receiver", cluster + "forward", delivery + "backfill", gateway + "config", delivery + "destinations", delivery + "logpoint", delivery + "positions",
 		delivery + "sinkbuild", delivery + "upserts", "internal/api", "internal/readback", "replicate", "sinks",
 	},
+	setup + "connect":      {gateway + "config", setup + "tomldoc", setup + "topicsample", "internal/typed", "sinks"},
 	setup + "tomldoc":      {setup + "dryrun"},
-	setup + "scaffold":     {gateway + "config", setup + "dryrun", setup + "tomldoc", setup + "topicsample", setup + "validate", "sinks"},
+	setup + "scaffold":     {gateway + "config", setup + "connect", setup + "dryrun", setup + "tomldoc", setup + "topicsample", setup + "validate", "sinks"},
 	delivery + "sinkbuild": {gateway + "config", "internal/poison", "internal/readback", "internal/api", "sinks"},
 	inspect + "support":    {gateway + "config/resources", "internal/api"},
 	inspect + "support/gather": {

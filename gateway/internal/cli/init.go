@@ -20,8 +20,8 @@ func (p *program) initCommand() *cobra.Command {
 		output textOutput
 	)
 	c := &cobra.Command{
-		Use:   "init --brokers HOST:PORT --topic TOPIC --to URL",
-		Short: "Generate a configuration file for a topic and a destination",
+		Use:   "init {--brokers HOST:PORT --topic TOPIC --to URL | --from-connect SOURCE...}",
+		Short: "Generate a configuration file for a topic, or from Kafka Connect",
 		Long: `Generates a configuration file that delivers Kafka topics to a database, an
 Iceberg catalog, a directory or a bucket. Use it to set up your first pipeline.
 With --topic-pattern, each matching topic gets its own table or folder,
@@ -47,6 +47,12 @@ A password is saved in a separate file next to the configuration file. If you
 specify a reference such as ${env:DB_PASSWORD} instead, the configuration keeps
 that reference.
 
+With --from-connect, the command translates the sink connectors of Kafka Connect
+instead. Each SOURCE is a JSON file, a properties file, a directory of such
+files, or the URL of a worker's REST API. Every setting is translated, listed as
+irrelevant, or refused. A connector with a refused setting is left out, and the
+exit code is then 1. Nothing is changed in Connect.
+
 With --nodes, the command creates a directory for each node of a cluster, which
 contains the node's configuration file and certificates.`,
 		Example: `  # Deliver the topic orders to a PostgreSQL table
@@ -55,16 +61,26 @@ contains the node's configuration file and certificates.`,
   # Copy each table that Debezium captures into the Iceberg namespace shop
   forebay init --brokers kafka:9092 --topic-pattern 'dbz\.shop\..+' --to 'iceberg:http://catalog:8181?namespace=shop'
 
+  # Replace the sink connectors of a Kafka Connect cluster
+  forebay init --from-connect http://connect:8083 --connect-worker connect-distributed.properties
+
   # Deliver the topic clicks to S3 from a three-node cluster
   forebay init --brokers kafka:9092 --topic clicks --to s3://lake/clicks --nodes gw1,gw2,gw3`,
 		Args: func(c *cobra.Command, args []string) error {
+			if len(o.FromConnect) > 0 {
+				return nil
+			}
 			// The arguments are not quoted, because one may be a URL with a password.
 			if len(args) > 0 || len(o.Brokers) == 0 || o.Topic+o.TopicPattern == "" || o.To == "" {
 				return wrongArguments(c, "--brokers, --topic or --topic-pattern, and --to, and no arguments")
 			}
 			return nil
 		},
-		RunE: func(c *cobra.Command, _ []string) error {
+		RunE: func(c *cobra.Command, args []string) error {
+			if len(o.FromConnect) > 0 {
+				o.FromConnect = append(o.FromConnect, args...)
+				return p.importConnectors(c, o, output)
+			}
 			result, err := scaffold.Write(c.Context(), o)
 			if errors.Is(err, scaffold.ErrUsage) {
 				return usageError{err}
@@ -77,7 +93,7 @@ contains the node's configuration file and certificates.`,
 					fmt.Fprintln(p.err, "forebay: warning: "+warning)
 				}
 			}
-			return output.write(p.out, result, "%s\n%s", initSummary(o, result), initSteps(result))
+			return output.write(p.out, result, "%s\n%s", initSummary(o, result), initSteps(result.Written))
 		},
 	}
 	initFlags(c, &o)
@@ -95,6 +111,8 @@ func initFlags(c *cobra.Command, o *scaffold.Options) {
 	f.StringVar(&o.Topic, "topic", "", "Kafka `TOPIC` to consume")
 	f.StringVar(&o.TopicPattern, "topic-pattern", "", "consume all topics whose whole names match this `REGEX`, instead of --topic")
 	f.StringVar(&o.To, "to", "", "destination, as a `URL` or a directory")
+	f.StringArrayVar(&o.FromConnect, "from-connect", nil, "import the Kafka Connect connectors in this `SOURCE`, and in the arguments that follow it")
+	f.StringVar(&o.ConnectWorker, "connect-worker", "", "properties `FILE` of the Connect worker, for its brokers, converters and authentication")
 	f.StringVarP(&o.Path, "config", "c", "forebay.toml", "configuration `FILE` to create")
 	f.StringSliceVar(&o.Nodes, "nodes", nil, "the 3 or 5 `HOSTS` of a cluster, each as [ID=]HOST[:PORT], or 3 for a cluster on this machine")
 	f.StringVar((*string)(&o.Records), "records", "", "`FORM` of the records, instead of detecting it: "+strings.Join(forms, ", "))
@@ -114,38 +132,43 @@ func initFlags(c *cobra.Command, o *scaffold.Options) {
 }
 
 func initSummary(o scaffold.Options, r *scaffold.Result) string {
-	wrote := r.Files
-	if len(r.Configurations) > 1 {
-		wrote = nil
-		for _, path := range r.Configurations {
-			wrote = append(wrote, filepath.Dir(path)+"/")
-		}
-	}
 	topics := "Topic " + o.Topic
 	if o.TopicPattern != "" {
 		topics = fmt.Sprintf("The topics that match %s (now: %s)", o.TopicPattern, cmp.Or(preflight.List(r.Topics), "none found"))
 	}
 	return fmt.Sprintf("%s will be read as %s (records sampled: %d).\nSink %s will write %s.\nCreated %s.\n",
-		topics, r.Records, r.Sampled, r.Sink, r.Destination, strings.Join(wrote, ", "))
+		topics, r.Records, r.Sampled, r.Sink, r.Destination, createdFiles(r.Written))
+}
+
+func createdFiles(w scaffold.Written) string {
+	if len(w.Configurations) == 1 {
+		return nameList(w.Files)
+	}
+	var folders []string
+	for _, path := range w.Configurations {
+		folders = append(folders, filepath.Dir(path)+"/")
+	}
+	return strings.Join(folders, ", ")
 }
 
 // initSteps lists the commands to type next.
-func initSteps(r *scaffold.Result) string {
+func initSteps(r scaffold.Written) string {
 	if r.Remote {
 		return "Copy the files in each node's directory to /etc/forebay on that node, and make them readable by the user forebay.\n" +
 			"Do not copy certs/ to the nodes, because anyone who has its CA key can join the cluster.\n" +
 			"Then run these commands in /etc/forebay on each node:\n  forebay validate --connect\n  systemctl start forebay\n  forebay operator peers --wait\n"
 	}
-	flag := func(path string) string {
-		if path == "forebay.toml" {
-			return ""
-		}
-		return " -c " + hint.Word(path)
-	}
-	first := flag(r.Configurations[0])
+	first := configArgument(r.Configurations[0])
 	steps := "Next:\n  forebay validate --connect" + first + "\n"
 	for _, path := range r.Configurations {
-		steps += "  forebay run" + flag(path) + "\n"
+		steps += "  forebay run" + configArgument(path) + "\n"
 	}
 	return steps + "  forebay audit --strict" + first + "   # in another terminal\n"
+}
+
+func configArgument(path string) string {
+	if path == "forebay.toml" {
+		return ""
+	}
+	return " -c " + hint.Word(path)
 }

@@ -26,11 +26,12 @@ var foreignWords = []struct{ words, advice string }{
 	{"keydeserializer valuedeserializer keyconverter valueconverter", "remove it, because Forebay treats records as bytes, and each sink's encoding or mapping determines how they are written"},
 	{"maxpollrecords maxoffsetspertrigger flushsize", "set maxRecords in [batch] to limit the batch size, or maxRate in [receiver] to limit the records per second"},
 	{"batchinterval batchduration flushinterval rotateintervalms", `set interval = "5s" in [batch]`},
+	{"connectorclass", "import the settings of Kafka Connect with `forebay init --from-connect FILE`"},
 	{"kafka consumer source sources input inputs", "configure the source of the records in [receiver.kafka]"},
 }
 
 // foreignSinkWords are other tools' keys for a destination, in their plain form.
-const foreignSinkWords = "sink output outputs connectorclass"
+const foreignSinkWords = "sink output outputs"
 
 // plain removes case and separators from a key, because tools disagree about those.
 func plain(key string) string {

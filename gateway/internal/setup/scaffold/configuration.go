@@ -20,9 +20,7 @@ const tablePerTopic = "{topic}"
 
 // configuration returns the file of one node.
 func (p *plan) configuration(n node) tomldoc.Document {
-	d := append(tomldoc.Document{nodeTable(n)}, p.clusterTables(n)...)
-	d = append(d, p.kafkaTable())
-	d = append(d, tomldoc.Table{Name: "audit", Entries: []tomldoc.Entry{tomldoc.Literal("enabled", "true").Because("read each delivery back and compare it; see `forebay status`")}})
+	d := append(p.head(n), p.kafkaTable(), auditTable())
 	if p.content.framed {
 		d = append(d, p.registry.table())
 	}
@@ -43,9 +41,8 @@ func (p *plan) kafkaTable() tomldoc.Table {
 	} else if p.KafkaTLS {
 		t.Add(tomldoc.Inline("tls"))
 	}
-	if p.KafkaUser != "" {
-		mechanism := tomldoc.Text("mechanism", cmp.Or(p.KafkaMechanism, "SCRAM-SHA-512"))
-		t.Add(tomldoc.Inline("sasl", mechanism, tomldoc.Text("user", p.KafkaUser), tomldoc.Text("password", "${env:"+KafkaPassword+"}")))
+	if sasl := p.sasl(); sasl != nil {
+		t.Add(*sasl)
 	}
 	return t
 }

@@ -22,55 +22,66 @@ type file struct {
 }
 
 // outside returns the path of a file as the user sees it.
-func (p *plan) outside(path string) string { return filepath.Join(p.dir, path) }
+func (l *layout) outside(path string) string { return filepath.Join(l.dir, path) }
 
 // configurationOf returns the path of a node's file. Each node of a cluster has a folder.
-func (p *plan) configurationOf(n node) string { return filepath.Join(n.id, filepath.Base(p.Path)) }
+func (l *layout) configurationOf(n node) string { return filepath.Join(n.id, filepath.Base(l.Path)) }
 
-// filesOf returns a configuration with all that it names.
-func (p *plan) filesOf(n node, d tomldoc.Document, withRegistry bool) []file {
-	files := []file{{path: p.configurationOf(n), data: d.Bytes(), mode: 0o644}}
-	secrets := p.to.secrets
-	if withRegistry {
-		secrets = slices.Concat(secrets, p.registry.secrets)
-	}
+// filesOf returns a configuration, followed by all that it names.
+func (l *layout) filesOf(n node, d tomldoc.Document, secrets []file) []file {
+	files := []file{{path: l.configurationOf(n), data: d.Bytes(), mode: 0o644}}
 	for _, s := range secrets {
 		s.path = filepath.Join(n.id, s.path)
 		files = append(files, s)
 	}
 	if n.id != "" {
-		files = append(files, p.certificate(n.id, n.id+".crt"), p.certificate(n.id, n.id+".key"), p.certificate(n.id, "ca.crt"))
+		files = append(files, l.certificate(n.id, n.id+".crt"), l.certificate(n.id, n.id+".key"), l.certificate(n.id, "ca.crt"))
 	}
 	return files
 }
 
-// files returns all that Write makes.
-func (p *plan) files() (files []file) {
-	for _, n := range p.nodes {
-		files = append(files, p.filesOf(n, p.configuration(n), p.content.framed)...)
+// files returns the files of all nodes.
+func (l *layout) files(configuration func(node) tomldoc.Document, secrets []file) (files []file) {
+	for _, n := range l.nodes {
+		files = append(files, l.filesOf(n, configuration(n), secrets)...)
 	}
-	if len(p.nodes) > 1 {
-		files = append(files, p.certificate(authorityDir, "ca.crt"), p.certificate(authorityDir, "ca.key"))
+	if len(l.nodes) > 1 {
+		files = append(files, l.certificate(authorityDir, "ca.crt"), l.certificate(authorityDir, "ca.key"))
 	}
 	return files
+}
+
+// allFiles returns all that Write makes.
+func (p *plan) allFiles() []file {
+	secrets := p.to.secrets
+	if p.content.framed {
+		secrets = slices.Concat(secrets, p.registry.secrets)
+	}
+	return p.files(p.configuration, secrets)
 }
 
 // checkRoom refuses files and logs that are there already, before Kafka is asked.
-func (p *plan) checkRoom() error {
-	for _, f := range p.files() {
-		if _, err := os.Lstat(p.outside(f.path)); err == nil {
-			return errExists(p.outside(f.path))
+func (l *layout) checkRoom(files []file) error {
+	for _, f := range files {
+		if _, err := os.Lstat(l.outside(f.path)); err == nil {
+			return errExists(l.outside(f.path))
 		}
 	}
-	for _, n := range p.nodes {
+	for _, n := range l.nodes {
 		if !n.remote && holdsFiles(n.dataDir) {
 			return fmt.Errorf("data directory %s is not empty, and may contain another gateway's log: choose another directory with --data-dir", n.dataDir)
 		}
-		if p.to.kind == "file" && dirs.Contains(p.to.path, n.dataDir) {
-			return usage("--to %s would also contain the data directory %s: give the sink its own directory", p.to.path, n.dataDir)
-		}
 	}
 	return nil
+}
+
+// writeDraft writes the first node's files into a temporary folder, and returns the path of its configuration.
+func (l *layout) writeDraft(files []file) (string, error) {
+	dir, err := os.MkdirTemp(l.staging, "draft")
+	if err != nil {
+		return "", err
+	}
+	return filepath.Join(dir, files[0].path), createAll(dir, files)
 }
 
 // holdsFiles passes the root of an empty file system.
@@ -86,14 +97,11 @@ func errExists(path string) error {
 // load reads a draft of the first node's configuration. Its problems are about the options, and
 // name neither the temporary file nor a line of it.
 func (p *plan) load(d tomldoc.Document, read func(string, ...sinks.Kind) (*config.File, error)) (*config.File, error) {
-	dir, err := os.MkdirTemp(p.staging, "draft")
+	path, err := p.writeDraft(p.filesOf(p.nodes[0], d, slices.Concat(p.to.secrets, p.registry.secrets)))
 	if err != nil {
 		return nil, err
 	}
-	if err := createAll(dir, p.filesOf(p.nodes[0], d, true)); err != nil {
-		return nil, err
-	}
-	f, err := read(filepath.Join(dir, p.configurationOf(p.nodes[0])))
+	f, err := read(path)
 	var problems config.Problems
 	if !errors.As(err, &problems) {
 		return f, err

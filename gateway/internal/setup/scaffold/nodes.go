@@ -2,7 +2,6 @@ package scaffold
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net"
 	"os"
@@ -152,30 +151,30 @@ func nodeTable(n node) tomldoc.Table {
 	return t
 }
 
-func (p *plan) clusterTables(own node) []tomldoc.Table {
+func (l *layout) clusterTables(own node) []tomldoc.Table {
 	if own.id == "" {
 		return nil
 	}
 	var peers []tomldoc.Entry
-	for _, n := range p.nodes {
+	for _, n := range l.nodes {
 		peers = append(peers, tomldoc.Text(tomldoc.Key(n.id), n.address()))
 	}
-	lanes := tomldoc.Literal("lanes", strconv.Itoa(lanesPerNode*len(p.nodes))).Because("cannot change after the first start; leaves capacity for more nodes")
+	lanes := tomldoc.Literal("lanes", strconv.Itoa(lanesPerNode*len(l.nodes))).Because("cannot change after the first start; leaves capacity for more nodes")
 	return []tomldoc.Table{
 		{Name: "cluster", Entries: []tomldoc.Entry{tomldoc.Inline("peers", peers...), lanes}},
 		{Name: "cluster.tls", Entries: []tomldoc.Entry{tomldoc.Text("cert", own.id+".crt"), tomldoc.Text("key", own.id+".key"), tomldoc.Text("ca", "ca.crt")}},
 	}
 }
 
-func (p *plan) makeCertificates(context.Context) error {
-	if len(p.nodes) == 1 {
+func (l *layout) makeCertificates() error {
+	if len(l.nodes) == 1 {
 		return nil
 	}
 	var ids []string
-	for _, n := range p.nodes {
+	for _, n := range l.nodes {
 		ids = append(ids, n.id)
 	}
-	dir := filepath.Join(p.staging, authorityDir)
+	dir := filepath.Join(l.staging, authorityDir)
 	if err := certs.Make(dir, ids, certs.DefaultDays*24*time.Hour); err != nil {
 		return err
 	}
@@ -183,9 +182,9 @@ func (p *plan) makeCertificates(context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.certificates = map[string][]byte{}
+	l.certificates = map[string][]byte{}
 	for _, f := range made {
-		if p.certificates[f.Name()], err = os.ReadFile(filepath.Join(dir, f.Name())); err != nil {
+		if l.certificates[f.Name()], err = os.ReadFile(filepath.Join(dir, f.Name())); err != nil {
 			return err
 		}
 	}
@@ -193,8 +192,8 @@ func (p *plan) makeCertificates(context.Context) error {
 }
 
 // certificate returns a file of package certs, for a folder.
-func (p *plan) certificate(folder, name string) file {
-	f := file{path: filepath.Join(folder, name), data: p.certificates[name], mode: 0o644}
+func (l *layout) certificate(folder, name string) file {
+	f := file{path: filepath.Join(folder, name), data: l.certificates[name], mode: 0o644}
 	if filepath.Ext(name) == ".key" {
 		f.mode = 0o600
 	}

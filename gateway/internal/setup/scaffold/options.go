@@ -5,16 +5,18 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+
+	"forebay/internal/base/dirs"
 )
 
 // KafkaPassword is the variable from which the configuration takes the password of KafkaUser.
 const KafkaPassword = "KAFKA_PASSWORD"
 
-// Options are the flags of `forebay init`. Brokers, To, Path, and either Topic or TopicPattern are required.
+// Options are the flags of `forebay init`. Path is required. [Write] also requires Brokers, To, and either Topic or
+// TopicPattern, and [Import] requires FromConnect.
 type Options struct {
 	Brokers []string
 	Topic   string
@@ -26,6 +28,10 @@ type Options struct {
 	Path string
 	// Nodes lists the nodes of a cluster as [ID=]HOST[:PORT], or has only their number.
 	Nodes []string
+
+	// FromConnect lists files, directories and URLs with connectors. ConnectWorker is the file of their worker.
+	FromConnect   []string
+	ConnectWorker string
 
 	// Records is the form of the records. "" looks at the topic.
 	Records Form
@@ -51,7 +57,7 @@ func usage(format string, args ...any) error { return usageError{fmt.Errorf(form
 
 // newPlan checks the options, and derives the names.
 func newPlan(o Options) (p *plan, err error) {
-	p = &plan{Options: o, dir: filepath.Dir(o.Path), name: o.sinkName()}
+	p = &plan{name: o.sinkName()}
 	// A group that an earlier gateway has used would make this one begin at its offsets.
 	p.group = cmp.Or(o.Group, "forebay-"+p.name+"-"+strings.ToLower(rand.Text()[:4]))
 	if o.Records != "" && !slices.Contains(Forms, o.Records) {
@@ -63,13 +69,8 @@ func newPlan(o Options) (p *plan, err error) {
 	if p.registry, err = parseRegistry(o.Registry); err != nil {
 		return nil, err
 	}
-	if p.nodes, err = planNodes(o); err != nil {
+	if p.layout, err = newLayout(o); err != nil {
 		return nil, err
-	}
-	if o.KafkaCA != "" {
-		if p.KafkaCA, err = filepath.Abs(o.KafkaCA); err != nil {
-			return nil, err
-		}
 	}
 	return p, p.checkCombination()
 }
@@ -86,11 +87,15 @@ func (p *plan) checkCombination() error {
 		return usage("invalid --format %q: expected %s or %s", p.Format, formatLines, formatParquet)
 	case p.Registry == "" && (p.Subject != "" || p.Records == Registry):
 		return usage("records that use a schema registry require --registry URL")
-	case p.KafkaMechanism != "" && p.KafkaUser == "":
-		return usage("--kafka-mechanism requires --kafka-user. For other authentication methods, pass --records, " +
-			"and then add receiver.kafka.sasl to the generated configuration file")
+	case p.ConnectWorker != "":
+		return usage("--connect-worker requires --from-connect")
 	case p.to.kind == "sqlite" && p.nodes[0].remote:
 		return usage("nodes on different machines cannot share an SQLite file: specify a database server in --to")
+	}
+	for _, n := range p.nodes {
+		if p.to.kind == "file" && dirs.Contains(p.to.path, n.dataDir) {
+			return usage("--to %s would also contain the data directory %s: give the sink its own directory", p.to.path, n.dataDir)
+		}
 	}
 	return nil
 }

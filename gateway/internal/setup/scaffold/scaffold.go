@@ -1,6 +1,6 @@
 // Package scaffold generates an initial configuration for `forebay init`. It samples the topics'
 // newest records to choose a mapping, and tests the configuration on those records before it writes
-// any file.
+// any file. With --from-connect, package connect provides the receivers and sinks instead.
 //
 // It never joins a consumer group, accesses a destination or overwrites a file. Passwords are
 // written to separate files that only their owner can read.
@@ -38,11 +38,7 @@ type Result struct {
 	// Sink is the sink's name. Destination describes where it writes, without secrets.
 	Sink        string `json:"sink"`
 	Destination string `json:"destination"`
-	// Configurations has the file of each node. Files has all that were written.
-	Configurations []string `json:"configurations"`
-	Files          []string `json:"files"`
-	// Remote is true if the nodes' folders must be copied to other machines.
-	Remote   bool     `json:"remote"`
+	Written
 	Warnings []string `json:"warnings"`
 }
 
@@ -53,19 +49,19 @@ func Write(ctx context.Context, o Options) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := p.checkRoom(); err != nil {
+	if err := p.checkRoom(p.allFiles()); err != nil {
 		return nil, err
 	}
-	if p.staging, err = os.MkdirTemp("", "forebay-init-"); err != nil {
+	if err := p.stage(); err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(p.staging)
-	for _, step := range []func(context.Context) error{p.makeCertificates, p.sample, p.chooseForm, p.warnOfDebezium, p.chooseColumns, p.try} {
+	for _, step := range []func(context.Context) error{p.sample, p.chooseForm, p.warnOfDebezium, p.chooseColumns, p.try} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
 	}
-	files := p.files()
+	files := p.allFiles()
 	if err := createAll(p.dir, files); err != nil {
 		return nil, err
 	}
@@ -74,16 +70,11 @@ func Write(ctx context.Context, o Options) (*Result, error) {
 
 // plan is what one call of Write has chosen so far.
 type plan struct {
-	Options
-	// dir is the folder of Options.Path. staging is a temporary one, for drafts.
-	dir, staging string
+	*layout
 	// name is that of the sink, and group that of the consumer group.
 	name, group string
 	to          destination
 	registry    registryAccess
-	nodes       []node
-	// certificates holds the content of each file that package certs has made.
-	certificates map[string][]byte
 
 	// source is a configuration of the receiver and the registry alone.
 	source  *config.File
@@ -211,15 +202,8 @@ func (p *plan) try(ctx context.Context) error {
 }
 
 func (p *plan) report(files []file) *Result {
-	r := &Result{
+	return &Result{
 		Records: p.content.form, Sampled: len(p.records), Refused: p.refused, Sink: p.name, Destination: p.describe(),
-		Topics: append([]string{}, p.topics...), Remote: p.nodes[0].remote, Warnings: append([]string{}, p.warnings...),
+		Topics: append([]string{}, p.topics...), Written: p.written(files), Warnings: append([]string{}, p.warnings...),
 	}
-	for _, n := range p.nodes {
-		r.Configurations = append(r.Configurations, p.outside(p.configurationOf(n)))
-	}
-	for _, f := range files {
-		r.Files = append(r.Files, p.outside(f.path))
-	}
-	return r
 }

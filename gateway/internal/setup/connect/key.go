@@ -1,0 +1,122 @@
+package connect
+
+import "slices"
+
+// keyShape follows a record's key through a chain of transforms.
+type keyShape struct {
+	// copies has the fields that ValueToKey has taken, as they were then. It is nil if the key is the record's own.
+	copies []field
+	// extracted is the path that ExtractField has followed.
+	extracted []string
+	// unsupported is a transform that refuses the connector if that uses the key.
+	unsupported *settings
+}
+
+func (k *keyShape) transform(s settings, class string) {
+	if class != "ExtractField" {
+		k.unsupported = &s
+		return
+	}
+	path := extractedPath(s)
+	if k.copies != nil {
+		k.copies = slices.DeleteFunc(k.copies, func(f field) bool { return f.name != path[0] })
+		if len(k.copies) == 0 || len(path)+len(k.extracted) > 1 {
+			k.unsupported = &s
+		}
+	}
+	k.extracted = append(k.extracted, path...)
+}
+
+func (p *pipeline) valueToKey(s settings) {
+	p.keys = keyShape{copies: []field{}}
+	s.required("fields")
+	for _, name := range s.list("fields") {
+		if f := p.row.find(s, "fields", name); f != nil && p.value.hasFields() {
+			p.keys.copies = append(p.keys.copies, *f)
+		} else {
+			s.refuse("fields", "the value has no field %q at this point of the chain", name)
+		}
+	}
+}
+
+// usesKey raises what could not be translated about the key.
+func (p *pipeline) usesKey() {
+	if s := p.keys.unsupported; s != nil {
+		s.refuse("type", "the connector uses the record's key, and the import can transform a key only with ValueToKey and one ExtractField")
+	}
+	if p.keys.copies != nil {
+		return
+	}
+	p.settings.merge(p.key.problems)
+	if p.key.usesRegistry() && p.value.usesRegistry() && p.key.registryName() != p.value.registryName() {
+		p.settings.refuse("key.converter", "the import does not support different schema registries for keys and values")
+	}
+}
+
+// hasStructKey reports whether the key has fields. Without a sample, it returns otherwise.
+func (p *pipeline) hasStructKey(otherwise bool) bool {
+	if p.keys.copies != nil {
+		return len(p.keys.extracted) == 0
+	}
+	if s := p.sample.key.at(p.keys.extracted); s != nil {
+		return s.is(structKind)
+	}
+	return otherwise && p.key.hasFields() && len(p.keys.extracted) == 0
+}
+
+// keyValue returns the key, or one of its fields.
+func (p *pipeline) keyValue(path ...string) value {
+	if p.keys.copies != nil {
+		i := slices.IndexFunc(p.keys.copies, func(f field) bool { return len(path) == 0 || f.name == path[0] })
+		if i < 0 {
+			p.settings.refuse("transforms", "the key has no field %q", path)
+			return value{}
+		}
+		return p.keys.copies[i].value
+	}
+	path = slices.Concat(p.keys.extracted, path)
+	v := value{expression: access(p.key.decoded(), path)}
+	if s := p.sample.key.at(path); s != nil && !s.kind.isTime() && s.kind != decimalKind {
+		v.kind, v.isNarrow = s.kind, s.isNarrow
+	} else if s != nil {
+		p.settings.refuse("key.converter", "the import cannot read a key that is a time or a decimal in this mode")
+	}
+	if p.key.format == text {
+		v.kind = textKind
+	}
+	return v
+}
+
+// keyFieldNames returns nil if they are unknown.
+func (p *pipeline) keyFieldNames() (names []string) {
+	for _, f := range p.keys.copies {
+		names = append(names, f.name)
+	}
+	if s := p.sample.key.at(p.keys.extracted); s != nil && p.keys.copies == nil {
+		for _, part := range s.parts {
+			names = append(names, part.name)
+		}
+	}
+	return names
+}
+
+// mergesKey reports whether a sink that upserts finds the fields of the record's own key by itself.
+func (p *pipeline) mergesKey() bool {
+	return p.keys.copies == nil && len(p.keys.extracted)+len(p.extracted) == 0 && p.value.hasSchema() &&
+		p.key.hasFields() && (!p.key.usesRegistry() || p.value.usesRegistry())
+}
+
+// isOriginal reports whether a field reaches the destination under its own name and with its own value.
+func (r *row) isOriginal(name string) bool {
+	if f := r.known(name); f != nil {
+		return !f.isComputed && slices.Equal(f.path, []string{name})
+	}
+	return r.included == nil && !r.gone[name]
+}
+
+// keyColumn makes a column store the key or a part of it, instead of the value's field of that name.
+func (p *pipeline) keyColumn(name string, v value) {
+	if f := p.row.known(name); f == nil || f.value != v {
+		p.row.insert(name, v)
+	}
+}
