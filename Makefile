@@ -23,6 +23,8 @@
 #                         ClickHouse, which `.ci/run smoke` installs.
 #   make debezium         Copy a table with a real Debezium through three nodes, with kills.
 #                         Requires Java 17, Maven, PostgreSQL and MySQL.
+#   make connect          Compare imported connectors with a real Kafka Connect, and switch over.
+#                         `.ci/run connect` installs what it requires.
 #   make lake             Test HDFS, Iceberg and the GCS and Azure emulators, and read the results with
 #                         Spark and other tools. `.ci/run lake` installs them.
 #   make bulk             Test OpenSearch, Elasticsearch, ClickHouse and a second Forebay as
@@ -93,7 +95,7 @@ NFPM     := $(TOOLS)/nfpm
 # These targets have the same flags, so they share Go's build cache. They leave out the data for
 # debuggers, which does not change the machine code. Only the race detector needs cgo.
 BUILDING = build demo install uninstall
-TESTING = test test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk kubernetes debezium soak-sinks soak faults soak-cluster \
+TESTING = test test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk kubernetes debezium connect soak-sinks soak faults soak-cluster \
   torture torture-quick seeds seeds-recovery fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-tables bench-iceberg bench-merge bench-slow-store bench-runs
 $(BUILDING) $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 $(BUILDING) $(filter-out check race race-rest,$(TESTING)): export CGO_ENABLED := 0
@@ -240,6 +242,9 @@ kubernetes:
 
 debezium:
 	FOREBAY_E2E=1 FOREBAY_DEBEZIUM=1 $(GO) test -count 1 -timeout 30m -p 1 -v -run 'Recording$$|^TestDebezium' ./internal/test/debezium ./gateway/internal/test/e2e
+
+connect:
+	FOREBAY_E2E=1 FOREBAY_DEBEZIUM=1 $(GO) test -count 1 -timeout 30m -run '^TestConnectIsReplaced$$' ./gateway/internal/test/e2e
 
 soak-sinks:
 	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 90m -v -run '^Test(StoresThroughKills|TheLakeThroughKills|TheLakeIsAdopted|BulkThroughKills)$$' ./gateway/internal/test/e2e

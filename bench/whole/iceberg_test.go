@@ -24,10 +24,6 @@ const (
 	// byConnect names a topic and its table.
 	byConnect = "by_connect"
 
-	icebergPlugin debezium.Plugin = "org.apache.iceberg:iceberg-kafka-connect:1.12.0 " +
-		"org.apache.iceberg:iceberg-parquet:1.12.0 org.apache.iceberg:iceberg-orc:1.12.0 " +
-		"org.apache.hadoop:hadoop-client-api:3.4.2 org.apache.hadoop:hadoop-client-runtime:3.4.2"
-
 	// commitInterval is short, because the wait for the last commit is on the clock.
 	commitInterval = 2 * time.Second
 )
@@ -119,7 +115,7 @@ func (k *lake) byConnect() contender {
 	k.createTopic("control-iceberg", 1)
 	// An idle task answers its coordinator only when its poll ends, at the next flush of offsets.
 	// With the default, the last commit would wait for up to a minute.
-	w := k.worker(debezium.Connector{Name: byConnect, Plugin: icebergPlugin, Set: []string{
+	w := k.worker(debezium.Connector{Name: byConnect, Plugin: debezium.IcebergSink, Set: []string{
 		"connector.class=org.apache.iceberg.connect.IcebergSinkConnector", "tasks.max=2", debezium.WithoutSchemas,
 		"topics=" + byConnect, "iceberg.tables=db." + byConnect, "iceberg.kafka.bootstrap.servers=" + k.cluster.Brokers()[0],
 		"iceberg.catalog.type=rest", "iceberg.catalog.uri=http://" + k.catalog.Addr,

@@ -18,6 +18,12 @@ const (
 	PostgresSource Plugin = "io.debezium:debezium-connector-postgres:3.7.1.Final"
 	MySQLSource    Plugin = "io.debezium:debezium-connector-mysql:3.7.1.Final"
 	JDBCSink       Plugin = "io.debezium:debezium-connector-jdbc:3.3.1.Final"
+	IcebergSink    Plugin = "org.apache.iceberg:iceberg-kafka-connect:1.12.0 " +
+		"org.apache.iceberg:iceberg-parquet:1.12.0 org.apache.iceberg:iceberg-orc:1.12.0 " +
+		"org.apache.hadoop:hadoop-client-api:3.4.2 org.apache.hadoop:hadoop-client-runtime:3.4.2"
+	FileSink Plugin = "org.apache.kafka:connect-file:4.1.1"
+	// AvroConverter is Apicurio's, because Confluent's is not in Maven Central.
+	AvroConverter Plugin = "io.apicurio:apicurio-registry-utils-converter:2.6.13.Final"
 )
 
 const log4j = `status=error
@@ -44,6 +50,9 @@ func workerJars(tb testing.TB) string {
 func (p Plugin) jars(tb testing.TB) string {
 	tb.Helper()
 	shared := "connect-api,kafka-clients,slf4j-api"
+	if p == AvroConverter {
+		shared += ",connect-json"
+	}
 	if p == JDBCSink {
 		shared += ",jackson-core,jackson-databind,jackson-annotations"
 	}

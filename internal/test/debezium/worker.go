@@ -11,8 +11,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"forebay/internal/base/loopback"
 	"forebay/internal/base/system"
@@ -69,6 +71,8 @@ func Sink(name, addr, topic string, set ...string) Connector {
 type Options struct {
 	Brokers    []string
 	Connectors []Connector
+	// Plugins has those that no connector names, such as converters.
+	Plugins []Plugin
 	// Set adds or replaces the worker's properties, as "key=value".
 	Set []string
 	// Java replaces the options of the virtual machine. The default starts fast and runs slowly,
@@ -95,6 +99,9 @@ func Start(tb testing.TB, o Options) *Worker {
 		o.Java = []string{"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"}
 	}
 	var plugins, files []string
+	for _, p := range o.Plugins {
+		plugins = append(plugins, p.jars(tb))
+	}
 	seen := map[Plugin]bool{}
 	for _, c := range o.Connectors {
 		if !seen[c.Plugin] {
@@ -127,6 +134,26 @@ func (w *Worker) start(cmd *exec.Cmd) {
 	w.process = subprocess.ForTest(w.tb, cmd)
 }
 
+// URL is that of the worker's REST API.
+func (w *Worker) URL() string { return w.url }
+
+// Properties is the path of the worker's configuration.
+func (w *Worker) Properties() string { return filepath.Join(w.dir, "worker.properties") }
+
+// Stop stops a connector, and keeps its offsets.
+func (w *Worker) Stop(connector string) {
+	w.tb.Helper()
+	request, err := http.NewRequestWithContext(w.tb.Context(), http.MethodPut, w.url+"/connectors/"+connector+"/stop", nil)
+	check(w.tb, err)
+	request.Close = true
+	answer, err := http.DefaultClient.Do(request)
+	check(w.tb, err)
+	defer answer.Body.Close()
+	if answer.StatusCode >= http.StatusMultipleChoices {
+		w.tb.Fatalf("stopping %s: %s", connector, answer.Status)
+	}
+}
+
 // PID is the worker's process id.
 func (w *Worker) PID() int { return w.process.PID() }
 
@@ -142,11 +169,19 @@ func (w *Worker) Log() string {
 // Await waits for a condition. It fails the test as soon as the worker or one of its tasks fails.
 func (w *Worker) Await(what string, ok func() bool, state ...func() string) {
 	w.tb.Helper()
-	await.That(w.tb, what, func() bool {
+	w.AwaitWithin(what, await.Patience, ok, state...)
+}
+
+// AwaitWithin is Await with another time limit.
+func (w *Worker) AwaitWithin(what string, limit time.Duration, ok func() bool, state ...func() string) {
+	w.tb.Helper()
+	await.Within(w.tb, what, limit, func() bool {
 		check(w.tb, w.failure())
 		return ok()
 	}, append(state, w.Log)...)
 }
+
+var stackFrame = regexp.MustCompile(`\\n\\t(at|\.\.\.) [^\\"]*`)
 
 func (w *Worker) failure() error {
 	if w.process.Exited() {
@@ -160,7 +195,7 @@ func (w *Worker) failure() error {
 	if answer, err := http.DefaultClient.Do(request); err == nil { // else it is still starting
 		defer answer.Body.Close()
 		if status, _ := io.ReadAll(answer.Body); bytes.Contains(status, []byte(`"FAILED"`)) {
-			return fmt.Errorf("a task has failed: %s", status)
+			return fmt.Errorf("a task has failed: %s", stackFrame.ReplaceAll(status, nil))
 		}
 	}
 	return nil

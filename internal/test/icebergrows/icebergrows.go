@@ -72,6 +72,9 @@ func Load(tb testing.TB, catalogURL, name string) *Table {
 	return t
 }
 
+// Schema is nil for a missing table.
+func (t *Table) Schema() *iceberg.Schema { return t.schema }
+
 // Snapshot reads a manifest list, and the live entries of its manifests.
 func Snapshot(tb testing.TB, list string) (manifests []iceberg.ManifestFile, entries []iceberg.ManifestEntry) {
 	tb.Helper()
