@@ -47,9 +47,9 @@ func (p *pipeline) usesKey() {
 	if p.keys.copies != nil {
 		return
 	}
-	p.settings.merge(p.key.problems)
+	p.merge(p.key.problems)
 	if p.key.usesRegistry() && p.value.usesRegistry() && p.key.registryName() != p.value.registryName() {
-		p.settings.refuse("key.converter", "the import does not support different schema registries for keys and values")
+		p.refuse("key.converter", "the import does not support different schema registries for keys and values")
 	}
 }
 
@@ -69,7 +69,7 @@ func (p *pipeline) keyValue(path ...string) value {
 	if p.keys.copies != nil {
 		i := slices.IndexFunc(p.keys.copies, func(f field) bool { return len(path) == 0 || f.name == path[0] })
 		if i < 0 {
-			p.settings.refuse("transforms", "the key has no field %q", path)
+			p.refuse("transforms", "the key has no field %q", path)
 			return value{}
 		}
 		return p.keys.copies[i].value
@@ -79,7 +79,7 @@ func (p *pipeline) keyValue(path ...string) value {
 	if s := p.sample.key.at(path); s != nil && !s.kind.isTime() && s.kind != decimalKind {
 		v.kind, v.isNarrow = s.kind, s.isNarrow
 	} else if s != nil {
-		p.settings.refuse("key.converter", "the import cannot read a key that is a time or a decimal in this mode")
+		p.refuse("key.converter", "the import cannot read a key that is a time or a decimal in this mode")
 	}
 	if p.key.format == text {
 		v.kind = textKind

@@ -77,7 +77,7 @@ func (p *pipeline) decode(m *sinks.Mapping, to target) {
 		m.Fields = sinks.FieldsRegistry
 	}
 	if m.Unwrap == "connect" && p.sample.isEnvelope {
-		p.settings.refuse("value.converter", "the records are Debezium's change events, which Forebay stores only unwrapped: add ExtractNewRecordState, or configure this sink yourself")
+		p.refuse("value.converter", "the records are Debezium's change events, which Forebay stores only unwrapped: add ExtractNewRecordState, or configure this sink yourself")
 	}
 	if len(p.extracted) > 0 {
 		m.Each = "[" + access("row", p.extracted) + "]"
@@ -104,7 +104,7 @@ func (p *pipeline) columns(to target) (columns []sinks.Column) {
 		switch isRaw := p.writesDocuments() && !f.isComputed && f.name == f.naturalName; {
 		case to.hasNoColumns && isRaw:
 		case needsColumn && to.hasNoColumns:
-			p.settings.refuse("transforms", "the field %q needs a computed column, but lines of JSON have no columns", f.name)
+			p.refuse("transforms", "the field %q needs a computed column, but lines of JSON have no columns", f.name)
 		case needsColumn && !f.isComputed && f.shape != nil && f.shape.isDecoded && to.knowsDebezium:
 			columns = append(columns, sinks.Column{Name: f.name, Value: access("row", slices.Concat(p.extracted, f.path))})
 		case needsColumn:
@@ -178,7 +178,7 @@ func (p *pipeline) transformKeys(to target) (keys entries) {
 		}
 	}
 	if r.included != nil && len(included) == 0 {
-		p.settings.refuse("transforms", "none of the record's own fields is left")
+		p.refuse("transforms", "none of the record's own fields is left")
 	}
 	keys.list("include", included)
 	keys.list("exclude", excluded)
@@ -192,19 +192,19 @@ func (p *pipeline) transformKeys(to target) (keys entries) {
 func (p *pipeline) noteFieldDifferences(to target) {
 	for _, f := range p.row.fields {
 		if f.shape != nil && f.shape.lacksPlainForm && !to.knowsDebezium && f.mask == nil && !p.writesDocuments() {
-			p.settings.refuse("value.converter", "Forebay decodes the logical type of the field %q, which the connector stores undecoded: exclude the field, or configure this sink yourself", f.name)
+			p.refuse("value.converter", "Forebay decodes the logical type of the field %q, which the connector stores undecoded: exclude the field, or configure this sink yourself", f.name)
 		}
 		isRewritten := func(s *shape) bool { return s != f.shape && (s.isDecoded || (to.storesPlainTimes && s.kind.isTime())) }
 		if f.shape.contains(isRewritten) && !p.writesDocuments() {
-			p.settings.notef("The times inside the field %q are written as text, whereas the connector wrote numbers.", f.name)
+			p.notef("The times inside the field %q are written as text, whereas the connector wrote numbers.", f.name)
 		}
 		p.refuseNamesakes(f, to)
 	}
 	if p.row.sample.contains(func(s *shape) bool { return s.hasDefault }) || p.value.format == avro {
-		p.settings.notef("If an optional field has a default in its schema, Forebay stores null as NULL. Connect stores the default instead, unless replace.null.with.default is false.")
+		p.notef("If an optional field has a default in its schema, Forebay stores null as NULL. Connect stores the default instead, unless replace.null.with.default is false.")
 	}
 	if p.value.format == protobuf {
-		p.settings.notef("Forebay writes the members of a Protobuf oneof as separate fields, and wrapper types as their values. Confluent's converter nests both by default.")
+		p.notef("Forebay writes the members of a Protobuf oneof as separate fields, and wrapper types as their values. Confluent's converter nests both by default.")
 	}
 }
 
@@ -219,7 +219,7 @@ func (p *pipeline) refuseNamesakes(f *field, to target) {
 		isHidden := other.path != nil && (!isKept || other.mask != nil) && typed.Fold(p.pathOf(other)) == typed.Fold(p.pathOf(f))
 		isReplaced := isKept && needsColumn && other.path == nil && typed.Fold(other.name) == typed.Fold(f.name)
 		if other != f && ((isHidden && f.mask == nil) || isReplaced) {
-			p.settings.refuse("transforms", "a mapping cannot treat %q and %q differently, because the names differ only in case and underscores", other.name, f.name)
+			p.refuse("transforms", "a mapping cannot treat %q and %q differently, because the names differ only in case and underscores", other.name, f.name)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func (p *pipeline) pathField(key, name string) (v value, column string) {
 	}
 	switch f := p.row.find(p.settings, key, path[0]); {
 	case f == nil || !p.value.hasFields() || (len(path) > 1 && f.isComputed):
-		p.settings.refuse(key, "the records have no field %q after the transforms", name)
+		p.refuse(key, "the records have no field %q after the transforms", name)
 		return value{}, ""
 	case len(path) > 1:
 		below := slices.Concat(f.path, path[1:])
@@ -120,7 +120,7 @@ func (p *pipeline) byTime(f *folders, pattern string, duration time.Duration) {
 }
 
 func (p *pipeline) timeFromField(f *folders) {
-	v, column := p.pathField("timestamp.field", cmp.Or(p.settings.text("timestamp.field"), "timestamp"))
+	v, column := p.pathField("timestamp.field", cmp.Or(p.text("timestamp.field"), "timestamp"))
 	if s3Format(p.settings) == parquetFormat && column != "" && v.kind == timestampKind {
 		f.to.declared = append(f.to.declared, column)
 		f.keys.text("timeColumn", column)

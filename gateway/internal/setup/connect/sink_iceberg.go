@@ -13,7 +13,7 @@ const defaultCommitMillis = 300_000
 
 // iceberg returns a sink for each listed table, or one for the tables that a field names.
 func (p *pipeline) iceberg() (all []sink) {
-	s, tables := p.under("iceberg.tables."), p.settings.list("iceberg.tables")
+	s, tables := p.under("iceberg.tables."), p.list("iceberg.tables")
 	p.skipsDeletes = true
 	p.noteIcebergDifferences(s)
 	route := p.routeValue(s)
@@ -26,7 +26,7 @@ func (p *pipeline) iceberg() (all []sink) {
 		return []sink{p.icebergSink("{"+parts+"[0]}.{replace("+parts+`[1], ".", "/")}`, s)}
 	}
 	if len(tables) == 0 {
-		p.settings.refuse("iceberg.tables", "is required")
+		p.refuse("iceberg.tables", "is required")
 	}
 	common := slices.Clone(p.conditions)
 	for _, table := range tables {
@@ -76,7 +76,7 @@ var widthLast = regexp.MustCompile(`^(bucket|truncate)\s*\(\s*([^,]+?)\s*,\s*(\d
 func (p *pipeline) icebergSink(table string, own settings) sink {
 	s := p.under("iceberg.tables.")
 	out := sink{kind: "iceberg", keys: p.catalog(p.under("iceberg.catalog."))}
-	out.general.add(gatherFor(p.settings.number("iceberg.control.commit.interval-ms", defaultCommitMillis)), withoutAudit())
+	out.general.add(gatherFor(p.number("iceberg.control.commit.interval-ms", defaultCommitMillis)), withoutAudit())
 	out.keys.text("table", table)
 	creates := s.flag("auto-create-enabled", false)
 	out.keys.add(tomldoc.Bool("create", creates), tomldoc.Bool("addColumns", s.flag("evolve-schema-enabled", false)))
@@ -145,7 +145,7 @@ func (p *pipeline) catalog(s settings) (keys entries) {
 
 func (p *pipeline) noteIcebergDifferences(s settings) {
 	if !p.value.hasFields() {
-		p.settings.refuse("value.converter", "the connector requires a converter that gives fields")
+		p.refuse("value.converter", "the connector requires a converter that gives fields")
 	}
 	p.noteOperationColumn()
 	s.notef("A value that does not fit its Iceberg column is refused or kept in a further column, whereas the connector forced it into the column's type.")

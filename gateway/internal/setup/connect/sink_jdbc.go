@@ -168,13 +168,13 @@ func (p *pipeline) debeziumTableName(foldsCase bool) string {
 
 // filteredFields reads a list whose items are FIELD or TOPIC:FIELD.
 func (p *pipeline) filteredFields(key string) (fields []*field) {
-	for _, item := range p.settings.list(key) {
+	for _, item := range p.list(key) {
 		topic, name, isForOneTopic := strings.Cut(item, ":")
 		switch {
 		case !isForOneTopic:
 			name = item
 		case p.topic.isVariable:
-			p.settings.refuse(key, "it differs from topic to topic")
+			p.refuse(key, "it differs from topic to topic")
 		case topic != p.topic.text:
 			continue
 		}
@@ -187,12 +187,12 @@ func (p *pipeline) filteredFields(key string) (fields []*field) {
 
 // keepWithKey is fields.whitelist, which does not apply to the key's fields.
 func (p *pipeline) keepWithKey(t jdbcTable, kept []*field) {
-	names := p.settings.list(t.keyFieldsKey)
+	names := p.list(t.keyFieldsKey)
 	if len(names) == 0 && t.keyMode == "record_key" {
 		names = p.keyFieldNames()
 	}
 	if len(names) == 0 && strings.HasPrefix(t.keyMode, "record_") {
-		p.settings.refuse("fields.whitelist", "the key's fields are not known: list them in pk.fields")
+		p.refuse("fields.whitelist", "the key's fields are not known: list them in pk.fields")
 	}
 	for _, name := range names {
 		if f := p.row.known(name); f != nil || t.keyMode == "record_value" || p.row.sample == nil {

@@ -69,9 +69,9 @@ func (p *pipeline) searchServers() (keys entries) {
 
 // listsTopic reports whether a setting, which the connector compares with the routed topic, has this one.
 func (p *pipeline) listsTopic(key string) bool {
-	topics := p.settings.list(key)
+	topics := p.list(key)
 	if len(topics) > 0 && p.topic.isVariable {
-		p.settings.refuse(key, "it differs from topic to topic")
+		p.refuse(key, "it differs from topic to topic")
 	}
 	return slices.Contains(topics, p.topic.text)
 }

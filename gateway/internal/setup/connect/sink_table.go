@@ -56,7 +56,7 @@ func (p *pipeline) tableSink(t jdbcTable) []sink {
 
 func (p *pipeline) noteOperationColumn() {
 	if p.rewritesDeletes != nil {
-		p.settings.notef("Forebay appends a delete event only to a table that has the text column _op, so add that column before the first start.")
+		p.notef("Forebay appends a delete event only to a table that has the text column _op, so add that column before the first start.")
 	}
 }
 
@@ -65,12 +65,12 @@ func (p *pipeline) qualified(t jdbcTable) string {
 	before, _, hasPlaceholder := strings.Cut(t.name, "{")
 	parts := strings.Split(before, ".")
 	if hasPlaceholder && strings.Contains(t.name, "}.") {
-		p.settings.refuse(t.nameKey, "a sink cannot choose the schema for each record")
+		p.refuse(t.nameKey, "a sink cannot choose the schema for each record")
 	}
 	name := t.name
 	if namesDatabase := len(parts) > 2 || (len(parts) == 2 && t.kind != "postgres"); namesDatabase {
 		if parts[0] != t.database.name || len(parts) > 3 {
-			p.settings.refuse(t.nameKey, "the table %s is not in the database of connection.url", t.name)
+			p.refuse(t.nameKey, "the table %s is not in the database of connection.url", t.name)
 		}
 		name = strings.TrimPrefix(name, parts[0]+".")
 	}
