@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
 
 	"forebay/gateway/internal/config"
@@ -29,7 +30,8 @@ type sample struct {
 	isEnvelope, isEnvelopeKnown bool
 }
 
-// sampleAll sets the samples of some translations. It gives up on brokers after their first failure.
+// sampleAll sets the samples of some translations. It gives up on brokers after their first failure, unless
+// that was a missing permission for one topic.
 func sampleAll(ctx context.Context, in *installation, all []*translation) {
 	var group errgroup.Group
 	var failures sync.Map
@@ -45,14 +47,17 @@ func sampleAll(ctx context.Context, in *installation, all []*translation) {
 			continue // the whole configuration fails in the same way
 		}
 		group.Go(func() error {
-			failure, hasFailed := failures.Load(access)
+			earlier, _ := failures.Load(access)
+			failure, hasFailed := earlier.(error)
 			if !hasFailed {
-				if failure = t.sampleFrom(ctx, f); failure != nil {
-					failures.Store(access, failure)
-				}
+				failure = t.sampleFrom(ctx, f)
 			}
-			if failure != nil {
-				t.notef("Kafka could not be read: %v.", failure)
+			if failure == nil {
+				return nil
+			}
+			t.notef("Kafka could not be read: %v.", failure)
+			if !errors.Is(failure, kerr.TopicAuthorizationFailed) {
+				failures.Store(access, failure)
 			}
 			return nil
 		})

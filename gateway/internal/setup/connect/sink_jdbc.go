@@ -19,6 +19,8 @@ type jdbcTable struct {
 	// keyMode is none, kafka, record_key or record_value. keyFieldsKey is the setting that lists the key's fields.
 	keyMode, keyFieldsKey     string
 	deletes, creates, evolves bool
+	// namesKafkaKey is true if keyFieldsKey can name the columns of the key mode "kafka".
+	namesKafkaKey bool
 }
 
 // database is a translated JDBC URL.
@@ -70,7 +72,7 @@ func (p *pipeline) jdbc() []sink {
 	t := jdbcTable{
 		database: p.database("connection.user"), to: target{timestampType: "datetime"}, nameKey: "table.name.format",
 		upserts: s.choice("insert.mode", "insert", "upsert", "multi") == "upsert",
-		keyMode: s.choice("pk.mode", "none", "kafka", "record_key", "record_value"), keyFieldsKey: "pk.fields",
+		keyMode: s.choice("pk.mode", "none", "kafka", "record_key", "record_value"), keyFieldsKey: "pk.fields", namesKafkaKey: true,
 		deletes: s.flag("delete.enabled", false), creates: s.flag("auto.create", false), evolves: s.flag("auto.evolve", false),
 	}
 	t.to.storesPlainTimes = t.kind == "sqlite"
@@ -83,7 +85,7 @@ func (p *pipeline) jdbc() []sink {
 	}
 	isQuoted := s.choice("quote.sql.identifiers", "always", "never") == "always" && s.flag("sql.quote.identifiers", true)
 	t.name = p.jdbcTableName(t.kind == "postgres" && !isQuoted)
-	if kept := p.findAll(s, "fields.whitelist"); len(kept) > 0 {
+	if kept := p.findAll(s, "fields.whitelist"); len(s.list("fields.whitelist")) > 0 {
 		p.keepWithKey(t, kept)
 	}
 	if !p.value.hasFields() {
@@ -148,8 +150,11 @@ func (p *pipeline) debeziumJDBC() []sink {
 	for _, f := range p.filteredFields("field.exclude.list") {
 		p.row.remove(f)
 	}
+	// The list applies to every topic, even if all of its items name other topics.
 	if kept := p.filteredFields("field.include.list"); len(kept) > 0 {
 		p.row.keepOnly(kept)
+	} else if len(s.list("field.include.list")) > 0 {
+		s.refuse("field.include.list", "it leaves no field of topic %s", p.topic.text)
 	}
 	if !t.deletes {
 		p.skipsDeletes = true

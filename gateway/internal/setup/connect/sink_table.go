@@ -86,7 +86,7 @@ func (p *pipeline) primaryKey(t jdbcTable) []string {
 	names := s.list(t.keyFieldsKey)
 	switch t.keyMode {
 	case "kafka":
-		if len(names) == 0 || t.to.knowsDebezium {
+		if len(names) == 0 || !t.namesKafkaKey {
 			names = []string{"__connect_topic", "__connect_partition", "__connect_offset"}
 		}
 		if len(names) != 3 {

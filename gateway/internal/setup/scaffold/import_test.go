@@ -9,6 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"forebay/gateway/internal/setup/dryrun"
 	"forebay/gateway/internal/setup/validate"
 	"forebay/internal/record"
@@ -21,13 +25,14 @@ const (
 		`{"field":"home","type":"struct","fields":[{"field":"zip_code","type":"string"}]}]}`
 	person = `{"id":1,"_id":"x","ssn":"078","at":1772359200123,"born":9000,"home":{"zip_code":"0150"}}`
 
-	jsonWorker = "key.converter=org.apache.kafka.connect.storage.StringConverter\nvalue.converter=org.apache.kafka.connect.json.JsonConverter\n"
-	plain      = "topics=plain\nvalue.converter=org.apache.kafka.connect.json.JsonConverter\nvalue.converter.schemas.enable=false\n"
-	jdbc       = "connector.class=io.confluent.connect.jdbc.JdbcSinkConnector\ntopics=people\nconnection.url=jdbc:postgresql://db.invalid/shop\nconnection.user=u\n"
-	search     = "connector.class=io.confluent.connect.elasticsearch.ElasticsearchSinkConnector\ntopics=people\nconnection.url=http://127.0.0.1:1\n"
-	objects    = "connector.class=io.confluent.connect.s3.S3SinkConnector\ntopics=people\ns3.bucket.name=lake\nformat.class=io.confluent.connect.s3.format.json.JsonFormat\n"
-	parquet    = "format.class=io.confluent.connect.s3.format.parquet.ParquetFormat\n"
-	iceberg    = "connector.class=org.apache.iceberg.connect.IcebergSinkConnector\ntopics=people\niceberg.catalog.type=rest\niceberg.catalog.uri=http://127.0.0.1:1\n"
+	jsonWorker   = "key.converter=org.apache.kafka.connect.storage.StringConverter\nvalue.converter=org.apache.kafka.connect.json.JsonConverter\n"
+	plain        = "topics=plain\nvalue.converter=org.apache.kafka.connect.json.JsonConverter\nvalue.converter.schemas.enable=false\n"
+	jdbc         = "connector.class=io.confluent.connect.jdbc.JdbcSinkConnector\ntopics=people\nconnection.url=jdbc:postgresql://db.invalid/shop\nconnection.user=u\n"
+	debeziumJDBC = "connector.class=io.debezium.connector.jdbc.JdbcSinkConnector\ntopics=people\nconnection.url=jdbc:postgresql://db.invalid/shop\nconnection.username=u\n"
+	search       = "connector.class=io.confluent.connect.elasticsearch.ElasticsearchSinkConnector\ntopics=people\nconnection.url=http://127.0.0.1:1\n"
+	objects      = "connector.class=io.confluent.connect.s3.S3SinkConnector\ntopics=people\ns3.bucket.name=lake\nformat.class=io.confluent.connect.s3.format.json.JsonFormat\n"
+	parquet      = "format.class=io.confluent.connect.s3.format.parquet.ParquetFormat\n"
+	iceberg      = "connector.class=org.apache.iceberg.connect.IcebergSinkConnector\ntopics=people\niceberg.catalog.type=rest\niceberg.catalog.uri=http://127.0.0.1:1\n"
 )
 
 // transformed lists transforms, each as "CLASS key=value …".
@@ -47,7 +52,13 @@ func transformed(transforms ...string) string {
 // importer imports connectors for the topics of one broker.
 type importer struct {
 	Options
-	topics map[string][]record.Record
+	topics  map[string][]record.Record
+	cluster *kfake.Cluster
+}
+
+func importerOf(t *testing.T, topics map[string][]record.Record) importer {
+	cluster := brokerWith(t, topics)
+	return importer{Options{Brokers: cluster.ListenAddrs()}, topics, cluster}
 }
 
 func newImporter(t *testing.T) importer {
@@ -56,7 +67,7 @@ func newImporter(t *testing.T) importer {
 		"people": withSchema, "eu.People": withSchema, "empty": nil,
 		"plain": {{Key: []byte("k1"), Value: []byte(strings.ReplaceAll(person, ",", ",\n"))}},
 	}
-	return importer{Options{Brokers: optionsOfTopics(t, "", topics).Brokers}, topics}
+	return importerOf(t, topics)
 }
 
 // run returns the result, and the path of the configuration.
@@ -105,6 +116,7 @@ func TestAnImportedSinkWritesWhatItsConnectorWrote(t *testing.T) {
 	}{
 		"JDBC keeps Debezium's numbers": {jdbc, []string{`"born":9000`, `table = "people"`, `group = "connect-c0"`, "create = false", `topics = ["people"]`}},
 		"JDBC with a key that is text":  {jdbc + "insert.mode=upsert\npk.mode=record_key\npk.fields=k\ndelete.enabled=true\nfields.whitelist=ssn", []string{`{"k":"k1","ssn":"078","_topic"`, "deleteOnNil = true"}},
+		"JDBC with only its key left":   {jdbc + "pk.mode=record_value\npk.fields=id\nfields.whitelist=ssn\n" + transformed("ReplaceField$Value renames=ssn:tax"), []string{`include = ["id"]`, `{"id":1,"_topic"`}},
 		"JDBC with Kafka's key":         {jdbc + "pk.mode=kafka\ntopics=eu.People", []string{`"__connect_topic":"eu.People"`, `table = "eu.People"`}},
 		"JDBC without quotes":           {jdbc + "topics=eu.People\nquote.sql.identifiers=never\ntable.name.format=shop.${topic}", []string{`table = "eu.people"`}},
 		"Aiven's normalized names":      {jdbc + "topics=eu.People\ntable.name.normalize=true\ntable.name.format=k-${topic}", []string{`table = "k_eu_People"`}},
@@ -159,6 +171,8 @@ func TestASettingThatCannotBeTranslatedRefusesOnlyItsConnector(t *testing.T) {
 		jdbc + transformed("TimestampConverter$Value field=at target.type=string format=ww"):                                 "transforms.t0.format",
 		jdbc + "topics=empty\n" + transformed("Flatten$Value delimiter=_", "MaskField$Value fields=a_b"):                     "transforms.t1.fields",
 		jdbc + transformed("MaskField$Value fields=ssn predicate=p") + "predicates.p.type=HasHeaderKey\npredicates.p.name=h": "transforms.t0.predicate",
+		debeziumJDBC + "field.include.list=other:ssn":                                                                        "field.include.list",
+		debeziumJDBC + "field.include.list=ssn\n" + transformed("ReplaceField$Value renames=ssn:tax"):                        "field.include.list",
 		search + transformed("Cast$Key spec=string"):                                                                         "transforms.t0.type",
 		objects + "format.class=io.confluent.connect.s3.format.avro.AvroFormat":                                              "format.class",
 		objects + transformed("InsertField$Value offset.field=o"):                                                            "transforms",
@@ -210,12 +224,37 @@ func TestAnImportFindsTheTypesOfEachRegistryFormat(t *testing.T) {
 		"protobuf.Protobuf": {{Value: registrytest.Protobuf(t, registry.Add("p", registrytest.Schema{Type: "PROTOBUF", Text: proto}), map[string]string{"main.proto": proto}, `{"n":5}`)}},
 		"json.JsonSchema":   {{Value: registrytest.Frame(registry.Add("j", registrytest.Schema{Type: "JSON", Text: `{"type":"object","properties":{"n":{"type":"integer"}}}`}), []byte(`{"n":5}`)...)}},
 	}
-	in := importer{Options{Brokers: optionsOfTopics(t, "", topics).Brokers}, topics}
+	in := importerOf(t, topics)
 	for topic := range topics {
 		result, path := in.run(t, "", jdbc+transformed("MaskField$Value fields=n")+
 			fmt.Sprintf("topics=%s\nvalue.converter=io.confluent.connect.%[1]sConverter\nvalue.converter.schema.registry.url=%s", topic, server.URL))
 		if rows := in.rows(t, result, path); !strings.Contains(rows, `{"n":0,`) {
 			t.Errorf("%s gives %s", topic, rows)
+		}
+	}
+}
+
+func TestATopicThatMayNotBeReadDoesNotStopTheSamplingOfOthers(t *testing.T) {
+	in := newImporter(t)
+	in.cluster.ControlKey(kmsg.Metadata.Int16(), func(request kmsg.Request) (kmsg.Response, error, bool) {
+		in.cluster.KeepControl()
+		topics := request.(*kmsg.MetadataRequest).Topics
+		if len(topics) != 1 || *topics[0].Topic != "secret" {
+			return nil, nil, false
+		}
+		response := request.ResponseKind().(*kmsg.MetadataResponse)
+		response.Topics = []kmsg.MetadataResponseTopic{{Topic: topics[0].Topic, ErrorCode: kerr.TopicAuthorizationFailed.Code}}
+		return response, nil, true
+	})
+	// The last connector is sampled only after one of the others has failed.
+	var connectors []string
+	for i := range 9 {
+		connectors = append(connectors, fmt.Sprint(jdbc, "topics=secret\ntable.name.format=t", i))
+	}
+	result, _ := in.run(t, "", append(connectors, jdbc)...)
+	for i, c := range result.Connectors {
+		if hasFailed := strings.Contains(strings.Join(c.Differences, "\n"), "Kafka could not be read"); hasFailed != (i < len(connectors)) {
+			t.Errorf("connector %d has the notes %q", i, c.Differences)
 		}
 	}
 }

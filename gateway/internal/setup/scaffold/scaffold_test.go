@@ -47,6 +47,11 @@ func options(t *testing.T, to string, records []record.Record) Options {
 
 func optionsOfTopics(t *testing.T, to string, topics map[string][]record.Record) Options {
 	t.Helper()
+	return Options{Brokers: brokerWith(t, topics).ListenAddrs(), Topic: "orders", To: to, Path: filepath.Join(t.TempDir(), "forebay.toml")}
+}
+
+func brokerWith(t *testing.T, topics map[string][]record.Record) *kfake.Cluster {
+	t.Helper()
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, slices.Collect(maps.Keys(topics))...))
 	must(t, err)
 	t.Cleanup(cluster.Close)
@@ -60,7 +65,7 @@ func optionsOfTopics(t *testing.T, to string, topics map[string][]record.Record)
 		}
 	}
 	must(t, client.ProduceSync(t.Context(), sent...).FirstErr())
-	return Options{Brokers: cluster.ListenAddrs(), Topic: "orders", To: to, Path: filepath.Join(t.TempDir(), "forebay.toml")}
+	return cluster
 }
 
 // written returns a configuration without comments and alignment, after the checks of a start.
