@@ -70,6 +70,9 @@ contains the node's configuration file and certificates.`,
 			if len(o.FromConnect) > 0 {
 				return nil
 			}
+			if o.ConnectWorker != "" {
+				return wrongArguments(c, "--from-connect together with --connect-worker")
+			}
 			// The arguments are not quoted, because one may be a URL with a password.
 			if len(args) > 0 || len(o.Brokers) == 0 || o.Topic+o.TopicPattern == "" || o.To == "" {
 				return wrongArguments(c, "--brokers, --topic or --topic-pattern, and --to, and no arguments")
