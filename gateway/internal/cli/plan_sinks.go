@@ -39,7 +39,9 @@ func (p *phrases) add(format, subject string) {
 }
 
 func sinkActions(s preflight.SinkPlan) (actions phrases) {
-	actions.add("receives %s", cmp.Or(preflight.List(s.Topics), "no topics"))
+	if len(s.Topics) > 0 || s.Problem == "" {
+		actions.add("receives %s", cmp.Or(preflight.List(s.Topics), "no topics"))
+	}
 	actions.add("NEW: %s", preflight.List(s.NewTopics))
 	actions.add("leaves out %s", nameList(s.Omitted))
 	actions.add("masks %s", nameList(s.Masked))

@@ -39,7 +39,8 @@ func (f Finding) Failed() bool { return f.Status == preflight.Failed }
 //
 // It returns within [ConnectTimeout], or by the deadline of ctx. A server that does not answer by
 // then is a failed finding. The node's findings come first, then those of the receivers, the
-// registries, the sinks and their connection pools. The plan lacks the parts whose checks timed out.
+// registries, the sinks and their connection pools. The plan lacks a receiver whose checks timed out,
+// and marks the plan of such a sink as incomplete.
 func Connect(ctx context.Context, f *config.File) ([]Finding, preflight.Plan) {
 	limit := ConnectTimeout
 	if deadline, ok := ctx.Deadline(); ok {

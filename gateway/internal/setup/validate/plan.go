@@ -24,7 +24,7 @@ type planner struct {
 	plan preflight.Plan
 }
 
-// result returns the parts that are complete, sorted by name and without secrets.
+// result returns the plan as far as it is known, sorted by name and without secrets.
 func (p *planner) result() preflight.Plan {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -50,17 +50,25 @@ func (p *planner) addReceiver(plan preflight.ReceiverPlan) {
 
 // addSink plans a sink, and warns about what the plan reveals. The sink's other checks report its failures.
 func (p *planner) addSink(ctx context.Context, s sinkCheck, report preflight.Report) {
+	plan := preflight.SinkPlan{Name: s.name, Kind: s.file.Sinks[s.name].Kind(), Topics: []string{}, Problem: "Kafka or the destination did not respond in time"}
+	p.setSink(plan)
 	sample := s.intakes.of(s.file, s.name)
-	plan := preflight.SinkPlan{Name: s.name, Kind: s.file.Sinks[s.name].Kind(), Topics: append([]string{}, sample.logTopics...), Sampled: len(sample.records)}
+	plan.Topics, plan.Sampled, plan.Problem = append(plan.Topics, sample.logTopics...), len(sample.records), ""
 	if err := s.fillPlan(ctx, sample, &plan); err != nil {
 		plan.Problem = err.Error()
 	}
 	for i := range plan.Tables {
 		s.warnOfTable(&plan.Tables[i], report)
 	}
+	p.setSink(plan)
+}
+
+// setSink replaces the sink's earlier plan.
+func (p *planner) setSink(plan preflight.SinkPlan) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.plan.Sinks = append(p.plan.Sinks, plan)
+	others := slices.DeleteFunc(p.plan.Sinks, func(other preflight.SinkPlan) bool { return other.Name == plan.Name })
+	p.plan.Sinks = append(others, plan)
 }
 
 func (s sinkCheck) fillPlan(ctx context.Context, sample sample, plan *preflight.SinkPlan) error {
