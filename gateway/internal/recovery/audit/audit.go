@@ -91,6 +91,7 @@ type pass interface {
 // Run audits a node's data directory. It fails if the log cannot be read. A topic or a destination
 // that cannot be read is not checkable.
 func Run(ctx context.Context, cfg Config) (*Report, error) {
+	cfg.scratch.Dir = TempDir(cfg.File.Node.DataDir)
 	a := &audit{Config: cfg}
 	if err := a.awaitDeliveries(ctx); err != nil {
 		return nil, err

@@ -24,8 +24,7 @@ func must(t *testing.T, err error) {
 
 func TestTheSorterMergesRunsAndLeavesNoFile(t *testing.T) {
 	dir := t.TempDir()
-	t.Setenv("TMPDIR", dir)
-	s, random := (Scratch{}).newSorter(byOffset), rand.New(rand.NewPCG(1, 2))
+	s, random := (Scratch{Dir: dir}).newSorter(byOffset), rand.New(rand.NewPCG(1, 2))
 	s.RunItems = 1000
 	var want, got []item
 	for i := range 20_000 {
@@ -45,11 +44,24 @@ func TestTheSorterMergesRunsAndLeavesNoFile(t *testing.T) {
 		t.Error("the merged items are not the sorted ones")
 	}
 
-	t.Setenv("TMPDIR", dir+"/missing")
-	s = (Scratch{}).newSorter(byOffset)
+	s = (Scratch{Dir: dir + "/missing"}).newSorter(byOffset)
 	s.RunItems = 1
 	if err := s.Add(item{}); !errors.Is(err, extsort.ErrTempFile) {
 		t.Errorf("without a directory: %v", err)
+	}
+}
+
+func TestTemporaryFilesFallBackToTheDataDirectory(t *testing.T) {
+	chosen, data := t.TempDir(), t.TempDir()
+	for _, c := range []struct{ variable, data, want string }{
+		{chosen, data, chosen},
+		{chosen + "/missing", data, data},
+		{chosen + "/missing", data + "/missing", chosen + "/missing"},
+	} {
+		t.Setenv("TMPDIR", c.variable)
+		if got := TempDir(c.data); got != c.want {
+			t.Errorf("%+v gives %s", c, got)
+		}
 	}
 }
 

@@ -74,20 +74,37 @@ const runItems = 1 << 18
 
 type sorter = extsort.Sorter[item]
 
-// Scratch says where an audit sorts. The zero value suits the command.
+// Scratch says where an audit sorts.
 type Scratch struct {
-	// Dir takes the temporary files. The default is [TempDir].
+	// Dir takes the temporary files.
 	Dir string
-	// RunItems bounds the records and rows that each sorter has in memory.
+	// RunItems bounds the records and rows that each sorter has in memory. The default suits the command.
 	RunItems int
 }
 
-// TempDir is the default directory for temporary files. It is not /tmp, which often lies in memory.
-func TempDir() string { return cmp.Or(os.Getenv("TMPDIR"), "/var/tmp") }
+// TempDir chooses the directory for temporary files. It prefers /var/tmp to /tmp, which is often in memory. A
+// container with a read-only root may allow neither, but it has a data directory.
+func TempDir(dataDir string) string {
+	if chosen := os.Getenv("TMPDIR"); chosen != "" {
+		return firstWritable(chosen, dataDir)
+	}
+	return firstWritable("/var/tmp", "/tmp", dataDir)
+}
+
+// firstWritable returns the first of dirs if none is writable, so that the sorter's error names that one.
+func firstWritable(dirs ...string) string {
+	for _, dir := range dirs {
+		if probe, err := extsort.TempFile(dir); err == nil {
+			_ = probe.Close() // nothing was written
+			return dir
+		}
+	}
+	return dirs[0]
+}
 
 func (s Scratch) newSorter(order func(a, b item) int) *sorter {
 	return extsort.New(extsort.Config[item]{
-		Dir: cmp.Or(s.Dir, TempDir()), Advice: "set TMPDIR to a directory with enough free space",
+		Dir: s.Dir, Advice: "set TMPDIR to a directory with enough free space",
 		RunItems: cmp.Or(s.RunItems, runItems), Order: order, Append: appendItem, Parse: parseItem,
 		TextBytes: func(it item) int { return len(it.rest) },
 	})

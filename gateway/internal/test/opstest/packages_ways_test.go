@@ -1,7 +1,6 @@
 package opstest_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -262,52 +261,5 @@ func (tr *trial) makeInstall(t *testing.T) {
 	run(t, "make", "-C", tr.clone, "uninstall", "PREFIX="+prefix)
 	if left := filesIn(t, prefix); len(left) > 0 {
 		t.Errorf("these are left: %v", left)
-	}
-}
-
-func (tr *trial) unpackImage(t *testing.T, arch string) (root string) {
-	t.Helper()
-	dir := tr.place(t)
-	run(t, "tar", "-xf", tr.result("image.tar", arch), "-C", dir)
-	run(t, "umoci", "unpack", "--image", dir+":"+release.Version, dir+"/bundle")
-	return dir + "/bundle/rootfs"
-}
-
-// image runs the image's files in a chroot, with the image's own user, variables and commands.
-func (tr *trial) image(t *testing.T) {
-	var image struct {
-		Config struct {
-			User                 string
-			Entrypoint, Cmd, Env []string
-			Healthcheck          struct{ Test []string }
-		}
-	}
-	archive := tr.result("image.tar", runtime.GOARCH)
-	contains(t, run(t, "skopeo", "inspect", "oci-archive:"+archive), runtime.GOARCH)
-	must(t, json.Unmarshal([]byte(run(t, "skopeo", "inspect", "--config", "--raw", "docker-archive:"+archive+":forebay:"+release.Version)), &image))
-	c, root := image.Config, tr.unpackImage(t, runtime.GOARCH)
-	if c.User != "65532:65532" || len(c.Healthcheck.Test) < 2 || c.Healthcheck.Test[0] != "CMD" {
-		t.Fatalf("%+v", c)
-	}
-	if roots := strings.Count(read(t, root+"/etc/ssl/certs/ca-certificates.crt"), "BEGIN CERTIFICATE"); roots < 50 {
-		t.Errorf("the image trusts %d authorities", roots)
-	}
-	// Every container has /proc and /dev/null. These mounts end with the process.
-	inside := slices.Concat([]string{"unshare", "--mount", "sh", "-ec", `mkdir -p "$1/proc" "$1/dev"; touch "$1/dev/null"
-		mount -t proc proc "$1/proc"; mount --bind /dev/null "$1/dev/null"; shift; exec "$@"`, "sh", root, "env", "-i"},
-		c.Env, []string{"/usr/sbin/chroot", "--userspec", c.User, root})
-	demo(t, slices.Concat(inside, c.Entrypoint)...)
-
-	g := tr.newGateway(t)
-	write(t, root+installedConfig, g.configured(t, read(t, "forebay.toml")))
-	healthy := func() error { return command(t, slices.Concat(inside, c.Healthcheck.Test[1:])...).Run() }
-	stop := start(t, command(t, slices.Concat(inside, c.Entrypoint, c.Cmd)...))
-	await.Success(t, "the health check", healthy)
-	g.produce(t, 500)
-	g.awaitDelivered(t, root+deliveredFiles)
-	contains(t, run(t, "stat", "-c", "%u:%g", root+deliveredFiles), c.User)
-	stop()
-	if err := healthy(); err == nil || err.Error() != "exit status 1" {
-		t.Errorf("the health check of a stopped node: %v", err)
 	}
 }

@@ -19,7 +19,6 @@ import (
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/gateway/internal/recovery/audit"
 	"forebay/internal/api"
-	"forebay/internal/base/extsort"
 	"forebay/replicate"
 )
 
@@ -178,17 +177,10 @@ func (r *run) refresh() {
 	}
 }
 
-// scratchFor gives each sorter about a hundredth of node.memory. A container may have no directory for
-// temporary files, but it has the data directory.
+// scratchFor gives each sorter about a hundredth of node.memory.
 func scratchFor(file *config.File) audit.Scratch {
 	const bytesPerItem, fewest, most = 160, 1 << 12, 1 << 18
-	scratch := audit.Scratch{Dir: audit.TempDir(), RunItems: int(min(max(file.Node.Memory/100/bytesPerItem, fewest), most))}
-	if probe, err := extsort.TempFile(scratch.Dir); err == nil {
-		_ = probe.Close() // nothing was written
-	} else {
-		scratch.Dir = file.Node.DataDir
-	}
-	return scratch
+	return audit.Scratch{Dir: audit.TempDir(file.Node.DataDir), RunItems: int(min(max(file.Node.Memory/100/bytesPerItem, fewest), most))}
 }
 
 // startDueChecks fills the free slots, with the sinks first that have waited longest.
