@@ -54,6 +54,23 @@ func (p *Pools) Close() {
 	}
 }
 
+// PoolUsage has a pool's limit, its busy and idle connections, and the waits for them.
+type PoolUsage = connpool.Usage
+
+// Usage describes the pools that sinks have used. It omits an empty pool that [Pools.SetLimits] no longer lists.
+func (p *Pools) Usage() map[PoolKey]PoolUsage {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	all := map[PoolKey]PoolUsage{}
+	for key, pool := range p.pools {
+		usage := pool.Usage()
+		if _, isListed := p.limits[key]; isListed || usage.Busy+usage.Idle > 0 {
+			all[key] = usage
+		}
+	}
+	return all
+}
+
 func (p *Pools) get(key PoolKey) *pool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

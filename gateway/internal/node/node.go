@@ -203,7 +203,7 @@ func newNode(o Options, m machine) *Node {
 		File: &o.Config.Config, Sinks: n.sinksInForce, Missed: n.reloads.Declines, Release: release.Version, Node: ports{n}, Storage: ports{n}, Logger: n.logger,
 		Peers: func() map[string]string { return n.current().Cluster.Peers },
 	})
-	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
+	n.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo(), &n.pools)
 	n.metrics.MustRegister(o.Collectors...)
 	n.posts = httpingest.New(httpingest.Config{
 		File: o.Config, Current: n.current, Cluster: postPorts{n}, Copies: postPorts{n}, AddressWait: m.serveWait,

@@ -86,6 +86,7 @@ type idleConn[C Conn] struct {
 type waiter[C Conn] struct {
 	*Request[C]
 	acceptsBrief bool
+	since        time.Time
 	decided      chan struct{}
 
 	// err is set if the request has failed. Otherwise it has a lease of this class, and idle is the
@@ -115,6 +116,8 @@ type Pool[C Conn] struct {
 	// expiry is nil unless a call of closeExpired is scheduled.
 	expiry *time.Timer
 	closed bool
+	// waited is the time in the queue of all requests that have left it.
+	waited time.Duration
 }
 
 // New returns a pool of at most limit connections. The pool closes a connection that has been idle
@@ -126,7 +129,7 @@ func New[C Conn](limit int, idleTimeout time.Duration) *Pool[C] {
 // Acquire waits for a connection. Requests are served in the order of their arrival, except that a
 // request does not wait behind one that cannot use the available lease.
 func (p *Pool[C]) Acquire(ctx context.Context, r Request[C]) (*Lease[C], error) {
-	w := &waiter[C]{Request: &r, acceptsBrief: !r.Long && !r.Retry, decided: make(chan struct{})}
+	w := &waiter[C]{Request: &r, acceptsBrief: !r.Long && !r.Retry, since: time.Now(), decided: make(chan struct{})}
 	if err := p.wait(ctx, w); err != nil {
 		return nil, err
 	}
@@ -163,6 +166,7 @@ func (p *Pool[C]) failWaiters(variant string, err error) {
 			return false
 		}
 		w.err = err
+		p.waited += time.Since(w.since)
 		close(w.decided)
 		return true
 	})
@@ -203,6 +207,7 @@ func (p *Pool[C]) withdraw(w *waiter[C], cause error) error {
 	if i := slices.Index(p.waiters, w); i >= 0 {
 		defer p.mu.Unlock()
 		p.waiters = slices.Delete(p.waiters, i, i+1)
+		p.waited += time.Since(w.since)
 		return fmt.Errorf("%w (it is limited to %d connections): %w", ErrExhausted, p.limit, cause)
 	}
 	if w.err != nil {
@@ -231,6 +236,7 @@ func (p *Pool[C]) dispatch() {
 		}
 		w := p.waiters[i]
 		p.waiters = slices.Delete(p.waiters, i, i+1)
+		p.waited += time.Since(w.since)
 		w.class, w.idle = class, p.takeIdle(w.Request)
 		p.leased[class]++
 		if w.idle == nil {
@@ -345,6 +351,27 @@ func (p *Pool[C]) closeOldestAndUnlock(n int) {
 	}
 	p.dispatch()
 	p.scheduleExpiry()
+}
+
+// Usage describes a pool at one moment.
+type Usage struct {
+	// Limit bounds the sum of Busy and Idle. A connection is busy while it is lent, opened or closed.
+	Limit, Busy, Idle int
+	// Waiting is the number of requests in the queue.
+	Waiting int
+	// Waited is the total time that requests have spent in the queue, including those that are still there.
+	Waited time.Duration
+}
+
+// Usage returns the current usage.
+func (p *Pool[C]) Usage() Usage {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	u := Usage{Limit: p.limit, Busy: p.open - len(p.idle), Idle: len(p.idle), Waiting: len(p.waiters), Waited: p.waited}
+	for _, w := range p.waiters {
+		u.Waited += time.Since(w.since)
+	}
+	return u
 }
 
 // SetLimit changes the limit. Connections above a lower limit are closed as they become idle.

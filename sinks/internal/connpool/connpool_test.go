@@ -250,6 +250,27 @@ func TestIdleConnectionsAreClosed(t *testing.T) {
 	})
 }
 
+func TestUsageCountsConnectionsAndWaits(t *testing.T) {
+	withServer(t, 2, func(s *server) {
+		has := func(want Usage) {
+			t.Helper()
+			if got := s.pool.Usage(); got != want {
+				t.Errorf("the usage is %+v, want %+v", got, want)
+			}
+		}
+		first, second := s.take(request{}), s.take(request{})
+		third := s.ask(request{})
+		time.Sleep(time.Second)
+		has(Usage{Limit: 2, Busy: 2, Waiting: 1, Waited: time.Second})
+		first.Release()
+		second.Release()
+		time.Sleep(time.Second)
+		has(Usage{Limit: 2, Busy: 1, Idle: 1, Waited: time.Second})
+		s.served(third).Discard()
+		s.pool.Close()
+	})
+}
+
 func TestTheLimitCanChange(t *testing.T) {
 	withServer(t, 2, func(s *server) {
 		leases := []*Lease[*conn]{s.take(request{}), s.take(request{})}

@@ -19,6 +19,7 @@ import (
 	"forebay/internal/base/certs"
 	"forebay/internal/test/await"
 	"forebay/internal/test/realkafka"
+	"forebay/internal/test/testserver"
 )
 
 // alerted is a cluster that Prometheus watches.
@@ -55,7 +56,7 @@ func newAlerted(t *testing.T) *alerted {
 	a := &alerted{t: t, kafka: newBroker(t, sharedKafka(t)), keys: t.TempDir(), out: t.TempDir(), disk: smallDisk(t, 512<<20)}
 	a.odd = a.kafka.prefix + "-odd"
 	a.issue(10)
-	node := 0
+	node, database := 0, "postgres://postgres@"+testserver.Postgres(t, testserver.Options{}).Addr+"/postgres"
 	a.cluster = newCluster(t, 190, clusterOptions{
 		wal: "compression = \"none\"\nmaxBytes = \"64MiB\"\nscrubRate = \"16MiB\"\nsnapshotBytes = \"1MiB\"",
 		settings: func(s *settings) {
@@ -70,6 +71,8 @@ func newAlerted(t *testing.T) *alerted {
 					policy, a.odd, filepath.Join(a.out, policy))
 			}
 			s.sinks += fmt.Sprintf("[sinks.files]\nbackoff.max = \"500ms\"\nfile = { dir = %q, shared = true }\n", filepath.Join(a.out, "files"))
+			// This sink receives no records. It only gives the nodes a connection pool.
+			s.sinks += fmt.Sprintf("[sinks.table]\ntopics = [%q]\naudit = false\nmapping.when = 'false'\npostgres = { dsn = %q, table = 't' }\n", a.odd, database)
 			if node == 0 {
 				s.dataDir = filepath.Join(a.disk, "data")
 			}
@@ -118,7 +121,7 @@ func small(*rand.Rand) *kgo.Record { return &kgo.Record{Value: []byte("x")} }
 func (a *alerted) refusalsAndAFullLog() {
 	a.p.send(a.t.Context(), 100, small)
 	await.That(a.t, "the sinks to be known", func() bool {
-		return a.had("count(job_sink_lane:forebay_sink_dropped_records:max) == 12") && a.had("sum(forebay_sink_delivered_records_total) == 100")
+		return a.had("count(job_sink_lane:forebay_sink_dropped_records:max) == 15") && a.had("sum(forebay_sink_delivered_records_total) == 100")
 	})
 	a.must(a.kafka.client.ProduceSync(a.t.Context(), &kgo.Record{Topic: a.odd, Value: []byte{0xff}}).FirstErr())
 	makeRoom := ballast(a.t, a.disk, 100<<20)
