@@ -120,6 +120,8 @@ spec:
   # A rollout ignores the PodDisruptionBudget, so check the peers first. See docs/kubernetes.md.
   updateStrategy:
     type: RollingUpdate
+    # Without this, Kubernetes may recreate a stopped pod from the old template, and then stop it again.
+    rollingUpdate: {partition: 0}
   minReadySeconds: 10
   selector:
     matchLabels:

@@ -7,6 +7,10 @@ metadata:
   name: forebay-out
   labels:
     app.kubernetes.io/name: forebay
+  annotations:
+    # Argo CD and Flux then keep the claim, even if this file is removed from their sources.
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   accessModes: [ReadWriteMany]
   resources:

@@ -38,7 +38,7 @@ tls.key  = "/etc/forebay-secrets/forebay-posts/forebay-posts.key"
 
 func TestKubernetesChartsConfigurationFormsACluster(t *testing.T) {
 	config := replaced(t, fromManual(t, "toml", "[receiver.kafka]"), `"orders"`, `"user-behavior-topic"`, "shared ", "encoding = 'utf8'\nshared ")
-	d := render(t, config+chartsReceiver, "--set", "secrets.existing={forebay-posts},secrets.values.posts-token="+postsToken)
+	d := render(t, config+chartsReceiver, "--set", "secrets.existing={forebay-posts},serviceMonitor.enabled=true,secrets.values.posts-token="+postsToken)
 	same(t, map[string][2]any{
 		"the Service's ports": {d.posts.at("spec.ports"), "[map[name:posts-8443 port:8443 targetPort:posts-8443]]"},
 		"the pod's port":      {d.container.at("ports").named("posts-8443").at("containerPort"), 8443},
@@ -153,7 +153,13 @@ func TestKubernetesChartRefusesMistakes(t *testing.T) {
 	for _, c := range []struct{ name, config, set, says string }{
 		{"forebay", "", "", "config is required"},
 		{"forebay", good + "dir = \n", "", "config: toml: line 2"},
-		{"forebay", "[node]\ndataDir = 'data'\ntls.cert = 'c'\n[cluster.peers]\nn1 = 'a:1'", "", "remove these keys, because the chart sets them: cluster.peers, node.dataDir, node.tls"},
+		{"forebay", "[node]\nid = 'n1'\ntls.cert = 'c'\n[cluster.peers]\nn1 = 'a:1'", "", "remove these keys, because the chart sets them: cluster.peers, node.id, node.tls"},
+		{"forebay", good, "env[0].name=POD_NAME", "env: remove POD_NAME"},
+		{"forebay", good, "env[0].name=RATE,env[0].value=5", "value"},
+		{"forebay", good, `podLabels.app\.kubernetes\.io/name=x`, "podLabels: remove app.kubernetes.io/name"},
+		{"forebay", good, "extraVolumeMounts[0].mountPath=/mnt/forebay-out/files", "would hide part of the log or of the delivered files"},
+		{"forebay", good, "affinity.nodeAfinity.x=y", "nodeAfinity"},
+		{"forebay", "node.readToken = 'x'", "serviceMonitor.enabled=true", "readTokenSecret is required"},
 		{"forebay", "[node]\nstopTimeout = '${env:STOP}'", "", "node.stopTimeout"},
 		{"forebay", "[receiver.kafka]\ntopics = ['a']", "", "set receiver.kafka.group"},
 		{"forebay", "[receivers.eu.kafka]\ntopics = ['a']", "", "set receivers.eu.kafka.group"},

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,6 +45,9 @@ func (p pod) post(t *testing.T, ca string) {
 // scrape asks for the metrics, as the pod's job in the example does.
 func (p pod) scrape(t *testing.T, ca string) {
 	t.Helper()
+	if monitor := p.kinds["ServiceMonitor"]; monitor.value != nil {
+		p.scrapeAs(t, monitor, ca)
+	}
 	var example object
 	must(t, yaml.Unmarshal([]byte(read(t, "kubernetes/prometheus.yml.example")), &example.value))
 	targets := fmt.Sprintf("[%s.%s.default.svc:%s]", p.name, p.kinds["Service"].at("metadata.name"), p.container.at("ports").named("https").at("containerPort"))
@@ -56,4 +60,24 @@ func (p pod) scrape(t *testing.T, ca string) {
 		}
 	}
 	t.Errorf("no job scrapes %s", targets)
+}
+
+// scrapeAs asks for the metrics, as the only endpoint of a ServiceMonitor that keeps the pod does.
+func (p pod) scrapeAs(t *testing.T, monitor object, ca string) {
+	t.Helper()
+	endpoints := slices.DeleteFunc(monitor.at("spec.endpoints").items(), func(endpoint object) bool {
+		return endpoint.at("relabelings").items()[0].at("regex").String() != p.name
+	})
+	if len(endpoints) != 1 {
+		t.Fatalf("%s has the endpoints %v", p.name, endpoints)
+	}
+	endpoint, service := endpoints[0], p.kinds["Service"]
+	same(t, map[string][2]any{
+		"the monitored Service": {monitor.at("spec.selector.matchLabels"), service.at("metadata.labels")},
+		"the monitored port":    {service.at("spec.ports").named(endpoint.at("port").String()).at("port"), 8420},
+		"the monitor's CA":      {endpoint.at("tlsConfig.ca.secret"), "map[key:ca.crt name:forebay-tls]"},
+	})
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, endpoint.at("scheme").String()+"://"+p.http+"/metrics", nil)
+	must(t, err)
+	must(t, askAs(endpoint.at("tlsConfig.serverName").String(), ca, request))
 }

@@ -2,6 +2,7 @@ package opstest_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 
 	"forebay/internal/base/release"
 	"forebay/internal/test/releaselist"
+	"forebay/internal/test/testserver"
 )
 
 const (
@@ -62,6 +64,16 @@ func TestKubernetesRecipes(t *testing.T) {
 	in("TheChartsVolumesGrow", theChartsVolumesGrow)
 	in("TheChartsJob", theChartsJob)
 	in("TheChartTakesOver", theChartTakesOverFromTheManifests)
+	in("TheChartRunsWhatInitWrites", theChartRunsWhatInitWrites)
+	in("TheChartsAdditions", theChartsAdditionsReachThePods)
+	in("TheOldestHelm", func(n namespace) {
+		n.env[0] = "PATH=" + testserver.KubernetesTools(n.t) + "/../old-helm/bin:" + strings.TrimPrefix(n.env[0], "PATH=")
+		contains(n.t, n.run("helm version"), `"v3.17`)
+		theChartsAdditionsReachThePods(n)
+	})
+	in("TheLastChartsValuesAreReused", theLastChartsValuesAreReused)
+	in("PruningBySelector", func(n namespace) { pruningKeepsTheFiles(n, "--selector=app.kubernetes.io/name=forebay") })
+	in("PruningByApplySet", func(n namespace) { pruningKeepsTheFiles(n, "--applyset=gateway --namespace="+n.name) })
 }
 
 func evictionsKeepTheMajority(n namespace) {
@@ -193,6 +205,27 @@ func appliesOver(n namespace, old releaselist.Release) {
 		"the image":  {n.get("pod forebay-0").at("spec.containers").named("forebay").at("image"), "forebay:" + release.Version},
 	})
 	n.validate("forebay-0")
+}
+
+// pruningKeepsTheFiles upgrades from release 0.4, whose manifest contained the claim.
+func pruningKeepsTheFiles(n namespace, method string) {
+	releases := releaselist.All()
+	old := releases[slices.IndexFunc(releases, func(r releaselist.Release) bool { return strings.HasPrefix(r.Version, "0.4") })]
+	write(n.t, n.dir+"/before.yaml", run(n.t, "git", "show", old.Commit+":ops/"+manifests))
+	// Pruning lists deprecated kinds, so its warnings are no errors here.
+	prune := "KUBECTL_APPLYSET=true command kubectl apply --prune " + method + " -f "
+	n.run(prune + "before.yaml")
+	n.allReady("forebay")
+	claims := n.uids("pvc")
+	contains(n.t, n.run(prune+editedFile+" --dry-run=server"), "persistentvolumeclaim/forebay-out pruned")
+
+	n.typed("keep.patch")
+	n.run(prune + editedFile)
+	n.roll("forebay")
+	same(n.t, map[string][2]any{
+		"the claims":   {n.uids("pvc"), claims},
+		"its deletion": {n.get("pvc forebay-out").at("metadata.deletionTimestamp"), nil},
+	})
 }
 
 // TestKubernetesSpreadsThePodsOverZones has three large machines in one zone, which the scheduler

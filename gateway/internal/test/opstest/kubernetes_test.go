@@ -277,7 +277,7 @@ func secrets(t *testing.T) map[string]map[string]string {
 	write(t, dir+"/posts-token", postsToken+"\n")
 	write(t, dir+"/token", "a-token-for-this-test\n")
 	all := map[string]map[string]string{}
-	for _, typed := range regexp.MustCompile(`kubectl create secret generic (\S+) (.*)`).FindAllStringSubmatch(manual, -1) {
+	for _, typed := range regexp.MustCompile(`kubectl create secret generic (\S+) (--from-file.*)`).FindAllStringSubmatch(manual, -1) {
 		all[typed[1]] = map[string]string{}
 		for flag := range strings.FieldsSeq(run(t, "bash", "-c", "echo "+typed[2])) {
 			name := strings.TrimPrefix(flag, "--from-file=")
@@ -314,6 +314,14 @@ func (p pod) mount(t *testing.T, config string, secrets map[string]map[string]st
 func (p pod) command(t *testing.T, secrets map[string]map[string]string, args ...string) *exec.Cmd {
 	cmd := command(t, append([]string{program(t)}, strings.Fields(p.below(p.dir, strings.Join(args, " ")))...)...)
 	cmd.Env = []string{"NOTIFY_SOCKET=" + p.socket.Path, "WATCHDOG_USEC=400000"}
+	if dir := p.container.at("workingDir"); dir.value != nil {
+		cmd.Dir = p.dir + dir.String()
+	}
+	for _, source := range p.container.at("envFrom").items() {
+		for name, value := range secrets[source.at("secretRef.name").String()] {
+			cmd.Env = append(cmd.Env, name+"="+value)
+		}
+	}
 	for _, variable := range p.container.at("env").items() {
 		value := strings.ReplaceAll(p.below(p.dir, variable.at("value").String()), "127.0.0.1:8420", p.http)
 		if from := variable.at("valueFrom.secretKeyRef"); from.value != nil {

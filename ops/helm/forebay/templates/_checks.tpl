@@ -23,6 +23,26 @@
 {{- end }}
 {{- end }}
 
+{{/* The user's additions to a pod must not replace what the chart relies on. */}}
+{{- define "forebay.checkAdditions" -}}
+{{- range $label, $_ := include "forebay.labels" . | fromYaml }}
+  {{- if hasKey ($.Values.podLabels | default dict) $label }}
+    {{- fail (printf "podLabels: remove %s, because the chart selects its pods by that label" $label) }}
+  {{- end }}
+{{- end }}
+{{- $variables := list "POD_NAME" "FOREBAY_ADDR" "FOREBAY_CA" "FOREBAY_TOKEN" }}
+{{- range .Values.env }}
+  {{- if has .name $variables }}
+    {{- fail (printf "env: remove %s, because that variable is already set" .name) }}
+  {{- end }}
+{{- end }}
+{{- range .Values.extraVolumeMounts }}
+  {{- if regexMatch "^/(var/lib/forebay|mnt/forebay-out)(/|$)" (clean .mountPath) }}
+    {{- fail (printf "extraVolumeMounts: %s would hide part of the log or of the delivered files: choose another path" .mountPath) }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
 {{/* If two releases used the default consumer group on the same Kafka cluster, they would consume nothing. */}}
 {{- define "forebay.checkGroups" -}}
 {{- $receivers := dict "receiver" (.receiver | default dict) }}

@@ -14,9 +14,10 @@
 {{- end }}
 {{- $tls := dict "cert" "/etc/forebay-tls/${env:POD_NAME}.crt" "key" "/etc/forebay-tls/${env:POD_NAME}.key" "ca" "/etc/forebay-tls/ca.crt" }}
 {{- $fixed := dict
-  "node" (dict "id" "${env:POD_NAME}" "dataDir" "/var/lib/forebay/data" "http" ":8420" "clusterTLS" true "token" "${file:/etc/forebay-token/token}")
+  "node" (dict "id" "${env:POD_NAME}" "http" ":8420" "clusterTLS" true "token" "${file:/etc/forebay-token/token}")
   "cluster" (dict "listen" ":8421" "peers" $peers "tls" $tls) }}
 {{- include "forebay.checkFixedKeys" (dict "config" $config "fixed" $fixed) }}
+{{- $_ := set $fixed.node "dataDir" "/var/lib/forebay/data" }}
 
 {{- $log := include "forebay.mebibytes" .Values.storage.log.size }}
 {{- $defaults := dict

@@ -8,20 +8,28 @@ app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{ .Values.secrets.token | default (print .Release.Name "-token") | quote }}
 {{- end }}
 
+{{- define "forebay.tlsSecret" -}}
+{{ .Values.secrets.tls | default (print .Release.Name "-tls") | quote }}
+{{- end }}
+
 {{/* forebay.pod is the template of a node's pod. */}}
 {{- define "forebay.pod" -}}
 metadata:
   labels:
     {{- include "forebay.labels" . | nindent 4 }}
-  {{- if .Values.restartOnChange }}
+    {{- include "forebay.more" .Values.podLabels | nindent 4 }}
   annotations:
+    {{- include "forebay.more" .Values.podAnnotations | nindent 4 }}
+    {{- if .Values.restartOnChange }}
     checksum/config: {{ include "forebay.config" . | sha256sum | quote }}
     checksum/secrets: {{ toJson .Values.secrets.values | sha256sum | quote }}
-  {{- end }}
+    {{- end }}
 spec:
   # The grace period must be longer than node.stopTimeout.
   terminationGracePeriodSeconds: {{ include "forebay.gracePeriod" . }}
   affinity:
+    {{- include "forebay.more" .Values.affinity | nindent 4 }}
+    {{- if not (hasKey (.Values.affinity | default dict) "podAntiAffinity") }}
     podAntiAffinity:
       # Run each node on its own machine, so that one failure cannot take down two nodes.
       requiredDuringSchedulingIgnoredDuringExecution:
@@ -29,14 +37,19 @@ spec:
           labelSelector:
             matchLabels:
               {{- include "forebay.labels" . | nindent 14 }}
-  # ScheduleAnyway also allows machines that have no zone label.
+    {{- end }}
   topologySpreadConstraints:
+    {{- with .Values.topologySpreadConstraints }}
+    {{- include "forebay.more" . | nindent 4 }}
+    {{- else }}
+    # ScheduleAnyway also allows machines that have no zone label.
     - topologyKey: topology.kubernetes.io/zone
       maxSkew: 1
       whenUnsatisfiable: ScheduleAnyway
       labelSelector:
         matchLabels:
           {{- include "forebay.labels" . | nindent 10 }}
+    {{- end }}
   containers:
     - args: [run, --config, /etc/forebay/forebay.toml]
       env:
@@ -54,6 +67,7 @@ spec:
             secretKeyRef:
               name: {{ include "forebay.tokenSecret" . }}
               key: token
+        {{- include "forebay.more" .Values.env | nindent 8 }}
       ports:
         - {name: https, containerPort: 8420}
         - {name: peers, containerPort: 8421}
@@ -91,17 +105,41 @@ spec:
 {{- sub (mustDateModify $timeout $start | unixEpoch) (unixEpoch $start) | add 25 }}
 {{- end }}
 
-{{/* The remaining templates are shared by the nodes and the offline Job. */}}
+{{/*
+The remaining templates are shared by the nodes and the offline Job. After `helm upgrade --reuse-values`
+from an older chart, the newer values are missing, so each template must work without them.
+*/}}
+
+{{/* forebay.more continues a map or a list. It prints nothing for an empty value. */}}
+{{- define "forebay.more" -}}
+{{ with . }}{{ toYaml . }}{{ end }}
+{{- end }}
+
+{{/* forebay.overlay is a map of defaults, in which another map replaces whole keys. */}}
+{{- define "forebay.overlay" -}}
+{{- $result := first . }}
+{{- range $key, $value := last . }}
+  {{- $_ := set $result $key $value }}
+{{- end }}
+{{- toJson $result }}
+{{- end }}
 
 {{- define "forebay.container" -}}
 name: forebay
 image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+{{- with .Values.image.pullPolicy }}
+imagePullPolicy: {{ . }}
+{{- end }}
+{{- if .Values.secrets.values }}
+# A relative path in ${file:…} or in a tls table is also looked up here.
+workingDir: /etc/forebay-secrets/values
+{{- end }}
+{{- with .Values.envFrom }}
+envFrom: {{ toJson . }}
+{{- end }}
 resources: {{ toJson .Values.resources }}
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities:
-    drop: [ALL]
+{{- $security := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) }}
+securityContext: {{ include "forebay.overlay" (list $security .Values.securityContext) }}
 volumeMounts:
   - {name: data, mountPath: /var/lib/forebay}
   - {name: tmp, mountPath: /tmp}
@@ -117,19 +155,20 @@ volumeMounts:
   {{- range $i, $secret := .Values.secrets.existing }}
   - {name: secret-{{ $i }}, mountPath: /etc/forebay-secrets/{{ $secret }}, readOnly: true}
   {{- end }}
+  {{- include "forebay.more" .Values.extraVolumeMounts | nindent 2 }}
 {{- end }}
 
 {{- define "forebay.podSettings" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile:
-    type: RuntimeDefault
+{{- $security := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- if not .Values.openShift }}
+  {{- $security = merge $security (dict "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532) }}
+{{- end }}
+securityContext: {{ include "forebay.overlay" (list $security .Values.podSecurityContext) }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
 {{- with .Values.serviceAccountName }}
 serviceAccountName: {{ quote . }}
 {{- end }}
@@ -153,7 +192,7 @@ imagePullSecrets:
 - name: config
   configMap: {name: {{ quote .Release.Name }}}
 - name: tls
-  secret: {secretName: {{ .Values.secrets.tls | default (print .Release.Name "-tls") | quote }}, defaultMode: 0440}
+  secret: {secretName: {{ include "forebay.tlsSecret" . }}, defaultMode: 0440}
 - name: token
   secret: {secretName: {{ include "forebay.tokenSecret" . }}, defaultMode: 0440}
 {{- with include "forebay.outClaim" . }}
@@ -168,4 +207,5 @@ imagePullSecrets:
 - name: secret-{{ $i }}
   secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
 {{- end }}
+{{ include "forebay.more" .Values.extraVolumes }}
 {{- end }}

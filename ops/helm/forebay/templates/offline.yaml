@@ -12,12 +12,16 @@ spec:
         # The Services and the PodDisruptionBudget must not select this pod.
         app.kubernetes.io/name: forebay-offline
         app.kubernetes.io/instance: {{ quote $.Release.Name }}
+        {{- include "forebay.more" $.Values.podLabels | nindent 8 }}
+      annotations: {{ toJson $.Values.podAnnotations }}
     spec:
       restartPolicy: Never
+      affinity: {{ pick ($.Values.affinity | default dict) "nodeAffinity" | toJson }}
       containers:
         - args: {{ concat . (list "--config" "/etc/forebay/forebay.toml") | toJson }}
           env:
             - {name: POD_NAME, value: {{ $node }}}
+            {{- include "forebay.more" $.Values.env | nindent 12 }}
           {{- include "forebay.container" $ | nindent 10 }}
       {{- include "forebay.podSettings" $ | nindent 6 }}
       volumes:

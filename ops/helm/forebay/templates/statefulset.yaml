@@ -1,4 +1,5 @@
 {{- include "forebay.checkName" . }}
+{{- include "forebay.checkAdditions" . }}
 {{- include "forebay.checkLogVolume" . }}
 {{- if .Values.checkMajority }}
   {{- include "forebay.checkMajority" . }}
