@@ -58,12 +58,13 @@
 #                         catches up. Requires 15 GB of disk space.
 #   make bench-sinks      Compare each sink with its bare client library.
 #   make bench-typed      Compare the conversion of JSON, Avro and Protobuf to typed Parquet with
-#                         DuckDB. Takes four minutes. Requires pip.
+#                         DuckDB (ONLY=BesideDuckDB), and measure the cost of transforms
+#                         (ONLY=Transforms). Takes five minutes. Requires pip.
 #   make bench-size       Compare the size of Parquet files with pyarrow's. Takes two minutes.
 #                         Requires pip.
 #   make bench-jdbc       Deliver RECORDS=600000 records from Kafka to PostgreSQL, and compare with
-#                         Debezium's JDBC sink. ONLY=JDBC or ONLY=JDBCUpserts selects one part.
-#                         Requires Java 17, Maven and PostgreSQL.
+#                         Debezium's JDBC sink. ONLY=JDBC, JDBCAvro or JDBCUpserts selects one part.
+#                         Requires Java 17, Maven, PostgreSQL and .ci/install-registry.
 #   make bench-tables     Deliver 200 topics to 200 PostgreSQL tables, and compare with Debezium's JDBC
 #                         sink (ONLY=Tables, or Tables/many-sinks, Tables/one-sink or Tables/jdbc).
 #                         Also measures a backlog of 10,000 batches (ONLY=CatchUp), 300 Parquet sinks
@@ -71,7 +72,8 @@
 #                         SCALE=0.1 runs a tenth of that, and IDLE=600 extends the idle phase to 600 s.
 #                         Requires Java 17, Maven and PostgreSQL.
 #   make bench-iceberg    Deliver RECORDS=3000000 records from Kafka to Iceberg, and compare with
-#                         iceberg-kafka-connect. Requires .ci/install-iceberg and .ci/install-readers.
+#                         iceberg-kafka-connect. ONLY=Iceberg or ONLY=IcebergAvro selects one format.
+#                         Requires .ci/install-iceberg, .ci/install-readers and .ci/install-registry.
 #   make bench-merge      Apply 100,000 upserts to an Iceberg table of 10 million rows, and compare with
 #                         Spark's MERGE. SCALE=0.1 runs a tenth of that. Has the same requirements as
 #                         bench-iceberg.
@@ -331,7 +333,7 @@ $(TOOLS)/python/duckdb $(TOOLS)/python/pyarrow:
 
 bench-typed: $(TOOLS)/python/duckdb test-program
 	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_TEST_SERVERS='$(TOOLS)' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
-	  $(GO) test -count 1 -timeout 10m -v -run TestBesideDuckDB ./bench/duckdb
+	  $(GO) test -count 1 -timeout 20m -v -run '^Test$(or $(ONLY),(BesideDuckDB|Transforms))' ./bench/duckdb
 
 bench-size: $(TOOLS)/python/pyarrow
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_TEST_SERVERS='$(TOOLS)' \
@@ -339,7 +341,7 @@ bench-size: $(TOOLS)/python/pyarrow
 
 bench-jdbc:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^Test($(or $(ONLY),JDBC|JDBCUpserts))$$' ./bench/whole
+	  $(GO) test -count 1 -timeout 60m -v -run '^Test($(or $(ONLY),JDBC|JDBCAvro|JDBCUpserts))$$' ./bench/whole
 
 bench-tables: test-program
 	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_BENCH_IDLE=$(IDLE) \
@@ -348,7 +350,7 @@ bench-tables: test-program
 
 bench-iceberg:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^TestIceberg$$' ./bench/whole
+	  $(GO) test -count 1 -timeout 60m -v -run '^Test($(or $(ONLY),Iceberg|IcebergAvro))$$' ./bench/whole
 
 bench-merge:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \

@@ -28,6 +28,10 @@ const (
 	fromLog                                   = "a node, from its log"
 	avro, avroBySchema, protobuf              = "Avro", "Avro without columns", "Protobuf"
 
+	transformed = "exclude, mask and flatten"
+
+	ordersFile, plainFile, nestedFile = "orders.jsonl", "plain.jsonl", "nested.jsonl"
+
 	rounds = 3
 )
 
@@ -44,30 +48,41 @@ type contender struct {
 	cores int
 }
 
+// fieldsOf returns the fields of the records in an input file, whose name says which they are.
+func fieldsOf(input string) orders.Fields {
+	switch filepath.Base(input) {
+	case plainFile:
+		return orders.Plain()
+	case nestedFile:
+		return orders.New().Nested("position", "latitude", "longitude").Nested("address", "country", "city")
+	}
+	return orders.New()
+}
+
 // cost is that of one run, in seconds. rss is the peak memory as getrusage gives it.
 type cost struct{ processor, wall, rss float64 }
 
 func TestBesideDuckDB(t *testing.T) {
+	t.Run("Orders", func(t *testing.T) {
+		measure(t, ordersFile, compare, duckDB, byFields, withRest, byExpressions, avro, avroBySchema, protobuf, fromLog)
+	})
+	t.Run("Plain", func(t *testing.T) { measure(t, plainFile, compare, duckDB, byFields, byExpressions, fromLog) })
+}
+
+// TestTransforms removes and masks fields that are cheap to store, so that the smaller file does not hide
+// the cost of the transforms.
+func TestTransforms(t *testing.T) { measure(t, nestedFile, compareTransformed, byFields, transformed) }
+
+// measure runs each way on one core and on two, in turns. The script check receives their files.
+func measure(t *testing.T, name, check string, ways ...string) {
 	n, dir := formattest.Scaled(t, 500_000), t.TempDir()
-	input := filepath.Join(dir, "orders.jsonl")
+	input := filepath.Join(dir, name)
 	writeInputs(t, input, n)
-	all := []contender{
-		{duckDB, 1},
-		{byFields, 1},
-		{withRest, 1},
-		{byExpressions, 1},
-		{avro, 1},
-		{avroBySchema, 1},
-		{protobuf, 1},
-		{fromLog, 1},
-		{duckDB, 2},
-		{byFields, 2},
-		{withRest, 2},
-		{byExpressions, 2},
-		{avro, 2},
-		{avroBySchema, 2},
-		{protobuf, 2},
-		{fromLog, 2},
+	var all []contender
+	for _, cores := range []int{1, 2} {
+		for _, way := range ways {
+			all = append(all, contender{way, cores})
+		}
 	}
 	costs, outputs := map[contender][]cost{}, make([]string, len(all))
 	for range rounds {
@@ -82,15 +97,15 @@ func TestBesideDuckDB(t *testing.T) {
 			}
 		}
 	}
-	version := formattest.Python(t, compare, append([]string{strconv.Itoa(n)}, outputs...)...)
-	fmt.Printf("%d records of %d bytes, median of %d rounds. DuckDB %s finds all outputs equal, row by row.\n",
+	version := formattest.Python(t, check, append([]string{strconv.Itoa(n)}, outputs...)...)
+	fmt.Printf("%d records of %d bytes, median of %d rounds. DuckDB %s has compared the outputs, row by row.\n",
 		n, sizeOf(t, input)/n, rounds, version)
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(table, "\tcores\tCPU s\t× DuckDB on one\twall s\trecords/s\t× one core\tpeak MiB\tfile MiB\t")
+	fmt.Fprintln(table, "\tcores\tCPU s\t× the first\twall s\trecords/s\t× one core\tpeak MiB\tfile MiB\t")
 	for i, c := range all {
 		m := median(costs[c])
 		fmt.Fprintf(table, "%s\t%d\t%.2f\t%.2f\t%.2f\t%.0f\t%.2f\t%.0f\t%.1f\t\n", c.way, c.cores,
-			m.processor, m.processor/median(costs[all[0]]).processor, m.wall, float64(n)/m.wall,
+			m.processor, m.processor/median(costs[contender{ways[0], c.cores}]).processor, m.wall, float64(n)/m.wall,
 			median(costs[contender{c.way, 1}]).wall/m.wall, m.mebibytes(), float64(sizeOf(t, outputs[i]))/(1<<20))
 	}
 	must(t, table.Flush())
@@ -139,12 +154,20 @@ def rows(name):
     source = f"'{name}'"
     if "_rest" in db.sql(f"from {source}").columns:
         source = f"(select * exclude (_rest) from {source} where _rest is null)"
-    return f"select * replace (epoch_us(created_at) as created_at) from {source}"
+    times = "replace (epoch_us(created_at) as created_at)" if "created_at" in db.sql(f"from {source}").columns else ""
+    return f"select * {times} from {source}"
 want = rows(sys.argv[2])
 for got in map(rows, sys.argv[3:]):
     assert db.sql(got).types == db.sql(want).types, got
     counts = db.sql(f"select count(*), count_if(a is distinct from b) from ({want}) a positional join ({got}) b").fetchall()[0]
     assert counts == (int(sys.argv[1]), 0), (got, counts)
+print(duckdb.__version__)`
+
+const compareTransformed = formattest.DuckDB + `db.sql("set enable_progress_bar = false")
+for whole, flat in zip(sys.argv[2::2], sys.argv[3::2]):
+    counts = db.sql(f"""select count(*), count_if(b.status != '*' or b.address_city != (a.address ->> 'city')
+        or b.position_latitude != (a.position ->> 'latitude')::double or b.note != a.note) from '{whole}' a positional join '{flat}' b""").fetchall()[0]
+    assert counts == (int(sys.argv[1]), 0) and "gift" not in db.sql(f"from '{flat}'").columns, counts
 print(duckdb.__version__)`
 
 func (c contender) run(t *testing.T, input, out string) (spent cost) {
@@ -156,7 +179,7 @@ func (c contender) run(t *testing.T, input, out string) (spent cost) {
 	}
 	if c.way == duckDB {
 		var columns []string
-		for _, f := range orders.New() {
+		for _, f := range fieldsOf(input) {
 			columns = append(columns, fmt.Sprintf("'%s': '%s'", f.Name, f.SQL))
 		}
 		printed = formattest.Python(t, convert, input, filepath.Join(out, "orders.parquet"), cores, strings.Join(columns, ", "))
@@ -165,7 +188,7 @@ func (c contender) run(t *testing.T, input, out string) (spent cost) {
 		if dir := os.Getenv("FOREBAY_BENCH_PROFILE"); dir != "" {
 			must(t, os.MkdirAll(dir, 0o777))
 			name, _, _ := strings.Cut(c.way, "(")
-			cmd.Args = append(cmd.Args, "-test.cpuprofile="+filepath.Join(dir, name+"-"+cores+".pprof"))
+			cmd.Args = append(cmd.Args, "-test.cpuprofile="+filepath.Join(dir, strings.TrimSuffix(filepath.Base(input), "jsonl")+name+"-"+cores+".pprof"))
 		}
 		cmd.Env = append(os.Environ(), "GOMAXPROCS="+cores, "TYPED_WAY="+c.way, "TYPED_INPUT="+input, "TYPED_OUT="+out)
 		output, err := cmd.CombinedOutput()
@@ -202,8 +225,15 @@ func TestOneDelivery(t *testing.T) {
 
 func mappingOf(t *testing.T, way string) (m sinks.Mapping) {
 	t.Helper()
+	fields := fieldsOf(os.Getenv("TYPED_INPUT"))
 	switch way {
 	case byExpressions:
+	case transformed:
+		m = sinks.Mapping{Fields: sinks.FieldsJSON, Exclude: []string{"gift"}, Mask: sinks.FieldTexts{"status": "*"}, Flatten: "_"}
+		fields = slices.DeleteFunc(orders.New(), func(f orders.Field) bool { return f.Name == "gift" })
+		for i, f := range fields {
+			fields[i].Name = map[string]string{"latitude": "position_", "longitude": "position_", "country": "address_", "city": "address_"}[f.Name] + f.Name
+		}
 	case withRest:
 		m.Fields, m.Rest = sinks.FieldsJSON, "_rest"
 	case avro, avroBySchema, protobuf:
@@ -211,7 +241,7 @@ func mappingOf(t *testing.T, way string) (m sinks.Mapping) {
 	default:
 		m.Fields = sinks.FieldsJSON
 	}
-	for _, f := range orders.New() {
+	for _, f := range fields {
 		column := sinks.Column{Name: f.Name, Type: f.Type}
 		if way == byExpressions {
 			column.Value = "json(value)." + f.Name

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -51,11 +52,14 @@ func inputOf(way string) input {
 
 func writeInputs(t *testing.T, name string, n int) {
 	t.Helper()
-	fields := orders.New()
+	fields := fieldsOf(name)
 	sized := func(value []byte) []byte {
 		return append(binary.BigEndian.AppendUint16(nil, uint16(len(value))), value...)
 	}
 	jsonInput.write(t, name, n, func(i int) []byte { return append(fields.Append(nil, i), '\n') })
+	if filepath.Base(name) != ordersFile {
+		return
+	}
 	avroInput.write(t, name, n, func(i int) []byte { return sized(fields.AppendAvro(registrytest.Frame(avroID), i)) })
 	protobufInput.write(t, name, n, func(i int) []byte { return sized(fields.AppendProtobuf(registrytest.Frame(protobufID, 0), i)) })
 }

@@ -35,7 +35,7 @@ func runNode(t *testing.T, cores, input, out string) cost {
 	ports := realkafka.FreePorts(t, 2)
 	n := node{t: t, admin: fmt.Sprint("127.0.0.1:", ports[0]), posts: fmt.Sprint("127.0.0.1:", ports[1])}
 	n.client = apiclient.New(n.admin, "")
-	cmd := exec.Command(filepath.Join(os.Getenv("FOREBAY_TEST_BIN"), "forebay"), "run", "-c", n.configure(out))
+	cmd := exec.Command(filepath.Join(os.Getenv("FOREBAY_TEST_BIN"), "forebay"), "run", "-c", n.configure(fieldsOf(input), out))
 	cmd.Env = append(os.Environ(), "GOMAXPROCS="+cores)
 	process, err := subprocess.Start(cmd)
 	must(t, err)
@@ -60,9 +60,9 @@ func runNode(t *testing.T, cores, input, out string) cost {
 	return spent
 }
 
-func (n node) configure(out string) (path string) {
+func (n node) configure(fields orders.Fields, out string) (path string) {
 	var columns string
-	for _, f := range orders.New() {
+	for _, f := range fields {
 		columns += fmt.Sprintf("{ name = %q, type = %q },", f.Name, f.Type)
 	}
 	dir := n.t.TempDir()

@@ -24,11 +24,11 @@ type forebay struct {
 // node is a cluster node.
 type node struct{ ID, Address string }
 
+// batchInterval is by default the same as that of Spark's batches.
+func (f forebay) batchInterval() time.Duration { return cmp.Or(f.interval, time.Second) }
+
 func (f forebay) plan(j job) (*plan, error) {
-	interval := time.Second // the same as Spark's batches
-	if f.interval > 0 {
-		interval = f.interval
-	}
+	interval := f.batchInterval()
 	p := &plan{interval: interval}
 	var topics []string
 	if f.byTopic {

@@ -34,11 +34,24 @@ func TestIceberg(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
 		t.Skip("skipped: measures Forebay beside iceberg-kafka-connect; run it with `make bench-iceberg`")
 	}
+	measureLake(t, "iceberg", encoding{record: orders.New().Append, converter: []string{debezium.WithoutSchemas}})
+}
+
+// TestIcebergAvro is [TestIceberg] with Avro and a schema registry.
+func TestIcebergAvro(t *testing.T) {
+	if os.Getenv("FOREBAY_BENCH") == "" {
+		t.Skip("skipped: measures Avro beside iceberg-kafka-connect; run it with `make bench-iceberg`")
+	}
+	measureLake(t, "iceberg-avro", avroOrders(t))
+}
+
+func measureLake(t *testing.T, name string, e encoding) {
 	records := max(100, int(setting(t, "FOREBAY_BENCH_RECORDS", 3_000_000)))
 	k := &lake{
-		staging: newStaging(t, orders.New().Append), catalog: testserver.Iceberg(t, testserver.Options{}),
+		staging: newStaging(t, e.record), catalog: testserver.Iceberg(t, testserver.Options{}),
 		warm: records / 4, timed: records, pace: time.Tick(200 * time.Millisecond),
 	}
+	k.encoding = e
 	k.ask(http.MethodPost, "", `{"namespace":["db"]}`)
 	ours, theirs, verdict := k.inTurns(k, [2]contender{k.byForebay(), k.byConnect()}, k.warm, k.timed)
 	if a, b := k.digest(byForebay), k.digest(byConnect); a != b {
@@ -54,7 +67,7 @@ func TestIceberg(t *testing.T) {
 	}
 	row("Forebay", ours, k.summary(byForebay))
 	row("iceberg-kafka-connect, with a heap of 1 GiB", theirs, k.summary(byConnect))
-	publish(t, "iceberg", out.String()+verdict)
+	publish(t, name, out.String()+verdict)
 }
 
 // lake holds the servers that both programs use, in turns.
@@ -83,9 +96,9 @@ func (s *staging) startLake(topic, batch, sink string) *live {
 	j := s.job(s.t, scenario{partitions: orderPartitions}, topic)
 	path, err := configure(j.Dir, "forebay/lake.toml", struct {
 		job
-		HTTP, Batch, Sink string
-		Fields            orders.Fields
-	}{j, j.address(1), batch, sink, orders.New()})
+		HTTP, Batch, Sink, Registry string
+		Fields                      orders.Fields
+	}{j, j.address(1), batch, sink, s.registry, orders.New()})
 	s.check(err)
 	return startWith(s.t, j, path)
 }
@@ -116,7 +129,7 @@ func (k *lake) byConnect() contender {
 	// An idle task answers its coordinator only when its poll ends, at the next flush of offsets.
 	// With the default, the last commit would wait for up to a minute.
 	w := k.worker(debezium.Connector{Name: byConnect, Plugin: debezium.IcebergSink, Set: []string{
-		"connector.class=org.apache.iceberg.connect.IcebergSinkConnector", "tasks.max=2", debezium.WithoutSchemas,
+		"connector.class=org.apache.iceberg.connect.IcebergSinkConnector", "tasks.max=2",
 		"topics=" + byConnect, "iceberg.tables=db." + byConnect, "iceberg.kafka.bootstrap.servers=" + k.cluster.Brokers()[0],
 		"iceberg.catalog.type=rest", "iceberg.catalog.uri=http://" + k.catalog.Addr,
 		"iceberg.catalog.io-impl=org.apache.iceberg.hadoop.HadoopFileIO",

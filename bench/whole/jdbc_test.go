@@ -33,7 +33,15 @@ func TestJDBC(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
 		t.Skip("skipped: measures Forebay beside Debezium's JDBC sink; run it with `make bench-jdbc`")
 	}
-	newCopying(t, orders.New().WithSchema().Append, nil).measure("jdbc")
+	newCopying(t, encoding{record: orders.New().WithSchema().Append}, nil).measure("jdbc")
+}
+
+// TestJDBCAvro is [TestJDBC] with Avro and a schema registry.
+func TestJDBCAvro(t *testing.T) {
+	if os.Getenv("FOREBAY_BENCH") == "" {
+		t.Skip("skipped: measures Avro beside Debezium's JDBC sink; run it with `make bench-jdbc`")
+	}
+	newCopying(t, avroOrders(t), nil).measure("jdbc-avro")
 }
 
 // TestJDBCUpserts is [TestJDBC] with Debezium's change events, which both apply as upserts.
@@ -42,7 +50,7 @@ func TestJDBCUpserts(t *testing.T) {
 		t.Skip("skipped: measures upserts beside Debezium's JDBC sink; run it with `make bench-jdbc`")
 	}
 	changes := orders.New().Changes(orderPartitions)
-	newCopying(t, changes.Append, changes.Key).measure("jdbc-upserts")
+	newCopying(t, encoding{record: changes.Append}, changes.Key).measure("jdbc-upserts")
 }
 
 func (c *copying) measure(name string) {
@@ -70,12 +78,12 @@ type copying struct {
 }
 
 // newCopying takes a key only for upserts.
-func newCopying(t *testing.T, record func([]byte, int) []byte, key func(int) []byte) *copying {
+func newCopying(t *testing.T, e encoding, key func(int) []byte) *copying {
 	t.Helper()
 	const step = 2 * orderPartitions // so many change events end with an insert in each partition
 	warm := max(100, int(setting(t, "FOREBAY_BENCH_RECORDS", 600_000))) / 4 / step * step
-	c := &copying{staging: newStaging(t, record), warm: warm, timed: 4 * warm}
-	c.key = key
+	c := &copying{staging: newStaging(t, e.record), warm: warm, timed: 4 * warm}
+	c.encoding, c.key = e, key
 	// A vacuum of the first table would fall into the second program's time.
 	c.address = testserver.Postgres(t, testserver.Options{Args: []string{"-c", "autovacuum=off"}}).Addr
 	var err error
@@ -100,9 +108,9 @@ func (c *copying) byForebay() contender {
 	j := c.job(c.t, scenario{}, byForebay)
 	path, err := configure(j.Dir, "forebay/postgres.toml", struct {
 		job
-		HTTP, DSN string
-		Upserts   bool
-	}{j, j.address(1), c.dsn(), c.upserts()})
+		HTTP, DSN, Registry string
+		Upserts             bool
+	}{j, j.address(1), c.dsn(), c.registry, c.upserts()})
 	c.check(err)
 	l := startWith(c.t, j, path)
 	c.t.Cleanup(l.stop)

@@ -51,17 +51,28 @@ type plan struct {
 	discards bool
 }
 
+const syncedTwice = "log synced before the offset is committed, then exactly-once files, synced"
+
+var fastestConnect = peer{name: "Kafka Connect, two connectors", durable: "page cache", program: connect{connectors: 2}}
+
 var peers = []peer{
-	{name: "Forebay", durable: "log synced before the offset is committed, then exactly-once files, synced", program: forebay{}},
+	{name: "Forebay", durable: syncedTwice, program: forebay{}},
 	{name: "Forebay, JSON lines", durable: "the same", program: forebay{jsonl: true}},
-	{name: "Forebay, JSON lines, batches of 5 s", durable: "the same", only: "JSON", program: forebay{jsonl: true, interval: 5 * time.Second}},
 	{name: "Forebay, `wal.compression = \"none\"`", durable: "the same", only: "JSON", program: forebay{uncompressed: true}},
 	{name: "Forebay, three nodes on this machine", durable: "log synced on two of three nodes before the offset is committed, then exactly-once files, synced", program: forebay{nodes: 3}},
-	{name: "Kafka Connect, two connectors", durable: "page cache", program: connect{connectors: 2}},
+	fastestConnect,
 	{name: "Kafka Connect, one connector", durable: "page cache", program: connect{connectors: 1}},
 	{name: "Flume, file channel", durable: "log synced before the offset is committed; files page cache", program: flume{}},
 	{name: "Spark Streaming, receiver with log", durable: "log flushed, not synced, before the offset is committed; files page cache", program: spark{}},
 	{name: "limit: a sarama consumer that throws all away", durable: "nothing is kept", program: bare{}},
+}
+
+// peers returns the lines of a scenario's table. The rates of the others are compared with that of the first.
+func (s scenario) peers() []peer {
+	if s.name == longJSON {
+		return []peer{{name: "Forebay, JSON lines", durable: syncedTwice, program: forebay{jsonl: true, interval: 5 * time.Second}}, fastestConnect}
+	}
+	return peers
 }
 
 // Pattern selects the job's topics. It is "" for one topic that is read by its name.

@@ -47,7 +47,7 @@ func TestPeers(t *testing.T) {
 		s.records = int(float64(s.records) * scale)
 		var some []peer
 		matched := false
-		for i, p := range peers {
+		for i, p := range s.peers() {
 			matches := only.MatchString(s.name+"/"+p.name) && (p.only == "" || p.only == s.name)
 			matched = matched || matches
 			if i == 0 || matches {
@@ -147,6 +147,9 @@ func (h *harness) measure(t *testing.T, s scenario, some []peer, rounds int) res
 				continue
 			}
 			l.Rounds = append(l.Rounds, f)
+			if gateway, ok := some[i].program.(forebay); ok && f.Seconds < leastIntervals*gateway.batchInterval().Seconds() {
+				t.Logf("%s: the run was shorter than %d batch intervals, so its rate is too low: increase SCALE", l.Name, leastIntervals)
+			}
 			t.Logf("%s, round %d: %s: %.0f records/s, %.1f CPU s, lost %d, repeated %d", s.name, round+1,
 				l.Name, r.rate(f), f.CPU, f.Lost, f.Repeated)
 		}

@@ -39,10 +39,18 @@ func (s scenario) names(topic string) []string {
 	return names
 }
 
+// longJSON is the scenario for the batch interval of the sample configuration.
+const longJSON = "JSON in batches of 5 s"
+
+// leastIntervals is the length below which a run measures the wait for its last batch, and not throughput.
+const leastIntervals = 6
+
 var scenarios = []scenario{
 	{name: "1 KiB", records: 2_000_000, size: 1024, partitions: 4, fill: letters},
 	{name: "128 B", records: 10_000_000, size: 128, partitions: 4, fill: letters},
-	{name: "JSON", records: 3_000_000, size: len(event), partitions: 4, fill: events},
+	// A run of JSON lasts at least [leastIntervals], even at 800,000 records per second.
+	{name: "JSON", records: 5_000_000, size: len(event), partitions: 4, fill: events},
+	{name: longJSON, records: 24_000_000, size: len(event), partitions: 4, fill: events},
 }
 
 // giant is the largest record of any scenario, in bytes.

@@ -20,14 +20,14 @@ type staging struct {
 	*harness
 	t        *testing.T
 	producer *kgo.Client
-	record   func(dst []byte, number int) []byte
+	encoding
 	// key may be nil.
 	key func(number int) []byte
 }
 
 func newStaging(t *testing.T, record func([]byte, int) []byte) *staging {
 	t.Helper()
-	s := &staging{harness: newHarness(t), t: t, record: record}
+	s := &staging{harness: newHarness(t), t: t, encoding: encoding{record: record}}
 	var err error
 	s.producer, err = kgo.NewClient(kgo.SeedBrokers(s.cluster.Brokers()...),
 		kgo.TransactionalID("orders"), kgo.TransactionTimeout(15*time.Minute),
@@ -78,7 +78,9 @@ func (s *staging) used(pid int) usage {
 
 // worker has the heap and the fetch sizes that Kafka Connect has in `make peers`.
 func (s *staging) worker(connector debezium.Connector, set ...string) *debezium.Worker {
+	connector.Set = append(connector.Set, s.converter...)
 	return debezium.Start(s.t, debezium.Options{
+		Plugins:    s.plugins,
 		Brokers:    s.cluster.Brokers(),
 		Connectors: []debezium.Connector{connector},
 		Java:       []string{"-Xms1g", "-Xmx1g", "-XX:+UseParallelGC", "-Duser.timezone=UTC"},

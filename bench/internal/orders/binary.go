@@ -17,7 +17,7 @@ import (
 func (fields Fields) AvroSchema() string {
 	types := map[string]string{
 		"int": `"long"`, "float": `"double"`, "bool": `"boolean"`, "string": `"string"`,
-		"timestamp":     `{"type":"long","logicalType":"timestamp-micros"}`,
+		"timestamp":     `{"type":"long","logicalType":"timestamp-millis"}`,
 		"decimal(12,2)": `{"type":"bytes","logicalType":"decimal","precision":12,"scale":2}`,
 	}
 	var members []string
@@ -52,7 +52,7 @@ func (fields Fields) AppendAvro(dst []byte, number int) []byte {
 		case "bool":
 			dst = append(dst, byte(protowire.EncodeBool(v == "true")))
 		case "timestamp":
-			dst = binary.AppendVarint(dst, v.time().UnixMicro())
+			dst = binary.AppendVarint(dst, v.time().UnixMilli())
 		case "string":
 			dst = sized(v.text())
 		default:

@@ -62,7 +62,11 @@ func New() Fields {
 
 // Append appends the record of a number, without a line break.
 func (fields Fields) Append(dst []byte, number int) []byte {
-	r, before := randomOf(number), `{"`
+	return fields.appendFrom(dst, randomOf(number), number)
+}
+
+func (fields Fields) appendFrom(dst []byte, r *rand.Rand, number int) []byte {
+	before := `{"`
 	for _, f := range fields {
 		for _, part := range [...]string{before, f.Name, `":`, f.value(r, number)} {
 			dst = append(dst, part...)

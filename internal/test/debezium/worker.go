@@ -67,6 +67,15 @@ func Sink(name, addr, topic string, set ...string) Connector {
 	}, set...)}
 }
 
+// AvroValues returns the entries of Connector.Set with which [AvroConverter] reads Confluent's wire format.
+// registry is the URL of an Apicurio server, without a path.
+func AvroValues(registry string) []string {
+	return []string{
+		"value.converter=io.apicurio.registry.utils.converter.AvroConverter", "value.converter.apicurio.registry.url=" + registry + "/apis/registry/v2",
+		"value.converter.apicurio.registry.as-confluent=true", "value.converter.apicurio.registry.use-id=contentId",
+	}
+}
+
 // Options shape a worker.
 type Options struct {
 	Brokers    []string

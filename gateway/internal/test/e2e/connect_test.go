@@ -85,10 +85,7 @@ func newInstallation(t *testing.T, b *broker) *installation {
 	in := &installation{
 		t: t, topics: newConnectTopics(t, b, registry+testserver.RegistryPath), dir: t.TempDir(),
 		postgres: testserver.Postgres(t, testserver.Options{}).Addr, catalog: "http://" + testserver.Iceberg(t, testserver.Options{}).Addr,
-		avro: []string{
-			"value.converter=io.apicurio.registry.utils.converter.AvroConverter", "value.converter.apicurio.registry.url=" + registry + "/apis/registry/v2",
-			"value.converter.apicurio.registry.as-confluent=true", "value.converter.apicurio.registry.use-id=contentId",
-		},
+		avro: debezium.AvroValues(registry),
 	}
 	in.db = openPostgres(t, "postgres://postgres@"+in.postgres+"/postgres")
 	in.postToCatalog("", `{"namespace":["db"]}`) // the connectors would race to create it
