@@ -57,6 +57,20 @@ func (v *Value) toInt(t *Type, r *Rules) error {
 	return nil
 }
 
+// UsualFloat is a quicker [Convert] to a float of 64 bits. It takes only a finite float or a short decimal,
+// which all such columns accept.
+func (v *Value) UsualFloat() (f float64, ok bool) {
+	switch {
+	case v.Connect:
+	case v.Class == Float:
+		return v.Float, finite(v.Float)
+	case v.Class == Decimal:
+		units, places, ok := short(v.Bytes)
+		return float64(units) / math.Pow10(places), ok
+	}
+	return 0, false
+}
+
 func (v *Value) toFloat(t *Type, r *Rules) error {
 	switch v.Class {
 	case Float:

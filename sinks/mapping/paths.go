@@ -59,7 +59,7 @@ func (p *place) scan(scanner *jsonscan.Scanner) {
 		return
 	}
 	var err error
-	p.fields, err = scanner.Object(emptied(p.fields), p.value.Bytes)
+	p.fields, err = scanner.Members(emptied(p.fields), p.value)
 	if p.isObject = err == nil; !p.isObject || len(p.list) == 0 {
 		return
 	}
@@ -103,6 +103,20 @@ func emptied[T any](list []T) []T {
 type step struct {
 	from, to *place
 	optional bool
+}
+
+// shortcut is follow for a path of only this step, as most are.
+func (s step) shortcut(scanner *jsonscan.Scanner) shortcut {
+	from, to := s.from, s.to
+	return func(v *typed.Value) bool {
+		isObject := from.open(scanner)
+		if isObject && to.value != nil {
+			*v = *to.value
+		} else {
+			*v = typed.Value{}
+		}
+		return isObject
+	}
 }
 
 // follow reads the value at the end of a path. It returns false if the path leads through anything

@@ -124,6 +124,8 @@ func (s *shortcuts) of(n ast.Node) shortcut {
 		return s.operator(n)
 	}
 	switch end, path := s.pathOf(n); {
+	case len(path) == 1:
+		return path[0].shortcut(&s.scanner)
 	case len(path) > 0:
 		return func(v *typed.Value) bool { return follow(path, &s.scanner, v) }
 	case end != nil:

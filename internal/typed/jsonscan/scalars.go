@@ -20,6 +20,11 @@ func (s *Scanner) number(doc []byte, start int, v *typed.Value) int {
 	if is(doc, at, '0') {
 		at++
 	} else {
+		if at+8 <= len(doc) {
+			var count int
+			n, count = leadingDigits(binary.LittleEndian.Uint64(doc[at:]))
+			at += count
+		}
 		for ; at < len(doc) && doc[at]-'0' <= 9; at++ {
 			n = 10*n + uint64(doc[at]-'0')
 		}
@@ -48,6 +53,20 @@ func (s *Scanner) number(doc []byte, start int, v *typed.Value) int {
 		v.Class, v.Checked, v.Bytes = typed.Decimal, true, doc[start:at:at]
 	}
 	return at
+}
+
+// leadingDigits returns the number with which eight bytes of text begin, and the count of its digits. A loop
+// over the bytes would end at a place that the processor cannot predict.
+func leadingDigits(text uint64) (n uint64, count int) {
+	const ones = 0x0101010101010101
+	// Each digit becomes its value. Any other byte then has its high bit, or gains it by the addition.
+	n = text ^ ones*'0'
+	count = bits.TrailingZeros64((n|(n+ones*(0x80-10)))&(ones*0x80)) >> 3
+	// The shift adds leading zeros. Each later step joins the neighboring groups of digits.
+	n <<= uint(64 - 8*count)
+	n = (n * (10<<8 + 1)) >> 8 & 0x00ff00ff00ff00ff
+	n = (n * (100<<16 + 1)) >> 16 & 0x0000ffff0000ffff
+	return (n * (10_000<<32 + 1)) >> 32, count
 }
 
 func digitsEnd(doc []byte, at int) int {

@@ -59,6 +59,15 @@ func (s *Scanner) Object(dst []typed.Field, doc []byte) ([]typed.Field, error) {
 	return dst, err
 }
 
+// Members is Object for a value of class JSON. It does not validate the UTF-8 of a checked value again.
+func (s *Scanner) Members(dst []typed.Field, v *typed.Value) ([]typed.Field, error) {
+	if !v.Checked || !is(v.Bytes, 0, '{') {
+		return s.Object(dst, v.Bytes)
+	}
+	err := s.end(v.Bytes, s.object(v.Bytes, 0, 1, &dst))
+	return dst, err
+}
+
 // List appends the elements of a list to dst.
 func (s *Scanner) List(dst []typed.Value, doc []byte) ([]typed.Value, error) {
 	at, err := s.begin(doc, '[', ErrNoList)

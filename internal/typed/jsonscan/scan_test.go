@@ -123,3 +123,13 @@ func TestEveryByteAtEveryPlace(t *testing.T) {
 		}
 	}
 }
+
+func TestNumbersOfEveryLengthBeforeEveryByte(t *testing.T) {
+	for _, digits := range []string{"98765432109876543210", "10000000900000009000"} {
+		for length := range len(digits) + 1 {
+			for c := range 256 {
+				compare(t, append(append([]byte("["+digits[:length]), byte(c)), "7       ]"...))
+			}
+		}
+	}
+}
