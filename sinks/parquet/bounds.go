@@ -142,15 +142,20 @@ func (s *stats) boundStrings(c *column, values []byte) {
 	}
 	plain, _ := c.cutPlain(values)
 	least, greatest := c.content(plain), c.content(plain)
+	low, high := startOf(least), startOf(greatest)
 	for len(values) > 0 {
 		plain, values = c.cutPlain(values)
 		v := c.content(plain)
+		start := startOf(v)
+		if low < start && start < high && c.Type != Decimal { // most values are clearly within the bounds
+			continue
+		}
 		toLeast, toGreatest := compare(v, least), compare(v, greatest)
 		s.count(toLeast, toGreatest)
 		if toLeast < 0 {
-			least = v
+			least, low = v, start
 		} else if toGreatest > 0 {
-			greatest = v
+			greatest, high = v, start
 		}
 	}
 	s.least, s.greatest = c.prefix(least), c.prefix(greatest)
@@ -159,6 +164,19 @@ func (s *stats) boundStrings(c *column, values []byte) {
 		s.unbounded = s.greatest == nil
 		s.greatests-- // different values can have the same cut bound
 	}
+}
+
+// startOf returns the first eight bytes of a value, filled up with zeros. Values with different starts are
+// in the order of their starts.
+func startOf(v []byte) uint64 {
+	if len(v) >= 8 {
+		return binary.BigEndian.Uint64(v)
+	}
+	var start uint64
+	for i, b := range v {
+		start |= uint64(b) << (56 - 8*i)
+	}
+	return start
 }
 
 // prefix copies up to boundBytes of a value. Text keeps whole characters.

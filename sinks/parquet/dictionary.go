@@ -8,6 +8,8 @@ import (
 	"math/bits"
 	"math/rand/v2"
 	"slices"
+
+	"github.com/cespare/xxhash/v2"
 )
 
 const (
@@ -17,6 +19,11 @@ const (
 	sampleEntries, sampleBytes = 1 << 10, 64 << 10
 	// A table this sparse has few collisions during the sample, and still fits the first cache.
 	leastSlots = 8 * sampleEntries
+	// So many values without a repeat make a piece varied. If a source has 50,000 equally frequent values, which
+	// a dictionary would take, that happens to one piece in 200.
+	unrepeatedValues, markBits = 768, 12
+
+	odd = 0x9E3779B97F4A7C15
 )
 
 // dictionary numbers the different values of one leaf. It is a hash table with linear probing, so
@@ -33,6 +40,8 @@ type dictionary struct {
 	seed   maphash.Seed
 	salt   uint64
 	counts []byte
+	// marks is the table of beginsWithoutRepeats.
+	marks [1 << markBits]uint32
 }
 
 func (d *dictionary) reset() {
@@ -58,7 +67,6 @@ func (d *dictionary) resize(slots int) {
 // appendNumbers appends the number of each value. It stops at a new value that would take the
 // dictionary beyond some entries or bytes, and returns the values from there on.
 func (d *dictionary) appendNumbers(dst []int32, c *column, values []byte, entries, size int) (numbers []int32, rest []byte) {
-	const odd = 0x9E3779B97F4A7C15
 	for len(values) > 0 {
 		plain, after := c.cutPlain(values)
 		var hash uint64
@@ -111,6 +119,9 @@ func wordOfText(plain []byte) uint64 {
 // numberPiece starts anew with the values of one piece. It gives up if their numbers exceed 16
 // bits, or as soon as they seem too varied for a chunk's dictionary.
 func (d *dictionary) numberPiece(dst []int32, c *column, values []byte) (numbers []int32, ok bool) {
+	if d.beginsWithoutRepeats(c, values) {
+		return dst, false
+	}
 	d.reset()
 	for entries, size := sampleEntries, sampleBytes; entries <= math.MaxUint16+1; entries, size = 4*entries, 4*size {
 		dst, values = d.appendNumbers(dst, c, values, entries, min(size, PagesBytes))
@@ -119,6 +130,40 @@ func (d *dictionary) numberPiece(dst []int32, c *column, values []byte) (numbers
 		}
 	}
 	return dst, false
+}
+
+// beginsWithoutRepeats recognizes ids and measurements at a fraction of the cost of numbering a sample. It
+// keeps only the last hash of each slot, so a producer's choice of values cannot slow it down.
+func (d *dictionary) beginsWithoutRepeats(c *column, values []byte) bool {
+	if len(values) < unrepeatedValues*max(c.width, lengthBytes) {
+		return false
+	}
+	clear(d.marks[:])
+	for range unrepeatedValues {
+		if len(values) == 0 {
+			return false
+		}
+		var plain []byte
+		plain, values = c.cutPlain(values)
+		hash := quickHash(plain)
+		slot, mark := &d.marks[hash>>(64-markBits)], uint32(hash>>16)|1
+		if *slot == mark {
+			return false
+		}
+		*slot = mark
+	}
+	return true
+}
+
+// quickHash has no seed, so the same values always get the same encoding.
+func quickHash(plain []byte) uint64 {
+	switch len(plain) {
+	case 4, 8:
+		hash := uint64(integerOf(plain)) * odd
+		return (hash ^ hash>>32) * odd
+	default:
+		return xxhash.Sum64(plain)
+	}
 }
 
 // seemsVaried estimates how many different values the source of a sample has. It goes by those

@@ -50,6 +50,11 @@ func (c *column) appendPlain(dst []byte, v *typed.Value) ([]byte, error) {
 			return appendSized(dst, v.Bytes), nil
 		}
 	}
+	if c.physical == pq.Double {
+		if f, ok := v.UsualFloat(); ok {
+			return binary.LittleEndian.AppendUint64(dst, math.Float64bits(f)), nil
+		}
+	}
 	if v.Class == typed.Unchanged {
 		return dst, textform.ErrUnchanged
 	}
