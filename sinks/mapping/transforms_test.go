@@ -6,6 +6,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -99,6 +101,26 @@ func TestTransforms(t *testing.T) {
 	}
 	expectText(t, mapped(t, excluding("a"), record.Record{Value: []byte(`[{"a":1,"b":2},{}]`)}, sinks.Rows{}), `[{"b":2},{}]`)
 	expectText(t, mapped(t, excluding("a"), record.Record{}, sinks.Rows{}), "")
+}
+
+// A transformer remembers the layouts of earlier records, which must not change what a record gives.
+func TestTransformsDoNotDependOnEarlierRecords(t *testing.T) {
+	c := mapping.Config{
+		Fields: "json", Flatten: "_", Exclude: []string{"x", "a.x"}, Mask: sinks.FieldTexts{"m": "***"}, Rename: sinks.FieldTexts{"r": "b", "id": "n"},
+	}
+	members := strings.Fields(`"a":{"b":1} "a":{"x":1,"c":{"b":2}} "a":null "a":3 "a_b":4 "a_c_b":5 "b":6 "r":7 "r":{"b":8} "b_b":9 "x":0 "m":1 "id":2 "_id":3`)
+	p, err := mapping.Compile(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	random, chosen := rand.New(rand.NewPCG(1, 2)), slices.Clone(members[:3])
+	for range 3000 {
+		chosen[random.IntN(len(chosen))] = members[random.IntN(len(members))]
+		rec := record.Record{Value: []byte("{" + strings.Join(chosen, ",") + "}")}
+		if got, want := rowsText(t, p, rec, sinks.Rows{}), mapped(t, c, rec, sinks.Rows{}); got != want {
+			t.Fatalf("%s gives %s, but on its own %s", rec.Value, got, want)
+		}
+	}
 }
 
 func TestExpressionsPassOnOnlyTheHiddenValuesThatTheyName(t *testing.T) {

@@ -132,7 +132,7 @@ func (t *Transformer) appendObject(at *Place, schema *typed.Schema, object []byt
 	t.made = append(t.made, '{')
 	for i, f := range members {
 		f.Schema = schema.Member(i, f.Name)
-		p := t.Member(at, f.Name, f.Schema, siblings.has)
+		p := t.memberAt(at, i, &f).among(siblings.has)
 		if p.action == removed || (p.filters && !mayHaveMembers(&f.Value)) {
 			continue
 		}

@@ -3,6 +3,7 @@ package transform
 import (
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"forebay/internal/typed"
 )
@@ -10,11 +11,15 @@ import (
 // Bounds for the places that a Transformer remembers, and for the name of each.
 const maxPlaces, maxPlaceName = 20_000, 256
 
+// maxRecent bounds the members that a place remembers by position.
+const maxRecent = 256
+
 // Place is a position in a record, with the rules that apply there. The elements of a list share the
 // list's place.
 type Place struct {
 	action action
-	mask   string
+	// mask is the value of a masked field.
+	mask typed.Value
 	// newName is nil unless the field is renamed.
 	newName []byte
 
@@ -29,7 +34,14 @@ type Place struct {
 	listedAs string
 	unlisted *Place
 
+	// isUntouched is true if no rule applies to the field or within it, and its spelling raises no doubt.
+	isUntouched bool
+
 	members map[memberKey]*Place
+	// recent has the members of earlier objects by position. Most objects need no lookup.
+	recent []*Place
+	// name is the field's. With from, it is the place's key in its parent's members.
+	name string
 	// from is the field's schema, and stored that of its value after the transforms. flat is stored
 	// under the name that flatten has last given the field.
 	from, stored, flat *typed.Schema
@@ -57,11 +69,37 @@ func (p *Place) changesMembers() bool {
 // Member returns the place of a member of the object at p. The schema may be nil. hasSibling tells
 // whether that object has a member of exactly some name.
 func (t *Transformer) Member(p *Place, name []byte, schema *typed.Schema, hasSibling func(name string) bool) *Place {
-	m := t.member(p, name, schema)
-	if m.unlisted != nil && hasSibling(m.listedAs) {
-		return m.unlisted
+	return t.member(p, name, schema).among(hasSibling)
+}
+
+// among returns the place of a field, which depends on the other names in its object.
+func (p *Place) among(hasSibling func(name string) bool) *Place {
+	if p.unlisted != nil && hasSibling(p.listedAs) {
+		return p.unlisted
+	}
+	return p
+}
+
+// memberAt is member for the field at some position of its object.
+func (t *Transformer) memberAt(p *Place, position int, f *typed.Field) *Place {
+	if position < len(p.recent) {
+		if m := p.recent[position]; m.from == f.Schema && m.name == string(f.Name) {
+			return m
+		}
+	}
+	m := t.member(p, f.Name, f.Schema)
+	switch {
+	case !t.remembers(f.Name):
+	case position < len(p.recent):
+		p.recent[position] = m
+	case position == len(p.recent) && position < maxRecent:
+		p.recent = append(p.recent, m)
 	}
 	return m
+}
+
+func (t *Transformer) remembers(name []byte) bool {
+	return t.places < maxPlaces && len(name) <= maxPlaceName
 }
 
 func (t *Transformer) member(p *Place, name []byte, schema *typed.Schema) *Place {
@@ -69,7 +107,8 @@ func (t *Transformer) member(p *Place, name []byte, schema *typed.Schema) *Place
 		return known
 	}
 	m := p.newMember(string(name), schema)
-	if t.places < maxPlaces && len(name) <= maxPlaceName {
+	m.isUntouched = m.action == keep && m.newName == nil && m.unlisted == nil && !m.changesMembers()
+	if t.remembers(name) {
 		if p.members == nil {
 			p.members = map[memberKey]*Place{}
 		}
@@ -80,7 +119,7 @@ func (t *Transformer) member(p *Place, name []byte, schema *typed.Schema) *Place
 }
 
 func (p *Place) newMember(name string, schema *typed.Schema) *Place {
-	m, names := &Place{from: schema}, append([]string{name}, schema.OtherNames()...)
+	m, names := &Place{name: name, from: schema}, append([]string{name}, schema.OtherNames()...)
 	for _, name := range names {
 		for _, rule := range p.hiding {
 			m.addHiding(rule, name)
@@ -121,7 +160,7 @@ func (p *Place) addHiding(rule *hideRule, name string) {
 			return
 		}
 		if rule.action > p.action {
-			p.action, p.mask = rule.action, rule.mask
+			p.action, p.mask = rule.action, typed.Value{Class: typed.Text, Checked: utf8.ValidString(rule.mask), Bytes: slices.Clip([]byte(rule.mask))}
 		}
 	}
 	if len(rule.children) > 0 && !slices.Contains(p.hiding, rule) {

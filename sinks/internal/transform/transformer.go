@@ -41,6 +41,9 @@ type Transformer struct {
 	out         []typed.Field
 	hasNewNames bool
 	names       map[string]struct{}
+	// layout has the place of the transformed object, and then that of each field of out. These determine
+	// the names, so checkNames need not run if the layout equals distinct, which has passed it.
+	layout, distinct []*Place
 	// digests has the hashes that Hide has made for this record, which must not be hashed again.
 	digests map[string]struct{}
 	// KeepsKey leaves an Absent field in the place of a removed field of the record's key. A sink can
@@ -60,6 +63,7 @@ func (t *Transformer) Reset() {
 	t.made, t.digests = t.made[:0], nil
 	if cap(t.made)+cap(t.text) > keepBytes || cap(t.members)+cap(t.elements)+cap(t.out) > keepFields {
 		t.made, t.text, t.members, t.elements, t.out, t.names = nil, nil, nil, nil, nil, nil
+		t.layout, t.distinct = nil, nil
 	}
 	if t.places == maxPlaces {
 		t.root, t.places = t.rules.root(), 0
@@ -72,41 +76,73 @@ func (t *Transformer) Root() *Place { return t.root }
 // Fields transforms the fields of the object at a place. The result is valid until the next call. An
 // error is the reason to refuse the record.
 func (t *Transformer) Fields(at *Place, fields []typed.Field) ([]typed.Field, error) {
-	t.out, t.hasNewNames = t.out[:0], false
-	if err := t.addFields(at, fields, nil); err != nil {
+	t.out, t.layout, t.hasNewNames = t.out[:0], append(t.layout[:0], at), false
+	if err := t.addFields(at, fields, parent{}); err != nil {
 		return nil, err
 	}
-	if t.hasNewNames {
-		return t.out, t.checkNames(t.out)
+	if t.hasNewNames && !slices.Equal(t.layout, t.distinct) {
+		if err := t.checkNames(t.out); err != nil {
+			return nil, err
+		}
+		t.layout, t.distinct = t.distinct, t.layout
 	}
 	return t.out, nil
 }
 
-// addFields appends to t.out. parent is the field that flatten has opened, or nil.
-func (t *Transformer) addFields(at *Place, fields []typed.Field, parent *typed.Field) error {
+// parent is the field that flatten has opened. The zero value stands for the row itself.
+type parent struct {
+	isOpened bool
+	name     []byte
+	schema   *typed.Schema
+}
+
+// addFields appends to t.out.
+func (t *Transformer) addFields(at *Place, fields []typed.Field, within parent) error {
 	siblings := siblings{fields: fields}
 	for i := range fields {
-		f := fields[i]
-		p := t.Member(at, f.Name, f.Schema, siblings.has)
-		drops := p.action == removed || (p.filters && !mayHaveMembers(&f.Value))
-		if drops && (!f.Key || !t.KeepsKey) {
-			continue
-		}
-		t.rename(&f, p, parent)
-		var err error
-		switch {
-		case drops:
-			t.out = append(t.out, typed.Field{Name: f.Name, Value: typed.Value{Class: typed.Absent}, Key: true})
-		case t.flattens(p, &f):
-			err = t.flatten(p, &f)
-		default:
-			err = t.addField(p, &f)
-		}
-		if err != nil {
+		f := &fields[i]
+		p := t.memberAt(at, i, f)
+		t.out = append(t.out, *f)
+		isScalar := f.Class != typed.JSON && !f.IsNil()
+		if isScalar && p.isUntouched && !within.isOpened { // the usual case
+			t.layout = append(t.layout, p)
+		} else if err := t.changeLast(p.among(siblings.has), within); err != nil {
 			return err
+		}
+		if len(t.out) > jsonscan.MaxMembers || len(t.made) > envelope.MaxGrowth {
+			return errTooLarge
 		}
 	}
 	return nil
+}
+
+// changeLast applies the rules of a place to the last field of t.out.
+func (t *Transformer) changeLast(p *Place, within parent) (err error) {
+	last := len(t.out) - 1
+	f := &t.out[last]
+	drops := p.action == removed || (p.filters && !mayHaveMembers(&f.Value))
+	if drops && (!f.Key || !t.KeepsKey) {
+		t.out = t.out[:last]
+		return nil
+	}
+	t.rename(f, p, within)
+	switch {
+	case drops:
+		*f = typed.Field{Name: f.Name, Value: typed.Value{Class: typed.Absent}, Key: true}
+	case t.flattens(p, f):
+		t.out = t.out[:last]
+		return t.flatten(p, f)
+	case p.action != keep:
+		t.replace(p, &f.Value)
+		f.Masked, f.Hashed = p.action == masked, p.action == hashed
+		if f.Kind != "" {
+			f.Kind = "string"
+		}
+	case p.changesMembers():
+		err = t.rewrite(p, &f.Value, true)
+	}
+	t.layout = append(t.layout, p)
+	return err
 }
 
 func mayHaveMembers(v *typed.Value) bool {
@@ -114,21 +150,21 @@ func mayHaveMembers(v *typed.Value) bool {
 }
 
 // rename gives a field the name and the schema under which it is stored.
-func (t *Transformer) rename(f *typed.Field, p *Place, parent *typed.Field) {
+func (t *Transformer) rename(f *typed.Field, p *Place, within parent) {
 	if f.Schema = t.storedSchema(p); p.newName != nil {
 		f.Name, t.hasNewNames = p.newName, true
 	}
-	if parent == nil {
+	if !within.isOpened {
 		return
 	}
 	start := len(t.made)
-	t.made = append(append(append(t.made, parent.Name...), t.rules.separator...), f.Name...)
+	t.made = append(append(append(t.made, within.name...), t.rules.separator...), f.Name...)
 	f.Name, t.hasNewNames = t.madeSince(start), true
 	if f.Schema == nil {
 		return
 	}
 	if p.flat == nil || p.flat.Name != string(f.Name) {
-		p.flat = f.Schema.Renamed(string(f.Name), t.flatAliases(parent, f.Schema))
+		p.flat = f.Schema.Renamed(string(f.Name), t.flatAliases(within, f.Schema))
 	}
 	f.Schema = p.flat
 }
@@ -136,8 +172,8 @@ func (t *Transformer) rename(f *typed.Field, p *Place, parent *typed.Field) {
 // maxFlatAliases bounds the other names of a flattened field, which multiply with each level.
 const maxFlatAliases = 32
 
-func (t *Transformer) flatAliases(parent *typed.Field, member *typed.Schema) (aliases []string) {
-	for _, outer := range append([]string{string(parent.Name)}, parent.Schema.OtherNames()...) {
+func (t *Transformer) flatAliases(within parent, member *typed.Schema) (aliases []string) {
+	for _, outer := range append([]string{string(within.name)}, within.schema.OtherNames()...) {
 		for _, inner := range append([]string{member.Name}, member.Aliases...) {
 			aliases = append(aliases, outer+t.rules.separator+inner)
 		}
@@ -163,7 +199,8 @@ func isObject(v *typed.Value) bool {
 	return v.Class == typed.JSON && bytes.HasPrefix(bytes.TrimSpace(v.Bytes), []byte("{"))
 }
 
-// flatten adds the members of an object. A struct that is null gives null for each of its members.
+// flatten adds the members of an object. A struct that is null gives null for each of its members. They may
+// overwrite f.
 func (t *Transformer) flatten(p *Place, f *typed.Field) (err error) {
 	start := len(t.members)
 	defer func() { t.members = t.members[:start] }()
@@ -171,7 +208,7 @@ func (t *Transformer) flatten(p *Place, f *typed.Field) (err error) {
 		for _, member := range p.from.Members() {
 			t.members = append(t.members, typed.Field{Name: typed.OfText(member.Name).Bytes})
 		}
-	} else if t.members, err = t.scanner.Object(t.members, f.Bytes); err != nil {
+	} else if t.members, err = t.scanner.Members(t.members, &f.Value); err != nil {
 		return err
 	}
 	members := t.members[start:]
@@ -183,7 +220,7 @@ func (t *Transformer) flatten(p *Place, f *typed.Field) (err error) {
 			t.restore(p, m)
 		}
 	}
-	return t.addFields(p, members, f)
+	return t.addFields(p, members, parent{true, f.Name, f.Schema})
 }
 
 // restore gives a member of the object at a place the value that it would have at the top level, so
@@ -195,25 +232,6 @@ func (t *Transformer) restore(at *Place, m *typed.Field) {
 	}
 }
 
-func (t *Transformer) addField(p *Place, f *typed.Field) error {
-	switch {
-	case p.action != keep:
-		t.replace(p, &f.Value)
-		f.Masked, f.Hashed = p.action == masked, p.action == hashed
-		if f.Kind != "" {
-			f.Kind = "string"
-		}
-	case p.changesMembers():
-		if err := t.rewrite(p, &f.Value, true); err != nil {
-			return err
-		}
-	}
-	if t.out = append(t.out, *f); len(t.out) > jsonscan.MaxMembers || len(t.made) > envelope.MaxGrowth {
-		return errTooLarge
-	}
-	return nil
-}
-
 // replace masks or hashes a value. Null stays null. A hash cannot be computed for a value that a
 // change event leaves out, so the stored hash stays.
 func (t *Transformer) replace(p *Place, v *typed.Value) {
@@ -221,7 +239,7 @@ func (t *Transformer) replace(p *Place, v *typed.Value) {
 	case v.IsNil():
 		*v = typed.Value{Class: v.Class}
 	case p.action == masked:
-		*v = typed.Value{Class: typed.Text, Bytes: append([]byte{}, p.mask...)}
+		*v = p.mask
 	case v.Class != typed.Unchanged && !isDigest:
 		t.mac.Reset()
 		t.text = v.AppendText(t.text[:0])
