@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -118,12 +119,16 @@ func Start(tb testing.TB, o Options) *Worker {
 		}
 		files = append(files, w.properties("connector-"+c.Name, c.Set, "name="+c.Name))
 	}
+	discovery := "service_load"
+	if slices.Contains(o.Plugins, AvroConverter) { // it has no service manifest
+		discovery = "hybrid_warn"
+	}
 	cmd := exec.Command("java", o.Java...)
 	cmd.Args = append(cmd.Args, "-Dlog4j2.configurationFile="+filepath.Join(jars, "log4j2.properties"),
 		"-cp", filepath.Join(jars, "lib", "*"), "org.apache.kafka.connect.cli.ConnectStandalone",
 		w.properties("worker", o.Set, "bootstrap.servers="+strings.Join(o.Brokers, ","), "listeners="+w.url,
 			"offset.storage.file.filename="+filepath.Join(w.dir, "offsets"),
-			"plugin.discovery=service_load", "plugin.path="+strings.Join(plugins, ",")))
+			"plugin.discovery="+discovery, "plugin.path="+strings.Join(plugins, ",")))
 	cmd.Args = append(cmd.Args, files...)
 	w.start(cmd)
 	return w

@@ -160,7 +160,7 @@ func (in *installation) addLakeConnectors() {
 func (in *installation) startConnect() {
 	in.worker = debezium.Start(in.t, debezium.Options{
 		Brokers: in.topics.b.settings().brokers, Connectors: in.connectors, Plugins: []debezium.Plugin{debezium.AvroConverter},
-		Set:  []string{"offset.flush.interval.ms=1000", "task.shutdown.graceful.timeout.ms=60000", "plugin.discovery=hybrid_warn"},
+		Set:  []string{"offset.flush.interval.ms=1000", "task.shutdown.graceful.timeout.ms=60000"},
 		Java: []string{"-Xmx2g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"},
 	})
 }
