@@ -64,6 +64,9 @@ type Joiner struct {
 	block       []byte
 }
 
+// Use gives an empty Joiner a buffer, in which it may assemble the next block.
+func (j *Joiner) Use(buffer []byte) { j.block = buffer[:0] }
+
 // Reset forgets the parts that were added.
 func (j *Joiner) Reset() { *j = Joiner{} }
 
@@ -101,7 +104,7 @@ func (j *Joiner) add(part []byte) error {
 	}
 	summary := part[h.summary:w.at]
 	if h.Part == 0 {
-		*j = Joiner{parts: h.Parts, total: h.total, checksum: h.checksum, summary: bytes.Clone(summary)}
+		*j = Joiner{parts: h.Parts, total: h.total, checksum: h.checksum, summary: bytes.Clone(summary), block: j.block[:0]}
 	}
 	if h.Part != j.next || h.Parts != j.parts || h.total != j.total || h.checksum != j.checksum ||
 		!bytes.Equal(summary, j.summary) || int64(len(j.block)+w.left()) > j.total {

@@ -124,6 +124,8 @@ type layoutReader struct {
 	fn      func(indexes []uint64, block []byte) error
 	joining map[topicPartition]*joining
 	one     [1]uint64
+	// spare is the memory of the last joined block, which the next one reuses.
+	spare []byte
 }
 
 func (r *layoutReader) take(index uint64, entry []byte) error {
@@ -149,7 +151,8 @@ func (r *layoutReader) join(index uint64, part []byte) error {
 	j := r.joining[at]
 	if j == nil {
 		j = &joining{}
-		r.joining[at] = j
+		j.joiner.Use(r.spare)
+		r.joining[at], r.spare = j, nil
 	}
 	j.indexes = append(j.indexes, index)
 	block, done, err := j.joiner.Add(part)
@@ -160,6 +163,9 @@ func (r *layoutReader) join(index uint64, part []byte) error {
 		return nil
 	}
 	delete(r.joining, at)
+	if cap(block) <= record.LargeBytes {
+		r.spare = block
+	}
 	return r.fn(j.indexes, block)
 }
 
