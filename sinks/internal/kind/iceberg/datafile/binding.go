@@ -41,6 +41,8 @@ type column struct {
 	guarded typed.Class
 	// hasFixedForm is true if the function of that name is, and if the settings do not choose the type.
 	hasFixedForm bool
+	// isString spares each value a comparison of types.
+	isString bool
 	// wide is the type to which the column may grow, and widened converts to it. They may be nil.
 	wide    iceberg.Type
 	widened *parquet.Schema
@@ -118,6 +120,7 @@ func (l *layout) bind(t *Table) (_ *binding, err error) {
 	}
 	for i, c := range b.columns {
 		c.guarded = b.guardedClass(i)
+		c.isString = c.field.Type == iceberg.StringType{}
 		c.hasFixedForm = hasFixedForm(c.field.Type) && c.origin == "" && !c.from.fixed && !c.from.computed && !l.bare
 	}
 	if err := b.bindMembers(); err != nil {

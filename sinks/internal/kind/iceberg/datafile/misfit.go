@@ -107,7 +107,9 @@ func rounds(v *typed.Value) bool {
 // surelyHolds spares the usual values a second conversion.
 func (c *column) surelyHolds(v *typed.Value) bool {
 	if t, ok := c.field.Type.(iceberg.DecimalType); ok {
-		return v.Class == typed.Decimal && len(v.Bytes) <= min(t.Scale(), t.Precision()-t.Scale()) && !bytes.ContainsAny(v.Bytes, "eE")
+		whole, fraction, _ := bytes.Cut(v.Bytes, []byte("."))
+		hasRoom := len(whole) <= t.Precision()-t.Scale() && len(fraction) <= t.Scale()
+		return v.Class == typed.Decimal && hasRoom && !bytes.ContainsAny(v.Bytes, "eE")
 	}
 	return v.Class == c.guarded
 }

@@ -175,7 +175,7 @@ func (s *shaper) followSchema(i int, schema *typed.Schema, v *typed.Value) (refu
 // string. A value without a fixed shape becomes JSON, so that the text "1" and the number 1 of a union
 // differ. A key is the exception, because a tombstone may name it without a schema.
 func (s *shaper) spellDecoded(c *column, schema *typed.Schema, v *typed.Value) {
-	if !s.unwraps || c.from.Stated || c.field.Type != (iceberg.StringType{}) {
+	if !s.unwraps || c.from.Stated || !c.isString {
 		return
 	}
 	start := len(s.text)
