@@ -29,6 +29,9 @@ func TestProfile(t *testing.T) {
 	var tables strings.Builder
 	defer func() { publish(t, "profile", tables.String()) }()
 	for _, s := range scenarios {
+		if s.name == longJSON { // it has the records of another scenario
+			continue
+		}
 		s.records = int(float64(s.records) * setting(t, "FOREBAY_BENCH_SCALE", 1))
 		topic := h.fill(t, s)
 		l := h.live(t, s, topic, false)
