@@ -6,9 +6,9 @@
 // Kafka and the log. A separate row measures a running node that delivers from its log. Each run
 // uses its own process, whose startup is not timed.
 //
-// The ratio depends on the records, so there are two kinds. Orders have a time and a decimal, which
-// DuckDB parses slowly, and texts that repeat. Plain records have neither. A third table measures
-// what exclude, mask and flatten add to the cost of orders that have two nested objects.
+// There are two kinds of records. Orders have a time, a decimal and texts that repeat, and plain
+// records have none of those. A third table measures what exclude, mask and flatten add to the
+// cost of orders that have two nested objects.
 //
 // `make bench-size` compares the size of Forebay's Parquet files with those that pyarrow writes.
 package duckdb

@@ -45,8 +45,8 @@
 // same records to identical tables with a primary key. Each program first copies some records to
 // warm up. The timed records then wait in an open Kafka transaction. The clock runs from the commit
 // of that transaction until the last row is written, so it covers Forebay's ingestion and log, but
-// neither startup nor the producer. A second test does the same with change events. It contains no
-// deletes, so that the peer can fill its batches.
+// neither startup nor the producer. Further tests do the same with Avro, and with change events.
+// Those contain no deletes, so that the peer can fill its batches.
 //
 // # Many tables and sinks
 //
@@ -62,7 +62,8 @@
 // # Into Iceberg
 //
 // `make bench-iceberg` runs iceberg_test.go, which uses the same method to compare Forebay with
-// iceberg-kafka-connect. Both commit every two seconds to identical tables on the file system, with
+// iceberg-kafka-connect, for JSON and for Avro.
+// Both commit every two seconds to identical tables on the file system, with
 // zstd compression. The clock stops when the last row is committed. `make bench-runs` runs
 // runs_test.go, which measures peak memory for different sizes of a run.
 //

@@ -7,8 +7,7 @@ import (
 	"strconv"
 )
 
-// Plain returns 20 fields without times and decimals, whose texts rarely repeat. A file of them
-// therefore costs less to parse and more to compress than a file of orders.
+// Plain returns 20 fields without times and decimals, whose texts rarely repeat.
 func Plain() (fields Fields) {
 	words, r := make([]string, 5000), randomOf(0)
 	for i := range words {
