@@ -110,10 +110,10 @@ func (tr *trial) imageFollowsTheQuickstart(t *testing.T) {
 	typed("validate --connect")
 	stop := start(t, command(t, c.forebay("run -c "+config)...))
 	await.Success(t, "the node to be ready", func() error { return command(t, c.forebay("status --check -c "+config)...).Run() })
-	contains(t, typed("audit --strict --wait 3m"), "300,000", "Verified")
+	contains(t, typed("audit --strict --wait 3m"), "sink orders: equal, 300000 records", "Verified")
 
-	typed("sinks backfill " + g.name + " --from oldest --apply")
+	typed("sinks backfill orders --from oldest --apply")
 	c.writable = c.writable[1:] // `docker run --read-only` has no writable /tmp
-	contains(t, typed("audit --strict --from-kafka --wait 3m"), "300,000", "Verified")
+	contains(t, typed("audit --strict --from-kafka --wait 3m"), "sink orders: equal, 300000 records", "Verified")
 	stop()
 }
