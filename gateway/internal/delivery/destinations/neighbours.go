@@ -91,9 +91,10 @@ func (cl *claimer) rival(ctx context.Context, was string, others []string) strin
 // takenOver returns a topic that is new to a sink, and that another sink has in a batch which the
 // first one still needs. It returns "" if there is none. inLog is the log's name for the sink.
 func (cl *claimer) takenOver(name, inLog, other string) string {
+	open := cl.lane.Open() // before LastSeq, so that a cut in between hides no records
 	from, last := cl.next(inLog), cl.lane.LastSeq()
-	if cl.lane.Open().Records > 0 {
-		last++
+	if open.Records > 0 {
+		last = max(last, open.Seq)
 	}
 	has := func(topics []string, topic string) bool {
 		return len(topics) == 0 || record.SelectTopics(topics)(topic)

@@ -19,6 +19,7 @@ import (
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/internal/api"
 	"forebay/internal/base/hold"
+	"forebay/internal/record"
 	"forebay/replicate"
 )
 
@@ -52,7 +53,7 @@ type Progress struct {
 func (l Lane) Step(ctx context.Context, order api.DrainOrder) (Progress, error) {
 	switch {
 	case order.DryRun:
-		return l.look(), nil
+		return look(l.Term, l.Sinks), nil
 	case !order.Continue:
 		err := l.Term.SetDrained(ctx, !order.Undo)
 		if errors.Is(err, raft.ErrLeadershipTransferInProgress) {
@@ -65,7 +66,7 @@ func (l Lane) Step(ctx context.Context, order api.DrainOrder) (Progress, error) 
 		return Progress{}, forward.Refuse(api.ErrConflict, "the drain was undone in the meantime and ingestion has resumed; run `forebay drain` to start a new drain")
 	}
 	last := l.Term.LastSeq()
-	if p := l.look(); !p.Delivered {
+	if p := look(l.Term, l.Sinks); !p.Delivered {
 		return p, nil
 	}
 	committing, cancel := context.WithTimeout(ctx, commitTimeout)
@@ -75,7 +76,7 @@ func (l Lane) Step(ctx context.Context, order api.DrainOrder) (Progress, error) 
 	if err := l.Term.Verify(ctx); err != nil {
 		return Progress{}, err
 	}
-	p := l.look()
+	p := look(l.Term, l.Sinks)
 	p.Committed = failed == nil && p.Delivered && l.Term.LastSeq() == last
 	if failed != nil {
 		p.Delay = failed.Error()
@@ -83,17 +84,32 @@ func (l Lane) Step(ctx context.Context, order api.DrainOrder) (Progress, error) 
 	return p, nil
 }
 
+// laneState is the part of a [replicate.Term] that shows where records are. Each call sees a later moment.
+type laneState interface {
+	Held() (reason string, changed <-chan struct{})
+	Appending() bool
+	LastSeq() uint64
+	ParkedIDs(sink string) []uint64
+	Open() record.OpenBatch
+}
+
 // look reads the lane in the order in which a record moves, so that a moving record is not missed:
 // a delivery may park it or make it a dead letter, and a redrive puts it into the open batch. Only
 // a cut moves it to a place that was read before, and a cut changes LastSeq.
-func (l Lane) look() Progress {
-	reason, _ := l.Term.Held()
+func look(lane laneState, sinks func() []api.Sink) Progress {
+	reason, _ := lane.Held()
 	p := Progress{Held: reason == hold.Drain}
-	appending, last := l.Term.Appending(), l.Term.LastSeq()
-	p.Sinks = l.Sinks()
-	p.Parked = len(l.Term.ParkedIDs(""))
-	p.Uncut = l.Term.Open().Records
-	p.Delivered = p.Held && !appending && !slices.ContainsFunc(p.Sinks, unfinished) && p.Uncut == 0 && l.Term.LastSeq() == last
+	appending, last := lane.Appending(), lane.LastSeq()
+	p.Sinks = sinks()
+	p.Parked = len(lane.ParkedIDs(""))
+	p.Uncut = lane.Open().Records
+	wasCut := lane.LastSeq() != last
+	if wasCut { // a dry run does not look again, so it must see the new batch now
+		p.Sinks = sinks()
+		p.Parked = len(lane.ParkedIDs(""))
+	}
+	isMoving := appending || wasCut || p.Uncut > 0
+	p.Delivered = p.Held && !isMoving && !slices.ContainsFunc(p.Sinks, unfinished)
 	return p
 }
 
