@@ -1,9 +1,6 @@
 package whole
 
 import (
-	"encoding/json"
-	"net/http"
-	"strings"
 	"testing"
 
 	"forebay/bench/internal/orders"
@@ -25,24 +22,8 @@ type encoding struct {
 // avroOrders starts a schema registry that has the schema of the orders.
 func avroOrders(t *testing.T) encoding {
 	t.Helper()
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	fields, server := orders.New(), "http://"+testserver.Registry(t).Addr
-	body, err := json.Marshal(map[string]string{"schema": fields.AvroSchema()})
-	check(err)
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, server+testserver.RegistryPath+"/subjects/orders/versions", strings.NewReader(string(body)))
-	check(err)
-	request.Header.Set("Content-Type", "application/json")
-	response, err := http.DefaultClient.Do(request)
-	check(err)
-	defer response.Body.Close()
-	var registered struct{ ID int }
-	check(json.NewDecoder(response.Body).Decode(&registered))
-	frame := registrytest.Frame(registered.ID)
+	frame := registrytest.Frame(testserver.Register(t, server+testserver.RegistryPath, "orders", registrytest.Schema{Text: fields.AvroSchema()}))
 	return encoding{
 		record:   func(dst []byte, number int) []byte { return fields.AppendAvro(append(dst, frame...), number) },
 		registry: server + testserver.RegistryPath, converter: debezium.AvroValues(server), plugins: []debezium.Plugin{debezium.AvroConverter},

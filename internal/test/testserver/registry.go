@@ -1,9 +1,14 @@
 package testserver
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
+	"net/http"
 	"path/filepath"
 	"testing"
+
+	"forebay/sinks/registry/registrytest"
 )
 
 // RegistryPath is where Apicurio has Confluent's API.
@@ -24,4 +29,31 @@ func Registry(tb testing.TB) *Server {
 	s.ready = func(ctx context.Context) error { return answersOK(ctx, "http://"+s.Addr+RegistryPath+"/subjects") }
 	s.Boot()
 	return s
+}
+
+// Register adds a schema to a subject, and returns the schema's ID. url ends with [RegistryPath].
+func Register(tb testing.TB, url, subject string, schema registrytest.Schema) int {
+	tb.Helper()
+	body, err := json.Marshal(schema)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	request, err := http.NewRequestWithContext(tb.Context(), http.MethodPost, url+"/subjects/"+subject+"/versions", bytes.NewReader(body))
+	if err != nil {
+		tb.Fatal(err)
+	}
+	request.Header.Set("Content-Type", "application/vnd.schemaregistry.v1+json")
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	defer response.Body.Close()
+	var registered struct {
+		ID      int
+		Message string
+	}
+	if err := json.NewDecoder(response.Body).Decode(&registered); err != nil || response.StatusCode != http.StatusOK {
+		tb.Fatalf("registering %s: %s: %s (%v)", subject, response.Status, registered.Message, err)
+	}
+	return registered.ID
 }

@@ -4,13 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	bignum "math/big"
-	"net/http"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"forebay/internal/test/testserver"
 	"forebay/sinks/registry/registrytest"
 )
 
@@ -46,16 +45,7 @@ type connectTopics struct {
 }
 
 func newConnectTopics(t *testing.T, b *broker, registryURL string) *connectTopics {
-	body, _ := json.Marshal(map[string]string{"schema": purchaseAvro}) // cannot fail
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, registryURL+"/subjects/purchases/versions", strings.NewReader(string(body)))
-	must(t, err)
-	request.Header.Set("Content-Type", "application/json")
-	response, err := http.DefaultClient.Do(request)
-	must(t, err)
-	defer response.Body.Close()
-	var registered struct{ ID int }
-	must(t, json.NewDecoder(response.Body).Decode(&registered))
-	c := &connectTopics{b: b, schemaID: registered.ID}
+	c := &connectTopics{b: b, schemaID: testserver.Register(t, registryURL, "purchases", registrytest.Schema{Text: purchaseAvro})}
 	for name, topic := range map[string]*string{"shop.Schemas": &c.schemas, "avro": &c.avro, "plain": &c.plain, "lake": &c.lake, "lake-avro": &c.lakeAvro, "changes": &c.changes} {
 		*topic = b.topic(name, 2)
 	}

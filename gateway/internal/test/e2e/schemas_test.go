@@ -1,10 +1,8 @@
 package e2e_test
 
 import (
-	"bytes"
 	"database/sql"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -62,23 +60,7 @@ func newApicurio(t *testing.T) *apicurio {
 }
 
 func (a *apicurio) add(subject string, s rt.Schema) int {
-	body, err := json.Marshal(s)
-	must(a.t, err)
-	request, err := http.NewRequestWithContext(a.t.Context(), http.MethodPost, a.direct+"/subjects/"+subject+"/versions", bytes.NewReader(body))
-	must(a.t, err)
-	request.Header.Set("Content-Type", "application/vnd.schemaregistry.v1+json")
-	answer, err := http.DefaultClient.Do(request)
-	must(a.t, err)
-	defer answer.Body.Close()
-	var registered struct {
-		ID      int
-		Message string
-	}
-	must(a.t, json.NewDecoder(answer.Body).Decode(&registered))
-	if answer.StatusCode != http.StatusOK {
-		a.t.Fatalf("registering %s: %s: %s", subject, answer.Status, registered.Message)
-	}
-	return registered.ID
+	return testserver.Register(a.t, a.direct, subject, s)
 }
 
 // schemaSinks drop the records that they refuse. So if a registry fault caused a refusal, a record
