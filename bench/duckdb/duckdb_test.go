@@ -165,8 +165,9 @@ print(duckdb.__version__)`
 
 const compareTransformed = formattest.DuckDB + `db.sql("set enable_progress_bar = false")
 for whole, flat in zip(sys.argv[2::2], sys.argv[3::2]):
-    counts = db.sql(f"""select count(*), count_if(b.status != '*' or b.address_city != (a.address ->> 'city')
-        or b.position_latitude != (a.position ->> 'latitude')::double or b.note != a.note) from '{whole}' a positional join '{flat}' b""").fetchall()[0]
+    counts = db.sql(f"""select count(*), count_if(b.status is distinct from '*' or b.note is distinct from a.note
+        or b.address_city is distinct from (a.address ->> 'city')
+        or b.position_latitude is distinct from (a.position ->> 'latitude')::double) from '{whole}' a positional join '{flat}' b""").fetchall()[0]
     assert counts == (int(sys.argv[1]), 0) and "gift" not in db.sql(f"from '{flat}'").columns, counts
 print(duckdb.__version__)`
 
