@@ -123,6 +123,10 @@ func (a *alerted) refusalsAndAFullLog() {
 	await.That(a.t, "the sinks to be known", func() bool {
 		return a.had("count(job_sink_lane:forebay_sink_dropped_records:max) == 15") && a.had("sum(forebay_sink_delivered_records_total) == 100")
 	})
+	await.That(a.t, "an idle connection in a pool with the default limit", func() bool {
+		return a.had(`forebay_pool_max_connections{database="postgres",user="postgres"} == 16 and forebay_pool_waiting_requests == 0` +
+			` and ignoring(state) forebay_pool_connections{state="busy"} == 0 and ignoring(state) forebay_pool_connections{state="idle"} > 0`)
+	})
 	a.must(a.kafka.client.ProduceSync(a.t.Context(), &kgo.Record{Topic: a.odd, Value: []byte{0xff}}).FirstErr())
 	makeRoom := ballast(a.t, a.disk, 100<<20)
 	a.fire("RecordsDropped")
