@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -62,20 +63,33 @@ const (
 	backlog = 3000
 )
 
-// backfilling is a cluster under load, with a log of one second. Only its file sink stays on the log.
+// backfilling is a cluster under load, with a log of one second. Only its file sink and the sinks
+// of live stay on the log.
 type backfilling struct {
 	*cluster
-	random *rand.Rand
-	stores []store
-	names  []string // of the stores' sinks
+	random       *rand.Rand
+	stores, live []store
+	names        []string // of the sinks of stores
 }
 
 var sinkHeading = regexp.MustCompile(`(?m)^\[sinks\.([\w-]+)\]$`)
 
-// newBackfilling adds the stores' sinks by a reload, once the log has released some history.
 func newBackfilling(t *testing.T, stores ...store) *backfilling {
+	b := newClusterWithShortLog(t)
+	b.startBackfills(stores...)
+	return b
+}
+
+func newClusterWithShortLog(t *testing.T, live ...store) *backfilling {
 	c := newCluster(t, 278, clusterOptions{wal: `retention = "1s"`, settings: func(s *settings) { s.batch = `interval = "500ms"` }})
-	b := &backfilling{cluster: c, random: newRandom(t), stores: stores}
+	b := &backfilling{cluster: c, random: newRandom(t), live: live}
+	b.configure(0)
+	return b
+}
+
+// startBackfills starts the nodes, and adds the stores' sinks by a reload once the log has released some history.
+func (b *backfilling) startBackfills(stores ...store) {
+	b.stores = stores
 	for _, st := range stores {
 		for _, table := range sinkHeading.FindAllStringSubmatch(st.sinks, -1) {
 			b.names = append(b.names, table[1])
@@ -85,7 +99,6 @@ func newBackfilling(t *testing.T, stores ...store) *backfilling {
 	b.writeBacklog()
 	b.configure(slowRate)
 	b.insist("config", "reload")
-	return b
 }
 
 // writeBacklog returns when only Kafka has those records. The load then runs.
@@ -110,6 +123,9 @@ func (b *backfilling) configure(maxRate int) {
 	keys := fmt.Sprintf("$0\nbackfill = \"oldest\"\nmaxRate = %d", maxRate)
 	for _, n := range b.nodes {
 		n.settings.sinks = sharedSink("files", n.files())
+		for _, st := range b.live {
+			n.settings.sinks += st.sinks
+		}
 		for _, st := range b.stores {
 			n.settings.sinks += sinkHeading.ReplaceAllString(st.sinks, keys)
 		}
@@ -153,7 +169,7 @@ func (b *backfilling) awaitProgress(fromKafka bool) {
 		for _, sink := range lane.Sinks {
 			var number, next uint64
 			_, err := fmt.Sscanf(sink.Cursor, "%d-%d", &number, &next)
-			if err != nil || sink.Name == "files" || (sink.Backfill != nil) != fromKafka {
+			if err != nil || !slices.Contains(b.names, sink.Name) || (sink.Backfill != nil) != fromKafka {
 				continue
 			}
 			key := fmt.Sprint(lane.Lane, sink.Name)
@@ -300,7 +316,7 @@ func (b *backfilling) finish(proved ...string) {
 	}
 	b.stop()
 	b.verify()
-	for _, st := range b.stores {
+	for _, st := range slices.Concat(b.stores, b.live) {
 		st.holds(b.t, b.sorted())
 	}
 }

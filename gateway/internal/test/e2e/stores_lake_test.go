@@ -2,8 +2,10 @@ package e2e_test
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -68,7 +70,10 @@ func readHDFS(t *testing.T, server *testserver.HDFS, dir string) ledger {
 
 // icebergStore is a partitioned table on the file system. The server is its catalog.
 func icebergStore(t *testing.T) store {
-	server := testserver.Iceberg(t, testserver.Options{})
+	return icebergStoreOn(t, testserver.Iceberg(t, testserver.Options{}))
+}
+
+func icebergStoreOn(t *testing.T, server *testserver.Server) store {
 	sinks := fmt.Sprintf(`
 [sinks.iceberg]
 %s
@@ -93,6 +98,41 @@ partitionBy = ["p"]
 		return got
 	}
 	return store{name: "iceberg", sinks: sinks, kill: server.Kill9, boot: server.Boot, read: read}
+}
+
+// icebergUpsertStore has a second sink, which keeps the last record of every 50 offsets.
+func icebergUpsertStore(t *testing.T) store {
+	server := testserver.Iceberg(t, testserver.Options{})
+	st, catalog := icebergStoreOn(t, server), "http://"+server.Addr
+	st.sinks += fmt.Sprintf(`
+[sinks.iceberg-last]
+%s
+%s
+mapping.columns = [
+  { name = "p", value = "partition" }, { name = "slot", value = "offset - offset %% 50" },
+  { name = "o", value = "offset" }, { name = "v", value = "string(value)" },
+]
+iceberg = { catalog = %q, table = "db.lasts", mode = "upsert", key = ["p", "slot"] }
+`, shortRuns, quickRetries, catalog)
+	text := func(row icebergrows.Row) string {
+		return fmt.Sprintf("%s/%020d %s", row.Get("p"), row.Get("o").Int64(), row.Get("v"))
+	}
+	readInserts := st.read
+	st.read = func() ledger {
+		want := map[string]string{}
+		for row := range icebergrows.Load(t, catalog, "db.views").Rows(t) {
+			key := fmt.Sprint(row.Get("p").Int32(), "/", row.Get("o").Int64()/50)
+			want[key] = max(want[key], text(row))
+		}
+		var got []string
+		for row := range icebergrows.Load(t, catalog, "db.lasts").Rows(t) {
+			got = append(got, text(row))
+		}
+		slices.Sort(got)
+		sameText(t, slices.Sorted(maps.Values(want)), got)
+		return readInserts()
+	}
+	return st
 }
 
 // The lake's sinks go on after a lost disk. HDFS is also audited, and replayed into.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/api"
 	"forebay/internal/test/releaselist"
 	"forebay/internal/test/testserver"
 	"forebay/replicate/state"
@@ -70,6 +71,35 @@ func TestGatheringStoresThroughARollingUpgrade(t *testing.T) {
 	sharedKafka(t)
 	search := openSearchStore(t, testserver.OpenSearch(t), "views")
 	throughAnUpgrade(t, postgresStore(t), kafkaStore(t), s3RunsStore(t), icebergStore(t), search)
+}
+
+// The last release starts three backfills, which continue under each mix of versions and finish
+// under this one. SQL, Kafka, gathered S3 and Iceberg sinks, with upserts, stay on the log meanwhile.
+func TestBackfillsAndUpsertsThroughARollingUpgrade(t *testing.T) {
+	sharedKafka(t)
+	last := releaselist.Last()
+	old := last.Program(t)
+	history := postgresUpsertStore(t)
+	history.name, history.sinks = "history", strings.ReplaceAll(history.sinks, "[sinks.postgres-", "[sinks.history-")
+	b := newClusterWithShortLog(t, postgresUpsertStore(t), kafkaStore(t), s3RunsStore(t), icebergUpsertStore(t))
+	for _, n := range b.nodes {
+		n.prepare = func(cmd *exec.Cmd) { cmd.Path = old }
+	}
+	b.startBackfills(history)
+	for i := range b.nodes {
+		b.awaitVersion(last.Minor)
+		b.awaitProgress(true)
+		b.sinksGoOn()
+		b.restartAs(i, nil)
+	}
+	b.awaitVersion(state.Newest)
+	b.awaitProgress(true)
+	b.catchUp()
+	healthy := []string{"idle", "gathering", "delivering"}
+	b.awaitLanes("every sink to be healthy", func(lane api.Lane) bool {
+		return !slices.ContainsFunc(lane.Sinks, func(s api.Sink) bool { return !slices.Contains(healthy, s.State) })
+	})
+	b.finish("postgres-rows", "postgres-last", "history-rows", "history-last", "runs", "iceberg", "iceberg-last")
 }
 
 // throughAnUpgrade adds the file and stdout sinks. At the end each store holds every record once.
