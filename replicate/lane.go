@@ -37,6 +37,8 @@ type Lane struct {
 	running atomic.Pointer[raft.Raft]
 	// decoders keeps each *record.Decoder and its buffers between reads.
 	decoders sync.Pool
+	// entryBuffers keeps a *[]byte between reads, because a read of the open batch has few entries.
+	entryBuffers sync.Pool
 
 	// ctx ends with Close. proposals counts the calls that wait for an outcome.
 	ctx       context.Context
@@ -77,6 +79,7 @@ func Open(cfg Config) (*Lane, error) {
 	l.limits.Store(cfg.limitsOf(Limits{cfg.Retention, cfg.MaxBytes, cfg.MinFree, cfg.HardFree, cfg.ParkedMaxBytes, snapshotBytes}))
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.decoders.New = func() any { return &record.Decoder{} }
+	l.entryBuffers.New = func() any { return new([]byte) }
 	l.control = newSlots(controlSlots)
 	if err := l.open(); err != nil {
 		l.cancel()

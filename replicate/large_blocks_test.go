@@ -99,7 +99,8 @@ func TestALargeBlockOfOtherTopicsIsNotJoined(t *testing.T) {
 	l.mustAppend(seal(t, "b", 0, 1, 10))
 	seq := l.cut()
 	layout, _ := l.Layout(seq)
-	r := l.term.newReader(t.Context(), record.ReadSoFar{}, record.SelectTopics([]string{"b"}), nil)
+	r, release := l.term.newReader(t.Context(), record.ReadSoFar{}, record.SelectTopics([]string{"b"}), nil)
+	defer release()
 	l.must(layout.Blocks(r.fetch, func(indexes []uint64, _ []byte) error {
 		if len(indexes) > 1 {
 			t.Error("the parts of an unwanted block were joined")

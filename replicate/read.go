@@ -31,16 +31,19 @@ func (l *Lane) ReadBatch(ctx context.Context, seq uint64, want func(topic string
 // Read is [Lane.ReadBatch] for a reader that must stop with the term. It starts at soFar, which is
 // zero or a result of [Term.ReadOpen].
 func (t *Term) Read(ctx context.Context, seq uint64, soFar record.ReadSoFar, want func(topic string) bool, fn func(*record.Record) error) error {
-	return t.lane.read(seq, t.newReader(ctx, soFar, want, fn))
+	r, release := t.newReader(ctx, soFar, want, fn)
+	defer release()
+	return t.lane.read(seq, r)
 }
 
-func (t *Term) newReader(ctx context.Context, soFar record.ReadSoFar, want func(string) bool, fn func(*record.Record) error) *blockReader {
-	r := &blockReader{lane: t.lane, entries: t.lane.fetcher(ctx, t.ctx), soFar: soFar, want: want, fn: fn}
+func (t *Term) newReader(ctx context.Context, soFar record.ReadSoFar, want func(string) bool, fn func(*record.Record) error) (r *blockReader, release func()) {
+	buf := t.lane.entryBuffers.Get().(*[]byte)
+	r = &blockReader{lane: t.lane, entries: t.lane.fetcherInto(ctx, t.ctx, buf), soFar: soFar, want: want, fn: fn}
 	if query(t.views, (*state.State).SinkCount) > 1 {
 		r.readCache = t.cache
 		r.interrupted = func() error { return interrupted(ctx, t.ctx) }
 	}
-	return r
+	return r, func() { t.lane.entryBuffers.Put(buf) }
 }
 
 // read streams the rest of a batch, and checks the totals against the state.
@@ -81,7 +84,8 @@ func (t *Term) ReadOpen(ctx context.Context, seq uint64, soFar record.ReadSoFar,
 		return soFar, nil
 	}
 	layout.LastIndex = min(layout.LastIndex, layout.FirstIndex+openEntries-1)
-	r := t.newReader(ctx, soFar, want, fn)
+	r, release := t.newReader(ctx, soFar, want, fn)
+	defer release()
 	r.open = true
 	large, known := l.machine.large.appliedIn(layout)
 	if !known {
@@ -138,14 +142,17 @@ func (l *Lane) missingBatchError(seq uint64) error {
 // fetcher returns a function that reads entries until either context ends. It returns nil for
 // Raft's own entries. An entry is valid until the next call.
 func (l *Lane) fetcher(ctx, term context.Context) state.Fetch {
+	return l.fetcherInto(ctx, term, new([]byte))
+}
+
+func (l *Lane) fetcherInto(ctx, term context.Context, buf *[]byte) state.Fetch {
 	var entry raft.Log
-	var buf []byte
 	return func(index uint64) ([]byte, error) {
 		if err := interrupted(ctx, term); err != nil {
 			return nil, err
 		}
 		entry = raft.Log{}
-		if err := l.store.ReadLog(index, &entry, &buf); err != nil {
+		if err := l.store.ReadLog(index, &entry, buf); err != nil {
 			return nil, fmt.Errorf("reading entry %d: %w", index, err)
 		}
 		if entry.Type != raft.LogCommand {

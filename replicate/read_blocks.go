@@ -42,13 +42,11 @@ type blockReader struct {
 	summary []byte
 }
 
-// fetch is a [state.Fetch]. It may count an entry without wanted records itself, and return nil.
+// fetch is a [state.Fetch]. It returns nil for an entry that it has handled itself: one that has no
+// wanted records, or whose records it has streamed from the cache.
 func (r *blockReader) fetch(index uint64) ([]byte, error) {
 	r.index = index
-	if r.want == nil {
-		return r.entries(index)
-	}
-	entry, err := r.fetchUnlessSkipped(index)
+	entry, err := r.fetchUnlessCached(index)
 	if err == nil && r.skipsPart(entry) {
 		return nil, nil
 	}
@@ -58,7 +56,8 @@ func (r *blockReader) fetch(index uint64) ([]byte, error) {
 // skipsPart is true for a part of a block without wanted records, which is not worth the memory to
 // join it. The block is counted at its last part.
 func (r *blockReader) skipsPart(entry []byte) bool {
-	if len(entry) == 0 || entry[0] != record.TagPart || r.open {
+	isPart := len(entry) > 0 && entry[0] == record.TagPart
+	if !isPart || r.open || r.want == nil {
 		return false
 	}
 	sum, err := record.ParseSummary(entry)
@@ -71,14 +70,15 @@ func (r *blockReader) skipsPart(entry []byte) bool {
 	return true
 }
 
-// fetchUnlessSkipped does not read an entry whose cached summary has no wanted records.
-func (r *blockReader) fetchUnlessSkipped(index uint64) ([]byte, error) {
+func (r *blockReader) fetchUnlessCached(index uint64) ([]byte, error) {
 	if r.summaries == nil {
 		return r.entries(index)
 	}
 	known := r.summaries.View(index, func(summary []byte) { r.summary = append(r.summary[:0], summary...) })
-	if known && r.skips(r.summary) {
-		return nil, r.interrupted()
+	if known {
+		if done, err := r.streamCached(); done || err != nil {
+			return nil, err
+		}
 	}
 	entry, err := r.entries(index)
 	if err == nil && !known {
@@ -115,6 +115,20 @@ func (r *blockReader) skips(summary []byte) bool {
 	return true
 }
 
+// streamCached streams the entry of r.summary. It returns false if that entry must be read from the log.
+func (r *blockReader) streamCached() (done bool, _ error) {
+	if err := r.interrupted(); err != nil || r.skips(r.summary) {
+		return true, err
+	}
+	dec := r.lane.decoders.Get().(*record.Decoder)
+	defer r.lane.decoders.Put(dec)
+	defer dec.Close()
+	if !r.bodies.OpenCached(dec, r.index, r.summary, r.want) {
+		return false, nil
+	}
+	return true, r.streamOpened(dec)
+}
+
 func (r *blockReader) count(sum *record.Summary) {
 	r.soFar.Records += sum.Records
 	r.soFar.Bytes += sum.Bytes
@@ -129,8 +143,7 @@ func (r *blockReader) wanted(spans []record.Span) (records int64) {
 	return records
 }
 
-// stream takes the block that ends with the last fetched entry. It checks the number of records
-// against the block's summary.
+// stream takes the block that ends with the last fetched entry.
 func (r *blockReader) stream(block []byte) error {
 	dec := r.lane.decoders.Get().(*record.Decoder)
 	defer r.lane.decoders.Put(dec)
@@ -138,6 +151,11 @@ func (r *blockReader) stream(block []byte) error {
 	if err := r.bodies.Open(dec, r.index, block, r.want); err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
+	return r.streamOpened(dec)
+}
+
+// streamOpened checks the number of records against the block's summary.
+func (r *blockReader) streamOpened(dec *record.Decoder) error {
 	sum := dec.Summary()
 	r.count(sum)
 	var rec record.Record

@@ -10,8 +10,8 @@ import (
 	"forebay/internal/record"
 )
 
-// compressed makes a block with one record of each topic. The value repeats the topic and the offset.
-func compressed(t *testing.T, offset int64, topics ...string) []byte {
+// blockOfTopics makes a block with one record of each topic. The value repeats the topic and the offset.
+func blockOfTopics(t *testing.T, method record.Compression, offset int64, topics ...string) []byte {
 	t.Helper()
 	var runs []*record.Buffer
 	for _, topic := range topics {
@@ -22,7 +22,7 @@ func compressed(t *testing.T, offset int64, topics ...string) []byte {
 		}
 		runs = append(runs, run)
 	}
-	return record.NewSealer(record.S2).Seal(runs, nil)
+	return record.NewSealer(method).Seal(runs, nil)
 }
 
 func repetitive(topic string, offset int64) []byte {
@@ -41,9 +41,9 @@ func TestSinksShareTheirBlocks(t *testing.T) {
 		l.addSink("one")
 		l.addSink("two")
 		for offset := range int64(blocks) {
-			l.mustAppend(compressed(t, offset, "a", "b"))
+			l.mustAppend(blockOfTopics(t, []record.Compression{record.S2, record.None}[offset%2], offset, "a", "b"))
 		}
-		l.mustAppend(compressed(t, 0, "c"))
+		l.mustAppend(blockOfTopics(t, record.S2, 0, "c"))
 		seq := l.cut()
 		read := func(want int, topics ...string) {
 			got := 0
@@ -68,8 +68,9 @@ func TestSinksShareTheirBlocks(t *testing.T) {
 		readers.Wait()
 		before := store.reads.Load()
 		read(1, "c")
-		if reads := store.reads.Load() - before; size == 1<<20 && reads != 1 {
-			t.Errorf("one block of its topic took %d reads of the log", reads)
+		read(2*blocks + 1)
+		if reads := store.reads.Load() - before; size == 1<<20 && reads != blocks/2 {
+			t.Errorf("the log was read %d times, but only the plain blocks require that", reads)
 		}
 	}
 }
@@ -81,16 +82,21 @@ func TestACachedReadEndsWithItsTerm(t *testing.T) {
 	l.bases("a")
 	l.addSink("one")
 	l.addSink("two")
-	l.mustAppend(compressed(t, 0, "a"))
+	l.mustAppend(blockOfTopics(t, record.S2, 0, "a"))
 	seq, term := l.cut(), l.term
-	read := func() error {
-		return term.Read(t.Context(), seq, record.ReadSoFar{}, record.SelectTopics([]string{"b"}), nil)
+	read := func(topic string, result error) error {
+		return term.Read(t.Context(), seq, record.ReadSoFar{}, record.SelectTopics([]string{topic}), func(*record.Record) error { return result })
 	}
-	if err := read(); err != nil {
+	if err := read("a", nil); err != nil {
 		t.Fatal(err)
 	}
+	if failure := errors.New("the sink has failed"); !errors.Is(read("a", failure), failure) {
+		t.Error("the read does not return the sink's error")
+	}
 	term.end(record.ErrLeadLost)
-	if err := read(); !errors.Is(err, record.ErrLeadLost) {
-		t.Errorf("the read ends with %v", err)
+	for _, topic := range []string{"a", "b"} {
+		if err := read(topic, nil); !errors.Is(err, record.ErrLeadLost) {
+			t.Errorf("the read of topic %s ends with %v", topic, err)
+		}
 	}
 }

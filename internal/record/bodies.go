@@ -85,6 +85,13 @@ func (c *BodyCache) Open(d *Decoder, key uint64, block []byte, want func(topic s
 	return nil
 }
 
+// OpenCached is Open without the block, of which it needs only [SummaryLength] bytes. It returns false
+// unless a span is wanted and the cache has the body.
+func (c *BodyCache) OpenCached(d *Decoder, key uint64, summary []byte, want func(topic string) bool) bool {
+	h, stored := c.parseHeader(key, summary)
+	return d.takeHeader(&h, stored.err, want) && c.bodies.View(key, d.copySpans)
+}
+
 // copySpans takes the wanted spans of a decompressed body.
 func (d *Decoder) copySpans(body []byte) {
 	if len(body) > keepBuffer {
