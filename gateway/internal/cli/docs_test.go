@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -18,8 +19,9 @@ import (
 
 // The tests of this file check the links and examples of every markdown file.
 
-// projectRoot is the top of the module, seen from this package.
-const projectRoot = "../../.."
+// projectRoot is the top of the module, seen from this package. `make last-manual` replaces it with
+// the sources of the last release.
+var projectRoot = cmp.Or(os.Getenv("FOREBAY_MANUAL"), "../../..")
 
 // docCommandTree returns the program's commands, with the two that cobra adds when it runs.
 func docCommandTree() *cobra.Command {

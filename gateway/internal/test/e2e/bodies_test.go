@@ -19,7 +19,7 @@ import (
 func startWithPage(t *testing.T, words string, changes ...string) (g *gateway, page *move, listen string) {
 	t.Helper()
 	g, listen = newNode(t, settings{}), fmt.Sprintf("127.0.0.1:%d", realkafka.FreePort(t))
-	page = &move{t: t, page: strings.NewReplacer(append(changes, "127.0.0.1:8422", listen)...).Replace(read(t, "../../../../docs/http-receiver.md"))}
+	page = &move{t: t, page: strings.NewReplacer(append(changes, "127.0.0.1:8422", listen)...).Replace(documented(t, "docs/http-receiver.md"))}
 	must(t, os.WriteFile(g.path("forebay.toml"), fmt.Appendf(nil, `
 node = { dataDir = %q, http = %q }
 wal = { minFree = "64MiB", retention = "2h" }

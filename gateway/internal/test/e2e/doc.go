@@ -22,4 +22,5 @@
 //	FOREBAY_FAULTS=1    runs all three-node scenarios
 //	FOREBAY_NODES=3     runs every other test against a cluster
 //	FOREBAY_E2E_RACE=1  builds the binary with the race detector
+//	FOREBAY_MANUAL=DIR  follows the manual and the samples of another release, whose sources are in DIR
 package e2e

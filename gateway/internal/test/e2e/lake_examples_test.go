@@ -96,7 +96,7 @@ func fencedBlocks(t *testing.T, language string, patterns ...string) (blocks []s
 	t.Helper()
 	fenced := regexp.MustCompile("(?s)```" + language + "\n(.*?)```")
 	for _, pattern := range patterns {
-		pages, _ := filepath.Glob("../../../../" + pattern)
+		pages, _ := filepath.Glob(filepath.Join(manualRoot(), pattern))
 		for _, page := range pages {
 			text, err := os.ReadFile(page)
 			if err != nil {

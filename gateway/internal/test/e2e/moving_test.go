@@ -70,11 +70,10 @@ func TestMovingOver(t *testing.T) {
 
 func newMove(t *testing.T, b *broker, page string) *move {
 	m := &move{t: t, b: b, dir: t.TempDir(), topic: b.topic("t", movingPartitions), group: b.prefix}
-	text, err := os.ReadFile(filepath.Join("..", "..", "..", "..", "docs", "moving", page+".md"))
-	must(t, err)
-	group := regexp.MustCompile(`(?m)^group += "(.*)"$`).FindSubmatch(text)[1]
-	m.page = strings.NewReplacer(string(group), m.group, "localhost:9092", b.cluster.Brokers()[0],
-		"/var/lib/forebay", m.dir+"/data", "/srv/clicks", m.dir+"/forebay", "clicks", m.topic).Replace(string(text))
+	text := documented(t, "docs/moving/"+page+".md")
+	group := regexp.MustCompile(`(?m)^group += "(.*)"$`).FindStringSubmatch(text)[1]
+	m.page = strings.NewReplacer(group, m.group, "localhost:9092", b.cluster.Brokers()[0],
+		"/var/lib/forebay", m.dir+"/data", "/srv/clicks", m.dir+"/forebay", "clicks", m.topic).Replace(text)
 	return m
 }
 

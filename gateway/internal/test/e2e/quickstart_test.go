@@ -126,7 +126,7 @@ func openPostgres(t *testing.T, dsn string) *sql.DB {
 func (n *newcomer) typeQuickstart(topic, flags string, whileRunning func(shop *sql.DB, table string)) (shop *sql.DB, table string) {
 	t, server := n.t, testserver.Postgres(n.t, testserver.Options{}).Addr
 	here := strings.NewReplacer("localhost:9092", n.b.settings().brokers[0], "localhost:5432", server, "--topic orders", "--topic "+topic)
-	page := here.Replace(read(t, "../../../../docs/quickstart.md"))
+	page := here.Replace(documented(t, "docs/quickstart.md"))
 	admin := openPostgres(t, "postgres://postgres@"+server+"/postgres")
 	for statement := range strings.Lines(fenced(page, "sql")[0]) {
 		_, err := admin.ExecContext(t.Context(), statement)

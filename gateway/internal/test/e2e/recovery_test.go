@@ -126,7 +126,7 @@ func newKitchen(t *testing.T) *kitchen {
 	must(t, err)
 	t.Cleanup(func() { _ = db.Close() })
 	here := strings.NewReplacer("postgres://forebay@db/shop", strings.Replace(dsn, "postgres@", "forebay@", 1), ":8421", fmt.Sprint(":", realkafka.FreePort(t)))
-	k := &kitchen{t: t, p: b.producer(topic, 1), db: db, page: here.Replace(read(t, "../../../../docs/recovery.md")), tables: []string{"orders"}}
+	k := &kitchen{t: t, p: b.producer(topic, 1), db: db, page: here.Replace(documented(t, "docs/recovery.md")), tables: []string{"orders"}}
 	k.sql("CREATE ROLE forebay LOGIN; GRANT ALL ON SCHEMA public TO forebay")
 	s := b.settings(topic)
 	s.sinks = fenced(k.page, "toml")[0]

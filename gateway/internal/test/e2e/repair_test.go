@@ -23,7 +23,7 @@ import (
 // succeed. The argument stands fills in its placeholders, and answer is typed at its prompt.
 func (g *gateway) runbook(line, answer string, stands map[string]string) string {
 	g.t.Helper()
-	if !strings.Contains(read(g.t, "../../../../ops/RUNBOOK.md"), line) {
+	if !strings.Contains(documented(g.t, "ops/RUNBOOK.md"), line) {
 		g.t.Fatalf("ops/RUNBOOK.md does not say %q", line)
 	}
 	words := strings.Fields(line)

@@ -32,10 +32,9 @@ func newSite(t *testing.T, seed uint64) *site {
 	t.Helper()
 	s := &site{
 		machines: map[string]*gateway{}, homes: map[string]string{}, mnt: t.TempDir(),
-		runbook: read(t, "../../../../ops/RUNBOOK.md"), sample: read(t, "../../../../ops/cluster.toml"),
+		runbook: documented(t, "ops/RUNBOOK.md"), sample: documented(t, "ops/cluster.toml"),
 	}
-	unit := regexp.MustCompile(`(?m)^ExecStart=/usr/bin/(forebay .*)$`).FindStringSubmatch(read(t,
-		"../../../../ops/forebay.service"))
+	unit := regexp.MustCompile(`(?m)^ExecStart=/usr/bin/(forebay .*)$`).FindStringSubmatch(documented(t, "ops/forebay.service"))
 	if unit == nil {
 		t.Fatal("the unit does not say how to start the program")
 	}
