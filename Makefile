@@ -9,6 +9,8 @@
 #
 # Tests
 #   make test             Run the tests that require only Go, and report which tests were skipped.
+#   make test-long        Run the seeded scenarios and other CPU-heavy tests that `make test` leaves
+#                         out. Requires only Go.
 #   make check            Run lint (formatting, linter and vet), race (the pipeline's packages),
 #                         race-rest, example and cross.
 #   make cross            Build and vet everything, including the tests, for the other platforms,
@@ -99,7 +101,7 @@ NFPM     := $(TOOLS)/nfpm
 # These targets have the same flags, so they share Go's build cache. They leave out the data for
 # debuggers, which does not change the machine code. Only the race detector needs cgo.
 BUILDING = build demo install uninstall
-TESTING = test test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk kubernetes debezium connect last-manual soak-sinks soak faults soak-cluster \
+TESTING = test test-long test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk kubernetes debezium connect last-manual soak-sinks soak faults soak-cluster \
   torture torture-quick seeds seeds-recovery fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-tables bench-iceberg bench-merge bench-slow-store bench-runs
 $(BUILDING) $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 $(BUILDING) $(filter-out check race race-rest,$(TESTING)): export CGO_ENABLED := 0
@@ -149,7 +151,8 @@ try-packages: $(NFPM)
 # named after its folder, so two folders with tests cannot have the same name.
 # The program itself is built once, for all tests that start it.
 # The tests' files go into /dev/shm, if it has 2 GiB free and TMPDIR is not set. `make check` uses the disk.
-SLOWEST   = ./gateway/internal/node ./gateway/internal/cli ./gateway/internal/test/recoverytest ./receiver ./sinks/file ./replicate/peer ./replicate ./sinks/mapping ./wal
+SLOWEST   = ./gateway/internal/node ./gateway/internal/cli ./receiver ./gateway/internal/recovery/adopt ./replicate/peer ./replicate ./sinks/internal/kind/iceberg \
+  ./sinks/internal/kind/webhook ./sinks/file ./wal
 TESTED    = $$($(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
 IN_MEMORY = $(shell [ -z "$$TMPDIR" ] && [ -w /dev/shm ] && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
   df -Pk /dev/shm | awk 'NR == 2 && $$4 >= 2097152 { print "TMPDIR=/dev/shm" }')
@@ -157,8 +160,18 @@ RUN_TESTS = $(GO) test -count 1 -ldflags='-s -w' -o '$(TOOLS)/tests/'
 test-program:
 	$(LESS_GC) $(GO) build -ldflags='-s -w' -o '$(TOOLS)/tests/bin/' ./cmd/forebay
 
+# These tests need the most CPU time: seeded scenarios, crashes at every step, and repeated processes.
+LONG = Recovery Seeds AcrossFormats UpsertsEqualThoseOfSQL EachTableReceivesEachRecordOnceThroughFaults \
+  EveryStep AdoptionAfterEveryStep AmendAtEachCrashPoint Budgets \
+  DemoCrash ToolsOnALane AMemberGetsAnotherAddress RemediesInACluster BothAuditsJudgeTheSameDamage AskingGoesOnThroughStartAndStop
+LONG_TESTS = Test($(shell echo $(LONG) | tr ' ' '|'))
+RUN_WITH_PROGRAM = FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' GOGC=$${GOGC:-400} $(IN_MEMORY) $(RUN_TESTS) -p 6
+test-long: test-program
+	$(RUN_WITH_PROGRAM) -run '^$(LONG_TESTS)$$' $(TESTED)
+
 test: test-program
-	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' GOGC=$${GOGC:-400} $(IN_MEMORY) $(RUN_TESTS) -p 5 $(SLOWEST) $(TESTED)
+	$(RUN_WITH_PROGRAM) -skip '^$(LONG_TESTS)$$' $(SLOWEST) $(TESTED)
+	@echo "skipped: the seeded scenarios and other CPU-heavy tests (make test-long)"
 	@echo "skipped: end-to-end tests against a real Kafka (make e2e, requires Java 17 and Maven), sink tests against real servers (make sinks) and benchmarks (make bench)"
 	@echo "skipped: tests of the web UI in Chromium, the alerts in Prometheus and HTTP ingestion while nodes are killed (make e2e), the packages (make try-packages) and the Helm chart (make kubernetes)"
 	@[ "$$(id -u)" = 0 ] || echo "skipped: the test of file ownership after a repair run as root (requires root)"
@@ -179,7 +192,7 @@ api:
 
 RACE     = $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),-race,$(warning running WITHOUT the race detector because it requires a C compiler))
 PIPELINE = ./receiver/... ./sinks ./sinks/store ./replicate/... ./wal/... ./batcher/... ./internal/record
-# TestBudgets computes on one goroutine, and takes ten times as long here. `make test` runs it.
+# TestBudgets computes on one goroutine, and takes ten times as long here. `make test-long` runs it.
 race:
 	GOGC=$${GOGC:-400} $(GO) test -count 1 -skip '^TestBudgets$$' $(RACE) $(PIPELINE)
 

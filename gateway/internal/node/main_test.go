@@ -21,14 +21,14 @@ const childEnv = "FOREBAY_TEST_CHILD"
 // parallelTests returns the default of -parallel. It exceeds the number of cores of a small
 // machine, because these tests mostly wait for timers.
 //
-// The race detector makes each node several times slower. Six clusters at once can then starve one
-// another of CPU, until no lane keeps a leader.
+// The race detector makes each node several times slower. That many clusters at once can then starve
+// one another of CPU, until no lane keeps a leader.
 func parallelTests() int {
 	race := debug.BuildSetting{Key: "-race", Value: "true"}
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, race) {
 		return 4
 	}
-	return 6
+	return 8
 }
 
 // TestMain sets the process up for many nodes at once, and finds goroutines that outlive them.
