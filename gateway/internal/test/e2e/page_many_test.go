@@ -211,11 +211,11 @@ func (m *manyTrial) listsTopics() {
 	m.shows(topicTable+" tbody", "^"+m.topics[3]+`\s+[45]\d\s+\d s ago\s+\d+\s+1\s+0\s+all, s03`)
 	m.fill("Topic or sink", "s07")
 	m.shows(topicTable+" tbody", "^"+m.topics[7]+`\s+0\s.* ago.*$`)
-	m.activate(m.topics[7])
 	m.quiet()
 }
 
 func (m *manyTrial) showsRecordsOnlyToOperators() {
+	m.activate(m.topics[7])
 	m.shows(`[aria-label="Newest records"]`, "Only operators can view records")
 	m.fill("offset", "0")
 	m.press("Enter")
