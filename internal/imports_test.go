@@ -120,7 +120,7 @@ var allowed = map[string][]string{
 }
 
 // ground lists the rooms that every room may import.
-var ground = []string{"internal/base", "internal/record", "internal/selection"}
+var ground = []string{"internal/base", "internal/notice", "internal/record", "internal/selection"}
 
 // free lists the rooms that join others, or test them together. They may import anything.
 var free = []string{
