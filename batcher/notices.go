@@ -1,27 +1,38 @@
 package batcher
 
-// notifier is a Sink that can find a danger in its destination.
+import "forebay/internal/notice"
+
+// warner is a Sink that reports notices.
+type warner interface{ ListNotices() []notice.Notice }
+
+// notifier is the released form of a warner, whose notices have no codes.
 type notifier interface{ Notices() []string }
 
-// Notices returns what a sink has to say about its destination, if it has a method for that.
-// It adds why the sink cannot gather, and a long wait for memory.
-func (b *Batcher) Notices(sink string) (all []string) {
+// Warnings returns the notices of a sink. It adds why the sink cannot gather, and a long wait for
+// memory.
+func (b *Batcher) Warnings(sink string) (all []notice.Notice) {
 	for _, w := range b.sinks() {
 		if w.cfg.Name != sink {
 			continue
 		}
-		if sink, ok := w.cfg.Sink.(notifier); ok {
-			all = append(all, sink.Notices()...)
+		switch sink := w.cfg.Sink.(type) {
+		case warner:
+			all = sink.ListNotices()
+		case notifier:
+			all = notice.FromTexts(sink.Notices())
 		}
 		if w.gather.tooOld() {
-			all = append(all, noticeTooOld)
+			all = append(all, notice.Notice{Code: notice.GatherUnavailable, Message: noticeTooOld})
 		}
 		if w.waitsLongForMemory() {
-			all = append(all, noticeWaitsForMemory)
+			all = append(all, notice.Notice{Code: notice.WaitingForMemory, Message: noticeWaitsForMemory})
 		}
 	}
 	return all
 }
+
+// Notices returns the texts of [Batcher.Warnings].
+func (b *Batcher) Notices(sink string) []string { return notice.Texts(b.Warnings(sink)) }
 
 // unstoredCounter is a Sink that warns of fields which it does not store.
 type unstoredCounter interface{ UnstoredFields() int }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 )
 
@@ -39,7 +40,10 @@ type Status struct {
 	// Problems lists everything that is wrong, most severe first. The server derives it from the
 	// other fields.
 	Problems []Finding `json:"problems"`
-	Lanes    []Lane    `json:"lanes"`
+	// Acknowledged lists the warnings that are not in Problems because the setting "acknowledge" of
+	// their sink names their code.
+	Acknowledged []Finding `json:"acknowledged,omitempty"`
+	Lanes        []Lane    `json:"lanes"`
 	// Config describes the active configuration, including the rate limits that override the
 	// configuration file. A node running 0.2 omits it.
 	Config *ConfigStatus `json:"config,omitempty"`
@@ -207,8 +211,12 @@ type Sink struct {
 	Counts *SinkCounts `json:"counts,omitempty"`
 	// Columns is present if the sink has columns and has written rows since it was opened.
 	Columns *SinkColumns `json:"columns,omitempty"`
-	// Notices are warnings about risks that the sink has detected in its destination.
-	Notices []string `json:"notices,omitempty"`
+	// Warnings are the risks that the sink or its mapping has detected. Notices has the same warnings
+	// as plain text, and is all that a node older than 0.7 reports.
+	Warnings []notice.Notice `json:"warnings,omitempty"`
+	Notices  []string        `json:"notices,omitempty"`
+	// Acknowledge is the sink's setting of that name.
+	Acknowledge []notice.Code `json:"acknowledge,omitempty"`
 	// Refusing is present while the sink has refused most of its recent records.
 	Refusing *SinkRefusing `json:"refusing,omitempty"`
 	// Audit is present only in lane 0, whose leader runs the continuous audit for all lanes.

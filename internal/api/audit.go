@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"forebay/internal/notice"
 )
 
 // The states of a [SinkAudit].
@@ -96,16 +98,16 @@ func (d *diagnosis) audits() {
 			switch a := s.Audit; {
 			case a == nil:
 			case a.State == AuditDiffers:
-				d.add(Finding{
-					Kind: "sinkDiffers", Subject: s.Name,
-					Text: fmt.Sprintf("The destination of sink %s differs from the records that were delivered: %s.", s.Name, a.DifferencesText()),
-					Help: repairHelp(s.Name, a.Repair),
+				d.add(s.Name, nil, notice.Notice{
+					Code:    notice.SinkDiffers,
+					Message: fmt.Sprintf("The destination of sink %s differs from the records that were delivered: %s.", s.Name, a.DifferencesText()),
+					Next:    repairHelp(s.Name, a.Repair),
 				})
 			case a.Stalled:
-				d.add(Finding{
-					Kind: "sinkAuditStalled", Subject: s.Name,
-					Text: fmt.Sprintf("The continuous audit of sink %s has stalled: %s", s.Name, d.quote(a.Reason)),
-					Help: fmt.Sprintf("Delivery is not affected. Fix the cause, or run `forebay audit --sink %s --strict` to see more.", s.Name),
+				d.add(s.Name, nil, notice.Notice{
+					Code:    notice.SinkAuditStalled,
+					Message: fmt.Sprintf("The continuous audit of sink %s has stalled: %s", s.Name, d.quote(a.Reason)),
+					Next:    fmt.Sprintf("Delivery is not affected. Fix the cause, or run `forebay audit --sink %s --strict` to see more.", s.Name),
 				})
 			}
 		}

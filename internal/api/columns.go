@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 )
 
@@ -94,17 +95,17 @@ func (d *diagnosis) units() {
 		for _, column := range slices.Sorted(maps.Keys(all[sink].Units)) {
 			unit := all[sink].Units[column]
 			if unit == record.UnknownUnit {
-				d.add(Finding{
-					Kind: "sinkUnit", Subject: sink,
-					Text: fmt.Sprintf("Sink %s has no unit configured for the numbers in column %s, so the database server interprets 120000 as 12:00:00.", sink, column),
-					Help: "Set a unit for the column in mapping.columns, or use string(…) if the server's interpretation is correct. Then run `forebay config reload`.",
+				d.add(sink, nil, notice.Notice{
+					Code:    notice.SinkUnit,
+					Message: fmt.Sprintf("Sink %s has no unit configured for the numbers in column %s, so the database server interprets 120000 as 12:00:00.", sink, column),
+					Next:    "Set a unit for the column in mapping.columns, or use string(…) if the server's interpretation is correct. Then run `forebay config reload`.",
 				})
 				continue
 			}
-			d.add(Finding{
-				Kind: "sinkUnit", Subject: sink,
-				Text: fmt.Sprintf("Sink %s interprets the numbers in column %s as milliseconds since 1970, but some of them look like %s.", sink, column, words[unit]),
-				Help: fmt.Sprintf("Set unit = %q for the column in mapping.columns, or \"ms\" if the numbers really are milliseconds. Then run `forebay config reload`.", unit),
+			d.add(sink, nil, notice.Notice{
+				Code:    notice.SinkUnit,
+				Message: fmt.Sprintf("Sink %s interprets the numbers in column %s as milliseconds since 1970, but some of them look like %s.", sink, column, words[unit]),
+				Next:    fmt.Sprintf("Set unit = %q for the column in mapping.columns, or \"ms\" if the numbers really are milliseconds. Then run `forebay config reload`.", unit),
 			})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 )
 
@@ -28,7 +29,7 @@ func TestColumnsOfAllLanesAreJoined(t *testing.T) {
 		t.Error(diff)
 	}
 	found := Diagnose(status, nil)
-	if len(found) != 1 || found[0].Severity != SeverityWarning || !strings.Contains(found[0].Help, `unit = "s"`) {
+	if len(found) != 1 || found[0].Severity != notice.Warning || !strings.Contains(found[0].Help, `unit = "s"`) {
 		t.Errorf("want only the warning about the unit, got %+v", found)
 	}
 }

@@ -10,35 +10,8 @@ import (
 
 	"forebay/internal/base/hint"
 	"forebay/internal/base/hold"
+	"forebay/internal/notice"
 	"forebay/internal/record"
-)
-
-// Finding describes one problem. It is an entry of "problems" in /api/v1/status and /-/ready.
-type Finding struct {
-	Severity string `json:"severity"`
-	// Kind identifies the type of problem for programs, and is stable across releases. The wording
-	// of the messages may change.
-	Kind string `json:"kind"`
-	// Subject is the affected sink, topic or node, if there is one.
-	Subject string `json:"subject,omitempty"`
-	// Lanes lists the affected lanes. It is omitted for a finding about a node or the cluster.
-	Lanes []uint32 `json:"lanes,omitempty"`
-	Text  string   `json:"text"`
-	// Help describes the next step, with commands in backquotes. It is "" if Text already includes
-	// the next step.
-	Help string `json:"help,omitempty"`
-	// Cause is a number shared by all findings in one list that have the same cause. It is omitted
-	// for a finding that is unrelated to the others.
-	Cause int `json:"cause,omitempty"`
-	// Brief is Text without the error message. It is present if an earlier finding with the same
-	// cause already includes that error.
-	Brief string `json:"brief,omitempty"`
-}
-
-// Severities of a Finding.
-const (
-	SeverityError   = "error"   // something stands still, or data is in danger
-	SeverityWarning = "warning" // all goes on, but late or with less to spare
 )
 
 // Reasons that a lane gives for not being ready. A leader that cannot work gives them in turn.
@@ -51,50 +24,9 @@ const (
 // status of a node of 0.2 itself, so it must recognize this wording too.
 const oldReasonOpeningSinks = "the destinations of the sinks are being looked at"
 
-// Kinds of findings, worst first.
-var kinds = []struct{ kind, severity string }{
-	{"notReady", SeverityError},
-	{"laneWithoutLeader", SeverityError},
-	{"lane", SeverityError},
-	{"intake", SeverityError},
-	{"logFull", SeverityError},
-	{"sinkFailed", SeverityError},
-	{"sinkBlocked", SeverityError},
-	{"sinkOvertaken", SeverityError},
-	{"partitionOutOfRange", SeverityError},
-	{"partitionBlocked", SeverityError},
-	{"sinkFailing", SeverityError},
-	{"partitionWithoutLeader", SeverityError},
-	{"partitionUnread", SeverityError},
-	{"intakeDrained", SeverityWarning},
-	{"sinkNearRetention", SeverityWarning},
-	{"nodeAway", SeverityWarning},
-	{"node", SeverityWarning},
-	{"cluster", SeverityWarning},
-	{"config", SeverityWarning},
-	{"sinkDiffers", SeverityWarning},
-	{"sinkDeletesMissed", SeverityWarning},
-	{"sinkRefusing", SeverityWarning},
-	{"sinkDestination", SeverityWarning},
-	{"receiverRefusing", SeverityWarning},
-	{"receiverNumbers", SeverityWarning},
-	{"receiverHeader", SeverityWarning},
-	{"sinkUnit", SeverityWarning},
-	{"sinkNotConfigured", SeverityWarning},
-	{"sinkPaused", SeverityWarning},
-	{"sinkDetached", SeverityWarning},
-	{"sinkNotCatchingUp", SeverityWarning},
-	{"sinkBehind", SeverityWarning},
-	{"sinkHistoryShort", SeverityWarning},
-	{"sinkAuditStalled", SeverityWarning},
-}
-
-func rankOf(kind string) int {
-	return slices.IndexFunc(kinds, func(k struct{ kind, severity string }) bool { return k.kind == kind })
-}
-
-// Diagnose lists what is wrong, worst first. It is a pure function. Pass a nil cluster if there is
-// none or it is unknown. When all is well, the list is empty but not nil.
+// Diagnose lists what is wrong, worst first, including what the operator has acknowledged. It is a
+// pure function. Pass a nil cluster if there is none or it is unknown. When all is well, the list is
+// empty but not nil.
 func Diagnose(s Status, cluster *Cluster) []Finding {
 	d := &diagnosis{status: s, cluster: cluster, found: []Finding{}}
 	if cluster == nil || !cluster.Outside { // an outsider's view of the lanes is stale
@@ -115,10 +47,7 @@ func Diagnose(s Status, cluster *Cluster) []Finding {
 	}
 	d.refusedPosts()
 	d.reasons()
-	for i := range d.found {
-		d.found[i].Severity = kinds[rankOf(d.found[i].Kind)].severity
-	}
-	slices.SortStableFunc(d.found, func(a, b Finding) int { return cmp.Compare(rankOf(a.Kind), rankOf(b.Kind)) })
+	sortFindings(d.found)
 	d.linkCauses()
 	return d.found
 }
@@ -131,12 +60,13 @@ type diagnosis struct {
 	quoted []string
 }
 
-// add appends a finding. It drops the help if the text already names a command.
-func (d *diagnosis) add(f Finding) {
-	if hint.NamesCommand(record.Redact(f.Text)) {
-		f.Help = ""
+// add reports a notice about a sink, topic, receiver or node. It drops the next step if the message
+// already names a command.
+func (d *diagnosis) add(subject string, lanes []uint32, n notice.Notice) {
+	if hint.NamesCommand(record.Redact(n.Message)) {
+		n.Next = ""
 	}
-	d.found = append(d.found, f)
+	d.found = append(d.found, NewFinding(subject, lanes, n))
 }
 
 // quote turns a text of the node into a sentence, and remembers it as reported.
@@ -145,7 +75,12 @@ func (d *diagnosis) quote(text string) string {
 		return ""
 	}
 	d.quoted = append(d.quoted, text)
-	if strings.HasSuffix(text, "?") {
+	return sentence(text)
+}
+
+// sentence ends a text with a period, unless it is empty or a question.
+func sentence(text string) string {
+	if text == "" || strings.HasSuffix(text, "?") {
 		return text
 	}
 	return strings.TrimRight(text, ". ") + "."
@@ -225,14 +160,14 @@ func (d *diagnosis) lanes() {
 	}
 	if len(none) > 0 {
 		d.quoted = append(d.quoted, ReasonNoLeader)
-		f := Finding{Kind: "laneWithoutLeader", Lanes: none, Help: d.lookHelp()}
-		f.Text = fmt.Sprintf("%s %s %s no leader, so ingestion and delivery have stopped there.",
+		n := notice.Notice{Code: notice.LaneWithoutLeader, Next: d.lookHelp()}
+		n.Message = fmt.Sprintf("%s %s %s no leader, so ingestion and delivery have stopped there.",
 			plural(len(none), "Lane", "Lanes"), numbers(none), plural(len(none), "has", "have"))
 		if away := d.away(); len(away) > 0 {
-			f.Text += fmt.Sprintf(" %s %s unreachable.", strings.Join(away, " and "), plural(len(away), "is", "are"))
-			f.Help = "More than half of the nodes must be running, so start the nodes that are down. " + f.Help
+			n.Message += fmt.Sprintf(" %s %s unreachable.", strings.Join(away, " and "), plural(len(away), "is", "are"))
+			n.Next = "More than half of the nodes must be running, so start the nodes that are down. " + n.Next
 		}
-		d.add(f)
+		d.add("", none, n)
 	}
 	d.groupLanes(func(l Lane) string {
 		if d.leaderless(l) {
@@ -241,12 +176,13 @@ func (d *diagnosis) lanes() {
 		return l.Problem
 	}, func(text string, lanes []uint32) {
 		d.quoted = append(d.quoted, ReasonNoLeader, ReasonOpeningSinks, oldReasonOpeningSinks)
-		d.add(Finding{Kind: "lane", Lanes: lanes, Help: d.lookHelp(), Text: lanesText(lanes) + ": " + d.quote(text)})
+		d.add("", lanes, notice.Notice{Code: notice.Lane, Message: lanesText(lanes) + ": " + d.quote(text), Next: d.lookHelp()})
 	})
 	d.groupLanes(func(l Lane) string { return l.Closed }, func(text string, lanes []uint32) {
-		d.add(Finding{
-			Kind: "node", Subject: d.status.Node, Lanes: lanes, Help: d.lookHelp(),
-			Text: fmt.Sprintf("%s %s not open on node %s: %s", lanesText(lanes), plural(len(lanes), "is", "are"), d.status.Node, d.quote(text)),
+		d.add(d.status.Node, lanes, notice.Notice{
+			Code:    notice.Node,
+			Message: fmt.Sprintf("%s %s not open on node %s: %s", lanesText(lanes), plural(len(lanes), "is", "are"), d.status.Node, d.quote(text)),
+			Next:    d.lookHelp(),
 		})
 	})
 }
@@ -254,9 +190,10 @@ func (d *diagnosis) lanes() {
 func (d *diagnosis) intake() {
 	d.receivers()
 	d.troubles("", func(text string, lanes []uint32) {
-		d.add(Finding{
-			Kind: "intake", Lanes: lanes, Text: "Kafka receiver" + d.in(lanes) + ": " + d.quote(text),
-			Help: "Run `forebay config show` to check the active receiver.kafka settings.",
+		d.add("", lanes, notice.Notice{
+			Code:    notice.Intake,
+			Message: "Kafka receiver" + d.in(lanes) + ": " + d.quote(text),
+			Next:    "Run `forebay config show` to check the active receiver.kafka settings.",
 		})
 	})
 	d.groupLanes(func(l Lane) string {
@@ -265,9 +202,10 @@ func (d *diagnosis) intake() {
 		}
 		return ""
 	}, func(text string, lanes []uint32) {
-		d.add(Finding{
-			Kind: "intake", Lanes: lanes, Text: lanesText(lanes) + ": " + d.quote(text),
-			Help: "Records of the other topics remain in Kafka for now. " +
+		d.add("", lanes, notice.Notice{
+			Code:    notice.Intake,
+			Message: lanesText(lanes) + ": " + d.quote(text),
+			Next: "Records of the other topics remain in Kafka for now. " +
 				"If a sink keeps failing, fix it, or revert its change in the configuration file and run `forebay config reload`.",
 		})
 	})
@@ -289,9 +227,10 @@ func (d *diagnosis) receivers() {
 			}
 			seen = append(seen, r.Name)
 			d.troubles(r.Name, func(text string, lanes []uint32) {
-				d.add(Finding{
-					Kind: "intake", Subject: r.Name, Lanes: lanes, Text: "Receiver " + r.Name + d.in(lanes) + ": " + d.quote(text),
-					Help: "Run `forebay config show` to check the receiver's active settings.",
+				d.add(r.Name, lanes, notice.Notice{
+					Code:    notice.Intake,
+					Message: "Receiver " + r.Name + d.in(lanes) + ": " + d.quote(text),
+					Next:    "Run `forebay config show` to check the receiver's active settings.",
 				})
 			})
 		}
@@ -327,16 +266,16 @@ func (d *diagnosis) logFull(heldBy string, lanes []uint32) {
 	case reason.Limit == hold.Others:
 		why, room = "too few of the other nodes have enough free disk space", "Free up disk space on one of the other nodes."
 	}
-	f := Finding{Kind: "logFull", Lanes: lanes}
-	f.Text = fmt.Sprintf("Ingestion is paused%s: %s (%s). New records remain in Kafka.", d.in(lanes), why, heldBy)
+	n := notice.Notice{Code: notice.LogFull}
+	n.Message = fmt.Sprintf("Ingestion is paused%s: %s (%s). New records remain in Kafka.", d.in(lanes), why, heldBy)
 	help := "Run `forebay status --watch` to see when ingestion resumes."
 	if last := d.furthestBehind(lanes); last != "" {
-		f.Text += fmt.Sprintf(" Sink %s is preventing the log from releasing old batches.", last)
+		n.Message += fmt.Sprintf(" Sink %s is preventing the log from releasing old batches.", last)
 		help = fmt.Sprintf("Run `forebay sinks list` to check the state of sink %s, and fix whatever is delaying it. "+
 			"Alternatively, run `forebay sinks detach %[1]s` to free the log; only Kafka then retains the sink's records.", last)
 	}
-	f.Help = strings.TrimSpace(help + " " + room)
-	d.add(f)
+	n.Next = strings.TrimSpace(help + " " + room)
+	d.add("", lanes, n)
 }
 
 // configs reports the members that run with other settings than this node.
@@ -354,17 +293,18 @@ func (d *diagnosis) configs() {
 				others = append(others, m.Node+" has "+fingerprint)
 			}
 		case m.Reachable && m.Problem == "": // otherwise members has reported it
-			d.add(Finding{
-				Kind: "config", Subject: m.Node, Help: "Check that node's log output for the reason. The node rereads its configuration file every second.",
-				Text: fmt.Sprintf("Node %s has not applied the configuration reload of revision %d, so it may still be using old tokens or passwords.", m.Node, c.Revision),
+			d.add(m.Node, nil, notice.Notice{
+				Code:    notice.Config,
+				Message: fmt.Sprintf("Node %s has not applied the configuration reload of revision %d, so it may still be using old tokens or passwords.", m.Node, c.Revision),
+				Next:    "Check that node's log output for the reason. The node rereads its configuration file every second.",
 			})
 		}
 	}
 	if len(others) > 0 && !slices.Contains(c.Away, d.status.Node) {
-		d.add(Finding{
-			Kind: "config",
-			Text: fmt.Sprintf("The nodes are running with different shared settings: %s has fingerprint %s, but %s.", d.status.Node, c.Fingerprint, strings.Join(others, ", ")),
-			Help: "This is normal during a rolling restart. Otherwise, run `forebay config reload --dry-run` to see which keys differ, " +
+		d.add("", nil, notice.Notice{
+			Code:    notice.Config,
+			Message: fmt.Sprintf("The nodes are running with different shared settings: %s has fingerprint %s, but %s.", d.status.Node, c.Fingerprint, strings.Join(others, ", ")),
+			Next: "This is normal during a rolling restart. Otherwise, run `forebay config reload --dry-run` to see which keys differ, " +
 				"make the configuration files match, and reload.",
 		})
 	}
@@ -380,7 +320,7 @@ func (d *diagnosis) reasons() {
 	}
 	if len(unreported) > 0 {
 		text := "Not ready: " + d.quote(strings.Join(mergeLanes(unreported), "; "))
-		d.add(Finding{Kind: "notReady", Subject: d.status.Node, Text: text, Help: d.lookHelp()})
+		d.add(d.status.Node, nil, notice.Notice{Code: notice.NotReady, Message: text, Next: d.lookHelp()})
 	}
 }
 

@@ -6,22 +6,24 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"forebay/internal/notice"
 )
 
 // backfills reports the dangers to detached sinks. A backfill that gains ground is no problem.
 func (d *diagnosis) backfills() {
 	for _, b := range d.backfillsThat(isOvertaken) {
-		d.add(Finding{
-			Kind: "sinkOvertaken", Subject: b.sink, Lanes: b.lanes,
-			Text: fmt.Sprintf("Kafka has deleted %s that sink %s has not received%s.", offsets(b.Retention.Expired), b.sink, d.in(b.lanes)),
-			Help: "Increase the retention of the sink's topics to prevent further loss. To continue without the deleted records, run `forebay sinks resume " + b.sink + " --accept-missing`.",
+		d.add(b.sink, b.lanes, notice.Notice{
+			Code:    notice.SinkOvertaken,
+			Message: fmt.Sprintf("Kafka has deleted %s that sink %s has not received%s.", offsets(b.Retention.Expired), b.sink, d.in(b.lanes)),
+			Next:    "Increase the retention of the sink's topics to prevent further loss. To continue without the deleted records, run `forebay sinks resume " + b.sink + " --accept-missing`.",
 		})
 	}
 	for _, b := range d.backfillsThat(isNearRetention) {
-		d.add(Finding{
-			Kind: "sinkNearRetention", Subject: b.sink, Lanes: b.lanes,
-			Text: fmt.Sprintf("Sink %s has not yet received records%s that Kafka may delete %s.", b.sink, d.in(b.lanes), b.Retention.Deadline()),
-			Help: "Increase the retention of the sink's topics until the backfill has finished.",
+		d.add(b.sink, b.lanes, notice.Notice{
+			Code:    notice.SinkNearRetention,
+			Message: fmt.Sprintf("Sink %s has not yet received records%s that Kafka may delete %s.", b.sink, d.in(b.lanes), b.Retention.Deadline()),
+			Next:    "Increase the retention of the sink's topics until the backfill has finished.",
 		})
 	}
 	for _, b := range d.backfillsThat(func(s Sink) bool { return s.Works() && s.Backfill.NotCatchingUp }) {
@@ -29,17 +31,18 @@ func (d *diagnosis) backfills() {
 		if b.held {
 			help = "Raise sinks." + b.sink + ".maxRate and reload the configuration."
 		}
-		d.add(Finding{
-			Kind: "sinkNotCatchingUp", Subject: b.sink, Lanes: b.lanes, Help: help,
-			Text: fmt.Sprintf("The backfill of sink %s is not catching up%s, with %s remaining.", b.sink, d.in(b.lanes), offsets(b.Left)),
+		d.add(b.sink, b.lanes, notice.Notice{
+			Code:    notice.SinkNotCatchingUp,
+			Message: fmt.Sprintf("The backfill of sink %s is not catching up%s, with %s remaining.", b.sink, d.in(b.lanes), offsets(b.Left)),
+			Next:    help,
 		})
 	}
 	for _, b := range d.backfillsThat(func(s Sink) bool { return s.Backfill.KafkaBegins != nil }) {
-		d.add(Finding{
-			Kind: "sinkHistoryShort", Subject: b.sink, Lanes: b.lanes,
-			Text: fmt.Sprintf("The backfill of sink %s was set to start before the oldest record in Kafka%s. The sink may be missing records from before %s.",
+		d.add(b.sink, b.lanes, notice.Notice{
+			Code: notice.SinkHistoryShort,
+			Message: fmt.Sprintf("The backfill of sink %s was set to start before the oldest record in Kafka%s. The sink may be missing records from before %s.",
 				b.sink, d.in(b.lanes), b.KafkaBegins.UTC().Format(time.RFC3339)),
-			Help: "The sink receives everything that Kafka still retains. If you need older records, load them from another source.",
+			Next: "The sink receives everything that Kafka still retains. If you need older records, load them from another source.",
 		})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"forebay/internal/base/hold"
+	"forebay/internal/notice"
 	"forebay/internal/record"
 )
 
@@ -62,25 +63,25 @@ func (d *diagnosis) causesOf(f Finding) (causes []cause) {
 		}
 	}
 	add(f.OfSink(), "sink", f.Subject)
-	add(f.Kind == "node" || f.Kind == "nodeAway", "node", f.Subject)
-	add(f.Kind == "intake" || f.Kind == "partitionWithoutLeader", f.Kind, receiverOf(f))
+	add(f.Code == notice.Node || f.Code == notice.NodeAway, "node", f.Subject)
+	add(f.Code == notice.Intake || f.Code == notice.PartitionWithoutLeader, f.Kind, receiverOf(f))
 	root := f.errorRoot()
 	add(root != "", "error", root)
 	if _, why, ok := strings.Cut(f.Text, ": "); ok {
-		add(f.Kind == "lane", "lane", rootOf(laneNumber.ReplaceAllString(why, "")))
+		add(f.Code == notice.Lane, "lane", rootOf(laneNumber.ReplaceAllString(why, "")))
 	}
 	for _, node := range d.away() {
-		add(f.Kind == "laneWithoutLeader" || (f.Kind == "cluster" && slices.Contains(strings.Fields(f.Text), node)), "node", node)
+		add(f.Code == notice.LaneWithoutLeader || (f.Code == notice.Cluster && slices.Contains(strings.Fields(f.Text), node)), "node", node)
 	}
 	for _, l := range d.status.Lanes {
 		if !slices.Contains(f.Lanes, l.Lane) {
 			continue
 		}
-		stalled := f.Kind == "laneWithoutLeader" || f.Kind == "lane" || f.Kind == "sinkBehind"
+		stalled := f.Code == notice.LaneWithoutLeader || f.Code == notice.Lane || f.Code == notice.SinkBehind
 		add(stalled && d.leaderless(l), "leader", "")
 		add(stalled && slices.Contains(d.away(), l.Leader), "node", l.Leader)
 		limit := hold.Parse(l.Intake.HeldBy).Limit
-		if f.Kind == "logFull" {
+		if f.Code == notice.LogFull {
 			add(limit == hold.MaxBytes || limit == hold.MaxBatches, "sink", d.furthestBehind(f.Lanes))
 		}
 	}
@@ -89,7 +90,7 @@ func (d *diagnosis) causesOf(f Finding) (causes []cause) {
 
 // receiverOf names the receiver of a finding about the intake or about a topic.
 func receiverOf(f Finding) string {
-	if f.Kind == "intake" {
+	if f.Code == notice.Intake {
 		return f.Subject
 	}
 	return record.ReceiverOf(f.Subject)
@@ -102,12 +103,12 @@ func (f Finding) errorRoot() string {
 	if !ok || f.Subject == "" {
 		return ""
 	}
-	switch f.Kind {
-	case "sinkFailed", "sinkFailing", "sinkBlocked":
+	switch f.Code {
+	case notice.SinkFailed, notice.SinkFailing, notice.SinkBlocked:
 		return rootOf(why)
-	case "intake":
+	case notice.Intake:
 		return f.Kind + " " + receiverRootOf(why)
-	case "receiverRefusing":
+	case notice.ReceiverRefusing:
 		// Other status codes are caused by a client or by the receiver's own settings.
 		if strings.Contains(what, withStatus(http.StatusServiceUnavailable)) {
 			return f.Kind + " " + why

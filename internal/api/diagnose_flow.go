@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"forebay/internal/base/hint"
+	"forebay/internal/notice"
 	"forebay/internal/record"
 )
 
@@ -22,35 +23,36 @@ const onlyInKafka = ": only Kafka retains its undelivered records."
 
 // sinkProblem is one problem of one sink, summed over the lanes that have it.
 type sinkProblem struct {
-	kind, name string
-	lanes      []uint32
-	batches    uint64
-	seconds    float64
-	lastError  string
-	held       bool // by its maxRate, in some lane
-	cursors    []string
-	rewind     SinkRewind
-	backfill   *SinkBackfill
-	evidence   Evidence // "" unless a record is named
+	code      notice.Code
+	name      string
+	lanes     []uint32
+	batches   uint64
+	seconds   float64
+	lastError string
+	held      bool // by its maxRate, in some lane
+	cursors   []string
+	rewind    SinkRewind
+	backfill  *SinkBackfill
+	evidence  Evidence // "" unless a record is named
 }
 
-// sinkKind returns the kind of a sink's problem in one lane, or "" if it has none.
-func sinkKind(s Sink, l Lane) string {
+// sinkCode returns the code of a sink's problem in one lane, or "" if it has none.
+func sinkCode(s Sink, l Lane) notice.Code {
 	switch {
 	case !s.Configured:
-		return "sinkNotConfigured"
+		return notice.SinkNotConfigured
 	case s.State == "failed":
-		return "sinkFailed"
+		return notice.SinkFailed
 	case s.State == "blocked":
-		return "sinkBlocked"
+		return notice.SinkBlocked
 	case s.State == "paused" && s.Backfill != nil && (s.Rewind == nil || s.Rewind.State == RewindResumed):
-		return "sinkDetached"
+		return notice.SinkDetached
 	case s.State == "paused":
-		return "sinkPaused"
+		return notice.SinkPaused
 	case s.State == "retrying", s.State == "delivering" && s.Retries > 0:
-		return "sinkFailing"
+		return notice.SinkFailing
 	case s.Backfill == nil && s.BehindSeconds > max(behindIntervals*l.Batches.IntervalSeconds, behindAtLeast.Seconds()):
-		return "sinkBehind"
+		return notice.SinkBehind
 	}
 	return ""
 }
@@ -59,13 +61,13 @@ func (d *diagnosis) sinks() {
 	var all []*sinkProblem
 	for _, l := range d.status.Lanes {
 		for _, s := range l.Sinks {
-			kind := sinkKind(s, l)
-			if kind == "" {
+			code := sinkCode(s, l)
+			if code == "" {
 				continue
 			}
-			i := slices.IndexFunc(all, func(t *sinkProblem) bool { return t.kind == kind && t.name == s.Name })
+			i := slices.IndexFunc(all, func(t *sinkProblem) bool { return t.code == code && t.name == s.Name })
 			if i < 0 {
-				i, all = len(all), append(all, &sinkProblem{kind: kind, name: s.Name})
+				i, all = len(all), append(all, &sinkProblem{code: code, name: s.Name})
 			}
 			t := all[i]
 			t.lanes, t.cursors = append(t.lanes, l.Lane), append(t.cursors, ShortBatch(s.Cursor))
@@ -86,48 +88,48 @@ func (d *diagnosis) sinks() {
 }
 
 func (d *diagnosis) sink(t *sinkProblem) {
-	f := Finding{Kind: t.kind, Subject: t.name, Lanes: t.lanes}
+	n := notice.Notice{Code: t.code}
 	is, why := "", prefixed(": ", d.quote(t.lastError))
 	resume := "`forebay sinks resume " + t.name + "`"
-	switch t.kind {
-	case "sinkFailed":
-		is, f.Help = "has failed", "Fix the cause, then run "+resume+"."
-	case "sinkBlocked":
+	switch t.code {
+	case notice.SinkFailed:
+		is, n.Next = "has failed", "Fix the cause, then run "+resume+"."
+	case notice.SinkBlocked:
 		is = "is blocked"
-		f.Help = "Fix the destination or the mapping in the configuration file, then run " + resume + ". " +
+		n.Next = "Fix the destination or the mapping in the configuration file, then run " + resume + ". " +
 			`To park such records and continue delivery, set refused = "park" and reload the configuration.`
 		if t.backfill != nil { // with a policy that parks, a backfill is blocked only for other reasons
-			f.Help = "Fix the destination or the mapping in the configuration file, then run " + resume + "."
+			n.Next = "Fix the destination or the mapping in the configuration file, then run " + resume + "."
 		}
-	case "sinkFailing":
-		is, f.Help = "is failing", "The sink retries automatically. After you fix the cause, run "+resume+" to retry immediately."
-	case "sinkPaused":
-		is, why, f.Help = "is paused", "", "Run "+resume+" to resume delivery."
-	case "sinkDetached":
-		is, why, f.Help = "is detached", onlyInKafka, "Run "+resume+" to backfill the sink from Kafka."
-	case "sinkNotConfigured":
+	case notice.SinkFailing:
+		is, n.Next = "is failing", "The sink retries automatically. After you fix the cause, run "+resume+" to retry immediately."
+	case notice.SinkPaused:
+		is, why, n.Next = "is paused", "", "Run "+resume+" to resume delivery."
+	case notice.SinkDetached:
+		is, why, n.Next = "is detached", onlyInKafka, "Run "+resume+" to backfill the sink from Kafka."
+	case notice.SinkNotConfigured:
 		is, why = "is no longer configured", ": the log still retains its undelivered batches."
 		if t.backfill != nil {
 			why = onlyInKafka
 		}
-		f.Help = fmt.Sprintf("Add the sink back to the configuration, or abandon its undelivered records with `forebay sinks remove %s --gives-up-from %s`.",
+		n.Next = fmt.Sprintf("Add the sink back to the configuration, or abandon its undelivered records with `forebay sinks remove %s --gives-up-from %s`.",
 			t.name, strings.Join(t.cursors, ","))
-	case "sinkBehind":
-		is, why, f.Help = "is lagging", "", "Run `forebay batches` to see how long the sink's deliveries take."
+	case notice.SinkBehind:
+		is, why, n.Next = "is lagging", "", "Run `forebay batches` to see how long the sink's deliveries take."
 		if t.held {
-			why, f.Help = ": it is limited by its maxRate.", "Wait for the sink to catch up, or raise sinks."+t.name+".maxRate and reload the configuration."
+			why, n.Next = ": it is limited by its maxRate.", "Wait for the sink to catch up, or raise sinks."+t.name+".maxRate and reload the configuration."
 		}
 	}
-	f.Help = t.withSkip(f.Help)
-	is, f.Help = t.rewound(is, f.Help)
-	f.Text = "Sink " + t.name + " " + is + d.in(t.lanes)
+	n.Next = t.withSkip(n.Next)
+	is, n.Next = t.rewound(is, n.Next)
+	n.Message = "Sink " + t.name + " " + is + d.in(t.lanes)
 	if t.backfill != nil && !t.backfill.Starting {
-		f.Text += " (" + offsets(t.backfill.Left) + " behind)"
+		n.Message += " (" + offsets(t.backfill.Left) + " behind)"
 	} else if t.batches > 0 {
-		f.Text += fmt.Sprintf(" (%d %s and %s behind)", t.batches, plural(t.batches, "batch", "batches"), Age(t.seconds))
+		n.Message += fmt.Sprintf(" (%d %s and %s behind)", t.batches, plural(t.batches, "batch", "batches"), Age(t.seconds))
 	}
-	f.Text += cmp.Or(why, ".")
-	d.add(f)
+	n.Message += cmp.Or(why, ".")
+	d.add(t.name, t.lanes, n)
 }
 
 // withSkip adds advice on how to skip the record that is blocking a sink.
@@ -194,7 +196,8 @@ func (d *diagnosis) partitions() {
 	for _, state := range slices.Sorted(maps.Keys(byState)) {
 		topics := slices.Sorted(maps.Keys(byState[state]))
 		for i, topic := range topics[:min(len(topics), maxTopics)] {
-			f := d.partitionFinding(byState[state][topic])
+			t := byState[state][topic]
+			f := NewFinding(topic, t.lanes, d.partitionNotice(t))
 			if more := len(topics) - maxTopics; i == maxTopics-1 && more > 0 {
 				f.Text += fmt.Sprintf(" The same problem affects %d more %s.", more, plural(more, "topic", "topics"))
 				f.Lanes = nil
@@ -204,48 +207,47 @@ func (d *diagnosis) partitions() {
 	}
 }
 
-func (d *diagnosis) partitionFinding(t *partitionProblem) Finding {
+func (d *diagnosis) partitionNotice(t *partitionProblem) (found notice.Notice) {
 	slices.SortFunc(t.partitions, func(a, b Partition) int { return cmp.Compare(a.Partition, b.Partition) })
 	first, n := t.partitions[0], len(t.partitions)
 	var all []int32
 	for _, p := range t.partitions {
 		all = append(all, p.Partition)
 	}
-	f := Finding{Subject: first.Topic, Lanes: t.lanes}
 	is, detail := plural(n, "is", "are"), d.quote(first.Detail)
 	switch first.State {
 	case "outOfRange":
 		detail = strings.TrimPrefix(detail, "offset out of range: ") // the finding starts with those words
-		f.Kind, is, f.Help = "partitionOutOfRange", is+" out of range", "Run `forebay gaps list` to see all partitions that are waiting for an operator."
+		found.Code, is, found.Next = notice.PartitionOutOfRange, is+" out of range", "Run `forebay gaps list` to see all partitions that are waiting for an operator."
 	case "blocked":
-		f.Kind, is, f.Help = "partitionBlocked", is+" blocked", "Run `forebay gaps list` to see all partitions that are waiting for an operator."
+		found.Code, is, found.Next = notice.PartitionBlocked, is+" blocked", "Run `forebay gaps list` to see all partitions that are waiting for an operator."
 	case "diverged":
-		f.Kind, is = "partitionUnread", plural(n, "has", "have")+" diverged in Kafka"
-		f.Help = "When you run `forebay offsets set`, list all diverged partitions in its --partition option."
+		found.Code, is = notice.PartitionUnread, plural(n, "has", "have")+" diverged in Kafka"
+		found.Next = "When you run `forebay offsets set`, list all diverged partitions in its --partition option."
 	case "noLeader":
-		f.Kind, is, detail = "partitionWithoutLeader", plural(n, "has", "have")+" no leader in Kafka", ""
-		f.Help = "Restore the affected brokers, which you can identify with `kafka-topics.sh --describe --unavailable-partitions`. " +
+		found.Code, is, detail = notice.PartitionWithoutLeader, plural(n, "has", "have")+" no leader in Kafka", ""
+		found.Next = "Restore the affected brokers, which you can identify with `kafka-topics.sh --describe --unavailable-partitions`. " +
 			"Run `forebay status --watch` to see when consumption resumes."
 	case "unassigned":
-		f.Kind, is = "partitionUnread", is+" not assigned"
-		f.Help = "A consumer group rebalance normally finishes within seconds. Run `forebay status --watch` to follow it."
+		found.Code, is = notice.PartitionUnread, is+" not assigned"
+		found.Next = "A consumer group rebalance normally finishes within seconds. Run `forebay status --watch` to follow it."
 	default:
-		f.Kind, is = "partitionUnread", is+" not being consumed"
-		f.Help = "Fix the cause in Kafka, and run `forebay status --watch` to see when consumption resumes."
+		found.Code, is = notice.PartitionUnread, is+" not being consumed"
+		found.Next = "Fix the cause in Kafka, and run `forebay status --watch` to see when consumption resumes."
 	}
-	f.Text = fmt.Sprintf("%s %s of topic %s %s", plural(n, "Partition", "Partitions"), numbers(all), first.Topic, is)
+	found.Message = fmt.Sprintf("%s %s of topic %s %s", plural(n, "Partition", "Partitions"), numbers(all), first.Topic, is)
 	switch {
 	case detail == "":
-		f.Text += "."
+		found.Message += "."
 	case n == 1:
-		f.Text += ": " + detail
+		found.Message += ": " + detail
 		if hint.NamesCommand(detail) {
-			f.Help = ""
+			found.Next = ""
 		}
 	default:
-		f.Text += fmt.Sprintf(". Partition %d: %s", first.Partition, detail)
+		found.Message += fmt.Sprintf(". Partition %d: %s", first.Partition, detail)
 	}
-	return f
+	return found
 }
 
 // Age writes seconds for people: 42s, 3m10s, 5h2m.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"forebay/internal/base/hint"
+	"forebay/internal/notice"
 )
 
 // away names the members that do not answer.
@@ -27,33 +28,33 @@ func (d *diagnosis) members() {
 		return
 	}
 	for _, m := range d.cluster.Members {
-		f := Finding{Kind: "node", Subject: m.Node, Help: "Run `forebay operator peers` to see the state of each node."}
+		n := notice.Notice{Code: notice.Node, Next: "Run `forebay operator peers` to see the state of each node."}
 		switch lacks := int(d.cluster.Lanes) - m.Votes(); {
 		case !m.Reachable:
-			f.Kind, f.Text = "nodeAway", fmt.Sprintf("Node %s (%s) is unreachable", m.Node, m.Address)
+			n.Code, n.Message = notice.NodeAway, fmt.Sprintf("Node %s (%s) is unreachable", m.Node, m.Address)
 			if m.Since != nil {
-				f.Text = fmt.Sprintf("Node %s (%s) has been unreachable since %s", m.Node, m.Address, m.Since.UTC().Format("2006-01-02 15:04:05 UTC"))
+				n.Message = fmt.Sprintf("Node %s (%s) has been unreachable since %s", m.Node, m.Address, m.Since.UTC().Format("2006-01-02 15:04:05 UTC"))
 			}
-			f.Text += cmp.Or(prefixed(": ", d.quote(m.Problem)), ".")
-			f.Help = d.awayHelp(m.Node)
+			n.Message += cmp.Or(prefixed(": ", d.quote(m.Problem)), ".")
+			n.Next = d.awayHelp(m.Node)
 		case m.Problem != "":
 			if (m.Node == d.status.Node && d.repeatsQuote(m.Problem)) || d.stopsALane(m.Problem) {
 				continue
 			}
-			f.Text = fmt.Sprintf("Node %s: %s", m.Node, d.quote(m.Problem))
+			n.Message = fmt.Sprintf("Node %s: %s", m.Node, d.quote(m.Problem))
 		case m.Wanted && lacks > 0:
-			f.Text = fmt.Sprintf("Node %s is catching up, and is not yet a voter in %d of %d lanes.", m.Node, lacks, d.cluster.Lanes)
-			f.Help = "Run `forebay operator peers --wait` to wait until the node has caught up."
+			n.Message = fmt.Sprintf("Node %s is catching up, and is not yet a voter in %d of %d lanes.", m.Node, lacks, d.cluster.Lanes)
+			n.Next = "Run `forebay operator peers --wait` to wait until the node has caught up."
 		default:
 			continue
 		}
-		d.add(f)
+		d.add(m.Node, nil, n)
 	}
 	if slices.ContainsFunc(d.status.Lanes, d.leaderless) {
 		return // the cluster's problems would repeat the missing leader, or follow from it
 	}
 	for _, text := range d.cluster.Problems {
-		d.add(Finding{Kind: "cluster", Text: "Cluster: " + d.quote(text), Help: d.lookHelp()})
+		d.add("", nil, notice.Notice{Code: notice.Cluster, Message: "Cluster: " + d.quote(text), Next: d.lookHelp()})
 	}
 }
 

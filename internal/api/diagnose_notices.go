@@ -1,14 +1,19 @@
 package api
 
-// notices reports what the sinks say about their destinations.
+import "forebay/internal/notice"
+
+// notices reports what the sinks say about their destinations. Lanes that agree give one finding.
 func (d *diagnosis) notices() {
-	type notice struct{ sink, text string }
-	var all []notice
-	lanes := map[notice][]uint32{}
+	type ofSink struct {
+		sink string
+		notice.Notice
+	}
+	var all []ofSink
+	lanes := map[ofSink][]uint32{}
 	for _, l := range d.status.Lanes {
 		for _, s := range l.Sinks {
-			for _, text := range s.Notices {
-				n := notice{s.Name, text}
+			for _, warning := range s.warnings() {
+				n := ofSink{s.Name, warning}
 				if lanes[n] == nil {
 					all = append(all, n)
 				}
@@ -17,6 +22,16 @@ func (d *diagnosis) notices() {
 		}
 	}
 	for _, n := range all {
-		d.add(Finding{Kind: "sinkDestination", Subject: n.sink, Lanes: lanes[n], Text: "Sink " + n.sink + ": " + d.quote(n.text)})
+		shown := n.Notice
+		shown.Message, shown.Next = "Sink "+n.sink+": "+d.quote(n.Message), sentence(n.Next)
+		d.found = append(d.found, NewFinding(n.sink, lanes[n], shown))
 	}
+}
+
+// warnings falls back to the texts, because a leader older than 0.7 reports no codes.
+func (s Sink) warnings() []notice.Notice {
+	if len(s.Warnings) > 0 {
+		return s.Warnings
+	}
+	return notice.FromTexts(s.Notices)
 }

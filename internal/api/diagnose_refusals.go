@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"forebay/internal/notice"
 )
 
 // refusingSink sums up the lanes in which a sink refuses most of its records.
@@ -36,11 +38,11 @@ func (d *diagnosis) refusals() {
 		if sum.parks {
 			repair = fmt.Sprintf("Then run `forebay parked redrive --all --sink %s` to deliver the parked records.", name)
 		}
-		d.add(Finding{
-			Kind: "sinkRefusing", Subject: name, Lanes: sum.lanes,
-			Text: fmt.Sprintf("Sink %s has refused %d of its last %d records%s. Most recent reason: %s",
+		d.add(name, sum.lanes, notice.Notice{
+			Code: notice.SinkRefusing,
+			Message: fmt.Sprintf("Sink %s has refused %d of its last %d records%s. Most recent reason: %s",
 				name, sum.Refused, sum.Records, d.in(sum.lanes), d.quote(sum.Reason)),
-			Help: "Fix the mapping, the destination or the producer. " + repair,
+			Next: "Fix the mapping, the destination or the producer. " + repair,
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"forebay/internal/base/hold"
+	"forebay/internal/notice"
 )
 
 // DrainOrder is the request body of drain. If no field is set, the request pauses ingestion.
@@ -48,21 +49,22 @@ type DrainingSink struct {
 
 // drained reports the lanes whose intake a drain holds.
 func (d *diagnosis) drained() {
-	f := Finding{
-		Kind: "intakeDrained", Text: "The gateway is drained",
-		Help: "Run `forebay drain --undo` to resume ingestion, or `forebay drain` to confirm that the log has nothing left to deliver.",
+	var lanes []uint32
+	n := notice.Notice{
+		Code: notice.IntakeDrained, Message: "The gateway is drained",
+		Next: "Run `forebay drain --undo` to resume ingestion, or `forebay drain` to confirm that the log has nothing left to deliver.",
 	}
 	for _, l := range d.status.Lanes {
 		if l.Intake.HeldBy == hold.Drain {
-			f.Lanes = append(f.Lanes, l.Lane)
+			lanes = append(lanes, l.Lane)
 		}
 	}
-	if len(f.Lanes) == 0 {
+	if len(lanes) == 0 {
 		return
 	}
 	if slices.ContainsFunc(d.status.Lanes, func(l Lane) bool { return l.Batches.Active > 0 }) {
-		f.Text = "The gateway is being drained"
+		n.Message = "The gateway is being drained"
 	}
-	f.Text += d.in(f.Lanes) + ": ingestion is paused."
-	d.add(f)
+	n.Message += d.in(lanes) + ": ingestion is paused."
+	d.add("", lanes, n)
 }

@@ -2,6 +2,8 @@ package api
 
 import (
 	"slices"
+
+	"forebay/internal/notice"
 )
 
 // ProblemsOf returns the problems that concern a lane, worst first. They include those of the node
@@ -16,7 +18,7 @@ func (s Status) ProblemsOf(lane uint32) []Finding {
 func UnansweredStatus(err error) Status {
 	return Status{
 		Reasons:  []string{err.Error()},
-		Problems: []Finding{{Severity: SeverityError, Kind: "noAnswer", Text: err.Error()}},
+		Problems: []Finding{NewFinding("", nil, notice.Notice{Code: notice.NoAnswer, Message: err.Error()})},
 		Lanes:    []Lane{},
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"forebay/internal/notice"
 )
 
 // RefusedPosts describes a series of HTTP requests that one receiver on one node rejected with the
@@ -35,12 +37,12 @@ func (d *diagnosis) refusedPosts() {
 		for n < len(rest) && order(rest[0], rest[n]) == 0 {
 			n++
 		}
-		d.add(d.refusing(rest[:n]))
+		d.add(rest[0].Receiver, nil, d.refusing(rest[:n]))
 		rest = rest[n:]
 	}
 }
 
-func (d *diagnosis) refusing(runs []RefusedPosts) Finding {
+func (d *diagnosis) refusing(runs []RefusedPosts) notice.Notice {
 	first := slices.MinFunc(runs, func(a, b RefusedPosts) int { return a.First.Compare(b.First) })
 	last := slices.MaxFunc(runs, func(a, b RefusedPosts) int { return a.Last.Compare(b.Last) })
 	posts, nodes, where := 0, make([]string, len(runs)), ""
@@ -51,14 +53,14 @@ func (d *diagnosis) refusing(runs []RefusedPosts) Finding {
 	if d.cluster != nil {
 		where = " on " + strings.Join(nodes, ", ")
 	}
-	f := Finding{Kind: "receiverRefusing", Subject: last.Receiver, Help: "Fix the client or the receiver's configuration, and then resend the rejected records."}
-	f.Text = fmt.Sprintf("Receiver %s has rejected %d HTTP %s %s%s since %s UTC. The most recent came from %s at %s: %s.",
+	n := notice.Notice{Code: notice.ReceiverRefusing, Next: "Fix the client or the receiver's configuration, and then resend the rejected records."}
+	n.Message = fmt.Sprintf("Receiver %s has rejected %d HTTP %s %s%s since %s UTC. The most recent came from %s at %s: %s.",
 		last.Receiver, posts, plural(posts, "request", "requests"), withStatus(last.Code), where, first.First.UTC().Format(time.DateTime),
 		last.Client, last.Last.UTC().Format(time.TimeOnly), strings.TrimRight(last.Reason, ". "))
 	if last.Code == http.StatusTooManyRequests || last.Code == http.StatusServiceUnavailable {
-		f.Help = "Make sure that the client retries these requests."
+		n.Next = "Make sure that the client retries these requests."
 	}
-	return f
+	return n
 }
 
 func withStatus(code int) string { return fmt.Sprintf("with status %d", code) }

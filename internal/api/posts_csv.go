@@ -3,6 +3,8 @@ package api
 import (
 	"fmt"
 	"time"
+
+	"forebay/internal/notice"
 )
 
 // CSVWarning describes a request whose CSV was stored but may have been misinterpreted. It contains
@@ -29,9 +31,9 @@ type CSVWarning struct {
 func (d *diagnosis) postedCSV() {
 	for _, w := range d.status.CSVWarnings {
 		if w.AmbiguousColumn != "" {
-			d.add(w.ambiguousNumbers())
+			d.add(w.Receiver, nil, w.ambiguousNumbers())
 		} else {
-			d.add(w.changedHeader())
+			d.add(w.Receiver, nil, w.changedHeader())
 		}
 	}
 }
@@ -40,25 +42,25 @@ func (w CSVWarning) request() string {
 	return fmt.Sprintf("topic %s at %s UTC (partition %d, offset %d)", w.Topic, w.At.UTC().Format(time.DateTime), w.Partition, w.Offset)
 }
 
-func (w CSVWarning) ambiguousNumbers() Finding {
-	return Finding{
-		Kind: "receiverNumbers", Subject: w.Receiver,
-		Text: fmt.Sprintf("Receiver %s stored ambiguous CSV numbers in %s: column %s contains values like 1.500, which sinks interpret as one and a half.",
+func (w CSVWarning) ambiguousNumbers() notice.Notice {
+	return notice.Notice{
+		Code: notice.ReceiverNumbers,
+		Message: fmt.Sprintf("Receiver %s stored ambiguous CSV numbers in %s: column %s contains values like 1.500, which sinks interpret as one and a half.",
 			w.Receiver, w.request(), w.AmbiguousColumn),
-		Help: `If the period separates thousands, set csv.decimalSeparator = "," and csv.thousandsSeparator = "." on the receiver, ` +
+		Next: `If the period separates thousands, set csv.decimalSeparator = "," and csv.thousandsSeparator = "." on the receiver, ` +
 			`and correct the rows that are already stored. Otherwise, set csv.decimalSeparator = ".", or add the column to csv.textColumns.`,
 	}
 }
 
-func (w CSVWarning) changedHeader() Finding {
+func (w CSVWarning) changedHeader() notice.Notice {
 	risk, advice := "Columns that are no longer in the header may stop receiving values.", "Check that the sinks' columns match the new names."
 	if w.ByPosition {
 		risk = "A mapping that reads fields by position may write values to the wrong columns."
 		advice = `Check the mappings, or set csv.rows = "objects" on the receiver and read fields by name.`
 	}
-	return Finding{
-		Kind: "receiverHeader", Subject: w.Receiver,
-		Text: fmt.Sprintf("Receiver %s detected a changed CSV header in %s: %s changed to %s. %s", w.Receiver, w.request(), w.OldHeader, w.NewHeader, risk),
-		Help: advice + " This warning clears one day after the last change, or when you set csv.acceptHeaderChanges = true.",
+	return notice.Notice{
+		Code:    notice.ReceiverHeader,
+		Message: fmt.Sprintf("Receiver %s detected a changed CSV header in %s: %s changed to %s. %s", w.Receiver, w.request(), w.OldHeader, w.NewHeader, risk),
+		Next:    advice + " This warning clears one day after the last change, or when you set csv.acceptHeaderChanges = true.",
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"forebay/internal/base/hint"
+	"forebay/internal/notice"
 )
 
 // RewindOrder is the request body of sinks/NAME/rewind. Set exactly one of To, From and Undo.
@@ -173,15 +174,15 @@ func (r *SinkRewind) Add(lane *SinkRewind) {
 // arguments.
 func (t *sinkProblem) rewound(is, help string) (newIs, newHelp string) {
 	switch r := t.rewind; {
-	case t.kind == "sinkPaused" && r.Next != "":
+	case t.code == notice.SinkPaused && r.Next != "":
 		return "is paused in an unfinished repair", "To finish it, run `" + r.Next + "` again, unless that command is still running."
-	case (t.kind == "sinkBlocked" || t.kind == "sinkFailed") && r.Next != "":
+	case (t.code == notice.SinkBlocked || t.code == notice.SinkFailed) && r.Next != "":
 		return is + " in an unfinished repair", "Fix the cause, then run `" + r.Next + "` again."
-	case t.kind == "sinkPaused" && r.State == RewindIncomplete:
+	case t.code == notice.SinkPaused && r.State == RewindIncomplete:
 		return "is only partly rewound", "Repeat the interrupted command, or undo the rewind with `forebay sinks rewind " + t.name + " --undo`."
-	case t.kind == "sinkPaused" && r.State == RewindWaiting:
+	case t.code == notice.SinkPaused && r.State == RewindWaiting:
 		return "has been rewound and is waiting to be resumed", "Before you resume the sink, delete the rows that will be redelivered and correct the mapping. " + help
-	case t.kind == "sinkBehind" && r.State == RewindResumed:
+	case t.code == notice.SinkBehind && r.State == RewindResumed:
 		return fmt.Sprintf("has received %d of %d rewound batches", r.Done, r.Batches), help
 	}
 	return is, help

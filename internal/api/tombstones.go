@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"forebay/internal/notice"
 )
 
 // TombstoneDeadline is the time after which Kafka may remove tombstones of a compacted topic that a
@@ -46,6 +48,6 @@ func (d *diagnosis) missedDeletes() {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(deadlines)) {
-		d.add(Finding{Kind: "sinkDeletesMissed", Subject: name, Lanes: lanes[name], Text: deadlines[name].Missed(name), Help: AdviceOnMissedDeletes(name)})
+		d.add(name, lanes[name], notice.Notice{Code: notice.SinkDeletesMissed, Message: deadlines[name].Missed(name), Next: AdviceOnMissedDeletes(name)})
 	}
 }

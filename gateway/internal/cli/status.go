@@ -8,6 +8,7 @@ import (
 
 	"forebay/internal/api"
 	"forebay/internal/api/apiclient"
+	"forebay/internal/notice"
 )
 
 func (p *program) statusCommand() *cobra.Command {
@@ -92,7 +93,7 @@ func checkResult(problems []api.Finding) error {
 	switch {
 	case len(problems) == 0:
 		return nil
-	case problems[0].Severity == api.SeverityWarning:
+	case problems[0].Severity == notice.Warning:
 		return &exitError{code: exitWarnings}
 	}
 	return &exitError{code: exitErrors}

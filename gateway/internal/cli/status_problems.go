@@ -9,6 +9,7 @@ import (
 	"forebay/internal/api"
 	"forebay/internal/base/advice"
 	"forebay/internal/base/terminal"
+	"forebay/internal/notice"
 )
 
 // problemIndent is as wide as the label of a problem.
@@ -21,7 +22,7 @@ func problemLines(t *terminal.Table, problems []api.Finding) {
 }
 
 func findingLines(t *terminal.Table, f api.Finding) {
-	t.Wrapped(fmt.Sprintf("%-8s ", strings.ToUpper(terminal.Plain(f.Severity))), f.Text)
+	t.Wrapped(fmt.Sprintf("%-8s ", strings.ToUpper(terminal.Plain(string(f.Severity)))), f.Text)
 	if f.Help != "" {
 		t.Wrapped(problemIndent, f.Help)
 	}
@@ -74,7 +75,7 @@ func groupLines(t *terminal.Table, groups []problemGroup, shown int) {
 			if len(g.others) > 0 {
 				t.Wrapped(problemIndent, "The same error affects "+advice.Names(g.noun(), g.others)+" (--all).")
 			}
-		case g.Severity == api.SeverityWarning:
+		case g.Severity == notice.Warning:
 			warnings += 1 + len(g.others)
 		default:
 			errs += 1 + len(g.others)

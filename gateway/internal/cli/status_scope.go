@@ -9,6 +9,7 @@ import (
 
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
+	"forebay/internal/notice"
 )
 
 // statusScope holds the flags that choose how much a status shows.
@@ -89,7 +90,7 @@ func (f *statusScope) excludes(problem api.Finding) bool {
 
 // hidesNames tells whether a problem may keep a sink or a topic out of the status.
 func hidesNames(problem api.Finding) bool {
-	return problem.Severity == api.SeverityError && !problem.OfSink() && !problem.OfTopic()
+	return problem.Severity == notice.Error && !problem.OfSink() && !problem.OfTopic()
 }
 
 func unknownNames(noun string, asked, known []string) (unknown []string) {

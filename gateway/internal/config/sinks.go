@@ -37,6 +37,9 @@ type Sink struct {
 	// Audit says whether the continuous audit verifies this sink, if audit.enabled is true. Set it to
 	// false if consumers remove or change the sink's data.
 	Audit bool `toml:"audit" since:"0.6"`
+	// Acknowledge lists the codes of warnings that the operator accepts for this sink. The status still
+	// shows those warnings, but not as problems.
+	Acknowledge []string `toml:"acknowledge,omitempty" since:"0.7"`
 	// Gather is nil unless the file or the kind asks for it. See Gathering.
 	Gather *Gather `toml:"gather" since:"0.4"`
 	// CatchUp says whether a sink that is behind gets the waiting batches in runs or as single
@@ -240,6 +243,7 @@ func (s Sink) validateCommonKeys(report Report) {
 	setting.Within(report, "timeout", s.Timeout, Duration(time.Second), Duration(24*time.Hour), "1s", "24h")
 	setting.Within(report, "backoff.initial", s.Backoff.Initial, Duration(time.Millisecond), s.Backoff.Max, "1ms", "backoff.max")
 	setting.Within(report, "backoff.max", s.Backoff.Max, Duration(10*time.Millisecond), Duration(time.Hour), "10ms", "1h")
+	s.validateAcknowledge(report)
 }
 
 // validateShared refuses exactly-once in a cluster if each node has a destination of its own.

@@ -127,6 +127,7 @@ var rules = []rule{
 
 	// A sink is rebuilt from its table, so each of its keys can change.
 	{pattern: "sinks.*.backpressure", effect: atOnce},
+	{pattern: "sinks.*.acknowledge", effect: atOnce},
 	{pattern: "sinks.*.*.tls", effect: reopensSink, own: true},
 	{pattern: "sinks.*.*.tls.**", effect: reopensSink, own: true},
 	{pattern: "sinks.*.*.sasl", effect: reopensSink, own: true},

@@ -12,6 +12,7 @@ import (
 
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/internal/api"
+	"forebay/internal/notice"
 	"forebay/replicate/state"
 )
 
@@ -118,10 +119,10 @@ func explain(d *api.Drain, lanes []Progress) {
 	}
 	for _, f := range api.Diagnose(status, nil) {
 		text := strings.TrimSpace(f.Text + " " + f.Help)
-		switch f.Kind {
-		case "sinkFailed", "sinkBlocked", "sinkPaused", "sinkDetached", "sinkNotConfigured":
+		switch f.Code {
+		case notice.SinkFailed, notice.SinkBlocked, notice.SinkPaused, notice.SinkDetached, notice.SinkNotConfigured:
 			d.Obstacles = append(d.Obstacles, text)
-		case "sinkFailing":
+		case notice.SinkFailing:
 			d.Delays = append(d.Delays, text)
 		}
 	}

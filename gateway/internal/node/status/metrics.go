@@ -116,6 +116,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 		c.collectLane(g.with(l.label()), l)
 	}
 	c.collectDropped(g, all)
+	c.collectProblems(g, all)
 	for name, traffic := range c.of.SinkTraffic() {
 		c.collectTraffic(g.with(name), traffic)
 	}

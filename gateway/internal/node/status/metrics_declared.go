@@ -12,6 +12,8 @@ type declared struct {
 	hasLeader, damaged, undelivered, lastGap, intakeProblem *prometheus.Desc
 	// lane, state
 	partitions *prometheus.Desc
+	// code, severity, subject, acknowledged
+	problems *prometheus.Desc
 	// sink
 	ownRecords, lastRecord, idle *prometheus.Desc
 	audit                        declaredAudit
@@ -54,6 +56,8 @@ func declare() *declared {
 		lastGap:       lane("forebay_last_gap_timestamp_seconds", "Unix time at which the most recent gap was recorded, or 0 if there is none."),
 		intakeProblem: lane("forebay_intake_problem", "1 while the status reports a problem with a receiver."),
 		partitions:    laneAndState("forebay_intake_partitions", "Number of partitions in each state."),
+
+		problems: by("code", "severity", "subject", "acknowledged")("forebay_problems", "Number of problems with this code that this node has detected in itself or in the lanes that it leads."),
 
 		ownRecords: sink("forebay_sink_own_records_total", "Number of records that the sink has processed in all lanes, counting only its own topics and the dead letters and redriven records addressed to it."),
 		lastRecord: sink("forebay_sink_last_record_timestamp_seconds", "Unix time at which the batch containing the sink's most recent record was cut."),

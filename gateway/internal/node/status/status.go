@@ -23,6 +23,7 @@ import (
 	"forebay/gateway/internal/recovery/rewind"
 	"forebay/internal/api"
 	"forebay/internal/base/release"
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/receiver"
 	"forebay/receiver/httpin"
@@ -159,8 +160,8 @@ func receiverReasons(l *lanes.Lead, s receiver.Status) []string {
 	return nil
 }
 
-// Status tells what the node is doing.
-func (v *Reporter) Status() api.Status {
+// nodeStatus is the status without its lanes.
+func (v *Reporter) nodeStatus() api.Status {
 	reasons := v.Ready()
 	s := api.Status{
 		Gateway: v.InForce.First.Node.Gateway, Node: v.InForce.First.Node.ID, Version: release.Version,
@@ -169,6 +170,12 @@ func (v *Reporter) Status() api.Status {
 	s.Config = v.ConfigStatus()
 	s.RefusedPosts = v.refusedPosts()
 	s.CSVWarnings = v.Posts.CSVWarnings()
+	return s
+}
+
+// Status tells what the node is doing.
+func (v *Reporter) Status() api.Status {
+	s := v.nodeStatus()
 	for _, local := range v.Lanes.All() {
 		lane, _ := local.View()
 		if lane == nil && v.Lanes.Hub() == nil {
@@ -274,6 +281,7 @@ func (local laneStatus) sinkStatus(lane *replicate.Lane, lead *lanes.Lead) []api
 			Parked: s.Parked, Dropped: s.Dropped, Configured: configured, Behind: s.Behind,
 			Sent: s.Sent, Redriven: s.Redriven, Rewind: rewind.Progress(lane, s), MissedDeletes: backfill.MissedDeletes(lane, s.Name),
 		}
+		shown.Acknowledge = settings.Acknowledged()
 		if oldest := lane.Batches(s.Needs(), 1); len(oldest) > 0 {
 			age := time.Since(millis(oldest[0].CutAt))
 			if !s.Paused && doing[s.Name].Retries == 0 { // to gather is not to be late
@@ -297,7 +305,8 @@ func (local laneStatus) sinkStatus(lane *replicate.Lane, lead *lanes.Lead) []api
 		if c, ok := counts[s.Name]; ok {
 			shown.Counts = &api.SinkCounts{Written: c.Written, LeftOut: c.LeftOut, Since: c.Since.UTC()}
 			shown.Columns = api.ShowColumns(lead.Batcher.Findings(s.Name))
-			shown.Notices = lead.Batcher.Notices(s.Name)
+			shown.Warnings = lead.Batcher.Warnings(s.Name)
+			shown.Notices = notice.Texts(shown.Warnings)
 			if recent, mostly := lead.Batcher.MostlyRefused(s.Name); mostly {
 				shown.Refusing = &api.SinkRefusing{Records: recent.Records(), Refused: recent.Refused, Reason: recent.Reason}
 			}

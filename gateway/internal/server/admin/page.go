@@ -199,6 +199,6 @@ func Survey(ctx context.Context, n Reporter) (api.Status, *api.Cluster) {
 	if others := <-differing; status.Config != nil && len(others) > 0 {
 		status.Config.Differing = others
 	}
-	status.Problems = api.Diagnose(status, cluster)
+	status.SetProblems(cluster)
 	return status, cluster
 }

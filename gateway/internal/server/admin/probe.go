@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"forebay/internal/api"
+	"forebay/internal/notice"
 )
 
 // ownStatus is what a node knows by itself, with its problems.
 func ownStatus(n Reporter) api.Status {
 	status := n.Status()
-	status.Problems = api.Diagnose(status, nil)
+	status.SetProblems(nil)
 	return status
 }
 
@@ -53,11 +54,11 @@ func (p *problemCache) problems(reasons []string) []api.Finding {
 	if p.found != nil && time.Since(p.at) < probeAge {
 		return p.found
 	}
-	return append(api.Diagnose(api.Status{Reasons: reasons}, nil), api.Finding{
-		Severity: api.SeverityWarning, Kind: "incomplete",
-		Text: "This list may be incomplete because a node or a disk is responding slowly.",
-		Help: "Run `forebay status`, which waits longer for a response.",
-	})
+	return append(api.Diagnose(api.Status{Reasons: reasons}, nil), api.NewFinding("", nil, notice.Notice{
+		Code:    notice.Incomplete,
+		Message: "This list may be incomplete because a node or a disk is responding slowly.",
+		Next:    "Run `forebay status`, which waits longer for a response.",
+	}))
 }
 
 func (p *problemCache) search() <-chan struct{} {
