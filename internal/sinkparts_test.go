@@ -18,7 +18,10 @@ import (
 )
 
 // maxOptionalParts must not rise. A new part of the sink contract replaces an old one.
-const maxOptionalParts = 34
+const maxOptionalParts = 32
+
+// adaptedParts are released interfaces that an adapter turns into a part which has replaced them.
+var adaptedParts = []string{"sinks.Notifier", "sinks.UnstoredCounter"}
 
 var partRow = regexp.MustCompile("(?m)^\\| (?:delivery|ownership|repair|read-back|diagnostics) \\| `([\\w.]+)` \\|")
 
@@ -66,7 +69,9 @@ func assertedParts(t *testing.T) []string {
 			if !strings.Contains(part, ".") {
 				part = file.Name.Name + "." + part
 			}
-			parts[part] = true
+			if !slices.Contains(adaptedParts, part) {
+				parts[part] = true
+			}
 		}
 		return nil
 	})

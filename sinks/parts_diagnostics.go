@@ -21,7 +21,8 @@ type Warner interface {
 }
 
 // Notifier is an optional interface for a [Sink] that can detect a risk in its destination even
-// though deliveries succeed. `forebay status` shows each notice as a warning.
+// though deliveries succeed. `forebay status` shows each notice as a warning with the code
+// "sinkDestination". The gateway does not save these notices.
 type Notifier interface {
 	// Notices describes the current risks. Each notice should state what is happening and what the
 	// operator should do. Identical notices from different lanes are merged into one warning.

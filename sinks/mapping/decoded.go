@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"forebay/internal/notice"
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
@@ -89,9 +90,10 @@ func (d *fieldDecoder) decode(dst []typed.Field, data []byte, isKey bool) (envel
 		return envelope.Decoded{}, err
 	}
 	if d.hides && schema.LacksHistory() && schema.Format == registry.Protobuf {
-		d.run.notices.add("history", func() string {
+		d.run.warn(notice.SchemaHistory, notice.Subject{}, func() (message, next string) {
 			return fmt.Sprintf("the schema registry does not list the other versions of schema ID %v, so if a hidden Protobuf field is renamed, "+
-				"it will be stored under its new name. Grant the registry user permission to read the subject's versions, or list the fields to keep in mapping.include", f.ref)
+					"it will be stored under its new name", f.ref),
+				"Grant the registry user permission to read the subject's versions, or list the fields to keep in mapping.include"
 		})
 	}
 	return d.reader.Read(dst, schema, f.payload)
@@ -125,13 +127,12 @@ func (d *fieldDecoder) decodeBare(dst []typed.Field, data []byte, isKey bool) (e
 
 // UnknownField implements [registry.UnknownFieldWatcher].
 func (d *fieldDecoder) UnknownField(message string, number int) {
-	d.run.notices.add("message "+message, func() string {
+	d.run.warn(notice.UnknownField, notice.Subject{Field: message}, func() (string, string) {
 		advice := "Configure the producer to register the schema that it actually uses"
 		if d.run.schemas.value != nil {
 			advice = "Update the schema file, and reload the configuration"
 		}
-		return fmt.Sprintf("messages of type %s contain field number %d, which is not in their schema, so the field's values are not stored. %s",
-			message, number, advice)
+		return fmt.Sprintf("messages of type %s contain field number %d, which is not in their schema, so the field's values are not stored", message, number), advice
 	})
 }
 

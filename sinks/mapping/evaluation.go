@@ -9,6 +9,7 @@ import (
 	"github.com/expr-lang/expr/vm"
 	"github.com/expr-lang/expr/vm/runtime"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks/internal/envelope"
@@ -38,7 +39,7 @@ type evaluation struct {
 	members []member
 	// naming is true if the decoders must note names for typeName.
 	naming  bool
-	notices *notices
+	notices *notice.Set
 	// transformer is nil without transforms. tracksOrigins is true if the mapping needs origins.
 	transformer   *transform.Transformer
 	tracksOrigins bool

@@ -28,6 +28,7 @@ import (
 	"github.com/expr-lang/expr/types"
 	"github.com/expr-lang/expr/vm"
 
+	"forebay/internal/notice"
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/transform"
@@ -102,7 +103,7 @@ type Program struct {
 	// single holds the row of Map.
 	single sinks.Rows
 
-	notices *notices
+	notices *notice.Set
 	changes changeWatch
 
 	uses map[string]bool
@@ -131,7 +132,7 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 	if len(c.Columns) > MaxColumns {
 		return nil, &sinks.SettingError{Key: "columns", Err: fmt.Errorf("has %d columns, but a mapping may have at most %d", len(c.Columns), MaxColumns)}
 	}
-	p := &Program{config: c, listsColumns: listsColumns, uses: map[string]bool{}, env: make(map[string]any, 8), notices: new(notices)}
+	p := &Program{config: c, listsColumns: listsColumns, uses: map[string]bool{}, env: make(map[string]any, 8), notices: new(notice.Set)}
 	p.vm.MemoryBudget, p.run.literals, p.run.schemas = MaxElements, map[string]bool{}, s
 	p.run.naming, p.run.notices = wantsNames(&c), p.notices
 	var errs []error

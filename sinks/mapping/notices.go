@@ -1,63 +1,35 @@
 package mapping
 
 import (
-	"slices"
-	"sync"
-
+	"forebay/internal/notice"
 	"forebay/sinks"
 )
 
-// maxNotices bounds the notices of a mapping about topics and columns, and separately those about
-// unstored fields.
-const maxNotices = 8
+// maxUnpinnedFields bounds the fields that a Program reports as missing from its schema version.
+const maxUnpinnedFields = 8
 
 var _ sinks.Notifier = (*Program)(nil)
 
-// Notices implements [sinks.Notifier]. It lists what the records so far suggest that the mapping
-// misreads or does not store, and includes the records of all clones.
-func (p *Program) Notices() []string {
-	texts := p.notices.list()
-	for _, field := range p.UnpinnedFields() {
-		texts = append(texts, unstoredNotice(field, p.config.Schema))
-	}
-	return texts
-}
+// NoticeSet implements [notice.Reporter]. The set has what the records so far suggest that the
+// mapping misreads or does not store. A Program shares it with its clones, and it never affects a row.
+func (p *Program) NoticeSet() *notice.Set { return p.notices }
+
+// Notices implements [sinks.Notifier].
+func (p *Program) Notices() []string { return notice.Texts(p.notices.List()) }
 
 // UnpinnedFields lists up to eight fields whose values no row has received, because the version in
 // Config.Schema lacks them. It includes the records of all clones.
-func (p *Program) UnpinnedFields() []string {
-	p.notices.mu.Lock()
-	defer p.notices.mu.Unlock()
-	return slices.Clone(p.notices.unstored)
-}
-
-// notices is shared by a Program and its clones. It never affects a row.
-type notices struct {
-	mu       sync.Mutex
-	subjects []string
-	texts    []string
-	unstored []string
-}
-
-// add keeps the first notice about each subject. It calls text only if that is needed.
-func (n *notices) add(subject string, text func() string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if len(n.subjects) < maxNotices && !slices.Contains(n.subjects, subject) {
-		n.subjects, n.texts = append(n.subjects, subject), append(n.texts, text())
+func (p *Program) UnpinnedFields() (fields []string) {
+	for _, n := range p.notices.Lasting(notice.UnstoredField) {
+		fields = append(fields, n.Subject.Field)
 	}
+	return fields[:min(len(fields), maxUnpinnedFields)]
 }
 
-func (n *notices) addUnstored(field string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if len(n.unstored) < maxNotices && !slices.Contains(n.unstored, field) {
-		n.unstored = append(n.unstored, field)
+// warn keeps the first notice about each subject. It calls texts only if that is needed.
+func (r *evaluation) warn(code notice.Code, subject notice.Subject, texts func() (message, next string)) {
+	if r.notices.Wants(code, subject) {
+		message, next := texts()
+		r.notices.Raise(notice.Lasting{Notice: notice.Notice{Code: code, Subject: subject, Message: message, Next: next}})
 	}
-}
-
-func (n *notices) list() []string {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return slices.Clone(n.texts)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/expr-lang/expr/ast"
 
 	"forebay/internal/base/numerals"
+	"forebay/internal/notice"
 	"forebay/internal/typed"
 )
 
@@ -92,10 +93,10 @@ func (p *Program) noticeAmbiguousNumber(column int, result any) {
 	if !p.run.ambiguous {
 		return
 	}
-	p.notices.add("column "+name, func() string {
+	p.run.warn(notice.AmbiguousNumbers, notice.Subject{Column: name}, func() (message, next string) {
 		return fmt.Sprintf("column %q receives ambiguous numbers such as 1.500 from delimited text. "+
-			"When that value is converted to a number, it is read as one and a half. "+
-			`Use parseNumber(cell, ",", ".") if the period is a thousands separator, or parseNumber(cell, ".") if it is a decimal point. `+
-			`If the column stores text, set type = "string"`, name)
+				"When that value is converted to a number, it is read as one and a half", name),
+			`Use parseNumber(cell, ",", ".") if the period is a thousands separator, or parseNumber(cell, ".") if it is a decimal point. ` +
+				`If the column stores text, set type = "string"`
 	})
 }

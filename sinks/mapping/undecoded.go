@@ -3,6 +3,7 @@ package mapping
 import (
 	"fmt"
 
+	"forebay/internal/notice"
 	"forebay/internal/typed"
 	"forebay/sinks/internal/envelope"
 )
@@ -48,9 +49,8 @@ func (p *Program) noticeChangeEvent(fields []typed.Field) {
 	if p.config.DecodesFields() {
 		effect = "Because the events are read as ordinary records, deletes and placeholders for unchanged values are stored like any other data."
 	}
-	p.notices.add("topic "+rec.Topic, func() string {
-		return fmt.Sprintf("topic %q appears to contain %s, because its records have %s. "+
-			"%s Replace mapping.fields with unwrap = %q, or set mapping.acceptUndecoded = true if the stored values are correct",
-			rec.Topic, what, found.Sign, effect, unwrap)
+	p.run.warn(notice.UndecodedEvents, notice.Subject{Table: rec.Topic}, func() (message, next string) {
+		return fmt.Sprintf("topic %q appears to contain %s, because its records have %s. %s", rec.Topic, what, found.Sign, effect),
+			fmt.Sprintf("Replace mapping.fields with unwrap = %q, or set mapping.acceptUndecoded = true if the stored values are correct", unwrap)
 	})
 }

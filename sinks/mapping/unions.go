@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"forebay/internal/notice"
 	"forebay/sinks/registry"
 )
 
@@ -27,9 +28,9 @@ func (r *evaluation) noticeUnions(schema *registry.Schema, isKey bool) {
 		return
 	}
 	if branches := schema.AmbiguousUnion(!isKey && r.schemas.readsType.Load()); branches != "" {
-		r.notices.add("unions", func() string {
-			return fmt.Sprintf("%s cannot be distinguished in the destination, because they can produce the same values. "+
-				"Set mapping.unions = %q to store the name of the branch, or %q if you do not need it", branches, unionsTagged, unionsPlain)
+		r.warn(notice.AmbiguousUnion, notice.Subject{}, func() (message, next string) {
+			return branches + " cannot be distinguished in the destination, because they can produce the same values",
+				fmt.Sprintf("Set mapping.unions = %q to store the name of the branch, or %q if you do not need it", unionsTagged, unionsPlain)
 		})
 	}
 }

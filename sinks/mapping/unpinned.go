@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
@@ -83,30 +84,34 @@ func (p *Program) noticeUnpinned(row *sinks.Row) {
 	u, d := p.unpinned, *p.run.value
 	row.Fields = p.reader.AppendUnused(row.Fields, d)
 	members, _ := d.Value.(map[string]any)
-	for i := 0; i < len(row.Fields) && u.reported < maxNotices; i++ {
+	for i := 0; i < len(row.Fields) && u.reported < maxUnpinnedFields; i++ {
 		if name := row.Fields[i].Name; !u.silent[string(name)] && members[string(name)] != nil {
 			u.silent[string(name)] = true
 			u.reported++
-			p.notices.addUnstored(string(name))
+			p.notices.Raise(notice.Lasting{Notice: unpinnedNotice(string(name), p.config.Schema)})
 		}
 	}
 }
 
-// unstoredPrefix begins the notice about an unstored field. The log stores notices as text, and one
-// with other words would count as new, so the text must not depend on the record.
+// unstoredPrefix begins the message about an unstored field, for [CountUnstored].
 const unstoredPrefix = "unstored field "
 
-func unstoredNotice(field string, s *sinks.SchemaColumns) string {
-	return fmt.Sprintf(unstoredPrefix+"%s: version %d of subject %q does not define this field, so its values are not stored. "+
-		`Set mapping.schema.version to a version that has the field, set mapping.rest = "_rest", or replace mapping.schema with fields = "registry". `+
-		"Then run `forebay sinks rewind` to redeliver the older records that are still in the log",
-		record.Private(fmt.Sprintf("%.64q", field)), s.Version, s.Subject)
+func unpinnedNotice(field string, s *sinks.SchemaColumns) notice.Notice {
+	return notice.Notice{
+		Code: notice.UnstoredField, Subject: notice.Subject{Field: field},
+		Message: fmt.Sprintf(unstoredPrefix+"%s: version %d of subject %q does not define this field, so its values are not stored",
+			record.Private(fmt.Sprintf("%.64q", field)), s.Version, s.Subject),
+		Next: `Set mapping.schema.version to a version that has the field, set mapping.rest = "_rest", or replace mapping.schema with fields = "registry". ` +
+			"Then run `forebay sinks rewind` to redeliver the older records that are still in the log",
+	}
 }
 
 // CountUnstored counts those results of [Program.Notices] that name an unstored field.
+//
+// Deprecated: Use [Program.UnpinnedFields], which does not depend on the wording.
 func CountUnstored(notices []string) (n int) {
-	for _, notice := range notices {
-		if strings.HasPrefix(notice, unstoredPrefix) {
+	for _, text := range notices {
+		if strings.HasPrefix(text, unstoredPrefix) {
 			n++
 		}
 	}

@@ -3,7 +3,6 @@ package node
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"forebay/internal/record"
@@ -31,7 +30,7 @@ func TestASinkThatRefusesMostRecordsIsAWarningUntilTheyPass(t *testing.T) {
 	await.That(t, "the warnings to be stored", func() bool {
 		lane, _ := r.view()
 		for name := range policies {
-			if stored, _ := lane.Value("misread/" + name); !strings.Contains(stored, "refusing") {
+			if _, stored := lane.Value("notices/" + name); !stored {
 				return false
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/internal/notice"
 	"forebay/internal/typed"
 )
 
@@ -68,4 +69,15 @@ func (s Split) Notice() string {
 		"If they are the same field, add { name = %[2]q } to mapping.columns, copy the values of %[4]q into %[2]q, and drop %[4]q. "+
 		"If they are different fields, set separateSpellings = [%[1]q]",
 		s.First.spelling(), s.First.Column, s.Second.spelling(), s.Second.Column)
+}
+
+// Warning is the notice about a split.
+func (s Split) Warning(table string) notice.Notice {
+	return notice.Notice{
+		Code: notice.FieldSpellings, Subject: notice.Subject{Table: table, Column: s.Second.Column},
+		Message: fmt.Sprintf("table %q stores the field %q in column %q, and the differently spelled field %q in column %q",
+			table, s.First.spelling(), s.First.Column, s.Second.spelling(), s.Second.Column),
+		Next: fmt.Sprintf("If they are the same field, add { name = %[2]q } to mapping.columns, copy the values of %[3]q into %[2]q, and drop %[3]q. "+
+			"If they are different fields, set separateSpellings = [%[1]q]", s.First.spelling(), s.First.Column, s.Second.Column),
+	}
 }

@@ -136,6 +136,7 @@ func (cl *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkCon
 		if err := cl.recognize(ctx, name, sink); err != nil {
 			return nil, errDestination(name, err)
 		}
+		live.now.Load().notices.restore() // a rename has copied them by now
 		if err := cl.checkLettersOnly(ctx, name); err != nil {
 			return nil, errDestination(name, err)
 		}

@@ -1,9 +1,8 @@
 package destinations
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -11,17 +10,14 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/gateway/internal/delivery/sinkstate"
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
 
-const (
-	// maxMappingNotices bounds the notices that are stored for one sink.
-	maxMappingNotices = 16
-	// reservedValues is how many further values each sink may need, for an outage and a rewind. A lane
-	// has a limited number of values, and a warning must not use up those that deliveries need.
-	reservedValues = 2
-)
+// reservedValues is how many further values each sink may need, for an outage and a rewind. A lane
+// has a limited number of values, and a warning must not use up those that deliveries need.
+const reservedValues = 2
 
 // noticeLog is the part of a lane that stores notices.
 type noticeLog interface {
@@ -30,103 +26,150 @@ type noticeLog interface {
 	Sinks() []record.SinkState
 }
 
-// misread is the value misread/<sink>: the notices of a mapping, with the settings that gave them.
-type misread struct {
-	Checksum        uint32   `json:"sum"`
-	AcceptUndecoded bool     `json:"acceptUndecoded,omitempty"`
-	Unions          string   `json:"unions,omitempty"`
-	Notices         []string `json:"notices"`
-	// Sink is the state of a [sinkbuild.NoticeKeeper].
-	Sink string `json:"sink,omitempty"`
-	// Refusing is the evidence of a [refusalWatch] that warns.
-	Refusing record.Acceptance `json:"refusing,omitzero"`
-}
-
-// mappingNotices keeps the notices of one mapping in the log, so that they survive a restart and a
-// failover even if no further record arrives. It is safe for concurrent use.
-type mappingNotices struct {
-	key  string
+// noticePlace is where the notices of one sink are stored.
+type noticePlace struct {
+	sink string
 	lane noticeLog
-	// settings has no notices.
-	settings misread
+	set  func(ctx context.Context, key, value string) error
+	// allRun07 reports whether no leader needs the value of 0.6 any more.
+	allRun07 func() bool
+}
+
+// noticeStore keeps the lasting notices of a sink and its mapping in the log, so that they survive
+// a restart and a failover even if no further record arrives. It is safe for concurrent use.
+type noticeStore struct {
+	noticePlace
+	mapping  mappingIdentity
 	sources  atomic.Pointer[noticeSources]
-	refusals *refusalWatch
-	storing  sync.Mutex
+	refusals refusalWatch
+	// unsaved explains why the notices are only in memory, or is nil.
+	unsaved atomic.Pointer[notice.Notice]
+
+	mu         sync.Mutex
+	isRestored bool
+	saved      noticeRevision
 }
 
-// noticeSources are replaced together with a stand-in. mapper is nil if the sink has no mapping or
-// is a stand-in, and keeper is nil for most kinds.
+// noticeSources are replaced together with a stand-in.
 type noticeSources struct {
-	mapper sinks.Notifier
-	keeper sinkbuild.NoticeKeeper
+	mapping *notice.Set
+	sink    *sinkbuild.Diagnostics
 }
 
-func newMappingNotices(name string, lane noticeLog, c *config.Sink) *mappingNotices {
-	mapping := cmp.Or(c.Mapping, &sinks.Mapping{})
-	m := &mappingNotices{
-		key: sinkstate.Notices.Key(name), lane: lane,
-		settings: misread{Checksum: checksumOf(c), AcceptUndecoded: mapping.AcceptUndecoded, Unions: mapping.Unions},
-	}
-	m.sources.Store(new(noticeSources))
-	m.refusals = newRefusalWatch(m.stored().Refusing)
-	return m
+// noticeRevision changes whenever the stored value may have to change.
+type noticeRevision struct {
+	sources       *noticeSources
+	mapping, sink uint64
+	refusing      record.Acceptance
 }
 
-// stored returns the value in the log, unless other settings gave it.
-func (m *mappingNotices) stored() misread {
-	var stored misread
-	text, found := m.lane.Value(m.key)
-	readable := found && json.Unmarshal([]byte(text), &stored) == nil
-	acceptsSame := stored.AcceptUndecoded == m.settings.AcceptUndecoded && stored.Unions == m.settings.Unions
-	if readable && stored.Checksum == m.settings.Checksum && acceptsSame {
-		return stored
-	}
-	return misread{}
+func newNoticeStore(place noticePlace, c *config.Sink) *noticeStore {
+	s := &noticeStore{noticePlace: place, mapping: identityOf(c)}
+	s.sources.Store(&noticeSources{new(notice.Set), &sinkbuild.Diagnostics{NoticeSet: new(notice.Set)}})
+	return s
 }
 
-// watch restores a sink's own notices, and stores them and those of its mapper from now on. Either
-// argument may be nil.
-func (m *mappingNotices) watch(mapper sinks.Mapper, keeper sinkbuild.NoticeKeeper) {
-	if state := m.stored().Sink; keeper != nil && state != "" {
-		keeper.RestoreNotices(state)
-	}
-	notifier, _ := mapper.(sinks.Notifier)
-	m.sources.Store(&noticeSources{notifier, keeper})
-}
-
-// list returns the stored notices, and then the mapper's new ones.
-func (m *mappingNotices) list() []string {
-	all, mapper := m.stored().Notices, m.sources.Load().mapper
-	if mapper == nil {
-		return all
-	}
-	for _, notice := range mapper.Notices() {
-		if len(all) < maxMappingNotices && !slices.Contains(all, notice) {
-			all = append(all, notice)
+// restore reads the notices that still apply to the settings. The store saves nothing before that.
+func (s *noticeStore) restore() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var stored storedNotices
+	text, found := sinkstate.Notices.Of(s.lane, s.sink)
+	if found {
+		var err error
+		if stored, err = decodeNotices(text); err != nil {
+			s.unsaved.Store(&notice.Notice{
+				Code: notice.WarningsUnsaved, Message: fmt.Sprintf("the sink's saved warnings cannot be read, and new ones are not saved: %v", err),
+				Next: "Run the release that saved them",
+			})
+			return
 		}
+	}
+	stored, sources := stored.under(s.mapping), s.sources.Load()
+	sources.mapping.Restore(stored.OfMapping)
+	sources.sink.NoticeSet.Restore(stored.OfSink)
+
+	old := misreadOf(s.lane, s.sink, s.mapping)
+	sources.mapping.Import(old.mappingNotices()...)
+	sources.sink.NoticeSet.Import(old.sinkNotices()...)
+	if !found {
+		stored.Refusing = old.Refusing
+	}
+	s.refusals.add(stored.Refusing)
+	s.isRestored = true
+}
+
+// watch hands the notices to a new sink and its mapper, which may be nil, and stores theirs from now on.
+func (s *noticeStore) watch(mapper sinks.Mapper, sink *sinkbuild.Diagnostics) {
+	before := s.sources.Load()
+	next := &noticeSources{before.mapping, sink}
+	if reporter, ok := mapper.(notice.Reporter); ok {
+		next.mapping = reporter.NoticeSet()
+		next.mapping.Restore(before.mapping.Save())
+	}
+	sink.NoticeSet.Restore(before.sink.NoticeSet.Save())
+	s.sources.Store(next)
+}
+
+func (s *noticeStore) list() []notice.Notice {
+	sources := s.sources.Load()
+	all := slices.Concat(sources.mapping.List(), sources.sink.Notices())
+	if unsaved := s.unsaved.Load(); unsaved != nil {
+		all = append(all, *unsaved)
 	}
 	return all
 }
 
-// store writes a log entry only if the notices have changed.
-func (m *mappingNotices) store(ctx context.Context, set func(ctx context.Context, key, value string) error) error {
-	m.storing.Lock()
-	defer m.storing.Unlock()
-	now := m.settings
-	now.Notices, now.Refusing = m.list(), m.refusals.evidence()
-	if keeper := m.sources.Load().keeper; keeper != nil {
-		now.Sink = keeper.NoticeState()
-	}
-	var text []byte
-	if len(now.Notices) > 0 || now.Sink != "" || now.Refusing.Refused > 0 {
-		var err error
-		if text, err = json.Marshal(now); err != nil {
-			return err
-		}
-	}
-	stored, exists := m.lane.Value(m.key)
-	if stored == string(text) || (!exists && m.lane.SpareValues() <= reservedValues*len(m.lane.Sinks())) {
+func (s *noticeStore) unstoredFields() int {
+	sources := s.sources.Load()
+	return sources.mapping.Count(notice.UnstoredField) + sources.sink.UnstoredFields()
+}
+
+// save writes a log entry only if the notices have changed. It fails only if the log does.
+func (s *noticeStore) save(ctx context.Context) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	sources := s.sources.Load()
+	now := noticeRevision{sources, sources.mapping.Revision(), sources.sink.NoticeSet.Revision(), s.refusals.evidence()}
+	_, hasOld := sinkstate.Misread.Of(s.lane, s.sink)
+	removesOld := hasOld && s.allRun07()
+	if !s.isRestored || (now == s.saved && !removesOld) {
 		return nil
 	}
-	return set(ctx, m.key, string(text))
+	notices := storedNotices{Mapping: s.mapping, OfMapping: sources.mapping.Save(), OfSink: sources.sink.NoticeSet.Save(), Refusing: now.refusing}
+	// While the old value exists, even an empty new one says that its evidence of refusals is outdated.
+	needsValue := hasOld || !notices.isEmpty()
+	before, exists := sinkstate.Notices.Of(s.lane, s.sink)
+	if needsValue && !exists && s.lane.SpareValues() <= reservedValues*len(s.lane.Sinks()) {
+		s.unsaved.Store(&notice.Notice{
+			Code: notice.WarningsUnsaved, Message: "new warnings will not survive a restart or a failover, because the lane has no administrative value to spare",
+			Next: "Fix their causes now, or move some sinks to another gateway",
+		})
+		return nil
+	}
+	s.unsaved.Store(nil)
+	text := ""
+	if needsValue {
+		text = notices.encode()
+	}
+	if text != before {
+		if err := s.set(ctx, sinkstate.Notices.Key(s.sink), text); err != nil {
+			return fmt.Errorf("saving the sink's warnings: %w", err)
+		}
+	}
+	if removesOld { // the next call then removes an empty new value
+		return s.set(ctx, sinkstate.Misread.Key(s.sink), "")
+	}
+	s.saved = now
+	return nil
+}
+
+// savingFirst wraps settle, so that the notices of a batch are durable before the batch is.
+func (s *noticeStore) savingFirst(settle sinks.Settle) sinks.Settle {
+	return func(ctx context.Context, refused []record.Refusal) error {
+		if err := s.save(ctx); err != nil {
+			return err
+		}
+		return settle(ctx, refused)
+	}
 }

@@ -27,13 +27,6 @@ type refusalWatch struct {
 	raised record.Acceptance
 }
 
-// newRefusalWatch continues with the evidence that an earlier leader has stored, which may be zero.
-func newRefusalWatch(stored record.Acceptance) *refusalWatch {
-	w := new(refusalWatch)
-	w.add(stored)
-	return w
-}
-
 // add counts a delivery, and tells whether it has begun or ended the warning.
 func (w *refusalWatch) add(delivery record.Acceptance) (changed bool) {
 	if delivery.Records() == 0 {

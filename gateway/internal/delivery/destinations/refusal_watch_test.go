@@ -29,11 +29,12 @@ func TestASinkRefusesMostOfItsRecords(t *testing.T) {
 		"ten good records after the refusals":   {slices.Concat(broken, times(10, 1, 0)), false},
 		"a good batch after a larger bad batch": {slices.Concat(broken, times(1, 20, 0)), false},
 	} {
-		w := newRefusalWatch(record.Acceptance{})
+		w := new(refusalWatch)
 		for _, d := range c.deliveries {
 			w.add(d)
 		}
-		restored := newRefusalWatch(w.evidence())
+		restored := new(refusalWatch)
+		restored.add(w.evidence())
 		if got, next := isMostlyRefused(w.recent()), isMostlyRefused(restored.recent()); got != c.want || next != c.want {
 			t.Errorf("%s: the leader warns: %v, the next leader: %v", name, got, next)
 		}

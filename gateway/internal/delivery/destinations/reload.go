@@ -9,9 +9,9 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
-	"forebay/sinks/mapping"
 )
 
 // reloadable is a sink that is rebuilt when its settings change. A mapping never changes within an
@@ -35,7 +35,7 @@ type builtSink struct {
 	open     func(context.Context, record.BatchID) error
 	// completer is nil unless sink is a stand-in.
 	completer *sinkbuild.Completer
-	misread   *mappingNotices
+	notices   *noticeStore
 }
 
 // reloadable builds a sink from the settings in force.
@@ -50,11 +50,12 @@ func (cl *claimer) reloadable(name string) (*reloadable, error) {
 
 func (r *reloadable) build() error {
 	settings, _ := r.cl.sinks.Settings(r.name)
-	misread := newMappingNotices(r.name, r.cl.lane, settings)
+	place := noticePlace{sink: r.name, lane: r.cl.lane, set: r.cl.term.Set, allRun07: func() bool { return r.cl.allRun(version07) }}
+	notices := newNoticeStore(place, settings)
 	build := func(c config.Sink) (*sinkbuild.Sink, error) {
 		sink, err := r.cl.sinks.Build(r.name, c)
 		if err == nil {
-			misread.watch(c.Fetched, sink.Diagnostics.Keeper)
+			notices.watch(c.Fetched, &sink.Diagnostics)
 		}
 		return sink, err
 	}
@@ -66,9 +67,12 @@ func (r *reloadable) build() error {
 	if err != nil {
 		return err
 	}
-	built := &builtSink{sink: sink, settings: settings, open: r.cl.opener(r.name, settings, sink, r.complete), misread: misread}
+	built := &builtSink{sink: sink, settings: settings, open: r.cl.opener(r.name, settings, sink, r.complete), notices: notices}
 	if sinkbuild.LacksColumns(*settings) {
 		built.completer = &sinkbuild.Completer{Settings: *settings, Build: build}
+	}
+	if r.now.Load() != nil { // otherwise the claim does that
+		notices.restore()
 	}
 	r.now.Store(built)
 	return nil
@@ -91,7 +95,7 @@ func (r *reloadable) complete(ctx context.Context) (*sinkbuild.Sink, error) {
 	}
 	sink, err := now.completer.Complete(ctx)
 	if err == nil {
-		r.now.Store(&builtSink{sink: sink, settings: now.settings, open: now.open, misread: now.misread})
+		r.now.Store(&builtSink{sink: sink, settings: now.settings, open: now.open, notices: now.notices})
 	}
 	return sink, err
 }
@@ -111,6 +115,7 @@ func (r *reloadable) open(ctx context.Context, next record.BatchID) error {
 	if err != nil {
 		return err
 	}
+	defer r.saveNotices(ctx)
 	return r.now.Load().open(ctx, next)
 }
 
@@ -133,9 +138,8 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 	r.again.annotate(&b)
 	// A leader of 0.3 would take the missing marks for a restore.
 	mayOmitMarks := r.cl.exactlyOnce(r.name) && r.cl.allRun(version04)
-	err := r.unmarked.deliver(ctx, sink, b, r.unlessStale(settle), mayOmitMarks)
-	// A warning must not fail a delivery. The notices stay in memory, and the next attempt stores them.
-	_ = now.misread.store(ctx, r.cl.term.Set)
+	err := r.unmarked.deliver(ctx, sink, b, now.notices.savingFirst(r.unlessStale(settle)), mayOmitMarks)
+	r.saveNotices(ctx)
 	var blocked *batcher.BlockedError
 	if _, rejected := r.cl.sinks.Settings(r.name); rejected != nil && errors.As(err, &blocked) {
 		// This changes a copy, which the status shows.
@@ -180,30 +184,29 @@ func (r *reloadable) Advanced(ctx context.Context, next, oldest record.BatchID) 
 
 // Watch implements batcher.Watcher.
 func (r *reloadable) Watch(ctx context.Context) error {
+	defer r.saveNotices(ctx)
 	return r.cl.noteFence(ctx, r.name, r.now.Load().sink.Delivery.Watch(ctx))
 }
 
-// Notices implements sinks.Notifier.
-func (r *reloadable) Notices() []string {
-	now := r.now.Load()
-	return append(now.misread.list(), now.sink.Diagnostics.Notices()...)
-}
+// saveNotices follows each call to the sink. After a failure, the notices stay in memory, and the
+// next call saves them.
+func (r *reloadable) saveNotices(ctx context.Context) { _ = r.now.Load().notices.save(ctx) }
 
-// UnstoredFields implements sinks.UnstoredCounter.
-func (r *reloadable) UnstoredFields() int {
-	now := r.now.Load()
-	return mapping.CountUnstored(now.misread.list()) + now.sink.Diagnostics.UnstoredFields()
-}
+// ListNotices gives the batcher the notices of the sink and its mapping.
+func (r *reloadable) ListNotices() []notice.Notice { return r.now.Load().notices.list() }
+
+// UnstoredFields gives the batcher the number of fields that those notices report as not stored.
+func (r *reloadable) UnstoredFields() int { return r.now.Load().notices.unstoredFields() }
 
 // NoteAcceptance receives the counts of each delivery from the batcher.
 func (r *reloadable) NoteAcceptance(ctx context.Context, delivery record.Acceptance) {
-	if notices := r.now.Load().misread; notices.refusals.add(delivery) {
-		_ = notices.store(ctx, r.cl.term.Set) // after a failure, the next attempt stores the change
+	if r.now.Load().notices.refusals.add(delivery) {
+		r.saveNotices(ctx)
 	}
 }
 
 // MostlyRefused tells the batcher whether the sink has refused most of its recent records.
 func (r *reloadable) MostlyRefused() (recent record.Acceptance, mostly bool) {
-	recent = r.now.Load().misread.refusals.recent()
+	recent = r.now.Load().notices.refusals.recent()
 	return recent, isMostlyRefused(recent)
 }

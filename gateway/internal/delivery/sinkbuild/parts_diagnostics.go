@@ -2,8 +2,10 @@ package sinkbuild
 
 import (
 	"context"
+	"slices"
 
 	"forebay/internal/base/preflight"
+	"forebay/internal/notice"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )
@@ -14,13 +16,14 @@ type Diagnostics struct {
 	Previewer sinks.Previewer
 	// Checker serves `forebay validate --connect`.
 	Checker preflight.Checker
-	// Keeper saves the notices of a sink whose destination cannot store them.
-	Keeper NoticeKeeper
+	// NoticeSet is never nil. It stays empty unless the sink is a [notice.Reporter].
+	NoticeSet *notice.Set
 	// SQL is a part of every SQL sink, and Server of those for a database server.
 	SQL    sqlsink.Proposer
 	Server SQLServer
 
-	warner   sinks.Warner
+	warner sinks.Warner
+	// A sink in another module reports its notices through these released interfaces.
 	notifier sinks.Notifier
 	unstored sinks.UnstoredCounter
 }
@@ -35,19 +38,13 @@ type SQLServer interface {
 	Setup(sqlsink.SetupOptions) (sqlsink.Script, error)
 }
 
-// NoticeKeeper is the part of a [sinks.Notifier] whose destination has no place for what only records
-// reveal. The log stores that instead, so that the notices survive a restart and a failover.
-type NoticeKeeper interface {
-	// NoticeState returns "" if there is nothing to store. Each change costs a log entry.
-	NoticeState() string
-	// RestoreNotices receives an earlier result of NoticeState, before the first delivery.
-	RestoreNotices(state string)
-}
-
 func diagnosticsOf(sink sinks.Sink) (d Diagnostics) {
 	d.Previewer, _ = sink.(sinks.Previewer)
 	d.Checker, _ = sink.(preflight.Checker)
-	d.Keeper, _ = sink.(NoticeKeeper)
+	d.NoticeSet = new(notice.Set)
+	if reporter, ok := sink.(notice.Reporter); ok {
+		d.NoticeSet = reporter.NoticeSet()
+	}
 	d.SQL, _ = sink.(sqlsink.Proposer)
 	d.Server, _ = sink.(SQLServer)
 	d.warner, _ = sink.(sinks.Warner)
@@ -64,18 +61,22 @@ func (d *Diagnostics) Warnings() []string {
 	return d.warner.Warnings()
 }
 
-// Notices is that of [sinks.Notifier].
-func (d *Diagnostics) Notices() []string {
+// Notices lists the sink's notices. A sink that embeds a built-in one may have both a set and further
+// texts.
+func (d *Diagnostics) Notices() []notice.Notice {
 	if d.notifier == nil {
-		return nil
+		return d.NoticeSet.List()
 	}
-	return d.notifier.Notices()
+	texts, listed := slices.Clone(d.notifier.Notices()), d.NoticeSet.List()
+	known := notice.Texts(listed)
+	texts = slices.DeleteFunc(texts, func(text string) bool { return slices.Contains(known, text) })
+	return append(listed, notice.FromTexts(texts)...)
 }
 
-// UnstoredFields is that of [sinks.UnstoredCounter].
+// UnstoredFields counts the fields that the sink reports as not stored.
 func (d *Diagnostics) UnstoredFields() int {
 	if d.unstored == nil {
-		return 0
+		return d.NoticeSet.Count(notice.UnstoredField)
 	}
 	return d.unstored.UnstoredFields()
 }

@@ -35,6 +35,8 @@ const (
 	PlannedBackfill
 	// Notices has the warnings that only the sink's records reveal.
 	Notices
+	// Misread is where version 0.6 stored some of those warnings.
+	Misread
 	// Adopted has the offsets up to which an earlier log has filled the destination.
 	Adopted
 	// Fenced says that a newer log has taken over the destination.
@@ -53,7 +55,8 @@ var table = [...]declaration{
 	Rewind:          {key: "rewind", layout: onePerSink, onRename: copied},
 	PlannedStart:    {key: "start", layout: onePerSink, onRename: prevents, until: "it has started under that name"},
 	PlannedBackfill: {key: "backfill", layout: onePerSink, onRename: prevents, until: "its backfill has finished"},
-	Notices:         {key: "misread", layout: onePerSink, onRename: dropped},
+	Notices:         {key: "notices", layout: onePerSink, onRename: copied},
+	Misread:         {key: "misread", layout: onePerSink, onRename: dropped},
 	Adopted:         {key: "adopted", layout: inPieces, onRename: copied},
 	Fenced:          {key: "fenced", layout: onePerLane, onRename: copied},
 	Tombstones:      {key: "tombstones", layout: onePerSink, onRename: copied},
