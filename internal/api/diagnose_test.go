@@ -108,7 +108,7 @@ func TestWhatIsWrongIsSaidWorstFirst(t *testing.T) {
 			c.hurt(s, cluster)
 			var got []string
 			for _, f := range api.Diagnose(*s, cluster) {
-				got = append(got, f.Severity+" "+f.Kind+": "+f.Text)
+				got = append(got, string(f.Severity)+" "+f.Kind+": "+f.Text)
 				if !strings.Contains(f.Text+f.Help, "`forebay ") {
 					t.Errorf("no command helps: %+v", f)
 				}
