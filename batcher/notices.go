@@ -1,9 +1,16 @@
 package batcher
 
-import "forebay/internal/notice"
+import (
+	"context"
+
+	"forebay/internal/notice"
+)
 
 // warner is a Sink that reports notices.
-type warner interface{ ListNotices() []notice.Notice }
+type warner interface {
+	ListNotices() []notice.Notice
+	DismissNotices(ctx context.Context, codes []notice.Code) (ended []notice.Code, err error)
+}
 
 // notifier is the released form of a warner, whose notices have no codes.
 type notifier interface{ Notices() []string }
@@ -33,6 +40,18 @@ func (b *Batcher) Warnings(sink string) (all []notice.Notice) {
 
 // Notices returns the texts of [Batcher.Warnings].
 func (b *Batcher) Notices(sink string) []string { return notice.Texts(b.Warnings(sink)) }
+
+// Dismiss ends the lasting notices of a sink that have one of the codes, or all of them if no code is
+// given. It returns the codes of those that it has ended.
+func (b *Batcher) Dismiss(ctx context.Context, sink string, codes []notice.Code) (ended []notice.Code, err error) {
+	for _, w := range b.sinks() {
+		if warner, ok := w.cfg.Sink.(warner); ok && w.cfg.Name == sink {
+			defer w.showUnstored()
+			return warner.DismissNotices(ctx, codes)
+		}
+	}
+	return nil, nil
+}
 
 // unstoredCounter is a Sink that warns of fields which it does not store.
 type unstoredCounter interface{ UnstoredFields() int }

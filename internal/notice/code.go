@@ -77,7 +77,10 @@ func (c Code) Kind() string { return c.definition().kind }
 // Title returns a heading for a group of notices that have this code.
 func (c Code) Title() string { return c.definition().title }
 
+// IsKnown reports whether this release has the code.
+func (c Code) IsKnown() bool { return c.Rank() < len(definitions) }
+
 // CanBeAcknowledged reports whether the code is a known warning about a sink.
 func (c Code) CanBeAcknowledged() bool {
-	return c.Rank() < len(definitions) && c.Severity() == Warning && strings.HasPrefix(c.Kind(), "sink")
+	return c.IsKnown() && c.Severity() == Warning && strings.HasPrefix(c.Kind(), "sink")
 }

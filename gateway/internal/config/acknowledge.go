@@ -1,8 +1,6 @@
 package config
 
 import (
-	"slices"
-
 	"forebay/internal/base/spelling"
 	"forebay/internal/notice"
 )
@@ -25,7 +23,7 @@ func (s Sink) validateAcknowledge(report Report) {
 	for _, code := range s.Acknowledged() {
 		switch meant := spelling.Closest(string(code), allowed); {
 		case code.CanBeAcknowledged():
-		case slices.Contains(notice.Codes(), code):
+		case code.IsKnown():
 			report("acknowledge", "%q cannot be acknowledged, because it is not a warning about a sink", code)
 		case meant != "":
 			report("acknowledge", "unknown code %q; did you mean %q?", code, meant)

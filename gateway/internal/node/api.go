@@ -38,6 +38,7 @@ type (
 	servedNode interface {
 		admin.Node
 		admin.Detacher
+		admin.Dismisser
 		admin.Drainer
 		admin.OffsetControl
 		admin.RecordNode

@@ -44,6 +44,9 @@ type noticeStore struct {
 	refusals refusalWatch
 	// unsaved explains why the notices are only in memory, or is nil.
 	unsaved atomic.Pointer[notice.Notice]
+	// wasDismissed asks for a new sink and mapper, because the present ones may skip the checks for
+	// problems that they have already reported.
+	wasDismissed atomic.Bool
 
 	mu         sync.Mutex
 	isRestored bool
@@ -123,6 +126,24 @@ func (s *noticeStore) list() []notice.Notice {
 func (s *noticeStore) unstoredFields() int {
 	sources := s.sources.Load()
 	return sources.mapping.Count(notice.UnstoredField) + sources.sink.UnstoredFields()
+}
+
+// dismiss ends the lasting notices that have one of the codes, or all of them if no code is given.
+func (s *noticeStore) dismiss(ctx context.Context, codes []notice.Code) (ended []notice.Code, err error) {
+	sources := s.sources.Load()
+	for _, set := range []*notice.Set{sources.mapping, sources.sink.NoticeSet} {
+		set.End(func(n notice.Lasting) bool {
+			isSelected := len(codes) == 0 || slices.Contains(codes, n.Code)
+			if isSelected && !slices.Contains(ended, n.Code) {
+				ended = append(ended, n.Code)
+			}
+			return isSelected
+		})
+	}
+	if len(ended) > 0 {
+		s.wasDismissed.Store(true)
+	}
+	return ended, s.save(ctx)
 }
 
 // save writes a log entry only if the notices have changed. It fails only if the log does.

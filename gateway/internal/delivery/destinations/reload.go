@@ -102,7 +102,8 @@ func (r *reloadable) complete(ctx context.Context) (*sinkbuild.Sink, error) {
 
 func (r *reloadable) stale() bool {
 	settings, _ := r.cl.sinks.Settings(r.name)
-	return r.now.Load().settings != settings
+	now := r.now.Load()
+	return now.settings != settings || now.notices.wasDismissed.Load()
 }
 
 func (r *reloadable) open(ctx context.Context, next record.BatchID) error {
@@ -194,6 +195,11 @@ func (r *reloadable) saveNotices(ctx context.Context) { _ = r.now.Load().notices
 
 // ListNotices gives the batcher the notices of the sink and its mapping.
 func (r *reloadable) ListNotices() []notice.Notice { return r.now.Load().notices.list() }
+
+// DismissNotices serves `forebay sinks dismiss`.
+func (r *reloadable) DismissNotices(ctx context.Context, codes []notice.Code) ([]notice.Code, error) {
+	return r.now.Load().notices.dismiss(ctx, codes)
+}
 
 // UnstoredFields gives the batcher the number of fields that those notices report as not stored.
 func (r *reloadable) UnstoredFields() int { return r.now.Load().notices.unstoredFields() }

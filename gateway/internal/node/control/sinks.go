@@ -52,7 +52,7 @@ func (ops *Sinks) router() lanes.Router[sinkLane] {
 
 // Serve offers the operations to the other nodes.
 func (ops *Sinks) Serve() {
-	ops.router().Serve(pauseSink, previewResume, rewindSink, removeSink, skipRecord, detachSink)
+	ops.router().Serve(pauseSink, previewResume, rewindSink, removeSink, skipRecord, detachSink, dismissWarnings)
 }
 
 func unknownSink(lane *replicate.Lane, name string) error {

@@ -44,6 +44,11 @@ func (n *wholeNode) DetachSink(_ context.Context, name string, _ api.DetachOrder
 	return api.SinkDetached{}, nil
 }
 
+func (n *wholeNode) DismissWarnings(_ context.Context, name string, _ api.Dismissal) (api.Dismissed, error) {
+	n.changes = append(n.changes, "dismiss "+name)
+	return api.Dismissed{}, nil
+}
+
 func (n *wholeNode) SkipRecord(_ context.Context, name string, _ api.SinkSkip) (api.SinkSkipped, error) {
 	n.changes = append(n.changes, "skip "+name)
 	return api.SinkSkipped{}, nil

@@ -67,6 +67,7 @@ func routes(o Options, g *guard) []Route {
 		rewindRoutes(o.Node),
 		skipRoutes(o.Node),
 		detachRoutes(o.Node),
+		dismissRoutes(o.Node),
 		parkedRoutes(o.Node),
 		intakeRoutes(o.Node),
 		offsetRoutes(o.Node),
