@@ -99,8 +99,11 @@ func TestReceiversWithTheSameErrorKeepTheirOwnFindings(t *testing.T) {
 			t.Errorf("receiver %s: got %+v", name, f)
 		}
 	}
-	if !found[0].SameError(found[1]) || found[0].Brief != "" || found[1].Brief != "Receiver b: same error as receiver a." {
+	if found[0].Brief != "" || found[1].Brief != "Receiver b: same error as receiver a." {
 		t.Errorf("the second finding does not refer to the first: %+v", found)
+	}
+	if groups := (api.Status{Problems: found}).ProblemGroups(); len(groups) != 1 || len(groups[0].Examples) != 1 {
+		t.Errorf("want the error once, got %+v", groups)
 	}
 }
 

@@ -44,8 +44,12 @@ func NewFinding(subject string, lanes []uint32, n notice.Notice) Finding {
 	}
 }
 
+// sortFindings puts the worst first. An error of a later release has no rank, but precedes all warnings.
 func sortFindings(findings []Finding) {
-	slices.SortStableFunc(findings, func(a, b Finding) int { return cmp.Compare(a.Code.Rank(), b.Code.Rank()) })
+	mildness := map[notice.Severity]int{notice.Warning: 1}
+	slices.SortStableFunc(findings, func(a, b Finding) int {
+		return cmp.Or(cmp.Compare(mildness[a.Severity], mildness[b.Severity]), cmp.Compare(a.Code.Rank(), b.Code.Rank()))
+	})
 }
 
 // SetProblems diagnoses the status, and divides the findings into Problems and Acknowledged. Pass a
@@ -72,13 +76,6 @@ func (f Finding) OfSink() bool { return strings.HasPrefix(f.Kind, "sink") }
 
 // OfTopic tells whether the subject is a topic.
 func (f Finding) OfTopic() bool { return strings.HasPrefix(f.Kind, "partition") }
-
-// SameError reports whether two sinks, or two receivers, are in the same state because of the same
-// error.
-func (f Finding) SameError(other Finding) bool {
-	root := f.errorRoot()
-	return f.Kind == other.Kind && root != "" && root == other.errorRoot()
-}
 
 // WithAllPartitionProblems returns the problems of a status whose partitions were narrowed down to
 // some topics. The node's list may lack those, because it names only the first few of each kind.

@@ -6,12 +6,17 @@ import (
 	"forebay/internal/notice"
 )
 
-// ProblemsOf returns the problems that concern a lane, worst first. They include those of the node
-// and of the cluster. The list is nil only if Problems is nil.
-func (s Status) ProblemsOf(lane uint32) []Finding {
-	return slices.DeleteFunc(slices.Clone(s.Problems), func(f Finding) bool {
-		return len(f.Lanes) > 0 && !slices.Contains(f.Lanes, lane)
-	})
+// KeepProblems keeps only the problems and the acknowledged warnings that pass a test. It does not
+// modify the lists, which copies of the status may share.
+func (s *Status) KeepProblems(test func(Finding) bool) {
+	fails := func(f Finding) bool { return !test(f) }
+	s.Problems = slices.DeleteFunc(slices.Clone(s.Problems), fails)
+	s.Acknowledged = slices.DeleteFunc(slices.Clone(s.Acknowledged), fails)
+}
+
+// Concerns reports whether a finding affects a lane. Those of the node and the cluster affect all lanes.
+func (f Finding) Concerns(lane uint32) bool {
+	return len(f.Lanes) == 0 || slices.Contains(f.Lanes, lane)
 }
 
 // UnansweredStatus stands in for a status that a client could not get. Its one problem is err.

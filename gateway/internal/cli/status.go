@@ -26,12 +26,15 @@ and partitions. Run it first when something seems wrong. Any node reports on the
 whole cluster, and nothing is changed.
 
 On a terminal, the output fits one screen: a row for each sink, the topics that
-most need attention, and finally the problems, each with its resolution. Items
-that do not fit are only counted. Use --all to show everything, or --sink or
---topic for the details of one sink or topic.
+most need attention, and finally the problems, each with its resolution.
+Problems with the same code are grouped, and items that do not fit are only
+counted. Use --all to show everything, or --sink, --topic or --code for the
+details of one sink, topic or type of problem.
 
 An error means that something is blocked. A warning means that work continues,
-but is delayed or has less safety margin. Unknown values are shown as "-".
+but is delayed, or that data is or may become wrong. Each problem ends with its
+code in brackets, which the manual's troubleshooting page explains. Unknown
+values are shown as "-".
 
 When the output is piped, the problems come first, and all rows and columns are
 printed in full. Set COLUMNS to override the width.`,
@@ -40,6 +43,9 @@ printed in full. Set COLUMNS to override the width.`,
 
   # Watch one sink in every lane
   forebay status --sink orders --watch
+
+  # List every sink that is failing, with its error
+  forebay status --code sinkFailing
 
   # In a monitoring script, exit with 4 for warnings and 5 for errors
   forebay status --check`,
@@ -73,14 +79,14 @@ printed in full. Set COLUMNS to override the width.`,
 	return c
 }
 
-// askStatus returns the status of the selected lanes, sinks and topics, with their problems.
+// askStatus returns the status of the selected lanes, sinks, topics and codes.
 func askStatus(ctx context.Context, client *apiclient.Client, only *laneFlag, scope *statusScope) (scopedStatus, error) {
 	status, err := client.DiagnosedStatus(ctx)
 	if err != nil {
 		return scopedStatus{}, err
 	}
 	if only.given {
-		status.Problems = status.ProblemsOf(only.lane)
+		status.KeepProblems(func(f api.Finding) bool { return f.Concerns(only.lane) })
 	}
 	if status.Lanes, err = only.of(status); err != nil {
 		return scopedStatus{}, err

@@ -16,10 +16,9 @@ func layOut(s scopedStatus, on terminal.Screen) statusLayout {
 		problems: func(t *terminal.Table) { problemLines(t, s.Problems) },
 	}
 	switch {
-	case !on.Terminal || s.scope.all:
-	case s.scope.narrows():
-		groups := groupProblems(s.Problems)
-		l.problems = func(t *terminal.Table) { groupLines(t, groups, len(groups)) }
+	case !on.Terminal:
+	case s.scope.all || s.scope.narrows():
+		l.problems = func(t *terminal.Table) { scopedProblemLines(t, s) }
 	default:
 		m := summarize(s.Status, on)
 		l = statusLayout{m.tables, m.problemLines}

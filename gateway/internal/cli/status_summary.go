@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// fewRows is how many sinks, topics and problems get room before any of them gets more.
+	// fewRows is how many sinks, topics, problems and examples get room before any of them gets more.
 	fewRows = 3
 	// mostTopics bounds the healthy topics on a tall screen.
 	mostTopics = 10
@@ -23,20 +23,25 @@ type summary struct {
 	status   api.Status
 	sinks    []sinkSum
 	topics   []topicSum
-	problems []problemGroup
+	problems []api.ProblemGroup
 	// shown says how much of each part has room.
 	shown struct {
 		sinks, topics, problems int
+		// examples applies to each group of problems.
+		examples                int
 		notes, receivers, lanes bool
 	}
 }
 
 // summarize gives the room of the screen to the parts, in the order of their use to an operator.
 func summarize(s api.Status, on terminal.Screen) *summary {
-	m := &summary{status: s, sinks: sumSinks(s), topics: sumTopics(s.Lanes), problems: groupProblems(s.Problems)}
+	m := &summary{status: s, sinks: sumSinks(s), topics: sumTopics(s.Lanes), problems: s.ProblemGroups()}
 	sinks, topics, problems, shown := len(m.sinks), len(m.topics), len(m.problems), &m.shown
-	shown.sinks, shown.topics, shown.problems = min(sinks, 1), min(topics, 1), min(problems, 1)
+	shown.sinks, shown.problems = min(sinks, 1), min(problems, 1)
+	on.Grow(&shown.examples, 1, m.fill)
+	on.Grow(&shown.topics, min(topics, 1), m.fill)
 	on.Grow(&shown.problems, min(problems, fewRows), m.fill)
+	on.Grow(&shown.examples, fewRows, m.fill)
 	on.Grow(&shown.sinks, min(sinks, fewRows), m.fill)
 	on.Grow(&shown.topics, min(topics, fewRows), m.fill)
 	on.Grow(&shown.problems, problems, m.fill)
@@ -57,7 +62,12 @@ func (m *summary) fill(t *terminal.Table) {
 	}
 }
 
-func (m *summary) problemLines(t *terminal.Table) { groupLines(t, m.problems, m.shown.problems) }
+func (m *summary) problemLines(t *terminal.Table) {
+	for _, g := range m.problems[:m.shown.problems] {
+		groupLines(t, g, m.shown.examples, briefly)
+	}
+	otherGroupsLine(t, m.problems[m.shown.problems:])
+}
 
 func (m *summary) tables(t *terminal.Table) {
 	s := m.status
@@ -82,10 +92,13 @@ func (m *summary) tables(t *terminal.Table) {
 		t.Line("")
 		sinkSumsTable(t, m.sinks, m.shown.sinks)
 		m.noteLines(t)
+		acknowledgedLine(t, s.Acknowledged)
 	}
-	if len(m.topics) > 0 {
+	if m.shown.topics > 0 {
 		t.Line("")
 		topicSumsTable(t, m.topics, m.shown.topics)
+	} else if len(m.topics) > 0 {
+		t.Wrapped("", "... "+count(len(m.topics), "topic")+" (--topic NAME, --all)")
 	}
 }
 

@@ -21,7 +21,7 @@ type sinkSum struct {
 	cursors        []string
 	// tellsBehind is false for a node of 0.2.
 	tellsBehind bool
-	// rank is the place of its worst problem's kind in the status. It is higher without a problem.
+	// rank is the place of its worst problem's code in the status. It is higher without a problem.
 	rank int
 }
 
@@ -56,7 +56,7 @@ func sinkRank(problems []api.Finding, name string) int {
 	if own < 0 {
 		return len(problems)
 	}
-	return slices.IndexFunc(problems, func(f api.Finding) bool { return f.Kind == problems[own].Kind })
+	return slices.IndexFunc(problems, func(f api.Finding) bool { return f.Code == problems[own].Code })
 }
 
 func (sum *sinkSum) add(s api.Sink, l api.Lane) {

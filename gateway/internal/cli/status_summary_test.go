@@ -86,7 +86,7 @@ func TestTheSummaryFitsAndCountsWhatItLeavesOut(t *testing.T) {
 		if strings.Count(text, "\n") > height-2 || accounted(text, "sink") != sinks || accounted(text, "topic") != topics {
 			t.Fatalf("too long, or something is not counted:\n%s", text)
 		}
-		if strings.Count(text, "\nERROR ")+accounted(text, "error") != failing || !strings.Contains(text, fmt.Sprintf("\ntopic%03d ", topics-1)) {
+		if strings.Count(text, " has failed: ")+accounted(text, "with other messages") != failing || !strings.Contains(text, fmt.Sprintf("\ntopic%03d ", topics-1)) {
 			t.Fatalf("a problem or the worst topic is lost:\n%s", text)
 		}
 	})
@@ -102,7 +102,10 @@ func TestTheSummaryEndsWithEachCauseOnce(t *testing.T) {
 		t.Errorf("the problems:\n%s", problems)
 	}
 	all := onTerminal(t, troubledStatus(), statusScope{all: true}, 100, 24)
-	if accounted(all, "topic") != 600 || strings.Count(all, "connection refused") != 20 || !strings.HasSuffix(all, "to resume delivery.\n") {
+	if accounted(all, "topic") != 600 || strings.Count(all, "connection refused") != 1 || !strings.HasSuffix(all, "to resume delivery.\n") {
+		t.Errorf("--all:\n%s", all)
+	}
+	if !containsAll(all, []string{"Also affects sinks sink11, sink12,", "sink28, sink29."}) {
 		t.Errorf("--all:\n%s", all)
 	}
 }
@@ -118,18 +121,38 @@ func TestAWatchedFrameThatIsCutKeepsItsProblems(t *testing.T) {
 	}
 }
 
-func TestStatusOfSomeSinksAndTopics(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(troubledStatus()) }))
-	defer server.Close()
-	status := func(flags string) (int, string) {
+// statusRun runs `status` with some flags, and returns its exit code and its piped output.
+type statusRun func(flags string) (int, string)
+
+func serveStatus(t *testing.T, s api.Status) statusRun {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(s) }))
+	t.Cleanup(server.Close)
+	return func(flags string) (int, string) {
 		code, out, said := forebay(t, "", append([]string{"status", "--addr", server.URL}, strings.Fields(flags)...)...)
 		return code, out + said
 	}
-	for _, c := range []struct {
-		flags      string
-		code       int
-		has, lacks []string
-	}{
+}
+
+type statusCase struct {
+	flags      string
+	code       int
+	has, lacks []string
+}
+
+func (status statusRun) check(t *testing.T, cases []statusCase) {
+	t.Helper()
+	for _, c := range cases {
+		code, text := status(c.flags)
+		if code != c.code || !containsAll(text, c.has) || slices.ContainsFunc(c.lacks, func(word string) bool { return strings.Contains(text, word) }) {
+			t.Errorf("%s: exit code %d\n%s", c.flags, code, text)
+		}
+	}
+}
+
+func TestStatusOfSomeSinksAndTopics(t *testing.T) {
+	status := serveStatus(t, troubledStatus())
+	status.check(t, []statusCase{
 		{"--sink sink09", exitOK, []string{"sink09 0-43 idle", "1-43 paused", "20 problems with other"}, []string{"sink10", "TOPIC"}},
 		// The node's own list names only the first three topics.
 		{"--sink sink00 --topic topic055 --check", exitErrors, []string{"Partition 1 of topic topic055", "topic055 2 2 5 60"}, []string{"topic050"}},
@@ -138,12 +161,14 @@ func TestStatusOfSomeSinksAndTopics(t *testing.T) {
 		{"--sink snik --check", exitFailure, []string{`found no sink "snik"`}, nil},
 		{"--topic t --lane 2", exitFailure, []string{`found no topic "t"`}, nil},
 		{"--sink sink01 --topic topic002 -o json", exitOK, []string{`"problems": []`, `"sink01"`, `"topic002"`}, []string{"sink02", "topic003"}},
-	} {
-		code, text := status(c.flags)
-		if code != c.code || !containsAll(text, c.has) || slices.ContainsFunc(c.lacks, func(word string) bool { return strings.Contains(text, word) }) {
-			t.Errorf("%s: exit code %d\n%s", c.flags, code, text)
-		}
-	}
+		{"--code sinkPaused --check", exitWarnings, []string{"sink09 is paused", "23 problems with other codes"}, []string{"sink10", "TOPIC", "ERROR    "}},
+		{"--code sinkPaused --sink sink10 --check", exitOK, []string{"sink10 0-43"}, []string{"sink09", "ERROR    "}},
+		{"--code sinkPaused --topic topic055 --check", exitWarnings, []string{"sink09 is paused"}, []string{"ERROR    "}},
+		{"--code partitionOutOfRange --check", exitErrors, []string{"TOPIC"}, []string{"SINK", "Sink "}},
+		{"--code sinkFailing,sinkPaused -o json", exitOK, []string{`"subject": "sink09"`, `"subject": "sink29"`}, []string{"sink08", "partitionOutOfRange"}},
+		{"--code unstoredField --check -o json", exitOK, []string{`"problems": []`, `"sinks": []`}, nil},
+		{"--code sinkPasued --check", exitUsage, []string{`unknown code "sinkPasued"`}, nil},
+	})
 	_, piped := status("")
 	if _, all := status("--all"); all != piped || accounted(piped, "topic") != 600 {
 		t.Errorf("a pipe lacks something:\n%s", piped)

@@ -42,15 +42,18 @@ func statusTables(t *terminal.Table, s scopedStatus) {
 	}
 	givenUpLine(t, s.Status)
 	receiversTable(t, s.Lanes)
-	if s.scope.showsSinks() {
+	if s.showsSinks() {
 		t.Line("")
 		sinksTable(t, s.Lanes, repeatProblems)
 		noteLines(t, historyNotes(sumSinks(s.Status)))
 		noteLines(t, auditLines(s.Lanes))
 		noteLines(t, leftOutNotes(s.Lanes))
 		noteLines(t, columnNotes(s.Lanes))
+		noteLines(t, acknowledgedNotes(s.Acknowledged))
+	} else {
+		acknowledgedLine(t, s.Acknowledged)
 	}
-	if s.scope.showsTopics() {
+	if s.showsTopics() {
 		t.Line("")
 		partitionsTable(t, s.Lanes, repeatProblems)
 	}
