@@ -114,66 +114,6 @@ can fill the log, which pauses ingestion. To avoid that, use
 	return c
 }
 
-func (p *program) sinkResumeCommand() *cobra.Command {
-	var (
-		r       remote
-		accepts api.SinkResumption
-		dryRun  bool
-	)
-	c := &cobra.Command{
-		Use:   "resume NAME",
-		Short: "Resume a paused sink, or retry a blocked or failed sink now",
-		Long: "Resumes delivery to a paused sink. A blocked or failed sink retries immediately.\n" +
-			"The sink also reloads its mapping from the configuration file, so you can use\nthis command after correcting a mapping. " +
-			"An at-most-once sink, or a sink whose\ntopics or destination also changed, needs \"forebay config reload\" instead.\n\n" +
-			"A sink stops if its destination is missing batches that were already delivered,\n" +
-			"which happens when the destination is restored from a backup or replaced with an\nempty one. \"forebay sinks list\" shows the error. " +
-			"With --accept-missing, the sink\nresumes anyway: it delivers the following batches, but not the missing ones.\n\n" +
-			"A rewound sink stays paused while its destination may still contain the records\nthat are about to be redelivered. " +
-			"With --accept-repeats, it resumes anyway and\nwrites those records a second time.\n\n" +
-			"A detached sink consumes its records directly from Kafka, starting where it left\noff. " +
-			"It stops if Kafka has already deleted some of them. With --accept-missing,\nit then continues without those records. " +
-			"The flag also continues the backfill\nof an upsert whose keys have moved between partitions, and clears the warning\nabout deletes that a sink may have missed in a compacted topic.\n\n" +
-			"With --dry-run, the command runs its checks and reports what it would do, but\nchanges nothing. " +
-			"It fails if the sink could not be resumed. It does not attempt\na delivery, so it cannot predict whether the destination will accept the batch.",
-		Example: `  # Resume the sink orders
-  forebay sinks resume orders
-
-  # Check first whether a rewound sink can be resumed
-  forebay sinks resume orders --dry-run
-
-  # Resume it even though its destination is missing delivered batches
-  forebay sinks resume orders --accept-missing`,
-		Args: exactly("NAME"),
-		RunE: func(c *cobra.Command, args []string) error {
-			if dryRun {
-				return p.previewResume(c.Context(), &r, args[0], accepts)
-			}
-			result, words := map[string]any{"sink": args[0], "paused": false}, "sink %s resumed"
-			if accepts.AcceptMissing {
-				result["acceptedMissing"], words = true, "sink %s resumed; any records missing from its destination are skipped"
-			}
-			if accepts.AcceptRepeats {
-				result["acceptedRepeats"] = true
-			}
-			resumed, err := r.client().ResumeSink(c.Context(), args[0], accepts)
-			if err != nil {
-				return err
-			}
-			for _, text := range resumed.Warnings {
-				fmt.Fprintln(p.err, "warning: "+text)
-			}
-			return r.done(p.out, result, words, args[0])
-		},
-	}
-	r.register(p, c)
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "run the checks and report what would happen, without resuming the sink")
-	c.Flags().BoolVar(&accepts.AcceptRepeats, "accept-repeats", false, "resume after a rewind even if the destination may still contain the redelivered records")
-	c.Flags().BoolVar(&accepts.AcceptRefusals, "accept-refusals", false, "allow a rewound or backfilling sink to drop records that it previously accepted")
-	c.Flags().BoolVar(&accepts.AcceptMissing, "accept-missing", false, "resume even if the destination is missing delivered batches, which are not redelivered")
-	return c
-}
-
 func (p *program) sinkRemoveCommand() *cobra.Command {
 	var (
 		r             remote

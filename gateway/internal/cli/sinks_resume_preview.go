@@ -13,24 +13,19 @@ import (
 
 var predatesResumePreview = regexp.MustCompile(`^0\.[0-5]\.`)
 
-// previewResume implements `sinks resume --dry-run`.
-func (p *program) previewResume(ctx context.Context, r *remote, sink string, accepts api.SinkResumption) error {
-	preview, err := r.client().PreviewResume(ctx, sink, accepts)
+// preview implements `sinks resume --dry-run` for one sink.
+func (o resumeOrder) preview(ctx context.Context, sink string) (api.ResumePreview, error) {
+	preview, err := o.client.PreviewResume(ctx, sink, o.accepts)
 	if response, ok := errors.AsType[*apiclient.AnswerError](err); ok && response.Status == http.StatusNotFound {
-		return explainMissingPreview(ctx, r, err)
+		return preview, explainMissingPreview(ctx, o.client, err)
 	}
-	if err != nil {
-		return err
-	}
-	for _, text := range preview.Warnings {
-		fmt.Fprintln(p.err, "warning: "+text)
-	}
-	return r.done(p.out, preview, "%s", resumeSummary(preview))
+	o.warn(preview.Warnings)
+	return preview, err
 }
 
 // explainMissingPreview distinguishes a node that predates the dry run from an unknown sink.
-func explainMissingPreview(ctx context.Context, r *remote, notFound error) error {
-	status, err := r.client().Status(ctx)
+func explainMissingPreview(ctx context.Context, client *apiclient.Client, notFound error) error {
+	status, err := client.Status(ctx)
 	if err == nil && predatesResumePreview.MatchString(status.Version) {
 		return fmt.Errorf("the node runs version %s, but --dry-run requires 0.6 or later; nothing was changed", status.Version)
 	}
