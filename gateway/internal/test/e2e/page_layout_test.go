@@ -110,10 +110,10 @@ func crowdedResponses() map[string]any {
 }
 
 // serveCrowded serves the real web UI for a simulated cluster of five nodes.
-func serveCrowded(t *testing.T) (url string) {
+func serveCrowded(t *testing.T, change func(*api.Status)) (url string) {
 	t.Helper()
 	n := pagetest.Since(time.Hour)
-	n.Change, n.Cluster = crowdedStatus, &api.Cluster{}
+	n.Change, n.Cluster = change, &api.Cluster{}
 	for i := range 5 {
 		m := api.Member{Node: longName(fmt.Sprint("node", i), 64), Address: longName("host", 100) + ":8421", Wanted: true, Reachable: true, Release: "0.6.0"}
 		for _, l := range n.Lanes {
@@ -141,7 +141,7 @@ func TestThePageWithLongNamesAndOddRecords(t *testing.T) {
 	if os.Getenv("FOREBAY_E2E") == "" {
 		t.Skip("needs Chromium: set FOREBAY_E2E=1")
 	}
-	url := serveCrowded(t)
+	url := serveCrowded(t, crowdedStatus)
 	p := &pageTrial{browser: newBrowser(t)}
 	for _, view := range []struct{ name, path, text string }{
 		{"overview", "", "Completed batches"},
@@ -161,17 +161,16 @@ func TestThePageWithLongNamesAndOddRecords(t *testing.T) {
 		p.shows("#view", view.text)
 		p.inspect("long-" + view.name)
 	}
-	p.showsOneBannerPerCause()
+	p.showsOneBannerPerCode()
 	p.indentsAParkedRecord()
 	p.indentsOnlyCompleteJSON()
 	p.quiet()
 }
 
-func (p *pageTrial) showsOneBannerPerCause() {
-	p.shows(".problems li", `Receiver de: cannot reach any Kafka broker.*\s+The same error affects receivers es and fr_\w+\.`)
-	p.shows(".problems li", `^Error\s+Receiver us: topic`)
-	p.shows(".problems li", `Sink warehouse_\w+ is blocked.*\s+The same error affects sink archive_\w+\.`)
-	p.until("document.querySelectorAll('.problems li').length === 3 && document.title.startsWith('3 problems')")
+func (p *pageTrial) showsOneBannerPerCode() {
+	p.shows(".problems li", `Receiver de: cannot reach any Kafka broker.*\s+Also affects receivers es, fr_\w+\.\s+Receiver us: topic`)
+	p.shows(".problems li", `Sink archive_\w+ is blocked.*\s+Also affects sink warehouse_\w+\.`)
+	p.until("document.querySelectorAll('.problems li').length === 2 && document.title.startsWith('6 problems')")
 }
 
 func (p *pageTrial) indentsAParkedRecord() {

@@ -8,8 +8,9 @@ import { plural, time } from './format.js';
 import { intakeView } from './intake.js';
 import { gapsView, logView, parkedView } from './log.js';
 import { follow, hasToken, setToken, state, stored, sweep } from './node.js';
-import { causesOf, overview, problemList } from './overview.js';
+import { overview } from './overview.js';
 import { badge, card, empty, link } from './parts.js';
+import { codeOf, collapseProblems, problemList } from './problems.js';
 import { sinksView } from './sinks.js';
 import { topicsView } from './topics.js';
 
@@ -60,10 +61,10 @@ let announced = '';
 
 // Tells a screen reader when a problem comes or goes, and not when only its figures change.
 function announce(problems) {
-  const kinds = problems.map((p) => `${p.kind} ${p.subject}`).sort().join();
-  if (kinds === announced) return;
-  announced = kinds;
-  render(byId('said'), problems.length ? `${plural(causesOf(problems).length, 'problem')}. ${problems[0].text}` : 'All problems are resolved.');
+  const current = problems.map((p) => `${codeOf(p)} ${p.subject}`).sort().join();
+  if (current === announced) return;
+  announced = current;
+  render(byId('said'), problems.length ? `${plural(problems.length, 'problem')}. ${problems[0].text}` : 'All problems are resolved.');
 }
 
 function draw() {
@@ -80,7 +81,7 @@ function draw() {
   render(byId('view'), content(at));
   render(byId('footer'), status && `Forebay ${status.version} on ${status.node}. Times are shown in the ${ZONE} time zone.`);
   document.body.classList.toggle('stale', Boolean(lost));
-  const alarm = lost ? 'Disconnected' : locked ? 'Token required' : status?.problems.length > 0 && plural(causesOf(status.problems).length, 'problem');
+  const alarm = lost ? 'Disconnected' : locked ? 'Token required' : status?.problems.length > 0 && plural(status.problems.length, 'problem');
   const title = [alarm, at.item || at.name, gateway, 'Forebay'].filter(Boolean).join(' · ');
   if (document.title !== title) document.title = title;
   if (status) announce(status.problems);
@@ -117,6 +118,7 @@ setTheme(stored('localStorage', 'forebay.theme'));
 byId('token').onclick = editToken;
 byId('skip').onclick = () => byId('main').focus();
 window.addEventListener('hashchange', () => {
+  collapseProblems();
   draw();
   window.scrollTo(0, 0);
   if (!byId('nav').contains(document.activeElement)) byId('main').focus({ preventScroll: true });

@@ -7,6 +7,7 @@ import { UNITS, delays, timelines } from './charts.js';
 import { h } from './dom.js';
 import { UNKNOWN, count, plural, seconds, sum, time } from './format.js';
 import { badge, batchLink, button, card, empty, facts, labelOf, link, sinkLink, toneOf, worstFirst } from './parts.js';
+import { aboutSink, codeOf, sinkProblemCards } from './problems.js';
 import { rewindButton, rewindNote, rewoundActions } from './rewind.js';
 import { setupCards } from './setup.js';
 import { skipButton } from './skip.js';
@@ -38,11 +39,12 @@ export function sinksOf({ status, sinkTraffic, room }) {
     const lanes = byName.get(name);
     const [worst] = lanes.toSorted((a, b) => WORST_FIRST.indexOf(a.state) - WORST_FIRST.indexOf(b.state));
     const working = WORKING.includes(worst.state);
-    const late = status.problems.some((p) => p.kind === 'sinkBehind' && p.subject === name);
+    const codes = aboutSink(status.problems, name).map(codeOf);
+    const late = codes.includes('sinkBehind');
     const total = (field) => sum(lanes, (l) => l[field]);
     const counted = (field) => (lanes.every((l) => l.counts) ? sum(lanes, (l) => l.counts[field]) : null);
     return {
-      name, lanes, traffic: sinkTraffic[name] ?? {}, state: working ? (late ? 'lagging' : 'running') : worst.state,
+      name, lanes, codes, traffic: sinkTraffic[name] ?? {}, state: working ? (late ? 'lagging' : 'running') : worst.state,
       behind: total('behind'), behindSeconds: Math.max(...lanes.map((l) => l.behindSeconds)),
       written: counted('written'), leftOut: counted('leftOut'), aheadOfLog: total('aheadOfLog'),
       parked: total('parked'), dropped: total('dropped'), sent: total('sent'), redriven: total('redriven'),
@@ -71,8 +73,8 @@ const noteOf = (s) => s.lastError || (s.state !== 'backfilling' && rewindNote(s)
   || (writesNothing(s) && `The sink has written no records, because its mapping has omitted ${plural(s.leftOut, 'record')}.`)
   || (s.gathersUntil && `The sink is gathering batches until ${time(s.gathersUntil)}.`);
 
-// A sink that works has trouble too if it writes nothing, holds parked records, or fails its audit.
-const troubleOf = (s) => (s.state === 'running' && (s.parked > 0 || writesNothing(s) || auditWarns(s)) ? 'warning' : toneOf(s.state));
+// A sink that works has trouble too if it has a warning, writes nothing, holds parked records, or fails its audit.
+const troubleOf = (s) => (s.state === 'running' && (s.codes.length > 0 || s.parked > 0 || writesNothing(s) || auditWarns(s)) ? 'warning' : toneOf(s.state));
 
 // Of the sinks without trouble, those whose records have stopped come first.
 const ranked = (update) => worstFirst(sinksOf(update).toSorted((a, b) => isSilent(b.traffic) - isSilent(a.traffic)), troubleOf);
@@ -103,7 +105,7 @@ const listing = new Listing();
 
 function sinkCard(update) {
   const sinks = ranked(update);
-  const rows = listing.filtered(sinks, (s) => `${s.name} ${labelOf(s.state)} ${s.lastError ?? ''}`);
+  const rows = listing.filtered(sinks, (s) => `${s.name} ${labelOf(s.state)} ${s.lastError ?? ''} ${s.codes.join(' ')}`);
   const extent = sinks.length > 1 && h('span', {}, count(rows.length), !listing.column && ', problems first');
   return card('Sinks', [extent, listing.field('Sink, state or error', sinks.length)], table('Sinks', [
     ...FIRST_COLUMNS,
@@ -148,6 +150,7 @@ export function sinksView(update, name) {
         ['Consecutive failures', (l) => count(l.retries), 'number'],
         ['Last success', (l) => time(l.lastSuccess), 'number'],
       ], s.lanes, { key: (l) => l.lane, note: noteOf })),
+    sinkProblemCards(update, name),
     settings,
     !backfillOf(s) && timelines('Timelines', [OUTPUT, BEHIND, ...delays(update)], name), // they go by the log's batches
     topics,
