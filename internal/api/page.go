@@ -10,6 +10,8 @@ type Update struct {
 	// Status has no partitions, because there may be thousands. Topics sums them up.
 	Status  Status   `json:"status"`
 	Cluster *Cluster `json:"cluster,omitempty"`
+	// ProblemGroups has the problems of Status, grouped by their code.
+	ProblemGroups []ProblemGroup `json:"problemGroups"`
 	// Topics lists the topics with the most trouble or lag. Total sums up all topics.
 	Topics []TopicSum `json:"topics"`
 	Total  TopicSum   `json:"total"`

@@ -187,6 +187,7 @@ func (p *Page) take(ctx context.Context, number uint64) (watched bool) {
 
 // newSample completes and encodes an update that has only its time, status and cluster.
 func (p *Page) newSample(u api.Update, sinks map[string]Sink) *sample {
+	u.ProblemGroups = u.Status.ProblemGroups()
 	rows, counted := takePartitions(&u.Status), p.traffic.latest.Load()
 	topics, total := sumTopics(rows)
 	u.Topics, u.Total = topics[:min(len(topics), maxTopics)], total
