@@ -15,3 +15,8 @@ func (v views) GapsEver() uint64 { return query(v, (*state.State).GapsEver) }
 
 // ParkedBySink counts the records that are parked now.
 func (v views) ParkedBySink() map[string]int64 { return query(v, (*state.State).ParkedBySink) }
+
+// ParkedTotals has an entry for each sink that has parked records.
+func (v views) ParkedTotals() map[string]state.ParkedTotal {
+	return query(v, (*state.State).ParkedTotals)
+}

@@ -98,6 +98,15 @@ func (k *keyring) get() *certificates {
 	return k.current
 }
 
+// Certificate returns what this node presents to its peers, or nil without TLS. It differs from the
+// files while those are unusable. The caller must not modify it.
+func (h *Hub) Certificate() *tls.Certificate {
+	if h.keys == nil {
+		return nil
+	}
+	return &h.keys.get().pair
+}
+
 // checkReplacement returns why peers would refuse the fresh certificates. It returns nil if they
 // would also refuse the current ones.
 func (k *keyring) checkReplacement(fresh *certificates) error {

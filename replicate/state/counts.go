@@ -11,3 +11,21 @@ func (s *State) ParkedBySink() map[string]int64 {
 	}
 	return counts
 }
+
+// ParkedTotal sums up the records that one sink has parked now.
+type ParkedTotal struct {
+	Records int64
+	// Bytes is the sink's share of [State.ParkedBytes].
+	Bytes int64
+	// FirstSeq is the batch of the record that was parked first.
+	FirstSeq uint64
+}
+
+// ParkedTotals has an entry for each sink that has parked records. It does not scan the records.
+func (s *State) ParkedTotals() map[string]ParkedTotal {
+	totals := map[string]ParkedTotal{}
+	for sink, ids := range s.parked.index.bySink {
+		totals[sink] = ParkedTotal{int64(len(ids)), s.parked.index.sinkBytes[sink], s.parked.find(ids[0]).Batch.Seq}
+	}
+	return totals
+}

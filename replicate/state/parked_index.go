@@ -11,6 +11,8 @@ import (
 type parkedIndex struct {
 	bySink  idLists[string]
 	byBatch idLists[sinkBatch]
+	// sinkBytes is each sink's share of ParkedBytes. It has no entry for a share of 0.
+	sinkBytes map[string]int64
 	// uncopied lists the batches that have records without a copy, oldest first.
 	uncopied []uncopiedBatch
 	// copies lists the other records, by the first index of their copies.
@@ -58,6 +60,7 @@ func indexParked(refs []ParkedRef) (x parkedIndex) {
 func (x *parkedIndex) add(r *ParkedRef) {
 	x.bySink.add(r.Sink, r.ID)
 	x.byBatch.add(r.sinkBatch(), r.ID)
+	x.addBytes(r.Sink, r.size())
 	if r.Copied {
 		x.copies = append(x.copies, r.asCopy())
 		return
@@ -68,6 +71,16 @@ func (x *parkedIndex) add(r *ParkedRef) {
 	}
 	b := &x.uncopied[at]
 	b.ids, b.bytes = append(b.ids, r.ID), b.bytes+r.copyBytes()
+}
+
+func (x *parkedIndex) addBytes(sink string, bytes int64) {
+	if x.sinkBytes == nil {
+		x.sinkBytes = map[string]int64{}
+	}
+	x.sinkBytes[sink] += bytes
+	if x.sinkBytes[sink] == 0 {
+		delete(x.sinkBytes, sink)
+	}
 }
 
 func (x *parkedIndex) uncopiedAt(seq uint64) (int, bool) {
@@ -87,6 +100,7 @@ func (x *parkedIndex) remove(refs []*ParkedRef) {
 	for _, r := range refs {
 		bySink.add(r.Sink, r.ID)
 		byBatch.add(r.sinkBatch(), r.ID)
+		x.addBytes(r.Sink, -r.size())
 	}
 	x.bySink.remove(bySink)
 	x.byBatch.remove(byBatch)

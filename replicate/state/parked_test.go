@@ -77,9 +77,14 @@ func checkParkedIndex(t testing.TB, s *State) {
 		}
 		return ids, size
 	}
-	counts := map[string]int64{}
+	counts, totals := map[string]int64{}, map[string]ParkedTotal{}
 	for _, r := range all {
 		counts[r.Sink]++
+		total, known := totals[r.Sink]
+		if !known {
+			total.FirstSeq = r.Batch.Seq
+		}
+		totals[r.Sink] = ParkedTotal{total.Records + 1, total.Bytes + r.size(), total.FirstSeq}
 		ofSink, _ := idsWhere(func(o ParkedRef) bool { return o.Sink == r.Sink })
 		inBatch, _ := idsWhere(func(o ParkedRef) bool { return o.Sink == r.Sink && o.Batch == r.Batch })
 		due, size := idsWhere(func(o ParkedRef) bool {
@@ -97,6 +102,9 @@ func checkParkedIndex(t testing.TB, s *State) {
 	}
 	if got := s.ParkedBySink(); !maps.Equal(counts, got) {
 		t.Fatalf("the index counts %v, and a scan %v", got, counts)
+	}
+	if got := s.ParkedTotals(); !maps.Equal(totals, got) {
+		t.Fatalf("the index has the totals %v, and a scan %v", got, totals)
 	}
 }
 
