@@ -8,7 +8,7 @@
 // file. Only one caller at a time may work in a directory.
 //
 // The HTTP API can use the same certificates: [Renewing] serves a certificate, and [Trusting]
-// verifies one.
+// verifies one. [Watch] finds out when the certificates of any issuer expire.
 package certs
 
 import (

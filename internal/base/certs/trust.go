@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -17,20 +18,26 @@ const maxAuthorities = 16 << 20
 
 // ReadAuthorities reads the certificates in a PEM file.
 func ReadAuthorities(path string) (*x509.CertPool, error) {
+	text, err := readBundle(path)
+	if err != nil {
+		return nil, err
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(text) {
+		return nil, fmt.Errorf("%s contains no PEM certificate: specify the CA certificate, such as ca.crt", path)
+	}
+	return roots, nil
+}
+
+// readBundle returns the text of a file of authorities, without a byte order mark.
+func readBundle(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
 	text, err := io.ReadAll(io.LimitReader(f, maxAuthorities))
-	if err != nil {
-		return nil, err
-	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM([]byte(strings.TrimPrefix(string(text), "\ufeff"))) {
-		return nil, fmt.Errorf("%s contains no PEM certificate: specify the CA certificate, such as ca.crt", path)
-	}
-	return roots, nil
+	return bytes.TrimPrefix(text, []byte("\ufeff")), err
 }
 
 // Trusting returns the TLS settings of a client that asks a node at host. The node's certificate
