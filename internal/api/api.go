@@ -54,6 +54,16 @@ type Status struct {
 	CSVWarnings []CSVWarning `json:"csvWarnings,omitempty"`
 	// GivenUp lists the losses and duplicates that were accepted during adoptions, oldest first.
 	GivenUp []GivenUp `json:"givenUp,omitempty"`
+	// Warnings are what the nodes report about themselves and about the whole gateway. Nodes older
+	// than 0.7 report none.
+	Warnings []NodeWarning `json:"warnings,omitempty"`
+}
+
+// NodeWarning is a notice that concerns neither a single lane nor a single sink.
+type NodeWarning struct {
+	// Node is the affected node. It is omitted if the notice concerns the whole gateway.
+	Node string `json:"node,omitempty"`
+	notice.Notice
 }
 
 // GivenUp describes missing or duplicated records that an operator accepted during an adoption.
@@ -100,6 +110,8 @@ type Lane struct {
 	Partitions []Partition `json:"partitions"`
 	// Receivers is omitted if the gateway's only receiver is the one in [receiver.kafka].
 	Receivers []Receiver `json:"receivers,omitempty"`
+	// Warnings are the risks that concern the whole lane. Nodes older than 0.7 report none.
+	Warnings []notice.Notice `json:"warnings,omitempty"`
 }
 
 // Kinds of receivers.
@@ -219,6 +231,11 @@ type Sink struct {
 	Acknowledge []notice.Code `json:"acknowledge,omitempty"`
 	// Refusing is present while the sink has refused most of its recent records.
 	Refusing *SinkRefusing `json:"refusing,omitempty"`
+	// ParkedNow is present while the sink has parked records. Nodes older than 0.7 omit it.
+	ParkedNow *SinkParked `json:"parkedNow,omitempty"`
+	// Skipped is the number of records that the sink's backfills have skipped because they could not
+	// park them, and that no later backfill has redelivered.
+	Skipped int64 `json:"skipped,omitempty"`
 	// Audit is present only in lane 0, whose leader runs the continuous audit for all lanes.
 	Audit *SinkAudit `json:"audit,omitempty"`
 	// Rewind is present from the start of a rewind until the sink has reached its previous cursor.
@@ -249,6 +266,29 @@ type SinkRefusing struct {
 	// Reason explains why the most recent record was refused.
 	Reason string `json:"reason"`
 }
+
+// SinkParked describes the records that a sink has parked, and that are neither redriven nor discarded.
+type SinkParked struct {
+	Records int64 `json:"records"`
+	// Since is the time at which the batch of the first record was cut. It is omitted if a rewind can
+	// no longer reach that batch.
+	Since *time.Time `json:"since,omitempty"`
+	// Keyed is "upsert", "accumulate" or "merge" if the sink keeps rows by key. It is omitted if the
+	// sink only appends.
+	Keyed Keying `json:"keyed,omitempty"`
+}
+
+// Keying says how a destination applies a record to the row of its key.
+type Keying string
+
+const (
+	// KeyedUpsert replaces or deletes the row, so a redriven record can undo a newer one.
+	KeyedUpsert Keying = "upsert"
+	// KeyedAccumulate combines the record with the row.
+	KeyedAccumulate Keying = "accumulate"
+	// KeyedMerge inserts another row, and leaves it to the table's engine to keep the newest one.
+	KeyedMerge Keying = "merge"
+)
 
 // SinkCounts breaks down the records delivered to a sink by whether its mapping wrote or excluded
 // them.
