@@ -50,7 +50,7 @@ type (
 	servedCluster interface {
 		servedNode
 		admin.ClusterNode
-		admin.ConfigComparer
+		admin.PeerAsker
 		admin.RefusalGatherer
 	}
 )
@@ -72,7 +72,10 @@ type services struct {
 // newServices connects the packages control and status with the parts of a node.
 func newServices(n *Node) *services {
 	s := &services{clustered: n.config.Cluster != nil}
-	own := &status.Reporter{Lanes: n.lanes, InForce: n.inForce, Members: n.members, Posts: n.posts, ConfigStatus: n.reloads.Status, Audit: n.auditor.Report}
+	own := &status.Reporter{
+		Lanes: n.lanes, InForce: n.inForce, Members: n.members, Posts: n.posts, ConfigStatus: n.reloads.Status, Audit: n.auditor.Report,
+		Certificates: &status.Certificates{Lanes: n.lanes, InForce: n.inForce},
+	}
 	lists := &status.Lists{Lanes: n.lanes, StoredHistory: n.reloads.History}
 	ui := status.NewWebUI(status.WebUIConfig{InForce: n.inForce, Lists: lists, Survey: s.survey, Disk: ports{n}.Disk})
 	s.metrics = &status.Metrics{Status: own, Registered: n.metrics, Disk: n.disk, DamagedAt: n.damagedAt.Load, SinkTraffic: ui.SinkTraffic}

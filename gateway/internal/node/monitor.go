@@ -27,6 +27,22 @@ func (n *Node) monitor(lifetime context.Context, running *sync.WaitGroup) {
 	})
 }
 
+// certificateInterval is how often the node checks whether its certificate files have changed.
+const certificateInterval = time.Second
+
+// watchCertificates keeps the status's certificates up to date until stop is called.
+func (n *Node) watchCertificates() (stop func()) {
+	certificates := n.services.api.Certificates
+	certificates.Refresh() // so that the node is never ready without them
+	ctx, cancel := context.WithCancel(context.Background())
+	var watching sync.WaitGroup
+	watching.Go(func() { every(ctx, certificateInterval, certificates.Refresh) })
+	return func() {
+		cancel()
+		watching.Wait()
+	}
+}
+
 // every calls do at once and then at each interval, until ctx ends.
 func every(ctx context.Context, interval time.Duration, do func()) {
 	tick := time.NewTicker(interval)

@@ -259,6 +259,8 @@ func (n *Node) build(ctx context.Context) error {
 		return unlessStopped(ctx, err)
 	}
 	defer stopServing()
+	// This precedes the join, which an expired certificate prevents.
+	defer n.watchCertificates()()
 	taken := n.disk.Watch("opening the data directory")
 	defer taken()
 	dir, err := datadir.Open(ctx, n.config.Node.DataDir, n.config.Node.ID, n.config.Node.Gateway, datadir.Wait{Limit: n.machine.lockWait, Notify: func(holder string) {

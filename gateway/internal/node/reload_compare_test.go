@@ -14,7 +14,7 @@ func TestNodesWithOtherSharedKeysAreReported(t *testing.T) {
 	stale := c.nodes[2].currentSetup().Fingerprint
 	c.nodes[0].awaitProblem("config", "different shared settings", "n3 has "+stale)
 	c.nodes[2].awaitProblem("config", "n3 has fingerprint "+stale, "n1 has", "n2 has")
-	if differing := c.nodes[0].inCluster().DifferingConfigs(t.Context()); len(differing) != 1 {
+	if differing := c.nodes[0].inCluster().AskOthers(t.Context()).Differing; len(differing) != 1 {
 		t.Errorf("n1 differs from %v", differing)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/gateway/internal/node/inforce"
+	"forebay/gateway/internal/node/status"
 	"forebay/internal/api"
 	"forebay/internal/base/retry"
 	"forebay/replicate"
@@ -171,7 +172,7 @@ func (n *Node) laneLimits() replicate.Limits {
 	c := n.current()
 	return replicate.Limits{
 		Retention: time.Duration(c.WAL.Retention), MaxBytes: int64(c.WAL.MaxBytes), MinFree: n.disk.MinFree(), HardFree: n.disk.HardFree(),
-		ParkedMaxBytes: int64(min(c.Parked.MaxBytes, c.WAL.MaxBytes/4)), SnapshotBytes: int64(c.WAL.SnapshotBytes),
+		ParkedMaxBytes: status.ParkedLimit(c), SnapshotBytes: int64(c.WAL.SnapshotBytes),
 	}
 }
 

@@ -61,6 +61,16 @@ func (g *Gaps) Find(id record.RecordID) (Gap, bool) {
 	return Gap{}, false
 }
 
+// Skipped counts the listed records that have the reason [Skipped].
+func (g *Gaps) Skipped() (records int64) {
+	for _, gap := range g.List {
+		if gap.Reason == Skipped {
+			records += gap.Last - gap.First + 1
+		}
+	}
+	return records
+}
+
 // add joins a gap with one of the same reason that it touches. So a repetition changes nothing.
 func (g *Gaps) add(gap Gap) {
 	for i := range slices.Backward(g.List) {

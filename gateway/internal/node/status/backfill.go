@@ -16,7 +16,7 @@ import (
 // only a detached sink needs.
 func (local laneStatus) showBackfill(shown *api.Sink, s record.SinkState, logged func() []state.PartitionPosition) {
 	progress, _ := backfill.Of(s) // the sink fails with that error
-	shown.UnlistedGapOffsets = progress.Gaps.Unlisted
+	shown.UnlistedGapOffsets, shown.Skipped = progress.Gaps.Unlisted, progress.Gaps.Skipped()
 	if !s.Detached {
 		return
 	}

@@ -10,6 +10,7 @@ import (
 
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/node/lanes"
+	"forebay/gateway/internal/server/admin"
 	"forebay/internal/api"
 	"forebay/internal/base/release"
 	"forebay/replicate/peer"
@@ -79,7 +80,8 @@ func fillBehind(told *api.Lane, own api.Lane) {
 	}
 }
 
-// fingerprintCall asks a node which shared keys it runs with. A node of 0.2 does not know it.
+// fingerprintCall asks a node which shared keys it runs with, and for its own warnings. A node of 0.2
+// does not know it.
 const fingerprintCall = "fingerprint"
 
 // fingerprintAnswer is the answer to fingerprintCall.
@@ -89,10 +91,12 @@ type fingerprintAnswer struct {
 	Release string `json:"release"`
 	// Changing says that a reload is under way or has just ended.
 	Changing bool `json:"changing,omitempty"`
+	// Warnings are those that only the node can know. A node older than 0.7 omits them.
+	Warnings []api.NodeWarning `json:"warnings,omitempty"`
 }
 
 func (n *ClusterReporter) fingerprint() fingerprintAnswer {
-	return fingerprintAnswer{Fingerprint: n.Own.InForce.Setup().Fingerprint, Release: release.Version, Changing: n.Changing()}
+	return fingerprintAnswer{Fingerprint: n.Own.InForce.Setup().Fingerprint, Release: release.Version, Changing: n.Changing(), Warnings: n.Own.ownWarnings()}
 }
 
 func (n *ClusterReporter) serveFingerprint(hub *peer.Hub) {
@@ -101,11 +105,11 @@ func (n *ClusterReporter) serveFingerprint(hub *peer.Hub) {
 	})
 }
 
-// DifferingConfigs implements admin.ConfigComparer.
-func (n *ClusterReporter) DifferingConfigs(ctx context.Context) map[string]string {
+// AskOthers implements admin.PeerAsker.
+func (n *ClusterReporter) AskOthers(ctx context.Context) (others admin.OtherNodes) {
 	hub, own := n.Own.Lanes.Hub(), n.fingerprint()
-	if hub == nil || own.Changing {
-		return nil
+	if hub == nil {
+		return others
 	}
 	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
 	defer cancel()
@@ -122,11 +126,13 @@ func (n *ClusterReporter) DifferingConfigs(ctx context.Context) map[string]strin
 		}
 	}
 	asking.Wait()
-	differing := map[string]string{}
+	others.Differing = map[string]string{}
 	for i, a := range answers {
-		if a.Release == own.Release && !a.Changing && a.Fingerprint != own.Fingerprint {
-			differing[peers[i].Node] = a.Fingerprint
+		isComparable := a.Release == own.Release && !a.Changing && !own.Changing
+		if isComparable && a.Fingerprint != own.Fingerprint {
+			others.Differing[peers[i].Node] = a.Fingerprint
 		}
+		others.Warnings = append(others.Warnings, a.Warnings...)
 	}
-	return differing
+	return others
 }

@@ -127,6 +127,12 @@ func (c collector) collectNode(g gauges) {
 	g.flag(c.ready, len(c.of.Status.Ready()) == 0)
 	g.set(c.interval, time.Duration(file.Batch.Interval).Seconds())
 	g.set(c.logLimit, float64(file.WAL.MaxBytes))
+	parked := c.of.Status.parkedUse()
+	g.set(c.parkedBytes, float64(parked.bytes))
+	g.set(c.parkedLimit, float64(parked.limit))
+	for path, at := range c.of.Status.Certificates.validUntil() {
+		g.with(path).set(c.validUntil, float64(at.Unix()))
+	}
 	g.set(c.lastDamage, float64(c.of.DamagedAt()))
 	if free, err := c.of.Disk.Free(file.Node.DataDir); err == nil {
 		g.set(c.diskFree, float64(free))
@@ -155,6 +161,8 @@ func (c collector) collectLane(g gauges, l scrapedLane) {
 		return
 	}
 	g.set(c.undelivered, float64(l.log.UndeliveredBytes()))
+	g.set(c.waitingBatches, float64(l.Batches.Active))
+	g.set(c.spareValues, float64(spareValues(l.log, l.Sinks)))
 	g.set(c.lastGap, float64(l.lastGap())/1e3)
 	// Without the label lane, a query could not distinguish a follower's stale values.
 	if elected || !c.compact {

@@ -8,8 +8,12 @@ type declared struct {
 
 	// no labels
 	ready, interval, logLimit, lastDamage, diskFree, diskMinFree *prometheus.Desc
+	parkedBytes, parkedLimit                                     *prometheus.Desc
+	// file
+	validUntil *prometheus.Desc
 	// lane
 	hasLeader, damaged, undelivered, lastGap, intakeProblem *prometheus.Desc
+	waitingBatches, spareValues                             *prometheus.Desc
 	// lane, state
 	partitions *prometheus.Desc
 	// code, severity, subject, acknowledged
@@ -49,6 +53,10 @@ func declare() *declared {
 		lastDamage:  node("forebay_last_damage_timestamp_seconds", "Unix time at which this process last started to repair a lane, or 0 if it never has."),
 		diskFree:    node("forebay_disk_free_bytes", "Free space on the disk that holds the data directory."),
 		diskMinFree: node("forebay_disk_min_free_bytes", "Free disk space below which ingestion pauses."),
+		parkedBytes: node("forebay_parked_bytes", "Size of the parked records of all lanes, as parked.maxBytes counts it."),
+		parkedLimit: node("forebay_parked_limit_bytes", "The value of parked.maxBytes, or a quarter of wal.maxBytes if that is less."),
+
+		validUntil: by("file")("forebay_certificate_valid_until_timestamp_seconds", "Unix time at which the first certificate that this node needs from the file expires."),
 
 		hasLeader:     lane("forebay_lane_has_leader", "1 while this node knows of a leader for the lane. On the leader itself, 1 only while it is receiving and delivering."),
 		damaged:       lane("forebay_log_damaged", "1 while a single node continues to run with a damaged log."),
@@ -56,6 +64,9 @@ func declare() *declared {
 		lastGap:       lane("forebay_last_gap_timestamp_seconds", "Unix time at which the most recent gap was recorded, or 0 if there is none."),
 		intakeProblem: lane("forebay_intake_problem", "1 while the status reports a problem with a receiver."),
 		partitions:    laneAndState("forebay_intake_partitions", "Number of partitions in each state."),
+
+		waitingBatches: lane("forebay_log_waiting_batches", "Number of batches that at least one sink still needs."),
+		spareValues:    lane("forebay_log_spare_values", "Number of further administrative values that the lane can store."),
 
 		problems: by("code", "severity", "subject", "acknowledged")("forebay_problems", "Number of problems with this code that this node has detected in itself or in the lanes that it leads."),
 

@@ -41,6 +41,8 @@ type Reporter struct {
 	ConfigStatus func() *api.ConfigStatus
 	// Audit returns nil unless this node is auditing the sink.
 	Audit func(sink string) *api.SinkAudit
+	// Certificates has the certificates that this node uses.
+	Certificates *Certificates
 }
 
 // Members is what the status needs to know about the cluster. No method blocks.
@@ -170,7 +172,19 @@ func (v *Reporter) nodeStatus() api.Status {
 	s.Config = v.ConfigStatus()
 	s.RefusedPosts = v.refusedPosts()
 	s.CSVWarnings = v.Posts.CSVWarnings()
+	s.Warnings = v.ownWarnings()
+	for _, n := range v.parkedUse().warnings() { // every node has all lanes, so no other node is asked
+		s.Warnings = append(s.Warnings, api.NodeWarning{Notice: n})
+	}
 	return s
+}
+
+// ownWarnings lists the notices that only this node can know. The other nodes ask for them.
+func (v *Reporter) ownWarnings() (warnings []api.NodeWarning) {
+	for _, n := range v.Certificates.warnings(time.Now()) {
+		warnings = append(warnings, api.NodeWarning{Node: v.InForce.First.Node.ID, Notice: n})
+	}
+	return warnings
 }
 
 // Status tells what the node is doing.
@@ -219,6 +233,7 @@ func (local laneStatus) rawStatus() api.Lane {
 	for _, s := range l.Sinks {
 		l.Batches.Active = max(l.Batches.Active, int(s.Behind))
 	}
+	l.Warnings = slices.Concat(batchWarnings(l.Sinks), valueWarnings(spareValues(lane, l.Sinks), len(l.Sinks)))
 	if lead == nil {
 		if at.Leader == local.of.InForce.First.Node.ID {
 			l.Problem = cmp.Or(damage, local.Declines())
@@ -272,7 +287,7 @@ func (local laneStatus) sinkStatus(lane *replicate.Lane, lead *lanes.Lead) []api
 			doing[s.Name] = s
 		}
 	}
-	known, logged := lane.Sinks(), sync.OnceValue(lane.Positions)
+	known, logged, parked := lane.Sinks(), sync.OnceValue(lane.Positions), lane.ParkedTotals()
 	list := make([]api.Sink, 0, len(known))
 	for _, s := range known {
 		settings, configured := local.of.InForce.File().Sinks[s.Name]
@@ -282,6 +297,9 @@ func (local laneStatus) sinkStatus(lane *replicate.Lane, lead *lanes.Lead) []api
 			Sent: s.Sent, Redriven: s.Redriven, Rewind: rewind.Progress(lane, s), MissedDeletes: backfill.MissedDeletes(lane, s.Name),
 		}
 		shown.Acknowledge = settings.Acknowledged()
+		if total, has := parked[s.Name]; has {
+			shown.ParkedNow = &api.SinkParked{Records: total.Records, Since: rewindTime(lane, s, total.FirstSeq), Keyed: keyingOf(&settings)}
+		}
 		if oldest := lane.Batches(s.Needs(), 1); len(oldest) > 0 {
 			age := time.Since(millis(oldest[0].CutAt))
 			if !s.Paused && doing[s.Name].Retries == 0 { // to gather is not to be late

@@ -121,7 +121,7 @@ func (p pagePorts) Room() api.Room {
 	c, disk := p.inForce.File(), p.disk()
 	room := api.Room{
 		Log: disk.Log, MaxLog: disk.MaxLog, Free: disk.Free, MinFree: disk.MinFree,
-		MaxParked: int64(min(c.Parked.MaxBytes, c.WAL.MaxBytes/4)), MaxBatches: replicate.MaxBatches,
+		MaxParked: ParkedLimit(c), MaxBatches: replicate.MaxBatches,
 		RetentionSeconds: time.Duration(c.WAL.Retention).Seconds(), ParkedRecords: map[string][]int64{},
 	}
 	lanes := p.lanes.All()

@@ -171,6 +171,19 @@ func serveOneBatch(page PageLists) endpoint {
 	}
 }
 
+// PeerAsker is a [ClusterNode] that asks the other nodes about themselves, whether or not they lead a lane.
+type PeerAsker interface {
+	// AskOthers leaves out the nodes that do not answer soon.
+	AskOthers(ctx context.Context) OtherNodes
+}
+
+// OtherNodes is what the other nodes add to a node's status.
+type OtherNodes struct {
+	// Differing is [api.ConfigStatus.Differing].
+	Differing map[string]string
+	Warnings  []api.NodeWarning
+}
+
 // Survey returns the status with its problems, and the cluster if there is one and it answers.
 func Survey(ctx context.Context, n Reporter) (api.Status, *api.Cluster) {
 	node, clustered := n.(ClusterNode)
@@ -185,20 +198,21 @@ func Survey(ctx context.Context, n Reporter) (api.Status, *api.Cluster) {
 		}
 		close(members)
 	}()
-	differing := make(chan map[string]string, 1)
+	asked := make(chan OtherNodes, 1)
 	go func() {
-		if comparer, ok := n.(ConfigComparer); ok {
-			differing <- comparer.DifferingConfigs(ctx)
+		if asker, ok := n.(PeerAsker); ok {
+			asked <- asker.AskOthers(ctx)
 		}
-		close(differing)
+		close(asked)
 	}()
 	refused := gatherRefusals(ctx, node)
 	status := node.Overview(ctx)
 	status.RefusedPosts = append(status.RefusedPosts, <-refused...)
-	cluster := <-members
-	if others := <-differing; status.Config != nil && len(others) > 0 {
-		status.Config.Differing = others
+	cluster, others := <-members, <-asked
+	if status.Config != nil && len(others.Differing) > 0 {
+		status.Config.Differing = others.Differing
 	}
+	status.Warnings = append(status.Warnings, others.Warnings...)
 	status.SetProblems(cluster)
 	return status, cluster
 }
