@@ -43,12 +43,18 @@ groups:
           summary: "Lane {{ $labels.lane }} has no leader, so it cannot ingest or deliver records."
           runbook: ops/RUNBOOK.md#a-lane-has-no-leader
 
+      # The second part is for nodes older than 0.7, which report only their cluster certificate.
       - alert: ForebayCertificateExpires
-        expr: (forebay_peer_certificate_valid_until_timestamp_seconds > 0) - time() < 30 * 86400
+        expr: |
+          max without (code, severity, subject, acknowledged) (forebay_problems{code="certificateExpiring"})
+          or (
+            (forebay_peer_certificate_valid_until_timestamp_seconds > 0) - time() < 30 * 86400
+            unless on (job, instance) forebay_certificate_valid_until_timestamp_seconds
+          )
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The cluster certificate of node {{ $labels.instance }} expires within 30 days and must be renewed."
+          summary: "A certificate of node {{ $labels.instance }} expires soon or has expired. Run `forebay status` to see which one."
           runbook: ops/RUNBOOK.md#certificates
 
       - alert: ForebayLogDamaged
@@ -108,6 +114,14 @@ groups:
         annotations:
           summary: "The disk of node {{ $labels.instance }} is filling up: the available space is less than twice wal.minFree."
           runbook: ops/RUNBOOK.md#the-log-or-the-disk-fills-up
+
+      - alert: ForebayLimitNear
+        expr: max by (job, code) (forebay_problems{code=~"parkedNearLimit|batchesNearLimit|valuesNearLimit"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Gateway {{ $labels.job }} is close to a limit ({{ $labels.code }}). Run `forebay status` to see what uses it."
+          runbook: ops/RUNBOOK.md#a-limit-is-near
 
       - alert: ForebayIntakeHeld
         expr: max by (job, reason) (max_over_time(forebay_intake_held[1m])) == 1
@@ -187,6 +201,19 @@ groups:
         annotations:
           summary: "The continuous audit of sink {{ $labels.sink }} is in the state {{ $labels.state }}. Run `forebay status` to see the cause and the next step."
           runbook: ops/RUNBOOK.md#the-audit-has-failed
+
+      # The label code is dropped, because sinkRefusing and sinkParked can alternate for one cause.
+      - alert: ForebayDataAtRisk
+        expr: |
+          max by (job, subject) (forebay_problems{
+            acknowledged="false",
+            code=~"sinkRefusing|sinkParked|sinkSkipped|sinkDeletesMissed|sinkUnit|tableLost|tableMismatch|keyTooShort|keyMismatch|keySpelling|duplicateKeys|staleRows|unstoredField|unknownField|fieldSpellings|columnsReset|valuesRounded|undecodedEvents"
+          })
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The destination of sink {{ $labels.subject }} may have missing or wrong data. Run `forebay status` to see the cause and the next step."
+          runbook: ops/RUNBOOK.md#data-is-missing-or-wrong
 
       - alert: ForebayRecordsParked
         expr: job_sink:forebay_sink_parked_records:sum > 0

@@ -88,7 +88,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: "forebay", instance: "n1", severity: "warning" }
             exp_annotations:
-              summary: "The cluster certificate of node n1 expires within 30 days and must be renewed."
+              summary: "A certificate of node n1 expires soon or has expired. Run `forebay status` to see which one."
               runbook: ops/RUNBOOK.md#certificates
       - { alertname: ForebayCertificateExpires, eval_time: 80m }
 
@@ -714,3 +714,75 @@ tests:
         values: _x10 7x9
     alert_rule_test:
       - { alertname: ForebayRecordsDropped, eval_time: 15m }
+
+  # The node decides when a short-lived certificate is overdue.
+  - interval: 1m
+    input_series:
+      - series: 'forebay_problems{job="forebay",instance="n1",code="certificateExpiring",severity="warning",subject="n1",acknowledged="false"}'
+        values: _x10 1x29 stale
+      - series: 'forebay_peer_certificate_valid_until_timestamp_seconds{job="forebay",instance="n1"}'
+        values: 86400x139
+      - series: 'forebay_certificate_valid_until_timestamp_seconds{job="forebay",instance="n1",file="n1.crt"}'
+        values: 86400x139
+    alert_rule_test:
+      - { alertname: ForebayCertificateExpires, eval_time: 14m }
+      - alertname: ForebayCertificateExpires
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", instance: "n1", severity: "warning" }
+            exp_annotations:
+              summary: "A certificate of node n1 expires soon or has expired. Run `forebay status` to see which one."
+              runbook: ops/RUNBOOK.md#certificates
+      - { alertname: ForebayCertificateExpires, eval_time: 80m }
+
+  # Every node reports the parked records, which gives one alert.
+  - interval: 1m
+    input_series:
+      - series: 'forebay_problems{job="forebay",instance="n1",code="parkedNearLimit",severity="warning",acknowledged="false"}'
+        values: _x10 1x29 stale
+      - series: 'forebay_problems{job="forebay",instance="n1",code="batchesNearLimit",severity="warning",acknowledged="false"}'
+        values: _x10 1x29 stale
+      - series: 'forebay_problems{job="forebay",instance="n1",code="valuesNearLimit",severity="warning",acknowledged="false"}'
+        values: _x10 1x29 stale
+      - series: 'forebay_problems{job="forebay",instance="n2",code="parkedNearLimit",severity="warning",acknowledged="false"}'
+        values: _x10 1x29 stale
+    alert_rule_test:
+      - { alertname: ForebayLimitNear, eval_time: 14m }
+      - alertname: ForebayLimitNear
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", code: "parkedNearLimit", severity: "warning" }
+            exp_annotations:
+              summary: "Gateway forebay is close to a limit (parkedNearLimit). Run `forebay status` to see what uses it."
+              runbook: ops/RUNBOOK.md#a-limit-is-near
+          - exp_labels: { job: "forebay", code: "batchesNearLimit", severity: "warning" }
+            exp_annotations:
+              summary: "Gateway forebay is close to a limit (batchesNearLimit). Run `forebay status` to see what uses it."
+              runbook: ops/RUNBOOK.md#a-limit-is-near
+          - exp_labels: { job: "forebay", code: "valuesNearLimit", severity: "warning" }
+            exp_annotations:
+              summary: "Gateway forebay is close to a limit (valuesNearLimit). Run `forebay status` to see what uses it."
+              runbook: ops/RUNBOOK.md#a-limit-is-near
+      - { alertname: ForebayLimitNear, eval_time: 80m }
+
+  # A change of the code does not restart the wait. Acknowledged warnings and slow sinks do not count.
+  - interval: 1m
+    input_series:
+      - series: 'forebay_problems{job="forebay",instance="n1",code="sinkRefusing",severity="warning",subject="orders",acknowledged="false"}'
+        values: _x10 1x12 stale
+      - series: 'forebay_problems{job="forebay",instance="n1",code="sinkParked",severity="warning",subject="orders",acknowledged="false"}'
+        values: _x23 1x16 stale
+      - series: 'forebay_problems{job="forebay",instance="n1",code="sinkSkipped",severity="warning",subject="accepted",acknowledged="true"}'
+        values: _x10 1x29 stale
+      - series: 'forebay_problems{job="forebay",instance="n1",code="slowLookups",severity="warning",subject="slow",acknowledged="false"}'
+        values: _x10 1x29 stale
+    alert_rule_test:
+      - { alertname: ForebayDataAtRisk, eval_time: 24m }
+      - alertname: ForebayDataAtRisk
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: "forebay", subject: "orders", severity: "warning" }
+            exp_annotations:
+              summary: "The destination of sink orders may have missing or wrong data. Run `forebay status` to see the cause and the next step."
+              runbook: ops/RUNBOOK.md#data-is-missing-or-wrong
+      - { alertname: ForebayDataAtRisk, eval_time: 80m }

@@ -1,6 +1,7 @@
 package e2e_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -40,6 +41,7 @@ func TestAlerts(t *testing.T) {
 	a := newAlerted(t)
 	a.missingTopicAndOldCertificates()
 	a.refusalsAndAFullLog()
+	a.parkedRecordsAccumulate()
 	a.deliveredFileDisappears()
 	a.drainIsForgotten()
 	a.detachedSinkIsOvertaken()
@@ -159,6 +161,21 @@ func (a *alerted) refusalsAndAFullLog() {
 	}
 	a.do("config", "reload")
 	a.resolve(append(full, "SinkStopped")...)
+}
+
+// parkedRecordsAccumulate has the sinks refuse most of their records, until those nearly reach their limit.
+func (a *alerted) parkedRecordsAccumulate() {
+	produce := func(records int, value []byte) {
+		for range records {
+			a.must(a.kafka.client.ProduceSync(a.t.Context(), &kgo.Record{Topic: a.odd, Value: value}).FirstErr())
+		}
+	}
+	// Two sinks park each record, and the limit is a quarter of wal.maxBytes.
+	produce(14, bytes.Repeat([]byte{0xff}, 512<<10))
+	a.fire("LimitNear", "DataAtRisk")
+	produce(40, []byte("valid"))
+	a.do("parked", "discard", "--all")
+	a.resolve("LimitNear", "DataAtRisk")
 }
 
 // deliveredFileDisappears hides the file of a new batch, which the log is certain to have still.
