@@ -80,7 +80,7 @@ var (
 	SlowLookups         = ofDestination("slowLookups", "Upserts are slow to find their rows")
 	WaitingForMemory    = ofDestination("waitingForMemory", "Sinks are waiting for memory")
 	GatherUnavailable   = ofDestination("gatherUnavailable", "Sinks cannot gather batches yet")
-	WarningsUnsaved = ofDestination("warningsUnsaved", "Warnings cannot be saved")
+	WarningsUnsaved     = ofDestination("warningsUnsaved", "Warnings cannot be saved")
 	SinkDestination     = ofDestination(destinationKind, "Sinks report a risk in their destination")
 
 	ReceiverRefusing  = define("receiverRefusing", Warning, "Receivers reject HTTP requests")
