@@ -155,9 +155,9 @@ func (m *summary) noteLines(t *terminal.Table) {
 			t.Wrapped("", line)
 		}
 	}
-	notes := slices.Concat(leftOutNotes(m.status.Lanes), columnNotes(m.status.Lanes))
+	notes := slices.Concat(api.ParkedNotes(m.status.Lanes), leftOutNotes(m.status.Lanes), columnNotes(m.status.Lanes))
 	if len(notes) > 0 && !m.shown.notes {
-		t.Wrapped("", fmt.Sprintf("... %s on data that mappings omit (--sink NAME, --all)", count(len(notes), "note")))
+		t.Wrapped("", fmt.Sprintf("... %s on parked or omitted data (--sink NAME, --all)", count(len(notes), "note")))
 		return
 	}
 	for _, note := range notes {

@@ -47,6 +47,7 @@ func statusTables(t *terminal.Table, s scopedStatus) {
 		sinksTable(t, s.Lanes, repeatProblems)
 		noteLines(t, historyNotes(sumSinks(s.Status)))
 		noteLines(t, auditLines(s.Lanes))
+		noteLines(t, api.ParkedNotes(s.Lanes))
 		noteLines(t, leftOutNotes(s.Lanes))
 		noteLines(t, columnNotes(s.Lanes))
 		noteLines(t, acknowledgedNotes(s.Acknowledged))

@@ -41,6 +41,8 @@ type Node struct {
 	// SinkSeries selects how many series the metrics of a sink have. If it is not set, they have
 	// the full series.
 	SinkSeries SinkSeries `toml:"sinkSeries,omitempty" since:"0.6"`
+	// CertificateWarning is how long before the expiry of a certificate the status warns about it.
+	CertificateWarning Duration `toml:"certificateWarning" since:"0.7"`
 	// Rack is the broker.rack of the Kafka brokers near this node. It lets the node fetch from
 	// them.
 	Rack string `toml:"rack" since:"0.4"`
@@ -77,6 +79,8 @@ func defaultNode() Node {
 		LogLevel:    "info",
 		LogFormat:   "text",
 		LagSeries:   1000,
+
+		CertificateWarning: Duration(30 * 24 * time.Hour),
 	}
 }
 
@@ -112,6 +116,7 @@ func (n *Node) validate(cluster *Cluster, report Report) {
 	setting.OneOf(report, "logFormat", n.LogFormat, "text", "json")
 	setting.Within(report, "memory", n.Memory, 64<<20, math.MaxInt64, "64MiB", "")
 	setting.Within(report, "stopTimeout", n.StopTimeout, Duration(time.Second), Duration(time.Hour), "1s", "1h")
+	setting.Within(report, "certificateWarning", n.CertificateWarning, 0, math.MaxInt64, "0s", "")
 	setting.Within(report, "lagSeries", n.LagSeries, 0, math.MaxInt, "0", "")
 	if n.SinkSeries != "" {
 		setting.OneOf(report, "sinkSeries", n.SinkSeries, FullSinkSeries, CompactSinkSeries)

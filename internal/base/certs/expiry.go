@@ -10,9 +10,6 @@ import (
 	"time"
 )
 
-// warningPeriod is how long before its expiry a certificate should be renewed at the latest.
-const warningPeriod = 30 * 24 * time.Hour
-
 // Files has the paths of the PEM files for one end of a connection. Each may be "".
 type Files struct{ Cert, Key, CA string }
 
@@ -24,9 +21,8 @@ type Expiry struct {
 	// IsCA is false for the certificate that belongs to the key.
 	IsCA bool
 	// IsOwn is true if [Make] has issued the certificate.
-	IsOwn bool
-	// WarnFrom is the time from which the renewal is overdue.
-	WarnFrom, NotAfter time.Time
+	IsOwn    bool
+	NotAfter time.Time
 }
 
 // Watch follows the certificates in some files. It is not safe for concurrent use.
@@ -120,19 +116,11 @@ func lastToExpire(all []*x509.Certificate) *x509.Certificate {
 	return slices.MaxFunc(all, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 }
 
-// expiryOf shortens the warning period to a quarter of a short lifetime. cert-manager and ACME clients
-// renew a certificate when a third of its lifetime is left, so a warning then means that they have failed.
-// Nothing renews the certificates of [Make] automatically.
 func expiryOf(c *x509.Certificate) Expiry {
 	e := Expiry{Name: c.Subject.String(), IsOwn: c.Issuer.CommonName == authorityName, NotAfter: c.NotAfter.UTC()}
 	if e.Name == "" && len(c.DNSNames) > 0 {
 		e.Name = c.DNSNames[0]
 	}
-	period := warningPeriod
-	if !e.IsOwn {
-		period = min(period, c.NotAfter.Sub(c.NotBefore)/4)
-	}
-	e.WarnFrom = e.NotAfter.Add(-period)
 	return e
 }
 

@@ -55,10 +55,10 @@ func (s store) join(to string, parts ...string) string {
 	return s.path(to)
 }
 
-// due describes the certificates whose renewal is overdue after some time.
+// due describes the certificates that are within 30 days of their expiry after some time.
 func due(w *Watch, after time.Duration) (found []string) {
 	for _, e := range w.Expiries(nil) {
-		if e.WarnFrom.Before(time.Now().Add(after)) {
+		if e.NotAfter.Before(time.Now().Add(after + 30*day)) {
 			found = append(found, fmt.Sprint(e.Name, " in ", filepath.Base(e.File)))
 		}
 	}
@@ -71,11 +71,9 @@ func TestOnlyTheCertificatesThatConnectionsNeedAreDue(t *testing.T) {
 	s.issue(nil, "successor", 3000*day)
 	middle := s.issue(s.issue(nil, "root", 400*day), "middle", 300*day)
 	s.issue(middle, "leaf", 200*day)
-	s.issue(middle, "acme", 90*day)
 	s.must(Make(s.dir, []string{"n1"}, day))
 	bundle := s.join("bundle", "unused.crt", "root.crt", "successor.crt")
 	chain := Files{Cert: s.join("chain", "leaf.crt", "middle.crt", "unused.crt"), Key: s.path("leaf.key"), CA: bundle}
-	acme := Files{Cert: s.path("acme.crt"), Key: s.path("acme.key")}
 	own := Files{Cert: s.path("n1.crt"), Key: s.path("n1.key"), CA: s.path("ca.crt")}
 	for name, c := range map[string]struct {
 		files Files
@@ -88,8 +86,6 @@ func TestOnlyTheCertificatesThatConnectionsNeedAreDue(t *testing.T) {
 		"a bundle with a valid CA":        {Files{CA: bundle}, 500 * day, nil},
 		"a bundle whose last CA expires":  {Files{CA: bundle}, 2971 * day, []string{"CN=successor in bundle"}},
 		"a CA that has expired":           {Files{CA: s.path("unused.crt")}, 0, []string{"CN=unused in unused.crt"}},
-		"the day of an automatic renewal": {acme, 61 * day, nil},
-		"a renewal that has failed":       {acme, 68 * day, []string{"CN=acme in acme.crt"}},
 		"a node certificate for one day":  {own, 0, []string{"CN=n1 in n1.crt"}},
 		"the cluster's CA":                {own, 3621 * day, []string{"CN=n1 in n1.crt", "CN=forebay cluster in ca.crt"}},
 		"files that do not exist":         {Files{s.path("no"), s.path("no"), s.path("no")}, 0, nil},

@@ -49,6 +49,7 @@ const (
 // [receiver] also stand for those of [receivers.NAME]: see ruleOf.
 var rules = []rule{
 	{pattern: "node.logLevel", effect: atOnce, own: true},
+	{pattern: "node.certificateWarning", effect: atOnce, own: true},
 	{pattern: "node.lagSeries", effect: atOnce, own: true},
 	{pattern: "node.sinkSeries", effect: atOnce, own: true},
 	{pattern: "node.token", effect: atOnce, own: true},

@@ -91,8 +91,9 @@ func (c *Certificates) validUntil() map[string]time.Time {
 }
 
 func (c *Certificates) warnings(now time.Time) (warnings []notice.Notice) {
+	period := time.Duration(c.InForce.File().Node.CertificateWarning)
 	for _, u := range c.used() {
-		if !now.Before(u.WarnFrom) {
+		if u.NotAfter.Sub(now) <= period {
 			warnings = append(warnings, u.warning(now))
 		}
 	}
@@ -129,5 +130,5 @@ func (u usedCertificate) renewal() string {
 	case u.IsCA:
 		return "Obtain the CA certificate that succeeds it, add it to the file, and renew the certificates that the old one has signed"
 	}
-	return "Renew the certificate, and replace its file and its key. If it is renewed automatically, check why that has not happened"
+	return "Renew the certificate, and replace its file and its key. If it is renewed automatically at a later time, lower node.certificateWarning"
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/node/inforce"
 	"forebay/gateway/internal/node/lanes"
 	"forebay/internal/base/certs"
@@ -34,6 +35,10 @@ func TestCertificateWarningsFollowAReloadAndOutlastTheExpiry(t *testing.T) {
 				t.Errorf("after %d days, %q is missing from: %s", days, words, got[i].Message)
 			}
 		}
+	}
+	first.Node.CertificateWarning = config.Duration(day)
+	if early, late := c.warnings(time.Now().Add(38*day)), c.warnings(time.Now().Add(39*day)); len(early) != 0 || len(late) != 1 {
+		t.Errorf("with a period of one day, the warnings are %v and then %v", early, late)
 	}
 	c.InForce.SetFile(parse(t, sink))
 	c.Refresh()

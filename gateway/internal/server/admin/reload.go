@@ -32,12 +32,6 @@ type Reloader interface {
 	FileToken(ctx context.Context) string
 }
 
-// ConfigComparer is a [ClusterNode] that compares its shared keys with those of the other nodes.
-type ConfigComparer interface {
-	// DifferingConfigs returns ConfigStatus.Differing. It leaves out nodes that do not answer.
-	DifferingConfigs(ctx context.Context) map[string]string
-}
-
 // maxLimitTime bounds LimitRequest.ForSeconds.
 const maxLimitTime = 366 * 24 * time.Hour
 
