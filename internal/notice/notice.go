@@ -70,7 +70,7 @@ type Lasting struct {
 	Notice
 	// Basis describes the facts that the notice depends on, in a form that only its sink understands.
 	// The sink ends the notice when those facts change. Without a basis, the gateway ends the notice
-	// when the mapping changes.
+	// when the mapping changes, as it always does for an unstored field.
 	Basis string `json:"basis,omitempty"`
 	// Until is the time at which the notice expires, or zero if it does not.
 	Until time.Time `json:"until,omitzero"`

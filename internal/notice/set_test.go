@@ -151,3 +151,11 @@ func TestACodeOfALaterReleaseIsAWarning(t *testing.T) {
 		t.Errorf("it has the severity %q and the rank %d", later.Severity(), later.Rank())
 	}
 }
+
+func TestANewMappingEndsAnUnstoredFieldThatHasABasis(t *testing.T) {
+	var s notice.Set
+	s.Raise(notice.Lasting{Notice: notice.Unstored("a", "x", ""), Basis: "one similar column"})
+	if left := s.Save().AfterNewMapping(); !left.IsZero() {
+		t.Errorf("the new mapping keeps %v", left)
+	}
+}
