@@ -21,6 +21,7 @@ import (
 	"forebay/internal/base/dirs"
 	"forebay/internal/base/setting"
 	"forebay/internal/base/systemd"
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
@@ -208,6 +209,9 @@ func (s *Sink) Advanced(ctx context.Context, next, oldest record.BatchID) error 
 
 // Warnings implements [sinks.Warner].
 func (s *Sink) Warnings() []string { return s.shared.Warnings() }
+
+// NoticeSet gives the gateway the sink's warnings, which it saves in its log.
+func (s *Sink) NoticeSet() *notice.Set { return s.shared.NoticeSet() }
 
 // Notices implements [sinks.Notifier].
 func (s *Sink) Notices() []string { return s.shared.Notices() }

@@ -1,6 +1,7 @@
 package sqlsink
 
 import (
+	"forebay/internal/notice"
 	"forebay/internal/typed"
 	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/byname"
@@ -101,7 +102,7 @@ func (f *filler) resetColumns() (findings []finding) {
 		// Change events lack a column of the source only while the source does.
 		lacked := n > 0 && (!f.layout.changes || (n == f.absences.rows && c.note.field == ""))
 		if lacked && f.table.mayReset(c) {
-			findings = append(findings, finding{cause: causeResets, column: c.Name})
+			findings = append(findings, finding{code: notice.ColumnsReset, column: c.Name})
 		}
 	}
 	return findings
@@ -112,7 +113,7 @@ func (f *filler) resetColumns() (findings []finding) {
 func (s *Sink) unknownPreserved(t *Table) (findings []finding) {
 	for _, name := range s.target.Preserve {
 		if s.fixed != "" && !t.hasColumn(name) {
-			findings = append(findings, finding{cause: causePreserve, column: name})
+			findings = append(findings, finding{code: notice.UnknownColumn, column: name})
 		}
 	}
 	return findings

@@ -14,7 +14,7 @@ import (
 
 const (
 	// seqHistories is the first seq of the notes, in lane 0, that hold an alterHistory.
-	seqHistories = seqFindings + 1<<61
+	seqHistories = seqOldWarnings + 1<<62 + 1<<61
 	// historyPrefix begins such a note. Version 0.5 expects a quote there, and so skips the note.
 	historyPrefix = "alterations "
 

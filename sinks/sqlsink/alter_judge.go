@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"forebay/internal/base/hint"
+	"forebay/internal/notice"
 	"forebay/internal/record"
 )
 
@@ -129,9 +130,9 @@ func (r *alterRun) rewindCommand(c *Column, to string) string {
 
 func (r *alterRun) warnOfLasting(c *change) {
 	o, name := c.obstacle, c.Column.Name
-	f := finding{cause: causeUnaltered, column: name}
+	f := finding{code: notice.AlterFailed, column: name, next: "To change the table, " + r.advice(c)}
 	if o.kind == denied || o.kind == dependent {
-		f.cause = causeBlocked
+		f.code = notice.AlterBlocked
 	}
 	if c.Stored == nil {
 		f.text = fmt.Sprintf("has no column %q, and the sink did not add it, because %s. ", name, o.reason)
@@ -146,62 +147,55 @@ func (r *alterRun) warnOfLasting(c *change) {
 	} else {
 		f.text += "Records with values that do not fit are not delivered"
 	}
-	f.text += ". To change the table, " + r.advice(c)
-	r.sink.notices.remove(r.table.Name, func(old finding) bool {
-		return old.column == name && old.cause != f.cause && old.cause.isAboutAlteration()
+	subject := notice.Subject{Table: r.table.Name, Column: name}
+	r.sink.notices.End(func(old notice.Lasting) bool {
+		advisesAlteration := old.Code == notice.ColumnTooNarrow || old.Code == notice.AlterBlocked || old.Code == notice.AlterFailed
+		return advisesAlteration && old.Subject == subject && old.Code != f.code
 	})
 	r.sink.warn(r.table.Name, r.table.Stored, f)
 }
 
-// warnOfDiverted keeps the beginning of an earlier diversion, so that one rewind covers both.
-func (r *alterRun) warnOfDiverted(c *change) {
-	d := diversion{firstBatch: r.first.Seq, since: cmp.Or(r.first.CutAt, time.Now().UnixMilli())}
-	if earlier, found := r.sink.notices.find(r.table.Name, causeDiverted, c.Column.Name); found {
-		d.firstBatch, d.since = min(d.firstBatch, earlier.firstBatch), min(d.since, earlier.since)
-	}
-	d.until = time.Now().Truncate(time.Hour).Add(time.Hour + divertedFor).UnixMilli()
-	// Whole minutes let the status merge the warnings of several lanes.
-	since := time.UnixMilli(d.since).UTC().Truncate(time.Minute).Format(time.RFC3339)
-	text := fmt.Sprintf("has values of column %q in %q, because another transaction held a lock on the table when the sink had to change that column. "+
-		"The sink makes the change once the lock is released", c.Column.Name, r.sink.rest.Name)
-	if command := r.rewindCommand(c.Column, since); command != "" {
-		text += ". After that, " + command + " moves the values into the column"
-	}
-	r.sink.warn(r.table.Name, r.table.Stored, finding{cause: causeDiverted, column: c.Column.Name, text: text, diversion: d})
-}
-
-// divertedFor is how long a finding of causeDiverted outlasts the lock. It matches the default of
+// divertedFor is how long a notice about diverted values outlasts the lock. It matches the default of
 // wal.retention, after which a rewind no longer reaches the records.
 const divertedFor = 24 * time.Hour
 
-// diversion is the time in which values went into the rest column because their table was locked.
-type diversion struct {
-	// firstBatch is the first batch that may have such values, and since is the time of its cut.
-	firstBatch uint64
-	// until is the time at which the finding ends. Both times are in Unix milliseconds.
-	since, until int64
+// warnOfDiverted keeps the beginning of an earlier diversion, so that one rewind covers both.
+func (r *alterRun) warnOfDiverted(c *change) {
+	table, column := r.table.Name, c.Column.Name
+	b := basis{
+		Digest:     r.sink.evidenceOf(table, r.table.Stored).digest(notice.ValuesDiverted, column),
+		FirstBatch: r.first.Seq, Since: cmp.Or(r.first.CutAt, time.Now().UnixMilli()),
+	}
+	if n, found := r.sink.notices.Find(notice.ValuesDiverted, notice.Subject{Table: table, Column: column}); found {
+		earlier := basisOf(n)
+		b.FirstBatch, b.Since = min(b.FirstBatch, earlier.FirstBatch), min(b.Since, earlier.Since)
+	}
+	f := finding{code: notice.ValuesDiverted, column: column, next: "The sink makes the change once the lock is released"}
+	f.text = fmt.Sprintf("has values of column %q in %q, because another transaction held a lock on the table when the sink had to change that column",
+		column, r.sink.rest.Name)
+	// Whole minutes let the status merge the warnings of several lanes.
+	since := time.UnixMilli(b.Since).UTC().Truncate(time.Minute).Format(time.RFC3339)
+	if command := r.rewindCommand(c.Column, since); command != "" {
+		f.next += ". After that, " + command + " moves the values into the column"
+	}
+	r.sink.raise(f.about(table), b, time.Now().Add(divertedFor))
 }
 
-// endRewound ends the findings about diverted values that a rewind is delivering again. Only a restored
-// finding can qualify, because a rewind reopens the sink.
-func (s *Sink) endRewound(table string) {
-	known := s.known()
-	next := max(known.next, known.firstNew)
-	s.notices.remove(table, func(f finding) bool { return f.cause == causeDiverted && f.restored && next <= f.firstBatch })
-}
-
-// endUnblocked ends the findings about a privilege that was granted, or an object that was dropped.
+// endUnblocked ends the notices about a privilege that was granted, or an object that was dropped.
 // Neither shows in the table's definition.
-func (s *Sink) endUnblocked(ctx context.Context, server LiveAlterer, name string, stored *Stored) error {
-	for _, f := range s.notices.list(name, causeBlocked) {
-		t := s.evidenceOf(name, stored).planned()
-		found, err := server.Assess(ctx, &Alteration{Table: t, Column: &Column{Name: f.column}, Stored: stored.column(f.column)})
+func (s *Sink) endUnblocked(ctx context.Context, server LiveAlterer, table *evidence, blocked []notice.Lasting) error {
+	for _, n := range blocked {
+		if n.Subject.Table != table.name || table.hasFixed(n) {
+			continue
+		}
+		column := n.Subject.Column
+		found, err := server.Assess(ctx, &Alteration{Table: table.planned(), Column: &Column{Name: column}, Stored: table.stored.column(column)})
 		if transient(ctx, err) {
 			return err
 		}
 		if err == nil && found.obstacle() == nil && !found.MayBeDenied {
-			s.notices.remove(name, func(other finding) bool { return other == f })
-			s.obstacles.removeColumn(name, f.column)
+			s.notices.End(func(other notice.Lasting) bool { return other == n })
+			s.obstacles.removeColumn(table.name, column)
 		}
 	}
 	return nil

@@ -21,17 +21,20 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 		if err := c.run(ctx, n.conn); err != nil {
 			return err
 		}
-		if err := s.restoreFindings(ctx, n.conn, c.notes.findings); err != nil {
-			return err
-		}
-		return s.restoreNotices(ctx, n.conn, c.notes.unstored)
+		return n.conn.Step(ctx, "", func(ctx context.Context, tx Tx) error {
+			if err := s.importNotices(ctx, tx); err != nil {
+				return err
+			}
+			return s.reviewNotices(ctx, tx, max(id.Next.Seq, c.lane.firstMissing()))
+		})
 	})
 	if err != nil {
 		s.ledger = nil
 		return fmt.Errorf("opening %s, table %q: %w", s.traits.Where, s.target.Table, s.explain(err))
 	}
 	s.release(n)
-	s.fixed, s.found, s.owned = c.fixed, c.notes.found, c.owned
+	s.fixed, s.owned = c.fixed, c.owned
+	s.obstacles.forget()
 	s.progress = progress{next: id.Next.Seq, oldest: c.lane.pruned, firstNew: id.Next.Seq}
 	adopted := id.Positions != "" && !id.New && !id.Claimed // other lanes have its earlier records
 	if c.lane.isNew && id.Next.Seq > 1 && !adopted {
@@ -48,7 +51,6 @@ type claim struct {
 	lane      laneRow
 	// fixed becomes Sink.fixed.
 	fixed string
-	notes *storedNotes
 	// owned becomes Sink.owned.
 	owned *ownedTables
 	sink  *Sink
@@ -186,9 +188,6 @@ func (c *claim) make(ctx context.Context, tx Tx) error {
 		return err
 	}
 	if c.owned, err = c.readOwnedTables(ctx, tx); err != nil {
-		return err
-	}
-	if c.notes, err = c.readNotes(ctx, tx); err != nil {
 		return err
 	}
 	return commitFlushed(ctx, tx)

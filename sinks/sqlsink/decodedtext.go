@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
+	"forebay/internal/notice"
 	"forebay/internal/typed"
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/envelope"
@@ -36,8 +37,11 @@ func (f *filler) compareKeyText(c *Column, field *typed.Field, key []byte) {
 		return
 	}
 	if l.spellDecoded(c, field, &v); !bytes.Contains(key, v.AppendText(nil)) {
-		f.note(finding{cause: causeKeyText, column: c.Name, text: fmt.Sprintf("stores key column %q as text, but the record keys format its values differently, so tombstones delete nothing. "+
-			"Serialize the keys with a schema, or fill the column from the record key in mapping.columns", c.Name)})
+		f.note(finding{
+			code: notice.KeySpelling, column: c.Name,
+			text: fmt.Sprintf("stores key column %q as text, but the record keys format its values differently, so tombstones delete nothing", c.Name),
+			next: "Serialize the keys with a schema, or fill the column from the record key in mapping.columns",
+		})
 	}
 }
 

@@ -143,7 +143,7 @@ func (p *pass) verifyCached(ctx context.Context) error {
 		if current[i] != cached.fingerprint {
 			return errStale
 		}
-		p.sink.endMended(cached.table, cached.stored)
+		p.sink.endFixed(cached.table, cached.stored)
 	}
 	p.unverified = nil
 	return nil

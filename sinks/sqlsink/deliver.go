@@ -135,8 +135,7 @@ func (a *attempt) try(ctx context.Context, settle sinks.Settle) error {
 	if a.settleErr = settle(ctx, p.refusals.List()); a.settleErr != nil {
 		return a.settleErr
 	}
-	unstored := a.sink.unstored.unknown(p.unstored)
-	err = a.commit(ctx, p.rows, unstored)
+	err = a.commit(ctx, p.rows)
 	if Lost.Is(err) && ctx.Err() == nil {
 		return a.askLedger(ctx, err)
 	}
@@ -170,11 +169,7 @@ func (a *attempt) look(ctx context.Context) (applied bool, err error) {
 	if seq > lane.applied { // batches are applied in order
 		return false, nil
 	}
-	var notes *storedNotes // the attempt that committed may not have learnt of it
-	err = a.step(ctx, "confirm", func(ctx context.Context, tx Tx) (err error) {
-		if notes, err = lg.readNotes(ctx, tx); err != nil {
-			return err
-		}
+	err = a.step(ctx, "confirm", func(ctx context.Context, tx Tx) error {
 		if err := lg.advance(ctx, tx, lane, seq, known); err != nil {
 			return err
 		}
@@ -184,8 +179,7 @@ func (a *attempt) look(ctx context.Context) (applied bool, err error) {
 		return true, err
 	}
 	a.sink.saw(seq)
-	a.sink.notices.setSaved(notes.findings)
-	return true, a.sink.restoreNotices(ctx, a.session.conn, notes.unstored)
+	return true, nil
 }
 
 // lookAtLane reads and checks the lane's row. If the batch is applied, the row is locked afterwards.
@@ -287,10 +281,9 @@ func (a *attempt) rollBack(ctx context.Context) error {
 
 // commit locks the lane's row, checks it again, adds the batch to the ledger and commits. It does
 // so for a batch without rows too. Otherwise an idle table would look like a restored one.
-func (a *attempt) commit(ctx context.Context, rows int64, unstored []unstoredField) error {
+func (a *attempt) commit(ctx context.Context, rows int64) error {
 	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.known()
 	positions, text := a.sink.positions, a.batch.StoredPositions()
-	findings := a.sink.notices.unsaved()
 	err := a.step(ctx, "ledger", func(ctx context.Context, tx Tx) error {
 		if err := checkFile(tx); err != nil {
 			return err
@@ -307,12 +300,6 @@ func (a *attempt) commit(ctx context.Context, rows int64, unstored []unstoredFie
 			if err := lg.endAwaited(ctx, queue); err != nil {
 				return err
 			}
-		}
-		if err := lg.noteUnstored(ctx, queue, unstored); err != nil {
-			return err
-		}
-		if err := lg.saveFindings(ctx, queue, findings); err != nil {
-			return err
 		}
 		if err := lg.enter(ctx, queue, seq, rows); err != nil {
 			return err
@@ -333,11 +320,6 @@ func (a *attempt) commit(ctx context.Context, rows int64, unstored []unstoredFie
 		return err
 	}
 	a.sink.noteCommitted(seq)
-	a.sink.notices.markSaved(findings)
-	if len(unstored) > 0 {
-		a.sink.unstored.add(unstored)
-		a.sink.logUnstored()
-	}
 	return nil
 }
 

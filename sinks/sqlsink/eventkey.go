@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
@@ -40,13 +41,13 @@ func (f *filler) checkKey(row *sinks.Row) error {
 	if otherKey || further == nil {
 		// Both keys may be unique, so only the operator can tell.
 		if otherKey && hasKey && f.layout.changes {
-			f.note(finding{cause: causeOtherKey, text: bykey.OtherKeyNotice})
+			f.note(finding{code: notice.KeyMismatch})
 		}
 		return nil
 	}
-	err := bykey.LongerKey(f.layout.keyAdvice(f.table, further))
-	f.note(refusal(causeLongerKey, "", err))
-	return err
+	advice := f.layout.keyAdvice(f.table, further)
+	f.note(refusal(notice.KeyTooShort, "", "the event has more key columns than the table, so rows would be merged", advice))
+	return bykey.LongerKey(advice)
 }
 
 func (f *filler) fillsKey(field *typed.Field) bool {

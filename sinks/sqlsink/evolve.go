@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"forebay/internal/notice"
 	"forebay/internal/typed"
 	"forebay/sinks"
 )
@@ -73,16 +74,16 @@ func (f *filler) fitSchema(column int, field *typed.Field, v *Value) error {
 	rounds, err := l.fitSource(c, v)
 	switch {
 	case err != nil:
-		return f.refuseSource(c, field, causeOtherType, err)
+		return f.refuseSource(c, field, notice.ColumnType, err)
 	case rounds && !l.mayRound(c):
-		return f.refuseSource(c, field, causeCoarse, c.Refuse(errWouldChange))
+		return f.refuseSource(c, field, notice.ColumnPrecision, c.Refuse(errWouldChange))
 	case rounds:
 		f.noteRounding(column, &given, v)
 	case l.target.PrecisionLoss == precisionRound || (!l.roundsWithoutWidening(c, &given) && !l.roundsNested(c, &given)):
 	case l.target.PrecisionLoss == precisionRefuse:
-		return f.refuseSource(c, field, causeCoarse, c.Refuse(errWouldChange))
+		return f.refuseSource(c, field, notice.ColumnPrecision, c.Refuse(errWouldChange))
 	default:
-		f.note(finding{cause: causeRounds, column: c.Name})
+		f.note(finding{code: notice.ValuesRounded, column: c.Name})
 	}
 	return nil
 }
@@ -95,8 +96,8 @@ func (f *filler) compareKind(column int, kind string) {
 	l, c := f.layout, &f.table.Columns[column]
 	f.kinds[column] = kind
 	if wide, ok := l.widerColumn(c, kind); ok && l.hasNewSchema(c, kind) {
-		text := fmt.Sprintf("has a narrower type than its source in column %q: %s", c.Name, l.alterAdvice(f.table, c, wide.SQL))
-		f.note(finding{cause: causeNarrow, column: c.Name, text: text})
+		text := fmt.Sprintf("has a narrower type than its source in column %q", c.Name)
+		f.note(finding{code: notice.ColumnTooNarrow, column: c.Name, text: text, next: "To widen the column, " + l.alterAdvice(f.table, c, wide.SQL)})
 		f.narrow = true
 		f.want(want{subject: c.Name, optional: true})
 	}
@@ -121,12 +122,12 @@ func (f *filler) fitSchemaOrMove(column int, field *typed.Field, v *Value) error
 
 // refuseSource returns the reason to refuse a field's value. If the column's type is at fault, it
 // says how to change that type. Otherwise it returns reason as it is.
-func (f *filler) refuseSource(c *Column, field *typed.Field, cause noticeCause, reason error) error {
+func (f *filler) refuseSource(c *Column, field *typed.Field, code notice.Code, reason error) error {
 	l := f.layout
 	wide, ok := l.widerColumn(c, field.Kind)
 	switch {
 	case ok:
-	case cause == causeCoarse && c.Class == JSON: // text keeps the digits of its numbers
+	case code == notice.ColumnPrecision && c.Class == JSON: // text keeps the digits of its numbers
 		wide = l.columnOfKind(c, "string")
 	default:
 		wide = l.columnOfKind(c, field.Kind)
@@ -137,26 +138,23 @@ func (f *filler) refuseSource(c *Column, field *typed.Field, cause noticeCause, 
 	if ok {
 		f.wantWider(c)
 	}
-	alter := l.alterAdvice(f.table, c, wide.SQL)
+	problem, advice := errCannotHold, l.alterAdvice(f.table, c, wide.SQL)
 	switch {
-	case cause == causeCoarse:
-		reason = c.Refuse(l.coarseReason(c, alter))
+	case code == notice.ColumnPrecision:
+		problem = l.coarseReason(c)
 	case c.holdsNumbers() && field.Class.IsTemporal(): // no ALTER knows the unit of the stored numbers
-		reason = c.Refuse(errTimeAsNumber)
-	default:
-		reason = c.Refuse(errCannotHold(alter))
+		problem = errTimeAsNumber
+		advice = `to store it as a number, set a unit in mapping.columns, such as unit = "ms"; otherwise, replace the column with a date or time column`
 	}
-	f.note(refusal(cause, c.Name, reason))
-	return reason
+	reason = c.Refuse(problem)
+	f.note(refusal(code, c.Name, reason.Error(), advice))
+	return fmt.Errorf("%w: %s", reason, advice)
 }
 
-var errTimeAsNumber = errors.New("cannot store the source value, which is a time: " +
-	`to store it as a number, set a unit in mapping.columns, such as unit = "ms"; ` +
-	"otherwise, replace the column with a date or time column")
-
-func errCannotHold(alter string) error {
-	return fmt.Errorf("cannot store the source value: %s", alter)
-}
+var (
+	errCannotHold   = errors.New("cannot store the source value")
+	errTimeAsNumber = errors.New("cannot store the source value, which is a time")
+)
 
 // hasNewSchema tells whether addColumns has made a column for another kind. Such a column follows
 // the schema at once. Any other waits for a value that it cannot hold.

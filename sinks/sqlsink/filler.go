@@ -45,6 +45,8 @@ type filler struct {
 	leftOut [][]byte
 	// absences is nil unless the sink warns of the columns that it resets.
 	absences *absences
+	// spellings is nil unless the table has columns for two spellings of a field.
+	spellings *spellingCheck
 	// marksDeletes is true if the table has a column for the operation.
 	marksDeletes bool
 	// narrowErrors has the refusal of each column that has been too narrow for a value.
@@ -94,14 +96,14 @@ type schemaCheck struct {
 	keys []int
 	// narrow is true if addColumns should widen a column.
 	narrow bool
-	// rounded marks the columns that have a finding of causeRounds.
+	// rounded marks the columns that have a finding about rounded values.
 	rounded []bool
-	// findings has the first one of each cause and column.
+	// findings has the first one of each code and column.
 	findings []finding
 }
 
 func (s *schemaCheck) note(f finding) {
-	isSame := func(known finding) bool { return known.cause == f.cause && known.column == f.column }
+	isSame := func(known finding) bool { return known.code == f.code && known.column == f.column }
 	if !slices.ContainsFunc(s.findings, isSame) {
 		s.findings = append(s.findings, f)
 	}
@@ -125,6 +127,7 @@ func (l *layout) fillerOf(t *Table) *filler {
 	f.kinds = make([]string, n)
 	f.rounded = make([]bool, n)
 	f.absences = l.newAbsences(t)
+	f.spellings = l.newSpellingCheck(t)
 	f.rest = l.newRestFiller(t)
 	watched := make([]typed.Watched, n)
 	for i, c := range t.Columns {
@@ -190,6 +193,9 @@ func (f *filler) appendRow(dst []Value, from *sinks.Row, deletes bool) ([]Value,
 		}
 		f.watch.Row(dst[at:])
 		f.absences.count(dst[at:])
+		if f.spellings != nil {
+			f.spellings.note(from)
+		}
 	}
 	return dst, err
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"forebay/internal/notice"
 )
 
 // inspectEvery is how long a running sink trusts what it knows of the server's settings.
@@ -109,9 +111,12 @@ func (s *Sink) showInspection(pool *pool) {
 	shown.warnings = warnings
 }
 
-// Notices implements [sinks.Notifier]. It includes the warnings of the last inspection.
-func (s ServerSink) Notices() []string {
-	s.inspection.mu.Lock()
-	defer s.inspection.mu.Unlock()
-	return slices.Concat(s.inspection.warnings, s.Sink.Notices())
+// notices have no separate next step, because the texts of an [Inspector] include it.
+func (i *inspection) notices() (notices []notice.Notice) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	for _, warning := range i.warnings {
+		notices = append(notices, notice.Notice{Code: notice.ServerLimits, Message: warning})
+	}
+	return notices
 }

@@ -2,211 +2,88 @@ package sqlsink
 
 import (
 	"context"
-	"fmt"
-	"maps"
 	"slices"
-	"sync"
 	"time"
+
+	"forebay/internal/notice"
 )
 
-const (
-	// maxTableNotices bounds a tableNotices. Records may choose their tables.
-	maxTableNotices = 1024
-	// maxShownNotices bounds those that the status shows, and whose tables are read for it.
-	maxShownNotices = 64
-)
+// maxRefreshedTables bounds the tables that one call of [Sink.RefreshNotices] reads.
+const maxRefreshedTables = 64
 
-const overflowNotice = "too many table warnings: additional warnings are neither shown nor logged until you fix the existing ones"
-
-// tableNotice groups the findings that have the same table and cause.
-type tableNotice struct {
-	table string
-	cause noticeCause
-	// findings is sorted by column. It is replaced and never modified, so copies may share it.
-	findings []finding
-}
-
-// texts returns the warnings, each of which follows the name of the table.
-func (n *tableNotice) texts() []string {
-	var columns, texts []string
-	for _, f := range n.findings {
-		columns = append(columns, f.column)
-		texts = append(texts, f.text)
-	}
-	if summary := n.cause.summary(columns); summary != "" {
-		return []string{summary}
-	}
-	return texts
-}
-
-// tableNotices holds a lane's current warnings about its tables. It is safe for concurrent use.
-type tableNotices struct {
-	mu      sync.Mutex
-	notices []tableNotice
-	// overflowed is true from the first notice that has found no room, until all others have ended.
-	overflowed bool
-	// saved has the notes that the ledger is known to contain, by their seq.
-	saved map[uint64]string
-	// revision counts the changes of the notices. savedRevision is the one that saved reflects.
-	revision, savedRevision int
-}
-
-// oldest returns up to limit notices.
-func (n *tableNotices) oldest(limit int) []tableNotice {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return slices.Clone(n.notices[:min(len(n.notices), limit)])
-}
-
-// omissions describes the notices that the status does not show.
-func (n *tableNotices) omissions() (texts []string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if more := len(n.notices) - maxShownNotices; more > 0 {
-		texts = append(texts, fmt.Sprintf("additional table warnings that appear only in the node's log output: %d", more))
-	}
-	if n.overflowed {
-		texts = append(texts, overflowNotice)
-	}
-	return texts
-}
-
-// put adds findings that have the same table and cause, in place of earlier ones about the same
-// columns. It returns the warnings that are new.
-func (n *tableNotices) put(findings []finding) (fresh []string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	notice := n.noticeFor(&findings[0])
-	if notice == nil {
-		if !n.overflowed {
-			fresh = []string{overflowNotice}
-		}
-		n.overflowed = true
-		return fresh
-	}
-	before := *notice
-	merged := slices.Concat(findings, before.findings)
-	slices.SortStableFunc(merged, byColumn)
-	notice.findings = slices.CompactFunc(merged, func(a, b finding) bool { return a.column == b.column })
-	if slices.Equal(notice.findings, before.findings) {
-		return nil
-	}
-	n.revision++
-	known := before.texts()
-	return slices.DeleteFunc(notice.texts(), func(text string) bool { return slices.Contains(known, text) })
-}
-
-// noticeFor finds or adds the notice to which a finding belongs. It returns nil if there is no room.
-func (n *tableNotices) noticeFor(f *finding) *tableNotice {
-	for i := range n.notices {
-		if notice := &n.notices[i]; notice.table == f.table && notice.cause == f.cause {
-			return notice
-		}
-	}
-	if len(n.notices) == maxTableNotices {
-		return nil
-	}
-	n.notices = append(n.notices, tableNotice{table: f.table, cause: f.cause})
-	return &n.notices[len(n.notices)-1]
-}
-
-// failedToWiden tells whether a batch has left a table too narrow since the sink was opened. A
-// restored finding does not count, because the obstacle may have been removed in the meantime.
-func (n *tableNotices) failedToWiden(table string) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return slices.ContainsFunc(n.notices, func(notice tableNotice) bool {
-		return notice.table == table && notice.cause == causeNarrow &&
-			slices.ContainsFunc(notice.findings, func(f finding) bool { return !f.restored })
-	})
-}
-
-// list returns the findings of one table and cause. The caller must not modify them.
-func (n *tableNotices) list(table string, cause noticeCause) []finding {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, notice := range n.notices {
-		if notice.table == table && notice.cause == cause {
-			return notice.findings
-		}
-	}
-	return nil
-}
-
-func (n *tableNotices) find(table string, cause noticeCause, column string) (_ finding, found bool) {
-	for _, f := range n.list(table, cause) {
-		if f.column == column {
-			return f, true
-		}
-	}
-	return finding{}, false
-}
-
-// remove ends those findings about a table for which fixed returns true.
-func (n *tableNotices) remove(table string, fixed func(finding) bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for i := range n.notices {
-		notice := &n.notices[i]
-		if notice.table == table && slices.ContainsFunc(notice.findings, fixed) {
-			notice.findings = slices.DeleteFunc(slices.Clone(notice.findings), fixed)
-			n.revision++
-		}
-	}
-	n.notices = slices.DeleteFunc(n.notices, func(notice tableNotice) bool { return len(notice.findings) == 0 })
-	n.overflowed = n.overflowed && len(n.notices) > 0
-}
-
-// warn records findings about a table, and logs each warning once. stored is nil if the table is
-// missing.
-func (s *Sink) warn(table string, stored *Stored, findings ...finding) {
-	evidence := s.evidenceOf(table, stored)
-	byCause := map[noticeCause][]finding{}
-	for _, f := range findings {
-		f.table, f.basis = table, evidence.basis(f.cause, f.column)
-		byCause[f.cause] = append(byCause[f.cause], f)
-	}
-	for _, cause := range slices.Sorted(maps.Keys(byCause)) {
-		s.logWarnings(table, s.notices.put(byCause[cause]))
-	}
-}
-
-func (s *Sink) logWarnings(table string, texts []string) {
-	for _, text := range texts {
-		s.logger.Warn("a destination table needs attention", "table", table, "reason", text)
-	}
-}
+// NoticeSet gives the gateway the sink's warnings, which it saves in its log.
+func (s *Sink) NoticeSet() *notice.Set { return &s.notices }
 
 // Notices implements [sinks.Notifier].
-func (s *Sink) Notices() []string {
-	texts := append(s.unstoredNotices(), s.rewriter.notices()...)
-	for _, notice := range s.notices.oldest(maxShownNotices) {
-		for _, text := range notice.texts() {
-			texts = append(texts, fmt.Sprintf("table %q %s", notice.table, text))
+func (s *Sink) Notices() []string { return notice.Texts(s.notices.List()) }
+
+// warn raises the notices for findings about a table. stored is nil if the table is missing.
+func (s *Sink) warn(table string, stored *Stored, findings ...finding) {
+	evidence := s.evidenceOf(table, stored)
+	for _, f := range findings {
+		n := f.about(table)
+		_, hasOtherType := s.notices.Find(notice.ColumnType, n.Subject)
+		if hasOtherType && f.code == notice.ColumnPrecision {
+			continue
+		}
+		s.raise(n, basis{Digest: evidence.digest(f.code, f.column)}, time.Time{})
+		if f.code == notice.ColumnType {
+			s.endPrecisionNotice(n.Subject)
 		}
 	}
-	slices.Sort(texts)
-	return append(slices.Compact(texts), s.notices.omissions()...) // two causes may have one remedy
 }
 
-// RefreshNotices ends the notices that a change of their table has fixed. It only reads.
+// endPrecisionNotice is for a column that has a notice about its type, because both advise a new type.
+func (s *Sink) endPrecisionNotice(column notice.Subject) {
+	s.notices.End(func(n notice.Lasting) bool { return n.Code == notice.ColumnPrecision && n.Subject == column })
+}
+
+// raise also logs the notice if it is new. until is zero unless the notice expires.
+func (s *Sink) raise(n notice.Notice, b basis, until time.Time) {
+	if s.notices.Raise(s.lasting(n, b, until)) {
+		s.logger.Warn("a destination table needs attention", "table", n.Subject.Table, "reason", n.Shown().Text())
+	}
+}
+
+// reviewNotices ends the notices whose causes were fixed while the sink was closed. next is the first
+// batch that the destination lacks.
+func (s *Sink) reviewNotices(ctx context.Context, tx Definer, next uint64) error {
+	s.notices.End(func(n notice.Lasting) bool {
+		b := basisOf(n)
+		isRedelivered := n.Code == notice.ValuesDiverted && next <= b.FirstBatch
+		return isRedelivered || b.Target != s.target.Table
+	})
+	s.updateUnstoredAdvice()
+	return s.refreshTables(ctx, tx, s.tablesWithNotices())
+}
+
+// RefreshNotices ends the notices that a change of their table has fixed. It only reads. If many
+// tables have notices, each call continues with the next ones.
 func (s *Sink) RefreshNotices(ctx context.Context, tx Definer) error {
 	if server, ok := tx.(Tx); ok && len(s.rewriter.notices()) > 0 && !s.rewriter.latest().isRunning() {
 		if _, err := s.findRewrites(ctx, server); err != nil {
 			return err
 		}
 	}
-	return s.refreshOldest(ctx, tx, maxShownNotices)
+	groups := slices.Collect(slices.Chunk(s.tablesWithNotices(), maxRefreshedTables))
+	if len(groups) == 0 {
+		return nil
+	}
+	return s.refreshTables(ctx, tx, groups[s.refreshes.Add(1)%uint64(len(groups))])
 }
 
-// refreshOldest reads the tables of the unstored fields, and those of up to limit notices.
-func (s *Sink) refreshOldest(ctx context.Context, tx Definer, limit int) error {
-	tables := s.unstored.tables()
-	for _, notice := range s.notices.oldest(limit) {
-		tables = append(tables, notice.table)
+// tablesWithNotices omits a table that is only being rewritten, because reading it would block.
+func (s *Sink) tablesWithNotices() (tables []string) {
+	for _, n := range s.notices.Lasting() {
+		tables = append(tables, n.Subject.Table)
 	}
 	slices.Sort(tables)
-	for _, name := range slices.Compact(tables) {
+	return slices.Compact(tables)
+}
+
+func (s *Sink) refreshTables(ctx context.Context, tx Definer, tables []string) error {
+	blocked := s.notices.Lasting(notice.AlterBlocked)
+	for _, name := range tables {
 		stored, err := tx.Describe(ctx, name)
 		if transient(ctx, err) {
 			return err
@@ -214,9 +91,9 @@ func (s *Sink) refreshOldest(ctx context.Context, tx Definer, limit int) error {
 		if err != nil {
 			continue
 		}
-		s.endMended(name, stored)
+		s.endFixed(name, stored)
 		if server, isLive := tx.(LiveAlterer); isLive && stored != nil && stored.Unfit == "" {
-			if err := s.endUnblocked(ctx, server, name, stored); err != nil {
+			if err := s.endUnblocked(ctx, server, s.evidenceOf(name, stored), blocked); err != nil {
 				return err
 			}
 		}
@@ -224,13 +101,8 @@ func (s *Sink) refreshOldest(ctx context.Context, tx Definer, limit int) error {
 	return nil
 }
 
-// endMended ends the notices that a table's definition or the settings have fixed. stored may be
-// nil.
-func (s *Sink) endMended(table string, stored *Stored) {
-	s.unstored.remove(func(f unstoredField) bool { return f.table == table && s.hasPlace(stored, f) })
+// endFixed ends the notices that a table's definition or the settings have fixed. stored may be nil.
+func (s *Sink) endFixed(table string, stored *Stored) {
 	evidence := s.evidenceOf(table, stored)
-	s.notices.remove(table, func(f finding) bool {
-		hasExpired := f.cause == causeDiverted && time.Now().UnixMilli() > f.until
-		return hasExpired || f.basis != evidence.basis(f.cause, f.column)
-	})
+	s.notices.End(func(n notice.Lasting) bool { return n.Subject.Table == table && evidence.hasFixed(n) })
 }

@@ -1,38 +1,89 @@
 package sqlsink
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
+
+	"forebay/internal/notice"
 )
 
-func TestNoNoticeIsDroppedInSilence(t *testing.T) {
+// changedTables is a database in which every table exists and has no columns.
+type changedTables struct {
+	Definer
+	reads int
+}
+
+func (c *changedTables) Describe(context.Context, string) (*Stored, error) {
+	c.reads++
+	return &Stored{Unfit: "changed"}, nil
+}
+
+func TestRefreshesReachAllTablesInBoundedSteps(t *testing.T) {
 	var log strings.Builder
 	s := &Sink{layout: &layout{logger: slog.New(slog.NewTextHandler(&log, nil))}}
-	for _, c := range []struct {
-		tables, logged int
-		last           string
-	}{
-		{64, 64, "refuses"},
-		{70, 70, "only in the node's log output: 6"},
-		{2000, 1025, "neither shown nor logged"},
-	} {
-		for n := range c.tables {
-			s.warn(fmt.Sprint(n), nil, finding{cause: causeMisfit, text: "refuses"})
+	const tables = 3 * maxRefreshedTables
+	for n := range 2 * tables {
+		var stored *Stored
+		if n%tables < tables-1 { // only the last table changes
+			stored = &Stored{Unfit: "changed"}
 		}
-		shown := s.Notices()
-		if last := shown[len(shown)-1]; len(shown) > 66 || !strings.Contains(last, c.last) {
-			t.Errorf("%d tables give %d notices, and the last is %q", c.tables, len(shown), last)
-		}
-		if logged := strings.Count(log.String(), "\n"); logged != c.logged {
-			t.Errorf("%d tables give %d lines in the log, want %d", c.tables, logged, c.logged)
+		s.warn(fmt.Sprintf("t%03d", n%tables), stored, finding{code: notice.TableMismatch, text: "refuses"})
+	}
+	if logged := strings.Count(log.String(), "\n"); logged != tables {
+		t.Errorf("%d tables give %d lines in the log", tables, logged)
+	}
+	db := new(changedTables)
+	for range 3 {
+		db.reads = 0
+		if err := s.RefreshNotices(t.Context(), db); err != nil || db.reads > maxRefreshedTables {
+			t.Fatalf("a refresh read %d tables: %v", db.reads, err)
 		}
 	}
-	for n := range 2000 {
-		s.endMended(fmt.Sprint(n), &Stored{})
+	if left := s.notices.Count(notice.TableMismatch); left != tables-1 {
+		t.Errorf("%d notices are left, want %d", left, tables-1)
 	}
-	if left := s.Notices(); len(left) > 0 {
-		t.Errorf("after all tables are mended: %q", left)
+}
+
+// oldLedger answers every query with the same notes, or with an error.
+type oldLedger struct {
+	Querier
+	notes []string
+	err   error
+}
+
+func (l oldLedger) Query(context.Context, string, ...any) (rows [][]string, _ error) {
+	for _, note := range l.notes {
+		rows = append(rows, []string{note})
+	}
+	return rows, l.err
+}
+
+type plainDialect struct{ Dialect }
+
+func (plainDialect) Qualify(table string) string { return table }
+
+func importingSink() *Sink {
+	l := &layout{fields: true, dialect: plainDialect{}, logger: slog.New(slog.DiscardHandler)}
+	return &Sink{layout: l, ledger: &ledger{layout: l}}
+}
+
+func TestTheImportKeepsTheLatestNoteOfAFieldAndSkipsUnknownNotes(t *testing.T) {
+	s := importingSink()
+	notes := []string{`"t" "_id" 0 true`, `"t" "_id" 1 false`, `"t" "_id" 1 true`, `warning later 00 "t" "" ""`, `warning resets`, `{}`}
+	if err := s.importNotices(t.Context(), oldLedger{notes: notes}); err != nil {
+		t.Fatal(err)
+	}
+	if got := s.notices.Lasting(); len(got) != 1 || basisOf(got[0]) != (basis{Rivals: 1, Unaddable: true}) {
+		t.Errorf("imported %+v", got)
+	}
+}
+
+func TestUnreadableNotesDoNotFailTheOpening(t *testing.T) {
+	if err := importingSink().importNotices(t.Context(), oldLedger{err: errors.New("permission denied")}); err != nil {
+		t.Error(err)
 	}
 }

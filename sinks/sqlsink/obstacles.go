@@ -56,6 +56,31 @@ func (o *obstacle) isDue() bool     { return !time.Now().Before(o.retryAt) }
 type obstacleSet struct {
 	mu    sync.Mutex
 	known map[[2]string]obstacle
+	// narrow has, for each table, a column that a batch has left too narrow.
+	narrow map[string]string
+}
+
+// forget makes the next batch attempt its changes again, and report what still prevents them.
+func (s *obstacleSet) forget() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.known, s.narrow = nil, nil
+}
+
+func (s *obstacleSet) noteNarrow(table, column string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.narrow == nil || len(s.narrow) == maxObstacles {
+		s.narrow = map[string]string{}
+	}
+	s.narrow[table] = column
+}
+
+func (s *obstacleSet) narrowColumn(table string) (column string, found bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	column, found = s.narrow[table]
+	return column, found
 }
 
 func (s *obstacleSet) find(table, subject string) (o obstacle, found bool) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/internal/tablename"
@@ -28,8 +29,6 @@ type pass struct {
 
 	refusals sinks.Refusals
 	rows     int64
-	// unstored lists the fields of which the sink warns once the batch is committed.
-	unstored []unstoredField
 	// badRows is true if the database has failed a statement because of a row.
 	badRows bool
 	// mustRepeat is true if the pass has added to attempt.trimmed.
@@ -263,12 +262,12 @@ func (p *pass) readAndBind(ctx context.Context, name string) (binding, error) {
 	if err != nil && !Misfit.Is(err) && !errors.Is(err, errUndefined) {
 		return binding{}, err
 	}
-	p.sink.endMended(name, stored)
+	p.sink.endFixed(name, stored)
 	if reason := p.unfit[name]; reason != nil {
 		err = Misfit.Mark(reason)
 	}
 	if Misfit.Is(err) && !fixed && p.changes {
-		p.sink.warn(name, stored, refusal(causeMisfit, "", err))
+		p.sink.warn(name, stored, refusal(notice.TableMismatch, "", err.Error(), "fix the table or the settings, and then redrive any parked records"))
 	}
 	if errors.Is(err, errUndefined) && p.grown {
 		return binding{missing: errors.Is(err, errNotYet), refused: p.unmade[name]}, nil
@@ -284,7 +283,7 @@ func (p *pass) bindingOf(ctx context.Context, name string, t *Table) (_ binding,
 	if t.Entangled() {
 		err = p.sink.awaitTurn(ctx, p.call)
 	}
-	return binding{table: t, staysNarrow: p.sink.notices.failedToWiden(name)}, err
+	return binding{table: t, staysNarrow: p.sink.failedToWiden(name)}, err
 }
 
 // defineTables makes and changes all tables of the batch on a server, outside any transaction.

@@ -2,10 +2,10 @@ package sqlsink
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 
 	"forebay/internal/base/setting"
+	"forebay/internal/notice"
 	"forebay/internal/typed"
 	"forebay/internal/typed/jsonscan"
 )
@@ -48,7 +48,7 @@ func (f *filler) noteRounding(column int, given, stored *Value) {
 	}
 	if l.traits.Server || fileDropsDigits(c, given, stored) {
 		f.rounded[column] = true
-		f.note(finding{cause: causeRounds, column: c.Name})
+		f.note(finding{code: notice.ValuesRounded, column: c.Name})
 	}
 }
 
@@ -110,19 +110,13 @@ func (r roundedElementFinder) Visit(_ []byte, v Value, _ int) error {
 	return nil
 }
 
-func roundingNotice(columns []string) string {
-	return fmt.Sprintf(`rounds values in columns that are less precise than their source: %q. If that is intended, set precisionLoss = "round"; `+
-		"to keep all digits, change the column types", columns)
-}
-
-// coarseReason explains why a column refuses a value that it would have to round. alter is the
-// advice for widening the column.
-func (l *layout) coarseReason(c *Column, alter string) error {
+// coarseReason explains why a column refuses a value that it would have to round.
+func (l *layout) coarseReason(c *Column) error {
 	switch {
 	case c.Key:
-		return fmt.Errorf("rounding would change the key, so rows could merge: %s", alter)
+		return errors.New("rounding would change the key, so rows could merge")
 	case c.isRoundable() && l.target.PrecisionLoss == "":
-		return fmt.Errorf(`cannot store the source value unless precisionLoss = "round": %s`, alter)
+		return errors.New(`cannot store the source value unless precisionLoss = "round"`)
 	}
-	return errCannotHold(alter)
+	return errCannotHold
 }

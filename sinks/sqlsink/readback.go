@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"forebay/internal/readback"
-	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/audited"
@@ -293,7 +292,11 @@ func (r *tableSet) noteUnstored(t *readTable) {
 	if t.filler == nil || len(t.filler.unstored.Unused) == 0 {
 		return
 	}
-	fields := record.Reveal(quoteFields(slices.Collect(maps.Keys(t.filler.unstored.Unused))))
+	var quoted []string
+	for _, field := range slices.Sorted(maps.Keys(t.filler.unstored.Unused)) {
+		quoted = append(quoted, fmt.Sprintf("%.64q", field))
+	}
+	fields := strings.Join(quoted, ", ")
 	r.note("Table %q has no column for %s. Those values are not stored and were not compared.", t.Name, fields)
 	if intended := r.target.AddColumnsStated && !r.target.AddColumns; !intended {
 		r.leaveUnproved("fields that are not stored")

@@ -3,6 +3,8 @@ package sqlsink
 import (
 	"context"
 	"slices"
+
+	"forebay/internal/notice"
 )
 
 // review judges and reports how the records have met each table.
@@ -18,22 +20,36 @@ func (p *pass) review(ctx context.Context) error {
 		if err := p.sink.checkRequired(f); err != nil && !p.isolatesTables() {
 			return err
 		}
-		p.unstored = append(p.unstored, p.sink.unstoredBy(f)...)
-		findings := slices.Concat(f.findings, f.resetColumns(), p.sink.unknownPreserved(b.table), p.splitFields(b.table.Stored))
-		p.sink.warn(b.table.Name, b.table.Stored, p.sink.withoutExplained(b.table.Name, findings)...)
-		p.sink.endRewound(b.table.Name)
+		p.sink.warnOfRows(f)
 	}
 	return nil
+}
+
+// warnOfRows raises the notices for the rows of one table, before the batch is settled.
+func (s *Sink) warnOfRows(f *filler) {
+	t := f.table
+	findings := s.withoutExplained(t.Name, slices.Concat(f.findings, f.resetColumns(), s.unknownPreserved(t)))
+	s.warn(t.Name, t.Stored, findings...)
+	s.warnOfUnstored(f)
+	s.warnOfSpellings(f)
+	if i := slices.IndexFunc(findings, func(f finding) bool { return f.code == notice.ColumnTooNarrow }); i >= 0 {
+		s.obstacles.noteNarrow(t.Name, findings[i].column)
+	}
+}
+
+// failedToWiden tells whether a batch of this opening has left a table too narrow, and it still is. An
+// earlier opening does not count, because the obstacle may have been removed in the meantime.
+func (s *Sink) failedToWiden(table string) bool {
+	column, found := s.obstacles.narrowColumn(table)
+	if found {
+		_, found = s.notices.Find(notice.ColumnTooNarrow, notice.Subject{Table: table, Column: column})
+	}
+	return found
 }
 
 // isolatesTables tells whether a table that needs an operator refuses its records, so that other
 // tables go on. Otherwise the sink waits. It also waits if the records would be dropped.
 func (a *attempt) isolatesTables() bool { return a.fixed == "" && !a.batch.DropsRefused }
-
-// refusal is the finding for a table that falls behind its source.
-func refusal(cause noticeCause, column string, reason error) finding {
-	return finding{cause: cause, column: column, text: "is causing records to be refused: " + reason.Error()}
-}
 
 // needsSurvey tells whether the sink should try to change a table for the rows so far.
 func (p *pass) needsSurvey(b binding) bool {
@@ -55,7 +71,7 @@ func (p *pass) needsSurvey(b binding) bool {
 // withoutExplained drops the findings about narrow columns for which an obstacle has its own finding.
 func (s *Sink) withoutExplained(table string, findings []finding) []finding {
 	return slices.DeleteFunc(findings, func(f finding) bool {
-		if f.cause != causeNarrow {
+		if f.code != notice.ColumnTooNarrow {
 			return false
 		}
 		o, known := s.obstacles.find(table, f.column)

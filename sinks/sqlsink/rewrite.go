@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"forebay/internal/notice"
 )
 
 // handOverWait is how long after its start a rewrite may delay Close. By then the statement either
@@ -19,9 +21,10 @@ func errRewriting(table string) error {
 	return fmt.Errorf("table %q is being rewritten, and delivery resumes when the rewrite has finished", table)
 }
 
-func (h *alterHistory) rewriteNotice() string {
-	return fmt.Sprintf("table %q is being rewritten since %s, as rewriteTables allows, to change these columns: %s. Delivery to the table resumes afterward",
-		h.Table, h.StartedAt.UTC().Format(time.RFC3339), strings.Join(h.Running, ", "))
+func (h *alterHistory) rewriteNotice() notice.Notice {
+	text := fmt.Sprintf("is being rewritten since %s, as rewriteTables allows, to change these columns: %s",
+		h.StartedAt.UTC().Format(time.RFC3339), strings.Join(h.Running, ", "))
+	return finding{code: notice.TableRewrite, text: text, next: "Wait until the rewrite has finished; delivery to the table then resumes"}.about(h.Table)
 }
 
 // rewriter runs a lane's full rewrites, one at a time, and knows of those that others run. It is safe
@@ -31,7 +34,7 @@ type rewriter struct {
 	// own is the latest rewrite that this lane has started, or nil.
 	own *rewrite
 	// seen describes the rewrites that were running at the last look.
-	seen []string
+	seen []notice.Notice
 	// newest is the highest batch that has been attempted.
 	newest uint64
 }
@@ -90,13 +93,13 @@ func (w *rewriter) stop() {
 	<-own.done
 }
 
-func (w *rewriter) notices() []string {
+func (w *rewriter) notices() []notice.Notice {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Clone(w.seen)
 }
 
-func (w *rewriter) show(notices ...string) {
+func (w *rewriter) show(notices ...notice.Notice) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.seen = notices
@@ -222,7 +225,7 @@ func (s *Sink) findRewrites(ctx context.Context, tx Tx) (running []*alterHistory
 	if err != nil {
 		return nil, err
 	}
-	var notices []string
+	var notices []notice.Notice
 	for _, h := range histories {
 		switch isRunning, err := h.isRewriting(ctx, server); {
 		case err != nil:

@@ -41,6 +41,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -80,8 +81,6 @@ type Sink struct {
 	positions *positionsTable
 	// fixed is the table of all records, or "" if an expression names the table of each.
 	fixed string
-	// found is true if that table was there before the sink.
-	found bool
 	// owned is nil unless the sink records an owner for each of its tables.
 	owned *ownedTables
 
@@ -94,8 +93,9 @@ type Sink struct {
 	inspection inspection
 	obstacles  obstacleSet
 	rewriter   rewriter
-	unstored   unstoredSet
-	notices    tableNotices
+	notices    notice.Set
+	// refreshes counts the calls of RefreshNotices that have read tables.
+	refreshes atomic.Uint64
 
 	definitions definitionCache
 
@@ -130,10 +130,13 @@ func New(cfg Config) (*Sink, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	l, err := newLayout(&cfg)
 	l.neighbours = cfg.Neighbours
-	return &Sink{
+	s := &Sink{
 		layout: l, destination: cfg.Destination, member: poolMember{pooler: cfg.Pooler, settings: cfg.Pool},
 		calls: map[*call]struct{}{}, callEnded: make(chan struct{}), given: map[[2]string]bool{},
-	}, err
+	}
+	s.notices.Follow(s.rewriter.notices)
+	s.notices.Follow(s.inspection.notices)
+	return s, err
 }
 
 // Table returns the table that the sink would make. Under fields, it has only the columns that are

@@ -1,12 +1,18 @@
 package sqlsink
 
-import "forebay/sinks/internal/byname"
+import (
+	"cmp"
+	"slices"
+	"time"
 
-// splitFields returns a finding for each column that stores a further spelling of another column's
-// field. The definition alone reveals these, but they are saved like other findings, so that a sink
-// with many tables need not read them all when it starts.
-func (l *layout) splitFields(stored *Stored) (findings []finding) {
-	if !l.fields {
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/byname"
+)
+
+// splitsOf finds each column that stores a further spelling of another column's field. stored may be nil.
+func (l *layout) splitsOf(stored *Stored) []byname.Split {
+	if !l.fields || stored == nil {
 		return nil
 	}
 	var columns []byname.Spelled
@@ -15,8 +21,51 @@ func (l *layout) splitFields(stored *Stored) (findings []finding) {
 			columns = append(columns, byname.Spelled{Column: c.Name, Field: l.noteOf(c).field})
 		}
 	}
-	for _, split := range byname.Splits(columns, l.target.SeparateSpellings) {
-		findings = append(findings, finding{cause: causeSpelling, column: split.Second.Column, text: split.Notice()})
+	return byname.Splits(columns, l.target.SeparateSpellings)
+}
+
+func (e *evidence) hasSplit(column string) bool {
+	return slices.ContainsFunc(e.splitsOf(e.stored), func(s byname.Split) bool { return s.Second.Column == column })
+}
+
+// spellingCheck shows the rows of one table to a [byname.SplitWatch].
+type spellingCheck struct {
+	watch *byname.SplitWatch
+	// listed has the spelling of each of the mapping's columns, whose fields a row no longer lists.
+	listed []typed.Field
+	fields []typed.Field
+}
+
+// newSpellingCheck returns nil for a table without splits.
+func (l *layout) newSpellingCheck(t *Table) *spellingCheck {
+	splits := l.splitsOf(t.Stored)
+	if len(splits) == 0 {
+		return nil
 	}
-	return findings
+	check := &spellingCheck{watch: byname.WatchSplits(splits), listed: make([]typed.Field, len(l.columns))}
+	for _, c := range t.Columns {
+		if c.cell > 0 && c.stored != nil {
+			check.listed[c.cell-1].Name = []byte(cmp.Or(l.noteOf(c.stored).field, c.Name))
+		}
+	}
+	return check
+}
+
+func (c *spellingCheck) note(row *sinks.Row) {
+	c.fields = append(c.fields[:0], row.Fields...)
+	for cell, field := range c.listed {
+		if row.Cells[cell].Class != typed.Absent {
+			c.fields = append(c.fields, field)
+		}
+	}
+	c.watch.Note(c.fields)
+}
+
+func (s *Sink) warnOfSpellings(f *filler) {
+	if f.spellings == nil {
+		return
+	}
+	for _, split := range f.spellings.watch.Judge(&s.notices, f.table.Name) {
+		s.raise(split.Warning(f.table.Name), basis{}, time.Time{})
+	}
 }

@@ -185,7 +185,7 @@ func (s *Sink) passesSharedCheck(ctx context.Context) bool {
 	}
 	w := &s.watch
 	w.join(&pool.watches, watchKey{variant, s.own("lanes"), s.ledger.id.LogID})
-	hasNotices := len(s.unstored.tables()) > 0 || len(s.notices.oldest(1)) > 0 || len(s.rewriter.notices()) > 0
+	hasNotices := len(s.notices.Lasting()) > 0 || len(s.rewriter.notices()) > 0
 	if w.noticesAreDue(hasNotices) || s.hasFailedRecently() {
 		return false
 	}

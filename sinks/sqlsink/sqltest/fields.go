@@ -47,6 +47,7 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("Changes", c.changes)
 	t.Run("Spellings", c.spellings)
 	t.Run("SplitFields", c.splitFields)
+	t.Run("DistinctFields", c.distinctFields)
 	t.Run("OnlyNull", c.onlyNull)
 	t.Run("Unstored", c.unstored)
 	t.Run("Database", c.database)

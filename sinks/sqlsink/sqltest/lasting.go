@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
@@ -66,11 +67,25 @@ func (c FieldCases) leaders(t *testing.T, target sqlsink.Target, source mapping.
 	return l
 }
 
-// reopen opens a new sink with the current settings.
+// reopen opens a new sink with the current settings, and with the notices of the previous one.
 func (l *leaders) reopen() {
 	l.t.Helper()
 	l.term++
-	l.sink = Open(l.t, l.FieldCases.sink(l.t, l.target, l.source), l.term, l.seq+1)
+	next := l.FieldCases.sink(l.t, l.target, l.source)
+	if l.sink != nil {
+		noticeSet(next).Restore(savedNotices(l.t, l.sink))
+	}
+	l.sink = Open(l.t, next, l.term, l.seq+1)
+}
+
+// rewind opens the same sink again, so that it receives the batches from seq on.
+func (l *leaders) rewind(seq uint64) {
+	l.t.Helper()
+	Must(l.t, l.sink.Close())
+	id := Identity(l.term, seq)
+	id.Forget, id.Held = true, l.seq+1
+	Must(l.t, l.sink.Open(l.t.Context(), id))
+	l.seq = seq - 1
 }
 
 // restartWarns reopens the sink, and expects a notice for each part.
@@ -104,11 +119,19 @@ func (l *leaders) deliver(recs ...record.Record) (b record.Batch, refused []reco
 	return b, refused
 }
 
-// expectNotes counts the ledger's notes about warnings that contain a word.
-func (l *leaders) expectNotes(word string, want int) {
+// expectNotes counts the ledger's notes about warnings, which only versions 0.5 and 0.6 write.
+func (l *leaders) expectNotes(want int) {
 	l.t.Helper()
-	query := fmt.Sprintf("SELECT count(*) FROM forebay_ledger WHERE target = '%s' AND log_id = '' AND sink LIKE 'warning %%%s%%'", l.target.Table, word)
-	l.DB.Expect(l.t, query, fmt.Sprint(want))
+	query := "SELECT count(*) FROM forebay_ledger WHERE target = '%s' AND log_id = '' AND seq > 1 AND sink NOT LIKE 'alterations %%'"
+	l.DB.Expect(l.t, fmt.Sprintf(query, l.target.Table), fmt.Sprint(want))
+}
+
+// expectUnsaved fails if the saved notices contain a value.
+func (l *leaders) expectUnsaved(value string) {
+	l.t.Helper()
+	if saved := fmt.Sprint(savedNotices(l.t, l.sink)); strings.Contains(saved, value) {
+		l.t.Errorf("the saved notices contain a value: %s", saved)
+	}
 }
 
 // retyped returns statements that give a column another type in every dialect.
@@ -124,8 +147,11 @@ func (c FieldCases) lastingWarnings(t *testing.T) {
 	t.Run("Resets", c.lastingResets)
 	t.Run("Keys", c.lastingKeys)
 	t.Run("Types", c.lastingTypes)
-	t.Run("Narrow", c.lastingNarrow)
+	t.Run("Narrow", func(t *testing.T) { c.lastingNarrow(t, "pinned", (*leaders).reopen) })
+	t.Run("NarrowAfterRewind", func(t *testing.T) { c.lastingNarrow(t, "repinned", func(l *leaders) { l.rewind(l.seq) }) })
 	t.Run("MissingTable", c.lastingMisfit)
+	t.Run("OtherTable", c.lastingOtherTable)
+	t.Run("Imported", c.oldWarnings)
 }
 
 func (c FieldCases) lastingResets(t *testing.T) {
@@ -134,19 +160,26 @@ func (c FieldCases) lastingResets(t *testing.T) {
 	target.Preserve = []string{"typo"}
 	l := c.leaders(t, target, ofJSON())
 	l.deliver(Lines(`{"id":1,"a":1,"b":1}`)...)
-	l.restartWarns(`["typo"]`, `["c" "d"]`)
+	l.restartWarns(`fields: "c", "d". `, `preserve: "typo". `)
 	l.deliver(Lines(`{"id":1,"a":1,"c":1,"d":1}`)...)
-	l.restartWarns(`["typo"]`, `["b" "c" "d"]`)
-	l.alterWarns([]string{"ALTER TABLE reset DROP COLUMN d"}, `["typo"]`, `["b" "c"]`)
+	l.restartWarns(`fields: "b", "c", "d". `, `preserve: "typo". `)
+	l.alterWarns([]string{"ALTER TABLE reset DROP COLUMN d"}, `fields: "b", "c". `, `preserve: "typo". `)
+	l.expectNotes(0)
 
 	l.target.Preserve = []string{"c"}
-	l.restartWarns(`["b"]`)
-	l.deliver()
-	l.expectNotes("", 1)
+	l.restartWarns(`fields: "b". `)
 	l.target.Absent = sqlsink.Keep
 	l.restartWarns()
-	l.deliver()
-	l.expectNotes("", 0)
+}
+
+// lastingOtherTable gives the sink another table, and leaves the old one as it is.
+func (c FieldCases) lastingOtherTable(t *testing.T) {
+	c.DB.Exec(t, "CREATE TABLE former_t (id int PRIMARY KEY, a int)")
+	l := c.leaders(t, upsertInto("former_{topic}"), ofJSON())
+	l.deliver(Lines(`{"id":1,"b":1}`)...)
+	codesAre(t, l.sink, notice.UnstoredField, notice.ColumnsReset)
+	l.target.Table, l.seq = "latter_{topic}", 0
+	l.restartWarns()
 }
 
 func (c FieldCases) lastingKeys(t *testing.T) {
@@ -166,8 +199,8 @@ func (c FieldCases) lastingKeys(t *testing.T) {
 	if shown := record.Redact(fmt.Sprint(l.sink.(sinks.Notifier).Notices())); strings.Contains(shown, "tenant") {
 		t.Errorf("the name of a field is no longer private: %s", shown)
 	}
-	l.expectNotes("", 1)
-	l.expectNotes("secret", 0)
+	l.expectNotes(0)
+	l.expectUnsaved("secret")
 	l.target.IgnoreEventKey = true
 	l.restartWarns()
 }
@@ -179,7 +212,7 @@ func (c FieldCases) lastingTypes(t *testing.T) {
 	l := c.leaders(t, target, ofEvents())
 	l.deliver(inserted(1, intColumn("id", 1), textColumn("a", "secret")), inserted(1, intColumn("id", 1), textColumn("b", "007")))
 	l.restartWarns(`records to be refused: column "a"`, `records to be refused: column "b"`)
-	l.expectNotes("secret", 0)
+	l.expectUnsaved("secret")
 	l.alterWarns(retyped("mistyped", "a", "text"), `column "b"`)
 	l.restartWarns(`column "b"`)
 	l.source.Columns = []mapping.Column{{Name: "b", Type: "int"}}
@@ -187,21 +220,22 @@ func (c FieldCases) lastingTypes(t *testing.T) {
 }
 
 // lastingNarrow blocks the widening of a column with a view, or in a file with a foreign column.
-func (c FieldCases) lastingNarrow(t *testing.T) {
+func (c FieldCases) lastingNarrow(t *testing.T, table string, reopen func(*leaders)) {
 	if !c.isFile() && c.DB.Kind.Name != "postgres" {
 		t.Skip("a view does not keep this database from changing a column")
 	}
 	const narrow = `narrower type than its source in column "v"`
-	target := copyOf("pinned")
+	target := copyOf(table)
 	target.Absent = sqlsink.Keep
 	l := c.leaders(t, target, ofEvents())
 	l.deliver(inserted(1, intColumn("id", 1), intColumn("v", 1)))
-	c.DB.Exec(t, "CREATE VIEW pin AS SELECT v FROM pinned", "ALTER TABLE pinned ADD COLUMN extra int DEFAULT 1")
+	c.DB.Exec(t, "CREATE VIEW pin AS SELECT v FROM "+table, "ALTER TABLE "+table+" ADD COLUMN extra int DEFAULT 1")
 	l.deliver(inserted(1, intColumn("id", 2), textColumn("v", "2")))
-	l.restartWarns(narrow)
+	reopen(l)
+	noticesHave(t, l.sink, narrow)
 
-	// A restored warning must not keep the sink from trying again.
-	c.DB.Exec(t, "DROP VIEW pin", "ALTER TABLE pinned DROP COLUMN extra")
+	// The warning of an earlier opening must not keep the sink from trying again.
+	c.DB.Exec(t, "DROP VIEW pin", "ALTER TABLE "+table+" DROP COLUMN extra")
 	l.deliver(inserted(1, intColumn("id", 3), textColumn("v", "3")))
 	noticesHave(t, l.sink)
 	l.restartWarns()

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/internal/notice"
 	"forebay/internal/readback"
 	"forebay/internal/readback/readbacktest"
 	"forebay/internal/record"
@@ -22,6 +23,7 @@ func (f *Flavor) liveTables(t *testing.T) {
 	for name, test := range map[string]func(FieldCases, *testing.T){
 		"Large": FieldCases.largeTable, "LockedInsert": FieldCases.lockedInsert, "LockedUpsert": FieldCases.lockedUpsert,
 		"LockedWithoutRest": FieldCases.lockedWithoutRest, "LockedListed": FieldCases.lockedListed, "LateColumns": FieldCases.lateColumns,
+		"LockedDuringRewind": FieldCases.lockedDuringRewind,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -149,17 +151,35 @@ func (c FieldCases) lockedInsert(t *testing.T) {
 	l.restartWarns(rewind, rewind)
 	readbacktest.Finds(t, l.sink.(readback.Source), "equal", batches...)
 
+	l.rewind(3)
+	noticesHave(t, l.sink, rewind, rewind) // the first affected batch is not delivered again
+
 	c.DB.Exec(t, "DELETE FROM dumped WHERE id > 1")
-	id := Identity(l.term+1, 2)
-	id.Forget = true
-	sink := c.sink(t, l.target, l.source)
-	Must(t, sink.Open(t.Context(), id))
+	l.rewind(2)
 	for _, b := range batches[1:] {
-		b.Term = id.Term
-		Must(t, sink.Deliver(t.Context(), b, refuseNone))
+		b.Term = l.term
+		Must(t, l.sink.Deliver(t.Context(), b, refuseNone))
 	}
 	c.DB.Expect(t, "SELECT coupon FROM dumped WHERE _rest IS NULL AND id > 1 ORDER BY id", "a b c")
-	noticesHave(t, sink)
+	noticesHave(t, l.sink)
+}
+
+// lockedDuringRewind rewinds a sink that still remembers both the lock and its warning.
+func (c FieldCases) lockedDuringRewind(t *testing.T) {
+	l := c.leaders(t, growing("held"), withRest())
+	l.persist(`{"id":1}`)
+	release := c.DB.holdReadLock(t, "held")
+	l.persist(`{"id":2,"coupon":"a"}`)
+	l.rewind(2)
+	l.persist(`{"id":2,"coupon":"a"}`)
+	codesAre(t, l.sink, notice.ValuesDiverted)
+
+	release()
+	c.DB.skipPause(t)
+	l.rewind(2)
+	l.persist(`{"id":2,"coupon":"a"}`)
+	c.DB.Expect(t, "SELECT id FROM held WHERE coupon = 'a'", "2")
+	codesAre(t, l.sink)
 }
 
 func (c FieldCases) lockedUpsert(t *testing.T) {

@@ -2,13 +2,17 @@ package sqltest
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/mapping"
 	"forebay/sinks/sinktest"
+	"forebay/sinks/sqlsink"
 )
 
 // noticesHave expects one notice for each part.
@@ -20,35 +24,83 @@ func noticesHave(t *testing.T, sink sinks.Sink, parts ...string) {
 	}
 }
 
-func (c FieldCases) unstored(t *testing.T) {
-	target := insertInto("lossy")
-	sink := c.oneByOne(t, target, ofJSON(), Lines(`{"id":1}`, `{"id":2,"_id":0,"shipTo":"x","coupon":"y","none":null}`, `{"id":3}`))
-	noticesHave(t, sink, `for "_id", "coupon", "shipTo", so those values are not stored`)
+func noticeSet(sink sinks.Sink) *notice.Set { return sink.(notice.Reporter).NoticeSet() }
 
-	// Neither a refused record nor a batch that was rolled back has lost anything.
-	Deliver(t, sink, 3, 4, Lines(`{"id":"x","refused":1}`), 0)
-	crash := func(context.Context, []record.Refusal) error { return sinktest.ErrCrashed }
-	if err := sink.Deliver(t.Context(), sinktest.NewBatch(3, 5, Lines(`{"id":4,"undone":1}`)), crash); err == nil {
-		t.Fatal("the batch was committed")
-	}
-	sink = Open(t, c.sink(t, target, ofJSON()), 4, 5)
-	c.DB.Exec(t, "ALTER TABLE lossy ADD COLUMN ship_to text", "ALTER TABLE lossy ADD COLUMN other text")
-	Must(t, sink.(sinks.Watcher).Watch(t.Context()))
-	noticesHave(t, sink, `for "_id", "coupon", so those values are not stored`)
-	if n := Open(t, c.sink(t, target, ofJSON()), 5, 5).(sinks.UnstoredCounter).UnstoredFields(); n != 2 {
+// savedNotices returns what the gateway would read from its log.
+func savedNotices(t *testing.T, sink sinks.Sink) (saved notice.Saved) {
+	t.Helper()
+	text, err := json.Marshal(noticeSet(sink).Save())
+	Must(t, err)
+	Must(t, json.Unmarshal(text, &saved))
+	return saved
+}
+
+func (c FieldCases) unstored(t *testing.T) {
+	t.Run("Lasts", c.unstoredLasts)
+	t.Run("BeforeSettle", c.unstoredBeforeSettle)
+	t.Run("Settings", c.unstoredSettings)
+	t.Run("Metadata", c.unstoredMetadata)
+}
+
+func (c FieldCases) unstoredLasts(t *testing.T) {
+	l := c.leaders(t, insertInto("lossy"), ofJSON())
+	l.deliver(Lines(`{"id":1}`)...)
+	l.deliver(Lines(`{"id":2,"_id":0,"shipTo":"x","coupon":"y","none":null}`)...)
+	l.deliver(Lines(`{"id":3}`, `{"id":"x","refused":1}`)...) // a refused record has lost nothing
+	l.restartWarns(`for "_id", "coupon", "shipTo", so those values are not stored`)
+	l.expectNotes(0)
+
+	l.alterWarns([]string{"ALTER TABLE lossy ADD COLUMN ship_to text", "ALTER TABLE lossy ADD COLUMN other text"}, `for "_id", "coupon", so`)
+	l.reopen()
+	if n := l.sink.(sinks.UnstoredCounter).UnstoredFields(); n != 2 {
 		t.Errorf("%d unstored fields after a restart", n)
 	}
 
-	sink = Open(t, c.sink(t, growing("lossy"), ofJSON()), 6, 5)
-	noticesHave(t, sink)
-	Deliver(t, sink, 6, 5, Lines(`{"id":5,"":1}`))
-	noticesHave(t, sink, `Set rest =`)
+	l.target.AddColumns = true
+	l.restartWarns()
+	l.deliver(Lines(`{"id":5,"":1}`)...)
+	l.restartWarns(`Set rest =`)
+	l.target.AddColumns = false
+	l.restartWarns(`Set addColumns = true`)
 
-	target.AddColumnsStated = true
-	sink = Open(t, c.sink(t, target, ofJSON()), 7, 6)
-	Deliver(t, sink, 7, 6, Lines(`{"id":6,"coupon":"z"}`))
-	noticesHave(t, sink)
+	l.target.AddColumnsStated = true
+	l.restartWarns()
+	l.deliver(Lines(`{"id":6,"coupon":"z"}`)...)
+	noticesHave(t, l.sink)
+}
 
-	c.DB.Exec(t, "CREATE TABLE chosen (id int, _topic text, _partition int, _offset bigint)")
-	noticesHave(t, c.oneByOne(t, insertInto("chosen"), ofJSON(), Lines(`{"id":1,"a":1}`, `{"id":2,"b":1}`)))
+func (c FieldCases) unstoredBeforeSettle(t *testing.T) {
+	c.DB.Exec(t, "CREATE TABLE unsettled (id int)")
+	sink := Open(t, c.sink(t, insertInto("unsettled"), ofJSON()), 1, 1)
+	var inSettle []notice.Notice
+	Must(t, sink.Deliver(t.Context(), sinktest.NewBatch(1, 1, Lines(`{"id":1,"a":1}`)), func(context.Context, []record.Refusal) error {
+		inSettle = noticeSet(sink).List()
+		return nil
+	}))
+	want := notice.Subject{Table: "unsettled", Field: record.Private("a")}
+	if len(inSettle) != 1 || inSettle[0].Code != notice.UnstoredField || inSettle[0].Subject != want {
+		t.Errorf("settle sees the notices %q", inSettle)
+	}
+}
+
+// unstoredSettings uses a table that a person has created.
+func (c FieldCases) unstoredSettings(t *testing.T) {
+	c.DB.Exec(t, "CREATE TABLE chosen (id int, doubled int, _rest text)")
+	l := c.leaders(t, sqlsink.Target{Table: "chosen", Mode: sqlsink.Insert}, ofJSON())
+	l.deliver(Lines(`{"id":1,"_id":1,"a":1}`)...)
+	l.restartWarns(`for "_id", "a", so`)
+	l.source = ofJSON(mapping.Column{Name: "doubled", Value: "2 * json(value).a"})
+	l.restartWarns(`for "_id", so`)
+	if left := savedNotices(t, l.sink).AfterNewMapping(); !left.IsZero() {
+		t.Errorf("a mapping that excludes the field would not end %v", left)
+	}
+	l.source = withRest()
+	l.restartWarns()
+}
+
+func (c FieldCases) unstoredMetadata(t *testing.T) {
+	c.DB.Exec(t, "CREATE TABLE flat_copy (id int PRIMARY KEY)")
+	l := c.leaders(t, upsertInto("flat_copy"), mapping.Config{Unwrap: "debezium-flat"})
+	l.deliver(Lines(`{"id":1,"__op":"c","__deleted":"false","__table":"t","__source_ts_ms":5,"__lsn":7,"__v":1}`)...)
+	noticesHave(t, l.sink, `for "__v", so`)
 }

@@ -39,7 +39,7 @@ func (c FieldCases) partial(t *testing.T) {
 	sink = Open(t, c.sink(t, target, ofJSON()), 3, 5)
 	Deliver(t, sink, 3, 5, Lines(`{"id":1,"name":"R"}`))
 	c.DB.Expect(t, "SELECT * FROM people WHERE id = 1", "1|R|NULL|new|1")
-	noticesHave(t, sink, `listed in preserve: ["snice"]`, `their fields: ["note" "state"]`)
+	noticesHave(t, sink, `their fields: "note", "state". `, `listed in preserve: "snice". `)
 
 	target.Absent, target.Preserve = sqlsink.Reset, nil
 	sink = Open(t, c.sink(t, target, ofJSON()), 4, 6)

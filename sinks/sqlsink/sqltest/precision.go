@@ -45,9 +45,9 @@ func (c FieldCases) coarseTable(t *testing.T, name string) (_ sqlsink.Target, ro
 	target := upsertInto(name)
 	target.Absent = sqlsink.Keep
 	if c.isFile() {
-		return target, `["seen"]`
+		return target, `source: "seen". `
 	}
-	return target, `["price" "score" "seen"]`
+	return target, `source: "price", "score", "seen". `
 }
 
 // accepts delivers records without a refusal, and expects the audit, a rewind's trial and the
@@ -115,7 +115,7 @@ func (c FieldCases) roundsAndWarns(t *testing.T) {
 		return
 	}
 	c.DB.Expect(t, "SELECT price FROM coarse WHERE seen = '2026-03-01 10:00:00.123'", "19.99")
-	l.alterWarns(retyped("coarse", "price", "decimal(12,4)"), `["score" "seen"]`)
+	l.alterWarns(retyped("coarse", "price", "decimal(12,4)"), `source: "score", "seen". `)
 }
 
 func (c FieldCases) precisionSettings(t *testing.T) {
@@ -181,7 +181,7 @@ func (c FieldCases) otherCoarseTypes(t *testing.T) {
 		l.accepts(inserted(1, intColumn("id", 1), sourceColumn{"v", v.schema, v.exact}))
 		l.restartWarns()
 		l.accepts(finer)
-		l.restartWarns(`less precise than their source: ["v"]`)
+		l.restartWarns(`less precise than their source: "v". `)
 
 		l.target.PrecisionLoss = "refuse"
 		l.restartWarns()

@@ -70,22 +70,36 @@ func (c FieldCases) spellings(t *testing.T) {
 // splitFields follows both remedies that the warning about two spellings offers.
 func (c FieldCases) splitFields(t *testing.T) {
 	const warning = `field "ship_to" in column "ship_to", and the differently spelled field "shipTo" in column "shipTo"`
-	target := growing("split")
-	sink := c.oneByOne(t, target, ofJSON(), Lines(`{"id":1,"_id":1,"ship_to":1}`, `{"id":2,"shipTo":2}`))
-	noticesHave(t, sink, warning)
-	noticesHave(t, Open(t, c.sink(t, target, ofJSON()), 3, 3), warning)
+	l := c.leaders(t, growing("split"), ofJSON())
+	l.deliver(Lines(`{"id":1,"_id":1,"ship_to":1}`)...)
+	l.deliver(Lines(`{"id":2,"shipTo":2}`)...)
+	noticesHave(t, l.sink, warning)
+	l.restartWarns(warning)
 
-	separate := target
-	separate.SeparateSpellings = []string{"shipTo"}
-	noticesHave(t, Open(t, c.sink(t, separate, ofJSON()), 4, 3))
+	unfixed := l.sink
+	l.target.SeparateSpellings = []string{"shipTo"}
+	l.restartWarns()
 
-	sink = Open(t, c.sink(t, target, ofJSON(mapping.Column{Name: "ship_to"})), 5, 3)
-	Deliver(t, sink, 5, 3, Lines(`{"id":3,"shipTo":3}`))
-	noticesHave(t, sink, warning)
+	l.sink, l.target.SeparateSpellings, l.source = unfixed, nil, ofJSON(mapping.Column{Name: "ship_to"})
+	l.reopen()
+	l.deliver(Lines(`{"id":3,"shipTo":3}`)...)
+	noticesHave(t, l.sink, warning)
 	c.DB.Exec(t, `UPDATE split SET ship_to = "shipTo" WHERE ship_to IS NULL`, `ALTER TABLE split DROP COLUMN "shipTo"`)
-	Deliver(t, sink, 5, 4, Lines(`{"id":4,"shipTo":4}`))
-	noticesHave(t, sink)
+	l.deliver(Lines(`{"id":4,"shipTo":4}`)...)
+	noticesHave(t, l.sink)
 	c.DB.Expect(t, "SELECT ship_to FROM split ORDER BY id", "1 2 3 4")
+}
+
+// distinctFields has two spellings in one record, which shows that they are different fields.
+func (c FieldCases) distinctFields(t *testing.T) {
+	for table, source := range map[string]mapping.Config{"both": ofJSON(), "both_listed": ofJSON(mapping.Column{Name: "u"})} {
+		l := c.leaders(t, growing("has_"+table), source)
+		l.deliver(Lines(`{"u":1,"U":2}`)...)
+		noticesHave(t, l.sink)
+		l.reopen()
+		l.deliver(Lines(`{"U":3}`)...)
+		noticesHave(t, l.sink)
+	}
 }
 
 func (c FieldCases) onlyNull(t *testing.T) {

@@ -1,0 +1,87 @@
+package sqlsink
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"forebay/internal/notice"
+)
+
+// oldCauses has the code for each cause in a note of version 0.6.
+var oldCauses = map[string]notice.Code{
+	"misfit": notice.TableMismatch, "longerKey": notice.KeyTooShort, "otherKey": notice.KeyMismatch, "keyText": notice.KeySpelling,
+	"otherType": notice.ColumnType, "coarse": notice.ColumnPrecision, "rounds": notice.ValuesRounded, "narrow": notice.ColumnTooNarrow,
+	"blocked": notice.AlterBlocked, "unaltered": notice.AlterFailed, "diverted": notice.ValuesDiverted,
+	"resets": notice.ColumnsReset, "preserve": notice.UnknownColumn, "spelling": notice.FieldSpellings,
+}
+
+// importNotices reads the warnings that versions 0.5 and 0.6 saved in the lane's notes. It returns
+// only errors that would also fail a delivery.
+func (s *Sink) importNotices(ctx context.Context, tx Querier) error {
+	if !s.fields && len(s.target.Preserve) == 0 {
+		return nil
+	}
+	lg := s.ledger.notesOf(s.ledger.id.Lane)
+	query := `SELECT sink FROM ` + lg.own("ledger") + ofLane + ` AND seq >= ? AND seq < ?`
+	rows, err := tx.Query(ctx, query, append(lg.withLane(), int64(seqOldWarnings), int64(seqHistories))...)
+	if transient(ctx, err) {
+		return err
+	}
+	if err != nil {
+		s.logger.Warn("failed to read the warnings that an earlier version saved in forebay_ledger", "table", s.target.Table, "reason", err)
+		return nil
+	}
+	var notices []notice.Lasting
+	for _, row := range rows {
+		if n, ok := s.parseOldFinding(row[0]); ok {
+			notices = append(notices, n)
+		} else if n, ok := s.parseOldUnstored(row[0]); ok {
+			notices = append(notices, n)
+		}
+	}
+	slices.SortFunc(notices, longestLastingFirst)
+	s.notices.Import(notices...)
+	for _, n := range s.notices.Lasting(notice.ColumnType) {
+		s.endPrecisionNotice(n.Subject)
+	}
+	return nil
+}
+
+// longestLastingFirst orders the notes about one field. Outdated ones were never deleted, and the set
+// keeps only the first.
+func longestLastingFirst(x, y notice.Lasting) int {
+	rank := func(b basis) int {
+		if b.Unaddable {
+			return 2*b.Rivals + 1
+		}
+		return 2 * b.Rivals
+	}
+	return cmp.Compare(rank(basisOf(y)), rank(basisOf(x)))
+}
+
+func (l *layout) parseOldFinding(note string) (_ notice.Lasting, ok bool) {
+	var cause, table string
+	var f finding
+	var b basis
+	var until time.Time
+	text := strings.NewReader(note)
+	_, err := fmt.Fscanf(text, "warning %s %s %q %q %q", &cause, &b.Digest, &table, &f.column, &f.text)
+	f.code, ok = oldCauses[cause]
+	if err == nil && f.code == notice.ValuesDiverted {
+		var millis int64
+		_, err = fmt.Fscanf(text, " %d %d %d", &b.FirstBatch, &b.Since, &millis)
+		until = time.UnixMilli(millis)
+	}
+	return l.lasting(f.about(table), b, until), ok && err == nil
+}
+
+func (l *layout) parseOldUnstored(note string) (_ notice.Lasting, ok bool) {
+	var table, field string
+	var b basis
+	_, err := fmt.Sscanf(note, "%q %q %d %t", &table, &field, &b.Rivals, &b.Unaddable)
+	return l.lasting(notice.Unstored(table, field, l.unstoredAdvice()), b, time.Time{}), err == nil
+}
