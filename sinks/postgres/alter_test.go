@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"forebay/internal/base/setting"
+	"forebay/internal/notice"
 	"forebay/internal/test/await"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
@@ -166,7 +167,10 @@ func blockedChanges(t *testing.T, d *sqltest.DB) {
 	sqltest.Deliver(t, sink, 1, 1, sqltest.Lines(`{"price":10}`))
 	d.Exec(t, "CREATE VIEW report AS SELECT price FROM viewed")
 	sqltest.Deliver(t, sink, 1, 2, sqltest.Lines(`{"price":10.75}`))
-	sink = sqltest.Open(t, growingSink(t, d, "postgres", "viewed", false), 2, 3)
+	saved := sink.(notice.Reporter).NoticeSet().Save()
+	sink = growingSink(t, d, "postgres", "viewed", false)
+	sink.(notice.Reporter).NoticeSet().Restore(saved)
+	sqltest.Open(t, sink, 2, 3)
 	expectNotice(t, sink, "view "+d.Space+".report depends on")
 	d.Exec(t, "DROP VIEW report")
 	sqltest.Must(t, sink.(sinks.Watcher).Watch(t.Context()))
