@@ -180,7 +180,7 @@ func (cl *claimer) noteHolder(ctx context.Context, name, place string, settings 
 	}
 	h.By, h.Unused, h.Unmarked = who, false, 0
 	if settings != nil && !cl.rewinding {
-		h.noteMapping(checksumOf(settings), known.Cursor, time.Now())
+		h.noteMapping(settings, known.Cursor, time.Now())
 	}
 	return cl.setHolders(ctx, name, h)
 }

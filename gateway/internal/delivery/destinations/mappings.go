@@ -21,6 +21,8 @@ type Mapped struct {
 	// At is when the sink was first opened with it, in Unix milliseconds. It is 0 for the first
 	// mapping that the log has heard of.
 	At int64 `json:"at,omitempty"`
+	// Filter is a checksum of the part that decides which records produce rows. It is 0 if it is unknown.
+	Filter uint32 `json:"filter,omitempty"`
 }
 
 // maxMapped bounds a sink's list of mappings. The newest are kept.
@@ -34,6 +36,15 @@ func MappingsOf(l positions.Values, sink string) []Mapped {
 
 // Is tells whether a sink's settings have this mapping.
 func (m Mapped) Is(c *config.Sink) bool { return m.Checksum == checksumOf(c) }
+
+// FiltersLike reports whether a sink's settings are known to select the same records as this mapping.
+func (m Mapped) FiltersLike(c *config.Sink) bool { return m.Is(c) || m.Filter == filterChecksumOf(c) }
+
+// filterChecksumOf covers when and each, and the settings that decide what those expressions read.
+func filterChecksumOf(c *config.Sink) uint32 {
+	m := cmp.Or(c.Mapping, &sinks.Mapping{})
+	return crc32.ChecksumIEEE(fmt.Appendf(nil, "%q", [...]string{m.When, m.Each, m.Fields, m.Unwrap, m.Nils, m.TimeZone}))
+}
 
 // checksumOf covers the settings that decide a sink's values. It names each, so that a key of a
 // later version does not look like a change.
@@ -78,17 +89,24 @@ func UsedOtherMapping(l positions.Values, sink string, settings *config.Sink) bo
 	return slices.ContainsFunc(MappingsOf(l, sink), func(m Mapped) bool { return !m.Is(settings) })
 }
 
+// WasRenamed reports whether a sink has delivered batches under another name, whose done entries are gone.
+func WasRenamed(l positions.Values, sink string) bool {
+	h, _ := holdersOf(l, sink)
+	return h.Renamed && h.Below > 0
+}
+
 // MappingChecksum is equal on nodes whose settings give a sink the same values.
 func MappingChecksum(settings *config.Sink) uint32 { return checksumOf(settings) }
 
 // noteMapping notes that a mapping applies from the cursor on.
-func (h *holders) noteMapping(checksum uint32, cursor uint64, now time.Time) {
+func (h *holders) noteMapping(settings *config.Sink, cursor uint64, now time.Time) {
+	checksum, filter := checksumOf(settings), filterChecksumOf(settings)
 	switch last := len(h.Mappings) - 1; {
 	case last < 0:
-		h.Mappings = []Mapped{{Checksum: checksum}}
+		h.Mappings = []Mapped{{Checksum: checksum, Filter: filter}}
 	case h.Mappings[last].Checksum == checksum:
-		h.Mappings[last].From = min(h.Mappings[last].From, cursor)
+		h.Mappings[last].From, h.Mappings[last].Filter = min(h.Mappings[last].From, cursor), filter
 	default:
-		h.Mappings = append(h.Mappings[max(0, last+2-maxMapped):], Mapped{checksum, cursor, now.UnixMilli()})
+		h.Mappings = append(h.Mappings[max(0, last+2-maxMapped):], Mapped{checksum, cursor, now.UnixMilli(), filter})
 	}
 }
