@@ -117,6 +117,7 @@ func (a *audit) run(ctx context.Context) (*Report, error) {
 			return nil, err
 		}
 		report.Checks = append(report.Checks, s.Check)
+		report.hasBackfill = report.hasBackfill || (s.Older && s.backfilled())
 	}
 	if report.Differs() {
 		err = a.dropOutdated(report.Checks)

@@ -98,7 +98,7 @@ func (r *Report) Summary() string {
 	if len(older) > 0 {
 		text += " Older batches or rows were excluded for " + strings.Join(older, ", ") + "."
 	}
-	if !r.FromKafka && (r.NotCompared == BeforeAdoption || r.NotCompared == BeforeLog) {
+	if !r.FromKafka && (r.NotCompared == BeforeAdoption || r.NotCompared == BeforeLog || r.hasBackfill) {
 		text += " To compare all records that Kafka still has, use --from-kafka."
 	}
 	return text

@@ -67,6 +67,9 @@ type Report struct {
 	Proved bool `json:"proved"`
 	// Unproved has what concerns no single check.
 	Unproved []string `json:"unproved,omitempty"`
+
+	// hasBackfill is true if a sink has received records that only an audit from Kafka can compare.
+	hasBackfill bool
 }
 
 // Batches is a range of one lane's batches, with the times of their cuts. Both ends are included.
