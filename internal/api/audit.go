@@ -22,6 +22,11 @@ type SinkAudit struct {
 	// VerifiedTo is the time up to which all batches that were cut have been delivered and checked.
 	// It is omitted until a delivery has been compared, and does not advance while the sink differs.
 	VerifiedTo *time.Time `json:"verifiedTo,omitempty"`
+	// VerifiedSince is present if the audit does not cover some of the records that were cut before this
+	// time, for example after a backfill. State is "verified" even then. Except names those records, and
+	// VerifyOlder is the command that verifies them, in backquotes.
+	VerifiedSince *time.Time `json:"verifiedSince,omitempty"`
+	VerifyOlder   string     `json:"verifyOlder,omitempty"`
 	// Reason explains why the sink cannot be verified, or why its audit has stalled.
 	Reason string `json:"reason,omitempty"`
 	// Stalled is true if the sink was verified earlier, but its checks have stopped succeeding.

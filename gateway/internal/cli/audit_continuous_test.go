@@ -132,7 +132,7 @@ func TestTheContinuousAuditLeavesDeliberateChangesAlone(t *testing.T) {
 	d.produce(0, "3")
 	awaitRecheck("files")
 	awaitRecheck("rows")
-	d.statusShows("audit of rows: verified up to .*, except for deliveries from before the sink's mapping")
+	d.statusShows("audit of rows: verified since .*, except for deliveries from before the sink's mapping")
 }
 
 // The second check reads only the batch that differs, in which no record sets the column.

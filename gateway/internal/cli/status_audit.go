@@ -28,6 +28,9 @@ func auditStateText(a *api.SinkAudit) string {
 		return "cannot be verified: " + a.Reason
 	}
 	text := "verified up to " + timeText(a.VerifiedTo)
+	if a.VerifiedSince != nil {
+		text = "verified since " + timeText(a.VerifiedSince) + " and up to " + timeText(a.VerifiedTo)
+	}
 	if a.Skipped > 0 {
 		text += fmt.Sprintf(", by a sample of %d%% of the records", int(100*a.Coverage()))
 	}
@@ -37,20 +40,42 @@ func auditStateText(a *api.SinkAudit) string {
 	if len(a.Except) > 0 {
 		text += ", except for " + strings.Join(a.Except, "; ")
 	}
+	if a.VerifyOlder != "" {
+		text += ". To verify the older records, run " + a.VerifyOlder
+	}
 	return text
 }
 
 // auditSummary counts the sinks in each state. It is "" without a continuous audit.
 func auditSummary(lanes []api.Lane) string {
-	var states []string
-	for _, state := range []string{api.AuditDiffers, api.AuditVerified, api.AuditUnverified} {
-		for _, l := range lanes {
-			for _, s := range l.Sinks {
-				if s.Audit != nil && s.Audit.State == state {
-					states = append(states, state)
+	const since, partly = "verified since", "partly verified"
+	counts := map[string]int{}
+	var latest time.Time
+	for _, l := range lanes {
+		for _, s := range l.Sinks {
+			switch a := s.Audit; {
+			case a == nil:
+			case a.State == api.AuditVerified && a.VerifiedSince != nil:
+				counts[since]++
+				if a.VerifiedSince.After(latest) {
+					latest = *a.VerifiedSince
 				}
+			case a.State == api.AuditVerified && (a.Skipped > 0 || len(a.Except) > 0):
+				counts[partly]++
+			default:
+				counts[a.State]++
 			}
 		}
 	}
-	return tally(states)
+	var parts []string
+	for _, state := range []string{api.AuditDiffers, api.AuditVerified, since, partly, api.AuditUnverified} {
+		text := fmt.Sprint(counts[state], " ", state)
+		if state == since { // the latest time applies to all of them
+			text += " " + timeText(&latest)
+		}
+		if counts[state] > 0 {
+			parts = append(parts, text)
+		}
+	}
+	return strings.Join(parts, ", ")
 }

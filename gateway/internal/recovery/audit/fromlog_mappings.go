@@ -19,12 +19,16 @@ func (s *logSource) todayFrom(lane int) uint64 {
 // MappedSince returns the first batch from which a sink has used only the mapping of some settings,
 // considering the batches before end.
 func MappedSince(used []destinations.Mapped, settings *config.Sink, end uint64) uint64 {
+	return usedOnlySince(used, end, func(m destinations.Mapped) bool { return m.Is(settings) })
+}
+
+func usedOnlySince(used []destinations.Mapped, end uint64, is func(destinations.Mapped) bool) uint64 {
 	if len(used) == 0 {
 		return 0
 	}
 	from := end
 	for _, m := range slices.Backward(used) {
-		if m.From < from && !m.Is(settings) {
+		if m.From < from && !is(m) {
 			break
 		}
 		from = min(from, m.From)
@@ -43,6 +47,30 @@ func (s *logSource) usedOtherMapping() bool {
 		}
 	}
 	return false
+}
+
+// mayOverlookRows reports whether an earlier filter may have written rows that today's does not
+// produce. A reader that looks only for today's keys or folders would not find them.
+func (s *logSource) mayOverlookRows() bool {
+	settings := s.audit.settingsOf(s.Sink)
+	hasEach := settings.Mapping != nil && settings.Mapping.Each != ""
+	if !s.hasFiltered && !hasEach {
+		return false
+	}
+	filtersAlike := func(m destinations.Mapped) bool { return m.FiltersLike(&settings) }
+	for k, v := range s.audit.views {
+		if usedOnlySince(destinations.MappingsOf(v, s.Sink), s.undelivered[k], filtersAlike) > s.log.firsts[k] {
+			return true
+		}
+	}
+	return false
+}
+
+// matchesToday reports whether today's settings explain all compared rows without an excuse. Refusals
+// and values that can never be compared do not depend on the settings.
+func (s *logSource) matchesToday() bool {
+	mayBeMismatch := func(u *Unproved) bool { return u.What != refusedRecords && !slices.Contains(s.traits.Unproved, u.What) }
+	return s.Verdict != Differs && !slices.ContainsFunc(s.Unproved, mayBeMismatch) && !s.mayOverlookRows()
 }
 
 // noteEarlierMapping offers the audit that leaves out the batches of earlier mappings.

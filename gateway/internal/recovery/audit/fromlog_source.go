@@ -204,7 +204,7 @@ func (s *logSource) finish(ctx context.Context) error {
 	if err := s.refusals.settle(ctx, s.batches); err != nil {
 		return err
 	}
-	s.countUnproved("refused records", s.refusals.open)
+	s.countUnproved(refusedRecords, s.refusals.open)
 	for _, v := range s.audit.views {
 		for _, parked := range v.Parked() {
 			if parked.Sink == s.Sink && parked.Batch.Seq < v.FirstSeq() && !s.audit.SinceStated {

@@ -57,6 +57,7 @@ func (k *keyComparison) expect(ctx context.Context, g given) error {
 	if err != nil {
 		return err
 	}
+	k.hasFiltered = k.hasFiltered || (fate == filtered && !g.later)
 	if fate == refused && !g.later {
 		k.excused.add(k.whyRefused, 1)
 	}

@@ -113,6 +113,9 @@ type Result struct {
 	Unverified []string
 	// Inconclusive is true if some of the window's records could not be judged, and never will be.
 	Inconclusive bool
+	// Matches is true if the rows are as the present settings would have written them, for all batches
+	// that the log still has.
+	Matches bool
 	// ScanTime is how long the destination was read.
 	ScanTime time.Duration
 }
@@ -156,7 +159,7 @@ func (r *liveRun) resultOf(s *sinkCheck) (*Result, error) {
 		return nil, s.cause
 	}
 	source := s.source.(*logSource)
-	result.Inconclusive = source.log.overtaken
+	result.Inconclusive, result.Matches = source.log.overtaken, source.matchesToday()
 	for _, u := range s.Unproved {
 		result.Unverified = append(result.Unverified, u.Meaning())
 	}

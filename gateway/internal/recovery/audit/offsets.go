@@ -75,6 +75,7 @@ func (c *offsetComparison) expect(ctx context.Context, g given) error {
 	if err != nil {
 		return err
 	}
+	c.hasFiltered = c.hasFiltered || fate == filtered
 	if c.finder != nil {
 		isEarly := g.place.CutAt < c.audit.live.window.SettingsKnownFrom
 		c.finder.NoteDelivery(readback.Delivery{Batch: g.batch, CutAt: g.place.CutAt, MayHaveOtherSettings: isEarly})

@@ -50,6 +50,9 @@ const (
 	reasons
 )
 
+// refusedRecords is the entry in [Check.Unproved] for the records that a sink has not accepted.
+const refusedRecords = "refused records"
+
 // wording is how a reason appears in the report. Each part is optional.
 type wording struct {
 	// counted begins a note that ends with the count. RANGE stands for batches or offsets.
@@ -75,7 +78,7 @@ func (r reason) wording() wording {
 		adoptedRecord:   {counted: "Records that the sink received before the adoption, not compared"},
 		recordedRefusal: {counted: "Records that the sink refused, not compared unless they were redriven"},
 		unmappable:      {counted: "Records that the current mapping would refuse", unproved: "records that today's mapping refuses"},
-		lackedRefusal:   {unproved: "refused records", note: "The destination is missing records that the sink refused, or that the current mapping refuses."},
+		lackedRefusal:   {unproved: refusedRecords, note: "The destination is missing records that the sink refused, or that the current mapping refuses."},
 		lackedGap: {
 			unproved: "records in recorded gaps",
 			note:     "The destination is missing records that Kafka has, because they were skipped. `forebay gaps list` shows them.",

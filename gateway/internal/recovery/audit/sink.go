@@ -43,6 +43,8 @@ type sinkCheck struct {
 	held heldRecords
 
 	excused excuses
+	// hasFiltered is true if today's mapping produces no row for one of the records.
+	hasFiltered bool
 	// earlyUntil is the latest timestamp of the records that are excused as beforeFirstRows.
 	earlyUntil int64
 }

@@ -11,6 +11,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -144,6 +145,12 @@ func (w *world) interval() time.Duration {
 	return min(max(10*time.Duration(w.setup.File.Batch.Interval), time.Second), 10*time.Second)
 }
 
+// affordableRecords bounds the records of a long check that cannot be divided into windows.
+func (w *world) affordableRecords() int64 {
+	settings := w.setup.File.Audit
+	return int64(min(float64(settings.MaxRate)*time.Duration(settings.Recheck).Seconds()/4, math.MaxInt32))
+}
+
 // refresh follows the configuration and the lanes.
 func (r *run) refresh() {
 	r.setup, r.lanes = r.Setup(), r.Lanes()
@@ -152,6 +159,7 @@ func (r *run) refresh() {
 		r.sinks[name] = newSink(name, p, r.Logger)
 	}
 	r.stored = nil
+	wasEnabled := len(r.sinks) > 0
 	for name, s := range r.sinks {
 		if _, isConfigured := file.Sinks[name]; !isConfigured || !file.Audit.Enabled {
 			s.warnOfOpenFinding()
@@ -164,10 +172,14 @@ func (r *run) refresh() {
 	var demands []int64
 	for name := range file.Sinks {
 		if r.sinks[name] == nil {
-			r.sinks[name] = newSink(name, nil, r.Logger)
+			r.sinks[name] = newSink(name, &progress{Late: !wasEnabled || r.store.unknown[groupOf(name)]}, r.Logger)
 		}
-		r.sinks[name].follow(&r.world)
-		demands = append(demands, r.sinks[name].demand)
+		s := r.sinks[name]
+		s.follow(&r.world)
+		if s.isStale && !s.Exempt && r.lanes != nil { // the report must not wait for a free slot
+			s.observe(&r.world)
+		}
+		demands = append(demands, s.demand)
 	}
 	r.isCatchingUp = isCatchingUp(r.lanes, file)
 	r.pacer.setRate(file.Audit.MaxRate, r.isCatchingUp)

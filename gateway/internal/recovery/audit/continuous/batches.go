@@ -20,15 +20,20 @@ type history struct {
 	sink  string
 	rules []selection.Rules
 	// kept has the delivered batches that the log still has. comparable has those of them whose rows
-	// must match the sink's present settings.
+	// must match the sink's present settings, because they had those settings or have passed a [trial].
 	kept, comparable spans
+	// starts has each lane's first kept delivery, and the later ones at which other settings began, in
+	// order. From the last one on, the sink has had its present settings.
+	starts [][]uint64
+	// isSettled is false while a lane may still deliver with other settings.
+	isSettled bool
 	// knownTo is a time before which every batch that was cut has been delivered.
 	knownTo time.Time
 }
 
 // readHistory leaves out of comparable the deliveries that began before since, in Unix milliseconds.
 func readHistory(w *world, sink string, settings *config.Sink, since int64) (*history, error) {
-	h := &history{lanes: w.lanes, sink: sink, knownTo: time.Now()}
+	h := &history{lanes: w.lanes, sink: sink, knownTo: time.Now(), isSettled: time.Now().UnixMilli() >= since}
 	topics := destinations.ConfiguredTopics(&w.setup.File.Config, sink)
 	for _, lane := range w.lanes {
 		rules, err := destinations.SelectionRules(lane, sink, topics)
@@ -41,52 +46,31 @@ func readHistory(w *world, sink string, settings *config.Sink, since int64) (*hi
 			h.knownTo = time.UnixMilli(waiting.CutAt)
 		}
 		kept := audit.Span{First: min(max(lane.FirstSeq(), state.Joined), end), End: end}
-		first := max(kept.First, audit.MappedSince(destinations.MappingsOf(lane, sink), settings, end))
-		first += uint64(sort.Search(int(end-first), func(n int) bool {
-			done, _ := lane.DoneOf(sink, lane.After(first+uint64(n)-1))
-			return done.StartedAt >= max(since, 1) // a batch from before the sink's start has no done entry
-		}))
+		used := destinations.MappingsOf(lane, sink)
+		starts := []uint64{firstStartedAt(lane, sink, kept, 1)}
+		if since > 0 {
+			starts = append(starts, firstStartedAt(lane, sink, kept, since))
+		}
+		first := max(starts[len(starts)-1], audit.MappedSince(used, settings, end))
+		for _, m := range used {
+			if starts[0] < m.From && m.From < first {
+				starts = append(starts, m.From)
+			}
+		}
+		h.starts = append(h.starts, slices.Sorted(slices.Values(append(starts, first))))
+		h.isSettled = h.isSettled && (len(used) == 0 || used[len(used)-1].Is(settings))
 		h.rules, h.kept, h.comparable = append(h.rules, rules), append(h.kept, kept), append(h.comparable, audit.Span{First: first, End: end})
 	}
 	return h, nil
 }
 
-// hasOtherSettings reports whether a lane still has deliveries that are not comparable. The batches from
-// before a sink's start are not deliveries.
-func (h *history) hasOtherSettings(lane int) bool {
-	first := h.comparable[lane].First
-	if first == h.kept[lane].First {
-		return false
-	}
-	for _, previous := range h.lanes[lane].BatchesBefore(first, 1) {
-		_, isDelivered := h.lanes[lane].DoneOf(h.sink, previous.ID.Seq)
-		return isDelivered
-	}
-	return false
-}
-
-func (h *history) hasAnyOtherSettings() bool {
-	for k := range h.lanes {
-		if h.hasOtherSettings(k) {
-			return true
-		}
-	}
-	return false
-}
-
-// incomparable describes the deliveries within the log's reach that no check compares.
-func (h *history) incomparable() (all []string) {
-	if h.hasAnyOtherSettings() {
-		all = append(all, "deliveries from before the sink's mapping or settings changed")
-	}
-	hasJoined := func(lane *replicate.Lane) bool {
-		state, _ := lane.Sink(h.sink)
-		return state.Joined > 0 && state.Joined >= lane.FirstSeq()
-	}
-	if slices.ContainsFunc(h.lanes, hasJoined) {
-		all = append(all, "backfilled records")
-	}
-	return all
+// firstStartedAt returns the first batch in a span whose delivery began at a time in Unix milliseconds
+// or later. A batch from before the sink's start has no done entry, so it counts as 0.
+func firstStartedAt(lane *replicate.Lane, sink string, in audit.Span, at int64) uint64 {
+	return in.First + uint64(sort.Search(int(in.End-in.First), func(n int) bool {
+		done, _ := lane.DoneOf(sink, lane.After(in.First+uint64(n)-1))
+		return done.StartedAt >= at
+	}))
 }
 
 // delivery is one batch, or the batches that a sink has received as one run.

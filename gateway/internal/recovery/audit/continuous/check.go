@@ -29,6 +29,8 @@ const (
 	rechecking
 	// confirming verifies the batches in doubt again, to confirm a difference or its repair.
 	confirming
+	// trying finds out whether deliveries that had other settings match the present ones.
+	trying
 )
 
 // check is one visit to a destination. Its goroutine has it to itself until it is sent back.
@@ -44,8 +46,12 @@ type check struct {
 	window audit.Window
 	// covered is what a success adds to the sink's coverage.
 	covered coverage
+	// tried has the earlier deliveries in a trial's window, and matched is the result if they match.
+	tried, matched spans
 	// knownTo is that of the history from which the check was planned.
 	knownTo time.Time
+	// firstCut is that of the oldest new delivery, in Unix milliseconds.
+	firstCut int64
 	// generation is that of the sink when the check was planned.
 	generation int
 
@@ -54,6 +60,9 @@ type check struct {
 	result *audit.Result
 	err    error
 }
+
+// records counts those that the check compares or skips.
+func (c *check) records() int64 { return c.covered.Compared + c.covered.Skipped }
 
 // run gives up if the destination does not respond for the sink's timeout.
 func (c *check) run(ctx context.Context) {
@@ -80,10 +89,24 @@ func (c *check) visit(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if c.purpose == probing {
+	switch c.purpose {
+	case probing:
 		c.shape, err = c.live.Destination.Shape(ctx)
-	} else {
+	case trying:
+		err = c.tryAllKeys(ctx)
+	default:
 		c.result, err = c.live.Verify(ctx, c.window)
+	}
+	return err
+}
+
+// tryAllKeys does not sample, because a mismatch in another group would later count as a difference.
+func (c *check) tryAllKeys(ctx context.Context) (err error) {
+	for group := range max(c.window.KeyGroups, 1) {
+		c.window.KeyGroup = group
+		if c.result, err = c.live.Verify(ctx, c.window); err != nil || !c.result.Matches {
+			break
+		}
 	}
 	return err
 }

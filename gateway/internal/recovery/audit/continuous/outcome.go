@@ -1,6 +1,7 @@
 package continuous
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -33,6 +34,9 @@ func (s *sink) finish(w *world, c *check) {
 	case c.purpose == confirming:
 		s.finishConfirmation(c)
 		s.confirmAt, slot.due = repeatAt, now
+	case c.purpose == trying:
+		s.finishTrial(w, c)
+		slot.due = now.Add(rest)
 	case c.err != nil && c.purpose == rechecking:
 		s.failRecheck(c)
 		slot.due = now.Add(6 * w.interval())
@@ -85,7 +89,11 @@ func (s *sink) fail(reason string, lasts bool) {
 func (s *sink) finishNew(w *world, c *check) {
 	s.Failure = nil
 	s.noteDoubt(w, c)
-	s.cover(coverageOf(c))
+	covered := coverageOf(c)
+	s.cover(covered)
+	if covered.Skipped > 0 {
+		s.SkippedFrom = cmp.Or(s.SkippedFrom, c.firstCut)
+	}
 	s.advance(c.window.Spans, c.knownTo)
 }
 
@@ -146,7 +154,7 @@ func (s *sink) failRecheck(c *check) {
 	s.recheckFailures++
 	if s.recheckFailures == maxRecheckFailures {
 		reason := "older deliveries whose recheck failed: " + record.Redact(api.OneLine(c.err))
-		s.finishRecheck(c, coverage{Skipped: c.covered.Compared + c.covered.Skipped, Except: []string{reason}})
+		s.finishRecheck(c, coverage{Skipped: c.records(), Except: []string{reason}})
 	}
 }
 

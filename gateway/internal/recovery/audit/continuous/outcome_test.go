@@ -3,6 +3,7 @@ package continuous
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/recovery/audit"
@@ -23,6 +24,21 @@ func TestADifferenceThatCannotBeCheckedAgainIsReported(t *testing.T) {
 		lose(s)
 		if s.Doubt != nil || !slices.Contains(s.Coverage.Except, unconfirmed) {
 			t.Errorf("if %s, the doubt is %v and the exceptions are %q", cause, s.Doubt, s.Coverage.Except)
+		}
+	}
+}
+
+func TestSkippedDeliveriesThatNoRecheckCanReachAreRemembered(t *testing.T) {
+	const cut = 5000
+	for reach, want := range map[int64]bool{cut: false, cut + 1: true} {
+		s := newSink("s", nil, quiet)
+		for _, firstCut := range []int64{cut, 2 * cut} {
+			s.finishNew(nil, &check{result: &audit.Result{}, covered: coverage{Compared: 1, Skipped: 1}, firstCut: firstCut})
+		}
+		s.leaveSkippedToRecheck(time.UnixMilli(reach))
+		s.leaveSkippedToRecheck(time.UnixMilli(3 * cut)) // the first recheck has included the others
+		if since, _ := s.olderRecords(); since.Equal(time.UnixMilli(reach)) != want || since.IsZero() == want {
+			t.Errorf("if the log reaches back to %d, the sink is verified since %v", reach, since)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func (s *sink) plan(w *world, kind slotKind) *check {
 
 // hasLongWork spares the sinks with nothing to do a second look at the lanes.
 func (s *sink) hasLongWork(w *world) bool {
-	return s.shape != 0 && (s.shape == audit.Totals || s.Doubt != nil || s.Recheck != nil || s.isRecheckDue(w))
+	return s.shape != 0 && (s.shape == audit.Totals || s.Doubt != nil || s.Recheck != nil || s.isRecheckDue(w) || s.isTrialDue())
 }
 
 func (s *sink) isRecheckDue(w *world) bool {
@@ -55,6 +55,11 @@ func (s *sink) choose(w *world, h *history, kind slotKind) *check {
 	}
 	if c := s.planConfirmation(h, kind); c != nil {
 		return c
+	}
+	if kind == long {
+		if c := s.planTrial(w, h); c != nil {
+			return c
+		}
 	}
 	switch {
 	case s.shape == audit.Totals:
@@ -89,8 +94,6 @@ func (s *sink) planNew(w *world, h *history) *check {
 	comparable := pending.within(h.comparable)
 	all := h.deliveries(comparable, math.MaxInt64)
 	s.demand = recordsOf(all)
-	s.noteReleased(h)
-	s.skipIncomparable(h, pending)
 	if len(all) == 0 {
 		s.advance(pending, h.knownTo)
 		return nil
@@ -99,32 +102,8 @@ func (s *sink) planNew(w *world, h *history) *check {
 	window, records := newest(comparable, all, min(w.share*rounds, maxAppended))
 	c := s.checkOf(verifyingNew, window, records)
 	c.covered.Skipped += s.demand - records
-	c.knownTo = h.knownTo
+	c.knownTo, c.firstCut = h.knownTo, all[0].cutAt
 	return c
-}
-
-// releasedEarly is the exception for deliveries whose records cannot even be counted.
-const releasedEarly = "deliveries that the log released before they were verified"
-
-func (s *sink) noteReleased(h *history) {
-	for k, next := range s.Next {
-		state, _ := h.lanes[k].Sink(s.name)
-		if next > 0 && max(next, state.Joined) < h.kept[k].First {
-			s.cover(coverage{Except: []string{releasedEarly}})
-		}
-	}
-}
-
-// skipIncomparable counts the deliveries that had other settings by the time of their check. It moves Next
-// past them, so that each is counted once.
-func (s *sink) skipIncomparable(h *history, pending spans) {
-	for k, span := range pending {
-		// If Next is 0, the audit was off, or the sink was exempt, when they were delivered.
-		if passed := (audit.Span{First: span.First, End: h.comparable[k].First}); s.Next[k] > 0 && h.hasOtherSettings(k) {
-			s.cover(coverage{Skipped: recordsOf(h.deliveriesOf(k, passed, math.MaxInt64))})
-			s.Next[k] = max(s.Next[k], passed.End)
-		}
-	}
 }
 
 // planTotals verifies all of the log at once, because each total depends on all of it.
@@ -136,7 +115,7 @@ func (s *sink) planTotals(w *world, h *history, kind slotKind) *check {
 	case kind == quick && !hasNews:
 		s.advance(pending, h.knownTo)
 	case kind == quick, s.Doubt != nil: // a confirmation covers everything
-	case h.hasAnyOtherSettings():
+	case !h.earlier().isEmpty():
 		s.fail("the totals include deliveries that were made with other settings", true)
 	case hasNews || s.isRecheckDue(w):
 		return s.checkOfTotals(verifyingNew, h)
@@ -160,6 +139,7 @@ func (s *sink) planRecheck(w *world, h *history) *check {
 		if !s.isRecheckDue(w) || slices.Contains(s.Next, 0) {
 			return nil
 		}
+		s.leaveSkippedToRecheck(h.reach())
 		s.Recheck, s.RecheckBegan = &recheck{Left: slices.Clone(h.comparable)}, time.Now()
 		for k := range s.Recheck.Left {
 			s.Recheck.Left[k].End = s.Next[k]
@@ -190,9 +170,7 @@ func (s *sink) planKeyedRecheck(w *world, h *history) *check {
 		s.endRecheck(0)
 		return nil
 	}
-	settings := w.setup.File.Audit
-	affordable := min(float64(settings.MaxRate)*time.Duration(settings.Recheck).Seconds()/4, math.MaxInt32)
-	window, records := newest(h.comparable, all, max(int64(affordable), windowRecords))
+	window, records := newest(h.comparable, all, max(w.affordableRecords(), windowRecords))
 	c := s.checkOf(rechecking, window, records)
 	c.covered.Skipped += recordsOf(all) - records
 	return c
@@ -219,7 +197,7 @@ func (s *sink) planConfirmation(h *history, kind slotKind) *check {
 	} else {
 		c = s.checkOf(confirming, window, recordsOf(h.deliveries(window, math.MaxInt64)))
 	}
-	if isLong := c.covered.Compared+c.covered.Skipped > windowRecords; isLong != (kind == long) {
+	if isLong := c.records() > windowRecords; isLong != (kind == long) {
 		return nil
 	}
 	c.window.LooksBack, c.window.Columns, s.laterDamage = true, s.DoubtColumns, nil

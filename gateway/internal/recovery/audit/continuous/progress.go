@@ -29,6 +29,16 @@ type progress struct {
 	Coverage coverage `json:"coverage,omitzero"`
 	Failure  *failure `json:"failure,omitempty"`
 
+	// Late is true until the first look at a sink that may have had deliveries before its audit began.
+	Late bool `json:"late,omitempty"`
+	// Trial is nil unless deliveries with other settings have been compared with the present ones.
+	Trial *trial `json:"trial,omitempty"`
+	// SkippedFrom is zero unless new deliveries have been skipped since the latest recheck began. It is
+	// not later than their first cut, in Unix milliseconds.
+	SkippedFrom int64 `json:"skippedFrom,omitempty"`
+	// Uncovered is nil unless some records can never be verified. It is never cleared.
+	Uncovered *uncovered `json:"uncovered,omitempty"`
+
 	// RecheckBegan is when the latest recheck began, and RecheckedAt when the latest complete one did.
 	RecheckBegan time.Time `json:"recheckBegan,omitzero"`
 	RecheckedAt  time.Time `json:"recheckedAt,omitzero"`

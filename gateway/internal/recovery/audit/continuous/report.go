@@ -16,11 +16,21 @@ import (
 // stallFactor is the number of intervals for which checks may fail or wait before that is a warning.
 const stallFactor = 60
 
+const laneClosed = "a lane is closed on the node that runs the audit"
+
 func (s *sink) report(w *world) *api.SinkAudit {
+	since, omitted := s.olderRecords()
 	r := &api.SinkAudit{
 		State: api.AuditVerified, VerifiedTo: instant(s.VerifiedTo), RecheckedAt: instant(s.RecheckedAt),
-		Compared: s.Coverage.Compared, Skipped: s.Coverage.Skipped, Except: slices.Concat(s.Coverage.Except, s.incomparable),
+		Compared: s.Coverage.Compared, Skipped: s.Coverage.Skipped, Except: slices.Concat(omitted, s.Coverage.Except),
 		IntervalSeconds: max(w.interval(), s.rest).Round(time.Second).Seconds(),
+	}
+	switch {
+	case since.IsZero(), s.Failure != nil && s.Failure.Lasting:
+	case s.Uncovered != nil:
+		r.VerifiedSince, r.VerifyOlder = instant(since), s.auditCommand("--from-kafka --sink")
+	default:
+		r.VerifiedSince, r.VerifyOlder = instant(since), s.auditCommand("--sink")
 	}
 	stall := s.whyStalled(w)
 	r.Stalled = stall != ""
@@ -36,6 +46,11 @@ func (s *sink) report(w *world) *api.SinkAudit {
 		r.Reason = stall
 	}
 	return r
+}
+
+// auditCommand puts the sink's name after the flags.
+func (s *sink) auditCommand(flags string) string {
+	return hint.Command("audit", nil, flags, hint.Word(s.name), "--strict")
 }
 
 func instant(t time.Time) *time.Time {
@@ -56,7 +71,7 @@ func (s *sink) whyStalled(w *world) string {
 	case next.isRunning, time.Since(next.due) <= patience:
 		return ""
 	case w.lanes == nil:
-		return "a lane is closed on the node that runs the audit"
+		return laneClosed
 	}
 	return "the checks of other sinks are taking too long"
 }
@@ -65,6 +80,8 @@ func (s *sink) whyUnverified() string {
 	switch {
 	case s.suspended != "":
 		return s.suspended
+	case s.isStale:
+		return laneClosed
 	case s.Failure != nil && (s.Failure.Lasting || s.VerifiedTo.IsZero()):
 		return s.Failure.Reason
 	case !s.VerifiedTo.IsZero():
@@ -79,9 +96,8 @@ func (s *sink) repairSteps() []string {
 	if !s.Finding.Expired {
 		return s.Finding.Repair
 	}
-	command := hint.Command("audit", nil, "--from-kafka --sink", hint.Word(s.name), "--strict")
 	return []string{
-		"The log no longer has all of these records, so run " + command + " and follow its steps.",
+		"The log no longer has all of these records, so run " + s.auditCommand("--from-kafka --sink") + " and follow its steps.",
 		"A backfill of the records ends this warning. After any other repair, set audit = false for the sink, reload, and then remove the key and reload again.",
 	}
 }

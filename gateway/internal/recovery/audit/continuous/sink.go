@@ -16,7 +16,8 @@ import (
 )
 
 // sink is the audit of one sink. This file follows its settings and its state in the lanes, plan.go
-// chooses its checks, and outcome.go applies their results.
+// chooses its checks, and outcome.go applies their results. trial.go and uncovered.go decide how far
+// back the sink is verified.
 type sink struct {
 	name   string
 	logger *slog.Logger
@@ -32,8 +33,14 @@ type sink struct {
 	shape audit.Shape
 	// suspended says why nothing is verified at present, or is "".
 	suspended string
-	// incomparable describes the deliveries that the verified time has passed without a comparison.
-	incomparable []string
+	// isStale is true from a change of the settings until the next look at the lanes.
+	isStale bool
+	// earlierUntil is zero unless the log has deliveries that are not comparable. It follows their cuts.
+	earlierUntil time.Time
+	// trialAt is when those deliveries may be compared with the present settings again.
+	trialAt time.Time
+	// backfills has each lane's stored backfill, once it has been noted.
+	backfills []string
 
 	slots [slotKinds]slot
 	// demand is the number of new records at the last plan.
@@ -93,11 +100,12 @@ func (s *sink) follow(w *world) {
 	}
 	s.settings, s.fingerprint, s.shape, s.rest = settings, w.setup.Fingerprint(s.name), 0, 0
 	s.slots[quick].destination, s.slots[long].destination = nil, nil
+	s.isStale = true
 	s.interrupt()
 	switch {
 	case s.Exempt == !settings.Audit:
 	case s.Exempt: // consumers may have removed what was delivered in the meantime
-		s.progress, s.needsSave = progress{Since: time.Now().UnixMilli()}, true
+		s.progress, s.needsSave, s.backfills = progress{Since: time.Now().UnixMilli(), Late: true}, true, nil
 	default:
 		s.progress, s.needsSave = progress{Exempt: true}, true
 	}
@@ -114,7 +122,7 @@ func (s *sink) warnOfOpenFinding() {
 // interrupt discards the results of the running checks, and has the sink looked at soon.
 func (s *sink) interrupt() {
 	s.generation++
-	s.slots[quick].due, s.confirmAt = time.Now(), time.Time{}
+	s.slots[quick].due, s.confirmAt, s.trialAt = time.Now(), time.Time{}, time.Time{}
 }
 
 func (s *sink) isDue(kind slotKind, now time.Time) bool {
@@ -123,12 +131,12 @@ func (s *sink) isDue(kind slotKind, now time.Time) bool {
 
 // observe brings the progress in line with the lanes. It returns nil while nothing can be verified.
 func (s *sink) observe(w *world) *history {
-	s.suspended = s.whySuspended(w)
+	s.suspended, s.isStale = s.whySuspended(w), false
 	if s.suspended != "" {
 		return nil
 	}
 	if len(s.Next) != len(w.lanes) {
-		s.progress = progress{Since: s.Since, Next: make([]uint64, len(w.lanes)), Rewinds: make([]string, len(w.lanes))}
+		s.progress = progress{Since: s.Since, Late: s.Late, Next: make([]uint64, len(w.lanes)), Rewinds: make([]string, len(w.lanes))}
 	}
 	s.followTarget(w)
 	h, err := readHistory(w, s.name, s.settings, s.Since)
@@ -140,11 +148,16 @@ func (s *sink) observe(w *world) *history {
 		s.Next[k] = min(s.Next[k], h.kept[k].End)
 		if rewind := destinations.RewindOf(lane, s.name); rewind.ID != s.Rewinds[k] {
 			s.Rewinds[k], s.Next[k], s.Failure = rewind.ID, min(s.Next[k], rewind.To), nil
+			if s.Trial != nil { // the rewind may have used yet other settings
+				s.Trial.Matched = nil
+			}
 			s.interrupt()
 		}
 	}
+	s.followTrial(h)
+	s.followUncovered(h)
 	s.followFinding(w, h)
-	s.incomparable = h.incomparable()
+	s.earlierUntil = h.until(h.earlier())
 	return h
 }
 
