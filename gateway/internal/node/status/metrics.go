@@ -256,6 +256,9 @@ func (c collector) collectAudit(g gauges, a *api.SinkAudit) {
 	if a.VerifiedTo != nil {
 		g.set(c.audit.verified, float64(a.VerifiedTo.UnixMilli())/1e3)
 	}
+	if a.VerifiedSince != nil {
+		g.set(c.audit.since, float64(a.VerifiedSince.UnixMilli())/1e3)
+	}
 	if a.RecheckedAt != nil {
 		g.set(c.audit.rechecked, float64(a.RecheckedAt.UnixMilli())/1e3)
 	}

@@ -28,7 +28,7 @@ type declared struct {
 
 type declaredAudit struct {
 	// state also has the label state.
-	state, different, coverage, verified, rechecked *prometheus.Desc
+	state, different, coverage, verified, since, rechecked *prometheus.Desc
 }
 
 type declaredBackfill struct {
@@ -79,6 +79,7 @@ func declare() *declared {
 			different: sink("forebay_audit_different_records", "Number of records that currently differ in the sink's destination."),
 			coverage:  sink("forebay_audit_coverage_ratio", "Share of the delivered records that the audit has compared instead of skipping them."),
 			verified:  sink("forebay_audit_verified_timestamp_seconds", "Unix time up to which the sink's deliveries have been verified."),
+			since:     sink("forebay_audit_verified_since_timestamp_seconds", "Unix time from which the sink's deliveries are verified. Absent unless older records are not covered."),
 			rechecked: sink("forebay_audit_rechecked_timestamp_seconds", "Unix time at which the last complete recheck of older deliveries began."),
 		},
 

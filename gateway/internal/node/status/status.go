@@ -350,6 +350,7 @@ func (local laneStatus) audit(sink string) *api.SinkAudit {
 	}
 	shown := *report
 	shown.Reason, shown.Repair = local.Complete(report.Reason), nil
+	shown.VerifyOlder = local.Complete(report.VerifyOlder)
 	for _, step := range report.Repair {
 		shown.Repair = append(shown.Repair, local.Complete(step))
 	}
