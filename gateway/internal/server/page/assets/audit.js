@@ -11,9 +11,15 @@ const TONES = { verified: 'good', differs: 'warning', stalled: 'warning', unveri
 
 export const auditWarns = (s) => Boolean(auditOf(s)) && TONES[stateOf(auditOf(s))] === 'warning';
 
+const isVerifiedSince = (a) => a?.state === 'verified' && Boolean(a.verifiedSince);
+
 export function auditBadge(s) {
   const a = auditOf(s);
-  return a ? badge(stateOf(a), TONES[stateOf(a)]) : UNKNOWN;
+  if (!a) return UNKNOWN;
+  // Only an audit that covers all records is green.
+  if (isVerifiedSince(a)) return badge(`verified since ${time(a.verifiedSince)}`, 'plain partial');
+  if (a.state === 'verified' && (a.skipped > 0 || a.except)) return badge('partly verified', 'plain partial');
+  return badge(stateOf(a), TONES[stateOf(a)]);
 }
 
 const differencesOf = (a) => a.differences.map((d) => d.text).join('; ');
@@ -25,6 +31,12 @@ export function auditNote(s) {
   return a?.stalled && `The audit has stalled: ${a.reason}`;
 }
 
+/** A sentence for the sink's row, if the audit does not cover its older records. */
+export function verifiedSinceNote(s) {
+  const a = auditOf(s);
+  return isVerifiedSince(a) && `The sink is verified only since ${time(a.verifiedSince)}. To verify the older records, run ${a.verifyOlder}.`;
+}
+
 export function auditFacts(s) {
   const a = auditOf(s);
   if (!a) return [];
@@ -32,11 +44,13 @@ export function auditFacts(s) {
   return [
     ['Audit', auditBadge(s)],
     a.reason && ['Cannot be verified', prose(a.reason)],
+    a.verifiedTo && a.verifiedSince && ['Verified since', time(a.verifiedSince)],
     a.verifiedTo && ['Verified up to', time(a.verifiedTo)],
     a.verifiedTo && ['Checked every', seconds(a.intervalSeconds)],
     a.recheckedAt && ['Older data rechecked', time(a.recheckedAt)],
     a.skipped > 0 && ['Audit coverage', `${count(share)}% of the records`],
     a.except && ['Not verified', a.except.join('; ')],
+    a.verifyOlder && ['To verify older records', prose(a.verifyOlder)],
     a.differences && ['Differences', differencesOf(a)],
     a.repair && ['Repair', prose(a.repair.join(' '))],
   ];
