@@ -1,7 +1,7 @@
 // The sinks: a table of all, and a view of one.
 
 import { pauseSink, resumeSink } from './actions.js';
-import { auditBadge, auditFacts, auditNote, auditOf, auditWarns } from './audit.js';
+import { auditBadge, auditFacts, auditNote, auditOf, auditWarns, verifiedSinceNote } from './audit.js';
 import { backfillFacts, backfillOf, historyNote } from './backfill.js';
 import { UNITS, delays, timelines } from './charts.js';
 import { h } from './dom.js';
@@ -71,7 +71,8 @@ const noteOf = (s) => s.lastError || (s.state !== 'backfilling' && rewindNote(s)
   || (s.lanes && auditNote(s))
   || (s.heldBy && `The sink is limited by its ${s.heldBy}.`)
   || (writesNothing(s) && `The sink has written no records, because its mapping has omitted ${plural(s.leftOut, 'record')}.`)
-  || (s.gathersUntil && `The sink is gathering batches until ${time(s.gathersUntil)}.`);
+  || (s.gathersUntil && `The sink is gathering batches until ${time(s.gathersUntil)}.`)
+  || (s.lanes && verifiedSinceNote(s));
 
 // A sink that works has trouble too if it has a warning, writes nothing, holds parked records, or fails its audit.
 const troubleOf = (s) => (s.state === 'running' && (s.codes.length > 0 || s.parked > 0 || writesNothing(s) || auditWarns(s)) ? 'warning' : toneOf(s.state));
