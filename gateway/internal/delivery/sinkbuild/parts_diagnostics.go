@@ -67,10 +67,18 @@ func (d *Diagnostics) Notices() []notice.Notice {
 	if d.notifier == nil {
 		return d.NoticeSet.List()
 	}
-	texts, listed := slices.Clone(d.notifier.Notices()), d.NoticeSet.List()
+	listed := d.NoticeSet.List()
+	further := withoutListed(d.notifier.Notices(), listed)
+	if len(further) > 0 { // the set may have changed between the two calls
+		listed = d.NoticeSet.List()
+		further = withoutListed(further, listed)
+	}
+	return append(listed, notice.FromTexts(further)...)
+}
+
+func withoutListed(texts []string, listed []notice.Notice) []string {
 	known := notice.Texts(listed)
-	texts = slices.DeleteFunc(texts, func(text string) bool { return slices.Contains(known, text) })
-	return append(listed, notice.FromTexts(texts)...)
+	return slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return slices.Contains(known, text) })
 }
 
 // UnstoredFields counts the fields that the sink reports as not stored.
