@@ -43,7 +43,7 @@ func (p *pipeline) tableSink(t jdbcTable) []sink {
 	if t.evolves {
 		out.keys.add(tomldoc.Bool("addColumns", true))
 	} else {
-		s.notef("A field without a column is left out and listed by `forebay status`, whereas the connector failed.")
+		s.notef("A field without a column is left out and causes a warning in `forebay status`, whereas the connector failed.")
 	}
 	if t.creates || t.evolves {
 		s.notef("Existing tables keep their columns and types. Tables and columns that Forebay creates have its own types, such as timestamptz for a timestamp and " +
