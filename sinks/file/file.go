@@ -173,6 +173,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
 	}
 	s.id, s.opening, s.next, s.published, s.mustRescan = id, openings.Add(1), 0, map[uint64]struct{}{}, false
+	s.format.ReviewNotices()
 	if err := s.openDir(ctx); err != nil {
 		err = systemd.OwnSandbox().ExplainWrite(err, s.cfg.Dir)
 		return fmt.Errorf("opening %s: %w", s.cfg.Dir, errors.Join(explain(err), s.closeLane()))

@@ -8,6 +8,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/leftover"
 	"forebay/sinks/internal/rest"
 	"forebay/sinks/parquet"
 )
@@ -76,6 +77,8 @@ type encoder struct {
 	// misfits counts the values that have gone there since begin. It is reported after a whole
 	// reading, because a table that must grow gets the batch again.
 	misfits record.Findings
+	// unstored has the fields that have no column. It is reported together with misfits.
+	unstored leftover.Fields
 	// appendFolder is nil if the batch is not split.
 	appendFolder func(dst []byte, row *sinks.Row) (_ []byte, refused error)
 	// watch is nil unless the format has columns, and the batch is read for the first time.
@@ -128,12 +131,12 @@ func (f *Format) newEncoder() *encoder {
 
 // begin prepares for some records of one reading.
 func (e *encoder) begin(r reading) {
-	e.reading, e.watch, e.found = r, nil, nil
+	e.reading, e.watch, e.found, e.unstored = r, nil, nil, nil
 	if r.wanted == nil && e.watched != nil {
 		e.watch = typed.NewWatch(e.watched)
 	}
 	if r.wanted == nil && e.follower != nil {
-		e.found = new(foundColumns)
+		e.found = &foundColumns{schemaless: map[string]bool{}}
 	}
 	if e.filler != nil {
 		e.filler.Optimistic = true
@@ -189,8 +192,14 @@ func (e *encoder) noteAccepted() {
 	if e.filler != nil {
 		e.countMisfits()
 	}
+	for i := range e.rows.List {
+		e.leftover.Collect(&e.unstored, e.rows.List[i].Fields)
+	}
 	if e.found != nil {
 		e.follower.addTo(&e.found.Union)
+		for _, column := range e.follower.schemaless {
+			e.found.schemaless[column] = true
+		}
 		e.found.hasRows = true
 	}
 }

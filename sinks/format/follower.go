@@ -42,6 +42,8 @@ type follower struct {
 	misfits []string
 	// moved holds those values for the current row.
 	moved []typed.Field
+	// schemaless names the column of each value of a change event that has no schema.
+	schemaless []string
 
 	placed       sinks.Rows
 	packed, text []byte
@@ -76,7 +78,7 @@ func (r *follower) take(rows []sinks.Row) (refused error) {
 }
 
 func (r *follower) reset() {
-	r.cells, r.ends, r.misfits = r.cells[:0], r.ends[:0], r.misfits[:0]
+	r.cells, r.ends, r.misfits, r.schemaless = r.cells[:0], r.ends[:0], r.misfits[:0], r.schemaless[:0]
 	if r.rest != nil {
 		r.rest.Reset()
 	}
@@ -165,8 +167,8 @@ func (r *follower) addField(field *followedField, position int, f *typed.Field, 
 
 // keepAsWritten prepares a value without a type for a JSON column, which must not interpret it.
 func (r *follower) keepAsWritten(field *followedField, v *typed.Value) {
-	if v.Connect && field.addedTo == nil {
-		r.drift.noteSchemaless(field.column)
+	if v.Connect {
+		r.schemaless = append(r.schemaless, field.column)
 	}
 	v.Connect = false
 	if v.Class == typed.Bytes || v.Class == typed.Float {

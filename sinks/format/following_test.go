@@ -205,7 +205,7 @@ func TestColumnsFollowTheSchemas(t *testing.T) {
 		{
 			name: "events without a schema", mapping: sinks.Mapping{Unwrap: "debezium"}, layout: format.Layout{Types: map[string]string{"price": "DECIMAL(6,2)"}},
 			records: []string{`{"op":"c","after":{"a":"1","b":1.50,"c":null,"Price":"B88="}}`},
-			want:    `a JSON, b JSON, Price DECIMAL(6,2), _op STRING ["1" 1.50 1999 c]`, notice: `"a", "b"`,
+			want:    `a JSON, b JSON, Price DECIMAL(6,2), _op STRING ["1" 1.50 1999 c]`, notice: `‹"a"›, ‹"b"›`,
 		},
 		{
 			name: "added to the mapping's columns",

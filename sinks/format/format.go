@@ -21,9 +21,11 @@ import (
 
 	"forebay/internal/base/budget"
 	"forebay/internal/base/setting"
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/leftover"
 	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/rest"
 	"forebay/sinks/internal/spare"
@@ -71,6 +73,8 @@ type Layout struct {
 	// AddColumns adds a Parquet column for each field of the records' schemas, beside the mapping's
 	// columns. A mapping without columns always gets them.
 	AddColumns bool `toml:"addColumns,omitempty" since:"0.6"`
+	// AddColumnsStated is true if the file has that key. With false, unstored fields are then intended.
+	AddColumnsStated bool `toml:"-" json:"-" stated:"addColumns"`
 	// Types states the Parquet types of columns.
 	Types map[string]string `toml:"types,omitempty"`
 	// Nested gives the nested fields of a schema their own types in place of JSON.
@@ -92,7 +96,7 @@ func (l Layout) NamedColumns() []string {
 // WithColumnsOf returns l with the keys of other that change together with the mapping. See
 // [sinks.ColumnSettings].
 func (l Layout) WithColumnsOf(other Layout) Layout {
-	l.Types, l.AddColumns = other.Types, other.AddColumns
+	l.Types, l.AddColumns, l.AddColumnsStated = other.Types, other.AddColumns, other.AddColumnsStated
 	return l
 }
 
@@ -197,7 +201,9 @@ type shared struct {
 	// mapping is held around each call of a mapper that cannot be cloned.
 	mapping sync.Mutex
 
-	misfiled misfiled
+	// leftover is nil unless a field without a column is a warning.
+	leftover *leftover.Rule
+	notices  notice.Set
 }
 
 func newFormat(cfg Config) *Format {
@@ -225,6 +231,7 @@ func New(cfg Config) (*Format, error) {
 		return nil, err
 	}
 	f.prepareColumns()
+	f.prepareLeftover()
 	if err := f.prepareRest(); err != nil {
 		return nil, err
 	}

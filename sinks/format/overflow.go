@@ -3,8 +3,9 @@ package format
 import (
 	"context"
 	"fmt"
-	"sync"
+	"time"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks/partition"
 )
@@ -51,60 +52,26 @@ func (f *Format) errOverflow() error {
 		f.cfg.Layout.MaxPartitions, f.overflowAdvice())
 }
 
-// misfiled counts the rows that went to the default partition because of the limit.
-type misfiled struct {
-	mu   sync.Mutex
-	rows map[record.BatchID]int
-	// more is true if further batches were left out of rows.
-	more bool
+// overflowBasis has the settings that determine whether rows go to the default partition.
+func (f *Format) overflowBasis() string {
+	l := &f.cfg.Layout
+	return fmt.Sprintf("%q %q %d %v", l.Path, l.TimeColumn, l.MaxPartitions, l.Overflow == OverflowRefuse)
 }
 
-const maxMisfiled = 1000
-
-// noteOverflow counts a batch once, however often it is tried.
+// noteOverflow logs every batch with rows in the default partition. The notice names only the first.
 func (f *Format) noteOverflow(ctx context.Context, batch record.BatchID, rows int) {
 	f.cfg.Logger.WarnContext(ctx, "the batch has too many partitions; writing some records to the default partition",
 		"advice", f.overflowAdvice()+smallerBatches,
 		"batch", batch.String(), "max_partitions", f.cfg.Layout.MaxPartitions, "records", rows)
-	m := &f.misfiled
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.rows == nil {
-		m.rows = map[record.BatchID]int{}
-	}
-	if m.more = len(m.rows) == maxMisfiled; !m.more {
-		m.rows[batch] = rows
-	}
-}
-
-// Notices implements [sinks.Notifier].
-func (f *Format) Notices() []string {
-	if f.following != nil {
-		return append(f.overflowNotices(), f.following.drift.notices()...)
-	}
-	return f.overflowNotices()
-}
-
-func (f *Format) overflowNotices() []string {
-	m := &f.misfiled
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	var first record.BatchID
-	sum := 0
-	for batch, rows := range m.rows {
-		if sum == 0 || batch.Seq < first.Seq {
-			first = batch
+	n, isKnown := f.notices.Find(notice.PartitionOverflow, notice.Subject{})
+	if !isKnown {
+		n.Notice = notice.Notice{
+			Code: notice.PartitionOverflow,
+			Message: fmt.Sprintf("rows were written to %s, where queries that filter by folder will miss them (starting with batch %v, which had more than %d folders)",
+				partition.Default, batch, f.cfg.Layout.MaxPartitions),
+			Next: "To prevent this, " + f.overflowAdvice() + smallerBatches + `. Set overflow = "refuse" to refuse such records instead`,
 		}
-		sum += rows
 	}
-	if sum == 0 {
-		return nil
-	}
-	count := fmt.Sprint(sum)
-	if m.more {
-		count = "at least " + count
-	}
-	return []string{fmt.Sprintf("rows were written to %s, where queries that filter by folder will miss them (%s so far, starting with batch %v, "+
-		`which had more than %d folders): %s; set overflow = "refuse" to refuse such records instead`,
-		partition.Default, count, first, f.cfg.Layout.MaxPartitions, f.overflowAdvice()+smallerBatches)}
+	n.Basis, n.Until = f.overflowBasis(), time.Now().Add(wrongFilesAge)
+	f.notices.Raise(n)
 }

@@ -31,11 +31,13 @@ func TestABacklogOfMonthsGetsItsFolders(t *testing.T) {
 	}
 }
 
-func TestMisfiledRowsAreCountedOnce(t *testing.T) {
+func TestFurtherMisfiledRowsDoNotChangeTheNotice(t *testing.T) {
 	f := newFormat(t, format.Config{Layout: format.Layout{Path: "h={hour}", MaxPartitions: 3}})
 	discard(t, f, hourly(10))
-	discard(t, f, hourly(10))
-	if got := fmt.Sprint(f.Notices()); !strings.Contains(got, "(7 so far, starting with batch "+hourly(1).ID.String()) {
+	saved, later := f.NoticeSet().Revision(), hourly(20)
+	later.ID.Seq++
+	discard(t, f, later)
+	if got := fmt.Sprint(f.Notices()); !strings.Contains(got, "(starting with batch "+hourly(1).ID.String()) || f.NoticeSet().Revision() != saved {
 		t.Errorf("the notices are %s", got)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/internal/leftover"
 )
 
 // The memory of a record and of a header in a slice, besides their bytes.
@@ -30,6 +31,7 @@ type slice struct {
 	refusals     []refusal
 	leftOut      int64
 	misfits      record.Findings
+	unstored     leftover.Fields
 	// found is that of the encoder.
 	found *foundColumns
 }
@@ -99,7 +101,7 @@ func (f *Format) mapSlice(ctx context.Context, j *job, r reading) error {
 		}
 	}
 	s.leftOut, s.size = tally.LeftOut(), j.rows.size()
-	s.misfits, s.found = e.misfits, e.found
+	s.misfits, s.unstored, s.found = e.misfits, e.unstored, e.found
 	if f.Splits() || f.sealBytes > f.chunkBytes || s.size < f.chunkBytes/4 {
 		// Few rows are joined with others first.
 		return nil
@@ -177,6 +179,7 @@ func (s *slicer) finish(ctx context.Context, j *job) error {
 	}
 	record.AddLeftOut(ctx, done.leftOut)
 	s.encoder.misfits.Add(&done.misfits)
+	s.encoder.unstored.Merge(done.unstored)
 	if done.found != nil {
 		s.encoder.found.merge(done.found)
 	}

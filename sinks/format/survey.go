@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	"forebay/internal/record"
 	"forebay/sinks/internal/byname"
@@ -94,11 +95,14 @@ func (f *Format) withColumns(columns *parquet.Union) *Format {
 type foundColumns struct {
 	parquet.Union
 	hasRows bool
+	// schemaless has the columns for the fields of change events without schemas.
+	schemaless map[string]bool
 }
 
 func (c *foundColumns) merge(other *foundColumns) {
 	c.Merge(&other.Union)
 	c.hasRows = c.hasRows || other.hasRows
+	maps.Copy(c.schemaless, other.schemaless)
 }
 
 // checkFound ends a reading whose guess has let in more columns than a batch may have.
@@ -119,7 +123,8 @@ func (w *writing) confirmColumns() error {
 		return &otherColumnsError{found, w.refusals.List()}
 	default:
 		w.following.last.Store(w.Format)
-		w.following.drift.noteBatch(found)
+		w.reportConflicts(w.following.drift.add(found))
+		w.reportSchemaless(w.encoder.found.schemaless)
 		return nil
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/leftover"
 	"forebay/sinks/internal/rest"
 	"forebay/sinks/parquet"
 )
@@ -44,6 +45,8 @@ type TableConfig struct {
 	RowGroupBytes setting.Size
 	// FileBytes is the size from which a file ends.
 	FileBytes int64
+	// Unstored receives each field of a batch whose values are stored nowhere. It may be nil.
+	Unstored func(field string)
 }
 
 // Table writes batches as the Parquet files of a table, which has its own columns and partitions.
@@ -68,6 +71,9 @@ func NewTable(cfg TableConfig) (*Table, error) {
 	})
 	f.table, f.schema, f.watched, f.maxOpen = &cfg, cfg.Schema, cfg.Watched, maxSpools
 	f.rest = rest.Of(cfg.Mapper)
+	if cfg.Unstored != nil {
+		f.leftover = leftover.RuleOf(cfg.Mapper)
+	}
 	f.nestedParts = f.countNestedParts()
 	return &Table{f}, f.preparePages(len(cfg.Watched))
 }

@@ -103,6 +103,7 @@ func (w *writing) read(ctx context.Context, b *record.Batch) error {
 	}
 	if err == nil {
 		record.NoteFindings(ctx, &w.encoder.misfits)
+		w.reportUnstored(w.encoder.unstored)
 	}
 	return err
 }

@@ -25,6 +25,7 @@ import (
 	"log/slog"
 	"sync"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/format"
@@ -87,6 +88,7 @@ func New(cfg Config) *Sink {
 	if s.state == nil {
 		s.state = s.store
 	}
+	s.followInspector()
 	return s
 }
 
@@ -110,13 +112,22 @@ func (s *Sink) Warnings() []string {
 	return warnings
 }
 
+// NoticeSet returns the notices that the gateway shows and saves.
+func (s *Sink) NoticeSet() *notice.Set { return s.cfg.Format.NoticeSet() }
+
 // Notices implements [sinks.Notifier].
-func (s *Sink) Notices() []string {
-	notices := s.cfg.Format.Notices()
-	if inspector, ok := s.store.(Inspector); ok {
-		notices = append(notices, inspector.Notices()...)
+func (s *Sink) Notices() []string { return s.cfg.Format.Notices() }
+
+// codedInspector is a built-in [Inspector], whose notices have codes.
+type codedInspector interface{ CodedNotices() []notice.Notice }
+
+func (s *Sink) followInspector() {
+	switch inspector := s.store.(type) {
+	case codedInspector:
+		s.NoticeSet().Follow(inspector.CodedNotices)
+	case Inspector:
+		s.NoticeSet().Follow(func() []notice.Notice { return notice.FromTexts(inspector.Notices()) })
 	}
-	return notices
 }
 
 // Open claims the store and fences lower terms. It completes the batches that a crash has left
@@ -129,6 +140,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
 	}
 	s.reset(id)
+	s.cfg.Format.ReviewNotices()
 	if err := s.openLane(ctx); err != nil {
 		return fmt.Errorf("opening %s: %w", s.cfg.Destination, err)
 	}

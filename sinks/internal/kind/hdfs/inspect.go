@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path"
 
+	"forebay/internal/notice"
 	"forebay/sinks/store"
 )
 
@@ -41,10 +42,17 @@ func (f *folder) checkWritable(ctx context.Context) error {
 }
 
 // Notices implements [store.Inspector].
-func (f *folder) Notices() []string {
+func (f *folder) Notices() []string { return notice.Texts(f.CodedNotices()) }
+
+// CodedNotices is what package store uses in place of Notices.
+func (f *folder) CodedNotices() []notice.Notice {
 	if !f.listedBySpark.Load() {
 		return nil
 	}
-	return []string{f.dir + " contains " + sparkList + ", which Spark Structured Streaming created. Spark reads only the files that are listed there, " +
-		"so it will ignore every file that this sink writes. Use a sink with a new dir"}
+	return []notice.Notice{{
+		Code: notice.UnreadableOutput,
+		Message: f.dir + " contains " + sparkList + ", which Spark Structured Streaming created. Spark reads only the files that are listed there, " +
+			"so it will ignore every file that this sink writes",
+		Next: "Use a sink with a new dir",
+	}}
 }

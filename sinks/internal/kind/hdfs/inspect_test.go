@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/internal/notice"
 	"forebay/internal/test/testserver"
 )
 
@@ -14,7 +15,7 @@ func aDirectoryOfStructuredStreaming(t *testing.T, h *testserver.HDFS) {
 		t.Errorf("a new directory gives %q", got)
 	}
 	h.Call(http.MethodPut, s.Dir+"/_spark_metadata", "op=MKDIRS")
-	if got := opened(t, s).Notices(); len(got) != 1 || !strings.Contains(got[0], "_spark_metadata") {
+	if got := opened(t, s).NoticeSet().List(); len(got) != 1 || got[0].Code != notice.UnreadableOutput || !strings.Contains(got[0].Message, "_spark_metadata") {
 		t.Errorf("got %q, want a notice of _spark_metadata", got)
 	}
 }
