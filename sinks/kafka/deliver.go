@@ -30,7 +30,6 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	for pass := 1; ; pass++ {
 		err := a.write(ctx)
 		if err == nil {
-			s.publish()
 			return nil
 		}
 		err = s.giveUp(ctx, err)
@@ -248,7 +247,7 @@ func (a *attempt) prepare(ctx context.Context, row *sinks.Row) (m *message, reas
 	if reason != nil {
 		return nil, reason, nil
 	}
-	s.lookout.noteAge(t, m, a.began)
+	s.noteAge(t, m, a.began)
 	if s.cfg.Like != "" {
 		s.lookout.noteFlow(rec.Topic, t)
 	}

@@ -6,8 +6,8 @@
 // and transactional ID. A new leader first fences the previous leader's producer, and then reads
 // the mark. DESIGN.md explains why each step is safe.
 //
-// A Sink must be used by only one goroutine at a time. The exception is Notices, which may be
-// called concurrently with the other methods.
+// A Sink must be used by only one goroutine at a time. The exceptions are Notices and NoticeSet,
+// which may be called concurrently with the other methods.
 package kafka
 
 import (
@@ -25,6 +25,7 @@ import (
 
 	"forebay/internal/base/kafkaauth"
 	"forebay/internal/base/setting"
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -71,6 +72,7 @@ type Sink struct {
 	// packing rises when a record needs that.
 	packing packing
 	lookout lookout
+	notices notice.Set
 
 	// Tests replace dial and before. before runs ahead of each step that changes Kafka.
 	dial   func(ctx context.Context, network, address string) (net.Conn, error)
@@ -87,6 +89,7 @@ var (
 	_ sinks.OriginUser = (*Sink)(nil)
 	_ sinks.Notifier   = (*Sink)(nil)
 	_ sinks.Warner     = (*Sink)(nil)
+	_ notice.Reporter  = (*Sink)(nil)
 
 	_ sinks.TopicSettings = (*Settings)(nil)
 )
@@ -108,7 +111,7 @@ func newSink(cfg *Settings, env sinks.Env) (*Sink, error) {
 		dial: new(net.Dialer).DialContext, before: func(context.Context, string) error { return nil },
 		currentTLS:  kafkaauth.RenewingTLS(func() *setting.ClientTLS { return cfg.TLS }),
 		findOrigins: func(context.Context, []string, []string) ([]sinks.Origin, error) { return nil, nil },
-		lookout:     lookout{old: map[string]oldRecords{}, flows: map[flow]string{}},
+		lookout:     lookout{flows: map[flow]bool{}},
 	}
 	if s.compressor, err = kgo.DefaultCompressor(cfg.codec()); err != nil {
 		return nil, &sinks.SettingError{Key: "compression", Err: err}
@@ -136,6 +139,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 		return fmt.Errorf("opening topic %q at %s: %w", s.cfg.Topic, s.brokers(), s.giveUp(ctx, err))
 	}
 	s.open = true
+	s.reviewRestored(ctx)
 	return nil
 }
 

@@ -124,23 +124,23 @@ func spanText(ms int64) string {
 	return (time.Duration(ms) * time.Millisecond).String()
 }
 
-// unlike says how a topic falls short of an origin, or returns "". What the settings choose is
-// meant to differ.
-func (s *Settings) unlike(t *topic, o sinks.Origin) string {
+// unlike says how a topic falls short of an origin, and what to do about it, or returns "". What the
+// settings choose is meant to differ.
+func (s *Settings) unlike(t *topic, o sinks.Origin) (difference, next string) {
 	_, ownPolicy := s.TopicConfig[cleanupPolicy]
 	_, ownRetention := s.TopicConfig[retentionMs]
 	source := configs(o.Config)
 	switch has, wants := t.config.retention(retentionMs), source.retention(retentionMs); {
 	case t.config.compacts() && !source.compacts() && !ownPolicy:
-		return fmt.Sprintf("is compacted, but its source %q is not. Change the topic's cleanup.policy or, if this is intended, set cleanup.policy in topicConfig", o.Topic)
+		return fmt.Sprintf("is compacted, but its source %q is not", o.Topic),
+			"Change the topic's cleanup.policy or, if this is intended, set cleanup.policy in topicConfig"
 	case o.Posted:
 	case has < wants && !ownRetention:
-		return fmt.Sprintf("retains records for %s, but its source %q retains them for %s. "+
-			"Change the topic's retention.ms or cleanup.policy or, if this is intended, set retention.ms in topicConfig",
-			spanText(has), o.Topic, spanText(wants))
+		return fmt.Sprintf("retains records for %s, but its source %q retains them for %s", spanText(has), o.Topic, spanText(wants)),
+			"Change the topic's retention.ms or cleanup.policy or, if this is intended, set retention.ms in topicConfig"
 	case t.partitions < o.Partitions && s.Partitions == 0 && s.Partition != keep:
-		return fmt.Sprintf("has %d partitions, but its source %q has %d. Add partitions to the topic or, if this is intended, specify the number in the partitions setting",
-			t.partitions, o.Topic, o.Partitions)
+		return fmt.Sprintf("has %d partitions, but its source %q has %d", t.partitions, o.Topic, o.Partitions),
+			"Add partitions to the topic or, if this is intended, specify the number in the partitions setting"
 	}
-	return ""
+	return "", ""
 }

@@ -36,6 +36,17 @@ func recordOf(topic string, partition int32, age time.Duration) []record.Record 
 	return []record.Record{{Topic: topic, Partition: partition, Key: []byte("k"), Value: []byte("v"), Timestamp: time.Now().Add(-age).UnixMilli()}}
 }
 
+// failedOver opens a new sink with the notices that the old one has saved.
+func failedOver(t *testing.T, old *Sink, next uint64) *Sink {
+	t.Helper()
+	s, id := made(t, old.cfg), old.id
+	s.SetOrigins(old.findOrigins)
+	s.NoticeSet().Restore(old.NoticeSet().Save())
+	id.Term, id.Next.Seq = id.Term+1, next
+	check(t, s.Open(t.Context(), id))
+	return s
+}
+
 // awaitNotice waits for one notice with these words, or with "" for none.
 func awaitNotice(t *testing.T, s *Sink, words string) {
 	t.Helper()
@@ -106,6 +117,13 @@ func TestEachTopicIsMadeLikeItsSource(t *testing.T) {
 	sources[0].Partitions = 3
 	deliver(t, s, 2, recordOf("long", 0, 0))
 	awaitNotice(t, s, `"events" retains records for 1h0m0s, but its source "long" retains them for an unlimited time`)
+
+	s = failedOver(t, s, 3)
+	awaitNotice(t, s, `but its source "long"`)
+	cfg.TopicConfig = map[string]string{retentionMs: "3600000"}
+	if got := failedOver(t, s, 3).Notices(); len(got) > 0 {
+		t.Errorf("the notices %q outlive the setting", got)
+	}
 }
 
 func TestANewCopyOfACompactedTopicSuggestsLike(t *testing.T) {
@@ -174,7 +192,13 @@ func TestRecordsOlderThanTheRetention(t *testing.T) {
 	deliver(t, s, 1, append(recordOf("in", 0, 6*day), record.Record{Timestamp: -1}))
 	awaitNotice(t, s, "")
 	deliver(t, s, 2, recordOf("in", 0, 30*day))
-	deliver(t, s, 3, recordOf("in", 0, 0))
+	saved := s.NoticeSet().Revision()
+	deliver(t, s, 3, recordOf("in", 0, 40*day))
+	deliver(t, s, 4, recordOf("in", 0, 0))
+	if s.NoticeSet().Revision() != saved {
+		t.Error("an even older record has changed the saved notice")
+	}
+	s = failedOver(t, s, 5)
 	awaitNotice(t, s, "retains records for 7 days")
 	_, err := c.admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: retentionMs, Value: kmsg.StringPtr("-1")}}, s.cfg.Topic)
 	check(t, err)

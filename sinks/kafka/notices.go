@@ -1,22 +1,24 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
+	"forebay/internal/notice"
 	"forebay/sinks"
 )
 
 const (
-	// maxWatched bounds the topics with old records, and the flows. maxNotices bounds the texts.
-	maxWatched = 10_000
-	maxNotices = 8
-	// noticeAge is how long the last old record of a topic is reported.
+	// maxFlows bounds the flows that a sink compares.
+	maxFlows = 10_000
+	// noticeAge is how long a notice lasts after its last evidence, because the sink cannot see that a
+	// topic receives no further records.
 	noticeAge = 24 * time.Hour
 	// reviewTimeout bounds the time for which a batch waits for facts that it can do without.
 	reviewTimeout = 3 * time.Second
@@ -25,87 +27,85 @@ const (
 // flow says that records of a topic of the log have gone to a topic of the sink.
 type flow struct{ from, to string }
 
-// oldRecords describes the records that were older than their topic's retention when written.
-type oldRecords struct {
-	// age is that of the oldest. Both are milliseconds.
-	age, retention int64
-	last           time.Time
-}
-
-// lookout collects the signs that a topic will not keep what the sink writes.
+// lookout schedules the comparison of the sink's topics with its notices and their sources.
 type lookout struct {
-	old map[string]oldRecords
-	// flows is empty without Settings.Like. A value says how the topics differ, or is "".
-	flows map[flow]string
+	// flows is empty without Settings.Like.
+	flows map[flow]bool
 	// due is the time of the next review. failed is true if the last one got no answer.
 	due    time.Time
 	failed bool
-	shown  atomic.Pointer[[]string]
-}
-
-// noteAge notes a message that is written at the time now.
-func (l *lookout) noteAge(t *topic, m *message, now time.Time) {
-	stamp := m.Timestamp.UnixMilli()
-	age := now.UnixMilli() - stamp
-	if age <= t.maxAge || stamp < 0 {
-		return
-	}
-	if was, known := l.old[t.name]; known || len(l.old) < maxWatched {
-		l.old[t.name] = oldRecords{age: max(age, was.age), retention: t.maxAge, last: now}
-	}
 }
 
 func (l *lookout) noteFlow(from string, to *topic) {
-	if _, known := l.flows[flow{from, to.name}]; known || len(l.flows) == maxWatched {
+	if l.flows[flow{from, to.name}] || len(l.flows) == maxFlows {
 		return
 	}
-	l.flows[flow{strings.Clone(from), to.name}] = ""
+	l.flows[flow{strings.Clone(from), to.name}] = true
 	if !l.failed {
 		l.due = time.Time{}
 	}
 }
 
+// NoticeSet returns the notices that the gateway shows and saves.
+func (s *Sink) NoticeSet() *notice.Set { return &s.notices }
+
 // Notices implements [sinks.Notifier].
-func (s *Sink) Notices() []string {
-	if shown := s.lookout.shown.Load(); shown != nil {
-		return *shown
+func (s *Sink) Notices() []string { return notice.Texts(s.notices.List()) }
+
+// subjectOf treats a topic that the mapping has chosen like a field, because its name may quote a record.
+func (s *Sink) subjectOf(topic string) notice.Subject {
+	if topic == s.cfg.Topic {
+		return notice.Subject{Table: topic}
 	}
-	return nil
+	return notice.Subject{Field: topic}
 }
 
-// publish words the notices, and logs the new ones.
-func (s *Sink) publish() {
-	var texts []string
-	advice := "To keep those records, change the topic's retention.ms or cleanup.policy"
+func topicOf(n notice.Lasting) string { return cmp.Or(n.Subject.Table, n.Subject.Field) }
+
+func (s *Sink) raise(n notice.Lasting) {
+	if s.notices.Raise(n) {
+		s.env.Logger.Warn("a destination topic's settings do not suit its records", "reason", n.Text())
+	}
+}
+
+// noteAge warns about a message that is older than its topic's retention, once for each attempt.
+func (s *Sink) noteAge(t *topic, m *message, began time.Time) {
+	stamp := m.Timestamp.UnixMilli()
+	isOld := stamp >= 0 && began.UnixMilli()-stamp > t.maxAge
+	if isOld && !t.warnedAt.Equal(began) {
+		t.warnedAt = began
+		s.raise(s.retentionNotice(t, began.Add(noticeAge)))
+	}
+}
+
+// retentionNotice has the topic's retention as its basis. The age of the records would keep changing.
+func (s *Sink) retentionNotice(t *topic, until time.Time) notice.Lasting {
+	next := "To keep those records, change the topic's retention.ms or cleanup.policy"
 	if s.cfg.Like == "" {
-		advice += `. With like = "source", new topics copy these settings from their source`
+		next += `. With like = "source", new topics copy these settings from their source`
 	}
-	for name, old := range s.lookout.old {
-		texts = append(texts, fmt.Sprintf("topic %s retains records for %s but has received older records, which Kafka may delete immediately. %s",
-			s.quoted(name), spanText(old.retention), advice))
-	}
-	for f, difference := range s.lookout.flows {
-		if difference != "" {
-			texts = append(texts, "topic "+s.quoted(f.to)+" "+difference)
-		}
-	}
-	slices.Sort(texts)
-	if more := len(texts) - maxNotices; more > 0 {
-		texts = append(texts[:maxNotices], fmt.Sprintf("%d more topic warnings are not shown", more))
-	}
-	for _, text := range texts {
-		if !slices.Contains(s.Notices(), text) {
-			s.env.Logger.Warn("a destination topic's settings do not suit its records", "reason", text)
-		}
-	}
-	s.lookout.shown.Store(&texts)
+	return notice.Lasting{Basis: strconv.FormatInt(t.maxAge, 10), Until: until, Notice: notice.Notice{
+		Code: notice.TopicRetention, Subject: s.subjectOf(t.name), Next: next,
+		Message: fmt.Sprintf("topic %s retains records for %s but has received older records, which Kafka may delete immediately",
+			s.quoted(t.name), spanText(t.maxAge)),
+	}}
+}
+
+// reviewRestored ends the notices that the settings have resolved, and compares the others with their topics.
+func (s *Sink) reviewRestored(ctx context.Context) {
+	s.notices.End(func(n notice.Lasting) bool {
+		isOfFormerTopic := n.Subject != s.subjectOf(topicOf(n))
+		return isOfFormerTopic || (n.Code == notice.TopicSettings && s.cfg.Like == "")
+	})
+	s.lookout.due = time.Time{}
+	s.review(ctx)
 }
 
 // review brings the notices up to date, once in topicAge. What cannot be asked stays as it is,
 // because no delivery depends on it.
 func (s *Sink) review(ctx context.Context) {
 	l := &s.lookout
-	if s.producer == nil || len(l.old)+len(l.flows) == 0 || time.Now().Before(l.due) {
+	if s.producer == nil || time.Now().Before(l.due) || len(l.flows)+len(s.notices.Lasting()) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, reviewTimeout)
@@ -120,12 +120,9 @@ func (s *Sink) review(ctx context.Context) {
 		}
 		return asked[name]
 	}
-	for name, old := range l.old {
-		if t := current(name); time.Since(old.last) > noticeAge || (t != nil && old.age <= t.maxAge) {
-			delete(l.old, name)
-		} else if t != nil {
-			old.retention = t.maxAge
-			l.old[name] = old
+	for _, n := range s.notices.Lasting(notice.TopicRetention) {
+		if t := current(topicOf(n)); t != nil {
+			s.reviewRetention(n, t)
 		}
 	}
 	err := s.reviewFlows(ctx, current)
@@ -133,32 +130,78 @@ func (s *Sink) review(ctx context.Context) {
 		s.env.Logger.Warn("failed to compare the sink's topics with their source topics", "error", err)
 	}
 	l.due, l.failed = time.Now().Add(topicAge), err != nil
-	s.publish()
 }
 
+func (s *Sink) reviewRetention(n notice.Lasting, t *topic) {
+	if before, err := strconv.ParseInt(n.Basis, 10, 64); err == nil && t.maxAge <= before {
+		s.raise(s.retentionNotice(t, n.Until))
+		return
+	}
+	s.end(n)
+}
+
+func (s *Sink) end(n notice.Lasting) {
+	s.notices.End(func(other notice.Lasting) bool { return other.Notice == n.Notice })
+}
+
+// reviewFlows keeps one notice for each topic that falls short of a source. Its basis is that source, so
+// that a new leader can compare the two without having seen their records.
 func (s *Sink) reviewFlows(ctx context.Context, current func(name string) *topic) error {
-	flows, sources := s.lookout.flows, map[string]*sinks.Origin{}
+	flows := maps.Clone(s.lookout.flows)
+	for _, n := range s.notices.Lasting(notice.TopicSettings) {
+		flows[flow{n.Basis, topicOf(n)}] = true
+	}
 	if len(flows) == 0 {
 		return nil
 	}
+	var names []string
 	for f := range flows {
-		sources[f.from] = nil
+		names = append(names, f.from)
 	}
-	found, err := s.findOrigins(ctx, slices.Sorted(maps.Keys(sources)), likeKeys())
+	slices.Sort(names)
+	found, err := s.findOrigins(ctx, slices.Compact(names), likeKeys())
 	if err != nil {
 		return err
 	}
-	for i := range found {
-		sources[found[i].Topic] = &found[i]
+	origins := map[string]sinks.Origin{}
+	for _, o := range found {
+		origins[o.Topic] = o
 	}
+	sources := map[string][]sinks.Origin{}
 	for f := range flows {
-		if source := sources[f.from]; source == nil {
-			flows[f] = ""
-		} else if t := current(f.to); t != nil {
-			flows[f] = s.cfg.unlike(t, *source)
+		if o, exists := origins[f.from]; exists {
+			sources[f.to] = append(sources[f.to], o)
+		}
+	}
+	s.notices.End(func(n notice.Lasting) bool { return n.Code == notice.TopicSettings && sources[topicOf(n)] == nil })
+	for name, ofTopic := range sources {
+		if t := current(name); t != nil {
+			s.compareWithSources(t, ofTopic)
 		}
 	}
 	return nil
+}
+
+func (s *Sink) compareWithSources(t *topic, sources []sinks.Origin) {
+	known, isKnown := s.notices.Find(notice.TopicSettings, s.subjectOf(t.name))
+	slices.SortFunc(sources, func(a, b sinks.Origin) int { return cmp.Compare(a.Topic, b.Topic) })
+	for _, source := range sources {
+		difference, next := s.cfg.unlike(t, source)
+		if difference == "" {
+			continue
+		}
+		until := time.Now().Add(noticeAge)
+		if isKnown && !s.lookout.flows[flow{source.Topic, t.name}] { // the source may no longer feed the topic
+			until = known.Until
+		}
+		s.raise(notice.Lasting{Basis: source.Topic, Until: until, Notice: notice.Notice{
+			Code: notice.TopicSettings, Subject: s.subjectOf(t.name), Message: "topic " + s.quoted(t.name) + " " + difference, Next: next,
+		}})
+		return
+	}
+	if isKnown {
+		s.end(known)
+	}
 }
 
 // Warnings implements [sinks.Warner].

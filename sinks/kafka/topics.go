@@ -45,6 +45,8 @@ type topic struct {
 	config configs
 	// maxAge is the age in milliseconds above which a new record is due for deletion.
 	maxAge int64
+	// warnedAt is the start of the last attempt that wrote such a record.
+	warnedAt time.Time
 	// fixed is true if the brokers have refused to add partitions.
 	fixed bool
 }
