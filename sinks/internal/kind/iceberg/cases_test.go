@@ -29,6 +29,7 @@ func runCases(t *testing.T, url string) {
 		"CompactionMarks": compactionKeepsMarks, "CompactionValues": compactionKeepsValues,
 		"UpsertEvents": upsertRecordedEvents, "UpsertLanes": upsertLanesCollide,
 		"ExpiryOfRefs": expiryOfRefs, "WideningUnderAPartition": wideningUnderAPartition, "CrashedCompaction": crashedCompaction,
+		"Unstored": unstoredFields, "UpsertUnstored": unstoredFieldsOfUpserts, "SetNotices": setReviewsIdleTables,
 		"SetAppends": setAppends, "SetUpserts": setUpserts, "SetCrash": setCompletesAfterACrash, "SetPlan": setPlan,
 		"AuditReplaced": auditReplaced, "AuditOrigin": auditOrigin,
 	} {
@@ -138,8 +139,8 @@ func compactedAndExpired(t *testing.T, l *lake) {
 	l.compact()
 	for _, want := range []int{1, 0} {
 		check(t, s.Watch(t.Context()))
-		if len(s.Notices()) != want {
-			t.Errorf("the notices are %q, want %d", s.Notices(), want)
+		if len(noticesOf(s)) != want {
+			t.Errorf("the notices are %q, want %d", noticesOf(s), want)
 		}
 		l.expire()
 	}

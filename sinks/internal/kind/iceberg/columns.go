@@ -18,7 +18,7 @@ func (v *view) shape() *datafile.Table {
 	if v.LastColumnID == 0 {
 		return nil
 	}
-	return &datafile.Table{Schema: v.Schema(), Schemas: v.Schemas, Spec: *v.Spec(), LastColumnID: v.LastColumnID, Properties: v.Properties}
+	return &datafile.Table{UUID: v.UUID, Schema: v.Schema(), Schemas: v.Schemas, Spec: *v.Spec(), LastColumnID: v.LastColumnID, Properties: v.Properties}
 }
 
 // create makes the table, unless another lane is first. want is nil if only records can tell the

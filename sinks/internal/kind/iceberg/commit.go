@@ -72,7 +72,6 @@ func (t *table) try(ctx context.Context, v *view, d *draft, c change) error {
 		t.offers.add(v, c.lane, d)
 	}
 	updates = append(updates, catalog.SetProperties(v.properties(c, withSnapshot)))
-	updates = append(updates, v.findingsUpdates(c)...)
 	updates = append(updates, c.further...)
 	send := t.catalog.Commit
 	if withSnapshot && !d.fences {

@@ -9,6 +9,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"forebay/internal/notice"
 )
 
 const (
@@ -57,7 +59,8 @@ func (s *Sink) compact(ctx context.Context, v *view) {
 
 func (s *Sink) reportCompaction(ctx context.Context, err error) {
 	s.compactor.backOff(time.Now())
-	s.compactor.trouble.set(fmt.Sprintf("failed to compact small files in table %s. Delivery continues, and the sink will retry the compaction: %v", s.table.name, err))
+	s.compactor.trouble.Store(s.table.notice(notice.MaintenanceFailing, fmt.Sprintf("failed to compact small files in table %s: %v", s.table.name, err),
+		"Delivery continues, and the sink will retry the compaction"))
 	s.table.logger.WarnContext(ctx, "failed to compact small files", "table", s.table.name, "error", err)
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"forebay/internal/base/budget"
+	"forebay/internal/notice"
 	"forebay/internal/record"
 )
 
@@ -47,8 +48,9 @@ func (c *compaction) reserve(ctx context.Context) (*budget.Reservation, error) {
 	memory, err := queue.Reserve(waiting, bytes)
 	if err != nil {
 		c.compactor.deferredSince = time.Now()
-		c.compactor.trouble.set(fmt.Sprintf("small files in table %s are not being compacted, because large records or other compactions are using the available memory. "+
-			"Delivery continues and the sink keeps retrying, but consider increasing node.memory", c.table.name))
+		c.compactor.trouble.Store(c.table.notice(notice.MaintenanceFailing,
+			fmt.Sprintf("small files in table %s are not being compacted, because large records or other compactions are using the available memory", c.table.name),
+			"Delivery continues and the sink keeps retrying, but consider increasing node.memory"))
 		return nil, errNoMemory
 	}
 	return memory, nil

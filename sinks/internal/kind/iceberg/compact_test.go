@@ -34,7 +34,7 @@ func (l *lake) compactLater(s *Sink) {
 func (l *lake) hasFiles(s *Sink, want int) {
 	l.t.Helper()
 	if got := len(l.read().Entries); got != want {
-		l.t.Fatalf("%d data and delete files, want %d. The notices are %q", got, want, s.Notices())
+		l.t.Fatalf("%d data and delete files, want %d. The notices are %q", got, want, noticesOf(s))
 	}
 }
 
@@ -172,7 +172,7 @@ func TestCompactionMeetsOtherWriters(t *testing.T) {
 				l.has("value", strings.Fields(c.rows)...)
 			}
 			l.hasNoOrphans()
-			if notices := s.Notices(); len(notices) > 0 {
+			if notices := noticesOf(s); len(notices) > 0 {
 				t.Errorf("the notices are %q", notices)
 			}
 		})
@@ -190,12 +190,12 @@ func TestFailedCompactionFailsNoDelivery(t *testing.T) {
 			s.settings.Compact = true
 			l.deliver(s, 3, "f")
 			l.summarySays("operation=append")
-			says(t, fmt.Errorf("%q", s.Notices()), "failed to compact small files")
+			says(t, fmt.Errorf("%q", noticesOf(s)), "failed to compact small files")
 			l.compactLater(s)
 			l.hasFiles(s, 1)
 			l.has("value", "a", "b", "c", "d", "e", "f")
 			l.hasNoOrphans()
-			if notices := s.Notices(); len(notices) > 0 {
+			if notices := noticesOf(s); len(notices) > 0 {
 				t.Errorf("the notices %q outlive the failure", notices)
 			}
 		})
@@ -251,7 +251,7 @@ func TestCompactionGoesAroundADamagedFile(t *testing.T) {
 	l.compactLater(s)
 	l.compactLater(s)
 	l.hasFiles(s, 2)
-	says(t, fmt.Errorf("%q", s.Notices()), "batch-0-")
+	says(t, fmt.Errorf("%q", noticesOf(s)), "batch-0-")
 	l.hasNoOrphans()
 }
 

@@ -34,7 +34,7 @@ type compactor struct {
 	skipped   map[string]bool
 	limit     int64
 	forgiveAt time.Time
-	trouble   notice
+	trouble   condition
 
 	// hasNoJournal is true once the lane's journal is known not to exist.
 	hasNoJournal    bool
@@ -57,13 +57,6 @@ type chance struct {
 	list                     string
 	target, abandoned, quiet int64
 	skipped                  int
-}
-
-func (c *compactor) notices() []string {
-	if text := c.trouble.get(); text != "" {
-		return []string{text}
-	}
-	return nil
 }
 
 // observe lets time pass.
@@ -104,7 +97,7 @@ func (c *compactor) tiering(now time.Time, lane uint32, fileBytes int64) tiering
 func (c *compactor) succeeded() {
 	c.failures, c.deferredSince, c.largestRow = 0, time.Time{}, 0
 	if len(c.skipped) == 0 {
-		c.trouble.set("")
+		c.trouble.Store(nil)
 	}
 }
 

@@ -119,14 +119,14 @@ func TestCrowdedTableIsRarelyLoadedWhole(t *testing.T) {
 		l.deliver(busy, seq+1, "a")
 		check(t, idle.Watch(t.Context()))
 	}
-	if whole.Load() > 0 || len(idle.Notices()) != 1 {
-		t.Errorf("%d loads of all snapshots, and the notices %q", whole.Load(), idle.Notices())
+	if whole.Load() > 0 || len(noticesOf(idle)) != 1 {
+		t.Errorf("%d loads of all snapshots, and the notices %q", whole.Load(), noticesOf(idle))
 	}
 	l.expire()
 	idle.table.counted.Store(new(time.Now().Add(-recountEvery)))
 	check(t, idle.Watch(t.Context()))
-	if len(idle.Notices()) > 0 {
-		t.Errorf("the notices %q outlive the expiry", idle.Notices())
+	if len(noticesOf(idle)) > 0 {
+		t.Errorf("the notices %q outlive the expiry", noticesOf(idle))
 	}
 }
 

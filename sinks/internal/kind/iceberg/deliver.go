@@ -140,8 +140,7 @@ func (a *attempt) deliver(ctx context.Context, v *view, settle sinks.Settle) err
 	if err := settle(ctx, refusals); err != nil {
 		return err
 	}
-	savesFindings := a.rows.Findings() != v.Properties[findingsKey(a.batch.ID.Lane)]
-	if a.isUnmarked = !rows.changesRows() && !savesFindings && a.lane.mayOmitMark(a.table, a.batch); a.isUnmarked {
+	if a.isUnmarked = !rows.changesRows() && a.lane.mayOmitMark(a.table, a.batch); a.isUnmarked {
 		return a.batch.Unmarked(ctx)
 	}
 	if len(d.data) > 0 { // other lanes have probably committed meanwhile
@@ -164,7 +163,7 @@ func (a *attempt) commit(ctx context.Context, v *view, d *draft, rows content) e
 			err = a.table.about(rows.fit(ctx, v))
 		}
 		next.Sequence = a.seen.Sequence
-		return change{owner: v.owner, lane: b.ID.Lane, mark: next, findings: new(a.rows.Findings())}, err
+		return change{owner: v.owner, lane: b.ID.Lane, mark: next}, err
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"forebay/internal/notice"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 )
 
@@ -26,7 +27,7 @@ type expiry struct {
 	keep time.Duration
 	// due is when the lane looks for old snapshots again.
 	due     time.Time
-	trouble notice
+	trouble condition
 
 	// At most one sweep runs. endSweep is nil before the first.
 	sweeps   sync.WaitGroup
@@ -104,7 +105,7 @@ func (t *table) findExpired(ctx context.Context) *expired {
 	case err != nil:
 		t.reportExpiry(ctx, err)
 	case len(rule.expired(m, now.Add(-e.pause()/2)))+len(rule.expiredRefs(m, now)) == 0: // or another lane has just done it
-		e.trouble.set("")
+		e.trouble.Store(nil)
 	case !allowsCleanup(m):
 		t.reportExpiry(ctx, errors.New("the table property gc.enabled disables snapshot expiration"))
 	default:
@@ -130,7 +131,7 @@ func (t *table) startSweep(ctx context.Context, after catalog.Metadata, old *exp
 			t.reportExpiry(ctx, fmt.Errorf("failed to delete the files of expired snapshots: %w", err))
 			return
 		}
-		e.trouble.set("")
+		e.trouble.Store(nil)
 	})
 }
 
@@ -138,9 +139,9 @@ func (t *table) reportExpiry(ctx context.Context, err error) {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return // the sink is stopping
 	}
-	text := fmt.Sprintf("cannot clean up old snapshots of table %s for keepSnapshots: %v", t.name, err)
-	if text != t.expiry.trouble.get() {
+	n := t.notice(notice.MaintenanceFailing, fmt.Sprintf("cannot clean up old snapshots of table %s for keepSnapshots: %v", t.name, err),
+		"Fix the cause or remove keepSnapshots. Delivery continues, and the sink will retry")
+	if before := t.expiry.trouble.Swap(n); before == nil || *before != *n {
 		t.logger.WarnContext(ctx, "failed to clean up old snapshots", "table", t.name, "error", err)
 	}
-	t.expiry.trouble.set(text)
 }

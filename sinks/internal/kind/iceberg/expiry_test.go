@@ -122,7 +122,7 @@ func TestTheTablesOwnRetentionWins(t *testing.T) {
 		}
 		l.deliverExpiring(s, 4, "b")
 		l.hasSnapshots(c.snapshots)
-		mentions(t, s.Notices(), c.notice)
+		mentions(t, noticesOf(s), c.notice)
 	}
 }
 
@@ -158,7 +158,7 @@ func TestAnExpiryInDoubtDeletesNothing(t *testing.T) {
 			doubt(l, s)
 			_ = s.Deliver(t.Context(), batch(s, 2, "b"), sinktest.Accept)
 			s.table.expiry.sweeps.Wait()
-			mentions(t, s.Notices(), "cannot clean up")
+			mentions(t, noticesOf(s), "cannot clean up")
 			l.fake.SetTable(l.settings.Table, before)
 			l.hasSnapshots(2)
 		})
@@ -177,7 +177,7 @@ func TestACatalogThatRefusesAnExpiryStillGetsTheRows(t *testing.T) {
 	})
 	l.deliverExpiring(s, 2, "b")
 	l.has("value", "a", "b")
-	mentions(t, s.Notices(), "403")
+	mentions(t, noticesOf(s), "403")
 }
 
 func TestABacklogOfSnapshotsGoesInPieces(t *testing.T) {

@@ -45,7 +45,7 @@ func (s *Sink) Watch(ctx context.Context) error {
 	if err := s.lane.verify(v); err != nil {
 		return s.table.about(err)
 	}
-	s.rows.RefreshNotices(v.shape())
+	s.rows.ReviewNotices(v.shape())
 	s.compact(ctx, v)
 	return nil
 }

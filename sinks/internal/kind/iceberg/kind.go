@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"forebay/internal/base/setting"
+	"forebay/internal/notice"
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
@@ -180,7 +181,9 @@ func (s *Settings) newSink(env sinks.Env, rest *catalog.Client, pool *fanout.Poo
 	}
 	sink := &Sink{settings: s, env: env, rows: rows, mapping: mapped.Describe(env.Mapper), table: s.newTable(env, rest, pool)}
 	sink.passBytes, sink.filters = passBytes, upsert.NewFilters()
-	sink.scans.interval = cmp.Or(time.Duration(s.GatherTime), time.Minute)
+	sink.runInterval = cmp.Or(time.Duration(s.GatherTime), time.Minute)
+	sink.reportTo(new(notice.Set))
+	sink.notices.Follow(sink.standingNotices)
 	return sink, nil
 }
 

@@ -243,8 +243,6 @@ type change struct {
 	mark  mark
 	// isTermOnly stores just the mark's term, in the lane's fence property.
 	isTermOnly bool
-	// findings is the new value of the lane's property of warnings. It is nil if that stays.
-	findings *string
 	// further has the other updates of the commit.
 	further []catalog.Update
 }

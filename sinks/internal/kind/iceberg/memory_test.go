@@ -28,8 +28,8 @@ func TestACompactionIsPutOffWhileMemoryIsShort(t *testing.T) {
 	other := q.TryReserve(1)
 	l.compactWithin(q, s)
 	l.hasFiles(s, 2)
-	if s.compactor.failures > 0 || len(s.compactor.notices()) > 0 {
-		t.Errorf("the deferral counts as a failure: %q", s.Notices())
+	if s.compactor.failures > 0 || len(s.compactor.trouble.list()) > 0 {
+		t.Errorf("the deferral counts as a failure: %q", noticesOf(s))
 	}
 	other.Release()
 	l.compactWithin(q, s)
@@ -54,7 +54,7 @@ func TestACompactionThatWasPutOffForLongJoinsTheQueue(t *testing.T) {
 		says(t, reserve(), errNoMemory.Error())
 		time.Sleep(maxDeferral)
 		says(t, reserve(), errNoMemory.Error())
-		if len(c.compactor.notices()) != 1 {
+		if len(c.compactor.trouble.list()) != 1 {
 			t.Error("a wait in vain gave no notice")
 		}
 		time.Sleep(maxDeferral)

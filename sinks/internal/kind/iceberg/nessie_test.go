@@ -66,7 +66,7 @@ func TestIcebergOnNessie(t *testing.T) {
 	l.foreignAppend(func(*catalog.Snapshot) {})
 	l.deliver(l.open(at(0, 2)), 2, `{"a":3,"b":true}`)
 	hasRows(3)
-	if notices := first.Notices(); len(notices) > 0 {
+	if notices := noticesOf(first); len(notices) > 0 {
 		t.Errorf("the notices are %q", notices)
 	}
 

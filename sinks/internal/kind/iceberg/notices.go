@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"forebay/internal/notice"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/tablename"
 )
@@ -21,28 +22,32 @@ const (
 // warnMetadataBytes is half of what AWS Glue accepts.
 const warnMetadataBytes = 10_000_000
 
-// growth says how a table's metadata has outgrown what is healthy, or returns "".
-func (t *table) growth(m *catalog.Metadata) string {
-	const advice = "Set or reduce keepSnapshots, or run expire_snapshots in Spark. Increasing gather.time also creates fewer snapshots"
+// growth says how a table's metadata has outgrown what is healthy, or returns nil.
+func (t *table) growth(m *catalog.Metadata) *notice.Notice {
+	const next = "Set or reduce keepSnapshots, or run expire_snapshots in Spark. Increasing gather.time also creates fewer snapshots"
 	switch {
 	case m.Bytes > warnMetadataBytes:
-		return fmt.Sprintf("table %s has %d MB of metadata, which every commit rewrites, and AWS Glue rejects more than 20 MB. %s", t.name, m.Bytes/1e6, advice)
+		return t.notice(notice.MetadataGrowth,
+			fmt.Sprintf("table %s has %d MB of metadata, which every commit rewrites, and AWS Glue rejects more than 20 MB", t.name, m.Bytes/1e6), next)
 	case len(m.Snapshots) > t.warnSnapshots:
-		return fmt.Sprintf("table %s has more than %d snapshots, which slows down every commit and query. %s", t.name, t.warnSnapshots, advice)
+		return t.notice(notice.MetadataGrowth,
+			fmt.Sprintf("table %s has more than %d snapshots, which slows down every commit and query", t.name, t.warnSnapshots), next)
 	}
-	return ""
+	return nil
 }
 
-// neglect says why nobody cleans up after the commits, or returns "".
-func (t *table) neglect(m *catalog.Metadata) string {
+// neglect says why nobody cleans up after the commits, or returns nil.
+func (t *table) neglect(m *catalog.Metadata) *notice.Notice {
 	switch key := expiryProperty(m.Properties); {
 	case t.service == catalog.S3Tables && key != "":
-		return fmt.Sprintf("table %s has the property %s, which stops %s from expiring snapshots; unset the property", t.name, key, t.service)
+		return t.notice(notice.MetadataGrowth,
+			fmt.Sprintf("table %s has the property %s, which stops %s from expiring snapshots", t.name, key, t.service), "Unset the property")
 	case t.service == "" && !m.IsNessie() && m.Properties[deletesMetadataKey] == "":
-		return fmt.Sprintf("table %s keeps every old metadata file, and these files will soon use more storage than its rows. "+
-			"Set the table property %s to true, or to false if you want to keep the files", t.name, deletesMetadataKey)
+		return t.notice(notice.MetadataGrowth,
+			fmt.Sprintf("table %s keeps every old metadata file, and these files will soon use more storage than its rows", t.name),
+			"Set the table property "+deletesMetadataKey+" to true, or to false if you want to keep the files")
 	}
-	return ""
+	return nil
 }
 
 func expiryProperty(properties map[string]string) string {
@@ -54,36 +59,36 @@ func expiryProperty(properties map[string]string) string {
 	return ""
 }
 
-// notices lists what an operator should do about the table. Any goroutine may call it.
-func (t *table) notices() []string {
-	return slices.DeleteFunc([]string{t.grown.get(), t.neglected.get(), t.expiry.trouble.get()}, func(text string) bool { return text == "" })
+func (t *table) notice(code notice.Code, message, next string) *notice.Notice {
+	return &notice.Notice{Code: code, Subject: notice.Subject{Table: t.name}, Message: message, Next: next}
 }
 
-// findingsKey is the property that saves a lane's warnings about reset columns and keys.
-func findingsKey(lane uint32) string { return fmt.Sprint(ownPrefix, "warnings.", lane) }
-
-// findingsUpdates returns what a commit must add to save the findings of a change.
-func (v *view) findingsUpdates(c change) []catalog.Update {
-	key := findingsKey(c.lane)
-	switch {
-	case c.findings == nil || *c.findings == v.Properties[key]:
-		return nil
-	case *c.findings == "":
-		return []catalog.Update{catalog.RemoveProperties(key)}
-	}
-	return []catalog.Update{catalog.SetProperties(map[string]string{key: *c.findings})}
+// standingNotices lists what an operator should do about the table. Any goroutine may call it.
+func (t *table) standingNotices() []notice.Notice {
+	return slices.Concat(t.grown.list(), t.neglected.list(), t.expiry.trouble.list())
 }
 
-// notice is a text for the status, or "". It is safe for concurrent use.
-type notice struct{ text atomic.Pointer[string] }
+// NoticeSet implements [notice.Reporter].
+func (s *Sink) NoticeSet() *notice.Set { return s.notices }
 
-func (n *notice) set(text string) { n.text.Store(&text) }
+// reportTo makes a new sink keep its lasting notices in a set.
+func (s *Sink) reportTo(set *notice.Set) {
+	s.notices = set
+	s.rows.ReportTo(set, s.table.name)
+}
 
-func (n *notice) get() string {
-	if text := n.text.Load(); text != nil {
-		return *text
+func (s *Sink) standingNotices() []notice.Notice {
+	return slices.Concat(s.rows.StandingNotices(), s.table.standingNotices(), s.compactor.trouble.list(), s.slowScan.list())
+}
+
+// condition holds a standing notice, or nil. It is safe for concurrent use.
+type condition struct{ atomic.Pointer[notice.Notice] }
+
+func (c *condition) list() []notice.Notice {
+	if n := c.Load(); n != nil {
+		return []notice.Notice{*n}
 	}
-	return ""
+	return nil
 }
 
 // serviceWarnings lists the settings that a hosted catalog does not take well.

@@ -7,10 +7,13 @@ import (
 
 	"forebay/internal/base/preflight"
 	"forebay/internal/base/setting"
+	"forebay/internal/notice"
 	"forebay/sinks/internal/httplogin"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
 )
+
+func noticesOf(s notice.Reporter) []string { return notice.Texts(s.NoticeSet().List()) }
 
 // mentions expects some words in a list, or an empty list if they are "".
 func mentions(t *testing.T, list []string, words string) {
@@ -23,17 +26,17 @@ func mentions(t *testing.T, list []string, words string) {
 func TestMetadataThatNobodyCleansUpIsReported(t *testing.T) {
 	l := newLake(t, "")
 	s := l.open(at(0, 1))
-	mentions(t, s.Notices(), "")
+	mentions(t, noticesOf(s), "")
 	l.update(catalog.RemoveProperties(deletesMetadataKey))
 	check(t, s.Watch(t.Context()))
-	mentions(t, s.Notices(), "keeps every old metadata file")
+	mentions(t, noticesOf(s), "keeps every old metadata file")
 	l.update(catalog.SetProperties(map[string]string{deletesMetadataKey: "false"}))
 	check(t, s.Watch(t.Context()))
-	mentions(t, s.Notices(), "")
+	mentions(t, noticesOf(s), "")
 
 	l.foreignAppend(func(s *catalog.Snapshot) { s.Summary["note"] = strings.Repeat("x", warnMetadataBytes) })
 	check(t, s.Watch(t.Context()))
-	mentions(t, s.Notices(), "has 10 MB of metadata")
+	mentions(t, noticesOf(s), "has 10 MB of metadata")
 }
 
 func TestTheRulesOfS3Tables(t *testing.T) {
@@ -43,7 +46,7 @@ func TestTheRulesOfS3Tables(t *testing.T) {
 	l.byFields()
 	s := l.open(at(0, 1))
 	mentions(t, s.Warnings(), maxSnapshotAgeKey)
-	mentions(t, s.Notices(), "from expiring snapshots")
+	mentions(t, noticesOf(s), "from expiring snapshots")
 	if vended, err := s.table.catalog.(*catalog.Client).Vended(t.Context()); vended["client.region"] != "eu-west-1" {
 		t.Errorf("the storage gets %v, %v", vended, err)
 	}

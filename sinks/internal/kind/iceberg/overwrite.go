@@ -50,7 +50,7 @@ func (o *overwrite) write(ctx context.Context) (_ []record.Refusal, err error) {
 
 func (o *overwrite) apply(ctx context.Context) (err error) {
 	o.outcome, err = o.run.Apply(ctx, o.stored.all())
-	o.attempt.scans.note(o.run, o.outcome)
+	o.attempt.noteScan(o.run, o.outcome)
 	if err = cmp.Or(err, o.draft.flush()); err != nil {
 		return err
 	}

@@ -106,7 +106,7 @@ func (l *lake) hasLines(columns, want string) {
 
 func notifies(t *testing.T, s *Sink, text string) {
 	t.Helper()
-	says(t, fmt.Errorf("%s", s.Notices()), text)
+	says(t, fmt.Errorf("%s", noticesOf(s)), text)
 }
 
 type upsertCase struct {
@@ -492,12 +492,12 @@ func TestUpsertNotices(t *testing.T) {
 	t.Parallel()
 	l := keyedLake(t)
 	s, _ := l.tenKeys()
-	if notices := s.Notices(); len(notices) > 0 {
+	if notices := noticesOf(s); len(notices) > 0 {
 		t.Errorf("the notices are %q", notices)
 	}
-	s.scans.interval = 0
+	s.runInterval = 0
 	l.send(s, `{"id":1,"v":1}`)
-	notifies(t, s, `reset by upserts whose records do not contain their fields: ["a" "b"]`)
+	notifies(t, s, `reset by upserts whose records do not contain their fields: "a", "b"`)
 	notifies(t, s, "Increase gather.time")
 
 	l = keyedLake(t)

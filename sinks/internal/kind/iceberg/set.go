@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/apache/iceberg-go"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
@@ -41,20 +43,22 @@ type TableSet struct {
 	lane *lane
 	// stranded has the staged files of an intent that may or may not have reached the ledger.
 	stranded []stagedFiles
-	// written has the members of the last delivery. checked is the last one that Watch has looked at.
+	// written has the members of the last delivery.
 	written []*member
-	checked memberName
+	// checked is the last table that Watch has looked at, and reviewed the last whose notices it has compared.
+	checked, reviewed memberName
+	notices           notice.Set
 
-	// mu guards the following fields, which Notices reads.
+	// mu guards the following fields, which standingNotices reads.
 	mu      sync.Mutex
 	members map[memberName]*member
-	losses  []string
+	losses  []notice.Notice
 }
 
 var (
 	_ sinks.Advancer     = (*TableSet)(nil)
 	_ sinks.Watcher      = (*TableSet)(nil)
-	_ sinks.Notifier     = (*TableSet)(nil)
+	_ notice.Reporter    = (*TableSet)(nil)
 	_ sinks.Adoptable    = (*TableSet)(nil)
 	_ sinks.Auditable    = (*TableSet)(nil)
 	_ sinks.Forgetter    = (*TableSet)(nil)
@@ -80,6 +84,7 @@ func (s *Settings) newTableSet(env sinks.Env) (sinks.Sink, error) {
 		return nil, err
 	}
 	set.ledger = s.forTable(name.String()).newTable(env, set.catalog, set.pool)
+	set.notices.Follow(set.standingNotices)
 	return set, nil
 }
 
@@ -96,8 +101,13 @@ func (s *TableSet) tableOf(name memberName) *table {
 }
 
 func (s *TableSet) access(name memberName) (*Settings, *catalog.Client) {
-	table, _ := catalog.ParseName(s.settings.tableOf(name)) // the router has accepted the name
+	table := s.catalogName(name)
 	return s.settings.forTable(table.String()), s.catalog.For(table)
+}
+
+func (s *TableSet) catalogName(name memberName) catalog.Name {
+	table, _ := catalog.ParseName(s.settings.tableOf(name)) // the router has accepted the name
+	return table
 }
 
 // ownEnv has a mapper for another goroutine.
@@ -119,12 +129,27 @@ func (s *TableSet) member(name memberName, id sinks.Identity) (*member, error) {
 		if err != nil {
 			return nil, err
 		}
+		sink.reportTo(&s.notices)
 		sink.lane = &lane{id: id, format: s.settings.ownerFormat(), name: string(name)}
 		m = &member{Sink: sink, name: name}
 		s.members[name] = m
 	}
 	m.usedAt = time.Now()
 	return m, nil
+}
+
+// visit returns the Sink of a member, or else a temporary one that can load the table and review its notices.
+func (s *TableSet) visit(name memberName) (_ *Sink, isMember bool, _ error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if m := s.members[name]; m != nil {
+		return m.Sink, true, nil
+	}
+	sink, err := s.newMember(name, s.ownEnv())
+	if err == nil {
+		sink.reportTo(&s.notices)
+	}
+	return sink, false, err
 }
 
 // Destination implements [sinks.Sink].
@@ -191,7 +216,9 @@ func (s *TableSet) Open(ctx context.Context, id sinks.Identity) error {
 		return err
 	}
 	s.lane, l.held, l.markedAt = l, held, time.Now()
-	s.noteLosses(s.ledger.last.Load())
+	v = s.ledger.last.Load()
+	s.noteLosses(v)
+	s.reviewNotices(ctx, v, math.MaxInt)
 	return nil
 }
 

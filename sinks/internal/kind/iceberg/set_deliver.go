@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
@@ -131,11 +132,11 @@ func (d *delivery) write(ctx context.Context, p *portion) error {
 	isRejected := catalog.IsInvalid(err) && !d.state.hasWritten(p.name)
 	switch isUnfit := datafile.IsUnfit(err) || isRejected; {
 	case err == nil:
-		p.member.trouble.set("")
+		p.member.mismatch.Store(nil)
 	case isUnfit && !d.batch.DropsRefused:
 		p.close(ctx)
 		p.unfit, p.refusals = err, nil
-		p.member.trouble.set("the sink refuses all records for " + err.Error())
+		p.member.mismatch.Store(p.member.table.notice(notice.TableMismatch, "the sink refuses all records for "+err.Error(), ""))
 		return nil
 	}
 	return err

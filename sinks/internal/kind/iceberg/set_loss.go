@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 )
 
@@ -83,7 +84,7 @@ func (s *TableSet) noteLosses(ledger *view) {
 		_, name, _ := strings.Cut(strings.TrimPrefix(key, lossPrefix), ".")
 		keys[memberName(name)] = append(keys[memberName(name)], key)
 	}
-	var losses []string
+	var losses []notice.Notice
 	for _, name := range slices.Sorted(maps.Keys(keys)) {
 		var batches []string
 		for _, lane := range slices.Sorted(maps.Keys(ledger.marks)) {
@@ -91,9 +92,13 @@ func (s *TableSet) noteLosses(ledger *view) {
 				batches = append(batches, record.BatchID{Lane: lane, Seq: ledger.lossAt(key).From}.String())
 			}
 		}
-		losses = append(losses, fmt.Sprintf("table %s was %s, so it may be missing rows from batch %s onward. To restore them, rewind the sink at least that far, "+
-			"or backfill it with --from oldest. To accept the loss, unset these properties of table %s: %s",
-			s.settings.tableOf(name), ledger.lossAt(keys[name][0]).Cause, strings.Join(batches, ","), s.ledger.name, strings.Join(keys[name], ", ")))
+		table := s.catalogName(name).String()
+		losses = append(losses, notice.Notice{
+			Code: notice.TableLost, Subject: notice.Subject{Table: table},
+			Message: fmt.Sprintf("table %s was %s, so it may be missing rows from batch %s onward", table, ledger.lossAt(keys[name][0]).Cause, strings.Join(batches, ",")),
+			Next: fmt.Sprintf("To restore them, rewind the sink at least that far, or backfill it with --from oldest. "+
+				"To accept the loss, unset these properties of table %s: %s", s.ledger.name, strings.Join(keys[name], ", ")),
+		})
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

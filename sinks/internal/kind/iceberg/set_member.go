@@ -23,10 +23,10 @@ type member struct {
 	name memberName
 	// usedAt is the time of the last delivery that had records for the table.
 	usedAt time.Time
-	// hasFindings is true once the lane's saved warnings have been restored.
-	hasFindings bool
-	// trouble says why the table's records were refused.
-	trouble notice
+	// hasImported is true once the warnings that version 0.6 saved in the table have been read.
+	hasImported bool
+	// mismatch says why the table's records were refused.
+	mismatch condition
 }
 
 // checkOwner fails for a table that belongs to someone else. want is the owner without Since and Format.
@@ -73,9 +73,6 @@ func (m *member) commit(ctx context.Context, d *draft, s share, batchEnd uint64,
 			return c, errFound
 		}
 		c.mark.Next, c.mark.Cursor, c.mark.Rewinds = s.Next, batchEnd, m.lane.id.Rewinds
-		if m.hasFindings {
-			c.findings = new(m.rows.Findings())
-		}
 		return c, m.table.about(rows.fit(ctx, v))
 	})
 	if errors.Is(err, errFound) {

@@ -114,9 +114,9 @@ func (p *portion) admit(v *view, batch record.BatchID) error {
 		return sinks.Permanent(fmt.Errorf("it already contains batch %v, which the sink's ledger does not record, so the ledger was restored without it. "+
 			"Restore the newer ledger and resume the sink, or backfill the sink", record.BatchID{Lane: batch.Lane, Seq: c.mark.Cursor - 1}))
 	}
-	if !m.hasFindings {
-		m.rows.RestoreFindings(v.Properties[findingsKey(batch.Lane)], v.shape())
-		m.hasFindings = true
+	if !m.hasImported {
+		m.importNotices(v, batch.Lane)
+		m.hasImported = true
 	}
 	next := max(c.mark.Next, p.expected.Next, batch.Seq) + 1
 	first := min(cmp.Or(p.expected.First, batch.Seq), batch.Seq)

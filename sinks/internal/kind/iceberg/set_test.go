@@ -106,7 +106,7 @@ func TestTroubleWithOneTableRefusesOnlyItsRecords(t *testing.T) {
 	if !l.lacksTable("keyless") || !l.lacksTable("filtered") || tally.LeftOut() != 2 {
 		t.Errorf("a table without rows was created, or %d records were left out instead of 2", tally.LeftOut())
 	}
-	mentions(t, s.Notices(), "refuses all records for table "+l.prefix+"keyless")
+	mentions(t, noticesOf(s), "refuses all records for table "+l.prefix+"keyless")
 }
 
 func TestAShareWhoseStagedFilesAreGoneComesFromTheLog(t *testing.T) {
@@ -156,25 +156,25 @@ func TestTheLossOfATablesRowsIsReportedUntilARewind(t *testing.T) {
 	rollBack()
 	l.topic("b").takeAway()
 	check(t, s.Watch(t.Context()))
-	mentions(t, s.Notices(), "table "+l.prefix+"a was rolled back")
+	mentions(t, noticesOf(s), "table "+l.prefix+"a was rolled back")
 	l.write(s, 3, `b {"id":3}`)
-	mentions(t, l.openSet(inTerm(2, 4)).Notices(), "table "+l.prefix+"b was dropped")
+	mentions(t, noticesOf(l.openSet(inTerm(2, 4))), "table "+l.prefix+"b was dropped")
 
 	waiting := inTerm(3, 2)
 	waiting.Forget, waiting.Claimed = true, true
-	if notices := l.openSet(waiting).Notices(); len(notices) != 2 {
+	if notices := noticesOf(l.openSet(waiting)); len(notices) != 2 {
 		t.Errorf("a rewind that was not resumed leaves the notices %q", notices)
 	}
 	s = l.openSet(resumedAt(3, 2))
 	l.write(s, 2, second...)
-	if notices := s.Notices(); len(notices) != 1 || !strings.Contains(notices[0], "b was dropped") {
+	if notices := noticesOf(s); len(notices) != 1 || !strings.Contains(notices[0], "b was dropped") {
 		t.Errorf("a rewind that restores only table a leaves the notices %q", notices)
 	}
 	s = l.openSet(resumedAt(4, 1))
 	l.write(s, 1, first...)
 	l.write(s, 2, second...)
 	check(t, s.Watch(t.Context()))
-	mentions(t, s.Notices(), "")
+	mentions(t, noticesOf(s), "")
 	l.topic("a").hasLines("id", "1 2")
 	l.topic("b").hasLines("id", "1 2 3")
 }
@@ -196,7 +196,7 @@ func TestARewindExcusesOnlyTheRowsThatItRedelivers(t *testing.T) {
 	l.topic("late").takeAway()
 	s = l.openSet(resumedAt(2, 2))
 	l.write(s, 2, `early {"id":2}`, `late {"id":2}`)
-	if notices := s.Notices(); len(notices) != 1 || !strings.Contains(notices[0], "early was dropped") {
+	if notices := noticesOf(s); len(notices) != 1 || !strings.Contains(notices[0], "early was dropped") {
 		t.Errorf("the notices are %q", notices)
 	}
 }

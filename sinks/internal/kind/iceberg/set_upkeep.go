@@ -3,11 +3,9 @@ package iceberg
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"forebay/internal/record"
@@ -21,8 +19,6 @@ const (
 	tablesPerWatch = 4
 	// A lane forgets a member after keepMemberFor without records. Its small files have been merged by then.
 	keepMemberFor = 2 * quietAfter
-	// maxTableNotices bounds the notices about single tables.
-	maxTableNotices = 20
 )
 
 // Advanced notes the cursor for the next commit, and merges small files of the tables just written.
@@ -64,10 +60,9 @@ func (s *TableSet) Watch(ctx context.Context) error {
 	if err != nil {
 		return s.ledger.about(err)
 	}
-	names := slices.Sorted(maps.Keys(entries))
-	after, _ := slices.BinarySearch(names, s.checked+"\x00")
+	s.reviewNotices(ctx, v, tablesPerWatch)
 	lastStart := time.Now().Add(maxCompactTime / beginShare)
-	for _, name := range slices.Concat(names[after:], names[:after])[:min(len(names), tablesPerWatch)] {
+	for _, name := range inTurn(slices.Sorted(maps.Keys(entries)), s.checked, tablesPerWatch) {
 		if time.Now().After(lastStart) {
 			break
 		}
@@ -79,17 +74,20 @@ func (s *TableSet) Watch(ctx context.Context) error {
 	return nil
 }
 
+// inTurn returns up to limit of some sorted names, beginning after last and wrapping around.
+func inTurn(names []memberName, last memberName, limit int) []memberName {
+	after, _ := slices.BinarySearch(names, last+"\x00")
+	return slices.Concat(names[after:], names[:after])[:min(len(names), limit)]
+}
+
 // watchMember ignores a dropped table, which may be obsolete, and one that only refuses its own records.
 func (s *TableSet) watchMember(ctx context.Context, ledger *view, name memberName, expected entry) error {
-	s.mu.Lock()
-	m := s.members[name]
-	s.mu.Unlock()
-	t := s.tableOf(name)
-	if m != nil {
-		t = m.table
+	one, isMember, err := s.visit(name)
+	if err != nil {
+		return err
 	}
-	defer t.files.Close()
-	v, err := t.load(ctx)
+	defer one.table.files.Close()
+	v, err := one.table.load(ctx)
 	switch {
 	case errors.Is(err, catalog.ErrNoTable), datafile.IsUnfit(err):
 		return nil
@@ -102,14 +100,15 @@ func (s *TableSet) watchMember(ctx context.Context, ledger *view, name memberNam
 			c.reportLoss(ledger, name, *lost)
 		})
 	}
-	if m != nil && err == nil {
-		m.rows.RefreshNotices(v.shape())
-		m.compact(ctx, v)
+	one.importNotices(v, s.lane.id.Lane)
+	if isMember && err == nil {
+		one.rows.ReviewNotices(v.shape())
+		one.compact(ctx, v)
 	}
 	return err
 }
 
-// dropIdleMembers keeps a member with a notice, but not its caches.
+// dropIdleMembers keeps a member with a standing notice, but not its caches.
 func (s *TableSet) dropIdleMembers() {
 	s.dropMembers(func(m *member) bool {
 		if time.Since(m.usedAt) < keepMemberFor {
@@ -117,7 +116,7 @@ func (s *TableSet) dropIdleMembers() {
 		}
 		m.table.listed = listings{}
 		m.filters.Release()
-		return len(m.notices()) == 0
+		return len(m.standingNotices()) == 0
 	})
 }
 
@@ -132,39 +131,4 @@ func (s *TableSet) dropMembers(drops func(*member) bool) {
 	}
 	s.mu.Unlock()
 	_ = eachTable(dropped, func(_ int, m *member) error { return m.Close() }) // cannot fail
-}
-
-// Notices implements [sinks.Notifier].
-func (s *TableSet) Notices() []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	all := slices.Clone(s.losses)
-	var others []string
-	for _, name := range slices.Sorted(maps.Keys(s.members)) {
-		m := s.members[name]
-		if trouble := m.trouble.get(); trouble != "" {
-			all = append(all, trouble)
-		} else {
-			others = append(others, m.notices()...)
-		}
-	}
-	all = append(all, others...)
-	if len(all) > maxTableNotices {
-		all = append(all[:maxTableNotices], fmt.Sprintf("%d further warnings about its tables are not shown", len(all)-maxTableNotices))
-	}
-	return append(all, s.ledger.notices()...)
-}
-
-// notices names the table in each notice.
-func (m *member) notices() []string {
-	if trouble := m.trouble.get(); trouble != "" {
-		return []string{trouble}
-	}
-	all := m.Notices()
-	for i, text := range all {
-		if !strings.Contains(text, "table "+m.table.name) {
-			all[i] = "table " + m.table.name + ": " + text
-		}
-	}
-	return all
 }

@@ -20,6 +20,7 @@ import (
 	"slices"
 	"time"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
@@ -35,10 +36,13 @@ type Sink struct {
 	table    *table
 	rows     *datafile.Writer
 	mapping  mapped.Mapping
-	// passBytes, filters and scans serve upserts.
-	passBytes int
-	filters   *upsert.Filters
-	scans     scans
+	// notices is shared by the members of a [TableSet].
+	notices *notice.Set
+	// These fields serve upserts. runInterval is the time between two runs of a lane.
+	passBytes   int
+	filters     *upsert.Filters
+	runInterval time.Duration
+	slowScan    condition
 	// lane is nil unless the sink is open.
 	lane *lane
 	// compactor merges files if the settings ask for that.
@@ -48,7 +52,7 @@ type Sink struct {
 var (
 	_ sinks.Advancer     = (*Sink)(nil)
 	_ sinks.Watcher      = (*Sink)(nil)
-	_ sinks.Notifier     = (*Sink)(nil)
+	_ notice.Reporter    = (*Sink)(nil)
 	_ sinks.Adoptable    = (*Sink)(nil)
 	_ sinks.Auditable    = (*Sink)(nil)
 	_ sinks.Forgetter    = (*Sink)(nil)
@@ -66,11 +70,6 @@ func (s *Sink) Preview(context.Context) (sinks.Preview, error) { return s.rows.P
 // Warnings implements [sinks.Warner].
 func (s *Sink) Warnings() []string {
 	return slices.Concat(s.rows.Warnings(), s.settings.serviceWarnings(), s.settings.copyWarnings())
-}
-
-// Notices implements [sinks.Notifier].
-func (s *Sink) Notices() []string {
-	return slices.Concat(s.rows.Notices(), s.table.notices(), s.compactor.notices(), s.scans.notices())
 }
 
 // Open makes the table if need be, and claims it. Its snapshot shuts out every earlier commit of
@@ -92,7 +91,6 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	admit := func(v *view) (change, error) {
 		c, err := l.admit(v)
 		l.held = c.mark.Next
-		s.rows.RestoreFindings(v.Properties[findingsKey(id.Lane)], v.shape())
 		return c, s.table.about(cmp.Or(err, s.checkAppends(v)))
 	}
 	if _, err := admit(v); err != nil { // another's table keeps its columns
@@ -107,6 +105,9 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	if err := s.table.fence(ctx, v, admit); err != nil {
 		return err
 	}
+	s.notices.End(func(n notice.Lasting) bool { return n.Subject.Table != s.table.name })
+	s.importNotices(v, id.Lane)
+	s.rows.ReviewNotices(v.shape())
 	s.lane, l.markedAt = l, time.Now()
 	return nil
 }

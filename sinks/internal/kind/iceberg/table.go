@@ -55,7 +55,7 @@ type table struct {
 	service catalog.Service
 
 	// grown is as of when all snapshots were counted.
-	grown, neglected notice
+	grown, neglected condition
 	counted          atomic.Pointer[time.Time]
 	warnSnapshots    int
 	// heads counts the snapshots in the last answer to LoadHeads. Some catalogs send them all.
@@ -79,7 +79,7 @@ func (t *table) load(ctx context.Context) (*view, error) {
 	if last := t.last.Load(); last != nil && unchanged(last.Metadata, m) {
 		return last, nil
 	}
-	recount := t.grown.get() != "" && time.Since(*t.counted.Load()) >= recountEvery
+	recount := t.grown.Load() != nil && time.Since(*t.counted.Load()) >= recountEvery
 	v, err := t.read(m)
 	if err != nil || !v.owned() || (v.isMarked(v.Main()) && len(v.undone) == 0 && !recount) {
 		return v, err
@@ -99,7 +99,7 @@ func unchanged(a, b *catalog.Metadata) bool {
 // readWhole is read for metadata with all snapshots.
 func (t *table) readWhole(m *catalog.Metadata) (*view, error) {
 	t.counted.Store(new(time.Now()))
-	t.grown.set(t.growth(m))
+	t.grown.Store(t.growth(m))
 	v, err := t.read(m)
 	t.last.Store(v)
 	return v, err
@@ -114,7 +114,7 @@ func (t *table) read(m *catalog.Metadata) (*view, error) {
 		}
 		return nil, sinks.Permanent(datafile.Unfit(fmt.Errorf("table %s has format version %d, but the sink supports only format version 2; %s", t.name, m.FormatVersion, advice)))
 	}
-	t.neglected.set(t.neglect(m))
+	t.neglected.Store(t.neglect(m))
 	v, err := readView(m)
 	if err != nil {
 		return nil, t.about(err)

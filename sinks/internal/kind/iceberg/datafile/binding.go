@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/apache/iceberg-go"
@@ -62,6 +63,8 @@ type binding struct {
 	// one for each column are earlier ones.
 	names  []string
 	owners []int
+	// namesakes caches newestByFoldedName, which only a table with unstored fields needs.
+	namesakes func() map[string]string
 	// lacking lists the mapping's cells that have no column.
 	lacking      []int
 	marksDeletes bool
@@ -77,6 +80,7 @@ func (l *layout) bind(t *Table) (_ *binding, err error) {
 	defer func() { err = Unfit(err) }()
 	b := &binding{layout: l, table: t}
 	b.names, b.owners = t.allNames()
+	b.namesakes = sync.OnceValue(b.newestByFoldedName)
 	for _, f := range t.Schema.Fields() {
 		b.columns = append(b.columns, &column{field: f, cell: -1, from: l.fieldSource(spelling(f))})
 	}

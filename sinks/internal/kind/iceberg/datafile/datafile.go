@@ -26,6 +26,8 @@ import (
 
 // Table is what the data files need to know of a table. Nobody changes one.
 type Table struct {
+	// UUID is empty until the table exists.
+	UUID string
 	// Schema is the current schema. In a plan, its id is left to the caller.
 	Schema *iceberg.Schema
 	// Schemas lists all schemas in the table's metadata. They tell a column's earlier names.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 
+	"forebay/internal/notice"
 	"forebay/internal/readback"
 	"forebay/sinks"
 )
@@ -19,7 +20,7 @@ func (l *lake) wantPaths(want string) {
 
 func (l *lake) wantNotices(words ...string) {
 	l.t.Helper()
-	if got := l.Notices(); !slices.EqualFunc(got, words, strings.Contains) {
+	if got := notice.Texts(l.StandingNotices()); !slices.EqualFunc(got, words, strings.Contains) {
 		l.t.Errorf("the notices are %q, want %q", got, words)
 	}
 }
@@ -108,7 +109,7 @@ func TestFoldedNamesKeepTheirFields(t *testing.T) {
 	l.deliver(`{"Old":0,"u":4,"U":1,"S":{"x":3,"X":2}}`)
 	l.wantPaths("Old u s s.x s.x_ u_")
 	l.wantRows("[0 1 2 3 4]")
-	l.wantNotices("rename Old to")
+	l.wantNotices("Rename Old to")
 
 	s.PartitionBy = []string{"userId"}
 	l = newLake(t, s, fields(t), nil)

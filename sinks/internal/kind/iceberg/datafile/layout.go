@@ -13,6 +13,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/leftover"
 	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/rest"
 	"forebay/sinks/internal/textform"
@@ -56,6 +57,8 @@ type layout struct {
 	keyless bool
 	// rest is the column of mapping.rest, or nil.
 	rest *rest.Column
+	// leftover is nil unless a field without a column is a warning.
+	leftover *leftover.Rule
 	// deleteVersion is zero without softDelete.
 	deleteVersion bykey.DeleteVersion
 }
@@ -80,6 +83,9 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 	}
 	if len(l.cells) == 0 && !l.fields {
 		l.cells, l.bare = recordSources(), true
+	}
+	if s.AddColumns || !s.AddColumnsStated {
+		l.leftover = leftover.RuleOf(m)
 	}
 	l.changes, l.unwraps, l.isCopy = described.Changes, described.Unwraps, described.IsCopy
 	if l.appendsChanges() && findSource(l.cells, sinks.OpColumn) == nil {

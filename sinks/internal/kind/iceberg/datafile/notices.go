@@ -6,31 +6,52 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/internal/notice"
 	"forebay/sinks/format"
 )
 
 // maxListed bounds the names in one notice.
 const maxListed = 20
 
+// StandingNotices follow from the table as the writer last saw it. Any goroutine may call it.
+func (w *Writer) StandingNotices() (all []notice.Notice) {
+	for _, some := range []*[]notice.Notice{w.ofColumns.Load(), w.ofProperties.Load()} {
+		if some != nil {
+			all = append(all, *some...)
+		}
+	}
+	if table := w.findings.table; w.tooFine.Load() {
+		all = append(all, notice.Notice{
+			Code: notice.TooManyFiles, Subject: notice.Subject{Table: table},
+			Message: fmt.Sprintf("the last delivery created more than %d files in table %s, which slows down both the sink and queries", manyFiles, table),
+			Next:    "Unless the sink was catching up on a backlog, " + coarser,
+		})
+	}
+	return all
+}
+
 // notices says where the table's columns and partitions may surprise its readers.
-func (b *binding) notices() (all []string) {
+func (b *binding) notices(table string) (all []notice.Notice) {
+	add := func(code notice.Code, problem, next string) {
+		all = append(all, notice.Notice{Code: code, Subject: notice.Subject{Table: table}, Message: "table " + table + " " + problem, Next: next})
+	}
 	if len(b.terms) > 0 && !b.table.follows(b.terms) {
-		all = append(all, "the table's partition spec differs from partitionBy, and the sink uses the table's spec; alter the table, or remove partitionBy")
+		add(notice.SettingIgnored, "has a partition spec that differs from partitionBy, and the sink uses the table's spec", "Alter the table, or remove partitionBy")
 	}
 	if b.appendsChanges() && len(b.table.Schema.IdentifierFieldIDs) > 0 {
-		all = append(all, "the table has identifier fields, but the sink appends a row for every change event, so keys are duplicated. "+
+		add(notice.DuplicateKeys, "has identifier fields, but the sink appends a row for every change event, so keys are duplicated",
 			`Set mode = "upsert" to maintain a copy of the source, or drop the identifier fields to keep a change history`)
 	}
 	if b.lacksOffset() && !b.AddColumns {
-		all = append(all, "the table has no _offset column, which is needed to find the latest change of a key; add it with type long, or set addColumns = true")
+		add(notice.HistoryIncomplete, "has no _offset column, which is needed to find the latest change of a key", "Add it with type long, or set addColumns = true")
 	}
 	if names := b.splitColumns(); len(names) > 0 && b.ExactColumns == nil {
-		all = append(all, "some numbers do not fit the guessed type of their column, so that column stores them rounded or as null. "+
-			"Their exact values are in "+listed(names)+". Replace the guessed column, or set exactColumns = true to accept this")
+		add(notice.ValuesRounded, "stores some numbers rounded or as null, because they do not fit the guessed type of their column. Their exact values are in "+listed(names),
+			"Replace the guessed column, or set exactColumns = true to accept this")
 	}
 	if names := b.table.capitalized(); len(names) > 0 && b.foldsNames {
-		all = append(all, "Athena and Glue do not support S3 Tables tables with uppercase letters in column names; "+
-			"rename "+listed(names)+" to lowercase. The record fields will still match the renamed columns")
+		add(notice.UnreadableOutput, "has uppercase letters in column names, which Athena and Glue do not support in S3 Tables",
+			"Rename "+listed(names)+" to lowercase. The record fields will still match the renamed columns")
 	}
 	return all
 }
@@ -49,7 +70,7 @@ func (t *Table) capitalized() []string {
 }
 
 // propertyNotices names the table's write.* properties that the sink does not follow.
-func (l *layout) propertyNotices(t *Table) []string {
+func (l *layout) propertyNotices(table string, t *Table) []notice.Notice {
 	var ignored []string
 	for _, key := range slices.Sorted(maps.Keys(t.Properties)) {
 		if l.ignores(t, key) && !slices.Contains(l.IgnoreProperties, key) {
@@ -59,7 +80,11 @@ func (l *layout) propertyNotices(t *Table) []string {
 	if len(ignored) == 0 {
 		return nil
 	}
-	return []string{"the sink ignores these table properties: " + listed(ignored) + ". Unset them, or list them in ignoreProperties"}
+	return []notice.Notice{{
+		Code: notice.SettingIgnored, Subject: notice.Subject{Table: table},
+		Message: "for table " + table + ", the sink ignores these table properties: " + listed(ignored),
+		Next:    "Unset them, or list them in ignoreProperties",
+	}}
 }
 
 // ignores tells whether a property asks writers for something that the sink does not do.

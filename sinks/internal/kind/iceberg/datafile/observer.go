@@ -5,15 +5,17 @@ import (
 
 	"forebay/internal/record"
 	"forebay/internal/typed"
+	"forebay/sinks/internal/leftover"
 )
 
 // Observer sums up the changes of one batch, for the findings and the notices.
 type Observer struct {
-	keyed   *Keyed
-	notices *upsertNotices
+	keyed    *Keyed
+	findings findings
 	// watch is nil if the columns hold the record as it is.
-	watch *typed.Watch
-	found record.Findings
+	watch    *typed.Watch
+	found    record.Findings
+	unstored leftover.Fields
 	// lacking counts for each column those of the rows that reset it.
 	rows    int
 	lacking []int
@@ -21,7 +23,7 @@ type Observer struct {
 
 // NewObserver serves the records that k maps.
 func (w *Writer) NewObserver(k *Keyed) *Observer {
-	o := &Observer{keyed: k, notices: &w.ofUpserts, lacking: make([]int, len(k.bound.columns))}
+	o := &Observer{keyed: k, findings: w.findings, lacking: make([]int, len(k.bound.columns))}
 	if !k.bound.bare {
 		o.watch = typed.NewWatch(k.bound.watched())
 	}
@@ -43,6 +45,7 @@ func (o *Observer) Add() {
 		for f := range row.Fields {
 			o.watch.Unused(row.Fields[f].Name)
 		}
+		k.bound.leftover.Collect(&o.unstored, row.Fields)
 		o.countAbsent(row.Cells)
 	}
 	if k.shaper.filler == nil {
@@ -71,21 +74,27 @@ func (o *Observer) End(ctx context.Context) error {
 	o.found.Table = namesOf(k.bound.table.Schema.Fields())
 	record.NoteFindings(ctx, &o.found)
 	if o.rows > 0 {
-		o.notices.note(k.bound, o.resetColumns(), k.eventKey != nil && k.eventKey.differed)
+		o.raiseNotices()
 	}
 	return k.bound.checkRequired()
 }
 
-func (o *Observer) resetColumns() (refs []columnRef) {
-	b := o.keyed.bound
+func (o *Observer) raiseNotices() {
+	f, b := o.findings, o.keyed.bound
+	for field := range o.unstored {
+		f.set.Raise(f.unstored(b, field))
+	}
+	if key := o.keyed.eventKey; key != nil && key.differed {
+		f.set.Raise(f.otherKey(b.keyBasis()))
+	}
 	if !b.warnsOfResets() {
-		return nil
+		return
 	}
 	for i, c := range b.columns {
 		// Change events lack a column of the source only while the source does.
-		if n := o.lacking[i]; n > 0 && (!b.changes || n == o.rows) && !c.isExact {
-			refs = append(refs, c.ref())
+		isLacking := o.lacking[i] == o.rows || (o.lacking[i] > 0 && !b.changes)
+		if isLacking && !c.isExact && !c.key {
+			f.set.Raise(f.reset(b, c))
 		}
 	}
-	return refs
 }

@@ -59,7 +59,7 @@ func TestThePartitionsAreThoseOfTheTable(t *testing.T) {
 	l.wantRefusals("not a JSON object", "out of range for the partition", "1 KiB")
 	l.wantRows("zip_code=a_b/n_trunc=-10[-1 a/b]", "zip_code=a_b/n_trunc=-10[-1 a b]", "zip_code=null/n_trunc=null[<null> <null>]")
 	same(t, len(l.files), 3)
-	same(t, len(l.Notices()), 1)
+	same(t, len(l.StandingNotices()), 1)
 }
 
 func TestAManifestTakesAnyNameOfAPartitionField(t *testing.T) {

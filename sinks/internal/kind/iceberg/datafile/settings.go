@@ -21,6 +21,8 @@ type Settings struct {
 	Types map[string]string `toml:"types,omitempty" since:"0.4"`
 	// AddColumns adds the columns that the table lacks, and widens those that are too narrow.
 	AddColumns bool `toml:"addColumns" since:"0.4"`
+	// AddColumnsStated is true if the file has that key. With false, unstored fields are then intended.
+	AddColumnsStated bool `toml:"-" json:"-" stated:"addColumns"`
 	// Compression is by default that of the table's properties, or else zstd.
 	Compression format.Compression `toml:"compression,omitempty" since:"0.4"`
 	// RowGroupBytes bounds the unwritten row groups together, and also the files that wait in
@@ -68,7 +70,7 @@ func (s *Settings) NamedColumns() []string {
 // TakeColumnsOf copies from other the settings that change with the mapping.
 func (s *Settings) TakeColumnsOf(other *Settings) {
 	s.Types, s.AddColumns, s.PartitionBy = other.Types, other.AddColumns, other.PartitionBy
-	s.Absent, s.IgnoreEventKey = other.Absent, other.IgnoreEventKey
+	s.AddColumnsStated, s.Absent, s.IgnoreEventKey = other.AddColumnsStated, other.Absent, other.IgnoreEventKey
 	s.ExactColumns, s.SoftDelete = other.ExactColumns, other.SoftDelete
 }
 

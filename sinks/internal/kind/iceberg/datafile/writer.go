@@ -13,6 +13,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/format"
@@ -26,7 +27,7 @@ const (
 	coarser   = "use coarser partitions, for example with ALTER TABLE … REPLACE PARTITION FIELD in Spark. The sink picks up the change immediately"
 )
 
-// Writer writes the data files of one sink. One goroutine uses it at a time, but for Notices.
+// Writer writes the data files of one sink. One goroutine uses it at a time, but for StandingNotices.
 type Writer struct {
 	layout *layout
 	logger *slog.Logger
@@ -34,10 +35,10 @@ type Writer struct {
 	bound *binding
 	files *format.Table
 
-	// ofColumns and ofProperties hold the notices about the table.
-	ofColumns, ofProperties atomic.Pointer[[]string]
+	// ofColumns and ofProperties hold the standing notices about the table.
+	ofColumns, ofProperties atomic.Pointer[[]notice.Notice]
 	tooFine                 atomic.Bool
-	ofUpserts               upsertNotices
+	findings                findings
 }
 
 // New checks that the settings fit the mapping. The error joins a [sinks.SettingError] for each
@@ -47,25 +48,11 @@ func New(s *Settings, env sinks.Env) (*Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Writer{layout: l, logger: cmp.Or(env.Logger, slog.New(slog.DiscardHandler))}, nil
+	return &Writer{layout: l, logger: cmp.Or(env.Logger, slog.New(slog.DiscardHandler)), findings: findings{set: new(notice.Set)}}, nil
 }
 
 // Warnings implements [sinks.Warner].
 func (w *Writer) Warnings() []string { return w.layout.warnings }
-
-// Notices implements [sinks.Notifier].
-func (w *Writer) Notices() (notices []string) {
-	for _, some := range []*[]string{w.ofColumns.Load(), w.ofProperties.Load()} {
-		if some != nil {
-			notices = append(notices, *some...)
-		}
-	}
-	if w.tooFine.Load() {
-		notices = append(notices, fmt.Sprintf("the last delivery created more than %d files, which slows down both the sink and queries. "+
-			"Unless the sink was catching up on a backlog, %s", manyFiles, coarser))
-	}
-	return append(notices, w.ofUpserts.list()...)
-}
 
 // Plan returns the table to make, or the table with a grown schema, or nil. It fails if the table
 // does not fit. table and b may be nil. Only another lane's columns, two spellings of one
@@ -105,9 +92,9 @@ func (w *Writer) bind(table *Table) (*binding, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.ofColumns.Store(new(b.notices()))
-	w.ofUpserts.review(b)
-	w.ofProperties.Store(new(w.layout.propertyNotices(table)))
+	w.ofColumns.Store(new(b.notices(w.findings.table)))
+	w.findings.review(b)
+	w.ofProperties.Store(new(w.layout.propertyNotices(w.findings.table, table)))
 	return b, nil
 }
 
@@ -181,7 +168,7 @@ func (w *Writer) Release() { w.files = nil }
 // follow binds again if the table has changed.
 func (w *Writer) follow(table *Table) error {
 	if w.files != nil && w.bound.table.writesLike(table) {
-		w.ofProperties.Store(new(w.layout.propertyNotices(table)))
+		w.ofProperties.Store(new(w.layout.propertyNotices(w.findings.table, table)))
 		return nil
 	}
 	own := *table
@@ -196,12 +183,16 @@ func (w *Writer) follow(table *Table) error {
 	case w.bound != nil:
 		b.inherit(w.bound)
 	}
-	files, err := format.NewTable(format.TableConfig{
+	cfg := format.TableConfig{
 		Mapper: b.mapper, Schema: b.schema, Watched: b.watched(),
 		NewShaper:   func() format.Shaper { return b.newShaper() },
 		Partitioned: len(b.partitions) > 0, Private: slices.ContainsFunc(b.partitions, partitionField.quotes),
 		Compression: cmp.Or(b.Compression, table.compression()), RowGroupBytes: b.RowGroupBytes, FileBytes: table.fileBytes(),
-	})
+	}
+	if b.leftover != nil {
+		cfg.Unstored = func(field string) { w.findings.set.Raise(w.findings.unstored(b, field)) }
+	}
+	files, err := format.NewTable(cfg)
 	if err == nil {
 		w.bound, w.files = b, files
 	}
@@ -209,7 +200,7 @@ func (w *Writer) follow(table *Table) error {
 }
 
 func (t *Table) writesLike(o *Table) bool {
-	return t.Schema.Equals(o.Schema) && len(t.Schemas) == len(o.Schemas) && t.Spec.Equals(o.Spec) &&
+	return t.UUID == o.UUID && t.Schema.Equals(o.Schema) && len(t.Schemas) == len(o.Schemas) && t.Spec.Equals(o.Spec) &&
 		t.compression() == o.compression() && t.fileBytes() == o.fileBytes()
 }
 

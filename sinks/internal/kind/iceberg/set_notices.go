@@ -1,0 +1,80 @@
+package iceberg
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"forebay/internal/notice"
+	"forebay/sinks/internal/kind/iceberg/catalog"
+)
+
+// maxReviewTime bounds one review of lasting notices, because Open delays ingestion.
+const maxReviewTime = 5 * time.Second
+
+// NoticeSet implements [notice.Reporter]. All members share the set.
+func (s *TableSet) NoticeSet() *notice.Set { return &s.notices }
+
+func (s *TableSet) standingNotices() []notice.Notice {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := slices.Concat(s.losses, s.ledger.standingNotices())
+	for _, m := range s.members {
+		all = append(all, m.standingNotices()...)
+	}
+	return all
+}
+
+// standingNotices has only the reason if the table refuses all records.
+func (m *member) standingNotices() []notice.Notice {
+	if mismatch := m.mismatch.list(); mismatch != nil {
+		return mismatch
+	}
+	return m.Sink.standingNotices()
+}
+
+// reviewNotices ends the lasting notices about tables that the ledger does not list, and compares those of
+// up to limit further tables with the catalog, in turn. A table that cannot be loaded keeps its notices.
+func (s *TableSet) reviewNotices(ctx context.Context, ledger *view, limit int) {
+	if len(s.notices.Lasting()) == 0 {
+		return
+	}
+	listed, err := ledger.memberTopics()
+	if err != nil {
+		return // Watch and Deliver report a damaged ledger
+	}
+	byTable := map[string]memberName{}
+	for name := range listed {
+		byTable[s.catalogName(name).String()] = name
+	}
+	s.notices.End(func(n notice.Lasting) bool { return byTable[n.Subject.Table] == "" })
+	var names []memberName
+	for _, n := range s.notices.Lasting() {
+		names = append(names, byTable[n.Subject.Table])
+	}
+	slices.Sort(names)
+	due := inTurn(slices.Compact(names), s.reviewed, limit)
+	if len(due) == 0 {
+		return
+	}
+	s.reviewed = due[len(due)-1]
+	ctx, cancel := context.WithTimeout(ctx, maxReviewTime)
+	defer cancel()
+	visited := make([]*Sink, len(due))
+	for i, name := range due {
+		if visited[i], _, err = s.visit(name); err != nil {
+			return // the same settings have made the model
+		}
+	}
+	_ = eachTable(visited, func(_ int, one *Sink) error { // cannot fail
+		defer one.table.files.Close()
+		switch v, err := one.table.load(ctx); {
+		case err == nil:
+			one.rows.ReviewNotices(v.shape())
+		case errors.Is(err, catalog.ErrNoTable):
+			one.rows.ReviewNotices(nil)
+		}
+		return nil
+	})
+}
