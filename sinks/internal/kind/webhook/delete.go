@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"forebay/internal/base/setting"
+	"forebay/internal/notice"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
 	"forebay/sinks/internal/mapped"
@@ -69,21 +69,22 @@ func (s *Settings) rowOptions(m sinks.Mapper) sinks.Rows {
 
 // deleter sends the rows that delete.
 type deleter struct {
-	client *bulk.Client
-	router *router
-	// found is set once the server has known a row, and missed once it has answered 404.
-	found, missed atomic.Bool
+	client  *bulk.Client
+	router  *router
+	notices *notice.Set
+	// subject has a digest of deleteURL, so that the responses from one URL say nothing about the next.
+	subject notice.Subject
 }
 
 // newDeleter returns nil for a sink without deleteURL.
-func newDeleter(s *Settings, m sinks.Mapper, client *bulk.Client) (d *deleter, err error) {
+func newDeleter(s *Settings, m sinks.Mapper, client *bulk.Client, notices *notice.Set) (d *deleter, err error) {
 	if !s.deletes() {
 		return d, nil
 	}
 	if !s.DeleteOnNil && !mapped.Describe(m).Changes {
 		return nil, &sinks.SettingError{Key: "deleteURL", Err: errors.New(`has no effect because no record is treated as a delete; set deleteOnNil = true, or set unwrap = "debezium" in the mapping`)}
 	}
-	d = &deleter{client: client}
+	d = &deleter{client: client, notices: notices, subject: notice.Subject{Table: withoutSecrets(s.DeleteURL)}}
 	d.router, err = newRouter(s, "deleteURL", s.DeleteURL, m)
 	return d, err
 }
@@ -95,21 +96,21 @@ func (d *deleter) send(ctx context.Context, target bulk.Target, key string) erro
 	_, err := d.client.Do(ctx, bulk.Request{Method: http.MethodDelete, Path: target.Path, Header: header})
 	switch status, answered := errors.AsType[*bulk.StatusError](err); {
 	case err == nil, answered && status.Code == http.StatusGone:
-		d.found.Store(true)
+		d.notices.Refute(notice.DeleteNotFound, d.subject)
 	case answered && status.Code == http.StatusNotFound:
-		d.missed.Store(true)
+		d.notices.Raise(notice.Lasting{Notice: d.notFound()})
 	default:
 		return fmt.Errorf("sending DELETE to deleteURL: %w", err)
 	}
 	return nil
 }
 
-func (d *deleter) notices() []string {
-	if d == nil || d.found.Load() || !d.missed.Load() {
-		return nil
+func (d *deleter) notFound() notice.Notice {
+	return notice.Notice{
+		Code: notice.DeleteNotFound, Subject: d.subject,
+		Message: "the server has responded to every DELETE so far with 404 Not Found, which the sink treats as success",
+		Next:    "If the rows still exist, correct deleteURL and rewind the sink. Otherwise, run `forebay sinks dismiss`",
 	}
-	return []string{"the server has responded to every DELETE so far with 404 Not Found, which the sink treats as success. " +
-		"If the rows still exist, correct deleteURL and rewind the sink"}
 }
 
 // appendPreview names the placeholders' values, because the URL is a secret.

@@ -2,12 +2,14 @@ package webhook
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
 	"sync"
 	"testing"
 
+	"forebay/internal/notice"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk/bulktest"
 	"forebay/sinks/sinktest"
@@ -48,7 +50,7 @@ func (s *restServer) settings(deletePath string) *Settings {
 	return settings
 }
 
-func noticesOf(sink sinks.Sink) string { return strings.Join(sink.(sinks.Notifier).Notices(), "\n") }
+func noticesOf(sink sinks.Sink) string { return strings.Join(bulktest.Notices(sink), "\n") }
 
 func TestDeletesKeepTheirPlace(t *testing.T) {
 	const a, b = "DELETE /rows/a", "DELETE /rows/b%2Fc"
@@ -124,6 +126,37 @@ func TestARowThatIsGoneCountsAsDeleted(t *testing.T) {
 		bulktest.Equal(t, "a warning", strings.Contains(noticesOf(sink), "correct deleteURL"), i == 0)
 	}
 	bulktest.Equal(t, "preview", previewOf(t, sink, bulktest.Batch(1, "1", "nil a")), "1\nDELETE {key}=\"a\"\n")
+}
+
+func TestTheWarningAboutDeletesBelongsToOneURL(t *testing.T) {
+	server := newRESTServer(t)
+	wrong, right := server.settings("/secret-1/{key}"), server.settings("/secret-2/{key}")
+	sink := bulktest.Open(t, wrong, nil)
+	seq := uint64(0)
+	respond := func(status int) {
+		server.statuses[http.MethodDelete] = status
+		seq++
+		bulktest.Deliver(t, sink, bulktest.Batch(seq, "nil a"), nil)
+	}
+	warning := []notice.Code{notice.DeleteNotFound}
+	respond(http.StatusNotFound)
+	sink = bulktest.Restart(t, sink, wrong, nil)
+	bulktest.Equal(t, "codes after a restart", bulktest.Codes(sink), warning)
+	bulktest.Equal(t, "codes without deleteURL", bulktest.Codes(bulktest.Restart(t, sink, at(server.url), nil)), nil)
+	if saved := fmt.Sprint(bulktest.NoticeSet(sink).Save()); strings.Contains(saved, "secret") {
+		t.Errorf("the saved notices reveal the URL: %s", saved)
+	}
+
+	sink = bulktest.Restart(t, sink, right, nil)
+	bulktest.Equal(t, "codes with another deleteURL", bulktest.Codes(sink), nil)
+	respond(http.StatusOK)
+	sink = bulktest.Restart(t, sink, right, nil)
+	respond(http.StatusNotFound)
+	bulktest.Equal(t, "codes after a success and a restart", bulktest.Codes(sink), nil)
+
+	sink = bulktest.Restart(t, sink, wrong, nil)
+	respond(http.StatusNotFound)
+	bulktest.Equal(t, "codes after a success with another deleteURL", bulktest.Codes(sink), warning)
 }
 
 func TestADeleteIsRefusedOnlyByRefuseOn(t *testing.T) {

@@ -134,9 +134,11 @@ func validateURL(report setting.Report, key string, url setting.Secret) {
 // Place implements [sinks.Settings].
 func (s *Settings) Place() sinks.Place { return sinks.Place{Key: "url", Shared: true} }
 
-// destination has a digest in place of the path.
-func (s *Settings) destination() string {
-	server, path := splitURL(s.URL)
+func (s *Settings) destination() string { return withoutSecrets(s.URL) }
+
+// withoutSecrets returns a URL with a digest in place of its path.
+func withoutSecrets(address sinks.Secret) string {
+	server, path := splitURL(address)
 	if !strings.HasPrefix(server, "http") || strings.Contains(server, "@") {
 		return "" // Validate reports that
 	}

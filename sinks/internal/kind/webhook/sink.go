@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/internal/notice"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
 	"forebay/sinks/lines"
@@ -27,6 +28,7 @@ type sink struct {
 	chain   keyChain
 	// undecoded may be nil.
 	undecoded *undecodedFields
+	notices   *notice.Set
 }
 
 // New implements [sinks.Settings].
@@ -34,16 +36,17 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 	server, _ := splitURL(s.URL)
 	documents := bulk.NewDocuments(env.Mapper, headerPrefix)
 	documents.WithOp = true
+	notices := new(notice.Set)
 	client, errClient := bulk.NewClient(s.bulkOptions(), []string{server}, env)
 	router, errRouter := newRouter(s, "url", s.URL, env.Mapper)
-	deleter, errDeleter := newDeleter(s, env.Mapper, client)
+	deleter, errDeleter := newDeleter(s, env.Mapper, client, notices)
 	content, errContent := s.contentOf(documents)
 	if err := errors.Join(errClient, errRouter, errDeleter, errContent); err != nil {
 		return nil, err
 	}
 	k := &sink{
 		settings: s, client: client, router: router, content: content, frame: s.frame(),
-		deleter: deleter, undecoded: newUndecodedFields(s, env.Mapper),
+		deleter: deleter, undecoded: newUndecodedFields(s, env.Mapper, notices), notices: notices,
 	}
 	config := bulk.Config{
 		Client: client, Protocol: k, Destination: s.destination(), Mapper: env.Mapper, Single: s.Format == single,
@@ -90,20 +93,34 @@ func (s *Settings) appendRaw(dst []byte, row *sinks.Row) ([]byte, error) {
 	return append(dst, row.Value...), nil
 }
 
+// Open implements [sinks.Sink].
+func (k *sink) Open(ctx context.Context, id sinks.Identity) error {
+	k.notices.End(k.isOutdated)
+	return k.Sink.Open(ctx, id)
+}
+
+// isOutdated reports whether a notice was raised under other settings.
+func (k *sink) isOutdated(n notice.Lasting) bool {
+	switch n.Code {
+	case notice.EventsWithoutSchema:
+		return k.undecoded == nil
+	case notice.DeleteNotFound:
+		return k.deleter == nil || k.deleter.subject != n.Subject
+	}
+	return false
+}
+
+// NoticeSet implements [notice.Reporter].
+func (k *sink) NoticeSet() *notice.Set { return k.notices }
+
 // Deliver implements [sinks.Sink].
 func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) error {
 	k.chain.turnTo(b.ID)
+	if k.undecoded != nil {
+		k.undecoded.begin()
+	}
 	return k.Sink.Deliver(ctx, b, settle)
 }
-
-// Notices implements [sinks.Notifier].
-func (k *sink) Notices() []string { return append(k.undecoded.notices(), k.deleter.notices()...) }
-
-// NoticeState returns what the gateway stores in its log, because an HTTP server has no place for it.
-func (k *sink) NoticeState() string { return k.undecoded.save() }
-
-// RestoreNotices receives an earlier result of NoticeState.
-func (k *sink) RestoreNotices(state string) { k.undecoded.restore(state) }
 
 // Encode implements [bulk.Protocol].
 func (k *sink) Encode(dst []byte, row *sinks.Row, _ sinks.Slot) ([]byte, bulk.Target, error) {

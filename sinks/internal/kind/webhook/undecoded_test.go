@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"forebay/internal/notice"
 	"forebay/internal/test/debezium"
 	"forebay/internal/typed"
 	"forebay/sinks"
@@ -22,11 +23,11 @@ func TestEventsWithoutSchemasWarn(t *testing.T) {
 		accepts     bool
 		sent, named string
 	}{
-		"as they came": {sent: `"day":20513,"price":"B88="`, named: `["day" "price"]`},
+		"as they came": {sent: `"day":20513,"price":"B88="`, named: `such as ‹"day"›, ‹"price"›.`},
 		"accepted":     {accepts: true, sent: `"day":20513,"price":"B88="`},
-		"one type":     {mapping: sinks.Mapping{Columns: []sinks.Column{day, {Name: "price"}}}, sent: `"B88="`, named: `["price"]`},
+		"one type":     {mapping: sinks.Mapping{Columns: []sinks.Column{day, {Name: "price"}}}, sent: `"B88="`, named: `such as ‹"price"›.`},
 		"all types":    {mapping: sinks.Mapping{Columns: []sinks.Column{day, price}}, sent: `"day":"2026-03-01","price":19.99`},
-		"an own value": {mapping: sinks.Mapping{Value: `toJSON([row.day, connectDecimal(row.price, 2)])`}, sent: "19.99", named: `["day"]`},
+		"an own value": {mapping: sinks.Mapping{Value: `toJSON([row.day, connectDecimal(row.price, 2)])`}, sent: "19.99", named: `such as ‹"day"›.`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newReceiver(t)
@@ -61,32 +62,30 @@ func TestRecordedEvents(t *testing.T) {
 	}
 }
 
-func TestTheWarningEndsAfterTheLastSuchEvent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		u := &undecodedFields{names: map[string]bool{}}
-		u.note(&sinks.Row{Fields: []sinks.Field{{Name: []byte("day"), Value: typed.Value{Class: typed.Int, Connect: true}}}})
-		time.Sleep(undecodedNoticeTime)
-		bulktest.Equal(t, "notices", len(u.notices()), 1)
-		time.Sleep(time.Second)
-		bulktest.Equal(t, "notices", u.notices(), nil)
-	})
+func TestAcceptUndecodedEndsASavedWarning(t *testing.T) {
+	s, m := at(newReceiver(t).url), &sinks.Mapping{Unwrap: "debezium"}
+	sink := bulktest.Open(t, s, m)
+	bulktest.Deliver(t, sink, bulktest.Batch(1, `{"op":"c","after":{"day":20513},"source":{}}`), nil)
+	bulktest.Equal(t, "codes", bulktest.Codes(bulktest.Restart(t, sink, s, m)), []notice.Code{notice.EventsWithoutSchema})
+	s.AcceptUndecoded = true
+	bulktest.Equal(t, "codes with acceptUndecoded", bulktest.Codes(bulktest.Restart(t, sink, s, m)), nil)
 }
 
-func TestARestoredWarningEndsAfterTheLastSuchEvent(t *testing.T) {
+func TestTheWarningEndsAfterTheLastSuchEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		row := &sinks.Row{Fields: []sinks.Field{{Name: []byte("day"), Value: typed.Value{Class: typed.Int, Connect: true}}}}
-		before, after := &undecodedFields{names: map[string]bool{}}, &undecodedFields{names: map[string]bool{}}
-		time.Sleep(time.Second)
-		before.note(row)
-		saved := before.save()
+		u := &undecodedFields{notices: new(notice.Set), reported: map[string]bool{}}
+		attempt := func() {
+			u.begin()
+			u.note(&sinks.Row{Fields: []sinks.Field{{Name: []byte("day"), Value: typed.Value{Class: typed.Int, Connect: true}}}})
+		}
+		attempt()
+		saved := u.notices.Revision()
 		time.Sleep(time.Minute)
-		before.note(row)
-		bulktest.Equal(t, "the state after a further event", before.save(), saved)
-
-		after.restore(saved)
+		attempt()
+		bulktest.Equal(t, "the revision after a further event", u.notices.Revision(), saved)
 		time.Sleep(undecodedNoticeTime)
-		bulktest.Equal(t, "notices", len(after.notices()), 1)
-		time.Sleep(savedTimeStep)
-		bulktest.Equal(t, "the state", after.save(), "")
+		bulktest.Equal(t, "notices", len(u.notices.List()), 1)
+		time.Sleep(time.Second)
+		bulktest.Equal(t, "notices", u.notices.List(), nil)
 	})
 }
