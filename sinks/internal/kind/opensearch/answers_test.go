@@ -74,7 +74,7 @@ func TestAtLeastOnceEndsTheWarningOfAnAlias(t *testing.T) {
 		bulktest.Check(t, err)
 		bulktest.Check(t, sink.Open(t.Context(), sinktest.Identity(1, 1)))
 		bulktest.Deliver(t, sink, bulktest.Batch(1, "{}"), nil)
-		bulktest.Equal(t, "notices", len(sink.(sinks.Notifier).Notices()), want)
+		bulktest.Equal(t, "notices", len(bulktest.Notices(sink)), want)
 	}
 }
 

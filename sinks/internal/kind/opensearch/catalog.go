@@ -12,7 +12,7 @@ import (
 type catalog struct {
 	searcher searcher
 	writer   *writer
-	notices  *notices
+	dangers  dangers
 
 	mu    sync.Mutex
 	known map[string]description
@@ -49,7 +49,7 @@ func (c *catalog) mappingOf(ctx context.Context, name string) *indexMapping {
 	}
 	index, err := c.writeIndex(ctx, name)
 	forbidden := hasStatus(err, http.StatusForbidden)
-	c.notices.set(unreadMapping, name, forbidden)
+	c.dangers.set(unreadMapping, name, forbidden)
 	if err != nil && !forbidden {
 		c.mu.Lock()
 		defer c.mu.Unlock()

@@ -16,6 +16,8 @@ type conflicts struct {
 	// open has the documents whose last record met a greater version, by the hashes of their
 	// addresses. raised has those whose record is sent again with that version.
 	open, raised map[uint64]conflict
+	// hasNews is true if add has been called since takeNews.
+	hasNews bool
 }
 
 type conflict struct{ sent, stored int64 }
@@ -24,6 +26,7 @@ type conflict struct{ sent, stored int64 }
 func (c *conflicts) add(a action, stored int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.hasNews = true
 	key := xxhash.Sum64String(a.address)
 	if _, known := c.open[key]; !known && len(c.open) == maxConflicts {
 		return false
@@ -40,6 +43,15 @@ func (c *conflicts) resolve(address string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.open, xxhash.Sum64String(address))
+}
+
+// takeNews reports whether there has been a conflict since the last call.
+func (c *conflicts) takeNews() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	had := c.hasNews
+	c.hasNews = false
+	return had
 }
 
 func (c *conflicts) anyOpen() bool {

@@ -65,7 +65,7 @@ func (m *merger) checkIndex(ctx context.Context, name string) (*indexInfo, error
 		return nil, fmt.Errorf("index %s does not store the complete _source, so a partial update would erase the omitted fields. "+
 			`Reindex into an index whose _source is neither disabled nor filtered, or use neither absent = "keep" nor softDelete`, name)
 	}
-	m.catalog.notices.set(pipedAgain, name, index.runsPipeline(m.writer.settings.Pipeline))
+	m.catalog.dangers.set(pipedAgain, name, index.runsPipeline(m.writer.settings.Pipeline))
 	return index, nil
 }
 

@@ -39,6 +39,12 @@ func (n *names) addIndirect(name []byte, index string) {
 	n.indirect[string(name)] = index
 }
 
+func (n *names) removeIndirect(name string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	delete(n.indirect, name)
+}
+
 func (n *names) allIndirect() map[string]string {
 	n.mu.RLock()
 	defer n.mu.RUnlock()

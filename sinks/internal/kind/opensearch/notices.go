@@ -5,144 +5,151 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
-	"sync"
 
 	"forebay/internal/base/httpclient"
+	"forebay/internal/notice"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
 	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/placeholder"
 )
 
-// danger is the text of a notice, with a place for the indexes or fields that it is about.
-type danger string
+// NoticeSet implements [notice.Reporter].
+func (k *sink) NoticeSet() *notice.Set { return &k.notices }
 
-const (
-	rolledOver danger = "alias %s has rolled over or points to several indexes, so documents will become stale: " +
-		"updates and deletes do not reach documents in the older indexes. Reindex them into a single index that does not roll over"
-	unreadMapping danger = "the user does not have permission to read the index mapping of %s, so events without schemas are written unconverted, " +
-		"with plain numbers for dates and base64 for decimals. Grant permission to get the index, or set schemas.enable=true in the converter"
-	untypedField danger = "events without schemas contain values in %s that look like numeric timestamps or base64 decimals, and these are written unconverted. " +
-		`Specify each field's type in mapping.columns, declare the index's fields with "dynamic": "strict", or set schemas.enable=true in the converter`
-	pipedAgain danger = "the ingest pipeline of index %s runs again on the fields that a partial update keeps, so it may change them on every update"
-)
-
-// maxSubjects bounds the names in one notice.
-const maxSubjects = 16
-
-// notices holds the dangers that deliveries have found.
-type notices struct {
-	mu       sync.Mutex
-	subjects map[danger][]string
-}
-
-func (n *notices) set(d danger, subject string, present bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.subjects == nil {
-		n.subjects = map[danger][]string{}
-	}
-	list := n.subjects[d]
-	switch at, listed := slices.BinarySearch(list, subject); {
-	case present && !listed && len(list) < maxSubjects:
-		n.subjects[d] = slices.Insert(list, at, strings.Clone(subject))
-	case !present && listed:
-		n.subjects[d] = slices.Delete(list, at, at+1)
-	}
-}
-
-func (n *notices) has(d danger, subject string) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return slices.Contains(n.subjects[d], subject)
-}
-
-func (n *notices) subjectsOf(d danger) []string {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return slices.Clone(n.subjects[d])
-}
-
-func (n *notices) texts() (all []string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for d, list := range n.subjects {
-		if len(list) > 0 {
-			all = append(all, fmt.Sprintf(string(d), bulk.Quote(strings.Join(list, ", "))))
-		}
-	}
-	slices.Sort(all)
-	return all
-}
-
-// recallNotices restores the notices that the server's state reveals, so that they survive a restart
-// and a failover. A failure must not stop deliveries, so the next delivery calls it again.
-func (k *sink) recallNotices(ctx context.Context) {
-	if k.recalled {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	err := k.recallIndex(ctx)
-	if err == nil && mapped.Describe(k.mapper).IsCopy {
-		err = k.untyped.recall(ctx, k.pattern())
-	}
-	status, answered := errors.AsType[*bulk.StatusError](err)
-	isFinal := answered && !httpclient.IsBusy(status.Code)
-	k.recalled = err == nil || isFinal
-}
-
-// recallIndex examines the sink's index, unless only the records tell its names.
-func (k *sink) recallIndex(ctx context.Context) error {
-	if len(k.index) > 1 {
-		return nil
-	}
-	name := k.settings.Index
-	indexes, err := k.catalog.searcher.describe(ctx, name)
-	index := writeIndexOf(name, indexes)
-	if index == nil {
-		return err
-	}
-	if k.settings.merges() {
-		k.notices.set(pipedAgain, name, index.runsPipeline(k.settings.Pipeline))
-	}
-	if index.name != name {
-		k.names.addIndirect([]byte(name), index.name)
-	}
-	if k.settings.keyed() {
-		k.rollovers.check(ctx, k.names.allIndirect())
+// Watch implements [sinks.Watcher], so that a warning also ends while no records arrive. A sink
+// without warnings leaves an idle server alone, and an outage matters only to the next delivery.
+func (k *sink) Watch(ctx context.Context) error {
+	if !k.isReviewed || len(k.notices.Lasting()) > 0 {
+		k.review(ctx)
 	}
 	return nil
 }
 
-// Notices implements [sinks.Notifier].
-func (k *sink) Notices() []string {
-	all := append(k.Warnings(), k.notices.texts()...)
-	if k.settings.Order == byOffset && k.conflicts.anyOpen() {
-		all = append(all, "documents may be stale: their latest records were ignored because the stored versions are higher than the records' offsets. "+
-			"This is expected during a rewind or after old records were redriven. "+
-			`Otherwise, another program has edited the documents, or their topic or partition has changed. In that case, set order = "log" and rewind the sink`)
+// review compares the notices with the settings and the indexes. A failure must not stop deliveries,
+// so it only leaves isReviewed unchanged.
+func (k *sink) review(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	isComplete := true
+	if !k.isReviewed && mapped.Describe(k.mapper).IsCopy {
+		isComplete = isFinal(k.importNotices(ctx))
 	}
+	k.notices.End(k.isOutdated)
+	for name := range k.indexesToReview() {
+		if !isFinal(k.reviewIndex(ctx, name)) {
+			return
+		}
+	}
+	isComplete = isFinal(k.untyped.review(ctx, k.catalog.searcher)) && isComplete
+	k.isReviewed = k.isReviewed || isComplete
+}
+
+// isFinal reports whether repeating a request would have the same result.
+func isFinal(err error) bool {
+	status, answered := errors.AsType[*bulk.StatusError](err)
+	return err == nil || (answered && !httpclient.IsBusy(status.Code))
+}
+
+// isOutdated reports whether the settings alone have removed the cause of a notice.
+func (k *sink) isOutdated(n notice.Lasting) bool {
+	s := k.settings
+	switch {
+	case n.Code == notice.EventsWithoutSchema && !mapped.Describe(k.mapper).Unwraps:
+		return true
+	case isUntyped(n):
+		return k.untyped.hasStatedType(n.Subject.Field)
+	case isAboutOffsets(n):
+		return !s.keyed() || s.Order != byOffset || n.Basis != s.Index
+	case n.Code == notice.StaleRows && !s.keyed(), n.Code == notice.PipelineRepeats && !s.merges():
+		return true
+	}
+	return n.Basis != s.Index
+}
+
+// indexesToReview returns the names that have a [danger], and the sink's index unless records choose it.
+// If time runs out, the random order of a map gives the other names their turn in the next review.
+func (k *sink) indexesToReview() map[string]bool {
+	names := map[string]bool{}
+	if len(k.index) == 1 {
+		names[k.settings.Index] = true
+	}
+	for _, n := range k.notices.Lasting() {
+		if n.Subject.Table != "" {
+			names[indexNameIn(n.Subject)] = true
+		}
+	}
+	return names
+}
+
+func (k *sink) reviewIndex(ctx context.Context, name string) error {
+	indexes, err := k.catalog.searcher.describe(ctx, name)
+	if err != nil {
+		return err
+	}
+	index := writeIndexOf(name, indexes)
+	isIndirect := index != nil && index.name != name
+	if isIndirect {
+		k.names.addIndirect([]byte(name), index.name)
+	} else {
+		k.names.removeIndirect(name)
+	}
+	k.dangers.set(unreadMapping, name, false)
+	k.dangers.set(rolledOver, name, isIndirect && k.settings.keyed() && hasRolledOver(index.name, indexes))
+	k.dangers.set(pipedAgain, name, index != nil && k.settings.merges() && index.runsPipeline(k.settings.Pipeline))
+	return nil
+}
+
+// isAboutOffsets reports whether a notice is that of reportIgnoredOffsets.
+func isAboutOffsets(n notice.Lasting) bool {
+	return n.Code == notice.StaleRows && n.Subject == notice.Subject{}
+}
+
+// reportIgnoredOffsets warns until the server has accepted a later record for each document. Those
+// documents are known only in memory, so no record can end a notice that was restored.
+func (k *sink) reportIgnoredOffsets() {
+	hasNew := k.conflicts.takeNews()
+	if !k.conflicts.anyOpen() {
+		k.notices.End(func(n notice.Lasting) bool { return isAboutOffsets(n) && !n.Restored })
+	} else if hasNew && k.notices.Wants(notice.StaleRows, notice.Subject{}) {
+		k.notices.Raise(notice.Lasting{Basis: k.settings.Index, Notice: notice.Notice{
+			Code:    notice.StaleRows,
+			Message: "documents may be stale: their latest records were ignored because the stored versions are higher than the records' offsets",
+			Next: "This is expected during a rewind or after old records were redriven, and `forebay sinks dismiss` then ends the warning. " +
+				`Otherwise, another program has edited the documents, or their topic or partition has changed. In that case, set order = "log" and rewind the sink`,
+		}})
+	}
+}
+
+func (k *sink) standingNotices() []notice.Notice {
+	all := k.settings.placeholderNotices()
 	if len(k.names.allIndirect()) > 0 && k.delivery != sinks.AtLeastOnce {
-		all = append(all, fmt.Sprintf("%s resolves to an alias or a data stream, so delivery is at least once: "+
-			"a record that is redelivered after a rollover creates a duplicate document. "+
-			`Use concrete indexes, such as events-{day}, or set delivery = "at-least-once" to accept duplicates`, k.settings.Index))
+		all = append(all, notice.Notice{
+			Code: notice.DuplicatesPossible, Subject: notice.Subject{Table: k.settings.Index},
+			Message: k.settings.Index + " resolves to an alias or a data stream, so delivery is at least once: " +
+				"a record that is redelivered after a rollover creates a duplicate document",
+			Next: `Use concrete indexes, such as events-{day}, or set delivery = "at-least-once" to accept duplicates`,
+		})
 	}
 	return all
 }
 
 // Warnings implements [sinks.Warner].
-func (k *sink) Warnings() (all []string) {
-	s := k.settings
+func (k *sink) Warnings() []string { return notice.Texts(k.settings.placeholderNotices()) }
+
+func (s *Settings) placeholderNotices() (all []notice.Notice) {
 	for _, name := range s.placeholders() {
 		field, column, _ := placeholder.Parse(name)
 		inKey := field == placeholder.Column && slices.Contains(s.Key, column)
 		if !s.keyed() || inKey || name == "topic" || name == "receiver" || slices.Contains(s.Immutable, name) {
 			continue
 		}
-		all = append(all, fmt.Sprintf("placeholder {%s} is not part of key, so a later record with the same key may be written to a different index or shard and leave a "+
-			"stale document behind. If the value never changes for a key, set immutable = [%[1]q]", name))
+		all = append(all, notice.Notice{
+			Code: notice.StaleRows, Subject: notice.Subject{Table: s.Index},
+			Message: fmt.Sprintf("placeholder {%s} is not part of key, so a later record with the same key may be written to a different "+
+				"index or shard and leave a stale document behind", name),
+			Next: fmt.Sprintf("If the value never changes for a key, set immutable = [%q]", name),
+		})
 	}
 	return all
 }

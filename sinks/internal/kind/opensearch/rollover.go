@@ -21,7 +21,7 @@ var rolloverName = regexp.MustCompile(`-0\d{5}$`)
 // rollovers warns of the aliases behind which a key's document may lie in an older index.
 type rollovers struct {
 	searcher searcher
-	notices  *notices
+	dangers  dangers
 	checked  map[string]aliasCheck
 }
 
@@ -30,8 +30,7 @@ type aliasCheck struct {
 	at    time.Time
 }
 
-// check takes the index that each alias writes to. A login may not be allowed to describe an alias,
-// and a rollover may take it off the older index. So the index's name counts too.
+// check takes the index that each alias writes to.
 func (r *rollovers) check(ctx context.Context, aliases map[string]string) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
@@ -44,10 +43,14 @@ func (r *rollovers) check(ctx context.Context, aliases map[string]string) {
 		}
 		r.checked[alias] = aliasCheck{index, time.Now()}
 		indexes, err := r.searcher.describe(ctx, alias)
-		if len(indexes) > 1 || (rolloverName.MatchString(index) && !strings.HasSuffix(index, "-000001")) {
-			r.notices.set(rolledOver, alias, true)
-		} else if err == nil {
-			r.notices.set(rolledOver, alias, false)
+		if isRolled := hasRolledOver(index, indexes); isRolled || err == nil {
+			r.dangers.set(rolledOver, alias, isRolled)
 		}
 	}
+}
+
+// hasRolledOver takes an alias's write index, and all its indexes. A user may not be allowed to
+// describe an alias, and a rollover may take it off the older index. So the index's name counts too.
+func hasRolledOver(index string, indexes map[string]indexInfo) bool {
+	return len(indexes) > 1 || (rolloverName.MatchString(index) && !strings.HasSuffix(index, "-000001"))
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"forebay/internal/readback/readbacktest"
@@ -78,6 +79,46 @@ func TestNothingIsSentWhileTheMappingIsUnknown(t *testing.T) {
 	fails(t, bulktest.Open(t, s, unwrapped()), bulktest.Batch(1, event(`{"day":20513}`)), bulk.Failed, "describing index")
 }
 
+func TestTheWarningAboutAnUnreadMappingEndsWithThePermission(t *testing.T) {
+	var isGranted atomic.Bool
+	var descriptions atomic.Int64
+	s := defaults()
+	s.Index = "i"
+	s.URL = bulktest.Serve(t, func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path == "/":
+			fmt.Fprint(w, `{"version":{"number":"3"}}`)
+		case r.URL.Path == "/_bulk":
+			fmt.Fprint(w, `{"items":[{"index":{"_index":"i","status":201}}]}`)
+		case isGranted.Load():
+			descriptions.Add(1)
+			fmt.Fprint(w, `{"i":{}}`)
+		default:
+			w.WriteHeader(http.StatusForbidden)
+		}
+	})
+	sink := bulktest.Open(t, s, unwrapped())
+	bulktest.Deliver(t, sink, bulktest.Batch(1, event(`{"day":20513}`)), nil)
+	sink = bulktest.Restart(t, sink, s, unwrapped())
+	warns(t, sink, `does not have permission to read the index mapping of "i"`)
+	isGranted.Store(true)
+	for range 2 { // without a warning, the second call makes no request
+		bulktest.Watch(t, sink)
+		warns(t, sink)
+		bulktest.Equal(t, "requests", descriptions.Load(), 1)
+	}
+}
+
+const (
+	onlyDay     = `in ‹"day"› that`
+	onlyPrice   = `in ‹"price"› that`
+	dayAndPrice = `in ‹"day"›, ‹"price"› that`
+)
+
+const dayWithSchema = `{"schema":{"type":"struct","fields":[{"field":"op","type":"string"},{"field":"source","type":"struct","fields":[]},
+	{"field":"after","type":"struct","fields":[{"field":"id","type":"int32"},{"field":"day","type":"int32"}]}]},
+	"payload":{"op":"u","source":{},"after":{"id":1,"day":20513}}}`
+
 func (c cluster) schemaless(t *testing.T) {
 	const template = `"template":{"mappings":{"properties":{"day":{"type":"date"},"@timestamp":{"type":"date"},"doc":{"type":"object"}}}}`
 	c.Call(t, http.MethodPut, "/_index_template/dated", `{"index_patterns":["dated"],`+template+`}`)
@@ -94,7 +135,7 @@ func (c cluster) schemaless(t *testing.T) {
 	b := bulktest.Batch(1, event(`{"id":20513,"day":20513,"name":"Anna","price":"B88="}`))
 	for range 2 { // before and after the server's guess
 		bulktest.Deliver(t, sink, b, nil)
-		warns(t, sink, sinks.Private("day, price"))
+		warns(t, sink, dayAndPrice)
 	}
 	c.Call(t, http.MethodPut, "/guessed/_mapping", `{"dynamic":"strict"}`)
 	bulktest.Deliver(t, sink, b, nil)
@@ -102,33 +143,48 @@ func (c cluster) schemaless(t *testing.T) {
 }
 
 func (c cluster) untypedFieldsAfterARestart(t *testing.T) {
-	const withSchema = `{"schema":{"type":"struct","fields":[{"field":"op","type":"string"},{"field":"source","type":"struct","fields":[]},
-		{"field":"after","type":"struct","fields":[{"field":"id","type":"int32"},{"field":"day","type":"int32"}]}]},
-		"payload":{"op":"u","source":{},"after":{"id":1,"day":20513}}}`
-	c.Call(t, http.MethodPut, "/noted-1", `{"mappings":{"_meta":{"owner":"shop"}}}`)
-	restart := func(columns ...sinks.Column) sinks.Sink {
-		return bulktest.Open(t, c.into("noted-{column.id}", "id"), unwrapped(columns...))
-	}
-	bulktest.Deliver(t, restart(), bulktest.Batch(1, event(`{"id":1,"day":20513}`), event(`{"id":2,"day":20513,"price":"B88="}`),
+	s := c.into("noted-{column.id}", "id")
+	sink := bulktest.Open(t, s, unwrapped())
+	bulktest.Deliver(t, sink, bulktest.Batch(1, event(`{"id":1,"day":20513}`), event(`{"id":2,"day":20513,"price":"B88="}`),
 		event(`{"id":3,"day":20513}`)), nil)
-	warns(t, restart(), sinks.Private("day, price"))
-	warns(t, restart(sinks.Column{Name: "day", Type: "date"}), sinks.Private("price"))
-	warns(t, bulktest.Open(t, c.into("noted-1", "id"), unwrapped()), sinks.Private("day"))
+	sink = bulktest.Restart(t, sink, s, unwrapped())
+	warns(t, sink, dayAndPrice)
+	warns(t, bulktest.Restart(t, sink, s, unwrapped(sinks.Column{Name: "day", Type: "date"})), onlyPrice)
+	warns(t, bulktest.Restart(t, sink, s, fields()))
 
-	sink := restart()
-	bulktest.Deliver(t, sink, bulktest.Batch(2, withSchema), nil)
-	warns(t, sink, sinks.Private("price"))
-	warns(t, restart(), sinks.Private("price"))
+	bulktest.Deliver(t, sink, bulktest.Batch(2, dayWithSchema), nil)
+	warns(t, sink, onlyPrice)
+	warns(t, bulktest.Restart(t, sink, s, unwrapped()), onlyPrice)
 	c.Call(t, http.MethodPut, "/noted-2/_mapping", `{"dynamic":"strict"}`)
-	warns(t, restart())
+	warns(t, bulktest.Restart(t, sink, s, unwrapped()))
+	bulktest.Watch(t, sink)
+	warns(t, sink)
 
 	// A declared index does not end the warning about another one that is still written.
-	sink = restart()
 	c.Call(t, http.MethodPut, "/noted-4", `{"mappings":{"dynamic":false}}`)
 	bulktest.Deliver(t, sink, bulktest.Batch(3, event(`{"id":3,"day":20513}`), event(`{"id":4,"day":20513}`)), nil)
-	warns(t, sink, sinks.Private("day"))
-	meta := c.Call(t, http.MethodGet, "/noted-1/_mapping?filter_path=*.mappings._meta", "")
-	bulktest.Equal(t, "_meta", string(meta), `{"noted-1":{"mappings":{"_meta":{"owner":"shop"}}}}`)
+	warns(t, sink, onlyDay)
+	bulktest.Equal(t, "_meta", string(c.Call(t, http.MethodGet, "/noted-*/_mapping?filter_path=*.mappings._meta", "")), "{}")
+}
+
+func (c cluster) untypedFieldsOf06(t *testing.T) {
+	const mappingsOf06 = `{"mappings":{"_meta":{"owner":"shop","forebay_untyped_pages":["day","price"]},"properties":{"day":{"type":"long"},` +
+		`"id":{"type":"long"},"price":{"type":"text","fields":{"keyword":{"type":"keyword","ignore_above":256}}}}}}`
+	c.Call(t, http.MethodPut, "/saved-1", mappingsOf06)
+	c.Call(t, http.MethodPut, "/saved-2", mappingsOf06)
+	c.Call(t, http.MethodPut, "/saved-3", `{"mappings":{"_meta":{"forebay_untyped_other":["total"]}}}`)
+	meta := func() string {
+		return string(c.Call(t, http.MethodGet, "/saved-1/_mapping?filter_path=*.mappings._meta", ""))
+	}
+	before, s := meta(), c.into("saved-{column.id}", "id")
+	warns(t, bulktest.Open(t, s, unwrapped(sinks.Column{Name: "day", Type: "date"})), onlyPrice)
+
+	sink := bulktest.Open(t, s, unwrapped())
+	warns(t, sink, dayAndPrice)
+	bulktest.Deliver(t, sink, bulktest.Batch(1, event(`{"id":1,"price":"B88="}`), dayWithSchema), nil)
+	warns(t, sink, onlyPrice)
+	warns(t, bulktest.Restart(t, sink, s, unwrapped()), onlyPrice)
+	bulktest.Equal(t, "_meta", meta(), before)
 }
 
 func (c cluster) scaledFloats(t *testing.T) {

@@ -56,7 +56,7 @@ func repeats(t *testing.T, sink sinks.Sink, want sinks.Repeats) {
 // warns expects a notice with each of these words, and no other.
 func warns(t *testing.T, sink sinks.Sink, words ...string) {
 	t.Helper()
-	if got := sink.(sinks.Notifier).Notices(); !slices.EqualFunc(got, words, strings.Contains) {
+	if got := bulktest.Notices(sink); !slices.EqualFunc(got, words, strings.Contains) {
 		t.Errorf("the notices are %q, want %q", got, words)
 	}
 }
@@ -107,6 +107,8 @@ func (c cluster) common(t *testing.T) {
 	t.Run("DerivedSource", c.derivedSource)
 	t.Run("WarningsOfAnAliasAfterARestart", c.warningsOfAnAliasAfterARestart)
 	t.Run("UntypedFieldsAfterARestart", c.untypedFieldsAfterARestart)
+	t.Run("UntypedFieldsOf06", c.untypedFieldsOf06)
+	t.Run("WarningsOfChosenIndexes", c.warningsOfChosenIndexes)
 	t.Run("Edits", c.edits)
 	t.Run("EditsByOffset", c.editsByOffset)
 	t.Run("Schemaless", c.schemaless)
@@ -190,7 +192,7 @@ func (c cluster) indexByExpression(t *testing.T) {
 		bulktest.Refused{2: "lowercase", 3: "lowercase", 4: "lowercase", 5: "has no value"})
 	c.holds(t, "a-2023-11-14", `{"s":"a"}`)
 	c.holds(t, "é-2023-11-14", `{"s":"é"}`)
-	bulktest.Equal(t, "notices", sink.(sinks.Notifier).Notices(), nil)
+	bulktest.Equal(t, "notices", bulktest.Notices(sink), nil)
 }
 
 // HARD-CASES 166.
@@ -222,7 +224,7 @@ func (c cluster) aliasesAndStreams(t *testing.T) {
 		repeats(t, sink, sinks.RepeatsPossible)
 		bulktest.Deliver(t, sink, bulktest.Batch(1, doc), nil)
 		c.holds(t, index, slices.Repeat([]string{doc}, afterRewind)...)
-		bulktest.Equal(t, "notices", len(sink.(sinks.Notifier).Notices()), 1)
+		bulktest.Equal(t, "notices", len(bulktest.Notices(sink)), 1)
 	}
 	bulktest.Deliver(t, bulktest.Open(t, c.into("stream"), nil), bulktest.Batch(2, `{}`), bulktest.Refused{0: "timestamp"})
 	bulktest.Waits(t, bulktest.Open(t, c.into("stream", "id"), fields()), bulktest.Batch(3, `{"id":1}`), "remove key")

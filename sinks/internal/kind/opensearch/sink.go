@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"forebay/internal/notice"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
 	"forebay/sinks/internal/textform"
@@ -26,9 +27,10 @@ type sink struct {
 	merger    merger
 	rollovers rollovers
 	untyped   untypedFields
-	notices   notices
-	// recalled is true once the notices were restored from the server.
-	recalled bool
+	dangers   dangers
+	notices   notice.Set
+	// isReviewed is true once the notices were compared with the server since the sink was opened.
+	isReviewed bool
 	// batch is the one that is not yet delivered.
 	batch sinks.BatchID
 }
@@ -47,13 +49,12 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 		KeyOf: func(lines []byte, _ bulk.Target) string { return parseAction(lines).address },
 	})
 	k.writer = writer{client: client, settings: s, names: &encoder.names}
-	k.catalog = catalog{searcher: searcher{client}, writer: &k.writer, notices: &k.notices}
+	k.dangers = dangers{notices: &k.notices, index: s.Index}
+	k.catalog = catalog{searcher: searcher{client}, writer: &k.writer, dangers: k.dangers}
 	k.merger = merger{writer: &k.writer, catalog: &k.catalog}
-	k.rollovers = rollovers{searcher: searcher{client}, notices: &k.notices, checked: map[string]aliasCheck{}}
-	k.untyped = untypedFields{
-		catalog: &k.catalog, notices: &k.notices, id: k.Identity(), columns: textform.Of(env.Mapper),
-		found: map[string][]string{}, last: map[string]sighting{}, stored: map[string][]string{},
-	}
+	k.rollovers = rollovers{searcher: searcher{client}, dangers: k.dangers, checked: map[string]aliasCheck{}}
+	k.untyped = untypedFields{notices: &k.notices, columns: textform.Of(env.Mapper)}
+	k.notices.Follow(k.standingNotices)
 	encoder.schemaless.untyped = &k.untyped
 	encoder.id = k.Identity()
 	return k, nil
@@ -70,7 +71,8 @@ func (k *sink) Open(ctx context.Context, id sinks.Identity) error {
 	if err := k.Sink.Open(ctx, id); err != nil {
 		return err
 	}
-	k.recallNotices(ctx)
+	k.isReviewed = false
+	k.review(ctx)
 	return nil
 }
 
@@ -86,6 +88,9 @@ func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) 
 		if b.Trial == nil && !halted && k.planPass() {
 			return errAnotherPass
 		}
+		if k.settings.Order == byOffset {
+			k.reportIgnoredOffsets()
+		}
 		return settle(ctx, refused)
 	}
 	err := k.pass(ctx, b, settleIfComplete)
@@ -94,13 +99,12 @@ func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) 
 	}
 	if err == nil {
 		k.turnTo(sinks.BatchID{})
-		k.recallNotices(ctx)
+	}
+	if err == nil && !k.isReviewed {
+		k.review(ctx)
 	}
 	if k.settings.keyed() {
 		k.rollovers.check(ctx, k.names.allIndirect())
-	}
-	if k.recalled { // until then, a stored field is not known to have ended
-		k.untyped.store(ctx)
 	}
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"testing"
 
+	"forebay/internal/notice"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk/bulktest"
 )
@@ -70,7 +71,17 @@ func (c cluster) editsByOffset(t *testing.T) {
 	c.Call(t, http.MethodPut, "/outrun/_doc/1", `{}`)
 	bulktest.Deliver(t, sink, b, nil)
 	warns(t, sink, "may be stale")
+	warns(t, bulktest.Restart(t, sink, c.into("outrun", "id"), fields()))
+	restarted := bulktest.Restart(t, sink, s, fields())
+	bulktest.Deliver(t, restarted, bulktest.Batch(2, `{"id":2}`), nil)
+	warns(t, restarted, "may be stale")
 	bulktest.Deliver(t, sink, bulktest.Batch(2, `{"id":1}`), nil)
+	warns(t, sink)
+
+	bulktest.Deliver(t, sink, b, nil)
+	warns(t, sink, "may be stale")
+	bulktest.Dismiss(sink)
+	bulktest.Deliver(t, sink, bulktest.Batch(3, `{"id":2}`), nil)
 	warns(t, sink)
 }
 
@@ -78,8 +89,27 @@ func (c cluster) warningsOfAnAliasAfterARestart(t *testing.T) {
 	c.Call(t, http.MethodPut, "/again-000001", `{"aliases":{"again":{"is_write_index":true}}}`)
 	warns(t, bulktest.Open(t, c.into("again"), nil), "at least once")
 	c.Call(t, http.MethodPost, "/again/_rollover", `{"settings":{"index.default_pipeline":"any"}}`)
-	warns(t, bulktest.Open(t, c.keeping("again"), fields()), "become stale", "runs again", "at least once")
+	sink := bulktest.Open(t, c.keeping("again"), fields())
+	warns(t, sink, "become stale", "at least once", "runs again")
+	bulktest.Equal(t, "codes", bulktest.Codes(sink), []notice.Code{notice.StaleRows, notice.DuplicatesPossible, notice.PipelineRepeats})
+	warns(t, bulktest.Restart(t, sink, c.into("again"), nil), "at least once")
 	c.Call(t, http.MethodDelete, "/again-000001,again-000002", "")
 	c.Call(t, http.MethodPut, "/again", "")
-	warns(t, bulktest.Open(t, c.keeping("again"), fields()))
+	warns(t, bulktest.Restart(t, sink, c.keeping("again"), fields()))
+	bulktest.Watch(t, sink)
+	warns(t, sink)
+}
+
+func (c cluster) warningsOfChosenIndexes(t *testing.T) {
+	c.Call(t, http.MethodPut, "/chosen-a-000002", `{"aliases":{"chosen-a":{}}}`)
+	c.Call(t, http.MethodPut, "/chosen-b-000002", `{"aliases":{"chosen-b":{}}}`)
+	s := c.into("chosen-{column.id}", "id")
+	sink := bulktest.Open(t, s, fields())
+	bulktest.Deliver(t, sink, bulktest.Batch(1, `{"id":"a"}`, `{"id":"b"}`), nil)
+	sink = bulktest.Restart(t, sink, s, fields())
+	warns(t, sink, `alias ‹"chosen-a"›, ‹"chosen-b"› has rolled over`, "at least once")
+	warns(t, bulktest.Restart(t, sink, c.into("other-{column.id}", "id"), fields()))
+	c.Call(t, http.MethodDelete, "/chosen-a-000002", "")
+	bulktest.Watch(t, sink)
+	warns(t, sink, `alias ‹"chosen-b"› has rolled over`, "at least once")
 }

@@ -62,7 +62,6 @@ type indexMapping struct {
 	// Dynamic is a boolean or a word.
 	Dynamic    json.RawMessage
 	Properties map[string]property
-	Meta       members `json:"_meta"`
 	Source     struct {
 		Enabled            *bool
 		Mode               string
@@ -183,10 +182,10 @@ func isNoIndex(err error) bool {
 	return ok && status.Code == http.StatusNotFound && strings.Contains(string(status.Body), "index_not_found_exception")
 }
 
-// isBlocked reports whether a request failed because its index is read-only.
-func isBlocked(err error) bool {
-	status, ok := errors.AsType[*bulk.StatusError](err)
-	return ok && strings.Contains(string(status.Body), "cluster_block_exception")
+func union(a, b []string) []string {
+	all := slices.Concat(a, b)
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 func hasStatus(err error, code int) bool {

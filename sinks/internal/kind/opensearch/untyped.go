@@ -2,40 +2,45 @@ package opensearch
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
-	"maps"
-	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
+	"forebay/internal/notice"
 	"forebay/sinks"
 	"forebay/sinks/internal/textform"
 )
 
-// maxRecalled bounds the indexes whose mappings are read to restore the warning.
-const maxRecalled = 16
+// maxUntyped bounds the fields of the warning, because each row may be searched for all of them.
+const maxUntyped = 16
+
+// untypedNotice has no table, because a field must not add a notice for each day's index. Its basis
+// is one index in which the field was found.
+func untypedNotice(index, field string) notice.Lasting {
+	return notice.Lasting{Basis: index, Notice: notice.Notice{
+		Code: notice.EventsWithoutSchema, Subject: notice.Subject{Field: field},
+		Message: "events without schemas contain values in " + notice.Names + " that look like numeric timestamps or base64 decimals, " +
+			"and these are written unconverted",
+		Next: `Specify each field's type in mapping.columns, declare the index's fields with "dynamic": "strict", ` +
+			"or set schemas.enable=true in the converter",
+	}}
+}
+
+func isUntyped(n notice.Lasting) bool {
+	return n.Code == notice.EventsWithoutSchema && n.Subject.Table == ""
+}
 
 // untypedFields maintains the warning about the fields of events without schemas that look encoded.
-// Only the events reveal those fields, so their names are also stored in the _meta of the index's
-// mapping, from which the next leader restores the warning. One goroutine uses it at a time.
+// One goroutine uses it at a time.
 type untypedFields struct {
-	catalog *catalog
-	notices *notices
-	id      *sinks.Identity
+	notices *notice.Set
 	columns []textform.Column
 
-	// found has the fields of this attempt, by the name of their index in the action.
-	found map[string][]string
+	// attempt is the start of the current attempt.
+	attempt time.Time
 	// last says where and when each field of the warning was last found.
 	last map[string]sighting
 	// fading lists the fields of the warning that have not been found lately.
 	fading []string
-	// stored has the fields in the _meta of each concrete index, as far as this lane knows.
-	stored map[string][]string
-	// forbidden is true once the server has denied an update of a mapping.
-	forbidden bool
 }
 
 type sighting struct {
@@ -43,75 +48,73 @@ type sighting struct {
 	at    time.Time
 }
 
-func (s sighting) isRecent() bool { return time.Since(s.at) < recheckAfter }
-
-// metaKey is the sink's member of _meta.
-func (u *untypedFields) metaKey() string { return "forebay_untyped_" + u.id.Sink }
-
-// namesIn returns nil if a _meta has no valid list.
-func (u *untypedFields) namesIn(meta members) (names []string) {
-	if json.Unmarshal(meta[u.metaKey()], &names) != nil {
-		return nil
-	}
-	return names
-}
-
-// recall restores the warning from the indexes that match a pattern.
-func (u *untypedFields) recall(ctx context.Context, pattern string) error {
-	var noted map[string]indexInfo
-	err := u.catalog.searcher.call(ctx, http.MethodGet, "/"+pattern+"/_mapping?filter_path=**._meta.forebay_untyped_*", "", &noted)
-	if err != nil && !isNoIndex(err) {
-		return fmt.Errorf("reading the _meta of the indexes: %w", err)
-	}
-	for concrete, index := range noted {
-		if names := u.namesIn(index.Mappings.Meta); len(names) > 0 {
-			u.stored[concrete] = names
-		}
-	}
-	all := slices.Sorted(maps.Keys(u.stored))
-	for _, concrete := range all[max(0, len(all)-maxRecalled):] {
-		indexes, err := u.catalog.searcher.describe(ctx, concrete)
-		if err != nil {
-			return err
-		}
-		mapping := indexes[concrete].Mappings
-		for _, name := range u.stored[concrete] {
-			u.notices.set(untypedField, name, mapping.mayHaveGuessed(name) && !u.hasStatedType(name))
-		}
-	}
-	return nil
-}
+func (u *untypedFields) isRecent(s sighting) bool { return u.attempt.Sub(s.at) < recheckAfter }
 
 func (u *untypedFields) hasStatedType(name string) bool {
 	return slices.ContainsFunc(u.columns, func(c textform.Column) bool { return c.Name == name && c.Stated })
 }
 
+// review ends the notices whose index is gone, or has declared the field.
+func (u *untypedFields) review(ctx context.Context, s searcher) error {
+	names := map[string]bool{}
+	for _, n := range u.notices.Lasting(notice.EventsWithoutSchema) {
+		if isUntyped(n) {
+			names[n.Basis] = true
+		}
+	}
+	for name := range names {
+		indexes, err := s.describe(ctx, name)
+		if err != nil {
+			return err
+		}
+		index := writeIndexOf(name, indexes)
+		u.notices.End(func(n notice.Lasting) bool {
+			return isUntyped(n) && n.Basis == name && (index == nil || !index.Mappings.mayHaveGuessed(n.Subject.Field))
+		})
+	}
+	return nil
+}
+
 // begin starts an attempt.
 func (u *untypedFields) begin() {
-	clear(u.found)
-	u.fading = slices.DeleteFunc(u.notices.subjectsOf(untypedField), func(name string) bool { return u.last[name].isRecent() })
+	earlier := u.last
+	u.attempt, u.last, u.fading = time.Now(), map[string]sighting{}, nil
+	for _, n := range u.notices.Lasting(notice.EventsWithoutSchema) {
+		if !isUntyped(n) {
+			continue
+		}
+		field := n.Subject.Field
+		u.last[field] = earlier[field]
+		if !u.isRecent(earlier[field]) {
+			u.fading = append(u.fading, field)
+		}
+	}
 }
 
 // noteEncoded is called for each value without a schema that looks encoded.
 func (u *untypedFields) noteEncoded(index string, name []byte, mayBeGuessed bool) {
+	last, isListed := u.last[string(name)]
 	if !mayBeGuessed {
-		last, known := u.last[string(name)]
-		persistsElsewhere := known && last.index != index && last.isRecent()
-		if !persistsElsewhere {
-			u.notices.set(untypedField, string(name), false)
+		persistsElsewhere := last.index != index && u.isRecent(last)
+		if isListed && !persistsElsewhere {
+			u.end(string(name))
 		}
 		return
 	}
-	if slices.Contains(u.found[index], string(name)) {
+	if last.at.Equal(u.attempt) || (!isListed && len(u.last) >= maxUntyped) {
 		return
 	}
 	field := string(name)
-	u.notices.set(untypedField, field, true)
-	if u.notices.has(untypedField, field) { // the warning may be full
-		u.found[index] = append(u.found[index], field)
-		u.last[field] = sighting{index, time.Now()}
-		u.fading = slices.DeleteFunc(u.fading, func(other string) bool { return other == field })
+	if !isListed {
+		u.notices.Raise(untypedNotice(index, field))
 	}
+	u.last[field] = sighting{index, u.attempt}
+	u.fading = slices.DeleteFunc(u.fading, func(other string) bool { return other == field })
+}
+
+func (u *untypedFields) end(field string) {
+	delete(u.last, field)
+	u.notices.End(func(n notice.Lasting) bool { return isUntyped(n) && n.Subject.Field == field })
 }
 
 // noteSchemas ends the warning about the fields that now arrive with a schema.
@@ -120,7 +123,7 @@ func (u *untypedFields) noteSchemas(row *sinks.Row) {
 		if !u.hasSchema(row, name) {
 			return false
 		}
-		u.notices.set(untypedField, name, false)
+		u.end(name)
 		return true
 	})
 }
@@ -134,83 +137,4 @@ func (u *untypedFields) hasSchema(row *sinks.Row, name string) bool {
 	return slices.ContainsFunc(row.Fields, func(f sinks.Field) bool {
 		return string(f.Name) == name && !f.Connect && !f.IsNil()
 	})
-}
-
-// store brings _meta up to date after an attempt. A later attempt repeats what fails.
-func (u *untypedFields) store(ctx context.Context) {
-	if u.forbidden || len(u.found)+len(u.stored) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	for concrete, added := range u.outdated(ctx) {
-		if err := u.update(ctx, concrete, added); err != nil {
-			u.forbidden = hasStatus(err, http.StatusForbidden)
-			return
-		}
-	}
-}
-
-func (u *untypedFields) hasEnded(name string) bool { return !u.notices.has(untypedField, name) }
-
-// outdated returns the concrete indexes whose _meta must change, with the fields to add.
-func (u *untypedFields) outdated(ctx context.Context) map[string][]string {
-	changes := map[string][]string{}
-	for concrete, names := range u.stored {
-		if slices.ContainsFunc(names, u.hasEnded) {
-			changes[concrete] = nil
-		}
-	}
-	for name, found := range u.found {
-		index, _ := u.catalog.writeIndex(ctx, name) // the attempt has described it, and reported any error
-		if index == nil {
-			continue
-		}
-		stored := u.namesIn(index.Mappings.Meta)
-		if slices.ContainsFunc(found, func(field string) bool { return !slices.Contains(stored, field) }) {
-			changes[index.name] = found
-		} else {
-			u.stored[index.name] = union(u.stored[index.name], found)
-		}
-	}
-	return changes
-}
-
-// update reads _meta again, because the server replaces it as a whole and other lanes write it too.
-func (u *untypedFields) update(ctx context.Context, concrete string, added []string) error {
-	indexes, err := u.catalog.searcher.describe(ctx, concrete)
-	if err != nil {
-		return err
-	}
-	index, exists := indexes[concrete]
-	if !exists {
-		delete(u.stored, concrete)
-		return nil
-	}
-	own := union(u.stored[concrete], added)
-	names := slices.DeleteFunc(union(u.namesIn(index.Mappings.Meta), own), func(name string) bool {
-		return slices.Contains(own, name) && u.hasEnded(name)
-	})
-	meta := members{}
-	maps.Copy(meta, index.Mappings.Meta)
-	delete(meta, u.metaKey())
-	if len(names) > 0 {
-		meta[u.metaKey()], _ = json.Marshal(names) // texts cannot fail
-	}
-	body := `{"_meta":` + string(meta.appendLine(nil)) + `}`
-	err = u.catalog.searcher.call(ctx, http.MethodPut, "/"+url.PathEscape(concrete)+"/_mapping", body, &struct{}{})
-	if err != nil && !isBlocked(err) { // a read-only index would be retried after every batch
-		return err
-	}
-	u.stored[concrete] = slices.DeleteFunc(own, u.hasEnded)
-	if len(u.stored[concrete]) == 0 {
-		delete(u.stored, concrete)
-	}
-	return nil
-}
-
-func union(a, b []string) []string {
-	all := slices.Concat(a, b)
-	slices.Sort(all)
-	return slices.Compact(all)
 }
