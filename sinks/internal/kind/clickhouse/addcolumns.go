@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"slices"
 
-	"forebay/internal/typed/infer"
+	"forebay/internal/notice"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
 	"forebay/sinks/internal/byname"
@@ -23,8 +23,10 @@ type columnAdder struct {
 	server  server
 	mapper  sinks.Mapper
 	schemas *schemaReader
-	notices *notices
+	notices *notice.Set
 	logger  *slog.Logger
+	// rejected lists the fields of the last batch whose columns the server has refused to add.
+	rejected []string
 }
 
 // fit returns the table once it has the columns for a batch, or nil if the batch is empty.
@@ -93,7 +95,8 @@ func (a *columnAdder) readWithRest(ctx context.Context) (*schema, error) {
 }
 
 func (a *columnAdder) apply(ctx context.Context, found *survey) (altered bool, err error) {
-	columns, unstored := found.newColumns()
+	columns, _ := found.newColumns()
+	a.rejected = nil
 	for _, c := range columns {
 		if c.values.Connect {
 			return false, byname.MustExist(c.name, true)
@@ -102,7 +105,7 @@ func (a *columnAdder) apply(ctx context.Context, found *survey) (altered bool, e
 		case err == nil:
 			altered = true
 		case errors.Is(err, errIllegalColumn) && !slices.Contains(a.mapper.Columns(), c.name):
-			unstored = append(unstored, c.field)
+			a.rejected = append(a.rejected, c.field)
 		default:
 			return false, err
 		}
@@ -115,28 +118,16 @@ func (a *columnAdder) apply(ctx context.Context, found *survey) (altered bool, e
 		case err == nil:
 			altered = true
 		case errors.Is(err, errIllegalColumn):
-			text := fmt.Sprintf("column %q is too narrow for some values: %v", c.name, err)
-			a.notices.raise(newFinding(causeNarrow, c.name, found.schema.typeOf(c.name), text))
+			a.notices.Raise(notice.Lasting{Basis: found.schema.typeOf(c.name), Notice: notice.Notice{
+				Code: notice.ColumnTooNarrow, Subject: notice.Subject{Table: a.server.settings.Table, Column: c.name},
+				Message: fmt.Sprintf("column %q is too narrow for some values: %v", c.name, err),
+				Next:    "Once the column is wider, redrive any records that were parked",
+			}})
 		default:
 			return false, err
 		}
 	}
-	if found.table.rest == nil {
-		a.warnOf(unstored, found.fields.Skipped)
-	}
 	return altered, nil
-}
-
-func (a *columnAdder) warnOf(unstored []string, skipped bool) {
-	if len(unstored) > 0 {
-		text := fmt.Sprintf("fields such as %s are not being stored, because the table does not accept their names or has reached the limit of %d columns; "+
-			"set mapping.rest to keep them",
-			bulk.Quote(unstored[0]), byname.MaxColumns)
-		a.notices.raise(newFinding(causeUnstored, unstored[0], "", text))
-	} else if skipped {
-		text := fmt.Sprintf("fields with names longer than %d bytes are not being stored; set mapping.rest to keep them", infer.MaxName)
-		a.notices.raise(newFinding(causeLongNames, "", "", text))
-	}
 }
 
 var errIllegalColumn = errors.New("the column change is not allowed")

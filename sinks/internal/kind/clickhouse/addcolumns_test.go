@@ -64,7 +64,7 @@ func (d *database) addsWithinLimits(t *testing.T) {
 	sink := bulktest.Open(t, s, fields())
 	odd := `{"n":1,"":1,"a":1,"a.null":2,"_row_exists":3,"_part":4,"` + "`'" + `\\\n":5,"x.y":6,"x":7}`
 	bulktest.Deliver(t, sink, bulktest.Batch(1, odd), nil)
-	warns(t, sink, "are not being stored")
+	warns(t, sink, `has no column for "", so`)
 	d.holds(t, s, "1 1 2 3 4 5 6 7")
 
 	bulktest.Waits(t, bulktest.Open(t, s, unwrapped()), batchOf(2, change(0, "c", 1, `"day":20513`)), `cannot add column "day" automatically`)

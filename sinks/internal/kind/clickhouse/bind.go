@@ -18,11 +18,14 @@ func newTable(s *schema, m sinks.Mapper, settings *Settings) (*table, error) {
 	t := &table{needsField: sinks.HasFields(m), writer: writer{nulls: settings.Nulls, zone: s.capabilities.zone}}
 	described := mapped.Describe(m)
 	t.decodes, t.addsColumns = described.Decodes(), settings.AddColumns
+	t.hasChanges, t.omitsFields = described.Changes, settings.AddColumnsStated && !settings.AddColumns
+	t.width, t.folded, t.splits = len(s.columns), map[string]int{}, splitsOf(s, settings)
 	t.readColumns(s, sinks.RulesOf(m, -1))
 	t.groupNested(described)
 	var names []string
 	for _, c := range t.columns {
 		names = append(names, c.name)
+		t.folded[typed.Fold(c.name)]++
 	}
 	if err := t.bindRest(m, names); err != nil {
 		return nil, err
@@ -52,6 +55,7 @@ func (t *table) readColumns(s *schema, rules typed.Rules) {
 	var quoted []string
 	for _, d := range s.columns {
 		if d.isComputed() {
+			t.computed = append(t.computed, d.Name)
 			continue
 		}
 		quoted = append(quoted, quote(d.Name, "`"))

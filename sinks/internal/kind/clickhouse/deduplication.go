@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strconv"
 	"time"
+
+	"forebay/internal/notice"
 )
 
 // expirySetting is an hour by default since ClickHouse 25.10, and a week before.
@@ -14,7 +16,7 @@ const expirySetting = "replicated_deduplication_window_seconds"
 // deduplication says what a repeated INSERT does to a table and its views.
 type deduplication struct {
 	// notices names each of them that can get rows twice.
-	notices []string
+	notices []notice.Notice
 	// expiries lists the tables that forget a token after some time.
 	expiries []expiry
 }
@@ -34,9 +36,12 @@ func (s server) deduplication(ctx context.Context, table *schema, views []*view)
 		usual[row.Name] = row.Value
 	}
 	var d deduplication
-	add := func(subject, why string, target *definition) {
-		if why != "" {
-			d.notices = append(d.notices, fmt.Sprintf("%s may receive duplicate rows after a crash or a timeout: %s", subject, why))
+	add := func(name, description string, risk repeatRisk, target *definition) {
+		if risk.why != "" {
+			d.notices = append(d.notices, notice.Notice{
+				Code: notice.DuplicatesPossible, Subject: notice.Subject{Table: name}, Next: risk.next,
+				Message: fmt.Sprintf("%s %s may receive duplicate rows after a crash or a timeout: %s", description, name, risk.why),
+			})
 		}
 		if target != nil && target.isReplicated() {
 			seconds, _ := strconv.ParseInt(usual.valueIn(target, expirySetting), 10, 32) // a larger one gives the bound
@@ -44,9 +49,9 @@ func (s server) deduplication(ctx context.Context, table *schema, views []*view)
 		}
 	}
 	c := table.capabilities
-	add("table "+s.settings.Table, usual.whyRepeats(table.definition, c), table.definition)
+	add(s.settings.Table, "table", usual.whyRepeats(table.definition, c), table.definition)
 	for _, v := range views {
-		add("the target of materialized view "+v.name.String(), usual.whyViewRepeats(v, c), v.target)
+		add(v.name.String(), "the target of materialized view", usual.whyViewRepeats(v, c), v.target)
 	}
 	return d, nil
 }
@@ -62,18 +67,20 @@ func (d tableDefaults) valueIn(table *definition, setting string) string {
 	return d[setting]
 }
 
-// whyRepeats says why a table ignores tokens, and what helps. It is "" if the table heeds them.
-func (d tableDefaults) whyRepeats(table *definition, c *capabilities) string {
-	const unknown = "cannot determine whether it honors deduplication tokens. Grant the user permission to "
+// repeatRisk says why a table ignores tokens, and what helps. It is zero if the table heeds them.
+type repeatRisk struct{ why, next string }
+
+func (d tableDefaults) whyRepeats(table *definition, c *capabilities) repeatRisk {
+	const unknown = "cannot determine whether it honors deduplication tokens"
 	switch {
 	case !c.tokens:
-		return "this ClickHouse version does not support deduplication tokens. Upgrade the server"
+		return repeatRisk{"this ClickHouse version does not support deduplication tokens", "Upgrade the server"}
 	case c.value(deduplicateSetting) == "disable":
-		return "deduplication tokens are disabled. Set settings." + deduplicateSetting + ` = "enable"`
+		return repeatRisk{"deduplication tokens are disabled", "Set settings." + deduplicateSetting + ` = "enable"`}
 	case table == nil:
-		return unknown + "see the table in system.tables"
+		return repeatRisk{unknown, "Grant the user permission to see the table in system.tables"}
 	case !table.isMergeTree():
-		return "its engine " + table.Engine + " does not store deduplication tokens. Use a table of the MergeTree family"
+		return repeatRisk{"its engine " + table.Engine + " does not store deduplication tokens", "Use a table of the MergeTree family"}
 	}
 	window := "non_replicated_deduplication_window"
 	if table.isReplicated() {
@@ -81,33 +88,36 @@ func (d tableDefaults) whyRepeats(table *definition, c *capabilities) string {
 	}
 	switch d.valueIn(table, window) {
 	case "":
-		return unknown + "read system.merge_tree_settings"
+		return repeatRisk{unknown, "Grant the user permission to read system.merge_tree_settings"}
 	case "0":
-		return fmt.Sprintf("it ignores deduplication tokens. Run ALTER TABLE %s MODIFY SETTING %s = 1000", table.name(), window)
+		return repeatRisk{"it ignores deduplication tokens", fmt.Sprintf("Run ALTER TABLE %s MODIFY SETTING %s = 1000", table.name(), window)}
 	}
-	return ""
+	return repeatRisk{}
 }
 
-func (d tableDefaults) whyViewRepeats(v *view, c *capabilities) string {
+func (d tableDefaults) whyViewRepeats(v *view, c *capabilities) repeatRisk {
 	switch {
 	case v.target != nil && v.target.Engine == "Null":
-		return ""
+		return repeatRisk{}
 	case c.isOn(viewTokensSetting):
 		return d.whyRepeats(v.target, c)
 	case c.repeatsReachViews:
-		return "deduplication tokens are not passed to views. Allow " + viewTokensSetting + " to be set to 1"
+		return repeatRisk{"deduplication tokens are not passed to views", "Allow " + viewTokensSetting + " to be set to 1"}
 	}
-	return "" // the view gets only what the table takes
+	return repeatRisk{} // the view gets only what the table takes
 }
 
 // expired warns of each table that may have forgotten a request of this age.
-func (d *deduplication) expired(age time.Duration) (found []finding) {
+func (d *deduplication) expired(age time.Duration) (notices []notice.Notice) {
 	for _, e := range d.expiries {
 		if age > e.after {
-			text := fmt.Sprintf("table %s may contain duplicate rows: its deduplication tokens expire after %s, "+
-				"and a batch that it may already have received was sent again later than that. Check for duplicates with forebay audit --strict, and increase %s", e.table, e.after, expirySetting)
-			found = append(found, newFinding(causeRepeats, text, "", text))
+			notices = append(notices, notice.Notice{
+				Code: notice.DuplicatesPossible, Subject: notice.Subject{Table: e.table.String()},
+				Message: fmt.Sprintf("table %s may contain duplicate rows: its deduplication tokens expire after %s, "+
+					"and a batch that it may already have received was sent again later than that", e.table, e.after),
+				Next: "Check for duplicates with `forebay audit --strict`, and increase " + expirySetting,
+			})
 		}
 	}
-	return found
+	return notices
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"forebay/internal/notice"
 	"forebay/sinks/internal/bulk"
 )
 
@@ -21,7 +22,7 @@ type inserter struct {
 	fingerprint   string
 	deduplication deduplication
 	trial         *trial
-	truncations   []string
+	truncations   []notice.Notice
 	formulas      []formula
 }
 
@@ -56,7 +57,7 @@ func (in *inserter) refresh(ctx context.Context, table *schema) error {
 	return nil
 }
 
-func (in *inserter) notices() []string {
+func (in *inserter) notices() []notice.Notice {
 	return slices.Concat(in.deduplication.notices, in.trial.notices, in.truncations)
 }
 

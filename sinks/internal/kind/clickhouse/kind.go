@@ -49,6 +49,8 @@ type Settings struct {
 	Nulls nulls  `toml:"nulls" since:"0.4"`
 	// AddColumns adds the columns that the table lacks, and widens those that are too narrow.
 	AddColumns bool `toml:"addColumns,omitempty" since:"0.5"`
+	// AddColumnsStated is true if the file has that key. With false, fields are then omitted on purpose.
+	AddColumnsStated bool `toml:"-" json:"-" stated:"addColumns"`
 	// IgnoreEventKey ends the warning of a sorting key that is not the key of the change events.
 	IgnoreEventKey bool `toml:"ignoreEventKey,omitempty" since:"0.5"`
 	// SeparateSpellings names the fields whose spellings are meant to have a column each.
@@ -99,7 +101,7 @@ func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
 	changed := *s
 	if other, ok := other.(*Settings); ok {
 		changed.AddColumns, changed.IgnoreEventKey = other.AddColumns, other.IgnoreEventKey
-		changed.SeparateSpellings = other.SeparateSpellings
+		changed.AddColumnsStated, changed.SeparateSpellings = other.AddColumnsStated, other.SeparateSpellings
 	}
 	return &changed
 }

@@ -1,190 +1,144 @@
 package clickhouse
 
 import (
-	"maps"
+	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
+
+	"forebay/internal/notice"
+	"forebay/sinks"
+	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/mapped"
+	"forebay/sinks/mapping"
 )
 
-const (
-	// maxNotices bounds the notices of one cause.
-	maxNotices = 64
-	// incidentLife is how long an incident is reported after it last happened, and incidentRenewal
-	// how often a continuing one is saved again.
-	incidentLife    = 24 * time.Hour
-	incidentRenewal = time.Hour
-)
+// incidentLife is how long an incident is reported after it last happened.
+const incidentLife = 24 * time.Hour
 
-// cause classifies a finding. These names are stored.
-type cause string
-
-const (
-	// causeNarrow has a column as its subject, and the column's type as its detail.
-	causeNarrow cause = "narrow"
-	// causeUnstored has a field as its subject. causeLongNames has none.
-	causeUnstored  cause = "unstored"
-	causeLongNames cause = "long names"
-	// causeZone has a column as its subject, and the column's type as its detail.
-	causeZone cause = "zone"
-	// causeKey has a topic as its subject, and the key of its events as its detail.
-	causeKey cause = "key"
-	// causeVersion and causeRepeats are incidents: the sink cannot see their repair, so they expire.
-	// The subject is the text. The detail of causeVersion is the version column.
-	causeVersion cause = "version"
-	causeRepeats cause = "repeats"
-)
-
-// finding is a warning that records or requests have revealed, so that the server's definitions
-// alone would not give it again after a restart.
-type finding struct {
-	findingKey
-	Detail string `json:"detail"`
-	// Text is "" once a record has shown that the cause is gone.
-	Text string `json:"text"`
-	// Seen is in seconds since 1970.
-	Seen uint32 `json:"seen"`
-
-	unsaved bool
+// incident returns a notice that expires, because the sink cannot see its repair.
+func incident(n notice.Notice, basis string, at time.Time) notice.Lasting {
+	return notice.Lasting{Notice: n, Basis: basis, Until: at.Add(incidentLife)}
 }
 
-type findingKey struct {
-	Cause   cause  `json:"cause"`
-	Subject string `json:"subject"`
+// NoticeSet implements [notice.Reporter].
+func (k *sink) NoticeSet() *notice.Set { return &k.notices }
+
+// Watch implements [sinks.Watcher], so that a warning also ends while no records arrive. A sink
+// without warnings leaves an idle server alone, and an outage matters only to the next delivery.
+func (k *sink) Watch(ctx context.Context) error {
+	if !k.hasImported || len(k.notices.List()) > 0 {
+		_ = k.review(ctx)
+	}
+	return nil
 }
 
-func newFinding(c cause, subject, detail, text string) finding {
-	return finding{findingKey: findingKey{c, subject}, Detail: detail, Text: text}
+// review brings the notices up to date outside a delivery.
+func (k *sink) review(ctx context.Context) error {
+	s, err := k.introspect(ctx)
+	if err != nil {
+		return err
+	}
+	// A table that does not fit the mapping is the error of the next delivery.
+	if t, err := newTable(s, k.mapper, k.server.settings); err == nil {
+		k.hasImported = k.hasImported || !isOutage(k.importNotices(ctx, s.capabilities))
+		k.endOutdated(t)
+	}
+	return nil
 }
 
-func (f *finding) age() time.Duration { return time.Since(time.Unix(int64(f.Seen), 0)) }
-func (f *finding) isIncident() bool   { return f.Cause == causeVersion || f.Cause == causeRepeats }
-func (f *finding) isExpired() bool    { return f.isIncident() && f.age() > incidentLife }
-
-// isOver tells whether a finding has expired, or has lost its cause.
-func (f *finding) isOver(applies func(finding) bool) bool {
-	return f.isExpired() || (f.Text != "" && !applies(*f))
-}
-
-// isRepeatedBy tells whether another occurrence adds nothing that needs saving.
-func (f *finding) isRepeatedBy(other finding) bool {
-	needsRenewal := f.isIncident() && f.age() > incidentRenewal
-	return f.Detail == other.Detail && f.Text == other.Text && !needsRenewal
-}
-
-// notices holds the sink's warnings. It is safe for concurrent use.
-type notices struct {
-	mu sync.Mutex
-	// standing follow from the definitions on the server.
-	standing []string
-	findings map[findingKey]finding
-	// caveat is appended to each finding while findings cannot be saved.
-	caveat string
-}
-
-func (n *notices) setStanding(texts []string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.standing = texts
-}
-
-func (n *notices) setCaveat(text string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.caveat = text
-}
-
-// raise adds findings. One without a text ends the finding of its key.
-func (n *notices) raise(found ...finding) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, f := range found {
-		known := n.findings[f.findingKey]
-		endsNothing := f.Text == "" && known.Text == ""
-		if !endsNothing && !known.isRepeatedBy(f) {
-			f.Seen, f.unsaved = uint32(time.Now().Unix()), true
-			n.put(f)
+// endOutdated ends the lasting notices whose cause is gone.
+func (k *sink) endOutdated(t *table) {
+	settings := k.server.settings
+	k.notices.End(func(n notice.Lasting) bool { return !t.stillCauses(n, settings) })
+	for _, n := range k.notices.Lasting(notice.UnstoredField) {
+		if advice := settings.unstoredAdvice(); n.Next != advice { // addColumns has changed
+			n.Next = advice
+			k.notices.Raise(n)
 		}
 	}
 }
 
-// put needs the lock.
-func (n *notices) put(f finding) {
-	if n.findings == nil {
-		n.findings = map[findingKey]finding{}
+// stillCauses reports whether the table and the settings still have the cause of a lasting notice.
+func (t *table) stillCauses(n notice.Lasting, settings *Settings) bool {
+	isThisTable := n.Subject.Table == settings.Table
+	at := t.indexOf(n.Subject.Column)
+	hasSameType := isThisTable && at >= 0 && t.columns[at].sql == n.Basis
+	switch r := t.replacing; n.Code {
+	case notice.ColumnTooNarrow:
+		return hasSameType && settings.AddColumns
+	case notice.TimeZone:
+		return hasSameType && t.columns[at].rules.Zone == nil
+	case notice.UnstoredField:
+		return isThisTable && t.stillLoses(n.Subject.Field, parseUnstoredBasis(n.Basis))
+	case notice.FieldSpellings:
+		return isThisTable && slices.ContainsFunc(t.splits, func(s byname.Split) bool { return s.Second.Column == n.Subject.Column })
+	case notice.KeyMismatch:
+		return r != nil && r.sortedBy != nil && keyText(r.sortedBy) != n.Basis
+	case notice.StaleRows:
+		return r != nil && r.version >= 0 && t.columns[r.version].name == n.Basis
 	}
-	others := 0
-	for key := range n.findings {
-		if key.Cause == f.Cause && key != f.findingKey {
-			others++
+	return true
+}
+
+// reportRows raises the notices that the rows of the attempt have revealed so far.
+func (k *sink) reportRows() {
+	t, name := k.table, k.server.settings.Table
+	if t.replacing != nil {
+		t.replacing.report(&k.notices)
+	}
+	for _, c := range t.columns {
+		if c.otherZone != "" {
+			k.notices.Raise(notice.Lasting{Basis: c.sql, Notice: notice.Notice{
+				Code: notice.TimeZone, Subject: notice.Subject{Table: name, Column: c.name},
+				Message: fmt.Sprintf("column %q receives timestamps without a time zone. Forebay interprets them as UTC, "+
+					"whereas ClickHouse would interpret them as %s", c.name, c.otherZone),
+				Next: fmt.Sprintf(`Set the mapping's timeZone to %q or "UTC"`, c.otherZone),
+			}})
 		}
 	}
-	if others < maxNotices {
-		n.findings[f.findingKey] = f
-	}
+	k.unstored.report(&k.notices, k.server.settings, k.adder.rejected)
+	k.spellings.report(&k.notices, name)
 }
 
-// adopt takes over findings that the server has stored, except where this sink knows better.
-func (n *notices) adopt(stored []finding) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, f := range stored {
-		switch {
-		case n.findings[f.findingKey].unsaved:
-		case f.Text == "":
-			delete(n.findings, f.findingKey)
-		default:
-			n.put(f)
+// standingNotices returns the notices that follow from the definitions that were read last.
+func (k *sink) standingNotices() []notice.Notice {
+	if standing := k.standing.Load(); standing != nil {
+		return *standing
+	}
+	return nil
+}
+
+func (k *sink) setStanding(s *schema) {
+	standing := k.inserter.notices()
+	if table := k.server.settings.Table; hidesDeletes(k.mapper, s) {
+		standing = append(standing, notice.Notice{
+			Code: notice.HistoryIncomplete, Subject: notice.Subject{Table: table},
+			Message: "deletes cannot be distinguished from other rows in table " + table,
+			Next:    fmt.Sprintf("Add a column %s of type String", sinks.OpColumn),
+		})
+	}
+	k.standing.Store(&standing)
+}
+
+// hidesDeletes tells whether the rows are change events, and no column gets their operation.
+func hidesDeletes(m sinks.Mapper, s *schema) bool {
+	described := mapped.Describe(m)
+	if !described.Changes || s.column(sinks.OpColumn) != nil {
+		return false
+	}
+	if s.isReplacing() {
+		if _, deleted := s.replacingColumns(); deleted != "" {
+			return false
 		}
 	}
-}
-
-// unsaved returns the findings that the server lacks.
-func (n *notices) unsaved() []finding {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return slices.DeleteFunc(slices.Collect(maps.Values(n.findings)), func(f finding) bool { return !f.unsaved })
-}
-
-// markSaved notes that the server has stored some findings.
-func (n *notices) markSaved(saved []finding) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, f := range saved {
-		f.unsaved = false
-		n.findings[f.findingKey] = f
-		if f.Text == "" {
-			delete(n.findings, f.findingKey)
-		}
+	config := sinks.Mapping{Unwrap: "debezium"}
+	for _, c := range described.Columns {
+		config.Columns = append(config.Columns, sinks.Column{Name: c.Name, Value: c.Expression})
 	}
-}
-
-// retain removes the findings that no longer apply.
-func (n *notices) retain(applies func(finding) bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	maps.DeleteFunc(n.findings, func(_ findingKey, f finding) bool { return f.isOver(applies) })
-}
-
-func (n *notices) hasFindings() bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return len(n.findings) > 0
-}
-
-func (n *notices) list() []string {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	var texts []string
-	for _, f := range n.findings {
-		if f.Text != "" && !f.isExpired() {
-			texts = append(texts, f.Text+n.caveat)
-		}
-	}
-	slices.Sort(texts)
-	return slices.Concat(n.standing, slices.Compact(texts))
+	return mapping.HidesDeletes(&config)
 }
 
 // quoteAll lists names in a message.

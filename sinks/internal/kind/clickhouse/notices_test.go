@@ -6,14 +6,16 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"forebay/internal/notice"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk/bulktest"
 )
 
 // noticesWith returns the sink's notices that contain some words.
 func noticesWith(sink sinks.Sink, words string) []string {
-	return slices.DeleteFunc(sink.(sinks.Notifier).Notices(), func(notice string) bool { return !strings.Contains(notice, words) })
+	return slices.DeleteFunc(bulktest.Notices(sink), func(notice string) bool { return !strings.Contains(notice, words) })
 }
 
 // warnsOnce expects exactly one notice with the first words, and the other words in that notice.
@@ -21,7 +23,7 @@ func warnsOnce(t *testing.T, sink sinks.Sink, words ...string) string {
 	t.Helper()
 	found := noticesWith(sink, words[0])
 	if len(found) != 1 {
-		t.Fatalf("the notices are %q, want one with %q", sink.(sinks.Notifier).Notices(), words[0])
+		t.Fatalf("the notices are %q, want one with %q", bulktest.Notices(sink), words[0])
 	}
 	for _, w := range words[1:] {
 		if !strings.Contains(found[0], w) {
@@ -31,56 +33,94 @@ func warnsOnce(t *testing.T, sink sinks.Sink, words ...string) string {
 	return found[0]
 }
 
-func watch(t *testing.T, sink sinks.Sink) {
+func hasCodes(t *testing.T, sink sinks.Sink, want ...notice.Code) {
 	t.Helper()
-	watcher, ok := sink.(sinks.Watcher)
-	if !ok {
-		t.Fatal("an idle sink does not refresh its notices")
+	if got := bulktest.Codes(sink); !slices.Equal(got, want) {
+		t.Errorf("the codes are %q, want %q: %q", got, want, bulktest.Notices(sink))
 	}
-	bulktest.Check(t, watcher.Watch(t.Context()))
 }
 
 func (d *database) savedNotices(t *testing.T) {
 	t.Run("Key", d.savedKeyNotice)
-	t.Run("Version", d.savedVersionNotice)
+	t.Run("Version", d.savedVersionNotices)
 	t.Run("Zone", d.savedZoneNotice)
 	t.Run("Columns", d.savedColumnNotices)
-	t.Run("Outage", d.noticeSavedAfterOutage)
-	t.Run("Privileges", d.unsavedNotice)
+	t.Run("Idle", d.idleWithoutNotices)
+	bulktest.Equal(t, "tables for notices", d.sql(t, "EXISTS TABLE forebay_notices"), "0")
+}
+
+func (d *database) idleWithoutNotices(t *testing.T) {
+	s := d.create(t, "n UInt8", heeding)
+	var requests atomic.Int64
+	s.URL = bulktest.Serve(t, func(w http.ResponseWriter, r *http.Request) {
+		requests.Add(1)
+		bulktest.Proxy(d.Addr).ServeHTTP(w, r)
+	})
+	sink := bulktest.Open(t, s, fields())
+	requests.Store(0)
+	bulktest.Watch(t, sink)
+	bulktest.Equal(t, "requests", requests.Load(), 0)
+}
+
+const wideKeyTable = byVersion + "(n, v)" + window
+
+func withWideKey(rec sinks.Record) sinks.Record {
+	rec.Key = []byte(`{"n":1,"v":1}`)
+	return rec
 }
 
 func (d *database) savedKeyNotice(t *testing.T) {
-	const words = "differs from the events' key (n)"
-	s := d.create(t, "n UInt8, v UInt8"+marks, byVersion+"(n, v)"+window)
+	const words = "differs from the events' key (‹n›)"
+	s := d.create(t, "n UInt8, v UInt8"+marks, wideKeyTable)
 	narrowKey := change(0, "c", 1, `"v":1`)
 	sink := bulktest.Open(t, s, unwrapped())
 	bulktest.Deliver(t, sink, batchOf(1, narrowKey), nil)
-	warns(t, bulktest.Open(t, s, unwrapped()), words)
+	hasCodes(t, sink, notice.KeyMismatch)
+	warns(t, bulktest.Restart(t, sink, s, unwrapped()), words)
 
 	ignoring := *s
 	ignoring.IgnoreEventKey = true
-	warns(t, bulktest.Open(t, &ignoring, unwrapped()), "")
+	warns(t, bulktest.Restart(t, sink, &ignoring, unwrapped()), "")
 
-	wideKey := change(1, "c", 1, `"v":1`)
-	wideKey.Key = []byte(`{"n":1,"v":1}`)
-	bulktest.Deliver(t, sink, batchOf(2, wideKey), nil)
+	bulktest.Deliver(t, sink, batchOf(2, withWideKey(change(1, "c", 1, `"v":1`))), nil)
 	warns(t, sink, "")
-	warns(t, bulktest.Open(t, s, unwrapped()), "")
+	warns(t, bulktest.Restart(t, sink, s, unwrapped()), "")
 
 	bulktest.Deliver(t, sink, batchOf(3, narrowKey), nil)
 	for key, want := range map[string]string{"v": words, "n": ""} {
 		d.sql(t, "DROP TABLE %s", s.Table)
 		d.sql(t, "CREATE TABLE %s (n UInt8, v UInt8%s) ENGINE = %s", s.Table, marks, byVersion+key+window)
-		warns(t, bulktest.Open(t, s, unwrapped()), want)
+		warns(t, bulktest.Restart(t, sink, s, unwrapped()), want)
 	}
 }
 
-func (d *database) savedVersionNotice(t *testing.T) {
-	s := d.create(t, "n UInt8, v UInt64"+marks, "ReplacingMergeTree(v, is_deleted) ORDER BY n"+window)
-	bulktest.Deliver(t, bulktest.Open(t, s, unwrapped()), batchOf(1, change(0, "d", 1, `"v":0`)), nil)
-	warns(t, bulktest.Open(t, s, unwrapped()), "REPLICA IDENTITY FULL")
-	d.sql(t, "ALTER TABLE forebay_notices UPDATE seen = seen - 86401 WHERE target = '%s' SETTINGS mutations_sync = 1", parseTableName(s.Table).name)
-	warns(t, bulktest.Open(t, s, unwrapped()), "")
+const byFieldTable = "ReplacingMergeTree(v, is_deleted) ORDER BY n" + window
+
+// withAllVersionProblems is a batch for byFieldTable.
+func withAllVersionProblems() sinks.Batch {
+	first, early := change(1, "c", 1, `"x":null`), change(2, "c", 1, `"x":null`)
+	early.Timestamp = first.Timestamp - 1000
+	return batchOf(1, change(0, "d", 1, `"v":0`), first, early)
+}
+
+func (d *database) savedVersionNotices(t *testing.T) {
+	s := d.create(t, "n UInt8, v UInt64"+marks, byFieldTable)
+	sink := bulktest.Open(t, s, unwrapped())
+	began := time.Now()
+	bulktest.Deliver(t, sink, withAllVersionProblems(), nil)
+	for _, n := range bulktest.NoticeSet(sink).Lasting() {
+		if n.Until.Before(began.Add(incidentLife)) || n.Until.After(time.Now().Add(incidentLife)) {
+			t.Errorf("%q expires at %v, want a day after the batch", n.Message, n.Until)
+		}
+	}
+	sink = bulktest.Restart(t, sink, s, unwrapped())
+	hasCodes(t, sink, notice.StaleRows, notice.StaleRows, notice.StaleRows)
+	warnsOnce(t, sink, "REPLICA IDENTITY FULL")
+
+	d.sql(t, "DROP TABLE %s", s.Table)
+	d.sql(t, "CREATE TABLE %s (n UInt8, v UInt64%s) ENGINE = %s", s.Table, marks, byVersion+"n"+window)
+	bulktest.Watch(t, sink)
+	hasCodes(t, sink)
 }
 
 const (
@@ -91,59 +131,41 @@ const (
 
 func (d *database) savedZoneNotice(t *testing.T) {
 	s := d.create(t, zonedColumns, plain)
-	bulktest.Deliver(t, bulktest.Open(t, s, fields()), bulktest.Batch(1, withoutZone), nil)
-	restarted := bulktest.Open(t, s, fields())
-	warnsOnce(t, restarted, zoneWords, `"at"`)
-	bulktest.Equal(t, "notices of another table", noticesWith(bulktest.Open(t, d.create(t, zonedColumns, plain), fields()), zoneWords), nil)
+	sink := bulktest.Open(t, s, fields())
+	bulktest.Deliver(t, sink, bulktest.Batch(1, withoutZone), nil)
+	sink = bulktest.Restart(t, sink, s, fields())
+	warnsOnce(t, sink, zoneWords, `"at"`)
+	hasCodes(t, sink, notice.TimeZone, notice.DuplicatesPossible)
+	other := d.create(t, zonedColumns, plain)
+	bulktest.Equal(t, "notices of another table", noticesWith(bulktest.Restart(t, sink, other, fields()), zoneWords), nil)
 
 	zoned := fields()
 	zoned.TimeZone = "UTC"
-	bulktest.Equal(t, "notices with timeZone", noticesWith(bulktest.Open(t, s, zoned), zoneWords), nil)
+	bulktest.Equal(t, "notices with timeZone", noticesWith(bulktest.Restart(t, sink, s, zoned), zoneWords), nil)
 	d.sql(t, "ALTER TABLE %s MODIFY COLUMN at DateTime('UTC')", s.Table)
-	watch(t, restarted)
-	bulktest.Equal(t, "notices after the ALTER", noticesWith(restarted, zoneWords), nil)
+	bulktest.Watch(t, sink)
+	bulktest.Equal(t, "notices after the ALTER", noticesWith(sink, zoneWords), nil)
+}
+
+// withFixedColumn returns a table whose column a cannot be widened.
+func (d *database) withFixedColumn(t *testing.T) *Settings {
+	t.Helper()
+	s := d.growing(t, "n UInt8, a Nullable(Int64) COMMENT 'forebay: field=a', INDEX i a TYPE minmax")
+	d.sql(t, "ALTER TABLE %s MODIFY SETTING alter_column_secondary_index_mode = 'throw'", s.Table)
+	return s
 }
 
 func (d *database) savedColumnNotices(t *testing.T) {
-	s := d.growing(t, "n UInt8, a Nullable(Int64) COMMENT 'forebay: field=a', INDEX i a TYPE minmax")
-	d.sql(t, "ALTER TABLE %s MODIFY SETTING alter_column_secondary_index_mode = 'throw'", s.Table)
-	b := bulktest.Batch(1, `{"n":1,"":1}`, `{"n":2,"a":0.5}`)
-	bulktest.Deliver(t, bulktest.Open(t, s, fields()), b, bulktest.Refused{1: `column "a"`})
-	restarted := bulktest.Open(t, s, fields())
-	warnsOnce(t, restarted, "too narrow", `"a"`)
-	warnsOnce(t, restarted, "not being stored")
+	s := d.withFixedColumn(t)
+	sink := bulktest.Open(t, s, fields())
+	bulktest.Deliver(t, sink, bulktest.Batch(1, `{"n":1,"":1}`, `{"n":2,"a":0.5}`), bulktest.Refused{1: `column "a"`})
+	sink = bulktest.Restart(t, sink, s, fields())
+	warnsOnce(t, sink, "too narrow", `"a"`)
+	hasCodes(t, sink, notice.UnstoredField, notice.ColumnTooNarrow)
 
 	d.sql(t, "ALTER TABLE %s DROP INDEX i", s.Table)
-	restarted = bulktest.Open(t, s, withRest())
-	bulktest.Deliver(t, restarted, bulktest.Batch(2, `{"n":2,"a":0.5}`), nil)
-	warns(t, restarted, "")
-	warns(t, bulktest.Open(t, s, withRest()), "")
-}
-
-func (d *database) noticeSavedAfterOutage(t *testing.T) {
-	s := d.create(t, zonedColumns, heeding)
-	var down atomic.Bool
-	down.Store(true)
-	s.URL = bulktest.Serve(t, func(w http.ResponseWriter, r *http.Request) {
-		if down.Load() && r.Method == http.MethodPost && strings.Contains(r.URL.RawQuery, "forebay_notices") {
-			http.Error(w, "Code: 241. DB::Exception: memory limit exceeded", http.StatusInternalServerError)
-			return
-		}
-		bulktest.Proxy(d.Addr).ServeHTTP(w, r)
-	})
-	sink := bulktest.Open(t, s, fields())
-	bulktest.Deliver(t, sink, bulktest.Batch(1, withoutZone), nil)
-	warnsOnce(t, sink, zoneWords)
-	down.Store(false)
-	watch(t, sink)
-	warnsOnce(t, bulktest.Open(t, s, fields()), zoneWords)
-}
-
-func (d *database) unsavedNotice(t *testing.T) {
-	d.sql(t, "DROP TABLE IF EXISTS forebay_notices")
-	s := d.create(t, zonedColumns, heeding)
-	s.User, s.Password = "writer", "secret"
-	sink := bulktest.Open(t, s, fields())
-	bulktest.Deliver(t, sink, bulktest.Batch(1, withoutZone), nil)
-	warnsOnce(t, sink, zoneWords, "will not survive a restart", "CREATE TABLE", "forebay_notices")
+	sink = bulktest.Restart(t, sink, s, withRest())
+	bulktest.Deliver(t, sink, bulktest.Batch(2, `{"n":2,"a":0.5}`), nil)
+	warns(t, sink, "")
+	warns(t, bulktest.Restart(t, sink, s, withRest()), "")
 }

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"forebay/internal/notice"
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/mapped"
@@ -20,11 +22,16 @@ type replacing struct {
 	// takesTombstones is true if a row without the source's fields gets a fitting version.
 	takesTombstones bool
 	// sortedBy has the folded names of the fields behind the sorting key. It is nil if they need
-	// not be the key of the events. keyCompared is true once they are compared with that of one.
-	sortedBy    []string
-	keyCompared bool
-	history     *versionHistory
-	findings    []finding
+	// not be the key of the events. hasSeenEvent is true once noteKey has examined an event.
+	sortedBy     []string
+	hasSeenEvent bool
+	// eventKey has the fields of that event's key, or is nil. eventTopic is the event's topic.
+	eventKey   []string
+	eventTopic string
+	history    *versionHistory
+	// tableName is the setting table.
+	tableName string
+	problems  []versionProblem
 }
 
 // replacingColumns names the version and the mark of a delete. Each may be "".
@@ -49,7 +56,7 @@ func (s *schema) replacingColumns() (version, deleted string) {
 
 func newReplacing(t *table, s *schema, m mapped.Mapping, settings *Settings) *replacing {
 	version, deleted := s.replacingColumns()
-	r := &replacing{table: t, version: -1, deleted: -1, history: new(versionHistory)}
+	r := &replacing{table: t, version: -1, deleted: -1, history: new(versionHistory), tableName: settings.Table}
 	if c := s.column(deleted); c != nil && !slices.Contains(s.sourceColumns(c.Expression), sinks.OpColumn) {
 		r.deleted = t.claim(deleted)
 	}
@@ -124,8 +131,8 @@ func (r *replacing) fill(row *sinks.Row) {
 	if r.version >= 0 {
 		r.fillVersion(row)
 	}
-	if r.sortedBy != nil && !r.keyCompared {
-		r.compareKeys(row)
+	if r.sortedBy != nil && !r.hasSeenEvent {
+		r.noteKey(row)
 	}
 }
 
@@ -135,48 +142,55 @@ func (r *replacing) fillVersion(row *sinks.Row) {
 		*v = versionOf(row.Record, c.kind)
 		h.fromSink = true
 		if h.goesBack(row.Record, v.Int) {
-			r.warn("timestamps in topic %s go backward, and so does the version column %q. Use _offset as the table's version column", row.Record.Topic, c.name)
+			r.note(goesBackward, row.Record.Topic)
 		}
 	} else {
 		h.fromField = true
 		if row.Op == sinks.OpDelete && isMadeUp(v) {
-			r.warn("a delete has no value for the version column %q. Set REPLICA IDENTITY FULL on the source table", c.name)
+			r.note(missingInDelete, "")
 		}
 	}
 	if h.fromField && h.fromSink {
-		r.warn("only some events have a field for the version column %q. Use a column that does not exist in the source, such as %s", c.name, versionColumn)
+		r.note(partlyGiven, "")
 	}
 }
 
-func (r *replacing) compareKeys(row *sinks.Row) {
-	var key []string
+func (r *replacing) note(fault versionFault, topic string) {
+	if len(r.problems) < maxVersionProblems && !slices.Contains(r.problems, versionProblem{fault, topic}) {
+		r.problems = append(r.problems, versionProblem{fault, strings.Clone(topic)})
+	}
+}
+
+func (r *replacing) noteKey(row *sinks.Row) {
 	for _, f := range slices.Concat(row.Taken, row.Fields) {
 		if f.Key {
-			key = append(key, string(f.Name))
+			r.eventKey = append(r.eventKey, string(f.Name))
 		}
 	}
-	r.keyCompared = true
-	if key == nil {
-		return
-	}
-	// Without a text, the finding ends an earlier one for this topic.
-	f := newFinding(causeKey, strings.Clone(row.Record.Topic), keyText(foldedSet(key)), "")
-	if f.Detail != keyText(r.sortedBy) {
-		f.Text = fmt.Sprintf(finalMayDiffer+"the table's sorting key differs from the events' key (%s). If the sorting key is unique, never changes "+
-			"and is present in every delete, set ignoreEventKey = true", strings.Join(key, ", "))
-	}
-	r.findings = append(r.findings, f)
+	r.eventTopic, r.hasSeenEvent = strings.Clone(row.Record.Topic), true
 }
-
-func keyText(fields []string) string { return quoteAll(fields, ",") }
 
 const finalMayDiffer = "queries with FINAL may not match the source: "
 
-// warn reports a problem with the version column.
-func (r *replacing) warn(format string, args ...any) {
-	text := finalMayDiffer + fmt.Sprintf(format, args...)
-	f := newFinding(causeVersion, text, r.table.columns[r.version].name, text)
-	if len(r.findings) < maxNotices && !slices.Contains(r.findings, f) {
-		r.findings = append(r.findings, f)
+// report raises the notices of the rows so far. An event with the table's key ends that of its topic.
+func (r *replacing) report(set *notice.Set) {
+	for _, p := range r.problems {
+		column := r.table.columns[r.version].name
+		set.Raise(incident(p.notice(r.tableName, column), column, time.Now()))
+	}
+	subject, key := notice.Subject{Table: r.eventTopic}, keyText(foldedSet(r.eventKey))
+	switch {
+	case r.eventKey == nil:
+	case key == keyText(r.sortedBy):
+		set.End(func(n notice.Lasting) bool { return n.Code == notice.KeyMismatch && n.Subject == subject })
+	default:
+		set.Raise(notice.Lasting{Basis: key, Notice: notice.Notice{
+			Code: notice.KeyMismatch, Subject: subject,
+			Message: fmt.Sprintf(finalMayDiffer+"the table's sorting key differs from the events' key (%s) in topic %s",
+				sinks.Private(strings.Join(r.eventKey, ", ")), r.eventTopic),
+			Next: "If the sorting key is unique, never changes and is present in every delete, set ignoreEventKey = true",
+		}})
 	}
 }
+
+func keyText(fields []string) string { return quoteAll(fields, ",") }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/internal/notice"
 	"forebay/internal/readback/readbacktest"
 	"forebay/internal/test/debezium"
 	"forebay/sinks"
@@ -97,7 +98,8 @@ func (d *database) changeOrder(t *testing.T) {
 	inNewTopic.Timestamp += 1000
 	bulktest.Deliver(t, sink, batchOf(4, inNewTopic), nil)
 	d.final(t, s, "n, v", "1 NEW 2 back")
-	warns(t, sink, "")
+	hasCodes(t, sink, notice.UnstoredField)
+	loses(t, sink, "version")
 }
 
 // keptDeletes follows the advice that takes the place of softDelete.
@@ -152,7 +154,7 @@ func (d *database) changeWarnings(t *testing.T) {
 		second        sinks.Record
 	}{
 		{byVersion + "n", "go backward", early},
-		{byVersion + "(n, v)", "differs from the events' key (n)", change(1, "u", 1, `"v":2`)},
+		{byVersion + "(n, v)", "differs from the events' key (‹n›)", change(1, "u", 1, `"v":2`)},
 		{byField, "REPLICA IDENTITY FULL", change(1, "d", 1, `"v":0`)},
 		{byField, "only some events", change(1, "u", 1, `"w":0`)},
 	} {

@@ -47,7 +47,7 @@ func fields() *sinks.Mapping { return &sinks.Mapping{Fields: "json"} }
 
 func warns(t *testing.T, sink sinks.Sink, words string) {
 	t.Helper()
-	if got := strings.Join(sink.(sinks.Notifier).Notices(), "\n"); !strings.Contains(got, words) || (words == "" && got != "") {
+	if got := strings.Join(bulktest.Notices(sink), "\n"); !strings.Contains(got, words) || (words == "" && got != "") {
 		t.Errorf("the notices are %q, want %q", got, words)
 	}
 }
@@ -72,7 +72,10 @@ func TestOnChDB(t *testing.T) {
 	t.Run("Plan", d.plan)
 	t.Run("Truncation", d.truncation)
 	t.Run("Spellings", d.spellings)
+	t.Run("SpellingsInOneRecord", d.spellingsInOneRecord)
 	t.Run("SavedNotices", d.savedNotices)
+	t.Run("Unstored", d.unstored)
+	t.Run("NoticesOf06", d.noticesOf06)
 	t.Run("CoarserColumns", d.coarserColumns)
 	t.Run("Overflows", d.overflows)
 	t.Run("Removal", d.removal)
@@ -91,6 +94,7 @@ func TestOnDebiansServer(t *testing.T) {
 	t.Run("Audit", d.audit)
 	t.Run("UncheckedView", d.uncheckedView)
 	t.Run("SavedNotice", d.savedZoneNotice)
+	t.Run("NoticeOf06", d.zoneNoticeOf06)
 	s := d.create(t, "n UInt8, s String DEFAULT '7', m UInt8 MATERIALIZED toUInt8(s)", plain)
 	s.Compression, s.User = bulk.Gzip, "default"
 	sink := bulktest.Open(t, s, fields())
@@ -125,8 +129,8 @@ func (d *database) contract(t *testing.T) {
 func (d *database) tokens(t *testing.T) {
 	s := d.create(t, "n UInt8", plain+" PARTITION BY n")
 	warns(t, bulktest.Open(t, d.create(t, "n UInt8", "Memory"), fields()), "engine Memory")
-	warns(t, bulktest.Open(t, d.create(t, "n UInt8", heeding), &sinks.Mapping{Unwrap: "debezium"}), "add a column _op")
-	_, statement, _ := strings.Cut(bulktest.Open(t, s, fields()).(sinks.Notifier).Notices()[0], "Run ")
+	warns(t, bulktest.Open(t, d.create(t, "n UInt8", heeding), &sinks.Mapping{Unwrap: "debezium"}), "Add a column _op")
+	_, statement, _ := strings.Cut(bulktest.Notices(bulktest.Open(t, s, fields()))[0], "Run ")
 	d.sql(t, "%s", statement)
 	for _, seq := range []uint64{1, 1, 2} {
 		sink := bulktest.Open(t, s, fields())

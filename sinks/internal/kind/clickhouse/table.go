@@ -21,8 +21,10 @@ type table struct {
 	matcher *typed.Matcher
 	// needsField is true if a row says nothing about its record unless a field fills a column.
 	needsField bool
-	// addsColumns is the setting addColumns.
-	addsColumns bool
+	// addsColumns is the setting addColumns. omitsFields is true if the file sets it to false.
+	addsColumns, omitsFields bool
+	// hasChanges is true if the rows are change events.
+	hasChanges bool
 	// decodes is true if the fields are decoded by a schema, without an envelope.
 	decodes bool
 	watch   *typed.Watch
@@ -41,6 +43,12 @@ type table struct {
 	timestamp int
 	// lacking lists the mapping's columns that addColumns has yet to add.
 	lacking []int
+	// computed names the MATERIALIZED and ALIAS columns, which are not in columns. width counts both.
+	computed []string
+	width    int
+	// folded counts the columns by their folded names.
+	folded map[string]int
+	splits []byname.Split
 }
 
 type column struct {
@@ -215,40 +223,6 @@ func (c *column) decodeStated(v *typed.Value) error {
 		return nil
 	}
 	return typed.Convert(c.stated, &c.rules, v)
-}
-
-// findings lists what the rows so far have revealed.
-func (t *table) findings() (found []finding) {
-	if t.replacing != nil {
-		found = slices.Clone(t.replacing.findings)
-	}
-	for _, c := range t.columns {
-		if c.otherZone != "" {
-			text := fmt.Sprintf("column %q receives timestamps without a time zone. Forebay interprets them as UTC, whereas ClickHouse would interpret them as %s. "+
-				`Set the mapping's timeZone to %[2]q or "UTC"`, c.name, c.otherZone)
-			found = append(found, newFinding(causeZone, c.name, c.sql, text))
-		}
-	}
-	return found
-}
-
-// stillHas tells whether the table and the settings still have the cause of an earlier finding.
-func (t *table) stillHas(f finding, settings *Settings) bool {
-	at := t.indexOf(f.Subject)
-	hasSameType := at >= 0 && t.columns[at].sql == f.Detail
-	switch r := t.replacing; f.Cause {
-	case causeNarrow:
-		return settings.AddColumns && hasSameType
-	case causeUnstored, causeLongNames:
-		return settings.AddColumns && t.rest == nil && at < 0 && !t.watch.Reads([]byte(f.Subject))
-	case causeZone:
-		return hasSameType && t.columns[at].rules.Zone == nil
-	case causeKey:
-		return r != nil && r.sortedBy != nil && keyText(r.sortedBy) != f.Detail
-	case causeVersion:
-		return r != nil && r.version >= 0 && t.columns[r.version].name == f.Detail
-	}
-	return f.Cause == causeRepeats // a later release can store other causes
 }
 
 // separate appends a comma, unless a list or an object has just begun.

@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"slices"
 
+	"forebay/internal/notice"
 	"forebay/sinks/internal/bulk"
 )
+
+const acceptUncheckedViews = "To accept this risk, set checkViews = false"
 
 // trial has the server compute what an INSERT would, without storing anything. It is safe for
 // concurrent use.
@@ -16,7 +19,7 @@ type trial struct {
 	table  *schema
 	views  []viewCheck
 	// notices names the views that cannot be checked.
-	notices []string
+	notices []notice.Notice
 }
 
 // viewCheck covers one view and its target.
@@ -43,8 +46,12 @@ func (s server) newTrial(ctx context.Context, table *schema, views []*view) (*tr
 			why = whyNoTrial(err)
 		}
 		if why != nil {
-			t.notices = append(t.notices, fmt.Sprintf("rows cannot be checked against materialized view %s before they are inserted: %v. "+
-				"A row that causes the view to fail will block the sink. To accept this risk, set checkViews = false", v.name, why))
+			t.notices = append(t.notices, notice.Notice{
+				Code: notice.ViewUnchecked, Subject: notice.Subject{Table: v.name.String()},
+				Message: fmt.Sprintf("rows cannot be checked against materialized view %s before they are inserted: %v. "+
+					"A row that causes the view to fail will block the sink", v.name, why),
+				Next: acceptUncheckedViews,
+			})
 		}
 	}
 	return t, nil

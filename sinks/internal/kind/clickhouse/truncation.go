@@ -5,7 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
+
+	"forebay/internal/notice"
 )
 
 // truncationCheck follows the widened columns of a table through everything that is computed from
@@ -16,7 +17,7 @@ type truncationCheck struct {
 	table  *schema
 	// followed has each view with the table from which it reads. Views can form a circle.
 	followed map[[2]tableName]bool
-	notices  []string
+	notices  []notice.Notice
 }
 
 // relation is a table or a view, with those of its columns that can have widened values.
@@ -28,7 +29,7 @@ type relation struct {
 
 // truncations returns a notice for each column that truncates the values of a widened one. It
 // depends only on the server's definitions, so each node and each restart finds the same.
-func (s server) truncations(ctx context.Context, table *schema) ([]string, error) {
+func (s server) truncations(ctx context.Context, table *schema) ([]notice.Notice, error) {
 	widened := widenedColumns(table.columns)
 	if len(widened) == 0 || table.definition == nil {
 		return nil, nil
@@ -37,9 +38,7 @@ func (s server) truncations(ctx context.Context, table *schema) ([]string, error
 	if err := c.follow(ctx, relation{table.definition, table.columns, widened}); err != nil {
 		return nil, fmt.Errorf("comparing the views with the table's column types: %w", judge(err))
 	}
-	slices.Sort(c.notices)
-	notices := slices.Compact(c.notices)
-	return notices[:min(len(notices), maxNotices)], nil
+	return c.notices, nil
 }
 
 // follow checks the computed columns of a relation, and the views that read from it. It fails only
@@ -90,7 +89,7 @@ func (c *truncationCheck) checkComputed(ctx context.Context, table relation) err
 			return err
 		}
 		derived := table.origins.through(query, results)
-		maps.Copy(table.origins, c.compare(results, derived, table.columns, "table "+table.name().String(), modifyColumn(table.name())))
+		maps.Copy(table.origins, c.compare(results, derived, table.columns, culprit{"table", table.name()}, modifyColumn(table.name())))
 	}
 	return nil
 }
@@ -115,24 +114,24 @@ func (c *truncationCheck) checkView(ctx context.Context, name tableName, source 
 		return err
 	}
 	derived := source.origins.through(view.Select, results)
-	subject := "view " + name.String()
-	advice := "Run CREATE OR REPLACE VIEW with the view's current query, so that the view picks up the new type."
+	subject := culprit{"view", name}
+	advice := "Run CREATE OR REPLACE VIEW with the view's current query, so that the view picks up the new type"
 	if view.Engine == "MaterializedView" {
-		subject = "materialized view " + name.String()
+		subject.kind = "materialized view"
 		target, err := c.checkTarget(ctx, view, subject, results, derived)
 		if err != nil {
 			return err
 		}
 		// A SELECT from the view converts the target's values to the view's own types.
 		results, derived = target.columns, target.origins
-		advice = fmt.Sprintf("The view's target already has the correct type, so run ALTER TABLE %s MODIFY QUERY with the view's current query.", name)
+		advice = fmt.Sprintf("The view's target already has the correct type, so run ALTER TABLE %s MODIFY QUERY with the view's current query", name)
 	}
 	kept := c.compare(results, derived, columns, subject, func(string, string) string { return advice })
 	return c.follow(ctx, relation{view, columns, kept})
 }
 
 // checkTarget checks and returns the table in which a materialized view stores its results.
-func (c *truncationCheck) checkTarget(ctx context.Context, view *definition, subject string, results []resultRow, derived origins) (target relation, err error) {
+func (c *truncationCheck) checkTarget(ctx context.Context, view *definition, subject culprit, results []resultRow, derived origins) (target relation, err error) {
 	if target.definition, err = c.server.define(ctx, view.target(), c.table.capabilities); err != nil {
 		return target, err
 	}
@@ -143,27 +142,37 @@ func (c *truncationCheck) checkTarget(ctx context.Context, view *definition, sub
 	return target, c.follow(ctx, target)
 }
 
+// culprit is the table or view that a notice blames.
+type culprit struct {
+	kind string
+	name tableName
+}
+
 // repair says how to give a column another type.
 type repair func(column, sql string) string
 
 func modifyColumn(table tableName) repair {
 	return func(column, sql string) string {
 		return fmt.Sprintf("Run ALTER TABLE %s MODIFY COLUMN %s %s. Then recompute the rows that were truncated. "+
-			"If the conversion is deliberate, write it as an explicit CAST.", table, quote(column, "`"), sql)
+			"If the conversion is deliberate, write it as an explicit CAST", table, quote(column, "`"), sql)
 	}
 }
 
 // compare warns of each stored column that truncates the result of its name, and returns the
 // origins of the other stored columns.
-func (c *truncationCheck) compare(results []resultRow, derived origins, stored []resultRow, subject string, advise repair) origins {
+func (c *truncationCheck) compare(results []resultRow, derived origins, stored []resultRow, subject culprit, advise repair) origins {
 	kept := origins{}
 	for _, result := range results {
 		from, column := derived[result.Name], columnNamed(stored, result.Name)
 		switch {
 		case from == nil || column == nil:
 		case parseKind(column.Type).truncates(parseKind(result.Type)):
-			c.notices = append(c.notices, fmt.Sprintf("%s truncates values from %s: its column %q has type %s, but receives %s. %s",
-				subject, c.describe(from), column.Name, column.Type, result.Type, advise(column.Name, widenedType(column.Type, result.Type))))
+			c.notices = append(c.notices, notice.Notice{
+				Code: notice.ValuesRounded, Subject: notice.Subject{Table: subject.name.String(), Column: column.Name},
+				Message: fmt.Sprintf("%s %s truncates values from %s: its column %q has type %s, but receives %s",
+					subject.kind, subject.name, c.describe(from), column.Name, column.Type, result.Type),
+				Next: advise(column.Name, widenedType(column.Type, result.Type)),
+			})
 		case fractionalType.MatchString(column.Type):
 			kept[column.Name] = from
 		}
@@ -173,8 +182,10 @@ func (c *truncationCheck) compare(results []resultRow, derived origins, stored [
 
 func (c *truncationCheck) warnUnverified(view tableName, source relation, why string) {
 	if c.server.settings.CheckViews {
-		c.notices = append(c.notices, fmt.Sprintf("cannot verify that view %s preserves the full values of %s, because %s. "+
-			"To accept this risk, set checkViews = false", view, c.describe(source.origins.all()), why))
+		c.notices = append(c.notices, notice.Notice{
+			Code: notice.ViewUnchecked, Subject: notice.Subject{Table: view.String()}, Next: acceptUncheckedViews,
+			Message: fmt.Sprintf("cannot verify that view %s preserves the full values of %s, because %s", view, c.describe(source.origins.all()), why),
+		})
 	}
 }
 

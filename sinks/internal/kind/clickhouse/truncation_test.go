@@ -75,7 +75,7 @@ func (d *database) truncatingQueries(t *testing.T) {
 				return
 			}
 			d.follow(t, warnsOnce(t, sink, "truncates", parseTableName(target.Table).name+"_view", " "+c.from+" of "))
-			watch(t, sink)
+			bulktest.Watch(t, sink)
 			bulktest.Equal(t, "notices about the target", noticesWith(sink, "MODIFY COLUMN"), nil)
 		})
 	}
@@ -90,7 +90,7 @@ func (d *database) truncationRepair(t *testing.T) {
 		s, sink := d.withWholeAmounts(t)
 		query := "SELECT sum(amount) AS total FROM " + s.Table
 		d.sql(t, "CREATE MATERIALIZED VIEW %s %s AS %s", name, storage, query)
-		watch(t, sink)
+		bulktest.Watch(t, sink)
 		warns(t, sink, "")
 		bulktest.Deliver(t, sink, fractions(2), nil)
 		bulktest.Equal(t, "the table's sum", d.sql(t, "%s", query), "22.73")
@@ -102,10 +102,10 @@ func (d *database) truncationRepair(t *testing.T) {
 		warns(t, restarted, notice)
 
 		d.follow(t, notice)
-		watch(t, restarted)
+		bulktest.Watch(t, restarted)
 		warnsOnce(t, restarted, "truncates", name, "MODIFY QUERY")
 		d.sql(t, "ALTER TABLE %s MODIFY QUERY %s", name, query)
-		watch(t, restarted)
+		bulktest.Watch(t, restarted)
 		warns(t, restarted, "")
 		bulktest.Deliver(t, restarted, fractions(3), nil)
 		bulktest.Equal(t, "the view's sum after the repair", d.sql(t, "SELECT sum(total) FROM %s", name), "44.73")

@@ -1,9 +1,11 @@
 package clickhouse
 
 import (
+	"fmt"
 	"math"
 	"strings"
 
+	"forebay/internal/notice"
 	"forebay/internal/typed"
 	"forebay/sinks"
 )
@@ -13,6 +15,8 @@ const (
 	versionsPerMilli = 1_000_000
 	// maxPartitions bounds the partitions whose last version is remembered.
 	maxPartitions = 10_000
+	// maxVersionProblems bounds the problems that one attempt collects.
+	maxVersionProblems = 64
 )
 
 // isMadeUp knows what Debezium sends for a number or a time that a delete lacks.
@@ -62,4 +66,39 @@ func (h *versionHistory) goesBack(rec *sinks.Record, version int64) bool {
 	back := rec.Offset > last.offset && version < last.version
 	*last = lastVersion{rec.Offset, version}
 	return back
+}
+
+// versionFault is a reason for which the version column may not order the events.
+type versionFault int
+
+const (
+	goesBackward versionFault = iota
+	missingInDelete
+	partlyGiven
+)
+
+// versionProblem has a topic only for goesBackward.
+type versionProblem struct {
+	fault versionFault
+	topic string
+}
+
+// notice gives each fault its own subject: the topic, the field or the column.
+func (p versionProblem) notice(table, column string) notice.Notice {
+	n := notice.Notice{Code: notice.StaleRows}
+	switch p.fault {
+	case goesBackward:
+		n.Subject = notice.Subject{Table: p.topic}
+		n.Message = fmt.Sprintf(finalMayDiffer+"timestamps in topic %s go backward, and so does the version column %q", p.topic, column)
+		n.Next = "Use _offset as the table's version column"
+	case missingInDelete:
+		n.Subject = notice.Subject{Table: table, Field: column}
+		n.Message = fmt.Sprintf(finalMayDiffer+"a delete has no value for the version column %q", column)
+		n.Next = "Set REPLICA IDENTITY FULL on the source table"
+	case partlyGiven:
+		n.Subject = notice.Subject{Table: table, Column: column}
+		n.Message = fmt.Sprintf(finalMayDiffer+"only some events have a field for the version column %q", column)
+		n.Next = "Use a column that does not exist in the source, such as " + versionColumn
+	}
+	return n
 }

@@ -91,7 +91,7 @@ func (d *database) viewTokens(t *testing.T) {
 	d.sql(t, "CREATE MATERIALIZED VIEW takings ENGINE = SummingMergeTree ORDER BY k AS SELECT 1 AS k, sum(n) AS total FROM %s", s.Table)
 	sink := bulktest.Open(t, s, fields())
 	warns(t, sink, "takings")
-	_, statement, _ := strings.Cut(sink.(sinks.Notifier).Notices()[0], "Run ")
+	_, statement, _ := strings.Cut(bulktest.Notices(sink)[0], "Run ")
 	d.sql(t, "%s", statement)
 
 	s.User, s.Password, s.CheckViews = "writer", "secret", false
@@ -204,7 +204,7 @@ func (d *database) expiry(t *testing.T) {
 		bulktest.Deliver(t, sink, b, nil)
 		bulktest.Deliver(t, sink, bulktest.Batch(2, `{"n":1}`), nil) // old, but surely new to the table
 		warns(t, sink, words)
-		warns(t, bulktest.Open(t, s, fields()), words)
+		warns(t, bulktest.Restart(t, sink, s, fields()), words)
 	}
 }
 
