@@ -2,11 +2,11 @@ package sqlsink
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"forebay/internal/notice"
 	"forebay/internal/typed"
+	"forebay/sinks/internal/leftover"
 	"forebay/sinks/internal/mapped"
 )
 
@@ -33,18 +33,8 @@ func (s *Sink) warnOfUnstored(f *filler) {
 // wantsField reports whether it is a problem if a field has no column.
 func (l *layout) wantsField(field string) bool {
 	isOmittedOnPurpose := l.target.AddColumnsStated && !l.target.AddColumns
-	isMetadata := l.changes && isConnectorMetadata(field)
+	isMetadata := l.changes && leftover.IsMetadata(field)
 	return l.fields && l.rest == nil && !isOmittedOnPurpose && !isMetadata
-}
-
-// isConnectorMetadata recognizes the fields that Debezium's add.fields puts into a flattened row. The
-// two underscores alone are not enough, because sources have such fields too, such as Mongoose's __v.
-func isConnectorMetadata(field string) bool {
-	switch field {
-	case "__db", "__schema", "__table", "__lsn", "__txId", "__ts_ms", "__ts_us", "__ts_ns":
-		return true
-	}
-	return strings.HasPrefix(field, "__source_") || strings.HasPrefix(field, "__transaction_")
 }
 
 // columnsLike counts the columns whose names differ from a field's only in case and underscores.

@@ -28,16 +28,6 @@ func LongerKey(advice string) error {
 	return fmt.Errorf("the event has more key columns than the table, so rows would be merged: %s", advice)
 }
 
-// OtherKeyNotice follows the name of a table.
-const OtherKeyNotice = "has a different key than its events, so rows may be merged or left behind: " +
-	"give the table the same primary key as the source, or set ignoreEventKey = true if the table's key is correct"
-
-// ResetsNotice follows the name of a table.
-func ResetsNotice(columns []string) string {
-	return fmt.Sprintf("has columns that are reset by upserts whose records do not contain their fields: %q. "+
-		`Set absent = "keep" to keep the stored values, or absent = "reset" if this is intended`, columns)
-}
-
 // ExpressionWarning is for a column that absent = "keep" does not cover, though it may seem to.
 func ExpressionWarning(column string) string {
 	return fmt.Sprintf(`column %q has an expression, so every record overwrites it despite absent = "keep": a record without the field stores NULL`, column)

@@ -63,14 +63,6 @@ func fieldIdentity(name string) string {
 	return typed.Fold(name)
 }
 
-// Notice is the warning about a split. It follows the name of the table.
-func (s Split) Notice() string {
-	return fmt.Sprintf("stores the field %q in column %q, and the differently spelled field %q in column %q. "+
-		"If they are the same field, add { name = %[2]q } to mapping.columns, copy the values of %[4]q into %[2]q, and drop %[4]q. "+
-		"If they are different fields, set separateSpellings = [%[1]q]",
-		s.First.spelling(), s.First.Column, s.Second.spelling(), s.Second.Column)
-}
-
 // Warning is the notice about a split.
 func (s Split) Warning(table string) notice.Notice {
 	return notice.Notice{

@@ -1,9 +1,9 @@
-// Package leftover finds the fields whose values a file or an Iceberg table stores nowhere. A [Rule] is
-// safe for concurrent use, but [Fields] is not.
+// Package leftover finds the fields whose values a sink stores nowhere. A [Rule] is safe for concurrent
+// use, but [Fields] is not.
 package leftover
 
 import (
-	"bytes"
+	"strings"
 
 	"forebay/internal/typed"
 	"forebay/sinks"
@@ -50,8 +50,22 @@ func (r *Rule) Collect(into *Fields, unmatched []typed.Field) {
 
 func (r *Rule) loses(f *typed.Field) bool {
 	hasValue := !f.IsNil() && f.Class != typed.Unchanged
-	isMetadata := r.hasMetadata && bytes.HasPrefix(f.Name, []byte("__"))
+	isMetadata := r.hasMetadata && IsMetadata(string(f.Name))
 	return hasValue && !isMetadata && !r.read[string(f.Name)]
+}
+
+// IsMetadata recognizes the fields that Debezium's add.fields puts into a flattened row. The two
+// underscores alone are not enough, because sources have such fields too, such as Mongoose's __v.
+func IsMetadata(field string) bool {
+	name, hasPrefix := strings.CutPrefix(field, "__")
+	switch name {
+	case "op", "deleted", "ts_ms", "ts_us", "ts_ns", "version", "connector", "name", "snapshot", "sequence", "db", "schema", "table", // any source
+		"lsn", "txId", "xmin", // PostgreSQL
+		"server_id", "gtid", "file", "pos", "row", "thread", "query", // MySQL
+		"change_lsn", "commit_lsn", "event_serial_no", "scn", "commit_scn", "collection", "rs", "ord": // SQL Server, Oracle and MongoDB
+		return hasPrefix
+	}
+	return strings.HasPrefix(field, "__source_") || strings.HasPrefix(field, "__transaction_")
 }
 
 // Fields is a bounded set of names. The zero value is empty.

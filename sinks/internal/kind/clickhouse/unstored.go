@@ -3,12 +3,12 @@ package clickhouse
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"forebay/internal/notice"
 	"forebay/internal/typed"
 	"forebay/internal/typed/infer"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/leftover"
 )
 
 // maxUnstoredName bounds the name of an unstored field, in bytes.
@@ -87,7 +87,7 @@ func (t *table) wantsAllFields() bool { return t.rest == nil && !t.omitsFields }
 
 // stillLoses reports whether the next value of a field without a column would be lost too.
 func (t *table) stillLoses(field string, b unstoredBasis) bool {
-	isMetadata := t.hasChanges && isConnectorMetadata(field)
+	isMetadata := t.hasChanges && leftover.IsMetadata(field)
 	isUsed := t.watch.Reads([]byte(field)) || slices.Contains(t.computed, field)
 	hasNewColumn := t.columnsLike(field) > b.rivals
 	getsColumn := t.addsColumns && !b.isRejected && byname.CheckName(field) == nil && t.width < byname.MaxColumns
@@ -96,13 +96,3 @@ func (t *table) stillLoses(field string, b unstoredBasis) bool {
 
 // columnsLike counts the columns whose names differ from a field's only in case and underscores.
 func (t *table) columnsLike(field string) int { return t.folded[typed.Fold(field)] }
-
-// isConnectorMetadata recognizes the fields that Debezium's add.fields puts into a flattened row. The
-// two underscores alone are not enough, because sources have such fields too, such as Mongoose's __v.
-func isConnectorMetadata(field string) bool {
-	switch field {
-	case "__db", "__schema", "__table", "__lsn", "__txId", "__ts_ms", "__ts_us", "__ts_ns":
-		return true
-	}
-	return strings.HasPrefix(field, "__source_") || strings.HasPrefix(field, "__transaction_")
-}
