@@ -180,6 +180,27 @@ func unstoredFieldsOfUpserts(t *testing.T, l *lake) {
 	unstoredFields(t, l)
 }
 
+func TestAValueThatLosesToAColumnsNewNameIsUnstored(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []datafile.ModeKeys{{}, {Mode: datafile.Upsert, Key: []string{"id"}, Absent: datafile.Keep}} {
+		l := keyedLake(t)
+		l.mapping, l.settings.ModeKeys, l.settings.AddColumns = &mapping.Config{Fields: "json"}, mode, true
+		s := l.open(at(0, 1))
+		l.send(s, `{"id":1,"old":"x"}`)
+		l.alterFields(func(fields []iceberg.NestedField, _ int) []iceberg.NestedField {
+			fields[slices.IndexFunc(fields, func(f iceberg.NestedField) bool { return f.Name == "old" })].Name = "new"
+			return fields
+		})
+		l.send(s, `{"id":2,"old":"x"}`, `{"id":3,"old":"x","new":"x"}`, `{"id":4,"new":"x","old":null}`)
+		lastingAre(t, s, l.settings.Table)
+		l.send(s, `{"id":5,"old":"lost","new":"x"}`)
+		s = l.failOver(s)
+		lastingAre(t, s, l.settings.Table, "unstoredField new old")
+		l.addColumn("old")
+		lastingAre(t, l.failOver(s), l.settings.Table)
+	}
+}
+
 func TestDebeziumsMetadataIsNotAnUnstoredField(t *testing.T) {
 	t.Parallel()
 	l := keyedLake(t)
@@ -187,8 +208,8 @@ func TestDebeziumsMetadataIsNotAnUnstoredField(t *testing.T) {
 	l.mapping.Unwrap, l.settings.AddColumns = "debezium-flat", false
 	s := l.open(at(0, 1))
 	l.send(s, `{"id":1}|{"id":1,"a":"x","b":"x"}`)
-	l.send(s, `{"id":1}|{"id":1,"a":"x","b":"x","c":"x","d":"`+toasted+`","__deleted":"false","__op":"u","__lsn":7}`)
-	lastingAre(t, s, l.settings.Table, "unstoredField c")
+	l.send(s, `{"id":1}|{"id":1,"a":"x","b":"x","c":"x","d":"`+toasted+`","__deleted":"false","__op":"u","__lsn":7,"__v":1}`)
+	lastingAre(t, s, l.settings.Table, "unstoredField __v", "unstoredField c")
 }
 
 func TestNoticesEndWithTheirTable(t *testing.T) {

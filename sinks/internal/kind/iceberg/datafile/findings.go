@@ -121,7 +121,9 @@ func (b *binding) newestByFoldedName() map[string]string {
 
 // addsColumnFor takes a name from a notice, in which invalid UTF-8 has been replaced.
 func (b *binding) addsColumnFor(field string) bool {
-	return b.takesFields() && byname.CheckName(field) == nil && !strings.ContainsRune(field, utf8.RuneError)
+	isValid := byname.CheckName(field) == nil && !strings.ContainsRune(field, utf8.RuneError)
+	isFormerName := lookUp(b.names, field) >= len(b.columns)
+	return b.takesFields() && isValid && !isFormerName
 }
 
 // warnsOfResets is false if the sink resets no column, or if the settings say that it should.

@@ -1,6 +1,7 @@
 package datafile
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -27,6 +28,8 @@ type shaper struct {
 	binaryHeaders bool
 	// matched is true if the current row has something for a column.
 	matched bool
+	// former has those of its fields that have lost their column to a newer name.
+	former []formerField
 	// filler is nil without mapping.rest.
 	filler    *tableRest
 	inspector inspector
@@ -79,8 +82,11 @@ func (s *shaper) beginRecord() {
 	}
 }
 
-// endRow gives a row its values.
+// endRow gives a row its values. A field that has lost its column to a newer name counts as unused.
 func (s *shaper) endRow(row *sinks.Row) {
+	for _, f := range s.former {
+		row.Fields = append(row.Fields, f.Field)
+	}
 	row.Cells, row.Columns, s.values = s.values, row.Columns[:0], row.Cells
 }
 
@@ -95,7 +101,7 @@ func (s *shaper) place(row *sinks.Row) (refused error) {
 		return fmt.Errorf("the mapping produced %d columns, expected %d", len(row.Cells), len(s.cells))
 	}
 	values := slices.Grow(s.values[:0], len(s.columns))[:len(s.columns)]
-	s.values, s.matched = values, !s.fields
+	s.values, s.matched, s.former = values, !s.fields, s.former[:0]
 	for i, c := range s.columns {
 		v := &values[i]
 		switch {
@@ -122,6 +128,9 @@ func (s *shaper) place(row *sinks.Row) (refused error) {
 	to, refused := s.matcher.Match(row.Fields)
 	left := row.Fields[:0]
 	for i, name := range to {
+		if name >= len(values) {
+			s.former = append(s.former, formerField{row.Fields[i], s.owners[name]})
+		}
 		switch f := &row.Fields[i]; {
 		case f.Class == typed.Absent: // an excluded field of the record's key
 		case name < 0:
@@ -132,7 +141,20 @@ func (s *shaper) place(row *sinks.Row) (refused error) {
 		}
 	}
 	row.Fields = left
+	s.former = slices.DeleteFunc(s.former, func(f formerField) bool { return f.isKeptIn(values) })
 	return refused
+}
+
+// formerField is a field that has the former name of a renamed column.
+type formerField struct {
+	typed.Field
+	column int
+}
+
+// isKeptIn is false if the record also has the column's new name, with another value.
+func (f *formerField) isKeptIn(values []typed.Value) bool {
+	v := &values[f.column]
+	return f.IsNil() || (v.Class == f.Class && v.Int == f.Int && v.Float == f.Float && bytes.Equal(v.Bytes, f.Bytes))
 }
 
 // check returns the reason to refuse a placed row, or [ErrOutgrown].
