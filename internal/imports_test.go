@@ -51,7 +51,7 @@ var allowed = map[string][]string{
 	setup + "connect":      {gateway + "config", setup + "tomldoc", setup + "topicsample", "internal/typed", "sinks"},
 	setup + "tomldoc":      {setup + "dryrun"},
 	setup + "scaffold":     {gateway + "config", setup + "connect", setup + "dryrun", setup + "tomldoc", setup + "topicsample", setup + "validate", "sinks"},
-	delivery + "sinkbuild": {gateway + "config", "internal/poison", "internal/readback", "internal/api", "sinks"},
+	delivery + "sinkbuild": {gateway + "config", "internal/poison", "internal/readback", "internal/api", "internal/typed", "sinks"},
 	inspect + "support":    {gateway + "config/resources", "internal/api"},
 	inspect + "support/gather": {
 		gateway + "config", recovery + "waltool", inspect + "support", "internal/api", storage + "datadir",

@@ -402,8 +402,10 @@ func (f *Format) Warnings() (warnings []string) {
 	if f.schema == nil {
 		return warnings
 	}
+	columns := mapped.Describe(f.cfg.Mapper).Columns
 	for _, name := range f.schema.Guessed() {
-		if f.following.followsField(name) {
+		isMadeUp := func(c mapped.Column) bool { return c.Name == name && c.Expression == typed.Placeholder }
+		if f.following.followsField(name) || slices.ContainsFunc(columns, isMadeUp) {
 			continue
 		}
 		warnings = append(warnings, fmt.Sprintf(

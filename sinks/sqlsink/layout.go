@@ -277,7 +277,8 @@ func (l *layout) inferTypes(columns []Column) {
 			continue
 		}
 		c.Type, _ = l.dialect.Type(c, "") // only a declared type can be wrong
-		if c.Kind == "any" && !l.fields && l.traits.Server && (l.target.Create || l.target.AddColumns) {
+		hasNoType := c.Kind == "any" && !l.fields && c.expression != typed.Placeholder
+		if hasNoType && l.traits.Server && (l.target.Create || l.target.AddColumns) {
 			l.doubts = append(l.doubts, fmt.Sprintf("the type of column %q is unknown, so the sink would create it as %s: "+
 				"declare its type in types, or use int(…), float(…) or string(…) in its expression", c.Name, c.SQL))
 		}

@@ -2,7 +2,9 @@ package sinkbuild
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"forebay/internal/base/preflight"
 	"forebay/internal/notice"
@@ -23,6 +25,8 @@ type Diagnostics struct {
 	Server SQLServer
 
 	warner sinks.Warner
+	// isBuiltIn is true for a [notice.Reporter], which a sink in another module cannot implement.
+	isBuiltIn bool
 	// A sink in another module reports its notices through these released interfaces.
 	notifier sinks.Notifier
 	unstored sinks.UnstoredCounter
@@ -43,7 +47,7 @@ func diagnosticsOf(sink sinks.Sink) (d Diagnostics) {
 	d.Checker, _ = sink.(preflight.Checker)
 	d.NoticeSet = new(notice.Set)
 	if reporter, ok := sink.(notice.Reporter); ok {
-		d.NoticeSet = reporter.NoticeSet()
+		d.NoticeSet, d.isBuiltIn = reporter.NoticeSet(), true
 	}
 	d.SQL, _ = sink.(sqlsink.Proposer)
 	d.Server, _ = sink.(SQLServer)
@@ -53,12 +57,18 @@ func diagnosticsOf(sink sinks.Sink) (d Diagnostics) {
 	return d
 }
 
-// Warnings is that of [sinks.Warner].
-func (d *Diagnostics) Warnings() []string {
+// Warnings is that of [sinks.Warner]. A built-in sink recognizes made-up columns itself. For any other,
+// the released interface promises to suppress the warnings that name one.
+func (d *Diagnostics) Warnings(madeUp []sinks.Column) []string {
 	if d.warner == nil {
 		return nil
 	}
-	return d.warner.Warnings()
+	if d.isBuiltIn {
+		return d.warner.Warnings()
+	}
+	return slices.DeleteFunc(slices.Clone(d.warner.Warnings()), func(warning string) bool {
+		return slices.ContainsFunc(madeUp, func(c sinks.Column) bool { return strings.Contains(warning, fmt.Sprintf("column %q", c.Name)) })
+	})
 }
 
 // Notices lists the sink's notices. A sink that embeds a built-in one may have both a set and further

@@ -101,13 +101,9 @@ func WhyLeftOut(m *sinks.Mapping) string {
 	return strings.Join(ways, ", or ")
 }
 
-// warningsOf leaves out the warnings about made-up columns, whose types only the registry knows.
 func warningsOf(name string, sink *Sink, madeUp []sinks.Column) (all []string) {
-	for _, warning := range sink.Diagnostics.Warnings() {
-		about := func(c sinks.Column) bool { return strings.Contains(warning, fmt.Sprintf("column %q", c.Name)) }
-		if !slices.ContainsFunc(madeUp, about) {
-			all = append(all, "sinks."+name+": "+warning)
-		}
+	for _, warning := range sink.Diagnostics.Warnings(madeUp) {
+		all = append(all, "sinks."+name+": "+warning)
 	}
 	return all
 }

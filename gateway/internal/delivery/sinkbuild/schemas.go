@@ -7,6 +7,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/internal/api"
+	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
 )
@@ -25,7 +26,11 @@ func madeUpColumns(c config.Sink) []sinks.Column {
 		return nil
 	}
 	own := append([]sinks.Column{{Name: c.Mapping.Rest}}, c.Mapping.Columns...)
-	return placeholders(own, append([]string{"mapping.schema"}, namedColumns(c)...))
+	madeUp := placeholders(own, append([]string{"mapping.schema"}, namedColumns(c)...))
+	for i := range madeUp {
+		madeUp[i].Value = typed.Placeholder
+	}
+	return madeUp
 }
 
 // standInMapper keeps the expressions of the mapping's own columns if they compile, because the

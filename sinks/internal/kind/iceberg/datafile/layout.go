@@ -101,7 +101,9 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 	for i, c := range l.cells {
 		if c.typ == nil && !l.fields {
 			c.typ = iceberg.StringType{}
-			l.warnings = append(l.warnings, fmt.Sprintf("column %q has no known type, so the sink would create it as a string; specify a type for it", c.Name))
+			if c.expression != typed.Placeholder {
+				l.warnings = append(l.warnings, fmt.Sprintf("column %q has no known type, so the sink would create it as a string; specify a type for it", c.Name))
+			}
 		}
 		if c.Kind == "float" && isWhole(c.typ) && described.Columns[i].Fractional {
 			l.warnings = append(l.warnings, fmt.Sprintf("column %q has type %v, but its expression produces a float, so records with a fractional value will be refused; "+
