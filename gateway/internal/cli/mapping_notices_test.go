@@ -57,7 +57,7 @@ http = { url = "`+server.URL+`", format = "jsonl" }
 	g.command("drain", "--addr", n.admin)
 	n.kill()
 	n.start()
-	n.awaitWarnings(true, warning, `[\"day\"]`)
+	n.awaitWarnings(true, warning, `fields such as \"day\"`)
 
 	n.edit(`format = "jsonl" }`, `format = "jsonl", acceptUndecoded = true }`)
 	g.command("config", "reload", "--addr", n.admin)

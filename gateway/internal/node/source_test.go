@@ -42,7 +42,7 @@ kafka = { brokers = [%q], topic = "out", create = true, like = "source" }
 `, far.k.ListenAddrs()[0])
 	r := p.start()
 	b.produce("in", 2, "old")
-	r.awaitProblem("sinkDestination", "copy", "retention.ms")
+	r.awaitProblem("sinkDestination", "copy", "retains records for 7 days")
 	if made, err := far.admin.ListTopics(t.Context(), "out"); err != nil || len(made["out"].Partitions) != 3 {
 		t.Errorf("got %v and %v, want 3 partitions", made, err)
 	}

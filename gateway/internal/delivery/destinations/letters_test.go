@@ -20,7 +20,7 @@ func (s *settingsInForce) Settings(string) (*config.Sink, error) { return s.now,
 func TestAReplacedMappingRefusesNothing(t *testing.T) {
 	inForce := &settingsInForce{now: &config.Sink{}}
 	r := &reloadable{cl: &claimer{Registry: &Registry{sinks: inForce}}}
-	r.now.Store(&builtSink{settings: inForce.now})
+	r.now.Store(&builtSink{settings: inForce.now, notices: new(noticeStore)})
 	settled := 0
 	settle := r.unlessStale(func(context.Context, []record.Refusal) error { settled++; return nil })
 	one := []record.Refusal{{}}
