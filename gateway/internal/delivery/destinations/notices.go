@@ -15,10 +15,6 @@ import (
 	"forebay/sinks"
 )
 
-// reservedValues is how many further values each sink may need, for an outage and a rewind. A lane
-// has a limited number of values, and a warning must not use up those that deliveries need.
-const reservedValues = 2
-
 // noticeLog is the part of a lane that stores notices.
 type noticeLog interface {
 	Value(key string) (string, bool)
@@ -161,7 +157,7 @@ func (s *noticeStore) save(ctx context.Context) error {
 	// While the old value exists, even an empty new one says that its evidence of refusals is outdated.
 	needsValue := hasOld || !notices.isEmpty()
 	before, exists := sinkstate.Notices.Of(s.lane, s.sink)
-	if needsValue && !exists && s.lane.SpareValues() <= reservedValues*len(s.lane.Sinks()) {
+	if needsValue && !exists && s.lane.SpareValues() <= sinkstate.Reserve(len(s.lane.Sinks())) {
 		s.unsaved.Store(&notice.Notice{
 			Code: notice.WarningsUnsaved, Message: "new warnings will not survive a restart or a failover, because the lane has no administrative value to spare",
 			Next: "Fix their causes now, or move some sinks to another gateway",

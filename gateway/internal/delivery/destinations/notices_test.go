@@ -14,6 +14,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/replicate/state"
@@ -29,7 +30,7 @@ type noticeLane struct {
 	isMixed bool
 }
 
-func newNoticeLane() *noticeLane { return &noticeLane{values: map[string]string{}, room: 100} }
+func newNoticeLane() *noticeLane { return &noticeLane{values: map[string]string{}, room: 1024} }
 
 func (l *noticeLane) Value(key string) (string, bool) {
 	value, found := l.values[key]
@@ -147,7 +148,7 @@ func TestANewMappingEndsTheNoticesWithoutABasis(t *testing.T) {
 
 func TestANoticeLeavesTheValuesThatDeliveriesNeed(t *testing.T) {
 	lane := newNoticeLane()
-	lane.room = reservedValues
+	lane.room = sinkstate.Reserve(1)
 	leader := lane.lead(&config.Sink{})
 	leader.ofSink.Raise(lasting(notice.ColumnType, "int"))
 	leader.mustSave(t)

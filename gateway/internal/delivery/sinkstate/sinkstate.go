@@ -97,6 +97,10 @@ const (
 	prevents
 )
 
+// Reserve returns how many of a lane's values should stay free for rewinds and outages. A new leader
+// needs one for each sink that it cannot open.
+func Reserve(sinks int) int { return max(200, sinks) }
+
 // Log reads the values of a lane.
 type Log interface {
 	Value(key string) (string, bool)

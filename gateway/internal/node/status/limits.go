@@ -17,8 +17,6 @@ import (
 const (
 	// warnPercent is the share of a limit at which its warning begins.
 	warnPercent = 80
-	// minSpareValues is about a fifth of a lane's administrative values.
-	minSpareValues = 200
 	// maxNamedSinks bounds the sinks that one warning names.
 	maxNamedSinks = 5
 )
@@ -107,9 +105,8 @@ func spareValues(lane *replicate.Lane, sinks []api.Sink) int {
 	return spare
 }
 
-// valueWarnings wants a spare value for each sink, which a new leader needs if it cannot open the sink.
 func valueWarnings(spare, sinks int) []notice.Notice {
-	wanted := max(minSpareValues, sinks)
+	wanted := sinkstate.Reserve(sinks)
 	if spare >= wanted {
 		return nil
 	}
