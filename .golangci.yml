@@ -7,6 +7,7 @@ linters:
     - bodyclose
     - errcheck
     - errorlint
+    - exhaustive
     - govet
     - ineffassign
     - nolintlint
@@ -28,6 +29,11 @@ linters:
         - fmt.Fprint
         - fmt.Fprintf
         - fmt.Fprintln
+    exhaustive:
+      check: [switch, map]
+      # Only colkind.Kind is checked. The setting can only exclude types, so it matches every
+      # name that does not end in "kind.Kind".
+      ignore-enum-types: '([^d]|[^n]d|[^i]nd|[^K]ind|[^.]Kind|[^d]\.Kind|[^n]d\.Kind)$'
     staticcheck:
       # errcheck wants the blank where an error is received and dropped; S1005 does not.
       checks: [all, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022, -S1005]

@@ -1,0 +1,120 @@
+// Package colkind enumerates the kinds of value that a column can store.
+//
+// Released interfaces and stored column comments identify a kind by its name, such as "int",
+// "decimal(12,2)" or "string[]", so a kind is passed around as a string. Code that chooses between
+// kinds converts the name with [Of], and switches on the result. The linter rejects such a switch
+// unless it lists every [Kind], even if it has a default. After you add a kind here, `make lint`
+// therefore shows each place that must handle it.
+package colkind
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Kind is a kind of value, without the precision of a decimal or the element of an array.
+type Kind uint8
+
+// The kinds. Their numbers are not stored, but their names are.
+const (
+	// Unknown stands for the empty name, and for any name that this package does not define.
+	Unknown Kind = iota
+	// Any is the kind of a column whose type depends on the record.
+	Any
+	Bool
+	Int32
+	Int
+	Uint
+	Float
+	// Decimal is an exact number of any size, and SizedDecimal has a precision and a scale.
+	Decimal
+	SizedDecimal
+	String
+	UUID
+	Bytes
+	JSON
+	Date
+	// Clock is a time of day.
+	Clock
+	Interval
+	// Local is a date and time without a time zone.
+	Local
+	// Millis and Micros are instants with millisecond and microsecond precision.
+	Millis
+	Micros
+	// RecordTime is the timestamp of a record that a sink stores without a mapping.
+	RecordTime
+	// Array is a list whose elements have a single kind.
+	Array
+
+	count = int(Array) + 1
+)
+
+const arraySuffix = "[]"
+
+// names has no name for the kinds that have parameters.
+var names = [count]string{
+	Any: "any", Bool: "bool", Int32: "int32", Int: "int", Uint: "uint64", Float: "float", Decimal: "decimal",
+	String: "string", UUID: "uuid", Bytes: "bytes", JSON: "json", Date: "date", Clock: "clock", Interval: "interval",
+	Local: "local", Millis: "millis", Micros: "micros", RecordTime: "time",
+}
+
+// Of returns the kind that a name stands for.
+func Of(name string) Kind {
+	if name == "" {
+		return Unknown
+	}
+	for k := range names {
+		if names[k] == name {
+			return Kind(k)
+		}
+	}
+	if strings.HasSuffix(name, arraySuffix) {
+		return Array
+	}
+	if strings.HasPrefix(name, "decimal(") {
+		return SizedDecimal
+	}
+	return Unknown
+}
+
+// Name returns the name of a kind. It returns "" for [Unknown], and for [SizedDecimal] and [Array],
+// whose names come from [DecimalOf] and [ArrayOf].
+func (k Kind) Name() string { return names[k] }
+
+// DecimalOf returns the name of an exact number with the given precision and scale.
+func DecimalOf(digits, places int) string { return fmt.Sprintf("decimal(%d,%d)", digits, places) }
+
+// DigitsOf is the inverse of [DecimalOf]. ok is false for the name of any other kind.
+func DigitsOf(name string) (digits, places int, ok bool) {
+	_, err := fmt.Sscanf(name, "decimal(%d,%d)", &digits, &places)
+	return digits, places, err == nil && !strings.HasSuffix(name, arraySuffix)
+}
+
+// ArrayOf returns the name of an array with the given kind of element.
+func ArrayOf(element string) string { return element + arraySuffix }
+
+// ElementOf is the inverse of [ArrayOf]. It returns any other name unchanged.
+func ElementOf(name string) (element string, isArray bool) {
+	return strings.CutSuffix(name, arraySuffix)
+}
+
+// Set is a set of kinds. The zero value is empty, and the operator | forms a union.
+type Set uint32
+
+// All contains every kind.
+const All Set = 1<<count - 1
+
+// SetOf returns the set of the given kinds.
+func SetOf(kinds ...Kind) (s Set) {
+	for _, k := range kinds {
+		s |= 1 << k
+	}
+	return s
+}
+
+// Has reports whether the set contains a kind.
+func (s Set) Has(k Kind) bool { return s&(1<<k) != 0 }
+
+// IsWithin reports whether every kind in s is also in other.
+func (s Set) IsWithin(other Set) bool { return s&^other == 0 }
