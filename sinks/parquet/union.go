@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
+	"forebay/internal/typed/widening"
 )
 
 // emptyColumn is the only column of a file whose rows have no fields. It is always nil.
@@ -185,28 +187,37 @@ func (s *usage) only(types ...Type) bool {
 	return n == len(s.types)
 }
 
-// field returns the narrowest type that holds all values. Text holds any value but bytes.
+// field returns the narrowest type that stores all values.
 func (s *usage) field() Field {
 	if s.stated != nil {
 		return s.stated.column().Field
 	}
-	f := Field{Name: s.name, Rules: s.rules, Type: String}
-	switch {
-	case len(s.types) == 1 && !s.types[Decimal] && !s.hasCaseClash():
+	var f Field
+	if hasOneType := len(s.types) == 1 && !s.types[Decimal] && !s.hasCaseClash(); hasOneType {
 		f.Type = slices.Collect(maps.Keys(s.types))[0]
 		for _, part := range s.ordered() {
 			f.Fields = append(f.Fields, part.field())
 		}
-	case s.types[Bytes]:
-		f.Type = Bytes
-	case s.only(Int64, Uint64, Decimal) && s.whole+s.places <= digitsIn16:
-		f.Type, f.Digits, f.Places = Decimal, s.whole+s.places, s.places
-	case s.only(Int64, Double) && !s.exceedsDouble:
-		f.Type = Double
-	case s.only(Timestamp, TimestampMicros):
-		f.Type = TimestampMicros
+	} else {
+		all := s.summary()
+		f = fieldOfKind(widening.Common(widening.ParquetFile, all, all))
 	}
+	f.Name = s.name
+	f.Rules = s.rules
 	return f
+}
+
+// summary describes all the types that the records have had, for the table of widenings.
+func (s *usage) summary() widening.Type {
+	widenable := map[Type]colkind.Kind{
+		Int64: colkind.Int, Uint64: colkind.Uint, Decimal: colkind.SizedDecimal, Double: colkind.Float,
+		Timestamp: colkind.Millis, TimestampMicros: colkind.Micros, Bytes: colkind.Bytes,
+	}
+	all := widening.Type{Whole: s.whole, Places: s.places, ExceedsFloat: s.exceedsDouble}
+	for t := range s.types {
+		all.Kinds |= colkind.SetOf(widenable[t])
+	}
+	return all
 }
 
 // hasCaseClash tells whether two versions of a struct spell a member differently.

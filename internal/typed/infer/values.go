@@ -3,17 +3,17 @@ package infer
 import (
 	"bytes"
 	"cmp"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
+	"forebay/internal/typed/widening"
 )
 
 // Values sums up the values of one column. The zero value is ready to use.
 type Values struct {
-	// Kind is a kind of package sinks. It is "" if all values were nil and no schema gave one.
+	// Kind is the name of a [colkind.Kind]. It is "" if all values were nil and no schema gave one.
 	Kind string
 	// First is Kind for only those values that have the first one's type of JSON.
 	First string
@@ -37,7 +37,7 @@ func (s *Values) Add(v *typed.Value, kind string) {
 	case typed.Decimal:
 		one.Whole, one.Places = digits(v.Bytes)
 		_, same := typed.SameFloat(v.Bytes)
-		one.Exact = !same || family(kind) == "decimal"
+		one.Exact = !same || isDecimal(kind)
 	case typed.Int:
 		one.Exact = v.Int > 1<<53 || v.Int < -1<<53
 	}
@@ -53,28 +53,33 @@ func (s *Values) merge(o Values) {
 	s.Connect, s.Exact = s.Connect || o.Connect, s.Exact || o.Exact
 }
 
-// jsonType groups the kinds that JSON writes alike.
-func jsonType(kind string) string {
-	switch kind = family(kind); kind {
-	case "int", "int32", "uint64", "float", "decimal":
-		return "number"
-	case "bool", "json":
-		return kind
+// jsonType returns one kind for all the kinds that have the same type in JSON.
+func jsonType(kind string) colkind.Kind {
+	switch colkind.Of(kind) {
+	case colkind.Int32, colkind.Int, colkind.Uint, colkind.Float, colkind.Decimal, colkind.SizedDecimal:
+		return colkind.Decimal
+	case colkind.Bool:
+		return colkind.Bool
+	case colkind.JSON, colkind.Array:
+		return colkind.JSON
+	case colkind.Unknown, colkind.Any, colkind.String, colkind.UUID, colkind.Bytes, colkind.Date, colkind.Clock,
+		colkind.Interval, colkind.Local, colkind.Millis, colkind.Micros, colkind.RecordTime:
+		return colkind.String
 	}
-	return "string"
+	return colkind.Unknown
 }
 
-// KindOf returns the kind of column for one value, or "" for nil.
+// KindOf returns the name of the kind that stores one value, or "" if the value is nil or unchanged.
 func KindOf(v *typed.Value) string {
 	if v.Class == typed.Text && isMoment(v.Bytes) {
-		return "micros"
+		return colkind.Micros.Name()
 	}
-	return [...]string{
-		typed.Bool: "bool", typed.Int: "int", typed.Float: "float", typed.Decimal: "decimal",
-		typed.Text: "string", typed.Bytes: "bytes", typed.JSON: "json", typed.Time: "micros",
-		typed.Local: "local", typed.Date: "date", typed.Clock: "clock", typed.Interval: "interval",
-		typed.Unchanged: "",
-	}[v.Class]
+	return [...]colkind.Kind{
+		typed.Bool: colkind.Bool, typed.Int: colkind.Int, typed.Float: colkind.Float, typed.Decimal: colkind.Decimal,
+		typed.Text: colkind.String, typed.Bytes: colkind.Bytes, typed.JSON: colkind.JSON, typed.Time: colkind.Micros,
+		typed.Local: colkind.Local, typed.Date: colkind.Date, typed.Clock: colkind.Clock, typed.Interval: colkind.Interval,
+		typed.Unchanged: colkind.Unknown,
+	}[v.Class].Name()
 }
 
 // isMoment takes only RFC 3339. A time without a zone would need a guess.
@@ -84,37 +89,16 @@ func isMoment(text []byte) bool {
 		t.UTC().Year() >= 1 && t.UTC().Year() <= 9999
 }
 
-// common returns a kind that holds the values of two kinds.
+// common returns the kind that stores the values of two kinds. Either kind may be "".
 func common(a, b string) string {
 	if a == b || a == "" || b == "" {
 		return cmp.Or(a, b)
 	}
-	both := func(kinds ...string) bool {
-		return slices.Contains(kinds, family(a)) && slices.Contains(kinds, family(b))
-	}
-	switch {
-	case both("int", "int32"):
-		return "int"
-	case both("int", "int32", "uint64", "float", "decimal"):
-		return "decimal"
-	case both("millis", "micros"):
-		return "micros"
-	case both("date", "local"):
-		return "local"
-	case both("bytes", "string"):
-		return "bytes"
-	case both("json"):
-		return "json"
-	}
-	return "string"
+	return widening.Common(widening.Values, widening.Of(colkind.Of(a)), widening.Of(colkind.Of(b)))
 }
 
-func family(kind string) string {
-	if strings.HasSuffix(kind, "[]") {
-		return "json"
-	}
-	name, _, _ := strings.Cut(kind, "(")
-	return name
+func isDecimal(kind string) bool {
+	return colkind.SetOf(colkind.Decimal, colkind.SizedDecimal).Has(colkind.Of(kind))
 }
 
 // digits counts the digits of a number, as it is written without an exponent.
