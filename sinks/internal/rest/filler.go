@@ -47,12 +47,23 @@ func (f *Filler) AddMisfit(column int, name []byte, v *typed.Value) error {
 	return f.objects.Add(name, v)
 }
 
-// EndRow adds the fields without a column, and returns the row's object.
-func (f *Filler) EndRow(unused []typed.Field) (_ typed.Value, refused error) {
-	for i := range unused {
-		if err := f.objects.Add(unused[i].Name, &unused[i].Value); err != nil {
-			return typed.Value{}, err
+// AddFields adds fields that have no column. An error refuses the record.
+func (f *Filler) AddFields(fields []typed.Field) error {
+	for i := range fields {
+		if err := f.objects.Add(fields[i].Name, &fields[i].Value); err != nil {
+			return err
 		}
 	}
-	return f.objects.Take(), nil
+	return nil
+}
+
+// Take ends a row and returns its object, as [Builder.Take] does.
+func (f *Filler) Take() typed.Value { return f.objects.Take() }
+
+// EndRow adds the fields without a column, and returns the row's object.
+func (f *Filler) EndRow(unused []typed.Field) (_ typed.Value, refused error) {
+	if err := f.AddFields(unused); err != nil {
+		return typed.Value{}, err
+	}
+	return f.Take(), nil
 }
