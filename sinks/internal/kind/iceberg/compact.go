@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"forebay/internal/notice"
+	"forebay/sinks/internal/kind/iceberg/datafile/output"
 )
 
 const (
@@ -38,7 +39,7 @@ func (s *Sink) compact(ctx context.Context, v *view) {
 	s.removeOrphans(ctx, v)
 	c, now := &s.compactor, time.Now()
 	c.observe(now, v.LastSequenceNumber)
-	rule := c.tiering(now, s.lane.id.Lane, v.shape().TargetBytes())
+	rule := c.tiering(now, s.lane.id.Lane, output.FileBytes(v.shape().Properties))
 	present := chance{v.Main().ManifestList, rule.target, rule.abandoned, rule.quiet, len(rule.skipped)}
 	if present == c.finished || now.Before(c.retryAt) || s.lane.stranded > 0 {
 		return

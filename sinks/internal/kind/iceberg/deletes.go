@@ -10,7 +10,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 
-	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/datafile/output"
 	"forebay/sinks/parquet"
 )
 
@@ -176,7 +176,7 @@ func (t *table) readDeletes(ctx context.Context, files ...*liveFile) error {
 }
 
 func (g fileGroup) applyDeletes(from io.ReaderAt, size int64) error {
-	return datafile.ReadDeletes(parquet.Source{From: from, Size: size}, func(location []byte, position int64) {
+	return output.ReadDeletes(parquet.Source{From: from, Size: size}, func(location []byte, position int64) {
 		if f := g[string(location)]; f != nil {
 			f.delete(position)
 		}

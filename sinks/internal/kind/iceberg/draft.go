@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"forebay/internal/record"
-	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/datafile/output"
 	"forebay/sinks/internal/kind/iceberg/fanout"
 	"forebay/sinks/internal/kind/iceberg/warehouse"
 )
@@ -80,7 +80,7 @@ func (v *view) folder(of string) string {
 }
 
 // creator returns the function that makes the data files of a batch. They are whole only after flush.
-func (d *draft) creator(ctx context.Context, id record.BatchID) datafile.Create {
+func (d *draft) creator(ctx context.Context, id record.BatchID) output.Create {
 	return func(folder string, _ int) (io.WriteCloser, string, error) {
 		f, err := d.create(ctx, fmt.Sprintf("batch-%d-%020d", id.Lane, id.Seq), folder)
 		if err != nil {
@@ -90,7 +90,7 @@ func (d *draft) creator(ctx context.Context, id record.BatchID) datafile.Create 
 	}
 }
 
-func (d *draft) creatorOf(ctx context.Context, prefix string) datafile.Create {
+func (d *draft) creatorOf(ctx context.Context, prefix string) output.Create {
 	return func(folder string, _ int) (io.WriteCloser, string, error) {
 		f, err := d.create(ctx, prefix, folder)
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/datafile/output"
 	"forebay/sinks/parquet"
 )
 
@@ -51,7 +52,8 @@ func (d *draft) writeDeletes(ctx context.Context, v *view, f *liveFile) (edit, e
 	if err := d.table.readDeletes(ctx, f); err != nil || f.dead == 0 {
 		return e, err
 	}
-	written, err := shape.WriteDeletes(f.location, f.partition.Partition, f.deletedPositions, d.creatorOf(ctx, "deletes"))
+	rows := output.Deletes{Target: f.location, Spec: shape.Spec, Partition: f.partition.Partition, Positions: f.deletedPositions}
+	written, err := output.WriteDeletes(rows, output.Compression(shape.Properties), d.creatorOf(ctx, "deletes"))
 	if err != nil {
 		return e, fmt.Errorf("writing a delete file: %w", err)
 	}
@@ -76,7 +78,7 @@ func (d *draft) rewrite(ctx context.Context, v *view, w *datafile.Writer, lane u
 	if err := d.table.readDeletes(ctx, files...); err != nil {
 		return e, err
 	}
-	out := w.NewOutput(shape, schema, place.Partition, d.creatorOf(ctx, mergedPrefix(lane)))
+	out := w.NewFile(shape, schema, place.Partition, d.creatorOf(ctx, mergedPrefix(lane)))
 	write := func(row *parquet.StoredRow) error {
 		if d.admitRow != nil && len(row.Packed) >= record.LargeBytes {
 			if err := d.admitRow(int64(len(row.Packed))); err != nil {

@@ -8,7 +8,8 @@ import (
 
 	"github.com/apache/iceberg-go"
 
-	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/datafile/output"
+	"forebay/sinks/internal/kind/iceberg/datafile/partition"
 	"forebay/sinks/internal/kind/iceberg/fanout"
 )
 
@@ -18,7 +19,7 @@ type tableFile struct {
 	content              iceberg.ManifestEntryContent
 	format               iceberg.FileFormat
 	rows, size, sequence int64
-	partition            *partition
+	partition            *specPartition
 	// bounds has those of the columns that were asked for. A delete file has those of its paths.
 	bounds []bounds
 }
@@ -32,23 +33,23 @@ type partitionID struct {
 	key  string
 }
 
-type partition struct {
+type specPartition struct {
 	id partitionID
-	datafile.Partition
+	partition.Partition
 }
 
 // partitions lets files share the description of their partition.
-type partitions map[partitionID]*partition
+type partitions map[partitionID]*specPartition
 
 func (all partitions) describe(f iceberg.DataFile, sequence int64, boundsOf []int) (*tableFile, error) {
-	p := datafile.Partition{Values: f.Partition(), Folder: partitionFolder(f.FilePath())}
+	p := partition.Partition{Values: f.Partition(), Folder: partitionFolder(f.FilePath())}
 	key, err := p.Key()
 	if err != nil {
 		return nil, err
 	}
 	id := partitionID{f.SpecID(), key}
 	if all[id] == nil {
-		all[id] = &partition{id, p}
+		all[id] = &specPartition{id, p}
 	}
 	return &tableFile{
 		location: f.FilePath(), content: f.ContentType(), format: iceberg.FileFormat(strings.ToUpper(string(f.FileFormat()))),
@@ -62,7 +63,7 @@ func boundsIn(f iceberg.DataFile, ids []int) (all []bounds) {
 		if target := f.ReferencedDataFile(); target != nil {
 			return []bounds{{[]byte(*target), []byte(*target)}}
 		}
-		ids = []int{datafile.DeletedPathID}
+		ids = []int{output.DeletedPathID}
 	}
 	if len(ids) == 0 {
 		return nil

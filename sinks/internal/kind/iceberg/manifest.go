@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/apache/iceberg-go"
+
+	"forebay/sinks/internal/kind/iceberg/datafile/partition"
 )
 
 // These begin the names of the sink's manifests. Those with delete files or with deleted entries
@@ -86,7 +88,7 @@ func (d *draft) writeManifest(ctx context.Context, v *view, p *manifestPlan) (ic
 		return nil, err
 	}
 	var content bytes.Buffer
-	w, err := iceberg.NewManifestWriter(tableFormat, &content, shape.ManifestSpec(), schema, d.snapshotID,
+	w, err := iceberg.NewManifestWriter(tableFormat, &content, partition.ManifestSpec(shape.Spec), schema, d.snapshotID,
 		iceberg.WithManifestWriterContent(p.kind.content))
 	if err != nil {
 		return nil, err

@@ -104,7 +104,7 @@ func (v *view) sourceOf(f *tableFile) (source parquet.Source, _ error) {
 	if err != nil {
 		return source, err
 	}
-	if source.Constants, err = shape.Constants(f.partition.Partition); err != nil {
+	if source.Constants, err = f.partition.Constants(shape.Spec, shape.Schema); err != nil {
 		return source, err
 	}
 	source.Names, err = shape.NameMapping()

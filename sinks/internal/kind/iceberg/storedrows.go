@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/datafile/rowkey"
 	"forebay/sinks/internal/kind/iceberg/upsert"
 	"forebay/sinks/parquet"
 )
@@ -19,7 +20,7 @@ type storedRows struct {
 }
 
 // storedRows fails if the sink cannot change every row.
-func (t *table) storedRows(ctx context.Context, v *view, keys *datafile.Keys) (*storedRows, error) {
+func (t *table) storedRows(ctx context.Context, v *view, keys *rowkey.Keys) (*storedRows, error) {
 	in, err := t.liveFiles(ctx, v, keys.KeyIDs()...)
 	if err != nil {
 		return nil, err

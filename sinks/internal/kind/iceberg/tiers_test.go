@@ -34,7 +34,7 @@ func TestTiering(t *testing.T) {
 		for _, r := range c.runs {
 			for range r.count {
 				files = append(files, &liveFile{tableFile: &tableFile{
-					location: fmt.Sprint(r.name, "-", len(files)), format: "PARQUET", partition: &partition{},
+					location: fmt.Sprint(r.name, "-", len(files)), format: "PARQUET", partition: &specPartition{},
 					rows: 1, size: r.size, sequence: int64(len(files) + 1),
 				}})
 			}

@@ -8,8 +8,8 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/bykey"
+	"forebay/sinks/internal/kind/iceberg/datafile/rowkey"
 	"forebay/sinks/internal/rest"
-	"forebay/sinks/parquet"
 )
 
 // State is what the table has for one key. Nobody changes its bytes.
@@ -24,7 +24,8 @@ type State struct {
 
 // Applier applies changes as PostgreSQL's upsert does. One goroutine uses it.
 type Applier struct {
-	*Keys
+	*rowkey.Keys
+	bound         *binding
 	partitioner   *partitioner
 	rest          bykey.RestMerger
 	given, stored [][]byte
@@ -33,11 +34,8 @@ type Applier struct {
 
 // NewApplier serves the changes of k.
 func (k *Keyed) NewApplier() *Applier {
-	return &Applier{Keys: &k.Keys, partitioner: newPartitioner(k.bound.partitions)}
+	return &Applier{Keys: k.Keys, bound: k.bound, partitioner: newPartitioner(k.bound.partitions)}
 }
-
-// RowSchema has all columns, for reading the Row of a [State].
-func (k *Keys) RowSchema() (*parquet.Schema, error) { return k.bound.table.Stored() }
 
 // Apply returns a key's state after a change. It shares no memory with c.
 func (a *Applier) Apply(c *Change, old State) (_ State, refused error) {
@@ -89,7 +87,7 @@ func (a *Applier) merge(c *Change, stored []byte) (row []byte, refused error) {
 		}
 	}
 	row = bytes.Join(a.given, nil)
-	a.partition, refused = a.partitioner.appendOfPacked(a.partition[:0], b.schema, row)
+	a.partition, refused = a.partitioner.AppendPacked(a.partition[:0], b.schema, row)
 	return row, refused
 }
 

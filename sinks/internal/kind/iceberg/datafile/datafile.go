@@ -19,7 +19,6 @@ package datafile
 
 import (
 	"errors"
-	"io"
 
 	"github.com/apache/iceberg-go"
 )
@@ -38,11 +37,6 @@ type Table struct {
 	LastColumnID int
 	Properties   map[string]string
 }
-
-// Create makes one data file, which is whole once it is closed. folder is "" or the escaped path
-// of a partition. number counts the files of one Write from 1. After an error of Write some files
-// may be open, and the caller discards all of them.
-type Create func(folder string, number int) (file io.WriteCloser, location string, err error)
 
 // ErrOutgrown says that the table must be made or changed before it takes the batch.
 var ErrOutgrown = errors.New("the batch requires columns that the table does not have")

@@ -9,6 +9,7 @@ import (
 
 	"forebay/internal/typed/infer"
 	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/datafile/rowkey"
 )
 
 // checkKeyType follows Iceberg's rule for identifier fields. t may be nil.
@@ -136,4 +137,35 @@ func (p *proposal) addVersion() {
 	if p.Version != "" && lookUp(p.taken, p.Version) < 0 {
 		p.addNamed(p.fieldSource(p.Version), infer.Values{})
 	}
+}
+
+// Keys fails if the table has no key that the sink can use.
+func (w *Writer) Keys(table *Table) (*rowkey.Keys, error) {
+	b, err := w.layout.bind(table)
+	if err != nil {
+		return nil, err
+	}
+	return b.newKeys(), nil
+}
+
+func (b *binding) newKeys() *rowkey.Keys {
+	return rowkey.New(&rowkey.Table{
+		Columns:     b.columnFields(),
+		Schema:      b.schema,
+		Key:         b.key,
+		Version:     b.version,
+		OpID:        b.opID(),
+		NameMapping: b.table.Properties[NameMappingKey],
+		Project:     b.table.Stored,
+	})
+}
+
+// opID returns the field ID of the column that stores an event's operation, or 0.
+func (b *binding) opID() int {
+	for _, c := range b.columns {
+		if originOf(c.field.Name) == sinks.OpColumn && !c.key && c.field.Type == (iceberg.StringType{}) {
+			return c.field.ID
+		}
+	}
+	return 0
 }

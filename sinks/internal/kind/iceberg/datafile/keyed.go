@@ -12,12 +12,13 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/kind/iceberg/datafile/rowkey"
 	"forebay/sinks/mapping"
 )
 
 // Change is what one row of a record does to its key.
 type Change struct {
-	// Key is in the form of [AppendKey]. Version is nil if the record has none.
+	// Key is in the form of [rowkey.Append]. Version is nil if the record has none.
 	Key, Version []byte
 	Delete       bool
 	// Row is packed, with all columns of the table. It is nil for a delete, unless that is a soft
@@ -38,7 +39,8 @@ func (c *Change) isSoftDelete() bool { return c.Delete && c.Row != nil }
 
 // Keyed turns records into changes. One goroutine uses it.
 type Keyed struct {
-	Keys
+	*rowkey.Keys
+	bound  *binding
 	shaper *shaper
 	rows   sinks.Rows
 	// eventKey is nil if the keys of events are not compared. patcher is nil unless the rest
@@ -62,7 +64,7 @@ func (w *Writer) NewKeyed(table *Table) (*Keyed, error) {
 }
 
 func (b *binding) newKeyed() *Keyed {
-	k := &Keyed{Keys: Keys{bound: b}, shaper: b.newShaper(), rows: b.rowsFor(b), eventKey: b.newEventKey()}
+	k := &Keyed{Keys: b.newKeys(), bound: b, shaper: b.newShaper(), rows: b.rowsFor(b), eventKey: b.newEventKey()}
 	if b.mergesRest() {
 		k.patcher = new(restPatcher)
 	}
@@ -257,6 +259,6 @@ func (k *Keyed) pack(c *Change) (refused error) {
 	if c.Delete {
 		return nil
 	}
-	k.partition, refused = s.appendOfPacked(k.partition[:0], s.schema, packed)
+	k.partition, refused = s.AppendPacked(k.partition[:0], s.schema, packed)
 	return refused
 }

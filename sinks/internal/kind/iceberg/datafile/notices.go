@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"forebay/internal/notice"
-	"forebay/sinks/format"
+	"forebay/sinks/internal/kind/iceberg/datafile/output"
 )
 
 // maxListed bounds the names in one notice.
@@ -73,7 +73,7 @@ func (t *Table) capitalized() []string {
 func (l *layout) propertyNotices(table string, t *Table) []notice.Notice {
 	var ignored []string
 	for _, key := range slices.Sorted(maps.Keys(t.Properties)) {
-		if l.ignores(t, key) && !slices.Contains(l.IgnoreProperties, key) {
+		if output.Ignores(t.Properties, key, l.Compression, l.Upserts()) && !slices.Contains(l.IgnoreProperties, key) {
 			ignored = append(ignored, key)
 		}
 	}
@@ -85,25 +85,6 @@ func (l *layout) propertyNotices(table string, t *Table) []notice.Notice {
 		Message: "for table " + table + ", the sink ignores these table properties: " + listed(ignored),
 		Next:    "Unset them, or list them in ignoreProperties",
 	}}
-}
-
-// ignores tells whether a property asks writers for something that the sink does not do.
-func (l *layout) ignores(t *Table, key string) bool {
-	name, forWriters := strings.CutPrefix(key, "write.")
-	value := strings.ToLower(t.Properties[key])
-	switch name {
-	case "data.path", "target-file-size-bytes", "distribution-mode":
-		return false
-	case "upsert.enabled":
-		return value != "false" && !l.Upserts()
-	case "format.default", "delete.format.default":
-		return value != "parquet"
-	case "parquet.compression-codec":
-		return l.Compression == "" && t.compression() == format.Zstd && value != "zstd"
-	}
-	// The catalog and the sink follow write.metadata. The others concern an engine's own statements.
-	group, _, _ := strings.Cut(name, ".")
-	return forWriters && value != "false" && !slices.Contains([]string{"metadata", "spark", "delete", "update", "merge"}, group)
 }
 
 func listed(names []string) string {

@@ -13,6 +13,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks/format"
+	"forebay/sinks/internal/kind/iceberg/datafile/partition"
 )
 
 func literal(t *testing.T, typ iceberg.Type, text string) iceberg.Optional[iceberg.Literal] {
@@ -77,7 +78,7 @@ func (l *lake) throughManifest() iceberg.DataFile {
 	l.t.Helper()
 	var content bytes.Buffer
 	entries := []iceberg.ManifestEntry{iceberg.NewManifestEntry(iceberg.EntryStatusADDED, new(int64(1)), new(int64(1)), nil, l.files[0])}
-	manifest, err := iceberg.WriteManifest("m", &content, 2, l.table.ManifestSpec(), l.table.Schema, 1, entries)
+	manifest, err := iceberg.WriteManifest("m", &content, 2, partition.ManifestSpec(l.table.Spec), l.table.Schema, 1, entries)
 	must(l.t, err)
 	entries, err = iceberg.ReadManifest(manifest, &content, false)
 	must(l.t, err)

@@ -10,6 +10,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
+	"forebay/sinks/internal/kind/iceberg/datafile/partition"
 )
 
 // Preview shows each row in the table that the sink would make of it alone. A line begins with its
@@ -104,10 +105,11 @@ func (p *previewer) line(dst []byte, row *sinks.Row) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	_, folder, err := s.partitionOf(key)
+	place, err := partition.FromKey(s.partitions, key)
 	if err != nil {
 		return dst, err
 	}
+	folder := place.Folder
 	if folder != "" {
 		folder += "/\t"
 	}

@@ -2,10 +2,8 @@ package datafile
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"io"
-	"math"
 	"slices"
 
 	"github.com/apache/iceberg-go"
@@ -14,6 +12,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/audited"
+	"forebay/sinks/internal/kind/iceberg/datafile/stats"
 	"forebay/sinks/internal/mapped"
 	"forebay/sinks/parquet"
 )
@@ -238,7 +237,9 @@ func (c *Comparer) Read(from io.ReaderAt, size int64, deleted func(position int6
 
 // MayHold tells whether a file's statistics admit a row of the spans, or one that names no record.
 func (c *Comparer) MayHold(f iceberg.DataFile, spans map[readback.Stream]readback.Span) bool {
-	partitions, offsets := c.boundsOf(f, c.origin.Partition), c.boundsOf(f, c.origin.Offset)
+	schema := c.shaper.table.Schema
+	partitions := stats.IntegerRange(f, schema, c.origin.Partition)
+	offsets := stats.IntegerRange(f, schema, c.origin.Offset)
 	for s, span := range spans {
 		partition := readback.Span{First: int64(s.Partition), Last: int64(s.Partition)}
 		if overlap(partitions, partition) && overlap(offsets, span) {
@@ -249,25 +250,3 @@ func (c *Comparer) MayHold(f iceberg.DataFile, spans map[readback.Stream]readbac
 }
 
 func overlap(a, b readback.Span) bool { return a.First <= b.Last && b.First <= a.Last }
-
-// boundsOf returns the range of a column's numbers. It is the widest if some are NULL.
-func (c *Comparer) boundsOf(f iceberg.DataFile, id int) readback.Span {
-	t, _ := c.shaper.table.Schema.FindTypeByID(id)
-	first, hasFirst := wholeBound(f.LowerBoundValues()[id])
-	last, hasLast := wholeBound(f.UpperBoundValues()[id])
-	if !isWhole(t) || !hasFirst || !hasLast || f.NullValueCounts()[id] > 0 {
-		return readback.Span{First: math.MinInt64, Last: math.MaxInt64}
-	}
-	return readback.Span{First: first, Last: last}
-}
-
-// wholeBound goes by the length, because the column may have been widened since.
-func wholeBound(bound []byte) (n int64, ok bool) {
-	switch len(bound) {
-	case 4:
-		return int64(int32(binary.LittleEndian.Uint32(bound))), true
-	case 8:
-		return int64(binary.LittleEndian.Uint64(bound)), true
-	}
-	return 0, false
-}

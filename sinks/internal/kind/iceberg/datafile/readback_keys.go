@@ -14,7 +14,7 @@ import (
 // KeyedComparer is the [Comparer] of an upsert. One goroutine uses it.
 type KeyedComparer struct {
 	values     *Comparer
-	identifier *Identifier
+	identifier *identifier
 	// keyed is the sink's. fixed serves the records for which that would change the table.
 	keyed, fixed *Keyed
 	// cells lists the columns that are compared whole. merged is the rest column if records change
@@ -77,7 +77,7 @@ func (c *KeyedComparer) Try(ctx context.Context, rec *sinks.Record, into *readba
 
 func (c *KeyedComparer) addCells(w *readback.Write, from *Change) {
 	if c.locates {
-		w.Locator.Key = locatorPrefix + string(c.identifier.keys.Part(from.Key, 0))
+		w.Locator.Key = locatorPrefix + string(c.keyed.Part(from.Key, 0))
 	}
 	if w.Is(readback.Deletes) {
 		return
@@ -101,7 +101,7 @@ func (c *KeyedComparer) digestJSON(text []byte) uint64 {
 	return c.digest.Take()
 }
 
-// Describe is [Identifier.Describe] with the cells.
+// Describe is [rowkey.Identifier.Describe] with the cells.
 func (c *KeyedComparer) Describe(stored *parquet.StoredRow) readback.KeyedRow {
 	row := c.identifier.Describe(stored)
 	digests := c.values.digester.PackedColumns(stored.Packed)

@@ -1,11 +1,10 @@
 package datafile
 
 import (
-	"slices"
-
 	"github.com/apache/iceberg-go"
 
 	"forebay/internal/readback"
+	"forebay/sinks/internal/kind/iceberg/datafile/stats"
 )
 
 // A locator's key is this prefix, which keeps it from being empty, and the key's first column.
@@ -19,7 +18,7 @@ func (c *KeyedComparer) UseLocators() { c.locates = true }
 
 // FilesFor returns the test for the data files whose statistics admit one of the located keys.
 func (c *KeyedComparer) FilesFor(locators readback.Locators) (func(iceberg.DataFile) bool, error) {
-	keys := &c.identifier.keys
+	keys := c.keyed.Keys
 	order := keys.OrderOfPart(0)
 	var values [][]byte
 	err := locators(func(_ string, group []string) error {
@@ -31,14 +30,5 @@ func (c *KeyedComparer) FilesFor(locators readback.Locators) (func(iceberg.DataF
 	if err != nil || order == nil || len(values) > maxLocated {
 		return func(iceberg.DataFile) bool { return true }, err
 	}
-	slices.SortFunc(values, order)
-	id := keys.KeyIDs()[0]
-	return func(f iceberg.DataFile) bool {
-		lower, upper := f.LowerBoundValues()[id], f.UpperBoundValues()[id]
-		if len(lower) == 0 || len(upper) == 0 {
-			return len(values) > 0
-		}
-		i, _ := slices.BinarySearchFunc(values, lower, order)
-		return i < len(values) && order(values[i], upper) <= 0
-	}, nil
+	return stats.MayContain(keys.KeyIDs()[0], values, order), nil
 }

@@ -3,7 +3,6 @@ package datafile
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,8 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/kind/iceberg/datafile/partition"
+	"forebay/sinks/parquet"
 )
 
 // term is an entry of partitionBy.
@@ -96,35 +97,8 @@ func findField(fields []iceberg.NestedField, name string) (_ iceberg.NestedField
 	return iceberg.NestedField{}, false
 }
 
-// notAvro matches what a manifest does not allow in the name of a partition field.
-var notAvro = regexp.MustCompile(`^\d|\W`)
-
-// ManifestSpec returns the spec with names that Avro allows. The library fails on others, such as
-// Spark's "address.city". Readers go by the ids.
-func (t *Table) ManifestSpec() iceberg.PartitionSpec {
-	var fields []iceberg.PartitionField
-	for _, f := range t.Spec.Fields() {
-		f.Name = notAvro.ReplaceAllStringFunc(f.Name, func(c string) string { return fmt.Sprintf("_x%X", c) })
-		fields = append(fields, f)
-	}
-	return iceberg.NewPartitionSpecID(t.Spec.ID(), fields...)
-}
-
-// checkDecimalPartitions fails for a spec of which the library makes no manifest. It gives all
-// decimals one name in Avro.
-func (t *Table) checkDecimalPartitions() error {
-	var last iceberg.NestedField
-	for _, f := range t.Spec.PartitionType(t.Schema).FieldList {
-		if _, decimal := f.Type.(iceberg.DecimalType); !decimal {
-			continue
-		}
-		if last.Type != nil {
-			return fmt.Errorf("partition fields %q and %q are both decimals, but the sink supports only one decimal partition field; drop one of them, or partition it with bucket", last.Name, f.Name)
-		}
-		last = f
-	}
-	return nil
-}
+// notAvro also finds the column names that Spark SQL must quote.
+var notAvro = partition.NotAvro
 
 func newSpec(terms []term, fields []iceberg.NestedField) (iceberg.PartitionSpec, error) {
 	var parts []iceberg.PartitionField
@@ -162,4 +136,33 @@ func (t *Table) follows(terms []term) bool {
 		}
 	}
 	return active == len(terms)
+}
+
+type (
+	partitionField = partition.Field
+	partitioner    = partition.Partitioner
+)
+
+func newPartitioner(fields []partitionField) *partitioner { return partition.NewPartitioner(fields) }
+
+func (b *binding) bindPartitions() (err error) {
+	b.partitions, err = partition.Bind(b.table.Spec, b.table.Schema, partition.Columns{
+		Fields: b.columnFields(),
+		Names:  namesOf,
+		Converter: func(column int, source iceberg.NestedField) (*parquet.Schema, error) {
+			return storedAlone(source.Name, source.Type, b.columns[column].rules)
+		},
+	})
+	return err
+}
+
+func (t *Table) checkDecimalPartitions() error { return partition.CheckDecimals(t.Spec, t.Schema) }
+
+// columnFields returns the table's field for each bound column.
+func (b *binding) columnFields() []iceberg.NestedField {
+	fields := make([]iceberg.NestedField, len(b.columns))
+	for i, c := range b.columns {
+		fields[i] = c.field
+	}
+	return fields
 }

@@ -1,13 +1,8 @@
 package datafile
 
 import (
-	"encoding"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"maps"
-	"math"
-	"reflect"
 	"slices"
 
 	"github.com/apache/iceberg-go"
@@ -53,77 +48,4 @@ func (t *Table) NameMapping() (names parquet.NameMapping, _ error) {
 		return nil, fmt.Errorf("cannot parse the table property %s: %w", NameMappingKey, err)
 	}
 	return names, nil
-}
-
-// Partition is the place of a file within a spec.
-type Partition struct {
-	// Values has the values by the ids of the spec's fields, as the library's manifests take them.
-	Values map[int]any
-	// Folder is that of [Create].
-	Folder string
-}
-
-// Key is equal for equal values, whichever program has written them, and at whichever width.
-func (p Partition) Key() (string, error) {
-	var key []byte
-	for _, id := range slices.Sorted(maps.Keys(p.Values)) {
-		if p.Values[id] == nil {
-			continue
-		}
-		value, err := widest(p.Values[id])
-		if err != nil {
-			return "", err
-		}
-		key = fmt.Appendf(key, "%d=%x,", id, value)
-	}
-	return string(key), nil
-}
-
-// Constants returns those of a [parquet.Source]. A file may leave out the columns that its
-// partition tells.
-func (t *Table) Constants(p Partition) (map[int][]byte, error) {
-	constants := map[int][]byte{}
-	for _, f := range t.Spec.Fields() {
-		if !f.Transform.Equals(iceberg.IdentityTransform{}) || p.Values[f.FieldID] == nil {
-			continue
-		}
-		value, err := widest(p.Values[f.FieldID])
-		if err != nil {
-			return nil, err
-		}
-		switch typ, _ := t.Schema.FindTypeByID(f.SourceID()); typ.(type) {
-		case iceberg.Int32Type, iceberg.DateType:
-			value = value[:4]
-		case iceberg.Float32Type:
-			wide := math.Float64frombits(binary.LittleEndian.Uint64(value))
-			value = binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(wide)))
-		}
-		constants[f.SourceID()] = value
-	}
-	return constants, nil
-}
-
-// widest serializes a partition's value as Iceberg does, but with 8 bytes for an int and a float.
-func widest(value any) ([]byte, error) {
-	switch v := reflect.ValueOf(value); {
-	case v.CanInt():
-		return binary.LittleEndian.AppendUint64(nil, uint64(v.Int())), nil
-	case v.CanFloat() && math.IsNaN(v.Float()): // Java has other bits for it
-		return binary.LittleEndian.AppendUint64(nil, math.Float64bits(math.NaN())), nil
-	case v.CanFloat():
-		return binary.LittleEndian.AppendUint64(nil, math.Float64bits(v.Float())), nil
-	}
-	switch v := value.(type) {
-	case string:
-		return []byte(v), nil
-	case []byte:
-		return v, nil
-	case bool:
-		return iceberg.BoolLiteral(v).MarshalBinary()
-	case iceberg.Decimal:
-		return iceberg.DecimalLiteral(v).MarshalBinary()
-	case encoding.BinaryMarshaler:
-		return v.MarshalBinary()
-	}
-	return nil, fmt.Errorf("a partition value has unsupported type %T", value)
 }

@@ -22,7 +22,7 @@ type Trial struct {
 	// table is nil while there are no columns. keyed and identifier are nil while any is lacking.
 	table      *Table
 	keyed      *Keyed
-	identifier *Identifier
+	identifier *identifier
 	seed       maphash.Seed
 	// filled has the ids of the columns in which some record has a value.
 	filled map[int]bool
@@ -82,7 +82,7 @@ func (t *Trial) try(ctx context.Context, rec *sinks.Record, into *readback.Outco
 		return ErrOutgrown
 	}
 	err := t.identifier.evaluate(ctx, t.keyed, rec, into, func(w *readback.Write, c *Change) {
-		w.Exact = t.identifier.exact(t.seed)
+		w.Exact = t.identifier.Exact(t.seed)
 		w.Flags |= t.reachOf(c)
 	})
 	if into.Refused != nil {
@@ -98,7 +98,7 @@ func (t *Trial) try(ctx context.Context, rec *sinks.Record, into *readback.Outco
 	return err
 }
 
-// Describer returns [Identifier.Describe] for the rows of a table, together with their foreign values.
+// Describer returns [rowkey.Identifier.Describe] for the rows of a table, together with their foreign values.
 func (t *Trial) Describer(table *Table) (func(*parquet.StoredRow) readback.KeyedRow, error) {
 	b, err := t.writer.layout.bind(table)
 	if err != nil {
@@ -138,7 +138,7 @@ func (t *Trial) addKeys(ctx context.Context, rec *sinks.Record, into *readback.O
 		}
 		k.changes[i].Delete = deletes
 		w := t.identifier.writeOf(&k.changes[i])
-		w.Exact = t.identifier.exact(t.seed)
+		w.Exact = t.identifier.Exact(t.seed)
 		into.Writes = append(into.Writes, w)
 	}
 	return nil

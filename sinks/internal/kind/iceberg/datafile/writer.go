@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strconv"
-	"strings"
 	"sync/atomic"
 
 	"github.com/apache/iceberg-go"
@@ -17,11 +15,10 @@ import (
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/format"
+	"forebay/sinks/internal/kind/iceberg/datafile/output"
 )
 
 const (
-	// defaultFileBytes is Iceberg's default of write.target-file-size-bytes.
-	defaultFileBytes = 512 << 20
 	// manyFiles is the number of files in one batch from which the partitions seem too fine.
 	manyFiles = 1000
 	coarser   = "use coarser partitions, for example with ALTER TABLE … REPLACE PARTITION FIELD in Spark. The sink picks up the change immediately"
@@ -111,7 +108,7 @@ func (l *layout) read(ctx context.Context, b *record.Batch, rows sinks.Rows, tak
 
 // Write writes the rows of a batch, and returns the refusals in order. [ErrOutgrown] can come
 // after some files were created. It calls create and the files from the caller's goroutine.
-func (w *Writer) Write(ctx context.Context, table *Table, b *record.Batch, create Create) ([]iceberg.DataFile, []record.Refusal, error) {
+func (w *Writer) Write(ctx context.Context, table *Table, b *record.Batch, create output.Create) ([]iceberg.DataFile, []record.Refusal, error) {
 	if table == nil {
 		refusals, err := w.layout.refuseAll(ctx, b)
 		return nil, refusals, err
@@ -119,9 +116,12 @@ func (w *Writer) Write(ctx context.Context, table *Table, b *record.Batch, creat
 	if err := w.follow(table); err != nil {
 		return nil, nil, err
 	}
-	made := &made{binding: w.bound, create: create, metrics: metricsOf(table)}
-	refusals, err := w.files.Write(ctx, b, made.begin)
-	w.tooFine.Store(made.count > manyFiles)
+	created := w.bound.newCollector(table, create)
+	partitions := w.bound.partitions
+	refusals, err := w.files.Write(ctx, b, func(key string) (format.TableFile, error) {
+		return created.Begin(partitions, key)
+	})
+	w.tooFine.Store(created.Begun() > manyFiles)
 	if errors.Is(err, format.ErrPartitions) {
 		err = Unfit(fmt.Errorf("%w: %s", err, coarser))
 	}
@@ -129,7 +129,7 @@ func (w *Writer) Write(ctx context.Context, table *Table, b *record.Batch, creat
 		return nil, nil, err
 	}
 	record.NoteFindings(ctx, &record.Findings{Table: namesOf(table.Schema.Fields())})
-	return made.files, refusals, nil
+	return created.Files(), refusals, nil
 }
 
 // refuseAll is Write without a table.
@@ -186,8 +186,8 @@ func (w *Writer) follow(table *Table) error {
 	cfg := format.TableConfig{
 		Mapper: b.mapper, Schema: b.schema, Watched: b.watched(),
 		NewShaper:   func() format.Shaper { return b.newShaper() },
-		Partitioned: len(b.partitions) > 0, Private: slices.ContainsFunc(b.partitions, partitionField.quotes),
-		Compression: cmp.Or(b.Compression, table.compression()), RowGroupBytes: b.RowGroupBytes, FileBytes: table.fileBytes(),
+		Partitioned: len(b.partitions) > 0, Private: slices.ContainsFunc(b.partitions, partitionField.RevealsData),
+		Compression: cmp.Or(b.Compression, output.Compression(table.Properties)), RowGroupBytes: b.RowGroupBytes, FileBytes: output.FileBytes(table.Properties),
 	}
 	if b.leftover != nil {
 		cfg.Unstored = func(field string) { w.findings.set.Raise(w.findings.unstored(b, field)) }
@@ -200,18 +200,7 @@ func (w *Writer) follow(table *Table) error {
 }
 
 func (t *Table) writesLike(o *Table) bool {
-	return t.UUID == o.UUID && t.Schema.Equals(o.Schema) && len(t.Schemas) == len(o.Schemas) && t.Spec.Equals(o.Spec) &&
-		t.compression() == o.compression() && t.fileBytes() == o.fileBytes()
-}
-
-func (t *Table) compression() format.Compression {
-	known := map[string]format.Compression{"snappy": format.Snappy, "gzip": format.Gzip, "uncompressed": format.None}
-	return cmp.Or(known[strings.ToLower(t.Properties["write.parquet.compression-codec"])], format.Zstd)
-}
-
-func (t *Table) fileBytes() int64 {
-	if n, err := strconv.ParseInt(t.Properties["write.target-file-size-bytes"], 10, 64); err == nil && n > 0 {
-		return n
-	}
-	return defaultFileBytes
+	sameSchemas := t.Schema.Equals(o.Schema) && len(t.Schemas) == len(o.Schemas)
+	sameLayout := t.UUID == o.UUID && sameSchemas && t.Spec.Equals(o.Spec)
+	return sameLayout && output.SameEncoding(t.Properties, o.Properties)
 }

@@ -4,14 +4,14 @@ import (
 	"slices"
 
 	"forebay/internal/typed"
-	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/datafile/rowkey"
 )
 
 // probes is the number of keys that are tried before all are sorted. Random keys need no more.
 const probes = 64
 
 // admitting returns the files whose bounds admit a key of the set, in each column.
-func admitting(files []File, set *keySet, keys *datafile.Keys) []File {
+func admitting(files []File, set *keySet, keys *rowkey.Keys) []File {
 	files = slices.Clone(files)
 	for part := range keys.KeyIDs() {
 		c := keyColumn{keys: keys, part: part, compare: keys.OrderOfPart(part), entries: set.entries}
@@ -24,7 +24,7 @@ func admitting(files []File, set *keySet, keys *datafile.Keys) []File {
 
 // keyColumn has the values that some keys have in one column. It may reorder the entries.
 type keyColumn struct {
-	keys    *datafile.Keys
+	keys    *rowkey.Keys
 	part    int
 	compare func(a, b []byte) int
 	entries []*entry

@@ -7,14 +7,14 @@ import (
 	"sync"
 
 	"forebay/sinks"
-	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/datafile/rowkey"
 	"forebay/sinks/internal/kind/iceberg/fanout"
 	"forebay/sinks/parquet"
 )
 
 // IsHistory tells whether files have the row of a delete event, or several rows of one key. It
 // reads them once. Of more than maxHashes rows, it compares a random share of the keys.
-func IsHistory(ctx context.Context, pool *fanout.Pool, files []File, keys *datafile.Keys) (bool, error) {
+func IsHistory(ctx context.Context, pool *fanout.Pool, files []File, keys *rowkey.Keys) (bool, error) {
 	opID, opAt := keys.OpID(), len(keys.KeyIDs())
 	schema, err := keys.KeySchema(opID)
 	if err != nil {

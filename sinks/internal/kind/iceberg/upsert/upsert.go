@@ -21,6 +21,8 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/datafile/output"
+	"forebay/sinks/internal/kind/iceberg/datafile/rowkey"
 	"forebay/sinks/internal/kind/iceberg/fanout"
 	"forebay/sinks/parquet"
 )
@@ -47,7 +49,7 @@ type Config struct {
 	Batch  *record.Batch
 	Writer *datafile.Writer
 	Table  *datafile.Table
-	Create datafile.Create
+	Create output.Create
 	// Filters belongs to the table, and Pool to the lane.
 	Filters *Filters
 	Pool    *fanout.Pool
@@ -86,7 +88,7 @@ func New(cfg Config) (*Run, error) {
 func (r *Run) Close() { r.outcomeMemory.set(0) }
 
 // Keys describes the table's key.
-func (r *Run) Keys() *datafile.Keys { return &r.keyed.Keys }
+func (r *Run) Keys() *rowkey.Keys { return r.keyed.Keys }
 
 // Refusals returns those of the first Apply in order. A later Apply leaves these records out. It
 // fails if it must refuse another.
@@ -121,7 +123,7 @@ type try struct {
 	*Run
 	files   []File
 	memory  *allowance
-	out     *datafile.Sorter
+	out     *output.Sorter
 	outcome *Outcome
 	// buckets has that of each record, up to maxRemembered. A reading maps only those of its share.
 	buckets []bucket
