@@ -37,7 +37,7 @@ func (l *layout) markKept(t *Table) {
 		c := &t.Columns[i]
 		c.KeepsAbsent = c.Preserved || (l.target.Absent == Keep && !c.Key && !c.Version && !c.MarksDeleted)
 		if c.isRest && !c.Preserved && l.mergesRest() {
-			t.merger = &restMerger{layout: l, column: i, window: maxMergedRows}
+			setMergedColumn(t, i)
 		}
 	}
 }
@@ -108,11 +108,11 @@ func (f *filler) resetColumns() (findings []finding) {
 	return findings
 }
 
-// unknownPreserved finds the misspelled names in preserve. It ignores a sink with several tables,
+// unknownPreserved finds the misspelled names in preserve. It does not apply to a sink with several tables,
 // because one of them may well lack a column.
-func (s *Sink) unknownPreserved(t *Table) (findings []finding) {
-	for _, name := range s.target.Preserve {
-		if s.fixed != "" && !t.hasColumn(name) {
+func (l *layout) unknownPreserved(t *Table) (findings []finding) {
+	for _, name := range l.target.Preserve {
+		if !t.hasColumn(name) {
 			findings = append(findings, finding{code: notice.UnknownColumn, column: name})
 		}
 	}

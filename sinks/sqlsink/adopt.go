@@ -30,16 +30,16 @@ func (s *Sink) ReadMarks(ctx context.Context, tx Querier, applied string) ([]sin
 	if err != nil {
 		return nil, err
 	}
-	key, err := s.findKey(ctx, tx, &sinks.Identity{})
+	key, err := s.store.findKey(ctx, tx, &sinks.Identity{})
 	if err != nil {
 		return nil, err
 	}
 	// One statement reads both tables, because a batch may commit between two.
 	read := func(positions string) ([][]string, error) {
-		return tx.Query(ctx, `SELECT lane, term, next, `+applied+`, `+positions+` FROM `+s.own("lanes")+
+		return tx.Query(ctx, `SELECT lane, term, next, `+applied+`, `+positions+` FROM `+s.store.own("lanes")+
 			` WHERE target = ? AND log_id = ? ORDER BY lane`, key, owner.LogID)
 	}
-	from := ` FROM ` + s.own("positions") +
+	from := ` FROM ` + s.store.own("positions") +
 		` p WHERE p.target = forebay_lanes.target AND p.log_id = forebay_lanes.log_id AND p.lane = forebay_lanes.lane`
 	rows, err := read(`coalesce((SELECT p.next` + from + `), 0), (SELECT p.positions` + from + `)`)
 	if unread := err; unread != nil && !transient(ctx, unread) {

@@ -16,32 +16,17 @@ const maxSmallTable = 32 << 20
 // minInterrupted is how long a statement must have run for the sink's timeout to count against it.
 const minInterrupted = time.Second
 
-// change is an alteration that a batch or the settings call for.
+// change is a [Change] that a run attempts.
 type change struct {
-	Alteration
-	// optional is true if the column can store the batch's values as it is.
-	optional bool
+	*Change
 	// obstacle is nil unless the change was attempted in vain.
 	obstacle *obstacle
 }
 
-// id identifies a change among those of its table.
-func (c *change) id() string { return c.Column.Name + " " + c.Column.SQL }
-
-// subject is the name under which a filler asks for the change.
-func (c *change) subject() string {
-	if c.Stored != nil {
-		return c.Column.Name
-	}
-	return c.Column.fieldName()
-}
-
-// additionsTo returns a change for each column of a table that is not stored.
-func additionsTo(t *Table) (changes []*change) {
-	for i := range t.Columns {
-		if c := &t.Columns[i]; c.stored == nil {
-			changes = append(changes, &change{Alteration: Alteration{Table: t, Column: c}})
-		}
+func toAttempt(wanted []*Change) []*change {
+	changes := make([]*change, len(wanted))
+	for i, c := range wanted {
+		changes[i] = &change{Change: c}
 	}
 	return changes
 }
@@ -65,7 +50,7 @@ func (s *Sink) defineListed(ctx context.Context, lg *ledger, tx Tx, name string,
 	if err != nil || len(statements) == 0 {
 		return err
 	}
-	run := &alterRun{sink: s, ledger: lg, tx: tx, table: t, changes: additionsTo(t)}
+	run := &alterRun{sink: s, ledger: lg, tx: tx, table: t, changes: toAttempt(additionsTo(t))}
 	_, err = run.apply(ctx)
 	return err
 }
@@ -136,7 +121,7 @@ func (r *alterRun) tryAll(ctx context.Context) (changed bool, err error) {
 		}
 		if c.obstacle == nil {
 			changed = true
-			r.sink.obstacles.remove(t.Name, c.subject())
+			r.sink.obstacles.remove(t.Name, c.Subject())
 			r.logMade(c)
 		}
 	}
@@ -157,7 +142,7 @@ func (r *alterRun) loadHistory(ctx context.Context) (err error) {
 	if r.server == nil {
 		return nil
 	}
-	if r.history, err = r.sink.readHistory(ctx, r.tx, r.table.Name); err != nil {
+	if r.history, err = r.sink.store.readHistory(ctx, r.tx, r.table.Name); err != nil {
 		return err
 	}
 	switch running, err := r.history.isRewriting(ctx, r.server); {
@@ -183,8 +168,8 @@ func (r *alterRun) try(ctx context.Context, c *change) (*obstacle, error) {
 	if r.server == nil {
 		return obstacleOf(r.alterPlainly(ctx, c))
 	}
-	h, id := r.history, c.id()
-	switch known, found := r.sink.obstacles.find(r.table.Name, c.subject()); {
+	h, id := r.history, c.ID()
+	switch known, found := r.sink.obstacles.find(r.table.Name, c.Subject()); {
 	case !found || known.id != id:
 	case known.kind == rejected && !known.isDue(): // each attempt takes the table's lock
 		return &known, nil
@@ -228,7 +213,7 @@ func (r *alterRun) alterLive(ctx context.Context, c *change, scope Scope) error 
 	began := time.Now()
 	err := r.server.Alter(ctx, scope, &c.Alteration)
 	if err != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded) && time.Since(began) >= minInterrupted {
-		r.sink.obstacles.put(r.table.Name, c.subject(), obstacle{kind: interrupted, id: c.id()})
+		r.sink.obstacles.put(r.table.Name, c.Subject(), obstacle{kind: interrupted, id: c.ID()})
 	}
 	return err
 }
@@ -287,7 +272,7 @@ func (h *alterHistory) scopeFor(a *Assessment) (scope Scope, reason string) {
 // leaveToRewrite handles a change that only a full rewrite can make.
 func (r *alterRun) leaveToRewrite(c *change, reason string) *obstacle {
 	switch {
-	case r.history.hasTried(c.id()):
+	case r.history.hasTried(c.ID()):
 		return &obstacle{kind: tooCostly, reason: reasonFailed}
 	case !r.sink.target.RewriteTables:
 		return &obstacle{kind: tooCostly, reason: reason}

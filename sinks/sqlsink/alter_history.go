@@ -35,7 +35,7 @@ func alterDelay(n int) time.Duration {
 }
 
 // alterHistory is what all lanes and nodes know of the attempts to alter one table. It is written
-// only inside [LiveAlterer.LockAlterations]. The lists contain the results of [change.id].
+// only inside [LiveAlterer.LockAlterations]. The lists contain the results of [Change.ID].
 type alterHistory struct {
 	Table string `json:"table"`
 	// Slow lists the changes that have exceeded AlterTimeLimit.
@@ -122,9 +122,9 @@ func historySeq(table string) uint64 {
 }
 
 // readHistories returns the histories whose seq is between first and last.
-func (l *layout) readHistories(ctx context.Context, tx Querier, first, last uint64) (all []*alterHistory, err error) {
-	rows, err := tx.Query(ctx, `SELECT sink FROM `+l.own("ledger")+ofLane+` AND seq BETWEEN ? AND ?`,
-		l.target.Table, "", int64(0), int64(first), int64(last))
+func (st store) readHistories(ctx context.Context, tx Querier, first, last uint64) (all []*alterHistory, err error) {
+	rows, err := tx.Query(ctx, `SELECT sink FROM `+st.own("ledger")+ofLane+` AND seq BETWEEN ? AND ?`,
+		st.target.Table, "", int64(0), int64(first), int64(last))
 	for _, row := range rows {
 		h := &alterHistory{saved: row[0]}
 		if text, ok := strings.CutPrefix(row[0], historyPrefix); ok && json.Unmarshal([]byte(text), h) == nil {
@@ -134,9 +134,9 @@ func (l *layout) readHistories(ctx context.Context, tx Querier, first, last uint
 	return all, err
 }
 
-func (l *layout) readHistory(ctx context.Context, tx Querier, table string) (*alterHistory, error) {
+func (st store) readHistory(ctx context.Context, tx Querier, table string) (*alterHistory, error) {
 	seq := historySeq(table)
-	found, err := l.readHistories(ctx, tx, seq, seq)
+	found, err := st.readHistories(ctx, tx, seq, seq)
 	if len(found) == 0 {
 		return &alterHistory{Table: table}, err
 	}

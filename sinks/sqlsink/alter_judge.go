@@ -26,14 +26,14 @@ func (r *alterRun) judge() (wait error) {
 	}
 	for _, c := range failed {
 		o := *c.obstacle
-		o.id, o.column = c.id(), c.Column.Name
+		o.id, o.column = c.ID(), c.Column.Name
 		if !o.isLasting() { // later batches skip their survey only once there is a warning
-			o.bypassed = o.bypassed && wait == nil && !c.optional
+			o.bypassed = o.bypassed && wait == nil && !c.Optional
 		}
 		if o.bypassed && !o.isLasting() {
 			r.warnOfDiverted(c)
 		}
-		r.sink.obstacles.put(r.table.Name, c.subject(), o)
+		r.sink.obstacles.put(r.table.Name, c.Subject(), o)
 	}
 	return wait
 }
@@ -80,7 +80,7 @@ func (r *alterRun) waitFor(c *change) error {
 	switch {
 	case o.kind == rewriting:
 		return errRewriting(r.table.Name)
-	case o.bypassed, c.optional && o.kind != contended, mayRefuse:
+	case o.bypassed, c.Optional && o.kind != contended, mayRefuse:
 		return nil
 	}
 	err := fmt.Errorf("%s failed, because %s. The batch will be retried; to make the change yourself, %s", c.gerund(), o.reason, r.advice(c))
@@ -106,7 +106,7 @@ func (r *alterRun) advice(c *change) string {
 	if c.Stored == nil {
 		advice = "run " + r.tx.AddSQL(r.table, c.Column)
 	} else {
-		advice = r.sink.alterAdvice(r.table, &Column{stored: c.Stored}, c.Column.SQL)
+		advice = r.sink.alterAdvice(r.table, c.Stored, c.Column.SQL)
 	}
 	switch o := c.obstacle; {
 	case o.kind == tooCostly && o.reason != reasonFailed:

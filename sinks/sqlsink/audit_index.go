@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"forebay/internal/base/preflight"
+	"forebay/sinks/internal/audited"
 )
 
 // Indexer is an optional part of a Dialect. It serves the index by which the continuous audit finds
@@ -52,7 +53,7 @@ func (c *tableCheck) checkAuditIndex(ctx context.Context, t *Table, about prefli
 	rows, err := indexer.IndexedColumns(ctx, c.tx, t.Name)
 	if err != nil {
 		about.Uncheckedf("cannot list the table's indexes: %v", err)
-	} else if !t.hasOffsetIndex(rows) {
+	} else if !t.hasOffsetIndex(c.originIn(t.Columns), rows) {
 		about.Warnf("has no index on its partition and offset columns, so the continuous audit has to scan the table, and verifies it less often as it grows. "+
 			"To add the index, run: %s", indexer.AddIndexSQL(t, wanted))
 	}
@@ -60,8 +61,7 @@ func (c *tableCheck) checkAuditIndex(ctx context.Context, t *Table, about prefli
 
 // hasOffsetIndex takes the result of [Indexer.IndexedColumns]. An index serves if only columns that
 // the audit compares for equality precede the offset.
-func (t *Table) hasOffsetIndex(rows [][]string) bool {
-	at := t.findOrigin(t.Columns)
+func (t *Table) hasOffsetIndex(at audited.Origin, rows [][]string) bool {
 	isNamed := func(name string, columns ...int) bool {
 		return slices.ContainsFunc(columns, func(i int) bool { return i >= 0 && SameName(t.Columns[i].Name, name) })
 	}

@@ -6,8 +6,8 @@ import "context"
 // that the table is awaited. That tells it from one that was dropped. The note belongs to no log.
 const ofNote = ` WHERE target = ? AND log_id = '' AND lane = 0 AND seq = 0`
 
-func (l *layout) awaited(ctx context.Context, tx Querier) (bool, error) {
-	rows, err := tx.Query(ctx, `SELECT 1 FROM `+l.own("ledger")+ofNote, l.target.Table)
+func (st store) awaited(ctx context.Context, tx Querier) (bool, error) {
+	rows, err := tx.Query(ctx, `SELECT 1 FROM `+st.own("ledger")+ofNote, st.target.Table)
 	return len(rows) > 0, err
 }
 
@@ -15,29 +15,29 @@ func (lg *ledger) noteAwaited(ctx context.Context, tx Querier) error {
 	return lg.notesOf(0).enter(ctx, tx, 0, 0)
 }
 
-func (l *layout) endAwaited(ctx context.Context, tx Querier) error {
-	return tx.Exec(ctx, `DELETE FROM `+l.own("ledger")+ofNote, l.target.Table)
+func (st store) endAwaited(ctx context.Context, tx Querier) error {
+	return tx.Exec(ctx, `DELETE FROM `+st.own("ledger")+ofNote, st.target.Table)
 }
 
 // findFixed describes the sink's one table. If that is missing, gone tells whether it is not
 // awaited either.
-func (l *layout) findFixed(ctx context.Context, tx Tx) (stored *Stored, gone bool, err error) {
-	if stored, err = tx.Describe(ctx, l.target.Table); stored != nil || err != nil {
+func (st store) findFixed(ctx context.Context, tx Tx) (stored *Stored, gone bool, err error) {
+	if stored, err = tx.Describe(ctx, st.target.Table); stored != nil || err != nil {
 		return stored, false, err
 	}
-	if awaited, err := l.awaited(ctx, tx); awaited || err != nil {
+	if awaited, err := st.awaited(ctx, tx); awaited || err != nil {
 		return nil, false, err
 	}
-	stored, err = tx.Describe(ctx, l.target.Table) // another lane may just have made and filled it
+	stored, err = tx.Describe(ctx, st.target.Table) // another lane may just have made and filled it
 	return stored, stored == nil && err == nil, err
 }
 
 // describe returns nil for a table that a batch may make.
-func (l *layout) describe(ctx context.Context, tx Tx, name string, fixed bool) (*Stored, error) {
+func (st store) describe(ctx context.Context, tx Tx, name string, fixed bool) (*Stored, error) {
 	if !fixed {
 		return tx.Describe(ctx, name)
 	}
-	stored, gone, err := l.findFixed(ctx, tx)
+	stored, gone, err := st.findFixed(ctx, tx)
 	if gone {
 		return nil, errRemoved(name)
 	}

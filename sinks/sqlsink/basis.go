@@ -59,7 +59,8 @@ func (l *layout) evidenceOf(name string, stored *Stored) *evidence {
 func (e *evidence) hasFixed(n notice.Lasting) bool {
 	switch n.Code {
 	case notice.UnstoredField:
-		return !e.stillLoses(n.Subject.Field, basisOf(n))
+		b := basisOf(n)
+		return !e.stillLoses(n.Subject.Field, b.Rivals, b.Unaddable)
 	case notice.FieldSpellings:
 		return !e.hasSplit(n.Subject.Column)
 	}

@@ -108,13 +108,17 @@ func (c *chunk) note(rec *record.Record, row Row) {
 	c.rows = append(c.rows, row)
 }
 
+// refuse adds a row that stands for a refused record.
+func (c *chunk) refuse(rec *record.Record, reason error) { c.note(rec, Row{Refused: reason}) }
+
 // addAll adds the rows of one record. If one is refused, only that one stays.
-func (c *chunk) addAll(l *layout, t *Table, rows []sinks.Row) { c.addKeeping(l, t, rows, nil) }
+func (c *chunk) addAll(f *filler, rows []sinks.Row) { c.addKeeping(f, rows, nil) }
 
 // addKeeping is addAll. kept is nil, or has for each row the columns that keep their stored values.
-func (c *chunk) addKeeping(l *layout, t *Table, rows []sinks.Row, kept []uint64) {
+func (c *chunk) addKeeping(f *filler, rows []sinks.Row, kept []uint64) {
+	l, t := f.layout, f.table
 	if err := byname.CheckSize(len(rows), len(t.Columns)); err != nil {
-		c.note(rows[0].Record, Row{Refused: err})
+		c.refuse(rows[0].Record, err)
 		return
 	}
 	c.reserve(len(rows) * len(t.Columns))
@@ -124,7 +128,7 @@ func (c *chunk) addKeeping(l *layout, t *Table, rows []sinks.Row, kept []uint64)
 		if kept != nil {
 			columns = kept[i]
 		}
-		c.add(l, t, &rows[i], columns)
+		c.add(f, &rows[i], columns)
 		last := &c.rows[len(c.rows)-1]
 		if last.Refused != nil {
 			last.Refused = sinks.InRow(last.Refused, i, len(rows))
@@ -134,7 +138,7 @@ func (c *chunk) addKeeping(l *layout, t *Table, rows []sinks.Row, kept []uint64)
 		last.more = i+1 < len(rows)
 	}
 	if l.fields {
-		t.filler.endRecord(c.rows[first].Refused != nil)
+		f.endRecord(c.rows[first].Refused != nil)
 	}
 }
 
@@ -144,11 +148,12 @@ func (l *layout) deletes(row *sinks.Row) bool {
 
 // add copies a row into the chunk. It notes a refusal if it can already see one. The database
 // finds the others.
-func (c *chunk) add(l *layout, t *Table, from *sinks.Row, kept uint64) {
+func (c *chunk) add(f *filler, from *sinks.Row, kept uint64) {
+	l, t := f.layout, f.table
 	at, deletes := len(c.values), l.deletes(from)
 	var err error
 	if l.mapped {
-		c.values, err = l.fillerOf(t).appendRow(c.values, from, deletes)
+		c.values, err = f.appendRow(c.values, from, deletes)
 	} else {
 		err = c.addRecord(from, deletes)
 		c.values = append(c.values, make([]Value, len(l.flag))...)
@@ -159,42 +164,46 @@ func (c *chunk) add(l *layout, t *Table, from *sinks.Row, kept uint64) {
 	}
 	for i := 0; i < len(values) && err == nil; i++ {
 		if !t.Columns[i].isRest {
-			err = c.fit(l, t, i, &values[i], deletes)
+			err = c.fit(f, i, &values[i], deletes)
 		}
 	}
 	var patch []byte
 	switch {
 	case err != nil || l.rest == nil:
-	case t.merger != nil:
-		patch, err = t.filler.takeRestPatch(from)
+	case mergedColumn(t) >= 0:
+		patch, err = f.takeRestPatch(from)
 	default:
-		i := t.filler.rest.column
-		values[i] = t.Columns[i].restValue(&t.filler.rest.Builder)
-		err = c.fit(l, t, i, &values[i], deletes)
+		i := f.rest.column
+		values[i] = t.Columns[i].restValue(&f.rest.Builder)
+		err = c.fit(f, i, &values[i], deletes)
 	}
 	if err != nil {
 		clear(values)
 		c.values = c.values[:at]
-		c.note(from.Record, Row{Refused: err})
+		c.refuse(from.Record, err)
 		return
 	}
 	c.size += len(values) * int(unsafe.Sizeof(Value{}))
-	c.note(from.Record, Row{Values: values, Delete: deletes, table: t, restPatch: c.keep(patch)})
+	row := Row{Values: values, Delete: deletes}
+	row.table = t
+	row.restPatch = c.keep(patch)
+	c.note(from.Record, row)
 }
 
 // fit converts a value for its column, and copies its bytes.
-func (c *chunk) fit(l *layout, t *Table, i int, v *Value, deletes bool) error {
+func (c *chunk) fit(f *filler, i int, v *Value, deletes bool) error {
+	l, t := f.layout, f.table
 	switch col := &t.Columns[i]; {
 	case col.MarksDeleted:
 		return l.fitFlag(col, v, deletes)
 	case deletes && !col.Key && (!col.Version || v.IsNil() || v.Class == typed.Unchanged):
 		*v = Value{}
 	case v.Class == typed.Unchanged && (t.Mode != Upsert || col.Key):
-		return NothingToKeep(col.Name)
+		return bykey.NothingToKeep(col.Name)
 	case v.Class == typed.Unchanged:
 		*v = Value{Class: typed.Unchanged}
 	case !v.IsNil():
-		if err := l.convert(t, i, v); err != nil {
+		if err := f.convert(i, v); err != nil {
 			return err
 		}
 		v.Bytes = c.keep(v.Bytes)
@@ -206,7 +215,7 @@ func (c *chunk) fit(l *layout, t *Table, i int, v *Value, deletes bool) error {
 		return bykey.NoVersion(col.Name)
 	case v.Class == Null, col.KeepsAbsent, col.stored != nil && col.stored.HasDefault && col.Update == "":
 	case l.fields && col.cell == 0 && l.traits.Server && col.stored != nil && col.stored.required() && (!t.Stored.Triggers || t.Stored.OnlyRefers):
-		t.filler.missed[i] = true // the server would take a statement for each such row
+		f.missed[i] = true // the server would take a statement for each such row
 		return fmt.Errorf("column %q is NOT NULL, but the record has no such field", col.Name)
 	default:
 		*v = Value{}

@@ -61,7 +61,7 @@ func (s *Sink) newClaim(id sinks.Identity) *claim {
 	if id.Next.Seq == 0 {
 		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
 	}
-	s.ledger, s.abandoned = &ledger{s.layout, id, s.target.Table}, nil
+	s.ledger, s.abandoned = &ledger{s.store, id, s.target.Table}, nil
 	s.positions = &positionsTable{ledger: s.ledger}
 	return &claim{ledger: s.ledger, positions: s.positions, sink: s}
 }
@@ -232,17 +232,17 @@ func (c *claim) checkOwner(ctx context.Context, tx Querier) (is owner, owned boo
 		sinks.ErrForeign, of, c.elsewhere(), c.releaseSQL(c.key)))
 }
 
-// ownForOperator is [layout.own] for a statement that an operator runs.
-func (l *layout) ownForOperator(name string) string {
-	if l.traits.Server {
-		return l.own(name)
+// ownForOperator is [store.own] for a statement that an operator runs.
+func (st store) ownForOperator(name string) string {
+	if st.traits.Server {
+		return st.own(name)
 	}
 	return "forebay_" + name
 }
 
 // releaseSQL returns the statement with which an operator removes the owner of a key.
-func (l *layout) releaseSQL(key string) string {
-	return fmt.Sprintf("DELETE FROM %s WHERE target = '%s'", l.ownForOperator("sinks"), strings.ReplaceAll(key, "'", "''"))
+func (st store) releaseSQL(key string) string {
+	return fmt.Sprintf("DELETE FROM %s WHERE target = '%s'", st.ownForOperator("sinks"), strings.ReplaceAll(key, "'", "''"))
 }
 
 func (c *claim) writeOwner(ctx context.Context, tx Querier, is owner, owned bool) error {

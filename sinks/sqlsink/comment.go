@@ -43,7 +43,7 @@ func (l *layout) noteOf(c *StoredColumn) fieldNote {
 	if err != nil || (!l.hasKind(c, kind) && (kind != "int" || !l.hasKind(c, sinks.KindDecimal))) {
 		kind = ""
 	}
-	return fieldNote{field, kind}
+	return fieldNote{field: field, kind: kind}
 }
 
 // hasKind tells whether a column has the class of type that the sink gives to a kind.

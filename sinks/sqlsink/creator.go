@@ -51,6 +51,5 @@ func (s *Sink) TableOf() func(*sinks.Record) (string, error) {
 
 // ColumnOf implements [Proposer].
 func (s *Sink) ColumnOf(field string) (string, error) {
-	name := s.freeName(&Table{}, field)
-	return name, s.checkColumnName(name)
+	return s.newColumnName(field)
 }

@@ -32,15 +32,15 @@ func (d Deleter) about(err error) error {
 }
 
 // ledgerOf returns the ledger of a log, in lane 0.
-func (l *layout) ledgerOf(ctx context.Context, tx Querier, logID string) (*ledger, error) {
-	key, err := l.findKey(ctx, tx, &sinks.Identity{})
+func (st store) ledgerOf(ctx context.Context, tx Querier, logID string) (*ledger, error) {
+	key, err := st.findKey(ctx, tx, &sinks.Identity{})
 	if err == nil {
-		_, err = l.ownerOf(ctx, tx, key, "0")
+		_, err = st.ownerOf(ctx, tx, key, "0")
 	}
 	if errors.Is(err, errNoRow) || NoTable.Is(err) {
 		return nil, sinks.ErrAbsent
 	}
-	return &ledger{layout: l, id: sinks.Identity{LogID: logID}, key: key}, err
+	return &ledger{store: st, id: sinks.Identity{LogID: logID}, key: key}, err
 }
 
 // queryNumber runs a query for one number.
@@ -58,7 +58,7 @@ func queryNumber(ctx context.Context, tx Querier, query string, args ...any) (in
 func (d Deleter) WrittenRows(ctx context.Context, logID string, batches []sinks.BatchRange) (int64, error) {
 	var sum int64
 	err := d.read(ctx, func(ctx context.Context, tx Tx) error {
-		lg, err := d.sink.ledgerOf(ctx, tx, logID)
+		lg, err := d.sink.store.ledgerOf(ctx, tx, logID)
 		if err != nil {
 			return err
 		}
@@ -82,7 +82,7 @@ func (d Deleter) WrittenRows(ctx context.Context, logID string, batches []sinks.
 func (d Deleter) CountRows(ctx context.Context, what sinks.Deletion) (sinks.RowCount, error) {
 	var count sinks.RowCount
 	err := d.read(ctx, func(ctx context.Context, tx Tx) error {
-		lg, err := d.sink.ledgerOf(ctx, tx, what.LogID)
+		lg, err := d.sink.store.ledgerOf(ctx, tx, what.LogID)
 		if err != nil {
 			return err
 		}
@@ -168,7 +168,7 @@ func (d Deleter) forgetRows(ctx context.Context, tx Tx, selections []selection, 
 	if !what.Renumbered || !slices.ContainsFunc(selections, func(s selection) bool { return s.empties != "" }) {
 		return nil
 	}
-	lg, err := d.sink.ledgerOf(ctx, tx, what.LogID)
+	lg, err := d.sink.store.ledgerOf(ctx, tx, what.LogID)
 	if err != nil {
 		return err
 	}
@@ -177,7 +177,7 @@ func (d Deleter) forgetRows(ctx context.Context, tx Tx, selections []selection, 
 
 // lockRewound keeps all lanes from writing until the transaction ends. It fails if one has gone on.
 func (d Deleter) lockRewound(ctx context.Context, tx Tx, what sinks.Deletion) error {
-	lg, err := d.sink.ledgerOf(ctx, tx, what.LogID)
+	lg, err := d.sink.store.ledgerOf(ctx, tx, what.LogID)
 	if err != nil {
 		return err
 	}

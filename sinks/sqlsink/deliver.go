@@ -224,7 +224,8 @@ func checkFile(tx Tx) error {
 // definitions and the pipelining of writes are shortcuts, and a restart turns off one that fails.
 func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 	for restarts := 0; ; restarts++ {
-		p := &pass{attempt: a, tables: map[string]binding{}, byStoredName: map[string]binding{}}
+		p := &pass{attempt: a, tables: map[string]binding{}, byStoredName: map[string]binding{}, fillers: map[*Table]*filler{}}
+		p.writer = newRowWriter(a.layout, writeOptions{careful: a.careful, drops: a.batch.DropsRefused})
 		err := p.run(ctx)
 		if err == nil {
 			a.sink.careful.Store(p.badRows)

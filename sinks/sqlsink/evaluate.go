@@ -44,7 +44,7 @@ func (r *tableSet) evaluate(ctx context.Context, p purpose, rec *record.Record, 
 		return p.withoutColumns(t, rec, into)
 	}
 	r.chunk.reset()
-	r.chunk.addAll(r.layout, t.Table, r.rows.List)
+	r.chunk.addAll(t.filler, r.rows.List)
 	if into.Refused = r.chunk.firstRefusal(); into.Refused == nil {
 		if into.Refused, err = r.normalizeChunk(ctx, t); err != nil || r.isPrefetching {
 			return err

@@ -97,7 +97,7 @@ func (f *filler) compareKind(column int, kind string) {
 	f.kinds[column] = kind
 	if wide, ok := l.widerColumn(c, kind); ok && l.hasNewSchema(c, kind) {
 		text := fmt.Sprintf("has a narrower type than its source in column %q", c.Name)
-		f.note(finding{code: notice.ColumnTooNarrow, column: c.Name, text: text, next: "To widen the column, " + l.alterAdvice(f.table, c, wide.SQL)})
+		f.note(finding{code: notice.ColumnTooNarrow, column: c.Name, text: text, next: "To widen the column, " + l.alterAdvice(f.table, c.stored, wide.SQL)})
 		f.narrow = true
 		f.want(want{subject: c.Name, optional: true})
 	}
@@ -138,7 +138,7 @@ func (f *filler) refuseSource(c *Column, field *typed.Field, code notice.Code, r
 	if ok {
 		f.wantWider(c)
 	}
-	problem, advice := errCannotHold, l.alterAdvice(f.table, c, wide.SQL)
+	problem, advice := errCannotHold, l.alterAdvice(f.table, c.stored, wide.SQL)
 	switch {
 	case code == notice.ColumnPrecision:
 		problem = l.coarseReason(c)
@@ -162,9 +162,10 @@ func (l *layout) hasNewSchema(c *Column, kind string) bool {
 	return l.target.AddColumns && c.note.kind != "" && c.note.kind != kind
 }
 
-func (l *layout) alterAdvice(t *Table, c *Column, typ string) string {
+// alterAdvice tells an operator how to give a stored column another type.
+func (l *layout) alterAdvice(t *Table, c *StoredColumn, typ string) string {
 	if d, ok := l.dialect.(Alterer); ok {
-		return "run " + d.AlterTypeSQL(t, c.stored, typ)
+		return "run " + d.AlterTypeSQL(t, c, typ)
 	}
 	return "recreate the table with type " + typ + " for this column"
 }

@@ -48,7 +48,10 @@ func (l *layout) fieldTable(name string, stored *Stored) *Table {
 		is := &stored.Columns[i]
 		taken := slices.ContainsFunc(listed, func(c Column) bool { return c.stored == is })
 		if !taken && !is.Computed && is.Name != ownID {
-			t.Columns = append(t.Columns, Column{Name: is.Name, Kind: "any", Rules: l.fieldRules, stored: is, note: l.noteOf(is)})
+			c := Column{Name: is.Name, Kind: "any", Rules: l.fieldRules}
+			c.stored = is
+			c.note = l.noteOf(is)
+			t.Columns = append(t.Columns, c)
 		}
 	}
 	l.applyNamed(t)

@@ -53,16 +53,19 @@ type filler struct {
 	narrowErrors map[int]error
 	// outgrown is true once a row has needed a change that addColumns allows.
 	outgrown bool
-	// wants lists the changes that rows have called for, as long as needsSurvey has not looked at them.
+	// wants lists the changes that rows have called for, until TakeWants returns them.
 	// wanted has all of them.
 	wants  []want
 	wanted map[want]bool
 	schemaCheck
 }
 
+// maxWants bounds the wants of a filler, because records may choose their fields.
+const maxWants = 4096
+
 // want is a change to the table that addColumns allows.
 type want struct {
-	// subject is the [change.subject].
+	// subject is the [Change.Subject].
 	subject string
 	// optional is true if the row can be stored without the change.
 	optional bool
@@ -73,7 +76,7 @@ func (f *filler) want(w want) {
 	if f.wanted[w] {
 		return
 	}
-	if f.wanted == nil || len(f.wanted) == maxObstacles {
+	if f.wanted == nil || len(f.wanted) == maxWants {
 		f.wanted, f.wants = map[want]bool{}, nil // an audit never looks at them
 	}
 	w.subject = strings.Clone(w.subject)
@@ -114,13 +117,22 @@ type originColumn struct {
 	name  string
 }
 
-// fillerOf returns the table's filler, and makes it at the first row.
-func (l *layout) fillerOf(t *Table) *filler {
-	if t.filler != nil {
-		return t.filler
+// newFiller returns the filler of a table. The table's columns may change until the first row.
+func newFiller(l *layout, t *Table) *filler { return &filler{layout: l, table: t} }
+
+// start derives the filler's state from the table's columns, unless it has already done so.
+func (f *filler) start() {
+	if f.watch == nil {
+		f.bindColumns()
 	}
+}
+
+func (f *filler) bindColumns() {
+	l, t := f.layout, f.table
 	n := len(t.Columns)
-	f := &filler{layout: l, table: t, matcher: l.newMatcher(t), given: make([]bool, n), missed: make([]bool, n)}
+	f.matcher = l.newMatcher(t)
+	f.given = make([]bool, n)
+	f.missed = make([]bool, n)
 	f.cells = slices.Repeat([]int{-1}, len(l.columns))
 	f.flag = t.FlagColumn()
 	f.fields = make([]*typed.Field, n)
@@ -144,8 +156,7 @@ func (l *layout) fillerOf(t *Table) *filler {
 			f.origins = append(f.origins, originColumn{i, LowerASCII(c.Name)})
 		}
 	}
-	f.watch, t.filler = typed.NewWatch(watched), f
-	return f
+	f.watch = typed.NewWatch(watched)
 }
 
 // readsOf lists the fields that a column's expression names.
@@ -170,6 +181,7 @@ func (l *layout) fieldOfCell(row *sinks.Row, cell int) *typed.Field {
 
 // appendRow appends one value for each column, as the record has it. An error refuses the record.
 func (f *filler) appendRow(dst []Value, from *sinks.Row, deletes bool) ([]Value, error) {
+	f.start()
 	cells, err := from.Typed()
 	if want := len(f.layout.columns); err == nil && len(cells) != want {
 		err = fmt.Errorf("the mapping produced %d columns, expected %d", len(cells), want)

@@ -10,7 +10,7 @@ import (
 
 func TestFillingARowAllocatesNothing(t *testing.T) {
 	l := &layout{fields: true, mapped: true}
-	f := l.fillerOf(l.fieldTable("t", &Stored{Columns: []StoredColumn{{Name: "user_id"}, {Name: "_topic"}, {Name: "other"}}}))
+	f := newFiller(l, l.fieldTable("t", &Stored{Columns: []StoredColumn{{Name: "user_id"}, {Name: "_topic"}, {Name: "other"}}}))
 	fields := []typed.Field{{Name: []byte("userId"), Value: typed.OfText("u")}, {Name: []byte("unused")}}
 	row := sinks.Row{Record: &sinks.Record{Topic: "t"}}
 	var values []Value

@@ -10,7 +10,7 @@ import (
 // excuseByAlteration withdraws the refusal of a record if the sink would first alter its table.
 func (r *trial) excuseByAlteration(ctx context.Context, outcome *readback.Outcome) error {
 	t := r.tables[outcome.Table]
-	if outcome.Refused == nil || t == nil || t.filler == nil || (!t.filler.outgrown && !t.filler.narrow) {
+	if outcome.Refused == nil || t == nil || !t.filler.IsOutgrown() {
 		return nil
 	}
 	s := r.newSurvey(t.Table)
@@ -18,7 +18,7 @@ func (r *trial) excuseByAlteration(ctx context.Context, outcome *readback.Outcom
 		s.add(&r.rows.List[i])
 	}
 	for _, c := range s.widenings(t.Table) {
-		if c.optional || r.usesRest(t.Table, t.columnNamed(c.Column.Name)) {
+		if c.Optional || r.usesRest(t.Table, t.columnNamed(c.Column.Name)) {
 			continue
 		}
 		if possible, err := r.foreseeWidening(ctx, c); !possible || err != nil {
@@ -30,8 +30,8 @@ func (r *trial) excuseByAlteration(ctx context.Context, outcome *readback.Outcom
 }
 
 // foreseeWidening tells whether the sink would attempt a change. It asks the server once for each.
-func (r *trial) foreseeWidening(ctx context.Context, c *change) (possible bool, err error) {
-	key := [2]string{c.Table.Name, c.id()}
+func (r *trial) foreseeWidening(ctx context.Context, c *Change) (possible bool, err error) {
+	key := [2]string{c.Table.Name, c.ID()}
 	if possible, known := r.possible[key]; known {
 		return possible, nil
 	}
@@ -45,13 +45,13 @@ func (r *trial) foreseeWidening(ctx context.Context, c *change) (possible bool, 
 		if err != nil {
 			return err
 		}
-		h, err := r.readHistory(ctx, db.(Querier), c.Table.Name)
+		h, err := r.store.readHistory(ctx, db.(Querier), c.Table.Name)
 		if err != nil && !NoTable.Is(err) {
 			return err
 		}
 		scope, _ := h.scopeFor(&assessment)
-		needsFullRewrite := slices.Contains(h.Slow, c.id()) || (assessment.Rewrites && scope == CatalogOnly)
-		possible = assessment.obstacle() == nil && (!needsFullRewrite || (r.target.RewriteTables && !h.hasTried(c.id())))
+		needsFullRewrite := slices.Contains(h.Slow, c.ID()) || (assessment.Rewrites && scope == CatalogOnly)
+		possible = assessment.obstacle() == nil && (!needsFullRewrite || (r.target.RewriteTables && !h.hasTried(c.ID())))
 		return nil
 	})
 	if err != nil {

@@ -49,14 +49,12 @@ func (a *attempt) growTables(ctx context.Context) error {
 
 // beginSurvey returns nil for a table that the sink leaves as it is.
 func (a *attempt) beginSurvey(ctx context.Context, name string) (*survey, error) {
-	l, fixed := a.layout, a.fixed != ""
+	l, st, fixed := a.layout, a.store, a.fixed != ""
 	var t *Table
 	err := a.step(ctx, "table", func(ctx context.Context, tx Tx) error {
-		stored, err := l.describe(ctx, tx, name, fixed)
-		if err == nil && stored == nil && l.target.Create {
-			t = l.newTable(name)
-		} else if err == nil && stored != nil && l.target.AddColumns && l.checkFlag(stored) == nil {
-			t, _ = l.planFields(name, stored) // the next pass reports a misfit
+		stored, err := st.describe(ctx, tx, name, fixed)
+		if err == nil {
+			t = l.growableTable(name, stored)
 		}
 		return err
 	})
@@ -73,11 +71,11 @@ func (a *attempt) beginSurvey(ctx context.Context, name string) (*survey, error)
 func (a *attempt) grow(ctx context.Context, s *survey, first record.Slot) error {
 	t, err := s.propose()
 	if Misfit.Is(err) {
-		a.unmade[s.table.Name] = err
+		a.unmade[s.TableName()] = err
 		return nil
 	}
 	if (err != nil && a.isolatesTables()) || (errors.Is(err, errKeyless) && a.fixed == "") {
-		a.unfit[s.table.Name] = err
+		a.unfit[s.TableName()] = err
 		return nil
 	}
 	if err != nil {
@@ -92,7 +90,7 @@ func (a *attempt) grow(ctx context.Context, s *survey, first record.Slot) error 
 		if t.Stored == nil {
 			return lockDefinitions(ctx, tx, func() error { return a.create(ctx, tx, t) })
 		}
-		run := &alterRun{sink: a.sink, ledger: a.ledger, tx: tx, table: t, changes: changes, first: first, dropsRefused: a.batch.DropsRefused}
+		run := &alterRun{sink: a.sink, ledger: a.ledger, tx: tx, table: t, changes: toAttempt(changes), first: first, dropsRefused: a.batch.DropsRefused}
 		changed, err = run.apply(ctx)
 		return err
 	})
@@ -108,8 +106,8 @@ func (a *attempt) grow(ctx context.Context, s *survey, first record.Slot) error 
 		return err
 	}
 	a.grown = a.grown && !changed
-	if s.unwrap != "" {
-		l.logger.Warn("created columns from what looks like an event envelope; the mapping may need the unwrap setting", "table", t.Name, "setting", s.unwrap)
+	if unwrap := s.SuggestedUnwrap(); unwrap != "" {
+		l.logger.Warn("created columns from what looks like an event envelope; the mapping may need the unwrap setting", "table", t.Name, "setting", unwrap)
 	}
 	return nil
 }

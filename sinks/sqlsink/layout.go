@@ -95,9 +95,9 @@ type layout struct {
 	named []Column
 	// names gives each record's table. It is nil if Target.Table has no expression.
 	names *tablename.Pattern
-	// neighbours is [Config.Neighbours].
+	// neighbours is [layoutConfig.Neighbours].
 	neighbours *sinks.Neighbours
-	// isAudited is [Config.Audited].
+	// isAudited is [layoutConfig.Audited].
 	isAudited bool
 	// doubts are settings that are valid, and probably mistakes.
 	doubts []string
@@ -127,7 +127,9 @@ func recordColumns() []Column {
 func mappedColumns(m mapped.Mapping) []Column {
 	var cols []Column
 	for i, from := range m.Columns {
-		c := Column{Name: from.Name, Kind: from.Kind, Rules: from.Rules, cell: i + 1, expression: from.Expression}
+		c := Column{Name: from.Name, Kind: from.Kind, Rules: from.Rules}
+		c.cell = i + 1
+		c.expression = from.Expression
 		if c.Kind == "any" && c.Rules.Unit == typed.Days {
 			c.Kind = sinks.KindDate
 		} else if c.Kind == "any" && c.Rules.Unit != "" {
@@ -139,8 +141,18 @@ func mappedColumns(m mapped.Mapping) []Column {
 	return cols
 }
 
+// layoutConfig holds the parts of sqlsink.Config that determine a layout. Logger must not be nil.
+type layoutConfig struct {
+	Target     Target
+	Dialect    Dialect
+	Mapper     sinks.Mapper
+	Logger     *slog.Logger
+	Neighbours *sinks.Neighbours
+	Audited    bool
+}
+
 // newLayout reports all problems at once. Even then it returns as much as it understood.
-func newLayout(cfg *Config) (*layout, error) {
+func newLayout(cfg *layoutConfig) (*layout, error) {
 	described := mapped.Describe(cfg.Mapper)
 	l := &layout{
 		target: cfg.Target, dialect: cfg.Dialect, traits: cfg.Dialect.Traits(),
@@ -148,6 +160,7 @@ func newLayout(cfg *Config) (*layout, error) {
 		fields: described.Fields, changes: described.Changes, unwraps: described.Unwraps, fieldRules: sinks.RulesOf(cfg.Mapper, -1),
 	}
 	l.isAudited = cfg.Audited
+	l.neighbours = cfg.Neighbours
 	l.findRest()
 	if l.changes && l.target.Mode == Insert && byname.LookUp(namesOf(l.columns), sinks.OpColumn) < 0 {
 		l.doubts = append(l.doubts, `every change event inserts a row, even if it is an update or a delete. To keep a copy of the source table, set mode = "upsert". `+

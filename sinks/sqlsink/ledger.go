@@ -17,9 +17,12 @@ const format = 1
 // errNoRow means that a query of the sink's own tables found nothing.
 var errNoRow = errors.New("no matching row")
 
+// store reads the sink's own tables. It needs no opening.
+type store struct{ *layout }
+
 // ledger reads and writes the sink's own tables for one opening. Only its claim changes it.
 type ledger struct {
-	*layout
+	store
 	id sinks.Identity
 	// key is the sink's value in the column target.
 	key string
@@ -38,7 +41,7 @@ func (lg *ledger) withLane(numbers ...uint64) []any {
 }
 
 // own returns the identifier of the table forebay_<name>.
-func (l *layout) own(name string) string { return l.dialect.Qualify("forebay_" + name) }
+func (st store) own(name string) string { return st.dialect.Qualify("forebay_" + name) }
 
 // numbers parses the values of a row.
 func numbers(texts []string, into ...*uint64) error {
@@ -59,20 +62,20 @@ type owner struct {
 }
 
 // readOwner reads the owner of the target. generation is the SQL for that column.
-func (l *layout) readOwner(ctx context.Context, tx Querier, generation string) (owner, error) {
-	key, err := l.findKey(ctx, tx, &sinks.Identity{})
+func (st store) readOwner(ctx context.Context, tx Querier, generation string) (owner, error) {
+	key, err := st.findKey(ctx, tx, &sinks.Identity{})
 	if err != nil {
 		return owner{}, err
 	}
-	return l.ownerOf(ctx, tx, key, generation)
+	return st.ownerOf(ctx, tx, key, generation)
 }
 
-func (l *layout) ownerOf(ctx context.Context, tx Querier, key, generation string) (o owner, err error) {
+func (st store) ownerOf(ctx context.Context, tx Querier, key, generation string) (o owner, err error) {
 	renamed := "1" // a file does not store it
-	if l.traits.Server {
+	if st.traits.Server {
 		renamed = "renamed"
 	}
-	rows, err := tx.Query(ctx, `SELECT format, `+generation+`, gateway, log_id, sink, node, `+renamed+` FROM `+l.own("sinks")+` WHERE target = ?`, key)
+	rows, err := tx.Query(ctx, `SELECT format, `+generation+`, gateway, log_id, sink, node, `+renamed+` FROM `+st.own("sinks")+` WHERE target = ?`, key)
 	if err != nil {
 		return o, err
 	}
@@ -157,7 +160,7 @@ func (lg *ledger) errPruned(seq, below uint64) error {
 		id, record.BatchID{Lane: id.Lane, Seq: below}, lg.elsewhere(), lg.id.Sink, id))
 }
 
-func (l *layout) elsewhere() string { return sinks.Elsewhere(l.traits.Elsewhere) }
+func (st store) elsewhere() string { return sinks.Elsewhere(st.traits.Elsewhere) }
 
 // enter adds a batch to the ledger.
 func (lg *ledger) enter(ctx context.Context, tx Querier, seq uint64, rows int64) error {

@@ -68,7 +68,7 @@ func (plainDialect) Qualify(table string) string { return table }
 
 func importingSink() *Sink {
 	l := &layout{fields: true, dialect: plainDialect{}, logger: slog.New(slog.DiscardHandler)}
-	return &Sink{layout: l, ledger: &ledger{layout: l}}
+	return &Sink{layout: l, ledger: &ledger{store: store{l}}}
 }
 
 func TestTheImportKeepsTheLatestNoteOfAFieldAndSkipsUnknownNotes(t *testing.T) {

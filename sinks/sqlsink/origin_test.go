@@ -34,7 +34,9 @@ func TestAListedOriginColumnPrecedesTheAddedOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := &layout{described: mapped.Describe(p), mapped: true}
-	got := l.originIn([]Column{{Name: "o", expression: "offset"}, {Name: "_topic"}, {Name: "_PARTITION"}, {Name: "_offset"}})
+	listed := Column{Name: "o"}
+	listed.expression = "offset"
+	got := l.originIn([]Column{listed, {Name: "_topic"}, {Name: "_PARTITION"}, {Name: "_offset"}})
 	if want := (audited.Origin{Receiver: -1, Topic: 1, Partition: 2, Offset: 0, Prefixed: true}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

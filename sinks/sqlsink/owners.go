@@ -14,15 +14,15 @@ import (
 
 // tableOwners finds out which gateway owns a table. It only reads.
 type tableOwners struct {
-	*layout
+	store
 	tx      Tx
 	gateway string
 	shares  []share
 }
 
-func (l *layout) readTableOwners(ctx context.Context, tx Tx, gateway string) (*tableOwners, error) {
-	shares, err := l.readAllShares(ctx, tx)
-	return &tableOwners{layout: l, tx: tx, gateway: gateway, shares: shares}, err
+func (st store) readTableOwners(ctx context.Context, tx Tx, gateway string) (*tableOwners, error) {
+	shares, err := st.readAllShares(ctx, tx)
+	return &tableOwners{store: st, tx: tx, gateway: gateway, shares: shares}, err
 }
 
 // tableOwner is the sink that owns a table.
@@ -66,7 +66,7 @@ func (o *tableOwners) earlierOwner(ctx context.Context, table, topic string) (*t
 		if topic == "" || s.gateway == o.gateway || !o.hasPatternOf(s) {
 			continue
 		}
-		notes, err := readNotesAbout[topicNote](ctx, o.tx, o.layout, targetEarlier, s.scope(), topic)
+		notes, err := readNotesAbout[topicNote](ctx, o.tx, o.store, targetEarlier, s.scope(), topic)
 		if err != nil {
 			return nil, err
 		}
@@ -139,11 +139,11 @@ func (o *tableOwners) isPatternOfOther(owner *tableOwner) bool {
 
 // refuseForeignTables stops a rewind whose records belong in a table of another gateway. tables has
 // the log's topics of each table.
-func (l *layout) refuseForeignTables(ctx context.Context, tx Tx, tables map[string][]string) error {
-	if l.names == nil || l.configuredGateway() == "" {
+func (st store) refuseForeignTables(ctx context.Context, tx Tx, tables map[string][]string) error {
+	if st.names == nil || st.configuredGateway() == "" {
 		return nil
 	}
-	owners, err := l.readTableOwners(ctx, tx, l.configuredGateway())
+	owners, err := st.readTableOwners(ctx, tx, st.configuredGateway())
 	if err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (l *layout) refuseForeignTables(ctx context.Context, tx Tx, tables map[stri
 
 // mayClaim returns false, and reports why, if another gateway's ownership would block the sink.
 func (c *tableCheck) mayClaim(ctx context.Context, table string, about preflight.Subject) bool {
-	owners, err := c.readTableOwners(ctx, c.tx, c.request.Gateway)
+	owners, err := c.store.readTableOwners(ctx, c.tx, c.request.Gateway)
 	if err != nil || c.request.Gateway == "" {
 		return true // the check of the ledger reports why it cannot be read
 	}

@@ -42,7 +42,7 @@ func (r *keyReader) isHandedOver(table string) bool {
 // readForeignOwners returns the gateway of each table that another gateway has claimed, by the
 // table's [seqOfName].
 func (r *keyReader) readForeignOwners(ctx context.Context) (map[uint64]string, error) {
-	owners, own := map[uint64]string{}, r.configuredGateway()
+	owners, own := map[uint64]string{}, r.store.configuredGateway()
 	if own == "" {
 		return owners, nil
 	}

@@ -103,7 +103,7 @@ func (c *claim) noteEarlierTopics(ctx context.Context, tx Querier) error {
 	if _, theirs, err := c.readShares(ctx, tx, c.id.Gateway); len(theirs) > 0 || err != nil {
 		return err
 	}
-	notes, err := readNotesAbout[topicNote](ctx, tx, c.layout, targetEarlier, c.scope(), "")
+	notes, err := readNotesAbout[topicNote](ctx, tx, c.store, targetEarlier, c.scope(), "")
 	if err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (c *claim) readOwnedTables(ctx context.Context, tx Tx) (*ownedTables, error
 		return nil, nil //nolint:nilnil // see Sink.owned
 	}
 	owned := &ownedTables{changing: make(chan struct{}, 1), topics: map[string]string{}, released: map[string]bool{}}
-	releases, err := readNotesAbout[topicNote](ctx, tx, c.layout, targetReleased, c.scope(), "")
+	releases, err := readNotesAbout[topicNote](ctx, tx, c.store, targetReleased, c.scope(), "")
 	if err != nil {
 		return nil, err
 	}

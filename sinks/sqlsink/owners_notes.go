@@ -105,8 +105,8 @@ type storedNote[T any] struct {
 
 // readNotesAbout returns the notes of a target and scope in all lanes. name selects those about one
 // table or topic, and "" selects all.
-func readNotesAbout[T any](ctx context.Context, tx Querier, l *layout, target, scope, name string) ([]storedNote[T], error) {
-	query, args := `SELECT lane, term, gateway, sink FROM `+l.own("ledger")+` WHERE target = ? AND log_id = ?`, []any{target, scope}
+func readNotesAbout[T any](ctx context.Context, tx Querier, st store, target, scope, name string) ([]storedNote[T], error) {
+	query, args := `SELECT lane, term, gateway, sink FROM `+st.own("ledger")+` WHERE target = ? AND log_id = ?`, []any{target, scope}
 	if name != "" {
 		query, args = query+` AND seq = ?`, append(args, int64(seqOfName(name)))
 	}
@@ -130,8 +130,8 @@ func errDamagedNote(target string, err error) error {
 }
 
 // readTableNotes returns the note of one table, or with "" those of all tables.
-func (l *layout) readTableNotes(ctx context.Context, tx Querier, name string) (notes []tableNote, err error) {
-	stored, err := readNotesAbout[tableNote](ctx, tx, l, targetTables, "", name)
+func (st store) readTableNotes(ctx context.Context, tx Querier, name string) (notes []tableNote, err error) {
+	stored, err := readNotesAbout[tableNote](ctx, tx, st, targetTables, "", name)
 	for _, n := range stored {
 		n.content.gateway = n.gateway
 		notes = append(notes, n.content)
@@ -147,8 +147,8 @@ type openings struct {
 	lanes uint64
 }
 
-func (l *layout) readOpenings(ctx context.Context, tx Querier, of share) (openings, error) {
-	notes, err := readNotesAbout[openingNote](ctx, tx, l, targetOpened, of.scope(), "")
+func (st store) readOpenings(ctx context.Context, tx Querier, of share) (openings, error) {
+	notes, err := readNotesAbout[openingNote](ctx, tx, st, targetOpened, of.scope(), "")
 	o, newest := openings{terms: map[uint64]uint64{}}, uint64(0)
 	for _, n := range notes {
 		o.terms[n.lane] = n.term
@@ -161,12 +161,12 @@ func (l *layout) readOpenings(ctx context.Context, tx Querier, of share) (openin
 
 // readRelease returns where a share has stopped in a topic. It returns nil unless all lanes of the
 // share have released the topic.
-func (l *layout) readRelease(ctx context.Context, tx Querier, of share, topic string) (sinks.TopicEnds, error) {
-	opened, err := l.readOpenings(ctx, tx, of)
+func (st store) readRelease(ctx context.Context, tx Querier, of share, topic string) (sinks.TopicEnds, error) {
+	opened, err := st.readOpenings(ctx, tx, of)
 	if err != nil {
 		return nil, err
 	}
-	notes, err := readNotesAbout[topicNote](ctx, tx, l, targetReleased, of.scope(), topic)
+	notes, err := readNotesAbout[topicNote](ctx, tx, st, targetReleased, of.scope(), topic)
 	ends, lanes := sinks.TopicEnds{}, uint64(0)
 	for _, n := range notes {
 		if uint64(n.content.Lanes) == opened.lanes {

@@ -24,6 +24,9 @@ type pass struct {
 	tables map[string]binding
 	// byStoredName has the bindings with a table, by the database's own spelling of its name.
 	byStoredName map[string]binding
+	// fillers has the filler of each bound table.
+	fillers map[*Table]*filler
+	writer  *rowWriter
 	// unverified lists the cached definitions that this transaction has yet to confirm.
 	unverified []cachedDefinition
 
@@ -43,6 +46,7 @@ type pass struct {
 // binding is the table of a name, or the reason why it takes no records.
 type binding struct {
 	table   *Table
+	filler  *filler
 	refused error
 	// missing is true if the table does not exist yet, so a delete has nothing to do.
 	missing bool
@@ -76,14 +80,14 @@ func (p *pass) run(ctx context.Context) error {
 		switch {
 		case to.missing && rows[0].Delete && (!p.changes || rec.Key != nil):
 		case to.refused != nil:
-			p.filling.note(rec, Row{Refused: to.refused})
+			p.filling.refuse(rec, to.refused)
 		case to.table == nil: // it has changed since the survey
 			return cmp.Or(p.wait(), errUndefined)
 		default:
 			if p.batch.Superseded == nil {
-				p.filling.addAll(p.layout, to.table, rows)
+				p.filling.addAll(to.filler, rows)
 			} else {
-				p.addRewound(to.table, rows)
+				p.addRewound(to.filler, rows)
 			}
 			if p.needsSurvey(to) {
 				// Cancelling the write would end the connection.
@@ -249,11 +253,11 @@ func (p *pass) bindTable(ctx context.Context, name string) (binding, error) {
 
 // readAndBind locks a table, and reads its definition in this transaction.
 func (p *pass) readAndBind(ctx context.Context, name string) (binding, error) {
-	l, fixed, cache := p.layout, p.fixed != "", &p.sink.definitions
+	l, st, fixed, cache := p.layout, p.store, p.fixed != "", &p.sink.definitions
 	var t *Table
 	var stored *Stored
 	err := p.step(ctx, "table", func(ctx context.Context, tx Tx) (err error) {
-		stored, err = l.describe(ctx, cachingTx{tx, cache}, name, fixed)
+		stored, err = st.describe(ctx, cachingTx{tx, cache}, name, fixed)
 		if err == nil {
 			t, err = l.bind(ctx, tx, name, stored)
 		}
@@ -283,7 +287,9 @@ func (p *pass) bindingOf(ctx context.Context, name string, t *Table) (_ binding,
 	if t.Entangled() {
 		err = p.sink.awaitTurn(ctx, p.call)
 	}
-	return binding{table: t, staysNarrow: p.sink.failedToWiden(name)}, err
+	f := newFiller(p.layout, t)
+	p.fillers[t] = f
+	return binding{table: t, filler: f, staysNarrow: p.sink.failedToWiden(name)}, err
 }
 
 // defineTables makes and changes all tables of the batch on a server, outside any transaction.

@@ -41,7 +41,7 @@ func tableWrites(groups [][]*Row) (writes []TableWrite) {
 	for _, group := range groups {
 		for rows := group; len(rows) > 0; {
 			t := rows[0].table
-			if t.merger != nil {
+			if mergedColumn(t) >= 0 {
 				return nil
 			}
 			n := slices.IndexFunc(rows, func(r *Row) bool { return r.table != t })

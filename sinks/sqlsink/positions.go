@@ -103,6 +103,6 @@ func oneLine(statement string) string { return strings.Join(strings.Fields(state
 const positionsName = "forebay_positions"
 
 // withPositions completes a dialect's list of the sink's internal tables.
-func (l *layout) withPositions(required []OwnTable) []OwnTable {
-	return append(required, OwnTable{Name: positionsName, SQL: l.traits.CreatePositions})
+func (st store) withPositions(required []OwnTable) []OwnTable {
+	return append(required, OwnTable{Name: positionsName, SQL: st.traits.CreatePositions})
 }

@@ -35,7 +35,7 @@ func (s ServerSink) Preflight(ctx context.Context, r preflight.Request, report p
 			return nil
 		}
 		c := &serverCheck{
-			tableCheck: tableCheck{layout: s.layout, tx: tx, request: r, report: report},
+			tableCheck: tableCheck{layout: s.layout, store: s.store, tx: tx, request: r, report: report},
 			asker:      asker, setup: "run `forebay sinks ddl " + hint.Word(r.Sink) + "` to print the SQL statements for an administrator",
 		}
 		if asker.CheckDatabase(ctx, about, c.setup) {
@@ -66,7 +66,7 @@ func (s ServerSink) ConnectionLimits(ctx context.Context) (limits []ConnectionLi
 
 // PreflightTables compares the tables of a database file with the settings. It only reads.
 func (s *Sink) PreflightTables(ctx context.Context, tx Tx, r preflight.Request, report preflight.Report) {
-	c := &tableCheck{layout: s.layout, tx: tx, request: r, report: report}
+	c := &tableCheck{layout: s.layout, store: s.store, tx: tx, request: r, report: report}
 	c.eachTable(ctx, func(ctx context.Context, name string, about preflight.Subject) {
 		stored, err := tx.Describe(ctx, name)
 		switch {
@@ -83,6 +83,7 @@ func (s *Sink) PreflightTables(ctx context.Context, tx Tx, r preflight.Request, 
 // tableCheck compares tables with the settings.
 type tableCheck struct {
 	*layout
+	store   store
 	tx      Tx
 	request preflight.Request
 	report  preflight.Report
@@ -115,7 +116,7 @@ func (c *tableCheck) eachTable(ctx context.Context, check func(context.Context, 
 
 // mayBeMissing returns false, and reports why, if the sink would not make a missing table.
 func (c *tableCheck) mayBeMissing(ctx context.Context, name string, about preflight.Subject) bool {
-	_, unowned := c.readOwner(ctx, c.tx, "0")
+	_, unowned := c.store.readOwner(ctx, c.tx, "0")
 	if unowned != nil {
 		if err := c.refuseNamesake(ctx, c.tx); err != nil {
 			about.Fail(err)
@@ -129,7 +130,7 @@ func (c *tableCheck) mayBeMissing(ctx context.Context, name string, about prefli
 	if unowned != nil || name != c.target.Table {
 		return true
 	}
-	if awaited, err := c.awaited(ctx, c.tx); awaited || err != nil {
+	if awaited, err := c.store.awaited(ctx, c.tx); awaited || err != nil {
 		return true
 	}
 	about.Failf("no longer exists, and the rows delivered to it are missing: restore the table, or run `forebay status` to see the other options")
@@ -177,7 +178,7 @@ func (c *serverCheck) checkLedger(ctx context.Context) {
 	wanted := append(allRowRights(), rights.Create)
 	var missing bool
 	var unknown []rights.Right
-	for _, own := range c.withPositions(c.tx.(ServerTx).OwnTables()) {
+	for _, own := range c.store.withPositions(c.tx.(ServerTx).OwnTables()) {
 		answer, err := c.asker.AskRights(ctx, own.Name, wanted)
 		switch {
 		case err != nil:

@@ -80,7 +80,7 @@ func (l *layout) sampleByTable(ctx context.Context, sample preflight.Sample) (ma
 }
 
 func (l *layout) planTable(ctx context.Context, stored *Stored, records []record.Record, plan *preflight.TablePlan) error {
-	t, _, err := l.plan(noStatements{}, plan.Name, stored)
+	t, err := l.dryPlan(plan.Name, stored)
 	switch {
 	case errors.Is(err, errNotYet):
 		t = l.newTable(plan.Name)
@@ -102,7 +102,7 @@ func (l *layout) planTable(ctx context.Context, stored *Stored, records []record
 		}
 		plan.Added, plan.Widened = columnPlans(additionsTo(t)), columnPlans(found.widenings(t))
 	}
-	for _, f := range found.fields.Columns() {
+	for _, f := range found.Fields() {
 		hasColumn := slices.ContainsFunc(t.Columns, func(c Column) bool { return c.note.field == f.Name })
 		if awaitsValue := f.Kind == "" && l.target.AddColumns; !hasColumn && !awaitsValue {
 			plan.Unstored = append(plan.Unstored, f.Name)
@@ -134,7 +134,7 @@ func (l *layout) surveyOf(ctx context.Context, t *Table, records []record.Record
 	return found, nil
 }
 
-func columnPlans(changes []*change) (plans []preflight.ColumnPlan) {
+func columnPlans(changes []*Change) (plans []preflight.ColumnPlan) {
 	for _, c := range changes {
 		plans = append(plans, preflight.ColumnPlan{Name: c.Column.Name, Type: cmp.Or(c.Column.SQL, "any")})
 	}

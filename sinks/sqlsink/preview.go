@@ -23,19 +23,19 @@ import (
 // try may be nil. It gets each row, and may refuse it. Under fields it is not called, and each row
 // is shown in the table that the sink would make of it alone.
 func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
-	t, names, c := s.Table(), s.names.Clone(), new(chunk)
+	f, names, c := newFiller(s.layout, s.Table()), s.names.Clone(), new(chunk)
 	line := func(dst []byte, from *sinks.Row) ([]byte, error) {
 		if s.deleteVersion.Skips(from.Record) {
 			return dst, nil
 		}
 		if s.fields {
 			var err error
-			if t, err = s.previewTable(from); err != nil {
+			if f, err = s.previewFiller(from); err != nil {
 				return dst, err
 			}
 		}
 		c.reset()
-		c.add(s.layout, t, from, 0)
+		c.add(f, from, 0)
 		row := &c.rows[0]
 		if row.Refused == nil && try != nil && !s.fields {
 			if err := try(row); err != nil {
@@ -45,7 +45,7 @@ func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 		if row.Refused != nil {
 			return dst, row.Refused
 		}
-		columns, err := appendRow(nil, t, row)
+		columns, err := appendRow(nil, f.Table(), row)
 		if err != nil {
 			return dst, err
 		}
@@ -82,8 +82,8 @@ func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 	return preview
 }
 
-// previewTable returns a table for all fields of one row.
-func (l *layout) previewTable(row *sinks.Row) (*Table, error) {
+// previewFiller returns the filler of a table for all fields of one row.
+func (l *layout) previewFiller(row *sinks.Row) (*filler, error) {
 	found := l.newSurvey(l.newTable(l.target.Table))
 	found.showsAll = true
 	found.add(row)
@@ -92,13 +92,14 @@ func (l *layout) previewTable(row *sinks.Row) (*Table, error) {
 	if t == nil {
 		return nil, err
 	}
+	f := newFiller(l, t)
 	if row.Delete && len(t.keyNames()) == 0 { // any value may belong to the primary key
-		values, _ := l.fillerOf(t).appendRow(nil, row, true) // chunk.add reports the error
+		values, _ := f.appendRow(nil, row, true) // chunk.add reports the error
 		for i := range values {
 			t.Columns[i].Key = !values[i].IsNil() && values[i].Class != typed.Unchanged && !byname.IsOrigin(t.Columns[i].Name)
 		}
 	}
-	return t, nil
+	return f, nil
 }
 
 func appendRow(dst []byte, t *Table, row *Row) ([]byte, error) {

@@ -24,10 +24,10 @@ func (s ServerSink) PreviewStored(ctx context.Context) (preview sinks.Preview, o
 		return preview, false
 	}
 	s.markKept(t)
-	c := new(chunk)
+	f, c := newFiller(s.layout, t), new(chunk)
 	line := func(dst []byte, from *sinks.Row) ([]byte, error) {
 		c.reset()
-		c.add(s.layout, t, from, 0)
+		c.add(f, from, 0)
 		return dst, c.rows[0].Refused
 	}
 	return sinks.Preview{Mapper: s.ownMapper(), Line: line, Rows: s.newRows(t)}, true

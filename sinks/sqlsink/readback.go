@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -48,7 +47,7 @@ func (s ServerSink) accessTables(ctx context.Context, use func(TableReader) erro
 // ReadBackBy returns a reader of the sink's tables. Closing the reader calls release.
 func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func()) (readback.Reader, error) {
 	r := &tableSet{
-		layout: s.layout, at: s.originIn(s.Table().Columns), rows: s.newRows(nil),
+		layout: s.layout, store: s.store, at: s.originIn(s.Table().Columns), rows: s.newRows(nil),
 		access: access, release: release, tables: map[string]*readTable{},
 	}
 	switch {
@@ -73,6 +72,7 @@ func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func(
 // tableSet describes and reads the tables of an audit, in any mode.
 type tableSet struct {
 	*layout
+	store    store
 	at       audited.Origin
 	access   TableAccess
 	release  func()
@@ -92,6 +92,7 @@ type tableSet struct {
 // readTable is a table with a comparison for each column. Stored is nil if it is missing.
 type readTable struct {
 	*Table
+	filler      *filler
 	at          audited.Origin
 	comparisons []Comparison
 	// defaulted lists the columns in which an absent field gives the default. lacked marks those
@@ -161,6 +162,7 @@ func (r *tableSet) table(ctx context.Context, name string) (*readTable, error) {
 		return t, nil
 	}
 	t := &readTable{Table: r.newTable(name), at: r.at, comparisons: make([]Comparison, len(r.columns)+len(r.flag)), lacked: map[int]bool{}}
+	t.filler = newFiller(r.layout, t.Table)
 	err := r.access(ctx, func(db TableReader) (err error) {
 		if t.Stored, err = db.Describe(ctx, name); err != nil || t.Stored == nil {
 			return err
@@ -184,6 +186,7 @@ func (r *tableSet) table(ctx context.Context, name string) (*readTable, error) {
 func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 	if r.fields {
 		t.Table = r.auditedTable(t.Name, t.Stored)
+		t.filler = newFiller(r.layout, t.Table)
 		t.at, t.comparisons = r.originIn(t.Columns), make([]Comparison, len(t.Columns))
 		if t.Mode == Insert && !t.at.HasOffsets() {
 			return errors.New("the rows do not identify their source records: add the columns _topic, _partition and _offset to the table")
@@ -246,7 +249,7 @@ func (c *Column) isSinks() bool {
 // noteSetColumns takes the rows of one record. A field that is null sets its column too.
 func (t *readTable) noteSetColumns(rows []Row) {
 	t.unset.NoteRecord(func(i int) bool {
-		return t.filler.fields[i] != nil || slices.ContainsFunc(rows, func(row Row) bool { return !row.Values[i].IsNil() })
+		return t.filler.HasField(i) || slices.ContainsFunc(rows, func(row Row) bool { return !row.Values[i].IsNil() })
 	})
 }
 
@@ -289,12 +292,12 @@ func (r *tableSet) noteDefault(t *readTable, column int) {
 }
 
 func (r *tableSet) noteUnstored(t *readTable) {
-	if t.filler == nil || len(t.filler.unstored.Unused) == 0 {
-		return
-	}
 	var quoted []string
-	for _, field := range slices.Sorted(maps.Keys(t.filler.unstored.Unused)) {
+	for _, field := range slices.Sorted(t.filler.Unstored()) {
 		quoted = append(quoted, fmt.Sprintf("%.64q", field))
+	}
+	if len(quoted) == 0 {
+		return
 	}
 	fields := strings.Join(quoted, ", ")
 	r.note("Table %q has no column for %s. Those values are not stored and were not compared.", t.Name, fields)

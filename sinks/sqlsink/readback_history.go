@@ -31,9 +31,9 @@ func (r *rowReader) HasOlderRows(ctx context.Context) (found bool, err error) {
 // HasOlderRows implements a part of [readback.Historian]. It goes by the notes of the sink's claim.
 func (r *keyReader) HasOlderRows(ctx context.Context) (found bool, err error) {
 	query := fmt.Sprintf(`SELECT s.target, s.gateway, s.sink FROM %s s JOIN %s l ON l.target = s.target AND l.log_id = '' AND l.lane IN (%d, %d) AND l.seq = %d`,
-		r.own("sinks"), r.own("ledger"), laneFilled, laneTakenOver, seqFound)
+		r.store.own("sinks"), r.store.own("ledger"), laneFilled, laneTakenOver, seqFound)
 	err = r.streamLedger(ctx, query, func(values []Value) error {
-		found = found || r.isOwnShare(shareOf(values))
+		found = found || r.store.isOwnShare(shareOf(values))
 		return nil
 	})
 	return found, err
@@ -44,7 +44,7 @@ func (r *keyReader) HasOlderRows(ctx context.Context) (found bool, err error) {
 func (r *tableSet) DroppedTables(ctx context.Context) (dropped []string, err error) {
 	var claimed []string
 	err = r.eachTableNote(ctx, func(note tableNote, owner share) {
-		if r.isOwnShare(owner) {
+		if r.store.isOwnShare(owner) {
 			claimed = append(claimed, note.Table)
 		}
 	})
@@ -70,9 +70,9 @@ func shareOf(values []Value) share {
 }
 
 // isOwnShare reports whether a share is that of this sink, which need not be open.
-func (l *layout) isOwnShare(s share) bool {
-	n := l.neighbours
-	return l.hasPatternOf(s) && (n == nil || ((n.Gateway == "" || n.Gateway == s.gateway) && n.Self == s.sink))
+func (st store) isOwnShare(s share) bool {
+	n := st.neighbours
+	return st.hasPatternOf(s) && (n == nil || ((n.Gateway == "" || n.Gateway == s.gateway) && n.Self == s.sink))
 }
 
 // streamLedger runs a query on the sink's internal tables, if those exist.
@@ -94,7 +94,7 @@ func (r *tableSet) eachTableNote(ctx context.Context, each func(tableNote, share
 	if r.names == nil {
 		return nil
 	}
-	query := `SELECT s.target, s.gateway, s.sink, l.sink FROM ` + r.own("ledger") + ` l JOIN ` + r.own("sinks") + ` s ON s.gateway = l.gateway
+	query := `SELECT s.target, s.gateway, s.sink, l.sink FROM ` + r.store.own("ledger") + ` l JOIN ` + r.store.own("sinks") + ` s ON s.gateway = l.gateway
 		WHERE l.target = '` + targetTables + `'`
 	return r.streamLedger(ctx, query, func(values []Value) error {
 		owner := shareOf(values)

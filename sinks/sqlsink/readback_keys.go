@@ -92,7 +92,7 @@ func (t *readTable) versionColumn() int {
 }
 
 func (t *readTable) isCell(column int) bool {
-	return !t.Columns[column].Key && !t.isTotal(column) && (t.merger == nil || t.merger.column != column)
+	return !t.Columns[column].Key && !t.isTotal(column) && mergedColumn(t.Table) != column
 }
 
 func (r *keyReader) cellsOf(t *readTable, values []Value) []readback.Cell {
@@ -147,7 +147,7 @@ func (r *keyReader) digestOf(t *readTable, column int, v Value) uint64 {
 }
 
 func (r *keyReader) membersOf(t *readTable, object []byte) []readback.Member {
-	return r.members.Of(object, func(json []byte) uint64 { return r.digestOf(t, t.merger.column, Value{Class: JSON, Bytes: json}) })
+	return r.members.Of(object, func(json []byte) uint64 { return r.digestOf(t, mergedColumn(t.Table), Value{Class: JSON, Bytes: json}) })
 }
 
 // keyOf does not know the collation. Texts that a usual one takes for equal differ only in their
@@ -247,8 +247,8 @@ func (r *keyReader) found(t *readTable, values []Value, each func(*readback.Keye
 		}
 	}
 	row.Totals = t.totalsOf(values)
-	if t.merger != nil {
-		row.Members = r.membersOf(t, values[t.merger.column].Bytes)
+	if mergedColumn(t.Table) >= 0 {
+		row.Members = r.membersOf(t, values[mergedColumn(t.Table)].Bytes)
 	}
 	return each(&row)
 }

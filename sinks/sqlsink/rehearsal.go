@@ -23,7 +23,8 @@ func (d Deleter) Rehearse(ctx context.Context, what sinks.Deletion, feed readbac
 	defer conn.Close()
 	own := *d.sink.layout
 	own.mapper, own.names, own.logger = d.sink.ownMapper(), d.sink.names.Clone(), slog.New(slog.DiscardHandler)
-	r := &rehearsal{layout: &own, conn: conn, tables: map[string]*Table{}}
+	r := &rehearsal{layout: &own, conn: conn, fillers: map[string]*filler{}}
+	r.writer = newRowWriter(&own, writeOptions{careful: true})
 	if err := r.run(ctx, what, feed); err != nil {
 		return readback.Rehearsed{}, d.about(err)
 	}
@@ -35,10 +36,11 @@ type rehearsal struct {
 	*layout
 	readback.Rehearsed
 	conn Conn
-	// tables has the rehearsed tables, by the names that records give them.
-	tables map[string]*Table
-	rows   *sinks.Rows
-	chunk  chunk
+	// fillers has the rehearsed tables, by the names that records give them.
+	fillers map[string]*filler
+	writer  *rowWriter
+	rows    *sinks.Rows
+	chunk   chunk
 }
 
 func (r *rehearsal) run(ctx context.Context, what sinks.Deletion, feed readback.Feed) error {
@@ -46,12 +48,12 @@ func (r *rehearsal) run(ctx context.Context, what sinks.Deletion, feed readback.
 		return err
 	}
 	err := r.conn.Step(ctx, "rehearse", func(ctx context.Context, tx Tx) error { return r.deleteAndBind(ctx, tx, what) })
-	if err != nil || len(r.tables) == 0 {
+	if err != nil || len(r.fillers) == 0 {
 		return err
 	}
 	r.rows = r.newRows(nil)
-	if r.names == nil {
-		r.rows = r.newRows(r.tables[r.target.Table])
+	if only := r.fillers[r.target.Table]; r.names == nil && only != nil {
+		r.rows = r.newRows(only.Table())
 	}
 	if err := feed(func(rec readback.Redelivered) error { return r.add(ctx, rec) }); err != nil {
 		return err
@@ -82,8 +84,9 @@ func (r *rehearsal) deleteAndBind(ctx context.Context, tx Tx, what sinks.Deletio
 		if err := s.delete(ctx, tx, ""); err != nil {
 			return fmt.Errorf("the DELETE would fail: %w", err)
 		}
+		f := newFiller(r.layout, t)
 		for _, name := range s.names {
-			r.tables[name] = t
+			r.fillers[name] = f
 		}
 	}
 	return nil
@@ -113,14 +116,14 @@ func (r *rehearsal) add(ctx context.Context, rec readback.Redelivered) error {
 		}
 		name = string(named)
 	}
-	t := r.tables[name]
-	if t == nil {
+	f := r.fillers[name]
+	if f == nil {
 		return nil
 	}
 	if _, err := r.deleteVersion.ApplyAll(ctx, r.mapper, rec.Record, r.rows); len(r.rows.List) == 0 {
 		return err
 	}
-	r.addNeeded(t, rec)
+	r.addNeeded(f, rec)
 	if len(r.chunk.rows) < r.traits.ChunkRows && r.chunk.size < r.traits.ChunkBytes {
 		return nil
 	}
@@ -128,7 +131,7 @@ func (r *rehearsal) add(ctx context.Context, rec readback.Redelivered) error {
 }
 
 // addNeeded leaves out the rows that later records replace. It marks a record whose refusal does not count.
-func (r *rehearsal) addNeeded(t *Table, rec readback.Redelivered) {
+func (r *rehearsal) addNeeded(f *filler, rec readback.Redelivered) {
 	var needed []sinks.Row
 	mayFail := rec.IsNew
 	for i, row := range r.rows.List {
@@ -144,7 +147,7 @@ func (r *rehearsal) addNeeded(t *Table, rec readback.Redelivered) {
 	if len(needed) == 0 {
 		return
 	}
-	r.chunk.addAll(r.layout, t, needed)
+	r.chunk.addAll(f, needed)
 	if mayFail {
 		r.chunk.rows[len(r.chunk.rows)-1].staleness = partlyStale
 	}
@@ -155,7 +158,7 @@ func (r *rehearsal) flush(ctx context.Context) error {
 	tried := slices.Concat(groups...) // a search reorders its rows
 	err := r.conn.Step(ctx, "rehearse", func(ctx context.Context, tx Tx) error {
 		for _, rows := range groups {
-			if err := (search{careful: true, aborts: r.traits.Aborts}).write(ctx, tx, rows); err != nil {
+			if err := r.writer.write(ctx, tx, rows); err != nil {
 				return err
 			}
 		}

@@ -31,7 +31,7 @@ func (s *Sink) RemovalIn(ctx context.Context, tx Tx, again sinks.Redelivery) (si
 	if s.names != nil {
 		return s.RemovalBySettings(again), nil
 	}
-	stored, gone, err := s.findFixed(ctx, tx)
+	stored, gone, err := s.store.findFixed(ctx, tx)
 	switch {
 	case err != nil:
 		return sinks.Removal{}, err
@@ -130,14 +130,14 @@ func (s ServerSink) FindRepeats(ctx context.Context, again sinks.Redelivery) (si
 // RepeatsIn is FindRepeats on a given connection. It only reads.
 func (s *Sink) RepeatsIn(ctx context.Context, tx Tx, again sinks.Redelivery) (sinks.Repeats, error) {
 	// Owner would not tell a dropped table from a database that is not there.
-	switch _, err := s.readOwner(ctx, tx, "0"); {
+	switch _, err := s.store.readOwner(ctx, tx, "0"); {
 	case errors.Is(err, errNoRow) || NoTable.Is(err):
 		return "", sinks.ErrAbsent
 	case err != nil:
 		return "", err
 	}
 	if s.traits.Server { // this waits for a DeleteRows that is under way
-		if _, err := tx.Query(ctx, `SELECT 1 FROM `+s.own("lanes")+` WHERE target = ? AND lane = 0 FOR UPDATE`, s.target.Table); err != nil {
+		if _, err := tx.Query(ctx, `SELECT 1 FROM `+s.store.own("lanes")+` WHERE target = ? AND lane = 0 FOR UPDATE`, s.target.Table); err != nil {
 			return "", err
 		}
 	}
@@ -148,7 +148,7 @@ func (s *Sink) RepeatsIn(ctx context.Context, tx Tx, again sinks.Redelivery) (si
 	if s.names != nil {
 		return anyRow, nil // nothing lists the tables that an expression has named
 	}
-	stored, gone, err := s.findFixed(ctx, tx)
+	stored, gone, err := s.store.findFixed(ctx, tx)
 	switch {
 	case err != nil:
 		return "", err

@@ -33,7 +33,7 @@ func (p *pass) blameTable(row *Row) error {
 				"The sink is blocked until you give the column a default or add it to mapping.columns", is.Name, t.Name)
 		}
 		if at >= 0 && p.fields && t.Columns[at].cell == 0 && !t.Columns[at].KeepsAbsent {
-			t.filler.missed[at] = true
+			p.fillers[t].NoteMissed(at)
 		}
 	}
 	return nil
@@ -47,13 +47,14 @@ const maxGiven = 10_000
 func (s *Sink) checkRequired(f *filler) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for i, c := range f.table.Columns {
-		switch id := [2]string{f.table.Name, c.Name}; {
-		case f.given[i] && c.stored.required() && len(s.given) < maxGiven:
+	t := f.Table()
+	for i, c := range t.Columns {
+		switch id := [2]string{t.Name, c.Name}; {
+		case f.WasGiven(i) && c.stored.required() && len(s.given) < maxGiven:
 			s.given[id] = true
-		case f.missed[i] && !f.given[i] && !s.given[id]:
+		case f.WasMissed(i) && !f.WasGiven(i) && !s.given[id]:
 			return fmt.Errorf("column %q of table %q is NOT NULL, but no record in the batch has such a field. The sink is blocked: "+
-				"give the column a default or, to refuse such records instead, add { name = %[1]q } to mapping.columns", c.Name, f.table.Name)
+				"give the column a default or, to refuse such records instead, add { name = %[1]q } to mapping.columns", c.Name, t.Name)
 		}
 	}
 	return nil

@@ -169,3 +169,17 @@ func isUUID(text []byte) bool {
 	_, ok := typed.ParseUUID(bytes.Trim(text, "{}"))
 	return ok
 }
+
+// ConvertMember converts a member of a stored rest column as a delivery converts a field. whole is
+// true if the column stores all of the member. The value is NULL if the column rejects the member.
+func (f *filler) ConvertMember(column int, member *typed.Field) (v Value, whole bool) {
+	f.start()
+	v = member.Value
+	f.rest.Reset()
+	f.fields[column] = member
+	if f.convert(column, &v) != nil {
+		return Value{}, false
+	}
+	misfits := f.rest.Take()
+	return v, misfits.IsNil()
+}

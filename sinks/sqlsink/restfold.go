@@ -79,7 +79,7 @@ func (f *restFolder) foldRow(values []Value) {
 func (f *restFolder) foldWrite(row *Row) {
 	switch {
 	case f == nil || row.Delete:
-	case f.table.merger == nil:
+	case mergedColumn(f.table.Table) < 0:
 		f.foldRow(row.Values)
 	default:
 		if patch, ok := f.fold(row.Values, row.restPatch, true); ok {
@@ -149,22 +149,14 @@ func (f *restFolder) move(column int, member typed.Field, held *Value) (whole bo
 
 // convert treats a member as a delivery treats a field. It returns NULL if the column rejects it.
 func (f *restFolder) convert(column int, member *typed.Field) (v Value, whole bool) {
-	l, t := f.layout, f.table.Table
-	c, filler := &t.Columns[column], l.fillerOf(t)
-	if l.unwraps { // JSON has lost the field's schema, and has spelled its bytes in base64
+	c := &f.table.Columns[column]
+	if f.layout.unwraps { // JSON has lost the field's schema, and has spelled its bytes in base64
 		member.Kind = "string"
 		if decoded, err := base64.StdEncoding.AppendDecode(nil, member.Bytes); c.Class == Bytes && member.Class == Text && err == nil {
 			member.Value = Value{Class: Bytes, Bytes: decoded}
 		}
 	}
-	v = member.Value
-	filler.rest.Reset()
-	filler.fields[column] = member
-	if l.convert(t, column, &v) != nil {
-		return Value{}, false
-	}
-	misfits := filler.rest.Take()
-	return v, misfits.IsNil()
+	return f.table.filler.ConvertMember(column, member)
 }
 
 // isRounding tells whether a narrower type could have stored exact as held.

@@ -11,11 +11,11 @@ import (
 func (p *pass) review(ctx context.Context) error {
 	done := map[*Table]bool{nil: true}
 	for _, b := range p.tables {
-		if done[b.table] || b.table.filler == nil {
+		if done[b.table] || !b.filler.IsUsed() {
 			continue
 		}
 		done[b.table] = true
-		f := b.table.filler
+		f := b.filler
 		f.report(ctx)
 		if err := p.sink.checkRequired(f); err != nil && !p.isolatesTables() {
 			return err
@@ -27,8 +27,11 @@ func (p *pass) review(ctx context.Context) error {
 
 // warnOfRows raises the notices for the rows of one table, before the batch is settled.
 func (s *Sink) warnOfRows(f *filler) {
-	t := f.table
-	findings := s.withoutExplained(t.Name, slices.Concat(f.findings, f.resetColumns(), s.unknownPreserved(t)))
+	t, findings := f.Table(), f.Findings()
+	if s.fixed != "" {
+		findings = append(findings, s.unknownPreserved(t)...)
+	}
+	findings = s.withoutExplained(t.Name, findings)
 	s.warn(t.Name, t.Stored, findings...)
 	s.warnOfUnstored(f)
 	s.warnOfSpellings(f)
@@ -56,10 +59,7 @@ func (p *pass) needsSurvey(b binding) bool {
 	if !p.fields || p.grown {
 		return false
 	}
-	f := p.fillerOf(b.table)
-	wants := f.wants
-	f.wants = nil
-	return slices.ContainsFunc(wants, func(w want) bool {
+	return slices.ContainsFunc(b.filler.TakeWants(), func(w want) bool {
 		if o, known := p.sink.obstacles.find(b.table.Name, w.subject); known {
 			// A record is never refused for an obstacle that may have been removed.
 			return o.isDue() || (!w.optional && !o.bypassed)

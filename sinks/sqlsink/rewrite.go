@@ -156,11 +156,11 @@ func (r *alterRun) rewrite(ctx context.Context) error {
 // claimRewrite returns false if another lane has changed the table or its history since the survey.
 func (r *alterRun) claimRewrite(ctx context.Context) (ours bool, err error) {
 	err = r.server.LockAlterations(ctx, r.table.Name, func() (err error) {
-		if r.history, err = r.sink.readHistory(ctx, r.tx, r.table.Name); err != nil {
+		if r.history, err = r.sink.store.readHistory(ctx, r.tx, r.table.Name); err != nil {
 			return err
 		}
 		h, now := r.history, time.Now()
-		if len(h.Running) > 0 || h.pause(now) > 0 || slices.ContainsFunc(r.changes, func(c *change) bool { return h.hasTried(c.id()) }) {
+		if len(h.Running) > 0 || h.pause(now) > 0 || slices.ContainsFunc(r.changes, func(c *change) bool { return h.hasTried(c.ID()) }) {
 			return nil
 		}
 		stored, err := r.tx.Describe(ctx, r.table.Name)
@@ -168,7 +168,7 @@ func (r *alterRun) claimRewrite(ctx context.Context) (ours bool, err error) {
 			return err
 		}
 		for _, c := range r.changes {
-			h.Running = append(h.Running, c.id())
+			h.Running = append(h.Running, c.ID())
 		}
 		h.StartedAt, ours = now, true
 		return r.ledger.saveHistory(ctx, r.tx, h)
@@ -178,7 +178,7 @@ func (r *alterRun) claimRewrite(ctx context.Context) (ours bool, err error) {
 
 // recordRewrite lets a rewrite be repeated only if it has done no work.
 func (r *alterRun) recordRewrite(ctx context.Context, failure error) error {
-	h, err := r.sink.readHistory(ctx, r.tx, r.table.Name)
+	h, err := r.sink.store.readHistory(ctx, r.tx, r.table.Name)
 	if err != nil {
 		return err
 	}
@@ -221,7 +221,7 @@ func (s *Sink) findRewrites(ctx context.Context, tx Tx) (running []*alterHistory
 	if !isLive || !s.target.AddColumns {
 		return nil, nil
 	}
-	histories, err := s.readHistories(ctx, tx, seqHistories, math.MaxInt64)
+	histories, err := s.store.readHistories(ctx, tx, seqHistories, math.MaxInt64)
 	if err != nil {
 		return nil, err
 	}

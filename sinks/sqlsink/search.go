@@ -32,18 +32,42 @@ func NothingToKeep(column string) error { return bykey.NothingToKeep(column) }
 // reads all remaining rows.
 const maxHopeless = 1000
 
-// search writes rows in bulk, and finds the records that the database refuses.
-type search struct {
-	// careful is true if a bad row must leave the transaction open. aborts is [Traits.Aborts].
-	careful, aborts bool
+// writeOptions say how a rowWriter treats the rows that the database rejects.
+type writeOptions struct {
+	// careful is true if a bad row must leave the transaction open.
+	careful bool
 	// drops is true if a refused record is lost.
 	drops bool
+}
+
+// rowWriter writes the rows of one transaction in bulk, and finds the records that the database
+// refuses. One goroutine uses it at a time.
+type rowWriter struct {
+	layout  *layout
+	options writeOptions
+	// mergers has an entry for each table whose rows have changed a part of the stored rest column.
+	mergers map[*Table]*restMerger
+}
+
+// newRowWriter returns the writer for one transaction.
+func newRowWriter(l *layout, options writeOptions) *rowWriter {
+	return &rowWriter{layout: l, options: options}
+}
+
+func (w *rowWriter) mergerOf(t *Table) *restMerger {
+	if w.mergers == nil {
+		w.mergers = map[*Table]*restMerger{}
+	}
+	if w.mergers[t] == nil {
+		w.mergers[t] = &restMerger{layout: w.layout, column: mergedColumn(t), window: maxMergedRows}
+	}
+	return w.mergers[t]
 }
 
 // write applies rows in order. After a failed statement it bisects the rows to find the bad
 // record. After a bad record it sends one, and doubles the count with each statement. So a bad
 // record costs about 2 log₂ d statements, where d is its distance from the previous one.
-func (s search) write(ctx context.Context, tx Tx, rows []*Row) error {
+func (w *rowWriter) write(ctx context.Context, tx Tx, rows []*Row) error {
 	window, suspects, refused := len(rows), 0, 0
 	// left counts the rows that were unwritten when a record was last postponed.
 	left := map[*Row]int{}
@@ -53,14 +77,14 @@ func (s search) write(ctx context.Context, tx Tx, rows []*Row) error {
 		if suspects > 0 {
 			want = (suspects + 1) / 2
 		}
-		n, err := s.try(ctx, tx, rows[:wholeRecords(rows, want)])
+		n, err := w.try(ctx, tx, rows[:wholeRecords(rows, want)])
 		switch first := rows[0]; {
 		case err == nil && suspects > 0:
 			rows, suspects = rows[n:], suspects-n
 		case err == nil:
 			rows, window = rows[n:], min(2*window, len(rows))
-		case !s.goesOn(err):
-			return s.failure(err)
+		case !w.goesOn(err):
+			return w.failure(err)
 		case n > wholeRecords(rows, 1):
 			window, suspects = 1, n
 		case linked && refused < maxHopeless && left[first] != len(rows) && postpone(rows):
@@ -97,17 +121,19 @@ func postpone(rows []*Row) bool {
 }
 
 // recovers tells whether the transaction survives a bad row.
-func (s search) recovers() bool { return s.careful || !s.aborts }
+func (w *rowWriter) recovers() bool { return w.options.careful || !w.layout.traits.Aborts }
 
-func (s search) waits(err error) bool { return s.drops && errors.As(err, new(noPartitionError)) }
+func (w *rowWriter) waits(err error) bool {
+	return w.options.drops && errors.As(err, new(noPartitionError))
+}
 
 // goesOn tells whether err leads to a refusal in this transaction.
-func (s search) goesOn(err error) bool { return BadRow.Is(err) && s.recovers() && !s.waits(err) }
+func (w *rowWriter) goesOn(err error) bool { return BadRow.Is(err) && w.recovers() && !w.waits(err) }
 
 // failure returns the error with which err ends the transaction.
-func (s search) failure(err error) error {
+func (w *rowWriter) failure(err error) error {
 	switch {
-	case s.waits(err):
+	case w.waits(err):
 		return fmt.Errorf(`%w; the sink is waiting for the partition to be added, because refused = "drop" would lose the record`, err)
 	case BadRow.Is(err):
 		return errors.Join(errCareful, err)
@@ -128,18 +154,18 @@ func wholeRecords(rows []*Row, n int) int {
 
 // try is [RowWriter.Write] for whole records, of any tables. A dialect may need several statements
 // for one record, so a savepoint holds them together.
-func (s search) try(ctx context.Context, tx Tx, rows []*Row) (n int, err error) {
+func (w *rowWriter) try(ctx context.Context, tx Tx, rows []*Row) (n int, err error) {
 	t := rows[0].table
 	if !slices.ContainsFunc(rows, func(r *Row) bool { return r.more || r.table != t }) {
-		return writeRows(ctx, tx, rows, s.careful)
+		return w.writeRows(ctx, tx, rows, w.options.careful)
 	}
-	if !s.recovers() {
-		return len(rows), writeAll(ctx, tx, rows)
+	if !w.recovers() {
+		return len(rows), w.writeAll(ctx, tx, rows)
 	}
 	if err := tx.Exec(ctx, "SAVEPOINT forebay_records"); err != nil {
 		return 0, err
 	}
-	if err = writeAll(ctx, tx, rows); err == nil {
+	if err = w.writeAll(ctx, tx, rows); err == nil {
 		err = checkDeferred(ctx, tx, t)
 	}
 	if BadRow.Is(err) {
@@ -159,12 +185,12 @@ func (s search) try(ctx context.Context, tx Tx, rows []*Row) (n int, err error) 
 }
 
 // writeAll applies rows of any tables in order. After an error, some of them may be applied.
-func writeAll(ctx context.Context, tx Tx, rows []*Row) error {
+func (w *rowWriter) writeAll(ctx context.Context, tx Tx, rows []*Row) error {
 	for at, end := 0, 0; at < len(rows); {
 		for end < len(rows) && rows[end].table == rows[at].table {
 			end++
 		}
-		n, err := writeRows(ctx, tx, rows[at:end], false)
+		n, err := w.writeRows(ctx, tx, rows[at:end], false)
 		if err != nil {
 			return err
 		}

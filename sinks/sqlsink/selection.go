@@ -54,7 +54,7 @@ func (l *layout) selectRows(ctx context.Context, tx Tx, what sinks.Deletion) (al
 	if err != nil {
 		return nil, err
 	}
-	if err := l.refuseForeignTables(ctx, tx, tables); err != nil {
+	if err := (store{l}).refuseForeignTables(ctx, tx, tables); err != nil {
 		return nil, err
 	}
 	definitions, topics, names := map[string]*Stored{}, map[string][]string{}, map[string][]string{}

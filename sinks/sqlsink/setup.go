@@ -74,7 +74,7 @@ func (s ServerSink) Setup(o SetupOptions) (Script, error) {
 		return Statement{SQL: "GRANT " + strings.Join(rights.Names(granted), ", ") + " ON " + s.dialect.Qualify(table) + " TO " + grantee}
 	}
 	script = append(script, Statement{Comment: "The sink's internal tables, which record ownership and delivery progress."})
-	for _, own := range s.withPositions(d.OwnTables()) {
+	for _, own := range s.store.withPositions(d.OwnTables()) {
 		script = append(script, Statement{SQL: Indent(own.SQL)}, grant(allRowRights(), own.Name))
 	}
 	for _, name := range s.setupTables(o) {

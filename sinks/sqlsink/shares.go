@@ -40,25 +40,25 @@ func (s share) pattern() string {
 }
 
 // readAllShares returns the owners of all tables and patterns.
-func (l *layout) readAllShares(ctx context.Context, tx Querier) (all []share, err error) {
-	rows, err := tx.Query(ctx, `SELECT target, gateway, log_id, sink FROM `+l.own("sinks")+` ORDER BY sink`)
+func (st store) readAllShares(ctx context.Context, tx Querier) (all []share, err error) {
+	rows, err := tx.Query(ctx, `SELECT target, gateway, log_id, sink FROM `+st.own("sinks")+` ORDER BY sink`)
 	for _, row := range rows {
 		all = append(all, share{key: row[0], gateway: row[1], logID: row[2], sink: row[3]})
 	}
 	return all, err
 }
 
-func (l *layout) hasPatternOf(s share) bool {
-	return s.pattern() == l.target.Table || (!l.traits.Server && SameName(s.pattern(), l.target.Table))
+func (st store) hasPatternOf(s share) bool {
+	return s.pattern() == st.target.Table || (!st.traits.Server && SameName(s.pattern(), st.target.Table))
 }
 
 // readShares returns the owners of the sink's pattern, divided into those of a gateway and those of
 // other gateways. Without a gateway's name, all owners count as its own.
-func (l *layout) readShares(ctx context.Context, tx Querier, gateway string) (ours, theirs []share, err error) {
-	all, err := l.readAllShares(ctx, tx)
+func (st store) readShares(ctx context.Context, tx Querier, gateway string) (ours, theirs []share, err error) {
+	all, err := st.readAllShares(ctx, tx)
 	for _, s := range all {
 		switch {
-		case !l.hasPatternOf(s):
+		case !st.hasPatternOf(s):
 		case gateway == "" || s.gateway == gateway:
 			ours = append(ours, s)
 		default:
@@ -69,11 +69,11 @@ func (l *layout) readShares(ctx context.Context, tx Querier, gateway string) (ou
 }
 
 // configuredGateway is the gateway's name for a sink that is not open, or "" if it is unknown.
-func (l *layout) configuredGateway() string {
-	if l.neighbours == nil {
+func (st store) configuredGateway() string {
+	if st.neighbours == nil {
 		return ""
 	}
-	return l.neighbours.Gateway
+	return st.neighbours.Gateway
 }
 
 func errForeign(format string, args ...any) error {
@@ -81,29 +81,29 @@ func errForeign(format string, args ...any) error {
 }
 
 // findKey returns the key that the sink has, or would claim. id is zero outside a claim.
-func (l *layout) findKey(ctx context.Context, tx Querier, id *sinks.Identity) (string, error) {
-	if l.neighbours == nil || l.names == nil {
-		return l.target.Table, nil
+func (st store) findKey(ctx context.Context, tx Querier, id *sinks.Identity) (string, error) {
+	if st.neighbours == nil || st.names == nil {
+		return st.target.Table, nil
 	}
-	gateway := cmp.Or(id.Gateway, l.neighbours.Gateway)
-	ours, theirs, err := l.readShares(ctx, tx, gateway)
+	gateway := cmp.Or(id.Gateway, st.neighbours.Gateway)
+	ours, theirs, err := st.readShares(ctx, tx, gateway)
 	if err != nil || len(ours)+len(theirs) == 0 {
-		return l.target.Table, err
+		return st.target.Table, err
 	}
-	if key, err := l.keyAmong(ours, id.Was); key != "" || err != nil {
-		return cmp.Or(key, l.target.Table), err
+	if key, err := st.keyAmong(ours, id.Was); key != "" || err != nil {
+		return cmp.Or(key, st.target.Table), err
 	}
 	for _, s := range theirs {
 		if s.logID == id.LogID {
 			return s.key, nil // the gateway has changed its name, which checkOwner refuses
 		}
-		if err := l.checkRecordsOwners(ctx, tx, s); err != nil {
-			return l.target.Table, err
+		if err := st.checkRecordsOwners(ctx, tx, s); err != nil {
+			return st.target.Table, err
 		}
 	}
 	taken := slices.Concat(ours, theirs)
 	for n := 0; ; n++ { // a renamed sink keeps the key of its first name
-		key := sharePrefix + Digest(gateway, l.neighbours.Self, fmt.Sprint(n)) + ":" + l.target.Table
+		key := sharePrefix + Digest(gateway, st.neighbours.Self, fmt.Sprint(n)) + ":" + st.target.Table
 		if !slices.ContainsFunc(taken, func(s share) bool { return SameName(s.key, key) }) {
 			return key, nil
 		}
@@ -112,15 +112,15 @@ func (l *layout) findKey(ctx context.Context, tx Querier, id *sinks.Identity) (s
 
 // keyAmong finds the sink's key among the shares of its own gateway. It returns "" if the sink needs
 // a new key. was is the sink's former name, or "".
-func (l *layout) keyAmong(shares []share, was string) (string, error) {
+func (st store) keyAmong(shares []share, was string) (string, error) {
 	var own, strangers []share
 	for _, s := range shares {
 		switch {
-		case s.sink == l.neighbours.Self || s.sink == was:
+		case s.sink == st.neighbours.Self || s.sink == was:
 			own = append(own, s)
-		case slices.Contains(l.neighbours.Overlapping, s.sink):
+		case slices.Contains(st.neighbours.Overlapping, s.sink):
 			return "", errForeign("the tables are owned by sink %q, which receives some of the same topics: configure the sinks so that their topics do not overlap", s.sink)
-		case !slices.Contains(l.neighbours.Apart, s.sink):
+		case !slices.Contains(st.neighbours.Apart, s.sink):
 			strangers = append(strangers, s)
 		}
 	}
@@ -138,12 +138,12 @@ func (l *layout) keyAmong(shares []share, was string) (string, error) {
 
 // checkRecordsOwners refuses to share the pattern with a sink of another gateway if any of its
 // lanes was last opened by a version that writes tables without claiming them.
-func (l *layout) checkRecordsOwners(ctx context.Context, tx Querier, other share) error {
-	opened, err := l.readOpenings(ctx, tx, other)
+func (st store) checkRecordsOwners(ctx context.Context, tx Querier, other share) error {
+	opened, err := st.readOpenings(ctx, tx, other)
 	if err != nil {
 		return err
 	}
-	rows, err := tx.Query(ctx, `SELECT lane, term FROM `+l.own("lanes")+` WHERE target = ? AND log_id = ?`, other.key, other.logID)
+	rows, err := tx.Query(ctx, `SELECT lane, term FROM `+st.own("lanes")+` WHERE target = ? AND log_id = ?`, other.key, other.logID)
 	for _, row := range rows {
 		var lane, term uint64
 		if err := numbers(row, &lane, &term); err != nil {
@@ -153,7 +153,7 @@ func (l *layout) checkRecordsOwners(ctx context.Context, tx Querier, other share
 		if !givenUp && opened.terms[lane] != term {
 			return errForeign("the tables are owned by sink %q of gateway %q, which does not yet record which of them it writes. "+
 				"Upgrade all nodes of that gateway to version 0.6 or later, and start it; or, if that gateway no longer exists, run this in the database: %s",
-				other.sink, other.gateway, l.releaseSQL(other.key))
+				other.sink, other.gateway, st.releaseSQL(other.key))
 		}
 	}
 	return err
@@ -202,7 +202,7 @@ func (s ServerSink) Owners(ctx context.Context) (names []string, err error) {
 
 // OwnersIn is Owners on a given connection. It lists only the sinks of this gateway.
 func (s *Sink) OwnersIn(ctx context.Context, tx Querier) (names []string, err error) {
-	shares, _, err := s.readShares(ctx, tx, s.configuredGateway())
+	shares, _, err := s.store.readShares(ctx, tx, s.store.configuredGateway())
 	if NoTable.Is(err) {
 		return nil, nil
 	}

@@ -69,6 +69,7 @@ type Config struct {
 // Sink is the sink of one lane. Package sinks has the rules for calling it.
 type Sink struct {
 	*layout
+	store       store
 	destination string
 
 	member    poolMember
@@ -128,10 +129,12 @@ type progress struct {
 // Sink answers [Sink.Table].
 func New(cfg Config) (*Sink, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	l, err := newLayout(&cfg)
-	l.neighbours = cfg.Neighbours
+	l, err := newLayout(&layoutConfig{
+		Target: cfg.Target, Dialect: cfg.Dialect, Mapper: cfg.Mapper, Logger: cfg.Logger,
+		Neighbours: cfg.Neighbours, Audited: cfg.Audited,
+	})
 	s := &Sink{
-		layout: l, destination: cfg.Destination, member: poolMember{pooler: cfg.Pooler, settings: cfg.Pool},
+		layout: l, store: store{l}, destination: cfg.Destination, member: poolMember{pooler: cfg.Pooler, settings: cfg.Pool},
 		calls: map[*call]struct{}{}, callEnded: make(chan struct{}), given: map[[2]string]bool{},
 	}
 	s.notices.Follow(s.rewriter.notices)
@@ -141,16 +144,11 @@ func New(cfg Config) (*Sink, error) {
 
 // Table returns the table that the sink would make. Under fields, it has only the columns that are
 // known without a record. See [Proposer].
-func (s *Sink) Table() *Table {
-	t := s.newTable(s.target.Table)
-	if s.fields {
-		_ = s.complete(t) // the error is about records
-		if len(s.target.Key) == 0 && t.Mode != Insert {
-			t.Mode, t.Deletes = Insert, false
-		}
-	}
-	return t
-}
+func (s *Sink) Table() *Table { return s.knownTable() }
+
+// Warnings lists settings that are valid but are probably mistakes. An example is an integer
+// column for unrounded floats, which works only while all values are whole.
+func (s *Sink) Warnings() []string { return s.layout.Warnings() }
 
 // Destination returns [Config.Destination].
 func (s *Sink) Destination() string { return s.destination }
@@ -256,7 +254,7 @@ func (s ServerSink) Watch(ctx context.Context) error {
 			if err := s.RefreshNotices(ctx, tx); err != nil || s.fixed == "" {
 				return err
 			}
-			_, err := s.describe(ctx, tx, s.fixed, true)
+			_, err := s.store.describe(ctx, tx, s.fixed, true)
 			return err
 		})
 	})
@@ -270,14 +268,14 @@ func (s ServerSink) Watch(ctx context.Context) error {
 // Owner reads the owner of the sink's target. generation is the SQL for that column. The error is
 // [sinks.ErrAbsent] if the database stores no owner, or if the sink's one table is gone.
 func (s *Sink) Owner(ctx context.Context, tx Querier, generation string) (sinks.Claim, error) {
-	o, err := s.readOwner(ctx, tx, generation)
+	o, err := s.store.readOwner(ctx, tx, generation)
 	if errors.Is(err, errNoRow) || NoTable.Is(err) {
 		err = fmt.Errorf("%w: the database has no owner recorded for the table", sinks.ErrAbsent)
 	}
 	if err != nil || s.names != nil {
 		return o.Claim, err
 	}
-	if awaited, err := s.awaited(ctx, tx); awaited || transient(ctx, err) {
+	if awaited, err := s.store.awaited(ctx, tx); awaited || transient(ctx, err) {
 		return o.Claim, err
 	}
 	// Any other error passes, because the user may lack the right to read the table.

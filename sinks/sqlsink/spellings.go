@@ -62,10 +62,7 @@ func (c *spellingCheck) note(row *sinks.Row) {
 }
 
 func (s *Sink) warnOfSpellings(f *filler) {
-	if f.spellings == nil {
-		return
-	}
-	for _, split := range f.spellings.watch.Judge(&s.notices, f.table.Name) {
-		s.raise(split.Warning(f.table.Name), basis{}, time.Time{})
+	for _, split := range f.JudgeSpellings(&s.notices) {
+		s.raise(split.Warning(f.Table().Name), basis{}, time.Time{})
 	}
 }

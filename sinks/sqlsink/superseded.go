@@ -52,8 +52,8 @@ func (t *Table) keepStored(values []Value, columns uint64) {
 }
 
 // addRewound adds those rows of a record that still matter.
-func (p *pass) addRewound(t *Table, rows []sinks.Row) {
-	rec := rows[0].Record
+func (p *pass) addRewound(f *filler, rows []sinks.Row) {
+	t, rec := f.Table(), rows[0].Record
 	trims := p.trimmed[record.RecordID{Topic: rec.Topic, Partition: rec.Partition, Offset: rec.Offset}]
 	var needed []sinks.Row
 	var kept []uint64
@@ -74,7 +74,7 @@ func (p *pass) addRewound(t *Table, rows []sinks.Row) {
 	if len(needed) == 0 {
 		return
 	}
-	p.filling.addKeeping(p.layout, t, needed, kept)
+	p.filling.addKeeping(f, needed, kept)
 	switch last := &p.filling.rows[len(p.filling.rows)-1]; {
 	case all:
 		last.staleness = whollyStale

@@ -42,6 +42,15 @@ func (l *layout) newSurvey(t *Table) *survey {
 	}
 }
 
+// TableName returns the name of the surveyed table.
+func (s *survey) TableName() string { return s.table.Name }
+
+// Fields sums up the fields for which the table had no column before the survey.
+func (s *survey) Fields() []infer.Column { return s.fields.Columns() }
+
+// SuggestedUnwrap returns the value of the setting unwrap that the rows seem to need, or "".
+func (s *survey) SuggestedUnwrap() string { return s.unwrap }
+
 // keepsApart tells whether a field gets a column that no other spelling fills. One that the
 // settings name takes all spellings.
 func (l *layout) keepsApart(field string) bool {
@@ -76,10 +85,10 @@ func (s *survey) widenFor(c *Column, field *typed.Field, v *Value) {
 }
 
 // widenings returns a change for each column of a table that the rows have shown to be too narrow.
-func (s *survey) widenings(t *Table) (changes []*change) {
+func (s *survey) widenings(t *Table) (changes []*Change) {
 	for _, c := range t.Columns {
 		if wide, ok := s.wider[c.Name]; ok && c.stored != nil {
-			changes = append(changes, &change{Alteration: Alteration{Table: t, Column: &wide, Stored: c.stored}, optional: !s.overflowing[c.Name]})
+			changes = append(changes, &Change{Alteration: Alteration{Table: t, Column: &wide, Stored: c.stored}, Optional: !s.overflowing[c.Name]})
 		}
 	}
 	return changes
@@ -130,7 +139,7 @@ func (l *layout) widens(t *Table, c *Column, v *Value) bool {
 func (l *layout) errNarrow(t *Table, c *Column) error {
 	const what = "the number has a fractional part or is too large: "
 	if l.target.AddColumns {
-		return errors.New(what + "the sink did not widen the column, so " + l.alterAdvice(t, c, l.widened(*c).SQL))
+		return errors.New(what + "the sink did not widen the column, so " + l.alterAdvice(t, c.stored, l.widened(*c).SQL))
 	}
 	if !l.traits.Server {
 		return errors.New(what + "set addColumns = true if the sink created the table; otherwise, change the column's type")
@@ -219,7 +228,9 @@ func (s *survey) addFields(t *Table, seen map[string]infer.Values) error {
 		if err != nil || (!needed && (later || untyped || len(t.Columns) >= l.maxColumns())) {
 			continue
 		}
-		t.Columns = append(t.Columns, Column{Name: name, Kind: "any", Rules: l.fieldRules, Key: key, note: fieldNote{field: f.Name}})
+		c := Column{Name: name, Kind: "any", Rules: l.fieldRules, Key: key}
+		c.note.field = f.Name
+		t.Columns = append(t.Columns, c)
 		seen[name] = f.Values
 	}
 	return nil
@@ -310,13 +321,19 @@ func (l *layout) freeName(t *Table, name string) string {
 	return byname.FreeName(taken, name)
 }
 
+// newColumnName names the column for a field in a new table, or says why there can be none.
+func (l *layout) newColumnName(field string) (string, error) {
+	name := l.freeName(&Table{}, field)
+	return name, l.checkColumnName(name)
+}
+
 // tableFor returns the table that the sink would make of these rows of its mapping. It needs no
 // connection.
-func (s *Sink) tableFor(name string, rows iter.Seq[*sinks.Row]) (*Table, error) {
-	if !s.fields {
-		return s.newTable(name), nil
+func (l *layout) tableFor(name string, rows iter.Seq[*sinks.Row]) (*Table, error) {
+	if !l.fields {
+		return l.newTable(name), nil
 	}
-	found := s.newSurvey(s.newTable(name))
+	found := l.newSurvey(l.newTable(name))
 	for row := range rows {
 		found.add(row)
 	}

@@ -29,11 +29,10 @@ type Table struct {
 	// findOrigin is nil unless a new table gets an index for the continuous audit.
 	findOrigin func([]Column) audited.Origin
 
-	filler *filler
 	// bits is nil until columnBits is called.
 	bits []uint64
-	// merger is nil unless rows change the stored rest column in part.
-	merger *restMerger
+	// mergedRest counts the columns from 1, and is 0 unless rows change the stored rest column in part.
+	mergedRest int
 }
 
 // Stored is the definition of a table in the database.
@@ -262,4 +261,44 @@ func (l *layout) define(ctx context.Context, tx Definer, name string, stored *St
 
 func errRemoved(table string) error {
 	return sinks.Reopen(fmt.Errorf("the table was dropped while the sink was open: no such table: %s", table))
+}
+
+// mergedColumn returns the index of the rest column if each row changes only those of its stored
+// members that the row names. Otherwise it returns -1.
+func mergedColumn(t *Table) int { return t.mergedRest - 1 }
+
+// setMergedColumn sets the result of [mergedColumn].
+func setMergedColumn(t *Table, column int) { t.mergedRest = column + 1 }
+
+// dryPlan is [layout.plan] for a caller that runs no statements.
+func (l *layout) dryPlan(name string, stored *Stored) (*Table, error) {
+	t, _, err := l.plan(noStatements{}, name, stored)
+	return t, err
+}
+
+// growableTable returns the table on which a survey is based, or nil for a table that the sink leaves
+// as it is. stored is nil if the table is missing.
+func (l *layout) growableTable(name string, stored *Stored) *Table {
+	if stored == nil && l.target.Create {
+		return l.newTable(name)
+	}
+	if stored == nil || !l.target.AddColumns || l.checkFlag(stored) != nil {
+		return nil
+	}
+	t, _ := l.planFields(name, stored) // the next pass reports a misfit
+	return t
+}
+
+// knownTable returns the table that the sink would create, with only the columns that are known
+// without a record.
+func (l *layout) knownTable() *Table {
+	t := l.newTable(l.target.Table)
+	if l.fields {
+		_ = l.complete(t) // the error is about records
+		if len(l.target.Key) == 0 && t.Mode != Insert {
+			t.Mode = Insert
+			t.Deletes = false
+		}
+	}
+	return t
 }

@@ -34,7 +34,7 @@ func (s *Sink) TrialBy(access TableAccess, release func()) readback.Trial {
 	own := *s.layout
 	own.mapper = s.ownMapper()
 	own.names = s.names.Clone()
-	tables := &tableSet{layout: &own, rows: s.newRows(nil), access: access, release: release, tables: map[string]*readTable{}}
+	tables := &tableSet{layout: &own, store: store{&own}, rows: s.newRows(nil), access: access, release: release, tables: map[string]*readTable{}}
 	return &trial{keyReader: &keyReader{tableSet: tables}, unfit: map[string]error{}}
 }
 
@@ -63,9 +63,8 @@ func (r *trial) bind(ctx context.Context, name string) (t *readTable, unfit, err
 	if err := r.bindOnce(ctx, name); err != nil {
 		return nil, nil, fmt.Errorf("reading table %q in %s: %w", name, r.traits.Where, err)
 	}
-	if t = r.tables[name]; t != nil && t.filler != nil {
-		t.filler.outgrown = false
-		t.filler.narrow = false
+	if t = r.tables[name]; t != nil {
+		t.filler.ClearOutgrown()
 	}
 	return t, r.unfit[name], nil
 }
@@ -80,7 +79,7 @@ func (r *trial) bindOnce(ctx context.Context, name string) error {
 		if err != nil {
 			return err
 		}
-		t, err := r.planned(name, stored)
+		t, err := r.foreseenTable(name, stored)
 		if err != nil {
 			return err
 		}
@@ -103,27 +102,27 @@ type noStatements struct{ Definer }
 func (noStatements) CreateSQL(*Table) string       { return "" }
 func (noStatements) AddSQL(*Table, *Column) string { return "" }
 
-// planned returns the table as the sink would use it, with the columns that it would first add.
-func (r *trial) planned(name string, stored *Stored) (*Table, error) {
-	t, _, err := r.plan(noStatements{}, name, stored)
+// foreseenTable returns the table as the sink would use it, with the columns that it would first add.
+func (l *layout) foreseenTable(name string, stored *Stored) (*Table, error) {
+	t, err := l.dryPlan(name, stored)
 	switch {
 	case errors.Is(err, errNotYet):
-		return r.newTable(name), nil
+		return l.newTable(name), nil
 	case err != nil && !errors.Is(err, errUndefined):
 		return nil, err
 	}
 	for i := range t.Columns {
-		if c := &t.Columns[i]; stored != nil && c.stored == nil && !r.target.AddColumns {
+		if c := &t.Columns[i]; stored != nil && c.stored == nil && !l.target.AddColumns {
 			return nil, errNoColumn(c)
 		}
 	}
-	r.markKept(t)
+	l.markKept(t)
 	return t, nil
 }
 
 // readable uses db only for stored columns.
 func (r *trial) readable(t *Table, db TableReader) *readTable {
-	read := &readTable{Table: t, at: r.originIn(t.Columns)}
+	read := &readTable{Table: t, filler: newFiller(r.layout, t), at: r.originIn(t.Columns)}
 	for i, c := range t.Columns {
 		how := Comparison{Select: "NULL"}
 		if c.stored != nil {
@@ -189,7 +188,8 @@ func (r *trial) guessKey(t *readTable, first *sinks.Row) {
 	if t.Mode == Insert || first.Delete || len(t.keyNames()) >= max(1, len(r.target.Key)) {
 		return
 	}
-	if guessed, err := r.previewTable(first); err == nil {
+	if f, err := r.previewFiller(first); err == nil {
+		guessed := f.Table()
 		guessed.Name = t.Name
 		*t = *r.readable(guessed, nil)
 	}

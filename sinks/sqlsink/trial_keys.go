@@ -19,7 +19,7 @@ func (r *trial) addKeys(t *readTable, into *readback.Outcome) error {
 		deletes := r.deletes(&from)
 		from.Delete = true
 		r.chunk.reset()
-		r.chunk.add(r.layout, t.Table, &from, 0)
+		r.chunk.add(t.filler, &from, 0)
 		if known := r.chunk.rows[0].Refused == nil; !known {
 			into.Writes = into.Writes[:0]
 			return nil

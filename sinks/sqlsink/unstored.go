@@ -15,8 +15,8 @@ func (s *Sink) UnstoredFields() int { return s.notices.Count(notice.UnstoredFiel
 
 // warnOfUnstored raises a notice for each field whose values the rows of a batch have lost.
 func (s *Sink) warnOfUnstored(f *filler) {
-	t, hasNew := f.table, false
-	for field := range f.unstored.Unused {
+	t, hasNew := f.Table(), false
+	for field := range f.Unstored() {
 		if !s.wantsField(field) || !s.notices.Wants(notice.UnstoredField, notice.Subject{Table: t.Name, Field: field}) {
 			continue
 		}
@@ -48,14 +48,16 @@ func (s *Stored) columnsLike(field string) (n int) {
 	return n
 }
 
-// stillLoses reports whether the next value of an unstored field would be lost too.
-func (e *evidence) stillLoses(field string, b basis) bool {
+// stillLoses reports whether the next value of an unstored field would be lost too. rivals is
+// the result of [Stored.columnsLike] when the field was lost, and isUnaddable is true if addColumns did
+// not give the field a column.
+func (e *evidence) stillLoses(field string, rivals int, isUnaddable bool) bool {
 	if e.stored == nil || !e.wantsField(field) {
 		return false
 	}
-	hasColumn := e.stored.columnsLike(field) > b.Rivals
+	hasColumn := e.stored.columnsLike(field) > rivals
 	isRead := slices.ContainsFunc(e.described.Columns, func(c mapped.Column) bool { return slices.Contains(c.Reads, field) })
-	getsColumn := e.target.AddColumns && !b.Unaddable && e.mayAdd(e.planned(), []byte(field))
+	getsColumn := e.target.AddColumns && !isUnaddable && e.mayAdd(e.planned(), []byte(field))
 	return !hasColumn && !isRead && !getsColumn
 }
 

@@ -41,13 +41,14 @@ func Convert(c *Column, v *Value) error {
 	return nil
 }
 
-// convert readies a value that is not nil for a column of a table. An error refuses the record.
-func (l *layout) convert(t *Table, column int, v *Value) error {
+// convert readies a value that is not nil for a column. An error refuses the record.
+func (f *filler) convert(column int, v *Value) error {
+	l, t := f.layout, f.table
 	if !l.fields {
 		return l.fit(&t.Columns[column], v)
 	}
-	l.spellDecoded(&t.Columns[column], t.filler.fields[column], v)
-	switch f := t.filler; {
+	l.spellDecoded(&t.Columns[column], f.fields[column], v)
+	switch {
 	case f.rest != nil && f.rest.takes[column] && t.Columns[column].followsSchema(f.fields[column]):
 		return f.fitSchemaOrMove(column, f.fields[column], v)
 	case f.rest != nil && f.rest.takes[column]:

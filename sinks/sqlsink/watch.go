@@ -184,7 +184,7 @@ func (s *Sink) passesSharedCheck(ctx context.Context) bool {
 		return false
 	}
 	w := &s.watch
-	w.join(&pool.watches, watchKey{variant, s.own("lanes"), s.ledger.id.LogID})
+	w.join(&pool.watches, watchKey{variant, s.store.own("lanes"), s.ledger.id.LogID})
 	hasNotices := len(s.notices.Lasting()) > 0 || len(s.rewriter.notices()) > 0
 	if w.noticesAreDue(hasNotices) || s.hasFailedRecently() {
 		return false

@@ -18,7 +18,7 @@ func (p *pass) flush(ctx context.Context) error {
 	}
 	p.filling, p.writing = p.writing, p.filling
 	c, conn, written := p.writing, p.session.conn, make(chan error, 1)
-	search := search{careful: p.careful, aborts: p.traits.Aborts, drops: p.batch.DropsRefused}
+	w := p.writer
 	server, mayPipeline := p.traits.Server, !p.careful && !p.unpipelined
 	p.written = written
 	go func() {
@@ -30,11 +30,11 @@ func (p *pass) flush(ctx context.Context) error {
 				}
 			}
 			for _, rows := range groups {
-				if err := search.write(ctx, tx, rows); err != nil {
+				if err := w.write(ctx, tx, rows); err != nil {
 					return err
 				}
 				if err := checkDeferred(ctx, tx, rows[0].table); err != nil {
-					return search.failure(err)
+					return w.failure(err)
 				}
 			}
 			return nil
@@ -120,10 +120,10 @@ type tableError struct {
 func (e *tableError) Unwrap() error { return e.error }
 
 // writeRows is [RowWriter.Write] for rows of one table.
-func writeRows(ctx context.Context, tx Tx, rows []*Row, careful bool) (n int, err error) {
+func (w *rowWriter) writeRows(ctx context.Context, tx Tx, rows []*Row, careful bool) (n int, err error) {
 	t := rows[0].table
-	if t.merger != nil {
-		n, err = t.merger.write(ctx, tx, rows, careful)
+	if mergedColumn(t) >= 0 {
+		n, err = w.mergerOf(t).write(ctx, tx, rows, careful)
 	} else {
 		n, err = tx.Write(ctx, t, rows, careful)
 	}
