@@ -14,11 +14,11 @@ var _ sinks.Adoptable = ServerSink{}
 // Marks implements [sinks.Adoptable].
 func (s ServerSink) Marks(ctx context.Context) (marks []sinks.Mark, err error) {
 	err = s.askBriefly(ctx, func(ctx context.Context, tx Tx) (err error) {
-		marks, err = s.ReadMarks(ctx, tx, s.traits.Applied)
+		marks, err = s.ReadMarks(ctx, tx, s.layout.Traits.Applied)
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("reading the delivery progress of table %q in %s: %w", s.target.Table, s.traits.Where, err)
+		return nil, fmt.Errorf("reading the delivery progress of table %q in %s: %w", s.layout.Target.Table, s.layout.Traits.Where, err)
 	}
 	return marks, nil
 }
@@ -44,7 +44,7 @@ func (s *Sink) ReadMarks(ctx context.Context, tx Querier, applied string) ([]sin
 	rows, err := read(`coalesce((SELECT p.next` + from + `), 0), (SELECT p.positions` + from + `)`)
 	if unread := err; unread != nil && !transient(ctx, unread) {
 		if rows, err = read(`0, ''`); err == nil && !NoTable.Is(unread) {
-			s.logger.Warn("failed to read the stored positions from forebay_positions", "table", s.target.Table, "reason", unread)
+			s.layout.Logger.Warn("failed to read the stored positions from forebay_positions", "table", s.layout.Target.Table, "reason", unread)
 		}
 	}
 	if err != nil {
@@ -83,7 +83,7 @@ func (s *Sink) Fence(ctx context.Context, id sinks.Identity) (sinks.Mark, error)
 		}
 		return n.conn.Step(ctx, "fence", func(ctx context.Context, tx Tx) (err error) {
 			if err = c.fence(ctx, tx); err == nil {
-				marks, err = s.ReadMarks(ctx, tx, s.traits.Applied)
+				marks, err = s.ReadMarks(ctx, tx, s.layout.Traits.Applied)
 			}
 			return err
 		})
@@ -95,7 +95,7 @@ func (s *Sink) Fence(ctx context.Context, id sinks.Identity) (sinks.Mark, error)
 		}
 		err = errors.New("the lane's row in forebay_lanes was deleted concurrently")
 	}
-	return sinks.Mark{}, fmt.Errorf("fencing lane %d in %s, table %q: %w", id.Lane, s.traits.Where, s.target.Table, s.explain(err))
+	return sinks.Mark{}, fmt.Errorf("fencing lane %d in %s, table %q: %w", id.Lane, s.layout.Traits.Where, s.layout.Target.Table, s.layout.Explain(err))
 }
 
 // fence runs the transaction that raises the lane's term and leaves its mark alone.

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"forebay/internal/record"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // maxSmallTable is the size in bytes, with indexes, up to which the sink rewrites a table unasked.
@@ -16,14 +18,14 @@ const maxSmallTable = 32 << 20
 // minInterrupted is how long a statement must have run for the sink's timeout to count against it.
 const minInterrupted = time.Second
 
-// change is a [Change] that a run attempts.
+// change is a [planning.Change] that a run attempts.
 type change struct {
-	*Change
+	*planning.Change
 	// obstacle is nil unless the change was attempted in vain.
 	obstacle *obstacle
 }
 
-func toAttempt(wanted []*Change) []*change {
+func toAttempt(wanted []*planning.Change) []*change {
 	changes := make([]*change, len(wanted))
 	for i, c := range wanted {
 		changes[i] = &change{Change: c}
@@ -31,12 +33,12 @@ func toAttempt(wanted []*Change) []*change {
 	return changes
 }
 
-// define is [layout.define] for a batch.
+// define is [defineTable] for a batch.
 func (a *attempt) define(ctx context.Context, tx Tx, name string, stored *Stored) error {
 	return a.sink.defineListed(ctx, a.ledger, tx, name, stored)
 }
 
-// define is [layout.define] for Open.
+// define is [defineTable] for Open.
 func (c *claim) define(ctx context.Context, tx Tx, name string, stored *Stored) error {
 	return c.sink.defineListed(ctx, c.ledger, tx, name, stored)
 }
@@ -44,13 +46,13 @@ func (c *claim) define(ctx context.Context, tx Tx, name string, stored *Stored) 
 // defineListed creates a table of the mapping's columns on a server, or adds the missing ones.
 func (s *Sink) defineListed(ctx context.Context, lg *ledger, tx Tx, name string, stored *Stored) error {
 	if _, isLive := tx.(LiveAlterer); stored == nil || !isLive {
-		return s.define(ctx, tx, name, stored)
+		return defineTable(ctx, s.layout, tx, name, stored)
 	}
-	t, statements, err := s.plan(tx, name, stored)
+	t, statements, err := planning.Plan(s.layout, tx, name, stored)
 	if err != nil || len(statements) == 0 {
 		return err
 	}
-	run := &alterRun{sink: s, ledger: lg, tx: tx, table: t, changes: toAttempt(additionsTo(t))}
+	run := &alterRun{sink: s, ledger: lg, tx: tx, table: t, changes: toAttempt(planning.Additions(t))}
 	_, err = run.apply(ctx)
 	return err
 }
@@ -107,7 +109,7 @@ func (r *alterRun) tryAll(ctx context.Context) (changed bool, err error) {
 		return false, err
 	}
 	now, err := r.tx.Describe(ctx, t.Name)
-	if err != nil || !now.sameAs(t.Stored) {
+	if err != nil || !model.SameDefinition(now, t.Stored) {
 		return true, err // the survey is out of date
 	}
 	t.Stored = now // a column's comment or collation may have changed
@@ -134,7 +136,7 @@ func (r *alterRun) tryAll(ctx context.Context) (changed bool, err error) {
 		return false, nil
 	}
 	now, err = r.tx.Describe(ctx, t.Name)
-	return !now.sameAs(t.Stored), err
+	return !model.SameDefinition(now, t.Stored), err
 }
 
 // loadHistory fails while the table is being rewritten.
@@ -157,9 +159,9 @@ func (r *alterRun) loadHistory(ctx context.Context) (err error) {
 
 func (r *alterRun) logMade(c *change) {
 	if c.Stored == nil {
-		r.sink.logger.Info("added a column to the table", "table", r.table.Name, "statement", r.tx.AddSQL(r.table, c.Column))
+		r.sink.layout.Logger.Info("added a column to the table", "table", r.table.Name, "statement", r.tx.AddSQL(r.table, c.Column))
 	} else {
-		r.sink.logger.Info("widened a column of the table", "table", r.table.Name, "column", c.Column.Name, "type", c.Column.SQL)
+		r.sink.layout.Logger.Info("widened a column of the table", "table", r.table.Name, "column", c.Column.Name, "type", c.Column.SQL)
 	}
 }
 
@@ -180,7 +182,7 @@ func (r *alterRun) try(ctx context.Context, c *change) (*obstacle, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o := assessment.obstacle(); o != nil {
+	if o := obstacleIn(&assessment); o != nil {
 		return o, nil
 	}
 	scope, costly := h.scopeFor(&assessment)
@@ -240,8 +242,8 @@ func obstacleOf(err error) (*obstacle, error) {
 	return nil, err
 }
 
-// obstacle returns nil if the catalog shows none.
-func (a *Assessment) obstacle() *obstacle {
+// obstacleIn returns nil if the catalog shows none.
+func obstacleIn(a *Assessment) *obstacle {
 	switch {
 	case a.Denied:
 		return &obstacle{kind: denied, reason: ErrAlterDenied.Error()}
@@ -274,7 +276,7 @@ func (r *alterRun) leaveToRewrite(c *change, reason string) *obstacle {
 	switch {
 	case r.history.hasTried(c.ID()):
 		return &obstacle{kind: tooCostly, reason: reasonFailed}
-	case !r.sink.target.RewriteTables:
+	case !r.sink.layout.Target.RewriteTables:
 		return &obstacle{kind: tooCostly, reason: reason}
 	case r.history.pause(time.Now()) > 0:
 		return r.lockObstacle()

@@ -35,7 +35,7 @@ func alterDelay(n int) time.Duration {
 }
 
 // alterHistory is what all lanes and nodes know of the attempts to alter one table. It is written
-// only inside [LiveAlterer.LockAlterations]. The lists contain the results of [Change.ID].
+// only inside [LiveAlterer.LockAlterations]. The lists contain the results of [planning.Change.ID].
 type alterHistory struct {
 	Table string `json:"table"`
 	// Slow lists the changes that have exceeded AlterTimeLimit.
@@ -124,7 +124,7 @@ func historySeq(table string) uint64 {
 // readHistories returns the histories whose seq is between first and last.
 func (st store) readHistories(ctx context.Context, tx Querier, first, last uint64) (all []*alterHistory, err error) {
 	rows, err := tx.Query(ctx, `SELECT sink FROM `+st.own("ledger")+ofLane+` AND seq BETWEEN ? AND ?`,
-		st.target.Table, "", int64(0), int64(first), int64(last))
+		st.layout.Target.Table, "", int64(0), int64(first), int64(last))
 	for _, row := range rows {
 		h := &alterHistory{saved: row[0]}
 		if text, ok := strings.CutPrefix(row[0], historyPrefix); ok && json.Unmarshal([]byte(text), h) == nil {
@@ -147,7 +147,7 @@ func (st store) readHistory(ctx context.Context, tx Querier, table string) (*alt
 // different tables, so they can share these rows, which a rewind's trial finds without the sink's key.
 func (lg *ledger) historyNotes() *ledger {
 	notes := lg.notesOf(0)
-	notes.key = lg.target.Table
+	notes.key = lg.layout.Target.Table
 	return notes
 }
 

@@ -10,6 +10,8 @@ import (
 	"forebay/internal/base/hint"
 	"forebay/internal/notice"
 	"forebay/internal/record"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // judge decides what becomes of the values for which the table was not changed, and warns about them.
@@ -44,29 +46,31 @@ func (r *alterRun) restTakes(c *change) bool {
 	l, column := r.sink.layout, c.Column
 	var takes bool
 	if c.Stored != nil {
-		takes = l.usesRest(r.table, r.table.columnNamed(column.Name))
+		takes = planning.UsesRest(l, r.table, model.ColumnNamed(r.table, column.Name))
 	} else {
-		isNeeded := column.NotNull() || column.Version || column.MarksDeleted || column.isRest
-		takes = l.fields && l.rest != nil && !isNeeded && (column.cell == 0 || r.awaitsValue(column))
+		isNeeded := column.NotNull() || column.Version || column.MarksDeleted || model.IsRest(column)
+		takes = l.HasFields && l.Rest != nil && !isNeeded && (model.BindingOf(column).Cell == 0 || r.awaitsValue(column))
 	}
 	if !takes || c.obstacle.isLasting() {
 		return takes
 	}
 	// A later change event may omit a large value as unchanged, and would then erase it from the rest.
-	mayBeOmitted := l.changes && l.target.Mode == Upsert &&
+	mayBeOmitted := l.HasChanges && l.Target.Mode == Upsert &&
 		column.Class != Int && column.Class != Float && column.Class != Bool && !column.Class.IsTemporal()
 	return c.obstacle.kind == busy && r.isReplaceable(column) && !mayBeOmitted
 }
 
-// awaitsValue is [layout.awaitsValue] for a column to which a survey has already given a type.
-func (r *alterRun) awaitsValue(c *Column) bool { return r.sink.awaitsValue(&r.sink.columns[c.cell-1]) }
+// awaitsValue is [planning.AwaitsValue] for a column to which a survey has already given a type.
+func (r *alterRun) awaitsValue(c *Column) bool {
+	return planning.AwaitsValue(r.sink.layout, &r.sink.layout.Columns[model.BindingOf(c).Cell-1])
+}
 
 // isReplaceable tells whether a rewind writes a column and the rest column again.
 func (r *alterRun) isReplaceable(c *Column) bool {
-	target := &r.sink.target
+	target := &r.sink.layout.Target
 	isPreserved := func(name string) bool {
-		i := r.table.lookUp(name)
-		return i >= 0 && (r.table.Columns[i].Name == c.Name || r.table.Columns[i].isRest)
+		i := model.LookUp(r.table, name)
+		return i >= 0 && (r.table.Columns[i].Name == c.Name || model.IsRest(&r.table.Columns[i]))
 	}
 	return target.Mode != Accumulate && !target.IgnoreDuplicates && !slices.ContainsFunc(target.Preserve, isPreserved)
 }
@@ -106,7 +110,7 @@ func (r *alterRun) advice(c *change) string {
 	if c.Stored == nil {
 		advice = "run " + r.tx.AddSQL(r.table, c.Column)
 	} else {
-		advice = r.sink.alterAdvice(r.table, c.Stored, c.Column.SQL)
+		advice = planning.AlterAdvice(r.sink.layout, r.table, c.Stored, c.Column.SQL)
 	}
 	switch o := c.obstacle; {
 	case o.kind == tooCostly && o.reason != reasonFailed:
@@ -121,7 +125,7 @@ func (r *alterRun) advice(c *change) string {
 
 // rewindCommand returns "" if a rewind cannot replace the rows that have a column's values in the rest.
 func (r *alterRun) rewindCommand(c *Column, to string) string {
-	findsRows := r.table.Mode != Insert || r.sink.originIn(r.table.Columns).HasOffsets()
+	findsRows := r.table.Mode != Insert || r.sink.layout.OriginIn(r.table.Columns).HasOffsets()
 	if !findsRows || !r.isReplaceable(c) {
 		return ""
 	}
@@ -130,27 +134,27 @@ func (r *alterRun) rewindCommand(c *Column, to string) string {
 
 func (r *alterRun) warnOfLasting(c *change) {
 	o, name := c.obstacle, c.Column.Name
-	f := finding{code: notice.AlterFailed, column: name, next: "To change the table, " + r.advice(c)}
+	f := planning.Finding{Code: notice.AlterFailed, Column: name, Next: "To change the table, " + r.advice(c)}
 	if o.kind == denied || o.kind == dependent {
-		f.code = notice.AlterBlocked
+		f.Code = notice.AlterBlocked
 	}
 	if c.Stored == nil {
-		f.text = fmt.Sprintf("has no column %q, and the sink did not add it, because %s. ", name, o.reason)
+		f.Text = fmt.Sprintf("has no column %q, and the sink did not add it, because %s. ", name, o.reason)
 	} else {
-		f.text = fmt.Sprintf("has a narrower type than its source in column %q, and the sink did not widen it, because %s. ", name, o.reason)
+		f.Text = fmt.Sprintf("has a narrower type than its source in column %q, and the sink did not widen it, because %s. ", name, o.reason)
 	}
 	if o.bypassed {
-		f.text += fmt.Sprintf("The affected values are stored in %q", r.sink.rest.Name)
+		f.Text += fmt.Sprintf("The affected values are stored in %q", r.sink.layout.Rest.Name)
 		if command := r.rewindCommand(c.Column, "oldest"); command != "" {
-			f.text += "; after the change, " + command + " moves them into the column"
+			f.Text += "; after the change, " + command + " moves them into the column"
 		}
 	} else {
-		f.text += "Records with values that do not fit are not delivered"
+		f.Text += "Records with values that do not fit are not delivered"
 	}
 	subject := notice.Subject{Table: r.table.Name, Column: name}
 	r.sink.notices.End(func(old notice.Lasting) bool {
 		advisesAlteration := old.Code == notice.ColumnTooNarrow || old.Code == notice.AlterBlocked || old.Code == notice.AlterFailed
-		return advisesAlteration && old.Subject == subject && old.Code != f.code
+		return advisesAlteration && old.Subject == subject && old.Code != f.Code
 	})
 	r.sink.warn(r.table.Name, r.table.Stored, f)
 }
@@ -163,39 +167,39 @@ const divertedFor = 24 * time.Hour
 func (r *alterRun) warnOfDiverted(c *change) {
 	table, column := r.table.Name, c.Column.Name
 	b := basis{
-		Digest:     r.sink.evidenceOf(table, r.table.Stored).digest(notice.ValuesDiverted, column),
+		Digest:     planning.EvidenceOf(r.sink.layout, table, r.table.Stored).Digest(notice.ValuesDiverted, column),
 		FirstBatch: r.first.Seq, Since: cmp.Or(r.first.CutAt, time.Now().UnixMilli()),
 	}
 	if n, found := r.sink.notices.Find(notice.ValuesDiverted, notice.Subject{Table: table, Column: column}); found {
 		earlier := basisOf(n)
 		b.FirstBatch, b.Since = min(b.FirstBatch, earlier.FirstBatch), min(b.Since, earlier.Since)
 	}
-	f := finding{code: notice.ValuesDiverted, column: column, next: "The sink makes the change once the lock is released"}
-	f.text = fmt.Sprintf("has values of column %q in %q, because another transaction held a lock on the table when the sink had to change that column",
-		column, r.sink.rest.Name)
+	f := planning.Finding{Code: notice.ValuesDiverted, Column: column, Next: "The sink makes the change once the lock is released"}
+	f.Text = fmt.Sprintf("has values of column %q in %q, because another transaction held a lock on the table when the sink had to change that column",
+		column, r.sink.layout.Rest.Name)
 	// Whole minutes let the status merge the warnings of several lanes.
 	since := time.UnixMilli(b.Since).UTC().Truncate(time.Minute).Format(time.RFC3339)
 	if command := r.rewindCommand(c.Column, since); command != "" {
-		f.next += ". After that, " + command + " moves the values into the column"
+		f.Next += ". After that, " + command + " moves the values into the column"
 	}
-	r.sink.raise(f.about(table), b, time.Now().Add(divertedFor))
+	r.sink.raise(f.About(table), b, time.Now().Add(divertedFor))
 }
 
 // endUnblocked ends the notices about a privilege that was granted, or an object that was dropped.
 // Neither shows in the table's definition.
-func (s *Sink) endUnblocked(ctx context.Context, server LiveAlterer, table *evidence, blocked []notice.Lasting) error {
+func (s *Sink) endUnblocked(ctx context.Context, server LiveAlterer, table *planning.Evidence, blocked []notice.Lasting) error {
 	for _, n := range blocked {
-		if n.Subject.Table != table.name || table.hasFixed(n) {
+		if n.Subject.Table != table.Name || hasFixed(table, n) {
 			continue
 		}
 		column := n.Subject.Column
-		found, err := server.Assess(ctx, &Alteration{Table: table.planned(), Column: &Column{Name: column}, Stored: table.stored.column(column)})
+		found, err := server.Assess(ctx, &Alteration{Table: table.Planned(), Column: &Column{Name: column}, Stored: model.FindStored(table.Stored, column)})
 		if transient(ctx, err) {
 			return err
 		}
-		if err == nil && found.obstacle() == nil && !found.MayBeDenied {
+		if err == nil && obstacleIn(&found) == nil && !found.MayBeDenied {
 			s.notices.End(func(other notice.Lasting) bool { return other == n })
-			s.obstacles.removeColumn(table.name, column)
+			s.obstacles.removeColumn(table.Name, column)
 		}
 	}
 	return nil

@@ -3,7 +3,6 @@ package sqlsink
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"forebay/internal/base/preflight"
 	"forebay/sinks/internal/audited"
@@ -19,33 +18,9 @@ type Indexer interface {
 	AddIndexSQL(t *Table, x Index) string
 }
 
-// AuditIndex returns the index that a new table gets for the continuous audit. ok is false if the
-// table needs none, or if its rows do not have numeric offsets.
-func (t *Table) AuditIndex() (_ Index, ok bool) {
-	if t.findOrigin == nil {
-		return Index{}, false
-	}
-	at := t.findOrigin(t.Columns)
-	if !at.HasOffsets() || t.Columns[at.Partition].StoredType().Class != Int || t.Columns[at.Offset].StoredType().Class != Int {
-		return Index{}, false
-	}
-	// In most databases, the name must be unique among all tables.
-	name := "forebay_audit_" + Digest(t.Name)[:16]
-	return Index{Name: name, Columns: []string{t.Columns[at.Partition].Name, t.Columns[at.Offset].Name}}, true
-}
-
-// List joins the identifiers of the index's columns with commas.
-func (x *Index) List(quote func(name string) string) string {
-	identifiers := make([]string, len(x.Columns))
-	for i, name := range x.Columns {
-		identifiers[i] = quote(name)
-	}
-	return strings.Join(identifiers, ", ")
-}
-
 // checkAuditIndex warns if the continuous audit would have to scan a stored table.
 func (c *tableCheck) checkAuditIndex(ctx context.Context, t *Table, about preflight.Subject) {
-	indexer, ok := c.dialect.(Indexer)
+	indexer, ok := c.layout.Dialect.(Indexer)
 	wanted, isNeeded := t.AuditIndex()
 	if !ok || !isNeeded {
 		return
@@ -53,7 +28,7 @@ func (c *tableCheck) checkAuditIndex(ctx context.Context, t *Table, about prefli
 	rows, err := indexer.IndexedColumns(ctx, c.tx, t.Name)
 	if err != nil {
 		about.Uncheckedf("cannot list the table's indexes: %v", err)
-	} else if !t.hasOffsetIndex(c.originIn(t.Columns), rows) {
+	} else if !hasOffsetIndex(t, c.layout.OriginIn(t.Columns), rows) {
 		about.Warnf("has no index on its partition and offset columns, so the continuous audit has to scan the table, and verifies it less often as it grows. "+
 			"To add the index, run: %s", indexer.AddIndexSQL(t, wanted))
 	}
@@ -61,7 +36,7 @@ func (c *tableCheck) checkAuditIndex(ctx context.Context, t *Table, about prefli
 
 // hasOffsetIndex takes the result of [Indexer.IndexedColumns]. An index serves if only columns that
 // the audit compares for equality precede the offset.
-func (t *Table) hasOffsetIndex(at audited.Origin, rows [][]string) bool {
+func hasOffsetIndex(t *Table, at audited.Origin, rows [][]string) bool {
 	isNamed := func(name string, columns ...int) bool {
 		return slices.ContainsFunc(columns, func(i int) bool { return i >= 0 && SameName(t.Columns[i].Name, name) })
 	}

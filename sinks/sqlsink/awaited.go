@@ -7,7 +7,7 @@ import "context"
 const ofNote = ` WHERE target = ? AND log_id = '' AND lane = 0 AND seq = 0`
 
 func (st store) awaited(ctx context.Context, tx Querier) (bool, error) {
-	rows, err := tx.Query(ctx, `SELECT 1 FROM `+st.own("ledger")+ofNote, st.target.Table)
+	rows, err := tx.Query(ctx, `SELECT 1 FROM `+st.own("ledger")+ofNote, st.layout.Target.Table)
 	return len(rows) > 0, err
 }
 
@@ -16,19 +16,19 @@ func (lg *ledger) noteAwaited(ctx context.Context, tx Querier) error {
 }
 
 func (st store) endAwaited(ctx context.Context, tx Querier) error {
-	return tx.Exec(ctx, `DELETE FROM `+st.own("ledger")+ofNote, st.target.Table)
+	return tx.Exec(ctx, `DELETE FROM `+st.own("ledger")+ofNote, st.layout.Target.Table)
 }
 
 // findFixed describes the sink's one table. If that is missing, gone tells whether it is not
 // awaited either.
 func (st store) findFixed(ctx context.Context, tx Tx) (stored *Stored, gone bool, err error) {
-	if stored, err = tx.Describe(ctx, st.target.Table); stored != nil || err != nil {
+	if stored, err = tx.Describe(ctx, st.layout.Target.Table); stored != nil || err != nil {
 		return stored, false, err
 	}
 	if awaited, err := st.awaited(ctx, tx); awaited || err != nil {
 		return nil, false, err
 	}
-	stored, err = tx.Describe(ctx, st.target.Table) // another lane may just have made and filled it
+	stored, err = tx.Describe(ctx, st.layout.Target.Table) // another lane may just have made and filled it
 	return stored, stored == nil && err == nil, err
 }
 

@@ -3,6 +3,8 @@ package sqlsink
 import (
 	"sync"
 	"sync/atomic"
+
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // fullSizeWriters is how many passes of a pool can fill chunks of the dialect's full size. Further
@@ -10,7 +12,7 @@ import (
 const fullSizeWriters = 2
 
 // chunkPair is the memory of a pass, which fills one chunk while the database writes the other.
-type chunkPair [2]chunk
+type chunkPair [2]planning.Chunk
 
 // chunkSupply bounds the memory that the sinks of a pool use for rows, however many of them are
 // writing. The garbage collector frees the chunks that nobody uses. It is safe for concurrent use.
@@ -38,10 +40,10 @@ func (s *chunkSupply) put(pair *chunkPair) {
 // share returns the bytes at which a chunk is full, given the dialect's limit.
 func (s *chunkSupply) share(limit int) int {
 	sharing := max(int(s.writers.Load()), fullSizeWriters)
-	return max(limit*fullSizeWriters/sharing, min(limit, blockBytes))
+	return max(limit*fullSizeWriters/sharing, min(limit, planning.BlockBytes))
 }
 
 func (p *chunkPair) reset() {
-	p[0].reset()
-	p[1].reset()
+	p[0].Reset()
+	p[1].Reset()
 }

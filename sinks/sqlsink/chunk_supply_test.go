@@ -1,10 +1,14 @@
 package sqlsink
 
-import "testing"
+import (
+	"testing"
+
+	"forebay/sinks/sqlsink/internal/planning"
+)
 
 func TestConcurrentPassesShareTheMemoryForChunks(t *testing.T) {
 	const limit = 4 << 20
-	for writers, want := range map[int64]int{1: limit, 2: limit, 8: limit / 4, 1000: blockBytes} {
+	for writers, want := range map[int64]int{1: limit, 2: limit, 8: limit / 4, 1000: planning.BlockBytes} {
 		var supply chunkSupply
 		supply.writers.Store(writers)
 		if got := supply.share(limit); got != want {

@@ -8,6 +8,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // Open claims the target for the lane and fences lower terms, in one transaction.
@@ -30,7 +31,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	})
 	if err != nil {
 		s.ledger = nil
-		return fmt.Errorf("opening %s, table %q: %w", s.traits.Where, s.target.Table, s.explain(err))
+		return fmt.Errorf("opening %s, table %q: %w", s.layout.Traits.Where, s.layout.Target.Table, s.layout.Explain(err))
 	}
 	s.release(n)
 	s.fixed, s.owned = c.fixed, c.owned
@@ -38,8 +39,8 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	s.progress = progress{next: id.Next.Seq, oldest: c.lane.pruned, firstNew: id.Next.Seq}
 	adopted := id.Positions != "" && !id.New && !id.Claimed // other lanes have its earlier records
 	if c.lane.isNew && id.Next.Seq > 1 && !adopted {
-		s.logger.Warn("sink is starting in a database that contains none of its earlier batches",
-			"table", s.target.Table, "next", id.Next.String())
+		s.layout.Logger.Warn("sink is starting in a database that contains none of its earlier batches",
+			"table", s.layout.Target.Table, "next", id.Next.String())
 	}
 	return nil
 }
@@ -61,7 +62,7 @@ func (s *Sink) newClaim(id sinks.Identity) *claim {
 	if id.Next.Seq == 0 {
 		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
 	}
-	s.ledger, s.abandoned = &ledger{s.store, id, s.target.Table}, nil
+	s.ledger, s.abandoned = &ledger{s.store, id, s.layout.Target.Table}, nil
 	s.positions = &positionsTable{ledger: s.ledger}
 	return &claim{ledger: s.ledger, positions: s.positions, sink: s}
 }
@@ -77,7 +78,7 @@ func (c *claim) run(ctx context.Context, conn Conn) error {
 		if err := conn.Begin(ctx); err != nil {
 			return err
 		}
-		if err := conn.Step(ctx, "claim", c.make); !errors.Is(err, errUndefined) || defined {
+		if err := conn.Step(ctx, "claim", c.make); !errors.Is(err, planning.ErrUndefined) || defined {
 			return err
 		}
 	}
@@ -89,7 +90,7 @@ func (c *claim) unclaimed() error {
 }
 
 func (c *claim) prepare(ctx context.Context, conn Conn) error {
-	if !c.traits.Server {
+	if !c.layout.Traits.Server {
 		return nil
 	}
 	return conn.Step(ctx, "prepare", c.prepareServer)
@@ -101,7 +102,7 @@ func (c *claim) prepareServer(ctx context.Context, tx Tx) error {
 	server := tx.(ServerTx)
 	_, owned, err := c.checkOwner(ctx, tx)
 	if err == nil && !owned {
-		err = c.refuseNamesake(ctx, tx)
+		err = refuseNamesake(ctx, c.layout, tx)
 	}
 	if err != nil {
 		return err
@@ -152,25 +153,25 @@ func (c *claim) defineOwnTables(ctx context.Context, tx ServerTx) error {
 // gets the sink's own tables here.
 func (c *claim) lock(ctx context.Context, tx Tx) error {
 	if server, ok := tx.(ServerTx); ok {
-		return server.Lock(ctx, "claim "+c.target.Table, false)
+		return server.Lock(ctx, "claim "+c.layout.Target.Table, false)
 	}
 	return tx.(FileTx).MakeOwnTables(ctx)
 }
 
-// make runs the transaction of the claim. If it returns errUndefined, it has created or altered
+// make runs the transaction of the claim. If it returns ErrUndefined, it has created or altered
 // the table on a server, and must be called again.
 func (c *claim) make(ctx context.Context, tx Tx) error {
 	if err := c.lock(ctx, tx); err != nil {
 		return err
 	}
 	is, owned, err := c.checkOwner(ctx, tx)
-	if err == nil && !owned && !c.traits.Server {
-		err = c.refuseNamesake(ctx, tx)
+	if err == nil && !owned && !c.layout.Traits.Server {
+		err = refuseNamesake(ctx, c.layout, tx)
 	}
 	if err != nil {
 		return err
 	}
-	if !owned && c.names == nil {
+	if !owned && c.layout.Pattern == nil {
 		if err := c.refuseClaimedTable(ctx, tx); err != nil {
 			return err
 		}
@@ -196,7 +197,7 @@ func (c *claim) make(ctx context.Context, tx Tx) error {
 // want is the owner that this opening stores.
 func (c *claim) want() sinks.Claim {
 	want := sinks.Claim{Gateway: c.id.Gateway, LogID: c.id.LogID, Sink: c.id.Sink, Generation: c.id.Generation}
-	if c.traits.PerNode {
+	if c.layout.Traits.PerNode {
 		want.Node = c.id.Node
 	}
 	return want
@@ -207,7 +208,7 @@ func (c *claim) want() sinks.Claim {
 func (c *claim) checkOwner(ctx context.Context, tx Querier) (is owner, owned bool, err error) {
 	is, err = c.takeKey(ctx, tx)
 	switch {
-	case errors.Is(err, errNoRow) || (c.traits.Server && NoTable.Is(err)):
+	case errors.Is(err, errNoRow) || (c.layout.Traits.Server && NoTable.Is(err)):
 		return is, false, c.unclaimed()
 	case err != nil:
 		return is, false, err
@@ -225,7 +226,7 @@ func (c *claim) checkOwner(ctx context.Context, tx Querier) (is owner, owned boo
 	if stored.Gateway == c.id.Gateway && stored.Sink == c.id.Sink && stored.LogID != c.id.LogID {
 		// Deleting the owner would lose or repeat records. The text advises an adoption.
 		return is, true, sinks.Permanent(fmt.Errorf("%w: the table is owned by %s. A second gateway needs its own node.gateway and its own %s",
-			sinks.ErrForeign, of, c.traits.Elsewhere))
+			sinks.ErrForeign, of, c.layout.Traits.Elsewhere))
 	}
 	return is, true, sinks.Permanent(fmt.Errorf("%w: the table is owned by %s. Either %s; or, if you want to keep the existing rows and add to them, "+
 		"and you are certain that nothing else delivers to the table, run this in the database: %s",
@@ -234,7 +235,7 @@ func (c *claim) checkOwner(ctx context.Context, tx Querier) (is owner, owned boo
 
 // ownForOperator is [store.own] for a statement that an operator runs.
 func (st store) ownForOperator(name string) string {
-	if st.traits.Server {
+	if st.layout.Traits.Server {
 		return st.own(name)
 	}
 	return "forebay_" + name
@@ -256,7 +257,7 @@ func (c *claim) writeOwner(ctx context.Context, tx Querier, is owner, owned bool
 			c.key, int64(format), want.Gateway, want.LogID, want.Sink, node, int64(want.Generation))
 	}
 	set := ` SET sink = ?, node = ?, generation = ?`
-	if c.traits.Server && is.Sink != want.Sink {
+	if c.layout.Traits.Server && is.Sink != want.Sink {
 		set += `, renamed = 1`
 	}
 	return tx.Exec(ctx, `UPDATE `+c.own("sinks")+set+` WHERE target = ?`, want.Sink, node, int64(max(is.Generation, want.Generation)), c.key)
@@ -265,8 +266,8 @@ func (c *claim) writeOwner(ctx context.Context, tx Querier, is owner, owned bool
 // table checks the table of a sink that has only one. It makes or changes the table if the
 // settings allow that.
 func (c *claim) table(ctx context.Context, tx Tx, owned bool) error {
-	name := c.target.Table
-	if c.names != nil && c.traits.Server {
+	name := c.layout.Target.Table
+	if c.layout.Pattern != nil && c.layout.Traits.Server {
 		return nil
 	}
 	if err := c.sink.checkRewrites(ctx, tx); err != nil {
@@ -275,7 +276,7 @@ func (c *claim) table(ctx context.Context, tx Tx, owned bool) error {
 	stored, gone, err := c.findFixed(ctx, tx)
 	// Version 0.2 treats braces as part of the name. If a database file has a table with that
 	// literal name, the sink keeps using it.
-	if err != nil || (stored == nil && c.names != nil) {
+	if err != nil || (stored == nil && c.layout.Pattern != nil) {
 		return err
 	}
 	c.fixed = name
@@ -284,35 +285,35 @@ func (c *claim) table(ctx context.Context, tx Tx, owned bool) error {
 	} else if stored != nil {
 		err = c.endAwaited(ctx, tx)
 	}
-	if err == nil && stored != nil && !owned && c.fields && looksMade(stored) {
+	if err == nil && stored != nil && !owned && c.layout.HasFields && looksMade(stored) {
 		err = c.notesOf(0).replaceRow(ctx, tx, seqFound)
 	}
-	if err == nil && stored != nil && !owned && c.target.Mode != Insert {
+	if err == nil && stored != nil && !owned && c.layout.Target.Mode != Insert {
 		err = c.noteFilled(ctx, tx)
 	}
 	if err != nil {
 		return err
 	}
-	t, err := c.bind(ctx, tx, name, stored)
-	if errors.Is(err, errUndefined) && c.fields {
+	t, err := bindTable(ctx, c.layout, tx, name, stored)
+	if errors.Is(err, planning.ErrUndefined) && c.layout.HasFields {
 		return nil // a batch tells the types
 	}
-	if errors.Is(err, errUndefined) {
+	if errors.Is(err, planning.ErrUndefined) {
 		if err := tx.Commit(ctx); err != nil {
 			return err
 		}
 		if err = c.define(ctx, tx, name, stored); err == nil {
-			return errUndefined
+			return planning.ErrUndefined
 		}
 	}
 	if server, ok := tx.(ServerTx); ok && err == nil {
 		err = server.Try(ctx, t)
 	}
-	if Misfit.Is(err) && c.fields {
+	if Misfit.Is(err) && c.layout.HasFields {
 		return sinks.Permanent(fmt.Errorf("the table is incompatible with the sink: %w", err))
 	}
 	if Misfit.Is(err) {
-		return sinks.Permanent(fmt.Errorf("the table is incompatible with the sink, whose columns are %s: %w", c.columnNames(), err))
+		return sinks.Permanent(fmt.Errorf("the table is incompatible with the sink, whose columns are %s: %w", c.layout.ColumnNames(), err))
 	}
 	return err
 }
@@ -320,21 +321,21 @@ func (c *claim) table(ctx context.Context, tx Tx, owned bool) error {
 // beginEmpty decides whether a missing table may be made. The new table has none of the batches
 // that were applied to the old one, so it forgets them.
 func (c *claim) beginEmpty(ctx context.Context, tx Tx, owned bool) error {
-	name := c.target.Table
+	name := c.layout.Target.Table
 	switch {
 	case owned && !c.id.Accepted:
 		return sinks.Reopen(fmt.Errorf("%w: the table no longer exists, and the rows delivered to it are missing. Restore the table, and the sink resumes automatically; "+
 			"or run `%s` to continue with an empty table; or run `forebay sinks rewind %s --to oldest` to fill a new table from the log",
 			sinks.ErrAbsent, c.id.AcceptCommand(), c.id.Sink))
-	case !c.target.Create && c.fields:
+	case !c.layout.Target.Create && c.layout.HasFields:
 		return sinks.Permanent(errors.New("the table does not exist and create = false: create the table with a column for each field that you want to store"))
-	case !c.target.Create:
-		return sinks.Permanent(fmt.Errorf("the table does not exist and create = false: create the table with a statement such as: %s", tx.CreateSQL(c.newTable(name))))
+	case !c.layout.Target.Create:
+		return sinks.Permanent(fmt.Errorf("the table does not exist and create = false: create the table with a statement such as: %s", tx.CreateSQL(c.layout.NewTable(name))))
 	}
 	if err := tx.Exec(ctx, `UPDATE `+c.own("lanes")+` SET had = 0 WHERE target = ?`, name); err != nil {
 		return err
 	}
-	if err := tx.Exec(ctx, `DELETE FROM `+c.own("ledger")+` WHERE target = ?`, name); err != nil || !c.fields {
+	if err := tx.Exec(ctx, `DELETE FROM `+c.own("ledger")+` WHERE target = ?`, name); err != nil || !c.layout.HasFields {
 		return err
 	}
 	return c.noteAwaited(ctx, tx)

@@ -58,18 +58,6 @@ func (c Comparison) Exact(reduce func(v *Value) error) Comparison {
 	return Comparison{Select: c.Select, Reduce: reduce}
 }
 
-// TimeUnit returns the microseconds that a type of class Time can tell apart. digits is the
-// precision of a type that states none.
-func (t *StoredColumn) TimeUnit(digits int) int64 {
-	if t.Base == "date" {
-		return 86_400_000_000
-	}
-	if strings.Contains(t.SQL, "(") {
-		_, digits = SplitType(t.SQL)
-	}
-	return int64(math.Pow10(6 - min(digits, 6)))
-}
-
 func digestValues(d *readback.Digest, comparisons []Comparison, values []Value) (uint64, error) {
 	for i := range values {
 		c, v := &comparisons[i], &values[i]

@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // Creator is an optional part of a Dialect. It is [Definer.CreateSQL] without a connection.
@@ -23,11 +24,11 @@ type Proposer interface {
 
 // ProposeTable implements [Proposer].
 func (s *Sink) ProposeTable(name string, rows iter.Seq[*sinks.Row]) (string, error) {
-	d, ok := s.dialect.(Creator)
+	d, ok := s.layout.Dialect.(Creator)
 	if !ok {
-		return "", fmt.Errorf("cannot generate a CREATE TABLE statement for %s without a connection", s.traits.Where)
+		return "", fmt.Errorf("cannot generate a CREATE TABLE statement for %s without a connection", s.layout.Traits.Where)
 	}
-	t, err := s.tableFor(name, rows)
+	t, err := planning.TableFor(s.layout, name, rows)
 	if err != nil {
 		return "", err
 	}
@@ -36,20 +37,20 @@ func (s *Sink) ProposeTable(name string, rows iter.Seq[*sinks.Row]) (string, err
 
 // TableOf implements [Proposer].
 func (s *Sink) TableOf() func(*sinks.Record) (string, error) {
-	names := s.names.Clone()
+	names := s.layout.Pattern.Clone()
 	return func(rec *sinks.Record) (string, error) {
 		if names == nil {
-			return s.target.Table, nil
+			return s.layout.Target.Table, nil
 		}
 		name, err := names.Of(rec)
 		if err != nil {
 			return "", err
 		}
-		return string(name), s.checkTableName(string(name))
+		return string(name), s.layout.CheckTableName(string(name))
 	}
 }
 
 // ColumnOf implements [Proposer].
 func (s *Sink) ColumnOf(field string) (string, error) {
-	return s.newColumnName(field)
+	return planning.NewColumnName(s.layout, field)
 }

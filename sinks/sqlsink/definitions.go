@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"sync"
+
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // maxCachedColumns bounds the columns of all definitions in one sink's cache.
@@ -105,11 +107,11 @@ func (p *pass) bindCached(ctx context.Context, name string) (*Table, error) {
 	var t *Table
 	l := p.layout
 	err := p.step(ctx, "table", func(ctx context.Context, tx Tx) (err error) {
-		t, err = l.bind(ctx, tx, name, cached.stored)
+		t, err = bindTable(ctx, l, tx, name, cached.stored)
 		return err
 	})
 	switch {
-	case Misfit.Is(err), errors.Is(err, errUndefined):
+	case Misfit.Is(err), errors.Is(err, planning.ErrUndefined):
 		return nil, nil
 	case err != nil:
 		return nil, err

@@ -28,7 +28,7 @@ func (d Deleter) about(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("table %q in %s: %w", d.sink.target.Table, d.sink.traits.Where, err)
+	return fmt.Errorf("table %q in %s: %w", d.sink.layout.Target.Table, d.sink.layout.Traits.Where, err)
 }
 
 // ledgerOf returns the ledger of a log, in lane 0.
@@ -62,7 +62,7 @@ func (d Deleter) WrittenRows(ctx context.Context, logID string, batches []sinks.
 		if err != nil {
 			return err
 		}
-		query := `SELECT COALESCE(SUM(` + lg.dialect.Quote("rows") + `), 0) FROM ` + lg.own("ledger") + ofLane + ` AND seq >= ? AND seq < ?`
+		query := `SELECT COALESCE(SUM(` + lg.layout.Dialect.Quote("rows") + `), 0) FROM ` + lg.own("ledger") + ofLane + ` AND seq >= ? AND seq < ?`
 		for _, b := range batches {
 			n, err := queryNumber(ctx, tx, query, lg.key, logID, int64(b.Lane), int64(b.From), int64(b.Until))
 			if err != nil {
@@ -86,14 +86,14 @@ func (d Deleter) CountRows(ctx context.Context, what sinks.Deletion) (sinks.RowC
 		if err != nil {
 			return err
 		}
-		selections, err := lg.selectRows(ctx, tx, what)
+		selections, err := selectRows(ctx, lg.layout, tx, what)
 		if err != nil {
 			return err
 		}
 		if count, err = describeSelections(ctx, tx, selections); err != nil {
 			return err
 		}
-		if count.Casualties, err = lg.casualtiesOf(ctx, tx, selections, what); err != nil {
+		if count.Casualties, err = casualtiesOf(ctx, lg.layout, tx, selections, what); err != nil {
 			return err
 		}
 		count.Inherited, err = lg.inherited(ctx, tx)
@@ -108,7 +108,7 @@ func (d Deleter) CountRows(ctx context.Context, what sinks.Deletion) (sinks.RowC
 // inherited tells whether another log has written into the target, or a sink of totals has found
 // rows there.
 func (lg *ledger) inherited(ctx context.Context, tx Querier) (bool, error) {
-	others, err := tx.Query(ctx, `SELECT 1 FROM `+lg.own("lanes")+` WHERE target = ? AND log_id <> ? AND `+lg.traits.Applied+` > 0`, lg.key, lg.id.LogID)
+	others, err := tx.Query(ctx, `SELECT 1 FROM `+lg.own("lanes")+` WHERE target = ? AND log_id <> ? AND `+lg.layout.Traits.Applied+` > 0`, lg.key, lg.id.LogID)
 	if len(others) > 0 || err != nil {
 		return true, err
 	}
@@ -118,7 +118,7 @@ func (lg *ledger) inherited(ctx context.Context, tx Querier) (bool, error) {
 
 // CheckDelete implements a part of [sinks.RowDeleter]. A file has no privileges.
 func (d Deleter) CheckDelete(ctx context.Context, what sinks.Deletion) error {
-	if !d.sink.traits.Server {
+	if !d.sink.layout.Traits.Server {
 		return nil
 	}
 	return d.inTransaction(ctx, what, func(ctx context.Context, tx Tx, selections []selection) error {
@@ -144,7 +144,7 @@ func (d Deleter) DeleteRows(ctx context.Context, what sinks.Deletion, limit int6
 			return fmt.Errorf("%d rows match now, but only %d matched a moment ago: another client is writing to the table", n, limit)
 		}
 		for _, s := range selections {
-			if err := d.sink.deleteSparing(ctx, tx, &s, what); err != nil {
+			if err := deleteSparing(ctx, d.sink.layout, tx, &s, what); err != nil {
 				return err
 			}
 		}
@@ -172,7 +172,7 @@ func (d Deleter) forgetRows(ctx context.Context, tx Tx, selections []selection, 
 	if err != nil {
 		return err
 	}
-	return tx.Exec(ctx, `UPDATE `+lg.own("ledger")+` SET `+lg.dialect.Quote("rows")+` = 0 WHERE target = ? AND log_id = ?`, lg.key, what.LogID)
+	return tx.Exec(ctx, `UPDATE `+lg.own("ledger")+` SET `+lg.layout.Dialect.Quote("rows")+` = 0 WHERE target = ? AND log_id = ?`, lg.key, what.LogID)
 }
 
 // lockRewound keeps all lanes from writing until the transaction ends. It fails if one has gone on.
@@ -205,7 +205,7 @@ func (d Deleter) inTransaction(ctx context.Context, what sinks.Deletion, op func
 		return d.about(err)
 	}
 	return d.about(conn.Step(ctx, "delete", func(ctx context.Context, tx Tx) error {
-		selections, err := d.sink.selectRows(ctx, tx, what)
+		selections, err := selectRows(ctx, d.sink.layout, tx, what)
 		if err != nil {
 			return err
 		}

@@ -10,6 +10,8 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // ConstraintReader is an optional part of a [Tx]. It describes what a repair has to respect in a table
@@ -35,17 +37,17 @@ type foreignColumn struct {
 }
 
 // foreignColumns returns nothing if the deletion does not say which columns its records fill.
-func (l *layout) foreignColumns(tx Tx, s *selection, what sinks.Deletion) (all []foreignColumn) {
+func foreignColumns(l *model.Layout, tx Tx, s *selection, what sinks.Deletion) (all []foreignColumn) {
 	if what.Filled == nil {
 		return nil
 	}
-	own := l.ownColumns(s, what)
+	own := ownColumns(l, s, what)
 	for i := range s.stored.Columns {
 		c := &s.stored.Columns[i]
-		if c.Computed || c.Name == ownID || own[c] {
+		if c.Computed || c.Name == model.OwnID || own[c] {
 			continue
 		}
-		hasValue := l.dialect.Quote(c.Name) + " IS NOT NULL"
+		hasValue := l.Dialect.Quote(c.Name) + " IS NOT NULL"
 		if reader, ok := tx.(ConstraintReader); ok && c.HasDefault {
 			hasValue = cmp.Or(reader.ChangedSQL(s.stored, c), hasValue)
 		}
@@ -55,21 +57,21 @@ func (l *layout) foreignColumns(tx Tx, s *selection, what sinks.Deletion) (all [
 }
 
 // ownColumns returns the columns whose values come from the sink.
-func (l *layout) ownColumns(s *selection, what sinks.Deletion) map[*StoredColumn]bool {
+func ownColumns(l *model.Layout, s *selection, what sinks.Deletion) map[*StoredColumn]bool {
 	own := map[*StoredColumn]bool{}
 	for _, name := range s.names {
 		for _, column := range what.Filled[name] {
-			own[s.stored.column(column)] = true
+			own[model.FindStored(s.stored, column)] = true
 		}
 	}
-	columns := l.newTable(s.stored.Name).Columns
-	if l.fields {
-		columns = l.fieldTable(s.stored.Name, s.stored).Columns
+	columns := l.NewTable(s.stored.Name).Columns
+	if l.HasFields {
+		columns = planning.FieldTable(l, s.stored.Name, s.stored).Columns
 	}
 	for _, c := range columns {
-		isMapped := !l.fields || c.cell > 0 || c.isRest || c.MarksDeleted || byname.IsOrigin(c.Name)
-		if isMapped || (what.Remapped && c.note.field != "") {
-			own[s.stored.column(c.Name)] = true
+		isMapped := !l.HasFields || model.BindingOf(&c).Cell > 0 || model.IsRest(&c) || c.MarksDeleted || byname.IsOrigin(c.Name)
+		if isMapped || (what.Remapped && model.BindingOf(&c).Note.Field != "") {
+			own[model.FindStored(s.stored, c.Name)] = true
 		}
 	}
 	return own
@@ -81,7 +83,7 @@ type foreignKey struct {
 	columns, referred []string
 }
 
-func (l *layout) foreignKeysTo(ctx context.Context, tx Tx, stored *Stored) (all []foreignKey, err error) {
+func foreignKeysTo(ctx context.Context, l *model.Layout, tx Tx, stored *Stored) (all []foreignKey, err error) {
 	reader, ok := tx.(ConstraintReader)
 	if !ok {
 		return nil, nil
@@ -92,14 +94,14 @@ func (l *layout) foreignKeysTo(ctx context.Context, tx Tx, stored *Stored) (all 
 			all = append(all, foreignKey{table: row[1], name: row[2]})
 		}
 		key := &all[len(all)-1]
-		key.columns, key.referred = append(key.columns, l.dialect.Quote(row[3])), append(key.referred, l.dialect.Quote(row[4]))
+		key.columns, key.referred = append(key.columns, l.Dialect.Quote(row[3])), append(key.referred, l.Dialect.Quote(row[4]))
 	}
 	return all, err
 }
 
 // referringRows counts, for each foreign key, the rows that refer to the selected ones.
-func (l *layout) referringRows(ctx context.Context, tx Tx, s *selection) (all []sinks.NamedRows, err error) {
-	keys, err := l.foreignKeysTo(ctx, tx, s.stored)
+func referringRows(ctx context.Context, l *model.Layout, tx Tx, s *selection) (all []sinks.NamedRows, err error) {
+	keys, err := foreignKeysTo(ctx, l, tx, s.stored)
 	for _, key := range keys {
 		found := sinks.NamedRows{Name: key.name}
 		for _, from := range s.clauses("") {
@@ -118,18 +120,18 @@ func (l *layout) referringRows(ctx context.Context, tx Tx, s *selection) (all []
 	return all, err
 }
 
-func (l *layout) casualtiesOf(ctx context.Context, tx Tx, selections []selection, what sinks.Deletion) (all sinks.Casualties, _ error) {
+func casualtiesOf(ctx context.Context, l *model.Layout, tx Tx, selections []selection, what sinks.Deletion) (all sinks.Casualties, _ error) {
 	if what.Filled == nil {
 		return all, nil
 	}
 	all.OnlyGenerated = true
 	for _, s := range selections {
-		columns, onlyGenerated, err := l.unrestorableColumns(ctx, tx, &s, what)
+		columns, onlyGenerated, err := unrestorableColumns(ctx, l, tx, &s, what)
 		if err != nil {
 			return all, err
 		}
 		all.Unrestorable, all.OnlyGenerated = slices.Concat(all.Unrestorable, columns), all.OnlyGenerated && onlyGenerated
-		referring, err := l.referringRows(ctx, tx, &s)
+		referring, err := referringRows(ctx, l, tx, &s)
 		if err != nil {
 			return all, err
 		}
@@ -139,8 +141,8 @@ func (l *layout) casualtiesOf(ctx context.Context, tx Tx, selections []selection
 }
 
 // unrestorableColumns counts the values that the deletion of one table's rows would lose.
-func (l *layout) unrestorableColumns(ctx context.Context, tx Tx, s *selection, what sinks.Deletion) (all []sinks.NamedRows, onlyGenerated bool, _ error) {
-	columns := l.foreignColumns(tx, s, what)
+func unrestorableColumns(ctx context.Context, l *model.Layout, tx Tx, s *selection, what sinks.Deletion) (all []sinks.NamedRows, onlyGenerated bool, _ error) {
+	columns := foreignColumns(l, tx, s, what)
 	if len(columns) == 0 {
 		return nil, true, nil
 	}
@@ -155,7 +157,7 @@ func (l *layout) unrestorableColumns(ctx context.Context, tx Tx, s *selection, w
 		conditions[i] = c.hasValue
 		if generators.explain(c.StoredColumn, true) {
 			nullsAt[i] = len(conditions)
-			conditions = append(conditions, l.dialect.Quote(c.Name)+" IS NULL")
+			conditions = append(conditions, l.Dialect.Quote(c.Name)+" IS NULL")
 		}
 	}
 	counts, err := s.countEach(ctx, tx, conditions)
@@ -198,9 +200,9 @@ func (s *selection) countEach(ctx context.Context, tx Querier, conditions []stri
 // deleteSparing repeats the checks that the operator has not waived, because an application may have
 // written since they were made. The DELETE itself leaves out the rows with unrestorable values, so that
 // none can be added in between.
-func (l *layout) deleteSparing(ctx context.Context, tx Tx, s *selection, what sinks.Deletion) error {
+func deleteSparing(ctx context.Context, l *model.Layout, tx Tx, s *selection, what sinks.Deletion) error {
 	if what.SparesReferred {
-		switch referring, err := l.referringRows(ctx, tx, s); {
+		switch referring, err := referringRows(ctx, l, tx, s); {
 		case err != nil:
 			return err
 		case len(referring) > 0:
@@ -209,7 +211,7 @@ func (l *layout) deleteSparing(ctx context.Context, tx Tx, s *selection, what si
 	}
 	var terms []string
 	if what.SparesValues {
-		for _, c := range l.foreignColumns(tx, s, what) {
+		for _, c := range foreignColumns(l, tx, s, what) {
 			terms = append(terms, "NOT ("+c.hasValue+")")
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // maxRestarts bounds how often one attempt begins its transaction again. A bad row, a deadlock and
@@ -54,7 +55,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	case LockWait.Is(err):
 		s.endLater(f)
 	}
-	return fmt.Errorf("applying batch %v to %s, table %q: %w", b.ID, s.traits.Where, s.target.Table, s.explain(err))
+	return fmt.Errorf("applying batch %v to %s, table %q: %w", b.ID, s.layout.Traits.Where, s.layout.Target.Table, s.layout.Explain(err))
 }
 
 func (s *Sink) noteFailed(seq uint64) {
@@ -117,7 +118,7 @@ func (a *attempt) step(ctx context.Context, name string, op func(context.Context
 
 // try delivers the batch on one connection.
 func (a *attempt) try(ctx context.Context, settle sinks.Settle) error {
-	if a.target.Mode != Insert || a.sharesMapper() {
+	if a.layout.Target.Mode != Insert || a.layout.SharesMapper() {
 		if err := a.sink.awaitTurn(ctx, a.call); err != nil {
 			return err
 		}
@@ -224,7 +225,7 @@ func checkFile(tx Tx) error {
 // definitions and the pipelining of writes are shortcuts, and a restart turns off one that fails.
 func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 	for restarts := 0; ; restarts++ {
-		p := &pass{attempt: a, tables: map[string]binding{}, byStoredName: map[string]binding{}, fillers: map[*Table]*filler{}}
+		p := &pass{attempt: a, tables: map[string]binding{}, byStoredName: map[string]binding{}, fillers: map[*Table]*planning.Filler{}}
 		p.writer = newRowWriter(a.layout, writeOptions{careful: a.careful, drops: a.batch.DropsRefused})
 		err := p.run(ctx)
 		if err == nil {
@@ -248,13 +249,13 @@ func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 			a.careful = true
 		case Deadlock.Is(err):
 			a.sink.exclusive.Store(true)
-		case !errors.Is(err, errUndefined):
+		case !errors.Is(err, planning.ErrUndefined):
 			return nil, err
 		}
 		if restarts == maxRestarts {
 			return nil, err
 		}
-		undefined := errors.Is(err, errUndefined)
+		undefined := errors.Is(err, planning.ErrUndefined)
 		if err = a.rollBack(ctx); err == nil && undefined {
 			a.bypassesCache = true
 			err = a.defineTables(ctx)
@@ -273,7 +274,7 @@ func (a *attempt) rollBack(ctx context.Context) error {
 		}
 		return tx.Exec(ctx, `ROLLBACK`)
 	})
-	a.inTransaction = !a.traits.Server
+	a.inTransaction = !a.layout.Traits.Server
 	if err != nil || !a.inTransaction {
 		return err
 	}
@@ -297,7 +298,7 @@ func (a *attempt) commit(ctx context.Context, rows int64) error {
 			return errors.New("another attempt has concurrently committed this batch or a later one")
 		}
 		queue := &statementQueue{tx: tx}
-		if lg.fields && lg.names == nil && rows > 0 {
+		if lg.layout.HasFields && lg.layout.Pattern == nil && rows > 0 {
 			if err := lg.endAwaited(ctx, queue); err != nil {
 				return err
 			}

@@ -8,7 +8,7 @@ import (
 // clearDropped frees the name of a dropped table for a new sink. It commits on its own, so that an
 // operator can then make the table by hand.
 func (c *claim) clearDropped(ctx context.Context, conn Conn) error {
-	if !c.id.New || c.names != nil {
+	if !c.id.New || c.layout.Pattern != nil {
 		return nil
 	}
 	if err := conn.Begin(ctx); err != nil {
@@ -28,7 +28,7 @@ func (c *claim) clearDropped(ctx context.Context, conn Conn) error {
 // deleteMarksOfDropped deletes the owner and the rows of all lanes, if the table is gone. Only the
 // first lane finds any, because a lane stores its row after the new table exists or is awaited.
 func (c *claim) deleteMarksOfDropped(ctx context.Context, tx Tx) error {
-	name := c.target.Table
+	name := c.layout.Target.Table
 	if lanes, err := tx.Query(ctx, `SELECT 1 FROM `+c.own("lanes")+` WHERE target = ?`, name); len(lanes) == 0 {
 		return err
 	}
@@ -54,7 +54,7 @@ func (c *claim) deleteMarksOfDropped(ctx context.Context, tx Tx) error {
 			return err
 		}
 	}
-	c.logger.Info("the table of an earlier sink was dropped; this sink is starting a new table", "table", name)
+	c.layout.Logger.Info("the table of an earlier sink was dropped; this sink is starting a new table", "table", name)
 	return nil
 }
 

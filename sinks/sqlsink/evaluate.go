@@ -29,7 +29,7 @@ func (r *tableSet) evaluate(ctx context.Context, p purpose, rec *record.Record, 
 	if err != nil {
 		return err
 	}
-	refused, err := r.deleteVersion.ApplyAll(ctx, r.mapper, rec, r.rows)
+	refused, err := r.layout.DeleteVersion.ApplyAll(ctx, r.layout.Mapper, rec, r.rows)
 	switch {
 	case len(r.rows.List) == 0:
 		into.Refused = refused
@@ -39,20 +39,20 @@ func (r *tableSet) evaluate(ctx context.Context, p purpose, rec *record.Record, 
 	case noTable != nil:
 		into.Refused = noTable
 		return nil
-	case r.fields && t.Stored == nil:
+	case r.layout.HasFields && t.Stored == nil:
 		into.Rows = len(r.rows.List)
 		return p.withoutColumns(t, rec, into)
 	}
-	r.chunk.reset()
-	r.chunk.addAll(t.filler, r.rows.List)
-	if into.Refused = r.chunk.firstRefusal(); into.Refused == nil {
+	r.chunk.Reset()
+	r.chunk.AddAll(t.filler, r.rows.List)
+	if into.Refused = r.chunk.FirstRefusal(); into.Refused == nil {
 		if into.Refused, err = r.normalizeChunk(ctx, t); err != nil || r.isPrefetching {
 			return err
 		}
 	}
 	if into.Refused == nil {
 		into.Rows = len(r.rows.List)
-		t.noteSetColumns(r.chunk.rows)
+		t.noteSetColumns(r.chunk.Rows)
 	}
 	return p.withRows(t, rec, into)
 }
@@ -60,14 +60,14 @@ func (r *tableSet) evaluate(ctx context.Context, p purpose, rec *record.Record, 
 // tableFor returns a record's table or the reason why it has none, and sets the outcome's Table and
 // Stream.
 func (r *tableSet) tableFor(ctx context.Context, p purpose, rec *record.Record, into *readback.Outcome) (t *readTable, noTable, err error) {
-	name := r.target.Table
-	if r.names != nil {
-		named, refused, err := r.names.Fetching(ctx, rec)
+	name := r.layout.Target.Table
+	if r.layout.Pattern != nil {
+		named, refused, err := r.layout.Pattern.Fetching(ctx, rec)
 		if refused != nil || err != nil {
 			return nil, refused, err
 		}
 		name = string(named)
-		if refused := r.checkTableName(name); refused != nil {
+		if refused := r.layout.CheckTableName(name); refused != nil {
 			return nil, refused, nil
 		}
 	}
@@ -78,16 +78,6 @@ func (r *tableSet) tableFor(ctx context.Context, p purpose, rec *record.Record, 
 	return t, noTable, err
 }
 
-// firstRefusal returns the first reason for which a row of the chunk could not be converted.
-func (c *chunk) firstRefusal() error {
-	for i := range c.rows {
-		if refused := c.rows[i].Refused; refused != nil {
-			return refused
-		}
-	}
-	return nil
-}
-
 // writeOf returns the key, the version and the kind of a converted row. It reduces the row's values
 // to the form in which the table stores them.
 func (r *keyReader) writeOf(t *readTable, values []Value, deletes bool) (readback.Write, error) {
@@ -96,7 +86,7 @@ func (r *keyReader) writeOf(t *readTable, values []Value, deletes bool) (readbac
 	}
 	w := readback.Write{Key: r.keyOf(t, values)}
 	if deletes {
-		w.Flags = readback.DeleteFlag(r.target.SoftDelete != "")
+		w.Flags = readback.DeleteFlag(r.layout.Target.SoftDelete != "")
 	} else if t.IgnoreDuplicates {
 		w.Flags = readback.Yields
 	}
@@ -105,7 +95,7 @@ func (r *keyReader) writeOf(t *readTable, values []Value, deletes bool) (readbac
 		return w, nil
 	}
 	var unordered bool
-	if w.Version, unordered = t.comparisons[i].version(values[i], r.traits.Server); unordered {
+	if w.Version, unordered = t.comparisons[i].version(values[i], r.layout.Traits.Server); unordered {
 		w.Flags |= readback.Unordered
 	}
 	return w, nil

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"forebay/internal/readback"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // excuseByAlteration withdraws the refusal of a record if the sink would first alter its table.
@@ -13,12 +15,12 @@ func (r *trial) excuseByAlteration(ctx context.Context, outcome *readback.Outcom
 	if outcome.Refused == nil || t == nil || !t.filler.IsOutgrown() {
 		return nil
 	}
-	s := r.newSurvey(t.Table)
+	s := planning.NewSurvey(r.layout, t.Table)
 	for i := range r.rows.List {
-		s.add(&r.rows.List[i])
+		s.Add(&r.rows.List[i])
 	}
-	for _, c := range s.widenings(t.Table) {
-		if c.Optional || r.usesRest(t.Table, t.columnNamed(c.Column.Name)) {
+	for _, c := range s.Widenings(t.Table) {
+		if c.Optional || planning.UsesRest(r.layout, t.Table, model.ColumnNamed(t.Table, c.Column.Name)) {
 			continue
 		}
 		if possible, err := r.foreseeWidening(ctx, c); !possible || err != nil {
@@ -30,7 +32,7 @@ func (r *trial) excuseByAlteration(ctx context.Context, outcome *readback.Outcom
 }
 
 // foreseeWidening tells whether the sink would attempt a change. It asks the server once for each.
-func (r *trial) foreseeWidening(ctx context.Context, c *Change) (possible bool, err error) {
+func (r *trial) foreseeWidening(ctx context.Context, c *planning.Change) (possible bool, err error) {
 	key := [2]string{c.Table.Name, c.ID()}
 	if possible, known := r.possible[key]; known {
 		return possible, nil
@@ -51,7 +53,7 @@ func (r *trial) foreseeWidening(ctx context.Context, c *Change) (possible bool, 
 		}
 		scope, _ := h.scopeFor(&assessment)
 		needsFullRewrite := slices.Contains(h.Slow, c.ID()) || (assessment.Rewrites && scope == CatalogOnly)
-		possible = assessment.obstacle() == nil && (!needsFullRewrite || (r.target.RewriteTables && !h.hasTried(c.ID())))
+		possible = obstacleIn(&assessment) == nil && (!needsFullRewrite || (r.layout.Target.RewriteTables && !h.hasTried(c.ID())))
 		return nil
 	})
 	if err != nil {

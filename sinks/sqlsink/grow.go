@@ -9,15 +9,17 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // growTables is defineTables under fields. It reads the whole batch, and then makes and changes
 // the tables. Another lane may be faster with other columns, so the next pass may ask for more.
 func (a *attempt) growTables(ctx context.Context) error {
 	a.unmade, a.grown = map[string]error{}, true
-	surveys := map[string]*survey{}
+	surveys := map[string]*planning.Survey{}
 	var first record.Slot
-	err := a.read(ctx, a.newRows(nil), func(rec *record.Record, rows []sinks.Row, name []byte, refused error) (err error) {
+	err := a.read(ctx, a.layout.NewRows(nil), func(rec *record.Record, rows []sinks.Row, name []byte, refused error) (err error) {
 		if refused != nil {
 			return nil //nolint:nilerr // the next pass refuses the record
 		}
@@ -25,14 +27,14 @@ func (a *attempt) growTables(ctx context.Context) error {
 			first = slotOf(a.batch)
 		}
 		s, known := surveys[string(name)]
-		if !known && len(surveys) < maxTables && a.checkTableName(string(name)) == nil {
+		if !known && len(surveys) < maxTables && a.layout.CheckTableName(string(name)) == nil {
 			s, err = a.beginSurvey(ctx, string(name))
 			surveys[string(name)] = s
 		}
 		for i := 0; s != nil && i < len(rows); i++ {
 			// The delete of a source table without a key has the whole row, and tells that fault.
-			if !rows[i].Delete || (a.changes && rec.Key == nil) {
-				s.add(&rows[i])
+			if !rows[i].Delete || (a.layout.HasChanges && rec.Key == nil) {
+				s.Add(&rows[i])
 			}
 		}
 		return err
@@ -40,7 +42,7 @@ func (a *attempt) growTables(ctx context.Context) error {
 	for _, name := range slices.Sorted(maps.Keys(surveys)) {
 		if err == nil && surveys[name] != nil {
 			if err = a.grow(ctx, surveys[name], first); err != nil && a.fixed == "" {
-				err = errTable(name, err)
+				err = model.ErrTable(name, err)
 			}
 		}
 	}
@@ -48,13 +50,13 @@ func (a *attempt) growTables(ctx context.Context) error {
 }
 
 // beginSurvey returns nil for a table that the sink leaves as it is.
-func (a *attempt) beginSurvey(ctx context.Context, name string) (*survey, error) {
+func (a *attempt) beginSurvey(ctx context.Context, name string) (*planning.Survey, error) {
 	l, st, fixed := a.layout, a.store, a.fixed != ""
 	var t *Table
 	err := a.step(ctx, "table", func(ctx context.Context, tx Tx) error {
 		stored, err := st.describe(ctx, tx, name, fixed)
 		if err == nil {
-			t = l.growableTable(name, stored)
+			t = planning.GrowableTable(l, name, stored)
 		}
 		return err
 	})
@@ -64,24 +66,24 @@ func (a *attempt) beginSurvey(ctx context.Context, name string) (*survey, error)
 	if t == nil {
 		return nil, nil
 	}
-	return l.newSurvey(t), nil
+	return planning.NewSurvey(l, t), nil
 }
 
 // grow creates or alters the table of a survey. first is the place of the batch's first record.
-func (a *attempt) grow(ctx context.Context, s *survey, first record.Slot) error {
-	t, err := s.propose()
+func (a *attempt) grow(ctx context.Context, s *planning.Survey, first record.Slot) error {
+	t, err := s.Propose()
 	if Misfit.Is(err) {
 		a.unmade[s.TableName()] = err
 		return nil
 	}
-	if (err != nil && a.isolatesTables()) || (errors.Is(err, errKeyless) && a.fixed == "") {
+	if (err != nil && a.isolatesTables()) || (errors.Is(err, planning.ErrKeyless) && a.fixed == "") {
 		a.unfit[s.TableName()] = err
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	changes := slices.Concat(additionsTo(t), s.widenings(t))
+	changes := slices.Concat(planning.Additions(t), s.Widenings(t))
 	if len(changes) == 0 {
 		return nil
 	}
@@ -107,7 +109,7 @@ func (a *attempt) grow(ctx context.Context, s *survey, first record.Slot) error 
 	}
 	a.grown = a.grown && !changed
 	if unwrap := s.SuggestedUnwrap(); unwrap != "" {
-		l.logger.Warn("created columns from what looks like an event envelope; the mapping may need the unwrap setting", "table", t.Name, "setting", unwrap)
+		l.Logger.Warn("created columns from what looks like an event envelope; the mapping may need the unwrap setting", "table", t.Name, "setting", unwrap)
 	}
 	return nil
 }
@@ -125,10 +127,10 @@ func (lg *ledger) create(ctx context.Context, tx Tx, t *Table) error {
 	if stored, err := tx.Describe(ctx, t.Name); stored != nil || err != nil {
 		return err // another lane or another spelling of the name was faster
 	}
-	if err := lg.warnOfNamesake(ctx, tx, t.Name); err != nil {
+	if err := warnOfNamesake(ctx, lg.layout, tx, t.Name); err != nil {
 		return err
 	}
-	if lg.traits.Server { // a dropped table of this name may have left a history
+	if lg.layout.Traits.Server { // a dropped table of this name may have left a history
 		if err := lg.historyNotes().deleteRow(ctx, tx, historySeq(t.Name)); err != nil {
 			return err
 		}
@@ -137,6 +139,6 @@ func (lg *ledger) create(ctx context.Context, tx Tx, t *Table) error {
 	if err := tx.Define(ctx, statement); err != nil {
 		return fmt.Errorf("creating the table: %w; an administrator can create it instead with: %s", err, statement)
 	}
-	lg.logger.Info("created a table", "table", t.Name, "statement", statement)
+	lg.layout.Logger.Info("created a table", "table", t.Name, "statement", statement)
 	return nil
 }

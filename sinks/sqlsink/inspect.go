@@ -62,7 +62,7 @@ func (i *serverInspection) result() []string {
 
 // Inspect asks the server now. The sink need not be open.
 func (s ServerSink) Inspect(ctx context.Context, size BatchSize) (warnings []string, err error) {
-	if _, ok := s.dialect.(InspectingDialect); !ok {
+	if _, ok := s.layout.Dialect.(InspectingDialect); !ok {
 		return nil, nil
 	}
 	err = s.askBriefly(ctx, func(ctx context.Context, tx Tx) (err error) {
@@ -105,7 +105,7 @@ func (s *Sink) showInspection(pool *pool) {
 	defer shown.mu.Unlock()
 	for _, warning := range warnings {
 		if !slices.Contains(shown.warnings, warning) {
-			s.logger.Warn("the database server's version or limits may block the sink", "reason", warning)
+			s.layout.Logger.Warn("the database server's version or limits may block the sink", "reason", warning)
 		}
 	}
 	shown.warnings = warnings

@@ -9,6 +9,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
 )
 
 // format is the version of the sink's own tables.
@@ -18,7 +19,7 @@ const format = 1
 var errNoRow = errors.New("no matching row")
 
 // store reads the sink's own tables. It needs no opening.
-type store struct{ *layout }
+type store struct{ layout *model.Layout }
 
 // ledger reads and writes the sink's own tables for one opening. Only its claim changes it.
 type ledger struct {
@@ -41,7 +42,7 @@ func (lg *ledger) withLane(numbers ...uint64) []any {
 }
 
 // own returns the identifier of the table forebay_<name>.
-func (st store) own(name string) string { return st.dialect.Qualify("forebay_" + name) }
+func (st store) own(name string) string { return st.layout.Dialect.Qualify("forebay_" + name) }
 
 // numbers parses the values of a row.
 func numbers(texts []string, into ...*uint64) error {
@@ -72,7 +73,7 @@ func (st store) readOwner(ctx context.Context, tx Querier, generation string) (o
 
 func (st store) ownerOf(ctx context.Context, tx Querier, key, generation string) (o owner, err error) {
 	renamed := "1" // a file does not store it
-	if st.traits.Server {
+	if st.layout.Traits.Server {
 		renamed = "renamed"
 	}
 	rows, err := tx.Query(ctx, `SELECT format, `+generation+`, gateway, log_id, sink, node, `+renamed+` FROM `+st.own("sinks")+` WHERE target = ?`, key)
@@ -105,8 +106,8 @@ const (
 )
 
 func (lg *ledger) readLane(ctx context.Context, tx Querier, lock bool) (row laneRow, err error) {
-	query := `SELECT term, next, pruned_below, ` + lg.traits.Applied + ` FROM ` + lg.own("lanes") + ofLane
-	if lock && lg.traits.Server {
+	query := `SELECT term, next, pruned_below, ` + lg.layout.Traits.Applied + ` FROM ` + lg.own("lanes") + ofLane
+	if lock && lg.layout.Traits.Server {
 		query += ` FOR UPDATE`
 	}
 	rows, err := tx.Query(ctx, query, lg.withLane()...)
@@ -125,7 +126,7 @@ func (lg *ledger) readLane(ctx context.Context, tx Querier, lock bool) (row lane
 // changes nothing, so there it also counts the writes.
 func (lg *ledger) writeLane(ctx context.Context, tx Querier, row laneRow) error {
 	set := ` SET term = ?, next = ?, pruned_below = ?, had = ?`
-	if lg.traits.Server {
+	if lg.layout.Traits.Server {
 		set += `, writes = writes + 1`
 	}
 	return tx.Exec(ctx, `UPDATE `+lg.own("lanes")+set+ofLane, lg.withLane(row.term, row.next, row.pruned, row.applied)...)
@@ -160,11 +161,11 @@ func (lg *ledger) errPruned(seq, below uint64) error {
 		id, record.BatchID{Lane: id.Lane, Seq: below}, lg.elsewhere(), lg.id.Sink, id))
 }
 
-func (st store) elsewhere() string { return sinks.Elsewhere(st.traits.Elsewhere) }
+func (st store) elsewhere() string { return sinks.Elsewhere(st.layout.Traits.Elsewhere) }
 
 // enter adds a batch to the ledger.
 func (lg *ledger) enter(ctx context.Context, tx Querier, seq uint64, rows int64) error {
-	return tx.Exec(ctx, `INSERT INTO `+lg.own("ledger")+` (target, log_id, lane, seq, gateway, sink, term, at, `+lg.dialect.Quote("rows")+`) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+	return tx.Exec(ctx, `INSERT INTO `+lg.own("ledger")+` (target, log_id, lane, seq, gateway, sink, term, at, `+lg.layout.Dialect.Quote("rows")+`) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
 		append(lg.withLane(), int64(seq), lg.id.Gateway, lg.id.Sink, int64(lg.id.Term), time.Now().UnixMilli(), rows)...)
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
 )
 
 // NamesakeFinder is an optional part of a Definer. The sink never follows a name to a table of
@@ -16,29 +17,29 @@ type NamesakeFinder interface {
 }
 
 // refuseNamesake stops a new sink before it makes a table beside the one that was meant.
-func (l *layout) refuseNamesake(ctx context.Context, tx Definer) error {
+func refuseNamesake(ctx context.Context, l *model.Layout, tx Definer) error {
 	finder, ok := tx.(NamesakeFinder)
 	if !ok {
 		return nil
 	}
-	meant, why, err := finder.Namesake(ctx, l.target.Table)
+	meant, why, err := finder.Namesake(ctx, l.Target.Table)
 	if meant == "" {
 		return err
 	}
 	return sinks.Permanent(fmt.Errorf("table %s does not exist: did you mean table = %q? %s. If you want both tables, create the missing one manually",
-		l.dialect.Qualify(l.target.Table), meant, why))
+		l.Dialect.Qualify(l.Target.Table), meant, why))
 }
 
 // warnOfNamesake comes before a working sink makes a table. One record's name must not stop the
 // sink, and two topics may well differ only in case.
-func (l *layout) warnOfNamesake(ctx context.Context, tx Definer, name string) error {
+func warnOfNamesake(ctx context.Context, l *model.Layout, tx Definer, name string) error {
 	finder, ok := tx.(NamesakeFinder)
 	if !ok {
 		return nil
 	}
 	meant, why, err := finder.Namesake(ctx, name)
 	if meant != "" {
-		l.logger.Warn("creating a table although one with a similar name exists", "table", name, "reason", why,
+		l.Logger.Warn("creating a table although one with a similar name exists", "table", name, "reason", why,
 			"help", fmt.Sprintf("if you meant %s, correct the table setting and give the sink a new name", meant))
 	}
 	return err

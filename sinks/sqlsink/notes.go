@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
 )
 
 // A note is a row of the ledger without a log. That of an awaited table has the seq 0.
@@ -40,17 +41,17 @@ func (lg *ledger) replaceRow(ctx context.Context, tx Querier, seq uint64) error 
 
 // looksMade tells whether a table has the columns that the sink gives to each of its own.
 func looksMade(stored *Stored) bool {
-	return stored.column(sinks.TopicColumn) != nil && stored.column(sinks.PartitionColumn) != nil && stored.column(sinks.OffsetColumn) != nil
+	return model.FindStored(stored, sinks.TopicColumn) != nil && model.FindStored(stored, sinks.PartitionColumn) != nil && model.FindStored(stored, sinks.OffsetColumn) != nil
 }
 
 // noteFilled remembers that a table with a key has rows which no batch of this log explains. A count
 // of its rows would not show that.
 func (c *claim) noteFilled(ctx context.Context, tx Querier) error {
-	rows, err := tx.Query(ctx, `SELECT 1 FROM `+c.dialect.Qualify(c.target.Table)+` LIMIT 1`)
+	rows, err := tx.Query(ctx, `SELECT 1 FROM `+c.layout.Dialect.Qualify(c.layout.Target.Table)+` LIMIT 1`)
 	if len(rows) == 0 {
 		return err
 	}
-	if c.target.Mode == Upsert {
+	if c.layout.Target.Mode == Upsert {
 		return c.notesOf(laneTakenOver).replaceRow(ctx, tx, seqFound)
 	}
 	return c.notesOf(laneFilled).replaceRow(ctx, tx, seqFound)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"forebay/internal/notice"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // maxRefreshedTables bounds the tables that one call of [Sink.RefreshNotices] reads.
@@ -18,16 +19,16 @@ func (s *Sink) NoticeSet() *notice.Set { return &s.notices }
 func (s *Sink) Notices() []string { return notice.Texts(s.notices.List()) }
 
 // warn raises the notices for findings about a table. stored is nil if the table is missing.
-func (s *Sink) warn(table string, stored *Stored, findings ...finding) {
-	evidence := s.evidenceOf(table, stored)
+func (s *Sink) warn(table string, stored *Stored, findings ...planning.Finding) {
+	evidence := planning.EvidenceOf(s.layout, table, stored)
 	for _, f := range findings {
-		n := f.about(table)
+		n := f.About(table)
 		_, hasOtherType := s.notices.Find(notice.ColumnType, n.Subject)
-		if hasOtherType && f.code == notice.ColumnPrecision {
+		if hasOtherType && f.Code == notice.ColumnPrecision {
 			continue
 		}
-		s.raise(n, basis{Digest: evidence.digest(f.code, f.column)}, time.Time{})
-		if f.code == notice.ColumnType {
+		s.raise(n, basis{Digest: evidence.Digest(f.Code, f.Column)}, time.Time{})
+		if f.Code == notice.ColumnType {
 			s.endPrecisionNotice(n.Subject)
 		}
 	}
@@ -40,8 +41,8 @@ func (s *Sink) endPrecisionNotice(column notice.Subject) {
 
 // raise also logs the notice if it is new. until is zero unless the notice expires.
 func (s *Sink) raise(n notice.Notice, b basis, until time.Time) {
-	if s.notices.Raise(s.lasting(n, b, until)) {
-		s.logger.Warn("a destination table needs attention", "table", n.Subject.Table, "reason", n.Shown().Text())
+	if s.notices.Raise(lasting(s.layout, n, b, until)) {
+		s.layout.Logger.Warn("a destination table needs attention", "table", n.Subject.Table, "reason", n.Shown().Text())
 	}
 }
 
@@ -51,7 +52,7 @@ func (s *Sink) reviewNotices(ctx context.Context, tx Definer, next uint64) error
 	s.notices.End(func(n notice.Lasting) bool {
 		b := basisOf(n)
 		isRedelivered := n.Code == notice.ValuesDiverted && next <= b.FirstBatch
-		return isRedelivered || b.Target != s.target.Table
+		return isRedelivered || b.Target != s.layout.Target.Table
 	})
 	s.updateUnstoredAdvice()
 	return s.refreshTables(ctx, tx, s.tablesWithNotices())
@@ -93,7 +94,7 @@ func (s *Sink) refreshTables(ctx context.Context, tx Definer, tables []string) e
 		}
 		s.endFixed(name, stored)
 		if server, isLive := tx.(LiveAlterer); isLive && stored != nil && stored.Unfit == "" {
-			if err := s.endUnblocked(ctx, server, s.evidenceOf(name, stored), blocked); err != nil {
+			if err := s.endUnblocked(ctx, server, planning.EvidenceOf(s.layout, name, stored), blocked); err != nil {
 				return err
 			}
 		}
@@ -103,6 +104,6 @@ func (s *Sink) refreshTables(ctx context.Context, tx Definer, tables []string) e
 
 // endFixed ends the notices that a table's definition or the settings have fixed. stored may be nil.
 func (s *Sink) endFixed(table string, stored *Stored) {
-	evidence := s.evidenceOf(table, stored)
-	s.notices.End(func(n notice.Lasting) bool { return n.Subject.Table == table && evidence.hasFixed(n) })
+	evidence := planning.EvidenceOf(s.layout, table, stored)
+	s.notices.End(func(n notice.Lasting) bool { return n.Subject.Table == table && hasFixed(evidence, n) })
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"forebay/internal/notice"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // oldCauses has the code for each cause in a note of version 0.6.
@@ -22,7 +24,7 @@ var oldCauses = map[string]notice.Code{
 // importNotices reads the warnings that versions 0.5 and 0.6 saved in the lane's notes. It returns
 // only errors that would also fail a delivery.
 func (s *Sink) importNotices(ctx context.Context, tx Querier) error {
-	if !s.fields && len(s.target.Preserve) == 0 {
+	if !s.layout.HasFields && len(s.layout.Target.Preserve) == 0 {
 		return nil
 	}
 	lg := s.ledger.notesOf(s.ledger.id.Lane)
@@ -32,14 +34,14 @@ func (s *Sink) importNotices(ctx context.Context, tx Querier) error {
 		return err
 	}
 	if err != nil {
-		s.logger.Warn("failed to read the warnings that an earlier version saved in forebay_ledger", "table", s.target.Table, "reason", err)
+		s.layout.Logger.Warn("failed to read the warnings that an earlier version saved in forebay_ledger", "table", s.layout.Target.Table, "reason", err)
 		return nil
 	}
 	var notices []notice.Lasting
 	for _, row := range rows {
-		if n, ok := s.parseOldFinding(row[0]); ok {
+		if n, ok := parseOldFinding(s.layout, row[0]); ok {
 			notices = append(notices, n)
-		} else if n, ok := s.parseOldUnstored(row[0]); ok {
+		} else if n, ok := parseOldUnstored(s.layout, row[0]); ok {
 			notices = append(notices, n)
 		}
 	}
@@ -63,25 +65,25 @@ func longestLastingFirst(x, y notice.Lasting) int {
 	return cmp.Compare(rank(basisOf(y)), rank(basisOf(x)))
 }
 
-func (l *layout) parseOldFinding(note string) (_ notice.Lasting, ok bool) {
+func parseOldFinding(l *model.Layout, note string) (_ notice.Lasting, ok bool) {
 	var cause, table string
-	var f finding
+	var f planning.Finding
 	var b basis
 	var until time.Time
 	text := strings.NewReader(note)
-	_, err := fmt.Fscanf(text, "warning %s %s %q %q %q", &cause, &b.Digest, &table, &f.column, &f.text)
-	f.code, ok = oldCauses[cause]
-	if err == nil && f.code == notice.ValuesDiverted {
+	_, err := fmt.Fscanf(text, "warning %s %s %q %q %q", &cause, &b.Digest, &table, &f.Column, &f.Text)
+	f.Code, ok = oldCauses[cause]
+	if err == nil && f.Code == notice.ValuesDiverted {
 		var millis int64
 		_, err = fmt.Fscanf(text, " %d %d %d", &b.FirstBatch, &b.Since, &millis)
 		until = time.UnixMilli(millis)
 	}
-	return l.lasting(f.about(table), b, until), ok && err == nil
+	return lasting(l, f.About(table), b, until), ok && err == nil
 }
 
-func (l *layout) parseOldUnstored(note string) (_ notice.Lasting, ok bool) {
+func parseOldUnstored(l *model.Layout, note string) (_ notice.Lasting, ok bool) {
 	var table, field string
 	var b basis
 	_, err := fmt.Sscanf(note, "%q %q %d %t", &table, &field, &b.Rivals, &b.Unaddable)
-	return l.lasting(notice.Unstored(table, field, l.unstoredAdvice()), b, time.Time{}), err == nil
+	return lasting(l, notice.Unstored(table, field, unstoredAdvice(l)), b, time.Time{}), err == nil
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"forebay/internal/notice"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // changedTables is a database in which every table exists and has no columns.
@@ -24,14 +26,14 @@ func (c *changedTables) Describe(context.Context, string) (*Stored, error) {
 
 func TestRefreshesReachAllTablesInBoundedSteps(t *testing.T) {
 	var log strings.Builder
-	s := &Sink{layout: &layout{logger: slog.New(slog.NewTextHandler(&log, nil))}}
+	s := &Sink{layout: &model.Layout{Logger: slog.New(slog.NewTextHandler(&log, nil))}}
 	const tables = 3 * maxRefreshedTables
 	for n := range 2 * tables {
 		var stored *Stored
 		if n%tables < tables-1 { // only the last table changes
 			stored = &Stored{Unfit: "changed"}
 		}
-		s.warn(fmt.Sprintf("t%03d", n%tables), stored, finding{code: notice.TableMismatch, text: "refuses"})
+		s.warn(fmt.Sprintf("t%03d", n%tables), stored, planning.Finding{Code: notice.TableMismatch, Text: "refuses"})
 	}
 	if logged := strings.Count(log.String(), "\n"); logged != tables {
 		t.Errorf("%d tables give %d lines in the log", tables, logged)
@@ -67,7 +69,7 @@ type plainDialect struct{ Dialect }
 func (plainDialect) Qualify(table string) string { return table }
 
 func importingSink() *Sink {
-	l := &layout{fields: true, dialect: plainDialect{}, logger: slog.New(slog.DiscardHandler)}
+	l := &model.Layout{HasFields: true, Dialect: plainDialect{}, Logger: slog.New(slog.DiscardHandler)}
 	return &Sink{layout: l, ledger: &ledger{store: store{l}}}
 }
 

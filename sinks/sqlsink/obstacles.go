@@ -39,7 +39,7 @@ type obstacle struct {
 	kind obstacleKind
 	// reason completes a sentence after "because".
 	reason string
-	// id is the [Change.ID], and column the name of its column.
+	// id is the [planning.Change.ID], and column the name of its column.
 	id, column string
 	// retryAt is the time until which the obstacle is assumed to remain. failures counts the attempts.
 	retryAt  time.Time
@@ -49,9 +49,10 @@ type obstacle struct {
 }
 
 func (o *obstacle) isLasting() bool { return o.kind >= denied }
-func (o *obstacle) isDue() bool     { return !time.Now().Before(o.retryAt) }
 
-// obstacleSet holds a lane's latest obstacles, by table and [Change.Subject]. It spares the following
+func (o *obstacle) isDue() bool { return !time.Now().Before(o.retryAt) }
+
+// obstacleSet holds a lane's latest obstacles, by table and [planning.Change.Subject]. It spares the following
 // batches a survey that would end at the same obstacle. It is safe for concurrent use.
 type obstacleSet struct {
 	mu    sync.Mutex

@@ -63,7 +63,7 @@ func (s *Sink) endLater(f *call) {
 func (s *Sink) awaitTurn(ctx context.Context, f *call) error {
 	grace := time.NewTimer(turnGrace)
 	defer grace.Stop()
-	for waited := !s.traits.Server; ; {
+	for waited := !s.layout.Traits.Server; ; {
 		callEnded := s.takeTurn(f, waited)
 		if callEnded == nil {
 			return nil

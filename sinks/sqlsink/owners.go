@@ -125,11 +125,11 @@ func (c *claim) refuseClaimedTable(ctx context.Context, tx Tx) error {
 	if err != nil {
 		return err
 	}
-	owner, err := owners.ownerOfTable(ctx, c.target.Table, "")
+	owner, err := owners.ownerOfTable(ctx, c.layout.Target.Table, "")
 	if !owners.isPatternOfOther(owner) {
 		return err
 	}
-	return errForeign("%v", owners.errOwned(owner, c.target.Table, "Choose another table"))
+	return errForeign("%v", owners.errOwned(owner, c.layout.Target.Table, "Choose another table"))
 }
 
 // isPatternOfOther leaves out a sink with a single table, whose key decides what it owns.
@@ -140,7 +140,7 @@ func (o *tableOwners) isPatternOfOther(owner *tableOwner) bool {
 // refuseForeignTables stops a rewind whose records belong in a table of another gateway. tables has
 // the log's topics of each table.
 func (st store) refuseForeignTables(ctx context.Context, tx Tx, tables map[string][]string) error {
-	if st.names == nil || st.configuredGateway() == "" {
+	if st.layout.Pattern == nil || st.configuredGateway() == "" {
 		return nil
 	}
 	owners, err := st.readTableOwners(ctx, tx, st.configuredGateway())
@@ -170,7 +170,7 @@ func (c *tableCheck) mayClaim(ctx context.Context, table string, about preflight
 	}
 	topic := c.topicOf(table)
 	owner, err := owners.ownerOfTable(ctx, table, topic)
-	if err != nil || !owners.isForeign(owner) || (c.names == nil && !owners.isPatternOfOther(owner)) {
+	if err != nil || !owners.isForeign(owner) || (c.layout.Pattern == nil && !owners.isPatternOfOther(owner)) {
 		return true
 	}
 	if _, err := owners.handOver(ctx, owner, table, topic); err != nil {
@@ -183,11 +183,11 @@ func (c *tableCheck) mayClaim(ctx context.Context, table string, about preflight
 
 // topicOf returns the topic from which a table's name is derived, or "" for a single table.
 func (c *tableCheck) topicOf(table string) string {
-	if c.names == nil {
+	if c.layout.Pattern == nil {
 		return ""
 	}
 	for _, topic := range c.request.Topics() {
-		if strings.ReplaceAll(c.target.Table, "{topic}", topic) == table {
+		if strings.ReplaceAll(c.layout.Target.Table, "{topic}", topic) == table {
 			return topic
 		}
 	}

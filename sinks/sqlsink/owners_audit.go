@@ -15,7 +15,7 @@ func (r *keyReader) bind(ctx context.Context, name string) (t *readTable, unfit,
 	if r.foreignOwners == nil {
 		owners, err := r.readForeignOwners(ctx)
 		if err != nil {
-			return nil, nil, fmt.Errorf("reading the owners of the tables in %s: %w", r.traits.Where, err)
+			return nil, nil, fmt.Errorf("reading the owners of the tables in %s: %w", r.layout.Traits.Where, err)
 		}
 		r.foreignOwners, r.handedOver = owners, map[string]bool{}
 	}

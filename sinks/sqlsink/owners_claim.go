@@ -12,6 +12,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // ownedTables is what one opening knows about its gateway's tables. It saves a query for each table
@@ -36,7 +37,8 @@ var errUnclaimed error = unclaimedError{}
 type unclaimedError struct{}
 
 func (unclaimedError) Error() string { return "the sink has not claimed one of the batch's tables" }
-func (unclaimedError) Unwrap() error { return errUndefined }
+
+func (unclaimedError) Unwrap() error { return planning.ErrUndefined }
 
 // lacks tells whether a table must be claimed before it is used. o may be nil.
 func (o *ownedTables) lacks(table string) bool {
@@ -71,7 +73,7 @@ func (o *ownedTables) change(ctx context.Context, op func() error) error {
 
 // claimsTables tells whether the sink records an owner for each of its tables.
 func (c *claim) claimsTables() bool {
-	return c.names != nil && c.fixed == "" && c.target.TopicPattern() != ""
+	return c.layout.Pattern != nil && c.fixed == "" && c.layout.Target.TopicPattern() != ""
 }
 
 // noteOpening records that the lane claims its tables in this term. If it has not always done so,
@@ -172,7 +174,7 @@ func (a *attempt) claimTables(ctx context.Context) error {
 		return err
 	}
 	return owned.change(ctx, func() error {
-		if a.traits.Server {
+		if a.layout.Traits.Server {
 			if err := a.session.conn.Begin(ctx); err != nil {
 				return err
 			}
@@ -187,7 +189,7 @@ func (a *attempt) claimTables(ctx context.Context) error {
 			return err
 		}
 		owned.add(notes)
-		if a.traits.Server {
+		if a.layout.Traits.Server {
 			return nil
 		}
 		return a.session.conn.Begin(ctx)
@@ -197,11 +199,11 @@ func (a *attempt) claimTables(ctx context.Context) error {
 // unclaimedTables returns the topic of the first record of each table that must be claimed.
 func (a *attempt) unclaimedTables(ctx context.Context) (map[string]string, error) {
 	topics, seen := map[string]string{}, map[string]bool{}
-	err := a.read(ctx, a.newRows(nil), func(rec *record.Record, _ []sinks.Row, named []byte, refused error) error {
+	err := a.read(ctx, a.layout.NewRows(nil), func(rec *record.Record, _ []sinks.Row, named []byte, refused error) error {
 		if refused != nil || seen[string(named)] || len(seen) == maxTables {
 			return nil //nolint:nilerr // the next pass refuses the record
 		}
-		if name := string(named); a.checkTableName(name) == nil {
+		if name := string(named); a.layout.CheckTableName(name) == nil {
 			seen[name] = true
 			if a.sink.owned.lacks(name) {
 				topics[name] = strings.Clone(rec.SourceTopic())

@@ -45,7 +45,7 @@ func (s *Sink) ReleaseTables(ctx context.Context) error {
 		return s.storeRelease(ctx, change)
 	})
 	if err != nil {
-		return fmt.Errorf("releasing the tables of topics that are no longer consumed, in %s: %w", s.traits.Where, s.explain(err))
+		return fmt.Errorf("releasing the tables of topics that are no longer consumed, in %s: %w", s.layout.Traits.Where, s.layout.Explain(err))
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func (s *Sink) storeRelease(ctx context.Context, change releaseChange) error {
 	}
 	for topic := range change.finished {
 		s.owned.released[topic] = true
-		s.logger.Info("released the tables of a topic that is no longer consumed; another gateway can take them over", "topic", topic, "lane", lg.id.Lane)
+		s.layout.Logger.Info("released the tables of a topic that is no longer consumed; another gateway can take them over", "topic", topic, "lane", lg.id.Lane)
 	}
 	return nil
 }
@@ -137,7 +137,7 @@ func (lg *ledger) commitRelease(ctx context.Context, tx Tx, known progress, chan
 // retainTables withdraws the release of the topics whose rows a rewind deletes, in all lanes.
 // Otherwise another gateway could take over a table before its rows are redelivered.
 func (lg *ledger) retainTables(ctx context.Context, tx Tx, tables map[string][]string) error {
-	if lg.names == nil || lg.configuredGateway() == "" {
+	if lg.layout.Pattern == nil || lg.configuredGateway() == "" {
 		return nil
 	}
 	if err := lockOwners(ctx, tx); err != nil {

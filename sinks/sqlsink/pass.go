@@ -10,6 +10,8 @@ import (
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/internal/tablename"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // maxTables bounds the tables of one batch. The transaction holds locks on each.
@@ -25,7 +27,7 @@ type pass struct {
 	// byStoredName has the bindings with a table, by the database's own spelling of its name.
 	byStoredName map[string]binding
 	// fillers has the filler of each bound table.
-	fillers map[*Table]*filler
+	fillers map[*Table]*planning.Filler
 	writer  *rowWriter
 	// unverified lists the cached definitions that this transaction has yet to confirm.
 	unverified []cachedDefinition
@@ -37,7 +39,7 @@ type pass struct {
 	// mustRepeat is true if the pass has added to attempt.trimmed.
 	mustRepeat bool
 
-	filling, writing *chunk
+	filling, writing *planning.Chunk
 	// written receives the result of writing the chunk p.writing. It is nil if no write is under
 	// way.
 	written chan error
@@ -46,7 +48,7 @@ type pass struct {
 // binding is the table of a name, or the reason why it takes no records.
 type binding struct {
 	table   *Table
-	filler  *filler
+	filler  *planning.Filler
 	refused error
 	// missing is true if the table does not exist yet, so a delete has nothing to do.
 	missing bool
@@ -68,7 +70,7 @@ func (p *pass) run(ctx context.Context) error {
 		return err
 	}
 	only := p.tables[p.fixed]
-	err := p.read(ctx, p.newRows(only.table), func(rec *record.Record, rows []sinks.Row, name []byte, refused error) (err error) {
+	err := p.read(ctx, p.layout.NewRows(only.table), func(rec *record.Record, rows []sinks.Row, name []byte, refused error) (err error) {
 		to := only
 		if refused != nil {
 			to = binding{refused: refused}
@@ -78,23 +80,23 @@ func (p *pass) run(ctx context.Context) error {
 			}
 		}
 		switch {
-		case to.missing && rows[0].Delete && (!p.changes || rec.Key != nil):
+		case to.missing && rows[0].Delete && (!p.layout.HasChanges || rec.Key != nil):
 		case to.refused != nil:
-			p.filling.refuse(rec, to.refused)
+			p.filling.Refuse(rec, to.refused)
 		case to.table == nil: // it has changed since the survey
-			return cmp.Or(p.wait(), errUndefined)
+			return cmp.Or(p.wait(), planning.ErrUndefined)
 		default:
 			if p.batch.Superseded == nil {
-				p.filling.addAll(to.filler, rows)
+				p.filling.AddAll(to.filler, rows)
 			} else {
 				p.addRewound(to.filler, rows)
 			}
 			if p.needsSurvey(to) {
 				// Cancelling the write would end the connection.
-				return cmp.Or(p.wait(), errUndefined)
+				return cmp.Or(p.wait(), planning.ErrUndefined)
 			}
 		}
-		if len(p.filling.rows) < p.traits.ChunkRows && p.filling.size < p.session.supply.share(p.traits.ChunkBytes) {
+		if len(p.filling.Rows) < p.layout.Traits.ChunkRows && p.filling.Size < p.session.supply.share(p.layout.Traits.ChunkBytes) {
 			return nil
 		}
 		return p.flush(ctx)
@@ -140,10 +142,10 @@ func (p *pass) begin(ctx context.Context) error {
 	if err := p.bindFixed(ctx); err != nil {
 		return err
 	}
-	if !p.traits.Server || p.target.Mode == Insert {
+	if !p.layout.Traits.Server || p.layout.Target.Mode == Insert {
 		return nil
 	}
-	shared := p.target.Mode == Upsert && !p.sink.exclusive.Load() && !p.mergesRest()
+	shared := p.layout.Target.Mode == Upsert && !p.sink.exclusive.Load() && !p.layout.MergesRest()
 	return p.step(ctx, "lock", func(ctx context.Context, tx Tx) error {
 		return tx.(ServerTx).Lock(ctx, "rows "+p.key, shared)
 	})
@@ -174,11 +176,11 @@ func errNoLongerFits(err error) error {
 func (a *attempt) read(ctx context.Context, rows *sinks.Rows, fn func(rec *record.Record, rows []sinks.Row, name []byte, refused error) error) error {
 	n := a.session
 	if n.mapper == nil && n.names == nil {
-		n.mapper, n.names = a.ownMapper(), a.names.Clone()
+		n.mapper, n.names = a.layout.OwnMapper(), a.layout.Pattern.Clone()
 	}
 	fixed := []byte(a.fixed)
 	return a.batch.Read(ctx, func(rec *record.Record) error {
-		refused, err := a.deleteVersion.ApplyAll(ctx, n.mapper, rec, rows)
+		refused, err := a.layout.DeleteVersion.ApplyAll(ctx, n.mapper, rec, rows)
 		if refused == nil && len(rows.List) == 0 {
 			return err
 		}
@@ -203,8 +205,8 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 		return b, nil
 	}
 	name := string(named)
-	if err := p.checkTableName(name); err != nil {
-		return binding{refused: errTable(name, err)}, nil
+	if err := p.layout.CheckTableName(name); err != nil {
+		return binding{refused: model.ErrTable(name, err)}, nil
 	}
 	if len(p.tables) == maxTables && p.batch.Tentative {
 		return binding{}, errTooManyTables // each of the run's batches may be within the limit
@@ -217,7 +219,7 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 	}
 	var b binding
 	err := p.unmade[name]
-	if err == nil || p.fields {
+	if err == nil || p.layout.HasFields {
 		if err := p.wait(); err != nil {
 			return b, err
 		}
@@ -225,9 +227,9 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 	}
 	switch {
 	case Misfit.Is(err):
-		b = binding{refused: errTable(name, err)}
+		b = binding{refused: model.ErrTable(name, err)}
 	case err != nil:
-		return b, errTable(name, err)
+		return b, model.ErrTable(name, err)
 	case b.table != nil:
 		// Two spellings may name one table. Their rows must stay in one order.
 		if other, known := p.byStoredName[b.table.Stored.Name]; known {
@@ -259,22 +261,22 @@ func (p *pass) readAndBind(ctx context.Context, name string) (binding, error) {
 	err := p.step(ctx, "table", func(ctx context.Context, tx Tx) (err error) {
 		stored, err = st.describe(ctx, cachingTx{tx, cache}, name, fixed)
 		if err == nil {
-			t, err = l.bind(ctx, tx, name, stored)
+			t, err = bindTable(ctx, l, tx, name, stored)
 		}
 		return err
 	})
-	if err != nil && !Misfit.Is(err) && !errors.Is(err, errUndefined) {
+	if err != nil && !Misfit.Is(err) && !errors.Is(err, planning.ErrUndefined) {
 		return binding{}, err
 	}
 	p.sink.endFixed(name, stored)
 	if reason := p.unfit[name]; reason != nil {
 		err = Misfit.Mark(reason)
 	}
-	if Misfit.Is(err) && !fixed && p.changes {
-		p.sink.warn(name, stored, refusal(notice.TableMismatch, "", err.Error(), "fix the table or the settings, and then redrive any parked records"))
+	if Misfit.Is(err) && !fixed && p.layout.HasChanges {
+		p.sink.warn(name, stored, planning.Refusal(notice.TableMismatch, "", err.Error(), "fix the table or the settings, and then redrive any parked records"))
 	}
-	if errors.Is(err, errUndefined) && p.grown {
-		return binding{missing: errors.Is(err, errNotYet), refused: p.unmade[name]}, nil
+	if errors.Is(err, planning.ErrUndefined) && p.grown {
+		return binding{missing: errors.Is(err, planning.ErrNotYet), refused: p.unmade[name]}, nil
 	}
 	if err != nil {
 		return binding{}, err
@@ -287,7 +289,7 @@ func (p *pass) bindingOf(ctx context.Context, name string, t *Table) (_ binding,
 	if t.Entangled() {
 		err = p.sink.awaitTurn(ctx, p.call)
 	}
-	f := newFiller(p.layout, t)
+	f := planning.NewFiller(p.layout, t)
 	p.fillers[t] = f
 	return binding{table: t, filler: f, staysNarrow: p.sink.failedToWiden(name)}, err
 }
@@ -297,7 +299,7 @@ func (a *attempt) defineTables(ctx context.Context) error {
 	if err := a.claimTables(ctx); err != nil {
 		return err
 	}
-	if a.fields {
+	if a.layout.HasFields {
 		return a.growTables(ctx)
 	}
 	define := func(name string) error {
@@ -313,17 +315,17 @@ func (a *attempt) defineTables(ctx context.Context) error {
 		return define(a.fixed)
 	}
 	a.unmade = map[string]error{}
-	return a.read(ctx, a.newRows(nil), func(_ *record.Record, _ []sinks.Row, named []byte, refused error) error {
+	return a.read(ctx, a.layout.NewRows(nil), func(_ *record.Record, _ []sinks.Row, named []byte, refused error) error {
 		if _, seen := a.unmade[string(named)]; seen || refused != nil || len(a.unmade) == maxTables {
 			return nil
 		}
 		name := string(named)
-		if a.checkTableName(name) != nil {
+		if a.layout.CheckTableName(name) != nil {
 			return nil //nolint:nilerr // the next pass refuses the record
 		}
 		err := define(name)
 		if err != nil && !Misfit.Is(err) {
-			return errTable(name, err)
+			return model.ErrTable(name, err)
 		}
 		a.unmade[name] = err
 		return nil

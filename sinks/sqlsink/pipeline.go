@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+
+	"forebay/sinks/sqlsink/internal/model"
 )
 
 // errPipeline ends a pass whose pipelined writes have failed. The next pass writes one table at a
@@ -40,18 +42,18 @@ type TableWrite struct {
 func tableWrites(groups [][]*Row) (writes []TableWrite) {
 	for _, group := range groups {
 		for rows := group; len(rows) > 0; {
-			t := rows[0].table
-			if mergedColumn(t) >= 0 {
+			t := model.InfoOf(rows[0]).Table
+			if model.MergedColumn(t) >= 0 {
 				return nil
 			}
-			n := slices.IndexFunc(rows, func(r *Row) bool { return r.table != t })
+			n := slices.IndexFunc(rows, func(r *Row) bool { return model.InfoOf(r).Table != t })
 			if n < 0 {
 				n = len(rows)
 			}
 			writes = append(writes, TableWrite{Table: t, Rows: rows[:n]})
 			rows = rows[n:]
 		}
-		writes[len(writes)-1].CheckDeferred = group[0].table.Stored.Triggers
+		writes[len(writes)-1].CheckDeferred = model.InfoOf(group[0]).Table.Stored.Triggers
 	}
 	return writes
 }

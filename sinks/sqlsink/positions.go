@@ -31,12 +31,12 @@ func transient(ctx context.Context, err error) bool {
 
 // define makes the table on a server, if the user may.
 func (p *positionsTable) define(ctx context.Context, tx Definer) error {
-	if p.traits.CreatePositions == "" {
+	if p.layout.Traits.CreatePositions == "" {
 		return nil
 	}
 	stored, err := tx.Describe(ctx, positionsName)
 	if err == nil && stored == nil {
-		err = tx.Define(ctx, p.traits.CreatePositions)
+		err = tx.Define(ctx, p.layout.Traits.CreatePositions)
 		p.unmade = err
 	}
 	if transient(ctx, err) {
@@ -53,12 +53,12 @@ func (p *positionsTable) store(ctx context.Context, tx Querier, next uint64, tex
 
 // flushAndStore is store after the pending statements of a queue, in the same round trip.
 func (p *positionsTable) flushAndStore(ctx context.Context, queue *statementQueue, next uint64, text string) error {
-	if p.traits.CreatePositions == "" || p.pausing() {
+	if p.layout.Traits.CreatePositions == "" || p.pausing() {
 		_, err := queue.flush(ctx)
 		return err
 	}
 	queue.add(`SAVEPOINT forebay_positions`)
-	queue.add(`INSERT INTO `+p.own("positions")+` (next, target, log_id, lane, positions) VALUES (?, ?, ?, ?, ?) `+p.traits.ReplacePositions,
+	queue.add(`INSERT INTO `+p.own("positions")+` (next, target, log_id, lane, positions) VALUES (?, ?, ?, ?, ?) `+p.layout.Traits.ReplacePositions,
 		append(p.withLane(next), text)...)
 	refused, err := queue.flush(ctx)
 	if transient(ctx, err) || (err != nil && !refused) {
@@ -86,10 +86,10 @@ func (p *positionsTable) note(err error) {
 	defer p.mu.Unlock()
 	switch worked := p.refused.IsZero(); {
 	case err != nil && worked:
-		p.logger.Warn("failed to store the sink's positions; delivery continues, but records would be duplicated if the log were lost: "+setupAdvice,
-			"table", p.target.Table, "statement", oneLine(p.traits.CreatePositions), "reason", errors.Join(p.unmade, err))
+		p.layout.Logger.Warn("failed to store the sink's positions; delivery continues, but records would be duplicated if the log were lost: "+setupAdvice,
+			"table", p.layout.Target.Table, "statement", oneLine(p.layout.Traits.CreatePositions), "reason", errors.Join(p.unmade, err))
 	case err == nil && !worked:
-		p.logger.Info("resumed storing the sink's positions", "table", p.target.Table)
+		p.layout.Logger.Info("resumed storing the sink's positions", "table", p.layout.Target.Table)
 	}
 	p.refused = time.Time{}
 	if err != nil {
@@ -104,5 +104,5 @@ const positionsName = "forebay_positions"
 
 // withPositions completes a dialect's list of the sink's internal tables.
 func (st store) withPositions(required []OwnTable) []OwnTable {
-	return append(required, OwnTable{Name: positionsName, SQL: st.traits.CreatePositions})
+	return append(required, OwnTable{Name: positionsName, SQL: st.layout.Traits.CreatePositions})
 }

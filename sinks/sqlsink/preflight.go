@@ -9,6 +9,8 @@ import (
 	"forebay/internal/base/preflight"
 	"forebay/sinks/internal/connpool"
 	"forebay/sinks/internal/rights"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 var _ preflight.Checker = ServerSink{}
@@ -16,7 +18,7 @@ var _ preflight.Checker = ServerSink{}
 // HostsAndDatabase returns the server addresses and the database that the sink connects to, without
 // credentials. It does not contact a server, and returns no hosts if they are unknown.
 func (s ServerSink) HostsAndDatabase() (hosts []string, database string) {
-	if server, ok := s.dialect.(rights.Server); ok {
+	if server, ok := s.layout.Dialect.(rights.Server); ok {
 		return server.HostsAndDatabase()
 	}
 	return nil, ""
@@ -24,7 +26,7 @@ func (s ServerSink) HostsAndDatabase() (hosts []string, database string) {
 
 // Preflight tries the login, the tables and the rights, for `forebay validate --connect`.
 func (s ServerSink) Preflight(ctx context.Context, r preflight.Request, report preflight.Report) {
-	about := report.About("%s", s.traits.Where)
+	about := report.About("%s", s.layout.Traits.Where)
 	if hosts, database := s.HostsAndDatabase(); len(hosts) > 0 {
 		about = report.About("database %q at %s", database, hosts[0])
 	}
@@ -82,7 +84,7 @@ func (s *Sink) PreflightTables(ctx context.Context, tx Tx, r preflight.Request, 
 
 // tableCheck compares tables with the settings.
 type tableCheck struct {
-	*layout
+	layout  *model.Layout
 	store   store
 	tx      Tx
 	request preflight.Request
@@ -92,16 +94,16 @@ type tableCheck struct {
 // eachTable passes on the tables whose names are known without a record.
 func (c *tableCheck) eachTable(ctx context.Context, check func(context.Context, string, preflight.Subject)) {
 	var o SetupOptions
-	if c.names != nil {
+	if c.layout.Pattern != nil {
 		o.Topics = c.request.Topics()
 	}
-	tables := c.setupTables(o)
+	tables := setupTables(c.layout, o)
 	if len(tables) == 0 {
-		c.report.About("table %q", c.target.Table).Uncheckedf("the table names depend on the records, so the tables cannot be checked in advance")
+		c.report.About("table %q", c.layout.Target.Table).Uncheckedf("the table names depend on the records, so the tables cannot be checked in advance")
 	}
 	for _, name := range tables {
 		about := c.report.About("table %q", name)
-		if err := c.checkTableName(name); err != nil {
+		if err := c.layout.CheckTableName(name); err != nil {
 			about.Failf("%v: correct the table setting", err)
 			continue
 		}
@@ -118,16 +120,16 @@ func (c *tableCheck) eachTable(ctx context.Context, check func(context.Context, 
 func (c *tableCheck) mayBeMissing(ctx context.Context, name string, about preflight.Subject) bool {
 	_, unowned := c.store.readOwner(ctx, c.tx, "0")
 	if unowned != nil {
-		if err := c.refuseNamesake(ctx, c.tx); err != nil {
+		if err := refuseNamesake(ctx, c.layout, c.tx); err != nil {
 			about.Fail(err)
 			return false
 		}
 	}
-	if !c.target.Create {
+	if !c.layout.Target.Create {
 		about.Failf("does not exist and create = false: correct the table setting, create the table, or set create = true")
 		return false
 	}
-	if unowned != nil || name != c.target.Table {
+	if unowned != nil || name != c.layout.Target.Table {
 		return true
 	}
 	if awaited, err := c.store.awaited(ctx, c.tx); awaited || err != nil {
@@ -143,20 +145,20 @@ func (c *tableCheck) checkFit(ctx context.Context, name string, stored *Stored, 
 		about.Uncheckedf("exists, but cannot be checked because the columns from the schema registry are unavailable")
 		return
 	}
-	t, changes, err := c.plan(c.tx, name, stored)
-	if errors.Is(err, errUndefined) || (err == nil && len(changes) > 0) {
+	t, changes, err := planning.Plan(c.layout, c.tx, name, stored)
+	if errors.Is(err, planning.ErrUndefined) || (err == nil && len(changes) > 0) {
 		about.OKf("exists; the sink will add the missing columns")
 		c.checkAuditIndex(ctx, t, about)
 		return
 	}
-	if err == nil && !c.traits.Server { // in a file, only the statements tell
-		c.markKept(t)
+	if err == nil && !c.layout.Traits.Server { // in a file, only the statements tell
+		planning.MarkKept(c.layout, t)
 		err = c.tx.Prepare(ctx, t)
 	}
 	switch {
 	case err != nil:
 		about.Failf("is incompatible with the sink: %v", err)
-	case c.traits.Server && c.target.Mode == Accumulate:
+	case c.layout.Traits.Server && c.layout.Target.Mode == Accumulate:
 		about.Uncheckedf("has the required columns and key. The update expressions are not checked until the sink starts")
 	default:
 		about.OKf("exists and is compatible with the sink")
@@ -207,11 +209,11 @@ func (c *serverCheck) checkLedger(ctx context.Context) {
 }
 
 func (c *serverCheck) checkTable(ctx context.Context, name string, about preflight.Subject) {
-	wanted := c.newTable(name).rowRights()
-	if c.target.Create {
+	wanted := rowRights(c.layout.NewTable(name))
+	if c.layout.Target.Create {
 		wanted = append(wanted, rights.Create)
 	}
-	if c.target.AddColumns {
+	if c.layout.Target.AddColumns {
 		wanted = append(wanted, rights.Alter)
 	}
 	answer, err := c.asker.AskRights(ctx, name, wanted)
@@ -241,7 +243,7 @@ func (c *serverCheck) reportRights(name string, answer rights.Answer, about pref
 	switch denied := answer.Denied; {
 	case slices.Equal(denied, []rights.Right{rights.Alter}):
 		about.Warnf("the user has no permission to alter the table, so addColumns cannot add columns: %s", c.setup)
-	case slices.Equal(denied, []rights.Right{rights.Select}) && c.target.Mode == Insert && !answer.Hidden:
+	case slices.Equal(denied, []rights.Right{rights.Select}) && c.layout.Target.Mode == Insert && !answer.Hidden:
 		about.Warnf("missing SELECT privilege, which audits and rewinds require: %s", c.setup)
 	case len(denied) > 0 && !answer.Exists && !answer.Hidden:
 		about.Failf("does not exist, and the user is missing privileges (%s): correct the table setting, or %s", rights.List(denied), c.setup)
@@ -254,7 +256,7 @@ func (c *serverCheck) reportRights(name string, answer rights.Answer, about pref
 	case !answer.Exists:
 		about.OKf("does not exist yet; the user has permission to create it")
 	default:
-		about.OKf("the user has %s", rights.List(c.newTable(name).rowRights()))
+		about.OKf("the user has %s", rights.List(rowRights(c.layout.NewTable(name))))
 	}
 	return true
 }

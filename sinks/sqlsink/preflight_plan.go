@@ -10,6 +10,8 @@ import (
 	"forebay/internal/base/preflight"
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // tableLister is an optional part of a [TableReader].
@@ -25,7 +27,7 @@ func (s ServerSink) Plan(ctx context.Context, sample preflight.Sample, into *pre
 
 // PlanBy says which tables and columns a batch of sampled records would create or change.
 func (s *Sink) PlanBy(ctx context.Context, access TableAccess, sample preflight.Sample, into *preflight.SinkPlan) error {
-	byTable, err := s.sampleByTable(ctx, sample)
+	byTable, err := sampleByTable(ctx, s.layout, sample)
 	if err != nil {
 		return err
 	}
@@ -49,7 +51,7 @@ func (s *Sink) PlanBy(ctx context.Context, access TableAccess, sample preflight.
 		if !plan.Exists {
 			plan.Similar = preflight.SimilarName(name, existing)
 		}
-		if err := s.planTable(ctx, stored[name], byTable[name], &plan); err != nil {
+		if err := planTable(ctx, s.layout, stored[name], byTable[name], &plan); err != nil {
 			plan.Problem = err.Error()
 		}
 		into.Tables = append(into.Tables, plan)
@@ -58,67 +60,67 @@ func (s *Sink) PlanBy(ctx context.Context, access TableAccess, sample preflight.
 }
 
 // sampleByTable also has the tables whose names are known without a record.
-func (l *layout) sampleByTable(ctx context.Context, sample preflight.Sample) (map[string][]record.Record, error) {
+func sampleByTable(ctx context.Context, l *model.Layout, sample preflight.Sample) (map[string][]record.Record, error) {
 	byTable := map[string][]record.Record{}
-	for _, name := range l.setupTables(SetupOptions{Topics: sample.Topics}) {
+	for _, name := range setupTables(l, SetupOptions{Topics: sample.Topics}) {
 		byTable[name] = nil
 	}
-	if l.names == nil {
-		byTable[l.target.Table] = sample.Records
+	if l.Pattern == nil {
+		byTable[l.Target.Table] = sample.Records
 		return byTable, nil
 	}
 	for _, rec := range sample.Records {
-		name, refused, err := l.names.Fetching(ctx, &rec)
+		name, refused, err := l.Pattern.Fetching(ctx, &rec)
 		if err != nil {
 			return nil, err
 		}
-		if refused == nil && l.checkTableName(string(name)) == nil {
+		if refused == nil && l.CheckTableName(string(name)) == nil {
 			byTable[string(name)] = append(byTable[string(name)], rec)
 		}
 	}
 	return byTable, nil
 }
 
-func (l *layout) planTable(ctx context.Context, stored *Stored, records []record.Record, plan *preflight.TablePlan) error {
-	t, err := l.dryPlan(plan.Name, stored)
+func planTable(ctx context.Context, l *model.Layout, stored *Stored, records []record.Record, plan *preflight.TablePlan) error {
+	t, err := planning.DryPlan(l, plan.Name, stored)
 	switch {
-	case errors.Is(err, errNotYet):
-		t = l.newTable(plan.Name)
-	case err != nil && !errors.Is(err, errUndefined):
+	case errors.Is(err, planning.ErrNotYet):
+		t = l.NewTable(plan.Name)
+	case err != nil && !errors.Is(err, planning.ErrUndefined):
 		return err
-	case !l.fields:
-		plan.Added = columnPlans(additionsTo(t))
+	case !l.HasFields:
+		plan.Added = columnPlans(planning.Additions(t))
 		return nil
 	default:
-		t, _ = l.planFields(plan.Name, stored) // with the columns that await their first value
+		t, _ = planning.PlanFields(l, plan.Name, stored) // with the columns that await their first value
 	}
-	found, err := l.surveyOf(ctx, t, records)
+	found, err := surveyOf(ctx, l, t, records)
 	if err != nil || found == nil {
 		return err
 	}
-	if stored == nil || l.target.AddColumns {
-		if t, err = found.propose(); err != nil {
+	if stored == nil || l.Target.AddColumns {
+		if t, err = found.Propose(); err != nil {
 			return err
 		}
-		plan.Added, plan.Widened = columnPlans(additionsTo(t)), columnPlans(found.widenings(t))
+		plan.Added, plan.Widened = columnPlans(planning.Additions(t)), columnPlans(found.Widenings(t))
 	}
 	for _, f := range found.Fields() {
-		hasColumn := slices.ContainsFunc(t.Columns, func(c Column) bool { return c.note.field == f.Name })
-		if awaitsValue := f.Kind == "" && l.target.AddColumns; !hasColumn && !awaitsValue {
+		hasColumn := slices.ContainsFunc(t.Columns, func(c Column) bool { return model.BindingOf(&c).Note.Field == f.Name })
+		if awaitsValue := f.Kind == "" && l.Target.AddColumns; !hasColumn && !awaitsValue {
 			plan.Unstored = append(plan.Unstored, f.Name)
 		}
 	}
-	if l.rest != nil {
-		plan.RestColumn = l.rest.Name
+	if l.Rest != nil {
+		plan.RestColumn = l.Rest.Name
 	}
 	return nil
 }
 
 // surveyOf returns nil if no record writes a row.
-func (l *layout) surveyOf(ctx context.Context, t *Table, records []record.Record) (found *survey, _ error) {
-	rows := l.newRows(nil)
+func surveyOf(ctx context.Context, l *model.Layout, t *Table, records []record.Record) (found *planning.Survey, _ error) {
+	rows := l.NewRows(nil)
 	for _, rec := range records {
-		if _, err := sinks.ApplyAll(ctx, l.mapper, &rec, rows); err != nil {
+		if _, err := sinks.ApplyAll(ctx, l.Mapper, &rec, rows); err != nil {
 			return nil, err
 		}
 		for i := range rows.List {
@@ -126,15 +128,15 @@ func (l *layout) surveyOf(ctx context.Context, t *Table, records []record.Record
 				continue
 			}
 			if found == nil {
-				found = l.newSurvey(t)
+				found = planning.NewSurvey(l, t)
 			}
-			found.add(&rows.List[i])
+			found.Add(&rows.List[i])
 		}
 	}
 	return found, nil
 }
 
-func columnPlans(changes []*Change) (plans []preflight.ColumnPlan) {
+func columnPlans(changes []*planning.Change) (plans []preflight.ColumnPlan) {
 	for _, c := range changes {
 		plans = append(plans, preflight.ColumnPlan{Name: c.Column.Name, Type: cmp.Or(c.Column.SQL, "any")})
 	}

@@ -11,8 +11,9 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
-	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/tablename"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // PreviewBy returns a preview whose lines are JSON objects of the columns. Bytes are written as in
@@ -23,21 +24,21 @@ import (
 // try may be nil. It gets each row, and may refuse it. Under fields it is not called, and each row
 // is shown in the table that the sink would make of it alone.
 func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
-	f, names, c := newFiller(s.layout, s.Table()), s.names.Clone(), new(chunk)
+	f, names, c := planning.NewFiller(s.layout, s.Table()), s.layout.Pattern.Clone(), new(planning.Chunk)
 	line := func(dst []byte, from *sinks.Row) ([]byte, error) {
-		if s.deleteVersion.Skips(from.Record) {
+		if s.layout.DeleteVersion.Skips(from.Record) {
 			return dst, nil
 		}
-		if s.fields {
+		if s.layout.HasFields {
 			var err error
-			if f, err = s.previewFiller(from); err != nil {
+			if f, err = planning.PreviewFiller(s.layout, from); err != nil {
 				return dst, err
 			}
 		}
-		c.reset()
-		c.add(f, from, 0)
-		row := &c.rows[0]
-		if row.Refused == nil && try != nil && !s.fields {
+		c.Reset()
+		c.Add(f, from, 0)
+		row := &c.Rows[0]
+		if row.Refused == nil && try != nil && !s.layout.HasFields {
 			if err := try(row); err != nil {
 				return dst, err
 			}
@@ -58,8 +59,8 @@ func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 			if err != nil {
 				return dst, err
 			}
-			if err := s.checkTableName(string(name)); err != nil {
-				return dst, errTable(string(name), err)
+			if err := s.layout.CheckTableName(string(name)); err != nil {
+				return dst, model.ErrTable(string(name), err)
 			}
 			table = append(typed.AppendQuoted([]byte(`"table":`), name), ',')
 		}
@@ -71,35 +72,15 @@ func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 		}
 		return append(append(dst, columns...), '\n'), nil
 	}
-	preview := sinks.Preview{Mapper: s.ownMapper(), Line: line, Rows: s.newRows(nil)}
-	if s.fields {
+	preview := sinks.Preview{Mapper: s.layout.OwnMapper(), Line: line, Rows: s.layout.NewRows(nil)}
+	if s.layout.HasFields {
 		preview.Caveat = "the destination table was not queried, so each row is shown as a new table would store it. " +
 			"The actual table may omit fields, apply defaults, and convert or reject values"
-		if s.target.Mode == Upsert && len(s.target.Key) == 0 {
+		if s.layout.Target.Mode == Upsert && len(s.layout.Target.Key) == 0 {
 			preview.Rows.KeyNames = []string{"(primary key)"}
 		}
 	}
 	return preview
-}
-
-// previewFiller returns the filler of a table for all fields of one row.
-func (l *layout) previewFiller(row *sinks.Row) (*filler, error) {
-	found := l.newSurvey(l.newTable(l.target.Table))
-	found.showsAll = true
-	found.add(row)
-	// A table comes with an error if it must exist, and it may well exist.
-	t, err := found.propose()
-	if t == nil {
-		return nil, err
-	}
-	f := newFiller(l, t)
-	if row.Delete && len(t.keyNames()) == 0 { // any value may belong to the primary key
-		values, _ := f.appendRow(nil, row, true) // chunk.add reports the error
-		for i := range values {
-			t.Columns[i].Key = !values[i].IsNil() && values[i].Class != typed.Unchanged && !byname.IsOrigin(t.Columns[i].Name)
-		}
-	}
-	return f, nil
 }
 
 func appendRow(dst []byte, t *Table, row *Row) ([]byte, error) {

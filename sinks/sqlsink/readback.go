@@ -12,6 +12,8 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/audited"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // TableReader reads tables back for an audit. It is an optional part of a [ServerTx], and is used
@@ -40,30 +42,30 @@ func (s ServerSink) accessTables(ctx context.Context, use func(TableReader) erro
 		if db, ok := tx.(TableReader); ok {
 			return use(db)
 		}
-		return fmt.Errorf("reading rows back from %s is not supported", s.traits.Where)
+		return fmt.Errorf("reading rows back from %s is not supported", s.layout.Traits.Where)
 	})
 }
 
 // ReadBackBy returns a reader of the sink's tables. Closing the reader calls release.
 func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func()) (readback.Reader, error) {
 	r := &tableSet{
-		layout: s.layout, store: s.store, at: s.originIn(s.Table().Columns), rows: s.newRows(nil),
+		layout: s.layout, store: s.store, at: s.layout.OriginIn(s.Table().Columns), rows: s.layout.NewRows(nil),
 		access: access, release: release, tables: map[string]*readTable{},
 	}
 	switch {
-	case s.target.Mode == Accumulate && !s.hasKnownTotal():
-		return nil, fmt.Errorf("with mode = %q, only sums, counts, minimums and maximums can be verified, and no expression in update is one of those", s.target.Mode)
-	case s.target.Mode == Insert && !r.at.HasOffsets():
+	case s.layout.Target.Mode == Accumulate && !hasKnownTotal(s.layout):
+		return nil, fmt.Errorf("with mode = %q, only sums, counts, minimums and maximums can be verified, and no expression in update is one of those", s.layout.Target.Mode)
+	case s.layout.Target.Mode == Insert && !r.at.HasOffsets():
 		return nil, errors.New("the rows do not identify their source records: add columns with the values topic, partition and offset to the mapping")
-	case s.names == nil:
-		t, err := r.table(ctx, s.target.Table)
+	case s.layout.Pattern == nil:
+		t, err := r.table(ctx, s.layout.Target.Table)
 		if err != nil {
 			return nil, err
 		}
 		r.at = t.at
-		r.rows = s.newRows(t.Table)
+		r.rows = s.layout.NewRows(t.Table)
 	}
-	if s.target.Mode != Insert {
+	if s.layout.Target.Mode != Insert {
 		return &keyReader{tableSet: r}, nil
 	}
 	return &rowReader{tableSet: r}, nil
@@ -71,7 +73,7 @@ func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func(
 
 // tableSet describes and reads the tables of an audit, in any mode.
 type tableSet struct {
-	*layout
+	layout   *model.Layout
 	store    store
 	at       audited.Origin
 	access   TableAccess
@@ -81,7 +83,7 @@ type tableSet struct {
 	unproved []string
 
 	rows   *sinks.Rows
-	chunk  chunk
+	chunk  planning.Chunk
 	digest readback.Digest
 	// asksServer is true once a value has needed a normal form.
 	asksServer, isPrefetching bool
@@ -92,7 +94,7 @@ type tableSet struct {
 // readTable is a table with a comparison for each column. Stored is nil if it is missing.
 type readTable struct {
 	*Table
-	filler      *filler
+	filler      *planning.Filler
 	at          audited.Origin
 	comparisons []Comparison
 	// defaulted lists the columns in which an absent field gives the default. lacked marks those
@@ -112,8 +114,8 @@ type readTable struct {
 func (r *tableSet) Close() { r.release() }
 
 func (r *tableSet) Traits() readback.Traits {
-	traits := readback.Traits{Notes: r.notes, Unproved: r.unproved, Totals: r.target.Mode == Accumulate}
-	traits.KnowsTakeover = r.names == nil // the tables of a pattern have no such note
+	traits := readback.Traits{Notes: r.notes, Unproved: r.unproved, Totals: r.layout.Target.Mode == Accumulate}
+	traits.KnowsTakeover = r.layout.Pattern == nil // the tables of a pattern have no such note
 	for _, t := range r.tables {
 		traits.UnsetColumns = append(traits.UnsetColumns, t.unset.WithValues()...)
 		for _, column := range t.unset.Set() {
@@ -161,19 +163,19 @@ func (r *tableSet) table(ctx context.Context, name string) (*readTable, error) {
 	if t := r.tables[name]; t != nil {
 		return t, nil
 	}
-	t := &readTable{Table: r.newTable(name), at: r.at, comparisons: make([]Comparison, len(r.columns)+len(r.flag)), lacked: map[int]bool{}}
-	t.filler = newFiller(r.layout, t.Table)
+	t := &readTable{Table: r.layout.NewTable(name), at: r.at, comparisons: make([]Comparison, len(r.layout.Columns)+len(r.layout.Flag)), lacked: map[int]bool{}}
+	t.filler = planning.NewFiller(r.layout, t.Table)
 	err := r.access(ctx, func(db TableReader) (err error) {
 		if t.Stored, err = db.Describe(ctx, name); err != nil || t.Stored == nil {
 			return err
 		}
 		return r.compareColumns(db, t)
 	})
-	if err != nil && (r.names == nil || !Misfit.Is(err)) { // the sink refuses records for a misfit
-		return nil, fmt.Errorf("reading table %q in %s: %w", name, r.traits.Where, err)
+	if err != nil && (r.layout.Pattern == nil || !Misfit.Is(err)) { // the sink refuses records for a misfit
+		return nil, fmt.Errorf("reading table %q in %s: %w", name, r.layout.Traits.Where, err)
 	}
-	if t.Stored == nil && r.names == nil {
-		r.note("Table %q does not exist in %s.", name, r.traits.Where)
+	if t.Stored == nil && r.layout.Pattern == nil {
+		r.note("Table %q does not exist in %s.", name, r.layout.Traits.Where)
 	} else if t.Stored != nil && r.tables[t.Stored.Name] != nil { // another spelling of its name
 		t = r.tables[t.Stored.Name]
 	} else if t.Stored != nil {
@@ -184,10 +186,10 @@ func (r *tableSet) table(ctx context.Context, name string) (*readTable, error) {
 }
 
 func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
-	if r.fields {
-		t.Table = r.auditedTable(t.Name, t.Stored)
-		t.filler = newFiller(r.layout, t.Table)
-		t.at, t.comparisons = r.originIn(t.Columns), make([]Comparison, len(t.Columns))
+	if r.layout.HasFields {
+		t.Table = planning.AuditedTable(r.layout, t.Name, t.Stored)
+		t.filler = planning.NewFiller(r.layout, t.Table)
+		t.at, t.comparisons = r.layout.OriginIn(t.Columns), make([]Comparison, len(t.Columns))
 		if t.Mode == Insert && !t.at.HasOffsets() {
 			return errors.New("the rows do not identify their source records: add the columns _topic, _partition and _offset to the table")
 		}
@@ -196,13 +198,13 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 		t.Stored = nil
 		return Misfit.Mark(err)
 	}
-	r.markKept(t.Table)
-	t.folder = r.newRestFolder(t)
+	planning.MarkKept(r.layout, t.Table)
+	t.folder = newRestFolder(r.layout, t)
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		is := t.Stored.column(c.Name)
+		is := model.FindStored(t.Stored, c.Name)
 		isPart := slices.Contains([]int{t.at.Receiver, t.at.Topic, t.at.Partition, t.at.Offset}, i)
-		if r.fields && is != nil && is.HasDefault && !isPart {
+		if r.layout.HasFields && is != nil && is.HasDefault && !isPart {
 			t.defaulted = append(t.defaulted, i)
 		}
 		if is == nil {
@@ -213,8 +215,8 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 			t.comparisons[i].Select = "NULL"
 			continue
 		}
-		c.Name, c.stored = is.Name, is
-		if r.traits.Server {
+		c.Name, model.BindingOf(c).Stored = is.Name, is
+		if r.layout.Traits.Server {
 			c.Type = is.Type
 		}
 		how := db.Comparison(is)
@@ -226,7 +228,7 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 		if how.Caveat != "" {
 			r.note("Column %q has type %s: %s.", c.Name, is.SQL, how.Caveat)
 		}
-		if r.fields && !isPart && c.mayBelongToApplication() {
+		if r.layout.HasFields && !isPart && mayBelongToApplication(c) {
 			t.unset.Add(i, c.Name)
 		}
 	}
@@ -237,13 +239,13 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 
 // mayBelongToApplication reports whether a stored column is the application's, unless some record
 // has a field for it. The comparison of a column that keeps absent values already allows for that.
-func (c *Column) mayBelongToApplication() bool {
-	return !c.isSinks() && !c.NotNull() && !c.Version && !c.KeepsAbsent && !c.stored.HasDefault
+func mayBelongToApplication(c *Column) bool {
+	return !isSinks(c) && !c.NotNull() && !c.Version && !c.KeepsAbsent && !model.StoredOf(c).HasDefault
 }
 
 // isSinks reports whether the mapping or the sink itself fills a column, or the sink has created it for a field.
-func (c *Column) isSinks() bool {
-	return c.cell > 0 || c.isRest || c.MarksDeleted || c.note.field != "" || byname.IsOrigin(c.Name)
+func isSinks(c *Column) bool {
+	return model.BindingOf(c).Cell > 0 || model.IsRest(c) || c.MarksDeleted || model.BindingOf(c).Note.Field != "" || byname.IsOrigin(c.Name)
 }
 
 // noteSetColumns takes the rows of one record. A field that is null sets its column too.
@@ -258,9 +260,9 @@ func (r *tableSet) findKeyColumns(t *Table) error {
 	switch {
 	case t.Mode == Insert:
 		return nil
-	case len(r.target.Key) == 0:
-		return r.takePrimaryKey(t)
-	case len(t.keyNames()) < len(r.target.Key):
+	case len(r.layout.Target.Key) == 0:
+		return planning.TakePrimaryKey(r.layout, t)
+	case len(model.KeyNames(t)) < len(r.layout.Target.Key):
 		return errors.New("the table is missing a key column")
 	}
 	return nil
@@ -274,7 +276,7 @@ func (r *tableSet) bind(ctx context.Context, name string) (t *readTable, unfit, 
 
 // noteOpaque notes if the chunk has a value that the audit cannot compare.
 func (r *tableSet) noteOpaque(t *readTable) {
-	for _, row := range r.chunk.rows {
+	for _, row := range r.chunk.Rows {
 		for i := range row.Values {
 			if t.comparisons[i].opaque && !t.Columns[i].Key && !row.Values[i].IsNil() {
 				r.leaveUnproved("columns whose type cannot be compared")
@@ -301,7 +303,7 @@ func (r *tableSet) noteUnstored(t *readTable) {
 	}
 	fields := strings.Join(quoted, ", ")
 	r.note("Table %q has no column for %s. Those values are not stored and were not compared.", t.Name, fields)
-	if intended := r.target.AddColumnsStated && !r.target.AddColumns; !intended {
+	if intended := r.layout.Target.AddColumnsStated && !r.layout.Target.AddColumns; !intended {
 		r.leaveUnproved("fields that are not stored")
 	}
 }
@@ -313,7 +315,7 @@ func (r *tableSet) scanTable(ctx context.Context, t *readTable, where string, ea
 		r.note("Table %q has sums of floats, which were compared within the rounding error of their additions.", t.Name)
 	}
 	selected := List(t.Columns, func(i int, _ *Column) string { return t.comparisons[i].Select })
-	query := "SELECT " + selected + " FROM " + r.dialect.Qualify(t.Name) + where
+	query := "SELECT " + selected + " FROM " + r.layout.Dialect.Qualify(t.Name) + where
 	// The scan has the connection, so a row that needs another query waits for its end.
 	var postponed [][]Value
 	take := func(values []Value) error {
@@ -327,7 +329,7 @@ func (r *tableSet) scanTable(ctx context.Context, t *readTable, where string, ea
 		return nil
 	}
 	if err := r.access(ctx, func(db TableReader) error { return db.Stream(ctx, query, take) }); err != nil {
-		return fmt.Errorf("reading table %q in %s: %w", t.Name, r.traits.Where, err)
+		return fmt.Errorf("reading table %q in %s: %w", t.Name, r.layout.Traits.Where, err)
 	}
 	if err := r.fetchForms(ctx, t); err != nil {
 		return err
@@ -354,7 +356,7 @@ func (r *tableSet) prepareRow(t *readTable, values []Value) {
 // parse converts a server's texts. One that the sink cannot have written stays, and so it differs.
 func (r *tableSet) parse(t *readTable, values []Value) {
 	for i, v := range values {
-		if r.traits.Server && v.Class != Null && typed.Convert(&t.Columns[i].Type, &typed.Rules{}, &v) == nil {
+		if r.layout.Traits.Server && v.Class != Null && typed.Convert(&t.Columns[i].Type, &typed.Rules{}, &v) == nil {
 			values[i] = v
 		}
 	}

@@ -17,7 +17,7 @@ func (r *rowReader) HasOlderRows(ctx context.Context) (found bool, err error) {
 		if t.Stored == nil || t.Name != name || found || err != nil {
 			continue
 		}
-		query := "SELECT 1 FROM " + r.dialect.Qualify(t.Name) + " WHERE " + r.dialect.Quote(t.Columns[t.at.Offset].Name) + " IS NULL LIMIT 1"
+		query := "SELECT 1 FROM " + r.layout.Dialect.Qualify(t.Name) + " WHERE " + r.layout.Dialect.Quote(t.Columns[t.at.Offset].Name) + " IS NULL LIMIT 1"
 		err = r.access(ctx, func(db TableReader) error {
 			return db.Stream(ctx, query, func([]Value) error {
 				found = true
@@ -71,7 +71,7 @@ func shareOf(values []Value) share {
 
 // isOwnShare reports whether a share is that of this sink, which need not be open.
 func (st store) isOwnShare(s share) bool {
-	n := st.neighbours
+	n := st.layout.Neighbours
 	return st.hasPatternOf(s) && (n == nil || ((n.Gateway == "" || n.Gateway == s.gateway) && n.Self == s.sink))
 }
 
@@ -84,14 +84,14 @@ func (r *tableSet) streamLedger(ctx context.Context, query string, each func([]V
 		return db.Stream(ctx, query, each)
 	})
 	if err != nil {
-		return fmt.Errorf("reading forebay_ledger in %s: %w", r.traits.Where, err)
+		return fmt.Errorf("reading forebay_ledger in %s: %w", r.layout.Traits.Where, err)
 	}
 	return nil
 }
 
 // eachTableNote passes on the claimed tables whose owners still exist, if the sink has a pattern.
 func (r *tableSet) eachTableNote(ctx context.Context, each func(tableNote, share)) error {
-	if r.names == nil {
+	if r.layout.Pattern == nil {
 		return nil
 	}
 	query := `SELECT s.target, s.gateway, s.sink, l.sink FROM ` + r.store.own("ledger") + ` l JOIN ` + r.store.own("sinks") + ` s ON s.gateway = l.gateway

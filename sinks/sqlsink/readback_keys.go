@@ -14,6 +14,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks/internal/audited"
+	"forebay/sinks/sqlsink/internal/model"
 )
 
 // keyReader reads back the tables of an upsert or of totals. Each column outside the key is a cell,
@@ -59,7 +60,7 @@ func (r *keyReader) withRows(t *readTable, _ *record.Record, into *readback.Outc
 		return nil
 	}
 	r.noteOpaque(t)
-	for _, row := range r.chunk.rows {
+	for _, row := range r.chunk.Rows {
 		t.folder.foldWrite(&row)
 		w, err := r.writeOf(t, row.Values, row.Delete)
 		if err != nil {
@@ -69,7 +70,7 @@ func (r *keyReader) withRows(t *readTable, _ *record.Record, into *readback.Outc
 			w.Cells = r.softDeleteCells(t, row.Values)
 		} else if !row.Delete {
 			w.Cells = r.cellsOf(t, row.Values)
-			w.Members = r.membersOf(t, row.restPatch)
+			w.Members = r.membersOf(t, model.InfoOf(&row).RestPatch)
 			w.Amounts = r.amountsOf(t, row.Values)
 		}
 		w.Locator = r.locatorOf(t, row.Values)
@@ -92,7 +93,7 @@ func (t *readTable) versionColumn() int {
 }
 
 func (t *readTable) isCell(column int) bool {
-	return !t.Columns[column].Key && !t.isTotal(column) && mergedColumn(t.Table) != column
+	return !t.Columns[column].Key && !t.isTotal(column) && model.MergedColumn(t.Table) != column
 }
 
 func (r *keyReader) cellsOf(t *readTable, values []Value) []readback.Cell {
@@ -131,8 +132,8 @@ func (r *keyReader) cellOf(t *readTable, column int, v Value) readback.Cell {
 	if v.IsNil() {
 		v = Value{}
 		// A database may also put a counter or the time in the place of NULL.
-		hasDefault := c.stored != nil && c.stored.HasDefault
-		cell.Open = hasDefault && (absent || !c.stored.Nullable || t.Stored.GeneratesID(c.Name))
+		hasDefault := model.StoredOf(c) != nil && model.StoredOf(c).HasDefault
+		cell.Open = hasDefault && (absent || !model.StoredOf(c).Nullable || t.Stored.GeneratesID(c.Name))
 	}
 	if cell.Open {
 		r.noteDefault(t, column)
@@ -147,7 +148,9 @@ func (r *keyReader) digestOf(t *readTable, column int, v Value) uint64 {
 }
 
 func (r *keyReader) membersOf(t *readTable, object []byte) []readback.Member {
-	return r.members.Of(object, func(json []byte) uint64 { return r.digestOf(t, mergedColumn(t.Table), Value{Class: JSON, Bytes: json}) })
+	return r.members.Of(object, func(json []byte) uint64 {
+		return r.digestOf(t, model.MergedColumn(t.Table), Value{Class: JSON, Bytes: json})
+	})
 }
 
 // keyOf does not know the collation. Texts that a usual one takes for equal differ only in their
@@ -220,7 +223,7 @@ func (r *keyReader) ScanKeyed(ctx context.Context, each func(*readback.KeyedRow)
 func (r *keyReader) checkUnaltered(ctx context.Context, t *readTable) error {
 	return r.access(ctx, func(db TableReader) error {
 		now, err := db.Describe(ctx, t.Name)
-		if err == nil && !t.Stored.sameAs(now) {
+		if err == nil && !model.SameDefinition(t.Stored, now) {
 			return fmt.Errorf("table %q was altered during the audit: run the audit again", t.Name)
 		}
 		return err
@@ -239,7 +242,7 @@ func (r *keyReader) found(t *readTable, values []Value, each func(*readback.Keye
 	}
 	row.Key = r.keyOf(t, values)
 	if i := t.versionColumn(); i >= 0 {
-		row.Version, _ = t.comparisons[i].version(values[i], r.traits.Server)
+		row.Version, _ = t.comparisons[i].version(values[i], r.layout.Traits.Server)
 	}
 	for i, v := range values {
 		if t.isCell(i) {
@@ -247,8 +250,8 @@ func (r *keyReader) found(t *readTable, values []Value, each func(*readback.Keye
 		}
 	}
 	row.Totals = t.totalsOf(values)
-	if mergedColumn(t.Table) >= 0 {
-		row.Members = r.membersOf(t, values[mergedColumn(t.Table)].Bytes)
+	if model.MergedColumn(t.Table) >= 0 {
+		row.Members = r.membersOf(t, values[model.MergedColumn(t.Table)].Bytes)
 	}
 	return each(&row)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"forebay/internal/readback"
+	"forebay/sinks/sqlsink/internal/model"
 )
 
 // KeySelector is an optional part of a Dialect. It lets an audit select rows by their keys.
@@ -18,7 +19,7 @@ type KeySelector interface {
 var _ readback.KeyFinder = (*keyReader)(nil)
 
 // UseLocators implements a part of [readback.KeyFinder].
-func (r *keyReader) UseLocators() { _, r.locates = r.dialect.(KeySelector) }
+func (r *keyReader) UseLocators() { _, r.locates = r.layout.Dialect.(KeySelector) }
 
 // locatorOf has the literal of a key with one column, and otherwise the condition for the row.
 func (r *keyReader) locatorOf(t *readTable, values []Value) readback.Locator {
@@ -28,12 +29,12 @@ func (r *keyReader) locatorOf(t *readTable, values []Value) readback.Locator {
 	case t.Stored == nil:
 		return readback.Locator{Table: t.Name, Key: "NULL"}
 	}
-	selector := r.dialect.(KeySelector)
+	selector := r.layout.Dialect.(KeySelector)
 	var literals []string
 	var columns []*Column
 	for i := range t.Columns {
 		if c := &t.Columns[i]; c.Key {
-			if c.stored == nil {
+			if model.StoredOf(c) == nil {
 				return readback.Locator{}
 			}
 			columns, literals = append(columns, c), append(literals, selector.KeyLiteral(c, &values[i]))
@@ -71,9 +72,9 @@ func (r *keyReader) FindKeyed(ctx context.Context, locators readback.Locators, e
 }
 
 func (r *keyReader) conditionFor(t *readTable, keys []string) string {
-	names := t.keyNames()
+	names := model.KeyNames(t.Table)
 	if len(names) > 1 {
 		return strings.Join(keys, " OR ")
 	}
-	return r.dialect.(KeySelector).KeyColumn(t.Table, t.columnNamed(names[0])) + " IN (" + strings.Join(keys, ", ") + ")"
+	return r.layout.Dialect.(KeySelector).KeyColumn(t.Table, model.ColumnNamed(t.Table, names[0])) + " IN (" + strings.Join(keys, ", ") + ")"
 }

@@ -101,7 +101,7 @@ func (r *tableSet) fetchForms(ctx context.Context, t *readTable) error {
 			for texts := range slices.Chunk(slices.Collect(maps.Keys(c.wanted)), maxNormalized) {
 				forms, err := db.(Normalizer).Normalize(ctx, c.stored, texts)
 				if err != nil {
-					return fmt.Errorf("converting values for column %q of table %q in %s: %w", c.stored.Name, t.Name, r.traits.Where, err)
+					return fmt.Errorf("converting values for column %q of table %q in %s: %w", c.stored.Name, t.Name, r.layout.Traits.Where, err)
 				}
 				for i, text := range texts {
 					c.known[text] = forms[i]
@@ -123,14 +123,14 @@ func (r *tableSet) normalizeChunk(ctx context.Context, t *readTable) (refused, e
 	if !r.isPrefetching {
 		t.normal.trim(2 * maxNormalBytes) // normally the next prefetch comes first
 	}
-	t.normal.eachValue(r.chunk.rows, func(c *normalColumn, v *Value) { c.form(v) })
+	t.normal.eachValue(r.chunk.Rows, func(c *normalColumn, v *Value) { c.form(v) })
 	if r.isPrefetching {
 		return nil, nil
 	}
 	if err := r.fetchForms(ctx, t); err != nil {
 		return nil, err
 	}
-	t.normal.eachValue(r.chunk.rows, func(c *normalColumn, v *Value) {
+	t.normal.eachValue(r.chunk.Rows, func(c *normalColumn, v *Value) {
 		*v, _ = c.form(v)
 		if v.IsNil() {
 			refused = fmt.Errorf("column %q rejects the value", c.stored.Name)

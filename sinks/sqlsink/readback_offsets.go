@@ -11,6 +11,7 @@ import (
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/sinks/internal/audited"
+	"forebay/sinks/sqlsink/internal/model"
 )
 
 // rowReader reads back the tables of an insert, by the offsets in their rows.
@@ -22,10 +23,10 @@ type rowReader struct {
 func (r *rowReader) Traits() readback.Traits {
 	traits := r.tableSet.Traits()
 	traits.Confuses = func(a, b string) bool {
-		return r.names == nil && r.at.Confuses(a, b)
+		return r.layout.Pattern == nil && r.at.Confuses(a, b)
 	}
 	for _, t := range r.tables {
-		if t.Stored != nil && comparesAsText(&Column{Type: t.Columns[t.at.Offset].stored.Type}) {
+		if t.Stored != nil && comparesAsText(&Column{Type: model.StoredOf(&t.Columns[t.at.Offset]).Type}) {
 			traits.Untraceable = "the table stores offsets as text"
 		}
 	}
@@ -76,7 +77,7 @@ func (r *rowReader) withRows(t *readTable, rec *record.Record, into *readback.Ou
 	if err := r.noteFilled(t, stream, rec.Offset); err != nil {
 		return err
 	}
-	for _, row := range r.chunk.rows {
+	for _, row := range r.chunk.Rows {
 		t.folder.foldRow(row.Values)
 		r.blank(stream, rec.Offset, t.defaulted, row.Values)
 		sum, err := digestValues(&r.digest, t.comparisons, row.Values)
@@ -101,7 +102,7 @@ func (r *rowReader) blank(s readback.Stream, offset int64, columns []int, values
 // a database may put a counter or the time in its place.
 func (r *rowReader) noteFilled(t *readTable, s readback.Stream, offset int64) error {
 	for _, i := range t.defaulted {
-		lacks := slices.ContainsFunc(r.chunk.rows, func(row Row) bool { return row.Values[i].IsNil() })
+		lacks := slices.ContainsFunc(r.chunk.Rows, func(row Row) bool { return row.Values[i].IsNil() })
 		if lacks {
 			r.noteDefault(t, i)
 		}
@@ -165,7 +166,7 @@ func (r *rowReader) scanSpans(ctx context.Context, t *readTable, spans map[readb
 }
 
 func (t *readTable) storesAs(column int, class Class) bool {
-	return column >= 0 && t.Stored.column(t.Columns[column].Name).Class == class
+	return column >= 0 && model.FindStored(t.Stored, t.Columns[column].Name).Class == class
 }
 
 func (t *readTable) hasNumericOffsets() bool {
@@ -177,7 +178,7 @@ func (r *rowReader) within(t *readTable, streams []readback.Stream, spans map[re
 	if !t.hasNumericOffsets() {
 		return ""
 	}
-	name := func(i int) string { return r.dialect.Quote(t.Columns[i].Name) }
+	name := func(i int) string { return r.layout.Dialect.Quote(t.Columns[i].Name) }
 	var terms []string
 	for _, s := range streams {
 		term := fmt.Sprintf("%s = %d AND %s BETWEEN %d AND %d", name(t.at.Partition), s.Partition, name(t.at.Offset), spans[s].First, spans[s].Last)

@@ -7,16 +7,17 @@ import (
 
 	"forebay/internal/readback"
 	"forebay/sinks/internal/aggregate"
+	"forebay/sinks/sqlsink/internal/model"
 )
 
 // functionOf returns what an update expression computes for its column, or 0 if that is unknown.
-func (l *layout) functionOf(column, update string) readback.Function {
+func functionOf(l *model.Layout, column, update string) readback.Function {
 	update = strings.ToLower(strings.Join(strings.Fields(update), ""))
-	if !l.traits.Server { // SQLite's names
+	if !l.Traits.Server { // SQLite's names
 		update = strings.NewReplacer("max(", "greatest(", "min(", "least(").Replace(update)
 	}
 	name := strings.ToLower(column)
-	spellings := []string{name, l.dialect.Quote(name)}
+	spellings := []string{name, l.Dialect.Quote(name)}
 	for _, spelling := range spellings {
 		if update == spelling+"+1" || update == "1+"+spelling {
 			return readback.Increment
@@ -27,9 +28,9 @@ func (l *layout) functionOf(column, update string) readback.Function {
 	}[aggregate.Of(update, spellings...)]
 }
 
-func (l *layout) hasKnownTotal() bool {
-	for column, update := range l.target.Update {
-		if l.functionOf(column, update) != 0 {
+func hasKnownTotal(l *model.Layout) bool {
+	for column, update := range l.Target.Update {
+		if functionOf(l, column, update) != 0 {
 			return true
 		}
 	}
@@ -49,7 +50,7 @@ func (r *tableSet) findTotals(t *readTable) {
 		if c.Update == "" {
 			continue
 		}
-		t.functions[i] = r.functionOf(c.Name, c.Update)
+		t.functions[i] = functionOf(r.layout, c.Name, c.Update)
 		if t.functions[i] == 0 {
 			r.note("Column %q was not compared, because its update expression is not a sum, a count, a minimum or a maximum.", c.Name)
 			r.leaveUnproved(unknownTotals)

@@ -10,6 +10,8 @@ import (
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // Rehearse deletes the rows, writes the records that feed passes on, and rolls all of that back. It thereby
@@ -22,8 +24,8 @@ func (d Deleter) Rehearse(ctx context.Context, what sinks.Deletion, feed readbac
 	}
 	defer conn.Close()
 	own := *d.sink.layout
-	own.mapper, own.names, own.logger = d.sink.ownMapper(), d.sink.names.Clone(), slog.New(slog.DiscardHandler)
-	r := &rehearsal{layout: &own, conn: conn, fillers: map[string]*filler{}}
+	own.Mapper, own.Pattern, own.Logger = d.sink.layout.OwnMapper(), d.sink.layout.Pattern.Clone(), slog.New(slog.DiscardHandler)
+	r := &rehearsal{layout: &own, conn: conn, fillers: map[string]*planning.Filler{}}
 	r.writer = newRowWriter(&own, writeOptions{careful: true})
 	if err := r.run(ctx, what, feed); err != nil {
 		return readback.Rehearsed{}, d.about(err)
@@ -33,14 +35,14 @@ func (d Deleter) Rehearse(ctx context.Context, what sinks.Deletion, feed readbac
 
 // rehearsal is one transaction that is never committed.
 type rehearsal struct {
-	*layout
+	layout *model.Layout
 	readback.Rehearsed
 	conn Conn
 	// fillers has the rehearsed tables, by the names that records give them.
-	fillers map[string]*filler
+	fillers map[string]*planning.Filler
 	writer  *rowWriter
 	rows    *sinks.Rows
-	chunk   chunk
+	chunk   planning.Chunk
 }
 
 func (r *rehearsal) run(ctx context.Context, what sinks.Deletion, feed readback.Feed) error {
@@ -51,9 +53,9 @@ func (r *rehearsal) run(ctx context.Context, what sinks.Deletion, feed readback.
 	if err != nil || len(r.fillers) == 0 {
 		return err
 	}
-	r.rows = r.newRows(nil)
-	if only := r.fillers[r.target.Table]; r.names == nil && only != nil {
-		r.rows = r.newRows(only.Table())
+	r.rows = r.layout.NewRows(nil)
+	if only := r.fillers[r.layout.Target.Table]; r.layout.Pattern == nil && only != nil {
+		r.rows = r.layout.NewRows(only.Table())
 	}
 	if err := feed(func(rec readback.Redelivered) error { return r.add(ctx, rec) }); err != nil {
 		return err
@@ -62,7 +64,7 @@ func (r *rehearsal) run(ctx context.Context, what sinks.Deletion, feed readback.
 }
 
 func (r *rehearsal) deleteAndBind(ctx context.Context, tx Tx, what sinks.Deletion) error {
-	selections, err := r.selectRows(ctx, tx, what)
+	selections, err := selectRows(ctx, r.layout, tx, what)
 	if err != nil {
 		return err
 	}
@@ -73,8 +75,8 @@ func (r *rehearsal) deleteAndBind(ctx context.Context, tx Tx, what sinks.Deletio
 		case !isNeeded:
 			continue
 		}
-		t, err := r.bind(ctx, tx, s.names[0], s.stored)
-		if errors.Is(err, errUndefined) { // a server cannot roll a change of the table back
+		t, err := bindTable(ctx, r.layout, tx, s.names[0], s.stored)
+		if errors.Is(err, planning.ErrUndefined) { // a server cannot roll a change of the table back
 			r.Untested = append(r.Untested, s.stored.Name)
 			continue
 		}
@@ -84,7 +86,7 @@ func (r *rehearsal) deleteAndBind(ctx context.Context, tx Tx, what sinks.Deletio
 		if err := s.delete(ctx, tx, ""); err != nil {
 			return fmt.Errorf("the DELETE would fail: %w", err)
 		}
-		f := newFiller(r.layout, t)
+		f := planning.NewFiller(r.layout, t)
 		for _, name := range s.names {
 			r.fillers[name] = f
 		}
@@ -94,10 +96,10 @@ func (r *rehearsal) deleteAndBind(ctx context.Context, tx Tx, what sinks.Deletio
 
 // hasConstraints reports whether the database may refuse a row that a trial accepts.
 func (r *rehearsal) hasConstraints(ctx context.Context, tx Tx, stored *Stored) (bool, error) {
-	isWritable := func(name string) bool { return name != ownID }
+	isWritable := func(name string) bool { return name != model.OwnID }
 	isParsedByServer := func(c StoredColumn) bool { return c.Class == Other }
 	// A conflict in the only unique index of an upsert is an update.
-	isKey := r.target.Mode == Upsert && len(stored.Unique) == 1
+	isKey := r.layout.Target.Mode == Upsert && len(stored.Unique) == 1
 	isUnique := !isKey && slices.ContainsFunc(stored.Unique, func(x Index) bool { return slices.ContainsFunc(x.Columns, isWritable) })
 	reader, ok := tx.(ConstraintReader)
 	if !ok || stored.Triggers || isUnique || slices.ContainsFunc(stored.Columns, isParsedByServer) {
@@ -108,9 +110,9 @@ func (r *rehearsal) hasConstraints(ctx context.Context, tx Tx, stored *Stored) (
 
 // add ignores a record that the mapping or the conversion refuses, because the trial has found that one.
 func (r *rehearsal) add(ctx context.Context, rec readback.Redelivered) error {
-	name := r.target.Table
-	if r.names != nil {
-		named, refused, err := r.names.Fetching(ctx, rec.Record)
+	name := r.layout.Target.Table
+	if r.layout.Pattern != nil {
+		named, refused, err := r.layout.Pattern.Fetching(ctx, rec.Record)
 		if refused != nil || err != nil {
 			return err
 		}
@@ -120,18 +122,18 @@ func (r *rehearsal) add(ctx context.Context, rec readback.Redelivered) error {
 	if f == nil {
 		return nil
 	}
-	if _, err := r.deleteVersion.ApplyAll(ctx, r.mapper, rec.Record, r.rows); len(r.rows.List) == 0 {
+	if _, err := r.layout.DeleteVersion.ApplyAll(ctx, r.layout.Mapper, rec.Record, r.rows); len(r.rows.List) == 0 {
 		return err
 	}
 	r.addNeeded(f, rec)
-	if len(r.chunk.rows) < r.traits.ChunkRows && r.chunk.size < r.traits.ChunkBytes {
+	if len(r.chunk.Rows) < r.layout.Traits.ChunkRows && r.chunk.Size < r.layout.Traits.ChunkBytes {
 		return nil
 	}
 	return r.flush(ctx)
 }
 
 // addNeeded leaves out the rows that later records replace. It marks a record whose refusal does not count.
-func (r *rehearsal) addNeeded(f *filler, rec readback.Redelivered) {
+func (r *rehearsal) addNeeded(f *planning.Filler, rec readback.Redelivered) {
 	var needed []sinks.Row
 	mayFail := rec.IsNew
 	for i, row := range r.rows.List {
@@ -147,14 +149,14 @@ func (r *rehearsal) addNeeded(f *filler, rec readback.Redelivered) {
 	if len(needed) == 0 {
 		return
 	}
-	r.chunk.addAll(f, needed)
+	r.chunk.AddAll(f, needed)
 	if mayFail {
-		r.chunk.rows[len(r.chunk.rows)-1].staleness = partlyStale
+		model.InfoOf(&r.chunk.Rows[len(r.chunk.Rows)-1]).Staleness = model.PartlyStale
 	}
 }
 
 func (r *rehearsal) flush(ctx context.Context) error {
-	groups := r.chunk.groups(r.traits.Server)
+	groups := groupRows(&r.chunk, r.layout.Traits.Server)
 	tried := slices.Concat(groups...) // a search reorders its rows
 	err := r.conn.Step(ctx, "rehearse", func(ctx context.Context, tx Tx) error {
 		for _, rows := range groups {
@@ -168,10 +170,10 @@ func (r *rehearsal) flush(ctx context.Context) error {
 		return err
 	}
 	for _, row := range tried {
-		if row.Refused != nil && !row.more && row.staleness == current {
-			r.Refuse(row.id, row.Refused)
+		if row.Refused != nil && !model.InfoOf(row).More && model.InfoOf(row).Staleness == model.Current {
+			r.Refuse(model.InfoOf(row).ID, row.Refused)
 		}
 	}
-	r.chunk.reset()
+	r.chunk.Reset()
 	return nil
 }

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-)
 
-// required tells whether each row needs a value for the column. A trigger may still give it.
-func (c *StoredColumn) required() bool { return !c.Nullable && !c.HasDefault && !c.Computed }
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
+)
 
 // refusedNull tells whether a database's reason speaks of NULL in a column.
 func refusedNull(reason, column string) bool {
@@ -18,21 +18,21 @@ func refusedNull(reason, column string) bool {
 // blameTable looks at a refused row. It returns an error, which ends the attempt, if the row lacks
 // a value that no record could give.
 func (p *pass) blameTable(row *Row) error {
-	t := row.table
+	t := model.InfoOf(row).Table
 	if t == nil { // the database has not seen the row
 		return nil
 	}
 	for i := range t.Stored.Columns {
 		is := &t.Stored.Columns[i]
-		if !is.required() || !refusedNull(row.Refused.Error(), is.Name) {
+		if !model.IsRequired(is) || !refusedNull(row.Refused.Error(), is.Name) {
 			continue
 		}
-		at := slices.IndexFunc(t.Columns, func(c Column) bool { return c.stored == is })
+		at := slices.IndexFunc(t.Columns, func(c Column) bool { return model.StoredOf(&c) == is })
 		if at < 0 && !p.isolatesTables() {
 			return fmt.Errorf("column %q of table %q is NOT NULL, but nothing provides a value for it. "+
 				"The sink is blocked until you give the column a default or add it to mapping.columns", is.Name, t.Name)
 		}
-		if at >= 0 && p.fields && t.Columns[at].cell == 0 && !t.Columns[at].KeepsAbsent {
+		if at >= 0 && p.layout.HasFields && model.BindingOf(&t.Columns[at]).Cell == 0 && !t.Columns[at].KeepsAbsent {
 			p.fillers[t].NoteMissed(at)
 		}
 	}
@@ -44,13 +44,13 @@ const maxGiven = 10_000
 
 // checkRequired fails if rows were refused for the lack of a field that no record has had since
 // the sink was made. The table is then ahead of the producers, and no record is at fault.
-func (s *Sink) checkRequired(f *filler) error {
+func (s *Sink) checkRequired(f *planning.Filler) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := f.Table()
 	for i, c := range t.Columns {
 		switch id := [2]string{t.Name, c.Name}; {
-		case f.WasGiven(i) && c.stored.required() && len(s.given) < maxGiven:
+		case f.WasGiven(i) && model.IsRequired(model.StoredOf(&c)) && len(s.given) < maxGiven:
 			s.given[id] = true
 		case f.WasMissed(i) && !f.WasGiven(i) && !s.given[id]:
 			return fmt.Errorf("column %q of table %q is NOT NULL, but no record in the batch has such a field. The sink is blocked: "+

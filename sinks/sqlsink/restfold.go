@@ -12,24 +12,15 @@ import (
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/rest"
+	"forebay/sinks/sqlsink/internal/model"
 )
-
-// auditedTable is fieldTable with the columns that a delivery fills. A column of the mapping that
-// has not been added yet is not among them, so its values belong in the rest column.
-func (l *layout) auditedTable(name string, stored *Stored) *Table {
-	t := l.fieldTable(name, stored)
-	if l.rest != nil {
-		t.Columns = slices.DeleteFunc(t.Columns, func(c Column) bool { return c.stored == nil && !c.isRest && l.awaitsValue(&c) })
-	}
-	return t
-}
 
 // restFolder lets an audit compare rows that were written before a column was added or widened. It
 // moves each member of the rest column to where a delivery would put it today. The audit folds both
 // the expected and the stored rows, so rows that were equal before remain equal. A nil restFolder
 // does nothing.
 type restFolder struct {
-	layout *layout
+	layout *model.Layout
 	table  *readTable
 	// column is the index of the rest column.
 	column  int
@@ -42,20 +33,20 @@ type restFolder struct {
 	lacksForm bool
 }
 
-func (l *layout) newRestFolder(t *readTable) *restFolder {
-	if !l.fields || l.rest == nil || !l.target.AddColumns {
+func newRestFolder(l *model.Layout, t *readTable) *restFolder {
+	if !l.HasFields || l.Rest == nil || !l.Target.AddColumns {
 		return nil
 	}
 	names := make([]string, len(t.Columns))
 	for i := range t.Columns {
-		if c := &t.Columns[i]; !c.isRest && !c.NotNull() && !c.Version && !c.MarksDeleted && !byname.IsOrigin(c.Name) {
-			names[i] = c.fieldName()
+		if c := &t.Columns[i]; !model.IsRest(c) && !c.NotNull() && !c.Version && !c.MarksDeleted && !byname.IsOrigin(c.Name) {
+			names[i] = model.FieldName(c)
 		}
 	}
-	f := &restFolder{layout: l, table: t, column: t.restColumn(), matcher: typed.NewMatcher(names)}
+	f := &restFolder{layout: l, table: t, column: model.RestColumn(t.Table), matcher: typed.NewMatcher(names)}
 	f.matcher.SkipAmbiguous = true
 	for i := range t.Columns {
-		if t.Columns[i].note.field != "" {
+		if model.BindingOf(&t.Columns[i]).Note.Field != "" {
 			f.matcher.RequireExact(i)
 		}
 	}
@@ -79,11 +70,11 @@ func (f *restFolder) foldRow(values []Value) {
 func (f *restFolder) foldWrite(row *Row) {
 	switch {
 	case f == nil || row.Delete:
-	case mergedColumn(f.table.Table) < 0:
+	case model.MergedColumn(f.table.Table) < 0:
 		f.foldRow(row.Values)
 	default:
-		if patch, ok := f.fold(row.Values, row.restPatch, true); ok {
-			row.restPatch = patch
+		if patch, ok := f.fold(row.Values, model.InfoOf(row).RestPatch, true); ok {
+			model.InfoOf(row).RestPatch = patch
 		}
 	}
 }
@@ -117,7 +108,7 @@ func (f *restFolder) fold(values []Value, object []byte, isPatch bool) (remainin
 // columnOf matches one member at a time, because a patch may name a field twice.
 func (f *restFolder) columnOf(member int) int {
 	to, err := f.matcher.Match(f.members[member : member+1])
-	if err != nil || to[0] < 0 || f.table.Columns[to[0]].stored == nil {
+	if err != nil || to[0] < 0 || model.StoredOf(&f.table.Columns[to[0]]) == nil {
 		return -1
 	}
 	return to[0]
@@ -137,7 +128,7 @@ func (f *restFolder) move(column int, member typed.Field, held *Value) (whole bo
 		whole = whole && !v.IsNil()
 	}
 	how := &f.table.comparisons[column]
-	isRounded := whole && f.table.Columns[column].expression == "" && (how.opaque || how.ServerParses || isRounding(held, &v))
+	isRounded := whole && model.BindingOf(&f.table.Columns[column]).Expression == "" && (how.opaque || how.ServerParses || isRounding(held, &v))
 	if !held.IsNil() && !isRounded {
 		return false
 	}
@@ -150,7 +141,7 @@ func (f *restFolder) move(column int, member typed.Field, held *Value) (whole bo
 // convert treats a member as a delivery treats a field. It returns NULL if the column rejects it.
 func (f *restFolder) convert(column int, member *typed.Field) (v Value, whole bool) {
 	c := &f.table.Columns[column]
-	if f.layout.unwraps { // JSON has lost the field's schema, and has spelled its bytes in base64
+	if f.layout.Unwraps { // JSON has lost the field's schema, and has spelled its bytes in base64
 		member.Kind = "string"
 		if decoded, err := base64.StdEncoding.AppendDecode(nil, member.Bytes); c.Class == Bytes && member.Class == Text && err == nil {
 			member.Value = Value{Class: Bytes, Bytes: decoded}

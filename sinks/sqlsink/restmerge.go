@@ -9,41 +9,18 @@ import (
 	"strconv"
 	"strings"
 
-	"forebay/internal/typed"
-	"forebay/sinks"
 	"forebay/sinks/internal/bykey"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // maxMergedRows bounds the keys of one query. SQLite refuses an expression of 1,000 terms.
 const maxMergedRows = 256
 
-// mergesRest tells whether a record changes only those members of the stored rest column that it
-// names. A change event has the whole row, and replaces them all.
-func (l *layout) mergesRest() bool {
-	return l.rest != nil && l.target.Absent == Keep && !l.changes && !l.target.IgnoreDuplicates
-}
-
-// takeRestPatch returns the rest of the current row, with a null for each field of the record.
-func (f *filler) takeRestPatch(row *sinks.Row) ([]byte, error) {
-	var err error
-	for i := 0; i < len(row.Fields) && err == nil; i++ {
-		err = f.rest.Add(row.Fields[i].Name, &Value{})
-	}
-	for i := 0; i < len(row.Cells) && err == nil; i++ {
-		c := &f.layout.columns[i]
-		if field := f.layout.fieldOfCell(row, i); field != nil {
-			err = f.rest.Add(field.Name, &Value{})
-		} else if row.Cells[i].Class != typed.Absent {
-			err = f.rest.Add([]byte(c.Name), &Value{})
-		}
-	}
-	return f.rest.Take().Bytes, err
-}
-
 // restMerger writes rows whose rest column depends on the stored one. It merges outside the
 // database, because the functions of MySQL round numbers. It serves the goroutine that writes.
 type restMerger struct {
-	*layout
+	layout *model.Layout
 	column int
 	// window is how many rows the next query looks up. It follows how many the dialect takes.
 	window  int
@@ -54,9 +31,9 @@ type restMerger struct {
 func (m *restMerger) write(ctx context.Context, tx Tx, rows []*Row, careful bool) (int, error) {
 	matcher, ok := tx.(KeyMatcher)
 	if !ok {
-		return 1, Misfit.Mark(fmt.Errorf(`%s does not support absent = "keep" together with mapping.rest`, m.traits.Where))
+		return 1, Misfit.Mark(fmt.Errorf(`%s does not support absent = "keep" together with mapping.rest`, m.layout.Traits.Where))
 	}
-	t, keys := rows[0].table, make([]string, min(len(rows), m.window))
+	t, keys := model.InfoOf(rows[0]).Table, make([]string, min(len(rows), m.window))
 	for i := range keys {
 		keys[i] = matcher.KeySQL(t, rows[i])
 	}
@@ -75,8 +52,8 @@ func (m *restMerger) write(ctx context.Context, tx Tx, rows []*Row, careful bool
 
 // read returns the stored rest for the first row of each key.
 func (m *restMerger) read(ctx context.Context, tx KeyMatcher, t *Table, keys []string, careful bool) ([][]byte, error) {
-	column := m.dialect.Quote(t.Columns[m.column].Name)
-	found, err := tx.QueryByKeys(ctx, "SELECT "+firstMatchSQL(slices.All(keys))+", "+column+" FROM "+m.dialect.Qualify(t.Name)+
+	column := m.layout.Dialect.Quote(t.Columns[m.column].Name)
+	found, err := tx.QueryByKeys(ctx, "SELECT "+firstMatchSQL(slices.All(keys))+", "+column+" FROM "+m.layout.Dialect.Qualify(t.Name)+
 		" WHERE "+column+" IS NOT NULL AND ("+strings.Join(keys, " OR ")+")", careful)
 	stored := make([][]byte, len(keys))
 	for _, row := range found {
@@ -107,7 +84,7 @@ func (m *restMerger) fill(rows []*Row, keys []string, stored [][]byte) (n int, r
 		known bool
 	}
 	// A version may hold a row back, and a file refuses single rows.
-	allApply := m.traits.Server && m.target.Version == ""
+	allApply := m.layout.Traits.Server && m.layout.Target.Version == ""
 	byKey := map[string]state{}
 	m.objects.Reset()
 	for i, key := range keys {
@@ -128,21 +105,21 @@ func (m *restMerger) fill(rows []*Row, keys []string, stored [][]byte) (n int, r
 
 // fillRow applies a row's patch to a stored object, and returns the result.
 func (m *restMerger) fillRow(row *Row, stored []byte) ([]byte, error) {
-	c, v := &row.table.Columns[m.column], &row.Values[m.column]
+	c, v := &model.InfoOf(row).Table.Columns[m.column], &row.Values[m.column]
 	*v = Value{}
-	if row.Delete && m.target.SoftDelete != "" {
+	if row.Delete && m.layout.Target.SoftDelete != "" {
 		return stored, nil
 	}
 	if row.Delete {
 		return nil, nil
 	}
-	if err := m.objects.Merge(stored, row.restPatch); err != nil {
+	if err := m.objects.Merge(stored, model.InfoOf(row).RestPatch); err != nil {
 		return nil, c.Refuse(bykey.ErrStoredRest)
 	}
-	*v = c.restValue(&m.objects.Builder)
+	*v = planning.RestValue(c, &m.objects.Builder)
 	if v.IsNil() {
 		return nil, nil
 	}
 	merged := v.Bytes
-	return merged, m.fit(c, v)
+	return merged, planning.Fit(m.layout, c, v)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"forebay/internal/typed"
+	"forebay/sinks/sqlsink/internal/model"
 )
 
 // keyedWrite writes rows whose rest column was merged key by key. That merge is wrong if the table
@@ -15,7 +16,7 @@ import (
 // database knows its collations, so keyedWrite asks it after the write, and undoes a write in which
 // two spellings have met.
 type keyedWrite struct {
-	*layout
+	layout  *model.Layout
 	tx      Tx
 	matcher KeyMatcher
 	careful bool
@@ -23,7 +24,7 @@ type keyedWrite struct {
 
 // write is [RowWriter.Write]. keys has the [KeyMatcher.KeySQL] of each row.
 func (w keyedWrite) write(ctx context.Context, rows []*Row, keys []string) (int, error) {
-	t := rows[0].table
+	t := model.InfoOf(rows[0]).Table
 	for mayHaveEqualKeys(rows, keys) {
 		if err := w.tx.Exec(ctx, "SAVEPOINT forebay_keys"); err != nil {
 			return 0, err
@@ -33,7 +34,7 @@ func (w keyedWrite) write(ctx context.Context, rows []*Row, keys []string) (int,
 		if err == nil {
 			distinct, err = w.countDistinct(ctx, t, keys[:n])
 		}
-		transactionSurvives := err == nil || (BadRow.Is(err) && (w.careful || !w.traits.Aborts))
+		transactionSurvives := err == nil || (BadRow.Is(err) && (w.careful || !w.layout.Traits.Aborts))
 		if !transactionSurvives {
 			return n, err
 		}
@@ -72,7 +73,7 @@ func (w keyedWrite) countDistinct(ctx context.Context, t *Table, keys []string) 
 		}
 	}
 	first, last := firstMatchSQL(slices.All(spellings)), firstMatchSQL(slices.Backward(spellings))
-	found, err := w.matcher.QueryByKeys(ctx, "SELECT "+first+", "+last+" FROM "+w.dialect.Qualify(t.Name)+
+	found, err := w.matcher.QueryByKeys(ctx, "SELECT "+first+", "+last+" FROM "+w.layout.Dialect.Qualify(t.Name)+
 		" WHERE "+strings.Join(spellings, " OR "), w.careful)
 	distinct := len(keys)
 	for _, row := range found {
@@ -93,7 +94,7 @@ func mayHaveEqualKeys(rows []*Row, keys []string) bool {
 	if !slices.ContainsFunc(keys, func(key string) bool { return key != keys[0] }) {
 		return false
 	}
-	t := rows[0].table
+	t := model.InfoOf(rows[0]).Table
 	bytewise := !slices.ContainsFunc(t.Stored.Unique, func(x Index) bool { return x.IsKeyOf(t) && !x.Bytewise })
 	for i := range t.Columns {
 		c := &t.Columns[i]
@@ -111,7 +112,7 @@ func isCanonical(t *Type, v *Value, bytewise bool) bool {
 		return v.Class == t.Class
 	case Text:
 		if t.Base == "uuid" {
-			return len(v.Bytes) == 36 && bytes.Count(v.Bytes, []byte("-")) == 4 && isUUID(v.Bytes) && !bytes.ContainsAny(v.Bytes, "ABCDEF")
+			return len(v.Bytes) == 36 && bytes.Count(v.Bytes, []byte("-")) == 4 && model.IsUUID(v.Bytes) && !bytes.ContainsAny(v.Bytes, "ABCDEF")
 		}
 		return t.Class == Text && bytewise
 	}

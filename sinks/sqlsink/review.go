@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"forebay/internal/notice"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // review judges and reports how the records have met each table.
@@ -16,7 +17,7 @@ func (p *pass) review(ctx context.Context) error {
 		}
 		done[b.table] = true
 		f := b.filler
-		f.report(ctx)
+		f.Report(ctx)
 		if err := p.sink.checkRequired(f); err != nil && !p.isolatesTables() {
 			return err
 		}
@@ -26,17 +27,17 @@ func (p *pass) review(ctx context.Context) error {
 }
 
 // warnOfRows raises the notices for the rows of one table, before the batch is settled.
-func (s *Sink) warnOfRows(f *filler) {
+func (s *Sink) warnOfRows(f *planning.Filler) {
 	t, findings := f.Table(), f.Findings()
 	if s.fixed != "" {
-		findings = append(findings, s.unknownPreserved(t)...)
+		findings = append(findings, planning.UnknownPreserved(s.layout, t)...)
 	}
 	findings = s.withoutExplained(t.Name, findings)
 	s.warn(t.Name, t.Stored, findings...)
 	s.warnOfUnstored(f)
 	s.warnOfSpellings(f)
-	if i := slices.IndexFunc(findings, func(f finding) bool { return f.code == notice.ColumnTooNarrow }); i >= 0 {
-		s.obstacles.noteNarrow(t.Name, findings[i].column)
+	if i := slices.IndexFunc(findings, func(f planning.Finding) bool { return f.Code == notice.ColumnTooNarrow }); i >= 0 {
+		s.obstacles.noteNarrow(t.Name, findings[i].Column)
 	}
 }
 
@@ -56,25 +57,25 @@ func (a *attempt) isolatesTables() bool { return a.fixed == "" && !a.batch.Drops
 
 // needsSurvey tells whether the sink should try to change a table for the rows so far.
 func (p *pass) needsSurvey(b binding) bool {
-	if !p.fields || p.grown {
+	if !p.layout.HasFields || p.grown {
 		return false
 	}
-	return slices.ContainsFunc(b.filler.TakeWants(), func(w want) bool {
-		if o, known := p.sink.obstacles.find(b.table.Name, w.subject); known {
+	return slices.ContainsFunc(b.filler.TakeWants(), func(w planning.Want) bool {
+		if o, known := p.sink.obstacles.find(b.table.Name, w.Subject); known {
 			// A record is never refused for an obstacle that may have been removed.
-			return o.isDue() || (!w.optional && !o.bypassed)
+			return o.isDue() || (!w.Optional && !o.bypassed)
 		}
-		return !w.optional || !b.staysNarrow
+		return !w.Optional || !b.staysNarrow
 	})
 }
 
 // withoutExplained drops the findings about narrow columns for which an obstacle has its own finding.
-func (s *Sink) withoutExplained(table string, findings []finding) []finding {
-	return slices.DeleteFunc(findings, func(f finding) bool {
-		if f.code != notice.ColumnTooNarrow {
+func (s *Sink) withoutExplained(table string, findings []planning.Finding) []planning.Finding {
+	return slices.DeleteFunc(findings, func(f planning.Finding) bool {
+		if f.Code != notice.ColumnTooNarrow {
 			return false
 		}
-		o, known := s.obstacles.find(table, f.column)
+		o, known := s.obstacles.find(table, f.Column)
 		return known && o.isLasting()
 	})
 }

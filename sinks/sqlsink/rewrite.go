@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"forebay/internal/notice"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // handOverWait is how long after its start a rewrite may delay Close. By then the statement either
@@ -24,7 +26,7 @@ func errRewriting(table string) error {
 func (h *alterHistory) rewriteNotice() notice.Notice {
 	text := fmt.Sprintf("is being rewritten since %s, as rewriteTables allows, to change these columns: %s",
 		h.StartedAt.UTC().Format(time.RFC3339), strings.Join(h.Running, ", "))
-	return finding{code: notice.TableRewrite, text: text, next: "Wait until the rewrite has finished; delivery to the table then resumes"}.about(h.Table)
+	return planning.Finding{Code: notice.TableRewrite, Text: text, Next: "Wait until the rewrite has finished; delivery to the table then resumes"}.About(h.Table)
 }
 
 // rewriter runs a lane's full rewrites, one at a time, and knows of those that others run. It is safe
@@ -124,16 +126,16 @@ func (s *Sink) startRewrite(lg *ledger, t *Table, changes []*change) {
 		switch {
 		case err == nil:
 		case ctx.Err() != nil:
-			s.logger.Info("the sink is closing while its table is being rewritten; the database server continues the rewrite", "table", t.Name)
+			s.layout.Logger.Info("the sink is closing while its table is being rewritten; the database server continues the rewrite", "table", t.Name)
 		default:
-			s.logger.Warn("failed to rewrite the table", "table", t.Name, "error", err)
+			s.layout.Logger.Warn("failed to rewrite the table", "table", t.Name, "error", err)
 		}
 	})
 }
 
 // rewrite records its start before it runs the statement, so that no crash can lead to a second run.
 func (r *alterRun) rewrite(ctx context.Context) error {
-	name, logger := r.table.Name, r.sink.logger
+	name, logger := r.table.Name, r.sink.layout.Logger
 	if ours, err := r.claimRewrite(ctx); !ours || err != nil {
 		return err
 	}
@@ -164,7 +166,7 @@ func (r *alterRun) claimRewrite(ctx context.Context) (ours bool, err error) {
 			return nil
 		}
 		stored, err := r.tx.Describe(ctx, r.table.Name)
-		if err != nil || !stored.sameAs(r.table.Stored) {
+		if err != nil || !model.SameDefinition(stored, r.table.Stored) {
 			return err
 		}
 		for _, c := range r.changes {
@@ -197,7 +199,7 @@ func (r *alterRun) recordRewrite(ctx context.Context, failure error) error {
 // would otherwise occupy a connection until its wait for the table's lock times out.
 func (a *attempt) checkRewrites(ctx context.Context) error {
 	s := a.sink
-	if !a.traits.Server || !a.target.AddColumns || !s.rewriter.isRepeated(a.batch.ID.Seq) {
+	if !a.layout.Traits.Server || !a.layout.Target.AddColumns || !s.rewriter.isRepeated(a.batch.ID.Seq) {
 		return nil
 	}
 	if own := s.rewriter.latest(); own.isRunning() {
@@ -218,7 +220,7 @@ func (s *Sink) checkRewrites(ctx context.Context, tx Tx) error {
 
 func (s *Sink) findRewrites(ctx context.Context, tx Tx) (running []*alterHistory, err error) {
 	server, isLive := tx.(LiveAlterer)
-	if !isLive || !s.target.AddColumns {
+	if !isLive || !s.layout.Target.AddColumns {
 		return nil, nil
 	}
 	histories, err := s.store.readHistories(ctx, tx, seqHistories, math.MaxInt64)

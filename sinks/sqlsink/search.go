@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"forebay/sinks/internal/bykey"
+	"forebay/sinks/sqlsink/internal/model"
 )
 
 // Deferrer is an optional part of a RowWriter. It checks deferrable constraints only when asked,
@@ -43,14 +44,14 @@ type writeOptions struct {
 // rowWriter writes the rows of one transaction in bulk, and finds the records that the database
 // refuses. One goroutine uses it at a time.
 type rowWriter struct {
-	layout  *layout
+	layout  *model.Layout
 	options writeOptions
 	// mergers has an entry for each table whose rows have changed a part of the stored rest column.
 	mergers map[*Table]*restMerger
 }
 
 // newRowWriter returns the writer for one transaction.
-func newRowWriter(l *layout, options writeOptions) *rowWriter {
+func newRowWriter(l *model.Layout, options writeOptions) *rowWriter {
 	return &rowWriter{layout: l, options: options}
 }
 
@@ -59,7 +60,7 @@ func (w *rowWriter) mergerOf(t *Table) *restMerger {
 		w.mergers = map[*Table]*restMerger{}
 	}
 	if w.mergers[t] == nil {
-		w.mergers[t] = &restMerger{layout: w.layout, column: mergedColumn(t), window: maxMergedRows}
+		w.mergers[t] = &restMerger{layout: w.layout, column: model.MergedColumn(t), window: maxMergedRows}
 	}
 	return w.mergers[t]
 }
@@ -71,7 +72,9 @@ func (w *rowWriter) write(ctx context.Context, tx Tx, rows []*Row) error {
 	window, suspects, refused := len(rows), 0, 0
 	// left counts the rows that were unwritten when a record was last postponed.
 	left := map[*Row]int{}
-	linked := slices.ContainsFunc(rows, func(r *Row) bool { return r.table != rows[0].table && r.table.Stored.Triggers })
+	linked := slices.ContainsFunc(rows, func(r *Row) bool {
+		return model.InfoOf(r).Table != model.InfoOf(rows[0]).Table && model.InfoOf(r).Table.Stored.Triggers
+	})
 	for len(rows) > 0 {
 		want := min(window, len(rows))
 		if suspects > 0 {
@@ -106,12 +109,12 @@ func postpone(rows []*Row) bool {
 		topic     string
 		partition int32
 	}
-	tables, sources := map[*Table]bool{rows[0].table: true}, map[source]bool{}
+	tables, sources := map[*Table]bool{model.InfoOf(rows[0]).Table: true}, map[source]bool{}
 	var held []*Row
 	ahead := rows[:0]
 	for _, row := range rows {
-		if from := (source{row.id.Topic, row.id.Partition}); tables[row.table] || sources[from] {
-			tables[row.table], sources[from], held = true, true, append(held, row)
+		if from := (source{model.InfoOf(row).ID.Topic, model.InfoOf(row).ID.Partition}); tables[model.InfoOf(row).Table] || sources[from] {
+			tables[model.InfoOf(row).Table], sources[from], held = true, true, append(held, row)
 		} else {
 			ahead = append(ahead, row)
 		}
@@ -121,7 +124,7 @@ func postpone(rows []*Row) bool {
 }
 
 // recovers tells whether the transaction survives a bad row.
-func (w *rowWriter) recovers() bool { return w.options.careful || !w.layout.traits.Aborts }
+func (w *rowWriter) recovers() bool { return w.options.careful || !w.layout.Traits.Aborts }
 
 func (w *rowWriter) waits(err error) bool {
 	return w.options.drops && errors.As(err, new(noPartitionError))
@@ -143,10 +146,10 @@ func (w *rowWriter) failure(err error) error {
 
 // wholeRecords rounds a count of rows down to the end of a record, or up to the end of the first.
 func wholeRecords(rows []*Row, n int) int {
-	for n > 1 && rows[n-1].more {
+	for n > 1 && model.InfoOf(rows[n-1]).More {
 		n--
 	}
-	for rows[n-1].more {
+	for model.InfoOf(rows[n-1]).More {
 		n++
 	}
 	return n
@@ -155,8 +158,8 @@ func wholeRecords(rows []*Row, n int) int {
 // try is [RowWriter.Write] for whole records, of any tables. A dialect may need several statements
 // for one record, so a savepoint holds them together.
 func (w *rowWriter) try(ctx context.Context, tx Tx, rows []*Row) (n int, err error) {
-	t := rows[0].table
-	if !slices.ContainsFunc(rows, func(r *Row) bool { return r.more || r.table != t }) {
+	t := model.InfoOf(rows[0]).Table
+	if !slices.ContainsFunc(rows, func(r *Row) bool { return model.InfoOf(r).More || model.InfoOf(r).Table != t }) {
 		return w.writeRows(ctx, tx, rows, w.options.careful)
 	}
 	if !w.recovers() {
@@ -187,7 +190,7 @@ func (w *rowWriter) try(ctx context.Context, tx Tx, rows []*Row) (n int, err err
 // writeAll applies rows of any tables in order. After an error, some of them may be applied.
 func (w *rowWriter) writeAll(ctx context.Context, tx Tx, rows []*Row) error {
 	for at, end := 0, 0; at < len(rows); {
-		for end < len(rows) && rows[end].table == rows[at].table {
+		for end < len(rows) && model.InfoOf(rows[end]).Table == model.InfoOf(rows[at]).Table {
 			end++
 		}
 		n, err := w.writeRows(ctx, tx, rows[at:end], false)
@@ -195,7 +198,7 @@ func (w *rowWriter) writeAll(ctx context.Context, tx Tx, rows []*Row) error {
 			return err
 		}
 		for ; n > 0; at, n = at+1, n-1 {
-			if row := rows[at]; row.Refused != nil && (row.more || (at > 0 && rows[at-1].more)) {
+			if row := rows[at]; row.Refused != nil && (model.InfoOf(row).More || (at > 0 && model.InfoOf(rows[at-1]).More)) {
 				return BadRow.Mark(row.Refused)
 			}
 		}

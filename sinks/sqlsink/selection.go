@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
 )
 
 // selection is the rows that a deletion takes from one table.
@@ -49,8 +50,8 @@ func (s *selection) delete(ctx context.Context, tx Querier, also string) error {
 }
 
 // selectRows leaves out the tables that do not exist.
-func (l *layout) selectRows(ctx context.Context, tx Tx, what sinks.Deletion) (all []selection, err error) {
-	tables, err := l.tablesOf(ctx, tx, what)
+func selectRows(ctx context.Context, l *model.Layout, tx Tx, what sinks.Deletion) (all []selection, err error) {
+	tables, err := tablesOf(ctx, l, tx, what)
 	if err != nil {
 		return nil, err
 	}
@@ -71,12 +72,12 @@ func (l *layout) selectRows(ctx context.Context, tx Tx, what sinks.Deletion) (al
 	}
 	for _, name := range slices.Sorted(maps.Keys(definitions)) {
 		again := what.Redelivery
-		if l.names != nil && strings.Contains(l.target.Table, "{topic}") {
+		if l.Pattern != nil && strings.Contains(l.Target.Table, "{topic}") {
 			again.Topics = slices.Compact(slices.Sorted(slices.Values(topics[name])))
 			again.Spans = slices.DeleteFunc(slices.Clone(again.Spans), func(s sinks.Span) bool { return !slices.Contains(again.Topics, s.Topic) })
 		}
 		if len(again.Spans) > 0 {
-			s := l.selectIn(definitions[name], again)
+			s := selectIn(l, definitions[name], again)
 			s.names = names[name]
 			all = append(all, s)
 		}
@@ -84,13 +85,13 @@ func (l *layout) selectRows(ctx context.Context, tx Tx, what sinks.Deletion) (al
 	return all, nil
 }
 
-func (l *layout) tablesOf(ctx context.Context, tx Tx, what sinks.Deletion) (map[string][]string, error) {
-	only := map[string][]string{l.target.Table: what.Topics}
-	if l.names == nil {
+func tablesOf(ctx context.Context, l *model.Layout, tx Tx, what sinks.Deletion) (map[string][]string, error) {
+	only := map[string][]string{l.Target.Table: what.Topics}
+	if l.Pattern == nil {
 		return only, nil
 	}
-	if !l.traits.Server { // version 0.2 may have made a table with braces in its name
-		if stored, err := tx.Describe(ctx, l.target.Table); stored != nil || err != nil {
+	if !l.Traits.Server { // version 0.2 may have made a table with braces in its name
+		if stored, err := tx.Describe(ctx, l.Target.Table); stored != nil || err != nil {
 			return only, err
 		}
 	}
@@ -100,15 +101,15 @@ func (l *layout) tablesOf(ctx context.Context, tx Tx, what sinks.Deletion) (map[
 	return what.Tables, nil
 }
 
-func (l *layout) selectIn(stored *Stored, again sinks.Redelivery) selection {
-	name := l.target.Table
-	if l.names != nil {
+func selectIn(l *model.Layout, stored *Stored, again sinks.Redelivery) selection {
+	name := l.Target.Table
+	if l.Pattern != nil {
 		name = stored.Name
 	}
-	s := selection{stored: stored, table: l.dialect.Qualify(name), linked: stored.hasDependents(), empties: "the table has no partition and offset columns"}
-	if columns, unnamed, ok := l.storedOrigin(stored); ok {
-		table := l.deletionOf(columns)
-		table.Combines = l.target.Mode == Accumulate
+	s := selection{stored: stored, table: l.Dialect.Qualify(name), linked: model.HasDependents(stored), empties: "the table has no partition and offset columns"}
+	if columns, unnamed, ok := storedOrigin(l, stored); ok {
+		table := deletionOf(l, columns)
+		table.Combines = l.Target.Mode == Accumulate
 		if s.empties = table.Unselectable(again); s.empties == "" {
 			s.unnamed, s.conditions = unnamed, table.Conditions(again.Spans)
 			return s

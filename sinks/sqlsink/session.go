@@ -3,16 +3,12 @@ package sqlsink
 import (
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"forebay/sinks"
 	"forebay/sinks/internal/connpool"
-	"forebay/sinks/mapping"
 )
 
 // maxAbandoned bounds the sessions that wait for their eviction. The oldest is kept, because later
@@ -39,12 +35,6 @@ type session struct {
 
 // Close implements [connpool.Conn].
 func (n *session) Close() { n.conn.Close() }
-
-// Digest returns a short fingerprint of some names, for locks and marks.
-func Digest(parts ...string) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q", parts))
-	return hex.EncodeToString(sum[:8])
-}
 
 // need describes the connection that some work needs.
 type need struct {
@@ -110,7 +100,7 @@ func (s *Sink) acquire(ctx context.Context, wanted need, mark Mark) (*session, e
 	}
 	request := connpool.Request[*session]{
 		Variant: variant, Borrower: s.destination, Fresh: wanted.fresh, Long: wanted.long, Retry: s.lockWaits.isBlocked(),
-		Dial: func(ctx context.Context) (*session, string, error) { return s.member.dial(ctx, s.dialect, mark) },
+		Dial: func(ctx context.Context) (*session, string, error) { return s.member.dial(ctx, s.layout.Dialect, mark) },
 	}
 	f, delivers := ctx.Value(callKey{}).(*call)
 	if delivers = delivers && wanted.lane != "" && s.member.pooler != nil; delivers {
@@ -181,7 +171,7 @@ func (s *Sink) abandon(n *session) {
 	n.lease.Discard()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.traits.Server && n.mark != "" && len(s.abandoned) < maxAbandoned {
+	if s.layout.Traits.Server && n.mark != "" && len(s.abandoned) < maxAbandoned {
 		s.abandoned = append(s.abandoned, n.mark)
 	}
 }
@@ -202,42 +192,4 @@ func (s *Sink) evictAbandoned(ctx context.Context, n *session) error {
 		s.mu.Unlock()
 	}
 	return nil
-}
-
-// sharesMapper tells whether all sessions must use the one mapper, because it cannot be copied.
-func (l *layout) sharesMapper() bool {
-	return l.mapper != nil && mapping.Cloner(l.mapper) == nil
-}
-
-// ownMapper returns a copy of the mapper for another goroutine. It returns the shared mapper if
-// that cannot be cloned.
-func (l *layout) ownMapper() sinks.Mapper {
-	if clone := mapping.Cloner(l.mapper); clone != nil {
-		return clone()
-	}
-	return l.mapper
-}
-
-// newRows tells the mapper which rows the sink wants. only is the table of all rows, or nil.
-func (l *layout) newRows(only *Table) *sinks.Rows {
-	rows := &sinks.Rows{
-		Keyed: l.target.Mode == Upsert, DeleteOnNil: l.target.DeleteOnNil, ColumnsOnly: l.mapped, FillsRest: true,
-		KeyNames: l.target.Key, Key: make([]bool, len(l.columns)),
-	}
-	for i := range l.columns {
-		rows.Key[i] = l.columns[i].Key
-	}
-	l.deleteVersion.Request(rows)
-	if only == nil || len(l.target.Key) > 0 {
-		return rows
-	}
-	for _, c := range only.Columns {
-		if c.Key {
-			rows.KeyNames = append(rows.KeyNames, c.fieldName())
-		}
-		if c.Key && c.cell > 0 {
-			rows.Key[c.cell-1] = true
-		}
-	}
-	return rows
 }

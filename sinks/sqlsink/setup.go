@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"forebay/sinks/internal/rights"
+	"forebay/sinks/sqlsink/internal/model"
 )
 
 // LacksPrivilege is the advice for a statement that the server denies to the sink's user.
@@ -62,64 +63,64 @@ type SetupOptions struct {
 
 // Setup returns the tables and grants with which the sink runs as a user who may create nothing.
 func (s ServerSink) Setup(o SetupOptions) (Script, error) {
-	d, ok := s.dialect.(Granter)
+	d, ok := s.layout.Dialect.(Granter)
 	if !ok {
-		return nil, fmt.Errorf("cannot generate setup statements for %s without a connection", s.traits.Where)
+		return nil, fmt.Errorf("cannot generate setup statements for %s without a connection", s.layout.Traits.Where)
 	}
 	grantee, script, err := d.Admit(o.User)
 	if err != nil {
 		return nil, err
 	}
 	grant := func(granted []rights.Right, table string) Statement {
-		return Statement{SQL: "GRANT " + strings.Join(rights.Names(granted), ", ") + " ON " + s.dialect.Qualify(table) + " TO " + grantee}
+		return Statement{SQL: "GRANT " + strings.Join(rights.Names(granted), ", ") + " ON " + s.layout.Dialect.Qualify(table) + " TO " + grantee}
 	}
 	script = append(script, Statement{Comment: "The sink's internal tables, which record ownership and delivery progress."})
 	for _, own := range s.store.withPositions(d.OwnTables()) {
 		script = append(script, Statement{SQL: Indent(own.SQL)}, grant(allRowRights(), own.Name))
 	}
-	for _, name := range s.setupTables(o) {
-		if err := s.checkTableName(name); err != nil {
+	for _, name := range setupTables(s.layout, o) {
+		if err := s.layout.CheckTableName(name); err != nil {
 			return nil, fmt.Errorf("table %q: %w", name, err)
 		}
-		t, create := s.newTable(name), Statement{Comment: fmt.Sprintf("The destination table %q", name)}
+		t, create := s.layout.NewTable(name), Statement{Comment: fmt.Sprintf("The destination table %q", name)}
 		flag := t.FlagColumn()
-		if flag >= 0 && s.target.AddColumns { // a comment would fail in a table that still lacks the column
+		if flag >= 0 && s.layout.Target.AddColumns { // a comment would fail in a table that still lacks the column
 			t.Columns[flag].Comment = ""
 		}
 		switch {
 		case o.NoColumns != nil:
 			create.Comment += " must exist before the next statement runs.\nIts columns could not be determined:\n" + o.NoColumns.Error()
-		case s.fields:
+		case s.layout.HasFields:
 			create.Comment += " must exist before the next statement runs.\n" +
 				"Its columns depend on the records. To generate its definition from sample records, run:\n" +
 				"  forebay mapping infer --sink " + o.Sink + " --sql < records.jsonl"
 		default:
 			create.Comment, create.SQL = create.Comment+".", Indent(d.CreateSQL(t))
 		}
-		if flag >= 0 && !s.target.AddColumns {
+		if flag >= 0 && !s.layout.Target.AddColumns {
 			c := &t.Columns[flag]
 			create.Comment += fmt.Sprintf("\nsoftDelete requires a column that an existing table may not have. To add it, run:\n"+
-				"  ALTER TABLE %s ADD COLUMN %s %s NOT NULL DEFAULT FALSE;", s.dialect.Qualify(name), s.dialect.Quote(c.Name), c.SQL)
+				"  ALTER TABLE %s ADD COLUMN %s %s NOT NULL DEFAULT FALSE;", s.layout.Dialect.Qualify(name), s.layout.Dialect.Quote(c.Name), c.SQL)
 		}
-		script = append(append(script, create, grant(t.rowRights(), name)), d.GrantBeyondRows(name, grantee)...)
+		script = append(append(script, create, grant(rowRights(t), name)), d.GrantBeyondRows(name, grantee)...)
 	}
-	if s.names != nil {
+	if s.layout.Pattern != nil {
 		script = append(script, Statement{Comment: fmt.Sprintf("Table names are derived from the records, using %q.\nFor each table that is not listed above, run:\n"+
-			"  forebay sinks ddl %s --table TABLE", s.target.Table, o.Sink)})
+			"  forebay sinks ddl %s --table TABLE", s.layout.Target.Table, o.Sink)})
 	}
 	return script, nil
 }
 
 // setupTables lists the tables whose names are known without a record.
-func (l *layout) setupTables(o SetupOptions) (tables []string) {
+func setupTables(l *model.Layout, o SetupOptions) (tables []string) {
 	if len(o.Tables) > 0 {
 		return o.Tables
 	}
-	if l.names == nil {
-		return []string{l.target.Table}
+	if l.Pattern == nil {
+		return []string{l.Target.Table}
 	}
 	for _, topic := range o.Topics {
-		name := strings.ReplaceAll(l.target.Table, "{topic}", topic)
+		name := strings.ReplaceAll(l.Target.Table, "{topic}", topic)
 		if !strings.Contains(name, "{") && !slices.Contains(tables, name) {
 			tables = append(tables, name)
 		}
@@ -128,7 +129,7 @@ func (l *layout) setupTables(o SetupOptions) (tables []string) {
 }
 
 // rowRights always has SELECT, because an audit and a rewind read the table.
-func (t *Table) rowRights() []rights.Right {
+func rowRights(t *Table) []rights.Right {
 	switch {
 	case t.Deletes && t.FlagColumn() < 0:
 		return allRowRights()

@@ -9,32 +9,16 @@ import (
 	"strings"
 
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
 )
-
-// Sinks with different topics, of one gateway or of several, may share a Target.Table that has
-// {topic}. Each has its own key in the column target of the sink's own tables. The first has
-// Target.Table, as every other sink. The others put sharePrefix, a Digest and a colon before it. No
-// table can have such a name.
-const (
-	sharePrefix = "forebay_"
-	shareBytes  = len(sharePrefix) + 16 + len(":")
-)
-
-// TopicPattern implements [sinks.PatternSettings].
-func (t *Target) TopicPattern() string {
-	if !strings.Contains(t.Table, "{topic}") || shareBytes+len(t.Table) > maxTarget {
-		return ""
-	}
-	return t.Table
-}
 
 // share is a row of forebay_sinks.
 type share struct{ key, gateway, logID, sink string }
 
 // pattern returns the Target.Table of the share's sink.
 func (s share) pattern() string {
-	if strings.HasPrefix(s.key, sharePrefix) && len(s.key) > shareBytes {
-		return s.key[shareBytes:]
+	if strings.HasPrefix(s.key, model.SharePrefix) && len(s.key) > model.ShareBytes {
+		return s.key[model.ShareBytes:]
 	}
 	return s.key
 }
@@ -49,7 +33,7 @@ func (st store) readAllShares(ctx context.Context, tx Querier) (all []share, err
 }
 
 func (st store) hasPatternOf(s share) bool {
-	return s.pattern() == st.target.Table || (!st.traits.Server && SameName(s.pattern(), st.target.Table))
+	return s.pattern() == st.layout.Target.Table || (!st.layout.Traits.Server && SameName(s.pattern(), st.layout.Target.Table))
 }
 
 // readShares returns the owners of the sink's pattern, divided into those of a gateway and those of
@@ -70,10 +54,10 @@ func (st store) readShares(ctx context.Context, tx Querier, gateway string) (our
 
 // configuredGateway is the gateway's name for a sink that is not open, or "" if it is unknown.
 func (st store) configuredGateway() string {
-	if st.neighbours == nil {
+	if st.layout.Neighbours == nil {
 		return ""
 	}
-	return st.neighbours.Gateway
+	return st.layout.Neighbours.Gateway
 }
 
 func errForeign(format string, args ...any) error {
@@ -82,28 +66,28 @@ func errForeign(format string, args ...any) error {
 
 // findKey returns the key that the sink has, or would claim. id is zero outside a claim.
 func (st store) findKey(ctx context.Context, tx Querier, id *sinks.Identity) (string, error) {
-	if st.neighbours == nil || st.names == nil {
-		return st.target.Table, nil
+	if st.layout.Neighbours == nil || st.layout.Pattern == nil {
+		return st.layout.Target.Table, nil
 	}
-	gateway := cmp.Or(id.Gateway, st.neighbours.Gateway)
+	gateway := cmp.Or(id.Gateway, st.layout.Neighbours.Gateway)
 	ours, theirs, err := st.readShares(ctx, tx, gateway)
 	if err != nil || len(ours)+len(theirs) == 0 {
-		return st.target.Table, err
+		return st.layout.Target.Table, err
 	}
 	if key, err := st.keyAmong(ours, id.Was); key != "" || err != nil {
-		return cmp.Or(key, st.target.Table), err
+		return cmp.Or(key, st.layout.Target.Table), err
 	}
 	for _, s := range theirs {
 		if s.logID == id.LogID {
 			return s.key, nil // the gateway has changed its name, which checkOwner refuses
 		}
 		if err := st.checkRecordsOwners(ctx, tx, s); err != nil {
-			return st.target.Table, err
+			return st.layout.Target.Table, err
 		}
 	}
 	taken := slices.Concat(ours, theirs)
 	for n := 0; ; n++ { // a renamed sink keeps the key of its first name
-		key := sharePrefix + Digest(gateway, st.neighbours.Self, fmt.Sprint(n)) + ":" + st.target.Table
+		key := model.SharePrefix + Digest(gateway, st.layout.Neighbours.Self, fmt.Sprint(n)) + ":" + st.layout.Target.Table
 		if !slices.ContainsFunc(taken, func(s share) bool { return SameName(s.key, key) }) {
 			return key, nil
 		}
@@ -116,11 +100,11 @@ func (st store) keyAmong(shares []share, was string) (string, error) {
 	var own, strangers []share
 	for _, s := range shares {
 		switch {
-		case s.sink == st.neighbours.Self || s.sink == was:
+		case s.sink == st.layout.Neighbours.Self || s.sink == was:
 			own = append(own, s)
-		case slices.Contains(st.neighbours.Overlapping, s.sink):
+		case slices.Contains(st.layout.Neighbours.Overlapping, s.sink):
 			return "", errForeign("the tables are owned by sink %q, which receives some of the same topics: configure the sinks so that their topics do not overlap", s.sink)
-		case !slices.Contains(st.neighbours.Apart, s.sink):
+		case !slices.Contains(st.layout.Neighbours.Apart, s.sink):
 			strangers = append(strangers, s)
 		}
 	}
@@ -170,7 +154,7 @@ func (c *claim) takeKey(ctx context.Context, tx Querier) (owner, error) {
 	}
 	if key != c.key {
 		c.key = key
-		if c.traits.Server {
+		if c.layout.Traits.Server {
 			return owner{}, errOtherKey
 		}
 	}
@@ -179,7 +163,7 @@ func (c *claim) takeKey(ctx context.Context, tx Querier) (owner, error) {
 
 // contested tells whether a neighbour may be about to claim a key that has no owner yet.
 func (c *claim) contested() bool {
-	return c.key == c.target.Table && c.neighbours != nil && len(c.neighbours.Apart) > 0
+	return c.key == c.layout.Target.Table && c.layout.Neighbours != nil && len(c.layout.Neighbours.Apart) > 0
 }
 
 // startClaim is start for the first connection of a ledger, which does not know its key yet.

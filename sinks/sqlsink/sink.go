@@ -44,6 +44,8 @@ import (
 	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // Config is the argument of [New].
@@ -68,7 +70,7 @@ type Config struct {
 
 // Sink is the sink of one lane. Package sinks has the rules for calling it.
 type Sink struct {
-	*layout
+	layout      *model.Layout
 	store       store
 	destination string
 
@@ -129,7 +131,7 @@ type progress struct {
 // Sink answers [Sink.Table].
 func New(cfg Config) (*Sink, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	l, err := newLayout(&layoutConfig{
+	l, err := model.NewLayout(&model.Config{
 		Target: cfg.Target, Dialect: cfg.Dialect, Mapper: cfg.Mapper, Logger: cfg.Logger,
 		Neighbours: cfg.Neighbours, Audited: cfg.Audited,
 	})
@@ -144,7 +146,7 @@ func New(cfg Config) (*Sink, error) {
 
 // Table returns the table that the sink would make. Under fields, it has only the columns that are
 // known without a record. See [Proposer].
-func (s *Sink) Table() *Table { return s.knownTable() }
+func (s *Sink) Table() *Table { return planning.KnownTable(s.layout) }
 
 // Warnings lists settings that are valid but are probably mistakes. An example is an integer
 // column for unrounded floats, which works only while all values are whole.
@@ -196,13 +198,6 @@ func (s *Sink) saw(seq uint64) {
 	s.progress.firstNew = max(s.progress.firstNew, seq+1)
 }
 
-func (l *layout) explain(err error) error {
-	if l.traits.Explain == nil {
-		return err
-	}
-	return l.traits.Explain(err)
-}
-
 // ServerSink is the Sink of a server. It is a [sinks.Adoptable], a [sinks.Watcher] and a
 // [sinks.Overlapper].
 type ServerSink struct{ *Sink }
@@ -229,7 +224,7 @@ func (s ServerSink) Claim(ctx context.Context) (found sinks.Claim, err error) {
 		return err
 	})
 	if err != nil {
-		return sinks.Claim{}, fmt.Errorf("reading the owner of table %q in %s: %w", s.target.Table, s.traits.Where, err)
+		return sinks.Claim{}, fmt.Errorf("reading the owner of table %q in %s: %w", s.layout.Target.Table, s.layout.Traits.Where, err)
 	}
 	return found, nil
 }
@@ -259,7 +254,7 @@ func (s ServerSink) Watch(ctx context.Context) error {
 		})
 	})
 	if err != nil {
-		return fmt.Errorf("checking %s, table %q: %w", s.traits.Where, s.target.Table, err)
+		return fmt.Errorf("checking %s, table %q: %w", s.layout.Traits.Where, s.layout.Target.Table, err)
 	}
 	s.release(n)
 	return nil
@@ -272,14 +267,14 @@ func (s *Sink) Owner(ctx context.Context, tx Querier, generation string) (sinks.
 	if errors.Is(err, errNoRow) || NoTable.Is(err) {
 		err = fmt.Errorf("%w: the database has no owner recorded for the table", sinks.ErrAbsent)
 	}
-	if err != nil || s.names != nil {
+	if err != nil || s.layout.Pattern != nil {
 		return o.Claim, err
 	}
 	if awaited, err := s.store.awaited(ctx, tx); awaited || transient(ctx, err) {
 		return o.Claim, err
 	}
 	// Any other error passes, because the user may lack the right to read the table.
-	switch _, err := tx.Query(ctx, `SELECT 1 FROM `+s.dialect.Qualify(s.target.Table)+` LIMIT 0`); {
+	switch _, err := tx.Query(ctx, `SELECT 1 FROM `+s.layout.Dialect.Qualify(s.layout.Target.Table)+` LIMIT 0`); {
 	case NoTable.Is(err):
 		return sinks.Claim{}, fmt.Errorf("%w: the table no longer exists", sinks.ErrAbsent)
 	case transient(ctx, err):

@@ -3,7 +3,6 @@ package sqlsink
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"hash/maphash"
 	"slices"
@@ -11,11 +10,13 @@ import (
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // Mode tells a rewind what a record does to the table.
 func (s *Sink) Mode() readback.Mode {
-	switch s.target.Mode {
+	switch s.layout.Target.Mode {
 	case Upsert:
 		return readback.Replaces
 	case Accumulate:
@@ -32,9 +33,9 @@ func (s ServerSink) Trial(context.Context) (readback.Trial, error) {
 // TrialBy returns a trial on the sink's tables. Closing the trial calls release.
 func (s *Sink) TrialBy(access TableAccess, release func()) readback.Trial {
 	own := *s.layout
-	own.mapper = s.ownMapper()
-	own.names = s.names.Clone()
-	tables := &tableSet{layout: &own, store: store{&own}, rows: s.newRows(nil), access: access, release: release, tables: map[string]*readTable{}}
+	own.Mapper = s.layout.OwnMapper()
+	own.Pattern = s.layout.Pattern.Clone()
+	tables := &tableSet{layout: &own, store: store{&own}, rows: s.layout.NewRows(nil), access: access, release: release, tables: map[string]*readTable{}}
 	return &trial{keyReader: &keyReader{tableSet: tables}, unfit: map[string]error{}}
 }
 
@@ -61,7 +62,7 @@ func (r *trial) Try(ctx context.Context, rec *record.Record, into *readback.Outc
 // bind implements [purpose]. It also clears what the table's filler has found in earlier records.
 func (r *trial) bind(ctx context.Context, name string) (t *readTable, unfit, err error) {
 	if err := r.bindOnce(ctx, name); err != nil {
-		return nil, nil, fmt.Errorf("reading table %q in %s: %w", name, r.traits.Where, err)
+		return nil, nil, fmt.Errorf("reading table %q in %s: %w", name, r.layout.Traits.Where, err)
 	}
 	if t = r.tables[name]; t != nil {
 		t.filler.ClearOutgrown()
@@ -79,55 +80,31 @@ func (r *trial) bindOnce(ctx context.Context, name string) error {
 		if err != nil {
 			return err
 		}
-		t, err := r.foreseenTable(name, stored)
+		t, err := planning.ForeseenTable(r.layout, name, stored)
 		if err != nil {
 			return err
 		}
 		r.tables[name] = r.readable(t, db)
-		if r.names == nil {
-			r.rows = r.newRows(t)
+		if r.layout.Pattern == nil {
+			r.rows = r.layout.NewRows(t)
 		}
 		return nil
 	})
-	if Misfit.Is(err) && r.names != nil {
-		r.unfit[name] = errTable(name, err)
+	if Misfit.Is(err) && r.layout.Pattern != nil {
+		r.unfit[name] = model.ErrTable(name, err)
 		return nil
 	}
 	return err
 }
 
-// noStatements is the Definer of a plan that nobody carries out.
-type noStatements struct{ Definer }
-
-func (noStatements) CreateSQL(*Table) string       { return "" }
-func (noStatements) AddSQL(*Table, *Column) string { return "" }
-
-// foreseenTable returns the table as the sink would use it, with the columns that it would first add.
-func (l *layout) foreseenTable(name string, stored *Stored) (*Table, error) {
-	t, err := l.dryPlan(name, stored)
-	switch {
-	case errors.Is(err, errNotYet):
-		return l.newTable(name), nil
-	case err != nil && !errors.Is(err, errUndefined):
-		return nil, err
-	}
-	for i := range t.Columns {
-		if c := &t.Columns[i]; stored != nil && c.stored == nil && !l.target.AddColumns {
-			return nil, errNoColumn(c)
-		}
-	}
-	l.markKept(t)
-	return t, nil
-}
-
 // readable uses db only for stored columns.
 func (r *trial) readable(t *Table, db TableReader) *readTable {
-	read := &readTable{Table: t, filler: newFiller(r.layout, t), at: r.originIn(t.Columns)}
+	read := &readTable{Table: t, filler: planning.NewFiller(r.layout, t), at: r.layout.OriginIn(t.Columns)}
 	for i, c := range t.Columns {
 		how := Comparison{Select: "NULL"}
-		if c.stored != nil {
-			how = db.Comparison(c.stored)
-			read.unfilled.Add(i, c.stored.Name)
+		if model.StoredOf(&c) != nil {
+			how = db.Comparison(model.StoredOf(&c))
+			read.unfilled.Add(i, model.StoredOf(&c).Name)
 		}
 		read.comparisons = append(read.comparisons, how)
 	}
@@ -147,12 +124,12 @@ func (r *trial) withRows(t *readTable, _ *record.Record, into *readback.Outcome)
 		into.Refused = refused
 		return r.addKeys(t, into)
 	}
-	t.noteFilledColumns(r.chunk.rows)
+	t.noteFilledColumns(r.chunk.Rows)
 	if t.Mode == Insert {
 		return nil
 	}
 	for i := range r.rows.List {
-		row := &r.chunk.rows[i]
+		row := &r.chunk.Rows[i]
 		w, err := r.exactWriteOf(t, row.Values, row.Delete)
 		if err != nil {
 			return err
@@ -185,10 +162,10 @@ func (r *trial) FilledColumns() map[string][]string {
 
 // guessKey gives a missing table the columns that its first row would make.
 func (r *trial) guessKey(t *readTable, first *sinks.Row) {
-	if t.Mode == Insert || first.Delete || len(t.keyNames()) >= max(1, len(r.target.Key)) {
+	if t.Mode == Insert || first.Delete || len(model.KeyNames(t.Table)) >= max(1, len(r.layout.Target.Key)) {
 		return
 	}
-	if f, err := r.previewFiller(first); err == nil {
+	if f, err := planning.PreviewFiller(r.layout, first); err == nil {
 		guessed := f.Table()
 		guessed.Name = t.Name
 		*t = *r.readable(guessed, nil)
@@ -197,15 +174,15 @@ func (r *trial) guessKey(t *readTable, first *sinks.Row) {
 
 // foreseeNull returns the database's refusal of a NULL in the chunk, unless a trigger may fill it.
 func (r *trial) foreseeNull(t *Table) error {
-	if t.Stored == nil || t.Stored.hasDependents() {
+	if t.Stored == nil || model.HasDependents(t.Stored) {
 		return nil
 	}
-	for _, row := range r.chunk.rows {
+	for _, row := range r.chunk.Rows {
 		if row.Delete {
 			continue
 		}
 		for i, v := range row.Values {
-			if c := &t.Columns[i]; v.Class == Null && c.stored != nil && c.stored.required() {
+			if c := &t.Columns[i]; v.Class == Null && model.StoredOf(c) != nil && model.IsRequired(model.StoredOf(c)) {
 				return fmt.Errorf("column %q is NOT NULL, but the mapping returns nil for it", c.Name)
 			}
 		}

@@ -8,23 +8,24 @@ import (
 	"forebay/internal/readback"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
 )
 
 // addKeys adds writes of which only keys and versions are known. A delete converts just those.
 func (r *trial) addKeys(t *readTable, into *readback.Outcome) error {
-	if len(t.keyNames()) == 0 {
+	if len(model.KeyNames(t.Table)) == 0 {
 		return nil
 	}
 	for _, from := range r.rows.List {
-		deletes := r.deletes(&from)
+		deletes := r.layout.Deletes(&from)
 		from.Delete = true
-		r.chunk.reset()
-		r.chunk.add(t.filler, &from, 0)
-		if known := r.chunk.rows[0].Refused == nil; !known {
+		r.chunk.Reset()
+		r.chunk.Add(t.filler, &from, 0)
+		if known := r.chunk.Rows[0].Refused == nil; !known {
 			into.Writes = into.Writes[:0]
 			return nil
 		}
-		w, err := r.exactWriteOf(t, r.chunk.rows[0].Values, deletes)
+		w, err := r.exactWriteOf(t, r.chunk.Rows[0].Values, deletes)
 		if err != nil {
 			return err
 		}
@@ -56,7 +57,7 @@ func (r *trial) exactWriteOf(t *readTable, values []Value, deletes bool) (readba
 // describeValues notes how much of the stored row a converted row replaces.
 func (r *trial) describeValues(w *readback.Write, row *Row, from *sinks.Row) {
 	unchanged := func(v Value) bool { return v.Class == typed.Unchanged }
-	replacesAllColumns := r.target.Absent != Keep && len(r.target.Preserve) == 0
+	replacesAllColumns := r.layout.Target.Absent != Keep && len(r.layout.Target.Preserve) == 0
 	mayGetUnchangedColumn := slices.ContainsFunc(from.Fields, func(f typed.Field) bool { return unchanged(f.Value) })
 	switch {
 	case w.Is(readback.Yields | readback.SoftDeletes):
@@ -69,8 +70,8 @@ func (r *trial) describeValues(w *readback.Write, row *Row, from *sinks.Row) {
 	case replacesAllColumns && !mayGetUnchangedColumn:
 		w.Flags |= readback.Whole
 	}
-	for i, bit := range row.table.columnBits() {
-		v, c := row.Values[i], &row.table.Columns[i]
+	for i, bit := range model.ColumnBits(model.InfoOf(row).Table) {
+		v, c := row.Values[i], &model.InfoOf(row).Table.Columns[i]
 		keepsAbsent := v.Class == typed.Absent && c.KeepsAbsent
 		if !unchanged(v) && !c.Preserved && !keepsAbsent {
 			w.Columns |= bit
@@ -148,7 +149,7 @@ func (r *trial) noteResets(ctx context.Context, t *readTable, hasValue, hasNull 
 	return r.access(ctx, func(reader TableReader) error {
 		db, _ := reader.(generatorReader)
 		generators, err := readGenerators(ctx, db, t.Stored)
-		if t.unfilled.First(func(i int) bool { return isReset(i) && !generators.explain(t.Columns[i].stored, !hasNull[i]) }) != "" {
+		if t.unfilled.First(func(i int) bool { return isReset(i) && !generators.explain(model.StoredOf(&t.Columns[i]), !hasNull[i]) }) != "" {
 			r.resetsOtherValues = true
 		}
 		return err
@@ -162,5 +163,5 @@ func (r *trial) ResetsOnlyGenerated() bool { return !r.resetsOtherValues }
 
 // resets reports whether an upsert overwrites a column that the sink neither maps nor has created.
 func (r *trial) resets(c *Column) bool {
-	return r.fields && r.target.Mode == Upsert && !c.isSinks() && !c.Key && !c.Version && !c.KeepsAbsent
+	return r.layout.HasFields && r.layout.Target.Mode == Upsert && !isSinks(c) && !c.Key && !c.Version && !c.KeepsAbsent
 }

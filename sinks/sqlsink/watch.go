@@ -46,7 +46,7 @@ func (p *snapshot) confirms(lg *ledger, fixed string, known progress) bool {
 func (lg *ledger) readSnapshot(ctx context.Context, tx Tx) (*snapshot, error) {
 	p := &snapshot{began: time.Now(), lanes: map[laneKey]snapshotLane{}}
 	awaited := `(SELECT count(*) FROM ` + lg.own("ledger") + ` n WHERE n.target = forebay_lanes.target AND n.log_id = '' AND n.lane = 0 AND n.seq = 0)`
-	rows, err := tx.Query(ctx, `SELECT lane, term, next, `+lg.traits.Applied+`, `+awaited+`, target FROM `+lg.own("lanes")+` WHERE log_id = ?`, lg.id.LogID)
+	rows, err := tx.Query(ctx, `SELECT lane, term, next, `+lg.layout.Traits.Applied+`, `+awaited+`, target FROM `+lg.own("lanes")+` WHERE log_id = ?`, lg.id.LogID)
 	if err != nil {
 		return nil, err
 	}

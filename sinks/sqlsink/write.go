@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"forebay/internal/record"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // flush starts to write the filled chunk, once the one before is written and the definitions of
@@ -13,17 +15,17 @@ func (p *pass) flush(ctx context.Context) error {
 	if err := p.wait(); err != nil {
 		return err
 	}
-	if err := p.verifyCached(ctx); err != nil || len(p.filling.rows) == 0 {
+	if err := p.verifyCached(ctx); err != nil || len(p.filling.Rows) == 0 {
 		return err
 	}
 	p.filling, p.writing = p.writing, p.filling
 	c, conn, written := p.writing, p.session.conn, make(chan error, 1)
 	w := p.writer
-	server, mayPipeline := p.traits.Server, !p.careful && !p.unpipelined
+	server, mayPipeline := p.layout.Traits.Server, !p.careful && !p.unpipelined
 	p.written = written
 	go func() {
 		written <- conn.Step(ctx, "rows", func(ctx context.Context, tx Tx) error {
-			groups := c.groups(server)
+			groups := groupRows(c, server)
 			if pipeliner, ok := tx.(Pipeliner); ok && mayPipeline {
 				if writes := tableWrites(groups); len(writes) > 1 {
 					return writePipelined(ctx, pipeliner, writes)
@@ -33,7 +35,7 @@ func (p *pass) flush(ctx context.Context) error {
 				if err := w.write(ctx, tx, rows); err != nil {
 					return err
 				}
-				if err := checkDeferred(ctx, tx, rows[0].table); err != nil {
+				if err := checkDeferred(ctx, tx, model.InfoOf(rows[0]).Table); err != nil {
 					return w.failure(err)
 				}
 			}
@@ -55,13 +57,13 @@ func (p *pass) wait() error {
 	} else if err != nil {
 		return err
 	}
-	for i := range p.writing.rows {
-		row := &p.writing.rows[i]
+	for i := range p.writing.Rows {
+		row := &p.writing.Rows[i]
 		if row.Refused == nil {
 			p.rows++
 			continue
 		}
-		if row.more { // the record's last row stands for it
+		if model.InfoOf(row).More { // the record's last row stands for it
 			continue
 		}
 		if p.excuse(row) {
@@ -71,31 +73,31 @@ func (p *pass) wait() error {
 			return err
 		}
 		p.badRows = p.badRows || BadRow.Is(row.Refused)
-		rec := record.Record{Topic: row.id.Topic, Partition: row.id.Partition, Offset: row.id.Offset}
+		rec := record.Record{Topic: model.InfoOf(row).ID.Topic, Partition: model.InfoOf(row).ID.Partition, Offset: model.InfoOf(row).ID.Offset}
 		if err := p.refusals.Add(&rec, row.Refused); err != nil {
 			return err
 		}
 	}
-	p.writing.reset()
+	p.writing.Reset()
 	return nil
 }
 
-// groups divides the rows that are not refused, so that the order of the groups does not matter.
+// groupRows divides the rows that are not refused, so that the order of the groups does not matter.
 // Each group keeps the order of its records. Tables that may depend on each other share a group.
 // So do all tables of a file, where a statement needs no round trip.
-func (c *chunk) groups(server bool) [][]*Row {
-	linked := server && slices.ContainsFunc(c.rows, func(r Row) bool {
-		return r.Refused == nil && r.table.Stored.Triggers && !r.table.Stored.OnlyRefers
+func groupRows(c *planning.Chunk, server bool) [][]*Row {
+	linked := server && slices.ContainsFunc(c.Rows, func(r Row) bool {
+		return r.Refused == nil && model.InfoOf(&r).Table.Stored.Triggers && !model.InfoOf(&r).Table.Stored.OnlyRefers
 	})
 	var groups [][]*Row
 	var last *Table
 	index, at := map[*Table]int{}, 0
-	for i := range c.rows {
-		row := &c.rows[i]
+	for i := range c.Rows {
+		row := &c.Rows[i]
 		if row.Refused != nil {
 			continue
 		}
-		if t := row.table; t != last {
+		if t := model.InfoOf(row).Table; t != last {
 			last = t
 			if !server || (linked && t.Stored.Triggers) {
 				t = nil
@@ -121,8 +123,8 @@ func (e *tableError) Unwrap() error { return e.error }
 
 // writeRows is [RowWriter.Write] for rows of one table.
 func (w *rowWriter) writeRows(ctx context.Context, tx Tx, rows []*Row, careful bool) (n int, err error) {
-	t := rows[0].table
-	if mergedColumn(t) >= 0 {
+	t := model.InfoOf(rows[0]).Table
+	if model.MergedColumn(t) >= 0 {
 		n, err = w.mergerOf(t).write(ctx, tx, rows, careful)
 	} else {
 		n, err = tx.Write(ctx, t, rows, careful)

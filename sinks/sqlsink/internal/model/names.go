@@ -1,0 +1,83 @@
+package model
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"forebay/internal/base/setting"
+	"forebay/internal/record"
+	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/tablename"
+)
+
+// maxTarget bounds Target.Table on a server, in bytes. It is a part of the ledger's key.
+const maxTarget = tablename.MaxBytes
+
+// parseTable checks Target.Table, and compiles its expressions.
+func (l *Layout) parseTable() error {
+	table := l.Target.Table
+	if table == "" {
+		return setting.ErrRequired
+	}
+	if strings.Contains(table, "{") {
+		var err error
+		switch l.Pattern, err = tablename.Compile(table, l.Mapper); {
+		case l.Traits.Server && len(table) > maxTarget:
+			return fmt.Errorf("is longer than %d bytes", maxTarget)
+		case err == nil:
+			table = l.Pattern.Example()
+		case l.Traits.Server:
+			return fmt.Errorf("%q: %w", table, err)
+		default: // version 0.2 takes any name for a table in a file
+			l.doubts = append(l.doubts, fmt.Sprintf("table %q is treated as a literal name, because %v", table, err))
+		}
+	}
+	if err := l.CheckTableName(table); err != nil {
+		return fmt.Errorf("%q: %w", l.Target.Table, err)
+	}
+	return nil
+}
+
+// CheckTableName says why no table can have this name. Its error does not quote the name.
+func (l *Layout) CheckTableName(name string) error {
+	lower, reserved := LowerASCII(name), l.Traits.Reserved
+	switch {
+	case name == "":
+		return errors.New("the name is empty")
+	case !utf8.ValidString(name):
+		return errors.New("the name is not valid UTF-8")
+	case strings.ContainsRune(name, 0):
+		return errors.New("a name must not contain a zero byte")
+	case reserved != "" && (strings.HasPrefix(lower, "forebay_") || strings.HasPrefix(lower, reserved)):
+		return fmt.Errorf("names that start with forebay_ or %s are reserved", reserved)
+	case strings.HasPrefix(lower, "forebay_"):
+		return errors.New("names that start with forebay_ are reserved")
+	}
+	return l.Dialect.CheckName(name)
+}
+
+// ErrTable is the reason to refuse the records of a table.
+func ErrTable(name string, reason error) error {
+	return fmt.Errorf("table %s: %w", record.Private(name), reason)
+}
+
+// Digest returns a short fingerprint of some names, for locks and marks.
+func Digest(parts ...string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", parts))
+	return hex.EncodeToString(sum[:8])
+}
+
+// MaxColumns is the number of columns from which on no field makes another.
+func (l *Layout) MaxColumns() int { return cmp.Or(l.Traits.MaxColumns, byname.MaxColumns) }
+
+func (l *Layout) CheckColumnName(name string) error {
+	if err := byname.CheckName(name); err != nil {
+		return err
+	}
+	return l.Dialect.CheckName(name)
+}

@@ -1,0 +1,49 @@
+package model
+
+import (
+	"slices"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks/internal/bykey"
+)
+
+// validateSoftDelete takes the names of the columns that the mapping fills.
+func (t *Target) validateSoftDelete(columns []string, report setting.Report) {
+	switch {
+	case t.SoftDelete == "":
+	case t.Mode != Upsert:
+		report("softDelete", `requires mode = "upsert"`)
+	case t.IgnoreDuplicates:
+		report("softDelete", "cannot be combined with ignoreDuplicates, which would prevent a later record from clearing the flag: remove one of the two settings")
+	default:
+		bykey.ValidateFlag(t.SoftDelete, slices.Concat(columns, t.NamedColumns()), report)
+	}
+}
+
+// declareFlag applies Target.SoftDelete, after the other settings.
+func (l *Layout) declareFlag() (errs []error) {
+	name := l.Target.SoftDelete
+	if name == "" {
+		return nil
+	}
+	wrong := func(key, format string, args ...any) { errs = append(errs, Bad(key, format, args...)) }
+	l.Target.validateSoftDelete(NamesOf(l.Columns), wrong)
+	if !l.Traits.SoftDeletes {
+		wrong("softDelete", "is not supported by the dialect for %s, so rows would be deleted instead of marked: "+
+			"remove the setting, or implement soft deletes in the dialect and set sqlsink.Traits.SoftDeletes", l.Traits.Where)
+	}
+	if err := l.Dialect.CheckName(name); err != nil {
+		wrong("softDelete", "%q: %w", name, err)
+	}
+	flag := Column{Name: name, Kind: "bool", MarksDeleted: true, Comment: bykey.FlagComment}
+	flag.Type, _ = l.Dialect.Type(&flag, "") // only a declared type can be wrong
+	l.Flag = []Column{flag}
+	l.DeleteVersion = bykey.DeleteVersionOf(l.Mapping, slices.IndexFunc(l.Columns, func(c Column) bool { return c.Version }))
+	return errs
+}
+
+// FlagColumn returns the index of the column with [Column.MarksDeleted], or -1 if deletes remove
+// their rows.
+func (t *Table) FlagColumn() int {
+	return slices.IndexFunc(t.Columns, func(c Column) bool { return c.MarksDeleted })
+}

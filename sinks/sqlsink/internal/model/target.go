@@ -1,0 +1,275 @@
+package model
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+	"forebay/sinks/internal/bykey"
+)
+
+// Mode says what a record does to the table.
+type Mode string
+
+// The modes.
+const (
+	// Insert adds a row.
+	Insert Mode = "insert"
+	// Upsert adds a row, or replaces the other columns of the row with its key.
+	Upsert Mode = "upsert"
+	// Accumulate adds a row, or changes the row with its key by the Update expressions.
+	Accumulate Mode = "accumulate"
+)
+
+// Absent is a value of [Target.Absent].
+type Absent string
+
+// The values of Absent.
+const (
+	// Keep leaves the column alone.
+	Keep Absent = "keep"
+	// Reset gives it its default, or else NULL.
+	Reset Absent = "reset"
+)
+
+// Target holds the keys that all SQL sinks have. Each kind embeds it in its settings.
+type Target struct {
+	// Table takes the rows. Each {…} in it is an expression of the mapping's language.
+	Table string `toml:"table"`
+	Mode  Mode   `toml:"mode"`
+	// Key names the columns that identify a row, for Upsert and Accumulate. The table must
+	// have a primary key or a unique index over exactly these. Under fields, the default is the
+	// primary key.
+	Key []string `toml:"key"`
+	// Update holds an SQL expression for each accumulated column. A bare name means the existing
+	// row, and excluded.name the new one. Other columns keep their first value.
+	Update map[string]string `toml:"update"`
+	// Types declares the SQL type of columns. The others get theirs from the mapping.
+	Types map[string]string `toml:"types"`
+	// Create makes missing tables.
+	Create bool `toml:"create"`
+	// AddColumns adds the mapping's columns to a table that lacks them. Under fields, it also adds
+	// new fields, and widens columns that are too narrow.
+	AddColumns bool `toml:"addColumns"`
+	// AddColumnsStated is true if the file has that key. With false, unstored fields are then meant.
+	AddColumnsStated bool `toml:"-" json:"-" stated:"addColumns"`
+	// RewriteTables lets AddColumns start a change that rewrites a large table on a server.
+	RewriteTables bool `toml:"rewriteTables,omitempty" since:"0.6"`
+	// DeleteOnNil makes a record with a nil value delete the row with its key, in Upsert.
+	DeleteOnNil bool `toml:"deleteOnNil"`
+	// SoftDelete names a boolean column, in Upsert. A delete then sets it and keeps the row, and any
+	// other record clears it.
+	SoftDelete string `toml:"softDelete,omitempty" since:"0.6"`
+	// Version names a column, in Upsert. A row then replaces no stored row with a greater value.
+	Version string `toml:"version,omitempty" since:"0.4"`
+	// IgnoreDuplicates keeps the stored row of a key, in Upsert.
+	IgnoreDuplicates bool `toml:"ignoreDuplicates,omitempty" since:"0.4"`
+	// Absent says what a record without a field does to the stored row, in Upsert. With "" it
+	// resets the column, and the sink warns.
+	Absent Absent `toml:"absent,omitempty" since:"0.5"`
+	// Preserve names columns that only a new row sets, in Upsert.
+	Preserve []string `toml:"preserve,omitempty" since:"0.5"`
+	// IgnoreEventKey says that the table's key is right, though the events have another, in Upsert.
+	IgnoreEventKey bool `toml:"ignoreEventKey,omitempty" since:"0.5"`
+	// PrecisionLoss says what happens to a value of an event with a schema that has more fractional
+	// seconds, decimal places or float width than its column: "round" or "refuse". With "" the sink
+	// widens the column under AddColumns, and otherwise rounds the value and warns.
+	PrecisionLoss string `toml:"precisionLoss,omitempty" since:"0.6"`
+	// SeparateSpellings names the fields whose spellings are meant to have a column each.
+	SeparateSpellings []string `toml:"separateSpellings,omitempty" since:"0.6"`
+}
+
+// Defaults returns the default of each key.
+func Defaults() Target { return Target{Mode: Insert, Create: true} }
+
+// Validate reports each broken rule that needs no dialect.
+func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
+	setting.Required(report, "table", t.Table, `"pages"`)
+	setting.OneOf(report, "mode", t.Mode, Insert, Upsert, Accumulate)
+	if (t.Mode == Upsert || t.Mode == Accumulate) && len(t.Key) == 0 && !setup.Mapping.HasFields() {
+		report("key", `%v with mode = %q, such as ["page"]`, setting.ErrRequired, t.Mode)
+	}
+	if t.Mode == Insert && len(t.Key) > 0 {
+		report("key", `has no effect with mode = "insert": remove it, or choose another mode`)
+	}
+	if t.Mode == Accumulate && len(t.Update) == 0 {
+		report("update", `%v with mode = "accumulate", such as { score = "score + excluded.score" }`, setting.ErrRequired)
+	}
+	if t.Mode != Accumulate && len(t.Update) > 0 {
+		report("update", `requires mode = "accumulate"`)
+	}
+	if t.Mode != Upsert && t.DeleteOnNil {
+		report("deleteOnNil", `requires mode = "upsert"`)
+	}
+	if t.RewriteTables && !t.AddColumns {
+		report("rewriteTables", "requires addColumns = true, because the sink does not alter its tables otherwise")
+	}
+	t.validateConflicts(report)
+	t.validateSoftDelete(nil, report)
+	bykey.ValidateDeletes(t.SoftDelete, t.DeleteOnNil, &setup.Mapping, report)
+	t.validateKept(setup.Mapping.HasFields(), report)
+	t.validatePrecisionLoss(setup.Mapping.HasEvents(), report)
+	if len(setup.Mapping.Columns) > 0 && !setup.Mapping.HasFields() && setup.Mapping.Schema == nil {
+		t.validateColumns(setup.Mapping.Columns, report)
+	}
+}
+
+// validateConflicts checks the keys that say which of two rows with one key stays.
+func (t *Target) validateConflicts(report setting.Report) {
+	switch {
+	case t.Version == "":
+	case t.Mode != Upsert:
+		report("version", `requires mode = "upsert"`)
+	case t.IgnoreDuplicates:
+		report("version", "cannot be combined with ignoreDuplicates, because version keeps the newest row and ignoreDuplicates keeps the first: remove one of the two settings")
+	case slices.ContainsFunc(t.Key, func(name string) bool { return SameName(name, t.Version) }):
+		report("version", "cannot be column %q, which is part of the key", t.Version)
+	}
+	if t.IgnoreEventKey && t.Mode != Upsert {
+		report("ignoreEventKey", `requires mode = "upsert"`)
+	}
+	if t.IgnoreDuplicates && t.Mode != Upsert {
+		report("ignoreDuplicates", `requires mode = "upsert"`)
+	}
+}
+
+// validateKept checks the keys that say which stored values an upsert leaves alone.
+func (t *Target) validateKept(fields bool, report setting.Report) {
+	switch {
+	case t.Absent == "":
+	case t.Mode != Upsert:
+		report("absent", `requires mode = "upsert"`)
+	case !fields:
+		report("absent", "requires fields or unwrap in the mapping; without them, an upsert sets only the mapping's columns")
+	default:
+		setting.OneOf(report, "absent", t.Absent, Keep, Reset)
+	}
+	for i, name := range t.Preserve {
+		key := fmt.Sprintf("preserve[%d]", i)
+		if t.Mode != Upsert {
+			report(key, `requires mode = "upsert"`)
+		} else if name == "" || SameName(name, t.Version) {
+			report(key, "%q cannot be preserved: expected the name of a column other than the version column", name)
+		}
+	}
+}
+
+// validateColumns reports each key that names a column which the mapping lacks.
+func (t *Target) validateColumns(columns []sinks.Column, report setting.Report) {
+	mapped := map[string]bool{}
+	for _, column := range columns {
+		mapped[column.Name] = true
+	}
+	check := func(key, column string) {
+		if !mapped[column] {
+			report(key, "%q is not a column of the mapping", column)
+		}
+	}
+	for i, column := range t.Key {
+		check(fmt.Sprintf("key[%d]", i), column)
+	}
+	if t.Version != "" {
+		check("version", t.Version)
+	}
+	for i, column := range t.Preserve {
+		check(fmt.Sprintf("preserve[%d]", i), column)
+	}
+	for _, column := range sorted(t.Update) {
+		check("update."+column, column)
+	}
+	for _, column := range sorted(t.Types) {
+		check("types."+column, column)
+	}
+}
+
+// NamedColumns implements a part of [sinks.ColumnSettings].
+func (t *Target) NamedColumns() []string {
+	named := slices.Concat(t.Key, t.Preserve, sorted(t.Update), sorted(t.Types))
+	if t.Version != "" {
+		named = append(named, t.Version)
+	}
+	return named
+}
+
+// TakeColumnsOf copies from other the settings that change with the mapping. It leaves Key
+// unchanged, because Key identifies the rows that are already in the table.
+func (t *Target) TakeColumnsOf(other *Target) {
+	t.Types, t.Update, t.AddColumns = other.Types, other.Update, other.AddColumns
+	t.AddColumnsStated, t.IgnoreEventKey = other.AddColumnsStated, other.IgnoreEventKey
+	t.Absent, t.Preserve = other.Absent, other.Preserve
+	t.SoftDelete, t.RewriteTables = other.SoftDelete, other.RewriteTables
+	t.PrecisionLoss, t.SeparateSpellings = other.PrecisionLoss, other.SeparateSpellings
+}
+
+// Ordered says why batches must be applied one at a time, or returns "".
+func (t *Target) Ordered() string {
+	if t.Mode == Insert {
+		return ""
+	}
+	return fmt.Sprintf(`with mode = %q, a batch changes rows that earlier batches wrote, so batches can overlap only with mode = "insert"`, t.Mode)
+}
+
+// DeleteRules implements [sinks.DeleteSettings].
+func (t *Target) DeleteRules() sinks.DeleteRules {
+	return sinks.DeleteRules{OnNil: t.DeleteOnNil, OfEvents: t.Mode == Upsert, SoftDelete: t.SoftDelete, ByArrival: t.UpsertsByArrival()}
+}
+
+// UpsertsByArrival reports whether a key's older record undoes a newer one if it arrives later.
+func (t *Target) UpsertsByArrival() bool {
+	return t.Mode == Upsert && (t.Version == "" || t.DeleteOnNil) && !t.IgnoreDuplicates
+}
+
+func sorted(m map[string]string) []string { return slices.Sorted(maps.Keys(m)) }
+
+func TestVersionAndIgnoreDuplicatesNeedAnUpsert(t *testing.T) {
+	for want, target := range map[string]Target{
+		`version: requires mode = "upsert"`:          {Mode: Insert, Version: "v"},
+		`ignoreDuplicates: requires mode = "upsert"`: {Mode: Insert, IgnoreDuplicates: true},
+		`remove one of the two settings`:             {Mode: Upsert, Version: "v", IgnoreDuplicates: true},
+		`part of the key`:                            {Mode: Upsert, Version: "v", Key: []string{"V"}},
+	} {
+		if errs := target.checkMode(true); len(errs) != 1 || !strings.Contains(errs[0].Error(), want) {
+			t.Errorf("got %v, want %q", errs, want)
+		}
+	}
+}
+
+// The values of [Target.PrecisionLoss].
+const (
+	PrecisionRound  = "round"
+	PrecisionRefuse = "refuse"
+)
+
+func (t *Target) validatePrecisionLoss(hasSchemas bool, report setting.Report) {
+	switch {
+	case t.PrecisionLoss == "":
+	case !hasSchemas:
+		report("precisionLoss", `applies only to records with a schema, which require unwrap or fields = "registry" in the mapping: remove this setting`)
+	default:
+		setting.OneOf(report, "precisionLoss", t.PrecisionLoss, PrecisionRound, PrecisionRefuse)
+	}
+}
+
+// UpdateRules implements [sinks.UpdateSettings].
+func (t *Target) UpdateRules() map[string]string { return t.Update }
+
+// Sinks with different topics, of one gateway or of several, may share a Target.Table that has
+// {topic}. Each has its own key in the column target of the sink's own tables. The first has
+// Target.Table, as every other sink. The others put SharePrefix, a Digest and a colon before it. No
+// table can have such a name.
+const (
+	SharePrefix = "forebay_"
+	ShareBytes  = len(SharePrefix) + 16 + len(":")
+)
+
+// TopicPattern implements [sinks.PatternSettings].
+func (t *Target) TopicPattern() string {
+	if !strings.Contains(t.Table, "{topic}") || ShareBytes+len(t.Table) > maxTarget {
+		return ""
+	}
+	return t.Table
+}

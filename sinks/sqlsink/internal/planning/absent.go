@@ -1,0 +1,96 @@
+package planning
+
+import (
+	"forebay/internal/notice"
+	"forebay/internal/typed"
+	"forebay/sinks/internal/byname"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// MarkKept marks the columns that an upsert may leave alone.
+func MarkKept(l *model.Layout, t *model.Table) {
+	if t.Mode != model.Upsert {
+		return
+	}
+	for _, name := range l.Target.Preserve {
+		if i := model.LookUp(t, name); i >= 0 && !t.Columns[i].Key && !t.Columns[i].Version {
+			t.Columns[i].Preserved = true
+		}
+	}
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		c.KeepsAbsent = c.Preserved || (l.Target.Absent == model.Keep && !c.Key && !c.Version && !c.MarksDeleted)
+		if model.IsRest(c) && !c.Preserved && l.MergesRest() {
+			model.SetMergedColumn(t, i)
+		}
+	}
+}
+
+// absences counts for each column the rows that lack its field.
+type absences struct {
+	rows    int
+	lacking []int
+}
+
+// warnsOfResets is false if the sink resets no column, or if the settings say that it should.
+func warnsOfResets(l *model.Layout, t *model.Table) bool {
+	return l.HasFields && t.Mode == model.Upsert && !t.IgnoreDuplicates && l.Target.Absent == ""
+}
+
+// newAbsences returns nil unless the sink warns of resets.
+func newAbsences(l *model.Layout, t *model.Table) *absences {
+	if !warnsOfResets(l, t) {
+		return nil
+	}
+	return &absences{lacking: make([]int, len(t.Columns))}
+}
+
+func (a *absences) count(values []typed.Value) {
+	if a == nil {
+		return
+	}
+	a.rows++
+	for i := range values {
+		if values[i].Class == typed.Absent {
+			a.lacking[i]++
+		}
+	}
+}
+
+// mayReset tells whether a record without the field would reset the column's stored value.
+func mayReset(t *model.Table, c *model.Column) bool {
+	spared := c.Key || c.Preserved || model.IsRest(c) || byname.IsOrigin(c.Name) || model.IsRequired(model.StoredOf(c)) || t.Stored.GeneratesID(c.Name)
+	return !spared
+}
+
+// resetColumns returns a finding for each column that the rows have reset.
+func (f *Filler) resetColumns() (findings []Finding) {
+	if f.absences == nil {
+		return nil
+	}
+	for i, n := range f.absences.lacking {
+		c := &f.table.Columns[i]
+		// Change events lack a column of the source only while the source does.
+		lacked := n > 0 && (!f.layout.HasChanges || (n == f.absences.rows && model.BindingOf(c).Note.Field == ""))
+		if lacked && mayReset(f.table, c) {
+			findings = append(findings, Finding{Code: notice.ColumnsReset, Column: c.Name})
+		}
+	}
+	return findings
+}
+
+// UnknownPreserved finds the misspelled names in preserve. It does not apply to a sink with several tables,
+// because one of them may well lack a column.
+func UnknownPreserved(l *model.Layout, t *model.Table) (findings []Finding) {
+	for _, name := range l.Target.Preserve {
+		if !hasColumn(t, name) {
+			findings = append(findings, Finding{Code: notice.UnknownColumn, Column: name})
+		}
+	}
+	return findings
+}
+
+// hasColumn tells whether a name in the settings matches a column of an existing table.
+func hasColumn(t *model.Table, name string) bool {
+	return model.LookUp(t, name) >= 0 || model.FindStored(t.Stored, name) != nil
+}

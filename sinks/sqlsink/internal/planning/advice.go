@@ -1,0 +1,52 @@
+package planning
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"forebay/internal/typed"
+	"forebay/sinks/internal/bykey"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+var errLeadingZeros = errors.New("the text would lose its leading zeros: change the column's type to text or, if the value is a number, " +
+	`set type = "int" or "decimal" for the column in mapping.columns`)
+
+func holdsNumbers(c *model.Column) bool {
+	return c.Class == typed.Int || c.Class == typed.Decimal || c.Class == typed.Float
+}
+
+// isFieldText tells whether v is a text as a producer wrote it, and no expression has seen it.
+func isFieldText(l *model.Layout, c *model.Column, v *typed.Value) bool {
+	return v.Class == typed.Text && l.HasFields && !l.HasChanges && !v.Connect && model.BindingOf(c).Expression == ""
+}
+
+// losesZeros tells whether v is a code such as "01234", for a column that may hold numbers only
+// because the first records had some.
+func losesZeros(l *model.Layout, c *model.Column, v *typed.Value) bool {
+	return len(v.Bytes) > 1 && v.Bytes[0] == '0' && holdsNumbers(c) && model.TakesAnyType(c) && isFieldText(l, c, v) &&
+		len(bytes.TrimLeft(v.Bytes, "0123456789")) == 0
+}
+
+// advise adds what helps to the reason why a field's text does not fit its column.
+func advise(l *model.Layout, c *model.Column, v *typed.Value, reason error) error {
+	switch {
+	case !isFieldText(l, c, v):
+	case len(v.Bytes) == 0 && !c.NotNull():
+		return c.Refuse(errors.New(`the text is empty: to store NULL instead, define the column in mapping.columns with a value such as ` +
+			`'json(value).FIELD == "" ? nil : json(value).FIELD'`))
+	case holdsNumbers(c):
+		return fmt.Errorf("%w; to store such values, change the column's type in the table", reason)
+	}
+	return reason
+}
+
+// errNoKey is the reason to refuse a row without a value for a column of the key.
+func errNoKey(l *model.Layout, c *model.Column) error {
+	err := bykey.NoKey(c.Name)
+	if len(l.Target.Key) == 0 && model.StoredOf(c) != nil && model.StoredOf(c).HasDefault {
+		return fmt.Errorf("%w: if the database generates this column, set key to the columns of another unique index", err)
+	}
+	return err
+}

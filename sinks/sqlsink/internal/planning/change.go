@@ -1,0 +1,31 @@
+package planning
+
+import "forebay/sinks/sqlsink/internal/model"
+
+// Change is an alteration that a batch or the settings call for.
+type Change struct {
+	model.Alteration
+	// Optional is true if the column can store the batch's values as it is.
+	Optional bool
+}
+
+// ID identifies a change among those of its table.
+func (c *Change) ID() string { return c.Column.Name + " " + c.Column.SQL }
+
+// Subject is the name under which a filler asks for the change.
+func (c *Change) Subject() string {
+	if c.Stored != nil {
+		return c.Column.Name
+	}
+	return model.FieldName(c.Column)
+}
+
+// Additions returns a change for each column of a table that is not stored.
+func Additions(t *model.Table) (changes []*Change) {
+	for i := range t.Columns {
+		if c := &t.Columns[i]; model.StoredOf(c) == nil {
+			changes = append(changes, &Change{Alteration: model.Alteration{Table: t, Column: c}})
+		}
+	}
+	return changes
+}

@@ -1,0 +1,288 @@
+package planning
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+	"unsafe"
+
+	"forebay/internal/record"
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/bykey"
+	"forebay/sinks/internal/byname"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// BlockBytes is the unit in which a chunk takes memory. A larger value has memory of its own.
+const BlockBytes = 256 << 10
+
+// slabValues is the unit in which a chunk takes room for values. A record with very many values has
+// room of its own.
+const slabValues = 4 << 10
+
+// Chunk holds the rows of one step, in the order of their records. It owns all its memory, so a
+// call that hangs can keep it.
+type Chunk struct {
+	Rows []model.Row
+	// values is the room that is being filled. It is normally slabs[usedSlabs-1].
+	values    []typed.Value
+	slabs     [][]typed.Value
+	usedSlabs int
+	// blocks hold the bytes of the values. Those after the current one are empty.
+	blocks  [][]byte
+	current int
+	Size    int
+	headers []byte
+}
+
+func (c *Chunk) Reset() {
+	clear(c.Rows) // frees large values
+	c.clearValues()
+	for i := range c.blocks {
+		c.blocks[i] = c.blocks[i][:0]
+	}
+	c.Rows, c.values, c.usedSlabs, c.current, c.Size = c.Rows[:0], nil, 0, 0, 0
+	if cap(c.headers) > BlockBytes {
+		c.headers = nil
+	}
+}
+
+// clearValues frees the values in use. An audit resets the chunk for each record, so clearValues
+// leaves out the unused part of the current slab.
+func (c *Chunk) clearValues() {
+	full := c.slabs[:c.usedSlabs]
+	if last := len(full) - 1; last >= 0 && unsafe.SliceData(c.values) == unsafe.SliceData(full[last]) {
+		clear(c.values)
+		full = full[:last]
+	}
+	for _, slab := range full {
+		clear(slab)
+	}
+}
+
+// reserve makes room for n more values. It never moves the values of earlier rows.
+func (c *Chunk) reserve(n int) {
+	switch {
+	case cap(c.values)-len(c.values) >= n:
+	case n > slabValues/4:
+		c.values = make([]typed.Value, 0, n)
+	default:
+		if c.usedSlabs == len(c.slabs) {
+			c.slabs = append(c.slabs, make([]typed.Value, slabValues))
+		}
+		c.values = c.slabs[c.usedSlabs][:0]
+		c.usedSlabs++
+	}
+}
+
+// note appends a row with the id of its record.
+func (c *Chunk) note(rec *record.Record, row model.Row) {
+	model.InfoOf(&row).ID = record.RecordID{Partition: rec.Partition, Offset: rec.Offset}
+	if n := len(c.Rows); n > 0 && model.InfoOf(&c.Rows[n-1]).ID.Topic == rec.Topic {
+		model.InfoOf(&row).ID.Topic = model.InfoOf(&c.Rows[n-1]).ID.Topic
+	} else {
+		model.InfoOf(&row).ID.Topic = strings.Clone(rec.Topic)
+	}
+	c.Rows = append(c.Rows, row)
+}
+
+// Refuse adds a row that stands for a refused record.
+func (c *Chunk) Refuse(rec *record.Record, reason error) { c.note(rec, model.Row{Refused: reason}) }
+
+// AddAll adds the rows of one record. If one is refused, only that one stays.
+func (c *Chunk) AddAll(f *Filler, rows []sinks.Row) { c.AddKeeping(f, rows, nil) }
+
+// AddKeeping is AddAll. kept is nil, or has for each row the columns that keep their stored values.
+func (c *Chunk) AddKeeping(f *Filler, rows []sinks.Row, kept []uint64) {
+	l, t := f.layout, f.table
+	if err := byname.CheckSize(len(rows), len(t.Columns)); err != nil {
+		c.Refuse(rows[0].Record, err)
+		return
+	}
+	c.reserve(len(rows) * len(t.Columns))
+	first := len(c.Rows)
+	for i := range rows {
+		var columns uint64
+		if kept != nil {
+			columns = kept[i]
+		}
+		c.Add(f, &rows[i], columns)
+		last := &c.Rows[len(c.Rows)-1]
+		if last.Refused != nil {
+			last.Refused = sinks.InRow(last.Refused, i, len(rows))
+			c.Rows = append(c.Rows[:first], *last)
+			break
+		}
+		model.InfoOf(last).More = i+1 < len(rows)
+	}
+	if l.HasFields {
+		f.endRecord(c.Rows[first].Refused != nil)
+	}
+}
+
+// Add copies a row into the chunk. It notes a refusal if it can already see one. The database
+// finds the others.
+func (c *Chunk) Add(f *Filler, from *sinks.Row, kept uint64) {
+	l, t := f.layout, f.table
+	at, deletes := len(c.values), l.Deletes(from)
+	var err error
+	if l.IsMapped {
+		c.values, err = f.appendRow(c.values, from, deletes)
+	} else {
+		err = c.addRecord(from, deletes)
+		c.values = append(c.values, make([]typed.Value, len(l.Flag))...)
+	}
+	values := c.values[at:len(c.values):len(c.values)]
+	if kept != 0 && err == nil {
+		keepStored(t, values, kept)
+	}
+	for i := 0; i < len(values) && err == nil; i++ {
+		if !model.IsRest(&t.Columns[i]) {
+			err = c.fit(f, i, &values[i], deletes)
+		}
+	}
+	var patch []byte
+	switch {
+	case err != nil || l.Rest == nil:
+	case model.MergedColumn(t) >= 0:
+		patch, err = f.takeRestPatch(from)
+	default:
+		i := f.rest.column
+		values[i] = RestValue(&t.Columns[i], &f.rest.Builder)
+		err = c.fit(f, i, &values[i], deletes)
+	}
+	if err != nil {
+		clear(values)
+		c.values = c.values[:at]
+		c.Refuse(from.Record, err)
+		return
+	}
+	c.Size += len(values) * int(unsafe.Sizeof(typed.Value{}))
+	row := model.Row{Values: values, Delete: deletes}
+	model.InfoOf(&row).Table = t
+	model.InfoOf(&row).RestPatch = c.keep(patch)
+	c.note(from.Record, row)
+}
+
+// fit converts a value for its column, and copies its bytes.
+func (c *Chunk) fit(f *Filler, i int, v *typed.Value, deletes bool) error {
+	l, t := f.layout, f.table
+	switch col := &t.Columns[i]; {
+	case col.MarksDeleted:
+		return fitFlag(l, col, v, deletes)
+	case deletes && !col.Key && (!col.Version || v.IsNil() || v.Class == typed.Unchanged):
+		*v = typed.Value{}
+	case v.Class == typed.Unchanged && (t.Mode != model.Upsert || col.Key):
+		return bykey.NothingToKeep(col.Name)
+	case v.Class == typed.Unchanged:
+		*v = typed.Value{Class: typed.Unchanged}
+	case !v.IsNil():
+		if err := f.convert(i, v); err != nil {
+			return err
+		}
+		v.Bytes = c.keep(v.Bytes)
+	case col.Key:
+		return errNoKey(l, col)
+	case col.Update != "" && (col.MayBeUnset || l.Traits.Server):
+		return fmt.Errorf("column %q accumulates a total, but the record has no value for it", col.Name)
+	case v.Class == typed.Absent && col.Version && l.Target.Absent == model.Keep:
+		return bykey.NoVersion(col.Name)
+	case v.Class == typed.Null, col.KeepsAbsent, model.StoredOf(col) != nil && model.StoredOf(col).HasDefault && col.Update == "":
+	case l.HasFields && model.BindingOf(col).Cell == 0 && l.Traits.Server && model.StoredOf(col) != nil && model.IsRequired(model.StoredOf(col)) && (!t.Stored.Triggers || t.Stored.OnlyRefers):
+		f.missed[i] = true // the server would take a statement for each such row
+		return fmt.Errorf("column %q is NOT NULL, but the record has no such field", col.Name)
+	default:
+		*v = typed.Value{}
+	}
+	return nil
+}
+
+func (c *Chunk) addRecord(from *sinks.Row, deletes bool) (err error) {
+	rec := from.Record
+	headers := rec.Headers
+	if deletes {
+		headers = nil
+	}
+	if c.headers, err = appendHeaders(c.headers[:0], headers); err != nil {
+		return err
+	}
+	values := [...]typed.Value{
+		model.ColTopic: typed.OfText(rec.Topic), model.ColPartition: {Class: typed.Int, Int: int64(rec.Partition)},
+		model.ColOffset: {Class: typed.Int, Int: rec.Offset}, model.ColTimestamp: {Class: typed.Int, Int: rec.Timestamp},
+		model.ColKey: bytesValue(rec.Key), model.ColValue: bytesValue(from.Value), model.ColHeaders: bytesValue(c.headers),
+	}
+	c.values = append(c.values, values[:]...)
+	return nil
+}
+
+func bytesValue(b []byte) typed.Value {
+	if b == nil {
+		return typed.Value{}
+	}
+	return typed.Value{Class: typed.Bytes, Bytes: b}
+}
+
+// keep copies b into the chunk.
+func (c *Chunk) keep(b []byte) []byte {
+	if len(b) == 0 {
+		return nil
+	}
+	c.Size += len(b)
+	if len(b) > BlockBytes/2 {
+		return append([]byte(nil), b...)
+	}
+	if c.current < len(c.blocks) && len(c.blocks[c.current])+len(b) > BlockBytes {
+		c.current++
+	}
+	if c.current == len(c.blocks) {
+		c.blocks = append(c.blocks, make([]byte, 0, BlockBytes))
+	}
+	at := len(c.blocks[c.current])
+	block := append(c.blocks[c.current], b...)
+	c.blocks[c.current] = block
+	return block[at:len(block):len(block)]
+}
+
+// appendHeaders writes [["k","v"],…]. A nil value becomes null.
+func appendHeaders(b []byte, hs []record.Header) ([]byte, error) {
+	b = append(b, '[')
+	for i, h := range hs {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		if !utf8.Valid(h.Key) || !utf8.Valid(h.Value) {
+			return nil, errors.New("a header is not valid UTF-8, so it cannot be stored as JSON in the headers column")
+		}
+		b = append(b, '[')
+		b = typed.AppendQuoted(b, h.Key)
+		b = append(b, ',')
+		if h.Value == nil {
+			b = append(b, "null"...)
+		} else {
+			b = typed.AppendQuoted(b, h.Value)
+		}
+		b = append(b, ']')
+	}
+	return append(b, ']'), nil
+}
+
+// FirstRefusal returns the first reason for which a row of the chunk could not be converted.
+func (c *Chunk) FirstRefusal() error {
+	for i := range c.Rows {
+		if refused := c.Rows[i].Refused; refused != nil {
+			return refused
+		}
+	}
+	return nil
+}
+
+// keepStored makes a row leave some columns as they are.
+func keepStored(t *model.Table, values []typed.Value, columns uint64) {
+	for i, bit := range model.ColumnBits(t) {
+		if columns&bit != 0 {
+			values[i] = typed.Value{Class: typed.Unchanged}
+		}
+	}
+}

@@ -1,0 +1,86 @@
+package planning
+
+import (
+	"slices"
+	"strings"
+
+	"forebay/internal/notice"
+	"forebay/internal/record"
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/bykey"
+	"forebay/sinks/internal/byname"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// comparesKeys tells whether a table's key must be that of the events. One that an expression takes
+// from the record's bytes cannot be compared.
+func comparesKeys(l *model.Layout, t *model.Table) bool {
+	return t.Stored != nil && t.Mode == model.Upsert && l.Unwraps && !l.Target.IgnoreEventKey &&
+		!slices.ContainsFunc(t.Columns, func(c model.Column) bool {
+			return c.Key && (byname.IsOrigin(c.Name) || bykey.ReadsRecord(model.BindingOf(&c).Expression))
+		})
+}
+
+// checkKey refuses an event whose key has more fields than the table's. Rows that differ only in
+// those would replace each other.
+func (f *Filler) checkKey(row *sinks.Row) error {
+	var further []string
+	hasKey, otherKey := false, false
+	for _, fields := range [...][]typed.Field{row.Taken, row.Fields} {
+		for i := range fields {
+			field := &fields[i]
+			hasKey = hasKey || field.Key
+			switch fills := f.fillsKey(field); {
+			case fills && !field.Key:
+				otherKey = true
+			case field.Key && !fills:
+				further = append(further, f.columnNameOf(field))
+			}
+		}
+	}
+	if otherKey || further == nil {
+		// Both keys may be unique, so only the operator can tell.
+		if otherKey && hasKey && f.layout.HasChanges {
+			f.note(Finding{Code: notice.KeyMismatch})
+		}
+		return nil
+	}
+	advice := keyAdvice(f.layout, f.table, further)
+	f.note(Refusal(notice.KeyTooShort, "", "the event has more key columns than the table, so rows would be merged", advice))
+	return bykey.LongerKey(advice)
+}
+
+func (f *Filler) fillsKey(field *typed.Field) bool {
+	for _, i := range f.keys {
+		if f.fields[i] == field || slices.Contains(f.layout.ReadsOf(&f.table.Columns[i]), string(field.Name)) {
+			return true
+		}
+	}
+	return false
+}
+
+func (f *Filler) columnNameOf(field *typed.Field) string {
+	if i := slices.Index(f.fields, field); i >= 0 {
+		return f.layout.Dialect.Quote(f.table.Columns[i].Name)
+	}
+	return record.Private(f.layout.Dialect.Quote(string(field.Name)))
+}
+
+// keyAdvice says how a table's key gets further columns, which are identifiers.
+func keyAdvice(l *model.Layout, t *model.Table, further []string) string {
+	var names []string
+	for _, name := range model.KeyNames(t) {
+		names = append(names, l.Dialect.Quote(name))
+	}
+	columns := slices.Concat(names, further)
+	advice := "set the table's primary key to (" + strings.Join(columns, ", ") + ")"
+	primary := slices.IndexFunc(t.Stored.Unique, func(x model.Index) bool { return x.Primary && x.Covers(t) })
+	if d, ok := l.Dialect.(model.Alterer); ok && primary >= 0 {
+		advice = "run " + d.AlterKeySQL(t, &t.Stored.Unique[primary], columns)
+	}
+	if len(l.Target.Key) > 0 {
+		return "extend key, and " + advice
+	}
+	return advice
+}

@@ -1,0 +1,245 @@
+package planning
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"forebay/internal/notice"
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// followsSchema tells whether a column's type must hold what a field's schema says. A type that the
+// settings state is a choice, and rounds.
+func followsSchema(c *model.Column, field *typed.Field) bool {
+	return field != nil && field.Kind != "" && model.TakesAnyType(c)
+}
+
+var errWouldChange = errors.New("storing the value would change it")
+
+// fitSource is fit for a value whose source has a schema. rounds is true if the column would drop
+// digits, and the caller decides whether it may.
+func fitSource(l *model.Layout, c *model.Column, v *typed.Value) (rounds bool, err error) {
+	if l.Traits.Server && v.Class == c.Class && (v.Class == typed.Text || v.Class == typed.Int || v.Class == typed.Bool) {
+		return false, Fit(l, c, v) // it is stored as it is, or refused
+	}
+	given := *v
+	if err := Fit(l, c, v); err != nil {
+		return false, err
+	}
+	if losesSpelling(c, &given) {
+		return false, c.Refuse(errWouldChange)
+	}
+	// No type would do better for a document, or for nanoseconds.
+	finest := c.Class == typed.JSON || (c.Class != typed.Decimal && c.Class != typed.Date && c.Places >= 6)
+	return !finest && wouldRound(l, c, &given), nil
+}
+
+// accepts tells whether a column stores a source's value unchanged, or may round it.
+func accepts(l *model.Layout, c *model.Column, v typed.Value) bool {
+	rounds, err := fitSource(l, c, &v)
+	return err == nil && (!rounds || mayRound(l, c))
+}
+
+// losesSpelling tells whether a text such as "007" or "1e3" would read differently as a number.
+func losesSpelling(c *model.Column, v *typed.Value) bool {
+	switch {
+	case v.Class != typed.Text || !holdsNumbers(c) || isFlag(c):
+		return false
+	case c.Class == typed.Int:
+		return !plainWhole.Match(v.Bytes)
+	}
+	return typed.IsNumeral(v.Bytes) && !plainNumber.Match(v.Bytes)
+}
+
+var (
+	plainWhole  = regexp.MustCompile(`^(0|-?[1-9]\d*)$`)
+	plainNumber = regexp.MustCompile(`^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]\d+)?$`)
+)
+
+// isFlag tells whether a column of whole numbers holds no quantity.
+func isFlag(c *model.Column) bool {
+	return model.BindingOf(c).Note.Kind == "bool" || c.Base == "bit" || c.Base == "year" || model.SameName(c.SQL, "tinyint(1)")
+}
+
+// fitSchema converts the value of a field with a schema. It notes a column that addColumns would
+// widen.
+func (f *Filler) fitSchema(column int, field *typed.Field, v *typed.Value) error {
+	l, c := f.layout, &f.table.Columns[column]
+	f.compareKind(column, field.Kind)
+	given := *v
+	rounds, err := fitSource(l, c, v)
+	switch {
+	case err != nil:
+		return f.refuseSource(c, field, notice.ColumnType, err)
+	case rounds && !mayRound(l, c):
+		return f.refuseSource(c, field, notice.ColumnPrecision, c.Refuse(errWouldChange))
+	case rounds:
+		f.noteRounding(column, &given, v)
+	case l.Target.PrecisionLoss == model.PrecisionRound || (!roundsWithoutWidening(l, c, &given) && !roundsNested(l, c, &given)):
+	case l.Target.PrecisionLoss == model.PrecisionRefuse:
+		return f.refuseSource(c, field, notice.ColumnPrecision, c.Refuse(errWouldChange))
+	default:
+		f.note(Finding{Code: notice.ValuesRounded, Column: c.Name})
+	}
+	return nil
+}
+
+// compareKind notes a column that addColumns has created for a narrower kind.
+func (f *Filler) compareKind(column int, kind string) {
+	if f.kinds[column] == kind {
+		return
+	}
+	l, c := f.layout, &f.table.Columns[column]
+	f.kinds[column] = kind
+	if wide, ok := widerColumn(l, c, kind); ok && hasNewSchema(l, c, kind) {
+		text := fmt.Sprintf("has a narrower type than its source in column %q", c.Name)
+		f.note(Finding{Code: notice.ColumnTooNarrow, Column: c.Name, Text: text, Next: "To widen the column, " + AlterAdvice(l, f.table, model.StoredOf(c), wide.SQL)})
+		f.narrow = true
+		f.want(Want{Subject: c.Name, Optional: true})
+	}
+}
+
+// fitSchemaOrMove is fitOrMove for the value of a field with a schema. A column that addColumns can
+// widen is widened first, so the rest column gets only what no type of the column would hold.
+func (f *Filler) fitSchemaOrMove(column int, field *typed.Field, v *typed.Value) error {
+	l, c, given := f.layout, &f.table.Columns[column], *v
+	f.compareKind(column, field.Kind)
+	if _, err := fitSource(l, c, v); err != nil || (c.Base == "uuid" && !model.IsUUID(v.Bytes)) {
+		*v = typed.Value{}
+	} else if !dropsDigits(l, c, &given) && !roundsNested(l, c, &given) {
+		return nil
+	}
+	if wide, ok := widerColumn(l, c, field.Kind); ok && model.StoredOf(c) != nil && !accepts(l, c, given) && accepts(l, &wide, given) {
+		f.wantWider(c)
+	}
+	f.watch.Misfit(column)
+	return f.rest.Add(field.Name, &given)
+}
+
+// refuseSource returns the reason to refuse a field's value. If the column's type is at fault, it
+// says how to change that type. Otherwise it returns reason as it is.
+func (f *Filler) refuseSource(c *model.Column, field *typed.Field, code notice.Code, reason error) error {
+	l := f.layout
+	wide, ok := widerColumn(l, c, field.Kind)
+	switch {
+	case ok:
+	case code == notice.ColumnPrecision && c.Class == typed.JSON: // text keeps the digits of its numbers
+		wide = columnOfKind(l, c, "string")
+	default:
+		wide = columnOfKind(l, c, field.Kind)
+	}
+	if model.StoredOf(c) == nil || !accepts(l, &wide, field.Value) {
+		return reason
+	}
+	if ok {
+		f.wantWider(c)
+	}
+	problem, advice := errCannotHold, AlterAdvice(l, f.table, model.StoredOf(c), wide.SQL)
+	switch {
+	case code == notice.ColumnPrecision:
+		problem = coarseReason(l, c)
+	case holdsNumbers(c) && field.Class.IsTemporal(): // no ALTER knows the unit of the stored numbers
+		problem = errTimeAsNumber
+		advice = `to store it as a number, set a unit in mapping.columns, such as unit = "ms"; otherwise, replace the column with a date or time column`
+	}
+	reason = c.Refuse(problem)
+	f.note(Refusal(code, c.Name, reason.Error(), advice))
+	return fmt.Errorf("%w: %s", reason, advice)
+}
+
+var (
+	errCannotHold   = errors.New("cannot store the source value")
+	errTimeAsNumber = errors.New("cannot store the source value, which is a time")
+)
+
+// hasNewSchema tells whether addColumns has made a column for another kind. Such a column follows
+// the schema at once. Any other waits for a value that it cannot hold.
+func hasNewSchema(l *model.Layout, c *model.Column, kind string) bool {
+	return l.Target.AddColumns && model.BindingOf(c).Note.Kind != "" && model.BindingOf(c).Note.Kind != kind
+}
+
+// AlterAdvice tells an operator how to give a stored column another type.
+func AlterAdvice(l *model.Layout, t *model.Table, c *model.StoredColumn, typ string) string {
+	if d, ok := l.Dialect.(model.Alterer); ok {
+		return "run " + d.AlterTypeSQL(t, c, typ)
+	}
+	return "recreate the table with type " + typ + " for this column"
+}
+
+// columnOfKind returns a column as it would be stored with the type for a schema's kind.
+func columnOfKind(l *model.Layout, c *model.Column, kind string) model.Column {
+	made := *c
+	model.BindingOf(&made).Stored = nil
+	setKind(l, &made, kind)
+	made.Kind = c.Kind
+	return made
+}
+
+// widerColumn returns the column with a type that holds both its values and those of a kind. ok is
+// false if it has such a type, or if there is none.
+func widerColumn(l *model.Layout, c *model.Column, kind string) (wide model.Column, ok bool) {
+	both := widerKind(&c.Type, kind)
+	if both == "" || isFlag(c) || (c.Update != "" && both == "string") || (c.Version && both == "string") {
+		return wide, false // as text, versions would compare differently
+	}
+	wide = columnOfKind(l, c, both)
+	switch {
+	case c.Class == typed.Time && wide.Class != typed.Time, model.SameName(wide.SQL, c.SQL):
+		return wide, false
+	case c.Class == typed.Decimal && l.Traits.Server: // the database's largest may be too small
+		return wide, wide.Class == typed.Decimal && (wide.Digits == 0 || (wide.Digits-wide.Places >= c.Digits-c.Places && wide.Places >= c.Places))
+	}
+	return wide, true
+}
+
+// widerKind returns a kind that holds the values of a type and of a kind without a loss. It returns
+// "" if the type does so, or no kind.
+func widerKind(held *typed.Type, kind string) string {
+	want := sinks.TypeOf(kind)
+	isExact := func(t *typed.Type) bool { return t.Class == typed.Int || (t.Class == typed.Decimal && t.Digits > 0) }
+	switch element, isList := strings.CutSuffix(kind, "[]"); {
+	case held.Element != nil:
+		if wider := widerKind(held.Element, element); isList && wider != "" {
+			return wider + "[]"
+		}
+	case kind == "string" && (held.Class == typed.Int || (held.Class == typed.Text && held.Limit > 0)):
+		return kind
+	case held.Class == typed.Int && want.Class == typed.Int:
+		if cmp.Or(held.Bits, 64) < cmp.Or(want.Bits, 64) {
+			return kind
+		}
+	case isExact(held) && isExact(&want):
+		whole, places := max(wholeDigits(held), wholeDigits(&want)), max(held.Places, want.Places)
+		if held.Class == typed.Int || whole+places > held.Digits {
+			return sinks.DecimalKind(whole+places, places)
+		}
+	case isExact(held) && (want.Class == typed.Decimal || want.Class == typed.Float):
+		return sinks.KindDecimal
+	case held.Class == typed.Float && held.Bits == 32 && want.Class == typed.Float,
+		held.Class == typed.Date && want.Class == typed.Local,
+		held.Base == "time" && want.Class == typed.Clock && held.Places < want.Places:
+		return kind
+	case (want.Class != typed.Time && want.Class != typed.Local) || held.Places >= want.Places:
+	case held.Class == typed.Local:
+		return sinks.KindLocal
+	case held.Class == typed.Time:
+		return sinks.KindMicros
+	}
+	return ""
+}
+
+// wholeDigits counts the digits of an Int or a Decimal before the point.
+func wholeDigits(t *typed.Type) int {
+	switch {
+	case t.Class == typed.Decimal:
+		return t.Digits - t.Places
+	case t.Bits != 0:
+		return 10
+	}
+	return 20
+}

@@ -1,0 +1,172 @@
+package planning
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/byname"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// PreviewFiller returns the filler of a table for all fields of one row.
+func PreviewFiller(l *model.Layout, row *sinks.Row) (*Filler, error) {
+	found := NewSurvey(l, l.NewTable(l.Target.Table))
+	found.showsAll = true
+	found.Add(row)
+	// A table comes with an error if it must exist, and it may well exist.
+	t, err := found.Propose()
+	if t == nil {
+		return nil, err
+	}
+	f := NewFiller(l, t)
+	if row.Delete && len(model.KeyNames(t)) == 0 { // any value may belong to the primary key
+		values, _ := f.appendRow(nil, row, true) // chunk.add reports the error
+		for i := range values {
+			t.Columns[i].Key = !values[i].IsNil() && values[i].Class != typed.Unchanged && !byname.IsOrigin(t.Columns[i].Name)
+		}
+	}
+	return f, nil
+}
+
+// AuditedTable is FieldTable with the columns that a delivery fills. A column of the mapping that
+// has not been added yet is not among them, so its values belong in the rest column.
+func AuditedTable(l *model.Layout, name string, stored *model.Stored) *model.Table {
+	t := FieldTable(l, name, stored)
+	if l.Rest != nil {
+		t.Columns = slices.DeleteFunc(t.Columns, func(c model.Column) bool { return model.StoredOf(&c) == nil && !model.IsRest(&c) && AwaitsValue(l, &c) })
+	}
+	return t
+}
+
+// Plan returns the table, and the statements that must run before it takes rows. stored is nil if
+// the table is missing. The error is a [model.Misfit]. Under fields, only a batch can tell the
+// statements, and ErrUndefined asks for them.
+func Plan(l *model.Layout, tx model.Definer, name string, stored *model.Stored) (t *model.Table, changes []string, err error) {
+	if stored != nil {
+		if err := checkFlag(l, stored); err != nil {
+			return nil, nil, err
+		}
+	}
+	t = l.NewTable(name)
+	switch {
+	case stored == nil && !l.Target.Create:
+		return nil, nil, model.Misfit.Mark(errors.New("the table does not exist and create = false"))
+	case stored == nil && l.HasFields:
+		return nil, nil, ErrNotYet
+	case l.HasFields:
+		t, err = PlanFields(l, name, stored)
+		if err == nil { // the others await their first value
+			t.Columns = slices.DeleteFunc(t.Columns, func(c model.Column) bool { return model.StoredOf(&c) == nil })
+		}
+		return t, nil, err
+	case stored == nil:
+		return t, []string{tx.CreateSQL(t)}, nil
+	case stored.Unfit != "":
+		return nil, nil, model.Misfit.Mark(errors.New(stored.Unfit))
+	}
+	t.Stored = stored
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		model.BindingOf(c).Stored = model.FindStored(stored, c.Name)
+		switch is := model.StoredOf(c); {
+		case is == nil && l.Target.AddColumns && !c.Key:
+			changes = append(changes, tx.AddSQL(t, c))
+		case is == nil && l.Traits.Server:
+			return nil, nil, errNoColumn(c)
+		case is == nil: // in a file database the column may be hidden; Prepare checks
+		case l.Traits.Server:
+			c.Name, c.Type, c.MayBeUnset = is.Name, is.Type, is.Nullable && c.Update != ""
+		default:
+			c.MayBeUnset = is.Nullable && c.Update != "" && l.Target.AddColumns
+		}
+	}
+	if err := checkKey(l, t); err != nil {
+		return nil, nil, err
+	}
+	return t, changes, nil
+}
+
+func errNoColumn(c *model.Column) error {
+	if c.Key {
+		return model.Misfit.Mark(fmt.Errorf("the table has no column named %s, which is part of the key", c.Name))
+	}
+	return model.Misfit.Mark(fmt.Errorf("the table has no column named %s: add the column, or set addColumns = true", c.Name))
+}
+
+// checkKey fails if no index enforces Target.Key. In a file, Prepare checks that.
+func checkKey(l *model.Layout, t *model.Table) error {
+	isKey := func(x model.Index) bool { return x.Covers(t) && len(x.Columns) == len(l.Target.Key) }
+	if l.Traits.Server && t.Mode != model.Insert && !slices.ContainsFunc(t.Stored.Unique, isKey) {
+		return model.Misfit.Mark(fmt.Errorf("the table needs a primary key or a unique index on exactly (%s)", strings.Join(l.Target.Key, ", ")))
+	}
+	return nil
+}
+
+var (
+	// ErrUndefined ends a transaction, so that a table can be made or changed before the next.
+	ErrUndefined = errors.New("a table or column that the sink has just created is missing")
+	// ErrNotYet is ErrUndefined for a table that is to be made of fields.
+	ErrNotYet = fmt.Errorf("%w", ErrUndefined)
+)
+
+// DryPlan is [Plan] for a caller that runs no statements.
+func DryPlan(l *model.Layout, name string, stored *model.Stored) (*model.Table, error) {
+	t, _, err := Plan(l, noStatements{}, name, stored)
+	return t, err
+}
+
+// GrowableTable returns the table on which a survey is based, or nil for a table that the sink leaves
+// as it is. stored is nil if the table is missing.
+func GrowableTable(l *model.Layout, name string, stored *model.Stored) *model.Table {
+	if stored == nil && l.Target.Create {
+		return l.NewTable(name)
+	}
+	if stored == nil || !l.Target.AddColumns || checkFlag(l, stored) != nil {
+		return nil
+	}
+	t, _ := PlanFields(l, name, stored) // the next pass reports a misfit
+	return t
+}
+
+// KnownTable returns the table that the sink would create, with only the columns that are known
+// without a record.
+func KnownTable(l *model.Layout) *model.Table {
+	t := l.NewTable(l.Target.Table)
+	if l.HasFields {
+		_ = complete(l, t) // the error is about records
+		if len(l.Target.Key) == 0 && t.Mode != model.Insert {
+			t.Mode = model.Insert
+			t.Deletes = false
+		}
+	}
+	return t
+}
+
+// noStatements is the Definer of a plan that nobody carries out.
+type noStatements struct{ model.Definer }
+
+func (noStatements) CreateSQL(*model.Table) string { return "" }
+
+func (noStatements) AddSQL(*model.Table, *model.Column) string { return "" }
+
+// ForeseenTable returns the table as the sink would use it, with the columns that it would first add.
+func ForeseenTable(l *model.Layout, name string, stored *model.Stored) (*model.Table, error) {
+	t, err := DryPlan(l, name, stored)
+	switch {
+	case errors.Is(err, ErrNotYet):
+		return l.NewTable(name), nil
+	case err != nil && !errors.Is(err, ErrUndefined):
+		return nil, err
+	}
+	for i := range t.Columns {
+		if c := &t.Columns[i]; stored != nil && model.StoredOf(c) == nil && !l.Target.AddColumns {
+			return nil, errNoColumn(c)
+		}
+	}
+	MarkKept(l, t)
+	return t, nil
+}

@@ -1,0 +1,49 @@
+package planning
+
+import (
+	"slices"
+
+	"forebay/internal/typed"
+	"forebay/sinks/internal/bykey"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// checkFlag compares a stored table with Target.SoftDelete. Its error is a [model.Misfit].
+func checkFlag(l *model.Layout, stored *model.Stored) error {
+	if l.Target.Mode != model.Upsert {
+		return nil
+	}
+	name := l.Target.SoftDelete
+	var flag *model.StoredColumn
+	if name != "" {
+		flag = model.FindStored(stored, name)
+	}
+	for i := range stored.Columns {
+		if c := &stored.Columns[i]; c != flag && bykey.IsFlagComment(c.Comment) {
+			return model.Misfit.Mark(bykey.OrphanedFlag(c.Name))
+		}
+	}
+	inPrimaryKey := func(x model.Index) bool { return x.Primary && slices.Contains(x.Columns, flag.Name) }
+	switch {
+	case name == "", flag == nil && l.Target.AddColumns:
+		return nil
+	case flag == nil:
+		return model.Misfit.Mark(bykey.MissingFlag(name))
+	case noteOf(l, flag).Field != "":
+		return model.Misfit.Mark(bykey.UnfitFlag(name, "already stores a record field"))
+	case flag.Computed || slices.ContainsFunc(stored.Unique, inPrimaryKey):
+		return model.Misfit.Mark(bykey.UnfitFlag(name, "is a generated column or part of the primary key"))
+	case flag.Class != typed.Bool && flag.Class != typed.Int && (flag.Class != typed.Other || l.Traits.Server):
+		return model.Misfit.Mark(bykey.UnfitFlag(name, "has type "+flag.SQL))
+	}
+	return nil
+}
+
+// fitFlag gives the flag its value for a write or a delete.
+func fitFlag(l *model.Layout, c *model.Column, v *typed.Value, deletes bool) error {
+	*v = typed.OfBool(deletes)
+	if c.Class == typed.Int {
+		v.Class = typed.Int
+	}
+	return Fit(l, c, v)
+}

@@ -1,0 +1,62 @@
+package planning
+
+import (
+	"cmp"
+	"slices"
+
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/byname"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// splitsOf finds each column that stores a further spelling of another column's field. stored may be nil.
+func splitsOf(l *model.Layout, stored *model.Stored) []byname.Split {
+	if !l.HasFields || stored == nil {
+		return nil
+	}
+	var columns []byname.Spelled
+	for i := range stored.Columns {
+		if c := &stored.Columns[i]; !c.Computed && !model.SameName(c.Name, l.Target.SoftDelete) {
+			columns = append(columns, byname.Spelled{Column: c.Name, Field: noteOf(l, c).Field})
+		}
+	}
+	return byname.Splits(columns, l.Target.SeparateSpellings)
+}
+
+func (e *Evidence) HasSplit(column string) bool {
+	return slices.ContainsFunc(splitsOf(e.layout, e.Stored), func(s byname.Split) bool { return s.Second.Column == column })
+}
+
+// spellingCheck shows the rows of one table to a [byname.SplitWatch].
+type spellingCheck struct {
+	watch *byname.SplitWatch
+	// listed has the spelling of each of the mapping's columns, whose fields a row no longer lists.
+	listed []typed.Field
+	fields []typed.Field
+}
+
+// newSpellingCheck returns nil for a table without splits.
+func newSpellingCheck(l *model.Layout, t *model.Table) *spellingCheck {
+	splits := splitsOf(l, t.Stored)
+	if len(splits) == 0 {
+		return nil
+	}
+	check := &spellingCheck{watch: byname.WatchSplits(splits), listed: make([]typed.Field, len(l.Columns))}
+	for _, c := range t.Columns {
+		if model.BindingOf(&c).Cell > 0 && model.StoredOf(&c) != nil {
+			check.listed[model.BindingOf(&c).Cell-1].Name = []byte(cmp.Or(noteOf(l, model.StoredOf(&c)).Field, c.Name))
+		}
+	}
+	return check
+}
+
+func (c *spellingCheck) note(row *sinks.Row) {
+	c.fields = append(c.fields[:0], row.Fields...)
+	for cell, field := range c.listed {
+		if row.Cells[cell].Class != typed.Absent {
+			c.fields = append(c.fields, field)
+		}
+	}
+	c.watch.Note(c.fields)
+}

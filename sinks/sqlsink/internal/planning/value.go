@@ -1,0 +1,112 @@
+package planning
+
+import (
+	"errors"
+
+	"forebay/internal/typed"
+	"forebay/internal/typed/jsonscan"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// convert readies a value that is not nil for a column. An error refuses the record.
+func (f *Filler) convert(column int, v *typed.Value) error {
+	l, t := f.layout, f.table
+	if !l.HasFields {
+		return Fit(l, &t.Columns[column], v)
+	}
+	spellDecoded(l, &t.Columns[column], f.fields[column], v)
+	switch {
+	case f.rest != nil && f.rest.takes[column] && followsSchema(&t.Columns[column], f.fields[column]):
+		return f.fitSchemaOrMove(column, f.fields[column], v)
+	case f.rest != nil && f.rest.takes[column]:
+		return f.fitOrMove(column, v)
+	case followsSchema(&t.Columns[column], f.fields[column]):
+		return f.fitSchema(column, f.fields[column], v)
+	default:
+		return f.fit(column, v)
+	}
+}
+
+// fit converts a value under fields. It notes a column that addColumns would widen.
+func (f *Filler) fit(column int, v *typed.Value) error {
+	l, c, given := f.layout, &f.table.Columns[column], *v
+	if losesZeros(l, c, v) {
+		return c.Refuse(errLeadingZeros)
+	}
+	switch err := Fit(l, c, v); {
+	case err == nil:
+		return nil
+	case widens(l, f.table, c, &given):
+		f.wantWider(c)
+		return c.Refuse(f.errNarrow(column))
+	default:
+		return advise(l, c, &given, err)
+	}
+}
+
+// errNarrow builds the advice only once for each column, because every record may need it.
+func (f *Filler) errNarrow(column int) error {
+	if f.narrowErrors == nil {
+		f.narrowErrors = map[int]error{}
+	}
+	if f.narrowErrors[column] == nil {
+		f.narrowErrors[column] = errNarrow(f.layout, f.table, &f.table.Columns[column])
+	}
+	return f.narrowErrors[column]
+}
+
+// wouldRound tells whether the database would drop digits of a value that fits its column.
+func wouldRound(l *model.Layout, c *model.Column, v *typed.Value) bool {
+	switch t := c.StoredType(); {
+	case t.Class == typed.JSON:
+		return hasFloatJSON(l, c) && hasLongNumber(v, longNumberFinder{})
+	case t.Base == "time":
+		return v.Class != typed.Interval && typed.Rounds(&typed.Type{Class: typed.Clock, Places: t.Places}, &c.Rules, v)
+	default:
+		return typed.Rounds(t, &c.Rules, v)
+	}
+}
+
+func hasFloatJSON(l *model.Layout, c *model.Column) bool {
+	return l.Traits.FloatJSON && c.StoredType().Base == "json"
+}
+
+// roundsNested tells whether a column for JSON would change a number within a field that has a schema.
+func roundsNested(l *model.Layout, c *model.Column, v *typed.Value) bool {
+	return hasFloatJSON(l, c) && hasLongNumber(v, longNumberFinder{isExact: true})
+}
+
+// hasLongNumber tells whether a value has, at any depth, a number that a float would change.
+func hasLongNumber(v *typed.Value, finder longNumberFinder) bool {
+	if v.Class != typed.JSON && v.Class != typed.Decimal {
+		return false
+	}
+	_, err := jsonscan.Walk(v.Bytes, finder)
+	return errors.Is(err, errLongNumber)
+}
+
+type longNumberFinder struct {
+	// isExact is true if each digit counts. Otherwise a number may be a long print of a float.
+	isExact bool
+}
+
+var errLongNumber = errors.New("converting the number to a float would change it")
+
+// Visit implements [jsonscan.Visitor].
+func (f longNumberFinder) Visit(_ []byte, v typed.Value, _ int) error {
+	if v.Class != typed.Decimal {
+		return nil
+	}
+	if _, same := typed.SameFloat(v.Bytes); !same && (f.isExact || typed.Rounds(&typed.Type{Class: typed.Float}, &typed.Rules{}, &v)) {
+		return errLongNumber
+	}
+	return nil
+}
+
+// Fit lets the dialect convert a value, in a class that the dialect knows.
+func Fit(l *model.Layout, c *model.Column, v *typed.Value) error {
+	if !l.Traits.AllClasses && !c.Rules.Strict && (v.Class == typed.Decimal || v.Class == typed.JSON || v.Class.IsTemporal()) {
+		*v, _ = typed.Of(v.Plain())
+	}
+	return l.Dialect.Fit(c, v)
+}
