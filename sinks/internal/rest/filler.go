@@ -47,6 +47,9 @@ func (f *Filler) AddMisfit(column int, name []byte, v *typed.Value) error {
 	return f.objects.Add(name, v)
 }
 
+// Add adds an unconverted value that has no column. An error refuses the record.
+func (f *Filler) Add(name []byte, v *typed.Value) error { return f.objects.Add(name, v) }
+
 // AddFields adds fields that have no column. An error refuses the record.
 func (f *Filler) AddFields(fields []typed.Field) error {
 	for i := range fields {

@@ -28,23 +28,17 @@ type Binder struct {
 	// Rest is nil without mapping.rest. The caller resets it before each record.
 	Rest *rest.Filler
 
-	table   Table
-	row     *sinks.Row
-	cells   []cellColumn
-	origins []int
+	table Table
+	row   *sinks.Row
+	// cellColumns and originColumns list the columns that have a Cell and an Origin.
+	cellColumns, originColumns []int
+	// renames has, for each cell, the field that its expression merely reads, or "".
+	renames []string
 	matcher *typed.Matcher
 	// ambiguity is nil unless ambiguous fields are displaced.
 	ambiguity *ambiguity
 	// losers lists the fields that have lost their column to another of its names.
 	losers []loser
-}
-
-// cellColumn is a column that a cell fills.
-type cellColumn struct {
-	Cell
-	cell, column int
-	// renames is the field that the cell's expression merely reads, or "".
-	renames string
 }
 
 type ambiguity struct {
@@ -63,17 +57,18 @@ type loser struct {
 func NewBinder(t Table) *Binder {
 	b := &Binder{table: t, Sources: make([]*typed.Field, len(t.Columns))}
 	for i, c := range t.Columns {
+		if c.Cell != NoCell {
+			b.cellColumns = append(b.cellColumns, i)
+		}
 		if c.Origin != "" {
-			b.origins = append(b.origins, i)
+			b.originColumns = append(b.originColumns, i)
 		}
-		if c.Cell == NoCell {
-			continue
+	}
+	b.renames = make([]string, len(t.Cells))
+	for i, c := range t.Cells {
+		if name, renames := strings.CutPrefix(c.Expression, "row."); renames && t.Sink.has(followsRenames) {
+			b.renames[i] = name
 		}
-		filled := cellColumn{Cell: t.Cells[c.Cell], cell: c.Cell, column: i}
-		if name, renames := strings.CutPrefix(filled.Expression, "row."); renames && t.Sink.has(followsRenames) {
-			filled.renames = name
-		}
-		b.cells = append(b.cells, filled)
 	}
 	hasRest := t.Rest != nil
 	if hasRest {
@@ -102,7 +97,7 @@ func (b *Binder) Place(values []typed.Value, row *sinks.Row) error {
 		values[i] = typed.Value{Class: typed.Absent}
 	}
 	b.placeCells(values, row)
-	for _, column := range b.origins {
+	for _, column := range b.originColumns {
 		values[column] = row.Origin(b.table.Columns[column].Origin)
 	}
 	if b.table.IgnoresFields {
@@ -113,17 +108,26 @@ func (b *Binder) Place(values []typed.Value, row *sinks.Row) error {
 }
 
 func (b *Binder) placeCells(values []typed.Value, row *sinks.Row) {
-	for i := range b.cells {
-		c := &b.cells[i]
-		v := &row.Cells[c.cell]
-		values[c.column] = *v
-		b.Matched = b.Matched || c.IsFilled(v)
-		if c.renames != "" {
-			b.Sources[c.column] = cmp.Or(envelope.Find(row.Fields, c.renames), envelope.Find(row.Taken, c.renames))
-		} else if c.Expression == "" && len(row.Taken) > 0 {
-			b.Sources[c.column] = takenField(row, c.cell)
-		}
+	for _, column := range b.cellColumns {
+		cell := b.table.Columns[column].Cell
+		v := &row.Cells[cell]
+		values[column] = *v
+		b.Sources[column] = b.SourceOfCell(row, cell)
+		b.Matched = b.Matched || b.table.Cells[cell].IsFilled(v)
 	}
+}
+
+// SourceOfCell returns the field whose value a cell has. It returns nil if there is none, or if the
+// mapping has not kept the field because it says no more than the cell.
+func (b *Binder) SourceOfCell(row *sinks.Row, cell int) *typed.Field {
+	if name := b.renames[cell]; name != "" {
+		return cmp.Or(envelope.Find(row.Fields, name), envelope.Find(row.Taken, name))
+	}
+	isTaken := cell < len(row.Taken) && row.Taken[cell].Name != nil
+	if !isTaken || b.table.Cells[cell].Expression != "" {
+		return nil
+	}
+	return &row.Taken[cell]
 }
 
 func (b *Binder) placeFields(values []typed.Value, fields []typed.Field) error {

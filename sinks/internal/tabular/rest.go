@@ -30,6 +30,9 @@ func (b *Binder) nameOfValue(column int) []byte {
 	return rest.NameOf(b.row, cell, name)
 }
 
+// Keep adds one member to the rest column.
+func (b *Binder) Keep(name []byte, v *typed.Value) error { return b.Rest.Add(name, v) }
+
 // KeepUnstored adds the fields of Unmatched and Displaced to the rest column.
 func (b *Binder) KeepUnstored() error {
 	if err := b.Rest.AddFields(b.Unmatched); err != nil {

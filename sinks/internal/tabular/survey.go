@@ -6,7 +6,6 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/internal/typed/infer"
-	"forebay/sinks"
 	"forebay/sinks/internal/byname"
 )
 
@@ -79,16 +78,7 @@ func (s *Survey[T]) NoteCells() {
 		cell.Add(&row.Cells[i], row.KindOf(i, t.Cells[i].Expression != ""))
 		cell.Key = cell.Key || (i < len(row.Taken) && row.Taken[i].Key)
 	}
-	s.hasCellValue = s.hasCellValue || t.Rest != nil || hasCellValue(t.Cells, row)
-}
-
-func hasCellValue(cells []Cell, row *sinks.Row) bool {
-	for i := range cells {
-		if cells[i].IsFromValue && !row.Cells[i].IsNil() {
-			return true
-		}
-	}
-	return false
+	s.hasCellValue = s.hasCellValue || t.HasCellValue(row)
 }
 
 // NoteFields summarizes the fields without a column, in the row that the binder has just placed.
@@ -134,8 +124,7 @@ func AnyNeedsColumn(fields []typed.Field) bool {
 	return slices.ContainsFunc(fields, func(f typed.Field) bool { return NeedsColumn(&f) })
 }
 
-// HasCellValue reports whether a record's value has filled a cell of the mapping. The rest column
-// counts as filled.
+// HasCellValue reports whether [Table.HasCellValue] was true for a row.
 func (s *Survey[T]) HasCellValue() bool { return s.hasCellValue }
 
 // HasFieldValue reports whether [NeedsColumn] was true for a field.

@@ -119,11 +119,16 @@ func (r Role) UsesRest(restColumn *rest.Column) bool {
 	return restColumn != nil && restColumn.TakesMisfits && canBeNull
 }
 
-// takenField returns the field that is named like a cell. It returns nil if there is none, or if the
-// mapping has not kept the field because it says no more than the cell.
-func takenField(row *sinks.Row, cell int) *typed.Field {
-	if cell >= len(row.Taken) || row.Taken[cell].Name == nil {
-		return nil
+// HasCellValue reports whether a row has a value from its record for a cell. The rest column counts as
+// such a value, because it stores any field.
+func (t *Table) HasCellValue(row *sinks.Row) bool {
+	if t.Rest != nil {
+		return true
 	}
-	return &row.Taken[cell]
+	for i := range t.Cells {
+		if t.Cells[i].IsFromValue && !row.Cells[i].IsNil() {
+			return true
+		}
+	}
+	return false
 }
