@@ -43,7 +43,7 @@ func (a *columnAdder) fit(ctx context.Context, b *sinks.Batch) (*schema, error) 
 	return nil, errors.New("the added columns are not visible in the table yet")
 }
 
-func (a *columnAdder) survey(ctx context.Context, b *sinks.Batch) (found *survey, err error) {
+func (a *columnAdder) survey(ctx context.Context, b *sinks.Batch) (found *columnPlanner, err error) {
 	rows := sinks.Rows{ColumnsOnly: true, FillsRest: true}
 	err = b.Read(ctx, func(rec *sinks.Record) (err error) {
 		if found == nil {
@@ -60,7 +60,7 @@ func (a *columnAdder) survey(ctx context.Context, b *sinks.Batch) (found *survey
 	return found, err
 }
 
-func (a *columnAdder) beginSurvey(ctx context.Context) (*survey, error) {
+func (a *columnAdder) beginSurvey(ctx context.Context) (*columnPlanner, error) {
 	s, err := a.readWithRest(ctx)
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (a *columnAdder) beginSurvey(ctx context.Context) (*survey, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newSurvey(s, t, a.mapper), nil
+	return newColumnPlanner(s, t, a.mapper), nil
 }
 
 // readWithRest returns the table, after it has added the rest column if that is missing.
@@ -94,7 +94,7 @@ func (a *columnAdder) readWithRest(ctx context.Context) (*schema, error) {
 	return s, err
 }
 
-func (a *columnAdder) apply(ctx context.Context, found *survey) (altered bool, err error) {
+func (a *columnAdder) apply(ctx context.Context, found *columnPlanner) (altered bool, err error) {
 	columns, _ := found.newColumns()
 	a.rejected = nil
 	for _, c := range columns {
@@ -110,11 +110,9 @@ func (a *columnAdder) apply(ctx context.Context, found *survey) (altered bool, e
 			return false, err
 		}
 	}
-	for i, c := range found.table.columns {
-		if !found.narrow[i] {
-			continue
-		}
-		switch err := a.widen(ctx, found.schema, c.name, found.wider[i].sql); {
+	for _, w := range found.Widenings() {
+		c := &found.table.columns[w.Column]
+		switch err := a.widen(ctx, found.schema, c.name, w.Type.sql); {
 		case err == nil:
 			altered = true
 		case errors.Is(err, errIllegalColumn):

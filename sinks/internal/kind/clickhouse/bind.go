@@ -11,15 +11,23 @@ import (
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/rest"
+	"forebay/sinks/internal/tabular"
 )
 
-// newTable joins a mapping with the table's columns.
+// newTable determines how the rows of a mapping fill the table's columns.
 func newTable(s *schema, m sinks.Mapper, settings *Settings) (*table, error) {
-	t := &table{needsField: sinks.HasFields(m), writer: writer{nulls: settings.Nulls, zone: s.capabilities.zone}}
 	described := mapped.Describe(m)
-	t.decodes, t.addsColumns = described.Decodes(), settings.AddColumns
-	t.hasChanges, t.omitsFields = described.Changes, settings.AddColumnsStated && !settings.AddColumns
-	t.width, t.folded, t.splits = len(s.columns), map[string]int{}, splitsOf(s, settings)
+	t := &table{
+		needsField:  sinks.HasFields(m),
+		addsColumns: settings.AddColumns,
+		omitsFields: settings.AddColumnsStated && !settings.AddColumns,
+		hasChanges:  described.Changes,
+		decodes:     described.Decodes(),
+		writer:      writer{nulls: settings.Nulls, zone: s.capabilities.zone},
+		width:       len(s.columns),
+		folded:      map[string]int{},
+		splits:      splitsOf(s, settings),
+	}
 	t.readColumns(s, sinks.RulesOf(m, -1))
 	t.groupNested(described)
 	var names []string
@@ -33,7 +41,6 @@ func newTable(s *schema, m sinks.Mapper, settings *Settings) (*table, error) {
 	if err := t.bindCells(described, names, s, settings.AddColumns); err != nil {
 		return nil, err
 	}
-	t.bindFields(names)
 	t.values = make([]typed.Value, len(t.columns))
 	t.watch = t.newWatch(described)
 	t.timestamp = slices.IndexFunc(t.columns, func(c column) bool {
@@ -46,8 +53,9 @@ func newTable(s *schema, m sinks.Mapper, settings *Settings) (*table, error) {
 		if s.hidden != nil {
 			return nil, fmt.Errorf("reading the table's keys, which mapping.rest requires: %w", s.hidden)
 		}
-		t.allowMisfits(s.keyColumns())
+		t.allowMisfits(column, s.keyColumns())
 	}
+	t.binder = t.newBinder(described, rest.Of(m))
 	return t, nil
 }
 
@@ -61,7 +69,7 @@ func (t *table) readColumns(s *schema, rules typed.Rules) {
 		quoted = append(quoted, quote(d.Name, "`"))
 		t.columns = append(t.columns, column{
 			name: d.Name, sql: d.Type, label: append(typed.AppendQuoted(nil, []byte(d.Name)), ':'), kind: parseKind(d.Type),
-			rules: rules, cell: -1, origin: sinks.OriginKind(d.Name) != "", field: d.madeFor(),
+			rules: rules, cell: tabular.NoCell, origin: sinks.OriginKind(d.Name) != "", field: d.madeFor(),
 			defaulted: d.hasDefault(), required: d.hasDefault() && !s.capabilities.defaults,
 		})
 	}
@@ -102,22 +110,30 @@ func (t *table) bindCells(m mapped.Mapping, names []string, s *schema, mayLack b
 	return nil
 }
 
-// bindFields gives the remaining columns to the fields. It changes names.
-func (t *table) bindFields(names []string) {
+// newBinder lets fields fill the columns that nothing else fills. restColumn may be nil.
+func (t *table) newBinder(m mapped.Mapping, restColumn *rest.Column) *tabular.Binder {
+	described := tabular.Table{Sink: tabular.ClickHouse, Cells: cellsOf(m), Rest: restColumn, AddsColumns: t.addsColumns}
 	for i, c := range t.columns {
-		if c.cell >= 0 || c.origin || names[i] == "" || !t.matchesFields() {
-			names[i] = ""
-		} else {
-			names[i] = cmp.Or(c.field, c.name)
+		source := tabular.Column{Cell: c.cell, NeedsExactName: c.field != "" || c.needsExactName}
+		isRest := t.rest != nil && i == t.rest.column
+		switch {
+		case c.cell >= 0:
+			described.Cells[c.cell].IsFromValue = c.byField
+		case c.origin:
+			source.Origin = c.name
+		case t.matchesFields() && !isRest:
+			source.Field = cmp.Or(c.field, c.name)
 		}
+		described.Columns = append(described.Columns, source)
 	}
-	t.matcher = typed.NewMatcher(names)
-	t.matcher.SkipAmbiguous = t.rest != nil
-	for i, c := range t.columns {
-		if c.field != "" {
-			t.matcher.RequireExact(i)
-		}
+	return tabular.NewBinder(described)
+}
+
+func cellsOf(m mapped.Mapping) (cells []tabular.Cell) {
+	for _, c := range m.Columns {
+		cells = append(cells, tabular.Cell{Name: c.Name, Expression: c.Expression})
 	}
+	return cells
 }
 
 func (t *table) newWatch(m mapped.Mapping) *typed.Watch {

@@ -1,20 +1,20 @@
 package clickhouse
 
 import (
-	"cmp"
 	"fmt"
 	"net/url"
 	"regexp"
 	"strings"
 
+	"forebay/internal/typed/colkind"
 	"forebay/internal/typed/infer"
-	"forebay/sinks"
+	"forebay/internal/typed/widening"
 )
 
 const (
 	// wideDecimal is the type for numbers of no stated size.
 	wideDecimal           = "Decimal(76, 30)"
-	maxDigits, widePlaces = 76, 30
+	maxDigits, widePlaces = widening.ClickHouseDigits, widening.ClickHousePlaces
 	// momentType shows a time without a zone as it was written.
 	momentType = "DateTime64(6, 'UTC')"
 )
@@ -32,8 +32,8 @@ type newColumn struct {
 
 func (c newColumn) sqlType() string {
 	kind := c.values.Kind
-	if strings.Contains(c.name, ".") && strings.HasSuffix(kind, "[]") { // it would join a Nested
-		kind = "json"
+	if strings.Contains(c.name, ".") && colkind.Of(kind) == colkind.Array { // it would join a Nested
+		kind = colkind.JSON.Name()
 	}
 	sql := typeFor(kind, c.values)
 	if !c.notNull {
@@ -73,23 +73,43 @@ func nullable(sql string) string {
 	return "Nullable(" + sql + ")"
 }
 
-// typeFor returns the type that holds a kind of package sinks without a loss. That is String for
-// JSON, since the type JSON takes only objects, and changes them.
+// typeFor returns the type that stores a kind without loss. That is String for JSON, because the type
+// JSON accepts only objects, and changes them.
 func typeFor(kind string, seen infer.Values) string {
-	if element, isList := strings.CutSuffix(kind, "[]"); isList {
+	switch colkind.Of(kind) {
+	case colkind.Array:
+		element, _ := colkind.ElementOf(kind)
 		return "Array(" + nullable(typeFor(element, seen)) + ")"
+	case colkind.SizedDecimal:
+		digits, places, ok := colkind.DigitsOf(kind)
+		if ok && isValidDecimal(digits, places) {
+			return fmt.Sprintf("Decimal(%d, %d)", digits, places)
+		}
+	case colkind.Decimal:
+		if seen.Whole <= maxDigits-widePlaces && seen.Places <= widePlaces {
+			return wideDecimal
+		}
+	case colkind.Bool:
+		return "Bool"
+	case colkind.Int, colkind.Int32: // an Int32 could widen in two steps, and a slow lane could undo the second
+		return "Int64"
+	case colkind.Uint:
+		return "UInt64"
+	case colkind.Float:
+		return "Float64"
+	case colkind.UUID:
+		return "UUID"
+	case colkind.Date:
+		return "Date32"
+	case colkind.RecordTime, colkind.Millis, colkind.Micros, colkind.Local:
+		return momentType
+	case colkind.Unknown, colkind.Any, colkind.String, colkind.Bytes, colkind.JSON, colkind.Clock, colkind.Interval:
+		return "String"
 	}
-	if digits, places, ok := sinks.ParseDecimalKind(kind); ok && digits > 0 && digits <= maxDigits && places >= 0 && places <= digits {
-		return fmt.Sprintf("Decimal(%d, %d)", digits, places)
-	}
-	if kind == sinks.KindDecimal && seen.Whole <= maxDigits-widePlaces && seen.Places <= widePlaces {
-		return wideDecimal
-	}
-	// With Int32, a column could widen in two steps, and a slow lane could undo the second.
-	types := map[string]string{
-		"bool": "Bool", "int": "Int64", "int32": "Int64", sinks.KindUint: "UInt64", "float": "Float64",
-		sinks.KindUUID: "UUID", sinks.KindDate: "Date32",
-		"time": momentType, sinks.KindMillis: momentType, sinks.KindMicros: momentType, sinks.KindLocal: momentType,
-	}
-	return cmp.Or(types[kind], "String")
+	return "String" // for a number that no Decimal can store
+}
+
+func isValidDecimal(digits, places int) bool {
+	isValidPrecision := digits > 0 && digits <= maxDigits
+	return isValidPrecision && places >= 0 && places <= digits
 }

@@ -6,140 +6,147 @@ import (
 	"strings"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/internal/typed/infer"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/mapped"
+	"forebay/sinks/internal/tabular"
 )
 
-// cellSurvey sums up the values of a mapping's columns.
-type cellSurvey struct {
-	mapping mapped.Mapping
-	cells   []infer.Column
-}
-
-func newCellSurvey(m sinks.Mapper) cellSurvey {
-	described := mapped.Describe(m)
-	return cellSurvey{mapping: described, cells: make([]infer.Column, len(described.Columns))}
-}
-
-func (s *cellSurvey) addCell(row *sinks.Row, i int) {
-	s.cells[i].Add(&row.Cells[i], row.KindOf(i, s.mapping.Columns[i].Expression != ""))
-	s.cells[i].Key = s.cells[i].Key || (i < len(row.Taken) && row.Taken[i].Key)
-}
-
-// columnOf returns the column for one of the mapping's. Its kind is "" if nothing tells it.
-func (s *cellSurvey) columnOf(i int) newColumn {
-	cell := s.mapping.Columns[i]
-	c := newColumn{name: cell.Name, values: s.cells[i].Values}
+// columnOfCell returns the column for a cell of the mapping. Its kind is "" if neither the mapping nor
+// the values determine one.
+func columnOfCell(cell mapped.Column, seen infer.Values) newColumn {
+	c := newColumn{name: cell.Name, values: seen}
 	switch {
-	case cell.Kind != "any":
-		c.values.Kind, c.values.Connect = cell.Kind, false
+	case cell.Kind != colkind.Any.Name():
+		c.values.Kind = cell.Kind
+		c.values.Connect = false
 	case cell.Rules.Unit == typed.Days:
 		c.values = infer.Values{Kind: sinks.KindDate}
-	case cell.Rules.Unit != "", cell.Name == timestampColumn && c.values.Kind == "":
+	case cell.Rules.Unit != "", cell.Name == timestampColumn && seen.Kind == "":
 		c.values = infer.Values{Kind: sinks.KindMicros}
 	}
 	return c
 }
 
-// survey finds what a table lacks for some rows.
-type survey struct {
-	cellSurvey
-	schema *schema
-	table  *table
-	fields infer.Fields
-	// wider has by column the type to which it may grow, or nil. narrow marks those that must.
-	wider  []*widerType
-	narrow []bool
-	// writer checks whether a type holds a value, and spelled is its buffer.
+// columnPlanner supplies ClickHouse's types and names to the shared survey.
+type columnPlanner struct {
+	*tabular.Survey[*widerType]
+	mapping mapped.Mapping
+	schema  *schema
+	table   *table
+	// widest has, for each column, the type to which it may grow, or nil.
+	widest []*widerType
+	// added lists the new columns that have been planned so far.
+	added []newColumn
+	// writer checks whether a type stores a value, and spelled is its buffer.
 	writer  writer
 	spelled []byte
 }
 
-func newSurvey(s *schema, t *table, m sinks.Mapper) *survey {
-	v := &survey{
-		cellSurvey: newCellSurvey(m), schema: s, table: t, writer: writer{nulls: defaultNulls, lenient: true},
-		wider: make([]*widerType, len(t.columns)), narrow: make([]bool, len(t.columns)),
+func newColumnPlanner(s *schema, t *table, m sinks.Mapper) *columnPlanner {
+	p := &columnPlanner{
+		mapping: mapped.Describe(m), schema: s, table: t,
+		widest: make([]*widerType, len(t.columns)), writer: writer{nulls: defaultNulls, lenient: true},
 	}
-	v.fields.Apart = func(string) bool { return true }
+	p.Survey = tabular.NewSurvey(t.binder, tabular.SurveyConfig[*widerType]{Widen: p.widen, KeepsApart: func(string) bool { return true }})
 	keys := s.keyColumns()
 	for i := range t.columns {
 		if c := &t.columns[i]; c.stated == nil && !slices.Contains(keys, c.name) {
-			v.wider[i] = c.widest(t.decodes)
+			p.widest[i] = c.widest(t.decodes)
 		}
 	}
-	return v
+	return p
 }
 
-func (s *survey) add(row *sinks.Row) {
-	t := s.table
-	if _, err := t.place(row); err != nil {
+func (p *columnPlanner) add(row *sinks.Row) {
+	if p.table.place(row) != nil {
 		return // the record will be refused
 	}
-	for _, i := range t.lacking {
-		s.addCell(row, i)
+	p.NoteCells()
+	if p.table.matchesFields() {
+		p.NoteFields()
 	}
-	if t.matchesFields() {
-		s.fields.Add(t.unused)
-	}
-	s.writer.scanner.Reset()
-	for i, wider := range s.wider {
-		if wider != nil && !s.narrow[i] {
-			s.narrow[i] = s.needs(&t.columns[i], wider.kind, &t.values[i])
-		}
-	}
+	p.writer.scanner.Reset()
+	p.CheckColumns(p.table.values)
 }
 
-// needs tells whether only a wider type holds a value.
-func (s *survey) needs(c *column, wider *kind, v *typed.Value) bool {
+// widen is [tabular.SurveyConfig.Widen].
+func (p *columnPlanner) widen(column int, planned tabular.Widening[*widerType], v *typed.Value) (*widerType, tabular.Need) {
+	widest := p.widest[column]
+	if widest == nil || planned.Type != nil {
+		return nil, tabular.Optional
+	}
+	if !p.needs(&p.table.columns[column], widest.kind, v) {
+		return nil, tabular.Optional
+	}
+	return widest, tabular.Required
+}
+
+// needs reports whether only a wider type stores a value.
+func (p *columnPlanner) needs(c *column, wider *kind, v *typed.Value) bool {
 	if c.kind.form == date {
 		return v.Class == typed.Local || v.Class == typed.Time
 	}
-	holds := func(k *kind) bool {
-		if k.form == scalar && !k.isFloat() { // it refuses what it would round, so nothing needs spelling
+	stores := func(k *kind) bool {
+		if k.form == scalar && !k.isFloat() { // such a type refuses what it would round
 			converted := *v
 			return typed.Convert(&k.Type, &c.rules, &converted) == nil
 		}
-		s.writer.lost = false
-		spelled, err := s.writer.append(s.spelled[:0], k, &c.rules, new(*v))
-		s.spelled = spelled
-		return err == nil && !s.writer.lost
+		p.writer.lost = false
+		spelled, err := p.writer.append(p.spelled[:0], k, &c.rules, new(*v))
+		p.spelled = spelled
+		return err == nil && !p.writer.lost
 	}
-	return (v.IsNumber() || (v.Class == typed.JSON && c.kind.form == list)) && !holds(c.kind) && holds(wider)
+	hasNumbers := v.IsNumber() || (v.Class == typed.JSON && c.kind.form == list)
+	return hasNumbers && !stores(c.kind) && stores(wider)
 }
 
-// newColumns returns the columns to add, and the fields that can get none.
-func (s *survey) newColumns() (columns []newColumn, unstored []string) {
-	for _, i := range s.table.lacking {
-		if c := s.columnOf(i); c.values.Kind != "" {
+// newColumns returns the columns to add, and the fields that cannot get one.
+func (p *columnPlanner) newColumns() (columns []newColumn, unstored []string) {
+	p.added = nil
+	for _, cell := range p.table.lacking {
+		if c := columnOfCell(p.mapping.Columns[cell], p.Cell(cell).Values); c.values.Kind != "" {
 			c.field = c.name
-			columns = append(columns, c)
+			p.added = append(p.added, c)
 		}
 	}
-	for _, f := range s.fields.Columns() {
-		switch existing := s.schema.column(f.Name); {
-		case f.Kind == "" && !f.Connect, existing != nil && existing.isComputed():
-		case byname.CheckName(f.Name) != nil || len(s.schema.columns)+len(columns) >= byname.MaxColumns:
-			unstored = append(unstored, f.Name)
-		default:
-			if s.table.rest != nil { // it gets the values of other types
-				f.Kind = cmp.Or(f.First, f.Kind)
-			}
-			columns = append(columns, newColumn{name: s.freeName(f.Name, columns), values: f.Values, field: f.Name})
+	for a := range p.Additions(p) {
+		if a.Obstacle != nil {
+			unstored = append(unstored, a.Field.Name)
+			continue
 		}
+		values := a.Field.Values
+		if p.table.rest != nil { // the rest column stores the values of other types
+			values.Kind = cmp.Or(values.First, values.Kind)
+		}
+		p.added = append(p.added, newColumn{name: a.Name, values: values, field: a.Field.Name})
 	}
-	return columns, unstored
+	return p.added, unstored
 }
 
-// freeName is [byname.FreeName] for a server that tells upper from lower case, and for which a
-// column a.b also takes the name a.
-func (s *survey) freeName(name string, added []newColumn) string {
+// NameColumn implements [tabular.Namer].
+func (p *columnPlanner) NameColumn(field infer.Column, _ int) tabular.Naming {
+	existing := p.schema.column(field.Name)
+	return tabular.Naming{
+		Name:       p.freeName(field.Name),
+		Invalid:    byname.CheckName(field.Name),
+		IsUnwanted: existing != nil && existing.isComputed(),
+	}
+}
+
+// IsFull implements [tabular.Namer].
+func (p *columnPlanner) IsFull() bool { return len(p.schema.columns)+len(p.added) >= byname.MaxColumns }
+
+// freeName is [byname.FreeName] for a server that distinguishes upper from lower case, and for which a
+// column a.b also occupies the name a.
+func (p *columnPlanner) freeName(name string) string {
 	var taken []string
-	for _, c := range s.schema.columns {
+	for _, c := range p.schema.columns {
 		taken = append(taken, c.Name)
 	}
-	for _, c := range added {
+	for _, c := range p.added {
 		taken = append(taken, c.name)
 	}
 	takesName := func(other string) bool { return strings.HasPrefix(other+".", name+".") }
@@ -149,7 +156,7 @@ func (s *survey) freeName(name string, added []newColumn) string {
 	return name
 }
 
-// isReserved tells whether the sink or the server gives a column of this name its own values.
+// isReserved reports whether the sink or the server gives a column of this name its own values.
 func isReserved(name string) bool {
 	return sinks.OriginKind(name) != "" ||
 		slices.Contains([]string{timestampColumn, givenField, "_row_exists", "_block_number", "_block_offset"}, name)

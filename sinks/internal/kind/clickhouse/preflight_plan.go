@@ -36,7 +36,8 @@ func (k *sink) planTable(ctx context.Context, s *schema, sample preflight.Sample
 	if err != nil {
 		return err
 	}
-	found, rows := newSurvey(s, t, k.mapper), sinks.Rows{ColumnsOnly: true, FillsRest: true}
+	found := newColumnPlanner(s, t, k.mapper)
+	rows := sinks.Rows{ColumnsOnly: true, FillsRest: true}
 	for _, rec := range sample.Records {
 		if _, err := sinks.ApplyAll(ctx, k.mapper, &rec, &rows); err != nil {
 			return err
@@ -46,7 +47,7 @@ func (k *sink) planTable(ctx context.Context, s *schema, sample preflight.Sample
 		}
 	}
 	if !addsColumns {
-		for _, f := range found.fields.Columns() {
+		for _, f := range found.Fields() {
 			plan.Unstored = append(plan.Unstored, f.Name)
 		}
 		return nil
@@ -56,10 +57,8 @@ func (k *sink) planTable(ctx context.Context, s *schema, sample preflight.Sample
 	for _, c := range added {
 		plan.Added = append(plan.Added, preflight.ColumnPlan{Name: c.name, Type: c.sqlType()})
 	}
-	for i, c := range t.columns {
-		if found.narrow[i] {
-			plan.Widened = append(plan.Widened, preflight.ColumnPlan{Name: c.name, Type: found.wider[i].sql})
-		}
+	for _, w := range found.Widenings() {
+		plan.Widened = append(plan.Widened, preflight.ColumnPlan{Name: t.columns[w.Column].name, Type: w.Type.sql})
 	}
 	return nil
 }

@@ -8,6 +8,8 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/mapped"
+	"forebay/sinks/internal/tabular"
 )
 
 // The columns that a proposed ReplacingMergeTree has for the sink.
@@ -32,23 +34,28 @@ func (*sink) ColumnOf(field string) (string, error) {
 // ProposeTable implements a part of sqlsink.Proposer. The table has the mapping's columns. It is a
 // ReplacingMergeTree for change events that have a key.
 func (k *sink) ProposeTable(name string, rows iter.Seq[*sinks.Row]) (string, error) {
-	s := newCellSurvey(k.mapper)
+	mapping := mapped.Describe(k.mapper)
+	binder := tabular.NewBinder(tabular.Table{Sink: tabular.ClickHouse, Cells: cellsOf(mapping), IgnoresFields: true})
+	survey := tabular.NewSurvey(binder, tabular.SurveyConfig[*widerType]{})
 	for row := range rows {
-		for i := range s.cells {
-			s.addCell(row, i)
+		if err := binder.Place(nil, row); err != nil {
+			return "", err
 		}
+		survey.NoteCells()
 	}
 	var lines, key []string
-	for i, cell := range s.cells {
-		c := s.columnOf(i)
+	for i := range mapping.Columns {
+		cell := survey.Cell(i)
+		c := columnOfCell(mapping.Columns[i], cell.Values)
 		if c.values.Connect {
 			return "", fmt.Errorf("column %q needs an explicit type, because %s", c.name, byname.WhyUntyped)
 		}
-		isKey := cell.Key && s.mapping.Changes
+		isKey := cell.Key && mapping.Changes
 		if isKey {
 			key = append(key, quote(c.name, "`"))
 		}
-		c.notNull = isKey || sinks.OriginKind(c.name) != "" || c.name == versionColumn || c.name == deletedColumn
+		isFilledBySink := sinks.OriginKind(c.name) != "" || c.name == versionColumn || c.name == deletedColumn
+		c.notNull = isKey || isFilledBySink
 		lines = append(lines, c.String())
 	}
 	addOwn := func(name, sql string) {
@@ -61,7 +68,7 @@ func (k *sink) ProposeTable(name string, rows iter.Seq[*sinks.Row]) (string, err
 	addOwn(sinks.OffsetColumn, "Int64")
 
 	engine, order := "MergeTree", "(_topic, _partition, _offset)  -- list first the columns that your queries filter on"
-	if s.mapping.Changes {
+	if mapping.Changes {
 		order = "(_topic, _partition, _offset)  -- the events have no key, so this table keeps every change"
 	}
 	if key != nil {

@@ -158,7 +158,7 @@ func (r *reader) Expect(ctx context.Context, rec *sinks.Record, into *readback.E
 	if into.Refused || len(r.rows.List) == 0 {
 		return nil
 	}
-	for _, f := range r.table.unused {
+	for _, f := range r.table.binder.Unmatched {
 		if r.table.rest == nil && !f.IsNil() && !r.table.watch.Reads(f.Name) {
 			r.notes.Unstored(f.Name)
 		}

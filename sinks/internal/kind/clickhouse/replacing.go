@@ -86,7 +86,7 @@ func (t *table) claim(name string) int {
 		return -1
 	}
 	if strings.HasPrefix(name, "_") {
-		t.matcher.RequireExact(at)
+		t.columns[at].needsExactName = true
 	}
 	return at
 }

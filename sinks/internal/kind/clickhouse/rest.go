@@ -10,14 +10,13 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/rest"
+	"forebay/sinks/internal/tabular"
 )
 
-// tableRest is what a table needs to fill the column of mapping.rest.
+// tableRest describes the column of mapping.rest.
 type tableRest struct {
-	rest.Filler
-	// column is its place in the table, and cell that in the mapping.
-	column, cell int
-	cellNames    []string
+	// column is its index in the table.
+	column int
 	// takesAllFields is true under mapping.schema, where only the pinned version gives columns.
 	takesAllFields bool
 }
@@ -36,7 +35,7 @@ func (t *table) bindRest(m sinks.Mapper, names []string) error {
 	if k := t.columns[at].kind; k.SQL != "String" && !k.isJSON() {
 		return fmt.Errorf("the mapping.rest column %q has type %s; change the type to Nullable(String), or choose a different column", mapped.Name, k.SQL)
 	}
-	t.rest = &tableRest{column: at, cell: mapped.Index, cellNames: m.Columns(), takesAllFields: !sinks.HasFields(m)}
+	t.rest = &tableRest{column: at, takesAllFields: !sinks.HasFields(m)}
 	t.needsField = false
 	names[at] = ""
 	return nil
@@ -45,15 +44,17 @@ func (t *table) bindRest(m sinks.Mapper, names []string) error {
 // matchesFields tells whether a field without a cell may fill or bring a column.
 func (t *table) matchesFields() bool { return t.rest == nil || !t.rest.takesAllFields }
 
-// allowMisfits lets the columns that take a null give values to the rest column, but for keys.
-func (t *table) allowMisfits(keys []string) {
+// allowMisfits marks the columns that give the values they cannot store to the rest column.
+func (t *table) allowMisfits(restColumn *rest.Column, keys []string) {
+	isKey := func(column int) bool { return slices.Contains(keys, t.columns[column].name) }
 	for i := range t.columns {
 		c := &t.columns[i]
-		optional := c.kind.nullable || (t.writer.nulls == defaultNulls && !c.required)
-		c.usesRest = optional && !c.origin && !slices.Contains(keys, c.name)
+		acceptsNull := c.kind.nullable || (t.writer.nulls == defaultNulls && !c.required)
+		role := tabular.Role{IsRequired: !acceptsNull, Identifies: isKey(i), IsOrigin: c.origin}
 		if c.members != nil {
-			c.usesRest = !slices.ContainsFunc(c.members, func(at int) bool { return slices.Contains(keys, t.columns[at].name) })
+			role = tabular.Role{Identifies: slices.ContainsFunc(c.members, isKey)}
 		}
+		c.usesRest = role.UsesRest(restColumn)
 	}
 }
 
@@ -61,7 +62,7 @@ func (k *kind) isJSON() bool { return k.form == asIs && strings.HasPrefix(k.SQL,
 
 // appendOrKeep appends what a column holds of its value. The rest column gets the value, unless
 // that is all of it.
-func (t *table) appendOrKeep(dst []byte, row *sinks.Row, i int) ([]byte, error) {
+func (t *table) appendOrKeep(dst []byte, i int) ([]byte, error) {
 	c, v := &t.columns[i], &t.values[i]
 	converted := *v
 	t.writer.lenient, t.writer.lost = true, false
@@ -71,7 +72,7 @@ func (t *table) appendOrKeep(dst []byte, row *sinks.Row, i int) ([]byte, error) 
 	if fits && !t.writer.lost {
 		return out, nil
 	}
-	if err := t.rest.AddMisfit(i, t.fieldName(row, i), v); err != nil {
+	if err := t.binder.KeepMisfit(i, v); err != nil {
 		return nil, err
 	}
 	if fits {
@@ -80,21 +81,13 @@ func (t *table) appendOrKeep(dst []byte, row *sinks.Row, i int) ([]byte, error) 
 	return t.appendColumn(dst, c, &typed.Value{})
 }
 
-// fieldName returns the name under which a column's value has come.
-func (t *table) fieldName(row *sinks.Row, column int) []byte {
-	if cell := t.columns[column].cell; cell >= 0 {
-		return rest.NameOf(row, cell, t.rest.cellNames[cell])
-	}
-	return row.Fields[slices.Index(t.places, column)].Name
-}
-
 // appendRest appends the rest column, which ends a row.
 func (t *table) appendRest(dst []byte) ([]byte, error) {
-	object, err := t.rest.EndRow(t.unused)
-	if err != nil {
+	if err := t.binder.KeepUnstored(); err != nil {
 		return nil, err
 	}
-	for _, column := range t.rest.Misfits {
+	object := t.binder.TakeRest()
+	for _, column := range t.binder.Rest.Misfits {
 		if members := t.columns[column].members; members != nil {
 			column = members[0]
 		}

@@ -3,11 +3,11 @@ package clickhouse
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/tabular"
 )
 
 // timestampColumn gets the record's time, unless a field, the mapping or a DEFAULT fills it.
@@ -17,8 +17,8 @@ const timestampColumn = "_timestamp"
 type table struct {
 	columns []column
 	// list names the columns for an INSERT. It is "" unless one is EPHEMERAL, which needs that.
-	list    string
-	matcher *typed.Matcher
+	list   string
+	binder *tabular.Binder
 	// needsField is true if a row says nothing about its record unless a field fills a column.
 	needsField bool
 	// addsColumns is the setting addColumns. omitsFields is true if the file sets it to false.
@@ -32,9 +32,6 @@ type table struct {
 	values  []typed.Value
 	// watched is room for watchedValues. It is nil unless the table has a Nested.
 	watched []typed.Value
-	// places has the column of each field of the current row. unused lists the fields without one.
-	places []int
-	unused []typed.Field
 	// rest is nil without mapping.rest.
 	rest *tableRest
 	// replacing is nil unless change events or decoded records go into a ReplacingMergeTree.
@@ -71,6 +68,8 @@ type column struct {
 	defaulted bool
 	// field is the one for which addColumns has made the column, or "".
 	field string
+	// needsExactName is true if no other spelling of the column's name matches it.
+	needsExactName bool
 	// stated is the type in the mapping, or nil.
 	stated *typed.Type
 	// members is set for a column that only the sink has. It stands for those of a Nested.
@@ -79,44 +78,23 @@ type column struct {
 	otherZone string
 }
 
-// place finds the value of each column. matched is false if no field has filled one.
-func (t *table) place(row *sinks.Row) (matched bool, err error) {
-	for i := range t.columns {
-		switch c := &t.columns[i]; {
-		case c.cell >= 0:
-			t.values[i] = row.Cells[c.cell]
-			matched = matched || (c.byField && t.values[i].Class != typed.Absent)
-		case c.origin:
-			t.values[i] = row.Origin(c.name)
-		default:
-			t.values[i] = typed.Value{Class: typed.Absent}
-		}
-	}
-	columns, err := t.matcher.Match(row.Fields)
-	if err != nil {
-		return false, err
-	}
-	t.places, t.unused = columns, t.unused[:0]
-	for i, at := range columns {
-		switch f := &row.Fields[i]; {
-		case at >= 0:
-			t.values[at], matched = f.Value, true
-		case t.addsColumns && f.IsNil() && f.Kind == "":
-			// Its first value brings the column. Until then, the row must be the same as afterwards.
-		default:
-			t.unused = append(t.unused, *f)
-		}
+// place finds the value of each column. An error refuses the record.
+func (t *table) place(row *sinks.Row) error {
+	if err := t.binder.Place(t.values, row); err != nil {
+		return err
 	}
 	if at := t.timestamp; at >= 0 && t.values[at].Class == typed.Absent {
 		t.values[at] = timeOf(row.Record, t.columns[at].kind)
 	}
-	return matched, nil
+	return nil
 }
 
 // timeOf returns a record's time for a type, or nothing if the type cannot hold times.
 func timeOf(rec *sinks.Record, k *kind) typed.Value {
+	if rec.Timestamp < 0 || rec.Timestamp > lastMilli {
+		return typed.Value{Class: typed.Absent}
+	}
 	switch {
-	case rec.Timestamp < 0 || rec.Timestamp > lastMilli:
 	case k.isInteger() && k.Bits >= 64:
 		return typed.Value{Class: typed.Int, Int: rec.Timestamp}
 	case k.form == moment, k.form == date, k.form == text && k.size == 0:
@@ -127,14 +105,13 @@ func timeOf(rec *sinks.Record, k *kind) typed.Value {
 
 // gather is place for a row that will be written.
 func (t *table) gather(row *sinks.Row) error {
-	matched, err := t.place(row)
-	if err != nil {
+	if err := t.place(row); err != nil {
 		return err
 	}
-	for i := range t.unused {
-		t.watch.Unused(t.unused[i].Name)
+	for i := range t.binder.Unmatched {
+		t.watch.Unused(t.binder.Unmatched[i].Name)
 	}
-	if t.needsField && !matched {
+	if t.needsField && !t.binder.Matched {
 		return byname.NoMatch(row.Fields)
 	}
 	if t.replacing != nil {
@@ -153,15 +130,17 @@ func (t *table) appendRow(dst []byte, row *sinks.Row) (_ []byte, err error) {
 	t.writer.logical.Reset()
 	t.writer.otherZone = ""
 	if t.rest != nil {
-		t.rest.Reset()
+		t.binder.Rest.Reset()
 	}
 	dst = append(dst, '{')
 	for i := range t.columns {
 		t.writer.described = t.schemaOfBytes(row, i)
+		if t.rest != nil && i == t.rest.column { // it comes last, when all misfits are known
+			continue
+		}
 		switch c, v := &t.columns[i], &t.values[i]; {
-		case t.rest != nil && i == t.rest.column:
 		case c.usesRest && !v.IsNil():
-			dst, err = t.appendOrKeep(dst, row, i)
+			dst, err = t.appendOrKeep(dst, i)
 		case row.Op == sinks.OpDelete && t.replacing.hides(i):
 			// Debezium may have made the value up, so it must not hold the delete back.
 			if out, misfit := t.appendColumn(dst, c, v); misfit == nil {
@@ -189,10 +168,12 @@ func (t *table) appendRow(dst []byte, row *sinks.Row) (_ []byte, err error) {
 // schemaOfBytes returns the schema of a column's value if that has nested bytes, and otherwise nil. It is
 // nil under unwrap too, because existing copies have such bytes in base64.
 func (t *table) schemaOfBytes(row *sinks.Row, column int) *typed.Schema {
+	if !t.decodes || !t.values[column].Base64 {
+		return nil
+	}
 	switch cell := t.columns[column].cell; {
-	case !t.decodes || !t.values[column].Base64:
 	case cell < 0:
-		return row.Fields[slices.Index(t.places, column)].Schema
+		return t.binder.Sources[column].Schema
 	case cell < len(row.Taken):
 		return row.Taken[cell].Schema
 	}
@@ -204,12 +185,15 @@ func (t *table) appendColumn(dst []byte, c *column, v *typed.Value) ([]byte, err
 	if err := c.decodeStated(v); err != nil {
 		return nil, err
 	}
-	switch {
-	case c.members != nil:
+	if c.members != nil {
 		return t.appendNested(dst, c, v)
-	case v.Class == typed.Null && c.field != "" && c.kind.nullable && !c.defaulted:
-		// The row and its token stay as they were before another lane added the column.
-	case v.Class != typed.Absent && (v.Class != typed.Null || c.kind.nullable || t.writer.nulls == refuseNulls):
+	}
+	if v.Class == typed.Null && c.omitsNull() {
+		return dst, nil
+	}
+	writesNull := c.kind.nullable || t.writer.nulls == refuseNulls
+	switch {
+	case !v.IsNil(), v.Class == typed.Null && writesNull:
 		return t.writer.append(append(separate(dst), c.label...), c.kind, &c.rules, v)
 	case c.required:
 		return nil, errors.New("the record has no value for the column, and this ClickHouse version is too old to apply the DEFAULT")
@@ -217,9 +201,14 @@ func (t *table) appendColumn(dst []byte, c *column, v *typed.Value) ([]byte, err
 	return dst, nil
 }
 
+// omitsNull reports whether a row leaves out a null for the column. For a column that addColumns has
+// created, the row and its deduplication token must be the same as before another lane added the column.
+func (c *column) omitsNull() bool { return c.field != "" && c.kind.nullable && !c.defaulted }
+
 // decodeStated reads a value without a schema by the mapping's type, since a String tells none.
 func (c *column) decodeStated(v *typed.Value) error {
-	if c.stated == nil || !v.Connect || c.kind.form != text || v.IsNil() || v.Class == typed.Unchanged {
+	needsStatedType := c.stated != nil && v.Connect && c.kind.form == text
+	if !needsStatedType || v.IsNil() || v.Class == typed.Unchanged {
 		return nil
 	}
 	return typed.Convert(c.stated, &c.rules, v)

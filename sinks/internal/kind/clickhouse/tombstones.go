@@ -50,6 +50,6 @@ func (t *table) apply(ctx context.Context, m sinks.Mapper, rec *sinks.Record, ro
 
 // namesRow tells whether a row has a value for each column of the table's keys.
 func (r *replacing) namesRow(row *sinks.Row) bool {
-	_, err := r.table.place(row)
+	err := r.table.place(row)
 	return err == nil && !slices.ContainsFunc(r.keys, func(at int) bool { return r.table.values[at].IsNil() })
 }

@@ -25,8 +25,8 @@ func (u *unstoredFields) note() {
 	if !u.table.wantsAllFields() {
 		return
 	}
-	for i := range u.table.unused {
-		f := &u.table.unused[i]
+	for i := range u.table.binder.Unmatched {
+		f := &u.table.binder.Unmatched[i]
 		name := f.Name[:min(len(f.Name), maxUnstoredName)]
 		hasValue := !f.IsNil() && f.Class != typed.Unchanged
 		if hasValue && !u.names[string(name)] && len(u.names) < infer.MaxFields {

@@ -9,6 +9,9 @@ import (
 	"strings"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
+	"forebay/internal/typed/infer"
+	"forebay/internal/typed/widening"
 	"forebay/sinks/internal/bulk"
 )
 
@@ -21,34 +24,48 @@ type widerType struct {
 // plainType matches a type without parts, or an array of one.
 var plainType = regexp.MustCompile(`^((?:Array\()?(?:Nullable\()?)(\w+(?:\(\d+, \d+\))?)(\)*)$`)
 
-// widest returns the type to which a column may grow, or nil. Each column has only one such type and
-// never grows beyond it, because a slow lane could otherwise undo a later step. A column that the user
-// has created follows only the fields of a schema.
+// widest returns the only type to which a column may grow, or nil. A column that the user has created
+// grows only for the fields of a schema.
 func (c *column) widest(hasSchema bool) *widerType {
 	parts := plainType.FindStringSubmatch(c.sql)
-	isOwn := c.field != "" && strings.Contains(c.sql, "Nullable(")
-	followsSchema := hasSchema && c.field == "" && !c.origin && (c.cell < 0 || c.byField)
-	if parts == nil || (!isOwn && !followsSchema) {
+	if parts == nil {
 		return nil
 	}
-	var sql string
-	switch k := parseKind(parts[2]); {
-	case isOwn && c.kind.form == date:
-		sql = momentType
-	case isOwn && k.Class == typed.Int,
-		k.form == scalar && k.Class == typed.Decimal && k.Places <= widePlaces && k.Digits-k.Places <= maxDigits-widePlaces:
-		sql = wideDecimal
-	case isOwn:
-		return nil
-	case k.Class == typed.Int && k.Bits < 64:
-		sql = "Int64"
-	case k.Class == typed.Float && k.Bits < 64:
-		sql = "Float64"
+	isFilledByField := !c.origin && (c.cell < 0 || c.byField)
+	var situation widening.Situation
+	switch {
+	case c.field != "" && strings.Contains(c.sql, "Nullable("):
+		situation = widening.ClickHouseAdded
+	case hasSchema && c.field == "" && isFilledByField:
+		situation = widening.ClickHouseDeclared
 	default:
 		return nil
 	}
-	sql = parts[1] + sql + parts[3]
+	wider := widening.Widest(situation, c.widenable(parseKind(parts[2])))
+	if wider == "" {
+		return nil
+	}
+	sql := parts[1] + typeFor(wider, infer.Values{}) + parts[3]
 	return &widerType{sql, parseKind(sql)}
+}
+
+// widenable describes a column for the table of widenings. element is the column's type without Array
+// and Nullable. An array of dates never grows.
+func (c *column) widenable(element *kind) widening.Type {
+	t := widening.Type{Bits: element.Bits, Whole: element.Digits - element.Places, Places: element.Places}
+	k := colkind.Unknown
+	switch {
+	case c.kind.form == date:
+		k = colkind.Date
+	case element.Class == typed.Int:
+		k = colkind.Int
+	case element.Class == typed.Float:
+		k = colkind.Float
+	case element.Class == typed.Decimal && element.form == scalar:
+		k = colkind.SizedDecimal
+	}
+	t.Kinds = colkind.SetOf(k)
+	return t
 }
 
 // checkUnread fails with errIllegalColumn if a view or another column may be computed from a column that
