@@ -10,8 +10,10 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/tabular"
 	"forebay/sinks/parquet"
 )
 
@@ -160,6 +162,26 @@ func (b *binding) placeCells() {
 	}
 }
 
+// describe returns the table as the shared binder needs it.
+func (b *binding) describe() tabular.Table {
+	t := b.describeMapping()
+	for _, c := range b.columns {
+		column := tabular.Column{Cell: c.cell}
+		if c.origin != timeColumn {
+			column.Origin = c.origin
+		}
+		t.Columns = append(t.Columns, column)
+	}
+	for i, name := range b.names {
+		if i < len(b.columns) {
+			t.Columns[i].Field = name
+		} else {
+			t.FormerNames = append(t.FormerNames, tabular.FormerName{Name: name, Column: b.owners[i]})
+		}
+	}
+	return t
+}
+
 func (b *binding) bindTypes() (err error) {
 	fields := make([]parquet.Field, len(b.columns))
 	for i, c := range b.columns {
@@ -167,8 +189,11 @@ func (b *binding) bindTypes() (err error) {
 		_, spelled := typeOfKind(kind)
 		_, decimal := t.(iceberg.DecimalType)
 		text := t == iceberg.StringType{}
-		c.checks = (c.from.Stated && ((spelled && text) || kind == sinks.KindUint)) || (kind == "json" && text)
-		c.rules, c.spells = c.from.Rules, decimal || text
+		lacksStatedType := (spelled && text) || kind == sinks.KindUint
+		isDocument := kind == colkind.JSON.Name() && text
+		c.checks = (c.from.Stated && lacksStatedType) || isDocument
+		c.rules = c.from.Rules
+		c.spells = decimal || text
 		if c.origin == timeColumn {
 			c.rules.Unit = typed.Millis
 		}

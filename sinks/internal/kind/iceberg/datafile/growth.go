@@ -98,37 +98,3 @@ func statedPart(stated iceberg.Type, part iceberg.NestedField) iceberg.Type {
 	}
 	return nil
 }
-
-// commonType returns a type for the values of two others. A string holds any value as text or JSON.
-func commonType(a, b iceberg.Type) iceberg.Type {
-	either := func(t iceberg.Type) bool { return a.Equals(t) || b.Equals(t) }
-	wholeA, placesA, exactA := digitsOf(a)
-	wholeB, placesB, exactB := digitsOf(b)
-	whole, places := max(wholeA, wholeB), max(placesA, placesB)
-	switch {
-	case a.Equals(b):
-		return a
-	case isWhole(a) && isWhole(b):
-		return iceberg.Int64Type{}
-	case exactA && exactB && isDecimal(whole+places, places):
-		return iceberg.DecimalTypeOf(whole+places, places)
-	case either(iceberg.Float64Type{}) && (isWhole(a) || isWhole(b)): // as Avro promotes them
-		return iceberg.Float64Type{}
-	case either(iceberg.BinaryType{}) && either(iceberg.StringType{}):
-		return iceberg.BinaryType{}
-	}
-	return iceberg.StringType{}
-}
-
-// digitsOf counts the digits of an exact number before and after its point.
-func digitsOf(t iceberg.Type) (whole, places int, exact bool) {
-	switch t := t.(type) {
-	case iceberg.Int32Type:
-		return 10, 0, true
-	case iceberg.Int64Type:
-		return 19, 0, true
-	case iceberg.DecimalType:
-		return t.Precision() - t.Scale(), t.Scale(), true
-	}
-	return 0, 0, false
-}

@@ -89,29 +89,29 @@ func (b *binding) findVersion() error {
 func (b *binding) lacksVersion() bool { return b.Version != "" && b.version < 0 }
 
 // noteEventKey collects the fields in the key of a change event.
-func (s *survey) noteEventKey(row *sinks.Row) {
-	if !s.Upserts() || len(s.Key) > 0 || s.known != nil || len(s.eventKey) > 0 {
+func (p *planner) noteEventKey(row *sinks.Row) {
+	if !p.Upserts() || len(p.Key) > 0 || p.known != nil || len(p.eventKey) > 0 {
 		return
 	}
 	for i, f := range row.Taken {
 		if f.Key {
-			s.eventKey = append(s.eventKey, []string{s.cells[i].Name})
+			p.eventKey = append(p.eventKey, []string{p.cells[i].Name})
 		}
 	}
 	for _, f := range row.Fields {
 		if f.Key {
-			s.eventKey = append(s.eventKey, append([]string{string(f.Name)}, f.Schema.OtherNames()...))
+			p.eventKey = append(p.eventKey, append([]string{string(f.Name)}, f.Schema.OtherNames()...))
 		}
 	}
 }
 
 // identify makes the key of a new table required, and returns its ids.
-func (s *survey) identify(fields []iceberg.NestedField) (ids []int, _ error) {
-	if !s.Upserts() || s.previews {
+func (p *planner) identify(fields []iceberg.NestedField) (ids []int, _ error) {
+	if !p.Upserts() || p.previews {
 		return nil, nil
 	}
-	key := slices.Clone(s.eventKey)
-	for _, name := range s.Key {
+	key := slices.Clone(p.eventKey)
+	for _, name := range p.Key {
 		key = append(key, []string{name})
 	}
 	for _, names := range key {

@@ -116,7 +116,7 @@ func (k *Keyed) add(row *sinks.Row) (refused error) {
 		return refused
 	}
 	if row.Delete {
-		refused = k.admitDelete(row, &c)
+		refused = k.admitDelete(&c)
 	} else {
 		refused = k.admitRow(row, &c)
 	}
@@ -172,8 +172,8 @@ func (k *Keyed) place(row *sinks.Row) (refused error) {
 }
 
 // admitDelete leaves only the key, the version and the flag.
-func (k *Keyed) admitDelete(row *sinks.Row, change *Change) (refused error) {
-	row.Fields = row.Fields[:0]
+func (k *Keyed) admitDelete(change *Change) (refused error) {
+	k.shaper.binder.Unmatched = k.shaper.binder.Unmatched[:0]
 	first := len(k.kept)
 	for i, c := range k.bound.columns {
 		v := &k.shaper.values[i]
@@ -200,17 +200,17 @@ func (k *Keyed) admitRow(row *sinks.Row, c *Change) (refused error) {
 		}
 	}
 	if k.patcher != nil {
-		k.kept = append(k.kept, s.filler.column)
+		k.kept = append(k.kept, s.restColumn)
 	}
 	c.Kept = k.kept[first:]
 	slices.Sort(c.Kept)
-	if refused = s.check(row); refused != nil || s.filler == nil {
+	if refused = s.check(row); refused != nil || !s.hasRest() {
 		return refused
 	}
-	if refused = s.fillRest(row); refused != nil || k.patcher == nil {
+	if refused = s.fillRest(); refused != nil || k.patcher == nil {
 		return refused
 	}
-	c.restPatch, refused = k.patcher.patch(s.values[s.filler.column].Bytes)
+	c.restPatch, refused = k.patcher.patch(s.values[s.restColumn].Bytes)
 	return refused
 }
 

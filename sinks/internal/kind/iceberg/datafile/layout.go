@@ -16,6 +16,7 @@ import (
 	"forebay/sinks/internal/leftover"
 	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/rest"
+	"forebay/sinks/internal/tabular"
 	"forebay/sinks/internal/textform"
 )
 
@@ -205,20 +206,11 @@ func sourceNames(sources []*source) []string {
 	return names
 }
 
-// bringsColumn tells whether a field shows a type, and has a name for a column.
-func bringsColumn(f *typed.Field) bool {
-	return (f.Kind != "" || (!f.IsNil() && f.Class != typed.Unchanged)) && byname.CheckName(string(f.Name)) == nil
-}
-
-// makesTable tells whether a row has anything of which a table could be made.
-func (l *layout) makesTable(row *sinks.Row) bool {
-	if l.rest != nil {
-		return true
+// describeMapping returns a table without columns, as the shared binder needs it.
+func (l *layout) describeMapping() tabular.Table {
+	t := tabular.Table{Sink: tabular.Iceberg, IgnoresFields: !l.fields, Rest: l.rest, AddsColumns: l.AddColumns}
+	for _, c := range l.cells {
+		t.Cells = append(t.Cells, tabular.Cell{Name: c.Name, Expression: c.expression, IsFromValue: c.fromValue})
 	}
-	for i := range row.Cells {
-		if l.cells[i].fromValue && !row.Cells[i].IsNil() {
-			return true
-		}
-	}
-	return slices.ContainsFunc(row.Fields, func(f typed.Field) bool { return bringsColumn(&f) })
+	return t
 }

@@ -11,6 +11,7 @@ import (
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/envelope"
+	"forebay/sinks/internal/tabular"
 	"forebay/sinks/parquet"
 )
 
@@ -67,17 +68,17 @@ type newMembers map[int]*infer.Fields
 
 // withNewMembers returns the type of f with the members that were found. They get the ids after
 // last.
-func (s *survey) withNewMembers(f iceberg.NestedField, last *int) iceberg.Type {
+func (p *planner) withNewMembers(f iceberg.NestedField, last *int) iceberg.Type {
 	parts := slices.Clone(partsOf(f.Type))
 	for i := range parts {
-		parts[i].Type = s.withNewMembers(parts[i], last)
+		parts[i].Type = p.withNewMembers(parts[i], last)
 	}
-	found := s.members[f.ID]
+	found := p.members[f.ID]
 	if found == nil {
 		return withParts(f.Type, parts)
 	}
 	// This plan may have added members that types states.
-	isOld := func(m iceberg.NestedField) bool { return m.ID <= s.known.table.LastColumnID }
+	isOld := func(m iceberg.NestedField) bool { return m.ID <= p.known.table.LastColumnID }
 	stated := namesOf(slices.DeleteFunc(slices.Clone(parts), isOld))
 	for _, m := range found.Columns() {
 		if len(parts) < byname.MaxColumns && byname.LookUp(stated, m.Name) < 0 {
@@ -194,7 +195,7 @@ func (in *inspector) walk(p *part, v *typed.Value) {
 func (in *inspector) noteUnknown(p *part, l *level) {
 	in.unknown = in.unknown[:0]
 	for i, place := range l.places {
-		if place < 0 && bringsColumn(&l.members[i]) {
+		if place < 0 && tabular.NeedsColumn(&l.members[i]) {
 			in.unknown = append(in.unknown, l.members[i])
 			in.outgrown = true
 		}

@@ -48,10 +48,10 @@ func (o *Observer) Add() {
 		k.bound.leftover.Collect(&o.unstored, row.Fields)
 		o.countAbsent(row.Cells)
 	}
-	if k.shaper.filler == nil {
+	if !k.shaper.hasRest() {
 		return
 	}
-	for _, i := range k.shaper.filler.Misfits {
+	for _, i := range k.shaper.binder.Rest.Misfits {
 		o.found.NoteColumn(k.bound.columns[i].field.Name, record.ColumnUse{Misfits: 1})
 	}
 }

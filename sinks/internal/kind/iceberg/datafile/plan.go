@@ -58,7 +58,7 @@ func (l *layout) unstored(ctx context.Context, table *Table, b *record.Batch) (n
 			if rows[i].Delete || s.place(&rows[i]) != nil {
 				continue
 			}
-			for _, f := range rows[i].Fields {
+			for _, f := range s.binder.Unmatched {
 				if name := string(f.Name); !f.IsNil() && !slices.Contains(names, name) {
 					names = append(names, name)
 				}

@@ -42,52 +42,54 @@ func addSchema(to map[int][]*typed.Schema, at int, schema *typed.Schema) {
 }
 
 // noteOutgrown tells whether a column of the current row must grow for the schema of its value.
-func (s *survey) noteOutgrown(i int) bool {
-	k := s.known
+func (p *planner) noteOutgrown(i int) bool {
+	k := p.known
 	outgrows := k.values[i].Class == typed.JSON && k.fitOf(i).outgrows
 	if outgrows {
-		addSchema(s.schemas.outgrown, k.columns[i].field.ID, k.schemaAt(i))
+		addSchema(p.schemas.outgrown, k.columns[i].field.ID, k.schemaAt(i))
 	}
 	return outgrows
 }
 
-// noteSchemas takes a row whose Fields are those without a column.
-func (s *survey) noteSchemas(row *sinks.Row) {
-	seen := &s.schemas
+// noteSchemas collects the schemas of the cells and of the fields without a column, in the current row.
+func (p *planner) noteSchemas(row *sinks.Row) {
+	seen := &p.schemas
 	for i := range row.Taken {
-		if !s.cells[i].computed {
-			addSchema(seen.ofCells, i, s.schemaOf(&row.Taken[i]))
+		if !p.cells[i].computed {
+			addSchema(seen.ofCells, i, p.schemaOf(&row.Taken[i]))
 		}
 	}
-	for i := range row.Fields {
-		if schema := s.schemaOf(&row.Fields[i]); schema != nil && !seen.noted[schema] && len(seen.noted) < maxSurveyedSchemas {
-			seen.noted[schema], seen.ofFields = true, append(seen.ofFields, namedSchema{string(row.Fields[i].Name), schema})
+	for i := range p.binder.Unmatched {
+		f := &p.binder.Unmatched[i]
+		if schema := p.schemaOf(f); schema != nil && !seen.noted[schema] && len(seen.noted) < maxSurveyedSchemas {
+			seen.noted[schema] = true
+			seen.ofFields = append(seen.ofFields, namedSchema{string(f.Name), schema})
 		}
 	}
 }
 
 // growForSchemas adds the types of the outgrown columns to widen.
-func (s *survey) growForSchemas(last *int) {
-	g := growth{s.known.table, last}
-	for _, c := range s.known.columns {
+func (p *planner) growForSchemas(last *int) {
+	g := growth{p.known.table, last}
+	for _, c := range p.known.columns {
 		f := c.field
-		if wide := s.widen[f.ID]; wide != nil {
+		if wide := p.widen[f.ID]; wide != nil {
 			f.Type = wide
 		}
-		for _, schema := range s.schemas.outgrown[f.ID] {
+		for _, schema := range p.schemas.outgrown[f.ID] {
 			f.Type = g.typeFor(f, schema, c.from.statedType())
-			s.widen[f.ID] = f.Type
+			p.widen[f.ID] = f.Type
 		}
 	}
 }
 
 // schemasOf returns the schemas of the fields that each of some new columns will take.
-func (s *survey) schemasOf(columns []infer.Column) [][]*typed.Schema {
+func (p *planner) schemasOf(columns []infer.Column) [][]*typed.Schema {
 	names, schemas := make([]string, len(columns)), make([][]*typed.Schema, len(columns))
 	for i := range columns {
 		names[i] = columns[i].Name
 	}
-	for _, f := range s.schemas.ofFields {
+	for _, f := range p.schemas.ofFields {
 		if i := lookUpAny(names, append([]string{f.name}, f.schema.Aliases...), byname.LookUp); i >= 0 {
 			schemas[i] = append(schemas[i], f.schema)
 		}
@@ -122,7 +124,7 @@ func (p *proposal) nameInSettings(name string, schemas []*typed.Schema) string {
 }
 
 func (p *proposal) hasField(name string) bool {
-	return slices.ContainsFunc(p.left.Columns(), func(f infer.Column) bool { return f.Name == name })
+	return slices.ContainsFunc(p.survey.Fields(), func(f infer.Column) bool { return f.Name == name })
 }
 
 // isMember tells whether a name in partitionBy leads to a member of a new struct.

@@ -78,8 +78,7 @@ func (p *previewer) line(dst []byte, row *sinks.Row) ([]byte, error) {
 	if p.Upserts() {
 		hideUnchanged(row)
 	}
-	found := p.newSurvey(nil)
-	found.previews = true
+	found := p.newPlanner(nil, true)
 	found.add(row)
 	table, err := found.propose()
 	if err == nil {
@@ -130,8 +129,7 @@ func (p *previewer) withMembers(table *Table, row sinks.Row) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	found := p.newSurvey(b)
-	found.previews, row.Fields = true, slices.Clone(row.Fields)
+	found := p.newPlanner(b, true)
 	found.add(&row)
 	grown, err := found.propose()
 	return cmp.Or(grown, table), err

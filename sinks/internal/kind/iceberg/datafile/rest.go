@@ -9,9 +9,8 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"forebay/internal/typed"
-	"forebay/sinks"
 	"forebay/sinks/internal/rest"
-	"forebay/sinks/parquet"
+	"forebay/sinks/internal/tabular"
 )
 
 // checkRest checks what the settings say about the column of mapping.rest.
@@ -40,10 +39,14 @@ func (b *binding) bindRest() error {
 	}
 	for _, c := range b.columns {
 		f := c.field
-		optional := !f.Required && !c.key && !c.version && !b.table.identifiesWithin(f)
+		role := tabular.Role{
+			IsRequired: f.Required,
+			Identifies: c.key || c.version || b.table.identifiesWithin(f),
+			IsOrigin:   originOf(f.Name) != "" || c.origin != "",
+		}
 		if !b.isRest(c.cell) {
-			c.usesRest = b.rest.TakesMisfits && optional && originOf(f.Name) == "" && c.origin == ""
-		} else if !optional || !f.Type.Equals(iceberg.StringType{}) {
+			c.usesRest = role.UsesRest(b.rest)
+		} else if role.IsRequired || role.Identifies || !f.Type.Equals(iceberg.StringType{}) {
 			return fmt.Errorf("the mapping.rest column %q must be an optional string that is not used for partitioning. "+
 				"Delivery is on hold until you alter the table or choose a different column", f.Name)
 		}
@@ -59,114 +62,41 @@ func (t *Table) identifiesWithin(f iceberg.NestedField) bool {
 	return t.identifiesBy(f.ID)
 }
 
-// tableRest is what a shaper needs to fill the rest column.
-type tableRest struct {
-	rest.Filler
-	column  int
-	checker *parquet.Checker
-	// lenient matches the fields of a row in which some are ambiguous. folded holds its names.
-	lenient *typed.Matcher
-	folded  map[string]bool
-	// fieldNames has the field that has filled each column of the current row.
-	fieldNames [][]byte
-	// displaced lists the row's fields that match a column and do not get it. They bring no new
-	// one, which would be just as ambiguous.
-	displaced []typed.Field
-}
+func (s *shaper) hasRest() bool { return s.binder.Rest != nil }
 
-// newTableRest returns nil without mapping.rest.
-func (b *binding) newTableRest() *tableRest {
-	if b.rest == nil || b.schema == nil {
-		return nil
-	}
-	r := &tableRest{
-		column:  slices.IndexFunc(b.columns, func(c *column) bool { return b.isRest(c.cell) }),
-		checker: b.schema.NewChecker(), fieldNames: make([][]byte, len(b.columns)),
-		lenient: typed.NewMatcher(b.names), folded: map[string]bool{},
-	}
-	r.lenient.SkipAmbiguous = true
-	for _, name := range b.names {
-		r.folded[typed.Fold(name)] = true
-	}
-	return r
-}
-
-// RestFiller lets package format retry a record, and count its misfits. It needs mapping.rest.
-func (s *shaper) RestFiller() *rest.Filler { return &s.filler.Filler }
-
-// placeFieldsWithRest is the end of place. It drops no field, and refuses no ambiguous one.
-func (s *shaper) placeFieldsWithRest(row *sinks.Row) (refused error) {
-	r := s.filler
-	r.displaced = r.displaced[:0]
-	to, ambiguous := s.matcher.Match(row.Fields)
-	if ambiguous != nil {
-		to, refused = r.lenient.Match(row.Fields)
-	}
-	left := row.Fields[:0]
-	for i, name := range to {
-		switch f := &row.Fields[i]; {
-		case f.Class == typed.Absent: // an excluded field of the record's key
-		case name >= 0:
-			s.placeField(f, name)
-		case ambiguous != nil && r.folded[typed.Fold(string(f.Name))]:
-			r.displaced = append(r.displaced, *f)
-		default:
-			left = append(left, *f)
-		}
-	}
-	row.Fields = left
-	s.matched = true
-	return refused
-}
-
-// placeField gives a field to the column of a name. An earlier name gives way.
-func (s *shaper) placeField(f *typed.Field, name int) {
-	r, at := s.filler, s.owners[name]
-	switch {
-	case s.values[at].Class == typed.Absent, string(f.Name) == string(r.fieldNames[at]):
-	case name >= len(s.values):
-		r.displaced = append(r.displaced, *f)
-		return
-	default:
-		r.displaced = append(r.displaced, typed.Field{Name: r.fieldNames[at], Value: s.values[at]})
-	}
-	s.values[at], r.fieldNames[at] = f.Value, f.Name
-	s.noteField(at, f)
-}
+// RestFiller lets package format retry a record, and count its misfits. It requires mapping.rest.
+func (s *shaper) RestFiller() *rest.Filler { return s.binder.Rest }
 
 // admitWithRest is admit for a column that gives its misfits to the rest column.
-func (s *shaper) admitWithRest(row *sinks.Row, i int) (refused error) {
+func (s *shaper) admitWithRest(i int) (refused error) {
 	c, v := s.columns[i], &s.values[i]
-	original, whole := *v, false
-	switch refused = s.admit(i, v); {
-	case errors.Is(refused, ErrOutgrown):
+	original := *v
+	refused = s.admit(i, v)
+	if errors.Is(refused, ErrOutgrown) {
 		return refused
-	case refused == nil && c.guarded == typed.Bool && c.from.typ == nil && v.IsNumber():
+	}
+	isNumberForGuessedBool := c.guarded == typed.Bool && c.from.typ == nil && v.IsNumber()
+	if refused == nil && !isNumberForGuessedBool {
+		var isWhole bool
+		*v, isWhole = s.binder.Rest.Fit(s.valueChecker(), i, v)
+		if isWhole && (!c.checks || !c.from.Rounds(&original)) {
+			return nil
+		}
+		return s.binder.KeepMisfit(i, &original)
+	}
+	keepsNearestFloat := c.guarded == typed.Float && s.valueChecker().Rounds(i, v)
+	if !keepsNearestFloat {
 		*v = typed.Value{}
-	case refused == nil:
-		*v, whole = s.filler.Fit(s.filler.checker, i, v)
-		whole = whole && (!c.checks || !c.from.Rounds(&original))
-	case c.guarded == typed.Float && s.filler.checker.Rounds(i, v):
-		// The column keeps the nearest float.
-	default:
-		*v = typed.Value{}
 	}
-	if whole {
-		return nil
-	}
-	name := s.filler.fieldNames[i]
-	if c.cell >= 0 {
-		name = rest.NameOf(row, c.cell, c.from.Name)
-	}
-	return s.filler.AddMisfit(i, name, &original)
+	return s.binder.KeepMisfit(i, &original)
 }
 
 // fillRest ends a checked row.
-func (s *shaper) fillRest(row *sinks.Row) (refused error) {
-	row.Fields = append(row.Fields, s.filler.displaced...)
-	if s.AddColumns {
-		row.Fields = slices.DeleteFunc(row.Fields, func(f typed.Field) bool { return f.IsNil() })
+func (s *shaper) fillRest() (refused error) {
+	s.binder.DropAwaited()
+	if refused = s.binder.KeepUnstored(); refused != nil {
+		return refused
 	}
-	s.values[s.filler.column], refused = s.filler.EndRow(row.Fields)
-	return refused
+	s.values[s.restColumn] = s.binder.TakeRest()
+	return nil
 }

@@ -3,11 +3,11 @@ package datafile
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/apache/iceberg-go"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/envelope"
@@ -17,20 +17,6 @@ import (
 
 // maxFits bounds the comparisons of columns and schemas that a shaper remembers.
 const maxFits = 4096
-
-// fieldFacts is what a shaper knows of the current row's fields beyond their values. Rows of plain
-// JSON leave it empty.
-type fieldFacts struct {
-	// byColumn is empty unless a field of the row has a schema or is masked.
-	byColumn []fieldFact
-	fits     map[columnSchema]schemaFit
-	recoder  recoder
-}
-
-type fieldFact struct {
-	schema *typed.Schema
-	masked bool
-}
 
 // columnSchema is one version of the schema of a column's field.
 type columnSchema struct {
@@ -50,52 +36,26 @@ type schemaFit struct {
 // schemaOf returns nil under "unwrap", where nested fields are JSON text as in earlier releases. A list of
 // single values is a list there too, so its elements must grow with their schema.
 func (l *layout) schemaOf(f *typed.Field) *typed.Schema {
-	if l.isCopy && !strings.HasSuffix(f.Kind, "[]") {
+	if _, isArray := colkind.ElementOf(f.Kind); l.isCopy && !isArray {
 		return nil
 	}
 	return f.Schema
 }
 
-// noteCells begins a row with the fields that the mapping's own columns have taken.
-func (s *shaper) noteCells(row *sinks.Row) {
-	s.facts.byColumn = s.facts.byColumn[:0]
-	if len(row.Taken) == 0 {
-		return
-	}
-	for i, c := range s.columns {
-		if c.cell >= 0 && c.cell < len(row.Taken) && !c.from.computed {
-			s.noteField(i, &row.Taken[c.cell])
-		}
-	}
-}
-
-// noteField follows the placing of a field's value in a column.
-func (s *shaper) noteField(column int, f *typed.Field) {
-	if f.Schema != nil || f.Masked || len(s.facts.byColumn) > 0 {
-		s.addFact(column, fieldFact{s.schemaOf(f), f.Masked})
-	}
-}
-
-func (s *shaper) addFact(column int, fact fieldFact) {
-	if len(s.facts.byColumn) == 0 {
-		s.facts.byColumn = append(s.facts.byColumn, make([]fieldFact, len(s.columns))...)
-	}
-	s.facts.byColumn[column] = fact
-}
-
 // schemaAt returns the schema of the field that fills a column of the current row, or nil.
 func (s *shaper) schemaAt(column int) *typed.Schema {
-	if len(s.facts.byColumn) == 0 {
+	source := s.binder.Sources[column]
+	if source == nil || source.Schema == nil {
 		return nil
 	}
-	return s.facts.byColumn[column].schema
+	return s.schemaOf(source)
 }
 
 // checkMaskedKey also finds a masked field that reaches the key by an earlier name of the field or
 // of the column, which the mapping cannot see.
 func (s *shaper) checkMaskedKey() (refused error) {
 	for _, i := range s.key {
-		if len(s.facts.byColumn) > 0 && s.facts.byColumn[i].masked {
+		if source := s.binder.Sources[i]; source != nil && source.Masked {
 			return transform.MaskedKey(s.columns[i].field.Name)
 		}
 	}
@@ -111,7 +71,7 @@ func (s *shaper) fitOf(column int) schemaFit {
 	if _, nested := c.field.Type.(iceberg.NestedType); !nested {
 		return schemaFit{}
 	}
-	fit, known := s.facts.fits[columnSchema{column, schema}]
+	fit, known := s.schemaFits[columnSchema{column, schema}]
 	if known {
 		return fit
 	}
@@ -120,10 +80,10 @@ func (s *shaper) fitOf(column int) schemaFit {
 		outgrows: !grown.Equals(c.field.Type), settled: schema.Closed && describes(schema, c.field),
 		recoding: newRecoding(c.field.Type, schema, schema.HoldsBytes),
 	}
-	if s.facts.fits == nil || len(s.facts.fits) == maxFits {
-		s.facts.fits = map[columnSchema]schemaFit{}
+	if s.schemaFits == nil || len(s.schemaFits) == maxFits {
+		s.schemaFits = map[columnSchema]schemaFit{}
 	}
-	s.facts.fits[columnSchema{column, schema}] = fit
+	s.schemaFits[columnSchema{column, schema}] = fit
 	return fit
 }
 
@@ -160,7 +120,7 @@ func (s *shaper) followSchema(i int, schema *typed.Schema, v *typed.Value) (refu
 		return ErrOutgrown
 	}
 	if fit.recoding != nil {
-		if s.text, refused = s.facts.recoder.recode(s.text, fit.recoding, v); refused != nil {
+		if s.text, refused = s.recoder.recode(s.text, fit.recoding, v); refused != nil {
 			return fmt.Errorf("column %q: %w", c.field.Name, refused)
 		}
 		v.Bytes = s.text[start:]
@@ -179,7 +139,7 @@ func (s *shaper) spellDecoded(c *column, schema *typed.Schema, v *typed.Value) {
 		return
 	}
 	start := len(s.text)
-	if schema.Kind == "json" && !c.key {
+	if schema.Kind == colkind.JSON.Name() && !c.key {
 		s.text = envelope.AppendJSON(s.text, v)
 		*v = typed.Value{Class: typed.JSON, Checked: v.Checked, Bytes: s.text[start:]}
 	} else if text, ok := byname.AppendTime(s.text, schema, v); ok {
@@ -197,7 +157,7 @@ func (s *shaper) lacksMember(i int, v *typed.Value) bool {
 // no guess.
 func (s *shaper) isStatedFloat(i int) bool {
 	schema := s.schemaAt(i)
-	return schema != nil && schema.Kind == "float" && s.columns[i].guarded == typed.Float
+	return schema != nil && schema.Kind == colkind.Float.Name() && s.columns[i].guarded == typed.Float
 }
 
 // betterType returns a type for a column that takes the place of one which cannot hold v.

@@ -1,7 +1,6 @@
 package datafile
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,40 +9,46 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/tabular"
 	"forebay/sinks/parquet"
 )
 
-// shaper puts the values of a mapping's rows into the columns of the table. It implements
-// format.Shaper, and serves one goroutine.
+// shaper turns the rows of a mapping into rows of the table. The shared binder places their values, and
+// the shaper checks them against Iceberg's types. It implements format.Shaper, and serves one goroutine.
 type shaper struct {
 	*binding
 	*partitioner
-	matcher *typed.Matcher
+	binder *tabular.Binder
 	// values has one value for each column. It changes places with the cells of each row.
 	values []typed.Value
-	// text holds the bytes that were made for the current record.
+	// text holds the bytes that were created for the current record.
 	text, plain []byte
-	// headers is the column for those of a bare record, or nil.
+	// headers is the column for the headers of a record without a mapping, or nil.
 	headers       *column
 	binaryHeaders bool
-	// matched is true if the current row has something for a column.
-	matched bool
-	// former has those of its fields that have lost their column to a newer name.
-	former []formerField
-	// filler is nil without mapping.rest.
-	filler    *tableRest
-	inspector inspector
-	facts     fieldFacts
-	// checker is nil until a float column needs it.
+	// timeColumns lists the columns that get the record's timestamp.
+	timeColumns []int
+	// restColumn is the index of the rest column. It is only valid if hasRest returns true.
+	restColumn int
+	inspector  inspector
+	// schemaFits caches the results of fitOf.
+	schemaFits map[columnSchema]schemaFit
+	recoder    recoder
+	// checker is nil until a float column or the rest column needs it.
 	checker *parquet.Checker
 }
 
 func (b *binding) newShaper() *shaper {
-	s := &shaper{binding: b, partitioner: newPartitioner(b.partitions), matcher: typed.NewMatcher(b.names), filler: b.newTableRest()}
+	s := &shaper{binding: b, partitioner: newPartitioner(b.partitions), binder: tabular.NewBinder(b.describe())}
 	s.inspector.levels = map[*part]*level{}
-	for _, c := range b.columns {
+	s.restColumn = slices.IndexFunc(b.columns, func(c *column) bool { return b.isRest(c.cell) })
+	for i, c := range b.columns {
 		if b.bare && c.cell == headersCell {
-			s.headers, s.binaryHeaders = c, holdsBytes(c.field.Type)
+			s.headers = c
+			s.binaryHeaders = holdsBytes(c.field.Type)
+		}
+		if c.origin == timeColumn {
+			s.timeColumns = append(s.timeColumns, i)
 		}
 	}
 	return s
@@ -56,41 +61,46 @@ func (s *shaper) Shape(rows []sinks.Row) (refused, err error) {
 	}
 	s.beginRecord()
 	for i := range rows {
-		row := &rows[i]
-		if refused = s.place(row); refused == nil {
-			refused = s.check(row)
-		}
-		if refused == nil && s.filler != nil {
-			refused = s.fillRest(row)
-		}
-		switch {
-		case refused == nil:
-		case errors.Is(refused, ErrOutgrown):
+		refused = s.shapeRow(&rows[i])
+		if errors.Is(refused, ErrOutgrown) {
 			return nil, refused
-		default:
+		}
+		if refused != nil {
 			return sinks.InRow(refused, i, len(rows)), nil
 		}
-		s.endRow(row)
+		s.endRow(&rows[i])
 	}
 	return nil, nil
 }
 
+// shapeRow returns the reason to refuse a row, or [ErrOutgrown].
+func (s *shaper) shapeRow(row *sinks.Row) (refused error) {
+	if refused = s.place(row); refused != nil {
+		return refused
+	}
+	if refused = s.check(row); refused != nil || !s.hasRest() {
+		return refused
+	}
+	return s.fillRest()
+}
+
 func (s *shaper) beginRecord() {
 	s.text = s.text[:0]
-	if s.filler != nil {
-		s.filler.Reset()
+	if s.hasRest() {
+		s.binder.Rest.Reset()
 	}
 }
 
-// endRow gives a row its values. A field that has lost its column to a newer name counts as unused.
+// endRow replaces the cells of a row with the table's values, and its fields with those that no column
+// has received.
 func (s *shaper) endRow(row *sinks.Row) {
-	for _, f := range s.former {
-		row.Fields = append(row.Fields, f.Field)
-	}
-	row.Cells, row.Columns, s.values = s.values, row.Columns[:0], row.Cells
+	row.Fields = append(row.Fields[:0], s.binder.Unmatched...)
+	row.Fields = append(row.Fields, s.binder.Displaced...)
+	row.Columns = row.Columns[:0]
+	row.Cells, s.values = s.values, row.Cells
 }
 
-// place fills values as the record has them. It leaves in Fields those that match no name.
+// place fills values as the record has them.
 func (s *shaper) place(row *sinks.Row) (refused error) {
 	if s.bare {
 		if refused = s.fillRecord(row); refused != nil {
@@ -100,81 +110,22 @@ func (s *shaper) place(row *sinks.Row) (refused error) {
 	if len(row.Cells) != len(s.cells) {
 		return fmt.Errorf("the mapping produced %d columns, expected %d", len(row.Cells), len(s.cells))
 	}
-	values := slices.Grow(s.values[:0], len(s.columns))[:len(s.columns)]
-	s.values, s.matched, s.former = values, !s.fields, s.former[:0]
-	for i, c := range s.columns {
-		v := &values[i]
-		switch {
-		case c.cell >= 0:
-			*v = row.Cells[c.cell]
-			s.matched = s.matched || (c.from.fromValue && (!v.IsNil() || (v.Class == typed.Null && !c.from.computed)))
-		case c.isFlag:
-			*v = typed.OfBool(row.Delete)
-		case c.origin == timeColumn:
-			*v = typed.Value{Class: typed.Int, Int: row.Record.Timestamp}
-		case c.origin != "":
-			*v = row.Origin(c.origin)
-		default:
-			*v = typed.Value{Class: typed.Absent}
-		}
+	s.values = slices.Grow(s.values[:0], len(s.columns))[:len(s.columns)]
+	if refused = s.binder.Place(s.values, row); refused != nil {
+		return refused
 	}
-	if !s.fields {
-		return nil
+	for _, i := range s.timeColumns {
+		s.values[i] = typed.Value{Class: typed.Int, Int: row.Record.Timestamp}
 	}
-	s.noteCells(row)
-	if s.filler != nil {
-		return s.placeFieldsWithRest(row)
+	if s.flag >= 0 {
+		s.values[s.flag] = typed.OfBool(row.Delete)
 	}
-	to, refused := s.matcher.Match(row.Fields)
-	left := row.Fields[:0]
-	for i, name := range to {
-		if name >= len(values) {
-			s.former = append(s.former, formerField{row.Fields[i], s.owners[name]})
-		}
-		switch f := &row.Fields[i]; {
-		case f.Class == typed.Absent: // an excluded field of the record's key
-		case name < 0:
-			left = append(left, *f)
-		case name < len(values), values[s.owners[name]].Class == typed.Absent: // an earlier name gives way
-			values[s.owners[name]], s.matched = f.Value, true
-			s.noteField(s.owners[name], f)
-		}
-	}
-	row.Fields = left
-	s.former = slices.DeleteFunc(s.former, func(f formerField) bool { return f.isKeptIn(values) })
-	return refused
-}
-
-// formerField is a field that has the former name of a renamed column.
-type formerField struct {
-	typed.Field
-	column int
-}
-
-// isKeptIn is false if the record also has the column's new name, with another value.
-func (f *formerField) isKeptIn(values []typed.Value) bool {
-	v := &values[f.column]
-	return f.IsNil() || (v.Class == f.Class && v.Int == f.Int && v.Float == f.Float && bytes.Equal(v.Bytes, f.Bytes))
+	return nil
 }
 
 // check returns the reason to refuse a placed row, or [ErrOutgrown].
 func (s *shaper) check(row *sinks.Row) (refused error) {
-	unmatched := row.Fields
-	if len(unmatched) > 0 && s.takesFields() {
-		if slices.ContainsFunc(unmatched, func(f typed.Field) bool { return bringsColumn(&f) }) {
-			return ErrOutgrown
-		}
-		if s.matched { // a field that is nil is not lost: its first value brings the column
-			row.Fields = slices.DeleteFunc(unmatched, func(f typed.Field) bool { return f.IsNil() })
-		}
-	}
-	switch {
-	case !s.matched:
-		return byname.NoMatch(unmatched)
-	case row.Op == sinks.OpDelete && !s.marksDeletes:
-		return errors.New("the event is a delete, but its row could not be distinguished from other rows; add an _op column to the table, or set addColumns = true")
-	}
-	if refused = s.checkNamesake(row.Fields); refused != nil {
+	if refused = s.checkFields(row); refused != nil {
 		return refused
 	}
 	for i, c := range s.columns {
@@ -189,17 +140,38 @@ func (s *shaper) check(row *sinks.Row) (refused error) {
 		if c.exact >= 0 && v.Class != typed.Absent { // an update replaces both columns, or neither
 			s.values[c.exact] = typed.Value{}
 		}
+		if refused != nil || v.IsNil() { // the loop continues, to see all required columns
+			continue
+		}
 		switch {
-		case refused != nil, v.IsNil():
 		case c.usesExact:
 			refused = s.admitWithExact(i)
 		case c.usesRest:
-			refused = s.admitWithRest(row, i)
+			refused = s.admitWithRest(i)
 		default:
 			refused = s.admit(i, v)
 		}
 	}
 	return refused
+}
+
+// checkFields examines which fields of a placed row have a column.
+func (s *shaper) checkFields(row *sinks.Row) (refused error) {
+	addsColumns := len(s.binder.Unmatched) > 0 && s.takesFields()
+	if addsColumns && tabular.AnyNeedsColumn(s.binder.Unmatched) {
+		return ErrOutgrown
+	}
+	fillsTable := !s.fields || s.hasRest() || s.binder.Matched
+	if !fillsTable {
+		return byname.NoMatch(s.binder.Unmatched)
+	}
+	if row.Op == sinks.OpDelete && !s.marksDeletes {
+		return errors.New("the event is a delete, but its row could not be distinguished from other rows; add an _op column to the table, or set addColumns = true")
+	}
+	if addsColumns {
+		s.binder.DropAwaited()
+	}
+	return s.checkNamesake(s.binder.Unmatched)
 }
 
 // admit prepares and guards a value that is not nil.
@@ -213,10 +185,12 @@ func (s *shaper) admit(i int, v *typed.Value) (refused error) {
 	if c.members != nil && !s.fitOf(i).settled {
 		return s.inspector.inspect(c.members, v)
 	}
-	if c.checks || c.wide != nil || (c.spells && v.Class == typed.Int) {
+	needsSpelling := c.spells && v.Class == typed.Int
+	if c.checks || c.wide != nil || needsSpelling {
 		refused = s.prepare(i, v)
 	}
-	if refused == nil && c.guarded != typed.Null && !v.IsNil() && !c.surelyHolds(v) && !s.isStatedFloat(i) {
+	isGuarded := refused == nil && c.guarded != typed.Null && !v.IsNil()
+	if isGuarded && !c.surelyHolds(v) && !s.isStatedFloat(i) {
 		refused = s.guard(i, v)
 	}
 	if refused == nil && c.hasFixedForm && !v.IsNil() {
@@ -233,8 +207,10 @@ func (s *shaper) prepare(i int, v *typed.Value) (refused error) {
 		s.text = strconv.AppendInt(s.text, v.Int, 10)
 		*v = typed.Value{Class: typed.Text, Checked: true, Bytes: s.text[start:]}
 	}
+	if v.IsNil() {
+		return nil
+	}
 	switch {
-	case v.IsNil():
 	case s.tooNarrow(i, v):
 		if s.AddColumns {
 			return ErrOutgrown
@@ -260,7 +236,10 @@ func (s *shaper) fits(i int, v *typed.Value) bool {
 // tooNarrow tells whether a value fits its column only once that is widened.
 func (s *shaper) tooNarrow(i int, v *typed.Value) bool {
 	c := s.columns[i]
-	if c.wide == nil || v.IsNil() || (s.fits(i, v) && !s.widensForDigits(i, v)) {
+	if c.wide == nil || v.IsNil() {
+		return false
+	}
+	if s.fits(i, v) && !s.widensForDigits(i, v) {
 		return false
 	}
 	_, err := c.widened.Plain(nil, 0, v)
@@ -273,8 +252,12 @@ func (s *shaper) widensForDigits(i int, v *typed.Value) bool {
 	if !s.AddColumns || (!s.columns[i].usesRest && s.schemaAt(i) == nil) {
 		return false
 	}
+	return s.valueChecker().Rounds(i, v)
+}
+
+func (s *shaper) valueChecker() *parquet.Checker {
 	if s.checker == nil {
 		s.checker = s.schema.NewChecker()
 	}
-	return s.checker.Rounds(i, v)
+	return s.checker
 }

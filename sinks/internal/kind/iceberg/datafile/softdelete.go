@@ -73,7 +73,7 @@ func (p *proposal) addFlag() {
 
 // checkNamesake refuses a row if one of its fields without a column would be lost to the flag.
 func (s *shaper) checkNamesake(unmatched []typed.Field) (refused error) {
-	if s.flag < 0 || s.filler != nil {
+	if s.flag < 0 || s.hasRest() {
 		return nil
 	}
 	for i := range unmatched {

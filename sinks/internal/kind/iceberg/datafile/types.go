@@ -9,13 +9,15 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/internal/typed/infer"
+	"forebay/internal/typed/widening"
 	"forebay/sinks"
 	"forebay/sinks/parquet"
 )
 
 const (
-	maxDigits = 38
+	maxDigits = widening.LakeDigits
 	// usualPlaces leaves room for any whole number of 64 bits.
 	usualPlaces = 18
 	// floatPlaces is the most places that do not look like the tail of a float.
@@ -26,89 +28,87 @@ const (
 type primitive struct {
 	typ    iceberg.Type
 	stored parquet.Type
-	// spark is another name for it.
+	// spark is Spark's name for the type, if that differs.
 	spark string
-	// kinds lists the kinds of value that get this type in a new column.
-	kinds []string
 }
 
 func primitives() []primitive {
 	return []primitive{
-		{iceberg.BooleanType{}, parquet.Boolean, "", []string{"bool"}},
-		{iceberg.Int32Type{}, parquet.Int32, "integer", []string{"int32"}},
-		{iceberg.Int64Type{}, parquet.Int64, "bigint", []string{"int"}},
-		{iceberg.Float32Type{}, parquet.Float, "", nil},
-		{iceberg.Float64Type{}, parquet.Double, "", []string{"float"}},
-		{iceberg.DateType{}, parquet.Date, "", []string{sinks.KindDate}},
-		{iceberg.TimeType{}, parquet.Time, "", nil}, // Spark cannot open a table that has one
-		{iceberg.TimestampType{}, parquet.TimestampLocal, "timestamp_ntz", []string{sinks.KindLocal}},
-		{iceberg.TimestampTzType{}, parquet.TimestampMicros, "", []string{sinks.KindMicros, sinks.KindMillis, "time"}},
-		{iceberg.StringType{}, parquet.String, "", []string{"string", sinks.KindUUID}},
-		{iceberg.UUIDType{}, parquet.UUID, "", nil},
-		{iceberg.BinaryType{}, parquet.Bytes, "", []string{"bytes"}},
+		{iceberg.BooleanType{}, parquet.Boolean, ""},
+		{iceberg.Int32Type{}, parquet.Int32, "integer"},
+		{iceberg.Int64Type{}, parquet.Int64, "bigint"},
+		{iceberg.Float32Type{}, parquet.Float, ""},
+		{iceberg.Float64Type{}, parquet.Double, ""},
+		{iceberg.DateType{}, parquet.Date, ""},
+		{iceberg.TimeType{}, parquet.Time, ""},
+		{iceberg.TimestampType{}, parquet.TimestampLocal, "timestamp_ntz"},
+		{iceberg.TimestampTzType{}, parquet.TimestampMicros, ""},
+		{iceberg.StringType{}, parquet.String, ""},
+		{iceberg.UUIDType{}, parquet.UUID, ""},
+		{iceberg.BinaryType{}, parquet.Bytes, ""},
 	}
 }
 
-// typeOfKind returns the type of a new column. spelled is true if text stands in for the kind.
+// typeOfKind returns the type of a new column. spelled is true if a string stands in for the kind.
 func typeOfKind(kind string) (t iceberg.Type, spelled bool) {
-	if of, isList := strings.CutSuffix(kind, "[]"); isList {
+	switch colkind.Of(kind) {
+	case colkind.Array:
+		of, _ := colkind.ElementOf(kind)
 		if element, spelled := typeOfKind(of); !spelled {
 			return &iceberg.ListType{Element: element}, false
 		}
-	}
-	if digits, places, ok := sinks.ParseDecimalKind(kind); ok && isDecimal(digits, places) {
-		return iceberg.DecimalTypeOf(digits, places), false
-	}
-	if kind == sinks.KindUint {
-		return iceberg.DecimalTypeOf(20, 0), false
-	}
-	for _, p := range primitives() {
-		if slices.Contains(p.kinds, kind) {
-			return p.typ, false
+	case colkind.SizedDecimal:
+		if digits, places, ok := colkind.DigitsOf(kind); ok && isDecimal(digits, places) {
+			return iceberg.DecimalTypeOf(digits, places), false
 		}
+	case colkind.Bool:
+		return iceberg.BooleanType{}, false
+	case colkind.Int32:
+		return iceberg.Int32Type{}, false
+	case colkind.Int:
+		return iceberg.Int64Type{}, false
+	case colkind.Uint:
+		return iceberg.DecimalTypeOf(20, 0), false
+	case colkind.Float:
+		return iceberg.Float64Type{}, false
+	case colkind.Date:
+		return iceberg.DateType{}, false
+	case colkind.Local:
+		return iceberg.TimestampType{}, false
+	case colkind.Millis, colkind.Micros, colkind.RecordTime:
+		return iceberg.TimestampTzType{}, false
+	case colkind.String, colkind.UUID:
+		return iceberg.StringType{}, false
+	case colkind.Bytes:
+		return iceberg.BinaryType{}, false
+	case colkind.Clock: // Iceberg has the type time, but Spark cannot open a table that uses it
+		return iceberg.StringType{}, true
+	case colkind.Unknown, colkind.Any, colkind.Decimal, colkind.JSON, colkind.Interval:
+		return iceberg.StringType{}, true
 	}
-	return iceberg.StringType{}, true
+	return iceberg.StringType{}, true // for an array or a decimal that Iceberg cannot store
 }
 
 func isDecimal(digits, places int) bool {
-	return digits >= 1 && digits <= maxDigits && places >= 0 && places <= digits
+	isValidPrecision := digits >= 1 && digits <= maxDigits
+	return isValidPrecision && places >= 0 && places <= digits
 }
 
-// typeOfValues returns a type that holds all values which were seen.
+// typeOfValues returns a type that stores all the values that were seen.
 func typeOfValues(seen infer.Values) iceberg.Type {
-	fits := seen.Places <= usualPlaces && seen.Whole <= maxDigits-usualPlaces
-	switch {
-	case seen.Kind != sinks.KindDecimal:
-	case !seen.Exact && (!fits || seen.Places > floatPlaces): // a longer tail will come
-		return iceberg.Float64Type{}
-	case fits:
-		return iceberg.DecimalTypeOf(maxDigits, usualPlaces)
+	if seen.Kind == sinks.KindDecimal {
+		fits := seen.Places <= usualPlaces && seen.Whole <= maxDigits-usualPlaces
+		// The digits look like those of a float, so later values will have even more.
+		looksLikeFloat := !seen.Exact && (!fits || seen.Places > floatPlaces)
+		if looksLikeFloat {
+			return iceberg.Float64Type{}
+		}
+		if fits {
+			return iceberg.DecimalTypeOf(maxDigits, usualPlaces)
+		}
 	}
 	t, _ := typeOfKind(seen.Kind)
 	return t
-}
-
-// wider returns the type to which format 2 lets a column grow, or nil. If the settings state a
-// type, the column grows only to that.
-func wider(t, stated iceberg.Type) (wide iceberg.Type) {
-	switch t := t.(type) {
-	case iceberg.Int32Type:
-		wide = iceberg.Int64Type{}
-	case iceberg.Float32Type:
-		wide = iceberg.Float64Type{}
-	case iceberg.DecimalType:
-		digits := maxDigits
-		if stated, ok := stated.(iceberg.DecimalType); ok {
-			digits = stated.Precision()
-		}
-		if digits > t.Precision() {
-			wide = iceberg.DecimalTypeOf(digits, t.Scale())
-		}
-	}
-	if wide == nil || (stated != nil && !wide.Equals(stated)) {
-		return nil
-	}
-	return wide
 }
 
 // storedField says how a file stores a field.

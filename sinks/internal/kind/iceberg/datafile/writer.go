@@ -16,6 +16,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/format"
 	"forebay/sinks/internal/kind/iceberg/datafile/output"
+	"forebay/sinks/internal/tabular"
 )
 
 const (
@@ -62,7 +63,7 @@ func (w *Writer) Plan(ctx context.Context, table *Table, b *record.Batch) (_ *Ta
 			return nil, err
 		}
 	}
-	found := l.newSurvey(bound)
+	found := l.newPlanner(bound, false)
 	switch {
 	case b == nil && l.fields:
 		return nil, nil
@@ -78,8 +79,8 @@ func (w *Writer) Plan(ctx context.Context, table *Table, b *record.Batch) (_ *Ta
 		return nil, err
 	}
 	want, err := found.propose()
-	if want != nil && found.unwrap != "" {
-		w.logger.WarnContext(ctx, "sink created columns from what looks like an event envelope; the mapping may need unwrap", "setting", found.unwrap)
+	if want != nil && found.survey.Envelope() != "" {
+		w.logger.WarnContext(ctx, "sink created columns from what looks like an event envelope; the mapping may need unwrap", "setting", found.survey.Envelope())
 	}
 	return want, Unfit(err)
 }
@@ -135,12 +136,14 @@ func (w *Writer) Write(ctx context.Context, table *Table, b *record.Batch, creat
 // refuseAll is Write without a table.
 func (l *layout) refuseAll(ctx context.Context, b *record.Batch) ([]record.Refusal, error) {
 	var refusals sinks.Refusals
+	mapping := l.describeMapping()
+	makesTable := func(row *sinks.Row) bool { return mapping.HasCellValue(row) || tabular.AnyNeedsColumn(row.Fields) }
 	err := l.read(ctx, b, l.rowsFor(nil), func(rec *record.Record, rows []sinks.Row, refused error) error {
 		for i := range rows {
 			if rows[i].Delete { // there is no row yet
 				continue
 			}
-			if !l.fields || l.makesTable(&rows[i]) {
+			if !l.fields || makesTable(&rows[i]) {
 				return ErrOutgrown
 			}
 			refused = errors.New("cannot create the table from this record, because it has no usable fields")
