@@ -150,7 +150,7 @@ func (c *Chunk) Add(f *Filler, from *sinks.Row, kept uint64) {
 		patch, err = f.takeRestPatch(from)
 	default:
 		i := f.rest.column
-		values[i] = RestValue(&t.Columns[i], &f.rest.Builder)
+		values[i] = restOrEmpty(&t.Columns[i], f.binder.TakeRest())
 		err = c.fit(f, i, &values[i], deletes)
 	}
 	if err != nil {

@@ -53,7 +53,7 @@ func (f *Filler) checkKey(row *sinks.Row) error {
 
 func (f *Filler) fillsKey(field *typed.Field) bool {
 	for _, i := range f.keys {
-		if f.fields[i] == field || slices.Contains(f.layout.ReadsOf(&f.table.Columns[i]), string(field.Name)) {
+		if f.binder.Sources[i] == field || slices.Contains(f.layout.ReadsOf(&f.table.Columns[i]), string(field.Name)) {
 			return true
 		}
 	}
@@ -61,7 +61,7 @@ func (f *Filler) fillsKey(field *typed.Field) bool {
 }
 
 func (f *Filler) columnNameOf(field *typed.Field) string {
-	if i := slices.Index(f.fields, field); i >= 0 {
+	if i := slices.Index(f.binder.Sources, field); i >= 0 {
 		return f.layout.Dialect.Quote(f.table.Columns[i].Name)
 	}
 	return record.Private(f.layout.Dialect.Quote(string(field.Name)))

@@ -1,15 +1,12 @@
 package planning
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
-	"strings"
 
 	"forebay/internal/notice"
 	"forebay/internal/typed"
-	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/model"
 )
 
@@ -118,7 +115,7 @@ func (f *Filler) fitSchemaOrMove(column int, field *typed.Field, v *typed.Value)
 		f.wantWider(c)
 	}
 	f.watch.Misfit(column)
-	return f.rest.Add(field.Name, &given)
+	return f.binder.KeepMisfit(column, &given)
 }
 
 // refuseSource returns the reason to refuse a field's value. If the column's type is at fault, it
@@ -169,77 +166,4 @@ func AlterAdvice(l *model.Layout, t *model.Table, c *model.StoredColumn, typ str
 		return "run " + d.AlterTypeSQL(t, c, typ)
 	}
 	return "recreate the table with type " + typ + " for this column"
-}
-
-// columnOfKind returns a column as it would be stored with the type for a schema's kind.
-func columnOfKind(l *model.Layout, c *model.Column, kind string) model.Column {
-	made := *c
-	model.BindingOf(&made).Stored = nil
-	setKind(l, &made, kind)
-	made.Kind = c.Kind
-	return made
-}
-
-// widerColumn returns the column with a type that holds both its values and those of a kind. ok is
-// false if it has such a type, or if there is none.
-func widerColumn(l *model.Layout, c *model.Column, kind string) (wide model.Column, ok bool) {
-	both := widerKind(&c.Type, kind)
-	if both == "" || isFlag(c) || (c.Update != "" && both == "string") || (c.Version && both == "string") {
-		return wide, false // as text, versions would compare differently
-	}
-	wide = columnOfKind(l, c, both)
-	switch {
-	case c.Class == typed.Time && wide.Class != typed.Time, model.SameName(wide.SQL, c.SQL):
-		return wide, false
-	case c.Class == typed.Decimal && l.Traits.Server: // the database's largest may be too small
-		return wide, wide.Class == typed.Decimal && (wide.Digits == 0 || (wide.Digits-wide.Places >= c.Digits-c.Places && wide.Places >= c.Places))
-	}
-	return wide, true
-}
-
-// widerKind returns a kind that holds the values of a type and of a kind without a loss. It returns
-// "" if the type does so, or no kind.
-func widerKind(held *typed.Type, kind string) string {
-	want := sinks.TypeOf(kind)
-	isExact := func(t *typed.Type) bool { return t.Class == typed.Int || (t.Class == typed.Decimal && t.Digits > 0) }
-	switch element, isList := strings.CutSuffix(kind, "[]"); {
-	case held.Element != nil:
-		if wider := widerKind(held.Element, element); isList && wider != "" {
-			return wider + "[]"
-		}
-	case kind == "string" && (held.Class == typed.Int || (held.Class == typed.Text && held.Limit > 0)):
-		return kind
-	case held.Class == typed.Int && want.Class == typed.Int:
-		if cmp.Or(held.Bits, 64) < cmp.Or(want.Bits, 64) {
-			return kind
-		}
-	case isExact(held) && isExact(&want):
-		whole, places := max(wholeDigits(held), wholeDigits(&want)), max(held.Places, want.Places)
-		if held.Class == typed.Int || whole+places > held.Digits {
-			return sinks.DecimalKind(whole+places, places)
-		}
-	case isExact(held) && (want.Class == typed.Decimal || want.Class == typed.Float):
-		return sinks.KindDecimal
-	case held.Class == typed.Float && held.Bits == 32 && want.Class == typed.Float,
-		held.Class == typed.Date && want.Class == typed.Local,
-		held.Base == "time" && want.Class == typed.Clock && held.Places < want.Places:
-		return kind
-	case (want.Class != typed.Time && want.Class != typed.Local) || held.Places >= want.Places:
-	case held.Class == typed.Local:
-		return sinks.KindLocal
-	case held.Class == typed.Time:
-		return sinks.KindMicros
-	}
-	return ""
-}
-
-// wholeDigits counts the digits of an Int or a Decimal before the point.
-func wholeDigits(t *typed.Type) int {
-	switch {
-	case t.Class == typed.Decimal:
-		return t.Digits - t.Places
-	case t.Bits != 0:
-		return 10
-	}
-	return 20
 }

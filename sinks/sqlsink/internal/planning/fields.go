@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"forebay/internal/typed"
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/sqlsink/internal/model"
 )
@@ -154,30 +153,4 @@ func TakePrimaryKey(l *model.Layout, t *model.Table) error {
 		t.Columns[i].Key = true
 	}
 	return nil
-}
-
-// newMatcher returns the matcher for a table's fields. The numbers after those of the table's
-// columns stand for computed columns, whose fields are neither written nor missed.
-func newMatcher(l *model.Layout, t *model.Table) *typed.Matcher {
-	names := make([]string, len(t.Columns))
-	for i := range t.Columns {
-		if c := &t.Columns[i]; model.BindingOf(c).Cell == 0 && !c.MarksDeleted && !byname.IsOrigin(c.Name) {
-			names[i] = model.FieldName(c)
-		}
-	}
-	if t.Stored != nil {
-		for _, c := range t.Stored.Columns {
-			if c.Computed && c.Name != model.OwnID {
-				names = append(names, c.Name)
-			}
-		}
-	}
-	m := typed.NewMatcher(names)
-	m.SkipAmbiguous = l.Rest != nil
-	for i := range t.Columns {
-		if model.BindingOf(&t.Columns[i]).Note.Field != "" {
-			m.RequireExact(i)
-		}
-	}
-	return m
 }

@@ -1,7 +1,6 @@
 package planning
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,8 +12,8 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/byname"
-	"forebay/sinks/internal/envelope"
 	"forebay/sinks/internal/rest"
+	"forebay/sinks/internal/tabular"
 	"forebay/sinks/internal/transform"
 	"forebay/sinks/sqlsink/internal/model"
 )
@@ -25,18 +24,22 @@ type Filler struct {
 	layout *model.Layout
 	table  *model.Table
 	watch  *typed.Watch
-	// cells has the column for each of the mapping's, or -1 for one that awaits its first value.
-	cells []int
+	binder *tabular.Binder
 	// flag is [model.Table.FlagColumn].
 	flag int
-
-	// The rest is used only under fields.
-	matcher *typed.Matcher
-	origins []originColumn
-	// fields has for each column the field that fills it in the current row, if that is known.
-	fields []*typed.Field
 	// rest is nil without mapping.rest.
-	rest *restFiller
+	rest *restColumn
+
+	// The remaining fields are used only if the mapping sets fields or unwrap.
+
+	// cells describes the mapping's columns, and awaited lists those that get a column of the table only
+	// with their first value.
+	cells   []tabular.Cell
+	awaited []int
+	// keyFields lists the columns of an upsert's key that fields fill.
+	keyFields []int
+	// ungiven lists the columns that fields can fill, but that no record has had a field for.
+	ungiven []int
 	// given marks the columns whose field some record has had. missed marks those for whose NULL a
 	// row was refused.
 	given, missed []bool
@@ -113,11 +116,6 @@ func (s *schemaCheck) note(f Finding) {
 	}
 }
 
-type originColumn struct {
-	index int
-	name  string
-}
-
 // NewFiller returns the filler of a table. The table's columns may change until the first row.
 func NewFiller(l *model.Layout, t *model.Table) *Filler { return &Filler{layout: l, table: t} }
 
@@ -130,46 +128,38 @@ func (f *Filler) start() {
 
 func (f *Filler) bindColumns() {
 	l, t := f.layout, f.table
-	n := len(t.Columns)
-	f.matcher = newMatcher(l, t)
-	f.given = make([]bool, n)
-	f.missed = make([]bool, n)
-	f.cells = slices.Repeat([]int{-1}, len(l.Columns))
+	described := describe(l, t)
+	f.binder = tabular.NewBinder(described)
+	f.cells = described.Cells
+	f.awaited = described.MissingCells()
 	f.flag = t.FlagColumn()
-	f.fields = make([]*typed.Field, n)
-	f.kinds = make([]string, n)
-	f.rounded = make([]bool, n)
+	f.rest = newRestColumn(l, t)
 	f.absences = newAbsences(l, t)
 	f.spellings = newSpellingCheck(l, t)
-	f.rest = newRestFiller(l, t)
+
+	n := len(t.Columns)
+	f.given = make([]bool, n)
+	f.missed = make([]bool, n)
+	f.kinds = make([]string, n)
+	f.rounded = make([]bool, n)
 	watched := make([]typed.Watched, n)
-	for i, c := range t.Columns {
-		watched[i] = typed.Watched{Name: c.Name, Class: c.Class, Rules: c.Rules, ClockDigits: c.ReadsClockDigits(), Rest: model.IsRest(&c)}
-		watched[i].Reads = l.ReadsOf(&c)
-		if model.BindingOf(&c).Cell > 0 {
-			f.cells[model.BindingOf(&c).Cell-1] = i
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		watched[i] = typed.Watched{
+			Name: c.Name, Class: c.Class, Rules: c.Rules, ClockDigits: c.ReadsClockDigits(), Rest: model.IsRest(c), Reads: l.ReadsOf(c),
 		}
 		if c.Key && comparesKeys(l, t) {
 			f.keys = append(f.keys, i)
 		}
-		f.marksDeletes = f.marksDeletes || model.SameName(c.Name, sinks.OpColumn)
-		if byname.IsOrigin(c.Name) && model.BindingOf(&c).Expression == "" {
-			f.origins = append(f.origins, originColumn{i, model.LowerASCII(c.Name)})
+		if takesField := described.Columns[i].Field != ""; takesField {
+			f.ungiven = append(f.ungiven, i)
+			if c.Key && t.Mode == model.Upsert {
+				f.keyFields = append(f.keyFields, i)
+			}
 		}
+		f.marksDeletes = f.marksDeletes || model.SameName(c.Name, sinks.OpColumn)
 	}
 	f.watch = typed.NewWatch(watched)
-}
-
-// fieldOfCell returns the field that a column of the mapping has taken as it is. It returns nil if
-// there is none, or if the field says no more than the column.
-func fieldOfCell(l *model.Layout, row *sinks.Row, cell int) *typed.Field {
-	if name, renames := strings.CutPrefix(model.BindingOf(&l.Columns[cell]).Expression, "row."); renames {
-		return cmp.Or(envelope.Find(row.Fields, name), envelope.Find(row.Taken, name))
-	}
-	if model.BindingOf(&l.Columns[cell]).Expression != "" || cell >= len(row.Taken) || row.Taken[cell].Name == nil {
-		return nil
-	}
-	return &row.Taken[cell]
 }
 
 // appendRow appends one value for each column, as the record has it. An error refuses the record.
@@ -184,9 +174,7 @@ func (f *Filler) appendRow(dst []typed.Value, from *sinks.Row, deletes bool) ([]
 	}
 	at := len(dst)
 	if f.layout.HasFields {
-		for range f.table.Columns {
-			dst = append(dst, typed.Value{Class: typed.Absent})
-		}
+		dst = slices.Grow(dst, len(f.table.Columns))[:at+len(f.table.Columns)]
 		err = f.place(dst[at:], from, deletes)
 	} else {
 		dst = append(append(dst, cells...), make([]typed.Value, len(f.layout.Flag))...)
@@ -220,86 +208,103 @@ func (f *Filler) Report(ctx context.Context) {
 	record.NoteFindings(ctx, &defaults)
 }
 
+// place fills values from a row of a mapping with fields. An error refuses the record.
 func (f *Filler) place(values []typed.Value, from *sinks.Row, deletes bool) error {
-	to, err := f.matcher.Match(from.Fields)
-	if err != nil {
+	if err := f.binder.Place(values, from); err != nil {
 		return err
 	}
-	clear(f.fields)
 	if f.rest != nil {
-		f.rest.Reset()
+		f.binder.Rest.Reset()
 	}
-	matched, err := f.placeCells(values, from, deletes)
-	if err != nil {
+	if err := f.checkMaskedKey(); err != nil {
 		return err
 	}
-	for i, column := range to {
-		switch {
-		case column >= len(values):
-		case column >= 0:
-			if from.Fields[i].Masked && f.table.Columns[column].Key && f.table.Mode == model.Upsert {
-				return transform.MaskedKey(f.table.Columns[column].Name)
-			}
-			f.fields[column] = &from.Fields[i]
-			values[column], matched, f.given[column] = from.Fields[i].Value, true, true
-		case !deletes:
-			if err := f.leaveOut(&from.Fields[i]); err != nil {
-				return err
-			}
+	f.noteGiven()
+	if !deletes {
+		if err := f.leaveOut(from); err != nil {
+			return err
 		}
-	}
-	for _, o := range f.origins {
-		values[o.index] = from.Origin(o.name)
-	}
-	for _, i := range f.keys {
-		if f.fields[i] != nil && !deletes {
-			f.compareKeyText(&f.table.Columns[i], f.fields[i], from.Record.Key)
-		}
+		f.compareKeyTexts(from.Record.Key)
 	}
 	if f.keys != nil {
 		if err := f.checkKey(from); err != nil {
 			return err
 		}
 	}
-	switch {
-	case deletes:
-	case !matched && f.rest == nil:
+	if deletes {
+		return nil
+	}
+	if f.rest == nil && !f.isMatched(from) {
 		return byname.NoMatch(from.Fields)
-	case from.Op == sinks.OpDelete && !f.marksDeletes:
+	}
+	if from.Op == sinks.OpDelete && !f.marksDeletes {
 		return errors.New(`the event is a delete, but its row would be indistinguishable from other rows: set mode = "upsert", or add an _op column to the table`)
 	}
 	return nil
 }
 
-// placeCells places the mapping's columns, and tells whether the record's value has filled one.
-func (f *Filler) placeCells(values []typed.Value, from *sinks.Row, deletes bool) (matched bool, err error) {
-	for cell, column := range f.cells {
-		c, v := &f.layout.Columns[cell], &from.Cells[cell]
-		matched = matched || (model.BindingOf(c).FromValue && (!v.IsNil() || (v.Class == typed.Null && model.BindingOf(c).Expression == "")))
-		switch {
-		case column >= 0:
-			values[column] = *v
-			f.fields[column] = fieldOfCell(f.layout, from, cell)
-		case !v.IsNil() && !deletes:
-			f.want(Want{Subject: c.Name})
-			if err := f.keepAside(&typed.Field{Name: rest.NameOf(from, cell, c.Name), Value: *v}); err != nil {
-				return false, err
-			}
+func (f *Filler) checkMaskedKey() error {
+	for _, column := range f.keyFields {
+		if source := f.binder.Sources[column]; source != nil && source.Masked {
+			return transform.MaskedKey(f.table.Columns[column].Name)
 		}
 	}
-	return matched, nil
+	return nil
 }
 
-// leaveOut takes a field that has no column. An error refuses the record.
-func (f *Filler) leaveOut(field *typed.Field) error {
-	l := f.layout
-	if field.Class == typed.Absent || (l.Target.AddColumns && field.IsNil() && field.Kind == "") {
-		return nil // its first value brings the column
+func (f *Filler) noteGiven() {
+	remaining := f.ungiven[:0]
+	for _, column := range f.ungiven {
+		if f.binder.Sources[column] != nil {
+			f.given[column] = true
+		} else {
+			remaining = append(remaining, column)
+		}
 	}
-	if mayAdd(l, f.table, field.Name) {
-		f.want(Want{Subject: string(field.Name)})
+	f.ungiven = remaining
+}
+
+func (f *Filler) compareKeyTexts(key []byte) {
+	for _, column := range f.keys {
+		if source := f.binder.Sources[column]; source != nil {
+			f.compareKeyText(&f.table.Columns[column], source, key)
+		}
 	}
-	return f.keepAside(field)
+}
+
+// isMatched reports whether the record's value has filled a column, or a cell that will get one.
+func (f *Filler) isMatched(row *sinks.Row) bool {
+	isFilled := func(cell int) bool { return f.cells[cell].IsFilled(&row.Cells[cell]) }
+	return f.binder.Matched || slices.ContainsFunc(f.awaited, isFilled)
+}
+
+// leaveOut handles the cells and fields of a row that have no column, and notes the columns that
+// addColumns should add for them. An error refuses the record.
+func (f *Filler) leaveOut(row *sinks.Row) error {
+	for _, cell := range f.awaited {
+		name, v := f.cells[cell].Name, &row.Cells[cell]
+		if v.IsNil() {
+			continue
+		}
+		f.want(Want{Subject: name})
+		if err := f.keepAside(&typed.Field{Name: rest.NameOf(row, cell, name), Value: *v}); err != nil {
+			return err
+		}
+	}
+	f.binder.DropAwaited()
+	for i := range f.binder.Unmatched {
+		field := &f.binder.Unmatched[i]
+		if field.Class == typed.Absent { // the mapping excludes this field of the key
+			continue
+		}
+		if mayAdd(f.layout, f.table, field.Name) {
+			f.want(Want{Subject: string(field.Name)})
+		}
+		if err := f.keepAside(field); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // keepAside stores a field in the rest column, or notes that it is lost. An error refuses the record.
@@ -307,7 +312,7 @@ func (f *Filler) keepAside(field *typed.Field) error {
 	l := f.layout
 	f.watch.Unused(field.Name)
 	if f.rest != nil {
-		return f.rest.Add(field.Name, &field.Value)
+		return f.binder.Keep(field.Name, &field.Value)
 	}
 	if field.IsNil() || f.watch.Reads(field.Name) {
 		return nil

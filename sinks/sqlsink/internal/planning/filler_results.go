@@ -51,7 +51,7 @@ func (f *Filler) ClearOutgrown() {
 }
 
 // HasField reports whether the last row had a field for a column, even if its value was null.
-func (f *Filler) HasField(column int) bool { return f.fields[column] != nil }
+func (f *Filler) HasField(column int) bool { return f.binder.Sources[column] != nil }
 
 // WasGiven reports whether any record has had the field of a column.
 func (f *Filler) WasGiven(column int) bool { return f.given[column] }

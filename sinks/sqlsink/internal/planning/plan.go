@@ -14,8 +14,7 @@ import (
 
 // PreviewFiller returns the filler of a table for all fields of one row.
 func PreviewFiller(l *model.Layout, row *sinks.Row) (*Filler, error) {
-	found := NewSurvey(l, l.NewTable(l.Target.Table))
-	found.showsAll = true
+	found := newSurvey(l, l.NewTable(l.Target.Table), true)
 	found.Add(row)
 	// A table comes with an error if it must exist, and it may well exist.
 	t, err := found.Propose()

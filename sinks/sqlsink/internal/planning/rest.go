@@ -5,11 +5,13 @@ import (
 	"slices"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/internal/typed/infer"
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/rest"
+	"forebay/sinks/internal/tabular"
 	"forebay/sinks/sqlsink/internal/model"
 )
 
@@ -28,20 +30,19 @@ func checkRestColumn(l *model.Layout, t *model.Table) error {
 	return nil
 }
 
-// restFiller builds the rest column of one table, row by row.
-type restFiller struct {
-	rest.Builder
+// restColumn describes the rest column of one table.
+type restColumn struct {
 	column int
 	// takes marks the columns whose misfits go into it.
 	takes []bool
 }
 
-// newRestFiller returns nil without mapping.rest.
-func newRestFiller(l *model.Layout, t *model.Table) *restFiller {
+// newRestColumn returns nil without mapping.rest.
+func newRestColumn(l *model.Layout, t *model.Table) *restColumn {
 	if l.Rest == nil {
 		return nil
 	}
-	r := &restFiller{column: model.RestColumn(t), takes: make([]bool, len(t.Columns))}
+	r := &restColumn{column: model.RestColumn(t), takes: make([]bool, len(t.Columns))}
 	for i := range t.Columns {
 		r.takes[i] = UsesRest(l, t, &t.Columns[i])
 	}
@@ -57,31 +58,32 @@ func (f *Filler) leaveOutUnpinned(fields []typed.Field) error {
 	if f.rest == nil {
 		return nil
 	}
-	f.rest.Reset()
-	for i := range fields {
-		if err := f.rest.Add(fields[i].Name, &fields[i].Value); err != nil {
-			return err
-		}
-	}
-	return nil
+	f.binder.Rest.Reset()
+	return f.binder.Rest.AddFields(fields)
 }
 
 // RestValue closes the object for a rest column. An empty one is NULL, if the column takes that.
 func RestValue(c *model.Column, objects *rest.Builder) typed.Value {
-	v := objects.Take()
-	if v.IsNil() && model.StoredOf(c) != nil && !model.StoredOf(c).Nullable {
-		return typed.Value{Class: typed.JSON, Checked: true, Bytes: []byte("{}")}
-	}
-	return v
+	return restOrEmpty(c, objects.Take())
 }
 
-// UsesRest tells whether a value that does not fit a column goes into the rest column.
-func UsesRest(l *model.Layout, t *model.Table, c *model.Column) bool {
-	if l.Rest == nil || !l.Rest.TakesMisfits || model.IsRest(c) || c.NotNull() || c.Version || byname.IsOrigin(c.Name) {
-		return false
+// restOrEmpty replaces a null with an empty object if the rest column is NOT NULL.
+func restOrEmpty(c *model.Column, object typed.Value) typed.Value {
+	if stored := model.StoredOf(c); object.IsNil() && stored != nil && !stored.Nullable {
+		return typed.Value{Class: typed.JSON, Checked: true, Bytes: []byte("{}")}
 	}
-	inPrimaryKey := func(x model.Index) bool { return x.Primary && slices.Contains(x.Columns, c.Name) }
-	return model.StoredOf(c) == nil || (model.StoredOf(c).Nullable && !slices.ContainsFunc(t.Stored.Unique, inPrimaryKey))
+	return object
+}
+
+// UsesRest reports whether a value that does not fit a column goes into the rest column.
+func UsesRest(l *model.Layout, t *model.Table, c *model.Column) bool {
+	role := tabular.Role{IsRequired: c.NotNull(), Identifies: c.Version, IsOrigin: byname.IsOrigin(c.Name)}
+	if stored := model.StoredOf(c); stored != nil && l.Rest != nil {
+		isPrimaryKey := func(x model.Index) bool { return x.Primary && slices.Contains(x.Columns, c.Name) }
+		role.IsRequired = role.IsRequired || !stored.Nullable
+		role.Identifies = role.Identifies || slices.ContainsFunc(t.Stored.Unique, isPrimaryKey)
+	}
+	return !model.IsRest(c) && role.UsesRest(l.Rest)
 }
 
 // fitOrMove converts a value. Unless the column then holds all of it, the rest column gets it as it
@@ -96,10 +98,7 @@ func (f *Filler) fitOrMove(column int, v *typed.Value) error {
 		return nil
 	}
 	f.watch.Misfit(column)
-	if field := f.fields[column]; field != nil {
-		return f.rest.Add(field.Name, &given)
-	}
-	return f.rest.Add([]byte(f.layout.Columns[model.BindingOf(c).Cell-1].Name), &given)
+	return f.binder.KeepMisfit(column, &given)
 }
 
 // hasOtherType tells whether a value is of another type of JSON than those which made the column.
@@ -108,13 +107,17 @@ func hasOtherType(c *model.Column, v *typed.Value) bool {
 	if !model.TakesAnyType(c) {
 		return false
 	}
-	switch model.BindingOf(c).Note.Kind {
-	case "int", sinks.KindDecimal:
+	created := model.BindingOf(c).Note.Kind
+	switch colkind.Of(created) {
+	case colkind.Int, colkind.Decimal:
 		return !v.IsNumber()
-	case "string":
+	case colkind.String:
 		return v.Class != typed.Text
-	case "bool", "json", sinks.KindMicros:
-		return infer.KindOf(v) != model.BindingOf(c).Note.Kind
+	case colkind.Bool, colkind.JSON, colkind.Micros:
+		return infer.KindOf(v) != created
+	case colkind.Unknown, colkind.Any, colkind.Int32, colkind.Uint, colkind.Float, colkind.SizedDecimal, colkind.UUID, colkind.Bytes,
+		colkind.Date, colkind.Clock, colkind.Interval, colkind.Local, colkind.Millis, colkind.RecordTime, colkind.Array:
+		return false // plain JSON does not create such a column
 	}
 	return false
 }
@@ -122,7 +125,7 @@ func hasOtherType(c *model.Column, v *typed.Value) bool {
 // retype readies a value of another type for a kind of column, if it reads the same there. The
 // result does not depend on a later widening, so an audit computes the same row.
 func retype(v *typed.Value, kind string) bool {
-	if kind == "string" {
+	if kind == colkind.String.Name() {
 		return true
 	}
 	if v.Class != typed.Text {
@@ -141,12 +144,12 @@ func retype(v *typed.Value, kind string) bool {
 func (f *Filler) ConvertMember(column int, member *typed.Field) (v typed.Value, whole bool) {
 	f.start()
 	v = member.Value
-	f.rest.Reset()
-	f.fields[column] = member
+	f.binder.Rest.Reset()
+	f.binder.Sources[column] = member
 	if f.convert(column, &v) != nil {
 		return typed.Value{}, false
 	}
-	misfits := f.rest.Take()
+	misfits := f.binder.TakeRest()
 	return v, misfits.IsNil()
 }
 
@@ -154,15 +157,15 @@ func (f *Filler) ConvertMember(column int, member *typed.Field) (v typed.Value, 
 func (f *Filler) takeRestPatch(row *sinks.Row) ([]byte, error) {
 	var err error
 	for i := 0; i < len(row.Fields) && err == nil; i++ {
-		err = f.rest.Add(row.Fields[i].Name, &typed.Value{})
+		err = f.binder.Keep(row.Fields[i].Name, &typed.Value{})
 	}
 	for i := 0; i < len(row.Cells) && err == nil; i++ {
 		c := &f.layout.Columns[i]
-		if field := fieldOfCell(f.layout, row, i); field != nil {
-			err = f.rest.Add(field.Name, &typed.Value{})
+		if field := f.binder.SourceOfCell(row, i); field != nil {
+			err = f.binder.Keep(field.Name, &typed.Value{})
 		} else if row.Cells[i].Class != typed.Absent {
-			err = f.rest.Add([]byte(c.Name), &typed.Value{})
+			err = f.binder.Keep([]byte(c.Name), &typed.Value{})
 		}
 	}
-	return f.rest.Take().Bytes, err
+	return f.binder.TakeRest().Bytes, err
 }

@@ -14,14 +14,17 @@ func (f *Filler) convert(column int, v *typed.Value) error {
 	if !l.HasFields {
 		return Fit(l, &t.Columns[column], v)
 	}
-	spellDecoded(l, &t.Columns[column], f.fields[column], v)
+	c, source := &t.Columns[column], f.binder.Sources[column]
+	spellDecoded(l, c, source, v)
+	usesRest := f.rest != nil && f.rest.takes[column]
+	hasSchema := followsSchema(c, source)
 	switch {
-	case f.rest != nil && f.rest.takes[column] && followsSchema(&t.Columns[column], f.fields[column]):
-		return f.fitSchemaOrMove(column, f.fields[column], v)
-	case f.rest != nil && f.rest.takes[column]:
+	case usesRest && hasSchema:
+		return f.fitSchemaOrMove(column, source, v)
+	case usesRest:
 		return f.fitOrMove(column, v)
-	case followsSchema(&t.Columns[column], f.fields[column]):
-		return f.fitSchema(column, f.fields[column], v)
+	case hasSchema:
+		return f.fitSchema(column, source, v)
 	default:
 		return f.fit(column, v)
 	}
@@ -33,24 +36,24 @@ func (f *Filler) fit(column int, v *typed.Value) error {
 	if losesZeros(l, c, v) {
 		return c.Refuse(errLeadingZeros)
 	}
-	switch err := Fit(l, c, v); {
-	case err == nil:
+	err := Fit(l, c, v)
+	if err == nil {
 		return nil
-	case widens(l, f.table, c, &given):
-		f.wantWider(c)
-		return c.Refuse(f.errNarrow(column))
-	default:
-		return advise(l, c, &given, err)
 	}
+	if wide := widerForValue(l, f.table, c, &given); wide != nil {
+		f.wantWider(c)
+		return c.Refuse(f.errNarrow(column, wide))
+	}
+	return advise(l, c, &given, err)
 }
 
 // errNarrow builds the advice only once for each column, because every record may need it.
-func (f *Filler) errNarrow(column int) error {
+func (f *Filler) errNarrow(column int, wide *model.Column) error {
 	if f.narrowErrors == nil {
 		f.narrowErrors = map[int]error{}
 	}
 	if f.narrowErrors[column] == nil {
-		f.narrowErrors[column] = errNarrow(f.layout, f.table, &f.table.Columns[column])
+		f.narrowErrors[column] = errNarrow(f.layout, f.table, wide)
 	}
 	return f.narrowErrors[column]
 }
