@@ -30,10 +30,8 @@ linters:
         - fmt.Fprintf
         - fmt.Fprintln
     exhaustive:
-      check: [switch, map]
-      # Only colkind.Kind is checked. The setting can only exclude types, so it matches every
-      # name that does not end in "kind.Kind".
-      ignore-enum-types: '([^d]|[^n]d|[^i]nd|[^K]ind|[^.]Kind|[^d]\.Kind|[^n]d\.Kind)$'
+      check: [switch, mapliteral]
+      only-types: ['/colkind\.Kind$']
     staticcheck:
       # errcheck wants the blank where an error is received and dropped; S1005 does not.
       checks: [all, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022, -S1005]
@@ -59,6 +57,10 @@ linters:
       - path: _test\.go
         linters: [revive]
         text: "should have (a package )?comment"
+issues:
+  # A new kind of column causes the same message at every place that must handle it. Show them all.
+  max-issues-per-linter: 0
+  max-same-issues: 0
 formatters:
   enable: [gofumpt]
   settings:
