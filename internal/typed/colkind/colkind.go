@@ -59,15 +59,46 @@ var names = [count]string{
 	Local: "local", Millis: "millis", Micros: "micros", RecordTime: "time",
 }
 
-// Of returns the kind that a name stands for.
+// Of returns the kind that a name stands for. Some callers run for every value, so it uses a switch
+// instead of searching names.
 func Of(name string) Kind {
-	if name == "" {
-		return Unknown
-	}
-	for k := range names {
-		if names[k] == name {
-			return Kind(k)
-		}
+	switch name {
+	case "any":
+		return Any
+	case "bool":
+		return Bool
+	case "int32":
+		return Int32
+	case "int":
+		return Int
+	case "uint64":
+		return Uint
+	case "float":
+		return Float
+	case "decimal":
+		return Decimal
+	case "string":
+		return String
+	case "uuid":
+		return UUID
+	case "bytes":
+		return Bytes
+	case "json":
+		return JSON
+	case "date":
+		return Date
+	case "clock":
+		return Clock
+	case "interval":
+		return Interval
+	case "local":
+		return Local
+	case "millis":
+		return Millis
+	case "micros":
+		return Micros
+	case "time":
+		return RecordTime
 	}
 	if strings.HasSuffix(name, arraySuffix) {
 		return Array
@@ -82,6 +113,36 @@ func Of(name string) Kind {
 // whose names come from [DecimalOf] and [ArrayOf].
 func (k Kind) Name() string { return names[k] }
 
+// IsTime reports whether a column of this kind stores a date, a time or an interval that comes from
+// a mapping or a schema. That excludes [RecordTime].
+func (k Kind) IsTime() bool {
+	switch k {
+	case Date, Clock, Interval, Local, Millis, Micros:
+		return true
+	case Unknown, Any, Bool, Int32, Int, Uint, Float, Decimal, SizedDecimal, String, UUID, Bytes,
+		JSON, RecordTime, Array:
+		return false
+	}
+	return false
+}
+
+// Widest returns the name of the kind that stores the same sort of value with the greatest range or
+// precision. It returns the name unchanged if there is no wider kind.
+func Widest(name string) string {
+	switch Of(name) {
+	case Int32:
+		return Int.Name()
+	case SizedDecimal:
+		return Decimal.Name()
+	case Millis:
+		return Micros.Name()
+	case Unknown, Any, Bool, Int, Uint, Float, Decimal, String, UUID, Bytes, JSON, Date, Clock,
+		Interval, Local, Micros, RecordTime, Array:
+		return name
+	}
+	return name
+}
+
 // DecimalOf returns the name of an exact number with the given precision and scale.
 func DecimalOf(digits, places int) string { return fmt.Sprintf("decimal(%d,%d)", digits, places) }
 
@@ -91,6 +152,10 @@ func DigitsOf(name string) (digits, places int, ok bool) {
 	return digits, places, err == nil && !strings.HasSuffix(name, arraySuffix)
 }
 
+// HasDecimals reports whether a name is that of a decimal, with or without a precision, or of an
+// array of decimals.
+func HasDecimals(name string) bool { return strings.HasPrefix(name, "decimal") }
+
 // ArrayOf returns the name of an array with the given kind of element.
 func ArrayOf(element string) string { return element + arraySuffix }
 
@@ -98,6 +163,9 @@ func ArrayOf(element string) string { return element + arraySuffix }
 func ElementOf(name string) (element string, isArray bool) {
 	return strings.CutSuffix(name, arraySuffix)
 }
+
+// InnermostOf removes every level of array from a name.
+func InnermostOf(name string) string { return strings.TrimRight(name, arraySuffix) }
 
 // Set is a set of kinds. The zero value is empty, and the operator | forms a union.
 type Set uint32

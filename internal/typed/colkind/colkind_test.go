@@ -39,3 +39,28 @@ func TestParametersCanBeReadBack(t *testing.T) {
 		t.Errorf("%s has the precision %d and the scale %d", name, digits, places)
 	}
 }
+
+func TestPropertiesOfNames(t *testing.T) {
+	for _, want := range []struct {
+		name, widest, innermost string
+		isTime, hasDecimals     bool
+	}{
+		{},
+		{name: "geometry", widest: "geometry", innermost: "geometry"},
+		{name: "int32", widest: "int", innermost: "int32"},
+		{name: "int32[][]", widest: "int32[][]", innermost: "int32"},
+		{name: "millis", widest: "micros", innermost: "millis", isTime: true},
+		{name: "time", widest: "time", innermost: "time"},
+		{name: "decimal(12,2)", widest: "decimal", innermost: "decimal(12,2)", hasDecimals: true},
+		{name: "decimal[]", widest: "decimal[]", innermost: "decimal", hasDecimals: true},
+	} {
+		got := want
+		got.widest = Widest(want.name)
+		got.innermost = InnermostOf(want.name)
+		got.isTime = Of(want.name).IsTime()
+		got.hasDecimals = HasDecimals(want.name)
+		if got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}
