@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 )
 
 // Op is the operation of a change event, in Debezium's notation. It is empty for other rows.
@@ -173,11 +174,11 @@ const (
 func OriginKind(column string) string {
 	switch column {
 	case TopicColumn, OpColumn:
-		return "string"
+		return colkind.String.Name()
 	case PartitionColumn:
-		return "int32"
+		return colkind.Int32.Name()
 	case OffsetColumn:
-		return "int"
+		return colkind.Int.Name()
 	}
 	return ""
 }

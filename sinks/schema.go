@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 
 	"forebay/internal/record"
+	"forebay/internal/typed/colkind"
 )
 
 // Registry is the [registries.NAME] table, which configures a schema registry that implements
@@ -88,12 +88,11 @@ const (
 )
 
 // DecimalKind returns the kind of an exact number with the given precision and scale.
-func DecimalKind(digits, places int) string { return fmt.Sprintf("decimal(%d,%d)", digits, places) }
+func DecimalKind(digits, places int) string { return colkind.DecimalOf(digits, places) }
 
 // ParseDecimalKind is the inverse of [DecimalKind].
 func ParseDecimalKind(kind string) (digits, places int, ok bool) {
-	_, err := fmt.Sscanf(kind, "decimal(%d,%d)", &digits, &places)
-	return digits, places, err == nil && !strings.HasSuffix(kind, "[]")
+	return colkind.DigitsOf(kind)
 }
 
 // Missing is an error from [Mapper.Map] that is not caused by the record. It means that the mapper

@@ -1,5 +1,7 @@
 package typed
 
+import "forebay/internal/typed/colkind"
+
 // Schema is a [Shape] that is prepared for reading records. It never changes, and its methods accept
 // a nil Schema, which describes nothing.
 type Schema struct {
@@ -20,20 +22,21 @@ func NewSchema(shape Shape) *Schema {
 	for _, inner := range shape.Parts {
 		part := NewSchema(inner)
 		s.parts = append(s.parts, part)
-		s.HoldsBytes = s.HoldsBytes || part.HoldsBytes || part.Kind == "bytes"
+		s.HoldsBytes = s.HoldsBytes || part.HoldsBytes || part.Kind == colkind.Bytes.Name()
 	}
 	switch shape.Kind {
 	case KindStruct:
-		s.Column, s.byName = "json", make(map[string]*Schema, len(s.parts))
+		s.Column = colkind.JSON.Name()
+		s.byName = make(map[string]*Schema, len(s.parts))
 		for _, part := range s.parts {
 			s.byName[part.Name] = part
 		}
 	case KindMap:
-		s.Column = "json"
+		s.Column = colkind.JSON.Name()
 	case KindList:
-		s.Column = "json"
-		if element := s.parts[0]; len(element.parts) == 0 && element.Kind != "json" {
-			s.Column = element.Kind + "[]"
+		s.Column = colkind.JSON.Name()
+		if element := s.parts[0]; len(element.parts) == 0 && element.Kind != colkind.JSON.Name() {
+			s.Column = colkind.ArrayOf(element.Kind)
 		}
 	}
 	return s
@@ -41,7 +44,10 @@ func NewSchema(shape Shape) *Schema {
 
 // StructOf returns the schema of a struct that has these members. Its Shape has no parts.
 func StructOf(members []*Schema) *Schema {
-	s := &Schema{Shape: Shape{Kind: KindStruct}, Column: "json", parts: members, byName: make(map[string]*Schema, len(members))}
+	s := &Schema{
+		Shape: Shape{Kind: KindStruct}, Column: colkind.JSON.Name(),
+		parts: members, byName: make(map[string]*Schema, len(members)),
+	}
 	for _, member := range members {
 		s.byName[member.Name] = member
 	}
