@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )
@@ -64,26 +65,57 @@ func (d *dialect) Type(c *sqlsink.Column, declared string) (sqlsink.Type, error)
 		}
 		return typeOf(strings.TrimSpace(declared)), nil
 	}
-	sql, known := map[string]string{
-		"int": "BIGINT", "int32": "INT", "float": "DOUBLE", "bool": "BOOLEAN",
-		"string": "LONGTEXT", "bytes": "LONGBLOB", "time": "DATETIME(3)", "json": "JSON",
-		sinks.KindMillis: "DATETIME(3)", sinks.KindMicros: "DATETIME(6)", sinks.KindDate: "DATE", sinks.KindUUID: "CHAR(36)",
-		sinks.KindLocal: "DATETIME(6)", sinks.KindClock: "TIME(6)", sinks.KindUint: "BIGINT UNSIGNED",
-		sinks.KindInterval: "VARCHAR(80)", // a TIME ends after 34 days
-	}[c.Kind]
-	switch digits, places, decimal := sinks.ParseDecimalKind(c.Kind); {
-	case strings.HasSuffix(c.Kind, "[]"):
-		return typeOf("JSON"), nil
-	case decimal && digits <= maxDigits && places <= maxPlaces:
-		return typeOf(fmt.Sprintf("DECIMAL(%d,%d)", digits, places)), nil
-	case c.Kind == sinks.KindDecimal && c.Rules.Strict:
-		return typeOf(fmt.Sprintf("DECIMAL(%d,%d)", maxDigits, maxPlaces)), nil
-	case known:
-		return typeOf(sql), nil
-	case c.Update != "":
-		return typeOf("DECIMAL(65,18)"), nil
+	return typeOf(sqlTypeFor(c)), nil
+}
+
+// sqlTypeFor returns the type of a column whose type the sink's settings do not declare.
+func sqlTypeFor(c *sqlsink.Column) string {
+	fallback := "LONGTEXT"
+	if c.Update != "" {
+		fallback = "DECIMAL(65,18)"
 	}
-	return typeOf("LONGTEXT"), nil
+	switch colkind.Of(c.Kind) {
+	case colkind.Unknown, colkind.Any:
+		return fallback
+	case colkind.Bool:
+		return "BOOLEAN"
+	case colkind.Int32:
+		return "INT"
+	case colkind.Int:
+		return "BIGINT"
+	case colkind.Uint:
+		return "BIGINT UNSIGNED"
+	case colkind.Float:
+		return "DOUBLE"
+	case colkind.Decimal:
+		if c.Rules.Strict {
+			return fmt.Sprintf("DECIMAL(%d,%d)", maxDigits, maxPlaces)
+		}
+	case colkind.SizedDecimal:
+		digits, places, ok := colkind.DigitsOf(c.Kind)
+		if ok && digits <= maxDigits && places <= maxPlaces {
+			return fmt.Sprintf("DECIMAL(%d,%d)", digits, places)
+		}
+	case colkind.String:
+		return "LONGTEXT"
+	case colkind.UUID:
+		return "CHAR(36)"
+	case colkind.Bytes:
+		return "LONGBLOB"
+	case colkind.JSON, colkind.Array:
+		return "JSON"
+	case colkind.Date:
+		return "DATE"
+	case colkind.Clock:
+		return "TIME(6)"
+	case colkind.Interval:
+		return "VARCHAR(80)" // A TIME cannot store more than 34 days.
+	case colkind.Local, colkind.Micros:
+		return "DATETIME(6)"
+	case colkind.Millis, colkind.RecordTime:
+		return "DATETIME(3)"
+	}
+	return fallback
 }
 
 // typeOf classifies a type by the first word of its name.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )
@@ -49,7 +50,7 @@ func (*dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) error {
 func fit(c *sqlsink.Column, v *typed.Value) error {
 	t, r, text := &c.Type, &c.Rules, v.Class == typed.Text || v.Class == typed.Bytes
 	switch {
-	case t.Class == typed.Int && c.Kind == "bool": // its TINYINT takes more
+	case t.Class == typed.Int && c.Kind == colkind.Bool.Name(): // its TINYINT takes more
 		if err := typed.Convert(&typed.Type{Class: typed.Bool}, r, v); err != nil {
 			return err
 		}

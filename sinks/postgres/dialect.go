@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )
@@ -72,26 +73,60 @@ func (d *dialect) Type(c *sqlsink.Column, declared string) (sqlsink.Type, error)
 		}
 		return typeOf(strings.TrimSpace(declared)), nil
 	}
-	if element, isList := strings.CutSuffix(c.Kind, "[]"); isList {
-		t, err := d.Type(&sqlsink.Column{Kind: element}, "")
-		return typeOf(t.SQL + "[]"), err
+	return typeOf(sqlTypeFor(c)), nil
+}
+
+// maxDigits is the greatest precision that a numeric can declare.
+const maxDigits = 1000
+
+// sqlTypeFor returns the type of a column whose type the sink's settings do not declare.
+func sqlTypeFor(c *sqlsink.Column) string {
+	fallback := "text"
+	if c.Update != "" {
+		fallback = "numeric"
 	}
-	sql, known := map[string]string{
-		"int": "bigint", "int32": "integer", "float": "double precision", "bool": "boolean",
-		"string": "text", "bytes": "bytea", "time": "timestamptz", "json": "jsonb",
-		sinks.KindMillis: "timestamptz", sinks.KindMicros: "timestamptz", sinks.KindDate: "date",
-		sinks.KindUUID: "uuid", sinks.KindDecimal: "numeric", sinks.KindUint: "numeric(20,0)",
-		sinks.KindLocal: "timestamp", sinks.KindClock: "time", sinks.KindInterval: "interval",
-	}[c.Kind]
-	switch digits, places, decimal := sinks.ParseDecimalKind(c.Kind); {
-	case decimal && digits <= 1000:
-		return typeOf(fmt.Sprintf("numeric(%d,%d)", digits, places)), nil
-	case known:
-		return typeOf(sql), nil
-	case c.Update != "":
-		return typeOf("numeric"), nil
+	switch colkind.Of(c.Kind) {
+	case colkind.Unknown, colkind.Any:
+		return fallback
+	case colkind.Bool:
+		return "boolean"
+	case colkind.Int32:
+		return "integer"
+	case colkind.Int:
+		return "bigint"
+	case colkind.Uint:
+		return "numeric(20,0)"
+	case colkind.Float:
+		return "double precision"
+	case colkind.Decimal:
+		return "numeric"
+	case colkind.SizedDecimal:
+		if digits, places, ok := colkind.DigitsOf(c.Kind); ok && digits <= maxDigits {
+			return fmt.Sprintf("numeric(%d,%d)", digits, places)
+		}
+	case colkind.String:
+		return "text"
+	case colkind.UUID:
+		return "uuid"
+	case colkind.Bytes:
+		return "bytea"
+	case colkind.JSON:
+		return "jsonb"
+	case colkind.Date:
+		return "date"
+	case colkind.Clock:
+		return "time"
+	case colkind.Interval:
+		return "interval"
+	case colkind.Local:
+		return "timestamp"
+	case colkind.Millis, colkind.Micros, colkind.RecordTime:
+		return "timestamptz"
+	case colkind.Array:
+		element, _ := colkind.ElementOf(c.Kind)
+		return sqlTypeFor(&sqlsink.Column{Kind: element}) + "[]"
 	}
-	return typeOf("text"), nil
+	return fallback
 }
 
 // typeOf classifies a type by its name. The sink has a binary encoding for every class but Other.

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink"
 )
@@ -67,8 +68,9 @@ func storedType(declared string, strict bool) sqlsink.Type {
 func (dialect) Type(c *sqlsink.Column, declared string) (sqlsink.Type, error) {
 	meant, name := sinks.TypeOf(c.Kind), "TEXT" // also for decimals, which a REAL would round
 	switch {
-	case c.Kind == "time":
-		meant, name = sinks.TypeOf("int"), "INTEGER"
+	case c.Kind == colkind.RecordTime.Name():
+		meant = sinks.TypeOf(colkind.Int.Name())
+		name = "INTEGER"
 	case meant.Class == typed.Bool, meant.Class == typed.Int && !meant.Unsigned:
 		name = "INTEGER"
 	case meant.Class == typed.Float:
