@@ -16,6 +16,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/mapped"
 	"forebay/sinks/registry"
@@ -73,20 +74,24 @@ func newBuilder(cfg *Settings, mapper sinks.Mapper) (*builder, error) {
 		name, kind, want := column.Name, column.Kind, ""
 		switch name {
 		case "topic":
-			b.topic, want = i, "string"
+			b.topic = i
+			want = colkind.String.Name()
 		case "partition":
-			b.partition, want = i, "int"
+			b.partition = i
+			want = colkind.Int.Name()
 		case "key":
 			b.key = i
 		case "timestamp":
-			b.timestamp, want = i, "int"
-			if rules := sinks.RulesOf(mapper, i); rules != (sinks.Rules{}) || kind == sinks.KindMillis || kind == sinks.KindMicros {
-				b.timeRules, want = &rules, ""
+			b.timestamp = i
+			if rules := sinks.RulesOf(mapper, i); rules != (sinks.Rules{}) || isInstant(kind) {
+				b.timeRules = &rules
+			} else {
+				want = colkind.Int.Name()
 			}
 		case "headers":
 			b.headers = i
-			if kind != "json" {
-				want = "string"
+			if kind != colkind.JSON.Name() {
+				want = colkind.String.Name()
 			}
 		default:
 			key, ok := strings.CutPrefix(name, headerPrefix)
@@ -96,11 +101,25 @@ func newBuilder(cfg *Settings, mapper sinks.Mapper) (*builder, error) {
 			}
 			b.single = append(b.single, headerColumn{key, i})
 		}
-		if want != "" && kind != "any" && kind != want {
+		if want != "" && kind != colkind.Any.Name() && kind != want {
 			errs = append(errs, fmt.Errorf("mapping column %q returns %s, expected %s", name, kind, want))
 		}
 	}
 	return b, errors.Join(errs...)
+}
+
+// isInstant reports whether a mapping's column of this kind stores a point in time.
+func isInstant(kind string) bool {
+	switch colkind.Of(kind) {
+	case colkind.Millis, colkind.Micros:
+		return true
+	case colkind.Unknown, colkind.Any, colkind.Bool, colkind.Int32, colkind.Int, colkind.Uint,
+		colkind.Float, colkind.Decimal, colkind.SizedDecimal, colkind.String, colkind.UUID,
+		colkind.Bytes, colkind.JSON, colkind.Date, colkind.Clock, colkind.Interval, colkind.Local,
+		colkind.RecordTime, colkind.Array:
+		return false
+	}
+	return false
 }
 
 // build returns the message of a row. It is valid until the next call, and no longer than the row.

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/textform"
@@ -49,7 +49,7 @@ func OfMapping(m sinks.Mapper, o Options) (*Schema, error) {
 		} else if nested, ok := o.nestedType(m, i); ok {
 			f = nested
 		} else {
-			spelled = isSpelled(strings.TrimRight(mapped.Kind, "[]"))
+			spelled = isSpelled(colkind.InnermostOf(mapped.Kind))
 			if f.Type == "" {
 				f.Type, s.guessed = String, append(s.guessed, name)
 			}
@@ -116,38 +116,62 @@ func fieldOfShape(s typed.Shape) (f Field) {
 	return f
 }
 
-// kinds gives the kind of value that a type holds, if that kind has no other type.
-func kinds() map[Type]string {
-	return map[Type]string{
-		Boolean: "bool", Int32: "int32", Int64: "int", Uint64: sinks.KindUint, Double: "float",
-		String: "string", Bytes: "bytes", JSON: "json", Date: sinks.KindDate, Time: sinks.KindClock,
-		Timestamp: sinks.KindMillis, TimestampMicros: sinks.KindMicros, TimestampLocal: sinks.KindLocal,
+// plainTypes returns the type that stores each kind, if the type stores no other kind and has no
+// parameters.
+func plainTypes() map[colkind.Kind]Type {
+	return map[colkind.Kind]Type{
+		colkind.Bool: Boolean, colkind.Int32: Int32, colkind.Int: Int64, colkind.Uint: Uint64,
+		colkind.Float: Double, colkind.String: String, colkind.Bytes: Bytes, colkind.JSON: JSON,
+		colkind.Date: Date, colkind.Clock: Time, colkind.Local: TimestampLocal,
+		colkind.Millis: Timestamp, colkind.Micros: TimestampMicros,
+
+		// fieldOfKind chooses the types of these kinds.
+		colkind.Decimal: "", colkind.SizedDecimal: "", colkind.UUID: "", colkind.Interval: "",
+		colkind.Array: "",
+
+		// These kinds have no type.
+		colkind.Unknown: "", colkind.Any: "", colkind.RecordTime: "",
 	}
+}
+
+// kindOfPlainType is the inverse of [plainTypes]. It returns "" for any other type.
+func kindOfPlainType(typ Type) string {
+	for kind, plain := range plainTypes() {
+		if plain != "" && plain == typ {
+			return kind.Name()
+		}
+	}
+	return ""
 }
 
 // fieldOfKind returns the type for a kind of value. The kind "any" has none.
 func fieldOfKind(kind string) Field {
-	if element, isList := strings.CutSuffix(kind, "[]"); isList {
+	if element, isList := colkind.ElementOf(kind); isList {
 		return listOf(fieldOfKind(element))
 	}
 	if isSpelled(kind) {
 		return Field{Type: String}
 	}
-	if digits, places, sized := sinks.ParseDecimalKind(kind); sized {
+	if digits, places, sized := colkind.DigitsOf(kind); sized {
 		return Field{Type: Decimal, Digits: digits, Places: places}
 	}
-	for typ, its := range kinds() {
-		if its == kind {
-			return Field{Type: typ}
-		}
-	}
-	return Field{}
+	return Field{Type: plainTypes()[colkind.Of(kind)]}
 }
 
-// isSpelled tells whether values of a kind other than "string" are stored as text.
+// isSpelled reports whether values of a kind other than "string" are stored as text.
 func isSpelled(kind string) bool {
-	digits, _, sized := sinks.ParseDecimalKind(kind)
-	return (sized && digits > digitsIn16) || kind == sinks.KindDecimal || kind == sinks.KindUUID || kind == sinks.KindInterval
+	switch colkind.Of(kind) {
+	case colkind.Decimal, colkind.UUID, colkind.Interval:
+		return true
+	case colkind.SizedDecimal:
+		digits, _, ok := colkind.DigitsOf(kind)
+		return ok && digits > digitsIn16
+	case colkind.Unknown, colkind.Any, colkind.Bool, colkind.Int32, colkind.Int, colkind.Uint,
+		colkind.Float, colkind.String, colkind.Bytes, colkind.JSON, colkind.Date, colkind.Clock,
+		colkind.Local, colkind.Millis, colkind.Micros, colkind.RecordTime, colkind.Array:
+		return false
+	}
+	return false
 }
 
 // keepSpelling lets a number in a column of text keep its digits, and checks a stated kind.
@@ -157,7 +181,7 @@ func (c *column) keepSpelling(mapped *textform.Column) {
 	}
 	c.Rules.Strict = true
 	if mapped.Stated {
-		c.takes = sinks.TypeOf(strings.TrimRight(mapped.Kind, "[]"))
+		c.takes = sinks.TypeOf(colkind.InnermostOf(mapped.Kind))
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/spare"
 )
@@ -195,17 +196,17 @@ func (s *Schema) place(columns []column, defined, repeated byte) {
 }
 
 func (c *column) chooseConversion(inDocument bool) {
-	c.takes = sinks.TypeOf(kinds()[c.Type])
+	c.takes = sinks.TypeOf(kindOfPlainType(c.Type))
 	switch c.Type {
 	case Decimal:
 		c.takes = sinks.TypeOf(sinks.DecimalKind(c.Digits, c.Places))
 	case Float:
-		c.takes = sinks.TypeOf("float")
+		c.takes = sinks.TypeOf(colkind.Float.Name())
 		c.takes.Bits = 32
 	case UUID:
 		c.takes = sinks.TypeOf(sinks.KindUUID)
 	case Fixed:
-		c.takes = sinks.TypeOf("bytes")
+		c.takes = sinks.TypeOf(colkind.Bytes.Name())
 	case Boolean, Int64, String, JSON:
 		c.ready = c.takes.Class
 	}

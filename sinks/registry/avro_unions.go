@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/avro"
 
-	"forebay/sinks"
+	"forebay/internal/typed/colkind"
 )
 
 // The members that name the branch of a union. A key has its own, because its fields join those of the
@@ -121,11 +121,26 @@ func (t *avroType) jsonType() string {
 	if t.meaning != nil {
 		kind = t.meaning.Kind()
 	}
-	_, _, isDecimal := sinks.ParseDecimalKind(kind)
-	if isDecimal || slices.Contains([]string{kindInt32, kindInt, kindFloat, sinks.KindUint, sinks.KindDecimal}, kind) {
+	if isNumber(kind) {
 		return "number"
 	}
 	return "string"
+}
+
+// isNumber reports whether the values of a kind of column are numbers in JSON.
+func isNumber(kind string) bool {
+	switch colkind.Of(kind) {
+	case colkind.Int32, colkind.Int, colkind.Uint, colkind.Float, colkind.Decimal:
+		return true
+	case colkind.SizedDecimal:
+		_, _, ok := colkind.DigitsOf(kind)
+		return ok
+	case colkind.Unknown, colkind.Any, colkind.Bool, colkind.String, colkind.UUID, colkind.Bytes,
+		colkind.JSON, colkind.Date, colkind.Clock, colkind.Interval, colkind.Local, colkind.Millis,
+		colkind.Micros, colkind.RecordTime, colkind.Array:
+		return false
+	}
+	return false
 }
 
 // looksAlike tells whether two branches can give the same JSON.

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
 )
@@ -174,17 +175,32 @@ func promotes(from, to string) bool {
 	if from == to {
 		return true
 	}
-	family := func(kind string) string {
-		switch kind, _, _ = strings.Cut(kind, "("); kind {
-		case kindInt32:
-			return kindInt
-		case sinks.KindMillis:
-			return sinks.KindMicros
-		case sinks.KindUUID:
-			return kindString
-		}
-		return kind
+	from, to = familyOf(from), familyOf(to)
+	if from == kindInt {
+		return storesIntegers(to)
 	}
-	from, to = family(from), family(to)
-	return from == to || (from == kindInt && (to == kindFloat || to == sinks.KindDecimal))
+	return from == to
+}
+
+// familyOf returns a name that is the same for kinds that differ only in their range or precision.
+func familyOf(kind string) string {
+	// The parameters do not matter.
+	kind, _, _ = strings.Cut(kind, "(")
+	if kind == sinks.KindUUID {
+		return kindString
+	}
+	return colkind.Widest(kind)
+}
+
+// storesIntegers reports whether a column of a family accepts the values of an integer field.
+func storesIntegers(family string) bool {
+	switch colkind.Of(family) {
+	case colkind.Int32, colkind.Int, colkind.Float, colkind.Decimal, colkind.SizedDecimal:
+		return true
+	case colkind.Unknown, colkind.Any, colkind.Bool, colkind.Uint, colkind.String, colkind.UUID,
+		colkind.Bytes, colkind.JSON, colkind.Date, colkind.Clock, colkind.Interval, colkind.Local,
+		colkind.Millis, colkind.Micros, colkind.RecordTime, colkind.Array:
+		return false
+	}
+	return false
 }

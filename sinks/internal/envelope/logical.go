@@ -2,9 +2,9 @@ package envelope
 
 import (
 	"encoding/base64"
-	"strings"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 )
 
@@ -66,62 +66,84 @@ func (l *Logical) Decimal(unscaled []byte, scale int) (typed.Value, error) {
 // Restore undoes [AppendJSON] for a value that was taken out of a nested document. A value stays as it
 // is if it does not fit its schema, or if its class would drop digits.
 func (l *Logical) Restore(s *typed.Schema, v *typed.Value) {
+	if s == nil {
+		return
+	}
 	switch {
-	case s == nil || v.IsNil() || v.Class == typed.Unchanged:
 	case v.Class == typed.JSON:
 		MarkBytes(s, v)
-	case s.Kind == "float":
-		restoreFloat(v)
-	case v.Class != typed.Text:
-	case s.Kind == "bytes":
-		if made, err := base64.StdEncoding.AppendDecode(l.made, v.Bytes); err == nil {
-			*v = typed.Value{Class: typed.Bytes, Bytes: l.keep(made)}
-		}
-	case strings.HasPrefix(s.Kind, sinks.KindDecimal):
-		if read, err := l.scanner.Value(v.Bytes); err == nil && read.IsNumber() {
-			*v = read
-		}
-	default:
-		restoreTime(s.Kind, v)
-	}
-}
-
-// MarkBytes tells the columns that a list, struct or map has bytes in base64.
-func MarkBytes(s *typed.Schema, v *typed.Value) {
-	v.Base64 = s.HoldsBytes
-	v.Connect = v.Connect || s.Column == "bytes[]"
-}
-
-func restoreFloat(v *typed.Value) {
-	switch v.Class {
-	case typed.Text:
-		if special, ok := typed.ConnectNonFinite(v.Bytes); ok {
-			*v = special
-		}
-	case typed.Decimal:
+	case v.Class == typed.Text:
+		l.restoreText(s.Kind, v)
+	case v.Class == typed.Decimal && s.Kind == colkind.Float.Name():
 		if f, same := typed.SameFloat(v.Bytes); same {
 			*v = typed.Value{Class: typed.Float, Float: f}
 		}
 	}
 }
 
-// timeTypes has the finest type for each kind of time.
-var timeTypes = map[string]typed.Type{
-	sinks.KindMillis: sinks.TypeOf(sinks.KindMicros), sinks.KindMicros: sinks.TypeOf(sinks.KindMicros),
-	sinks.KindLocal: sinks.TypeOf(sinks.KindLocal), sinks.KindDate: sinks.TypeOf(sinks.KindDate),
-	sinks.KindClock: sinks.TypeOf(sinks.KindClock), sinks.KindInterval: sinks.TypeOf(sinks.KindInterval),
+// These are the finest types for the kinds of time.
+var (
+	instantType  = sinks.TypeOf(sinks.KindMicros)
+	localType    = sinks.TypeOf(sinks.KindLocal)
+	dateType     = sinks.TypeOf(sinks.KindDate)
+	clockType    = sinks.TypeOf(sinks.KindClock)
+	intervalType = sinks.TypeOf(sinks.KindInterval)
+)
+
+// restoreText restores a value that the document contains as a string.
+func (l *Logical) restoreText(kind string, v *typed.Value) {
+	switch colkind.Of(kind) {
+	case colkind.Float:
+		if special, ok := typed.ConnectNonFinite(v.Bytes); ok {
+			*v = special
+		}
+	case colkind.Bytes:
+		if made, err := base64.StdEncoding.AppendDecode(l.made, v.Bytes); err == nil {
+			*v = typed.Value{Class: typed.Bytes, Bytes: l.keep(made)}
+		}
+	case colkind.Decimal, colkind.SizedDecimal:
+		l.restoreDecimal(v)
+	case colkind.Array, colkind.Unknown:
+		if colkind.HasDecimals(kind) {
+			l.restoreDecimal(v)
+		}
+	case colkind.Millis, colkind.Micros:
+		restoreTime(instantType, v)
+	case colkind.Local:
+		restoreTime(localType, v)
+	case colkind.Date:
+		restoreTime(dateType, v)
+	case colkind.Clock:
+		restoreTime(clockType, v)
+	case colkind.Interval:
+		restoreTime(intervalType, v)
+	case colkind.Any, colkind.Bool, colkind.Int32, colkind.Int, colkind.Uint, colkind.String,
+		colkind.UUID, colkind.JSON, colkind.RecordTime:
+		return
+	}
 }
 
-// IsTimeKind tells whether a kind is that of a moment, a date, a time of day or an interval.
-func IsTimeKind(kind string) bool {
-	_, isTime := timeTypes[kind]
-	return isTime
-}
-
-func restoreTime(kind string, v *typed.Value) {
-	t, isTime := timeTypes[kind]
-	read, rules := *v, typed.Rules{Strict: true}
-	if isTime && !typed.Rounds(&t, &rules, v) && typed.Convert(&t, &rules, &read) == nil {
+func (l *Logical) restoreDecimal(v *typed.Value) {
+	if read, err := l.scanner.Value(v.Bytes); err == nil && read.IsNumber() {
 		*v = read
 	}
 }
+
+func restoreTime(t typed.Type, v *typed.Value) {
+	read := *v
+	rules := typed.Rules{Strict: true}
+	if !typed.Rounds(&t, &rules, v) && typed.Convert(&t, &rules, &read) == nil {
+		*v = read
+	}
+}
+
+var bytesArray = colkind.ArrayOf(colkind.Bytes.Name())
+
+// MarkBytes tells the columns that a list, struct or map has bytes in base64.
+func MarkBytes(s *typed.Schema, v *typed.Value) {
+	v.Base64 = s.HoldsBytes
+	v.Connect = v.Connect || s.Column == bytesArray
+}
+
+// IsTimeKind tells whether a kind is that of a moment, a date, a time of day or an interval.
+func IsTimeKind(kind string) bool { return colkind.Of(kind).IsTime() }

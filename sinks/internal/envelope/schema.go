@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 )
 
@@ -79,10 +80,18 @@ const (
 )
 
 var plainTypes = map[string]meaning{
-	"boolean": {kind: "bool"}, "string": {kind: "string"}, "bytes": {form: asBase64, kind: "bytes"},
-	"int8": {kind: "int32"}, "int16": {kind: "int32"}, "int32": {kind: "int32"}, "int64": {kind: "int"},
-	"float": {form: asFloat, kind: "float"}, "double": {form: asFloat, kind: "float"},
-	"struct": {form: asNested, kind: "json"}, "array": {form: asNested, kind: "json"}, "map": {form: asNested, kind: "json"},
+	"boolean": {kind: colkind.Bool.Name()},
+	"string":  {kind: colkind.String.Name()},
+	"bytes":   {form: asBase64, kind: colkind.Bytes.Name()},
+	"int8":    {kind: colkind.Int32.Name()},
+	"int16":   {kind: colkind.Int32.Name()},
+	"int32":   {kind: colkind.Int32.Name()},
+	"int64":   {kind: colkind.Int.Name()},
+	"float":   {form: asFloat, kind: colkind.Float.Name()},
+	"double":  {form: asFloat, kind: colkind.Float.Name()},
+	"struct":  {form: asNested, kind: colkind.JSON.Name()},
+	"array":   {form: asNested, kind: colkind.JSON.Name()},
+	"map":     {form: asNested, kind: colkind.JSON.Name()},
 }
 
 // logicalTypes lacks those that their plain type says all about, such as Enum, Xml and Geometry.
@@ -95,8 +104,8 @@ var logicalTypes = map[string]meaning{
 	Moment + "ns":             {asCount, sinks.KindMicros, typed.Time, typed.Nanos},
 
 	DebeziumData + "VariableScaleDecimal": {form: asVariableDecimal, kind: sinks.KindDecimal},
-	DebeziumData + "Json":                 {form: asDocument, kind: "json"},
-	DebeziumData + "Bits":                 {form: asBits, kind: "string"},
+	DebeziumData + "Json":                 {form: asDocument, kind: colkind.JSON.Name()},
+	DebeziumData + "Bits":                 {form: asBits, kind: colkind.String.Name()},
 	DebeziumData + "Uuid":                 {kind: sinks.KindUUID},
 
 	DebeziumTime + "Date":           {asCount, sinks.KindDate, typed.Date, typed.Days},
@@ -112,9 +121,9 @@ var logicalTypes = map[string]meaning{
 	DebeziumTime + "IsoTime":        {form: asISO, kind: sinks.KindClock, class: typed.Clock},
 	DebeziumTime + "IsoTimestamp":   {form: asISO, kind: sinks.KindLocal, class: typed.Local},
 	DebeziumTime + "ZonedTimestamp": {kind: sinks.KindMicros},
-	DebeziumTime + "ZonedTime":      {kind: "string"},
+	DebeziumTime + "ZonedTime":      {kind: colkind.String.Name()},
 	DebeziumTime + "Interval":       {kind: sinks.KindInterval},
-	DebeziumTime + "Year":           {kind: "int32"},
+	DebeziumTime + "Year":           {kind: colkind.Int32.Name()},
 }
 
 // MaxDepth bounds the nesting of a schema. A value is read once for each level.
@@ -155,7 +164,7 @@ func (s *Schema) prepare(depth int) error {
 		s.holdsBytes = s.holdsBytes || part.holdsBytes || part.form == asBase64
 	}
 	if s.Type == "array" && s.Items.form != asNested {
-		s.kind = s.Items.kind + "[]"
+		s.kind = colkind.ArrayOf(s.Items.kind)
 	}
 	return nil
 }

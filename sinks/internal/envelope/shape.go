@@ -1,6 +1,9 @@
 package envelope
 
-import "forebay/internal/typed"
+import (
+	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
+)
 
 // shape describes the values of a prepared schema as they are after decoding.
 func (s *Schema) shape() typed.Shape {
@@ -10,7 +13,7 @@ func (s *Schema) shape() typed.Shape {
 	case s.Type == "array":
 		shape.Kind, shape.Parts = typed.KindList, []typed.Shape{s.Items.shape()}
 	case s.Type == "map" && s.Keys.Type == "string": // any other map is a list of pairs
-		shape.Kind, shape.Parts = typed.KindMap, []typed.Shape{{Kind: "string"}, s.Values.shape()}
+		shape.Kind, shape.Parts = typed.KindMap, []typed.Shape{{Kind: colkind.String.Name()}, s.Values.shape()}
 	case s.Type == "struct" && len(s.Fields) > 0:
 		shape.Kind = typed.KindStruct
 		for i := range s.Fields {

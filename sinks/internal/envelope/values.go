@@ -8,6 +8,7 @@ import (
 	"math/bits"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks"
 )
@@ -94,10 +95,13 @@ var variableDecimals = Schema{
 	Items: &Schema{meaning: meaning{form: asVariableDecimal}, rewritten: true},
 }
 
+// decimalArray is the kind of a column for variableDecimals.
+var decimalArray = colkind.ArrayOf(sinks.KindDecimal)
+
 // bare leaves a value without a schema to its column. Only a decimal with its own scale is clear.
 func (d *decoder) bare(f *typed.Field) {
 	if f.Class == typed.JSON && bytes.Contains(f.Bytes, []byte(`{"scale":`)) {
-		v, s, kind := f.Value, &variableDecimals, sinks.KindDecimal+"[]"
+		v, s, kind := f.Value, &variableDecimals, decimalArray
 		if isObject(&v) {
 			s, kind = s.Items, sinks.KindDecimal
 		}

@@ -8,9 +8,9 @@ import (
 	"errors"
 	"math"
 	"strconv"
-	"strings"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/mapped"
 )
@@ -79,7 +79,7 @@ func (c *Column) Append(dst []byte, v *typed.Value) []byte {
 	switch size := math.Abs(v.Float); {
 	case v.Class == typed.Float && (released || size < 1e-6 || (size >= 1e21 && size <= math.MaxFloat64)):
 		return strconv.AppendFloat(dst, v.Float, 'g', -1, 64)
-	case v.Class == typed.Decimal && released && !strings.HasPrefix(c.Kind, sinks.KindDecimal):
+	case v.Class == typed.Decimal && released && !colkind.HasDecimals(c.Kind):
 		if f, same := typed.SameFloat(v.Bytes); same && bytes.ContainsAny(v.Bytes, ".eE") {
 			return strconv.AppendFloat(dst, f, 'g', -1, 64)
 		}

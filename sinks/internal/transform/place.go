@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 )
 
 // Bounds for the places that a Transformer remembers, and for the name of each.
@@ -212,7 +213,8 @@ func (t *Transformer) storedSchema(p *Place) *typed.Schema {
 func (t *Transformer) storedShape(p *Place, from *typed.Schema) typed.Shape {
 	shape := t.innerShape(p, from)
 	if p.action != keep {
-		shape.Kind, shape.Parts = "string", nil
+		shape.Kind = colkind.String.Name()
+		shape.Parts = nil
 	}
 	if p.newName != nil { // the old name must not lead to its column
 		shape.Name, shape.Aliases = string(p.newName), nil
@@ -228,7 +230,8 @@ func (t *Transformer) innerShape(p *Place, from *typed.Schema) typed.Shape {
 	case from.Kind == typed.KindList:
 		shape.Parts = []typed.Shape{t.innerShape(p, from.Element())}
 	case from.Kind == typed.KindMap: // the rules may give its values different types
-		shape.Kind, shape.Parts = "json", nil
+		shape.Kind = colkind.JSON.Name()
+		shape.Parts = nil
 	case from.Kind == typed.KindStruct:
 		shape.Parts = nil
 		has := func(name string) bool { return from.Member(0, []byte(name)) != nil }
@@ -238,7 +241,7 @@ func (t *Transformer) innerShape(p *Place, from *typed.Schema) typed.Shape {
 			}
 		}
 		if len(shape.Parts) == 0 {
-			shape.Kind = "json"
+			shape.Kind = colkind.JSON.Name()
 		}
 	}
 	return shape

@@ -12,6 +12,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks/internal/envelope"
 )
@@ -136,7 +137,7 @@ func (t *Transformer) changeLast(p *Place, within parent) (err error) {
 		t.replace(p, &f.Value)
 		f.Masked, f.Hashed = p.action == masked, p.action == hashed
 		if f.Kind != "" {
-			f.Kind = "string"
+			f.Kind = colkind.String.Name()
 		}
 	case p.changesMembers():
 		err = t.rewrite(p, &f.Value, true)
