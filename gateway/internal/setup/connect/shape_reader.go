@@ -10,6 +10,7 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/internal/record"
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
 	"forebay/sinks/registry"
@@ -96,18 +97,26 @@ func (r shapeReader) decodeAvro(ctx context.Context, ref registry.Ref, payload s
 	return found, nil
 }
 
-var schemaKinds = map[string]kind{
-	"string": textKind, sinks.KindUUID: textKind, "int": integerKind, "int32": integerKind, sinks.KindUint: integerKind,
-	"float": floatKind, "bool": boolKind, "bytes": bytesKind,
-	sinks.KindMillis: timestampKind, sinks.KindMicros: timestampKind, sinks.KindDate: dateKind, sinks.KindClock: clockKind,
+// schemaKinds has the type that the transforms see for each kind of column.
+var schemaKinds = map[colkind.Kind]kind{
+	colkind.String: textKind, colkind.UUID: textKind, colkind.Bool: boolKind, colkind.Bytes: bytesKind,
+	colkind.Int32: integerKind, colkind.Int: integerKind, colkind.Uint: integerKind,
+	colkind.Float: floatKind, colkind.Decimal: decimalKind, colkind.SizedDecimal: decimalKind,
+	colkind.Millis: timestampKind, colkind.Micros: timestampKind,
+	colkind.Date: dateKind, colkind.Clock: clockKind,
+
+	colkind.Unknown: unknownKind, colkind.Any: unknownKind, colkind.JSON: unknownKind,
+	colkind.Interval: unknownKind, colkind.Local: unknownKind, colkind.RecordTime: unknownKind,
+	colkind.Array: unknownKind,
 }
 
 func (r shapeReader) shapeOfField(f *typed.Field) *shape {
-	s := &shape{name: string(f.Name), kind: schemaKinds[f.Kind], isNarrow: f.Kind == "int32"}
+	column := colkind.Of(f.Kind)
+	s := &shape{name: string(f.Name), kind: schemaKinds[column], isNarrow: column == colkind.Int32}
 	switch {
-	case strings.HasPrefix(f.Kind, sinks.KindDecimal):
+	case colkind.HasDecimals(f.Kind):
 		s.kind = decimalKind
-	case r.format == jsonSchema && f.Kind == sinks.KindMicros: // the format date-time
+	case r.format == jsonSchema && column == colkind.Micros: // the format date-time
 		s.kind, s.isDecoded = textKind, true
 	case f.Class == typed.JSON && json.Valid(f.Bytes):
 		return shapeOfJSON(s.name, f.Bytes)

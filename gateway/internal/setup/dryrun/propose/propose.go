@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/internal/typed/colkind"
 	"forebay/internal/typed/infer"
 	"forebay/sinks"
 	"forebay/sinks/mapping"
@@ -70,7 +71,7 @@ func Columns(from Source, to Target) ([]Column, error) {
 	for i, kind := range program.Kinds()[:len(seen)] {
 		stated := m.Columns[i]
 		c := Column{Name: stated.Name, Value: stated.Value, Type: stated.Type, Unit: stated.Unit}
-		if kind == "any" && program.Rules(i).Unit == "" {
+		if kind == colkind.Any.Name() && program.Rules(i).Unit == "" {
 			seen[i].choose(&c, to, m.TimeZone != "")
 		}
 		columns = append(columns, c)

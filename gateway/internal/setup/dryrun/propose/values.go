@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/internal/typed/infer"
 	"forebay/sinks"
 )
@@ -90,14 +91,16 @@ func (s *values) choose(c *Column, to Target, zoned bool) {
 	kind, words := s.Kind, wordsOf(c.Name)
 	switch {
 	case kind == "":
-		kind, c.Note = "string", "guess: no record has a value for this field"
+		kind = colkind.String.Name()
+		c.Note = "guess: no record has a value for this field"
 	case s.stated:
 	case s.texts == s.count:
-		kind = "string"
-	case kind == "string":
+		kind = colkind.String.Name()
+	case kind == colkind.String.Name():
 		c.Note = "the values have mixed types"
-	case kind == "int" && namesMoney(words):
-		kind, c.Note = sinks.KindDecimal, "guess: the name suggests decimals, although all values are integers"
+	case kind == colkind.Int.Name() && namesMoney(words):
+		kind = sinks.KindDecimal
+		c.Note = "guess: the name suggests decimals, although all values are integers"
 	}
 	if kind == sinks.KindDecimal {
 		kind = s.decimal(to)
@@ -115,7 +118,7 @@ func (s *values) choose(c *Column, to Target, zoned bool) {
 	default:
 		c.Type = sinks.TypeName(kind)
 	}
-	if s.Connect && c.Note == "" && kind != "bool" {
+	if s.Connect && c.Note == "" && kind != colkind.Bool.Name() {
 		c.Note = "guess: the events have no schema, so check the type in the source table"
 	}
 }
@@ -156,15 +159,15 @@ func (s *values) decimal(to Target) string {
 	case fits(9):
 		return sinks.DecimalKind(parquetDigits, 9)
 	case s.floats == s.count && s.Places > 12: // a longer tail of a float will come
-		return "float"
+		return colkind.Float.Name()
 	case fits(18):
 		return sinks.DecimalKind(parquetDigits, 18)
 	case fits(s.Places + spare):
 		return sinks.DecimalKind(parquetDigits, s.Places+spare)
 	case s.floats == s.count:
-		return "float"
+		return colkind.Float.Name()
 	}
-	return "string"
+	return colkind.String.Name()
 }
 
 var word = regexp.MustCompile(`\p{Lu}?\p{Ll}+|\p{Lu}+`)
