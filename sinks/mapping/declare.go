@@ -2,12 +2,12 @@ package mapping
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/expr-lang/expr/ast"
 
 	"forebay/internal/base/setting"
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/partition"
 )
@@ -92,11 +92,8 @@ func declareColumn(column Column, hasFields bool, report setting.Report) declara
 }
 
 func mayBeTime(kind string) bool {
-	switch strings.TrimRight(kind, "[]") {
-	case "", sinks.KindMillis, sinks.KindMicros, sinks.KindLocal, sinks.KindDate, sinks.KindClock, sinks.KindInterval:
-		return true
-	}
-	return false
+	element := colkind.InnermostOf(kind)
+	return element == "" || colkind.Of(element).IsTime()
 }
 
 // givesMillis tells whether an expression is known to give milliseconds since 1970, or nil.

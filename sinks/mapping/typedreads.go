@@ -2,11 +2,11 @@ package mapping
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/expr-lang/expr/ast"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
 )
@@ -79,7 +79,7 @@ func (p *Program) typeReads(row *sinks.Row) {
 	for i := range p.typedReads {
 		read := &p.typedReads[i]
 		schema, cell := p.schemaOf(read), &row.Cells[read.column]
-		if schema == nil || len(schema.Parts) > 0 || (schema.Kind == "bytes" && !p.config.DecodesFields()) {
+		if schema == nil || len(schema.Parts) > 0 || (schema.Kind == colkind.Bytes.Name() && !p.config.DecodesFields()) {
 			continue
 		}
 		if kind := p.restore(schema, cell); kind != "" {
@@ -94,15 +94,10 @@ func (p *Program) typeReads(row *sinks.Row) {
 // widest returns the kind that holds the values of later versions too. A column with an expression
 // does not follow its field's schema.
 func widest(kind string) string {
-	switch {
-	case strings.HasPrefix(kind, sinks.KindDecimal):
+	if colkind.HasDecimals(kind) {
 		return sinks.KindDecimal
-	case kind == "int32":
-		return "int"
-	case kind == sinks.KindMillis:
-		return sinks.KindMicros
 	}
-	return kind
+	return colkind.Widest(kind)
 }
 
 // restore gives a value of the interpreter the type of its schema, and returns its kind or "".
@@ -111,13 +106,13 @@ func widest(kind string) string {
 // newer than those. The kind suffices for a new column to get the right type.
 func (p *Program) restore(schema *typed.Schema, v *typed.Value) (kind string) {
 	switch {
-	case schema == nil, v.IsNumber() && envelope.IsTimeKind(schema.Kind): // decode(…) leaves Debezium's times as numbers
+	case schema == nil, v.IsNumber() && colkind.Of(schema.Kind).IsTime(): // decode(…) leaves Debezium's times as numbers
 		return ""
 	case p.config.DecodesFields() || p.transforms != nil:
 		p.run.logical.Restore(schema, v)
 	case v.Class == typed.JSON:
 		envelope.MarkBytes(schema, v)
-	case schema.Kind == "bytes":
+	case schema.Kind == colkind.Bytes.Name():
 		v.Connect = v.Class == typed.Text // so that a column for bytes decodes the base64
 	}
 	return schema.Column

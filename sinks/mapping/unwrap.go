@@ -3,11 +3,11 @@ package mapping
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"forebay/internal/base/setting"
 	"forebay/internal/record"
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
 )
@@ -252,7 +252,7 @@ func (p *Program) decodeList(column int, cell *typed.Value) error {
 		return nil
 	}
 	name := p.names[column]
-	kind, isList := strings.CutSuffix(p.declared[name].kind, "[]")
+	kind, isList := colkind.ElementOf(p.declared[name].kind)
 	if !isList {
 		return nil
 	}

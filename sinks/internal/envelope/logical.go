@@ -144,6 +144,3 @@ func MarkBytes(s *typed.Schema, v *typed.Value) {
 	v.Base64 = s.HoldsBytes
 	v.Connect = v.Connect || s.Column == bytesArray
 }
-
-// IsTimeKind tells whether a kind is that of a moment, a date, a time of day or an interval.
-func IsTimeKind(kind string) bool { return colkind.Of(kind).IsTime() }
