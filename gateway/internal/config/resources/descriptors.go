@@ -5,6 +5,7 @@ import (
 	"syscall"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/config/dbpools"
 	"forebay/sinks"
 )
 
@@ -61,7 +62,7 @@ func FilesNeeded(c *config.Config) int {
 		perLane += sinkFiles(s)
 	}
 	pooled := 0
-	for _, pool := range c.ConnectionPools() {
+	for _, pool := range dbpools.Of(c) {
 		pooled += min(pool.Limit, lanes*pool.Attempts)
 		perLane -= pool.Attempts // sinkFiles has counted a connection for each
 	}

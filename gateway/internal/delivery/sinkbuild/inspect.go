@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/config/dbpools"
 	"forebay/sinks/sqlsink"
 )
 
@@ -25,7 +26,7 @@ func ServerWarnings(ctx context.Context, f *config.File, pools *Pools) (all []st
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	askedFor := map[string]string{}
-	for _, pool := range f.ConnectionPools() {
+	for _, pool := range dbpools.Of(&f.Config) {
 		for _, name := range pool.Sinks {
 			askedFor[name] = pool.Sinks[0]
 		}

@@ -2,6 +2,7 @@ package sinkbuild
 
 import (
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/config/dbpools"
 	"forebay/sinks/sqlsink"
 )
 
@@ -13,7 +14,7 @@ type Pools struct{ shared sqlsink.Pools }
 // joined.
 func (p *Pools) SetLimits(c *config.Config) {
 	limits := map[sqlsink.PoolKey]int{}
-	for _, pool := range c.ConnectionPools() {
+	for _, pool := range dbpools.Of(c) {
 		limits[pool.Key] = pool.Limit
 	}
 	p.shared.SetLimits(limits)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/config/dbpools"
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/base/preflight"
 	"forebay/sinks/sqlsink"
@@ -15,13 +16,13 @@ import (
 type poolCheck struct {
 	file *config.File
 	// all lists the pools of the file, because several may count toward one limit. own is an index.
-	all []config.ConnectionPool
+	all []dbpools.Pool
 	own int
 }
 
 // startConnectionLimits starts one check for each pool, however many sinks share it.
 func startConnectionLimits(checks *checks, f *config.File, pools *sinkbuild.Pools) {
-	all := f.ConnectionPools()
+	all := dbpools.Of(&f.Config)
 	for i, pool := range all {
 		checks.start("sinks."+pool.LimitedBy, "connections", func(ctx context.Context, report preflight.Report) {
 			sink, err := sinkbuild.Quiet(f, pool.LimitedBy)
@@ -42,14 +43,14 @@ func (c poolCheck) report(limits []sqlsink.ConnectionLimit, about preflight.Subj
 	pool := &c.all[c.own]
 	key := fmt.Sprintf("sinks.%s.%s.maxConnections", pool.LimitedBy, c.file.Sinks[pool.LimitedBy].Kind())
 	for _, limit := range limits {
-		counts := func(other config.ConnectionPool) bool { return limit.Scope.Covers(pool.Key, other.Key) }
+		counts := func(other dbpools.Pool) bool { return limit.Scope.Covers(pool.Key, other.Key) }
 		if slices.IndexFunc(c.all, counts) != c.own {
 			continue
 		}
 		total := 0
 		for _, other := range c.all {
 			if counts(other) {
-				total += c.file.ClusterConnections(&other)
+				total += other.ClusterConnections(&c.file.Config)
 			}
 		}
 		found := fmt.Sprintf("the gateway may open up to %s, and the %s's %s allows %d", preflight.Count(total, "connection"), limit.Scope, limit.Setting, limit.Connections)

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/config/dbpools"
 	"forebay/internal/base/preflight"
 	"forebay/sinks/sqlsink"
 )
@@ -52,7 +53,7 @@ func TestConnectionsAreComparedWithTheServersLimits(t *testing.T) {
 			}
 			var got []string
 			report := preflight.Report(func(r preflight.Result) { got = append(got, fmt.Sprintf("%s: %s", r.Status, r.Message)) })
-			pools := f.ConnectionPools()
+			pools := dbpools.Of(&f.Config)
 			for i := range pools {
 				poolCheck{f, pools, i}.report([]sqlsink.ConnectionLimit{c.limit}, report.About("connections"))
 			}

@@ -1,15 +1,20 @@
-package config
+// Package dbpools derives from a configuration which SQL sinks share a pool of database
+// connections, and how large each pool may grow. It opens no connection.
+//
+// It is separate from package config so that loading a configuration does not depend on sqlsink.
+package dbpools
 
 import (
 	"cmp"
 	"maps"
 	"slices"
 
+	"forebay/gateway/internal/config"
 	"forebay/sinks/sqlsink"
 )
 
-// ConnectionPool describes the sinks that share a node's connections to one database.
-type ConnectionPool struct {
+// Pool describes the sinks that share a node's connections to one database.
+type Pool struct {
 	Key sqlsink.PoolKey
 	// Sinks is sorted.
 	Sinks []string
@@ -21,9 +26,9 @@ type ConnectionPool struct {
 	Attempts int
 }
 
-// ConnectionPools lists the pools in the order of their first sinks. It reads the files that the
-// connection settings name, and omits a sink whose settings are unusable.
-func (c *Config) ConnectionPools() (pools []ConnectionPool) {
+// Of lists the pools of a configuration in the order of their first sinks. It reads the files that
+// the connection settings name, and omits a sink whose settings are unusable.
+func Of(c *config.Config) (pools []Pool) {
 	index := map[sqlsink.PoolKey]int{}
 	for _, name := range slices.Sorted(maps.Keys(c.Sinks)) {
 		settings, ok := c.Sinks[name].Settings().(sqlsink.PooledSettings)
@@ -36,13 +41,14 @@ func (c *Config) ConnectionPools() (pools []ConnectionPool) {
 		}
 		if _, known := index[key]; !known {
 			index[key] = len(pools)
-			pools = append(pools, ConnectionPool{Key: key, LimitedBy: name})
+			pools = append(pools, Pool{Key: key, LimitedBy: name})
 		}
 		pool := &pools[index[key]]
 		pool.Sinks = append(pool.Sinks, name)
 		pool.Attempts += max(c.Sinks[name].Concurrency, 1)
 		if stated := settings.StatedConnections(); stated > 0 && (pool.Limit == 0 || stated < pool.Limit) {
-			pool.Limit, pool.LimitedBy = stated, name
+			pool.Limit = stated
+			pool.LimitedBy = name
 		}
 	}
 	for i := range pools {
@@ -51,16 +57,16 @@ func (c *Config) ConnectionPools() (pools []ConnectionPool) {
 	return pools
 }
 
-// ClusterConnections returns how many connections of a pool all nodes together can use. Each lane
+// ClusterConnections returns how many connections of the pool all nodes together can use. Each lane
 // has one leader, and each node may use one more connection for its checks.
-func (c *Config) ClusterConnections(pool *ConnectionPool) int {
+func (p *Pool) ClusterConnections(c *config.Config) int {
 	nodes, lanes := 1, 1
-	if k := c.Cluster; k != nil {
-		nodes = len(k.Peers)
-		if k.Peers[c.Node.ID] == "" { // this node will join the others
+	if cluster := c.Cluster; cluster != nil {
+		nodes = len(cluster.Peers)
+		if cluster.Peers[c.Node.ID] == "" { // this node will join the others
 			nodes++
 		}
-		lanes = cmp.Or(int(k.Lanes), nodes)
+		lanes = cmp.Or(int(cluster.Lanes), nodes)
 	}
-	return min(nodes*pool.Limit, lanes*pool.Attempts+nodes)
+	return min(nodes*p.Limit, lanes*p.Attempts+nodes)
 }
