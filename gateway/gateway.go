@@ -15,6 +15,7 @@ import (
 	"forebay/gateway/internal/node"
 	"forebay/gateway/internal/setup/validate"
 	"forebay/sinks"
+	"forebay/sinks/kinds"
 )
 
 // Main runs the command line in os.Args, and exits with its code. Every command knows the extra
@@ -43,10 +44,11 @@ func Run(ctx context.Context, o Options) error {
 	if o.ConfigFile == "" {
 		return errors.New("gateway.Options.ConfigFile is required")
 	}
-	if err := config.CheckKinds(o.Kinds); err != nil {
+	known := config.BuiltIn(kinds.All()...).With(o.Kinds...)
+	if err := known.Check(); err != nil {
 		return err
 	}
-	file, err := validate.Load(o.ConfigFile, o.Kinds...)
+	file, err := validate.Load(o.ConfigFile, known)
 	if err != nil {
 		return err
 	}

@@ -16,15 +16,21 @@ import (
 	"forebay/sinks/kinds"
 )
 
+// builtInKinds returns the kinds of sink that are part of Forebay.
+func builtInKinds() config.Kinds { return config.BuiltIn(kinds.All()...) }
+
+// kinds returns the kinds of sink that a configuration may use.
+func (p *program) kinds() config.Kinds { return builtInKinds().With(p.extra...) }
+
 // loadConfig reads a configuration. It runs all checks that touch nothing outside.
 func (p *program) loadConfig(path string) (*config.File, error) {
-	file, err := validate.Load(path, p.extra...)
+	file, err := validate.Load(path, p.kinds())
 	return file, configError(path, err)
 }
 
 // readConfig reads a configuration to learn its paths. It checks neither certificates nor sinks.
 func (p *program) readConfig(path string) (*config.File, error) {
-	file, err := config.Load(path, p.extra...)
+	file, err := config.Load(path, p.kinds())
 	return file, configError(path, err)
 }
 
@@ -63,10 +69,7 @@ docs/reference/configuration.md.`,
 }
 
 func (p *program) configExampleCommand() *cobra.Command {
-	var names []string
-	for _, kind := range append(kinds.All(), p.extra...) {
-		names = append(names, kind.Name)
-	}
+	names := p.kinds().Names()
 	var output textOutput
 	c := &cobra.Command{
 		Use:   "example [KIND]",
@@ -96,7 +99,7 @@ changes nothing.`,
 			if len(args) == 0 {
 				return output.write(p.out, names, "%s\n", strings.Join(names, "\n"))
 			}
-			kind, found := config.FindKind(args[0], p.extra)
+			kind, found := p.kinds().Find(args[0])
 			if !found {
 				return usageError{fmt.Errorf("unknown sink kind %q: this version supports %s", args[0], strings.Join(names, ", "))}
 			}

@@ -30,7 +30,7 @@ The schema does not cover rules that involve several keys, so also run
   forebay config schema > forebay.schema.json`,
 		Args: exactly(),
 		RunE: func(*cobra.Command, []string) error {
-			schema, err := editors.SchemaWith(p.extra)
+			schema, err := editors.SchemaWith(p.kinds())
 			if err == nil {
 				_, err = io.WriteString(p.out, schema) // both forms are JSON
 			}

@@ -27,7 +27,7 @@ topics = ["clicks"]
 		if err := os.WriteFile(path, []byte(before+out.String()), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		f, err := validate.Load(path)
+		f, err := validate.Load(path, builtInKinds())
 		if err != nil {
 			t.Errorf("%s: %v", kind.Name, err)
 			continue

@@ -23,7 +23,7 @@ func TestDocsSayWhatEachKindSupports(t *testing.T) {
 	}
 	const head = "node.dataDir = \"/var/lib/forebay\"\nreceiver.kafka = { brokers = [\"localhost:1\"], topics = [\"t\"] }\n"
 	for _, kind := range kinds.All() {
-		f, err := config.Parse("forebay.toml", []byte(head+kind.Example))
+		f, err := config.Parse("forebay.toml", []byte(head+kind.Example), builtInKinds())
 		if err != nil {
 			t.Fatalf("%s: %v", kind.Name, err)
 		}

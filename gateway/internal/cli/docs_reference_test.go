@@ -85,7 +85,7 @@ func referenceEntries(pages []markdownPage, kind string) map[string][]string {
 // configurationKeys returns every key that takes a value, such as "sinks.NAME.file.dir".
 func configurationKeys() []string {
 	var keys []string
-	for _, key := range config.Keys() {
+	for _, key := range config.Keys(builtInKinds()) {
 		keys = append(keys, strings.ReplaceAll(key.Name, "[]", ""))
 	}
 	return keys

@@ -16,7 +16,7 @@ import (
 
 func (p *program) initCommand() *cobra.Command {
 	var (
-		o      scaffold.Options
+		o      = scaffold.Options{Kinds: builtInKinds()}
 		output textOutput
 	)
 	c := &cobra.Command{

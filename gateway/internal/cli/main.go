@@ -97,7 +97,7 @@ func (e usageError) Unwrap() error { return e.error }
 // run executes one command line and returns its exit code.
 func (p *program) run(ctx context.Context, args []string) int {
 	defer p.escapeStreams()()
-	if err := config.CheckKinds(p.extra); err != nil {
+	if err := p.kinds().Check(); err != nil {
 		p.printError(err)
 		return exitFailure
 	}

@@ -95,7 +95,7 @@ func (p *program) inferMapping(c *cobra.Command, f *inferFlags) error {
 	file := new(config.File)
 	if f.sink != "" || c.Flags().Changed("config") {
 		var err error
-		if file, err = dryrun.LoadUnfinished(f.path, p.extra...); err != nil {
+		if file, err = dryrun.LoadUnfinished(f.path, p.kinds()); err != nil {
 			return configError(f.path, err)
 		}
 		if err := wantSink("--sink", file, f.sink); err != nil {
@@ -106,6 +106,7 @@ func (p *program) inferMapping(c *cobra.Command, f *inferFlags) error {
 	if f.sink == "" && trial.Template == nil {
 		return usageError{errors.New("no records to sample: provide them on stdin, or use --sink NAME to read them from the log")}
 	}
+	f.options.Kinds = builtInKinds()
 	found, failure := dryrun.Infer(c.Context(), trial, f.options)
 	if found == nil {
 		return failure

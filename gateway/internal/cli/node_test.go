@@ -327,7 +327,7 @@ func TestCommandsAgainstANode(t *testing.T) {
 		}
 	}
 	shown, _, code := d.command("config show")
-	if f, err := config.Parse("forebay.toml", []byte(shown)); code != exitOK || err != nil || f.Receiver.MaxRate != 5000 {
+	if f, err := config.Parse("forebay.toml", []byte(shown), builtInKinds()); code != exitOK || err != nil || f.Receiver.MaxRate != 5000 {
 		t.Errorf("config show of a node is no configuration (exit code %d): %v\n%s", code, err, shown)
 	}
 	stop()

@@ -49,7 +49,7 @@ func (r *remote) registerAddress(c *cobra.Command) {
 // findInFile takes the address, the certificate and the token from the node's file. Typed flags
 // come first. FOREBAY_TOKEN serves if the file gives no token.
 func (r *remote) findInFile(p *program, c *cobra.Command) error {
-	node, err := config.LoadContact(r.path, p.extra...)
+	node, err := config.LoadContact(r.path, p.kinds())
 	if err != nil {
 		return configError(r.path, err)
 	}

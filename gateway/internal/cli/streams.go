@@ -62,7 +62,7 @@ func (p *program) hintContext(c *cobra.Command) hint.Context {
 		path := f.Value.String()
 		hints.AsksByConfig = c.Flags().Lookup("addr") != nil
 		hints.Address = func() string {
-			file, err := config.Load(path, p.extra...)
+			file, err := config.Load(path, p.kinds())
 			if err != nil {
 				return ""
 			}

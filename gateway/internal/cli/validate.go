@@ -58,7 +58,7 @@ node's user.`,
 }
 
 func (p *program) validateFile(ctx context.Context, path string, output textOutput) error {
-	warnings, err := validate.All(ctx, path, p.extra...)
+	warnings, err := validate.All(ctx, path, p.kinds())
 	err = configError(path, err)
 	if output.json {
 		return p.printValidation(path, warnings, err)

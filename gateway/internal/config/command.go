@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"forebay/internal/base/hint"
-	"forebay/sinks"
 )
 
 // Flag returns the -c flag for this configuration. The path is absolute, so that a command in a
@@ -77,8 +76,8 @@ type Contact struct {
 
 // LoadContact reads a node's file, and overlooks the problems that cannot change its address.
 // An operator's shell lacks the secrets of the service, and a sink may be half edited.
-func LoadContact(path string, more ...sinks.Kind) (Contact, error) {
-	f, err := Load(path, more...)
+func LoadContact(path string, kinds Kinds) (Contact, error) {
+	f, err := Load(path, kinds)
 	problems, _ := errors.AsType[Problems](err)
 	if f == nil {
 		return Contact{}, err

@@ -25,7 +25,7 @@ func TestANodeIsFoundOnItsMachine(t *testing.T) {
 }
 
 func TestAConfigurationIsNamedFromAnywhere(t *testing.T) {
-	f, _ := config.Parse("my config.toml", nil)
+	f, _ := config.Parse("my config.toml", nil, builtInKinds())
 	here, err := filepath.Abs(".")
 	if want := "-c '" + here + "/my config.toml'"; err != nil || f.Flag() != want {
 		t.Errorf("got %s, want %s; %v", f.Flag(), want, err)
@@ -39,7 +39,7 @@ func TestAContactNeedsNoSecret(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := config.LoadContact(path); err != nil || got != (config.Contact{Address: "127.0.0.1:9420"}) {
+		if got, err := config.LoadContact(path, builtInKinds()); err != nil || got != (config.Contact{Address: "127.0.0.1:9420"}) {
 			t.Errorf("with %s: %+v, %v", token, got, err)
 		}
 	}

@@ -23,7 +23,7 @@
 // the tag. Each rule has a test file in testdata.
 //
 // The table for a specific kind of sink, such as [sinks.NAME.file], is defined in kind.go in that
-// sink's package.
+// sink's package. This package imports no kind of sink: the caller passes them as [Kinds].
 package config
 
 import (
@@ -91,7 +91,7 @@ func (c *Config) fill(id string, kinds kindList) {
 }
 
 // validate checks the rules that the types cannot express.
-func (c *Config) validate(kinds kindList, s *source) {
+func (c *Config) validate(kinds Kinds, s *source) {
 	report := Report(s.add)
 	c.Node.validate(c.Cluster, report.Under("node"))
 	if c.Cluster != nil {

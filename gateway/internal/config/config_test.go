@@ -16,7 +16,11 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"forebay/gateway/internal/config"
+	"forebay/sinks/kinds"
 )
+
+// builtInKinds returns all kinds of sink that are part of Forebay.
+func builtInKinds() config.Kinds { return config.BuiltIn(kinds.All()...) }
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
@@ -46,7 +50,7 @@ func TestEachBadFileSaysWhatIsWrong(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(file, ".bad.toml"), func(t *testing.T) {
-			_, err := config.Load(file)
+			_, err := config.Load(file, builtInKinds())
 			if err == nil {
 				t.Fatal("was taken for good")
 			}
@@ -61,7 +65,7 @@ func TestEachBadFileSaysWhatIsWrong(t *testing.T) {
 func TestEveryKeyIsTaken(t *testing.T) {
 	t.Setenv("FOREBAY_TEST_USER", "alice")
 	t.Chdir("testdata")
-	f, err := config.Load("whole.toml")
+	f, err := config.Load("whole.toml", builtInKinds())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +126,7 @@ brokers = ["localhost:9092"]
 topics = ["clicks"]
 [sinks.files.file]
 dir = "/out"
-`))
+`), builtInKinds())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +148,7 @@ brokers = ["localhost:9092"]
 topics = ["clicks"]
 [sinks.files.file]
 dir = "/out"
-`))
+`), builtInKinds())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,7 +157,7 @@ dir = "/out"
 		t.Fatal(err)
 	}
 	golden(t, filepath.Join("testdata", "defaults.txt"), text)
-	again, err := config.Parse("rendered.toml", []byte(text))
+	again, err := config.Parse("rendered.toml", []byte(text), builtInKinds())
 	if err != nil {
 		t.Fatalf("what was rendered does not read: %v", err)
 	}
@@ -170,7 +174,7 @@ node = { id = %q, dataDir = "/var/lib/forebay" }
 cluster = { peers = { n1 = "127.0.0.1:8421" }, listen = "127.0.0.1:8421" }
 receiver.kafka = { brokers = ["localhost:9092"], topics = ["clicks"] }
 sinks.files.file.dir = "/out"
-`, id))
+`, id), builtInKinds())
 		if (joins && (err == nil || !strings.Contains(err.Error(), "shared"))) || (!joins && err != nil) {
 			t.Errorf("%s: %v", id, err)
 		}
@@ -200,7 +204,7 @@ topics = ["clicks"]
 [sinks.files.file]
 dir = "/out"
 shared = true
-`, listen))
+`, listen), builtInKinds())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -216,7 +220,7 @@ shared = true
 func TestChecksCarryTheLine(t *testing.T) {
 	t.Setenv("FOREBAY_TEST_USER", "alice")
 	t.Chdir("testdata")
-	f, err := config.Load("whole.toml")
+	f, err := config.Load("whole.toml", builtInKinds())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -238,6 +242,6 @@ func FuzzParse(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(_ *testing.T, text []byte) {
-		_, _ = config.Parse("fuzz.toml", text)
+		_, _ = config.Parse("fuzz.toml", text, builtInKinds())
 	})
 }

@@ -29,7 +29,7 @@ func (f *File) ShowSink(name string) (shown ShownSink) {
 	}
 	table := "sinks." + name + "." + sink.Kind()
 	defaults := map[string]string{}
-	for _, k := range shownKeys(table, f.loaded.kinds.named(sink.Kind()).Defaults()) {
+	for _, k := range shownKeys(table, f.loaded.kinds.list.named(sink.Kind()).Defaults()) {
 		defaults[k.Key] = k.Value
 	}
 	for _, k := range shownKeys(table, sink.Settings()) {

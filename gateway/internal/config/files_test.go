@@ -35,7 +35,7 @@ func write(t *testing.T, path, text string) string {
 
 func mustLoad(t *testing.T, path string) *config.File {
 	t.Helper()
-	f, err := config.Load(path)
+	f, err := config.Load(path, builtInKinds())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +113,7 @@ receiver.kafka = { brokers = "${env:BROKERS}", topics = "${env:LIST}" }`
 	good(t)
 	for _, list := range []string{"a,b", " a , b ,", "a\r\nb\r\n", `["a", "b"]`, `['a','b']`} {
 		t.Setenv("LIST", list)
-		f, err := config.Parse("f.toml", []byte(text))
+		f, err := config.Parse("f.toml", []byte(text), builtInKinds())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -126,7 +126,7 @@ receiver.kafka = { brokers = "${env:BROKERS}", topics = "${env:LIST}" }`
 		if err != nil || !strings.Contains(shown, "brokers = ['${env:BROKERS}']") {
 			t.Fatalf("%v, shown as:\n%s", err, shown)
 		}
-		if again, err := config.Parse("shown.toml", []byte(shown)); err != nil || !cmp.Equal(again.Receiver, f.Receiver) {
+		if again, err := config.Parse("shown.toml", []byte(shown), builtInKinds()); err != nil || !cmp.Equal(again.Receiver, f.Receiver) {
 			t.Errorf("what is shown reads as something else (%v)", err)
 		}
 	}
@@ -140,7 +140,7 @@ receiver.kafka = { brokers = "${env:BROKERS}", topics = "${env:LIST}" }`
 	} {
 		good(t)
 		t.Setenv(c.name, c.value)
-		_, err := config.Parse("f.toml", []byte(text))
+		_, err := config.Parse("f.toml", []byte(text), builtInKinds())
 		wantWords(t, err, c.words)
 	}
 }
@@ -155,9 +155,9 @@ func TestWhatHasNoEndIsRefused(t *testing.T) {
 		"pipe":      {"pipe is a pipe with no writer", "is not a regular file"},
 		"large":     {"large exceeds the size limit of 1MiB", "exceeds the size limit of 16MiB"},
 	} {
-		_, err := config.Load(path)
+		_, err := config.Load(path, builtInKinds())
 		wantWords(t, err, words[0])
-		_, err = config.Parse("f.toml", []byte(withPassword("${file:"+path+"}")))
+		_, err = config.Parse("f.toml", []byte(withPassword("${file:"+path+"}")), builtInKinds())
 		wantWords(t, err, words[0])
 		f := mustLoad(t, write(t, "f.toml", least+fmt.Sprintf("tls.ca = %q", path)))
 		wantWords(t, f.CheckTLS("receiver.kafka.tls", func() error { return nil }), words[1])
@@ -201,7 +201,7 @@ func TestShapesBeyondTheBounds(t *testing.T) {
 		{`group = "` + strings.Repeat("${file:part}", 50_000) + `"`, "together exceed the size limit of 4MiB"},
 		{lines(5000, "k%d=1\n"), "too many problems; only the first 200 are shown"},
 	} {
-		_, err := config.Parse("f.toml", []byte(least+c.text))
+		_, err := config.Parse("f.toml", []byte(least+c.text), builtInKinds())
 		wantWords(t, err, c.words)
 	}
 }
@@ -216,7 +216,7 @@ func TestMangledFiles(t *testing.T) {
 			at := random.IntN(len(text))
 			text = text[:at] + pieces[random.IntN(len(pieces))] + text[min(len(text), at+random.IntN(4)):]
 		}
-		if _, err := config.Parse("f.toml", []byte(text)); err != nil && !errors.Is(err, config.ErrInvalid) {
+		if _, err := config.Parse("f.toml", []byte(text), builtInKinds()); err != nil && !errors.Is(err, config.ErrInvalid) {
 			t.Fatalf("%q: %v", text, err)
 		}
 	}

@@ -28,7 +28,7 @@ func TestOtherFormatsLeadOn(t *testing.T) {
 		{"a.toml", least + "// note", "comments start with #"},
 		{"a.toml", strings.ReplaceAll(least, "\n", "\r"), "LF or CRLF"},
 	} {
-		_, err := config.Parse(c.name, []byte(c.text))
+		_, err := config.Parse(c.name, []byte(c.text), builtInKinds())
 		wantWords(t, err, c.words)
 		if err != nil && strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("a value is quoted in %v", err)
@@ -37,12 +37,12 @@ func TestOtherFormatsLeadOn(t *testing.T) {
 }
 
 func TestTheSmallestConfigurationWorksAsTold(t *testing.T) {
-	_, err := config.Parse("a.json", []byte("{}"))
+	_, err := config.Parse("a.json", []byte("{}"), builtInKinds())
 	if err == nil {
 		t.Fatal("JSON was taken")
 	}
 	_, lines, _ := strings.Cut(err.Error(), "has the lines ")
-	if _, err := config.Parse("a.toml", []byte(strings.NewReplacer(", ", "\n", " and ", "\n").Replace(lines))); err != nil {
+	if _, err := config.Parse("a.toml", []byte(strings.NewReplacer(", ", "\n", " and ", "\n").Replace(lines)), builtInKinds()); err != nil {
 		t.Error(err)
 	}
 }
@@ -72,10 +72,10 @@ func TestWordsOfOtherToolsLeadOn(t *testing.T) {
 		"[sinks.a]\ntopics = \"a\"":          "enclose the values in brackets",
 		"[sinks.a.file]\nrefused = \"park\"": "set refused in [sinks.a]",
 	} {
-		_, err := config.Parse("a.toml", []byte(least+line))
+		_, err := config.Parse("a.toml", []byte(least+line), builtInKinds())
 		wantWords(t, err, words)
 	}
-	_, err := config.Parse("a.toml", []byte("[[sinks]]\ntype = \"file\""))
+	_, err := config.Parse("a.toml", []byte("[[sinks]]\ntype = \"file\""), builtInKinds())
 	wantWords(t, err, "instead of [[sinks]]")
 }
 
@@ -89,7 +89,7 @@ func TestSecretsInClearText(t *testing.T) {
 		open + least:                                                    "",
 		"node.token = \"t\"\n" + least:                                  "",
 	} {
-		f, err := config.Parse("a.toml", []byte(text))
+		f, err := config.Parse("a.toml", []byte(text), builtInKinds())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -102,7 +102,7 @@ func (f *File) warnOfSmallFiles(report Report) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.Sinks)) {
 		s := f.Sinks[name]
-		if s.Gather == nil && s.Kind() != "" && f.loaded.kinds.named(s.Kind()).WantsLargeFiles && !f.LettersOnly(name) {
+		if s.Gather == nil && s.Kind() != "" && f.loaded.kinds.list.named(s.Kind()).WantsLargeFiles && !f.LettersOnly(name) {
 			report("sinks."+name, "this sink may create many small files, which add requests and slow down queries, because each lane writes up to %d times a day: "+
 				`add gather = { time = "5m" } to [sinks.%s], or gather = { time = 0 } to accept small files`, Duration(24*time.Hour)/f.Batch.Interval, name)
 		}

@@ -27,7 +27,7 @@ func TestGatherAndItsDefaults(t *testing.T) {
 	} {
 		kind := kindList(kinds.All()).named("stdout")
 		kind.Name, kind.WantsLargeFiles, kind.GatherTime = "lake", true, c.ofKind
-		f, err := Parse("f.toml", []byte("node.dataDir = 'data'\nreceiver.kafka = { brokers = ['127.0.0.1:1'], topics = ['t'] }\n[sinks.s]\nlake = {}\n"+c.keys), kind)
+		f, err := Parse("f.toml", []byte("node.dataDir = 'data'\nreceiver.kafka = { brokers = ['127.0.0.1:1'], topics = ['t'] }\n[sinks.s]\nlake = {}\n"+c.keys), BuiltIn(kinds.All()...).With(kind))
 		got := fmt.Sprint(err)
 		if err == nil {
 			s := f.Sinks["s"]
@@ -49,7 +49,7 @@ func TestAnExactlyOnceKindMustTakeRunsToGather(t *testing.T) {
 	for guarantee, refused := range map[sinks.Guarantee]bool{sinks.ExactlyOnce: true, sinks.AtLeastOnce: false} {
 		kind := kindList(kinds.All()).named("stdout")
 		kind.Name, kind.Guarantee, kind.TakesRuns = "old", guarantee, false
-		_, err := Parse("f.toml", []byte("node.dataDir = 'data'\nreceiver.kafka = { brokers = ['127.0.0.1:1'], topics = ['t'] }\n[sinks.s]\nold = {}\ngather = {}"), kind)
+		_, err := Parse("f.toml", []byte("node.dataDir = 'data'\nreceiver.kafka = { brokers = ['127.0.0.1:1'], topics = ['t'] }\n[sinks.s]\nold = {}\ngather = {}"), BuiltIn(kinds.All()...).With(kind))
 		if (err != nil) != refused || (refused && !strings.Contains(err.Error(), "TakesRuns")) {
 			t.Errorf("%v: got %v", guarantee, err)
 		}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"forebay/sinks"
-	"forebay/sinks/kinds"
 )
 
 // Key describes one key of the file.
@@ -34,7 +33,7 @@ type Type struct {
 
 // Keys lists every key that holds a value, including those of each kind of sink.
 // gateway/internal/describe derives [Schema] from this list.
-func Keys() []Key { return keysOf(knownFields(kinds.All(), "sinks.NAME")) }
+func Keys(kinds Kinds) []Key { return keysOf(knownFields(kinds.list, "sinks.NAME")) }
 
 // KeysOfKind lists the keys in the table of one kind of sink.
 func KeysOfKind(kind sinks.Kind) []Key {

@@ -11,7 +11,7 @@ import (
 )
 
 func TestKeysHaveTheirTypesAndDefaults(t *testing.T) {
-	keys := config.Keys()
+	keys := config.Keys(builtInKinds())
 	plain := func(kind string) config.Type { return config.Type{Kind: kind} }
 	of := func(kind, element string) config.Type { return config.Type{Kind: kind, Element: new(plain(element))} }
 	for _, want := range []config.Key{
@@ -37,12 +37,12 @@ func TestKeysHaveTheirTypesAndDefaults(t *testing.T) {
 }
 
 func TestEachListedKeyIsKnown(t *testing.T) {
-	for _, key := range config.Keys() {
+	for _, key := range config.Keys(builtInKinds()) {
 		text := fmt.Sprintf("%s = 1979-05-27", key.Name) // no key takes a date
 		if list, inner, ok := strings.Cut(text, "[]."); ok {
 			text = fmt.Sprintf("%s = [{ %s }]", list, inner)
 		}
-		_, err := config.Parse("a.toml", []byte(text))
+		_, err := config.Parse("a.toml", []byte(text), builtInKinds())
 		wantWords(t, err, strings.Replace(key.Name, "[]", "[0]", 1)+": expected ")
 	}
 }

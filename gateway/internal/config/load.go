@@ -12,8 +12,6 @@ import (
 
 	"forebay/internal/base/shared"
 	"forebay/internal/base/systemd"
-	"forebay/sinks"
-	"forebay/sinks/kinds"
 )
 
 // File is a configuration together with its source.
@@ -27,7 +25,7 @@ type File struct {
 
 // loaded is what a File keeps in order to read files again.
 type loaded struct {
-	kinds   kindList
+	kinds   Kinds
 	files   map[string]fileText
 	secrets FileSecrets
 	// pool has the caches of the schema registries, which outlive a reload.
@@ -39,12 +37,14 @@ type loaded struct {
 // Load reads a file. If the content is invalid, the error is a Problems with all of them. The File
 // may then be non-nil but incomplete, and serves only for Check. If the file cannot be read, the
 // error is that of the operating system.
-func Load(path string, more ...sinks.Kind) (*File, error) {
+//
+// The file may use only the given kinds of sink. The File remembers them for [File.Reload].
+func Load(path string, kinds Kinds) (*File, error) {
 	text, err := readFile(path, maxFile)
 	if err != nil {
 		return nil, fmt.Errorf("reading the configuration file: %w", systemd.OwnSandbox().ExplainRead(err))
 	}
-	return Parse(path, text, more...)
+	return Parse(path, text, kinds)
 }
 
 // Reload reads the configuration again, to compare it with f. Pipes and the files of secrets are
@@ -60,14 +60,13 @@ func (f *File) Reload() (*File, error) {
 }
 
 // Parse is Load for a text. The path serves for messages, and to find the files that the text
-// names. The text may use the kinds of sink in kinds.All, and those in more, which must
-// have passed [CheckKinds].
-func Parse(path string, text []byte, more ...sinks.Kind) (*File, error) {
-	return parse(append(kinds.All(), more...), path, text, map[string]fileText{}, new(shared.Pool))
+// names.
+func Parse(path string, text []byte, kinds Kinds) (*File, error) {
+	return parse(kinds, path, text, map[string]fileText{}, new(shared.Pool))
 }
 
 // parse does the work of Parse. It does not read the files that are in known, and adds the others.
-func parse(list []sinks.Kind, path string, text []byte, known map[string]fileText, pool *shared.Pool) (*File, error) {
+func parse(kinds Kinds, path string, text []byte, known map[string]fileText, pool *shared.Pool) (*File, error) {
 	var document map[string]any
 	src := &source{file: path}
 	if len(text) > int(maxFile) {
@@ -84,25 +83,25 @@ func parse(list []sinks.Kind, path string, text []byte, known map[string]fileTex
 			return nil, fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
 		}
 		line, _ := syntax.Position()
-		return nil, Problems{{File: path, Line: line, Message: syntaxMessage(list, path, text, line, syntax.Error()[len("toml: "):])}}
+		return nil, Problems{{File: path, Line: line, Message: syntaxMessage(kinds.list, path, text, line, syntax.Error()[len("toml: "):])}}
 	}
-	d := &decoder{source: src, kinds: list, expand: true, dir: filepath.Dir(path), files: known, secrets: FileSecrets{}}
-	f := &File{Config: Default(), source: src, loaded: &loaded{kinds: list, files: d.files, secrets: d.secrets, pool: pool}}
+	d := &decoder{source: src, kinds: kinds.list, expand: true, dir: filepath.Dir(path), files: known, secrets: FileSecrets{}}
+	f := &File{Config: Default(), source: src, loaded: &loaded{kinds: kinds, files: d.files, secrets: d.secrets, pool: pool}}
 	d.decode("", document, reflect.ValueOf(&f.Config).Elem())
-	f.fill(f.Node.ID, list)
+	f.fill(f.Node.ID, kinds.list)
 	f.findPEMFiles(d.dir)
 	f.shareRegistries(pool)
 	d.readSchemaFiles(&f.Config)
 	rules := &source{file: path, lines: src.lines}
-	f.validate(list, rules)
+	f.validate(kinds, rules)
 	src.addUnlessFollows(rules.problems)
 	if err := src.err(); err != nil {
 		return f, err
 	}
 	f.shown = Default()
-	asWritten := &decoder{source: &source{}, kinds: list, dir: d.dir, files: d.files}
+	asWritten := &decoder{source: &source{}, kinds: kinds.list, dir: d.dir, files: d.files}
 	asWritten.decode("", document, reflect.ValueOf(&f.shown).Elem())
-	f.shown.fill(f.Node.ID, list)
+	f.shown.fill(f.Node.ID, kinds.list)
 	return f, nil
 }
 

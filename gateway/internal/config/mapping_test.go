@@ -16,7 +16,7 @@ receiver.kafka = { brokers = ["127.0.0.1:1"], topics = ["t"] }
 name  = "at"
 value = "offset"
 unit  = "s"
-`))
+`), builtInKinds())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"forebay/sinks/kinds"
 )
 
 func TestManySinksWarnUnlessSinkSeriesIsSet(t *testing.T) {
@@ -22,7 +24,7 @@ func TestManySinksWarnUnlessSinkSeriesIsSet(t *testing.T) {
 		for i := range c.sinks {
 			fmt.Fprintf(&text, "[sinks.s%d.file]\ndir = '/out/%d'\n", i, i)
 		}
-		f, err := Parse("f.toml", []byte(text.String()))
+		f, err := Parse("f.toml", []byte(text.String()), BuiltIn(kinds.All()...))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -35,10 +35,10 @@ receiver.kafka = { brokers = ["127.0.0.1:9092"], topics = ["clicks"] }
 // parseWithServers knows two more kinds: table, and store, which also speculates.
 func parseWithServers(path, text string) (*config.File, error) {
 	defaults := func() sinks.Settings { return &serverSettings{} }
-	return config.Parse(path, []byte(text),
+	return config.Parse(path, []byte(text), builtInKinds().With(
 		sinks.Kind{Name: "table", Guarantee: sinks.ExactlyOnce, Defaults: defaults},
 		sinks.Kind{Name: "store", Guarantee: sinks.ExactlyOnce, Defaults: defaults, Speculates: true},
-	)
+	))
 }
 
 func TestWhichSinksMayOverlap(t *testing.T) {
@@ -72,5 +72,15 @@ func TestWhichSinksMayOverlap(t *testing.T) {
 		} else if err != nil {
 			t.Errorf("%s\ngives %v", text, err)
 		}
+	}
+}
+
+func TestRequestsAtOnceIsTheInFlightOfAnHTTPSink(t *testing.T) {
+	f, err := config.Parse("f.toml", []byte(beforeSinks+`sinks.a.http = { url = "http://127.0.0.1:1", inFlight = 64 }`), builtInKinds())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := f.Sinks["a"].RequestsAtOnce(); got != 64 {
+		t.Errorf("got %d requests at once, want 64", got)
 	}
 }

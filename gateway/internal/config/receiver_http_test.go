@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"forebay/sinks/kinds"
 )
 
 func parseHTTPReceiver(keys string) (*File, error) {
-	return Parse("forebay.toml", []byte("[node]\ndataDir = \"/data\"\n[sinks.out.stdout]\n[receivers.web.http]\n"+keys))
+	return Parse("forebay.toml", []byte("[node]\ndataDir = \"/data\"\n[sinks.out.stdout]\n[receivers.web.http]\n"+keys), BuiltIn(kinds.All()...))
 }
 
 func TestHTTPReceiverProblems(t *testing.T) {

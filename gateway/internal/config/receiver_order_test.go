@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"forebay/sinks/kinds"
 )
 
 func TestUnorderedPostsThatFeedAnUpsert(t *testing.T) {
@@ -29,7 +31,7 @@ sqlite = { path = "/out/rows.db", shared = true, table = "t", mode = "upsert", k
 		{`"upsert", key = ["id"]`, `"insert"`, false},
 		{`"upsert"`, `"upsert", version = "v"`, false},
 	} {
-		f, err := Parse("forebay.toml", []byte(strings.Replace(text, c.old, c.fresh, 1)))
+		f, err := Parse("forebay.toml", []byte(strings.Replace(text, c.old, c.fresh, 1)), BuiltIn(kinds.All()...))
 		if err != nil {
 			t.Fatal(err)
 		}

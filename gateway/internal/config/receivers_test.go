@@ -24,7 +24,7 @@ file.dir = "out"
 
 func parseReceivers(t *testing.T, more string) *config.File {
 	t.Helper()
-	f, err := config.Parse("a.toml", []byte(twoReceivers+more))
+	f, err := config.Parse("a.toml", []byte(twoReceivers+more), builtInKinds())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func TestNamedReceiversHaveDefaultsAndAreShown(t *testing.T) {
 	if err != nil || strings.Contains(shown, "hunter2") || strings.Contains(shown, "[receiver.kafka]") {
 		t.Fatalf("%v\n%s", err, shown)
 	}
-	again, err := config.Parse("shown.toml", []byte(shown))
+	again, err := config.Parse("shown.toml", []byte(shown), builtInKinds())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +109,7 @@ receiver.kafka = { brokers = ["a:1"], %s }
 receivers.b.kafka = { group = "b", %s, brokers = ["%s:1"] }
 [sinks.out]
 file.dir = "out"
-%s`, c.a, c.b, c.broker, c.sink))
+%s`, c.a, c.b, c.broker, c.sink), builtInKinds())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -37,7 +37,7 @@ func TestRulesOfARegistry(t *testing.T) {
 		"mapping.schema = { subject = 's', version = 'latest' }":             "specify a version number",
 		"delivery = 'at-most-once'\n[registries.r]\nurls = ['http://a/api']": "could lose a batch",
 	} {
-		_, err := config.Parse("a.toml", []byte(withRegistry+text))
+		_, err := config.Parse("a.toml", []byte(withRegistry+text), builtInKinds())
 		wantWords(t, err, want)
 		if err != nil && strings.Contains(err.Error(), "sesame") {
 			t.Errorf("the error shows a secret: %v", err)
@@ -50,7 +50,7 @@ func TestARegistryReachesItsSinksAndHidesItsSecret(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "ca.crt"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f, err := config.Parse(filepath.Join(dir, "a.toml"), []byte(withRegistry+"[registries.r]\nurls = ['https://a']\ntoken = 'sesame'\ntls.ca = 'ca.crt'\nheaders.X-Key = 'open sesame'"))
+	f, err := config.Parse(filepath.Join(dir, "a.toml"), []byte(withRegistry+"[registries.r]\nurls = ['https://a']\ntoken = 'sesame'\ntls.ca = 'ca.crt'\nheaders.X-Key = 'open sesame'"), builtInKinds())
 	if err != nil {
 		t.Fatal(err)
 	}

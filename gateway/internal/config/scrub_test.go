@@ -17,7 +17,7 @@ func TestScrubberFindsSecretsInOtherText(t *testing.T) {
 	}
 	write("first-secret")
 	f, _ := config.Parse(filepath.Join(dir, "forebay.toml"), []byte(`node = { token = 'with "quotes"', readToken = "short" }
-sinks.db.postgres.password = "${file:key}"`))
+sinks.db.postgres.password = "${file:key}"`), builtInKinds())
 	write("first-secret-rotated")
 	scrub := config.Scrubber(f, nil)
 	for text, want := range map[string]string{

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"forebay/sinks"
-	"forebay/sinks/kinds"
 )
 
 // tableValidator checks the tables of the sinks' kinds against the Kafka receivers.
@@ -16,10 +15,10 @@ type tableValidator struct {
 	brokers []string
 }
 
-func newTableValidator(feeders *Feeders) tableValidator {
+func newTableValidator(feeders *Feeders, kinds Kinds) tableValidator {
 	v := tableValidator{Feeders: feeders, builtIn: map[string]bool{}}
-	for _, kind := range kinds.All() {
-		v.builtIn[kind.Name] = true
+	for _, name := range kinds.builtInNames() {
+		v.builtIn[name] = true
 	}
 	for _, from := range feeders.kafka {
 		v.brokers = append(v.brokers, from.Kafka.Brokers...)

@@ -127,6 +127,14 @@ func (l kindList) named(name string) sinks.Kind {
 	return l[slices.IndexFunc(l, func(k sinks.Kind) bool { return k.Name == name })]
 }
 
+func (l kindList) names() []string {
+	names := make([]string, len(l))
+	for i, kind := range l {
+		names[i] = kind.Name
+	}
+	return names
+}
+
 // guarantee returns the strongest delivery of the kind with this name.
 func (l kindList) guarantee(name string) sinks.Guarantee { return l.named(name).Guarantee }
 
@@ -157,12 +165,13 @@ func (c *Config) fillSinks(kinds kindList) {
 	}
 }
 
-func (c *Config) validateSinks(kinds kindList, report Report) {
+func (c *Config) validateSinks(known Kinds, report Report) {
+	kinds := known.list
 	if len(c.Sinks) == 0 {
 		report("sinks", "no sink is configured: add at least one, such as [sinks.files] with [sinks.files.%s]", kinds[0].Name)
 	}
 	feeders := c.Feeders()
-	tables := newTableValidator(feeders)
+	tables := newTableValidator(feeders, known)
 	for _, name := range slices.Sorted(maps.Keys(c.Sinks)) {
 		sink, report := c.Sinks[name], report.Under("sinks."+name)
 		sink.validateKind(name, kinds, report)

@@ -27,7 +27,7 @@ azure = { account = "shop", container = "lake", clientId = "d" }
 func TestBothSpellingsGiveTheSameValues(t *testing.T) {
 	values := func(text string) map[string]config.Value {
 		t.Helper()
-		f, err := config.Parse("a.toml", []byte(text))
+		f, err := config.Parse("a.toml", []byte(text), builtInKinds())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -47,12 +47,12 @@ func TestBothSpellingsGiveTheSameValues(t *testing.T) {
 }
 
 func TestAKeyTakesOneSpellingAtATime(t *testing.T) {
-	_, err := config.Parse("a.toml", []byte("[receiver.kafka]\nclientID = 'a'\nclientId = 'a'"))
+	_, err := config.Parse("a.toml", []byte("[receiver.kafka]\nclientID = 'a'\nclientId = 'a'"), builtInKinds())
 	wantWords(t, err, "a.toml:3: receiver.kafka.clientId: is an alternative spelling of clientID")
 }
 
 func TestKeysAreShownAsTheyWereReleased(t *testing.T) {
-	f, err := config.Parse("a.toml", []byte(spelledAs04))
+	f, err := config.Parse("a.toml", []byte(spelledAs04), builtInKinds())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/config/editors"
+	"forebay/sinks/kinds"
 )
 
 // The schema is of draft 7, which all editors read. Any value may come from a reference.
@@ -59,10 +60,11 @@ func configSchema(project fs.FS) (object, error) {
 		"duration":  object{"anyOf": []object{{"type": "string", "pattern": durationPattern + "|" + editors.ReferencePattern}, {"const": 0}}},
 		"size":      object{"anyOf": []object{{"type": "string", "pattern": sizePattern + "|" + editors.ReferencePattern}, {"const": 0}}},
 	}
-	for _, key := range config.Keys() {
+	builtIn := config.BuiltIn(kinds.All()...)
+	for _, key := range config.Keys(builtIn) {
 		name := strings.ReplaceAll(key.Name, "[]", "")
 		row := rows[editors.RowName(name)] // TestDocsReferenceIsComplete finds a missing one
-		editors.Add(root, editors.Key{Key: key, Meaning: row.meaning, Required: row.required})
+		editors.Add(root, editors.Key{Key: key, Meaning: row.meaning, Required: row.required}, builtIn)
 	}
 	return root, nil
 }

@@ -48,7 +48,7 @@ func checkConnectors(tb testing.TB, shape string, connectors int) func() {
 		fmt.Fprintf(&text, connectorShapes[shape], i)
 	}
 	return func() {
-		f, err := validate.Check(config.Parse("f.toml", []byte(text.String())))
+		f, err := validate.Check(config.Parse("f.toml", []byte(text.String()), builtInKinds()))
 		if err == nil {
 			err = validate.Places(tb.Context(), f)
 		}

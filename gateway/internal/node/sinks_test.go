@@ -92,7 +92,7 @@ receiver.kafka.topics = ["clicks"]
 
 // parseWithQueue is Parse with one more line in the list of kinds.
 func parseWithQueue(path, sinks string) (*config.File, error) {
-	return validate.Check(config.Parse(path, []byte(beforeSinks+sinks), queueKind()))
+	return validate.Check(config.Parse(path, []byte(beforeSinks+sinks), builtInKinds().With(queueKind())))
 }
 
 func TestANewKindIsLoadedShownAndBuilt(t *testing.T) {

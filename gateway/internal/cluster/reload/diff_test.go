@@ -12,7 +12,11 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/internal/api"
+	"forebay/sinks/kinds"
 )
+
+// builtInKinds returns all kinds of sink that are part of Forebay.
+func builtInKinds() config.Kinds { return config.BuiltIn(kinds.All()...) }
 
 const base = `
 [node]
@@ -57,7 +61,7 @@ func (f files) write(name, text string) {
 // snapshot reads base. edits are pairs of an old text and a new one.
 func (f files) snapshot(edits ...string) *Snapshot {
 	f.t.Helper()
-	file, err := config.Parse(filepath.Join(f.dir, "forebay.toml"), []byte(strings.NewReplacer(edits...).Replace(base)))
+	file, err := config.Parse(filepath.Join(f.dir, "forebay.toml"), []byte(strings.NewReplacer(edits...).Replace(base)), builtInKinds())
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -168,7 +172,7 @@ func TestAKeyThatIsNotListedNeedsARestart(t *testing.T) {
 // A rule without a key has a misspelled pattern, or has outlived its key.
 func TestEveryRuleHasAKey(t *testing.T) {
 	used := map[string]bool{}
-	for _, k := range config.Keys() {
+	for _, k := range config.Keys(builtInKinds()) {
 		sink := ""
 		if strings.HasPrefix(k.Name, "sinks.NAME.") {
 			sink = "NAME"

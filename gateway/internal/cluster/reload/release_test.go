@@ -14,7 +14,7 @@ func TestAFileOfTheLastReleaseKeepsItsFingerprint(t *testing.T) {
 	fingerprints := map[string]string{"0.3": "9fda1ec654244b18", "0.4": "9ffcc208fb81b854", "0.5": "355141fbbb37f59f", "0.6": "5f7a74ed897b8417"}
 	for _, r := range releaselist.All()[1:] { // 0.2 has no reloads
 		version := r.Minor.String()
-		f, err := config.Load("testdata/tables-" + version + ".toml")
+		f, err := config.Load("testdata/tables-"+version+".toml", builtInKinds())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -44,7 +44,8 @@ func TestNewKeysCountOnlyIfTheyAreSet(t *testing.T) {
 	fingerprint := func(defaults func() sinks.Settings, keys string) string {
 		t.Helper()
 		const head = "node.dataDir = '/d'\nreceiver.kafka = { brokers = ['h:1'], topics = ['t'] }\n[sinks.s.queue]\n"
-		f, err := config.Parse("forebay.toml", []byte(head+keys), sinks.Kind{Name: "queue", Guarantee: sinks.AtLeastOnce, Defaults: defaults})
+		queue := sinks.Kind{Name: "queue", Guarantee: sinks.AtLeastOnce, Defaults: defaults}
+		f, err := config.Parse("forebay.toml", []byte(head+keys), builtInKinds().With(queue))
 		if err != nil {
 			t.Fatal(err)
 		}

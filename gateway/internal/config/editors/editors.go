@@ -14,7 +14,6 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/internal/base/setting"
-	"forebay/sinks"
 )
 
 // ReferencePattern matches ${env:…} and ${file:…}.
@@ -30,28 +29,29 @@ type Key struct {
 	Required bool
 }
 
-// SchemaWith returns config.Schema with the tables of further kinds. No document describes their
+// SchemaWith returns config.Schema with the tables of the added kinds. No document describes their
 // keys, so none has a meaning or is required.
-func SchemaWith(extra []sinks.Kind) (string, error) {
-	if len(extra) == 0 {
+func SchemaWith(kinds config.Kinds) (string, error) {
+	added := kinds.Added()
+	if len(added) == 0 {
 		return config.Schema, nil
 	}
 	var root object
 	if err := json.Unmarshal([]byte(config.Schema), &root); err != nil {
 		return "", err
 	}
-	for _, kind := range extra {
+	for _, kind := range added {
 		tableAt(root, []string{"sinks", "NAME", kind.Name}) // it may have no keys
 		for _, key := range config.KeysOfKind(kind) {
-			Add(root, Key{Key: key}, kind)
+			Add(root, Key{Key: key}, kinds)
 		}
 	}
 	text, err := json.MarshalIndent(root, "", "  ")
 	return string(text) + "\n", err
 }
 
-// Add puts a key into the schema of the whole file. The key may belong to a kind in extra.
-func Add(root object, key Key, extra ...sinks.Kind) {
+// Add puts a key into the schema of the whole file. A key of a sink must belong to one of kinds.
+func Add(root object, key Key, kinds config.Kinds) {
 	path := strings.Split(key.Name, ".")
 	table, name := tableAt(root, path[:len(path)-1]), path[len(path)-1]
 	schema := valueSchema(key.Type)
@@ -59,7 +59,7 @@ func Add(root object, key Key, extra ...sinks.Kind) {
 	for _, word := range key.Words {
 		synonyms = append(synonyms, setting.Synonym(word))
 	}
-	if words := allowedWords(key.Key, extra); words != nil {
+	if words := allowedWords(key.Key, kinds); words != nil {
 		// An empty string often stands for the default.
 		schema = object{"anyOf": []object{{"enum": slices.Concat(words, synonyms)}, {"type": "string", "pattern": "^$|" + ReferencePattern}}}
 	} else if key.Words != nil { // the key also takes a time
@@ -142,14 +142,14 @@ func valueSchema(t config.Type) object {
 
 // allowedWords asks the configuration's own rules which words a key takes. It is nil unless they
 // name a closed list. The list may depend on the key "format" of the same table.
-func allowedWords(key config.Key, extra []sinks.Kind) []string {
+func allowedWords(key config.Key, kinds config.Kinds) []string {
 	if key.Type.Kind != "string" || strings.Contains(key.Name, "[]") {
 		return nil
 	}
-	words := refusedFor(key.Name, "", extra)
+	words := refusedFor(key.Name, "", kinds)
 	if format := key.Name[:strings.LastIndex(key.Name, ".")] + ".format"; words != nil && format != key.Name {
-		for _, value := range refusedFor(format, "", extra) {
-			words = append(words, refusedFor(key.Name, fmt.Sprintf("%s = %q", format, value), extra)...)
+		for _, value := range refusedFor(format, "", kinds) {
+			words = append(words, refusedFor(key.Name, fmt.Sprintf("%s = %q", format, value), kinds)...)
 		}
 	}
 	slices.Sort(words)
@@ -158,8 +158,8 @@ func allowedWords(key config.Key, extra []sinks.Kind) []string {
 
 // refusedFor gives a key a wrong word, and returns the words that the problem allows.
 // The word has a digit, so that a key which also takes a time reports no fixed list.
-func refusedFor(key, beside string, extra []sinks.Kind) []string {
-	_, err := config.Parse("forebay.toml", fmt.Appendf(nil, "%s = \"?1\"\n%s", key, beside), extra...)
+func refusedFor(key, beside string, kinds config.Kinds) []string {
+	_, err := config.Parse("forebay.toml", fmt.Appendf(nil, "%s = \"?1\"\n%s", key, beside), kinds)
 	var problems config.Problems
 	errors.As(err, &problems)
 	for _, problem := range problems {

@@ -4,25 +4,28 @@ import (
 	"testing"
 
 	"forebay/gateway/internal/config"
+	"forebay/sinks"
 	"forebay/sinks/kafka"
 )
+
+// requestSettings are the settings of a sink that sends concurrent requests, as the HTTP sink does.
+type requestSettings struct {
+	sinks.Settings
+	inFlight int
+}
+
+func (s requestSettings) RequestsAtOnce() int { return s.inFlight }
 
 func TestPostsLeaveTheSinksTheirConnections(t *testing.T) {
 	t.Parallel()
 	const files, lanes = 4096, 8
-	posting, err := config.Parse("forebay.toml", []byte(`node.dataDir = "data"
-receiver.kafka = { brokers = ["127.0.0.1:9092"], topics = ["clicks"] }
-sinks.a.http = { url = "http://127.0.0.1:1", inFlight = 64 }`))
-	if err != nil {
-		t.Fatal(err)
-	}
 	for name, c := range map[string]struct {
 		sink  config.Sink
 		conns int
 	}{
 		"concurrency": {config.Sink{Concurrency: 64}, 64},
 		"speculation": {config.Sink{Concurrency: 64, Speculation: config.Speculation{Enabled: true}}, 128},
-		"inFlight":    {posting.Sinks["a"], 64},
+		"inFlight":    {config.Sink{Concurrency: 1, Tables: []config.Table{{Settings: requestSettings{inFlight: 64}}}}, 64},
 		"brokers":     {config.Sink{Tables: []config.Table{{Settings: &kafka.Settings{Brokers: make([]string, 50)}}}}, 100},
 	} {
 		needed := FilesNeeded(&config.Config{

@@ -11,7 +11,13 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/receiver"
+	"forebay/sinks/file"
+	"forebay/sinks/kafka"
+	"forebay/sinks/stdout"
 )
+
+// usedKinds returns only the kinds of sink that these tests configure, so that no other is linked.
+func usedKinds() config.Kinds { return config.BuiltIn(file.Kind(), kafka.Kind(), stdout.Kind()) }
 
 const gatewayText = `node.dataDir = "data"
 receiver.kafka = { brokers = [%q], topics = ["orders", "missing"] }
@@ -35,7 +41,7 @@ func TestFind(t *testing.T) {
 	}
 	home, eu := start(2), start(5)
 	path, text := t.TempDir()+"/f.toml", fmt.Sprintf(gatewayText, home.ListenAddrs()[0], eu.ListenAddrs()[0])
-	file, err := config.Parse(path, []byte(text))
+	file, err := config.Parse(path, []byte(text), usedKinds())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +61,7 @@ func TestFind(t *testing.T) {
 	expect("dead", nil, nil, "[{eu:orders 5 false map[]}]")
 	expect("posts", nil, keys, "[{web:events 3 true map[]}]")
 
-	_, err = config.Parse(path, []byte(strings.Replace(text, "create =", `like = "source", create =`, 1)))
+	_, err = config.Parse(path, []byte(strings.Replace(text, "create =", `like = "source", create =`, 1)), usedKinds())
 	if err == nil || !strings.Contains(err.Error(), "only records sent over HTTP") {
 		t.Errorf("like for posts: got %v", err)
 	}

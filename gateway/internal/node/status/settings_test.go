@@ -7,11 +7,12 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/internal/api"
+	"forebay/sinks/kinds"
 )
 
 func parse(t *testing.T, text string) *config.File {
 	t.Helper()
-	file, err := config.Parse("forebay.toml", []byte("node.dataDir = '/data'\n[receiver.kafka]\nbrokers = ['127.0.0.1:1']\ntopics = ['t']\n"+text))
+	file, err := config.Parse("forebay.toml", []byte("node.dataDir = '/data'\n[receiver.kafka]\nbrokers = ['127.0.0.1:1']\ntopics = ['t']\n"+text), config.BuiltIn(kinds.All()...))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,6 +31,7 @@ import (
 	"forebay/internal/test/await"
 	"forebay/internal/test/fakekafka"
 	"forebay/receiver"
+	"forebay/sinks/kinds"
 )
 
 // site is a node in this process, with its Kafka. The sink "files" writes lines, and the sink
@@ -159,7 +160,7 @@ func (s *site) backUp(name string) (restore func()) {
 
 func (s *site) command() *adopt.Command {
 	return &adopt.Command{
-		File: must(config.Load(s.configure()))(s.t), Step: func(string) {}, Logger: slog.New(slog.DiscardHandler),
+		File: must(config.Load(s.configure(), config.BuiltIn(kinds.All()...)))(s.t), Step: func(string) {}, Logger: slog.New(slog.DiscardHandler),
 		OpenLog: func(dir string, wait time.Duration) (waltool.Log, error) { return node.OpenStoppedLog(dir, wait) },
 		Survey: func(ctx context.Context, from config.Source, _ time.Time) (receiver.Survey, error) {
 			return receiver.TakeSurvey(ctx, topicinfo.KafkaReader(from))

@@ -10,6 +10,7 @@ import (
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/record"
 	"forebay/replicate/state"
+	filesink "forebay/sinks/file"
 )
 
 func viewOf(t *testing.T, entries ...any) []*view {
@@ -26,7 +27,7 @@ func TestOnlyWhatASinkWasGivenIsExpected(t *testing.T) {
 	dir, _ := filepath.Abs(".")
 	must(t, os.WriteFile("f.toml", []byte("node.dataDir = '"+dir+"/data'\nsinks.s.file.dir = '"+dir+"/out'\n"+
 		"receiver.kafka = { brokers = ['127.0.0.1:1'], topics = ['a', 'b'] }\n"), 0o600))
-	file, err := config.Load("f.toml")
+	file, err := config.Load("f.toml", config.BuiltIn(filesink.Kind()))
 	must(t, err)
 	done := func(seq uint64) state.Done {
 		return state.Done{Term: 1, Keeps: true, Done: record.Done{Sink: "s", Seq: seq}}

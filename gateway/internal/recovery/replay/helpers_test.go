@@ -19,8 +19,14 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/storage/datadir"
 	"forebay/replicate/state"
+	"forebay/sinks/file"
+	"forebay/sinks/sqlite"
+	"forebay/sinks/stdout"
 	"forebay/wal"
 )
+
+// usedKinds returns only the kinds of sink that these tests configure, so that no other is linked.
+func usedKinds() config.Kinds { return config.BuiltIn(file.Kind(), sqlite.Kind(), stdout.Kind()) }
 
 var midnight = time.Date(2026, 1, 31, 0, 0, 0, 0, time.UTC)
 
@@ -119,7 +125,7 @@ func (w *world) run(sink string, r Range, fails string) *Result {
 	w.t.Helper()
 	text := "node.dataDir = \"DIR/elsewhere\"\nreceiver.kafka = { brokers = [\"127.0.0.1:1\"], topics = [\"t\", \"u\"] }\n" + sink
 	w.must(os.WriteFile(w.path("f.toml"), []byte(strings.ReplaceAll(text, "DIR", w.dir)), 0o600))
-	file, err := config.Load(w.path("f.toml"))
+	file, err := config.Load(w.path("f.toml"), usedKinds())
 	w.must(err)
 	ctx, cancel := context.WithCancel(w.t.Context())
 	defer cancel()

@@ -17,7 +17,6 @@ import (
 	"forebay/gateway/internal/setup/dryrun/propose"
 	"forebay/internal/record"
 	"forebay/sinks"
-	"forebay/sinks/kinds"
 	"forebay/sinks/sqlsink"
 )
 
@@ -32,6 +31,8 @@ type InferOptions struct {
 	Each, Unwrap string
 	// Registry decodes the records if there is no sink. It may be nil.
 	Registry *config.Registry
+	// Kinds must contain the kind that Dialect names, and the file kind if there is no sink.
+	Kinds config.Kinds
 }
 
 // Inference is the result of Infer.
@@ -46,8 +47,8 @@ type Inference struct {
 }
 
 // LoadUnfinished is config.Load for a file whose sinks may still lack their columns.
-func LoadUnfinished(path string, more ...sinks.Kind) (*config.File, error) {
-	file, err := config.Load(path, more...)
+func LoadUnfinished(path string, kinds config.Kinds) (*config.File, error) {
+	file, err := config.Load(path, kinds)
 	var problems config.Problems
 	if !errors.As(err, &problems) {
 		return file, err
@@ -137,13 +138,15 @@ func (o InferOptions) apply(sink config.Sink, registries map[string]config.Regis
 		name, keys = "file", map[string]string{"format": "parquet", "dir": "unused"}
 	}
 	text, err := toml.Marshal(keys)
-	for _, kind := range kinds.All() {
-		if kind.Name == name && err == nil {
-			sink.Tables = []config.Table{{Kind: name, Settings: kind.Defaults()}}
-			return sink, toml.Unmarshal(text, sink.Settings())
-		}
+	if err != nil {
+		return sink, err
 	}
-	return sink, cmp.Or(err, fmt.Errorf("unknown sink kind %q", name))
+	kind, found := o.Kinds.Find(name)
+	if !found {
+		return sink, fmt.Errorf("unknown sink kind %q", name)
+	}
+	sink.Tables = []config.Table{{Kind: kind.Name, Settings: kind.Defaults()}}
+	return sink, toml.Unmarshal(text, sink.Settings())
 }
 
 // targetOf asks an SQL sink about its tables. A sink for files cannot be built without columns, so

@@ -11,8 +11,13 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/record"
+	"forebay/sinks/file"
+	"forebay/sinks/sqlite"
 	"forebay/sinks/sqlsink/sqltest"
 )
+
+// usedKinds returns only the kinds of sink that these tests configure, so that no other is linked.
+func usedKinds() config.Kinds { return config.BuiltIn(file.Kind(), sqlite.Kind()) }
 
 func fromStdin(t *testing.T, file *config.File, text string) Config {
 	return Config{
@@ -53,7 +58,7 @@ func TestProposedTypes(t *testing.T) {
 		for value := range strings.FieldsSeq(c.values) {
 			fmt.Fprintf(&lines, "{%q:%s}\n", c.name, value)
 		}
-		found, err := Infer(t.Context(), fromStdin(t, new(config.File), lines.String()), InferOptions{})
+		found, err := Infer(t.Context(), fromStdin(t, new(config.File), lines.String()), InferOptions{Kinds: usedKinds()})
 		if err != nil || !strings.Contains(found.TOML, "type = "+c.want) {
 			t.Errorf("%s of %s: %+v, %v; want %s", c.name, c.values, found, err, c.want)
 		}
@@ -78,7 +83,7 @@ func TestOrdinaryInput(t *testing.T) {
 		"{\"a\":\n" + two:  "refuse 1 of 3",
 		"\x1f\x8b\x08":     "compressed",
 	} {
-		found, err := Infer(t.Context(), fromStdin(t, new(config.File), text), InferOptions{})
+		found, err := Infer(t.Context(), fromStdin(t, new(config.File), text), InferOptions{Kinds: usedKinds()})
 		if !strings.Contains(fmt.Sprint(err), want) || (want == "" && (err != nil || found.Records != 2 || len(found.Columns) != 1)) {
 			t.Errorf("%q: %+v, %v; want %q", text, found, err, want)
 		}
@@ -102,15 +107,15 @@ func TestPastedColumnsTakeTheirRecords(t *testing.T) {
 			text := "node.dataDir = 'data'\nreceivers.web.http.listen = '127.0.0.1:1'\n[sinks.s]\n" +
 				fmt.Sprintf(destination, path+".out") + "\n[sinks.s.mapping]\nwhen = 'json(value).id > 0'\n"
 			sqltest.Must(t, os.WriteFile(path, []byte(text), 0o600))
-			file, err := LoadUnfinished(path)
+			file, err := LoadUnfinished(path, usedKinds())
 			sqltest.Must(t, err)
-			found, err := Infer(t.Context(), fromStdin(t, file, lines+"\n"+`{"id":0,"unseen":1}`), InferOptions{})
+			found, err := Infer(t.Context(), fromStdin(t, file, lines+"\n"+`{"id":0,"unseen":1}`), InferOptions{Kinds: usedKinds()})
 			sqltest.Must(t, err)
 			if strings.Contains(found.TOML, "unseen") {
 				t.Errorf("when has no effect:\n%s", found.TOML)
 			}
 
-			file, err = config.Parse(path, []byte(text+found.TOML))
+			file, err = config.Parse(path, []byte(text+found.TOML), usedKinds())
 			sqltest.Must(t, err)
 			sink, err := sinkbuild.Quiet(file, "s")
 			sqltest.Must(t, err)
@@ -138,15 +143,14 @@ func TestInferAndRest(t *testing.T) {
 		{parquet, ``, `{"_rest":1}`, `# rest = "_rest_" `, `name = "_rest_"`},
 		{parquet, `, rest = "more"`, `{"a":1,"more":2}`, `{ name = "more_", type = "int" }`, `# rest`},
 		{parquet, `, rest = "more", columns = [{ name = "more" }]`, `{"a":1}`, `{ name = "more" }`, `# rest`},
-		{`http.url = "http://127.0.0.1:1"`, ``, `{"a":1}`, `name = "a"`, `# rest`},
 	} {
 		path := filepath.Join(t.TempDir(), "forebay.toml")
 		text := "node.dataDir = 'data'\nreceivers.web.http.listen = '127.0.0.1:1'\n[sinks.s]\n" +
 			c.sink + "\nmapping = { fields = 'json'" + c.mapping + " }\n"
 		sqltest.Must(t, os.WriteFile(path, []byte(text), 0o600))
-		file, err := LoadUnfinished(path)
+		file, err := LoadUnfinished(path, usedKinds())
 		sqltest.Must(t, err)
-		found, err := Infer(t.Context(), fromStdin(t, file, c.record), InferOptions{})
+		found, err := Infer(t.Context(), fromStdin(t, file, c.record), InferOptions{Kinds: usedKinds()})
 		sqltest.Must(t, err)
 		if !strings.Contains(found.TOML, c.want) || strings.Contains(found.TOML, c.unwanted) {
 			t.Errorf("%+v gives:\n%s", c, found.TOML)

@@ -57,7 +57,7 @@ func (p *plan) sinkTable() tomldoc.Table {
 	} else {
 		t.Add(tomldoc.Text("refused", "park").Because("set bad records aside and continue; see `forebay parked list`"))
 	}
-	t.Add(recommended(p.to.kind, "gather")...)
+	t.Add(p.recommended(p.to.kind, "gather")...)
 	return t
 }
 
@@ -112,12 +112,12 @@ func (p *plan) mappingTable() tomldoc.Table {
 		t.Add(tomldoc.Text("fields", sinks.FieldsRegistry).Because("decode each record with its own schema"))
 		t.Add(taggedUnions)
 	case c.form == JSON && p.hasColumns():
-		t.Add(recommended("postgres", "fields")...)
+		t.Add(p.recommended("postgres", "fields")...)
 	case c.isEnvelope() && (p.hasColumns() || c.framed):
 		t.Add(tomldoc.Text("unwrap", string(c.form)))
 	}
 	if isCopy := p.to.hasTables() && p.content.isEnvelope(); p.hasColumns() && !isCopy {
-		t.Add(recommended("postgres", "rest")...)
+		t.Add(p.recommended("postgres", "rest")...)
 	}
 	if p.columns != "" {
 		t.Add(tomldoc.Literal("columns", p.columns))
@@ -149,14 +149,14 @@ func (p *plan) table() string {
 func (p *plan) tableKeys() []tomldoc.Entry {
 	keys := []tomldoc.Entry{tomldoc.Text("table", p.table())}
 	if p.hasColumns() {
-		keys = append(keys, recommended(p.to.kind, "addColumns")...)
+		keys = append(keys, p.recommended(p.to.kind, "addColumns")...)
 	}
 	if p.upserts() {
 		keys = append(keys, tomldoc.Text("mode", "upsert").Because("match rows by the key of each event"))
 		keys = append(keys, tomldoc.Text("absent", "keep").Because("an event updates only the columns that it contains"))
 	}
 	if p.to.kind == kindIceberg {
-		keys = append(keys, recommended(kindIceberg, "keepSnapshots", "compact")...)
+		keys = append(keys, p.recommended(kindIceberg, "keepSnapshots", "compact")...)
 	}
 	return keys
 }
@@ -171,9 +171,9 @@ func (p *plan) fileKeys() []tomldoc.Entry {
 	}
 	if p.TopicPattern != "" {
 		keys = append(keys, tomldoc.Text("path", "source={topic}/dt={day}").Because("a folder for each topic and day"))
-		return append(keys, recommended(p.to.kind, "credentials", "hideState")...)
+		return append(keys, p.recommended(p.to.kind, "credentials", "hideState")...)
 	}
-	return append(keys, recommended(p.to.kind, "credentials", "path", "hideState")...)
+	return append(keys, p.recommended(p.to.kind, "credentials", "path", "hideState")...)
 }
 
 // describe says what the sink makes, and where.

@@ -3,7 +3,6 @@ package scaffold
 import (
 	"regexp"
 
-	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/setup/tomldoc"
 )
 
@@ -11,8 +10,8 @@ import (
 var exampleLine = regexp.MustCompile(`(?m)^(\w+) *= (.*?)(?: +# (.*))?$`)
 
 // recommended returns those of the keys that the example of a kind of sink sets, in its order.
-func recommended(kind string, keys ...string) (entries []tomldoc.Entry) {
-	found, _ := config.FindKind(kind, nil)
+func (p *plan) recommended(kind string, keys ...string) (entries []tomldoc.Entry) {
+	found, _ := p.Kinds.Find(kind)
 	for _, line := range exampleLine.FindAllStringSubmatch(found.Example, -1) {
 		for _, key := range keys {
 			if key == line[1] {

@@ -11,7 +11,6 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/setup/tomldoc"
 	"forebay/internal/base/dirs"
-	"forebay/sinks"
 )
 
 // file is one file to write. Its path is relative, with one folder at most.
@@ -96,12 +95,12 @@ func errExists(path string) error {
 
 // load reads a draft of the first node's configuration. Its problems are about the options, and
 // name neither the temporary file nor a line of it.
-func (p *plan) load(d tomldoc.Document, read func(string, ...sinks.Kind) (*config.File, error)) (*config.File, error) {
+func (p *plan) load(d tomldoc.Document, read func(string, config.Kinds) (*config.File, error)) (*config.File, error) {
 	path, err := p.writeDraft(p.filesOf(p.nodes[0], d, slices.Concat(p.to.secrets, p.registry.secrets)))
 	if err != nil {
 		return nil, err
 	}
-	f, err := read(path)
+	f, err := read(path, p.Kinds)
 	var problems config.Problems
 	if !errors.As(err, &problems) {
 		return f, err

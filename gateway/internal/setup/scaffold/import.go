@@ -100,5 +100,5 @@ func (l *layout) loadImport(draft connect.Draft) (*config.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return validate.Load(path)
+	return validate.Load(path, l.Kinds)
 }

@@ -58,7 +58,7 @@ type importer struct {
 
 func importerOf(t *testing.T, topics map[string][]record.Record) importer {
 	cluster := brokerWith(t, topics)
-	return importer{Options{Brokers: cluster.ListenAddrs()}, topics, cluster}
+	return importer{Options{Brokers: cluster.ListenAddrs(), Kinds: builtInKinds()}, topics, cluster}
 }
 
 func newImporter(t *testing.T) importer {
@@ -87,7 +87,7 @@ func (in importer) run(t *testing.T, worker string, connectors ...string) (*Impo
 // rows returns what the first sink would write for its first topic.
 func (in importer) rows(t *testing.T, result *Imported, path string) string {
 	t.Helper()
-	f, err := validate.Load(path)
+	f, err := validate.Load(path, builtInKinds())
 	must(t, err)
 	sink, topic := result.Connectors[0].Sinks[0], "eu.People"
 	if listed := f.Sinks[sink].Topics; len(listed) > 0 {

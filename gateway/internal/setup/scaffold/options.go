@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/gateway/internal/config"
 	"forebay/internal/base/dirs"
 )
 
@@ -44,6 +45,10 @@ type Options struct {
 	// KafkaTLS turns TLS on, and so does KafkaCA. KafkaUser turns SASL on.
 	KafkaTLS                           bool
 	KafkaCA, KafkaUser, KafkaMechanism string
+
+	// Kinds must contain all built-in kinds of sink. They supply the recommended settings, and
+	// validate the drafts.
+	Kinds config.Kinds
 }
 
 // ErrUsage marks an error in the options.

@@ -164,7 +164,7 @@ func (p *plan) chooseColumns(ctx context.Context) error {
 		return err
 	}
 	// An error beside a proposal is about refused records, which the try reports.
-	found, err := dryrun.Infer(ctx, p.trial(draft, p.warnOnce), dryrun.InferOptions{})
+	found, err := dryrun.Infer(ctx, p.trial(draft, p.warnOnce), dryrun.InferOptions{Kinds: p.Kinds})
 	if found == nil {
 		return fmt.Errorf("choosing the columns: %w", err)
 	}

@@ -20,8 +20,12 @@ import (
 	"forebay/gateway/internal/setup/validate"
 	"forebay/internal/record"
 	"forebay/internal/test/debezium"
+	"forebay/sinks/kinds"
 	"forebay/sinks/registry/registrytest"
 )
+
+// builtInKinds returns all kinds of sink that are part of Forebay.
+func builtInKinds() config.Kinds { return config.BuiltIn(kinds.All()...) }
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -47,7 +51,7 @@ func options(t *testing.T, to string, records []record.Record) Options {
 
 func optionsOfTopics(t *testing.T, to string, topics map[string][]record.Record) Options {
 	t.Helper()
-	return Options{Brokers: brokerWith(t, topics).ListenAddrs(), Topic: "orders", To: to, Path: filepath.Join(t.TempDir(), "forebay.toml")}
+	return Options{Brokers: brokerWith(t, topics).ListenAddrs(), Topic: "orders", To: to, Path: filepath.Join(t.TempDir(), "forebay.toml"), Kinds: builtInKinds()}
 }
 
 func brokerWith(t *testing.T, topics map[string][]record.Record) *kfake.Cluster {
@@ -71,7 +75,7 @@ func brokerWith(t *testing.T, topics map[string][]record.Record) *kfake.Cluster 
 // written returns a configuration without comments and alignment, after the checks of a start.
 func written(t *testing.T, path string) string {
 	t.Helper()
-	_, err := validate.Load(path)
+	_, err := validate.Load(path, builtInKinds())
 	must(t, err)
 	text, err := os.ReadFile(path)
 	must(t, err)
@@ -300,6 +304,7 @@ func TestAConnectorsOtherTopicsRevealDebezium(t *testing.T) {
 		t.Cleanup(cluster.Close)
 		result, err := Write(t.Context(), Options{
 			Brokers: cluster.ListenAddrs(), Topic: "dbz.shop.orders", To: postgres, Records: JSON, Path: filepath.Join(t.TempDir(), "forebay.toml"),
+			Kinds: builtInKinds(),
 		})
 		must(t, err)
 		if strings.Contains(strings.Join(result.Warnings, ""), "--records debezium-flat") != warns {
@@ -430,7 +435,7 @@ func TestEachNodeGetsAFolderThatIsEnough(t *testing.T) {
 	for i, id := range []string{"gw.a", "n2", "n3"} {
 		elsewhere := filepath.Join(t.TempDir(), "etc")
 		must(t, os.Rename(filepath.Dir(result.Configurations[i]), elsewhere))
-		f, err := validate.Load(filepath.Join(elsewhere, "forebay.toml"))
+		f, err := validate.Load(filepath.Join(elsewhere, "forebay.toml"), builtInKinds())
 		must(t, err)
 		want := map[string]string{"gw.a": "a.invalid:8421", "n2": "b.invalid:9000", "n3": "[2001:db8::1]:8421"}
 		if diff := cmp.Diff(want, f.Cluster.Peers); diff != "" || f.Node.ID != id || f.Node.DataDir != installedDataDir {
@@ -452,7 +457,7 @@ func TestASecondGatewayGetsAnotherGroup(t *testing.T) {
 		o.Path = filepath.Join(t.TempDir(), "forebay.toml")
 		_, err := Write(t.Context(), o)
 		must(t, err)
-		f, err := config.Load(o.Path)
+		f, err := config.Load(o.Path, builtInKinds())
 		must(t, err)
 		groups[f.Receiver.Kafka.Group] = true
 	}

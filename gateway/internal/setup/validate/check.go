@@ -25,8 +25,8 @@ import (
 //
 // The error is a config.Problems with every problem and its line. If the file cannot be read, the
 // error is that of the operating system.
-func Load(path string, more ...sinks.Kind) (*config.File, error) {
-	return Check(config.Load(path, more...))
+func Load(path string, kinds config.Kinds) (*config.File, error) {
+	return Check(config.Load(path, kinds))
 }
 
 // Check adds this package's findings to the known problems. f is nil if the file did not parse.

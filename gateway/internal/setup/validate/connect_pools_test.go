@@ -10,6 +10,7 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/config/dbpools"
 	"forebay/internal/base/preflight"
+	"forebay/sinks/kinds"
 	"forebay/sinks/sqlsink"
 )
 
@@ -47,7 +48,7 @@ func TestConnectionsAreComparedWithTheServersLimits(t *testing.T) {
 		"the user's own limit": {tables("shop", 40, ", maxConnections = 6"), user, "ok: the gateway may open up to 18 connections, and the user's CONNECTION LIMIT allows 20"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f, err := config.Parse("forebay.toml", []byte(threeNodes+c.sinks))
+			f, err := config.Parse("forebay.toml", []byte(threeNodes+c.sinks), config.BuiltIn(kinds.All()...))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -66,7 +67,7 @@ func TestConnectionsAreComparedWithTheServersLimits(t *testing.T) {
 
 func TestMaxConnectionsHasAMinimum(t *testing.T) {
 	for n, valid := range map[int]bool{-1: false, 0: false, 1: false, 2: true} {
-		_, err := config.Parse("forebay.toml", []byte(threeNodes+tables("shop", 1, fmt.Sprint(", maxConnections = ", n))))
+		_, err := config.Parse("forebay.toml", []byte(threeNodes+tables("shop", 1, fmt.Sprint(", maxConnections = ", n))), config.BuiltIn(kinds.All()...))
 		if (err == nil) != valid || (err != nil && !strings.Contains(err.Error(), "maxConnections: must be at least 2")) {
 			t.Errorf("%d: got %v", n, err)
 		}

@@ -28,6 +28,7 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/setup/validate"
 	"forebay/sinks"
+	"forebay/sinks/kinds"
 	"forebay/sinks/registry/registrytest"
 )
 
@@ -112,17 +113,17 @@ func (s *site) admin(t *testing.T, more ...kgo.Opt) *kgo.Client {
 }
 
 // connect returns the findings as lines.
-func (s *site) connect(ctx context.Context, t *testing.T, text string, kinds ...sinks.Kind) string {
+func (s *site) connect(ctx context.Context, t *testing.T, text string, added ...sinks.Kind) string {
 	t.Helper()
-	findings, _ := validate.Connect(ctx, s.load(t, text, kinds...))
+	findings, _ := validate.Connect(ctx, s.load(t, text, added...))
 	return linesOf(findings)
 }
 
-func (s *site) load(t *testing.T, text string, kinds ...sinks.Kind) *config.File {
+func (s *site) load(t *testing.T, text string, added ...sinks.Kind) *config.File {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "forebay.toml")
 	must(t, os.WriteFile(path, []byte(strings.NewReplacer("$DIR", s.dir, "$KAFKA", s.kafka.ListenAddrs()[0]).Replace(text)), 0o600))
-	f, err := validate.Load(path, kinds...)
+	f, err := validate.Load(path, config.BuiltIn(kinds.All()...).With(added...))
 	must(t, err)
 	return f
 }

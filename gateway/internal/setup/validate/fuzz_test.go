@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"forebay/gateway/internal/config"
+	"forebay/sinks/kinds"
 )
 
 // FuzzParse checks that no sink or mapping causes a panic, and that each error is a Problems.
@@ -22,7 +23,7 @@ func FuzzParse(f *testing.F) {
 		if strings.Contains(sinks, "${") { // it would read this machine's files or environment
 			t.Skip()
 		}
-		if _, err := Check(config.Parse("fuzz.toml", []byte(head+sinks))); err != nil && !errors.Is(err, config.ErrInvalid) {
+		if _, err := Check(config.Parse("fuzz.toml", []byte(head+sinks), config.BuiltIn(kinds.All()...))); err != nil && !errors.Is(err, config.ErrInvalid) {
 			t.Errorf("no Problems: %v", err)
 		}
 	})

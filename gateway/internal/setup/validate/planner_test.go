@@ -6,8 +6,10 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/base/preflight"
+	"forebay/sinks/kinds"
 )
 
 func TestThePlanSaysWhichSinkIsUnfinished(t *testing.T) {
@@ -16,7 +18,7 @@ func TestThePlanSaysWhichSinkIsUnfinished(t *testing.T) {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f, err := Load(path)
+	f, err := Load(path, config.BuiltIn(kinds.All()...))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/internal/base/systemd"
+	"forebay/sinks/kinds"
 )
 
 func TestPathsInAPrivateTmpAreRefused(t *testing.T) {
@@ -16,7 +17,7 @@ sinks.files.file.dir = "/own/out"
 sinks.kept.file.dir = "/srv/out"
 receivers.web.http.listen = "127.0.0.1:8080"
 receivers.web.http.tls = { cert = "/own/a.crt", key = "/etc/forebay/a.key" }
-`))
+`), config.BuiltIn(kinds.All()...))
 	if err != nil {
 		t.Fatal(err)
 	}

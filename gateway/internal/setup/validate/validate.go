@@ -7,7 +7,6 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/sinkbuild"
-	"forebay/sinks"
 )
 
 // Warning is about a setting that is valid, and yet may be a mistake.
@@ -19,8 +18,8 @@ type Warning struct {
 
 // All runs every check of a configuration that changes nothing. These are the checks of
 // [Load], then those of the data directory and the destinations. Only a valid file has warnings.
-func All(ctx context.Context, path string, more ...sinks.Kind) ([]Warning, error) {
-	f, err := Load(path, more...)
+func All(ctx context.Context, path string, kinds config.Kinds) ([]Warning, error) {
+	f, err := Load(path, kinds)
 	if err != nil {
 		return nil, err
 	}

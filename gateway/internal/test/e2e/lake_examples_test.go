@@ -160,7 +160,7 @@ func writeExample(t *testing.T, example string, values ...string) (folders []str
 }
 
 func deliverValues(ctx context.Context, text []byte, values []string) error {
-	f, err := config.Parse("example.toml", text)
+	f, err := config.Parse("example.toml", text, config.BuiltIn(kinds.All()...))
 	if err != nil {
 		return err
 	}

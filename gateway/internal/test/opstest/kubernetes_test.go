@@ -152,7 +152,7 @@ func TestTheManifestsFitTogether(t *testing.T) {
 	write(t, dir+"/etc/forebay-token/token", "a-token-for-this-test")
 	write(t, dir+"/etc/forebay-posts/posts-token", postsToken)
 	t.Setenv("POD_NAME", "forebay-1")
-	file, err := config.Parse("forebay.toml", []byte(d.below(dir, d.config)))
+	file, err := config.Parse("forebay.toml", []byte(d.below(dir, d.config)), usedKinds())
 	must(t, err)
 	set, service, labels := d.kinds["StatefulSet"], d.kinds["Service"], d.pod.at("metadata.labels")
 	port := func(name string) object { return d.container.at("ports").named(name).at("containerPort") }
@@ -212,13 +212,13 @@ func TestWithoutTheSecretForPostsNoReceiverListens(t *testing.T) {
 	d, dir := readDeployment(t), t.TempDir()
 	write(t, dir+"/etc/forebay-token/token", "a-token-for-this-test")
 	t.Setenv("POD_NAME", "forebay-1")
-	file, err := config.Parse("forebay.toml", []byte(d.below(dir, d.config)))
+	file, err := config.Parse("forebay.toml", []byte(d.below(dir, d.config)), usedKinds())
 	must(t, err)
 	same(t, map[string][2]any{
 		"HTTP receivers":     {len(file.HTTPSources()), 0},
 		"an optional Secret": {d.pod.at("spec.volumes").named("posts").at("secret.optional"), true},
 	})
-	_, err = config.Parse("forebay.toml", []byte(d.below(dir, d.withPosts().config)))
+	_, err = config.Parse("forebay.toml", []byte(d.below(dir, d.withPosts().config)), usedKinds())
 	contains(t, fmt.Sprint(err), "cannot read ${file:"+dir+"/etc/forebay-posts/posts-token}")
 }
 

@@ -10,7 +10,13 @@ import (
 	"testing"
 
 	"forebay/gateway/internal/config"
+	"forebay/sinks/file"
+	"forebay/sinks/postgres"
+	"forebay/sinks/stdout"
 )
+
+// usedKinds returns only the kinds of sink that these tests configure, so that no other is linked.
+func usedKinds() config.Kinds { return config.BuiltIn(file.Kind(), postgres.Kind(), stdout.Kind()) }
 
 // TestTheSamplesAreValid loads each sample as it is, and with its commented keys turned on.
 func TestTheSamplesAreValid(t *testing.T) {
@@ -31,7 +37,7 @@ func TestTheSamplesAreValid(t *testing.T) {
 			}
 			sample := strings.ReplaceAll(string(raw), "/etc/forebay/", place+"/")
 			for _, text := range []string{sample, commented.ReplaceAllString(sample, "$1")} {
-				f, err := config.Parse(name, []byte(text))
+				f, err := config.Parse(name, []byte(text), usedKinds())
 				if err != nil {
 					t.Fatalf("%v\n%s", err, text)
 				}

@@ -12,7 +12,6 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"forebay/sinks"
-	"forebay/sinks/kinds"
 )
 
 var (
@@ -20,30 +19,60 @@ var (
 	bareKey  = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
 )
 
-// FindKind is kinds.Find with further kinds. Any name comes before any alias.
-func FindKind(name string, extra []sinks.Kind) (sinks.Kind, bool) {
-	name = strings.ToLower(name)
-	kind, found := kinds.Find(name)
-	for _, k := range extra {
-		if k.Name == name || (!found && slices.Contains(k.Aliases, name)) {
-			kind, found = k, true
-		}
-	}
-	return kind, found
+// Kinds holds the kinds of sink that a configuration may use. The caller supplies them, so that a
+// program or a test links only the kinds that it names. A Kinds is immutable.
+type Kinds struct {
+	// list has the built-in kinds, followed by those that another module has added.
+	list    kindList
+	builtIn int
 }
 
-// CheckKinds checks the kinds of sink that another module adds to kinds.All. The error has a line
-// for each kind that is malformed, or whose name is taken.
-func CheckKinds(extra []sinks.Kind) error {
+// BuiltIn returns a set of Forebay's own kinds. Messages name the kinds in this order and use the
+// first one as their example, so loading a configuration requires at least one.
+func BuiltIn(kinds ...sinks.Kind) Kinds {
+	return Kinds{list: slices.Clone(kinds), builtIn: len(kinds)}
+}
+
+// With returns a copy of k that also has the kinds of another module. The result must pass
+// [Kinds.Check] before it is used to load a configuration.
+func (k Kinds) With(added ...sinks.Kind) Kinds {
+	return Kinds{list: slices.Concat(k.list, added), builtIn: k.builtIn}
+}
+
+// Added lists the kinds that [Kinds.With] has added.
+func (k Kinds) Added() []sinks.Kind { return slices.Clone(k.list[k.builtIn:]) }
+
+// Names lists the names of all kinds, starting with the built-in ones.
+func (k Kinds) Names() []string { return k.list.names() }
+
+// Find looks a kind up by its name, or else by the name that another tool has for it. It ignores
+// the case of name.
+func (k Kinds) Find(name string) (sinks.Kind, bool) {
+	name = strings.ToLower(name)
+	i := slices.IndexFunc(k.list, func(kind sinks.Kind) bool { return kind.Name == name })
+	if i < 0 {
+		i = slices.IndexFunc(k.list, func(kind sinks.Kind) bool { return slices.Contains(kind.Aliases, name) })
+	}
+	if i < 0 {
+		return sinks.Kind{}, false
+	}
+	return k.list[i], true
+}
+
+func (k Kinds) builtInNames() []string { return k.list[:k.builtIn].names() }
+
+// Check verifies the added kinds. The error has a line for each kind that is malformed, or whose
+// name is already in use.
+func (k Kinds) Check() error {
 	taken := map[string]string{}
 	for _, f := range fieldsOf("", reflect.ValueOf(Sink{})) {
 		taken[f.key] = "a key that is common to all sinks"
 	}
-	for _, kind := range kinds.All() {
-		taken[kind.Name] = "a built-in kind"
+	for _, name := range k.builtInNames() {
+		taken[name] = "a built-in kind"
 	}
 	var errs []error
-	for _, kind := range extra {
+	for _, kind := range k.Added() {
 		err := checkKind(kind)
 		if by := taken[kind.Name]; by != "" {
 			err = fmt.Errorf("its Name is already used by %s: choose another name", by)

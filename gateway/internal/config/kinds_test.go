@@ -35,10 +35,10 @@ func TestAMalformedKindIsRefused(t *testing.T) {
 	)
 	good := sinks.Kind{Name: "queue", Guarantee: sinks.AtLeastOnce, Example: "[sinks.q.queue]"}
 	withKeyOf[map[string]sinks.ClientTLS](&good)
-	if err := config.CheckKinds([]sinks.Kind{good}); err != nil {
+	if err := builtInKinds().With(good).Check(); err != nil {
 		t.Fatal(err)
 	}
-	if err := config.CheckKinds([]sinks.Kind{good, good}); !strings.Contains(fmt.Sprint(err), "already used by another custom kind") {
+	if err := builtInKinds().With(good, good).Check(); !strings.Contains(fmt.Sprint(err), "already used by another custom kind") {
 		t.Errorf("one kind twice: %v", err)
 	}
 	for want, spoil := range map[string]func(*sinks.Kind){
@@ -65,7 +65,7 @@ func TestAMalformedKindIsRefused(t *testing.T) {
 	} {
 		kind := good
 		spoil(&kind)
-		if err := config.CheckKinds([]sinks.Kind{kind}); !strings.Contains(fmt.Sprint(err), want) {
+		if err := builtInKinds().With(kind).Check(); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
@@ -76,8 +76,17 @@ func TestTheBuiltInKindsKeepTheRulesForAddedOnes(t *testing.T) {
 		kind.Example = strings.ReplaceAll(kind.Example, "."+kind.Name+"]", ".copy]")
 		name := kind.Name
 		kind.Name = "copy"
-		if err := config.CheckKinds([]sinks.Kind{kind}); err != nil {
+		if err := builtInKinds().With(kind).Check(); err != nil {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestANameIsFoundBeforeAnAlias(t *testing.T) {
+	known := config.BuiltIn(sinks.Kind{Name: "a", Aliases: []string{"b", "x"}}).With(sinks.Kind{Name: "b", Aliases: []string{"a", "x", "y"}})
+	for name, want := range map[string]string{"A": "a", "b": "b", "x": "a", "y": "b", "z": ""} {
+		if kind, found := known.Find(name); kind.Name != want || found != (want != "") {
+			t.Errorf("%s: found %q, want %q", name, kind.Name, want)
 		}
 	}
 }

@@ -1,10 +1,11 @@
-package sinkbuild_test
+package validate_test
 
 import (
 	"testing"
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/sinks/kinds"
 )
 
 func TestOnlyTheMappingsOwnColumnsGetAWarningAboutTheirType(t *testing.T) {
@@ -19,7 +20,7 @@ mapping = { schema = { subject = "t-value", version = 1 }, columns = [{ name = "
 		`iceberg = { catalog = "http://127.0.0.1:1", table = "n.t", mode = "upsert", key = ["id"] }`,
 		`file = { dir = "/out", format = "parquet" }`,
 	} {
-		file, err := config.Parse("forebay.toml", []byte(start+kind))
+		file, err := config.Parse("forebay.toml", []byte(start+kind), config.BuiltIn(kinds.All()...))
 		if err != nil {
 			t.Fatal(err)
 		}
