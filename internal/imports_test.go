@@ -52,6 +52,8 @@ var allowed = map[string][]string{
 	setup + "tomldoc":      {setup + "dryrun"},
 	setup + "scaffold":     {gateway + "config", setup + "connect", setup + "dryrun", setup + "tomldoc", setup + "topicsample", setup + "validate", "sinks"},
 	delivery + "sinkbuild": {gateway + "config", "internal/poison", "internal/readback", "internal/api", "internal/typed", "sinks"},
+	inspect + "display":    {"internal/api"},
+	inspect + "statusview": {inspect + "display", "internal/api"},
 	inspect + "support":    {gateway + "config/resources", "internal/api"},
 	inspect + "support/gather": {
 		gateway + "config", recovery + "waltool", inspect + "support", "internal/api", storage + "datadir",

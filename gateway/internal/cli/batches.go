@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/internal/api"
 	"forebay/internal/api/apiclient"
 	"forebay/internal/base/terminal"
@@ -86,7 +87,7 @@ func batchTable(t *terminal.Table, batches []api.Batch) {
 		g.Columns = slices.Insert(g.Columns, letterColumn, terminal.Column{Title: "LETTERS"})
 	}
 	for _, b := range batches {
-		cells := []any{batchCell(b.ID), timeCell(t.Screen, &b.CutAt), b.Records, bytesText(b.Bytes)}
+		cells := []any{display.BatchCell(b.ID), display.TimeCell(t.Screen, &b.CutAt), b.Records, display.Bytes(b.Bytes)}
 		if len(b.Sinks) == 0 {
 			g.Row(cells...)
 		}
@@ -95,7 +96,7 @@ func batchTable(t *terminal.Table, batches []api.Batch) {
 			if letters {
 				cells = append(cells, lettersFor(b, s.Name))
 			}
-			g.Row(append(cells, s.State, s.Attempts, timeCell(t.Screen, s.StartedAt), timeCell(t.Screen, s.DoneAt), s.Error)...)
+			g.Row(append(cells, s.State, s.Attempts, display.TimeCell(t.Screen, s.StartedAt), display.TimeCell(t.Screen, s.DoneAt), s.Error)...)
 			cells = []any{" ", " ", " ", " "}
 		}
 	}

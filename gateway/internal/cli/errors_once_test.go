@@ -21,9 +21,14 @@ func claimedByEight(d *harness, cluster string) {
 	d.await("both records in every sink", func() bool {
 		status, _ := d.client.Status(d.t.Context())
 		written := int64(0)
-		for _, s := range sumSinks(status) {
-			if s.Counts != nil && s.Behind == 0 {
-				written += s.Counts.Written
+		for _, lane := range status.Lanes {
+			for _, s := range lane.Sinks {
+				if s.Behind > 0 {
+					return false
+				}
+				if s.Counts != nil && s.LastSuccess != nil {
+					written += s.Counts.Written
+				}
 			}
 		}
 		return written == 2*8

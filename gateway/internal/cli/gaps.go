@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/internal/api"
 	"forebay/internal/api/apiclient"
 	"forebay/internal/base/hint"
@@ -77,7 +78,7 @@ func (p *program) printGivenUp(ctx context.Context, client *apiclient.Client) {
 		}
 	}
 	for _, g := range status.GivenUp {
-		fmt.Fprintf(p.err, "%s (adoption at %s): %s\n", g.Kind, timeText(&g.At), g.Text)
+		fmt.Fprintf(p.err, "%s (adoption at %s): %s\n", g.Kind, display.Time(&g.At), g.Text)
 	}
 }
 
@@ -95,7 +96,7 @@ func gapRows(gaps []api.Gap) (rows [][]any) {
 		case g.Rewound:
 			state = "no gap: read before Kafka lost it"
 		}
-		rows = append(rows, []any{g.Topic, g.Partition, g.First, g.Last, g.Reason, timeText(g.At), state})
+		rows = append(rows, []any{g.Topic, g.Partition, g.First, g.Last, g.Reason, display.Time(g.At), state})
 	}
 	return rows
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/gateway/internal/setup/connect"
 	"forebay/gateway/internal/setup/scaffold"
 	"forebay/internal/base/preflight"
@@ -78,7 +79,7 @@ func importLines(t *terminal.Table, result *scaffold.Imported) {
 		return
 	}
 	t.Line("")
-	t.Wrapped("", fmt.Sprintf("Created %s for %d of %s.", createdFiles(result.Written), len(imported), count(len(result.Connectors)-len(sources), "sink connector")))
+	t.Wrapped("", fmt.Sprintf("Created %s for %d of %s.", createdFiles(result.Written), len(imported), display.Count(len(result.Connectors)-len(sources), "sink connector")))
 	cutoverLines(t, result.Written, early)
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/gateway/internal/inspect/statusview"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 	"forebay/internal/record"
@@ -16,7 +17,7 @@ func TestTablesShowLetters(t *testing.T) {
 		out    strings.Builder
 	)
 	err := format.write(&out, nil, func(table *terminal.Table) {
-		sinksTable(table, []api.Lane{{Sinks: []api.Sink{{Name: "a", Configured: true, Dropped: 5, Sent: 6, Redriven: 7}}}}, true)
+		statusview.SinksTable(table, []api.Lane{{Sinks: []api.Sink{{Name: "a", Configured: true, Dropped: 5, Sent: 6, Redriven: 7}}}}, true)
 		table.Line("")
 		batchTable(table, []api.Batch{{
 			Sinks:   []api.BatchSink{{Name: "a", State: "done"}, {Name: "dead", State: "waiting"}},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 	"forebay/receiver"
@@ -59,14 +60,14 @@ func lagTable(t *terminal.Table, lag api.Lag) {
 	t.Row("TOPIC", "PARTITION", "NEXT", "END", "LAG", "AGE", "OLDEST WAITING", "STATE")
 	var total api.PartitionLag
 	for _, q := range lag.Partitions {
-		t.Row(q.Topic, offsetText(int64(q.Partition)), offsetText(q.Next), offsetText(q.End), offsetText(q.Lag), ageText(q), timeText(q.Oldest), q.State)
+		t.Row(q.Topic, display.Offset(int64(q.Partition)), display.Offset(q.Next), display.Offset(q.End), display.Offset(q.Lag), ageText(q), display.Time(q.Oldest), q.State)
 		total.Lag += max(q.Lag, 0)
 		if q.Oldest != nil && (total.Oldest == nil || q.Oldest.Before(*total.Oldest)) {
 			total.Oldest, total.AgeSeconds = q.Oldest, q.AgeSeconds
 		}
 	}
 	if len(lag.Problems) == 0 {
-		t.Row("all", "", "", "", total.Lag, ageText(total), timeText(total.Oldest), "")
+		t.Row("all", "", "", "", total.Lag, ageText(total), display.Time(total.Oldest), "")
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/topicinfo"
+	"forebay/gateway/internal/inspect/display"
 	"forebay/gateway/internal/recovery/adopt"
 	"forebay/internal/base/setting"
 	"forebay/internal/base/terminal"
@@ -115,7 +116,7 @@ func (p *program) adopt(c *cobra.Command, run *adopt.Command, dryRun bool, outpu
 
 func adoptionTable(t *terminal.Table, plan *adopt.Plan) {
 	const shown = 6 // partitions; the JSON has all
-	t.Line("The new log has %s and starts at batch %d.", count(int(plan.Lanes), "lane"), plan.FirstBatch)
+	t.Line("The new log has %s and starts at batch %d.", display.Count(int(plan.Lanes), "lane"), plan.FirstBatch)
 	t.Line("")
 	t.Row("SINK", "GOES ON WITH", "OFFSETS TO COME", "FROM")
 	for _, s := range plan.Sinks {

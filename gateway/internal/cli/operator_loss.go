@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"forebay/gateway/internal/inspect/display"
 	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
@@ -11,7 +12,7 @@ func recoveryTable(t *terminal.Table, r *waltool.Recovery) {
 	t.Line("")
 	t.Row("LANE", "LAST ENTRY", "TERM", "KNOWN UNTIL", "LAST BATCH", "NOT CUT YET")
 	for _, l := range r.Lanes {
-		t.Row(l.Lane, l.Last, l.Term, timeText(&l.KnownUntil), api.ShortBatch(l.LastBatch), count(int(l.OpenRecords), "record"))
+		t.Row(l.Lane, l.Last, l.Term, display.Time(&l.KnownUntil), api.ShortBatch(l.LastBatch), display.Count(int(l.OpenRecords), "record"))
 	}
 	t.Line("")
 	t.Line("The other nodes may have had later entries, which are lost. Forebay will consume their records from")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/internal/api"
 	"forebay/internal/api/apiclient"
 	"forebay/internal/base/terminal"
@@ -53,7 +54,7 @@ rolling restart.`,
 }
 
 func peersTable(t *terminal.Table, c api.Cluster) {
-	t.Line("gateway %s: %s, %s; reported by %s", c.Gateway, count(len(c.Members), "node"), count(int(c.Lanes), "lane"), c.Node)
+	t.Line("gateway %s: %s, %s; reported by %s", c.Gateway, display.Count(len(c.Members), "node"), display.Count(int(c.Lanes), "lane"), c.Node)
 	for _, problem := range c.Problems {
 		t.Line("problem: %s", terminal.Plain(problem))
 	}
@@ -112,13 +113,3 @@ func laneRow(t *terminal.Table, c api.Cluster, lane uint32) {
 	}
 	t.Row(lane, cmp.Or(c.Leader(lane), "none"), preferred, strings.Join(votes, " "), strings.Join(learners, ", "))
 }
-
-// count formats a number with its noun: "1 node", "3 nodes".
-func count(n int, noun string) string {
-	if n != 1 {
-		noun = cmp.Or(irregularPlurals[noun], noun+"s")
-	}
-	return fmt.Sprintf("%d %s", n, noun)
-}
-
-var irregularPlurals = map[string]string{"batch": "batches", "entry": "entries"}

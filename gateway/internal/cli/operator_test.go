@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"forebay/gateway/internal/inspect/statusview/statustest"
 	"forebay/gateway/internal/server/admin"
 	"forebay/internal/api"
 )
@@ -55,7 +56,7 @@ func newFakeCluster(away bool) *fakeCluster {
 		}
 		f.cluster.Members = append(f.cluster.Members, m)
 	}
-	f.status = manyLanes()
+	f.status = statustest.ManyLanes()
 	if away {
 		gone := &f.cluster.Members[2]
 		gone.Reachable, gone.Lanes[2].Role = false, api.RoleFollower
@@ -171,31 +172,6 @@ func (f *fakeCluster) TransferLead(_ context.Context, lane uint32, to string) (a
 
 func (f *fakeCluster) StepDown(_ context.Context, node string) (api.Change, error) {
 	return api.Change{Did: node + " leads nothing", Then: []string{"it takes nothing back for 5m"}}, nil
-}
-
-// manyLanes is the status of three lanes in full work.
-func manyLanes() api.Status {
-	success := time.Date(2026, 3, 1, 12, 30, 5, 10e6, time.UTC)
-	s := api.Status{Gateway: "clicks", Node: "n1", Version: "0.2.0", LogID: "01020300", Ready: true, Reasons: []string{}}
-	for k := range uint32(3) {
-		leader := fmt.Sprintf("n%d", k+1)
-		lane := api.Lane{
-			Lane: k, Role: api.RoleFollower, Leader: leader, Preferred: leader, From: leader, Term: 7,
-			Log:     api.Log{First: 1, Last: 90_000, Floor: 80_000, Bytes: int64(k+1) << 30},
-			Intake:  api.Intake{RecordsPerSecond: 1700, BytesPerSecond: 1.7 * (1 << 20), Limit: 5000, HeldBy: "maxRate"},
-			Batches: api.Batches{LastCut: fmt.Sprintf("%d-%020d", k, 42+k), Active: int(k), IntervalSeconds: 5},
-			Sinks: []api.Sink{
-				{Name: "files", Cursor: fmt.Sprintf("%d-%020d", k, 43), State: "idle", LastSuccess: &success, Configured: true},
-				{Name: "pages", Cursor: fmt.Sprintf("%d-%020d", k, 41+k), State: "delivering", Configured: true, Behind: 2, BehindSeconds: 6},
-			},
-		}
-		for p := int32(k); p < 4; p += 3 {
-			lane.Partitions = append(lane.Partitions, api.Partition{Topic: "user-behavior-topic", Partition: p, Next: 1000, End: 1010 + int64(k), State: "consuming"})
-		}
-		s.Lanes = append(s.Lanes, lane)
-	}
-	s.Lanes[0].Role = api.RoleLeader
-	return s
 }
 
 // apiOf serves a node's API with one fixed token, and with open reading.

@@ -4,13 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"forebay/internal/api"
 	"forebay/internal/base/hint"
 	"forebay/internal/base/terminal"
 )
@@ -73,37 +70,23 @@ func (p *program) render(o output, data any, fill func(*terminal.Table)) ([]byte
 	return text.Bytes(), err
 }
 
-func bytesText(n int64) string {
-	units := []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB"}
-	value, unit := float64(n), 0
-	for value >= 1024 && unit < len(units)-1 {
-		value, unit = value/1024, unit+1
-	}
-	if unit == 0 {
-		return fmt.Sprintf("%d B", n)
-	}
-	return fmt.Sprintf("%.1f %s", value, units[unit])
-}
+// rewordedCell is a table cell whose released text is kept for pipes, because scripts may match it.
+type rewordedCell struct{ piped, terminal string }
 
-func timeText(t *time.Time) string {
-	if t == nil || t.IsZero() {
-		return ""
+var (
+	detachedFrom = rewordedCell{
+		piped:    "none: it goes on from Kafka, and needs no --sink-has",
+		terminal: "none: it resumes from Kafka, and does not need --sink-has",
 	}
-	return t.UTC().Format("2006-01-02T15:04:05.000Z")
-}
-
-// timeCell is a time in UTC. Its short form is the time of day, or the date if it is far from now.
-func timeCell(s terminal.Screen, at *time.Time) terminal.Brief {
-	full := timeText(at)
-	switch {
-	case full == "":
-		return terminal.Brief{}
-	case s.Now.Sub(*at).Abs() < 20*time.Hour:
-		return terminal.Brief{Full: full, Short: at.UTC().Format("15:04:05Z")}
+	moreInBatch = rewordedCell{
+		piped:    "in this batch, which --all parks too",
+		terminal: "in this batch; use --all to park them too",
 	}
-	return terminal.Brief{Full: full, Short: at.UTC().Format("2006-01-02")}
-}
+)
 
-func batchCell(name string) terminal.Brief {
-	return terminal.Brief{Full: name, Short: api.ShortBatch(name)}
+func (c rewordedCell) on(screen terminal.Screen) string {
+	if screen.Terminal {
+		return c.terminal
+	}
+	return c.piped
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/internal/api"
 	"forebay/internal/api/apiclient"
 	"forebay/internal/base/terminal"
@@ -49,7 +50,7 @@ func (p *program) parkedListCommand() *cobra.Command {
 					id = api.Place{Lane: q.Lane, At: q.ID}.String()
 				}
 				redacted = redacted || record.IsRedacted(q.Reason)
-				rows = append(rows, []any{id, q.Sink, q.Batch, q.Topic, q.Partition, q.Offset, q.Bytes, timeText(&q.At), q.Reason})
+				rows = append(rows, []any{id, q.Sink, q.Batch, q.Topic, q.Partition, q.Offset, q.Bytes, display.Time(&q.At), q.Reason})
 			}
 			return rows
 		},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/internal/base/preflight"
 	"forebay/internal/base/terminal"
 )
@@ -54,7 +55,7 @@ func startShares(receivers ...preflight.ReceiverPlan) map[preflight.StartReason]
 
 func (s startShare) describe(reason preflight.StartReason) string {
 	return fmt.Sprintf("%s of %s %s, with %s to consume",
-		count(s.partitions, "partition"), preflight.List(s.topics), startPhrases[reason], count(int(s.records), "record"))
+		display.Count(s.partitions, "partition"), preflight.List(s.topics), startPhrases[reason], display.Count(int(s.records), "record"))
 }
 
 func receiverPlanLines(receivers []preflight.ReceiverPlan) (lines []string) {
@@ -63,7 +64,7 @@ func receiverPlanLines(receivers []preflight.ReceiverPlan) (lines []string) {
 		for _, reason := range slices.Sorted(maps.Keys(shares)) {
 			share := shares[reason]
 			lines = append(lines, fmt.Sprintf("receivers %s start %s %s, with %s to consume",
-				preflight.List(share.receivers), count(share.partitions, "partition"), startPhrases[reason], count(int(share.records), "record")))
+				preflight.List(share.receivers), display.Count(share.partitions, "partition"), startPhrases[reason], display.Count(int(share.records), "record")))
 		}
 		return lines
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/internal/base/preflight"
 )
 
@@ -111,12 +112,12 @@ func sinkPlanSummary(sinks []preflight.SinkPlan) []string {
 			}
 		}
 	}
-	lines := phrases{fmt.Sprintf("covers %s and %s; -o json has all details", count(len(sinks), "sink"), count(topics, "topic"))}
+	lines := phrases{fmt.Sprintf("covers %s and %s; -o json has all details", display.Count(len(sinks), "sink"), display.Count(topics, "topic"))}
 	counted := func(tables []string) string {
 		if len(tables) == 0 {
 			return ""
 		}
-		return count(len(tables), "table") + ": " + preflight.List(tables)
+		return display.Count(len(tables), "table") + ": " + preflight.List(tables)
 	}
 	lines.add("NEW topics for %s", preflight.List(gained))
 	lines.add("writes without changing the columns of %s", counted(unchanged))

@@ -2,15 +2,14 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/statusview"
 	"forebay/internal/api"
 	"forebay/internal/api/apiclient"
 	"forebay/internal/base/terminal"
-	"forebay/internal/record"
 )
 
 func (p *program) receiverLimitCommand() *cobra.Command {
@@ -61,7 +60,7 @@ passed or you run the command with --clear.`,
 				if len(limits.Limits) == 0 {
 					t.Line("no rate overrides are active")
 				}
-				overrideLines(t, &api.ConfigStatus{Limits: limits.Limits})
+				statusview.OverrideLines(t, &api.ConfigStatus{Limits: limits.Limits})
 			})
 		},
 	}
@@ -79,27 +78,4 @@ func askLimits(c *cobra.Command, client *apiclient.Client, request api.LimitRequ
 		return client.LimitRate(c.Context(), request)
 	}
 	return client.RateLimits(c.Context(), request.Receiver)
-}
-
-// overrideLines shows the limits that override the file. c may be nil.
-func overrideLines(t *terminal.Table, c *api.ConfigStatus) {
-	if c == nil {
-		return
-	}
-	rate := func(n int64) string {
-		if n == 0 {
-			return "unlimited"
-		}
-		return fmt.Sprintf("%d/s", n)
-	}
-	for _, l := range c.Limits {
-		of, until := "", "until it is cleared"
-		if l.Receiver != record.DefaultReceiver {
-			of = " of receiver " + l.Receiver
-		}
-		if l.Until != nil {
-			until = "until " + l.Until.UTC().Format(time.RFC3339)
-		}
-		t.Wrapped("override: ", fmt.Sprintf("maxRate%s is %s %s (configured: %s); set by %s", of, rate(l.MaxRate), until, rate(l.FileRate), l.Who))
-	}
 }

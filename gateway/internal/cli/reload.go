@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/display"
+	"forebay/gateway/internal/inspect/statusview"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 )
@@ -103,7 +105,7 @@ func reloadedLines(t *terminal.Table, r api.Reloaded) {
 	for _, text := range r.NotInForce {
 		t.Wrapped("not yet in effect: ", text)
 	}
-	overrideLines(t, &api.ConfigStatus{Limits: r.Limits})
+	statusview.OverrideLines(t, &api.ConfigStatus{Limits: r.Limits})
 }
 
 func changeLines(t *terminal.Table, changes []api.KeyChange) {
@@ -163,12 +165,12 @@ func historyLines(t *terminal.Table, events []api.ConfigEvent) {
 		t.Line("no reloads or rate overrides have been recorded")
 	}
 	for _, e := range events {
-		line := fmt.Sprintf("revision %d, %s: %s by %s", e.Revision, timeText(&e.At), e.Kind, e.Who)
+		line := fmt.Sprintf("revision %d, %s: %s by %s", e.Revision, display.Time(&e.At), e.Kind, e.Who)
 		if e.Kind == api.EventAdopt {
-			line = fmt.Sprintf("revision %d, %s: %s adopted the configuration", e.Revision, timeText(&e.At), e.Who)
+			line = fmt.Sprintf("revision %d, %s: %s adopted the configuration", e.Revision, display.Time(&e.At), e.Who)
 		}
 		if e.Kind == api.EventMapping {
-			line = timeText(&e.At) + ": a mapping was changed by a restart or a resume"
+			line = display.Time(&e.At) + ": a mapping was changed by a restart or a resume"
 		}
 		if e.Fingerprint != "" {
 			line += ", fingerprint " + e.Fingerprint

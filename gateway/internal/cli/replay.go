@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"forebay/gateway/internal/delivery/topicinfo"
+	"forebay/gateway/internal/inspect/display"
 	"forebay/gateway/internal/recovery/replay"
 	"forebay/internal/api"
 	"forebay/internal/base/hint"
@@ -115,7 +116,7 @@ func (p *program) replay(ctx context.Context, cfg replay.Config, output textOutp
 		stderr.Lock()
 		defer stderr.Unlock()
 		if !prints || !onTerminal {
-			progress.Showf("%d of %d batches, %d records, %s", c.Written+c.Found, c.Batches, c.Records, bytesText(c.Bytes))
+			progress.Showf("%d of %d batches, %d records, %s", c.Written+c.Found, c.Batches, c.Records, display.Bytes(c.Bytes))
 		}
 	}
 	cfg.Kafka = topicinfo.KafkaReader
@@ -136,10 +137,10 @@ func replayText(r *replay.Result, refused string) string {
 	return terminal.Render(terminal.Screen{}, func(t *terminal.Table) {
 		t.Row("LANE", "BATCHES", "FIRST", "CUT AT", "LAST", "CUT AT")
 		for _, s := range r.Lanes {
-			t.Row(s.Lane, s.Batches, api.ShortBatch(s.First), timeText(&s.FirstCut), api.ShortBatch(s.Last), timeText(&s.LastCut))
+			t.Row(s.Lane, s.Batches, api.ShortBatch(s.First), display.Time(&s.FirstCut), api.ShortBatch(s.Last), display.Time(&s.LastCut))
 		}
 		what := fmt.Sprintf("%s (%s) in %s; destination: %s",
-			count(int(r.Records), "record"), bytesText(r.Bytes), count(int(r.Written), "batch"), r.Destination)
+			display.Count(int(r.Records), "record"), display.Bytes(r.Bytes), display.Count(int(r.Written), "batch"), r.Destination)
 		switch {
 		case r.Batches == 0:
 			t.Line("the range contains no batches, so nothing was written")

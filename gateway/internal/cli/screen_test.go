@@ -8,6 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"forebay/gateway/internal/inspect/statusview"
+	"forebay/gateway/internal/inspect/statusview/statustest"
 	"forebay/gateway/internal/server/page/pagetest"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
@@ -19,7 +21,7 @@ func TestTablesFitTheScreen(t *testing.T) {
 	name := rapid.StringMatching(`[a-z][a-z.-]{3,60}`)
 	offset := rapid.Int64Range(-1, 1e13)
 	rapid.Check(t, func(t *rapid.T) {
-		s := manyLanes()
+		s := statustest.ManyLanes()
 		s.Lanes = s.Lanes[:rapid.IntRange(1, 3).Draw(t, "lanes")]
 		sink, topic := name.Draw(t, "sink"), name.Draw(t, "topic")
 		words := rapid.SliceOfN(rapid.StringMatching(`[a-z]{1,12}`), 1, 60).Draw(t, "error")
@@ -38,12 +40,16 @@ func TestTablesFitTheScreen(t *testing.T) {
 			{Name: sink, State: "delivering", Attempts: 1000, StartedAt: &at, Error: strings.Join(words, " ")},
 		}}}
 		on := terminal.Screen{Width: rapid.IntRange(80, 200).Draw(t, "width"), Now: at}
+		view, err := statusview.Scope{}.Narrow(s)
+		if err != nil {
+			t.Fatal(err)
+		}
 		for _, c := range []struct {
 			fill func(*terminal.Table)
 			must []string
 		}{
-			{layOut(scopedStatus{Status: s, whole: s.Lanes}, on).fill, []string{topic, "retrying", "outOfRange"}},
-			{func(t *terminal.Table) { sinksTable(t, s.Lanes, true) }, []string{"retrying"}},
+			{view.Report(on), []string{topic, "retrying", "outOfRange"}},
+			{func(t *terminal.Table) { statusview.SinksTable(t, s.Lanes, true) }, []string{"retrying"}},
 			{func(t *terminal.Table) { batchTable(t, batches) }, []string{"delivering", "123456789"}},
 		} {
 			var out bytes.Buffer

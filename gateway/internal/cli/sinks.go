@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/statusview"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 	"forebay/internal/record"
@@ -80,7 +81,7 @@ nothing.`,
 			for _, lane := range lanes {
 				sinks = append(sinks, lane.Sinks...)
 			}
-			return r.output.writeOn(p.out, p.screenOf(c), sinks, func(t *terminal.Table) { sinksTable(t, lanes, true) })
+			return r.output.writeOn(p.out, p.screenOf(c), sinks, func(t *terminal.Table) { statusview.SinksTable(t, lanes, true) })
 		},
 	}
 	r.register(p, c)

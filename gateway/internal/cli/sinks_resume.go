@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/display"
+	"forebay/gateway/internal/inspect/statusview"
 	"forebay/internal/api"
 	"forebay/internal/api/apiclient"
 	"forebay/internal/base/terminal"
@@ -146,7 +148,7 @@ func (o resumeOrder) selected(ctx context.Context) (names []string, leftOut map[
 		return nil, nil, &exitError{exitTryAgain, fmt.Errorf("cannot select sinks because the node has not opened its log: %s", strings.Join(status.Reasons, "; "))}
 	}
 	status.KeepProblems(func(f api.Finding) bool { return slices.Contains(o.codes, string(f.Code)) })
-	names, leftOut = sinksOf(status.Problems), map[string]error{}
+	names, leftOut = statusview.SinksOf(status.Problems), map[string]error{}
 	for _, name := range names {
 		if status.IsInRewind(name) {
 			leftOut[name] = fmt.Errorf("not resumed, because its rewind is waiting for you: run `forebay status --sink %s` to see the next step", name)
@@ -220,5 +222,5 @@ func (r resumeReport[R]) failure() error {
 	for _, failed := range r.Failed {
 		names = append(names, failed.Sink)
 	}
-	return fmt.Errorf("the command failed for %d of %s: %s", len(names), count(len(names)+len(r.Sinks), "sink"), strings.Join(names, ", "))
+	return fmt.Errorf("the command failed for %d of %s: %s", len(names), display.Count(len(names)+len(r.Sinks), "sink"), strings.Join(names, ", "))
 }

@@ -123,15 +123,3 @@ func (p *program) rewindScreen(c *cobra.Command) terminal.Screen {
 	}
 	return terminal.Screen{}
 }
-
-// rewoundState is the state of a sink that has yet to reach its old cursor.
-func rewoundState(s api.Sink) terminal.Brief {
-	switch s.Rewind.State {
-	case api.RewindWaiting:
-		return terminal.Brief{Full: "rewound, waits for resume", Short: "rewound"}
-	case api.RewindIncomplete:
-		return terminal.Brief{Full: "partly rewound", Short: "partly rewound"}
-	}
-	progress := fmt.Sprintf("%d/%d", s.Rewind.Done, s.Rewind.Batches)
-	return terminal.Brief{Full: s.State + ", rewind " + progress, Short: s.State + " " + progress}
-}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 )
@@ -34,11 +35,12 @@ func (r *rewindReport) fit(on terminal.Screen, fill func(*terminal.Table)) {
 	// A statement that is shorter than its replacement stays.
 	const shortSQL = 4
 	r.withoutSQL = !on.Fits(fill) && len(r.sqlLines()) > shortSQL
-	on.Grow(&r.topics, min(len(sumRewound(r.Partitions)), mostTopics), fill)
+	const maxTopics = 10
+	on.Grow(&r.topics, min(len(sumRewound(r.Partitions)), maxTopics), fill)
 }
 
 func (r *rewindReport) repairedLines(t *terminal.Table, deleted int64) {
-	rows, records := count(int(deleted), "row"), count(int(r.Records), "record")
+	rows, records := display.Count(int(deleted), "row"), display.Count(int(r.Records), "record")
 	if r.DryRun {
 		t.Wrapped("", fmt.Sprintf("sink %s passed the checks: %s would be deleted, and %s would be redelivered", r.Sink, rows, records))
 	} else {
@@ -67,7 +69,7 @@ func (r *rewindReport) rewoundLines(t *terminal.Table) {
 		t.Wrapped("", fmt.Sprintf("sink %s %s back at %s, and remains paused", r.Sink, is, r.To))
 	case r.From != "":
 		t.Wrapped("", fmt.Sprintf("sink %s %s paused and set to backfill from %s in Kafka", r.Sink, is, r.From))
-		t.Line("to be redelivered: up to %s", count(int(r.Records), "record"))
+		t.Line("to be redelivered: up to %s", display.Count(int(r.Records), "record"))
 		r.expiryLine(t)
 		r.partitionLines(t)
 	default:
@@ -93,25 +95,25 @@ func (r *rewindReport) rewoundLines(t *terminal.Table) {
 
 func (r *rewindReport) refusedLines(t *terminal.Table) {
 	if r.From != "" && r.Refused > 0 {
-		t.Line("excluded: %s that the sink dropped or skipped", count(int(r.Refused), "record"))
+		t.Line("excluded: %s that the sink dropped or skipped", display.Count(int(r.Refused), "record"))
 		return
 	}
 	if r.Retried > 0 {
-		t.Line("retried: %s that the sink previously refused", count(int(r.Retried), "record"))
+		t.Line("retried: %s that the sink previously refused", display.Count(int(r.Retried), "record"))
 	}
 	if r.Retriable > 0 {
-		t.Wrapped("excluded: ", count(int(r.Retriable), "record")+" that the sink refused. Use --with-refused to include refused records")
+		t.Wrapped("excluded: ", display.Count(int(r.Retriable), "record")+" that the sink refused. Use --with-refused to include refused records")
 	} else if r.Refused > 0 {
-		t.Wrapped("excluded: ", count(int(r.Refused), "record")+" that the sink refused, unless redriven")
+		t.Wrapped("excluded: ", display.Count(int(r.Refused), "record")+" that the sink refused, unless redriven")
 	}
 }
 
 func (r *rewindReport) comesAgainLines(t *terminal.Table) {
 	if r.Batches > 0 {
-		t.Wrapped("", fmt.Sprintf("to be redelivered: %s in batches cut since %s", count(int(r.Records), "record"), timeText(r.Since)))
+		t.Wrapped("", fmt.Sprintf("to be redelivered: %s in batches cut since %s", display.Count(int(r.Records), "record"), display.Time(r.Since)))
 	}
 	r.refusedLines(t)
-	t.Line("the log retains these batches, and has space for another %s", bytesText(r.RoomBytes))
+	t.Line("the log retains these batches, and has space for another %s", display.Bytes(r.RoomBytes))
 }
 
 func (r *rewindReport) expiryLine(t *terminal.Table) {
@@ -171,7 +173,7 @@ func (r *rewindReport) topicsTable(t *terminal.Table) {
 	if r.topics > 0 {
 		t.Grid(g)
 	}
-	t.Wrapped("", fmt.Sprintf("... %s of %s in total (--all)", count(partitions, "partition"), count(len(topics), "topic")))
+	t.Wrapped("", fmt.Sprintf("... %s of %s in total (--all)", display.Count(partitions, "partition"), display.Count(len(topics), "topic")))
 }
 
 // numbered matches a word that names a partition, an offset, a lane or a time.
@@ -181,6 +183,7 @@ var numbered = regexp.MustCompile(`\S*\d\S*`)
 // the first. flags says what shows the others.
 func (r *rewindReport) warningLines(t *terminal.Table, flags string) {
 	shapeOf := func(text string) string { return numbered.ReplaceAllString(text, "") }
+	const label = "warning: "
 	alike := map[string]int{}
 	for _, text := range r.Warnings {
 		alike[shapeOf(text)]++
@@ -189,10 +192,10 @@ func (r *rewindReport) warningLines(t *terminal.Table, flags string) {
 		n := alike[shapeOf(text)]
 		switch {
 		case !r.brief || n == 1:
-			t.Wrapped("warning: ", text)
+			t.Wrapped(label, text)
 		case n > 1:
-			t.Wrapped("warning: ", text)
-			t.Wrapped(problemIndent, fmt.Sprintf("... %d more like it (%s)", n-1, flags))
+			t.Wrapped(label, text)
+			t.Wrapped(strings.Repeat(" ", len(label)), fmt.Sprintf("... %d more like it (%s)", n-1, flags))
 			delete(alike, shapeOf(text))
 		}
 	}
@@ -205,7 +208,7 @@ func (r *rewindReport) sqlLines() []string {
 func (r *rewindReport) deletionLines(t *terminal.Table) {
 	rows := "rows"
 	if r.Matches != nil {
-		rows = count(int(*r.Matches), "row")
+		rows = display.Count(int(*r.Matches), "row")
 	}
 	when := "After the rewind"
 	if r.From != "" {
@@ -213,7 +216,7 @@ func (r *rewindReport) deletionLines(t *terminal.Table) {
 	}
 	if r.withoutSQL {
 		t.Wrapped("", fmt.Sprintf("%s, delete the %s to be redelivered. The SQL has %s in %s. To print it, run:",
-			when, rows, count(len(r.Statements), "statement"), count(len(r.sqlLines()), "line")))
+			when, rows, display.Count(len(r.Statements), "statement"), display.Count(len(r.sqlLines()), "line")))
 		t.Line("  `%s`", r.commandForAll())
 		return
 	}

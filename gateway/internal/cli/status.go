@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/statusview"
 	"forebay/internal/api"
 	"forebay/internal/api/apiclient"
 	"forebay/internal/notice"
@@ -15,7 +16,7 @@ func (p *program) statusCommand() *cobra.Command {
 	var (
 		r            remote
 		only         laneFlag
-		scope        statusScope
+		scope        statusview.Scope
 		watch, check bool
 	)
 	c := &cobra.Command{
@@ -52,19 +53,21 @@ printed in full. Set COLUMNS to override the width.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			client := r.client()
-			ask := func(ctx context.Context) (scopedStatus, error) { return askStatus(ctx, client, &only, &scope) }
+			fetch := func(ctx context.Context) (statusview.View, error) {
+				return fetchStatus(ctx, client, &only, scope)
+			}
 			if watch && check {
 				return usageError{errors.New("--watch and --check cannot be used together, because --watch runs until it is interrupted")}
 			}
 			if watch {
-				return p.watchStatus(c, r.output, ask)
+				return p.watchStatus(c, r.output, fetch)
 			}
-			status, err := ask(c.Context())
+			status, err := fetch(c.Context())
 			if err != nil {
 				return err
 			}
-			on := p.screenOf(c)
-			err = r.output.writeOn(p.out, on, status.Status, layOut(status, on).fill)
+			screen := p.screenOf(c)
+			err = r.output.writeOn(p.out, screen, status.Status, status.Report(screen))
 			if err != nil || !check {
 				return err
 			}
@@ -73,28 +76,53 @@ printed in full. Set COLUMNS to override the width.`,
 	}
 	r.register(p, c)
 	only.register(c)
-	scope.register(c)
+	scopeFlags(c, &scope)
 	c.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until you press Ctrl-C")
 	c.Flags().BoolVar(&check, "check", false, "exit with 4 if there are only warnings, and with 5 if there is an error")
 	return c
 }
 
-// askStatus returns the status of the selected lanes, sinks, topics and codes.
-func askStatus(ctx context.Context, client *apiclient.Client, only *laneFlag, scope *statusScope) (scopedStatus, error) {
+func scopeFlags(c *cobra.Command, scope *statusview.Scope) {
+	c.Flags().BoolVar(&scope.All, "all", false,
+		"show every lane, sink, partition and problem, even on a terminal")
+	c.Flags().StringSliceVar(&scope.Sinks, "sink", nil,
+		"show only the sink with this `NAME`, in every lane; can be repeated")
+	c.Flags().StringSliceVar(&scope.Topics, "topic", nil,
+		"show only the topic with this `NAME`, with all of its partitions; can be repeated")
+	c.Flags().StringSliceVar(&scope.Codes, "code", nil,
+		"show only the problems with this `CODE`, and the sinks that have them; can be repeated")
+	completeCodes(c, notice.Codes())
+}
+
+func completeCodes(c *cobra.Command, codes []notice.Code) {
+	var choices []string
+	for _, code := range codes {
+		choices = append(choices, cobra.CompletionWithDesc(string(code), code.Title()))
+	}
+	_ = c.RegisterFlagCompletionFunc("code", cobra.FixedCompletions(choices, cobra.ShellCompDirectiveNoFileComp))
+}
+
+// fetchStatus returns the status of the selected lanes, sinks, topics and codes.
+func fetchStatus(ctx context.Context, client *apiclient.Client, only *laneFlag, scope statusview.Scope) (statusview.View, error) {
 	status, err := client.DiagnosedStatus(ctx)
 	if err != nil {
-		return scopedStatus{}, err
+		return statusview.View{}, err
 	}
 	if only.given {
 		status.KeepProblems(func(f api.Finding) bool { return f.Concerns(only.lane) })
 	}
 	if status.Lanes, err = only.of(status); err != nil {
-		return scopedStatus{}, err
+		return statusview.View{}, err
 	}
-	return scope.narrow(status)
+	view, err := scope.Narrow(status)
+	if errors.Is(err, statusview.ErrUnknownCode) {
+		return view, usageError{err}
+	}
+	return view, err
 }
 
-// checkResult returns the exit code of --check as an error. The worst problem comes first.
+// checkResult returns the exit code of --check as an error. The problems must be sorted, with the
+// worst one first.
 func checkResult(problems []api.Finding) error {
 	switch {
 	case len(problems) == 0:

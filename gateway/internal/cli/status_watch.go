@@ -7,19 +7,20 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/statusview"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 )
 
 const watchEvery = time.Second
 
-// watchStatus shows the status until the command's context ends. If the node does not answer, it
-// shows that as a problem and asks again, because people often watch a restart.
-func (p *program) watchStatus(c *cobra.Command, o output, ask func(context.Context) (scopedStatus, error)) error {
+// watchStatus shows the status until the command's context ends. If the node does not respond, it
+// shows that as a problem and retries, because operators often watch a node while it restarts.
+func (p *program) watchStatus(c *cobra.Command, o output, fetch func(context.Context) (statusview.View, error)) error {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	for first := true; ; first = false {
-		status, unanswered := ask(c.Context())
+		status, unanswered := fetch(c.Context())
 		if c.Context().Err() != nil {
 			return nil
 		}
@@ -27,12 +28,9 @@ func (p *program) watchStatus(c *cobra.Command, o output, ask func(context.Conte
 		var fill func(*terminal.Table)
 		if unanswered != nil {
 			status.Status = api.UnansweredStatus(unanswered)
-			fill = func(t *terminal.Table) {
-				problemLines(t, status.Problems)
-				t.Line("")
-			}
+			fill = statusview.ProblemsFrame(status.Problems)
 		} else {
-			fill = frameOf(layOut(status, s), s)
+			fill = status.Frame(s)
 		}
 		var err error
 		if s.Terminal && o == outputTable {
@@ -53,12 +51,4 @@ func (p *program) watchStatus(c *cobra.Command, o output, ask func(context.Conte
 			return nil
 		}
 	}
-}
-
-// frameOf keeps the problems in sight. A redraw cuts off the end of a frame that is too long.
-func frameOf(l statusLayout, on terminal.Screen) func(*terminal.Table) {
-	if on.Fits(l.fill) {
-		return l.fill
-	}
-	return l.problemsFirst
 }

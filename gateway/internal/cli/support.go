@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/inspect/display"
 	"forebay/gateway/internal/inspect/support"
 	"forebay/gateway/internal/inspect/support/gather"
 	"forebay/internal/base/terminal"
@@ -91,7 +92,7 @@ before you share it.`,
 				support.Manifest
 			}{path, b.Manifest}
 			return f.output.write(summary, result, func(t *terminal.Table) {
-				t.Line("wrote %s: %s, with reports from %s", where, count(len(b.Files), "file"), count(len(b.Nodes), "running node"))
+				t.Line("wrote %s: %s, with reports from %s", where, display.Count(len(b.Files), "file"), display.Count(len(b.Nodes), "running node"))
 				for _, missing := range b.Missing {
 					t.Line("not included: %s", missing)
 				}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 )
@@ -131,7 +132,7 @@ func (t *tailPrinter) record(rec api.SeenRecord, header []byte) (err error) {
 		}
 		_, err = fmt.Fprintf(t.out, "%s\n", row)
 	default:
-		_, err = fmt.Fprintf(t.out, "%s  %s  %s\n", timeText(new(time.UnixMilli(rec.Timestamp))), name, contentsText(rec))
+		_, err = fmt.Fprintf(t.out, "%s  %s  %s\n", display.Time(new(time.UnixMilli(rec.Timestamp))), name, contentsText(rec))
 	}
 	t.printed++
 	return err
@@ -159,7 +160,7 @@ func contentsText(rec api.SeenRecord) string {
 	}
 	text = append(text, readableText(rec.Value)...)
 	if rec.Clipped {
-		text = fmt.Appendf(text, " … (%s in total)", bytesText(rec.Bytes))
+		text = fmt.Appendf(text, " … (%s in total)", display.Bytes(rec.Bytes))
 	}
 	return string(text)
 }

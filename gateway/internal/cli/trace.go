@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 	"forebay/internal/record"
@@ -84,7 +85,7 @@ func passageText(p api.Passage) string {
 	case p.CutAt == nil:
 		text += ", still open"
 	default:
-		text += ", cut at " + timeText(p.CutAt)
+		text += ", cut at " + display.Time(p.CutAt)
 	}
 	return text + map[api.Fate]string{api.FateDeadLetter: ", as a dead letter", api.FateRedriven: ", redriven"}[p.As]
 }

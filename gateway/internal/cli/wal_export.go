@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/storage/repair"
 )
@@ -60,7 +61,7 @@ func (p *program) walExport(ctx context.Context, at *place, what waltool.ExportR
 	if err != nil {
 		return offlineError(err)
 	}
-	text := fmt.Sprintf("%s written to %s\n", count(int(entries), "entry"), file)
+	text := fmt.Sprintf("%s written to %s\n", display.Count(int(entries), "entry"), file)
 	for _, r := range lacking {
 		text += fmt.Sprintf("damaged or missing, so not exported: %s\n", waltool.EntriesText(r.First, r.Last))
 	}
@@ -122,7 +123,7 @@ func (p *program) walImport(at *place, file string, output textOutput) error {
 	case done.Quarantine != "":
 		quarantine = filepath.Join(target.Dir, done.Quarantine)
 		text = fmt.Sprintf("%s restored in %s; the replaced files were moved to %s\n",
-			count(int(done.Entries), "entry"), count(len(done.Segments), "segment"), quarantine)
+			display.Count(int(done.Entries), "entry"), display.Count(len(done.Segments), "segment"), quarantine)
 	case len(done.Lacking) == 0:
 		text = "nothing to import: no entries are damaged or missing\n"
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/base/terminal"
 	"forebay/internal/storage/repair"
@@ -106,9 +107,9 @@ func listingTable(t *terminal.Table, l *waltool.Listing) {
 			t.Line("damaged: %s: the next start will move this snapshot aside if the state can be rebuilt from the log", s.Error)
 			continue
 		}
-		t.Line("snapshot of the state after entry %d, term %d, %s", s.Index, s.Term, bytesText(s.Bytes))
+		t.Line("snapshot of the state after entry %d, term %d, %s", s.Index, s.Term, display.Bytes(s.Bytes))
 	}
-	t.Line("%d segments, %s, synced up to entry %d", len(l.Segments), bytesText(l.Bytes), l.Synced)
+	t.Line("%d segments, %s, synced up to entry %d", len(l.Segments), display.Bytes(l.Bytes), l.Synced)
 	if s := l.State; s != nil {
 		t.Line("log %s of gateway %s; applied up to entry %d, term %d; floor: entry %d", s.LogID, s.Gateway,
 			s.Applied, s.Term, s.Floor)
@@ -132,7 +133,7 @@ func listingTable(t *terminal.Table, l *waltool.Listing) {
 		t.Line("")
 		t.Row("BATCH", "CUT AT", "RECORDS", "BYTES", "ENTRIES")
 		for _, b := range l.Batches {
-			t.Row(b.ID, timeText(&b.CutAt), b.Records, b.Bytes, waltool.RunText(b.FirstIndex, b.LastIndex))
+			t.Row(b.ID, display.Time(&b.CutAt), b.Records, b.Bytes, waltool.RunText(b.FirstIndex, b.LastIndex))
 		}
 	}
 	if len(l.Kinds) > 0 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/base/terminal"
 )
@@ -92,7 +93,7 @@ func verificationsTable(t *terminal.Table, all *waltool.Verifications) {
 }
 
 func verificationTable(t *terminal.Table, v *waltool.Verification) {
-	t.Line("%s: entries %d to %d, %d segments, %s", v.Dir, v.First, v.Last, v.Segments, bytesText(v.Bytes))
+	t.Line("%s: entries %d to %d, %d segments, %s", v.Dir, v.First, v.Last, v.Segments, display.Bytes(v.Bytes))
 	for _, damage := range v.Damage {
 		t.Line("damaged: %s", damage)
 	}
@@ -111,7 +112,7 @@ func verificationTable(t *terminal.Table, v *waltool.Verification) {
 		t.Line("%s", v.Torn)
 	default:
 		t.Line("intact: every entry was read and has a valid checksum; %s and %s were also verified",
-			count(int(v.Snapshots), "snapshot"), count(int(v.Batches), "batch"))
+			display.Count(int(v.Snapshots), "snapshot"), display.Count(int(v.Batches), "batch"))
 	}
 }
 
@@ -130,7 +131,7 @@ func (m *meter) Show(done, total int64) {
 	}
 	m.shown = time.Now()
 	rate := float64(done) / 1e6 / max(time.Since(m.begun).Seconds(), 1e-6)
-	fmt.Fprintf(m.out, "\r%s of %s read, %.0f MB/s ", bytesText(done), bytesText(total), rate)
+	fmt.Fprintf(m.out, "\r%s of %s read, %.0f MB/s ", display.Bytes(done), display.Bytes(total), rate)
 }
 
 // End implements waltool.Meter.

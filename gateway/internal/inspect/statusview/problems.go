@@ -1,10 +1,11 @@
-package cli
+package statusview
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/internal/api"
 	"forebay/internal/base/advice"
 	"forebay/internal/base/terminal"
@@ -12,12 +13,12 @@ import (
 )
 
 const (
-	// problemIndent is as wide as the label of a problem.
+	// problemIndent is as wide as the label that shows a problem's severity.
 	problemIndent = "         "
 	exampleIndent = problemIndent + "  "
 )
 
-// problemLines shows each problem by itself.
+// problemLines shows each problem separately, followed by its resolution.
 func problemLines(t *terminal.Table, problems []api.Finding) {
 	for _, f := range problems {
 		t.Wrapped(severityLabel(f.Severity), withCode(f.Text, f.Code))
@@ -38,16 +39,18 @@ func helpLine(t *terminal.Table, indent, help string) {
 	}
 }
 
-// scopedProblemLines shows the problems on a terminal if a flag has replaced the summary.
-func scopedProblemLines(t *terminal.Table, s scopedStatus) {
-	for _, g := range s.ProblemGroups() {
-		// A group's command would also act on sinks outside the scope.
-		isNamed := s.scope.names(g.Examples[0].Finding)
-		isAskedFor := len(s.scope.codes) > 0
+// scopedProblemLines shows the problems on a terminal when the scope has replaced the summary.
+func scopedProblemLines(t *terminal.Table, v View) {
+	for _, g := range v.ProblemGroups() {
+		// Problems that are selected by name are listed separately, because the command that
+		// resolves the whole group would also act on sinks outside the scope.
+		selectedByName := v.scope.namesSubjectOf(g.Examples[0].Finding)
+		selectedByCode := len(v.scope.Codes) > 0
 		switch {
-		case isNamed, isAskedFor && g.Listing != "":
-			problemLines(t, slices.DeleteFunc(slices.Clone(s.Problems), func(f api.Finding) bool { return f.Code != g.Code }))
-		case isAskedFor, s.scope.all:
+		case selectedByName || (selectedByCode && g.Listing != ""):
+			hasOtherCode := func(f api.Finding) bool { return f.Code != g.Code }
+			problemLines(t, slices.DeleteFunc(slices.Clone(v.Problems), hasOtherCode))
+		case selectedByCode || v.scope.All:
 			groupLines(t, g, len(g.Examples), inFull)
 		default:
 			groupLines(t, g, fewRows, briefly)
@@ -55,13 +58,18 @@ func scopedProblemLines(t *terminal.Table, s scopedStatus) {
 	}
 }
 
-// detail says whether an example has its own next step and the names of all that share its error.
+// detail selects how much is shown of each example in a group. In full, an example has its own
+// resolution, and names every sink or receiver that has the same error.
 type detail bool
 
-const briefly, inFull detail = false, true
+const (
+	briefly detail = false
+	inFull  detail = true
+)
 
-// groupLines shows a group with its first examples, and the next step for all of its problems.
-func groupLines(t *terminal.Table, g api.ProblemGroup, examples int, how detail) {
+// groupLines shows a group of problems with its first examples, followed by the resolution for the
+// whole group.
+func groupLines(t *terminal.Table, g api.ProblemGroup, examples int, level detail) {
 	if g.Count == 1 {
 		problemLines(t, []api.Finding{g.Examples[0].Finding})
 		return
@@ -69,7 +77,7 @@ func groupLines(t *terminal.Table, g api.ProblemGroup, examples int, how detail)
 	t.Wrapped(severityLabel(g.Severity), withCode(g.Heading, g.Code))
 	hidden := g.Count
 	for _, example := range g.Examples[:min(examples, len(g.Examples))] {
-		exampleLines(t, example, how)
+		exampleLines(t, example, level)
 		hidden -= 1 + len(example.Others)
 	}
 	switch {
@@ -81,9 +89,9 @@ func groupLines(t *terminal.Table, g api.ProblemGroup, examples int, how detail)
 	helpLine(t, problemIndent, strings.TrimSpace(g.Help+" "+g.Listing))
 }
 
-func exampleLines(t *terminal.Table, example api.ProblemExample, how detail) {
+func exampleLines(t *terminal.Table, example api.ProblemExample, level detail) {
 	t.Wrapped(problemIndent+"- ", example.Text)
-	if how == inFull {
+	if level == inFull {
 		helpLine(t, exampleIndent, example.Help)
 	}
 	if len(example.Others) == 0 {
@@ -94,19 +102,19 @@ func exampleLines(t *terminal.Table, example api.ProblemExample, how detail) {
 		noun = "sink"
 	}
 	names := advice.Names(noun, example.Others)
-	if how == inFull && len(example.Others) > 1 {
+	if level == inFull && len(example.Others) > 1 {
 		names = noun + "s " + strings.Join(example.Others, ", ")
 	}
 	t.Wrapped(exampleIndent, "Also affects "+names+".")
 }
 
-// otherGroupsLine counts the problems that have no room, and names their first codes.
+// otherGroupsLine counts the problems that do not fit on the screen, and lists their first codes.
 func otherGroupsLine(t *terminal.Table, groups []api.ProblemGroup) {
 	if len(groups) == 0 {
 		return
 	}
 	var codes []notice.Code
-	errs, warnings := 0, 0
+	var errs, warnings int
 	for _, g := range groups {
 		codes = append(codes, g.Code)
 		if g.Severity == notice.Warning {
@@ -117,40 +125,42 @@ func otherGroupsLine(t *terminal.Table, groups []api.ProblemGroup) {
 	}
 	var counts []string
 	if errs > 0 {
-		counts = append(counts, count(errs, "more error"))
+		counts = append(counts, display.Count(errs, "more error"))
 	}
 	if warnings > 0 {
-		counts = append(counts, count(warnings, "more warning"))
+		counts = append(counts, display.Count(warnings, "more warning"))
 	}
 	t.Wrapped("", fmt.Sprintf("... %s %s (--code CODE, --all)", strings.Join(counts, " and "), codesText(codes)))
 }
 
 // codesText lists the first codes in brackets, and counts the others.
 func codesText(codes []notice.Code) string {
-	const most = 4
+	const maxCodes = 4
 	var words []string
-	for _, code := range codes[:min(len(codes), most)] {
+	for _, code := range codes[:min(len(codes), maxCodes)] {
 		words = append(words, string(code))
 	}
 	text := strings.Join(words, ", ")
-	if len(codes) > most {
-		text += " and " + count(len(codes)-most, "more code")
+	if len(codes) > maxCodes {
+		text += " and " + display.Count(len(codes)-maxCodes, "more code")
 	}
 	return "[" + text + "]"
 }
 
-// acknowledgedLine counts the acknowledged warnings, which are sorted by code.
+// acknowledgedLine counts the acknowledged warnings, which must be sorted by code.
 func acknowledgedLine(t *terminal.Table, warnings []api.Finding) {
 	var codes []notice.Code
 	for _, f := range warnings {
 		codes = append(codes, f.Code)
 	}
 	if len(codes) > 0 {
-		t.Wrapped("", fmt.Sprintf("acknowledged: %s %s (--all)", count(len(warnings), "warning"), codesText(slices.Compact(codes))))
+		total := display.Count(len(warnings), "warning")
+		t.Wrapped("", fmt.Sprintf("acknowledged: %s %s (--all)", total, codesText(slices.Compact(codes))))
 	}
 }
 
-// acknowledgedNotes has no severity labels, so that no script takes the warnings for problems.
+// acknowledgedNotes describes each acknowledged warning. The notes have no severity label, so that
+// a script does not mistake them for problems.
 func acknowledgedNotes(warnings []api.Finding) (notes []string) {
 	for _, f := range warnings {
 		notes = append(notes, strings.TrimSpace("acknowledged: "+withCode(f.Text, f.Code)+" "+f.Help))

@@ -1,4 +1,4 @@
-package cli
+package statusview
 
 import (
 	"cmp"
@@ -6,27 +6,38 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 )
 
-// sinkStates lists the states of a sink, worst first. One of a newer version counts as the worst.
-var sinkStates = []string{"failed", "blocked", "retrying", "notConfigured", "removed", "paused", "delivering", "gathering", "idle"}
+// sinkStates lists the states of a sink, worst first. A state that only a later release knows is
+// not in the list, and therefore counts as the worst.
+var sinkStates = []string{
+	"failed", "blocked", "retrying", "notConfigured", "removed", "paused", "delivering", "gathering", "idle",
+}
 
-// sinkSum is one sink in all lanes. It has the state of its worst lane, and the sums of the counts.
+func isWorse(state, than string) bool {
+	return slices.Index(sinkStates, state) < slices.Index(sinkStates, than)
+}
+
+// sinkSum combines all lanes of one sink. It has the state of the worst lane, and the sums of the
+// counters.
 type sinkSum struct {
 	api.Sink
-	// lanes counts all its lanes, and inState those that have the state.
+	// lanes counts all lanes of the sink, and inState counts those that are in the worst state.
 	lanes, inState int
 	cursors        []string
-	// tellsBehind is false for a node of 0.2.
-	tellsBehind bool
-	// rank is the place of its worst problem's code in the status. It is higher without a problem.
+	// reportsBehind is false if the node runs 0.2, which does not report how far a sink is behind.
+	reportsBehind bool
+	// rank is the position, among the problems of the status, of the code of the sink's worst
+	// problem. A sink without a problem ranks last.
 	rank int
 }
 
-// sumSinks lists the sinks with problems first, then backfills, then those with refusals. It goes by
-// nothing that changes with each batch, so that rows keep their places under --watch.
+// sumSinks lists the sinks with problems first, then those in a backfill, and then those that have
+// refused records. The order depends on nothing that changes with each batch, so that the rows do
+// not move under --watch.
 func sumSinks(s api.Status) []sinkSum {
 	var sums []sinkSum
 	for _, l := range s.Lanes {
@@ -39,14 +50,18 @@ func sumSinks(s api.Status) []sinkSum {
 			sums[i].add(sink, l)
 		}
 	}
-	interest := func(s sinkSum) int64 {
+	priority := func(s sinkSum) int64 {
 		if s.Backfill != nil {
 			return 2
 		}
 		return min(s.Parked+s.Dropped+s.Sent, 1)
 	}
 	slices.SortFunc(sums, func(a, b sinkSum) int {
-		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(interest(b), interest(a)), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(
+			cmp.Compare(a.rank, b.rank),
+			cmp.Compare(priority(b), priority(a)),
+			cmp.Compare(a.Name, b.Name),
+		)
 	})
 	return sums
 }
@@ -60,8 +75,11 @@ func sinkRank(problems []api.Finding, name string) int {
 }
 
 func (sum *sinkSum) add(s api.Sink, l api.Lane) {
-	if sum.lanes == 0 || slices.Index(sinkStates, s.State) < slices.Index(sinkStates, sum.State) {
-		sum.State, sum.Configured, sum.GathersUntil, sum.inState = s.State, s.Configured, s.GathersUntil, 0
+	if sum.lanes == 0 || isWorse(s.State, sum.State) {
+		sum.State = s.State
+		sum.Configured = s.Configured
+		sum.GathersUntil = s.GathersUntil
+		sum.inState = 0
 	}
 	sum.lanes++
 	if s.State == sum.State {
@@ -70,7 +88,7 @@ func (sum *sinkSum) add(s api.Sink, l api.Lane) {
 	if s.Cursor != "" {
 		sum.cursors = append(sum.cursors, api.ShortBatch(s.Cursor))
 	}
-	sum.tellsBehind = sum.tellsBehind || l.Batches.IntervalSeconds > 0
+	sum.reportsBehind = sum.reportsBehind || reportsBehind(l)
 	sum.Behind += s.Behind
 	sum.BehindSeconds = max(sum.BehindSeconds, s.BehindSeconds)
 	sum.Retries = max(sum.Retries, s.Retries)
@@ -80,13 +98,13 @@ func (sum *sinkSum) add(s api.Sink, l api.Lane) {
 	sum.AheadOfLog += s.AheadOfLog
 	sum.Backfill = sum.Backfill.Plus(s.Backfill)
 	sum.HeldBy = cmp.Or(sum.HeldBy, s.HeldBy)
-	if s.State == "idle" || s.State == "paused" { // the problems have all other errors
+	if !errorIsAProblem(s) {
 		sum.LastError = cmp.Or(sum.LastError, s.LastError)
 	}
 	if s.LastSuccess != nil && (sum.LastSuccess == nil || s.LastSuccess.After(*sum.LastSuccess)) {
 		sum.LastSuccess = s.LastSuccess
 	}
-	if s.Counts != nil && s.LastSuccess != nil { // a new leader's 0 would read as "never"
+	if hasMeaningfulCounts(s) {
 		sum.Counts = cmp.Or(sum.Counts, &api.SinkCounts{})
 		sum.Counts.Written += s.Counts.Written
 	}
@@ -96,21 +114,22 @@ func (sum *sinkSum) add(s api.Sink, l api.Lane) {
 	}
 }
 
-// outsideLog tells whether the sink stands before the log's batches, or beyond them.
+// outsideLog reports whether the sink's position is before or after the batches in the log.
 func (sum *sinkSum) outsideLog() bool { return sum.Backfill != nil || sum.AheadOfLog > 0 }
 
-// state says so if a sink is in trouble in only some of its lanes.
+// state returns the worst state. If that state is unhealthy and affects only some of the lanes,
+// the text includes their number.
 func (sum *sinkSum) state() terminal.Brief {
 	state := sinkState(sum.Sink)
-	if sum.inState < sum.lanes && slices.Index(sinkStates, sum.State) < slices.Index(sinkStates, "delivering") {
-		where := " in " + count(sum.inState, "lane")
+	if sum.inState < sum.lanes && isWorse(sum.State, "delivering") {
+		where := " in " + display.Count(sum.inState, "lane")
 		state.Full += where
 		state.Short += where
 	}
 	return state
 }
 
-// sinkSumsTable has a row for each of the first sinks, and counts the others.
+// sinkSumsTable shows a row for each of the first sinks, and counts the others by state.
 func sinkSumsTable(t *terminal.Table, sums []sinkSum, shown int) {
 	g := &terminal.Grid{NotesBelow: true, Columns: []terminal.Column{
 		{Title: "SINK", Name: true},
@@ -124,8 +143,8 @@ func sinkSumsTable(t *terminal.Table, sums []sinkSum, shown int) {
 		{Title: "DROPPED", Drop: 5},
 		{Title: "LAST ERROR", Note: true},
 	}}
-	letters := slices.ContainsFunc(sums, func(s sinkSum) bool { return s.Sent > 0 })
-	if letters {
+	hasLetters := slices.ContainsFunc(sums, func(s sinkSum) bool { return s.Sent > 0 })
+	if hasLetters {
 		g.Columns = slices.Insert(g.Columns, len(g.Columns)-1, terminal.Column{Title: "SENT", Drop: 5})
 	}
 	for _, s := range sums[:shown] {
@@ -134,10 +153,11 @@ func sinkSumsTable(t *terminal.Table, sums []sinkSum, shown int) {
 			written = fmt.Sprint(s.Counts.Written)
 		}
 		cells := []any{
-			s.Name, stateOn(t.Screen, s.state()), behindText(s.Sink, s.tellsBehind), strings.Join(s.cursors, ","), s.Retries,
-			timeCell(t.Screen, s.LastSuccess), written, s.Parked, s.Dropped,
+			s.Name, stateCell(t.Screen, s.state()), behindText(s.Sink, s.reportsBehind),
+			strings.Join(s.cursors, ","), s.Retries, display.TimeCell(t.Screen, s.LastSuccess),
+			written, s.Parked, s.Dropped,
 		}
-		if letters {
+		if hasLetters {
 			cells = append(cells, s.Sent)
 		}
 		g.Row(append(cells, s.LastError)...)
@@ -150,11 +170,12 @@ func sinkSumsTable(t *terminal.Table, sums []sinkSum, shown int) {
 	for _, s := range sums[shown:] {
 		state := s.State
 		if s.outsideLog() {
-			state = stateOn(t.Screen, sinkState(s.Sink)).Short
+			state = stateCell(t.Screen, sinkState(s.Sink)).Short
 		}
 		states = append(states, state)
 	}
 	if len(states) > 0 {
-		t.Wrapped("", fmt.Sprintf("... %s: %s (--sink NAME, --all)", count(len(states), "more sink"), tally(states)))
+		more := display.Count(len(states), "more sink")
+		t.Wrapped("", fmt.Sprintf("... %s: %s (--sink NAME, --all)", more, tally(states)))
 	}
 }

@@ -1,4 +1,4 @@
-package cli
+package statusview
 
 import (
 	"strings"
@@ -21,7 +21,7 @@ func TestOnlyATerminalShowsRewordedStates(t *testing.T) {
 		"rewound, waits for resume":      {},
 		"rewound, waiting to be resumed": {Terminal: true, Width: 200},
 	} {
-		if got := terminal.Render(on, func(t *terminal.Table) { sinksTable(t, lanes, true) }); !strings.Contains(got, want) {
+		if got := terminal.Render(on, func(t *terminal.Table) { SinksTable(t, lanes, true) }); !strings.Contains(got, want) {
 			t.Errorf("no %q in:\n%s", want, got)
 		}
 	}

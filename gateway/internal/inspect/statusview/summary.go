@@ -1,4 +1,4 @@
-package cli
+package statusview
 
 import (
 	"cmp"
@@ -7,24 +7,27 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 )
 
 const (
-	// fewRows is how many sinks, topics, problems and examples get room before any of them gets more.
+	// fewRows is how many sinks, topics, problems and examples are shown before any of these parts
+	// may grow further.
 	fewRows = 3
-	// mostTopics bounds the healthy topics on a tall screen.
-	mostTopics = 10
+	// maxHealthyTopics is the number of rows up to which a tall screen adds healthy topics.
+	maxHealthyTopics = 10
 )
 
-// summary is the status for a terminal: sums over the lanes, the worst first, the problems last.
+// summary is the status for a terminal. It sums each sink and topic over all lanes, lists the
+// worst ones first, and ends with the problems.
 type summary struct {
 	status   api.Status
 	sinks    []sinkSum
 	topics   []topicSum
 	problems []api.ProblemGroup
-	// shown says how much of each part has room.
+	// shown records how much of each part fits on the screen.
 	shown struct {
 		sinks, topics, problems int
 		// examples applies to each group of problems.
@@ -33,24 +36,27 @@ type summary struct {
 	}
 }
 
-// summarize gives the room of the screen to the parts, in the order of their use to an operator.
-func summarize(s api.Status, on terminal.Screen) *summary {
+// summarize divides the lines of the screen among the parts of the status, starting with those
+// that are most useful to an operator.
+func summarize(s api.Status, screen terminal.Screen) *summary {
 	m := &summary{status: s, sinks: sumSinks(s), topics: sumTopics(s.Lanes), problems: s.ProblemGroups()}
-	sinks, topics, problems, shown := len(m.sinks), len(m.topics), len(m.problems), &m.shown
-	shown.sinks, shown.problems = min(sinks, 1), min(problems, 1)
-	on.Grow(&shown.examples, 1, m.fill)
-	on.Grow(&shown.topics, min(topics, 1), m.fill)
-	on.Grow(&shown.problems, min(problems, fewRows), m.fill)
-	on.Grow(&shown.examples, fewRows, m.fill)
-	on.Grow(&shown.sinks, min(sinks, fewRows), m.fill)
-	on.Grow(&shown.topics, min(topics, fewRows), m.fill)
-	on.Grow(&shown.problems, problems, m.fill)
-	on.Grow(&shown.sinks, sinks, m.fill)
-	on.Try(&shown.notes, m.fill)
-	on.Try(&shown.receivers, m.fill)
-	on.Try(&shown.lanes, m.fill)
-	troubled := len(slices.DeleteFunc(slices.Clone(m.topics), topicSum.healthy))
-	on.Grow(&shown.topics, min(topics, max(troubled, mostTopics)), m.fill)
+	sinks, topics, problems := len(m.sinks), len(m.topics), len(m.problems)
+	shown := &m.shown
+	shown.sinks = min(sinks, 1)
+	shown.problems = min(problems, 1)
+	screen.Grow(&shown.examples, 1, m.fill)
+	screen.Grow(&shown.topics, min(topics, 1), m.fill)
+	screen.Grow(&shown.problems, min(problems, fewRows), m.fill)
+	screen.Grow(&shown.examples, fewRows, m.fill)
+	screen.Grow(&shown.sinks, min(sinks, fewRows), m.fill)
+	screen.Grow(&shown.topics, min(topics, fewRows), m.fill)
+	screen.Grow(&shown.problems, problems, m.fill)
+	screen.Grow(&shown.sinks, sinks, m.fill)
+	screen.Try(&shown.notes, m.fill)
+	screen.Try(&shown.receivers, m.fill)
+	screen.Try(&shown.lanes, m.fill)
+	unhealthy := len(slices.DeleteFunc(slices.Clone(m.topics), topicSum.healthy))
+	screen.Grow(&shown.topics, min(topics, max(unhealthy, maxHealthyTopics)), m.fill)
 	return m
 }
 
@@ -76,12 +82,12 @@ func (m *summary) tables(t *terminal.Table) {
 		ready = "not ready"
 	}
 	t.Wrapped("", fmt.Sprintf("gateway %s, node %s, version %s, %s", s.Gateway, s.Node, s.Version, ready))
-	overrideLines(t, s.Config)
+	OverrideLines(t, s.Config)
 	if len(s.Lanes) == 0 {
 		return
 	}
 	m.flowLines(t)
-	givenUpLine(t, s)
+	adoptionLossLine(t, s)
 	if m.shown.lanes && len(s.Lanes) > 1 {
 		lanesTable(t, s.Node, s.Lanes, false)
 	}
@@ -98,11 +104,12 @@ func (m *summary) tables(t *terminal.Table) {
 		t.Line("")
 		topicSumsTable(t, m.topics, m.shown.topics)
 	} else if len(m.topics) > 0 {
-		t.Wrapped("", "... "+count(len(m.topics), "topic")+" (--topic NAME, --all)")
+		t.Wrapped("", "... "+display.Count(len(m.topics), "topic")+" (--topic NAME, --all)")
 	}
 }
 
-// flowLines sums up the intake and the log, and stands in for the tables that have no room.
+// flowLines sums up ingestion and the log. It also mentions the receivers and lanes if their
+// tables do not fit on the screen.
 func (m *summary) flowLines(t *terminal.Table) {
 	lanes := m.status.Lanes
 	var total api.Lane
@@ -115,10 +122,10 @@ func (m *summary) flowLines(t *terminal.Table) {
 	}
 	intake := intakeText(total.Intake) + ", lag " + cmp.Or(lagText(lanes...), "unknown")
 	if n := len(sumReceivers(lanes)); n > 0 && !m.shown.receivers {
-		intake += ", " + count(n, "receiver") + " (--all)"
+		intake += ", " + display.Count(n, "receiver") + " (--all)"
 	}
 	t.Wrapped("intake   ", intake)
-	log := bytesText(total.Log.Bytes)
+	log := display.Bytes(total.Log.Bytes)
 	if reach := api.ReachOf(lanes); reach != nil {
 		log += ", " + reachText(reach)
 	}
@@ -126,14 +133,15 @@ func (m *summary) flowLines(t *terminal.Table) {
 	switch {
 	case len(lanes) == 1:
 		l := lanes[0]
+		lastCut := cmp.Or(api.ShortBatch(l.Batches.LastCut), "none yet")
 		t.Wrapped(fmt.Sprintf("lane %-3d ", l.Lane), fmt.Sprintf("%s, leader %s, last cut %s, %d active",
-			l.Role, cmp.Or(l.Leader, "unknown"), cmp.Or(api.ShortBatch(l.Batches.LastCut), "none yet"), l.Batches.Active))
+			l.Role, cmp.Or(l.Leader, "unknown"), lastCut, l.Batches.Active))
 	case !m.shown.lanes:
 		t.Wrapped("lanes    ", leadersText(lanes)+" (--all)")
 	}
 }
 
-// leadersText counts the lanes of each leader.
+// leadersText counts the lanes that each node leads.
 func leadersText(lanes []api.Lane) string {
 	led := map[string]int{}
 	for _, l := range lanes {
@@ -148,16 +156,18 @@ func leadersText(lanes []api.Lane) string {
 
 func (m *summary) noteLines(t *terminal.Table) {
 	const maxAuditLines = 3
-	if lines := auditLines(m.status.Lanes); len(lines) > maxAuditLines || (len(lines) > 1 && !m.shown.notes) {
-		t.Wrapped("", "audit: "+auditSummary(m.status.Lanes)+" (--sink NAME, --all)")
+	lanes := m.status.Lanes
+	lines := auditLines(lanes)
+	if len(lines) > maxAuditLines || (len(lines) > 1 && !m.shown.notes) {
+		t.Wrapped("", "audit: "+auditSummary(lanes)+" (--sink NAME, --all)")
 	} else {
 		for _, line := range lines {
 			t.Wrapped("", line)
 		}
 	}
-	notes := slices.Concat(api.ParkedNotes(m.status.Lanes), leftOutNotes(m.status.Lanes), columnNotes(m.status.Lanes))
+	notes := slices.Concat(api.ParkedNotes(lanes), leftOutNotes(lanes), columnNotes(lanes))
 	if len(notes) > 0 && !m.shown.notes {
-		t.Wrapped("", fmt.Sprintf("... %s on parked or omitted data (--sink NAME, --all)", count(len(notes), "note")))
+		t.Wrapped("", "... "+display.Count(len(notes), "note")+" on parked or omitted data (--sink NAME, --all)")
 		return
 	}
 	for _, note := range notes {
@@ -165,7 +175,7 @@ func (m *summary) noteLines(t *terminal.Table) {
 	}
 }
 
-// tally counts equal words, as in "2 failed, 25 idle". It keeps the order of their first mention.
+// tally counts equal words, as in "2 failed, 25 idle", in the order of their first occurrence.
 func tally(words []string) string {
 	var order, parts []string
 	counts := map[string]int{}
