@@ -143,7 +143,10 @@ func upsertInto(table string) sqlsink.Target {
 	return sqlsink.Target{Table: table, Mode: sqlsink.Upsert}
 }
 
-func (c FieldCases) lastingWarnings(t *testing.T) {
+// lastingCases are the cases for warnings that must survive a change of leader.
+type lastingCases struct{ FieldCases }
+
+func (c lastingCases) lastingWarnings(t *testing.T) {
 	t.Run("Resets", c.lastingResets)
 	t.Run("Keys", c.lastingKeys)
 	t.Run("Types", c.lastingTypes)
@@ -151,10 +154,10 @@ func (c FieldCases) lastingWarnings(t *testing.T) {
 	t.Run("NarrowAfterRewind", func(t *testing.T) { c.lastingNarrow(t, "repinned", func(l *leaders) { l.rewind(l.seq) }) })
 	t.Run("MissingTable", c.lastingMisfit)
 	t.Run("OtherTable", c.lastingOtherTable)
-	t.Run("Imported", c.oldWarnings)
+	t.Run("Imported", oldNoteCases(c).oldWarnings)
 }
 
-func (c FieldCases) lastingResets(t *testing.T) {
+func (c lastingCases) lastingResets(t *testing.T) {
 	c.DB.Exec(t, "CREATE TABLE reset (id int PRIMARY KEY, a int, b int, c int, d int)")
 	target := upsertInto("reset")
 	target.Preserve = []string{"typo"}
@@ -173,7 +176,7 @@ func (c FieldCases) lastingResets(t *testing.T) {
 }
 
 // lastingOtherTable gives the sink another table, and leaves the old one as it is.
-func (c FieldCases) lastingOtherTable(t *testing.T) {
+func (c lastingCases) lastingOtherTable(t *testing.T) {
 	c.DB.Exec(t, "CREATE TABLE former_t (id int PRIMARY KEY, a int)")
 	l := c.leaders(t, upsertInto("former_{topic}"), ofJSON())
 	l.deliver(Lines(`{"id":1,"b":1}`)...)
@@ -182,7 +185,7 @@ func (c FieldCases) lastingOtherTable(t *testing.T) {
 	l.restartWarns()
 }
 
-func (c FieldCases) lastingKeys(t *testing.T) {
+func (c lastingCases) lastingKeys(t *testing.T) {
 	const otherKey, longerKey = "a different key than its events", "more key columns than the table"
 	c.DB.Exec(t, "CREATE TABLE rekeyed (id int, region int PRIMARY KEY)")
 	target := upsertInto("rekeyed")
@@ -205,7 +208,7 @@ func (c FieldCases) lastingKeys(t *testing.T) {
 	l.restartWarns()
 }
 
-func (c FieldCases) lastingTypes(t *testing.T) {
+func (c lastingCases) lastingTypes(t *testing.T) {
 	c.DB.Exec(t, "CREATE TABLE mistyped (id int PRIMARY KEY, a int, b int)")
 	target := upsertInto("mistyped")
 	target.Absent = sqlsink.Keep
@@ -220,7 +223,7 @@ func (c FieldCases) lastingTypes(t *testing.T) {
 }
 
 // lastingNarrow blocks the widening of a column with a view, or in a file with a foreign column.
-func (c FieldCases) lastingNarrow(t *testing.T, table string, reopen func(*leaders)) {
+func (c lastingCases) lastingNarrow(t *testing.T, table string, reopen func(*leaders)) {
 	if !c.isFile() && c.DB.Kind.Name != "postgres" {
 		t.Skip("a view does not keep this database from changing a column")
 	}
@@ -241,7 +244,7 @@ func (c FieldCases) lastingNarrow(t *testing.T, table string, reopen func(*leade
 	l.restartWarns()
 }
 
-func (c FieldCases) lastingMisfit(t *testing.T) {
+func (c lastingCases) lastingMisfit(t *testing.T) {
 	l := c.leaders(t, copyOf("keyless_{topic}"), ofEvents())
 	l.deliver(inserted(0, intColumn("id", 1)))
 	l.restartWarns(`"keyless_t" is causing records to be refused: a new table needs a key`)

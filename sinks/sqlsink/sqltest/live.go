@@ -20,17 +20,17 @@ import (
 // liveTables has the cases of changes to tables that are large or in use. They run in parallel, because
 // they mostly wait for lock timeouts.
 func (f *Flavor) liveTables(t *testing.T) {
-	for name, test := range map[string]func(FieldCases, *testing.T){
-		"Large": FieldCases.largeTable, "LockedInsert": FieldCases.lockedInsert, "LockedUpsert": FieldCases.lockedUpsert,
-		"LockedWithoutRest": FieldCases.lockedWithoutRest, "LockedListed": FieldCases.lockedListed, "LateColumns": FieldCases.lateColumns,
-		"LockedDuringRewind": FieldCases.lockedDuringRewind,
+	for name, test := range map[string]func(liveCases, *testing.T){
+		"Large": liveCases.largeTable, "LockedInsert": liveCases.lockedInsert, "LockedUpsert": liveCases.lockedUpsert,
+		"LockedWithoutRest": liveCases.lockedWithoutRest, "LockedListed": liveCases.lockedListed, "LateColumns": liveCases.lateColumns,
+		"LockedDuringRewind": liveCases.lockedDuringRewind,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := f.New(t)
-			test(FieldCases{d, func(target sqlsink.Target, env sinks.Env) (sinks.Sink, error) {
+			test(liveCases{FieldCases{d, func(target sqlsink.Target, env sinks.Env) (sinks.Sink, error) {
 				return sqlsink.NewServer(d.Config(d.Addr, d.Space, target, env))
-			}}, t)
+			}}}, t)
 		})
 	}
 }
@@ -95,7 +95,10 @@ func trialRefuses(t *testing.T, sink sinks.Sink, value string) bool {
 	return outcome.Refused != nil
 }
 
-func (c FieldCases) largeTable(t *testing.T) {
+// liveCases are the cases for alterations of a table that is in use.
+type liveCases struct{ FieldCases }
+
+func (c liveCases) largeTable(t *testing.T) {
 	const large = "would rewrite a large table"
 	l := c.leaders(t, growing("big"), withRest())
 	first := l.persist(`{"price":10,"a":1,"b":1,"pad":"x"}`)
@@ -135,7 +138,7 @@ func (c FieldCases) largeTable(t *testing.T) {
 	noticesHave(t, l.sink)
 }
 
-func (c FieldCases) lockedInsert(t *testing.T) {
+func (c liveCases) lockedInsert(t *testing.T) {
 	l := c.leaders(t, growing("dumped"), withRest())
 	batches := []record.Batch{l.persist(`{"id":1,"price":10}`)}
 	release := c.DB.holdReadLock(t, "dumped")
@@ -165,7 +168,7 @@ func (c FieldCases) lockedInsert(t *testing.T) {
 }
 
 // lockedDuringRewind rewinds a sink that still remembers both the lock and its warning.
-func (c FieldCases) lockedDuringRewind(t *testing.T) {
+func (c liveCases) lockedDuringRewind(t *testing.T) {
 	l := c.leaders(t, growing("held"), withRest())
 	l.persist(`{"id":1}`)
 	release := c.DB.holdReadLock(t, "held")
@@ -182,7 +185,7 @@ func (c FieldCases) lockedDuringRewind(t *testing.T) {
 	codesAre(t, l.sink)
 }
 
-func (c FieldCases) lockedUpsert(t *testing.T) {
+func (c liveCases) lockedUpsert(t *testing.T) {
 	target := copyOf("kept")
 	target.Key, target.Absent = []string{"id"}, sqlsink.Keep
 	l := c.leaders(t, target, withRest(mapping.Column{Name: "listed"}))
@@ -201,7 +204,7 @@ func (c FieldCases) lockedUpsert(t *testing.T) {
 }
 
 // lockedWithoutRest: a lock is no reason to refuse a record.
-func (c FieldCases) lockedWithoutRest(t *testing.T) {
+func (c liveCases) lockedWithoutRest(t *testing.T) {
 	l := c.leaders(t, growing("exact"), ofJSON())
 	l.persist(`{"price":10}`)
 	release := c.DB.holdReadLock(t, "exact")
@@ -228,7 +231,7 @@ func (c FieldCases) lockedWithoutRest(t *testing.T) {
 }
 
 // lockedListed adds a column of the mapping, which happens in Open.
-func (c FieldCases) lockedListed(t *testing.T) {
+func (c liveCases) lockedListed(t *testing.T) {
 	c.DB.Exec(t, "CREATE TABLE listed (a int)")
 	release := c.DB.holdReadLock(t, "listed")
 	sink := c.DB.Sink(t, growing("listed"), "a=int(value)", "b=int(value)")
@@ -242,7 +245,7 @@ func (c FieldCases) lockedListed(t *testing.T) {
 }
 
 // lateColumns audits values of all types that went into the rest column before their columns existed.
-func (c FieldCases) lateColumns(t *testing.T) {
+func (c liveCases) lateColumns(t *testing.T) {
 	event := func(id int) record.Record {
 		return inserted(1, intColumn("id", id), textColumn("note", "007"), intColumn("n", 5),
 			sourceColumn{"raw", `"type":"bytes"`, `"AAEC"`}, sourceColumn{"ok", `"type":"boolean"`, "true"},

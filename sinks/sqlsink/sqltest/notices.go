@@ -35,14 +35,17 @@ func savedNotices(t *testing.T, sink sinks.Sink) (saved notice.Saved) {
 	return saved
 }
 
-func (c FieldCases) unstored(t *testing.T) {
+// unstoredCases are the cases for fields that no column stores.
+type unstoredCases struct{ FieldCases }
+
+func (c unstoredCases) unstored(t *testing.T) {
 	t.Run("Lasts", c.unstoredLasts)
 	t.Run("BeforeSettle", c.unstoredBeforeSettle)
 	t.Run("Settings", c.unstoredSettings)
 	t.Run("Metadata", c.unstoredMetadata)
 }
 
-func (c FieldCases) unstoredLasts(t *testing.T) {
+func (c unstoredCases) unstoredLasts(t *testing.T) {
 	l := c.leaders(t, insertInto("lossy"), ofJSON())
 	l.deliver(Lines(`{"id":1}`)...)
 	l.deliver(Lines(`{"id":2,"_id":0,"shipTo":"x","coupon":"y","none":null}`)...)
@@ -69,7 +72,7 @@ func (c FieldCases) unstoredLasts(t *testing.T) {
 	noticesHave(t, l.sink)
 }
 
-func (c FieldCases) unstoredBeforeSettle(t *testing.T) {
+func (c unstoredCases) unstoredBeforeSettle(t *testing.T) {
 	c.DB.Exec(t, "CREATE TABLE unsettled (id int)")
 	sink := Open(t, c.sink(t, insertInto("unsettled"), ofJSON()), 1, 1)
 	var inSettle []notice.Notice
@@ -84,7 +87,7 @@ func (c FieldCases) unstoredBeforeSettle(t *testing.T) {
 }
 
 // unstoredSettings uses a table that a person has created.
-func (c FieldCases) unstoredSettings(t *testing.T) {
+func (c unstoredCases) unstoredSettings(t *testing.T) {
 	c.DB.Exec(t, "CREATE TABLE chosen (id int, doubled int, _rest text)")
 	l := c.leaders(t, sqlsink.Target{Table: "chosen", Mode: sqlsink.Insert}, ofJSON())
 	l.deliver(Lines(`{"id":1,"_id":1,"a":1}`)...)
@@ -98,7 +101,7 @@ func (c FieldCases) unstoredSettings(t *testing.T) {
 	l.restartWarns()
 }
 
-func (c FieldCases) unstoredMetadata(t *testing.T) {
+func (c unstoredCases) unstoredMetadata(t *testing.T) {
 	c.DB.Exec(t, "CREATE TABLE flat_copy (id int PRIMARY KEY)")
 	l := c.leaders(t, upsertInto("flat_copy"), mapping.Config{Unwrap: "debezium-flat"})
 	l.deliver(Lines(`{"id":1,"__op":"c","__deleted":"false","__table":"t","__source_ts_ms":5,"__lsn":7,"__v":1}`)...)

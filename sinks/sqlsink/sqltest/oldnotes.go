@@ -45,8 +45,11 @@ func codesAre(t *testing.T, sink sinks.Sink, want ...notice.Code) {
 	}
 }
 
+// oldNoteCases are the cases for warnings that an earlier release saved.
+type oldNoteCases struct{ FieldCases }
+
 // oldWarnings imports notes, repeats the records that caused them, and then fixes the cause.
-func (c FieldCases) oldWarnings(t *testing.T) {
+func (c oldNoteCases) oldWarnings(t *testing.T) {
 	t.Run("Resets", c.oldResets)
 	t.Run("Key", c.oldKey)
 	t.Run("Type", c.oldType)
@@ -55,7 +58,7 @@ func (c FieldCases) oldWarnings(t *testing.T) {
 	t.Run("Diverted", c.oldDiverted)
 }
 
-func (c FieldCases) oldResets(t *testing.T) {
+func (c oldNoteCases) oldResets(t *testing.T) {
 	c.DB.Exec(t, "CREATE TABLE old_reset (id int PRIMARY KEY, a int, b int)")
 	target := upsertInto("old_reset")
 	target.Preserve = []string{"typo"}
@@ -74,7 +77,7 @@ func (c FieldCases) oldResets(t *testing.T) {
 	l.restartWarns(`"typo"`) // the note that remains does not revive its warning
 }
 
-func (c FieldCases) oldKey(t *testing.T) {
+func (c oldNoteCases) oldKey(t *testing.T) {
 	c.DB.Exec(t, "CREATE TABLE old_key (id int, region int PRIMARY KEY)")
 	l := c.leaders(t, upsertInto("old_key"), ofEvents())
 	l.upgrade(oldNote{5745217344333444425, `warning otherKey 65379b8e7c927058 "old_key" "" "has a different key than its events, so rows may be merged or left behind: ` +
@@ -84,7 +87,7 @@ func (c FieldCases) oldKey(t *testing.T) {
 	codesAre(t, l.sink, notice.KeyMismatch)
 }
 
-func (c FieldCases) oldType(t *testing.T) {
+func (c oldNoteCases) oldType(t *testing.T) {
 	if !c.isFile() {
 		t.Skip("the digest includes the name that the database gives the type")
 	}
@@ -98,7 +101,7 @@ func (c FieldCases) oldType(t *testing.T) {
 	l.alterWarns(retyped("old_type", "a", "text"))
 }
 
-func (c FieldCases) oldUnstored(t *testing.T) {
+func (c oldNoteCases) oldUnstored(t *testing.T) {
 	l := c.leaders(t, insertInto("old_lossy"), ofJSON())
 	l.deliver(Lines(`{"id":1}`)...)
 	l.upgrade(oldNote{1148061799981668966, `"old_lossy" "_id" 1 false`}, oldNote{1852672561718449055, `"old_lossy" "coupon" 0 false`})
@@ -108,7 +111,7 @@ func (c FieldCases) oldUnstored(t *testing.T) {
 	l.alterWarns([]string{"ALTER TABLE old_lossy ADD COLUMN coupon text"}, `for "_id", so`)
 }
 
-func (c FieldCases) oldSpellings(t *testing.T) {
+func (c oldNoteCases) oldSpellings(t *testing.T) {
 	l := c.leaders(t, growing("old_split"), ofJSON())
 	l.deliver(Lines(`{"u":1,"U":2}`)...)
 	l.upgrade(oldNote{6439939120173965536, `warning spelling 0faa6116d80fe432 "old_split" "U_" "stores the field \"u\" in column \"u\", ` +
@@ -122,7 +125,7 @@ func (c FieldCases) oldSpellings(t *testing.T) {
 }
 
 // oldDiverted replaces the note's time of expiry, which is its last number.
-func (c FieldCases) oldDiverted(t *testing.T) {
+func (c oldNoteCases) oldDiverted(t *testing.T) {
 	const note = `warning diverted e3b0c44298fc1c14 "old_locked" "coupon" "has values of column \"coupon\" in \"_rest\", because another transaction ` +
 		`held a lock on the table when the sink had to change that column. The sink makes the change once the lock is released. After that, ` +
 		"`forebay sinks rewind pages --to 2023-11-14T22:13:00Z --apply` moves the values into the column\" 2 1700000000002 "

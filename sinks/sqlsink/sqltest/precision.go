@@ -30,8 +30,11 @@ func fineRow(id int) record.Record {
 
 func (c FieldCases) isFile() bool { return c.DB.Flavor == nil }
 
+// precisionCases are the cases for columns that are less precise than their values.
+type precisionCases struct{ FieldCases }
+
 // millisType is a time with milliseconds, which is the only precision that SQLite enforces.
-func (c FieldCases) millisType() string {
+func (c precisionCases) millisType() string {
 	if !c.isFile() && c.DB.Kind.Name == "postgres" {
 		return "timestamp(3)"
 	}
@@ -39,7 +42,7 @@ func (c FieldCases) millisType() string {
 }
 
 // coarseTable returns the target for a new table, and the columns that round a fineRow.
-func (c FieldCases) coarseTable(t *testing.T, name string) (_ sqlsink.Target, rounded string) {
+func (c precisionCases) coarseTable(t *testing.T, name string) (_ sqlsink.Target, rounded string) {
 	t.Helper()
 	c.DB.Exec(t, "CREATE TABLE "+name+" (id int PRIMARY KEY, seen "+c.millisType()+", price decimal(10,2), score float4)")
 	target := upsertInto(name)
@@ -90,7 +93,7 @@ func (l *leaders) refuses(rec record.Record, reason string) {
 	reasonsHave(l.t, refused, reason)
 }
 
-func (c FieldCases) precision(t *testing.T) {
+func (c precisionCases) precision(t *testing.T) {
 	t.Run("RoundsAndWarns", c.roundsAndWarns)
 	t.Run("Settings", c.precisionSettings)
 	t.Run("AddColumns", c.precisionWithAddColumns)
@@ -101,7 +104,7 @@ func (c FieldCases) precision(t *testing.T) {
 	t.Run("Version", c.coarseVersion)
 }
 
-func (c FieldCases) roundsAndWarns(t *testing.T) {
+func (c precisionCases) roundsAndWarns(t *testing.T) {
 	target, rounded := c.coarseTable(t, "coarse")
 	l := c.leaders(t, target, ofEvents())
 	l.deliver(inserted(1, intColumn("id", 1), timeColumn("seen", 5000)))
@@ -118,7 +121,7 @@ func (c FieldCases) roundsAndWarns(t *testing.T) {
 	l.alterWarns(retyped("coarse", "price", "decimal(12,4)"), `source: "score", "seen". `)
 }
 
-func (c FieldCases) precisionSettings(t *testing.T) {
+func (c precisionCases) precisionSettings(t *testing.T) {
 	const refuses = `records to be refused: column "seen"`
 	target, rounded := c.coarseTable(t, "chosen_loss")
 	target.PrecisionLoss = "refuse"
@@ -138,7 +141,7 @@ func (c FieldCases) precisionSettings(t *testing.T) {
 	l.refuses(inserted(1, intColumn("id", 1), textColumn("price", "007")), "cannot store the source value")
 }
 
-func (c FieldCases) precisionWithAddColumns(t *testing.T) {
+func (c precisionCases) precisionWithAddColumns(t *testing.T) {
 	target, _ := c.coarseTable(t, "coarse_growing")
 	target.AddColumns, target.PrecisionLoss = true, "round"
 	l := c.leaders(t, target, ofEvents())
@@ -160,7 +163,7 @@ func (c FieldCases) precisionWithAddColumns(t *testing.T) {
 }
 
 // otherCoarseTypes covers the types that addColumns does not widen for their precision.
-func (c FieldCases) otherCoarseTypes(t *testing.T) {
+func (c precisionCases) otherCoarseTypes(t *testing.T) {
 	if c.isFile() {
 		t.Skip("SQLite has no such types")
 	}
@@ -193,7 +196,7 @@ func (c FieldCases) otherCoarseTypes(t *testing.T) {
 	}
 }
 
-func (c FieldCases) growingArrays(t *testing.T) {
+func (c precisionCases) growingArrays(t *testing.T) {
 	if c.isFile() || c.DB.Kind.Name != "postgres" {
 		t.Skip("only PostgreSQL has arrays")
 	}
@@ -210,13 +213,13 @@ func (c FieldCases) growingArrays(t *testing.T) {
 	c.DB.Expect(t, "SELECT counts::text, prices::text FROM growing_arrays ORDER BY id", "{1}|{19.990} {5000000000}|{1.999}")
 }
 
-func (c FieldCases) timeAsNumber(t *testing.T) {
+func (c precisionCases) timeAsNumber(t *testing.T) {
 	c.DB.Exec(t, "CREATE TABLE time_as_number (id int PRIMARY KEY, seen bigint)")
 	l := c.leaders(t, upsertInto("time_as_number"), ofEvents())
 	l.refuses(inserted(1, intColumn("id", 1), timeColumn("seen", 0)), "set a unit in mapping.columns")
 }
 
-func (c FieldCases) coarseKey(t *testing.T) {
+func (c precisionCases) coarseKey(t *testing.T) {
 	c.DB.Exec(t, "CREATE TABLE coarse_key (seen "+c.millisType()+" PRIMARY KEY, n int)")
 	l := c.leaders(t, upsertInto("coarse_key"), ofEvents())
 	l.deliver(inserted(1, timeColumn("seen", 1000), intColumn("n", 1)))
@@ -229,7 +232,7 @@ func (c FieldCases) coarseKey(t *testing.T) {
 }
 
 // coarseVersion: a version that was rounded up does not hold back a newer event.
-func (c FieldCases) coarseVersion(t *testing.T) {
+func (c precisionCases) coarseVersion(t *testing.T) {
 	c.DB.Exec(t, "CREATE TABLE coarse_version (id int PRIMARY KEY, seen "+c.millisType()+", n int)")
 	target := upsertInto("coarse_version")
 	target.Version = "seen"

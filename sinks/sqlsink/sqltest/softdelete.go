@@ -34,7 +34,10 @@ func withTombstones(lines ...string) []record.Record {
 	return recs
 }
 
-func (c FieldCases) softDeletes(t *testing.T) {
+// softDeleteCases are the cases for softDelete.
+type softDeleteCases struct{ FieldCases }
+
+func (c softDeleteCases) softDeletes(t *testing.T) {
 	t.Run("Model", c.softModel)
 	t.Run("Events", c.softEvents)
 	t.Run("Listed", c.softListed)
@@ -51,7 +54,7 @@ type softRow struct {
 
 // softModel compares random writes and deletes of a few keys with their effect one by one. The
 // field b has no column, so it is stored in the rest.
-func (c FieldCases) softModel(t *testing.T) {
+func (c softDeleteCases) softModel(t *testing.T) {
 	eachSeed(t, 4, func(t *testing.T, seed int) {
 		random := rand.New(rand.NewPCG(uint64(seed), 3))
 		target := softlyInto(fmt.Sprint("soft", seed))
@@ -128,7 +131,7 @@ func softEvent(op string, id, lsn int, body string) []record.Record {
 	return []record.Record{event}
 }
 
-func (c FieldCases) softEvents(t *testing.T) {
+func (c softDeleteCases) softEvents(t *testing.T) {
 	const unchanged = "__debezium_unavailable_value"
 	recs := slices.Concat(
 		softEvent("c", 1, 10, "a"), softEvent("u", 1, 11, unchanged), softEvent("d", 1, 12, ""), softEvent("u", 1, 11, "stale"),
@@ -156,7 +159,7 @@ func (c FieldCases) softEvents(t *testing.T) {
 }
 
 // softListed has a mapping without fields, and a record without a mapping.
-func (c FieldCases) softListed(t *testing.T) {
+func (c softDeleteCases) softListed(t *testing.T) {
 	source := mapping.Config{Columns: []mapping.Column{{Name: "id", Value: "int(key)"}, {Name: "n", Value: "int(value)"}}}
 	recs := withTombstones("5", "-1", "x")
 	recs[0].Key, recs[2].Key = recs[1].Key, recs[1].Key
@@ -200,7 +203,7 @@ func (c FieldCases) softListed(t *testing.T) {
 }
 
 // failsToFit expects a table to be rejected before it gets a record.
-func (c FieldCases) failsToFit(t *testing.T, target sqlsink.Target, next uint64, part string) {
+func (c softDeleteCases) failsToFit(t *testing.T, target sqlsink.Target, next uint64, part string) {
 	t.Helper()
 	err := c.sink(t, target, ofJSON()).Open(t.Context(), Identity(next, next))
 	if err == nil || !strings.Contains(err.Error(), part) {
@@ -209,7 +212,7 @@ func (c FieldCases) failsToFit(t *testing.T, target sqlsink.Target, next uint64,
 }
 
 // softSwitched turns the setting on and off for a table with rows.
-func (c FieldCases) softSwitched(t *testing.T) {
+func (c softDeleteCases) softSwitched(t *testing.T) {
 	on := softlyInto("switched")
 	off := on
 	off.SoftDelete = ""
@@ -228,7 +231,7 @@ func (c FieldCases) softSwitched(t *testing.T) {
 }
 
 // softNamesake has records with a field of the flag's name.
-func (c FieldCases) softNamesake(t *testing.T) {
+func (c softDeleteCases) softNamesake(t *testing.T) {
 	recs := Lines(`{"id":1,"deleted":7}`, `{"id":2,"deleted":null}`)
 	Deliver(t, Open(t, c.sink(t, softlyInto("own_column"), ofJSON()), 1, 1), 1, 1, recs)
 	c.DB.Expect(t, "SELECT deleted_, "+flagSQL+" FROM own_column ORDER BY id", "7|live NULL|live")
@@ -243,7 +246,7 @@ func (c FieldCases) softNamesake(t *testing.T) {
 	c.failsToFit(t, target, 2, "already stores a record field")
 }
 
-func (c FieldCases) softSettings(t *testing.T) {
+func (c softDeleteCases) softSettings(t *testing.T) {
 	program, err := mapping.Compile(ofJSON(mapping.Column{Name: "is_gone"}))
 	Must(t, err)
 	for want, change := range map[string]func(*sqlsink.Target){
