@@ -7,28 +7,26 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
 	"forebay/sinks"
-	"forebay/sinks/format"
 )
 
 var _ sinks.Adoptable = (*Sink)(nil)
 
 // Marks implements [sinks.Adoptable]. An unfinished split batch counts as held.
 func (s *Sink) Marks(ctx context.Context) ([]sinks.Mark, error) {
-	dir, err := s.visit(ctx, sinks.Identity{})
+	visitor, err := s.visit(ctx, sinks.Identity{})
 	if err != nil {
 		return nil, err
 	}
-	locked, err := dir.lanes(ctx)
+	locked, err := visitor.dir.lanes(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("listing %s: %w", s.cfg.Dir, err)
 	}
 	var marks []sinks.Mark
 	for _, lane := range slices.Sorted(maps.Keys(locked)) {
-		look := &Sink{cfg: s.cfg, fs: s.fs, nested: dir.nested, id: sinks.Identity{Lane: lane}}
+		look := s.detached(sinks.Identity{Lane: lane})
+		look.dir.nested = visitor.dir.nested
 		m, err := look.peek(ctx, locked[lane])
 		if err = errors.Join(err, look.closeLane()); err != nil {
 			return nil, fmt.Errorf("reading lane %d of %s: %w", lane, s.cfg.Dir, err)
@@ -40,29 +38,29 @@ func (s *Sink) Marks(ctx context.Context) ([]sinks.Mark, error) {
 
 // Fence implements [sinks.Adoptable].
 func (s *Sink) Fence(ctx context.Context, id sinks.Identity) (sinks.Mark, error) {
-	dir, err := s.visit(ctx, id)
+	visitor, err := s.visit(ctx, id)
 	if err != nil {
 		return sinks.Mark{}, err
 	}
-	if err := errors.Join(dir.shutOut(ctx), dir.closeLane()); err != nil {
+	if err := errors.Join(visitor.shutOut(ctx), visitor.closeLane()); err != nil {
 		return sinks.Mark{}, fmt.Errorf("fencing lane %d of %s: %w", id.Lane, s.cfg.Dir, explain(err))
 	}
-	return dir.laneMark(id.Term), nil
+	return visitor.laneMark(id.Term), nil
 }
 
 // visit returns another sink on the directory, which knows its owner and layout.
-func (s *Sink) visit(ctx context.Context, id sinks.Identity) (dir *Sink, err error) {
-	dir = &Sink{cfg: s.cfg, format: s.format, fs: s.fs, id: id}
-	if dir.identity, err = dir.adoptIdentity(ctx); errors.Is(err, fs.ErrNotExist) {
+func (s *Sink) visit(ctx context.Context, id sinks.Identity) (visitor *Sink, err error) {
+	visitor = s.detached(id)
+	if visitor.identity, err = visitor.owner().load(ctx); errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%w: %w", sinks.ErrAbsent, err)
 	}
-	return dir, err
+	return visitor, err
 }
 
 // shutOut fences the lane, and makes what it holds final and durable.
 func (s *Sink) shutOut(ctx context.Context) error {
-	want := s.wantedIdentity()
-	if err := s.compare(&s.identity, &want); err != nil {
+	want := s.owner().wanted()
+	if err := s.owner().compare(&s.identity, &want); err != nil {
 		return fmt.Errorf("%s: %w", s.cfg.Dir, err)
 	}
 	if _, err := s.takeLane(ctx); err != nil {
@@ -71,31 +69,7 @@ func (s *Sink) shutOut(ctx context.Context) error {
 	if err := s.finishAttempts(ctx); err != nil {
 		return err
 	}
-	return s.sync(ctx, s.cfg.Dir) // the old leader may have died right after its rename
-}
-
-// lanes lists the lanes that have left a trace, and tells for each whether it has a lock file.
-func (s *Sink) lanes(ctx context.Context) (map[uint32]bool, error) {
-	locked := map[uint32]bool{}
-	add := func(lane uint32, lock bool) { locked[lane] = locked[lane] || lock }
-	note := func(name string) {
-		if id, ok := format.BatchOf(name); ok {
-			add(id.Lane, false)
-		}
-		for _, prefix := range []string{lanePrefix, cursorPrefix, hiddenCursorPrefix} {
-			if number, ok := strings.CutPrefix(name, prefix); ok {
-				if lane, err := strconv.ParseUint(number, 10, 32); err == nil {
-					add(uint32(lane), prefix == lanePrefix)
-				}
-			}
-		}
-	}
-	return locked, s.stubborn.Do(ctx, func() error {
-		if err := s.fs.List(s.cfg.Dir, note); err != nil || !s.nested {
-			return err
-		}
-		return s.fs.List(s.ownDir(), func(name string) { note("." + name) })
-	})
+	return s.dir.sync(ctx, s.cfg.Dir) // the old leader may have died right after its rename
 }
 
 // peek reads the lane's mark without changing anything. The positions come last, because a leader
@@ -107,7 +81,7 @@ func (s *Sink) peek(ctx context.Context, hasLock bool) (sinks.Mark, error) {
 			return sinks.Mark{}, err
 		}
 		lane := s.lane
-		err := s.stubborn.Do(ctx, func() (err error) {
+		err := s.dir.stubborn.Do(ctx, func() (err error) {
 			term, err = heldTerm(lane)
 			return err
 		})
@@ -124,7 +98,7 @@ func (s *Sink) peek(ctx context.Context, hasLock bool) (sinks.Mark, error) {
 	if err := s.scan(ctx, func(string) {}); err != nil {
 		return sinks.Mark{}, err
 	}
-	list, _, err := s.readList(ctx)
+	list, _, err := s.splits().readList(ctx)
 	if list != nil {
 		s.published[list.Seq] = struct{}{}
 	}

@@ -26,7 +26,7 @@ func (w *world) textAt(next uint64) string {
 func (w *world) adopt() (sinks.Mark, error) {
 	s, err := New(Config{Dir: "/out", HideState: w.hide})
 	must(w.t, err)
-	s.fs = w.disk
+	s.dir.fs = w.disk
 	m, err := s.Fence(w.t.Context(), sinktest.Identity(1000, 0))
 	if err != nil {
 		return m, err

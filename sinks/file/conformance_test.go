@@ -64,7 +64,7 @@ func harness(t testing.TB, base Config, variants []Config) *sinktest.Harness {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s.fs = &faultFS{fsys: osFS{}, faults: f, process: f.start()}
+			s.dir.fs = &faultFS{fsys: osFS{}, faults: f, process: f.start()}
 			return s
 		},
 		Variants:  len(configs),

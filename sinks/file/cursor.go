@@ -35,8 +35,8 @@ func (s *Sink) readCursors(ctx context.Context) (hasOther bool, err error) {
 	s.next, s.storedCursor = 0, 0
 	for _, name := range []string{s.cursorName(), s.otherCursorName()} {
 		var content []byte
-		err := s.stubborn.Do(ctx, func() (err error) {
-			content, err = s.readIfThere(s.path(name))
+		err := s.dir.stubborn.Do(ctx, func() (err error) {
+			content, err = s.dir.readIfThere(s.dir.path(name))
 			return err
 		})
 		if err != nil {
@@ -81,7 +81,7 @@ func (s *Sink) parseCursor(content []byte, name string) (record.BatchID, error) 
 	if err != nil || id.Lane != s.id.Lane {
 		// The content is private, because somebody may have copied a batch over the file.
 		return record.BatchID{}, sinks.Permanent(fmt.Errorf("cursor file %s has invalid content (%s): remove the file, and the sink will recreate it from the log",
-			s.path(name), record.Private(fmt.Sprintf("%.40q", content))))
+			s.dir.path(name), record.Private(fmt.Sprintf("%.40q", content))))
 	}
 	return id, nil
 }
@@ -91,7 +91,7 @@ func (s *Sink) renameCursor(ctx context.Context) error {
 	if err := s.writeCursor(ctx, record.BatchID{Lane: s.id.Lane, Seq: s.next}); err != nil {
 		return fmt.Errorf("writing %s: %w", s.cursorName(), err)
 	}
-	fsys, lane, term, other := s.fs, s.lane, s.id.Term, s.path(s.otherCursorName())
+	fsys, lane, term, other := s.dir.fs, s.lane, s.id.Term, s.dir.path(s.otherCursorName())
 	err := s.locked(ctx, func() error {
 		if err := checkTerm(lane, term); err != nil {
 			return err // the newer leader may use the other name
@@ -102,6 +102,6 @@ func (s *Sink) renameCursor(ctx context.Context) error {
 		return fmt.Errorf("removing %s: %w", s.otherCursorName(), err)
 	}
 	s.cfg.Logger.InfoContext(ctx, "renamed the cursor file to match the hideState setting",
-		"lane", s.id.Lane, "name", s.relativePath(s.cursorName()), "was", s.relativePath(s.otherCursorName()))
-	return s.sync(ctx, filepath.Dir(other))
+		"lane", s.id.Lane, "name", s.dir.relativePath(s.cursorName()), "was", s.dir.relativePath(s.otherCursorName()))
+	return s.dir.sync(ctx, filepath.Dir(other))
 }

@@ -162,7 +162,7 @@ func TestLanesThatDifferClaimOneLayout(t *testing.T) {
 		}
 		opening.Wait()
 		for _, s := range all {
-			if s.nested != all[0].nested {
+			if s.dir.nested != all[0].dir.nested {
 				t.Error("two lanes go by different layouts")
 			}
 			closeSink(t, s)

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
-	"syscall"
 
 	"forebay/internal/record"
 	"forebay/sinks"
@@ -23,7 +21,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	if err := s.verifyDir(ctx); err != nil {
 		return err
 	}
-	if err := s.completeList(ctx); err != nil {
+	if err := s.splits().completeList(ctx); err != nil {
 		return explain(err)
 	}
 	if s.mustRescan {
@@ -66,7 +64,7 @@ func (s *Sink) attempt(ctx context.Context, b *record.Batch, settle sinks.Settle
 	case len(d.outputs) == 0:
 		return s.markDelivered(ctx, b.ID, true)
 	case s.format.Splits():
-		if err := s.publishSplit(ctx, d); err != nil {
+		if err := s.splits().publish(ctx, d); err != nil {
 			return fmt.Errorf("publishing batch %v: %w", b.ID, explain(err))
 		}
 		return nil
@@ -81,7 +79,7 @@ func (s *Sink) attempt(ctx context.Context, b *record.Batch, settle sinks.Settle
 // makeDurable syncs the name of a published batch, then marks the batch as delivered. For a batch
 // without a file it syncs the mark.
 func (s *Sink) makeDurable(ctx context.Context, id record.BatchID) error {
-	if err := s.sync(ctx, s.cfg.Dir); err != nil {
+	if err := s.dir.sync(ctx, s.cfg.Dir); err != nil {
 		return err
 	}
 	_, file := s.published[id.Seq]
@@ -90,7 +88,7 @@ func (s *Sink) makeDurable(ctx context.Context, id record.BatchID) error {
 
 // publish gives the file its final name, unless a higher term holds the lane.
 func (s *Sink) publish(ctx context.Context, out *output, id record.BatchID) error {
-	fsys, tmp, final := s.fs, s.path(out.Tmp), s.path(out.Name)
+	fsys, tmp, final := s.dir.fs, s.dir.path(out.Tmp), s.dir.path(out.Name)
 	// If the outcome stays unknown, the next attempt must list the directory.
 	before := s.mustRescan
 	s.mustRescan = true
@@ -117,31 +115,23 @@ func (s *Sink) asHolder(ctx context.Context, op func() error) error {
 // the directory was replaced, if its cursor has gone back, or if our term does not hold the lane.
 // The term comes last, because a restore may also bring back an older term.
 func (s *Sink) holderCheck() func() error {
-	fsys, lane, term, opened := s.fs, s.lane, s.id.Term, s.dirID
-	path, stored := s.path(s.cursorName()), s.storedCursor
+	fsys, lane, term, opened := s.dir.fs, s.lane, s.id.Term, s.dirID
+	path, stored := s.dir.path(s.cursorName()), s.storedCursor
 	return func() error {
 		if now, err := fsys.DirID(s.cfg.Dir); err != nil || now != opened {
-			return s.dirChanged(err)
+			return s.dir.dirChanged(err)
 		}
-		cursor, err := s.readIfThere(path)
+		cursor, err := s.dir.readIfThere(path)
 		if err != nil {
 			return err
 		}
 		if cursor != nil {
 			if now, err := decodeCursor(cursor); err != nil || now.Seq < stored {
-				return s.errReplaced()
+				return s.dir.errReplaced()
 			}
 		}
 		return checkTerm(lane, term)
 	}
-}
-
-// sync makes the names in a directory durable.
-func (s *Sink) sync(ctx context.Context, dir string) error {
-	if err := s.stubborn.Do(ctx, func() error { return s.fs.SyncDir(dir) }); err != nil {
-		return fmt.Errorf("syncing %s: %w", dir, explain(err))
-	}
-	return nil
 }
 
 // Advanced moves the cursor, so that consumers may take the files below next.
@@ -169,7 +159,7 @@ func (s *Sink) advance(ctx context.Context, next record.BatchID) error {
 	if next.Seq <= s.next {
 		return nil
 	}
-	if err := s.completeList(ctx); err != nil { // at-most-once goes on after a failed publication
+	if err := s.splits().completeList(ctx); err != nil { // at-most-once goes on after a failed publication
 		return err
 	}
 	if err := s.writeCursor(ctx, next); err != nil {
@@ -193,7 +183,7 @@ func (s *Sink) writeCursor(ctx context.Context, next record.BatchID) error {
 			if err := holds(); err != nil {
 				return err
 			}
-			return s.fs.Replace(tmp, final)
+			return s.dir.fs.Replace(tmp, final)
 		})
 	if err != nil {
 		return err
@@ -205,9 +195,9 @@ func (s *Sink) writeCursor(ctx context.Context, next record.BatchID) error {
 // writeSmall writes a small file atomically. It writes and syncs the temporary file, calls rename,
 // and syncs the directory. Once the lane's lock file is open, rename runs under the lock.
 func (s *Sink) writeSmall(ctx context.Context, tmp, final string, content []byte, rename func(tmp, final string) error) error {
-	fsys := s.fs
-	tmp, final = s.path(tmp), s.path(final)
-	err := s.stubborn.Do(ctx, func() error {
+	fsys := s.dir.fs
+	tmp, final = s.dir.path(tmp), s.dir.path(final)
+	err := s.dir.stubborn.Do(ctx, func() error {
 		if err := removeIfThere(fsys, tmp); err != nil {
 			return err
 		}
@@ -219,60 +209,15 @@ func (s *Sink) writeSmall(ctx context.Context, tmp, final string, content []byte
 		return errors.Join(err, f.Sync(), f.Close())
 	})
 	if err == nil {
-		under := s.stubborn.Do
+		under := s.dir.stubborn.Do
 		if s.lane != nil {
 			under = s.locked
 		}
 		err = under(ctx, func() error { return rename(tmp, final) })
 	}
 	if err != nil {
-		s.undo(ctx, func() error { return removeIfThere(fsys, tmp) })
+		s.dir.undo(ctx, func() error { return removeIfThere(fsys, tmp) })
 		return err
 	}
-	return s.stubborn.Do(ctx, func() error { return fsys.SyncDir(filepath.Dir(final)) })
-}
-
-// undo cleans up after a failed call, even if the context has ended. It drops its own error: the
-// caller reports the first error, and a leftover does no harm.
-func (s *Sink) undo(ctx context.Context, op func() error) {
-	if s.stubborn.Hung() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
-	defer cancel()
-	_ = s.stubborn.Do(ctx, op)
-}
-
-// readIfThere returns nil for a missing file.
-func (s *Sink) readIfThere(path string) ([]byte, error) {
-	content, err := s.fs.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if content == nil {
-		content = []byte{}
-	}
-	return content, err
-}
-
-func removeIfThere(fsys files, path string) error {
-	if err := fsys.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
-}
-
-// explain adds advice to the errors that an operator can cure while the gateway runs.
-func explain(err error) error {
-	switch {
-	case errors.Is(err, syscall.ENOSPC):
-		return fmt.Errorf("the disk is full; the batch will be retried until space is available: %w", err)
-	case errors.Is(err, syscall.EDQUOT):
-		return fmt.Errorf("the disk quota is exceeded; the batch will be retried until space is available: %w", err)
-	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("the user that runs the gateway does not have write permission: %w", err)
-	case errors.Is(err, syscall.EROFS):
-		return fmt.Errorf("the file system is read-only: %w", err)
-	}
-	return err
+	return s.dir.stubborn.Do(ctx, func() error { return fsys.SyncDir(filepath.Dir(final)) })
 }

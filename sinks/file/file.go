@@ -91,16 +91,12 @@ const undoTimeout = time.Second
 type Sink struct {
 	cfg    Config
 	format *format.Format
-	fs     fsys
-
-	// stubborn runs every call of the file system.
-	stubborn sinks.Stubborn
+	dir    directory
 
 	// These fields are valid between Open and Close.
 	open    bool
 	opening uint64 // the number of this Open within the process
 	id      sinks.Identity
-	nested  bool // see layout.go
 	lane    laneFile
 	// next is the cursor. All batches below it are delivered.
 	next uint64
@@ -139,7 +135,13 @@ func New(cfg Config) (*Sink, error) {
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return nil, err
 	}
-	return &Sink{cfg: cfg, format: form, fs: osFS{}}, nil
+	return &Sink{cfg: cfg, format: form, dir: directory{root: cfg.Dir, fs: osFS{}}}, nil
+}
+
+// detached returns an unopened sink for the same directory. It shares no state with s, so it can
+// examine the directory without disturbing a delivery.
+func (s *Sink) detached(id sinks.Identity) *Sink {
+	return &Sink{cfg: s.cfg, format: s.format, dir: directory{root: s.cfg.Dir, fs: s.dir.fs}, id: id}
 }
 
 func (c *Config) formatConfig() format.Config {
@@ -184,7 +186,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 
 func (s *Sink) openDir(ctx context.Context) error {
 	id := &s.id
-	if err := s.claim(ctx, id); err != nil {
+	if err := s.owner().claim(ctx, id); err != nil {
 		return err
 	}
 	hasOther, err := s.takeLane(ctx)
@@ -221,8 +223,8 @@ func (s *Sink) openDir(ctx context.Context) error {
 
 // takeLane fences lower terms, and reads the lane's state. hasOther is that of readCursors.
 func (s *Sink) takeLane(ctx context.Context) (hasOther bool, err error) {
-	err = s.stubborn.Do(ctx, func() (err error) {
-		s.dirID, err = s.fs.DirID(s.cfg.Dir)
+	err = s.dir.stubborn.Do(ctx, func() (err error) {
+		s.dirID, err = s.dir.fs.DirID(s.cfg.Dir)
 		return err
 	})
 	if err != nil {
@@ -243,7 +245,7 @@ func (s *Sink) takeLane(ctx context.Context) (hasOther bool, err error) {
 // finishAttempts completes or removes what earlier attempts have left.
 func (s *Sink) finishAttempts(ctx context.Context) error {
 	s.listed = true // its temporary files are not stale
-	if err := s.completeList(ctx); err != nil {
+	if err := s.splits().completeList(ctx); err != nil {
 		return err
 	}
 	return s.removeStale(ctx)
@@ -274,9 +276,9 @@ func (s *Sink) removeStale(ctx context.Context) error {
 			leftovers = append(leftovers, name)
 		}
 	}
-	if s.nested { // list this first: a file that is published meanwhile shows in the next listing
-		own := s.ownDir()
-		err := s.stubborn.Do(ctx, func() error { return s.fs.List(own, func(name string) { note("." + name) }) })
+	if s.dir.nested { // list this first: a file that is published meanwhile shows in the next listing
+		own := s.dir.ownDir()
+		err := s.dir.stubborn.Do(ctx, func() error { return s.dir.fs.List(own, func(name string) { note("." + name) }) })
 		if err != nil {
 			return fmt.Errorf("listing %s: %w", own, err)
 		}
@@ -285,7 +287,7 @@ func (s *Sink) removeStale(ctx context.Context) error {
 		return err
 	}
 	for _, name := range leftovers {
-		if err := s.stubborn.Do(ctx, func() error { return removeIfThere(s.fs, s.path(name)) }); err != nil {
+		if err := s.dir.stubborn.Do(ctx, func() error { return removeIfThere(s.dir.fs, s.dir.path(name)) }); err != nil {
 			return fmt.Errorf("removing a temporary file left by an earlier attempt: %w", err)
 		}
 	}
@@ -305,8 +307,8 @@ func (s *Sink) scan(ctx context.Context, fn func(name string)) error {
 	if known := s.firstUnmarked(); !s.open && known > 0 {
 		from = min(from, known) // Open compares these batches with the log
 	}
-	err := s.stubborn.Do(ctx, func() error {
-		return s.fs.List(s.cfg.Dir, func(name string) {
+	err := s.dir.stubborn.Do(ctx, func() error {
+		return s.dir.fs.List(s.cfg.Dir, func(name string) {
 			if id, ok := format.BatchOf(name); !ok {
 				fn(name)
 			} else if id.Lane == lane && id.Seq >= from {
@@ -327,7 +329,7 @@ func (s *Sink) Close() error {
 	if s.open {
 		ctx, cancel := context.WithTimeout(context.Background(), undoTimeout)
 		defer cancel()
-		if !s.stubborn.Hung() {
+		if !s.dir.stubborn.Hung() {
 			_ = s.verifyDir(ctx) // the next Open reports any problem
 		}
 	}
@@ -343,5 +345,5 @@ func (s *Sink) closeLane() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), undoTimeout)
 	defer cancel()
-	return s.stubborn.Do(ctx, lane.Close)
+	return s.dir.stubborn.Do(ctx, lane.Close)
 }

@@ -333,7 +333,7 @@ func TestErrorsAnOperatorCures(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		s := opened(t, Config{Dir: dir}, sinktest.Identity(1, 1))
-		s.fs = errFS{err: c.err}
+		s.dir.fs = errFS{err: c.err}
 		err := s.Deliver(t.Context(), sinktest.NewBatch(1, 1, sinktest.Records(0, 3)), sinktest.Accept)
 		if !errors.Is(err, c.err) || sinks.IsPermanent(err) || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("got %v, want a temporary error that says %q", err, c.says)
@@ -341,7 +341,7 @@ func TestErrorsAnOperatorCures(t *testing.T) {
 		if left := leftovers(t, dir); len(left) > 0 {
 			t.Errorf("%v: left behind: %q", c.err, left)
 		}
-		s.fs = osFS{}
+		s.dir.fs = osFS{}
 		deliver(t, s, 1, 1, sinktest.Records(0, 3))
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 
 	"forebay/sinks"
-	"forebay/sinks/format"
 )
 
 // The versions of identityFile. They have the same fields. A directory gets splitFormat before its
@@ -36,17 +35,23 @@ func (i *identityFile) claim() sinks.Claim {
 	return sinks.Claim{Gateway: i.Gateway, LogID: i.LogID, Sink: i.Sink, Node: i.Node, Generation: i.Generation}
 }
 
+// ownerFile reads, checks and writes the file that records which sink owns the directory.
+type ownerFile struct{ sink *Sink }
+
+func (s *Sink) owner() ownerFile { return ownerFile{s} }
+
 // Claim reads the owner of the directory.
 func (s *Sink) Claim(ctx context.Context) (sinks.Claim, error) {
-	got, _, err := s.readIdentity(ctx)
+	got, _, err := s.owner().read(ctx)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%w: %w", sinks.ErrAbsent, err)
 	}
 	return got.claim(), err
 }
 
-// wantedIdentity returns the identity that the sink would give a new directory.
-func (s *Sink) wantedIdentity() identityFile {
+// wanted returns the identity that the sink would give a new directory.
+func (o ownerFile) wanted() identityFile {
+	s := o.sink
 	id := &s.id
 	want := identityFile{Format: identityFormat, Gateway: id.Gateway, LogID: id.LogID, Sink: id.Sink, Generation: id.Generation}
 	if !s.cfg.Shared {
@@ -60,22 +65,23 @@ func (s *Sink) wantedIdentity() identityFile {
 
 // claim takes a directory without an owner, and refuses one with another owner. If several lanes
 // claim at once, all of them read the claim of the first.
-func (s *Sink) claim(ctx context.Context, id *sinks.Identity) error {
-	want := s.wantedIdentity()
-	got, err := s.adoptIdentity(ctx)
+func (o ownerFile) claim(ctx context.Context, id *sinks.Identity) error {
+	s := o.sink
+	want := o.wanted()
+	got, err := o.load(ctx)
 	fresh := errors.Is(err, fs.ErrNotExist)
 	if fresh {
-		if err := id.Unclaimed("the owner file " + s.path(identityName) + " does not exist"); err != nil {
+		if err := id.Unclaimed("the owner file " + s.dir.path(identityName) + " does not exist"); err != nil {
 			return err
 		}
 	} else if err != nil {
 		return err
 	}
-	if err := s.stubborn.Do(ctx, func() error { return s.fs.MakeDir(s.cfg.Dir) }); err != nil {
+	if err := s.dir.stubborn.Do(ctx, func() error { return s.dir.fs.MakeDir(s.cfg.Dir) }); err != nil {
 		return err
 	}
 	if fresh {
-		if got, err = s.claimUnowned(ctx, &want); err != nil {
+		if got, err = o.claimUnowned(ctx, &want); err != nil {
 			return err
 		}
 		if id.Next.Seq > 1 {
@@ -87,12 +93,12 @@ func (s *Sink) claim(ctx context.Context, id *sinks.Identity) error {
 	if renamed {
 		got.Sink = want.Sink
 	}
-	if err := s.compare(&got, &want); err != nil {
+	if err := o.compare(&got, &want); err != nil {
 		return err
 	}
 	if renamed || got.Generation < want.Generation || got.Format < want.Format {
 		got.Generation, got.Format = max(got.Generation, want.Generation), max(got.Format, want.Format)
-		if err := s.writeIdentity(ctx, &got, s.fs.Replace); err != nil {
+		if err := o.write(ctx, &got, s.dir.fs.Replace); err != nil {
 			return fmt.Errorf("updating the location, sink name or layout in the owner file: %w", err)
 		}
 	}
@@ -102,65 +108,67 @@ func (s *Sink) claim(ctx context.Context, id *sinks.Identity) error {
 
 // claimUnowned claims a directory without an owner. Another lane may do so at the same time. Both
 // then read back the identity that was written first.
-func (s *Sink) claimUnowned(ctx context.Context, want *identityFile) (identityFile, error) {
-	if foreign := s.checkNoBatches(ctx); foreign != nil && !s.id.Accepted {
+func (o ownerFile) claimUnowned(ctx context.Context, want *identityFile) (identityFile, error) {
+	s := o.sink
+	if foreign := s.dir.checkNoBatches(ctx); foreign != nil && !s.id.Accepted {
 		// The files may belong to a lane that has claimed the directory meanwhile.
-		got, err := s.adoptIdentity(ctx)
+		got, err := o.load(ctx)
 		if errors.Is(err, fs.ErrNotExist) {
 			err = foreign
 		}
 		return got, err
 	}
-	s.nested = s.nested || s.cfg.HideState
-	if err := s.writeIdentity(ctx, want, s.fs.Publish); err != nil && !errors.Is(err, fs.ErrExist) && !otherLayout(err) {
+	s.dir.nested = s.dir.nested || s.cfg.HideState
+	if err := o.write(ctx, want, s.dir.fs.Publish); err != nil && !errors.Is(err, fs.ErrExist) && !otherLayout(err) {
 		return identityFile{}, fmt.Errorf("claiming the directory: %w", err)
 	}
-	return s.adoptIdentity(ctx)
+	return o.load(ctx)
 }
 
-// adoptIdentity reads the identity and adopts the layout in which it was found.
-func (s *Sink) adoptIdentity(ctx context.Context) (got identityFile, err error) {
-	got, nested, err := s.readIdentity(ctx)
+// load reads the identity and adopts the layout in which it was found.
+func (o ownerFile) load(ctx context.Context) (got identityFile, err error) {
+	got, nested, err := o.read(ctx)
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
-		s.nested = nested
+		o.sink.dir.nested = nested
 	}
 	return got, err
 }
 
-func (s *Sink) writeIdentity(ctx context.Context, id *identityFile, rename func(tmp, final string) error) error {
+func (o ownerFile) write(ctx context.Context, id *identityFile, rename func(tmp, final string) error) error {
+	s := o.sink
 	content, err := json.Marshal(id)
 	if err != nil {
 		return fmt.Errorf("encoding the owner file: %w", err)
 	}
-	own := s.ownDir()
-	if s.nested {
-		if err := s.stubborn.Do(ctx, func() error { return s.fs.MakeDir(own) }); err != nil {
+	own := s.dir.ownDir()
+	if s.dir.nested {
+		if err := s.dir.stubborn.Do(ctx, func() error { return s.dir.fs.MakeDir(own) }); err != nil {
 			return err
 		}
 	}
 	return s.writeSmall(ctx, s.tmpName(tmpIdentity), identityName, append(content, '\n'), rename)
 }
 
-func (s *Sink) readIdentity(ctx context.Context) (got identityFile, nested bool, err error) {
-	content, nested, err := s.findIdentity(ctx)
+func (o ownerFile) read(ctx context.Context) (got identityFile, nested bool, err error) {
+	content, nested, err := o.sink.dir.findIdentity(ctx)
 	if err != nil {
 		return got, nested, fmt.Errorf("reading the directory's owner file: %w", err)
 	}
-	path := filepath.Join(s.cfg.Dir, identityName)
+	path := filepath.Join(o.sink.cfg.Dir, identityName)
 	if nested {
 		path = filepath.Join(path, nestedIdentity)
 	}
-	got, err = s.parseIdentity(content, path)
+	got, err = o.parse(content, path)
 	return got, nested, err
 }
 
-func (s *Sink) parseIdentity(content []byte, path string) (got identityFile, err error) {
+func (o ownerFile) parse(content []byte, path string) (got identityFile, err error) {
 	if err := json.Unmarshal(content, &got); err != nil {
-		if s.id.Sink == "" { // Claim runs before Open, and needs the file to recognize a move
+		if o.sink.id.Sink == "" { // Claim runs before Open, and needs the file to recognize a move
 			return got, sinks.Permanent(fmt.Errorf("cannot parse the owner file %s (%w): restore it from a backup", path, err))
 		}
 		return got, sinks.Permanent(fmt.Errorf("cannot parse the owner file %s (%w): restore it from a backup, or remove it and run `forebay sinks resume %s`, which prints the next step",
-			path, err, s.id.Sink))
+			path, err, o.sink.id.Sink))
 	}
 	if got.Format != identityFormat && got.Format != splitFormat {
 		return got, sinks.Permanent(fmt.Errorf("%s has format %d, which this version of Forebay does not support: use the version that wrote the file",
@@ -169,27 +177,7 @@ func (s *Sink) parseIdentity(content []byte, path string) (got identityFile, err
 	return got, nil
 }
 
-// checkNoBatches refuses a directory that has no owner but holds a batch or a cursor.
-func (s *Sink) checkNoBatches(ctx context.Context) error {
-	var found string
-	err := s.stubborn.Do(ctx, func() error {
-		return s.fs.List(s.cfg.Dir, func(name string) {
-			if _, ok := format.BatchOf(name); ok || isCursor(name) {
-				found = name
-			}
-		})
-	})
-	if err != nil {
-		return fmt.Errorf("listing the directory: %w", err)
-	}
-	if found != "" {
-		return sinks.Permanent(fmt.Errorf("%s contains %s, but no owner file (%s): %w: move the files out of the directory, or %s",
-			s.cfg.Dir, found, identityName, sinks.ErrForeign, sinks.Elsewhere("directory")))
-	}
-	return nil
-}
-
-func (s *Sink) compare(got, want *identityFile) error {
+func (o ownerFile) compare(got, want *identityFile) error {
 	of := got.claim().Differs(want.claim(), "set shared = true if all nodes access the same directory")
 	if of == "" {
 		return nil

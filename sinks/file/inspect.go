@@ -11,15 +11,15 @@ import (
 // Inspect implements [sinks.Inspector]. It uses only the cursor and the names of the files. It
 // does not read the lane's mark, because that would create the lock file.
 func (s *Sink) Inspect(ctx context.Context, id sinks.Identity) error {
-	look := &Sink{cfg: s.cfg, format: s.format, fs: s.fs, id: id}
-	_, err := look.adoptIdentity(ctx)
+	look := s.detached(id)
+	_, err := look.owner().load(ctx)
 	if errors.Is(err, fs.ErrNotExist) {
 		if id.Claimed {
 			return nil // Open waits for the directory
 		}
-		foreign := look.checkNoBatches(ctx)
+		foreign := look.dir.checkNoBatches(ctx)
 		// The files may belong to a lane that has claimed the directory meanwhile.
-		if _, err = look.adoptIdentity(ctx); errors.Is(err, fs.ErrNotExist) {
+		if _, err = look.owner().load(ctx); errors.Is(err, fs.ErrNotExist) {
 			return foreign
 		}
 	}

@@ -21,8 +21,8 @@ func (s *Sink) openLane(ctx context.Context) error {
 	if err := s.openLockFile(ctx); err != nil {
 		return err
 	}
-	if s.nested { // the sync for the cursor may not cover this folder
-		if err := s.sync(ctx, s.ownDir()); err != nil {
+	if s.dir.nested { // the sync for the cursor may not cover this folder
+		if err := s.dir.sync(ctx, s.dir.ownDir()); err != nil {
 			return err
 		}
 	}
@@ -30,10 +30,10 @@ func (s *Sink) openLane(ctx context.Context) error {
 }
 
 func (s *Sink) openLockFile(ctx context.Context) error {
-	path := s.path(fmt.Sprint(lanePrefix, s.id.Lane))
+	path := s.dir.path(fmt.Sprint(lanePrefix, s.id.Lane))
 	var lane laneFile
-	err := s.stubborn.Do(ctx, func() (err error) {
-		lane, err = s.fs.OpenLane(path)
+	err := s.dir.stubborn.Do(ctx, func() (err error) {
+		lane, err = s.dir.fs.OpenLane(path)
 		return err
 	})
 	if err == nil {
@@ -47,7 +47,7 @@ func (s *Sink) locked(ctx context.Context, op func() error) error {
 	for {
 		var got bool
 		lane := s.lane
-		err := s.stubborn.Do(ctx, func() (err error) {
+		err := s.dir.stubborn.Do(ctx, func() (err error) {
 			if got, err = lane.TryLock(); err != nil || !got {
 				return err
 			}

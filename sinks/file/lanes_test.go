@@ -40,7 +40,7 @@ func (f *racingFS) ReadFile(path string) ([]byte, error) {
 func TestLaneClaimsMeanwhile(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "out")
 	s := newSink(t, Config{Dir: dir})
-	s.fs = &racingFS{between: func() { opened(t, Config{Dir: dir}, laneIdentity(1)) }}
+	s.dir.fs = &racingFS{between: func() { opened(t, Config{Dir: dir}, laneIdentity(1)) }}
 	if err := s.Open(t.Context(), laneIdentity(0)); err != nil {
 		t.Fatal(err)
 	}

@@ -58,8 +58,8 @@ func TestALatePublicationTakesNoUnfinishedFile(t *testing.T) {
 		records[i].Value = make([]byte, format.ChunkBytes)
 	}
 	old := newSink(t, cfg)
-	late := &lateFS{fsys: old.fs, asked: make(chan struct{}), release: make(chan struct{}), over: make(chan struct{})}
-	old.fs = late
+	late := &lateFS{fsys: old.dir.fs, asked: make(chan struct{}), release: make(chan struct{}), over: make(chan struct{})}
+	old.dir.fs = late
 	if err := old.Open(t.Context(), id); err != nil {
 		t.Fatal(err)
 	}
@@ -129,12 +129,12 @@ func TestAPublicationWhileTheSinkOpens(t *testing.T) {
 		t.Fatal(err)
 	}
 	again := newSink(t, cfg)
-	again.fs = &renamingFS{fsys: again.fs, final: final}
+	again.dir.fs = &renamingFS{fsys: again.dir.fs, final: final}
 	if err := again.Open(t.Context(), id); err != nil {
 		t.Fatal(err)
 	}
 	defer closeSink(t, again)
-	again.fs = osFS{}
+	again.dir.fs = osFS{}
 	if err := again.Deliver(t.Context(), b, sinktest.Accept); err != nil {
 		t.Error(err)
 	}

@@ -17,40 +17,40 @@ const nestedIdentity = "identity"
 
 // path returns the path of a name. In the nested layout, a name with a leading dot lies in the
 // folder and loses the dot.
-func (s *Sink) path(name string) string {
+func (d *directory) path(name string) string {
 	own, dotted := strings.CutPrefix(name, ".")
 	switch {
-	case !s.nested || !dotted:
-		return filepath.Join(s.cfg.Dir, name)
+	case !d.nested || !dotted:
+		return filepath.Join(d.root, name)
 	case name == identityName:
 		own = nestedIdentity
 	}
-	return filepath.Join(s.ownDir(), own)
+	return filepath.Join(d.ownDir(), own)
 }
 
 // relativePath returns the path of a name from the sink's directory, for messages.
-func (s *Sink) relativePath(name string) string {
-	return strings.TrimPrefix(s.path(name), s.cfg.Dir+string(filepath.Separator))
+func (d *directory) relativePath(name string) string {
+	return strings.TrimPrefix(d.path(name), d.root+string(filepath.Separator))
 }
 
 // ownDir is the directory that holds the sink's own files.
-func (s *Sink) ownDir() string {
-	if s.nested {
-		return filepath.Join(s.cfg.Dir, identityName)
+func (d *directory) ownDir() string {
+	if d.nested {
+		return filepath.Join(d.root, identityName)
 	}
-	return s.cfg.Dir
+	return d.root
 }
 
 // findIdentity reads the identity file of either layout. nested is valid even if the file is
 // missing, because a crash may leave the folder empty.
-func (s *Sink) findIdentity(ctx context.Context) (content []byte, nested bool, err error) {
+func (d *directory) findIdentity(ctx context.Context) (content []byte, nested bool, err error) {
 	var found struct { // a hung call may write here after we have returned
 		content []byte
 		nested  bool
 		err     error
 	}
-	fsys, path := s.fs, filepath.Join(s.cfg.Dir, identityName)
-	err = s.stubborn.Do(ctx, func() error {
+	fsys, path := d.fs, filepath.Join(d.root, identityName)
+	err = d.stubborn.Do(ctx, func() error {
 		found.content, found.err = fsys.ReadFile(path)
 		if found.nested = errors.Is(found.err, syscall.EISDIR); found.nested {
 			found.content, found.err = fsys.ReadFile(filepath.Join(path, nestedIdentity))

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io/fs"
 
 	"forebay/internal/record"
 	"forebay/sinks"
@@ -43,7 +42,7 @@ func parseMark(b []byte) (m mark) {
 func (s *Sink) readMark(ctx context.Context) error {
 	lane := s.lane
 	var content []byte
-	err := s.stubborn.Do(ctx, func() (err error) {
+	err := s.dir.stubborn.Do(ctx, func() (err error) {
 		content, err = lane.ReadMark()
 		return err
 	})
@@ -101,15 +100,15 @@ func (s *Sink) verifyDir(ctx context.Context) error {
 		identity, cursor []byte
 		named            bool
 	)
-	lane, cursorName := s.lane, s.path(s.cursorName())
-	err := s.stubborn.Do(ctx, func() (err error) {
-		if dir, err = s.fs.DirID(s.cfg.Dir); err != nil || dir != s.dirID {
-			return s.dirChanged(err)
+	lane, cursorName := s.lane, s.dir.path(s.cursorName())
+	err := s.dir.stubborn.Do(ctx, func() (err error) {
+		if dir, err = s.dir.fs.DirID(s.cfg.Dir); err != nil || dir != s.dirID {
+			return s.dir.dirChanged(err)
 		}
-		if identity, err = s.readIfThere(s.path(identityName)); err != nil {
+		if identity, err = s.dir.readIfThere(s.dir.path(identityName)); err != nil {
 			return err
 		}
-		if cursor, err = s.readIfThere(cursorName); err != nil {
+		if cursor, err = s.dir.readIfThere(cursorName); err != nil {
 			return err
 		}
 		if lane != nil { // nil if restoreOwnFiles has failed
@@ -118,20 +117,20 @@ func (s *Sink) verifyDir(ctx context.Context) error {
 		return err
 	})
 	if otherLayout(err) {
-		return s.errReplaced()
+		return s.dir.errReplaced()
 	}
 	if err != nil {
 		return err
 	}
 	if identity != nil {
 		// The sink's name is not compared, because another lane may have stored a new one.
-		if now, err := s.parseIdentity(identity, s.path(identityName)); err != nil || now.Gateway != s.identity.Gateway || now.LogID != s.identity.LogID {
-			return s.errReplaced()
+		if now, err := s.owner().parse(identity, s.dir.path(identityName)); err != nil || now.Gateway != s.identity.Gateway || now.LogID != s.identity.LogID {
+			return s.dir.errReplaced()
 		}
 	}
 	if cursor != nil {
 		if now, err := s.parseCursor(cursor, s.cursorName()); err != nil || now.Seq < s.next {
-			return s.errReplaced()
+			return s.dir.errReplaced()
 		}
 	}
 	if identity != nil && cursor != nil && named {
@@ -148,26 +147,11 @@ func (s *Sink) verifyDir(ctx context.Context) error {
 	return s.restoreOwnFiles(ctx, identity == nil, cursor == nil, !named)
 }
 
-// dirChanged returns the error for a path that does not lead to the opened directory. err is the
-// error from DirID, or nil. Any error other than a missing directory is passed on, because it does
-// not prove that the directory has changed.
-func (s *Sink) dirChanged(err error) error {
-	if err == nil || errors.Is(err, fs.ErrNotExist) {
-		return s.errReplaced()
-	}
-	return explain(err)
-}
-
-// errReplaced asks for a new Open, which decides what to do with the other directory.
-func (s *Sink) errReplaced() error {
-	return sinks.Reopen(fmt.Errorf("%s was replaced, restored from a backup or unmounted while the sink was open; the sink will reopen it", s.cfg.Dir))
-}
-
 // restoreOwnFiles writes the sink's missing files again, in the same order as Open.
 func (s *Sink) restoreOwnFiles(ctx context.Context, identity, cursor, lane bool) error {
 	s.mustRescan = true // batches may be gone, too
 	if identity {
-		if err := s.writeIdentity(ctx, &s.identity, s.fs.Replace); err != nil {
+		if err := s.owner().write(ctx, &s.identity, s.dir.fs.Replace); err != nil {
 			return fmt.Errorf("reclaiming the emptied directory: %w", explain(err))
 		}
 	}

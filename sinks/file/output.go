@@ -18,7 +18,7 @@ type draft struct {
 	outputs []*output
 }
 
-// names are the two names of a file. [Sink.path] turns each into a path.
+// names are the two names of a file. [directory.path] turns each into a path.
 type names struct {
 	Tmp  string `json:"tmp"`
 	Name string `json:"name"`
@@ -41,9 +41,9 @@ func (d *draft) create(of format.File) (io.WriteCloser, error) {
 	}
 	o := &output{names: names{Tmp: s.tmpName(what), Name: s.format.Name(d.id, 0, of)}, draft: d}
 	d.outputs = append(d.outputs, o)
-	fsys, path := s.fs, s.path(o.Tmp)
+	fsys, path := s.dir.fs, s.dir.path(o.Tmp)
 	var f file
-	err := s.stubborn.Do(d.ctx, func() (err error) {
+	err := s.dir.stubborn.Do(d.ctx, func() (err error) {
 		if err := removeIfThere(fsys, path); err != nil {
 			return err
 		}
@@ -59,7 +59,7 @@ func (d *draft) create(of format.File) (io.WriteCloser, error) {
 
 func (o *output) Write(b []byte) (int, error) {
 	f := o.file
-	err := o.draft.sink.stubborn.Do(o.draft.ctx, func() error {
+	err := o.draft.sink.dir.stubborn.Do(o.draft.ctx, func() error {
 		_, err := f.Write(b)
 		return err
 	})
@@ -73,7 +73,7 @@ func (o *output) Write(b []byte) (int, error) {
 func (o *output) Close() error {
 	f := o.file
 	o.file = nil
-	return o.draft.sink.stubborn.Do(o.draft.ctx, func() error { return errors.Join(f.Sync(), f.Close()) })
+	return o.draft.sink.dir.stubborn.Do(o.draft.ctx, func() error { return errors.Join(f.Sync(), f.Close()) })
 }
 
 // restart drops the files so far. One that stays is replaced by the next file of its name, or is
@@ -88,8 +88,8 @@ func (d *draft) restart() error {
 // attempt or Open removes them.
 func (d *draft) discard() {
 	for _, o := range d.outputs {
-		f, fsys, path := o.file, d.sink.fs, d.sink.path(o.Tmp)
-		d.sink.undo(d.ctx, func() error {
+		f, fsys, path := o.file, d.sink.dir.fs, d.sink.dir.path(o.Tmp)
+		d.sink.dir.undo(d.ctx, func() error {
 			if f != nil {
 				f.Close()
 			}

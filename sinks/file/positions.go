@@ -113,7 +113,7 @@ func (b *slots) jump(from, to uint64) bool {
 func (s *Sink) readPositions(ctx context.Context) error {
 	lane := s.lane
 	var both slots
-	err := s.stubborn.Do(ctx, func() (err error) {
+	err := s.dir.stubborn.Do(ctx, func() (err error) {
 		both, err = readSlots(lane)
 		return err
 	})
@@ -139,12 +139,12 @@ func (s *Sink) storePositions(ctx context.Context, next uint64, text string) err
 			return err
 		}
 		if stored.serial() >= ours.serial { // a hung call can outlast its opening, within one term
-			return s.errReplaced()
+			return s.dir.errReplaced()
 		}
 		return ours.write(lane, 1-kept)
 	})
 	if err == nil {
-		err = s.stubborn.Do(ctx, lane.Sync) // without the lock, for which a successor would wait
+		err = s.dir.stubborn.Do(ctx, lane.Sync) // without the lock, for which a successor would wait
 	}
 	if err != nil {
 		return fmt.Errorf("storing the lane's positions: %w", err)

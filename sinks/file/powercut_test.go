@@ -69,7 +69,7 @@ func (w *world) run() error {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	s.fs = w.disk
+	s.dir.fs = w.disk
 	ctx := w.t.Context()
 	id := sinktest.Identity(w.term, w.done)
 	id.Claimed, id.Held = w.done > 1, w.done // no crash may make the directory look restored
@@ -222,7 +222,7 @@ func TestErrorWithinDelivery(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.fs = w.disk
+		s.dir.fs = w.disk
 		if err := s.Open(t.Context(), sinktest.Identity(1, 1)); err != nil {
 			t.Fatal(err)
 		}
@@ -258,7 +258,7 @@ func TestCrashBeforeTheDone(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s.fs = w.disk
+			s.dir.fs = w.disk
 			if err := s.Open(t.Context(), sinktest.Identity(1, 1)); err != nil {
 				t.Fatal(err)
 			}
@@ -292,7 +292,7 @@ func TestFoundFileIsMadeDurable(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s.fs = disk
+			s.dir.fs = disk
 			if err := s.Open(t.Context(), sinktest.Identity(term, 1)); err != nil {
 				t.Fatal(err)
 			}

@@ -97,7 +97,7 @@ func TestPutBackWhileTheCursorIsWritten(t *testing.T) {
 	advanced(t, s, 1, 1)
 	deliver(t, s, 1, 2, nil)
 	cursor, old := filepath.Join(dir, "cursor-0"), "0-00000000000000000001\n"
-	s.fs = beforeCreate{s.fs, func() { _ = os.WriteFile(cursor, []byte(old), 0o600) }}
+	s.dir.fs = beforeCreate{s.dir.fs, func() { _ = os.WriteFile(cursor, []byte(old), 0o600) }}
 	var again interface{ Reopens() bool }
 	if err := s.Advanced(t.Context(), record.BatchID{Seq: 3}, record.BatchID{Seq: 1}); !errors.As(err, &again) {
 		t.Errorf("got %v, want the directory to be opened again", err)
@@ -119,13 +119,13 @@ func TestEmptiedOnAFullDisk(t *testing.T) {
 	s := opened(t, Config{Dir: dir}, deliveredBelow(1, 1))
 	advanced(t, s, 1, 1)
 	remove(t, dir, "*")
-	s.fs = fullDisk{s.fs}
+	s.dir.fs = fullDisk{s.dir.fs}
 	for range 2 {
 		if err := s.Watch(t.Context()); !errors.Is(err, syscall.ENOSPC) {
 			t.Errorf("got %v, want %v", err, syscall.ENOSPC)
 		}
 	}
-	s.fs = osFS{}
+	s.dir.fs = osFS{}
 	advanced(t, s, 1, 2)
 	closeSink(t, s)
 	closeSink(t, opened(t, Config{Dir: dir}, deliveredBelow(2, 3)))

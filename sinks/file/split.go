@@ -29,37 +29,44 @@ type fileList struct {
 	Files  []names `json:"files"`
 }
 
-func (s *Sink) listName() string { return fmt.Sprint(listPrefix, s.id.Lane) }
+// splitPublisher publishes the split batches of a sink, and completes those that an earlier attempt
+// left unfinished.
+type splitPublisher struct{ sink *Sink }
 
-// publishSplit publishes the list of a draft's files, and then the files.
-func (s *Sink) publishSplit(ctx context.Context, d *draft) error {
+func (s *Sink) splits() splitPublisher { return splitPublisher{s} }
+
+func (p splitPublisher) listName() string { return fmt.Sprint(listPrefix, p.sink.id.Lane) }
+
+// publish publishes the list of a draft's files, and then the files.
+func (p splitPublisher) publish(ctx context.Context, d *draft) error {
+	s := p.sink
 	list := fileList{Format: listFormat, Seq: d.id.Seq}
 	for _, o := range d.outputs {
 		list.Files = append(list.Files, o.names)
 	}
 	content, err := json.Marshal(list)
 	if err == nil {
-		err = s.sync(ctx, s.ownDir()) // the temporary names must be durable before the list is
+		err = s.dir.sync(ctx, s.dir.ownDir()) // the temporary names must be durable before the list is
 	}
 	if err != nil {
 		d.discard()
 		return err
 	}
-	fsys, holds := s.fs, s.holderCheck()
+	fsys, holds := s.dir.fs, s.holderCheck()
 	s.listed = true
-	err = s.writeSmall(ctx, s.tmpName(tmpList), s.listName(), append(content, '\n'), func(tmp, final string) error {
+	err = s.writeSmall(ctx, s.tmpName(tmpList), p.listName(), append(content, '\n'), func(tmp, final string) error {
 		if err := holds(); err != nil {
 			return err
 		}
 		return fsys.Publish(tmp, final)
 	})
 	if err != nil {
-		if errors.Is(err, sinks.ErrFenced) || s.surelyUnlisted(ctx) {
+		if errors.Is(err, sinks.ErrFenced) || p.surelyUnlisted(ctx) {
 			d.discard()
 		}
 		return err
 	}
-	if err := s.completeList(ctx); err != nil {
+	if err := p.completeList(ctx); err != nil {
 		return err
 	}
 	if s.mark.delivered < d.id.Seq {
@@ -69,9 +76,10 @@ func (s *Sink) publishSplit(ctx context.Context, d *draft) error {
 }
 
 // surelyUnlisted is true if the file system answers that the lane has no list.
-func (s *Sink) surelyUnlisted(ctx context.Context) bool {
-	fsys, path, absent := s.fs, s.path(s.listName()), make(chan bool, 1)
-	s.undo(ctx, func() error {
+func (p splitPublisher) surelyUnlisted(ctx context.Context) bool {
+	s := p.sink
+	fsys, path, absent := s.dir.fs, s.dir.path(p.listName()), make(chan bool, 1)
+	s.dir.undo(ctx, func() error {
 		there, err := fsys.Exists(path)
 		absent <- err == nil && !there
 		return nil
@@ -81,12 +89,13 @@ func (s *Sink) surelyUnlisted(ctx context.Context) bool {
 
 // completeList finishes the publication of a split batch, if one was begun. Afterwards the mark
 // has the batch, unless some of its files are lost.
-func (s *Sink) completeList(ctx context.Context) error {
+func (p splitPublisher) completeList(ctx context.Context) error {
+	s := p.sink
 	if !s.listed {
 		return nil
 	}
-	fsys, path := s.fs, s.path(s.listName())
-	list, content, err := s.readList(ctx)
+	fsys, path := s.dir.fs, s.dir.path(p.listName())
+	list, content, err := p.readList(ctx)
 	if err != nil {
 		return err
 	}
@@ -94,13 +103,13 @@ func (s *Sink) completeList(ctx context.Context) error {
 		// A hung call may resume after the list was replaced. So each call checks the list first.
 		whileListed := func(op func() error) error {
 			return s.asHolder(ctx, func() error {
-				if now, err := s.readIfThere(path); err != nil || !bytes.Equal(now, content) {
+				if now, err := s.dir.readIfThere(path); err != nil || !bytes.Equal(now, content) {
 					return err
 				}
 				return op()
 			})
 		}
-		if err := s.nameFiles(ctx, list, whileListed); err != nil {
+		if err := p.nameFiles(ctx, list, whileListed); err != nil {
 			return fmt.Errorf("renaming the files of batch %v: %w", record.BatchID{Lane: s.id.Lane, Seq: list.Seq}, err)
 		}
 		if err := whileListed(func() error { return removeIfThere(fsys, path) }); err != nil {
@@ -112,11 +121,12 @@ func (s *Sink) completeList(ctx context.Context) error {
 }
 
 // readList returns the lane's list and its bytes, or nil if there is none.
-func (s *Sink) readList(ctx context.Context) (*fileList, []byte, error) {
-	path := s.path(s.listName())
+func (p splitPublisher) readList(ctx context.Context) (*fileList, []byte, error) {
+	s := p.sink
+	path := s.dir.path(p.listName())
 	var content []byte
-	err := s.stubborn.Do(ctx, func() (err error) {
-		content, err = s.readIfThere(path)
+	err := s.dir.stubborn.Do(ctx, func() (err error) {
+		content, err = s.dir.readIfThere(path)
 		return err
 	})
 	if err != nil {
@@ -125,11 +135,11 @@ func (s *Sink) readList(ctx context.Context) (*fileList, []byte, error) {
 	if content == nil {
 		return nil, nil, nil
 	}
-	list, err := s.parseList(content, path)
+	list, err := p.parseList(content, path)
 	return list, content, err
 }
 
-func (s *Sink) parseList(content []byte, path string) (*fileList, error) {
+func (p splitPublisher) parseList(content []byte, path string) (*fileList, error) {
 	var list fileList
 	err := json.Unmarshal(content, &list)
 	if err == nil && list.Format > listFormat {
@@ -138,8 +148,8 @@ func (s *Sink) parseList(content []byte, path string) (*fileList, error) {
 	foreign := func(n names) bool {
 		id, final := format.BatchOf(n.Name)
 		lane, _, _, tmp := parseTmp(n.Tmp)
-		return !final || id != record.BatchID{Lane: s.id.Lane, Seq: list.Seq} || !filepath.IsLocal(n.Name) ||
-			!tmp || lane != s.id.Lane || filepath.Base(n.Tmp) != n.Tmp
+		return !final || id != record.BatchID{Lane: p.sink.id.Lane, Seq: list.Seq} || !filepath.IsLocal(n.Name) ||
+			!tmp || lane != p.sink.id.Lane || filepath.Base(n.Tmp) != n.Tmp
 	}
 	if err != nil || list.Format != listFormat || len(list.Files) == 0 || slices.ContainsFunc(list.Files, foreign) {
 		return nil, sinks.Permanent(fmt.Errorf("cannot parse the file list %s: remove it, together with all files of the batch at the lane's cursor, and the sink will write that batch again", path))
@@ -148,23 +158,24 @@ func (s *Sink) parseList(content []byte, path string) (*fileList, error) {
 }
 
 // nameFiles gives each file of a list its name, makes the names durable, and marks the batch.
-func (s *Sink) nameFiles(ctx context.Context, list *fileList, whileListed func(func() error) error) error {
+func (p splitPublisher) nameFiles(ctx context.Context, list *fileList, whileListed func(func() error) error) error {
+	s := p.sink
 	if list.Seq <= s.mark.delivered {
 		return nil // a consumer may have taken the files since
 	}
 	// The attempt that published the list may have died before this sync.
-	if err := s.sync(ctx, s.ownDir()); err != nil {
+	if err := s.dir.sync(ctx, s.dir.ownDir()); err != nil {
 		return err
 	}
 	for _, n := range list.Files {
-		switch err := s.nameFile(ctx, n); {
+		switch err := p.nameFile(ctx, n); {
 		case errors.Is(err, errLost):
-			return s.withdraw(ctx, list, whileListed)
+			return p.withdraw(ctx, list, whileListed)
 		case err != nil:
 			return s.format.Discreet(err)
 		}
 	}
-	if err := s.syncFolders(ctx, list); err != nil {
+	if err := p.syncFolders(ctx, list); err != nil {
 		return err
 	}
 	return s.markDelivered(ctx, record.BatchID{Lane: s.id.Lane, Seq: list.Seq}, true)
@@ -173,8 +184,9 @@ func (s *Sink) nameFiles(ctx context.Context, list *fileList, whileListed func(f
 // errLost means that a file has neither of its names.
 var errLost = errors.New("the file no longer exists")
 
-func (s *Sink) nameFile(ctx context.Context, n names) error {
-	fsys, tmp, final := s.fs, s.path(n.Tmp), s.path(n.Name)
+func (p splitPublisher) nameFile(ctx context.Context, n names) error {
+	s := p.sink
+	fsys, tmp, final := s.dir.fs, s.dir.path(n.Tmp), s.dir.path(n.Name)
 	return s.asHolder(ctx, func() error {
 		named, err := fsys.Exists(final)
 		if err != nil {
@@ -195,10 +207,11 @@ func (s *Sink) nameFile(ctx context.Context, n names) error {
 	})
 }
 
-func (s *Sink) syncFolders(ctx context.Context, list *fileList) error {
+func (p splitPublisher) syncFolders(ctx context.Context, list *fileList) error {
+	s := p.sink
 	for _, n := range list.Files {
-		fsys, folder := s.fs, filepath.Dir(s.path(n.Name))
-		err := s.stubborn.Do(ctx, func() error { return fsys.SyncDir(folder) })
+		fsys, folder := s.dir.fs, filepath.Dir(s.dir.path(n.Name))
+		err := s.dir.stubborn.Do(ctx, func() error { return fsys.SyncDir(folder) })
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return s.format.Discreet(err)
 		}
@@ -208,13 +221,14 @@ func (s *Sink) syncFolders(ctx context.Context, list *fileList) error {
 
 // withdraw removes what is left of a batch that has lost a file. The batch is then written again.
 // It lies at or above the cursor, so no consumer has taken a part of it.
-func (s *Sink) withdraw(ctx context.Context, list *fileList, whileListed func(func() error) error) error {
+func (p splitPublisher) withdraw(ctx context.Context, list *fileList, whileListed func(func() error) error) error {
+	s := p.sink
 	s.cfg.Logger.WarnContext(ctx, "a file of an unfinished batch is missing; removing the batch's other files",
 		"batch", record.BatchID{Lane: s.id.Lane, Seq: list.Seq}.String())
-	fsys := s.fs
+	fsys := s.dir.fs
 	var paths []string
 	for _, n := range list.Files {
-		paths = append(paths, s.path(n.Tmp), s.path(n.Name))
+		paths = append(paths, s.dir.path(n.Tmp), s.dir.path(n.Name))
 	}
 	err := whileListed(func() error {
 		for _, path := range paths {
@@ -227,5 +241,5 @@ func (s *Sink) withdraw(ctx context.Context, list *fileList, whileListed func(fu
 	if err != nil {
 		return s.format.Discreet(err)
 	}
-	return s.syncFolders(ctx, list)
+	return p.syncFolders(ctx, list)
 }

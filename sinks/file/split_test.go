@@ -50,14 +50,14 @@ func TestASplitBatchThatLostAFileIsWrittenAgain(t *testing.T) {
 	cfg, f := splitConfig(), &faults{}
 	cfg.Dir = t.TempDir()
 	s := newSink(t, cfg)
-	s.fs = &faultFS{fsys: osFS{}, faults: f, process: f.start()}
+	s.dir.fs = &faultFS{fsys: osFS{}, faults: f, process: f.start()}
 	must(t, s.Open(t.Context(), sinktest.Identity(1, 1)))
 	f.arm(&sinktest.Fault{Point: stepPublish, Kind: sinktest.Crash, Reached: make(chan struct{})})
 	if s.Deliver(t.Context(), sinktest.NewBatch(1, 1, sinktest.Records(0, 9)), sinktest.Accept) == nil {
 		t.Fatal("the crash was not met")
 	}
 	closeSink(t, s)
-	must(t, os.Remove(s.path(s.tmpName("00000000000000000001_3"))))
+	must(t, os.Remove(s.dir.path(s.tmpName("00000000000000000001_3"))))
 	deliver(t, opened(t, Config{Dir: cfg.Dir}, sinktest.Identity(2, 1)), 2, 1, sinktest.Records(0, 9))
 	if seen := readTree(t, cfg.Dir); len(seen) != 1 || len(seen[0].Records) != 9 {
 		t.Errorf("a consumer sees %v", seen)
