@@ -6,14 +6,7 @@ import (
 	"reflect"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/expr-lang/expr/ast"
-	"github.com/expr-lang/expr/parser"
 )
-
-// findName replaces the name of find(text, part) before compiling. It is as long as "find", so
-// that positions in messages stay right.
-const findName = "_fnd"
 
 // substring implements substring(text, from[, to]). The positions count characters.
 func (r *evaluation) substring(a ...any) (any, error) {
@@ -89,77 +82,4 @@ func findType(args []reflect.Type) (reflect.Type, error) {
 		}
 	}
 	return nil, errors.New(`expected find(text, text), or find(list, predicate) as in find(list, # == "a")`)
-}
-
-// renameTextFinds renames each find(text, part) in the source to findName. The parser of expr
-// knows only find(list, predicate), and takes every second argument for a predicate.
-func renameTextFinds(source string) string {
-	if !strings.Contains(source, "find") {
-		return source
-	}
-	tree, err := parser.Parse(source)
-	if err != nil {
-		return source // the compiler reports the error
-	}
-	f := finds{source: []rune(source)}
-	ast.Walk(&tree.Node, &f)
-	if !f.renamed {
-		return source
-	}
-	return string(f.source)
-}
-
-type finds struct {
-	source  []rune
-	renamed bool
-}
-
-// Visit is called for each node, children first.
-func (f *finds) Visit(node *ast.Node) {
-	n, ok := (*node).(*ast.BuiltinNode)
-	if !ok || n.Name != "find" || len(n.Arguments) != 2 {
-		return
-	}
-	second, ok := n.Arguments[1].(*ast.PredicateNode)
-	at := n.Location().From
-	if !ok || f.source[second.Location().From] == '{' || strings.HasSuffix(string(f.source[max(0, at-2):at]), "::") {
-		return
-	}
-	// In map(words, find(value, #)), the # belongs to map, because value is no list.
-	_, bare := second.Node.(*ast.PointerNode)
-	name, named := n.Arguments[0].(*ast.IdentifierNode)
-	ofRecord := named && (name.Value == "value" || name.Value == "key" || name.Value == "topic")
-	if (bare && ofRecord) || pointers(second.Node) == 0 {
-		copy(f.source[at:], []rune(findName))
-		f.renamed = true
-		*node = call(findName, n.Arguments[0], second.Node)
-	}
-}
-
-// pointers counts the # in n that do not belong to a predicate within n.
-func pointers(n ast.Node) int {
-	c := pointerCount{free: map[*ast.PointerNode]bool{}}
-	ast.Walk(&n, &c)
-	return len(c.free)
-}
-
-type pointerCount struct {
-	free map[*ast.PointerNode]bool
-	// bound is true for a walk inside a predicate. That walk removes the pointers that it meets.
-	bound bool
-}
-
-// Visit is called for each node, children first.
-func (c *pointerCount) Visit(node *ast.Node) {
-	switch n := (*node).(type) {
-	case *ast.PointerNode:
-		c.free[n] = true
-		if c.bound {
-			delete(c.free, n)
-		}
-	case *ast.PredicateNode:
-		if !c.bound {
-			ast.Walk(&n.Node, &pointerCount{free: c.free, bound: true})
-		}
-	}
 }

@@ -18,7 +18,7 @@ import (
 // records, so use the returned one.
 func (p *Program) WithSchema(ctx context.Context) (*Program, error) {
 	s := p.config.Schema
-	client, err := p.run.schemas.client("")
+	client, err := p.run.schemas.Client("")
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +26,7 @@ func (p *Program) WithSchema(ctx context.Context) (*Program, error) {
 	if err != nil {
 		return nil, err
 	}
-	fields, err := p.run.schemas.withUnions(schema, false).Columns(s.Message)
+	fields, err := p.run.schemas.WithUnions(schema, false).Columns(s.Message)
 	if err == nil {
 		fields, err = p.chosen(fields)
 	}

@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+
+	"forebay/sinks/mapping/internal/budget"
+	"forebay/sinks/mapping/internal/notation"
 )
 
 // nilAdvice ends the refusal of a nil by a function that converts a value.
@@ -22,9 +25,9 @@ func (r *evaluation) toInt(v any) (any, error) {
 	case nil:
 		return r.gotNil("int", "a number or text")
 	case exact:
-		d, _ := parseDecimal(v.digits) // it fails only for a number next to 0
-		if n, fits := d.scaled(0, false); fits {
-			return n, r.payWork(len(v.digits) / readUnit)
+		d, _ := notation.ParseDecimal(v.digits) // it fails only for a number next to 0
+		if n, fits := d.Scaled(0, false); fits {
+			return n, r.account.PayWork(len(v.digits) / budget.ReadUnit)
 		}
 		return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", private(v.float))
 	case int:
@@ -39,14 +42,14 @@ func (r *evaluation) toInt(v any) (any, error) {
 		return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", private(v))
 	case string:
 		n, err := strconv.ParseInt(v, 10, 64)
-		if paid := r.payWork(len(v) / readUnit); paid != nil {
+		if paid := r.account.PayWork(len(v) / budget.ReadUnit); paid != nil {
 			return nil, paid
 		}
 		switch {
 		case errors.Is(err, strconv.ErrRange):
 			return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", quoteBrief(v))
 		case err != nil:
-			if _, ok := parseDecimal(v); ok {
+			if _, ok := notation.ParseDecimal(v); ok {
 				return nil, fmt.Errorf("int(%s): not an integer: use scaled(x, 0) to round it, or float(x) to keep the fraction", quoteBrief(v))
 			}
 			return nil, fmt.Errorf("int(%s): not an integer", quoteBrief(v))
@@ -75,10 +78,10 @@ func (r *evaluation) toFloat(v any) (any, error) {
 	case string:
 		r.noteNumberText(v)
 		f, err := strconv.ParseFloat(v, 64)
-		if paid := r.payWork(len(v) / readUnit); paid != nil {
+		if paid := r.account.PayWork(len(v) / budget.ReadUnit); paid != nil {
 			return nil, paid
 		}
-		if err != nil || (!finite(f) && !r.rules.Strict) {
+		if err != nil || (!notation.IsFinite(f) && !r.rules.Strict) {
 			return nil, fmt.Errorf("float(%s): not a finite number", quoteBrief(v))
 		}
 		return f, nil
@@ -93,14 +96,14 @@ func (r *evaluation) str(v any) (any, error) {
 	case string:
 		return v, nil
 	case []byte:
-		return string(v), r.payBytes(len(v))
+		return string(v), r.account.PayBytes(len(v))
 	case nil:
 		if r.passNils {
 			return nil, nil
 		}
 		return "", errors.New("string(nil): " + nilAdvice)
 	case exact:
-		return string(r.appendNumber(nil, v.digits)), r.payBytes(len(v.digits))
+		return string(notation.AppendNumber(nil, v.digits, r.rules.Strict)), r.account.PayBytes(len(v.digits))
 	case bool:
 		return strconv.FormatBool(v), nil
 	case int:

@@ -9,6 +9,8 @@ import (
 	"forebay/internal/typed"
 	"forebay/internal/typed/colkind"
 	"forebay/sinks"
+	"forebay/sinks/mapping/internal/schemaset"
+	"forebay/sinks/mapping/internal/syntax"
 	"forebay/sinks/partition"
 )
 
@@ -56,7 +58,7 @@ func checkModes(c *Config, report setting.Report) {
 		report("acceptUndecoded", `has no effect without fields: remove it`)
 	}
 	if c.Unions != "" {
-		setting.OneOf(report, "unions", c.Unions, unionsTagged, unionsPlain)
+		setting.OneOf(report, "unions", c.Unions, schemaset.UnionsTagged, schemaset.UnionsPlain)
 	}
 	if c.Nils != "" && c.Nils != "pass" {
 		report("nils", `must be "pass" or omitted, not %q`, c.Nils)
@@ -67,7 +69,7 @@ func checkModes(c *Config, report setting.Report) {
 }
 
 func declareColumn(column Column, hasFields bool, report setting.Report) declaration {
-	d := declaration{unit: column.Unit, syntax: syntaxOf(column.Value)}
+	d := declaration{unit: column.Unit, syntax: syntax.Parse(column.Value)}
 	if column.Type != "" {
 		var err error
 		if d.kind, err = sinks.ParseType(column.Type); err != nil {
@@ -80,7 +82,7 @@ func declareColumn(column Column, hasFields bool, report setting.Report) declara
 	if d.unit != "" {
 		setting.OneOf(report, "unit", d.unit, typed.Seconds, typed.Millis, typed.Micros, typed.Nanos, typed.Days)
 	}
-	switch millis := givesMillis(d.syntax); {
+	switch millis := syntax.GivesMillis(d.syntax); {
 	case d.unit != "" && !mayBeTime(d.kind):
 		report("unit", `has no effect with the type %q: use a date or time type, such as "timestamp"`, column.Type)
 	case millis && d.unit != "" && d.unit != typed.Millis:
@@ -96,45 +98,12 @@ func mayBeTime(kind string) bool {
 	return element == "" || colkind.Of(element).IsTime()
 }
 
-// givesMillis tells whether an expression is known to give milliseconds since 1970, or nil.
-func givesMillis(n ast.Node) bool {
-	either := func(a, b ast.Node) bool {
-		first, second := givesMillis(a), givesMillis(b)
-		return (first && (second || neverNumber(b))) || (second && neverNumber(a))
-	}
-	switch n := n.(type) {
-	case *ast.BinaryNode:
-		return n.Operator == "??" && either(n.Left, n.Right)
-	case *ast.ConditionalNode:
-		return either(n.Exp1, n.Exp2)
-	case *ast.VariableDeclaratorNode:
-		return givesMillis(n.Expr)
-	}
-	name, _ := callOf(n)
-	return name == "parseTime" || nameOf(n) == "timestamp"
-}
-
-// givesDocument tells whether an expression gives the text of a JSON document. A column for JSON
-// must not quote that again.
-func givesDocument(n ast.Node) bool {
-	switch n := n.(type) {
-	case *ast.BinaryNode:
-		return n.Operator == "??" && givesDocument(n.Left)
-	case *ast.ConditionalNode:
-		return givesDocument(n.Exp1) || givesDocument(n.Exp2)
-	case *ast.VariableDeclaratorNode:
-		return givesDocument(n.Expr)
-	}
-	name, _ := callOf(n)
-	return name == "toJSON"
-}
-
 // Rules implements [sinks.RowsMapper].
 func (p *Program) Rules(column int) sinks.Rules {
 	rules := p.rules
 	if column >= 0 {
 		d := p.declared[p.names[column]]
-		rules.Unit, rules.Strict = d.unit, rules.Strict && !givesDocument(d.syntax)
+		rules.Unit, rules.Strict = d.unit, rules.Strict && !syntax.GivesDocument(d.syntax)
 		rules.Strict = rules.Strict || (column < len(p.fields) && p.cells[column] == nil && p.fields[column].WasJSON())
 	}
 	return rules

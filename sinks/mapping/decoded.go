@@ -11,13 +11,12 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
+	"forebay/sinks/mapping/internal/schemaset"
 	"forebay/sinks/registry"
 )
 
 // FileFormat returns the format of a mapping's schema files, or "" if it has none.
-func FileFormat(c *Config) registry.Format {
-	return map[string]registry.Format{sinks.FieldsAvro: registry.Avro, sinks.FieldsProtobuf: registry.Protobuf}[c.Fields]
-}
+func FileFormat(c *Config) registry.Format { return schemaset.FileFormat(c) }
 
 // SchemaDigest identifies the content of a schema file and its imports. Line ends do not count, so that
 // a checkout on Windows agrees with one on Linux.
@@ -27,36 +26,6 @@ func SchemaDigest(texts []sinks.SchemaText) string {
 		fmt.Fprintf(sum, "%q", strings.ReplaceAll(text.Text, "\r\n", "\n"))
 	}
 	return hex.EncodeToString(sum.Sum(nil)[:8])
-}
-
-// compileFiles compiles the schemas of bare messages. bad reports the problem of a key.
-func (s *schemas) compileFiles(c *Config, bad func(key string, err error)) {
-	format := FileFormat(c)
-	compile := func(fileKey, path, messageKey, message string, texts []sinks.SchemaText) *registry.Schema {
-		if message != "" && (format == "" || path == "") {
-			bad(messageKey, fmt.Errorf(`has no effect without %s and fields = "avro" or "protobuf": remove it`, fileKey))
-		}
-		if path == "" {
-			return nil
-		}
-		if format == "" {
-			bad(fileKey, errors.New(`has no effect without fields = "avro" or "protobuf": set fields, or remove this key`))
-			return nil
-		}
-		schema, err := registry.CompileFile(format, texts, message)
-		if _, ofMessage := errors.AsType[*registry.MessageError](err); ofMessage {
-			bad(messageKey, err)
-		} else if err != nil {
-			bad(fileKey, fmt.Errorf("%s is not a usable %v schema: %w", path, format, err))
-		}
-		return schema
-	}
-	s.value = compile("schemaFile", c.SchemaFile, "message", c.Message, c.SchemaTexts)
-	s.key = compile("keySchemaFile", c.KeySchemaFile, "keyMessage", c.KeyMessage, c.KeySchemaTexts)
-	if format != "" && c.SchemaFile == "" {
-		bad("fields", fmt.Errorf("is %q, which decodes messages that have no schema ID and therefore requires schemaFile. "+
-			`For records that use a schema registry, set fields = "registry"`, c.Fields))
-	}
 }
 
 // fieldDecoder decodes the keys and values of a mapping whose fields have a schema and no envelope.
@@ -69,7 +38,7 @@ type fieldDecoder struct {
 
 // decode is [envelope.Reader.Decode].
 func (d *fieldDecoder) decode(dst []typed.Field, data []byte, isKey bool) (envelope.Decoded, error) {
-	if d.run.schemas.value != nil {
+	if d.run.schemas.Value != nil {
 		return d.decodeBare(dst, data, isKey)
 	}
 	f, isFramed, err := d.run.frameOf(data, isKey)
@@ -100,15 +69,15 @@ func (d *fieldDecoder) decode(dst []typed.Field, data []byte, isKey bool) (envel
 }
 
 func (d *fieldDecoder) decodeBare(dst []typed.Field, data []byte, isKey bool) (envelope.Decoded, error) {
-	schema, messageKey := d.run.schemas.value, "message"
+	schema, messageKey := d.run.schemas.Value, "message"
 	if isKey {
-		schema, messageKey = d.run.schemas.key, "keyMessage"
+		schema, messageKey = d.run.schemas.Key, "keyMessage"
 	}
 	if schema == nil {
 		return envelope.Decoded{Foreign: true}, nil
 	}
 	d.run.noticeUnions(schema, isKey)
-	decoded, err := d.reader.Read(dst, d.run.schemas.withUnions(schema, isKey), view(data))
+	decoded, err := d.reader.Read(dst, d.run.schemas.WithUnions(schema, isKey), view(data))
 	if err == nil {
 		return decoded, nil
 	}
@@ -116,7 +85,7 @@ func (d *fieldDecoder) decodeBare(dst []typed.Field, data []byte, isKey bool) (e
 		err = fmt.Errorf("%w; %s", err, advice)
 	}
 	if errors.Is(err, registry.ErrAmbiguous) { // the record is valid, so it must not be refused
-		d.run.missing = lacking(err)
+		d.run.missing = schemaset.Unresolvable(err)
 		return decoded, d.run.missing
 	}
 	if isFramed(data) {
@@ -129,7 +98,7 @@ func (d *fieldDecoder) decodeBare(dst []typed.Field, data []byte, isKey bool) (e
 func (d *fieldDecoder) UnknownField(message string, number int) {
 	d.run.warn(notice.UnknownField, notice.Subject{Field: message}, func() (string, string) {
 		advice := "Configure the producer to register the schema that it actually uses"
-		if d.run.schemas.value != nil {
+		if d.run.schemas.Value != nil {
 			advice = "Update the schema file, and reload the configuration"
 		}
 		return fmt.Sprintf("messages of type %s contain field number %d, which is not in their schema, so the field's values are not stored", message, number), advice
@@ -146,7 +115,7 @@ func (r *evaluation) frameOf(data []byte, isKey bool) (f framed, _ bool, err err
 		return f, false, nil
 	}
 	f, err = r.frame(e)
-	if isKey && (len(r.schemas.clients) == 0 || (!f.bare && f.ref.ID == 0)) { // such as a binary number
+	if isKey && (!r.schemas.HasRegistry() || (!f.bare && f.ref.ID == 0)) { // such as a binary number
 		return f, false, nil
 	}
 	return f, true, err

@@ -48,9 +48,9 @@ func (p *Program) addItems(rows *sinks.Rows) error {
 		if at != nil {
 			p.item.value = at(i)
 		} else {
-			p.item.raw = &p.short.items[i]
+			p.item.raw = &p.short.Items[i]
 		}
-		p.short.item.set(p.item.raw)
+		p.short.Item.Set(p.item.raw)
 		added, err := p.addItem(rows)
 		if err != nil {
 			return sinks.InRow(err, i, n)
@@ -67,9 +67,9 @@ func (p *Program) addItems(rows *sinks.Rows) error {
 func (p *Program) items() (n int, at func(int) any, err error) {
 	s := p.short
 	// Only the interpreter knows where in the record an item is from.
-	if v := s.try(s.each); v != nil && v.Class == typed.JSON && p.transforms == nil {
-		if s.items, err = s.scanner.List(s.items[:0], v.Bytes); err == nil {
-			return len(s.items), nil, nil
+	if v := s.Try(s.each); v != nil && v.Class == typed.JSON && p.transforms == nil {
+		if s.Items, err = s.Scanner.List(s.Items[:0], v.Bytes); err == nil {
+			return len(s.Items), nil, nil
 		}
 	}
 	list, err := p.interpret(p.each)
@@ -97,7 +97,7 @@ func (p *Program) addItem(rows *sinks.Rows) (size int, err error) {
 		return 0, err
 	}
 	size = sizeOf(row)
-	if err := p.run.payBytes(size); err != nil {
+	if err := p.run.account.PayBytes(size); err != nil {
 		return 0, fmt.Errorf("mapping each: the rows are too large: %w", err)
 	}
 	return size, nil
@@ -147,7 +147,7 @@ func (p *Program) bindItem() (err error) {
 	if it.there {
 		p.env["index"] = it.index
 	}
-	if it.raw != nil && p.uses["item"] {
+	if it.raw != nil && p.run.findings.Variables["item"] {
 		p.env["item"], err = p.run.variable(it.raw)
 	}
 	return err

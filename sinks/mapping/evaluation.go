@@ -14,6 +14,10 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks/internal/envelope"
 	"forebay/sinks/internal/transform"
+	"forebay/sinks/mapping/internal/budget"
+	"forebay/sinks/mapping/internal/guard"
+	"forebay/sinks/mapping/internal/notation"
+	"forebay/sinks/mapping/internal/schemaset"
 	"forebay/sinks/registry"
 )
 
@@ -26,15 +30,11 @@ type evaluation struct {
 	rules typed.Rules
 	// passNils is true if the functions that convert a value give nil for nil.
 	passNils bool
-	// warnsOfYear is true if a literal layout of parseTime has no year.
-	warnsOfYear bool
-	// undecoded has a warning for each field that an expression takes from the key or the value.
-	undecoded []string
-	// literals holds the strings and integers of the source.
-	literals map[string]bool
+	// findings is what compilation has learned about the mapping's expressions.
+	findings guard.Findings
 	// layout is the last layout that parseTime found valid.
-	layout  layout
-	schemas *schemas
+	layout  notation.Layout
+	schemas *schemaset.Set
 	parsed  []parsed
 	members []member
 	// naming is true if the decoders must note names for typeName.
@@ -54,9 +54,8 @@ type evaluation struct {
 
 // recordState is the part of an evaluation that each record begins without.
 type recordState struct {
-	rec  *record.Record
-	work int
-	grew int
+	rec     *record.Record
+	account budget.Account
 	// hasExact is true once an expression may hold an exact.
 	hasExact bool
 	// yearless is true once parseTime has given a year 0 that no column may get.
@@ -76,7 +75,7 @@ type recordState struct {
 	// value is the decoded value, once a column of a schema has needed it.
 	value *registry.Decoded
 	// missing is set if the record needs a schema that is not at hand.
-	missing *missing
+	missing *schemaset.Missing
 }
 
 func (r *evaluation) reset(rec *record.Record) {
@@ -90,24 +89,20 @@ func (r *evaluation) reset(rec *record.Record) {
 	}
 }
 
-// readUnit is how many bytes of text one unit of work reads. Matching a pattern costs one unit for
-// each byte.
-const readUnit = 64
-
 // step pays for one turn of a loop.
-func (r *evaluation) step() error { return r.payWork(1) }
+func (r *evaluation) step() error { return r.account.PayWork(1) }
 
 // scan pays for matching a text against a pattern.
 func (r *evaluation) scan(a ...any) (any, error) {
 	s, _ := a[0].(string)
-	return a[0], r.payWork(len(s))
+	return a[0], r.account.PayWork(len(s))
 }
 
 // read pays for reading a whole text or list.
 func (r *evaluation) read(a ...any) (any, error) {
 	switch v := a[0].(type) {
 	case string:
-		return v, r.payWork(len(v) / readUnit)
+		return v, r.account.PayWork(len(v) / budget.ReadUnit)
 	case nil, int, float64, bool:
 		return v, nil
 	default:
@@ -115,25 +110,8 @@ func (r *evaluation) read(a ...any) (any, error) {
 		if rv := reflect.ValueOf(v); rv.Kind() == reflect.Slice || rv.Kind() == reflect.Map {
 			units = rv.Len()
 		}
-		return v, r.payWork(units)
+		return v, r.account.PayWork(units)
 	}
-}
-
-func (r *evaluation) payWork(units int) error {
-	r.work += units
-	if r.work > MaxWork {
-		return errWork
-	}
-	return nil
-}
-
-// payBytes pays for n bytes before they are allocated.
-func (r *evaluation) payBytes(n int) error {
-	if n > MaxGrowth || r.grew+n > MaxGrowth {
-		return errGrowth
-	}
-	r.grew += n
-	return nil
 }
 
 // text converts bytes of the record for expressions. Nil stays nil. Other bytes become a string,
@@ -245,7 +223,7 @@ func (r *evaluation) arithmetic(op byte, a, b any) (any, error) {
 	}
 	if s, ok := a.(string); ok && op == '+' {
 		if t, ok := b.(string); ok {
-			if err := r.payBytes(len(s) + len(t)); err != nil {
+			if err := r.account.PayBytes(len(s) + len(t)); err != nil {
 				return nil, err
 			}
 			return s + t, nil

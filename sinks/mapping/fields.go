@@ -51,15 +51,15 @@ func (p *Program) takeFields(row *sinks.Row, rows *sinks.Rows) (err error) {
 // valueFields shares its pass over the value with the columns that read the same document.
 func (p *Program) valueFields(value []byte) (fields []typed.Field, err error) {
 	s, f := p.short, p.filler
-	root := &s.value
+	root := &s.Value
 	if p.item.there {
-		root = &s.item
+		root = &s.Item
 	}
-	if p.value == nil && root.open(&s.scanner) {
-		return root.fields, nil
+	if p.value == nil && root.Open(&s.Scanner) {
+		return root.Fields(), nil
 	}
 	value = bytes.TrimPrefix(value, []byte("\ufeff"))
-	if f.fields, err = s.scanner.Object(f.fields[:0], value); err == nil {
+	if f.fields, err = s.Scanner.Object(f.fields[:0], value); err == nil {
 		return f.fields, nil
 	}
 	what := "the value"
@@ -109,7 +109,7 @@ func (p *Program) mapFields(object map[string]any) ([]typed.Field, error) {
 // keyFields returns the fields of a row that deletes. A key that is no JSON object is the value of
 // the key's only column.
 func (p *Program) keyFields(key []byte, rows *sinks.Rows) (fields []typed.Field, err error) {
-	f, scanner := p.filler, &p.short.scanner
+	f, scanner := p.filler, &p.short.Scanner
 	if f.fields, err = scanner.Object(f.fields[:0], key); err == nil {
 		return f.fields, nil
 	}

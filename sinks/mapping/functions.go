@@ -10,27 +10,10 @@ import (
 	"github.com/expr-lang/expr"
 	"github.com/expr-lang/expr/conf"
 	"github.com/expr-lang/expr/vm/runtime"
-)
 
-// Names of the functions that guard inserts. An operator has no use for them.
-const (
-	stepName     = "_step"
-	inName       = "_in"
-	concatName   = "_concat"
-	readName     = "_read"
-	readTextName = "_readText"
-	scanName     = "_scan"
-	scanTextName = "_scanText"
-	negateName   = "_negate"
-	sumName      = "_sum"
-	sameName     = "_same"
-	floatsName   = "_floats"
-	rangeName    = "_range"
-	betweenName  = "_between"
+	"forebay/sinks/mapping/internal/budget"
+	"forebay/sinks/mapping/internal/guard"
 )
-
-func intName(op string) string { return "_int" + op }
-func anyName(op string) string { return "_any" + op }
 
 // function is one function that expressions can call. types holds a pointer to each accepted
 // signature. The checker enforces them before call runs.
@@ -68,31 +51,39 @@ func (r *evaluation) functions() []function {
 		fn("repeat", r.repeat, new(func(any, int) string)),
 		fn("join", r.join, new(func(any) string), new(func(any, string) string)),
 		fn("substring", r.substring, new(func(any, int) string), new(func(any, int, int) string)),
-		{name: findName, call: r.find, result: findType},
+		{name: guard.FindName, call: r.find, result: findType},
 		fn("keys", func(a ...any) (any, error) { ks, _, err := pairs(a[0]); return ks, err }, new(func(any) []any)),
 		fn("values", func(a ...any) (any, error) { _, vs, err := pairs(a[0]); return vs, err }, new(func(any) []any)),
 		fn("parseTime", r.parseTime, new(func(any) int), new(func(any, string) int)),
 		fn("formatTime", r.formatTime, new(func(int) string), new(func(int, string) string)),
-		fn(stepName, func(...any) (any, error) { return true, r.step() }, new(func() bool)),
-		fn(floatsName, func(a ...any) (any, error) { return r.floats(a[0], 0) }, new(func(any) any)),
-		fn(readName, r.read, new(func(any) any)),
-		fn(readTextName, r.read, new(func(string) string)),
-		fn(scanName, r.scan, new(func(any) any)),
-		fn(scanTextName, r.scan, new(func(string) string)),
-		fn(inName, func(a ...any) (any, error) { return r.in(a[0], a[1]) }, new(func(any, any) bool)),
-		fn(concatName, func(a ...any) (any, error) { return r.arithmetic('+', a[0], a[1]) }, new(func(string, string) string)),
+		fn(guard.StepName, func(...any) (any, error) { return true, r.step() }, new(func() bool)),
+		fn(guard.FloatsName, func(a ...any) (any, error) { return r.floats(a[0], 0) }, new(func(any) any)),
+		fn(guard.ReadName, r.read, new(func(any) any)),
+		fn(guard.ReadTextName, r.read, new(func(string) string)),
+		fn(guard.ScanName, r.scan, new(func(any) any)),
+		fn(guard.ScanTextName, r.scan, new(func(string) string)),
+		fn(guard.InName, func(a ...any) (any, error) { return r.in(a[0], a[1]) }, new(func(any, any) bool)),
+		fn(guard.ConcatName, func(a ...any) (any, error) { return r.arithmetic('+', a[0], a[1]) }, new(func(string, string) string)),
 	}
 	for _, op := range "+-*" {
 		f := func(a ...any) (any, error) { return r.arithmetic(byte(op), a[0], a[1]) }
 		fs = append(fs,
-			fn(intName(string(op)), f, new(func(int, int) int)),
-			fn(anyName(string(op)), f, new(func(any, any) any)))
+			fn(guard.IntName(string(op)), f, new(func(int, int) int)),
+			fn(guard.AnyName(string(op)), f, new(func(any, any) any)))
 	}
 	return slices.Concat(fs, r.numberFunctions(), r.schemaFunctions())
 }
 
 func fn(name string, call func(...any) (any, error), types ...any) function {
 	return function{name: name, call: call, types: types}
+}
+
+func functionNames(functions []function) []string {
+	names := make([]string, len(functions))
+	for i, f := range functions {
+		names[i] = f.name
+	}
+	return names
 }
 
 // option declares f to expr.
@@ -116,9 +107,9 @@ func sig(s ...any) []any { return s }
 func (r *evaluation) asText(name string, v any) (string, error) {
 	switch v := v.(type) {
 	case string:
-		return v, r.payWork(len(v) / readUnit)
+		return v, r.account.PayWork(len(v) / budget.ReadUnit)
 	case []byte:
-		return string(v), r.payBytes(len(v))
+		return string(v), r.account.PayBytes(len(v))
 	}
 	return "", fmt.Errorf("%s(…) expects text, but received %s", name, typeName(v))
 }
@@ -127,7 +118,7 @@ func (r *evaluation) asText(name string, v any) (string, error) {
 func (r *evaluation) header(key string) (any, error) {
 	for _, h := range slices.Backward(r.rec.Headers) {
 		if string(h.Key) == key {
-			return text(h.Value), r.payBytes(len(h.Value))
+			return text(h.Value), r.account.PayBytes(len(h.Value))
 		}
 	}
 	return nil, nil
@@ -135,7 +126,7 @@ func (r *evaluation) header(key string) (any, error) {
 
 func (r *evaluation) bytes(v any) (any, error) {
 	if s, ok := v.(string); ok {
-		if err := r.payBytes(len(s)); err != nil {
+		if err := r.account.PayBytes(len(s)); err != nil {
 			return nil, err
 		}
 	}
@@ -152,7 +143,7 @@ func (r *evaluation) metered(name string, times int, f func(string) string) func
 	return func(a ...any) (any, error) {
 		s, err := r.asText(name, a[0])
 		if err == nil {
-			err = r.payBytes(times * len(s))
+			err = r.account.PayBytes(times * len(s))
 		}
 		if err != nil {
 			return nil, err
@@ -166,7 +157,7 @@ func toBase64(s string) string { return base64.StdEncoding.EncodeToString([]byte
 func (r *evaluation) fromBase64(a ...any) (any, error) {
 	s, err := r.asText("fromBase64", a[0])
 	if err == nil {
-		err = r.payBytes(len(s))
+		err = r.account.PayBytes(len(s))
 	}
 	if err != nil {
 		return nil, err
@@ -190,7 +181,7 @@ func (r *evaluation) split(a ...any) (any, error) {
 	} else if r.splitList != nil && s == r.splitText && sep == r.splitSep {
 		return r.splitList, nil
 	}
-	if err := r.payBytes(16 * (strings.Count(s, sep) + 1)); err != nil {
+	if err := r.account.PayBytes(16 * (strings.Count(s, sep) + 1)); err != nil {
 		return nil, err
 	}
 	list := strings.SplitN(s, sep, limit)
@@ -203,7 +194,7 @@ func (r *evaluation) split(a ...any) (any, error) {
 func (r *evaluation) fields(a ...any) (any, error) {
 	s, err := r.asText("fields", a[0])
 	if err == nil {
-		err = r.payBytes(8 * len(s)) // a field takes at least 2 bytes of s, and 16 bytes of memory
+		err = r.account.PayBytes(8 * len(s)) // a field takes at least 2 bytes of s, and 16 bytes of memory
 	}
 	if err != nil {
 		return nil, err
@@ -219,9 +210,9 @@ func (r *evaluation) replace(a ...any) (any, error) {
 	from, to := a[1].(string), a[2].(string)
 	n := strings.Count(s, from)
 	if len(to) > 0 && n > MaxGrowth/len(to) {
-		return nil, r.payBytes(MaxGrowth + 1)
+		return nil, r.account.PayBytes(MaxGrowth + 1)
 	}
-	if err := r.payBytes(len(s) + n*len(to)); err != nil {
+	if err := r.account.PayBytes(len(s) + n*len(to)); err != nil {
 		return nil, err
 	}
 	return strings.ReplaceAll(s, from, to), nil
@@ -237,9 +228,9 @@ func (r *evaluation) repeat(a ...any) (any, error) {
 	case n < 0:
 		return nil, fmt.Errorf("repeat(…, %s): the count is negative", private(n))
 	case len(s) > 0 && n > MaxGrowth/len(s):
-		return nil, r.payBytes(MaxGrowth + 1)
+		return nil, r.account.PayBytes(MaxGrowth + 1)
 	}
-	if err := r.payBytes(len(s) * n); err != nil {
+	if err := r.account.PayBytes(len(s) * n); err != nil {
 		return nil, err
 	}
 	return strings.Repeat(s, n), nil
@@ -256,7 +247,7 @@ func (r *evaluation) join(a ...any) (any, error) {
 		if !isList {
 			return nil, fmt.Errorf("join(…) expects a list of text, but received %s", typeName(a[0]))
 		}
-		if err := r.payBytes(16 * len(anys)); err != nil {
+		if err := r.account.PayBytes(16 * len(anys)); err != nil {
 			return nil, err
 		}
 		list = make([]string, len(anys))
@@ -269,7 +260,7 @@ func (r *evaluation) join(a ...any) (any, error) {
 		}
 	}
 	for _, s := range list {
-		if err := r.payBytes(len(s) + len(sep)); err != nil {
+		if err := r.account.PayBytes(len(s) + len(sep)); err != nil {
 			return nil, err
 		}
 	}
@@ -304,7 +295,7 @@ func (r *evaluation) in(needle, list any) (any, error) {
 		return ok, nil
 	case []string:
 		s, ok := needle.(string)
-		return ok && slices.Contains(l, s), r.payWork(len(l))
+		return ok && slices.Contains(l, s), r.account.PayWork(len(l))
 	}
 	v := reflect.ValueOf(list)
 	if list != nil && v.Kind() != reflect.Slice {
@@ -313,7 +304,7 @@ func (r *evaluation) in(needle, list any) (any, error) {
 	if list == nil {
 		return false, nil
 	}
-	if err := r.payWork(v.Len()); err != nil {
+	if err := r.account.PayWork(v.Len()); err != nil {
 		return nil, err
 	}
 	if _, isText := needle.(string); isText {

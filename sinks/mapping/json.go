@@ -6,6 +6,7 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/internal/typed/jsonscan"
+	"forebay/sinks/mapping/internal/budget"
 )
 
 // maxDepth bounds the nesting of JSON that is read or written.
@@ -32,7 +33,7 @@ func (r *evaluation) json(v any) (any, error) {
 	if s, ok := v.(string); ok {
 		for _, p := range r.parsed {
 			// Each row of a record may ask again. The very same text costs nothing to compare.
-			if len(s) == len(p.text) && len(s) >= readUnit && unsafe.StringData(s) == unsafe.StringData(p.text) {
+			if len(s) == len(p.text) && len(s) >= budget.ReadUnit && unsafe.StringData(s) == unsafe.StringData(p.text) {
 				return p.value, nil
 			}
 		}
@@ -57,6 +58,9 @@ func (r *evaluation) json(v any) (any, error) {
 	return value, nil
 }
 
+// maxKeptMembers limits the size of the stack of members that is retained for the next document.
+const maxKeptMembers = 4096
+
 // member is a decoded value that waits for the end of its list or object.
 type member struct {
 	name  string
@@ -68,10 +72,13 @@ type member struct {
 func (r *evaluation) decodeJSON(doc string) (value any, err error) {
 	copied, err := jsonscan.Walk(typed.OfText(doc).Bytes, (*treeBuilder)(r))
 	if err == nil {
-		value, err = r.members[0].value, r.payBytes(copied)
+		value, err = r.members[0].value, r.account.PayBytes(copied)
 	}
 	clear(r.members)
-	r.members = emptied(r.members)
+	r.members = r.members[:0]
+	if cap(r.members) > maxKeptMembers {
+		r.members = nil
+	}
 	return value, err
 }
 
@@ -104,5 +111,5 @@ func (b *treeBuilder) Visit(name []byte, v typed.Value, depth int) error {
 	}
 	clear(members)
 	b.members = append(b.members[:first], member{view(name), value, depth})
-	return r.payBytes(nodeBytes)
+	return r.account.PayBytes(nodeBytes)
 }

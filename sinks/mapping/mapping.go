@@ -32,26 +32,32 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/transform"
+	"forebay/sinks/mapping/internal/budget"
+	"forebay/sinks/mapping/internal/guard"
+	"forebay/sinks/mapping/internal/notation"
+	"forebay/sinks/mapping/internal/schemaset"
+	"forebay/sinks/mapping/internal/syntax"
 	"forebay/sinks/registry"
 )
 
 // Bounds for one record. A record that exceeds one is refused with ErrBudget.
 const (
 	// MaxElements bounds the list and map elements that the expressions make.
-	MaxElements = 1_000_000
+	MaxElements = budget.MaxElements
 	// MaxGrowth bounds the bytes of text and decoded JSON that they make.
-	MaxGrowth = 64 << 20
+	MaxGrowth = budget.MaxGrowth
 	// MaxWork bounds the work of loops such as map, filter and count. Each turn costs 1. Reading a
 	// whole text or list in a loop costs 1 for every 64 bytes or for every element.
-	MaxWork = 20_000_000
+	MaxWork = budget.MaxWork
 	// MaxRows bounds the rows that "each" makes.
 	MaxRows = 100_000
-	// maxNodes bounds the size of one expression, in nodes of its tree.
-	maxNodes = 2_000
 )
 
+// MaxColumns is the largest number of columns that one mapping may have.
+const MaxColumns = 10_000
+
 // ErrBudget means that a record exceeded one of the bounds. Every attempt gives the same result.
-var ErrBudget = errors.New("the mapping exceeded a resource limit")
+var ErrBudget = budget.ErrExceeded
 
 // Config is the source of a mapping.
 type Config = sinks.Mapping
@@ -106,10 +112,9 @@ type Program struct {
 	notices *notice.Set
 	changes changeWatch
 
-	uses map[string]bool
-	env  map[string]any
-	vm   vm.VM
-	run  evaluation
+	env map[string]any
+	vm  vm.VM
+	run evaluation
 }
 
 var _ sinks.Mapper = (*Program)(nil)
@@ -117,7 +122,7 @@ var _ sinks.Mapper = (*Program)(nil)
 // Compile checks and compiles all expressions. The error has one line for each problem, and names
 // the expression.
 func Compile(c Config) (*Program, error) {
-	s, invalid := newSchemas(&c)
+	s, invalid := schemaset.New(&c)
 	p, err := compileWith(c, s)
 	if invalid != nil {
 		return nil, errors.Join(invalid, err)
@@ -125,15 +130,17 @@ func Compile(c Config) (*Program, error) {
 	return p, err
 }
 
-func compileWith(c Config, s *schemas) (*Program, error) {
+func compileWith(c Config, s *schemaset.Set) (*Program, error) {
 	c.Columns = slices.Clone(c.Columns)
 	listsColumns := len(c.Columns) > 0
 	addRestColumn(&c)
 	if len(c.Columns) > MaxColumns {
 		return nil, &sinks.SettingError{Key: "columns", Err: fmt.Errorf("has %d columns, but a mapping may have at most %d", len(c.Columns), MaxColumns)}
 	}
-	p := &Program{config: c, listsColumns: listsColumns, uses: map[string]bool{}, env: make(map[string]any, 8), notices: new(notice.Set)}
-	p.vm.MemoryBudget, p.run.literals, p.run.schemas = MaxElements, map[string]bool{}, s
+	p := &Program{config: c, listsColumns: listsColumns, env: make(map[string]any, 8), notices: new(notice.Set)}
+	p.vm.MemoryBudget = MaxElements
+	p.run.findings = guard.NewFindings()
+	p.run.schemas = s
 	p.run.naming, p.run.notices = wantsNames(&c), p.notices
 	var errs []error
 	bad := func(key, format string, args ...any) {
@@ -175,8 +182,8 @@ func compileWith(c Config, s *schemas) (*Program, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
-	if p.uses["recordType"] || p.run.naming || c.Schema != nil { // a pinned schema accepts only one type
-		s.readsType.Store(true)
+	if p.run.findings.Variables["recordType"] || p.run.naming || c.Schema != nil { // a pinned schema accepts only one type
+		s.ReadsType.Store(true)
 	}
 	return p, nil
 }
@@ -209,9 +216,9 @@ func Cloner(m sinks.Mapper) func() sinks.Mapper {
 
 // Warnings lists what compiles, but is probably a mistake.
 func (p *Program) Warnings() []string {
-	warnings := slices.Concat(p.run.undecoded, rawValueWarnings(&p.config), p.run.schemas.listWarnings())
-	if p.run.warnsOfYear {
-		warnings = append(warnings, yearAdvice)
+	warnings := slices.Concat(p.run.findings.Warnings, rawValueWarnings(&p.config), p.run.schemas.ListWarnings())
+	if p.run.findings.YearlessLayout {
+		warnings = append(warnings, notation.YearAdvice)
 	}
 	return warnings
 }
@@ -241,21 +248,21 @@ func (p *Program) Kinds() []string {
 func (p *Program) Fractional() []bool {
 	fractional := make([]bool, len(p.cells))
 	for i, c := range p.cells {
-		fractional[i] = kind(c) == "float" && !rounded(c.Node())
+		fractional[i] = kind(c) == "float" && !syntax.IsRounded(c.Node())
 	}
 	return fractional
 }
 
 // compile compiles one expression. perItem is true if it runs for each element of "each".
 func (p *Program) compile(source string, perItem bool, opts ...expr.Option) (*vm.Program, error) {
-	declared, err := checkSize(source)
+	declared, err := syntax.CheckSize(source)
 	if err != nil {
 		return nil, err
 	}
-	source = renameTextFinds(source)
+	source = guard.RenameTextFinds(source)
 	// A mapping written for an earlier version may declare variables with these names.
 	functions := slices.DeleteFunc(p.run.functions(), func(f function) bool {
-		addedLater := slices.Contains([]string{"scaled", "csv", "connectDecimal", "substring", "parseNumber", "sha256", "replaceRegex"}, f.name) || isSchemaFunction(f.name)
+		addedLater := slices.Contains([]string{"scaled", "csv", "connectDecimal", "substring", "parseNumber", "sha256", "replaceRegex"}, f.name) || schemaset.IsFunction(f.name)
 		return declared[f.name] && addedLater
 	})
 	names := environment()
@@ -273,17 +280,23 @@ func (p *Program) compile(source string, perItem bool, opts ...expr.Option) (*vm
 			delete(names, name)
 		}
 	}
-	g := &guard{run: &p.run, names: names, uses: p.uses, functions: functions}
-	opts = append(opts, expr.Env(names), expr.MaxNodes(maxNodes))
-	for _, f := range g.functions {
+	g := guard.New(guard.Scope{
+		Variables:       names,
+		Functions:       functionNames(functions),
+		NumberFunctions: functionNames(p.run.numberFunctions()),
+		Schemas:         p.run.schemas,
+		PassNils:        p.run.passNils,
+	}, &p.run.findings)
+	opts = append(opts, expr.Env(names), expr.MaxNodes(syntax.MaxNodes))
+	for _, f := range functions {
 		opts = append(opts, f.option())
 	}
 	guarded := append(slices.Clone(opts), expr.Patch(g))
 	if perItem { // the expression is the body of a loop
-		guarded = append(guarded, expr.Patch(meter{}))
+		guarded = append(guarded, expr.Patch(guard.Meter{}))
 	}
 	prog, err := expr.Compile(source, guarded...)
-	if refused := g.err(); refused != nil {
+	if refused := g.Err(); refused != nil {
 		return nil, oneLine(refused)
 	}
 	// When a patcher is set, expr ignores errors in the arguments of a call whose type it already
@@ -291,18 +304,18 @@ func (p *Program) compile(source string, perItem bool, opts ...expr.Option) (*vm
 	if _, plain := expr.Compile(source, append(opts, expr.Optimize(false))...); plain != nil {
 		err = plain
 	}
-	if err != nil && p.each == nil && g.strayItem && !declared["item"] {
+	if err != nil && p.each == nil && g.StrayItem && !declared["item"] {
 		return nil, fmt.Errorf("%w: item is available only in value and columns, and only when each is set; to skip items, use filter(list, …) in each", oneLine(err))
 	}
-	if err != nil && g.foreignNil != "" && !declared[g.foreignNil] {
-		return nil, fmt.Errorf("%w: write nil instead of %s", oneLine(err), g.foreignNil)
+	if err != nil && g.ForeignNil != "" && !declared[g.ForeignNil] {
+		return nil, fmt.Errorf("%w: write nil instead of %s", oneLine(err), g.ForeignNil)
 	}
 	if err != nil {
 		return nil, oneLine(err)
 	}
-	if name, args := callOf(prog.Node()); name == "parseTime" && len(args) == 2 {
-		if layout, ok := args[1].(*ast.StringNode); ok && !hasYear(layout.Value) && hasDay(layout.Value) {
-			return nil, errors.New(yearAdvice)
+	if name, args := syntax.CallOf(prog.Node()); name == "parseTime" && len(args) == 2 {
+		if layout, ok := args[1].(*ast.StringNode); ok && !notation.HasYear(layout.Value) && notation.HasDay(layout.Value) {
+			return nil, errors.New(notation.YearAdvice)
 		}
 	}
 	return prog, nil

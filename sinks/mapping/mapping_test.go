@@ -12,6 +12,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/mapping/internal/guard"
 )
 
 func sample() *record.Record {
@@ -236,9 +237,9 @@ func TestEveryBuiltinIsJudged(t *testing.T) {
 	}
 	for _, n := range builtin.Names {
 		switch {
-		case allowed(n) && judged[n] != "":
+		case guard.Allowed(n) && judged[n] != "":
 			t.Errorf("%s is allowed and %s", n, judged[n])
-		case !allowed(n) && judged[n] == "":
+		case !guard.Allowed(n) && judged[n] == "":
 			t.Errorf("%s is a builtin of expr that nobody judged", n)
 		}
 	}

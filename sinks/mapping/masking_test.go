@@ -9,6 +9,8 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/mapping/internal/budget"
+	"forebay/sinks/mapping/internal/notation"
 )
 
 func TestSHA256AndReplaceRegex(t *testing.T) {
@@ -64,7 +66,7 @@ func TestReplaceRegexAgreesWithGo(t *testing.T) {
 	patterns := []string{``, `^`, `$`, `^a`, `(?m)^(.)`, `\b`, `\Ba`, `a*`, `a*?`, `(a)|b`, `(?i)Ä+`, `.`, `\Qa.`, `a|ab|$`, `[^a]*`}
 	texts := []string{"", "a", "aaa", "baab a.b", "ä\nÄa\n", "a\xff\xc3a\xe2\x82"}
 	for _, source := range patterns {
-		p, err := newPattern(source)
+		p, err := notation.NewPattern(source)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -78,17 +80,17 @@ func TestReplaceRegexAgreesWithGo(t *testing.T) {
 }
 
 func TestReplaceRegexIsMetered(t *testing.T) {
-	rescans, err := newPattern(`a*b|a`)
+	rescans, err := notation.NewPattern(`a*b|a`)
 	if err != nil {
 		t.Fatal(err)
 	}
 	text := strings.Repeat("a", 1000)
-	r := &evaluation{recordState: recordState{work: MaxWork - 10*len(text)}}
-	if _, err := r.replaceRegex(text, rescans, ""); !errors.Is(err, errWork) {
+	r := &evaluation{recordState: recordState{account: budget.Account{Work: MaxWork - 10*len(text)}}}
+	if _, err := r.replaceRegex(text, rescans, ""); !errors.Is(err, budget.ErrWork) {
 		t.Errorf("a search that rereads the text for each match: %v", err)
 	}
-	r = &evaluation{recordState: recordState{grew: MaxGrowth - 10*len(text)}}
-	if _, err := r.replaceRegex(text+"b", rescans, strings.Repeat("$0", 10)); !errors.Is(err, errGrowth) {
+	r = &evaluation{recordState: recordState{account: budget.Account{Bytes: MaxGrowth - 10*len(text)}}}
+	if _, err := r.replaceRegex(text+"b", rescans, strings.Repeat("$0", 10)); !errors.Is(err, budget.ErrGrowth) {
 		t.Errorf("a result beyond the budget: %v", err)
 	}
 }

@@ -9,6 +9,10 @@ import (
 
 	"github.com/expr-lang/expr/builtin"
 	"github.com/expr-lang/expr/vm/runtime"
+
+	"forebay/sinks/mapping/internal/budget"
+	"forebay/sinks/mapping/internal/guard"
+	"forebay/sinks/mapping/internal/notation"
 )
 
 // numberFunctions replaces the builtins of expr that wrap around or have a wrong result type.
@@ -21,11 +25,11 @@ func (r *evaluation) numberFunctions() []function {
 		{name: "abs", call: abs, result: exprBuiltin("abs").Validate},
 		{name: "bitshl", call: shiftLeft, types: sig(new(func(int, int) int))},
 		{name: "scaled", call: r.scaled, types: sig(new(func(any, int) int))},
-		{name: negateName, call: r.negate, types: sig(new(func(any) any))},
-		{name: sumName, call: r.sum, types: sig(new(func(any) any))},
-		{name: sameName, call: func(a ...any) (any, error) { return a[0], nil }, types: sig(new(func(any) any))},
-		{name: rangeName, call: r.span, types: sig(new(func(any, any) []int))},
-		{name: betweenName, call: r.between, types: sig(new(func(any, any, any) bool))},
+		{name: guard.NegateName, call: r.negate, types: sig(new(func(any) any))},
+		{name: guard.SumName, call: r.sum, types: sig(new(func(any) any))},
+		{name: guard.SameName, call: func(a ...any) (any, error) { return a[0], nil }, types: sig(new(func(any) any))},
+		{name: guard.RangeName, call: r.span, types: sig(new(func(any, any) []int))},
+		{name: guard.BetweenName, call: r.between, types: sig(new(func(any, any, any) bool))},
 	}
 }
 
@@ -93,7 +97,7 @@ func widened(v any) any {
 
 func (r *evaluation) negate(a ...any) (any, error) {
 	if e, ok := a[0].(exact); ok {
-		return exact{strings.TrimPrefix("-"+e.digits, "--"), -e.float}, r.payBytes(len(e.digits))
+		return exact{strings.TrimPrefix("-"+e.digits, "--"), -e.float}, r.account.PayBytes(len(e.digits))
 	}
 	switch v := widened(a[0]).(type) {
 	case int:
@@ -140,7 +144,7 @@ func (r *evaluation) sum(a ...any) (any, error) {
 	if list.Kind() != reflect.Slice && list.Kind() != reflect.String {
 		return nil, fmt.Errorf("sum(…) expects a list, but received %s", typeName(a[0]))
 	}
-	if err := r.payWork(list.Len()); err != nil {
+	if err := r.account.PayWork(list.Len()); err != nil {
 		return nil, err
 	}
 	var total any = 0
@@ -169,9 +173,6 @@ func (r *evaluation) ends(a, b any) (from, to int, err error) {
 	return x.(int), y.(int), nil
 }
 
-// tooWide tells whether from..to has more elements than an expression may make.
-func tooWide(from, to int) bool { return from <= to && uint(to)-uint(from) >= MaxElements }
-
 // span implements from..to. In expr, the length of a very wide range wraps around to zero.
 func (r *evaluation) span(a ...any) (any, error) {
 	from, to, err := r.ends(a[0], a[1])
@@ -180,10 +181,10 @@ func (r *evaluation) span(a ...any) (any, error) {
 		return nil, err
 	case from > to:
 		return []int{}, nil
-	case tooWide(from, to):
-		return nil, errElements
+	case guard.TooWide(from, to):
+		return nil, budget.ErrElements
 	}
-	if err := r.payBytes(8 * (to - from + 1)); err != nil {
+	if err := r.account.PayBytes(8 * (to - from + 1)); err != nil {
 		return nil, err
 	}
 	return runtime.MakeRange(from, to), nil
@@ -203,15 +204,12 @@ func (r *evaluation) between(a ...any) (any, error) {
 	return ok && from <= n && n <= to, nil
 }
 
-// maxPlaces is the largest n for which 10^n fits 64 bits.
-const maxPlaces = 18
-
 // scaled implements scaled(x, places), which is x × 10^places as an integer. It works on the
 // decimal digits, so no float rounds them.
 func (r *evaluation) scaled(a ...any) (any, error) {
 	places, ok := a[1].(int)
-	if !ok || places < 0 || places > maxPlaces {
-		return nil, errPlaces()
+	if !ok || places < 0 || places > notation.MaxPlaces {
+		return nil, notation.ErrPlaces
 	}
 	var digits string
 	switch v := a[0].(type) {
@@ -233,88 +231,16 @@ func (r *evaluation) scaled(a ...any) (any, error) {
 	default:
 		return nil, fmt.Errorf("scaled(…) expects a number or text, but received %s", typeName(v))
 	}
-	if err := r.payWork(len(digits) / readUnit); err != nil {
+	if err := r.account.PayWork(len(digits) / budget.ReadUnit); err != nil {
 		return nil, err
 	}
-	d, ok := parseDecimal(digits)
+	d, ok := notation.ParseDecimal(digits)
 	if !ok {
 		return nil, fmt.Errorf("scaled(%s, …): not a decimal number", quoteBrief(digits))
 	}
-	n, ok := d.scaled(places, true)
+	n, ok := d.Scaled(places, true)
 	if !ok {
 		return nil, fmt.Errorf("scaled(%s, …): the result does not fit in 64 bits; use fewer decimal places", quoteBrief(digits))
 	}
 	return n, nil
-}
-
-func errPlaces() error {
-	return fmt.Errorf("scaled(x, places) expects places to be between 0 and %d", maxPlaces)
-}
-
-// decimal is the number digits × 10^exponent. Its digits are those of head and then of tail. They
-// have no leading zero. For the number 0 they are empty.
-type decimal struct {
-	negative   bool
-	head, tail string
-	exponent   int
-}
-
-// parseDecimal reads numbers such as 12, -1.5, .5 and 9.5E-4.
-func parseDecimal(s string) (d decimal, ok bool) {
-	if s != "" && (s[0] == '-' || s[0] == '+') {
-		d.negative, s = s[0] == '-', s[1:]
-	}
-	if at := strings.IndexAny(s, "eE"); at >= 0 {
-		exponent, err := strconv.ParseInt(s[at+1:], 10, 32)
-		if err != nil {
-			return d, false
-		}
-		d.exponent, s = int(exponent), s[:at]
-	}
-	whole, fraction, _ := strings.Cut(s, ".")
-	if len(whole)+len(fraction) == 0 || !allDigits(whole) || !allDigits(fraction) {
-		return d, false
-	}
-	d.head, d.tail, d.exponent = strings.TrimLeft(whole, "0"), fraction, d.exponent-len(fraction)
-	if d.head == "" {
-		d.head, d.tail = strings.TrimLeft(fraction, "0"), ""
-	}
-	return d, true
-}
-
-func allDigits(s string) bool {
-	return !strings.ContainsFunc(s, func(c rune) bool { return c < '0' || c > '9' })
-}
-
-// digit returns digit i, or 0 beyond the last.
-func (d *decimal) digit(i int) uint64 {
-	switch {
-	case i < len(d.head):
-		return uint64(d.head[i] - '0')
-	case i < len(d.head)+len(d.tail):
-		return uint64(d.tail[i-len(d.head)] - '0')
-	}
-	return 0
-}
-
-// scaled makes d × 10^places a whole number. It cuts towards zero, or rounds halves away from it.
-func (d *decimal) scaled(places int, round bool) (n int, fits bool) {
-	whole := len(d.head) + len(d.tail) + d.exponent + places // digits before the point
-	if d.head == "" || whole < 0 {
-		return 0, true
-	}
-	if whole > 19 { // 19 digits and a carry fit a uint64
-		return 0, false
-	}
-	var size uint64
-	for i := range whole {
-		size = 10*size + d.digit(i)
-	}
-	if round && d.digit(whole) >= 5 {
-		size++
-	}
-	if d.negative {
-		return int(-size), size <= 1<<63
-	}
-	return int(size), size < 1<<63
 }

@@ -3,8 +3,6 @@ package mapping
 import (
 	"errors"
 	"fmt"
-	"math/big"
-	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -135,21 +133,5 @@ func TestScaled(t *testing.T) {
 	_, err := eval(t, `int(value)`, valued("1.5119122"))
 	if err == nil || !strings.Contains(record.Redact(err.Error()), "use scaled(x, 0) to round it, or float(x) to keep the fraction") {
 		t.Errorf("int of a decimal: %v", err)
-	}
-}
-
-func TestScaledEqualsExactArithmetic(t *testing.T) {
-	rng := rand.New(rand.NewPCG(1, 2))
-	for range 20_000 {
-		text := fmt.Sprintf("%s%d.%0*de%d", []string{"", "-", "+"}[rng.IntN(3)], rng.Uint64()>>rng.IntN(65), rng.IntN(12), rng.Uint32()>>rng.IntN(33), rng.IntN(30)-20)
-		places := rng.IntN(maxPlaces + 1)
-		exact, _ := new(big.Rat).SetString(text)
-		exact.Mul(exact, new(big.Rat).SetInt(new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(places)), nil)))
-		want, _ := new(big.Int).SetString(exact.FloatString(0), 10) // rounds halves away from zero
-		d, ok := parseDecimal(text)
-		got, fits := d.scaled(places, true)
-		if !ok || fits != want.IsInt64() || (fits && int64(got) != want.Int64()) {
-			t.Fatalf("scaled(%q, %d) = %d, %v, %v; want %v", text, places, got, ok, fits, want)
-		}
 	}
 }

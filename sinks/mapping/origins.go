@@ -80,7 +80,7 @@ func (r *evaluation) noteOrigins(value any, from origin) error {
 				return err
 			}
 		}
-		return r.payBytes(originBytes)
+		return r.account.PayBytes(originBytes)
 	}
 	return nil
 }

@@ -1,14 +1,19 @@
 package mapping
 
-import "github.com/expr-lang/expr/ast"
+import (
+	"github.com/expr-lang/expr/ast"
+
+	"forebay/sinks/mapping/internal/schemaset"
+	"forebay/sinks/mapping/internal/syntax"
+)
 
 // FieldsRead lists the fields that a column's expression names. Such a field is in use, though no
 // column has its name.
 func (p *Program) FieldsRead(column int) []string {
 	reads := fieldReads{config: &p.config}
 	// Walk writes to the tree, so it gets one of its own.
-	if syntax := syntaxOf(p.Expression(column)); syntax != nil {
-		ast.Walk(&syntax, &reads)
+	if tree := syntax.Parse(p.Expression(column)); tree != nil {
+		ast.Walk(&tree, &reads)
 	}
 	return reads.names
 }
@@ -31,10 +36,10 @@ func (r *fieldReads) Visit(node *ast.Node) {
 func (r *fieldReads) hasFields(n ast.Node) bool {
 	switch {
 	case r.config.Each != "":
-		return nameOf(n) == "item"
+		return syntax.NameOf(n) == "item"
 	case r.config.HasEvents():
-		return nameOf(n) == "row"
+		return syntax.NameOf(n) == "row"
 	}
-	name, args := callOf(n)
-	return (name == "json" || isSchemaFunction(name)) && len(args) == 1 && nameOf(args[0]) == "value"
+	name, args := syntax.CallOf(n)
+	return (name == "json" || schemaset.IsFunction(name)) && len(args) == 1 && syntax.NameOf(args[0]) == "value"
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/expr-lang/expr/file"
 
 	"forebay/internal/record"
+	"forebay/sinks/mapping/internal/budget"
+	"forebay/sinks/mapping/internal/syntax"
 )
 
 // quoteBrief quotes the beginning of a record's text for a message, and marks it as private.
@@ -28,29 +30,14 @@ type ownError struct{ error }
 
 func (e ownError) Unwrap() error { return e.error }
 
-// limitError is an ErrBudget that names its limit.
-type limitError struct {
-	limit int
-	of    string
-}
-
-func (e limitError) Error() string {
-	return fmt.Sprintf("%v: more than %d %s for one record", ErrBudget, e.limit, e.of)
-}
-
-func (limitError) Unwrap() error { return ErrBudget }
-
 var (
-	errElements  = limitError{MaxElements, "elements"}
-	errRows      = limitError{MaxRows, "rows"}
-	errWork      = limitError{MaxWork, "loop steps"}
-	errGrowth    = limitError{MaxGrowth >> 20, "MiB of text and decoded values"}
-	errDecodings = limitError{maxDecodings, "values decoded with a schema"}
+	errRows      = budget.LimitError{Limit: MaxRows, Of: "rows"}
+	errDecodings = budget.LimitError{Limit: maxDecodings, Of: "values decoded with a schema"}
 )
 
 // reason turns a runtime error into one line for the operator.
 func (r *evaluation) reason(err error) error {
-	if exceeded, ok := errors.AsType[limitError](err); ok {
+	if exceeded, ok := errors.AsType[budget.LimitError](err); ok {
 		return exceeded
 	}
 	var fe *file.Error
@@ -59,7 +46,7 @@ func (r *evaluation) reason(err error) error {
 	}
 	msg := fe.Message
 	if msg == "memory budget exceeded" {
-		return errElements
+		return budget.ErrElements
 	}
 	if !errors.As(err, new(ownError)) {
 		msg = r.reword(strings.ReplaceAll(msg, "mapping.exact", "float64"))
@@ -90,13 +77,13 @@ func (r *evaluation) reword(msg string) string {
 		return fmt.Sprintf("expected %s, but received %s", m[2], m[1])
 	}
 	if m := outOfRange.FindStringSubmatch(msg); m != nil {
-		if !r.literals[m[1]] {
+		if !r.findings.Literals[m[1]] {
 			m[1] = record.Private(m[1])
 		}
 		return fmt.Sprintf("index out of range: %s %s", m[1], m[2])
 	}
 	if m := cannotGet.FindStringSubmatch(msg); m != nil {
-		if !r.literals[m[1]] {
+		if !r.findings.Literals[m[1]] {
 			m[1] = quoteBrief(m[1])
 		}
 		return fmt.Sprintf("cannot fetch %s from %s", m[1], m[2])
@@ -119,10 +106,16 @@ func oneLine(err error) error {
 	var fe *file.Error
 	if errors.As(err, &fe) {
 		if strings.Contains(fe.Message, "exceeds maximum allowed nodes") {
-			return fmt.Errorf("contains more than %d operations and values: shorten the expression", maxNodes)
+			return fmt.Errorf("contains more than %d operations and values: shorten the expression", syntax.MaxNodes)
 		}
 		return fmt.Errorf("%s (line %d, character %d)", fe.Message, fe.Line, fe.Column+1)
 	}
 	first, _, _ := strings.Cut(err.Error(), "\n")
 	return errors.New(first)
 }
+
+const (
+	// nameAsIndex is expr's message for a field of a text or a list.
+	nameAsIndex  = "invalid operation: int(string)"
+	decodeAdvice = "text and lists have no fields; decode text first, as in json(value)"
+)

@@ -10,6 +10,8 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/mapping/internal/notation"
+	"forebay/sinks/mapping/internal/schemaset"
 )
 
 var _ sinks.RowsMapper = (*Program)(nil)
@@ -26,7 +28,7 @@ func (p *Program) Map(rec *record.Record, row *sinks.Row) (bool, error) {
 // A nil key turns this off.
 func (p *Program) MapOrDelete(rec *record.Record, row *sinks.Row, key []bool) (bool, error) {
 	if p.each != nil {
-		return false, lacking(errors.New("the sink supports only one row per record: remove mapping.each"))
+		return false, schemaset.Unresolvable(errors.New("the sink supports only one row per record: remove mapping.each"))
 	}
 	if p.wouldKeep(rec) {
 		return p.disposableClone().MapOrDelete(rec, row, key)
@@ -55,20 +57,20 @@ func (p *Program) MapOrDelete(rec *record.Record, row *sinks.Row, key []bool) (b
 // MapRows implements [sinks.RowsMapper].
 func (p *Program) MapRows(rec *record.Record, rows *sinks.Rows) error {
 	if p.config.Schema != nil && p.fields == nil {
-		return lacking(errors.New("the mapping's columns have not been fetched from the schema registry yet"))
+		return schemaset.Unresolvable(errors.New("the mapping's columns have not been fetched from the schema registry yet"))
 	}
 	if p.wouldKeep(rec) {
 		return p.disposableClone().MapRows(rec, rows)
 	}
 	if p.short == nil {
-		p.short, p.filler = p.newShortcuts(), p.newFiller()
+		p.short, p.filler = newShortcuts(p), p.newFiller()
 		p.unwrapper, p.typedReads = p.newUnwrapper(), p.findTypedReads()
 	}
 	if p.flat = p.flat[:0]; cap(p.flat) > keepFlatBytes {
 		p.flat = nil
 	}
 	p.run.reset(rec)
-	p.short.reset(rec)
+	p.short.Reset(rec)
 	p.deletesOnNil = rows.DeleteOnNil
 	p.event, p.item, p.bound = event{}, item{}, false
 	err := p.evaluate(rec, rows)
@@ -112,7 +114,7 @@ func (p *Program) keeps() (bool, error) {
 	if p.when == nil {
 		return true, nil
 	}
-	if v := p.short.try(p.short.when); v != nil && v.Class == typed.Bool {
+	if v := p.short.Try(p.short.when); v != nil && v.Class == typed.Bool {
 		return v.Int == 1, nil
 	}
 	keep, err := p.interpret(p.when)
@@ -172,7 +174,7 @@ func (p *Program) interpretColumn(i int, cell *typed.Value) error {
 		*cell, err = p.run.cell(v)
 	}
 	if err == nil && cell.Class == typed.Int && p.run.inYearZero(cell.Int) {
-		return errors.New(yearAdvice)
+		return errors.New(notation.YearAdvice)
 	}
 	return err
 }
@@ -198,7 +200,7 @@ func (p *Program) bind(program *vm.Program) error {
 
 // fill sets the names that the expressions use, and no others.
 func (p *Program) fill(rec *record.Record) {
-	for name := range p.uses {
+	for name := range p.run.findings.Variables {
 		switch name {
 		case "topic":
 			p.env[name] = rec.SourceTopic()

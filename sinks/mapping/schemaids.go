@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/expr-lang/expr/ast"
-
+	"forebay/sinks/mapping/internal/budget"
 	"forebay/sinks/registry"
 )
 
@@ -26,20 +25,6 @@ type encoded struct {
 	part part
 }
 
-// partName is the function that makes an encoded of the variable key or value.
-const partName = "record part" // no variable can have this name
-
-// markPart lets a call such as avro(key) know that it has the key. Without prefixes, a key and a
-// value of different schemas can be the same bytes.
-func markPart(callee string, args []ast.Node) {
-	if _, decodes := decoders()[callee]; len(args) == 0 || (!decodes && callee != "schemaID") {
-		return
-	}
-	if p, ok := map[string]part{"key": keyPart, "value": valuePart}[nameOf(args[0])]; ok {
-		replace(&args[0], partName, args[0], &ast.StringNode{Value: string(p)})
-	}
-}
-
 func withPart(a ...any) (any, error) {
 	if data, ok := a[0].(string); ok {
 		return encoded{data, part(a[1].(string))}, nil
@@ -50,7 +35,7 @@ func withPart(a ...any) (any, error) {
 // asEncoded is asText for the argument of a function that decodes.
 func (r *evaluation) asEncoded(name string, v any) (encoded, error) {
 	if e, ok := v.(encoded); ok {
-		return e, r.payWork(len(e.data) / readUnit)
+		return e, r.account.PayWork(len(e.data) / budget.ReadUnit)
 	}
 	data, err := r.asText(name, v)
 	return encoded{data: data}, err
@@ -66,7 +51,7 @@ type framed struct {
 
 // frame finds the schema id. A header goes first, because bare data can look like a prefix.
 func (r *evaluation) frame(e encoded) (f framed, err error) {
-	if err := r.payWork(len(r.rec.Headers)); err != nil {
+	if err := r.account.PayWork(len(r.rec.Headers)); err != nil {
 		return f, err
 	}
 	if e.part == "" {

@@ -1,19 +1,12 @@
 package mapping
 
 import (
-	"cmp"
-	"context"
-	"errors"
 	"fmt"
-	"maps"
-	"math"
 	"slices"
-	"strconv"
-	"strings"
-	"sync/atomic"
 
-	"forebay/internal/base/setting"
 	"forebay/sinks"
+	"forebay/sinks/mapping/internal/guard"
+	"forebay/sinks/mapping/internal/schemaset"
 	"forebay/sinks/registry"
 )
 
@@ -21,160 +14,21 @@ import (
 // Their schemas fit a client's cache together.
 const maxDecodings = 8
 
-// schemas holds the registries of a mapping. A Program shares it with its clones.
-type schemas struct {
-	clients map[string]*registry.Client
-	// usual is the default registry, for calls that do not name one. It is "" if there are several
-	// registries to choose from.
-	usual        string
-	refused      []idRange
-	refusedGUIDs []registry.Ref
-	// value and key are the schemas from files. Each may be nil.
-	value, key *registry.Schema
-	// unions is that of the Config. readsType is true if an expression or a table's name depends on the
-	// type of the record.
-	unions    string
-	readsType atomic.Bool
-}
-
-type idRange struct{ first, last int }
-
-// RegistriesOf returns the registries as a mapping uses them. If the subject of Config.Schema
-// names a context, the mapping's own registry has that context.
-func RegistriesOf(c *Config) map[string]sinks.Registry {
-	all := maps.Clone(c.Registries)
-	for name, settings := range all {
-		if c.Schema != nil && (name == c.Registry || len(all) == 1) {
-			settings.Context = cmp.Or(registry.ContextOf(c.Schema.Subject), settings.Context)
-			all[name] = settings
-		}
-	}
-	return all
-}
-
-func newSchemas(c *Config) (*schemas, error) {
-	s := &schemas{clients: map[string]*registry.Client{}, usual: c.Registry, unions: c.Unions}
-	for name, settings := range RegistriesOf(c) {
-		s.clients[name] = registry.New(name, settings)
-		if c.Fields == sinks.FieldsRegistry && c.DecodesFields() {
-			s.clients[name].FollowRenames()
-		}
-		if c.Registry == "" && len(c.Registries) == 1 {
-			s.usual = name
-		}
-	}
-	var errs []error
-	bad := func(key string, err error) { errs = append(errs, &sinks.SettingError{Key: key, Err: err}) }
-	switch _, err := s.client(""); {
-	case c.Registry != "" && !c.Decodes():
-		bad("registry", errors.New("has no effect, because the mapping does not decode anything"))
-	case c.Registry != "" && err != nil:
-		bad("registry", err)
-	case c.Schema != nil && err != nil:
-		bad("schema", err)
-	case c.Fields == sinks.FieldsRegistry && err != nil:
-		bad("fields", err)
-	}
-	s.compileFiles(c, bad)
-	for i, text := range c.RefuseIDs {
-		if guid, ok := registry.ParseGUID(text); ok {
-			s.refusedGUIDs = append(s.refusedGUIDs, guid)
-			continue
-		}
-		ids, ok := parseIDRange(text)
-		if !ok {
-			bad(fmt.Sprintf("refuseIDs[%d]", i), fmt.Errorf(`must be a schema ID, a range of IDs or a GUID, such as "77", "100-199" or "5000-", not %q`, text))
-		}
-		s.refused = append(s.refused, ids)
-	}
-	if c.Schema != nil && c.Schema.Subject == "" {
-		bad("schema.subject", fmt.Errorf(`%w, such as "orders-value"`, setting.ErrRequired))
-	}
-	if c.Schema != nil && c.Schema.Version < 1 {
-		bad("schema.version", fmt.Errorf("%w, such as 1: the registry lists the version numbers at /subjects/SUBJECT/versions", setting.ErrRequired))
-	}
-	return s, errors.Join(errs...)
-}
-
-func parseIDRange(text string) (r idRange, ok bool) {
-	first, last, isRange := strings.Cut(text, "-")
-	switch {
-	case !isRange:
-		last = first
-	case last == "":
-		last = strconv.Itoa(math.MaxInt32)
-	}
-	var err1, err2 error
-	r.first, err1 = strconv.Atoi(first)
-	r.last, err2 = strconv.Atoi(last)
-	return r, err1 == nil && err2 == nil && r.first <= r.last
-}
-
-// client returns the named registry, or the usual one for "".
-func (s *schemas) client(name string) (*registry.Client, error) {
-	if name == "" {
-		name = s.usual
-	}
-	if c := s.clients[name]; c != nil {
-		return c, nil
-	}
-	names := strings.Join(slices.Sorted(maps.Keys(s.clients)), ", ")
-	switch {
-	case len(s.clients) == 0:
-		return nil, errors.New("no schema registry is available: add [registries.NAME] with its urls. Only a sink's mapping can use a registry")
-	case name == "":
-		return nil, fmt.Errorf("several schema registries are configured: set mapping.registry to one of %s", names)
-	}
-	return nil, fmt.Errorf("unknown schema registry: the configuration file defines %s", names)
-}
-
-// missing is the [sinks.Missing] of a mapping.
-type missing struct {
-	what  string
-	fetch func(context.Context) error
-}
-
-func (m *missing) Error() string                   { return m.what }
-func (m *missing) Fetch(ctx context.Context) error { return m.fetch(ctx) }
-
-// lacking returns a Missing that only an operator can cure.
-func lacking(err error) *missing {
-	return &missing{err.Error(), func(context.Context) error { return err }}
-}
-
-func lackingID(c *registry.Client, id registry.Ref) *missing {
-	return &missing{fmt.Sprintf("schema ID %v has not been fetched yet", id), func(ctx context.Context) error {
-		err := c.FetchRef(ctx, id)
-		if errors.Is(err, registry.ErrUnknown) {
-			return fmt.Errorf("%w: check that the producers use this registry and context, and that the registry is not missing any schemas. "+
-				`If the record itself is invalid, add "%v" to mapping.refuseIDs and reload the configuration`, err, id)
-		}
-		return err
-	}}
-}
-
-// decoders returns the format that each decoding function wants. "" is any.
-func decoders() map[string]registry.Format {
-	return map[string]registry.Format{"avro": registry.Avro, "protobuf": registry.Protobuf, "jsonSchema": registry.JSON, "decode": ""}
-}
+// RegistriesOf returns the settings of the registries as a mapping uses them. If the subject of
+// Config.Schema names a context, that context applies to the mapping's own registry.
+func RegistriesOf(c *Config) map[string]sinks.Registry { return schemaset.RegistriesOf(c) }
 
 func (r *evaluation) schemaFunctions() []function {
 	fs := []function{
 		fn("schemaID", r.schemaID, new(func(any) any)),
 		fn("typeName", r.decodedName, new(func(any) any), new(func(any, string) any)),
-		fn(partName, withPart, new(func(any, string) any)),
+		fn(guard.PartName, withPart, new(func(any, string) any)),
 	}
-	for name, format := range decoders() {
+	for name, format := range schemaset.Decoders() {
 		fs = append(fs, fn(name, func(a ...any) (any, error) { return r.decodeCall(name, format, a) },
 			new(func(any) any), new(func(any, string) any)))
 	}
 	return fs
-}
-
-// isSchemaFunction tells whether a function is one of schemaFunctions.
-func isSchemaFunction(name string) bool {
-	_, decodes := decoders()[name]
-	return decodes || name == "schemaID" || name == "typeName"
 }
 
 func (r *evaluation) decodeCall(name string, format registry.Format, a []any) (any, error) {
@@ -238,34 +92,27 @@ func (r *evaluation) decode(e encoded, from string, want registry.Format) (none 
 	return d.Decoded, nil
 }
 
-func (s *schemas) refuses(id registry.Ref) bool {
-	if id.ByGUID {
-		return slices.Contains(s.refusedGUIDs, id)
-	}
-	return slices.ContainsFunc(s.refused, func(ids idRange) bool { return ids.first <= id.ID && id.ID <= ids.last })
-}
-
 func (r *evaluation) schema(from string, id registry.Ref, isKey bool) (*registry.Schema, error) {
-	if r.schemas.refuses(id) {
+	if r.schemas.Refuses(id) {
 		return nil, fmt.Errorf("schema ID %v is listed in mapping.refuseIDs", id)
 	}
-	client, err := r.schemas.client(from)
+	client, err := r.schemas.Client(from)
 	if err != nil {
-		r.missing = lacking(fmt.Errorf("the mapping refers to the registry %s: %w", quoteBrief(from), err))
+		r.missing = schemaset.Unresolvable(fmt.Errorf("the mapping refers to the registry %s: %w", quoteBrief(from), err))
 		return nil, r.missing
 	}
 	schema := client.CachedRef(id)
 	if schema == nil {
-		r.missing = lackingID(client, id)
+		r.missing = schemaset.Unfetched(client, id)
 		return nil, r.missing
 	}
 	r.noticeUnions(schema, isKey)
-	return r.schemas.withUnions(schema, isKey), nil
+	return r.schemas.WithUnions(schema, isKey), nil
 }
 
 // host is the [registry.Host] of a run.
 type host struct{ run *evaluation }
 
-func (h host) Pay(bytes int) error           { return h.run.payBytes(bytes) }
+func (h host) Pay(bytes int) error           { return h.run.account.PayBytes(bytes) }
 func (h host) JSON(text string) (any, error) { return h.run.json(text) }
 func (host) BigInt(digits string) any        { return bigInt(digits) }

@@ -1,16 +1,14 @@
 package mapping
 
 import (
-	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
 
-	"github.com/expr-lang/expr/ast"
-
 	"forebay/internal/base/numerals"
 	"forebay/internal/notice"
 	"forebay/internal/typed"
+	"forebay/sinks/mapping/internal/notation"
 )
 
 // parseNumber implements parseNumber(text, decimal[, thousands]). An empty cell gives nil.
@@ -20,7 +18,7 @@ func (r *evaluation) parseNumber(a ...any) (any, error) {
 	if len(a) == 3 {
 		format.Thousands, _ = a[2].(string)
 	}
-	if err := checkNumberFormat(format); err != nil || a[0] == nil {
+	if err := notation.CheckNumberFormat(format); err != nil || a[0] == nil {
 		return nil, err
 	}
 	text, err := r.asText("parseNumber", a[0])
@@ -28,7 +26,7 @@ func (r *evaluation) parseNumber(a ...any) (any, error) {
 	if err != nil || text == "" {
 		return nil, err
 	}
-	if err := r.payBytes(len(text)); err != nil {
+	if err := r.account.PayBytes(len(text)); err != nil {
 		return nil, err
 	}
 	digits, ok := format.Append(nil, []byte(text))
@@ -38,42 +36,7 @@ func (r *evaluation) parseNumber(a ...any) (any, error) {
 	if n, err := strconv.Atoi(string(digits)); err == nil {
 		return n, nil
 	}
-	return r.number(asJSONNumber(string(digits))), nil
-}
-
-func checkNumberFormat(format numerals.Format) error {
-	if err := cmp.Or(format.CheckDecimal(), format.CheckThousands()); err != nil {
-		return fmt.Errorf("parseNumber(text, decimal, thousands): %w", err)
-	}
-	return nil
-}
-
-// separators checks the separators of parseNumber, if they are literals.
-func (g *guard) separators(args []ast.Node) {
-	var texts [2]string
-	for i, arg := range args {
-		literal, ok := arg.(*ast.StringNode)
-		if !ok || i == len(texts) {
-			return
-		}
-		texts[i] = literal.Value
-	}
-	if err := checkNumberFormat(numerals.Format{Decimal: texts[0], Thousands: texts[1]}); err != nil {
-		g.refuse(args[0], "%v", err)
-	}
-}
-
-// asJSONNumber removes a plus sign and leading zeros, and completes a number such as .5.
-func asJSONNumber(digits string) string {
-	unsigned, negative := strings.CutPrefix(digits, "-")
-	unsigned = strings.TrimLeft(unsigned, "+0")
-	if unsigned == "" || unsigned[0] < '1' || unsigned[0] > '9' {
-		unsigned = "0" + unsigned
-	}
-	if negative {
-		return "-" + unsigned
-	}
-	return unsigned
+	return r.number(notation.AsJSONNumber(string(digits))), nil
 }
 
 // noteNumberText is called with text that is about to be read as a number with a decimal point.

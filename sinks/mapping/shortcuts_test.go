@@ -9,6 +9,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/mapping/internal/shortcut"
 )
 
 func pickWord(rng *rand.Rand, words string) string {
@@ -75,8 +76,8 @@ func TestShortcutsAgreeWithTheInterpreter(t *testing.T) {
 		}
 		compiled++
 		slow := fast.Clone()
-		slow.short, slow.filler = slow.newShortcuts(), slow.newFiller()
-		slow.short.when, slow.short.each = giveUp, giveUp
+		slow.short, slow.filler = newShortcuts(slow), slow.newFiller()
+		slow.short.when, slow.short.each = shortcut.GiveUp, shortcut.GiveUp
 		clear(slow.short.cells)
 		for range 50 {
 			rec := valued(randomDocument(rng, 0))

@@ -7,6 +7,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/mapping/internal/notation"
 )
 
 func TestCharactersAndBytes(t *testing.T) {
@@ -47,17 +48,17 @@ func TestZoneAbbreviationsAreNeverUTC(t *testing.T) {
 	const noon = int64(1_700_049_600_000) // 2023-11-15 12:00 UTC
 	for _, zone := range []string{"EDT", "CET", "CEST", "MST", "GMT+3", "+03"} {
 		got, err := eval(t, `parseTime(value, "2006-01-02 15:04 MST")`, valued("2023-11-15 12:00 "+zone))
-		if err == nil || !strings.Contains(record.Redact(err.Error()), zoneAdvice) {
+		if err == nil || !strings.Contains(record.Redact(err.Error()), notation.ZoneAdvice) {
 			t.Errorf("%s gave %v, %v", zone, got, err)
 		}
 	}
 	for _, source := range []string{`parseTime(value, "2006-01-02 15:04 " + "EDT")`, `let l = "2006-01-02 15:04 EDT"; parseTime(value, l)`} {
-		if got, err := eval(t, source, valued("2023-11-15 12:00 EDT")); err == nil || !strings.Contains(err.Error(), zoneAdvice) {
+		if got, err := eval(t, source, valued("2023-11-15 12:00 EDT")); err == nil || !strings.Contains(err.Error(), notation.ZoneAdvice) {
 			t.Errorf("%s gave %v, %v", source, got, err)
 		}
 	}
 	for source, want := range map[string]string{
-		`parseTime(value, "2006-01-02 15:04 CET")`: zoneAdvice,
+		`parseTime(value, "2006-01-02 15:04 CET")`: notation.ZoneAdvice,
 		`date(value, "2006-01-02 15:04 MST")`:      "use parseTime(text)",
 	} {
 		if _, err := Compile(Config{Columns: []Column{{Name: "c", Value: source}}}); err == nil || !strings.Contains(err.Error(), want) {

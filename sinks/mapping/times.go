@@ -3,14 +3,12 @@ package mapping
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"forebay/internal/typed"
+	"forebay/sinks/mapping/internal/budget"
+	"forebay/sinks/mapping/internal/notation"
 )
-
-// zoneAdvice says how to parse a time that has a zone abbreviation.
-const zoneAdvice = `replace the abbreviation with its offset, as in replace(text, "EDT", "-0400"), and write -0700 in the layout`
 
 // parseTime returns the milliseconds since 1970 of a text as columns take it, or in a layout of
 // Go's time package. A time without a zone is in the mapping's, whatever the machine's zone.
@@ -26,17 +24,17 @@ func (r *evaluation) parseTime(a ...any) (any, error) {
 		return r.usualTime(s)
 	}
 	text := a[1].(string)
-	if err := r.payWork(len(text) / readUnit); err != nil {
+	if err := r.account.PayWork(len(text) / budget.ReadUnit); err != nil {
 		return nil, err
 	}
-	if text != r.layout.text {
-		if spelledZone(text) != "" {
-			return nil, errors.New("parseTime(…): the layout contains a time zone abbreviation: " + zoneAdvice)
+	if text != r.layout.Text {
+		if notation.SpelledZone(text) != "" {
+			return nil, errors.New("parseTime(…): the layout contains a time zone abbreviation: " + notation.ZoneAdvice)
 		}
-		r.layout = newLayout(text)
+		r.layout = notation.NewLayout(text)
 	}
 	// A time of day alone needs no year, so a warning is enough.
-	r.yearless = r.yearless || (!r.layout.year && (r.layout.day || !r.warnsOfYear))
+	r.yearless = r.yearless || (!r.layout.HasYear && (r.layout.HasDay || !r.findings.YearlessLayout))
 	return r.timeIn(&r.layout, s)
 }
 
@@ -51,20 +49,20 @@ func (r *evaluation) usualTime(s string) (ms int, err error) {
 	return 0, fmt.Errorf("parseTime(%s): not in a recognized format such as 2006-01-02T15:04:05Z: use parseTime(text, layout)", quoteBrief(s))
 }
 
-func (r *evaluation) timeIn(l *layout, s string) (ms int, err error) {
-	t, err := time.ParseInLocation(l.text, s, time.UTC)
+func (r *evaluation) timeIn(l *notation.Layout, s string) (ms int, err error) {
+	t, err := time.ParseInLocation(l.Text, s, time.UTC)
 	if err != nil {
-		shown := l.text
-		if !r.literals[shown] {
+		shown := l.Text
+		if !r.findings.Literals[shown] {
 			shown = quoteBrief(shown)
 		}
 		return 0, fmt.Errorf("parseTime(%s): does not match the layout %s", quoteBrief(s), shown)
 	}
 	// Go treats an unknown abbreviation as UTC. It does so for GMT+3 too.
-	if zone, _ := t.Zone(); !l.offset && zone != "UTC" && zone != "GMT" && zone != "+00" {
-		return 0, fmt.Errorf("parseTime(…): the offset of the time zone %s is unknown: %s", quoteBrief(zone), zoneAdvice)
+	if zone, _ := t.Zone(); !l.HasOffset && zone != "UTC" && zone != "GMT" && zone != "+00" {
+		return 0, fmt.Errorf("parseTime(…): the offset of the time zone %s is unknown: %s", quoteBrief(zone), notation.ZoneAdvice)
 	}
-	if l.zoned || !l.year {
+	if l.HasZone || !l.HasYear {
 		return int(t.UnixMilli()), nil
 	}
 	return r.millisOf(&typed.Value{Class: typed.Local, Int: t.UnixMicro()}, s)
@@ -88,32 +86,6 @@ func (r *evaluation) inYearZero(ms int64) bool {
 	return r.yearless && ms >= start-day && ms < start+367*day
 }
 
-// hasOffset tells whether a layout reads a numeric offset. That offset overrides any abbreviation.
-func hasOffset(layout string) bool {
-	return strings.Contains(layout, "-07") || strings.Contains(layout, "Z07")
-}
-
-// zones lists abbreviations that a layout might spell out. MST is not listed, because in a layout
-// it stands for any abbreviation.
-const zones = " ACDT ACST ADT AEDT AEST AKDT AKST ART AST AWST BRST BRT BST CAT CDT CEST CET CLST" +
-	" CLT COT CST CT EAT EDT EEST EET EST ET GST HDT HKT HST ICT IDT IRST IST JST KST MDT MEST MESZ" +
-	" MET MEZ MSD MSK MT MYT NDT NPT NST NZDT NZST PDT PHT PKT PST PT SAST SGT SST TRT WAT WEST WET" +
-	" WIB WIT WITA "
-
-// spelledZone returns an abbreviation that a layout has as literal text, or "". Go would match it
-// letter by letter and treat the time as UTC.
-func spelledZone(layout string) string {
-	if hasOffset(layout) {
-		return ""
-	}
-	for word := range strings.FieldsFuncSeq(layout, func(c rune) bool { return c < 'A' || c > 'Z' }) {
-		if len(word) > 1 && strings.Contains(zones, " "+word+" ") {
-			return word
-		}
-	}
-	return ""
-}
-
 // formatTime formats milliseconds since 1970 in UTC. The default layout is RFC 3339 with
 // milliseconds.
 func (r *evaluation) formatTime(a ...any) (any, error) {
@@ -125,8 +97,8 @@ func (r *evaluation) formatTime(a ...any) (any, error) {
 		layout = a[1].(string)
 	}
 	ms := int64(a[0].(int))
-	if r.inYearZero(ms) && hasYear(layout) {
-		return nil, errors.New(yearAdvice)
+	if r.inYearZero(ms) && notation.HasYear(layout) {
+		return nil, errors.New(notation.YearAdvice)
 	}
 	return time.UnixMilli(ms).UTC().Format(layout), nil
 }

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"forebay/internal/typed"
+	"forebay/sinks/mapping/internal/notation"
 )
 
 // toJSON implements toJSON(…). The output is compact, has sorted keys and no HTML escapes.
@@ -43,15 +44,15 @@ func (w *jsonWriter) value(v any, depth int) error {
 	case uint8:
 		w.b = strconv.AppendInt(w.b, int64(v), 10)
 	case float64:
-		if !finite(v) && w.spellsNaN {
+		if !notation.IsFinite(v) && w.spellsNaN {
 			return w.value((&typed.Value{Class: typed.Float, Float: v}).AppendText(nil), depth)
 		}
-		if !finite(v) {
+		if !notation.IsFinite(v) {
 			return fmt.Errorf("toJSON(…): JSON cannot represent the number %v", v)
 		}
 		w.b = strconv.AppendFloat(w.b, v, 'g', -1, 64)
 	case exact:
-		w.b = w.run.appendNumber(w.b, v.digits)
+		w.b = notation.AppendNumber(w.b, v.digits, w.run.rules.Strict)
 	case bigInt:
 		w.b = append(w.b, v...)
 	case string:
@@ -70,7 +71,7 @@ func (w *jsonWriter) value(v any, depth int) error {
 	default:
 		return w.list(v, depth)
 	}
-	return w.run.payBytes(len(w.b) - before)
+	return w.run.account.PayBytes(len(w.b) - before)
 }
 
 // hiddenObject writes an object of the record without the values that the mapping hides.
@@ -104,7 +105,7 @@ func (w *jsonWriter) object(m map[string]any, depth int) error {
 		}
 	}
 	w.b = append(w.b, '}')
-	return w.run.payBytes(2)
+	return w.run.account.PayBytes(2)
 }
 
 func (w *jsonWriter) list(v any, depth int) error {
@@ -122,7 +123,7 @@ func (w *jsonWriter) list(v any, depth int) error {
 		}
 	}
 	w.b = append(w.b, ']')
-	return w.run.payBytes(2)
+	return w.run.account.PayBytes(2)
 }
 
 // elements returns the length and an accessor for any list that expressions can make.

@@ -7,6 +7,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/mapping/internal/syntax"
 )
 
 // TombstoneWarning returns a warning if "when" keeps tombstones from a sink that would delete by
@@ -22,7 +23,7 @@ func (p *Program) TombstoneWarning(onNil, ofEvents bool) string {
 		trial.prefix = fmt.Sprintf("let op = %q; ", sinks.OpDelete)
 	}
 	const advice = "so the sink never deletes their rows. To keep tombstones, write when = 'value == nil || (…)'"
-	switch trial.judge(syntaxOf(p.config.When)) {
+	switch trial.judge(syntax.Parse(p.config.When)) {
 	case verdictFalse:
 		return "mapping.when filters out tombstones (records with a nil value), " + advice + ", or remove mapping.when"
 	case verdictFails:
@@ -112,11 +113,11 @@ func (t tombstoneTrial) evaluate(n ast.Node) verdict {
 }
 
 func (p *Program) whenReadsOnlyValue() bool {
-	for name := range p.uses {
+	for name := range p.run.findings.Variables {
 		if name != "value" {
 			return false
 		}
 	}
-	readsHeader := func(n ast.Node) bool { name, _ := callOf(n); return name == "header" }
-	return ast.Find(syntaxOf(p.config.When), readsHeader) == nil
+	readsHeader := func(n ast.Node) bool { name, _ := syntax.CallOf(n); return name == "header" }
+	return ast.Find(syntax.Parse(p.config.When), readsHeader) == nil
 }

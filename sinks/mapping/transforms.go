@@ -12,6 +12,8 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
 	"forebay/sinks/internal/transform"
+	"forebay/sinks/mapping/internal/schemaset"
+	"forebay/sinks/mapping/internal/syntax"
 )
 
 // keepFlatBytes bounds the buffer of flat values that is kept for the next record.
@@ -159,22 +161,14 @@ func rawValueWarnings(c *Config) (warnings []string) {
 	}
 	const advice = "%s uses the undecoded value, which still contains the hidden fields: decode the value first, as in toJSON(json(value)) or toJSON(row)"
 	for _, column := range c.Columns {
-		if usesRawValue(syntaxOf(column.Value)) {
+		if usesRawValue(syntax.Parse(column.Value)) {
 			warnings = append(warnings, fmt.Sprintf(advice, fmt.Sprintf("column %q", column.Name)))
 		}
 	}
-	if slices.ContainsFunc(results(syntaxOf(c.Value)), func(n ast.Node) bool { return nameOf(n) != "value" && usesRawValue(n) }) {
+	if slices.ContainsFunc(syntax.Branches(syntax.Parse(c.Value)), func(n ast.Node) bool { return syntax.NameOf(n) != "value" && usesRawValue(n) }) {
 		warnings = append(warnings, fmt.Sprintf(advice, "mapping.value"))
 	}
 	return warnings
-}
-
-// results returns the branches of an expression that may be its result.
-func results(n ast.Node) []ast.Node {
-	if choice, ok := n.(*ast.ConditionalNode); ok {
-		return append(results(choice.Exp1), results(choice.Exp2)...)
-	}
-	return []ast.Node{n}
 }
 
 func usesRawValue(n ast.Node) bool {
@@ -190,17 +184,17 @@ type rawUses int
 
 // Visit implements [ast.Visitor].
 func (u *rawUses) Visit(node *ast.Node) {
-	name, operands := callOf(*node)
-	harmless := isSchemaFunction(name) || slices.Contains([]string{"json", "len", "sha256"}, name)
+	name, operands := syntax.CallOf(*node)
+	harmless := schemaset.IsFunction(name) || slices.Contains([]string{"json", "len", "sha256"}, name)
 	if comparison, ok := (*node).(*ast.BinaryNode); ok && (comparison.Operator == "==" || comparison.Operator == "!=") {
 		harmless, operands = true, []ast.Node{comparison.Left, comparison.Right}
 	}
 	for _, operand := range operands {
-		if harmless && nameOf(operand) == "value" {
+		if harmless && syntax.NameOf(operand) == "value" {
 			*u--
 		}
 	}
-	if nameOf(*node) == "value" {
+	if syntax.NameOf(*node) == "value" {
 		*u++
 	}
 }

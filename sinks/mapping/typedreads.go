@@ -9,6 +9,8 @@ import (
 	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
+	"forebay/sinks/mapping/internal/schemaset"
+	"forebay/sinks/mapping/internal/syntax"
 )
 
 // typedRead is a column whose expression is a plain path into a value that may have a schema, such as
@@ -43,12 +45,12 @@ func (t *typedRead) parse(n ast.Node) bool {
 		t.names = append(t.names, name.Value)
 		return true
 	}
-	function, args := callOf(n)
-	if _, decodes := decoders()[function]; decodes && len(args) > 0 {
-		t.root = nameOf(args[0])
+	function, args := syntax.CallOf(n)
+	if _, decodes := schemaset.Decoders()[function]; decodes && len(args) > 0 {
+		t.root = syntax.NameOf(args[0])
 		return t.root == "key" || t.root == "value"
 	}
-	t.root = nameOf(n)
+	t.root = syntax.NameOf(n)
 	return t.root == "item" || t.root == "row"
 }
 

@@ -34,7 +34,7 @@ func OfSameEvents(m sinks.Mapper, columns []Column) (*Program, error) {
 	}
 	c.Fields, c.Unwrap = p.config.Fields, p.config.Unwrap
 	derived, err := compileWith(c, p.run.schemas)
-	if err != nil || !derived.uses["source"] {
+	if err != nil || !derived.run.findings.Variables["source"] {
 		return derived, err
 	}
 	if c.Unwrap != unwrapDebezium {
@@ -106,7 +106,7 @@ func (p *Program) evaluateEvent(rec *record.Record, rows *sinks.Rows) error {
 		return p.eventError(err)
 	}
 	// A tombstone repeats the delete before it. It has no source, so "when" may judge it wrongly.
-	if u.Tombstone && u.reader.Debezium && (!keyed || rec.Key == nil || u.reads[p.when].identifiers["source"]) {
+	if u.Tombstone && u.reader.Debezium && (!keyed || rec.Key == nil || u.reads[p.when].Identifiers["source"]) {
 		return nil
 	}
 	if !u.early {
@@ -160,7 +160,7 @@ func (p *Program) readEvent(rec *record.Record, keyed bool) (err error) {
 	if u.Source == nil {
 		u.source.Bytes = typed.OfText("{}").Bytes
 	}
-	p.short.source.set(&u.source)
+	p.short.Source.Set(&u.source)
 	return nil
 }
 
@@ -170,7 +170,7 @@ func (p *Program) keepsEvent() (bool, error) {
 	if keep || !p.event.deletes {
 		return keep, err
 	}
-	for name := range p.unwrapper.reads[p.when].fields {
+	for name := range p.unwrapper.reads[p.when].Fields {
 		if envelope.Find(p.event.fields, name) == nil && p.whenNeedsRow() {
 			return false, errors.New(`mapping when: the condition reads a field of row, but a delete event contains only its key: write op == "d" || … to keep deletes`)
 		}
@@ -260,7 +260,7 @@ func (p *Program) decodeList(column int, cell *typed.Value) error {
 	if element.Class != typed.Decimal && !element.Class.IsTemporal() {
 		return nil
 	}
-	items, err := p.short.scanner.List(nil, cell.Bytes)
+	items, err := p.short.Scanner.List(nil, cell.Bytes)
 	list := []byte{'['}
 	for i := 0; i < len(items) && err == nil; i++ {
 		if i > 0 {

@@ -12,7 +12,7 @@ func (r *evaluation) connectAvro(dst, data []byte, isKey bool) ([]byte, *envelop
 	switch {
 	case err != nil || !isFramed:
 		return dst, nil, err
-	case len(r.schemas.clients) == 0:
+	case !r.schemas.HasRegistry():
 		return dst, nil, errors.New("the value is not JSON, and has a schema ID like an Avro record: add [registries.NAME] with the urls of the schema registry")
 	}
 	schema, err := r.recentSchema(f.ref, isKey)

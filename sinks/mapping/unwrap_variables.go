@@ -11,12 +11,13 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
+	"forebay/sinks/mapping/internal/syntax"
 )
 
 // variables says what the expressions need of row, op, source and recordType.
 type variables struct {
-	reads map[*vm.Program]*rowReads
-	all   *rowReads
+	reads map[*vm.Program]*syntax.RowReads
+	all   *syntax.RowReads
 	// early is true if "when" needs none of them. It can then leave out records that are no
 	// events.
 	early bool
@@ -28,74 +29,40 @@ type variables struct {
 	members   []*typed.Schema
 }
 
-// rowReads collects the fields of row that some expressions read.
-type rowReads struct {
-	fields, identifiers map[string]bool
-	// whole counts the uses of row that name no field.
-	whole int
-}
-
-func newRowReads() *rowReads {
-	return &rowReads{fields: map[string]bool{}, identifiers: map[string]bool{}}
-}
-
-// Visit implements [ast.Visitor].
-func (r *rowReads) Visit(node *ast.Node) {
-	r.identifiers[nameOf(*node)] = true
-	if name, ok := rowField(*node); ok {
-		r.fields[name] = true
-		r.whole--
-	} else if nameOf(*node) == "row" {
-		r.whole++
-	}
-}
-
-func (r *rowReads) has(field []byte) bool { return r.whole > 0 || r.fields[string(field)] }
-
 // HidesDeletes tells whether a mapping gives change events, and no column has their operation.
 func HidesDeletes(c *Config) bool {
 	if !givesChanges(c) {
 		return false
 	}
-	reads := newRowReads()
+	reads := syntax.NewRowReads()
 	for _, column := range c.Columns {
-		if syntax := syntaxOf(column.Value); syntax != nil {
-			ast.Walk(&syntax, reads)
+		if tree := syntax.Parse(column.Value); tree != nil {
+			ast.Walk(&tree, reads)
 		} else if column.Name == sinks.OpColumn {
 			return false
 		}
 	}
-	return !reads.identifiers["op"]
-}
-
-// rowField reads row.NAME.
-func rowField(n ast.Node) (name string, ok bool) {
-	if member, ok := n.(*ast.MemberNode); ok && nameOf(member.Node) == "row" {
-		if name, ok := member.Property.(*ast.StringNode); ok {
-			return name.Value, true
-		}
-	}
-	return "", false
+	return !reads.Identifiers["op"]
 }
 
 // analyzeExpressions also lets a column that is just row.NAME take the field as it is. So a renamed
 // field keeps its type, and stays unchanged if it is.
 func (p *Program) analyzeExpressions() variables {
-	v := variables{reads: map[*vm.Program]*rowReads{}, all: newRowReads()}
-	analyze := func(program *vm.Program, syntax ast.Node) {
-		v.reads[program] = newRowReads()
-		if syntax != nil {
-			ast.Walk(&syntax, v.reads[program])
-			ast.Walk(&syntax, v.all)
+	v := variables{reads: map[*vm.Program]*syntax.RowReads{}, all: syntax.NewRowReads()}
+	analyze := func(program *vm.Program, tree ast.Node) {
+		v.reads[program] = syntax.NewRowReads()
+		if tree != nil {
+			ast.Walk(&tree, v.reads[program])
+			ast.Walk(&tree, v.all)
 		}
 	}
-	analyze(p.when, syntaxOf(p.config.When))
-	used := v.all.identifiers
+	analyze(p.when, syntax.Parse(p.config.When))
+	used := v.all.Identifiers
 	v.early = !used["row"] && !used["op"] && !used["source"] && !used["recordType"]
-	analyze(p.each, syntaxOf(p.config.Each))
-	analyze(p.value, syntaxOf(p.config.Value))
+	analyze(p.each, syntax.Parse(p.config.Each))
+	analyze(p.value, syntax.Parse(p.config.Value))
 	for i, column := range p.names {
-		name, renames := rowField(p.declared[column].syntax)
+		name, renames := syntax.RowField(p.declared[column].syntax)
 		if !renames {
 			analyze(p.cells[i], p.declared[column].syntax)
 			continue
@@ -120,7 +87,7 @@ func (p *Program) bindEvent(program *vm.Program) (err error) {
 	}
 	u, fields := p.unwrapper, p.event.fields
 	for i := range fields {
-		if fields[i].Class == typed.Unchanged && u.reads[program].has(fields[i].Name) {
+		if fields[i].Class == typed.Unchanged && u.reads[program].Has(fields[i].Name) {
 			return errUnchanged(string(fields[i].Name))
 		}
 	}
@@ -129,12 +96,12 @@ func (p *Program) bindEvent(program *vm.Program) (err error) {
 	}
 	recordType := p.event.recordType()
 	u.bound, p.env["op"], p.env["recordType"] = true, string(u.Op), recordType.Plain()
-	if u.all.identifiers["row"] {
+	if u.all.Identifiers["row"] {
 		if p.env["row"], err = p.rowVariable(); err != nil {
 			return err
 		}
 	}
-	if u.all.identifiers["source"] {
+	if u.all.Identifiers["source"] {
 		p.env["source"], err = p.run.variable(&u.source)
 	}
 	return err
@@ -145,7 +112,7 @@ func (p *Program) rowVariable() (row map[string]any, err error) {
 	r, fields := &p.run, p.event.fields
 	row = map[string]any{}
 	for i := range fields {
-		if f := &fields[i]; p.unwrapper.all.has(f.Name) {
+		if f := &fields[i]; p.unwrapper.all.Has(f.Name) {
 			if row[string(f.Name)], err = r.variable(&f.Value); err != nil {
 				return nil, err
 			}
@@ -199,5 +166,5 @@ func (r *evaluation) connectDecimal(a ...any) (any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connectDecimal(…): %w", err)
 	}
-	return r.number(string(digits)), r.payBytes(len(text) + len(digits))
+	return r.number(string(digits)), r.account.PayBytes(len(text) + len(digits))
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"forebay/internal/typed"
+	"forebay/sinks/mapping/internal/notation"
 )
 
 // cell converts the result of an expression to the value of a column.
@@ -37,7 +38,7 @@ func ofDigits(digits string) typed.Value {
 
 // variable undoes cell. The result shares no memory with v. Times become text.
 func (r *evaluation) variable(v *typed.Value) (any, error) {
-	if err := r.payBytes(len(v.Bytes)); err != nil {
+	if err := r.account.PayBytes(len(v.Bytes)); err != nil {
 		return nil, err
 	}
 	own := *v
@@ -65,11 +66,11 @@ func (r *evaluation) scalar(v *typed.Value) any {
 // becomes text unasked. plain is the result of Value.Plain.
 func released(cell *typed.Value, plain any) (any, error) {
 	switch {
-	case cell.Class == typed.Float && !finite(cell.Float):
+	case cell.Class == typed.Float && !notation.IsFinite(cell.Float):
 		return nil, fmt.Errorf("the result is %v, which cannot be stored in a column", cell.Float)
 	case cell.Class == typed.Decimal:
 		f, err := strconv.ParseFloat(view(cell.Bytes), 64)
-		if err != nil || isBig(view(cell.Bytes)) {
+		if err != nil || notation.IsBig(view(cell.Bytes)) {
 			return nil, fmt.Errorf("%s does not fit in 64 bits; use string(…) to keep all digits", quoteBrief(view(cell.Bytes)))
 		}
 		return f, nil
@@ -79,4 +80,15 @@ func released(cell *typed.Value, plain any) (any, error) {
 		return nil, errors.New("the result is a map; use toJSON(…) or select one element")
 	}
 	return plain, nil
+}
+
+func ofInt[T int | int32 | int64](n T) typed.Value {
+	return typed.Value{Class: typed.Int, Int: int64(n)}
+}
+
+func ofText(b []byte) typed.Value {
+	if b == nil {
+		return typed.Value{}
+	}
+	return typed.Value{Class: typed.Text, Bytes: b}
 }

@@ -1,4 +1,4 @@
-package mapping
+package guard
 
 import (
 	"reflect"
@@ -6,13 +6,13 @@ import (
 	"github.com/expr-lang/expr/ast"
 )
 
-// meter walks the body of a loop. It makes each operation that reads a whole text or list pay for
-// the length, on every turn. Code outside loops runs once, so the length of the expression bounds
-// it.
-type meter struct{}
+// Meter is the visitor for the body of a loop. It makes each operation that reads a whole text or
+// list pay for that length in every iteration. Code outside loops needs no metering, because it
+// runs once, so the length of the expression bounds its work.
+type Meter struct{}
 
-// Visit is called for each node of the body, children first.
-func (meter) Visit(node *ast.Node) {
+// Visit implements [ast.Visitor]. It is called for the children of a node before the node itself.
+func (Meter) Visit(node *ast.Node) {
 	switch n := (*node).(type) {
 	case *ast.BuiltinNode:
 		for i := range n.Arguments {
@@ -21,23 +21,23 @@ func (meter) Visit(node *ast.Node) {
 			}
 		}
 		for i := range n.Arguments {
-			pay(&n.Arguments[i], readName, readTextName)
+			chargeRead(&n.Arguments[i], ReadName, ReadTextName)
 		}
 	case *ast.BinaryNode:
 		switch n.Operator {
 		case "matches": // far slower per byte than the other operators
-			pay(&n.Left, scanName, scanTextName)
+			chargeRead(&n.Left, ScanName, ScanTextName)
 		case "contains":
-			pay(&n.Left, readName, readTextName)
+			chargeRead(&n.Left, ReadName, ReadTextName)
 		case "==", "!=", "<", "<=", ">", ">=":
-			if !literal(n.Left) && !literal(n.Right) {
-				pay(&n.Left, readName, readTextName)
+			if !isLiteral(n.Left) && !isLiteral(n.Right) {
+				chargeRead(&n.Left, ReadName, ReadTextName)
 			}
 		}
 	}
 }
 
-func literal(n ast.Node) bool {
+func isLiteral(n ast.Node) bool {
 	switch n.(type) {
 	case *ast.NilNode, *ast.BoolNode, *ast.IntegerNode, *ast.FloatNode, *ast.StringNode:
 		return true
@@ -45,8 +45,9 @@ func literal(n ast.Node) bool {
 	return false
 }
 
-// pay wraps an argument in a metered read, unless it is wrapped already or has a fixed size.
-func pay(node *ast.Node, name, textName string) {
+// chargeRead wraps an argument in a metered read, unless the argument is already wrapped or has a
+// fixed size.
+func chargeRead(node *ast.Node, name, textName string) {
 	if c, ok := (*node).(*ast.CallNode); ok {
 		if f, ok := c.Callee.(*ast.IdentifierNode); ok && (f.Value == name || f.Value == textName) {
 			return
@@ -58,7 +59,7 @@ func pay(node *ast.Node, name, textName string) {
 	case reflect.String:
 		name = textName
 	}
-	if literal(*node) {
+	if isLiteral(*node) {
 		return
 	}
 	c := call(name, *node)

@@ -1,4 +1,4 @@
-package mapping
+package notation
 
 import (
 	"cmp"
@@ -8,33 +8,8 @@ import (
 	"time"
 )
 
-// layout is a valid layout of parseTime.
-type layout struct {
-	text string
-	// offset is true if it reads a numeric offset, and zoned if it has any zone at all.
-	offset, zoned, year, day bool
-}
-
-func newLayout(text string) layout {
-	l := layout{text: text, offset: hasOffset(text), year: hasYear(text), day: hasDay(text)}
-	l.zoned = l.offset || strings.HasSuffix(text, "Z") ||
-		strings.Contains(text, "MST") || strings.Contains(text, "UTC") || strings.Contains(text, "GMT")
-	return l
-}
-
-func hasYear(layout string) bool { return strings.Contains(layout, "06") }
-
-// hasDay tells whether a layout has a month, or a day of the month or year.
-func hasDay(layout string) bool {
-	var first time.Time
-	return first.Format(layout) != first.AddDate(0, 0, 5*7).Format(layout)
-}
-
-// yearAdvice says how to parse a time that has no year.
-const yearAdvice = "the parseTime layout has no year, so the result is in the year 0: " +
-	`add a year, as in parseTime(formatTime(timestamp, "2006 ") + text, "2006 Jan _2 15:04:05")`
-
-// The parts of other languages' layouts, each followed by Go's.
+// These lists contain the elements of other languages' layouts, each followed by its Go
+// equivalent.
 const (
 	strftimeParts = ` %Y 2006 %y 06 %m 01 %-m 1 %d 02 %-d 2 %e _2 %j 002 %H 15 %I 03 %-I 3 %M 04 %S 05 %f 000000 %L 000` +
 		` %p PM %b Jan %h Jan %B January %a Mon %A Monday %z -0700 %:z -07:00 %Z MST %F 2006-01-02 %T 15:04:05` +
@@ -51,11 +26,12 @@ var (
 	foreignYear  = regexp.MustCompile(`yyyy|YYYY|%Y`)
 )
 
-// foreignLayout objects to a layout of Java or strftime, which Go would take for literal text. It
-// lets one pass that has such letters beside Go's own parts, as "yyyy=2006/MM=01" does.
-func foreignLayout(text string) error {
+// CheckLayoutSyntax rejects a layout in the syntax of Java or strftime, which Go would treat as
+// literal text. It accepts a layout that has such letters alongside Go's own elements, such as
+// "yyyy=2006/MM=01".
+func CheckLayoutSyntax(text string) error {
 	hasParts := time.Date(1999, 11, 28, 9, 37, 48, 0, time.UTC).Format(text) != text
-	if hasParts && (hasYear(text) || !foreignYear.MatchString(text)) {
+	if hasParts && (HasYear(text) || !foreignYear.MatchString(text)) {
 		return nil
 	}
 	language, part, parts := "strftime", strftimePart, strftimeParts
