@@ -9,8 +9,8 @@ import (
 )
 
 // substring implements substring(text, from[, to]). The positions count characters.
-func (r *evaluation) substring(a ...any) (any, error) {
-	s, err := r.asText("substring", a[0])
+func (lib textLibrary) substring(a ...any) (any, error) {
+	s, err := lib.run.asText("substring", a[0])
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func byteOf(s string, n int) int {
 }
 
 // find implements find(text, part). It returns the first character position of part, or -1.
-func (r *evaluation) find(a ...any) (any, error) {
+func (lib textLibrary) find(a ...any) (any, error) {
 	if wanted, ok := a[1].(bool); ok { // find(list, predicate) with a constant predicate
 		list := reflect.ValueOf(a[0])
 		if list.Kind() != reflect.Slice {
@@ -52,11 +52,11 @@ func (r *evaluation) find(a ...any) (any, error) {
 		}
 		return list.Index(0).Interface(), nil
 	}
-	s, err := r.asText("find", a[0])
+	s, err := lib.run.asText("find", a[0])
 	if err != nil {
 		return nil, err
 	}
-	part, err := r.asText("find", a[1])
+	part, err := lib.run.asText("find", a[1])
 	if err != nil {
 		return nil, err
 	}

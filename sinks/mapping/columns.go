@@ -93,7 +93,7 @@ func (p *Program) addFields(fields []*registry.Column) {
 		}
 	}
 	p.fields, p.names, p.cells = fields, names, cells
-	p.reader, p.unpinned = p.newReader(), p.newUnpinned()
+	p.reader, p.unpinned = p.newReader(), newUnpinned(p)
 }
 
 // newReader hides the fields that are excluded, and those that an expression replaces, because

@@ -22,28 +22,28 @@ type declaration struct {
 	syntax ast.Node
 }
 
-// declare reads the keys of the mapping that are no expressions.
-func (p *Program) declare() (errs []error) {
-	var report setting.Report = func(key, format string, args ...any) {
-		errs = append(errs, &sinks.SettingError{Key: key, Err: fmt.Errorf(format, args...)})
-	}
-	c := &p.config
-	checkModes(c, report)
-	checkUnwrap(c, report)
-	p.declareTransforms(report)
-	p.declared, p.rules.Strict = map[string]declaration{}, c.HasFields()
-	if c.TimeZone != "" {
+// declare checks and applies the settings that are not expressions.
+func (c *compiler) declare() {
+	p := c.program
+	config := &p.config
+	report := setting.Report(c.report)
+	checkModes(config, report)
+	checkUnwrap(config, report)
+	c.declareTransforms()
+	p.rules.Strict = config.HasFields()
+	if config.TimeZone != "" {
 		var err error
-		if p.rules.Zone, err = partition.Zone(c.TimeZone); err != nil {
+		if p.rules.Zone, err = partition.Zone(config.TimeZone); err != nil {
 			report("timeZone", "%v", err)
 		}
 	}
-	p.run.rules, p.run.passNils = p.rules, c.HasFields() || c.Nils == "pass"
-	for i, column := range c.Columns {
-		p.declared[column.Name] = declareColumn(column, c.HasFields(), report.Under(fmt.Sprintf("columns[%d]", i)))
+	p.run.rules = p.rules
+	p.run.passNils = config.HasFields() || config.Nils == "pass"
+	p.declared = map[string]declaration{}
+	for i, column := range config.Columns {
+		p.declared[column.Name] = declareColumn(column, config.HasFields(), report.Under(fmt.Sprintf("columns[%d]", i)))
 	}
-	p.declareRest(report)
-	return errs
+	c.declareRest()
 }
 
 // checkModes checks the keys that say where the columns come from.

@@ -15,42 +15,44 @@ import (
 // HasFields implements [sinks.RowsMapper].
 func (p *Program) HasFields() bool { return p.config.HasFields() }
 
-// takeFields gives the row's fields to the mapping's columns, and leaves the others in Row.Fields.
-func (p *Program) takeFields(row *sinks.Row, rows *sinks.Rows) (err error) {
+// take gives the row's fields to the mapping's columns, and leaves the others in Row.Fields.
+func (f *filler) take(row *sinks.Row, rows *sinks.Rows) (err error) {
+	p := f.program
 	var fields []typed.Field
 	switch object, isMap := p.item.value.(map[string]any); {
 	case p.event.unwrapped && !p.item.there:
 		fields = p.event.fields
 	case row.Delete:
-		fields, err = p.keyFields(row.Record.Key, rows)
+		fields, err = f.keyFields(row.Record.Key, rows)
 	case isMap && p.value == nil:
-		fields, err = p.mapFields(object)
+		fields, err = f.mapFields(object)
 	default:
-		fields, err = p.valueFields(row.Value)
+		fields, err = f.valueFields(row.Value)
 	}
 	if err != nil {
 		return err
 	}
-	p.noticeChangeEvent(fields)
+	p.changes.check(p, fields)
 	if p.transforms != nil {
 		if fields, err = p.transformFields(fields, rows); err != nil {
 			return err
 		}
 	}
 	p.stored = fields
-	err = p.filler.fill(row, fields, !rows.IgnoresTaken)
-	if err != nil || p.filler.rest < 0 || rows.FillsRest {
+	err = f.fill(row, fields, !rows.IgnoresTaken)
+	if err != nil || f.rest < 0 || rows.FillsRest {
 		return err
 	}
 	if len(rows.List) == 1 {
-		p.filler.objects.Reset()
+		f.objects.Reset()
 	}
-	return p.filler.fillRest(row)
+	return f.fillRest(row)
 }
 
 // valueFields shares its pass over the value with the columns that read the same document.
-func (p *Program) valueFields(value []byte) (fields []typed.Field, err error) {
-	s, f := p.short, p.filler
+func (f *filler) valueFields(value []byte) (fields []typed.Field, err error) {
+	p := f.program
+	s := p.short
 	root := &s.Value
 	if p.item.there {
 		root = &s.Item
@@ -87,8 +89,8 @@ func (p *Program) valueFields(value []byte) (fields []typed.Field, err error) {
 func isFramed(data []byte) bool { return len(data) >= 5 && data[0] == 0 }
 
 // mapFields returns the entries of the current item, with the types of its schema if it has one.
-func (p *Program) mapFields(object map[string]any) ([]typed.Field, error) {
-	f := p.filler
+func (f *filler) mapFields(object map[string]any) ([]typed.Field, error) {
+	p := f.program
 	f.fields = f.fields[:0]
 	schema := p.itemOrigin().schema
 	for i, name := range memberNames(object, schema) {
@@ -108,8 +110,9 @@ func (p *Program) mapFields(object map[string]any) ([]typed.Field, error) {
 
 // keyFields returns the fields of a row that deletes. A key that is no JSON object is the value of
 // the key's only column.
-func (p *Program) keyFields(key []byte, rows *sinks.Rows) (fields []typed.Field, err error) {
-	f, scanner := p.filler, &p.short.Scanner
+func (f *filler) keyFields(key []byte, rows *sinks.Rows) (fields []typed.Field, err error) {
+	p := f.program
+	scanner := &p.short.Scanner
 	if f.fields, err = scanner.Object(f.fields[:0], key); err == nil {
 		return f.fields, nil
 	}
@@ -147,6 +150,7 @@ func (p *Program) openKeyColumns(rows *sinks.Rows) (open []string) {
 
 // filler gives fields to the columns of a mapping.
 type filler struct {
+	program       *Program
 	names, folded []string
 	// all has every column, so one with an expression hides the field of its name. open has only
 	// those without. It decides when all is in doubt.
@@ -162,11 +166,11 @@ type filler struct {
 }
 
 // newFiller returns nil for a mapping without fields.
-func (p *Program) newFiller() *filler {
+func newFiller(p *Program) *filler {
 	if !p.HasFields() {
 		return nil
 	}
-	f := &filler{names: p.names, computed: map[string]bool{}, rest: p.RestColumn()}
+	f := &filler{program: p, names: p.names, computed: map[string]bool{}, rest: p.RestColumn()}
 	all, open := slices.Clone(p.names), slices.Clone(p.names)
 	for i, name := range p.names {
 		f.folded = append(f.folded, typed.Fold(name))

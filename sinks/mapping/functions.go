@@ -1,7 +1,6 @@
 package mapping
 
 import (
-	"encoding/base64"
 	"fmt"
 	"reflect"
 	"slices"
@@ -28,30 +27,31 @@ type function struct {
 // functions lists the functions that expressions can call besides the allowed builtins. They close
 // over r, so each Program has its own.
 func (r *evaluation) functions() []function {
+	texts, numbers := textLibrary{r}, numberLibrary{r}
 	fs := []function{
 		fn("json", func(a ...any) (any, error) { return r.json(a[0]) }, new(func(any) any)),
 		fn("toJSON", func(a ...any) (any, error) { return r.toJSON(a[0]) }, new(func(any) string)),
 		fn("string", func(a ...any) (any, error) { return r.str(a[0]) }, new(func(any) string)),
 		fn("bytes", func(a ...any) (any, error) { return r.bytes(a[0]) }, new(func(any) []byte)),
-		fn("upper", r.metered("upper", 1, strings.ToUpper), new(func(any) string)),
-		fn("lower", r.metered("lower", 1, strings.ToLower), new(func(any) string)),
-		fn("toBase64", r.metered("toBase64", 2, toBase64), new(func(any) string)),
-		fn("fromBase64", r.fromBase64, new(func(any) string)),
+		fn("upper", texts.metered("upper", 1, strings.ToUpper), new(func(any) string)),
+		fn("lower", texts.metered("lower", 1, strings.ToLower), new(func(any) string)),
+		fn("toBase64", texts.metered("toBase64", 2, toBase64), new(func(any) string)),
+		fn("fromBase64", texts.fromBase64, new(func(any) string)),
 		fn("int", func(a ...any) (any, error) { return r.toInt(a[0]) }, new(func(any) int)),
 		fn("float", func(a ...any) (any, error) { return r.toFloat(a[0]) }, new(func(any) float64)),
 		fn("header", func(a ...any) (any, error) { return r.header(a[0].(string)) }, new(func(string) any)),
-		fn("split", r.split, new(func(any, string) []string), new(func(any, string, int) []string)),
-		fn("csv", r.csv, new(func(any) []string), new(func(any, string) []string)),
-		fn("parseNumber", r.parseNumber, new(func(any, string) any), new(func(any, string, string) any)),
-		fn("connectDecimal", r.connectDecimal, new(func(any, int) any)),
-		fn("fields", r.fields, new(func(any) []string)),
-		fn("replace", r.replace, new(func(any, string, string) string)),
-		fn("replaceRegex", r.replaceRegex, new(func(any, any, string) string)),
-		fn("sha256", r.sha256, new(func(any) string)),
-		fn("repeat", r.repeat, new(func(any, int) string)),
-		fn("join", r.join, new(func(any) string), new(func(any, string) string)),
-		fn("substring", r.substring, new(func(any, int) string), new(func(any, int, int) string)),
-		{name: guard.FindName, call: r.find, result: findType},
+		fn("split", texts.split, new(func(any, string) []string), new(func(any, string, int) []string)),
+		fn("csv", texts.csv, new(func(any) []string), new(func(any, string) []string)),
+		fn("parseNumber", numbers.parseNumber, new(func(any, string) any), new(func(any, string, string) any)),
+		fn("connectDecimal", numbers.connectDecimal, new(func(any, int) any)),
+		fn("fields", texts.fields, new(func(any) []string)),
+		fn("replace", texts.replace, new(func(any, string, string) string)),
+		fn("replaceRegex", texts.replaceRegex, new(func(any, any, string) string)),
+		fn("sha256", texts.sha256, new(func(any) string)),
+		fn("repeat", texts.repeat, new(func(any, int) string)),
+		fn("join", texts.join, new(func(any) string), new(func(any, string) string)),
+		fn("substring", texts.substring, new(func(any, int) string), new(func(any, int, int) string)),
+		{name: guard.FindName, call: texts.find, result: findType},
 		fn("keys", func(a ...any) (any, error) { ks, _, err := pairs(a[0]); return ks, err }, new(func(any) []any)),
 		fn("values", func(a ...any) (any, error) { _, vs, err := pairs(a[0]); return vs, err }, new(func(any) []any)),
 		fn("parseTime", r.parseTime, new(func(any) int), new(func(any, string) int)),
@@ -71,7 +71,7 @@ func (r *evaluation) functions() []function {
 			fn(guard.IntName(string(op)), f, new(func(int, int) int)),
 			fn(guard.AnyName(string(op)), f, new(func(any, any) any)))
 	}
-	return slices.Concat(fs, r.numberFunctions(), r.schemaFunctions())
+	return slices.Concat(fs, numbers.functions(), r.schemaFunctions())
 }
 
 func fn(name string, call func(...any) (any, error), types ...any) function {
@@ -135,136 +135,6 @@ func (r *evaluation) bytes(v any) (any, error) {
 		return nil, err
 	}
 	return b, err
-}
-
-// metered wraps a function from text to text. Each call pays for times × the bytes of its
-// argument.
-func (r *evaluation) metered(name string, times int, f func(string) string) func(a ...any) (any, error) {
-	return func(a ...any) (any, error) {
-		s, err := r.asText(name, a[0])
-		if err == nil {
-			err = r.account.PayBytes(times * len(s))
-		}
-		if err != nil {
-			return nil, err
-		}
-		return f(s), nil
-	}
-}
-
-func toBase64(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
-
-func (r *evaluation) fromBase64(a ...any) (any, error) {
-	s, err := r.asText("fromBase64", a[0])
-	if err == nil {
-		err = r.account.PayBytes(len(s))
-	}
-	if err != nil {
-		return nil, err
-	}
-	b, err := base64.StdEncoding.DecodeString(s)
-	if err != nil {
-		return nil, fmt.Errorf("fromBase64(%s): not valid standard base64", quoteBrief(s))
-	}
-	return string(b), nil
-}
-
-func (r *evaluation) split(a ...any) (any, error) {
-	s, err := r.asText("split", a[0])
-	if err != nil {
-		return nil, err
-	}
-	sep, limit := a[1].(string), -1
-	r.regional = r.regional || sep == ";" || sep == "\t"
-	if len(a) == 3 {
-		limit = a[2].(int)
-	} else if r.splitList != nil && s == r.splitText && sep == r.splitSep {
-		return r.splitList, nil
-	}
-	if err := r.account.PayBytes(16 * (strings.Count(s, sep) + 1)); err != nil {
-		return nil, err
-	}
-	list := strings.SplitN(s, sep, limit)
-	if limit < 0 {
-		r.splitText, r.splitSep, r.splitList = s, sep, list
-	}
-	return list, nil
-}
-
-func (r *evaluation) fields(a ...any) (any, error) {
-	s, err := r.asText("fields", a[0])
-	if err == nil {
-		err = r.account.PayBytes(8 * len(s)) // a field takes at least 2 bytes of s, and 16 bytes of memory
-	}
-	if err != nil {
-		return nil, err
-	}
-	return strings.Fields(s), nil
-}
-
-func (r *evaluation) replace(a ...any) (any, error) {
-	s, err := r.asText("replace", a[0])
-	if err != nil {
-		return nil, err
-	}
-	from, to := a[1].(string), a[2].(string)
-	n := strings.Count(s, from)
-	if len(to) > 0 && n > MaxGrowth/len(to) {
-		return nil, r.account.PayBytes(MaxGrowth + 1)
-	}
-	if err := r.account.PayBytes(len(s) + n*len(to)); err != nil {
-		return nil, err
-	}
-	return strings.ReplaceAll(s, from, to), nil
-}
-
-func (r *evaluation) repeat(a ...any) (any, error) {
-	s, err := r.asText("repeat", a[0])
-	if err != nil {
-		return nil, err
-	}
-	n := a[1].(int)
-	switch {
-	case n < 0:
-		return nil, fmt.Errorf("repeat(…, %s): the count is negative", private(n))
-	case len(s) > 0 && n > MaxGrowth/len(s):
-		return nil, r.account.PayBytes(MaxGrowth + 1)
-	}
-	if err := r.account.PayBytes(len(s) * n); err != nil {
-		return nil, err
-	}
-	return strings.Repeat(s, n), nil
-}
-
-func (r *evaluation) join(a ...any) (any, error) {
-	sep := ""
-	if len(a) == 2 {
-		sep = a[1].(string)
-	}
-	list, ok := a[0].([]string)
-	if !ok {
-		anys, isList := a[0].([]any)
-		if !isList {
-			return nil, fmt.Errorf("join(…) expects a list of text, but received %s", typeName(a[0]))
-		}
-		if err := r.account.PayBytes(16 * len(anys)); err != nil {
-			return nil, err
-		}
-		list = make([]string, len(anys))
-		for i, v := range anys {
-			s, err := r.asText("join", v)
-			if err != nil {
-				return nil, err
-			}
-			list[i] = s
-		}
-	}
-	for _, s := range list {
-		if err := r.account.PayBytes(len(s) + len(sep)); err != nil {
-			return nil, err
-		}
-	}
-	return strings.Join(list, sep), nil
 }
 
 // pairs returns the keys and the values of a map, sorted by key.

@@ -18,14 +18,8 @@ package mapping
 import (
 	"cmp"
 	"errors"
-	"fmt"
-	"reflect"
 	"slices"
-	"strings"
 
-	"github.com/expr-lang/expr"
-	"github.com/expr-lang/expr/ast"
-	"github.com/expr-lang/expr/types"
 	"github.com/expr-lang/expr/vm"
 
 	"forebay/internal/notice"
@@ -33,7 +27,6 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/transform"
 	"forebay/sinks/mapping/internal/budget"
-	"forebay/sinks/mapping/internal/guard"
 	"forebay/sinks/mapping/internal/notation"
 	"forebay/sinks/mapping/internal/schemaset"
 	"forebay/sinks/mapping/internal/syntax"
@@ -130,64 +123,6 @@ func Compile(c Config) (*Program, error) {
 	return p, err
 }
 
-func compileWith(c Config, s *schemaset.Set) (*Program, error) {
-	c.Columns = slices.Clone(c.Columns)
-	listsColumns := len(c.Columns) > 0
-	addRestColumn(&c)
-	if len(c.Columns) > MaxColumns {
-		return nil, &sinks.SettingError{Key: "columns", Err: fmt.Errorf("has %d columns, but a mapping may have at most %d", len(c.Columns), MaxColumns)}
-	}
-	p := &Program{config: c, listsColumns: listsColumns, env: make(map[string]any, 8), notices: new(notice.Set)}
-	p.vm.MemoryBudget = MaxElements
-	p.run.findings = guard.NewFindings()
-	p.run.schemas = s
-	p.run.naming, p.run.notices = wantsNames(&c), p.notices
-	var errs []error
-	bad := func(key, format string, args ...any) {
-		errs = append(errs, &sinks.SettingError{Key: key, Err: fmt.Errorf(format, args...)})
-	}
-	one := func(key, what, source string, opts ...expr.Option) *vm.Program {
-		if source == "" {
-			return nil
-		}
-		prog, err := p.compile(source, c.Each != "" && key != "when" && key != "each", opts...)
-		if err != nil {
-			bad(key, "%s%w", what, err)
-		}
-		return prog
-	}
-	errs = append(errs, p.declare()...)
-	p.when = one("when", "", c.When, expr.AsBool())
-	if p.each = one("each", "", c.Each); kind(p.each) != "list" && kind(p.each) != "any" {
-		bad("each", "returns %s, but must return a list, such as json(value).items", kind(p.each))
-	}
-	if p.value = one("value", "", c.Value); p.value != nil && !fits(p.value, reflect.String, reflect.Slice) {
-		bad("value", "returns %s, but must return text; use string(…) or toJSON(…)", kind(p.value))
-	}
-	for i, col := range c.Columns {
-		key, what := fmt.Sprintf("columns[%d]", i), fmt.Sprintf("column %q: ", col.Name)
-		switch {
-		case col.Name == "":
-			bad(key, "column %d has no name", i+1)
-		case slices.ContainsFunc(p.names, func(n string) bool { return strings.EqualFold(n, col.Name) }):
-			bad(key, "column %q is defined twice (column names are case-insensitive)", col.Name)
-		case strings.TrimSpace(col.Value) == "" && !c.HasFields() && c.Schema == nil:
-			bad(key, `column %q has no expression: set its value, or set fields = "json"`, col.Name)
-		}
-		p.names, p.cells = append(p.names, col.Name), append(p.cells, one(key, what, col.Value))
-	}
-	if c.When == "" && c.Value == "" && c.Each == "" && len(c.Columns) == 0 && c.Schema == nil && !c.HasFields() && !c.Transforms() {
-		errs = append(errs, errors.New("is empty: set fields, when, value, columns or a transform such as exclude"))
-	}
-	if err := errors.Join(errs...); err != nil {
-		return nil, err
-	}
-	if p.run.findings.Variables["recordType"] || p.run.naming || c.Schema != nil { // a pinned schema accepts only one type
-		s.ReadsType.Store(true)
-	}
-	return p, nil
-}
-
 // Clone returns an independent Program of the same source, for another goroutine.
 func (p *Program) Clone() *Program {
 	c, err := compileWith(p.config, p.run.schemas)
@@ -251,80 +186,4 @@ func (p *Program) Fractional() []bool {
 		fractional[i] = kind(c) == "float" && !syntax.IsRounded(c.Node())
 	}
 	return fractional
-}
-
-// compile compiles one expression. perItem is true if it runs for each element of "each".
-func (p *Program) compile(source string, perItem bool, opts ...expr.Option) (*vm.Program, error) {
-	declared, err := syntax.CheckSize(source)
-	if err != nil {
-		return nil, err
-	}
-	source = guard.RenameTextFinds(source)
-	// A mapping written for an earlier version may declare variables with these names.
-	functions := slices.DeleteFunc(p.run.functions(), func(f function) bool {
-		addedLater := slices.Contains([]string{"scaled", "csv", "connectDecimal", "substring", "parseNumber", "sha256", "replaceRegex"}, f.name) || schemaset.IsFunction(f.name)
-		return declared[f.name] && addedLater
-	})
-	names := environment()
-	if perItem {
-		names["item"], names["index"] = types.Any, types.Int
-	}
-	if p.config.HasEvents() {
-		names["row"], names["op"], names["recordType"] = types.Any, types.String, types.Any
-	}
-	if p.config.Unwrap != "" {
-		names["source"] = types.Any
-	}
-	for _, name := range []string{"receiver", "item", "index", "row", "op", "source", "recordType"} {
-		if declared[name] { // and with these
-			delete(names, name)
-		}
-	}
-	g := guard.New(guard.Scope{
-		Variables:       names,
-		Functions:       functionNames(functions),
-		NumberFunctions: functionNames(p.run.numberFunctions()),
-		Schemas:         p.run.schemas,
-		PassNils:        p.run.passNils,
-	}, &p.run.findings)
-	opts = append(opts, expr.Env(names), expr.MaxNodes(syntax.MaxNodes))
-	for _, f := range functions {
-		opts = append(opts, f.option())
-	}
-	guarded := append(slices.Clone(opts), expr.Patch(g))
-	if perItem { // the expression is the body of a loop
-		guarded = append(guarded, expr.Patch(guard.Meter{}))
-	}
-	prog, err := expr.Compile(source, guarded...)
-	if refused := g.Err(); refused != nil {
-		return nil, oneLine(refused)
-	}
-	// When a patcher is set, expr ignores errors in the arguments of a call whose type it already
-	// knows. So the source must also compile without the guard.
-	if _, plain := expr.Compile(source, append(opts, expr.Optimize(false))...); plain != nil {
-		err = plain
-	}
-	if err != nil && p.each == nil && g.StrayItem && !declared["item"] {
-		return nil, fmt.Errorf("%w: item is available only in value and columns, and only when each is set; to skip items, use filter(list, …) in each", oneLine(err))
-	}
-	if err != nil && g.ForeignNil != "" && !declared[g.ForeignNil] {
-		return nil, fmt.Errorf("%w: write nil instead of %s", oneLine(err), g.ForeignNil)
-	}
-	if err != nil {
-		return nil, oneLine(err)
-	}
-	if name, args := syntax.CallOf(prog.Node()); name == "parseTime" && len(args) == 2 {
-		if layout, ok := args[1].(*ast.StringNode); ok && !notation.HasYear(layout.Value) && notation.HasDay(layout.Value) {
-			return nil, errors.New(notation.YearAdvice)
-		}
-	}
-	return prog, nil
-}
-
-// environment declares the names that a record fills.
-func environment() types.Map {
-	return types.Map{
-		"topic": types.String, "partition": types.Int, "offset": types.Int, "timestamp": types.Int,
-		"key": types.Any, "value": types.Any, "headers": types.TypeOf([]any{}), "receiver": types.String,
-	}
 }

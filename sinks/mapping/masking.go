@@ -8,7 +8,8 @@ import (
 )
 
 // sha256 implements sha256(text).
-func (r *evaluation) sha256(a ...any) (any, error) {
+func (lib textLibrary) sha256(a ...any) (any, error) {
+	r := lib.run
 	if a[0] == nil {
 		return r.gotNil("sha256", "text")
 	}
@@ -32,7 +33,8 @@ func (r *evaluation) sha256(a ...any) (any, error) {
 // replaceRegex implements replaceRegex(text, pattern, replacement), with the result of
 // [regexp.Regexp.ReplaceAllString]. That method cannot be metered: its search for each match may
 // read the whole remaining text, and the size of its result is unknown until it is allocated.
-func (r *evaluation) replaceRegex(a ...any) (any, error) {
+func (lib textLibrary) replaceRegex(a ...any) (any, error) {
+	r := lib.run
 	if a[0] == nil {
 		return r.gotNil("replaceRegex", "text")
 	}

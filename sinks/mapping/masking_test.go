@@ -72,7 +72,7 @@ func TestReplaceRegexAgreesWithGo(t *testing.T) {
 		}
 		for _, text := range texts {
 			want := regexp.MustCompile(source).ReplaceAllString(text, "<$0|$1>")
-			if got, err := new(evaluation).replaceRegex(text, p, "<$0|$1>"); got != want {
+			if got, err := (textLibrary{new(evaluation)}).replaceRegex(text, p, "<$0|$1>"); got != want {
 				t.Errorf("%q in %q: got %q, %v, want %q", source, text, got, err, want)
 			}
 		}
@@ -86,11 +86,11 @@ func TestReplaceRegexIsMetered(t *testing.T) {
 	}
 	text := strings.Repeat("a", 1000)
 	r := &evaluation{recordState: recordState{account: budget.Account{Work: MaxWork - 10*len(text)}}}
-	if _, err := r.replaceRegex(text, rescans, ""); !errors.Is(err, budget.ErrWork) {
+	if _, err := (textLibrary{r}).replaceRegex(text, rescans, ""); !errors.Is(err, budget.ErrWork) {
 		t.Errorf("a search that rereads the text for each match: %v", err)
 	}
 	r = &evaluation{recordState: recordState{account: budget.Account{Bytes: MaxGrowth - 10*len(text)}}}
-	if _, err := r.replaceRegex(text+"b", rescans, strings.Repeat("$0", 10)); !errors.Is(err, budget.ErrGrowth) {
+	if _, err := (textLibrary{r}).replaceRegex(text+"b", rescans, strings.Repeat("$0", 10)); !errors.Is(err, budget.ErrGrowth) {
 		t.Errorf("a result beyond the budget: %v", err)
 	}
 }

@@ -10,26 +10,30 @@ import (
 	"github.com/expr-lang/expr/builtin"
 	"github.com/expr-lang/expr/vm/runtime"
 
+	"forebay/internal/typed"
 	"forebay/sinks/mapping/internal/budget"
 	"forebay/sinks/mapping/internal/guard"
 	"forebay/sinks/mapping/internal/notation"
 )
 
+// numberLibrary implements the functions that parse numbers or compute with them.
+type numberLibrary struct{ run *evaluation }
+
 // numberFunctions replaces the builtins of expr that wrap around or have a wrong result type.
-func (r *evaluation) numberFunctions() []function {
+func (lib numberLibrary) functions() []function {
 	return []function{
-		{name: "max", call: r.aggregate("max"), result: extremeType("max")},
-		{name: "min", call: r.aggregate("min"), result: extremeType("min")},
-		{name: "mean", call: r.aggregate("mean"), result: averageType("mean")},
-		{name: "median", call: r.aggregate("median"), result: averageType("median")},
+		{name: "max", call: lib.aggregate("max"), result: extremeType("max")},
+		{name: "min", call: lib.aggregate("min"), result: extremeType("min")},
+		{name: "mean", call: lib.aggregate("mean"), result: averageType("mean")},
+		{name: "median", call: lib.aggregate("median"), result: averageType("median")},
 		{name: "abs", call: abs, result: exprBuiltin("abs").Validate},
 		{name: "bitshl", call: shiftLeft, types: sig(new(func(int, int) int))},
-		{name: "scaled", call: r.scaled, types: sig(new(func(any, int) int))},
-		{name: guard.NegateName, call: r.negate, types: sig(new(func(any) any))},
-		{name: guard.SumName, call: r.sum, types: sig(new(func(any) any))},
+		{name: "scaled", call: lib.scaled, types: sig(new(func(any, int) int))},
+		{name: guard.NegateName, call: lib.negate, types: sig(new(func(any) any))},
+		{name: guard.SumName, call: lib.sum, types: sig(new(func(any) any))},
 		{name: guard.SameName, call: func(a ...any) (any, error) { return a[0], nil }, types: sig(new(func(any) any))},
-		{name: guard.RangeName, call: r.span, types: sig(new(func(any, any) []int))},
-		{name: guard.BetweenName, call: r.between, types: sig(new(func(any, any, any) bool))},
+		{name: guard.RangeName, call: lib.span, types: sig(new(func(any, any) []int))},
+		{name: guard.BetweenName, call: lib.between, types: sig(new(func(any, any, any) bool))},
 	}
 }
 
@@ -64,13 +68,13 @@ func averageType(name string) func([]reflect.Type) (reflect.Type, error) {
 }
 
 // aggregate meters the builtin with this name. The result is a number, or nil for no input.
-func (r *evaluation) aggregate(name string) func(...any) (any, error) {
+func (lib numberLibrary) aggregate(name string) func(...any) (any, error) {
 	f := exprBuiltin(name).Func
 	return func(a ...any) (any, error) {
 		for i, arg := range a {
-			_, err := r.read(arg)
+			_, err := lib.run.read(arg)
 			if err == nil {
-				a[i], err = r.floats(arg, 0)
+				a[i], err = lib.run.floats(arg, 0)
 			}
 			if err != nil {
 				return nil, err
@@ -95,9 +99,9 @@ func widened(v any) any {
 	return v
 }
 
-func (r *evaluation) negate(a ...any) (any, error) {
+func (lib numberLibrary) negate(a ...any) (any, error) {
 	if e, ok := a[0].(exact); ok {
-		return exact{strings.TrimPrefix("-"+e.digits, "--"), -e.float}, r.account.PayBytes(len(e.digits))
+		return exact{strings.TrimPrefix("-"+e.digits, "--"), -e.float}, lib.run.account.PayBytes(len(e.digits))
 	}
 	switch v := widened(a[0]).(type) {
 	case int:
@@ -139,18 +143,18 @@ func shiftLeft(a ...any) (any, error) {
 }
 
 // sum implements sum(list).
-func (r *evaluation) sum(a ...any) (any, error) {
+func (lib numberLibrary) sum(a ...any) (any, error) {
 	list := reflect.ValueOf(a[0])
 	if list.Kind() != reflect.Slice && list.Kind() != reflect.String {
 		return nil, fmt.Errorf("sum(…) expects a list, but received %s", typeName(a[0]))
 	}
-	if err := r.account.PayWork(list.Len()); err != nil {
+	if err := lib.run.account.PayWork(list.Len()); err != nil {
 		return nil, err
 	}
 	var total any = 0
 	for i := range list.Len() {
 		var err error
-		if total, err = r.arithmetic('+', total, list.Index(i).Interface()); err != nil {
+		if total, err = lib.run.arithmetic('+', total, list.Index(i).Interface()); err != nil {
 			return nil, err
 		}
 	}
@@ -158,15 +162,15 @@ func (r *evaluation) sum(a ...any) (any, error) {
 }
 
 // ends converts the two ends of a range to integers.
-func (r *evaluation) ends(a, b any) (from, to int, err error) {
+func (lib numberLibrary) ends(a, b any) (from, to int, err error) {
 	if !isNumber(a) || !isNumber(b) {
 		return 0, 0, fmt.Errorf("cannot create a range from %s to %s", typeName(a), typeName(b))
 	}
-	x, err := r.toInt(a)
+	x, err := lib.run.toInt(a)
 	if err != nil {
 		return 0, 0, err
 	}
-	y, err := r.toInt(b)
+	y, err := lib.run.toInt(b)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -174,8 +178,8 @@ func (r *evaluation) ends(a, b any) (from, to int, err error) {
 }
 
 // span implements from..to. In expr, the length of a very wide range wraps around to zero.
-func (r *evaluation) span(a ...any) (any, error) {
-	from, to, err := r.ends(a[0], a[1])
+func (lib numberLibrary) span(a ...any) (any, error) {
+	from, to, err := lib.ends(a[0], a[1])
 	switch {
 	case err != nil:
 		return nil, err
@@ -184,15 +188,15 @@ func (r *evaluation) span(a ...any) (any, error) {
 	case guard.TooWide(from, to):
 		return nil, budget.ErrElements
 	}
-	if err := r.account.PayBytes(8 * (to - from + 1)); err != nil {
+	if err := lib.run.account.PayBytes(8 * (to - from + 1)); err != nil {
 		return nil, err
 	}
 	return runtime.MakeRange(from, to), nil
 }
 
 // between implements x in from..to without building the list.
-func (r *evaluation) between(a ...any) (any, error) {
-	from, to, err := r.ends(a[1], a[2])
+func (lib numberLibrary) between(a ...any) (any, error) {
+	from, to, err := lib.ends(a[1], a[2])
 	if err != nil {
 		return nil, err
 	}
@@ -206,7 +210,8 @@ func (r *evaluation) between(a ...any) (any, error) {
 
 // scaled implements scaled(x, places), which is x × 10^places as an integer. It works on the
 // decimal digits, so no float rounds them.
-func (r *evaluation) scaled(a ...any) (any, error) {
+func (lib numberLibrary) scaled(a ...any) (any, error) {
+	r := lib.run
 	places, ok := a[1].(int)
 	if !ok || places < 0 || places > notation.MaxPlaces {
 		return nil, notation.ErrPlaces
@@ -243,4 +248,25 @@ func (r *evaluation) scaled(a ...any) (any, error) {
 		return nil, fmt.Errorf("scaled(%s, …): the result does not fit in 64 bits; use fewer decimal places", quoteBrief(digits))
 	}
 	return n, nil
+}
+
+// connectDecimal implements connectDecimal(text, scale).
+func (lib numberLibrary) connectDecimal(a ...any) (any, error) {
+	r := lib.run
+	if a[0] == nil {
+		return nil, nil
+	}
+	text, err := r.asText("connectDecimal", a[0])
+	if err != nil {
+		return nil, err
+	}
+	scale, ok := a[1].(int)
+	if !ok {
+		return nil, fmt.Errorf("connectDecimal(…) expects an integer scale, but received %s", typeName(a[1]))
+	}
+	digits, err := typed.AppendConnectDecimal(nil, []byte(text), scale)
+	if err != nil {
+		return nil, fmt.Errorf("connectDecimal(…): %w", err)
+	}
+	return r.number(string(digits)), r.account.PayBytes(len(text) + len(digits))
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"forebay/internal/base/setting"
 	"forebay/sinks"
 	"forebay/sinks/internal/rest"
 )
@@ -26,22 +25,25 @@ func addRestColumn(c *Config) {
 	}
 }
 
-// declareRest checks the rest column, and gives it its kind.
-func (p *Program) declareRest(report setting.Report) {
+// declareRest checks the rest column, and assigns its kind if the mapping does not state one.
+func (c *compiler) declareRest() {
+	p := c.program
 	name := p.config.Rest
+	if name == "" {
+		return
+	}
 	d, listed := p.declared[name]
 	switch {
-	case name == "":
 	case !p.HasFields() && p.config.Schema == nil:
-		report("rest", "requires fields, unwrap or schema")
+		c.report("rest", "requires fields, unwrap or schema")
 	case sinks.OriginKind(strings.ToLower(name)) != "":
-		report("rest", `cannot be %q, because that name is reserved for the origin of a row: choose another name, such as "_rest"`, name)
+		c.report("rest", `cannot be %q, because that name is reserved for the origin of a row: choose another name, such as "_rest"`, name)
 	case !listed || d.syntax != nil || d.unit != "":
-		report("rest", "cannot be %q, because mapping.columns uses that column for something else: choose another name", name)
+		c.report("rest", "cannot be %q, because mapping.columns uses that column for something else: choose another name", name)
 	case d.kind == "":
 		p.declared[name] = declaration{kind: "json"}
 	case d.kind != "json" && d.kind != "string":
-		report("rest", `refers to column %q, whose type cannot store a JSON object: use the type "json" or "string"`, name)
+		c.report("rest", `refers to column %q, whose type cannot store a JSON object: use the type "json" or "string"`, name)
 	}
 }
 

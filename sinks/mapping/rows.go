@@ -63,8 +63,8 @@ func (p *Program) MapRows(rec *record.Record, rows *sinks.Rows) error {
 		return p.disposableClone().MapRows(rec, rows)
 	}
 	if p.short == nil {
-		p.short, p.filler = newShortcuts(p), p.newFiller()
-		p.unwrapper, p.typedReads = p.newUnwrapper(), p.findTypedReads()
+		p.short, p.filler = newShortcuts(p), newFiller(p)
+		p.unwrapper, p.typedReads = newUnwrapper(p), findTypedReads(p)
 	}
 	if p.flat = p.flat[:0]; cap(p.flat) > keepFlatBytes {
 		p.flat = nil
@@ -95,7 +95,7 @@ type event struct {
 
 func (p *Program) evaluate(rec *record.Record, rows *sinks.Rows) error {
 	if p.unwrapper != nil {
-		return p.evaluateEvent(rec, rows)
+		return p.unwrapper.evaluate(rec, rows)
 	}
 	if keep, err := p.keeps(); !keep {
 		return err
@@ -139,7 +139,7 @@ func (p *Program) fillRow(row *sinks.Row, rows *sinks.Rows) error {
 	}
 	row.Cells = slices.Grow(row.Cells, len(p.cells))[:len(p.cells)]
 	if p.filler != nil {
-		if err := p.takeFields(row, rows); err != nil {
+		if err := p.filler.take(row, rows); err != nil {
 			return fmt.Errorf("mapping fields: %w", err)
 		}
 	}
@@ -160,7 +160,10 @@ func (p *Program) fillRow(row *sinks.Row, rows *sinks.Rows) error {
 	if p.typedReads != nil {
 		p.typeReads(row)
 	}
-	return p.takeUnpinned(row, rows)
+	if p.unpinned != nil {
+		return p.unpinned.take(row, rows)
+	}
+	return nil
 }
 
 func (p *Program) interpretColumn(i int, cell *typed.Value) error {
@@ -192,8 +195,10 @@ func (p *Program) bind(program *vm.Program) error {
 		p.bound = true
 		p.fill(p.run.rec)
 	}
-	if err := p.bindEvent(program); err != nil {
-		return err
+	if p.event.unwrapped {
+		if err := p.unwrapper.bind(program); err != nil {
+			return err
+		}
 	}
 	return p.bindItem()
 }

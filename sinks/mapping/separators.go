@@ -12,7 +12,8 @@ import (
 )
 
 // parseNumber implements parseNumber(text, decimal[, thousands]). An empty cell gives nil.
-func (r *evaluation) parseNumber(a ...any) (any, error) {
+func (lib numberLibrary) parseNumber(a ...any) (any, error) {
+	r := lib.run
 	var format numerals.Format
 	format.Decimal, _ = a[1].(string)
 	if len(a) == 3 {

@@ -76,7 +76,7 @@ func TestShortcutsAgreeWithTheInterpreter(t *testing.T) {
 		}
 		compiled++
 		slow := fast.Clone()
-		slow.short, slow.filler = newShortcuts(slow), slow.newFiller()
+		slow.short, slow.filler = newShortcuts(slow), newFiller(slow)
 		slow.short.when, slow.short.each = shortcut.GiveUp, shortcut.GiveUp
 		clear(slow.short.cells)
 		for range 50 {

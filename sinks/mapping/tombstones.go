@@ -99,7 +99,7 @@ func (t tombstoneTrial) evaluate(n ast.Node) verdict {
 		c.Nils = "pass"
 	}
 	p, err := compileWith(c, t.program.run.schemas)
-	if err != nil || !p.whenReadsOnlyValue() {
+	if err != nil || !whenReadsOnlyValue(p) {
 		return verdictUnknown
 	}
 	var rows sinks.Rows
@@ -112,7 +112,7 @@ func (t tombstoneTrial) evaluate(n ast.Node) verdict {
 	return verdictTrue
 }
 
-func (p *Program) whenReadsOnlyValue() bool {
+func whenReadsOnlyValue(p *Program) bool {
 	for name := range p.run.findings.Variables {
 		if name != "value" {
 			return false

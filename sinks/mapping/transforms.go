@@ -7,7 +7,6 @@ import (
 
 	"github.com/expr-lang/expr/ast"
 
-	"forebay/internal/base/setting"
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
@@ -28,16 +27,20 @@ func HashKeyCheck(c *Config) string {
 	return transform.KeyCheck(c.HashKey)
 }
 
-func (p *Program) declareTransforms(report setting.Report) {
-	c := &p.config
-	if p.transforms = transform.Compile(c, report); p.transforms != nil && c.Schema != nil {
-		report("schema", `cannot be combined with include, exclude, mask, hash, rename or flatten: replace it with fields = "registry"`)
-	}
+// declareTransforms compiles the settings that hide, rename or flatten fields.
+func (c *compiler) declareTransforms() {
+	p := c.program
+	config := &p.config
+	p.transforms = transform.Compile(config, c.report)
 	if p.transforms != nil {
+		if config.Schema != nil {
+			c.report("schema", `cannot be combined with include, exclude, mask, hash, rename or flatten: replace it with fields = "registry"`)
+		}
 		p.run.transformer = p.transforms.New()
 	}
-	p.run.unwrap = c.Unwrap
-	p.run.tracksOrigins = p.transforms != nil || (c.HasFields() && (c.Decodes() || c.HasEvents()))
+	p.run.unwrap = config.Unwrap
+	hasTypedFields := config.HasFields() && (config.Decodes() || config.HasEvents())
+	p.run.tracksOrigins = p.transforms != nil || hasTypedFields
 }
 
 // transformFields applies the transforms to the fields of the current row.

@@ -23,7 +23,7 @@ type typedRead struct {
 }
 
 // findTypedReads leaves out row.NAME, which takes the field as it is.
-func (p *Program) findTypedReads() (reads []typedRead) {
+func findTypedReads(p *Program) (reads []typedRead) {
 	for i, name := range p.names {
 		read := typedRead{column: i}
 		if p.HasFields() && read.parse(p.declared[name].syntax) && (read.root != "row" || len(read.names) > 1) {
@@ -55,9 +55,9 @@ func (t *typedRead) parse(n ast.Node) bool {
 }
 
 // schemaOf returns the schema of the value that a column has read in the current row, or nil.
-func (p *Program) schemaOf(read *typedRead) (schema *typed.Schema) {
-	names := read.names
-	switch read.root {
+func (t *typedRead) schemaIn(p *Program) (schema *typed.Schema) {
+	names := t.names
+	switch t.root {
 	case "row":
 		if f := envelope.Find(p.event.fields, names[0]); f != nil {
 			schema, names = f.Schema, names[1:]
@@ -65,7 +65,7 @@ func (p *Program) schemaOf(read *typedRead) (schema *typed.Schema) {
 	case "item":
 		schema = p.itemOrigin().schema
 	default:
-		isRoot := func(d decoding) bool { return d.part == map[string]part{"key": keyPart, "value": valuePart}[read.root] }
+		isRoot := func(d decoding) bool { return d.part == map[string]part{"key": keyPart, "value": valuePart}[t.root] }
 		if i := slices.IndexFunc(p.run.decodings, isRoot); i >= 0 {
 			schema = p.run.decodings[i].schema.Describe(p.run.decodings[i].Decoded)
 		}
@@ -80,7 +80,7 @@ func (p *Program) schemaOf(read *typedRead) (schema *typed.Schema) {
 func (p *Program) typeReads(row *sinks.Row) {
 	for i := range p.typedReads {
 		read := &p.typedReads[i]
-		schema, cell := p.schemaOf(read), &row.Cells[read.column]
+		schema, cell := read.schemaIn(p), &row.Cells[read.column]
 		if schema == nil || len(schema.Parts) > 0 || (schema.Kind == colkind.Bytes.Name() && !p.config.DecodesFields()) {
 			continue
 		}

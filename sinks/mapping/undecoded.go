@@ -31,8 +31,8 @@ func (w *changeWatch) examines(topic string) bool {
 	return !w.reported && (w.records <= examinedRecords || w.records%examineEvery == 0)
 }
 
-func (p *Program) noticeChangeEvent(fields []typed.Field) {
-	w, rec := &p.changes, p.run.rec
+func (w *changeWatch) check(p *Program, fields []typed.Field) {
+	rec := p.run.rec
 	if p.IsCopy() || p.config.AcceptUndecoded || !w.examines(rec.Topic) {
 		return
 	}

@@ -13,6 +13,7 @@ import (
 
 // unpinned handles the fields of a record that the version in Config.Schema lacks.
 type unpinned struct {
+	program *Program
 	// rest is the index of the rest column, or -1.
 	rest    int
 	objects rest.Builder
@@ -22,8 +23,8 @@ type unpinned struct {
 	reported int
 }
 
-func (p *Program) newUnpinned() *unpinned {
-	u := &unpinned{rest: p.RestColumn(), silent: map[string]bool{}}
+func newUnpinned(p *Program) *unpinned {
+	u := &unpinned{program: p, rest: p.RestColumn(), silent: map[string]bool{}}
 	for i := range p.names {
 		for _, name := range p.FieldsRead(i) {
 			u.silent[name] = true
@@ -32,29 +33,27 @@ func (p *Program) newUnpinned() *unpinned {
 	return u
 }
 
-// takeUnpinned lists such fields in Row.Fields. They have their values only if there is a rest
+// take lists such fields in Row.Fields. They have their values only if there is a rest
 // column, because a sink must not store them anywhere else.
-func (p *Program) takeUnpinned(row *sinks.Row, rows *sinks.Rows) error {
-	u := p.unpinned
-	if u == nil {
-		return nil
-	}
+func (u *unpinned) take(row *sinks.Row, rows *sinks.Rows) error {
+	p := u.program
 	if u.rest >= 0 {
 		row.Cells[u.rest] = typed.Value{Class: typed.Absent}
 	}
 	switch {
 	case row.Delete:
 	case u.rest >= 0:
-		if err := p.keepUnpinned(row, rows); err != nil {
+		if err := u.keep(row, rows); err != nil {
 			return fmt.Errorf("mapping rest: %w", p.run.reason(err))
 		}
 	case p.run.value != nil:
-		p.noticeUnpinned(row)
+		u.report(row)
 	}
 	return nil
 }
 
-func (p *Program) keepUnpinned(row *sinks.Row, rows *sinks.Rows) error {
+func (u *unpinned) keep(row *sinks.Row, rows *sinks.Rows) error {
+	p := u.program
 	d, err := p.schemaValue()
 	if err != nil {
 		return err
@@ -73,15 +72,15 @@ func (p *Program) keepUnpinned(row *sinks.Row, rows *sinks.Rows) error {
 	if rows.FillsRest {
 		return nil
 	}
-	u := p.unpinned
 	if len(rows.List) == 1 {
 		u.objects.Reset()
 	}
 	return fillRest(row, u.rest, &u.objects)
 }
 
-func (p *Program) noticeUnpinned(row *sinks.Row) {
-	u, d := p.unpinned, *p.run.value
+func (u *unpinned) report(row *sinks.Row) {
+	p := u.program
+	d := *p.run.value
 	row.Fields = p.reader.AppendUnused(row.Fields, d)
 	members, _ := d.Value.(map[string]any)
 	for i := 0; i < len(row.Fields) && u.reported < maxUnpinnedFields; i++ {

@@ -67,7 +67,8 @@ func (p *Program) ValueReplacesEvent() bool { return p.Unwraps() && p.value != n
 // unwrapper is the part of a Program that reads events: the fields of a record together with its key,
 // from an envelope or by a schema.
 type unwrapper struct {
-	reader envelope.Reader
+	program *Program
+	reader  envelope.Reader
 	// Event is that of the current record.
 	envelope.Event
 	variables
@@ -76,11 +77,11 @@ type unwrapper struct {
 }
 
 // newUnwrapper returns nil for a mapping without events. It adds to the shortcuts.
-func (p *Program) newUnwrapper() *unwrapper {
+func newUnwrapper(p *Program) *unwrapper {
 	if !p.Unwraps() {
 		return nil
 	}
-	u := new(unwrapper)
+	u := &unwrapper{program: p}
 	if p.config.DecodesFields() {
 		// With include, a renamed field is not stored either.
 		u.decoder = &fieldDecoder{run: &p.run, hides: p.config.Hides() && len(p.config.Include) == 0}
@@ -90,58 +91,60 @@ func (p *Program) newUnwrapper() *unwrapper {
 			Debezium: p.config.Unwrap == unwrapDebezium, Flattened: p.config.Unwrap == unwrapFlat, Avro: p.run.connectAvro,
 		}
 	}
-	u.variables = p.analyzeExpressions()
+	u.variables = u.analyzeExpressions()
 	return u
 }
 
-// evaluateEvent takes the place of evaluate if the mapping has events.
-func (p *Program) evaluateEvent(rec *record.Record, rows *sinks.Rows) error {
-	u, keyed := p.unwrapper, rows.Keyed || rows.DeleteOnNil
+// evaluate takes the place of evaluate if the mapping has events.
+func (u *unwrapper) evaluate(rec *record.Record, rows *sinks.Rows) error {
+	p := u.program
+	keyed := rows.Keyed || rows.DeleteOnNil
 	if u.early {
 		if keep, err := p.keeps(); !keep {
 			return err
 		}
 	}
-	if err := p.readEvent(rec, keyed); err != nil {
-		return p.eventError(err)
+	if err := u.read(rec, keyed); err != nil {
+		return u.wrapError(err)
 	}
 	// A tombstone repeats the delete before it. It has no source, so "when" may judge it wrongly.
 	if u.Tombstone && u.reader.Debezium && (!keyed || rec.Key == nil || u.reads[p.when].Identifiers["source"]) {
 		return nil
 	}
 	if !u.early {
-		if keep, err := p.keepsEvent(); !keep {
+		if keep, err := u.keeps(); !keep {
 			return err
 		}
 	}
-	if err := p.checkEvent(rows); err != nil {
-		return p.eventError(err)
+	if err := u.check(rows); err != nil {
+		return u.wrapError(err)
 	}
 	if p.each != nil && !p.event.deletes && !u.Tombstone {
 		return p.addItems(rows)
 	}
 	row := rows.Add(rec)
-	if row.Delete = p.event.deletes; row.Delete || p.passesTombstone(rows) {
+	if row.Delete = p.event.deletes; row.Delete || u.passesTombstone(rows) {
 		row.Value = nil
 	}
 	if err := p.fillRow(row, rows); err != nil {
 		return err
 	}
-	if err := p.finishEvent(row, rows); err != nil {
-		return p.eventError(err)
+	if err := u.finish(row, rows); err != nil {
+		return u.wrapError(err)
 	}
 	return nil
 }
 
-func (p *Program) eventError(err error) error {
-	if p.config.DecodesFields() {
+func (u *unwrapper) wrapError(err error) error {
+	if u.program.config.DecodesFields() {
 		return fmt.Errorf("mapping fields: %w", err)
 	}
 	return fmt.Errorf("mapping unwrap: %w", err)
 }
 
-func (p *Program) readEvent(rec *record.Record, keyed bool) (err error) {
-	u, key := p.unwrapper, rec.Key
+func (u *unwrapper) read(rec *record.Record, keyed bool) (err error) {
+	p := u.program
+	key := rec.Key
 	if !keyed && !p.GivesChanges() {
 		key = nil
 	}
@@ -164,14 +167,15 @@ func (p *Program) readEvent(rec *record.Record, keyed bool) (err error) {
 	return nil
 }
 
-// keepsEvent evaluates "when". One that was written without deletes in mind would leave them out.
-func (p *Program) keepsEvent() (bool, error) {
+// keeps evaluates "when". One that was written without deletes in mind would leave them out.
+func (u *unwrapper) keeps() (bool, error) {
+	p := u.program
 	keep, err := p.keeps()
 	if keep || !p.event.deletes {
 		return keep, err
 	}
-	for name := range p.unwrapper.reads[p.when].Fields {
-		if envelope.Find(p.event.fields, name) == nil && p.whenNeedsRow() {
+	for name := range u.reads[p.when].Fields {
+		if envelope.Find(p.event.fields, name) == nil && u.whenNeedsRow() {
 			return false, errors.New(`mapping when: the condition reads a field of row, but a delete event contains only its key: write op == "d" || … to keep deletes`)
 		}
 	}
@@ -179,7 +183,8 @@ func (p *Program) keepsEvent() (bool, error) {
 }
 
 // whenNeedsRow tells whether "when" gets as far as reading row, for this event. It spoils row.
-func (p *Program) whenNeedsRow() bool {
+func (u *unwrapper) whenNeedsRow() bool {
+	p := u.program
 	if p.bind(p.when) != nil {
 		return false
 	}
@@ -188,30 +193,32 @@ func (p *Program) whenNeedsRow() bool {
 	return err != nil
 }
 
-// checkEvent refuses what "when" has kept and no row can stand for.
-func (p *Program) checkEvent(rows *sinks.Rows) error {
-	switch u := p.unwrapper; {
+// check refuses what "when" has kept and no row can stand for.
+func (u *unwrapper) check(rows *sinks.Rows) error {
+	p := u.program
+	switch {
 	case u.Op == envelope.OpTruncate:
 		return errors.New(`cannot apply a truncate event, because it is not ordered across partitions: delete the old rows manually, and skip the event with when = 'op != "t"'`)
 	case u.Op == envelope.OpMessage:
 		return errors.New(`the event is a message, which does not change a row: skip it with when = 'op != "m"'`)
-	case p.passesTombstone(rows):
+	case u.passesTombstone(rows):
 	case u.Tombstone && !p.GivesChanges() && !rows.DeleteOnNil:
 		return errors.New(`the record is a tombstone: skip it with when = 'op != "d"', or set deleteOnNil for an upsert table`)
 	case (p.event.deletes || u.Tombstone) && len(p.event.fields) == 0:
-		return p.nameKey(rows)
+		return u.nameKey(rows)
 	}
 	return nil
 }
 
 // passesTombstone tells whether the current record is a tombstone that the sink stores as one.
-func (p *Program) passesTombstone(rows *sinks.Rows) bool {
-	return p.unwrapper.Tombstone && rows.StoresNil && p.config.DecodesFields()
+func (u *unwrapper) passesTombstone(rows *sinks.Rows) bool {
+	return u.Tombstone && rows.StoresNil && u.program.config.DecodesFields()
 }
 
 // nameKey gives a key that is no struct to the only column of the sink's key.
-func (p *Program) nameKey(rows *sinks.Rows) error {
-	open, key := p.openKeyColumns(rows), p.unwrapper.PlainKey
+func (u *unwrapper) nameKey(rows *sinks.Rows) error {
+	p := u.program
+	open, key := p.openKeyColumns(rows), u.PlainKey
 	switch {
 	case len(open) == 0 && len(rows.KeyNames) > 0: // expressions give the key
 	case key.IsNil() && FileFormat(&p.config) != "" && p.run.rec.Key != nil:
@@ -221,7 +228,7 @@ func (p *Program) nameKey(rows *sinks.Rows) error {
 			"set the sink's key to the single column that the record's key contains, or compute the key columns in mapping.columns")
 	default:
 		field := typed.Field{Name: []byte(open[0]), Value: key, Key: true}
-		if field.Schema = p.unwrapper.PlainKeySchema; field.Schema != nil {
+		if field.Schema = u.PlainKeySchema; field.Schema != nil {
 			field.Kind = field.Schema.Column
 		}
 		p.event.fields, p.event.hasPlainKey = []typed.Field{field}, true
@@ -229,17 +236,18 @@ func (p *Program) nameKey(rows *sinks.Rows) error {
 	return nil
 }
 
-// finishEvent serves the sinks that keep no row by key, and those that write the value.
-func (p *Program) finishEvent(row *sinks.Row, rows *sinks.Rows) error {
+// finish serves the sinks that keep no row by key, and those that write the value.
+func (u *unwrapper) finish(row *sinks.Row, rows *sinks.Rows) error {
+	p := u.program
 	for i := 0; i < len(row.Cells) && p.IsCopy(); i++ {
 		if row.Cells[i].Class == typed.Unchanged && !rows.Keyed {
 			return errUnchanged(p.names[i])
 		}
-		if err := p.decodeList(i, &row.Cells[i]); err != nil {
+		if err := u.decodeList(i, &row.Cells[i]); err != nil {
 			return err
 		}
 	}
-	if isFlat := p.transforms != nil; isFlat || rows.ColumnsOnly || p.value != nil || row.Delete || p.passesTombstone(rows) {
+	if isFlat := p.transforms != nil; isFlat || rows.ColumnsOnly || p.value != nil || row.Delete || u.passesTombstone(rows) {
 		return nil
 	}
 	return p.storeFlat(row)
@@ -247,7 +255,8 @@ func (p *Program) finishEvent(row *sinks.Row, rows *sinks.Rows) error {
 
 // decodeList reads a list of decimals or times without a schema, by its column's stated type. A
 // sink that keeps lists as JSON would store base64 and bare numbers.
-func (p *Program) decodeList(column int, cell *typed.Value) error {
+func (u *unwrapper) decodeList(column int, cell *typed.Value) error {
+	p := u.program
 	if !cell.Connect || cell.Class != typed.JSON {
 		return nil
 	}

@@ -1,7 +1,6 @@
 package mapping
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -47,7 +46,8 @@ func HidesDeletes(c *Config) bool {
 
 // analyzeExpressions also lets a column that is just row.NAME take the field as it is. So a renamed
 // field keeps its type, and stays unchanged if it is.
-func (p *Program) analyzeExpressions() variables {
+func (u *unwrapper) analyzeExpressions() variables {
+	p := u.program
 	v := variables{reads: map[*vm.Program]*syntax.RowReads{}, all: syntax.NewRowReads()}
 	analyze := func(program *vm.Program, tree ast.Node) {
 		v.reads[program] = syntax.NewRowReads()
@@ -79,13 +79,11 @@ func (p *Program) analyzeExpressions() variables {
 	return v
 }
 
-// bindEvent sets the variables of an event for an expression. It refuses one that would read a
+// bind sets the variables of an event for an expression. It refuses one that would read a
 // value which the event leaves out.
-func (p *Program) bindEvent(program *vm.Program) (err error) {
-	if !p.event.unwrapped {
-		return nil
-	}
-	u, fields := p.unwrapper, p.event.fields
+func (u *unwrapper) bind(program *vm.Program) (err error) {
+	p := u.program
+	fields := p.event.fields
 	for i := range fields {
 		if fields[i].Class == typed.Unchanged && u.reads[program].Has(fields[i].Name) {
 			return errUnchanged(string(fields[i].Name))
@@ -97,7 +95,7 @@ func (p *Program) bindEvent(program *vm.Program) (err error) {
 	recordType := p.event.recordType()
 	u.bound, p.env["op"], p.env["recordType"] = true, string(u.Op), recordType.Plain()
 	if u.all.Identifiers["row"] {
-		if p.env["row"], err = p.rowVariable(); err != nil {
+		if p.env["row"], err = u.rowVariable(); err != nil {
 			return err
 		}
 	}
@@ -108,11 +106,12 @@ func (p *Program) bindEvent(program *vm.Program) (err error) {
 }
 
 // rowVariable returns the fields of the event that some expression reads.
-func (p *Program) rowVariable() (row map[string]any, err error) {
+func (u *unwrapper) rowVariable() (row map[string]any, err error) {
+	p := u.program
 	r, fields := &p.run, p.event.fields
 	row = map[string]any{}
 	for i := range fields {
-		if f := &fields[i]; p.unwrapper.all.Has(f.Name) {
+		if f := &fields[i]; u.all.Has(f.Name) {
 			if row[string(f.Name)], err = r.variable(&f.Value); err != nil {
 				return nil, err
 			}
@@ -122,7 +121,7 @@ func (p *Program) rowVariable() (row map[string]any, err error) {
 		err = namingHost{host{r}}.Name(row, "", p.event.typeName)
 	}
 	if err == nil && (p.each != nil || p.transforms != nil) {
-		err = r.noteOrigins(row, r.rootOrigin(p.unwrapper.schemaOf(fields)))
+		err = r.noteOrigins(row, r.rootOrigin(u.schemaOf(fields)))
 	}
 	return row, err
 }
@@ -147,24 +146,4 @@ func (e *event) recordType() typed.Value {
 		return typed.Value{}
 	}
 	return typed.OfText(e.typeName[strings.LastIndexByte(e.typeName, '.')+1:])
-}
-
-// connectDecimal implements connectDecimal(text, scale).
-func (r *evaluation) connectDecimal(a ...any) (any, error) {
-	if a[0] == nil {
-		return nil, nil
-	}
-	text, err := r.asText("connectDecimal", a[0])
-	if err != nil {
-		return nil, err
-	}
-	scale, ok := a[1].(int)
-	if !ok {
-		return nil, fmt.Errorf("connectDecimal(…) expects an integer scale, but received %s", typeName(a[1]))
-	}
-	digits, err := typed.AppendConnectDecimal(nil, []byte(text), scale)
-	if err != nil {
-		return nil, fmt.Errorf("connectDecimal(…): %w", err)
-	}
-	return r.number(string(digits)), r.account.PayBytes(len(text) + len(digits))
 }
