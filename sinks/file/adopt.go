@@ -19,16 +19,16 @@ func (s *Sink) Marks(ctx context.Context) ([]sinks.Mark, error) {
 	if err != nil {
 		return nil, err
 	}
-	locked, err := visitor.dir.lanes(ctx)
+	hasLockFile, err := visitor.dir.lanes(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("listing %s: %w", s.cfg.Dir, err)
 	}
 	var marks []sinks.Mark
-	for _, lane := range slices.Sorted(maps.Keys(locked)) {
-		look := s.detached(sinks.Identity{Lane: lane})
-		look.dir.nested = visitor.dir.nested
-		m, err := look.peek(ctx, locked[lane])
-		if err = errors.Join(err, look.closeLane()); err != nil {
+	for _, lane := range slices.Sorted(maps.Keys(hasLockFile)) {
+		reader := s.detached(sinks.Identity{Lane: lane})
+		reader.dir.nested = visitor.dir.nested
+		m, err := reader.peek(ctx, hasLockFile[lane])
+		if err = errors.Join(err, reader.closeLane()); err != nil {
 			return nil, fmt.Errorf("reading lane %d of %s: %w", lane, s.cfg.Dir, err)
 		}
 		marks = append(marks, m)
@@ -48,7 +48,7 @@ func (s *Sink) Fence(ctx context.Context, id sinks.Identity) (sinks.Mark, error)
 	return visitor.laneMark(id.Term), nil
 }
 
-// visit returns another sink on the directory, which knows its owner and layout.
+// visit returns a detached sink that has read the directory's owner and layout.
 func (s *Sink) visit(ctx context.Context, id sinks.Identity) (visitor *Sink, err error) {
 	visitor = s.detached(id)
 	if visitor.identity, err = visitor.owner().load(ctx); errors.Is(err, fs.ErrNotExist) {
@@ -57,7 +57,7 @@ func (s *Sink) visit(ctx context.Context, id sinks.Identity) (visitor *Sink, err
 	return visitor, err
 }
 
-// shutOut fences the lane, and makes what it holds final and durable.
+// shutOut fences the lane, and makes its set of batches final and durable.
 func (s *Sink) shutOut(ctx context.Context) error {
 	want := s.owner().wanted()
 	if err := s.owner().compare(&s.identity, &want); err != nil {
@@ -72,8 +72,8 @@ func (s *Sink) shutOut(ctx context.Context) error {
 	return s.dir.sync(ctx, s.cfg.Dir) // the old leader may have died right after its rename
 }
 
-// peek reads the lane's mark without changing anything. The positions come last, because a leader
-// that still delivers writes them first.
+// peek reads the lane's mark without changing anything. It reads the positions last, because a
+// leader that is still delivering writes them first.
 func (s *Sink) peek(ctx context.Context, hasLock bool) (sinks.Mark, error) {
 	var term uint64
 	if hasLock {
@@ -108,7 +108,8 @@ func (s *Sink) peek(ctx context.Context, hasLock bool) (sinks.Mark, error) {
 	return s.laneMark(term), err
 }
 
-// laneMark describes what was read of the lane. No positions describe batches with a hole.
+// laneMark describes the state that was read for the lane. It omits the positions if a batch is
+// missing from the sequence, because no positions describe such a directory.
 func (s *Sink) laneMark(term uint64) sinks.Mark {
 	m := sinks.Mark{Lane: s.id.Lane, Term: term, Next: s.aboveHeld()}
 	if from := s.firstMissing(s.firstUnmarked(), m.Next); from == m.Next || s.slots.jump(from, m.Next) {

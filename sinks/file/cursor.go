@@ -10,9 +10,9 @@ import (
 	"forebay/sinks"
 )
 
-// A lane's cursor has one of two names, depending on hideState. Nodes may differ in that setting.
-// So Open reads both names and leaves only its own. DESIGN.md explains why a crash at any step is
-// safe.
+// A lane's cursor has one of two names, depending on hideState. Because nodes may differ in that
+// setting, Open reads both names and keeps only its own. DESIGN.md explains why a crash at any step
+// is safe.
 
 func isCursor(name string) bool {
 	return strings.HasPrefix(name, cursorPrefix) || strings.HasPrefix(name, hiddenCursorPrefix)
@@ -49,13 +49,14 @@ func (s *Sink) readCursors(ctx context.Context) (hasOther bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		s.next, hasOther = max(s.next, cursor.Seq), name != s.cursorName()
+		s.next = max(s.next, cursor.Seq)
+		hasOther = name != s.cursorName()
 		if !hasOther {
 			s.storedCursor = cursor.Seq
 		}
 	}
 	if s.next > 0 && s.next < s.mark.next {
-		s.mark = mark{} // the visible files were restored from a backup, the lock file was not
+		s.mark = mark{} // the visible files were restored from a backup, but the lock file was not
 	}
 	return hasOther, nil
 }
@@ -64,7 +65,7 @@ func (s *Sink) readCursors(ctx context.Context) (hasOther bool, err error) {
 func (s *Sink) compareCursor() error {
 	next, advice := s.next, sinks.Elsewhere("directory")
 	if !s.id.Claimed {
-		// `rm *` leaves the mark of a removed sink. Its batches would be skipped in silence.
+		// `rm *` leaves the mark of a removed sink, so its batches would be skipped silently.
 		next = max(next, s.mark.next)
 		advice = "if the sink was removed and added again, move all files out of the directory, including those whose names start with a dot, and retry, " +
 			"so that the directory is refilled from the log; or " + advice
@@ -91,7 +92,10 @@ func (s *Sink) renameCursor(ctx context.Context) error {
 	if err := s.writeCursor(ctx, record.BatchID{Lane: s.id.Lane, Seq: s.next}); err != nil {
 		return fmt.Errorf("writing %s: %w", s.cursorName(), err)
 	}
-	fsys, lane, term, other := s.dir.fs, s.lane, s.id.Term, s.dir.path(s.otherCursorName())
+	fsys := s.dir.fs
+	lane := s.lane
+	term := s.id.Term
+	other := s.dir.path(s.otherCursorName())
 	err := s.locked(ctx, func() error {
 		if err := checkTerm(lane, term); err != nil {
 			return err // the newer leader may use the other name

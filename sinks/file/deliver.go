@@ -10,7 +10,7 @@ import (
 	"forebay/sinks"
 )
 
-// Deliver writes the batch's files, unless the batch is there already.
+// Deliver writes the batch's files, unless the batch has already been delivered.
 func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle) error {
 	if !s.open {
 		return sinks.ErrNotOpen
@@ -76,14 +76,14 @@ func (s *Sink) attempt(ctx context.Context, b *record.Batch, settle sinks.Settle
 	return s.makeDurable(ctx, b.ID)
 }
 
-// makeDurable syncs the name of a published batch, then marks the batch as delivered. For a batch
-// without a file it syncs the mark.
+// makeDurable syncs the name of a published batch, and then marks the batch as delivered. For a
+// batch without a file, it also syncs the mark.
 func (s *Sink) makeDurable(ctx context.Context, id record.BatchID) error {
 	if err := s.dir.sync(ctx, s.cfg.Dir); err != nil {
 		return err
 	}
-	_, file := s.published[id.Seq]
-	return s.markDelivered(ctx, id, !file)
+	_, hasFile := s.published[id.Seq]
+	return s.markDelivered(ctx, id, !hasFile)
 }
 
 // publish gives the file its final name, unless a higher term holds the lane.
@@ -111,12 +111,18 @@ func (s *Sink) asHolder(ctx context.Context, op func() error) error {
 	})
 }
 
-// holderCheck returns the check that runs under the lane's lock before each change. It fails if
-// the directory was replaced, if its cursor has gone back, or if our term does not hold the lane.
-// The term comes last, because a restore may also bring back an older term.
+// holderCheck returns the check that runs under the lane's lock before each change. The check
+// fails if the directory was replaced, if its cursor has moved backwards, or if our term does not
+// hold the lane. The term is checked last, because restoring a backup may also restore an older
+// term.
 func (s *Sink) holderCheck() func() error {
-	fsys, lane, term, opened := s.dir.fs, s.lane, s.id.Term, s.dirID
-	path, stored := s.dir.path(s.cursorName()), s.storedCursor
+	// The check may outlast this opening, so it must use copies of the state.
+	fsys := s.dir.fs
+	lane := s.lane
+	term := s.id.Term
+	opened := s.dirID
+	path := s.dir.path(s.cursorName())
+	stored := s.storedCursor
 	return func() error {
 		if now, err := fsys.DirID(s.cfg.Dir); err != nil || now != opened {
 			return s.dir.dirChanged(err)
@@ -134,7 +140,7 @@ func (s *Sink) holderCheck() func() error {
 	}
 }
 
-// Advanced moves the cursor, so that consumers may take the files below next.
+// Advanced moves the cursor, so that consumers may remove the files of the batches below next.
 func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 	if !s.open {
 		return sinks.ErrNotOpen
@@ -145,7 +151,7 @@ func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 	if next.Seq <= s.next {
 		return nil
 	}
-	err := s.verifyDir(ctx) // not even a temporary file goes into another directory
+	err := s.verifyDir(ctx) // not even a temporary file may be written to another directory
 	if err == nil {
 		err = s.advance(ctx, next)
 	}
@@ -159,7 +165,7 @@ func (s *Sink) advance(ctx context.Context, next record.BatchID) error {
 	if next.Seq <= s.next {
 		return nil
 	}
-	if err := s.splits().completeList(ctx); err != nil { // at-most-once goes on after a failed publication
+	if err := s.splits().completeList(ctx); err != nil { // at-most-once delivery continues after a failed publication
 		return err
 	}
 	if err := s.writeCursor(ctx, next); err != nil {

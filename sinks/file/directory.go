@@ -33,8 +33,8 @@ func (d *directory) sync(ctx context.Context, dir string) error {
 	return nil
 }
 
-// undo cleans up after a failed call, even if the context has ended. It drops its own error: the
-// caller reports the first error, and a leftover does no harm.
+// undo cleans up after a failed call, even if the context has been canceled. It discards its own
+// error, because the caller reports the original error, and a leftover file is harmless.
 func (d *directory) undo(ctx context.Context, op func() error) {
 	if d.stubborn.Hung() {
 		return
@@ -44,7 +44,8 @@ func (d *directory) undo(ctx context.Context, op func() error) {
 	_ = d.stubborn.Do(ctx, op)
 }
 
-// readIfThere returns nil for a missing file.
+// readIfThere returns the content of a file, or nil if the file does not exist. The content of an
+// empty file is not nil.
 func (d *directory) readIfThere(path string) ([]byte, error) {
 	content, err := d.fs.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -66,12 +67,14 @@ func (d *directory) dirChanged(err error) error {
 	return explain(err)
 }
 
-// errReplaced asks for a new Open, which decides what to do with the other directory.
+// errReplaced returns the error that makes the caller reopen the sink. Open then decides whether
+// the new directory can be used.
 func (d *directory) errReplaced() error {
 	return sinks.Reopen(fmt.Errorf("%s was replaced, restored from a backup or unmounted while the sink was open; the sink will reopen it", d.root))
 }
 
-// checkNoBatches refuses a directory that has no owner but holds a batch or a cursor.
+// checkNoBatches refuses a directory that contains a batch or a cursor. It is called for a
+// directory that has no owner.
 func (d *directory) checkNoBatches(ctx context.Context) error {
 	var found string
 	err := d.stubborn.Do(ctx, func() error {
@@ -91,10 +94,11 @@ func (d *directory) checkNoBatches(ctx context.Context) error {
 	return nil
 }
 
-// lanes lists the lanes that have left a trace, and tells for each whether it has a lock file.
+// lanes lists the lanes that have any file in the directory, and reports for each lane whether it
+// has a lock file.
 func (d *directory) lanes(ctx context.Context) (map[uint32]bool, error) {
-	locked := map[uint32]bool{}
-	add := func(lane uint32, lock bool) { locked[lane] = locked[lane] || lock }
+	hasLockFile := map[uint32]bool{}
+	add := func(lane uint32, lock bool) { hasLockFile[lane] = hasLockFile[lane] || lock }
 	note := func(name string) {
 		if id, ok := format.BatchOf(name); ok {
 			add(id.Lane, false)
@@ -107,7 +111,7 @@ func (d *directory) lanes(ctx context.Context) (map[uint32]bool, error) {
 			}
 		}
 	}
-	return locked, d.stubborn.Do(ctx, func() error {
+	return hasLockFile, d.stubborn.Do(ctx, func() error {
 		if err := d.fs.List(d.root, note); err != nil || !d.nested {
 			return err
 		}
@@ -122,7 +126,7 @@ func removeIfThere(fsys files, path string) error {
 	return nil
 }
 
-// explain adds advice to the errors that an operator can cure while the gateway runs.
+// explain adds advice to the errors that an operator can fix while the gateway is running.
 func explain(err error) error {
 	switch {
 	case errors.Is(err, syscall.ENOSPC):

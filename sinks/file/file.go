@@ -59,7 +59,7 @@ const (
 
 // Config is the argument of [New]. [Settings] is its form in a configuration file.
 type Config struct {
-	// Dir is the directory, for this sink alone. Open makes it if it is missing.
+	// Dir is the directory, which no other sink may use. Open creates it if it is missing.
 	Dir string
 	// Format is the format of the files. The default is jsonl.
 	Format lines.Format
@@ -87,7 +87,7 @@ type Config struct {
 // undoTimeout bounds Close, and the cleanup after a failed attempt.
 const undoTimeout = time.Second
 
-// Sink is the file sink of one lane. Package sinks has the rules for calling it.
+// Sink is the file sink of one lane. Package sinks describes the rules for calling it.
 type Sink struct {
 	cfg    Config
 	format *format.Format
@@ -103,9 +103,9 @@ type Sink struct {
 	// storedCursor is the value that was last read or written under this sink's name for the
 	// cursor. It is below next while Open finds a higher one under the other name.
 	storedCursor uint64
-	// published holds the batches at or above next that have a file. Lower terms are fenced, so
-	// nobody else adds one. mustRescan marks the exception: a publication whose outcome is
-	// unknown.
+	// published contains the batches at or above next that have a file. No other writer can add
+	// one, because lower terms are fenced. The exception is a publication whose outcome is unknown,
+	// and mustRescan is true after such a publication.
 	published  map[uint64]struct{}
 	mustRescan bool
 	// listed is true if the lane may have a list of files. See split.go.
@@ -118,7 +118,7 @@ type Sink struct {
 	slots slots
 }
 
-// New checks cfg. It touches nothing outside the process.
+// New checks cfg and returns an unopened sink. It does not access the file system.
 func New(cfg Config) (*Sink, error) {
 	var errs []error
 	if cfg.Logger == nil {
@@ -174,7 +174,11 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	if id.Next.Seq == 0 {
 		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
 	}
-	s.id, s.opening, s.next, s.published, s.mustRescan = id, openings.Add(1), 0, map[uint64]struct{}{}, false
+	s.id = id
+	s.opening = openings.Add(1)
+	s.next = 0
+	s.published = map[uint64]struct{}{}
+	s.mustRescan = false
 	s.format.ReviewNotices()
 	if err := s.openDir(ctx); err != nil {
 		err = systemd.OwnSandbox().ExplainWrite(err, s.cfg.Dir)
@@ -221,7 +225,8 @@ func (s *Sink) openDir(ctx context.Context) error {
 	return s.writeMark(ctx, mark{next: s.next, delivered: s.mark.delivered}, true)
 }
 
-// takeLane fences lower terms, and reads the lane's state. hasOther is that of readCursors.
+// takeLane fences lower terms, and reads the lane's state. hasOther is true if a cursor exists
+// under the name that this sink does not use.
 func (s *Sink) takeLane(ctx context.Context) (hasOther bool, err error) {
 	err = s.dir.stubborn.Do(ctx, func() (err error) {
 		s.dirID, err = s.dir.fs.DirID(s.cfg.Dir)
@@ -244,7 +249,7 @@ func (s *Sink) takeLane(ctx context.Context) (hasOther bool, err error) {
 
 // finishAttempts completes or removes what earlier attempts have left.
 func (s *Sink) finishAttempts(ctx context.Context) error {
-	s.listed = true // its temporary files are not stale
+	s.listed = true // complete the list first, because its temporary files are not stale
 	if err := s.splits().completeList(ctx); err != nil {
 		return err
 	}
@@ -276,7 +281,7 @@ func (s *Sink) removeStale(ctx context.Context) error {
 			leftovers = append(leftovers, name)
 		}
 	}
-	if s.dir.nested { // list this first: a file that is published meanwhile shows in the next listing
+	if s.dir.nested { // list this folder first, so that a file published meanwhile appears in the next listing
 		own := s.dir.ownDir()
 		err := s.dir.stubborn.Do(ctx, func() error { return s.dir.fs.List(own, func(name string) { note("." + name) }) })
 		if err != nil {
@@ -303,7 +308,8 @@ func (s *Sink) removeStale(ctx context.Context) error {
 // name that is not a batch to fn.
 func (s *Sink) scan(ctx context.Context, fn func(name string)) error {
 	published := map[uint64]struct{}{}
-	lane, from := s.id.Lane, max(s.next, s.id.Next.Seq)
+	lane := s.id.Lane
+	from := max(s.next, s.id.Next.Seq)
 	if known := s.firstUnmarked(); !s.open && known > 0 {
 		from = min(from, known) // Open compares these batches with the log
 	}
@@ -319,7 +325,8 @@ func (s *Sink) scan(ctx context.Context, fn func(name string)) error {
 	if err != nil {
 		return fmt.Errorf("listing the directory: %w", err)
 	}
-	s.published, s.mustRescan = published, false
+	s.published = published
+	s.mustRescan = false
 	return nil
 }
 

@@ -20,9 +20,9 @@ type fsys interface {
 	renamer
 }
 
-// directories makes, reads and syncs directories.
+// directories creates, reads and syncs directories.
 type directories interface {
-	// MakeDir makes a directory and its parents. They are durable when it returns.
+	// MakeDir creates a directory and its parents. They are durable when it returns.
 	MakeDir(dir string) error
 	// DirID identifies the directory at a path. Another directory at that path has another id.
 	// The error is fs.ErrNotExist if there is none.
@@ -37,11 +37,11 @@ type directories interface {
 type files interface {
 	// ReadFile reads a whole small file.
 	ReadFile(path string) ([]byte, error)
-	// Exists tells whether a path has an entry.
+	// Exists reports whether a path has an entry.
 	Exists(path string) (bool, error)
-	// Create makes a file that must not exist yet.
+	// Create creates a file that must not exist yet.
 	Create(path string) (file, error)
-	// OpenLane opens the lock file of a lane, and makes it if it is missing.
+	// OpenLane opens the lock file of a lane, and creates it if it is missing.
 	OpenLane(path string) (laneFile, error)
 	// Remove fails with fs.ErrNotExist if the path has no entry.
 	Remove(path string) error
@@ -83,7 +83,7 @@ type laneLock interface {
 	// TryLock takes the lock, unless another open file holds it.
 	TryLock() (bool, error)
 	Unlock() error
-	// HasItsName tells whether the path that was opened still leads to this file.
+	// HasItsName reports whether the path that was opened still leads to this file.
 	HasItsName() (bool, error)
 	Close() error
 }

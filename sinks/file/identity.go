@@ -11,9 +11,9 @@ import (
 	"forebay/sinks"
 )
 
-// The versions of identityFile. They have the same fields. A directory gets splitFormat before its
-// first split batch. Version 0.2 cannot see such a batch and would write it again, so it must
-// refuse the directory.
+// These are the versions of identityFile, which have the same fields. A directory is upgraded to
+// splitFormat before its first split batch. Version 0.2 must refuse such a directory, because it
+// cannot see a split batch and would write it again.
 const (
 	identityFormat = 1
 	splitFormat    = 2
@@ -49,7 +49,7 @@ func (s *Sink) Claim(ctx context.Context) (sinks.Claim, error) {
 	return got.claim(), err
 }
 
-// wanted returns the identity that the sink would give a new directory.
+// wanted returns the identity that the sink would write to a new directory.
 func (o ownerFile) wanted() identityFile {
 	s := o.sink
 	id := &s.id
@@ -63,8 +63,8 @@ func (o ownerFile) wanted() identityFile {
 	return want
 }
 
-// claim takes a directory without an owner, and refuses one with another owner. If several lanes
-// claim at once, all of them read the claim of the first.
+// claim takes ownership of a directory that has no owner, and refuses one that has another owner.
+// If several lanes claim the directory at once, all of them read the claim that was written first.
 func (o ownerFile) claim(ctx context.Context, id *sinks.Identity) error {
 	s := o.sink
 	want := o.wanted()
@@ -97,7 +97,8 @@ func (o ownerFile) claim(ctx context.Context, id *sinks.Identity) error {
 		return err
 	}
 	if renamed || got.Generation < want.Generation || got.Format < want.Format {
-		got.Generation, got.Format = max(got.Generation, want.Generation), max(got.Format, want.Format)
+		got.Generation = max(got.Generation, want.Generation)
+		got.Format = max(got.Format, want.Format)
 		if err := o.write(ctx, &got, s.dir.fs.Replace); err != nil {
 			return fmt.Errorf("updating the location, sink name or layout in the owner file: %w", err)
 		}
@@ -106,8 +107,8 @@ func (o ownerFile) claim(ctx context.Context, id *sinks.Identity) error {
 	return nil
 }
 
-// claimUnowned claims a directory without an owner. Another lane may do so at the same time. Both
-// then read back the identity that was written first.
+// claimUnowned claims a directory that has no owner. Another lane may do so at the same time, in
+// which case both read back the identity that was written first.
 func (o ownerFile) claimUnowned(ctx context.Context, want *identityFile) (identityFile, error) {
 	s := o.sink
 	if foreign := s.dir.checkNoBatches(ctx); foreign != nil && !s.id.Accepted {
@@ -119,13 +120,15 @@ func (o ownerFile) claimUnowned(ctx context.Context, want *identityFile) (identi
 		return got, err
 	}
 	s.dir.nested = s.dir.nested || s.cfg.HideState
-	if err := o.write(ctx, want, s.dir.fs.Publish); err != nil && !errors.Is(err, fs.ErrExist) && !otherLayout(err) {
+	err := o.write(ctx, want, s.dir.fs.Publish)
+	lostRace := errors.Is(err, fs.ErrExist) || otherLayout(err)
+	if err != nil && !lostRace {
 		return identityFile{}, fmt.Errorf("claiming the directory: %w", err)
 	}
 	return o.load(ctx)
 }
 
-// load reads the identity and adopts the layout in which it was found.
+// load reads the identity, and switches the sink to the layout in which the identity was found.
 func (o ownerFile) load(ctx context.Context) (got identityFile, err error) {
 	got, nested, err := o.read(ctx)
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
@@ -177,6 +180,7 @@ func (o ownerFile) parse(content []byte, path string) (got identityFile, err err
 	return got, nil
 }
 
+// compare refuses a directory whose owner is not the wanted one.
 func (o ownerFile) compare(got, want *identityFile) error {
 	of := got.claim().Differs(want.claim(), "set shared = true if all nodes access the same directory")
 	if of == "" {
@@ -184,7 +188,8 @@ func (o ownerFile) compare(got, want *identityFile) error {
 	}
 	advice := sinks.Elsewhere("directory")
 	// The directory of a lost log has the positions that an adoption needs, so it must stay.
-	if lostLog := got.Gateway == want.Gateway && got.Sink == want.Sink && got.LogID != want.LogID; !lostLog {
+	lostLog := got.Gateway == want.Gateway && got.Sink == want.Sink && got.LogID != want.LogID
+	if !lostLog {
 		advice += "; or, if you are certain that nothing else delivers to this directory, move all files out of it, including those whose names start with a dot"
 	}
 	return sinks.Permanent(fmt.Errorf("%w: it belongs to %s: %s", sinks.ErrForeign, of, advice))

@@ -11,30 +11,30 @@ import (
 // Inspect implements [sinks.Inspector]. It uses only the cursor and the names of the files. It
 // does not read the lane's mark, because that would create the lock file.
 func (s *Sink) Inspect(ctx context.Context, id sinks.Identity) error {
-	look := s.detached(id)
-	_, err := look.owner().load(ctx)
+	reader := s.detached(id)
+	_, err := reader.owner().load(ctx)
 	if errors.Is(err, fs.ErrNotExist) {
 		if id.Claimed {
 			return nil // Open waits for the directory
 		}
-		foreign := look.dir.checkNoBatches(ctx)
+		foreign := reader.dir.checkNoBatches(ctx)
 		// The files may belong to a lane that has claimed the directory meanwhile.
-		if _, err = look.owner().load(ctx); errors.Is(err, fs.ErrNotExist) {
+		if _, err = reader.owner().load(ctx); errors.Is(err, fs.ErrNotExist) {
 			return foreign
 		}
 	}
 	if err != nil {
 		return err
 	}
-	if _, err = look.readCursors(ctx); err != nil {
+	if _, err = reader.readCursors(ctx); err != nil {
 		return err
 	}
-	if err := look.compareCursor(); err != nil {
+	if err := reader.compareCursor(); err != nil {
 		return err
 	}
-	if err := look.scan(ctx, func(string) {}); err != nil {
+	if err := reader.scan(ctx, func(string) {}); err != nil {
 		return err
 	}
-	look.id.Held = 0 // missing batches do not keep a node from starting
-	return look.compareWithLog()
+	reader.id.Held = 0 // missing batches must not prevent a node from starting
+	return reader.compareWithLog()
 }

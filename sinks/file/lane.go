@@ -12,8 +12,8 @@ import (
 	"forebay/sinks"
 )
 
-// lockPause is the wait between two tries for a lane's lock. A holder keeps the lock for one
-// rename. So it is busy only while a deposed leader publishes its last file.
+// lockPause is the interval between two attempts to acquire a lane's lock. The lock is held for
+// only one rename, so it is contended only while a deposed leader publishes its last file.
 const lockPause = 5 * time.Millisecond
 
 // openLane opens the lane's lock file and fences lower terms.
@@ -45,10 +45,10 @@ func (s *Sink) openLockFile(ctx context.Context) error {
 // locked runs op under the lane's lock. The kernel releases the lock when its process ends.
 func (s *Sink) locked(ctx context.Context, op func() error) error {
 	for {
-		var got bool
+		var acquired bool
 		lane := s.lane
 		err := s.dir.stubborn.Do(ctx, func() (err error) {
-			if got, err = lane.TryLock(); err != nil || !got {
+			if acquired, err = lane.TryLock(); err != nil || !acquired {
 				return err
 			}
 			err = op()
@@ -59,9 +59,9 @@ func (s *Sink) locked(ctx context.Context, op func() error) error {
 			return err
 		})
 		if err != nil {
-			return err // do not read got: an abandoned call may still write it
+			return err // acquired must not be read, because an abandoned call may still write it
 		}
-		if got {
+		if acquired {
 			return nil
 		}
 		if retry.Sleep(ctx, lockPause) != nil {
@@ -113,8 +113,9 @@ func fenced(held, term uint64) error {
 	return sinks.Permanent(&sinks.FencedError{Held: held, Term: term})
 }
 
-// heldTerm reads the term that holds the lane. A power cut can leave the file empty or full of
-// zeros. Both mean no term. That is safe, because no earlier leader survives a power cut.
+// heldTerm reads the term that holds the lane. A power failure can leave the file empty or full of
+// zeros, and both are read as no term. That is safe, because no earlier leader survives a power
+// failure.
 func heldTerm(lane laneState) (uint64, error) {
 	content, err := lane.Read()
 	if err != nil {

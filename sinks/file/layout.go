@@ -8,15 +8,15 @@ import (
 	"syscall"
 )
 
-// The sink's own files lie either beside the batches or nested in a folder. A directory keeps the
-// layout that it was claimed with. The folder has the name of the identity file, and a name is
-// either a file or a folder. So all nodes use the same layout and lock the same file.
+// The sink's own files are stored either beside the batches or nested in a folder. A directory keeps
+// the layout with which it was claimed. The folder has the same name as the identity file, and one
+// name cannot be both a file and a folder, so all nodes use the same layout and lock the same file.
 
 // nestedIdentity is the identity file inside the folder.
 const nestedIdentity = "identity"
 
-// path returns the path of a name. In the nested layout, a name with a leading dot lies in the
-// folder and loses the dot.
+// path returns the path of a name. In the nested layout, a name with a leading dot is stored in
+// the folder, without the dot.
 func (d *directory) path(name string) string {
 	own, dotted := strings.CutPrefix(name, ".")
 	switch {
@@ -52,7 +52,8 @@ func (d *directory) findIdentity(ctx context.Context) (content []byte, nested bo
 	fsys, path := d.fs, filepath.Join(d.root, identityName)
 	err = d.stubborn.Do(ctx, func() error {
 		found.content, found.err = fsys.ReadFile(path)
-		if found.nested = errors.Is(found.err, syscall.EISDIR); found.nested {
+		found.nested = errors.Is(found.err, syscall.EISDIR)
+		if found.nested {
 			found.content, found.err = fsys.ReadFile(filepath.Join(path, nestedIdentity))
 		}
 		return nil
@@ -63,7 +64,7 @@ func (d *directory) findIdentity(ctx context.Context) (content []byte, nested bo
 	return found.content, found.nested, found.err
 }
 
-// otherLayout tells whether err means that the directory now has the other layout.
+// otherLayout reports whether err means that the directory now has the other layout.
 func otherLayout(err error) bool {
 	return errors.Is(err, syscall.EISDIR) || errors.Is(err, syscall.ENOTDIR)
 }

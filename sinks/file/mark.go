@@ -10,18 +10,18 @@ import (
 	"forebay/sinks"
 )
 
-// mark is the lane's progress. It is stored after the term in the lock file, where no consumer
-// looks. It is written only after the facts it records are durable. So any mark that survives a
-// power cut is true.
+// mark is the lane's progress. It is stored after the term in the lock file, which consumers do
+// not read. A mark is written only after the facts that it records are durable, so any mark that
+// survives a power failure is true.
 type mark struct {
-	// next is the last cursor that was written. It stands in for a removed cursor-<lane>.
+	// next is the last cursor that was written. It is used if cursor-<lane> was removed.
 	next uint64
-	// delivered is the newest delivered batch, with or without a file. A consumer may have taken
+	// delivered is the newest delivered batch, with or without a file. A consumer may have removed
 	// its file.
 	delivered uint64
 }
 
-// markBytes is the length of an encoded mark. It is one write within a sector.
+// markBytes is the length of an encoded mark, which is small enough for one write within a sector.
 const markBytes = 20 + 1 + 20 + 1 + 8 + 1
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -31,7 +31,8 @@ func (m mark) encode() []byte {
 	return fmt.Appendf(text, "%08x\n", crc32.Checksum(text, castagnoli))
 }
 
-// parseMark returns the zero mark for missing or damaged bytes. Version 0.2 writes no mark.
+// parseMark decodes a mark. It returns the zero mark if the bytes are damaged or missing, as they
+// are in a directory of version 0.2.
 func parseMark(b []byte) (m mark) {
 	if _, err := fmt.Sscanf(string(b), "%020d %020d", &m.next, &m.delivered); err != nil || string(m.encode()) != string(b) {
 		return mark{}
@@ -64,8 +65,8 @@ func (s *Sink) writeMark(ctx context.Context, m mark, durable bool) error {
 }
 
 // markDelivered records a batch in the mark. For a batch without a file, the mark is the only
-// trace and must be durable. Otherwise an idle sink would look like one that was restored from a
-// backup.
+// evidence of the delivery, so it must be durable. Otherwise an idle sink would look as if it had
+// been restored from a backup.
 func (s *Sink) markDelivered(ctx context.Context, id record.BatchID, durable bool) error {
 	if err := s.writeMark(ctx, mark{next: s.mark.next, delivered: max(s.mark.delivered, id.Seq)}, durable); err != nil {
 		return fmt.Errorf("marking batch %v as delivered: %w", id, explain(err))
@@ -137,7 +138,7 @@ func (s *Sink) verifyDir(ctx context.Context) error {
 		return nil
 	}
 	if named && cursor == nil {
-		// A newer leader may have renamed the cursor. Then nobody emptied the directory.
+		// If a newer leader has renamed the cursor, the directory was not emptied.
 		term := s.id.Term
 		if err := s.locked(ctx, func() error { return checkTerm(lane, term) }); err != nil {
 			return err
@@ -149,7 +150,7 @@ func (s *Sink) verifyDir(ctx context.Context) error {
 
 // restoreOwnFiles writes the sink's missing files again, in the same order as Open.
 func (s *Sink) restoreOwnFiles(ctx context.Context, identity, cursor, lane bool) error {
-	s.mustRescan = true // batches may be gone, too
+	s.mustRescan = true // batches may have been removed too
 	if identity {
 		if err := s.owner().write(ctx, &s.identity, s.dir.fs.Replace); err != nil {
 			return fmt.Errorf("reclaiming the emptied directory: %w", explain(err))

@@ -18,7 +18,7 @@ const (
 	listPrefix   = ".files-"
 	// hiddenCursorPrefix replaces cursorPrefix with Config.HideState.
 	hiddenCursorPrefix = "." + cursorPrefix
-	// These stand in place of the batch number in the temporary name of a small file.
+	// These replace the batch number in the temporary name of a small file.
 	tmpIdentity = "identity"
 	tmpCursor   = "cursor"
 	tmpList     = "files"
@@ -27,10 +27,10 @@ const (
 // openings counts the calls of Open in this process. See Sink.tmpName.
 var openings atomic.Uint64
 
-// tmpName returns the name of a temporary file. The node comes last, because it may hold a dash.
+// tmpName returns the name of a temporary file. The node comes last, because it may contain a dash.
 //
-// Each opening has its own names. A hung call can outlast its Sink value. With a shared name, it
-// could publish a file that the next value is still writing.
+// Each opening has its own names, because a hung call can outlast its Sink. With a shared name, that
+// call could publish a file that the next Sink is still writing.
 func (s *Sink) tmpName(what string) string {
 	return fmt.Sprintf("%s%d-%s.%d-%d-%s", tmpPrefix, s.id.Lane, what, s.opening, s.id.Term, s.id.Node)
 }
@@ -42,14 +42,16 @@ func parseTmp(name string) (lane uint32, term uint64, node string, ok bool) {
 	if !ok || len(parts) != 4 {
 		return 0, 0, "", false
 	}
-	l, err1 := strconv.ParseUint(parts[0], 10, 32)
-	t, err2 := strconv.ParseUint(parts[2], 10, 64)
-	return uint32(l), t, parts[3], err1 == nil && err2 == nil
+	laneNumber, laneErr := strconv.ParseUint(parts[0], 10, 32)
+	term, termErr := strconv.ParseUint(parts[2], 10, 64)
+	return uint32(laneNumber), term, parts[3], laneErr == nil && termErr == nil
 }
 
-// stale tells whether a name is a temporary file that may be removed. It must be of this lane, and
-// either of a lower term or of this term and node. Its writer may no longer publish it.
+// stale reports whether a name is a temporary file that may be removed, because its writer can no
+// longer publish it. Such a file belongs to this lane, and either to a lower term or to this term
+// and node.
 func stale(name string, id *sinks.Identity) bool {
 	lane, term, node, ok := parseTmp(name)
-	return ok && lane == id.Lane && (term < id.Term || (term == id.Term && node == id.Node))
+	isOurOwn := term == id.Term && node == id.Node
+	return ok && lane == id.Lane && (term < id.Term || isOurOwn)
 }

@@ -32,10 +32,11 @@ type output struct {
 	file file
 }
 
-// create makes a file. It first removes a file that a failed attempt left under this name. A
-// hung write of that attempt then cannot reach the new file.
+// create creates a temporary file. It first removes any file that a failed attempt left under the
+// same name, so that a hung write of that attempt cannot reach the new file.
 func (d *draft) create(of format.File) (io.WriteCloser, error) {
-	s, what := d.sink, fmt.Sprintf("%020d", d.id.Seq)
+	s := d.sink
+	what := fmt.Sprintf("%020d", d.id.Seq)
 	if of.Folder != "" {
 		what += fmt.Sprint("_", of.Number)
 	}
@@ -76,16 +77,16 @@ func (o *output) Close() error {
 	return o.draft.sink.dir.stubborn.Do(o.draft.ctx, func() error { return errors.Join(f.Sync(), f.Close()) })
 }
 
-// restart drops the files so far. One that stays is replaced by the next file of its name, or is
-// removed by the next Open.
+// restart discards the files that were written so far. If one cannot be removed, the next file of
+// that name replaces it, or the next Open removes it.
 func (d *draft) restart() error {
 	d.discard()
 	d.outputs = nil
 	return context.Cause(d.ctx)
 }
 
-// discard removes the attempt's files, if the file system still answers. Otherwise the next
-// attempt or Open removes them.
+// discard removes the attempt's files, if the file system still responds. Otherwise the next
+// attempt or the next Open removes them.
 func (d *draft) discard() {
 	for _, o := range d.outputs {
 		f, fsys, path := o.file, d.sink.dir.fs, d.sink.dir.path(o.Tmp)

@@ -25,7 +25,7 @@ const (
 
 // slot holds the positions of a directory that has exactly the batches below next.
 type slot struct {
-	// serial rises with each write. It decides between two slots with the same next.
+	// serial increases with each write, and decides between two slots with the same next.
 	serial, next uint64
 	text         string
 }
@@ -93,8 +93,8 @@ func readSlots(r io.ReaderAt) (both slots, err error) {
 
 func (b *slots) serial() uint64 { return max(b[0].serial, b[1].serial) }
 
-// find returns the slot that counts while next is the directory's next batch. If none does, it
-// returns the second, so that the first is filled first.
+// find returns the slot that applies while next is the directory's next batch. If neither slot
+// applies, it returns the second, so that the first slot is filled first.
 func (b *slots) find(next uint64) (i int, text string) {
 	i, serial := 1, uint64(0)
 	for j, s := range b {
@@ -105,7 +105,8 @@ func (b *slots) find(next uint64) (i int, text string) {
 	return i, text
 }
 
-// jump tells whether one delivery led from one next batch to the other, as that of a run does.
+// jump reports whether a single delivery moved the next batch from one number to the other, as the
+// delivery of a run does.
 func (b *slots) jump(from, to uint64) bool {
 	return from > 0 && min(b[0].next, b[1].next) == from && max(b[0].next, b[1].next) == to
 }
@@ -124,14 +125,16 @@ func (s *Sink) readPositions(ctx context.Context) error {
 	return nil
 }
 
-// storePositions makes a text durable. It counts once the directory has the batches below next.
-// The text "" is written only to void that of an attempt which has published nothing.
+// storePositions makes the text of the positions durable. The text applies once the directory has
+// all batches below next. An empty text is written only to invalidate the text of an attempt that
+// published nothing.
 func (s *Sink) storePositions(ctx context.Context, next uint64, text string) error {
 	if text == "" && s.slots[0].next != next && s.slots[1].next != next {
 		return nil
 	}
 	kept, _ := s.slots.find(s.aboveHeld())
-	lane, ours := s.lane, slot{serial: s.slots.serial() + 1, next: next, text: text}
+	lane := s.lane
+	ours := slot{serial: s.slots.serial() + 1, next: next, text: text}
 	s.slots[1-kept] = ours // even a failed write may have taken effect
 	err := s.asHolder(ctx, func() error {
 		stored, err := readSlots(lane)
@@ -144,7 +147,7 @@ func (s *Sink) storePositions(ctx context.Context, next uint64, text string) err
 		return ours.write(lane, 1-kept)
 	})
 	if err == nil {
-		err = s.dir.stubborn.Do(ctx, lane.Sync) // without the lock, for which a successor would wait
+		err = s.dir.stubborn.Do(ctx, lane.Sync) // without the lock, so that a successor need not wait
 	}
 	if err != nil {
 		return fmt.Errorf("storing the lane's positions: %w", err)
@@ -152,14 +155,15 @@ func (s *Sink) storePositions(ctx context.Context, next uint64, text string) err
 	return nil
 }
 
-// restorePositions copies the current text into a lock file that was made again.
+// restorePositions copies the current positions into a lock file that was recreated.
 func (s *Sink) restorePositions(ctx context.Context) error {
 	next := s.aboveHeld()
 	_, text := s.slots.find(next)
 	return s.storePositions(ctx, next, text)
 }
 
-// aboveHeld returns the batch after all that the directory has. It is 0 without any trace.
+// aboveHeld returns the batch that follows all batches in the directory. It returns 0 if the lane
+// has no cursor, no mark and no file.
 func (s *Sink) aboveHeld() uint64 {
 	next := s.firstUnmarked()
 	for seq := range s.published {

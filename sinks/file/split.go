@@ -15,9 +15,9 @@ import (
 	"forebay/sinks/format"
 )
 
-// A split batch has several files, and no system call renames them all atomically. So the sink
-// first publishes a list of the files, which commits the batch. Any sink that finds the list
-// renames the remaining files. DESIGN.md explains why a crash at any step is safe.
+// A split batch has several files, and no system call renames them all atomically. The sink
+// therefore first publishes a list of the files, which commits the batch. Any sink that finds the
+// list renames the remaining files. DESIGN.md explains why a crash at any step is safe.
 
 // listFormat is the version of fileList.
 const listFormat = 1
@@ -75,10 +75,13 @@ func (p splitPublisher) publish(ctx context.Context, d *draft) error {
 	return nil
 }
 
-// surelyUnlisted is true if the file system answers that the lane has no list.
+// surelyUnlisted reports whether the file system confirms that the lane has no list. It returns
+// false if the file system fails or hangs.
 func (p splitPublisher) surelyUnlisted(ctx context.Context) bool {
 	s := p.sink
-	fsys, path, absent := s.dir.fs, s.dir.path(p.listName()), make(chan bool, 1)
+	fsys := s.dir.fs
+	path := s.dir.path(p.listName())
+	absent := make(chan bool, 1)
 	s.dir.undo(ctx, func() error {
 		there, err := fsys.Exists(path)
 		absent <- err == nil && !there
@@ -88,7 +91,7 @@ func (p splitPublisher) surelyUnlisted(ctx context.Context) bool {
 }
 
 // completeList finishes the publication of a split batch, if one was begun. Afterwards the mark
-// has the batch, unless some of its files are lost.
+// includes the batch, unless some of its files were lost.
 func (p splitPublisher) completeList(ctx context.Context) error {
 	s := p.sink
 	if !s.listed {
@@ -100,7 +103,7 @@ func (p splitPublisher) completeList(ctx context.Context) error {
 		return err
 	}
 	if list != nil {
-		// A hung call may resume after the list was replaced. So each call checks the list first.
+		// A hung call may resume after the list was replaced, so each call checks the list first.
 		whileListed := func(op func() error) error {
 			return s.asHolder(ctx, func() error {
 				if now, err := s.dir.readIfThere(path); err != nil || !bytes.Equal(now, content) {
@@ -146,22 +149,25 @@ func (p splitPublisher) parseList(content []byte, path string) (*fileList, error
 		return nil, sinks.Permanent(fmt.Errorf("%s has format %d, which this version of Forebay does not support: use the version that wrote the file", path, list.Format))
 	}
 	foreign := func(n names) bool {
-		id, final := format.BatchOf(n.Name)
-		lane, _, _, tmp := parseTmp(n.Tmp)
-		return !final || id != record.BatchID{Lane: p.sink.id.Lane, Seq: list.Seq} || !filepath.IsLocal(n.Name) ||
-			!tmp || lane != p.sink.id.Lane || filepath.Base(n.Tmp) != n.Tmp
+		id, isBatch := format.BatchOf(n.Name)
+		validName := isBatch && id == record.BatchID{Lane: p.sink.id.Lane, Seq: list.Seq} && filepath.IsLocal(n.Name)
+		lane, _, _, isTmp := parseTmp(n.Tmp)
+		validTmp := isTmp && lane == p.sink.id.Lane && filepath.Base(n.Tmp) == n.Tmp
+		return !validName || !validTmp
 	}
-	if err != nil || list.Format != listFormat || len(list.Files) == 0 || slices.ContainsFunc(list.Files, foreign) {
+	parsed := err == nil && list.Format == listFormat
+	if !parsed || len(list.Files) == 0 || slices.ContainsFunc(list.Files, foreign) {
 		return nil, sinks.Permanent(fmt.Errorf("cannot parse the file list %s: remove it, together with all files of the batch at the lane's cursor, and the sink will write that batch again", path))
 	}
 	return &list, nil
 }
 
-// nameFiles gives each file of a list its name, makes the names durable, and marks the batch.
+// nameFiles renames each file of a list to its final name, makes the names durable, and marks the
+// batch as delivered.
 func (p splitPublisher) nameFiles(ctx context.Context, list *fileList, whileListed func(func() error) error) error {
 	s := p.sink
 	if list.Seq <= s.mark.delivered {
-		return nil // a consumer may have taken the files since
+		return nil // a consumer may have removed the files since then
 	}
 	// The attempt that published the list may have died before this sync.
 	if err := s.dir.sync(ctx, s.dir.ownDir()); err != nil {
@@ -219,8 +225,9 @@ func (p splitPublisher) syncFolders(ctx context.Context, list *fileList) error {
 	return nil
 }
 
-// withdraw removes what is left of a batch that has lost a file. The batch is then written again.
-// It lies at or above the cursor, so no consumer has taken a part of it.
+// withdraw removes the remaining files of a batch that has lost a file, so that the batch is
+// written again. This is safe because the batch is at or above the cursor, so no consumer has
+// removed any part of it.
 func (p splitPublisher) withdraw(ctx context.Context, list *fileList, whileListed func(func() error) error) error {
 	s := p.sink
 	s.cfg.Logger.WarnContext(ctx, "a file of an unfinished batch is missing; removing the batch's other files",
