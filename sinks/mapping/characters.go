@@ -71,11 +71,12 @@ func (lib textLibrary) find(a ...any) (any, error) {
 func findType(args []reflect.Type) (reflect.Type, error) {
 	if len(args) == 2 && args[0] != nil && args[1] != nil {
 		in, part := args[0].Kind(), args[1].Kind()
+		mayBeList := in == reflect.Interface || in == reflect.Slice
 		mayBeText := func(t reflect.Type) bool {
 			return t.Kind() == reflect.String || t.Kind() == reflect.Interface || t == reflect.TypeFor[[]byte]()
 		}
 		switch {
-		case part == reflect.Bool, part == reflect.Interface && (in == reflect.Interface || in == reflect.Slice):
+		case part == reflect.Bool, part == reflect.Interface && mayBeList:
 			return reflect.TypeFor[any](), nil
 		case mayBeText(args[0]) && mayBeText(args[1]):
 			return reflect.TypeFor[int](), nil

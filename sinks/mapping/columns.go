@@ -13,9 +13,9 @@ import (
 	"forebay/sinks/registry"
 )
 
-// WithSchema asks the registry for the schema that Config.Schema names. It returns a Program that
-// has the columns of that schema. If Config.Schema is set, the Program from Compile cannot map
-// records, so use the returned one.
+// WithSchema fetches the schema that Config.Schema names, and returns a Program that has the
+// columns of that schema. If Config.Schema is set, the Program from Compile cannot map records, so
+// use the returned one.
 func (p *Program) WithSchema(ctx context.Context) (*Program, error) {
 	s := p.config.Schema
 	client, err := p.run.schemas.Client("")
@@ -28,7 +28,7 @@ func (p *Program) WithSchema(ctx context.Context) (*Program, error) {
 	}
 	fields, err := p.run.schemas.WithUnions(schema, false).Columns(s.Message)
 	if err == nil {
-		fields, err = p.chosen(fields)
+		fields, err = p.selectFields(fields)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot derive columns from version %d of subject %q: %w", s.Version, s.Subject, err)
@@ -38,23 +38,27 @@ func (p *Program) WithSchema(ctx context.Context) (*Program, error) {
 	return c, nil
 }
 
-// chosen leaves out the excluded fields, and checks the others.
-func (p *Program) chosen(all []*registry.Column) (fields []*registry.Column, err error) {
-	exclude, seen := p.config.Schema.Exclude, map[string]bool{}
-	for _, name := range exclude { // a misspelled name would let private data through
+// selectFields removes the excluded fields, and checks the names of the others.
+func (p *Program) selectFields(all []*registry.Column) (fields []*registry.Column, err error) {
+	exclude := p.config.Schema.Exclude
+	seen := map[string]bool{}
+	for _, name := range exclude { // a misspelled name would expose private data
 		if !slices.ContainsFunc(all, func(f *registry.Column) bool { return f.Name == name }) {
 			return nil, fmt.Errorf("schema.exclude lists %q, which is not a field of the schema", name)
 		}
 	}
 	for _, f := range all {
+		if slices.Contains(exclude, f.Name) {
+			continue
+		}
 		switch lower := strings.ToLower(f.Name); {
-		case slices.Contains(exclude, f.Name):
 		case lower != "" && strings.EqualFold(f.Name, p.config.Rest):
 			return nil, fmt.Errorf("field %q has the same name as the rest column: set mapping.rest to another name", f.Name)
 		case seen[lower] || lower == "":
 			return nil, fmt.Errorf("the name of field %q is empty, or differs from another field's name only in case: add the field to schema.exclude", f.Name)
 		default:
-			seen[lower], fields = true, append(fields, p.stated(f))
+			seen[lower] = true
+			fields = append(fields, p.applyDeclaration(f))
 		}
 	}
 	for i, name := range p.names {
@@ -68,8 +72,9 @@ func (p *Program) chosen(all []*registry.Column) (fields []*registry.Column, err
 	return fields, nil
 }
 
-// stated gives a field the mapping's time zone, and the type and unit of the entry with its name.
-func (p *Program) stated(f *registry.Column) *registry.Column {
+// applyDeclaration applies the mapping's time zone to a field, together with the type and the unit
+// of the column that has the field's name.
+func (p *Program) applyDeclaration(f *registry.Column) *registry.Column {
 	for i, column := range p.config.Columns {
 		if strings.EqualFold(column.Name, f.Name) {
 			return f.With(p.declared[column.Name].kind, p.Rules(i))
@@ -78,8 +83,8 @@ func (p *Program) stated(f *registry.Column) *registry.Column {
 	return f.With("", p.rules)
 }
 
-// addFields puts the fields before the columns of the source. A column of the source takes the
-// place of the field with its name.
+// addFields inserts the schema's fields before the columns of the source. A column of the source
+// replaces the field of the same name.
 func (p *Program) addFields(fields []*registry.Column) {
 	names, cells := make([]string, len(fields)), make([]*vm.Program, len(fields))
 	for i, f := range fields {
@@ -93,7 +98,8 @@ func (p *Program) addFields(fields []*registry.Column) {
 		}
 	}
 	p.fields, p.names, p.cells = fields, names, cells
-	p.reader, p.unpinned = p.newReader(), newUnpinned(p)
+	p.reader = p.newReader()
+	p.unpinned = newUnpinned(p)
 }
 
 // newReader hides the fields that are excluded, and those that an expression replaces, because
@@ -136,7 +142,7 @@ func (p *Program) schemaValue() (d registry.Decoded, err error) {
 	switch {
 	case err != nil:
 		return d, err
-	case d.Value == nil && p.deletesOnNil: // the usual advice would leave out tombstones too
+	case d.Value == nil && p.deletesOnNil: // the usual advice would also skip tombstones
 		return d, errors.New("the value is null, so it has no fields: skip such records with when = 'value == nil || decode(value) != nil'")
 	}
 	r.value = new(d)

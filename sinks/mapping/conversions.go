@@ -9,10 +9,10 @@ import (
 	"forebay/sinks/mapping/internal/notation"
 )
 
-// nilAdvice ends the refusal of a nil by a function that converts a value.
+// nilAdvice ends the error of a conversion function that has received nil.
 const nilAdvice = `set mapping.nils = "pass" to keep nil values, or provide a default with x ?? …`
 
-// gotNil is the result of such a function for nil.
+// gotNil returns the result of a conversion function for nil.
 func (r *evaluation) gotNil(name, wants string) (any, error) {
 	if r.passNils {
 		return nil, nil
@@ -25,7 +25,7 @@ func (r *evaluation) toInt(v any) (any, error) {
 	case nil:
 		return r.gotNil("int", "a number or text")
 	case exact:
-		d, _ := notation.ParseDecimal(v.digits) // it fails only for a number next to 0
+		d, _ := notation.ParseDecimal(v.digits) // this fails only for a number very close to 0
 		if n, fits := d.Scaled(0, false); fits {
 			return n, r.account.PayWork(len(v.digits) / budget.ReadUnit)
 		}
@@ -35,8 +35,7 @@ func (r *evaluation) toInt(v any) (any, error) {
 	case uint8:
 		return int(v), nil
 	case float64:
-		// 2^63 is exact as a float; NaN fails both comparisons.
-		if v >= -(1<<63) && v < 1<<63 {
+		if fitsInt(v) {
 			return int(v), nil
 		}
 		return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", private(v))
@@ -60,6 +59,10 @@ func (r *evaluation) toInt(v any) (any, error) {
 	}
 	return nil, fmt.Errorf("int(…) expects a number or text, but received %s", typeName(v))
 }
+
+// fitsInt reports whether f is in the range of an int. The limits are exact as floats, and NaN fails
+// both comparisons.
+func fitsInt(f float64) bool { return f >= -(1<<63) && f < 1<<63 }
 
 func (r *evaluation) toFloat(v any) (any, error) {
 	switch v := v.(type) {
@@ -89,8 +92,8 @@ func (r *evaluation) toFloat(v any) (any, error) {
 	return nil, fmt.Errorf("float(…) expects a number or text, but received %s", typeName(v))
 }
 
-// str implements string(…). A number gives its digits, and text and bytes stay as they are. Lists
-// and maps need toJSON.
+// str implements string(…). A number is formatted as its digits, and text and bytes are unchanged.
+// Lists and maps require toJSON.
 func (r *evaluation) str(v any) (any, error) {
 	switch v := v.(type) {
 	case string:

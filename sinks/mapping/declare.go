@@ -46,7 +46,7 @@ func (c *compiler) declare() {
 	c.declareRest()
 }
 
-// checkModes checks the keys that say where the columns come from.
+// checkModes checks the settings that determine where the columns come from.
 func checkModes(c *Config, report setting.Report) {
 	if c.Fields != "" {
 		setting.OneOf(report, "fields", c.Fields, sinks.FieldsJSON, sinks.FieldsRegistry, sinks.FieldsAvro, sinks.FieldsProtobuf)
@@ -103,8 +103,10 @@ func (p *Program) Rules(column int) sinks.Rules {
 	rules := p.rules
 	if column >= 0 {
 		d := p.declared[p.names[column]]
-		rules.Unit, rules.Strict = d.unit, rules.Strict && !syntax.GivesDocument(d.syntax)
-		rules.Strict = rules.Strict || (column < len(p.fields) && p.cells[column] == nil && p.fields[column].WasJSON())
+		isSchemaField := column < len(p.fields) && p.cells[column] == nil
+		wasJSON := isSchemaField && p.fields[column].WasJSON()
+		rules.Unit = d.unit
+		rules.Strict = wasJSON || (rules.Strict && !syntax.GivesDocument(d.syntax))
 	}
 	return rules
 }

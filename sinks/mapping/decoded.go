@@ -18,8 +18,8 @@ import (
 // FileFormat returns the format of a mapping's schema files, or "" if it has none.
 func FileFormat(c *Config) registry.Format { return schemaset.FileFormat(c) }
 
-// SchemaDigest identifies the content of a schema file and its imports. Line ends do not count, so that
-// a checkout on Windows agrees with one on Linux.
+// SchemaDigest identifies the content of a schema file and its imports. Line endings are ignored,
+// so that a checkout on Windows agrees with one on Linux.
 func SchemaDigest(texts []sinks.SchemaText) string {
 	sum := sha256.New()
 	for _, text := range texts {
@@ -105,7 +105,8 @@ func (d *fieldDecoder) UnknownField(message string, number int) {
 	})
 }
 
-// frameOf finds the schema id of the record's key or value. isFramed is false if it has none.
+// frameOf finds the schema ID of the record's key or value. The second result is false if there is
+// none.
 func (r *evaluation) frameOf(data []byte, isKey bool) (f framed, _ bool, err error) {
 	e := encoded{view(data), valuePart}
 	if isKey {
@@ -115,7 +116,8 @@ func (r *evaluation) frameOf(data []byte, isKey bool) (f framed, _ bool, err err
 		return f, false, nil
 	}
 	f, err = r.frame(e)
-	if isKey && (!r.schemas.HasRegistry() || (!f.bare && f.ref.ID == 0)) { // such as a binary number
+	hasZeroID := !f.bare && f.ref.ID == 0 // a binary number looks like this
+	if isKey && (!r.schemas.HasRegistry() || hasZeroID) {
 		return f, false, nil
 	}
 	return f, true, err

@@ -8,18 +8,19 @@ import (
 	"forebay/sinks"
 )
 
-// The charges for a row and for each of its values. They are about their sizes in memory.
+// These are the charges for a row and for each of its values. They approximate the sizes in
+// memory.
 const (
 	rowBytes   = 128
 	valueBytes = 64
 )
 
-// item is the current element of the list that "each" has given.
+// item is the current element of the list that "each" has returned.
 type item struct {
-	// there is false outside the list, and for a record that deletes.
-	there bool
-	index int
-	// raw is the element as the record spells it. If it is nil, the interpreter has made value.
+	// exists is false outside the list, and for a record that deletes.
+	exists bool
+	index  int
+	// raw is the element as the record spells it. It is nil if the interpreter has produced value.
 	raw   *typed.Value
 	value any
 	bound bool
@@ -44,7 +45,7 @@ func (p *Program) addItems(rows *sinks.Rows) error {
 	}
 	size := 0
 	for i := range n {
-		p.item = (item{there: true, index: i})
+		p.item = item{exists: true, index: i}
 		if at != nil {
 			p.item.value = at(i)
 		} else {
@@ -63,10 +64,10 @@ func (p *Program) addItems(rows *sinks.Rows) error {
 	return nil
 }
 
-// items evaluates "each". If at is nil, the elements are in shortcuts.items.
+// items evaluates "each". If at is nil, the elements are in p.short.Items.
 func (p *Program) items() (n int, at func(int) any, err error) {
 	s := p.short
-	// Only the interpreter knows where in the record an item is from.
+	// Only the interpreter knows where in the record an item comes from.
 	if v := s.Try(s.each); v != nil && v.Class == typed.JSON && p.transforms == nil {
 		if s.Items, err = s.Scanner.List(s.Items[:0], v.Bytes); err == nil {
 			return len(s.Items), nil, nil
@@ -121,7 +122,8 @@ func (p *Program) itemValue() (value []byte, err error) {
 	return v.AppendText([]byte{}), nil
 }
 
-// sizeOf also counts the bytes that rows share, because a sink copies them for each row.
+// sizeOf returns the charge for a row. It includes the bytes that rows share, because a sink
+// copies them for each row.
 func sizeOf(row *sinks.Row) int {
 	size := rowBytes + len(row.Value) + len(row.Record.Key)
 	size += len(row.Taken) * valueBytes
@@ -143,8 +145,10 @@ func (p *Program) bindItem() (err error) {
 	if p.each == nil || it.bound {
 		return nil
 	}
-	it.bound, p.env["index"], p.env["item"] = true, nil, it.value
-	if it.there {
+	it.bound = true
+	p.env["index"] = nil
+	p.env["item"] = it.value
+	if it.exists {
 		p.env["index"] = it.index
 	}
 	if it.raw != nil && p.run.findings.Variables["item"] {

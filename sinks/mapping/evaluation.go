@@ -21,14 +21,14 @@ import (
 	"forebay/sinks/registry"
 )
 
-// evaluation is the state of the functions for the current record. It holds the record and the budget
-// spent so far. It also caches the last results of json, csv and split, because several columns
+// evaluation is the state of the functions for the current record, including the budget that has
+// been spent. It also caches the last results of json, csv and split, because several columns
 // usually parse the same text.
 type evaluation struct {
 	recordState
 
 	rules typed.Rules
-	// passNils is true if the functions that convert a value give nil for nil.
+	// passNils is true if the functions that convert a value return nil for nil.
 	passNils bool
 	// findings is what compilation has learned about the mapping's expressions.
 	findings guard.Findings
@@ -37,28 +37,28 @@ type evaluation struct {
 	schemas *schemaset.Set
 	parsed  []parsed
 	members []member
-	// naming is true if the decoders must note names for typeName.
+	// naming is true if the decoders must record names for typeName.
 	naming  bool
 	notices *notice.Set
 	// transformer is nil without transforms. tracksOrigins is true if the mapping needs origins.
 	transformer   *transform.Transformer
 	tracksOrigins bool
-	// unwrap is the mapping's key of that name.
+	// unwrap is the mapping's setting of that name.
 	unwrap string
 	// logical restores the types of nested values.
 	logical envelope.Logical
-	// lastSchemas has the schemas of the last value and the last key, which spares most records a
-	// lookup in the shared cache.
+	// lastSchemas contains the schemas of the last value and the last key, so that most records need
+	// no lookup in the shared cache.
 	lastSchemas [2]cachedSchema
 }
 
-// recordState is the part of an evaluation that each record begins without.
+// recordState is the part of an evaluation that is cleared for each record.
 type recordState struct {
 	rec     *record.Record
 	account budget.Account
 	// hasExact is true once an expression may hold an exact.
 	hasExact bool
-	// yearless is true once parseTime has given a year 0 that no column may get.
+	// yearless is true once parseTime has returned a time in the year 0, which no column may store.
 	yearless bool
 	// regional is true once text was split at a separator that files with decimal commas use.
 	// ambiguous is true if the current column has since read a number such as 1.500.
@@ -74,13 +74,14 @@ type recordState struct {
 	origins   map[unsafe.Pointer]origin
 	// value is the decoded value, once a column of a schema has needed it.
 	value *registry.Decoded
-	// missing is set if the record needs a schema that is not at hand.
+	// missing is set if the record needs a schema that has not been fetched.
 	missing *schemaset.Missing
 }
 
 func (r *evaluation) reset(rec *record.Record) {
 	clear(r.parsed)
-	r.recordState, r.parsed = recordState{rec: rec}, r.parsed[:0]
+	r.parsed = r.parsed[:0]
+	r.recordState = recordState{rec: rec}
 	if r.tracksOrigins {
 		r.logical.Reset()
 	}
@@ -89,16 +90,16 @@ func (r *evaluation) reset(rec *record.Record) {
 	}
 }
 
-// step pays for one turn of a loop.
+// step charges for one iteration of a loop.
 func (r *evaluation) step() error { return r.account.PayWork(1) }
 
-// scan pays for matching a text against a pattern.
+// scan charges for matching a text against a pattern.
 func (r *evaluation) scan(a ...any) (any, error) {
 	s, _ := a[0].(string)
 	return a[0], r.account.PayWork(len(s))
 }
 
-// read pays for reading a whole text or list.
+// read charges for reading a whole text or list.
 func (r *evaluation) read(a ...any) (any, error) {
 	switch v := a[0].(type) {
 	case string:
@@ -198,7 +199,7 @@ func kind(p *vm.Program) string {
 	return "any"
 }
 
-// fits tells whether the static type of the result allows one of these kinds.
+// fits reports whether the static type of the result allows one of these kinds.
 func fits(p *vm.Program, kinds ...reflect.Kind) bool {
 	k := kind(p)
 	if k == "any" || p.Node().Type() == nil {
@@ -212,8 +213,8 @@ func fits(p *vm.Program, kinds ...reflect.Kind) bool {
 	return false
 }
 
-// arithmetic does +, - and *. Integers may not wrap around, and joined text pays for its bytes.
-// expr does the other cases.
+// arithmetic implements +, - and *. Integers must not overflow, and concatenated text is charged
+// for its bytes. The other cases are left to expr.
 func (r *evaluation) arithmetic(op byte, a, b any) (any, error) {
 	a, b = widened(a), widened(b)
 	x, xInt := a.(int)
@@ -261,7 +262,8 @@ func checkedInt(op byte, x, y int) (any, error) {
 		ok = (z < x) == (y > 0)
 	default:
 		z = x * y
-		ok = x == 0 || (z/x == y && (x != -1 || y != math.MinInt))
+		negatesMin := x == -1 && y == math.MinInt // the division does not detect this overflow
+		ok = x == 0 || (z/x == y && !negatesMin)
 	}
 	if !ok {
 		return nil, fmt.Errorf("%s %c %s does not fit in 64 bits", private(x), op, private(y))

@@ -7,21 +7,23 @@ import (
 	"forebay/sinks/mapping/internal/notation"
 )
 
-// bigInt holds the digits of a JSON integer that does not fit 64 bits, or of a number that is too
-// large for a float. Arithmetic on it is refused, because it would be inexact.
+// bigInt holds the digits of a JSON integer that does not fit in 64 bits, or of a number that is
+// too large for a float. Arithmetic on it is refused, because the result would be inexact. The
+// type must stay in this package, because expr's messages and its function type show the qualified
+// name to users.
 type bigInt string
 
-// exact is a JSON number whose digits a float would change. Columns and conversions take the
-// digits. Comparisons and arithmetic take the float.
+// exact is a JSON number whose digits a float would change. Columns and conversions use the
+// digits, while comparisons and arithmetic use the float.
 type exact struct {
 	digits string
 	float  float64
 }
 
-// String gives the digits to the columns of a JSON Schema.
+// String returns the digits, which the columns of a JSON Schema store.
 func (e exact) String() string { return e.digits }
 
-// number converts a JSON number that is no int.
+// number converts a JSON number that is not an int.
 func (r *evaluation) number(digits string) any {
 	f, err := strconv.ParseFloat(digits, 64)
 	switch {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// GivesChanges tells whether the rows are change events, which may update and delete.
+// GivesChanges reports whether the rows are change events, which may update and delete.
 func (p *Program) GivesChanges() bool { return givesChanges(&p.config) }
 
 // Expression returns the source of a column, or "" if a field fills it.
@@ -17,13 +17,14 @@ func (p *Program) Expression(column int) string {
 	return strings.TrimSpace(p.config.Columns[i].Value)
 }
 
-// Unwraps tells whether the fields come out of an envelope, or are decoded by a schema. See
+// Unwraps reports whether the fields come out of an envelope, or are decoded by a schema. See
 // [sinks.Mapping.HasEvents].
 func (p *Program) Unwraps() bool { return p.config.HasEvents() }
 
-// ListsColumns tells whether the key "columns" has any. The column of "rest" alone does not count.
+// ListsColumns reports whether the setting "columns" lists any column. The column that "rest" adds
+// does not count.
 func (p *Program) ListsColumns() bool { return p.listsColumns }
 
-// IsCopy tells whether the rows are those of a source that Kafka Connect has read, from which their
-// copies must not differ.
+// IsCopy reports whether the rows were read from a source by Kafka Connect, in which case the
+// stored rows must not differ from the source.
 func (p *Program) IsCopy() bool { return p.config.Unwrap != "" }

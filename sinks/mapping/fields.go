@@ -15,12 +15,13 @@ import (
 // HasFields implements [sinks.RowsMapper].
 func (p *Program) HasFields() bool { return p.config.HasFields() }
 
-// take gives the row's fields to the mapping's columns, and leaves the others in Row.Fields.
+// take assigns the row's fields to the mapping's columns, and leaves the remaining fields in
+// Row.Fields.
 func (f *filler) take(row *sinks.Row, rows *sinks.Rows) (err error) {
 	p := f.program
 	var fields []typed.Field
 	switch object, isMap := p.item.value.(map[string]any); {
-	case p.event.unwrapped && !p.item.there:
+	case p.event.unwrapped && !p.item.exists:
 		fields = p.event.fields
 	case row.Delete:
 		fields, err = f.keyFields(row.Record.Key, rows)
@@ -49,12 +50,13 @@ func (f *filler) take(row *sinks.Row, rows *sinks.Rows) (err error) {
 	return f.fillRest(row)
 }
 
-// valueFields shares its pass over the value with the columns that read the same document.
+// valueFields returns the fields of a JSON value. It shares one scan of the value with the columns
+// that read the same document.
 func (f *filler) valueFields(value []byte) (fields []typed.Field, err error) {
 	p := f.program
 	s := p.short
 	root := &s.Value
-	if p.item.there {
+	if p.item.exists {
 		root = &s.Item
 	}
 	if p.value == nil && root.Open(&s.Scanner) {
@@ -65,7 +67,7 @@ func (f *filler) valueFields(value []byte) (fields []typed.Field, err error) {
 		return f.fields, nil
 	}
 	what := "the value"
-	if p.item.there && p.value == nil {
+	if p.item.exists && p.value == nil {
 		what = "the item"
 	}
 	switch {
@@ -85,7 +87,7 @@ func (f *filler) valueFields(value []byte) (fields []typed.Field, err error) {
 	return nil, fmt.Errorf("%s is not a JSON object, so it has no fields", what)
 }
 
-// isFramed tells whether data begins with a zero byte and a schema id.
+// isFramed reports whether data begins with a zero byte and a schema ID.
 func isFramed(data []byte) bool { return len(data) >= 5 && data[0] == 0 }
 
 // mapFields returns the entries of the current item, with the types of its schema if it has one.
@@ -108,8 +110,8 @@ func (f *filler) mapFields(object map[string]any) ([]typed.Field, error) {
 	return f.fields, nil
 }
 
-// keyFields returns the fields of a row that deletes. A key that is no JSON object is the value of
-// the key's only column.
+// keyFields returns the fields of a row that deletes. A key that is not a JSON object becomes the
+// value of the only key column.
 func (f *filler) keyFields(key []byte, rows *sinks.Rows) (fields []typed.Field, err error) {
 	p := f.program
 	scanner := &p.short.Scanner
@@ -129,7 +131,8 @@ func (f *filler) keyFields(key []byte, rows *sinks.Rows) (fields []typed.Field, 
 	if err != nil || (v.Class != typed.Int && v.Class != typed.Text) {
 		v = typed.Value{Class: typed.Text, Bytes: key}
 	}
-	f.fields, p.event.hasPlainKey = append(f.fields[:0], typed.Field{Name: []byte(open[0]), Value: v}), true
+	f.fields = append(f.fields[:0], typed.Field{Name: []byte(open[0]), Value: v})
+	p.event.hasPlainKey = true
 	return f.fields, nil
 }
 
@@ -148,16 +151,16 @@ func (p *Program) openKeyColumns(rows *sinks.Rows) (open []string) {
 	return slices.DeleteFunc(open, func(name string) bool { return sinks.OriginKind(name) != "" })
 }
 
-// filler gives fields to the columns of a mapping.
+// filler assigns fields to the columns of a mapping.
 type filler struct {
 	program       *Program
 	names, folded []string
-	// all has every column, so one with an expression hides the field of its name. open has only
-	// those without. It decides when all is in doubt.
+	// all matches every column, so a column with an expression hides the field of the same name.
+	// open matches only the columns without an expression, and decides when all is ambiguous.
 	all, open *typed.Matcher
 	// computed holds the folded names of the columns with an expression.
 	computed map[string]bool
-	// origins lists the columns that say where a row came from.
+	// origins lists the columns that record where a row came from.
 	origins []int
 	fields  []typed.Field
 	// rest is the index of the rest column, or -1.
@@ -175,11 +178,13 @@ func newFiller(p *Program) *filler {
 	for i, name := range p.names {
 		f.folded = append(f.folded, typed.Fold(name))
 		if sinks.OriginKind(name) != "" {
-			all[i], open[i], f.folded[i], f.origins = "", "", "", append(f.origins, i)
+			all[i], open[i], f.folded[i] = "", "", ""
+			f.origins = append(f.origins, i)
 		} else if i == f.rest {
 			all[i], open[i], f.folded[i] = "", "", ""
 		} else if p.cells[i] != nil {
-			open[i], f.computed[f.folded[i]] = "", true
+			open[i] = ""
+			f.computed[f.folded[i]] = true
 		}
 	}
 	f.all, f.open = typed.NewMatcher(all), typed.NewMatcher(open)
@@ -187,10 +192,11 @@ func newFiller(p *Program) *filler {
 	return f
 }
 
-// saysMore tells whether a sink needs more of a field than its value.
-func saysMore(f *typed.Field) bool { return f.Kind != "" || f.Key || f.Masked }
+// hasAttributes reports whether a sink needs to know more about a field than its value.
+func hasAttributes(f *typed.Field) bool { return f.Kind != "" || f.Key || f.Masked }
 
-// fill also sets Row.Taken if notesTaken is true.
+// fill matches fields to columns, and copies their values. It also sets Row.Taken if notesTaken is
+// true.
 func (f *filler) fill(row *sinks.Row, fields []typed.Field, notesTaken bool) error {
 	if len(f.names) == 0 {
 		row.Fields = append(row.Fields, fields...)
@@ -201,21 +207,21 @@ func (f *filler) fill(row *sinks.Row, fields []typed.Field, notesTaken bool) err
 	for _, i := range f.all.Unfilled() { // all of them after an error
 		cells[i] = typed.Value{Class: typed.Absent}
 	}
-	doubt := err != nil
-	if doubt {
+	ambiguous := err != nil
+	if ambiguous {
 		to, err = f.open.Match(fields)
 	}
-	keepsNames := f.rest >= 0 && (doubt || f.all.Inexact()) // for the values that go into the rest
+	keepsNames := f.rest >= 0 && (ambiguous || f.all.Inexact()) // for the values that go into the rest
 	for i, column := range to {
 		if column >= 0 {
 			cells[column] = fields[i].Value
-			if notesTaken && (saysMore(&fields[i]) || (keepsNames && string(fields[i].Name) != f.names[column])) {
+			if notesTaken && (hasAttributes(&fields[i]) || (keepsNames && string(fields[i].Name) != f.names[column])) {
 				if len(row.Taken) == 0 {
 					row.Taken = append(row.Taken, make([]typed.Field, len(f.names))...)
 				}
 				row.Taken[column] = fields[i]
 			}
-		} else if !doubt || !f.computed[typed.Fold(string(fields[i].Name))] {
+		} else if !ambiguous || !f.computed[typed.Fold(string(fields[i].Name))] {
 			row.Fields = append(row.Fields, fields[i])
 		}
 	}

@@ -52,8 +52,8 @@ func (r *evaluation) functions() []function {
 		fn("join", texts.join, new(func(any) string), new(func(any, string) string)),
 		fn("substring", texts.substring, new(func(any, int) string), new(func(any, int, int) string)),
 		{name: guard.FindName, call: texts.find, result: findType},
-		fn("keys", func(a ...any) (any, error) { ks, _, err := pairs(a[0]); return ks, err }, new(func(any) []any)),
-		fn("values", func(a ...any) (any, error) { _, vs, err := pairs(a[0]); return vs, err }, new(func(any) []any)),
+		fn("keys", mapKeys, new(func(any) []any)),
+		fn("values", mapValues, new(func(any) []any)),
 		fn("parseTime", r.parseTime, new(func(any) int), new(func(any, string) int)),
 		fn("formatTime", r.formatTime, new(func(int) string), new(func(int, string) string)),
 		fn(guard.StepName, func(...any) (any, error) { return true, r.step() }, new(func() bool)),
@@ -101,9 +101,10 @@ func (f function) option() expr.Option {
 	}
 }
 
-func sig(s ...any) []any { return s }
+func signatures(s ...any) []any { return s }
 
-// asText returns v as text and pays for reading it. name is the calling function, for the error.
+// asText returns v as text and charges for reading it. name is the calling function, which the
+// error mentions.
 func (r *evaluation) asText(name string, v any) (string, error) {
 	switch v := v.(type) {
 	case string:
@@ -137,8 +138,18 @@ func (r *evaluation) bytes(v any) (any, error) {
 	return b, err
 }
 
+func mapKeys(a ...any) (any, error) {
+	keys, _, err := pairs(a[0])
+	return keys, err
+}
+
+func mapValues(a ...any) (any, error) {
+	_, values, err := pairs(a[0])
+	return values, err
+}
+
 // pairs returns the keys and the values of a map, sorted by key.
-func pairs(v any) (ks, vs []any, err error) {
+func pairs(v any) (keys, values []any, err error) {
 	m, ok := v.(map[string]any)
 	if !ok {
 		return nil, nil, fmt.Errorf("keys(…) and values(…) expect a map, but received %s", typeName(v))
@@ -149,9 +160,9 @@ func pairs(v any) (ks, vs []any, err error) {
 	}
 	slices.Sort(names)
 	for _, k := range names {
-		ks, vs = append(ks, k), append(vs, m[k])
+		keys, values = append(keys, k), append(values, m[k])
 	}
-	return ks, vs, nil
+	return keys, values, nil
 }
 
 func (r *evaluation) in(needle, list any) (any, error) {

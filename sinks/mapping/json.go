@@ -32,7 +32,7 @@ const maxParsed = 3
 func (r *evaluation) json(v any) (any, error) {
 	if s, ok := v.(string); ok {
 		for _, p := range r.parsed {
-			// Each row of a record may ask again. The very same text costs nothing to compare.
+			// Each row of a record may parse the same text again. Comparing addresses costs no work.
 			if len(s) == len(p.text) && len(s) >= budget.ReadUnit && unsafe.StringData(s) == unsafe.StringData(p.text) {
 				return p.value, nil
 			}
@@ -72,7 +72,8 @@ type member struct {
 func (r *evaluation) decodeJSON(doc string) (value any, err error) {
 	copied, err := jsonscan.Walk(typed.OfText(doc).Bytes, (*treeBuilder)(r))
 	if err == nil {
-		value, err = r.members[0].value, r.account.PayBytes(copied)
+		value = r.members[0].value
+		err = r.account.PayBytes(copied)
 	}
 	clear(r.members)
 	r.members = r.members[:0]
@@ -82,12 +83,13 @@ func (r *evaluation) decodeJSON(doc string) (value any, err error) {
 	return value, err
 }
 
-// treeBuilder is the [jsonscan.Visitor] of a run.
+// treeBuilder is the [jsonscan.Visitor] that builds maps and lists for an evaluation.
 type treeBuilder evaluation
 
-// Visit puts a value on the stack, in the place of its members.
+// Visit replaces the members of a value on the stack with the value itself.
 func (b *treeBuilder) Visit(name []byte, v typed.Value, depth int) error {
-	r, first := (*evaluation)(b), len(b.members)
+	r := (*evaluation)(b)
+	first := len(b.members)
 	for first > 0 && b.members[first-1].depth > depth {
 		first--
 	}

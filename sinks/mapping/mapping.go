@@ -33,23 +33,23 @@ import (
 	"forebay/sinks/registry"
 )
 
-// Bounds for one record. A record that exceeds one is refused with ErrBudget.
+// The limits for one record. A record that exceeds one of them is refused with ErrBudget.
 const (
-	// MaxElements bounds the list and map elements that the expressions make.
+	// MaxElements limits the list and map elements that the expressions create.
 	MaxElements = budget.MaxElements
-	// MaxGrowth bounds the bytes of text and decoded JSON that they make.
+	// MaxGrowth limits the bytes of text and decoded JSON that the expressions create.
 	MaxGrowth = budget.MaxGrowth
-	// MaxWork bounds the work of loops such as map, filter and count. Each turn costs 1. Reading a
-	// whole text or list in a loop costs 1 for every 64 bytes or for every element.
+	// MaxWork limits the work of loops such as map, filter and count. Each iteration costs 1.
+	// Reading a whole text or list in a loop costs 1 for every 64 bytes or for every element.
 	MaxWork = budget.MaxWork
-	// MaxRows bounds the rows that "each" makes.
+	// MaxRows limits the rows that "each" produces.
 	MaxRows = 100_000
 )
 
 // MaxColumns is the largest number of columns that one mapping may have.
 const MaxColumns = 10_000
 
-// ErrBudget means that a record exceeded one of the bounds. Every attempt gives the same result.
+// ErrBudget means that a record exceeded one of the limits. Every attempt has the same result.
 var ErrBudget = budget.ErrExceeded
 
 // Config is the source of a mapping.
@@ -73,29 +73,30 @@ type Program struct {
 	// source has a column of that name.
 	fields []*registry.Column
 	reader *registry.Reader
-	// unpinned is nil without a schema. deletesOnNil is that of the current [sinks.Rows].
-	unpinned     *unpinned
+	// unpinned is nil unless the mapping pins a schema version.
+	unpinned *unpinned
+	// deletesOnNil is a copy of DeleteOnNil in the current [sinks.Rows].
 	deletesOnNil bool
 
-	// declared has the stated kind and the rules of each column of the source, by name.
+	// declared contains the stated kind and the rules of each column of the source, by name.
 	declared map[string]declaration
 	rules    sinks.Rules
-	// short and filler are made for the first record, when the columns are final.
+	// short and filler are created for the first record, when the columns are final.
 	short  *shortcuts
 	filler *filler
 	event  event
 	item   item
-	// unwrapper is made with short, if the mapping has events.
+	// unwrapper is created with short, if the mapping has events.
 	unwrapper *unwrapper
 	// transforms is nil if the mapping has none.
 	transforms *transform.Rules
-	// typedReads is made with short. It lists the columns that only read a field of a schema.
+	// typedReads is created with short. It lists the columns that only read a field of a schema.
 	typedReads []typedRead
-	// stored has the fields of the current row after the transforms, and flat the values that were
-	// built from such fields for the current record.
+	// stored contains the fields of the current row after the transforms. flat holds the values
+	// that were built from such fields for the current record.
 	stored []typed.Field
 	flat   []byte
-	// bound is true once env has the variables of the current record.
+	// bound is true once env contains the variables of the current record.
 	bound bool
 	// disposable is true in a clone that maps one large record.
 	disposable bool
@@ -129,7 +130,8 @@ func (p *Program) Clone() *Program {
 	if err != nil { // cannot happen: the same source has compiled before
 		panic("mapping: failed to recompile a source that compiled before: " + err.Error())
 	}
-	c.notices, c.run.notices, c.listsColumns = p.notices, p.notices, p.listsColumns
+	c.notices, c.run.notices = p.notices, p.notices
+	c.listsColumns = p.listsColumns
 	if p.fields != nil {
 		c.addFields(p.fields)
 	}
@@ -149,7 +151,7 @@ func Cloner(m sinks.Mapper) func() sinks.Mapper {
 	return func() sinks.Mapper { return p.Clone() }
 }
 
-// Warnings lists what compiles, but is probably a mistake.
+// Warnings describes the parts of the mapping that compile, but are probably mistakes.
 func (p *Program) Warnings() []string {
 	warnings := slices.Concat(p.run.findings.Warnings, rawValueWarnings(&p.config), p.run.schemas.ListWarnings())
 	if p.run.findings.YearlessLayout {
@@ -178,7 +180,7 @@ func (p *Program) Kinds() []string {
 	return kinds
 }
 
-// Fractional tells for each column whether its expression is known to give floats that are not
+// Fractional reports for each column whether its expression is known to return floats that are not
 // rounded.
 func (p *Program) Fractional() []bool {
 	fractional := make([]bool, len(p.cells))

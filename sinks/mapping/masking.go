@@ -30,9 +30,8 @@ func (lib textLibrary) sha256(a ...any) (any, error) {
 	return hex.EncodeToString(hash.Sum(block[:0])), nil
 }
 
-// replaceRegex implements replaceRegex(text, pattern, replacement), with the result of
-// [regexp.Regexp.ReplaceAllString]. That method cannot be metered: its search for each match may
-// read the whole remaining text, and the size of its result is unknown until it is allocated.
+// replaceRegex implements replaceRegex(text, pattern, replacement). The guard has replaced the
+// pattern with its compiled form.
 func (lib textLibrary) replaceRegex(a ...any) (any, error) {
 	r := lib.run
 	if a[0] == nil {

@@ -10,8 +10,9 @@ const maxUnpinnedFields = 8
 
 var _ sinks.Notifier = (*Program)(nil)
 
-// NoticeSet implements [notice.Reporter]. The set has what the records so far suggest that the
-// mapping misreads or does not store. A Program shares it with its clones, and it never affects a row.
+// NoticeSet implements [notice.Reporter]. The set describes what the mapping appears to misread or
+// not to store, judging by the records so far. A Program shares the set with its clones, and the
+// set never affects a row.
 func (p *Program) NoticeSet() *notice.Set { return p.notices }
 
 // Notices implements [sinks.Notifier].
@@ -26,7 +27,8 @@ func (p *Program) UnpinnedFields() (fields []string) {
 	return fields[:min(len(fields), maxUnpinnedFields)]
 }
 
-// warn keeps the first notice about each subject. It calls texts only if that is needed.
+// warn raises a notice, unless there already is one about the subject. It calls texts only if the
+// notice is raised.
 func (r *evaluation) warn(code notice.Code, subject notice.Subject, texts func() (message, next string)) {
 	if r.notices.Wants(code, subject) {
 		message, next := texts()

@@ -19,7 +19,8 @@ import (
 // numberLibrary implements the functions that parse numbers or compute with them.
 type numberLibrary struct{ run *evaluation }
 
-// numberFunctions replaces the builtins of expr that wrap around or have a wrong result type.
+// functions lists the functions for numbers. Most replace a builtin of expr that overflows
+// silently or has the wrong result type.
 func (lib numberLibrary) functions() []function {
 	return []function{
 		{name: "max", call: lib.aggregate("max"), result: extremeType("max")},
@@ -27,20 +28,20 @@ func (lib numberLibrary) functions() []function {
 		{name: "mean", call: lib.aggregate("mean"), result: averageType("mean")},
 		{name: "median", call: lib.aggregate("median"), result: averageType("median")},
 		{name: "abs", call: abs, result: exprBuiltin("abs").Validate},
-		{name: "bitshl", call: shiftLeft, types: sig(new(func(int, int) int))},
-		{name: "scaled", call: lib.scaled, types: sig(new(func(any, int) int))},
-		{name: guard.NegateName, call: lib.negate, types: sig(new(func(any) any))},
-		{name: guard.SumName, call: lib.sum, types: sig(new(func(any) any))},
-		{name: guard.SameName, call: func(a ...any) (any, error) { return a[0], nil }, types: sig(new(func(any) any))},
-		{name: guard.RangeName, call: lib.span, types: sig(new(func(any, any) []int))},
-		{name: guard.BetweenName, call: lib.between, types: sig(new(func(any, any, any) bool))},
+		{name: "bitshl", call: shiftLeft, types: signatures(new(func(int, int) int))},
+		{name: "scaled", call: lib.scaled, types: signatures(new(func(any, int) int))},
+		{name: guard.NegateName, call: lib.negate, types: signatures(new(func(any) any))},
+		{name: guard.SumName, call: lib.sum, types: signatures(new(func(any) any))},
+		{name: guard.SameName, call: func(a ...any) (any, error) { return a[0], nil }, types: signatures(new(func(any) any))},
+		{name: guard.RangeName, call: lib.span, types: signatures(new(func(any, any) []int))},
+		{name: guard.BetweenName, call: lib.between, types: signatures(new(func(any, any, any) bool))},
 	}
 }
 
 func exprBuiltin(name string) *builtin.Function { return builtin.Builtins[builtin.Index[name]] }
 
-// extremeType computes the result type of max and min. expr takes the type of the first argument,
-// which makes max(0, 1.5) an integer.
+// extremeType computes the result type of max and min. expr uses the type of the first argument,
+// which would make max(0, 1.5) an integer.
 func extremeType(name string) func([]reflect.Type) (reflect.Type, error) {
 	return func(args []reflect.Type) (reflect.Type, error) {
 		if _, err := exprBuiltin(name).Validate(args); err != nil {
@@ -201,7 +202,7 @@ func (lib numberLibrary) between(a ...any) (any, error) {
 		return nil, err
 	}
 	x := widened(a[0])
-	if f, ok := x.(float64); ok && f == math.Trunc(f) && f >= -(1<<63) && f < 1<<63 {
+	if f, ok := x.(float64); ok && f == math.Trunc(f) && fitsInt(f) {
 		x = int(f)
 	}
 	n, ok := x.(int)

@@ -12,8 +12,9 @@ import (
 // originBytes is the charge for one noted origin.
 const originBytes = 64
 
-// origin says where in the record an object of the interpreter comes from. Expressions pass maps on
-// without copying them, so an object is known by its map's address, also after filter or let.
+// origin describes where in the record an object of the interpreter comes from. Expressions pass
+// maps on without copying them, so the address of its map identifies an object, even after filter
+// or let.
 type origin struct {
 	// schema is nil if nothing describes the object. place is nil without transforms, and for an object
 	// that is not from the record's value.
@@ -21,7 +22,7 @@ type origin struct {
 	place  *transform.Place
 }
 
-// noteDecoded follows the first decoding of a key, a value or a header.
+// noteDecoded records the origins within a key, a value or a header after it is first decoded.
 func (r *evaluation) noteDecoded(d *decoding, from encoded) error {
 	switch {
 	case !r.tracksOrigins:
@@ -32,12 +33,13 @@ func (r *evaluation) noteDecoded(d *decoding, from encoded) error {
 	return r.noteOrigins(d.Value, origin{schema: d.schema.Describe(d.Decoded)})
 }
 
-// noteRecord notes the origins within the record's whole value. Under "unwrap", paths begin at the row
-// within the envelope.
+// noteRecord records the origins within the record's whole value. Under "unwrap", paths begin at
+// the row inside the envelope.
 func (r *evaluation) noteRecord(value any, schema *typed.Schema) error {
 	object, _ := value.(map[string]any)
 	if _, hasSchema := object["schema"]; r.unwrap != "" && hasSchema && object["payload"] != nil {
-		value, schema = object["payload"], nil
+		value = object["payload"]
+		schema = nil
 		object, _ = value.(map[string]any)
 	}
 	if r.unwrap != unwrapDebezium {
@@ -58,7 +60,7 @@ func (r *evaluation) rootOrigin(schema *typed.Schema) origin {
 	return origin{schema, r.transformer.Root()}
 }
 
-// noteOrigins notes that of each object within a value.
+// noteOrigins records the origin of each object within a value.
 func (r *evaluation) noteOrigins(value any, from origin) error {
 	if from == (origin{}) {
 		return nil
@@ -86,9 +88,9 @@ func (r *evaluation) noteOrigins(value any, from origin) error {
 }
 
 func (r *evaluation) noteMember(object map[string]any, from origin, name string, member any) error {
-	switch member.(type) {
-	case []any, map[string]any:
-	default:
+	_, isList := member.([]any)
+	_, isObject := member.(map[string]any)
+	if !isList && !isObject {
 		return nil
 	}
 	raw := typed.OfText(name).Bytes
@@ -102,7 +104,8 @@ func (r *evaluation) noteMember(object map[string]any, from origin, name string,
 	return r.noteOrigins(member, inner)
 }
 
-// memberNames returns the names of an object in the order of its schema, and any others sorted.
+// memberNames returns the names of an object's members in the order of its schema, followed by any
+// other names in sorted order.
 func memberNames(object map[string]any, schema *typed.Schema) []string {
 	names := make([]string, 0, len(object))
 	for _, member := range schema.Members() {

@@ -7,8 +7,8 @@ import (
 	"forebay/sinks/mapping/internal/syntax"
 )
 
-// FieldsRead lists the fields that a column's expression names. Such a field is in use, though no
-// column has its name.
+// FieldsRead lists the fields that a column's expression names. Such a field is in use, even
+// though no column has its name.
 func (p *Program) FieldsRead(column int) []string {
 	reads := fieldReads{config: &p.config}
 	// Walk writes to the tree, so it gets one of its own.
@@ -32,7 +32,7 @@ func (r *fieldReads) Visit(node *ast.Node) {
 	}
 }
 
-// hasFields tells whether n is the object whose fields fill the columns.
+// hasFields reports whether n is the object whose fields fill the columns.
 func (r *fieldReads) hasFields(n ast.Node) bool {
 	switch {
 	case r.config.Each != "":

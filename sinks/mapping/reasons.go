@@ -70,7 +70,7 @@ var (
 		`|reflect: call of reflect\.Value\.\w+ on \w+ Value)$`)
 )
 
-// reword marks the quotes in a message of expr as private. A message of unknown form is private as
+// reword marks the quotes in a message of expr as private. A message of unknown form is marked as
 // a whole.
 func (r *evaluation) reword(msg string) string {
 	if m := conversion.FindStringSubmatch(msg); m != nil {
@@ -114,6 +114,8 @@ func oneLine(err error) error {
 	return errors.New(first)
 }
 
+// These constants are expr's message for a field of a text or a list, and the advice that is added
+// to it.
 const (
 	// nameAsIndex is expr's message for a field of a text or a list.
 	nameAsIndex  = "invalid operation: int(string)"

@@ -17,7 +17,8 @@ func (p *Program) RestColumn() int {
 	return slices.Index(p.names, p.config.Rest)
 }
 
-// addRestColumn makes the rest column the last of the mapping, unless "columns" lists it.
+// addRestColumn appends the rest column to the mapping's columns, unless "columns" already lists
+// it.
 func addRestColumn(c *Config) {
 	listed := slices.ContainsFunc(c.Columns, func(column Column) bool { return strings.EqualFold(column.Name, c.Rest) })
 	if c.Rest != "" && (c.HasFields() || c.Schema != nil) && !listed {
@@ -47,7 +48,7 @@ func (c *compiler) declareRest() {
 	}
 }
 
-// fillRest moves the fields that the mapping's columns have left into the rest column.
+// fillRest moves the fields that no column of the mapping has accepted into the rest column.
 func (f *filler) fillRest(row *sinks.Row) error { return fillRest(row, f.rest, &f.objects) }
 
 func fillRest(row *sinks.Row, column int, objects *rest.Builder) error {

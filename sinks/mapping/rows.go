@@ -16,8 +16,8 @@ import (
 
 var _ sinks.RowsMapper = (*Program)(nil)
 
-// Map implements [sinks.Mapper]. It gives one row of plain Go values. A mapping with "each" needs
-// MapRows: Map then returns a [sinks.Missing], so no row is lost.
+// Map implements [sinks.Mapper]. It produces one row of plain Go values. A mapping with "each"
+// requires MapRows, so Map returns a [sinks.Missing] for it instead of losing rows.
 func (p *Program) Map(rec *record.Record, row *sinks.Row) (bool, error) {
 	return p.MapOrDelete(rec, row, nil)
 }
@@ -34,7 +34,9 @@ func (p *Program) MapOrDelete(rec *record.Record, row *sinks.Row, key []bool) (b
 		return p.disposableClone().MapOrDelete(rec, row, key)
 	}
 	rows := &p.single
-	rows.DeleteOnNil, rows.Key, rows.List = key != nil, key, rows.List[:0]
+	rows.DeleteOnNil = key != nil
+	rows.Key = key
+	rows.List = rows.List[:0]
 	*row = sinks.Row{Record: rec, Value: rec.Value, Columns: row.Columns[:0], Cells: row.Cells[:0]}
 	if err := p.MapRows(rec, rows); err != nil || len(rows.List) == 0 {
 		return false, err
@@ -43,7 +45,8 @@ func (p *Program) MapOrDelete(rec *record.Record, row *sinks.Row, key []bool) (b
 	for i := range rows.List[0].Cells {
 		cell := &rows.List[0].Cells[i]
 		v := cell.Plain()
-		if p.cells[i] != nil || cell.Class == typed.Float || (cell.Class == typed.Decimal && p.fields != nil) {
+		isSchemaDecimal := cell.Class == typed.Decimal && p.fields != nil
+		if p.cells[i] != nil || cell.Class == typed.Float || isSchemaDecimal {
 			var err error
 			if v, err = released(cell, v); err != nil {
 				return false, fmt.Errorf("mapping column %q: %w", p.names[i], err)
@@ -63,16 +66,21 @@ func (p *Program) MapRows(rec *record.Record, rows *sinks.Rows) error {
 		return p.disposableClone().MapRows(rec, rows)
 	}
 	if p.short == nil {
-		p.short, p.filler = newShortcuts(p), newFiller(p)
-		p.unwrapper, p.typedReads = newUnwrapper(p), findTypedReads(p)
+		p.short = newShortcuts(p)
+		p.filler = newFiller(p)
+		p.unwrapper = newUnwrapper(p)
+		p.typedReads = findTypedReads(p)
 	}
-	if p.flat = p.flat[:0]; cap(p.flat) > keepFlatBytes {
+	p.flat = p.flat[:0]
+	if cap(p.flat) > keepFlatBytes {
 		p.flat = nil
 	}
 	p.run.reset(rec)
 	p.short.Reset(rec)
 	p.deletesOnNil = rows.DeleteOnNil
-	p.event, p.item, p.bound = event{}, item{}, false
+	p.event = event{}
+	p.item = item{}
+	p.bound = false
 	err := p.evaluate(rec, rows)
 	if p.run.missing != nil {
 		return p.run.missing
@@ -80,14 +88,16 @@ func (p *Program) MapRows(rec *record.Record, rows *sinks.Rows) error {
 	return err
 }
 
-// event is what an envelope or a schema says about the current record, before "when" runs.
+// event is what an envelope or a schema says about the current record. It is set before "when"
+// runs.
 type event struct {
-	// unwrapped is true if fields take the place of the value's own.
+	// unwrapped is true if fields replaces the fields of the record's value.
 	unwrapped bool
 	fields    []typed.Field
 	op        sinks.Op
 	deletes   bool
-	// hasPlainKey is true if the row's only field is a key that is no struct, under its column's name.
+	// hasPlainKey is true if the record's key is a single value, which has become the row's only
+	// field under the name of its column.
 	hasPlainKey bool
 	// typeName is the full name of the value's schema, or "".
 	typeName string
@@ -189,11 +199,12 @@ func (p *Program) interpret(program *vm.Program) (any, error) {
 	return p.vm.Run(program, p.env)
 }
 
-// bind sets the variables. It allocates, so it waits until the interpreter is needed.
+// bind sets the variables for an expression. Because that allocates, it is deferred until the
+// interpreter is needed.
 func (p *Program) bind(program *vm.Program) error {
 	if !p.bound {
 		p.bound = true
-		p.fill(p.run.rec)
+		p.bindRecord(p.run.rec)
 	}
 	if p.event.unwrapped {
 		if err := p.unwrapper.bind(program); err != nil {
@@ -203,8 +214,8 @@ func (p *Program) bind(program *vm.Program) error {
 	return p.bindItem()
 }
 
-// fill sets the names that the expressions use, and no others.
-func (p *Program) fill(rec *record.Record) {
+// bindRecord sets only those variables of the record that the expressions use.
+func (p *Program) bindRecord(rec *record.Record) {
 	for name := range p.run.findings.Variables {
 		switch name {
 		case "topic":

@@ -14,8 +14,9 @@ import (
 	"forebay/sinks/internal/transform"
 )
 
-// UnseenFields warns of each path of the transforms that none of some records has. A misspelled path
-// would hide nothing. It says nothing if no record can be decoded. Its error is that of a registry.
+// UnseenFields returns a warning for each path of the transforms that occurs in none of the
+// records, because a misspelled path would hide nothing. It returns no warnings if no record can
+// be decoded. An error comes from a schema registry.
 func UnseenFields(ctx context.Context, c Config, records []record.Record) (warnings []string, err error) {
 	if !c.Transforms() {
 		return nil, nil
@@ -24,7 +25,8 @@ func UnseenFields(ctx context.Context, c Config, records []record.Record) (warni
 	if err != nil {
 		return nil, err
 	}
-	seen, decoded := map[string]bool{}, 0
+	seen := map[string]bool{}
+	decoded := 0
 	for i := range records {
 		rows := sinks.Rows{ColumnsOnly: true}
 		if _, err := sinks.ApplyAll(ctx, p, &records[i], &rows); err != nil {
@@ -52,8 +54,14 @@ func UnseenFields(ctx context.Context, c Config, records []record.Record) (warni
 // untransformed returns a mapping whose rows have all fields that the transforms of c start from.
 func untransformed(c Config) Config {
 	plain := c
-	plain.Include, plain.Exclude, plain.Mask, plain.Hash, plain.HashKey, plain.Rename, plain.Flatten = nil, nil, nil, nil, "", nil, ""
-	plain.When, plain.Each, plain.Columns, plain.Rest = "true", "", nil, ""
+	plain.Include, plain.Exclude, plain.Mask, plain.Hash = nil, nil, nil, nil
+	plain.HashKey = ""
+	plain.Rename = nil
+	plain.Flatten = ""
+	plain.When = "true"
+	plain.Each = ""
+	plain.Columns = nil
+	plain.Rest = ""
 	if c.Each != "" || c.HasEvents() {
 		plain.Value = ""
 	}
@@ -69,10 +77,12 @@ func untransformed(c Config) Config {
 	return plain
 }
 
-// OmittedFields lists the paths that a mapping excludes, and the top-level fields of some records that
-// it does not include or that none of its columns reads. Its error is that of a registry.
+// OmittedFields lists the paths that a mapping excludes, and those top-level fields of the records
+// that it does not include or that none of its columns reads. An error comes from a schema
+// registry.
 func OmittedFields(ctx context.Context, c Config, records []record.Record) ([]string, error) {
-	omitted, isKept := slices.Clone(c.Exclude), keptFields(c)
+	omitted := slices.Clone(c.Exclude)
+	isKept := keptFields(c)
 	if c.Schema != nil {
 		omitted = append(omitted, c.Schema.Exclude...)
 	}
@@ -123,7 +133,8 @@ func keptFields(c Config) func(field string) bool {
 		}
 	}
 	readsFields := strings.Contains(expressions, "json(value)") && !wholeValue.MatchString(expressions)
-	if !readsFields || c.HasFields() || c.Schema != nil || c.Value+c.Each != "" {
+	hasOnlyColumns := !c.HasFields() && c.Schema == nil && c.Value+c.Each == ""
+	if !readsFields || !hasOnlyColumns {
 		return nil
 	}
 	return func(field string) bool {
@@ -131,7 +142,8 @@ func keptFields(c Config) func(field string) bool {
 	}
 }
 
-// pathFinder returns nil for a row whose value is no JSON object or list.
+// pathFinder returns a function that reports whether a row has a path. It returns nil if the row's
+// value is neither a JSON object nor a list.
 func pathFinder(row *sinks.Row, hasFields bool) func(path string) bool {
 	if hasFields {
 		return func(path string) bool { return transform.Has(row.Fields, path) }

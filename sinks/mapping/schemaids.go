@@ -10,8 +10,8 @@ import (
 	"forebay/sinks/registry"
 )
 
-// part says where in the record some encoded data is from. It is the name of the header that may
-// hold the data's schema id, or "" if the origin is not known.
+// part identifies the part of the record that some encoded data comes from. Its value is the name
+// of the header that may hold the data's schema ID, or "" if the origin is unknown.
 type part string
 
 const (
@@ -41,7 +41,7 @@ func (r *evaluation) asEncoded(name string, v any) (encoded, error) {
 	return encoded{data: data}, err
 }
 
-// framed is encoded data, taken apart.
+// framed is encoded data that has been split into its schema reference and its payload.
 type framed struct {
 	ref registry.Ref
 	// bare is true if ref and indexes come from a header.
@@ -49,13 +49,15 @@ type framed struct {
 	indexes, payload string
 }
 
-// frame finds the schema id. A header goes first, because bare data can look like a prefix.
+// frame finds the schema ID. A header takes precedence, because data without a prefix can look as
+// if it had one.
 func (r *evaluation) frame(e encoded) (f framed, err error) {
 	if err := r.account.PayWork(len(r.rec.Headers)); err != nil {
 		return f, err
 	}
 	if e.part == "" {
-		isKey, isValue := r.rec.Key != nil && e.data == string(r.rec.Key), r.rec.Value != nil && e.data == string(r.rec.Value)
+		isKey := r.rec.Key != nil && e.data == string(r.rec.Key)
+		isValue := r.rec.Value != nil && e.data == string(r.rec.Value)
 		switch {
 		case isKey && isValue && !bytes.Equal(r.idHeader(keyPart), r.idHeader(valuePart)):
 			return f, errors.New("the key and the value are identical, but their headers specify different schemas: pass the variable key or value directly")
@@ -73,11 +75,13 @@ func (r *evaluation) frame(e encoded) (f framed, err error) {
 	if f.ref, f.indexes, err = registry.SplitHeader(header); err != nil {
 		return f, fmt.Errorf("the header %s %w", e.part, err)
 	}
-	f.bare, f.payload = true, e.data
+	f.bare = true
+	f.payload = e.data
 	return f, nil
 }
 
-// idHeader returns the last header for a part, as Confluent's deserializer for Java does, or nil.
+// idHeader returns the last header for a part, or nil. Confluent's deserializer for Java also uses
+// the last one.
 func (r *evaluation) idHeader(p part) []byte {
 	for _, h := range slices.Backward(r.rec.Headers) {
 		if p != "" && string(h.Key) == string(p) {

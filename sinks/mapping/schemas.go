@@ -10,8 +10,8 @@ import (
 	"forebay/sinks/registry"
 )
 
-// maxDecodings bounds the different keys, values and headers that are decoded for one record.
-// Their schemas fit a client's cache together.
+// maxDecodings limits the distinct keys, values and headers that are decoded for one record, so
+// that all their schemas fit in a client's cache together.
 const maxDecodings = 8
 
 // RegistriesOf returns the settings of the registries as a mapping uses them. If the subject of
@@ -110,7 +110,7 @@ func (r *evaluation) schema(from string, id registry.Ref, isKey bool) (*registry
 	return r.schemas.WithUnions(schema, isKey), nil
 }
 
-// host is the [registry.Host] of a run.
+// host is the [registry.Host] of an evaluation.
 type host struct{ run *evaluation }
 
 func (h host) Pay(bytes int) error           { return h.run.account.PayBytes(bytes) }

@@ -40,7 +40,8 @@ func (lib numberLibrary) parseNumber(a ...any) (any, error) {
 	return r.number(notation.AsJSONNumber(string(digits))), nil
 }
 
-// noteNumberText is called with text that is about to be read as a number with a decimal point.
+// noteNumberText must be called with text that is about to be parsed as a number with a decimal
+// point.
 func (r *evaluation) noteNumberText(text string) {
 	if r.regional && numerals.ShapeOf(typed.OfText(text).Bytes) == numerals.Ambiguous {
 		r.ambiguous = true

@@ -75,7 +75,7 @@ func (s *shortcuts) variable(name string) shortcut.Func {
 			*v = ofText(rec.Key)
 		case name == "value":
 			*v = ofText(rec.Value)
-		case name == "index" && s.current.there:
+		case name == "index" && s.current.exists:
 			*v = ofInt(s.current.index)
 		case name == "item" && s.current.raw != nil:
 			*v = *s.current.raw

@@ -2,7 +2,7 @@ package mapping
 
 import "slices"
 
-// StatesType tells whether a column's kind comes from its key "type".
+// StatesType reports whether a column's kind comes from its setting "type".
 func (p *Program) StatesType(column int) bool {
 	return slices.ContainsFunc(p.config.Columns, func(c Column) bool { return c.Type != "" && c.Name == p.names[column] })
 }

@@ -8,12 +8,11 @@ import (
 	"forebay/sinks/mapping/internal/notation"
 )
 
-
 // textLibrary implements the functions that read or build text. Each of them charges the record's
 // budget for its result before it allocates the result.
 type textLibrary struct{ run *evaluation }
 
-// metered wraps a function from text to text. Each call pays for times × the bytes of its
+// metered wraps a function from text to text. Each call is charged times × the length of its
 // argument.
 func (lib textLibrary) metered(name string, times int, f func(string) string) func(a ...any) (any, error) {
 	return func(a ...any) (any, error) {
@@ -51,7 +50,8 @@ func (lib textLibrary) split(a ...any) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	sep, limit := a[1].(string), -1
+	sep := a[1].(string)
+	limit := -1
 	r.regional = r.regional || sep == ";" || sep == "\t"
 	if len(a) == 3 {
 		limit = a[2].(int)
@@ -71,7 +71,7 @@ func (lib textLibrary) split(a ...any) (any, error) {
 func (lib textLibrary) fields(a ...any) (any, error) {
 	s, err := lib.run.asText("fields", a[0])
 	if err == nil {
-		err = lib.run.account.PayBytes(8 * len(s)) // a field takes at least 2 bytes of s, and 16 bytes of memory
+		err = lib.run.account.PayBytes(8 * len(s)) // a field uses at least 2 bytes of s, and 16 bytes of memory
 	}
 	if err != nil {
 		return nil, err
@@ -123,15 +123,15 @@ func (lib textLibrary) join(a ...any) (any, error) {
 	}
 	list, ok := a[0].([]string)
 	if !ok {
-		anys, isList := a[0].([]any)
+		elements, isList := a[0].([]any)
 		if !isList {
 			return nil, fmt.Errorf("join(…) expects a list of text, but received %s", typeName(a[0]))
 		}
-		if err := r.account.PayBytes(16 * len(anys)); err != nil {
+		if err := r.account.PayBytes(16 * len(elements)); err != nil {
 			return nil, err
 		}
-		list = make([]string, len(anys))
-		for i, v := range anys {
+		list = make([]string, len(elements))
+		for i, v := range elements {
 			s, err := r.asText("join", v)
 			if err != nil {
 				return nil, err
@@ -156,7 +156,8 @@ func (lib textLibrary) csv(a ...any) (any, error) {
 	}
 	sep := ","
 	if len(a) == 2 {
-		if sep, _ = a[1].(string); !notation.ValidSeparator(sep) {
+		sep, _ = a[1].(string)
+		if !notation.ValidSeparator(sep) {
 			return nil, notation.ErrSeparator
 		}
 	}

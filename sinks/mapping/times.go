@@ -10,8 +10,9 @@ import (
 	"forebay/sinks/mapping/internal/notation"
 )
 
-// parseTime returns the milliseconds since 1970 of a text as columns take it, or in a layout of
-// Go's time package. A time without a zone is in the mapping's, whatever the machine's zone.
+// parseTime implements parseTime(text[, layout]), and returns milliseconds since 1970. Without a
+// layout, it accepts the same formats as a column. A time without a zone is interpreted in the
+// mapping's zone, regardless of the machine's.
 func (r *evaluation) parseTime(a ...any) (any, error) {
 	if a[0] == nil {
 		return r.gotNil("parseTime", "text")
@@ -33,8 +34,11 @@ func (r *evaluation) parseTime(a ...any) (any, error) {
 		}
 		r.layout = notation.NewLayout(text)
 	}
-	// A time of day alone needs no year, so a warning is enough.
-	r.yearless = r.yearless || (!r.layout.HasYear && (r.layout.HasDay || !r.findings.YearlessLayout))
+	// A time of day alone needs no year, so the warning from compilation is enough for it.
+	needsYear := r.layout.HasDay || !r.findings.YearlessLayout
+	if needsYear && !r.layout.HasYear {
+		r.yearless = true
+	}
 	return r.timeIn(&r.layout, s)
 }
 
@@ -42,7 +46,7 @@ func (r *evaluation) usualTime(s string) (ms int, err error) {
 	if v, ok := typed.ParseTime(typed.OfText(s).Bytes); ok {
 		return r.millisOf(&v, s)
 	}
-	// Go takes a little more than RFC 3339, such as an hour of one digit.
+	// Go accepts slightly more than RFC 3339, such as an hour of one digit.
 	if t, err := time.ParseInLocation(time.RFC3339Nano, s, time.UTC); err == nil {
 		return int(t.UnixMilli()), nil
 	}
@@ -59,7 +63,9 @@ func (r *evaluation) timeIn(l *notation.Layout, s string) (ms int, err error) {
 		return 0, fmt.Errorf("parseTime(%s): does not match the layout %s", quoteBrief(s), shown)
 	}
 	// Go treats an unknown abbreviation as UTC. It does so for GMT+3 too.
-	if zone, _ := t.Zone(); !l.HasOffset && zone != "UTC" && zone != "GMT" && zone != "+00" {
+	zone, _ := t.Zone()
+	isUTC := zone == "UTC" || zone == "GMT" || zone == "+00"
+	if !l.HasOffset && !isUTC {
 		return 0, fmt.Errorf("parseTime(…): the offset of the time zone %s is unknown: %s", quoteBrief(zone), notation.ZoneAdvice)
 	}
 	if l.HasZone || !l.HasYear {
@@ -68,7 +74,8 @@ func (r *evaluation) timeIn(l *notation.Layout, s string) (ms int, err error) {
 	return r.millisOf(&typed.Value{Class: typed.Local, Int: t.UnixMicro()}, s)
 }
 
-// millisOf places a time in the mapping's zone, as a column would. s is its text.
+// millisOf interprets a time in the mapping's zone, as a column would. s is the original text, for
+// errors.
 func (r *evaluation) millisOf(v *typed.Value, s string) (int, error) {
 	if v.IsInfinite() {
 		return 0, errors.New("parseTime(…): cannot convert an infinite time to milliseconds: pass the text to the column without parseTime")
@@ -79,10 +86,11 @@ func (r *evaluation) millisOf(v *typed.Value, s string) (int, error) {
 	return int(v.Time().UnixMilli()), nil
 }
 
-// inYearZero tells whether a number is a time that a layout without a year has made. An offset may
-// have moved it by a day.
+// inYearZero reports whether a number is a time that was parsed with a layout without a year. An
+// offset may have shifted such a time by up to a day.
 func (r *evaluation) inYearZero(ms int64) bool {
-	const day, start = 86_400_000, -62_167_219_200_000
+	const day = 86_400_000
+	const start = -62_167_219_200_000
 	return r.yearless && ms >= start-day && ms < start+367*day
 }
 

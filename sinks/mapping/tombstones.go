@@ -10,10 +10,10 @@ import (
 	"forebay/sinks/mapping/internal/syntax"
 )
 
-// TombstoneWarning returns a warning if "when" keeps tombstones from a sink that would delete by
-// them, and otherwise "". onNil is the sink's deleteOnNil, and ofEvents tells whether it applies the
-// deletes of change events. A flattened event may have no other delete than its tombstone, while an
-// envelope comes before each one.
+// TombstoneWarning returns a warning if "when" withholds tombstones from a sink that would apply
+// them as deletes, and otherwise "". onNil is the sink's deleteOnNil, and ofEvents is true if the
+// sink applies the deletes of change events. For flattened events, the tombstone may be the only
+// delete, whereas with envelopes a delete event precedes each tombstone.
 func (p *Program) TombstoneWarning(onNil, ofEvents bool) string {
 	if !onNil && (!ofEvents || p.config.Unwrap != unwrapFlat) {
 		return ""
@@ -33,7 +33,7 @@ func (p *Program) TombstoneWarning(onNil, ofEvents bool) string {
 	}
 }
 
-// verdict is what a condition gives for every tombstone.
+// verdict is the result that a condition has for every tombstone.
 type verdict int
 
 const (
@@ -118,6 +118,9 @@ func whenReadsOnlyValue(p *Program) bool {
 			return false
 		}
 	}
-	readsHeader := func(n ast.Node) bool { name, _ := syntax.CallOf(n); return name == "header" }
+	readsHeader := func(n ast.Node) bool {
+		name, _ := syntax.CallOf(n)
+		return name == "header"
+	}
 	return ast.Find(syntax.Parse(p.config.When), readsHeader) == nil
 }

@@ -18,8 +18,8 @@ import (
 // keepFlatBytes bounds the buffer of flat values that is kept for the next record.
 const keepFlatBytes = 1 << 20
 
-// HashKeyCheck returns a short text by which nodes can compare their values of hashKey without
-// revealing them. It is "" for a mapping that has no such key.
+// HashKeyCheck returns a short text with which nodes can compare their values of hashKey without
+// revealing them. It returns "" for a mapping that has no hashKey.
 func HashKeyCheck(c *Config) string {
 	if c.HashKey == "" {
 		return ""
@@ -58,19 +58,24 @@ func (p *Program) transformFields(fields []typed.Field, rows *sinks.Rows) (_ []t
 	return fields, err
 }
 
-// checkKey refuses a row whose key the transforms have made useless.
+// checkKey refuses a row whose key no longer identifies it after the transforms.
 func (p *Program) checkKey(fields []typed.Field, rows *sinks.Rows) error {
-	hasPlainKey := p.config.DecodesFields() && rows.DeleteOnNil && len(p.unwrapper.Key) == 0 && p.run.rec.Key != nil
+	deletesByDecodedKey := p.config.DecodesFields() && rows.DeleteOnNil
+	hasPlainKey := deletesByDecodedKey && len(p.unwrapper.Key) == 0 && p.run.rec.Key != nil
 	if !slices.ContainsFunc(fields, func(f typed.Field) bool { return f.Masked || (f.Hashed && hasPlainKey) }) {
 		return nil
 	}
 	columns := p.openKeyColumns(rows)
+	fillsWholeKey := hasPlainKey && len(columns) == 1
 	for _, column := range columns {
-		switch f := fieldFor(fields, column); {
-		case f == nil:
-		case f.Masked:
+		f := fieldFor(fields, column)
+		if f == nil {
+			continue
+		}
+		if f.Masked {
 			return transform.MaskedKey(column)
-		case f.Hashed && hasPlainKey && len(columns) == 1 && !p.hashesPlainKey(column):
+		}
+		if f.Hashed && fillsWholeKey && !p.hashesPlainKey(column) {
 			return fmt.Errorf("key column %q is hashed under another name of its field, so a tombstone, which has no field names, would not match its row: "+
 				"list the field in mapping.hash under the name that fills this column", column)
 		}
@@ -78,7 +83,7 @@ func (p *Program) checkKey(fields []typed.Field, rows *sinks.Rows) error {
 	return nil
 }
 
-// hashesPlainKey tells whether a key that is a single value is hashed for a column.
+// hashesPlainKey reports whether a key that is a single value is hashed for a column.
 func (p *Program) hashesPlainKey(column string) bool {
 	key := typed.Field{Name: []byte(column)}
 	p.run.transformer.Column(&key)
@@ -101,8 +106,8 @@ func fieldFor(fields []typed.Field, column string) *typed.Field {
 	return nil
 }
 
-// rowPlace returns the place in the record of the object that makes the current row. An object that
-// an expression has built counts as a record of its own.
+// rowPlace returns the place in the record of the object from which the current row is built. An
+// object that an expression has built counts as a record of its own.
 func (p *Program) rowPlace() *transform.Place {
 	if place := p.itemOrigin().place; place != nil && p.value == nil {
 		return place
@@ -113,13 +118,14 @@ func (p *Program) rowPlace() *transform.Place {
 // transformValue applies the transforms to the value of a row, for a sink that writes it whole.
 func (p *Program) transformValue(row *sinks.Row, rows *sinks.Rows) (err error) {
 	isOwnValue := p.value == nil || bytes.Equal(row.Value, row.Record.Value)
+	fieldsAreOfValue := isOwnValue || !p.event.unwrapped || p.item.exists
 	switch {
 	case row.Value == nil:
 		return nil
 	case rows.ColumnsOnly:
 		row.Value = []byte{}
 		return nil
-	case p.HasFields() && (isOwnValue || !p.event.unwrapped || p.item.there):
+	case p.HasFields() && fieldsAreOfValue:
 		return p.storeFlat(row)
 	}
 	if row.Value, err = p.run.transformer.Document(p.rowPlace(), row.Value); err == nil {
@@ -157,7 +163,8 @@ func (p *Program) storeFlat(row *sinks.Row) error {
 	return nil
 }
 
-// rawValueWarnings names the expressions that use the undecoded value of a mapping which hides fields.
+// rawValueWarnings returns a warning for each expression that uses the undecoded value, if the
+// mapping hides fields.
 func rawValueWarnings(c *Config) (warnings []string) {
 	if !c.Hides() {
 		return nil

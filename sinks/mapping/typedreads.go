@@ -22,11 +22,13 @@ type typedRead struct {
 	names []string
 }
 
-// findTypedReads leaves out row.NAME, which takes the field as it is.
+// findTypedReads lists the columns that are typed reads. It omits row.NAME, whose shortcut copies
+// the field with its type.
 func findTypedReads(p *Program) (reads []typedRead) {
 	for i, name := range p.names {
 		read := typedRead{column: i}
-		if p.HasFields() && read.parse(p.declared[name].syntax) && (read.root != "row" || len(read.names) > 1) {
+		isPath := p.HasFields() && read.parse(p.declared[name].syntax)
+		if isPath && (read.root != "row" || len(read.names) > 1) {
 			reads = append(reads, read)
 		}
 	}
@@ -54,7 +56,8 @@ func (t *typedRead) parse(n ast.Node) bool {
 	return t.root == "item" || t.root == "row"
 }
 
-// schemaOf returns the schema of the value that a column has read in the current row, or nil.
+// schemaIn returns the schema of the value that the column has read in the current row of p, or
+// nil.
 func (t *typedRead) schemaIn(p *Program) (schema *typed.Schema) {
 	names := t.names
 	switch t.root {

@@ -13,8 +13,8 @@ import (
 // nameBytes is the charge for one noted name.
 const nameBytes = 64
 
-// named is a decoded record, or one of its members. The record is known by its map's address, so
-// the map needs no key that expressions would see.
+// named is a decoded record, or one of its members. The record is identified by the address of its
+// map, so the map needs no extra key that expressions would see.
 type named struct {
 	record unsafe.Pointer
 	member string
@@ -26,7 +26,8 @@ func namedOf(record map[string]any, member string) named {
 
 func addressOf(object map[string]any) unsafe.Pointer { return reflect.ValueOf(object).UnsafePointer() }
 
-// wantsNames tells whether a mapping may call typeName. Others do not pay for the names.
+// wantsNames reports whether a mapping may call typeName. Other mappings avoid the cost of
+// recording names.
 func wantsNames(c *Config) bool {
 	calls := func(c Column) bool { return strings.Contains(c.Value, "typeName") }
 	return calls(Column{Value: c.When + c.Each + c.Value}) || slices.ContainsFunc(c.Columns, calls)

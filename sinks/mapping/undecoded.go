@@ -8,24 +8,27 @@ import (
 	"forebay/sinks/internal/envelope"
 )
 
-// Of consecutive records of one topic, the first examinedRecords are all examined, and then one in
-// examineEvery. That is a prime, so that records which alternate in a pattern are all represented.
+// Among consecutive records of one topic, the first examinedRecords are all examined, and after
+// that one in examineEvery. The latter is a prime, so that every kind of record in a repeating
+// pattern is examined.
 const examinedRecords, examineEvery = 128, 17
 
 // changeWatch finds Debezium's events among the records that a mapping reads without "unwrap".
 type changeWatch struct {
 	detector envelope.Detector
-	// topic is that of the last record, and records counts the consecutive ones that it has had.
+	// topic is the topic of the last record, and records counts its consecutive records.
 	topic   string
 	records int
-	// reported is true if one of those has revealed Debezium, so the others need no check.
+	// reported is true once one of those records was recognized, so the others need no check.
 	reported bool
 }
 
-// examines counts a record, and tells whether to look for Debezium in it.
+// examines counts a record, and reports whether to check it for signs of Debezium.
 func (w *changeWatch) examines(topic string) bool {
 	if topic != w.topic {
-		w.topic, w.records, w.reported = topic, 0, false
+		w.topic = topic
+		w.records = 0
+		w.reported = false
 	}
 	w.records++
 	return !w.reported && (w.records <= examinedRecords || w.records%examineEvery == 0)

@@ -17,8 +17,8 @@ type unpinned struct {
 	// rest is the index of the rest column, or -1.
 	rest    int
 	objects rest.Builder
-	// silent has the fields that need no further notice: those that an expression reads, and
-	// those that were reported. reported counts the latter.
+	// silent contains the fields that need no further notice, because an expression reads them or
+	// because they were already reported. reported counts the latter.
 	silent   map[string]bool
 	reported int
 }
@@ -33,15 +33,17 @@ func newUnpinned(p *Program) *unpinned {
 	return u
 }
 
-// take lists such fields in Row.Fields. They have their values only if there is a rest
+// take lists the unpinned fields in Row.Fields. They carry their values only if there is a rest
 // column, because a sink must not store them anywhere else.
 func (u *unpinned) take(row *sinks.Row, rows *sinks.Rows) error {
 	p := u.program
 	if u.rest >= 0 {
 		row.Cells[u.rest] = typed.Value{Class: typed.Absent}
 	}
+	if row.Delete {
+		return nil
+	}
 	switch {
-	case row.Delete:
 	case u.rest >= 0:
 		if err := u.keep(row, rows); err != nil {
 			return fmt.Errorf("mapping rest: %w", p.run.reason(err))

@@ -22,7 +22,8 @@ const (
 func givesChanges(c *Config) bool { return c.Unwrap == unwrapDebezium || c.Unwrap == unwrapFlat }
 
 // OfSameEvents compiles other columns for the records that m maps, with the same events and schema
-// registries. If the columns read source, the result leaves out tombstones, as a "when" would.
+// registries. If the columns read source, the result skips tombstones, as it would if "when" read
+// source.
 func OfSameEvents(m sinks.Mapper, columns []Column) (*Program, error) {
 	p, ok := m.(*Program)
 	if !ok {
@@ -60,23 +61,24 @@ func checkUnwrap(c *Config, report setting.Report) {
 	}
 }
 
-// ValueReplacesEvent tells whether the mapping has both events and "value". A row's fields are
-// then those of the event, and not those of its value.
+// ValueReplacesEvent reports whether the mapping has both events and "value". In that case, a
+// row's fields come from the event instead of the row's value.
 func (p *Program) ValueReplacesEvent() bool { return p.Unwraps() && p.value != nil }
 
-// unwrapper is the part of a Program that reads events: the fields of a record together with its key,
-// from an envelope or by a schema.
+// unwrapper is the part of a Program that reads events. An event is the fields of a record
+// together with its key, taken from an envelope or decoded with a schema.
 type unwrapper struct {
 	program *Program
 	reader  envelope.Reader
-	// Event is that of the current record.
+	// Event is the event in the current record.
 	envelope.Event
 	variables
 	// decoder is nil under "unwrap".
 	decoder *fieldDecoder
 }
 
-// newUnwrapper returns nil for a mapping without events. It adds to the shortcuts.
+// newUnwrapper returns nil for a mapping without events. It must run after newShortcuts, because
+// it replaces some shortcuts.
 func newUnwrapper(p *Program) *unwrapper {
 	if !p.Unwraps() {
 		return nil
@@ -85,7 +87,8 @@ func newUnwrapper(p *Program) *unwrapper {
 	if p.config.DecodesFields() {
 		// With include, a renamed field is not stored either.
 		u.decoder = &fieldDecoder{run: &p.run, hides: p.config.Hides() && len(p.config.Include) == 0}
-		u.reader.Decode, u.decoder.reader.Watcher = u.decoder.decode, u.decoder
+		u.decoder.reader.Watcher = u.decoder
+		u.reader.Decode = u.decoder.decode
 	} else {
 		u.reader = envelope.Reader{
 			Debezium: p.config.Unwrap == unwrapDebezium, Flattened: p.config.Unwrap == unwrapFlat, Avro: p.run.connectAvro,
@@ -95,7 +98,7 @@ func newUnwrapper(p *Program) *unwrapper {
 	return u
 }
 
-// evaluate takes the place of evaluate if the mapping has events.
+// evaluate replaces [Program.evaluate] if the mapping has events.
 func (u *unwrapper) evaluate(rec *record.Record, rows *sinks.Rows) error {
 	p := u.program
 	keyed := rows.Keyed || rows.DeleteOnNil
@@ -107,9 +110,13 @@ func (u *unwrapper) evaluate(rec *record.Record, rows *sinks.Rows) error {
 	if err := u.read(rec, keyed); err != nil {
 		return u.wrapError(err)
 	}
-	// A tombstone repeats the delete before it. It has no source, so "when" may judge it wrongly.
-	if u.Tombstone && u.reader.Debezium && (!keyed || rec.Key == nil || u.reads[p.when].Identifiers["source"]) {
-		return nil
+	// Debezium's tombstone repeats the preceding delete event, so skipping it loses nothing. It has
+	// no source, so a "when" that reads source could misjudge it.
+	if u.Tombstone && u.reader.Debezium {
+		canDelete := keyed && rec.Key != nil
+		if !canDelete || u.reads[p.when].Identifiers["source"] {
+			return nil
+		}
 	}
 	if !u.early {
 		if keep, err := u.keeps(); !keep {
@@ -123,7 +130,8 @@ func (u *unwrapper) evaluate(rec *record.Record, rows *sinks.Rows) error {
 		return p.addItems(rows)
 	}
 	row := rows.Add(rec)
-	if row.Delete = p.event.deletes; row.Delete || u.passesTombstone(rows) {
+	row.Delete = p.event.deletes
+	if row.Delete || u.passesTombstone(rows) {
 		row.Value = nil
 	}
 	if err := p.fillRow(row, rows); err != nil {
@@ -156,10 +164,11 @@ func (u *unwrapper) read(rec *record.Record, keyed bool) (err error) {
 	}
 	p.event = event{unwrapped: true, fields: u.Row, op: u.Op, deletes: keyed && u.Op == sinks.OpDelete, typeName: u.Type}
 	if p.event.deletes && len(u.Key) > 0 {
-		// "before" may have zeros for its other fields, which would name the wrong row.
+		// "before" may contain zeros in its other fields, which would identify the wrong row.
 		p.event.fields = u.Key
 	}
-	u.bound, u.source = false, typed.Value{Class: typed.JSON, Bytes: u.Source}
+	u.bound = false
+	u.source = typed.Value{Class: typed.JSON, Bytes: u.Source}
 	if u.Source == nil {
 		u.source.Bytes = typed.OfText("{}").Bytes
 	}
@@ -167,7 +176,8 @@ func (u *unwrapper) read(rec *record.Record, keyed bool) (err error) {
 	return nil
 }
 
-// keeps evaluates "when". One that was written without deletes in mind would leave them out.
+// keeps evaluates "when". It refuses a delete if the condition reads a field that the delete
+// lacks, because such a condition would silently drop deletes.
 func (u *unwrapper) keeps() (bool, error) {
 	p := u.program
 	keep, err := p.keeps()
@@ -182,18 +192,19 @@ func (u *unwrapper) keeps() (bool, error) {
 	return false, err
 }
 
-// whenNeedsRow tells whether "when" gets as far as reading row, for this event. It spoils row.
+// whenNeedsRow reports whether "when" reads row for the current event. It overwrites that
+// variable, so the event cannot be evaluated afterwards.
 func (u *unwrapper) whenNeedsRow() bool {
 	p := u.program
 	if p.bind(p.when) != nil {
 		return false
 	}
-	p.env["row"] = false // reading a field of it fails, even by ?.
+	p.env["row"] = false // reading a field of a bool fails, even with ?.
 	_, err := p.interpret(p.when)
 	return err != nil
 }
 
-// check refuses what "when" has kept and no row can stand for.
+// check refuses an event that "when" has kept, but that no row can represent.
 func (u *unwrapper) check(rows *sinks.Rows) error {
 	p := u.program
 	switch {
@@ -202,6 +213,7 @@ func (u *unwrapper) check(rows *sinks.Rows) error {
 	case u.Op == envelope.OpMessage:
 		return errors.New(`the event is a message, which does not change a row: skip it with when = 'op != "m"'`)
 	case u.passesTombstone(rows):
+		return nil
 	case u.Tombstone && !p.GivesChanges() && !rows.DeleteOnNil:
 		return errors.New(`the record is a tombstone: skip it with when = 'op != "d"', or set deleteOnNil for an upsert table`)
 	case (p.event.deletes || u.Tombstone) && len(p.event.fields) == 0:
@@ -210,33 +222,35 @@ func (u *unwrapper) check(rows *sinks.Rows) error {
 	return nil
 }
 
-// passesTombstone tells whether the current record is a tombstone that the sink stores as one.
+// passesTombstone reports whether the current record is a tombstone that the sink stores as one.
 func (u *unwrapper) passesTombstone(rows *sinks.Rows) bool {
 	return u.Tombstone && rows.StoresNil && u.program.config.DecodesFields()
 }
 
-// nameKey gives a key that is no struct to the only column of the sink's key.
+// nameKey assigns a key that is not a struct to the only column of the sink's key.
 func (u *unwrapper) nameKey(rows *sinks.Rows) error {
 	p := u.program
 	open, key := p.openKeyColumns(rows), u.PlainKey
 	switch {
-	case len(open) == 0 && len(rows.KeyNames) > 0: // expressions give the key
+	case len(open) == 0 && len(rows.KeyNames) > 0:
+		return nil // expressions compute the whole key
 	case key.IsNil() && FileFormat(&p.config) != "" && p.run.rec.Key != nil:
 		return errors.New("the record is a delete, but its key is neither JSON nor text: set mapping.keySchemaFile")
 	case len(open) != 1 || key.IsNil():
 		return errors.New("the record is a delete, but its key is not a struct: " +
 			"set the sink's key to the single column that the record's key contains, or compute the key columns in mapping.columns")
-	default:
-		field := typed.Field{Name: []byte(open[0]), Value: key, Key: true}
-		if field.Schema = u.PlainKeySchema; field.Schema != nil {
-			field.Kind = field.Schema.Column
-		}
-		p.event.fields, p.event.hasPlainKey = []typed.Field{field}, true
 	}
+	field := typed.Field{Name: []byte(open[0]), Value: key, Key: true, Schema: u.PlainKeySchema}
+	if field.Schema != nil {
+		field.Kind = field.Schema.Column
+	}
+	p.event.fields = []typed.Field{field}
+	p.event.hasPlainKey = true
 	return nil
 }
 
-// finish serves the sinks that keep no row by key, and those that write the value.
+// finish adapts a row for sinks that do not update rows by key, and for sinks that write the row's
+// value.
 func (u *unwrapper) finish(row *sinks.Row, rows *sinks.Rows) error {
 	p := u.program
 	for i := 0; i < len(row.Cells) && p.IsCopy(); i++ {
@@ -247,14 +261,16 @@ func (u *unwrapper) finish(row *sinks.Row, rows *sinks.Rows) error {
 			return err
 		}
 	}
-	if isFlat := p.transforms != nil; isFlat || rows.ColumnsOnly || p.value != nil || row.Delete || u.passesTombstone(rows) {
+	isAlreadyBuilt := p.transforms != nil || p.value != nil
+	needsNoValue := rows.ColumnsOnly || row.Delete || u.passesTombstone(rows)
+	if isAlreadyBuilt || needsNoValue {
 		return nil
 	}
 	return p.storeFlat(row)
 }
 
-// decodeList reads a list of decimals or times without a schema, by its column's stated type. A
-// sink that keeps lists as JSON would store base64 and bare numbers.
+// decodeList decodes a list of decimals or times that has no schema, using the stated type of its
+// column. Otherwise a sink that stores lists as JSON would store base64 and bare numbers.
 func (u *unwrapper) decodeList(column int, cell *typed.Value) error {
 	p := u.program
 	if !cell.Connect || cell.Class != typed.JSON {

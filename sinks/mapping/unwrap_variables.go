@@ -13,12 +13,12 @@ import (
 	"forebay/sinks/mapping/internal/syntax"
 )
 
-// variables says what the expressions need of row, op, source and recordType.
+// variables describes how the expressions use row, op, source and recordType.
 type variables struct {
 	reads map[*vm.Program]*syntax.RowReads
 	all   *syntax.RowReads
-	// early is true if "when" needs none of them. It can then leave out records that are no
-	// events.
+	// early is true if "when" reads none of these variables. It then runs before the event is read,
+	// so it can skip records that are not events.
 	early bool
 	// source and bound belong to the current record.
 	source typed.Value
@@ -28,7 +28,8 @@ type variables struct {
 	members   []*typed.Schema
 }
 
-// HidesDeletes tells whether a mapping gives change events, and no column has their operation.
+// HidesDeletes reports whether a mapping produces change events, although no column stores their
+// operation.
 func HidesDeletes(c *Config) bool {
 	if !givesChanges(c) {
 		return false
@@ -44,8 +45,9 @@ func HidesDeletes(c *Config) bool {
 	return !reads.Identifiers["op"]
 }
 
-// analyzeExpressions also lets a column that is just row.NAME take the field as it is. So a renamed
-// field keeps its type, and stays unchanged if it is.
+// analyzeExpressions finds the variables and fields that each expression reads. It also gives a
+// column that is just row.NAME a shortcut that copies the field, so that a renamed field keeps its
+// type, and an unchanged value remains marked as unchanged.
 func (u *unwrapper) analyzeExpressions() variables {
 	p := u.program
 	v := variables{reads: map[*vm.Program]*syntax.RowReads{}, all: syntax.NewRowReads()}
@@ -58,7 +60,9 @@ func (u *unwrapper) analyzeExpressions() variables {
 	}
 	analyze(p.when, syntax.Parse(p.config.When))
 	used := v.all.Identifiers
-	v.early = !used["row"] && !used["op"] && !used["source"] && !used["recordType"]
+	v.early = !slices.ContainsFunc([]string{"row", "op", "source", "recordType"}, func(name string) bool {
+		return used[name]
+	})
 	analyze(p.each, syntax.Parse(p.config.Each))
 	analyze(p.value, syntax.Parse(p.config.Value))
 	for i, column := range p.names {
@@ -79,8 +83,8 @@ func (u *unwrapper) analyzeExpressions() variables {
 	return v
 }
 
-// bind sets the variables of an event for an expression. It refuses one that would read a
-// value which the event leaves out.
+// bind sets the variables of the event for an expression. It refuses the record if the expression
+// would read a value that the event omits.
 func (u *unwrapper) bind(program *vm.Program) (err error) {
 	p := u.program
 	fields := p.event.fields
@@ -93,7 +97,9 @@ func (u *unwrapper) bind(program *vm.Program) (err error) {
 		return nil
 	}
 	recordType := p.event.recordType()
-	u.bound, p.env["op"], p.env["recordType"] = true, string(u.Op), recordType.Plain()
+	u.bound = true
+	p.env["op"] = string(u.Op)
+	p.env["recordType"] = recordType.Plain()
 	if u.all.Identifiers["row"] {
 		if p.env["row"], err = u.rowVariable(); err != nil {
 			return err
@@ -126,7 +132,8 @@ func (u *unwrapper) rowVariable() (row map[string]any, err error) {
 	return row, err
 }
 
-// schemaOf describes an event's fields as one struct. Most events have the fields of the one before.
+// schemaOf describes an event's fields as one struct. It reuses the last result, because most
+// events have the same fields as the previous one.
 func (u *unwrapper) schemaOf(fields []typed.Field) *typed.Schema {
 	members := u.members[:0]
 	for i := range fields {
@@ -134,7 +141,8 @@ func (u *unwrapper) schemaOf(fields []typed.Field) *typed.Schema {
 			members = append(members, fields[i].Schema)
 		}
 	}
-	if u.members = members; !slices.Equal(members, u.described.Members()) {
+	u.members = members
+	if !slices.Equal(members, u.described.Members()) {
 		u.described = typed.StructOf(slices.Clone(members))
 	}
 	return u.described

@@ -36,7 +36,7 @@ func ofDigits(digits string) typed.Value {
 	return typed.Value{Class: typed.Decimal, Bytes: typed.OfText(digits).Bytes}
 }
 
-// variable undoes cell. The result shares no memory with v. Times become text.
+// variable is the inverse of cell. The result shares no memory with v, and times become text.
 func (r *evaluation) variable(v *typed.Value) (any, error) {
 	if err := r.account.PayBytes(len(v.Bytes)); err != nil {
 		return nil, err
@@ -62,8 +62,9 @@ func (r *evaluation) scalar(v *typed.Value) any {
 	return v.Plain()
 }
 
-// released returns a cell as Map has promised it: a fraction is a finite float64, and nothing
-// becomes text unasked. plain is the result of Value.Plain.
+// released converts a cell to the form that Map has always returned: a fraction is a finite
+// float64, and lists and maps are refused instead of becoming text. plain is the result of
+// Value.Plain.
 func released(cell *typed.Value, plain any) (any, error) {
 	switch {
 	case cell.Class == typed.Float && !notation.IsFinite(cell.Float):
