@@ -1,7 +1,6 @@
 package mapping
 
 import (
-	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -65,22 +64,4 @@ func (lib textLibrary) find(a ...any) (any, error) {
 		return -1, nil
 	}
 	return utf8.RuneCountInString(s[:at]), nil
-}
-
-// findType returns the result type of find for the types of its two arguments.
-func findType(args []reflect.Type) (reflect.Type, error) {
-	if len(args) == 2 && args[0] != nil && args[1] != nil {
-		in, part := args[0].Kind(), args[1].Kind()
-		mayBeList := in == reflect.Interface || in == reflect.Slice
-		mayBeText := func(t reflect.Type) bool {
-			return t.Kind() == reflect.String || t.Kind() == reflect.Interface || t == reflect.TypeFor[[]byte]()
-		}
-		switch {
-		case part == reflect.Bool, part == reflect.Interface && mayBeList:
-			return reflect.TypeFor[any](), nil
-		case mayBeText(args[0]) && mayBeText(args[1]):
-			return reflect.TypeFor[int](), nil
-		}
-	}
-	return nil, errors.New(`expected find(text, text), or find(list, predicate) as in find(list, # == "a")`)
 }

@@ -7,6 +7,7 @@ import (
 
 	"forebay/sinks/mapping/internal/budget"
 	"forebay/sinks/mapping/internal/notation"
+	"forebay/sinks/mapping/internal/reason"
 )
 
 // nilAdvice ends the error of a conversion function that has received nil.
@@ -29,7 +30,7 @@ func (r *evaluation) toInt(v any) (any, error) {
 		if n, fits := d.Scaled(0, false); fits {
 			return n, r.account.PayWork(len(v.digits) / budget.ReadUnit)
 		}
-		return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", private(v.float))
+		return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", reason.Number(v.float))
 	case int:
 		return v, nil
 	case uint8:
@@ -38,7 +39,7 @@ func (r *evaluation) toInt(v any) (any, error) {
 		if fitsInt(v) {
 			return int(v), nil
 		}
-		return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", private(v))
+		return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", reason.Number(v))
 	case string:
 		n, err := strconv.ParseInt(v, 10, 64)
 		if paid := r.account.PayWork(len(v) / budget.ReadUnit); paid != nil {
@@ -46,16 +47,16 @@ func (r *evaluation) toInt(v any) (any, error) {
 		}
 		switch {
 		case errors.Is(err, strconv.ErrRange):
-			return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", quoteBrief(v))
+			return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", reason.Quote(v))
 		case err != nil:
 			if _, ok := notation.ParseDecimal(v); ok {
-				return nil, fmt.Errorf("int(%s): not an integer: use scaled(x, 0) to round it, or float(x) to keep the fraction", quoteBrief(v))
+				return nil, fmt.Errorf("int(%s): not an integer: use scaled(x, 0) to round it, or float(x) to keep the fraction", reason.Quote(v))
 			}
-			return nil, fmt.Errorf("int(%s): not an integer", quoteBrief(v))
+			return nil, fmt.Errorf("int(%s): not an integer", reason.Quote(v))
 		}
 		return int(n), nil
 	case bigInt:
-		return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", quoteBrief(string(v)))
+		return nil, fmt.Errorf("int(%s): the number does not fit in 64 bits", reason.Quote(string(v)))
 	}
 	return nil, fmt.Errorf("int(…) expects a number or text, but received %s", typeName(v))
 }
@@ -85,7 +86,7 @@ func (r *evaluation) toFloat(v any) (any, error) {
 			return nil, paid
 		}
 		if err != nil || (!notation.IsFinite(f) && !r.rules.Strict) {
-			return nil, fmt.Errorf("float(%s): not a finite number", quoteBrief(v))
+			return nil, fmt.Errorf("float(%s): not a finite number", reason.Quote(v))
 		}
 		return f, nil
 	}

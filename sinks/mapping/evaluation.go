@@ -17,6 +17,7 @@ import (
 	"forebay/sinks/mapping/internal/budget"
 	"forebay/sinks/mapping/internal/guard"
 	"forebay/sinks/mapping/internal/notation"
+	"forebay/sinks/mapping/internal/reason"
 	"forebay/sinks/mapping/internal/schemaset"
 	"forebay/sinks/registry"
 )
@@ -266,7 +267,7 @@ func checkedInt(op byte, x, y int) (any, error) {
 		ok = x == 0 || (z/x == y && !negatesMin)
 	}
 	if !ok {
-		return nil, fmt.Errorf("%s %c %s does not fit in 64 bits", private(x), op, private(y))
+		return nil, fmt.Errorf("%s %c %s does not fit in 64 bits", reason.Number(x), op, reason.Number(y))
 	}
 	return z, nil
 }

@@ -10,6 +10,7 @@ import (
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks"
 	"forebay/sinks/internal/rest"
+	"forebay/sinks/mapping/internal/reason"
 )
 
 // HasFields implements [sinks.RowsMapper].
@@ -98,7 +99,7 @@ func (f *filler) mapFields(object map[string]any) ([]typed.Field, error) {
 	for i, name := range memberNames(object, schema) {
 		v, err := p.run.cell(object[name])
 		if err != nil {
-			return nil, fmt.Errorf("field %s: %w", quoteBrief(name), err)
+			return nil, fmt.Errorf("field %s: %w", reason.Quote(name), err)
 		}
 		field := typed.Field{Name: []byte(name), Value: v}
 		member := schema.Member(i, field.Name)
@@ -211,18 +212,24 @@ func (f *filler) fill(row *sinks.Row, fields []typed.Field, notesTaken bool) err
 	if ambiguous {
 		to, err = f.open.Match(fields)
 	}
-	keepsNames := f.rest >= 0 && (ambiguous || f.all.Inexact()) // for the values that go into the rest
+	// A value that ends up in the rest column is stored under the name that the record gave it.
+	keepsNames := f.rest >= 0 && (ambiguous || f.all.Inexact())
 	for i, column := range to {
-		if column >= 0 {
-			cells[column] = fields[i].Value
-			if notesTaken && (hasAttributes(&fields[i]) || (keepsNames && string(fields[i].Name) != f.names[column])) {
-				if len(row.Taken) == 0 {
-					row.Taken = append(row.Taken, make([]typed.Field, len(f.names))...)
-				}
-				row.Taken[column] = fields[i]
+		if column < 0 {
+			if !ambiguous || !f.computed[typed.Fold(string(fields[i].Name))] {
+				row.Fields = append(row.Fields, fields[i])
 			}
-		} else if !ambiguous || !f.computed[typed.Fold(string(fields[i].Name))] {
-			row.Fields = append(row.Fields, fields[i])
+			continue
+		}
+		cells[column] = fields[i].Value
+		if !notesTaken {
+			continue
+		}
+		if hasAttributes(&fields[i]) || (keepsNames && string(fields[i].Name) != f.names[column]) {
+			if len(row.Taken) == 0 {
+				row.Taken = append(row.Taken, make([]typed.Field, len(f.names))...)
+			}
+			row.Taken[column] = fields[i]
 		}
 	}
 	for _, i := range f.origins {

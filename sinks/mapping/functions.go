@@ -12,6 +12,7 @@ import (
 
 	"forebay/sinks/mapping/internal/budget"
 	"forebay/sinks/mapping/internal/guard"
+	"forebay/sinks/mapping/internal/reason"
 )
 
 // function is one function that expressions can call. types holds a pointer to each accepted
@@ -51,7 +52,7 @@ func (r *evaluation) functions() []function {
 		fn("repeat", texts.repeat, new(func(any, int) string)),
 		fn("join", texts.join, new(func(any) string), new(func(any, string) string)),
 		fn("substring", texts.substring, new(func(any, int) string), new(func(any, int, int) string)),
-		{name: guard.FindName, call: texts.find, result: findType},
+		{name: guard.FindName, call: texts.find, result: guard.FindType},
 		fn("keys", mapKeys, new(func(any) []any)),
 		fn("values", mapValues, new(func(any) []any)),
 		fn("parseTime", r.parseTime, new(func(any) int), new(func(any, string) int)),
@@ -91,7 +92,7 @@ func (f function) option() expr.Option {
 	call := func(a ...any) (any, error) {
 		v, err := f.call(a...)
 		if err != nil {
-			return nil, ownError{err}
+			return nil, reason.Marked{Err: err}
 		}
 		return v, nil
 	}

@@ -14,6 +14,7 @@ import (
 	"forebay/sinks/mapping/internal/budget"
 	"forebay/sinks/mapping/internal/guard"
 	"forebay/sinks/mapping/internal/notation"
+	"forebay/sinks/mapping/internal/reason"
 )
 
 // numberLibrary implements the functions that parse numbers or compute with them.
@@ -23,11 +24,11 @@ type numberLibrary struct{ run *evaluation }
 // silently or has the wrong result type.
 func (lib numberLibrary) functions() []function {
 	return []function{
-		{name: "max", call: lib.aggregate("max"), result: extremeType("max")},
-		{name: "min", call: lib.aggregate("min"), result: extremeType("min")},
-		{name: "mean", call: lib.aggregate("mean"), result: averageType("mean")},
-		{name: "median", call: lib.aggregate("median"), result: averageType("median")},
-		{name: "abs", call: abs, result: exprBuiltin("abs").Validate},
+		{name: "max", call: lib.aggregate("max"), result: guard.ExtremeType("max")},
+		{name: "min", call: lib.aggregate("min"), result: guard.ExtremeType("min")},
+		{name: "mean", call: lib.aggregate("mean"), result: guard.AverageType("mean")},
+		{name: "median", call: lib.aggregate("median"), result: guard.AverageType("median")},
+		{name: "abs", call: abs, result: guard.Builtin("abs").Validate},
 		{name: "bitshl", call: shiftLeft, types: signatures(new(func(int, int) int))},
 		{name: "scaled", call: lib.scaled, types: signatures(new(func(any, int) int))},
 		{name: guard.NegateName, call: lib.negate, types: signatures(new(func(any) any))},
@@ -38,39 +39,9 @@ func (lib numberLibrary) functions() []function {
 	}
 }
 
-func exprBuiltin(name string) *builtin.Function { return builtin.Builtins[builtin.Index[name]] }
-
-// extremeType computes the result type of max and min. expr uses the type of the first argument,
-// which would make max(0, 1.5) an integer.
-func extremeType(name string) func([]reflect.Type) (reflect.Type, error) {
-	return func(args []reflect.Type) (reflect.Type, error) {
-		if _, err := exprBuiltin(name).Validate(args); err != nil {
-			return nil, err
-		}
-		result := reflect.TypeFor[int]()
-		for _, arg := range args {
-			switch {
-			case arg == nil || arg.Kind() == reflect.Interface || arg.Kind() == reflect.Slice:
-				return reflect.TypeFor[any](), nil
-			case arg.Kind() == reflect.Float64:
-				result = arg
-			}
-		}
-		return result, nil
-	}
-}
-
-// averageType computes the result type of mean and median. It is always float.
-func averageType(name string) func([]reflect.Type) (reflect.Type, error) {
-	return func(args []reflect.Type) (reflect.Type, error) {
-		_, err := exprBuiltin(name).Validate(args)
-		return reflect.TypeFor[float64](), err
-	}
-}
-
 // aggregate meters the builtin with this name. The result is a number, or nil for no input.
 func (lib numberLibrary) aggregate(name string) func(...any) (any, error) {
-	f := exprBuiltin(name).Func
+	f := guard.Builtin(name).Func
 	return func(a ...any) (any, error) {
 		for i, arg := range a {
 			_, err := lib.run.read(arg)
@@ -107,7 +78,7 @@ func (lib numberLibrary) negate(a ...any) (any, error) {
 	switch v := widened(a[0]).(type) {
 	case int:
 		if v == math.MinInt {
-			return nil, fmt.Errorf("-(%s) does not fit in 64 bits", private(v))
+			return nil, fmt.Errorf("-(%s) does not fit in 64 bits", reason.Number(v))
 		}
 		return -v, nil
 	case float64:
@@ -124,7 +95,7 @@ func abs(a ...any) (any, error) {
 		return nil, fmt.Errorf("abs(…) expects a number, but received %s", typeName(a[0]))
 	}
 	if a[0] == math.MinInt {
-		return nil, fmt.Errorf("abs(%s) does not fit in 64 bits", private(a[0]))
+		return nil, fmt.Errorf("abs(%s) does not fit in 64 bits", reason.Number(a[0]))
 	}
 	return builtin.Abs(a[0]), nil
 }
@@ -136,9 +107,9 @@ func shiftLeft(a ...any) (any, error) {
 	case !xInt || !byInt:
 		return nil, fmt.Errorf("bitshl(…) expects integers, but received %s and %s", typeName(a[0]), typeName(a[1]))
 	case by < 0:
-		return nil, fmt.Errorf("bitshl(…, %s): the count is negative", private(by))
+		return nil, fmt.Errorf("bitshl(…, %s): the count is negative", reason.Number(by))
 	case x<<by>>by != x:
-		return nil, fmt.Errorf("bitshl(%s, %s) does not fit in 64 bits", private(x), private(by))
+		return nil, fmt.Errorf("bitshl(%s, %s) does not fit in 64 bits", reason.Number(x), reason.Number(by))
 	}
 	return x << by, nil
 }
@@ -242,11 +213,11 @@ func (lib numberLibrary) scaled(a ...any) (any, error) {
 	}
 	d, ok := notation.ParseDecimal(digits)
 	if !ok {
-		return nil, fmt.Errorf("scaled(%s, …): not a decimal number", quoteBrief(digits))
+		return nil, fmt.Errorf("scaled(%s, …): not a decimal number", reason.Quote(digits))
 	}
 	n, ok := d.Scaled(places, true)
 	if !ok {
-		return nil, fmt.Errorf("scaled(%s, …): the result does not fit in 64 bits; use fewer decimal places", quoteBrief(digits))
+		return nil, fmt.Errorf("scaled(%s, …): the result does not fit in 64 bits; use fewer decimal places", reason.Quote(digits))
 	}
 	return n, nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/mapping/internal/guard"
+	"forebay/sinks/mapping/internal/reason"
 	"forebay/sinks/mapping/internal/schemaset"
 	"forebay/sinks/registry"
 )
@@ -98,7 +99,7 @@ func (r *evaluation) schema(from string, id registry.Ref, isKey bool) (*registry
 	}
 	client, err := r.schemas.Client(from)
 	if err != nil {
-		r.missing = schemaset.Unresolvable(fmt.Errorf("the mapping refers to the registry %s: %w", quoteBrief(from), err))
+		r.missing = schemaset.Unresolvable(fmt.Errorf("the mapping refers to the registry %s: %w", reason.Quote(from), err))
 		return nil, r.missing
 	}
 	schema := client.CachedRef(id)

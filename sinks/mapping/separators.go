@@ -9,6 +9,7 @@ import (
 	"forebay/internal/notice"
 	"forebay/internal/typed"
 	"forebay/sinks/mapping/internal/notation"
+	"forebay/sinks/mapping/internal/reason"
 )
 
 // parseNumber implements parseNumber(text, decimal[, thousands]). An empty cell gives nil.
@@ -32,7 +33,7 @@ func (lib numberLibrary) parseNumber(a ...any) (any, error) {
 	}
 	digits, ok := format.Append(nil, []byte(text))
 	if !ok {
-		return nil, fmt.Errorf("parseNumber(%s, …): not a valid number with these separators", quoteBrief(text))
+		return nil, fmt.Errorf("parseNumber(%s, …): not a valid number with these separators", reason.Quote(text))
 	}
 	if n, err := strconv.Atoi(string(digits)); err == nil {
 		return n, nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"forebay/sinks/mapping/internal/notation"
+	"forebay/sinks/mapping/internal/reason"
 )
 
 // textLibrary implements the functions that read or build text. Each of them charges the record's
@@ -39,7 +40,7 @@ func (lib textLibrary) fromBase64(a ...any) (any, error) {
 	}
 	b, err := base64.StdEncoding.DecodeString(s)
 	if err != nil {
-		return nil, fmt.Errorf("fromBase64(%s): not valid standard base64", quoteBrief(s))
+		return nil, fmt.Errorf("fromBase64(%s): not valid standard base64", reason.Quote(s))
 	}
 	return string(b), nil
 }
@@ -105,7 +106,7 @@ func (lib textLibrary) repeat(a ...any) (any, error) {
 	n := a[1].(int)
 	switch {
 	case n < 0:
-		return nil, fmt.Errorf("repeat(…, %s): the count is negative", private(n))
+		return nil, fmt.Errorf("repeat(…, %s): the count is negative", reason.Number(n))
 	case len(s) > 0 && n > MaxGrowth/len(s):
 		return nil, r.account.PayBytes(MaxGrowth + 1)
 	}

@@ -8,6 +8,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks/mapping/internal/budget"
 	"forebay/sinks/mapping/internal/notation"
+	"forebay/sinks/mapping/internal/reason"
 )
 
 // parseTime implements parseTime(text[, layout]), and returns milliseconds since 1970. Without a
@@ -50,7 +51,7 @@ func (r *evaluation) usualTime(s string) (ms int, err error) {
 	if t, err := time.ParseInLocation(time.RFC3339Nano, s, time.UTC); err == nil {
 		return int(t.UnixMilli()), nil
 	}
-	return 0, fmt.Errorf("parseTime(%s): not in a recognized format such as 2006-01-02T15:04:05Z: use parseTime(text, layout)", quoteBrief(s))
+	return 0, fmt.Errorf("parseTime(%s): not in a recognized format such as 2006-01-02T15:04:05Z: use parseTime(text, layout)", reason.Quote(s))
 }
 
 func (r *evaluation) timeIn(l *notation.Layout, s string) (ms int, err error) {
@@ -58,15 +59,15 @@ func (r *evaluation) timeIn(l *notation.Layout, s string) (ms int, err error) {
 	if err != nil {
 		shown := l.Text
 		if !r.findings.Literals[shown] {
-			shown = quoteBrief(shown)
+			shown = reason.Quote(shown)
 		}
-		return 0, fmt.Errorf("parseTime(%s): does not match the layout %s", quoteBrief(s), shown)
+		return 0, fmt.Errorf("parseTime(%s): does not match the layout %s", reason.Quote(s), shown)
 	}
 	// Go treats an unknown abbreviation as UTC. It does so for GMT+3 too.
 	zone, _ := t.Zone()
 	isUTC := zone == "UTC" || zone == "GMT" || zone == "+00"
 	if !l.HasOffset && !isUTC {
-		return 0, fmt.Errorf("parseTime(…): the offset of the time zone %s is unknown: %s", quoteBrief(zone), notation.ZoneAdvice)
+		return 0, fmt.Errorf("parseTime(…): the offset of the time zone %s is unknown: %s", reason.Quote(zone), notation.ZoneAdvice)
 	}
 	if l.HasZone || !l.HasYear {
 		return int(t.UnixMilli()), nil
@@ -81,7 +82,7 @@ func (r *evaluation) millisOf(v *typed.Value, s string) (int, error) {
 		return 0, errors.New("parseTime(…): cannot convert an infinite time to milliseconds: pass the text to the column without parseTime")
 	}
 	if err := typed.Convert(&typed.Type{Class: typed.Time, AnyYear: true}, &r.rules, v); err != nil {
-		return 0, fmt.Errorf("parseTime(%s): %w", quoteBrief(s), err)
+		return 0, fmt.Errorf("parseTime(%s): %w", reason.Quote(s), err)
 	}
 	return int(v.Time().UnixMilli()), nil
 }

@@ -11,7 +11,6 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
 	"forebay/sinks/internal/transform"
-	"forebay/sinks/mapping/internal/schemaset"
 	"forebay/sinks/mapping/internal/syntax"
 )
 
@@ -171,40 +170,12 @@ func rawValueWarnings(c *Config) (warnings []string) {
 	}
 	const advice = "%s uses the undecoded value, which still contains the hidden fields: decode the value first, as in toJSON(json(value)) or toJSON(row)"
 	for _, column := range c.Columns {
-		if usesRawValue(syntax.Parse(column.Value)) {
+		if syntax.UsesRawValue(syntax.Parse(column.Value)) {
 			warnings = append(warnings, fmt.Sprintf(advice, fmt.Sprintf("column %q", column.Name)))
 		}
 	}
-	if slices.ContainsFunc(syntax.Branches(syntax.Parse(c.Value)), func(n ast.Node) bool { return syntax.NameOf(n) != "value" && usesRawValue(n) }) {
+	if slices.ContainsFunc(syntax.Branches(syntax.Parse(c.Value)), func(n ast.Node) bool { return syntax.NameOf(n) != "value" && syntax.UsesRawValue(n) }) {
 		warnings = append(warnings, fmt.Sprintf(advice, "mapping.value"))
 	}
 	return warnings
-}
-
-func usesRawValue(n ast.Node) bool {
-	var uses rawUses
-	if n != nil {
-		ast.Walk(&n, &uses)
-	}
-	return uses > 0
-}
-
-// rawUses counts the uses of the variable value that may pass on its bytes.
-type rawUses int
-
-// Visit implements [ast.Visitor].
-func (u *rawUses) Visit(node *ast.Node) {
-	name, operands := syntax.CallOf(*node)
-	harmless := schemaset.IsFunction(name) || slices.Contains([]string{"json", "len", "sha256"}, name)
-	if comparison, ok := (*node).(*ast.BinaryNode); ok && (comparison.Operator == "==" || comparison.Operator == "!=") {
-		harmless, operands = true, []ast.Node{comparison.Left, comparison.Right}
-	}
-	for _, operand := range operands {
-		if harmless && syntax.NameOf(operand) == "value" {
-			*u--
-		}
-	}
-	if syntax.NameOf(*node) == "value" {
-		*u++
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
+	"forebay/sinks/mapping/internal/reason"
 )
 
 // The values of "unwrap".
@@ -305,5 +306,5 @@ func (u *unwrapper) decodeList(column int, cell *typed.Value) error {
 }
 
 func errUnchanged(name string) error {
-	return fmt.Errorf("the event omits the unchanged value of %s: set REPLICA IDENTITY FULL on the source table", quoteBrief(name))
+	return fmt.Errorf("the event omits the unchanged value of %s: set REPLICA IDENTITY FULL on the source table", reason.Quote(name))
 }

@@ -8,6 +8,7 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/sinks/mapping/internal/notation"
+	"forebay/sinks/mapping/internal/reason"
 )
 
 // cell converts the result of an expression to the value of a column.
@@ -72,7 +73,7 @@ func released(cell *typed.Value, plain any) (any, error) {
 	case cell.Class == typed.Decimal:
 		f, err := strconv.ParseFloat(view(cell.Bytes), 64)
 		if err != nil || notation.IsBig(view(cell.Bytes)) {
-			return nil, fmt.Errorf("%s does not fit in 64 bits; use string(…) to keep all digits", quoteBrief(view(cell.Bytes)))
+			return nil, fmt.Errorf("%s does not fit in 64 bits; use string(…) to keep all digits", reason.Quote(view(cell.Bytes)))
 		}
 		return f, nil
 	case cell.Class == typed.JSON && cell.Bytes[0] == '[':
