@@ -50,7 +50,7 @@ type Write struct {
 	// Amounts has one item for each running total, if [Traits.Totals] is true. Cells then has the
 	// values that only the first write of a key sets.
 	Amounts []Amount
-	// Locator is zero unless [KeyFinder.UseLocators] was called.
+	// Locator is zero unless [Abilities.UseLocators] was called.
 	Locator Locator
 
 	// A [Trial] sets the following fields, with which a rewind decides what later writes replace.
@@ -98,8 +98,12 @@ var errRefused = errors.New("the sink would refuse the record")
 // EvaluatorOf returns a reader's own [Evaluator], or else an adapter for [Reader.Expect], which is
 // the form that other modules implement.
 func EvaluatorOf(r Reader) Evaluator {
-	if own, ok := r.(Evaluator); ok {
-		return own
+	abilities := AbilitiesOf(r)
+	if abilities.Keyed != nil {
+		return abilities.Keyed
+	}
+	if abilities.Evaluator != nil {
+		return abilities.Evaluator
 	}
 	return &expectAdapter{reader: r}
 }

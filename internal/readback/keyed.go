@@ -8,9 +8,9 @@ import (
 	"forebay/internal/record"
 )
 
-// KeyedReader is a Reader of a destination that has one row for each key. The audit calls Try and
-// ScanKeyed in place of Expect and Scan. It also calls Try after ScanKeyed, for the records that
-// arrived in the meantime.
+// KeyedReader is a Reader of a destination that has one row for each key. It declares itself in
+// [Abilities.Keyed]. The audit then calls Try and ScanKeyed in place of Expect and Scan. It also
+// calls Try after ScanKeyed, for the records that arrived in the meantime.
 type KeyedReader interface {
 	Reader
 	Evaluator
@@ -105,3 +105,24 @@ type Version string
 func VersionOf(n int64) Version {
 	return Version(binary.BigEndian.AppendUint64(nil, uint64(n)^1<<63))
 }
+
+// Amount is what a write contributes to one running total.
+type Amount struct {
+	Function Function
+	// Number is a decimal number, or "" if the total cannot be computed.
+	Number string
+	// FloatBits is 32 or 64 if the destination rounds each sum to such a float, and otherwise 0.
+	FloatBits uint8
+}
+
+// Function says how a running total combines its amounts.
+type Function uint8
+
+// The functions.
+const (
+	Sum Function = iota + 1
+	Min
+	Max
+	// Increment starts at the first amount, and adds 1 for each further write.
+	Increment
+)

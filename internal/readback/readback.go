@@ -1,6 +1,7 @@
 // Package readback defines the contract that an audit or a rewind uses with a sink that can read
 // its destination back. An [Evaluator] reports which rows a record would produce, and a scan
-// reports which rows are stored.
+// reports which rows are stored. A sink implements [Reader], and declares everything else that its
+// reader can do in one [Abilities] value.
 //
 // Each row is reduced to its origin and a digest of its values. Digests never leave the process.
 // gateway/internal/recovery/audit/DESIGN.md explains how they are compared.
@@ -34,23 +35,13 @@ type Reader interface {
 	Close()
 }
 
-// Explainer is a Reader of a destination that may lack or add rows without a fault, as by a TTL.
-type Explainer interface {
-	// Explain follows a scan that has shown a mismatch. It returns the possible cause, or "". With a
-	// cause, the sink is not checkable.
-	Explain(ctx context.Context, m Mismatch) (cause string, err error)
-}
-
-// Mismatch counts the records that have too few rows, and those that have too many.
-type Mismatch struct{ Absent, Extra int64 }
-
 // Traits say what a destination's rows tell.
 type Traits struct {
 	// Files is true if each row has its batch. Anonymous is true if it has no stream and offset.
 	Files, Anonymous bool
 	// Totals is true if each row combines all records of its key.
 	Totals bool
-	// KnowsTakeover is true if [Historian.HasOlderRows] never misses another writer's rows.
+	// KnowsTakeover is true if [Abilities.HasOlderRows] never misses another writer's rows.
 	KnowsTakeover bool
 	// SetColumns identifies the columns that are compared only because some record sets them.
 	SetColumns []string

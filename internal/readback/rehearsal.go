@@ -6,12 +6,6 @@ import (
 	"forebay/internal/record"
 )
 
-// ColumnFiller is a [Trial] that knows which columns its records fill.
-type ColumnFiller interface {
-	// FilledColumns lists, for each table, the columns in which one of the records so far has a value.
-	FilledColumns() map[string][]string
-}
-
 // Feed passes on records, each of which is valid only during the call.
 type Feed func(each func(Redelivered) error) error
 

@@ -32,13 +32,6 @@ type Trial interface {
 	Close()
 }
 
-// ResetJudge is an optional part of a [Trial].
-type ResetJudge interface {
-	// ResetsOnlyGenerated reports, after ScanStored, whether the database itself has generated all values
-	// that [KeyedRow.Foreign] stands for, by a serial ID, a default or a trigger.
-	ResetsOnlyGenerated() bool
-}
-
 // UniqueValue is the digest of what a row has in a unique index besides the key. A list has one for
 // each such index, in the table's order.
 type UniqueValue uint64

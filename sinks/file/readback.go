@@ -22,7 +22,10 @@ func (s *Sink) ReadBack(context.Context) (readback.Reader, error) {
 // auditedDir is a directory as a readback.Folder.
 type auditedDir string
 
-var _ readback.FileFinder = auditedDir("")
+// Abilities implements [readback.Capable].
+func (d auditedDir) Abilities() readback.Abilities {
+	return readback.Abilities{FindFiles: d.FindFiles}
+}
 
 func (auditedDir) Close() {}
 

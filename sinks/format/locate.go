@@ -24,8 +24,8 @@ const (
 // those files without listing the whole destination.
 type locator struct {
 	*Format
-	finder  readback.FileFinder
-	batches map[record.BatchID]*locatedBatch
+	findFiles readback.FindFilesFunc
+	batches   map[record.BatchID]*locatedBatch
 	// files counts the folders of all batches.
 	files int
 }
@@ -93,7 +93,7 @@ func (l *locator) find(ctx context.Context, progress func(), each func(name stri
 	}
 	for _, prefix := range slices.Sorted(maps.Keys(groups)) {
 		progress()
-		if err := l.finder.FindFiles(ctx, prefix, likelyNames(groups[prefix]), each); err != nil {
+		if err := l.findFiles(ctx, prefix, likelyNames(groups[prefix]), each); err != nil {
 			return err
 		}
 	}

@@ -67,12 +67,15 @@ type fileReader struct {
 	progress func()
 }
 
-var _ readback.DeliveryFinder = (*fileReader)(nil)
+// Abilities implements [readback.Capable].
+func (r *fileReader) Abilities() readback.Abilities {
+	return readback.Abilities{UseDeliveries: r.UseDeliveries, NoteDelivery: r.NoteDelivery}
+}
 
 func (r *fileReader) UseDeliveries(progress func()) {
 	r.progress = progress
-	if finder, ok := r.folder.(readback.FileFinder); ok {
-		r.locator = &locator{Format: r.Format, finder: finder, batches: map[record.BatchID]*locatedBatch{}}
+	if findFiles := readback.AbilitiesOf(r.folder).FindFiles; findFiles != nil {
+		r.locator = &locator{Format: r.Format, findFiles: findFiles, batches: map[record.BatchID]*locatedBatch{}}
 	}
 }
 

@@ -127,8 +127,6 @@ func (r *tableSet) Traits() readback.Traits {
 	return traits
 }
 
-var _ readback.ColumnJudge = (*tableSet)(nil)
-
 // AssumeSet implements [readback.ColumnJudge].
 func (r *tableSet) AssumeSet(isSet func(column string) bool) {
 	r.isAssumedSet = isSet

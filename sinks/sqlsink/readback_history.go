@@ -5,11 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-
-	"forebay/internal/readback"
 )
-
-var _, _ readback.Historian = (*rowReader)(nil), (*keyReader)(nil)
 
 // HasOlderRows implements a part of [readback.Historian]. Another writer's rows have no offsets.
 func (r *rowReader) HasOlderRows(ctx context.Context) (found bool, err error) {

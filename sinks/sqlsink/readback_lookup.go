@@ -16,8 +16,6 @@ type KeySelector interface {
 	KeyLiteral(c *Column, v *Value) string
 }
 
-var _ readback.KeyFinder = (*keyReader)(nil)
-
 // UseLocators implements a part of [readback.KeyFinder].
 func (r *keyReader) UseLocators() { _, r.locates = r.layout.Dialect.(KeySelector) }
 

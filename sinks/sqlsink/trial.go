@@ -149,8 +149,6 @@ func (t *readTable) noteFilledColumns(rows []Row) {
 	})
 }
 
-var _ readback.ColumnFiller = (*trial)(nil)
-
 // FilledColumns implements [readback.ColumnFiller].
 func (r *trial) FilledColumns() map[string][]string {
 	filled := map[string][]string{}

@@ -156,8 +156,6 @@ func (r *trial) noteResets(ctx context.Context, t *readTable, hasValue, hasNull 
 	})
 }
 
-var _ readback.ResetJudge = (*trial)(nil)
-
 // ResetsOnlyGenerated implements [readback.ResetJudge].
 func (r *trial) ResetsOnlyGenerated() bool { return !r.resetsOtherValues }
 

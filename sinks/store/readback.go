@@ -14,19 +14,26 @@ func (s *Sink) ReadBack(context.Context) (readback.Reader, error) {
 	if !ok {
 		return nil, errors.New("this kind of store does not support reading files back")
 	}
-	if _, findsFiles := folder.(readback.FileFinder); !findsFiles {
+	if readback.AbilitiesOf(folder).FindFiles == nil {
 		folder = listedByPrefix{Folder: folder, objects: s.store}
 	}
 	return s.cfg.Format.ReadBack(folder), nil
 }
 
-// listedByPrefix is the [readback.FileFinder] of a store whose listings cost only what they return.
+// listedByPrefix finds the files of a store whose listings cost only what they return.
 type listedByPrefix struct {
 	readback.Folder
 	objects Objects
 }
 
-func (l listedByPrefix) FindFiles(ctx context.Context, prefix string, _ iter.Seq[string], each func(name string) error) error {
+// Abilities implements [readback.Capable].
+func (l listedByPrefix) Abilities() readback.Abilities {
+	abilities := readback.AbilitiesOf(l.Folder)
+	abilities.FindFiles = l.findFiles
+	return abilities
+}
+
+func (l listedByPrefix) findFiles(ctx context.Context, prefix string, _ iter.Seq[string], each func(name string) error) error {
 	for name, err := range l.objects.List(ctx, prefix) {
 		if err == nil {
 			err = each(name)

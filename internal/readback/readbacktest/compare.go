@@ -26,7 +26,7 @@ func Finds(t testing.TB, sink readback.Source, want string, batches ...record.Ba
 		traits = r.Traits()
 		r.Close()
 	}
-	if _, isFinder := r.(readback.KeyFinder); isFinder && err == nil {
+	if err == nil && readback.AbilitiesOf(r).FindKeyed != nil {
 		FindsByKey(t, sink, batches...)
 	}
 	if words, fails := strings.CutPrefix(want, "!"); fails && err != nil && strings.Contains(err.Error(), words) {
@@ -59,7 +59,8 @@ func (d digests) offsetOf(digest uint64) int64 {
 
 func compare(t testing.TB, r readback.Reader, batches []record.Batch) (string, error) {
 	read := readByOffset
-	if _, keyed := r.(readback.KeyedReader); keyed {
+	abilities := readback.AbilitiesOf(r)
+	if abilities.Keyed != nil {
 		read = readByKey
 	}
 	wanted, found, err := read(t, r, batches)
@@ -79,8 +80,8 @@ func compare(t testing.TB, r readback.Reader, batches []record.Batch) (string, e
 			differences = append(differences, fmt.Sprint(offset, " changed"))
 		}
 	}
-	if explainer, ok := r.(readback.Explainer); ok && err == nil && m != (readback.Mismatch{}) {
-		if cause, err := explainer.Explain(t.Context(), m); cause != "" || err != nil {
+	if abilities.Explain != nil && err == nil && m != (readback.Mismatch{}) {
+		if cause, err := abilities.Explain(t.Context(), m); cause != "" || err != nil {
 			return "", cmp.Or(err, errors.New(cause))
 		}
 	}
@@ -124,7 +125,7 @@ func readByOffset(t testing.TB, r readback.Reader, batches []record.Batch) (want
 // readByKey gives a key the offset of its last record with an effect. A row that has a batch and no
 // record has the offset -1.
 func readByKey(t testing.TB, reader readback.Reader, batches []record.Batch) (wanted, found digests, err error) {
-	r := reader.(readback.KeyedReader)
+	r := readback.AbilitiesOf(reader).Keyed
 	wanted, found = digests{-1: nil}, digests{}
 	offsets := map[readback.Key]int64{}
 	rows := map[readback.Key]readback.KeyedRow{}

@@ -13,9 +13,9 @@ import (
 	"forebay/internal/record"
 )
 
-// FindsByKey checks that [readback.KeyFinder.FindKeyed] returns the same rows as a scan for the keys
+// FindsByKey checks that [readback.Abilities.FindKeyed] returns the same rows as a scan for the keys
 // that the batches write. It reports whether it could compare them, which requires the sink's reader
-// to be a KeyFinder and every write to have a locator.
+// to have that ability and every write to have a locator.
 func FindsByKey(t testing.TB, sink readback.Source, batches ...record.Batch) (isLocated bool) {
 	t.Helper()
 	var rows [2][]string
@@ -40,12 +40,13 @@ func FindsByKey(t testing.TB, sink readback.Source, batches ...record.Batch) (is
 
 // rowsOfKeys describes the stored rows of the keys that the batches write, in sorted order.
 func rowsOfKeys(ctx context.Context, reader readback.Reader, batches []record.Batch, scans bool) (rows []string, isLocated bool, err error) {
-	finder, isFinder := reader.(readback.KeyFinder)
-	if !isFinder {
+	abilities := readback.AbilitiesOf(reader)
+	if abilities.FindKeyed == nil {
 		return nil, false, nil
 	}
-	finder.UseLocators()
-	r, keys := reader.(readback.KeyedReader), locatedKeys{}
+	abilities.UseLocators()
+	r := abilities.Keyed
+	keys := locatedKeys{}
 	isLocated = true
 	err = eachWrite(ctx, r, batches, func(_ *record.Record, w *readback.Write) {
 		isLocated = isLocated && w.Locator.Key != ""
@@ -65,7 +66,7 @@ func rowsOfKeys(ctx context.Context, reader readback.Reader, batches []record.Ba
 	if scans {
 		err = r.ScanKeyed(ctx, add)
 	} else {
-		err = finder.FindKeyed(ctx, keys.groups, add)
+		err = abilities.FindKeyed(ctx, keys.groups, add)
 	}
 	slices.Sort(rows)
 	return rows, true, err

@@ -56,21 +56,22 @@ type Delivered struct {
 // ReadBack implements [readback.Source].
 func (d Delivered) ReadBack(ctx context.Context) (readback.Reader, error) {
 	r, err := d.Source.ReadBack(ctx)
-	finder, ok := r.(readback.DeliveryFinder)
-	if !ok {
+	abilities := readback.AbilitiesOf(r)
+	if abilities.UseDeliveries == nil {
 		return r, err
 	}
-	finder.UseDeliveries(func() {})
-	return deliveredReader{r, finder, d.Delivery}, err
+	abilities.UseDeliveries(func() {})
+	return deliveredReader{r, abilities.NoteDelivery, d.Delivery}, err
 }
 
+// deliveredReader declares no abilities, so that every record passes through its Expect.
 type deliveredReader struct {
 	readback.Reader
-	finder   readback.DeliveryFinder
-	delivery readback.Delivery
+	noteDelivery func(readback.Delivery)
+	delivery     readback.Delivery
 }
 
 func (r deliveredReader) Expect(ctx context.Context, rec *record.Record, into *readback.Expected) error {
-	defer r.finder.NoteDelivery(r.delivery)
+	defer r.noteDelivery(r.delivery)
 	return r.Reader.Expect(ctx, rec, into)
 }

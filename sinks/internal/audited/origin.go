@@ -16,7 +16,7 @@ import (
 // TextOffsets is a reason for [readback.Traits.Untraceable].
 const TextOffsets = "the table stores offsets as text"
 
-// UnnamedRows is a cause for [readback.Explainer].
+// UnnamedRows is a cause for [readback.Abilities.Explain].
 const UnnamedRows = "some rows do not identify their source record, possibly because they were written before the columns that identify it were added: " +
 	"use --since to audit only later batches"
 

@@ -18,11 +18,10 @@ func (s *sinkCheck) checkMismatch(ctx context.Context) error {
 			m.Extra += d.Count
 		}
 	}
-	explainer, ok := s.reader.(readback.Explainer)
-	if !ok || m == (readback.Mismatch{}) {
+	if s.abilities.Explain == nil || m == (readback.Mismatch{}) {
 		return nil
 	}
-	cause, err := explainer.Explain(ctx, m)
+	cause, err := s.abilities.Explain(ctx, m)
 	if err != nil || cause == "" {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 
 	"forebay/gateway/internal/delivery/backfill"
 	"forebay/internal/api"
-	"forebay/internal/readback"
 	"forebay/internal/record"
 )
 
@@ -72,11 +71,10 @@ func (s *kafkaSource) uncompared(r record.Range) int64 {
 }
 
 func (s *kafkaSource) addDroppedTables(ctx context.Context) error {
-	historian, ok := s.reader.(readback.Historian)
-	if !ok || s.hasAllSince() {
+	if s.abilities.DroppedTables == nil || s.hasAllSince() {
 		return nil
 	}
-	dropped, err := historian.DroppedTables(ctx)
+	dropped, err := s.abilities.DroppedTables(ctx)
 	if len(dropped) > 0 {
 		s.countUnproved("tables that were dropped", int64(len(dropped)))
 		s.Notes = append(s.Notes, fmt.Sprintf("The sink has written to the tables %q, which no longer exist. "+

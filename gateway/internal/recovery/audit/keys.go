@@ -32,8 +32,8 @@ func newKeyComparison(s *sinkCheck, keyed readback.KeyedReader) *keyComparison {
 		items: scratch.newSorter(byKey), findings: scratch.newSorter(byOffset),
 	}
 	// Only a scan finds the rows that no record explains, and totals must be read at one moment.
-	if finder, ok := keyed.(readback.KeyFinder); ok && s.audit.live != nil && !s.traits.Totals {
-		k.lookup = newKeyLookup(finder, scratch)
+	if s.abilities.FindKeyed != nil && s.audit.live != nil && !s.traits.Totals {
+		k.lookup = newKeyLookup(s.abilities, scratch)
 	}
 	return k
 }

@@ -13,7 +13,7 @@ const lookupKeys = 500
 
 // keyLookup collects the keys of the compared records, and reads only their rows.
 type keyLookup struct {
-	finder readback.KeyFinder
+	findKeyed func(context.Context, readback.Locators, func(*readback.KeyedRow) error) error
 	// locators has the number of a table as an item's stream, and a locator's key as its rest.
 	locators *sorter
 	tables   []string
@@ -22,12 +22,12 @@ type keyLookup struct {
 	needsScan bool
 }
 
-func newKeyLookup(finder readback.KeyFinder, scratch Scratch) *keyLookup {
-	finder.UseLocators()
+func newKeyLookup(reader readback.Abilities, scratch Scratch) *keyLookup {
+	reader.UseLocators()
 	byLocator := func(a, b item) int {
 		return cmp.Or(cmp.Compare(a.stream, b.stream), cmp.Compare(a.digest, b.digest), strings.Compare(a.rest, b.rest))
 	}
-	return &keyLookup{finder: finder, locators: scratch.newSorter(byLocator), numbers: map[string]uint32{}}
+	return &keyLookup{findKeyed: reader.FindKeyed, locators: scratch.newSorter(byLocator), numbers: map[string]uint32{}}
 }
 
 func (l *keyLookup) add(w *readback.Write) error {
@@ -45,7 +45,7 @@ func (l *keyLookup) add(w *readback.Write) error {
 }
 
 func (l *keyLookup) find(ctx context.Context, each func(*readback.KeyedRow) error) error {
-	return l.finder.FindKeyed(ctx, func(ask func(table string, keys []string) error) error { return l.drain(ctx, ask) }, each)
+	return l.findKeyed(ctx, func(ask func(table string, keys []string) error) error { return l.drain(ctx, ask) }, each)
 }
 
 // drain implements [readback.Locators].

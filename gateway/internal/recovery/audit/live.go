@@ -51,7 +51,7 @@ func (d *Destination) Shape(ctx context.Context) (Shape, error) {
 	if reader.Traits().Totals {
 		return Totals, nil
 	}
-	if _, keyed := reader.(readback.KeyedReader); keyed {
+	if readback.AbilitiesOf(reader).Keyed != nil {
 		return Keyed, nil
 	}
 	return Appended, nil
@@ -182,20 +182,20 @@ func (r *liveRun) resultOf(s *sinkCheck) (*Result, error) {
 	return result, nil
 }
 
-func (r *liveRun) assumeColumns(reader readback.Reader) {
-	if judge, ok := reader.(readback.ColumnJudge); ok && r != nil {
-		judge.AssumeSet(r.window.Columns.has)
+func (r *liveRun) assumeColumns(reader readback.Abilities) {
+	if r != nil && reader.AssumeSet != nil {
+		reader.AssumeSet(r.window.Columns.has)
 	}
 }
 
-// finderOf returns nil if the whole destination is to be read.
-func (r *liveRun) finderOf(reader readback.Reader) readback.DeliveryFinder {
-	finder, ok := reader.(readback.DeliveryFinder)
-	if !ok || r == nil {
+// useDeliveries limits a reader to the places where the deliveries can have written, and returns
+// the function that notes each delivery. It returns nil if the whole destination is to be read.
+func (r *liveRun) useDeliveries(reader readback.Abilities) func(readback.Delivery) {
+	if r == nil || reader.UseDeliveries == nil {
 		return nil
 	}
-	finder.UseDeliveries(r.Progress)
-	return finder
+	reader.UseDeliveries(r.Progress)
+	return reader.NoteDelivery
 }
 
 // pace counts one record.

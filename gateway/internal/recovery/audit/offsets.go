@@ -18,8 +18,8 @@ type offsetComparison struct {
 	items, anonymous *sorter
 	evaluator        readback.Evaluator
 	outcome          readback.Outcome
-	// finder is nil unless the reader looks only where the deliveries can have written.
-	finder readback.DeliveryFinder
+	// noteDelivery is nil unless the reader looks only where the deliveries can have written.
+	noteDelivery func(readback.Delivery)
 	// routes is the result of routesTo.
 	routes int64
 	// surplus holds the batches whose offsets have more rows than their records give.
@@ -42,7 +42,7 @@ func newOffsetComparison(s *sinkCheck) *offsetComparison {
 	return &offsetComparison{
 		sinkCheck: s, numbers: map[readback.Stream]uint32{}, routes: routesTo(s.audit.File, s.Sink), surplus: damage{},
 		items: s.audit.scratch.newSorter(byOffset), anonymous: s.audit.scratch.newSorter(byContent), evaluator: readback.EvaluatorOf(s.reader),
-		finder: s.audit.live.finderOf(s.reader),
+		noteDelivery: s.audit.live.useDeliveries(s.abilities),
 	}
 }
 
@@ -76,9 +76,9 @@ func (c *offsetComparison) expect(ctx context.Context, g given) error {
 		return err
 	}
 	c.hasFiltered = c.hasFiltered || fate == filtered
-	if c.finder != nil {
+	if c.noteDelivery != nil {
 		isEarly := g.place.CutAt < c.audit.live.window.SettingsKnownFrom
-		c.finder.NoteDelivery(readback.Delivery{Batch: g.batch, CutAt: g.place.CutAt, MayHaveOtherSettings: isEarly})
+		c.noteDelivery(readback.Delivery{Batch: g.batch, CutAt: g.place.CutAt, MayHaveOtherSettings: isEarly})
 	}
 	e := &c.outcome
 	number, err := c.streamOf(e.Stream, g)

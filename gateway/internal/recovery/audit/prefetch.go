@@ -3,7 +3,6 @@ package audit
 import (
 	"context"
 
-	"forebay/internal/readback"
 	"forebay/internal/record"
 )
 
@@ -12,14 +11,15 @@ const maxHeldRecords, maxHeldBytes = 512, 2 << 20
 
 // heldRecords delays records, in their order, so that a reader can ask its server about many at once.
 type heldRecords struct {
-	// prefetcher is nil if the reader never asks.
-	prefetcher readback.Prefetcher
-	records    []given
-	bytes      int64
+	// needsPrefetch and prefetch are nil if the reader never asks.
+	needsPrefetch func() bool
+	prefetch      func(context.Context, []*record.Record) error
+	records       []given
+	bytes         int64
 }
 
 func (h *heldRecords) add(ctx context.Context, to comparison, g given) error {
-	if h.prefetcher == nil || !h.prefetcher.NeedsPrefetch() {
+	if h.needsPrefetch == nil || !h.needsPrefetch() {
 		return to.expect(ctx, g)
 	}
 	g.Record = record.Clone(g.Record)
@@ -42,7 +42,7 @@ func (h *heldRecords) flush(ctx context.Context, to comparison) error {
 	for i, g := range held {
 		records[i] = g.Record
 	}
-	if err := h.prefetcher.Prefetch(ctx, records); err != nil {
+	if err := h.prefetch(ctx, records); err != nil {
 		return err
 	}
 	for _, g := range held {

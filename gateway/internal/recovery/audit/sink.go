@@ -26,6 +26,7 @@ type sinkCheck struct {
 	// The destination. The comparison is nil if it cannot be read.
 	built      *sinkbuild.Sink
 	reader     readback.Reader
+	abilities  readback.Abilities
 	traits     readback.Traits
 	comparison comparison
 	// pinned is nil unless the sink's columns come from mapping.schema.
@@ -39,7 +40,7 @@ type sinkCheck struct {
 	// batches holds the compared batches, if the source knows them.
 	batches map[record.BatchID]bool
 
-	// held has the records that wait for a [readback.Prefetcher].
+	// held has the records that wait for [readback.Abilities.Prefetch].
 	held heldRecords
 
 	excused excuses
@@ -79,9 +80,11 @@ func (s *sinkCheck) openDestination(ctx context.Context) error {
 	if err := s.openReader(ctx); err != nil {
 		return err
 	}
-	s.audit.live.assumeColumns(s.reader)
-	s.held.prefetcher, _ = s.reader.(readback.Prefetcher)
-	if keyed, ok := s.reader.(readback.KeyedReader); ok {
+	s.abilities = readback.AbilitiesOf(s.reader)
+	s.audit.live.assumeColumns(s.abilities)
+	s.held.needsPrefetch = s.abilities.NeedsPrefetch
+	s.held.prefetch = s.abilities.Prefetch
+	if keyed := s.abilities.Keyed; keyed != nil {
 		s.comparison = newKeyComparison(s, keyed)
 		return nil
 	}
@@ -196,10 +199,10 @@ func (s *sinkCheck) supply(ctx context.Context, g given) error {
 
 // hasOlderRows asks the destination whether it had rows before the sink.
 func (s *sinkCheck) hasOlderRows(ctx context.Context) (bool, error) {
-	if historian, ok := s.reader.(readback.Historian); ok {
-		return historian.HasOlderRows(ctx)
+	if s.abilities.HasOlderRows == nil {
+		return false, nil
 	}
-	return false, nil
+	return s.abilities.HasOlderRows(ctx)
 }
 
 var errRewinding = errors.New("the sink's rewind is not finished: `forebay status` shows its progress")

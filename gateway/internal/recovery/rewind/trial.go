@@ -61,8 +61,8 @@ func (l *Local) try(ctx context.Context, lanes []Answer, keys bool, each func())
 		}
 	}
 	t.filled = map[string][]string{}
-	if filler, ok := table.(readback.ColumnFiller); ok { // before the records outside the range are tried
-		t.filled = filler.FilledColumns()
+	if filledColumns := readback.AbilitiesOf(table).FilledColumns; filledColumns != nil {
+		t.filled = filledColumns() // before the records outside the range are tried
 	}
 	if keys {
 		if err := t.followKeys(ctx, lanes); err != nil {
@@ -82,8 +82,8 @@ func (t *trial) followKeys(ctx context.Context, lanes []Answer) error {
 	if err != nil {
 		return err
 	}
-	if judge, ok := t.table.(readback.ResetJudge); ok {
-		t.resetsOnlyGenerated = judge.ResetsOnlyGenerated()
+	if resetsOnlyGenerated := readback.AbilitiesOf(t.table).ResetsOnlyGenerated; resetsOnlyGenerated != nil {
+		t.resetsOnlyGenerated = resetsOnlyGenerated()
 	}
 	for k := range lanes {
 		for _, which := range []part{beforeRange, afterRange} {

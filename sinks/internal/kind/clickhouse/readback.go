@@ -142,7 +142,10 @@ func (r *reader) Traits() readback.Traits {
 	return traits
 }
 
-var _ readback.ColumnJudge = (*reader)(nil)
+// Abilities implements [readback.Capable].
+func (r *reader) Abilities() readback.Abilities {
+	return readback.Abilities{AssumeSet: r.AssumeSet, Explain: r.Explain}
+}
 
 func (r *reader) AssumeSet(isSet func(column string) bool) { r.unset.AssumeSet(isSet) }
 
@@ -295,7 +298,7 @@ func (r *reader) found(line []byte, scope readback.Scope, each func(readback.Row
 	return each(row)
 }
 
-// Explain implements [readback.Explainer].
+// Explain implements [readback.Abilities.Explain].
 func (r *reader) Explain(ctx context.Context, m readback.Mismatch) (string, error) {
 	switch {
 	case m.Extra > 0 && r.origin.Topic < 0:

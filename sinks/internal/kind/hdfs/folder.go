@@ -26,10 +26,10 @@ type folder struct {
 }
 
 var (
-	_ store.Store         = (*folder)(nil)
-	_ store.Sequential    = (*folder)(nil)
-	_ readback.Folder     = (*folder)(nil)
-	_ readback.FileFinder = (*folder)(nil)
+	_ store.Store      = (*folder)(nil)
+	_ store.Sequential = (*folder)(nil)
+	_ readback.Folder  = (*folder)(nil)
+	_ readback.Capable = (*folder)(nil)
 )
 
 // newFolder keeps the temporary files below stateDir.
@@ -120,7 +120,12 @@ func (f *folder) Walk(ctx context.Context, each func(name string) error) error {
 	return storekind.Walk(ctx, f, each)
 }
 
-// FindFiles implements readback.FileFinder. List would fetch the whole directory.
+// Abilities implements [readback.Capable].
+func (f *folder) Abilities() readback.Abilities {
+	return readback.Abilities{FindFiles: f.FindFiles}
+}
+
+// FindFiles is a [readback.FindFilesFunc]. List would fetch the whole directory.
 func (f *folder) FindFiles(ctx context.Context, prefix string, _ iter.Seq[string], each func(name string) error) error {
 	dir, start := path.Split(prefix)
 	for after := start; ; {

@@ -54,8 +54,6 @@ func (r *reader) Close() { r.table.close() }
 
 func (r *reader) Traits() readback.Traits { return r.rows.Traits() }
 
-var _ readback.ColumnJudge = (*reader)(nil)
-
 func (r *reader) AssumeSet(isSet func(column string) bool) { r.rows.AssumeSet(isSet) }
 
 func (r *reader) Expect(ctx context.Context, rec *sinks.Record, into *readback.Expected) error {

@@ -23,11 +23,6 @@ type deliveries struct {
 	firstCut int64
 }
 
-var (
-	_ readback.DeliveryFinder = (*reader)(nil)
-	_ readback.DeliveryFinder = (*setReader)(nil)
-)
-
 func (d *deliveries) UseDeliveries(progress func()) { d.progress = progress }
 
 func (d *deliveries) NoteDelivery(delivery readback.Delivery) {

@@ -36,11 +36,6 @@ func (r *keyReader) Try(ctx context.Context, rec *sinks.Record, into *readback.O
 	return r.rows.Try(ctx, rec, into)
 }
 
-var (
-	_ readback.KeyFinder   = (*keyReader)(nil)
-	_ readback.ColumnJudge = (*keyReader)(nil)
-)
-
 func (r *keyReader) AssumeSet(isSet func(column string) bool) { r.rows.AssumeSet(isSet) }
 
 func (r *keyReader) UseLocators() { r.rows.UseLocators() }

@@ -64,8 +64,8 @@ func (r *memberReader) plan(ctx context.Context, rec *sinks.Record) error {
 
 func (r *memberReader) use(reader readback.Reader) {
 	r.expects = readback.EvaluatorOf(reader)
-	if finder, ok := reader.(readback.KeyFinder); ok && r.locates {
-		finder.UseLocators()
+	if useLocators := readback.AbilitiesOf(reader).UseLocators; useLocators != nil && r.locates {
+		useLocators()
 	}
 }
 
@@ -79,14 +79,6 @@ type setReader struct {
 	locates bool
 	deliveries
 }
-
-var (
-	_ readback.Explainer   = (*setReader)(nil)
-	_ readback.Historian   = (*setReader)(nil)
-	_ readback.ColumnJudge = (*setReader)(nil)
-	_ readback.KeyedReader = setKeyReader{}
-	_ readback.KeyFinder   = setKeyReader{}
-)
 
 // ReadBack implements [sinks.Auditable].
 func (s *TableSet) ReadBack(ctx context.Context) (readback.Reader, error) {
@@ -136,8 +128,8 @@ func (r *setReader) AssumeSet(isSet func(column string) bool) {
 }
 
 func (r *setReader) assumeSetIn(m *memberReader) {
-	if judge, ok := m.stored.(readback.ColumnJudge); ok && r.isSet != nil {
-		judge.AssumeSet(func(column string) bool { return r.isSet(m.sink.table.name + "." + column) })
+	if assumeSet := readback.AbilitiesOf(m.stored).AssumeSet; assumeSet != nil && r.isSet != nil {
+		assumeSet(func(column string) bool { return r.isSet(m.sink.table.name + "." + column) })
 	}
 }
 
@@ -201,8 +193,8 @@ func (r *setReader) Scan(ctx context.Context, scope readback.Scope, each func(re
 // Explain implements [readback.Explainer].
 func (r *setReader) Explain(ctx context.Context, mismatch readback.Mismatch) (cause string, err error) {
 	for _, m := range r.parts {
-		if explainer, ok := m.stored.(readback.Explainer); ok {
-			if cause, err = explainer.Explain(ctx, mismatch); cause != "" || err != nil {
+		if explain := readback.AbilitiesOf(m.stored).Explain; explain != nil {
+			if cause, err = explain(ctx, mismatch); cause != "" || err != nil {
 				break
 			}
 		}

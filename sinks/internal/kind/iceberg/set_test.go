@@ -285,7 +285,7 @@ func TestASetIsAuditedTableByTable(t *testing.T) {
 	r, err := l.set().ReadBack(t.Context())
 	check(t, err)
 	defer r.Close()
-	if dropped, err := r.(readback.Historian).DroppedTables(t.Context()); err != nil || !slices.Equal(dropped, []string{l.prefix + "c"}) {
+	if dropped, err := readback.AbilitiesOf(r).DroppedTables(t.Context()); err != nil || !slices.Equal(dropped, []string{l.prefix + "c"}) {
 		t.Errorf("the dropped tables are %q: %v", dropped, err)
 	}
 	removal := l.set().Removal(t.Context(), sinks.Redelivery{Topics: []string{"a", "b", "c"}, Spans: []sinks.Span{{Topic: "b", Last: 9}, {Topic: "c"}}})

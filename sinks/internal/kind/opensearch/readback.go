@@ -71,6 +71,16 @@ func (k *sink) ReadBack(ctx context.Context) (readback.Reader, error) {
 
 func (r *reader) Close() { r.searcher.client.Close() }
 
+// Abilities implements [readback.Capable].
+func (r *reader) Abilities() readback.Abilities {
+	return readback.Abilities{
+		Keyed:       r,
+		UseLocators: r.UseLocators,
+		FindKeyed:   r.FindKeyed,
+		Explain:     r.Explain,
+	}
+}
+
 func (r *reader) Traits() readback.Traits { return r.notes.Traits() }
 
 // targetOf asks the server at the first use of a name.
@@ -245,7 +255,7 @@ func (r *reader) scan(ctx context.Context, t *target, ids []string, each func(*r
 	return nil
 }
 
-// Explain implements [readback.Explainer].
+// Explain implements [readback.Abilities.Explain].
 func (r *reader) Explain(_ context.Context, m readback.Mismatch) (string, error) {
 	if m.Absent > 0 && r.otherIDs {
 		return "some documents were written with a different ids setting; use --since to audit only later batches", nil

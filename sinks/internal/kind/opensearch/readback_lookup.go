@@ -11,9 +11,7 @@ import (
 // idSeparator joins the ids in a locator. An id is valid UTF-8, so it cannot contain this byte.
 const idSeparator = "\xff"
 
-var _ readback.KeyFinder = (*reader)(nil)
-
-// UseLocators implements a part of [readback.KeyFinder].
+// UseLocators implements [readback.Abilities.UseLocators].
 func (r *reader) UseLocators() { r.locates = true }
 
 // locatorOf lists the ids that a record's document may have. In a data stream, [encoder.idOf] adds the
@@ -33,7 +31,7 @@ func (r *reader) locatorOf(t *target, id []byte, at readback.Place) readback.Loc
 	return readback.Locator{Table: t.name, Key: strings.Join(ids, idSeparator)}
 }
 
-// FindKeyed implements a part of [readback.KeyFinder].
+// FindKeyed implements [readback.Abilities.FindKeyed].
 func (r *reader) FindKeyed(ctx context.Context, locators readback.Locators, each func(*readback.KeyedRow) error) error {
 	return locators(func(name string, keys []string) error {
 		return r.scan(ctx, r.targets[name], strings.Split(strings.Join(keys, idSeparator), idSeparator), each)
