@@ -127,7 +127,7 @@ func (r *tableSet) Traits() readback.Traits {
 	return traits
 }
 
-// AssumeSet implements [readback.ColumnJudge].
+// AssumeSet implements [readback.Abilities.AssumeSet].
 func (r *tableSet) AssumeSet(isSet func(column string) bool) {
 	r.isAssumedSet = isSet
 	for _, t := range r.tables {

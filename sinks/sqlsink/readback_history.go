@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// HasOlderRows implements a part of [readback.Historian]. Another writer's rows have no offsets.
+// HasOlderRows implements [readback.Abilities.HasOlderRows]. Another writer's rows have no offsets.
 func (r *rowReader) HasOlderRows(ctx context.Context) (found bool, err error) {
 	for name, t := range r.tables {
 		if t.Stored == nil || t.Name != name || found || err != nil {
@@ -24,7 +24,7 @@ func (r *rowReader) HasOlderRows(ctx context.Context) (found bool, err error) {
 	return found, err
 }
 
-// HasOlderRows implements a part of [readback.Historian]. It goes by the notes of the sink's claim.
+// HasOlderRows implements [readback.Abilities.HasOlderRows]. It goes by the notes of the sink's claim.
 func (r *keyReader) HasOlderRows(ctx context.Context) (found bool, err error) {
 	query := fmt.Sprintf(`SELECT s.target, s.gateway, s.sink FROM %s s JOIN %s l ON l.target = s.target AND l.log_id = '' AND l.lane IN (%d, %d) AND l.seq = %d`,
 		r.store.own("sinks"), r.store.own("ledger"), laneFilled, laneTakenOver, seqFound)
@@ -35,7 +35,7 @@ func (r *keyReader) HasOlderRows(ctx context.Context) (found bool, err error) {
 	return found, err
 }
 
-// DroppedTables implements a part of [readback.Historian]. A sink with a single table notices its
+// DroppedTables implements [readback.Abilities.DroppedTables]. A sink with a single table notices its
 // loss by itself.
 func (r *tableSet) DroppedTables(ctx context.Context) (dropped []string, err error) {
 	var claimed []string

@@ -36,7 +36,7 @@ func (r *keyReader) Try(ctx context.Context, rec *record.Record, into *readback.
 	return r.evaluate(ctx, r, rec, into)
 }
 
-// Prefetch implements a part of [readback.Prefetcher].
+// Prefetch implements [readback.Abilities.Prefetch].
 func (r *keyReader) Prefetch(ctx context.Context, records []*record.Record) error {
 	return r.prefetch(ctx, r, records)
 }

@@ -16,7 +16,7 @@ type KeySelector interface {
 	KeyLiteral(c *Column, v *Value) string
 }
 
-// UseLocators implements a part of [readback.KeyFinder].
+// UseLocators implements [readback.Abilities.UseLocators].
 func (r *keyReader) UseLocators() { _, r.locates = r.layout.Dialect.(KeySelector) }
 
 // locatorOf has the literal of a key with one column, and otherwise the condition for the row.
@@ -50,7 +50,7 @@ func (r *keyReader) locatorOf(t *readTable, values []Value) readback.Locator {
 	return readback.Locator{Table: t.Name, Key: strings.Join(literals, " AND ")}
 }
 
-// FindKeyed implements a part of [readback.KeyFinder]. It holds a connection only during each query.
+// FindKeyed implements [readback.Abilities.FindKeyed]. It holds a connection only during each query.
 func (r *keyReader) FindKeyed(ctx context.Context, locators readback.Locators, each func(*readback.KeyedRow) error) error {
 	read := map[*readTable]bool{}
 	err := locators(func(table string, keys []string) error {

@@ -139,10 +139,10 @@ func (r *tableSet) normalizeChunk(ctx context.Context, t *readTable) (refused, e
 	return refused, nil
 }
 
-// NeedsPrefetch implements a part of [readback.Prefetcher].
+// NeedsPrefetch implements [readback.Abilities.NeedsPrefetch].
 func (r *tableSet) NeedsPrefetch() bool { return r.asksServer }
 
-// prefetch is [readback.Prefetcher.Prefetch] for a purpose.
+// prefetch is [readback.Abilities.Prefetch] for a purpose.
 func (r *tableSet) prefetch(ctx context.Context, p purpose, records []*record.Record) error {
 	for _, t := range r.tables {
 		t.normal.trim(maxNormalBytes)

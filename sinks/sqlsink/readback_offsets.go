@@ -49,7 +49,7 @@ func (r *rowReader) Try(ctx context.Context, rec *record.Record, into *readback.
 	return err
 }
 
-// Prefetch implements a part of [readback.Prefetcher].
+// Prefetch implements [readback.Abilities.Prefetch].
 func (r *rowReader) Prefetch(ctx context.Context, records []*record.Record) error {
 	return r.prefetch(ctx, r, records)
 }

@@ -149,7 +149,7 @@ func (t *readTable) noteFilledColumns(rows []Row) {
 	})
 }
 
-// FilledColumns implements [readback.ColumnFiller].
+// FilledColumns implements [readback.Abilities.FilledColumns].
 func (r *trial) FilledColumns() map[string][]string {
 	filled := map[string][]string{}
 	for name, t := range r.tables {

@@ -156,7 +156,7 @@ func (r *trial) noteResets(ctx context.Context, t *readTable, hasValue, hasNull 
 	})
 }
 
-// ResetsOnlyGenerated implements [readback.ResetJudge].
+// ResetsOnlyGenerated implements [readback.Abilities.ResetsOnlyGenerated].
 func (r *trial) ResetsOnlyGenerated() bool { return !r.resetsOtherValues }
 
 // resets reports whether an upsert overwrites a column that the sink neither maps nor has created.

@@ -60,7 +60,7 @@ func (r *reader) Expect(ctx context.Context, rec *sinks.Record, into *readback.E
 	return r.rows.Expect(ctx, rec, into)
 }
 
-// Explain implements [readback.Explainer].
+// Explain implements [readback.Abilities.Explain].
 func (r *reader) Explain(_ context.Context, m readback.Mismatch) (string, error) {
 	if m.Absent > 0 && r.unnamed {
 		return audited.UnnamedRows, nil

@@ -119,7 +119,7 @@ func (r *setReader) openMember(_ context.Context, _ memberName, s *Sink, v *view
 	return m, nil
 }
 
-// AssumeSet implements [readback.ColumnJudge].
+// AssumeSet implements [readback.Abilities.AssumeSet].
 func (r *setReader) AssumeSet(isSet func(column string) bool) {
 	r.isSet = isSet
 	for _, m := range r.parts {
@@ -190,7 +190,7 @@ func (r *setReader) Scan(ctx context.Context, scope readback.Scope, each func(re
 	})
 }
 
-// Explain implements [readback.Explainer].
+// Explain implements [readback.Abilities.Explain].
 func (r *setReader) Explain(ctx context.Context, mismatch readback.Mismatch) (cause string, err error) {
 	for _, m := range r.parts {
 		if explain := readback.AbilitiesOf(m.stored).Explain; explain != nil {
@@ -205,7 +205,7 @@ func (r *setReader) Explain(ctx context.Context, mismatch readback.Mismatch) (ca
 // HasOlderRows is false, because no table records that.
 func (r *setReader) HasOlderRows(context.Context) (bool, error) { return false, nil }
 
-// DroppedTables implements a part of [readback.Historian].
+// DroppedTables implements [readback.Abilities.DroppedTables].
 func (r *setReader) DroppedTables(ctx context.Context) ([]string, error) {
 	names := slices.Sorted(maps.Keys(r.known))
 	dropped := make([]string, len(names))

@@ -170,7 +170,7 @@ func (c *Comparer) noteSetColumns(row *sinks.Row) {
 	c.unset.NoteRecord(func(i int) bool { return row.Cells[i].Class != typed.Absent })
 }
 
-// AssumeSet is that of [readback.ColumnJudge].
+// AssumeSet is that of [readback.Abilities.AssumeSet].
 func (c *Comparer) AssumeSet(isSet func(column string) bool) { c.unset.AssumeSet(isSet) }
 
 // noteFirsts counts a column as filled if all rows of the record fill it.

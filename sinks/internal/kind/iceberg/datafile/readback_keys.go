@@ -54,7 +54,7 @@ func (c *KeyedComparer) Traits() readback.Traits {
 	return traits
 }
 
-// AssumeSet is that of [readback.ColumnJudge].
+// AssumeSet is that of [readback.Abilities.AssumeSet].
 func (c *KeyedComparer) AssumeSet(isSet func(column string) bool) { c.values.AssumeSet(isSet) }
 
 // Try implements [readback.Evaluator].

@@ -13,7 +13,7 @@ const locatorPrefix = "k"
 // maxLocated bounds the keys by which an audit selects files. More keys would exclude few files.
 const maxLocated = 100_000
 
-// UseLocators is that of [readback.KeyFinder].
+// UseLocators is that of [readback.Abilities.UseLocators].
 func (c *KeyedComparer) UseLocators() { c.locates = true }
 
 // FilesFor returns the test for the data files whose statistics admit one of the located keys.
