@@ -44,7 +44,3 @@ func (s *Sink) Fence(ctx context.Context, id sinks.Identity) (final sinks.Mark, 
 	})
 	return final, err
 }
-
-func (m mark) of(lane uint32) sinks.Mark {
-	return sinks.Mark{Lane: lane, Term: m.Term, Next: m.Next, Positions: m.Positions}
-}

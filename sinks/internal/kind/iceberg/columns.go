@@ -13,14 +13,6 @@ import (
 	"forebay/sinks/internal/kind/iceberg/datafile"
 )
 
-// shape describes the table for its data files. It is nil while the table has no columns.
-func (v *view) shape() *datafile.Table {
-	if v.LastColumnID == 0 {
-		return nil
-	}
-	return &datafile.Table{UUID: v.UUID, Schema: v.Schema(), Schemas: v.Schemas, Spec: *v.Spec(), LastColumnID: v.LastColumnID, Properties: v.Properties}
-}
-
 // create makes the table, unless another lane is first. want is nil if only records can tell the
 // columns. The table then has none, and holds the marks meanwhile.
 func (t *table) create(ctx context.Context, want *datafile.Table, settings *Settings) (*view, error) {
@@ -65,33 +57,3 @@ func (t *table) reshape(ctx context.Context, v *view, want *datafile.Table) (*vi
 
 // errReshaped ends an attempt whose data files no longer fit the table.
 var errReshaped = errors.New("the table's columns or partitions changed during the delivery, so the batch will be written again")
-
-// takesFilesOf tells whether data files that were written for an earlier view are right for v.
-// Files name columns by id. So they outlive a renamed, a widened and a new optional column.
-func (v *view) takesFilesOf(earlier *view) bool {
-	if v.SpecByID(earlier.DefaultSpecID) == nil {
-		return false
-	}
-	return v.CurrentSchemaID == earlier.CurrentSchemaID || covers(v.Schema().Fields(), earlier.Schema().Fields())
-}
-
-func covers(fields, written []iceberg.NestedField) bool {
-	kept := 0
-	for _, is := range fields {
-		i := slices.IndexFunc(written, func(f iceberg.NestedField) bool { return f.ID == is.ID })
-		if is.Required && (i < 0 || !written[i].Required) {
-			return false
-		}
-		if i >= 0 && covers(members(is), members(written[i])) {
-			kept++
-		}
-	}
-	return kept == len(written)
-}
-
-func members(f iceberg.NestedField) []iceberg.NestedField {
-	if nested, ok := f.Type.(iceberg.NestedType); ok {
-		return nested.Fields()
-	}
-	return nil
-}

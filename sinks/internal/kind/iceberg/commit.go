@@ -49,7 +49,7 @@ func (t *table) commit(ctx context.Context, v *view, d *draft, decide decision) 
 }
 
 // isInDoubt reports whether an earlier commit may still be applied.
-func (t *table) isInDoubt() bool { return t.doubt || len(t.offers.files) > 0 }
+func (t *table) isInDoubt() bool { return t.doubt || t.offers.Pending() }
 
 // try sends one commit. It adds a snapshot only for rows, or to shut out other commits.
 func (t *table) try(ctx context.Context, v *view, d *draft, c change) error {
@@ -83,7 +83,7 @@ func (t *table) try(ctx context.Context, v *view, d *draft, c change) error {
 		return err
 	}
 	t.doubt = false
-	if withSnapshot && m.Main() != nil && m.Main().ManifestList == d.list {
+	if withSnapshot && m.Main() != nil && m.Main().ManifestList == d.ManifestList() {
 		t.offers.landed(d)
 	}
 	after, err := t.readWhole(m)

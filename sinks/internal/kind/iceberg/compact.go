@@ -112,7 +112,7 @@ func (c *compaction) list(ctx context.Context, v *view) (*inventory, error) {
 	if c.lane.verify(v) != nil {
 		return nil, errStale
 	}
-	return c.table.liveFiles(ctx, v)
+	return c.table.files.liveFiles(ctx, v)
 }
 
 func (c *compaction) plan(ctx context.Context, v *view) ([]mergeGroup, error) {
@@ -142,7 +142,7 @@ func (c *compaction) mergeSome(ctx context.Context, v *view, groups []mergeGroup
 		if i > 0 && (size > maxMergeBytes || time.Now().After(lastStart)) {
 			break
 		}
-		c.draft.created = i // the journal has given the file this number
+		c.draft.SetNextNumber(i + 1) // The journal lists the file under this number.
 		e, err := c.draft.rewrite(ctx, v, c.rows, c.rule.lane, g...)
 		if err != nil {
 			return c.learnFrom(ctx, g, err)

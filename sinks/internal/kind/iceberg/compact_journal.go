@@ -6,13 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
-	"slices"
 	"time"
-
-	"github.com/apache/iceberg-go"
-
-	"forebay/sinks/internal/kind/iceberg/catalog"
 )
 
 const (
@@ -21,8 +15,6 @@ const (
 	maxGroups = 1000
 	// journaledMetadata is how many metadata files of a crashed compaction are looked for.
 	journaledMetadata = 16
-	// With more than maxLaterSnapshots since a crash, its orphans stay.
-	maxLaterSnapshots = 200
 )
 
 // journal names the files that a lane's compaction may create. It exists from before the first of them
@@ -36,7 +28,7 @@ type journal struct {
 }
 
 // journalOf has the table's UUID, because several tables may share a folder.
-func (v *view) journalOf(lane uint32) string {
+func journalOf(v *view, lane uint32) string {
 	return fmt.Sprintf("%sforebay-compaction-%s-%d.json", v.folder("metadata"), v.UUID, lane)
 }
 
@@ -52,21 +44,19 @@ func (c *compaction) beginJournal(ctx context.Context, v *view, groups []mergeGr
 	}
 	j := journal{Format: journalFormat, Term: c.lane.id.Term, Sequence: v.LastSequenceNumber}
 	for i, g := range groups {
-		j.Files = append(j.Files, c.draft.locationOf(mergedPrefix(c.rule.lane), g[0].partition.Folder, i+1))
+		j.Files = append(j.Files, c.draft.MergedLocation(c.rule.lane, g[0].partition.Folder, i+1))
 	}
 	for number := 1; number <= journaledMetadata; number++ {
-		for _, prefix := range []string{manifestPrefix, editPrefix, c.draft.listPrefix()} {
-			j.Files = append(j.Files, c.draft.metadataLocation(prefix, number))
-		}
+		j.Files = append(j.Files, c.draft.MetadataLocations(number)...)
 	}
 	text, _ := json.Marshal(j) // cannot fail for this type
-	location := v.journalOf(c.rule.lane)
+	location := journalOf(v, c.rule.lane)
 	c.compactor.hasNoJournal = false
 	if c.table.files.Put(ctx, location, text) != nil {
 		return func() {}
 	}
 	return func() {
-		isSettled := len(c.table.offers.files) == 0 && ctx.Err() == nil
+		isSettled := !c.table.offers.Pending() && ctx.Err() == nil
 		c.compactor.hasNoJournal = isSettled && c.table.files.Delete(ctx, location) == nil
 	}
 }
@@ -79,10 +69,10 @@ func (s *Sink) removeOrphans(ctx context.Context, v *view) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxCompactTime)
 	defer cancel()
-	err := s.followJournal(ctx, v.journalOf(s.lane.id.Lane))
+	err := s.followJournal(ctx, journalOf(v, s.lane.id.Lane))
 	if c.hasNoJournal = err == nil; err != nil && !errors.Is(err, errStale) {
 		c.rereadJournalAt = time.Now().Add(forgiveAfter)
-		s.table.reportExpiry(ctx, fmt.Errorf("failed to delete the files of an interrupted compaction: %w", err))
+		s.table.expiry.report(ctx, s.table.expiryTable(), fmt.Errorf("failed to delete the files of an interrupted compaction: %w", err))
 	}
 }
 
@@ -99,7 +89,7 @@ func (s *Sink) followJournal(ctx context.Context, location string) error {
 		if err := s.shutOut(ctx, j); err != nil {
 			return err
 		}
-		if err := s.table.deleteUncommitted(ctx, j); err != nil {
+		if err := deleteUncommitted(ctx, s.table.expiryTable(), j.Files, j.Sequence); err != nil {
 			return err
 		}
 	}
@@ -123,32 +113,4 @@ func (s *Sink) shutOut(ctx context.Context, j journal) error {
 		return err
 	}
 	return s.table.fence(ctx, v, keepMark)
-}
-
-// deleteUncommitted deletes those files of a journal that no snapshot has.
-func (t *table) deleteUncommitted(ctx context.Context, j journal) error {
-	m, err := t.catalog.LoadTable(ctx)
-	if err != nil {
-		return err
-	}
-	later := slices.DeleteFunc(slices.Clone(m.Snapshots), func(s catalog.Snapshot) bool { return s.SequenceNumber <= j.Sequence })
-	if len(later) > maxLaterSnapshots || m.IsNessie() { // Nessie shows only one snapshot of one branch
-		return nil
-	}
-	s := &sweeper{table: t, now: &view{Metadata: m}, kept: map[string]iceberg.ManifestFile{}}
-	files := s.newCandidates()
-	for _, location := range j.Files {
-		files.add(location)
-	}
-	for _, snapshot := range later {
-		if err := s.readList(ctx, snapshot.ManifestList, s.kept); err != nil {
-			return err
-		}
-		files.spare(snapshot.ManifestList)
-	}
-	for location := range s.kept {
-		files.spare(location)
-	}
-	maps.DeleteFunc(s.kept, func(_ string, m iceberg.ManifestFile) bool { return m.SequenceNum() <= j.Sequence })
-	return s.deleteUnlisted(ctx, files)
 }

@@ -26,7 +26,7 @@ func (l *lake) compactLater(s *Sink) {
 	l.t.Helper()
 	s.settings.Compact = true
 	s.compactor.retryAt = time.Time{}
-	s.compactor.seen = []sighting{{time.Now().Add(-time.Hour), l.metadata().LastSequenceNumber}}
+	s.compactor.seen = []sighting{{at: time.Now().Add(-time.Hour), sequence: l.metadata().LastSequenceNumber}}
 	check(l.t, s.Watch(l.t.Context()))
 	s.settings.Compact = false
 }

@@ -86,9 +86,9 @@ func (s *farStorage) Delete(ctx context.Context, _ string) error {
 func TestUnusedFilesOfManyPartitionsAreDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		files := &farStorage{}
-		d := (&table{files: files}).newDraft(nil)
+		d := (&table{files: newFileStore(files, nil)}).newDraft(nil)
 		for i := range 100 {
-			d.unused[fmt.Sprint(i)] = true
+			d.Discard(fmt.Sprint(i))
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		d.close(ctx)

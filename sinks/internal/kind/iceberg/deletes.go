@@ -110,7 +110,7 @@ type deleteIndex struct {
 var everyPartition = partitionID{spec: -1}
 
 // scopeOf returns the partition to whose older files an equality delete applies.
-func (v *view) scopeOf(d *tableFile) partitionID {
+func scopeOf(v *view, d *tableFile) partitionID {
 	if spec := v.SpecByID(int(d.partition.id.spec)); spec == nil || spec.IsUnpartitioned() {
 		return everyPartition
 	}
@@ -122,7 +122,7 @@ func newDeleteIndex(v *view, deletes []*tableFile) *deleteIndex {
 	for _, d := range deletes {
 		switch {
 		case d.content == iceberg.EntryContentEqDeletes:
-			x.lastEquality[v.scopeOf(d)] = max(x.lastEquality[v.scopeOf(d)], d.sequence)
+			x.lastEquality[scopeOf(v, d)] = max(x.lastEquality[scopeOf(v, d)], d.sequence)
 		case d.hasOneTarget():
 			target := string(d.bounds[0].lower)
 			x.byTarget[target] = append(x.byTarget[target], d)
@@ -148,7 +148,7 @@ func (x *deleteIndex) attach(data *tableFile) *liveFile {
 type fileGroup map[string]*liveFile
 
 // readDeletes marks the deleted rows of some files. It reads each delete file once.
-func (t *table) readDeletes(ctx context.Context, files ...*liveFile) error {
+func (s *fileStore) readDeletes(ctx context.Context, files ...*liveFile) error {
 	targets := map[*tableFile]fileGroup{}
 	for _, f := range files {
 		if f.underEquality {
@@ -165,7 +165,7 @@ func (t *table) readDeletes(ctx context.Context, files ...*liveFile) error {
 		}
 	}
 	for d, group := range targets {
-		if err := t.readParquet(ctx, d.location, d.format, group.applyDeletes); err != nil {
+		if err := s.readParquet(ctx, d.location, d.format, group.applyDeletes); err != nil {
 			return err
 		}
 	}

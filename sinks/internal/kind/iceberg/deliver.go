@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"forebay/internal/record"
 	"forebay/sinks"
@@ -169,8 +168,7 @@ func (a *attempt) commit(ctx context.Context, v *view, d *draft, rows content) e
 
 // countStranded notes a failed commit whose rows must stay in the storage.
 func (a *attempt) countStranded(d *draft) {
-	offered := func(location string) bool { return a.table.offers.files[location] }
-	if len(d.data)+len(d.edits) == 0 || !slices.ContainsFunc(d.files(), offered) {
+	if !d.changesFiles() || !a.table.offers.Protects(d) {
 		return
 	}
 	a.lane.stranded++
@@ -189,12 +187,4 @@ func (a *attempt) probe(ctx context.Context, v *view) error {
 		err := a.check(v)
 		return change{owner: v.owner, lane: a.batch.ID.Lane, mark: a.seen}, err
 	})
-}
-
-// reportFound tells the log which refusals the stored batch leaves out, if the mark knows that.
-func (m mark) reportFound(ctx context.Context, b *record.Batch) error {
-	if b.Found != nil && m.Next == b.ID.Seq+1 && m.Cursor < m.Next {
-		return b.Found(ctx, m.LastRefusal)
-	}
-	return nil
 }

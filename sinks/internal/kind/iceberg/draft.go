@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
+	"log/slog"
 	"path"
 	"slices"
 	"strings"
@@ -29,9 +30,16 @@ const undoTimeout = 2 * time.Second
 // backgroundBytes is the size up to which a batch's file is sent while the next one is written.
 const backgroundBytes = 1 << 20
 
+// draftTable is the table to which a draft belongs.
+type draftTable struct {
+	name   string
+	files  *fileStore
+	logger *slog.Logger
+}
+
 // draft holds the files of one attempt, and knows which of them no snapshot can have.
 type draft struct {
-	table *table
+	table draftTable
 	// token makes the names of the files unique.
 	token string
 	// fences asks for a snapshot even without data.
@@ -66,17 +74,12 @@ type draft struct {
 	unused map[string]bool
 }
 
-func (t *table) newDraft(base *view) *draft {
+// newDraft returns an empty draft, whose data files will be written for the schema and spec of base.
+func newDraft(t draftTable, base *view) *draft {
 	return &draft{
 		table: t, base: base, token: strings.ToLower(rand.Text()), snapshotID: newSnapshotID(),
 		written: map[string]iceberg.ManifestFile{}, open: map[*dataStream]bool{}, unused: map[string]bool{},
 	}
-}
-
-// folder returns the table's folder for "data" or for "metadata", with a slash at its end.
-func (v *view) folder(of string) string {
-	usual := strings.TrimRight(v.Location, "/") + "/" + of
-	return strings.TrimRight(cmp.Or(v.Properties["write."+of+".path"], usual), "/") + "/"
 }
 
 // creator returns the function that makes the data files of a batch. They are whole only after flush.
@@ -170,6 +173,41 @@ func (d *draft) put(ctx context.Context, prefix string, content []byte) (locatio
 	return location, nil
 }
 
+// MergedLocation returns the location that [Draft.Rewrite] uses for the draft's file with the given
+// number. Numbers start at 1.
+func (d *draft) MergedLocation(lane uint32, folder string, number int) string {
+	return d.locationOf(mergedPrefix(lane), folder, number)
+}
+
+// SetNextNumber sets the number of the next data file, so that its location is known in advance.
+func (d *draft) SetNextNumber(number int) { d.created = number - 1 }
+
+// MetadataLocations returns every location that the metadata file with the given number can have.
+// Numbers start at 1.
+func (d *draft) MetadataLocations(number int) (locations []string) {
+	for _, prefix := range []string{manifestPrefix, editPrefix, d.listPrefix()} {
+		locations = append(locations, d.metadataLocation(prefix, number))
+	}
+	return locations
+}
+
+// ManifestList returns the location of the manifest list of the draft's newest snapshot.
+func (d *draft) ManifestList() string { return d.list }
+
+// Keep prevents Close from deleting the given files.
+func (d *draft) Keep(locations ...string) {
+	for _, location := range locations {
+		delete(d.unused, location)
+	}
+}
+
+// Discard makes Close delete the given files, which no snapshot may reference.
+func (d *draft) Discard(locations ...string) {
+	for _, location := range locations {
+		d.unused[location] = true
+	}
+}
+
 func (d *draft) changesFiles() bool { return len(d.data) > 0 || len(d.edits) > 0 }
 
 // added returns the data files and the delete files that the next snapshot adds.
@@ -246,10 +284,5 @@ func (f *dataStream) redact(err error) error {
 	if err == nil || !f.private {
 		return err
 	}
-	return &privateError{err}
+	return redact(err)
 }
-
-type privateError struct{ err error }
-
-func (e *privateError) Error() string { return record.Private(e.err.Error()) }
-func (e *privateError) Unwrap() error { return e.err }

@@ -32,16 +32,6 @@ func (e edit) fits(v *view, in *inventory) bool {
 	return v.takesFilesOf(e.base) && !slices.ContainsFunc(e.basis, changed)
 }
 
-// shapeIn is shape with another spec than the default one.
-func (v *view) shapeIn(specID int32) (*datafile.Table, error) {
-	shape, spec := v.shape(), v.SpecByID(int(specID))
-	if shape == nil || spec == nil {
-		return nil, fmt.Errorf("the table has files with partition spec %d, which is missing from its metadata", specID)
-	}
-	shape.Spec = *spec
-	return shape, nil
-}
-
 // writeDeletes writes one delete file with all deleted positions of a data file.
 func (d *draft) writeDeletes(ctx context.Context, v *view, f *liveFile) (edit, error) {
 	e := edit{removed: f.ownDeletes(), basis: []*liveFile{f}, base: v}
@@ -49,7 +39,7 @@ func (d *draft) writeDeletes(ctx context.Context, v *view, f *liveFile) (edit, e
 	if err != nil {
 		return e, err
 	}
-	if err := d.table.readDeletes(ctx, f); err != nil || f.dead == 0 {
+	if err := d.table.files.readDeletes(ctx, f); err != nil || f.dead == 0 {
 		return e, err
 	}
 	rows := output.Deletes{Target: f.location, Spec: shape.Spec, Partition: f.partition.Partition, Positions: f.deletedPositions}
@@ -75,7 +65,7 @@ func (d *draft) rewrite(ctx context.Context, v *view, w *datafile.Writer, lane u
 	if err != nil {
 		return e, err
 	}
-	if err := d.table.readDeletes(ctx, files...); err != nil {
+	if err := d.table.files.readDeletes(ctx, files...); err != nil {
 		return e, err
 	}
 	out := w.NewFile(shape, schema, place.Partition, d.creatorOf(ctx, mergedPrefix(lane)))
@@ -91,7 +81,7 @@ func (d *draft) rewrite(ctx context.Context, v *view, w *datafile.Writer, lane u
 		if f.partition.id != place.id {
 			return e, errors.New("cannot merge files from different partitions")
 		}
-		if err := d.table.readRows(ctx, v, f, schema, write); err != nil {
+		if err := d.table.files.readRows(ctx, v, f, schema, write); err != nil {
 			return e, err
 		}
 		e.removed = append(e.removed, f.tableFile)

@@ -17,7 +17,7 @@ func (l *lake) inventory(s *Sink) (*view, *inventory) {
 	l.t.Helper()
 	v, err := s.table.load(l.t.Context())
 	check(l.t, err)
-	in, err := s.table.liveFiles(l.t.Context(), v)
+	in, err := s.table.files.liveFiles(l.t.Context(), v)
 	check(l.t, err)
 	return v, in
 }
@@ -34,7 +34,7 @@ func (l *lake) deleteRows(s *Sink, column, text string) error {
 	defer d.close(ctx)
 	for _, f := range in.files {
 		found := false
-		check(l.t, s.table.readRows(ctx, v, f, schema, func(row *parquet.StoredRow) error {
+		check(l.t, s.table.files.readRows(ctx, v, f, schema, func(row *parquet.StoredRow) error {
 			if value, _ := row.Plain(0); string(value) == text {
 				f.delete(row.Position)
 				found = true

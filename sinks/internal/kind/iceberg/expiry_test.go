@@ -31,7 +31,7 @@ func (l *lake) deliverExpiring(s *Sink, seq uint64, value string) {
 	l.t.Helper()
 	l.expiresAll(s)
 	l.deliver(s, seq, value)
-	s.table.expiry.sweeps.Wait()
+	s.table.expiry.Wait()
 	s.table.expiry.keep = 0
 }
 
@@ -126,20 +126,6 @@ func TestTheTablesOwnRetentionWins(t *testing.T) {
 	}
 }
 
-func TestASnapshotAgesFromWhenItIsReplaced(t *testing.T) {
-	now := time.Now()
-	m := &catalog.Metadata{CurrentSnapshotID: new(int64(3))}
-	for id, age := range []time.Duration{9 * time.Hour, 8 * time.Hour, 7 * time.Hour, time.Minute} {
-		m.Snapshots = append(m.Snapshots, catalog.Snapshot{ID: int64(id), ParentID: new(int64(id - 1)), TimestampMS: now.Add(-age).UnixMilli()})
-	}
-	m.Snapshots[0].Summary, m.Snapshots[1].ParentID = map[string]string{"wap.id": "staged"}, nil
-	rule, err := retentionOf(m, time.Hour)
-	check(t, err)
-	if old := rule.expired(m, now); len(old) != 1 || old[0].ID != 1 {
-		t.Errorf("these expire: %+v", old)
-	}
-}
-
 func TestAnExpiryInDoubtDeletesNothing(t *testing.T) {
 	for name, doubt := range map[string]func(*lake, *Sink){
 		"a lost response": func(_ *lake, s *Sink) { once(s, "answer", func() error { return sinktest.ErrInjected }) },
@@ -157,7 +143,7 @@ func TestAnExpiryInDoubtDeletesNothing(t *testing.T) {
 			l.expiresAll(s)
 			doubt(l, s)
 			_ = s.Deliver(t.Context(), batch(s, 2, "b"), sinktest.Accept)
-			s.table.expiry.sweeps.Wait()
+			s.table.expiry.Wait()
 			mentions(t, noticesOf(s), "cannot clean up")
 			l.fake.SetTable(l.settings.Table, before)
 			l.hasSnapshots(2)
@@ -191,7 +177,7 @@ func TestABacklogOfSnapshotsGoesInPieces(t *testing.T) {
 	l.fake.SetTable(l.settings.Table, m)
 	for i, want := range []int{7, 3} {
 		l.deliver(s, uint64(i+1), "a")
-		s.table.expiry.sweeps.Wait()
+		s.table.expiry.Wait()
 		if got := len(l.metadata().Snapshots); got != want {
 			t.Fatalf("%d snapshots, want %d", got, want)
 		}

@@ -65,17 +65,6 @@ func TestAFileWithoutIDsIsReadThroughTheNameMapping(t *testing.T) {
 	l.hasLines("id,v,tags.element", "1,own,- 2,new,kept 3,-,copied")
 }
 
-type lowercaseFormat struct{ iceberg.DataFile }
-
-func (lowercaseFormat) FileFormat() iceberg.FileFormat { return "parquet" }
-
-func TestTheNameOfAFormatMayHaveAnyCase(t *testing.T) {
-	_, file := keyedLake(t).tenKeys()
-	listed, err := partitions{}.describe(lowercaseFormat{file}, 1, nil)
-	check(t, err)
-	check(t, (&liveFile{tableFile: listed}).check())
-}
-
 func (l *lake) addEqualityDelete(spec iceberg.PartitionSpec, partition map[int]any) {
 	m := l.metadata()
 	f, err := iceberg.NewDataFileBuilder(spec, iceberg.EntryContentEqDeletes, m.Location+"/data/"+rand.Text(), iceberg.ParquetFile, partition, nil, nil, 1, 100)

@@ -29,25 +29,25 @@ type inventory struct {
 
 // liveFiles lists the files of main, with the bounds of some columns. It reads only the manifests
 // that the last call has not read.
-func (t *table) liveFiles(ctx context.Context, v *view, boundsOf ...int) (*inventory, error) {
-	all, err := t.manifests(ctx, v)
+func (s *fileStore) liveFiles(ctx context.Context, v *view, boundsOf ...int) (*inventory, error) {
+	all, err := s.manifests(ctx, v)
 	if err != nil {
 		return nil, err
 	}
-	return t.inventoryOf(ctx, v, all, boundsOf)
+	return s.inventoryOf(ctx, v, all, boundsOf)
 }
 
-func (t *table) inventoryOf(ctx context.Context, v *view, all []iceberg.ManifestFile, boundsOf []int) (*inventory, error) {
+func (s *fileStore) inventoryOf(ctx context.Context, v *view, all []iceberg.ManifestFile, boundsOf []int) (*inventory, error) {
 	manifests, err := listable(all)
 	if err != nil {
 		return nil, err
 	}
-	t.listed.keepOnly(manifests, boundsOf)
-	deletes, err := t.listManifests(ctx, &t.listed, manifests, iceberg.ManifestContentDeletes)
+	s.cache.keepOnly(manifests, boundsOf)
+	deletes, err := s.listManifests(ctx, &s.cache, manifests, iceberg.ManifestContentDeletes)
 	if err != nil {
 		return nil, err
 	}
-	data, err := t.listManifests(ctx, &t.listed, manifests, iceberg.ManifestContentData)
+	data, err := s.listManifests(ctx, &s.cache, manifests, iceberg.ManifestContentData)
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +97,7 @@ func newInventory(v *view, data, deletes []*tableFile, partial bool) *inventory 
 	}
 	for _, d := range deletes {
 		if d.content == iceberg.EntryContentEqDeletes {
-			sequence, hasFiles := oldest[v.scopeOf(d)]
+			sequence, hasFiles := oldest[scopeOf(v, d)]
 			used[d] = hasFiles && sequence < d.sequence
 		}
 		if !partial && !used[d] {

@@ -197,7 +197,7 @@ func (s *Settings) newWriter(env sinks.Env) (*datafile.Writer, error) {
 
 func (s *Settings) newTable(env sinks.Env, rest *catalog.Client, pool *fanout.Pool) *table {
 	return &table{
-		name: s.Table, catalog: rest, files: warehouse.New(&s.StorageKeys, env, rest.Vended), pool: pool,
+		name: s.Table, catalog: rest, files: newFileStore(warehouse.New(&s.StorageKeys, env, rest.Vended), pool), pool: pool,
 		logger: env.Logger, warnSnapshots: s.WarnSnapshots, service: s.Service(),
 		expiry: expiry{keep: time.Duration(s.KeepSnapshots)},
 	}

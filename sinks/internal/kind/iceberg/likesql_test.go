@@ -146,7 +146,7 @@ func (w *twins) run(batches uint64) {
 		w.step(seq, w.records(size))
 	}
 	for _, l := range w.lakes {
-		l.current.table.expiry.sweeps.Wait()
+		l.current.table.expiry.Wait()
 		l.hasNoOrphans()
 		l.auditKeys(sinktest.NewBatch(1, 1, w.taken)).finds()
 		if !l.operations["replace"] {
@@ -181,7 +181,7 @@ func (w *twins) step(seq uint64, records []sinks.Record) {
 		}
 	}
 	for _, l := range w.lakes {
-		l.current.table.expiry.sweeps.Wait() // or the next commit expires nothing
+		l.current.table.expiry.Wait() // or the next commit expires nothing
 		if w.random.IntN(15) == 0 {
 			check(w.t, l.current.Close())
 			l.current = l.open(at(0, seq))

@@ -106,8 +106,8 @@ func (l *listings) keepOnly(manifests []iceberg.ManifestFile, boundsOf []int) {
 }
 
 // find returns the locations of those files that a manifest of the last inventory has.
-func (l *listings) find(m iceberg.ManifestFile, among map[string]*tableFile) (found []string) {
-	for _, f := range l.files[m.FilePath()] {
+func (s *fileStore) find(m iceberg.ManifestFile, among map[string]*tableFile) (found []string) {
+	for _, f := range s.cache.files[m.FilePath()] {
 		if among[f.location] != nil {
 			found = append(found, f.location)
 		}
@@ -116,7 +116,7 @@ func (l *listings) find(m iceberg.ManifestFile, among map[string]*tableFile) (fo
 }
 
 // listManifests returns the live files of those manifests that have one content.
-func (t *table) listManifests(ctx context.Context, l *listings, manifests []iceberg.ManifestFile, content iceberg.ManifestContent) (all []*tableFile, err error) {
+func (s *fileStore) listManifests(ctx context.Context, l *listings, manifests []iceberg.ManifestFile, content iceberg.ManifestContent) (all []*tableFile, err error) {
 	if l.files == nil {
 		l.files = map[string][]*tableFile{}
 	}
@@ -125,8 +125,8 @@ func (t *table) listManifests(ctx context.Context, l *listings, manifests []iceb
 	})
 	unread := slices.DeleteFunc(slices.Clone(manifests), func(m iceberg.ManifestFile) bool { return l.files[m.FilePath()] != nil })
 	listed := make([][]*tableFile, len(unread))
-	err = fanout.Each(ctx, t.pool, unread, iceberg.ManifestFile.Length, func(i int, m iceberg.ManifestFile) (err error) {
-		listed[i], err = t.listManifest(ctx, m, l.boundsOf)
+	err = fanout.Each(ctx, s.pool, unread, iceberg.ManifestFile.Length, func(i int, m iceberg.ManifestFile) (err error) {
+		listed[i], err = s.listManifest(ctx, m, l.boundsOf)
 		return err
 	})
 	if err != nil {
@@ -141,9 +141,9 @@ func (t *table) listManifests(ctx context.Context, l *listings, manifests []iceb
 	return all, nil
 }
 
-func (t *table) listManifest(ctx context.Context, m iceberg.ManifestFile, boundsOf []int) (files []*tableFile, err error) {
+func (s *fileStore) listManifest(ctx context.Context, m iceberg.ManifestFile, boundsOf []int) (files []*tableFile, err error) {
 	shared := partitions{}
-	err = t.readManifest(ctx, m, func(entry iceberg.ManifestEntry) error {
+	err = s.readManifest(ctx, m, func(entry iceberg.ManifestEntry) error {
 		f, err := shared.describe(entry.DataFile(), entry.SequenceNum(), boundsOf)
 		files = append(files, f)
 		return err

@@ -83,7 +83,7 @@ func (d *draft) writeManifest(ctx context.Context, v *view, p *manifestPlan) (ic
 	if err != nil {
 		return nil, err
 	}
-	schema, err := v.schemaFor(&shape.Spec)
+	schema, err := schemaFor(v, &shape.Spec)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func (d *draft) writeManifest(ctx context.Context, v *view, p *manifestPlan) (ic
 
 // schemaFor returns the newest schema with all columns of a spec. The library would store null as
 // the partition of a column that has been dropped.
-func (v *view) schemaFor(spec *iceberg.PartitionSpec) (*iceberg.Schema, error) {
+func schemaFor(v *view, spec *iceberg.PartitionSpec) (*iceberg.Schema, error) {
 	serves := func(schema *iceberg.Schema) bool {
 		for _, f := range spec.Fields() {
 			if _, has := schema.FindTypeByID(f.SourceID()); !has && !f.Transform.Equals(iceberg.VoidTransform{}) {
@@ -131,11 +131,11 @@ func (v *view) schemaFor(spec *iceberg.PartitionSpec) (*iceberg.Schema, error) {
 func (d *draft) writeEntries(ctx context.Context, w *iceberg.ManifestWriter, p *manifestPlan) error {
 	for _, f := range p.added {
 		if err := w.Add(iceberg.NewManifestEntry(iceberg.EntryStatusADDED, &d.snapshotID, nil, nil, f)); err != nil {
-			return &privateError{err}
+			return redact(err)
 		}
 	}
 	for _, m := range p.sources {
-		if err := d.table.copyEntries(ctx, w, m, p.removed); err != nil {
+		if err := d.copyEntries(ctx, w, m, p.removed); err != nil {
 			return err
 		}
 	}
@@ -143,14 +143,14 @@ func (d *draft) writeEntries(ctx context.Context, w *iceberg.ManifestWriter, p *
 }
 
 // copyEntries keeps each entry's sequence numbers. They decide which delete files apply to it.
-func (t *table) copyEntries(ctx context.Context, w *iceberg.ManifestWriter, m iceberg.ManifestFile, removed []string) error {
-	return t.readManifest(ctx, m, func(entry iceberg.ManifestEntry) error {
+func (d *draft) copyEntries(ctx context.Context, w *iceberg.ManifestWriter, m iceberg.ManifestFile, removed []string) error {
+	return d.table.files.readManifest(ctx, m, func(entry iceberg.ManifestEntry) error {
 		write := w.Existing
 		if _, goes := slices.BinarySearch(removed, entry.DataFile().FilePath()); goes {
 			write = w.Delete
 		}
 		if err := write(entry); err != nil {
-			return &privateError{err}
+			return redact(err)
 		}
 		return nil
 	})
@@ -172,4 +172,14 @@ func withEmptyBounds(m iceberg.ManifestFile) iceberg.ManifestFile {
 		AddedFiles(m.AddedDataFiles()).AddedRows(m.AddedRows()).
 		ExistingFiles(m.ExistingDataFiles()).ExistingRows(m.ExistingRows()).
 		DeletedFiles(m.DeletedDataFiles()).DeletedRows(m.DeletedRows()).Build()
+}
+
+// StageManifest writes the manifest of the draft's data files ahead of the commit, and returns its
+// location. The commit reuses the manifest. The draft must have data files, all of the same spec.
+func (d *draft) StageManifest(ctx context.Context, v *view) (location string, _ error) {
+	m, err := d.manifest(ctx, v, planAdditions(d.data)[0])
+	if err != nil {
+		return "", err
+	}
+	return m.FilePath(), nil
 }

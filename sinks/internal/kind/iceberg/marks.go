@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -8,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 )
@@ -296,6 +298,21 @@ func encode[T storedValue](value T) string {
 func decode[T storedValue](values map[string]string, key string, into *T) error {
 	if err := json.Unmarshal([]byte(values[key]), into); err != nil {
 		return sinks.Permanent(fmt.Errorf("cannot parse %s in the table's metadata (%w); restore the value, or %s", key, err, sinks.Elsewhere("table")))
+	}
+	return nil
+}
+
+// keyKey is the property with the field ids of the key, once the table has one row for each key.
+const keyKey = ownPrefix + "key"
+
+func (m mark) of(lane uint32) sinks.Mark {
+	return sinks.Mark{Lane: lane, Term: m.Term, Next: m.Next, Positions: m.Positions}
+}
+
+// reportFound tells the log which refusals the stored batch leaves out, if the mark knows that.
+func (m mark) reportFound(ctx context.Context, b *record.Batch) error {
+	if b.Found != nil && m.Next == b.ID.Seq+1 && m.Cursor < m.Next {
+		return b.Found(ctx, m.LastRefusal)
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 func (l *lake) compactWithin(q *budget.Queue, s *Sink) {
 	l.t.Helper()
 	s.settings.Compact = true
-	s.compactor.seen = []sighting{{time.Now().Add(-time.Hour), l.metadata().LastSequenceNumber}}
+	s.compactor.seen = []sighting{{at: time.Now().Add(-time.Hour), sequence: l.metadata().LastSequenceNumber}}
 	check(l.t, s.Watch(q.Attach(l.t.Context())))
 	s.settings.Compact = false
 }

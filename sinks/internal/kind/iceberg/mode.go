@@ -56,9 +56,6 @@ func (s *Settings) ownerFormat() int {
 	return marksFormat
 }
 
-// keyKey is the property with the field ids of the key, once the table has one row for each key.
-const keyKey = ownPrefix + "key"
-
 var (
 	errHistory = errors.New("cannot upsert: the table contains several rows for one key, or rows for delete events, which happens when change events were appended. " +
 		"Delivery is on hold until you correct the key, upsert into a new table, or reduce the table to the latest row of each key that is not deleted")
@@ -109,7 +106,7 @@ func (s *Sink) checkKey(ctx context.Context, v *view) (string, error) {
 	if key == v.Properties[keyKey] {
 		return key, nil
 	}
-	stored, err := s.table.storedRows(ctx, v, keys)
+	stored, err := s.table.files.storedRows(ctx, v, keys)
 	if err != nil {
 		return "", err
 	}

@@ -22,7 +22,7 @@ func (l *lake) foreignAppend(edit func(*catalog.Snapshot)) {
 }
 
 func (l *lake) mainManifests() []iceberg.ManifestFile {
-	manifests, err := l.other.manifests(l.t.Context(), &view{Metadata: l.metadata()})
+	manifests, err := l.other.files.manifests(l.t.Context(), &view{Metadata: l.metadata()})
 	check(l.t, err)
 	return manifests
 }

@@ -11,13 +11,8 @@ import (
 	"forebay/sinks/internal/tablename"
 )
 
-// Properties of a table, from Iceberg's configuration.
-const (
-	deletesMetadataKey = "write.metadata.delete-after-commit.enabled"
-	maxSnapshotAgeKey  = "history.expire.max-snapshot-age-ms"
-	maxRefAgeKey       = "history.expire.max-ref-age-ms"
-	minSnapshotsKey    = "history.expire.min-snapshots-to-keep"
-)
+// deletesMetadataKey is the table property that makes the catalog delete old metadata files.
+const deletesMetadataKey = "write.metadata.delete-after-commit.enabled"
 
 // warnMetadataBytes is half of what AWS Glue accepts.
 const warnMetadataBytes = 10_000_000
@@ -65,7 +60,7 @@ func (t *table) notice(code notice.Code, message, next string) *notice.Notice {
 
 // standingNotices lists what an operator should do about the table. Any goroutine may call it.
 func (t *table) standingNotices() []notice.Notice {
-	return slices.Concat(t.grown.list(), t.neglected.list(), t.expiry.trouble.list())
+	return slices.Concat(t.grown.list(), t.neglected.list(), t.expiry.Notices())
 }
 
 // NoticeSet implements [notice.Reporter].

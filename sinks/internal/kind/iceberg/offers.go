@@ -1,6 +1,9 @@
 package iceberg
 
-import "maps"
+import (
+	"maps"
+	"slices"
+)
 
 // maxOffered bounds the files of earlier attempts that offers remembers. Further ones stay as orphans.
 const maxOffered = 100_000
@@ -22,8 +25,16 @@ type origin struct {
 	undone   bool
 }
 
-func (v *view) originOf(lane uint32) origin {
+func originOf(v *view, lane uint32) origin {
 	return origin{v.UUID, lane, v.marks[lane].Sequence, v.undone[lane]}
+}
+
+// Pending reports whether any file belongs to a commit that may still be applied.
+func (o *offers) Pending() bool { return len(o.files) > 0 }
+
+// Protects reports whether any file of the draft's newest snapshot belongs to such a commit.
+func (o *offers) Protects(d *draft) bool {
+	return slices.ContainsFunc(d.files(), func(location string) bool { return o.files[location] })
 }
 
 // add protects the files of a draft's snapshot, before its commit is sent.
@@ -31,7 +42,7 @@ func (o *offers) add(v *view, lane uint32, d *draft) {
 	if o.files == nil {
 		o.files = map[string]bool{}
 	}
-	o.from = v.originOf(lane)
+	o.from = originOf(v, lane)
 	o.sequence = max(o.sequence, v.LastSequenceNumber+1)
 	for _, location := range d.files() {
 		if d.unused[location] {
@@ -45,7 +56,7 @@ func (o *offers) add(v *view, lane uint32, d *draft) {
 // numbers. It forgets them if one of the commits may have landed.
 func (o *offers) review(v *view, lane uint32, d *draft) {
 	switch {
-	case o.from != v.originOf(lane) || len(o.files) > maxOffered:
+	case o.from != originOf(v, lane) || len(o.files) > maxOffered:
 		*o = offers{}
 	case v.LastSequenceNumber >= o.sequence:
 		o.release(d)

@@ -39,7 +39,7 @@ func (o *overwrite) write(ctx context.Context) (_ []record.Refusal, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.stored, err = a.table.storedRows(ctx, v, o.run.Keys()); err != nil {
+	if o.stored, err = a.table.files.storedRows(ctx, v, o.run.Keys()); err != nil {
 		return nil, err
 	}
 	if err := o.apply(ctx); err != nil {
@@ -83,7 +83,7 @@ func (o *overwrite) follow(ctx context.Context, v *view) error {
 	if was, is := before.view.Main(), v.Main(); was != nil && is != nil && was.ManifestList == is.ManifestList {
 		return nil
 	}
-	now, err := o.attempt.table.storedRows(ctx, v, o.run.Keys())
+	now, err := o.attempt.table.files.storedRows(ctx, v, o.run.Keys())
 	if err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (o *overwrite) touchedSince(ctx context.Context, before *storedRows) (touch
 	for _, f := range o.stored.files {
 		switch old := before.byLocation[f.location]; {
 		case old == nil:
-			added = append(added, keyedFile{o.stored, f})
+			added = append(added, o.stored.file(f))
 		case o.outcome.Matches[f.location] != nil && !o.stored.holds(old):
 			changed = append(changed, f)
 		}
@@ -195,7 +195,7 @@ func (r *removal) memoryBytes() int64 {
 
 func (o *overwrite) removeFrom(ctx context.Context, v *view, r *removal) (err error) {
 	a, f := o.attempt, r.listed.clone()
-	if err := a.table.readDeletes(ctx, f); err != nil {
+	if err := a.table.files.readDeletes(ctx, f); err != nil {
 		return err
 	}
 	for position := range r.replaced.All {

@@ -85,7 +85,7 @@ func (r *reader) Scan(ctx context.Context, scope readback.Scope, each func(readb
 		r.noteProgress()
 		return r.rows.MayHold(f, scope.Spans)
 	}
-	err = r.table.scan(ctx, v, from, wanted, func(f *liveFile) error { return r.readRows(ctx, f, each) })
+	err = r.table.files.scan(ctx, v, from, wanted, func(f *liveFile) error { return r.readRows(ctx, f, each) })
 	return r.table.about(err)
 }
 
@@ -101,7 +101,7 @@ func (r *reader) readRows(ctx context.Context, f *liveFile, each func(readback.R
 		}
 		return each(row)
 	}
-	return r.table.readParquet(ctx, f.location, f.format, func(from io.ReaderAt, size int64) error {
+	return r.table.files.readParquet(ctx, f.location, f.format, func(from io.ReaderAt, size int64) error {
 		return r.rows.Read(from, size, f.isDeleted, take)
 	})
 }

@@ -79,5 +79,5 @@ func (t *table) scanKeyed(ctx context.Context, v *view, wanted func(iceberg.Data
 		row.Name = func() string { return t.name + "(" + key() + ")" }
 		return each(&row)
 	}
-	return t.about(t.scan(ctx, v, 0, wanted, func(f *liveFile) error { return t.readRows(ctx, v, f, schema, take) }))
+	return t.about(t.files.scan(ctx, v, 0, wanted, func(f *liveFile) error { return t.files.readRows(ctx, v, f, schema, take) }))
 }

@@ -58,8 +58,8 @@ func (s *meteredStorage) OpenRanges(ctx context.Context, location string, _ int6
 }
 
 func meter(s *Sink) *meteredStorage {
-	m := &meteredStorage{storage: s.table.files}
-	s.table.files = m
+	m := &meteredStorage{storage: s.table.files.storage}
+	s.table.files.storage = m
 	return m
 }
 

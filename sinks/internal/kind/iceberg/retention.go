@@ -10,6 +10,13 @@ import (
 	"forebay/sinks/internal/kind/iceberg/catalog"
 )
 
+// These are the table properties through which Iceberg configures retention.
+const (
+	maxSnapshotAgeKey = "history.expire.max-snapshot-age-ms"
+	maxRefAgeKey      = "history.expire.max-ref-age-ms"
+	minSnapshotsKey   = "history.expire.min-snapshots-to-keep"
+)
+
 // retention says which snapshots of a branch stay.
 type retention struct {
 	ageMS int64

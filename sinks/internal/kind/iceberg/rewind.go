@@ -48,7 +48,7 @@ func (s *Sink) FindRepeats(ctx context.Context, _ sinks.Redelivery) (sinks.Repea
 	case err != nil:
 		return "", err
 	}
-	manifests, err := s.table.manifests(ctx, v)
+	manifests, err := s.table.files.manifests(ctx, v)
 	if err != nil {
 		return "", s.table.about(err)
 	}

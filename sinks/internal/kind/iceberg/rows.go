@@ -31,11 +31,11 @@ type parquetReader func(from io.ReaderAt, size int64) error
 
 // readRows passes on those rows of a data file that are not deleted. An error of each is returned
 // as it is.
-func (t *table) readRows(ctx context.Context, v *view, f *liveFile, s *parquet.Schema, each func(*parquet.StoredRow) error) error {
-	if err := t.readDeletes(ctx, f); err != nil || f.dead == f.rows {
+func (s *fileStore) readRows(ctx context.Context, v *view, f *liveFile, schema *parquet.Schema, each func(*parquet.StoredRow) error) error {
+	if err := s.readDeletes(ctx, f); err != nil || f.dead == f.rows {
 		return err
 	}
-	read := rowsRead{file: f.tableFile, schema: s, open: func(read parquetReader) error { return t.readParquet(ctx, f.location, f.format, read) }}
+	read := rowsRead{file: f.tableFile, schema: schema, open: func(read parquetReader) error { return s.readParquet(ctx, f.location, f.format, read) }}
 	if f.size <= wholeBytes {
 		read.bufferBytes = keyBufferBytes
 	}
@@ -49,12 +49,12 @@ func (t *table) readRows(ctx context.Context, v *view, f *liveFile, s *parquet.S
 
 // readKeys passes on a few columns of all rows, including the deleted ones. Of a large file, it downloads
 // only those columns and the footer.
-func (t *table) readKeys(ctx context.Context, v *view, f *tableFile, s *parquet.Schema, each func(*parquet.StoredRow) error) error {
-	read := rowsRead{file: f, schema: s, bufferBytes: keyBufferBytes, open: func(read parquetReader) error {
+func (s *fileStore) readKeys(ctx context.Context, v *view, f *tableFile, schema *parquet.Schema, each func(*parquet.StoredRow) error) error {
+	read := rowsRead{file: f, schema: schema, bufferBytes: keyBufferBytes, open: func(read parquetReader) error {
 		if f.size <= wholeForKeysBytes {
-			return t.readParquet(ctx, f.location, f.format, read)
+			return s.readParquet(ctx, f.location, f.format, read)
 		}
-		return t.readRanges(ctx, f, read)
+		return s.readRanges(ctx, f, read)
 	}}
 	return read.run(ctx, v, each)
 }
@@ -68,7 +68,7 @@ type rowsRead struct {
 }
 
 func (r rowsRead) run(ctx context.Context, v *view, each func(*parquet.StoredRow) error) error {
-	source, err := v.sourceOf(r.file)
+	source, err := sourceOf(v, r.file)
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (r rowsRead) run(ctx context.Context, v *view, each func(*parquet.StoredRow
 }
 
 // sourceOf returns what the table says about the columns of a data file.
-func (v *view) sourceOf(f *tableFile) (source parquet.Source, _ error) {
+func sourceOf(v *view, f *tableFile) (source parquet.Source, _ error) {
 	shape, err := v.shapeIn(f.partition.id.spec)
 	if err != nil {
 		return source, err
@@ -112,11 +112,11 @@ func (v *view) sourceOf(f *tableFile) (source parquet.Source, _ error) {
 }
 
 // readParquet opens a data file or a delete file for read.
-func (t *table) readParquet(ctx context.Context, location string, format iceberg.FileFormat, read parquetReader) error {
+func (s *fileStore) readParquet(ctx context.Context, location string, format iceberg.FileFormat, read parquetReader) error {
 	if format != iceberg.ParquetFile {
 		return fmt.Errorf("the table has files in %s format, but Forebay can read only Parquet", format)
 	}
-	content, size, err := t.files.Open(ctx, location)
+	content, size, err := s.Open(ctx, location)
 	if err != nil {
 		return readError(location, err)
 	}
@@ -136,8 +136,8 @@ func (t *table) readParquet(ctx context.Context, location string, format iceberg
 }
 
 // readRanges is readParquet for a few columns of a file that is longer than footerBytes.
-func (t *table) readRanges(ctx context.Context, f *tableFile, read parquetReader) error {
-	content, err := t.files.OpenRanges(ctx, f.location, f.size)
+func (s *fileStore) readRanges(ctx context.Context, f *tableFile, read parquetReader) error {
+	content, err := s.OpenRanges(ctx, f.location, f.size)
 	if err != nil {
 		return readError(f.location, err)
 	}

@@ -4,15 +4,11 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"io/fs"
 	"maps"
 	"slices"
 
 	"github.com/apache/iceberg-go"
-
-	"forebay/sinks"
 )
 
 const (
@@ -23,20 +19,20 @@ const (
 
 // scan passes on the wanted data files of main, each with its deletes. It skips the files and manifests
 // whose sequence numbers are below from.
-func (t *table) scan(ctx context.Context, v *view, from int64, wanted func(iceberg.DataFile) bool, each func(*liveFile) error) error {
-	manifests, err := t.manifests(ctx, v)
+func (s *fileStore) scan(ctx context.Context, v *view, from int64, wanted func(iceberg.DataFile) bool, each func(*liveFile) error) error {
+	manifests, err := s.manifests(ctx, v)
 	if err != nil {
 		return err
 	}
 	manifests = slices.DeleteFunc(manifests, func(m iceberg.ManifestFile) bool { return m.SequenceNum() < from })
-	deletes, err := t.listManifests(ctx, &listings{}, manifests, iceberg.ManifestContentDeletes)
+	deletes, err := s.listManifests(ctx, &listings{}, manifests, iceberg.ManifestContentDeletes)
 	if err != nil {
 		return err
 	}
 	index, group := newDeleteIndex(v, deletes), fileGroup{}
 	var rows int64
 	flush := func() error {
-		if err := t.readDeletes(ctx, slices.Collect(maps.Values(group))...); err != nil {
+		if err := s.readDeletes(ctx, slices.Collect(maps.Values(group))...); err != nil {
 			return err
 		}
 		for _, f := range group {
@@ -48,7 +44,7 @@ func (t *table) scan(ctx context.Context, v *view, from int64, wanted func(icebe
 		rows = 0
 		return nil
 	}
-	err = t.eachEntry(ctx, manifests, iceberg.ManifestContentData, func(entry iceberg.ManifestEntry) error {
+	err = s.eachEntry(ctx, manifests, iceberg.ManifestContentData, func(entry iceberg.ManifestEntry) error {
 		f := entry.DataFile()
 		if !wanted(f) || entry.SequenceNum() < from {
 			return nil
@@ -74,20 +70,20 @@ func (t *table) scan(ctx context.Context, v *view, from int64, wanted func(icebe
 }
 
 // eachEntry passes on the live entries of those manifests that have one content.
-func (t *table) eachEntry(ctx context.Context, all []iceberg.ManifestFile, content iceberg.ManifestContent, each func(iceberg.ManifestEntry) error) error {
+func (s *fileStore) eachEntry(ctx context.Context, all []iceberg.ManifestFile, content iceberg.ManifestContent, each func(iceberg.ManifestEntry) error) error {
 	for _, m := range all {
 		if m.ManifestContent() != content {
 			continue
 		}
-		if err := t.readManifest(ctx, m, each); err != nil {
+		if err := s.readManifest(ctx, m, each); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (t *table) readManifest(ctx context.Context, m iceberg.ManifestFile, each func(iceberg.ManifestEntry) error) error {
-	content, err := t.files.Get(ctx, m.FilePath())
+func (s *fileStore) readManifest(ctx context.Context, m iceberg.ManifestFile, each func(iceberg.ManifestEntry) error) error {
+	content, err := s.Get(ctx, m.FilePath())
 	if err != nil {
 		return readError(m.FilePath(), err)
 	}
@@ -113,25 +109,4 @@ func (t *table) readManifest(ctx context.Context, m iceberg.ManifestFile, each f
 			return err
 		}
 	}
-}
-
-// fileError says which file could not be read.
-type fileError struct {
-	location string
-	err      error
-}
-
-func readError(location string, err error) error { return &fileError{location, err} }
-
-func (e *fileError) Unwrap() error { return e.err }
-
-func (e *fileError) Error() string {
-	if errors.Is(e.err, fs.ErrNotExist) {
-		return fmt.Sprintf("file %s does not exist. If its snapshot has just expired, a retry will succeed; otherwise the table is damaged", sinks.Private(e.location))
-	}
-	cause := e.err.Error()
-	if partitionFolder(e.location) != "" { // a store's error may repeat the location
-		cause = sinks.Private(cause)
-	}
-	return fmt.Sprintf("reading %s: %s", sinks.Private(e.location), cause)
 }

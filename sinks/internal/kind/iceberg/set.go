@@ -243,10 +243,10 @@ func (l *lane) tidyLedger(v *view, c *change) error {
 		if main := v.Main(); main != nil && main.Summary["total-records"] != "0" {
 			return sinks.Permanent(errors.New("the table has rows, so it cannot be the sink's ledger; set ledger to another name"))
 		}
-		c.unset(v.keysWith(intentPrefix, entryPrefix, lossPrefix, startPrefix)...)
+		c.clearLedger(v)
 	}
 	if _, knowsLane := v.marks[id.Lane]; !knowsLane || id.New || id.Accepted {
-		c.set(map[string]string{startKey(id.Lane): encode(c.mark.Next)})
+		c.setStart()
 	}
 	switch in, err := v.intentOf(id.Lane); {
 	case err != nil:
@@ -255,7 +255,7 @@ func (l *lane) tidyLedger(v *view, c *change) error {
 	case id.Forget && !in.Upserts:
 		return errPartlyAppended
 	case id.Forget, id.New, id.Next.Seq >= in.Mark.Next:
-		c.unset(intentKey(id.Lane))
+		c.removeIntent()
 	}
 	if id.Redelivers == 0 || !v.owned() {
 		return nil
@@ -294,22 +294,6 @@ func (s *TableSet) Marks(ctx context.Context) (all []sinks.Mark, _ error) {
 		all = append(all, m.of(lane))
 	}
 	return all, nil
-}
-
-// ledgerMark is the mark from which a new log continues. A staged batch is as good as delivered, and an
-// upsert can be applied again.
-func (v *view) ledgerMark(lane uint32) (mark, error) {
-	m := v.marks[lane]
-	switch in, err := v.intentOf(lane); {
-	case err != nil:
-		return m, err
-	case in == nil || in.Upserts:
-	case in.Partial:
-		m.Positions = ""
-	default:
-		m.Next, m.Positions = in.Mark.Next, in.Mark.Positions
-	}
-	return m, nil
 }
 
 // Fence implements [sinks.Adoptable].

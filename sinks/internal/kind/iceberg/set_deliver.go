@@ -193,7 +193,7 @@ func (d *delivery) announce(ctx context.Context, in *intent, changing []*portion
 	}
 	ledger := d.state
 	d.state, err = d.updateLedger(ctx, ledger, d.lane, func(c *change) {
-		c.set(map[string]string{intentKey(c.lane): encode(*in)})
+		c.setIntent(*in)
 		for _, p := range changing {
 			if p.loss != nil {
 				c.reportLoss(ledger, p.name, *p.loss)

@@ -105,7 +105,9 @@ type faultyLane struct {
 func (f *faultyLane) newProcess() {
 	f.process, f.sink = new(process), f.set()
 	p := f.process
-	eachTableOf(f.sink, func(t *table) { t.catalog, t.files = lateClient{t.catalog, p}, steppedStorage{t.files, p.step} })
+	eachTableOf(f.sink, func(t *table) {
+		t.catalog, t.files.storage = lateClient{t.catalog, p}, steppedStorage{t.files.storage, p.step}
+	})
 	overtaken(f.sink, f.letArrive)
 	f.id.Term++
 }

@@ -93,10 +93,10 @@ func (s *TableSet) conclude(ctx context.Context, v *view, l *lane) (*view, error
 		case !slices.Contains(has, false):
 			c.complete(in)
 		case !slices.Contains(has, true):
-			c.unset(intentKey(c.lane))
+			c.removeIntent()
 		default:
 			c.record(partial.Shares)
-			c.set(map[string]string{intentKey(c.lane): encode(partial)})
+			c.setIntent(partial)
 		}
 	})
 }
@@ -156,9 +156,7 @@ func (s *TableSet) deleteStranded(ctx context.Context, v *view) {
 	}
 	_ = eachTable(stranded, func(_ int, files stagedFiles) error { // cannot fail
 		d := files.member.table.newDraft(nil)
-		for _, location := range files.locations {
-			d.unused[location] = true
-		}
+		d.Discard(files.locations...)
 		d.close(ctx)
 		return nil
 	})

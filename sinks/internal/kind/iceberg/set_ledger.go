@@ -172,7 +172,7 @@ func (c *change) complete(in *intent) {
 	c.mark = in.Mark
 	c.mark.Term, c.mark.Sequence = term, sequence
 	c.record(in.Shares)
-	c.unset(intentKey(c.lane))
+	c.removeIntent()
 }
 
 func startKey(lane uint32) string { return fmt.Sprint(startPrefix, lane) }
@@ -183,4 +183,41 @@ func (v *view) startOf(lane uint32) (start uint64, err error) {
 		err = decode(v.Properties, key, &start)
 	}
 	return start, err
+}
+
+// memberName is what the pattern gives for a record, with a slash for each dot within a placeholder's value.
+// It keeps apart the topics a.b and a_b, which name the same table.
+type memberName string
+
+// String undoes [markDots], for messages.
+func (n memberName) String() string { return strings.ReplaceAll(string(n), "/", ".") }
+
+// ledgerMark is the mark from which a new log continues. A staged batch is as good as delivered, and an
+// upsert can be applied again.
+func (v *view) ledgerMark(lane uint32) (mark, error) {
+	m := v.marks[lane]
+	switch in, err := v.intentOf(lane); {
+	case err != nil:
+		return m, err
+	case in == nil || in.Upserts:
+	case in.Partial:
+		m.Positions = ""
+	default:
+		m.Next, m.Positions = in.Mark.Next, in.Mark.Positions
+	}
+	return m, nil
+}
+
+// setIntent stores the lane's intent.
+func (c *change) setIntent(in intent) { c.set(map[string]string{intentKey(c.lane): encode(in)}) }
+
+// removeIntent removes the lane's intent.
+func (c *change) removeIntent() { c.unset(intentKey(c.lane)) }
+
+// setStart stores that the ledger records all of the lane's shares from the change's mark onward.
+func (c *change) setStart() { c.set(map[string]string{startKey(c.lane): encode(c.mark.Next)}) }
+
+// clearLedger removes the intents, entries, losses and starts of all lanes.
+func (c *change) clearLedger(v *view) {
+	c.unset(v.keysWith(intentPrefix, entryPrefix, lossPrefix, startPrefix)...)
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"forebay/internal/notice"
 	"forebay/internal/record"
 )
 
@@ -77,30 +76,32 @@ func (c *change) excuseFrom(ledger *view, from uint64) error {
 	return err
 }
 
-// noteLosses keeps one notice for each table that has a loss in any lane.
-func (s *TableSet) noteLosses(ledger *view) {
+// LostTable summarizes the losses of one member across all lanes.
+type LostTable struct {
+	Name memberName
+	// Cause is the cause of the loss in the first of Properties.
+	Cause string
+	// From lists the first batch that may be missing, for each affected lane.
+	From []record.BatchID
+	// Properties lists the ledger's properties that record the losses.
+	Properties []string
+}
+
+// LostTables returns the members that have a loss in any lane, sorted by name.
+func (v *view) LostTables() (all []LostTable) {
 	keys := map[memberName][]string{}
-	for _, key := range ledger.keysWith(lossPrefix) {
+	for _, key := range v.keysWith(lossPrefix) {
 		_, name, _ := strings.Cut(strings.TrimPrefix(key, lossPrefix), ".")
 		keys[memberName(name)] = append(keys[memberName(name)], key)
 	}
-	var losses []notice.Notice
 	for _, name := range slices.Sorted(maps.Keys(keys)) {
-		var batches []string
-		for _, lane := range slices.Sorted(maps.Keys(ledger.marks)) {
-			if key := lossKey(lane, name); ledger.Properties[key] != "" {
-				batches = append(batches, record.BatchID{Lane: lane, Seq: ledger.lossAt(key).From}.String())
+		lost := LostTable{Name: name, Cause: v.lossAt(keys[name][0]).Cause, Properties: keys[name]}
+		for _, lane := range slices.Sorted(maps.Keys(v.marks)) {
+			if key := lossKey(lane, name); v.Properties[key] != "" {
+				lost.From = append(lost.From, record.BatchID{Lane: lane, Seq: v.lossAt(key).From})
 			}
 		}
-		table := s.catalogName(name).String()
-		losses = append(losses, notice.Notice{
-			Code: notice.TableLost, Subject: notice.Subject{Table: table},
-			Message: fmt.Sprintf("table %s was %s, so it may be missing rows from batch %s onward", table, ledger.lossAt(keys[name][0]).Cause, strings.Join(batches, ",")),
-			Next: fmt.Sprintf("To restore them, rewind the sink at least that far, or backfill it with --from oldest. "+
-				"To accept the loss, unset these properties of table %s: %s", s.ledger.name, strings.Join(keys[name], ", ")),
-		})
+		all = append(all, lost)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.losses = losses
+	return all
 }

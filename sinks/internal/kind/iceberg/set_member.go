@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"strings"
 	"time"
 
 	"github.com/apache/iceberg-go"
@@ -121,7 +120,7 @@ func (m *member) commitStaged(ctx context.Context, v *view, s share, batchEnd ui
 	d := m.table.newDraft(&view{Metadata: &then})
 	defer d.close(ctx)
 	manifest := iceberg.NewManifestFile(tableFormat, s.Staged.Manifest, 0, int32(s.Staged.SpecID), 0).AddedFiles(s.Staged.Files).Build()
-	err := m.table.readManifest(ctx, manifest, func(e iceberg.ManifestEntry) error {
+	err := m.table.files.readManifest(ctx, manifest, func(e iceberg.ManifestEntry) error {
 		d.data = append(d.data, e.DataFile())
 		return nil
 	})
@@ -140,9 +139,6 @@ func (m *member) commitStaged(ctx context.Context, v *view, s share, batchEnd ui
 	}
 	return m.commit(ctx, d, s, batchEnd, addition{draft: d})
 }
-
-// String undoes [markDots], for messages.
-func (n memberName) String() string { return strings.ReplaceAll(string(n), "/", ".") }
 
 // memberIdentity is that of a lane towards the members of a ledger.
 func memberIdentity(id sinks.Identity, ledger *view) sinks.Identity {

@@ -20,10 +20,6 @@ import (
 // ledgerPrefix begins the default name of a ledger, and that of no member.
 const ledgerPrefix = "forebay_"
 
-// memberName is what the pattern gives for a record, with a slash for each dot within a placeholder's value.
-// It keeps apart the topics a.b and a_b, which name the same table.
-type memberName string
-
 func (s *Settings) hasPattern() bool { return strings.Contains(s.Table, "{") }
 
 func (s *Settings) validateNames(report setting.Report) {

@@ -3,7 +3,9 @@ package iceberg
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"forebay/internal/notice"
@@ -77,4 +79,26 @@ func (s *TableSet) reviewNotices(ctx context.Context, ledger *view, limit int) {
 		}
 		return nil
 	})
+}
+
+// noteLosses keeps one notice for each table that has a loss in any lane.
+func (s *TableSet) noteLosses(ledger *view) {
+	var losses []notice.Notice
+	for _, lost := range ledger.LostTables() {
+		var batches []string
+		for _, id := range lost.From {
+			batches = append(batches, id.String())
+		}
+		table := s.catalogName(lost.Name).String()
+		losses = append(losses, notice.Notice{
+			Code: notice.TableLost, Subject: notice.Subject{Table: table},
+			Message: fmt.Sprintf("table %s was %s, so it may be missing rows from batch %s onward",
+				table, lost.Cause, strings.Join(batches, ",")),
+			Next: fmt.Sprintf("To restore them, rewind the sink at least that far, or backfill it with --from oldest. "+
+				"To accept the loss, unset these properties of table %s: %s", s.ledger.name, strings.Join(lost.Properties, ", ")),
+		})
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.losses = losses
 }

@@ -89,11 +89,11 @@ func (p *portion) writeTo(ctx context.Context, v *view, b *record.Batch) (err er
 	if m.settings.Upserts() {
 		return nil
 	}
-	manifest, err := p.draft.manifest(ctx, v, planAdditions(p.draft.data)[0]) // the commit uses it again
+	manifest, err := p.draft.StageManifest(ctx, v)
 	if err != nil {
 		return m.table.about(err)
 	}
-	p.share.Staged = &staged{Manifest: manifest.FilePath(), Files: int32(len(p.draft.data)), SchemaID: v.CurrentSchemaID, SpecID: v.DefaultSpecID}
+	p.share.Staged = &staged{Manifest: manifest, Files: int32(len(p.draft.data)), SchemaID: v.CurrentSchemaID, SpecID: v.DefaultSpecID}
 	return nil
 }
 
@@ -138,9 +138,7 @@ func (p *portion) keepStaged() stagedFiles {
 	for _, f := range p.draft.data {
 		files.locations = append(files.locations, f.FilePath())
 	}
-	for _, location := range files.locations {
-		delete(p.draft.unused, location)
-	}
+	p.draft.Keep(files.locations...)
 	return files
 }
 

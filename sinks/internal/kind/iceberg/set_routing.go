@@ -19,6 +19,8 @@ const (
 	maxTables = 1000
 	// bufferBytes bounds the records that are held in memory, so that one read of a batch serves many tables.
 	bufferBytes = 32 << 20
+	// recordsPerCheck is the number of buffered records after which a read checks its context.
+	recordsPerCheck = 1024
 	// bufferedOverhead and headerOverhead are the memory of a buffered record and header, besides their bytes.
 	bufferedOverhead, headerOverhead = 160, 48
 )
@@ -158,7 +160,7 @@ func (r *routing) batchOf(p *portion) *record.Batch {
 		}
 		defer func() { current = bufferedRecord{} }()
 		for i := range p.buffer {
-			if i%checkRows == 0 && ctx.Err() != nil {
+			if i%recordsPerCheck == 0 && ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
 			current = p.buffer[i]

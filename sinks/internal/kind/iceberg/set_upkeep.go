@@ -114,7 +114,7 @@ func (s *TableSet) dropIdleMembers() {
 		if time.Since(m.usedAt) < keepMemberFor {
 			return false
 		}
-		m.table.listed = listings{}
+		m.table.files.DropCache()
 		m.filters.Release()
 		return len(m.standingNotices()) == 0
 	})

@@ -139,7 +139,7 @@ func (s *Sink) grow(ctx context.Context, v *view, b *record.Batch) (*view, error
 // Close implements [sinks.Sink].
 func (s *Sink) Close() error {
 	s.lane, s.compactor.hasNoJournal = nil, false
-	s.table.listed = listings{}
+	s.table.files.DropCache()
 	s.filters.Release()
 	s.table.close()
 	return nil

@@ -3,7 +3,6 @@ package iceberg
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -13,7 +12,6 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"forebay/sinks/internal/kind/iceberg/catalog"
-	"forebay/sinks/internal/kind/iceberg/datafile"
 )
 
 func newSnapshotID() int64 { return 1 + rand.Int64N(math.MaxInt64) }
@@ -31,7 +29,7 @@ func (d *draft) snapshot(ctx context.Context, v *view) (catalog.Snapshot, error)
 	if parent := v.Main(); parent != nil {
 		s.ParentID = new(parent.ID)
 	}
-	manifests, err := d.table.manifests(ctx, v)
+	manifests, err := d.table.files.manifests(ctx, v)
 	if err != nil {
 		return s, err
 	}
@@ -48,28 +46,6 @@ func (d *draft) snapshot(ctx context.Context, v *view) (catalog.Snapshot, error)
 	// A table's history must not go back in time, whatever the clocks of its writers say.
 	s.ManifestList, s.TimestampMS = d.list, max(time.Now().UnixMilli(), v.LastUpdatedMS+1)
 	return s, err
-}
-
-// manifests reads the manifest list of main.
-func (t *table) manifests(ctx context.Context, v *view) ([]iceberg.ManifestFile, error) {
-	main := v.Main()
-	if main == nil {
-		return nil, nil
-	}
-	content, err := t.files.Get(ctx, main.ManifestList)
-	if err != nil {
-		return nil, fmt.Errorf("reading the manifest list: %w", err)
-	}
-	all, err := iceberg.ReadManifestList(bytes.NewReader(content))
-	if err != nil {
-		return nil, fmt.Errorf("decoding the manifest list %s: %w", main.ManifestList, err)
-	}
-	for _, m := range all { // format 2 cannot say "unknown", and readers would skip the manifest
-		if min(m.AddedDataFiles(), m.ExistingDataFiles()) < 0 || min(m.AddedRows(), m.ExistingRows()) < 0 {
-			return nil, datafile.Unfit(errors.New("the table has format version 1 manifests without file and row counts; rewrite them, for example with rewrite_manifests in Spark"))
-		}
-	}
-	return all, nil
 }
 
 // apply turns the manifests of main into those of the next snapshot.
@@ -109,7 +85,7 @@ func (d *draft) planRemovals(ctx context.Context, v *view, parent []iceberg.Mani
 	if len(d.edits) == 0 {
 		return nil, parent, nil
 	}
-	in, err := d.table.inventoryOf(ctx, v, parent, nil)
+	in, err := d.table.files.inventoryOf(ctx, v, parent, nil)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -119,7 +95,7 @@ func (d *draft) planRemovals(ctx context.Context, v *view, parent []iceberg.Mani
 	removed := d.removed()
 	open, size := map[manifestKind]*manifestPlan{}, map[*manifestPlan]int64{}
 	for _, m := range parent {
-		kind, going := kindOfManifest(m), d.table.listed.find(m, removed)
+		kind, going := kindOfManifest(m), d.table.files.find(m, removed)
 		if len(going) == 0 {
 			untouched = append(untouched, m)
 			continue

@@ -13,38 +13,41 @@ import (
 // storedRows is one snapshot as an upsert reads it.
 type storedRows struct {
 	*inventory
-	table *table
+	store *fileStore
 	view  *view
 	// loadedRows counts the rows of the files whose deletes stay in memory.
 	loadedRows atomic.Int64
 }
 
 // storedRows fails if the sink cannot change every row.
-func (t *table) storedRows(ctx context.Context, v *view, keys *rowkey.Keys) (*storedRows, error) {
-	in, err := t.liveFiles(ctx, v, keys.KeyIDs()...)
+func (s *fileStore) storedRows(ctx context.Context, v *view, keys *rowkey.Keys) (*storedRows, error) {
+	in, err := s.liveFiles(ctx, v, keys.KeyIDs()...)
 	if err != nil {
 		return nil, err
 	}
-	return &storedRows{inventory: in, table: t, view: v}, datafile.Unfit(in.check())
+	return &storedRows{inventory: in, store: s, view: v}, datafile.Unfit(in.check())
 }
 
-func (s *storedRows) all() (files []upsert.File) {
-	for _, f := range s.files {
-		files = append(files, keyedFile{s, f})
+func (r *storedRows) all() (files []upsert.File) {
+	for _, f := range r.files {
+		files = append(files, r.file(f))
 	}
 	return files
 }
 
+// file adapts one of the data files for package upsert.
+func (r *storedRows) file(f *liveFile) upsert.File { return keyedFile{r, f} }
+
 // withDeletes returns a file with its deleted rows, which the caller must not change. Beyond
 // maxGroupRows, each call reads them again.
-func (s *storedRows) withDeletes(ctx context.Context, f *liveFile) (*liveFile, error) {
+func (r *storedRows) withDeletes(ctx context.Context, f *liveFile) (*liveFile, error) {
 	switch {
 	case f.loaded, len(f.deletes) == 0:
-	case s.loadedRows.Add(f.rows) > maxGroupRows:
-		s.loadedRows.Add(-f.rows)
+	case r.loadedRows.Add(f.rows) > maxGroupRows:
+		r.loadedRows.Add(-f.rows)
 		f = f.clone()
 	}
-	return f, s.table.readDeletes(ctx, f)
+	return f, r.store.readDeletes(ctx, f)
 }
 
 // keyedFile implements [upsert.File].
@@ -63,7 +66,7 @@ func (k keyedFile) ReadBytes() int64 { return k.file.readBytes() }
 func (f *tableFile) readBytes() int64 { return min(f.size, 2*wholeBytes) + keyBufferBytes }
 
 func (k keyedFile) ReadKeys(ctx context.Context, s *parquet.Schema, each func(*parquet.StoredRow) error) error {
-	return k.of.table.readKeys(ctx, k.of.view, k.file.tableFile, s, each)
+	return k.of.store.readKeys(ctx, k.of.view, k.file.tableFile, s, each)
 }
 
 func (k keyedFile) Deleted(ctx context.Context) (func(position int64) bool, error) {
@@ -80,5 +83,5 @@ func (k keyedFile) Read(ctx context.Context, s *parquet.Schema, each func(*parqu
 	if err != nil {
 		return err
 	}
-	return k.of.table.readRows(ctx, k.of.view, f, s, each)
+	return k.of.store.readRows(ctx, k.of.view, f, s, each)
 }

@@ -126,7 +126,7 @@ func faulty(armed **sinktest.Fault) step {
 }
 
 func intercept(s *Sink, step step) {
-	s.table.catalog, s.table.files = steppedClient{s.table.catalog, step}, steppedStorage{s.table.files, step}
+	s.table.catalog, s.table.files.storage = steppedClient{s.table.catalog, step}, steppedStorage{s.table.files.storage, step}
 }
 
 // once runs a function the next time that a sink reaches a point.

@@ -23,7 +23,7 @@ const (
 )
 
 // sweep deletes the files that only some old snapshots have reached. m is the table without them.
-func (t *table) sweep(ctx context.Context, m *catalog.Metadata, old *expired) error {
+func sweep(ctx context.Context, t expiryTable, m *catalog.Metadata, old *expired) error {
 	for try := 1; ; try++ {
 		failure := (&sweeper{table: t, now: &view{Metadata: m}}).run(ctx, old)
 		if failure == nil || try == sweepTries {
@@ -39,7 +39,7 @@ func (t *table) sweep(ctx context.Context, m *catalog.Metadata, old *expired) er
 
 // sweeper is one try of a sweep. It deletes a file only after it has read all witnesses.
 type sweeper struct {
-	table *table
+	table expiryTable
 	now   *view
 	// kept has the manifests of the witnesses, by location.
 	kept map[string]iceberg.ManifestFile
@@ -134,7 +134,7 @@ func (s *sweeper) deleteUnlisted(ctx context.Context, files *candidates) error {
 }
 
 func (s *sweeper) eachFile(ctx context.Context, m iceberg.ManifestFile, each func(location string)) error {
-	return s.table.readManifest(ctx, m, func(entry iceberg.ManifestEntry) error {
+	return s.table.files.readManifest(ctx, m, func(entry iceberg.ManifestEntry) error {
 		each(entry.DataFile().FilePath())
 		return context.Cause(ctx)
 	})
@@ -150,7 +150,7 @@ func (s *sweeper) delete(ctx context.Context, files *candidates) error {
 		}
 	}
 	if err := group.Wait(); err != nil {
-		return &privateError{err}
+		return redact(err)
 	}
 	return nil
 }

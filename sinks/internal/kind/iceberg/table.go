@@ -9,16 +9,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"forebay/internal/readback"
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
 	"forebay/sinks/internal/kind/iceberg/fanout"
-	"forebay/sinks/internal/kind/iceberg/warehouse"
 )
-
-// tableFormat is the version of Iceberg's specification that the sink writes.
-const tableFormat = 2
 
 // recountEvery is how often a lane that commits nothing counts the snapshots of a crowded table.
 const recountEvery = 5 * time.Minute
@@ -32,22 +27,11 @@ type client interface {
 	Close()
 }
 
-// storage is a [warehouse.Files].
-type storage interface {
-	Create(ctx context.Context, location string) (warehouse.File, error)
-	Put(ctx context.Context, location string, content []byte) error
-	Get(ctx context.Context, location string) ([]byte, error)
-	Open(ctx context.Context, location string) (content readback.Content, size int64, err error)
-	OpenRanges(ctx context.Context, location string, size int64) (readback.Content, error)
-	Delete(ctx context.Context, location string) error
-	Close()
-}
-
 // table reads and changes the table. It knows nothing of batches.
 type table struct {
 	name    string
 	catalog client
-	files   storage
+	files   *fileStore
 	logger  *slog.Logger
 	// pool may be shared with other tables of the lane.
 	pool *fanout.Pool
@@ -66,7 +50,6 @@ type table struct {
 	doubt  bool
 	offers offers
 	expiry expiry
-	listed listings
 }
 
 // load returns the table as it is now. It fetches the older snapshots only if they matter.
@@ -150,4 +133,20 @@ func (t *table) close() {
 	t.last.Store(nil)
 	t.catalog.Close()
 	t.files.Close()
+}
+
+func (t *table) newDraft(base *view) *draft {
+	return newDraft(draftTable{name: t.name, files: t.files, logger: t.logger}, base)
+}
+
+// expiryTable returns what an expiry needs to clean up the table.
+func (t *table) expiryTable() expiryTable {
+	return expiryTable{name: t.name, catalog: t.catalog, files: t.files, logger: t.logger}
+}
+
+// commitExpiring sends the commit of a snapshot, together with an expiry if one is due.
+func (t *table) commitExpiring(
+	ctx context.Context, requirements []catalog.Requirement, updates []catalog.Update,
+) (*catalog.Metadata, error) {
+	return t.expiry.commit(ctx, t.expiryTable(), requirements, updates)
 }

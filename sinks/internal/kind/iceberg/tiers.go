@@ -11,7 +11,9 @@ import (
 const (
 	// maxMergeBytes bounds the files that become one, and all that one compaction reads.
 	maxMergeBytes = 128 << 20
-	// The lowest tier has the files below tinyBytes. Each further one ends mergeCount times higher.
+	// groupFiles is the number of files in a full group.
+	groupFiles = 16
+	// The lowest tier has the files below tinyBytes. Each further one ends groupFiles times higher.
 	tinyBytes = 16 << 10
 	// A file above cheapBytes is not copied for leftovers that are lopsided times smaller.
 	cheapBytes, lopsided = 1 << 20, 4
@@ -49,7 +51,7 @@ func byAge(a, b *liveFile) int {
 }
 
 // writer returns the lane in a file's name. ok is false for another program's file.
-func (f *tableFile) writer() (lane uint32, ok bool) {
+func writerOf(f *liveFile) (lane uint32, ok bool) {
 	kind, rest, _ := strings.Cut(path.Base(f.location), "-")
 	number, _, _ := strings.Cut(rest, "-")
 	n, err := strconv.ParseUint(number, 10, 32)
@@ -75,14 +77,14 @@ func (t tiering) groups(files []*liveFile) (all []mergeGroup) {
 }
 
 func (t tiering) mayRewrite(f *liveFile) bool {
-	_, ours := f.writer()
+	_, ours := writerOf(f)
 	skipped := func(f *tableFile) bool { return t.skipped[f.location] }
 	return ours && f.size <= t.target && f.check() == nil && !skipped(f.tableFile) && !slices.ContainsFunc(f.deletes, skipped)
 }
 
 func (t tiering) isAnothers(g mergeGroup) bool {
 	newest := g.newest()
-	lane, _ := newest.writer()
+	lane, _ := writerOf(newest)
 	return lane != t.lane && newest.sequence > t.abandoned
 }
 
@@ -92,7 +94,7 @@ func (t tiering) groupsIn(files mergeGroup) (full []mergeGroup) {
 	tiers := map[int]mergeGroup{}
 	for _, f := range files {
 		level := 0
-		for n := f.size; n >= tinyBytes; n /= mergeCount {
+		for n := f.size; n >= tinyBytes; n /= groupFiles {
 			level++
 		}
 		if tiers[level].size()+f.size > t.target {
@@ -100,7 +102,7 @@ func (t tiering) groupsIn(files mergeGroup) (full []mergeGroup) {
 			tiers[level] = nil
 		}
 		tiers[level] = append(tiers[level], f)
-		if len(tiers[level]) == mergeCount {
+		if len(tiers[level]) == groupFiles {
 			full = append(full, tiers[level])
 			tiers[level] = nil
 		}

@@ -51,7 +51,7 @@ func TestTiering(t *testing.T) {
 }
 
 func TestCompactorTellsAges(t *testing.T) {
-	var c compactor
+	var c planner
 	now := time.Now()
 	c.halve(now, 8<<20)
 	for minute := range int64(100) {

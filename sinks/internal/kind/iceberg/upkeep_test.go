@@ -38,7 +38,7 @@ func (r *trickle) commit(count int) time.Duration {
 			r.values = append(r.values, rand.Text())
 		}
 		r.deliver(s, s.lane.held, r.values[start:]...)
-		s.table.expiry.sweeps.Wait()
+		s.table.expiry.Wait()
 	}
 	return processTime(r.t) - before
 }

@@ -1,0 +1,65 @@
+package iceberg
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/internal/readback"
+	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/fanout"
+	"forebay/sinks/internal/kind/iceberg/warehouse"
+)
+
+// storage is a [warehouse.Files].
+type storage interface {
+	Create(ctx context.Context, location string) (warehouse.File, error)
+	Put(ctx context.Context, location string, content []byte) error
+	Get(ctx context.Context, location string) ([]byte, error)
+	Open(ctx context.Context, location string) (content readback.Content, size int64, err error)
+	OpenRanges(ctx context.Context, location string, size int64) (readback.Content, error)
+	Delete(ctx context.Context, location string) error
+	Close()
+}
+
+// fileStore reads the files of one table, and caches the entries of its manifests. The methods that
+// build an inventory or use the cache must be called from one goroutine at a time. All others are safe
+// for concurrent use.
+type fileStore struct {
+	storage
+	pool  *fanout.Pool
+	cache listings
+}
+
+// newFileStore returns a store that overlaps its requests within the limits of pool.
+func newFileStore(files storage, pool *fanout.Pool) *fileStore {
+	return &fileStore{storage: files, pool: pool}
+}
+
+// DropCache frees the cached entries of all manifests.
+func (s *fileStore) DropCache() { s.cache = listings{} }
+
+// manifests reads the manifest list of main.
+func (s *fileStore) manifests(ctx context.Context, v *view) ([]iceberg.ManifestFile, error) {
+	main := v.Main()
+	if main == nil {
+		return nil, nil
+	}
+	content, err := s.Get(ctx, main.ManifestList)
+	if err != nil {
+		return nil, fmt.Errorf("reading the manifest list: %w", err)
+	}
+	all, err := iceberg.ReadManifestList(bytes.NewReader(content))
+	if err != nil {
+		return nil, fmt.Errorf("decoding the manifest list %s: %w", main.ManifestList, err)
+	}
+	for _, m := range all { // format 2 cannot say "unknown", and readers would skip the manifest
+		if min(m.AddedDataFiles(), m.ExistingDataFiles()) < 0 || min(m.AddedRows(), m.ExistingRows()) < 0 {
+			return nil, datafile.Unfit(errors.New("the table has format version 1 manifests without file and row counts; rewrite them, for example with rewrite_manifests in Spark"))
+		}
+	}
+	return all, nil
+}

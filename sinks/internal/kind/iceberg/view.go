@@ -1,0 +1,69 @@
+package iceberg
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+
+	"forebay/sinks/internal/kind/iceberg/datafile"
+)
+
+// shape describes the table for its data files. It is nil while the table has no columns.
+func (v *view) shape() *datafile.Table {
+	if v.LastColumnID == 0 {
+		return nil
+	}
+	return &datafile.Table{UUID: v.UUID, Schema: v.Schema(), Schemas: v.Schemas, Spec: *v.Spec(), LastColumnID: v.LastColumnID, Properties: v.Properties}
+}
+
+// shapeIn is shape with another spec than the default one.
+func (v *view) shapeIn(specID int32) (*datafile.Table, error) {
+	shape, spec := v.shape(), v.SpecByID(int(specID))
+	if shape == nil || spec == nil {
+		return nil, fmt.Errorf("the table has files with partition spec %d, which is missing from its metadata", specID)
+	}
+	shape.Spec = *spec
+	return shape, nil
+}
+
+// folder returns the table's folder for "data" or for "metadata", with a slash at its end.
+func (v *view) folder(of string) string {
+	usual := strings.TrimRight(v.Location, "/") + "/" + of
+	return strings.TrimRight(cmp.Or(v.Properties["write."+of+".path"], usual), "/") + "/"
+}
+
+// takesFilesOf tells whether data files that were written for an earlier view are right for v.
+// Files name columns by id. So they outlive a renamed, a widened and a new optional column.
+func (v *view) takesFilesOf(earlier *view) bool {
+	if v.SpecByID(earlier.DefaultSpecID) == nil {
+		return false
+	}
+	return v.CurrentSchemaID == earlier.CurrentSchemaID || covers(v.Schema().Fields(), earlier.Schema().Fields())
+}
+
+func covers(fields, written []iceberg.NestedField) bool {
+	kept := 0
+	for _, is := range fields {
+		i := slices.IndexFunc(written, func(f iceberg.NestedField) bool { return f.ID == is.ID })
+		if is.Required && (i < 0 || !written[i].Required) {
+			return false
+		}
+		if i >= 0 && covers(members(is), members(written[i])) {
+			kept++
+		}
+	}
+	return kept == len(written)
+}
+
+func members(f iceberg.NestedField) []iceberg.NestedField {
+	if nested, ok := f.Type.(iceberg.NestedType); ok {
+		return nested.Fields()
+	}
+	return nil
+}
+
+// tableFormat is the version of Iceberg's specification that the sink writes.
+const tableFormat = 2
