@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 // Claim implements [sinks.Claimant].
@@ -14,7 +15,7 @@ func (s *Sink) Claim(ctx context.Context) (sinks.Claim, error) {
 	if err != nil {
 		return sinks.Claim{}, err
 	}
-	return v.owner.claim(), nil
+	return v.Owner.Claim(), nil
 }
 
 // Marks implements [sinks.Adoptable].
@@ -23,8 +24,8 @@ func (s *Sink) Marks(ctx context.Context) (all []sinks.Mark, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, lane := range slices.Sorted(maps.Keys(v.marks)) {
-		all = append(all, v.marks[lane].of(lane))
+	for _, lane := range slices.Sorted(maps.Keys(v.Marks)) {
+		all = append(all, v.Marks[lane].ForLane(lane))
 	}
 	return all, nil
 }
@@ -36,11 +37,11 @@ func (s *Sink) Fence(ctx context.Context, id sinks.Identity) (final sinks.Mark, 
 		return final, err
 	}
 	id.Claimed = true
-	l := lane{id: id, uuid: v.UUID, format: marksFormat}
-	err = s.table.fence(ctx, v, func(v *view) (change, error) {
-		c, err := l.take(v)
-		final = c.mark.of(id.Lane)
-		return c, s.table.about(err)
+	l := lane{id: id, uuid: v.UUID, format: state.MarksFormat}
+	err = s.table.fence(ctx, v, func(v *state.View) (state.Change, error) {
+		c, err := l.claim(v)
+		final = c.Mark.ForLane(id.Lane)
+		return c, s.table.wrap(err)
 	})
 	return final, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/sinktest"
 )
 
@@ -228,7 +229,7 @@ func newOwner(t *testing.T, l *lake) {
 	namesake := at(1, 1)
 	namesake.New = true
 	says(t, l.sink().Open(t.Context(), namesake), "an earlier sink")
-	l.update(catalog.RemoveProperties(ownerKey))
+	l.update(catalog.RemoveProperties(state.OwnerKey))
 	for lane := range uint32(2) {
 		id := at(lane, 1)
 		id.Sink = "successor"
@@ -244,8 +245,8 @@ func refusedTables(t *testing.T, l *lake) {
 	for want, properties := range map[string]map[string]string{
 		"has format version 1, but the sink supports only format version 2; upgrade the table": {"format-version": "1"},
 		"has format version 3, but the sink supports only format version 2":                    {"format-version": "3"},
-		"has format 4, which this version of Forebay does not support":                         {ownerKey: `{"format":4}`},
-		"cannot parse forebay.lane.0":                                                          {ownerKey: `{"format":1}`, laneKey(0): "{"},
+		"has format 4, which this version of Forebay does not support":                         {state.OwnerKey: `{"format":4}`},
+		"cannot parse forebay.lane.0":                                                          {state.OwnerKey: `{"format":1}`, state.LaneKey(0): "{"},
 	} {
 		l.settings.Table, l.settings.Properties = l.settings.Table+"x", properties
 		for range 2 {

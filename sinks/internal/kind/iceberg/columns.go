@@ -11,11 +11,12 @@ import (
 
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 // create makes the table, unless another lane is first. want is nil if only records can tell the
 // columns. The table then has none, and holds the marks meanwhile.
-func (t *table) create(ctx context.Context, want *datafile.Table, settings *Settings) (*view, error) {
+func (t *table) create(ctx context.Context, want *datafile.Table, settings *Settings) (*state.View, error) {
 	if want == nil {
 		want = &datafile.Table{Schema: iceberg.NewSchema(0), Spec: iceberg.NewPartitionSpec()}
 	}
@@ -25,7 +26,7 @@ func (t *table) create(ctx context.Context, want *datafile.Table, settings *Sett
 	m, err := t.catalog.CreateTable(ctx, catalog.NewTable{Schema: want.Schema, Spec: want.Spec, Location: settings.Location, Properties: properties})
 	if err == nil {
 		t.logger.InfoContext(ctx, "created the table", "table", t.name, "location", m.Location)
-		return t.readWhole(m)
+		return t.viewOfAll(m)
 	}
 	// Not every catalog answers the loser of a race with ErrExists.
 	if v, again := t.load(ctx); again == nil {
@@ -35,24 +36,24 @@ func (t *table) create(ctx context.Context, want *datafile.Table, settings *Sett
 }
 
 // reshape commits a plan, and returns the table. After a conflict the table may still need a plan.
-func (t *table) reshape(ctx context.Context, v *view, want *datafile.Table) (*view, error) {
+func (t *table) reshape(ctx context.Context, v *state.View, want *datafile.Table) (*state.View, error) {
 	newest := slices.MaxFunc(v.Schemas, func(a, b *iceberg.Schema) int { return a.ID - b.ID })
 	schema := iceberg.NewSchemaWithIdentifiers(newest.ID+1, want.Schema.IdentifierFieldIDs, want.Schema.Fields()...)
 	updates := catalog.SetSchema(schema, want.LastColumnID)
-	if v.shape() == nil && want.Spec.NumFields() > 0 {
+	if v.Shape() == nil && want.Spec.NumFields() > 0 {
 		updates = append(updates, catalog.SetSpec(want.Spec)...)
 	}
 	m, err := t.catalog.Commit(ctx, []catalog.Requirement{v.SameTable(), v.SameSchema(), v.SameLastColumn(), v.SameSpec()}, updates)
 	switch {
 	case errors.Is(err, catalog.ErrConflict):
 		return t.load(ctx)
-	case errors.Is(err, catalog.ErrRefused) && v.shape() != nil:
+	case errors.Is(err, catalog.ErrRefused) && v.Shape() != nil:
 		return nil, fmt.Errorf("changing the table's columns: %w. To leave the columns unchanged, set addColumns = false", err)
 	case err != nil:
 		return nil, fmt.Errorf("changing the table's columns: %w", err)
 	}
 	t.logger.InfoContext(ctx, "changed the table's columns", "table", t.name, "columns", want.Schema.NumFields())
-	return t.readWhole(m)
+	return t.viewOfAll(m)
 }
 
 // errReshaped ends an attempt whose data files no longer fit the table.

@@ -12,6 +12,10 @@ import (
 
 	"forebay/internal/notice"
 	"forebay/sinks/internal/kind/iceberg/datafile/output"
+	"forebay/sinks/internal/kind/iceberg/draft"
+	"forebay/sinks/internal/kind/iceberg/mergeplan"
+	"forebay/sinks/internal/kind/iceberg/state"
+	"forebay/sinks/internal/kind/iceberg/tablefile"
 )
 
 const (
@@ -28,8 +32,8 @@ func (s *Settings) merges() bool { return s.Compact || s.Upserts() }
 
 // compact merges small files and removes spent delete files, in a snapshot of their own. A failure only
 // gives a notice.
-func (s *Sink) compact(ctx context.Context, v *view) {
-	if v.shape() == nil || v.Main() == nil {
+func (s *Sink) compact(ctx context.Context, v *state.View) {
+	if v.Shape() == nil || v.Main() == nil {
 		return
 	}
 	mayHaveSpentDeletes := s.settings.KeepSnapshots > 0 && v.Main().Summary["total-delete-files"] != "0"
@@ -38,9 +42,9 @@ func (s *Sink) compact(ctx context.Context, v *view) {
 	}
 	s.removeOrphans(ctx, v)
 	c, now := &s.compactor, time.Now()
-	c.observe(now, v.LastSequenceNumber)
-	rule := c.tiering(now, s.lane.id.Lane, output.FileBytes(v.shape().Properties))
-	present := chance{v.Main().ManifestList, rule.target, rule.abandoned, rule.quiet, len(rule.skipped)}
+	c.Observe(now, v.LastSequenceNumber)
+	rule := c.Rule(now, s.lane.id.Lane, output.FileBytes(v.Shape().Properties))
+	present := compactionState{v.Main().ManifestList, rule.Target, rule.Abandoned, rule.Quiet, len(rule.Skipped)}
 	if present == c.finished || now.Before(c.retryAt) || s.lane.stranded > 0 {
 		return
 	}
@@ -52,7 +56,7 @@ func (s *Sink) compact(ctx context.Context, v *view) {
 	case errors.Is(err, errNothingToMerge):
 		c.finished = present
 		c.succeeded()
-	case errors.Is(err, errStale), errors.Is(err, errNoMemory), errors.Is(ctx.Err(), context.Canceled):
+	case errors.Is(err, draft.ErrStale), errors.Is(err, errNoMemory), errors.Is(ctx.Err(), context.Canceled):
 	default:
 		s.reportCompaction(ctx, err)
 	}
@@ -68,14 +72,14 @@ func (s *Sink) reportCompaction(ctx context.Context, err error) {
 // compaction is one try to merge some groups of files.
 type compaction struct {
 	*Sink
-	rule   tiering
-	draft  *draft
-	merges []edit
+	rule   mergeplan.Rule
+	draft  *draft.Draft
+	merges []draft.Edit
 	// dropped is the size of the largest group whose merge was in vain.
 	dropped int64
 }
 
-func (c *compaction) run(ctx context.Context, v *view) error {
+func (c *compaction) run(ctx context.Context, v *state.View) error {
 	// Another lane's expiry may have deleted the files of an old view.
 	if _, err := c.plan(ctx, v); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -94,37 +98,37 @@ func (c *compaction) run(ctx context.Context, v *view) error {
 		return err
 	}
 	c.draft = c.table.newDraft(v)
-	c.draft.compacts = true
-	c.draft.admitRow = func(bytes int64) error { return c.admitRow(memory, bytes) }
+	c.draft.IsCompaction = true
+	c.draft.AdmitRow = func(bytes int64) error { return c.admitRow(memory, bytes) }
 	endJournal := c.beginJournal(ctx, v, groups)
 	defer endJournal()
-	defer c.draft.close(ctx)
+	defer c.draft.Close(ctx)
 	failure := c.mergeSome(ctx, v, groups)
 	if v, err = c.table.load(ctx); err == nil {
-		err = c.table.commit(ctx, v, c.draft, func(v *view) (change, error) { return c.decide(ctx, v) })
+		err = c.table.commit(ctx, v, c.draft, func(v *state.View) (state.Change, error) { return c.decide(ctx, v) })
 	}
-	c.compactor.overtaken(time.Now(), c.dropped)
+	c.compactor.Overtaken(time.Now(), c.dropped)
 	return cmp.Or(failure, err)
 }
 
 // list returns errStale if the lane may not commit. Its next delivery or check says why.
-func (c *compaction) list(ctx context.Context, v *view) (*inventory, error) {
+func (c *compaction) list(ctx context.Context, v *state.View) (*tablefile.Inventory, error) {
 	if c.lane.verify(v) != nil {
-		return nil, errStale
+		return nil, draft.ErrStale
 	}
-	return c.table.files.liveFiles(ctx, v)
+	return c.table.files.Inventory(ctx, v)
 }
 
-func (c *compaction) plan(ctx context.Context, v *view) ([]mergeGroup, error) {
+func (c *compaction) plan(ctx context.Context, v *state.View) ([]mergeplan.Group, error) {
 	in, err := c.list(ctx, v)
 	if err != nil {
 		return nil, err
 	}
-	var groups []mergeGroup
+	var groups []mergeplan.Group
 	if c.settings.merges() {
-		groups = c.rule.groups(in.files)
+		groups = c.rule.Groups(in.Files)
 	}
-	if len(groups) == 0 && len(in.dangling) == 0 {
+	if len(groups) == 0 && len(in.Dangling) == 0 {
 		return nil, errNothingToMerge
 	}
 	// Lanes that share a backlog then seldom take the same.
@@ -133,71 +137,71 @@ func (c *compaction) plan(ctx context.Context, v *view) ([]mergeGroup, error) {
 }
 
 // mergeSome stops at the first failure. The merges before it can still be committed.
-func (c *compaction) mergeSome(ctx context.Context, v *view, groups []mergeGroup) error {
+func (c *compaction) mergeSome(ctx context.Context, v *state.View, groups []mergeplan.Group) error {
 	deadline, _ := ctx.Deadline()
 	lastStart := time.Now().Add(time.Until(deadline) / beginShare)
 	var size int64
 	for i, g := range groups {
-		size += g.size()
-		if i > 0 && (size > maxMergeBytes || time.Now().After(lastStart)) {
+		size += g.Size()
+		if i > 0 && (size > mergeplan.MaxMergeBytes || time.Now().After(lastStart)) {
 			break
 		}
 		c.draft.SetNextNumber(i + 1) // The journal lists the file under this number.
-		e, err := c.draft.rewrite(ctx, v, c.rows, c.rule.lane, g...)
+		e, err := c.draft.Rewrite(ctx, v, c.rows, c.rule.Lane, g...)
 		if err != nil {
-			return c.learnFrom(ctx, g, err)
+			return c.noteFailure(ctx, g, err)
 		}
 		c.merges = append(c.merges, e)
 	}
 	return nil
 }
 
-// learnFrom keeps a group that has failed from blocking all others.
-func (c *compaction) learnFrom(ctx context.Context, g mergeGroup, failure error) error {
-	var unread *fileError
+// noteFailure keeps a group that has failed from blocking all others.
+func (c *compaction) noteFailure(ctx context.Context, g mergeplan.Group, failure error) error {
+	var unread *tablefile.ReadError
 	switch {
 	case errors.Is(failure, errNoMemory):
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		c.compactor.halve(time.Now(), g.size())
-		return fmt.Errorf("merging %d MB took too long: %w", g.size()/1e6, failure)
+		c.compactor.Halve(time.Now(), g.Size())
+		return fmt.Errorf("merging %d MB took too long: %w", g.Size()/1e6, failure)
 	case ctx.Err() != nil, !errors.As(failure, &unread):
 	case c.wasReplaced(ctx, g):
 		return nil
 	default:
-		c.compactor.skip(time.Now(), unread.location)
+		c.compactor.Skip(time.Now(), unread.Location)
 	}
 	return failure
 }
 
-func (c *compaction) wasReplaced(ctx context.Context, g mergeGroup) bool {
+func (c *compaction) wasReplaced(ctx context.Context, g mergeplan.Group) bool {
 	v, err := c.table.load(ctx)
 	if err != nil {
 		return false
 	}
 	in, err := c.list(ctx, v)
-	return err == nil && slices.ContainsFunc(g, func(f *liveFile) bool { return !in.holds(f) })
+	return err == nil && slices.ContainsFunc(g, func(f *tablefile.DataFile) bool { return !in.HasUnchanged(f) })
 }
 
 // decide drops the merges whose files another writer has replaced, or deleted from. The lane's mark
 // stays as it is.
-func (c *compaction) decide(ctx context.Context, v *view) (change, error) {
+func (c *compaction) decide(ctx context.Context, v *state.View) (state.Change, error) {
 	in, err := c.list(ctx, v)
 	if err != nil {
-		return change{}, err
+		return state.Change{}, err
 	}
-	c.draft.edits = nil
+	c.draft.Edits = nil
 	for _, e := range c.merges {
-		if e.fits(v, in) {
-			c.draft.edits = append(c.draft.edits, e)
+		if e.IsValidFor(v, in) {
+			c.draft.Edits = append(c.draft.Edits, e)
 		} else {
-			c.dropped = max(c.dropped, mergeGroup(e.basis).size())
+			c.dropped = max(c.dropped, mergeplan.Group(e.Basis).Size())
 		}
 	}
-	if len(in.dangling) > 0 {
-		c.draft.edits = append(c.draft.edits, edit{removed: in.dangling, base: v})
+	if len(in.Dangling) > 0 {
+		c.draft.Edits = append(c.draft.Edits, draft.Edit{Removed: in.Dangling, Base: v})
 	}
-	if len(c.draft.edits) == 0 {
-		return change{}, errStale
+	if len(c.draft.Edits) == 0 {
+		return state.Change{}, draft.ErrStale
 	}
-	return change{owner: v.owner, lane: c.rule.lane, mark: v.marks[c.rule.lane]}, nil
+	return state.Change{Owner: v.Owner, Lane: c.rule.Lane, Mark: v.Marks[c.rule.Lane]}, nil
 }

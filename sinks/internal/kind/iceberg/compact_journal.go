@@ -7,6 +7,11 @@ import (
 	"fmt"
 	"io/fs"
 	"time"
+
+	"forebay/sinks/internal/kind/iceberg/draft"
+	"forebay/sinks/internal/kind/iceberg/expiry"
+	"forebay/sinks/internal/kind/iceberg/mergeplan"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 const (
@@ -28,29 +33,29 @@ type journal struct {
 }
 
 // journalOf has the table's UUID, because several tables may share a folder.
-func journalOf(v *view, lane uint32) string {
-	return fmt.Sprintf("%sforebay-compaction-%s-%d.json", v.folder("metadata"), v.UUID, lane)
+func journalOf(v *state.View, lane uint32) string {
+	return fmt.Sprintf("%sforebay-compaction-%s-%d.json", v.Folder("metadata"), v.UUID, lane)
 }
 
-func (s *Sink) keepsJournal(v *view) bool {
-	return s.settings.KeepSnapshots > 0 && s.settings.merges() && allowsCleanup(v.Metadata)
+func (s *Sink) keepsJournal(v *state.View) bool {
+	return s.settings.KeepSnapshots > 0 && s.settings.merges() && expiry.AllowsCleanup(v.Metadata)
 }
 
 // beginJournal returns the function that ends the journal, after the draft has been closed. A compaction
 // also runs without a journal.
-func (c *compaction) beginJournal(ctx context.Context, v *view, groups []mergeGroup) (end func()) {
+func (c *compaction) beginJournal(ctx context.Context, v *state.View, groups []mergeplan.Group) (end func()) {
 	if !c.keepsJournal(v) || !c.compactor.hasNoJournal {
 		return func() {}
 	}
 	j := journal{Format: journalFormat, Term: c.lane.id.Term, Sequence: v.LastSequenceNumber}
 	for i, g := range groups {
-		j.Files = append(j.Files, c.draft.MergedLocation(c.rule.lane, g[0].partition.Folder, i+1))
+		j.Files = append(j.Files, c.draft.MergedLocation(c.rule.Lane, g[0].Partition.Folder, i+1))
 	}
 	for number := 1; number <= journaledMetadata; number++ {
 		j.Files = append(j.Files, c.draft.MetadataLocations(number)...)
 	}
 	text, _ := json.Marshal(j) // cannot fail for this type
-	location := journalOf(v, c.rule.lane)
+	location := journalOf(v, c.rule.Lane)
 	c.compactor.hasNoJournal = false
 	if c.table.files.Put(ctx, location, text) != nil {
 		return func() {}
@@ -62,7 +67,7 @@ func (c *compaction) beginJournal(ctx context.Context, v *view, groups []mergeGr
 }
 
 // removeOrphans deletes what an interrupted compaction of this lane has left.
-func (s *Sink) removeOrphans(ctx context.Context, v *view) {
+func (s *Sink) removeOrphans(ctx context.Context, v *state.View) {
 	c := &s.compactor
 	if c.hasNoJournal || !s.keepsJournal(v) || time.Now().Before(c.rereadJournalAt) {
 		return
@@ -70,9 +75,9 @@ func (s *Sink) removeOrphans(ctx context.Context, v *view) {
 	ctx, cancel := context.WithTimeout(ctx, maxCompactTime)
 	defer cancel()
 	err := s.followJournal(ctx, journalOf(v, s.lane.id.Lane))
-	if c.hasNoJournal = err == nil; err != nil && !errors.Is(err, errStale) {
-		c.rereadJournalAt = time.Now().Add(forgiveAfter)
-		s.table.expiry.report(ctx, s.table.expiryTable(), fmt.Errorf("failed to delete the files of an interrupted compaction: %w", err))
+	if c.hasNoJournal = err == nil; err != nil && !errors.Is(err, draft.ErrStale) {
+		c.rereadJournalAt = time.Now().Add(mergeplan.ForgiveAfter)
+		s.table.expiry.Report(ctx, s.table.expiryTable(), fmt.Errorf("failed to delete the files of an interrupted compaction: %w", err))
 	}
 }
 
@@ -86,28 +91,28 @@ func (s *Sink) followJournal(ctx context.Context, location string) error {
 	}
 	var j journal
 	if json.Unmarshal(text, &j) == nil && j.Format == journalFormat { // a torn journal has no files yet
-		if err := s.shutOut(ctx, j); err != nil {
+		if err := s.fenceJournal(ctx, j); err != nil {
 			return err
 		}
-		if err := deleteUncommitted(ctx, s.table.expiryTable(), j.Files, j.Sequence); err != nil {
+		if err := expiry.DeleteUncommitted(ctx, s.table.expiryTable(), j.Files, j.Sequence); err != nil {
 			return err
 		}
 	}
 	return s.table.files.Delete(ctx, location)
 }
 
-// shutOut returns nil once the journal's commit can no longer be applied. The table is loaded after the
+// fenceJournal returns nil once the journal's commit can no longer be applied. The table is loaded after the
 // journal was read, so a deposed leader never takes its successor's journal for an old one.
-func (s *Sink) shutOut(ctx context.Context, j journal) error {
+func (s *Sink) fenceJournal(ctx context.Context, j journal) error {
 	v, err := s.table.load(ctx)
 	if err != nil {
 		return err
 	}
-	keepMark := func(v *view) (change, error) {
+	keepMark := func(v *state.View) (state.Change, error) {
 		if s.lane.verify(v) != nil {
-			return change{}, errStale
+			return state.Change{}, draft.ErrStale
 		}
-		return change{owner: v.owner, lane: s.lane.id.Lane, mark: v.marks[s.lane.id.Lane]}, nil
+		return state.Change{Owner: v.Owner, Lane: s.lane.id.Lane, Mark: v.Marks[s.lane.id.Lane]}, nil
 	}
 	if _, err := keepMark(v); err != nil || j.Term < s.lane.id.Term {
 		return err

@@ -17,6 +17,8 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/format"
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/mergeplan"
+	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/mapping"
 	"forebay/sinks/sinktest"
 )
@@ -26,7 +28,7 @@ func (l *lake) compactLater(s *Sink) {
 	l.t.Helper()
 	s.settings.Compact = true
 	s.compactor.retryAt = time.Time{}
-	s.compactor.seen = []sighting{{at: time.Now().Add(-time.Hour), sequence: l.metadata().LastSequenceNumber}}
+	s.compactor.Seen = []mergeplan.Sighting{{At: time.Now().Add(-time.Hour), Sequence: l.metadata().LastSequenceNumber}}
 	check(l.t, s.Watch(l.t.Context()))
 	s.settings.Compact = false
 }
@@ -55,15 +57,15 @@ func compactionKeepsMarks(t *testing.T, l *lake) {
 	second.LastRefusal = func() uint64 { return 7 }
 	check(t, s.Deliver(t.Context(), second, sinktest.Accept))
 	v, _ := l.inventory(s)
-	want := v.marks[0]
+	want := v.Marks[0]
 	want.Positions = "somewhere"
-	l.update(catalog.SetProperties(map[string]string{laneKey(0): encode(want)}))
+	l.update(catalog.SetProperties(map[string]string{state.LaneKey(0): state.Encode(want)}))
 
 	l.compactLater(s)
 	l.summarySays("operation=replace added-records=2 deleted-records=2 total-records=2 total-data-files=1 forebay.positions=somewhere")
 	want.Sequence++
-	if v, _ = l.inventory(s); v.marks[0] != want {
-		t.Errorf("the mark is %+v, want %+v", v.marks[0], want)
+	if v, _ = l.inventory(s); v.Marks[0] != want {
+		t.Errorf("the mark is %+v, want %+v", v.Marks[0], want)
 	}
 	l.deliver(s, 2, "b")
 	l.finds("equal", first, second)
@@ -206,16 +208,16 @@ func TestMergesThatLoseEveryRaceGetSmaller(t *testing.T) {
 	l := newLake(t, "")
 	l.settings.Compression = format.None
 	s, first := l.twoFiles()
-	l.deliver(s, 3, strings.Repeat("f", cheapBytes/2))
-	l.deliver(s, 4, strings.Repeat("g", cheapBytes/2))
-	for range maxLosses {
+	l.deliver(s, 3, strings.Repeat("f", mergeplan.CheapBytes/2))
+	l.deliver(s, 4, strings.Repeat("g", mergeplan.CheapBytes/2))
+	for range mergeplan.MaxLosses {
 		once(s, "create", func() error {
 			l.addFile(iceberg.ManifestContentDeletes, l.deleteFile(iceberg.EntryContentPosDeletes, first, 0).Build())
 			return nil
 		})
 		l.compactLater(s)
 	}
-	if target := s.compactor.tiering(time.Now(), 0, maxMergeBytes).target; target > cheapBytes {
+	if target := s.compactor.Rule(time.Now(), 0, mergeplan.MaxMergeBytes).Target; target > mergeplan.CheapBytes {
 		t.Errorf("the next merge may have %d bytes", target)
 	}
 }

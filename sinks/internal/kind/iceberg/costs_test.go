@@ -13,6 +13,8 @@ import (
 
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/catalog/catalogtest"
+	"forebay/sinks/internal/kind/iceberg/draft"
+	"forebay/sinks/internal/kind/iceberg/tablefile"
 	"forebay/sinks/sinktest"
 )
 
@@ -70,13 +72,13 @@ func TestFailingCatalogGetsNoCopyOfTheBatchAtEachRetry(t *testing.T) {
 
 // farStorage takes a while for each deletion.
 type farStorage struct {
-	storage
+	tablefile.Storage
 	deleted int
 }
 
 func (s *farStorage) Delete(ctx context.Context, _ string) error {
 	select {
-	case <-time.After(undoTimeout / 10):
+	case <-time.After(draft.UndoTimeout / 10):
 		s.deleted++
 	case <-ctx.Done():
 	}
@@ -86,19 +88,19 @@ func (s *farStorage) Delete(ctx context.Context, _ string) error {
 func TestUnusedFilesOfManyPartitionsAreDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		files := &farStorage{}
-		d := (&table{files: newFileStore(files, nil)}).newDraft(nil)
+		d := (&table{files: tablefile.NewStore(files, nil)}).newDraft(nil)
 		for i := range 100 {
 			d.Discard(fmt.Sprint(i))
 		}
 		ctx, cancel := context.WithCancel(t.Context())
-		d.close(ctx)
+		d.Close(ctx)
 		if files.deleted != 100 {
 			t.Errorf("%d of 100 files are deleted", files.deleted)
 		}
 		cancel()
 		start := time.Now()
-		d.close(ctx)
-		if time.Since(start) > 2*undoTimeout {
+		d.Close(ctx)
+		if time.Since(start) > 2*draft.UndoTimeout {
 			t.Errorf("a stop waits for %v", time.Since(start))
 		}
 	})

@@ -9,6 +9,8 @@ import (
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/draft"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 // maxPlans bounds how often one attempt changes the columns. Other lanes may get in between.
@@ -31,7 +33,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	a := &attempt{Sink: s, batch: &b}
 	err := a.run(ctx, settle)
 	if errors.Is(err, errFound) {
-		err = a.seen.reportFound(ctx, &b)
+		err = a.seen.ReportFound(ctx, &b)
 	}
 	if err != nil {
 		return reopenIfDropped(err)
@@ -47,7 +49,7 @@ type attempt struct {
 	*Sink
 	batch *record.Batch
 	// seen is the lane's mark at the last check.
-	seen mark
+	seen state.Mark
 	// isUnmarked is true if the log has noted the batch instead of the table.
 	isUnmarked bool
 }
@@ -64,11 +66,11 @@ func (a *attempt) run(ctx context.Context, settle sinks.Settle) error {
 }
 
 // check returns nil if the table may get the batch.
-func (a *attempt) check(v *view) error {
+func (a *attempt) check(v *state.View) error {
 	if err := cmp.Or(a.lane.verify(v), a.checkAppends(v)); err != nil {
-		return a.table.about(err)
+		return a.table.wrap(err)
 	}
-	if a.seen = v.marks[a.batch.ID.Lane]; a.seen.Next > a.batch.ID.Seq {
+	if a.seen = v.Marks[a.batch.ID.Lane]; a.seen.Next > a.batch.ID.Seq {
 		return errFound
 	}
 	return nil
@@ -81,7 +83,7 @@ type content interface {
 	// changesRows follows a write that has succeeded.
 	changesRows() bool
 	// fit makes the draft right for the table as it is now. It runs before each try to commit.
-	fit(ctx context.Context, v *view) error
+	fit(ctx context.Context, v *state.View) error
 	// close releases the memory that was needed until the commit.
 	close()
 }
@@ -89,19 +91,19 @@ type content interface {
 // addition is the [content] of a batch that replaces no rows.
 type addition struct {
 	attempt *attempt
-	draft   *draft
+	draft   *draft.Draft
 }
 
 func (n addition) write(ctx context.Context) (refusals []record.Refusal, err error) {
 	b, d := n.attempt.batch, n.draft
-	d.data, refusals, err = n.attempt.rows.Write(ctx, d.base.shape(), b, d.creator(ctx, b.ID))
-	return refusals, cmp.Or(err, d.flush())
+	d.Data, refusals, err = n.attempt.rows.Write(ctx, d.Base.Shape(), b, d.BatchCreator(ctx, b.ID))
+	return refusals, cmp.Or(err, d.Flush())
 }
 
-func (n addition) changesRows() bool { return len(n.draft.data) > 0 }
+func (n addition) changesRows() bool { return len(n.draft.Data) > 0 }
 
-func (n addition) fit(_ context.Context, v *view) error {
-	if len(n.draft.data) > 0 && !v.takesFilesOf(n.draft.base) {
+func (n addition) fit(_ context.Context, v *state.View) error {
+	if len(n.draft.Data) > 0 && !v.AcceptsFilesOf(n.draft.Base) {
 		return errReshaped
 	}
 	return nil
@@ -109,15 +111,15 @@ func (n addition) fit(_ context.Context, v *view) error {
 
 func (addition) close() {}
 
-func (a *attempt) contentOf(d *draft) content {
-	if a.settings.Upserts() && d.base.shape() != nil {
+func (a *attempt) contentOf(d *draft.Draft) content {
+	if a.settings.Upserts() && d.Base.Shape() != nil {
 		return &overwrite{attempt: a, draft: d}
 	}
 	return addition{a, d}
 }
 
 // deliver writes, settles and commits. ErrOutgrown comes only before settle.
-func (a *attempt) deliver(ctx context.Context, v *view, settle sinks.Settle) error {
+func (a *attempt) deliver(ctx context.Context, v *state.View, settle sinks.Settle) error {
 	if err := a.check(v); err != nil {
 		return err
 	}
@@ -129,7 +131,7 @@ func (a *attempt) deliver(ctx context.Context, v *view, settle sinks.Settle) err
 		return err
 	}
 	d := a.table.newDraft(v)
-	defer d.close(ctx)
+	defer d.Close(ctx)
 	rows := a.contentOf(d)
 	defer rows.close()
 	refusals, err := rows.write(ctx)
@@ -142,7 +144,7 @@ func (a *attempt) deliver(ctx context.Context, v *view, settle sinks.Settle) err
 	if a.isUnmarked = !rows.changesRows() && a.lane.mayOmitMark(a.table, a.batch); a.isUnmarked {
 		return a.batch.Unmarked(ctx)
 	}
-	if len(d.data) > 0 { // other lanes have probably committed meanwhile
+	if len(d.Data) > 0 { // other lanes have probably committed meanwhile
 		if v, err = a.table.load(ctx); err != nil {
 			return err
 		}
@@ -153,22 +155,22 @@ func (a *attempt) deliver(ctx context.Context, v *view, settle sinks.Settle) err
 	return err
 }
 
-func (a *attempt) commit(ctx context.Context, v *view, d *draft, rows content) error {
+func (a *attempt) commit(ctx context.Context, v *state.View, d *draft.Draft, rows content) error {
 	b := a.batch
 	next := a.lane.markOf(b)
-	return a.table.commit(ctx, v, d, func(v *view) (change, error) {
+	return a.table.commit(ctx, v, d, func(v *state.View) (state.Change, error) {
 		err := a.check(v)
 		if err == nil {
-			err = a.table.about(rows.fit(ctx, v))
+			err = a.table.wrap(rows.fit(ctx, v))
 		}
 		next.Sequence = a.seen.Sequence
-		return change{owner: v.owner, lane: b.ID.Lane, mark: next}, err
+		return state.Change{Owner: v.Owner, Lane: b.ID.Lane, Mark: next}, err
 	})
 }
 
 // countStranded notes a failed commit whose rows must stay in the storage.
-func (a *attempt) countStranded(d *draft) {
-	if !d.changesFiles() || !a.table.offers.Protects(d) {
+func (a *attempt) countStranded(d *draft.Draft) {
+	if !d.ChangesFiles() || !a.table.offers.Protects(d) {
 		return
 	}
 	a.lane.stranded++
@@ -179,12 +181,12 @@ func (a *attempt) countStranded(d *draft) {
 
 // probe commits a snapshot without rows if earlier attempts have left their files. So a catalog
 // that fails for hours does not fill the storage. At most one probe lands for a batch.
-func (a *attempt) probe(ctx context.Context, v *view) error {
+func (a *attempt) probe(ctx context.Context, v *state.View) error {
 	if a.lane.stranded < maxStranded || a.seen.Sequence != a.lane.strandedAt {
 		return nil
 	}
-	return a.table.fence(ctx, v, func(v *view) (change, error) {
+	return a.table.fence(ctx, v, func(v *state.View) (state.Change, error) {
 		err := a.check(v)
-		return change{owner: v.owner, lane: a.batch.ID.Lane, mark: a.seen}, err
+		return state.Change{Owner: v.Owner, Lane: a.batch.ID.Lane, Mark: a.seen}, err
 	})
 }

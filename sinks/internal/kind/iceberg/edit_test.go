@@ -10,14 +10,17 @@ import (
 
 	"github.com/apache/iceberg-go"
 
+	"forebay/sinks/internal/kind/iceberg/draft"
+	"forebay/sinks/internal/kind/iceberg/state"
+	"forebay/sinks/internal/kind/iceberg/tablefile"
 	"forebay/sinks/parquet"
 )
 
-func (l *lake) inventory(s *Sink) (*view, *inventory) {
+func (l *lake) inventory(s *Sink) (*state.View, *tablefile.Inventory) {
 	l.t.Helper()
 	v, err := s.table.load(l.t.Context())
 	check(l.t, err)
-	in, err := s.table.files.liveFiles(l.t.Context(), v)
+	in, err := s.table.files.Inventory(l.t.Context(), v)
 	check(l.t, err)
 	return v, in
 }
@@ -28,27 +31,27 @@ func (l *lake) deleteRows(s *Sink, column, text string) error {
 	ctx, lane := l.t.Context(), s.lane.id.Lane
 	v, in := l.inventory(s)
 	field, _ := v.Schema().FindFieldByName(column)
-	schema, err := v.shape().Stored(field.ID)
+	schema, err := v.Shape().Stored(field.ID)
 	check(l.t, err)
 	d := s.table.newDraft(v)
-	defer d.close(ctx)
-	for _, f := range in.files {
+	defer d.Close(ctx)
+	for _, f := range in.Files {
 		found := false
-		check(l.t, s.table.files.readRows(ctx, v, f, schema, func(row *parquet.StoredRow) error {
+		check(l.t, s.table.files.ReadRows(ctx, v, f, schema, func(row *parquet.StoredRow) error {
 			if value, _ := row.Plain(0); string(value) == text {
-				f.delete(row.Position)
+				f.Delete(row.Position)
 				found = true
 			}
 			return nil
 		}))
 		if found {
-			e, err := d.writeDeletes(ctx, v, f)
+			e, err := d.WriteDeletes(ctx, v, f)
 			check(l.t, err)
-			d.edits = append(d.edits, e)
+			d.Edits = append(d.Edits, e)
 		}
 	}
-	return s.table.commit(ctx, v, d, func(v *view) (change, error) {
-		return change{owner: v.owner, lane: lane, mark: v.marks[lane]}, nil
+	return s.table.commit(ctx, v, d, func(v *state.View) (state.Change, error) {
+		return state.Change{Owner: v.Owner, Lane: lane, Mark: v.Marks[lane]}, nil
 	})
 }
 
@@ -77,8 +80,8 @@ func deleteFileReplacesTheLast(t *testing.T, l *lake) {
 	}
 
 	once(s, "commit", func() error { return l.deleteRows(other, "value", "d") })
-	if err := l.deleteRows(s, "value", "b"); !errors.Is(err, errStale) {
-		t.Errorf("got %v, want %v", err, errStale)
+	if err := l.deleteRows(s, "value", "b"); !errors.Is(err, draft.ErrStale) {
+		t.Errorf("got %v, want %v", err, draft.ErrStale)
 	}
 	l.has("value", "b", "e")
 	l.hasNoOrphans()
@@ -88,7 +91,7 @@ func TestManifestsOfDeletesStayFew(t *testing.T) {
 	t.Parallel()
 	l := newLake(t, "")
 	s := l.open(at(0, 1))
-	const files = mergeCount + 3
+	const files = draft.MergeCount + 3
 	for i := range files {
 		l.deliver(s, uint64(i+1), "stays", fmt.Sprint("a", i), fmt.Sprint("b", i))
 		check(t, l.deleteRows(s, "value", fmt.Sprint("a", i)))
@@ -96,12 +99,12 @@ func TestManifestsOfDeletesStayFew(t *testing.T) {
 	}
 	l.has("value", slices.Repeat([]string{"stays"}, files)...)
 	manifests := l.read().Manifests
-	if len(manifests) >= mergeCount {
+	if len(manifests) >= draft.MergeCount {
 		t.Errorf("%d manifests", len(manifests))
 	}
 	for _, m := range manifests {
 		plain := m.ManifestContent() == iceberg.ManifestContentData && m.DeletedDataFiles() == 0
-		if !plain && strings.HasPrefix(path.Base(m.FilePath()), manifestPrefix) {
+		if !plain && strings.HasPrefix(path.Base(m.FilePath()), draft.ManifestPrefix) {
 			t.Errorf("version 0.4 would merge %s", m.FilePath())
 		}
 	}

@@ -17,12 +17,13 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/catalog/catalogtest"
+	"forebay/sinks/internal/kind/iceberg/expiry"
 	"forebay/sinks/sinktest"
 )
 
 // expiresAll makes a sink's next commit find every snapshot old.
 func (l *lake) expiresAll(s *Sink) {
-	s.table.expiry.keep, s.table.expiry.due = time.Millisecond, time.Time{}
+	s.table.expiry.Keep, s.table.expiry.Due = time.Millisecond, time.Time{}
 	newest := l.metadata().Main().TimestampMS
 	await.That(l.t, "the snapshots to age", func() bool { return time.Now().UnixMilli() > newest+3 })
 }
@@ -32,7 +33,7 @@ func (l *lake) deliverExpiring(s *Sink, seq uint64, value string) {
 	l.expiresAll(s)
 	l.deliver(s, seq, value)
 	s.table.expiry.Wait()
-	s.table.expiry.keep = 0
+	s.table.expiry.Keep = 0
 }
 
 // hasSnapshots also expects each to have all its files.
@@ -109,9 +110,9 @@ func TestTheTablesOwnRetentionWins(t *testing.T) {
 		key, value, notice string
 		snapshots          int
 	}{
-		{maxSnapshotAgeKey, "3600000", "", 5},
-		{maxSnapshotAgeKey, "1h", "is not a valid integer", 5},
-		{minSnapshotsKey, "3", "", 4},
+		{expiry.MaxSnapshotAgeKey, "3600000", "", 5},
+		{expiry.MaxSnapshotAgeKey, "1h", "is not a valid integer", 5},
+		{expiry.MinSnapshotsKey, "3", "", 4},
 		{"gc.enabled", "FALSE", "gc.enabled disables", 5},
 	} {
 		l := newLake(t, "")
@@ -171,7 +172,7 @@ func TestABacklogOfSnapshotsGoesInPieces(t *testing.T) {
 	l.settings.KeepSnapshots = sinks.Duration(time.Hour)
 	s := l.open(at(0, 1))
 	m := l.fake.Table(l.settings.Table)
-	for id := range int64(maxExpired + 5) {
+	for id := range int64(expiry.MaxExpired + 5) {
 		m.Snapshots = slices.Insert(m.Snapshots, 0, catalog.Snapshot{ID: id, ManifestList: fmt.Sprint(m.Location, "/metadata/", id)})
 	}
 	l.fake.SetTable(l.settings.Table, m)

@@ -20,6 +20,9 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/expiry"
+	"forebay/sinks/internal/kind/iceberg/state"
+	"forebay/sinks/internal/kind/iceberg/tablefile"
 	"forebay/sinks/mapping"
 	"forebay/sinks/sinktest"
 )
@@ -110,7 +113,7 @@ func expiryOfRefs(t *testing.T, l *lake) {
 	l.nameMain("by-property", catalog.Ref{Type: "branch"})
 	l.deliver(s, 3, "c")
 	l.nameMain("long", catalog.Ref{Type: "tag", MaxRefAgeMS: time.Hour.Milliseconds()})
-	l.update(catalog.SetProperties(map[string]string{maxRefAgeKey: "1"}))
+	l.update(catalog.SetProperties(map[string]string{expiry.MaxRefAgeKey: "1"}))
 	l.deliver(s, 4, "d")
 	l.deliverExpiring(s, 5, "e")
 	if refs := slices.Sorted(maps.Keys(l.metadata().Refs)); !slices.Equal(refs, []string{"long", "main"}) {
@@ -161,16 +164,16 @@ func TestFilesAreComparedByTheirWholePaths(t *testing.T) {
 		"s3://b/t/data/day=3/part-0.parquet":     "[day=1 day=2]",
 		"/mnt/link/data/day=1/part-0.parquet":    "[]",
 	} {
-		c := (&sweeper{now: &view{Metadata: &catalog.Metadata{Location: "s3://b/t"}}}).newCandidates()
-		c.add("s3://b/t/data/day=1/part-0.parquet")
-		c.add("s3://b/t/data/day=2/part-0.parquet")
-		c.spare(kept)
+		c := (&expiry.Sweeper{Now: &state.View{Metadata: &catalog.Metadata{Location: "s3://b/t"}}}).NewCandidates()
+		c.Add("s3://b/t/data/day=1/part-0.parquet")
+		c.Add("s3://b/t/data/day=2/part-0.parquet")
+		c.Spare(kept)
 		var folders []string
-		for location := range c.all {
-			folders = append(folders, partitionFolder(location))
+		for location := range c.All {
+			folders = append(folders, tablefile.PartitionFolder(location))
 		}
 		slices.Sort(folders)
-		if fmt.Sprint(folders) != want || c.count != len(folders) || c.isInside("s3://b/t/data/../../other/f") {
+		if fmt.Sprint(folders) != want || c.Count != len(folders) || c.IsInside("s3://b/t/data/../../other/f") {
 			t.Errorf("beside %s, the candidates are in %v, want %s", kept, folders, want)
 		}
 	}

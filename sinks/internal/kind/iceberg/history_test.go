@@ -10,6 +10,7 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/draft"
 )
 
 // cherryPick: a rollback undoes another's commit, and the sink's later one is picked again.
@@ -73,7 +74,7 @@ func mergeAfterWidening(t *testing.T, l *lake) {
 	l.byFields("n", "f", "d")
 	const value = `{"n":-5,"f":1.5,"d":-1.25}`
 	s := l.open(at(0, 1))
-	for i := range mergeCount {
+	for i := range draft.MergeCount {
 		l.deliver(s, uint64(i+1), value)
 	}
 	m := l.metadata()
@@ -88,7 +89,7 @@ func mergeAfterWidening(t *testing.T, l *lake) {
 	if len(after.Manifests) != 2 || len(*after.Manifests[1].Partitions()[0].LowerBound) != 8 {
 		t.Fatalf("%d manifests, want the new and the merged one, with wide bounds", len(after.Manifests))
 	}
-	if got, want := fmt.Sprint(after.Entries[0].DataFile().Partition()), fmt.Sprint(after.Entries[mergeCount].DataFile().Partition()); got != want {
+	if got, want := fmt.Sprint(after.Entries[0].DataFile().Partition()), fmt.Sprint(after.Entries[draft.MergeCount].DataFile().Partition()); got != want {
 		t.Errorf("the partition is %s, want %s", got, want)
 	}
 }

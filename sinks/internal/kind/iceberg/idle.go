@@ -43,9 +43,9 @@ func (s *Sink) Watch(ctx context.Context) error {
 	}
 	s.lane.skips = min(s.table.heads.Load()/snapshotsPerSkip, maxSkips)
 	if err := s.lane.verify(v); err != nil {
-		return s.table.about(err)
+		return s.table.wrap(err)
 	}
-	s.rows.ReviewNotices(v.shape())
+	s.rows.ReviewNotices(v.Shape())
 	s.compact(ctx, v)
 	return nil
 }

@@ -16,7 +16,10 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/expiry"
 	"forebay/sinks/internal/kind/iceberg/fanout"
+	"forebay/sinks/internal/kind/iceberg/state"
+	"forebay/sinks/internal/kind/iceberg/tablefile"
 	"forebay/sinks/internal/kind/iceberg/upsert"
 	"forebay/sinks/internal/kind/iceberg/warehouse"
 	"forebay/sinks/internal/mapped"
@@ -109,7 +112,7 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 		report("location", `expected the table's full location, such as "s3://lake/db/events"`)
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.Properties)) {
-		if strings.HasPrefix(key, ownPrefix) || (key == "format-version" && s.Properties[key] != "2") {
+		if strings.HasPrefix(key, state.OwnPrefix) || (key == "format-version" && s.Properties[key] != "2") {
 			report("properties", "%q is set by the sink and cannot be overridden; remove it", key)
 		}
 	}
@@ -197,8 +200,8 @@ func (s *Settings) newWriter(env sinks.Env) (*datafile.Writer, error) {
 
 func (s *Settings) newTable(env sinks.Env, rest *catalog.Client, pool *fanout.Pool) *table {
 	return &table{
-		name: s.Table, catalog: rest, files: newFileStore(warehouse.New(&s.StorageKeys, env, rest.Vended), pool), pool: pool,
+		name: s.Table, catalog: rest, files: tablefile.NewStore(warehouse.New(&s.StorageKeys, env, rest.Vended), pool), pool: pool,
 		logger: env.Logger, warnSnapshots: s.WarnSnapshots, service: s.Service(),
-		expiry: expiry{keep: time.Duration(s.KeepSnapshots)},
+		expiry: expiry.Expirer{Keep: time.Duration(s.KeepSnapshots)},
 	}
 }

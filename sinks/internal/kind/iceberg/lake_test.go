@@ -18,6 +18,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/catalog/catalogtest"
+	"forebay/sinks/internal/kind/iceberg/draft"
 	"forebay/sinks/mapping"
 	"forebay/sinks/sinktest"
 )
@@ -186,7 +187,7 @@ func (l *lake) foreignManifest(s *catalog.Snapshot, content iceberg.ManifestCont
 	manifest, err := w.ToManifestFile(m.Location+"/metadata/"+rand.Text()+".avro", int64(file.Len()))
 	check(l.t, err)
 	check(l.t, l.other.files.Put(l.t.Context(), manifest.FilePath(), file.Bytes()))
-	return withEmptyBounds(manifest)
+	return draft.WithEmptyBounds(manifest)
 }
 
 // compact replaces all manifests by one.

@@ -8,6 +8,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 // lane compares a table with what one lane's leader knows of it. It does no I/O.
@@ -46,8 +47,8 @@ func (l *lane) mayOmitMark(t *table, b *record.Batch) bool {
 }
 
 // markOf returns the mark that covers a settled batch, without its Sequence.
-func (l *lane) markOf(b *record.Batch) mark {
-	m := mark{Term: b.Term, Next: b.ID.Seq + 1, Cursor: l.id.Next.Seq, Positions: b.StoredPositions()}
+func (l *lane) markOf(b *record.Batch) state.Mark {
+	m := state.Mark{Term: b.Term, Next: b.ID.Seq + 1, Cursor: l.id.Next.Seq, Positions: b.StoredPositions()}
 	if b.LastRefusal != nil {
 		m.LastRefusal = b.LastRefusal()
 	}
@@ -64,7 +65,7 @@ func (l *lane) mayClaim(found string) error {
 	if l.id.Unclaimed(found) == nil {
 		return nil
 	}
-	if l.format == ledgerFormat {
+	if l.format == state.LedgerFormat {
 		return sinks.Reopen(fmt.Errorf("%w: %s, although it is the ledger in which the sink records its progress. The sink will write nothing until the ledger is restored. "+
 			"If it was renamed, update the ledger setting. If it was dropped permanently, run `%s` to continue with a new one, and then audit the sink",
 			sinks.ErrAbsent, found, l.id.AcceptCommand()))
@@ -75,38 +76,38 @@ func (l *lane) mayClaim(found string) error {
 		sinks.ErrAbsent, found, l.id.Sink, l.id.AcceptCommand()))
 }
 
-// take returns the change that claims the table and raises the lane's term.
-func (l *lane) take(v *view) (change, error) {
+// claim returns the change that claims the table and raises the lane's term.
+func (l *lane) claim(v *state.View) (state.Change, error) {
 	id := &l.id
-	c := change{lane: id.Lane, mark: v.marks[id.Lane], owner: owner{
-		Format: max(l.format, v.owner.Format), Gateway: id.Gateway, LogID: id.LogID, Sink: id.Sink,
-		Generation: max(id.Generation, v.owner.Generation), Since: v.owner.Since, Name: cmp.Or(v.owner.Name, l.name),
+	c := state.Change{Lane: id.Lane, Mark: v.Marks[id.Lane], Owner: state.Owner{
+		Format: max(l.format, v.Owner.Format), Gateway: id.Gateway, LogID: id.LogID, Sink: id.Sink,
+		Generation: max(id.Generation, v.Owner.Generation), Since: v.Owner.Since, Name: cmp.Or(v.Owner.Name, l.name),
 	}}
-	c.mark.Term = id.Term
-	is := v.owner.claim()
+	c.Mark.Term = id.Term
+	is := v.Owner.Claim()
 	if id.Was != "" && is.Sink == id.Was {
 		is.Sink = id.Sink
 	}
-	switch of := is.Differs(c.owner.claim(), ""); {
+	switch of := is.Differs(c.Owner.Claim(), ""); {
 	case v.UUID != l.uuid:
 		return c, errReplaced
-	case !v.owned():
-		return c, l.mayClaim("the table with this name does not have the property " + ownerKey)
+	case !v.HasOwner():
+		return c, l.mayClaim("the table with this name does not have the property " + state.OwnerKey)
 	case of != "":
 		return c, sinks.Permanent(fmt.Errorf("%w: the table is owned by %s: %s", sinks.ErrForeign, of, sinks.Elsewhere("table")))
-	case (v.owner.Format == ledgerFormat) != (l.format == ledgerFormat):
+	case (v.Owner.Format == state.LedgerFormat) != (l.format == state.LedgerFormat):
 		return c, sinks.Permanent(fmt.Errorf("%w: a table cannot serve both for rows and as a ledger: %s", sinks.ErrForeign, sinks.Elsewhere("table")))
 	}
-	return c, l.checkTerm(v.marks[id.Lane])
+	return c, l.checkTerm(v.Marks[id.Lane])
 }
 
 // admit returns the change of an opening, or says why the table and the log do not fit.
-func (l *lane) admit(v *view) (change, error) {
-	c, err := l.take(v)
+func (l *lane) admit(v *state.View) (state.Change, error) {
+	c, err := l.claim(v)
 	if err != nil {
 		return c, err
 	}
-	id, m, next := &l.id, &c.mark, l.id.Next.Seq
+	id, m, next := &l.id, &c.Mark, l.id.Next.Seq
 	before := m.Next
 	switch {
 	case id.Forget:
@@ -129,21 +130,21 @@ func (l *lane) admit(v *view) (change, error) {
 }
 
 // verify checks that the table is still the opened one, and has what was delivered.
-func (l *lane) verify(v *view) error {
-	id, m := &l.id, v.marks[l.id.Lane]
-	if v.UUID != l.uuid || v.owner.LogID != id.LogID || v.owner.Sink != id.Sink {
+func (l *lane) verify(v *state.View) error {
+	id, m := &l.id, v.Marks[l.id.Lane]
+	if v.UUID != l.uuid || v.Owner.LogID != id.LogID || v.Owner.Sink != id.Sink {
 		return errReplaced
 	}
 	if err := l.checkTerm(m); err != nil {
 		return err
 	}
-	if v.undone[id.Lane] || m.Term < id.Term || m.Next < l.held {
+	if v.Undone[id.Lane] || m.Term < id.Term || m.Next < l.held {
 		return errRolledBack
 	}
 	return nil
 }
 
-func (l *lane) checkTerm(m mark) error {
+func (l *lane) checkTerm(m state.Mark) error {
 	if m.Term <= l.id.Term {
 		return nil
 	}

@@ -11,13 +11,14 @@ import (
 	"forebay/internal/base/budget"
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/mergeplan"
 )
 
 // compactWithin is compactLater with the node's queue of reservations.
 func (l *lake) compactWithin(q *budget.Queue, s *Sink) {
 	l.t.Helper()
 	s.settings.Compact = true
-	s.compactor.seen = []sighting{{at: time.Now().Add(-time.Hour), sequence: l.metadata().LastSequenceNumber}}
+	s.compactor.Seen = []mergeplan.Sighting{{At: time.Now().Add(-time.Hour), Sequence: l.metadata().LastSequenceNumber}}
 	check(l.t, s.Watch(q.Attach(l.t.Context())))
 	s.settings.Compact = false
 }

@@ -10,6 +10,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/internal/kind/iceberg/upsert"
 )
 
@@ -51,42 +52,42 @@ func (s *Settings) copyWarnings() []string {
 
 func (s *Settings) ownerFormat() int {
 	if s.Upserts() {
-		return upsertFormat
+		return state.UpsertFormat
 	}
-	return marksFormat
+	return state.MarksFormat
 }
 
 var (
 	errHistory = errors.New("cannot upsert: the table contains several rows for one key, or rows for delete events, which happens when change events were appended. " +
 		"Delivery is on hold until you correct the key, upsert into a new table, or reduce the table to the latest row of each key that is not deleted")
 	errKeyed = errors.New("cannot append: the table has one row per key, and appending would create duplicate keys. " +
-		`Delivery is on hold until you set mode = "upsert", or unset the table property ` + keyKey + " to append from now on")
+		`Delivery is on hold until you set mode = "upsert", or unset the table property ` + state.KeyProperty + " to append from now on")
 )
 
 // checkAppends keeps a sink that appends out of a table of upserts.
-func (s *Sink) checkAppends(v *view) error {
-	if !s.settings.Upserts() && v.Properties[keyKey] != "" {
+func (s *Sink) checkAppends(v *state.View) error {
+	if !s.settings.Upserts() && v.Properties[state.KeyProperty] != "" {
 		return datafile.Unfit(errKeyed)
 	}
 	return nil
 }
 
 // claimKey checks the stored rows before the first upsert with a key, and notes that in the table.
-func (s *Sink) claimKey(ctx context.Context, v *view) (*view, error) {
+func (s *Sink) claimKey(ctx context.Context, v *state.View) (*state.View, error) {
 	if !s.settings.Upserts() {
 		return v, nil
 	}
-	for try := 1; v.shape() != nil; try++ {
+	for try := 1; v.Shape() != nil; try++ {
 		key, err := s.checkKey(ctx, v)
-		if err != nil || key == v.Properties[keyKey] {
-			return v, s.table.about(err)
+		if err != nil || key == v.Properties[state.KeyProperty] {
+			return v, s.table.wrap(err)
 		}
-		claim := catalog.SetProperties(map[string]string{keyKey: key})
+		claim := catalog.SetProperties(map[string]string{state.KeyProperty: key})
 		m, err := s.table.catalog.Commit(ctx, []catalog.Requirement{v.SameTable(), v.SameMain()}, []catalog.Update{claim})
 		if err == nil {
-			return s.table.readWhole(m)
+			return s.table.viewOfAll(m)
 		}
-		if !errors.Is(err, catalog.ErrConflict) || try == maxTries {
+		if !errors.Is(err, catalog.ErrConflict) || try == maxCommits {
 			return nil, err
 		}
 		if v, err = s.table.load(ctx); err != nil {
@@ -97,20 +98,20 @@ func (s *Sink) claimKey(ctx context.Context, v *view) (*view, error) {
 }
 
 // checkKey returns the value for keyKey. It reads the rows only if the table has another.
-func (s *Sink) checkKey(ctx context.Context, v *view) (string, error) {
-	keys, err := s.rows.Keys(v.shape())
+func (s *Sink) checkKey(ctx context.Context, v *state.View) (string, error) {
+	keys, err := s.rows.Keys(v.Shape())
 	if err != nil {
 		return "", err
 	}
 	key := strings.ReplaceAll(fmt.Sprint(keys.KeyIDs()), " ", ",")
-	if key == v.Properties[keyKey] {
+	if key == v.Properties[state.KeyProperty] {
 		return key, nil
 	}
-	stored, err := s.table.files.storedRows(ctx, v, keys)
+	stored, err := s.table.files.StoredRows(ctx, v, keys)
 	if err != nil {
 		return "", err
 	}
-	history, err := upsert.IsHistory(ctx, s.table.pool, stored.all(), keys)
+	history, err := upsert.IsHistory(ctx, s.table.pool, stored.UpsertFiles(), keys)
 	if history {
 		return "", datafile.Unfit(errHistory)
 	}

@@ -13,6 +13,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/sinktest"
 )
 
@@ -28,7 +29,7 @@ func (l *lake) appendFirst(lane uint32, lines ...string) *Sink {
 
 func (l *lake) hasOwnerFormat(want int) {
 	l.t.Helper()
-	if v, err := l.other.load(l.t.Context()); err != nil || v.owner.Format != want {
+	if v, err := l.other.load(l.t.Context()); err != nil || v.Owner.Format != want {
 		l.t.Fatalf("got %+v and %v, want the owner's format %d", v, err, want)
 	}
 }
@@ -38,7 +39,7 @@ func TestSwitchOfMode(t *testing.T) {
 	l := keyedLake(t)
 	old := l.appendFirst(1, `{"id":1,"a":"a"}`, `{"id":2,"a":"b"}`)
 	s := l.open(at(0, 1))
-	l.hasOwnerFormat(upsertFormat)
+	l.hasOwnerFormat(state.UpsertFormat)
 	l.send(s, `{"id":1,"a":"c"}`)
 	l.hasLines("id,a", "1,c 2,b")
 
@@ -52,13 +53,13 @@ func TestSwitchOfMode(t *testing.T) {
 		t.Errorf("the results contradict each other: %q", results)
 	}
 
-	key := l.metadata().Properties[keyKey]
-	l.update(catalog.SetProperties(map[string]string{keyKey: ""}))
+	key := l.metadata().Properties[state.KeyProperty]
+	l.update(catalog.SetProperties(map[string]string{state.KeyProperty: ""}))
 	l.appendFirst(2, `{"id":1,"a":"d"}`)
 	says(t, s.Deliver(t.Context(), keyedBatch(s, "2|"), sinktest.Accept), "several rows for one key")
 
 	// It now looks as if another program had added the row.
-	l.update(catalog.SetProperties(map[string]string{keyKey: key}))
+	l.update(catalog.SetProperties(map[string]string{state.KeyProperty: key}))
 	l.send(s, `{"id":1,"a":"e"}`)
 	l.hasLines("id,a", "1,e 2,b")
 	notifies(t, s, "other keys may still have duplicates")
@@ -73,7 +74,7 @@ func TestUpsertRefusesAHistory(t *testing.T) {
 		says(t, l.sink().Open(t.Context(), at(0, 2)), "no identifier fields; set key")
 		l.settings.Key = []string{"id"}
 		says(t, l.sink().Open(t.Context(), at(0, 2)), "upsert into a new table")
-		l.hasOwnerFormat(marksFormat)
+		l.hasOwnerFormat(state.MarksFormat)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"forebay/internal/test/testserver"
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/internal/s3store"
 )
 
@@ -22,7 +23,7 @@ func (l *lake) foreignAppend(edit func(*catalog.Snapshot)) {
 }
 
 func (l *lake) mainManifests() []iceberg.ManifestFile {
-	manifests, err := l.other.files.manifests(l.t.Context(), &view{Metadata: l.metadata()})
+	manifests, err := l.other.files.Manifests(l.t.Context(), &state.View{Metadata: l.metadata()})
 	check(l.t, err)
 	return manifests
 }

@@ -8,6 +8,7 @@ import (
 
 	"forebay/internal/notice"
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/expiry"
 	"forebay/sinks/internal/tablename"
 )
 
@@ -17,8 +18,8 @@ const deletesMetadataKey = "write.metadata.delete-after-commit.enabled"
 // warnMetadataBytes is half of what AWS Glue accepts.
 const warnMetadataBytes = 10_000_000
 
-// growth says how a table's metadata has outgrown what is healthy, or returns nil.
-func (t *table) growth(m *catalog.Metadata) *notice.Notice {
+// growthNotice says how a table's metadata has outgrown what is healthy, or returns nil.
+func (t *table) growthNotice(m *catalog.Metadata) *notice.Notice {
 	const next = "Set or reduce keepSnapshots, or run expire_snapshots in Spark. Increasing gather.time also creates fewer snapshots"
 	switch {
 	case m.Bytes > warnMetadataBytes:
@@ -31,8 +32,8 @@ func (t *table) growth(m *catalog.Metadata) *notice.Notice {
 	return nil
 }
 
-// neglect says why nobody cleans up after the commits, or returns nil.
-func (t *table) neglect(m *catalog.Metadata) *notice.Notice {
+// cleanupNotice says why nobody cleans up after the commits, or returns nil.
+func (t *table) cleanupNotice(m *catalog.Metadata) *notice.Notice {
 	switch key := expiryProperty(m.Properties); {
 	case t.service == catalog.S3Tables && key != "":
 		return t.notice(notice.MetadataGrowth,
@@ -46,7 +47,7 @@ func (t *table) neglect(m *catalog.Metadata) *notice.Notice {
 }
 
 func expiryProperty(properties map[string]string) string {
-	for _, key := range []string{maxSnapshotAgeKey, minSnapshotsKey} {
+	for _, key := range []string{expiry.MaxSnapshotAgeKey, expiry.MinSnapshotsKey} {
 		if properties[key] != "" {
 			return key
 		}
@@ -60,7 +61,7 @@ func (t *table) notice(code notice.Code, message, next string) *notice.Notice {
 
 // standingNotices lists what an operator should do about the table. Any goroutine may call it.
 func (t *table) standingNotices() []notice.Notice {
-	return slices.Concat(t.grown.list(), t.neglected.list(), t.expiry.Notices())
+	return slices.Concat(t.oversized.list(), t.uncleaned.list(), t.expiry.Notices())
 }
 
 // NoticeSet implements [notice.Reporter].

@@ -11,6 +11,7 @@ import (
 	"forebay/sinks/internal/httplogin"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/expiry"
 )
 
 func noticesOf(s notice.Reporter) []string { return notice.Texts(s.NoticeSet().List()) }
@@ -42,10 +43,10 @@ func TestMetadataThatNobodyCleansUpIsReported(t *testing.T) {
 func TestTheRulesOfS3Tables(t *testing.T) {
 	l := newLake(t, "")
 	l.settings.SigV4 = &httplogin.SigV4{Service: "s3tables", AWS: setting.AWS{Region: "eu-west-1", AccessKey: "key", SecretKey: "secret"}}
-	l.settings.Properties = map[string]string{maxSnapshotAgeKey: "86400000"}
+	l.settings.Properties = map[string]string{expiry.MaxSnapshotAgeKey: "86400000"}
 	l.byFields()
 	s := l.open(at(0, 1))
-	mentions(t, s.Warnings(), maxSnapshotAgeKey)
+	mentions(t, s.Warnings(), expiry.MaxSnapshotAgeKey)
 	mentions(t, noticesOf(s), "from expiring snapshots")
 	if vended, err := s.table.catalog.(*catalog.Client).Vended(t.Context()); vended["client.region"] != "eu-west-1" {
 		t.Errorf("the storage gets %v, %v", vended, err)

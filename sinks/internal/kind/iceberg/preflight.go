@@ -6,6 +6,7 @@ import (
 
 	"forebay/internal/base/preflight"
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/internal/kind/iceberg/warehouse"
 )
 
@@ -29,7 +30,7 @@ func (s *Sink) Preflight(ctx context.Context, r preflight.Request, report prefli
 	}
 	report.About("catalog").OKf("accepted the credentials")
 	wrongMode := s.checkAppends(v)
-	switch _, err := s.rows.Plan(ctx, v.shape(), nil); {
+	switch _, err := s.rows.Plan(ctx, v.Shape(), nil); {
 	case wrongMode != nil:
 		about.Fail(wrongMode)
 	case r.NoColumns:
@@ -39,7 +40,7 @@ func (s *Sink) Preflight(ctx context.Context, r preflight.Request, report prefli
 	default:
 		about.OKf("exists and is compatible with the sink")
 	}
-	if s.settings.Upserts() && v.Properties[keyKey] == "" {
+	if s.settings.Upserts() && v.Properties[state.KeyProperty] == "" {
 		about.Uncheckedf("whether the table has one row per key is checked only when the sink starts")
 	}
 	s.table.checkStorage(ctx, v, report)
@@ -47,7 +48,7 @@ func (s *Sink) Preflight(ctx context.Context, r preflight.Request, report prefli
 }
 
 // checkStorage reads a file of the table, if it has any.
-func (t *table) checkStorage(ctx context.Context, v *view, report preflight.Report) {
+func (t *table) checkStorage(ctx context.Context, v *state.View, report preflight.Report) {
 	if dir, local := warehouse.LocalPath(v.Location); local {
 		preflight.Directory(dir, report)
 		return

@@ -10,6 +10,7 @@ import (
 	"forebay/internal/record"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 // Plan implements [preflight.Checker].
@@ -26,7 +27,7 @@ func (s *Sink) planTable(ctx context.Context, sample preflight.Sample) (prefligh
 	var shape *datafile.Table
 	switch v, err := s.table.load(ctx); {
 	case err == nil:
-		plan.Exists, shape = true, v.shape()
+		plan.Exists, shape = true, v.Shape()
 	case !errors.Is(err, catalog.ErrNoTable):
 		return plan, err
 	default:
@@ -44,7 +45,7 @@ func (s *Sink) planTable(ctx context.Context, sample preflight.Sample) (prefligh
 
 // Plan implements [preflight.Checker].
 func (s *TableSet) Plan(ctx context.Context, sample preflight.Sample, into *preflight.SinkPlan) error {
-	byTable := map[memberName][]record.Record{}
+	byTable := map[state.MemberName][]record.Record{}
 	for _, rec := range sample.Records {
 		name, _, err := s.router.route(ctx, &rec)
 		if err != nil {
@@ -56,8 +57,8 @@ func (s *TableSet) Plan(ctx context.Context, sample preflight.Sample, into *pref
 	}
 	names := slices.Sorted(maps.Keys(byTable))
 	plans := make([]preflight.TablePlan, len(names))
-	err := eachTable(names, func(i int, name memberName) error {
-		if table := s.settings.tableOf(name); s.settings.forbidsName(table) {
+	err := eachTable(names, func(i int, name state.MemberName) error {
+		if table := s.settings.tableName(name); s.settings.forbidsName(table) {
 			plans[i] = preflight.TablePlan{Name: table, Problem: noHyphens + `; replace them in the table setting, as in {replace(topic, "-", "_")}`}
 			return nil
 		}

@@ -11,6 +11,8 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/audited"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
+	"forebay/sinks/internal/kind/iceberg/tablefile"
 )
 
 var errAltered = errors.New("the table was altered during the audit; run the audit again")
@@ -19,7 +21,7 @@ var errAltered = errors.New("the table was altered during the audit; run the aud
 type reader struct {
 	table *table
 	// bound is the view whose columns rows compares.
-	bound *view
+	bound *state.View
 	rows  *datafile.Comparer
 	// unnamed is true once a row has named no record.
 	unnamed bool
@@ -33,19 +35,19 @@ func (s *Sink) ReadBack(ctx context.Context) (readback.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	if v.shape() == nil {
-		return nil, s.table.about(errors.New("the table has no columns yet"))
+	if v.Shape() == nil {
+		return nil, s.table.wrap(errors.New("the table has no columns yet"))
 	}
 	return s.readerOf(v)
 }
 
-func (s *Sink) readerOf(v *view) (readback.Reader, error) {
+func (s *Sink) readerOf(v *state.View) (readback.Reader, error) {
 	if s.settings.Upserts() {
 		return s.readKeys(v)
 	}
-	rows, err := s.rows.NewComparer(v.shape())
+	rows, err := s.rows.NewComparer(v.Shape())
 	if err != nil {
-		return nil, s.table.about(err)
+		return nil, s.table.wrap(err)
 	}
 	return &reader{table: s.table, bound: v, rows: rows}, nil
 }
@@ -74,8 +76,8 @@ func (r *reader) Scan(ctx context.Context, scope readback.Scope, each func(readb
 	if err != nil {
 		return err
 	}
-	if v.UUID != r.bound.UUID || !v.takesFilesOf(r.bound) {
-		return r.table.about(errAltered)
+	if v.UUID != r.bound.UUID || !v.AcceptsFilesOf(r.bound) {
+		return r.table.wrap(errAltered)
 	}
 	from, err := r.firstSequence(ctx, r.table)
 	if err != nil {
@@ -85,12 +87,12 @@ func (r *reader) Scan(ctx context.Context, scope readback.Scope, each func(readb
 		r.noteProgress()
 		return r.rows.MayHold(f, scope.Spans)
 	}
-	err = r.table.files.scan(ctx, v, from, wanted, func(f *liveFile) error { return r.readRows(ctx, f, each) })
-	return r.table.about(err)
+	err = r.table.files.Scan(ctx, v, from, wanted, func(f *tablefile.DataFile) error { return r.readRows(ctx, f, each) })
+	return r.table.wrap(err)
 }
 
 // readRows passes on the rows that name a record, and are not deleted.
-func (r *reader) readRows(ctx context.Context, f *liveFile, each func(readback.Row) error) error {
+func (r *reader) readRows(ctx context.Context, f *tablefile.DataFile, each func(readback.Row) error) error {
 	take := func(row readback.Row, named bool) error {
 		switch {
 		case ctx.Err() != nil:
@@ -101,7 +103,7 @@ func (r *reader) readRows(ctx context.Context, f *liveFile, each func(readback.R
 		}
 		return each(row)
 	}
-	return r.table.files.readParquet(ctx, f.location, f.format, func(from io.ReaderAt, size int64) error {
-		return r.rows.Read(from, size, f.isDeleted, take)
+	return r.table.files.ReadParquet(ctx, f.Location, f.Format, func(from io.ReaderAt, size int64) error {
+		return r.rows.Read(from, size, f.IsDeleted, take)
 	})
 }

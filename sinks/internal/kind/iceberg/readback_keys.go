@@ -8,6 +8,8 @@ import (
 	"forebay/internal/readback"
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
+	"forebay/sinks/internal/kind/iceberg/tablefile"
 	"forebay/sinks/parquet"
 )
 
@@ -16,14 +18,14 @@ type keyReader struct {
 	readback.KeyedOnly
 	table *table
 	// bound is the view whose columns rows compares.
-	bound *view
+	bound *state.View
 	rows  *datafile.KeyedComparer
 }
 
-func (s *Sink) readKeys(v *view) (readback.KeyedReader, error) {
-	rows, err := s.rows.NewKeyedComparer(v.shape())
+func (s *Sink) readKeys(v *state.View) (readback.KeyedReader, error) {
+	rows, err := s.rows.NewKeyedComparer(v.Shape())
 	if err != nil {
-		return nil, s.table.about(err)
+		return nil, s.table.wrap(err)
 	}
 	return &keyReader{table: s.table, bound: v, rows: rows}, nil
 }
@@ -62,16 +64,16 @@ func (r *keyReader) read(ctx context.Context, wanted func(iceberg.DataFile) bool
 		return err
 	}
 	if v.UUID != r.bound.UUID || v.CurrentSchemaID != r.bound.CurrentSchemaID {
-		return r.table.about(errAltered)
+		return r.table.wrap(errAltered)
 	}
 	return r.table.scanKeyed(ctx, v, wanted, r.rows.Describe, each)
 }
 
 // scanKeyed passes on the rows in the wanted files of main.
-func (t *table) scanKeyed(ctx context.Context, v *view, wanted func(iceberg.DataFile) bool, describe func(*parquet.StoredRow) readback.KeyedRow, each func(*readback.KeyedRow) error) error {
-	schema, err := v.shape().Stored()
+func (t *table) scanKeyed(ctx context.Context, v *state.View, wanted func(iceberg.DataFile) bool, describe func(*parquet.StoredRow) readback.KeyedRow, each func(*readback.KeyedRow) error) error {
+	schema, err := v.Shape().Stored()
 	if err != nil {
-		return t.about(err)
+		return t.wrap(err)
 	}
 	take := func(stored *parquet.StoredRow) error {
 		row := describe(stored)
@@ -79,5 +81,5 @@ func (t *table) scanKeyed(ctx context.Context, v *view, wanted func(iceberg.Data
 		row.Name = func() string { return t.name + "(" + key() + ")" }
 		return each(&row)
 	}
-	return t.about(t.files.scan(ctx, v, 0, wanted, func(f *liveFile) error { return t.files.readRows(ctx, v, f, schema, take) }))
+	return t.wrap(t.files.Scan(ctx, v, 0, wanted, func(f *tablefile.DataFile) error { return t.files.ReadRows(ctx, v, f, schema, take) }))
 }

@@ -13,12 +13,13 @@ import (
 	"forebay/internal/base/budget"
 	"forebay/internal/readback"
 	"forebay/internal/test/await"
+	"forebay/sinks/internal/kind/iceberg/tablefile"
 	"forebay/sinks/sinktest"
 )
 
 // meteredStorage counts what is read of data files.
 type meteredStorage struct {
-	storage
+	tablefile.Storage
 	files, bytes atomic.Int64
 	// arrive runs before each of them is opened. It may be nil.
 	arrive func()
@@ -41,7 +42,7 @@ func (c meteredContent) ReadAt(p []byte, at int64) (int, error) {
 }
 
 func (s *meteredStorage) Open(ctx context.Context, location string) (readback.Content, int64, error) {
-	content, size, err := s.storage.Open(ctx, location)
+	content, size, err := s.Storage.Open(ctx, location)
 	if strings.HasPrefix(path.Base(location), "deletes-") {
 		return content, size, err
 	}
@@ -58,8 +59,8 @@ func (s *meteredStorage) OpenRanges(ctx context.Context, location string, _ int6
 }
 
 func meter(s *Sink) *meteredStorage {
-	m := &meteredStorage{storage: s.table.files.storage}
-	s.table.files.storage = m
+	m := &meteredStorage{Storage: s.table.files.Storage}
+	s.table.files.Storage = m
 	return m
 }
 

@@ -13,6 +13,8 @@ import (
 	"forebay/sinks/internal/deletion"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
+	"forebay/sinks/internal/kind/iceberg/tablefile"
 	"forebay/sinks/internal/mapped"
 )
 
@@ -48,12 +50,12 @@ func (s *Sink) FindRepeats(ctx context.Context, _ sinks.Redelivery) (sinks.Repea
 	case err != nil:
 		return "", err
 	}
-	manifests, err := s.table.files.manifests(ctx, v)
+	manifests, err := s.table.files.Manifests(ctx, v)
 	if err != nil {
-		return "", s.table.about(err)
+		return "", s.table.wrap(err)
 	}
 	hasRows := slices.ContainsFunc(manifests, func(m iceberg.ManifestFile) bool {
-		return m.ManifestContent() == iceberg.ManifestContentData && liveFiles(m) > 0
+		return m.ManifestContent() == iceberg.ManifestContentData && tablefile.CountLive(m) > 0
 	})
 	switch {
 	case !hasRows:
@@ -73,7 +75,7 @@ func (s *Sink) Removal(ctx context.Context, again sinks.Redelivery) (r sinks.Rem
 	switch {
 	case errors.Is(err, catalog.ErrNoTable):
 		return sinks.Removal{Note: "The table no longer exists, so there is nothing to delete."}
-	case err == nil && v.shape() == nil:
+	case err == nil && v.Shape() == nil:
 		return sinks.Removal{Note: "The table is new and empty, so there is nothing to delete."}
 	case s.settings.Upserts():
 		return sinks.Removal{Note: strings.TrimSpace(deletion.ReplacedByKey + " " + s.Keeps())}
@@ -87,7 +89,7 @@ func (s *Sink) Removal(ctx context.Context, again sinks.Redelivery) (r sinks.Rem
 }
 
 // deletionIn takes a nil view if the table could not be loaded.
-func (t *table) deletionIn(v *view, m mapped.Mapping) deletion.Table {
+func (t *table) deletionIn(v *state.View, m mapped.Mapping) deletion.Table {
 	var schema *iceberg.Schema
 	if v != nil {
 		schema = v.Schema()

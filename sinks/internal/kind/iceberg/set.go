@@ -18,6 +18,7 @@ import (
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
 	"forebay/sinks/internal/kind/iceberg/fanout"
+	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/internal/tablename"
 	"forebay/sinks/mapping"
 )
@@ -35,7 +36,7 @@ type TableSet struct {
 	catalog *catalog.Client
 	pool    *fanout.Pool
 	// newMember is sinkOf, except in tests that inject faults.
-	newMember func(memberName, sinks.Env) (*Sink, error)
+	newMember func(state.MemberName, sinks.Env) (*Sink, error)
 	// bufferBytes bounds the records that a delivery holds in memory.
 	bufferBytes int64
 
@@ -46,12 +47,12 @@ type TableSet struct {
 	// written has the members of the last delivery.
 	written []*member
 	// checked is the last table that Watch has looked at, and reviewed the last whose notices it has compared.
-	checked, reviewed memberName
+	checked, reviewed state.MemberName
 	notices           notice.Set
 
 	// mu guards the following fields, which standingNotices reads.
 	mu      sync.Mutex
-	members map[memberName]*member
+	members map[state.MemberName]*member
 	losses  []notice.Notice
 }
 
@@ -72,7 +73,7 @@ func (s *Settings) newTableSet(env sinks.Env) (sinks.Sink, error) {
 	if err != nil {
 		return nil, &sinks.SettingError{Key: "ledger", Err: err}
 	}
-	set := &TableSet{settings: s, env: env, pool: fanout.NewPool(), bufferBytes: bufferBytes, members: map[memberName]*member{}}
+	set := &TableSet{settings: s, env: env, pool: fanout.NewPool(), bufferBytes: bufferBytes, members: map[state.MemberName]*member{}}
 	set.newMember = set.sinkOf
 	if set.router, err = s.newRouter(env.Mapper); err != nil {
 		return nil, err
@@ -89,24 +90,24 @@ func (s *Settings) newTableSet(env sinks.Env) (sinks.Sink, error) {
 }
 
 // sinkOf returns a new Sink for one table.
-func (s *TableSet) sinkOf(name memberName, env sinks.Env) (*Sink, error) {
+func (s *TableSet) sinkOf(name state.MemberName, env sinks.Env) (*Sink, error) {
 	settings, client := s.access(name)
 	return settings.newSink(env, client, s.pool)
 }
 
-// tableOf returns a new table, for reading.
-func (s *TableSet) tableOf(name memberName) *table {
+// openTable returns a new table, for reading.
+func (s *TableSet) openTable(name state.MemberName) *table {
 	settings, client := s.access(name)
 	return settings.newTable(s.env, client, s.pool)
 }
 
-func (s *TableSet) access(name memberName) (*Settings, *catalog.Client) {
+func (s *TableSet) access(name state.MemberName) (*Settings, *catalog.Client) {
 	table := s.catalogName(name)
 	return s.settings.forTable(table.String()), s.catalog.For(table)
 }
 
-func (s *TableSet) catalogName(name memberName) catalog.Name {
-	table, _ := catalog.ParseName(s.settings.tableOf(name)) // the router has accepted the name
+func (s *TableSet) catalogName(name state.MemberName) catalog.Name {
+	table, _ := catalog.ParseName(s.settings.tableName(name)) // the router has accepted the name
 	return table
 }
 
@@ -120,7 +121,7 @@ func (s *TableSet) ownEnv() sinks.Env {
 }
 
 // member returns the lane's state for a table. id is the result of [memberIdentity].
-func (s *TableSet) member(name memberName, id sinks.Identity) (*member, error) {
+func (s *TableSet) member(name state.MemberName, id sinks.Identity) (*member, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	m := s.members[name]
@@ -139,7 +140,7 @@ func (s *TableSet) member(name memberName, id sinks.Identity) (*member, error) {
 }
 
 // visit returns the Sink of a member, or else a temporary one that can load the table and review its notices.
-func (s *TableSet) visit(name memberName) (_ *Sink, isMember bool, _ error) {
+func (s *TableSet) visit(name state.MemberName) (_ *Sink, isMember bool, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if m := s.members[name]; m != nil {
@@ -177,7 +178,7 @@ func (s *TableSet) Preview(context.Context) (sinks.Preview, error) {
 		if err != nil {
 			return dst, err
 		}
-		start := append(dst, s.settings.tableOf(names.last)+"\t"...)
+		start := append(dst, s.settings.tableName(names.last)+"\t"...)
 		out, err := line(start, row)
 		if err != nil || len(out) == len(start) {
 			return dst, err
@@ -193,7 +194,7 @@ func (s *TableSet) Open(ctx context.Context, id sinks.Identity) error {
 		return errors.New("the sink is already open")
 	}
 	id.Next = record.BatchID{Lane: id.Lane, Seq: max(id.Next.Seq, 1)}
-	l := &lane{id: id, format: ledgerFormat, name: s.ledger.name}
+	l := &lane{id: id, format: state.LedgerFormat, name: s.ledger.name}
 	v, err := s.ledger.load(ctx)
 	if errors.Is(err, catalog.ErrNoTable) {
 		v, err = s.createLedger(ctx, l)
@@ -203,13 +204,13 @@ func (s *TableSet) Open(ctx context.Context, id sinks.Identity) error {
 	}
 	l.uuid = v.UUID
 	var held uint64
-	err = s.takeOver(ctx, v, l, func(v *view) (change, error) {
+	err = s.takeOver(ctx, v, l, func(v *state.View) (state.Change, error) {
 		c, err := l.admit(v)
-		held = c.mark.Next
+		held = c.Mark.Next
 		if err == nil {
-			err = l.tidyLedger(v, &c)
+			err = l.cleanLedger(v, &c)
 		}
-		return c, s.ledger.about(err)
+		return c, s.ledger.wrap(err)
 	})
 	if err != nil {
 		s.dropMembers(func(*member) bool { return true })
@@ -223,9 +224,9 @@ func (s *TableSet) Open(ctx context.Context, id sinks.Identity) error {
 }
 
 // createLedger ignores the setting create, which concerns the tables that users query.
-func (s *TableSet) createLedger(ctx context.Context, l *lane) (*view, error) {
+func (s *TableSet) createLedger(ctx context.Context, l *lane) (*state.View, error) {
 	if err := l.mayClaim("the table does not exist in the catalog"); err != nil {
-		return nil, s.ledger.about(err)
+		return nil, s.ledger.wrap(err)
 	}
 	settings := s.settings.forTable(s.ledger.name)
 	settings.Properties = map[string]string{"comment": "Forebay records its progress for the tables " + s.settings.Table + " here. Do not drop this table."}
@@ -236,31 +237,31 @@ func (s *TableSet) createLedger(ctx context.Context, l *lane) (*view, error) {
 var errPartlyAppended = sinks.Permanent(errors.New("cannot rewind while only some tables contain the batch at the cursor; " +
 	"undo the rewind, and resume the sink until it has delivered that batch"))
 
-// tidyLedger makes an opening remove what no longer applies. Any intent is a partial one by now.
-func (l *lane) tidyLedger(v *view, c *change) error {
+// cleanLedger makes an opening remove what no longer applies. Any intent is a partial one by now.
+func (l *lane) cleanLedger(v *state.View, c *state.Change) error {
 	id := &l.id
-	if !v.owned() {
+	if !v.HasOwner() {
 		if main := v.Main(); main != nil && main.Summary["total-records"] != "0" {
 			return sinks.Permanent(errors.New("the table has rows, so it cannot be the sink's ledger; set ledger to another name"))
 		}
-		c.clearLedger(v)
+		c.ClearLedger(v)
 	}
-	if _, knowsLane := v.marks[id.Lane]; !knowsLane || id.New || id.Accepted {
-		c.setStart()
+	if _, knowsLane := v.Marks[id.Lane]; !knowsLane || id.New || id.Accepted {
+		c.SetStart()
 	}
-	switch in, err := v.intentOf(id.Lane); {
+	switch in, err := v.IntentOf(id.Lane); {
 	case err != nil:
 		return err
 	case in == nil:
 	case id.Forget && !in.Upserts:
 		return errPartlyAppended
 	case id.Forget, id.New, id.Next.Seq >= in.Mark.Next:
-		c.removeIntent()
+		c.RemoveIntent()
 	}
-	if id.Redelivers == 0 || !v.owned() {
+	if id.Redelivers == 0 || !v.HasOwner() {
 		return nil
 	}
-	return c.excuseFrom(v, id.Redelivers)
+	return c.ExcuseFrom(v, id.Redelivers)
 }
 
 // Close implements [sinks.Sink].
@@ -277,7 +278,7 @@ func (s *TableSet) Claim(ctx context.Context) (sinks.Claim, error) {
 	if err != nil {
 		return sinks.Claim{}, err
 	}
-	return v.owner.claim(), nil
+	return v.Owner.Claim(), nil
 }
 
 // Marks implements [sinks.Adoptable].
@@ -286,12 +287,12 @@ func (s *TableSet) Marks(ctx context.Context) (all []sinks.Mark, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, lane := range slices.Sorted(maps.Keys(v.marks)) {
-		m, err := v.ledgerMark(lane)
+	for _, lane := range slices.Sorted(maps.Keys(v.Marks)) {
+		m, err := v.LedgerMark(lane)
 		if err != nil {
-			return nil, s.ledger.about(err)
+			return nil, s.ledger.wrap(err)
 		}
-		all = append(all, m.of(lane))
+		all = append(all, m.ForLane(lane))
 	}
 	return all, nil
 }
@@ -304,13 +305,13 @@ func (s *TableSet) Fence(ctx context.Context, id sinks.Identity) (final sinks.Ma
 	}
 	defer s.dropMembers(func(*member) bool { return true })
 	id.Claimed = true
-	l := &lane{id: id, uuid: v.UUID, format: ledgerFormat}
-	err = s.takeOver(ctx, v, l, func(v *view) (change, error) {
-		c, untaken := l.take(v)
-		m, err := v.ledgerMark(id.Lane)
+	l := &lane{id: id, uuid: v.UUID, format: state.LedgerFormat}
+	err = s.takeOver(ctx, v, l, func(v *state.View) (state.Change, error) {
+		c, untaken := l.claim(v)
+		m, err := v.LedgerMark(id.Lane)
 		m.Term = id.Term
-		final = m.of(id.Lane)
-		return c, s.ledger.about(cmp.Or(untaken, err))
+		final = m.ForLane(id.Lane)
+		return c, s.ledger.wrap(cmp.Or(untaken, err))
 	})
 	return final, err
 }

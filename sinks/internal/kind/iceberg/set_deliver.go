@@ -10,6 +10,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 // maxConnected is the number of tables in one delivery up to which they keep their idle connections.
@@ -27,13 +28,13 @@ func (s *TableSet) Deliver(ctx context.Context, b record.Batch, settle sinks.Set
 	if err != nil {
 		return err
 	}
-	if m := v.marks[b.ID.Lane]; m.Next > b.ID.Seq {
-		if err = m.reportFound(ctx, &b); err == nil {
+	if m := v.Marks[b.ID.Lane]; m.Next > b.ID.Seq {
+		if err = m.ReportFound(ctx, &b); err == nil {
 			s.lane.noteMarked(&b)
 		}
 		return err
 	}
-	d := &delivery{TableSet: s, batch: &b, state: v}
+	d := &delivery{TableSet: s, batch: &b, ledgerView: v}
 	defer d.close(ctx)
 	return d.run(ctx, settle)
 }
@@ -42,11 +43,11 @@ func (s *TableSet) Deliver(ctx context.Context, b record.Batch, settle sinks.Set
 type delivery struct {
 	*TableSet
 	batch *record.Batch
-	// state is the ledger as of the attempt's last commit to it.
-	state   *view
-	routing *routing
+	// ledgerView is the ledger as of the attempt's last commit to it.
+	ledgerView *state.View
+	routing    *routing
 	// done has the shares that an earlier attempt has committed, and due the portions of all other tables.
-	done []share
+	done []state.Share
 	due  []*portion
 }
 
@@ -73,26 +74,26 @@ func (d *delivery) run(ctx context.Context, settle sinks.Settle) (err error) {
 
 func (d *delivery) findDue() error {
 	id := d.lane.id
-	partial, err := d.state.intentOf(id.Lane)
+	partial, err := d.ledgerView.IntentOf(id.Lane)
 	if err != nil {
 		return err
 	}
 	if partial != nil && partial.Mark.Next == d.batch.ID.Seq+1 {
 		d.done = partial.Shares
 	}
-	start, err := d.state.startOf(id.Lane)
+	start, err := d.ledgerView.StartOf(id.Lane)
 	if err != nil {
 		return err
 	}
 	for _, p := range d.routing.portions {
 		p.ledgerStart = start
-		if slices.ContainsFunc(d.done, func(s share) bool { return s.Name == p.name }) {
+		if slices.ContainsFunc(d.done, func(s state.Share) bool { return s.Name == p.name }) {
 			continue
 		}
-		if p.member, err = d.member(p.name, memberIdentity(id, d.state)); err != nil {
+		if p.member, err = d.member(p.name, memberIdentity(id, d.ledgerView)); err != nil {
 			return err
 		}
-		if p.expected, err = d.state.entryOf(id.Lane, p.name); err != nil {
+		if p.expected, err = d.ledgerView.EntryOf(id.Lane, p.name); err != nil {
 			return err
 		}
 		d.due = append(d.due, p)
@@ -105,7 +106,7 @@ func (d *delivery) writeAll(ctx context.Context) error {
 	if d.batch.Superseded != nil && d.model.mapping.Splits { // a buffer has that only for the first row
 		limit = 0
 	}
-	buffered, large := groups(d.due, limit)
+	buffered, large := groupByMemory(d.due, limit)
 	for _, group := range buffered {
 		if err := d.routing.fill(ctx, group); err != nil {
 			return err
@@ -125,11 +126,11 @@ func (d *delivery) writeAll(ctx context.Context) error {
 // write refuses the records of a table that does not fit, so that the other tables continue. It waits
 // instead if refused records would be lost.
 func (d *delivery) write(ctx context.Context, p *portion) error {
-	defer d.rest(p)
+	defer d.closeIdleConnections(p)
 	err := p.write(ctx, d.routing.batchOf(p))
 	p.buffer = nil
 	// If the catalog has accepted the table before, the fault is probably its own and temporary.
-	isRejected := catalog.IsInvalid(err) && !d.state.hasWritten(p.name)
+	isRejected := catalog.IsInvalid(err) && !d.ledgerView.HasWritten(p.name)
 	switch isUnfit := datafile.IsUnfit(err) || isRejected; {
 	case err == nil:
 		p.member.mismatch.Store(nil)
@@ -142,8 +143,8 @@ func (d *delivery) write(ctx context.Context, p *portion) error {
 	return err
 }
 
-// rest closes a table's connections, of which hundreds of tables would have too many.
-func (d *delivery) rest(p *portion) {
+// closeIdleConnections closes a table's connections, of which hundreds of tables would have too many.
+func (d *delivery) closeIdleConnections(p *portion) {
 	if len(d.due) > maxConnected {
 		p.member.table.files.Close()
 	}
@@ -152,7 +153,7 @@ func (d *delivery) rest(p *portion) {
 func (d *delivery) commitAll(ctx context.Context) (err error) {
 	b := d.batch
 	changing := slices.DeleteFunc(slices.Clone(d.due), func(p *portion) bool { return p.draft == nil })
-	in := &intent{Mark: d.lane.markOf(b), Upserts: d.settings.Upserts(), Shares: d.done}
+	in := &state.Intent{Mark: d.lane.markOf(b), Upserts: d.settings.Upserts(), Shares: d.done}
 	for _, p := range changing {
 		in.Shares = append(in.Shares, p.share)
 	}
@@ -163,14 +164,14 @@ func (d *delivery) commitAll(ctx context.Context) (err error) {
 		return err
 	}
 	err = eachTable(changing, func(_ int, p *portion) error {
-		defer d.rest(p)
+		defer d.closeIdleConnections(p)
 		defer p.close(ctx)
-		return p.member.commit(ctx, p.draft, p.share, in.Mark.Next, p.rows)
+		return p.member.commit(ctx, p.draft, p.share, in.Mark.Next, p.content)
 	})
 	if err != nil {
 		return err
 	}
-	if _, err := d.updateLedger(ctx, d.state, d.lane, func(c *change) { c.complete(in) }); err != nil {
+	if _, err := d.updateLedger(ctx, d.ledgerView, d.lane, func(c *state.Change) { c.Complete(in) }); err != nil {
 		return err
 	}
 	d.lane.noteMarked(b)
@@ -182,7 +183,7 @@ func (d *delivery) commitAll(ctx context.Context) (err error) {
 }
 
 // announce stores the intent, which a deposed leader cannot do.
-func (d *delivery) announce(ctx context.Context, in *intent, changing []*portion) (err error) {
+func (d *delivery) announce(ctx context.Context, in *state.Intent, changing []*portion) (err error) {
 	if len(changing) == 0 {
 		return nil
 	}
@@ -191,12 +192,12 @@ func (d *delivery) announce(ctx context.Context, in *intent, changing []*portion
 			d.stranded = append(d.stranded, p.keepStaged())
 		}
 	}
-	ledger := d.state
-	d.state, err = d.updateLedger(ctx, ledger, d.lane, func(c *change) {
-		c.setIntent(*in)
+	ledger := d.ledgerView
+	d.ledgerView, err = d.updateLedger(ctx, ledger, d.lane, func(c *state.Change) {
+		c.SetIntent(*in)
 		for _, p := range changing {
 			if p.loss != nil {
-				c.reportLoss(ledger, p.name, *p.loss)
+				c.ReportLoss(ledger, p.name, *p.loss)
 			}
 		}
 	})

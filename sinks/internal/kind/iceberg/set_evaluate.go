@@ -14,6 +14,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 // part evaluates the records of one table, for an audit or a rewind.
@@ -29,26 +30,26 @@ type evaluators[P part] struct {
 	env    sinks.Env
 	router *router
 	// owner is that of the members, without its Name. It is zero if there is no ledger yet.
-	owner owner
+	owner state.Owner
 	// open returns a part. The view is nil if the table does not exist.
-	open func(ctx context.Context, name memberName, s *Sink, v *view) (P, error)
+	open func(ctx context.Context, name state.MemberName, s *Sink, v *state.View) (P, error)
 
-	parts map[memberName]P
-	unfit map[memberName]error
+	parts map[state.MemberName]P
+	unfit map[state.MemberName]error
 }
 
 // begin takes a nil ledger if there is none.
-func (e *evaluators[P]) begin(s *TableSet, ledger *view) (err error) {
-	e.set, e.env, e.parts, e.unfit = s, s.env, map[memberName]P{}, map[memberName]error{}
+func (e *evaluators[P]) begin(s *TableSet, ledger *state.View) (err error) {
+	e.set, e.env, e.parts, e.unfit = s, s.env, map[state.MemberName]P{}, map[state.MemberName]error{}
 	e.env.Logger = slog.New(slog.DiscardHandler) // what a part plans does not happen
 	if ledger != nil {
-		e.owner = owner{Gateway: ledger.owner.Gateway, LogID: ledger.owner.LogID, Sink: ledger.owner.Name}
+		e.owner = state.Owner{Gateway: ledger.Owner.Gateway, LogID: ledger.Owner.LogID, Sink: ledger.Owner.Name}
 	}
 	e.router, err = s.settings.newRouter(e.env.Mapper)
 	return err
 }
 
-func (e *evaluators[P]) partOf(ctx context.Context, name memberName) (p P, err error) {
+func (e *evaluators[P]) partOf(ctx context.Context, name state.MemberName) (p P, err error) {
 	if p, known := e.parts[name]; known || e.unfit[name] != nil {
 		return p, e.unfit[name]
 	}
@@ -60,15 +61,15 @@ func (e *evaluators[P]) partOf(ctx context.Context, name memberName) (p P, err e
 	return p, err
 }
 
-func (e *evaluators[P]) openPart(ctx context.Context, name memberName) (none P, _ error) {
+func (e *evaluators[P]) openPart(ctx context.Context, name state.MemberName) (none P, _ error) {
 	sink, err := e.set.sinkOf(name, e.env)
 	if err != nil {
 		return none, err
 	}
 	v, err := sink.table.load(ctx)
-	if want := e.owner; err == nil && want != (owner{}) {
+	if want := e.owner; err == nil && want != (state.Owner{}) {
 		want.Name = string(name)
-		err = sink.table.about(checkOwner(v, want))
+		err = sink.table.wrap(checkOwner(v, want))
 	}
 	if err != nil && !errors.Is(err, catalog.ErrNoTable) {
 		return none, err
@@ -95,7 +96,7 @@ func (e *evaluators[P]) Try(ctx context.Context, rec *sinks.Record, into *readba
 			into.Refused = unfit
 		}
 	}
-	into.Table = e.set.settings.tableOf(name)
+	into.Table = e.set.settings.tableName(name)
 	into.Stream.Table = into.Table
 	for i := range into.Writes {
 		w := &into.Writes[i]
@@ -105,7 +106,7 @@ func (e *evaluators[P]) Try(ctx context.Context, rec *sinks.Record, into *readba
 }
 
 // keyIn distinguishes the equal keys of different tables.
-func keyIn(name memberName, key readback.Key) readback.Key {
+func keyIn(name state.MemberName, key readback.Key) readback.Key {
 	var both [16]byte
 	binary.LittleEndian.PutUint64(both[:], xxhash.Sum64String(string(name)))
 	binary.LittleEndian.PutUint64(both[8:], key.Digest)
@@ -114,16 +115,16 @@ func keyIn(name memberName, key readback.Key) readback.Key {
 }
 
 // place makes a stored row match the writes of its table.
-func (e *evaluators[P]) place(name memberName, row *readback.KeyedRow) *readback.KeyedRow {
+func (e *evaluators[P]) place(name state.MemberName, row *readback.KeyedRow) *readback.KeyedRow {
 	row.Key = keyIn(name, row.Key)
 	if row.Origin != nil {
-		row.Origin.Stream.Table = e.set.settings.tableOf(name)
+		row.Origin.Stream.Table = e.set.settings.tableName(name)
 	}
 	return row
 }
 
 // each visits the tables that records have named so far, and releases their connections afterwards.
-func (e *evaluators[P]) each(visit func(memberName, P) error) error {
+func (e *evaluators[P]) each(visit func(state.MemberName, P) error) error {
 	for _, name := range slices.Sorted(maps.Keys(e.parts)) {
 		err := visit(name, e.parts[name])
 		e.parts[name].Close()
@@ -161,14 +162,14 @@ func (s *TableSet) Trial(ctx context.Context) (readback.Trial, error) {
 		return nil, err
 	}
 	t := new(setTrial)
-	t.open = func(ctx context.Context, _ memberName, s *Sink, _ *view) (readback.Trial, error) {
+	t.open = func(ctx context.Context, _ state.MemberName, s *Sink, _ *state.View) (readback.Trial, error) {
 		return s.ownTrial(ctx)
 	}
 	return t, t.begin(own, ledger)
 }
 
 func (t *setTrial) ScanStored(ctx context.Context, each func(*readback.KeyedRow, []readback.UniqueValue) error) error {
-	return t.each(func(name memberName, one readback.Trial) error {
+	return t.each(func(name state.MemberName, one readback.Trial) error {
 		return one.ScanStored(ctx, func(row *readback.KeyedRow, unique []readback.UniqueValue) error {
 			return each(t.place(name, row), unique)
 		})

@@ -106,7 +106,7 @@ func (f *faultyLane) newProcess() {
 	f.process, f.sink = new(process), f.set()
 	p := f.process
 	eachTableOf(f.sink, func(t *table) {
-		t.catalog, t.files.storage = lateClient{t.catalog, p}, steppedStorage{t.files.storage, p.step}
+		t.catalog, t.files.Storage = lateClient{t.catalog, p}, steppedStorage{t.files.Storage, p.step}
 	})
 	overtaken(f.sink, f.letArrive)
 	f.id.Term++

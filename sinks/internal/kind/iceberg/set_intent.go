@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 // tablesAtOnce bounds the tables that a lane writes or commits to at a time.
@@ -26,10 +27,10 @@ func eachTable[T any](items []T, task func(index int, item T) error) error {
 
 // takeOver fences the ledger, concludes the lane's intent, and then applies a decision. It changes nothing
 // if the decision fails for a reason that no intent explains.
-func (s *TableSet) takeOver(ctx context.Context, v *view, l *lane, decide decision) error {
-	v, err := s.fenceLedger(ctx, v, func(v *view) (change, error) {
+func (s *TableSet) takeOver(ctx context.Context, v *state.View, l *lane, decide decision) error {
+	v, err := s.fenceLedger(ctx, v, func(v *state.View) (state.Change, error) {
 		c, undecided := decide(v)
-		in, err := v.intentOf(l.id.Lane)
+		in, err := v.IntentOf(l.id.Lane)
 		isOpen := err == nil && in != nil && !in.Partial
 		if isOpen && (errors.Is(undecided, sinks.ErrLacks) || errors.Is(undecided, errPartlyAppended)) {
 			return c, nil
@@ -43,18 +44,18 @@ func (s *TableSet) takeOver(ctx context.Context, v *view, l *lane, decide decisi
 		return err
 	}
 	d := s.ledger.newDraft(v)
-	defer d.close(ctx)
+	defer d.Close(ctx)
 	return s.ledger.commit(ctx, v, d, decide)
 }
 
 // fenceLedger returns the ledger with every commit of the lane that will ever arrive. Those commits add no
 // snapshot, so one may arrive unnoticed just before the fence. The fence therefore stores only the term and the
 // owner of its decision, unless it claims the ledger.
-func (s *TableSet) fenceLedger(ctx context.Context, v *view, decide decision) (*view, error) {
-	err := s.ledger.fence(ctx, v, func(v *view) (change, error) {
+func (s *TableSet) fenceLedger(ctx context.Context, v *state.View, decide decision) (*state.View, error) {
+	err := s.ledger.fence(ctx, v, func(v *state.View) (state.Change, error) {
 		c, err := decide(v)
-		if v.owned() {
-			c.isTermOnly, c.further = true, nil
+		if v.HasOwner() {
+			c.IsTermOnly, c.Updates = true, nil
 		}
 		return c, err
 	})
@@ -63,13 +64,13 @@ func (s *TableSet) fenceLedger(ctx context.Context, v *view, decide decision) (*
 
 // conclude ends the lane's intent, or makes it a partial one. No intent of the lane may be on its way to
 // the ledger.
-func (s *TableSet) conclude(ctx context.Context, v *view, l *lane) (*view, error) {
-	in, err := v.intentOf(l.id.Lane)
+func (s *TableSet) conclude(ctx context.Context, v *state.View, l *lane) (*state.View, error) {
+	in, err := v.IntentOf(l.id.Lane)
 	if err != nil || in == nil || in.Partial {
-		return v, s.ledger.about(err)
+		return v, s.ledger.wrap(err)
 	}
 	has := make([]bool, len(in.Shares))
-	err = eachTable(in.Shares, func(i int, part share) error {
+	err = eachTable(in.Shares, func(i int, part state.Share) error {
 		m, err := s.member(part.Name, memberIdentity(l.id, v))
 		if err != nil {
 			return err
@@ -81,36 +82,36 @@ func (s *TableSet) conclude(ctx context.Context, v *view, l *lane) (*view, error
 	if err != nil {
 		return nil, err
 	}
-	partial := intent{Mark: in.Mark, Upserts: in.Upserts, Partial: true}
+	partial := state.Intent{Mark: in.Mark, Upserts: in.Upserts, Partial: true}
 	partial.Mark.Positions = ""
 	for i, part := range in.Shares {
 		if part.Staged = nil; has[i] {
 			partial.Shares = append(partial.Shares, part)
 		}
 	}
-	return s.updateLedger(ctx, v, l, func(c *change) {
+	return s.updateLedger(ctx, v, l, func(c *state.Change) {
 		switch {
 		case !slices.Contains(has, false):
-			c.complete(in)
+			c.Complete(in)
 		case !slices.Contains(has, true):
-			c.removeIntent()
+			c.RemoveIntent()
 		default:
-			c.record(partial.Shares)
-			c.setIntent(partial)
+			c.RecordShares(partial.Shares)
+			c.SetIntent(partial)
 		}
 	})
 }
 
 // keepMark is the decision of a commit to the ledger that leaves the lane's mark as it is.
-func (s *TableSet) keepMark(v *view, l *lane) (change, error) {
-	return change{owner: v.owner, lane: l.id.Lane, mark: v.marks[l.id.Lane]}, s.ledger.about(l.verify(v))
+func (s *TableSet) keepMark(v *state.View, l *lane) (state.Change, error) {
+	return state.Change{Owner: v.Owner, Lane: l.id.Lane, Mark: v.Marks[l.id.Lane]}, s.ledger.wrap(l.verify(v))
 }
 
 // updateLedger commits properties, and returns the ledger.
-func (s *TableSet) updateLedger(ctx context.Context, v *view, l *lane, edit func(*change)) (*view, error) {
+func (s *TableSet) updateLedger(ctx context.Context, v *state.View, l *lane, edit func(*state.Change)) (*state.View, error) {
 	d := s.ledger.newDraft(v)
-	defer d.close(ctx)
-	err := s.ledger.commit(ctx, v, d, func(v *view) (change, error) {
+	defer d.Close(ctx)
+	err := s.ledger.commit(ctx, v, d, func(v *state.View) (state.Change, error) {
 		c, err := s.keepMark(v, l)
 		edit(&c)
 		return c, err
@@ -130,7 +131,7 @@ type stagedFiles struct {
 }
 
 // currentLedger returns the ledger at a moment when no commit of the lane is on its way to any table.
-func (s *TableSet) currentLedger(ctx context.Context) (*view, error) {
+func (s *TableSet) currentLedger(ctx context.Context) (*state.View, error) {
 	v, err := s.ledger.load(ctx)
 	if err != nil {
 		return nil, reopenIfDropped(err)
@@ -139,7 +140,7 @@ func (s *TableSet) currentLedger(ctx context.Context) (*view, error) {
 		return nil, err
 	}
 	if s.ledger.isInDoubt() || len(s.stranded) > 0 {
-		if v, err = s.fenceLedger(ctx, v, func(v *view) (change, error) { return s.keepMark(v, s.lane) }); err != nil {
+		if v, err = s.fenceLedger(ctx, v, func(v *state.View) (state.Change, error) { return s.keepMark(v, s.lane) }); err != nil {
 			return nil, err
 		}
 		s.deleteStranded(ctx, v)
@@ -148,16 +149,16 @@ func (s *TableSet) currentLedger(ctx context.Context) (*view, error) {
 }
 
 // deleteStranded takes the ledger after a fence. An intent that has arrived is still open then.
-func (s *TableSet) deleteStranded(ctx context.Context, v *view) {
+func (s *TableSet) deleteStranded(ctx context.Context, v *state.View) {
 	stranded := s.stranded
 	s.stranded = nil
-	if in, err := v.intentOf(s.lane.id.Lane); err != nil || (in != nil && !in.Partial) {
+	if in, err := v.IntentOf(s.lane.id.Lane); err != nil || (in != nil && !in.Partial) {
 		return
 	}
 	_ = eachTable(stranded, func(_ int, files stagedFiles) error { // cannot fail
 		d := files.member.table.newDraft(nil)
 		d.Discard(files.locations...)
-		d.close(ctx)
+		d.Close(ctx)
 		return nil
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/sinktest"
 )
 
@@ -91,7 +92,7 @@ func (l setLake) write(s *TableSet, seq uint64, lines ...string) (refused []stri
 // eachTableOf lets a test change the ledger and each later member.
 func eachTableOf(s *TableSet, change func(*table)) {
 	change(s.ledger)
-	s.newMember = func(name memberName, env sinks.Env) (*Sink, error) {
+	s.newMember = func(name state.MemberName, env sinks.Env) (*Sink, error) {
 		sink, err := s.sinkOf(name, env)
 		if err == nil {
 			change(sink.table)

@@ -14,6 +14,7 @@ import (
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/internal/tablename"
 )
 
@@ -59,8 +60,8 @@ func (s *Settings) ledgerName() string {
 	return fmt.Sprintf("%s.%sledger_%x", namespace, ledgerPrefix, digest[:4])
 }
 
-// tableOf returns the name of a member in the catalog.
-func (s *Settings) tableOf(name memberName) string {
+// tableName returns the name of a member in the catalog.
+func (s *Settings) tableName(name state.MemberName) string {
 	table := strings.ReplaceAll(string(name), "/", "_")
 	if s.Service() == catalog.S3Tables {
 		return strings.ToLower(table)
@@ -84,7 +85,7 @@ type router struct {
 	ledger   string
 	pattern  *tablename.Pattern
 	// last is the last valid name.
-	last memberName
+	last state.MemberName
 	// mapper is asked only about the records that name no table.
 	mapper sinks.Mapper
 	rows   sinks.Rows
@@ -114,7 +115,7 @@ func markDots(value []byte) error {
 }
 
 // route returns "" for a record that is refused or left out. Its errors are those of [sinks.Apply].
-func (r *router) route(ctx context.Context, rec *record.Record) (_ memberName, refused, err error) {
+func (r *router) route(ctx context.Context, rec *record.Record) (_ state.MemberName, refused, err error) {
 	name, unnamed, err := r.pattern.Fetching(ctx, rec)
 	switch {
 	case err != nil:
@@ -138,7 +139,7 @@ func (r *router) accept(name []byte) (refused error) {
 	if len(name) > 0 && string(name) == string(r.last) {
 		return nil
 	}
-	table := r.settings.tableOf(memberName(name))
+	table := r.settings.tableName(state.MemberName(name))
 	switch parsed, err := catalog.ParseName(table); {
 	case !utf8.Valid(name) || bytes.ContainsFunc(name, unicode.IsControl):
 		return errors.New("the table name would contain a control character or invalid UTF-8")
@@ -147,6 +148,6 @@ func (r *router) accept(name []byte) (refused error) {
 	case strings.HasPrefix(strings.ToLower(parsed.Table), ledgerPrefix), strings.EqualFold(table, r.ledger):
 		return fmt.Errorf("the table name %s is reserved for a ledger", record.Private(table))
 	}
-	r.last = memberName(name)
+	r.last = state.MemberName(name)
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"forebay/internal/notice"
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 // maxReviewTime bounds one review of lasting notices, because Open delays ingestion.
@@ -38,25 +39,25 @@ func (m *member) standingNotices() []notice.Notice {
 
 // reviewNotices ends the lasting notices about tables that the ledger does not list, and compares those of
 // up to limit further tables with the catalog, in turn. A table that cannot be loaded keeps its notices.
-func (s *TableSet) reviewNotices(ctx context.Context, ledger *view, limit int) {
+func (s *TableSet) reviewNotices(ctx context.Context, ledger *state.View, limit int) {
 	if len(s.notices.Lasting()) == 0 {
 		return
 	}
-	listed, err := ledger.memberTopics()
+	listed, err := ledger.MemberTopics()
 	if err != nil {
 		return // Watch and Deliver report a damaged ledger
 	}
-	byTable := map[string]memberName{}
+	byTable := map[string]state.MemberName{}
 	for name := range listed {
 		byTable[s.catalogName(name).String()] = name
 	}
 	s.notices.End(func(n notice.Lasting) bool { return byTable[n.Subject.Table] == "" })
-	var names []memberName
+	var names []state.MemberName
 	for _, n := range s.notices.Lasting() {
 		names = append(names, byTable[n.Subject.Table])
 	}
 	slices.Sort(names)
-	due := inTurn(slices.Compact(names), s.reviewed, limit)
+	due := nextInRotation(slices.Compact(names), s.reviewed, limit)
 	if len(due) == 0 {
 		return
 	}
@@ -73,7 +74,7 @@ func (s *TableSet) reviewNotices(ctx context.Context, ledger *view, limit int) {
 		defer one.table.files.Close()
 		switch v, err := one.table.load(ctx); {
 		case err == nil:
-			one.rows.ReviewNotices(v.shape())
+			one.rows.ReviewNotices(v.Shape())
 		case errors.Is(err, catalog.ErrNoTable):
 			one.rows.ReviewNotices(nil)
 		}
@@ -82,7 +83,7 @@ func (s *TableSet) reviewNotices(ctx context.Context, ledger *view, limit int) {
 }
 
 // noteLosses keeps one notice for each table that has a loss in any lane.
-func (s *TableSet) noteLosses(ledger *view) {
+func (s *TableSet) noteLosses(ledger *state.View) {
 	var losses []notice.Notice
 	for _, lost := range ledger.LostTables() {
 		var batches []string

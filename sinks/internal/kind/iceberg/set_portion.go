@@ -10,11 +10,13 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/draft"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 // portion is the records that one attempt has for one table, and what becomes of them.
 type portion struct {
-	name   memberName
+	name   state.MemberName
 	topics []string
 	// bytes is the memory that buffer needs. buffer is nil unless the table is being written from memory.
 	bytes  int64
@@ -23,16 +25,16 @@ type portion struct {
 
 	member *member
 	// expected is the lane's entry in the ledger, which records the shares of all batches from ledgerStart on.
-	expected    entry
+	expected    state.Entry
 	ledgerStart uint64
 	// unfit refuses all records. Otherwise, refusals has those that the table cannot store.
 	unfit    error
 	refusals []record.Refusal
 	// draft is nil unless the table's rows change. rows, share and loss belong to it.
-	draft *draft
-	rows  content
-	share share
-	loss  *loss
+	draft   *draft.Draft
+	content content
+	share   state.Share
+	loss    *state.Loss
 }
 
 // write writes the data files, and creates or changes the table as they require.
@@ -54,73 +56,73 @@ func (p *portion) write(ctx context.Context, b *record.Batch) error {
 }
 
 // create returns nil if no record needs the table. missing is the catalog's error.
-func (p *portion) create(ctx context.Context, b *record.Batch, missing error) (_ *view, err error) {
+func (p *portion) create(ctx context.Context, b *record.Batch, missing error) (_ *state.View, err error) {
 	m := p.member
 	if _, p.refusals, err = m.rows.Write(ctx, nil, b, nil); !errors.Is(err, datafile.ErrOutgrown) {
 		return nil, err
 	}
 	if !m.settings.Create {
-		return nil, datafile.Unfit(m.table.about(errors.New("the table does not exist; create it, or set create = true")))
+		return nil, datafile.Unfit(m.table.wrap(errors.New("the table does not exist; create it, or set create = true")))
 	}
 	want, err := m.rows.Plan(ctx, nil, b)
 	switch {
 	case err != nil:
-		return nil, m.table.about(err)
+		return nil, m.table.wrap(err)
 	case want == nil:
 		return nil, missing
 	}
 	return m.table.create(ctx, want, m.settings)
 }
 
-func (p *portion) writeTo(ctx context.Context, v *view, b *record.Batch) (err error) {
+func (p *portion) writeTo(ctx context.Context, v *state.View, b *record.Batch) (err error) {
 	m := p.member
 	if err := p.admit(v, b.ID); err != nil {
-		return m.table.about(err)
+		return m.table.wrap(err)
 	}
 	if v, err = m.claimKey(ctx, v); err != nil {
 		return err
 	}
 	p.draft = m.table.newDraft(v)
-	p.rows = (&attempt{Sink: m.Sink, batch: b}).contentOf(p.draft)
-	if p.refusals, err = p.rows.write(ctx); err != nil || !p.rows.changesRows() {
+	p.content = (&attempt{Sink: m.Sink, batch: b}).contentOf(p.draft)
+	if p.refusals, err = p.content.write(ctx); err != nil || !p.content.changesRows() {
 		p.close(ctx)
-		return m.table.about(err)
+		return m.table.wrap(err)
 	}
 	if m.settings.Upserts() {
 		return nil
 	}
 	manifest, err := p.draft.StageManifest(ctx, v)
 	if err != nil {
-		return m.table.about(err)
+		return m.table.wrap(err)
 	}
-	p.share.Staged = &staged{Manifest: manifest, Files: int32(len(p.draft.data)), SchemaID: v.CurrentSchemaID, SpecID: v.DefaultSpecID}
+	p.share.Staged = &state.Staged{Manifest: manifest, Files: int32(len(p.draft.Data)), SchemaID: v.CurrentSchemaID, SpecID: v.DefaultSpecID}
 	return nil
 }
 
 // admit compares the table with the ledger, and chooses the share's number.
-func (p *portion) admit(v *view, batch record.BatchID) error {
+func (p *portion) admit(v *state.View, batch record.BatchID) error {
 	m := p.member
 	m.lane.uuid = v.UUID
-	c, err := m.take(v)
+	c, err := m.claim(v)
 	if err != nil {
 		return err
 	}
 	if err := m.checkAppends(v); err != nil {
 		return err
 	}
-	p.loss = p.expected.lossIn(v, batch.Lane)
-	isUnrecorded := c.mark.Next > p.expected.Next && c.mark.Cursor > p.ledgerStart
-	if wasRewoundSince := c.mark.Rewinds != m.lane.id.Rewinds; isUnrecorded && !wasRewoundSince {
+	p.loss = p.expected.LossIn(v, batch.Lane)
+	isUnrecorded := c.Mark.Next > p.expected.Next && c.Mark.Cursor > p.ledgerStart
+	if wasRewoundSince := c.Mark.Rewinds != m.lane.id.Rewinds; isUnrecorded && !wasRewoundSince {
 		return sinks.Permanent(fmt.Errorf("it already contains batch %v, which the sink's ledger does not record, so the ledger was restored without it. "+
-			"Restore the newer ledger and resume the sink, or backfill the sink", record.BatchID{Lane: batch.Lane, Seq: c.mark.Cursor - 1}))
+			"Restore the newer ledger and resume the sink, or backfill the sink", record.BatchID{Lane: batch.Lane, Seq: c.Mark.Cursor - 1}))
 	}
 	if !m.hasImported {
 		m.importNotices(v, batch.Lane)
 		m.hasImported = true
 	}
-	next := max(c.mark.Next, p.expected.Next, batch.Seq) + 1
+	next := max(c.Mark.Next, p.expected.Next, batch.Seq) + 1
 	first := min(cmp.Or(p.expected.First, batch.Seq), batch.Seq)
-	p.share = share{Name: p.name, entry: entry{UUID: v.UUID, Next: next, First: first, Topics: union(p.expected.Topics, p.topics)}}
+	p.share = state.Share{Name: p.name, Entry: state.Entry{UUID: v.UUID, Next: next, First: first, Topics: state.Union(p.expected.Topics, p.topics)}}
 	return nil
 }
 
@@ -135,7 +137,7 @@ func (p *portion) refuse(ctx context.Context, rec *record.Record, list *sinks.Re
 // keepStaged protects the staged files from deletion, before an intent names them.
 func (p *portion) keepStaged() stagedFiles {
 	files := stagedFiles{member: p.member, locations: []string{p.share.Staged.Manifest}}
-	for _, f := range p.draft.data {
+	for _, f := range p.draft.Data {
 		files.locations = append(files.locations, f.FilePath())
 	}
 	p.draft.Keep(files.locations...)
@@ -144,8 +146,8 @@ func (p *portion) keepStaged() stagedFiles {
 
 func (p *portion) close(ctx context.Context) {
 	if p.draft != nil {
-		p.rows.close()
-		p.draft.close(ctx)
-		p.draft, p.rows = nil, nil
+		p.content.close()
+		p.draft.Close(ctx)
+		p.draft, p.content = nil, nil
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 // maxLocatedKeys bounds the keys by which an audit selects the files of all tables together.
@@ -51,9 +52,9 @@ func (r *memberReader) Try(ctx context.Context, rec *sinks.Record, into *readbac
 func (r *memberReader) plan(ctx context.Context, rec *sinks.Record) error {
 	want, err := r.sink.rows.Plan(ctx, nil, datafile.BatchOf(rec))
 	if err != nil || want == nil {
-		return r.sink.table.about(cmp.Or(err, datafile.ErrOutgrown))
+		return r.sink.table.wrap(cmp.Or(err, datafile.ErrOutgrown))
 	}
-	planned, err := r.sink.readerOf(&view{Metadata: &catalog.Metadata{
+	planned, err := r.sink.readerOf(&state.View{Metadata: &catalog.Metadata{
 		Schemas: []*iceberg.Schema{want.Schema}, Specs: []iceberg.PartitionSpec{want.Spec}, LastColumnID: want.LastColumnID,
 	}})
 	if err == nil {
@@ -73,7 +74,7 @@ func (r *memberReader) use(reader readback.Reader) {
 type setReader struct {
 	evaluators[*memberReader]
 	// known has the topics of the tables that the ledger lists.
-	known map[memberName][]string
+	known map[state.MemberName][]string
 	// isSet is nil unless AssumeSet was called.
 	isSet   func(column string) bool
 	locates bool
@@ -106,9 +107,9 @@ func (s *TableSet) ReadBack(ctx context.Context) (readback.Reader, error) {
 	return r, nil
 }
 
-func (r *setReader) openMember(_ context.Context, _ memberName, s *Sink, v *view) (_ *memberReader, err error) {
+func (r *setReader) openMember(_ context.Context, _ state.MemberName, s *Sink, v *state.View) (_ *memberReader, err error) {
 	m := &memberReader{sink: s, locates: r.locates}
-	if v == nil || v.shape() == nil {
+	if v == nil || v.Shape() == nil {
 		return m, nil
 	}
 	if m.stored, err = s.readerOf(v); err != nil {
@@ -145,7 +146,7 @@ func (r *setReader) Traits() (all readback.Traits) {
 		all.SetColumns = appendPrefixed(all.SetColumns, table+".", one.SetColumns)
 		all.UnsetColumns = appendPrefixed(all.UnsetColumns, table+".", one.UnsetColumns)
 		all.Notes = appendPrefixed(all.Notes, "Table "+table+": ", one.Notes)
-		all.Unproved = union(all.Unproved, one.Unproved)
+		all.Unproved = state.Union(all.Unproved, one.Unproved)
 		all.Untraceable = cmp.Or(all.Untraceable, one.Untraceable)
 		if topics := r.known[name]; one.Confuses != nil && len(topics) > 1 {
 			confusions = append(confusions, func(a, b string) bool {
@@ -171,7 +172,7 @@ func (r *setReader) Expect(ctx context.Context, rec *sinks.Record, into *readbac
 }
 
 func (r *setReader) Scan(ctx context.Context, scope readback.Scope, each func(readback.Row) error) error {
-	return r.each(func(_ memberName, m *memberReader) error {
+	return r.each(func(_ state.MemberName, m *memberReader) error {
 		table, own := m.sink.table.name, readback.Scope{Spans: map[readback.Stream]readback.Span{}}
 		for stream, span := range scope.Spans {
 			if stream.Table == table {
@@ -209,8 +210,8 @@ func (r *setReader) HasOlderRows(context.Context) (bool, error) { return false, 
 func (r *setReader) DroppedTables(ctx context.Context) ([]string, error) {
 	names := slices.Sorted(maps.Keys(r.known))
 	dropped := make([]string, len(names))
-	err := eachTable(names, func(i int, name memberName) error {
-		t := r.set.tableOf(name)
+	err := eachTable(names, func(i int, name state.MemberName) error {
+		t := r.set.openTable(name)
 		_, err := t.catalog.LoadHeads(ctx)
 		if errors.Is(err, catalog.ErrNoTable) {
 			dropped[i] = t.name
@@ -229,7 +230,7 @@ func (setKeyReader) SetPlace(readback.Place) {}
 func (r setKeyReader) UseLocators() { r.locates = true }
 
 func (r setKeyReader) ScanKeyed(ctx context.Context, each func(*readback.KeyedRow) error) error {
-	return r.eachStored(each, func(_ memberName, one *keyReader, each func(*readback.KeyedRow) error) error {
+	return r.eachStored(each, func(_ state.MemberName, one *keyReader, each func(*readback.KeyedRow) error) error {
 		return one.ScanKeyed(ctx, each)
 	})
 }
@@ -248,7 +249,7 @@ func (r setKeyReader) FindKeyed(ctx context.Context, locators readback.Locators,
 	if err != nil {
 		return err
 	}
-	return r.eachStored(each, func(name memberName, one *keyReader, each func(*readback.KeyedRow) error) error {
+	return r.eachStored(each, func(name state.MemberName, one *keyReader, each func(*readback.KeyedRow) error) error {
 		keys := located[string(name)]
 		switch {
 		case scanned[string(name)]:
@@ -260,8 +261,8 @@ func (r setKeyReader) FindKeyed(ctx context.Context, locators readback.Locators,
 	})
 }
 
-func (r setKeyReader) eachStored(each func(*readback.KeyedRow) error, read func(memberName, *keyReader, func(*readback.KeyedRow) error) error) error {
-	return r.each(func(name memberName, m *memberReader) error {
+func (r setKeyReader) eachStored(each func(*readback.KeyedRow) error, read func(state.MemberName, *keyReader, func(*readback.KeyedRow) error) error) error {
+	return r.each(func(name state.MemberName, m *memberReader) error {
 		one, exists := m.stored.(*keyReader)
 		if !exists {
 			return nil

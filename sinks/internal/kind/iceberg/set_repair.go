@@ -12,6 +12,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/deletion"
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 // ForgetsBatches implements [sinks.Forgetter].
@@ -54,7 +55,7 @@ func (s *TableSet) Removal(ctx context.Context, again sinks.Redelivery) (r sinks
 	}
 	names := slices.Sorted(maps.Keys(known))
 	removals := make([]sinks.Removal, len(names))
-	_ = eachTable(names, func(i int, name memberName) error { // cannot fail
+	_ = eachTable(names, func(i int, name state.MemberName) error { // cannot fail
 		removals[i] = s.removalFrom(ctx, name, onlyTopics(again, known[name]))
 		return nil
 	})
@@ -62,18 +63,18 @@ func (s *TableSet) Removal(ctx context.Context, again sinks.Redelivery) (r sinks
 	for i, one := range removals {
 		r.Statements = append(r.Statements, one.Statements...)
 		if one.Note != "" {
-			notes = append(notes, "Table "+s.settings.tableOf(names[i])+": "+one.Note)
+			notes = append(notes, "Table "+s.settings.tableName(names[i])+": "+one.Note)
 		}
 	}
 	r.Note = strings.Join(notes, " ")
 	return r
 }
 
-func (s *TableSet) removalFrom(ctx context.Context, name memberName, again sinks.Redelivery) sinks.Removal {
+func (s *TableSet) removalFrom(ctx context.Context, name state.MemberName, again sinks.Redelivery) sinks.Removal {
 	if len(again.Spans) == 0 {
 		return sinks.Removal{}
 	}
-	t := s.tableOf(name)
+	t := s.openTable(name)
 	v, err := t.load(ctx)
 	if errors.Is(err, catalog.ErrNoTable) {
 		return sinks.Removal{}
@@ -88,13 +89,13 @@ func onlyTopics(again sinks.Redelivery, topics []string) sinks.Redelivery {
 }
 
 // knownMembers returns the ledger, and the topics of each table that it lists.
-func (s *TableSet) knownMembers(ctx context.Context) (*view, map[memberName][]string, error) {
+func (s *TableSet) knownMembers(ctx context.Context) (*state.View, map[state.MemberName][]string, error) {
 	v, err := s.ledger.loadOwned(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	known, err := v.memberTopics()
-	return v, known, s.ledger.about(err)
+	known, err := v.MemberTopics()
+	return v, known, s.ledger.wrap(err)
 }
 
 var _ preflight.Checker = (*TableSet)(nil)

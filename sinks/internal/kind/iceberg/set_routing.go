@@ -12,6 +12,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 const (
@@ -43,7 +44,7 @@ type routing struct {
 // route reads a batch once.
 func route(ctx context.Context, b *record.Batch, names *router) (*routing, error) {
 	r := &routing{batch: b}
-	numbers, counted := map[memberName]uint64{"": 0}, r.tally.Attach(ctx)
+	numbers, counted := map[state.MemberName]uint64{"": 0}, r.tally.Attach(ctx)
 	var current, length uint64
 	endRun := func() { r.runs = binary.AppendUvarint(binary.AppendUvarint(r.runs, current), length) }
 	err := b.Read(ctx, func(rec *record.Record) error {
@@ -173,8 +174,8 @@ func (r *routing) batchOf(p *portion) *record.Batch {
 	return b
 }
 
-// groups divides portions into groups that fit in memory, and those that must be read from the batch.
-func groups(portions []*portion, limit int64) (buffered [][]*portion, large []*portion) {
+// groupByMemory divides portions into groups that fit in memory, and those that must be read from the batch.
+func groupByMemory(portions []*portion, limit int64) (buffered [][]*portion, large []*portion) {
 	room := int64(0)
 	for _, p := range portions {
 		switch {

@@ -18,6 +18,7 @@ import (
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/catalog/catalogtest"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/mapping"
 	"forebay/sinks/sinktest"
 )
@@ -391,10 +392,10 @@ func TestABatchWithoutChangesNeedsNoCommit(t *testing.T) {
 	}
 }
 
-func marksOf(t *testing.T, m *catalog.Metadata) marks {
-	v, err := readView(m)
+func marksOf(t *testing.T, m *catalog.Metadata) state.Marks {
+	v, err := state.Read(m)
 	check(t, err)
-	return v.marks
+	return v.Marks
 }
 
 func laneOf(s sinks.Sink) *lane {

@@ -12,13 +12,15 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/mergeplan"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 const (
 	// tablesPerWatch is the number of members that one idle check looks at, in turn.
 	tablesPerWatch = 4
 	// A lane forgets a member after keepMemberFor without records. Its small files have been merged by then.
-	keepMemberFor = 2 * quietAfter
+	keepMemberFor = 2 * mergeplan.QuietAfter
 )
 
 // Advanced notes the cursor for the next commit, and merges small files of the tables just written.
@@ -52,17 +54,17 @@ func (s *TableSet) Watch(ctx context.Context) error {
 		return reopenIfDropped(err)
 	}
 	if err := s.lane.verify(v); err != nil {
-		return s.ledger.about(err)
+		return s.ledger.wrap(err)
 	}
 	s.noteLosses(v)
 	s.dropIdleMembers()
-	entries, err := v.entriesOf(s.lane.id.Lane)
+	entries, err := v.EntriesOf(s.lane.id.Lane)
 	if err != nil {
-		return s.ledger.about(err)
+		return s.ledger.wrap(err)
 	}
 	s.reviewNotices(ctx, v, tablesPerWatch)
 	lastStart := time.Now().Add(maxCompactTime / beginShare)
-	for _, name := range inTurn(slices.Sorted(maps.Keys(entries)), s.checked, tablesPerWatch) {
+	for _, name := range nextInRotation(slices.Sorted(maps.Keys(entries)), s.checked, tablesPerWatch) {
 		if time.Now().After(lastStart) {
 			break
 		}
@@ -74,14 +76,14 @@ func (s *TableSet) Watch(ctx context.Context) error {
 	return nil
 }
 
-// inTurn returns up to limit of some sorted names, beginning after last and wrapping around.
-func inTurn(names []memberName, last memberName, limit int) []memberName {
+// nextInRotation returns up to limit of some sorted names, beginning after last and wrapping around.
+func nextInRotation(names []state.MemberName, last state.MemberName, limit int) []state.MemberName {
 	after, _ := slices.BinarySearch(names, last+"\x00")
 	return slices.Concat(names[after:], names[:after])[:min(len(names), limit)]
 }
 
 // watchMember ignores a dropped table, which may be obsolete, and one that only refuses its own records.
-func (s *TableSet) watchMember(ctx context.Context, ledger *view, name memberName, expected entry) error {
+func (s *TableSet) watchMember(ctx context.Context, ledger *state.View, name state.MemberName, expected state.Entry) error {
 	one, isMember, err := s.visit(name)
 	if err != nil {
 		return err
@@ -94,15 +96,15 @@ func (s *TableSet) watchMember(ctx context.Context, ledger *view, name memberNam
 	case err != nil:
 		return err
 	}
-	if lost := expected.lossIn(v, s.lane.id.Lane); lost != nil && !s.ledger.isInDoubt() { // or the mark may be outdated
-		_, err = s.updateLedger(ctx, ledger, s.lane, func(c *change) {
-			c.record([]share{{Name: name, entry: expected.excusing(lost.From)}})
-			c.reportLoss(ledger, name, *lost)
+	if lost := expected.LossIn(v, s.lane.id.Lane); lost != nil && !s.ledger.isInDoubt() { // or the mark may be outdated
+		_, err = s.updateLedger(ctx, ledger, s.lane, func(c *state.Change) {
+			c.RecordShares([]state.Share{{Name: name, Entry: expected.ExcusedFrom(lost.From)}})
+			c.ReportLoss(ledger, name, *lost)
 		})
 	}
 	one.importNotices(v, s.lane.id.Lane)
 	if isMember && err == nil {
-		one.rows.ReviewNotices(v.shape())
+		one.rows.ReviewNotices(v.Shape())
 		one.compact(ctx, v)
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/draft"
 	"forebay/sinks/mapping"
 	"forebay/sinks/sinktest"
 )
@@ -98,7 +99,7 @@ func merge(t *testing.T, l *lake) {
 	values := []string{`{"n":-5,"s":"","ok":true,"d":-1.25,"u":"f79c3e09-677c-4bbd-a479-3f349cb785e7","t":"1969-01-02T03:04:05.000006Z",
 		"l":"2026-01-02T03:04:05","c":"03:04:05","day":"1969-12-30","x":""}`, `{"s":"a/b"}`}
 	s := l.open(at(0, 1))
-	for i := range mergeCount {
+	for i := range draft.MergeCount {
 		l.deliver(s, uint64(i+1), values[i%2])
 	}
 	l.foreign("delete", func(s *catalog.Snapshot) []iceberg.ManifestFile {
@@ -114,13 +115,13 @@ func merge(t *testing.T, l *lake) {
 	once(s, "commit", func() error { l.open(at(1, 1)); return nil })
 	l.deliver(s, 99, values[0])
 	after := l.read()
-	if len(after.Manifests) != 3 || len(after.Entries) != mergeCount+2 {
+	if len(after.Manifests) != 3 || len(after.Entries) != draft.MergeCount+2 {
 		t.Fatalf("%d manifests with %d entries, want the new, the merged and the foreign one", len(after.Manifests), len(after.Entries))
 	}
-	if diff := cmp.Diff(describeEntries(before.Entries), describeEntries(after.Entries[:mergeCount+1])); diff != "" {
+	if diff := cmp.Diff(describeEntries(before.Entries), describeEntries(after.Entries[:draft.MergeCount+1])); diff != "" {
 		t.Errorf("the entries have changed:\n%s", diff)
 	}
-	if diff := cmp.Diff(before.Manifests[mergeCount].Partitions(), after.Manifests[2].Partitions()); diff != "" {
+	if diff := cmp.Diff(before.Manifests[draft.MergeCount].Partitions(), after.Manifests[2].Partitions()); diff != "" {
 		t.Errorf("the foreign manifest's partitions have changed:\n%s", diff)
 	}
 	if got, want := after.Manifests[1].MinSequenceNum(), before.Entries[0].SequenceNum(); got != want {
@@ -137,11 +138,11 @@ func merge(t *testing.T, l *lake) {
 // mergeMeetsCompaction: the merged manifest of the first try would hold each row a second time.
 func mergeMeetsCompaction(_ *testing.T, l *lake) {
 	s := l.open(at(0, 1))
-	for i := range mergeCount {
+	for i := range draft.MergeCount {
 		l.deliver(s, uint64(i+1), "a")
 	}
 	once(s, "commit", func() error { l.compact(); return nil })
 	l.deliver(s, 99, "a")
-	l.has("value", slices.Repeat([]string{"a"}, mergeCount+1)...)
+	l.has("value", slices.Repeat([]string{"a"}, draft.MergeCount+1)...)
 	l.hasNoOrphans()
 }

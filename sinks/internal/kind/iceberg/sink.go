@@ -25,6 +25,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/internal/kind/iceberg/upsert"
 	"forebay/sinks/internal/mapped"
 )
@@ -88,10 +89,10 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 		return err
 	}
 	l.uuid = v.UUID
-	admit := func(v *view) (change, error) {
+	admit := func(v *state.View) (state.Change, error) {
 		c, err := l.admit(v)
-		l.held = c.mark.Next
-		return c, s.table.about(cmp.Or(err, s.checkAppends(v)))
+		l.held = c.Mark.Next
+		return c, s.table.wrap(cmp.Or(err, s.checkAppends(v)))
 	}
 	if _, err := admit(v); err != nil { // another's table keeps its columns
 		return err
@@ -107,31 +108,31 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	}
 	s.notices.End(func(n notice.Lasting) bool { return n.Subject.Table != s.table.name })
 	s.importNotices(v, id.Lane)
-	s.rows.ReviewNotices(v.shape())
+	s.rows.ReviewNotices(v.Shape())
 	s.lane, l.markedAt = l, time.Now()
 	return nil
 }
 
 // create makes the table if that hides no loss. missing is the catalog's error.
-func (s *Sink) create(ctx context.Context, l *lane, missing error) (*view, error) {
+func (s *Sink) create(ctx context.Context, l *lane, missing error) (*state.View, error) {
 	if err := l.mayClaim("the table does not exist in the catalog"); err != nil {
-		return nil, s.table.about(err)
+		return nil, s.table.wrap(err)
 	}
 	if !s.settings.Create {
 		return nil, fmt.Errorf("%w. Create the table, or set create = true", missing)
 	}
 	want, err := s.rows.Plan(ctx, nil, nil)
 	if err != nil {
-		return nil, s.table.about(err)
+		return nil, s.table.wrap(err)
 	}
 	return s.table.create(ctx, want, s.settings)
 }
 
 // grow tries once to give the table the columns of the settings, and of b unless that is nil.
-func (s *Sink) grow(ctx context.Context, v *view, b *record.Batch) (*view, error) {
-	want, err := s.rows.Plan(ctx, v.shape(), b)
+func (s *Sink) grow(ctx context.Context, v *state.View, b *record.Batch) (*state.View, error) {
+	want, err := s.rows.Plan(ctx, v.Shape(), b)
 	if err != nil || want == nil {
-		return v, s.table.about(err)
+		return v, s.table.wrap(err)
 	}
 	return s.table.reshape(ctx, v, want)
 }

@@ -15,6 +15,7 @@ import (
 	"forebay/sinks/format"
 	"forebay/sinks/internal/crosstest"
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/tablefile"
 	"forebay/sinks/internal/kind/iceberg/warehouse"
 	"forebay/sinks/sinktest"
 )
@@ -126,7 +127,7 @@ func faulty(armed **sinktest.Fault) step {
 }
 
 func intercept(s *Sink, step step) {
-	s.table.catalog, s.table.files.storage = steppedClient{s.table.catalog, step}, steppedStorage{s.table.files.storage, step}
+	s.table.catalog, s.table.files.Storage = steppedClient{s.table.catalog, step}, steppedStorage{s.table.files.Storage, step}
 }
 
 // once runs a function the next time that a sink reaches a point.
@@ -157,7 +158,7 @@ func (c steppedClient) Commit(ctx context.Context, r []catalog.Requirement, u []
 }
 
 type steppedStorage struct {
-	storage
+	tablefile.Storage
 	step step
 }
 
@@ -165,19 +166,19 @@ func (s steppedStorage) Create(ctx context.Context, location string) (warehouse.
 	if err := s.step(ctx, "create"); err != nil {
 		return nil, err
 	}
-	return s.storage.Create(ctx, location)
+	return s.Storage.Create(ctx, location)
 }
 
 func (s steppedStorage) Put(ctx context.Context, location string, content []byte) error {
 	if err := s.step(ctx, "put"); err != nil {
 		return err
 	}
-	return s.storage.Put(ctx, location, content)
+	return s.Storage.Put(ctx, location, content)
 }
 
 func (s steppedStorage) Delete(ctx context.Context, location string) error {
 	if err := s.step(ctx, "delete"); err != nil {
 		return err
 	}
-	return s.storage.Delete(ctx, location)
+	return s.Storage.Delete(ctx, location)
 }

@@ -49,12 +49,12 @@ func (t *trial) begin(ctx context.Context) error {
 	var shape *datafile.Table
 	v, err := t.own.table.load(ctx)
 	if err == nil {
-		shape = v.shape()
+		shape = v.Shape()
 	} else if !errors.Is(err, catalog.ErrNoTable) {
 		return err
 	}
 	t.rows, err = t.own.rows.NewTrial(shape)
-	return t.own.table.about(err)
+	return t.own.table.wrap(err)
 }
 
 func (t *trial) Close() { t.own.table.close() }
@@ -71,12 +71,12 @@ func (t *trial) ScanStored(ctx context.Context, each func(*readback.KeyedRow, []
 	switch {
 	case errors.Is(err, catalog.ErrNoTable):
 		return nil
-	case err != nil || v.shape() == nil:
+	case err != nil || v.Shape() == nil:
 		return err
 	}
-	describe, err := t.rows.Describer(v.shape())
+	describe, err := t.rows.Describer(v.Shape())
 	if err != nil {
-		return table.about(err)
+		return table.wrap(err)
 	}
 	return table.scanKeyed(ctx, v, allFiles, describe, func(row *readback.KeyedRow) error { return each(row, nil) })
 }

@@ -10,6 +10,7 @@ import (
 
 	"forebay/internal/test/testserver"
 	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/draft"
 )
 
 // trickle lets some lanes take turns with small commits.
@@ -63,15 +64,15 @@ func (r *trickle) staysBelow(files int) {
 func TestSmallCommitsLeaveASmallTable(t *testing.T) {
 	t.Parallel()
 	r := newTrickle(newLake(t, ""), 3, time.Millisecond)
-	r.commit(2*mergeCount + 3)
-	r.staysBelow(mergeCount)
+	r.commit(2*draft.MergeCount + 3)
+	r.staysBelow(draft.MergeCount)
 }
 
 func TestBacklogOfAnotherLaneIsMerged(t *testing.T) {
 	t.Parallel()
 	r := newTrickle(newLake(t, ""), 1, 0)
 	r.lanes[0].settings.Compact = false
-	r.commit(2*mergeCount + 3)
+	r.commit(2*draft.MergeCount + 3)
 	s := r.open(at(1, 1))
 	r.compactLater(s)
 	r.hasFiles(s, 5)

@@ -15,6 +15,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/mapping"
 )
 
@@ -232,11 +233,11 @@ func TestDuplicateKeysAreReportedUntilTheKeyChanges(t *testing.T) {
 	t.Parallel()
 	l := keyedLake(t)
 	s, _ := l.tenKeys()
-	upserts, key := l.settings.ModeKeys, l.metadata().Properties[keyKey]
-	l.update(catalog.RemoveProperties(keyKey))
+	upserts, key := l.settings.ModeKeys, l.metadata().Properties[state.KeyProperty]
+	l.update(catalog.RemoveProperties(state.KeyProperty))
 	l.settings.ModeKeys = datafile.ModeKeys{}
 	l.send(l.open(at(1, 1)), `{"id":1,"v":2}`)
-	l.update(catalog.SetProperties(map[string]string{keyKey: key}))
+	l.update(catalog.SetProperties(map[string]string{state.KeyProperty: key}))
 	l.settings.ModeKeys = upserts
 
 	l.send(s, `{"id":1,"v":3,"a":"o","b":"o"}`)

@@ -1,4 +1,4 @@
-package iceberg
+package tablefile
 
 import (
 	"bytes"
@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/apache/iceberg-go"
+
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 const (
@@ -17,10 +19,10 @@ const (
 	maxGroupRows  = 128 << 20
 )
 
-// scan passes on the wanted data files of main, each with its deletes. It skips the files and manifests
+// Scan passes on the wanted data files of main, each with its deletes. It skips the files and manifests
 // whose sequence numbers are below from.
-func (s *fileStore) scan(ctx context.Context, v *view, from int64, wanted func(iceberg.DataFile) bool, each func(*liveFile) error) error {
-	manifests, err := s.manifests(ctx, v)
+func (s *Store) Scan(ctx context.Context, v *state.View, from int64, wanted func(iceberg.DataFile) bool, each func(*DataFile) error) error {
+	manifests, err := s.Manifests(ctx, v)
 	if err != nil {
 		return err
 	}
@@ -32,7 +34,7 @@ func (s *fileStore) scan(ctx context.Context, v *view, from int64, wanted func(i
 	index, group := newDeleteIndex(v, deletes), fileGroup{}
 	var rows int64
 	flush := func() error {
-		if err := s.readDeletes(ctx, slices.Collect(maps.Values(group))...); err != nil {
+		if err := s.ReadDeletes(ctx, slices.Collect(maps.Values(group))...); err != nil {
 			return err
 		}
 		for _, f := range group {
@@ -70,37 +72,37 @@ func (s *fileStore) scan(ctx context.Context, v *view, from int64, wanted func(i
 }
 
 // eachEntry passes on the live entries of those manifests that have one content.
-func (s *fileStore) eachEntry(ctx context.Context, all []iceberg.ManifestFile, content iceberg.ManifestContent, each func(iceberg.ManifestEntry) error) error {
+func (s *Store) eachEntry(ctx context.Context, all []iceberg.ManifestFile, content iceberg.ManifestContent, each func(iceberg.ManifestEntry) error) error {
 	for _, m := range all {
 		if m.ManifestContent() != content {
 			continue
 		}
-		if err := s.readManifest(ctx, m, each); err != nil {
+		if err := s.ReadManifest(ctx, m, each); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *fileStore) readManifest(ctx context.Context, m iceberg.ManifestFile, each func(iceberg.ManifestEntry) error) error {
+func (s *Store) ReadManifest(ctx context.Context, m iceberg.ManifestFile, each func(iceberg.ManifestEntry) error) error {
 	content, err := s.Get(ctx, m.FilePath())
 	if err != nil {
-		return readError(m.FilePath(), err)
+		return NewReadError(m.FilePath(), err)
 	}
 	r, err := iceberg.NewManifestReader(m, bytes.NewReader(content))
 	if err != nil {
-		return readError(m.FilePath(), err)
+		return NewReadError(m.FilePath(), err)
 	}
 	defer func() { _ = r.Close() }() // it reads from memory
 	for live := 0; ; {
 		entry, err := r.ReadEntry()
 		switch {
-		case errors.Is(err, io.EOF) && live < liveFiles(m):
-			return readError(m.FilePath(), errors.New("the manifest has fewer entries than the manifest list specifies"))
+		case errors.Is(err, io.EOF) && live < CountLive(m):
+			return NewReadError(m.FilePath(), errors.New("the manifest has fewer entries than the manifest list specifies"))
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
-			return readError(m.FilePath(), err)
+			return NewReadError(m.FilePath(), err)
 		case entry.Status() == iceberg.EntryStatusDELETED:
 			continue
 		}

@@ -1,4 +1,4 @@
-package iceberg
+package draft
 
 import (
 	"path"
@@ -29,11 +29,11 @@ func (t tally) add(content iceberg.ManifestEntryContent, rows, size int64) {
 	t[kind+"-deletes"] += rows
 }
 
-func (d *draft) operation() string {
+func (d *Draft) operation() string {
 	switch {
-	case d.compacts:
+	case d.IsCompaction:
 		return "replace"
-	case len(d.edits) > 0:
+	case len(d.Edits) > 0:
 		return "overwrite"
 	}
 	return "append"
@@ -41,15 +41,15 @@ func (d *draft) operation() string {
 
 // summarize returns the usual summary. Engines plan with the totals, so one that the parent lacks
 // is left out and not guessed.
-func (d *draft) summarize(parent *catalog.Snapshot) map[string]string {
+func (d *Draft) summarize(parent *catalog.Snapshot) map[string]string {
 	added, removed, folders := tally{}, tally{}, map[string]bool{}
 	for _, f := range d.added() {
 		added.add(f.ContentType(), f.Count(), f.FileSizeBytes())
 		folders[path.Dir(f.FilePath())] = true
 	}
 	for _, f := range d.removed() {
-		removed.add(f.content, f.rows, f.size)
-		folders[path.Dir(f.location)] = true
+		removed.add(f.Content, f.Rows, f.Size)
+		folders[path.Dir(f.Location)] = true
 	}
 	summary := map[string]string{
 		"operation": d.operation(), "changed-partition-count": strconv.Itoa(len(folders)),

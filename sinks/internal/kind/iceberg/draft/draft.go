@@ -1,4 +1,4 @@
-package iceberg
+package draft
 
 import (
 	"cmp"
@@ -20,39 +20,41 @@ import (
 	"forebay/internal/record"
 	"forebay/sinks/internal/kind/iceberg/datafile/output"
 	"forebay/sinks/internal/kind/iceberg/fanout"
+	"forebay/sinks/internal/kind/iceberg/state"
+	"forebay/sinks/internal/kind/iceberg/tablefile"
 	"forebay/sinks/internal/kind/iceberg/warehouse"
 )
 
-// undoTimeout bounds the removal of one unused file, and that of all once the attempt's context
+// UndoTimeout bounds the removal of one unused file, and that of all once the attempt's context
 // has ended. What stays is an orphan.
-const undoTimeout = 2 * time.Second
+const UndoTimeout = 2 * time.Second
 
 // backgroundBytes is the size up to which a batch's file is sent while the next one is written.
 const backgroundBytes = 1 << 20
 
-// draftTable is the table to which a draft belongs.
-type draftTable struct {
-	name   string
-	files  *fileStore
-	logger *slog.Logger
+// Table is the table to which a draft belongs.
+type Table struct {
+	Name   string
+	Files  *tablefile.Store
+	Logger *slog.Logger
 }
 
-// draft holds the files of one attempt, and knows which of them no snapshot can have.
-type draft struct {
-	table draftTable
+// Draft holds the files of one attempt, and knows which of them no snapshot can have.
+type Draft struct {
+	table Table
 	// token makes the names of the files unique.
 	token string
-	// fences asks for a snapshot even without data.
-	fences bool
-	// data was written for the schema and spec of base.
-	data []iceberg.DataFile
-	base *view
-	// edits has at most one for each data file. A decision may set it and data anew at each try.
-	edits []edit
-	// compacts promises that the edits change no row.
-	compacts bool
-	// admitRow is asked before a large row of some bytes is rewritten. It may be nil.
-	admitRow func(bytes int64) error
+	// IsFence asks for a snapshot even without data.
+	IsFence bool
+	// Data was written for the schema and spec of base.
+	Data []iceberg.DataFile
+	Base *state.View
+	// Edits has at most one for each data file. A decision may set it and data anew at each try.
+	Edits []Edit
+	// IsCompaction promises that the edits change no row.
+	IsCompaction bool
+	// AdmitRow is asked before a large row of some bytes is rewritten. It may be nil.
+	AdmitRow func(bytes int64) error
 
 	// A try after a conflict uses these again.
 	snapshotID int64
@@ -74,16 +76,16 @@ type draft struct {
 	unused map[string]bool
 }
 
-// newDraft returns an empty draft, whose data files will be written for the schema and spec of base.
-func newDraft(t draftTable, base *view) *draft {
-	return &draft{
-		table: t, base: base, token: strings.ToLower(rand.Text()), snapshotID: newSnapshotID(),
+// New returns an empty draft, whose data files will be written for the schema and spec of base.
+func New(t Table, base *state.View) *Draft {
+	return &Draft{
+		table: t, Base: base, token: strings.ToLower(rand.Text()), snapshotID: newSnapshotID(),
 		written: map[string]iceberg.ManifestFile{}, open: map[*dataStream]bool{}, unused: map[string]bool{},
 	}
 }
 
-// creator returns the function that makes the data files of a batch. They are whole only after flush.
-func (d *draft) creator(ctx context.Context, id record.BatchID) output.Create {
+// BatchCreator returns the function that makes the data files of a batch. They are whole only after flush.
+func (d *Draft) BatchCreator(ctx context.Context, id record.BatchID) output.Create {
 	return func(folder string, _ int) (io.WriteCloser, string, error) {
 		f, err := d.create(ctx, fmt.Sprintf("batch-%d-%020d", id.Lane, id.Seq), folder)
 		if err != nil {
@@ -93,7 +95,7 @@ func (d *draft) creator(ctx context.Context, id record.BatchID) output.Create {
 	}
 }
 
-func (d *draft) creatorOf(ctx context.Context, prefix string) output.Create {
+func (d *Draft) creatorOf(ctx context.Context, prefix string) output.Create {
 	return func(folder string, _ int) (io.WriteCloser, string, error) {
 		f, err := d.create(ctx, prefix, folder)
 		if err != nil {
@@ -104,16 +106,16 @@ func (d *draft) creatorOf(ctx context.Context, prefix string) output.Create {
 }
 
 // locationOf names the data file with a number.
-func (d *draft) locationOf(prefix, folder string, number int) string {
-	return d.base.folder("data") + path.Join(folder, fmt.Sprintf("%s-%s-%05d.parquet", prefix, d.token, number))
+func (d *Draft) locationOf(prefix, folder string, number int) string {
+	return d.Base.Folder("data") + path.Join(folder, fmt.Sprintf("%s-%s-%05d.parquet", prefix, d.token, number))
 }
 
-func (d *draft) create(ctx context.Context, prefix, folder string) (_ *dataStream, err error) {
+func (d *Draft) create(ctx context.Context, prefix, folder string) (_ *dataStream, err error) {
 	d.mu.Lock()
 	d.created++
 	f := &dataStream{draft: d, location: d.locationOf(prefix, folder, d.created), private: folder != ""}
 	d.mu.Unlock()
-	if f.file, err = d.table.files.Create(ctx, f.location); err != nil {
+	if f.file, err = d.table.Files.Create(ctx, f.location); err != nil {
 		return nil, f.redact(err)
 	}
 	d.mu.Lock()
@@ -122,8 +124,8 @@ func (d *draft) create(ctx context.Context, prefix, folder string) (_ *dataStrea
 	return f, nil
 }
 
-// flush waits until the closed files of a batch are whole.
-func (d *draft) flush() error {
+// Flush waits until the closed files of a batch are whole.
+func (d *Draft) Flush() error {
 	closing := d.closing
 	if d.closing = nil; closing == nil {
 		return nil
@@ -140,7 +142,7 @@ func (f batchFile) Close() error {
 	}
 	d := f.draft
 	if d.closeFailed.Swap(false) {
-		return cmp.Or(d.flush(), f.dataStream.Close())
+		return cmp.Or(d.Flush(), f.dataStream.Close())
 	}
 	if d.closing == nil {
 		d.closing = new(errgroup.Group)
@@ -156,82 +158,82 @@ func (f batchFile) Close() error {
 	return nil
 }
 
-func (d *draft) metadataLocation(prefix string, number int) string {
-	return fmt.Sprintf("%s%s%s-%d.avro", d.base.folder("metadata"), prefix, d.token, number)
+func (d *Draft) metadataLocation(prefix string, number int) string {
+	return fmt.Sprintf("%s%s%s-%d.avro", d.Base.Folder("metadata"), prefix, d.token, number)
 }
 
-func (d *draft) listPrefix() string { return fmt.Sprintf("snap-%d-", d.snapshotID) }
+func (d *Draft) listPrefix() string { return fmt.Sprintf("snap-%d-", d.snapshotID) }
 
 // put writes a manifest or a manifest list.
-func (d *draft) put(ctx context.Context, prefix string, content []byte) (location string, err error) {
+func (d *Draft) put(ctx context.Context, prefix string, content []byte) (location string, err error) {
 	d.numbered++
 	location = d.metadataLocation(prefix, d.numbered)
 	d.unused[location] = true
-	if err := d.table.files.Put(ctx, location, content); err != nil {
-		return "", fmt.Errorf("writing to %s: %w", d.base.folder("metadata"), err)
+	if err := d.table.Files.Put(ctx, location, content); err != nil {
+		return "", fmt.Errorf("writing to %s: %w", d.Base.Folder("metadata"), err)
 	}
 	return location, nil
 }
 
 // MergedLocation returns the location that [Draft.Rewrite] uses for the draft's file with the given
 // number. Numbers start at 1.
-func (d *draft) MergedLocation(lane uint32, folder string, number int) string {
+func (d *Draft) MergedLocation(lane uint32, folder string, number int) string {
 	return d.locationOf(mergedPrefix(lane), folder, number)
 }
 
 // SetNextNumber sets the number of the next data file, so that its location is known in advance.
-func (d *draft) SetNextNumber(number int) { d.created = number - 1 }
+func (d *Draft) SetNextNumber(number int) { d.created = number - 1 }
 
 // MetadataLocations returns every location that the metadata file with the given number can have.
 // Numbers start at 1.
-func (d *draft) MetadataLocations(number int) (locations []string) {
-	for _, prefix := range []string{manifestPrefix, editPrefix, d.listPrefix()} {
+func (d *Draft) MetadataLocations(number int) (locations []string) {
+	for _, prefix := range []string{ManifestPrefix, editPrefix, d.listPrefix()} {
 		locations = append(locations, d.metadataLocation(prefix, number))
 	}
 	return locations
 }
 
 // ManifestList returns the location of the manifest list of the draft's newest snapshot.
-func (d *draft) ManifestList() string { return d.list }
+func (d *Draft) ManifestList() string { return d.list }
 
 // Keep prevents Close from deleting the given files.
-func (d *draft) Keep(locations ...string) {
+func (d *Draft) Keep(locations ...string) {
 	for _, location := range locations {
 		delete(d.unused, location)
 	}
 }
 
 // Discard makes Close delete the given files, which no snapshot may reference.
-func (d *draft) Discard(locations ...string) {
+func (d *Draft) Discard(locations ...string) {
 	for _, location := range locations {
 		d.unused[location] = true
 	}
 }
 
-func (d *draft) changesFiles() bool { return len(d.data) > 0 || len(d.edits) > 0 }
+func (d *Draft) ChangesFiles() bool { return len(d.Data) > 0 || len(d.Edits) > 0 }
 
 // added returns the data files and the delete files that the next snapshot adds.
-func (d *draft) added() []iceberg.DataFile {
-	all := slices.Clone(d.data)
-	for _, e := range d.edits {
+func (d *Draft) added() []iceberg.DataFile {
+	all := slices.Clone(d.Data)
+	for _, e := range d.Edits {
 		all = append(all, e.added...)
 	}
 	return all
 }
 
 // removed returns those that it removes, by location.
-func (d *draft) removed() map[string]*tableFile {
-	all := map[string]*tableFile{}
-	for _, e := range d.edits {
-		for _, f := range e.removed {
-			all[f.location] = f
+func (d *Draft) removed() map[string]*tablefile.File {
+	all := map[string]*tablefile.File{}
+	for _, e := range d.Edits {
+		for _, f := range e.Removed {
+			all[f.Location] = f
 		}
 	}
 	return all
 }
 
-// files lists what the newest snapshot adds to the storage.
-func (d *draft) files() []string {
+// locations lists what the newest snapshot adds to the storage.
+func (d *Draft) locations() []string {
 	locations := append([]string{d.list}, d.manifests...)
 	for _, f := range d.added() {
 		locations = append(locations, f.FilePath())
@@ -239,9 +241,9 @@ func (d *draft) files() []string {
 	return locations
 }
 
-// close deletes the files that no snapshot can have, even if ctx has ended.
-func (d *draft) close(ctx context.Context) {
-	_ = d.flush() // the files are deleted anyway
+// Close deletes the files that no snapshot can have, even if ctx has ended.
+func (d *Draft) Close(ctx context.Context) {
+	_ = d.Flush() // the files are deleted anyway
 	start := time.Now()
 	var aborts sync.WaitGroup
 	for f := range d.open {
@@ -249,10 +251,10 @@ func (d *draft) close(ctx context.Context) {
 	}
 	aborts.Wait()
 	for location := range d.unused {
-		one, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
-		err := d.table.files.Delete(one, location)
+		one, cancel := context.WithTimeout(context.WithoutCancel(ctx), UndoTimeout)
+		err := d.table.Files.Delete(one, location)
 		cancel()
-		if err != nil || (ctx.Err() != nil && time.Since(start) >= undoTimeout) {
+		if err != nil || (ctx.Err() != nil && time.Since(start) >= UndoTimeout) {
 			return // no reader sees the rest
 		}
 	}
@@ -260,7 +262,7 @@ func (d *draft) close(ctx context.Context) {
 
 // dataStream marks a file's errors as private if they may name a partition, which quotes records.
 type dataStream struct {
-	draft    *draft
+	draft    *Draft
 	file     warehouse.File
 	location string
 	size     int
@@ -284,5 +286,5 @@ func (f *dataStream) redact(err error) error {
 	if err == nil || !f.private {
 		return err
 	}
-	return redact(err)
+	return tablefile.Redact(err)
 }

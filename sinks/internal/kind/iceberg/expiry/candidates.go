@@ -1,4 +1,4 @@
-package iceberg
+package expiry
 
 import (
 	"net/url"
@@ -14,7 +14,7 @@ type candidates struct {
 	folders []string
 	// byName has the locations by their base names, and then by their plain paths.
 	byName map[string]map[string]string
-	count  int
+	Count  int
 }
 
 // plainPath leaves out the scheme, the host, escapes and redundant slashes.
@@ -28,45 +28,45 @@ func plainPath(location string) string {
 	return path.Clean("/" + strings.TrimPrefix(location, "file:"))
 }
 
-func (c *candidates) add(location string) {
+func (c *candidates) Add(location string) {
 	plain := plainPath(location)
 	name := path.Base(plain)
 	if c.byName[name] == nil {
 		c.byName[name] = map[string]string{}
 	}
-	c.count -= len(c.byName[name])
+	c.Count -= len(c.byName[name])
 	c.byName[name][plain] = location
-	c.count += len(c.byName[name])
+	c.Count += len(c.byName[name])
 }
 
-// spare withdraws a file that is still in use. A location outside the table's folders may reach a file
+// Spare withdraws a file that is still in use. A location outside the table's folders may reach a file
 // inside them through a link or a mount, so it withdraws all files with its base name.
-func (c *candidates) spare(location string) {
+func (c *candidates) Spare(location string) {
 	plain := plainPath(location)
 	namesakes := c.byName[path.Base(plain)]
 	if len(namesakes) == 0 {
 		return
 	}
-	c.count -= len(namesakes)
+	c.Count -= len(namesakes)
 	if c.hasPath(plain) {
 		delete(namesakes, plain)
 	} else {
 		clear(namesakes)
 	}
-	c.count += len(namesakes)
+	c.Count += len(namesakes)
 }
 
 func (c *candidates) hasPath(plain string) bool {
 	return slices.ContainsFunc(c.folders, func(folder string) bool { return strings.HasPrefix(plain, plainPath(folder)+"/") })
 }
 
-// isInside reports whether a location lies in one of the table's folders, however it is read.
-func (c *candidates) isInside(location string) bool {
+// IsInside reports whether a location lies in one of the table's folders, however it is read.
+func (c *candidates) IsInside(location string) bool {
 	begins := func(folder string) bool { return strings.HasPrefix(location, folder) }
 	return slices.ContainsFunc(c.folders, begins) && c.hasPath(plainPath(location))
 }
 
-func (c *candidates) all(yield func(location string) bool) {
+func (c *candidates) All(yield func(location string) bool) {
 	for _, namesakes := range c.byName {
 		for _, location := range namesakes {
 			if !yield(location) {

@@ -1,4 +1,4 @@
-package iceberg
+package draft
 
 import (
 	"bytes"
@@ -12,12 +12,14 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/state"
+	"forebay/sinks/internal/kind/iceberg/tablefile"
 )
 
 func newSnapshotID() int64 { return 1 + rand.Int64N(math.MaxInt64) }
 
-// snapshot writes the metadata files of a snapshot that follows main and has the draft's changes.
-func (d *draft) snapshot(ctx context.Context, v *view) (catalog.Snapshot, error) {
+// Snapshot writes the metadata files of a snapshot that follows main and has the draft's changes.
+func (d *Draft) Snapshot(ctx context.Context, v *state.View) (catalog.Snapshot, error) {
 	d.manifests = nil
 	if d.list != "" && len(d.written) == 0 { // a fence that has conflicted may have been applied too
 		d.snapshotID = newSnapshotID()
@@ -29,17 +31,17 @@ func (d *draft) snapshot(ctx context.Context, v *view) (catalog.Snapshot, error)
 	if parent := v.Main(); parent != nil {
 		s.ParentID = new(parent.ID)
 	}
-	manifests, err := d.table.files.manifests(ctx, v)
+	manifests, err := d.table.Files.Manifests(ctx, v)
 	if err != nil {
 		return s, err
 	}
-	if d.changesFiles() {
+	if d.ChangesFiles() {
 		if manifests, err = d.apply(ctx, v, manifests); err != nil {
 			return s, err
 		}
 	}
 	var list bytes.Buffer
-	if err := iceberg.WriteManifestList(tableFormat, &list, s.ID, s.ParentID, &s.SequenceNumber, 0, manifests); err != nil {
+	if err := iceberg.WriteManifestList(state.TableFormat, &list, s.ID, s.ParentID, &s.SequenceNumber, 0, manifests); err != nil {
 		return s, fmt.Errorf("encoding a manifest list: %w", err)
 	}
 	d.list, err = d.put(ctx, d.listPrefix(), list.Bytes())
@@ -49,7 +51,7 @@ func (d *draft) snapshot(ctx context.Context, v *view) (catalog.Snapshot, error)
 }
 
 // apply turns the manifests of main into those of the next snapshot.
-func (d *draft) apply(ctx context.Context, v *view, parent []iceberg.ManifestFile) ([]iceberg.ManifestFile, error) {
+func (d *Draft) apply(ctx context.Context, v *state.View, parent []iceberg.ManifestFile) ([]iceberg.ManifestFile, error) {
 	removals, untouched, err := d.planRemovals(ctx, v, parent)
 	if err != nil {
 		return nil, err
@@ -63,7 +65,7 @@ func (d *draft) apply(ctx context.Context, v *view, parent []iceberg.ManifestFil
 		list = append(list, m)
 	}
 	// A deleted entry matters only to the snapshot that has made it.
-	spent := func(m iceberg.ManifestFile) bool { return isOwn(m) && liveFiles(m) == 0 }
+	spent := func(m iceberg.ManifestFile) bool { return isOwn(m) && tablefile.CountLive(m) == 0 }
 	return append(list, d.merge(ctx, v, slices.DeleteFunc(untouched, spent))...), nil
 }
 
@@ -81,21 +83,21 @@ func planAdditions(files []iceberg.DataFile) (plans []*manifestPlan) {
 }
 
 // planRemovals replaces the manifests that have a removed file. It joins small ones on the way.
-func (d *draft) planRemovals(ctx context.Context, v *view, parent []iceberg.ManifestFile) (plans []*manifestPlan, untouched []iceberg.ManifestFile, _ error) {
-	if len(d.edits) == 0 {
+func (d *Draft) planRemovals(ctx context.Context, v *state.View, parent []iceberg.ManifestFile) (plans []*manifestPlan, untouched []iceberg.ManifestFile, _ error) {
+	if len(d.Edits) == 0 {
 		return nil, parent, nil
 	}
-	in, err := d.table.files.inventoryOf(ctx, v, parent, nil)
+	in, err := d.table.Files.InventoryOf(ctx, v, parent, nil)
 	if err != nil {
 		return nil, nil, err
 	}
-	if slices.ContainsFunc(d.edits, func(e edit) bool { return !e.fits(v, in) }) {
-		return nil, nil, errStale
+	if slices.ContainsFunc(d.Edits, func(e Edit) bool { return !e.IsValidFor(v, in) }) {
+		return nil, nil, ErrStale
 	}
 	removed := d.removed()
 	open, size := map[manifestKind]*manifestPlan{}, map[*manifestPlan]int64{}
 	for _, m := range parent {
-		kind, going := kindOfManifest(m), d.table.files.find(m, removed)
+		kind, going := kindOfManifest(m), d.table.Files.ListedIn(m, removed)
 		if len(going) == 0 {
 			untouched = append(untouched, m)
 			continue

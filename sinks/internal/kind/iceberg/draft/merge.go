@@ -1,4 +1,4 @@
-package iceberg
+package draft
 
 import (
 	"context"
@@ -7,11 +7,14 @@ import (
 	"strings"
 
 	"github.com/apache/iceberg-go"
+
+	"forebay/sinks/internal/kind/iceberg/state"
+	"forebay/sinks/internal/kind/iceberg/tablefile"
 )
 
 const (
-	// mergeCount manifests of about one size become one. So an entry is copied only a few times.
-	mergeCount = 16
+	// MergeCount manifests of about one size become one. So an entry is copied only a few times.
+	MergeCount = 16
 	// smallManifest bounds the bytes of a manifest that is merged. The result has up to 8 MiB,
 	// which is the size that Iceberg aims at.
 	smallManifest = 512 << 10
@@ -19,7 +22,7 @@ const (
 
 func isOwn(m iceberg.ManifestFile) bool {
 	name := path.Base(m.FilePath())
-	return strings.HasPrefix(name, manifestPrefix) || strings.HasPrefix(name, editPrefix)
+	return strings.HasPrefix(name, ManifestPrefix) || strings.HasPrefix(name, editPrefix)
 }
 
 // mergeable returns mergeCount of the sink's own small manifests, or nil. It takes the oldest, so a
@@ -35,29 +38,27 @@ func mergeable(list []iceberg.ManifestFile) []iceberg.ManifestFile {
 			continue
 		}
 		in := tier{kind: kindOfManifest(m)}
-		for n := liveFiles(m); n >= mergeCount; n /= mergeCount {
+		for n := tablefile.CountLive(m); n >= MergeCount; n /= MergeCount {
 			in.level++
 		}
 		tiers[in] = slices.Insert(tiers[in], 0, m)
-		if len(tiers[in]) == mergeCount {
+		if len(tiers[in]) == MergeCount {
 			return tiers[in]
 		}
 	}
 	return nil
 }
 
-func liveFiles(m iceberg.ManifestFile) int { return int(m.AddedDataFiles() + m.ExistingDataFiles()) }
-
 // merge returns a list of the same files, perhaps in fewer manifests. A failure only leaves the
 // list long, so it does not hold up the batch.
-func (d *draft) merge(ctx context.Context, v *view, list []iceberg.ManifestFile) []iceberg.ManifestFile {
+func (d *Draft) merge(ctx context.Context, v *state.View, list []iceberg.ManifestFile) []iceberg.ManifestFile {
 	from := mergeable(list)
 	if from == nil || strings.EqualFold(v.Properties["commit.manifest-merge.enabled"], "false") {
 		return list
 	}
 	into, err := d.manifest(ctx, v, &manifestPlan{kind: kindOfManifest(from[0]), sources: from})
 	if err != nil {
-		d.table.logger.WarnContext(ctx, "failed to merge small manifests; the next commit will retry", "table", d.table.name, "error", err)
+		d.table.Logger.WarnContext(ctx, "failed to merge small manifests; the next commit will retry", "table", d.table.Name, "error", err)
 		return list
 	}
 	list[slices.Index(list, from[0])] = into

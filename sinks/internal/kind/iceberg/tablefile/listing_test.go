@@ -1,4 +1,4 @@
-package iceberg
+package tablefile
 
 import (
 	"testing"
@@ -20,7 +20,7 @@ func TestTheNameOfAFormatMayHaveAnyCase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := (&liveFile{tableFile: listed}).check(); err != nil {
+	if err := (&DataFile{File: listed}).CheckWritable(); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -1,4 +1,4 @@
-package iceberg
+package state
 
 import (
 	"context"
@@ -16,27 +16,27 @@ import (
 
 // The sink's own keys. DESIGN.md shows their values.
 const (
-	ownPrefix = "forebay."
+	OwnPrefix = "forebay."
 	// These are properties of the table.
-	ownerKey   = ownPrefix + "owner"
-	lanePrefix = ownPrefix + "lane."
+	OwnerKey   = OwnPrefix + "owner"
+	lanePrefix = OwnPrefix + "lane."
 	// fencePrefix begins the properties in which a ledger keeps each lane's term apart from its mark.
-	fencePrefix = ownPrefix + "fence."
+	fencePrefix = OwnPrefix + "fence."
 	// These are in the summary of a snapshot.
-	marksKey     = ownPrefix + "marks"
-	positionsKey = ownPrefix + "positions"
+	MarksKey     = OwnPrefix + "marks"
+	positionsKey = OwnPrefix + "positions"
 )
 
-// marksFormat is the version of all those values. upsertFormat has the same ones, and keeps version
+// MarksFormat is the version of all those values. upsertFormat has the same ones, and keeps version
 // 0.4 from appending to a table of upserts. ledgerFormat is that of the ledger of a [TableSet].
-const marksFormat, upsertFormat, ledgerFormat = 1, 2, 3
+const MarksFormat, UpsertFormat, LedgerFormat = 1, 2, 3
 
 // maxSummaryPositions bounds the positions in a summary, in bytes. Every reader of the table loads
 // all summaries.
 const maxSummaryPositions = 2048
 
-// owner says whose table it is.
-type owner struct {
+// Owner says whose table it is.
+type Owner struct {
 	Format     int    `json:"format"`
 	Gateway    string `json:"gateway"`
 	LogID      string `json:"logId"`
@@ -49,12 +49,12 @@ type owner struct {
 	Name string `json:"name,omitempty"`
 }
 
-func (o owner) claim() sinks.Claim {
+func (o Owner) Claim() sinks.Claim {
 	return sinks.Claim{Gateway: o.Gateway, LogID: o.LogID, Sink: o.Sink, Generation: o.Generation}
 }
 
-// mark says what the table has of one lane.
-type mark struct {
+// Mark says what the table has of one lane.
+type Mark struct {
 	Term uint64 `json:"term"`
 	// Next is the first batch that the table lacks. It is 0 if nobody can tell.
 	Next uint64 `json:"next"`
@@ -69,32 +69,32 @@ type mark struct {
 	Positions string `json:"positions,omitempty"`
 }
 
-// marks holds the mark of each lane that was ever opened.
-type marks map[uint32]mark
+// Marks holds the mark of each lane that was ever opened.
+type Marks map[uint32]Mark
 
-// view is a table at one moment, with the marks that count. Nobody changes one.
-type view struct {
+// View is a table at one moment, with the marks that count. Nobody changes one.
+type View struct {
 	*catalog.Metadata
-	// owner is zero if the table has none. It then has no marks either.
-	owner owner
-	marks marks
-	// undone has the lanes whose property does not describe the main branch, as after a rollback.
-	undone map[uint32]bool
+	// Owner is zero if the table has none. It then has no marks either.
+	Owner Owner
+	Marks Marks
+	// Undone has the lanes whose property does not describe the main branch, as after a rollback.
+	Undone map[uint32]bool
 }
 
-func (v *view) owned() bool { return v.owner != owner{} }
+func (v *View) HasOwner() bool { return v.Owner != Owner{} }
 
-// readView finds the marks that describe the rows of the main branch.
-func readView(m *catalog.Metadata) (*view, error) {
-	v := &view{Metadata: m, marks: marks{}, undone: map[uint32]bool{}}
+// Read finds the marks that describe the rows of the main branch.
+func Read(m *catalog.Metadata) (*View, error) {
+	v := &View{Metadata: m, Marks: Marks{}, Undone: map[uint32]bool{}}
 	// A rollback does not change a ledger, which has no rows.
-	if err := v.readProperties(); err != nil || !v.owned() || v.owner.Format == ledgerFormat {
+	if err := v.readProperties(); err != nil || !v.HasOwner() || v.Owner.Format == LedgerFormat {
 		return v, err
 	}
 	var oldest *catalog.Snapshot
 	picked := map[string]bool{}
 	for s := m.Main(); s != nil; s = m.Parent(s) {
-		if v.isMarked(s) {
+		if v.HasMarks(s) {
 			if err := v.followSummary(s); err != nil {
 				return v, err
 			}
@@ -104,14 +104,14 @@ func readView(m *catalog.Metadata) (*view, error) {
 			picked[source] = true
 		}
 		oldest = s
-		if s.SequenceNumber < v.owner.Since {
+		if s.SequenceNumber < v.Owner.Since {
 			break
 		}
 	}
 	if m.IsNessie() && oldest != nil { // a rollback there takes the properties along
 		return v, nil
 	}
-	for lane, stored := range v.marks {
+	for lane, stored := range v.Marks {
 		if stored.Sequence >= expiredBelow(oldest) {
 			v.forget(lane)
 		}
@@ -120,20 +120,20 @@ func readView(m *catalog.Metadata) (*view, error) {
 }
 
 // forget notes that nobody can tell which batches of a lane the table has.
-func (v *view) forget(lane uint32) {
-	m := v.marks[lane]
-	v.marks[lane], v.undone[lane] = mark{Term: m.Term, Sequence: m.Sequence}, true
+func (v *View) forget(lane uint32) {
+	m := v.Marks[lane]
+	v.Marks[lane], v.Undone[lane] = Mark{Term: m.Term, Sequence: m.Sequence}, true
 }
 
 // forgetPicked takes the ids of cherry-picked snapshots. Their rows have come back without marks.
-func (v *view) forgetPicked(ids map[string]bool) error {
+func (v *View) forgetPicked(ids map[string]bool) error {
 	for i := 0; len(ids) > 0 && i < len(v.Snapshots); i++ {
 		s := &v.Snapshots[i]
-		if !ids[strconv.FormatInt(s.ID, 10)] || !v.isMarked(s) {
+		if !ids[strconv.FormatInt(s.ID, 10)] || !v.HasMarks(s) {
 			continue
 		}
-		var then marks
-		if err := decode(s.Summary, marksKey, &then); err != nil {
+		var then Marks
+		if err := decode(s.Summary, MarksKey, &then); err != nil {
 			return err
 		}
 		for lane, m := range then {
@@ -155,46 +155,46 @@ func expiredBelow(oldest *catalog.Snapshot) int64 {
 	return oldest.SequenceNumber
 }
 
-func (v *view) isMarked(s *catalog.Snapshot) bool {
-	return s != nil && s.SequenceNumber >= v.owner.Since && s.Summary[marksKey] != ""
+func (v *View) HasMarks(s *catalog.Snapshot) bool {
+	return s != nil && s.SequenceNumber >= v.Owner.Since && s.Summary[MarksKey] != ""
 }
 
-func (v *view) readProperties() error {
-	if v.Properties[ownerKey] == "" {
+func (v *View) readProperties() error {
+	if v.Properties[OwnerKey] == "" {
 		return nil
 	}
-	if err := decode(v.Properties, ownerKey, &v.owner); err != nil {
+	if err := decode(v.Properties, OwnerKey, &v.Owner); err != nil {
 		return err
 	}
-	if v.owner.Format < marksFormat || v.owner.Format > ledgerFormat {
-		return sinks.Permanent(fmt.Errorf("the table property %s has format %d, which this version of Forebay does not support; use the version that wrote it", ownerKey, v.owner.Format))
+	if v.Owner.Format < MarksFormat || v.Owner.Format > LedgerFormat {
+		return sinks.Permanent(fmt.Errorf("the table property %s has format %d, which this version of Forebay does not support; use the version that wrote it", OwnerKey, v.Owner.Format))
 	}
-	if err := v.readMarks(lanePrefix, v.marks); err != nil || v.owner.Format != ledgerFormat {
+	if err := v.readMarks(lanePrefix, v.Marks); err != nil || v.Owner.Format != LedgerFormat {
 		return err
 	}
-	fences := marks{}
+	fences := Marks{}
 	err := v.readMarks(fencePrefix, fences)
 	for lane, fence := range fences {
-		m := v.marks[lane]
+		m := v.Marks[lane]
 		m.Term, m.Sequence = max(m.Term, fence.Term), max(m.Sequence, fence.Sequence)
-		v.marks[lane] = m
+		v.Marks[lane] = m
 	}
 	return err
 }
 
 // readMarks leaves out the marks of earlier owners.
-func (v *view) readMarks(prefix string, into marks) error {
+func (v *View) readMarks(prefix string, into Marks) error {
 	for key := range v.Properties {
 		number, ours := strings.CutPrefix(key, prefix)
 		lane, err := strconv.ParseUint(number, 10, 32)
 		if !ours || err != nil {
 			continue
 		}
-		var stored mark
+		var stored Mark
 		if err := decode(v.Properties, key, &stored); err != nil {
 			return err
 		}
-		if stored.Sequence >= v.owner.Since {
+		if stored.Sequence >= v.Owner.Since {
 			into[uint32(lane)] = stored
 		}
 	}
@@ -203,15 +203,15 @@ func (v *view) readMarks(prefix string, into marks) error {
 
 // followSummary corrects the properties by main's nearest marked ancestor. A property that names
 // the same snapshot of its lane is ahead only by batches without rows. Terms never go back.
-func (v *view) followSummary(s *catalog.Snapshot) error {
-	var summarized marks
-	if err := decode(s.Summary, marksKey, &summarized); err != nil {
+func (v *View) followSummary(s *catalog.Snapshot) error {
+	var summarized Marks
+	if err := decode(s.Summary, MarksKey, &summarized); err != nil {
 		return err
 	}
-	lanes := maps.Clone(v.marks)
+	lanes := maps.Clone(v.Marks)
 	maps.Copy(lanes, summarized)
 	for lane := range lanes {
-		stored := v.marks[lane]
+		stored := v.Marks[lane]
 		was, known := summarized[lane]
 		switch {
 		case !known:
@@ -222,75 +222,75 @@ func (v *view) followSummary(s *catalog.Snapshot) error {
 			was.Cursor = was.Next
 		}
 		was.Term, was.Positions = max(was.Term, stored.Term), v.positionsOf(lane, was)
-		v.marks[lane], v.undone[lane] = was, true
+		v.Marks[lane], v.Undone[lane] = was, true
 	}
 	return nil
 }
 
 // positionsOf returns the positions that a snapshot has stored with exactly this mark, or "".
-func (v *view) positionsOf(lane uint32, m mark) string {
+func (v *View) positionsOf(lane uint32, m Mark) string {
 	for _, s := range v.Snapshots {
-		var then marks
-		if s.SequenceNumber == m.Sequence && decode(s.Summary, marksKey, &then) == nil && then[lane].Next == m.Next {
+		var then Marks
+		if s.SequenceNumber == m.Sequence && decode(s.Summary, MarksKey, &then) == nil && then[lane].Next == m.Next {
 			return s.Summary[positionsKey]
 		}
 	}
 	return ""
 }
 
-// change is what one commit makes of the owner and of a lane's mark.
-type change struct {
-	owner owner
-	lane  uint32
-	mark  mark
-	// isTermOnly stores just the mark's term, in the lane's fence property.
-	isTermOnly bool
-	// further has the other updates of the commit.
-	further []catalog.Update
+// Change is what one commit makes of the owner and of a lane's mark.
+type Change struct {
+	Owner Owner
+	Lane  uint32
+	Mark  Mark
+	// IsTermOnly stores just the mark's term, in the lane's fence property.
+	IsTermOnly bool
+	// Updates has the other updates of the commit.
+	Updates []catalog.Update
 }
 
-// properties returns the properties that a change sets. With a snapshot it also corrects those of
+// PropertiesFor returns the properties that a change sets. With a snapshot it also corrects those of
 // other lanes, which would count again once the snapshots have expired.
-func (v *view) properties(c change, withSnapshot bool) map[string]string {
+func (v *View) PropertiesFor(c Change, withSnapshot bool) map[string]string {
 	all := map[string]string{}
-	if c.owner != v.owner {
-		all[ownerKey] = encode(c.owner)
+	if c.Owner != v.Owner {
+		all[OwnerKey] = Encode(c.Owner)
 	}
 	if withSnapshot {
-		for lane := range v.undone {
-			all[laneKey(lane)] = encode(v.marks[lane])
+		for lane := range v.Undone {
+			all[LaneKey(lane)] = Encode(v.Marks[lane])
 		}
 	}
-	if c.isTermOnly {
-		all[fmt.Sprint(fencePrefix, c.lane)] = encode(mark{Term: c.mark.Term, Sequence: c.mark.Sequence})
+	if c.IsTermOnly {
+		all[fmt.Sprint(fencePrefix, c.Lane)] = Encode(Mark{Term: c.Mark.Term, Sequence: c.Mark.Sequence})
 	} else {
-		all[laneKey(c.lane)] = encode(c.mark)
+		all[LaneKey(c.Lane)] = Encode(c.Mark)
 	}
 	return all
 }
 
-// addMarks puts the marks of all lanes into the summary of a change's snapshot.
-func (v *view) addMarks(summary map[string]string, c change) {
-	all := maps.Clone(v.marks)
-	all[c.lane] = c.mark
+// AddMarks puts the marks of all lanes into the summary of a change's snapshot.
+func (v *View) AddMarks(summary map[string]string, c Change) {
+	all := maps.Clone(v.Marks)
+	all[c.Lane] = c.Mark
 	for lane, m := range all {
 		m.Positions = ""
 		all[lane] = m
 	}
-	summary[marksKey] = encode(all)
-	if text := c.mark.Positions; text != "" && len(text) <= maxSummaryPositions {
+	summary[MarksKey] = Encode(all)
+	if text := c.Mark.Positions; text != "" && len(text) <= maxSummaryPositions {
 		summary[positionsKey] = text
 	}
 }
 
-func laneKey(lane uint32) string { return fmt.Sprint(lanePrefix, lane) }
+func LaneKey(lane uint32) string { return fmt.Sprint(lanePrefix, lane) }
 
 // storedValue lists the types of the sink's properties.
 type storedValue interface {
-	owner | mark | marks | intent | entry | loss | uint64
+	Owner | Mark | Marks | Intent | Entry | Loss | uint64
 }
 
-func encode[T storedValue](value T) string {
+func Encode[T storedValue](value T) string {
 	text, _ := json.Marshal(value) // cannot fail for these types
 	return string(text)
 }
@@ -302,15 +302,15 @@ func decode[T storedValue](values map[string]string, key string, into *T) error 
 	return nil
 }
 
-// keyKey is the property with the field ids of the key, once the table has one row for each key.
-const keyKey = ownPrefix + "key"
+// KeyProperty is the property with the field ids of the key, once the table has one row for each key.
+const KeyProperty = OwnPrefix + "key"
 
-func (m mark) of(lane uint32) sinks.Mark {
+func (m Mark) ForLane(lane uint32) sinks.Mark {
 	return sinks.Mark{Lane: lane, Term: m.Term, Next: m.Next, Positions: m.Positions}
 }
 
-// reportFound tells the log which refusals the stored batch leaves out, if the mark knows that.
-func (m mark) reportFound(ctx context.Context, b *record.Batch) error {
+// ReportFound tells the log which refusals the stored batch leaves out, if the mark knows that.
+func (m Mark) ReportFound(ctx context.Context, b *record.Batch) error {
 	if b.Found != nil && m.Next == b.ID.Seq+1 && m.Cursor < m.Next {
 		return b.Found(ctx, m.LastRefusal)
 	}

@@ -1,4 +1,4 @@
-package iceberg
+package tablefile
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/parquet"
 )
 
@@ -29,18 +30,18 @@ const (
 // parquetReader reads a file that has been opened for it.
 type parquetReader func(from io.ReaderAt, size int64) error
 
-// readRows passes on those rows of a data file that are not deleted. An error of each is returned
+// ReadRows passes on those rows of a data file that are not deleted. An error of each is returned
 // as it is.
-func (s *fileStore) readRows(ctx context.Context, v *view, f *liveFile, schema *parquet.Schema, each func(*parquet.StoredRow) error) error {
-	if err := s.readDeletes(ctx, f); err != nil || f.dead == f.rows {
+func (s *Store) ReadRows(ctx context.Context, v *state.View, f *DataFile, schema *parquet.Schema, each func(*parquet.StoredRow) error) error {
+	if err := s.ReadDeletes(ctx, f); err != nil || f.DeletedRows == f.Rows {
 		return err
 	}
-	read := rowsRead{file: f.tableFile, schema: schema, open: func(read parquetReader) error { return s.readParquet(ctx, f.location, f.format, read) }}
-	if f.size <= wholeBytes {
+	read := rowsRead{file: f.File, schema: schema, open: func(read parquetReader) error { return s.ReadParquet(ctx, f.Location, f.Format, read) }}
+	if f.Size <= wholeBytes {
 		read.bufferBytes = keyBufferBytes
 	}
 	return read.run(ctx, v, func(row *parquet.StoredRow) error {
-		if f.isDeleted(row.Position) {
+		if f.IsDeleted(row.Position) {
 			return nil
 		}
 		return each(row)
@@ -49,10 +50,10 @@ func (s *fileStore) readRows(ctx context.Context, v *view, f *liveFile, schema *
 
 // readKeys passes on a few columns of all rows, including the deleted ones. Of a large file, it downloads
 // only those columns and the footer.
-func (s *fileStore) readKeys(ctx context.Context, v *view, f *tableFile, schema *parquet.Schema, each func(*parquet.StoredRow) error) error {
+func (s *Store) readKeys(ctx context.Context, v *state.View, f *File, schema *parquet.Schema, each func(*parquet.StoredRow) error) error {
 	read := rowsRead{file: f, schema: schema, bufferBytes: keyBufferBytes, open: func(read parquetReader) error {
-		if f.size <= wholeForKeysBytes {
-			return s.readParquet(ctx, f.location, f.format, read)
+		if f.Size <= wholeForKeysBytes {
+			return s.ReadParquet(ctx, f.Location, f.Format, read)
 		}
 		return s.readRanges(ctx, f, read)
 	}}
@@ -61,13 +62,13 @@ func (s *fileStore) readKeys(ctx context.Context, v *view, f *tableFile, schema 
 
 // rowsRead is one pass over all rows of a data file.
 type rowsRead struct {
-	file        *tableFile
+	file        *File
 	schema      *parquet.Schema
 	bufferBytes int
 	open        func(parquetReader) error
 }
 
-func (r rowsRead) run(ctx context.Context, v *view, each func(*parquet.StoredRow) error) error {
+func (r rowsRead) run(ctx context.Context, v *state.View, each func(*parquet.StoredRow) error) error {
 	source, err := sourceOf(v, r.file)
 	if err != nil {
 		return err
@@ -92,62 +93,62 @@ func (r rowsRead) run(ctx context.Context, v *view, each func(*parquet.StoredRow
 		return stopped
 	case errors.Is(err, parquet.ErrUnsupported):
 		return datafile.Unfit(fmt.Errorf("%w. Rewrite the table's files, for example with rewrite_data_files and the option rewrite-all in Spark", err))
-	case err == nil && rows != r.file.rows:
-		return readError(r.file.location, fmt.Errorf("the file has %d rows, but its manifest specifies %d", rows, r.file.rows))
+	case err == nil && rows != r.file.Rows:
+		return NewReadError(r.file.Location, fmt.Errorf("the file has %d rows, but its manifest specifies %d", rows, r.file.Rows))
 	}
 	return err
 }
 
 // sourceOf returns what the table says about the columns of a data file.
-func sourceOf(v *view, f *tableFile) (source parquet.Source, _ error) {
-	shape, err := v.shapeIn(f.partition.id.spec)
+func sourceOf(v *state.View, f *File) (source parquet.Source, _ error) {
+	shape, err := v.ShapeWithSpec(f.Partition.ID.Spec)
 	if err != nil {
 		return source, err
 	}
-	if source.Constants, err = f.partition.Constants(shape.Spec, shape.Schema); err != nil {
+	if source.Constants, err = f.Partition.Constants(shape.Spec, shape.Schema); err != nil {
 		return source, err
 	}
 	source.Names, err = shape.NameMapping()
 	return source, err
 }
 
-// readParquet opens a data file or a delete file for read.
-func (s *fileStore) readParquet(ctx context.Context, location string, format iceberg.FileFormat, read parquetReader) error {
+// ReadParquet opens a data file or a delete file for read.
+func (s *Store) ReadParquet(ctx context.Context, location string, format iceberg.FileFormat, read parquetReader) error {
 	if format != iceberg.ParquetFile {
 		return fmt.Errorf("the table has files in %s format, but Forebay can read only Parquet", format)
 	}
 	content, size, err := s.Open(ctx, location)
 	if err != nil {
-		return readError(location, err)
+		return NewReadError(location, err)
 	}
 	defer func() { _ = content.Close() }()
 	var from io.ReaderAt = content
 	if size <= wholeBytes {
 		whole := make([]byte, size)
 		if _, err := io.ReadFull(content, whole); err != nil {
-			return readError(location, err)
+			return NewReadError(location, err)
 		}
 		from = bytes.NewReader(whole)
 	}
 	if err := read(from, size); err != nil {
-		return readError(location, err)
+		return NewReadError(location, err)
 	}
 	return nil
 }
 
 // readRanges is readParquet for a few columns of a file that is longer than footerBytes.
-func (s *fileStore) readRanges(ctx context.Context, f *tableFile, read parquetReader) error {
-	content, err := s.OpenRanges(ctx, f.location, f.size)
+func (s *Store) readRanges(ctx context.Context, f *File, read parquetReader) error {
+	content, err := s.OpenRanges(ctx, f.Location, f.Size)
 	if err != nil {
-		return readError(f.location, err)
+		return NewReadError(f.Location, err)
 	}
 	defer func() { _ = content.Close() }()
-	from := withFooter{ReaderAt: content, start: f.size - footerBytes, footer: make([]byte, footerBytes)}
+	from := withFooter{ReaderAt: content, start: f.Size - footerBytes, footer: make([]byte, footerBytes)}
 	if _, err = content.ReadAt(from.footer, from.start); err == nil {
-		err = read(from, f.size)
+		err = read(from, f.Size)
 	}
 	if err != nil {
-		return readError(f.location, err)
+		return NewReadError(f.Location, err)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package iceberg
+package expiry
 
 import (
 	"bytes"
@@ -11,6 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/state"
+	"forebay/sinks/internal/kind/iceberg/tablefile"
 )
 
 const (
@@ -23,13 +25,13 @@ const (
 )
 
 // sweep deletes the files that only some old snapshots have reached. m is the table without them.
-func sweep(ctx context.Context, t expiryTable, m *catalog.Metadata, old *expired) error {
+func sweep(ctx context.Context, t Table, m *catalog.Metadata, old *expired) error {
 	for try := 1; ; try++ {
-		failure := (&sweeper{table: t, now: &view{Metadata: m}}).run(ctx, old)
+		failure := (&Sweeper{table: t, Now: &state.View{Metadata: m}}).run(ctx, old)
 		if failure == nil || try == sweepTries {
 			return failure
 		}
-		later, err := t.catalog.LoadTable(ctx)
+		later, err := t.Catalog.LoadTable(ctx)
 		if err != nil || later.UUID != m.UUID || later.LastSequenceNumber <= m.LastSequenceNumber {
 			return failure
 		}
@@ -37,43 +39,43 @@ func sweep(ctx context.Context, t expiryTable, m *catalog.Metadata, old *expired
 	}
 }
 
-// sweeper is one try of a sweep. It deletes a file only after it has read all witnesses.
-type sweeper struct {
-	table expiryTable
-	now   *view
+// Sweeper is one try of a sweep. It deletes a file only after it has read all witnesses.
+type Sweeper struct {
+	table Table
+	Now   *state.View
 	// kept has the manifests of the witnesses, by location.
 	kept map[string]iceberg.ManifestFile
 }
 
-func (s *sweeper) run(ctx context.Context, removed *expired) error {
+func (s *Sweeper) run(ctx context.Context, removed *expired) error {
 	old := removed.snapshots
-	remaining := historyOf(s.now.Metadata)
+	remaining := historyOf(s.Now.Metadata)
 	if slices.ContainsFunc(old, func(gone catalog.Snapshot) bool { return remaining[gone.ID] != nil }) {
 		return errors.New("the catalog still lists the expired snapshots")
 	}
 	s.kept = map[string]iceberg.ManifestFile{}
-	for _, witness := range witnesses(s.now.Metadata, old[len(old)-1].SequenceNumber) {
+	for _, witness := range witnesses(s.Now.Metadata, old[len(old)-1].SequenceNumber) {
 		if err := s.readList(ctx, witness.ManifestList, s.kept); err != nil {
 			return err
 		}
 	}
-	reached, lists := map[string]iceberg.ManifestFile{}, s.newCandidates()
+	reached, lists := map[string]iceberg.ManifestFile{}, s.NewCandidates()
 	for _, gone := range old {
 		if err := s.readList(ctx, gone.ManifestList, reached); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		lists.add(gone.ManifestList)
+		lists.Add(gone.ManifestList)
 	}
 	for _, stays := range remaining {
-		lists.spare(stays.ManifestList)
+		lists.Spare(stays.ManifestList)
 	}
 	for _, f := range slices.Concat(removed.before.Statistics, removed.before.PartitionStatistics) {
 		if slices.ContainsFunc(old, func(gone catalog.Snapshot) bool { return gone.ID == f.SnapshotID }) {
-			lists.add(f.Path)
+			lists.Add(f.Path)
 		}
 	}
-	for _, f := range slices.Concat(s.now.Statistics, s.now.PartitionStatistics) {
-		lists.spare(f.Path)
+	for _, f := range slices.Concat(s.Now.Statistics, s.Now.PartitionStatistics) {
+		lists.Spare(f.Path)
 	}
 	if err := s.deleteManifests(ctx, reached); err != nil {
 		return err
@@ -81,8 +83,8 @@ func (s *sweeper) run(ctx context.Context, removed *expired) error {
 	return s.delete(ctx, lists)
 }
 
-func (s *sweeper) readList(ctx context.Context, location string, into map[string]iceberg.ManifestFile) error {
-	content, err := s.table.files.Get(ctx, location)
+func (s *Sweeper) readList(ctx context.Context, location string, into map[string]iceberg.ManifestFile) error {
+	content, err := s.table.Files.Get(ctx, location)
 	if err != nil {
 		return err
 	}
@@ -94,26 +96,26 @@ func (s *sweeper) readList(ctx context.Context, location string, into map[string
 }
 
 // deleteManifests deletes those that no witness has, after the files that only they list.
-func (s *sweeper) deleteManifests(ctx context.Context, reached map[string]iceberg.ManifestFile) error {
-	dead, files := s.newCandidates(), s.newCandidates()
+func (s *Sweeper) deleteManifests(ctx context.Context, reached map[string]iceberg.ManifestFile) error {
+	dead, files := s.NewCandidates(), s.NewCandidates()
 	for location := range reached {
-		dead.add(location)
+		dead.Add(location)
 	}
 	for location := range s.kept {
-		dead.spare(location)
+		dead.Spare(location)
 	}
-	for location := range dead.all {
+	for location := range dead.All {
 		// Another lane's sweep may have deleted the manifest, and its files before.
-		if err := s.eachFile(ctx, reached[location], files.add); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := s.eachFile(ctx, reached[location], files.Add); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		if files.count < maxCandidates {
+		if files.Count < maxCandidates {
 			continue
 		}
 		if err := s.deleteUnlisted(ctx, files); err != nil {
 			return err
 		}
-		files = s.newCandidates()
+		files = s.NewCandidates()
 	}
 	if err := s.deleteUnlisted(ctx, files); err != nil {
 		return err
@@ -121,40 +123,40 @@ func (s *sweeper) deleteManifests(ctx context.Context, reached map[string]iceber
 	return s.delete(ctx, dead)
 }
 
-func (s *sweeper) deleteUnlisted(ctx context.Context, files *candidates) error {
+func (s *Sweeper) deleteUnlisted(ctx context.Context, files *candidates) error {
 	for _, m := range s.kept {
-		if files.count == 0 {
+		if files.Count == 0 {
 			break
 		}
-		if err := s.eachFile(ctx, m, files.spare); err != nil {
+		if err := s.eachFile(ctx, m, files.Spare); err != nil {
 			return err
 		}
 	}
 	return s.delete(ctx, files)
 }
 
-func (s *sweeper) eachFile(ctx context.Context, m iceberg.ManifestFile, each func(location string)) error {
-	return s.table.files.readManifest(ctx, m, func(entry iceberg.ManifestEntry) error {
+func (s *Sweeper) eachFile(ctx context.Context, m iceberg.ManifestFile, each func(location string)) error {
+	return s.table.Files.ReadManifest(ctx, m, func(entry iceberg.ManifestEntry) error {
 		each(entry.DataFile().FilePath())
 		return context.Cause(ctx)
 	})
 }
 
 // delete leaves a file outside the table's folders, which somebody has imported and may still use.
-func (s *sweeper) delete(ctx context.Context, files *candidates) error {
+func (s *Sweeper) delete(ctx context.Context, files *candidates) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(deletesAtOnce)
-	for location := range files.all {
-		if files.isInside(location) {
-			group.Go(func() error { return s.table.files.Delete(ctx, location) })
+	for location := range files.All {
+		if files.IsInside(location) {
+			group.Go(func() error { return s.table.Files.Delete(ctx, location) })
 		}
 	}
 	if err := group.Wait(); err != nil {
-		return redact(err)
+		return tablefile.Redact(err)
 	}
 	return nil
 }
 
-func (s *sweeper) newCandidates() *candidates {
-	return &candidates{folders: []string{s.now.folder("data"), s.now.folder("metadata")}, byName: map[string]map[string]string{}}
+func (s *Sweeper) NewCandidates() *candidates {
+	return &candidates{folders: []string{s.Now.Folder("data"), s.Now.Folder("metadata")}, byName: map[string]map[string]string{}}
 }

@@ -1,4 +1,4 @@
-package iceberg
+package tablefile
 
 import (
 	"context"
@@ -13,13 +13,13 @@ import (
 	"forebay/sinks/internal/kind/iceberg/fanout"
 )
 
-// tableFile is what the sink keeps of a manifest's entry. Nobody changes one.
-type tableFile struct {
-	location             string
-	content              iceberg.ManifestEntryContent
-	format               iceberg.FileFormat
-	rows, size, sequence int64
-	partition            *specPartition
+// File is what the sink keeps of a manifest's entry. Nobody changes one.
+type File struct {
+	Location             string
+	Content              iceberg.ManifestEntryContent
+	Format               iceberg.FileFormat
+	Rows, Size, Sequence int64
+	Partition            *Partition
 	// bounds has those of the columns that were asked for. A delete file has those of its paths.
 	bounds []bounds
 }
@@ -27,34 +27,34 @@ type tableFile struct {
 // bounds are serialized as in a manifest. One that is unknown is nil.
 type bounds struct{ lower, upper []byte }
 
-// partitionID is equal for the files of one partition.
-type partitionID struct {
-	spec int32
+// PartitionID is equal for the files of one partition.
+type PartitionID struct {
+	Spec int32
 	key  string
 }
 
-type specPartition struct {
-	id partitionID
+type Partition struct {
+	ID PartitionID
 	partition.Partition
 }
 
 // partitions lets files share the description of their partition.
-type partitions map[partitionID]*specPartition
+type partitions map[PartitionID]*Partition
 
-func (all partitions) describe(f iceberg.DataFile, sequence int64, boundsOf []int) (*tableFile, error) {
-	p := partition.Partition{Values: f.Partition(), Folder: partitionFolder(f.FilePath())}
+func (all partitions) describe(f iceberg.DataFile, sequence int64, boundsOf []int) (*File, error) {
+	p := partition.Partition{Values: f.Partition(), Folder: PartitionFolder(f.FilePath())}
 	key, err := p.Key()
 	if err != nil {
 		return nil, err
 	}
-	id := partitionID{f.SpecID(), key}
+	id := PartitionID{f.SpecID(), key}
 	if all[id] == nil {
-		all[id] = &specPartition{id, p}
+		all[id] = &Partition{id, p}
 	}
-	return &tableFile{
-		location: f.FilePath(), content: f.ContentType(), format: iceberg.FileFormat(strings.ToUpper(string(f.FileFormat()))),
-		rows: f.Count(), size: f.FileSizeBytes(), sequence: sequence,
-		partition: all[id], bounds: boundsIn(f, boundsOf),
+	return &File{
+		Location: f.FilePath(), Content: f.ContentType(), Format: iceberg.FileFormat(strings.ToUpper(string(f.FileFormat()))),
+		Rows: f.Count(), Size: f.FileSizeBytes(), Sequence: sequence,
+		Partition: all[id], bounds: boundsIn(f, boundsOf),
 	}, nil
 }
 
@@ -75,8 +75,8 @@ func boundsIn(f iceberg.DataFile, ids []int) (all []bounds) {
 	return all
 }
 
-// partitionFolder returns the folders "name=value" in which a file lies.
-func partitionFolder(location string) string {
+// PartitionFolder returns the folders "name=value" in which a file lies.
+func PartitionFolder(location string) string {
 	parts := strings.Split(location, "/")
 	end := len(parts) - 1
 	start := end
@@ -90,7 +90,7 @@ func partitionFolder(location string) string {
 // so they stay right after a rollback. The zero value is empty.
 type listings struct {
 	boundsOf []int
-	files    map[string][]*tableFile
+	files    map[string][]*File
 }
 
 // keepOnly forgets all other manifests, and those that lack wanted bounds.
@@ -102,29 +102,29 @@ func (l *listings) keepOnly(manifests []iceberg.ManifestFile, boundsOf []int) {
 	for _, m := range manifests {
 		wanted[m.FilePath()] = true
 	}
-	maps.DeleteFunc(l.files, func(location string, _ []*tableFile) bool { return !wanted[location] })
+	maps.DeleteFunc(l.files, func(location string, _ []*File) bool { return !wanted[location] })
 }
 
-// find returns the locations of those files that a manifest of the last inventory has.
-func (s *fileStore) find(m iceberg.ManifestFile, among map[string]*tableFile) (found []string) {
+// ListedIn returns the locations of those files that a manifest of the last inventory has.
+func (s *Store) ListedIn(m iceberg.ManifestFile, among map[string]*File) (found []string) {
 	for _, f := range s.cache.files[m.FilePath()] {
-		if among[f.location] != nil {
-			found = append(found, f.location)
+		if among[f.Location] != nil {
+			found = append(found, f.Location)
 		}
 	}
 	return found
 }
 
 // listManifests returns the live files of those manifests that have one content.
-func (s *fileStore) listManifests(ctx context.Context, l *listings, manifests []iceberg.ManifestFile, content iceberg.ManifestContent) (all []*tableFile, err error) {
+func (s *Store) listManifests(ctx context.Context, l *listings, manifests []iceberg.ManifestFile, content iceberg.ManifestContent) (all []*File, err error) {
 	if l.files == nil {
-		l.files = map[string][]*tableFile{}
+		l.files = map[string][]*File{}
 	}
 	manifests = slices.DeleteFunc(slices.Clone(manifests), func(m iceberg.ManifestFile) bool {
-		return m.ManifestContent() != content || liveFiles(m) == 0
+		return m.ManifestContent() != content || CountLive(m) == 0
 	})
 	unread := slices.DeleteFunc(slices.Clone(manifests), func(m iceberg.ManifestFile) bool { return l.files[m.FilePath()] != nil })
-	listed := make([][]*tableFile, len(unread))
+	listed := make([][]*File, len(unread))
 	err = fanout.Each(ctx, s.pool, unread, iceberg.ManifestFile.Length, func(i int, m iceberg.ManifestFile) (err error) {
 		listed[i], err = s.listManifest(ctx, m, l.boundsOf)
 		return err
@@ -141,9 +141,9 @@ func (s *fileStore) listManifests(ctx context.Context, l *listings, manifests []
 	return all, nil
 }
 
-func (s *fileStore) listManifest(ctx context.Context, m iceberg.ManifestFile, boundsOf []int) (files []*tableFile, err error) {
+func (s *Store) listManifest(ctx context.Context, m iceberg.ManifestFile, boundsOf []int) (files []*File, err error) {
 	shared := partitions{}
-	err = s.readManifest(ctx, m, func(entry iceberg.ManifestEntry) error {
+	err = s.ReadManifest(ctx, m, func(entry iceberg.ManifestEntry) error {
 		f, err := shared.describe(entry.DataFile(), entry.SequenceNum(), boundsOf)
 		files = append(files, f)
 		return err

@@ -1,4 +1,4 @@
-package iceberg
+package tablefile
 
 import (
 	"bytes"
@@ -11,11 +11,12 @@ import (
 	"forebay/internal/readback"
 	"forebay/sinks/internal/kind/iceberg/datafile"
 	"forebay/sinks/internal/kind/iceberg/fanout"
+	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/internal/kind/iceberg/warehouse"
 )
 
-// storage is a [warehouse.Files].
-type storage interface {
+// Storage is a [warehouse.Files].
+type Storage interface {
 	Create(ctx context.Context, location string) (warehouse.File, error)
 	Put(ctx context.Context, location string, content []byte) error
 	Get(ctx context.Context, location string) ([]byte, error)
@@ -25,25 +26,25 @@ type storage interface {
 	Close()
 }
 
-// fileStore reads the files of one table, and caches the entries of its manifests. The methods that
+// Store reads the files of one table, and caches the entries of its manifests. The methods that
 // build an inventory or use the cache must be called from one goroutine at a time. All others are safe
 // for concurrent use.
-type fileStore struct {
-	storage
+type Store struct {
+	Storage
 	pool  *fanout.Pool
 	cache listings
 }
 
-// newFileStore returns a store that overlaps its requests within the limits of pool.
-func newFileStore(files storage, pool *fanout.Pool) *fileStore {
-	return &fileStore{storage: files, pool: pool}
+// NewStore returns a store that overlaps its requests within the limits of pool.
+func NewStore(files Storage, pool *fanout.Pool) *Store {
+	return &Store{Storage: files, pool: pool}
 }
 
 // DropCache frees the cached entries of all manifests.
-func (s *fileStore) DropCache() { s.cache = listings{} }
+func (s *Store) DropCache() { s.cache = listings{} }
 
-// manifests reads the manifest list of main.
-func (s *fileStore) manifests(ctx context.Context, v *view) ([]iceberg.ManifestFile, error) {
+// Manifests reads the manifest list of main.
+func (s *Store) Manifests(ctx context.Context, v *state.View) ([]iceberg.ManifestFile, error) {
 	main := v.Main()
 	if main == nil {
 		return nil, nil
@@ -63,3 +64,6 @@ func (s *fileStore) manifests(ctx context.Context, v *view) ([]iceberg.ManifestF
 	}
 	return all, nil
 }
+
+// CountLive returns the number of entries in a manifest that are not deleted.
+func CountLive(m iceberg.ManifestFile) int { return int(m.AddedDataFiles() + m.ExistingDataFiles()) }

@@ -1,4 +1,4 @@
-package iceberg
+package expiry
 
 import (
 	"cmp"
@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"forebay/sinks/internal/kind/iceberg/catalog"
+	"forebay/sinks/internal/kind/iceberg/state"
 )
 
 // These are the table properties through which Iceberg configures retention.
 const (
-	maxSnapshotAgeKey = "history.expire.max-snapshot-age-ms"
-	maxRefAgeKey      = "history.expire.max-ref-age-ms"
-	minSnapshotsKey   = "history.expire.min-snapshots-to-keep"
+	MaxSnapshotAgeKey = "history.expire.max-snapshot-age-ms"
+	MaxRefAgeKey      = "history.expire.max-ref-age-ms"
+	MinSnapshotsKey   = "history.expire.min-snapshots-to-keep"
 )
 
 // retention says which snapshots of a branch stay.
@@ -28,7 +29,7 @@ type retention struct {
 // retentionOf joins keepSnapshots with the table's properties. The longer retention wins.
 func retentionOf(m *catalog.Metadata, keep time.Duration) (retention, error) {
 	r := retention{ageMS: keep.Milliseconds(), count: 1}
-	for key, bound := range map[string]*int64{maxSnapshotAgeKey: &r.ageMS, minSnapshotsKey: &r.count, maxRefAgeKey: &r.refAgeMS} {
+	for key, bound := range map[string]*int64{MaxSnapshotAgeKey: &r.ageMS, MinSnapshotsKey: &r.count, MaxRefAgeKey: &r.refAgeMS} {
 		n, err := strconv.ParseInt(cmp.Or(m.Properties[key], "0"), 10, 64)
 		if err != nil {
 			return r, fmt.Errorf("the table property %s is not a valid integer", key)
@@ -130,7 +131,7 @@ func witnesses(m *catalog.Metadata, sequence int64) (some []catalog.Snapshot) {
 	for _, s := range m.Snapshots {
 		isHead := slices.ContainsFunc(heads, func(ref catalog.Ref) bool { return ref.SnapshotID == s.ID })
 		// Another program may add an old file again, as a cherry-pick does.
-		foreign := s.Summary[marksKey] == ""
+		foreign := s.Summary[state.MarksKey] == ""
 		if isHead || foreign || all.parent(&s) == nil || s.SequenceNumber <= sequence {
 			some = append(some, s)
 		}

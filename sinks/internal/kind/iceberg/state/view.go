@@ -1,4 +1,4 @@
-package iceberg
+package state
 
 import (
 	"cmp"
@@ -11,17 +11,17 @@ import (
 	"forebay/sinks/internal/kind/iceberg/datafile"
 )
 
-// shape describes the table for its data files. It is nil while the table has no columns.
-func (v *view) shape() *datafile.Table {
+// Shape describes the table for its data files. It is nil while the table has no columns.
+func (v *View) Shape() *datafile.Table {
 	if v.LastColumnID == 0 {
 		return nil
 	}
 	return &datafile.Table{UUID: v.UUID, Schema: v.Schema(), Schemas: v.Schemas, Spec: *v.Spec(), LastColumnID: v.LastColumnID, Properties: v.Properties}
 }
 
-// shapeIn is shape with another spec than the default one.
-func (v *view) shapeIn(specID int32) (*datafile.Table, error) {
-	shape, spec := v.shape(), v.SpecByID(int(specID))
+// ShapeWithSpec is shape with another spec than the default one.
+func (v *View) ShapeWithSpec(specID int32) (*datafile.Table, error) {
+	shape, spec := v.Shape(), v.SpecByID(int(specID))
 	if shape == nil || spec == nil {
 		return nil, fmt.Errorf("the table has files with partition spec %d, which is missing from its metadata", specID)
 	}
@@ -29,15 +29,15 @@ func (v *view) shapeIn(specID int32) (*datafile.Table, error) {
 	return shape, nil
 }
 
-// folder returns the table's folder for "data" or for "metadata", with a slash at its end.
-func (v *view) folder(of string) string {
+// Folder returns the table's folder for "data" or for "metadata", with a slash at its end.
+func (v *View) Folder(of string) string {
 	usual := strings.TrimRight(v.Location, "/") + "/" + of
 	return strings.TrimRight(cmp.Or(v.Properties["write."+of+".path"], usual), "/") + "/"
 }
 
-// takesFilesOf tells whether data files that were written for an earlier view are right for v.
+// AcceptsFilesOf tells whether data files that were written for an earlier view are right for v.
 // Files name columns by id. So they outlive a renamed, a widened and a new optional column.
-func (v *view) takesFilesOf(earlier *view) bool {
+func (v *View) AcceptsFilesOf(earlier *View) bool {
 	if v.SpecByID(earlier.DefaultSpecID) == nil {
 		return false
 	}
@@ -65,5 +65,5 @@ func members(f iceberg.NestedField) []iceberg.NestedField {
 	return nil
 }
 
-// tableFormat is the version of Iceberg's specification that the sink writes.
-const tableFormat = 2
+// TableFormat is the version of Iceberg's specification that the sink writes.
+const TableFormat = 2

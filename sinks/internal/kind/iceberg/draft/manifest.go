@@ -1,4 +1,4 @@
-package iceberg
+package draft
 
 import (
 	"bytes"
@@ -10,12 +10,14 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"forebay/sinks/internal/kind/iceberg/datafile/partition"
+	"forebay/sinks/internal/kind/iceberg/state"
+	"forebay/sinks/internal/kind/iceberg/tablefile"
 )
 
 // These begin the names of the sink's manifests. Those with delete files or with deleted entries
 // have editPrefix, because version 0.4 would try to merge them.
 const (
-	manifestPrefix = "forebay-"
+	ManifestPrefix = "forebay-"
 	editPrefix     = "forebay_edit-"
 )
 
@@ -60,13 +62,13 @@ func (p *manifestPlan) key() string {
 
 func (p *manifestPlan) prefix() string {
 	if p.kind.content == iceberg.ManifestContentData && len(p.removed) == 0 {
-		return manifestPrefix
+		return ManifestPrefix
 	}
 	return editPrefix
 }
 
 // manifest returns a manifest for the newest snapshot. An earlier try may have written it.
-func (d *draft) manifest(ctx context.Context, v *view, p *manifestPlan) (m iceberg.ManifestFile, err error) {
+func (d *Draft) manifest(ctx context.Context, v *state.View, p *manifestPlan) (m iceberg.ManifestFile, err error) {
 	key := p.key()
 	if m = d.written[key]; m == nil {
 		if m, err = d.writeManifest(ctx, v, p); err != nil {
@@ -78,8 +80,8 @@ func (d *draft) manifest(ctx context.Context, v *view, p *manifestPlan) (m icebe
 	return m, nil
 }
 
-func (d *draft) writeManifest(ctx context.Context, v *view, p *manifestPlan) (iceberg.ManifestFile, error) {
-	shape, err := v.shapeIn(p.kind.spec)
+func (d *Draft) writeManifest(ctx context.Context, v *state.View, p *manifestPlan) (iceberg.ManifestFile, error) {
+	shape, err := v.ShapeWithSpec(p.kind.spec)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +90,7 @@ func (d *draft) writeManifest(ctx context.Context, v *view, p *manifestPlan) (ic
 		return nil, err
 	}
 	var content bytes.Buffer
-	w, err := iceberg.NewManifestWriter(tableFormat, &content, partition.ManifestSpec(shape.Spec), schema, d.snapshotID,
+	w, err := iceberg.NewManifestWriter(state.TableFormat, &content, partition.ManifestSpec(shape.Spec), schema, d.snapshotID,
 		iceberg.WithManifestWriterContent(p.kind.content))
 	if err != nil {
 		return nil, err
@@ -104,12 +106,12 @@ func (d *draft) writeManifest(ctx context.Context, v *view, p *manifestPlan) (ic
 	if err != nil {
 		return nil, err
 	}
-	return withEmptyBounds(m), nil
+	return WithEmptyBounds(m), nil
 }
 
 // schemaFor returns the newest schema with all columns of a spec. The library would store null as
 // the partition of a column that has been dropped.
-func schemaFor(v *view, spec *iceberg.PartitionSpec) (*iceberg.Schema, error) {
+func schemaFor(v *state.View, spec *iceberg.PartitionSpec) (*iceberg.Schema, error) {
 	serves := func(schema *iceberg.Schema) bool {
 		for _, f := range spec.Fields() {
 			if _, has := schema.FindTypeByID(f.SourceID()); !has && !f.Transform.Equals(iceberg.VoidTransform{}) {
@@ -125,13 +127,13 @@ func schemaFor(v *view, spec *iceberg.PartitionSpec) (*iceberg.Schema, error) {
 	if i := slices.IndexFunc(newestFirst, serves); i >= 0 {
 		return newestFirst[i], nil
 	}
-	return nil, fmt.Errorf("no schema of the table contains the source columns of partition spec %d any longer; %s", spec.ID(), rewriteAdvice)
+	return nil, fmt.Errorf("no schema of the table contains the source columns of partition spec %d any longer; %s", spec.ID(), tablefile.RewriteAdvice)
 }
 
-func (d *draft) writeEntries(ctx context.Context, w *iceberg.ManifestWriter, p *manifestPlan) error {
+func (d *Draft) writeEntries(ctx context.Context, w *iceberg.ManifestWriter, p *manifestPlan) error {
 	for _, f := range p.added {
 		if err := w.Add(iceberg.NewManifestEntry(iceberg.EntryStatusADDED, &d.snapshotID, nil, nil, f)); err != nil {
-			return redact(err)
+			return tablefile.Redact(err)
 		}
 	}
 	for _, m := range p.sources {
@@ -143,22 +145,22 @@ func (d *draft) writeEntries(ctx context.Context, w *iceberg.ManifestWriter, p *
 }
 
 // copyEntries keeps each entry's sequence numbers. They decide which delete files apply to it.
-func (d *draft) copyEntries(ctx context.Context, w *iceberg.ManifestWriter, m iceberg.ManifestFile, removed []string) error {
-	return d.table.files.readManifest(ctx, m, func(entry iceberg.ManifestEntry) error {
+func (d *Draft) copyEntries(ctx context.Context, w *iceberg.ManifestWriter, m iceberg.ManifestFile, removed []string) error {
+	return d.table.Files.ReadManifest(ctx, m, func(entry iceberg.ManifestEntry) error {
 		write := w.Existing
 		if _, goes := slices.BinarySearch(removed, entry.DataFile().FilePath()); goes {
 			write = w.Delete
 		}
 		if err := write(entry); err != nil {
-			return redact(err)
+			return tablefile.Redact(err)
 		}
 		return nil
 	})
 }
 
-// withEmptyBounds corrects a new manifest. The library gives a nil slice as the bound "", and that
+// WithEmptyBounds corrects a new manifest. The library gives a nil slice as the bound "", and that
 // is stored as null. Readers would take all its partitions for null, and skip the manifest.
-func withEmptyBounds(m iceberg.ManifestFile) iceberg.ManifestFile {
+func WithEmptyBounds(m iceberg.ManifestFile) iceberg.ManifestFile {
 	fields := m.Partitions()
 	for _, f := range fields {
 		for _, bound := range []*[]byte{f.LowerBound, f.UpperBound} {
@@ -167,7 +169,7 @@ func withEmptyBounds(m iceberg.ManifestFile) iceberg.ManifestFile {
 			}
 		}
 	}
-	return iceberg.NewManifestFile(tableFormat, m.FilePath(), m.Length(), m.PartitionSpecID(), m.SnapshotID()).
+	return iceberg.NewManifestFile(state.TableFormat, m.FilePath(), m.Length(), m.PartitionSpecID(), m.SnapshotID()).
 		Content(m.ManifestContent()).SequenceNum(m.SequenceNum(), m.MinSequenceNum()).Partitions(fields).
 		AddedFiles(m.AddedDataFiles()).AddedRows(m.AddedRows()).
 		ExistingFiles(m.ExistingDataFiles()).ExistingRows(m.ExistingRows()).
@@ -176,8 +178,8 @@ func withEmptyBounds(m iceberg.ManifestFile) iceberg.ManifestFile {
 
 // StageManifest writes the manifest of the draft's data files ahead of the commit, and returns its
 // location. The commit reuses the manifest. The draft must have data files, all of the same spec.
-func (d *draft) StageManifest(ctx context.Context, v *view) (location string, _ error) {
-	m, err := d.manifest(ctx, v, planAdditions(d.data)[0])
+func (d *Draft) StageManifest(ctx context.Context, v *state.View) (location string, _ error) {
+	m, err := d.manifest(ctx, v, planAdditions(d.Data)[0])
 	if err != nil {
 		return "", err
 	}
