@@ -14,28 +14,35 @@ import (
 	"forebay/sinks/internal/kind/iceberg/state"
 )
 
-// create makes the table, unless another lane is first. want is nil if only records can tell the
-// columns. The table then has none, and holds the marks meanwhile.
+// create creates the table, or loads it if another lane has created it first. want is nil if the
+// columns can be determined only from records. The table is then created without columns, and
+// stores only marks until the first rows arrive.
 func (t *table) create(ctx context.Context, want *datafile.Table, settings *Settings) (*state.View, error) {
 	if want == nil {
 		want = &datafile.Table{Schema: iceberg.NewSchema(0), Spec: iceberg.NewPartitionSpec()}
 	}
-	// Each commit writes a metadata file, and by default nothing ever deletes one.
+	// Each commit writes a metadata file, and by default these files are never deleted.
 	properties := map[string]string{deletesMetadataKey: "true"}
 	maps.Copy(properties, settings.Properties)
-	m, err := t.catalog.CreateTable(ctx, catalog.NewTable{Schema: want.Schema, Spec: want.Spec, Location: settings.Location, Properties: properties})
+	m, err := t.catalog.CreateTable(ctx, catalog.NewTable{
+		Schema:     want.Schema,
+		Spec:       want.Spec,
+		Location:   settings.Location,
+		Properties: properties,
+	})
 	if err == nil {
 		t.logger.InfoContext(ctx, "created the table", "table", t.name, "location", m.Location)
 		return t.viewOfAll(m)
 	}
-	// Not every catalog answers the loser of a race with ErrExists.
+	// Not every catalog returns ErrExists to the loser of a race, so check after any error.
 	if v, again := t.load(ctx); again == nil {
 		return v, nil
 	}
 	return nil, err
 }
 
-// reshape commits a plan, and returns the table. After a conflict the table may still need a plan.
+// reshape commits the columns of a plan, and returns the updated table. After a conflict it returns
+// the table as the other writer left it, so the caller may have to plan again.
 func (t *table) reshape(ctx context.Context, v *state.View, want *datafile.Table) (*state.View, error) {
 	newest := slices.MaxFunc(v.Schemas, func(a, b *iceberg.Schema) int { return a.ID - b.ID })
 	schema := iceberg.NewSchemaWithIdentifiers(newest.ID+1, want.Schema.IdentifierFieldIDs, want.Schema.Fields()...)
@@ -43,7 +50,8 @@ func (t *table) reshape(ctx context.Context, v *state.View, want *datafile.Table
 	if v.Shape() == nil && want.Spec.NumFields() > 0 {
 		updates = append(updates, catalog.SetSpec(want.Spec)...)
 	}
-	m, err := t.catalog.Commit(ctx, []catalog.Requirement{v.SameTable(), v.SameSchema(), v.SameLastColumn(), v.SameSpec()}, updates)
+	requirements := []catalog.Requirement{v.SameTable(), v.SameSchema(), v.SameLastColumn(), v.SameSpec()}
+	m, err := t.catalog.Commit(ctx, requirements, updates)
 	switch {
 	case errors.Is(err, catalog.ErrConflict):
 		return t.load(ctx)
@@ -56,5 +64,5 @@ func (t *table) reshape(ctx context.Context, v *state.View, want *datafile.Table
 	return t.viewOfAll(m)
 }
 
-// errReshaped ends an attempt whose data files no longer fit the table.
+// errReshaped aborts an attempt whose data files are no longer valid for the table.
 var errReshaped = errors.New("the table's columns or partitions changed during the delivery, so the batch will be written again")

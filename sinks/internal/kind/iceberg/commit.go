@@ -12,14 +12,17 @@ import (
 	"forebay/sinks/internal/kind/iceberg/state"
 )
 
-// maxCommits bounds the commits of one attempt. Each conflict means that another writer got on.
+// maxCommits bounds the commits that one attempt sends. The limit is generous, because each
+// conflict means that another writer has made progress.
 const maxCommits = 30
 
-// decision says what a commit makes of the table as it is now. It runs again after each conflict.
+// decision returns the change to commit, given the table's current state. It is called again after
+// each conflict.
 type decision func(v *state.View) (state.Change, error)
 
-// commit applies a decision together with the files of a draft. An error of the decision is
-// returned as it is. After any other error, only the table's mark tells what has happened.
+// commit commits a decision together with the files of a draft, and retries after conflicts. An
+// error from the decision is returned unwrapped. After any other error, only the table's mark shows
+// whether the commit was applied.
 func (t *table) commit(ctx context.Context, v *state.View, d *draft.Draft, decide decision) error {
 	waits := retry.Schedule{Initial: 20 * time.Millisecond, Max: 2 * time.Second, Jitter: 1}
 	for try := 1; ; try++ {
@@ -41,7 +44,8 @@ func (t *table) commit(ctx context.Context, v *state.View, d *draft.Draft, decid
 		}
 		t.offers.Review(v, c.Lane, d)
 		switch {
-		// A snapshot is also refused if one of another branch has taken its sequence number.
+		// A catalog also refuses a snapshot if another branch has taken its sequence number. A
+		// refusal is therefore final only if the table has no new snapshot.
 		case refused && (v.LastSequenceNumber == before.LastSequenceNumber || try == maxCommits):
 			return failure
 		case try == maxCommits:
@@ -53,7 +57,8 @@ func (t *table) commit(ctx context.Context, v *state.View, d *draft.Draft, decid
 // isInDoubt reports whether an earlier commit may still be applied.
 func (t *table) isInDoubt() bool { return t.hasCommitInDoubt || t.offers.Pending() }
 
-// sendCommit sends one commit. It adds a snapshot only for rows, or to shut out other commits.
+// sendCommit sends one commit. It adds a snapshot only if files change, or if earlier commits must
+// be fenced out.
 func (t *table) sendCommit(ctx context.Context, v *state.View, d *draft.Draft, c state.Change) error {
 	requirements := []catalog.Requirement{v.SameTable(), v.SameMain()}
 	var updates []catalog.Update
@@ -65,7 +70,8 @@ func (t *table) sendCommit(ctx context.Context, v *state.View, d *draft.Draft, c
 			return t.wrap(err)
 		}
 		c.Mark.Sequence = snapshot.SequenceNumber
-		if c.Owner.Since == 0 || c.Owner.Since > c.Mark.Sequence { // or copied from an older table
+		// Since is too high if the owner was copied from an older table.
+		if c.Owner.Since == 0 || c.Owner.Since > c.Mark.Sequence {
 			c.Owner.Since = c.Mark.Sequence
 		}
 		v.AddMarks(snapshot.Summary, c)
@@ -96,8 +102,8 @@ func (t *table) sendCommit(ctx context.Context, v *state.View, d *draft.Draft, c
 	return err
 }
 
-// fence applies a decision with a snapshot that has no new rows. Main moves, so every commit that
-// was decided before fails.
+// fence commits a decision with a snapshot that adds no rows. Because the snapshot moves main,
+// every commit that was prepared earlier will fail.
 func (t *table) fence(ctx context.Context, v *state.View, decide decision) error {
 	d := t.newDraft(v)
 	defer d.Close(ctx)

@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// maxCompactTime bounds how long a compaction holds up the next delivery.
+	// maxCompactTime bounds how long a compaction delays the next delivery.
 	maxCompactTime = time.Minute
-	// No further group is begun after 1/beginShare of that time.
+	// A compaction does not start another group after 1/beginShare of its time has passed.
 	beginShare = 6
 )
 
@@ -30,8 +30,8 @@ var errNothingToMerge = errors.New("no files are left to merge")
 
 func (s *Settings) merges() bool { return s.Compact || s.Upserts() }
 
-// compact merges small files and removes spent delete files, in a snapshot of their own. A failure only
-// gives a notice.
+// compact merges small files and removes spent delete files, in a separate snapshot. A failure only
+// raises a notice.
 func (s *Sink) compact(ctx context.Context, v *state.View) {
 	if v.Shape() == nil || v.Main() == nil {
 		return
@@ -41,7 +41,8 @@ func (s *Sink) compact(ctx context.Context, v *state.View) {
 		return
 	}
 	s.removeOrphans(ctx, v)
-	c, now := &s.compactor, time.Now()
+	c := &s.compactor
+	now := time.Now()
 	c.Observe(now, v.LastSequenceNumber)
 	rule := c.Rule(now, s.lane.id.Lane, output.FileBytes(v.Shape().Properties))
 	present := compactionState{v.Main().ManifestList, rule.Target, rule.Abandoned, rule.Quiet, len(rule.Skipped)}
@@ -50,37 +51,41 @@ func (s *Sink) compact(ctx context.Context, v *state.View) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxCompactTime)
 	defer cancel()
-	switch err := (&compaction{Sink: s, rule: rule}).run(ctx, v); {
-	case err == nil:
-		c.succeeded()
-	case errors.Is(err, errNothingToMerge):
+	err := (&compaction{Sink: s, rule: rule}).run(ctx, v)
+	if errors.Is(err, errNothingToMerge) {
 		c.finished = present
+		err = nil
+	}
+	if err == nil {
 		c.succeeded()
-	case errors.Is(err, draft.ErrStale), errors.Is(err, errNoMemory), errors.Is(ctx.Err(), context.Canceled):
-	default:
+		return
+	}
+	isPostponed := errors.Is(err, draft.ErrStale) || errors.Is(err, errNoMemory)
+	if !isPostponed && !errors.Is(ctx.Err(), context.Canceled) {
 		s.reportCompaction(ctx, err)
 	}
 }
 
 func (s *Sink) reportCompaction(ctx context.Context, err error) {
 	s.compactor.backOff(time.Now())
-	s.compactor.trouble.Store(s.table.notice(notice.MaintenanceFailing, fmt.Sprintf("failed to compact small files in table %s: %v", s.table.name, err),
+	s.compactor.trouble.Store(s.table.notice(notice.MaintenanceFailing,
+		fmt.Sprintf("failed to compact small files in table %s: %v", s.table.name, err),
 		"Delivery continues, and the sink will retry the compaction"))
 	s.table.logger.WarnContext(ctx, "failed to compact small files", "table", s.table.name, "error", err)
 }
 
-// compaction is one try to merge some groups of files.
+// compaction is one attempt to merge groups of files.
 type compaction struct {
 	*Sink
 	rule   mergeplan.Rule
 	draft  *draft.Draft
 	merges []draft.Edit
-	// dropped is the size of the largest group whose merge was in vain.
+	// dropped is the size of the largest group whose merge had to be discarded.
 	dropped int64
 }
 
 func (c *compaction) run(ctx context.Context, v *state.View) error {
-	// Another lane's expiry may have deleted the files of an old view.
+	// The view may be old, and another lane's expiry may have deleted its files.
 	if _, err := c.plan(ctx, v); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -111,7 +116,8 @@ func (c *compaction) run(ctx context.Context, v *state.View) error {
 	return cmp.Or(failure, err)
 }
 
-// list returns errStale if the lane may not commit. Its next delivery or check says why.
+// list returns the files of main. It returns [draft.ErrStale] if the lane is not allowed to commit,
+// and leaves it to the next delivery or check to report the reason.
 func (c *compaction) list(ctx context.Context, v *state.View) (*tablefile.Inventory, error) {
 	if c.lane.verify(v) != nil {
 		return nil, draft.ErrStale
@@ -131,12 +137,13 @@ func (c *compaction) plan(ctx context.Context, v *state.View) ([]mergeplan.Group
 	if len(groups) == 0 && len(in.Dangling) == 0 {
 		return nil, errNothingToMerge
 	}
-	// Lanes that share a backlog then seldom take the same.
+	// In random order, lanes that share a backlog rarely choose the same group.
 	rand.Shuffle(len(groups), func(i, k int) { groups[i], groups[k] = groups[k], groups[i] })
 	return groups[:min(len(groups), maxGroups)], nil
 }
 
-// mergeSome stops at the first failure. The merges before it can still be committed.
+// mergeSome merges groups until it reaches the limit on size or time. It stops at the first
+// failure, but the merges that have succeeded can still be committed.
 func (c *compaction) mergeSome(ctx context.Context, v *state.View, groups []mergeplan.Group) error {
 	deadline, _ := ctx.Deadline()
 	lastStart := time.Now().Add(time.Until(deadline) / beginShare)
@@ -156,20 +163,23 @@ func (c *compaction) mergeSome(ctx context.Context, v *state.View, groups []merg
 	return nil
 }
 
-// noteFailure keeps a group that has failed from blocking all others.
+// noteFailure adjusts later compactions, so that a group that has failed does not block all others.
 func (c *compaction) noteFailure(ctx context.Context, g mergeplan.Group, failure error) error {
-	var unread *tablefile.ReadError
-	switch {
-	case errors.Is(failure, errNoMemory):
-	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+	if errors.Is(failure, errNoMemory) {
+		return failure
+	}
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		c.compactor.Halve(time.Now(), g.Size())
 		return fmt.Errorf("merging %d MB took too long: %w", g.Size()/1e6, failure)
-	case ctx.Err() != nil, !errors.As(failure, &unread):
-	case c.wasReplaced(ctx, g):
-		return nil
-	default:
-		c.compactor.Skip(time.Now(), unread.Location)
 	}
+	var unread *tablefile.ReadError
+	if ctx.Err() != nil || !errors.As(failure, &unread) {
+		return failure
+	}
+	if c.wasReplaced(ctx, g) {
+		return nil
+	}
+	c.compactor.Skip(time.Now(), unread.Location)
 	return failure
 }
 
@@ -182,8 +192,8 @@ func (c *compaction) wasReplaced(ctx context.Context, g mergeplan.Group) bool {
 	return err == nil && slices.ContainsFunc(g, func(f *tablefile.DataFile) bool { return !in.HasUnchanged(f) })
 }
 
-// decide drops the merges whose files another writer has replaced, or deleted from. The lane's mark
-// stays as it is.
+// decide is the [decision] of a compaction. It drops the merges whose files another writer has
+// replaced or deleted rows from, and leaves the lane's mark unchanged.
 func (c *compaction) decide(ctx context.Context, v *state.View) (state.Change, error) {
 	in, err := c.list(ctx, v)
 	if err != nil {

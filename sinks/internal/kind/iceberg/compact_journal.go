@@ -16,23 +16,25 @@ import (
 
 const (
 	journalFormat = 1
-	// maxGroups bounds the merges of one compaction, and so the size of its journal.
+	// maxGroups bounds the merges of one compaction, and therefore the size of its journal.
 	maxGroups = 1000
-	// journaledMetadata is how many metadata files of a crashed compaction are looked for.
+	// journaledMetadata is the number of metadata files that a journal covers.
 	journaledMetadata = 16
 )
 
-// journal names the files that a lane's compaction may create. It exists from before the first of them
-// until each is either committed or deleted.
+// journal lists the files that a lane's compaction may create. It is written before the first of
+// those files, and exists until each of them has been either committed or deleted.
 type journal struct {
 	Format int    `json:"format"`
 	Term   uint64 `json:"term"`
-	// Sequence is the table's at the start, so only later snapshots can have the files.
+	// Sequence is the table's sequence number when the compaction started. Only later snapshots can
+	// reference the files.
 	Sequence int64    `json:"sequence"`
 	Files    []string `json:"files"`
 }
 
-// journalOf has the table's UUID, because several tables may share a folder.
+// journalOf returns the location of a lane's journal. The name includes the table's UUID, because
+// several tables may share a folder.
 func journalOf(v *state.View, lane uint32) string {
 	return fmt.Sprintf("%sforebay-compaction-%s-%d.json", v.Folder("metadata"), v.UUID, lane)
 }
@@ -41,8 +43,9 @@ func (s *Sink) keepsJournal(v *state.View) bool {
 	return s.settings.KeepSnapshots > 0 && s.settings.merges() && expiry.AllowsCleanup(v.Metadata)
 }
 
-// beginJournal returns the function that ends the journal, after the draft has been closed. A compaction
-// also runs without a journal.
+// beginJournal writes the journal, and returns a function that deletes it. The caller must call
+// that function after it has closed the draft. If the journal cannot be written, the compaction
+// runs without one.
 func (c *compaction) beginJournal(ctx context.Context, v *state.View, groups []mergeplan.Group) (end func()) {
 	if !c.keepsJournal(v) || !c.compactor.hasNoJournal {
 		return func() {}
@@ -54,7 +57,8 @@ func (c *compaction) beginJournal(ctx context.Context, v *state.View, groups []m
 	for number := 1; number <= journaledMetadata; number++ {
 		j.Files = append(j.Files, c.draft.MetadataLocations(number)...)
 	}
-	text, _ := json.Marshal(j) // cannot fail for this type
+	// Marshal cannot fail for this type.
+	text, _ := json.Marshal(j)
 	location := journalOf(v, c.rule.Lane)
 	c.compactor.hasNoJournal = false
 	if c.table.files.Put(ctx, location, text) != nil {
@@ -66,7 +70,7 @@ func (c *compaction) beginJournal(ctx context.Context, v *state.View, groups []m
 	}
 }
 
-// removeOrphans deletes what an interrupted compaction of this lane has left.
+// removeOrphans deletes the files that an interrupted compaction of this lane has left behind.
 func (s *Sink) removeOrphans(ctx context.Context, v *state.View) {
 	c := &s.compactor
 	if c.hasNoJournal || !s.keepsJournal(v) || time.Now().Before(c.rereadJournalAt) {
@@ -75,9 +79,11 @@ func (s *Sink) removeOrphans(ctx context.Context, v *state.View) {
 	ctx, cancel := context.WithTimeout(ctx, maxCompactTime)
 	defer cancel()
 	err := s.followJournal(ctx, journalOf(v, s.lane.id.Lane))
-	if c.hasNoJournal = err == nil; err != nil && !errors.Is(err, draft.ErrStale) {
+	c.hasNoJournal = err == nil
+	if err != nil && !errors.Is(err, draft.ErrStale) {
 		c.rereadJournalAt = time.Now().Add(mergeplan.ForgiveAfter)
-		s.table.expiry.Report(ctx, s.table.expiryTable(), fmt.Errorf("failed to delete the files of an interrupted compaction: %w", err))
+		err = fmt.Errorf("failed to delete the files of an interrupted compaction: %w", err)
+		s.table.expiry.Report(ctx, s.table.expiryTable(), err)
 	}
 }
 
@@ -90,7 +96,8 @@ func (s *Sink) followJournal(ctx context.Context, location string) error {
 		return err
 	}
 	var j journal
-	if json.Unmarshal(text, &j) == nil && j.Format == journalFormat { // a torn journal has no files yet
+	// A journal that cannot be parsed was torn before any of its files was written.
+	if json.Unmarshal(text, &j) == nil && j.Format == journalFormat {
 		if err := s.fenceJournal(ctx, j); err != nil {
 			return err
 		}
@@ -101,8 +108,9 @@ func (s *Sink) followJournal(ctx context.Context, location string) error {
 	return s.table.files.Delete(ctx, location)
 }
 
-// fenceJournal returns nil once the journal's commit can no longer be applied. The table is loaded after the
-// journal was read, so a deposed leader never takes its successor's journal for an old one.
+// fenceJournal returns nil once the journal's commit can no longer be applied. It loads the table
+// after the journal was read, so that a deposed leader never mistakes its successor's journal for
+// an old one.
 func (s *Sink) fenceJournal(ctx context.Context, j journal) error {
 	v, err := s.table.load(ctx)
 	if err != nil {

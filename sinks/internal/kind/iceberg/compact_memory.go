@@ -15,24 +15,28 @@ import (
 const (
 	// usualGroupBytes is the default of rowGroupBytes.
 	usualGroupBytes = 32 << 20
-	// After maxDeferral without memory, a compaction waits in the queue, so that it cannot starve.
+	// maxDeferral is how long compactions are deferred for lack of memory. After that, a compaction
+	// waits in the queue, so that it cannot starve.
 	maxDeferral = time.Minute
-	// That wait holds up the lane's next delivery, and may take 1/waitShare of the compaction's time.
+	// Waiting in the queue delays the lane's next delivery, so it is limited to 1/waitShare of the
+	// compaction's time.
 	waitShare = 4
 )
 
-// errNoMemory puts off a compaction until the next delivery or check. It is no failure.
+// errNoMemory defers a compaction until the next delivery or check. It does not count as a failure.
 var errNoMemory = errors.New("the memory that a compaction needs is in use")
 
-// memoryBytes is what a compaction reserves: a row group to read and one to write.
+// memoryBytes returns the memory that a compaction reserves: one row group to read and one to
+// write, or more if an earlier compaction has encountered a large row.
 func (c *compaction) memoryBytes() int64 {
 	groupBytes := cmp.Or(int64(c.settings.RowGroupBytes), usualGroupBytes)
 	return max(2*groupBytes, record.DeliveryMemory(c.compactor.largestRow))
 }
 
-// reserve takes the memory of a compaction from the node's queue.
+// reserve reserves the memory for a compaction in the node's queue.
 func (c *compaction) reserve(ctx context.Context) (*budget.Reservation, error) {
-	queue, bytes := budget.QueueOf(ctx), c.memoryBytes()
+	queue := budget.QueueOf(ctx)
+	bytes := c.memoryBytes()
 	if memory := queue.TryReserve(bytes); memory != nil {
 		return memory, nil
 	}
@@ -56,8 +60,8 @@ func (c *compaction) reserve(ctx context.Context) (*budget.Reservation, error) {
 	return memory, nil
 }
 
-// admitRow enlarges the reservation for a large row. If that is not possible at once, the merge
-// ends, and the next compaction reserves enough from its start.
+// admitRow enlarges the reservation for a large row. If the memory is not available immediately,
+// the merge is abandoned, and the next compaction reserves enough from the start.
 func (c *compaction) admitRow(memory *budget.Reservation, bytes int64) error {
 	if memory.TryGrow(record.DeliveryMemory(bytes)) {
 		return nil

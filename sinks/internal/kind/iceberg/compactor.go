@@ -28,7 +28,7 @@ type compactor struct {
 	largestRow int64
 }
 
-// compactionState has all that decides whether a lane has files to merge.
+// compactionState contains everything that determines whether a lane has files to merge.
 type compactionState struct {
 	list                     string
 	target, abandoned, quiet int64
@@ -36,7 +36,9 @@ type compactionState struct {
 }
 
 func (c *compactor) succeeded() {
-	c.failures, c.deferredSince, c.largestRow = 0, time.Time{}, 0
+	c.failures = 0
+	c.deferredSince = time.Time{}
+	c.largestRow = 0
 	if !c.SkipsFiles() {
 		c.trouble.Store(nil)
 	}

@@ -13,16 +13,19 @@ import (
 	"forebay/sinks/internal/kind/iceberg/state"
 )
 
-// maxPlans bounds how often one attempt changes the columns. Other lanes may get in between.
+// maxPlans bounds how often one attempt changes the columns. It may need several plans, because
+// other lanes may change the columns concurrently.
 const maxPlans = 10
 
-// maxStranded bounds the copies of a batch that are left while the catalog fails every commit.
+// maxStranded bounds the copies of a batch that are left in the storage while the catalog fails
+// every commit.
 const maxStranded = 2
 
-// errFound ends an attempt whose batch is in the table.
+// errFound ends an attempt whose batch is already in the table.
 var errFound = errors.New("the table already contains the batch")
 
-// Deliver writes a batch's data files and commits them, unless the table has the batch.
+// Deliver writes a batch's data files and commits them, unless the table already contains the
+// batch.
 func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle) error {
 	if s.lane == nil {
 		return sinks.ErrNotOpen
@@ -48,9 +51,9 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 type attempt struct {
 	*Sink
 	batch *record.Batch
-	// seen is the lane's mark at the last check.
+	// seen is the lane's mark at the time of the last check.
 	seen state.Mark
-	// isUnmarked is true if the log has noted the batch instead of the table.
+	// isUnmarked is true if the batch was recorded in the log instead of in the table's mark.
 	isUnmarked bool
 }
 
@@ -65,24 +68,26 @@ func (a *attempt) run(ctx context.Context, settle sinks.Settle) error {
 	return err
 }
 
-// check returns nil if the table may get the batch.
+// check returns nil if the batch may be committed to the table.
 func (a *attempt) check(v *state.View) error {
 	if err := cmp.Or(a.lane.verify(v), a.checkAppends(v)); err != nil {
 		return a.table.wrap(err)
 	}
-	if a.seen = v.Marks[a.batch.ID.Lane]; a.seen.Next > a.batch.ID.Seq {
+	a.seen = v.Marks[a.batch.ID.Lane]
+	if a.seen.Next > a.batch.ID.Seq {
 		return errFound
 	}
 	return nil
 }
 
-// content is what a batch puts into a draft.
+// content is what a batch adds to a draft.
 type content interface {
-	// write writes the rows for the draft's base.
+	// write writes the rows, using the columns of the draft's base.
 	write(ctx context.Context) ([]record.Refusal, error)
-	// changesRows follows a write that has succeeded.
+	// changesRows reports whether the batch changes any row. It may be called only after write has
+	// succeeded.
 	changesRows() bool
-	// fit makes the draft right for the table as it is now. It runs before each try to commit.
+	// fit adapts the draft to the table's current state. It is called before each commit is sent.
 	fit(ctx context.Context, v *state.View) error
 	// close releases the memory that was needed until the commit.
 	close()
@@ -95,7 +100,8 @@ type addition struct {
 }
 
 func (n addition) write(ctx context.Context) (refusals []record.Refusal, err error) {
-	b, d := n.attempt.batch, n.draft
+	b := n.attempt.batch
+	d := n.draft
 	d.Data, refusals, err = n.attempt.rows.Write(ctx, d.Base.Shape(), b, d.BatchCreator(ctx, b.ID))
 	return refusals, cmp.Or(err, d.Flush())
 }
@@ -118,7 +124,8 @@ func (a *attempt) contentOf(d *draft.Draft) content {
 	return addition{a, d}
 }
 
-// deliver writes, settles and commits. ErrOutgrown comes only before settle.
+// deliver writes the rows, settles the refusals and commits. It can return [datafile.ErrOutgrown]
+// only before it has called settle.
 func (a *attempt) deliver(ctx context.Context, v *state.View, settle sinks.Settle) error {
 	if err := a.check(v); err != nil {
 		return err
@@ -141,10 +148,12 @@ func (a *attempt) deliver(ctx context.Context, v *state.View, settle sinks.Settl
 	if err := settle(ctx, refusals); err != nil {
 		return err
 	}
-	if a.isUnmarked = !rows.changesRows() && a.lane.mayOmitMark(a.table, a.batch); a.isUnmarked {
+	a.isUnmarked = !rows.changesRows() && a.lane.mayOmitMark(a.table, a.batch)
+	if a.isUnmarked {
 		return a.batch.Unmarked(ctx)
 	}
-	if len(d.Data) > 0 { // other lanes have probably committed meanwhile
+	// Other lanes have probably committed while the files were being written.
+	if len(d.Data) > 0 {
 		if v, err = a.table.load(ctx); err != nil {
 			return err
 		}
@@ -168,7 +177,8 @@ func (a *attempt) commit(ctx context.Context, v *state.View, d *draft.Draft, row
 	})
 }
 
-// countStranded notes a failed commit whose rows must stay in the storage.
+// countStranded counts a failed commit whose files must remain in the storage, because the commit
+// may still be applied.
 func (a *attempt) countStranded(d *draft.Draft) {
 	if !d.ChangesFiles() || !a.table.offers.Protects(d) {
 		return
@@ -179,8 +189,9 @@ func (a *attempt) countStranded(d *draft.Draft) {
 	}
 }
 
-// probe commits a snapshot without rows if earlier attempts have left their files. So a catalog
-// that fails for hours does not fill the storage. At most one probe lands for a batch.
+// probe commits a snapshot without rows if earlier attempts have left their files behind. No more
+// data is written until the probe succeeds, so a catalog that fails for hours does not fill the
+// storage. At most one probe is committed for each batch.
 func (a *attempt) probe(ctx context.Context, v *state.View) error {
 	if a.lane.stranded < maxStranded || a.seen.Sequence != a.lane.strandedAt {
 		return nil

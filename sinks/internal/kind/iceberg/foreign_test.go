@@ -21,8 +21,6 @@ import (
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
 	"forebay/sinks/internal/kind/iceberg/expiry"
-	"forebay/sinks/internal/kind/iceberg/state"
-	"forebay/sinks/internal/kind/iceberg/tablefile"
 	"forebay/sinks/mapping"
 	"forebay/sinks/sinktest"
 )
@@ -154,28 +152,6 @@ func TestExpiryRemovesStatisticsAndPublishedSnapshots(t *testing.T) {
 	}
 	if left := l.orphans(); len(left) != 1 || !strings.HasSuffix(left[0], "shared.stats") {
 		t.Errorf("besides the snapshots' files, the table has %q", left)
-	}
-}
-
-func TestFilesAreComparedByTheirWholePaths(t *testing.T) {
-	for kept, want := range map[string]string{
-		"s3://b/t/data/day=1/part-0.parquet":     "[day=2]",
-		"s3a://b/t//data/day%3D1/part-0.parquet": "[day=2]",
-		"s3://b/t/data/day=3/part-0.parquet":     "[day=1 day=2]",
-		"/mnt/link/data/day=1/part-0.parquet":    "[]",
-	} {
-		c := (&expiry.Sweeper{Now: &state.View{Metadata: &catalog.Metadata{Location: "s3://b/t"}}}).NewCandidates()
-		c.Add("s3://b/t/data/day=1/part-0.parquet")
-		c.Add("s3://b/t/data/day=2/part-0.parquet")
-		c.Spare(kept)
-		var folders []string
-		for location := range c.All {
-			folders = append(folders, tablefile.PartitionFolder(location))
-		}
-		slices.Sort(folders)
-		if fmt.Sprint(folders) != want || c.Count != len(folders) || c.IsInside("s3://b/t/data/../../other/f") {
-			t.Errorf("beside %s, the candidates are in %v, want %s", kept, folders, want)
-		}
 	}
 }
 

@@ -9,26 +9,27 @@ import (
 	"forebay/sinks/internal/kind/iceberg/catalog"
 )
 
-// Advanced notes the cursor for the next commit, and merges small files.
+// Advanced records the cursor for the next commit, and merges small files.
 func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 	if s.lane == nil {
 		return sinks.ErrNotOpen
 	}
 	s.lane.id.Next = next
-	// The view is that of the lane's last commit. A compaction loads a newer one if it has work.
+	// This view is from the lane's last commit. The compaction loads a newer one if it finds work.
 	if v := s.table.last.Load(); v != nil {
 		s.compact(ctx, v)
 	}
 	return nil
 }
 
-// An idle lane leaves out one check for each snapshotsPerSkip that the catalog sends, about 1 MB.
+// An idle lane skips one check for every snapshotsPerSkip snapshots in the catalog's response,
+// which amount to about 1 MB.
 const (
 	snapshotsPerSkip = 1000
 	maxSkips         = 5
 )
 
-// Watch notices a table that was rolled back, dropped or replaced. It also merges small files.
+// Watch detects a table that was rolled back, dropped or replaced. It also merges small files.
 func (s *Sink) Watch(ctx context.Context) error {
 	if s.lane == nil {
 		return sinks.ErrNotOpen

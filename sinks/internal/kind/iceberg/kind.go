@@ -61,13 +61,13 @@ compact       = true                  # merges small files
 # By default, the sink accesses the storage with credentials that the catalog provides.
 `
 
-// These names let Settings embed all three.
+// These aliases have distinct names, so that Settings can embed all three types.
 type (
-	// CatalogKeys say where the catalog is, and how to log in.
+	// CatalogKeys specify the catalog's address and authentication.
 	CatalogKeys = catalog.Access
-	// StorageKeys say how to reach the table's files.
+	// StorageKeys specify how to access the table's files.
 	StorageKeys = warehouse.Access
-	// RowKeys say how rows are written.
+	// RowKeys specify how rows are written.
 	RowKeys = datafile.Settings
 )
 
@@ -87,7 +87,7 @@ type Settings struct {
 	Compact       bool           `toml:"compact,omitempty" since:"0.5"`
 	Deletes       Deletes        `toml:"deletes,omitempty" since:"0.5"`
 
-	// These come from SetGatherTime.
+	// SetGatherTime sets these fields.
 	GatherTime   sinks.Duration `toml:"-" json:"-"`
 	GatherStated bool           `toml:"-" json:"-"`
 
@@ -97,7 +97,8 @@ type Settings struct {
 
 var _ sinks.ColumnSettings = (*Settings)(nil)
 
-// The default of warnSnapshots lets three lanes keep one day of snapshots, with a daily expiry.
+// defaults returns the default settings. The default of warnSnapshots is high enough for three
+// lanes that expire their snapshots daily and keep one day of them.
 func defaults() *Settings { return &Settings{Create: true, WarnSnapshots: 10_000} }
 
 // Validate implements [sinks.Settings].
@@ -182,8 +183,15 @@ func (s *Settings) newSink(env sinks.Env, rest *catalog.Client, pool *fanout.Poo
 	if err != nil {
 		return nil, err
 	}
-	sink := &Sink{settings: s, env: env, rows: rows, mapping: mapped.Describe(env.Mapper), table: s.newTable(env, rest, pool)}
-	sink.passBytes, sink.filters = passBytes, upsert.NewFilters()
+	sink := &Sink{
+		settings: s,
+		env:      env,
+		rows:     rows,
+		mapping:  mapped.Describe(env.Mapper),
+		table:    s.newTable(env, rest, pool),
+	}
+	sink.passBytes = passBytes
+	sink.filters = upsert.NewFilters()
 	sink.runInterval = cmp.Or(time.Duration(s.GatherTime), time.Minute)
 	sink.reportTo(new(notice.Set))
 	sink.notices.Follow(sink.standingNotices)
@@ -200,8 +208,13 @@ func (s *Settings) newWriter(env sinks.Env) (*datafile.Writer, error) {
 
 func (s *Settings) newTable(env sinks.Env, rest *catalog.Client, pool *fanout.Pool) *table {
 	return &table{
-		name: s.Table, catalog: rest, files: tablefile.NewStore(warehouse.New(&s.StorageKeys, env, rest.Vended), pool), pool: pool,
-		logger: env.Logger, warnSnapshots: s.WarnSnapshots, service: s.Service(),
-		expiry: expiry.Expirer{Keep: time.Duration(s.KeepSnapshots)},
+		name:          s.Table,
+		catalog:       rest,
+		files:         tablefile.NewStore(warehouse.New(&s.StorageKeys, env, rest.Vended), pool),
+		pool:          pool,
+		logger:        env.Logger,
+		warnSnapshots: s.WarnSnapshots,
+		service:       s.Service(),
+		expiry:        expiry.Expirer{Keep: time.Duration(s.KeepSnapshots)},
 	}
 }

@@ -11,22 +11,23 @@ import (
 	"forebay/sinks/internal/kind/iceberg/state"
 )
 
-// lane compares a table with what one lane's leader knows of it. It does no I/O.
+// lane checks a table against what the leader of one lane knows about it. It performs no I/O.
 type lane struct {
 	// id.Next follows the log's cursor.
 	id sinks.Identity
-	// format is the lowest that the owner must have, and name is the Name of a new owner.
+	// format is the lowest format that the owner must have. name is the Name to store in a new
+	// owner.
 	format int
 	name   string
-	// uuid is that of the opened table, which must have all batches below held.
+	// uuid identifies the opened table, which must contain all batches below held.
 	uuid string
 	held uint64
 	// markedAt is when the table last received the lane's positions.
 	markedAt time.Time
-	// skips is the number of idle checks to leave out.
+	// skips is the number of idle checks that remain to be skipped.
 	skips int64
-	// stranded counts the attempts at the present batch whose files had to stay. strandedAt is the
-	// mark's Sequence at the first of them.
+	// stranded counts the attempts at the current batch whose files had to remain in the storage.
+	// strandedAt is the mark's Sequence at the time of the first such attempt.
 	stranded   int
 	strandedAt int64
 }
@@ -36,14 +37,16 @@ var (
 	errRolledBack = sinks.Reopen(errors.New("the table was rolled back or restored"))
 )
 
-// refreshEvery is how often a table without changes receives a commit with the lane's positions.
+// refreshEvery is how often the lane commits its positions to a table whose rows do not change.
 const refreshEvery = 6 * time.Hour
 
-// mayOmitMark reports whether a settled batch that changes no row needs no commit. After a refusal, the
-// positions must list the record, and the mark must decide against a late commit that may contain it.
+// mayOmitMark reports whether a settled batch that changes no row can skip its commit. A batch with
+// refusals cannot, because the positions must list the refused records, and the mark must rule out
+// a delayed commit that may contain them.
 func (l *lane) mayOmitMark(t *table, b *record.Batch) bool {
 	hasRefusals := b.LastRefusal != nil && b.LastRefusal() > 0
-	return b.Unmarked != nil && !hasRefusals && !t.isInDoubt() && time.Since(l.markedAt) < refreshEvery
+	needsMark := hasRefusals || t.isInDoubt() || time.Since(l.markedAt) >= refreshEvery
+	return b.Unmarked != nil && !needsMark
 }
 
 // markOf returns the mark that covers a settled batch, without its Sequence.
@@ -55,12 +58,15 @@ func (l *lane) markOf(b *record.Batch) state.Mark {
 	return m
 }
 
-// noteMarked follows a delivery whose mark the table has.
+// noteMarked records that the table contains the mark of a delivered batch.
 func (l *lane) noteMarked(b *record.Batch) {
-	l.held, l.stranded, l.markedAt = max(l.held, b.ID.Seq+1), 0, time.Now()
+	l.held = max(l.held, b.ID.Seq+1)
+	l.stranded = 0
+	l.markedAt = time.Now()
 }
 
-// mayClaim refuses a table without an owner if the sink has delivered before.
+// mayClaim is called for a table that is missing or has no owner. It returns an error if the sink
+// has delivered before, because claiming the table would hide the loss of those rows.
 func (l *lane) mayClaim(found string) error {
 	if l.id.Unclaimed(found) == nil {
 		return nil
@@ -101,18 +107,23 @@ func (l *lane) claim(v *state.View) (state.Change, error) {
 	return c, l.checkTerm(v.Marks[id.Lane])
 }
 
-// admit returns the change of an opening, or says why the table and the log do not fit.
+// admit returns the change that opens the lane, or an error if the table is inconsistent with the
+// log.
 func (l *lane) admit(v *state.View) (state.Change, error) {
 	c, err := l.claim(v)
 	if err != nil {
 		return c, err
 	}
-	id, m, next := &l.id, &c.Mark, l.id.Next.Seq
+	id := &l.id
+	m := &c.Mark
+	next := l.id.Next.Seq
 	before := m.Next
 	switch {
 	case id.Forget:
-		m.Next, m.Cursor = min(m.Next, next), min(m.Cursor, next)
-	case id.New: // the earlier sink's last run may have other bounds than ours
+		m.Next = min(m.Next, next)
+		m.Cursor = min(m.Cursor, next)
+	case id.New:
+		// The previous sink's last run may have different bounds from this sink's.
 		m.Cursor = m.Next
 	}
 	advice := sinks.Elsewhere("table")
@@ -122,16 +133,19 @@ func (l *lane) admit(v *state.View) (state.Change, error) {
 	if err := id.CheckHas(m.Next); err != nil {
 		return c, fmt.Errorf("the table was rolled back or replaced: %w", err)
 	}
-	m.Next, m.Cursor = max(m.Next, next), next
+	m.Next = max(m.Next, next)
+	m.Cursor = next
 	if m.Next == next && (before != next || id.Positions != "") {
 		m.Positions = id.Positions
 	}
 	return c, nil
 }
 
-// verify checks that the table is still the opened one, and has what was delivered.
+// verify checks that the table is still the one that was opened, and that it contains all delivered
+// batches.
 func (l *lane) verify(v *state.View) error {
-	id, m := &l.id, v.Marks[l.id.Lane]
+	id := &l.id
+	m := v.Marks[l.id.Lane]
 	if v.UUID != l.uuid || v.Owner.LogID != id.LogID || v.Owner.Sink != id.Sink {
 		return errReplaced
 	}

@@ -14,26 +14,30 @@ import (
 	"forebay/sinks/internal/kind/iceberg/upsert"
 )
 
-// Deletes says how an upsert removes stored rows.
+// Deletes specifies how an upsert removes stored rows.
 type Deletes string
 
-// The values of Deletes. The empty one is ByPosition.
+// These are the values of Deletes. The empty value means ByPosition.
 const (
 	ByPosition Deletes = "position"
 	ByRewrite  Deletes = "rewrite"
 )
 
-// SetGatherTime tells the settings the sink's gather.time, and whether the file states it.
+// SetGatherTime records the sink's gather.time, and whether the configuration sets it explicitly.
 func (s *Settings) SetGatherTime(wait sinks.Duration, stated bool) {
-	s.GatherTime, s.GatherStated = wait, stated
+	s.GatherTime = wait
+	s.GatherStated = stated
 }
 
 func (s *Settings) validateDeletes(report setting.Report) {
+	if s.Deletes == "" {
+		return
+	}
+	boundsCopies := s.GatherStated && s.GatherTime != 0 && s.KeepSnapshots != 0
 	switch {
-	case s.Deletes == "":
 	case !s.Upserts():
 		report("deletes", `requires mode = "upsert"`)
-	case s.Deletes == ByRewrite && (!s.GatherStated || s.GatherTime == 0 || s.KeepSnapshots == 0):
+	case s.Deletes == ByRewrite && !boundsCopies:
 		report("deletes", `"rewrite" requires the sink's gather.time and keepSnapshots, `+
 			`because each commit may copy the entire table and every snapshot retains its copy; set them to values such as "1h" and "6h"`)
 	default:
@@ -64,7 +68,7 @@ var (
 		`Delivery is on hold until you set mode = "upsert", or unset the table property ` + state.KeyProperty + " to append from now on")
 )
 
-// checkAppends keeps a sink that appends out of a table of upserts.
+// checkAppends prevents a sink that appends from writing to a table of upserts.
 func (s *Sink) checkAppends(v *state.View) error {
 	if !s.settings.Upserts() && v.Properties[state.KeyProperty] != "" {
 		return datafile.Unfit(errKeyed)
@@ -72,7 +76,8 @@ func (s *Sink) checkAppends(v *state.View) error {
 	return nil
 }
 
-// claimKey checks the stored rows before the first upsert with a key, and notes that in the table.
+// claimKey verifies that the stored rows are unique before the first upsert with a given key, and
+// records the result in the table.
 func (s *Sink) claimKey(ctx context.Context, v *state.View) (*state.View, error) {
 	if !s.settings.Upserts() {
 		return v, nil
@@ -97,7 +102,8 @@ func (s *Sink) claimKey(ctx context.Context, v *state.View) (*state.View, error)
 	return v, nil
 }
 
-// checkKey returns the value for keyKey. It reads the rows only if the table has another.
+// checkKey returns the value for [state.KeyProperty]. It reads the rows only if the table has a
+// different value.
 func (s *Sink) checkKey(ctx context.Context, v *state.View) (string, error) {
 	keys, err := s.rows.Keys(v.Shape())
 	if err != nil {

@@ -15,10 +15,10 @@ import (
 // deletesMetadataKey is the table property that makes the catalog delete old metadata files.
 const deletesMetadataKey = "write.metadata.delete-after-commit.enabled"
 
-// warnMetadataBytes is half of what AWS Glue accepts.
+// warnMetadataBytes is half of the metadata size that AWS Glue accepts.
 const warnMetadataBytes = 10_000_000
 
-// growthNotice says how a table's metadata has outgrown what is healthy, or returns nil.
+// growthNotice returns a notice if the table's metadata has grown too large, or else nil.
 func (t *table) growthNotice(m *catalog.Metadata) *notice.Notice {
 	const next = "Set or reduce keepSnapshots, or run expire_snapshots in Spark. Increasing gather.time also creates fewer snapshots"
 	switch {
@@ -32,7 +32,8 @@ func (t *table) growthNotice(m *catalog.Metadata) *notice.Notice {
 	return nil
 }
 
-// cleanupNotice says why nobody cleans up after the commits, or returns nil.
+// cleanupNotice returns a notice if nothing removes the table's old snapshots or metadata files, or
+// else nil.
 func (t *table) cleanupNotice(m *catalog.Metadata) *notice.Notice {
 	switch key := expiryProperty(m.Properties); {
 	case t.service == catalog.S3Tables && key != "":
@@ -59,7 +60,7 @@ func (t *table) notice(code notice.Code, message, next string) *notice.Notice {
 	return &notice.Notice{Code: code, Subject: notice.Subject{Table: t.name}, Message: message, Next: next}
 }
 
-// standingNotices lists what an operator should do about the table. Any goroutine may call it.
+// standingNotices returns the current notices about the table. Any goroutine may call it.
 func (t *table) standingNotices() []notice.Notice {
 	return slices.Concat(t.oversized.list(), t.uncleaned.list(), t.expiry.Notices())
 }
@@ -67,7 +68,7 @@ func (t *table) standingNotices() []notice.Notice {
 // NoticeSet implements [notice.Reporter].
 func (s *Sink) NoticeSet() *notice.Set { return s.notices }
 
-// reportTo makes a new sink keep its lasting notices in a set.
+// reportTo makes a new sink store its lasting notices in the given set.
 func (s *Sink) reportTo(set *notice.Set) {
 	s.notices = set
 	s.rows.ReportTo(set, s.table.name)
@@ -87,7 +88,7 @@ func (c *condition) list() []notice.Notice {
 	return nil
 }
 
-// serviceWarnings lists the settings that a hosted catalog does not take well.
+// serviceWarnings warns about settings that are known to cause problems with a hosted catalog.
 func (s *Settings) serviceWarnings() (all []string) {
 	service := s.Service()
 	if key := expiryProperty(s.Properties); service == catalog.S3Tables && key != "" {
@@ -96,7 +97,9 @@ func (s *Settings) serviceWarnings() (all []string) {
 	if service != "" && s.KeepSnapshots > 0 {
 		all = append(all, fmt.Sprintf("%s expires snapshots automatically and may not allow the sink to delete files; remove keepSnapshots", service))
 	}
-	transforms := func(entry string) bool { return strings.Contains(entry, "(") && !strings.HasPrefix(entry, "identity(") }
+	transforms := func(entry string) bool {
+		return strings.Contains(entry, "(") && !strings.HasPrefix(entry, "identity(")
+	}
 	if i := slices.IndexFunc(s.PartitionBy, transforms); service == catalog.Unity && i >= 0 {
 		all = append(all, fmt.Sprintf("managed tables in %s do not support %s in partitionBy; partition by a plain column, or remove partitionBy", service, s.PartitionBy[i]))
 	}

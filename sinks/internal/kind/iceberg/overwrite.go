@@ -14,30 +14,40 @@ import (
 )
 
 const (
-	// passBytes is the memory that an upsert has for keys and rows without the node's budget.
+	// passBytes is the memory that an upsert may use for keys and rows without borrowing from the
+	// node's budget.
 	passBytes = 32 << 20
-	// maxRewrittenBytes bounds the sparse files that one commit begins to rewrite. Under random
-	// keys, all files become sparse together.
+	// maxRewrittenBytes is the size after which a commit does not start to rewrite another sparse
+	// file. The limit is needed because, with random keys, all files become sparse at the same
+	// time.
 	maxRewrittenBytes = 128 << 20
 )
 
-// overwrite is the [content] of an upsert: new rows, and the removal of those that they replace.
+// overwrite is the [content] of an upsert. It adds new rows, and removes the rows that they
+// replace.
 type overwrite struct {
 	attempt *attempt
 	draft   *draft.Draft
 	run     *upsert.Run
-	// outcome is right for stored.
+	// outcome is the result of applying the batch to stored.
 	outcome *upsert.Outcome
 	stored  *tablefile.StoredRows
-	// edits has what earlier tries have written for outcome, by the location of the data file.
+	// edits caches the edits that were written for outcome before a conflict, by the location of
+	// the data file.
 	edits map[string]draft.Edit
 }
 
 func (o *overwrite) write(ctx context.Context) (_ []record.Refusal, err error) {
-	a, v := o.attempt, o.draft.Base
+	a := o.attempt
+	v := o.draft.Base
 	o.run, err = upsert.New(upsert.Config{
-		Batch: a.batch, Writer: a.rows, Table: v.Shape(), Create: o.draft.BatchCreator(ctx, a.batch.ID), Memory: a.passBytes,
-		Filters: a.filters, Pool: a.table.pool,
+		Batch:   a.batch,
+		Writer:  a.rows,
+		Table:   v.Shape(),
+		Create:  o.draft.BatchCreator(ctx, a.batch.ID),
+		Memory:  a.passBytes,
+		Filters: a.filters,
+		Pool:    a.table.pool,
 	})
 	if err != nil {
 		return nil, err
@@ -80,10 +90,12 @@ func (o *overwrite) fit(ctx context.Context, v *state.View) error {
 	return o.removeRows(ctx, v)
 }
 
-// follow applies the batch again if another writer has touched the rows of its keys.
+// follow applies the batch again if another writer has changed the rows of its keys.
 func (o *overwrite) follow(ctx context.Context, v *state.View) error {
 	before := o.stored
-	if was, is := before.View.Main(), v.Main(); was != nil && is != nil && was.ManifestList == is.ManifestList {
+	oldMain := before.View.Main()
+	newMain := v.Main()
+	if oldMain != nil && newMain != nil && oldMain.ManifestList == newMain.ManifestList {
 		return nil
 	}
 	now, err := o.attempt.table.files.StoredRows(ctx, v, o.run.Keys())
@@ -94,13 +106,15 @@ func (o *overwrite) follow(ctx context.Context, v *state.View) error {
 	if touched, err := o.touchedSince(ctx, before); err != nil || !touched {
 		return err
 	}
-	if v.CurrentSchemaID != o.draft.Base.CurrentSchemaID { // the run would drop the values of new columns
+	// The run uses the old columns, so it would drop the values of new columns.
+	if v.CurrentSchemaID != o.draft.Base.CurrentSchemaID {
 		return errReshaped
 	}
 	return o.apply(ctx)
 }
 
-// touchedSince is false only if the keys of the batch have the same rows in the same places.
+// touchedSince returns false only if the keys of the batch still have the same rows, at the same
+// positions of the same files.
 func (o *overwrite) touchedSince(ctx context.Context, before *tablefile.StoredRows) (touched bool, err error) {
 	for location, m := range o.outcome.Matches {
 		if o.stored.ByLocation[location] == nil && (!m.Replaced.Empty() || !m.Spared.Empty()) {
@@ -122,13 +136,15 @@ func (o *overwrite) touchedSince(ctx context.Context, before *tablefile.StoredRo
 		touches[i], err = o.deletesTouch(ctx, before, f.Location)
 		return err
 	})
-	if touched = slices.Contains(touches, true); touched || err != nil {
+	touched = slices.Contains(touches, true)
+	if touched || err != nil {
 		return touched, err
 	}
 	return o.run.MayMatch(ctx, o.outcome, added)
 }
 
-// deletesTouch tells whether a file has lost a matched row, or has got any row back.
+// deletesTouch reports whether a matched row of a file has been deleted, or any of its deleted rows
+// has been restored.
 func (o *overwrite) deletesTouch(ctx context.Context, before *tablefile.StoredRows, location string) (bool, error) {
 	old, err := before.WithDeletes(ctx, before.ByLocation[location])
 	if err != nil {
@@ -147,7 +163,7 @@ func (o *overwrite) deletesTouch(ctx context.Context, before *tablefile.StoredRo
 	return m.Replaced.Any(f.IsDeleted) || m.Spared.Any(f.IsDeleted), nil
 }
 
-// removeRows gives the draft an edit for each file with replaced rows.
+// removeRows adds an edit to the draft for each file that contains replaced rows.
 func (o *overwrite) removeRows(ctx context.Context, v *state.View) error {
 	o.draft.Edits = nil
 	var due []*removal
@@ -162,12 +178,15 @@ func (o *overwrite) removeRows(ctx context.Context, v *state.View) error {
 			continue
 		}
 		r := &removal{listed: f, replaced: &m.Replaced, mustRewrite: o.attempt.settings.Deletes == ByRewrite}
-		if r.mayRewrite = f.IsSparseAfter(m.Replaced.Count()) && rewritten < maxRewrittenBytes; r.mayRewrite {
+		r.mayRewrite = f.IsSparseAfter(m.Replaced.Count()) && rewritten < maxRewrittenBytes
+		if r.mayRewrite {
 			rewritten += f.Size
 		}
 		due = append(due, r)
 	}
-	err := fanout.Each(ctx, o.attempt.table.pool, due, (*removal).memoryBytes, func(_ int, r *removal) error { return o.removeFrom(ctx, v, r) })
+	err := fanout.Each(ctx, o.attempt.table.pool, due, (*removal).memoryBytes, func(_ int, r *removal) error {
+		return o.removeFrom(ctx, v, r)
+	})
 	if err != nil {
 		return err
 	}
@@ -178,7 +197,7 @@ func (o *overwrite) removeRows(ctx context.Context, v *state.View) error {
 	return nil
 }
 
-// removal takes the replaced rows out of one data file.
+// removal removes the replaced rows from one data file.
 type removal struct {
 	listed                  *tablefile.DataFile
 	replaced                *upsert.Positions
@@ -186,7 +205,7 @@ type removal struct {
 	edit                    draft.Edit
 }
 
-// compressionRatio estimates how much larger a file's rows are in memory.
+// compressionRatio estimates how many times larger a file's rows are in memory.
 const compressionRatio = 8
 
 func (r *removal) memoryBytes() int64 {
@@ -197,7 +216,8 @@ func (r *removal) memoryBytes() int64 {
 }
 
 func (o *overwrite) removeFrom(ctx context.Context, v *state.View, r *removal) (err error) {
-	a, f := o.attempt, r.listed.Clone()
+	a := o.attempt
+	f := r.listed.Clone()
 	if err := a.table.files.ReadDeletes(ctx, f); err != nil {
 		return err
 	}
@@ -209,6 +229,7 @@ func (o *overwrite) removeFrom(ctx context.Context, v *state.View, r *removal) (
 	} else {
 		r.edit, err = o.draft.WriteDeletes(ctx, v, f)
 	}
-	r.edit.Basis = []*tablefile.DataFile{r.listed} // this frees the bits of f
+	// Referring to the original instead of the clone frees the clone's bitmap.
+	r.edit.Basis = []*tablefile.DataFile{r.listed}
 	return err
 }

@@ -47,13 +47,14 @@ func (s *Sink) Preflight(ctx context.Context, r preflight.Request, report prefli
 	about.Uncheckedf("permission to add files and commit cannot be checked without writing")
 }
 
-// checkStorage reads a file of the table, if it has any.
+// checkStorage checks access to the storage by reading one of the table's files, if it has any.
 func (t *table) checkStorage(ctx context.Context, v *state.View, report preflight.Report) {
 	if dir, local := warehouse.LocalPath(v.Location); local {
 		preflight.Directory(dir, report)
 		return
 	}
-	about, main := report.About("storage %s", v.Location), v.Main()
+	about := report.About("storage %s", v.Location)
+	main := v.Main()
 	if main == nil {
 		about.Uncheckedf("access cannot be checked because the table has no files yet")
 		return

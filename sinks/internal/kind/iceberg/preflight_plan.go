@@ -27,7 +27,8 @@ func (s *Sink) planTable(ctx context.Context, sample preflight.Sample) (prefligh
 	var shape *datafile.Table
 	switch v, err := s.table.load(ctx); {
 	case err == nil:
-		plan.Exists, shape = true, v.Shape()
+		plan.Exists = true
+		shape = v.Shape()
 	case !errors.Is(err, catalog.ErrNoTable):
 		return plan, err
 	default:
@@ -59,7 +60,10 @@ func (s *TableSet) Plan(ctx context.Context, sample preflight.Sample, into *pref
 	plans := make([]preflight.TablePlan, len(names))
 	err := eachTable(names, func(i int, name state.MemberName) error {
 		if table := s.settings.tableName(name); s.settings.forbidsName(table) {
-			plans[i] = preflight.TablePlan{Name: table, Problem: noHyphens + `; replace them in the table setting, as in {replace(topic, "-", "_")}`}
+			plans[i] = preflight.TablePlan{
+				Name:    table,
+				Problem: noHyphens + `; replace them in the table setting, as in {replace(topic, "-", "_")}`,
+			}
 			return nil
 		}
 		sink, err := s.sinkOf(name, s.ownEnv())

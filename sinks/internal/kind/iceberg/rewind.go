@@ -21,7 +21,7 @@ import (
 // ForgetsBatches implements [sinks.Forgetter].
 func (s *Sink) ForgetsBatches() {}
 
-// Mode tells a rewind what a record does to the table.
+// Mode reports how a record changes the table, for planning a rewind.
 func (s *Sink) Mode() readback.Mode {
 	if s.settings.Upserts() {
 		return readback.Replaces
@@ -29,10 +29,11 @@ func (s *Sink) Mode() readback.Mode {
 	return readback.Appends
 }
 
-// Deleter is nil, because the sink deletes rows only by their keys.
+// Deleter returns nil, because the sink can delete rows only by key.
 func (s *Sink) Deleter() sinks.RowDeleter { return nil }
 
-// Keeps says which stored values a rewind does not correct, or returns "".
+// Keeps describes the stored values that a rewind does not correct. It returns "" if there are
+// none.
 func (s *Sink) Keeps() string {
 	if s.settings.Absent == datafile.Keep {
 		return deletion.KeepsAbsent
@@ -40,8 +41,8 @@ func (s *Sink) Keeps() string {
 	return ""
 }
 
-// FindRepeats implements a part of [sinks.RepeatFinder]. It reads no data files, so any of them
-// may hold a repeat.
+// FindRepeats implements a part of [sinks.RepeatFinder]. It does not read data files, so it assumes
+// that any of them may contain a redelivered record.
 func (s *Sink) FindRepeats(ctx context.Context, _ sinks.Redelivery) (sinks.Repeats, error) {
 	v, err := s.table.loadOwned(ctx)
 	switch {
@@ -88,7 +89,7 @@ func (s *Sink) Removal(ctx context.Context, again sinks.Redelivery) (r sinks.Rem
 	return r
 }
 
-// deletionIn takes a nil view if the table could not be loaded.
+// deletionIn describes the table for a DELETE statement. v is nil if the table could not be loaded.
 func (t *table) deletionIn(v *state.View, m mapped.Mapping) deletion.Table {
 	var schema *iceberg.Schema
 	if v != nil {
@@ -101,7 +102,8 @@ func (t *table) deletionIn(v *state.View, m mapped.Mapping) deletion.Table {
 	}
 }
 
-// findColumn takes every column for present if the schema is nil, because it could not be read.
+// findColumn looks up a column. If schema is nil because the table could not be loaded, it assumes
+// that the column exists.
 func findColumn(schema *iceberg.Schema, name string) deletion.Column {
 	if name == sinks.PartitionColumn {
 		name = "_kafka_partition"

@@ -23,13 +23,14 @@ import (
 	"forebay/sinks/mapping"
 )
 
-// TableSet delivers one lane into the tables that a pattern names, which are its members. A further table
-// without rows, the ledger, holds the owner and the marks, so a member receives a commit only if its rows change.
+// TableSet delivers one lane to the tables that a pattern names, which are its members. An
+// additional table without rows, the ledger, stores the owner and the marks, so a member receives a
+// commit only if its rows change.
 type TableSet struct {
 	settings *Settings
 	env      sinks.Env
 	router   *router
-	// model answers the questions that concern no particular table.
+	// model implements the methods that do not depend on a particular table.
 	model  *Sink
 	ledger *table
 	// catalog and pool are shared by all tables.
@@ -40,13 +41,14 @@ type TableSet struct {
 	// bufferBytes bounds the records that a delivery holds in memory.
 	bufferBytes int64
 
-	// lane is the ledger's. It is nil unless the sink is open.
+	// lane is the lane's state in the ledger. It is nil unless the sink is open.
 	lane *lane
-	// stranded has the staged files of an intent that may or may not have reached the ledger.
+	// stranded lists the staged files of an intent that may or may not have reached the ledger.
 	stranded []stagedFiles
-	// written has the members of the last delivery.
+	// written lists the members that the last delivery changed.
 	written []*member
-	// checked is the last table that Watch has looked at, and reviewed the last whose notices it has compared.
+	// checked is the last table that Watch checked, and reviewed is the last table whose notices
+	// were reviewed.
 	checked, reviewed state.MemberName
 	notices           notice.Set
 
@@ -73,7 +75,13 @@ func (s *Settings) newTableSet(env sinks.Env) (sinks.Sink, error) {
 	if err != nil {
 		return nil, &sinks.SettingError{Key: "ledger", Err: err}
 	}
-	set := &TableSet{settings: s, env: env, pool: fanout.NewPool(), bufferBytes: bufferBytes, members: map[state.MemberName]*member{}}
+	set := &TableSet{
+		settings:    s,
+		env:         env,
+		pool:        fanout.NewPool(),
+		bufferBytes: bufferBytes,
+		members:     map[state.MemberName]*member{},
+	}
 	set.newMember = set.sinkOf
 	if set.router, err = s.newRouter(env.Mapper); err != nil {
 		return nil, err
@@ -95,7 +103,7 @@ func (s *TableSet) sinkOf(name state.MemberName, env sinks.Env) (*Sink, error) {
 	return settings.newSink(env, client, s.pool)
 }
 
-// openTable returns a new table, for reading.
+// openTable returns a new handle for reading a member.
 func (s *TableSet) openTable(name state.MemberName) *table {
 	settings, client := s.access(name)
 	return settings.newTable(s.env, client, s.pool)
@@ -107,11 +115,12 @@ func (s *TableSet) access(name state.MemberName) (*Settings, *catalog.Client) {
 }
 
 func (s *TableSet) catalogName(name state.MemberName) catalog.Name {
-	table, _ := catalog.ParseName(s.settings.tableName(name)) // the router has accepted the name
+	// The router has already validated the name.
+	table, _ := catalog.ParseName(s.settings.tableName(name))
 	return table
 }
 
-// ownEnv has a mapper for another goroutine.
+// ownEnv returns a copy of the environment whose mapper another goroutine can use.
 func (s *TableSet) ownEnv() sinks.Env {
 	env := s.env
 	if clone := mapping.Cloner(env.Mapper); clone != nil {
@@ -120,7 +129,8 @@ func (s *TableSet) ownEnv() sinks.Env {
 	return env
 }
 
-// member returns the lane's state for a table. id is the result of [memberIdentity].
+// member returns the lane's state for a table, and creates it if necessary. id must be the result
+// of [memberIdentity].
 func (s *TableSet) member(name state.MemberName, id sinks.Identity) (*member, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -139,7 +149,8 @@ func (s *TableSet) member(name state.MemberName, id sinks.Identity) (*member, er
 	return m, nil
 }
 
-// visit returns the Sink of a member, or else a temporary one that can load the table and review its notices.
+// visit returns the Sink of a member. If the lane has no state for the table, it returns a
+// temporary Sink that can load the table and review its notices.
 func (s *TableSet) visit(name state.MemberName) (_ *Sink, isMember bool, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -216,28 +227,36 @@ func (s *TableSet) Open(ctx context.Context, id sinks.Identity) error {
 		s.dropMembers(func(*member) bool { return true })
 		return err
 	}
-	s.lane, l.held, l.markedAt = l, held, time.Now()
+	s.lane = l
+	l.held = held
+	l.markedAt = time.Now()
 	v = s.ledger.last.Load()
 	s.noteLosses(v)
 	s.reviewNotices(ctx, v, math.MaxInt)
 	return nil
 }
 
-// createLedger ignores the setting create, which concerns the tables that users query.
+// createLedger creates the ledger. It ignores the setting create, which applies only to the tables
+// that users query.
 func (s *TableSet) createLedger(ctx context.Context, l *lane) (*state.View, error) {
 	if err := l.mayClaim("the table does not exist in the catalog"); err != nil {
 		return nil, s.ledger.wrap(err)
 	}
 	settings := s.settings.forTable(s.ledger.name)
 	settings.Properties = map[string]string{"comment": "Forebay records its progress for the tables " + s.settings.Table + " here. Do not drop this table."}
-	unused := iceberg.NestedField{ID: 1, Name: "unused", Type: iceberg.StringType{}} // some catalogs require a column
-	return s.ledger.create(ctx, &datafile.Table{Schema: iceberg.NewSchema(0, unused), Spec: iceberg.NewPartitionSpec()}, settings)
+	// Some catalogs require at least one column.
+	unused := iceberg.NestedField{ID: 1, Name: "unused", Type: iceberg.StringType{}}
+	return s.ledger.create(ctx, &datafile.Table{
+		Schema: iceberg.NewSchema(0, unused),
+		Spec:   iceberg.NewPartitionSpec(),
+	}, settings)
 }
 
 var errPartlyAppended = sinks.Permanent(errors.New("cannot rewind while only some tables contain the batch at the cursor; " +
 	"undo the rewind, and resume the sink until it has delivered that batch"))
 
-// cleanLedger makes an opening remove what no longer applies. Any intent is a partial one by now.
+// cleanLedger extends the change that opens a lane, so that it removes the properties that no
+// longer apply. An open intent has already been concluded, so any remaining intent is partial.
 func (l *lane) cleanLedger(v *state.View, c *state.Change) error {
 	id := &l.id
 	if !v.HasOwner() {
@@ -249,14 +268,17 @@ func (l *lane) cleanLedger(v *state.View, c *state.Change) error {
 	if _, knowsLane := v.Marks[id.Lane]; !knowsLane || id.New || id.Accepted {
 		c.SetStart()
 	}
-	switch in, err := v.IntentOf(id.Lane); {
-	case err != nil:
+	in, err := v.IntentOf(id.Lane)
+	if err != nil {
 		return err
-	case in == nil:
-	case id.Forget && !in.Upserts:
-		return errPartlyAppended
-	case id.Forget, id.New, id.Next.Seq >= in.Mark.Next:
-		c.RemoveIntent()
+	}
+	if in != nil {
+		if id.Forget && !in.Upserts {
+			return errPartlyAppended
+		}
+		if id.Forget || id.New || id.Next.Seq >= in.Mark.Next {
+			c.RemoveIntent()
+		}
 	}
 	if id.Redelivers == 0 || !v.HasOwner() {
 		return nil
@@ -266,7 +288,9 @@ func (l *lane) cleanLedger(v *state.View, c *state.Change) error {
 
 // Close implements [sinks.Sink].
 func (s *TableSet) Close() error {
-	s.lane, s.stranded, s.written = nil, nil, nil
+	s.lane = nil
+	s.stranded = nil
+	s.written = nil
 	s.dropMembers(func(*member) bool { return true })
 	s.ledger.close()
 	return nil

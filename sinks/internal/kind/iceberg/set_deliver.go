@@ -13,10 +13,12 @@ import (
 	"forebay/sinks/internal/kind/iceberg/state"
 )
 
-// maxConnected is the number of tables in one delivery up to which they keep their idle connections.
+// maxConnected is the largest number of tables in a delivery for which the tables keep their idle
+// connections.
 const maxConnected = 16
 
-// Deliver writes the data files of all tables, announces them in the ledger, and commits to each table.
+// Deliver writes the data files of all tables, stores an intent in the ledger, and then commits to
+// each table.
 func (s *TableSet) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle) error {
 	if s.lane == nil {
 		return sinks.ErrNotOpen
@@ -43,10 +45,11 @@ func (s *TableSet) Deliver(ctx context.Context, b record.Batch, settle sinks.Set
 type delivery struct {
 	*TableSet
 	batch *record.Batch
-	// ledgerView is the ledger as of the attempt's last commit to it.
+	// ledgerView is the ledger's state after the attempt's last commit to it.
 	ledgerView *state.View
 	routing    *routing
-	// done has the shares that an earlier attempt has committed, and due the portions of all other tables.
+	// done lists the shares that an earlier attempt has committed. due lists the portions of all
+	// other tables.
 	done []state.Share
 	due  []*portion
 }
@@ -103,7 +106,9 @@ func (d *delivery) findDue() error {
 
 func (d *delivery) writeAll(ctx context.Context) error {
 	limit := d.bufferBytes
-	if d.batch.Superseded != nil && d.model.mapping.Splits { // a buffer has that only for the first row
+	// A buffered record knows only whether its first row is superseded, so records with several
+	// rows cannot be buffered.
+	if d.batch.Superseded != nil && d.model.mapping.Splits {
 		limit = 0
 	}
 	buffered, large := groupByMemory(d.due, limit)
@@ -123,27 +128,30 @@ func (d *delivery) writeAll(ctx context.Context) error {
 	return nil
 }
 
-// write refuses the records of a table that does not fit, so that the other tables continue. It waits
-// instead if refused records would be lost.
+// write writes one portion. If the table is incompatible, it refuses the portion's records, so that
+// the other tables can continue. If refused records would be lost, it fails the attempt instead.
 func (d *delivery) write(ctx context.Context, p *portion) error {
 	defer d.closeIdleConnections(p)
 	err := p.write(ctx, d.routing.batchOf(p))
 	p.buffer = nil
-	// If the catalog has accepted the table before, the fault is probably its own and temporary.
+	// If the catalog has accepted the table before, a rejection is probably a temporary fault of
+	// the catalog.
 	isRejected := catalog.IsInvalid(err) && !d.ledgerView.HasWritten(p.name)
 	switch isUnfit := datafile.IsUnfit(err) || isRejected; {
 	case err == nil:
 		p.member.mismatch.Store(nil)
 	case isUnfit && !d.batch.DropsRefused:
 		p.close(ctx)
-		p.unfit, p.refusals = err, nil
+		p.unfit = err
+		p.refusals = nil
 		p.member.mismatch.Store(p.member.table.notice(notice.TableMismatch, "the sink refuses all records for "+err.Error(), ""))
 		return nil
 	}
 	return err
 }
 
-// closeIdleConnections closes a table's connections, of which hundreds of tables would have too many.
+// closeIdleConnections closes a table's connections if the delivery has many tables, because
+// hundreds of tables would keep too many open.
 func (d *delivery) closeIdleConnections(p *portion) {
 	if len(d.due) > maxConnected {
 		p.member.table.files.Close()
@@ -182,7 +190,8 @@ func (d *delivery) commitAll(ctx context.Context) (err error) {
 	return nil
 }
 
-// announce stores the intent, which a deposed leader cannot do.
+// announce stores the intent in the ledger. A deposed leader fails here, before it can commit to
+// any member.
 func (d *delivery) announce(ctx context.Context, in *state.Intent, changing []*portion) (err error) {
 	if len(changing) == 0 {
 		return nil
@@ -208,7 +217,8 @@ func (d *delivery) announce(ctx context.Context, in *state.Intent, changing []*p
 }
 
 func (d *delivery) close(ctx context.Context) {
-	_ = eachTable(d.due, func(_ int, p *portion) error { // cannot fail
+	// The task never returns an error.
+	_ = eachTable(d.due, func(_ int, p *portion) error {
 		p.close(ctx)
 		return nil
 	})

@@ -23,25 +23,30 @@ type part interface {
 	Close()
 }
 
-// evaluators passes each record to the part for its table. One goroutine uses it.
+// evaluators routes each record to the part for its table. It is not safe for concurrent use.
 type evaluators[P part] struct {
 	set *TableSet
-	// env has a mapper that all parts share.
+	// env contains the mapper that all parts share.
 	env    sinks.Env
 	router *router
-	// owner is that of the members, without its Name. It is zero if there is no ledger yet.
+	// owner is the expected owner of the members, without its Name. It is zero if there is no
+	// ledger yet.
 	owner state.Owner
-	// open returns a part. The view is nil if the table does not exist.
+	// open returns the part for a table. v is nil if the table does not exist.
 	open func(ctx context.Context, name state.MemberName, s *Sink, v *state.View) (P, error)
 
 	parts map[state.MemberName]P
 	unfit map[state.MemberName]error
 }
 
-// begin takes a nil ledger if there is none.
+// begin initializes the evaluators. ledger is nil if there is no ledger yet.
 func (e *evaluators[P]) begin(s *TableSet, ledger *state.View) (err error) {
-	e.set, e.env, e.parts, e.unfit = s, s.env, map[state.MemberName]P{}, map[state.MemberName]error{}
-	e.env.Logger = slog.New(slog.DiscardHandler) // what a part plans does not happen
+	e.set = s
+	e.env = s.env
+	e.parts = map[state.MemberName]P{}
+	e.unfit = map[state.MemberName]error{}
+	// The changes that a part plans are never made, so they must not be logged.
+	e.env.Logger = slog.New(slog.DiscardHandler)
 	if ledger != nil {
 		e.owner = state.Owner{Gateway: ledger.Owner.Gateway, LogID: ledger.Owner.LogID, Sink: ledger.Owner.Name}
 	}
@@ -91,8 +96,10 @@ func (e *evaluators[P]) Try(ctx context.Context, rec *sinks.Record, into *readba
 	}
 	if datafile.IsUnfit(err) {
 		into.Reset()
-		unfit, kept := err, false
-		if kept, err = e.set.model.rows.Keeps(ctx, rec); kept {
+		unfit := err
+		var kept bool
+		kept, err = e.set.model.rows.Keeps(ctx, rec)
+		if kept {
 			into.Refused = unfit
 		}
 	}
@@ -100,12 +107,14 @@ func (e *evaluators[P]) Try(ctx context.Context, rec *sinks.Record, into *readba
 	into.Stream.Table = into.Table
 	for i := range into.Writes {
 		w := &into.Writes[i]
-		w.Key, w.Locator.Table = keyIn(name, w.Key), string(name)
+		w.Key = keyIn(name, w.Key)
+		w.Locator.Table = string(name)
 	}
 	return err
 }
 
-// keyIn distinguishes the equal keys of different tables.
+// keyIn combines a key with its table's name, so that equal keys in different tables remain
+// distinct.
 func keyIn(name state.MemberName, key readback.Key) readback.Key {
 	var both [16]byte
 	binary.LittleEndian.PutUint64(both[:], xxhash.Sum64String(string(name)))
@@ -114,7 +123,8 @@ func keyIn(name state.MemberName, key readback.Key) readback.Key {
 	return key
 }
 
-// place makes a stored row match the writes of its table.
+// place adds the table to a stored row's key and origin, so that the row matches the writes that
+// Try returns.
 func (e *evaluators[P]) place(name state.MemberName, row *readback.KeyedRow) *readback.KeyedRow {
 	row.Key = keyIn(name, row.Key)
 	if row.Origin != nil {
@@ -123,7 +133,8 @@ func (e *evaluators[P]) place(name state.MemberName, row *readback.KeyedRow) *re
 	return row
 }
 
-// each visits the tables that records have named so far, and releases their connections afterwards.
+// each visits the tables that records have named so far, and closes each table's connections after
+// its visit.
 func (e *evaluators[P]) each(visit func(state.MemberName, P) error) error {
 	for _, name := range slices.Sorted(maps.Keys(e.parts)) {
 		err := visit(name, e.parts[name])
@@ -146,7 +157,7 @@ func (e *evaluators[P]) Close() {
 // setTrial is the [readback.Trial] of a [TableSet].
 type setTrial struct{ evaluators[readback.Trial] }
 
-// Trial is that of [Sink].
+// Trial is like [Sink.Trial], for all members.
 func (s *TableSet) Trial(ctx context.Context) (readback.Trial, error) {
 	if !s.settings.Upserts() {
 		return nil, errors.ErrUnsupported

@@ -11,11 +11,11 @@ import (
 	"forebay/sinks/internal/kind/iceberg/state"
 )
 
-// tablesAtOnce bounds the tables that a lane writes or commits to at a time.
+// tablesAtOnce bounds the tables that a lane writes or commits to concurrently.
 const tablesAtOnce = 8
 
-// eachTable runs a task for all items, even after an error, and returns the first error. Cancelling a
-// commit would only leave its outcome in doubt.
+// eachTable runs a task for every item, even after an error, and returns the first error. It does
+// not cancel the other tasks, because cancelling a commit would only leave its outcome in doubt.
 func eachTable[T any](items []T, task func(index int, item T) error) error {
 	var group errgroup.Group
 	group.SetLimit(tablesAtOnce)
@@ -25,8 +25,8 @@ func eachTable[T any](items []T, task func(index int, item T) error) error {
 	return group.Wait()
 }
 
-// takeOver fences the ledger, concludes the lane's intent, and then applies a decision. It changes nothing
-// if the decision fails for a reason that no intent explains.
+// takeOver fences the ledger, concludes the lane's intent, and then commits a decision. If the
+// decision fails for a reason that an open intent cannot explain, takeOver changes nothing.
 func (s *TableSet) takeOver(ctx context.Context, v *state.View, l *lane, decide decision) error {
 	v, err := s.fenceLedger(ctx, v, func(v *state.View) (state.Change, error) {
 		c, undecided := decide(v)
@@ -48,22 +48,24 @@ func (s *TableSet) takeOver(ctx context.Context, v *state.View, l *lane, decide 
 	return s.ledger.commit(ctx, v, d, decide)
 }
 
-// fenceLedger returns the ledger with every commit of the lane that will ever arrive. Those commits add no
-// snapshot, so one may arrive unnoticed just before the fence. The fence therefore stores only the term and the
-// owner of its decision, unless it claims the ledger.
+// fenceLedger fences the ledger, and returns a view that includes every earlier commit of the lane
+// that will ever be applied. Commits to a ledger add no snapshot, so one may be applied just before
+// the fence without causing a conflict. To avoid overwriting it, the fence stores only the term and
+// the owner from its decision, unless it claims the ledger.
 func (s *TableSet) fenceLedger(ctx context.Context, v *state.View, decide decision) (*state.View, error) {
 	err := s.ledger.fence(ctx, v, func(v *state.View) (state.Change, error) {
 		c, err := decide(v)
 		if v.HasOwner() {
-			c.IsTermOnly, c.Updates = true, nil
+			c.IsTermOnly = true
+			c.Updates = nil
 		}
 		return c, err
 	})
 	return s.ledger.last.Load(), err
 }
 
-// conclude ends the lane's intent, or makes it a partial one. No intent of the lane may be on its way to
-// the ledger.
+// conclude completes or removes the lane's intent, or turns it into a partial intent. The caller
+// must ensure that no commit of an intent by this lane is still in flight.
 func (s *TableSet) conclude(ctx context.Context, v *state.View, l *lane) (*state.View, error) {
 	in, err := v.IntentOf(l.id.Lane)
 	if err != nil || in == nil || in.Partial {
@@ -85,7 +87,8 @@ func (s *TableSet) conclude(ctx context.Context, v *state.View, l *lane) (*state
 	partial := state.Intent{Mark: in.Mark, Upserts: in.Upserts, Partial: true}
 	partial.Mark.Positions = ""
 	for i, part := range in.Shares {
-		if part.Staged = nil; has[i] {
+		part.Staged = nil
+		if has[i] {
 			partial.Shares = append(partial.Shares, part)
 		}
 	}
@@ -102,13 +105,15 @@ func (s *TableSet) conclude(ctx context.Context, v *state.View, l *lane) (*state
 	})
 }
 
-// keepMark is the decision of a commit to the ledger that leaves the lane's mark as it is.
+// keepMark is the decision for a commit to the ledger that leaves the lane's mark unchanged.
 func (s *TableSet) keepMark(v *state.View, l *lane) (state.Change, error) {
 	return state.Change{Owner: v.Owner, Lane: l.id.Lane, Mark: v.Marks[l.id.Lane]}, s.ledger.wrap(l.verify(v))
 }
 
-// updateLedger commits properties, and returns the ledger.
-func (s *TableSet) updateLedger(ctx context.Context, v *state.View, l *lane, edit func(*state.Change)) (*state.View, error) {
+// updateLedger commits the properties that edit changes, and returns the updated ledger.
+func (s *TableSet) updateLedger(
+	ctx context.Context, v *state.View, l *lane, edit func(*state.Change),
+) (*state.View, error) {
 	d := s.ledger.newDraft(v)
 	defer d.Close(ctx)
 	err := s.ledger.commit(ctx, v, d, func(v *state.View) (state.Change, error) {
@@ -124,13 +129,14 @@ func (s *TableSet) updateLedger(ctx context.Context, v *state.View, l *lane, edi
 	return v, nil
 }
 
-// stagedFiles are those of one table.
+// stagedFiles lists the staged files of one table.
 type stagedFiles struct {
 	member    *member
 	locations []string
 }
 
-// currentLedger returns the ledger at a moment when no commit of the lane is on its way to any table.
+// currentLedger returns the ledger, after ensuring that no commit of the lane is in flight to any
+// table.
 func (s *TableSet) currentLedger(ctx context.Context) (*state.View, error) {
 	v, err := s.ledger.load(ctx)
 	if err != nil {
@@ -140,7 +146,8 @@ func (s *TableSet) currentLedger(ctx context.Context) (*state.View, error) {
 		return nil, err
 	}
 	if s.ledger.isInDoubt() || len(s.stranded) > 0 {
-		if v, err = s.fenceLedger(ctx, v, func(v *state.View) (state.Change, error) { return s.keepMark(v, s.lane) }); err != nil {
+		keepMark := func(v *state.View) (state.Change, error) { return s.keepMark(v, s.lane) }
+		if v, err = s.fenceLedger(ctx, v, keepMark); err != nil {
 			return nil, err
 		}
 		s.deleteStranded(ctx, v)
@@ -148,14 +155,18 @@ func (s *TableSet) currentLedger(ctx context.Context) (*state.View, error) {
 	return s.conclude(ctx, v, s.lane)
 }
 
-// deleteStranded takes the ledger after a fence. An intent that has arrived is still open then.
+// deleteStranded deletes the staged files of an intent that never reached the ledger. v must be the
+// ledger immediately after a fence. At that point, an intent that did reach the ledger is still
+// open, and one that did not can no longer be applied, so the files are unused unless v has an open
+// intent.
 func (s *TableSet) deleteStranded(ctx context.Context, v *state.View) {
 	stranded := s.stranded
 	s.stranded = nil
 	if in, err := v.IntentOf(s.lane.id.Lane); err != nil || (in != nil && !in.Partial) {
 		return
 	}
-	_ = eachTable(stranded, func(_ int, files stagedFiles) error { // cannot fail
+	// The task never returns an error.
+	_ = eachTable(stranded, func(_ int, files stagedFiles) error {
 		d := files.member.table.newDraft(nil)
 		d.Discard(files.locations...)
 		d.Close(ctx)

@@ -18,8 +18,9 @@ import (
 	"forebay/sinks/internal/kind/iceberg/tablefile"
 )
 
-// member is one table of a [TableSet], for one lane. Its Sink is never opened. The lane's mark in the table
-// only rises, even across a rewind, so it shows whether the table has a share.
+// member is one lane's state for one table of a [TableSet]. Its Sink is never opened. The lane's
+// mark in the table never decreases, even after a rewind, so the mark shows whether the table
+// contains a share.
 type member struct {
 	*Sink
 	name state.MemberName
@@ -27,16 +28,19 @@ type member struct {
 	usedAt time.Time
 	// hasImported is true once the warnings that version 0.6 saved in the table have been read.
 	hasImported bool
-	// mismatch says why the table's records were refused.
+	// mismatch explains why the table's records were refused.
 	mismatch condition
 }
 
-// checkOwner fails for a table that belongs to someone else. want is the owner without Since and Format.
+// checkOwner returns an error if the table belongs to another owner. It ignores the Since and
+// Format of want.
 func checkOwner(v *state.View, want state.Owner) error {
 	const transfer = "; to transfer it, remove its sink, and unset the table property " + state.OwnerKey
+	if !v.HasOwner() {
+		return nil
+	}
 	is := v.Owner
 	switch {
-	case !v.HasOwner():
 	case is.Gateway != want.Gateway || is.LogID != want.LogID:
 		return datafile.Unfit(fmt.Errorf("it belongs to gateway %q with log %s"+transfer, is.Gateway, is.LogID))
 	case is.Sink != want.Sink || is.Format == state.LedgerFormat:
@@ -54,13 +58,15 @@ func (m *member) claim(v *state.View) (state.Change, error) {
 	if v.UUID != m.lane.uuid {
 		return state.Change{}, datafile.Unfit(errors.New("the table was replaced during the delivery"))
 	}
-	if err := checkOwner(v, state.Owner{Gateway: id.Gateway, LogID: id.LogID, Sink: id.Sink, Name: string(m.name)}); err != nil {
+	want := state.Owner{Gateway: id.Gateway, LogID: id.LogID, Sink: id.Sink, Name: string(m.name)}
+	if err := checkOwner(v, want); err != nil {
 		return state.Change{}, err
 	}
 	return m.lane.claim(v)
 }
 
-// commit adds a draft to the table, unless the table has the share. batchEnd is the batch after the share's.
+// commit commits a draft to the table, unless the table already contains the share. batchEnd is the
+// number of the batch that follows the share's batch.
 func (m *member) commit(ctx context.Context, d *draft.Draft, s state.Share, batchEnd uint64, rows content) error {
 	v, err := m.table.load(ctx)
 	if err != nil {
@@ -74,7 +80,9 @@ func (m *member) commit(ctx context.Context, d *draft.Draft, s state.Share, batc
 		case c.Mark.Next >= s.Next:
 			return c, errFound
 		}
-		c.Mark.Next, c.Mark.Cursor, c.Mark.Rewinds = s.Next, batchEnd, m.lane.id.Rewinds
+		c.Mark.Next = s.Next
+		c.Mark.Cursor = batchEnd
+		c.Mark.Rewinds = m.lane.id.Rewinds
 		return c, m.table.wrap(rows.fit(ctx, v))
 	})
 	if errors.Is(err, errFound) {
@@ -83,8 +91,8 @@ func (m *member) commit(ctx context.Context, d *draft.Draft, s state.Share, batc
 	return err
 }
 
-// conclude decides for good whether the table has a share. It commits a staged one, and otherwise shuts
-// out the commits that may still be on their way.
+// conclude determines conclusively whether the table contains a share. It commits a staged share if
+// it can, and otherwise fences out the commits that may still be in flight.
 func (m *member) conclude(ctx context.Context, s state.Share, batchEnd uint64) (has bool, err error) {
 	m.lane.uuid = s.UUID
 	v, err := m.table.load(ctx)
@@ -113,16 +121,19 @@ func (m *member) conclude(ctx context.Context, s state.Share, batchEnd uint64) (
 	return false, err
 }
 
-// commitStaged gives fs.ErrNotExist if a job that removes orphans has deleted one of the files.
+// commitStaged commits the files that an interrupted delivery has staged. It returns
+// [fs.ErrNotExist] if a job that removes orphans has deleted one of them.
 func (m *member) commitStaged(ctx context.Context, v *state.View, s state.Share, batchEnd uint64) error {
 	then := *v.Metadata
-	then.CurrentSchemaID, then.DefaultSpecID = s.Staged.SchemaID, s.Staged.SpecID
+	then.CurrentSchemaID = s.Staged.SchemaID
+	then.DefaultSpecID = s.Staged.SpecID
 	if then.Schema() == nil || then.Spec() == nil || v.Properties[state.KeyProperty] != "" {
 		return errReshaped
 	}
 	d := m.table.newDraft(&state.View{Metadata: &then})
 	defer d.Close(ctx)
-	manifest := iceberg.NewManifestFile(state.TableFormat, s.Staged.Manifest, 0, int32(s.Staged.SpecID), 0).AddedFiles(s.Staged.Files).Build()
+	manifest := iceberg.NewManifestFile(state.TableFormat, s.Staged.Manifest, 0, int32(s.Staged.SpecID), 0).
+		AddedFiles(s.Staged.Files).Build()
 	err := m.table.files.ReadManifest(ctx, manifest, func(e iceberg.ManifestEntry) error {
 		d.Data = append(d.Data, e.DataFile())
 		return nil
@@ -143,7 +154,14 @@ func (m *member) commitStaged(ctx context.Context, v *state.View, s state.Share,
 	return m.commit(ctx, d, s, batchEnd, addition{draft: d})
 }
 
-// memberIdentity is that of a lane towards the members of a ledger.
+// memberIdentity returns the identity under which a lane writes to the members of a ledger.
 func memberIdentity(id sinks.Identity, ledger *state.View) sinks.Identity {
-	return sinks.Identity{Gateway: id.Gateway, LogID: id.LogID, Sink: ledger.Owner.Name, Lane: id.Lane, Term: id.Term, Rewinds: id.Rewinds}
+	return sinks.Identity{
+		Gateway: id.Gateway,
+		LogID:   id.LogID,
+		Sink:    ledger.Owner.Name,
+		Lane:    id.Lane,
+		Term:    id.Term,
+		Rewinds: id.Rewinds,
+	}
 }

@@ -18,7 +18,7 @@ import (
 	"forebay/sinks/internal/tablename"
 )
 
-// ledgerPrefix begins the default name of a ledger, and that of no member.
+// ledgerPrefix begins the default name of a ledger. A member's name must not begin with it.
 const ledgerPrefix = "forebay_"
 
 func (s *Settings) hasPattern() bool { return strings.Contains(s.Table, "{") }
@@ -35,8 +35,10 @@ func (s *Settings) validateNames(report setting.Report) {
 	if err != nil {
 		report("table", "%v", err)
 	}
+	if s.Ledger == "" {
+		return
+	}
 	switch _, err := catalog.ParseName(s.Ledger); {
-	case s.Ledger == "":
 	case !s.hasPattern():
 		report("ledger", "requires a placeholder such as {topic} in table; a single table stores its own progress")
 	case err != nil:
@@ -46,7 +48,8 @@ func (s *Settings) validateNames(report setting.Report) {
 	}
 }
 
-// ledgerName is by default in the innermost namespace that the pattern spells out.
+// ledgerName returns the name of the ledger. By default, the ledger is in the innermost namespace
+// that precedes the pattern's first placeholder.
 func (s *Settings) ledgerName() string {
 	if s.Ledger != "" {
 		return s.Ledger
@@ -69,24 +72,26 @@ func (s *Settings) tableName(name state.MemberName) string {
 	return table
 }
 
-// forTable returns the settings of one table of a pattern. Its folder is below location.
+// forTable returns the settings for one table of a pattern. If location is set, the table's folder
+// is below it.
 func (s *Settings) forTable(table string) *Settings {
 	one := *s
-	one.Table, one.Ledger = table, ""
+	one.Table = table
+	one.Ledger = ""
 	if s.Location != "" {
 		one.Location = strings.TrimRight(s.Location, "/") + "/" + strings.ReplaceAll(table, ".", "/")
 	}
 	return &one
 }
 
-// router names the table of each record. One goroutine uses it.
+// router determines the table of each record. It is not safe for concurrent use.
 type router struct {
 	settings *Settings
 	ledger   string
 	pattern  *tablename.Pattern
-	// last is the last valid name.
+	// last is the most recent valid name.
 	last state.MemberName
-	// mapper is asked only about the records that name no table.
+	// mapper is applied only to the records that do not produce a valid table name.
 	mapper sinks.Mapper
 	rows   sinks.Rows
 }
@@ -101,7 +106,8 @@ func (s *Settings) newRouter(mapper sinks.Mapper) (*router, error) {
 	return &router{settings: s, ledger: s.ledgerName(), pattern: pattern, mapper: mapper, rows: rows}, nil
 }
 
-// markDots keeps a record from choosing a namespace that the pattern does not provide for.
+// markDots replaces the dots in a placeholder's value with slashes, so that a record cannot choose
+// a namespace that the pattern does not specify.
 func markDots(value []byte) error {
 	if bytes.ContainsRune(value, '/') {
 		return errors.New("the table name would contain a slash; remove it in the table setting, for example with replace()")
@@ -114,7 +120,8 @@ func markDots(value []byte) error {
 	return nil
 }
 
-// route returns "" for a record that is refused or left out. Its errors are those of [sinks.Apply].
+// route returns the table of a record, or "" if the record is refused or filtered out. refused and
+// err have the same meaning as for [sinks.Apply].
 func (r *router) route(ctx context.Context, rec *record.Record) (_ state.MemberName, refused, err error) {
 	name, unnamed, err := r.pattern.Fetching(ctx, rec)
 	switch {
@@ -124,7 +131,8 @@ func (r *router) route(ctx context.Context, rec *record.Record) (_ state.MemberN
 		record.NoteLeftOut(ctx, rec)
 		return "", nil, nil
 	case unnamed == nil:
-		if unnamed = r.accept(name); unnamed == nil {
+		unnamed = r.accept(name)
+		if unnamed == nil {
 			return r.last, nil, nil
 		}
 	}
@@ -134,7 +142,7 @@ func (r *router) route(ctx context.Context, rec *record.Record) (_ state.MemberN
 	return "", unnamed, nil
 }
 
-// accept makes a valid name the last one.
+// accept validates a name, and stores it in r.last if it is valid.
 func (r *router) accept(name []byte) (refused error) {
 	if len(name) > 0 && string(name) == string(r.last) {
 		return nil

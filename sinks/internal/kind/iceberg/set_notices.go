@@ -29,7 +29,8 @@ func (s *TableSet) standingNotices() []notice.Notice {
 	return all
 }
 
-// standingNotices has only the reason if the table refuses all records.
+// standingNotices returns the member's notices. If the table refuses all records, it returns only
+// the reason for that.
 func (m *member) standingNotices() []notice.Notice {
 	if mismatch := m.mismatch.list(); mismatch != nil {
 		return mismatch
@@ -37,15 +38,17 @@ func (m *member) standingNotices() []notice.Notice {
 	return m.Sink.standingNotices()
 }
 
-// reviewNotices ends the lasting notices about tables that the ledger does not list, and compares those of
-// up to limit further tables with the catalog, in turn. A table that cannot be loaded keeps its notices.
+// reviewNotices ends the lasting notices about tables that the ledger does not list. It then checks
+// the notices of up to limit other tables against the catalog, in rotation. A table that cannot be
+// loaded keeps its notices.
 func (s *TableSet) reviewNotices(ctx context.Context, ledger *state.View, limit int) {
 	if len(s.notices.Lasting()) == 0 {
 		return
 	}
 	listed, err := ledger.MemberTopics()
 	if err != nil {
-		return // Watch and Deliver report a damaged ledger
+		// Watch and Deliver report a damaged ledger.
+		return
 	}
 	byTable := map[string]state.MemberName{}
 	for name := range listed {
@@ -67,10 +70,12 @@ func (s *TableSet) reviewNotices(ctx context.Context, ledger *state.View, limit 
 	visited := make([]*Sink, len(due))
 	for i, name := range due {
 		if visited[i], _, err = s.visit(name); err != nil {
-			return // the same settings have made the model
+			// This cannot happen, because the model was created from the same settings.
+			return
 		}
 	}
-	_ = eachTable(visited, func(_ int, one *Sink) error { // cannot fail
+	// The task never returns an error.
+	_ = eachTable(visited, func(_ int, one *Sink) error {
 		defer one.table.files.Close()
 		switch v, err := one.table.load(ctx); {
 		case err == nil:

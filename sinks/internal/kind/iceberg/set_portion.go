@@ -14,7 +14,7 @@ import (
 	"forebay/sinks/internal/kind/iceberg/state"
 )
 
-// portion is the records that one attempt has for one table, and what becomes of them.
+// portion contains the records that one attempt has for one table, and the result of writing them.
 type portion struct {
 	name   state.MemberName
 	topics []string
@@ -24,20 +24,23 @@ type portion struct {
 	tally  record.Tally
 
 	member *member
-	// expected is the lane's entry in the ledger, which records the shares of all batches from ledgerStart on.
+	// expected is the lane's entry for the table in the ledger. The ledger records the shares of
+	// ledgerStart and all later batches.
 	expected    state.Entry
 	ledgerStart uint64
-	// unfit refuses all records. Otherwise, refusals has those that the table cannot store.
+	// unfit, if it is not nil, is the reason for refusing all records. Otherwise, refusals lists
+	// the records that the table cannot store.
 	unfit    error
 	refusals []record.Refusal
-	// draft is nil unless the table's rows change. rows, share and loss belong to it.
+	// draft is nil unless the table's rows change. content, share and loss are valid only together
+	// with it.
 	draft   *draft.Draft
 	content content
 	share   state.Share
 	loss    *state.Loss
 }
 
-// write writes the data files, and creates or changes the table as they require.
+// write writes the data files, and creates or alters the table if the records require that.
 func (p *portion) write(ctx context.Context, b *record.Batch) error {
 	m := p.member
 	defer m.rows.Release()
@@ -55,7 +58,8 @@ func (p *portion) write(ctx context.Context, b *record.Batch) error {
 	return err
 }
 
-// create returns nil if no record needs the table. missing is the catalog's error.
+// create creates the table, or returns nil if no record needs it. missing is the catalog's error
+// for the missing table.
 func (p *portion) create(ctx context.Context, b *record.Batch, missing error) (_ *state.View, err error) {
 	m := p.member
 	if _, p.refusals, err = m.rows.Write(ctx, nil, b, nil); !errors.Is(err, datafile.ErrOutgrown) {
@@ -95,11 +99,16 @@ func (p *portion) writeTo(ctx context.Context, v *state.View, b *record.Batch) (
 	if err != nil {
 		return m.table.wrap(err)
 	}
-	p.share.Staged = &state.Staged{Manifest: manifest, Files: int32(len(p.draft.Data)), SchemaID: v.CurrentSchemaID, SpecID: v.DefaultSpecID}
+	p.share.Staged = &state.Staged{
+		Manifest: manifest,
+		Files:    int32(len(p.draft.Data)),
+		SchemaID: v.CurrentSchemaID,
+		SpecID:   v.DefaultSpecID,
+	}
 	return nil
 }
 
-// admit compares the table with the ledger, and chooses the share's number.
+// admit checks the table against the ledger, and chooses the share's serial number.
 func (p *portion) admit(v *state.View, batch record.BatchID) error {
 	m := p.member
 	m.lane.uuid = v.UUID
@@ -122,11 +131,14 @@ func (p *portion) admit(v *state.View, batch record.BatchID) error {
 	}
 	next := max(c.Mark.Next, p.expected.Next, batch.Seq) + 1
 	first := min(cmp.Or(p.expected.First, batch.Seq), batch.Seq)
-	p.share = state.Share{Name: p.name, Entry: state.Entry{UUID: v.UUID, Next: next, First: first, Topics: state.Union(p.expected.Topics, p.topics)}}
+	p.share = state.Share{
+		Name:  p.name,
+		Entry: state.Entry{UUID: v.UUID, Next: next, First: first, Topics: state.Union(p.expected.Topics, p.topics)},
+	}
 	return nil
 }
 
-// refuse adds a record of an unfit table to a list, unless the mapping leaves the record out.
+// refuse adds a record of an incompatible table to list, unless the mapping filters the record out.
 func (p *portion) refuse(ctx context.Context, rec *record.Record, list *sinks.Refusals) error {
 	if kept, err := p.member.rows.Keeps(ctx, rec); err != nil || !kept {
 		return err
@@ -134,7 +146,8 @@ func (p *portion) refuse(ctx context.Context, rec *record.Record, list *sinks.Re
 	return list.Add(rec, p.unfit)
 }
 
-// keepStaged protects the staged files from deletion, before an intent names them.
+// keepStaged protects the staged files from deletion. It must be called before an intent refers to
+// them.
 func (p *portion) keepStaged() stagedFiles {
 	files := stagedFiles{member: p.member, locations: []string{p.share.Staged.Manifest}}
 	for _, f := range p.draft.Data {
@@ -148,6 +161,7 @@ func (p *portion) close(ctx context.Context) {
 	if p.draft != nil {
 		p.content.close()
 		p.draft.Close(ctx)
-		p.draft, p.content = nil, nil
+		p.draft = nil
+		p.content = nil
 	}
 }

@@ -18,17 +18,17 @@ import (
 // ForgetsBatches implements [sinks.Forgetter].
 func (s *TableSet) ForgetsBatches() {}
 
-// Mode is that of [Sink].
+// Mode is the same as [Sink.Mode].
 func (s *TableSet) Mode() readback.Mode { return s.model.Mode() }
 
-// Deleter is that of [Sink].
+// Deleter is the same as [Sink.Deleter].
 func (s *TableSet) Deleter() sinks.RowDeleter { return s.model.Deleter() }
 
-// Keeps is that of [Sink].
+// Keeps is the same as [Sink.Keeps].
 func (s *TableSet) Keeps() string { return s.model.Keeps() }
 
-// FindRepeats implements a part of [sinks.RepeatFinder]. A ledger that was created again does not list
-// all tables, so any of them may have rows.
+// FindRepeats implements a part of [sinks.RepeatFinder]. It assumes that some table has rows,
+// because a ledger that was recreated does not list all tables.
 func (s *TableSet) FindRepeats(ctx context.Context, _ sinks.Redelivery) (sinks.Repeats, error) {
 	switch _, err := s.ledger.loadOwned(ctx); {
 	case err != nil:
@@ -55,7 +55,8 @@ func (s *TableSet) Removal(ctx context.Context, again sinks.Redelivery) (r sinks
 	}
 	names := slices.Sorted(maps.Keys(known))
 	removals := make([]sinks.Removal, len(names))
-	_ = eachTable(names, func(i int, name state.MemberName) error { // cannot fail
+	// The task never returns an error.
+	_ = eachTable(names, func(i int, name state.MemberName) error {
 		removals[i] = s.removalFrom(ctx, name, onlyTopics(again, known[name]))
 		return nil
 	})
@@ -84,7 +85,9 @@ func (s *TableSet) removalFrom(ctx context.Context, name state.MemberName, again
 
 func onlyTopics(again sinks.Redelivery, topics []string) sinks.Redelivery {
 	again.Topics = topics
-	again.Spans = slices.DeleteFunc(slices.Clone(again.Spans), func(s sinks.Span) bool { return !slices.Contains(topics, s.Topic) })
+	again.Spans = slices.DeleteFunc(slices.Clone(again.Spans), func(s sinks.Span) bool {
+		return !slices.Contains(topics, s.Topic)
+	})
 	return again
 }
 

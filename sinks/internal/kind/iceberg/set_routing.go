@@ -22,48 +22,54 @@ const (
 	bufferBytes = 32 << 20
 	// recordsPerCheck is the number of buffered records after which a read checks its context.
 	recordsPerCheck = 1024
-	// bufferedOverhead and headerOverhead are the memory of a buffered record and header, besides their bytes.
-	bufferedOverhead, headerOverhead = 160, 48
+	// bufferedOverhead and headerOverhead are the memory that a buffered record and each of its
+	// headers use in addition to their contents.
+	bufferedOverhead = 160
+	headerOverhead   = 48
 )
 
 var errOtherRecords = errors.New("two reads of the same batch returned different records; please report this as a bug")
 
-// routing knows the table of each record of a batch.
+// routing records the table of each record in a batch.
 type routing struct {
 	batch *record.Batch
-	// reading allows one read of the batch at a time.
+	// reading ensures that only one goroutine reads the batch at a time.
 	reading  sync.Mutex
 	portions []*portion
-	// runs has pairs of varints: an index of portions plus one, or 0 for none, and a number of records.
+	// runs is a run-length encoding of the records' tables, as pairs of varints. The first is an
+	// index into portions plus one, or 0 for no table. The second is the number of records.
 	runs []byte
-	// refusals has the records that name no table, and tally those that were left out.
+	// refusals lists the records that have no valid table, and tally counts those that were
+	// filtered out.
 	refusals sinks.Refusals
 	tally    record.Tally
 }
 
-// route reads a batch once.
+// route reads a batch once, to determine the table of each record.
 func route(ctx context.Context, b *record.Batch, names *router) (*routing, error) {
 	r := &routing{batch: b}
-	numbers, counted := map[state.MemberName]uint64{"": 0}, r.tally.Attach(ctx)
+	numbers := map[state.MemberName]uint64{"": 0}
+	counted := r.tally.Attach(ctx)
 	var current, length uint64
 	endRun := func() { r.runs = binary.AppendUvarint(binary.AppendUvarint(r.runs, current), length) }
 	err := b.Read(ctx, func(rec *record.Record) error {
 		name, refused, err := names.route(counted, rec)
+		if err != nil {
+			return err
+		}
 		number, known := numbers[name]
 		switch {
-		case err != nil:
-			return err
-		case known:
-		case len(r.portions) == maxTables:
+		case !known && len(r.portions) == maxTables:
 			refused = fmt.Errorf("one delivery can write to at most %d tables; check the table setting, or divide the topics among several sinks", maxTables)
-		default:
+		case !known:
 			r.portions = append(r.portions, &portion{name: name})
 			number = uint64(len(r.portions))
 			numbers[name] = number
 		}
 		if number != current {
 			endRun()
-			current, length = number, 0
+			current = number
+			length = 0
 		}
 		length++
 		if number > 0 {
@@ -85,7 +91,7 @@ func (p *portion) count(rec *record.Record) {
 	}
 }
 
-// read passes on each record with its portion, which is nil for a record without a table.
+// read calls each for every record with its portion, which is nil if the record has no table.
 func (r *routing) read(ctx context.Context, each func(*portion, *record.Record) error) error {
 	r.reading.Lock()
 	defer r.reading.Unlock()
@@ -108,13 +114,13 @@ func (r *routing) read(ctx context.Context, each func(*portion, *record.Record) 
 	})
 }
 
-// bufferedRecord is a copy of a record that has at most one row if it is superseded.
+// bufferedRecord is a copy of a record. If superseded is set, the record has at most one row.
 type bufferedRecord struct {
 	record.Record
 	superseded record.Superseded
 }
 
-// fill reads the records of some portions into memory.
+// fill reads the records of the given portions into memory.
 func (r *routing) fill(ctx context.Context, group []*portion) error {
 	for _, p := range group {
 		p.buffer = []bufferedRecord{}
@@ -125,7 +131,10 @@ func (r *routing) fill(ctx context.Context, group []*portion) error {
 		}
 		at, _ := slices.BinarySearch(p.topics, rec.Topic)
 		own := bufferedRecord{Record: *rec}
-		own.Topic, own.Key, own.Value, own.Headers = p.topics[at], bytes.Clone(rec.Key), bytes.Clone(rec.Value), slices.Clone(rec.Headers)
+		own.Topic = p.topics[at]
+		own.Key = bytes.Clone(rec.Key)
+		own.Value = bytes.Clone(rec.Value)
+		own.Headers = slices.Clone(rec.Headers)
 		for i, h := range own.Headers {
 			own.Headers[i] = record.Header{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)}
 		}
@@ -137,10 +146,19 @@ func (r *routing) fill(ctx context.Context, group []*portion) error {
 	})
 }
 
-// batchOf returns a portion's records. They come from its buffer as long as it has one.
+// batchOf returns a batch with a portion's records. The batch reads from the portion's buffer while
+// there is one, and otherwise from the original batch.
 func (r *routing) batchOf(p *portion) *record.Batch {
-	b := &record.Batch{ID: r.batch.ID, Gateway: r.batch.Gateway, LogID: r.batch.LogID, Term: r.batch.Term, CutAt: r.batch.CutAt}
-	var current bufferedRecord // a copy, because a table's mapper keeps its last record, and would keep the whole buffer
+	b := &record.Batch{
+		ID:      r.batch.ID,
+		Gateway: r.batch.Gateway,
+		LogID:   r.batch.LogID,
+		Term:    r.batch.Term,
+		CutAt:   r.batch.CutAt,
+	}
+	// current is a copy, because a table's mapper retains its last record, and a pointer into the
+	// buffer would retain the whole buffer.
+	var current bufferedRecord
 	if r.batch.Superseded != nil {
 		b.Superseded = func(row int) record.Superseded {
 			if p.buffer != nil {
@@ -174,7 +192,8 @@ func (r *routing) batchOf(p *portion) *record.Batch {
 	return b
 }
 
-// groupByMemory divides portions into groups that fit in memory, and those that must be read from the batch.
+// groupByMemory divides portions into groups that each fit within limit. It returns a portion that
+// exceeds limit in large, because its records must be read from the batch.
 func groupByMemory(portions []*portion, limit int64) (buffered [][]*portion, large []*portion) {
 	room := int64(0)
 	for _, p := range portions {
@@ -183,7 +202,8 @@ func groupByMemory(portions []*portion, limit int64) (buffered [][]*portion, lar
 			large = append(large, p)
 			continue
 		case p.bytes > room:
-			buffered, room = append(buffered, nil), limit
+			buffered = append(buffered, nil)
+			room = limit
 		}
 		buffered[len(buffered)-1] = append(buffered[len(buffered)-1], p)
 		room -= p.bytes
@@ -191,7 +211,7 @@ func groupByMemory(portions []*portion, limit int64) (buffered [][]*portion, lar
 	return buffered, large
 }
 
-// allRefusals returns those of all tables in the order of the batch.
+// allRefusals returns the refusals of all tables, in the order of the batch.
 func (r *routing) allRefusals(ctx context.Context) ([]record.Refusal, error) {
 	reasons := map[record.RecordID]string{}
 	add := func(list []record.Refusal) {
@@ -212,7 +232,8 @@ func (r *routing) allRefusals(ctx context.Context) ([]record.Refusal, error) {
 		if p != nil && p.unfit != nil {
 			return p.refuse(counted, rec, &all)
 		}
-		if reason, refused := reasons[record.RecordID{Topic: rec.Topic, Partition: rec.Partition, Offset: rec.Offset}]; refused {
+		id := record.RecordID{Topic: rec.Topic, Partition: rec.Partition, Offset: rec.Offset}
+		if reason, refused := reasons[id]; refused {
 			return all.Add(rec, errors.New(reason))
 		}
 		return nil
@@ -220,16 +241,18 @@ func (r *routing) allRefusals(ctx context.Context) ([]record.Refusal, error) {
 	return all.List(), err
 }
 
-// reportCounts passes on what the mappers have noted for the whole batch.
+// reportCounts reports the counts and findings of all tables for the batch as a whole.
 func (r *routing) reportCounts(ctx context.Context) {
 	leftOut := r.tally.LeftOut()
 	for _, p := range r.portions {
-		if p.unfit != nil { // its records were counted when they were refused
+		// The records of such a table were counted when they were refused.
+		if p.unfit != nil {
 			continue
 		}
 		leftOut += p.tally.LeftOut()
 		found := p.tally.Findings()
-		found.Table = nil // it would be taken for the sink's only table
+		// The columns would be mistaken for those of the sink's only table.
+		found.Table = nil
 		record.NoteFindings(ctx, &found)
 	}
 	record.AddLeftOut(ctx, leftOut)

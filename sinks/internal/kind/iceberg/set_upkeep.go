@@ -17,19 +17,23 @@ import (
 )
 
 const (
-	// tablesPerWatch is the number of members that one idle check looks at, in turn.
+	// tablesPerWatch is the number of members that one idle check examines. The checks rotate
+	// through all members.
 	tablesPerWatch = 4
-	// A lane forgets a member after keepMemberFor without records. Its small files have been merged by then.
+	// keepMemberFor is how long a lane keeps a member that receives no records. The member's small
+	// files have been merged by then.
 	keepMemberFor = 2 * mergeplan.QuietAfter
 )
 
-// Advanced notes the cursor for the next commit, and merges small files of the tables just written.
+// Advanced records the cursor for the next commit, and merges the small files of the tables that
+// were just written.
 func (s *TableSet) Advanced(ctx context.Context, next, _ record.BatchID) error {
 	if s.lane == nil {
 		return sinks.ErrNotOpen
 	}
 	s.lane.id.Next = next
-	written, lastStart := s.written, time.Now().Add(maxCompactTime/beginShare)
+	written := s.written
+	lastStart := time.Now().Add(maxCompactTime / beginShare)
 	s.written = nil
 	for _, i := range rand.Perm(len(written)) {
 		m := written[i]
@@ -44,7 +48,7 @@ func (s *TableSet) Advanced(ctx context.Context, next, _ record.BatchID) error {
 	return nil
 }
 
-// Watch checks the ledger and a few members, whose small files it also merges.
+// Watch checks the ledger and a few members, and merges the small files of those members.
 func (s *TableSet) Watch(ctx context.Context) error {
 	if s.lane == nil {
 		return sinks.ErrNotOpen
@@ -76,14 +80,17 @@ func (s *TableSet) Watch(ctx context.Context) error {
 	return nil
 }
 
-// nextInRotation returns up to limit of some sorted names, beginning after last and wrapping around.
+// nextInRotation returns up to limit of the sorted names, starting after last and wrapping around.
 func nextInRotation(names []state.MemberName, last state.MemberName, limit int) []state.MemberName {
 	after, _ := slices.BinarySearch(names, last+"\x00")
 	return slices.Concat(names[after:], names[:after])[:min(len(names), limit)]
 }
 
-// watchMember ignores a dropped table, which may be obsolete, and one that only refuses its own records.
-func (s *TableSet) watchMember(ctx context.Context, ledger *state.View, name state.MemberName, expected state.Entry) error {
+// watchMember checks one member for lost rows. It ignores a dropped table, which may be obsolete,
+// and an incompatible table, which affects only its own records.
+func (s *TableSet) watchMember(
+	ctx context.Context, ledger *state.View, name state.MemberName, expected state.Entry,
+) error {
 	one, isMember, err := s.visit(name)
 	if err != nil {
 		return err
@@ -96,7 +103,9 @@ func (s *TableSet) watchMember(ctx context.Context, ledger *state.View, name sta
 	case err != nil:
 		return err
 	}
-	if lost := expected.LossIn(v, s.lane.id.Lane); lost != nil && !s.ledger.isInDoubt() { // or the mark may be outdated
+	// While a commit to the ledger is in doubt, the mark that this update would store may be
+	// outdated.
+	if lost := expected.LossIn(v, s.lane.id.Lane); lost != nil && !s.ledger.isInDoubt() {
 		_, err = s.updateLedger(ctx, ledger, s.lane, func(c *state.Change) {
 			c.RecordShares([]state.Share{{Name: name, Entry: expected.ExcusedFrom(lost.From)}})
 			c.ReportLoss(ledger, name, *lost)
@@ -110,7 +119,8 @@ func (s *TableSet) watchMember(ctx context.Context, ledger *state.View, name sta
 	return err
 }
 
-// dropIdleMembers keeps a member with a standing notice, but not its caches.
+// dropIdleMembers forgets the members that have received no records for a while. A member with a
+// standing notice is kept, but its caches are freed.
 func (s *TableSet) dropIdleMembers() {
 	s.dropMembers(func(m *member) bool {
 		if time.Since(m.usedAt) < keepMemberFor {
@@ -132,5 +142,6 @@ func (s *TableSet) dropMembers(drops func(*member) bool) {
 		}
 	}
 	s.mu.Unlock()
-	_ = eachTable(dropped, func(_ int, m *member) error { return m.Close() }) // cannot fail
+	// Close never returns an error.
+	_ = eachTable(dropped, func(_ int, m *member) error { return m.Close() })
 }

@@ -1,15 +1,14 @@
-// Package iceberg implements the sink that appends or upserts rows into Apache Iceberg tables,
-// with exactly-once delivery. A [Sink] writes one table, and a [TableSet] one for each name that a
-// pattern gives.
+// Package iceberg implements the sink that appends or upserts rows into Apache Iceberg tables, with
+// exactly-once delivery. A [Sink] writes one table, and a [TableSet] writes a table for each name
+// that a pattern produces.
 //
 // Each lane commits independently. A single commit adds a batch's data files and advances the
 // lane's mark, which records the batches that the table contains. The commit succeeds only if the
 // table's main branch is still at the snapshot that the lane last saw, so other programs may write
-// to the table, compact it and expire its snapshots concurrently. DESIGN.md describes the stored
-// values, and explains why a crash at any step is safe.
+// to the table, compact it and expire its snapshots concurrently.
 //
-// Package datafile writes the rows, package catalog communicates with the catalog, and package
-// warehouse accesses the storage.
+// This package contains the settings and the commit protocols. DESIGN.md lists the subpackages,
+// describes the stored values, and explains why a crash at any step is safe.
 package iceberg
 
 import (
@@ -30,7 +29,7 @@ import (
 	"forebay/sinks/internal/mapped"
 )
 
-// Sink delivers one lane into a table. Package sinks has the rules for calling it.
+// Sink delivers one lane to one table. Package sinks defines the rules for calling it.
 type Sink struct {
 	settings *Settings
 	env      sinks.Env
@@ -39,14 +38,14 @@ type Sink struct {
 	mapping  mapped.Mapping
 	// notices is shared by the members of a [TableSet].
 	notices *notice.Set
-	// These fields serve upserts. runInterval is the time between two runs of a lane.
+	// These fields are used only by upserts. runInterval is the time between two runs of a lane.
 	passBytes   int
 	filters     *upsert.Filters
 	runInterval time.Duration
 	slowScan    condition
 	// lane is nil unless the sink is open.
 	lane *lane
-	// compactor merges files if the settings ask for that.
+	// compactor merges small files if the settings enable that.
 	compactor compactor
 }
 
@@ -73,8 +72,8 @@ func (s *Sink) Warnings() []string {
 	return slices.Concat(s.rows.Warnings(), s.settings.serviceWarnings(), s.settings.copyWarnings())
 }
 
-// Open makes the table if need be, and claims it. Its snapshot shuts out every earlier commit of
-// the lane that is still on its way.
+// Open creates the table if necessary, and claims it. The snapshot that Open commits fences out
+// every earlier commit of the lane that is still in flight.
 func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	if s.lane != nil {
 		return errors.New("the sink is already open")
@@ -94,7 +93,8 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 		l.held = c.Mark.Next
 		return c, s.table.wrap(cmp.Or(err, s.checkAppends(v)))
 	}
-	if _, err := admit(v); err != nil { // another's table keeps its columns
+	// Check the owner first, so that the columns of another sink's table are never changed.
+	if _, err := admit(v); err != nil {
 		return err
 	}
 	if v, err = s.claimKey(ctx, v); err != nil {
@@ -109,11 +109,13 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	s.notices.End(func(n notice.Lasting) bool { return n.Subject.Table != s.table.name })
 	s.importNotices(v, id.Lane)
 	s.rows.ReviewNotices(v.Shape())
-	s.lane, l.markedAt = l, time.Now()
+	s.lane = l
+	l.markedAt = time.Now()
 	return nil
 }
 
-// create makes the table if that hides no loss. missing is the catalog's error.
+// create creates the table, unless that would hide the loss of delivered rows. missing is the
+// catalog's error for the missing table.
 func (s *Sink) create(ctx context.Context, l *lane, missing error) (*state.View, error) {
 	if err := l.mayClaim("the table does not exist in the catalog"); err != nil {
 		return nil, s.table.wrap(err)
@@ -128,7 +130,8 @@ func (s *Sink) create(ctx context.Context, l *lane, missing error) (*state.View,
 	return s.table.create(ctx, want, s.settings)
 }
 
-// grow tries once to give the table the columns of the settings, and of b unless that is nil.
+// grow makes one attempt to add the columns that the settings require, and those that b requires
+// unless b is nil.
 func (s *Sink) grow(ctx context.Context, v *state.View, b *record.Batch) (*state.View, error) {
 	want, err := s.rows.Plan(ctx, v.Shape(), b)
 	if err != nil || want == nil {
@@ -139,7 +142,8 @@ func (s *Sink) grow(ctx context.Context, v *state.View, b *record.Batch) (*state
 
 // Close implements [sinks.Sink].
 func (s *Sink) Close() error {
-	s.lane, s.compactor.hasNoJournal = nil, false
+	s.lane = nil
+	s.compactor.hasNoJournal = false
 	s.table.files.DropCache()
 	s.filters.Release()
 	s.table.close()

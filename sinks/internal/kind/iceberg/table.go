@@ -19,10 +19,11 @@ import (
 	"forebay/sinks/internal/kind/iceberg/tablefile"
 )
 
-// recountEvery is how often a lane that commits nothing counts the snapshots of a crowded table.
+// recountEvery is how often a lane that does not commit recounts the snapshots of a table that has
+// too many.
 const recountEvery = 5 * time.Minute
 
-// client is a [catalog.Client].
+// client accesses one table in the catalog. [catalog.Client] implements it.
 type client interface {
 	LoadTable(ctx context.Context) (*catalog.Metadata, error)
 	LoadHeads(ctx context.Context) (*catalog.Metadata, error)
@@ -31,7 +32,7 @@ type client interface {
 	Close()
 }
 
-// table reads and changes the table. It knows nothing of batches.
+// table loads a table from the catalog and commits to it. It does not deal with batches.
 type table struct {
 	name    string
 	catalog client
@@ -42,21 +43,24 @@ type table struct {
 
 	service catalog.Service
 
-	// oversized is as of when all snapshots were counted.
+	// oversized and uncleaned hold the results of growthNotice and cleanupNotice. oversized was
+	// last updated at the time counted, when all snapshots were loaded.
 	oversized, uncleaned condition
 	counted              atomic.Pointer[time.Time]
 	warnSnapshots        int
-	// heads counts the snapshots in the last answer to LoadHeads. Some catalogs send them all.
+	// heads counts the snapshots in the last response to LoadHeads. Some catalogs return all
+	// snapshots.
 	heads atomic.Int64
-	// last is the newest view that was read from all snapshots, or nil.
+	// last is the newest view that was read from metadata with all snapshots, or nil.
 	last atomic.Pointer[state.View]
-	// hasCommitInDoubt is true if a commit of ours may still be applied. The next snapshot rules that out.
+	// hasCommitInDoubt is true if one of the lane's commits may still be applied. The lane's next
+	// snapshot rules that out.
 	hasCommitInDoubt bool
 	offers           draft.Offers
 	expiry           expiry.Expirer
 }
 
-// load returns the table as it is now. It fetches the older snapshots only if they matter.
+// load returns the table's current state. It fetches the older snapshots only if they are needed.
 func (t *table) load(ctx context.Context) (*state.View, error) {
 	m, err := t.catalog.LoadHeads(ctx)
 	if err != nil {
@@ -68,8 +72,12 @@ func (t *table) load(ctx context.Context) (*state.View, error) {
 	}
 	recount := t.oversized.Load() != nil && time.Since(*t.counted.Load()) >= recountEvery
 	v, err := t.viewOf(m)
-	if err != nil || !v.HasOwner() || (v.HasMarks(v.Main()) && len(v.Undone) == 0 && !recount) {
+	if err != nil || !v.HasOwner() {
 		return v, err
+	}
+	mainAgrees := v.HasMarks(v.Main()) && len(v.Undone) == 0
+	if mainAgrees && !recount {
+		return v, nil
 	}
 	if m, err = t.catalog.LoadTable(ctx); err != nil {
 		return nil, err
@@ -78,12 +86,17 @@ func (t *table) load(ctx context.Context) (*state.View, error) {
 }
 
 func unchanged(a, b *catalog.Metadata) bool {
-	return a.UUID == b.UUID && a.LastUpdatedMS == b.LastUpdatedMS && a.LastSequenceNumber == b.LastSequenceNumber &&
-		a.FormatVersion == b.FormatVersion && a.CurrentSchemaID == b.CurrentSchemaID && a.DefaultSpecID == b.DefaultSpecID &&
-		len(a.Refs) > 0 && maps.Equal(a.Refs, b.Refs) && maps.Equal(a.Properties, b.Properties)
+	sameCommit := a.LastUpdatedMS == b.LastUpdatedMS && a.LastSequenceNumber == b.LastSequenceNumber
+	sameTable := a.UUID == b.UUID && a.FormatVersion == b.FormatVersion
+	sameShape := a.CurrentSchemaID == b.CurrentSchemaID && a.DefaultSpecID == b.DefaultSpecID
+	if !sameTable || !sameCommit || !sameShape {
+		return false
+	}
+	return len(a.Refs) > 0 && maps.Equal(a.Refs, b.Refs) && maps.Equal(a.Properties, b.Properties)
 }
 
-// viewOfAll is read for metadata with all snapshots.
+// viewOfAll is like viewOf for metadata that has all snapshots. It also caches the view, and
+// updates the notice about the size of the metadata.
 func (t *table) viewOfAll(m *catalog.Metadata) (*state.View, error) {
 	t.counted.Store(new(time.Now()))
 	t.oversized.Store(t.growthNotice(m))
@@ -92,7 +105,8 @@ func (t *table) viewOfAll(m *catalog.Metadata) (*state.View, error) {
 	return v, err
 }
 
-// viewOf makes a view. Of the snapshots, which can take megabytes, it keeps only main's.
+// viewOf interprets the metadata. It then removes all snapshots except main from m, because they
+// can use megabytes of memory.
 func (t *table) viewOf(m *catalog.Metadata) (*state.View, error) {
 	if m.FormatVersion != state.TableFormat {
 		advice := "use a table that was created with 'format-version' = '2'"
@@ -112,7 +126,7 @@ func (t *table) viewOf(m *catalog.Metadata) (*state.View, error) {
 	return v, nil
 }
 
-// loadOwned is load with ErrAbsent for a table that is missing or has no owner.
+// loadOwned is like load, but returns [sinks.ErrAbsent] if the table is missing or has no owner.
 func (t *table) loadOwned(ctx context.Context) (*state.View, error) {
 	v, err := t.load(ctx)
 	switch {
@@ -124,7 +138,8 @@ func (t *table) loadOwned(ctx context.Context) (*state.View, error) {
 	return v, err
 }
 
-// wrap names the table in an error, which may be nil. The catalog's errors name it already.
+// wrap adds the table's name to an error, and returns nil for nil. Errors from the catalog already
+// include the name.
 func (t *table) wrap(err error) error {
 	if err == nil {
 		return nil

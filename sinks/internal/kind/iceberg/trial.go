@@ -13,12 +13,12 @@ import (
 
 // trial is the [readback.Trial] of an upsert.
 type trial struct {
-	// own is never opened.
+	// own is a separate Sink that only the trial uses. It is never opened.
 	own  *Sink
 	rows *datafile.Trial
 }
 
-// Trial lets a rewind follow the keys of an upsert.
+// Trial returns a dry run of the sink's upserts, which a rewind uses to follow their keys.
 func (s *Sink) Trial(ctx context.Context) (readback.Trial, error) {
 	if !s.settings.Upserts() {
 		return nil, errors.ErrUnsupported
@@ -27,7 +27,8 @@ func (s *Sink) Trial(ctx context.Context) (readback.Trial, error) {
 	if clone := mapping.Cloner(env.Mapper); clone != nil {
 		env.Mapper = clone()
 	}
-	env.Logger = nil // what it plans does not happen
+	// The changes that the trial plans are never made, so they must not be logged.
+	env.Logger = nil
 	own, err := s.settings.New(env)
 	if err != nil {
 		return nil, err
@@ -35,7 +36,7 @@ func (s *Sink) Trial(ctx context.Context) (readback.Trial, error) {
 	return own.(*Sink).ownTrial(ctx)
 }
 
-// ownTrial takes the sink for itself.
+// ownTrial returns a trial that takes ownership of s.
 func (s *Sink) ownTrial(ctx context.Context) (readback.Trial, error) {
 	t := &trial{own: s}
 	if err := t.begin(ctx); err != nil {

@@ -1,3 +1,12 @@
+// Package draft writes the files of one commit to an Iceberg table: data files, position delete
+// files, manifests and the manifest list. It builds the snapshot, but the caller sends the commit.
+//
+// A [Draft] deletes its files when it is closed, unless a snapshot may reference them. The caller
+// must therefore pass the draft to [Offers.Add] before it sends a commit, because even a commit
+// that returns an error may still be applied.
+//
+// Several goroutines may write the data files and edits of a draft concurrently. Everything else
+// must be called from one goroutine at a time.
 package draft
 
 import (
@@ -25,11 +34,12 @@ import (
 	"forebay/sinks/internal/kind/iceberg/warehouse"
 )
 
-// UndoTimeout bounds the removal of one unused file, and that of all once the attempt's context
-// has ended. What stays is an orphan.
+// UndoTimeout bounds the deletion of one unused file. Once the attempt's context has ended, it also
+// bounds the deletion of all of them. Files that are not deleted remain as orphans.
 const UndoTimeout = 2 * time.Second
 
-// backgroundBytes is the size up to which a batch's file is sent while the next one is written.
+// backgroundBytes is the size up to which a batch's file is uploaded in the background, while the
+// next file is being written.
 const backgroundBytes = 1 << 20
 
 // Table is the table to which a draft belongs.
@@ -39,40 +49,43 @@ type Table struct {
 	Logger *slog.Logger
 }
 
-// Draft holds the files of one attempt, and knows which of them no snapshot can have.
+// Draft holds the files of one attempt, and tracks which of them no snapshot can reference.
 type Draft struct {
 	table Table
 	// token makes the names of the files unique.
 	token string
-	// IsFence asks for a snapshot even without data.
+	// IsFence requests a snapshot even if the draft changes no file.
 	IsFence bool
-	// Data was written for the schema and spec of base.
+	// Data lists the new data files, which were written for the schema and spec of Base.
 	Data []iceberg.DataFile
 	Base *state.View
-	// Edits has at most one for each data file. A decision may set it and data anew at each try.
+	// Edits has at most one edit for each data file. The caller may replace Edits and Data before
+	// each snapshot.
 	Edits []Edit
-	// IsCompaction promises that the edits change no row.
+	// IsCompaction declares that the edits do not change any row.
 	IsCompaction bool
-	// AdmitRow is asked before a large row of some bytes is rewritten. It may be nil.
+	// AdmitRow, if it is not nil, is called with the size of each large row before the row is
+	// rewritten. An error stops the rewrite.
 	AdmitRow func(bytes int64) error
 
-	// A try after a conflict uses these again.
+	// A retry after a conflict reuses the snapshot ID and the manifests that were already written.
 	snapshotID int64
 	written    map[string]iceberg.ManifestFile
-	// list and manifests are the locations of those that the newest snapshot adds.
+	// list and manifests are the locations of the metadata files that the newest snapshot adds.
 	list      string
 	manifests []string
-	// numbered counts the metadata files, and created the others.
+	// numbered counts the metadata files, and created counts the data and delete files.
 	numbered, created int
 
 	// mu guards created, open and unused while several data files are written or closed.
 	mu sync.Mutex
-	// closing has the small files of a batch that are being closed. closeFailed is set by the first error.
+	// closing tracks the small files that are being closed in the background. closeFailed is set
+	// when one of them fails.
 	closing     *errgroup.Group
 	closeFailed atomic.Bool
-	// open has the data files that are not closed yet.
+	// open contains the data files that have not been closed yet.
 	open map[*dataStream]bool
-	// unused has the locations that close deletes.
+	// unused contains the locations that Close deletes.
 	unused map[string]bool
 }
 
@@ -84,7 +97,8 @@ func New(t Table, base *state.View) *Draft {
 	}
 }
 
-// BatchCreator returns the function that makes the data files of a batch. They are whole only after flush.
+// BatchCreator returns the function that creates the data files of a batch. The files are complete
+// only after [Draft.Flush].
 func (d *Draft) BatchCreator(ctx context.Context, id record.BatchID) output.Create {
 	return func(folder string, _ int) (io.WriteCloser, string, error) {
 		f, err := d.create(ctx, fmt.Sprintf("batch-%d-%020d", id.Lane, id.Seq), folder)
@@ -105,7 +119,7 @@ func (d *Draft) creatorOf(ctx context.Context, prefix string) output.Create {
 	}
 }
 
-// locationOf names the data file with a number.
+// locationOf returns the location of the data file with the given number.
 func (d *Draft) locationOf(prefix, folder string, number int) string {
 	return d.Base.Folder("data") + path.Join(folder, fmt.Sprintf("%s-%s-%05d.parquet", prefix, d.token, number))
 }
@@ -120,20 +134,23 @@ func (d *Draft) create(ctx context.Context, prefix, folder string) (_ *dataStrea
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.open[f], d.unused[f.location] = true, true
+	d.open[f] = true
+	d.unused[f.location] = true
 	return f, nil
 }
 
-// Flush waits until the closed files of a batch are whole.
+// Flush waits until all closed files of a batch are complete.
 func (d *Draft) Flush() error {
 	closing := d.closing
-	if d.closing = nil; closing == nil {
+	d.closing = nil
+	if closing == nil {
 		return nil
 	}
 	return closing.Wait()
 }
 
-// batchFile is a data file of a batch, which may have one for each of a thousand partitions.
+// batchFile is a data file of a batch. A small one is closed in the background, because a batch may
+// have a file for each of a thousand partitions.
 type batchFile struct{ *dataStream }
 
 func (f batchFile) Close() error {
@@ -210,6 +227,7 @@ func (d *Draft) Discard(locations ...string) {
 	}
 }
 
+// ChangesFiles reports whether the draft adds or removes any file.
 func (d *Draft) ChangesFiles() bool { return len(d.Data) > 0 || len(d.Edits) > 0 }
 
 // added returns the data files and the delete files that the next snapshot adds.
@@ -221,7 +239,7 @@ func (d *Draft) added() []iceberg.DataFile {
 	return all
 }
 
-// removed returns those that it removes, by location.
+// removed returns the files that the next snapshot removes, by location.
 func (d *Draft) removed() map[string]*tablefile.File {
 	all := map[string]*tablefile.File{}
 	for _, e := range d.Edits {
@@ -232,7 +250,7 @@ func (d *Draft) removed() map[string]*tablefile.File {
 	return all
 }
 
-// locations lists what the newest snapshot adds to the storage.
+// locations lists all files that the newest snapshot adds to the storage.
 func (d *Draft) locations() []string {
 	locations := append([]string{d.list}, d.manifests...)
 	for _, f := range d.added() {
@@ -241,9 +259,10 @@ func (d *Draft) locations() []string {
 	return locations
 }
 
-// Close deletes the files that no snapshot can have, even if ctx has ended.
+// Close deletes the files that no snapshot can reference, even if ctx has ended.
 func (d *Draft) Close(ctx context.Context) {
-	_ = d.Flush() // the files are deleted anyway
+	// An error does not matter, because the files are about to be deleted.
+	_ = d.Flush()
 	start := time.Now()
 	var aborts sync.WaitGroup
 	for f := range d.open {
@@ -255,12 +274,14 @@ func (d *Draft) Close(ctx context.Context) {
 		err := d.table.Files.Delete(one, location)
 		cancel()
 		if err != nil || (ctx.Err() != nil && time.Since(start) >= UndoTimeout) {
-			return // no reader sees the rest
+			// The remaining files become orphans, which no reader sees.
+			return
 		}
 	}
 }
 
-// dataStream marks a file's errors as private if they may name a partition, which quotes records.
+// dataStream is an open data file. It marks its errors as private if they may name a partition,
+// because a partition's name contains the data of records.
 type dataStream struct {
 	draft    *Draft
 	file     warehouse.File

@@ -16,25 +16,27 @@ import (
 	"forebay/sinks/parquet"
 )
 
-// ErrStale ends a commit that would bring rows back, or double them.
+// ErrStale aborts a commit that would restore deleted rows or duplicate rows.
 var ErrStale = errors.New("another writer changed the same files concurrently")
 
-// Edit replaces some files of the table by others. Both may be data files or delete files.
+// Edit replaces some files of the table with others. Both may be data files or delete files.
 type Edit struct {
 	added   []iceberg.DataFile
 	Removed []*tablefile.File
-	// Basis has the data files from which it was made, with the columns of base.
+	// Basis lists the data files from which the edit was derived. They were read with the columns
+	// of Base.
 	Basis []*tablefile.DataFile
 	Base  *state.View
 }
 
-// IsValidFor tells whether the edit is still right for a view and its files.
+// IsValidFor reports whether the edit can still be applied to a view, whose files are listed in in.
 func (e Edit) IsValidFor(v *state.View, in *tablefile.Inventory) bool {
 	changed := func(f *tablefile.DataFile) bool { return !in.HasUnchanged(f) }
 	return v.AcceptsFilesOf(e.Base) && !slices.ContainsFunc(e.Basis, changed)
 }
 
-// WriteDeletes writes one delete file with all deleted positions of a data file.
+// WriteDeletes returns an edit that replaces a data file's own delete files with a single file,
+// which contains all of its deleted positions.
 func (d *Draft) WriteDeletes(ctx context.Context, v *state.View, f *tablefile.DataFile) (Edit, error) {
 	e := Edit{Removed: f.OwnDeletes(), Basis: []*tablefile.DataFile{f}, Base: v}
 	shape, err := v.ShapeWithSpec(f.Partition.ID.Spec)
@@ -44,7 +46,12 @@ func (d *Draft) WriteDeletes(ctx context.Context, v *state.View, f *tablefile.Da
 	if err := d.table.Files.ReadDeletes(ctx, f); err != nil || f.DeletedRows == 0 {
 		return e, err
 	}
-	rows := output.Deletes{Target: f.Location, Spec: shape.Spec, Partition: f.Partition.Partition, Positions: f.DeletedPositions}
+	rows := output.Deletes{
+		Target:    f.Location,
+		Spec:      shape.Spec,
+		Partition: f.Partition.Partition,
+		Positions: f.DeletedPositions,
+	}
 	written, err := output.WriteDeletes(rows, output.Compression(shape.Properties), d.creatorOf(ctx, "deletes"))
 	if err != nil {
 		return e, fmt.Errorf("writing a delete file: %w", err)
@@ -55,8 +62,11 @@ func (d *Draft) WriteDeletes(ctx context.Context, v *state.View, f *tablefile.Da
 
 func mergedPrefix(lane uint32) string { return fmt.Sprint("merged-", lane) }
 
-// Rewrite copies the rows that are not deleted from some files of one partition into one file.
-func (d *Draft) Rewrite(ctx context.Context, v *state.View, w *datafile.Writer, lane uint32, files ...*tablefile.DataFile) (Edit, error) {
+// Rewrite returns an edit that replaces data files of one partition with a single file, which
+// contains their rows that are not deleted.
+func (d *Draft) Rewrite(
+	ctx context.Context, v *state.View, w *datafile.Writer, lane uint32, files ...*tablefile.DataFile,
+) (Edit, error) {
 	e := Edit{Basis: files, Base: v}
 	place := files[0].Partition
 	shape, err := v.ShapeWithSpec(place.ID.Spec)

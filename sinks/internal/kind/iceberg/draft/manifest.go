@@ -14,14 +14,14 @@ import (
 	"forebay/sinks/internal/kind/iceberg/tablefile"
 )
 
-// These begin the names of the sink's manifests. Those with delete files or with deleted entries
-// have editPrefix, because version 0.4 would try to merge them.
+// These prefixes begin the names of the sink's manifests. A manifest with delete files or deleted
+// entries has editPrefix, because version 0.4 would otherwise try to merge it.
 const (
 	ManifestPrefix = "forebay-"
 	editPrefix     = "forebay_edit-"
 )
 
-// manifestKind is what all entries of a manifest share.
+// manifestKind is what all entries of a manifest have in common.
 type manifestKind struct {
 	content iceberg.ManifestContent
 	spec    int32
@@ -38,17 +38,19 @@ func kindOfFile(f iceberg.DataFile) manifestKind {
 	return manifestKind{iceberg.ManifestContentDeletes, f.SpecID()}
 }
 
-// manifestPlan says what a new manifest holds.
+// manifestPlan describes the contents of a new manifest.
 type manifestPlan struct {
 	kind manifestKind
-	// added gets its sequence number from the list, so the manifest serves every try.
+	// added lists new files. They inherit their sequence number from the manifest list, so a retry
+	// can reuse the manifest.
 	added []iceberg.DataFile
-	// The live entries of sources are copied. Those in removed, which is sorted, become deleted ones.
+	// The live entries of sources are copied. The entries whose locations are in removed, which is
+	// sorted, are marked as deleted.
 	sources []iceberg.ManifestFile
 	removed []string
 }
 
-// key is equal for plans that give the same manifest.
+// key returns a string that is equal for plans that produce the same manifest.
 func (p *manifestPlan) key() string {
 	var locations []string
 	for _, f := range p.added {
@@ -67,10 +69,12 @@ func (p *manifestPlan) prefix() string {
 	return editPrefix
 }
 
-// manifest returns a manifest for the newest snapshot. An earlier try may have written it.
+// manifest adds a manifest to the newest snapshot. It writes the manifest unless an earlier
+// snapshot of the draft has already done so.
 func (d *Draft) manifest(ctx context.Context, v *state.View, p *manifestPlan) (m iceberg.ManifestFile, err error) {
 	key := p.key()
-	if m = d.written[key]; m == nil {
+	m = d.written[key]
+	if m == nil {
 		if m, err = d.writeManifest(ctx, v, p); err != nil {
 			return nil, fmt.Errorf("creating a manifest: %w", err)
 		}
@@ -90,7 +94,8 @@ func (d *Draft) writeManifest(ctx context.Context, v *state.View, p *manifestPla
 		return nil, err
 	}
 	var content bytes.Buffer
-	w, err := iceberg.NewManifestWriter(state.TableFormat, &content, partition.ManifestSpec(shape.Spec), schema, d.snapshotID,
+	spec := partition.ManifestSpec(shape.Spec)
+	w, err := iceberg.NewManifestWriter(state.TableFormat, &content, spec, schema, d.snapshotID,
 		iceberg.WithManifestWriterContent(p.kind.content))
 	if err != nil {
 		return nil, err
@@ -109,8 +114,8 @@ func (d *Draft) writeManifest(ctx context.Context, v *state.View, p *manifestPla
 	return WithEmptyBounds(m), nil
 }
 
-// schemaFor returns the newest schema with all columns of a spec. The library would store null as
-// the partition of a column that has been dropped.
+// schemaFor returns the newest schema that has all source columns of a spec. With any other schema,
+// the library would store null as the partition value of a dropped column.
 func schemaFor(v *state.View, spec *iceberg.PartitionSpec) (*iceberg.Schema, error) {
 	serves := func(schema *iceberg.Schema) bool {
 		for _, f := range spec.Fields() {
@@ -144,11 +149,14 @@ func (d *Draft) writeEntries(ctx context.Context, w *iceberg.ManifestWriter, p *
 	return w.Close()
 }
 
-// copyEntries keeps each entry's sequence numbers. They decide which delete files apply to it.
-func (d *Draft) copyEntries(ctx context.Context, w *iceberg.ManifestWriter, m iceberg.ManifestFile, removed []string) error {
+// copyEntries copies the live entries of a manifest. It preserves their sequence numbers, because
+// those determine which delete files apply to a data file.
+func (d *Draft) copyEntries(
+	ctx context.Context, w *iceberg.ManifestWriter, m iceberg.ManifestFile, removed []string,
+) error {
 	return d.table.Files.ReadManifest(ctx, m, func(entry iceberg.ManifestEntry) error {
 		write := w.Existing
-		if _, goes := slices.BinarySearch(removed, entry.DataFile().FilePath()); goes {
+		if _, isRemoved := slices.BinarySearch(removed, entry.DataFile().FilePath()); isRemoved {
 			write = w.Delete
 		}
 		if err := write(entry); err != nil {
@@ -158,8 +166,9 @@ func (d *Draft) copyEntries(ctx context.Context, w *iceberg.ManifestWriter, m ic
 	})
 }
 
-// WithEmptyBounds corrects a new manifest. The library gives a nil slice as the bound "", and that
-// is stored as null. Readers would take all its partitions for null, and skip the manifest.
+// WithEmptyBounds corrects the partition bounds of a new manifest. The library represents the bound
+// "" as a nil slice, which is stored as null. Readers would then assume that all of the manifest's
+// partitions are null, and skip the manifest.
 func WithEmptyBounds(m iceberg.ManifestFile) iceberg.ManifestFile {
 	fields := m.Partitions()
 	for _, f := range fields {

@@ -13,10 +13,11 @@ import (
 )
 
 const (
-	// MergeCount manifests of about one size become one. So an entry is copied only a few times.
+	// MergeCount is the number of manifests of similar size that are merged into one. Merging by
+	// size ensures that an entry is copied only a few times.
 	MergeCount = 16
-	// smallManifest bounds the bytes of a manifest that is merged. The result has up to 8 MiB,
-	// which is the size that Iceberg aims at.
+	// smallManifest is the size of the largest manifest that is merged. The result has at most 8
+	// MiB, which is Iceberg's target size for a manifest.
 	smallManifest = 512 << 10
 )
 
@@ -25,8 +26,8 @@ func isOwn(m iceberg.ManifestFile) bool {
 	return strings.HasPrefix(name, ManifestPrefix) || strings.HasPrefix(name, editPrefix)
 }
 
-// mergeable returns mergeCount of the sink's own small manifests, or nil. It takes the oldest, so a
-// try after a conflict usually finds the same.
+// mergeable returns MergeCount of the sink's own small manifests, or nil. It chooses the oldest, so
+// that a retry after a conflict usually chooses the same ones.
 func mergeable(list []iceberg.ManifestFile) []iceberg.ManifestFile {
 	type tier struct {
 		kind  manifestKind
@@ -49,8 +50,8 @@ func mergeable(list []iceberg.ManifestFile) []iceberg.ManifestFile {
 	return nil
 }
 
-// merge returns a list of the same files, perhaps in fewer manifests. A failure only leaves the
-// list long, so it does not hold up the batch.
+// merge returns a manifest list with the same files, in fewer manifests if possible. A failure only
+// leaves the list long, so it is logged and does not block the batch.
 func (d *Draft) merge(ctx context.Context, v *state.View, list []iceberg.ManifestFile) []iceberg.ManifestFile {
 	from := mergeable(list)
 	if from == nil || strings.EqualFold(v.Properties["commit.manifest-merge.enabled"], "false") {

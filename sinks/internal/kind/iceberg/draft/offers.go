@@ -7,19 +7,22 @@ import (
 	"forebay/sinks/internal/kind/iceberg/state"
 )
 
-// maxOffered bounds the files of earlier attempts that offers remembers. Further ones stay as orphans.
+// maxOffered bounds the files of earlier attempts that [Offers] tracks. Beyond it, the files remain
+// as orphans.
 const maxOffered = 100_000
 
-// Offers holds the files of a lane's commits that were sent, and may still land. No error rules that
-// out, because a proxy may have sent a request twice.
+// Offers tracks the files of a lane's commits that were sent and may still be applied. No error
+// from the catalog rules that out, because a proxy may have sent the request twice. The zero value
+// is ready to use.
 type Offers struct {
 	files map[string]bool
 	from  origin
-	// sequence is the highest sequence number of their snapshots.
+	// sequence is the highest sequence number among the snapshots of those commits.
 	sequence int64
 }
 
-// origin names a lane's newest snapshot. It changes when one of the lane's snapshots lands.
+// origin identifies a lane's newest snapshot, so it changes when one of the lane's snapshots is
+// committed.
 type origin struct {
 	table    string
 	lane     uint32
@@ -39,7 +42,8 @@ func (o *Offers) Protects(d *Draft) bool {
 	return slices.ContainsFunc(d.locations(), func(location string) bool { return o.files[location] })
 }
 
-// Add protects the files of a draft's snapshot, before its commit is sent.
+// Add protects the files of a draft's newest snapshot from deletion. It must be called before the
+// commit is sent.
 func (o *Offers) Add(v *state.View, lane uint32, d *Draft) {
 	if o.files == nil {
 		o.files = map[string]bool{}
@@ -54,8 +58,9 @@ func (o *Offers) Add(v *state.View, lane uint32, d *Draft) {
 	}
 }
 
-// Review gives the files to a draft for deletion, if other snapshots have taken all their sequence
-// numbers. It forgets them if one of the commits may have landed.
+// Review compares the pending commits with the table. If other snapshots have taken all of their
+// sequence numbers, none of them can be applied, so Review hands their files to d for deletion. If
+// one of them may have been applied, Review forgets the files without deleting them.
 func (o *Offers) Review(v *state.View, lane uint32, d *Draft) {
 	switch {
 	case o.from != originOf(v, lane) || len(o.files) > maxOffered:
@@ -65,7 +70,8 @@ func (o *Offers) Review(v *state.View, lane uint32, d *Draft) {
 	}
 }
 
-// Applied is told that the draft's newest snapshot was committed, which shuts out all others.
+// Applied records that the draft's newest snapshot was committed. That rules out all other pending
+// commits, so their files are handed to d for deletion.
 func (o *Offers) Applied(d *Draft) {
 	for _, location := range d.locations() {
 		delete(o.files, location)

@@ -18,10 +18,12 @@ import (
 
 func newSnapshotID() int64 { return 1 + rand.Int64N(math.MaxInt64) }
 
-// Snapshot writes the metadata files of a snapshot that follows main and has the draft's changes.
+// Snapshot writes the metadata files of a snapshot that applies the draft's changes to main. After
+// a conflict, the caller calls it again with the newer view.
 func (d *Draft) Snapshot(ctx context.Context, v *state.View) (catalog.Snapshot, error) {
 	d.manifests = nil
-	if d.list != "" && len(d.written) == 0 { // a fence that has conflicted may have been applied too
+	// A fence that returned a conflict may nevertheless have been applied, so it needs a new ID.
+	if d.list != "" && len(d.written) == 0 {
 		d.snapshotID = newSnapshotID()
 	}
 	s := catalog.Snapshot{
@@ -41,17 +43,21 @@ func (d *Draft) Snapshot(ctx context.Context, v *state.View) (catalog.Snapshot, 
 		}
 	}
 	var list bytes.Buffer
-	if err := iceberg.WriteManifestList(state.TableFormat, &list, s.ID, s.ParentID, &s.SequenceNumber, 0, manifests); err != nil {
+	err = iceberg.WriteManifestList(state.TableFormat, &list, s.ID, s.ParentID, &s.SequenceNumber, 0, manifests)
+	if err != nil {
 		return s, fmt.Errorf("encoding a manifest list: %w", err)
 	}
 	d.list, err = d.put(ctx, d.listPrefix(), list.Bytes())
-	// A table's history must not go back in time, whatever the clocks of its writers say.
-	s.ManifestList, s.TimestampMS = d.list, max(time.Now().UnixMilli(), v.LastUpdatedMS+1)
+	s.ManifestList = d.list
+	// A table's history must not go back in time, even if the clocks of its writers disagree.
+	s.TimestampMS = max(time.Now().UnixMilli(), v.LastUpdatedMS+1)
 	return s, err
 }
 
-// apply turns the manifests of main into those of the next snapshot.
-func (d *Draft) apply(ctx context.Context, v *state.View, parent []iceberg.ManifestFile) ([]iceberg.ManifestFile, error) {
+// apply derives the manifests of the next snapshot from those of main.
+func (d *Draft) apply(
+	ctx context.Context, v *state.View, parent []iceberg.ManifestFile,
+) ([]iceberg.ManifestFile, error) {
 	removals, untouched, err := d.planRemovals(ctx, v, parent)
 	if err != nil {
 		return nil, err
@@ -64,7 +70,7 @@ func (d *Draft) apply(ctx context.Context, v *state.View, parent []iceberg.Manif
 		}
 		list = append(list, m)
 	}
-	// A deleted entry matters only to the snapshot that has made it.
+	// A deleted entry matters only to the snapshot that deleted the file.
 	spent := func(m iceberg.ManifestFile) bool { return isOwn(m) && tablefile.CountLive(m) == 0 }
 	return append(list, d.merge(ctx, v, slices.DeleteFunc(untouched, spent))...), nil
 }
@@ -82,8 +88,11 @@ func planAdditions(files []iceberg.DataFile) (plans []*manifestPlan) {
 	return plans
 }
 
-// planRemovals replaces the manifests that have a removed file. It joins small ones on the way.
-func (d *Draft) planRemovals(ctx context.Context, v *state.View, parent []iceberg.ManifestFile) (plans []*manifestPlan, untouched []iceberg.ManifestFile, _ error) {
+// planRemovals plans a replacement for each manifest that lists a removed file, and combines small
+// ones while doing so. It returns the other manifests as untouched.
+func (d *Draft) planRemovals(
+	ctx context.Context, v *state.View, parent []iceberg.ManifestFile,
+) (plans []*manifestPlan, untouched []iceberg.ManifestFile, _ error) {
 	if len(d.Edits) == 0 {
 		return nil, parent, nil
 	}
@@ -95,10 +104,12 @@ func (d *Draft) planRemovals(ctx context.Context, v *state.View, parent []iceber
 		return nil, nil, ErrStale
 	}
 	removed := d.removed()
-	open, size := map[manifestKind]*manifestPlan{}, map[*manifestPlan]int64{}
+	open := map[manifestKind]*manifestPlan{}
+	size := map[*manifestPlan]int64{}
 	for _, m := range parent {
-		kind, going := kindOfManifest(m), d.table.Files.ListedIn(m, removed)
-		if len(going) == 0 {
+		kind := kindOfManifest(m)
+		removedHere := d.table.Files.ListedIn(m, removed)
+		if len(removedHere) == 0 {
 			untouched = append(untouched, m)
 			continue
 		}
@@ -110,7 +121,7 @@ func (d *Draft) planRemovals(ctx context.Context, v *state.View, parent []iceber
 		}
 		size[plan] += m.Length()
 		plan.sources = append(plan.sources, m)
-		plan.removed = append(plan.removed, going...)
+		plan.removed = append(plan.removed, removedHere...)
 	}
 	for _, plan := range plans {
 		slices.Sort(plan.removed)

@@ -10,7 +10,7 @@ import (
 	"forebay/sinks/internal/kind/iceberg/catalog"
 )
 
-// tally counts files under the names that a summary has for them.
+// tally counts files, rows and bytes under the names that a snapshot summary uses.
 type tally map[string]int64
 
 func (t tally) add(content iceberg.ManifestEntryContent, rows, size int64) {
@@ -39,10 +39,12 @@ func (d *Draft) operation() string {
 	return "append"
 }
 
-// summarize returns the usual summary. Engines plan with the totals, so one that the parent lacks
-// is left out and not guessed.
+// summarize returns the standard entries of a snapshot summary. Query engines plan with the totals,
+// so a total that the parent lacks is omitted instead of guessed.
 func (d *Draft) summarize(parent *catalog.Snapshot) map[string]string {
-	added, removed, folders := tally{}, tally{}, map[string]bool{}
+	added := tally{}
+	removed := tally{}
+	folders := map[string]bool{}
 	for _, f := range d.added() {
 		added.add(f.ContentType(), f.Count(), f.FileSizeBytes())
 		folders[path.Dir(f.FilePath())] = true

@@ -7,17 +7,17 @@ import (
 	"strings"
 )
 
-// candidates has the locations of files to delete. Writers spell one location in several ways, so two
+// candidates is a set of files to delete. Writers spell the same location in several ways, so two
 // locations count as different files only if their paths certainly differ.
 type candidates struct {
-	// folders are those of the table, each with a slash at its end.
+	// folders lists the table's folders, each with a trailing slash.
 	folders []string
-	// byName has the locations by their base names, and then by their plain paths.
+	// byName indexes the locations by base name, and then by plain path.
 	byName map[string]map[string]string
-	Count  int
+	count  int
 }
 
-// plainPath leaves out the scheme, the host, escapes and redundant slashes.
+// plainPath returns a location without its scheme, host, escapes and redundant slashes.
 func plainPath(location string) string {
 	if _, rest, found := strings.Cut(location, "://"); found {
 		_, location, _ = strings.Cut(rest, "/")
@@ -28,45 +28,49 @@ func plainPath(location string) string {
 	return path.Clean("/" + strings.TrimPrefix(location, "file:"))
 }
 
-func (c *candidates) Add(location string) {
+func (c *candidates) add(location string) {
 	plain := plainPath(location)
 	name := path.Base(plain)
 	if c.byName[name] == nil {
 		c.byName[name] = map[string]string{}
 	}
-	c.Count -= len(c.byName[name])
+	c.count -= len(c.byName[name])
 	c.byName[name][plain] = location
-	c.Count += len(c.byName[name])
+	c.count += len(c.byName[name])
 }
 
-// Spare withdraws a file that is still in use. A location outside the table's folders may reach a file
-// inside them through a link or a mount, so it withdraws all files with its base name.
-func (c *candidates) Spare(location string) {
+// spare removes a file that is still in use from the set. A location outside the table's folders
+// may refer to a file inside them through a link or a mount, so it spares all files with its base
+// name.
+func (c *candidates) spare(location string) {
 	plain := plainPath(location)
 	namesakes := c.byName[path.Base(plain)]
 	if len(namesakes) == 0 {
 		return
 	}
-	c.Count -= len(namesakes)
+	c.count -= len(namesakes)
 	if c.hasPath(plain) {
 		delete(namesakes, plain)
 	} else {
 		clear(namesakes)
 	}
-	c.Count += len(namesakes)
+	c.count += len(namesakes)
 }
 
 func (c *candidates) hasPath(plain string) bool {
-	return slices.ContainsFunc(c.folders, func(folder string) bool { return strings.HasPrefix(plain, plainPath(folder)+"/") })
+	return slices.ContainsFunc(c.folders, func(folder string) bool {
+		return strings.HasPrefix(plain, plainPath(folder)+"/")
+	})
 }
 
-// IsInside reports whether a location lies in one of the table's folders, however it is read.
-func (c *candidates) IsInside(location string) bool {
+// isInside reports whether a location is in one of the table's folders, both as it is written and
+// as a plain path.
+func (c *candidates) isInside(location string) bool {
 	begins := func(folder string) bool { return strings.HasPrefix(location, folder) }
 	return slices.ContainsFunc(c.folders, begins) && c.hasPath(plainPath(location))
 }
 
-func (c *candidates) All(yield func(location string) bool) {
+func (c *candidates) all(yield func(location string) bool) {
 	for _, namesakes := range c.byName {
 		for _, location := range namesakes {
 			if !yield(location) {

@@ -1,3 +1,9 @@
+// Package expiry removes the old snapshots of an Iceberg table, and deletes the files that only
+// those snapshots referenced.
+//
+// Snapshots are removed as part of a lane's commit. Their files are deleted afterwards by a sweep,
+// which runs in the background. Whenever the package cannot verify that a file is unused, it leaves
+// the file as an orphan. The section "Expiry" of ../DESIGN.md explains why this is safe.
 package expiry
 
 import (
@@ -20,7 +26,7 @@ const (
 	expireEvery = 10 * time.Minute
 	// MaxExpired bounds the snapshots that one commit removes.
 	MaxExpired = 1000
-	// sweepTimeout bounds the deletion of their files.
+	// sweepTimeout bounds the time for deleting the files of those snapshots.
 	sweepTimeout = 30 * time.Minute
 	// closeTimeout is how long Close lets a sweep continue.
 	closeTimeout = 2 * time.Second
@@ -40,14 +46,16 @@ type Table struct {
 	Logger  *slog.Logger
 }
 
-// Expirer removes old snapshots within a lane's commits. The zero value removes none.
+// Expirer removes old snapshots as part of a lane's commits. The zero value removes none. One
+// goroutine uses it at a time, unless a method says otherwise.
 type Expirer struct {
+	// Keep is the setting keepSnapshots. If it is 0, no snapshot expires.
 	Keep time.Duration
-	// Due is when the lane looks for old snapshots again.
+	// Due is when the lane next looks for old snapshots.
 	Due     time.Time
 	trouble atomic.Pointer[notice.Notice]
 
-	// At most one sweep runs. endSweep is nil before the first.
+	// At most one sweep runs at a time. endSweep cancels it, and is nil before the first sweep.
 	sweeps   sync.WaitGroup
 	sweeping atomic.Bool
 	endSweep context.CancelFunc
@@ -55,7 +63,8 @@ type Expirer struct {
 
 func (e *Expirer) pause() time.Duration { return min(expireEvery, e.Keep/2) }
 
-// Close gives a sweep a moment to finish. What it leaves are orphans.
+// Close lets a running sweep continue for a moment, and then cancels it. The files that the sweep
+// has not deleted remain as orphans.
 func (e *Expirer) Close() {
 	if e.sweeping.Load() {
 		defer time.AfterFunc(closeTimeout, e.endSweep).Stop()
@@ -74,9 +83,12 @@ func (e *Expirer) Notices() []notice.Notice {
 	return nil
 }
 
-// commitExpiring sends the commit of a snapshot, which has the marks of all lanes. If an expiry is
-// due, that goes with it. So no expiry erases the trace of a rollback that is not corrected yet.
-func (e *Expirer) Commit(ctx context.Context, t Table, requirements []catalog.Requirement, updates []catalog.Update) (*catalog.Metadata, error) {
+// Commit sends a commit, and adds an expiry to it if one is due. The commit must add a snapshot
+// with the marks of all lanes, so that the expiry cannot erase the evidence of a rollback that has
+// not been corrected yet.
+func (e *Expirer) Commit(
+	ctx context.Context, t Table, requirements []catalog.Requirement, updates []catalog.Update,
+) (*catalog.Metadata, error) {
 	old := e.findExpired(ctx, t)
 	if old == nil {
 		return t.Catalog.Commit(ctx, requirements, updates)
@@ -85,7 +97,8 @@ func (e *Expirer) Commit(ctx context.Context, t Table, requirements []catalog.Re
 	for _, name := range old.refs {
 		updates = append(updates, catalog.RemoveRef(name))
 	}
-	for _, s := range old.snapshots { // older catalogs take only one in an update
+	// Older catalogs accept only one snapshot per update.
+	for _, s := range old.snapshots {
 		updates = append(updates, old.before.RemoveStatistics(s.ID)...)
 		updates = append(updates, catalog.RemoveSnapshots(s.ID))
 	}
@@ -96,7 +109,8 @@ func (e *Expirer) Commit(ctx context.Context, t Table, requirements []catalog.Re
 	case errors.Is(err, catalog.ErrRefused):
 		e.Report(ctx, t, err)
 		e.Due = time.Now().Add(expireEvery)
-		return nil, fmt.Errorf("%w, or the catalog does not allow snapshots to be expired", catalog.ErrConflict) // the next try has none
+		// A conflict makes the caller retry, and the retry does not include an expiry.
+		return nil, fmt.Errorf("%w, or the catalog does not allow snapshots to be expired", catalog.ErrConflict)
 	case err != nil:
 		e.Report(ctx, t, err)
 	case len(old.snapshots) > 0:
@@ -105,20 +119,22 @@ func (e *Expirer) Commit(ctx context.Context, t Table, requirements []catalog.Re
 	return after, err
 }
 
-// expired is what one commit removes from a table.
+// expired lists what one commit removes from a table.
 type expired struct {
 	before *catalog.Metadata
 	refs   []string
-	// snapshots has the oldest first.
+	// snapshots is sorted with the oldest first.
 	snapshots []catalog.Snapshot
 }
 
-// AllowsCleanup is false if a table shares its files, for example with a copy of itself.
+// AllowsCleanup reports whether a table's files may be deleted. They may not if the table shares
+// them, for example with a copy of itself.
 func AllowsCleanup(m *catalog.Metadata) bool {
 	return m.Properties["gc.enabled"] == "" || strings.EqualFold(m.Properties["gc.enabled"], "true")
 }
 
-// findExpired returns nil if nothing is due. It loads the table just before the commit, because no requirement can rule out a new tag.
+// findExpired returns nil if no expiry is due. It loads the table immediately before the commit,
+// because no requirement of a commit can rule out a new tag.
 func (e *Expirer) findExpired(ctx context.Context, t Table) *expired {
 	now := time.Now()
 	if e.Keep == 0 || now.Before(e.Due) || e.sweeping.Load() {
@@ -130,21 +146,27 @@ func (e *Expirer) findExpired(ctx context.Context, t Table) *expired {
 	if err == nil {
 		rule, err = retentionOf(m, e.Keep)
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		e.Report(ctx, t, err)
-	case len(rule.expired(m, now.Add(-e.pause()/2)))+len(rule.expiredRefs(m, now)) == 0: // or another lane has just done it
-		e.trouble.Store(nil)
-	case !AllowsCleanup(m):
-		e.Report(ctx, t, errors.New("the table property gc.enabled disables snapshot expiration"))
-	default:
-		old := rule.expired(m, now)
-		return &expired{m, rule.expiredRefs(m, now), old[:min(len(old), MaxExpired)]}
+		return nil
 	}
-	return nil
+	// If all expired snapshots became due only recently, another lane has just expired the older ones.
+	overdue := rule.expired(m, now.Add(-e.pause()/2))
+	refs := rule.expiredRefs(m, now)
+	if len(overdue)+len(refs) == 0 {
+		e.trouble.Store(nil)
+		return nil
+	}
+	if !AllowsCleanup(m) {
+		e.Report(ctx, t, errors.New("the table property gc.enabled disables snapshot expiration"))
+		return nil
+	}
+	old := rule.expired(m, now)
+	return &expired{before: m, refs: refs, snapshots: old[:min(len(old), MaxExpired)]}
 }
 
-// startSweep deletes files while deliveries go on. It takes a copy of the catalog's response.
+// startSweep deletes the files of expired snapshots in the background, while deliveries continue.
+// after is a copy of the catalog's response, because the caller modifies the original.
 func (e *Expirer) startSweep(ctx context.Context, t Table, after catalog.Metadata, old *expired) {
 	if len(old.snapshots) == MaxExpired {
 		e.Due = time.Time{}
@@ -166,7 +188,8 @@ func (e *Expirer) startSweep(ctx context.Context, t Table, after catalog.Metadat
 // Report raises a standing notice about a failed cleanup, and logs it unless it is a repeat.
 func (e *Expirer) Report(ctx context.Context, t Table, err error) {
 	if errors.Is(ctx.Err(), context.Canceled) {
-		return // the sink is stopping
+		// The sink is stopping, so the failure is expected.
+		return
 	}
 	n := &notice.Notice{
 		Code:    notice.MaintenanceFailing,

@@ -15,29 +15,34 @@ import (
 // since a crash, the orphans of that crash remain.
 const maxLaterSnapshots = 200
 
-// DeleteUncommitted deletes those files of a journal that no snapshot has.
+// DeleteUncommitted deletes the files at the given locations that no snapshot references. Only
+// snapshots with a sequence number above sequence can reference them, and the caller must ensure
+// that no commit with these files can still be applied.
 func DeleteUncommitted(ctx context.Context, t Table, locations []string, sequence int64) error {
 	m, err := t.Catalog.LoadTable(ctx)
 	if err != nil {
 		return err
 	}
-	later := slices.DeleteFunc(slices.Clone(m.Snapshots), func(s catalog.Snapshot) bool { return s.SequenceNumber <= sequence })
-	if len(later) > maxLaterSnapshots || m.IsNessie() { // Nessie shows only one snapshot of one branch
+	later := slices.DeleteFunc(slices.Clone(m.Snapshots), func(s catalog.Snapshot) bool {
+		return s.SequenceNumber <= sequence
+	})
+	// Nessie shows only one snapshot of one branch, so it cannot show that a file is unused.
+	if len(later) > maxLaterSnapshots || m.IsNessie() {
 		return nil
 	}
-	s := &Sweeper{table: t, Now: &state.View{Metadata: m}, kept: map[string]iceberg.ManifestFile{}}
-	files := s.NewCandidates()
+	s := &sweeper{table: t, now: &state.View{Metadata: m}, kept: map[string]iceberg.ManifestFile{}}
+	files := s.newCandidates()
 	for _, location := range locations {
-		files.Add(location)
+		files.add(location)
 	}
 	for _, snapshot := range later {
 		if err := s.readList(ctx, snapshot.ManifestList, s.kept); err != nil {
 			return err
 		}
-		files.Spare(snapshot.ManifestList)
+		files.spare(snapshot.ManifestList)
 	}
 	for location := range s.kept {
-		files.Spare(location)
+		files.spare(location)
 	}
 	maps.DeleteFunc(s.kept, func(_ string, m iceberg.ManifestFile) bool { return m.SequenceNum() <= sequence })
 	return s.deleteUnlisted(ctx, files)

@@ -18,18 +18,20 @@ const (
 	MinSnapshotsKey   = "history.expire.min-snapshots-to-keep"
 )
 
-// retention says which snapshots of a branch stay.
+// retention determines which snapshots of a branch are kept.
 type retention struct {
 	ageMS int64
 	count int64
-	// refAgeMS serves the branches and tags that have no age of their own. With 0, they stay.
+	// refAgeMS applies to the branches and tags that have no maximum age of their own. If it is 0,
+	// they never expire.
 	refAgeMS int64
 }
 
-// retentionOf joins keepSnapshots with the table's properties. The longer retention wins.
+// retentionOf combines keepSnapshots with the table's properties. The longer retention applies.
 func retentionOf(m *catalog.Metadata, keep time.Duration) (retention, error) {
 	r := retention{ageMS: keep.Milliseconds(), count: 1}
-	for key, bound := range map[string]*int64{MaxSnapshotAgeKey: &r.ageMS, MinSnapshotsKey: &r.count, MaxRefAgeKey: &r.refAgeMS} {
+	bounds := map[string]*int64{MaxSnapshotAgeKey: &r.ageMS, MinSnapshotsKey: &r.count, MaxRefAgeKey: &r.refAgeMS}
+	for key, bound := range bounds {
 		n, err := strconv.ParseInt(cmp.Or(m.Properties[key], "0"), 10, 64)
 		if err != nil {
 			return r, fmt.Errorf("the table property %s is not a valid integer", key)
@@ -39,7 +41,7 @@ func retentionOf(m *catalog.Metadata, keep time.Duration) (retention, error) {
 	return r, nil
 }
 
-// history has a table's snapshots by their ids.
+// history indexes a table's snapshots by ID.
 type history map[int64]*catalog.Snapshot
 
 func historyOf(m *catalog.Metadata) history {
@@ -50,7 +52,7 @@ func historyOf(m *catalog.Metadata) history {
 	return h
 }
 
-// parent returns nil if there was none, or if it has expired.
+// parent returns nil if the snapshot never had a parent, or if its parent has expired.
 func (h history) parent(s *catalog.Snapshot) *catalog.Snapshot {
 	if s.ParentID == nil {
 		return nil
@@ -58,21 +60,25 @@ func (h history) parent(s *catalog.Snapshot) *catalog.Snapshot {
 	return h[*s.ParentID]
 }
 
-// expiredRefs names the branches and tags whose newest snapshot is older than they may become.
+// expiredRefs returns the branches and tags whose newest snapshot has exceeded their maximum age.
 func (r retention) expiredRefs(m *catalog.Metadata, now time.Time) (names []string) {
 	all := historyOf(m)
 	for name, ref := range m.Refs {
-		limit, head := cmp.Or(ref.MaxRefAgeMS, r.refAgeMS), all[ref.SnapshotID]
-		if name != catalog.MainBranch && limit > 0 && head != nil && now.UnixMilli()-head.TimestampMS > limit {
+		limit := cmp.Or(ref.MaxRefAgeMS, r.refAgeMS)
+		head := all[ref.SnapshotID]
+		canExpire := name != catalog.MainBranch && limit > 0 && head != nil
+		if canExpire && now.UnixMilli()-head.TimestampMS > limit {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// unpublished returns the snapshots that a writer has staged for an audit, and that may still be cherry-picked.
+// unpublished returns the snapshots that a writer has staged for write-audit-publish, and that may
+// still be cherry-picked.
 func unpublished(m *catalog.Metadata) map[int64]bool {
-	all, staged := historyOf(m), map[int64]bool{}
+	all := historyOf(m)
+	staged := map[int64]bool{}
 	picked := map[string]bool{}
 	for _, s := range m.Snapshots {
 		picked[s.Summary["source-snapshot-id"]] = true
@@ -80,13 +86,15 @@ func unpublished(m *catalog.Metadata) map[int64]bool {
 	for _, s := range m.Snapshots {
 		staged[s.ID] = s.Summary["wap.id"] != "" && !picked[strconv.FormatInt(s.ID, 10)]
 	}
-	for s := m.Main(); s != nil; s = all.parent(s) { // a cherry-pick may only have moved main
+	// A cherry-pick may have published a snapshot just by moving main to it.
+	for s := m.Main(); s != nil; s = all.parent(s) {
 		delete(staged, s.ID)
 	}
 	return staged
 }
 
-// headsOf lists the branches and tags, apart from some. An old table names main only by its current snapshot.
+// headsOf lists the branches and tags, except those in without. It always includes main, which an
+// old table identifies only by its current snapshot.
 func headsOf(m *catalog.Metadata, without ...string) (heads []catalog.Ref) {
 	for name, ref := range m.Refs {
 		if !slices.Contains(without, name) {
@@ -99,10 +107,12 @@ func headsOf(m *catalog.Metadata, without ...string) (heads []catalog.Ref) {
 	return heads
 }
 
-// expired lists the snapshots that nothing keeps at a time, oldest first. A branch keeps a snapshot
-// by the time at which the next replaced it, because a query may have begun with it until then.
+// expired lists the snapshots that nothing retains at the given time, oldest first. On a branch, a
+// snapshot's age counts from when the next snapshot replaced it, because a query may have started
+// to read it until then.
 func (r retention) expired(m *catalog.Metadata, now time.Time) (old []catalog.Snapshot) {
-	all, kept := historyOf(m), map[int64]bool{}
+	all := historyOf(m)
+	kept := map[int64]bool{}
 	age := func(s *catalog.Snapshot) int64 { return now.UnixMilli() - s.TimestampMS }
 	for _, ref := range headsOf(m, r.expiredRefs(m, now)...) {
 		left := max(r.count, int64(ref.MinSnapshotsToKeep))
@@ -124,15 +134,18 @@ func (r retention) expired(m *catalog.Metadata, now time.Time) (old []catalog.Sn
 	return old
 }
 
-// witnesses returns snapshots that between them have every file which the table shares with
-// snapshots up to a sequence number. Any other got such files from its parent.
+// witnesses returns snapshots that together reference every file that the table shares with its
+// snapshots up to the given sequence number. Any other snapshot can only have inherited such a file
+// from its parent.
 func witnesses(m *catalog.Metadata, sequence int64) (some []catalog.Snapshot) {
-	all, heads := historyOf(m), headsOf(m)
+	all := historyOf(m)
+	heads := headsOf(m)
 	for _, s := range m.Snapshots {
 		isHead := slices.ContainsFunc(heads, func(ref catalog.Ref) bool { return ref.SnapshotID == s.ID })
 		// Another program may add an old file again, as a cherry-pick does.
-		foreign := s.Summary[state.MarksKey] == ""
-		if isHead || foreign || all.parent(&s) == nil || s.SequenceNumber <= sequence {
+		isForeign := s.Summary[state.MarksKey] == ""
+		parentSuffices := !isForeign && all.parent(&s) != nil && s.SequenceNumber > sequence
+		if isHead || !parentSuffices {
 			some = append(some, s)
 		}
 	}

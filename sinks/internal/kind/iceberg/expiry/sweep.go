@@ -18,16 +18,18 @@ import (
 const (
 	// maxCandidates bounds the data and delete files that a sweep holds in memory at a time.
 	maxCandidates = 100_000
-	// deletesAtOnce bounds its concurrent requests.
+	// deletesAtOnce bounds the concurrent requests of a sweep.
 	deletesAtOnce = 8
-	// sweepTries allows for another lane's expiry, which may take a witness away.
+	// sweepTries bounds the attempts of a sweep. An attempt can fail because another lane's expiry
+	// has deleted a witness.
 	sweepTries = 3
 )
 
-// sweep deletes the files that only some old snapshots have reached. m is the table without them.
+// sweep deletes the files that only the expired snapshots referenced. m is the table's metadata
+// after those snapshots were removed.
 func sweep(ctx context.Context, t Table, m *catalog.Metadata, old *expired) error {
 	for try := 1; ; try++ {
-		failure := (&Sweeper{table: t, Now: &state.View{Metadata: m}}).run(ctx, old)
+		failure := (&sweeper{table: t, now: &state.View{Metadata: m}}).run(ctx, old)
 		if failure == nil || try == sweepTries {
 			return failure
 		}
@@ -39,43 +41,44 @@ func sweep(ctx context.Context, t Table, m *catalog.Metadata, old *expired) erro
 	}
 }
 
-// Sweeper is one try of a sweep. It deletes a file only after it has read all witnesses.
-type Sweeper struct {
+// sweeper is one attempt of a sweep. It deletes a file only after it has read all witnesses.
+type sweeper struct {
 	table Table
-	Now   *state.View
-	// kept has the manifests of the witnesses, by location.
+	now   *state.View
+	// kept contains the manifests of the witnesses, by location.
 	kept map[string]iceberg.ManifestFile
 }
 
-func (s *Sweeper) run(ctx context.Context, removed *expired) error {
+func (s *sweeper) run(ctx context.Context, removed *expired) error {
 	old := removed.snapshots
-	remaining := historyOf(s.Now.Metadata)
+	remaining := historyOf(s.now.Metadata)
 	if slices.ContainsFunc(old, func(gone catalog.Snapshot) bool { return remaining[gone.ID] != nil }) {
 		return errors.New("the catalog still lists the expired snapshots")
 	}
 	s.kept = map[string]iceberg.ManifestFile{}
-	for _, witness := range witnesses(s.Now.Metadata, old[len(old)-1].SequenceNumber) {
+	for _, witness := range witnesses(s.now.Metadata, old[len(old)-1].SequenceNumber) {
 		if err := s.readList(ctx, witness.ManifestList, s.kept); err != nil {
 			return err
 		}
 	}
-	reached, lists := map[string]iceberg.ManifestFile{}, s.NewCandidates()
+	reached := map[string]iceberg.ManifestFile{}
+	lists := s.newCandidates()
 	for _, gone := range old {
 		if err := s.readList(ctx, gone.ManifestList, reached); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		lists.Add(gone.ManifestList)
+		lists.add(gone.ManifestList)
 	}
-	for _, stays := range remaining {
-		lists.Spare(stays.ManifestList)
+	for _, snapshot := range remaining {
+		lists.spare(snapshot.ManifestList)
 	}
 	for _, f := range slices.Concat(removed.before.Statistics, removed.before.PartitionStatistics) {
 		if slices.ContainsFunc(old, func(gone catalog.Snapshot) bool { return gone.ID == f.SnapshotID }) {
-			lists.Add(f.Path)
+			lists.add(f.Path)
 		}
 	}
-	for _, f := range slices.Concat(s.Now.Statistics, s.Now.PartitionStatistics) {
-		lists.Spare(f.Path)
+	for _, f := range slices.Concat(s.now.Statistics, s.now.PartitionStatistics) {
+		lists.spare(f.Path)
 	}
 	if err := s.deleteManifests(ctx, reached); err != nil {
 		return err
@@ -83,7 +86,7 @@ func (s *Sweeper) run(ctx context.Context, removed *expired) error {
 	return s.delete(ctx, lists)
 }
 
-func (s *Sweeper) readList(ctx context.Context, location string, into map[string]iceberg.ManifestFile) error {
+func (s *sweeper) readList(ctx context.Context, location string, into map[string]iceberg.ManifestFile) error {
 	content, err := s.table.Files.Get(ctx, location)
 	if err != nil {
 		return err
@@ -95,27 +98,30 @@ func (s *Sweeper) readList(ctx context.Context, location string, into map[string
 	return err
 }
 
-// deleteManifests deletes those that no witness has, after the files that only they list.
-func (s *Sweeper) deleteManifests(ctx context.Context, reached map[string]iceberg.ManifestFile) error {
-	dead, files := s.NewCandidates(), s.NewCandidates()
+// deleteManifests deletes the manifests that no witness references. It first deletes the files that
+// only those manifests list, so that a retry can still find the remaining files.
+func (s *sweeper) deleteManifests(ctx context.Context, reached map[string]iceberg.ManifestFile) error {
+	dead := s.newCandidates()
+	files := s.newCandidates()
 	for location := range reached {
-		dead.Add(location)
+		dead.add(location)
 	}
 	for location := range s.kept {
-		dead.Spare(location)
+		dead.spare(location)
 	}
-	for location := range dead.All {
-		// Another lane's sweep may have deleted the manifest, and its files before.
-		if err := s.eachFile(ctx, reached[location], files.Add); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	for location := range dead.all {
+		// Another lane's sweep may already have deleted the manifest, in which case it has also
+		// deleted the manifest's files.
+		if err := s.eachFile(ctx, reached[location], files.add); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		if files.Count < maxCandidates {
+		if files.count < maxCandidates {
 			continue
 		}
 		if err := s.deleteUnlisted(ctx, files); err != nil {
 			return err
 		}
-		files = s.NewCandidates()
+		files = s.newCandidates()
 	}
 	if err := s.deleteUnlisted(ctx, files); err != nil {
 		return err
@@ -123,31 +129,32 @@ func (s *Sweeper) deleteManifests(ctx context.Context, reached map[string]iceber
 	return s.delete(ctx, dead)
 }
 
-func (s *Sweeper) deleteUnlisted(ctx context.Context, files *candidates) error {
+func (s *sweeper) deleteUnlisted(ctx context.Context, files *candidates) error {
 	for _, m := range s.kept {
-		if files.Count == 0 {
+		if files.count == 0 {
 			break
 		}
-		if err := s.eachFile(ctx, m, files.Spare); err != nil {
+		if err := s.eachFile(ctx, m, files.spare); err != nil {
 			return err
 		}
 	}
 	return s.delete(ctx, files)
 }
 
-func (s *Sweeper) eachFile(ctx context.Context, m iceberg.ManifestFile, each func(location string)) error {
+func (s *sweeper) eachFile(ctx context.Context, m iceberg.ManifestFile, each func(location string)) error {
 	return s.table.Files.ReadManifest(ctx, m, func(entry iceberg.ManifestEntry) error {
 		each(entry.DataFile().FilePath())
 		return context.Cause(ctx)
 	})
 }
 
-// delete leaves a file outside the table's folders, which somebody has imported and may still use.
-func (s *Sweeper) delete(ctx context.Context, files *candidates) error {
+// delete deletes the candidates that are in the table's folders. A file elsewhere was imported, and
+// its original owner may still use it.
+func (s *sweeper) delete(ctx context.Context, files *candidates) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(deletesAtOnce)
-	for location := range files.All {
-		if files.IsInside(location) {
+	for location := range files.all {
+		if files.isInside(location) {
 			group.Go(func() error { return s.table.Files.Delete(ctx, location) })
 		}
 	}
@@ -157,6 +164,9 @@ func (s *Sweeper) delete(ctx context.Context, files *candidates) error {
 	return nil
 }
 
-func (s *Sweeper) NewCandidates() *candidates {
-	return &candidates{folders: []string{s.Now.Folder("data"), s.Now.Folder("metadata")}, byName: map[string]map[string]string{}}
+func (s *sweeper) newCandidates() *candidates {
+	return &candidates{
+		folders: []string{s.now.Folder("data"), s.now.Folder("metadata")},
+		byName:  map[string]map[string]string{},
+	}
 }

@@ -6,16 +6,18 @@ import (
 )
 
 const (
-	// After abandonedAfter, a lane takes on the files that another has not merged.
+	// abandonedAfter is the time after which a lane merges the files that another lane has not
+	// merged.
 	abandonedAfter = 5 * time.Minute
-	// A partition without a new file for quietAfter counts as finished.
+	// QuietAfter is the time without a new file after which a partition counts as finished.
 	QuietAfter = 30 * time.Minute
-	// ForgiveAfter is how long a file that could not be read is left out, and how long merges stay
-	// smaller after one was too slow.
+	// ForgiveAfter is how long an unreadable file is excluded, and how long merges remain smaller
+	// after one was too slow.
 	ForgiveAfter = time.Hour
-	// maxSkipped bounds those files.
+	// maxSkipped bounds the excluded files.
 	maxSkipped = 100
-	// A merge counts as too slow once other writers have overtaken maxLosses compactions in a row.
+	// MaxLosses is the number of consecutive compactions that other writers must overtake before a
+	// merge counts as too slow.
 	MaxLosses = 3
 )
 
@@ -33,13 +35,13 @@ type Planner struct {
 	forgiveAt time.Time
 }
 
-// Sighting says that the table had a sequence number at some time.
+// Sighting records the sequence number that the table had at some time.
 type Sighting struct {
 	At       time.Time
 	Sequence int64
 }
 
-// Observe lets time pass.
+// Observe records the table's current sequence number, and ends the restrictions that have expired.
 func (p *Planner) Observe(now time.Time, sequence int64) {
 	if len(p.Seen) == 0 || now.Sub(p.Seen[len(p.Seen)-1].At) >= time.Minute {
 		p.Seen = append(p.Seen, Sighting{now, sequence})
@@ -48,11 +50,12 @@ func (p *Planner) Observe(now time.Time, sequence int64) {
 		p.Seen = p.Seen[1:]
 	}
 	if now.After(p.forgiveAt) {
-		p.skipped, p.limit = nil, 0
+		p.skipped = nil
+		p.limit = 0
 	}
 }
 
-// sequenceAt returns a sequence number that the table had reached by some time, or 0.
+// sequenceAt returns a sequence number that the table had reached by the given time, or 0.
 func (p *Planner) sequenceAt(then time.Time) (sequence int64) {
 	for _, s := range p.Seen {
 		if !s.At.After(then) {
@@ -62,8 +65,10 @@ func (p *Planner) sequenceAt(then time.Time) (sequence int64) {
 	return sequence
 }
 
+// Rule returns the rule for a lane's next compaction. fileBytes is the table's target file size.
 func (p *Planner) Rule(now time.Time, lane uint32, fileBytes int64) Rule {
-	// Lanes find a partition quiet one after the other.
+	// Each lane waits for a different time, so that the lanes do not all start on a partition at
+	// once.
 	turn := time.Duration(lane) * time.Minute % abandonedAfter
 	return Rule{
 		Lane:      lane,
@@ -74,7 +79,8 @@ func (p *Planner) Rule(now time.Time, lane uint32, fileBytes int64) Rule {
 	}
 }
 
-// Overtaken takes the bytes of the largest merge that a compaction had to drop, or 0.
+// Overtaken records the outcome of a compaction. size is the size of the largest merge that had to
+// be dropped because another writer changed its files, or 0.
 func (p *Planner) Overtaken(now time.Time, size int64) {
 	if size <= CheapBytes {
 		p.losses = 0
@@ -86,12 +92,14 @@ func (p *Planner) Overtaken(now time.Time, size int64) {
 	}
 }
 
-// Halve takes the bytes of a merge that was too slow.
+// Halve temporarily limits merges to half the size of one that was too slow.
 func (p *Planner) Halve(now time.Time, size int64) {
-	p.limit, p.losses = max(size/2, CheapBytes), 0
+	p.limit = max(size/2, CheapBytes)
+	p.losses = 0
 	p.forgiveAt = now.Add(ForgiveAfter)
 }
 
+// Skip temporarily excludes a file that could not be read.
 func (p *Planner) Skip(now time.Time, location string) {
 	if p.skipped == nil || len(p.skipped) == maxSkipped {
 		p.skipped = map[string]bool{}

@@ -1,3 +1,6 @@
+// Package mergeplan chooses the small data files that a lane of the Iceberg sink merges. It
+// performs no I/O and reads no clock. A [Planner] turns what the lane has observed into a [Rule],
+// and the Rule divides the table's files into groups.
 package mergeplan
 
 import (
@@ -11,34 +14,40 @@ import (
 )
 
 const (
-	// MaxMergeBytes bounds the files that become one, and all that one compaction reads.
+	// MaxMergeBytes bounds the size of one group, and also the total that one compaction reads.
 	MaxMergeBytes = 128 << 20
 	// groupFiles is the number of files in a full group.
 	groupFiles = 16
-	// The lowest tier has the files below tinyBytes. Each further one ends groupFiles times higher.
+	// The lowest tier contains the files smaller than tinyBytes. The limit of each further tier is
+	// groupFiles times higher.
 	tinyBytes = 16 << 10
-	// A file above cheapBytes is not copied for leftovers that are lopsided times smaller.
-	CheapBytes, lopsided = 1 << 20, 4
+	// CheapBytes is the size up to which rewriting a file is always worthwhile.
+	CheapBytes = 1 << 20
+	// A larger file is not rewritten just to absorb leftovers that are lopsided times smaller.
+	lopsided = 4
 )
 
-// Rule chooses the data files that one lane merges. It does no I/O.
+// Rule chooses the data files that one lane merges.
 //
-// All lanes find the same groups, and later files do not change them. A group is left to the lane
-// that has written its newest file. So lanes need no coordinator to keep out of each other's way.
+// All lanes compute the same groups, and files that are added later do not change them. Each group
+// is assigned to the lane that wrote its newest file, so lanes avoid conflicts without a
+// coordinator.
 type Rule struct {
 	Lane uint32
-	// Target bounds the bytes of a group. A file of half that is large enough.
+	// Target bounds the bytes of a group. A file of half that size is large enough not to be
+	// merged.
 	Target int64
-	// Any lane takes a group with no sequence number above abandoned. A partition with none above
-	// quiet does not wait for full tiers.
+	// Any lane may merge a group that has no sequence number above Abandoned. A partition that has
+	// none above Quiet is merged without waiting for its tiers to fill.
 	Abandoned, Quiet int64
-	// Skipped has the locations of files that could not be read.
+	// Skipped contains the locations of files that could not be read.
 	Skipped map[string]bool
 }
 
-// Group is some files of one partition that become one.
+// Group lists files of one partition that are merged into one file.
 type Group []*tablefile.DataFile
 
+// Size returns the total size of the group's files.
 func (g Group) Size() (bytes int64) {
 	for _, f := range g {
 		bytes += f.Size
@@ -52,7 +61,8 @@ func byAge(a, b *tablefile.DataFile) int {
 	return cmp.Or(cmp.Compare(a.Sequence, b.Sequence), strings.Compare(a.Location, b.Location))
 }
 
-// writer returns the lane in a file's name. ok is false for another program's file.
+// writerOf returns the lane that a file's name identifies. ok is false if another program wrote the
+// file.
 func writerOf(f *tablefile.DataFile) (lane uint32, ok bool) {
 	kind, rest, _ := strings.Cut(path.Base(f.Location), "-")
 	number, _, _ := strings.Cut(rest, "-")
@@ -60,38 +70,43 @@ func writerOf(f *tablefile.DataFile) (lane uint32, ok bool) {
 	return uint32(n), err == nil && (kind == "batch" || kind == "merged")
 }
 
-// Groups returns the lane's work, in no order.
-func (t Rule) Groups(files []*tablefile.DataFile) (all []Group) {
+// Groups returns the groups that the lane should merge, in no particular order.
+func (r Rule) Groups(files []*tablefile.DataFile) (all []Group) {
 	small := map[tablefile.PartitionID]Group{}
 	for _, f := range files {
+		if !r.mayRewrite(f) {
+			continue
+		}
 		switch {
-		case !t.mayRewrite(f):
 		case f.IsSparse():
 			all = append(all, Group{f})
-		case f.Size < t.Target/2:
+		case f.Size < r.Target/2:
 			small[f.Partition.ID] = append(small[f.Partition.ID], f)
 		}
 	}
 	for _, partition := range small {
-		all = append(all, t.groupsIn(partition)...)
+		all = append(all, r.groupsIn(partition)...)
 	}
-	return slices.DeleteFunc(all, t.belongsToAnotherLane)
+	return slices.DeleteFunc(all, r.belongsToAnotherLane)
 }
 
-func (t Rule) mayRewrite(f *tablefile.DataFile) bool {
+func (r Rule) mayRewrite(f *tablefile.DataFile) bool {
 	_, ours := writerOf(f)
-	skipped := func(f *tablefile.File) bool { return t.Skipped[f.Location] }
-	return ours && f.Size <= t.Target && f.CheckWritable() == nil && !skipped(f.File) && !slices.ContainsFunc(f.Deletes, skipped)
+	skipped := func(f *tablefile.File) bool { return r.Skipped[f.Location] }
+	if !ours || f.Size > r.Target || f.CheckWritable() != nil {
+		return false
+	}
+	return !skipped(f.File) && !slices.ContainsFunc(f.Deletes, skipped)
 }
 
-func (t Rule) belongsToAnotherLane(g Group) bool {
+func (r Rule) belongsToAnotherLane(g Group) bool {
 	newest := g.newest()
 	lane, _ := writerOf(newest)
-	return lane != t.Lane && newest.Sequence > t.Abandoned
+	return lane != r.Lane && newest.Sequence > r.Abandoned
 }
 
-// groupsIn takes the small files of one partition.
-func (t Rule) groupsIn(files Group) (full []Group) {
+// groupsIn divides the small files of one partition into groups.
+func (r Rule) groupsIn(files Group) (full []Group) {
 	slices.SortFunc(files, byAge)
 	tiers := map[int]Group{}
 	for _, f := range files {
@@ -99,7 +114,7 @@ func (t Rule) groupsIn(files Group) (full []Group) {
 		for n := f.Size; n >= tinyBytes; n /= groupFiles {
 			level++
 		}
-		if tiers[level].Size()+f.Size > t.Target {
+		if tiers[level].Size()+f.Size > r.Target {
 			full = append(full, tiers[level])
 			tiers[level] = nil
 		}
@@ -109,18 +124,18 @@ func (t Rule) groupsIn(files Group) (full []Group) {
 			tiers[level] = nil
 		}
 	}
-	if len(full) > 0 || files.newest().Sequence > t.Quiet {
+	if len(full) > 0 || files.newest().Sequence > r.Quiet {
 		return full
 	}
-	return t.leftovers(files)
+	return r.leftovers(files)
 }
 
-// leftovers returns at most one group, of the smallest files.
-func (t Rule) leftovers(g Group) []Group {
+// leftovers returns at most one group, which consists of the smallest files.
+func (r Rule) leftovers(g Group) []Group {
 	slices.SortStableFunc(g, func(a, b *tablefile.DataFile) int { return cmp.Compare(a.Size, b.Size) })
 	for ; len(g) > 1; g = g[:len(g)-1] {
 		largest := g[len(g)-1].Size
-		if g.Size() <= t.Target && largest <= max(CheapBytes, lopsided*(g.Size()-largest)) {
+		if g.Size() <= r.Target && largest <= max(CheapBytes, lopsided*(g.Size()-largest)) {
 			slices.SortFunc(g, byAge)
 			return []Group{g}
 		}

@@ -9,7 +9,7 @@ import (
 	"forebay/sinks/internal/kind/iceberg/catalog"
 )
 
-// These begin the properties of a ledger. DESIGN.md shows their values.
+// These prefixes begin the names of a ledger's properties. ../DESIGN.md shows their values.
 const (
 	intentPrefix = OwnPrefix + "intent."
 	entryPrefix  = OwnPrefix + "table."
@@ -17,13 +17,14 @@ const (
 	startPrefix  = OwnPrefix + "start."
 )
 
-// Intent names the tables to which a lane may be committing one batch.
+// Intent lists the tables to which a lane may be committing one batch.
 type Intent struct {
-	// Mark becomes the lane's mark once each table has its share.
+	// Mark becomes the lane's mark once every table contains its share.
 	Mark Mark `json:"mark"`
-	// Upserts is true if applying the batch again gives the same rows.
+	// Upserts is true if applying the batch again produces the same rows.
 	Upserts bool `json:"upserts,omitempty"`
-	// Partial is true if Shares has just the tables that contain the batch, and the others are fenced.
+	// Partial is true if Shares lists only the tables that contain the batch, and all other tables
+	// have been fenced.
 	Partial bool    `json:"partial,omitempty"`
 	Shares  []Share `json:"tables"`
 }
@@ -31,13 +32,14 @@ type Intent struct {
 // Share is one table's part of a batch.
 type Share struct {
 	Name MemberName `json:"name"`
-	// Next is that of the lane's mark in the table, once the table has the share.
+	// Entry becomes the ledger's entry once the table contains the share. Its Next is then also the
+	// Next of the lane's mark in the table.
 	Entry
 	// Staged is nil for an upsert, whose deletes depend on the table at the time of the commit.
 	Staged *Staged `json:"staged,omitempty"`
 }
 
-// Staged is the manifest of an append that has been written but perhaps not committed.
+// Staged describes the manifest of an append that has been written, but perhaps not committed.
 type Staged struct {
 	Manifest string `json:"manifest"`
 	Files    int32  `json:"files"`
@@ -45,16 +47,17 @@ type Staged struct {
 	SpecID   int    `json:"spec"`
 }
 
-// Entry is what a ledger knows of one lane in one table.
+// Entry is the ledger's record of what one lane has committed to one table.
 type Entry struct {
 	UUID string `json:"uuid"`
 	Next uint64 `json:"next"`
-	// First is the lowest batch that the lane has written there.
+	// First is the lowest batch that the lane has written to the table.
 	First uint64 `json:"first"`
-	// Excused is 0, or the batch from which the table may lack rows, because that loss has been reported
-	// or a rewind delivers them again. The next share resets it.
+	// Excused is the first batch whose rows the table is allowed to lack, because their loss has
+	// been reported or a rewind is redelivering them. It is 0 if there is none. The next share
+	// resets it.
 	Excused uint64 `json:"excused,omitempty"`
-	// Topics is sorted, and has all topics that the lane has written there.
+	// Topics lists all topics that the lane has written to the table, in sorted order.
 	Topics []string `json:"topics"`
 }
 
@@ -81,7 +84,7 @@ func (v *View) EntryOf(lane uint32, name MemberName) (e Entry, err error) {
 	return e, err
 }
 
-// HasWritten reports whether any lane has written a table.
+// HasWritten reports whether any lane has written to a table.
 func (v *View) HasWritten(name MemberName) bool {
 	for lane := range v.Marks {
 		if v.Properties[entryKey(lane, name)] != "" {
@@ -91,9 +94,10 @@ func (v *View) HasWritten(name MemberName) bool {
 	return false
 }
 
-// EntriesOf returns the tables that a lane has written.
+// EntriesOf returns the entries of all tables that a lane has written.
 func (v *View) EntriesOf(lane uint32) (_ map[MemberName]Entry, err error) {
-	all, prefix := map[MemberName]Entry{}, entryKey(lane, "")
+	all := map[MemberName]Entry{}
+	prefix := entryKey(lane, "")
 	for key := range v.Properties {
 		if name, found := strings.CutPrefix(key, prefix); found {
 			if all[MemberName(name)], err = v.EntryOf(lane, MemberName(name)); err != nil {
@@ -104,7 +108,7 @@ func (v *View) EntriesOf(lane uint32) (_ map[MemberName]Entry, err error) {
 	return all, nil
 }
 
-// MemberTopics returns each table that any lane has written or is writing, with its topics.
+// MemberTopics returns the topics of each table that any lane has written or is writing.
 func (v *View) MemberTopics() (map[MemberName][]string, error) {
 	all := map[MemberName][]string{}
 	for lane := range v.Marks {
@@ -126,11 +130,12 @@ func (v *View) MemberTopics() (map[MemberName][]string, error) {
 	return all, nil
 }
 
+// Union returns the strings that are in a or in b, sorted and without duplicates.
 func Union(a, b []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
-// shares accepts nil.
+// shares returns the intent's shares, or none if the intent is nil.
 func (in *Intent) shares() []Share {
 	if in == nil {
 		return nil
@@ -138,7 +143,7 @@ func (in *Intent) shares() []Share {
 	return in.Shares
 }
 
-// keysWith lists the properties that begin with one of some prefixes.
+// keysWith returns the sorted names of the properties that begin with any of the prefixes.
 func (v *View) keysWith(prefixes ...string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.Properties)), func(key string) bool {
 		return !slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
@@ -157,7 +162,7 @@ func (c *Change) unset(keys ...string) {
 	}
 }
 
-// RecordShares makes a change note that some tables have their shares.
+// RecordShares stores the entries of tables that contain their shares.
 func (c *Change) RecordShares(shares []Share) {
 	entries := map[string]string{}
 	for _, s := range shares {
@@ -166,18 +171,20 @@ func (c *Change) RecordShares(shares []Share) {
 	c.set(entries)
 }
 
-// Complete makes a change end an intent whose tables all have their shares.
+// Complete ends an intent whose tables all contain their shares, and advances the lane's mark.
 func (c *Change) Complete(in *Intent) {
-	term, sequence := c.Mark.Term, c.Mark.Sequence
+	term := c.Mark.Term
+	sequence := c.Mark.Sequence
 	c.Mark = in.Mark
-	c.Mark.Term, c.Mark.Sequence = term, sequence
+	c.Mark.Term = term
+	c.Mark.Sequence = sequence
 	c.RecordShares(in.Shares)
 	c.RemoveIntent()
 }
 
 func startKey(lane uint32) string { return fmt.Sprint(startPrefix, lane) }
 
-// StartOf returns the batch from which the ledger records all shares of a lane.
+// StartOf returns the first batch from which the ledger records all shares of a lane.
 func (v *View) StartOf(lane uint32) (start uint64, err error) {
 	if key := startKey(lane); v.Properties[key] != "" {
 		err = decode(v.Properties, key, &start)
@@ -185,26 +192,30 @@ func (v *View) StartOf(lane uint32) (start uint64, err error) {
 	return start, err
 }
 
-// MemberName is what the pattern gives for a record, with a slash for each dot within a placeholder's value.
-// It keeps apart the topics a.b and a_b, which name the same table.
+// MemberName is the name that the table pattern produces for a record, with a slash in place of
+// each dot in a placeholder's value. It distinguishes the topics a.b and a_b, which map to the same
+// table.
 type MemberName string
 
-// String undoes [markDots], for messages.
+// String returns the name with its original dots, for use in messages.
 func (n MemberName) String() string { return strings.ReplaceAll(string(n), "/", ".") }
 
-// LedgerMark is the mark from which a new log continues. A staged batch is as good as delivered, and an
-// upsert can be applied again.
+// LedgerMark returns the mark from which a new log continues. A staged append counts as delivered,
+// because its intent can be concluded without the log. An open upsert does not, because it can be
+// applied again.
 func (v *View) LedgerMark(lane uint32) (Mark, error) {
 	m := v.Marks[lane]
-	switch in, err := v.IntentOf(lane); {
-	case err != nil:
+	in, err := v.IntentOf(lane)
+	if err != nil || in == nil || in.Upserts {
 		return m, err
-	case in == nil || in.Upserts:
-	case in.Partial:
-		m.Positions = ""
-	default:
-		m.Next, m.Positions = in.Mark.Next, in.Mark.Positions
 	}
+	if in.Partial {
+		// No positions describe a batch that only some tables contain.
+		m.Positions = ""
+		return m, nil
+	}
+	m.Next = in.Mark.Next
+	m.Positions = in.Mark.Positions
 	return m, nil
 }
 

@@ -10,7 +10,7 @@ import (
 	"forebay/internal/record"
 )
 
-// Loss says that a table no longer has rows that it had received from one lane.
+// Loss records that a table no longer contains rows that it received from one lane.
 type Loss struct {
 	Cause string `json:"cause"`
 	// From is the first batch whose rows may be missing.
@@ -21,8 +21,8 @@ func lossKey(lane uint32, name MemberName) string {
 	return fmt.Sprint(lossPrefix, lane, ".") + string(name)
 }
 
-// LossIn compares a table with the lane's entry, which must have been read first. It returns nil if no rows
-// are missing, or only excused ones.
+// LossIn compares a table with the lane's entry, which must have been read before the table. It
+// returns nil if no rows are missing, or if their loss is excused.
 func (e Entry) LossIn(table *View, lane uint32) *Loss {
 	var lost Loss
 	switch m := table.Marks[lane]; {
@@ -41,13 +41,15 @@ func (e Entry) LossIn(table *View, lane uint32) *Loss {
 	return &lost
 }
 
-// ExcusedFrom returns the entry of a table that may lack the batches from one on.
+// ExcusedFrom returns a copy of the entry that allows the table to lack the batch from and all
+// later ones.
 func (e Entry) ExcusedFrom(from uint64) Entry {
 	e.Excused = min(cmp.Or(e.Excused, from), from)
 	return e
 }
 
-// lossAt treats a property that cannot be read as a loss that no rewind repairs.
+// lossAt returns the loss in a property. If the property cannot be parsed, it returns a loss that
+// no rewind can repair.
 func (v *View) lossAt(key string) (lost Loss) {
 	if decode(v.Properties, key, &lost) != nil {
 		return Loss{Cause: "changed"}
@@ -55,7 +57,7 @@ func (v *View) lossAt(key string) (lost Loss) {
 	return lost
 }
 
-// ReportLoss makes a change store a loss, unless the ledger has one that begins earlier.
+// ReportLoss stores a loss, unless the ledger already records one that begins no later.
 func (c *Change) ReportLoss(ledger *View, name MemberName, lost Loss) {
 	key := lossKey(c.Lane, name)
 	if ledger.Properties[key] == "" || lost.From < ledger.lossAt(key).From {
@@ -63,7 +65,8 @@ func (c *Change) ReportLoss(ledger *View, name MemberName, lost Loss) {
 	}
 }
 
-// ExcuseFrom makes a change note that the lane delivers all batches from one on again.
+// ExcuseFrom records that the lane redelivers the batch from and all later ones. It also removes
+// the losses that this redelivery repairs.
 func (c *Change) ExcuseFrom(ledger *View, from uint64) error {
 	entries, err := ledger.EntriesOf(c.Lane)
 	var excused []Share

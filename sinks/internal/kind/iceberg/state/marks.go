@@ -1,3 +1,9 @@
+// Package state defines what the Iceberg sink stores in a table's metadata: the owner, the marks of
+// the lanes, and the intents, entries and losses of a ledger. [Read] interprets the metadata as a
+// [View], and a [Change] describes what one commit stores. The package performs no I/O.
+//
+// The property names and the JSON encodings are a stored format. ../DESIGN.md shows their values,
+// and explains which mark applies after a rollback.
 package state
 
 import (
@@ -14,80 +20,93 @@ import (
 	"forebay/sinks/internal/kind/iceberg/catalog"
 )
 
-// The sink's own keys. DESIGN.md shows their values.
+// These are the keys under which the sink stores its state.
 const (
 	OwnPrefix = "forebay."
-	// These are properties of the table.
+	// OwnerKey and the keys that begin with lanePrefix are properties of the table.
 	OwnerKey   = OwnPrefix + "owner"
 	lanePrefix = OwnPrefix + "lane."
-	// fencePrefix begins the properties in which a ledger keeps each lane's term apart from its mark.
+	// fencePrefix begins the properties in which a ledger stores each lane's term separately from
+	// its mark.
 	fencePrefix = OwnPrefix + "fence."
-	// These are in the summary of a snapshot.
+	// MarksKey and positionsKey are entries in the summary of a snapshot.
 	MarksKey     = OwnPrefix + "marks"
 	positionsKey = OwnPrefix + "positions"
 )
 
-// MarksFormat is the version of all those values. upsertFormat has the same ones, and keeps version
-// 0.4 from appending to a table of upserts. ledgerFormat is that of the ledger of a [TableSet].
-const MarksFormat, UpsertFormat, LedgerFormat = 1, 2, 3
+// These are the versions of the stored values.
+const (
+	// MarksFormat is the version of a table that receives appends.
+	MarksFormat = 1
+	// UpsertFormat has the same values as MarksFormat. It prevents version 0.4 from appending to a
+	// table of upserts.
+	UpsertFormat = 2
+	// LedgerFormat identifies the ledger of a table set.
+	LedgerFormat = 3
+)
 
-// maxSummaryPositions bounds the positions in a summary, in bytes. Every reader of the table loads
-// all summaries.
+// maxSummaryPositions bounds the bytes of the positions in a summary, because every reader of the
+// table loads all summaries.
 const maxSummaryPositions = 2048
 
-// Owner says whose table it is.
+// Owner identifies the sink that a table belongs to.
 type Owner struct {
 	Format     int    `json:"format"`
 	Gateway    string `json:"gateway"`
 	LogID      string `json:"logId"`
 	Sink       string `json:"sink"`
 	Generation uint64 `json:"generation,omitempty"`
-	// Since is the sequence number of the owner's first snapshot. Older marks are another's.
+	// Since is the sequence number of the owner's first snapshot. Older marks belong to an earlier
+	// owner.
 	Since int64 `json:"since"`
-	// Name is set only by a [TableSet]. A member has the name that the records give it. A ledger has the
-	// name under which it was created, which its members have as their Sink.
+	// Name is set only in a table set. In a member, it is the [MemberName]. In a ledger, it is the
+	// name under which the ledger was created, which the members store as their Sink.
 	Name string `json:"name,omitempty"`
 }
 
+// Claim returns the owner in the form that all sinks share.
 func (o Owner) Claim() sinks.Claim {
 	return sinks.Claim{Gateway: o.Gateway, LogID: o.LogID, Sink: o.Sink, Generation: o.Generation}
 }
 
-// Mark says what the table has of one lane.
+// Mark records which of a lane's batches the table contains.
 type Mark struct {
 	Term uint64 `json:"term"`
-	// Next is the first batch that the table lacks. It is 0 if nobody can tell.
+	// Next is the first batch that the table does not contain, or 0 if that is unknown.
 	Next uint64 `json:"next"`
-	// Cursor is where the log's cursor was at the commit.
+	// Cursor is the position of the log's cursor at the time of the commit.
 	Cursor uint64 `json:"cursor"`
 	// LastRefusal belongs to batch Next-1, if Cursor is below Next.
 	LastRefusal uint64 `json:"lastRefusal,omitempty"`
-	// Rewinds is set only in a member of a [TableSet]. It is the sink's number of rewinds at the commit.
+	// Rewinds is the number of times that the sink had been rewound at the time of the commit. It
+	// is set only in a member of a table set.
 	Rewinds uint64 `json:"rewinds,omitempty"`
 	// Sequence is the sequence number of the lane's newest snapshot.
 	Sequence  int64  `json:"sequence"`
 	Positions string `json:"positions,omitempty"`
 }
 
-// Marks holds the mark of each lane that was ever opened.
+// Marks contains the mark of each lane that has ever been opened.
 type Marks map[uint32]Mark
 
-// View is a table at one moment, with the marks that count. Nobody changes one.
+// View is a table's metadata at one moment, together with the marks that apply. It is immutable.
 type View struct {
 	*catalog.Metadata
-	// Owner is zero if the table has none. It then has no marks either.
+	// Owner is zero if the table has no owner. In that case, the table has no marks either.
 	Owner Owner
 	Marks Marks
-	// Undone has the lanes whose property does not describe the main branch, as after a rollback.
+	// Undone contains the lanes whose property does not describe the main branch, for example after
+	// a rollback.
 	Undone map[uint32]bool
 }
 
+// HasOwner reports whether a sink has claimed the table.
 func (v *View) HasOwner() bool { return v.Owner != Owner{} }
 
-// Read finds the marks that describe the rows of the main branch.
+// Read returns a view with the marks that describe the rows of the main branch.
 func Read(m *catalog.Metadata) (*View, error) {
 	v := &View{Metadata: m, Marks: Marks{}, Undone: map[uint32]bool{}}
-	// A rollback does not change a ledger, which has no rows.
+	// A ledger has no rows, so a rollback does not affect its marks.
 	if err := v.readProperties(); err != nil || !v.HasOwner() || v.Owner.Format == LedgerFormat {
 		return v, err
 	}
@@ -108,7 +127,8 @@ func Read(m *catalog.Metadata) (*View, error) {
 			break
 		}
 	}
-	if m.IsNessie() && oldest != nil { // a rollback there takes the properties along
+	// Nessie rolls the properties back together with the snapshot, so they always apply.
+	if m.IsNessie() && oldest != nil {
 		return v, nil
 	}
 	for lane, stored := range v.Marks {
@@ -119,13 +139,15 @@ func Read(m *catalog.Metadata) (*View, error) {
 	return v, nil
 }
 
-// forget notes that nobody can tell which batches of a lane the table has.
+// forget records that it is unknown which of a lane's batches the table contains.
 func (v *View) forget(lane uint32) {
 	m := v.Marks[lane]
-	v.Marks[lane], v.Undone[lane] = Mark{Term: m.Term, Sequence: m.Sequence}, true
+	v.Marks[lane] = Mark{Term: m.Term, Sequence: m.Sequence}
+	v.Undone[lane] = true
 }
 
-// forgetPicked takes the ids of cherry-picked snapshots. Their rows have come back without marks.
+// forgetPicked forgets the marks of the lanes that wrote the cherry-picked snapshots with the given
+// IDs, because a cherry-pick restores a snapshot's rows without its marks.
 func (v *View) forgetPicked(ids map[string]bool) error {
 	for i := 0; len(ids) > 0 && i < len(v.Snapshots); i++ {
 		s := &v.Snapshots[i]
@@ -145,16 +167,17 @@ func (v *View) forgetPicked(ids map[string]bool) error {
 	return nil
 }
 
-// expiredBelow takes the oldest known ancestor of main, or nil. Snapshots below the returned
-// sequence number may be ancestors that have expired.
+// expiredBelow returns the sequence number below which snapshots may be expired ancestors of main.
+// oldest is the oldest known ancestor of main, or nil.
 func expiredBelow(oldest *catalog.Snapshot) int64 {
-	// A compaction had a parent, even if the catalog no longer names it.
+	// A compaction always had a parent, even if the catalog no longer reports it.
 	if oldest == nil || (oldest.ParentID == nil && oldest.Summary["operation"] != "replace") {
 		return math.MinInt64
 	}
 	return oldest.SequenceNumber
 }
 
+// HasMarks reports whether the summary of s, which may be nil, contains marks of the current owner.
 func (v *View) HasMarks(s *catalog.Snapshot) bool {
 	return s != nil && s.SequenceNumber >= v.Owner.Since && s.Summary[MarksKey] != ""
 }
@@ -176,13 +199,15 @@ func (v *View) readProperties() error {
 	err := v.readMarks(fencePrefix, fences)
 	for lane, fence := range fences {
 		m := v.Marks[lane]
-		m.Term, m.Sequence = max(m.Term, fence.Term), max(m.Sequence, fence.Sequence)
+		m.Term = max(m.Term, fence.Term)
+		m.Sequence = max(m.Sequence, fence.Sequence)
 		v.Marks[lane] = m
 	}
 	return err
 }
 
-// readMarks leaves out the marks of earlier owners.
+// readMarks reads the marks in the properties with the given prefix. It skips the marks of earlier
+// owners.
 func (v *View) readMarks(prefix string, into Marks) error {
 	for key := range v.Properties {
 		number, ours := strings.CutPrefix(key, prefix)
@@ -201,8 +226,9 @@ func (v *View) readMarks(prefix string, into Marks) error {
 	return nil
 }
 
-// followSummary corrects the properties by main's nearest marked ancestor. A property that names
-// the same snapshot of its lane is ahead only by batches without rows. Terms never go back.
+// followSummary corrects the marks from the properties with the summary of s, which is main's
+// nearest ancestor that has marks. A property that refers to the same snapshot as the summary is
+// kept, because it can be ahead only by batches without rows. A term never decreases.
 func (v *View) followSummary(s *catalog.Snapshot) error {
 	var summarized Marks
 	if err := decode(s.Summary, MarksKey, &summarized); err != nil {
@@ -212,22 +238,25 @@ func (v *View) followSummary(s *catalog.Snapshot) error {
 	maps.Copy(lanes, summarized)
 	for lane := range lanes {
 		stored := v.Marks[lane]
-		was, known := summarized[lane]
+		current, known := summarized[lane]
 		switch {
 		case !known:
-			was.Sequence = stored.Sequence
-		case stored.Sequence == was.Sequence && stored.Next >= was.Next:
+			current.Sequence = stored.Sequence
+		case stored.Sequence == current.Sequence && stored.Next >= current.Next:
 			continue
-		case was.Next > stored.Next: // rolled forward: the log's next run may have other bounds
-			was.Cursor = was.Next
+		case current.Next > stored.Next:
+			// A rollback was undone, and the log's next run may have different bounds.
+			current.Cursor = current.Next
 		}
-		was.Term, was.Positions = max(was.Term, stored.Term), v.positionsOf(lane, was)
-		v.Marks[lane], v.Undone[lane] = was, true
+		current.Term = max(current.Term, stored.Term)
+		current.Positions = v.positionsOf(lane, current)
+		v.Marks[lane] = current
+		v.Undone[lane] = true
 	}
 	return nil
 }
 
-// positionsOf returns the positions that a snapshot has stored with exactly this mark, or "".
+// positionsOf returns the positions that a snapshot stored together with exactly this mark, or "".
 func (v *View) positionsOf(lane uint32, m Mark) string {
 	for _, s := range v.Snapshots {
 		var then Marks
@@ -238,19 +267,20 @@ func (v *View) positionsOf(lane uint32, m Mark) string {
 	return ""
 }
 
-// Change is what one commit makes of the owner and of a lane's mark.
+// Change describes the owner and the lane's mark that one commit stores.
 type Change struct {
 	Owner Owner
 	Lane  uint32
 	Mark  Mark
-	// IsTermOnly stores just the mark's term, in the lane's fence property.
+	// IsTermOnly stores only the mark's term and sequence number, in the lane's fence property.
 	IsTermOnly bool
-	// Updates has the other updates of the commit.
+	// Updates lists the commit's additional updates.
 	Updates []catalog.Update
 }
 
-// PropertiesFor returns the properties that a change sets. With a snapshot it also corrects those of
-// other lanes, which would count again once the snapshots have expired.
+// PropertiesFor returns the properties that a change sets. A commit with a snapshot also corrects
+// the outdated properties of other lanes, which would otherwise apply again once the snapshots have
+// expired.
 func (v *View) PropertiesFor(c Change, withSnapshot bool) map[string]string {
 	all := map[string]string{}
 	if c.Owner != v.Owner {
@@ -269,7 +299,7 @@ func (v *View) PropertiesFor(c Change, withSnapshot bool) map[string]string {
 	return all
 }
 
-// AddMarks puts the marks of all lanes into the summary of a change's snapshot.
+// AddMarks adds the marks of all lanes to the summary of the snapshot that commits a change.
 func (v *View) AddMarks(summary map[string]string, c Change) {
 	all := maps.Clone(v.Marks)
 	all[c.Lane] = c.Mark
@@ -283,6 +313,7 @@ func (v *View) AddMarks(summary map[string]string, c Change) {
 	}
 }
 
+// LaneKey returns the name of the property that stores a lane's mark.
 func LaneKey(lane uint32) string { return fmt.Sprint(lanePrefix, lane) }
 
 // storedValue lists the types of the sink's properties.
@@ -290,8 +321,10 @@ type storedValue interface {
 	Owner | Mark | Marks | Intent | Entry | Loss | uint64
 }
 
+// Encode returns the text in which a property or a summary stores a value.
 func Encode[T storedValue](value T) string {
-	text, _ := json.Marshal(value) // cannot fail for these types
+	// Marshal cannot fail for these types.
+	text, _ := json.Marshal(value)
 	return string(text)
 }
 
@@ -302,14 +335,17 @@ func decode[T storedValue](values map[string]string, key string, into *T) error 
 	return nil
 }
 
-// KeyProperty is the property with the field ids of the key, once the table has one row for each key.
+// KeyProperty stores the field IDs of the key, once the sink has verified that the table has one
+// row for each key.
 const KeyProperty = OwnPrefix + "key"
 
+// ForLane returns the mark in the form that all sinks share.
 func (m Mark) ForLane(lane uint32) sinks.Mark {
 	return sinks.Mark{Lane: lane, Term: m.Term, Next: m.Next, Positions: m.Positions}
 }
 
-// ReportFound tells the log which refusals the stored batch leaves out, if the mark knows that.
+// ReportFound reports to the log which refused records the stored batch omits, if the mark records
+// that.
 func (m Mark) ReportFound(ctx context.Context, b *record.Batch) error {
 	if b.Found != nil && m.Next == b.ID.Seq+1 && m.Cursor < m.Next {
 		return b.Found(ctx, m.LastRefusal)

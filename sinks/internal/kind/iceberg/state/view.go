@@ -11,17 +11,25 @@ import (
 	"forebay/sinks/internal/kind/iceberg/datafile"
 )
 
-// Shape describes the table for its data files. It is nil while the table has no columns.
+// Shape describes the table to package datafile. It returns nil while the table has no columns.
 func (v *View) Shape() *datafile.Table {
 	if v.LastColumnID == 0 {
 		return nil
 	}
-	return &datafile.Table{UUID: v.UUID, Schema: v.Schema(), Schemas: v.Schemas, Spec: *v.Spec(), LastColumnID: v.LastColumnID, Properties: v.Properties}
+	return &datafile.Table{
+		UUID:         v.UUID,
+		Schema:       v.Schema(),
+		Schemas:      v.Schemas,
+		Spec:         *v.Spec(),
+		LastColumnID: v.LastColumnID,
+		Properties:   v.Properties,
+	}
 }
 
-// ShapeWithSpec is shape with another spec than the default one.
+// ShapeWithSpec is like [View.Shape], but uses the given partition spec instead of the default one.
 func (v *View) ShapeWithSpec(specID int32) (*datafile.Table, error) {
-	shape, spec := v.Shape(), v.SpecByID(int(specID))
+	shape := v.Shape()
+	spec := v.SpecByID(int(specID))
 	if shape == nil || spec == nil {
 		return nil, fmt.Errorf("the table has files with partition spec %d, which is missing from its metadata", specID)
 	}
@@ -29,14 +37,15 @@ func (v *View) ShapeWithSpec(specID int32) (*datafile.Table, error) {
 	return shape, nil
 }
 
-// Folder returns the table's folder for "data" or for "metadata", with a slash at its end.
+// Folder returns the table's "data" or "metadata" folder, with a trailing slash.
 func (v *View) Folder(of string) string {
 	usual := strings.TrimRight(v.Location, "/") + "/" + of
 	return strings.TrimRight(cmp.Or(v.Properties["write."+of+".path"], usual), "/") + "/"
 }
 
-// AcceptsFilesOf tells whether data files that were written for an earlier view are right for v.
-// Files name columns by id. So they outlive a renamed, a widened and a new optional column.
+// AcceptsFilesOf reports whether data files that were written for an earlier view are valid for v.
+// Files refer to columns by ID, so they remain valid if a column is renamed, widened, or added as
+// optional.
 func (v *View) AcceptsFilesOf(earlier *View) bool {
 	if v.SpecByID(earlier.DefaultSpecID) == nil {
 		return false
@@ -65,5 +74,5 @@ func members(f iceberg.NestedField) []iceberg.NestedField {
 	return nil
 }
 
-// TableFormat is the version of Iceberg's specification that the sink writes.
+// TableFormat is the version of the Iceberg table format that the sink writes.
 const TableFormat = 2

@@ -15,25 +15,26 @@ import (
 	"forebay/sinks/parquet"
 )
 
-// sparsePercent is the share of deleted rows from which a file is worth rewriting.
+// sparsePercent is the percentage of deleted rows at which a file is worth rewriting.
 const sparsePercent = 30
 
-// DataFile is a data file of a snapshot, with its deletes.
+// DataFile is a data file of a snapshot, together with its deletes.
 type DataFile struct {
 	*File
-	// Deletes has the files of position deletes that may apply, sorted by location.
+	// Deletes lists the position delete files that may apply, sorted by location.
 	Deletes []*File
-	// underEquality is true if equality deletes may apply. twice is true if the snapshot lists the
-	// file more than once.
+	// underEquality is true if equality deletes may apply. isListedTwice is true if the snapshot
+	// lists the file more than once.
 	underEquality, isListedTwice bool
 
-	// deleted has a bit for each row, or is nil. dead counts the bits that are set. They include
-	// the rows that deletes names once loaded is true.
+	// deleted has a bit for each row, and is nil if no bit is set. DeletedRows counts the bits that
+	// are set. Both include the rows in Deletes only once deletesLoaded is true.
 	deleted       []uint64
 	DeletedRows   int64
 	deletesLoaded bool
 }
 
+// Delete marks a row as deleted, in memory. It ignores a position that is out of range.
 func (f *DataFile) Delete(position int64) {
 	if position < 0 || position >= f.Rows || f.IsDeleted(position) {
 		return
@@ -45,11 +46,12 @@ func (f *DataFile) Delete(position int64) {
 	f.DeletedRows++
 }
 
+// IsDeleted reports whether a row is marked as deleted.
 func (f *DataFile) IsDeleted(position int64) bool {
 	return f.deleted != nil && position < f.Rows && f.deleted[position/64]&(1<<(position%64)) != 0
 }
 
-// DeletedPositions yields them in rising order.
+// DeletedPositions yields the positions of the deleted rows in ascending order.
 func (f *DataFile) DeletedPositions(yield func(int64) bool) {
 	for i, word := range f.deleted {
 		for ; word != 0; word &= word - 1 {
@@ -60,9 +62,11 @@ func (f *DataFile) DeletedPositions(yield func(int64) bool) {
 	}
 }
 
+// IsSparse reports whether so many rows are deleted that the file is worth rewriting.
 func (f *DataFile) IsSparse() bool { return f.IsSparseAfter(0) }
 
-// IsSparseAfter counts some more rows as deleted. It goes by the manifests while the deletes are not loaded.
+// IsSparseAfter reports whether the file would be sparse after the given number of additional rows
+// were deleted. Until the deletes have been loaded, it relies on the row counts in the manifests.
 func (f *DataFile) IsSparseAfter(rows int64) bool {
 	dead := f.DeletedRows + rows
 	if !f.deletesLoaded {
@@ -73,11 +77,12 @@ func (f *DataFile) IsSparseAfter(rows int64) bool {
 	return dead*100 >= f.Rows*sparsePercent
 }
 
-// OwnDeletes returns the delete files that concern no other data file.
+// OwnDeletes returns the delete files that apply to no other data file.
 func (f *DataFile) OwnDeletes() []*File {
 	return slices.DeleteFunc(slices.Clone(f.Deletes), func(d *File) bool { return !d.hasOneTarget() })
 }
 
+// Clone returns a copy in which rows can be deleted without affecting f.
 func (f *DataFile) Clone() *DataFile {
 	other := *f
 	other.deleted = slices.Clone(f.deleted)
@@ -89,7 +94,8 @@ func (f *File) hasOneTarget() bool {
 	return len(paths.lower) > 0 && bytes.Equal(paths.lower, paths.upper)
 }
 
-// mayDeleteFrom goes by the sequence numbers, and by the bounds of a delete file's paths.
+// mayDeleteFrom reports whether the delete file f may apply to a data file, based on their sequence
+// numbers and on the bounds of f's paths.
 func (f *File) mayDeleteFrom(data *File) bool {
 	paths := f.bounds[0]
 	if data.Sequence > f.Sequence || data.Location < string(paths.lower) {
@@ -102,8 +108,8 @@ func (f *File) mayDeleteFrom(data *File) bool {
 type deleteIndex struct {
 	byTarget    map[string][]*File
 	byPartition map[PartitionID][]*File
-	// lastEquality has the highest sequence number of the equality deletes in each scope. They spare
-	// their own commit.
+	// lastEquality is the highest sequence number of the equality deletes in each scope. An
+	// equality delete does not apply to the files of its own commit.
 	lastEquality map[PartitionID]int64
 }
 
@@ -119,7 +125,11 @@ func scopeOf(v *state.View, d *File) PartitionID {
 }
 
 func newDeleteIndex(v *state.View, deletes []*File) *deleteIndex {
-	x := &deleteIndex{byTarget: map[string][]*File{}, byPartition: map[PartitionID][]*File{}, lastEquality: map[PartitionID]int64{}}
+	x := &deleteIndex{
+		byTarget:     map[string][]*File{},
+		byPartition:  map[PartitionID][]*File{},
+		lastEquality: map[PartitionID]int64{},
+	}
 	for _, d := range deletes {
 		switch {
 		case d.Content == iceberg.EntryContentEqDeletes:
@@ -135,7 +145,8 @@ func newDeleteIndex(v *state.View, deletes []*File) *deleteIndex {
 }
 
 func (x *deleteIndex) attach(data *File) *DataFile {
-	f := &DataFile{File: data, underEquality: data.Sequence < max(x.lastEquality[data.Partition.ID], x.lastEquality[everyPartition])}
+	lastEquality := max(x.lastEquality[data.Partition.ID], x.lastEquality[everyPartition])
+	f := &DataFile{File: data, underEquality: data.Sequence < lastEquality}
 	for _, d := range slices.Concat(x.byTarget[data.Location], x.byPartition[data.Partition.ID]) {
 		if d.mayDeleteFrom(data) {
 			f.Deletes = append(f.Deletes, d)
@@ -145,10 +156,10 @@ func (x *deleteIndex) attach(data *File) *DataFile {
 	return f
 }
 
-// fileGroup has data files by their locations.
+// fileGroup indexes data files by location.
 type fileGroup map[string]*DataFile
 
-// ReadDeletes marks the deleted rows of some files. It reads each delete file once.
+// ReadDeletes marks the deleted rows of the given files. It reads each delete file only once.
 func (s *Store) ReadDeletes(ctx context.Context, files ...*DataFile) error {
 	targets := map[*File]fileGroup{}
 	for _, f := range files {

@@ -9,12 +9,13 @@ import (
 	"forebay/sinks"
 )
 
-// ReadError says which file could not be read.
+// ReadError identifies a file that could not be read.
 type ReadError struct {
 	Location string
 	err      error
 }
 
+// NewReadError returns a [ReadError] that wraps err.
 func NewReadError(location string, err error) error { return &ReadError{location, err} }
 
 func (e *ReadError) Unwrap() error { return e.err }
@@ -24,7 +25,8 @@ func (e *ReadError) Error() string {
 		return fmt.Sprintf("file %s does not exist. If its snapshot has just expired, a retry will succeed; otherwise the table is damaged", sinks.Private(e.Location))
 	}
 	cause := e.err.Error()
-	if PartitionFolder(e.Location) != "" { // a store's error may repeat the location
+	// The store's error may repeat the location, which contains partition values.
+	if partitionFolder(e.Location) != "" {
 		cause = sinks.Private(cause)
 	}
 	return fmt.Sprintf("reading %s: %s", sinks.Private(e.Location), cause)

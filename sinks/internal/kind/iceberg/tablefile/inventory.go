@@ -13,23 +13,25 @@ import (
 	"forebay/sinks/internal/kind/iceberg/state"
 )
 
-// maxListed bounds the data files of an inventory, and also the delete files.
+// maxListed bounds the data files of an inventory, and separately its delete files.
 const maxListed = 100_000
 
+// RewriteAdvice is the next step in errors that a compaction by another program resolves.
 const RewriteAdvice = "compact the table, for example with rewrite_data_files in Spark"
 
-// Inventory has the files of main.
+// Inventory lists the files of main.
 type Inventory struct {
 	Files      []*DataFile
 	ByLocation map[string]*DataFile
-	// Dangling has the delete files that apply to no data file.
+	// Dangling lists the delete files that apply to no data file.
 	Dangling []*File
-	// partial is true if the table has more data files. dangling is then empty.
+	// partial is true if the table has more data files than the inventory lists. Dangling is empty
+	// in that case.
 	partial bool
 }
 
-// Inventory lists the files of main, with the bounds of some columns. It reads only the manifests
-// that the last call has not read.
+// Inventory lists the files of main, with the bounds of the columns that have the given field IDs.
+// It reads only the manifests that the previous call did not read.
 func (s *Store) Inventory(ctx context.Context, v *state.View, boundsOf ...int) (*Inventory, error) {
 	all, err := s.Manifests(ctx, v)
 	if err != nil {
@@ -38,7 +40,10 @@ func (s *Store) Inventory(ctx context.Context, v *state.View, boundsOf ...int) (
 	return s.InventoryOf(ctx, v, all, boundsOf)
 }
 
-func (s *Store) InventoryOf(ctx context.Context, v *state.View, all []iceberg.ManifestFile, boundsOf []int) (*Inventory, error) {
+// InventoryOf is like [Store.Inventory], for a caller that has already read the manifest list.
+func (s *Store) InventoryOf(
+	ctx context.Context, v *state.View, all []iceberg.ManifestFile, boundsOf []int,
+) (*Inventory, error) {
 	manifests, err := listable(all)
 	if err != nil {
 		return nil, err
@@ -55,7 +60,8 @@ func (s *Store) InventoryOf(ctx context.Context, v *state.View, all []iceberg.Ma
 	return newInventory(v, data, deletes, len(manifests) < len(all)), nil
 }
 
-// listable leaves out the data manifests after maxListed files. The newest come first in a list.
+// listable returns all delete manifests, and the data manifests up to about maxListed files. It
+// keeps the newest files, because a manifest list begins with the newest manifests.
 func listable(all []iceberg.ManifestFile) (manifests []iceberg.ManifestFile, _ error) {
 	var data, deletes int
 	for _, m := range all {
@@ -108,7 +114,7 @@ func newInventory(v *state.View, data, deletes []*File, partial bool) *Inventory
 	return in
 }
 
-// checkWritable says why the sink cannot change every row of the table.
+// checkWritable returns an error unless the sink can change every row of the table.
 func (in *Inventory) checkWritable() error {
 	if in.partial {
 		return fmt.Errorf("the table has more than %d data files; %s", maxListed, RewriteAdvice)
@@ -121,17 +127,19 @@ func (in *Inventory) checkWritable() error {
 	return nil
 }
 
-// HasUnchanged tells whether a file of an earlier inventory still has the same rows.
+// HasUnchanged reports whether a file from an earlier inventory is still live, with the same rows.
 func (in *Inventory) HasUnchanged(f *DataFile) bool {
 	now := in.ByLocation[f.Location]
-	same := func(a, b *File) bool { return a.Location == b.Location }
-	return now != nil && now.isListedTwice == f.isListedTwice && now.underEquality == f.underEquality && slices.EqualFunc(now.Deletes, f.Deletes, same)
+	if now == nil || now.isListedTwice != f.isListedTwice || now.underEquality != f.underEquality {
+		return false
+	}
+	return slices.EqualFunc(now.Deletes, f.Deletes, func(a, b *File) bool { return a.Location == b.Location })
 }
 
 var errEqualityDeletes = errors.New("the table has equality deletes, which Forebay does not support. Stop the program that writes them, and apply them in Spark with " +
 	"CALL CATALOG.system.rewrite_data_files(table => 'TABLE', options => map('rewrite-all', 'true'))")
 
-// CheckWritable says why the sink cannot change the file's rows.
+// CheckWritable returns an error unless the sink can change the file's rows.
 func (f *DataFile) CheckWritable() error {
 	otherFormat := func(f *File) bool { return f.Format != iceberg.ParquetFile }
 	switch {

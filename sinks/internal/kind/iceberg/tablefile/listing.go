@@ -13,18 +13,19 @@ import (
 	"forebay/sinks/internal/kind/iceberg/fanout"
 )
 
-// File is what the sink keeps of a manifest's entry. Nobody changes one.
+// File is the part of a manifest entry that the sink keeps in memory. It is immutable.
 type File struct {
 	Location             string
 	Content              iceberg.ManifestEntryContent
 	Format               iceberg.FileFormat
 	Rows, Size, Sequence int64
 	Partition            *Partition
-	// bounds has those of the columns that were asked for. A delete file has those of its paths.
+	// bounds has an element for each requested column. For a delete file, it has the bounds of the
+	// paths instead.
 	bounds []bounds
 }
 
-// bounds are serialized as in a manifest. One that is unknown is nil.
+// bounds contains values that are serialized as in a manifest. An unknown bound is nil.
 type bounds struct{ lower, upper []byte }
 
 // PartitionID is equal for the files of one partition.
@@ -33,6 +34,7 @@ type PartitionID struct {
 	key  string
 }
 
+// Partition is the partition of a file, together with a comparable ID.
 type Partition struct {
 	ID PartitionID
 	partition.Partition
@@ -42,7 +44,7 @@ type Partition struct {
 type partitions map[PartitionID]*Partition
 
 func (all partitions) describe(f iceberg.DataFile, sequence int64, boundsOf []int) (*File, error) {
-	p := partition.Partition{Values: f.Partition(), Folder: PartitionFolder(f.FilePath())}
+	p := partition.Partition{Values: f.Partition(), Folder: partitionFolder(f.FilePath())}
 	key, err := p.Key()
 	if err != nil {
 		return nil, err
@@ -52,9 +54,14 @@ func (all partitions) describe(f iceberg.DataFile, sequence int64, boundsOf []in
 		all[id] = &Partition{id, p}
 	}
 	return &File{
-		Location: f.FilePath(), Content: f.ContentType(), Format: iceberg.FileFormat(strings.ToUpper(string(f.FileFormat()))),
-		Rows: f.Count(), Size: f.FileSizeBytes(), Sequence: sequence,
-		Partition: all[id], bounds: boundsIn(f, boundsOf),
+		Location:  f.FilePath(),
+		Content:   f.ContentType(),
+		Format:    iceberg.FileFormat(strings.ToUpper(string(f.FileFormat()))),
+		Rows:      f.Count(),
+		Size:      f.FileSizeBytes(),
+		Sequence:  sequence,
+		Partition: all[id],
+		bounds:    boundsIn(f, boundsOf),
 	}, nil
 }
 
@@ -75,8 +82,8 @@ func boundsIn(f iceberg.DataFile, ids []int) (all []bounds) {
 	return all
 }
 
-// PartitionFolder returns the folders "name=value" in which a file lies.
-func PartitionFolder(location string) string {
+// partitionFolder returns the "name=value" folders that directly contain a file.
+func partitionFolder(location string) string {
 	parts := strings.Split(location, "/")
 	end := len(parts) - 1
 	start := end
@@ -86,14 +93,15 @@ func PartitionFolder(location string) string {
 	return strings.Join(parts[start:end], "/")
 }
 
-// listings holds the live files of manifests by the manifests' locations. A manifest never changes,
-// so they stay right after a rollback. The zero value is empty.
+// listings caches the live files of manifests, by the manifest's location. A manifest never
+// changes, so the cache remains correct after a rollback. The zero value is empty.
 type listings struct {
 	boundsOf []int
 	files    map[string][]*File
 }
 
-// keepOnly forgets all other manifests, and those that lack wanted bounds.
+// keepOnly evicts all manifests except the given ones. It evicts everything if the cached entries
+// lack the requested bounds.
 func (l *listings) keepOnly(manifests []iceberg.ManifestFile, boundsOf []int) {
 	if len(boundsOf) > 0 && !slices.Equal(boundsOf, l.boundsOf) {
 		*l = listings{boundsOf: slices.Clone(boundsOf)}
@@ -105,7 +113,8 @@ func (l *listings) keepOnly(manifests []iceberg.ManifestFile, boundsOf []int) {
 	maps.DeleteFunc(l.files, func(location string, _ []*File) bool { return !wanted[location] })
 }
 
-// ListedIn returns the locations of those files that a manifest of the last inventory has.
+// ListedIn returns the locations of the files in among that a manifest lists. The manifest must be
+// part of the most recent inventory.
 func (s *Store) ListedIn(m iceberg.ManifestFile, among map[string]*File) (found []string) {
 	for _, f := range s.cache.files[m.FilePath()] {
 		if among[f.Location] != nil {
@@ -115,15 +124,19 @@ func (s *Store) ListedIn(m iceberg.ManifestFile, among map[string]*File) (found 
 	return found
 }
 
-// listManifests returns the live files of those manifests that have one content.
-func (s *Store) listManifests(ctx context.Context, l *listings, manifests []iceberg.ManifestFile, content iceberg.ManifestContent) (all []*File, err error) {
+// listManifests returns the live files of the manifests that have the given content type.
+func (s *Store) listManifests(
+	ctx context.Context, l *listings, manifests []iceberg.ManifestFile, content iceberg.ManifestContent,
+) (all []*File, err error) {
 	if l.files == nil {
 		l.files = map[string][]*File{}
 	}
 	manifests = slices.DeleteFunc(slices.Clone(manifests), func(m iceberg.ManifestFile) bool {
 		return m.ManifestContent() != content || CountLive(m) == 0
 	})
-	unread := slices.DeleteFunc(slices.Clone(manifests), func(m iceberg.ManifestFile) bool { return l.files[m.FilePath()] != nil })
+	unread := slices.DeleteFunc(slices.Clone(manifests), func(m iceberg.ManifestFile) bool {
+		return l.files[m.FilePath()] != nil
+	})
 	listed := make([][]*File, len(unread))
 	err = fanout.Each(ctx, s.pool, unread, iceberg.ManifestFile.Length, func(i int, m iceberg.ManifestFile) (err error) {
 		listed[i], err = s.listManifest(ctx, m, l.boundsOf)

@@ -15,28 +15,35 @@ import (
 )
 
 const (
-	// wholeBytes is the size up to which a file is read in one piece.
+	// wholeBytes is the size up to which a file is read with a single request.
 	wholeBytes = 8 << 20
-	// wholeForKeysBytes is that size if only the keys are needed. A second request costs about as much.
+	// wholeForKeysBytes replaces wholeBytes if only the keys are needed. Downloading this much
+	// costs about the same as a second request.
 	wholeForKeysBytes = 256 << 10
-	// footerBytes is the end of a file that one request reads. It usually has the whole footer.
+	// footerBytes is how much of the end of a file the first request reads. That usually includes
+	// the whole footer.
 	footerBytes = 64 << 10
-	// keyBufferBytes is the memory for reading the keys of a file, or for decoding a file that is in memory.
+	// keyBufferBytes is the buffer size for reading the keys of a file, and for decoding a file
+	// that is already in memory.
 	keyBufferBytes = 2 << 20
-	// checkRows is the number of rows after which a read looks at its context.
+	// checkRows is the number of rows after which a read checks its context.
 	checkRows = 1024
 )
 
-// parquetReader reads a file that has been opened for it.
+// parquetReader consumes an open Parquet file.
 type parquetReader func(from io.ReaderAt, size int64) error
 
-// ReadRows passes on those rows of a data file that are not deleted. An error of each is returned
-// as it is.
-func (s *Store) ReadRows(ctx context.Context, v *state.View, f *DataFile, schema *parquet.Schema, each func(*parquet.StoredRow) error) error {
+// ReadRows calls each for every row of a data file that is not deleted. If each returns an error,
+// ReadRows returns that error unwrapped.
+func (s *Store) ReadRows(
+	ctx context.Context, v *state.View, f *DataFile, schema *parquet.Schema, each func(*parquet.StoredRow) error,
+) error {
 	if err := s.ReadDeletes(ctx, f); err != nil || f.DeletedRows == f.Rows {
 		return err
 	}
-	read := rowsRead{file: f.File, schema: schema, open: func(read parquetReader) error { return s.ReadParquet(ctx, f.Location, f.Format, read) }}
+	read := rowsRead{file: f.File, schema: schema, open: func(read parquetReader) error {
+		return s.ReadParquet(ctx, f.Location, f.Format, read)
+	}}
 	if f.Size <= wholeBytes {
 		read.bufferBytes = keyBufferBytes
 	}
@@ -48,9 +55,11 @@ func (s *Store) ReadRows(ctx context.Context, v *state.View, f *DataFile, schema
 	})
 }
 
-// readKeys passes on a few columns of all rows, including the deleted ones. Of a large file, it downloads
-// only those columns and the footer.
-func (s *Store) readKeys(ctx context.Context, v *state.View, f *File, schema *parquet.Schema, each func(*parquet.StoredRow) error) error {
+// readKeys reads a few columns of all rows, including the deleted rows. If the file is large, it
+// downloads only those columns and the footer.
+func (s *Store) readKeys(
+	ctx context.Context, v *state.View, f *File, schema *parquet.Schema, each func(*parquet.StoredRow) error,
+) error {
 	read := rowsRead{file: f, schema: schema, bufferBytes: keyBufferBytes, open: func(read parquetReader) error {
 		if f.Size <= wholeForKeysBytes {
 			return s.ReadParquet(ctx, f.Location, f.Format, read)
@@ -85,7 +94,9 @@ func (r rowsRead) run(ctx context.Context, v *state.View, each func(*parquet.Sto
 		return stopped
 	}
 	err = r.open(func(from io.ReaderAt, size int64) error {
-		source.From, source.Size, source.BufferBytes = from, size, r.bufferBytes
+		source.From = from
+		source.Size = size
+		source.BufferBytes = r.bufferBytes
 		return r.schema.ReadRows(source, take)
 	})
 	switch {
@@ -99,7 +110,8 @@ func (r rowsRead) run(ctx context.Context, v *state.View, each func(*parquet.Sto
 	return err
 }
 
-// sourceOf returns what the table says about the columns of a data file.
+// sourceOf returns the column values and the name mapping that the table's metadata supplies for a
+// data file.
 func sourceOf(v *state.View, f *File) (source parquet.Source, _ error) {
 	shape, err := v.ShapeWithSpec(f.Partition.ID.Spec)
 	if err != nil {
@@ -112,7 +124,7 @@ func sourceOf(v *state.View, f *File) (source parquet.Source, _ error) {
 	return source, err
 }
 
-// ReadParquet opens a data file or a delete file for read.
+// ReadParquet opens a data file or a delete file, and passes it to read.
 func (s *Store) ReadParquet(ctx context.Context, location string, format iceberg.FileFormat, read parquetReader) error {
 	if format != iceberg.ParquetFile {
 		return fmt.Errorf("the table has files in %s format, but Forebay can read only Parquet", format)
@@ -136,7 +148,8 @@ func (s *Store) ReadParquet(ctx context.Context, location string, format iceberg
 	return nil
 }
 
-// readRanges is readParquet for a few columns of a file that is longer than footerBytes.
+// readRanges is like ReadParquet, but downloads only the ranges that read requests. The file must
+// be longer than footerBytes.
 func (s *Store) readRanges(ctx context.Context, f *File, read parquetReader) error {
 	content, err := s.OpenRanges(ctx, f.Location, f.Size)
 	if err != nil {

@@ -14,14 +14,17 @@ import (
 )
 
 const (
-	// Data files are read in groups of so many files or rows. A row's delete takes one bit.
+	// A scan reads data files in groups, which these limits bound. The deletes of a group need one
+	// bit of memory for each row.
 	maxGroupFiles = 10_000
 	maxGroupRows  = 128 << 20
 )
 
-// Scan passes on the wanted data files of main, each with its deletes. It skips the files and manifests
-// whose sequence numbers are below from.
-func (s *Store) Scan(ctx context.Context, v *state.View, from int64, wanted func(iceberg.DataFile) bool, each func(*DataFile) error) error {
+// Scan calls each for every wanted data file of main, with its deletes loaded. It skips the files
+// and manifests whose sequence numbers are below from.
+func (s *Store) Scan(
+	ctx context.Context, v *state.View, from int64, wanted func(iceberg.DataFile) bool, each func(*DataFile) error,
+) error {
 	manifests, err := s.Manifests(ctx, v)
 	if err != nil {
 		return err
@@ -31,7 +34,8 @@ func (s *Store) Scan(ctx context.Context, v *state.View, from int64, wanted func
 	if err != nil {
 		return err
 	}
-	index, group := newDeleteIndex(v, deletes), fileGroup{}
+	index := newDeleteIndex(v, deletes)
+	group := fileGroup{}
 	var rows int64
 	flush := func() error {
 		if err := s.ReadDeletes(ctx, slices.Collect(maps.Values(group))...); err != nil {
@@ -51,7 +55,9 @@ func (s *Store) Scan(ctx context.Context, v *state.View, from int64, wanted func
 		if !wanted(f) || entry.SequenceNum() < from {
 			return nil
 		}
-		twice := group[f.FilePath()] != nil // a query has its rows twice, too
+		// A file that is listed twice is scanned twice, because a query also returns its rows
+		// twice.
+		twice := group[f.FilePath()] != nil
 		if twice || len(group) == maxGroupFiles || rows >= maxGroupRows {
 			if err := flush(); err != nil {
 				return err
@@ -71,8 +77,13 @@ func (s *Store) Scan(ctx context.Context, v *state.View, from int64, wanted func
 	return flush()
 }
 
-// eachEntry passes on the live entries of those manifests that have one content.
-func (s *Store) eachEntry(ctx context.Context, all []iceberg.ManifestFile, content iceberg.ManifestContent, each func(iceberg.ManifestEntry) error) error {
+// eachEntry calls each for every live entry in the manifests that have the given content type.
+func (s *Store) eachEntry(
+	ctx context.Context,
+	all []iceberg.ManifestFile,
+	content iceberg.ManifestContent,
+	each func(iceberg.ManifestEntry) error,
+) error {
 	for _, m := range all {
 		if m.ManifestContent() != content {
 			continue
@@ -84,7 +95,10 @@ func (s *Store) eachEntry(ctx context.Context, all []iceberg.ManifestFile, conte
 	return nil
 }
 
-func (s *Store) ReadManifest(ctx context.Context, m iceberg.ManifestFile, each func(iceberg.ManifestEntry) error) error {
+// ReadManifest calls each for every live entry of a manifest.
+func (s *Store) ReadManifest(
+	ctx context.Context, m iceberg.ManifestFile, each func(iceberg.ManifestEntry) error,
+) error {
 	content, err := s.Get(ctx, m.FilePath())
 	if err != nil {
 		return NewReadError(m.FilePath(), err)
@@ -93,7 +107,8 @@ func (s *Store) ReadManifest(ctx context.Context, m iceberg.ManifestFile, each f
 	if err != nil {
 		return NewReadError(m.FilePath(), err)
 	}
-	defer func() { _ = r.Close() }() // it reads from memory
+	// The reader's input is in memory, so closing it cannot fail.
+	defer func() { _ = r.Close() }()
 	for live := 0; ; {
 		entry, err := r.ReadEntry()
 		switch {

@@ -1,3 +1,8 @@
+// Package tablefile reads the files of an Iceberg table: manifest lists, manifests, data files and
+// position delete files. It determines which deletes apply to each data file, and never writes.
+//
+// An [Inventory] keeps a bounded list of main's files in memory, for upserts and compaction.
+// [Store.Scan] streams the files instead, so that an audit can read a table of any size.
 package tablefile
 
 import (
@@ -15,7 +20,7 @@ import (
 	"forebay/sinks/internal/kind/iceberg/warehouse"
 )
 
-// Storage is a [warehouse.Files].
+// Storage accesses a table's files by location. [warehouse.Files] implements it.
 type Storage interface {
 	Create(ctx context.Context, location string) (warehouse.File, error)
 	Put(ctx context.Context, location string, content []byte) error
@@ -43,7 +48,7 @@ func NewStore(files Storage, pool *fanout.Pool) *Store {
 // DropCache frees the cached entries of all manifests.
 func (s *Store) DropCache() { s.cache = listings{} }
 
-// Manifests reads the manifest list of main.
+// Manifests reads the manifest list of main. It returns nil if the table has no snapshot.
 func (s *Store) Manifests(ctx context.Context, v *state.View) ([]iceberg.ManifestFile, error) {
 	main := v.Main()
 	if main == nil {

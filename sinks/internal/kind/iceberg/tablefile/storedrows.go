@@ -11,16 +11,16 @@ import (
 	"forebay/sinks/parquet"
 )
 
-// StoredRows is one snapshot as an upsert reads it.
+// StoredRows gives an upsert access to the rows of one snapshot.
 type StoredRows struct {
 	*Inventory
 	store *Store
 	View  *state.View
-	// loadedRows counts the rows of the files whose deletes stay in memory.
+	// loadedRows counts the rows of the files whose deletes are kept in memory.
 	loadedRows atomic.Int64
 }
 
-// StoredRows fails if the sink cannot change every row.
+// StoredRows returns the rows of main. It fails unless the sink can change every row.
 func (s *Store) StoredRows(ctx context.Context, v *state.View, keys *rowkey.Keys) (*StoredRows, error) {
 	in, err := s.Inventory(ctx, v, keys.KeyIDs()...)
 	if err != nil {
@@ -29,6 +29,7 @@ func (s *Store) StoredRows(ctx context.Context, v *state.View, keys *rowkey.Keys
 	return &StoredRows{Inventory: in, store: s, View: v}, datafile.Unfit(in.checkWritable())
 }
 
+// UpsertFiles adapts all data files for package upsert.
 func (r *StoredRows) UpsertFiles() (files []upsert.File) {
 	for _, f := range r.Files {
 		files = append(files, r.UpsertFile(f))
@@ -39,12 +40,11 @@ func (r *StoredRows) UpsertFiles() (files []upsert.File) {
 // UpsertFile adapts one of the data files for package upsert.
 func (r *StoredRows) UpsertFile(f *DataFile) upsert.File { return keyedFile{r, f} }
 
-// WithDeletes returns a file with its deleted rows, which the caller must not change. Beyond
-// maxGroupRows, each call reads them again.
+// WithDeletes returns the file with its deletes loaded. The caller must not modify the result. Once
+// the deletes of maxGroupRows rows are in memory, those of other files are read again on each call.
 func (r *StoredRows) WithDeletes(ctx context.Context, f *DataFile) (*DataFile, error) {
-	switch {
-	case f.deletesLoaded, len(f.Deletes) == 0:
-	case r.loadedRows.Add(f.Rows) > maxGroupRows:
+	needsMemory := !f.deletesLoaded && len(f.Deletes) > 0
+	if needsMemory && r.loadedRows.Add(f.Rows) > maxGroupRows {
 		r.loadedRows.Add(-f.Rows)
 		f = f.Clone()
 	}
@@ -63,7 +63,7 @@ func (k keyedFile) Rows() int64 { return k.file.Rows }
 
 func (k keyedFile) ReadBytes() int64 { return k.file.ReadBytes() }
 
-// ReadBytes estimates the memory for reading all columns.
+// ReadBytes estimates the memory that is needed to read all columns of the file.
 func (f *File) ReadBytes() int64 { return min(f.Size, 2*wholeBytes) + keyBufferBytes }
 
 func (k keyedFile) ReadKeys(ctx context.Context, s *parquet.Schema, each func(*parquet.StoredRow) error) error {
