@@ -20,10 +20,10 @@ var errAltered = errors.New("the table was altered during the audit; run the aud
 // reader reads the rows of main for an audit.
 type reader struct {
 	table *table
-	// bound is the view whose columns rows compares.
+	// bound is the view whose columns rows was created for.
 	bound *state.View
 	rows  *datafile.Comparer
-	// unnamed is true once a row has named no record.
+	// unnamed is true once a row has been found that does not identify its record.
 	unnamed bool
 	deliveries
 }
@@ -70,7 +70,8 @@ func (r *reader) Explain(_ context.Context, m readback.Mismatch) (string, error)
 	return "", nil
 }
 
-// Scan loads the table again, because the first snapshot may have expired while the log was read.
+// Scan reads the rows in scope. It loads the table again, because the snapshot in bound may have
+// expired while the log was being read.
 func (r *reader) Scan(ctx context.Context, scope readback.Scope, each func(readback.Row) error) error {
 	v, err := r.table.load(ctx)
 	if err != nil {
@@ -87,11 +88,13 @@ func (r *reader) Scan(ctx context.Context, scope readback.Scope, each func(readb
 		r.noteProgress()
 		return r.rows.MayHold(f, scope.Spans)
 	}
-	err = r.table.files.Scan(ctx, v, from, wanted, func(f *tablefile.DataFile) error { return r.readRows(ctx, f, each) })
+	err = r.table.files.Scan(ctx, v, from, wanted, func(f *tablefile.DataFile) error {
+		return r.readRows(ctx, f, each)
+	})
 	return r.table.wrap(err)
 }
 
-// readRows passes on the rows that name a record, and are not deleted.
+// readRows calls each for every row that identifies its record and is not deleted.
 func (r *reader) readRows(ctx context.Context, f *tablefile.DataFile, each func(readback.Row) error) error {
 	take := func(row readback.Row, named bool) error {
 		switch {

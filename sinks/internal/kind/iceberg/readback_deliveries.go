@@ -10,16 +10,17 @@ import (
 	"forebay/sinks/internal/kind/iceberg/catalog"
 )
 
-// maxClockSkew is how far the clock that dates a snapshot may lag behind the one that has cut its batch.
+// maxClockSkew is how far the clock that timestamps a snapshot may lag behind the clock that cut
+// its batch.
 const maxClockSkew = 5 * time.Minute
 
-// deliveries limits a scan of appended rows to the files that were committed after the audited batches
-// were cut. The statistics of the offsets cannot do that: they are in the manifests, and if a table's
-// partitions grow at different rates, those of most old files admit the new offsets. The zero value
-// sets no limit.
+// deliveries limits a scan of appended rows to the files that were committed after the audited
+// batches were cut. The statistics of the offset columns cannot serve that purpose: they are stored
+// in the manifests, and if a table's partitions grow at different rates, the bounds of most old
+// files include the new offsets. The zero value sets no limit.
 type deliveries struct {
 	progress func()
-	// firstCut is in Unix milliseconds.
+	// firstCut is when the earliest audited batch was cut, in Unix milliseconds.
 	firstCut int64
 }
 
@@ -35,8 +36,8 @@ func (d *deliveries) noteProgress() {
 	}
 }
 
-// firstSequence returns the lowest sequence number that a file with the deliveries' rows can have, even
-// after a compaction. It is 0 if the table has no snapshot from before the deliveries.
+// firstSequence returns the lowest sequence number that a file with the audited rows can have, even
+// after a compaction. It returns 0 if the table has no snapshot from before the deliveries.
 func (d *deliveries) firstSequence(ctx context.Context, t *table) (first int64, _ error) {
 	if d.firstCut == 0 {
 		return 0, nil
@@ -45,7 +46,9 @@ func (d *deliveries) firstSequence(ctx context.Context, t *table) (first int64, 
 	if err != nil {
 		return 0, err
 	}
-	slices.SortFunc(m.Snapshots, func(a, b catalog.Snapshot) int { return cmp.Compare(a.SequenceNumber, b.SequenceNumber) })
+	slices.SortFunc(m.Snapshots, func(a, b catalog.Snapshot) int {
+		return cmp.Compare(a.SequenceNumber, b.SequenceNumber)
+	})
 	for _, s := range m.Snapshots {
 		if s.TimestampMS >= d.firstCut-maxClockSkew.Milliseconds() {
 			break

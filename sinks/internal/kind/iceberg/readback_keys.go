@@ -17,7 +17,7 @@ import (
 type keyReader struct {
 	readback.KeyedOnly
 	table *table
-	// bound is the view whose columns rows compares.
+	// bound is the view whose columns rows was created for.
 	bound *state.View
 	rows  *datafile.KeyedComparer
 }
@@ -42,8 +42,10 @@ func (r *keyReader) AssumeSet(isSet func(column string) bool) { r.rows.AssumeSet
 
 func (r *keyReader) UseLocators() { r.rows.UseLocators() }
 
-// FindKeyed reads the files that may have the keys.
-func (r *keyReader) FindKeyed(ctx context.Context, locators readback.Locators, each func(*readback.KeyedRow) error) error {
+// FindKeyed reads the files that may contain the keys.
+func (r *keyReader) FindKeyed(
+	ctx context.Context, locators readback.Locators, each func(*readback.KeyedRow) error,
+) error {
 	wanted, err := r.rows.FilesFor(locators)
 	if err != nil {
 		return err
@@ -57,8 +59,11 @@ func (r *keyReader) ScanKeyed(ctx context.Context, each func(*readback.KeyedRow)
 
 func allFiles(iceberg.DataFile) bool { return true }
 
-// read loads the table again, because the first snapshot may have expired while the log was read.
-func (r *keyReader) read(ctx context.Context, wanted func(iceberg.DataFile) bool, each func(*readback.KeyedRow) error) error {
+// read reads the rows of the wanted files. It loads the table again, because the snapshot in bound
+// may have expired while the log was being read.
+func (r *keyReader) read(
+	ctx context.Context, wanted func(iceberg.DataFile) bool, each func(*readback.KeyedRow) error,
+) error {
 	v, err := r.table.load(ctx)
 	if err != nil {
 		return err
@@ -69,8 +74,14 @@ func (r *keyReader) read(ctx context.Context, wanted func(iceberg.DataFile) bool
 	return r.table.scanKeyed(ctx, v, wanted, r.rows.Describe, each)
 }
 
-// scanKeyed passes on the rows in the wanted files of main.
-func (t *table) scanKeyed(ctx context.Context, v *state.View, wanted func(iceberg.DataFile) bool, describe func(*parquet.StoredRow) readback.KeyedRow, each func(*readback.KeyedRow) error) error {
+// scanKeyed calls each for every row in the wanted files of main.
+func (t *table) scanKeyed(
+	ctx context.Context,
+	v *state.View,
+	wanted func(iceberg.DataFile) bool,
+	describe func(*parquet.StoredRow) readback.KeyedRow,
+	each func(*readback.KeyedRow) error,
+) error {
 	schema, err := v.Shape().Stored()
 	if err != nil {
 		return t.wrap(err)
@@ -81,5 +92,7 @@ func (t *table) scanKeyed(ctx context.Context, v *state.View, wanted func(iceber
 		row.Name = func() string { return t.name + "(" + key() + ")" }
 		return each(&row)
 	}
-	return t.wrap(t.files.Scan(ctx, v, 0, wanted, func(f *tablefile.DataFile) error { return t.files.ReadRows(ctx, v, f, schema, take) }))
+	return t.wrap(t.files.Scan(ctx, v, 0, wanted, func(f *tablefile.DataFile) error {
+		return t.files.ReadRows(ctx, v, f, schema, take)
+	}))
 }

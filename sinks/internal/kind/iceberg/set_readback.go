@@ -16,17 +16,18 @@ import (
 	"forebay/sinks/internal/kind/iceberg/state"
 )
 
-// maxLocatedKeys bounds the keys by which an audit selects the files of all tables together.
+// maxLocatedKeys bounds the keys that an audit uses to select files, across all tables.
 const maxLocatedKeys = 100_000
 
 // memberReader reads one table for an audit.
 type memberReader struct {
 	sink *Sink
-	// stored is nil if the table does not exist, or has no columns.
+	// stored is nil if the table does not exist or has no columns.
 	stored readback.Reader
-	// expects is stored, or else compares with the table that a record would create. It is nil until then.
+	// expects evaluates records against stored. If stored is nil, it evaluates them against the
+	// table that the first record would create, and is nil until that record arrives.
 	expects readback.Evaluator
-	// locates is true if writes get locators.
+	// locates is true if the evaluated writes must have locators.
 	locates bool
 }
 
@@ -48,14 +49,17 @@ func (r *memberReader) Try(ctx context.Context, rec *sinks.Record, into *readbac
 	return r.expects.Try(ctx, rec, into)
 }
 
-// plan lets the audit report the rows of a dropped table as missing.
+// plan derives the columns of a dropped table from a record, so that the audit can report the
+// table's rows as missing.
 func (r *memberReader) plan(ctx context.Context, rec *sinks.Record) error {
 	want, err := r.sink.rows.Plan(ctx, nil, datafile.BatchOf(rec))
 	if err != nil || want == nil {
 		return r.sink.table.wrap(cmp.Or(err, datafile.ErrOutgrown))
 	}
 	planned, err := r.sink.readerOf(&state.View{Metadata: &catalog.Metadata{
-		Schemas: []*iceberg.Schema{want.Schema}, Specs: []iceberg.PartitionSpec{want.Spec}, LastColumnID: want.LastColumnID,
+		Schemas:      []*iceberg.Schema{want.Schema},
+		Specs:        []iceberg.PartitionSpec{want.Spec},
+		LastColumnID: want.LastColumnID,
 	}})
 	if err == nil {
 		r.use(planned)
@@ -73,7 +77,7 @@ func (r *memberReader) use(reader readback.Reader) {
 // setReader reads the tables of a [TableSet] that appends.
 type setReader struct {
 	evaluators[*memberReader]
-	// known has the topics of the tables that the ledger lists.
+	// known lists the topics of each table in the ledger.
 	known map[state.MemberName][]string
 	// isSet is nil unless AssumeSet was called.
 	isSet   func(column string) bool
@@ -97,7 +101,9 @@ func (s *TableSet) ReadBack(ctx context.Context) (readback.Reader, error) {
 		return setKeyReader{r}, nil
 	}
 	for name, topics := range known {
-		if len(topics) < 2 { // the traits must say at once whether a table confuses its topics
+		// Only a table with several topics can confuse them, and Traits must report that before any
+		// record is evaluated.
+		if len(topics) < 2 {
 			continue
 		}
 		if _, err := r.partOf(ctx, name); err != nil && !datafile.IsUnfit(err) {
@@ -107,7 +113,9 @@ func (s *TableSet) ReadBack(ctx context.Context) (readback.Reader, error) {
 	return r, nil
 }
 
-func (r *setReader) openMember(_ context.Context, _ state.MemberName, s *Sink, v *state.View) (_ *memberReader, err error) {
+func (r *setReader) openMember(
+	_ context.Context, _ state.MemberName, s *Sink, v *state.View,
+) (_ *memberReader, err error) {
 	m := &memberReader{sink: s, locates: r.locates}
 	if v == nil || v.Shape() == nil {
 		return m, nil
@@ -134,7 +142,7 @@ func (r *setReader) assumeSetIn(m *memberReader) {
 	}
 }
 
-// Traits joins those of all tables.
+// Traits combines the traits of all tables.
 func (r *setReader) Traits() (all readback.Traits) {
 	var confusions []func(a, b string) bool
 	for _, name := range slices.Sorted(maps.Keys(r.parts)) {
@@ -142,7 +150,8 @@ func (r *setReader) Traits() (all readback.Traits) {
 		if m.stored == nil {
 			continue
 		}
-		one, table := m.stored.Traits(), m.sink.table.name
+		one := m.stored.Traits()
+		table := m.sink.table.name
 		all.SetColumns = appendPrefixed(all.SetColumns, table+".", one.SetColumns)
 		all.UnsetColumns = appendPrefixed(all.UnsetColumns, table+".", one.UnsetColumns)
 		all.Notes = appendPrefixed(all.Notes, "Table "+table+": ", one.Notes)
@@ -173,7 +182,8 @@ func (r *setReader) Expect(ctx context.Context, rec *sinks.Record, into *readbac
 
 func (r *setReader) Scan(ctx context.Context, scope readback.Scope, each func(readback.Row) error) error {
 	return r.each(func(_ state.MemberName, m *memberReader) error {
-		table, own := m.sink.table.name, readback.Scope{Spans: map[readback.Stream]readback.Span{}}
+		table := m.sink.table.name
+		own := readback.Scope{Spans: map[readback.Stream]readback.Span{}}
 		for stream, span := range scope.Spans {
 			if stream.Table == table {
 				own.Spans[stream] = span
@@ -235,11 +245,17 @@ func (r setKeyReader) ScanKeyed(ctx context.Context, each func(*readback.KeyedRo
 	})
 }
 
-// FindKeyed scans the tables whose keys find no memory.
-func (r setKeyReader) FindKeyed(ctx context.Context, locators readback.Locators, each func(*readback.KeyedRow) error) error {
-	located, scanned, count := map[string][]string{}, map[string]bool{}, 0
+// FindKeyed reads the files that may contain the keys. It scans a whole table if the table's keys
+// exceed maxLocatedKeys.
+func (r setKeyReader) FindKeyed(
+	ctx context.Context, locators readback.Locators, each func(*readback.KeyedRow) error,
+) error {
+	located := map[string][]string{}
+	scanned := map[string]bool{}
+	count := 0
 	err := locators(func(table string, keys []string) error {
-		if count += len(keys); count > maxLocatedKeys {
+		count += len(keys)
+		if count > maxLocatedKeys {
 			scanned[table] = true
 		} else {
 			located[table] = append(located[table], keys...)
@@ -261,7 +277,10 @@ func (r setKeyReader) FindKeyed(ctx context.Context, locators readback.Locators,
 	})
 }
 
-func (r setKeyReader) eachStored(each func(*readback.KeyedRow) error, read func(state.MemberName, *keyReader, func(*readback.KeyedRow) error) error) error {
+func (r setKeyReader) eachStored(
+	each func(*readback.KeyedRow) error,
+	read func(state.MemberName, *keyReader, func(*readback.KeyedRow) error) error,
+) error {
 	return r.each(func(name state.MemberName, m *memberReader) error {
 		one, exists := m.stored.(*keyReader)
 		if !exists {
