@@ -128,7 +128,7 @@ func (r *alterRun) tryAll(ctx context.Context) (changed bool, err error) {
 		}
 	}
 	if r.server != nil {
-		if err := r.ledger.saveHistory(ctx, r.tx, r.history); err != nil {
+		if err := r.ledger.Notes().SaveHistory(ctx, r.tx, r.history.historyNote); err != nil {
 			return false, err
 		}
 	}
@@ -144,7 +144,7 @@ func (r *alterRun) loadHistory(ctx context.Context) (err error) {
 	if r.server == nil {
 		return nil
 	}
-	if r.history, err = r.sink.store.readHistory(ctx, r.tx, r.table.Name); err != nil {
+	if r.history, err = readHistory(ctx, r.tx, r.sink.store, r.table.Name); err != nil {
 		return err
 	}
 	switch running, err := r.history.isRewriting(ctx, r.server); {

@@ -26,7 +26,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 			if err := s.importNotices(ctx, tx); err != nil {
 				return err
 			}
-			return s.reviewNotices(ctx, tx, max(id.Next.Seq, c.lane.firstMissing()))
+			return s.reviewNotices(ctx, tx, max(id.Next.Seq, c.row.firstMissing()))
 		})
 	})
 	if err != nil {
@@ -36,9 +36,9 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	s.release(n)
 	s.fixed, s.owned = c.fixed, c.owned
 	s.obstacles.forget()
-	s.progress = progress{next: id.Next.Seq, oldest: c.lane.pruned, firstNew: id.Next.Seq}
+	s.progress = progress{next: id.Next.Seq, oldest: c.row.pruned, firstNew: id.Next.Seq}
 	adopted := id.Positions != "" && !id.New && !id.Claimed // other lanes have its earlier records
-	if c.lane.isNew && id.Next.Seq > 1 && !adopted {
+	if c.row.isNew && id.Next.Seq > 1 && !adopted {
 		s.layout.Logger.Warn("sink is starting in a database that contains none of its earlier batches",
 			"table", s.layout.Target.Table, "next", id.Next.String())
 	}
@@ -49,7 +49,8 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 type claim struct {
 	*ledger
 	positions *positionsTable
-	lane      laneRow
+	// row is the lane's row as the claim has found it.
+	row laneRow
 	// fixed becomes Sink.fixed.
 	fixed string
 	// owned becomes Sink.owned.
@@ -263,100 +264,22 @@ func (c *claim) writeOwner(ctx context.Context, tx Querier, is owner, owned bool
 	return tx.Exec(ctx, `UPDATE `+c.own("sinks")+set+` WHERE target = ?`, want.Sink, node, int64(max(is.Generation, want.Generation)), c.key)
 }
 
-// table checks the table of a sink that has only one. It makes or changes the table if the
-// settings allow that.
-func (c *claim) table(ctx context.Context, tx Tx, owned bool) error {
-	name := c.layout.Target.Table
-	if c.layout.Pattern != nil && c.layout.Traits.Server {
-		return nil
-	}
-	if err := c.sink.checkRewrites(ctx, tx); err != nil {
-		return err
-	}
-	stored, gone, err := c.findFixed(ctx, tx)
-	// Version 0.2 treats braces as part of the name. If a database file has a table with that
-	// literal name, the sink keeps using it.
-	if err != nil || (stored == nil && c.layout.Pattern != nil) {
-		return err
-	}
-	c.fixed = name
-	if gone {
-		err = c.beginEmpty(ctx, tx, owned)
-	} else if stored != nil {
-		err = c.endAwaited(ctx, tx)
-	}
-	if err == nil && stored != nil && !owned && c.layout.HasFields && looksMade(stored) {
-		err = c.notesOf(0).replaceRow(ctx, tx, seqFound)
-	}
-	if err == nil && stored != nil && !owned && c.layout.Target.Mode != Insert {
-		err = c.noteFilled(ctx, tx)
-	}
-	if err != nil {
-		return err
-	}
-	t, err := bindTable(ctx, c.layout, tx, name, stored)
-	if errors.Is(err, planning.ErrUndefined) && c.layout.HasFields {
-		return nil // a batch tells the types
-	}
-	if errors.Is(err, planning.ErrUndefined) {
-		if err := tx.Commit(ctx); err != nil {
-			return err
-		}
-		if err = c.define(ctx, tx, name, stored); err == nil {
-			return planning.ErrUndefined
-		}
-	}
-	if server, ok := tx.(ServerTx); ok && err == nil {
-		err = server.Try(ctx, t)
-	}
-	if Misfit.Is(err) && c.layout.HasFields {
-		return sinks.Permanent(fmt.Errorf("the table is incompatible with the sink: %w", err))
-	}
-	if Misfit.Is(err) {
-		return sinks.Permanent(fmt.Errorf("the table is incompatible with the sink, whose columns are %s: %w", c.layout.ColumnNames(), err))
-	}
-	return err
-}
-
-// beginEmpty decides whether a missing table may be made. The new table has none of the batches
-// that were applied to the old one, so it forgets them.
-func (c *claim) beginEmpty(ctx context.Context, tx Tx, owned bool) error {
-	name := c.layout.Target.Table
-	switch {
-	case owned && !c.id.Accepted:
-		return sinks.Reopen(fmt.Errorf("%w: the table no longer exists, and the rows delivered to it are missing. Restore the table, and the sink resumes automatically; "+
-			"or run `%s` to continue with an empty table; or run `forebay sinks rewind %s --to oldest` to fill a new table from the log",
-			sinks.ErrAbsent, c.id.AcceptCommand(), c.id.Sink))
-	case !c.layout.Target.Create && c.layout.HasFields:
-		return sinks.Permanent(errors.New("the table does not exist and create = false: create the table with a column for each field that you want to store"))
-	case !c.layout.Target.Create:
-		return sinks.Permanent(fmt.Errorf("the table does not exist and create = false: create the table with a statement such as: %s", tx.CreateSQL(c.layout.NewTable(name))))
-	}
-	if err := tx.Exec(ctx, `UPDATE `+c.own("lanes")+` SET had = 0 WHERE target = ?`, name); err != nil {
-		return err
-	}
-	if err := tx.Exec(ctx, `DELETE FROM `+c.own("ledger")+` WHERE target = ?`, name); err != nil || !c.layout.HasFields {
-		return err
-	}
-	return c.noteAwaited(ctx, tx)
-}
-
 // raiseTerm checks the lane's row and stores the term. After the commit, a lower term applies
 // nothing.
 func (c *claim) raiseTerm(ctx context.Context, tx Querier) (err error) {
 	id := &c.id
-	c.lane, err = c.readLane(ctx, tx, locked)
+	c.row, err = c.readLane(ctx, tx, locked)
 	if errors.Is(err, errNoRow) {
 		if err := id.CheckHas(0); err != nil {
 			return err
 		}
-		c.lane = laneRow{isNew: true}
+		c.row = laneRow{isNew: true}
 		return c.addLane(ctx, tx)
 	}
 	if err != nil {
 		return err
 	}
-	row, before := c.lane, c.lane.firstMissing()
+	row, before := c.row, c.row.firstMissing()
 	if row.term > id.Term {
 		return fenced(row.term, id.Term)
 	}
@@ -364,7 +287,7 @@ func (c *claim) raiseTerm(ctx context.Context, tx Querier) (err error) {
 		if row, err = c.forget(ctx, tx, row); err != nil {
 			return err
 		}
-		c.lane = row
+		c.row = row
 	}
 	if err := id.CheckNext(max(row.next, row.pruned), c.elsewhere()); err != nil {
 		return err

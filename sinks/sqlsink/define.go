@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
 )
@@ -54,8 +53,4 @@ func defineTable(ctx context.Context, l *model.Layout, tx Definer, name string, 
 		}
 	}
 	return err
-}
-
-func errRemoved(table string) error {
-	return sinks.Reopen(fmt.Errorf("the table was dropped while the sink was open: no such table: %s", table))
 }

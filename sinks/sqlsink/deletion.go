@@ -112,8 +112,7 @@ func (lg *ledger) inherited(ctx context.Context, tx Querier) (bool, error) {
 	if len(others) > 0 || err != nil {
 		return true, err
 	}
-	notes, err := tx.Query(ctx, `SELECT 1 FROM `+lg.own("ledger")+ofLane+` AND seq = ?`, append(lg.notesOf(laneFilled).withLane(), int64(seqFound))...)
-	return len(notes) > 0, err
+	return lg.Notes().hasFound(ctx, tx, lg.key, foundUnrestorableRows)
 }
 
 // CheckDelete implements a part of [sinks.RowDeleter]. A file has no privileges.

@@ -299,7 +299,7 @@ func (a *attempt) commit(ctx context.Context, rows int64) error {
 		}
 		queue := &statementQueue{tx: tx}
 		if lg.layout.HasFields && lg.layout.Pattern == nil && rows > 0 {
-			if err := lg.endAwaited(ctx, queue); err != nil {
+			if err := lg.Notes().deleteAwaited(ctx, queue); err != nil {
 				return err
 			}
 		}

@@ -47,7 +47,7 @@ func (r *trial) foreseeWidening(ctx context.Context, c *planning.Change) (possib
 		if err != nil {
 			return err
 		}
-		h, err := r.store.readHistory(ctx, db.(Querier), c.Table.Name)
+		h, err := readHistory(ctx, db.(Querier), r.store, c.Table.Name)
 		if err != nil && !NoTable.Is(err) {
 			return err
 		}

@@ -131,7 +131,7 @@ func (lg *ledger) create(ctx context.Context, tx Tx, t *Table) error {
 		return err
 	}
 	if lg.layout.Traits.Server { // a dropped table of this name may have left a history
-		if err := lg.historyNotes().deleteRow(ctx, tx, historySeq(t.Name)); err != nil {
+		if err := lg.Notes().DeleteHistory(ctx, tx, t.Name); err != nil {
 			return err
 		}
 	}

@@ -165,8 +165,15 @@ func (st store) elsewhere() string { return sinks.Elsewhere(st.layout.Traits.Els
 
 // enter adds a batch to the ledger.
 func (lg *ledger) enter(ctx context.Context, tx Querier, seq uint64, rows int64) error {
-	return tx.Exec(ctx, `INSERT INTO `+lg.own("ledger")+` (target, log_id, lane, seq, gateway, sink, term, at, `+lg.layout.Dialect.Quote("rows")+`) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
-		append(lg.withLane(), int64(seq), lg.id.Gateway, lg.id.Sink, int64(lg.id.Term), time.Now().UnixMilli(), rows)...)
+	key := rowKey{target: lg.key, logID: lg.id.LogID, lane: lg.id.Lane, seq: seq}
+	return lg.insertRow(ctx, tx, key, lg.id.Sink, rows)
+}
+
+// insertRow adds a row to forebay_ledger, with the lane's gateway and term. text is for the column sink.
+func (lg *ledger) insertRow(ctx context.Context, tx Querier, key rowKey, text string, rows int64) error {
+	columns := `target, log_id, lane, seq, gateway, sink, term, at, ` + lg.layout.Dialect.Quote("rows")
+	return tx.Exec(ctx, `INSERT INTO `+lg.own("ledger")+` (`+columns+`) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+		append(key.args(), lg.id.Gateway, text, int64(lg.id.Term), time.Now().UnixMilli(), rows)...)
 }
 
 // advance records a batch as applied in the lane's row, and prunes the ledger. The lane's row is

@@ -2,57 +2,147 @@ package sqlsink
 
 import (
 	"context"
-
-	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"fmt"
 )
 
-// A note is a row of the ledger without a log. That of an awaited table has the seq 0.
+// A note is a row of forebay_ledger that records something other than an applied batch. It needs no
+// further table or privilege, and versions that do not know it ignore it. Its primary key says which
+// note it is, and the column sink holds its text. Only the files notes*.go know those keys, which are
+// stored and must never change:
+//
+//	note               target            log_id       lane      seq
+//	awaited table      the sink's key    ""           0         0
+//	found table, rows  the sink's key    ""           0 to 2    1
+//	old warning        the sink's key    ""           the lane  from 2
+//	history            the sink's table  ""           0         from 2⁶² + 2⁶¹ + 2
+//	owner of a table   forebay_tables    ""           0         hash of the table
+//	opening            forebay_opened    share scope  the lane  0
+//	earlier topic      forebay_earlier   share scope  0         hash of the topic
+//	release            forebay_released  share scope  the lane  hash of the topic
 const (
-	// seqFound, in lane 0, says that the table was there before the sink. Only versions 0.5 and 0.6
-	// read that.
-	seqFound = 1
-	// In this lane, seqFound says that a sink of totals has found rows in it.
-	laneFilled = 1
-	// In this lane, seqFound says the same of an upsert. Only an audit reads that.
-	laneTakenOver = 2
-	// From seqOldWarnings on, a note is a warning that version 0.5 or 0.6 saved for its lane.
+	seqAwaited     = 0
+	seqFound       = 1
 	seqOldWarnings = 2
+	seqHistories   = seqOldWarnings + 1<<62 + 1<<61
 )
 
-// notesOf returns the ledger whose rows are the notes of a lane.
-func (lg *ledger) notesOf(lane uint32) *ledger {
-	notes := *lg
-	notes.id.LogID, notes.id.Lane = "", lane
-	return &notes
+// rowKey is the primary key of a row of forebay_ledger.
+type rowKey struct {
+	target, logID string
+	lane          uint32
+	seq           uint64
 }
 
-func (lg *ledger) deleteRow(ctx context.Context, tx Querier, seq uint64) error {
-	return tx.Exec(ctx, `DELETE FROM `+lg.own("ledger")+ofLane+` AND seq = ?`, append(lg.withLane(), int64(seq))...)
+// ofRow selects one row of forebay_ledger. Its arguments are those of [rowKey.args].
+const ofRow = ofLane + ` AND seq = ?`
+
+func (k rowKey) args() []any { return []any{k.target, k.logID, int64(k.lane), int64(k.seq)} }
+
+// sinkNotes gives access to the notes that need no open lane.
+type sinkNotes struct{ store store }
+
+// Notes returns the notes of the sink.
+func (st store) Notes() sinkNotes { return sinkNotes{st} }
+
+// table returns the identifier of forebay_ledger.
+func (n sinkNotes) table() string { return n.store.own("ledger") }
+
+func (n sinkNotes) delete(ctx context.Context, tx Querier, key rowKey) error {
+	return tx.Exec(ctx, `DELETE FROM `+n.table()+ofRow, key.args()...)
 }
 
-// replaceRow needs a lock that keeps other writers of the row out.
-func (lg *ledger) replaceRow(ctx context.Context, tx Querier, seq uint64) error {
-	if err := lg.deleteRow(ctx, tx, seq); err != nil {
+// laneNotes adds the notes that belong to one opening of a lane, or that name it as their author.
+type laneNotes struct {
+	sinkNotes
+	lane *ledger
+}
+
+// Notes returns the notes as this lane reads and writes them.
+func (lg *ledger) Notes() laneNotes { return laneNotes{lg.store.Notes(), lg} }
+
+// replace needs a lock that keeps other writers of the note out.
+func (n laneNotes) replace(ctx context.Context, tx Querier, key rowKey, text string) error {
+	if err := n.delete(ctx, tx, key); err != nil {
 		return err
 	}
-	return lg.enter(ctx, tx, seq, 0)
+	return n.lane.insertRow(ctx, tx, key, text, 0)
 }
 
-// looksMade tells whether a table has the columns that the sink gives to each of its own.
-func looksMade(stored *Stored) bool {
-	return model.FindStored(stored, sinks.TopicColumn) != nil && model.FindStored(stored, sinks.PartitionColumn) != nil && model.FindStored(stored, sinks.OffsetColumn) != nil
+// ofAwaited selects the note of an awaited table. Its argument is the table's name.
+const ofAwaited = ` WHERE target = ? AND log_id = '' AND lane = 0 AND seq = 0`
+
+// countAwaitedSQL counts the notes of an awaited table, within a query of forebay_lanes.
+func (n sinkNotes) countAwaitedSQL() string {
+	return `(SELECT count(*) FROM ` + n.table() +
+		` n WHERE n.target = forebay_lanes.target AND n.log_id = '' AND n.lane = 0 AND n.seq = 0)`
 }
 
-// noteFilled remembers that a table with a key has rows which no batch of this log explains. A count
-// of its rows would not show that.
-func (c *claim) noteFilled(ctx context.Context, tx Querier) error {
-	rows, err := tx.Query(ctx, `SELECT 1 FROM `+c.layout.Dialect.Qualify(c.layout.Target.Table)+` LIMIT 1`)
-	if len(rows) == 0 {
-		return err
+// IsAwaited reports whether the sink's table has yet to receive its first row. Under fields, the first
+// record creates the table, so only this note distinguishes a new table from one that was dropped.
+func (n sinkNotes) IsAwaited(ctx context.Context, tx Querier) (bool, error) {
+	rows, err := tx.Query(ctx, `SELECT 1 FROM `+n.table()+ofAwaited, n.store.layout.Target.Table)
+	return len(rows) > 0, err
+}
+
+// putAwaited requires that the note does not exist.
+func (n laneNotes) putAwaited(ctx context.Context, tx Querier) error {
+	return n.lane.insertRow(ctx, tx, rowKey{target: n.lane.key, seq: seqAwaited}, n.lane.id.Sink, 0)
+}
+
+func (n sinkNotes) deleteAwaited(ctx context.Context, tx Querier) error {
+	return tx.Exec(ctx, `DELETE FROM `+n.table()+ofAwaited, n.store.layout.Target.Table)
+}
+
+// discovery is something that a sink has found in its table when it became the owner. It is stored in
+// the column lane.
+type discovery uint32
+
+const (
+	// foundTable says that the table existed before the sink. Only versions 0.5 and 0.6 read it.
+	foundTable discovery = 0
+	// foundUnrestorableRows says that a sink of totals has found rows, or that the sink has taken a table
+	// over from another gateway. A rewind must not empty such a table.
+	foundUnrestorableRows discovery = 1
+	// foundUpsertedRows says that an upsert has found rows. Only an audit reads it.
+	foundUpsertedRows discovery = 2
+)
+
+func keyOfFound(target string, what discovery) rowKey {
+	return rowKey{target: target, lane: uint32(what), seq: seqFound}
+}
+
+func (n laneNotes) putFound(ctx context.Context, tx Querier, what discovery) error {
+	return n.replace(ctx, tx, keyOfFound(n.lane.key, what), n.lane.id.Sink)
+}
+
+// hasFound takes the sink's key as target.
+func (n sinkNotes) hasFound(ctx context.Context, tx Querier, target string, what discovery) (bool, error) {
+	rows, err := tx.Query(ctx, `SELECT 1 FROM `+n.table()+ofRow, keyOfFound(target, what).args()...)
+	return len(rows) > 0, err
+}
+
+// eachShareWithFoundRows passes on the shares whose sinks have found rows in their tables.
+func (n sinkNotes) eachShareWithFoundRows(ctx context.Context, stream streamer, each func(share)) error {
+	const format = `SELECT s.target, s.gateway, s.sink FROM %s s JOIN %s l ` +
+		`ON l.target = s.target AND l.log_id = '' AND l.lane IN (%d, %d) AND l.seq = %d`
+	query := fmt.Sprintf(format, n.store.own("sinks"), n.table(), foundUnrestorableRows, foundUpsertedRows, seqFound)
+	return stream(ctx, query, func(values []Value) error {
+		each(shareOf(values))
+		return nil
+	})
+}
+
+// OldWarnings returns the texts of the warnings that versions 0.5 and 0.6 saved for the lane.
+func (n laneNotes) OldWarnings(ctx context.Context, tx Querier) ([]string, error) {
+	first := rowKey{target: n.lane.key, lane: n.lane.id.Lane, seq: seqOldWarnings}
+	query := `SELECT sink FROM ` + n.table() + ofLane + ` AND seq >= ? AND seq < ?`
+	rows, err := tx.Query(ctx, query, append(first.args(), int64(seqHistories))...)
+	if err != nil {
+		return nil, err
 	}
-	if c.layout.Target.Mode == Upsert {
-		return c.notesOf(laneTakenOver).replaceRow(ctx, tx, seqFound)
+	texts := make([]string, len(rows))
+	for i, row := range rows {
+		texts[i] = row[0]
 	}
-	return c.notesOf(laneFilled).replaceRow(ctx, tx, seqFound)
+	return texts, nil
 }

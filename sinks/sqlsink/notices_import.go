@@ -27,9 +27,7 @@ func (s *Sink) importNotices(ctx context.Context, tx Querier) error {
 	if !s.layout.HasFields && len(s.layout.Target.Preserve) == 0 {
 		return nil
 	}
-	lg := s.ledger.notesOf(s.ledger.id.Lane)
-	query := `SELECT sink FROM ` + lg.own("ledger") + ofLane + ` AND seq >= ? AND seq < ?`
-	rows, err := tx.Query(ctx, query, append(lg.withLane(), int64(seqOldWarnings), int64(seqHistories))...)
+	texts, err := s.ledger.Notes().OldWarnings(ctx, tx)
 	if transient(ctx, err) {
 		return err
 	}
@@ -38,10 +36,10 @@ func (s *Sink) importNotices(ctx context.Context, tx Querier) error {
 		return nil
 	}
 	var notices []notice.Lasting
-	for _, row := range rows {
-		if n, ok := parseOldFinding(s.layout, row[0]); ok {
+	for _, text := range texts {
+		if n, ok := parseOldFinding(s.layout, text); ok {
 			notices = append(notices, n)
-		} else if n, ok := parseOldUnstored(s.layout, row[0]); ok {
+		} else if n, ok := parseOldUnstored(s.layout, text); ok {
 			notices = append(notices, n)
 		}
 	}

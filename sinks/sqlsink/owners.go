@@ -37,7 +37,7 @@ func (o *tableOwners) ownerOfTable(ctx context.Context, table, topic string) (*t
 	if fixed := o.foreignFixedOwner(table); fixed != nil {
 		return fixed, nil
 	}
-	notes, err := o.readTableNotes(ctx, o.tx, table)
+	notes, err := o.Notes().readTableNotes(ctx, o.tx, table)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (o *tableOwners) earlierOwner(ctx context.Context, table, topic string) (*t
 		if topic == "" || s.gateway == o.gateway || !o.hasPatternOf(s) {
 			continue
 		}
-		notes, err := readNotesAbout[topicNote](ctx, o.tx, o.store, targetEarlier, s.scope(), topic)
+		notes, err := o.Notes().earlierTopics(ctx, o.tx, s, topic)
 		if err != nil {
 			return nil, err
 		}
@@ -91,7 +91,7 @@ func (o *tableOwners) handOver(ctx context.Context, owner *tableOwner, table, to
 	if !SameName(owner.note.Topic, topic) {
 		return nil, o.errOwned(owner, table, "Change the topics or the table setting in one of the two gateways")
 	}
-	ends, err := o.readRelease(ctx, o.tx, owner.share, topic)
+	ends, err := o.Notes().readRelease(ctx, o.tx, owner.share, topic)
 	if err != nil {
 		return nil, err
 	}
@@ -111,9 +111,8 @@ func (o *tableOwners) errOwned(owner *tableOwner, table, advice string) error {
 // adviceToForce gives the statement that frees a table without a release.
 func (o *tableOwners) adviceToForce(owner *tableOwner) string {
 	statement := o.releaseSQL(owner.key)
-	if note := owner.note; note.Topic != "" {
-		statement = fmt.Sprintf("DELETE FROM %s WHERE (target = '%s' AND seq = %d) OR (target = '%s' AND seq = %d)",
-			o.ownForOperator("ledger"), targetTables, seqOfName(note.Table), targetEarlier, seqOfName(note.Topic))
+	if owner.note.Topic != "" {
+		statement = o.Notes().freeTableSQL(owner.note)
 	}
 	return "If no other gateway delivers to the table any more, and you want to add to its rows without a check for missing or duplicate records, " +
 		"run this in the database: " + statement

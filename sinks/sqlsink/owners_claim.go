@@ -82,7 +82,7 @@ func (c *claim) noteOpening(ctx context.Context, tx Querier) error {
 	if !c.claimsTables() || c.id.Topics == nil {
 		return nil
 	}
-	opened, err := c.readOpenings(ctx, tx, share{key: c.key, gateway: c.id.Gateway})
+	opened, err := c.Notes().readOpenings(ctx, tx, c.ownShare())
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (c *claim) noteOpening(ctx context.Context, tx Querier) error {
 			return err
 		}
 	}
-	return putNote(ctx, tx, c.ledger, notePlace{target: targetOpened, scope: c.scope(), lane: c.id.Lane}, openingNote{Lanes: uint64(c.id.Topics.Lanes)})
+	return c.Notes().putOpening(ctx, tx, c.id.Topics.Lanes)
 }
 
 func (c *claim) noteEarlierTopics(ctx context.Context, tx Querier) error {
@@ -105,7 +105,7 @@ func (c *claim) noteEarlierTopics(ctx context.Context, tx Querier) error {
 	if _, theirs, err := c.readShares(ctx, tx, c.id.Gateway); len(theirs) > 0 || err != nil {
 		return err
 	}
-	notes, err := readNotesAbout[topicNote](ctx, tx, c.store, targetEarlier, c.scope(), "")
+	notes, err := c.Notes().earlierTopics(ctx, tx, c.ownShare(), "")
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (c *claim) noteEarlierTopics(ctx context.Context, tx Querier) error {
 		if slices.ContainsFunc(notes, func(n storedNote[topicNote]) bool { return n.content.Topic == topic }) {
 			continue
 		}
-		if err := putNote(ctx, tx, c.ledger, notePlace{target: targetEarlier, scope: c.scope(), seq: seqOfName(topic)}, topicNote{Topic: topic}); err != nil {
+		if err := c.Notes().putEarlierTopic(ctx, tx, topic); err != nil {
 			return err
 		}
 	}
@@ -128,7 +128,7 @@ func (c *claim) readOwnedTables(ctx context.Context, tx Tx) (*ownedTables, error
 		return nil, nil //nolint:nilnil // see Sink.owned
 	}
 	owned := &ownedTables{changing: make(chan struct{}, 1), topics: map[string]string{}, released: map[string]bool{}}
-	releases, err := readNotesAbout[topicNote](ctx, tx, c.store, targetReleased, c.scope(), "")
+	releases, err := c.Notes().releases(ctx, tx, c.ownShare(), "")
 	if err != nil {
 		return nil, err
 	}
@@ -146,7 +146,7 @@ func (c *claim) readOwnedTables(ctx context.Context, tx Tx) (*ownedTables, error
 	if err != nil {
 		return nil, err
 	}
-	notes, err := c.readTableNotes(ctx, tx, "")
+	notes, err := c.Notes().readTableNotes(ctx, tx, "")
 	owned.add(slices.DeleteFunc(notes, func(n tableNote) bool {
 		isOwn := n.gateway == c.id.Gateway && n.Key == c.key
 		return !isOwn || unusable[n.Topic] || len(n.Pending) > 0 || owners.foreignFixedOwner(n.Table) != nil
@@ -258,7 +258,7 @@ func (lg *ledger) claimTable(ctx context.Context, owners *tableOwners, table, to
 	case owners.isForeign(owner):
 		if note.Pending, err = owners.handOver(ctx, owner, table, topic); err == nil {
 			// A rewind must know that this log cannot restore all rows of the sink's tables.
-			err = lg.notesOf(laneFilled).replaceRow(ctx, tx, seqFound)
+			err = lg.Notes().putFound(ctx, tx, foundUnrestorableRows)
 		}
 	case owner != nil:
 		// Other lanes rely on the topic that the note names, even if two topics share the table.
@@ -276,10 +276,10 @@ func (lg *ledger) claimTable(ctx context.Context, owners *tableOwners, table, to
 			return note, err
 		}
 	}
-	if err := lg.deleteNote(ctx, tx, lg.placeOfRelease(note.Topic)); err != nil {
+	if err := lg.Notes().deleteRelease(ctx, tx, note.Topic); err != nil {
 		return note, err
 	}
-	return note, putNote(ctx, tx, lg, placeOfTable(table), note)
+	return note, lg.Notes().putTable(ctx, tx, note)
 }
 
 func (lg *ledger) continueTopic(ctx context.Context, h sinks.Handover) (left sinks.TopicEnds, err error) {

@@ -60,40 +60,56 @@ func seqOfName(name string) uint64 {
 // scope is the log_id of a share's notes. It stays the same when the sink is renamed.
 func (s share) scope() string { return Digest(LowerASCII(s.key), s.gateway) }
 
-// notePlace is the primary key of a note.
-type notePlace struct {
-	target, scope string
-	lane          uint32
-	seq           uint64
-}
+// ownShare returns the share of the lane's sink.
+func (lg *ledger) ownShare() share { return share{key: lg.key, gateway: lg.id.Gateway} }
 
-func (lg *ledger) scope() string { return share{key: lg.key, gateway: lg.id.Gateway}.scope() }
-
-func placeOfTable(name string) notePlace {
-	return notePlace{target: targetTables, seq: seqOfName(name)}
-}
-
-func (lg *ledger) placeOfRelease(topic string) notePlace {
-	return notePlace{targetReleased, lg.scope(), lg.id.Lane, seqOfName(topic)}
-}
-
-// at returns the ledger that contains a note.
-func (lg *ledger) at(place notePlace) *ledger {
-	notes := lg.notesOf(place.lane)
-	notes.key, notes.id.LogID = place.target, place.scope
-	return notes
-}
-
-// putNote needs a lock that keeps other writers of the note out.
-func putNote[T tableNote | topicNote | openingNote](ctx context.Context, tx Querier, lg *ledger, place notePlace, content T) error {
+// noteText encodes the content of a note.
+func noteText[T tableNote | topicNote | openingNote](content T) string {
 	text, _ := json.Marshal(content) // cannot fail for these types
-	notes := lg.at(place)
-	notes.id.Sink = string(text)
-	return notes.replaceRow(ctx, tx, place.seq)
+	return string(text)
 }
 
-func (lg *ledger) deleteNote(ctx context.Context, tx Querier, place notePlace) error {
-	return lg.at(place).deleteRow(ctx, tx, place.seq)
+// putTable makes the lane's share the owner of a table.
+func (n laneNotes) putTable(ctx context.Context, tx Querier, note tableNote) error {
+	return n.replace(ctx, tx, rowKey{target: targetTables, seq: seqOfName(note.Table)}, noteText(note))
+}
+
+// putOpening records the lane's term, and the number of lanes in its log.
+func (n laneNotes) putOpening(ctx context.Context, tx Querier, lanes uint32) error {
+	key := rowKey{target: targetOpened, logID: n.lane.ownShare().scope(), lane: n.lane.id.Lane}
+	return n.replace(ctx, tx, key, noteText(openingNote{Lanes: uint64(lanes)}))
+}
+
+// putEarlierTopic records that the lane's share received a topic before it claimed tables.
+func (n laneNotes) putEarlierTopic(ctx context.Context, tx Querier, topic string) error {
+	key := rowKey{target: targetEarlier, logID: n.lane.ownShare().scope(), seq: seqOfName(topic)}
+	return n.replace(ctx, tx, key, noteText(topicNote{Topic: topic}))
+}
+
+func (n laneNotes) keyOfRelease(topic string) rowKey {
+	return rowKey{target: targetReleased, logID: n.lane.ownShare().scope(), lane: n.lane.id.Lane, seq: seqOfName(topic)}
+}
+
+// putRelease records that the lane has finished a topic.
+func (n laneNotes) putRelease(ctx context.Context, tx Querier, release topicNote) error {
+	return n.replace(ctx, tx, n.keyOfRelease(release.Topic), noteText(release))
+}
+
+// deleteRelease withdraws the lane's release of a topic.
+func (n laneNotes) deleteRelease(ctx context.Context, tx Querier, topic string) error {
+	return n.delete(ctx, tx, n.keyOfRelease(topic))
+}
+
+// deleteReleases withdraws the release of a topic in all lanes of a share.
+func (n sinkNotes) deleteReleases(ctx context.Context, tx Querier, of share, topic string) error {
+	return tx.Exec(ctx, `DELETE FROM `+n.table()+` WHERE target = ? AND log_id = ? AND seq = ?`,
+		targetReleased, of.scope(), int64(seqOfName(topic)))
+}
+
+// freeTableSQL returns the statement with which an operator removes the owner of a table.
+func (n sinkNotes) freeTableSQL(note tableNote) string {
+	return fmt.Sprintf("DELETE FROM %s WHERE (target = '%s' AND seq = %d) OR (target = '%s' AND seq = %d)",
+		n.store.ownForOperator("ledger"), targetTables, seqOfName(note.Table), targetEarlier, seqOfName(note.Topic))
 }
 
 // storedNote is a note with the columns of its row.
@@ -105,8 +121,8 @@ type storedNote[T any] struct {
 
 // readNotesAbout returns the notes of a target and scope in all lanes. name selects those about one
 // table or topic, and "" selects all.
-func readNotesAbout[T any](ctx context.Context, tx Querier, st store, target, scope, name string) ([]storedNote[T], error) {
-	query, args := `SELECT lane, term, gateway, sink FROM `+st.own("ledger")+` WHERE target = ? AND log_id = ?`, []any{target, scope}
+func readNotesAbout[T any](ctx context.Context, tx Querier, from sinkNotes, target, scope, name string) ([]storedNote[T], error) {
+	query, args := `SELECT lane, term, gateway, sink FROM `+from.table()+` WHERE target = ? AND log_id = ?`, []any{target, scope}
 	if name != "" {
 		query, args = query+` AND seq = ?`, append(args, int64(seqOfName(name)))
 	}
@@ -130,13 +146,23 @@ func errDamagedNote(target string, err error) error {
 }
 
 // readTableNotes returns the note of one table, or with "" those of all tables.
-func (st store) readTableNotes(ctx context.Context, tx Querier, name string) (notes []tableNote, err error) {
-	stored, err := readNotesAbout[tableNote](ctx, tx, st, targetTables, "", name)
-	for _, n := range stored {
-		n.content.gateway = n.gateway
-		notes = append(notes, n.content)
+func (n sinkNotes) readTableNotes(ctx context.Context, tx Querier, name string) (notes []tableNote, err error) {
+	stored, err := readNotesAbout[tableNote](ctx, tx, n, targetTables, "", name)
+	for _, row := range stored {
+		row.content.gateway = row.gateway
+		notes = append(notes, row.content)
 	}
 	return notes, err
+}
+
+// earlierTopics returns a share's note about one earlier topic, or with "" all such notes.
+func (n sinkNotes) earlierTopics(ctx context.Context, tx Querier, of share, topic string) ([]storedNote[topicNote], error) {
+	return readNotesAbout[topicNote](ctx, tx, n, targetEarlier, of.scope(), topic)
+}
+
+// releases returns the releases of one topic by the lanes of a share, or with "" those of all topics.
+func (n sinkNotes) releases(ctx context.Context, tx Querier, of share, topic string) ([]storedNote[topicNote], error) {
+	return readNotesAbout[topicNote](ctx, tx, n, targetReleased, of.scope(), topic)
 }
 
 // openings is what the notes under targetOpened say about a share.
@@ -147,13 +173,13 @@ type openings struct {
 	lanes uint64
 }
 
-func (st store) readOpenings(ctx context.Context, tx Querier, of share) (openings, error) {
-	notes, err := readNotesAbout[openingNote](ctx, tx, st, targetOpened, of.scope(), "")
+func (n sinkNotes) readOpenings(ctx context.Context, tx Querier, of share) (openings, error) {
+	notes, err := readNotesAbout[openingNote](ctx, tx, n, targetOpened, of.scope(), "")
 	o, newest := openings{terms: map[uint64]uint64{}}, uint64(0)
-	for _, n := range notes {
-		o.terms[n.lane] = n.term
-		if n.term >= newest { // only an adoption changes the number of lanes, and it raises all terms
-			o.lanes, newest = n.content.Lanes, n.term
+	for _, note := range notes {
+		o.terms[note.lane] = note.term
+		if note.term >= newest { // only an adoption changes the number of lanes, and it raises all terms
+			o.lanes, newest = note.content.Lanes, note.term
 		}
 	}
 	return o, err
@@ -161,16 +187,16 @@ func (st store) readOpenings(ctx context.Context, tx Querier, of share) (opening
 
 // readRelease returns where a share has stopped in a topic. It returns nil unless all lanes of the
 // share have released the topic.
-func (st store) readRelease(ctx context.Context, tx Querier, of share, topic string) (sinks.TopicEnds, error) {
-	opened, err := st.readOpenings(ctx, tx, of)
+func (n sinkNotes) readRelease(ctx context.Context, tx Querier, of share, topic string) (sinks.TopicEnds, error) {
+	opened, err := n.readOpenings(ctx, tx, of)
 	if err != nil {
 		return nil, err
 	}
-	notes, err := readNotesAbout[topicNote](ctx, tx, st, targetReleased, of.scope(), topic)
+	notes, err := n.releases(ctx, tx, of, topic)
 	ends, lanes := sinks.TopicEnds{}, uint64(0)
-	for _, n := range notes {
-		if uint64(n.content.Lanes) == opened.lanes {
-			ends.Merge(n.content.Ends)
+	for _, note := range notes {
+		if uint64(note.content.Lanes) == opened.lanes {
+			ends.Merge(note.content.Ends)
 			lanes++
 		}
 	}
@@ -178,4 +204,24 @@ func (st store) readRelease(ctx context.Context, tx Querier, of share, topic str
 		return nil, err
 	}
 	return ends, err
+}
+
+// eachTableNote passes on the claimed tables whose owners still exist, if the sink has a pattern.
+func (n sinkNotes) eachTableNote(ctx context.Context, stream streamer, each func(tableNote, share)) error {
+	if n.store.layout.Pattern == nil {
+		return nil
+	}
+	query := `SELECT s.target, s.gateway, s.sink, l.sink FROM ` + n.table() + ` l JOIN ` + n.store.own("sinks") + ` s ON s.gateway = l.gateway
+		WHERE l.target = '` + targetTables + `'`
+	return stream(ctx, query, func(values []Value) error {
+		owner := shareOf(values)
+		note := tableNote{gateway: owner.gateway}
+		if err := json.Unmarshal(values[3].Bytes, &note); err != nil {
+			return errDamagedNote(targetTables, err)
+		}
+		if note.belongsTo(owner) {
+			each(note, owner)
+		}
+		return nil
+	})
 }

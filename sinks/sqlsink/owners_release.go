@@ -122,12 +122,12 @@ func (lg *ledger) commitRelease(ctx context.Context, tx Tx, known progress, chan
 		return err
 	}
 	for _, topic := range change.resumed {
-		if err := lg.deleteNote(ctx, tx, lg.placeOfRelease(topic)); err != nil {
+		if err := lg.Notes().deleteRelease(ctx, tx, topic); err != nil {
 			return err
 		}
 	}
 	for topic, ends := range change.finished {
-		if err := putNote(ctx, tx, lg, lg.placeOfRelease(topic), topicNote{Topic: topic, Lanes: lg.id.Topics.Lanes, Ends: ends}); err != nil {
+		if err := lg.Notes().putRelease(ctx, tx, topicNote{Topic: topic, Lanes: lg.id.Topics.Lanes, Ends: ends}); err != nil {
 			return err
 		}
 	}
@@ -146,11 +146,10 @@ func (lg *ledger) retainTables(ctx context.Context, tx Tx, tables map[string][]s
 	if err := lg.refuseForeignTables(ctx, tx, tables); err != nil {
 		return err
 	}
-	scope := share{key: lg.key, gateway: lg.configuredGateway()}.scope()
+	own := share{key: lg.key, gateway: lg.configuredGateway()}
 	for _, logged := range slices.Concat(slices.Collect(maps.Values(tables))...) {
 		_, topic := record.SplitTopic(logged)
-		err := tx.Exec(ctx, `DELETE FROM `+lg.own("ledger")+` WHERE target = ? AND log_id = ? AND seq = ?`, targetReleased, scope, int64(seqOfName(topic)))
-		if err != nil {
+		if err := lg.Notes().deleteReleases(ctx, tx, own, topic); err != nil {
 			return err
 		}
 	}

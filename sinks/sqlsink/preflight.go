@@ -132,7 +132,7 @@ func (c *tableCheck) mayBeMissing(ctx context.Context, name string, about prefli
 	if unowned != nil || name != c.layout.Target.Table {
 		return true
 	}
-	if awaited, err := c.store.awaited(ctx, c.tx); awaited || err != nil {
+	if awaited, err := c.store.Notes().IsAwaited(ctx, c.tx); awaited || err != nil {
 		return true
 	}
 	about.Failf("no longer exists, and the rows delivered to it are missing: restore the table, or run `forebay status` to see the other options")

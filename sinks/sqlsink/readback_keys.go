@@ -27,7 +27,7 @@ type keyReader struct {
 	// locates is true if writes get locators.
 	locates bool
 	// foreignOwners and handedOver are nil until the first record is evaluated.
-	foreignOwners map[uint64]string
+	foreignOwners *foreignOwners
 	handedOver    map[string]bool
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -158,7 +157,7 @@ func (r *alterRun) rewrite(ctx context.Context) error {
 // claimRewrite returns false if another lane has changed the table or its history since the survey.
 func (r *alterRun) claimRewrite(ctx context.Context) (ours bool, err error) {
 	err = r.server.LockAlterations(ctx, r.table.Name, func() (err error) {
-		if r.history, err = r.sink.store.readHistory(ctx, r.tx, r.table.Name); err != nil {
+		if r.history, err = readHistory(ctx, r.tx, r.sink.store, r.table.Name); err != nil {
 			return err
 		}
 		h, now := r.history, time.Now()
@@ -173,14 +172,14 @@ func (r *alterRun) claimRewrite(ctx context.Context) (ours bool, err error) {
 			h.Running = append(h.Running, c.ID())
 		}
 		h.StartedAt, ours = now, true
-		return r.ledger.saveHistory(ctx, r.tx, h)
+		return r.ledger.Notes().SaveHistory(ctx, r.tx, h.historyNote)
 	})
 	return ours, err
 }
 
 // recordRewrite lets a rewrite be repeated only if it has done no work.
 func (r *alterRun) recordRewrite(ctx context.Context, failure error) error {
-	h, err := r.sink.store.readHistory(ctx, r.tx, r.table.Name)
+	h, err := readHistory(ctx, r.tx, r.sink.store, r.table.Name)
 	if err != nil {
 		return err
 	}
@@ -192,7 +191,7 @@ func (r *alterRun) recordRewrite(ctx context.Context, failure error) error {
 		h.noteUnlocked()
 	}
 	h.endRewrite(failure == nil || isLocked)
-	return r.ledger.saveHistory(ctx, r.tx, h)
+	return r.ledger.Notes().SaveHistory(ctx, r.tx, h.historyNote)
 }
 
 // checkRewrites makes a repeated attempt fail at once while a table is being rewritten. The attempt
@@ -223,12 +222,13 @@ func (s *Sink) findRewrites(ctx context.Context, tx Tx) (running []*alterHistory
 	if !isLive || !s.layout.Target.AddColumns {
 		return nil, nil
 	}
-	histories, err := s.store.readHistories(ctx, tx, seqHistories, math.MaxInt64)
+	histories, err := s.store.Notes().Histories(ctx, tx)
 	if err != nil {
 		return nil, err
 	}
 	var notices []notice.Notice
-	for _, h := range histories {
+	for _, note := range histories {
+		h := &alterHistory{note}
 		switch isRunning, err := h.isRewriting(ctx, server); {
 		case err != nil:
 			return nil, err

@@ -123,7 +123,7 @@ func (st store) keyAmong(shares []share, was string) (string, error) {
 // checkRecordsOwners refuses to share the pattern with a sink of another gateway if any of its
 // lanes was last opened by a version that writes tables without claiming them.
 func (st store) checkRecordsOwners(ctx context.Context, tx Querier, other share) error {
-	opened, err := st.readOpenings(ctx, tx, other)
+	opened, err := st.Notes().readOpenings(ctx, tx, other)
 	if err != nil {
 		return err
 	}

@@ -270,7 +270,7 @@ func (s *Sink) Owner(ctx context.Context, tx Querier, generation string) (sinks.
 	if err != nil || s.layout.Pattern != nil {
 		return o.Claim, err
 	}
-	if awaited, err := s.store.awaited(ctx, tx); awaited || transient(ctx, err) {
+	if awaited, err := s.store.Notes().IsAwaited(ctx, tx); awaited || transient(ctx, err) {
 		return o.Claim, err
 	}
 	// Any other error passes, because the user may lack the right to read the table.

@@ -45,7 +45,7 @@ func (p *snapshot) confirms(lg *ledger, fixed string, known progress) bool {
 // readSnapshot needs two queries, however many sinks there are.
 func (lg *ledger) readSnapshot(ctx context.Context, tx Tx) (*snapshot, error) {
 	p := &snapshot{began: time.Now(), lanes: map[laneKey]snapshotLane{}}
-	awaited := `(SELECT count(*) FROM ` + lg.own("ledger") + ` n WHERE n.target = forebay_lanes.target AND n.log_id = '' AND n.lane = 0 AND n.seq = 0)`
+	awaited := lg.Notes().countAwaitedSQL()
 	rows, err := tx.Query(ctx, `SELECT lane, term, next, `+lg.layout.Traits.Applied+`, `+awaited+`, target FROM `+lg.own("lanes")+` WHERE log_id = ?`, lg.id.LogID)
 	if err != nil {
 		return nil, err
