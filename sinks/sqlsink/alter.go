@@ -33,35 +33,12 @@ func toAttempt(wanted []*planning.Change) []*change {
 	return changes
 }
 
-// define is [defineTable] for a batch.
-func (a *attempt) define(ctx context.Context, tx Tx, name string, stored *Stored) error {
-	return a.sink.defineListed(ctx, a.ledger, tx, name, stored)
-}
-
-// define is [defineTable] for Open.
-func (c *claim) define(ctx context.Context, tx Tx, name string, stored *Stored) error {
-	return c.sink.defineListed(ctx, c.ledger, tx, name, stored)
-}
-
-// defineListed creates a table of the mapping's columns on a server, or adds the missing ones.
-func (s *Sink) defineListed(ctx context.Context, lg *ledger, tx Tx, name string, stored *Stored) error {
-	if _, isLive := tx.(LiveAlterer); stored == nil || !isLive {
-		return defineTable(ctx, s.layout, tx, name, stored)
-	}
-	t, statements, err := planning.Plan(s.layout, tx, name, stored)
-	if err != nil || len(statements) == 0 {
-		return err
-	}
-	run := &alterRun{sink: s, ledger: lg, tx: tx, table: t, changes: toAttempt(planning.Additions(t))}
-	_, err = run.apply(ctx)
-	return err
-}
-
 // alterRun is one attempt to alter one table.
 type alterRun struct {
-	sink   *Sink
-	ledger *ledger
-	tx     Tx
+	changer *changer
+	layout  *model.Layout
+	ledger  *ledger
+	tx      Tx
 	// table has the definition on which the changes are based.
 	table   *Table
 	changes []*change
@@ -96,7 +73,7 @@ func (r *alterRun) apply(ctx context.Context) (changed bool, err error) {
 		if changed {
 			return true, nil // the rewrite needs a survey of the new definition
 		}
-		r.sink.startRewrite(r.ledger, r.table, r.forRewrite)
+		r.changer.startRewrite(r.ledger, r.table, r.forRewrite)
 	}
 	return changed, r.judge()
 }
@@ -123,7 +100,7 @@ func (r *alterRun) tryAll(ctx context.Context) (changed bool, err error) {
 		}
 		if c.obstacle == nil {
 			changed = true
-			r.sink.obstacles.remove(t.Name, c.Subject())
+			r.changer.obstacles.remove(t.Name, c.Subject())
 			r.logMade(c)
 		}
 	}
@@ -144,7 +121,7 @@ func (r *alterRun) loadHistory(ctx context.Context) (err error) {
 	if r.server == nil {
 		return nil
 	}
-	if r.history, err = readHistory(ctx, r.tx, r.sink.store, r.table.Name); err != nil {
+	if r.history, err = readHistory(ctx, r.tx, r.changer.store, r.table.Name); err != nil {
 		return err
 	}
 	switch running, err := r.history.isRewriting(ctx, r.server); {
@@ -159,9 +136,9 @@ func (r *alterRun) loadHistory(ctx context.Context) (err error) {
 
 func (r *alterRun) logMade(c *change) {
 	if c.Stored == nil {
-		r.sink.layout.Logger.Info("added a column to the table", "table", r.table.Name, "statement", r.tx.AddSQL(r.table, c.Column))
+		r.layout.Logger.Info("added a column to the table", "table", r.table.Name, "statement", r.tx.AddSQL(r.table, c.Column))
 	} else {
-		r.sink.layout.Logger.Info("widened a column of the table", "table", r.table.Name, "column", c.Column.Name, "type", c.Column.SQL)
+		r.layout.Logger.Info("widened a column of the table", "table", r.table.Name, "column", c.Column.Name, "type", c.Column.SQL)
 	}
 }
 
@@ -171,7 +148,7 @@ func (r *alterRun) try(ctx context.Context, c *change) (*obstacle, error) {
 		return obstacleOf(r.alterPlainly(ctx, c))
 	}
 	h, id := r.history, c.ID()
-	switch known, found := r.sink.obstacles.find(r.table.Name, c.Subject()); {
+	switch known, found := r.changer.obstacles.find(r.table.Name, c.Subject()); {
 	case !found || known.id != id:
 	case known.kind == rejected && !known.isDue(): // each attempt takes the table's lock
 		return &known, nil
@@ -215,7 +192,7 @@ func (r *alterRun) alterLive(ctx context.Context, c *change, scope Scope) error 
 	began := time.Now()
 	err := r.server.Alter(ctx, scope, &c.Alteration)
 	if err != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded) && time.Since(began) >= minInterrupted {
-		r.sink.obstacles.put(r.table.Name, c.Subject(), obstacle{kind: interrupted, id: c.ID()})
+		r.changer.obstacles.put(r.table.Name, c.Subject(), obstacle{kind: interrupted, id: c.ID()})
 	}
 	return err
 }
@@ -276,7 +253,7 @@ func (r *alterRun) leaveToRewrite(c *change, reason string) *obstacle {
 	switch {
 	case r.history.hasTried(c.ID()):
 		return &obstacle{kind: tooCostly, reason: reasonFailed}
-	case !r.sink.layout.Target.RewriteTables:
+	case !r.layout.Target.RewriteTables:
 		return &obstacle{kind: tooCostly, reason: reason}
 	case r.history.pause(time.Now()) > 0:
 		return r.lockObstacle()

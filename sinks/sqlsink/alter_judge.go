@@ -9,7 +9,6 @@ import (
 
 	"forebay/internal/base/hint"
 	"forebay/internal/notice"
-	"forebay/internal/record"
 	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
 )
@@ -35,7 +34,7 @@ func (r *alterRun) judge() (wait error) {
 		if o.bypassed && !o.isLasting() {
 			r.warnOfDiverted(c)
 		}
-		r.sink.obstacles.put(r.table.Name, c.Subject(), o)
+		r.changer.obstacles.put(r.table.Name, c.Subject(), o)
 	}
 	return wait
 }
@@ -43,7 +42,7 @@ func (r *alterRun) judge() (wait error) {
 // restTakes tells whether the rest column may store the values that need a change. While a lock is the
 // only obstacle, it may do so only if the values can later reach their column.
 func (r *alterRun) restTakes(c *change) bool {
-	l, column := r.sink.layout, c.Column
+	l, column := r.layout, c.Column
 	var takes bool
 	if c.Stored != nil {
 		takes = planning.UsesRest(l, r.table, model.ColumnNamed(r.table, column.Name))
@@ -62,12 +61,12 @@ func (r *alterRun) restTakes(c *change) bool {
 
 // awaitsValue is [planning.AwaitsValue] for a column to which a survey has already given a type.
 func (r *alterRun) awaitsValue(c *Column) bool {
-	return planning.AwaitsValue(r.sink.layout, &r.sink.layout.Columns[model.BindingOf(c).Cell-1])
+	return planning.AwaitsValue(r.layout, &r.layout.Columns[model.BindingOf(c).Cell-1])
 }
 
 // isReplaceable tells whether a rewind writes a column and the rest column again.
 func (r *alterRun) isReplaceable(c *Column) bool {
-	target := &r.sink.layout.Target
+	target := &r.layout.Target
 	isPreserved := func(name string) bool {
 		i := model.LookUp(r.table, name)
 		return i >= 0 && (r.table.Columns[i].Name == c.Name || model.IsRest(&r.table.Columns[i]))
@@ -110,7 +109,7 @@ func (r *alterRun) advice(c *change) string {
 	if c.Stored == nil {
 		advice = "run " + r.tx.AddSQL(r.table, c.Column)
 	} else {
-		advice = planning.AlterAdvice(r.sink.layout, r.table, c.Stored, c.Column.SQL)
+		advice = planning.AlterAdvice(r.layout, r.table, c.Stored, c.Column.SQL)
 	}
 	switch o := c.obstacle; {
 	case o.kind == tooCostly && o.reason != reasonFailed:
@@ -125,11 +124,11 @@ func (r *alterRun) advice(c *change) string {
 
 // rewindCommand returns "" if a rewind cannot replace the rows that have a column's values in the rest.
 func (r *alterRun) rewindCommand(c *Column, to string) string {
-	findsRows := r.table.Mode != Insert || r.sink.layout.OriginIn(r.table.Columns).HasOffsets()
+	findsRows := r.table.Mode != Insert || r.layout.OriginIn(r.table.Columns).HasOffsets()
 	if !findsRows || !r.isReplaceable(c) {
 		return ""
 	}
-	return "`forebay sinks rewind " + hint.Word(r.ledger.id.Sink) + " --to " + to + " --apply`"
+	return "`forebay sinks rewind " + hint.Word(r.ledger.Identity().Sink) + " --to " + to + " --apply`"
 }
 
 func (r *alterRun) warnOfLasting(c *change) {
@@ -144,7 +143,7 @@ func (r *alterRun) warnOfLasting(c *change) {
 		f.Text = fmt.Sprintf("has a narrower type than its source in column %q, and the sink did not widen it, because %s. ", name, o.reason)
 	}
 	if o.bypassed {
-		f.Text += fmt.Sprintf("The affected values are stored in %q", r.sink.layout.Rest.Name)
+		f.Text += fmt.Sprintf("The affected values are stored in %q", r.layout.Rest.Name)
 		if command := r.rewindCommand(c.Column, "oldest"); command != "" {
 			f.Text += "; after the change, " + command + " moves them into the column"
 		}
@@ -152,42 +151,31 @@ func (r *alterRun) warnOfLasting(c *change) {
 		f.Text += "Records with values that do not fit are not delivered"
 	}
 	subject := notice.Subject{Table: r.table.Name, Column: name}
-	r.sink.notices.End(func(old notice.Lasting) bool {
+	r.changer.board.Set().End(func(old notice.Lasting) bool {
 		advisesAlteration := old.Code == notice.ColumnTooNarrow || old.Code == notice.AlterBlocked || old.Code == notice.AlterFailed
 		return advisesAlteration && old.Subject == subject && old.Code != f.Code
 	})
-	r.sink.warn(r.table.Name, r.table.Stored, f)
+	r.changer.board.Warn(r.table.Name, r.table.Stored, f)
 }
 
-// divertedFor is how long a notice about diverted values outlasts the lock. It matches the default of
-// wal.retention, after which a rewind no longer reaches the records.
-const divertedFor = 24 * time.Hour
-
-// warnOfDiverted keeps the beginning of an earlier diversion, so that one rewind covers both.
 func (r *alterRun) warnOfDiverted(c *change) {
-	table, column := r.table.Name, c.Column.Name
-	b := basis{
-		Digest:     planning.EvidenceOf(r.sink.layout, table, r.table.Stored).Digest(notice.ValuesDiverted, column),
-		FirstBatch: r.first.Seq, Since: cmp.Or(r.first.CutAt, time.Now().UnixMilli()),
-	}
-	if n, found := r.sink.notices.Find(notice.ValuesDiverted, notice.Subject{Table: table, Column: column}); found {
-		earlier := basisOf(n)
-		b.FirstBatch, b.Since = min(b.FirstBatch, earlier.FirstBatch), min(b.Since, earlier.Since)
-	}
-	f := planning.Finding{Code: notice.ValuesDiverted, Column: column, Next: "The sink makes the change once the lock is released"}
-	f.Text = fmt.Sprintf("has values of column %q in %q, because another transaction held a lock on the table when the sink had to change that column",
-		column, r.sink.layout.Rest.Name)
-	// Whole minutes let the status merge the warnings of several lanes.
-	since := time.UnixMilli(b.Since).UTC().Truncate(time.Minute).Format(time.RFC3339)
-	if command := r.rewindCommand(c.Column, since); command != "" {
-		f.Next += ". After that, " + command + " moves the values into the column"
-	}
-	r.sink.raise(f.About(table), b, time.Now().Add(divertedFor))
+	column := c.Column.Name
+	r.changer.board.WarnOfDiverted(r.table, column, r.first, func(since time.Time) planning.Finding {
+		f := planning.Finding{Code: notice.ValuesDiverted, Column: column, Next: "The sink makes the change once the lock is released"}
+		f.Text = fmt.Sprintf("has values of column %q in %q, because another transaction held a lock on the table when the sink had to change that column",
+			column, r.layout.Rest.Name)
+		// Whole minutes let the status merge the warnings of several lanes.
+		to := since.UTC().Truncate(time.Minute).Format(time.RFC3339)
+		if command := r.rewindCommand(c.Column, to); command != "" {
+			f.Next += ". After that, " + command + " moves the values into the column"
+		}
+		return f
+	})
 }
 
-// endUnblocked ends the notices about a privilege that was granted, or an object that was dropped.
+// EndUnblocked ends the notices about a privilege that was granted, or an object that was dropped.
 // Neither shows in the table's definition.
-func (s *Sink) endUnblocked(ctx context.Context, server LiveAlterer, table *planning.Evidence, blocked []notice.Lasting) error {
+func (ch *changer) EndUnblocked(ctx context.Context, server LiveAlterer, table *planning.Evidence, blocked []notice.Lasting) error {
 	for _, n := range blocked {
 		if n.Subject.Table != table.Name || hasFixed(table, n) {
 			continue
@@ -198,17 +186,9 @@ func (s *Sink) endUnblocked(ctx context.Context, server LiveAlterer, table *plan
 			return err
 		}
 		if err == nil && obstacleIn(&found) == nil && !found.MayBeDenied {
-			s.notices.End(func(other notice.Lasting) bool { return other == n })
-			s.obstacles.removeColumn(table.Name, column)
+			ch.board.Set().End(func(other notice.Lasting) bool { return other == n })
+			ch.obstacles.removeColumn(table.Name, column)
 		}
 	}
 	return nil
-}
-
-// slotOf returns the place of the record that a batch is reading.
-func slotOf(b *record.Batch) record.Slot {
-	if b.Slot == nil {
-		return record.Slot{Seq: b.ID.Seq, CutAt: b.CutAt}
-	}
-	return b.Slot()
 }

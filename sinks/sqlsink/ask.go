@@ -3,6 +3,7 @@ package sqlsink
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"forebay/sinks"
 )
@@ -20,8 +21,8 @@ type ownConn struct {
 func (c ownConn) Close() { c.session.lease.Discard() }
 
 // dial returns a new connection, which the caller may keep for long and must close.
-func (s *Sink) dial(ctx context.Context) (Conn, error) {
-	n, err := s.acquire(ctx, need{long: true, fresh: true}, Mark{})
+func (c *connector) dial(ctx context.Context) (Conn, error) {
+	n, err := c.acquire(ctx, need{long: true, fresh: true}, Mark{})
 	if err != nil {
 		return nil, err
 	}
@@ -30,8 +31,8 @@ func (s *Sink) dial(ctx context.Context) (Conn, error) {
 
 // ask runs op once on a connection of its own, outside a transaction. The connection is closed
 // afterwards, so op may change the session's settings.
-func (s ServerSink) ask(ctx context.Context, op func(context.Context, Tx) error) error {
-	conn, err := s.dial(ctx)
+func (c *connector) ask(ctx context.Context, op func(context.Context, Tx) error) error {
+	conn, err := c.dial(ctx)
 	if err != nil {
 		return err
 	}
@@ -41,12 +42,12 @@ func (s ServerSink) ask(ctx context.Context, op func(context.Context, Tx) error)
 
 // askBriefly is ask for a few quick queries that may be repeated. It reuses a connection, and does
 // not queue behind work that is waiting for a lock.
-func (s ServerSink) askBriefly(ctx context.Context, op func(context.Context, Tx) error) error {
-	if s.member.shared == nil { // nobody would close an idle connection
-		return s.ask(ctx, op)
+func (c *connector) askBriefly(ctx context.Context, op func(context.Context, Tx) error) error {
+	if c.member.shared == nil { // nobody would close an idle connection
+		return c.ask(ctx, op)
 	}
 	var absent error
-	n, err := s.connect(ctx, need{}, func(n *session) error {
+	n, err := c.connect(ctx, need{}, func(n *session) error {
 		err := n.conn.Step(ctx, "", op)
 		if errors.Is(err, sinks.ErrAbsent) { // this is an answer, so the connection is still good
 			absent, err = err, nil
@@ -56,16 +57,16 @@ func (s ServerSink) askBriefly(ctx context.Context, op func(context.Context, Tx)
 	if err != nil {
 		return err
 	}
-	s.giveBack(n)
+	c.giveBack(n)
 	return absent
 }
 
 // read is ask for an op that leaves the session's settings alone, so it reuses a connection.
-func (s ServerSink) read(ctx context.Context, op func(context.Context, Tx) error) error {
-	if s.member.shared == nil {
-		return s.ask(ctx, op)
+func (c *connector) read(ctx context.Context, op func(context.Context, Tx) error) error {
+	if c.member.shared == nil {
+		return c.ask(ctx, op)
 	}
-	n, err := s.connect(ctx, need{long: true}, func(n *session) error {
+	n, err := c.connect(ctx, need{long: true}, func(n *session) error {
 		// op cannot be repeated, so a broken connection must show before op begins.
 		return n.conn.Step(ctx, "", func(ctx context.Context, tx Tx) error {
 			_, err := tx.Query(ctx, "SELECT 1")
@@ -75,10 +76,19 @@ func (s ServerSink) read(ctx context.Context, op func(context.Context, Tx) error
 	if err != nil {
 		return err
 	}
-	finish := s.abandon
+	finish := c.abandon
 	defer func() { finish(n) }()
 	if err = n.conn.Step(ctx, "", op); err == nil {
-		finish = s.giveBack
+		finish = c.giveBack
 	}
 	return err
+}
+
+func (c *connector) accessTables(ctx context.Context, use func(TableReader) error) error {
+	return c.read(ctx, func(_ context.Context, tx Tx) error {
+		if db, ok := tx.(TableReader); ok {
+			return use(db)
+		}
+		return fmt.Errorf("reading rows back from %s is not supported", c.layout.Traits.Where)
+	})
 }

@@ -11,64 +11,60 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// Open claims the target for the lane and fences lower terms, in one transaction.
-func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
-	if s.ledger != nil {
-		return errors.New("the sink is already open")
-	}
-	c := s.newClaim(id)
-	id = c.id
-	n, err := s.startClaim(ctx, func(n *session) error {
-		if err := c.run(ctx, n.conn); err != nil {
-			return err
-		}
-		return n.conn.Step(ctx, "", func(ctx context.Context, tx Tx) error {
-			if err := s.importNotices(ctx, tx); err != nil {
-				return err
-			}
-			return s.reviewNotices(ctx, tx, max(id.Next.Seq, c.row.firstMissing()))
-		})
-	})
-	if err != nil {
-		s.ledger = nil
-		return fmt.Errorf("opening %s, table %q: %w", s.layout.Traits.Where, s.layout.Target.Table, s.layout.Explain(err))
-	}
-	s.release(n)
-	s.fixed, s.owned = c.fixed, c.owned
-	s.obstacles.forget()
-	s.progress = progress{next: id.Next.Seq, oldest: c.row.pruned, firstNew: id.Next.Seq}
-	adopted := id.Positions != "" && !id.New && !id.Claimed // other lanes have its earlier records
-	if c.row.isNew && id.Next.Seq > 1 && !adopted {
-		s.layout.Logger.Warn("sink is starting in a database that contains none of its earlier batches",
-			"table", s.layout.Target.Table, "next", id.Next.String())
-	}
-	return nil
-}
-
 // claim is the work of one Open or Fence.
 type claim struct {
 	*ledger
-	positions *positionsTable
+	tables tableKeeper
 	// row is the lane's row as the claim has found it.
 	row laneRow
-	// fixed becomes Sink.fixed.
+	// fixed and owned are those of the [claimResult].
 	fixed string
-	// owned becomes Sink.owned.
 	owned *ownedTables
-	sink  *Sink
 }
 
-// newClaim gives the sink the ledger of an identity.
-func (s *Sink) newClaim(id sinks.Identity) *claim {
+// tableKeeper checks and changes the sink's one table, within the transaction of a claim.
+type tableKeeper interface {
+	// CheckRewrites fails while one of the sink's tables is being rewritten.
+	CheckRewrites(ctx context.Context, tx Tx) error
+	// ReadyTable fails unless the table accepts the sink's rows. stored is nil if the table is missing.
+	// To create or alter a table on a server, ReadyTable commits the transaction, and afterwards
+	// returns [planning.ErrUndefined].
+	ReadyTable(ctx context.Context, tx Tx, lane *ledger, stored *Stored) error
+}
+
+// claimResult is what a committed claim has found.
+type claimResult struct {
+	// Fixed is the table of all records, or "" if an expression names the table of each.
+	Fixed string
+	// Owned is nil unless the sink records an owner for each of its tables.
+	Owned *ownedTables
+	// FirstMissing is the first batch that the database lacks. The ledger is pruned below PrunedBelow.
+	FirstMissing, PrunedBelow uint64
+	// IsNewLane is true if the database had no row for the lane.
+	IsNewLane bool
+}
+
+// newClaim returns the claim of an identity. Its lane is usable once Run has succeeded.
+func newClaim(st store, id sinks.Identity, tables tableKeeper) *claim {
 	if id.Next.Seq == 0 {
 		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
 	}
-	s.ledger, s.abandoned = &ledger{s.store, id, s.layout.Target.Table}, nil
-	s.positions = &positionsTable{ledger: s.ledger}
-	return &claim{ledger: s.ledger, positions: s.positions, sink: s}
+	lg := &ledger{store: st, id: id, key: st.layout.Target.Table}
+	lg.positions = &positionsTable{lane: lg}
+	return &claim{ledger: lg, tables: tables}
 }
 
-func (c *claim) run(ctx context.Context, conn Conn) error {
+// Result is valid once Run has succeeded.
+func (c *claim) Result() claimResult {
+	return claimResult{
+		Fixed: c.fixed, Owned: c.owned,
+		FirstMissing: c.row.firstMissing(), PrunedBelow: c.row.pruned, IsNewLane: c.row.isNew,
+	}
+}
+
+// Run makes the sink the owner of its target and fences lower terms. It may be repeated on another
+// connection after an error.
+func (c *claim) Run(ctx context.Context, conn Conn) error {
 	if err := c.clearDropped(ctx, conn); err != nil {
 		return err
 	}
@@ -103,7 +99,7 @@ func (c *claim) prepareServer(ctx context.Context, tx Tx) error {
 	server := tx.(ServerTx)
 	_, owned, err := c.checkOwner(ctx, tx)
 	if err == nil && !owned {
-		err = refuseNamesake(ctx, c.layout, tx)
+		err = c.RefuseNamesake(ctx, tx)
 	}
 	if err != nil {
 		return err
@@ -167,7 +163,7 @@ func (c *claim) make(ctx context.Context, tx Tx) error {
 	}
 	is, owned, err := c.checkOwner(ctx, tx)
 	if err == nil && !owned && !c.layout.Traits.Server {
-		err = refuseNamesake(ctx, c.layout, tx)
+		err = c.RefuseNamesake(ctx, tx)
 	}
 	if err != nil {
 		return err
@@ -305,7 +301,7 @@ func (c *claim) raiseTerm(ctx context.Context, tx Querier) (err error) {
 	if row.firstMissing() > row.next || (before == row.next && id.Positions == "") {
 		return nil // the mark stays, and so does its text
 	}
-	return c.positions.store(ctx, tx, row.next, id.Positions)
+	return c.positions.write(ctx, tx, row.next, id.Positions)
 }
 
 // addLane writes the lane's first row. Its positions replace any that an earlier row has left.
@@ -315,5 +311,5 @@ func (c *claim) addLane(ctx context.Context, tx Querier) error {
 	if err != nil {
 		return err
 	}
-	return c.positions.store(ctx, tx, c.id.Next.Seq, c.id.Positions)
+	return c.positions.write(ctx, tx, c.id.Next.Seq, c.id.Positions)
 }

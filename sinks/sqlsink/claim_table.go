@@ -7,7 +7,6 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/model"
-	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // table checks the table of a sink that has only one. It makes or changes the table if the
@@ -17,7 +16,7 @@ func (c *claim) table(ctx context.Context, tx Tx, owned bool) error {
 	if c.layout.Pattern != nil && c.layout.Traits.Server {
 		return nil
 	}
-	if err := c.sink.checkRewrites(ctx, tx); err != nil {
+	if err := c.tables.CheckRewrites(ctx, tx); err != nil {
 		return err
 	}
 	stored, gone, err := c.findFixed(ctx, tx)
@@ -41,28 +40,7 @@ func (c *claim) table(ctx context.Context, tx Tx, owned bool) error {
 	if err != nil {
 		return err
 	}
-	t, err := bindTable(ctx, c.layout, tx, name, stored)
-	if errors.Is(err, planning.ErrUndefined) && c.layout.HasFields {
-		return nil // a batch tells the types
-	}
-	if errors.Is(err, planning.ErrUndefined) {
-		if err := tx.Commit(ctx); err != nil {
-			return err
-		}
-		if err = c.define(ctx, tx, name, stored); err == nil {
-			return planning.ErrUndefined
-		}
-	}
-	if server, ok := tx.(ServerTx); ok && err == nil {
-		err = server.Try(ctx, t)
-	}
-	if Misfit.Is(err) && c.layout.HasFields {
-		return sinks.Permanent(fmt.Errorf("the table is incompatible with the sink: %w", err))
-	}
-	if Misfit.Is(err) {
-		return sinks.Permanent(fmt.Errorf("the table is incompatible with the sink, whose columns are %s: %w", c.layout.ColumnNames(), err))
-	}
-	return err
+	return c.tables.ReadyTable(ctx, tx, c.ledger, stored)
 }
 
 // beginEmpty decides whether a missing table may be made. The new table has none of the batches

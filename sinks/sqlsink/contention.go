@@ -91,9 +91,7 @@ func (a *attempt) tryWithLease(ctx context.Context, settle sinks.Settle) (again 
 	s, settled := a.sink, false
 	tryCtx, endTry := context.WithCancelCause(context.WithValue(ctx, callKey{}, a.call))
 	defer endTry(nil)
-	s.mu.Lock()
-	a.call.claim = connectionClaim{endTry: endTry}
-	s.mu.Unlock()
+	s.calls.beginTry(a.call, endTry)
 	err = a.try(tryCtx, func(ctx context.Context, refused []record.Refusal) error {
 		if err := a.beginSettling(ctx); err != nil {
 			return err
@@ -109,8 +107,8 @@ func (a *attempt) tryWithLease(ctx context.Context, settle sinks.Settle) (again 
 		return false, err
 	case errors.Is(context.Cause(tryCtx), errRequeued):
 		a.abandon()
-	case a.session != nil && s.lockWaits.retries(err, a.session.lease.Long()):
-		s.giveBack(a.session)
+	case a.session != nil && s.conns.lockWaits.retries(err, a.session.lease.Long()):
+		s.conns.giveBack(a.session)
 	default:
 		return false, err
 	}
@@ -125,18 +123,30 @@ func (a *attempt) beginSettling(ctx context.Context) error {
 			return err
 		}
 	}
-	a.sink.mu.Lock()
-	defer a.sink.mu.Unlock()
+	return a.sink.calls.noteSettling(ctx, a.call)
+}
+
+// beginTry clears a call's relation to the pool. endTry makes the call queue again.
+func (s *callSet) beginTry(f *call, endTry context.CancelCauseFunc) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f.claim = connectionClaim{endTry: endTry}
+}
+
+// noteSettling fails if the try that ctx belongs to has already been told to queue again.
+func (s *callSet) noteSettling(ctx context.Context, f *call) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if err := context.Cause(ctx); errors.Is(err, errRequeued) {
 		return err
 	}
-	a.call.claim.settling = true
+	f.claim.settling = true
 	return nil
 }
 
 // queueCall notes that a call is about to wait for a connection. If earlier calls are running, the
 // call needs a long lease, and queueCall returns a channel that is closed when they have ended.
-func (s *Sink) queueCall(f *call) <-chan struct{} {
+func (s *callSet) queueCall(f *call) <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f.claim.earliest, f.claim.brief = nil, s.isEarliest(f)
@@ -146,15 +156,15 @@ func (s *Sink) queueCall(f *call) <-chan struct{} {
 	return f.claim.earliest
 }
 
-func (s *Sink) noteLease(f *call, long bool) {
+func (s *callSet) noteLease(f *call, long bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f.claim.earliest, f.claim.brief = nil, !long
 }
 
-// isEarliest needs Sink.mu.
-func (s *Sink) isEarliest(f *call) bool {
-	for other := range s.calls {
+// isEarliest needs callSet.mu.
+func (s *callSet) isEarliest(f *call) bool {
+	for other := range s.running {
 		if other.seq < f.seq {
 			return false
 		}
@@ -163,9 +173,9 @@ func (s *Sink) isEarliest(f *call) bool {
 }
 
 // admitEarliest lets a queued call accept a brief lease once the earlier calls have ended. It needs
-// Sink.mu.
-func (s *Sink) admitEarliest() {
-	for f := range s.calls {
+// callSet.mu.
+func (s *callSet) admitEarliest() {
+	for f := range s.running {
 		if f.claim.earliest != nil && s.isEarliest(f) {
 			close(f.claim.earliest)
 			f.claim.earliest, f.claim.brief = nil, true
@@ -174,9 +184,9 @@ func (s *Sink) admitEarliest() {
 }
 
 // requeueLater takes the brief leases from the later calls that have started before f. They would
-// otherwise keep those connections while they wait for f. It needs Sink.mu.
-func (s *Sink) requeueLater(f *call) {
-	for later := range s.calls {
+// otherwise keep those connections while they wait for f. It needs callSet.mu.
+func (s *callSet) requeueLater(f *call) {
+	for later := range s.running {
 		switch {
 		case later.seq <= f.seq || !later.claim.brief:
 		case later.claim.settling:

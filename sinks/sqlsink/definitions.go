@@ -145,7 +145,7 @@ func (p *pass) verifyCached(ctx context.Context) error {
 		if current[i] != cached.fingerprint {
 			return errStale
 		}
-		p.sink.endFixed(cached.table, cached.stored)
+		p.sink.board.EndFixed(cached.table, cached.stored)
 	}
 	p.unverified = nil
 	return nil

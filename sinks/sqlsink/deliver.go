@@ -7,6 +7,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
@@ -15,19 +16,16 @@ import (
 // needs another.
 const maxRestarts = 6
 
-// errCareful ends a transaction that a bad row has aborted. The next one is careful.
-var errCareful = errors.New("the server rejected a row")
-
 // Deliver applies one batch, unless it is applied already.
 func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle) error {
 	lg := s.ledger
 	if lg == nil {
 		return sinks.ErrNotOpen
 	}
-	if err := lg.id.CheckBatch(&b); err != nil {
+	if err := lg.Identity().CheckBatch(&b); err != nil {
 		return err
 	}
-	switch known := s.known(); {
+	switch known := s.progress.known(); {
 	case b.ID.Seq < known.oldest:
 		return lg.errPruned(b.ID.Seq, known.oldest)
 	case b.ID.Seq < known.next:
@@ -36,50 +34,32 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	if err := s.releaseTablesIfDue(ctx); err != nil {
 		return err
 	}
-	ctx, f := s.beginCall(ctx, &b)
-	defer s.endCall(f)
-	a := &attempt{ledger: lg, sink: s, call: f, batch: &b, fixed: s.fixed, careful: s.careful.Load(), unfit: map[string]error{}}
+	ctx, f := s.calls.beginCall(ctx, &b)
+	defer s.calls.endCall(f)
+	a := &attempt{layout: s.layout, ledger: lg, sink: s, call: f, batch: &b, fixed: s.fixed, careful: s.careful.Load(), unfit: map[string]error{}}
 	defer a.abandon()
 	err := a.run(ctx, settle)
 	if err == nil {
-		s.release(a.session)
+		s.conns.release(a.session)
 		a.session = nil
 		return nil
 	}
-	s.noteFailed(b.ID.Seq)
+	s.progress.noteFailed(b.ID.Seq)
 	switch {
 	case a.settleErr != nil:
 		return a.settleErr
 	case errors.Is(context.Cause(ctx), errPreempted):
 		err = errPreempted
 	case LockWait.Is(err):
-		s.endLater(f)
+		s.calls.endLater(f)
 	}
 	return fmt.Errorf("applying batch %v to %s, table %q: %w", b.ID, s.layout.Traits.Where, s.layout.Target.Table, s.layout.Explain(err))
 }
 
-func (s *Sink) noteFailed(seq uint64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.progress.failed = max(s.progress.failed, seq)
-}
-
-func (s *Sink) noteCommitted(seq uint64) {
-	s.saw(seq)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.progress.committed = max(s.progress.committed, seq)
-}
-
-// isCertainlyNew tells whether no commit of a batch can be under way, because this opening knows
-// the outcome of the lane's last commit, and that was the commit of an earlier batch.
-func (p progress) isCertainlyNew(seq uint64) bool {
-	return p.committed > 0 && p.committed >= p.failed && seq > p.committed
-}
-
 // attempt is one attempt at one batch.
 type attempt struct {
-	*ledger
+	layout  *model.Layout
+	ledger  *ledger
 	sink    *Sink
 	call    *call
 	batch   *record.Batch
@@ -107,7 +87,7 @@ type attempt struct {
 // abandon gives up the session, if the attempt still has one.
 func (a *attempt) abandon() {
 	if a.session != nil {
-		a.sink.abandon(a.session)
+		a.sink.conns.abandon(a.session)
 		a.session = nil
 	}
 }
@@ -119,7 +99,7 @@ func (a *attempt) step(ctx context.Context, name string, op func(context.Context
 // try delivers the batch on one connection.
 func (a *attempt) try(ctx context.Context, settle sinks.Settle) error {
 	if a.layout.Target.Mode != Insert || a.layout.SharesMapper() {
-		if err := a.sink.awaitTurn(ctx, a.call); err != nil {
+		if err := a.sink.calls.awaitTurn(ctx, a.call); err != nil {
 			return err
 		}
 	}
@@ -151,71 +131,30 @@ func (a *attempt) try(ctx context.Context, settle sinks.Settle) error {
 // applied, look leaves the transaction open for the rows, unless it has locked the lane's row on a
 // server.
 func (a *attempt) look(ctx context.Context) (applied bool, err error) {
-	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.known()
-	var lane laneRow
-	var open bool
-	a.session, err = a.sink.start(ctx, func(n *session) error {
+	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.progress.known()
+	var status batchStatus
+	a.session, err = a.sink.conns.start(ctx, lg, func(n *session) error {
 		if err := n.conn.Begin(ctx); err != nil {
 			return err
 		}
 		return n.conn.Step(ctx, "look", func(ctx context.Context, tx Tx) (err error) {
-			lane, open, err = lg.lookAtLane(ctx, tx, known, seq)
+			status, err = lg.Look(ctx, tx, known, seq)
 			return err
 		})
 	})
 	if err != nil {
 		return false, err
 	}
-	a.inTransaction = open
-	if seq > lane.applied { // batches are applied in order
+	a.inTransaction = status.InTransaction
+	if !status.IsApplied() {
 		return false, nil
 	}
-	err = a.step(ctx, "confirm", func(ctx context.Context, tx Tx) error {
-		if err := lg.advance(ctx, tx, lane, seq, known); err != nil {
-			return err
-		}
-		return commitFlushed(ctx, tx)
-	})
+	err = a.step(ctx, "confirm", func(ctx context.Context, tx Tx) error { return lg.Confirm(ctx, tx, known, status) })
 	if err != nil {
 		return true, err
 	}
-	a.sink.saw(seq)
+	a.sink.progress.saw(seq)
 	return true, nil
-}
-
-// lookAtLane reads and checks the lane's row. If the batch is applied, the row is locked afterwards.
-// open is false if lookAtLane has ended the transaction, to free the row for earlier batches.
-func (lg *ledger) lookAtLane(ctx context.Context, tx Tx, known progress, seq uint64) (lane laneRow, open bool, err error) {
-	if err := checkFile(tx); err != nil {
-		return lane, true, err
-	}
-	server, isServer := tx.(ServerTx)
-	if isServer && known.isCertainlyNew(seq) {
-		// There is no commit to wait for. The check is still needed, so that a deposed leader takes
-		// no locks, and so that a restored database causes no refusals and gets no tables.
-		lane, err = lg.checkLane(ctx, tx, known, unlocked)
-		if err != nil || (seq > lane.applied && seq >= lane.pruned) {
-			return lane, true, err
-		}
-	}
-	lane, err = lg.checkLane(ctx, tx, known, locked)
-	switch {
-	case err != nil:
-	case seq < lane.pruned:
-		err = lg.errPruned(seq, lane.pruned)
-	case isServer && seq > lane.applied:
-		return lane, false, server.Rollback(ctx)
-	}
-	return lane, true, err
-}
-
-// checkFile fails if the database is a file that was moved or replaced. The lane's row cannot show
-// that, because the transaction still reads the old file.
-func checkFile(tx Tx) error {
-	if file, ok := tx.(FileTx); ok {
-		return file.CheckFile()
-	}
-	return nil
 }
 
 // prepare writes the rows into a transaction and leaves it open. On a server, it restarts the
@@ -226,7 +165,9 @@ func checkFile(tx Tx) error {
 func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 	for restarts := 0; ; restarts++ {
 		p := &pass{attempt: a, tables: map[string]binding{}, byStoredName: map[string]binding{}, fillers: map[*Table]*planning.Filler{}}
-		p.writer = newRowWriter(a.layout, writeOptions{careful: a.careful, drops: a.batch.DropsRefused})
+		p.writer = newRowWriter(a.layout, writeOptions{
+			careful: a.careful, drops: a.batch.DropsRefused, pipelines: !a.careful && !a.unpipelined,
+		})
 		err := p.run(ctx)
 		if err == nil {
 			a.sink.careful.Store(p.badRows)
@@ -235,7 +176,7 @@ func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 		misfit, ofTable := errors.AsType[*tableError](err)
 		switch {
 		case ofTable && a.isolatesTables() && a.unfit[misfit.table] == nil:
-			a.unfit[misfit.table] = misfit.error
+			a.unfit[misfit.table] = misfit.reason
 			restarts-- // each table gets here once
 		case errors.Is(err, errSuperseded):
 			restarts-- // each record gets here once
@@ -284,36 +225,10 @@ func (a *attempt) rollBack(ctx context.Context) error {
 // commit locks the lane's row, checks it again, adds the batch to the ledger and commits. It does
 // so for a batch without rows too. Otherwise an idle table would look like a restored one.
 func (a *attempt) commit(ctx context.Context, rows int64) error {
-	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.known()
-	positions, text := a.sink.positions, a.batch.StoredPositions()
+	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.progress.known()
+	batch := ledgerEntry{Seq: seq, Rows: rows, Positions: a.batch.StoredPositions()}
 	err := a.step(ctx, "ledger", func(ctx context.Context, tx Tx) error {
-		if err := checkFile(tx); err != nil {
-			return err
-		}
-		lane, err := lg.checkLane(ctx, tx, known, locked)
-		if err != nil {
-			return err
-		}
-		if seq <= lane.applied {
-			return errors.New("another attempt has concurrently committed this batch or a later one")
-		}
-		queue := &statementQueue{tx: tx}
-		if lg.layout.HasFields && lg.layout.Pattern == nil && rows > 0 {
-			if err := lg.Notes().deleteAwaited(ctx, queue); err != nil {
-				return err
-			}
-		}
-		if err := lg.enter(ctx, queue, seq, rows); err != nil {
-			return err
-		}
-		if err := lg.advance(ctx, queue, lane, seq, known); err != nil {
-			return err
-		}
-		if text == "" {
-			_, err := queue.flush(ctx)
-			return err
-		}
-		return positions.flushAndStore(ctx, queue, seq+1, text)
+		return lg.Enter(ctx, tx, known, batch)
 	})
 	if err != nil {
 		return err
@@ -321,7 +236,7 @@ func (a *attempt) commit(ctx context.Context, rows int64) error {
 	if err := a.step(ctx, "commit", func(ctx context.Context, tx Tx) error { return tx.Commit(ctx) }); err != nil {
 		return err
 	}
-	a.sink.noteCommitted(seq)
+	a.sink.progress.noteCommitted(seq)
 	return nil
 }
 
@@ -329,10 +244,23 @@ func (a *attempt) commit(ctx context.Context, rows int64) error {
 // which may lead to another server by now. Without an answer, the next attempt asks.
 func (a *attempt) askLedger(ctx context.Context, lost error) error {
 	a.abandon()
-	a.sink.noteFailed(a.batch.ID.Seq) // so that look waits for the commit
+	a.sink.progress.noteFailed(a.batch.ID.Seq) // so that look waits for the commit
 	applied, err := a.look(ctx)
 	if applied || (err != nil && !Lost.Is(err)) {
 		return err
 	}
 	return lost
+}
+
+// checkRewrites makes a repeated attempt fail at once while a table is being rewritten. The attempt
+// would otherwise occupy a connection until its wait for the table's lock times out.
+func (a *attempt) checkRewrites(ctx context.Context) error {
+	changer := a.sink.changer
+	if !changer.MayAwaitRewrite(a.batch.ID.Seq) {
+		return nil
+	}
+	if err := changer.CheckOwnRewrite(); err != nil {
+		return err
+	}
+	return a.step(ctx, "", changer.CheckRewrites)
 }

@@ -2,7 +2,6 @@ package sqlsink
 
 import (
 	"context"
-	"slices"
 
 	"forebay/internal/readback"
 	"forebay/sinks/sqlsink/internal/model"
@@ -37,24 +36,9 @@ func (r *trial) foreseeWidening(ctx context.Context, c *planning.Change) (possib
 	if possible, known := r.possible[key]; known {
 		return possible, nil
 	}
-	err = r.access(ctx, func(db TableReader) error {
-		server, isLive := db.(LiveAlterer)
-		if !isLive {
-			possible = true
-			return nil
-		}
-		assessment, err := server.Assess(ctx, &c.Alteration)
-		if err != nil {
-			return err
-		}
-		h, err := readHistory(ctx, db.(Querier), r.store, c.Table.Name)
-		if err != nil && !NoTable.Is(err) {
-			return err
-		}
-		scope, _ := h.scopeFor(&assessment)
-		needsFullRewrite := slices.Contains(h.Slow, c.ID()) || (assessment.Rewrites && scope == CatalogOnly)
-		possible = obstacleIn(&assessment) == nil && (!needsFullRewrite || (r.layout.Target.RewriteTables && !h.hasTried(c.ID())))
-		return nil
+	err = r.access(ctx, func(db TableReader) (err error) {
+		possible, err = wouldAttempt(ctx, r.layout, db, c)
+		return err
 	})
 	if err != nil {
 		return false, err

@@ -2,9 +2,6 @@ package sqlsink
 
 import "context"
 
-// ForgetsBatches implements sinks.Forgetter.
-func (*Sink) ForgetsBatches() {}
-
 // forget takes the batches from the cursor on out of the ledger, and returns the lowered row. It
 // refuses batches that this log cannot have delivered.
 func (c *claim) forget(ctx context.Context, tx Querier, row laneRow) (laneRow, error) {

@@ -3,7 +3,6 @@ package sqlsink
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -51,7 +50,7 @@ func (a *attempt) growTables(ctx context.Context) error {
 
 // beginSurvey returns nil for a table that the sink leaves as it is.
 func (a *attempt) beginSurvey(ctx context.Context, name string) (*planning.Survey, error) {
-	l, st, fixed := a.layout, a.store, a.fixed != ""
+	l, st, fixed := a.layout, a.sink.store, a.fixed != ""
 	var t *Table
 	err := a.step(ctx, "table", func(ctx context.Context, tx Tx) error {
 		stored, err := st.describe(ctx, tx, name, fixed)
@@ -87,13 +86,11 @@ func (a *attempt) grow(ctx context.Context, s *planning.Survey, first record.Slo
 	if len(changes) == 0 {
 		return nil
 	}
-	l, changed := a.layout, true
+	request := alterRequest{Table: t, Changes: changes, First: first, DropsRefused: a.batch.DropsRefused}
+	changer, lg := a.sink.changer, a.ledger
+	var changed bool
 	err = a.step(ctx, "define", func(ctx context.Context, tx Tx) (err error) {
-		if t.Stored == nil {
-			return lockDefinitions(ctx, tx, func() error { return a.create(ctx, tx, t) })
-		}
-		run := &alterRun{sink: a.sink, ledger: a.ledger, tx: tx, table: t, changes: toAttempt(changes), first: first, dropsRefused: a.batch.DropsRefused}
-		changed, err = run.apply(ctx)
+		changed, err = changer.Apply(ctx, tx, lg, request)
 		return err
 	})
 	if Misfit.Is(err) && t.Stored == nil && a.fixed == "" {
@@ -109,36 +106,15 @@ func (a *attempt) grow(ctx context.Context, s *planning.Survey, first record.Slo
 	}
 	a.grown = a.grown && !changed
 	if unwrap := s.SuggestedUnwrap(); unwrap != "" {
-		l.Logger.Warn("created columns from what looks like an event envelope; the mapping may need the unwrap setting", "table", t.Name, "setting", unwrap)
+		a.layout.Logger.Warn("created columns from what looks like an event envelope; the mapping may need the unwrap setting", "table", t.Name, "setting", unwrap)
 	}
 	return nil
 }
 
-// lockDefinitions keeps other lanes from changing a table between a look at it and its change. A
-// file has only one writer anyway.
-func lockDefinitions(ctx context.Context, tx Definer, change func() error) error {
-	if locker, ok := tx.(DefinitionLocker); ok {
-		return locker.LockDefinitions(ctx, change)
+// slotOf returns the place of the record that a batch is reading.
+func slotOf(b *record.Batch) record.Slot {
+	if b.Slot == nil {
+		return record.Slot{Seq: b.ID.Seq, CutAt: b.CutAt}
 	}
-	return change()
-}
-
-func (lg *ledger) create(ctx context.Context, tx Tx, t *Table) error {
-	if stored, err := tx.Describe(ctx, t.Name); stored != nil || err != nil {
-		return err // another lane or another spelling of the name was faster
-	}
-	if err := warnOfNamesake(ctx, lg.layout, tx, t.Name); err != nil {
-		return err
-	}
-	if lg.layout.Traits.Server { // a dropped table of this name may have left a history
-		if err := lg.Notes().DeleteHistory(ctx, tx, t.Name); err != nil {
-			return err
-		}
-	}
-	statement := tx.CreateSQL(t)
-	if err := tx.Define(ctx, statement); err != nil {
-		return fmt.Errorf("creating the table: %w; an administrator can create it instead with: %s", err, statement)
-	}
-	lg.layout.Logger.Info("created a table", "table", t.Name, "statement", statement)
-	return nil
+	return b.Slot()
 }

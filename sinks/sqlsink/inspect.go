@@ -65,7 +65,7 @@ func (s ServerSink) Inspect(ctx context.Context, size BatchSize) (warnings []str
 	if _, ok := s.layout.Dialect.(InspectingDialect); !ok {
 		return nil, nil
 	}
-	err = s.askBriefly(ctx, func(ctx context.Context, tx Tx) (err error) {
+	err = s.conns.askBriefly(ctx, func(ctx context.Context, tx Tx) (err error) {
 		warnings, err = tx.(Inspector).Inspect(ctx, size)
 		return err
 	})
@@ -74,38 +74,38 @@ func (s ServerSink) Inspect(ctx context.Context, size BatchSize) (warnings []str
 
 // KeepInspecting makes the open sink inspect its server, and log each new warning. Call it before
 // Open. sizeNow returns the size in force, to any goroutine.
-func (s ServerSink) KeepInspecting(sizeNow func() BatchSize) { s.inspection.sizeNow = sizeNow }
+func (s ServerSink) KeepInspecting(sizeNow func() BatchSize) { s.conns.inspection.sizeNow = sizeNow }
 
 // inspectIfDue inspects on a session that has no transaction, unless another sink of the pool has
 // done so recently.
-func (s *Sink) inspectIfDue(ctx context.Context, n *session) error {
+func (c *connector) inspectIfDue(ctx context.Context, n *session) error {
 	inspector, ok := n.conn.(Inspector)
-	if !ok || s.inspection.sizeNow == nil {
+	if !ok || c.inspection.sizeNow == nil {
 		return nil
 	}
-	pool, _, err := s.member.find()
+	pool, _, err := c.member.find()
 	if err != nil {
 		return err
 	}
-	if size := s.inspection.sizeNow(); pool.inspection.isDue(size) {
+	if size := c.inspection.sizeNow(); pool.inspection.isDue(size) {
 		warnings, err := inspector.Inspect(ctx, size)
 		if err != nil {
 			return err
 		}
 		pool.inspection.store(size, warnings)
 	}
-	s.showInspection(pool)
+	c.showInspection(pool)
 	return nil
 }
 
 // showInspection adopts the warnings of the pool's last inspection, and logs the new ones.
-func (s *Sink) showInspection(pool *pool) {
-	shown, warnings := &s.inspection, pool.inspection.result()
+func (c *connector) showInspection(pool *pool) {
+	shown, warnings := &c.inspection, pool.inspection.result()
 	shown.mu.Lock()
 	defer shown.mu.Unlock()
 	for _, warning := range warnings {
 		if !slices.Contains(shown.warnings, warning) {
-			s.layout.Logger.Warn("the database server's version or limits may block the sink", "reason", warning)
+			c.layout.Logger.Warn("the database server's version or limits may block the sink", "reason", warning)
 		}
 	}
 	shown.warnings = warnings

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/model"
 )
@@ -21,13 +20,24 @@ var errNoRow = errors.New("no matching row")
 // store reads the sink's own tables. It needs no opening.
 type store struct{ layout *model.Layout }
 
-// ledger reads and writes the sink's own tables for one opening. Only its claim changes it.
+// newStore returns the store of a sink.
+func newStore(l *model.Layout) store { return store{l} }
+
+// ledger reads and writes the sink's own tables for one opening of a lane. Only its claim changes it,
+// so it is safe for concurrent use afterwards.
 type ledger struct {
 	store
 	id sinks.Identity
 	// key is the sink's value in the column target.
-	key string
+	key       string
+	positions *positionsTable
 }
+
+// Identity returns the identity of the opening, which the caller must not change.
+func (lg *ledger) Identity() *sinks.Identity { return &lg.id }
+
+// Key returns the text that distinguishes the sink from all others in the database.
+func (lg *ledger) Key() string { return lg.key }
 
 // ofLane selects the rows of one lane. Its arguments are those of withLane.
 const ofLane = ` WHERE target = ? AND log_id = ? AND lane = ?`
@@ -153,39 +163,13 @@ func fenced(held, term uint64) error {
 	return sinks.Permanent(&sinks.FencedError{Held: held, Term: term})
 }
 
-func (lg *ledger) errPruned(seq, below uint64) error {
-	id := record.BatchID{Lane: lg.id.Lane, Seq: seq}
-	return sinks.Permanent(fmt.Errorf("batch %v was redelivered, but the ledger has been pruned below %v because no earlier batch was expected again, "+
-		"so the batch was not applied. Either %s; or stop the node and record in the log that the sink has received the batch "+
-		"(`forebay wal repair --sink-has %s=%v`)",
-		id, record.BatchID{Lane: id.Lane, Seq: below}, lg.elsewhere(), lg.id.Sink, id))
-}
-
 func (st store) elsewhere() string { return sinks.Elsewhere(st.layout.Traits.Elsewhere) }
-
-// enter adds a batch to the ledger.
-func (lg *ledger) enter(ctx context.Context, tx Querier, seq uint64, rows int64) error {
-	key := rowKey{target: lg.key, logID: lg.id.LogID, lane: lg.id.Lane, seq: seq}
-	return lg.insertRow(ctx, tx, key, lg.id.Sink, rows)
-}
 
 // insertRow adds a row to forebay_ledger, with the lane's gateway and term. text is for the column sink.
 func (lg *ledger) insertRow(ctx context.Context, tx Querier, key rowKey, text string, rows int64) error {
 	columns := `target, log_id, lane, seq, gateway, sink, term, at, ` + lg.layout.Dialect.Quote("rows")
 	return tx.Exec(ctx, `INSERT INTO `+lg.own("ledger")+` (`+columns+`) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
 		append(key.args(), lg.id.Gateway, text, int64(lg.id.Term), time.Now().UnixMilli(), rows)...)
-}
-
-// advance records a batch as applied in the lane's row, and prunes the ledger. The lane's row is
-// enough to prove the progress. So the database does not look restored if somebody deletes more
-// of the ledger.
-func (lg *ledger) advance(ctx context.Context, tx Querier, lane laneRow, seq uint64, known progress) error {
-	before := lane.pruned
-	lane.applied, lane.next, lane.pruned = max(lane.applied, seq), max(lane.next, known.next), max(lane.pruned, known.oldest)
-	if err := lg.writeLane(ctx, tx, lane); err != nil || lane.pruned == before {
-		return err
-	}
-	return tx.Exec(ctx, `DELETE FROM `+lg.own("ledger")+ofLane+` AND seq < ?`, append(lg.withLane(), int64(lane.pruned))...)
 }
 
 // commitFlushed commits, and makes earlier commits durable too.

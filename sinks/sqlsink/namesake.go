@@ -16,18 +16,18 @@ type NamesakeFinder interface {
 	Namesake(ctx context.Context, table string) (meant, why string, err error)
 }
 
-// refuseNamesake stops a new sink before it makes a table beside the one that was meant.
-func refuseNamesake(ctx context.Context, l *model.Layout, tx Definer) error {
+// RefuseNamesake stops a new sink before it makes a table beside the one that was meant.
+func (st store) RefuseNamesake(ctx context.Context, tx Definer) error {
 	finder, ok := tx.(NamesakeFinder)
 	if !ok {
 		return nil
 	}
-	meant, why, err := finder.Namesake(ctx, l.Target.Table)
+	meant, why, err := finder.Namesake(ctx, st.layout.Target.Table)
 	if meant == "" {
 		return err
 	}
 	return sinks.Permanent(fmt.Errorf("table %s does not exist: did you mean table = %q? %s. If you want both tables, create the missing one manually",
-		l.Dialect.Qualify(l.Target.Table), meant, why))
+		st.layout.Dialect.Qualify(st.layout.Target.Table), meant, why))
 }
 
 // warnOfNamesake comes before a working sink makes a table. One record's name must not stop the

@@ -2,7 +2,6 @@ package sqlsink
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,34 +20,21 @@ var oldCauses = map[string]notice.Code{
 	"resets": notice.ColumnsReset, "preserve": notice.UnknownColumn, "spelling": notice.FieldSpellings,
 }
 
-// importNotices reads the warnings that versions 0.5 and 0.6 saved in the lane's notes. It returns
-// only errors that would also fail a delivery.
-func (s *Sink) importNotices(ctx context.Context, tx Querier) error {
-	if !s.layout.HasFields && len(s.layout.Target.Preserve) == 0 {
-		return nil
-	}
-	texts, err := s.ledger.Notes().OldWarnings(ctx, tx)
-	if transient(ctx, err) {
-		return err
-	}
-	if err != nil {
-		s.layout.Logger.Warn("failed to read the warnings that an earlier version saved in forebay_ledger", "table", s.layout.Target.Table, "reason", err)
-		return nil
-	}
+// Import adds the warnings that versions 0.5 and 0.6 saved, and skips the texts that it cannot parse.
+func (b *board) Import(texts []string) {
 	var notices []notice.Lasting
 	for _, text := range texts {
-		if n, ok := parseOldFinding(s.layout, text); ok {
+		if n, ok := parseOldFinding(b.layout, text); ok {
 			notices = append(notices, n)
-		} else if n, ok := parseOldUnstored(s.layout, text); ok {
+		} else if n, ok := parseOldUnstored(b.layout, text); ok {
 			notices = append(notices, n)
 		}
 	}
 	slices.SortFunc(notices, longestLastingFirst)
-	s.notices.Import(notices...)
-	for _, n := range s.notices.Lasting(notice.ColumnType) {
-		s.endPrecisionNotice(n.Subject)
+	b.set.Import(notices...)
+	for _, n := range b.set.Lasting(notice.ColumnType) {
+		b.endPrecisionNotice(n.Subject)
 	}
-	return nil
 }
 
 // longestLastingFirst orders the notes about one field. Outdated ones were never deleted, and the set

@@ -2,8 +2,12 @@ package sqlsink
 
 import (
 	"maps"
+	"slices"
 	"sync"
 	"time"
+
+	"forebay/internal/notice"
+	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // maxObstacles bounds an obstacleSet. Records may choose their tables and columns.
@@ -61,7 +65,6 @@ type obstacleSet struct {
 	narrow map[string]string
 }
 
-// forget makes the next batch attempt its changes again, and report what still prevents them.
 func (s *obstacleSet) forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -116,4 +119,45 @@ func (s *obstacleSet) removeColumn(table, column string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.DeleteFunc(s.known, func(key [2]string, o obstacle) bool { return key[0] == table && o.column == column })
+}
+
+// ForgetObstacles makes the next batch attempt its changes again, and report what still prevents them.
+func (ch *changer) ForgetObstacles() { ch.obstacles.forget() }
+
+// IsWorthSurvey reports whether a batch should be surveyed for a change that its rows want. staysNarrow
+// is the result of FailedToWiden.
+func (ch *changer) IsWorthSurvey(table string, w planning.Want, staysNarrow bool) bool {
+	if o, known := ch.obstacles.find(table, w.Subject); known {
+		// A record is never refused for an obstacle that may have been removed.
+		return o.isDue() || (!w.Optional && !o.bypassed)
+	}
+	return !w.Optional || !staysNarrow
+}
+
+// NoteNarrow remembers whether the findings of a batch show that a table has remained too narrow.
+func (ch *changer) NoteNarrow(table string, findings []planning.Finding) {
+	if i := slices.IndexFunc(findings, func(f planning.Finding) bool { return f.Code == notice.ColumnTooNarrow }); i >= 0 {
+		ch.obstacles.noteNarrow(table, findings[i].Column)
+	}
+}
+
+// FailedToWiden tells whether a batch of this opening has left a table too narrow, and it still is. An
+// earlier opening does not count, because the obstacle may have been removed in the meantime.
+func (ch *changer) FailedToWiden(table string) bool {
+	column, found := ch.obstacles.narrowColumn(table)
+	if found {
+		_, found = ch.board.Set().Find(notice.ColumnTooNarrow, notice.Subject{Table: table, Column: column})
+	}
+	return found
+}
+
+// WithoutExplained drops the findings about narrow columns for which an obstacle has its own finding.
+func (ch *changer) WithoutExplained(table string, findings []planning.Finding) []planning.Finding {
+	return slices.DeleteFunc(findings, func(f planning.Finding) bool {
+		if f.Code != notice.ColumnTooNarrow {
+			return false
+		}
+		o, known := ch.obstacles.find(table, f.Column)
+		return known && o.isLasting()
+	})
 }

@@ -3,6 +3,7 @@ package sqlsink
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"forebay/internal/record"
@@ -15,7 +16,7 @@ const turnGrace = time.Second
 // errPreempted ends an attempt that may hold a lock which an earlier batch needs.
 var errPreempted = errors.New("the attempt was canceled because an earlier batch must write to the table first")
 
-// call is one running call of Deliver. Sink.mu guards hasTurn and claim.
+// call is one running call of Deliver. callSet.mu guards hasTurn and claim.
 type call struct {
 	seq uint64
 	// atCursor is true if no earlier batch is still to come, although their numbers may be unknown.
@@ -26,32 +27,48 @@ type call struct {
 	claim connectionClaim
 }
 
+// callSet orders the running calls of Deliver. It is safe for concurrent use.
+type callSet struct {
+	progress *progressTracker
+	// isServer is [Traits.Server].
+	isServer bool
+
+	mu      sync.Mutex
+	running map[*call]struct{}
+	// callEnded is closed and replaced when a call ends.
+	callEnded chan struct{}
+}
+
+func newCallSet(progress *progressTracker, isServer bool) *callSet {
+	return &callSet{progress: progress, isServer: isServer, running: map[*call]struct{}{}, callEnded: make(chan struct{})}
+}
+
 // beginCall registers a call. Its context ends if it must give way to an earlier batch.
-func (s *Sink) beginCall(ctx context.Context, b *record.Batch) (context.Context, *call) {
+func (s *callSet) beginCall(ctx context.Context, b *record.Batch) (context.Context, *call) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	f := &call{seq: b.ID.Seq, atCursor: b.AtCursor, cancel: cancel}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.calls[f] = struct{}{}
+	s.running[f] = struct{}{}
 	s.requeueLater(f)
 	return ctx, f
 }
 
-func (s *Sink) endCall(f *call) {
+func (s *callSet) endCall(f *call) {
 	f.cancel(nil)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.calls, f)
+	delete(s.running, f)
 	s.admitEarliest()
 	close(s.callEnded)
 	s.callEnded = make(chan struct{})
 }
 
 // endLater ends the attempts at all later batches. They cannot commit before this one anyway.
-func (s *Sink) endLater(f *call) {
+func (s *callSet) endLater(f *call) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for other := range s.calls {
+	for other := range s.running {
 		if other.seq > f.seq {
 			other.cancel(errPreempted)
 		}
@@ -60,10 +77,10 @@ func (s *Sink) endLater(f *call) {
 
 // awaitTurn waits until the earlier batches have ended. If a later batch has the turn, awaitTurn
 // cancels it. That batch would otherwise hold its locks while it waits in settle for this one.
-func (s *Sink) awaitTurn(ctx context.Context, f *call) error {
+func (s *callSet) awaitTurn(ctx context.Context, f *call) error {
 	grace := time.NewTimer(turnGrace)
 	defer grace.Stop()
-	for waited := !s.layout.Traits.Server; ; {
+	for waited := !s.isServer; ; {
 		callEnded := s.takeTurn(f, waited)
 		if callEnded == nil {
 			return nil
@@ -79,14 +96,15 @@ func (s *Sink) awaitTurn(ctx context.Context, f *call) error {
 }
 
 // takeTurn returns nil if f has the turn. Otherwise it returns what to wait for.
-func (s *Sink) takeTurn(f *call, waited bool) <-chan struct{} {
+func (s *callSet) takeTurn(f *call, waited bool) <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if f.hasTurn {
 		return nil
 	}
-	ready := waited || f.atCursor || f.seq <= max(s.progress.firstNew, s.progress.next)
-	for other := range s.calls {
+	known := s.progress.known()
+	ready := waited || f.atCursor || f.seq <= max(known.firstNew, known.next)
+	for other := range s.running {
 		if other.seq < f.seq || other.hasTurn {
 			ready = false
 		}

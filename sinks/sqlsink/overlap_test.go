@@ -8,7 +8,7 @@ import (
 
 func TestABatchAtTheCursorHasTheTurnAtOnce(t *testing.T) {
 	for _, atCursor := range []bool{false, true} {
-		s := &Sink{calls: map[*call]struct{}{}, callEnded: make(chan struct{}), progress: progress{next: 3}}
+		s := newCallSet(&progressTracker{progress: progress{next: 3}}, false)
 		_, f := s.beginCall(t.Context(), &record.Batch{ID: record.BatchID{Seq: 90}, AtCursor: atCursor})
 		if hasTurn := s.takeTurn(f, false) == nil; hasTurn != atCursor {
 			t.Errorf("with AtCursor = %v, the batch has the turn: %v", atCursor, hasTurn)

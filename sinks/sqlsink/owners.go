@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
-	"forebay/internal/base/preflight"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -161,34 +159,24 @@ func (st store) refuseForeignTables(ctx context.Context, tx Tx, tables map[strin
 	return nil
 }
 
-// mayClaim returns false, and reports why, if another gateway's ownership would block the sink.
-func (c *tableCheck) mayClaim(ctx context.Context, table string, about preflight.Subject) bool {
-	owners, err := c.store.readTableOwners(ctx, c.tx, c.request.Gateway)
-	if err != nil || c.request.Gateway == "" {
-		return true // the check of the ledger reports why it cannot be read
+// CheckHandover fails if another gateway owns a table and has not released it to a gateway. It returns
+// the name of an owner that has released the table. topicOf names the topic of a table's records, or
+// returns "". CheckHandover ignores a ledger that it cannot read, because other checks report that.
+func (st store) CheckHandover(
+	ctx context.Context, tx Tx, gateway, table string, topicOf func(table string) string,
+) (owner string, isReleased bool, _ error) {
+	owners, err := st.readTableOwners(ctx, tx, gateway)
+	if err != nil || gateway == "" {
+		return "", false, nil //nolint:nilerr // see above
 	}
-	topic := c.topicOf(table)
-	owner, err := owners.ownerOfTable(ctx, table, topic)
-	if err != nil || !owners.isForeign(owner) || (c.layout.Pattern == nil && !owners.isPatternOfOther(owner)) {
-		return true
+	topic := topicOf(table)
+	found, err := owners.ownerOfTable(ctx, table, topic)
+	conflicts := owners.isForeign(found) && (st.layout.Pattern != nil || owners.isPatternOfOther(found))
+	if err != nil || !conflicts {
+		return "", false, nil //nolint:nilerr // see above
 	}
-	if _, err := owners.handOver(ctx, owner, table, topic); err != nil {
-		about.Fail(err)
-		return false
+	if _, err := owners.handOver(ctx, found, table, topic); err != nil {
+		return "", false, err
 	}
-	about.OKf("was released by gateway %q; the sink will continue where that gateway stopped", owner.gateway)
-	return true
-}
-
-// topicOf returns the topic from which a table's name is derived, or "" for a single table.
-func (c *tableCheck) topicOf(table string) string {
-	if c.layout.Pattern == nil {
-		return ""
-	}
-	for _, topic := range c.request.Topics() {
-		if strings.ReplaceAll(c.layout.Target.Table, "{topic}", topic) == table {
-			return topic
-		}
-	}
-	return ""
+	return found.gateway, true, nil
 }

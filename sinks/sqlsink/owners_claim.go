@@ -6,19 +6,17 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
-	"forebay/internal/record"
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // ownedTables is what one opening knows about its gateway's tables. It saves a query for each table
 // in each batch. It cannot be out of date, because a table changes its owner only after this lane
 // has released it.
 type ownedTables struct {
+	lane *ledger
 	// changing has an element while a claim or a release is under way.
 	changing chan struct{}
 
@@ -30,15 +28,6 @@ type ownedTables struct {
 	// checked is when the lane last looked for topics to release.
 	checked time.Time
 }
-
-// errUnclaimed ends a transaction, so that the batch's tables can be claimed before the next.
-var errUnclaimed error = unclaimedError{}
-
-type unclaimedError struct{}
-
-func (unclaimedError) Error() string { return "the sink has not claimed one of the batch's tables" }
-
-func (unclaimedError) Unwrap() error { return planning.ErrUndefined }
 
 // lacks tells whether a table must be claimed before it is used. o may be nil.
 func (o *ownedTables) lacks(table string) bool {
@@ -125,9 +114,9 @@ func (c *claim) noteEarlierTopics(ctx context.Context, tx Querier) error {
 // lane's row, so no earlier leader can still release a topic.
 func (c *claim) readOwnedTables(ctx context.Context, tx Tx) (*ownedTables, error) {
 	if !c.claimsTables() {
-		return nil, nil //nolint:nilnil // see Sink.owned
+		return nil, nil //nolint:nilnil // see claimResult.Owned
 	}
-	owned := &ownedTables{changing: make(chan struct{}, 1), topics: map[string]string{}, released: map[string]bool{}}
+	owned := &ownedTables{lane: c.ledger, changing: make(chan struct{}, 1), topics: map[string]string{}, released: map[string]bool{}}
 	releases, err := c.Notes().releases(ctx, tx, c.ownShare(), "")
 	if err != nil {
 		return nil, err
@@ -162,56 +151,23 @@ func lockOwners(ctx context.Context, tx Tx) error {
 	return nil // a file has only one writer
 }
 
-// claimTables makes the gateway the owner of all tables of the batch, in a transaction of its own.
-// It claims either all of them or none, and leaves the connection as rollBack does.
-func (a *attempt) claimTables(ctx context.Context) error {
-	owned := a.sink.owned
-	if owned == nil {
-		return nil
-	}
-	topics, err := a.unclaimedTables(ctx)
-	if err != nil || len(topics) == 0 {
-		return err
-	}
-	return owned.change(ctx, func() error {
-		if a.layout.Traits.Server {
-			if err := a.session.conn.Begin(ctx); err != nil {
-				return err
-			}
-		}
+// ownerCommit changes the owners of tables in an open transaction, and commits that transaction.
+type ownerCommit func(ctx context.Context, tx Tx, known progress) error
+
+// Claim makes the gateway the owner of some tables, either all of them or none. topics has the topic
+// of each table. transact must begin a transaction and pass it to commit.
+func (o *ownedTables) Claim(ctx context.Context, topics map[string]string, transact func(commit ownerCommit) error) error {
+	return o.change(ctx, func() error {
 		var notes []tableNote
-		known := a.sink.known()
-		err := a.step(ctx, "tables", func(ctx context.Context, tx Tx) (err error) {
-			notes, err = a.commitClaims(ctx, tx, known, topics)
+		err := transact(func(ctx context.Context, tx Tx, known progress) (err error) {
+			notes, err = o.lane.commitClaims(ctx, tx, known, topics)
 			return err
 		})
-		if err != nil {
-			return err
+		if err == nil {
+			o.add(notes)
 		}
-		owned.add(notes)
-		if a.layout.Traits.Server {
-			return nil
-		}
-		return a.session.conn.Begin(ctx)
+		return err
 	})
-}
-
-// unclaimedTables returns the topic of the first record of each table that must be claimed.
-func (a *attempt) unclaimedTables(ctx context.Context) (map[string]string, error) {
-	topics, seen := map[string]string{}, map[string]bool{}
-	err := a.read(ctx, a.layout.NewRows(nil), func(rec *record.Record, _ []sinks.Row, named []byte, refused error) error {
-		if refused != nil || seen[string(named)] || len(seen) == maxTables {
-			return nil //nolint:nilerr // the next pass refuses the record
-		}
-		if name := string(named); a.layout.CheckTableName(name) == nil {
-			seen[name] = true
-			if a.sink.owned.lacks(name) {
-				topics[name] = strings.Clone(rec.SourceTopic())
-			}
-		}
-		return nil
-	})
-	return topics, err
 }
 
 func (lg *ledger) commitClaims(ctx context.Context, tx Tx, known progress, topics map[string]string) (notes []tableNote, err error) {

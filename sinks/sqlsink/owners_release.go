@@ -2,25 +2,17 @@ package sqlsink
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
-	"forebay/internal/record"
 	"forebay/sinks"
 )
 
 // releaseEvery is how often a sink that is delivering looks for topics to release.
 const releaseEvery = time.Second
 
-func (s *Sink) releaseTablesIfDue(ctx context.Context) error {
-	if s.owned == nil || !s.owned.checkIsDue() {
-		return nil
-	}
-	return s.ReleaseTables(ctx)
-}
-
+// checkIsDue returns true at most once in releaseEvery.
 func (o *ownedTables) checkIsDue() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -31,23 +23,25 @@ func (o *ownedTables) checkIsDue() bool {
 	return true
 }
 
-// ReleaseTables records in the database which topics the lane has finished, so that another gateway
-// can take over their tables. It uses no connection unless that has changed.
-func (s *Sink) ReleaseTables(ctx context.Context) error {
-	if s.owned == nil || s.ledger == nil || s.ledger.id.Topics == nil {
+// Release records in the database which topics the lane has finished or resumed. It calls transact only
+// if that has changed. transact must begin a transaction and pass it to commit.
+func (o *ownedTables) Release(ctx context.Context, transact func(commit ownerCommit) error) error {
+	if o.lane.id.Topics == nil {
 		return nil
 	}
-	err := s.owned.change(ctx, func() error {
-		change := s.owned.planRelease(ctx, s.ledger.id.Topics)
+	return o.change(ctx, func() error {
+		change := o.planRelease(ctx, o.lane.id.Topics)
 		if len(change.finished)+len(change.resumed) == 0 {
 			return nil
 		}
-		return s.storeRelease(ctx, change)
+		err := transact(func(ctx context.Context, tx Tx, known progress) error {
+			return o.lane.commitRelease(ctx, tx, known, change)
+		})
+		if err == nil {
+			o.noteReleased(change)
+		}
+		return err
 	})
-	if err != nil {
-		return fmt.Errorf("releasing the tables of topics that are no longer consumed, in %s: %w", s.layout.Traits.Where, s.layout.Explain(err))
-	}
-	return nil
 }
 
 // releaseChange is the difference between the log and the lane's releases in the database.
@@ -90,28 +84,16 @@ func (o *ownedTables) forget(topic string) {
 	maps.DeleteFunc(o.topics, func(_, ofTable string) bool { return ofTable == topic })
 }
 
-func (s *Sink) storeRelease(ctx context.Context, change releaseChange) error {
-	lg, known := s.ledger, s.known()
-	n, err := s.start(ctx, func(n *session) error {
-		if err := n.conn.Begin(ctx); err != nil {
-			return err
-		}
-		return n.conn.Step(ctx, "release", func(ctx context.Context, tx Tx) error { return lg.commitRelease(ctx, tx, known, change) })
-	})
-	if err != nil {
-		return err
-	}
-	s.release(n)
-	s.owned.mu.Lock()
-	defer s.owned.mu.Unlock()
+func (o *ownedTables) noteReleased(change releaseChange) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	for _, topic := range change.resumed {
-		delete(s.owned.released, topic)
+		delete(o.released, topic)
 	}
 	for topic := range change.finished {
-		s.owned.released[topic] = true
-		s.layout.Logger.Info("released the tables of a topic that is no longer consumed; another gateway can take them over", "topic", topic, "lane", lg.id.Lane)
+		o.released[topic] = true
+		o.lane.layout.Logger.Info("released the tables of a topic that is no longer consumed; another gateway can take them over", "topic", topic, "lane", o.lane.id.Lane)
 	}
-	return nil
 }
 
 func (lg *ledger) commitRelease(ctx context.Context, tx Tx, known progress, change releaseChange) error {
@@ -132,26 +114,4 @@ func (lg *ledger) commitRelease(ctx context.Context, tx Tx, known progress, chan
 		}
 	}
 	return commitFlushed(ctx, tx)
-}
-
-// retainTables withdraws the release of the topics whose rows a rewind deletes, in all lanes.
-// Otherwise another gateway could take over a table before its rows are redelivered.
-func (lg *ledger) retainTables(ctx context.Context, tx Tx, tables map[string][]string) error {
-	if lg.layout.Pattern == nil || lg.configuredGateway() == "" {
-		return nil
-	}
-	if err := lockOwners(ctx, tx); err != nil {
-		return err
-	}
-	if err := lg.refuseForeignTables(ctx, tx, tables); err != nil {
-		return err
-	}
-	own := share{key: lg.key, gateway: lg.configuredGateway()}
-	for _, logged := range slices.Concat(slices.Collect(maps.Values(tables))...) {
-		_, topic := record.SplitTopic(logged)
-		if err := lg.Notes().deleteReleases(ctx, tx, own, topic); err != nil {
-			return err
-		}
-	}
-	return nil
 }

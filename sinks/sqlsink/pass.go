@@ -147,7 +147,7 @@ func (p *pass) begin(ctx context.Context) error {
 	}
 	shared := p.layout.Target.Mode == Upsert && !p.sink.exclusive.Load() && !p.layout.MergesRest()
 	return p.step(ctx, "lock", func(ctx context.Context, tx Tx) error {
-		return tx.(ServerTx).Lock(ctx, "rows "+p.key, shared)
+		return tx.(ServerTx).Lock(ctx, "rows "+p.ledger.Key(), shared)
 	})
 }
 
@@ -255,7 +255,7 @@ func (p *pass) bindTable(ctx context.Context, name string) (binding, error) {
 
 // readAndBind locks a table, and reads its definition in this transaction.
 func (p *pass) readAndBind(ctx context.Context, name string) (binding, error) {
-	l, st, fixed, cache := p.layout, p.store, p.fixed != "", &p.sink.definitions
+	l, st, fixed, cache := p.layout, p.sink.store, p.fixed != "", &p.sink.definitions
 	var t *Table
 	var stored *Stored
 	err := p.step(ctx, "table", func(ctx context.Context, tx Tx) (err error) {
@@ -268,12 +268,12 @@ func (p *pass) readAndBind(ctx context.Context, name string) (binding, error) {
 	if err != nil && !Misfit.Is(err) && !errors.Is(err, planning.ErrUndefined) {
 		return binding{}, err
 	}
-	p.sink.endFixed(name, stored)
+	p.sink.board.EndFixed(name, stored)
 	if reason := p.unfit[name]; reason != nil {
 		err = Misfit.Mark(reason)
 	}
 	if Misfit.Is(err) && !fixed && p.layout.HasChanges {
-		p.sink.warn(name, stored, planning.Refusal(notice.TableMismatch, "", err.Error(), "fix the table or the settings, and then redrive any parked records"))
+		p.sink.board.Warn(name, stored, planning.Refusal(notice.TableMismatch, "", err.Error(), "fix the table or the settings, and then redrive any parked records"))
 	}
 	if errors.Is(err, planning.ErrUndefined) && p.grown {
 		return binding{missing: errors.Is(err, planning.ErrNotYet), refused: p.unmade[name]}, nil
@@ -287,11 +287,11 @@ func (p *pass) readAndBind(ctx context.Context, name string) (binding, error) {
 // bindingOf waits for the earlier batches, if the table's rows can depend on theirs.
 func (p *pass) bindingOf(ctx context.Context, name string, t *Table) (_ binding, err error) {
 	if t.Entangled() {
-		err = p.sink.awaitTurn(ctx, p.call)
+		err = p.sink.calls.awaitTurn(ctx, p.call)
 	}
 	f := planning.NewFiller(p.layout, t)
 	p.fillers[t] = f
-	return binding{table: t, filler: f, staysNarrow: p.sink.failedToWiden(name)}, err
+	return binding{table: t, filler: f, staysNarrow: p.sink.changer.FailedToWiden(name)}, err
 }
 
 // defineTables makes and changes all tables of the batch on a server, outside any transaction.
@@ -304,11 +304,11 @@ func (a *attempt) defineTables(ctx context.Context) error {
 	}
 	define := func(name string) error {
 		return a.step(ctx, "define", func(ctx context.Context, tx Tx) error {
-			stored, err := a.describe(ctx, tx, name, a.fixed != "")
+			stored, err := a.sink.store.describe(ctx, tx, name, a.fixed != "")
 			if err != nil {
 				return err
 			}
-			return a.define(ctx, tx, name, stored)
+			return a.sink.changer.Define(ctx, tx, a.ledger, name, stored)
 		})
 	}
 	if a.fixed != "" {

@@ -99,8 +99,8 @@ func (p *Pools) get(key PoolKey) *pool {
 // UsePools makes the sink take its connections from one of a node's pools. Call it before the sink
 // first connects. Without this call, or without a [Pooler], the sink has a pool to itself.
 func (s ServerSink) UsePools(pools *Pools) {
-	if s.member.pooler != nil {
-		s.member.shared = pools
+	if s.conns.member.pooler != nil {
+		s.conns.member.shared = pools
 	}
 }
 

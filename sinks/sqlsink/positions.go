@@ -15,7 +15,7 @@ const positionsRetry = time.Minute
 // positionsTable writes the lane's row of forebay_positions, for one opening. Deliveries do not
 // depend on that table: a user whose rights were granted for version 0.3 may be unable to use it.
 type positionsTable struct {
-	*ledger
+	lane *ledger
 	// unmade says why Open could not make the table, or is nil.
 	unmade error
 
@@ -31,12 +31,12 @@ func transient(ctx context.Context, err error) bool {
 
 // define makes the table on a server, if the user may.
 func (p *positionsTable) define(ctx context.Context, tx Definer) error {
-	if p.layout.Traits.CreatePositions == "" {
+	if p.lane.layout.Traits.CreatePositions == "" {
 		return nil
 	}
 	stored, err := tx.Describe(ctx, positionsName)
 	if err == nil && stored == nil {
-		err = tx.Define(ctx, p.layout.Traits.CreatePositions)
+		err = tx.Define(ctx, p.lane.layout.Traits.CreatePositions)
 		p.unmade = err
 	}
 	if transient(ctx, err) {
@@ -45,21 +45,21 @@ func (p *positionsTable) define(ctx context.Context, tx Definer) error {
 	return nil
 }
 
-// store writes the text for the mark next. The transaction has locked the lane's row. If the
-// database refuses the write, store warns and the transaction goes on.
-func (p *positionsTable) store(ctx context.Context, tx Querier, next uint64, text string) error {
-	return p.flushAndStore(ctx, &statementQueue{tx: tx}, next, text)
+// write stores the text for the mark next. The transaction has locked the lane's row. If the
+// database refuses the write, write warns and the transaction goes on.
+func (p *positionsTable) write(ctx context.Context, tx Querier, next uint64, text string) error {
+	return p.flushAndWrite(ctx, &statementQueue{tx: tx}, next, text)
 }
 
-// flushAndStore is store after the pending statements of a queue, in the same round trip.
-func (p *positionsTable) flushAndStore(ctx context.Context, queue *statementQueue, next uint64, text string) error {
-	if p.layout.Traits.CreatePositions == "" || p.pausing() {
+// flushAndWrite is write after the pending statements of a queue, in the same round trip.
+func (p *positionsTable) flushAndWrite(ctx context.Context, queue *statementQueue, next uint64, text string) error {
+	if p.lane.layout.Traits.CreatePositions == "" || p.pausing() {
 		_, err := queue.flush(ctx)
 		return err
 	}
 	queue.add(`SAVEPOINT forebay_positions`)
-	queue.add(`INSERT INTO `+p.own("positions")+` (next, target, log_id, lane, positions) VALUES (?, ?, ?, ?, ?) `+p.layout.Traits.ReplacePositions,
-		append(p.withLane(next), text)...)
+	queue.add(`INSERT INTO `+p.lane.own("positions")+` (next, target, log_id, lane, positions) VALUES (?, ?, ?, ?, ?) `+p.lane.layout.Traits.ReplacePositions,
+		append(p.lane.withLane(next), text)...)
 	refused, err := queue.flush(ctx)
 	if transient(ctx, err) || (err != nil && !refused) {
 		return err
@@ -86,10 +86,10 @@ func (p *positionsTable) note(err error) {
 	defer p.mu.Unlock()
 	switch worked := p.refused.IsZero(); {
 	case err != nil && worked:
-		p.layout.Logger.Warn("failed to store the sink's positions; delivery continues, but records would be duplicated if the log were lost: "+setupAdvice,
-			"table", p.layout.Target.Table, "statement", oneLine(p.layout.Traits.CreatePositions), "reason", errors.Join(p.unmade, err))
+		p.lane.layout.Logger.Warn("failed to store the sink's positions; delivery continues, but records would be duplicated if the log were lost: "+setupAdvice,
+			"table", p.lane.layout.Target.Table, "statement", oneLine(p.lane.layout.Traits.CreatePositions), "reason", errors.Join(p.unmade, err))
 	case err == nil && !worked:
-		p.layout.Logger.Info("resumed storing the sink's positions", "table", p.layout.Target.Table)
+		p.lane.layout.Logger.Info("resumed storing the sink's positions", "table", p.lane.layout.Target.Table)
 	}
 	p.refused = time.Time{}
 	if err != nil {

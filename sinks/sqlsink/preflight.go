@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"forebay/internal/base/hint"
 	"forebay/internal/base/preflight"
@@ -30,7 +31,7 @@ func (s ServerSink) Preflight(ctx context.Context, r preflight.Request, report p
 	if hosts, database := s.HostsAndDatabase(); len(hosts) > 0 {
 		about = report.About("database %q at %s", database, hosts[0])
 	}
-	err := s.ask(ctx, func(ctx context.Context, tx Tx) error {
+	err := s.conns.ask(ctx, func(ctx context.Context, tx Tx) error {
 		asker, ok := tx.(rights.Asker)
 		if !ok {
 			about.Uncheckedf("authentication succeeded, but the user's privileges cannot be checked")
@@ -56,10 +57,10 @@ func (s ServerSink) Preflight(ctx context.Context, r preflight.Request, report p
 // ConnectionLimits returns the server's limits that apply to the sink's pool. It returns none if
 // the sink has no [Pooler].
 func (s ServerSink) ConnectionLimits(ctx context.Context) (limits []ConnectionLimit, err error) {
-	if s.member.pooler == nil {
+	if s.conns.member.pooler == nil {
 		return nil, nil
 	}
-	err = s.askBriefly(ctx, func(ctx context.Context, tx Tx) (err error) {
+	err = s.conns.askBriefly(ctx, func(ctx context.Context, tx Tx) (err error) {
 		limits, err = tx.(PooledTx).ConnectionLimits(ctx)
 		return err
 	})
@@ -118,9 +119,9 @@ func (c *tableCheck) eachTable(ctx context.Context, check func(context.Context, 
 
 // mayBeMissing returns false, and reports why, if the sink would not make a missing table.
 func (c *tableCheck) mayBeMissing(ctx context.Context, name string, about preflight.Subject) bool {
-	_, unowned := c.store.readOwner(ctx, c.tx, "0")
+	unowned := c.store.CheckOwned(ctx, c.tx)
 	if unowned != nil {
-		if err := refuseNamesake(ctx, c.layout, c.tx); err != nil {
+		if err := c.store.RefuseNamesake(ctx, c.tx); err != nil {
 			about.Fail(err)
 			return false
 		}
@@ -259,4 +260,30 @@ func (c *serverCheck) reportRights(name string, answer rights.Answer, about pref
 		about.OKf("the user has %s", rights.List(rowRights(c.layout.NewTable(name))))
 	}
 	return true
+}
+
+// mayClaim returns false, and reports why, if another gateway's ownership would block the sink.
+func (c *tableCheck) mayClaim(ctx context.Context, table string, about preflight.Subject) bool {
+	releasedBy, isReleased, err := c.store.CheckHandover(ctx, c.tx, c.request.Gateway, table, c.topicOf)
+	if err != nil {
+		about.Fail(err)
+		return false
+	}
+	if isReleased {
+		about.OKf("was released by gateway %q; the sink will continue where that gateway stopped", releasedBy)
+	}
+	return true
+}
+
+// topicOf returns the topic from which a table's name is derived, or "" for a single table.
+func (c *tableCheck) topicOf(table string) string {
+	if c.layout.Pattern == nil {
+		return ""
+	}
+	for _, topic := range c.request.Topics() {
+		if strings.ReplaceAll(c.layout.Target.Table, "{topic}", topic) == table {
+			return topic
+		}
+	}
+	return ""
 }

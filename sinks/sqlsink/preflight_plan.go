@@ -22,7 +22,7 @@ type tableLister interface {
 
 // Plan implements [preflight.Checker].
 func (s ServerSink) Plan(ctx context.Context, sample preflight.Sample, into *preflight.SinkPlan) error {
-	return s.PlanBy(ctx, s.accessTables, sample, into)
+	return s.PlanBy(ctx, s.conns.accessTables, sample, into)
 }
 
 // PlanBy says which tables and columns a batch of sampled records would create or change.

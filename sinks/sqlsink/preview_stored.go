@@ -14,7 +14,7 @@ func (s ServerSink) PreviewStored(ctx context.Context) (preview sinks.Preview, o
 		return preview, false
 	}
 	var t *Table
-	err := s.askBriefly(ctx, func(ctx context.Context, tx Tx) error {
+	err := s.conns.askBriefly(ctx, func(ctx context.Context, tx Tx) error {
 		stored, err := tx.Describe(ctx, s.layout.Target.Table)
 		if stored != nil && err == nil {
 			t, _, err = planning.Plan(s.layout, tx, s.layout.Target.Table, stored)

@@ -31,41 +31,26 @@ type TableReader interface {
 // TableAccess calls use with a connection.
 type TableAccess func(ctx context.Context, use func(TableReader) error) error
 
-// ReadBack lets an audit read the tables. It holds a connection only during each query, because
-// reading the log may take long.
-func (s ServerSink) ReadBack(ctx context.Context) (readback.Reader, error) {
-	return s.ReadBackBy(ctx, s.accessTables, func() {})
-}
-
-func (s ServerSink) accessTables(ctx context.Context, use func(TableReader) error) error {
-	return s.read(ctx, func(_ context.Context, tx Tx) error {
-		if db, ok := tx.(TableReader); ok {
-			return use(db)
-		}
-		return fmt.Errorf("reading rows back from %s is not supported", s.layout.Traits.Where)
-	})
-}
-
-// ReadBackBy returns a reader of the sink's tables. Closing the reader calls release.
-func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func()) (readback.Reader, error) {
+// openReader returns a reader of the sink's tables. Closing the reader calls release.
+func openReader(ctx context.Context, l *model.Layout, access TableAccess, release func()) (readback.Reader, error) {
 	r := &tableSet{
-		layout: s.layout, store: s.store, at: s.layout.OriginIn(s.Table().Columns), rows: s.layout.NewRows(nil),
+		layout: l, store: newStore(l), at: l.OriginIn(planning.KnownTable(l).Columns), rows: l.NewRows(nil),
 		access: access, release: release, tables: map[string]*readTable{},
 	}
 	switch {
-	case s.layout.Target.Mode == Accumulate && !hasKnownTotal(s.layout):
-		return nil, fmt.Errorf("with mode = %q, only sums, counts, minimums and maximums can be verified, and no expression in update is one of those", s.layout.Target.Mode)
-	case s.layout.Target.Mode == Insert && !r.at.HasOffsets():
+	case l.Target.Mode == Accumulate && !hasKnownTotal(l):
+		return nil, fmt.Errorf("with mode = %q, only sums, counts, minimums and maximums can be verified, and no expression in update is one of those", l.Target.Mode)
+	case l.Target.Mode == Insert && !r.at.HasOffsets():
 		return nil, errors.New("the rows do not identify their source records: add columns with the values topic, partition and offset to the mapping")
-	case s.layout.Pattern == nil:
-		t, err := r.table(ctx, s.layout.Target.Table)
+	case l.Pattern == nil:
+		t, err := r.table(ctx, l.Target.Table)
 		if err != nil {
 			return nil, err
 		}
 		r.at = t.at
-		r.rows = s.layout.NewRows(t.Table)
+		r.rows = l.NewRows(t.Table)
 	}
-	if s.layout.Target.Mode != Insert {
+	if l.Target.Mode != Insert {
 		return &keyReader{tableSet: r}, nil
 	}
 	return &rowReader{tableSet: r}, nil

@@ -18,13 +18,13 @@ import (
 // finds the records that only the database would refuse. It leaves out the tables without any such
 // constraint.
 func (d Deleter) Rehearse(ctx context.Context, what sinks.Deletion, feed readback.Feed) (readback.Rehearsed, error) {
-	conn, err := d.sink.dial(ctx)
+	conn, err := d.dial(ctx)
 	if err != nil {
 		return readback.Rehearsed{}, d.about(err)
 	}
 	defer conn.Close()
-	own := *d.sink.layout
-	own.Mapper, own.Pattern, own.Logger = d.sink.layout.OwnMapper(), d.sink.layout.Pattern.Clone(), slog.New(slog.DiscardHandler)
+	own := *d.layout
+	own.Mapper, own.Pattern, own.Logger = d.layout.OwnMapper(), d.layout.Pattern.Clone(), slog.New(slog.DiscardHandler)
 	r := &rehearsal{layout: &own, conn: conn, fillers: map[string]*planning.Filler{}}
 	r.writer = newRowWriter(&own, writeOptions{careful: true})
 	if err := r.run(ctx, what, feed); err != nil {
@@ -156,11 +156,11 @@ func (r *rehearsal) addNeeded(f *planning.Filler, rec readback.Redelivered) {
 }
 
 func (r *rehearsal) flush(ctx context.Context) error {
-	groups := groupRows(&r.chunk, r.layout.Traits.Server)
+	groups := r.writer.Groups(&r.chunk)
 	tried := slices.Concat(groups...) // a search reorders its rows
 	err := r.conn.Step(ctx, "rehearse", func(ctx context.Context, tx Tx) error {
 		for _, rows := range groups {
-			if err := r.writer.write(ctx, tx, rows); err != nil {
+			if err := r.writer.WriteGroup(ctx, tx, rows); err != nil {
 				return err
 			}
 		}

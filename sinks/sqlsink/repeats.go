@@ -2,8 +2,6 @@ package sqlsink
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -13,24 +11,23 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// Removal implements a part of [sinks.RepeatFinder].
-func (s ServerSink) Removal(ctx context.Context, again sinks.Redelivery) (r sinks.Removal) {
-	err := s.ask(ctx, func(ctx context.Context, tx Tx) (err error) {
-		r, err = s.RemovalIn(ctx, tx, again)
-		return err
-	})
-	if err != nil {
-		return s.RemovalBySettings(again)
-	}
-	return r
+// repeatFinder finds the rows that a redelivery would repeat, and describes how to delete them.
+type repeatFinder struct {
+	layout *model.Layout
+	store  store
 }
 
-// RemovalIn is Removal on a given connection. It only reads.
-func (s *Sink) RemovalIn(ctx context.Context, tx Tx, again sinks.Redelivery) (sinks.Removal, error) {
-	if s.layout.Pattern != nil {
-		return s.RemovalBySettings(again), nil
+// newRepeatFinder returns the finder of a sink.
+func newRepeatFinder(l *model.Layout) repeatFinder {
+	return repeatFinder{layout: l, store: newStore(l)}
+}
+
+// Removal says how an operator deletes the rows that a redelivery would repeat. It only reads.
+func (f repeatFinder) Removal(ctx context.Context, tx Tx, again sinks.Redelivery) (sinks.Removal, error) {
+	if f.layout.Pattern != nil {
+		return f.RemovalBySettings(again), nil
 	}
-	stored, gone, err := s.store.findFixed(ctx, tx)
+	stored, gone, err := f.store.findFixed(ctx, tx)
 	switch {
 	case err != nil:
 		return sinks.Removal{}, err
@@ -39,35 +36,35 @@ func (s *Sink) RemovalIn(ctx context.Context, tx Tx, again sinks.Redelivery) (si
 	case stored == nil:
 		return sinks.Removal{Note: "The table has not been created yet, so there is nothing to delete."}, nil
 	}
-	if columns, _, ok := storedOrigin(s.layout, stored); ok {
-		return s.removal(again, columns), nil
+	if columns, _, ok := storedOrigin(f.layout, stored); ok {
+		return f.removal(again, columns), nil
 	}
-	return s.RemovalBySettings(again), nil
+	return f.RemovalBySettings(again), nil
 }
 
 // RemovalBySettings is Removal for a table that cannot be read.
-func (s *Sink) RemovalBySettings(again sinks.Redelivery) sinks.Removal {
-	columns := s.Table().Columns
-	r, o := s.removal(again, columns), s.layout.OriginIn(columns)
-	if len(r.Statements) > 0 && deletionOf(s.layout, columns).Untraceable(again) == "" && max(o.Topic, o.Partition, o.Offset) >= len(s.layout.Columns) {
+func (f repeatFinder) RemovalBySettings(again sinks.Redelivery) sinks.Removal {
+	columns := planning.KnownTable(f.layout).Columns
+	r, o := f.removal(again, columns), f.layout.OriginIn(columns)
+	if len(r.Statements) > 0 && deletionOf(f.layout, columns).Untraceable(again) == "" && max(o.Topic, o.Partition, o.Offset) >= len(f.layout.Columns) {
 		r.Note = strings.TrimSpace("The statement requires the columns _topic, _partition and _offset, which may be missing if you created the table yourself. " + r.Note)
 	}
 	return r
 }
 
-func (s *Sink) removal(again sinks.Redelivery, columns []Column) (r sinks.Removal) {
+func (f repeatFinder) removal(again sinks.Redelivery, columns []Column) (r sinks.Removal) {
 	switch {
 	case len(again.Spans) == 0:
 		return r
-	case s.layout.Target.IgnoreDuplicates:
-		r.Note = s.Keeps()
+	case f.layout.Target.IgnoreDuplicates:
+		r.Note = f.Keeps()
 		return r
-	case s.layout.Target.Mode == Upsert:
-		r.Note = strings.TrimSpace(deletion.ReplacedByKey + " " + s.Keeps())
+	case f.layout.Target.Mode == Upsert:
+		r.Note = strings.TrimSpace(deletion.ReplacedByKey + " " + f.Keeps())
 		return r
 	}
-	r = deletionOf(s.layout, columns).Removal(again)
-	if s.layout.Pattern != nil && len(r.Statements) > 0 {
+	r = deletionOf(f.layout, columns).Removal(again)
+	if f.layout.Pattern != nil && len(r.Statements) > 0 {
 		r.Note = strings.TrimSpace(r.Note + " Run the statement for each table that the sink writes to. " +
 			"Forebay cannot check those tables when you resume the sink, so you must pass --accept-repeats.")
 	}
@@ -75,15 +72,15 @@ func (s *Sink) removal(again sinks.Redelivery, columns []Column) (r sinks.Remova
 }
 
 // Keeps says which stored values a rewind does not correct, or returns "".
-func (s *Sink) Keeps() string {
-	if s.layout.Target.IgnoreDuplicates {
+func (f repeatFinder) Keeps() string {
+	if f.layout.Target.IgnoreDuplicates {
 		return "Because ignoreDuplicates is set, existing rows are not updated. Delete any rows that you want the sink to write again."
 	}
 	var notes []string
-	if s.layout.Target.Absent == Keep {
+	if f.layout.Target.Absent == Keep {
 		notes = append(notes, deletion.KeepsAbsent)
 	}
-	if len(s.layout.Target.Preserve) > 0 {
+	if len(f.layout.Target.Preserve) > 0 {
 		notes = append(notes, "Columns listed in preserve are not corrected.")
 	}
 	return strings.Join(notes, " ")
@@ -113,41 +110,22 @@ func comparesAsText(c *Column) bool {
 	return strings.Contains(name, "char") || strings.Contains(name, "text")
 }
 
-// FindRepeats implements a part of [sinks.RepeatFinder].
-func (s ServerSink) FindRepeats(ctx context.Context, again sinks.Redelivery) (sinks.Repeats, error) {
-	var found sinks.Repeats
-	err := s.ask(ctx, func(ctx context.Context, tx Tx) (err error) {
-		found, err = s.RepeatsIn(ctx, tx, again)
-		return err
-	})
-	if err != nil {
-		return "", fmt.Errorf("reading table %q in %s: %w", s.layout.Target.Table, s.layout.Traits.Where, s.layout.Explain(err))
-	}
-	return found, nil
-}
-
-// RepeatsIn is FindRepeats on a given connection. It only reads.
-func (s *Sink) RepeatsIn(ctx context.Context, tx Tx, again sinks.Redelivery) (sinks.Repeats, error) {
-	// Owner would not tell a dropped table from a database that is not there.
-	switch _, err := s.store.readOwner(ctx, tx, "0"); {
-	case errors.Is(err, errNoRow) || NoTable.Is(err):
-		return "", sinks.ErrAbsent
-	case err != nil:
+// Find reports whether the table has rows that a redelivery would repeat. It only reads.
+func (f repeatFinder) Find(ctx context.Context, tx Tx, again sinks.Redelivery) (sinks.Repeats, error) {
+	if err := f.store.CheckOwned(ctx, tx); err != nil {
 		return "", err
 	}
-	if s.layout.Traits.Server { // this waits for a DeleteRows that is under way
-		if _, err := tx.Query(ctx, `SELECT 1 FROM `+s.store.own("lanes")+` WHERE target = ? AND lane = 0 FOR UPDATE`, s.layout.Target.Table); err != nil {
-			return "", err
-		}
+	if err := f.store.AwaitDeletion(ctx, tx); err != nil {
+		return "", err
 	}
 	anyRow := sinks.RepeatsPossible
-	if s.layout.Target.Mode == Upsert {
+	if f.layout.Target.Mode == Upsert {
 		anyRow = sinks.RepeatsReplace
 	}
-	if s.layout.Pattern != nil {
+	if f.layout.Pattern != nil {
 		return anyRow, nil // nothing lists the tables that an expression has named
 	}
-	stored, gone, err := s.store.findFixed(ctx, tx)
+	stored, gone, err := f.store.findFixed(ctx, tx)
 	switch {
 	case err != nil:
 		return "", err
@@ -156,15 +134,15 @@ func (s *Sink) RepeatsIn(ctx context.Context, tx Tx, again sinks.Redelivery) (si
 	case stored == nil || len(again.Spans) == 0:
 		return sinks.RepeatsNone, nil
 	}
-	columns, unset, ok := storedOrigin(s.layout, stored)
-	if !ok || deletionOf(s.layout, columns).Unselectable(again) != "" {
-		return ifAnyRow(ctx, s.layout, tx, anyRow, "1 = 1")
+	columns, unset, ok := storedOrigin(f.layout, stored)
+	if !ok || deletionOf(f.layout, columns).Unselectable(again) != "" {
+		return ifAnyRow(ctx, f.layout, tx, anyRow, "1 = 1")
 	}
-	found, err := ifAnyRow(ctx, s.layout, tx, sinks.RepeatsFound, deletionOf(s.layout, columns).Conditions(again.Spans)...)
+	found, err := ifAnyRow(ctx, f.layout, tx, sinks.RepeatsFound, deletionOf(f.layout, columns).Conditions(again.Spans)...)
 	if found != sinks.RepeatsNone {
 		return found, err
 	}
-	return ifAnyRow(ctx, s.layout, tx, anyRow, unset)
+	return ifAnyRow(ctx, f.layout, tx, anyRow, unset)
 }
 
 // storedOrigin returns the columns, with the table's own names and types for those of the origin.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
@@ -39,20 +40,27 @@ func (p *pass) blameTable(row *Row) error {
 	return nil
 }
 
-// maxGiven bounds Sink.given.
+// maxGiven bounds a givenFields.
 const maxGiven = 10_000
 
-// checkRequired fails if rows were refused for the lack of a field that no record has had since
+// givenFields remembers the NOT NULL columns whose field some record has had. It is safe for concurrent use.
+type givenFields struct {
+	mu sync.Mutex
+	// columns has the names of the table and the column.
+	columns map[[2]string]bool
+}
+
+// check fails if rows were refused for the lack of a field that no record has had since
 // the sink was made. The table is then ahead of the producers, and no record is at fault.
-func (s *Sink) checkRequired(f *planning.Filler) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (g *givenFields) check(f *planning.Filler) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	t := f.Table()
 	for i, c := range t.Columns {
 		switch id := [2]string{t.Name, c.Name}; {
-		case f.WasGiven(i) && model.IsRequired(model.StoredOf(&c)) && len(s.given) < maxGiven:
-			s.given[id] = true
-		case f.WasMissed(i) && !f.WasGiven(i) && !s.given[id]:
+		case f.WasGiven(i) && model.IsRequired(model.StoredOf(&c)) && len(g.columns) < maxGiven:
+			g.columns[id] = true
+		case f.WasMissed(i) && !f.WasGiven(i) && !g.columns[id]:
 			return fmt.Errorf("column %q of table %q is NOT NULL, but no record in the batch has such a field. The sink is blocked: "+
 				"give the column a default or, to refuse such records instead, add { name = %[1]q } to mapping.columns", c.Name, t.Name)
 		}

@@ -116,29 +116,29 @@ func (w *rewriter) isRepeated(seq uint64) bool {
 }
 
 // startRewrite makes changes in the background, where the sink's timeout does not apply.
-func (s *Sink) startRewrite(lg *ledger, t *Table, changes []*change) {
-	s.rewriter.start(t.Name, func(ctx context.Context) {
-		defer s.rewriter.show()
-		err := ServerSink{Sink: s}.ask(ctx, func(ctx context.Context, tx Tx) error {
-			return (&alterRun{sink: s, ledger: lg, tx: tx, server: tx.(LiveAlterer), table: t, changes: changes}).rewrite(ctx)
+func (ch *changer) startRewrite(lg *ledger, t *Table, changes []*change) {
+	ch.rewriter.start(t.Name, func(ctx context.Context) {
+		defer ch.rewriter.show()
+		err := ch.ask(ctx, func(ctx context.Context, tx Tx) error {
+			return (&alterRun{changer: ch, layout: ch.layout, ledger: lg, tx: tx, server: tx.(LiveAlterer), table: t, changes: changes}).rewrite(ctx)
 		})
 		switch {
 		case err == nil:
 		case ctx.Err() != nil:
-			s.layout.Logger.Info("the sink is closing while its table is being rewritten; the database server continues the rewrite", "table", t.Name)
+			ch.layout.Logger.Info("the sink is closing while its table is being rewritten; the database server continues the rewrite", "table", t.Name)
 		default:
-			s.layout.Logger.Warn("failed to rewrite the table", "table", t.Name, "error", err)
+			ch.layout.Logger.Warn("failed to rewrite the table", "table", t.Name, "error", err)
 		}
 	})
 }
 
 // rewrite records its start before it runs the statement, so that no crash can lead to a second run.
 func (r *alterRun) rewrite(ctx context.Context) error {
-	name, logger := r.table.Name, r.sink.layout.Logger
+	name, logger := r.table.Name, r.layout.Logger
 	if ours, err := r.claimRewrite(ctx); !ours || err != nil {
 		return err
 	}
-	r.sink.rewriter.show(r.history.rewriteNotice())
+	r.changer.rewriter.show(r.history.rewriteNotice())
 	logger.Info("rewriting the table", "table", name, "columns", strings.Join(r.history.Running, ", "))
 	alterations := make([]*Alteration, len(r.changes))
 	for i, c := range r.changes {
@@ -157,7 +157,7 @@ func (r *alterRun) rewrite(ctx context.Context) error {
 // claimRewrite returns false if another lane has changed the table or its history since the survey.
 func (r *alterRun) claimRewrite(ctx context.Context) (ours bool, err error) {
 	err = r.server.LockAlterations(ctx, r.table.Name, func() (err error) {
-		if r.history, err = readHistory(ctx, r.tx, r.sink.store, r.table.Name); err != nil {
+		if r.history, err = readHistory(ctx, r.tx, r.changer.store, r.table.Name); err != nil {
 			return err
 		}
 		h, now := r.history, time.Now()
@@ -179,7 +179,7 @@ func (r *alterRun) claimRewrite(ctx context.Context) (ours bool, err error) {
 
 // recordRewrite lets a rewrite be repeated only if it has done no work.
 func (r *alterRun) recordRewrite(ctx context.Context, failure error) error {
-	h, err := readHistory(ctx, r.tx, r.sink.store, r.table.Name)
+	h, err := readHistory(ctx, r.tx, r.changer.store, r.table.Name)
 	if err != nil {
 		return err
 	}
@@ -194,35 +194,22 @@ func (r *alterRun) recordRewrite(ctx context.Context, failure error) error {
 	return r.ledger.Notes().SaveHistory(ctx, r.tx, h.historyNote)
 }
 
-// checkRewrites makes a repeated attempt fail at once while a table is being rewritten. The attempt
-// would otherwise occupy a connection until its wait for the table's lock times out.
-func (a *attempt) checkRewrites(ctx context.Context) error {
-	s := a.sink
-	if !a.layout.Traits.Server || !a.layout.Target.AddColumns || !s.rewriter.isRepeated(a.batch.ID.Seq) {
-		return nil
-	}
-	if own := s.rewriter.latest(); own.isRunning() {
-		return errRewriting(own.table)
-	}
-	return a.step(ctx, "", func(ctx context.Context, tx Tx) error { return s.checkRewrites(ctx, tx) })
-}
-
-// checkRewrites fails while any lane or node is rewriting one of the sink's tables, and shows that
+// CheckRewrites fails while any lane or node is rewriting one of the sink's tables, and shows that
 // rewrite in the status.
-func (s *Sink) checkRewrites(ctx context.Context, tx Tx) error {
-	running, err := s.findRewrites(ctx, tx)
+func (ch *changer) CheckRewrites(ctx context.Context, tx Tx) error {
+	running, err := ch.findRewrites(ctx, tx)
 	if err != nil || len(running) == 0 {
 		return err
 	}
 	return errRewriting(running[0].Table)
 }
 
-func (s *Sink) findRewrites(ctx context.Context, tx Tx) (running []*alterHistory, err error) {
+func (ch *changer) findRewrites(ctx context.Context, tx Tx) (running []*alterHistory, err error) {
 	server, isLive := tx.(LiveAlterer)
-	if !isLive || !s.layout.Target.AddColumns {
+	if !isLive || !ch.layout.Target.AddColumns {
 		return nil, nil
 	}
-	histories, err := s.store.Notes().Histories(ctx, tx)
+	histories, err := ch.store.Notes().Histories(ctx, tx)
 	if err != nil {
 		return nil, err
 	}
@@ -236,6 +223,32 @@ func (s *Sink) findRewrites(ctx context.Context, tx Tx) (running []*alterHistory
 			running, notices = append(running, h), append(notices, h.rewriteNotice())
 		}
 	}
-	s.rewriter.show(notices...)
+	ch.rewriter.show(notices...)
 	return running, nil
+}
+
+// MayAwaitRewrite reports whether an attempt at a batch should call CheckOwnRewrite and CheckRewrites.
+// It returns false for the first attempt, so that a healthy sink sends no query.
+func (ch *changer) MayAwaitRewrite(seq uint64) bool {
+	return ch.layout.Traits.Server && ch.layout.Target.AddColumns && ch.rewriter.isRepeated(seq)
+}
+
+// CheckOwnRewrite fails while this lane is rewriting a table. It needs no connection.
+func (ch *changer) CheckOwnRewrite() error {
+	if own := ch.rewriter.latest(); own.isRunning() {
+		return errRewriting(own.table)
+	}
+	return nil
+}
+
+// RewriteNotices describes the rewrites that were running when the changer last looked.
+func (ch *changer) RewriteNotices() []notice.Notice { return ch.rewriter.notices() }
+
+// RefreshRewrites ends the notices about the rewrites that other lanes or nodes have finished.
+func (ch *changer) RefreshRewrites(ctx context.Context, tx Tx) error {
+	if len(ch.rewriter.notices()) == 0 || ch.rewriter.latest().isRunning() {
+		return nil
+	}
+	_, err := ch.findRewrites(ctx, tx)
+	return err
 }

@@ -33,42 +33,10 @@ func NothingToKeep(column string) error { return bykey.NothingToKeep(column) }
 // reads all remaining rows.
 const maxHopeless = 1000
 
-// writeOptions say how a rowWriter treats the rows that the database rejects.
-type writeOptions struct {
-	// careful is true if a bad row must leave the transaction open.
-	careful bool
-	// drops is true if a refused record is lost.
-	drops bool
-}
-
-// rowWriter writes the rows of one transaction in bulk, and finds the records that the database
-// refuses. One goroutine uses it at a time.
-type rowWriter struct {
-	layout  *model.Layout
-	options writeOptions
-	// mergers has an entry for each table whose rows have changed a part of the stored rest column.
-	mergers map[*Table]*restMerger
-}
-
-// newRowWriter returns the writer for one transaction.
-func newRowWriter(l *model.Layout, options writeOptions) *rowWriter {
-	return &rowWriter{layout: l, options: options}
-}
-
-func (w *rowWriter) mergerOf(t *Table) *restMerger {
-	if w.mergers == nil {
-		w.mergers = map[*Table]*restMerger{}
-	}
-	if w.mergers[t] == nil {
-		w.mergers[t] = &restMerger{layout: w.layout, column: model.MergedColumn(t), window: maxMergedRows}
-	}
-	return w.mergers[t]
-}
-
-// write applies rows in order. After a failed statement it bisects the rows to find the bad
+// WriteGroup applies rows in order. After a failed statement it bisects the rows to find the bad
 // record. After a bad record it sends one, and doubles the count with each statement. So a bad
 // record costs about 2 log₂ d statements, where d is its distance from the previous one.
-func (w *rowWriter) write(ctx context.Context, tx Tx, rows []*Row) error {
+func (w *rowWriter) WriteGroup(ctx context.Context, tx Tx, rows []*Row) error {
 	window, suspects, refused := len(rows), 0, 0
 	// left counts the rows that were unwritten when a record was last postponed.
 	left := map[*Row]int{}

@@ -55,7 +55,7 @@ func selectRows(ctx context.Context, l *model.Layout, tx Tx, what sinks.Deletion
 	if err != nil {
 		return nil, err
 	}
-	if err := (store{l}).refuseForeignTables(ctx, tx, tables); err != nil {
+	if err := newStore(l).refuseForeignTables(ctx, tx, tables); err != nil {
 		return nil, err
 	}
 	definitions, topics, names := map[string]*Stored{}, map[string][]string{}, map[string][]string{}

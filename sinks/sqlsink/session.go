@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"forebay/sinks/internal/connpool"
+	"forebay/sinks/sqlsink/internal/model"
 )
 
 // maxAbandoned bounds the sessions that wait for their eviction. The oldest is kept, because later
@@ -36,6 +38,37 @@ type session struct {
 // Close implements [connpool.Conn].
 func (n *session) Close() { n.conn.Close() }
 
+// connector leases a sink's connections from its pool, and cleans up after them. It is safe for
+// concurrent use.
+type connector struct {
+	layout *model.Layout
+	// destination identifies the sink to the pool.
+	destination string
+	calls       *callSet
+
+	member     poolMember
+	mappers    idleMappers
+	lockWaits  lockWaits
+	inspection inspection
+
+	mu sync.Mutex
+	// abandoned lists the sessions that were closed in an unknown state.
+	abandoned []string
+}
+
+// close drops the idle mappers and, unless other sinks share them, the idle connections.
+func (c *connector) close() {
+	c.mappers.drop()
+	c.member.closeOwnPool()
+}
+
+// forgetAbandoned precedes a claim, which evicts all other sessions of the lane anyway.
+func (c *connector) forgetAbandoned() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.abandoned = nil
+}
+
 // need describes the connection that some work needs.
 type need struct {
 	// lane is the [Mark.Lane], or "" if no other leader has to be able to end the work.
@@ -46,20 +79,20 @@ type need struct {
 	fresh bool
 }
 
-// start is connect for the work of the sink's lane.
-func (s *Sink) start(ctx context.Context, first func(*session) error) (*session, error) {
-	id := &s.ledger.id
-	n, err := s.connect(ctx, need{lane: Digest(s.ledger.key, id.LogID, fmt.Sprint(id.Lane))}, func(n *session) error {
-		if err := s.evictAbandoned(ctx, n); err != nil {
+// start is connect for the work of a lane.
+func (c *connector) start(ctx context.Context, lg *ledger, first func(*session) error) (*session, error) {
+	id := lg.Identity()
+	n, err := c.connect(ctx, need{lane: Digest(lg.Key(), id.LogID, fmt.Sprint(id.Lane))}, func(n *session) error {
+		if err := c.evictAbandoned(ctx, n); err != nil {
 			return err
 		}
-		if err := s.inspectIfDue(ctx, n); err != nil {
+		if err := c.inspectIfDue(ctx, n); err != nil {
 			return err
 		}
 		return first(n)
 	})
 	if err == nil {
-		n.rowMapper = s.mappers.take()
+		n.rowMapper = c.mappers.take()
 	}
 	return n, err
 }
@@ -67,25 +100,25 @@ func (s *Sink) start(ctx context.Context, first func(*session) error) (*session,
 // connect takes a session from the pool, and calls first with it. If that succeeds, the caller must
 // release or abandon the session. first may run several times, because an idle connection may have
 // broken unnoticed, and because a brief lease may be too short for a lock.
-func (s *Sink) connect(ctx context.Context, wanted need, first func(*session) error) (*session, error) {
+func (c *connector) connect(ctx context.Context, wanted need, first func(*session) error) (*session, error) {
 	for {
 		mark := Mark{Lane: wanted.lane}
 		if mark.Lane != "" {
 			mark.Session = rand.Text()[:16]
 		}
-		n, err := s.acquire(ctx, wanted, mark)
+		n, err := c.acquire(ctx, wanted, mark)
 		if err != nil {
 			return nil, err
 		}
-		if err = s.attachAndRun(ctx, n, mark, first); err == nil {
+		if err = c.attachAndRun(ctx, n, mark, first); err == nil {
 			return n, nil
 		}
 		wanted.fresh = Lost.Is(err) && n.lease.Reused
-		if ctx.Err() == nil && s.lockWaits.retries(err, n.lease.Long()) {
-			s.giveBack(n)
+		if ctx.Err() == nil && c.lockWaits.retries(err, n.lease.Long()) {
+			c.giveBack(n)
 			continue
 		}
-		s.abandon(n)
+		c.abandon(n)
 		if !wanted.fresh || ctx.Err() != nil {
 			return nil, err
 		}
@@ -93,18 +126,18 @@ func (s *Sink) connect(ctx context.Context, wanted need, first func(*session) er
 }
 
 // acquire waits for a connection of the pool.
-func (s *Sink) acquire(ctx context.Context, wanted need, mark Mark) (*session, error) {
-	pool, variant, err := s.member.find()
+func (c *connector) acquire(ctx context.Context, wanted need, mark Mark) (*session, error) {
+	pool, variant, err := c.member.find()
 	if err != nil {
 		return nil, err
 	}
 	request := connpool.Request[*session]{
-		Variant: variant, Borrower: s.destination, Fresh: wanted.fresh, Long: wanted.long, Retry: s.lockWaits.isBlocked(),
-		Dial: func(ctx context.Context) (*session, string, error) { return s.member.dial(ctx, s.layout.Dialect, mark) },
+		Variant: variant, Borrower: c.destination, Fresh: wanted.fresh, Long: wanted.long, Retry: c.lockWaits.isBlocked(),
+		Dial: func(ctx context.Context) (*session, string, error) { return c.member.dial(ctx, c.layout.Dialect, mark) },
 	}
 	f, delivers := ctx.Value(callKey{}).(*call)
-	if delivers = delivers && wanted.lane != "" && s.member.pooler != nil; delivers {
-		request.Until = s.queueCall(f)
+	if delivers = delivers && wanted.lane != "" && c.member.pooler != nil; delivers {
+		request.Until = c.calls.queueCall(f)
 		request.Long = request.Until != nil
 	}
 	lease, err := pool.Acquire(ctx, request)
@@ -115,7 +148,7 @@ func (s *Sink) acquire(ctx context.Context, wanted need, mark Mark) (*session, e
 		return nil, err
 	}
 	if delivers {
-		s.noteLease(f, lease.Long())
+		c.calls.noteLease(f, lease.Long())
 	}
 	lease.Conn.lease, lease.Conn.supply = lease, &pool.chunks
 	return lease.Conn, nil
@@ -123,14 +156,14 @@ func (s *Sink) acquire(ctx context.Context, wanted need, mark Mark) (*session, e
 
 // attachAndRun makes a session serve this sink, and calls first. If either of them panics, it
 // abandons the session, because the pool would otherwise lose a connection for good.
-func (s *Sink) attachAndRun(ctx context.Context, n *session, mark Mark, first func(*session) error) (err error) {
+func (c *connector) attachAndRun(ctx context.Context, n *session, mark Mark, first func(*session) error) (err error) {
 	returned := false
 	defer func() {
 		if !returned {
-			s.abandon(n)
+			c.abandon(n)
 		}
 	}()
-	if pooler := s.member.pooler; pooler != nil {
+	if pooler := c.member.pooler; pooler != nil {
 		n.mark = mark.Session
 		brief := !n.lease.Long()
 		err = n.conn.Step(ctx, "", func(ctx context.Context, tx Tx) error { return pooler.Attach(ctx, tx, mark, brief) })
@@ -143,21 +176,21 @@ func (s *Sink) attachAndRun(ctx context.Context, n *session, mark Mark, first fu
 }
 
 // release returns a session to the pool after its work has succeeded.
-func (s *Sink) release(n *session) {
-	s.lockWaits.clear()
-	s.giveBack(n)
+func (c *connector) release(n *session) {
+	c.lockWaits.clear()
+	c.giveBack(n)
 }
 
 // giveBack returns a session to the pool in a clean state, or else abandons it.
-func (s *Sink) giveBack(n *session) {
-	s.mappers.put(n.rowMapper)
+func (c *connector) giveBack(n *session) {
+	c.mappers.put(n.rowMapper)
 	n.supply.put(n.chunks)
 	n.rowMapper, n.chunks = rowMapper{}, nil
-	if s.member.pooler != nil {
+	if c.member.pooler != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), detachTimeout)
 		defer cancel()
 		if n.conn.Step(ctx, "", func(ctx context.Context, tx Tx) error { return tx.(PooledTx).Detach(ctx) }) != nil {
-			s.abandon(n)
+			c.abandon(n)
 			return
 		}
 		n.mark = ""
@@ -167,29 +200,45 @@ func (s *Sink) giveBack(n *session) {
 
 // abandon closes a session whose state is unknown. That rolls back its transaction, once the
 // server learns of it.
-func (s *Sink) abandon(n *session) {
+func (c *connector) abandon(n *session) {
 	n.lease.Discard()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.layout.Traits.Server && n.mark != "" && len(s.abandoned) < maxAbandoned {
-		s.abandoned = append(s.abandoned, n.mark)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.layout.Traits.Server && n.mark != "" && len(c.abandoned) < maxAbandoned {
+		c.abandoned = append(c.abandoned, n.mark)
 	}
 }
 
 // evictAbandoned ends abandoned sessions at the server. After a fault of the network, the server
 // still has their transactions and locks.
-func (s *Sink) evictAbandoned(ctx context.Context, n *session) error {
-	s.mu.Lock()
-	marks := slices.Clone(s.abandoned)
-	s.mu.Unlock()
+func (c *connector) evictAbandoned(ctx context.Context, n *session) error {
+	c.mu.Lock()
+	marks := slices.Clone(c.abandoned)
+	c.mu.Unlock()
 	for _, mark := range marks {
 		err := n.conn.Step(ctx, "evict", func(ctx context.Context, tx Tx) error { return tx.(ServerTx).Evict(ctx, mark) })
 		if err != nil {
 			return err
 		}
-		s.mu.Lock()
-		s.abandoned = slices.DeleteFunc(s.abandoned, func(m string) bool { return m == mark })
-		s.mu.Unlock()
+		c.mu.Lock()
+		c.abandoned = slices.DeleteFunc(c.abandoned, func(m string) bool { return m == mark })
+		c.mu.Unlock()
 	}
 	return nil
+}
+
+// startClaim is start for the first connection of a ledger, which does not know its key yet.
+func (c *connector) startClaim(ctx context.Context, lg *ledger, first func(*session) error) (*session, error) {
+	n, err := c.start(ctx, lg, first)
+	if errors.Is(err, errOtherKey) {
+		return c.start(ctx, lg, first)
+	}
+	return n, err
+}
+
+// hasFailedRecently tells whether the sink has sessions to evict, or is blocked on a lock.
+func (c *connector) hasFailedRecently() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.abandoned) > 0 || c.lockWaits.isBlocked()
 }

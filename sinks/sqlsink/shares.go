@@ -165,33 +165,3 @@ func (c *claim) takeKey(ctx context.Context, tx Querier) (owner, error) {
 func (c *claim) contested() bool {
 	return c.key == c.layout.Target.Table && c.layout.Neighbours != nil && len(c.layout.Neighbours.Apart) > 0
 }
-
-// startClaim is start for the first connection of a ledger, which does not know its key yet.
-func (s *Sink) startClaim(ctx context.Context, first func(*session) error) (*session, error) {
-	n, err := s.start(ctx, first)
-	if errors.Is(err, errOtherKey) {
-		return s.start(ctx, first)
-	}
-	return n, err
-}
-
-// Owners implements [sinks.Sharer].
-func (s ServerSink) Owners(ctx context.Context) (names []string, err error) {
-	err = s.askBriefly(ctx, func(ctx context.Context, tx Tx) (err error) {
-		names, err = s.OwnersIn(ctx, tx)
-		return err
-	})
-	return names, err
-}
-
-// OwnersIn is Owners on a given connection. It lists only the sinks of this gateway.
-func (s *Sink) OwnersIn(ctx context.Context, tx Querier) (names []string, err error) {
-	shares, _, err := s.store.readShares(ctx, tx, s.store.configuredGateway())
-	if NoTable.Is(err) {
-		return nil, nil
-	}
-	for _, share := range shares {
-		names = append(names, share.sink)
-	}
-	return names, err
-}

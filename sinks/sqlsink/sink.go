@@ -35,13 +35,10 @@ package sqlsink
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 
-	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/model"
@@ -70,18 +67,16 @@ type Config struct {
 
 // Sink is the sink of one lane. Package sinks has the rules for calling it.
 type Sink struct {
-	layout      *model.Layout
-	store       store
-	destination string
-
-	member    poolMember
-	mappers   idleMappers
-	lockWaits lockWaits
-	watch     sharedWatch
+	layout  *model.Layout
+	store   store
+	board   *board
+	changer *changer
+	repeats repeatFinder
+	conns   *connector
+	calls   *callSet
 
 	// These fields change only in Open and Close. ledger is nil while the sink is closed.
-	ledger    *ledger
-	positions *positionsTable
+	ledger *ledger
 	// fixed is the table of all records, or "" if an expression names the table of each.
 	fixed string
 	// owned is nil unless the sink records an owner for each of its tables.
@@ -92,38 +87,13 @@ type Sink struct {
 	// exclusive is true once lanes have conflicted over the same rows. They then write one after
 	// another.
 	exclusive atomic.Bool
-
-	inspection inspection
-	obstacles  obstacleSet
-	rewriter   rewriter
-	notices    notice.Set
 	// refreshes counts the calls of RefreshNotices that have read tables.
 	refreshes atomic.Uint64
 
+	progress    progressTracker
 	definitions definitionCache
-
-	mu       sync.Mutex
-	progress progress
-	// abandoned lists the sessions that were closed in an unknown state.
-	abandoned []string
-	// given holds the tables and NOT NULL columns whose field some record has had.
-	given map[[2]string]bool
-	calls map[*call]struct{}
-	// callEnded is closed and replaced when a call ends.
-	callEnded chan struct{}
-}
-
-// progress is what a Sink value knows of its lane.
-type progress struct {
-	// next is the cursor. All batches below it are delivered. oldest is the lowest batch that may
-	// come again. The ledger below it may be pruned.
-	next, oldest uint64
-	// firstNew is the first batch that this value has not seen in the database. A database that
-	// lacks an earlier one was restored from a backup.
-	firstNew uint64
-	// committed is the newest batch that this opening has committed, and failed is the newest batch
-	// at which one of its attempts has failed. Each is 0 if there is no such batch.
-	committed, failed uint64
+	given       givenFields
+	watch       sharedWatch
 }
 
 // New checks cfg, and its SQL as far as possible without a database. It touches nothing outside
@@ -135,12 +105,16 @@ func New(cfg Config) (*Sink, error) {
 		Target: cfg.Target, Dialect: cfg.Dialect, Mapper: cfg.Mapper, Logger: cfg.Logger,
 		Neighbours: cfg.Neighbours, Audited: cfg.Audited,
 	})
-	s := &Sink{
-		layout: l, store: store{l}, destination: cfg.Destination, member: poolMember{pooler: cfg.Pooler, settings: cfg.Pool},
-		calls: map[*call]struct{}{}, callEnded: make(chan struct{}), given: map[[2]string]bool{},
+	s := &Sink{layout: l, store: newStore(l), board: newBoard(l), repeats: newRepeatFinder(l)}
+	s.given.columns = map[[2]string]bool{}
+	s.calls = newCallSet(&s.progress, l.Traits.Server)
+	s.conns = &connector{
+		layout: l, destination: cfg.Destination, calls: s.calls,
+		member: poolMember{pooler: cfg.Pooler, settings: cfg.Pool},
 	}
-	s.notices.Follow(s.rewriter.notices)
-	s.notices.Follow(s.inspection.notices)
+	s.changer = newChanger(l, s.board, s.conns.ask)
+	s.board.Set().Follow(s.changer.RewriteNotices)
+	s.board.Set().Follow(s.conns.inspection.notices)
 	return s, err
 }
 
@@ -153,15 +127,14 @@ func (s *Sink) Table() *Table { return planning.KnownTable(s.layout) }
 func (s *Sink) Warnings() []string { return s.layout.Warnings() }
 
 // Destination returns [Config.Destination].
-func (s *Sink) Destination() string { return s.destination }
+func (s *Sink) Destination() string { return s.conns.destination }
 
 // Close ends the sink's connections, unless it shares them with other sinks.
 func (s *Sink) Close() error {
-	s.rewriter.stop()
+	s.changer.StopRewrite()
 	s.ledger = nil
 	s.watch.leave()
-	s.mappers.drop()
-	s.member.closeOwnPool()
+	s.conns.close()
 	return nil
 }
 
@@ -172,30 +145,11 @@ func (s *Sink) Advanced(_ context.Context, next, oldest record.BatchID) error {
 	if s.ledger == nil {
 		return sinks.ErrNotOpen
 	}
-	if lane := s.ledger.id.Lane; next.Lane != lane || oldest.Lane != lane {
+	if lane := s.ledger.Identity().Lane; next.Lane != lane || oldest.Lane != lane {
 		return fmt.Errorf("cursor %v and oldest batch %v were passed to the sink of a different lane (%d)", next, oldest, lane)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	p := &s.progress
-	p.next = max(p.next, next.Seq)
-	p.oldest = max(p.oldest, min(oldest.Seq, p.next))
+	s.progress.advance(next.Seq, oldest.Seq)
 	return nil
-}
-
-// known returns the progress. Callers take it before they read the lane's row, because another
-// batch may commit in between.
-func (s *Sink) known() progress {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.progress
-}
-
-// saw notes that the database has a batch.
-func (s *Sink) saw(seq uint64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.progress.firstNew = max(s.progress.firstNew, seq+1)
 }
 
 // ServerSink is the Sink of a server. It is a [sinks.Adoptable], a [sinks.Watcher] and a
@@ -219,7 +173,7 @@ func (s ServerSink) Preview(context.Context) (sinks.Preview, error) { return s.P
 
 // Claim reads the owner that the database has stored.
 func (s ServerSink) Claim(ctx context.Context) (found sinks.Claim, err error) {
-	err = s.askBriefly(ctx, func(ctx context.Context, tx Tx) (err error) {
+	err = s.conns.askBriefly(ctx, func(ctx context.Context, tx Tx) (err error) {
 		found, err = s.Owner(ctx, tx, "generation")
 		return err
 	})
@@ -240,10 +194,10 @@ func (s ServerSink) Watch(ctx context.Context) error {
 	if s.passesSharedCheck(ctx) {
 		return nil
 	}
-	known := s.known()
-	n, err := s.start(ctx, func(n *session) error {
+	known := s.progress.known()
+	n, err := s.conns.start(ctx, s.ledger, func(n *session) error {
 		return n.conn.Step(ctx, "", func(ctx context.Context, tx Tx) error {
-			if _, err := s.ledger.checkLane(ctx, tx, known, unlocked); err != nil {
+			if err := s.ledger.Check(ctx, tx, known); err != nil {
 				return err
 			}
 			if err := s.RefreshNotices(ctx, tx); err != nil || s.fixed == "" {
@@ -256,29 +210,12 @@ func (s ServerSink) Watch(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("checking %s, table %q: %w", s.layout.Traits.Where, s.layout.Target.Table, err)
 	}
-	s.release(n)
+	s.conns.release(n)
 	return nil
 }
 
 // Owner reads the owner of the sink's target. generation is the SQL for that column. The error is
 // [sinks.ErrAbsent] if the database stores no owner, or if the sink's one table is gone.
 func (s *Sink) Owner(ctx context.Context, tx Querier, generation string) (sinks.Claim, error) {
-	o, err := s.store.readOwner(ctx, tx, generation)
-	if errors.Is(err, errNoRow) || NoTable.Is(err) {
-		err = fmt.Errorf("%w: the database has no owner recorded for the table", sinks.ErrAbsent)
-	}
-	if err != nil || s.layout.Pattern != nil {
-		return o.Claim, err
-	}
-	if awaited, err := s.store.Notes().IsAwaited(ctx, tx); awaited || transient(ctx, err) {
-		return o.Claim, err
-	}
-	// Any other error passes, because the user may lack the right to read the table.
-	switch _, err := tx.Query(ctx, `SELECT 1 FROM `+s.layout.Dialect.Qualify(s.layout.Target.Table)+` LIMIT 0`); {
-	case NoTable.Is(err):
-		return sinks.Claim{}, fmt.Errorf("%w: the table no longer exists", sinks.ErrAbsent)
-	case transient(ctx, err):
-		return sinks.Claim{}, err
-	}
-	return o.Claim, nil
+	return s.store.Owner(ctx, tx, generation)
 }

@@ -14,34 +14,20 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// Mode tells a rewind what a record does to the table.
-func (s *Sink) Mode() readback.Mode {
-	switch s.layout.Target.Mode {
-	case Upsert:
-		return readback.Replaces
-	case Accumulate:
-		return readback.Combines
-	}
-	return readback.Appends
-}
-
-// Trial lets a rewind try the mapping on the stored tables.
-func (s ServerSink) Trial(context.Context) (readback.Trial, error) {
-	return s.TrialBy(s.accessTables, func() {}), nil
-}
-
-// TrialBy returns a trial on the sink's tables. Closing the trial calls release.
-func (s *Sink) TrialBy(access TableAccess, release func()) readback.Trial {
-	own := *s.layout
-	own.Mapper = s.layout.OwnMapper()
-	own.Pattern = s.layout.Pattern.Clone()
-	tables := &tableSet{layout: &own, store: store{&own}, rows: s.layout.NewRows(nil), access: access, release: release, tables: map[string]*readTable{}}
-	return &trial{keyReader: &keyReader{tableSet: tables}, unfit: map[string]error{}}
+// newTrial returns a trial on the sink's tables. Closing the trial calls release.
+func newTrial(l *model.Layout, access TableAccess, release func()) readback.Trial {
+	own := *l
+	own.Mapper = l.OwnMapper()
+	own.Pattern = l.Pattern.Clone()
+	tables := &tableSet{layout: &own, store: newStore(&own), rows: l.NewRows(nil), access: access, release: release, tables: map[string]*readTable{}}
+	return &trial{tableSet: tables, keys: &keyReader{tableSet: tables}, unfit: map[string]error{}}
 }
 
 // trial is the readback.Trial of all SQL sinks.
 type trial struct {
-	*keyReader
+	*tableSet
+	// keys computes the keys of rows as an audit does.
+	keys *keyReader
 	// unfit holds the reason for each table that refuses all its records.
 	unfit map[string]error
 	exact maphash.Hash

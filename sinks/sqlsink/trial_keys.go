@@ -36,7 +36,7 @@ func (r *trial) addKeys(t *readTable, into *readback.Outcome) error {
 
 // exactWriteOf is [keyReader.writeOf] with the second digest of the key.
 func (r *trial) exactWriteOf(t *readTable, values []Value, deletes bool) (readback.Write, error) {
-	w, err := r.writeOf(t, values, deletes)
+	w, err := r.keys.writeOf(t, values, deletes)
 	if err != nil {
 		return w, err
 	}
@@ -125,7 +125,7 @@ func (r *trial) ScanStored(ctx context.Context, each func(*readback.KeyedRow, []
 				hasValue[i], hasNull[i] = hasValue[i] || !isNull, hasNull[i] || isNull
 			}
 			foreign := t.unfilled.First(func(i int) bool { return !values[i].IsNil() && r.resets(&t.Columns[i]) })
-			return r.found(t, values, func(row *readback.KeyedRow) error {
+			return r.keys.found(t, values, func(row *readback.KeyedRow) error {
 				row.Foreign = foreign
 				return each(row, r.uniqueValues(t, values))
 			})

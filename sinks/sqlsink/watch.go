@@ -16,52 +16,6 @@ const (
 	noticeSpacing = 2 * time.Second
 )
 
-// snapshot is the state of all lanes of one log in one schema. It never changes. If the queries
-// have failed, it has no lanes.
-type snapshot struct {
-	began  time.Time
-	lanes  map[laneKey]snapshotLane
-	exists func(table string) bool
-}
-
-type laneKey struct {
-	target string
-	lane   uint64
-}
-
-type snapshotLane struct {
-	laneRow
-	awaited bool
-}
-
-// confirms tells whether the snapshot shows everything that Watch would check. If it does not, the
-// reason may just be that the sink has committed since the snapshot began.
-func (p *snapshot) confirms(lg *ledger, fixed string, known progress) bool {
-	lane, found := p.lanes[laneKey{lg.key, uint64(lg.id.Lane)}]
-	isCurrent := found && lane.term == lg.id.Term && lane.firstMissing() >= known.firstNew
-	return isCurrent && (fixed == "" || lane.awaited || p.exists(fixed))
-}
-
-// readSnapshot needs two queries, however many sinks there are.
-func (lg *ledger) readSnapshot(ctx context.Context, tx Tx) (*snapshot, error) {
-	p := &snapshot{began: time.Now(), lanes: map[laneKey]snapshotLane{}}
-	awaited := lg.Notes().countAwaitedSQL()
-	rows, err := tx.Query(ctx, `SELECT lane, term, next, `+lg.layout.Traits.Applied+`, `+awaited+`, target FROM `+lg.own("lanes")+` WHERE log_id = ?`, lg.id.LogID)
-	if err != nil {
-		return nil, err
-	}
-	for _, texts := range rows {
-		var row laneRow
-		var lane, notes uint64
-		if err := numbers(texts, &lane, &row.term, &row.next, &row.applied, &notes); err != nil {
-			return nil, err
-		}
-		p.lanes[laneKey{texts[5], lane}] = snapshotLane{row, notes > 0}
-	}
-	p.exists, err = tx.(PooledTx).ListTables(ctx)
-	return p, err
-}
-
 // watchKey identifies the sinks of a pool that can share a snapshot. lanes is the qualified name of
 // their table forebay_lanes.
 type watchKey struct{ variant, lanes, logID string }
@@ -176,51 +130,46 @@ func (w *sharedWatch) noticesAreDue(hasNotices bool) bool {
 // passesSharedCheck tells whether a snapshot that the sink shares with others makes the sink's own
 // check unnecessary. It never reports a problem itself.
 func (s *Sink) passesSharedCheck(ctx context.Context) bool {
-	if s.member.pooler == nil {
+	if s.conns.member.pooler == nil {
 		return false
 	}
-	pool, variant, err := s.member.find()
+	pool, variant, err := s.conns.member.find()
 	if err != nil {
 		return false
 	}
 	w := &s.watch
-	w.join(&pool.watches, watchKey{variant, s.store.own("lanes"), s.ledger.id.LogID})
-	hasNotices := len(s.notices.Lasting()) > 0 || len(s.rewriter.notices()) > 0
-	if w.noticesAreDue(hasNotices) || s.hasFailedRecently() {
+	w.join(&pool.watches, watchKey{variant, s.store.LanesTable(), s.ledger.Identity().LogID})
+	hasNotices := len(s.board.Set().Lasting()) > 0 || len(s.changer.RewriteNotices()) > 0
+	if w.noticesAreDue(hasNotices) || s.conns.hasFailedRecently() {
 		return false
 	}
 	after := time.Now().Add(-snapshotAge)
 	if w.checked.After(after) { // each check must be able to find something new
 		after = w.checked
 	}
-	taken := w.group.snapshotSince(ctx, after, s.takeSnapshot)
+	taken := w.group.snapshotSince(ctx, after, func(ctx context.Context) (*snapshot, error) {
+		return s.conns.takeSnapshot(ctx, s.ledger)
+	})
 	w.checked = time.Now()
-	s.showInspection(pool)
-	return taken != nil && taken.confirms(s.ledger, s.fixed, s.known())
+	s.conns.showInspection(pool)
+	return taken != nil && taken.confirms(s.ledger, s.fixed, s.progress.known())
 }
 
-// hasFailedRecently tells whether the sink has sessions to evict, or is blocked on a lock.
-func (s *Sink) hasFailedRecently() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.abandoned) > 0 || s.lockWaits.isBlocked()
-}
-
-func (s *Sink) takeSnapshot(ctx context.Context) (taken *snapshot, err error) {
-	n, err := s.connect(ctx, need{}, func(n *session) error {
+func (c *connector) takeSnapshot(ctx context.Context, lg *ledger) (taken *snapshot, err error) {
+	n, err := c.connect(ctx, need{}, func(n *session) error {
 		ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 		defer cancel()
-		if err := s.inspectIfDue(ctx, n); err != nil {
+		if err := c.inspectIfDue(ctx, n); err != nil {
 			return err
 		}
 		return n.conn.Step(ctx, "", func(ctx context.Context, tx Tx) (err error) {
-			taken, err = s.ledger.readSnapshot(ctx, tx)
+			taken, err = lg.readSnapshot(ctx, tx, tx.(PooledTx))
 			return err
 		})
 	})
 	if err != nil {
 		return nil, err
 	}
-	s.release(n)
+	c.release(n)
 	return taken, nil
 }

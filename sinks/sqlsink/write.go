@@ -2,11 +2,9 @@ package sqlsink
 
 import (
 	"context"
-	"slices"
 
 	"forebay/internal/record"
 	"forebay/sinks/sqlsink/internal/model"
-	"forebay/sinks/sqlsink/internal/planning"
 )
 
 // flush starts to write the filled chunk, once the one before is written and the definitions of
@@ -21,25 +19,10 @@ func (p *pass) flush(ctx context.Context) error {
 	p.filling, p.writing = p.writing, p.filling
 	c, conn, written := p.writing, p.session.conn, make(chan error, 1)
 	w := p.writer
-	server, mayPipeline := p.layout.Traits.Server, !p.careful && !p.unpipelined
 	p.written = written
 	go func() {
 		written <- conn.Step(ctx, "rows", func(ctx context.Context, tx Tx) error {
-			groups := groupRows(c, server)
-			if pipeliner, ok := tx.(Pipeliner); ok && mayPipeline {
-				if writes := tableWrites(groups); len(writes) > 1 {
-					return writePipelined(ctx, pipeliner, writes)
-				}
-			}
-			for _, rows := range groups {
-				if err := w.write(ctx, tx, rows); err != nil {
-					return err
-				}
-				if err := checkDeferred(ctx, tx, model.InfoOf(rows[0]).Table); err != nil {
-					return w.failure(err)
-				}
-			}
-			return nil
+			return w.WriteChunk(ctx, tx, c)
 		})
 	}()
 	return nil
@@ -80,57 +63,4 @@ func (p *pass) wait() error {
 	}
 	p.writing.Reset()
 	return nil
-}
-
-// groupRows divides the rows that are not refused, so that the order of the groups does not matter.
-// Each group keeps the order of its records. Tables that may depend on each other share a group.
-// So do all tables of a file, where a statement needs no round trip.
-func groupRows(c *planning.Chunk, server bool) [][]*Row {
-	linked := server && slices.ContainsFunc(c.Rows, func(r Row) bool {
-		return r.Refused == nil && model.InfoOf(&r).Table.Stored.Triggers && !model.InfoOf(&r).Table.Stored.OnlyRefers
-	})
-	var groups [][]*Row
-	var last *Table
-	index, at := map[*Table]int{}, 0
-	for i := range c.Rows {
-		row := &c.Rows[i]
-		if row.Refused != nil {
-			continue
-		}
-		if t := model.InfoOf(row).Table; t != last {
-			last = t
-			if !server || (linked && t.Stored.Triggers) {
-				t = nil
-			}
-			var known bool
-			if at, known = index[t]; !known {
-				at, index[t] = len(groups), len(groups)
-				groups = append(groups, nil)
-			}
-		}
-		groups[at] = append(groups[at], row)
-	}
-	return groups
-}
-
-// tableError says that a table takes none of the sink's rows until an operator acts.
-type tableError struct {
-	table string
-	error
-}
-
-func (e *tableError) Unwrap() error { return e.error }
-
-// writeRows is [RowWriter.Write] for rows of one table.
-func (w *rowWriter) writeRows(ctx context.Context, tx Tx, rows []*Row, careful bool) (n int, err error) {
-	t := model.InfoOf(rows[0]).Table
-	if model.MergedColumn(t) >= 0 {
-		n, err = w.mergerOf(t).write(ctx, tx, rows, careful)
-	} else {
-		n, err = tx.Write(ctx, t, rows, careful)
-	}
-	if Misfit.Is(err) {
-		err = &tableError{t.Name, err}
-	}
-	return n, err
 }
