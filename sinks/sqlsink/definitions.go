@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"forebay/sinks/sqlsink/internal/alter"
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
@@ -107,7 +108,7 @@ func (p *pass) bindCached(ctx context.Context, name string) (*Table, error) {
 	var t *Table
 	l := p.layout
 	err := p.step(ctx, "table", func(ctx context.Context, tx Tx) (err error) {
-		t, err = bindTable(ctx, l, tx, name, cached.stored)
+		t, err = alter.Bind(ctx, l, tx, name, cached.stored)
 		return err
 	})
 	switch {

@@ -20,22 +20,3 @@ func TestDefinitionCacheIsBounded(t *testing.T) {
 		t.Errorf("the cache has %d tables, want %d", got, want)
 	}
 }
-
-func TestOnlyAKnownCommitMakesABatchCertainlyNew(t *testing.T) {
-	const seq = 6
-	for name, c := range map[string]struct {
-		known progress
-		want  bool
-	}{
-		"after Open":                      {progress{firstNew: seq}, false},
-		"after a commit":                  {progress{committed: 5}, true},
-		"after a retry that committed":    {progress{committed: 5, failed: 5}, true},
-		"after a failure of this batch":   {progress{committed: 5, failed: 6}, false},
-		"after a batch that was given up": {progress{committed: 4, failed: 5}, false},
-		"when it is redelivered":          {progress{committed: 6}, false},
-	} {
-		if got := c.known.isCertainlyNew(seq); got != c.want {
-			t.Errorf("%s: got %v, want %v", name, got, c.want)
-		}
-	}
-}

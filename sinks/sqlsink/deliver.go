@@ -7,8 +7,10 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/ledger"
 	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/writer"
 )
 
 // maxRestarts bounds how often one attempt begins its transaction again. A bad row, a deadlock and
@@ -26,9 +28,9 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 		return err
 	}
 	switch known := s.progress.known(); {
-	case b.ID.Seq < known.oldest:
-		return lg.errPruned(b.ID.Seq, known.oldest)
-	case b.ID.Seq < known.next:
+	case b.ID.Seq < known.Oldest:
+		return lg.PrunedError(b.ID.Seq, known.Oldest)
+	case b.ID.Seq < known.Next:
 		return nil
 	}
 	if err := s.releaseTablesIfDue(ctx); err != nil {
@@ -59,7 +61,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 // attempt is one attempt at one batch.
 type attempt struct {
 	layout  *model.Layout
-	ledger  *ledger
+	ledger  *ledger.Lane
 	sink    *Sink
 	call    *call
 	batch   *record.Batch
@@ -132,7 +134,7 @@ func (a *attempt) try(ctx context.Context, settle sinks.Settle) error {
 // server.
 func (a *attempt) look(ctx context.Context) (applied bool, err error) {
 	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.progress.known()
-	var status batchStatus
+	var status ledger.BatchStatus
 	a.session, err = a.sink.conns.start(ctx, lg, func(n *session) error {
 		if err := n.conn.Begin(ctx); err != nil {
 			return err
@@ -165,28 +167,28 @@ func (a *attempt) look(ctx context.Context) (applied bool, err error) {
 func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 	for restarts := 0; ; restarts++ {
 		p := &pass{attempt: a, tables: map[string]binding{}, byStoredName: map[string]binding{}, fillers: map[*Table]*planning.Filler{}}
-		p.writer = newRowWriter(a.layout, writeOptions{
-			careful: a.careful, drops: a.batch.DropsRefused, pipelines: !a.careful && !a.unpipelined,
+		p.writer = writer.New(a.layout, writer.Options{
+			Careful: a.careful, Drops: a.batch.DropsRefused, Pipelines: !a.careful && !a.unpipelined,
 		})
 		err := p.run(ctx)
 		if err == nil {
 			a.sink.careful.Store(p.badRows)
 			return p, nil
 		}
-		misfit, ofTable := errors.AsType[*tableError](err)
+		misfit, ofTable := errors.AsType[*writer.TableError](err)
 		switch {
-		case ofTable && a.isolatesTables() && a.unfit[misfit.table] == nil:
-			a.unfit[misfit.table] = misfit.reason
+		case ofTable && a.isolatesTables() && a.unfit[misfit.Table] == nil:
+			a.unfit[misfit.Table] = misfit.Reason
 			restarts-- // each table gets here once
 		case errors.Is(err, errSuperseded):
 			restarts-- // each record gets here once
 		case errors.Is(err, errStale):
 			a.bypassesCache = true
 			restarts-- // an attempt gets here once
-		case errors.Is(err, errPipeline):
+		case errors.Is(err, writer.ErrPipeline):
 			a.unpipelined = true
 			restarts-- // likewise
-		case errors.Is(err, errCareful):
+		case errors.Is(err, writer.ErrCareful):
 			a.careful = true
 		case Deadlock.Is(err):
 			a.sink.exclusive.Store(true)
@@ -226,7 +228,7 @@ func (a *attempt) rollBack(ctx context.Context) error {
 // so for a batch without rows too. Otherwise an idle table would look like a restored one.
 func (a *attempt) commit(ctx context.Context, rows int64) error {
 	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.progress.known()
-	batch := ledgerEntry{Seq: seq, Rows: rows, Positions: a.batch.StoredPositions()}
+	batch := ledger.Entry{Seq: seq, Rows: rows, Positions: a.batch.StoredPositions()}
 	err := a.step(ctx, "ledger", func(ctx context.Context, tx Tx) error {
 		return lg.Enter(ctx, tx, known, batch)
 	})

@@ -8,6 +8,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/alter"
 	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
 )
@@ -53,7 +54,7 @@ func (a *attempt) beginSurvey(ctx context.Context, name string) (*planning.Surve
 	l, st, fixed := a.layout, a.sink.store, a.fixed != ""
 	var t *Table
 	err := a.step(ctx, "table", func(ctx context.Context, tx Tx) error {
-		stored, err := st.describe(ctx, tx, name, fixed)
+		stored, err := st.Describe(ctx, tx, name, fixed)
 		if err == nil {
 			t = planning.GrowableTable(l, name, stored)
 		}
@@ -86,7 +87,7 @@ func (a *attempt) grow(ctx context.Context, s *planning.Survey, first record.Slo
 	if len(changes) == 0 {
 		return nil
 	}
-	request := alterRequest{Table: t, Changes: changes, First: first, DropsRefused: a.batch.DropsRefused}
+	request := alter.Request{Table: t, Changes: changes, First: first, DropsRefused: a.batch.DropsRefused}
 	changer, lg := a.sink.changer, a.ledger
 	var changed bool
 	err = a.step(ctx, "define", func(ctx context.Context, tx Tx) (err error) {

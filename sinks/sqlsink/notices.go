@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"forebay/internal/notice"
+	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
@@ -36,7 +37,7 @@ func (s *Sink) refreshTables(ctx context.Context, tx Definer, tables []string) e
 	blocked := s.board.Set().Lasting(notice.AlterBlocked)
 	for _, name := range tables {
 		stored, err := tx.Describe(ctx, name)
-		if transient(ctx, err) {
+		if model.IsTransient(ctx, err) {
 			return err
 		}
 		if err != nil {
@@ -62,7 +63,7 @@ func (s *Sink) importNotices(ctx context.Context, tx Querier) error {
 		return nil
 	}
 	texts, err := s.ledger.Notes().OldWarnings(ctx, tx)
-	if transient(ctx, err) {
+	if model.IsTransient(ctx, err) {
 		return err
 	}
 	if err != nil {

@@ -10,7 +10,10 @@ import (
 
 	"forebay/internal/notice"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/alter"
+	"forebay/sinks/sqlsink/internal/ledger"
 	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/noticeboard"
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
@@ -28,8 +31,8 @@ func (c *changedTables) Describe(context.Context, string) (*Stored, error) {
 func TestRefreshesReachAllTablesInBoundedSteps(t *testing.T) {
 	var log strings.Builder
 	l := &model.Layout{Logger: slog.New(slog.NewTextHandler(&log, nil))}
-	s := &Sink{layout: l, board: newBoard(l)}
-	s.changer = newChanger(l, s.board, nil)
+	s := &Sink{layout: l, board: noticeboard.New(l)}
+	s.changer = alter.New(l, s.board, nil)
 	const tables = 3 * maxRefreshedTables
 	for n := range 2 * tables {
 		var stored *Stored
@@ -67,7 +70,7 @@ func (plainDialect) Qualify(table string) string { return table }
 
 func importingSink() *Sink {
 	l := &model.Layout{HasFields: true, Dialect: plainDialect{}, Logger: slog.New(slog.DiscardHandler)}
-	return &Sink{layout: l, board: newBoard(l), ledger: newClaim(newStore(l), sinks.Identity{}, nil).ledger}
+	return &Sink{layout: l, board: noticeboard.New(l), ledger: ledger.NewClaim(ledger.NewStore(l), sinks.Identity{}, nil).Lane}
 }
 
 func TestUnreadableNotesDoNotFailTheOpening(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/ledger"
 )
 
 // Open claims the target for the lane and fences lower terms, in one transaction.
@@ -46,9 +47,9 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 }
 
 // beginClaim gives the sink the ledger of an identity.
-func (s *Sink) beginClaim(id sinks.Identity) *claim {
-	c := newClaim(s.store, id, s.changer)
-	s.ledger = c.ledger
+func (s *Sink) beginClaim(id sinks.Identity) *ledger.Claim {
+	c := ledger.NewClaim(s.store, id, s.changer)
+	s.ledger = c.Lane
 	s.conns.forgetAbandoned()
 	return c
 }

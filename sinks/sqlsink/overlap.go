@@ -103,7 +103,7 @@ func (s *callSet) takeTurn(f *call, waited bool) <-chan struct{} {
 		return nil
 	}
 	known := s.progress.known()
-	ready := waited || f.atCursor || f.seq <= max(known.firstNew, known.next)
+	ready := waited || f.atCursor || f.seq <= max(known.FirstNew, known.Next)
 	for other := range s.running {
 		if other.seq < f.seq || other.hasTurn {
 			ready = false

@@ -10,8 +10,10 @@ import (
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/internal/tablename"
+	"forebay/sinks/sqlsink/internal/alter"
 	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/writer"
 )
 
 // maxTables bounds the tables of one batch. The transaction holds locks on each.
@@ -28,7 +30,7 @@ type pass struct {
 	byStoredName map[string]binding
 	// fillers has the filler of each bound table.
 	fillers map[*Table]*planning.Filler
-	writer  *rowWriter
+	writer  *writer.Writer
 	// unverified lists the cached definitions that this transaction has yet to confirm.
 	unverified []cachedDefinition
 
@@ -214,7 +216,7 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 	if len(p.tables) == maxTables {
 		return binding{refused: errTooManyTables}, nil
 	}
-	if p.sink.owned.lacks(name) {
+	if p.sink.owned.Lacks(name) {
 		return binding{}, cmp.Or(p.wait(), errUnclaimed)
 	}
 	var b binding
@@ -259,9 +261,9 @@ func (p *pass) readAndBind(ctx context.Context, name string) (binding, error) {
 	var t *Table
 	var stored *Stored
 	err := p.step(ctx, "table", func(ctx context.Context, tx Tx) (err error) {
-		stored, err = st.describe(ctx, cachingTx{tx, cache}, name, fixed)
+		stored, err = st.Describe(ctx, cachingTx{tx, cache}, name, fixed)
 		if err == nil {
-			t, err = bindTable(ctx, l, tx, name, stored)
+			t, err = alter.Bind(ctx, l, tx, name, stored)
 		}
 		return err
 	})
@@ -304,7 +306,7 @@ func (a *attempt) defineTables(ctx context.Context) error {
 	}
 	define := func(name string) error {
 		return a.step(ctx, "define", func(ctx context.Context, tx Tx) error {
-			stored, err := a.sink.store.describe(ctx, tx, name, a.fixed != "")
+			stored, err := a.sink.store.Describe(ctx, tx, name, a.fixed != "")
 			if err != nil {
 				return err
 			}

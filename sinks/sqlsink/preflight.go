@@ -10,6 +10,7 @@ import (
 	"forebay/internal/base/preflight"
 	"forebay/sinks/internal/connpool"
 	"forebay/sinks/internal/rights"
+	"forebay/sinks/sqlsink/internal/ledger"
 	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
 )
@@ -86,7 +87,7 @@ func (s *Sink) PreflightTables(ctx context.Context, tx Tx, r preflight.Request, 
 // tableCheck compares tables with the settings.
 type tableCheck struct {
 	layout  *model.Layout
-	store   store
+	store   ledger.Store
 	tx      Tx
 	request preflight.Request
 	report  preflight.Report
@@ -181,13 +182,13 @@ func (c *serverCheck) checkLedger(ctx context.Context) {
 	wanted := append(allRowRights(), rights.Create)
 	var missing bool
 	var unknown []rights.Right
-	for _, own := range c.store.withPositions(c.tx.(ServerTx).OwnTables()) {
+	for _, own := range c.store.WithPositions(c.tx.(ServerTx).OwnTables()) {
 		answer, err := c.asker.AskRights(ctx, own.Name, wanted)
 		switch {
 		case err != nil:
 			about.Fail(err)
 			return
-		case len(answer.Denied) > 0 && own.Name == positionsName:
+		case len(answer.Denied) > 0 && own.Name == ledger.PositionsTableName:
 			about.Warnf("missing privileges for table %[2]s, so records would be duplicated if the log were lost: "+
 				"the user needs %[1]s; %[3]s", rights.List(answer.Denied), own.Name, c.setup)
 			return

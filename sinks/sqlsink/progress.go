@@ -1,18 +1,22 @@
 package sqlsink
 
-import "sync"
+import (
+	"sync"
+
+	"forebay/sinks/sqlsink/internal/ledger"
+)
 
 // progressTracker holds what the sink knows of its lane. It is safe for concurrent use.
 type progressTracker struct {
 	mu       sync.Mutex
-	progress progress
+	progress ledger.Progress
 }
 
 // reset starts an opening at the cursor next.
 func (t *progressTracker) reset(next, oldest uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.progress = progress{next: next, oldest: oldest, firstNew: next}
+	t.progress = ledger.Progress{Next: next, Oldest: oldest, FirstNew: next}
 }
 
 // advance notes the cursor, and the lowest batch that may be redelivered.
@@ -20,13 +24,13 @@ func (t *progressTracker) advance(next, oldest uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := &t.progress
-	p.next = max(p.next, next)
-	p.oldest = max(p.oldest, min(oldest, p.next))
+	p.Next = max(p.Next, next)
+	p.Oldest = max(p.Oldest, min(oldest, p.Next))
 }
 
 // known returns the progress. Callers take it before they read the lane's row, because another
 // batch may commit in between.
-func (t *progressTracker) known() progress {
+func (t *progressTracker) known() ledger.Progress {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.progress
@@ -36,18 +40,18 @@ func (t *progressTracker) known() progress {
 func (t *progressTracker) saw(seq uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.progress.firstNew = max(t.progress.firstNew, seq+1)
+	t.progress.FirstNew = max(t.progress.FirstNew, seq+1)
 }
 
 func (t *progressTracker) noteFailed(seq uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.progress.failed = max(t.progress.failed, seq)
+	t.progress.Failed = max(t.progress.Failed, seq)
 }
 
 func (t *progressTracker) noteCommitted(seq uint64) {
 	t.saw(seq)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.progress.committed = max(t.progress.committed, seq)
+	t.progress.Committed = max(t.progress.Committed, seq)
 }

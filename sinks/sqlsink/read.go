@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"forebay/internal/readback"
+	"forebay/sinks/sqlsink/internal/reader"
 )
 
 // ReadBack lets an audit read the tables. It holds a connection only during each query, because
@@ -14,7 +15,7 @@ func (s ServerSink) ReadBack(ctx context.Context) (readback.Reader, error) {
 
 // ReadBackBy returns a reader of the sink's tables. Closing the reader calls release.
 func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func()) (readback.Reader, error) {
-	return openReader(ctx, s.layout, access, release)
+	return reader.Open(ctx, s.layout, access, release)
 }
 
 // Mode tells a rewind what a record does to the table.
@@ -35,5 +36,5 @@ func (s ServerSink) Trial(context.Context) (readback.Trial, error) {
 
 // TrialBy returns a trial on the sink's tables. Closing the trial calls release.
 func (s *Sink) TrialBy(access TableAccess, release func()) readback.Trial {
-	return newTrial(s.layout, access, release)
+	return reader.NewTrial(s.layout, access, release)
 }

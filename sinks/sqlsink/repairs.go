@@ -5,12 +5,13 @@ import (
 	"fmt"
 
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/repair"
 )
 
 // DeleterBy returns the sink's Deleter. read runs its argument on a connection of its own, outside
 // a transaction.
 func (s *Sink) DeleterBy(read func(context.Context, func(context.Context, Tx) error) error) Deleter {
-	return newDeleter(s.layout, s.conns.dial, read)
+	return repair.NewDeleter(s.layout, s.conns.dial, read)
 }
 
 // Deleter returns the part that counts and deletes rows for a rewind.
@@ -60,3 +61,8 @@ func (s *Sink) Keeps() string {
 func (s *Sink) RepeatsIn(ctx context.Context, tx Tx, again sinks.Redelivery) (sinks.Repeats, error) {
 	return s.repeats.Find(ctx, tx, again)
 }
+
+// Deleter implements [sinks.RowDeleter].
+//
+// See [repair.Deleter] for its methods.
+type Deleter = repair.Deleter

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"forebay/sinks/internal/connpool"
+	"forebay/sinks/sqlsink/internal/ledger"
 	"forebay/sinks/sqlsink/internal/model"
 )
 
@@ -80,7 +81,7 @@ type need struct {
 }
 
 // start is connect for the work of a lane.
-func (c *connector) start(ctx context.Context, lg *ledger, first func(*session) error) (*session, error) {
+func (c *connector) start(ctx context.Context, lg *ledger.Lane, first func(*session) error) (*session, error) {
 	id := lg.Identity()
 	n, err := c.connect(ctx, need{lane: Digest(lg.Key(), id.LogID, fmt.Sprint(id.Lane))}, func(n *session) error {
 		if err := c.evictAbandoned(ctx, n); err != nil {
@@ -228,9 +229,9 @@ func (c *connector) evictAbandoned(ctx context.Context, n *session) error {
 }
 
 // startClaim is start for the first connection of a ledger, which does not know its key yet.
-func (c *connector) startClaim(ctx context.Context, lg *ledger, first func(*session) error) (*session, error) {
+func (c *connector) startClaim(ctx context.Context, lg *ledger.Lane, first func(*session) error) (*session, error) {
 	n, err := c.start(ctx, lg, first)
-	if errors.Is(err, errOtherKey) {
+	if errors.Is(err, ledger.ErrOtherKey) {
 		return c.start(ctx, lg, first)
 	}
 	return n, err

@@ -10,9 +10,7 @@ import (
 )
 
 // LacksPrivilege is the advice for a statement that the server denies to the sink's user.
-const LacksPrivilege = "the database user is missing a privilege, and the sink will resume once it is granted: " + setupAdvice
-
-const setupAdvice = "run `forebay sinks ddl NAME` to print the SQL statements for an administrator"
+const LacksPrivilege = "the database user is missing a privilege, and the sink will resume once it is granted: " + model.SetupAdvice
 
 // Statement is one step of a script. Either part may be "".
 type Statement struct {
@@ -75,7 +73,7 @@ func (s ServerSink) Setup(o SetupOptions) (Script, error) {
 		return Statement{SQL: "GRANT " + strings.Join(rights.Names(granted), ", ") + " ON " + s.layout.Dialect.Qualify(table) + " TO " + grantee}
 	}
 	script = append(script, Statement{Comment: "The sink's internal tables, which record ownership and delivery progress."})
-	for _, own := range s.store.withPositions(d.OwnTables()) {
+	for _, own := range s.store.WithPositions(d.OwnTables()) {
 		script = append(script, Statement{SQL: Indent(own.SQL)}, grant(allRowRights(), own.Name))
 	}
 	for _, name := range setupTables(s.layout, o) {

@@ -30,6 +30,12 @@
 // transaction checks the Raft term, which fences earlier leaders. A batch that is delivered but
 // produces no rows is recorded in the ledger too. DESIGN.md describes the tables and explains why a
 // crash at any step is safe.
+//
+// # Writing a dialect
+//
+// Start with [Dialect] and [Tx]. Most types of the contract are aliases, and each of them links to the
+// declaration that documents its fields and methods. Those fields and methods are as stable as the
+// names in this package.
 package sqlsink
 
 import (
@@ -41,8 +47,12 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/alter"
+	"forebay/sinks/sqlsink/internal/ledger"
 	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/noticeboard"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/repair"
 )
 
 // Config is the argument of [New].
@@ -68,19 +78,19 @@ type Config struct {
 // Sink is the sink of one lane. Package sinks has the rules for calling it.
 type Sink struct {
 	layout  *model.Layout
-	store   store
-	board   *board
-	changer *changer
-	repeats repeatFinder
+	store   ledger.Store
+	board   *noticeboard.Board
+	changer *alter.Changer
+	repeats repair.RepeatFinder
 	conns   *connector
 	calls   *callSet
 
 	// These fields change only in Open and Close. ledger is nil while the sink is closed.
-	ledger *ledger
+	ledger *ledger.Lane
 	// fixed is the table of all records, or "" if an expression names the table of each.
 	fixed string
 	// owned is nil unless the sink records an owner for each of its tables.
-	owned *ownedTables
+	owned *ledger.OwnedTables
 
 	// careful is true if the server refused a row of the last batch.
 	careful atomic.Bool
@@ -105,14 +115,14 @@ func New(cfg Config) (*Sink, error) {
 		Target: cfg.Target, Dialect: cfg.Dialect, Mapper: cfg.Mapper, Logger: cfg.Logger,
 		Neighbours: cfg.Neighbours, Audited: cfg.Audited,
 	})
-	s := &Sink{layout: l, store: newStore(l), board: newBoard(l), repeats: newRepeatFinder(l)}
+	s := &Sink{layout: l, store: ledger.NewStore(l), board: noticeboard.New(l), repeats: repair.NewRepeatFinder(l)}
 	s.given.columns = map[[2]string]bool{}
 	s.calls = newCallSet(&s.progress, l.Traits.Server)
 	s.conns = &connector{
 		layout: l, destination: cfg.Destination, calls: s.calls,
 		member: poolMember{pooler: cfg.Pooler, settings: cfg.Pool},
 	}
-	s.changer = newChanger(l, s.board, s.conns.ask)
+	s.changer = alter.New(l, s.board, s.conns.ask)
 	s.board.Set().Follow(s.changer.RewriteNotices)
 	s.board.Set().Follow(s.conns.inspection.notices)
 	return s, err
@@ -203,7 +213,7 @@ func (s ServerSink) Watch(ctx context.Context) error {
 			if err := s.RefreshNotices(ctx, tx); err != nil || s.fixed == "" {
 				return err
 			}
-			_, err := s.store.describe(ctx, tx, s.fixed, true)
+			_, err := s.store.Describe(ctx, tx, s.fixed, true)
 			return err
 		})
 	})

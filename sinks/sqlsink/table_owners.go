@@ -7,6 +7,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/ledger"
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
@@ -30,7 +31,7 @@ func (a *attempt) claimTables(ctx context.Context) error {
 	if err != nil || len(topics) == 0 {
 		return err
 	}
-	err = owned.Claim(ctx, topics, func(commit ownerCommit) error {
+	err = owned.Claim(ctx, topics, func(commit ledger.OwnerCommit) error {
 		if a.layout.Traits.Server {
 			if err := a.session.conn.Begin(ctx); err != nil {
 				return err
@@ -54,7 +55,7 @@ func (a *attempt) unclaimedTables(ctx context.Context) (map[string]string, error
 		}
 		if name := string(named); a.layout.CheckTableName(name) == nil {
 			seen[name] = true
-			if a.sink.owned.lacks(name) {
+			if a.sink.owned.Lacks(name) {
 				topics[name] = strings.Clone(rec.SourceTopic())
 			}
 		}
@@ -64,7 +65,7 @@ func (a *attempt) unclaimedTables(ctx context.Context) (map[string]string, error
 }
 
 func (s *Sink) releaseTablesIfDue(ctx context.Context) error {
-	if s.owned == nil || !s.owned.checkIsDue() {
+	if s.owned == nil || !s.owned.IsReleaseDue() {
 		return nil
 	}
 	return s.ReleaseTables(ctx)
@@ -77,7 +78,7 @@ func (s *Sink) ReleaseTables(ctx context.Context) error {
 	if s.owned == nil || lg == nil {
 		return nil
 	}
-	err := s.owned.Release(ctx, func(commit ownerCommit) error {
+	err := s.owned.Release(ctx, func(commit ledger.OwnerCommit) error {
 		known := s.progress.known()
 		n, err := s.conns.start(ctx, lg, func(n *session) error {
 			if err := n.conn.Begin(ctx); err != nil {

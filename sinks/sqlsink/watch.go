@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"forebay/sinks/sqlsink/internal/ledger"
 )
 
 const (
@@ -35,19 +37,19 @@ type watchGroup struct {
 
 	// reading is a lock that guards last. A channel lets the wait for it end with a context.
 	reading chan struct{}
-	last    *snapshot
+	last    *ledger.Snapshot
 }
 
 // snapshotSince returns a snapshot that began after a given time, and calls read if there is none.
 // It returns nil if ctx ends.
-func (g *watchGroup) snapshotSince(ctx context.Context, after time.Time, read func(context.Context) (*snapshot, error)) *snapshot {
+func (g *watchGroup) snapshotSince(ctx context.Context, after time.Time, read func(context.Context) (*ledger.Snapshot, error)) *ledger.Snapshot {
 	select {
 	case g.reading <- struct{}{}:
 		defer func() { <-g.reading }()
 	case <-ctx.Done():
 		return nil
 	}
-	if g.last != nil && g.last.began.After(after) {
+	if g.last != nil && g.last.Began.After(after) {
 		return g.last
 	}
 	taken, err := read(ctx)
@@ -55,7 +57,7 @@ func (g *watchGroup) snapshotSince(ctx context.Context, after time.Time, read fu
 		return nil
 	}
 	if err != nil { // each member's own check reports the cause
-		taken = &snapshot{began: time.Now()}
+		taken = &ledger.Snapshot{Began: time.Now()}
 	}
 	g.last = taken
 	return taken
@@ -147,15 +149,15 @@ func (s *Sink) passesSharedCheck(ctx context.Context) bool {
 	if w.checked.After(after) { // each check must be able to find something new
 		after = w.checked
 	}
-	taken := w.group.snapshotSince(ctx, after, func(ctx context.Context) (*snapshot, error) {
+	taken := w.group.snapshotSince(ctx, after, func(ctx context.Context) (*ledger.Snapshot, error) {
 		return s.conns.takeSnapshot(ctx, s.ledger)
 	})
 	w.checked = time.Now()
 	s.conns.showInspection(pool)
-	return taken != nil && taken.confirms(s.ledger, s.fixed, s.progress.known())
+	return taken != nil && taken.Confirms(s.ledger, s.fixed, s.progress.known())
 }
 
-func (c *connector) takeSnapshot(ctx context.Context, lg *ledger) (taken *snapshot, err error) {
+func (c *connector) takeSnapshot(ctx context.Context, lg *ledger.Lane) (taken *ledger.Snapshot, err error) {
 	n, err := c.connect(ctx, need{}, func(n *session) error {
 		ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 		defer cancel()
@@ -163,7 +165,7 @@ func (c *connector) takeSnapshot(ctx context.Context, lg *ledger) (taken *snapsh
 			return err
 		}
 		return n.conn.Step(ctx, "", func(ctx context.Context, tx Tx) (err error) {
-			taken, err = lg.readSnapshot(ctx, tx, tx.(PooledTx))
+			taken, err = lg.ReadSnapshot(ctx, tx, tx.(PooledTx))
 			return err
 		})
 	})

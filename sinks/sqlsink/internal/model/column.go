@@ -3,6 +3,7 @@ package model
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"forebay/internal/typed"
 	"forebay/sinks"
@@ -116,4 +117,9 @@ func (c *Column) ReadsClockDigits() bool {
 // Refuse returns the error for a value that does not fit the column.
 func (c *Column) Refuse(reason error) error {
 	return fmt.Errorf("column %q is %s: %w", c.Name, c.SQL, reason)
+}
+
+func ComparesAsText(c *Column) bool {
+	name := LowerASCII(c.SQL)
+	return strings.Contains(name, "char") || strings.Contains(name, "text")
 }

@@ -254,3 +254,8 @@ type faultError struct {
 func (e *faultError) Error() string { return e.err.Error() }
 
 func (e *faultError) Unwrap() error { return e.err }
+
+// IsTransient tells whether an error says nothing about the table, so that the attempt must fail.
+func IsTransient(ctx context.Context, err error) bool {
+	return (err != nil && ctx.Err() != nil) || Lost.Is(err) || Deadlock.Is(err) || LockWait.Is(err)
+}

@@ -94,3 +94,5 @@ func (l *Layout) WantsField(field string) bool {
 	isMetadata := l.HasChanges && leftover.IsMetadata(field)
 	return l.HasFields && l.Rest == nil && !isOmittedOnPurpose && !isMetadata
 }
+
+const SetupAdvice = "run `forebay sinks ddl NAME` to print the SQL statements for an administrator"

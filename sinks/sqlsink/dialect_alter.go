@@ -1,0 +1,48 @@
+package sqlsink
+
+import "forebay/sinks/sqlsink/internal/model"
+
+// LiveAlterer is an optional part of a server's [Tx], whose dialect must be an [Alterer]. It changes
+// tables that other programs are using. The sink uses it instead of Define and [Widener] for every
+// change to an existing table.
+//
+// See [model.LiveAlterer] for its methods.
+type LiveAlterer = model.LiveAlterer
+
+// Alteration is one change to an existing table.
+//
+// See [model.Alteration] for its fields.
+type Alteration = model.Alteration
+
+// Assessment is what the catalog says about an [Alteration].
+//
+// See [model.Assessment] for its fields.
+type Assessment = model.Assessment
+
+// Scope says how much work an ALTER TABLE may do.
+type Scope = model.Scope
+
+// The scopes.
+const (
+	// CatalogOnly allows no change that copies or checks the table's rows, or rebuilds an index.
+	CatalogOnly = model.CatalogOnly
+	// BriefRewrite allows any change.
+	BriefRewrite = model.BriefRewrite
+	// FullRewrite allows any change, and is the only scope to which AlterTimeLimit does not apply.
+	FullRewrite = model.FullRewrite
+)
+
+// AlterTimeLimit bounds an ALTER TABLE that nobody has allowed to take long.
+const AlterTimeLimit = model.AlterTimeLimit
+
+// The errors of [LiveAlterer.Alter], which may be wrapped. The table is unchanged after each of them.
+var (
+	// ErrNeedsRewrite means that the change exceeds the scope [CatalogOnly].
+	ErrNeedsRewrite = model.ErrNeedsRewrite
+	// ErrTooSlow means that the statement was canceled at [AlterTimeLimit].
+	ErrTooSlow = model.ErrTooSlow
+	// ErrTableBusy means that a long transaction of another program is known to use the table.
+	ErrTableBusy = model.ErrTableBusy
+	// ErrAlterDenied means that the user is missing a privilege.
+	ErrAlterDenied = model.ErrAlterDenied
+)

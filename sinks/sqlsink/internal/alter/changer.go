@@ -1,0 +1,132 @@
+package alter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/ledger"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/noticeboard"
+	"forebay/sinks/sqlsink/internal/planning"
+)
+
+// Changer creates and alters the tables of one lane, and remembers what has prevented a change. It is
+// safe for concurrent use.
+type Changer struct {
+	layout *model.Layout
+	store  ledger.Store
+	board  *noticeboard.Board
+	ask    Asker
+
+	obstacles obstacleSet
+	rewriter  rewriter
+}
+
+// Asker runs op on a new connection, outside a transaction. No leader may evict that connection.
+type Asker func(ctx context.Context, op func(context.Context, model.Tx) error) error
+
+// New returns the changer of a lane. It raises its warnings on notices, and runs full rewrites
+// through ask.
+func New(l *model.Layout, notices *noticeboard.Board, ask Asker) *Changer {
+	return &Changer{layout: l, store: ledger.NewStore(l), board: notices, ask: ask}
+}
+
+// StopRewrite ends the goroutine of a full rewrite, and leaves a running statement to the server.
+func (ch *Changer) StopRewrite() { ch.rewriter.stop() }
+
+// Request describes the changes that one table needs.
+type Request struct {
+	// Table has the definition on which the changes are based, and the new columns.
+	Table   *model.Table
+	Changes []*planning.Change
+	// First is the position of the first record that the attempt delivers.
+	First record.Slot
+	// DropsRefused is [record.Batch.DropsRefused].
+	DropsRefused bool
+}
+
+// Apply creates the table if it is not stored, and otherwise makes the changes that are possible now. It
+// fails if the batch has to wait for one of the others. changed is true if the table no longer has the
+// definition on which the request is based. On a server, tx must have no open transaction.
+func (ch *Changer) Apply(ctx context.Context, tx model.Tx, lg *ledger.Lane, request Request) (changed bool, err error) {
+	if t := request.Table; t.Stored == nil {
+		return true, lockDefinitions(ctx, tx, func() error { return ch.create(ctx, tx, t) })
+	}
+	run := &run{
+		changer: ch, layout: ch.layout, ledger: lg, tx: tx,
+		table: request.Table, changes: toAttempt(request.Changes), first: request.First, dropsRefused: request.DropsRefused,
+	}
+	return run.apply(ctx)
+}
+
+// Define creates a table of the mapping's columns on a server, or adds the missing ones.
+func (ch *Changer) Define(ctx context.Context, tx model.Tx, lg *ledger.Lane, name string, stored *model.Stored) error {
+	if _, isLive := tx.(model.LiveAlterer); stored == nil || !isLive {
+		return define(ctx, ch.layout, tx, name, stored)
+	}
+	t, statements, err := planning.Plan(ch.layout, tx, name, stored)
+	if err != nil || len(statements) == 0 {
+		return err
+	}
+	_, err = ch.Apply(ctx, tx, lg, Request{Table: t, Changes: planning.Additions(t)})
+	return err
+}
+
+// ReadyTable implements [ledger.TableKeeper].
+func (ch *Changer) ReadyTable(ctx context.Context, tx model.Tx, lg *ledger.Lane, stored *model.Stored) error {
+	name := ch.layout.Target.Table
+	t, err := Bind(ctx, ch.layout, tx, name, stored)
+	if errors.Is(err, planning.ErrUndefined) && ch.layout.HasFields {
+		return nil // a batch tells the types
+	}
+	if errors.Is(err, planning.ErrUndefined) {
+		if err := tx.Commit(ctx); err != nil {
+			return err
+		}
+		if err = ch.Define(ctx, tx, lg, name, stored); err == nil {
+			return planning.ErrUndefined
+		}
+	}
+	if server, ok := tx.(model.ServerTx); ok && err == nil {
+		err = server.Try(ctx, t)
+	}
+	if model.Misfit.Is(err) && ch.layout.HasFields {
+		return sinks.Permanent(fmt.Errorf("the table is incompatible with the sink: %w", err))
+	}
+	if model.Misfit.Is(err) {
+		return sinks.Permanent(fmt.Errorf("the table is incompatible with the sink, whose columns are %s: %w", ch.layout.ColumnNames(), err))
+	}
+	return err
+}
+
+func (ch *Changer) create(ctx context.Context, tx model.Tx, t *model.Table) error {
+	if stored, err := tx.Describe(ctx, t.Name); stored != nil || err != nil {
+		return err // another lane or another spelling of the name was faster
+	}
+	if err := warnOfNamesake(ctx, ch.layout, tx, t.Name); err != nil {
+		return err
+	}
+	if ch.layout.Traits.Server { // a dropped table of this name may have left a history
+		if err := ch.store.Notes().DeleteHistory(ctx, tx, t.Name); err != nil {
+			return err
+		}
+	}
+	statement := tx.CreateSQL(t)
+	if err := tx.Define(ctx, statement); err != nil {
+		return fmt.Errorf("creating the table: %w; an administrator can create it instead with: %s", err, statement)
+	}
+	ch.layout.Logger.Info("created a table", "table", t.Name, "statement", statement)
+	return nil
+}
+
+// lockDefinitions keeps other lanes from changing a table between a look at it and its change. A
+// file has only one writer anyway.
+func lockDefinitions(ctx context.Context, tx model.Definer, change func() error) error {
+	if locker, ok := tx.(model.DefinitionLocker); ok {
+		return locker.LockDefinitions(ctx, change)
+	}
+	return change()
+}

@@ -1,0 +1,71 @@
+package alter
+
+import (
+	"context"
+	"fmt"
+
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
+)
+
+// Bind returns a table that is ready for rows. In a file, it first makes or changes the table.
+func Bind(ctx context.Context, l *model.Layout, tx model.Tx, name string, stored *model.Stored) (*model.Table, error) {
+	t, changes, err := planning.Plan(l, tx, name, stored)
+	if err != nil {
+		return nil, err
+	}
+	if len(changes) > 0 {
+		if l.Traits.Server {
+			return nil, planning.ErrUndefined
+		}
+		if err := define(ctx, l, tx, name, stored); err != nil {
+			return nil, err
+		}
+		if stored, err = tx.Describe(ctx, name); err != nil {
+			return nil, err
+		}
+		if t, _, err = planning.Plan(l, tx, name, stored); err != nil {
+			return nil, err
+		}
+	}
+	planning.MarkKept(l, t)
+	return t, tx.Prepare(ctx, t)
+}
+
+// define makes a table or adds its missing columns.
+func define(ctx context.Context, l *model.Layout, tx model.Definer, name string, stored *model.Stored) error {
+	_, changes, err := planning.Plan(l, tx, name, stored)
+	if stored == nil && err == nil {
+		if err := warnOfNamesake(ctx, l, tx, name); err != nil {
+			return err
+		}
+	}
+	for _, statement := range changes {
+		switch err := tx.Define(ctx, statement); {
+		case err != nil && stored == nil:
+			return fmt.Errorf("creating the table: %w", err)
+		case err != nil:
+			return fmt.Errorf("adding a column: %w", err)
+		case stored != nil:
+			l.Logger.Info("added a column to the table", "table", name, "statement", statement)
+		case name != l.Target.Table:
+			l.Logger.Info("created a table", "table", name)
+		}
+	}
+	return err
+}
+
+// warnOfNamesake comes before a working sink makes a table. One record's name must not stop the
+// sink, and two topics may well differ only in case.
+func warnOfNamesake(ctx context.Context, l *model.Layout, tx model.Definer, name string) error {
+	finder, ok := tx.(model.NamesakeFinder)
+	if !ok {
+		return nil
+	}
+	meant, why, err := finder.Namesake(ctx, name)
+	if meant != "" {
+		l.Logger.Warn("creating a table although one with a similar name exists", "table", name, "reason", why,
+			"help", fmt.Sprintf("if you meant %s, correct the table setting and give the sink a new name", meant))
+	}
+	return err
+}

@@ -1,0 +1,196 @@
+package alter
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"forebay/internal/base/hint"
+	"forebay/internal/notice"
+	"forebay/internal/typed"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/noticeboard"
+	"forebay/sinks/sqlsink/internal/planning"
+)
+
+// judge decides what becomes of the values for which the table was not changed, and warns about them.
+// It returns an error if the batch has to wait.
+func (r *run) judge() (wait error) {
+	failed := slices.DeleteFunc(slices.Clone(r.changes), func(c *change) bool { return c.obstacle == nil })
+	for _, c := range failed {
+		c.obstacle.bypassed = r.restTakes(c)
+		if err := r.waitFor(c); err != nil {
+			wait = cmp.Or(wait, err)
+		} else if c.obstacle.isLasting() {
+			r.warnOfLasting(c)
+		}
+	}
+	for _, c := range failed {
+		o := *c.obstacle
+		o.id, o.column = c.ID(), c.Column.Name
+		if !o.isLasting() { // later batches skip their survey only once there is a warning
+			o.bypassed = o.bypassed && wait == nil && !c.Optional
+		}
+		if o.bypassed && !o.isLasting() {
+			r.warnOfDiverted(c)
+		}
+		r.changer.obstacles.put(r.table.Name, c.Subject(), o)
+	}
+	return wait
+}
+
+// restTakes tells whether the rest column may store the values that need a change. While a lock is the
+// only obstacle, it may do so only if the values can later reach their column.
+func (r *run) restTakes(c *change) bool {
+	l, column := r.layout, c.Column
+	var takes bool
+	if c.Stored != nil {
+		takes = planning.UsesRest(l, r.table, model.ColumnNamed(r.table, column.Name))
+	} else {
+		isNeeded := column.NotNull() || column.Version || column.MarksDeleted || model.IsRest(column)
+		takes = l.HasFields && l.Rest != nil && !isNeeded && (model.BindingOf(column).Cell == 0 || r.awaitsValue(column))
+	}
+	if !takes || c.obstacle.isLasting() {
+		return takes
+	}
+	// A later change event may omit a large value as unchanged, and would then erase it from the rest.
+	mayBeOmitted := l.HasChanges && l.Target.Mode == model.Upsert &&
+		column.Class != typed.Int && column.Class != typed.Float && column.Class != typed.Bool && !column.Class.IsTemporal()
+	return c.obstacle.kind == busy && r.isReplaceable(column) && !mayBeOmitted
+}
+
+// awaitsValue is [planning.AwaitsValue] for a column to which a survey has already given a type.
+func (r *run) awaitsValue(c *model.Column) bool {
+	return planning.AwaitsValue(r.layout, &r.layout.Columns[model.BindingOf(c).Cell-1])
+}
+
+// isReplaceable tells whether a rewind writes a column and the rest column again.
+func (r *run) isReplaceable(c *model.Column) bool {
+	target := &r.layout.Target
+	isPreserved := func(name string) bool {
+		i := model.LookUp(r.table, name)
+		return i >= 0 && (r.table.Columns[i].Name == c.Name || model.IsRest(&r.table.Columns[i]))
+	}
+	return target.Mode != model.Accumulate && !target.IgnoreDuplicates && !slices.ContainsFunc(target.Preserve, isPreserved)
+}
+
+// waitFor returns nil if the batch can be delivered without a change. A record is never refused because
+// of a lock, and never dropped because of a change that only needs an operator's consent.
+func (r *run) waitFor(c *change) error {
+	o := c.obstacle
+	needsConsent := o.kind == denied || o.kind == tooCostly
+	mayRefuse := c.Stored != nil && o.isLasting() && (!needsConsent || !r.dropsRefused)
+	switch {
+	case o.kind == rewriting:
+		return errRewriting(r.table.Name)
+	case o.bypassed, c.Optional && o.kind != contended, mayRefuse:
+		return nil
+	}
+	err := fmt.Errorf("%s failed, because %s. The batch will be retried; to make the change yourself, %s", c.gerund(), o.reason, r.advice(c))
+	switch o.kind {
+	case contended:
+		return model.LockWait.Mark(err)
+	case rejected:
+		return model.Misfit.Mark(err)
+	}
+	return err
+}
+
+func (c *change) gerund() string {
+	if c.Stored == nil {
+		return fmt.Sprintf("adding column %q", c.Column.Name)
+	}
+	return fmt.Sprintf("widening column %q to %s", c.Column.Name, c.Column.SQL)
+}
+
+// advice ends with the statement, so that it can be copied.
+func (r *run) advice(c *change) string {
+	var advice string
+	if c.Stored == nil {
+		advice = "run " + r.tx.AddSQL(r.table, c.Column)
+	} else {
+		advice = planning.AlterAdvice(r.layout, r.table, c.Stored, c.Column.SQL)
+	}
+	switch o := c.obstacle; {
+	case o.kind == tooCostly && o.reason != reasonFailed:
+		return "set rewriteTables = true, or " + advice
+	case o.kind == denied:
+		return "grant that permission, or " + advice
+	case o.kind == dependent:
+		return "drop that object, and " + advice
+	}
+	return advice
+}
+
+// rewindCommand returns "" if a rewind cannot replace the rows that have a column's values in the rest.
+func (r *run) rewindCommand(c *model.Column, to string) string {
+	findsRows := r.table.Mode != model.Insert || r.layout.OriginIn(r.table.Columns).HasOffsets()
+	if !findsRows || !r.isReplaceable(c) {
+		return ""
+	}
+	return "`forebay sinks rewind " + hint.Word(r.ledger.Identity().Sink) + " --to " + to + " --apply`"
+}
+
+func (r *run) warnOfLasting(c *change) {
+	o, name := c.obstacle, c.Column.Name
+	f := planning.Finding{Code: notice.AlterFailed, Column: name, Next: "To change the table, " + r.advice(c)}
+	if o.kind == denied || o.kind == dependent {
+		f.Code = notice.AlterBlocked
+	}
+	if c.Stored == nil {
+		f.Text = fmt.Sprintf("has no column %q, and the sink did not add it, because %s. ", name, o.reason)
+	} else {
+		f.Text = fmt.Sprintf("has a narrower type than its source in column %q, and the sink did not widen it, because %s. ", name, o.reason)
+	}
+	if o.bypassed {
+		f.Text += fmt.Sprintf("The affected values are stored in %q", r.layout.Rest.Name)
+		if command := r.rewindCommand(c.Column, "oldest"); command != "" {
+			f.Text += "; after the change, " + command + " moves them into the column"
+		}
+	} else {
+		f.Text += "Records with values that do not fit are not delivered"
+	}
+	subject := notice.Subject{Table: r.table.Name, Column: name}
+	r.changer.board.Set().End(func(old notice.Lasting) bool {
+		advisesAlteration := old.Code == notice.ColumnTooNarrow || old.Code == notice.AlterBlocked || old.Code == notice.AlterFailed
+		return advisesAlteration && old.Subject == subject && old.Code != f.Code
+	})
+	r.changer.board.Warn(r.table.Name, r.table.Stored, f)
+}
+
+func (r *run) warnOfDiverted(c *change) {
+	column := c.Column.Name
+	r.changer.board.WarnOfDiverted(r.table, column, r.first, func(since time.Time) planning.Finding {
+		f := planning.Finding{Code: notice.ValuesDiverted, Column: column, Next: "The sink makes the change once the lock is released"}
+		f.Text = fmt.Sprintf("has values of column %q in %q, because another transaction held a lock on the table when the sink had to change that column",
+			column, r.layout.Rest.Name)
+		// Whole minutes let the status merge the warnings of several lanes.
+		to := since.UTC().Truncate(time.Minute).Format(time.RFC3339)
+		if command := r.rewindCommand(c.Column, to); command != "" {
+			f.Next += ". After that, " + command + " moves the values into the column"
+		}
+		return f
+	})
+}
+
+// EndUnblocked ends the notices about a privilege that was granted, or an object that was dropped.
+// Neither shows in the table's definition.
+func (ch *Changer) EndUnblocked(ctx context.Context, server model.LiveAlterer, table *planning.Evidence, blocked []notice.Lasting) error {
+	for _, n := range blocked {
+		if n.Subject.Table != table.Name || noticeboard.HasFixed(table, n) {
+			continue
+		}
+		column := n.Subject.Column
+		found, err := server.Assess(ctx, &model.Alteration{Table: table.Planned(), Column: &model.Column{Name: column}, Stored: model.FindStored(table.Stored, column)})
+		if model.IsTransient(ctx, err) {
+			return err
+		}
+		if err == nil && obstacleIn(&found) == nil && !found.MayBeDenied {
+			ch.board.Set().End(func(other notice.Lasting) bool { return other == n })
+			ch.obstacles.removeColumn(table.Name, column)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,273 @@
+package alter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"forebay/internal/record"
+	"forebay/sinks/sqlsink/internal/ledger"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
+)
+
+// maxSmallTable is the size in bytes, with indexes, up to which the sink rewrites a table unasked.
+const maxSmallTable = 32 << 20
+
+// minInterrupted is how long a statement must have run for the sink's timeout to count against it.
+const minInterrupted = time.Second
+
+// change is a [planning.Change] that a run attempts.
+type change struct {
+	*planning.Change
+	// obstacle is nil unless the change was attempted in vain.
+	obstacle *obstacle
+}
+
+func toAttempt(wanted []*planning.Change) []*change {
+	changes := make([]*change, len(wanted))
+	for i, c := range wanted {
+		changes[i] = &change{Change: c}
+	}
+	return changes
+}
+
+// run is one attempt to alter one table.
+type run struct {
+	changer *Changer
+	layout  *model.Layout
+	ledger  *ledger.Lane
+	tx      model.Tx
+	// table has the definition on which the changes are based.
+	table   *model.Table
+	changes []*change
+	// first is the place of the first record that the attempt delivers.
+	first record.Slot
+	// dropsRefused is [record.Batch.DropsRefused].
+	dropsRefused bool
+
+	// server and history are nil unless tx is a LiveAlterer.
+	server  model.LiveAlterer
+	history *history
+	// forRewrite lists the changes that are left to a full rewrite.
+	forRewrite []*change
+}
+
+// apply makes the changes that are possible now. It fails if the batch has to wait for one of the
+// others. changed is true if the table no longer has the definition on which the changes are based.
+func (r *run) apply(ctx context.Context) (changed bool, err error) {
+	change := func() (err error) {
+		changed, err = r.tryAll(ctx)
+		return err
+	}
+	if r.server, _ = r.tx.(model.LiveAlterer); r.server != nil {
+		err = r.server.LockAlterations(ctx, r.table.Name, change)
+	} else {
+		err = lockDefinitions(ctx, r.tx, change)
+	}
+	if err != nil {
+		return false, err
+	}
+	if len(r.forRewrite) > 0 {
+		if changed {
+			return true, nil // the rewrite needs a survey of the new definition
+		}
+		r.changer.startRewrite(r.ledger, r.table, r.forRewrite)
+	}
+	return changed, r.judge()
+}
+
+// tryAll runs under the lock. It returns nil after an obstacle, so that the other changes and the
+// history are committed.
+func (r *run) tryAll(ctx context.Context) (changed bool, err error) {
+	t := r.table
+	if err := r.loadHistory(ctx); err != nil {
+		return false, err
+	}
+	now, err := r.tx.Describe(ctx, t.Name)
+	if err != nil || !model.SameDefinition(now, t.Stored) {
+		return true, err // the survey is out of date
+	}
+	t.Stored = now // a column's comment or collation may have changed
+	began := time.Now()
+	for _, c := range r.changes {
+		if changed && time.Since(began) > model.AlterTimeLimit {
+			break // commit, so that the table's other users get their turn
+		}
+		if c.obstacle, err = r.try(ctx, c); err != nil {
+			return false, fmt.Errorf("%s: %w", c.gerund(), err)
+		}
+		if c.obstacle == nil {
+			changed = true
+			r.changer.obstacles.remove(t.Name, c.Subject())
+			r.logMade(c)
+		}
+	}
+	if r.server != nil {
+		if err := r.ledger.Notes().SaveHistory(ctx, r.tx, r.history.History); err != nil {
+			return false, err
+		}
+	}
+	if !changed {
+		return false, nil
+	}
+	now, err = r.tx.Describe(ctx, t.Name)
+	return !model.SameDefinition(now, t.Stored), err
+}
+
+// loadHistory fails while the table is being rewritten.
+func (r *run) loadHistory(ctx context.Context) (err error) {
+	if r.server == nil {
+		return nil
+	}
+	if r.history, err = readHistory(ctx, r.tx, r.changer.store, r.table.Name); err != nil {
+		return err
+	}
+	switch running, err := r.history.isRewriting(ctx, r.server); {
+	case err != nil:
+		return err
+	case running:
+		return errRewriting(r.table.Name)
+	}
+	r.history.endRewrite(false)
+	return nil
+}
+
+func (r *run) logMade(c *change) {
+	if c.Stored == nil {
+		r.layout.Logger.Info("added a column to the table", "table", r.table.Name, "statement", r.tx.AddSQL(r.table, c.Column))
+	} else {
+		r.layout.Logger.Info("widened a column of the table", "table", r.table.Name, "column", c.Column.Name, "type", c.Column.SQL)
+	}
+}
+
+// try makes one change, or returns what prevents it.
+func (r *run) try(ctx context.Context, c *change) (*obstacle, error) {
+	if r.server == nil {
+		return obstacleOf(r.alterPlainly(ctx, c))
+	}
+	h, id := r.history, c.ID()
+	switch known, found := r.changer.obstacles.find(r.table.Name, c.Subject()); {
+	case !found || known.id != id:
+	case known.kind == rejected && !known.isDue(): // each attempt takes the table's lock
+		return &known, nil
+	case known.kind == interrupted && !slices.Contains(h.Slow, id):
+		h.Slow = remember(h.Slow, id)
+	}
+	assessment, err := r.server.Assess(ctx, &c.Alteration)
+	if err != nil {
+		return nil, err
+	}
+	if o := obstacleIn(&assessment); o != nil {
+		return o, nil
+	}
+	scope, costly := h.scopeFor(&assessment)
+	if slices.Contains(h.Slow, id) {
+		return r.leaveToRewrite(c, costly), nil
+	}
+	if h.pause(time.Now()) > 0 {
+		return r.lockObstacle(), nil
+	}
+	switch err := r.alterLive(ctx, c, scope); {
+	case err == nil:
+		h.noteUnlocked()
+		return nil, nil
+	case errors.Is(err, model.ErrNeedsRewrite):
+		return r.leaveToRewrite(c, costly), nil
+	case errors.Is(err, model.ErrTooSlow):
+		h.Slow = remember(h.Slow, id)
+		return r.leaveToRewrite(c, reasonSlow), nil
+	case errors.Is(err, model.ErrTableBusy), model.LockWait.Is(err):
+		h.noteLocked(time.Now(), errors.Is(err, model.ErrTableBusy))
+		return r.lockObstacle(), nil
+	default:
+		return obstacleOf(err)
+	}
+}
+
+// alterLive remembers a statement that the sink's timeout has ended, because the connection is then
+// closed, and only the next attempt can add the statement to the history.
+func (r *run) alterLive(ctx context.Context, c *change, scope model.Scope) error {
+	began := time.Now()
+	err := r.server.Alter(ctx, scope, &c.Alteration)
+	if err != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded) && time.Since(began) >= minInterrupted {
+		r.changer.obstacles.put(r.table.Name, c.Subject(), obstacle{kind: interrupted, id: c.ID()})
+	}
+	return err
+}
+
+// alterPlainly serves a file, and a server whose dialect is no [model.LiveAlterer].
+func (r *run) alterPlainly(ctx context.Context, c *change) error {
+	if c.Stored == nil {
+		return r.tx.Define(ctx, r.tx.AddSQL(r.table, c.Column))
+	}
+	if widener, ok := r.tx.(model.Widener); ok {
+		return widener.Widen(ctx, r.table, c.Column)
+	}
+	return model.Misfit.Mark(errors.ErrUnsupported)
+}
+
+// obstacleOf turns an error that would recur into an obstacle.
+func obstacleOf(err error) (*obstacle, error) {
+	switch {
+	case errors.Is(err, model.ErrAlterDenied):
+		return &obstacle{kind: denied, reason: model.ErrAlterDenied.Error()}, nil
+	case model.Misfit.Is(err):
+		return &obstacle{kind: rejected, reason: fmt.Sprintf("the change was rejected (%v)", err)}, nil
+	}
+	return nil, err
+}
+
+// obstacleIn returns nil if the catalog shows none.
+func obstacleIn(a *model.Assessment) *obstacle {
+	switch {
+	case a.Denied:
+		return &obstacle{kind: denied, reason: model.ErrAlterDenied.Error()}
+	case a.Dependent != "":
+		return &obstacle{kind: dependent, reason: a.Dependent + " depends on the column's type"}
+	}
+	return nil
+}
+
+// The reasons for which the sink does not start a rewrite.
+const (
+	reasonLarge  = "that would rewrite a large table and block other sessions in the meantime"
+	reasonSlow   = "an earlier attempt to rewrite the table took too long"
+	reasonFailed = "the rewrite of the table failed or was interrupted, and is not repeated"
+)
+
+// scopeFor returns how much work the sink may cause unasked, and the reason why it may not do more.
+func (h *history) scopeFor(a *model.Assessment) (scope model.Scope, reason string) {
+	switch {
+	case len(h.Slow) > 0:
+		return model.CatalogOnly, reasonSlow
+	case a.TableBytes > maxSmallTable:
+		return model.CatalogOnly, reasonLarge
+	}
+	return model.BriefRewrite, ""
+}
+
+// leaveToRewrite handles a change that only a full rewrite can make.
+func (r *run) leaveToRewrite(c *change, reason string) *obstacle {
+	switch {
+	case r.history.hasTried(c.ID()):
+		return &obstacle{kind: tooCostly, reason: reasonFailed}
+	case !r.layout.Target.RewriteTables:
+		return &obstacle{kind: tooCostly, reason: reason}
+	case r.history.pause(time.Now()) > 0:
+		return r.lockObstacle()
+	}
+	r.forRewrite = append(r.forRewrite, c)
+	return &obstacle{kind: rewriting}
+}
+
+func (r *run) lockObstacle() *obstacle {
+	now := time.Now()
+	o := &obstacle{kind: busy, reason: "another transaction, such as a backup, holds a lock on the table", retryAt: now.Add(r.history.pause(now))}
+	if !o.retryAt.After(now) {
+		o.kind = contended
+	}
+	return o
+}

@@ -1,0 +1,162 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// Progress is what an opening knows of its lane.
+type Progress struct {
+	// Next is the cursor. All batches below it are delivered. Oldest is the lowest batch that may
+	// come again. The ledger below it may be pruned.
+	Next, Oldest uint64
+	// FirstNew is the first batch that this opening has not seen in the database. A database that
+	// lacks an earlier one was restored from a backup.
+	FirstNew uint64
+	// Committed is the newest batch that this opening has committed, and failed is the newest batch
+	// at which one of its attempts has failed. Each is 0 if there is no such batch.
+	Committed, Failed uint64
+}
+
+// isCertainlyNew tells whether no commit of a batch can be under way, because this opening knows
+// the outcome of the lane's last commit, and that was the commit of an earlier batch.
+func (p Progress) isCertainlyNew(seq uint64) bool {
+	return p.Committed > 0 && p.Committed >= p.Failed && seq > p.Committed
+}
+
+// Check fails if a higher term holds the lane, or if the database lacks a batch that the opening has
+// seen in it. It locks nothing.
+func (lg *Lane) Check(ctx context.Context, tx model.Querier, known Progress) error {
+	_, err := lg.checkLane(ctx, tx, known, unlocked)
+	return err
+}
+
+// BatchStatus is what the lane's row says about one batch.
+type BatchStatus struct {
+	// InTransaction is false if Look has ended the transaction, to free the row for earlier batches.
+	InTransaction bool
+
+	seq uint64
+	row laneRow
+}
+
+// IsApplied reports whether the database has the batch. Batches are applied in order, so the newest
+// one decides.
+func (s *BatchStatus) IsApplied() bool { return s.seq <= s.row.applied }
+
+// Look reads and checks the lane's row, in a transaction. If the batch is applied, the row is locked
+// afterwards.
+func (lg *Lane) Look(ctx context.Context, tx model.Tx, known Progress, seq uint64) (status BatchStatus, err error) {
+	status = BatchStatus{InTransaction: true, seq: seq}
+	if err := checkFile(tx); err != nil {
+		return status, err
+	}
+	server, isServer := tx.(model.ServerTx)
+	if isServer && known.isCertainlyNew(seq) {
+		// There is no commit to wait for. The check is still needed, so that a deposed leader takes
+		// no locks, and so that a restored database causes no refusals and gets no tables.
+		status.row, err = lg.checkLane(ctx, tx, known, unlocked)
+		if err != nil || (!status.IsApplied() && seq >= status.row.pruned) {
+			return status, err
+		}
+	}
+	status.row, err = lg.checkLane(ctx, tx, known, locked)
+	switch {
+	case err != nil:
+		return status, err
+	case seq < status.row.pruned:
+		return status, lg.PrunedError(seq, status.row.pruned)
+	case isServer && !status.IsApplied():
+		status.InTransaction = false
+		return status, server.Rollback(ctx)
+	}
+	return status, nil
+}
+
+// Confirm commits the transaction in which Look has found a batch applied. That makes the batch
+// durable, even if the process that committed it died before the sync.
+func (lg *Lane) Confirm(ctx context.Context, tx model.Tx, known Progress, status BatchStatus) error {
+	if err := lg.advance(ctx, tx, status.row, status.seq, known); err != nil {
+		return err
+	}
+	return CommitFlushed(ctx, tx)
+}
+
+// Entry describes a batch whose rows the transaction has written.
+type Entry struct {
+	Seq  uint64
+	Rows int64
+	// Positions is the text for forebay_positions, or "".
+	Positions string
+}
+
+// Enter locks the lane's row, checks it again, and adds a batch to the ledger. The caller commits.
+func (lg *Lane) Enter(ctx context.Context, tx model.Tx, known Progress, batch Entry) error {
+	if err := checkFile(tx); err != nil {
+		return err
+	}
+	lane, err := lg.checkLane(ctx, tx, known, locked)
+	if err != nil {
+		return err
+	}
+	if batch.Seq <= lane.applied {
+		return errors.New("another attempt has concurrently committed this batch or a later one")
+	}
+	queue := &statementQueue{tx: tx}
+	if lg.layout.HasFields && lg.layout.Pattern == nil && batch.Rows > 0 {
+		if err := lg.Notes().deleteAwaited(ctx, queue); err != nil {
+			return err
+		}
+	}
+	if err := lg.insertBatch(ctx, queue, batch.Seq, batch.Rows); err != nil {
+		return err
+	}
+	if err := lg.advance(ctx, queue, lane, batch.Seq, known); err != nil {
+		return err
+	}
+	if batch.Positions == "" {
+		_, err := queue.flush(ctx)
+		return err
+	}
+	return lg.positions.flushAndWrite(ctx, queue, batch.Seq+1, batch.Positions)
+}
+
+// checkFile fails if the database is a file that was moved or replaced. The lane's row cannot show
+// that, because the transaction still reads the old file.
+func checkFile(tx model.Tx) error {
+	if file, ok := tx.(model.FileTx); ok {
+		return file.CheckFile()
+	}
+	return nil
+}
+
+func (lg *Lane) insertBatch(ctx context.Context, tx model.Querier, seq uint64, rows int64) error {
+	key := rowKey{target: lg.key, logID: lg.id.LogID, lane: lg.id.Lane, seq: seq}
+	return lg.insertRow(ctx, tx, key, lg.id.Sink, rows)
+}
+
+// advance records a batch as applied in the lane's row, and prunes the ledger. The lane's row is
+// enough to prove the progress. So the database does not look restored if somebody deletes more
+// of the ledger.
+func (lg *Lane) advance(ctx context.Context, tx model.Querier, lane laneRow, seq uint64, known Progress) error {
+	before := lane.pruned
+	lane.applied, lane.next, lane.pruned = max(lane.applied, seq), max(lane.next, known.Next), max(lane.pruned, known.Oldest)
+	if err := lg.writeLane(ctx, tx, lane); err != nil || lane.pruned == before {
+		return err
+	}
+	return tx.Exec(ctx, `DELETE FROM `+lg.own("ledger")+ofLane+` AND seq < ?`, append(lg.withLane(), int64(lane.pruned))...)
+}
+
+// PrunedError is the error for a batch below the bound to which the ledger was pruned.
+func (lg *Lane) PrunedError(seq, below uint64) error {
+	id := record.BatchID{Lane: lg.id.Lane, Seq: seq}
+	return sinks.Permanent(fmt.Errorf("batch %v was redelivered, but the ledger has been pruned below %v because no earlier batch was expected again, "+
+		"so the batch was not applied. Either %s; or stop the node and record in the log that the sink has received the batch "+
+		"(`forebay wal repair --sink-has %s=%v`)",
+		id, record.BatchID{Lane: id.Lane, Seq: below}, lg.elsewhere(), lg.id.Sink, id))
+}

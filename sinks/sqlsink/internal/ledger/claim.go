@@ -1,0 +1,302 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
+)
+
+// Claim is the work of one Open or Fence.
+type Claim struct {
+	*Lane
+	tables TableKeeper
+	// row is the lane's row as the claim has found it.
+	row laneRow
+	// fixed and owned are those of the [ClaimResult].
+	fixed string
+	owned *OwnedTables
+}
+
+// TableKeeper checks and changes the sink's one table, within the transaction of a claim.
+type TableKeeper interface {
+	// CheckRewrites fails while one of the sink's tables is being rewritten.
+	CheckRewrites(ctx context.Context, tx model.Tx) error
+	// ReadyTable fails unless the table accepts the sink's rows. stored is nil if the table is missing.
+	// To create or alter a table on a server, ReadyTable commits the transaction, and afterwards
+	// returns [planning.ErrUndefined].
+	ReadyTable(ctx context.Context, tx model.Tx, lane *Lane, stored *model.Stored) error
+}
+
+// ClaimResult is what a committed claim has found.
+type ClaimResult struct {
+	// Fixed is the table of all records, or "" if an expression names the table of each.
+	Fixed string
+	// Owned is nil unless the sink records an owner for each of its tables.
+	Owned *OwnedTables
+	// FirstMissing is the first batch that the database lacks. The ledger is pruned below PrunedBelow.
+	FirstMissing, PrunedBelow uint64
+	// IsNewLane is true if the database had no row for the lane.
+	IsNewLane bool
+}
+
+// NewClaim returns the claim of an identity. Its lane is usable once Run has succeeded.
+func NewClaim(st Store, id sinks.Identity, tables TableKeeper) *Claim {
+	if id.Next.Seq == 0 {
+		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
+	}
+	lg := &Lane{Store: st, id: id, key: st.layout.Target.Table}
+	lg.positions = &positionsTable{lane: lg}
+	return &Claim{Lane: lg, tables: tables}
+}
+
+// Result is valid once Run has succeeded.
+func (c *Claim) Result() ClaimResult {
+	return ClaimResult{
+		Fixed: c.fixed, Owned: c.owned,
+		FirstMissing: c.row.firstMissing(), PrunedBelow: c.row.pruned, IsNewLane: c.row.isNew,
+	}
+}
+
+// Run makes the sink the owner of its target and fences lower terms. It may be repeated on another
+// connection after an error.
+func (c *Claim) Run(ctx context.Context, conn model.Conn) error {
+	if err := c.clearDropped(ctx, conn); err != nil {
+		return err
+	}
+	if err := c.prepare(ctx, conn); err != nil {
+		return err
+	}
+	for defined := false; ; defined = true {
+		if err := conn.Begin(ctx); err != nil {
+			return err
+		}
+		if err := conn.Step(ctx, "claim", c.make); !errors.Is(err, planning.ErrUndefined) || defined {
+			return err
+		}
+	}
+}
+
+// unclaimed returns nil if the sink may claim a database that stores no owner.
+func (c *Claim) unclaimed() error {
+	return c.id.Unclaimed("the database has no record that this sink owns the table")
+}
+
+func (c *Claim) prepare(ctx context.Context, conn model.Conn) error {
+	if !c.layout.Traits.Server {
+		return nil
+	}
+	return conn.Step(ctx, "prepare", c.prepareServer)
+}
+
+// prepareServer makes the sink's own tables. It then ends the connections of the lane's earlier
+// leaders, because a leader that is cut off keeps its locks for hours.
+func (c *Claim) prepareServer(ctx context.Context, tx model.Tx) error {
+	server := tx.(model.ServerTx)
+	_, owned, err := c.checkOwner(ctx, tx)
+	if err == nil && !owned {
+		err = c.RefuseNamesake(ctx, tx)
+	}
+	if err != nil {
+		return err
+	}
+	if err := c.defineOwnTables(ctx, server); err != nil {
+		return err
+	}
+	lane, err := c.readLane(ctx, tx, unlocked)
+	if err != nil && !errors.Is(err, errNoRow) {
+		return err
+	}
+	if lane.term > c.id.Term {
+		return fenced(lane.term, c.id.Term)
+	}
+	if !owned && c.contested() {
+		return nil // the other connections may be the neighbour's
+	}
+	return server.Evict(ctx, "")
+}
+
+// defineOwnTables creates those of the sink's own tables that are missing, and checks the others.
+func (c *Claim) defineOwnTables(ctx context.Context, tx model.ServerTx) error {
+	if checker, ok := tx.(model.DurabilityChecker); ok {
+		var names []string
+		for _, own := range c.WithPositions(tx.OwnTables()) {
+			names = append(names, own.Name)
+		}
+		if durable, err := checker.AreDurable(ctx, names); durable || err != nil {
+			return err
+		}
+	}
+	for _, own := range tx.OwnTables() {
+		switch stored, err := tx.Describe(ctx, own.Name); {
+		case err != nil:
+			return err
+		case stored == nil:
+			if err := tx.Define(ctx, own.SQL); err != nil {
+				return fmt.Errorf("creating table %s: %w", own.Name, err)
+			}
+		case stored.Unfit != "":
+			return sinks.Permanent(fmt.Errorf("table %s cannot be used for the sink's ledger: %s", own.Name, stored.Unfit))
+		}
+	}
+	return c.positions.define(ctx, tx)
+}
+
+// lock keeps other claims out until the transaction ends. A file has only one writer anyway, and
+// gets the sink's own tables here.
+func (c *Claim) lock(ctx context.Context, tx model.Tx) error {
+	if server, ok := tx.(model.ServerTx); ok {
+		return server.Lock(ctx, "claim "+c.layout.Target.Table, false)
+	}
+	return tx.(model.FileTx).MakeOwnTables(ctx)
+}
+
+// make runs the transaction of the claim. If it returns ErrUndefined, it has created or altered
+// the table on a server, and must be called again.
+func (c *Claim) make(ctx context.Context, tx model.Tx) error {
+	if err := c.lock(ctx, tx); err != nil {
+		return err
+	}
+	is, owned, err := c.checkOwner(ctx, tx)
+	if err == nil && !owned && !c.layout.Traits.Server {
+		err = c.RefuseNamesake(ctx, tx)
+	}
+	if err != nil {
+		return err
+	}
+	if !owned && c.layout.Pattern == nil {
+		if err := c.refuseClaimedTable(ctx, tx); err != nil {
+			return err
+		}
+	}
+	if err := c.table(ctx, tx, owned); err != nil {
+		return err
+	}
+	if err := c.writeOwner(ctx, tx, is, owned); err != nil {
+		return err
+	}
+	if err := c.noteOpening(ctx, tx); err != nil {
+		return err
+	}
+	if err := c.raiseTerm(ctx, tx); err != nil {
+		return err
+	}
+	if c.owned, err = c.readOwnedTables(ctx, tx); err != nil {
+		return err
+	}
+	return CommitFlushed(ctx, tx)
+}
+
+// want is the owner that this opening stores.
+func (c *Claim) want() sinks.Claim {
+	want := sinks.Claim{Gateway: c.id.Gateway, LogID: c.id.LogID, Sink: c.id.Sink, Generation: c.id.Generation}
+	if c.layout.Traits.PerNode {
+		want.Node = c.id.Node
+	}
+	return want
+}
+
+// checkOwner refuses a target that has another owner or an unknown format, or that should have an
+// owner and has none.
+func (c *Claim) checkOwner(ctx context.Context, tx model.Querier) (is owner, owned bool, err error) {
+	is, err = c.takeKey(ctx, tx)
+	switch {
+	case errors.Is(err, errNoRow) || (c.layout.Traits.Server && model.NoTable.Is(err)):
+		return is, false, c.unclaimed()
+	case err != nil:
+		return is, false, err
+	case is.format != format:
+		return is, true, sinks.Permanent(fmt.Errorf("unsupported ledger format %d: use the version of Forebay that wrote the ledger", is.format))
+	}
+	stored := is.Claim
+	if c.id.Was != "" && stored.Sink == c.id.Was {
+		stored.Sink = c.id.Sink
+	}
+	of := stored.Differs(c.want(), "set shared = true if all nodes run on this host and deliver to this same file")
+	if of == "" {
+		return is, true, nil
+	}
+	if stored.Gateway == c.id.Gateway && stored.Sink == c.id.Sink && stored.LogID != c.id.LogID {
+		// Deleting the owner would lose or repeat records. The text advises an adoption.
+		return is, true, sinks.Permanent(fmt.Errorf("%w: the table is owned by %s. A second gateway needs its own node.gateway and its own %s",
+			sinks.ErrForeign, of, c.layout.Traits.Elsewhere))
+	}
+	return is, true, sinks.Permanent(fmt.Errorf("%w: the table is owned by %s. Either %s; or, if you want to keep the existing rows and add to them, "+
+		"and you are certain that nothing else delivers to the table, run this in the database: %s",
+		sinks.ErrForeign, of, c.elsewhere(), c.releaseSQL(c.key)))
+}
+
+func (c *Claim) writeOwner(ctx context.Context, tx model.Querier, is owner, owned bool) error {
+	want := c.want()
+	var node any
+	if want.Node != "" {
+		node = want.Node
+	}
+	if !owned {
+		return tx.Exec(ctx, `INSERT INTO `+c.own("sinks")+` (target, format, gateway, log_id, sink, node, generation) VALUES (?, ?, ?, ?, ?, ?, ?)`,
+			c.key, int64(format), want.Gateway, want.LogID, want.Sink, node, int64(want.Generation))
+	}
+	set := ` SET sink = ?, node = ?, generation = ?`
+	if c.layout.Traits.Server && is.Sink != want.Sink {
+		set += `, renamed = 1`
+	}
+	return tx.Exec(ctx, `UPDATE `+c.own("sinks")+set+` WHERE target = ?`, want.Sink, node, int64(max(is.Generation, want.Generation)), c.key)
+}
+
+// raiseTerm checks the lane's row and stores the term. After the commit, a lower term applies
+// nothing.
+func (c *Claim) raiseTerm(ctx context.Context, tx model.Querier) (err error) {
+	id := &c.id
+	c.row, err = c.readLane(ctx, tx, locked)
+	if errors.Is(err, errNoRow) {
+		if err := id.CheckHas(0); err != nil {
+			return err
+		}
+		c.row = laneRow{isNew: true}
+		return c.addLane(ctx, tx)
+	}
+	if err != nil {
+		return err
+	}
+	row, before := c.row, c.row.firstMissing()
+	if row.term > id.Term {
+		return fenced(row.term, id.Term)
+	}
+	if id.Forget {
+		if row, err = c.forget(ctx, tx, row); err != nil {
+			return err
+		}
+		c.row = row
+	}
+	if err := id.CheckNext(max(row.next, row.pruned), c.elsewhere()); err != nil {
+		return err
+	}
+	if err := id.CheckHeld(row.applied, c.elsewhere()); err != nil {
+		return err
+	}
+	if err := id.CheckHas(row.firstMissing()); err != nil {
+		return err
+	}
+	row.term, row.next = id.Term, id.Next.Seq
+	if err := c.writeLane(ctx, tx, row); err != nil {
+		return err
+	}
+	if row.firstMissing() > row.next || (before == row.next && id.Positions == "") {
+		return nil // the mark stays, and so does its text
+	}
+	return c.positions.write(ctx, tx, row.next, id.Positions)
+}
+
+// addLane writes the lane's first row. Its positions replace any that an earlier row has left.
+func (c *Claim) addLane(ctx context.Context, tx model.Querier) error {
+	err := tx.Exec(ctx, `INSERT INTO `+c.own("lanes")+` (term, next, target, log_id, lane, pruned_below) VALUES (?, ?, ?, ?, ?, 0)`,
+		c.withLane(c.id.Term, c.id.Next.Seq)...)
+	if err != nil {
+		return err
+	}
+	return c.positions.write(ctx, tx, c.id.Next.Seq, c.id.Positions)
+}

@@ -1,0 +1,72 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// clearDropped frees the name of a dropped table for a new sink. It commits on its own, so that an
+// operator can then make the table by hand.
+func (c *Claim) clearDropped(ctx context.Context, conn model.Conn) error {
+	if !c.id.New || c.layout.Pattern != nil {
+		return nil
+	}
+	if err := conn.Begin(ctx); err != nil {
+		return err
+	}
+	return conn.Step(ctx, "clear", func(ctx context.Context, tx model.Tx) error {
+		switch err := c.deleteMarksOfDropped(ctx, tx); {
+		case model.NoTable.Is(err): // no sink has used the database yet
+			return tx.Exec(ctx, `ROLLBACK`)
+		case err != nil:
+			return err
+		}
+		return tx.Commit(ctx)
+	})
+}
+
+// deleteMarksOfDropped deletes the owner and the rows of all lanes, if the table is gone. Only the
+// first lane finds any, because a lane stores its row after the new table exists or is awaited.
+func (c *Claim) deleteMarksOfDropped(ctx context.Context, tx model.Tx) error {
+	name := c.layout.Target.Table
+	if lanes, err := tx.Query(ctx, `SELECT 1 FROM `+c.own("lanes")+` WHERE target = ?`, name); len(lanes) == 0 {
+		return err
+	}
+	if err := c.lock(ctx, tx); err != nil {
+		return err
+	}
+	is, err := c.readOwner(ctx, tx, "generation")
+	switch {
+	case errors.Is(err, errNoRow):
+	case err != nil || is.format != format || is.Gateway != c.id.Gateway:
+		return err // checkOwner refuses such an owner
+	}
+	switch stored, gone, err := c.FindFixed(ctx, tx); {
+	case err != nil || stored != nil:
+		return err
+	case !gone && is.Sink == c.id.Sink:
+		return c.deleteOwnMarks(ctx, tx)
+	case !gone && is.Sink != "":
+		return nil // another sink awaits the table
+	}
+	for _, table := range []string{"sinks", "lanes", "ledger"} {
+		if err := tx.Exec(ctx, `DELETE FROM `+c.own(table)+` WHERE target = ?`, name); err != nil {
+			return err
+		}
+	}
+	c.layout.Logger.Info("the table of an earlier sink was dropped; this sink is starting a new table", "table", name)
+	return nil
+}
+
+// deleteOwnMarks deletes what an earlier sink of this name has left in this lane, without ever
+// making the table. The rows of other lanes may already be the new sink's.
+func (c *Claim) deleteOwnMarks(ctx context.Context, tx model.Querier) error {
+	for _, table := range []string{"lanes", "ledger"} {
+		if err := tx.Exec(ctx, `DELETE FROM `+c.own(table)+ofLane+` AND term <= ?`, append(c.withLane(), int64(c.id.Term))...); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,18 @@
+package ledger
+
+import (
+	"context"
+
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// forget takes the batches from the cursor on out of the ledger, and returns the lowered row. It
+// refuses batches that this log cannot have delivered.
+func (c *Claim) forget(ctx context.Context, tx model.Querier, row laneRow) (laneRow, error) {
+	if err := c.id.CheckHeld(row.firstMissing()-1, c.elsewhere()); err != nil {
+		return row, err
+	}
+	next := c.id.Next.Seq
+	row.next, row.pruned, row.applied = min(row.next, next), min(row.pruned, next), min(row.applied, next-1)
+	return row, tx.Exec(ctx, `DELETE FROM `+c.own("ledger")+ofLane+` AND seq >= ?`, append(c.withLane(), int64(next))...)
+}

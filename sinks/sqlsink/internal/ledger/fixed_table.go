@@ -1,0 +1,38 @@
+package ledger
+
+import (
+	"context"
+	"fmt"
+
+	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// FindFixed describes the sink's one table. If that is missing, gone tells whether it is not
+// awaited either.
+func (st Store) FindFixed(ctx context.Context, tx model.Tx) (stored *model.Stored, gone bool, err error) {
+	if stored, err = tx.Describe(ctx, st.layout.Target.Table); stored != nil || err != nil {
+		return stored, false, err
+	}
+	if awaited, err := st.Notes().IsAwaited(ctx, tx); awaited || err != nil {
+		return nil, false, err
+	}
+	stored, err = tx.Describe(ctx, st.layout.Target.Table) // another lane may just have made and filled it
+	return stored, stored == nil && err == nil, err
+}
+
+// Describe returns nil for a table that a batch may make.
+func (st Store) Describe(ctx context.Context, tx model.Tx, name string, fixed bool) (*model.Stored, error) {
+	if !fixed {
+		return tx.Describe(ctx, name)
+	}
+	stored, gone, err := st.FindFixed(ctx, tx)
+	if gone {
+		return nil, errRemoved(name)
+	}
+	return stored, err
+}
+
+func errRemoved(table string) error {
+	return sinks.Reopen(fmt.Errorf("the table was dropped while the sink was open: no such table: %s", table))
+}

@@ -1,0 +1,97 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+
+	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// ReadMarks reads the marks of the owner's log, outside a transaction. applied is the SQL for the newest
+// applied batch. The error is [sinks.ErrAbsent] if the owner or the table is missing.
+func (st Store) ReadMarks(ctx context.Context, tx model.Querier, applied string) ([]sinks.Mark, error) {
+	owner, err := st.Owner(ctx, tx, "0")
+	if err != nil {
+		return nil, err
+	}
+	key, err := st.findKey(ctx, tx, &sinks.Identity{})
+	if err != nil {
+		return nil, err
+	}
+	// One statement reads both tables, because a batch may commit between two.
+	read := func(positions string) ([][]string, error) {
+		return tx.Query(ctx, `SELECT lane, term, next, `+applied+`, `+positions+` FROM `+st.own("lanes")+
+			` WHERE target = ? AND log_id = ? ORDER BY lane`, key, owner.LogID)
+	}
+	from := ` FROM ` + st.own("positions") +
+		` p WHERE p.target = forebay_lanes.target AND p.log_id = forebay_lanes.log_id AND p.lane = forebay_lanes.lane`
+	rows, err := read(`coalesce((SELECT p.next` + from + `), 0), (SELECT p.positions` + from + `)`)
+	if unread := err; unread != nil && !model.IsTransient(ctx, unread) {
+		if rows, err = read(`0, ''`); err == nil && !model.NoTable.Is(unread) {
+			st.layout.Logger.Warn("failed to read the stored positions from forebay_positions", "table", st.layout.Target.Table, "reason", unread)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	marks := make([]sinks.Mark, len(rows))
+	for i, texts := range rows {
+		var row laneRow
+		var lane, storedWith uint64
+		if err := numbers(texts, &lane, &row.term, &row.next, &row.applied, &storedWith); err != nil {
+			return nil, err
+		}
+		marks[i] = sinks.Mark{Lane: uint32(lane), Term: row.term, Next: row.firstMissing()}
+		if storedWith == marks[i].Next {
+			marks[i].Positions = texts[5]
+		}
+	}
+	return marks, nil
+}
+
+// Fence stores the identity's term in the lane's row, and returns the marks of all lanes.
+func (c *Claim) Fence(ctx context.Context, conn model.Conn) ([]sinks.Mark, error) {
+	if err := c.prepare(ctx, conn); err != nil {
+		return nil, err
+	}
+	if err := conn.Begin(ctx); err != nil {
+		return nil, err
+	}
+	var marks []sinks.Mark
+	err := conn.Step(ctx, "fence", func(ctx context.Context, tx model.Tx) (err error) {
+		if err = c.fence(ctx, tx); err == nil {
+			marks, err = c.ReadMarks(ctx, tx, c.layout.Traits.Applied)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err // the step may still be running, so marks must not be read
+	}
+	return marks, nil
+}
+
+// fence runs the transaction that raises the lane's term and leaves its mark alone.
+func (c *Claim) fence(ctx context.Context, tx model.Tx) error {
+	if err := c.lock(ctx, tx); err != nil {
+		return err
+	}
+	if _, _, err := c.checkOwner(ctx, tx); err != nil {
+		return err
+	}
+	row, err := c.readLane(ctx, tx, locked)
+	switch {
+	case errors.Is(err, errNoRow):
+		err = c.addLane(ctx, tx)
+	case err != nil:
+	case row.term > c.id.Term:
+		err = fenced(row.term, c.id.Term)
+	default:
+		row.term = c.id.Term
+		err = c.writeLane(ctx, tx, row)
+	}
+	if err != nil {
+		return err
+	}
+	return CommitFlushed(ctx, tx)
+}

@@ -1,0 +1,183 @@
+package ledger
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"forebay/internal/record"
+	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// tableOwners finds out which gateway owns a table. It only reads.
+type tableOwners struct {
+	Store
+	tx      model.Tx
+	gateway string
+	shares  []share
+}
+
+func (st Store) readTableOwners(ctx context.Context, tx model.Tx, gateway string) (*tableOwners, error) {
+	shares, err := st.readAllShares(ctx, tx)
+	return &tableOwners{Store: st, tx: tx, gateway: gateway, shares: shares}, err
+}
+
+// tableOwner is the sink that owns a table.
+type tableOwner struct {
+	share
+	// note is zero for a sink with a single table, which never releases that table.
+	note tableNote
+}
+
+// ownerOfTable returns nil if the table is free. topic is that of the table's records, or "".
+func (o *tableOwners) ownerOfTable(ctx context.Context, table, topic string) (*tableOwner, error) {
+	if fixed := o.foreignFixedOwner(table); fixed != nil {
+		return fixed, nil
+	}
+	notes, err := o.Notes().readTableNotes(ctx, o.tx, table)
+	if err != nil {
+		return nil, err
+	}
+	for _, note := range notes {
+		if i := slices.IndexFunc(o.shares, note.belongsTo); i >= 0 {
+			return &tableOwner{o.shares[i], note}, nil
+		}
+	}
+	return o.earlierOwner(ctx, table, topic)
+}
+
+// foreignFixedOwner returns the sink of another gateway that has the table as its only one, or nil.
+func (o *tableOwners) foreignFixedOwner(table string) *tableOwner {
+	for _, s := range o.shares {
+		if s.gateway != o.gateway && model.SameName(s.key, table) {
+			return &tableOwner{share: s}
+		}
+	}
+	return nil
+}
+
+// earlierOwner returns the sink of another gateway that has probably filled a table before it
+// claimed its tables, or nil.
+func (o *tableOwners) earlierOwner(ctx context.Context, table, topic string) (*tableOwner, error) {
+	for _, s := range o.shares {
+		if topic == "" || s.gateway == o.gateway || !o.hasPatternOf(s) {
+			continue
+		}
+		notes, err := o.Notes().earlierTopics(ctx, o.tx, s, topic)
+		if err != nil {
+			return nil, err
+		}
+		if len(notes) == 0 {
+			continue
+		}
+		if stored, err := o.tx.Describe(ctx, table); stored == nil {
+			return nil, err
+		}
+		return &tableOwner{s, tableNote{Table: table, Topic: model.LowerASCII(topic)}}, nil
+	}
+	return nil, nil //nolint:nilnil // the table is free
+}
+
+func (o *tableOwners) isForeign(owner *tableOwner) bool {
+	return owner != nil && owner.gateway != o.gateway
+}
+
+// handOver returns the ends at which this gateway must continue in another gateway's table. It
+// fails unless that gateway has released the topic.
+func (o *tableOwners) handOver(ctx context.Context, owner *tableOwner, table, topic string) (sinks.TopicEnds, error) {
+	if !model.SameName(owner.note.Topic, topic) {
+		return nil, o.errOwned(owner, table, "Change the topics or the table setting in one of the two gateways")
+	}
+	ends, err := o.Notes().readRelease(ctx, o.tx, owner.share, topic)
+	if err != nil {
+		return nil, err
+	}
+	if ends == nil {
+		return nil, o.errOwned(owner, table, fmt.Sprintf("To move topic %q to this gateway, remove it from the receiver of gateway %q, which then releases the table. "+
+			"To leave the topic there, remove it from this gateway, and exclude the records that are already in the log with mapping.when", topic, owner.gateway))
+	}
+	ends.Merge(owner.note.Pending)
+	return ends, nil
+}
+
+// errOwned is temporary, so that the sink resumes by itself when the table is released.
+func (o *tableOwners) errOwned(owner *tableOwner, table, advice string) error {
+	return fmt.Errorf("table %q is owned by sink %q of gateway %q. %s. %s", table, owner.sink, owner.gateway, advice, o.adviceToForce(owner))
+}
+
+// adviceToForce gives the statement that frees a table without a release.
+func (o *tableOwners) adviceToForce(owner *tableOwner) string {
+	statement := o.releaseSQL(owner.key)
+	if owner.note.Topic != "" {
+		statement = o.Notes().freeTableSQL(owner.note)
+	}
+	return "If no other gateway delivers to the table any more, and you want to add to its rows without a check for missing or duplicate records, " +
+		"run this in the database: " + statement
+}
+
+// refuseClaimedTable stops a new sink with a single table that a pattern of another gateway fills.
+func (c *Claim) refuseClaimedTable(ctx context.Context, tx model.Tx) error {
+	owners, err := c.readTableOwners(ctx, tx, c.id.Gateway)
+	if err != nil {
+		return err
+	}
+	owner, err := owners.ownerOfTable(ctx, c.layout.Target.Table, "")
+	if !owners.isPatternOfOther(owner) {
+		return err
+	}
+	return errForeign("%v", owners.errOwned(owner, c.layout.Target.Table, "Choose another table"))
+}
+
+// isPatternOfOther leaves out a sink with a single table, whose key decides what it owns.
+func (o *tableOwners) isPatternOfOther(owner *tableOwner) bool {
+	return o.isForeign(owner) && owner.note.Topic != ""
+}
+
+// RefuseForeignTables stops a rewind whose records belong in a table of another gateway. tables has
+// the log's topics of each table.
+func (st Store) RefuseForeignTables(ctx context.Context, tx model.Tx, tables map[string][]string) error {
+	if st.layout.Pattern == nil || st.configuredGateway() == "" {
+		return nil
+	}
+	owners, err := st.readTableOwners(ctx, tx, st.configuredGateway())
+	if err != nil {
+		return err
+	}
+	for _, table := range slices.Sorted(maps.Keys(tables)) {
+		for _, logged := range tables[table] {
+			_, topic := record.SplitTopic(logged)
+			switch owner, err := owners.ownerOfTable(ctx, table, topic); {
+			case err != nil:
+				return err
+			case owners.isForeign(owner):
+				return fmt.Errorf("the records to redeliver include topic %q, whose table %q is owned by sink %q of gateway %q: "+
+					"exclude the topic with mapping.when, or choose a later starting point", topic, table, owner.sink, owner.gateway)
+			}
+		}
+	}
+	return nil
+}
+
+// CheckHandover fails if another gateway owns a table and has not released it to a gateway. It returns
+// the name of an owner that has released the table. topicOf names the topic of a table's records, or
+// returns "". CheckHandover ignores a ledger that it cannot read, because other checks report that.
+func (st Store) CheckHandover(
+	ctx context.Context, tx model.Tx, gateway, table string, topicOf func(table string) string,
+) (owner string, isReleased bool, _ error) {
+	owners, err := st.readTableOwners(ctx, tx, gateway)
+	if err != nil || gateway == "" {
+		return "", false, nil //nolint:nilerr // see above
+	}
+	topic := topicOf(table)
+	found, err := owners.ownerOfTable(ctx, table, topic)
+	conflicts := owners.isForeign(found) && (st.layout.Pattern != nil || owners.isPatternOfOther(found))
+	if err != nil || !conflicts {
+		return "", false, nil //nolint:nilerr // see above
+	}
+	if _, err := owners.handOver(ctx, found, table, topic); err != nil {
+		return "", false, err
+	}
+	return found.gateway, true, nil
+}

@@ -1,0 +1,253 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// OwnedTables is what one opening knows about its gateway's tables. It saves a query for each table
+// in each batch. It cannot be out of date, because a table changes its owner only after this lane
+// has released it.
+type OwnedTables struct {
+	lane *Lane
+	// changing has an element while a claim or a release is under way.
+	changing chan struct{}
+
+	mu sync.Mutex
+	// topics has the [tableNote.Topic] of each table that the lane may write, by its name in lower case.
+	topics map[string]string
+	// released has the topics that the lane has released in the database.
+	released map[string]bool
+	// checked is when the lane last looked for topics to release.
+	checked time.Time
+}
+
+// Lacks tells whether a table must be claimed before it is used. o may be nil.
+func (o *OwnedTables) Lacks(table string) bool {
+	if o == nil {
+		return false
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	_, owned := o.topics[model.LowerASCII(table)]
+	return !owned
+}
+
+func (o *OwnedTables) add(notes []tableNote) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, note := range notes {
+		o.topics[model.LowerASCII(note.Table)] = note.Topic
+		delete(o.released, note.Topic)
+	}
+}
+
+// change runs op while no other claim or release of this opening is under way.
+func (o *OwnedTables) change(ctx context.Context, op func() error) error {
+	select {
+	case o.changing <- struct{}{}:
+		defer func() { <-o.changing }()
+		return op()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// claimsTables tells whether the sink records an owner for each of its tables.
+func (c *Claim) claimsTables() bool {
+	return c.layout.Pattern != nil && c.fixed == "" && c.layout.Target.TopicPattern() != ""
+}
+
+// noteOpening records that the lane claims its tables in this term. If it has not always done so,
+// it also records the topics whose tables it may have filled. It must come before raiseTerm.
+func (c *Claim) noteOpening(ctx context.Context, tx model.Querier) error {
+	if !c.claimsTables() || c.id.Topics == nil {
+		return nil
+	}
+	opened, err := c.Notes().readOpenings(ctx, tx, c.ownShare())
+	if err != nil {
+		return err
+	}
+	noted, wasNoted := opened.terms[uint64(c.id.Lane)]
+	switch lane, err := c.readLane(ctx, tx, unlocked); {
+	case errors.Is(err, errNoRow):
+	case err != nil:
+		return err
+	case !wasNoted || noted != lane.term:
+		if err := c.noteEarlierTopics(ctx, tx); err != nil {
+			return err
+		}
+	}
+	return c.Notes().putOpening(ctx, tx, c.id.Topics.Lanes)
+}
+
+func (c *Claim) noteEarlierTopics(ctx context.Context, tx model.Querier) error {
+	// An older version cannot open a pattern that two gateways share, so the unnoted opening was
+	// that of an adoption.
+	if _, theirs, err := c.readShares(ctx, tx, c.id.Gateway); len(theirs) > 0 || err != nil {
+		return err
+	}
+	notes, err := c.Notes().earlierTopics(ctx, tx, c.ownShare(), "")
+	if err != nil {
+		return err
+	}
+	current, former := c.id.Topics.List()
+	for _, topic := range slices.Concat(current, former) {
+		if slices.ContainsFunc(notes, func(n storedNote[topicNote]) bool { return n.content.Topic == topic }) {
+			continue
+		}
+		if err := c.Notes().putEarlierTopic(ctx, tx, topic); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readOwnedTables returns nil for a sink that claims no tables. The transaction has locked the
+// lane's row, so no earlier leader can still release a topic.
+func (c *Claim) readOwnedTables(ctx context.Context, tx model.Tx) (*OwnedTables, error) {
+	if !c.claimsTables() {
+		return nil, nil //nolint:nilnil // see ClaimResult.Owned
+	}
+	owned := &OwnedTables{lane: c.Lane, changing: make(chan struct{}, 1), topics: map[string]string{}, released: map[string]bool{}}
+	releases, err := c.Notes().releases(ctx, tx, c.ownShare(), "")
+	if err != nil {
+		return nil, err
+	}
+	unusable := map[string]bool{}
+	for _, n := range releases {
+		ofThisLog := c.id.Topics != nil && n.content.Lanes == c.id.Topics.Lanes
+		switch ofThisLane := n.lane == uint64(c.id.Lane); {
+		case ofThisLane && ofThisLog:
+			owned.released[n.content.Topic], unusable[n.content.Topic] = true, true
+		case !ofThisLog:
+			unusable[n.content.Topic] = true
+		}
+	}
+	owners, err := c.readTableOwners(ctx, tx, c.id.Gateway)
+	if err != nil {
+		return nil, err
+	}
+	notes, err := c.Notes().readTableNotes(ctx, tx, "")
+	owned.add(slices.DeleteFunc(notes, func(n tableNote) bool {
+		isOwn := n.gateway == c.id.Gateway && n.Key == c.key
+		return !isOwn || unusable[n.Topic] || len(n.Pending) > 0 || owners.foreignFixedOwner(n.Table) != nil
+	}))
+	return owned, err
+}
+
+// lockOwners keeps all other claims of a pattern's tables out, until the transaction ends.
+func lockOwners(ctx context.Context, tx model.Tx) error {
+	if server, ok := tx.(model.ServerTx); ok {
+		return server.Lock(ctx, "owners of tables", false)
+	}
+	return nil // a file has only one writer
+}
+
+// OwnerCommit changes the owners of tables in an open transaction, and commits that transaction.
+type OwnerCommit func(ctx context.Context, tx model.Tx, known Progress) error
+
+// Claim makes the gateway the owner of some tables, either all of them or none. topics has the topic
+// of each table. transact must begin a transaction and pass it to commit.
+func (o *OwnedTables) Claim(ctx context.Context, topics map[string]string, transact func(commit OwnerCommit) error) error {
+	return o.change(ctx, func() error {
+		var notes []tableNote
+		err := transact(func(ctx context.Context, tx model.Tx, known Progress) (err error) {
+			notes, err = o.lane.commitClaims(ctx, tx, known, topics)
+			return err
+		})
+		if err == nil {
+			o.add(notes)
+		}
+		return err
+	})
+}
+
+func (lg *Lane) commitClaims(ctx context.Context, tx model.Tx, known Progress, topics map[string]string) (notes []tableNote, err error) {
+	if _, err := lg.checkLane(ctx, tx, known, locked); err != nil {
+		return nil, err
+	}
+	if err := lockOwners(ctx, tx); err != nil {
+		return nil, err
+	}
+	tables := slices.Sorted(maps.Keys(topics))
+	if server, ok := tx.(model.ServerTx); ok {
+		for _, table := range tables { // a sink with only this table takes the same lock
+			if err := server.Lock(ctx, "claim "+table, false); err != nil {
+				return nil, err
+			}
+		}
+	}
+	owners, err := lg.readTableOwners(ctx, tx, lg.id.Gateway)
+	if err != nil {
+		return nil, err
+	}
+	var reopen error // continuing lets the log adopt all topics in one attempt
+	for _, table := range tables {
+		note, err := lg.claimTable(ctx, owners, table, topics[table])
+		switch {
+		case asksToReopen(err):
+			reopen = err
+		case err != nil:
+			return nil, err
+		}
+		notes = append(notes, note)
+	}
+	if reopen != nil {
+		return nil, reopen
+	}
+	return notes, CommitFlushed(ctx, tx)
+}
+
+// claimTable writes the table's note, and withdraws the lane's release of the topic.
+func (lg *Lane) claimTable(ctx context.Context, owners *tableOwners, table, topic string) (tableNote, error) {
+	note, tx := tableNote{Table: table, Topic: model.LowerASCII(topic), Key: lg.key}, owners.tx
+	owner, err := owners.ownerOfTable(ctx, table, topic)
+	switch {
+	case owners.isForeign(owner):
+		if note.Pending, err = owners.handOver(ctx, owner, table, topic); err == nil {
+			// A rewind must know that this log cannot restore all rows of the sink's tables.
+			err = lg.Notes().putFound(ctx, tx, foundUnrestorableRows)
+		}
+	case owner != nil:
+		// Other lanes rely on the topic that the note names, even if two topics share the table.
+		note.Topic, note.Pending = owner.note.Topic, owner.note.Pending
+	}
+	if err != nil {
+		return note, err
+	}
+	if len(note.Pending) > 0 {
+		handover := sinks.Handover{Topic: note.Topic, Ends: note.Pending, Begins: owners.isForeign(owner)}
+		if note.Pending, err = lg.continueTopic(ctx, handover); err != nil && !asksToReopen(err) {
+			err = fmt.Errorf("cannot take over table %q from another gateway: %w. %s", table, err, owners.adviceToForce(owner))
+		}
+		if err != nil {
+			return note, err
+		}
+	}
+	if err := lg.Notes().deleteRelease(ctx, tx, note.Topic); err != nil {
+		return note, err
+	}
+	return note, lg.Notes().putTable(ctx, tx, note)
+}
+
+func (lg *Lane) continueTopic(ctx context.Context, h sinks.Handover) (left sinks.TopicEnds, err error) {
+	if lg.id.Topics == nil {
+		return nil, errors.New("only a running gateway can continue where the other gateway stopped")
+	}
+	return lg.id.Topics.Continue(ctx, h)
+}
+
+// asksToReopen tells whether err was marked by [sinks.Reopen].
+func asksToReopen(err error) bool {
+	var marked interface{ Reopens() bool }
+	return errors.As(err, &marked) && marked.Reopens()
+}

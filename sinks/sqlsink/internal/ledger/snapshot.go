@@ -1,0 +1,60 @@
+package ledger
+
+import (
+	"context"
+	"time"
+
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// Snapshot is the state of all lanes of one log in one schema. It never changes. If the queries
+// have failed, it has no lanes.
+type Snapshot struct {
+	// Began is the time before the first query.
+	Began  time.Time
+	lanes  map[laneKey]snapshotLane
+	exists func(table string) bool
+}
+
+type laneKey struct {
+	target string
+	lane   uint64
+}
+
+type snapshotLane struct {
+	laneRow
+	awaited bool
+}
+
+// Confirms tells whether the snapshot shows everything that Watch would check. If it does not, the
+// reason may just be that the sink has committed since the snapshot began.
+func (p *Snapshot) Confirms(lg *Lane, fixed string, known Progress) bool {
+	lane, found := p.lanes[laneKey{lg.key, uint64(lg.id.Lane)}]
+	isCurrent := found && lane.term == lg.id.Term && lane.firstMissing() >= known.FirstNew
+	return isCurrent && (fixed == "" || lane.awaited || p.exists(fixed))
+}
+
+// TableChecker is the part of a connection that finds out which tables exist.
+type TableChecker interface {
+	ListTables(ctx context.Context) (exists func(table string) bool, err error)
+}
+
+// ReadSnapshot needs two queries, however many sinks there are.
+func (lg *Lane) ReadSnapshot(ctx context.Context, tx model.Querier, tables TableChecker) (*Snapshot, error) {
+	p := &Snapshot{Began: time.Now(), lanes: map[laneKey]snapshotLane{}}
+	awaited := lg.Notes().countAwaitedSQL()
+	rows, err := tx.Query(ctx, `SELECT lane, term, next, `+lg.layout.Traits.Applied+`, `+awaited+`, target FROM `+lg.own("lanes")+` WHERE log_id = ?`, lg.id.LogID)
+	if err != nil {
+		return nil, err
+	}
+	for _, texts := range rows {
+		var row laneRow
+		var lane, notes uint64
+		if err := numbers(texts, &lane, &row.term, &row.next, &row.applied, &notes); err != nil {
+			return nil, err
+		}
+		p.lanes[laneKey{texts[5], lane}] = snapshotLane{row, notes > 0}
+	}
+	p.exists, err = tables.ListTables(ctx)
+	return p, err
+}

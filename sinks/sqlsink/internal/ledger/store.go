@@ -1,0 +1,171 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// Owner reads the owner of the sink's target. generation is the SQL for that column. The error is
+// [sinks.ErrAbsent] if the database stores no owner, or if the sink's one table is gone.
+func (st Store) Owner(ctx context.Context, tx model.Querier, generation string) (sinks.Claim, error) {
+	o, err := st.readOwner(ctx, tx, generation)
+	if errors.Is(err, errNoRow) || model.NoTable.Is(err) {
+		err = fmt.Errorf("%w: the database has no owner recorded for the table", sinks.ErrAbsent)
+	}
+	if err != nil || st.layout.Pattern != nil {
+		return o.Claim, err
+	}
+	if awaited, err := st.Notes().IsAwaited(ctx, tx); awaited || model.IsTransient(ctx, err) {
+		return o.Claim, err
+	}
+	// Any other error passes, because the user may lack the right to read the table.
+	switch _, err := tx.Query(ctx, `SELECT 1 FROM `+st.layout.Dialect.Qualify(st.layout.Target.Table)+` LIMIT 0`); {
+	case model.NoTable.Is(err):
+		return sinks.Claim{}, fmt.Errorf("%w: the table no longer exists", sinks.ErrAbsent)
+	case model.IsTransient(ctx, err):
+		return sinks.Claim{}, err
+	}
+	return o.Claim, nil
+}
+
+// OwnerNames lists the sinks of this gateway that own the sink's table or share its pattern.
+func (st Store) OwnerNames(ctx context.Context, tx model.Querier) (names []string, err error) {
+	shares, _, err := st.readShares(ctx, tx, st.configuredGateway())
+	if model.NoTable.Is(err) {
+		return nil, nil
+	}
+	for _, share := range shares {
+		names = append(names, share.sink)
+	}
+	return names, err
+}
+
+// CheckOwned returns [sinks.ErrAbsent] if the database stores no owner for the sink's target. Unlike
+// Owner, it succeeds if the table was dropped, and so distinguishes that from a missing database.
+func (st Store) CheckOwned(ctx context.Context, tx model.Querier) error {
+	_, err := st.readOwner(ctx, tx, "0")
+	if errors.Is(err, errNoRow) || model.NoTable.Is(err) {
+		return sinks.ErrAbsent
+	}
+	return err
+}
+
+// LanesTable returns the identifier of forebay_lanes, which all sinks of one schema share.
+func (st Store) LanesTable() string { return st.own("lanes") }
+
+// ownForOperator is [Store.own] for a statement that an operator runs.
+func (st Store) ownForOperator(name string) string {
+	if st.layout.Traits.Server {
+		return st.own(name)
+	}
+	return "forebay_" + name
+}
+
+// releaseSQL returns the statement with which an operator removes the owner of a key.
+func (st Store) releaseSQL(key string) string {
+	return fmt.Sprintf("DELETE FROM %s WHERE target = '%s'", st.ownForOperator("sinks"), strings.ReplaceAll(key, "'", "''"))
+}
+
+// format is the version of the sink's own tables.
+const format = 1
+
+// errNoRow means that a query of the sink's own tables found nothing.
+var errNoRow = errors.New("no matching row")
+
+// Store reads the sink's own tables. It needs no opening.
+type Store struct{ layout *model.Layout }
+
+// NewStore returns the store of a sink.
+func NewStore(l *model.Layout) Store { return Store{l} }
+
+// own returns the identifier of the table forebay_<name>.
+func (st Store) own(name string) string { return st.layout.Dialect.Qualify("forebay_" + name) }
+
+// numbers parses the values of a row.
+func numbers(texts []string, into ...*uint64) error {
+	for i, to := range into {
+		n, err := strconv.ParseInt(texts[i], 10, 64)
+		if err != nil {
+			return fmt.Errorf("one of the sink's forebay_ tables contains %q where a number is expected: restore that table from a backup", texts[i])
+		}
+		*to = uint64(n)
+	}
+	return nil
+}
+
+// owner is a row of forebay_sinks.
+type owner struct {
+	format uint64
+	sinks.Claim
+}
+
+// readOwner reads the owner of the target. generation is the SQL for that column.
+func (st Store) readOwner(ctx context.Context, tx model.Querier, generation string) (owner, error) {
+	key, err := st.findKey(ctx, tx, &sinks.Identity{})
+	if err != nil {
+		return owner{}, err
+	}
+	return st.ownerOf(ctx, tx, key, generation)
+}
+
+func (st Store) ownerOf(ctx context.Context, tx model.Querier, key, generation string) (o owner, err error) {
+	renamed := "1" // a file does not store it
+	if st.layout.Traits.Server {
+		renamed = "renamed"
+	}
+	rows, err := tx.Query(ctx, `SELECT format, `+generation+`, gateway, log_id, sink, node, `+renamed+` FROM `+st.own("sinks")+` WHERE target = ?`, key)
+	if err != nil {
+		return o, err
+	}
+	if len(rows) == 0 {
+		return o, errNoRow
+	}
+	row := rows[0]
+	o.Gateway, o.LogID, o.Sink, o.Node, o.NeverRenamed = row[2], row[3], row[4], row[5], row[6] == "0"
+	err = numbers(row, &o.format, &o.Generation)
+	return o, err
+}
+
+func (st Store) elsewhere() string { return sinks.Elsewhere(st.layout.Traits.Elsewhere) }
+
+// CommitFlushed commits, and makes earlier commits durable too.
+func CommitFlushed(ctx context.Context, tx model.Tx) error {
+	if err := tx.Commit(ctx); err != nil {
+		return err
+	}
+	if file, ok := tx.(model.FileTx); ok {
+		return file.Flush(ctx)
+	}
+	return nil
+}
+
+// QueryNumber runs a query for one number.
+func QueryNumber(ctx context.Context, tx model.Querier, query string, args ...any) (int64, error) {
+	rows, err := tx.Query(ctx, query, args...)
+	if err != nil {
+		return 0, err
+	}
+	var n uint64
+	err = numbers(rows[0], &n)
+	return int64(n), err
+}
+
+// RefuseNamesake stops a new sink before it makes a table beside the one that was meant.
+func (st Store) RefuseNamesake(ctx context.Context, tx model.Definer) error {
+	finder, ok := tx.(model.NamesakeFinder)
+	if !ok {
+		return nil
+	}
+	meant, why, err := finder.Namesake(ctx, st.layout.Target.Table)
+	if meant == "" {
+		return err
+	}
+	return sinks.Permanent(fmt.Errorf("table %s does not exist: did you mean table = %q? %s. If you want both tables, create the missing one manually",
+		st.layout.Dialect.Qualify(st.layout.Target.Table), meant, why))
+}

@@ -1,0 +1,79 @@
+package reader
+
+import (
+	"context"
+	"strings"
+
+	"forebay/internal/readback"
+	"forebay/internal/typed"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// KeySelector is an optional part of a Dialect. It lets an audit select rows by their keys.
+type KeySelector interface {
+	// KeyColumn returns a key column of a stored table in a form that compares as the key's index does.
+	KeyColumn(t *model.Table, c *model.Column) string
+	// KeyLiteral returns a literal that equals what the column stores of a value, or "" if there is none.
+	KeyLiteral(c *model.Column, v *typed.Value) string
+}
+
+// UseLocators implements [readback.Abilities.UseLocators].
+func (r *keyReader) UseLocators() { _, r.locates = r.layout.Dialect.(KeySelector) }
+
+// locatorOf has the literal of a key with one column, and otherwise the condition for the row.
+func (r *keyReader) locatorOf(t *readTable, values []typed.Value) readback.Locator {
+	switch {
+	case !r.locates:
+		return readback.Locator{}
+	case t.Stored == nil:
+		return readback.Locator{Table: t.Name, Key: "NULL"}
+	}
+	selector := r.layout.Dialect.(KeySelector)
+	var literals []string
+	var columns []*model.Column
+	for i := range t.Columns {
+		if c := &t.Columns[i]; c.Key {
+			if model.StoredOf(c) == nil {
+				return readback.Locator{}
+			}
+			columns, literals = append(columns, c), append(literals, selector.KeyLiteral(c, &values[i]))
+		}
+	}
+	if len(literals) == 1 {
+		return readback.Locator{Table: t.Name, Key: literals[0]}
+	}
+	for i, c := range columns {
+		if literals[i] == "" {
+			return readback.Locator{}
+		}
+		literals[i] = selector.KeyColumn(t.Table, c) + " = " + literals[i]
+	}
+	return readback.Locator{Table: t.Name, Key: strings.Join(literals, " AND ")}
+}
+
+// FindKeyed implements [readback.Abilities.FindKeyed]. It holds a connection only during each query.
+func (r *keyReader) FindKeyed(ctx context.Context, locators readback.Locators, each func(*readback.KeyedRow) error) error {
+	read := map[*readTable]bool{}
+	err := locators(func(table string, keys []string) error {
+		t := r.tables[table]
+		if t.Stored == nil {
+			return nil
+		}
+		read[t] = true
+		return r.scanTable(ctx, t, " WHERE "+r.conditionFor(t, keys), func(values []typed.Value) error { return r.found(t, values, each) })
+	})
+	for t := range read {
+		if err == nil {
+			err = r.checkUnaltered(ctx, t)
+		}
+	}
+	return err
+}
+
+func (r *keyReader) conditionFor(t *readTable, keys []string) string {
+	names := model.KeyNames(t.Table)
+	if len(names) > 1 {
+		return strings.Join(keys, " OR ")
+	}
+	return r.layout.Dialect.(KeySelector).KeyColumn(t.Table, model.ColumnNamed(t.Table, names[0])) + " IN (" + strings.Join(keys, ", ") + ")"
+}

@@ -1,0 +1,166 @@
+package repair
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/ledger"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// Deleter implements [sinks.RowDeleter].
+type Deleter struct {
+	layout *model.Layout
+	store  ledger.Store
+	dial   func(context.Context) (model.Conn, error)
+	read   func(context.Context, func(context.Context, model.Tx) error) error
+}
+
+// NewDeleter returns the deleter of a sink. dial opens a connection for a transaction. read runs its
+// argument on a connection of its own, outside a transaction.
+func NewDeleter(
+	l *model.Layout,
+	dial func(context.Context) (model.Conn, error),
+	read func(context.Context, func(context.Context, model.Tx) error) error,
+) Deleter {
+	return Deleter{layout: l, store: ledger.NewStore(l), dial: dial, read: read}
+}
+
+func (d Deleter) about(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("table %q in %s: %w", d.layout.Target.Table, d.layout.Traits.Where, err)
+}
+
+// WrittenRows implements a part of [sinks.RowDeleter].
+func (d Deleter) WrittenRows(ctx context.Context, logID string, batches []sinks.BatchRange) (int64, error) {
+	var sum int64
+	err := d.read(ctx, func(ctx context.Context, tx model.Tx) error {
+		lg, err := d.store.OpenLog(ctx, tx, logID)
+		if err != nil {
+			return err
+		}
+		sum, err = lg.WrittenRows(ctx, tx, batches)
+		return err
+	})
+	if err != nil {
+		return 0, d.about(err)
+	}
+	return sum, nil
+}
+
+// CountRows implements a part of [sinks.RowDeleter].
+func (d Deleter) CountRows(ctx context.Context, what sinks.Deletion) (sinks.RowCount, error) {
+	var count sinks.RowCount
+	err := d.read(ctx, func(ctx context.Context, tx model.Tx) error {
+		lg, err := d.store.OpenLog(ctx, tx, what.LogID)
+		if err != nil {
+			return err
+		}
+		selections, err := selectRows(ctx, d.layout, tx, what)
+		if err != nil {
+			return err
+		}
+		if count, err = describeSelections(ctx, tx, selections); err != nil {
+			return err
+		}
+		if count.Casualties, err = casualtiesOf(ctx, d.layout, tx, selections, what); err != nil {
+			return err
+		}
+		count.Inherited, err = lg.IsInherited(ctx, tx)
+		return err
+	})
+	if err != nil {
+		return sinks.RowCount{}, d.about(err)
+	}
+	return count, nil
+}
+
+// CheckDelete implements a part of [sinks.RowDeleter]. A file has no privileges.
+func (d Deleter) CheckDelete(ctx context.Context, what sinks.Deletion) error {
+	if !d.layout.Traits.Server {
+		return nil
+	}
+	return d.inTransaction(ctx, what, func(ctx context.Context, tx model.Tx, selections []selection) error {
+		for _, s := range selections {
+			if err := tx.Exec(ctx, "DELETE FROM "+s.table+" WHERE 1 = 0"); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// DeleteRows implements a part of [sinks.RowDeleter].
+func (d Deleter) DeleteRows(ctx context.Context, what sinks.Deletion, limit int64) error {
+	return d.inTransaction(ctx, what, func(ctx context.Context, tx model.Tx, selections []selection) error {
+		if err := d.lockRewound(ctx, tx, what); err != nil {
+			return err
+		}
+		switch n, err := countSelected(ctx, tx, selections); {
+		case err != nil:
+			return err
+		case n > limit:
+			return fmt.Errorf("%d rows match now, but only %d matched a moment ago: another client is writing to the table", n, limit)
+		}
+		for _, s := range selections {
+			if err := deleteSparing(ctx, d.layout, tx, &s, what); err != nil {
+				return err
+			}
+		}
+		switch n, err := countSelected(ctx, tx, selections); {
+		case err != nil:
+			return err
+		case n > 0:
+			return fmt.Errorf("%d rows remain after the DELETE: another client has just changed them, "+
+				"or a trigger or a row-level security policy prevents their deletion", n)
+		}
+		if err := d.forgetRows(ctx, tx, selections, what); err != nil {
+			return err
+		}
+		return ledger.CommitFlushed(ctx, tx)
+	})
+}
+
+// forgetRows clears the ledger's counts after a backfill has emptied the table. A backfill keeps the
+// ledger's entries, so a later one would otherwise count the deleted rows as the sink's.
+func (d Deleter) forgetRows(ctx context.Context, tx model.Tx, selections []selection, what sinks.Deletion) error {
+	if !what.Renumbered || !slices.ContainsFunc(selections, func(s selection) bool { return s.empties != "" }) {
+		return nil
+	}
+	lg, err := d.store.OpenLog(ctx, tx, what.LogID)
+	if err != nil {
+		return err
+	}
+	return lg.ClearWrittenRows(ctx, tx)
+}
+
+func (d Deleter) lockRewound(ctx context.Context, tx model.Tx, what sinks.Deletion) error {
+	lg, err := d.store.OpenLog(ctx, tx, what.LogID)
+	if err != nil {
+		return err
+	}
+	return lg.LockRewound(ctx, tx, what)
+}
+
+// inTransaction rolls back unless op commits.
+func (d Deleter) inTransaction(ctx context.Context, what sinks.Deletion, op func(context.Context, model.Tx, []selection) error) error {
+	conn, err := d.dial(ctx)
+	if err != nil {
+		return d.about(err)
+	}
+	defer conn.Close()
+	if err := conn.Begin(ctx); err != nil {
+		return d.about(err)
+	}
+	return d.about(conn.Step(ctx, "delete", func(ctx context.Context, tx model.Tx) error {
+		selections, err := selectRows(ctx, d.layout, tx, what)
+		if err != nil {
+			return err
+		}
+		return op(ctx, tx, selections)
+	}))
+}

@@ -1,0 +1,182 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"forebay/internal/readback"
+	"forebay/internal/record"
+	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/sqlsink/internal/alter"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/writer"
+)
+
+// Rehearse deletes the rows, writes the records that feed passes on, and rolls all of that back. It thereby
+// finds the records that only the database would refuse. It leaves out the tables without any such
+// constraint.
+func (d Deleter) Rehearse(ctx context.Context, what sinks.Deletion, feed readback.Feed) (readback.Rehearsed, error) {
+	conn, err := d.dial(ctx)
+	if err != nil {
+		return readback.Rehearsed{}, d.about(err)
+	}
+	defer conn.Close()
+	own := *d.layout
+	own.Mapper, own.Pattern, own.Logger = d.layout.OwnMapper(), d.layout.Pattern.Clone(), slog.New(slog.DiscardHandler)
+	r := &rehearsal{layout: &own, conn: conn, fillers: map[string]*planning.Filler{}}
+	r.writer = writer.New(&own, writer.Options{Careful: true})
+	if err := r.run(ctx, what, feed); err != nil {
+		return readback.Rehearsed{}, d.about(err)
+	}
+	return r.Rehearsed, nil
+}
+
+// rehearsal is one transaction that is never committed.
+type rehearsal struct {
+	layout *model.Layout
+	readback.Rehearsed
+	conn model.Conn
+	// fillers has the rehearsed tables, by the names that records give them.
+	fillers map[string]*planning.Filler
+	writer  *writer.Writer
+	rows    *sinks.Rows
+	chunk   planning.Chunk
+}
+
+func (r *rehearsal) run(ctx context.Context, what sinks.Deletion, feed readback.Feed) error {
+	if err := r.conn.Begin(ctx); err != nil {
+		return err
+	}
+	err := r.conn.Step(ctx, "rehearse", func(ctx context.Context, tx model.Tx) error { return r.deleteAndBind(ctx, tx, what) })
+	if err != nil || len(r.fillers) == 0 {
+		return err
+	}
+	r.rows = r.layout.NewRows(nil)
+	if only := r.fillers[r.layout.Target.Table]; r.layout.Pattern == nil && only != nil {
+		r.rows = r.layout.NewRows(only.Table())
+	}
+	if err := feed(func(rec readback.Redelivered) error { return r.add(ctx, rec) }); err != nil {
+		return err
+	}
+	return r.flush(ctx)
+}
+
+func (r *rehearsal) deleteAndBind(ctx context.Context, tx model.Tx, what sinks.Deletion) error {
+	selections, err := selectRows(ctx, r.layout, tx, what)
+	if err != nil {
+		return err
+	}
+	for _, s := range selections {
+		switch isNeeded, err := r.hasConstraints(ctx, tx, s.stored); {
+		case err != nil:
+			return err
+		case !isNeeded:
+			continue
+		}
+		t, err := alter.Bind(ctx, r.layout, tx, s.names[0], s.stored)
+		if errors.Is(err, planning.ErrUndefined) { // a server cannot roll a change of the table back
+			r.Untested = append(r.Untested, s.stored.Name)
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if err := s.delete(ctx, tx, ""); err != nil {
+			return fmt.Errorf("the DELETE would fail: %w", err)
+		}
+		f := planning.NewFiller(r.layout, t)
+		for _, name := range s.names {
+			r.fillers[name] = f
+		}
+	}
+	return nil
+}
+
+// hasConstraints reports whether the database may refuse a row that a trial accepts.
+func (r *rehearsal) hasConstraints(ctx context.Context, tx model.Tx, stored *model.Stored) (bool, error) {
+	isWritable := func(name string) bool { return name != model.OwnID }
+	isParsedByServer := func(c model.StoredColumn) bool { return c.Class == typed.Other }
+	// A conflict in the only unique index of an upsert is an update.
+	isKey := r.layout.Target.Mode == model.Upsert && len(stored.Unique) == 1
+	isUnique := !isKey && slices.ContainsFunc(stored.Unique, func(x model.Index) bool { return slices.ContainsFunc(x.Columns, isWritable) })
+	reader, ok := tx.(ConstraintReader)
+	if !ok || stored.Triggers || isUnique || slices.ContainsFunc(stored.Columns, isParsedByServer) {
+		return true, nil
+	}
+	return reader.HasChecks(ctx, stored)
+}
+
+// add ignores a record that the mapping or the conversion refuses, because the trial has found that one.
+func (r *rehearsal) add(ctx context.Context, rec readback.Redelivered) error {
+	name := r.layout.Target.Table
+	if r.layout.Pattern != nil {
+		named, refused, err := r.layout.Pattern.Fetching(ctx, rec.Record)
+		if refused != nil || err != nil {
+			return err
+		}
+		name = string(named)
+	}
+	f := r.fillers[name]
+	if f == nil {
+		return nil
+	}
+	if _, err := r.layout.DeleteVersion.ApplyAll(ctx, r.layout.Mapper, rec.Record, r.rows); len(r.rows.List) == 0 {
+		return err
+	}
+	r.addNeeded(f, rec)
+	if len(r.chunk.Rows) < r.layout.Traits.ChunkRows && r.chunk.Size < r.layout.Traits.ChunkBytes {
+		return nil
+	}
+	return r.flush(ctx)
+}
+
+// addNeeded leaves out the rows that later records replace. It marks a record whose refusal does not count.
+func (r *rehearsal) addNeeded(f *planning.Filler, rec readback.Redelivered) {
+	var needed []sinks.Row
+	mayFail := rec.IsNew
+	for i, row := range r.rows.List {
+		var later record.Superseded
+		if rec.Superseded != nil {
+			later = rec.Superseded(i)
+		}
+		if !later.Whole {
+			needed = append(needed, row)
+			mayFail = mayFail || later.Columns != 0
+		}
+	}
+	if len(needed) == 0 {
+		return
+	}
+	r.chunk.AddAll(f, needed)
+	if mayFail {
+		model.InfoOf(&r.chunk.Rows[len(r.chunk.Rows)-1]).Staleness = model.PartlyStale
+	}
+}
+
+func (r *rehearsal) flush(ctx context.Context) error {
+	groups := r.writer.Groups(&r.chunk)
+	tried := slices.Concat(groups...) // a search reorders its rows
+	err := r.conn.Step(ctx, "rehearse", func(ctx context.Context, tx model.Tx) error {
+		for _, rows := range groups {
+			if err := r.writer.WriteGroup(ctx, tx, rows); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, row := range tried {
+		if row.Refused != nil && !model.InfoOf(row).More && model.InfoOf(row).Staleness == model.Current {
+			r.Refuse(model.InfoOf(row).ID, row.Refused)
+		}
+	}
+	r.chunk.Reset()
+	return nil
+}

@@ -1,0 +1,43 @@
+package writer
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// ErrPipeline ends a pass whose pipelined writes have failed. The next pass writes one table at a
+// time, and so finds the table and the row that are at fault.
+var ErrPipeline = errors.New("the server rejected one of several pipelined writes")
+
+// tableWrites splits the groups of a chunk wherever the table changes. It returns nil if the rows
+// of some table depend on a query, and so cannot be pipelined.
+func tableWrites(groups [][]*model.Row) (writes []model.TableWrite) {
+	for _, group := range groups {
+		for rows := group; len(rows) > 0; {
+			t := model.InfoOf(rows[0]).Table
+			if model.MergedColumn(t) >= 0 {
+				return nil
+			}
+			n := slices.IndexFunc(rows, func(r *model.Row) bool { return model.InfoOf(r).Table != t })
+			if n < 0 {
+				n = len(rows)
+			}
+			writes = append(writes, model.TableWrite{Table: t, Rows: rows[:n]})
+			rows = rows[n:]
+		}
+		writes[len(writes)-1].CheckDeferred = model.InfoOf(group[0]).Table.Stored.Triggers
+	}
+	return writes
+}
+
+// writePipelined returns ErrPipeline for any error that a row or a table may have caused.
+func writePipelined(ctx context.Context, tx model.Pipeliner, writes []model.TableWrite) error {
+	err := tx.WriteAll(ctx, writes)
+	if err != nil && !model.IsTransient(ctx, err) {
+		return ErrPipeline
+	}
+	return err
+}

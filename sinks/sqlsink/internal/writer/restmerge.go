@@ -1,0 +1,126 @@
+package writer
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+	"strconv"
+	"strings"
+
+	"forebay/internal/typed"
+	"forebay/sinks/internal/bykey"
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
+)
+
+// maxMergedRows bounds the keys of one query. SQLite refuses an expression of 1,000 terms.
+const maxMergedRows = 256
+
+// restMerger writes rows whose rest column depends on the stored one. It merges outside the
+// database, because the functions of MySQL round numbers. It serves the goroutine that writes.
+type restMerger struct {
+	layout *model.Layout
+	column int
+	// window is how many rows the next query looks up. It follows how many the dialect takes.
+	window  int
+	objects bykey.RestMerger
+}
+
+// write is [model.RowWriter.Write].
+func (m *restMerger) write(ctx context.Context, tx model.Tx, rows []*model.Row, careful bool) (int, error) {
+	matcher, ok := tx.(model.KeyMatcher)
+	if !ok {
+		return 1, model.Misfit.Mark(fmt.Errorf(`%s does not support absent = "keep" together with mapping.rest`, m.layout.Traits.Where))
+	}
+	t, keys := model.InfoOf(rows[0]).Table, make([]string, min(len(rows), m.window))
+	for i := range keys {
+		keys[i] = matcher.KeySQL(t, rows[i])
+	}
+	stored, err := m.read(ctx, matcher, t, keys, careful)
+	if err != nil {
+		return len(keys), err
+	}
+	n, err := m.fill(rows, keys, stored)
+	if n == 0 {
+		return 1, model.BadRow.Mark(err)
+	}
+	n, err = keyedWrite{m.layout, tx, matcher, careful}.write(ctx, rows[:n], keys[:n])
+	m.window = min(2*n, maxMergedRows)
+	return n, err
+}
+
+// read returns the stored rest for the first row of each key.
+func (m *restMerger) read(ctx context.Context, tx model.KeyMatcher, t *model.Table, keys []string, careful bool) ([][]byte, error) {
+	column := m.layout.Dialect.Quote(t.Columns[m.column].Name)
+	found, err := tx.QueryByKeys(ctx, "SELECT "+firstMatchSQL(slices.All(keys))+", "+column+" FROM "+m.layout.Dialect.Qualify(t.Name)+
+		" WHERE "+column+" IS NOT NULL AND ("+strings.Join(keys, " OR ")+")", careful)
+	stored := make([][]byte, len(keys))
+	for _, row := range found {
+		i, err := strconv.Atoi(row[0])
+		if err != nil {
+			return nil, err
+		}
+		stored[i] = []byte(row[1])
+	}
+	return stored, err
+}
+
+// firstMatchSQL returns an expression for the number of the first condition that a row meets.
+func firstMatchSQL(conditions iter.Seq2[int, string]) string {
+	var cases strings.Builder
+	for i, condition := range conditions {
+		fmt.Fprintf(&cases, " WHEN %s THEN %d", condition, i)
+	}
+	return "CASE" + cases.String() + " END"
+}
+
+// fill gives the first n rows their rest column. It stops before a row that it refuses, and before
+// one that depends on what the database makes of an earlier one.
+func (m *restMerger) fill(rows []*model.Row, keys []string, stored [][]byte) (n int, refused error) {
+	type state struct {
+		rest []byte
+		// known is true if the key has that rest, whether or not its rows so far are applied.
+		known bool
+	}
+	// A version may hold a row back, and a file refuses single rows.
+	allApply := m.layout.Traits.Server && m.layout.Target.Version == ""
+	byKey := map[string]state{}
+	m.objects.Reset()
+	for i, key := range keys {
+		before, repeated := byKey[key]
+		if !repeated {
+			before.rest = stored[i]
+		} else if !before.known && !allApply {
+			return i, nil
+		}
+		after, err := m.fillRow(rows[i], before.rest)
+		if err != nil {
+			return i, err
+		}
+		byKey[key] = state{after, bytes.Equal(before.rest, after)}
+	}
+	return len(keys), nil
+}
+
+// fillRow applies a row's patch to a stored object, and returns the result.
+func (m *restMerger) fillRow(row *model.Row, stored []byte) ([]byte, error) {
+	c, v := &model.InfoOf(row).Table.Columns[m.column], &row.Values[m.column]
+	*v = typed.Value{}
+	if row.Delete && m.layout.Target.SoftDelete != "" {
+		return stored, nil
+	}
+	if row.Delete {
+		return nil, nil
+	}
+	if err := m.objects.Merge(stored, model.InfoOf(row).RestPatch); err != nil {
+		return nil, c.Refuse(bykey.ErrStoredRest)
+	}
+	*v = planning.RestValue(c, &m.objects.Builder)
+	if v.IsNil() {
+		return nil, nil
+	}
+	merged := v.Bytes
+	return merged, planning.Fit(m.layout, c, v)
+}

@@ -1,0 +1,120 @@
+package writer
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"forebay/internal/typed"
+	"forebay/sinks/sqlsink/internal/model"
+)
+
+// keyedWrite writes rows whose rest column was merged key by key. That merge is wrong if the table
+// treats two differently spelled keys as equal, such as "ss" and "ß" under some collations. Only the
+// database knows its collations, so keyedWrite asks it after the write, and undoes a write in which
+// two spellings have met.
+type keyedWrite struct {
+	layout  *model.Layout
+	tx      model.Tx
+	matcher model.KeyMatcher
+	careful bool
+}
+
+// write is [model.RowWriter.Write]. keys has the [model.KeyMatcher.KeySQL] of each row.
+func (w keyedWrite) write(ctx context.Context, rows []*model.Row, keys []string) (int, error) {
+	t := model.InfoOf(rows[0]).Table
+	for mayHaveEqualKeys(rows, keys) {
+		if err := w.tx.Exec(ctx, "SAVEPOINT forebay_keys"); err != nil {
+			return 0, err
+		}
+		n, err := w.tx.Write(ctx, t, rows, w.careful)
+		distinct := n
+		if err == nil {
+			distinct, err = w.countDistinct(ctx, t, keys[:n])
+		}
+		transactionSurvives := err == nil || (model.BadRow.Is(err) && (w.careful || !w.layout.Traits.Aborts))
+		if !transactionSurvives {
+			return n, err
+		}
+		if err := w.endSavepoint(ctx, rows[:n], err != nil || distinct < n); err != nil {
+			return 0, err
+		}
+		if err != nil || distinct == n {
+			return n, err
+		}
+		rows, keys = rows[:distinct], keys[:distinct]
+	}
+	return w.tx.Write(ctx, t, rows, w.careful)
+}
+
+func (w keyedWrite) endSavepoint(ctx context.Context, rows []*model.Row, undo bool) error {
+	if undo {
+		if err := w.tx.Exec(ctx, "ROLLBACK TO SAVEPOINT forebay_keys"); err != nil {
+			return err
+		}
+		for _, row := range rows {
+			row.Refused = nil
+		}
+	}
+	return w.tx.Exec(ctx, "RELEASE SAVEPOINT forebay_keys")
+}
+
+// countDistinct returns len(keys) if no stored row matches two of their spellings. Otherwise it
+// returns the position of a key that equals an earlier one. A row that the write has deleted is not
+// found, but then its rest column does not matter.
+func (w keyedWrite) countDistinct(ctx context.Context, t *model.Table, keys []string) (int, error) {
+	var spellings []string
+	var positions []int
+	for i, key := range keys {
+		if !slices.Contains(spellings, key) {
+			spellings, positions = append(spellings, key), append(positions, i)
+		}
+	}
+	first, last := firstMatchSQL(slices.All(spellings)), firstMatchSQL(slices.Backward(spellings))
+	found, err := w.matcher.QueryByKeys(ctx, "SELECT "+first+", "+last+" FROM "+w.layout.Dialect.Qualify(t.Name)+
+		" WHERE "+strings.Join(spellings, " OR "), w.careful)
+	distinct := len(keys)
+	for _, row := range found {
+		if row[0] == row[1] {
+			continue
+		}
+		later, err := strconv.Atoi(row[1])
+		if err != nil {
+			return 0, err
+		}
+		distinct = min(distinct, positions[later])
+	}
+	return distinct, err
+}
+
+// mayHaveEqualKeys is false if keys of different spellings certainly belong to different rows.
+func mayHaveEqualKeys(rows []*model.Row, keys []string) bool {
+	if !slices.ContainsFunc(keys, func(key string) bool { return key != keys[0] }) {
+		return false
+	}
+	t := model.InfoOf(rows[0]).Table
+	bytewise := !slices.ContainsFunc(t.Stored.Unique, func(x model.Index) bool { return x.IsKeyOf(t) && !x.Bytewise })
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		if c.Key && slices.ContainsFunc(rows, func(r *model.Row) bool { return !isCanonical(c.StoredType(), &r.Values[i], bytewise) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// isCanonical tells whether no other value for which it is true can equal v in a column of a type.
+func isCanonical(t *typed.Type, v *typed.Value, bytewise bool) bool {
+	switch v.Class {
+	case typed.Int, typed.Bool, typed.Bytes, typed.Date:
+		return v.Class == t.Class
+	case typed.Text:
+		if t.Base == "uuid" {
+			return len(v.Bytes) == 36 && bytes.Count(v.Bytes, []byte("-")) == 4 && model.IsUUID(v.Bytes) && !bytes.ContainsAny(v.Bytes, "ABCDEF")
+		}
+		return t.Class == typed.Text && bytewise
+	}
+	return false
+}

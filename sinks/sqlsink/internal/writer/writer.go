@@ -1,0 +1,124 @@
+package writer
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/planning"
+)
+
+// Options say how a Writer treats the rows that the database rejects.
+type Options struct {
+	// Careful is true if a bad row must leave the transaction open.
+	Careful bool
+	// Drops is true if a refused record is lost.
+	Drops bool
+	// Pipelines lets WriteChunk send the rows of several tables without waiting for each response.
+	Pipelines bool
+}
+
+// Writer writes the rows of one transaction in bulk, and finds the records that the database
+// refuses. One goroutine uses it at a time.
+type Writer struct {
+	layout  *model.Layout
+	options Options
+	// mergers has an entry for each table whose rows have changed a part of the stored rest column.
+	mergers map[*model.Table]*restMerger
+}
+
+// New returns the writer for one transaction.
+func New(l *model.Layout, options Options) *Writer {
+	return &Writer{layout: l, options: options}
+}
+
+func (w *Writer) mergerOf(t *model.Table) *restMerger {
+	if w.mergers == nil {
+		w.mergers = map[*model.Table]*restMerger{}
+	}
+	if w.mergers[t] == nil {
+		w.mergers[t] = &restMerger{layout: w.layout, column: model.MergedColumn(t), window: maxMergedRows}
+	}
+	return w.mergers[t]
+}
+
+// WriteChunk writes the rows that are not refused, and sets Refused in those that the database rejects.
+// After an error, the caller must roll back. [ErrCareful], [ErrPipeline] and a [TableError] say what the
+// next transaction must do differently.
+func (w *Writer) WriteChunk(ctx context.Context, tx model.Tx, c *planning.Chunk) error {
+	groups := w.Groups(c)
+	if pipeliner, ok := tx.(model.Pipeliner); ok && w.options.Pipelines {
+		if writes := tableWrites(groups); len(writes) > 1 {
+			return writePipelined(ctx, pipeliner, writes)
+		}
+	}
+	for _, rows := range groups {
+		if err := w.WriteGroup(ctx, tx, rows); err != nil {
+			return err
+		}
+		if err := checkDeferred(ctx, tx, model.InfoOf(rows[0]).Table); err != nil {
+			return w.failure(err)
+		}
+	}
+	return nil
+}
+
+// Groups divides the rows that are not refused, so that the order of the groups does not matter.
+// Each group keeps the order of its records. Tables that may depend on each other share a group.
+// So do all tables of a file, where a statement needs no round trip.
+func (w *Writer) Groups(c *planning.Chunk) [][]*model.Row {
+	server := w.layout.Traits.Server
+	linked := server && slices.ContainsFunc(c.Rows, func(r model.Row) bool {
+		return r.Refused == nil && model.InfoOf(&r).Table.Stored.Triggers && !model.InfoOf(&r).Table.Stored.OnlyRefers
+	})
+	var groups [][]*model.Row
+	var last *model.Table
+	index, at := map[*model.Table]int{}, 0
+	for i := range c.Rows {
+		row := &c.Rows[i]
+		if row.Refused != nil {
+			continue
+		}
+		if t := model.InfoOf(row).Table; t != last {
+			last = t
+			if !server || (linked && t.Stored.Triggers) {
+				t = nil
+			}
+			var known bool
+			if at, known = index[t]; !known {
+				at, index[t] = len(groups), len(groups)
+				groups = append(groups, nil)
+			}
+		}
+		groups[at] = append(groups[at], row)
+	}
+	return groups
+}
+
+// TableError says that a table takes none of the sink's rows until an operator acts.
+type TableError struct {
+	Table  string
+	Reason error
+}
+
+func (e *TableError) Error() string { return e.Reason.Error() }
+
+func (e *TableError) Unwrap() error { return e.Reason }
+
+// writeRows is [model.RowWriter.Write] for rows of one table.
+func (w *Writer) writeRows(ctx context.Context, tx model.Tx, rows []*model.Row, careful bool) (n int, err error) {
+	t := model.InfoOf(rows[0]).Table
+	if model.MergedColumn(t) >= 0 {
+		n, err = w.mergerOf(t).write(ctx, tx, rows, careful)
+	} else {
+		n, err = tx.Write(ctx, t, rows, careful)
+	}
+	if model.Misfit.Is(err) {
+		err = &TableError{t.Name, err}
+	}
+	return n, err
+}
+
+// ErrCareful ends a transaction that a bad row has aborted. The next one is careful.
+var ErrCareful = errors.New("the server rejected a row")
