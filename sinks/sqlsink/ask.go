@@ -50,7 +50,8 @@ func (c *connector) askBriefly(ctx context.Context, op func(context.Context, Tx)
 	n, err := c.connect(ctx, need{}, func(n *session) error {
 		err := n.conn.Step(ctx, "", op)
 		if errors.Is(err, sinks.ErrAbsent) { // this is an answer, so the connection is still good
-			absent, err = err, nil
+			absent = err
+			err = nil
 		}
 		return err
 	})

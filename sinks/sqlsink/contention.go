@@ -55,7 +55,8 @@ func (w *lockWaits) isBlocked() bool {
 func (w *lockWaits) clear() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.blocked, w.since = false, time.Time{}
+	w.blocked = false
+	w.since = time.Time{}
 }
 
 // callKey is the context key of the *call on whose behalf a connection is acquired.
@@ -149,7 +150,8 @@ func (s *callSet) noteSettling(ctx context.Context, f *call) error {
 func (s *callSet) queueCall(f *call) <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f.claim.earliest, f.claim.brief = nil, s.isEarliest(f)
+	f.claim.earliest = nil
+	f.claim.brief = s.isEarliest(f)
 	if !f.claim.brief {
 		f.claim.earliest = make(chan struct{})
 	}
@@ -159,7 +161,8 @@ func (s *callSet) queueCall(f *call) <-chan struct{} {
 func (s *callSet) noteLease(f *call, long bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f.claim.earliest, f.claim.brief = nil, !long
+	f.claim.earliest = nil
+	f.claim.brief = !long
 }
 
 // isEarliest needs callSet.mu.
@@ -178,7 +181,8 @@ func (s *callSet) admitEarliest() {
 	for f := range s.running {
 		if f.claim.earliest != nil && s.isEarliest(f) {
 			close(f.claim.earliest)
-			f.claim.earliest, f.claim.brief = nil, true
+			f.claim.earliest = nil
+			f.claim.brief = true
 		}
 	}
 }
@@ -187,11 +191,12 @@ func (s *callSet) admitEarliest() {
 // otherwise keep those connections while they wait for f. It needs callSet.mu.
 func (s *callSet) requeueLater(f *call) {
 	for later := range s.running {
-		switch {
-		case later.seq <= f.seq || !later.claim.brief:
-		case later.claim.settling:
+		if later.seq <= f.seq || !later.claim.brief {
+			continue
+		}
+		if later.claim.settling {
 			later.cancel(errPreempted)
-		default:
+		} else {
 			later.claim.endTry(errRequeued)
 		}
 	}

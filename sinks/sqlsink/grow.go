@@ -16,7 +16,8 @@ import (
 // growTables is defineTables under fields. It reads the whole batch, and then makes and changes
 // the tables. Another lane may be faster with other columns, so the next pass may ask for more.
 func (a *attempt) growTables(ctx context.Context) error {
-	a.unmade, a.grown = map[string]error{}, true
+	a.unmade = map[string]error{}
+	a.grown = true
 	surveys := map[string]*planning.Survey{}
 	var first record.Slot
 	err := a.read(ctx, a.layout.NewRows(nil), func(rec *record.Record, rows []sinks.Row, name []byte, refused error) (err error) {
@@ -76,7 +77,8 @@ func (a *attempt) grow(ctx context.Context, s *planning.Survey, first record.Slo
 		a.unmade[s.TableName()] = err
 		return nil
 	}
-	if (err != nil && a.isolatesTables()) || (errors.Is(err, planning.ErrKeyless) && a.fixed == "") {
+	isKeylessOfMany := errors.Is(err, planning.ErrKeyless) && a.fixed == ""
+	if isKeylessOfMany || (err != nil && a.isolatesTables()) {
 		a.unfit[s.TableName()] = err
 		return nil
 	}

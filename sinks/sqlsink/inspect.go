@@ -51,7 +51,9 @@ func (i *serverInspection) isDue(size BatchSize) bool {
 func (i *serverInspection) store(size BatchSize, warnings []string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.at, i.size, i.warnings = time.Now(), size, warnings
+	i.at = time.Now()
+	i.size = size
+	i.warnings = warnings
 }
 
 func (i *serverInspection) result() []string {

@@ -27,7 +27,8 @@ func (m *idleMappers) take() (taken rowMapper) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if last := len(m.idle) - 1; last >= 0 {
-		taken, m.idle[last] = m.idle[last], rowMapper{}
+		taken = m.idle[last]
+		m.idle[last] = rowMapper{}
 		m.idle = m.idle[:last]
 	}
 	return taken
@@ -53,5 +54,6 @@ func (m *idleMappers) drop() {
 	if m.expiry != nil {
 		m.expiry.Stop()
 	}
-	m.idle, m.expiry = nil, nil
+	m.idle = nil
+	m.expiry = nil
 }

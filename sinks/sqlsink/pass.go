@@ -81,22 +81,8 @@ func (p *pass) run(ctx context.Context) error {
 				return err
 			}
 		}
-		switch {
-		case to.missing && rows[0].Delete && (!p.layout.HasChanges || rec.Key != nil):
-		case to.refused != nil:
-			p.filling.Refuse(rec, to.refused)
-		case to.table == nil: // it has changed since the survey
-			return cmp.Or(p.wait(), planning.ErrUndefined)
-		default:
-			if p.batch.Superseded == nil {
-				p.filling.AddAll(to.filler, rows)
-			} else {
-				p.addRewound(to.filler, rows)
-			}
-			if p.needsSurvey(to) {
-				// Cancelling the write would end the connection.
-				return cmp.Or(p.wait(), planning.ErrUndefined)
-			}
+		if err := p.addRecord(&to, rec, rows); err != nil {
+			return err
 		}
 		if len(p.filling.Rows) < p.layout.Traits.ChunkRows && p.filling.Size < p.session.supply.share(p.layout.Traits.ChunkBytes) {
 			return nil
@@ -118,6 +104,35 @@ func (p *pass) run(ctx context.Context) error {
 	return p.review(ctx)
 }
 
+// addRecord adds the rows of a record to the chunk that is being filled, or the record's refusal. It
+// returns [planning.ErrUndefined] if the table must be surveyed first.
+func (p *pass) addRecord(to *binding, rec *record.Record, rows []sinks.Row) error {
+	if to.missing && rows[0].Delete {
+		// The delete of a source table without a key has the whole row, and must report that fault.
+		isKeylessEvent := p.layout.HasChanges && rec.Key == nil
+		if !isKeylessEvent {
+			return nil
+		}
+	}
+	if to.refused != nil {
+		p.filling.Refuse(rec, to.refused)
+		return nil
+	}
+	if to.table == nil { // it has changed since the survey
+		return cmp.Or(p.wait(), planning.ErrUndefined)
+	}
+	if p.batch.Superseded == nil {
+		p.filling.AddAll(to.filler, rows)
+	} else {
+		p.addRewound(to.filler, rows)
+	}
+	if p.needsSurvey(to) {
+		// Cancelling the write would end the connection.
+		return cmp.Or(p.wait(), planning.ErrUndefined)
+	}
+	return nil
+}
+
 // takeChunks counts the pass among the writers of its pool, until the caller calls done.
 func (p *pass) takeChunks() (done func()) {
 	n := p.session
@@ -125,7 +140,8 @@ func (p *pass) takeChunks() (done func()) {
 		n.chunks = n.supply.take()
 	}
 	n.chunks.reset()
-	p.filling, p.writing = &n.chunks[0], &n.chunks[1]
+	p.filling = &n.chunks[0]
+	p.writing = &n.chunks[1]
 	n.supply.writers.Add(1)
 	return func() { n.supply.writers.Add(-1) }
 }
@@ -178,7 +194,8 @@ func errNoLongerFits(err error) error {
 func (a *attempt) read(ctx context.Context, rows *sinks.Rows, fn func(rec *record.Record, rows []sinks.Row, name []byte, refused error) error) error {
 	n := a.session
 	if n.mapper == nil && n.names == nil {
-		n.mapper, n.names = a.layout.OwnMapper(), a.layout.Pattern.Clone()
+		n.mapper = a.layout.OwnMapper()
+		n.names = a.layout.Pattern.Clone()
 	}
 	fixed := []byte(a.fixed)
 	return a.batch.Read(ctx, func(rec *record.Record) error {

@@ -96,5 +96,7 @@ const (
 
 // Covers tells whether the connections of pool b count toward a limit that applies to pool a.
 func (s LimitScope) Covers(a, b PoolKey) bool {
-	return a.Server == b.Server && (s != OfDatabase || a.Database == b.Database) && (s != OfUser || a.User == b.User)
+	coversDatabase := s != OfDatabase || a.Database == b.Database
+	coversUser := s != OfUser || a.User == b.User
+	return a.Server == b.Server && coversDatabase && coversUser
 }

@@ -125,18 +125,22 @@ type poolMember struct {
 func (m *poolMember) find() (*pool, string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.pool != nil {
+		return m.pool, m.variant, nil
+	}
 	switch {
-	case m.pool != nil:
 	case m.pooler == nil:
 		m.pool = &pool{Pool: connpool.New[*session](math.MaxInt, connpool.Timeouts{})}
 	case m.shared == nil:
-		m.pool, m.variant = newPool(m.settings.limit()), m.pooler.Variant()
+		m.pool = newPool(m.settings.limit())
+		m.variant = m.pooler.Variant()
 	default:
 		key, err := m.pooler.PoolKey()
 		if err != nil {
 			return nil, "", err
 		}
-		m.pool, m.variant = m.shared.get(key), m.pooler.Variant()
+		m.pool = m.shared.get(key)
+		m.variant = m.pooler.Variant()
 	}
 	return m.pool, m.variant, nil
 }

@@ -102,7 +102,8 @@ func planTable(ctx context.Context, l *model.Layout, stored *Stored, records []r
 		if t, err = found.Propose(); err != nil {
 			return err
 		}
-		plan.Added, plan.Widened = columnPlans(planning.Additions(t)), columnPlans(found.Widenings(t))
+		plan.Added = columnPlans(planning.Additions(t))
+		plan.Widened = columnPlans(found.Widenings(t))
 	}
 	for _, f := range found.Fields() {
 		hasColumn := slices.ContainsFunc(t.Columns, func(c Column) bool { return model.BindingOf(&c).Note.Field == f.Name })

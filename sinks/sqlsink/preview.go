@@ -88,7 +88,8 @@ func appendRow(dst []byte, t *Table, row *Row) ([]byte, error) {
 	removes := row.Delete && t.FlagColumn() < 0
 	for i, v := range row.Values {
 		c := &t.Columns[i]
-		if (row.Delete && !c.Key && (removes || v.IsNil())) || v.Class == typed.Unchanged {
+		isUnusedByDelete := row.Delete && !c.Key && (removes || v.IsNil())
+		if isUnusedByDelete || v.Class == typed.Unchanged {
 			continue
 		}
 		if len(dst) > 1 {

@@ -12,8 +12,9 @@ import (
 
 // refusedNull tells whether a database's reason speaks of NULL in a column.
 func refusedNull(reason, column string) bool {
-	return strings.Contains(LowerASCII(reason), "null") && (strings.Contains(reason, `"`+column+`"`) ||
-		strings.Contains(reason, "'"+column+"'") || strings.HasSuffix(reason, "."+column))
+	namesColumn := strings.Contains(reason, `"`+column+`"`) ||
+		strings.Contains(reason, "'"+column+"'") || strings.HasSuffix(reason, "."+column)
+	return namesColumn && strings.Contains(LowerASCII(reason), "null")
 }
 
 // blameTable looks at a refused row. It returns an error, which ends the attempt, if the row lacks
@@ -33,7 +34,8 @@ func (p *pass) blameTable(row *Row) error {
 			return fmt.Errorf("column %q of table %q is NOT NULL, but nothing provides a value for it. "+
 				"The sink is blocked until you give the column a default or add it to mapping.columns", is.Name, t.Name)
 		}
-		if at >= 0 && p.layout.HasFields && model.BindingOf(&t.Columns[at]).Cell == 0 && !t.Columns[at].KeepsAbsent {
+		isOfField := at >= 0 && p.layout.HasFields && model.BindingOf(&t.Columns[at]).Cell == 0
+		if isOfField && !t.Columns[at].KeepsAbsent {
 			p.fillers[t].NoteMissed(at)
 		}
 	}

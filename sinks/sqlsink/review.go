@@ -43,7 +43,7 @@ func (p *pass) warnOfRows(f *planning.Filler) {
 func (a *attempt) isolatesTables() bool { return a.fixed == "" && !a.batch.DropsRefused }
 
 // needsSurvey tells whether the sink should try to change a table for the rows so far.
-func (p *pass) needsSurvey(b binding) bool {
+func (p *pass) needsSurvey(b *binding) bool {
 	if !p.layout.HasFields || p.grown {
 		return false
 	}

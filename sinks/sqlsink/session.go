@@ -151,7 +151,8 @@ func (c *connector) acquire(ctx context.Context, wanted need, mark Mark) (*sessi
 	if delivers {
 		c.calls.noteLease(f, lease.Long())
 	}
-	lease.Conn.lease, lease.Conn.supply = lease, &pool.chunks
+	lease.Conn.lease = lease
+	lease.Conn.supply = &pool.chunks
 	return lease.Conn, nil
 }
 
@@ -186,7 +187,8 @@ func (c *connector) release(n *session) {
 func (c *connector) giveBack(n *session) {
 	c.mappers.put(n.rowMapper)
 	n.supply.put(n.chunks)
-	n.rowMapper, n.chunks = rowMapper{}, nil
+	n.rowMapper = rowMapper{}
+	n.chunks = nil
 	if c.member.pooler != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), detachTimeout)
 		defer cancel()

@@ -93,7 +93,8 @@ func (s ServerSink) Setup(o SetupOptions) (Script, error) {
 				"Its columns depend on the records. To generate its definition from sample records, run:\n" +
 				"  forebay mapping infer --sink " + o.Sink + " --sql < records.jsonl"
 		default:
-			create.Comment, create.SQL = create.Comment+".", Indent(d.CreateSQL(t))
+			create.Comment = create.Comment + "."
+			create.SQL = Indent(d.CreateSQL(t))
 		}
 		if flag >= 0 && !s.layout.Target.AddColumns {
 			c := &t.Columns[flag]
@@ -149,9 +150,10 @@ func Indent(create string) string {
 		c := create[0]
 		create = create[1:]
 		switch {
-		case c == quote:
-			quote = 0
 		case quote != 0:
+			if c == quote {
+				quote = 0
+			}
 		case c == '"' || c == '\'' || c == '`':
 			quote = c
 		case c == '(' || c == '[':
@@ -163,7 +165,8 @@ func Indent(create string) string {
 			}
 		}
 		b.WriteByte(c)
-		if quote == 0 && depth == 1 && (c == '(' || c == ',') {
+		precedesColumn := depth == 1 && (c == '(' || c == ',')
+		if quote == 0 && precedesColumn {
 			b.WriteString("\n  ")
 			create = strings.TrimLeft(create, " \t\n")
 		}

@@ -24,9 +24,12 @@ func (p *pass) addRewound(f *planning.Filler, rows []sinks.Row) {
 	some, all := false, true
 	for i := range rows {
 		later := p.batch.Superseded(i)
-		// Rows of other tables may need this one in the meantime.
-		if later.Whole && (trims || p.layout.Deletes(&rows[i]) || !model.HasDependents(t.Stored)) {
-			continue
+		if later.Whole {
+			// Rows of other tables may need this one in the meantime.
+			isDispensable := trims || p.layout.Deletes(&rows[i]) || !model.HasDependents(t.Stored)
+			if isDispensable {
+				continue
+			}
 		}
 		needed = append(needed, rows[i])
 		if trims {

@@ -99,7 +99,8 @@ func (w *sharedWatch) leave() {
 	w.group = nil
 	g.owner.mu.Lock()
 	defer g.owner.mu.Unlock()
-	if g.members--; g.members == 0 {
+	g.members--
+	if g.members == 0 {
 		delete(g.owner.groups, g.key)
 	}
 }

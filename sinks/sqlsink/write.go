@@ -56,7 +56,8 @@ func (p *pass) wait() error {
 			return err
 		}
 		p.badRows = p.badRows || BadRow.Is(row.Refused)
-		rec := record.Record{Topic: model.InfoOf(row).ID.Topic, Partition: model.InfoOf(row).ID.Partition, Offset: model.InfoOf(row).ID.Offset}
+		id := model.InfoOf(row).ID
+		rec := record.Record{Topic: id.Topic, Partition: id.Partition, Offset: id.Offset}
 		if err := p.refusals.Add(&rec, row.Refused); err != nil {
 			return err
 		}

@@ -53,7 +53,10 @@ func (h *history) noteLocked(now time.Time, isLong bool) {
 	h.LockedAt = now
 }
 
-func (h *history) noteUnlocked() { h.LockTimeouts, h.LockedAt = 0, time.Time{} }
+func (h *history) noteUnlocked() {
+	h.LockTimeouts = 0
+	h.LockedAt = time.Time{}
+}
 
 // pause returns how much longer the lanes must leave the table alone. A time from a node whose clock
 // is far ahead does not prolong it.
@@ -69,7 +72,8 @@ func (h *history) endRewrite(mayRepeat bool) {
 	if !mayRepeat {
 		h.Failed = remember(h.Failed, h.Running...)
 	}
-	h.Running, h.StartedAt = nil, time.Time{}
+	h.Running = nil
+	h.StartedAt = time.Time{}
 }
 
 // isRewriting tells whether the rewrite in Running is still under way.

@@ -29,7 +29,8 @@ func (r *run) judge() (wait error) {
 	}
 	for _, c := range failed {
 		o := *c.obstacle
-		o.id, o.column = c.ID(), c.Column.Name
+		o.id = c.ID()
+		o.column = c.Column.Name
 		if !o.isLasting() { // later batches skip their survey only once there is a warning
 			o.bypassed = o.bypassed && wait == nil && !c.Optional
 		}
@@ -50,14 +51,15 @@ func (r *run) restTakes(c *change) bool {
 		takes = planning.UsesRest(l, r.table, model.ColumnNamed(r.table, column.Name))
 	} else {
 		isNeeded := column.NotNull() || column.Version || column.MarksDeleted || model.IsRest(column)
-		takes = l.HasFields && l.Rest != nil && !isNeeded && (model.BindingOf(column).Cell == 0 || r.awaitsValue(column))
+		hasRest := l.HasFields && l.Rest != nil
+		takes = hasRest && !isNeeded && (model.BindingOf(column).Cell == 0 || r.awaitsValue(column))
 	}
 	if !takes || c.obstacle.isLasting() {
 		return takes
 	}
 	// A later change event may omit a large value as unchanged, and would then erase it from the rest.
-	mayBeOmitted := l.HasChanges && l.Target.Mode == model.Upsert &&
-		column.Class != typed.Int && column.Class != typed.Float && column.Class != typed.Bool && !column.Class.IsTemporal()
+	isSmall := column.Class == typed.Int || column.Class == typed.Float || column.Class == typed.Bool || column.Class.IsTemporal()
+	mayBeOmitted := l.HasChanges && l.Target.Mode == model.Upsert && !isSmall
 	return c.obstacle.kind == busy && r.isReplaceable(column) && !mayBeOmitted
 }
 

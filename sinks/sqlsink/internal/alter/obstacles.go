@@ -68,7 +68,8 @@ type obstacleSet struct {
 func (s *obstacleSet) forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.known, s.narrow = nil, nil
+	s.known = nil
+	s.narrow = nil
 }
 
 func (s *obstacleSet) noteNarrow(table, column string) {

@@ -123,11 +123,12 @@ func (ch *Changer) startRewrite(lg *ledger.Lane, t *model.Table, changes []*chan
 		err := ch.ask(ctx, func(ctx context.Context, tx model.Tx) error {
 			return (&run{changer: ch, layout: ch.layout, ledger: lg, tx: tx, server: tx.(model.LiveAlterer), table: t, changes: changes}).rewrite(ctx)
 		})
-		switch {
-		case err == nil:
-		case ctx.Err() != nil:
+		if err == nil {
+			return
+		}
+		if ctx.Err() != nil {
 			ch.layout.Logger.Info("the sink is closing while its table is being rewritten; the database server continues the rewrite", "table", t.Name)
-		default:
+		} else {
 			ch.layout.Logger.Warn("failed to rewrite the table", "table", t.Name, "error", err)
 		}
 	})
@@ -172,7 +173,8 @@ func (r *run) claimRewrite(ctx context.Context) (ours bool, err error) {
 		for _, c := range r.changes {
 			h.Running = append(h.Running, c.ID())
 		}
-		h.StartedAt, ours = now, true
+		h.StartedAt = now
+		ours = true
 		return r.ledger.Notes().SaveHistory(ctx, r.tx, h.History)
 	})
 	return ours, err
@@ -221,7 +223,8 @@ func (ch *Changer) findRewrites(ctx context.Context, tx model.Tx) (running []*hi
 		case err != nil:
 			return nil, err
 		case isRunning:
-			running, notices = append(running, h), append(notices, h.rewriteNotice())
+			running = append(running, h)
+			notices = append(notices, h.rewriteNotice())
 		}
 	}
 	ch.rewriter.show(notices...)

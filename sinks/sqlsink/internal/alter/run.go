@@ -149,12 +149,13 @@ func (r *run) try(ctx context.Context, c *change) (*obstacle, error) {
 		return obstacleOf(r.alterPlainly(ctx, c))
 	}
 	h, id := r.history, c.ID()
-	switch known, found := r.changer.obstacles.find(r.table.Name, c.Subject()); {
-	case !found || known.id != id:
-	case known.kind == rejected && !known.isDue(): // each attempt takes the table's lock
-		return &known, nil
-	case known.kind == interrupted && !slices.Contains(h.Slow, id):
-		h.Slow = remember(h.Slow, id)
+	if known, found := r.changer.obstacles.find(r.table.Name, c.Subject()); found && known.id == id {
+		if known.kind == rejected && !known.isDue() { // each attempt takes the table's lock
+			return &known, nil
+		}
+		if known.kind == interrupted && !slices.Contains(h.Slow, id) {
+			h.Slow = remember(h.Slow, id)
+		}
 	}
 	assessment, err := r.server.Assess(ctx, &c.Alteration)
 	if err != nil {

@@ -68,5 +68,9 @@ func shareOf(values []typed.Value) share {
 // isOwnShare reports whether a share is that of this sink, which need not be open.
 func (st Store) isOwnShare(s share) bool {
 	n := st.layout.Neighbours
-	return st.hasPatternOf(s) && (n == nil || ((n.Gateway == "" || n.Gateway == s.gateway) && n.Self == s.sink))
+	if n == nil {
+		return st.hasPatternOf(s)
+	}
+	isOwnGateway := n.Gateway == "" || n.Gateway == s.gateway
+	return st.hasPatternOf(s) && isOwnGateway && n.Self == s.sink
 }

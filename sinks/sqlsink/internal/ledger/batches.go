@@ -145,7 +145,9 @@ func (lg *Lane) insertBatch(ctx context.Context, tx model.Querier, seq uint64, r
 // of the ledger.
 func (lg *Lane) advance(ctx context.Context, tx model.Querier, lane laneRow, seq uint64, known Progress) error {
 	before := lane.pruned
-	lane.applied, lane.next, lane.pruned = max(lane.applied, seq), max(lane.next, known.Next), max(lane.pruned, known.Oldest)
+	lane.applied = max(lane.applied, seq)
+	lane.next = max(lane.next, known.Next)
+	lane.pruned = max(lane.pruned, known.Oldest)
 	if err := lg.writeLane(ctx, tx, lane); err != nil || lane.pruned == before {
 		return err
 	}

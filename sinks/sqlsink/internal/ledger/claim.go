@@ -281,7 +281,8 @@ func (c *Claim) raiseTerm(ctx context.Context, tx model.Querier) (err error) {
 	if err := id.CheckHas(row.firstMissing()); err != nil {
 		return err
 	}
-	row.term, row.next = id.Term, id.Next.Seq
+	row.term = id.Term
+	row.next = id.Next.Seq
 	if err := c.writeLane(ctx, tx, row); err != nil {
 		return err
 	}

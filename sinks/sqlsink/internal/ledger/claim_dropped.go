@@ -38,9 +38,8 @@ func (c *Claim) deleteMarksOfDropped(ctx context.Context, tx model.Tx) error {
 		return err
 	}
 	is, err := c.readOwner(ctx, tx, "generation")
-	switch {
-	case errors.Is(err, errNoRow):
-	case err != nil || is.format != format || is.Gateway != c.id.Gateway:
+	isOurs := err == nil && is.format == format && is.Gateway == c.id.Gateway
+	if !isOurs && !errors.Is(err, errNoRow) {
 		return err // checkOwner refuses such an owner
 	}
 	switch stored, gone, err := c.FindFixed(ctx, tx); {

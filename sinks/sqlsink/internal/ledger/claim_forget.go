@@ -13,6 +13,8 @@ func (c *Claim) forget(ctx context.Context, tx model.Querier, row laneRow) (lane
 		return row, err
 	}
 	next := c.id.Next.Seq
-	row.next, row.pruned, row.applied = min(row.next, next), min(row.pruned, next), min(row.applied, next-1)
+	row.next = min(row.next, next)
+	row.pruned = min(row.pruned, next)
+	row.applied = min(row.applied, next-1)
 	return row, tx.Exec(ctx, `DELETE FROM `+c.own("ledger")+ofLane+` AND seq >= ?`, append(c.withLane(), int64(next))...)
 }

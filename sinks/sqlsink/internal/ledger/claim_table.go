@@ -31,10 +31,12 @@ func (c *Claim) table(ctx context.Context, tx model.Tx, owned bool) error {
 	} else if stored != nil {
 		err = c.Notes().deleteAwaited(ctx, tx)
 	}
-	if err == nil && stored != nil && !owned && c.layout.HasFields && looksMade(stored) {
+	takesOver := stored != nil && !owned
+	isOfFields := takesOver && c.layout.HasFields && looksMade(stored)
+	if err == nil && isOfFields {
 		err = c.Notes().putFound(ctx, tx, foundTable)
 	}
-	if err == nil && stored != nil && !owned && c.layout.Target.Mode != model.Insert {
+	if err == nil && takesOver && c.layout.Target.Mode != model.Insert {
 		err = c.noteFilled(ctx, tx)
 	}
 	if err != nil {

@@ -89,6 +89,7 @@ func (lg *Lane) checkLane(ctx context.Context, tx model.Querier, known Progress,
 		err = sinks.Reopen(errors.New("the lane's row is missing from forebay_lanes: the table was reassigned to another owner or restored from a backup " +
 			"while the sink was open; the sink will reopen the database and check it again"))
 	case err != nil:
+		return lane, err
 	case lane.term > lg.id.Term:
 		err = fenced(lane.term, lg.id.Term)
 	case lane.term < lg.id.Term || lane.firstMissing() < known.FirstNew:

@@ -84,6 +84,7 @@ func (c *Claim) fence(ctx context.Context, tx model.Tx) error {
 	case errors.Is(err, errNoRow):
 		err = c.addLane(ctx, tx)
 	case err != nil:
+		return err
 	case row.term > c.id.Term:
 		err = fenced(row.term, c.id.Term)
 	default:

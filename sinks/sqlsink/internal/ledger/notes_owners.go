@@ -126,7 +126,8 @@ type storedNote[T any] struct {
 func readNotesAbout[T any](ctx context.Context, tx model.Querier, from Notes, target, scope, name string) ([]storedNote[T], error) {
 	query, args := `SELECT lane, term, gateway, sink FROM `+from.table()+` WHERE target = ? AND log_id = ?`, []any{target, scope}
 	if name != "" {
-		query, args = query+` AND seq = ?`, append(args, int64(seqOfName(name)))
+		query = query + ` AND seq = ?`
+		args = append(args, int64(seqOfName(name)))
 	}
 	rows, err := tx.Query(ctx, query, args...)
 	notes := make([]storedNote[T], len(rows))
@@ -181,7 +182,8 @@ func (n Notes) readOpenings(ctx context.Context, tx model.Querier, of share) (op
 	for _, note := range notes {
 		o.terms[note.lane] = note.term
 		if note.term >= newest { // only an adoption changes the number of lanes, and it raises all terms
-			o.lanes, newest = note.content.Lanes, note.term
+			o.lanes = note.content.Lanes
+			newest = note.term
 		}
 	}
 	return o, err

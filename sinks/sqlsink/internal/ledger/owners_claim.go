@@ -77,11 +77,12 @@ func (c *Claim) noteOpening(ctx context.Context, tx model.Querier) error {
 		return err
 	}
 	noted, wasNoted := opened.terms[uint64(c.id.Lane)]
-	switch lane, err := c.readLane(ctx, tx, unlocked); {
-	case errors.Is(err, errNoRow):
-	case err != nil:
+	lane, err := c.readLane(ctx, tx, unlocked)
+	if err != nil && !errors.Is(err, errNoRow) {
 		return err
-	case !wasNoted || noted != lane.term:
+	}
+	hasUnnotedOpening := err == nil && (!wasNoted || noted != lane.term)
+	if hasUnnotedOpening {
 		if err := c.noteEarlierTopics(ctx, tx); err != nil {
 			return err
 		}
@@ -127,7 +128,8 @@ func (c *Claim) readOwnedTables(ctx context.Context, tx model.Tx) (*OwnedTables,
 		ofThisLog := c.id.Topics != nil && n.content.Lanes == c.id.Topics.Lanes
 		switch ofThisLane := n.lane == uint64(c.id.Lane); {
 		case ofThisLane && ofThisLog:
-			owned.released[n.content.Topic], unusable[n.content.Topic] = true, true
+			owned.released[n.content.Topic] = true
+			unusable[n.content.Topic] = true
 		case !ofThisLog:
 			unusable[n.content.Topic] = true
 		}
@@ -139,7 +141,8 @@ func (c *Claim) readOwnedTables(ctx context.Context, tx model.Tx) (*OwnedTables,
 	notes, err := c.Notes().readTableNotes(ctx, tx, "")
 	owned.add(slices.DeleteFunc(notes, func(n tableNote) bool {
 		isOwn := n.gateway == c.id.Gateway && n.Key == c.key
-		return !isOwn || unusable[n.Topic] || len(n.Pending) > 0 || owners.foreignFixedOwner(n.Table) != nil
+		needsClaim := unusable[n.Topic] || len(n.Pending) > 0
+		return !isOwn || needsClaim || owners.foreignFixedOwner(n.Table) != nil
 	}))
 	return owned, err
 }
@@ -219,7 +222,8 @@ func (lg *Lane) claimTable(ctx context.Context, owners *tableOwners, table, topi
 		}
 	case owner != nil:
 		// Other lanes rely on the topic that the note names, even if two topics share the table.
-		note.Topic, note.Pending = owner.note.Topic, owner.note.Pending
+		note.Topic = owner.note.Topic
+		note.Pending = owner.note.Pending
 	}
 	if err != nil {
 		return note, err

@@ -41,11 +41,12 @@ func (st Store) hasPatternOf(s share) bool {
 func (st Store) readShares(ctx context.Context, tx model.Querier, gateway string) (ours, theirs []share, err error) {
 	all, err := st.readAllShares(ctx, tx)
 	for _, s := range all {
-		switch {
-		case !st.hasPatternOf(s):
-		case gateway == "" || s.gateway == gateway:
+		if !st.hasPatternOf(s) {
+			continue
+		}
+		if gateway == "" || s.gateway == gateway {
 			ours = append(ours, s)
-		default:
+		} else {
 			theirs = append(theirs, s)
 		}
 	}

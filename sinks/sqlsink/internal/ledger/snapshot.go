@@ -31,7 +31,10 @@ type snapshotLane struct {
 func (p *Snapshot) Confirms(lg *Lane, fixed string, known Progress) bool {
 	lane, found := p.lanes[laneKey{lg.key, uint64(lg.id.Lane)}]
 	isCurrent := found && lane.term == lg.id.Term && lane.firstMissing() >= known.FirstNew
-	return isCurrent && (fixed == "" || lane.awaited || p.exists(fixed))
+	if !isCurrent {
+		return false
+	}
+	return fixed == "" || lane.awaited || p.exists(fixed)
 }
 
 // TableChecker is the part of a connection that finds out which tables exist.

@@ -127,7 +127,11 @@ func (st Store) ownerOf(ctx context.Context, tx model.Querier, key, generation s
 		return o, errNoRow
 	}
 	row := rows[0]
-	o.Gateway, o.LogID, o.Sink, o.Node, o.NeverRenamed = row[2], row[3], row[4], row[5], row[6] == "0"
+	o.Gateway = row[2]
+	o.LogID = row[3]
+	o.Sink = row[4]
+	o.Node = row[5]
+	o.NeverRenamed = row[6] == "0"
 	err = numbers(row, &o.format, &o.Generation)
 	return o, err
 }

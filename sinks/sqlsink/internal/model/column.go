@@ -110,8 +110,9 @@ func (c *Column) StoredType() *typed.Type {
 // ReadsClockDigits tells whether a number for this column of times of day goes to the server as it
 // is, as in version 0.3. The server reads 120000 as noon.
 func (c *Column) ReadsClockDigits() bool {
-	return c.Class == typed.Other && !c.Rules.Strict && c.Rules.Unit == "" && c.Kind != sinks.KindClock &&
-		(c.Base == "time" || c.Base == "timetz" || c.Base == "time with time zone")
+	isPlainNumber := !c.Rules.Strict && c.Rules.Unit == "" && c.Kind != sinks.KindClock
+	isTimeOfDay := c.Base == "time" || c.Base == "timetz" || c.Base == "time with time zone"
+	return c.Class == typed.Other && isTimeOfDay && isPlainNumber
 }
 
 // Refuse returns the error for a value that does not fit the column.

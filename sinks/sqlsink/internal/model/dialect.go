@@ -257,5 +257,7 @@ func (e *faultError) Unwrap() error { return e.err }
 
 // IsTransient tells whether an error says nothing about the table, so that the attempt must fail.
 func IsTransient(ctx context.Context, err error) bool {
-	return (err != nil && ctx.Err() != nil) || Lost.Is(err) || Deadlock.Is(err) || LockWait.Is(err)
+	isCanceled := err != nil && ctx.Err() != nil
+	isConflict := Deadlock.Is(err) || LockWait.Is(err)
+	return isCanceled || Lost.Is(err) || isConflict
 }

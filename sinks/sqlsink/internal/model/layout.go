@@ -117,7 +117,8 @@ func NewLayout(cfg *Config) (*Layout, error) {
 			`To keep a history of changes, add { name = "_op" } to mapping.columns`)
 	}
 	if len(l.Columns) == 0 && !l.HasFields {
-		l.Columns, l.IsMapped = recordColumns(), false
+		l.Columns = recordColumns()
+		l.IsMapped = false
 	}
 	errs := l.Target.checkMode(l.HasFields)
 	if err := l.parseTable(); err != nil {
@@ -199,7 +200,8 @@ func (l *Layout) declare() (errs []error) {
 		if typ, err := l.Dialect.Type(c, declared+" "); err != nil {
 			wrong(key, "%q: %w", declared, err)
 		} else {
-			c.Type, c.binding.IsDeclared = typ, true
+			c.Type = typ
+			c.binding.IsDeclared = true
 		}
 	}
 	for _, name := range sorted(l.Target.Update) {
@@ -241,7 +243,8 @@ func (l *Layout) inferTypes(columns []Column) {
 		}
 		c.Type, _ = l.Dialect.Type(c, "") // only a declared type can be wrong
 		hasNoType := c.Kind == "any" && !l.HasFields && c.binding.Expression != typed.Placeholder
-		if hasNoType && l.Traits.Server && (l.Target.Create || l.Target.AddColumns) {
+		createsColumns := l.Target.Create || l.Target.AddColumns
+		if hasNoType && l.Traits.Server && createsColumns {
 			l.doubts = append(l.doubts, fmt.Sprintf("the type of column %q is unknown, so the sink would create it as %s: "+
 				"declare its type in types, or use int(…), float(…) or string(…) in its expression", c.Name, c.SQL))
 		}

@@ -33,14 +33,16 @@ func (l *Layout) doubtExpressions() {
 	}
 	for i := range l.Columns {
 		c := &l.Columns[i]
-		if len(l.ReadsOf(c)) > 0 && !c.Key && !c.Version && byname.LookUp(l.Target.Preserve, c.Name) < 0 {
+		isOverwritten := !c.Key && !c.Version && byname.LookUp(l.Target.Preserve, c.Name) < 0
+		if isOverwritten && len(l.ReadsOf(c)) > 0 {
 			l.doubts = append(l.doubts, bykey.ExpressionWarning(c.Name))
 		}
 	}
 }
 
 func (l *Layout) Deletes(row *sinks.Row) bool {
-	return row.Delete || (!l.HasFields && l.Target.DeleteOnNil && row.Value == nil)
+	isTombstone := !l.HasFields && l.Target.DeleteOnNil && row.Value == nil
+	return row.Delete || isTombstone
 }
 
 // ReadsOf lists the fields that a column's expression names.
@@ -78,7 +80,8 @@ func (l *Layout) checkRestSettings() error {
 // MergesRest tells whether a record changes only those members of the stored rest column that it
 // names. A change event has the whole row, and replaces them all.
 func (l *Layout) MergesRest() bool {
-	return l.Rest != nil && l.Target.Absent == Keep && !l.HasChanges && !l.Target.IgnoreDuplicates
+	updatesInPart := l.Target.Absent == Keep && !l.HasChanges && !l.Target.IgnoreDuplicates
+	return l.Rest != nil && updatesInPart
 }
 
 func (l *Layout) Explain(err error) error {
@@ -92,7 +95,8 @@ func (l *Layout) Explain(err error) error {
 func (l *Layout) WantsField(field string) bool {
 	isOmittedOnPurpose := l.Target.AddColumnsStated && !l.Target.AddColumns
 	isMetadata := l.HasChanges && leftover.IsMetadata(field)
-	return l.HasFields && l.Rest == nil && !isOmittedOnPurpose && !isMetadata
+	losesFields := l.HasFields && l.Rest == nil
+	return losesFields && !isOmittedOnPurpose && !isMetadata
 }
 
 const SetupAdvice = "run `forebay sinks ddl NAME` to print the SQL statements for an administrator"

@@ -9,8 +9,10 @@ import (
 
 // validateSoftDelete takes the names of the columns that the mapping fills.
 func (t *Target) validateSoftDelete(columns []string, report setting.Report) {
+	if t.SoftDelete == "" {
+		return
+	}
 	switch {
-	case t.SoftDelete == "":
 	case t.Mode != Upsert:
 		report("softDelete", `requires mode = "upsert"`)
 	case t.IgnoreDuplicates:

@@ -233,7 +233,8 @@ func ColumnBits(t *Table) []uint64 {
 	}
 	t.bits = make([]uint64, len(t.Columns))
 	for i, c := range t.Columns {
-		if c.binding.Stored != nil && !c.Key && !c.Version && !c.binding.IsRest && !c.MarksDeleted {
+		isEssential := c.Key || c.Version || c.binding.IsRest || c.MarksDeleted
+		if c.binding.Stored != nil && !isEssential {
 			t.bits[i] = 1 << slices.Index(StoredNames(t.Stored), c.binding.Stored.Name)
 		}
 	}

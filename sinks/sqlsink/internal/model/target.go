@@ -90,7 +90,8 @@ func Defaults() Target { return Target{Mode: Insert, Create: true} }
 func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 	setting.Required(report, "table", t.Table, `"pages"`)
 	setting.OneOf(report, "mode", t.Mode, Insert, Upsert, Accumulate)
-	if (t.Mode == Upsert || t.Mode == Accumulate) && len(t.Key) == 0 && !setup.Mapping.HasFields() {
+	needsKey := t.Mode == Upsert || t.Mode == Accumulate
+	if needsKey && len(t.Key) == 0 && !setup.Mapping.HasFields() {
 		report("key", `%v with mode = %q, such as ["page"]`, setting.ErrRequired, t.Mode)
 	}
 	if t.Mode == Insert && len(t.Key) > 0 {
@@ -120,14 +121,8 @@ func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 
 // validateConflicts checks the keys that say which of two rows with one key stays.
 func (t *Target) validateConflicts(report setting.Report) {
-	switch {
-	case t.Version == "":
-	case t.Mode != Upsert:
-		report("version", `requires mode = "upsert"`)
-	case t.IgnoreDuplicates:
-		report("version", "cannot be combined with ignoreDuplicates, because version keeps the newest row and ignoreDuplicates keeps the first: remove one of the two settings")
-	case slices.ContainsFunc(t.Key, func(name string) bool { return SameName(name, t.Version) }):
-		report("version", "cannot be column %q, which is part of the key", t.Version)
+	if t.Version != "" {
+		t.validateVersion(report)
 	}
 	if t.IgnoreEventKey && t.Mode != Upsert {
 		report("ignoreEventKey", `requires mode = "upsert"`)
@@ -137,16 +132,21 @@ func (t *Target) validateConflicts(report setting.Report) {
 	}
 }
 
+func (t *Target) validateVersion(report setting.Report) {
+	switch {
+	case t.Mode != Upsert:
+		report("version", `requires mode = "upsert"`)
+	case t.IgnoreDuplicates:
+		report("version", "cannot be combined with ignoreDuplicates, because version keeps the newest row and ignoreDuplicates keeps the first: remove one of the two settings")
+	case slices.ContainsFunc(t.Key, func(name string) bool { return SameName(name, t.Version) }):
+		report("version", "cannot be column %q, which is part of the key", t.Version)
+	}
+}
+
 // validateKept checks the keys that say which stored values an upsert leaves alone.
 func (t *Target) validateKept(fields bool, report setting.Report) {
-	switch {
-	case t.Absent == "":
-	case t.Mode != Upsert:
-		report("absent", `requires mode = "upsert"`)
-	case !fields:
-		report("absent", "requires fields or unwrap in the mapping; without them, an upsert sets only the mapping's columns")
-	default:
-		setting.OneOf(report, "absent", t.Absent, Keep, Reset)
+	if t.Absent != "" {
+		t.validateAbsent(fields, report)
 	}
 	for i, name := range t.Preserve {
 		key := fmt.Sprintf("preserve[%d]", i)
@@ -155,6 +155,17 @@ func (t *Target) validateKept(fields bool, report setting.Report) {
 		} else if name == "" || SameName(name, t.Version) {
 			report(key, "%q cannot be preserved: expected the name of a column other than the version column", name)
 		}
+	}
+}
+
+func (t *Target) validateAbsent(fields bool, report setting.Report) {
+	switch {
+	case t.Mode != Upsert:
+		report("absent", `requires mode = "upsert"`)
+	case !fields:
+		report("absent", "requires fields or unwrap in the mapping; without them, an upsert sets only the mapping's columns")
+	default:
+		setting.OneOf(report, "absent", t.Absent, Keep, Reset)
 	}
 }
 
@@ -198,11 +209,17 @@ func (t *Target) NamedColumns() []string {
 // TakeColumnsOf copies from other the settings that change with the mapping. It leaves Key
 // unchanged, because Key identifies the rows that are already in the table.
 func (t *Target) TakeColumnsOf(other *Target) {
-	t.Types, t.Update, t.AddColumns = other.Types, other.Update, other.AddColumns
-	t.AddColumnsStated, t.IgnoreEventKey = other.AddColumnsStated, other.IgnoreEventKey
-	t.Absent, t.Preserve = other.Absent, other.Preserve
-	t.SoftDelete, t.RewriteTables = other.SoftDelete, other.RewriteTables
-	t.PrecisionLoss, t.SeparateSpellings = other.PrecisionLoss, other.SeparateSpellings
+	t.Types = other.Types
+	t.Update = other.Update
+	t.AddColumns = other.AddColumns
+	t.AddColumnsStated = other.AddColumnsStated
+	t.IgnoreEventKey = other.IgnoreEventKey
+	t.Absent = other.Absent
+	t.Preserve = other.Preserve
+	t.SoftDelete = other.SoftDelete
+	t.RewriteTables = other.RewriteTables
+	t.PrecisionLoss = other.PrecisionLoss
+	t.SeparateSpellings = other.SeparateSpellings
 }
 
 // Ordered says why batches must be applied one at a time, or returns "".
@@ -220,7 +237,8 @@ func (t *Target) DeleteRules() sinks.DeleteRules {
 
 // UpsertsByArrival reports whether a key's older record undoes a newer one if it arrives later.
 func (t *Target) UpsertsByArrival() bool {
-	return t.Mode == Upsert && (t.Version == "" || t.DeleteOnNil) && !t.IgnoreDuplicates
+	lacksVersions := t.Version == "" || t.DeleteOnNil
+	return t.Mode == Upsert && lacksVersions && !t.IgnoreDuplicates
 }
 
 func sorted(m map[string]string) []string { return slices.Sorted(maps.Keys(m)) }
@@ -245,11 +263,12 @@ const (
 )
 
 func (t *Target) validatePrecisionLoss(hasSchemas bool, report setting.Report) {
-	switch {
-	case t.PrecisionLoss == "":
-	case !hasSchemas:
+	if t.PrecisionLoss == "" {
+		return
+	}
+	if !hasSchemas {
 		report("precisionLoss", `applies only to records with a schema, which require unwrap or fields = "registry" in the mapping: remove this setting`)
-	default:
+	} else {
 		setting.OneOf(report, "precisionLoss", t.PrecisionLoss, PrecisionRound, PrecisionRefuse)
 	}
 }

@@ -11,7 +11,10 @@ import (
 // HasOlderRows implements [readback.Abilities.HasOlderRows]. Another writer's rows have no offsets.
 func (r *rowReader) HasOlderRows(ctx context.Context) (found bool, err error) {
 	for name, t := range r.tables {
-		if t.Stored == nil || t.Name != name || found || err != nil {
+		if found || err != nil {
+			break
+		}
+		if t.Stored == nil || t.Name != name {
 			continue
 		}
 		query := "SELECT 1 FROM " + r.layout.Dialect.Qualify(t.Name) + " WHERE " + r.layout.Dialect.Quote(t.Columns[t.at.Offset].Name) + " IS NULL LIMIT 1"

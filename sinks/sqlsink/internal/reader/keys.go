@@ -134,7 +134,9 @@ func (r *keyReader) cellOf(t *readTable, column int, v typed.Value) readback.Cel
 		v = typed.Value{}
 		// A database may also put a counter or the time in the place of NULL.
 		hasDefault := model.StoredOf(c) != nil && model.StoredOf(c).HasDefault
-		cell.Open = hasDefault && (absent || !model.StoredOf(c).Nullable || t.Stored.GeneratesID(c.Name))
+		if hasDefault {
+			cell.Open = absent || !model.StoredOf(c).Nullable || t.Stored.GeneratesID(c.Name)
+		}
 	}
 	if cell.Open {
 		r.noteDefault(t, column)

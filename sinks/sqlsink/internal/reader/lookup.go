@@ -36,7 +36,8 @@ func (r *keyReader) locatorOf(t *readTable, values []typed.Value) readback.Locat
 			if model.StoredOf(c) == nil {
 				return readback.Locator{}
 			}
-			columns, literals = append(columns, c), append(literals, selector.KeyLiteral(c, &values[i]))
+			columns = append(columns, c)
+			literals = append(literals, selector.KeyLiteral(c, &values[i]))
 		}
 	}
 	if len(literals) == 1 {

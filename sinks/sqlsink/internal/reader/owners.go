@@ -17,7 +17,8 @@ func (r *keyReader) bind(ctx context.Context, name string) (t *readTable, unfit,
 		if err != nil {
 			return nil, nil, fmt.Errorf("reading the owners of the tables in %s: %w", r.layout.Traits.Where, err)
 		}
-		r.foreignOwners, r.handedOver = owners, map[string]bool{}
+		r.foreignOwners = owners
+		r.handedOver = map[string]bool{}
 	}
 	if !r.foreignOwners.IsEmpty() && r.isHandedOver(name) {
 		return nil, errHandedOver, nil

@@ -39,7 +39,9 @@ func newRestFolder(l *model.Layout, t *readTable) *restFolder {
 	}
 	names := make([]string, len(t.Columns))
 	for i := range t.Columns {
-		if c := &t.Columns[i]; !model.IsRest(c) && !c.NotNull() && !c.Version && !c.MarksDeleted && !byname.IsOrigin(c.Name) {
+		c := &t.Columns[i]
+		isInternal := model.IsRest(c) || c.MarksDeleted || byname.IsOrigin(c.Name)
+		if !isInternal && !c.NotNull() && !c.Version {
 			names[i] = model.FieldName(c)
 		}
 	}
@@ -68,14 +70,16 @@ func (f *restFolder) foldRow(values []typed.Value) {
 
 // foldWrite is foldRow for a row of an upsert, which may have a patch for the rest column.
 func (f *restFolder) foldWrite(row *model.Row) {
-	switch {
-	case f == nil || row.Delete:
-	case model.MergedColumn(f.table.Table) < 0:
+	if f == nil || row.Delete {
+		return
+	}
+	if model.MergedColumn(f.table.Table) < 0 {
 		f.foldRow(row.Values)
-	default:
-		if patch, ok := f.fold(row.Values, model.InfoOf(row).RestPatch, true); ok {
-			model.InfoOf(row).RestPatch = patch
-		}
+		return
+	}
+	info := model.InfoOf(row)
+	if patch, ok := f.fold(row.Values, info.RestPatch, true); ok {
+		info.RestPatch = patch
 	}
 }
 
@@ -128,7 +132,8 @@ func (f *restFolder) move(column int, member typed.Field, held *typed.Value) (wh
 		whole = whole && !v.IsNil()
 	}
 	how := &f.table.comparisons[column]
-	isRounded := whole && model.BindingOf(&f.table.Columns[column]).Expression == "" && (how.opaque || how.ServerParses || isRounding(held, &v))
+	isExactCopy := whole && model.BindingOf(&f.table.Columns[column]).Expression == ""
+	isRounded := isExactCopy && (how.opaque || how.ServerParses || isRounding(held, &v))
 	if !held.IsNil() && !isRounded {
 		return false
 	}

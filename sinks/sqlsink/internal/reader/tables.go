@@ -173,7 +173,8 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 	if r.layout.HasFields {
 		t.Table = planning.AuditedTable(r.layout, t.Name, t.Stored)
 		t.filler = planning.NewFiller(r.layout, t.Table)
-		t.at, t.comparisons = r.layout.OriginIn(t.Columns), make([]Comparison, len(t.Columns))
+		t.at = r.layout.OriginIn(t.Columns)
+		t.comparisons = make([]Comparison, len(t.Columns))
 		if t.Mode == model.Insert && !t.at.HasOffsets() {
 			return errors.New("the rows do not identify their source records: add the columns _topic, _partition and _offset to the table")
 		}
@@ -188,7 +189,8 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 		c := &t.Columns[i]
 		is := model.FindStored(t.Stored, c.Name)
 		isPart := slices.Contains([]int{t.at.Receiver, t.at.Topic, t.at.Partition, t.at.Offset}, i)
-		if r.layout.HasFields && is != nil && is.HasDefault && !isPart {
+		hasDefault := is != nil && is.HasDefault
+		if r.layout.HasFields && hasDefault && !isPart {
 			t.defaulted = append(t.defaulted, i)
 		}
 		if is == nil {
@@ -199,7 +201,8 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 			t.comparisons[i].Select = "NULL"
 			continue
 		}
-		c.Name, model.BindingOf(c).Stored = is.Name, is
+		c.Name = is.Name
+		model.BindingOf(c).Stored = is
 		if r.layout.Traits.Server {
 			c.Type = is.Type
 		}
@@ -224,12 +227,15 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 // mayBelongToApplication reports whether a stored column is the application's, unless some record
 // has a field for it. The comparison of a column that keeps absent values already allows for that.
 func mayBelongToApplication(c *model.Column) bool {
-	return !isSinks(c) && !c.NotNull() && !c.Version && !c.KeepsAbsent && !model.StoredOf(c).HasDefault
+	isNamedBySettings := c.NotNull() || c.Version || c.KeepsAbsent
+	return !isSinks(c) && !isNamedBySettings && !model.StoredOf(c).HasDefault
 }
 
 // isSinks reports whether the mapping or the sink itself fills a column, or the sink has created it for a field.
 func isSinks(c *model.Column) bool {
-	return model.BindingOf(c).Cell > 0 || model.IsRest(c) || c.MarksDeleted || model.BindingOf(c).Note.Field != "" || byname.IsOrigin(c.Name)
+	binding := model.BindingOf(c)
+	isInternal := binding.IsRest || c.MarksDeleted || byname.IsOrigin(c.Name)
+	return isInternal || binding.Cell > 0 || binding.Note.Field != ""
 }
 
 // noteSetColumns takes the rows of one record. A field that is null sets its column too.

@@ -107,8 +107,10 @@ func (c *Comparison) floatBits() uint8 {
 
 // numberOf returns a decimal number that sorts like the value, or "".
 func (c *Comparison) numberOf(v typed.Value) string {
+	if c.opaque {
+		return ""
+	}
 	switch {
-	case c.opaque:
 	case v.Class == typed.Int, v.Class.IsTemporal():
 		return strconv.FormatInt(v.Int, 10)
 	case v.Class == typed.Decimal:

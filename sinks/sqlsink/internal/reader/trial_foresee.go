@@ -27,7 +27,8 @@ func (r *trial) excuseByAlteration(ctx context.Context, outcome *readback.Outcom
 			return err
 		}
 	}
-	outcome.Rows, outcome.Refused = len(r.rows.List), nil
+	outcome.Rows = len(r.rows.List)
+	outcome.Refused = nil
 	return nil
 }
 

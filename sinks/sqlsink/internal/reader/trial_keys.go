@@ -123,7 +123,8 @@ func (r *trial) ScanStored(ctx context.Context, each func(*readback.KeyedRow, []
 		err := r.scanTable(ctx, t, "", func(values []typed.Value) error {
 			for i := range values {
 				isNull := values[i].IsNil()
-				hasValue[i], hasNull[i] = hasValue[i] || !isNull, hasNull[i] || isNull
+				hasValue[i] = hasValue[i] || !isNull
+				hasNull[i] = hasNull[i] || isNull
 			}
 			foreign := t.unfilled.First(func(i int) bool { return !values[i].IsNil() && r.resets(&t.Columns[i]) })
 			return r.keys.found(t, values, func(row *readback.KeyedRow) error {
@@ -164,5 +165,7 @@ func (r *trial) ResetsOnlyGenerated() bool { return !r.resetsOtherValues }
 
 // resets reports whether an upsert overwrites a column that the sink neither maps nor has created.
 func (r *trial) resets(c *model.Column) bool {
-	return r.layout.HasFields && r.layout.Target.Mode == model.Upsert && !isSinks(c) && !c.Key && !c.Version && !c.KeepsAbsent
+	upsertsFields := r.layout.HasFields && r.layout.Target.Mode == model.Upsert
+	isSpared := c.Key || c.Version || c.KeepsAbsent
+	return upsertsFields && !isSpared && !isSinks(c)
 }

@@ -96,7 +96,8 @@ func foreignKeysTo(ctx context.Context, l *model.Layout, tx model.Tx, stored *mo
 			all = append(all, foreignKey{table: row[1], name: row[2]})
 		}
 		key := &all[len(all)-1]
-		key.columns, key.referred = append(key.columns, l.Dialect.Quote(row[3])), append(key.referred, l.Dialect.Quote(row[4]))
+		key.columns = append(key.columns, l.Dialect.Quote(row[3]))
+		key.referred = append(key.referred, l.Dialect.Quote(row[4]))
 	}
 	return all, err
 }
@@ -132,7 +133,8 @@ func casualtiesOf(ctx context.Context, l *model.Layout, tx model.Tx, selections 
 		if err != nil {
 			return all, err
 		}
-		all.Unrestorable, all.OnlyGenerated = slices.Concat(all.Unrestorable, columns), all.OnlyGenerated && onlyGenerated
+		all.Unrestorable = slices.Concat(all.Unrestorable, columns)
+		all.OnlyGenerated = all.OnlyGenerated && onlyGenerated
 		referring, err := referringRows(ctx, l, tx, &s)
 		if err != nil {
 			return all, err

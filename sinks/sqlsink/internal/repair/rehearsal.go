@@ -27,7 +27,9 @@ func (d Deleter) Rehearse(ctx context.Context, what sinks.Deletion, feed readbac
 	}
 	defer conn.Close()
 	own := *d.layout
-	own.Mapper, own.Pattern, own.Logger = d.layout.OwnMapper(), d.layout.Pattern.Clone(), slog.New(slog.DiscardHandler)
+	own.Mapper = d.layout.OwnMapper()
+	own.Pattern = d.layout.Pattern.Clone()
+	own.Logger = slog.New(slog.DiscardHandler)
 	r := &rehearsal{layout: &own, conn: conn, fillers: map[string]*planning.Filler{}}
 	r.writer = writer.New(&own, writer.Options{Careful: true})
 	if err := r.run(ctx, what, feed); err != nil {
@@ -105,7 +107,8 @@ func (r *rehearsal) hasConstraints(ctx context.Context, tx model.Tx, stored *mod
 	isKey := r.layout.Target.Mode == model.Upsert && len(stored.Unique) == 1
 	isUnique := !isKey && slices.ContainsFunc(stored.Unique, func(x model.Index) bool { return slices.ContainsFunc(x.Columns, isWritable) })
 	reader, ok := tx.(ConstraintReader)
-	if !ok || stored.Triggers || isUnique || slices.ContainsFunc(stored.Columns, isParsedByServer) {
+	mayRefuse := stored.Triggers || isUnique || slices.ContainsFunc(stored.Columns, isParsedByServer)
+	if !ok || mayRefuse {
 		return true, nil
 	}
 	return reader.HasChecks(ctx, stored)

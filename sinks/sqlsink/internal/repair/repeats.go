@@ -158,7 +158,8 @@ func storedOrigin(l *model.Layout, stored *model.Stored) (columns []model.Column
 		if is == nil {
 			return nil, "", false
 		}
-		columns[i].Name, columns[i].Type = is.Name, is.Type
+		columns[i].Name = is.Name
+		columns[i].Type = is.Type
 		terms = append(terms, l.Dialect.Quote(is.Name)+" IS NULL")
 	}
 	return columns, strings.Join(terms, " OR "), true

@@ -112,7 +112,8 @@ func selectIn(l *model.Layout, stored *model.Stored, again sinks.Redelivery) sel
 		table := deletionOf(l, columns)
 		table.Combines = l.Target.Mode == model.Accumulate
 		if s.empties = table.Unselectable(again); s.empties == "" {
-			s.unnamed, s.conditions = unnamed, table.Conditions(again.Spans)
+			s.unnamed = unnamed
+			s.conditions = table.Conditions(again.Spans)
 			return s
 		}
 	}

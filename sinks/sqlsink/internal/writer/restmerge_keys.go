@@ -44,7 +44,8 @@ func (w keyedWrite) write(ctx context.Context, rows []*model.Row, keys []string)
 		if err != nil || distinct == n {
 			return n, err
 		}
-		rows, keys = rows[:distinct], keys[:distinct]
+		rows = rows[:distinct]
+		keys = keys[:distinct]
 	}
 	return w.tx.Write(ctx, t, rows, w.careful)
 }
@@ -69,7 +70,8 @@ func (w keyedWrite) countDistinct(ctx context.Context, t *model.Table, keys []st
 	var positions []int
 	for i, key := range keys {
 		if !slices.Contains(spellings, key) {
-			spellings, positions = append(spellings, key), append(positions, i)
+			spellings = append(spellings, key)
+			positions = append(positions, i)
 		}
 	}
 	first, last := firstMatchSQL(slices.All(spellings)), firstMatchSQL(slices.Backward(spellings))
@@ -112,7 +114,8 @@ func isCanonical(t *typed.Type, v *typed.Value, bytewise bool) bool {
 		return v.Class == t.Class
 	case typed.Text:
 		if t.Base == "uuid" {
-			return len(v.Bytes) == 36 && bytes.Count(v.Bytes, []byte("-")) == 4 && model.IsUUID(v.Bytes) && !bytes.ContainsAny(v.Bytes, "ABCDEF")
+			hasUsualDashes := len(v.Bytes) == 36 && bytes.Count(v.Bytes, []byte("-")) == 4
+			return hasUsualDashes && model.IsUUID(v.Bytes) && !bytes.ContainsAny(v.Bytes, "ABCDEF")
 		}
 		return t.Class == typed.Text && bytewise
 	}

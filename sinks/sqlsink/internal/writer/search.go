@@ -37,22 +37,31 @@ func (w *Writer) WriteGroup(ctx context.Context, tx model.Tx, rows []*model.Row)
 			want = (suspects + 1) / 2
 		}
 		n, err := w.try(ctx, tx, rows[:wholeRecords(rows, want)])
+		mayPostpone := linked && refused < maxHopeless
 		switch first := rows[0]; {
 		case err == nil && suspects > 0:
-			rows, suspects = rows[n:], suspects-n
+			rows = rows[n:]
+			suspects = suspects - n
 		case err == nil:
-			rows, window = rows[n:], min(2*window, len(rows))
+			window = min(2*window, len(rows))
+			rows = rows[n:]
 		case !w.goesOn(err):
 			return w.failure(err)
 		case n > wholeRecords(rows, 1):
-			window, suspects = 1, n
-		case linked && refused < maxHopeless && left[first] != len(rows) && postpone(rows):
-			left[first], window, suspects = len(rows), 1, 0
+			window = 1
+			suspects = n
+		case mayPostpone && left[first] != len(rows) && postpone(rows):
+			left[first] = len(rows)
+			window = 1
+			suspects = 0
 		default:
 			for _, row := range rows[:n] {
 				row.Refused = err
 			}
-			rows, window, suspects, refused = rows[n:], 1, 0, refused+1
+			rows = rows[n:]
+			window = 1
+			suspects = 0
+			refused = refused + 1
 		}
 	}
 	return nil
@@ -70,7 +79,9 @@ func postpone(rows []*model.Row) bool {
 	ahead := rows[:0]
 	for _, row := range rows {
 		if from := (source{model.InfoOf(row).ID.Topic, model.InfoOf(row).ID.Partition}); tables[model.InfoOf(row).Table] || sources[from] {
-			tables[model.InfoOf(row).Table], sources[from], held = true, true, append(held, row)
+			tables[model.InfoOf(row).Table] = true
+			sources[from] = true
+			held = append(held, row)
 		} else {
 			ahead = append(ahead, row)
 		}
@@ -154,7 +165,12 @@ func (w *Writer) writeAll(ctx context.Context, tx model.Tx, rows []*model.Row) e
 			return err
 		}
 		for ; n > 0; at, n = at+1, n-1 {
-			if row := rows[at]; row.Refused != nil && (model.InfoOf(row).More || (at > 0 && model.InfoOf(rows[at-1]).More)) {
+			row := rows[at]
+			if row.Refused == nil {
+				continue
+			}
+			hasSiblings := model.InfoOf(row).More || (at > 0 && model.InfoOf(rows[at-1]).More)
+			if hasSiblings {
 				return model.BadRow.Mark(row.Refused)
 			}
 		}

@@ -87,7 +87,8 @@ func (w *Writer) Groups(c *planning.Chunk) [][]*model.Row {
 			}
 			var known bool
 			if at, known = index[t]; !known {
-				at, index[t] = len(groups), len(groups)
+				at = len(groups)
+				index[t] = len(groups)
 				groups = append(groups, nil)
 			}
 		}
