@@ -151,7 +151,7 @@ func (lg *Lane) advance(ctx context.Context, tx model.Querier, lane laneRow, seq
 	if err := lg.writeLane(ctx, tx, lane); err != nil || lane.pruned == before {
 		return err
 	}
-	return tx.Exec(ctx, `DELETE FROM `+lg.own("ledger")+ofLane+` AND seq < ?`, append(lg.withLane(), int64(lane.pruned))...)
+	return tx.Exec(ctx, `DELETE FROM `+lg.store.own("ledger")+ofLane+` AND seq < ?`, append(lg.withLane(), int64(lane.pruned))...)
 }
 
 // PrunedError is the error for a batch below the bound to which the ledger was pruned.
@@ -160,5 +160,5 @@ func (lg *Lane) PrunedError(seq, below uint64) error {
 	return sinks.Permanent(fmt.Errorf("batch %v was redelivered, but the ledger has been pruned below %v because no earlier batch was expected again, "+
 		"so the batch was not applied. Either %s; or stop the node and record in the log that the sink has received the batch "+
 		"(`forebay wal repair --sink-has %s=%v`)",
-		id, record.BatchID{Lane: id.Lane, Seq: below}, lg.elsewhere(), lg.id.Sink, id))
+		id, record.BatchID{Lane: id.Lane, Seq: below}, lg.store.elsewhere(), lg.id.Sink, id))
 }

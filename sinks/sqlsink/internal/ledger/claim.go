@@ -49,7 +49,7 @@ func NewClaim(st Store, id sinks.Identity, tables TableKeeper) *Claim {
 	if id.Next.Seq == 0 {
 		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
 	}
-	lg := &Lane{Store: st, id: id, key: st.layout.Target.Table}
+	lg := &Lane{layout: st.layout, store: st, id: id, key: st.layout.Target.Table}
 	lg.positions = &positionsTable{lane: lg}
 	return &Claim{Lane: lg, tables: tables}
 }
@@ -99,7 +99,7 @@ func (c *Claim) prepareServer(ctx context.Context, tx model.Tx) error {
 	server := tx.(model.ServerTx)
 	_, owned, err := c.checkOwner(ctx, tx)
 	if err == nil && !owned {
-		err = c.RefuseNamesake(ctx, tx)
+		err = c.store.RefuseNamesake(ctx, tx)
 	}
 	if err != nil {
 		return err
@@ -124,7 +124,7 @@ func (c *Claim) prepareServer(ctx context.Context, tx model.Tx) error {
 func (c *Claim) defineOwnTables(ctx context.Context, tx model.ServerTx) error {
 	if checker, ok := tx.(model.DurabilityChecker); ok {
 		var names []string
-		for _, own := range c.WithPositions(tx.OwnTables()) {
+		for _, own := range c.store.WithPositions(tx.OwnTables()) {
 			names = append(names, own.Name)
 		}
 		if durable, err := checker.AreDurable(ctx, names); durable || err != nil {
@@ -163,7 +163,7 @@ func (c *Claim) make(ctx context.Context, tx model.Tx) error {
 	}
 	is, owned, err := c.checkOwner(ctx, tx)
 	if err == nil && !owned && !c.layout.Traits.Server {
-		err = c.RefuseNamesake(ctx, tx)
+		err = c.store.RefuseNamesake(ctx, tx)
 	}
 	if err != nil {
 		return err
@@ -227,7 +227,7 @@ func (c *Claim) checkOwner(ctx context.Context, tx model.Querier) (is owner, own
 	}
 	return is, true, sinks.Permanent(fmt.Errorf("%w: the table is owned by %s. Either %s; or, if you want to keep the existing rows and add to them, "+
 		"and you are certain that nothing else delivers to the table, run this in the database: %s",
-		sinks.ErrForeign, of, c.elsewhere(), c.releaseSQL(c.key)))
+		sinks.ErrForeign, of, c.store.elsewhere(), c.store.releaseSQL(c.key)))
 }
 
 func (c *Claim) writeOwner(ctx context.Context, tx model.Querier, is owner, owned bool) error {
@@ -237,14 +237,14 @@ func (c *Claim) writeOwner(ctx context.Context, tx model.Querier, is owner, owne
 		node = want.Node
 	}
 	if !owned {
-		return tx.Exec(ctx, `INSERT INTO `+c.own("sinks")+` (target, format, gateway, log_id, sink, node, generation) VALUES (?, ?, ?, ?, ?, ?, ?)`,
+		return tx.Exec(ctx, `INSERT INTO `+c.store.own("sinks")+` (target, format, gateway, log_id, sink, node, generation) VALUES (?, ?, ?, ?, ?, ?, ?)`,
 			c.key, int64(format), want.Gateway, want.LogID, want.Sink, node, int64(want.Generation))
 	}
 	set := ` SET sink = ?, node = ?, generation = ?`
 	if c.layout.Traits.Server && is.Sink != want.Sink {
 		set += `, renamed = 1`
 	}
-	return tx.Exec(ctx, `UPDATE `+c.own("sinks")+set+` WHERE target = ?`, want.Sink, node, int64(max(is.Generation, want.Generation)), c.key)
+	return tx.Exec(ctx, `UPDATE `+c.store.own("sinks")+set+` WHERE target = ?`, want.Sink, node, int64(max(is.Generation, want.Generation)), c.key)
 }
 
 // raiseTerm checks the lane's row and stores the term. After the commit, a lower term applies
@@ -272,10 +272,10 @@ func (c *Claim) raiseTerm(ctx context.Context, tx model.Querier) (err error) {
 		}
 		c.row = row
 	}
-	if err := id.CheckNext(max(row.next, row.pruned), c.elsewhere()); err != nil {
+	if err := id.CheckNext(max(row.next, row.pruned), c.store.elsewhere()); err != nil {
 		return err
 	}
-	if err := id.CheckHeld(row.applied, c.elsewhere()); err != nil {
+	if err := id.CheckHeld(row.applied, c.store.elsewhere()); err != nil {
 		return err
 	}
 	if err := id.CheckHas(row.firstMissing()); err != nil {
@@ -294,7 +294,7 @@ func (c *Claim) raiseTerm(ctx context.Context, tx model.Querier) (err error) {
 
 // addLane writes the lane's first row. Its positions replace any that an earlier row has left.
 func (c *Claim) addLane(ctx context.Context, tx model.Querier) error {
-	err := tx.Exec(ctx, `INSERT INTO `+c.own("lanes")+` (term, next, target, log_id, lane, pruned_below) VALUES (?, ?, ?, ?, ?, 0)`,
+	err := tx.Exec(ctx, `INSERT INTO `+c.store.own("lanes")+` (term, next, target, log_id, lane, pruned_below) VALUES (?, ?, ?, ?, ?, 0)`,
 		c.withLane(c.id.Term, c.id.Next.Seq)...)
 	if err != nil {
 		return err

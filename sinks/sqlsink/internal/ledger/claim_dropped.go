@@ -31,18 +31,18 @@ func (c *Claim) clearDropped(ctx context.Context, conn model.Conn) error {
 // first lane finds any, because a lane stores its row after the new table exists or is awaited.
 func (c *Claim) deleteMarksOfDropped(ctx context.Context, tx model.Tx) error {
 	name := c.layout.Target.Table
-	if lanes, err := tx.Query(ctx, `SELECT 1 FROM `+c.own("lanes")+` WHERE target = ?`, name); len(lanes) == 0 {
+	if lanes, err := tx.Query(ctx, `SELECT 1 FROM `+c.store.own("lanes")+` WHERE target = ?`, name); len(lanes) == 0 {
 		return err
 	}
 	if err := c.lock(ctx, tx); err != nil {
 		return err
 	}
-	is, err := c.readOwner(ctx, tx, "generation")
+	is, err := c.store.readOwner(ctx, tx, "generation")
 	isOurs := err == nil && is.format == format && is.Gateway == c.id.Gateway
 	if !isOurs && !errors.Is(err, errNoRow) {
 		return err // checkOwner refuses such an owner
 	}
-	switch stored, gone, err := c.FindFixed(ctx, tx); {
+	switch stored, gone, err := c.store.FindFixed(ctx, tx); {
 	case err != nil || stored != nil:
 		return err
 	case !gone && is.Sink == c.id.Sink:
@@ -51,7 +51,7 @@ func (c *Claim) deleteMarksOfDropped(ctx context.Context, tx model.Tx) error {
 		return nil // another sink awaits the table
 	}
 	for _, table := range []string{"sinks", "lanes", "ledger"} {
-		if err := tx.Exec(ctx, `DELETE FROM `+c.own(table)+` WHERE target = ?`, name); err != nil {
+		if err := tx.Exec(ctx, `DELETE FROM `+c.store.own(table)+` WHERE target = ?`, name); err != nil {
 			return err
 		}
 	}
@@ -63,7 +63,7 @@ func (c *Claim) deleteMarksOfDropped(ctx context.Context, tx model.Tx) error {
 // making the table. The rows of other lanes may already be the new sink's.
 func (c *Claim) deleteOwnMarks(ctx context.Context, tx model.Querier) error {
 	for _, table := range []string{"lanes", "ledger"} {
-		if err := tx.Exec(ctx, `DELETE FROM `+c.own(table)+ofLane+` AND term <= ?`, append(c.withLane(), int64(c.id.Term))...); err != nil {
+		if err := tx.Exec(ctx, `DELETE FROM `+c.store.own(table)+ofLane+` AND term <= ?`, append(c.withLane(), int64(c.id.Term))...); err != nil {
 			return err
 		}
 	}

@@ -9,12 +9,12 @@ import (
 // forget takes the batches from the cursor on out of the ledger, and returns the lowered row. It
 // refuses batches that this log cannot have delivered.
 func (c *Claim) forget(ctx context.Context, tx model.Querier, row laneRow) (laneRow, error) {
-	if err := c.id.CheckHeld(row.firstMissing()-1, c.elsewhere()); err != nil {
+	if err := c.id.CheckHeld(row.firstMissing()-1, c.store.elsewhere()); err != nil {
 		return row, err
 	}
 	next := c.id.Next.Seq
 	row.next = min(row.next, next)
 	row.pruned = min(row.pruned, next)
 	row.applied = min(row.applied, next-1)
-	return row, tx.Exec(ctx, `DELETE FROM `+c.own("ledger")+ofLane+` AND seq >= ?`, append(c.withLane(), int64(next))...)
+	return row, tx.Exec(ctx, `DELETE FROM `+c.store.own("ledger")+ofLane+` AND seq >= ?`, append(c.withLane(), int64(next))...)
 }

@@ -19,7 +19,7 @@ func (c *Claim) table(ctx context.Context, tx model.Tx, owned bool) error {
 	if err := c.tables.CheckRewrites(ctx, tx); err != nil {
 		return err
 	}
-	stored, gone, err := c.FindFixed(ctx, tx)
+	stored, gone, err := c.store.FindFixed(ctx, tx)
 	// Version 0.2 treats braces as part of the name. If a database file has a table with that
 	// literal name, the sink keeps using it.
 	if err != nil || (stored == nil && c.layout.Pattern != nil) {
@@ -59,10 +59,10 @@ func (c *Claim) beginEmpty(ctx context.Context, tx model.Tx, owned bool) error {
 	case !c.layout.Target.Create:
 		return sinks.Permanent(fmt.Errorf("the table does not exist and create = false: create the table with a statement such as: %s", tx.CreateSQL(c.layout.NewTable(name))))
 	}
-	if err := tx.Exec(ctx, `UPDATE `+c.own("lanes")+` SET had = 0 WHERE target = ?`, name); err != nil {
+	if err := tx.Exec(ctx, `UPDATE `+c.store.own("lanes")+` SET had = 0 WHERE target = ?`, name); err != nil {
 		return err
 	}
-	if err := tx.Exec(ctx, `DELETE FROM `+c.own("ledger")+` WHERE target = ?`, name); err != nil || !c.layout.HasFields {
+	if err := tx.Exec(ctx, `DELETE FROM `+c.store.own("ledger")+` WHERE target = ?`, name); err != nil || !c.layout.HasFields {
 		return err
 	}
 	return c.Notes().putAwaited(ctx, tx)

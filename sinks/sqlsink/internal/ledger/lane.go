@@ -12,8 +12,9 @@ import (
 // Lane reads and writes the sink's own tables for one opening of a lane. Only its claim changes it,
 // so it is safe for concurrent use afterwards.
 type Lane struct {
-	Store
-	id sinks.Identity
+	layout *model.Layout
+	store  Store
+	id     sinks.Identity
 	// key is the sink's value in the column target.
 	key       string
 	positions *positionsTable
@@ -54,7 +55,7 @@ const (
 )
 
 func (lg *Lane) readLane(ctx context.Context, tx model.Querier, lock bool) (row laneRow, err error) {
-	query := `SELECT term, next, pruned_below, ` + lg.layout.Traits.Applied + ` FROM ` + lg.own("lanes") + ofLane
+	query := `SELECT term, next, pruned_below, ` + lg.layout.Traits.Applied + ` FROM ` + lg.store.own("lanes") + ofLane
 	if lock && lg.layout.Traits.Server {
 		query += ` FOR UPDATE`
 	}
@@ -77,7 +78,7 @@ func (lg *Lane) writeLane(ctx context.Context, tx model.Querier, row laneRow) er
 	if lg.layout.Traits.Server {
 		set += `, writes = writes + 1`
 	}
-	return tx.Exec(ctx, `UPDATE `+lg.own("lanes")+set+ofLane, lg.withLane(row.term, row.next, row.pruned, row.applied)...)
+	return tx.Exec(ctx, `UPDATE `+lg.store.own("lanes")+set+ofLane, lg.withLane(row.term, row.next, row.pruned, row.applied)...)
 }
 
 // checkLane reads the lane's row. It checks that no higher term holds the lane, and that the
@@ -105,6 +106,6 @@ func fenced(held, term uint64) error {
 // insertRow adds a row to forebay_ledger, with the lane's gateway and term. text is for the column sink.
 func (lg *Lane) insertRow(ctx context.Context, tx model.Querier, key rowKey, text string, rows int64) error {
 	columns := `target, log_id, lane, seq, gateway, sink, term, at, ` + lg.layout.Dialect.Quote("rows")
-	return tx.Exec(ctx, `INSERT INTO `+lg.own("ledger")+` (`+columns+`) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+	return tx.Exec(ctx, `INSERT INTO `+lg.store.own("ledger")+` (`+columns+`) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
 		append(key.args(), lg.id.Gateway, text, int64(lg.id.Term), time.Now().UnixMilli(), rows)...)
 }

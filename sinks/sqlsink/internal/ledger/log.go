@@ -64,7 +64,7 @@ func (g *Log) IsInherited(ctx context.Context, tx model.Querier) (bool, error) {
 // a batch of the deletion since the rewind.
 func (g *Log) LockRewound(ctx context.Context, tx model.Tx, what sinks.Deletion) error {
 	for _, b := range what.Batches {
-		lane := &Lane{Store: g.store, key: g.key, id: sinks.Identity{LogID: g.logID, Lane: b.Lane}}
+		lane := &Lane{layout: g.store.layout, store: g.store, key: g.key, id: sinks.Identity{LogID: g.logID, Lane: b.Lane}}
 		row, err := lane.readLane(ctx, tx, locked)
 		if errors.Is(err, errNoRow) {
 			continue

@@ -61,7 +61,7 @@ func (c *Claim) Fence(ctx context.Context, conn model.Conn) ([]sinks.Mark, error
 	var marks []sinks.Mark
 	err := conn.Step(ctx, "fence", func(ctx context.Context, tx model.Tx) (err error) {
 		if err = c.fence(ctx, tx); err == nil {
-			marks, err = c.ReadMarks(ctx, tx, c.layout.Traits.Applied)
+			marks, err = c.store.ReadMarks(ctx, tx, c.layout.Traits.Applied)
 		}
 		return err
 	})

@@ -61,7 +61,7 @@ type LaneNotes struct {
 }
 
 // Notes returns the notes as this lane reads and writes them.
-func (lg *Lane) Notes() LaneNotes { return LaneNotes{lg.Store.Notes(), lg} }
+func (lg *Lane) Notes() LaneNotes { return LaneNotes{lg.store.Notes(), lg} }
 
 // replace needs a lock that keeps other writers of the note out.
 func (n LaneNotes) replace(ctx context.Context, tx model.Querier, key rowKey, text string) error {

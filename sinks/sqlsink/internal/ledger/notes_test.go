@@ -51,7 +51,7 @@ func TestNotesKeepTheirStoredForm(t *testing.T) {
 	}
 	layout := &model.Layout{Target: model.Target{Table: "{topic}"}, Dialect: plainDialect{}}
 	id := sinks.Identity{Gateway: "gw", LogID: "log", Sink: "db", Lane: 3, Term: 7}
-	notes := (&Lane{Store: NewStore(layout), id: id, key: "Key"}).Notes()
+	notes := (&Lane{layout: layout, store: NewStore(layout), id: id, key: "Key"}).Notes()
 	ctx, tx := t.Context(), new(ledgerRecorder)
 	check := func(name string, err error, want ...string) {
 		t.Helper()

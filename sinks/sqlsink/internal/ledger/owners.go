@@ -119,7 +119,7 @@ func (o *tableOwners) adviceToForce(owner *tableOwner) string {
 
 // refuseClaimedTable stops a new sink with a single table that a pattern of another gateway fills.
 func (c *Claim) refuseClaimedTable(ctx context.Context, tx model.Tx) error {
-	owners, err := c.readTableOwners(ctx, tx, c.id.Gateway)
+	owners, err := c.store.readTableOwners(ctx, tx, c.id.Gateway)
 	if err != nil {
 		return err
 	}

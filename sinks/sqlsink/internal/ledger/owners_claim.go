@@ -93,7 +93,7 @@ func (c *Claim) noteOpening(ctx context.Context, tx model.Querier) error {
 func (c *Claim) noteEarlierTopics(ctx context.Context, tx model.Querier) error {
 	// An older version cannot open a pattern that two gateways share, so the unnoted opening was
 	// that of an adoption.
-	if _, theirs, err := c.readShares(ctx, tx, c.id.Gateway); len(theirs) > 0 || err != nil {
+	if _, theirs, err := c.store.readShares(ctx, tx, c.id.Gateway); len(theirs) > 0 || err != nil {
 		return err
 	}
 	notes, err := c.Notes().earlierTopics(ctx, tx, c.ownShare(), "")
@@ -134,7 +134,7 @@ func (c *Claim) readOwnedTables(ctx context.Context, tx model.Tx) (*OwnedTables,
 			unusable[n.content.Topic] = true
 		}
 	}
-	owners, err := c.readTableOwners(ctx, tx, c.id.Gateway)
+	owners, err := c.store.readTableOwners(ctx, tx, c.id.Gateway)
 	if err != nil {
 		return nil, err
 	}
@@ -189,7 +189,7 @@ func (lg *Lane) commitClaims(ctx context.Context, tx model.Tx, known Progress, t
 			}
 		}
 	}
-	owners, err := lg.readTableOwners(ctx, tx, lg.id.Gateway)
+	owners, err := lg.store.readTableOwners(ctx, tx, lg.id.Gateway)
 	if err != nil {
 		return nil, err
 	}

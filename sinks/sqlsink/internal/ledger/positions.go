@@ -55,7 +55,7 @@ func (p *positionsTable) flushAndWrite(ctx context.Context, queue *statementQueu
 		return err
 	}
 	queue.add(`SAVEPOINT forebay_positions`)
-	queue.add(`INSERT INTO `+p.lane.own("positions")+` (next, target, log_id, lane, positions) VALUES (?, ?, ?, ?, ?) `+p.lane.layout.Traits.ReplacePositions,
+	queue.add(`INSERT INTO `+p.lane.store.own("positions")+` (next, target, log_id, lane, positions) VALUES (?, ?, ?, ?, ?) `+p.lane.layout.Traits.ReplacePositions,
 		append(p.lane.withLane(next), text)...)
 	refused, err := queue.flush(ctx)
 	if model.IsTransient(ctx, err) || (err != nil && !refused) {

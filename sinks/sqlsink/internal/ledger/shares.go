@@ -149,7 +149,7 @@ var ErrOtherKey = errors.New("another sink has concurrently claimed the same tab
 
 // takeKey gives the ledger its key, and reads that key's owner.
 func (c *Claim) takeKey(ctx context.Context, tx model.Querier) (owner, error) {
-	key, err := c.findKey(ctx, tx, &c.id)
+	key, err := c.store.findKey(ctx, tx, &c.id)
 	if err != nil {
 		return owner{}, err
 	}
@@ -159,7 +159,7 @@ func (c *Claim) takeKey(ctx context.Context, tx model.Querier) (owner, error) {
 			return owner{}, ErrOtherKey
 		}
 	}
-	return c.ownerOf(ctx, tx, key, "generation")
+	return c.store.ownerOf(ctx, tx, key, "generation")
 }
 
 // contested tells whether a neighbour may be about to claim a key that has no owner yet.

@@ -46,7 +46,7 @@ type TableChecker interface {
 func (lg *Lane) ReadSnapshot(ctx context.Context, tx model.Querier, tables TableChecker) (*Snapshot, error) {
 	p := &Snapshot{Began: time.Now(), lanes: map[laneKey]snapshotLane{}}
 	awaited := lg.Notes().countAwaitedSQL()
-	rows, err := tx.Query(ctx, `SELECT lane, term, next, `+lg.layout.Traits.Applied+`, `+awaited+`, target FROM `+lg.own("lanes")+` WHERE log_id = ?`, lg.id.LogID)
+	rows, err := tx.Query(ctx, `SELECT lane, term, next, `+lg.layout.Traits.Applied+`, `+awaited+`, target FROM `+lg.store.own("lanes")+` WHERE log_id = ?`, lg.id.LogID)
 	if err != nil {
 		return nil, err
 	}

@@ -26,6 +26,7 @@ func GoesByOwnName(c *Column) bool { return c.binding.IsRest || c.MarksDeleted }
 // OwnID is the column that a dialect may add to a new table as its primary key.
 const OwnID = "forebay_id"
 
+// NamesOf returns the names of some columns, in their order.
 func NamesOf(columns []Column) []string {
 	names := make([]string, len(columns))
 	for i := range columns {
@@ -120,6 +121,7 @@ func (c *Column) Refuse(reason error) error {
 	return fmt.Errorf("column %q is %s: %w", c.Name, c.SQL, reason)
 }
 
+// ComparesAsText reports whether the database orders the values of a column as text, even numbers.
 func ComparesAsText(c *Column) bool {
 	name := LowerASCII(c.SQL)
 	return strings.Contains(name, "char") || strings.Contains(name, "text")

@@ -251,6 +251,7 @@ func (l *Layout) inferTypes(columns []Column) {
 	}
 }
 
+// ColumnNames lists the mapping's columns for a message.
 func (l *Layout) ColumnNames() string { return strings.Join(NamesOf(l.Columns), ", ") }
 
 // Warnings lists settings that are valid but are probably mistakes. An example is an integer

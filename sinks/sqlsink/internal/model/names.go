@@ -75,6 +75,7 @@ func Digest(parts ...string) string {
 // MaxColumns is the number of columns from which on no field makes another.
 func (l *Layout) MaxColumns() int { return cmp.Or(l.Traits.MaxColumns, byname.MaxColumns) }
 
+// CheckColumnName says why no column for a field can have this name.
 func (l *Layout) CheckColumnName(name string) error {
 	if err := byname.CheckName(name); err != nil {
 		return err

@@ -40,6 +40,7 @@ func (l *Layout) doubtExpressions() {
 	}
 }
 
+// Deletes reports whether a row deletes the stored row with its key.
 func (l *Layout) Deletes(row *sinks.Row) bool {
 	isTombstone := !l.HasFields && l.Target.DeleteOnNil && row.Value == nil
 	return row.Delete || isTombstone
@@ -84,6 +85,7 @@ func (l *Layout) MergesRest() bool {
 	return l.Rest != nil && updatesInPart
 }
 
+// Explain adds the dialect's advice to an error that leaves the sink.
 func (l *Layout) Explain(err error) error {
 	if l.Traits.Explain == nil {
 		return err
@@ -99,4 +101,5 @@ func (l *Layout) WantsField(field string) bool {
 	return losesFields && !isOmittedOnPurpose && !isMetadata
 }
 
+// SetupAdvice is the next step after a missing privilege.
 const SetupAdvice = "run `forebay sinks ddl NAME` to print the SQL statements for an administrator"

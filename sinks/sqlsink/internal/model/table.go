@@ -105,6 +105,7 @@ func (t *Table) Entangled() bool {
 	return t.Stored.Triggers || slices.ContainsFunc(t.Stored.Unique, func(x Index) bool { return x.Concerns(t) })
 }
 
+// NewTable returns a table with the columns of the settings, and without a stored definition.
 func (l *Layout) NewTable(name string) *Table {
 	t := &Table{
 		Name: name, Mode: l.Target.Mode, Columns: slices.Concat(l.Columns, l.Flag), IgnoreDuplicates: l.Target.IgnoreDuplicates,
@@ -197,6 +198,7 @@ func (t *StoredColumn) TimeUnit(digits int) int64 {
 	return int64(math.Pow10(6 - min(digits, 6)))
 }
 
+// StoredNames returns the names of a stored table's columns, in their order.
 func StoredNames(s *Stored) []string {
 	names := make([]string, len(s.Columns))
 	for i := range s.Columns {
@@ -210,6 +212,7 @@ func ColumnNamed(t *Table, name string) *Column {
 	return &t.Columns[slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == name })]
 }
 
+// KeyNames returns the names of the columns of a table's key, in the table's order.
 func KeyNames(t *Table) []string {
 	return NamesOf(slices.DeleteFunc(slices.Clone(t.Columns), func(c Column) bool { return !c.Key }))
 }

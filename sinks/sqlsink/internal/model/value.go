@@ -15,6 +15,7 @@ func Convert(c *Column, v *typed.Value) error {
 	return nil
 }
 
+// IsUUID reports whether a text is a UUID, which may be in braces.
 func IsUUID(text []byte) bool {
 	_, ok := typed.ParseUUID(bytes.Trim(text, "{}"))
 	return ok
