@@ -326,6 +326,7 @@ seeds-recovery: test-program
 
 # A part, or a small run: make bench ONLY=Latency SCALE=0.05; make peers SCALE=0.1 ROUNDS=1 ONLY='1 KiB/Kafka'. OUT gets the tables, peers.json and peers.svg.
 # RELEASES='0.3 0.4' runs those beside this source, in Pairs, CommitPause and Backpressure.
+# In bench-jdbc and bench-iceberg, one release takes the place of the peer.
 SCALE  ?= 1
 ROUNDS ?= 3
 ONLY   ?=
@@ -365,7 +366,7 @@ bench-size: $(TOOLS)/python/pyarrow
 	  $(GO) test -count 1 -timeout 10m -v -run TestSizeBesidePyarrow ./bench/duckdb
 
 bench-jdbc:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
+	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RELEASES='$(RELEASES)' FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
 	  $(GO) test -count 1 -timeout 60m -v -run '^Test($(or $(ONLY),JDBC|JDBCAvro|JDBCUpserts))$$' ./bench/whole
 
 bench-tables: test-program
@@ -374,7 +375,7 @@ bench-tables: test-program
 	  $(GO) test -count 1 -timeout 60m -v -run '^Test$(or $(ONLY),(Tables|CatchUp|ParquetSinks|Audit))' ./bench/whole
 
 bench-iceberg:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
+	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RELEASES='$(RELEASES)' FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
 	  $(GO) test -count 1 -timeout 60m -v -run '^Test($(or $(ONLY),Iceberg|IcebergAvro))$$' ./bench/whole
 
 bench-merge:

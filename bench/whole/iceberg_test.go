@@ -53,9 +53,11 @@ func measureLake(t *testing.T, name string, e encoding) {
 	}
 	k.encoding = e
 	k.ask(http.MethodPost, "", `{"namespace":["db"]}`)
-	ours, theirs, verdict := k.inTurns(k, [2]contender{k.byForebay(), k.byConnect()}, k.warm, k.timed)
+	own := k.byForebay(k.program, byForebay)
+	rivalName, rival := k.rival()
+	ours, theirs, verdict := k.inTurns(k, [2]contender{own, rival}, k.warm, k.timed)
 	if a, b := k.digest(byForebay), k.digest(byConnect); a != b {
-		t.Fatalf("the rows and their hash are %s by Forebay, and %s by Connect", a, b)
+		t.Fatalf("the rows and their hash are %s by Forebay, and %s by %s", a, b, rivalName)
 	}
 	var out strings.Builder
 	fmt.Fprintf(&out, "%d records of about %d bytes, after %d to warm up. The tables have the same rows.\n\n",
@@ -66,7 +68,7 @@ func measureLake(t *testing.T, name string, e encoding) {
 			name, float64(k.timed)/f.seconds, f.seconds, f.own, f.kafka, f.peak>>20, s.Files, float64(s.Bytes)/(1<<20))
 	}
 	row("Forebay", ours, k.summary(byForebay))
-	row("iceberg-kafka-connect, with a heap of 1 GiB", theirs, k.summary(byConnect))
+	row(rivalName, theirs, k.summary(byConnect))
 	publish(t, name, out.String()+verdict)
 }
 
@@ -93,7 +95,13 @@ func (k *lake) create(name string) {
 
 // startLake starts a gateway with further lines for its tables batch and sinks.orders.
 func (s *staging) startLake(topic, batch, sink string) *live {
+	return s.startLakeOf(s.program, topic, batch, sink)
+}
+
+// startLakeOf is startLake for any build of Forebay.
+func (s *staging) startLakeOf(program, topic, batch, sink string) *live {
 	j := s.job(s.t, scenario{partitions: orderPartitions}, topic)
+	j.Forebay = program
 	path, err := configure(j.Dir, "forebay/lake.toml", struct {
 		job
 		HTTP, Batch, Sink, Registry string
@@ -114,12 +122,19 @@ func icebergKeys(catalog *testserver.Server, table string) string {
 	return fmt.Sprintf(`iceberg = { catalog = "http://%s", table = "db.%s" }`, catalog.Addr, table)
 }
 
-func (k *lake) byForebay() contender {
-	k.create(byForebay)
+func (k *lake) rival() (name string, _ contender) {
+	if release, ok := k.rivalRelease(k.t); ok {
+		return "Forebay " + release.name, k.byForebay(release.path, byConnect)
+	}
+	return "iceberg-kafka-connect, with a heap of 1 GiB", k.byConnect()
+}
+
+func (k *lake) byForebay(program, table string) contender {
+	k.create(table)
 	wait := commitInterval - time.Second // it counts from the end of the first batch
-	l := k.startLake(byForebay, "", fmt.Sprintf("gather = { time = %q }\n%s", wait, icebergKeys(k.catalog, byForebay)))
+	l := k.startLakeOf(program, table, "", fmt.Sprintf("gather = { time = %q }\n%s", wait, icebergKeys(k.catalog, table)))
 	k.t.Cleanup(l.stop)
-	k.warmUp(byForebay, func(done func() bool) { l.until(k.t, "the warm-up", func(context.Context) bool { return done() }) })
+	k.warmUp(table, func(done func() bool) { l.until(k.t, "the warm-up", func(context.Context) bool { return done() }) })
 	return l.contender()
 }
 

@@ -28,6 +28,7 @@ const (
 //
 //	FOREBAY_BENCH_RECORDS  the number of timed records; a quarter as many come first, to warm up
 //	FOREBAY_BENCH_ROUNDS   the number of turns of each (default 3)
+//	FOREBAY_BENCH_RELEASES a release, such as 0.6, that takes the place of the peer
 //	FOREBAY_BENCH_PROFILE  a directory for Forebay's CPU profile
 func TestJDBC(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
@@ -54,7 +55,9 @@ func TestJDBCUpserts(t *testing.T) {
 }
 
 func (c *copying) measure(name string) {
-	ours, theirs, verdict := c.inTurns(c, [2]contender{c.byForebay(), c.byJDBC()}, c.warm, c.timed)
+	own := c.byForebay(c.program, byForebay)
+	rivalName, rival := c.rival()
+	ours, theirs, verdict := c.inTurns(c, [2]contender{own, rival}, c.warm, c.timed)
 	c.compare()
 	var out strings.Builder
 	fmt.Fprintf(&out, "%d records of about %d bytes, after %d to warm up. The tables are equal, row by row.\n\n",
@@ -65,7 +68,7 @@ func (c *copying) measure(name string) {
 			name, float64(c.timed)/f.seconds, f.seconds, f.own, f.postgres, f.kafka, f.peak>>20)
 	}
 	row("Forebay", ours)
-	row("Debezium's JDBC sink", theirs)
+	row(rivalName, theirs)
 	publish(c.t, name, out.String()+verdict)
 }
 
@@ -104,8 +107,16 @@ func (c *copying) upserts() bool { return c.key != nil }
 
 func (c *copying) dsn() string { return "postgres://postgres@" + c.address + "/postgres" }
 
-func (c *copying) byForebay() contender {
-	j := c.job(c.t, scenario{}, byForebay)
+func (c *copying) rival() (name string, _ contender) {
+	if release, ok := c.rivalRelease(c.t); ok {
+		return "Forebay " + release.name, c.byForebay(release.path, byJDBC)
+	}
+	return "Debezium's JDBC sink", c.byJDBC()
+}
+
+func (c *copying) byForebay(program, table string) contender {
+	j := c.job(c.t, scenario{}, table)
+	j.Forebay = program
 	path, err := configure(j.Dir, "forebay/postgres.toml", struct {
 		job
 		HTTP, DSN, Registry string
@@ -114,7 +125,7 @@ func (c *copying) byForebay() contender {
 	c.check(err)
 	l := startWith(c.t, j, path)
 	c.t.Cleanup(l.stop)
-	l.until(c.t, "the warm-up", func(context.Context) bool { return c.arrived(byForebay, c.warm) })
+	l.until(c.t, "the warm-up", func(context.Context) bool { return c.arrived(table, c.warm) })
 	return l.contender()
 }
 

@@ -26,3 +26,14 @@ func (h *harness) builds(t *testing.T) []build {
 	}
 	return all
 }
+
+// rivalRelease returns the release that takes the place of the peer in a benchmark of two contenders. ok is
+// false unless FOREBAY_BENCH_RELEASES names one.
+func (h *harness) rivalRelease(t *testing.T) (release build, ok bool) {
+	t.Helper()
+	all := h.builds(t)
+	if len(all) > 2 {
+		t.Fatal("this benchmark can run beside only one release")
+	}
+	return all[len(all)-1], len(all) == 2
+}
