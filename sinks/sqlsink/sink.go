@@ -77,6 +77,8 @@ type Config struct {
 
 // Sink is the sink of one lane. Package sinks has the rules for calling it.
 type Sink struct {
+	settingsWarner
+
 	layout  *model.Layout
 	store   ledger.Store
 	board   *noticeboard.Board
@@ -115,7 +117,10 @@ func New(cfg Config) (*Sink, error) {
 		Target: cfg.Target, Dialect: cfg.Dialect, Mapper: cfg.Mapper, Logger: cfg.Logger,
 		Neighbours: cfg.Neighbours, Audited: cfg.Audited,
 	})
-	s := &Sink{layout: l, store: ledger.NewStore(l), board: noticeboard.New(l), repeats: repair.NewRepeatFinder(l)}
+	s := &Sink{
+		settingsWarner: settingsWarner{l},
+		layout:         l, store: ledger.NewStore(l), board: noticeboard.New(l), repeats: repair.NewRepeatFinder(l),
+	}
 	s.given.columns = map[[2]string]bool{}
 	s.calls = newCallSet(&s.progress, l.Traits.Server)
 	s.conns = &connector{
@@ -132,9 +137,13 @@ func New(cfg Config) (*Sink, error) {
 // known without a record. See [Proposer].
 func (s *Sink) Table() *Table { return planning.KnownTable(s.layout) }
 
+// settingsWarner gives a Sink its method Warnings. That method is promised for the type Sink as well as
+// for *Sink, and a receiver of the type Sink would copy its locks.
+type settingsWarner struct{ settings *model.Layout }
+
 // Warnings lists settings that are valid but are probably mistakes. An example is an integer
 // column for unrounded floats, which works only while all values are whole.
-func (s *Sink) Warnings() []string { return s.layout.Warnings() }
+func (w settingsWarner) Warnings() []string { return w.settings.Warnings() }
 
 // Destination returns [Config.Destination].
 func (s *Sink) Destination() string { return s.conns.destination }
