@@ -12,6 +12,9 @@
 //
 // The expected results are computed without Forebay's decoders or transforms. To run the suite, a
 // sink's test describes the sink in a [Sink] and calls [Run].
+//
+// [Stories] exports the same scenarios, and rough ones without expected results, for a test that
+// delivers them by other means.
 package crosstest
 
 import (
@@ -66,7 +69,12 @@ type Sink struct {
 }
 
 func (s *Sink) upserts(f *format) bool {
-	return s.Upserts && (!s.MergesLater || f.fields == sinks.FieldsRegistry)
+	return s.Upserts && (!s.MergesLater || f.fields == sinks.FieldsRegistry || f.hasEnvelopes)
+}
+
+// reads reports whether the sink can store a format. Only a schema provides RecordColumns.
+func (s *Sink) reads(f *format) bool {
+	return s.Columns != RecordColumns || f.fields != sinks.FieldsJSON
 }
 
 // Table says how a story writes its rows.
@@ -96,8 +104,8 @@ func Run(t *testing.T, seeds Seeds, sink Sink) {
 		seeds.Count = n
 	}
 	for _, f := range formats() {
-		if sink.Columns == RecordColumns && f.fields == sinks.FieldsJSON {
-			continue // only a schema gives such columns
+		if !sink.reads(f) {
+			continue
 		}
 		for seed := seeds.First; seed < seeds.First+seeds.Count; seed++ {
 			t.Run(fmt.Sprintf("%s/seed%d", f.name, seed), func(t *testing.T) {
@@ -129,17 +137,11 @@ type player struct {
 	config      sinks.Mapping
 
 	registry registrytest.Registry
-	// valueIDs and keyIDs have the schema id of each version that is registered.
-	valueIDs, keyIDs []int
 }
 
 func newPlayer(t *testing.T, s *story, sink *Sink) *player {
 	p := &player{story: s, t: t, sink: sink, config: s.mapping(sink.Columns)}
-	table := Table{Upsert: s.upsert, KeyColumn: s.keyColumn()}
-	if s.upsert && (s.hasPlainKey || s.format.fields == sinks.FieldsJSON) {
-		table.Key = []string{table.KeyColumn}
-	}
-	p.destination = sink.New(t, table)
+	p.destination = sink.New(t, s.table())
 	if s.format.schema != nil {
 		server := httptest.NewServer(&p.registry)
 		t.Cleanup(server.Close)
@@ -149,9 +151,7 @@ func newPlayer(t *testing.T, s *story, sink *Sink) *player {
 }
 
 func (p *player) play() {
-	if !p.registersLate {
-		p.register(versionCount - 1)
-	}
+	encoder := newEncoder(p.story, "events", &p.registry)
 	var delivered []sinks.Batch
 	sink, records := p.open(1), 0
 	for i, b := range p.batches {
@@ -160,7 +160,7 @@ func (p *player) play() {
 			must(p.t, sink.Close())
 			sink = p.open(seq)
 		}
-		delivered = append(delivered, sinktest.NewBatch(1, seq, p.encode(b.events)))
+		delivered = append(delivered, sinktest.NewBatch(1, seq, encoder.Batch(i)))
 		must(p.t, sink.Deliver(p.t.Context(), delivered[i], refuseNothing))
 		records += len(b.events)
 	}
@@ -198,41 +198,4 @@ func (p *player) open(next uint64) sinks.Sink {
 	id.Claimed, id.Held = next > 1, next
 	must(p.t, sink.Open(p.t.Context(), id))
 	return sink
-}
-
-// register adds the versions up to the given one to the registry, if the format has one.
-func (p *player) register(version int) {
-	for next := len(p.valueIDs); next <= version && p.format.schema != nil; next++ {
-		p.valueIDs = append(p.valueIDs, p.registry.Add("events-value", p.format.schema(p.versions[next])))
-		if !p.hasTextKey() {
-			p.keyIDs = append(p.keyIDs, p.registry.Add("events-key", p.format.schema(p.keyType(next))))
-		}
-	}
-}
-
-func (p *player) encode(events []event) (records []sinks.Record) {
-	for _, e := range events {
-		p.register(e.version)
-		rec := sinks.Record{Topic: "events", Offset: e.offset, Timestamp: 1_700_000_000_000}
-		switch {
-		case p.hasTextKey():
-			rec.Key = []byte(e.key.spelled)
-		case p.hasPlainKey:
-			rec.Key = p.frame(p.keyIDs, e.version, e.key)
-		default:
-			rec.Key = p.frame(p.keyIDs, e.version, value{dataType: p.keyType(e.version), parts: []value{e.key}})
-		}
-		if !e.row.null {
-			rec.Value = p.frame(p.valueIDs, e.version, e.row)
-		}
-		records = append(records, rec)
-	}
-	return records
-}
-
-func (p *player) frame(ids []int, version int, v value) []byte {
-	if p.format.schema == nil {
-		return p.format.encode(v)
-	}
-	return registrytest.Frame(ids[version], p.format.encode(v)...)
 }

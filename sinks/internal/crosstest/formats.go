@@ -1,6 +1,8 @@
 package crosstest
 
 import (
+	"math/rand/v2"
+
 	"forebay/sinks"
 	"forebay/sinks/registry/registrytest"
 )
@@ -31,6 +33,13 @@ type format struct {
 	fixedFloats bool
 	// restTakesMisfits is false if a value that does not fit its column refuses the record.
 	restTakesMisfits bool
+	// hasEnvelopes is true if each value is a change event that contains the row.
+	hasEnvelopes bool
+}
+
+// random returns a source that is different for each format.
+func (f *format) random(seed uint64) *rand.Rand {
+	return rand.New(rand.NewPCG(seed, uint64(len(f.name))<<8|uint64(f.name[0])))
 }
 
 func (f *format) mayBeNull(t *dataType) bool { return t.element == nil || !f.strictCollections }

@@ -3,7 +3,6 @@ package crosstest
 import (
 	"cmp"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 
@@ -49,10 +48,12 @@ type event struct {
 	offset   int64
 	version  int
 	key, row value
+	// op is the operation of a change event, in a format that has envelopes.
+	op string
 }
 
 func drawStory(seed uint64, f *format, sink *Sink) *story {
-	r := rand.New(rand.NewPCG(seed, uint64(len(f.name))<<8|uint64(f.name[0])))
+	r := f.random(seed)
 	s := &story{seed: seed, format: f, upsert: sink.upserts(f) && seed%2 == 1}
 	s.hasPlainKey, s.registersLate = r.IntN(3) == 0, r.IntN(2) == 0
 	d := newDesigner(r, f, sink.FixedScale && !f.restTakesMisfits)
@@ -132,6 +133,14 @@ func (s *story) keyType(version int) *dataType {
 // keyColumn names the key as the first record does.
 func (s *story) keyColumn() string {
 	return cmp.Or(s.rules.newNames[keyID], s.versions[s.firstVersion].fields[0].name)
+}
+
+func (s *story) table() Table {
+	table := Table{Upsert: s.upsert, KeyColumn: s.keyColumn()}
+	if s.upsert && (s.hasPlainKey || s.format.fields == sinks.FieldsJSON) {
+		table.Key = []string{table.KeyColumn}
+	}
+	return table
 }
 
 // survivors returns the events that must have a row in the end, by their offsets.
