@@ -29,6 +29,9 @@
 #                         `.ci/run connect` installs what it requires.
 #   make last-manual      Run the examples and recipes in the last release's manual against this
 #                         source. `.ci/run last-manual` installs what it requires.
+#   make last-tables      Deliver 100 seeds of records with the last release and with this source, and
+#                         compare the tables. ONLY=postgres selects one sink, and FOREBAY_SEEDS=5 runs
+#                         fewer seeds. `.ci/run last-tables` installs what it requires.
 #   make lake             Test HDFS, Iceberg and the GCS and Azure emulators, and read the results with
 #                         Spark and other tools. `.ci/run lake` installs them.
 #   make bulk             Test OpenSearch, Elasticsearch, ClickHouse and a second Forebay as
@@ -101,7 +104,7 @@ NFPM     := $(TOOLS)/nfpm
 # These targets have the same flags, so they share Go's build cache. They leave out the data for
 # debuggers, which does not change the machine code. Only the race detector needs cgo.
 BUILDING = build demo install uninstall
-TESTING = test test-long test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk kubernetes debezium connect last-manual soak-sinks soak faults soak-cluster \
+TESTING = test test-long test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk kubernetes debezium connect last-manual last-tables soak-sinks soak faults soak-cluster \
   torture torture-quick seeds seeds-recovery fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-tables bench-iceberg bench-merge bench-slow-store bench-runs
 $(BUILDING) $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 $(BUILDING) $(filter-out check race race-rest,$(TESTING)): export CGO_ENABLED := 0
@@ -272,6 +275,10 @@ last-manual:
 	  git archive $$(awk 'END { print $$2 }' internal/test/releaselist/releases.txt) | tar -xC "$$FOREBAY_MANUAL"; \
 	  $(RUN_TESTS) -run '^TestDocs(CommandsParse|ConfigurationsLoad)$$' ./gateway/internal/cli; \
 	  FOREBAY_FAULTS=1 $(MAKE) --no-print-directory scenarios ONLY="$$(echo $(BY_THE_MANUAL) | tr ' ' '|')"
+
+last-tables: test-program
+	FOREBAY_E2E=1 FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' GOGC=$${GOGC:-400} $(IN_MEMORY) $(RUN_TESTS) -timeout 60m -v \
+	  -run '^TestTablesEqualThoseOfTheLastRelease$$/^($(or $(ONLY),.*))$$' ./sinks/internal/lasttables
 
 soak-sinks:
 	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 90m -v -run '^Test(StoresThroughKills|TheLakeThroughKills|TheLakeIsAdopted|BulkThroughKills)$$' ./gateway/internal/test/e2e
