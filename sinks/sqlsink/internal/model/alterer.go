@@ -22,13 +22,13 @@ type Scope uint8
 const (
 	// CatalogOnly allows no change that copies or checks the table's rows, or rebuilds an index.
 	CatalogOnly Scope = iota
-	// BriefRewrite allows any change.
+	// BriefRewrite allows any change that completes within [AlterTimeLimit].
 	BriefRewrite
 	// FullRewrite allows any change, and is the only scope to which AlterTimeLimit does not apply.
 	FullRewrite
 )
 
-// AlterTimeLimit bounds an ALTER TABLE that nobody has allowed to take long.
+// AlterTimeLimit is the longest that an ALTER TABLE may run, unless its scope is [FullRewrite].
 const AlterTimeLimit = 5 * time.Second
 
 // The errors of [LiveAlterer.Alter], which may be wrapped. The table is unchanged after each of them.
@@ -49,21 +49,23 @@ type Assessment struct {
 	TableBytes int64
 	// Rewrites is true if the change is expected to exceed the scope [CatalogOnly].
 	Rewrites bool
-	// Denied is true if the user cannot alter the table. MayBeDenied is true if only an attempt can
-	// show that.
+	// Denied is true if the user cannot alter the table. MayBeDenied is true if only running the
+	// statement can show whether the user has permission.
 	Denied, MayBeDenied bool
-	// Dependent says what requires the column's current type, such as a view, or is "".
+	// Dependent describes an object that requires the column's current type, such as a view, or is
+	// "".
 	Dependent string
 }
 
-// LiveAlterer is an optional part of a server's [Tx], whose dialect must be an [Alterer]. It changes
-// tables that other programs are using. The sink uses it instead of Define and [Widener] for every
-// change to an existing table.
+// LiveAlterer is an optional interface of a server's [Tx], whose dialect must then be an [Alterer].
+// It changes tables that other programs are using. The sink uses it instead of Define and [Widener]
+// for every change to an existing table.
 type LiveAlterer interface {
-	// Assess only reads, and delays no other user of the table.
+	// Assess predicts the cost of a change and what may prevent it. It only reads, and does not
+	// delay any other user of the table.
 	Assess(ctx context.Context, a *Alteration) (Assessment, error)
-	// LockAlterations is [DefinitionLocker.LockDefinitions] for one table. Statements that change
-	// runs are durable once it has returned nil.
+	// LockAlterations is like [DefinitionLocker.LockDefinitions], but for one table. The statements
+	// that the function change runs are durable once LockAlterations has returned nil.
 	LockAlterations(ctx context.Context, table string, change func() error) error
 	// Alter applies changes to one table, all or none, and keeps all other attributes of a widened
 	// column. It waits only briefly for the table's lock, and then fails with [LockWait]. If the
@@ -72,6 +74,6 @@ type LiveAlterer interface {
 	// The scope FullRewrite is used outside LockAlterations and any transaction. If ctx ends, the
 	// server must complete that statement on its own, and the caller closes the connection.
 	Alter(ctx context.Context, scope Scope, changes ...*Alteration) error
-	// IsRewriting tells whether any connection is running a FullRewrite of the table.
+	// IsRewriting reports whether any connection is running a FullRewrite of the table.
 	IsRewriting(ctx context.Context, table string) (bool, error)
 }

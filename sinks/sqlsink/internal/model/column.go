@@ -9,18 +9,18 @@ import (
 	"forebay/sinks"
 )
 
-// FieldNote is what a column remembers of the field that made it. It is stored as the column's
-// comment, so it is made, copied and dropped together with the column.
+// FieldNote records the field for which a column was created. It is stored as the column's comment,
+// so it is created, copied and dropped together with the column.
 type FieldNote struct {
 	Field string
-	// Kind is that of the field's first values, or of its schema.
+	// Kind is the kind of the field's first values, or the kind that its schema declares.
 	Kind string
 }
 
 // FieldName returns the name by which fields and settings find the column.
 func FieldName(c *Column) string { return cmp.Or(c.binding.Note.Field, c.Name) }
 
-// GoesByOwnName tells whether a column matches no name that differs from its own in underscores.
+// GoesByOwnName reports whether underscores are significant when a name is matched to the column.
 func GoesByOwnName(c *Column) bool { return c.binding.IsRest || c.MarksDeleted }
 
 // OwnID is the column that a dialect may add to a new table as its primary key.
@@ -38,9 +38,9 @@ func NamesOf(columns []Column) []string {
 // Column is one column that the sink fills.
 type Column struct {
 	Name string
-	// Kind is what the column's values are known to be: "int", "float", "string", "bool", "bytes"
-	// or "any". A record without a mapping also has "int32", "time" and "json". A schema gives
-	// "int32", "json" and the kinds that package sinks names.
+	// Kind is the known kind of the column's values: "int", "float", "string", "bool", "bytes" or
+	// "any". Without a mapping, it may also be "int32", "time" or "json". With a schema, it may
+	// also be "int32", "json" or one of the kinds that package sinks defines.
 	Kind string
 	typed.Type
 	Rules sinks.Rules
@@ -48,18 +48,23 @@ type Column struct {
 	Version bool
 	// Key is true if the column is a part of the key.
 	Key bool
-	// Update is the expression for Accumulate. If it is "", the first value stays.
+	// Update is the column's expression in [Accumulate] mode. If it is "", the column keeps its
+	// first value.
 	Update string
 	// MayBeUnset is true for an accumulated column that is NULL in rows which predate the column.
 	// The first value then starts the total, as it does in a new row.
 	MayBeUnset bool
-	// KeepsAbsent is true if an absent value leaves a stored row's alone. A new row gets the default.
-	// Preserved is true if every value does. It implies KeepsAbsent.
+	// KeepsAbsent is true if an absent value leaves the column of a stored row unchanged. A new row
+	// gets the column's default.
+	// Preserved is true if the column of a stored row stays unchanged whatever the new value is.
+	// Preserved implies KeepsAbsent.
 	KeepsAbsent, Preserved bool
-	// MarksDeleted is true for the flag of [Target.SoftDelete]. A delete then updates the stored row:
-	// it sets the flag, and the version if it has one. A new flag is NOT NULL, with the default false.
+	// MarksDeleted is true for the flag column of [Target.SoftDelete]. A delete then updates the
+	// stored row: it sets the flag, and also the version if the delete has one. A new flag column
+	// is NOT NULL, with the default false.
 	MarksDeleted bool
-	// Comment is for a new column, or is "". It has no quotes, backslashes or asterisks.
+	// Comment is the comment to store with a new column, or "". It contains no quotes, backslashes
+	// or asterisks.
 	Comment string
 
 	binding Binding
@@ -71,11 +76,12 @@ type Binding struct {
 	Stored *StoredColumn
 	// IsDeclared is true if Target.Types gives the type.
 	IsDeclared bool
-	// Expression is that of the mapping, or "".
+	// Expression is the column's expression in the mapping, or "".
 	Expression string
 	// FromValue is true for a column of the mapping that depends on the record's value.
 	FromValue bool
-	// Cell counts the mapping's columns from 1. It is 0 for a column that only the table has.
+	// Cell is the column's position in the mapping, starting at 1. It is 0 for a column that only
+	// the table has.
 	Cell int
 	// Note is zero unless addColumns has created the column for a field.
 	Note FieldNote
@@ -92,15 +98,15 @@ func StoredOf(c *Column) *StoredColumn { return c.binding.Stored }
 // IsRest returns [Binding.IsRest].
 func IsRest(c *Column) bool { return c.binding.IsRest }
 
-// TakesAnyType tells whether the settings leave the column's type open.
+// TakesAnyType reports whether the settings leave the column's type undetermined.
 func TakesAnyType(c *Column) bool { return c.Kind == "any" && !c.binding.IsDeclared }
 
-// NotNull tells whether a new table forbids NULL in the column. A key needs a value, and a total
-// plus NULL is NULL.
+// NotNull reports whether the column is NOT NULL in a new table. That applies to key columns, which
+// need a value, and to accumulated columns, because adding NULL to a total yields NULL.
 func (c *Column) NotNull() bool { return c.Key || c.Update != "" }
 
-// StoredType returns the type that the column has in the database, or will have. In a file, that
-// may differ from the type which the settings give it.
+// StoredType returns the type that the column has in the database, or will have once it is created.
+// In a database file, the stored type may differ from the type in the settings.
 func (c *Column) StoredType() *typed.Type {
 	if c.binding.Stored == nil {
 		return &c.Type
@@ -108,8 +114,8 @@ func (c *Column) StoredType() *typed.Type {
 	return &c.binding.Stored.Type
 }
 
-// ReadsClockDigits tells whether a number for this column of times of day goes to the server as it
-// is, as in version 0.3. The server reads 120000 as noon.
+// ReadsClockDigits reports whether this is a time-of-day column for which a number is sent to the
+// server unchanged, as version 0.3 did. The server reads 120000 as noon.
 func (c *Column) ReadsClockDigits() bool {
 	isPlainNumber := !c.Rules.Strict && c.Rules.Unit == "" && c.Kind != sinks.KindClock
 	isTimeOfDay := c.Base == "time" || c.Base == "timetz" || c.Base == "time with time zone"

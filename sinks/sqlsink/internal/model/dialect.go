@@ -13,223 +13,244 @@ type Dialect interface {
 	Syntax
 	Converter
 	Traits() Traits
-	// Dial makes a connection.
+	// Dial opens a connection. The mark lets [ServerTx.Evict] find that connection later.
 	Dial(ctx context.Context, mark Mark) (Conn, error)
 }
 
-// Syntax puts the operator's names and expressions into statements. It does no I/O, so its methods
-// may be called in any order, also before Dial.
+// Syntax quotes and validates the names and expressions that come from the operator's settings. It
+// does no I/O, so its methods may be called in any order, even before Dial.
 type Syntax interface {
-	// Quote turns any name into an identifier. Qualify does so for a table, with its schema.
+	// Quote turns any name into an SQL identifier.
 	Quote(name string) string
+	// Qualify turns a table's name into an SQL identifier that includes the schema.
 	Qualify(table string) string
-	// CheckName says why a table or a column cannot have this name. Its error does not quote the
-	// name.
+	// CheckName returns an error if a table or a column cannot have this name. The error does not
+	// quote the name.
 	CheckName(name string) error
-	// CheckUpdate refuses an expression that could escape from its place in a statement.
+	// CheckUpdate rejects an expression that could escape from its position in a statement.
 	CheckUpdate(expression string) error
 }
 
-// Converter turns kinds and values into those of the database. It does no I/O. A column has its
-// type before Fit gets any of its values.
+// Converter maps column kinds to the database's types, and converts values to those types. It does
+// no I/O. A column's type is always set before Fit is called with any of its values.
 type Converter interface {
-	// Type returns the type that the operator has declared. Without one, it returns the type for
-	// the column's kind.
+	// Type returns the type that the operator has declared. If declared is "", Type returns the
+	// default type for the column's kind.
 	Type(c *Column, declared string) (typed.Type, error)
-	// Fit converts a value that is not NULL for its column. An error refuses the record.
+	// Fit converts a non-NULL value in place to suit its column. If Fit returns an error, the sink
+	// refuses the record.
 	Fit(c *Column, v *typed.Value) error
 }
 
-// Alterer is an optional part of a Dialect. It gives statements for an operator.
+// Alterer is an optional interface of a [Dialect]. It generates statements that the sink suggests
+// to an operator.
 type Alterer interface {
-	// AlterTypeSQL gives a stored column another type.
+	// AlterTypeSQL returns the statement that changes the type of a stored column.
 	AlterTypeSQL(t *Table, c *StoredColumn, typ string) string
-	// AlterKeySQL replaces a table's primary key. The columns are identifiers.
+	// AlterKeySQL returns the statement that replaces a table's primary key. The columns are
+	// already quoted as identifiers.
 	AlterKeySQL(t *Table, old *Index, columns []string) string
 }
 
-// Traits are the facts in which databases differ.
+// Traits describes the capabilities and limits that differ between databases.
 type Traits struct {
-	// Where names the database in messages. Elsewhere names the operator's alternative to it,
+	// Where names the database in messages. Elsewhere names what the operator could choose instead,
 	// such as "table or file".
 	Where, Elsewhere string
 	// Server is true if each [Tx] is a [ServerTx]. Otherwise each is a [FileTx].
 	Server bool
-	// AllClasses is true if Fit takes every [typed.Class]. Otherwise a mapping without fields gives it
-	// only Bool, Int, Float, Text and Bytes.
+	// AllClasses is true if Fit accepts every [typed.Class]. Otherwise, a mapping that does not use
+	// fields passes only Bool, Int, Float, Text and Bytes to Fit.
 	AllClasses bool
 	// PerNode is true if the database belongs to one node.
 	PerNode bool
-	// Aborts is true if a failed statement ends the transaction, unless Write was called with
+	// Aborts is true if a failed statement aborts the transaction, unless Write was called with
 	// careful set.
 	Aborts bool
-	// PartialUpdates is true if Write obeys [Column.KeepsAbsent] and [Column.Preserved]. Without it,
-	// sqlsink.New refuses the settings preserve and absent = "keep".
+	// PartialUpdates is true if Write honors [Column.KeepsAbsent] and [Column.Preserved]. If it is
+	// false, sqlsink.New rejects the settings preserve and absent = "keep".
 	PartialUpdates bool
-	// SoftDeletes is true if Write, CreateSQL and AddSQL obey [Column.MarksDeleted]. Without it, sqlsink.New
-	// refuses the setting softDelete.
+	// SoftDeletes is true if Write, CreateSQL and AddSQL honor [Column.MarksDeleted]. If it is
+	// false, sqlsink.New rejects the setting softDelete.
 	SoftDeletes bool
 	// FloatJSON is true if the type json stores fractions and long numbers as floats.
 	FloatJSON bool
-	// Reserved is a prefix of names that the database keeps for its own tables, or "".
+	// Reserved is the name prefix that the database reserves for its own tables, or "".
 	Reserved string
 	// SystemColumns are names that no new column can have.
 	SystemColumns []string
-	// MaxColumns bounds the columns that fields make in one table. 0 means 500.
+	// MaxColumns is the number of columns at which the sink stops adding columns to a table for a
+	// record's fields. 0 means 500.
 	MaxColumns int
-	// Applied is the SQL for the newest applied batch, in a query of forebay_lanes.
+	// Applied is the SQL expression for the newest applied batch, in a query of forebay_lanes.
 	Applied string
-	// CreatePositions is the statement that makes forebay_positions. With "" the sink stores no
-	// positions. ReplacePositions ends an INSERT, so that it overwrites next and positions.
+	// CreatePositions is the statement that creates forebay_positions. If it is "", the sink stores
+	// no positions. ReplacePositions is the clause that is appended to an INSERT so that it
+	// overwrites the columns next and positions of an existing row.
 	CreatePositions, ReplacePositions string
-	// ChunkRows and ChunkBytes bound the rows of one step.
-	// The last row may take a chunk beyond its limit in bytes.
+	// ChunkRows and ChunkBytes limit the size of a chunk, which is the set of rows that one step
+	// writes. The last row may make a chunk exceed ChunkBytes.
 	ChunkRows, ChunkBytes int
-	// Explain adds advice to an error that leaves the sink. It may be nil.
+	// Explain adds advice to an error before the sink returns it. Explain may be nil.
 	Explain func(error) error
 }
 
-// Mark identifies a connection at the server, so that it can be ended from another one.
+// Mark identifies a connection on the server, so that another connection can terminate it.
 type Mark struct {
 	// Lane is the same for all connections of one lane of one sink, in every term.
 	Lane string
-	// Session is unique.
+	// Session distinguishes the connection from all others.
 	Session string
 }
 
-// Conn is one connection. One goroutine uses it at a time.
+// Conn is a connection to the database. Only one goroutine uses it at a time.
 type Conn interface {
 	// Begin starts a transaction whose commit is durable.
 	Begin(ctx context.Context) error
-	// Step runs op. It may return at the end of ctx while op goes on, so op must own what it
-	// touches. Tests inject their faults by the step's name.
+	// Step runs op on the connection. When ctx ends, Step may return while op is still running, so
+	// op must own everything that it accesses. Tests use the step's name to inject faults.
 	Step(ctx context.Context, name string, op func(context.Context, Tx) error) error
-	// Close ends the connection, and with it any transaction. It does not wait for a server.
+	// Close closes the connection, which rolls back any open transaction. It does not wait for the
+	// server.
 	Close()
 }
 
-// Tx is a connection during a step. One goroutine uses it, and its calls take effect in their
-// order. What a transaction writes is durable when Commit returns nil.
+// Tx is the view of a connection that [Conn.Step] passes to its function, whether or not a
+// transaction is open. A single goroutine uses a Tx, and calls take effect in the order in which
+// they are made. A transaction's writes are durable when Commit returns nil.
 type Tx interface {
 	Querier
 	Definer
 	RowWriter
 }
 
-// Querier runs statements, and commits them. Queries write ? for each argument, which is a string,
-// an int64 or nil. A query sees the earlier writes of its own transaction.
+// Querier runs statements and commits them. A query has the placeholder ? for each argument, and
+// each argument is a string, an int64 or nil. A query sees the earlier writes of its own
+// transaction.
 type Querier interface {
 	// Exec runs a statement that returns no rows.
 	Exec(ctx context.Context, query string, args ...any) error
 	// Query returns each value as text, and NULL as "".
 	Query(ctx context.Context, query string, args ...any) ([][]string, error)
-	// Commit ends the transaction, and returns when all its writes are durable. After [Lost]
-	// either all of them or none have taken effect.
+	// Commit commits the transaction, and returns when all of its writes are durable. If the error
+	// is [Lost], either all of the writes or none of them have taken effect.
 	Commit(ctx context.Context) error
 }
 
-// Definer reads and changes the definitions of tables. In a file, a change is durable with the
-// transaction's commit. At a server it does not wait for a commit, and no rollback undoes it.
+// Definer reads and changes table definitions. In a database file, a change becomes durable when
+// the transaction commits. On a server, a change takes effect without a commit, and a rollback does
+// not undo it.
 type Definer interface {
-	// Describe reads a table's definition, or returns nil if there is no such table. In a
-	// transaction, the definition then stays as it is.
+	// Describe reads a table's definition, or returns nil if the table does not exist. If it is
+	// called in a transaction, the definition must not change until that transaction ends.
 	Describe(ctx context.Context, table string) (*Stored, error)
-	// CreateSQL and AddSQL return the statements that make a table and add a column.
+	// CreateSQL returns the statement that creates a table.
 	CreateSQL(t *Table) string
+	// AddSQL returns the statement that adds a column to a table.
 	AddSQL(t *Table, c *Column) string
-	// Define runs such a statement. A server gets it outside any transaction. There it succeeds
-	// if another lane was faster.
+	// Define runs a statement from CreateSQL or AddSQL. On a server, it is called outside any
+	// transaction, and it must also succeed if another lane has already made the same change.
 	Define(ctx context.Context, statement string) error
 }
 
-// DefinitionLocker is an optional part of a server's Definer.
+// DefinitionLocker is an optional interface of a server's [Definer]. It serializes the changes that
+// different lanes make to table definitions.
 type DefinitionLocker interface {
-	// LockDefinitions runs change while no other lane is inside this call. It is called outside any
-	// transaction. If it fails, the definitions that change has made may be undone.
+	// LockDefinitions runs change while no other lane is inside LockDefinitions. It is called
+	// outside any transaction. If it fails, the statements that change has run may be undone.
 	LockDefinitions(ctx context.Context, change func() error) error
 }
 
-// Widener is an optional part of a Definer.
+// Widener is an optional interface of a [Definer]. It lets the sink widen the type of a column.
 type Widener interface {
-	// Widen gives a stored column the type of c, which holds all values of its present one. It
-	// keeps all else about the column, and has the rules of Define.
+	// Widen changes a stored column to the type of c, which can store all values of the current
+	// type. It preserves the column's other attributes, and follows the rules of [Definer.Define].
 	Widen(ctx context.Context, t *Table, c *Column) error
 }
 
-// RowWriter writes rows in a transaction, in their order. A table's Prepare must come before its
-// first Write. No row is durable before the commit.
+// RowWriter writes rows in a transaction, in the given order. Prepare must be called for a table
+// before the first Write to that table. No row is durable before the commit.
 type RowWriter interface {
-	// Prepare readies a table for Write, until the transaction ends. It may fail with [Misfit].
+	// Prepare makes a table ready for Write until the transaction ends. It may fail with [Misfit].
 	Prepare(ctx context.Context, t *Table) error
-	// Write is the bulk path. It applies the first n rows as if one by one, and n is at least 1.
-	// With [BadRow] it has applied none of those n, and the transaction goes on. A dialect with
-	// [Traits.Aborts] set promises that only if careful is true.
+	// Write writes rows in bulk. It applies the first n rows, with the same result as if they were
+	// written one by one, and n is at least 1. If the error is a [BadRow], none of those n rows was
+	// applied, and the transaction remains usable. A dialect that sets [Traits.Aborts] has to
+	// guarantee this only if careful is true.
 	//
-	// A dialect that knows the bad row may instead set its Refused and go on.
+	// A dialect that can identify the bad row may instead set its [Row.Refused] and continue.
 	Write(ctx context.Context, t *Table, rows []*Row, careful bool) (n int, err error)
 }
 
-// KeyMatcher is an optional part of a RowWriter. [Keep] needs it beside a rest column.
+// KeyMatcher is an optional interface of a [RowWriter]. It looks up stored rows by key, which
+// [Keep] requires if the mapping has a rest column.
 type KeyMatcher interface {
-	// KeySQL returns a condition without arguments, for the stored row that has a row's key.
+	// KeySQL returns an SQL condition, without placeholders, that selects the stored row with the
+	// same key as row.
 	KeySQL(t *Table, row *Row) string
-	// QueryByKeys is Query for such conditions. It fails like Write if a key is at fault.
+	// QueryByKeys is like [Querier.Query], for a query that contains conditions from KeySQL. If a
+	// key causes an error, QueryByKeys fails in the same way as Write.
 	QueryByKeys(ctx context.Context, query string, careful bool) ([][]string, error)
 }
 
-// FileTx is the Tx of a database in a file. A transaction is its only writer, and may change
-// definitions.
+// FileTx is the [Tx] of a database that is stored in a file. A transaction is the only writer of
+// the database, and may change table definitions.
 type FileTx interface {
 	Tx
-	// MakeOwnTables makes the sink's own tables, or brings them up to date. It comes first in the
-	// transaction of a claim, and is durable with its commit.
+	// MakeOwnTables creates or upgrades the sink's internal tables. It is the first call in the
+	// transaction that claims the target, and its changes are durable when that transaction
+	// commits.
 	MakeOwnTables(ctx context.Context) error
-	// CheckFile fails if the path no longer leads to the open file.
+	// CheckFile returns an error if the path no longer refers to the open file.
 	CheckFile() error
 	// Flush makes the commits of a killed process durable. It is called after a commit.
 	Flush(ctx context.Context) error
 }
 
-// ServerTx is the Tx of a server, where many transactions write at once. Only Lock and the locks
-// of rows put them in order. The methods that ServerTx adds make nothing durable.
+// ServerTx is the [Tx] of a database server, where many transactions write concurrently. Only Lock
+// and row locks order those transactions. None of the methods that ServerTx adds to Tx makes
+// anything durable.
 type ServerTx interface {
 	Tx
-	// OwnTables lists the sink's own tables. The first is forebay_sinks.
+	// OwnTables lists the sink's internal tables. The first is forebay_sinks.
 	OwnTables() []OwnTable
-	// Rollback ends the transaction, and undoes its rows.
+	// Rollback ends the transaction and undoes its writes.
 	Rollback(ctx context.Context) error
-	// Lock takes a named lock of this database, until the transaction ends.
+	// Lock acquires a named lock in this database, and holds it until the transaction ends.
 	Lock(ctx context.Context, name string, shared bool) error
-	// Evict ends the connection of this lane that has the [Mark.Session]. With "" it ends all
-	// other connections of the lane. It skips those that the user may not end.
+	// Evict terminates the connection of this lane that has the given [Mark.Session]. If session is
+	// "", it terminates all other connections of the lane. It skips connections that the user has
+	// no permission to terminate.
 	Evict(ctx context.Context, session string) error
-	// Try fails if the server does not accept the statements for a prepared table. It writes
-	// no row.
+	// Try returns an error if the server does not accept the statements for a prepared table. It
+	// writes no rows.
 	Try(ctx context.Context, t *Table) error
 }
 
-// DurabilityChecker is an optional part of a ServerTx. Every sink checks the same own tables each time
-// that it opens, and AreDurable is much cheaper than describing them.
+// DurabilityChecker is an optional interface of a [ServerTx]. Every sink checks the same internal
+// tables each time it opens, and AreDurable is much cheaper than describing them.
 type DurabilityChecker interface {
-	// AreDurable returns true only if all tables exist, and Describe would find none of them unfit.
+	// AreDurable returns true only if all of the tables exist, and Describe would set
+	// [Stored.Unfit] for none of them.
 	AreDurable(ctx context.Context, tables []string) (bool, error)
 }
 
-// OwnTable is one of the sink's own tables, with the statement that makes it.
+// OwnTable is one of the sink's internal tables, with the statement that creates it.
 type OwnTable struct{ Name, SQL string }
 
-// Fault is a class of errors that the sink acts on.
+// Fault is a class of errors that the sink handles specially. A dialect classifies an error with
+// [Fault.Mark].
 type Fault uint8
 
-// Faults. Other errors end the attempt.
+// The classes of errors. An unclassified error fails the delivery attempt.
 const (
-	// BadRow means that some row of a statement is at fault.
+	// BadRow means that one of the statement's rows caused the error.
 	BadRow Fault = iota + 1
-	// Misfit means that the table cannot take the sink's rows.
+	// Misfit means that the table is incompatible with the sink's rows.
 	Misfit
-	// NoTable means that a statement names a table that is not there.
+	// NoTable means that a statement names a table that does not exist.
 	NoTable
-	// Deadlock means that the server has ended the transaction in favour of another.
+	// Deadlock means that the server has aborted the transaction so that another one can continue.
 	Deadlock
 	// LockWait means that a lock was not granted in time.
 	LockWait
@@ -237,10 +258,10 @@ const (
 	Lost
 )
 
-// Mark returns err with this fault.
+// Mark wraps err so that it has this fault.
 func (f Fault) Mark(err error) error { return &faultError{f, err} }
 
-// Is tells whether err has this fault.
+// Is reports whether err has this fault.
 func (f Fault) Is(err error) bool {
 	var e *faultError
 	return errors.As(err, &e) && e.fault == f
@@ -255,7 +276,8 @@ func (e *faultError) Error() string { return e.err.Error() }
 
 func (e *faultError) Unwrap() error { return e.err }
 
-// IsTransient tells whether an error says nothing about the table, so that the attempt must fail.
+// IsTransient reports whether an error comes from a cancellation, a lost connection or a lock
+// conflict. Such an error says nothing about the table, so the attempt must fail.
 func IsTransient(ctx context.Context, err error) bool {
 	isCanceled := err != nil && ctx.Err() != nil
 	isConflict := Deadlock.Is(err) || LockWait.Is(err)

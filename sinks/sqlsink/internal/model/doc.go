@@ -3,6 +3,6 @@
 // other packages of the sink build on it.
 //
 // Package sqlsink publishes most of these types under the same names, as the contract for dialects.
-// An exported field or method of such a type is therefore promised to users. Whatever only the sink
-// needs is a package-level function instead, such as [BindingOf] and [LookUp].
+// An exported field or method of such a type is therefore part of the public API. Anything that
+// only the sink needs is a package-level function instead, such as [BindingOf] and [LookUp].
 package model

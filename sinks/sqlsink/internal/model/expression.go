@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// CheckExpression refuses text that could escape from its place in a statement, such as a second
-// statement after a semicolon. quotes lists the characters that begin a quoted part, and
-// parameters those that begin a parameter.
+// CheckExpression rejects text that could escape from its position in a statement, such as a second
+// statement after a semicolon. quotes lists the characters that begin a quoted part, and parameters
+// lists the characters that begin a placeholder.
 func CheckExpression(e, quotes, parameters string) error {
 	depth := 0
 	for i := 0; i < len(e); i++ {
@@ -49,7 +49,8 @@ func CheckExpression(e, quotes, parameters string) error {
 	return nil
 }
 
-// CheckServerExpression is CheckExpression for a database in which a backslash can hide a quote.
+// CheckServerExpression is like [CheckExpression], for a database in which a backslash can escape a
+// quote. It rejects all backslashes.
 func CheckServerExpression(e, quotes, parameters string) error {
 	if strings.ContainsAny(e, "\\\x00") {
 		return errors.New("backslashes and zero bytes are not allowed")
@@ -59,8 +60,8 @@ func CheckServerExpression(e, quotes, parameters string) error {
 
 var typeArguments = regexp.MustCompile(`\s*\(\s*(\d*)[^)]*\)`)
 
-// SplitType returns the name of an SQL type in lower case and without its arguments, and its first
-// argument or 0. So "VARCHAR(20)" gives "varchar" and 20.
+// SplitType returns the name of an SQL type, in lower case and without its arguments, and the first
+// argument or 0. For example, it returns "varchar" and 20 for "VARCHAR(20)".
 func SplitType(sql string) (name string, first int) {
 	if match := typeArguments.FindStringSubmatch(sql); match != nil {
 		first, _ = strconv.Atoi(match[1])
@@ -68,7 +69,7 @@ func SplitType(sql string) (name string, first int) {
 	return strings.Join(strings.Fields(LowerASCII(typeArguments.ReplaceAllString(sql, ""))), " "), first
 }
 
-// List builds one text per column, and joins the texts with commas. It skips empty texts.
+// List calls each for every column, and joins the non-empty results with commas.
 func List(columns []Column, each func(i int, c *Column) string) string {
 	var parts []string
 	for i := range columns {

@@ -2,8 +2,9 @@ package model
 
 import "slices"
 
-// GeneratesID tells whether the table makes up a column's values to identify its rows: the column
-// has a default, and is unique by itself. An upsert without a value leaves a stored id alone.
+// GeneratesID reports whether the table generates a column's values to identify its rows, which
+// means that the column has a default and a unique index of its own. An upsert without a value for
+// such a column leaves the stored ID unchanged.
 func (s *Stored) GeneratesID(column string) bool {
 	c := FindStored(s, column)
 	return c != nil && c.HasDefault && slices.ContainsFunc(s.Unique, func(x Index) bool {

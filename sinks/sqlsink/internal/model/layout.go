@@ -18,7 +18,7 @@ import (
 	"forebay/sinks/internal/tablename"
 )
 
-// Layout is what the settings say about the tables. It never changes.
+// Layout describes the tables as the settings define them. It does not change after [NewLayout].
 type Layout struct {
 	Target  Target
 	Dialect Dialect
@@ -26,31 +26,33 @@ type Layout struct {
 	Mapper  sinks.Mapper
 	Logger  *slog.Logger
 	Columns []Column
-	// Mapping has the mapping's own view of those columns.
+	// Mapping describes the same columns as the mapping defines them.
 	Mapping mapped.Mapping
 	// IsMapped is true if the columns come from the mapping, not from the record.
 	IsMapped bool
-	// HasFields is true if the record's fields fill further columns, by FieldRules. HasChanges is true
-	// if the records are change events.
+	// HasFields is true if the record's fields fill additional columns, according to FieldRules.
+	// HasChanges is true if the records are change events.
 	HasFields, HasChanges bool
-	// Unwraps is true if the fields come out of an envelope.
+	// Unwraps is true if the fields are extracted from an envelope.
 	Unwraps    bool
 	FieldRules sinks.Rules
 	// Rest is nil without mapping.rest.
 	Rest *rest.Column
-	// Flag holds the column of Target.SoftDelete, if there is one. It follows columns in each table.
+	// Flag holds the column of Target.SoftDelete, if there is one. In each table, it comes after
+	// Columns.
 	Flag          []Column
 	DeleteVersion bykey.DeleteVersion
-	// Named holds what key, types, update and version say about fields.
+	// Named has a column for each field that the settings key, types, update and version refer to,
+	// unless that field is already in Columns.
 	Named []Column
-	// Pattern gives each record's table. It is nil if Target.Table has no expression.
+	// Pattern computes the table name for each record. It is nil if Target.Table has no expression.
 	Pattern *tablename.Pattern
 	// Neighbours is [Config.Neighbours].
 	Neighbours *sinks.Neighbours
 	// isAudited is [Config.Audited].
 	isAudited bool
-	// doubts are settings that are valid, and probably mistakes.
-	doubts []string
+	// warnings describe settings that are valid but are probably mistakes.
+	warnings []string
 }
 
 // The columns of a record without a mapping, in order.
@@ -101,7 +103,8 @@ type Config struct {
 	Audited    bool
 }
 
-// NewLayout reports all problems at once. Even then it returns as much as it understood.
+// NewLayout builds the layout from the settings. Its error joins all problems, and even with an
+// error the layout contains everything that could be determined.
 func NewLayout(cfg *Config) (*Layout, error) {
 	described := mapped.Describe(cfg.Mapper)
 	l := &Layout{
@@ -113,7 +116,7 @@ func NewLayout(cfg *Config) (*Layout, error) {
 	l.Neighbours = cfg.Neighbours
 	l.findRest()
 	if l.HasChanges && l.Target.Mode == Insert && byname.LookUp(NamesOf(l.Columns), sinks.OpColumn) < 0 {
-		l.doubts = append(l.doubts, `every change event inserts a row, even if it is an update or a delete. To keep a copy of the source table, set mode = "upsert". `+
+		l.warnings = append(l.warnings, `every change event inserts a row, even if it is an update or a delete. To keep a copy of the source table, set mode = "upsert". `+
 			`To keep a history of changes, add { name = "_op" } to mapping.columns`)
 	}
 	if len(l.Columns) == 0 && !l.HasFields {
@@ -128,7 +131,7 @@ func NewLayout(cfg *Config) (*Layout, error) {
 	errs = append(errs, l.declareFlag()...)
 	errs = append(errs, l.checkRestSettings())
 	errs = append(errs, l.checkPartialUpdates()...)
-	l.doubtExpressions()
+	l.warnOfExpressions()
 	for _, c := range l.Columns {
 		if err := l.Dialect.CheckName(c.Name); err != nil {
 			errs = append(errs, fmt.Errorf("column %q of the mapping: %w", c.Name, err))
@@ -137,7 +140,8 @@ func NewLayout(cfg *Config) (*Layout, error) {
 	return l, errors.Join(errs...)
 }
 
-// checkMode checks that the other keys fit the mode. Under fields, the table may give the key.
+// checkMode checks that the other settings are consistent with the mode. If the mapping uses
+// fields, the key may be omitted, because the table can supply it.
 func (t *Target) checkMode(fields bool) (errs []error) {
 	switch t.Mode {
 	case Insert:
@@ -166,27 +170,27 @@ func Bad(key, format string, args ...any) error {
 	return &sinks.SettingError{Key: key, Err: fmt.Errorf(format, args...)}
 }
 
-// declare applies key, types and update to the columns.
+// declare applies the settings key, version, types and update to the columns.
 func (l *Layout) declare() (errs []error) {
-	wrong := func(key, format string, args ...any) { errs = append(errs, Bad(key, format, args...)) }
+	report := func(key, format string, args ...any) { errs = append(errs, Bad(key, format, args...)) }
 	find := func(key, name string) *Column {
 		if i := slices.IndexFunc(l.Columns, func(c Column) bool { return SameName(c.Name, name) }); i >= 0 {
 			return &l.Columns[i]
 		}
 		if l.HasFields {
 			if err := l.CheckColumnName(name); err != nil {
-				wrong(key, "%q: %w", name, err)
+				report(key, "%q: %w", name, err)
 			}
 			return l.namedField(name)
 		}
-		wrong(key, "%q is not a column of the mapping, whose columns are %s", name, l.ColumnNames())
+		report(key, "%q is not a column of the mapping, whose columns are %s", name, l.ColumnNames())
 		return &Column{}
 	}
 	for i, name := range l.Target.Key {
 		key := fmt.Sprintf("key[%d]", i)
 		c := find(key, name)
 		if c.Key {
-			wrong(key, "lists column %q twice", name)
+			report(key, "lists column %q twice", name)
 		}
 		c.Key = true
 	}
@@ -198,7 +202,7 @@ func (l *Layout) declare() (errs []error) {
 		c := find(key, name)
 		// The added space distinguishes a type declared as "" from no declaration.
 		if typ, err := l.Dialect.Type(c, declared+" "); err != nil {
-			wrong(key, "%q: %w", declared, err)
+			report(key, "%q: %w", declared, err)
 		} else {
 			c.Type = typ
 			c.binding.IsDeclared = true
@@ -208,10 +212,10 @@ func (l *Layout) declare() (errs []error) {
 		key, update := "update."+name, l.Target.Update[name]
 		c := find(key, name)
 		if c.Key {
-			wrong(key, "cannot change column %q, which is part of the key", name)
+			report(key, "cannot change column %q, which is part of the key", name)
 		}
 		if err := l.Dialect.CheckUpdate(update); err != nil {
-			wrong(key, "%q: %w", update, err)
+			report(key, "%q: %w", update, err)
 		} else {
 			c.Update = update
 		}
@@ -221,11 +225,11 @@ func (l *Layout) declare() (errs []error) {
 	return errs
 }
 
-// namedField returns the column that a setting names under fields. It is valid until the next
-// call.
+// namedField returns the column for a field that a setting names, and adds it to Named if it is
+// new. The pointer is valid until the next call.
 func (l *Layout) namedField(name string) *Column {
 	for _, columns := range [][]Column{l.Columns, l.Named} {
-		// Records often have both id and _id.
+		// A leading underscore is significant, because records often have both id and _id.
 		if i := byname.LookUp(NamesOf(columns), name); i >= 0 && strings.HasPrefix(name, "_") == strings.HasPrefix(columns[i].Name, "_") {
 			return &columns[i]
 		}
@@ -234,7 +238,7 @@ func (l *Layout) namedField(name string) *Column {
 	return &l.Named[len(l.Named)-1]
 }
 
-// inferTypes gives a type to each column that has none declared.
+// inferTypes sets the type of each column that has no declared type.
 func (l *Layout) inferTypes(columns []Column) {
 	for i := range columns {
 		c := &columns[i]
@@ -245,7 +249,7 @@ func (l *Layout) inferTypes(columns []Column) {
 		hasNoType := c.Kind == "any" && !l.HasFields && c.binding.Expression != typed.Placeholder
 		createsColumns := l.Target.Create || l.Target.AddColumns
 		if hasNoType && l.Traits.Server && createsColumns {
-			l.doubts = append(l.doubts, fmt.Sprintf("the type of column %q is unknown, so the sink would create it as %s: "+
+			l.warnings = append(l.warnings, fmt.Sprintf("the type of column %q is unknown, so the sink would create it as %s: "+
 				"declare its type in types, or use int(…), float(…) or string(…) in its expression", c.Name, c.SQL))
 		}
 	}
@@ -257,7 +261,7 @@ func (l *Layout) ColumnNames() string { return strings.Join(NamesOf(l.Columns), 
 // Warnings lists settings that are valid but are probably mistakes. An example is an integer
 // column for unrounded floats, which works only while all values are whole.
 func (l *Layout) Warnings() []string {
-	warnings := slices.Clone(l.doubts)
+	warnings := slices.Clone(l.warnings)
 	if d, ok := l.Dialect.(sinks.Warner); ok {
 		warnings = append(warnings, d.Warnings()...)
 	}
@@ -271,10 +275,10 @@ func (l *Layout) Warnings() []string {
 	return warnings
 }
 
-// SameName compares two names, ignoring the case of ASCII letters.
+// SameName reports whether two names are equal, ignoring the case of ASCII letters.
 func SameName(a, b string) bool { return len(a) == len(b) && LowerASCII(a) == LowerASCII(b) }
 
-// LowerASCII puts the ASCII letters of s in lower case.
+// LowerASCII converts the ASCII letters of s to lower case.
 func LowerASCII(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r >= 'A' && r <= 'Z' {

@@ -5,7 +5,7 @@ import (
 	"forebay/sinks/mapping"
 )
 
-// SharesMapper tells whether all sessions must use the one mapper, because it cannot be copied.
+// SharesMapper reports whether all sessions must use the same mapper, because it cannot be cloned.
 func (l *Layout) SharesMapper() bool {
 	return l.Mapper != nil && mapping.Cloner(l.Mapper) == nil
 }
@@ -19,7 +19,8 @@ func (l *Layout) OwnMapper() sinks.Mapper {
 	return l.Mapper
 }
 
-// NewRows tells the mapper which rows the sink wants. only is the table of all rows, or nil.
+// NewRows returns the value that tells the mapper which rows the sink needs, and receives them.
+// only is the table to which all rows are written, or nil if there is no single known table.
 func (l *Layout) NewRows(only *Table) *sinks.Rows {
 	rows := &sinks.Rows{
 		Keyed: l.Target.Mode == Upsert, DeleteOnNil: l.Target.DeleteOnNil, ColumnsOnly: l.IsMapped, FillsRest: true,

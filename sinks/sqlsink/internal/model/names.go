@@ -15,7 +15,8 @@ import (
 	"forebay/sinks/internal/tablename"
 )
 
-// maxTarget bounds Target.Table on a server, in bytes. It is a part of the ledger's key.
+// maxTarget limits the length of Target.Table on a server, in bytes, because the setting is a part
+// of the ledger's key.
 const maxTarget = tablename.MaxBytes
 
 // parseTable checks Target.Table, and compiles its expressions.
@@ -33,8 +34,8 @@ func (l *Layout) parseTable() error {
 			table = l.Pattern.Example()
 		case l.Traits.Server:
 			return fmt.Errorf("%q: %w", table, err)
-		default: // version 0.2 takes any name for a table in a file
-			l.doubts = append(l.doubts, fmt.Sprintf("table %q is treated as a literal name, because %v", table, err))
+		default: // version 0.2 accepted any table name in a database file
+			l.warnings = append(l.warnings, fmt.Sprintf("table %q is treated as a literal name, because %v", table, err))
 		}
 	}
 	if err := l.CheckTableName(table); err != nil {
@@ -43,7 +44,8 @@ func (l *Layout) parseTable() error {
 	return nil
 }
 
-// CheckTableName says why no table can have this name. Its error does not quote the name.
+// CheckTableName returns an error if no table can have this name. The error does not quote the
+// name.
 func (l *Layout) CheckTableName(name string) error {
 	lower, reserved := LowerASCII(name), l.Traits.Reserved
 	switch {
@@ -61,7 +63,7 @@ func (l *Layout) CheckTableName(name string) error {
 	return l.Dialect.CheckName(name)
 }
 
-// ErrTable is the reason to refuse the records of a table.
+// ErrTable adds a table's name to the reason for refusing its records.
 func ErrTable(name string, reason error) error {
 	return fmt.Errorf("table %s: %w", record.Private(name), reason)
 }
@@ -72,10 +74,10 @@ func Digest(parts ...string) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// MaxColumns is the number of columns from which on no field makes another.
+// MaxColumns returns the number of columns at which the sink stops adding columns for fields.
 func (l *Layout) MaxColumns() int { return cmp.Or(l.Traits.MaxColumns, byname.MaxColumns) }
 
-// CheckColumnName says why no column for a field can have this name.
+// CheckColumnName returns an error if a column for a field cannot have this name.
 func (l *Layout) CheckColumnName(name string) error {
 	if err := byname.CheckName(name); err != nil {
 		return err

@@ -9,8 +9,8 @@ import (
 	"forebay/sinks/internal/mapped"
 )
 
-// OriginIn finds the columns of a table that name a row's record. The columns must begin with those
-// of the mapping.
+// OriginIn finds the columns of a table that identify the record from which a row came. The slice
+// must begin with the mapping's columns.
 func (l *Layout) OriginIn(columns []Column) audited.Origin {
 	if !l.IsMapped {
 		return audited.Origin{Receiver: -1, Topic: ColTopic, Partition: ColPartition, Offset: ColOffset, Prefixed: true}

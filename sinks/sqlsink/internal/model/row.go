@@ -5,15 +5,17 @@ import (
 	"forebay/internal/typed"
 )
 
-// Row is one record on its way into a table.
+// Row is a row that the sink writes to a table, or deletes from it, for a record.
 type Row struct {
-	// Values has one value for each column. With Delete, only those of the key are set, and
-	// the flag of a soft delete, and the version if the record has one. A value may be typed.Absent
-	// in a column that has a default or KeepsAbsent, and typed.Unchanged in Upsert.
+	// Values has one value for each column. If Delete is true, only the key columns are set,
+	// together with the flag of a soft delete and the version, if the record has one. A value may
+	// be typed.Absent if its column has a default or KeepsAbsent, and typed.Unchanged in Upsert
+	// mode.
 	Values []typed.Value
-	// Delete removes the row with this key, or marks it if the table has a [Table.FlagColumn].
+	// Delete is true if the stored row with this key must be removed, or marked as deleted if the
+	// table has a [Table.FlagColumn].
 	Delete bool
-	// Refused is the reason why the record stays out, or nil.
+	// Refused is the reason why the record is not written, or nil.
 	Refused error
 
 	info RowInfo
@@ -35,7 +37,7 @@ type RowInfo struct {
 // InfoOf returns a row's info, which the caller may change.
 func InfoOf(row *Row) *RowInfo { return &row.info }
 
-// Staleness says how much of a record later ones replace.
+// Staleness says how much of a record that a rewind redelivers is overwritten by later records.
 type Staleness uint8
 
 // The degrees of staleness.

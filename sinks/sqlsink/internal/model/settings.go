@@ -10,7 +10,8 @@ import (
 	"forebay/sinks/internal/rest"
 )
 
-// checkPartialUpdates refuses the settings that a dialect written before they existed would ignore.
+// checkPartialUpdates rejects the settings for partial updates unless the dialect supports them. A
+// dialect that was written before those settings existed would silently ignore them.
 func (l *Layout) checkPartialUpdates() (errs []error) {
 	if l.Traits.PartialUpdates {
 		return nil
@@ -26,8 +27,9 @@ func (l *Layout) checkPartialUpdates() (errs []error) {
 	return errs
 }
 
-// doubtExpressions warns of the columns that Keep does not cover, though it may seem to.
-func (l *Layout) doubtExpressions() {
+// warnOfExpressions adds a warning for each column that an expression computes from fields. [Keep]
+// does not apply to such a column, although the operator may expect it to.
+func (l *Layout) warnOfExpressions() {
 	if l.Target.Absent != Keep || l.Mapping.IsCopy {
 		return
 	}
@@ -35,7 +37,7 @@ func (l *Layout) doubtExpressions() {
 		c := &l.Columns[i]
 		isOverwritten := !c.Key && !c.Version && byname.LookUp(l.Target.Preserve, c.Name) < 0
 		if isOverwritten && len(l.ReadsOf(c)) > 0 {
-			l.doubts = append(l.doubts, bykey.ExpressionWarning(c.Name))
+			l.warnings = append(l.warnings, bykey.ExpressionWarning(c.Name))
 		}
 	}
 }
@@ -64,7 +66,7 @@ func (l *Layout) findRest() {
 	c.binding.IsRest = true
 	c.binding.FromValue = false
 	if l.Traits.FloatJSON {
-		c.Kind = "string" // it keeps all digits
+		c.Kind = "string" // unlike this database's JSON type, a string preserves all digits
 	}
 }
 
@@ -78,14 +80,14 @@ func (l *Layout) checkRestSettings() error {
 	return nil
 }
 
-// MergesRest tells whether a record changes only those members of the stored rest column that it
-// names. A change event has the whole row, and replaces them all.
+// MergesRest reports whether a record changes only those members of the stored rest column that the
+// record contains. A change event contains the whole row, so it replaces all members.
 func (l *Layout) MergesRest() bool {
 	updatesInPart := l.Target.Absent == Keep && !l.HasChanges && !l.Target.IgnoreDuplicates
 	return l.Rest != nil && updatesInPart
 }
 
-// Explain adds the dialect's advice to an error that leaves the sink.
+// Explain adds the dialect's advice to an error before the sink returns it.
 func (l *Layout) Explain(err error) error {
 	if l.Traits.Explain == nil {
 		return err
@@ -93,7 +95,7 @@ func (l *Layout) Explain(err error) error {
 	return l.Traits.Explain(err)
 }
 
-// WantsField reports whether it is a problem if a field has no column.
+// WantsField reports whether the sink should warn if a field has no column.
 func (l *Layout) WantsField(field string) bool {
 	isOmittedOnPurpose := l.Target.AddColumnsStated && !l.Target.AddColumns
 	isMetadata := l.HasChanges && leftover.IsMetadata(field)
@@ -101,5 +103,5 @@ func (l *Layout) WantsField(field string) bool {
 	return losesFields && !isOmittedOnPurpose && !isMetadata
 }
 
-// SetupAdvice is the next step after a missing privilege.
+// SetupAdvice tells the operator what to do about a missing privilege.
 const SetupAdvice = "run `forebay sinks ddl NAME` to print the SQL statements for an administrator"

@@ -7,7 +7,8 @@ import (
 	"forebay/sinks/internal/bykey"
 )
 
-// validateSoftDelete takes the names of the columns that the mapping fills.
+// validateSoftDelete checks the softDelete setting. columns names the columns that the mapping
+// fills.
 func (t *Target) validateSoftDelete(columns []string, report setting.Report) {
 	if t.SoftDelete == "" {
 		return
@@ -22,20 +23,20 @@ func (t *Target) validateSoftDelete(columns []string, report setting.Report) {
 	}
 }
 
-// declareFlag applies Target.SoftDelete, after the other settings.
+// declareFlag adds the flag column of Target.SoftDelete. It must run after declare.
 func (l *Layout) declareFlag() (errs []error) {
 	name := l.Target.SoftDelete
 	if name == "" {
 		return nil
 	}
-	wrong := func(key, format string, args ...any) { errs = append(errs, Bad(key, format, args...)) }
-	l.Target.validateSoftDelete(NamesOf(l.Columns), wrong)
+	report := func(key, format string, args ...any) { errs = append(errs, Bad(key, format, args...)) }
+	l.Target.validateSoftDelete(NamesOf(l.Columns), report)
 	if !l.Traits.SoftDeletes {
-		wrong("softDelete", "is not supported by the dialect for %s, so rows would be deleted instead of marked: "+
+		report("softDelete", "is not supported by the dialect for %s, so rows would be deleted instead of marked: "+
 			"remove the setting, or implement soft deletes in the dialect and set sqlsink.Traits.SoftDeletes", l.Traits.Where)
 	}
 	if err := l.Dialect.CheckName(name); err != nil {
-		wrong("softDelete", "%q: %w", name, err)
+		report("softDelete", "%q: %w", name, err)
 	}
 	flag := Column{Name: name, Kind: "bool", MarksDeleted: true, Comment: bykey.FlagComment}
 	flag.Type, _ = l.Dialect.Type(&flag, "") // only a declared type can be wrong

@@ -10,19 +10,19 @@ import (
 	"forebay/sinks/internal/byname"
 )
 
-// Table is one table with the columns that the sink fills. If the table exists on a server, the
-// columns take their names and types from its stored definition.
+// Table is a destination table, with the columns that the sink fills. If the table exists on a
+// server, the names and types of the columns come from its stored definition.
 type Table struct {
 	Name    string
 	Mode    Mode
 	Columns []Column
-	// Deletes is true if a row may delete.
+	// Deletes is true if a row may have [Row.Delete] set.
 	Deletes bool
 	// IgnoreDuplicates is [Target.IgnoreDuplicates].
 	IgnoreDuplicates bool
-	// Stored is the definition in the database. It is nil for a table that is yet to be made.
+	// Stored is the definition in the database. It is nil if the table has not been created yet.
 	Stored *Stored
-	// Prepared belongs to [Tx.Prepare].
+	// Prepared is reserved for the dialect, which may store the result of [Tx.Prepare] in it.
 	Prepared any
 
 	// findOrigin is nil unless a new table gets an index for the continuous audit.
@@ -30,7 +30,8 @@ type Table struct {
 
 	// bits is nil until ColumnBits is called.
 	bits []uint64
-	// mergedRest counts the columns from 1, and is 0 unless rows change the stored rest column in part.
+	// mergedRest is the position of the rest column, starting at 1, if rows are merged into its
+	// stored value. Otherwise it is 0.
 	mergedRest int
 }
 
@@ -39,16 +40,16 @@ type Stored struct {
 	// Name is the database's own spelling of the name.
 	Name    string
 	Columns []StoredColumn
-	// Unique lists the indexes that can refuse a row.
+	// Unique lists the indexes that can reject a row.
 	Unique []Index
-	// Unfit says why rows in this table would not commit together with the ledger, or is "".
+	// Unfit explains why rows in this table would not commit atomically with the ledger, or is "".
 	Unfit string
 	// Triggers is true if the table has triggers, or is at either end of a foreign key.
 	Triggers bool
 	// OnlyRefers is true if the table is known to have no triggers, and no foreign key refers to
 	// it.
 	OnlyRefers bool
-	// Detail belongs to the dialect.
+	// Detail is reserved for the dialect. The sink does not interpret it.
 	Detail any
 }
 
@@ -57,10 +58,11 @@ type StoredColumn struct {
 	Name string
 	typed.Type
 	Nullable bool
-	// HasDefault is true if the table has a value for a row that leaves the column out: a default
-	// or a generated id.
+	// HasDefault is true if the table supplies a value when a row omits the column, either from a
+	// default or as a generated ID.
 	HasDefault bool
-	// Computed is true if the table computes the column from others, so nobody can write it.
+	// Computed is true if the table computes the column from other columns, so it cannot be
+	// written.
 	Computed bool
 	// Comment is the column's comment in the database.
 	Comment string
@@ -71,7 +73,7 @@ type StoredColumn struct {
 // Index is a unique index or an exclusion constraint.
 type Index struct {
 	Name string
-	// Columns has "" for an expression and for a generated column.
+	// Columns names the indexed columns. An expression or a generated column appears as "".
 	Columns []string
 	// Whole is true if the index covers all rows, compares whole values for equality, and is not
 	// deferred.
@@ -83,24 +85,25 @@ type Index struct {
 	Bytewise bool
 }
 
-// Covers tells whether the index has all columns of the table's key.
+// Covers reports whether the index is [Index.Whole] and includes all columns of the table's key.
 func (x *Index) Covers(t *Table) bool {
 	return x.Whole && !slices.ContainsFunc(t.Columns, func(c Column) bool {
 		return c.Key && !slices.Contains(x.Columns, c.Name)
 	})
 }
 
-// IsKeyOf tells whether the index is on exactly the columns of the table's key.
+// IsKeyOf reports whether the index is on exactly the columns of the table's key.
 func (x *Index) IsKeyOf(t *Table) bool { return x.Covers(t) && len(x.Columns) == len(KeyNames(t)) }
 
-// Concerns tells whether the values that the sink writes can cause a conflict in this index. For
+// Concerns reports whether the values that the sink writes can cause a conflict in this index. For
 // example, it is false for an index on a serial id.
 func (x *Index) Concerns(t *Table) bool {
 	return slices.Contains(x.Columns, "") ||
 		slices.ContainsFunc(t.Columns, func(c Column) bool { return slices.Contains(x.Columns, c.Name) })
 }
 
-// Entangled tells whether a row's fate can depend on other rows.
+// Entangled reports whether the result of writing a row can depend on other rows, because of a
+// trigger, a foreign key or a unique index.
 func (t *Table) Entangled() bool {
 	return t.Stored.Triggers || slices.ContainsFunc(t.Stored.Unique, func(x Index) bool { return x.Concerns(t) })
 }
@@ -117,7 +120,7 @@ func (l *Layout) NewTable(name string) *Table {
 	return t
 }
 
-// SameDefinition tells whether two definitions have the same columns, types and unique indexes. Either may
+// SameDefinition reports whether two definitions have the same columns, types and unique indexes. Either may
 // be nil.
 func SameDefinition(s *Stored, other *Stored) bool {
 	if s == nil || other == nil {
@@ -141,8 +144,8 @@ func FindStored(s *Stored, name string) *StoredColumn {
 	return &s.Columns[i]
 }
 
-// MergedColumn returns the index of the rest column if each row changes only those of its stored
-// members that the row names. Otherwise it returns -1.
+// MergedColumn returns the index of the rest column if each row changes only the members of the
+// stored JSON object that the row contains. Otherwise it returns -1.
 func MergedColumn(t *Table) int { return t.mergedRest - 1 }
 
 // SetMergedColumn sets the result of [MergedColumn].
@@ -172,7 +175,8 @@ func (x *Index) List(quote func(name string) string) string {
 	return strings.Join(identifiers, ", ")
 }
 
-// LookUp finds the column that a setting names under fields, or returns -1.
+// LookUp returns the index of the column that a setting names, or -1. It matches names by the rules
+// for a mapping that uses fields.
 func LookUp(t *Table, name string) int {
 	if i := slices.IndexFunc(t.Columns, func(c Column) bool { return FieldName(&c) == name }); i >= 0 {
 		return i
@@ -186,8 +190,8 @@ func LookUp(t *Table, name string) int {
 	return byname.LookUp(names, name)
 }
 
-// TimeUnit returns the microseconds that a type of class Time can tell apart. digits is the
-// precision of a type that states none.
+// TimeUnit returns the resolution, in microseconds, of a column of class Time. digits is the number
+// of fractional digits to assume if the type does not specify it.
 func (t *StoredColumn) TimeUnit(digits int) int64 {
 	if t.Base == "date" {
 		return 86_400_000_000
@@ -207,7 +211,7 @@ func StoredNames(s *Stored) []string {
 	return names
 }
 
-// ColumnNamed takes the exact name of one of the table's columns.
+// ColumnNamed returns the column with exactly this name, which must exist in the table.
 func ColumnNamed(t *Table, name string) *Column {
 	return &t.Columns[slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == name })]
 }
@@ -217,7 +221,8 @@ func KeyNames(t *Table) []string {
 	return NamesOf(slices.DeleteFunc(slices.Clone(t.Columns), func(c Column) bool { return !c.Key }))
 }
 
-// IsRequired tells whether each row needs a value for the column. A trigger may still give it.
+// IsRequired reports whether each row needs a value for the column. A trigger may still supply that
+// value.
 func IsRequired(c *StoredColumn) bool { return !c.Nullable && !c.HasDefault && !c.Computed }
 
 // RestColumn returns the index of the rest column, or -1.
@@ -225,11 +230,11 @@ func RestColumn(t *Table) int {
 	return slices.IndexFunc(t.Columns, func(c Column) bool { return c.binding.IsRest })
 }
 
-// HasDependents tells whether a change of a row may have effects in other tables.
+// HasDependents reports whether changing a row may affect other tables.
 func HasDependents(s *Stored) bool { return s.Triggers && !s.OnlyRefers }
 
-// ColumnBits has each column's bit in record.Superseded.Columns. It is 0 for a column that a row
-// cannot do without.
+// ColumnBits returns each column's bit in record.Superseded.Columns. The bit is 0 for a column that
+// must never be omitted from a row.
 func ColumnBits(t *Table) []uint64 {
 	if t.bits != nil {
 		return t.bits

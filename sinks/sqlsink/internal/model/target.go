@@ -18,61 +18,66 @@ type Mode string
 const (
 	// Insert adds a row.
 	Insert Mode = "insert"
-	// Upsert adds a row, or replaces the other columns of the row with its key.
+	// Upsert adds a row, or replaces the other columns of the row with the same key.
 	Upsert Mode = "upsert"
-	// Accumulate adds a row, or changes the row with its key by the Update expressions.
+	// Accumulate adds a row, or updates the row with the same key using the Update expressions.
 	Accumulate Mode = "accumulate"
 )
 
-// Absent is a value of [Target.Absent].
+// Absent says what an upsert does to a column whose field is missing from the record. See
+// [Target.Absent].
 type Absent string
 
 // The values of Absent.
 const (
-	// Keep leaves the column alone.
+	// Keep leaves the column unchanged.
 	Keep Absent = "keep"
-	// Reset gives it its default, or else NULL.
+	// Reset sets the column to its default, or to NULL if it has none.
 	Reset Absent = "reset"
 )
 
-// Target holds the keys that all SQL sinks have. Each kind embeds it in its settings.
+// Target holds the settings that all SQL sinks share. Each kind of SQL sink embeds it in its own
+// settings.
 type Target struct {
-	// Table takes the rows. Each {…} in it is an expression of the mapping's language.
+	// Table names the destination table. Each {…} in it is an expression in the mapping's language.
 	Table string `toml:"table"`
 	Mode  Mode   `toml:"mode"`
-	// Key names the columns that identify a row, for Upsert and Accumulate. The table must
-	// have a primary key or a unique index over exactly these. Under fields, the default is the
-	// primary key.
+	// Key names the columns that identify a row, for Upsert and Accumulate. The table must have a
+	// primary key or a unique index on exactly these columns. If the mapping uses fields, the
+	// default is the table's primary key.
 	Key []string `toml:"key"`
 	// Update holds an SQL expression for each accumulated column. A bare name means the existing
 	// row, and excluded.name the new one. Other columns keep their first value.
 	Update map[string]string `toml:"update"`
-	// Types declares the SQL type of columns. The others get theirs from the mapping.
+	// Types declares the SQL types of columns. The types of other columns come from the mapping.
 	Types map[string]string `toml:"types"`
-	// Create makes missing tables.
+	// Create lets the sink create missing tables.
 	Create bool `toml:"create"`
-	// AddColumns adds the mapping's columns to a table that lacks them. Under fields, it also adds
-	// new fields, and widens columns that are too narrow.
+	// AddColumns adds the mapping's columns to a table that lacks them. If the mapping uses fields,
+	// it also adds columns for new fields, and widens columns that are too narrow.
 	AddColumns bool `toml:"addColumns"`
-	// AddColumnsStated is true if the file has that key. With false, unstored fields are then meant.
+	// AddColumnsStated is true if the configuration file sets addColumns. An explicit false means
+	// that fields without a column are omitted on purpose.
 	AddColumnsStated bool `toml:"-" json:"-" stated:"addColumns"`
 	// RewriteTables lets AddColumns start a change that rewrites a large table on a server.
 	RewriteTables bool `toml:"rewriteTables,omitempty" since:"0.6"`
-	// DeleteOnNil makes a record with a nil value delete the row with its key, in Upsert.
+	// DeleteOnNil makes a record with a nil value delete the row with its key, in Upsert mode.
 	DeleteOnNil bool `toml:"deleteOnNil"`
-	// SoftDelete names a boolean column, in Upsert. A delete then sets it and keeps the row, and any
-	// other record clears it.
+	// SoftDelete names a boolean column, in Upsert mode. A delete then sets that column and keeps
+	// the row, and any other record clears the column.
 	SoftDelete string `toml:"softDelete,omitempty" since:"0.6"`
-	// Version names a column, in Upsert. A row then replaces no stored row with a greater value.
+	// Version names a column, in Upsert mode. A row then never replaces a stored row that has a
+	// greater value in that column.
 	Version string `toml:"version,omitempty" since:"0.4"`
-	// IgnoreDuplicates keeps the stored row of a key, in Upsert.
+	// IgnoreDuplicates keeps the stored row if its key already exists, in Upsert mode.
 	IgnoreDuplicates bool `toml:"ignoreDuplicates,omitempty" since:"0.4"`
-	// Absent says what a record without a field does to the stored row, in Upsert. With "" it
-	// resets the column, and the sink warns.
+	// Absent says what happens to a column of the stored row if the record lacks its field, in
+	// Upsert mode. If Absent is "", the sink resets the column and warns.
 	Absent Absent `toml:"absent,omitempty" since:"0.5"`
-	// Preserve names columns that only a new row sets, in Upsert.
+	// Preserve names columns that are set only when a row is inserted, in Upsert mode.
 	Preserve []string `toml:"preserve,omitempty" since:"0.5"`
-	// IgnoreEventKey says that the table's key is right, though the events have another, in Upsert.
+	// IgnoreEventKey confirms that the table's key is correct even though the change events have a
+	// different key, in Upsert mode.
 	IgnoreEventKey bool `toml:"ignoreEventKey,omitempty" since:"0.5"`
 	// PrecisionLoss says what happens to a value of an event with a schema that has more fractional
 	// seconds, decimal places or float width than its column: "round" or "refuse". With "" the sink
@@ -82,10 +87,10 @@ type Target struct {
 	SeparateSpellings []string `toml:"separateSpellings,omitempty" since:"0.6"`
 }
 
-// Defaults returns the default of each key.
+// Defaults returns a Target in which each setting has its default value.
 func Defaults() Target { return Target{Mode: Insert, Create: true} }
 
-// Validate reports each broken rule that needs no dialect.
+// Validate reports each invalid setting that can be detected without a dialect.
 func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 	setting.Required(report, "table", t.Table, `"pages"`)
 	setting.OneOf(report, "mode", t.Mode, Insert, Upsert, Accumulate)
@@ -118,7 +123,7 @@ func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 	}
 }
 
-// validateConflicts checks the keys that say which of two rows with one key stays.
+// validateConflicts checks the settings that decide which of two rows with the same key is kept.
 func (t *Target) validateConflicts(report setting.Report) {
 	if t.Version != "" {
 		t.validateVersion(report)
@@ -142,7 +147,7 @@ func (t *Target) validateVersion(report setting.Report) {
 	}
 }
 
-// validateKept checks the keys that say which stored values an upsert leaves alone.
+// validateKept checks the settings that decide which stored values an upsert leaves unchanged.
 func (t *Target) validateKept(fields bool, report setting.Report) {
 	if t.Absent != "" {
 		t.validateAbsent(fields, report)
@@ -168,7 +173,7 @@ func (t *Target) validateAbsent(fields bool, report setting.Report) {
 	}
 }
 
-// validateColumns reports each key that names a column which the mapping lacks.
+// validateColumns reports each setting that names a column which the mapping lacks.
 func (t *Target) validateColumns(columns []sinks.Column, report setting.Report) {
 	mapped := map[string]bool{}
 	for _, column := range columns {
@@ -221,7 +226,7 @@ func (t *Target) TakeColumnsOf(other *Target) {
 	t.SeparateSpellings = other.SeparateSpellings
 }
 
-// Ordered says why batches must be applied one at a time, or returns "".
+// Ordered explains why batches must be applied one at a time, or returns "" if they may overlap.
 func (t *Target) Ordered() string {
 	if t.Mode == Insert {
 		return ""
@@ -262,10 +267,10 @@ func (t *Target) validatePrecisionLoss(hasSchemas bool, report setting.Report) {
 // UpdateRules implements [sinks.UpdateSettings].
 func (t *Target) UpdateRules() map[string]string { return t.Update }
 
-// Sinks with different topics, of one gateway or of several, may share a Target.Table that has
-// {topic}. Each has its own key in the column target of the sink's own tables. The first has
-// Target.Table, as every other sink. The others put SharePrefix, a Digest and a colon before it. No
-// table can have such a name.
+// Sinks that consume different topics, in one gateway or in several, may share a Target.Table that
+// contains {topic}. Each of them has its own key in the target column of the internal tables. The
+// first sink uses Target.Table as its key, like any other sink. The others prefix it with
+// SharePrefix, a Digest and a colon, which add ShareBytes bytes. No table can have such a name.
 const (
 	SharePrefix = "forebay_"
 	ShareBytes  = len(SharePrefix) + 16 + len(":")

@@ -6,8 +6,9 @@ import (
 	"forebay/internal/typed"
 )
 
-// Convert gives a value the class of its column. It refuses a value that would change its meaning,
-// such as a float with decimals for an Int. Servers would round or cut some of these silently.
+// Convert converts a value in place to the class of its column. It rejects a value whose meaning
+// would change, such as a float with a fraction for an Int column, because servers would silently
+// round or truncate some of those values.
 func Convert(c *Column, v *typed.Value) error {
 	if err := typed.Convert(&c.Type, &c.Rules, v); err != nil {
 		return c.Refuse(err)
