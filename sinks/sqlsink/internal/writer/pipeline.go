@@ -8,8 +8,8 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// ErrPipeline ends a pass whose pipelined writes have failed. The next pass writes one table at a
-// time, and so finds the table and the row that are at fault.
+// ErrPipeline ends a transaction whose pipelined writes have failed. The next transaction writes
+// one table at a time, so that it can identify the table and the row that caused the failure.
 var ErrPipeline = errors.New("the server rejected one of several pipelined writes")
 
 // tableWrites splits the groups of a chunk wherever the table changes. It returns nil if the rows

@@ -15,20 +15,22 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// maxMergedRows bounds the keys of one query. SQLite refuses an expression of 1,000 terms.
+// maxMergedRows limits the keys in one query, because SQLite rejects an expression with 1,000
+// terms.
 const maxMergedRows = 256
 
-// restMerger writes rows whose rest column depends on the stored one. It merges outside the
-// database, because the functions of MySQL round numbers. It serves the goroutine that writes.
+// restMerger writes rows whose rest column must be merged with the stored value. It merges outside
+// the database, because MySQL's JSON functions round numbers. Only the writing goroutine uses it.
 type restMerger struct {
 	layout *model.Layout
 	column int
-	// window is how many rows the next query looks up. It follows how many the dialect takes.
+	// window is the number of rows that the next query looks up. It adapts to the number of rows
+	// that the dialect writes in one call.
 	window  int
 	objects bykey.RestMerger
 }
 
-// write is [model.RowWriter.Write].
+// write is like [model.RowWriter.Write], but first merges each row with the stored rest column.
 func (m *restMerger) write(ctx context.Context, tx model.Tx, rows []*model.Row, careful bool) (int, error) {
 	matcher, ok := tx.(model.KeyMatcher)
 	if !ok {
@@ -51,7 +53,8 @@ func (m *restMerger) write(ctx context.Context, tx model.Tx, rows []*model.Row, 
 	return n, err
 }
 
-// read returns the stored rest for the first row of each key.
+// read returns the stored rest column for each key. If a key is repeated, only its first position
+// has the value.
 func (m *restMerger) read(ctx context.Context, tx model.KeyMatcher, t *model.Table, keys []string, careful bool) ([][]byte, error) {
 	column := m.layout.Dialect.Quote(t.Columns[m.column].Name)
 	found, err := tx.QueryByKeys(ctx, "SELECT "+firstMatchSQL(slices.All(keys))+", "+column+" FROM "+m.layout.Dialect.Qualify(t.Name)+
@@ -76,15 +79,16 @@ func firstMatchSQL(conditions iter.Seq2[int, string]) string {
 	return "CASE" + cases.String() + " END"
 }
 
-// fill gives the first n rows their rest column. It stops before a row that it refuses, and before
-// one that depends on what the database makes of an earlier one.
+// fill sets the rest column of the first n rows. It stops before a row that it refuses, and before
+// a row whose value depends on whether the database applies an earlier row.
 func (m *restMerger) fill(rows []*model.Row, keys []string, stored [][]byte) (n int, refused error) {
 	type state struct {
 		rest []byte
-		// known is true if the key has that rest, whether or not its rows so far are applied.
+		// known is true if the key will have this rest value whether or not the database applies
+		// the key's earlier rows.
 		known bool
 	}
-	// A version may hold a row back, and a file refuses single rows.
+	// A row may be skipped because of its version, and a database file can reject individual rows.
 	allApply := m.layout.Traits.Server && m.layout.Target.Version == ""
 	byKey := map[string]state{}
 	m.objects.Reset()

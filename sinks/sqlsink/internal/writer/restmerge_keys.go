@@ -12,9 +12,9 @@ import (
 )
 
 // keyedWrite writes rows whose rest column was merged key by key. That merge is wrong if the table
-// treats two differently spelled keys as equal, such as "ss" and "ß" under some collations. Only the
-// database knows its collations, so keyedWrite asks it after the write, and undoes a write in which
-// two spellings have met.
+// treats two differently spelled keys as equal, such as "ss" and "ß" under some collations. Only
+// the database knows its collations, so keyedWrite queries it after the write, and undoes the write
+// if two spellings matched the same stored row.
 type keyedWrite struct {
 	layout  *model.Layout
 	tx      model.Tx
@@ -22,7 +22,7 @@ type keyedWrite struct {
 	careful bool
 }
 
-// write is [model.RowWriter.Write]. keys has the [model.KeyMatcher.KeySQL] of each row.
+// write is like [model.RowWriter.Write]. keys holds the [model.KeyMatcher.KeySQL] of each row.
 func (w keyedWrite) write(ctx context.Context, rows []*model.Row, keys []string) (int, error) {
 	t := model.InfoOf(rows[0]).Table
 	for mayHaveEqualKeys(rows, keys) {
@@ -91,7 +91,7 @@ func (w keyedWrite) countDistinct(ctx context.Context, t *model.Table, keys []st
 	return distinct, err
 }
 
-// mayHaveEqualKeys is false if keys of different spellings certainly belong to different rows.
+// mayHaveEqualKeys reports whether differently spelled keys could belong to the same stored row.
 func mayHaveEqualKeys(rows []*model.Row, keys []string) bool {
 	if !slices.ContainsFunc(keys, func(key string) bool { return key != keys[0] }) {
 		return false
@@ -107,7 +107,8 @@ func mayHaveEqualKeys(rows []*model.Row, keys []string) bool {
 	return false
 }
 
-// isCanonical tells whether no other value for which it is true can equal v in a column of a type.
+// isCanonical reports whether v is in a canonical form for a column of type t. Two different
+// canonical values are never equal in the database.
 func isCanonical(t *typed.Type, v *typed.Value, bytewise bool) bool {
 	switch v.Class {
 	case typed.Int, typed.Bool, typed.Bytes, typed.Date:

@@ -9,24 +9,27 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// NoPartition marks the error of a row for which the table has no partition. It is a [model.BadRow],
-// but the sink waits if the record would be dropped: the partition may only be late.
+// NoPartition marks the error for a row that belongs to none of the table's partitions. The result
+// is a BadRow fault. However, if refusing the record would drop it, the sink waits instead, because
+// the partition may still be created.
 func NoPartition(err error) error { return model.BadRow.Mark(noPartitionError{err}) }
 
 type noPartitionError struct{ error }
 
 func (e noPartitionError) Unwrap() error { return e.error }
 
-// maxHopeless is the number of refusals after which a search postpones no more records. Each try
-// reads all remaining rows.
-const maxHopeless = 1000
+// maxRefusalsToPostpone is the number of refusals after which a search stops postponing records,
+// because each postponement scans all remaining rows.
+const maxRefusalsToPostpone = 1000
 
-// WriteGroup applies rows in order. After a failed statement it bisects the rows to find the bad
-// record. After a bad record it sends one, and doubles the count with each statement. So a bad
-// record costs about 2 log₂ d statements, where d is its distance from the previous one.
+// WriteGroup applies rows in order. After a failed statement, it bisects the rows to find the bad
+// record. After a bad record, it sends a single record, and doubles the count with each statement.
+// A bad record therefore costs about 2 log₂ d statements, where d is its distance from the previous
+// bad record.
 func (w *Writer) WriteGroup(ctx context.Context, tx model.Tx, rows []*model.Row) error {
 	window, suspects, refused := len(rows), 0, 0
-	// left counts the rows that were unwritten when a record was last postponed.
+	// left holds, for each postponed row, the number of rows that were unwritten when it was last
+	// postponed.
 	left := map[*model.Row]int{}
 	linked := slices.ContainsFunc(rows, func(r *model.Row) bool {
 		return model.InfoOf(r).Table != model.InfoOf(rows[0]).Table && model.InfoOf(r).Table.Stored.Triggers
@@ -36,8 +39,8 @@ func (w *Writer) WriteGroup(ctx context.Context, tx model.Tx, rows []*model.Row)
 		if suspects > 0 {
 			want = (suspects + 1) / 2
 		}
-		n, err := w.try(ctx, tx, rows[:wholeRecords(rows, want)])
-		mayPostpone := linked && refused < maxHopeless
+		n, err := w.writeRecords(ctx, tx, rows[:wholeRecords(rows, want)])
+		mayPostpone := linked && refused < maxRefusalsToPostpone
 		switch first := rows[0]; {
 		case err == nil && suspects > 0:
 			rows = rows[n:]
@@ -45,7 +48,7 @@ func (w *Writer) WriteGroup(ctx context.Context, tx model.Tx, rows []*model.Row)
 		case err == nil:
 			window = min(2*window, len(rows))
 			rows = rows[n:]
-		case !w.goesOn(err):
+		case !w.canRefuse(err):
 			return w.failure(err)
 		case n > wholeRecords(rows, 1):
 			window = 1
@@ -67,8 +70,9 @@ func (w *Writer) WriteGroup(ctx context.Context, tx model.Tx, rows []*model.Row)
 	return nil
 }
 
-// postpone moves the first row behind those of other tables and partitions, and tells whether
-// there are any. They may hold its parent. Each table and each partition keeps its order.
+// postpone moves the first row behind the rows of other tables and partitions, and reports whether
+// there are any. Those rows may include the parent that its foreign key refers to. The order within
+// each table and each partition is preserved.
 func postpone(rows []*model.Row) bool {
 	type source struct {
 		topic     string
@@ -90,20 +94,25 @@ func postpone(rows []*model.Row) bool {
 	return len(ahead) > 0
 }
 
-// recovers tells whether the transaction survives a bad row.
-func (w *Writer) recovers() bool { return w.options.Careful || !w.layout.Traits.Aborts }
+// survivesBadRow reports whether the transaction remains usable after a bad row.
+func (w *Writer) survivesBadRow() bool { return w.options.Careful || !w.layout.Traits.Aborts }
 
-func (w *Writer) waits(err error) bool {
+// waitsForPartition reports whether err is about a missing partition, and refusing the record would
+// lose it.
+func (w *Writer) waitsForPartition(err error) bool {
 	return w.options.Drops && errors.As(err, new(noPartitionError))
 }
 
-// goesOn tells whether err leads to a refusal in this transaction.
-func (w *Writer) goesOn(err error) bool { return model.BadRow.Is(err) && w.recovers() && !w.waits(err) }
+// canRefuse reports whether the writer can refuse the record that caused err, and continue in the
+// same transaction.
+func (w *Writer) canRefuse(err error) bool {
+	return model.BadRow.Is(err) && w.survivesBadRow() && !w.waitsForPartition(err)
+}
 
-// failure returns the error with which err ends the transaction.
+// failure returns the error to report when err ends the transaction.
 func (w *Writer) failure(err error) error {
 	switch {
-	case w.waits(err):
+	case w.waitsForPartition(err):
 		return fmt.Errorf(`%w; the sink is waiting for the partition to be added, because refused = "drop" would lose the record`, err)
 	case model.BadRow.Is(err):
 		return errors.Join(ErrCareful, err)
@@ -111,7 +120,8 @@ func (w *Writer) failure(err error) error {
 	return err
 }
 
-// wholeRecords rounds a count of rows down to the end of a record, or up to the end of the first.
+// wholeRecords rounds a number of rows down to the end of a record, or up to the end of the first
+// record.
 func wholeRecords(rows []*model.Row, n int) int {
 	for n > 1 && model.InfoOf(rows[n-1]).More {
 		n--
@@ -122,14 +132,14 @@ func wholeRecords(rows []*model.Row, n int) int {
 	return n
 }
 
-// try is [model.RowWriter.Write] for whole records, of any tables. A dialect may need several statements
-// for one record, so a savepoint holds them together.
-func (w *Writer) try(ctx context.Context, tx model.Tx, rows []*model.Row) (n int, err error) {
+// writeRecords is like [model.RowWriter.Write] for whole records, which may belong to several
+// tables. A dialect may need several statements for one record, so a savepoint makes them atomic.
+func (w *Writer) writeRecords(ctx context.Context, tx model.Tx, rows []*model.Row) (n int, err error) {
 	t := model.InfoOf(rows[0]).Table
 	if !slices.ContainsFunc(rows, func(r *model.Row) bool { return model.InfoOf(r).More || model.InfoOf(r).Table != t }) {
 		return w.writeRows(ctx, tx, rows, w.options.Careful)
 	}
-	if !w.recovers() {
+	if !w.survivesBadRow() {
 		return len(rows), w.writeAll(ctx, tx, rows)
 	}
 	if err := tx.Exec(ctx, "SAVEPOINT forebay_records"); err != nil {

@@ -13,14 +13,14 @@ import (
 type Options struct {
 	// Careful is true if a bad row must leave the transaction open.
 	Careful bool
-	// Drops is true if a refused record is lost.
+	// Drops is true if a refused record is dropped, and therefore lost.
 	Drops bool
 	// Pipelines lets WriteChunk send the rows of several tables without waiting for each response.
 	Pipelines bool
 }
 
 // Writer writes the rows of one transaction in bulk, and finds the records that the database
-// refuses. One goroutine uses it at a time.
+// rejects. Only one goroutine uses it at a time.
 type Writer struct {
 	layout  *model.Layout
 	options Options
@@ -64,9 +64,9 @@ func (w *Writer) WriteChunk(ctx context.Context, tx model.Tx, c *planning.Chunk)
 	return nil
 }
 
-// Groups divides the rows that are not refused, so that the order of the groups does not matter.
-// Each group keeps the order of its records. Tables that may depend on each other share a group.
-// So do all tables of a file, where a statement needs no round trip.
+// Groups divides the rows that are not refused into groups that can be written in any order. Each
+// group keeps the order of its records. Tables that may depend on each other share a group. All
+// tables of a database file also share a group, because a statement needs no round trip there.
 func (w *Writer) Groups(c *planning.Chunk) [][]*model.Row {
 	server := w.layout.Traits.Server
 	linked := server && slices.ContainsFunc(c.Rows, func(r model.Row) bool {
@@ -97,7 +97,7 @@ func (w *Writer) Groups(c *planning.Chunk) [][]*model.Row {
 	return groups
 }
 
-// TableError says that a table takes none of the sink's rows until an operator acts.
+// TableError reports that a table accepts none of the sink's rows until an operator intervenes.
 type TableError struct {
 	Table  string
 	Reason error
@@ -107,7 +107,7 @@ func (e *TableError) Error() string { return e.Reason.Error() }
 
 func (e *TableError) Unwrap() error { return e.Reason }
 
-// writeRows is [model.RowWriter.Write] for rows of one table.
+// writeRows is like [model.RowWriter.Write]. All rows must belong to the same table.
 func (w *Writer) writeRows(ctx context.Context, tx model.Tx, rows []*model.Row, careful bool) (n int, err error) {
 	t := model.InfoOf(rows[0]).Table
 	if model.MergedColumn(t) >= 0 {
@@ -121,5 +121,6 @@ func (w *Writer) writeRows(ctx context.Context, tx model.Tx, rows []*model.Row, 
 	return n, err
 }
 
-// ErrCareful ends a transaction that a bad row has aborted. The next one is careful.
+// ErrCareful ends a transaction that a bad row has aborted. The caller must repeat the transaction
+// with [Options.Careful] set.
 var ErrCareful = errors.New("the server rejected a row")
