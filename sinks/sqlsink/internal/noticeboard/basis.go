@@ -9,21 +9,23 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// basis has the facts on which a lasting notice depends. Its JSON is the [notice.Lasting.Basis], and is
-// stored in the log.
+// basis holds the facts on which a lasting notice depends. Its JSON form is the
+// [notice.Lasting.Basis], which is stored in the log.
 type basis struct {
-	// Target is the setting table, because a sink that is given other tables no longer writes the old ones.
+	// Target is the value of the table setting. If that setting changes, the sink no longer writes
+	// to the old tables, so their notices end.
 	Target string `json:"target"`
 	// Digest is the result of [planning.Evidence.Digest].
 	Digest string `json:"digest,omitempty"`
 
-	// FirstBatch is the first batch that may have diverted values into the rest column, and Since is
-	// the time of its cut, in Unix milliseconds.
+	// FirstBatch is the first batch that may have diverted values into the rest column, and Since
+	// is the time at which that batch was cut, in Unix milliseconds.
 	FirstBatch uint64 `json:"firstBatch,omitempty"`
 	Since      int64  `json:"since,omitempty"`
 
-	// Rivals counts the columns of a similar name that did not accept an unstored field, as id does not
-	// accept _id. Unaddable is true if addColumns did not give the field a column.
+	// Rivals counts the columns that have a name similar to an unstored field but did not match it,
+	// as the column id does not match the field _id. Unaddable is true if addColumns did not create
+	// a column for the field.
 	Rivals    int  `json:"rivals,omitempty"`
 	Unaddable bool `json:"unaddable,omitempty"`
 }
@@ -34,7 +36,8 @@ func lasting(l *model.Layout, n notice.Notice, b basis, until time.Time) notice.
 	return notice.Lasting{Notice: n, Basis: string(text), Until: until}
 }
 
-// basisOf returns the zero basis for a notice of another kind of sink, which therefore ends.
+// basisOf decodes a notice's basis. It returns the zero basis for a notice that another kind of
+// sink has saved, so that such a notice ends.
 func basisOf(n notice.Lasting) (b basis) {
 	_ = json.Unmarshal([]byte(n.Basis), &b)
 	return b

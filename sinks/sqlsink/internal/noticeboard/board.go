@@ -18,7 +18,8 @@ type Board struct {
 // New returns a board without notices.
 func New(l *model.Layout) *Board { return &Board{layout: l} }
 
-// Set returns the notices. Only the board may raise lasting ones, because it knows their bases.
+// Set returns the notices. Only the board may raise lasting notices, because it records the basis
+// of each.
 func (b *Board) Set() *notice.Set { return &b.set }
 
 // Warn raises the notices for findings about a table. stored is nil if the table is missing.
@@ -37,12 +38,13 @@ func (b *Board) Warn(table string, stored *model.Stored, findings ...planning.Fi
 	}
 }
 
-// endPrecisionNotice is for a column that has a notice about its type, because both advise a new type.
+// endPrecisionNotice ends the notice about a column's precision. It is redundant once the column
+// has a notice about its type, because both recommend a new type.
 func (b *Board) endPrecisionNotice(column notice.Subject) {
 	b.set.End(func(n notice.Lasting) bool { return n.Code == notice.ColumnPrecision && n.Subject == column })
 }
 
-// raise also logs the notice if it is new. until is zero unless the notice expires.
+// raise adds a notice, and logs it if it is new. until is zero unless the notice expires.
 func (b *Board) raise(n notice.Notice, facts basis, until time.Time) {
 	if b.set.Raise(lasting(b.layout, n, facts, until)) {
 		b.layout.Logger.Warn("a destination table needs attention", "table", n.Subject.Table, "reason", n.Shown().Text())
@@ -65,8 +67,9 @@ func (b *Board) EndFixed(table string, stored *model.Stored) {
 	b.set.End(func(n notice.Lasting) bool { return n.Subject.Table == table && HasFixed(evidence, n) })
 }
 
-// EndOutdated ends the notices that a change of the settings has fixed while the sink was closed, and
-// those that a redelivery would raise again. next is the first batch that the destination lacks.
+// EndOutdated ends the notices that a change of the settings has fixed while the sink was closed,
+// and the notices that a redelivery would raise again. next is the first batch that the destination
+// lacks.
 func (b *Board) EndOutdated(next uint64) {
 	b.set.End(func(n notice.Lasting) bool {
 		facts := basisOf(n)

@@ -10,13 +10,15 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// divertedFor is how long a notice about diverted values outlasts the lock. It matches the default of
-// wal.retention, after which a rewind no longer reaches the records.
+// divertedFor is how long a notice about diverted values remains after the table lock that caused
+// the diversion. It matches the default of wal.retention, after which a rewind can no longer reach
+// the records.
 const divertedFor = 24 * time.Hour
 
-// WarnOfDiverted raises a notice about values that went into the rest column instead of their own. first
-// is the position of the first affected record. The notice keeps the beginning of an earlier diversion,
-// so that one rewind covers both. describe words the finding for that beginning.
+// WarnOfDiverted raises a notice about values that were stored in the rest column instead of their
+// own column. first is the position of the first affected record. The notice keeps the start of an
+// earlier diversion, so that one rewind covers both. describe returns the finding for that start
+// time.
 func (b *Board) WarnOfDiverted(t *model.Table, column string, first record.Slot, describe func(since time.Time) planning.Finding) {
 	facts := basis{
 		Digest:     planning.EvidenceOf(b.layout, t.Name, t.Stored).Digest(notice.ValuesDiverted, column),

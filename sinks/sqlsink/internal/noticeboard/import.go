@@ -12,7 +12,7 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// oldCauses has the code for each cause in a note of version 0.6.
+// oldCauses maps each cause in a note that version 0.6 saved to its notice code.
 var oldCauses = map[string]notice.Code{
 	"misfit": notice.TableMismatch, "longerKey": notice.KeyTooShort, "otherKey": notice.KeyMismatch, "keyText": notice.KeySpelling,
 	"otherType": notice.ColumnType, "coarse": notice.ColumnPrecision, "rounds": notice.ValuesRounded, "narrow": notice.ColumnTooNarrow,
@@ -37,8 +37,8 @@ func (b *Board) Import(texts []string) {
 	}
 }
 
-// longestLastingFirst orders the notes about one field. Outdated ones were never deleted, and the set
-// keeps only the first.
+// longestLastingFirst orders the notes about one field so that the one which stays valid longest
+// comes first. Earlier versions never deleted outdated notes, and the set keeps only the first.
 func longestLastingFirst(x, y notice.Lasting) int {
 	rank := func(b basis) int {
 		if b.Unaddable {

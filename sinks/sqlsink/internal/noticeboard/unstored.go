@@ -16,7 +16,7 @@ func unstoredAdvice(l *model.Layout) string {
 	return "Set addColumns = true, or add the columns manually. " + rewind + ". To omit such fields intentionally, set addColumns = false"
 }
 
-// WarnOfUnstored raises a notice for each field whose values the rows of a batch have lost.
+// WarnOfUnstored raises a notice for each field of a batch whose values were not stored.
 func (b *Board) WarnOfUnstored(f *planning.Filler) {
 	t, hasNew := f.Table(), false
 	for field := range f.Unstored() {
@@ -33,7 +33,8 @@ func (b *Board) WarnOfUnstored(f *planning.Filler) {
 	}
 }
 
-// updateUnstoredAdvice follows a change of addColumns that has not ended the notices.
+// updateUnstoredAdvice updates the advice in the notices about unstored fields, because addColumns
+// may have changed without ending them.
 func (b *Board) updateUnstoredAdvice() {
 	for _, n := range b.set.Lasting(notice.UnstoredField) {
 		n.Next = unstoredAdvice(b.layout)
