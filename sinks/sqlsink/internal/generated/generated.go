@@ -9,23 +9,25 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// Source is an optional part of a [model.Tx] and of a [reader.TableReader]. It describes how a database
-// fills columns by itself.
+// Source is an optional interface of a [model.Tx] and of a reader.TableReader. It describes how a
+// database fills columns by itself.
 type Source interface {
 	// HasVaryingDefault reports whether a column's default may differ for each row, like a serial ID.
 	HasVaryingDefault(stored *model.Stored, c *model.StoredColumn) bool
-	// TriggerSources returns the code of those of a table's triggers that the user may see.
+	// TriggerSources returns the source code of the table's triggers, as far as the user has
+	// permission to read it.
 	TriggerSources(ctx context.Context, stored *model.Stored) ([][]string, error)
 }
 
-// Columns knows which columns of one table the database may fill. The zero value knows of none.
+// Columns identifies the columns of one table that the database may fill. The zero value identifies
+// none.
 type Columns struct {
 	db       Source
 	stored   *model.Stored
 	triggers string
 }
 
-// Read accepts a nil db.
+// Read loads the triggers of a table. If db is nil, it returns the zero Columns.
 func Read(ctx context.Context, db Source, stored *model.Stored) (Columns, error) {
 	if db == nil {
 		return Columns{}, nil
@@ -34,8 +36,9 @@ func Read(ctx context.Context, db Source, stored *model.Stored) (Columns, error)
 	return Columns{db: db, stored: stored, triggers: strings.Join(slices.Concat(sources...), " ")}, err
 }
 
-// Explains reports whether a column's values come from the database and not from an application. Only
-// some of the rows have a value if an application fills a column that a trigger merely reads.
+// Explains reports whether a column's values come from the database rather than from an
+// application. isInEveryRow must be true for that, because a trigger may merely read a column that
+// an application fills, and then only some of the rows have a value.
 func (g Columns) Explains(c *model.StoredColumn, isInEveryRow bool) bool {
 	if g.db == nil || !isInEveryRow {
 		return false
