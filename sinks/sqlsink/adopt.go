@@ -23,7 +23,7 @@ func (s ServerSink) Marks(ctx context.Context) (marks []sinks.Mark, err error) {
 	return marks, nil
 }
 
-// ReadMarks reads the marks of the owner's log, outside a transaction. applied stands for
+// ReadMarks reads the marks of the owner's log, outside a transaction. applied is used in place of
 // [Traits.Applied]. The error is [sinks.ErrAbsent] if the owner or the table is missing.
 func (s *Sink) ReadMarks(ctx context.Context, tx Querier, applied string) ([]sinks.Mark, error) {
 	return s.store.ReadMarks(ctx, tx, applied)
@@ -52,8 +52,8 @@ func (s *Sink) Fence(ctx context.Context, id sinks.Identity) (sinks.Mark, error)
 	return sinks.Mark{}, fmt.Errorf("fencing lane %d in %s, table %q: %w", id.Lane, s.layout.Traits.Where, s.layout.Target.Table, s.layout.Explain(err))
 }
 
-// CheckTerm returns sinks.ErrFenced if a higher term holds the lane of the open sink. It leaves
-// other faults to the next delivery.
+// CheckTerm returns [sinks.ErrFenced] if a leader with a higher term has claimed the lane of the
+// open sink. It ignores other errors, which the next delivery reports.
 func (s *Sink) CheckTerm(ctx context.Context, tx Querier) error {
 	if err := s.ledger.Check(ctx, tx, s.progress.known()); errors.Is(err, sinks.ErrFenced) {
 		return err

@@ -8,11 +8,11 @@ import (
 	"forebay/sinks"
 )
 
-// This file has the ways to use the database outside a lane's work. They need no open sink, and may
-// run concurrently with its other methods. Their connections count toward the pool's limit, so an
-// operation must never start another one while it runs.
+// This file contains the functions that use the database outside a lane's work. They do not need an
+// open sink, and may run concurrently with the sink's other methods. Their connections count toward
+// the pool's limit, so an operation must never start another one while it runs.
 
-// ownConn is a connection that no other work uses afterwards.
+// ownConn is a connection that is discarded when it is closed, so that no other work reuses it.
 type ownConn struct {
 	Conn
 	session *session
@@ -22,7 +22,7 @@ func (c ownConn) Close() { c.session.lease.Discard() }
 
 // dial returns a new connection, which the caller may keep for long and must close.
 func (c *connector) dial(ctx context.Context) (Conn, error) {
-	n, err := c.acquire(ctx, need{long: true, fresh: true}, Mark{})
+	n, err := c.acquire(ctx, connectionNeeds{long: true, fresh: true}, Mark{})
 	if err != nil {
 		return nil, err
 	}
@@ -40,16 +40,16 @@ func (c *connector) ask(ctx context.Context, op func(context.Context, Tx) error)
 	return conn.Step(ctx, "", op)
 }
 
-// askBriefly is ask for a few quick queries that may be repeated. It reuses a connection, and does
-// not queue behind work that is waiting for a lock.
+// askBriefly is like ask, for a few quick queries that may be repeated. It reuses a connection, and
+// does not queue behind work that is waiting for a lock.
 func (c *connector) askBriefly(ctx context.Context, op func(context.Context, Tx) error) error {
 	if c.member.shared == nil { // nobody would close an idle connection
 		return c.ask(ctx, op)
 	}
 	var absent error
-	n, err := c.connect(ctx, need{}, func(n *session) error {
+	n, err := c.connect(ctx, connectionNeeds{}, func(n *session) error {
 		err := n.conn.Step(ctx, "", op)
-		if errors.Is(err, sinks.ErrAbsent) { // this is an answer, so the connection is still good
+		if errors.Is(err, sinks.ErrAbsent) { // the server responded, so the connection is still usable
 			absent = err
 			err = nil
 		}
@@ -62,13 +62,14 @@ func (c *connector) askBriefly(ctx context.Context, op func(context.Context, Tx)
 	return absent
 }
 
-// read is ask for an op that leaves the session's settings alone, so it reuses a connection.
+// read is like ask, for an op that does not change the session's settings, so it reuses a
+// connection.
 func (c *connector) read(ctx context.Context, op func(context.Context, Tx) error) error {
 	if c.member.shared == nil {
 		return c.ask(ctx, op)
 	}
-	n, err := c.connect(ctx, need{long: true}, func(n *session) error {
-		// op cannot be repeated, so a broken connection must show before op begins.
+	n, err := c.connect(ctx, connectionNeeds{long: true}, func(n *session) error {
+		// op cannot be repeated, so a broken connection must be detected before op begins.
 		return n.conn.Step(ctx, "", func(ctx context.Context, tx Tx) error {
 			_, err := tx.Query(ctx, "SELECT 1")
 			return err

@@ -8,11 +8,12 @@ import (
 	"forebay/sinks/internal/audited"
 )
 
-// Indexer is an optional part of a Dialect. It serves the index by which the continuous audit finds
-// the rows of a range of offsets.
+// Indexer is an optional interface of a [Dialect]. It helps the sink check for the index that the
+// continuous audit uses to find the rows in a range of offsets.
 type Indexer interface {
-	// IndexedColumns returns a row with the names of the index and the column for each key column of
-	// a table's ordered, complete indexes. The columns of an index are together and in order.
+	// IndexedColumns returns one row for each key column of a table's ordered, complete indexes. A
+	// row holds the name of the index and the name of the column. The rows of one index are
+	// adjacent, and in the order of its columns.
 	IndexedColumns(ctx context.Context, tx Querier, table string) ([][]string, error)
 	// AddIndexSQL returns the statement with which an operator adds the index to a table in use.
 	AddIndexSQL(t *Table, x Index) string
@@ -34,8 +35,9 @@ func (c *tableCheck) checkAuditIndex(ctx context.Context, t *Table, about prefli
 	}
 }
 
-// hasOffsetIndex takes the result of [Indexer.IndexedColumns]. An index serves if only columns that
-// the audit compares for equality precede the offset.
+// hasOffsetIndex reports whether the audit can use one of the indexes in rows, which is the result
+// of [Indexer.IndexedColumns]. An index is usable if the offset column is preceded only by columns
+// that the audit compares for equality.
 func hasOffsetIndex(t *Table, at audited.Origin, rows [][]string) bool {
 	isNamed := func(name string, columns ...int) bool {
 		return slices.ContainsFunc(columns, func(i int) bool { return i >= 0 && SameName(t.Columns[i].Name, name) })

@@ -7,8 +7,8 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// fullSizeWriters is how many passes of a pool can fill chunks of the dialect's full size. Further
-// passes share that much memory.
+// fullSizeWriters is the number of passes in a pool that can fill chunks of the dialect's full size
+// at the same time. If more passes are running, they divide the same amount of memory.
 const fullSizeWriters = 2
 
 // chunkPair is the memory of a pass, which fills one chunk while the database writes the other.
@@ -29,7 +29,8 @@ func (s *chunkSupply) take() *chunkPair {
 	return new(chunkPair)
 }
 
-// put accepts nil. No write of the chunks may be under way.
+// put makes a pair of chunks available for reuse. pair may be nil. No write of the chunks may be in
+// progress.
 func (s *chunkSupply) put(pair *chunkPair) {
 	if pair != nil {
 		pair.reset()
@@ -37,7 +38,7 @@ func (s *chunkSupply) put(pair *chunkPair) {
 	}
 }
 
-// share returns the bytes at which a chunk is full, given the dialect's limit.
+// share returns the size in bytes at which a chunk is full, given the dialect's limit.
 func (s *chunkSupply) share(limit int) int {
 	sharing := max(int(s.writers.Load()), fullSizeWriters)
 	return max(limit*fullSizeWriters/sharing, min(limit, planning.BlockBytes))

@@ -10,12 +10,13 @@ import (
 	"forebay/sinks"
 )
 
-// This file keeps a delivery that waits, either for a lock or for an earlier batch, within the long
-// leases of the pool. DESIGN.md explains why that prevents starvation and deadlocks.
+// This file ensures that a delivery which waits, either for a lock or for an earlier batch, holds a
+// long lease of the pool rather than a brief one. DESIGN.md explains why that prevents starvation
+// and deadlocks.
 
-// lockPatience is how long a sink retries on brief leases before it reports a lock timeout. It
-// equals the timeout of a long lease.
-const lockPatience = 30 * time.Second
+// lockRetryPeriod is how long a sink retries on brief leases before it reports a lock timeout. It
+// equals the lock timeout of a long lease.
+const lockRetryPeriod = 30 * time.Second
 
 // errRequeued ends a try that must wait for a long lease, because an earlier batch has started.
 var errRequeued = errors.New("an earlier batch needs the connection")
@@ -28,8 +29,9 @@ type lockWaits struct {
 	since time.Time
 }
 
-// retries tells whether work that has failed is repeated without reporting the error.
-func (w *lockWaits) retries(err error, longLease bool) bool {
+// shouldRetry records a lock timeout, and reports whether the failed work should be repeated
+// without reporting the error. It returns false for any other error.
+func (w *lockWaits) shouldRetry(err error, longLease bool) bool {
 	if !LockWait.Is(err) {
 		return false
 	}
@@ -39,7 +41,7 @@ func (w *lockWaits) retries(err error, longLease bool) bool {
 	if w.since.IsZero() {
 		w.since = time.Now()
 	}
-	if longLease || time.Since(w.since) >= lockPatience {
+	if longLease || time.Since(w.since) >= lockRetryPeriod {
 		w.since = time.Time{}
 		return false
 	}
@@ -62,11 +64,11 @@ func (w *lockWaits) clear() {
 // callKey is the context key of the *call on whose behalf a connection is acquired.
 type callKey struct{}
 
-// connectionClaim is the relation between a call's current try and the pool.
+// connectionClaim records which kind of lease a call's current try holds or is waiting for.
 type connectionClaim struct {
 	endTry context.CancelCauseFunc
-	// earliest is closed when all earlier calls have ended. It is nil unless the try is queued for a
-	// long lease because of them.
+	// earliest is closed when all earlier calls have ended. It is nil unless the try is queued for
+	// a long lease because of those calls.
 	earliest chan struct{}
 	// brief is true if the try has a brief lease, or is queued and would accept one.
 	brief bool
@@ -74,8 +76,8 @@ type connectionClaim struct {
 	settling bool
 }
 
-// run delivers the batch. It starts over on another connection if its lease turns out to be too
-// short, which it never does after settle.
+// run delivers the batch. If its lease turns out to be too short, it starts over on another
+// connection, but never after it has called settle.
 func (a *attempt) run(ctx context.Context, settle sinks.Settle) error {
 	for initial := *a; ; {
 		again, err := a.tryWithLease(ctx, settle)
@@ -83,11 +85,12 @@ func (a *attempt) run(ctx context.Context, settle sinks.Settle) error {
 			return err
 		}
 		*a = initial
-		clear(a.unfit)
+		clear(a.incompatible)
 	}
 }
 
-// tryWithLease calls try. If again is true, the attempt has given up its session.
+// tryWithLease calls try once. If again is true, the attempt has given up its session, and the
+// caller must try again.
 func (a *attempt) tryWithLease(ctx context.Context, settle sinks.Settle) (again bool, err error) {
 	s, settled := a.sink, false
 	tryCtx, endTry := context.WithCancelCause(context.WithValue(ctx, callKey{}, a.call))
@@ -108,7 +111,7 @@ func (a *attempt) tryWithLease(ctx context.Context, settle sinks.Settle) (again 
 		return false, err
 	case errors.Is(context.Cause(tryCtx), errRequeued):
 		a.abandon()
-	case a.session != nil && s.conns.lockWaits.retries(err, a.session.lease.Long()):
+	case a.session != nil && s.conns.lockWaits.shouldRetry(err, a.session.lease.Long()):
 		s.conns.giveBack(a.session)
 	default:
 		return false, err
@@ -116,8 +119,8 @@ func (a *attempt) tryWithLease(ctx context.Context, settle sinks.Settle) (again 
 	return true, nil
 }
 
-// beginSettling gives the commit the normal lock timeout. A brief one could fail the attempt after
-// settle, and an at-most-once sink would then lose the batch.
+// beginSettling restores the normal lock timeout for the commit. A brief timeout could fail the
+// attempt after settle, and an at-most-once sink would then lose the batch.
 func (a *attempt) beginSettling(ctx context.Context) error {
 	if !a.session.lease.Long() {
 		if err := a.step(ctx, "", func(ctx context.Context, tx Tx) error { return tx.(PooledTx).WaitLonger(ctx) }); err != nil {
@@ -127,14 +130,16 @@ func (a *attempt) beginSettling(ctx context.Context) error {
 	return a.sink.calls.noteSettling(ctx, a.call)
 }
 
-// beginTry clears a call's relation to the pool. endTry makes the call queue again.
+// beginTry resets a call's connection claim. Calling endTry makes the call queue for a connection
+// again.
 func (s *callSet) beginTry(f *call, endTry context.CancelCauseFunc) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f.claim = connectionClaim{endTry: endTry}
 }
 
-// noteSettling fails if the try that ctx belongs to has already been told to queue again.
+// noteSettling records that the call is about to settle. It fails if the try that ctx belongs to
+// has already been told to queue again.
 func (s *callSet) noteSettling(ctx context.Context, f *call) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -165,7 +170,7 @@ func (s *callSet) noteLease(f *call, long bool) {
 	f.claim.brief = !long
 }
 
-// isEarliest needs callSet.mu.
+// isEarliest reports whether no call for an earlier batch is running. The caller must hold s.mu.
 func (s *callSet) isEarliest(f *call) bool {
 	for other := range s.running {
 		if other.seq < f.seq {
@@ -175,8 +180,8 @@ func (s *callSet) isEarliest(f *call) bool {
 	return true
 }
 
-// admitEarliest lets a queued call accept a brief lease once the earlier calls have ended. It needs
-// callSet.mu.
+// admitEarliest lets a queued call accept a brief lease once the earlier calls have ended. The
+// caller must hold s.mu.
 func (s *callSet) admitEarliest() {
 	for f := range s.running {
 		if f.claim.earliest != nil && s.isEarliest(f) {
@@ -187,8 +192,8 @@ func (s *callSet) admitEarliest() {
 	}
 }
 
-// requeueLater takes the brief leases from the later calls that have started before f. They would
-// otherwise keep those connections while they wait for f. It needs callSet.mu.
+// requeueLater revokes the brief leases of calls for later batches that started before f. Those
+// calls would otherwise keep their connections while they wait for f. The caller must hold s.mu.
 func (s *callSet) requeueLater(f *call) {
 	for later := range s.running {
 		if later.seq <= f.seq || !later.claim.brief {

@@ -8,17 +8,21 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// Creator is an optional part of a Dialect. It is [Definer.CreateSQL] without a connection.
+// Creator is an optional interface of a [Dialect]. It provides [Definer.CreateSQL] without a
+// connection.
 type Creator interface{ CreateSQL(t *Table) string }
 
-// Proposer is a part of each SQL sink. It needs no connection.
+// Proposer describes the tables that a sink would create. Every SQL sink implements it, and it
+// needs no connection.
 type Proposer interface {
-	// ProposeTable returns the statement with which the sink would make a table for some rows of
-	// its mapping. It reads the rows only under fields.
+	// ProposeTable returns the statement with which the sink would create a table for the given
+	// rows of its mapping. It reads the rows only if the mapping uses fields.
 	ProposeTable(name string, rows iter.Seq[*sinks.Row]) (string, error)
-	// TableOf returns a function that names each record's table, for one goroutine.
+	// TableOf returns a function that computes the table name of a record. Only one goroutine may
+	// use that function.
 	TableOf() func(*sinks.Record) (string, error)
-	// ColumnOf names the column for a field in a new table, or says why there can be none.
+	// ColumnOf returns the name of a field's column in a new table, or an error if the field cannot
+	// have a column.
 	ColumnOf(field string) (string, error)
 }
 

@@ -15,13 +15,14 @@ const maxCachedColumns = 32 * maxTables
 // errStale ends a pass that has relied on a cached definition which the database did not confirm.
 var errStale = errors.New("the definition of a table has changed")
 
-// Fingerprinter is an optional part of a Definer, which lets the sink reuse definitions
-// across transactions. A fingerprint is a text that changes whenever the result of Describe would
-// change. The empty fingerprint means that the definition must not be reused. Both methods are
-// called in a transaction, and lock their tables as Describe does before they read anything.
+// Fingerprinter is an optional interface of a [Definer]. It lets the sink reuse table definitions
+// across transactions. A fingerprint is a string that changes whenever the result of Describe would
+// change. An empty fingerprint means that the definition must not be reused. Both methods are
+// called in a transaction, and must lock their tables, as Describe does, before they read anything.
 type Fingerprinter interface {
-	// DescribeWithFingerprint is Describe. It reads the fingerprint before the definition, so that
-	// a change in between makes the fingerprint outdated rather than the definition.
+	// DescribeWithFingerprint is like Describe, but also returns the fingerprint. It reads the
+	// fingerprint before the definition, so that a change in between makes the fingerprint outdated
+	// rather than the definition.
 	DescribeWithFingerprint(ctx context.Context, table string) (stored *Stored, fingerprint string, err error)
 	// Fingerprints returns the current fingerprint of each table. It may fail if a table is missing
 	// or locked. After an error, the caller must roll back the transaction.
@@ -49,8 +50,9 @@ func (c *definitionCache) get(table string) (d cachedDefinition, found bool) {
 	return d, found
 }
 
-// put replaces the table's entry, or only removes it if d cannot be reused. It evicts arbitrary
-// entries, because batches visit their tables in cycles, in which the oldest entry is needed next.
+// put replaces the table's entry, or only removes the entry if d cannot be reused. It evicts
+// arbitrary entries rather than the oldest, because batches visit their tables in cycles, so the
+// oldest entry is the one that is needed next.
 func (c *definitionCache) put(d cachedDefinition) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -102,7 +104,7 @@ func (tx cachingTx) Describe(ctx context.Context, table string) (*Stored, error)
 // includes every case in which the table would not accept the rows as it is.
 func (p *pass) bindCached(ctx context.Context, name string) (*Table, error) {
 	cached, found := p.sink.definitions.get(name)
-	if !found || p.bypassesCache || p.unfit[name] != nil {
+	if !found || p.bypassesCache || p.incompatible[name] != nil {
 		return nil, nil
 	}
 	var t *Table
@@ -122,7 +124,7 @@ func (p *pass) bindCached(ctx context.Context, name string) (*Table, error) {
 }
 
 // verifyCached locks the tables that were bound since its last call, and returns errStale unless
-// all of them still have their cached definitions. No write may be under way.
+// all of them still have their cached definitions. No write may be in progress.
 func (p *pass) verifyCached(ctx context.Context) error {
 	if len(p.unverified) == 0 {
 		return nil

@@ -13,12 +13,12 @@ import (
 	"forebay/sinks/sqlsink/internal/writer"
 )
 
-// maxRestarts bounds how often one attempt begins its transaction again. A bad row, a deadlock and
-// a missing table definition each need one restart. A lane that loses a race for a definition
-// needs another.
+// maxRestarts limits how often one attempt restarts its transaction. A bad row, a deadlock and a
+// missing table definition each need one restart. A lane that loses a race to define a table needs
+// another.
 const maxRestarts = 6
 
-// Deliver applies one batch, unless it is applied already.
+// Deliver applies one batch, unless it has already been applied.
 func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle) error {
 	lg := s.ledger
 	if lg == nil {
@@ -38,7 +38,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	}
 	ctx, f := s.calls.beginCall(ctx, &b)
 	defer s.calls.endCall(f)
-	a := &attempt{layout: s.layout, ledger: lg, sink: s, call: f, batch: &b, fixed: s.fixed, careful: s.careful.Load(), unfit: map[string]error{}}
+	a := &attempt{layout: s.layout, ledger: lg, sink: s, call: f, batch: &b, fixed: s.fixed, careful: s.careful.Load(), incompatible: map[string]error{}}
 	defer a.abandon()
 	err := a.run(ctx, settle)
 	if err == nil {
@@ -58,7 +58,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	return fmt.Errorf("applying batch %v to %s, table %q: %w", b.ID, s.layout.Traits.Where, s.layout.Target.Table, s.layout.Explain(err))
 }
 
-// attempt is one attempt at one batch.
+// attempt holds the state of one attempt to deliver a batch.
 type attempt struct {
 	layout  *model.Layout
 	ledger  *ledger.Lane
@@ -75,18 +75,19 @@ type attempt struct {
 	bypassesCache bool
 	// unpipelined is true once pipelined writes have failed.
 	unpipelined bool
-	// unmade holds the reason for each table that could not be made.
-	unmade map[string]error
-	// unfit holds the reason for each table that refuses all its records until an operator acts.
-	unfit map[string]error
-	// trimmed holds the records that are written without the values which later ones replace.
+	// createErrors holds the reason for each table that could not be created.
+	createErrors map[string]error
+	// incompatible holds the reason for each table that refuses all of its records until an
+	// operator intervenes.
+	incompatible map[string]error
+	// trimmed holds the records that are written without the values that later records overwrite.
 	trimmed map[record.RecordID]bool
-	// grown is true if the tables have all that the fields of the batch can give them.
+	// grown is true if the tables need no further change for the fields of this batch.
 	grown     bool
 	settleErr error
 }
 
-// abandon gives up the session, if the attempt still has one.
+// abandon closes the attempt's session, if it still has one.
 func (a *attempt) abandon() {
 	if a.session != nil {
 		a.sink.conns.abandon(a.session)
@@ -105,7 +106,7 @@ func (a *attempt) try(ctx context.Context, settle sinks.Settle) error {
 			return err
 		}
 	}
-	if applied, err := a.look(ctx); applied || err != nil {
+	if applied, err := a.checkApplied(ctx); applied || err != nil {
 		return err
 	}
 	if err := a.checkRewrites(ctx); err != nil {
@@ -120,7 +121,7 @@ func (a *attempt) try(ctx context.Context, settle sinks.Settle) error {
 	}
 	err = a.commit(ctx, p.rows)
 	if Lost.Is(err) && ctx.Err() == nil {
-		return a.askLedger(ctx, err)
+		return a.resolveLostCommit(ctx, err)
 	}
 	if err != nil {
 		return err
@@ -128,11 +129,11 @@ func (a *attempt) try(ctx context.Context, settle sinks.Settle) error {
 	return a.step(ctx, "committed", func(context.Context, Tx) error { return nil })
 }
 
-// look gets a session, and checks whether the batch is applied. If it is, look makes it durable,
-// because the process that committed it may have died before the sync. If the batch is not
-// applied, look leaves the transaction open for the rows, unless it has locked the lane's row on a
+// checkApplied acquires a session, and checks whether the batch has been applied. If so, it makes
+// the batch durable, because the process that committed the batch may have died before the sync. If
+// not, it leaves the transaction open for the rows, unless it has locked the lane's row on a
 // server.
-func (a *attempt) look(ctx context.Context) (applied bool, err error) {
+func (a *attempt) checkApplied(ctx context.Context) (applied bool, err error) {
 	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.progress.known()
 	var status ledger.BatchStatus
 	a.session, err = a.sink.conns.start(ctx, lg, func(n *session) error {
@@ -155,15 +156,16 @@ func (a *attempt) look(ctx context.Context) (applied bool, err error) {
 	if err != nil {
 		return true, err
 	}
-	a.sink.progress.saw(seq)
+	a.sink.progress.noteApplied(seq)
 	return true, nil
 }
 
-// prepare writes the rows into a transaction and leaves it open. On a server, it restarts the
-// transaction in four cases. After a bad row, it restarts in careful mode. After a deadlock, it
-// takes an exclusive lock. If a table or a column is missing, it creates that first. If one of
-// several tables fails, it leaves that out. A file needs the last two restarts too. The cache of
-// definitions and the pipelining of writes are shortcuts, and a restart turns off one that fails.
+// prepare writes the rows in a transaction, and leaves the transaction open. On a server, it
+// restarts the transaction in four cases. After a bad row, it restarts in careful mode. After a
+// deadlock, it takes an exclusive lock. If a table or a column is missing, it creates the table or
+// column first. If one of several tables fails, it refuses that table's records. The last two cases
+// also apply to a database file. The definition cache and pipelined writes are optimizations, and
+// if one of them fails, prepare restarts without it.
 func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 	for restarts := 0; ; restarts++ {
 		p := &pass{attempt: a, tables: map[string]binding{}, byStoredName: map[string]binding{}, fillers: map[*Table]*planning.Filler{}}
@@ -177,17 +179,17 @@ func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 		}
 		misfit, ofTable := errors.AsType[*writer.TableError](err)
 		switch {
-		case ofTable && a.isolatesTables() && a.unfit[misfit.Table] == nil:
-			a.unfit[misfit.Table] = misfit.Reason
-			restarts-- // each table gets here once
+		case ofTable && a.isolatesTables() && a.incompatible[misfit.Table] == nil:
+			a.incompatible[misfit.Table] = misfit.Reason
+			restarts-- // this happens at most once per table
 		case errors.Is(err, errSuperseded):
-			restarts-- // each record gets here once
+			restarts-- // this happens at most once per record
 		case errors.Is(err, errStale):
 			a.bypassesCache = true
-			restarts-- // an attempt gets here once
+			restarts-- // this happens at most once per attempt
 		case errors.Is(err, writer.ErrPipeline):
 			a.unpipelined = true
-			restarts-- // likewise
+			restarts-- // this happens at most once per attempt
 		case errors.Is(err, writer.ErrCareful):
 			a.careful = true
 		case Deadlock.Is(err):
@@ -209,7 +211,8 @@ func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 	}
 }
 
-// rollBack undoes a pass. In a file, which changes tables inside a transaction, it begins a new one.
+// rollBack rolls back the transaction of a pass. For a database file, it then begins a new
+// transaction, because tables are changed inside a transaction there.
 func (a *attempt) rollBack(ctx context.Context) error {
 	err := a.step(ctx, "rollback", func(ctx context.Context, tx Tx) error {
 		if server, ok := tx.(ServerTx); ok {
@@ -225,7 +228,8 @@ func (a *attempt) rollBack(ctx context.Context) error {
 }
 
 // commit locks the lane's row, checks it again, adds the batch to the ledger and commits. It does
-// so for a batch without rows too. Otherwise an idle table would look like a restored one.
+// so even for a batch without rows, because an idle table would otherwise look as if it had been
+// restored from a backup.
 func (a *attempt) commit(ctx context.Context, rows int64) error {
 	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.progress.known()
 	batch := ledger.Entry{Seq: seq, Rows: rows, Positions: a.batch.StoredPositions()}
@@ -242,12 +246,13 @@ func (a *attempt) commit(ctx context.Context, rows int64) error {
 	return nil
 }
 
-// askLedger finds the outcome of a commit whose connection broke. It asks on another connection,
-// which may lead to another server by now. Without an answer, the next attempt asks.
-func (a *attempt) askLedger(ctx context.Context, lost error) error {
+// resolveLostCommit determines the outcome of a commit whose connection broke. It reads the ledger
+// on another connection, which may reach a different server. If that connection breaks too, the
+// next attempt determines the outcome.
+func (a *attempt) resolveLostCommit(ctx context.Context, lost error) error {
 	a.abandon()
-	a.sink.progress.noteFailed(a.batch.ID.Seq) // so that look waits for the commit
-	applied, err := a.look(ctx)
+	a.sink.progress.noteFailed(a.batch.ID.Seq) // so that checkApplied waits for the commit
+	applied, err := a.checkApplied(ctx)
 	if applied || (err != nil && !Lost.Is(err)) {
 		return err
 	}

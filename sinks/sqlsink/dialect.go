@@ -12,86 +12,91 @@ import (
 // See [model.Dialect] for its methods.
 type Dialect = model.Dialect
 
-// Syntax puts the operator's names and expressions into statements. It does no I/O, so its methods
-// may be called in any order, also before Dial.
+// Syntax quotes and validates the names and expressions that come from the operator's settings. It
+// does no I/O, so its methods may be called in any order, even before Dial.
 //
 // See [model.Syntax] for its methods.
 type Syntax = model.Syntax
 
-// Converter turns kinds and values into those of the database. It does no I/O. A column has its
-// type before Fit gets any of its values.
+// Converter maps column kinds to the database's types, and converts values to those types. It does
+// no I/O. A column's type is always set before Fit is called with any of its values.
 //
 // See [model.Converter] for its methods.
 type Converter = model.Converter
 
-// Traits are the facts in which databases differ.
+// Traits describes the capabilities and limits that differ between databases.
 //
 // See [model.Traits] for its fields.
 type Traits = model.Traits
 
-// Mark identifies a connection at the server, so that it can be ended from another one.
+// Mark identifies a connection on the server, so that another connection can terminate it.
 //
 // See [model.Mark] for its fields.
 type Mark = model.Mark
 
-// Conn is one connection. One goroutine uses it at a time.
+// Conn is a connection to the database. Only one goroutine uses it at a time.
 //
 // See [model.Conn] for its methods.
 type Conn = model.Conn
 
-// Tx is a connection during a step. One goroutine uses it, and its calls take effect in their
-// order. What a transaction writes is durable when Commit returns nil.
+// Tx is the view of a connection that [Conn.Step] passes to its function, whether or not a
+// transaction is open. A single goroutine uses a Tx, and calls take effect in the order in which
+// they are made. A transaction's writes are durable when Commit returns nil.
 //
 // See [model.Tx] for its methods.
 type Tx = model.Tx
 
-// Querier runs statements, and commits them. Queries write ? for each argument, which is a string,
-// an int64 or nil. A query sees the earlier writes of its own transaction.
+// Querier runs statements and commits them. A query has the placeholder ? for each argument, and
+// each argument is a string, an int64 or nil. A query sees the earlier writes of its own
+// transaction.
 //
 // See [model.Querier] for its methods.
 type Querier = model.Querier
 
-// Definer reads and changes the definitions of tables. In a file, a change is durable with the
-// transaction's commit. At a server it does not wait for a commit, and no rollback undoes it.
+// Definer reads and changes table definitions. In a database file, a change becomes durable when
+// the transaction commits. On a server, a change takes effect without a commit, and a rollback does
+// not undo it.
 //
 // See [model.Definer] for its methods.
 type Definer = model.Definer
 
-// RowWriter writes rows in a transaction, in their order. A table's Prepare must come before its
-// first Write. No row is durable before the commit.
+// RowWriter writes rows in a transaction, in the given order. Prepare must be called for a table
+// before the first Write to that table. No row is durable before the commit.
 //
 // See [model.RowWriter] for its methods.
 type RowWriter = model.RowWriter
 
-// FileTx is the Tx of a database in a file. A transaction is its only writer, and may change
-// definitions.
+// FileTx is the [Tx] of a database that is stored in a file. A transaction is the only writer of
+// the database, and may change table definitions.
 //
 // See [model.FileTx] for its methods.
 type FileTx = model.FileTx
 
-// ServerTx is the Tx of a server, where many transactions write at once. Only Lock and the locks
-// of rows put them in order. The methods that ServerTx adds make nothing durable.
+// ServerTx is the [Tx] of a database server, where many transactions write concurrently. Only Lock
+// and row locks order those transactions. None of the methods that ServerTx adds to Tx makes
+// anything durable.
 //
 // See [model.ServerTx] for its methods.
 type ServerTx = model.ServerTx
 
-// OwnTable is one of the sink's own tables, with the statement that makes it.
+// OwnTable is one of the sink's internal tables, with the statement that creates it.
 type OwnTable = model.OwnTable
 
-// Fault is a class of errors that the sink acts on.
+// Fault is a class of errors that the sink handles specially. A dialect classifies an error with
+// [Fault.Mark].
 //
 // See [model.Fault] for its methods.
 type Fault = model.Fault
 
-// Faults. Other errors end the attempt.
+// The classes of errors. An unclassified error fails the delivery attempt.
 const (
-	// BadRow means that some row of a statement is at fault.
+	// BadRow means that one of the statement's rows caused the error.
 	BadRow = model.BadRow
-	// Misfit means that the table cannot take the sink's rows.
+	// Misfit means that the table is incompatible with the sink's rows.
 	Misfit = model.Misfit
-	// NoTable means that a statement names a table that is not there.
+	// NoTable means that a statement names a table that does not exist.
 	NoTable = model.NoTable
-	// Deadlock means that the server has ended the transaction in favour of another.
+	// Deadlock means that the server has aborted the transaction so that another one can continue.
 	Deadlock = model.Deadlock
 	// LockWait means that a lock was not granted in time.
 	LockWait = model.LockWait
@@ -99,9 +104,11 @@ const (
 	Lost = model.Lost
 )
 
-// NoPartition marks the error of a row for which the table has no partition. It is a [BadRow],
-// but the sink waits if the record would be dropped: the partition may only be late.
+// NoPartition marks the error for a row that belongs to none of the table's partitions. The result
+// is a BadRow fault. However, if refusing the record would drop it, the sink waits instead, because
+// the partition may still be created.
 func NoPartition(err error) error { return writer.NoPartition(err) }
 
-// NothingToKeep is the reason to refuse a row with an unchanged value, if its key is not stored.
+// NothingToKeep returns the reason for refusing a row that marks a column's value as unchanged,
+// when the table has no row with that key from which to keep the value.
 func NothingToKeep(column string) error { return bykey.NothingToKeep(column) }

@@ -2,9 +2,9 @@ package sqlsink
 
 import "forebay/sinks/sqlsink/internal/model"
 
-// LiveAlterer is an optional part of a server's [Tx], whose dialect must be an [Alterer]. It changes
-// tables that other programs are using. The sink uses it instead of Define and [Widener] for every
-// change to an existing table.
+// LiveAlterer is an optional interface of a server's [Tx], whose dialect must then be an [Alterer].
+// It changes tables that other programs are using. The sink uses it instead of Define and [Widener]
+// for every change to an existing table.
 //
 // See [model.LiveAlterer] for its methods.
 type LiveAlterer = model.LiveAlterer
@@ -26,13 +26,13 @@ type Scope = model.Scope
 const (
 	// CatalogOnly allows no change that copies or checks the table's rows, or rebuilds an index.
 	CatalogOnly = model.CatalogOnly
-	// BriefRewrite allows any change.
+	// BriefRewrite allows any change that completes within [AlterTimeLimit].
 	BriefRewrite = model.BriefRewrite
 	// FullRewrite allows any change, and is the only scope to which AlterTimeLimit does not apply.
 	FullRewrite = model.FullRewrite
 )
 
-// AlterTimeLimit bounds an ALTER TABLE that nobody has allowed to take long.
+// AlterTimeLimit is the longest that an ALTER TABLE may run, unless its scope is [FullRewrite].
 const AlterTimeLimit = model.AlterTimeLimit
 
 // The errors of [LiveAlterer.Alter], which may be wrapped. The table is unchanged after each of them.

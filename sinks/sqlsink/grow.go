@@ -13,10 +13,11 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// growTables is defineTables under fields. It reads the whole batch, and then makes and changes
-// the tables. Another lane may be faster with other columns, so the next pass may ask for more.
+// growTables does the work of defineTables for a mapping that uses fields. It surveys the whole
+// batch, and then creates and alters the tables. Another lane may get there first with different
+// columns, so the next pass may request further changes.
 func (a *attempt) growTables(ctx context.Context) error {
-	a.unmade = map[string]error{}
+	a.createErrors = map[string]error{}
 	a.grown = true
 	surveys := map[string]*planning.Survey{}
 	var first record.Slot
@@ -33,7 +34,8 @@ func (a *attempt) growTables(ctx context.Context) error {
 			surveys[string(name)] = s
 		}
 		for i := 0; s != nil && i < len(rows); i++ {
-			// The delete of a source table without a key has the whole row, and tells that fault.
+			// A delete event from a source table without a key contains the whole row. It is
+			// surveyed, so that the missing key is reported.
 			if !rows[i].Delete || (a.layout.HasChanges && rec.Key == nil) {
 				s.Add(&rows[i])
 			}
@@ -50,7 +52,8 @@ func (a *attempt) growTables(ctx context.Context) error {
 	return err
 }
 
-// beginSurvey returns nil for a table that the sink leaves as it is.
+// beginSurvey starts the survey of a table. It returns nil if the sink will not create or alter
+// that table.
 func (a *attempt) beginSurvey(ctx context.Context, name string) (*planning.Survey, error) {
 	l, st, fixed := a.layout, a.sink.store, a.fixed != ""
 	var t *Table
@@ -70,16 +73,16 @@ func (a *attempt) beginSurvey(ctx context.Context, name string) (*planning.Surve
 	return planning.NewSurvey(l, t), nil
 }
 
-// grow creates or alters the table of a survey. first is the place of the batch's first record.
+// grow creates or alters the table of a survey. first is the position of the batch's first record.
 func (a *attempt) grow(ctx context.Context, s *planning.Survey, first record.Slot) error {
 	t, err := s.Propose()
 	if Misfit.Is(err) {
-		a.unmade[s.TableName()] = err
+		a.createErrors[s.TableName()] = err
 		return nil
 	}
 	isKeylessOfMany := errors.Is(err, planning.ErrKeyless) && a.fixed == ""
 	if isKeylessOfMany || (err != nil && a.isolatesTables()) {
-		a.unfit[s.TableName()] = err
+		a.incompatible[s.TableName()] = err
 		return nil
 	}
 	if err != nil {
@@ -97,11 +100,11 @@ func (a *attempt) grow(ctx context.Context, s *planning.Survey, first record.Slo
 		return err
 	})
 	if Misfit.Is(err) && t.Stored == nil && a.fixed == "" {
-		a.unmade[t.Name] = err
+		a.createErrors[t.Name] = err
 		return nil
 	}
 	if Misfit.Is(err) && a.isolatesTables() {
-		a.unfit[t.Name] = err
+		a.incompatible[t.Name] = err
 		return nil
 	}
 	if err != nil {
@@ -114,7 +117,7 @@ func (a *attempt) grow(ctx context.Context, s *planning.Survey, first record.Slo
 	return nil
 }
 
-// slotOf returns the place of the record that a batch is reading.
+// slotOf returns the position of the record that a batch is reading.
 func slotOf(b *record.Batch) record.Slot {
 	if b.Slot == nil {
 		return record.Slot{Seq: b.ID.Seq, CutAt: b.CutAt}

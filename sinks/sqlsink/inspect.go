@@ -9,19 +9,19 @@ import (
 	"forebay/internal/notice"
 )
 
-// inspectEvery is how long a running sink trusts what it knows of the server's settings.
+// inspectEvery is how long a running sink reuses the result of inspecting the server's settings.
 const inspectEvery = 30 * time.Second
 
-// BatchSize holds batch.maxBytes and batch.maxRecords. 0 is no bound.
+// BatchSize holds batch.maxBytes and batch.maxRecords. 0 means that there is no limit.
 type BatchSize struct{ MaxBytes, MaxRecords int64 }
 
-// InspectingDialect marks a Dialect whose connections are each an [Inspector].
+// InspectingDialect marks a [Dialect] whose connections all implement [Inspector].
 type InspectingDialect interface{ InspectsServer() }
 
-// Inspector is an optional part of a Conn.
+// Inspector is an optional interface of a [Conn]. It checks the server's version and limits.
 type Inspector interface {
-	// Inspect lists what about the server may hold up batches of this size. It changes nothing,
-	// and fails only if the connection does.
+	// Inspect returns a warning for each property of the server that may block batches of this
+	// size. It changes nothing, and returns an error only if the connection fails.
 	Inspect(ctx context.Context, size BatchSize) (warnings []string, err error)
 }
 
@@ -62,7 +62,7 @@ func (i *serverInspection) result() []string {
 	return i.warnings
 }
 
-// Inspect asks the server now. The sink need not be open.
+// Inspect inspects the server immediately. The sink does not have to be open.
 func (s ServerSink) Inspect(ctx context.Context, size BatchSize) (warnings []string, err error) {
 	if _, ok := s.layout.Dialect.(InspectingDialect); !ok {
 		return nil, nil
@@ -74,12 +74,13 @@ func (s ServerSink) Inspect(ctx context.Context, size BatchSize) (warnings []str
 	return warnings, err
 }
 
-// KeepInspecting makes the open sink inspect its server, and log each new warning. Call it before
-// Open. sizeNow returns the size in force, to any goroutine.
+// KeepInspecting makes the open sink inspect its server periodically, and log each new warning.
+// Call it before Open. sizeNow returns the current batch size, and may be called from any
+// goroutine.
 func (s ServerSink) KeepInspecting(sizeNow func() BatchSize) { s.conns.inspection.sizeNow = sizeNow }
 
-// inspectIfDue inspects on a session that has no transaction, unless another sink of the pool has
-// done so recently.
+// inspectIfDue inspects the server, unless a sink of the same pool has done so recently. The
+// session must not have an open transaction.
 func (c *connector) inspectIfDue(ctx context.Context, n *session) error {
 	inspector, ok := n.conn.(Inspector)
 	if !ok || c.inspection.sizeNow == nil {
@@ -113,7 +114,8 @@ func (c *connector) showInspection(pool *pool) {
 	shown.warnings = warnings
 }
 
-// notices have no separate next step, because the texts of an [Inspector] include it.
+// notices returns the warnings as notices. They have no separate next step, because the warnings of
+// an [Inspector] include it.
 func (i *inspection) notices() (notices []notice.Notice) {
 	i.mu.Lock()
 	defer i.mu.Unlock()

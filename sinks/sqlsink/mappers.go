@@ -8,7 +8,7 @@ import (
 	"forebay/sinks/internal/tablename"
 )
 
-// rowMapper turns records into rows, for one goroutine.
+// rowMapper turns records into rows. Only one goroutine may use it at a time.
 type rowMapper struct {
 	mapper sinks.Mapper
 	names  *tablename.Pattern
@@ -22,7 +22,7 @@ type idleMappers struct {
 	expiry *time.Timer
 }
 
-// take returns the zero value if no mapper is idle.
+// take removes and returns an idle mapper, or returns the zero value if there is none.
 func (m *idleMappers) take() (taken rowMapper) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 // maxRefreshedTables bounds the tables that one call of [Sink.RefreshNotices] reads.
 const maxRefreshedTables = 64
 
-// NoticeSet gives the gateway the sink's warnings, which it saves in its log.
+// NoticeSet returns the sink's warnings, which the gateway saves in its log.
 func (s *Sink) NoticeSet() *notice.Set { return s.board.Set() }
 
 // Notices implements [sinks.Notifier].

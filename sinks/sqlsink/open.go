@@ -46,7 +46,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	return nil
 }
 
-// beginClaim gives the sink the ledger of an identity.
+// beginClaim starts a claim for an identity, and makes the claim's lane the sink's ledger.
 func (s *Sink) beginClaim(id sinks.Identity) *ledger.Claim {
 	c := ledger.NewClaim(s.store, id, s.changer)
 	s.ledger = c.Lane

@@ -9,8 +9,9 @@ import (
 	"forebay/internal/record"
 )
 
-// turnGrace is how long a batch waits for an earlier batch that is neither known to be applied nor
-// running. The earlier batch may be about to start. With at-most-once, it may never come.
+// turnGrace is how long a batch waits for an earlier batch that is neither running nor known to be
+// applied. The earlier batch may be about to start, but with at-most-once delivery it may never
+// arrive.
 const turnGrace = time.Second
 
 // errPreempted ends an attempt that may hold a lock which an earlier batch needs.
@@ -19,7 +20,8 @@ var errPreempted = errors.New("the attempt was canceled because an earlier batch
 // call is one running call of Deliver. callSet.mu guards hasTurn and claim.
 type call struct {
 	seq uint64
-	// atCursor is true if no earlier batch is still to come, although their numbers may be unknown.
+	// atCursor is true if no earlier batch remains to be delivered, even if the sink has not seen
+	// the numbers of all earlier batches.
 	atCursor bool
 	cancel   context.CancelCauseFunc
 	hasTurn  bool
@@ -43,7 +45,8 @@ func newCallSet(progress *progressTracker, isServer bool) *callSet {
 	return &callSet{progress: progress, isServer: isServer, running: map[*call]struct{}{}, callEnded: make(chan struct{})}
 }
 
-// beginCall registers a call. Its context ends if it must give way to an earlier batch.
+// beginCall registers a call. The returned context is canceled if the call must yield to an earlier
+// batch.
 func (s *callSet) beginCall(ctx context.Context, b *record.Batch) (context.Context, *call) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	f := &call{seq: b.ID.Seq, atCursor: b.AtCursor, cancel: cancel}
@@ -64,7 +67,7 @@ func (s *callSet) endCall(f *call) {
 	s.callEnded = make(chan struct{})
 }
 
-// endLater ends the attempts at all later batches. They cannot commit before this one anyway.
+// endLater cancels the attempts for all batches after f, which cannot commit before f anyway.
 func (s *callSet) endLater(f *call) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -75,8 +78,9 @@ func (s *callSet) endLater(f *call) {
 	}
 }
 
-// awaitTurn waits until the earlier batches have ended. If a later batch has the turn, awaitTurn
-// cancels it. That batch would otherwise hold its locks while it waits in settle for this one.
+// awaitTurn waits until the calls for earlier batches have ended, and then gives f the turn to
+// write. If a later batch has the turn, awaitTurn cancels it, because that batch would otherwise
+// hold its locks while it waits in settle for f.
 func (s *callSet) awaitTurn(ctx context.Context, f *call) error {
 	grace := time.NewTimer(turnGrace)
 	defer grace.Stop()
@@ -95,7 +99,8 @@ func (s *callSet) awaitTurn(ctx context.Context, f *call) error {
 	}
 }
 
-// takeTurn returns nil if f has the turn. Otherwise it returns what to wait for.
+// takeTurn gives f the turn if it can, and then returns nil. Otherwise it returns a channel that is
+// closed when the next call ends.
 func (s *callSet) takeTurn(f *call, waited bool) <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()

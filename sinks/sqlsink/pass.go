@@ -16,17 +16,18 @@ import (
 	"forebay/sinks/sqlsink/internal/writer"
 )
 
-// maxTables bounds the tables of one batch. The transaction holds locks on each.
+// maxTables limits the tables of one batch, because the transaction holds locks on each of them.
 const maxTables = 1000
 
 var errTooManyTables = fmt.Errorf("the batch would write to more than %d tables: change the expression in the table setting so that it produces fewer names", maxTables)
 
-// pass is one reading of a batch into one transaction. It fills one chunk while the database
+// pass reads a batch once and writes it in one transaction. It fills one chunk while the database
 // writes the other.
 type pass struct {
 	*attempt
 	tables map[string]binding
-	// byStoredName has the bindings with a table, by the database's own spelling of its name.
+	// byStoredName holds the bindings that have a table, keyed by the database's own spelling of
+	// the table's name.
 	byStoredName map[string]binding
 	// fillers has the filler of each bound table.
 	fillers map[*Table]*planning.Filler
@@ -42,12 +43,12 @@ type pass struct {
 	mustRepeat bool
 
 	filling, writing *planning.Chunk
-	// written receives the result of writing the chunk p.writing. It is nil if no write is under
-	// way.
+	// written receives the result of writing the chunk p.writing. It is nil if no write is in
+	// progress.
 	written chan error
 }
 
-// binding is the table of a name, or the reason why it takes no records.
+// binding holds the table that a name refers to, or the reason why that table accepts no records.
 type binding struct {
 	table   *Table
 	filler  *planning.Filler
@@ -58,7 +59,7 @@ type binding struct {
 	staysNarrow bool
 }
 
-// run leaves the transaction open. No write is under way when it returns.
+// run writes the batch, and leaves the transaction open. No write is in progress when it returns.
 func (p *pass) run(ctx context.Context) error {
 	defer p.takeChunks()()
 	ctx, cancel := context.WithCancel(ctx)
@@ -108,7 +109,8 @@ func (p *pass) run(ctx context.Context) error {
 // returns [planning.ErrUndefined] if the table must be surveyed first.
 func (p *pass) addRecord(to *binding, rec *record.Record, rows []sinks.Row) error {
 	if to.missing && rows[0].Delete {
-		// The delete of a source table without a key has the whole row, and must report that fault.
+		// A delete event from a source table without a key contains the whole row. It is not
+		// skipped, so that the missing key is reported.
 		isKeylessEvent := p.layout.HasChanges && rec.Key == nil
 		if !isKeylessEvent {
 			return nil
@@ -118,7 +120,7 @@ func (p *pass) addRecord(to *binding, rec *record.Record, rows []sinks.Row) erro
 		p.filling.Refuse(rec, to.refused)
 		return nil
 	}
-	if to.table == nil { // it has changed since the survey
+	if to.table == nil { // the table has changed since the survey
 		return cmp.Or(p.wait(), planning.ErrUndefined)
 	}
 	if p.batch.Superseded == nil {
@@ -127,13 +129,14 @@ func (p *pass) addRecord(to *binding, rec *record.Record, rows []sinks.Row) erro
 		p.addRewound(to.filler, rows)
 	}
 	if p.needsSurvey(to) {
-		// Cancelling the write would end the connection.
+		// Wait for the write in progress, because canceling it would close the connection.
 		return cmp.Or(p.wait(), planning.ErrUndefined)
 	}
 	return nil
 }
 
-// takeChunks counts the pass among the writers of its pool, until the caller calls done.
+// takeChunks gives the pass its chunks, and counts the pass among the writers of its pool until the
+// caller calls done.
 func (p *pass) takeChunks() (done func()) {
 	n := p.session
 	if n.chunks == nil {
@@ -146,9 +149,9 @@ func (p *pass) takeChunks() (done func()) {
 	return func() { n.supply.writers.Add(-1) }
 }
 
-// begin starts the transaction, unless look has left one open. In upsert mode, lanes take a shared
-// lock until they hit a deadlock, and an exclusive lock afterwards. In accumulate mode the lock is
-// always exclusive, because lanes are expected to update the same keys.
+// begin starts the transaction, unless checkApplied has left one open. In upsert mode, lanes take a
+// shared lock until they hit a deadlock, and an exclusive lock afterwards. In accumulate mode the
+// lock is always exclusive, because lanes are expected to update the same keys.
 func (p *pass) begin(ctx context.Context) error {
 	if !p.inTransaction {
 		if err := p.session.conn.Begin(ctx); err != nil {
@@ -156,7 +159,8 @@ func (p *pass) begin(ctx context.Context) error {
 		}
 		p.inTransaction = true
 	}
-	// This comes before the lock, because it can take longer than writing a small batch.
+	// The table is bound before the lock is taken, because binding can take longer than writing a
+	// small batch.
 	if err := p.bindFixed(ctx); err != nil {
 		return err
 	}
@@ -189,8 +193,8 @@ func errNoLongerFits(err error) error {
 	return sinks.Permanent(fmt.Errorf("the table is no longer compatible with the sink: %w", err))
 }
 
-// read maps the batch, and calls fn for each record that the mapping does not leave out. name is
-// that of the record's table.
+// read maps the batch, and calls fn for each record that the mapping does not filter out. name is
+// the name of the record's table.
 func (a *attempt) read(ctx context.Context, rows *sinks.Rows, fn func(rec *record.Record, rows []sinks.Row, name []byte, refused error) error) error {
 	n := a.session
 	if n.mapper == nil && n.names == nil {
@@ -217,8 +221,8 @@ func (a *attempt) read(ctx context.Context, rows *sinks.Rows, fn func(rec *recor
 	})
 }
 
-// tableOf returns the table that an expression has named. One record must not stop the sink, so a
-// table that does not fit only refuses its records.
+// tableOf returns the binding for a table name that an expression has produced. A single record
+// must not block the sink, so an incompatible table only causes its own records to be refused.
 func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 	if b, known := p.tables[string(named)]; known {
 		return b, nil
@@ -228,7 +232,7 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 		return binding{refused: model.ErrTable(name, err)}, nil
 	}
 	if len(p.tables) == maxTables && p.batch.Tentative {
-		return binding{}, errTooManyTables // each of the run's batches may be within the limit
+		return binding{}, errTooManyTables // each of the combined batches may be within the limit
 	}
 	if len(p.tables) == maxTables {
 		return binding{refused: errTooManyTables}, nil
@@ -237,7 +241,7 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 		return binding{}, cmp.Or(p.wait(), errUnclaimed)
 	}
 	var b binding
-	err := p.unmade[name]
+	err := p.createErrors[name]
 	if err == nil || p.layout.HasFields {
 		if err := p.wait(); err != nil {
 			return b, err
@@ -250,7 +254,8 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 	case err != nil:
 		return b, model.ErrTable(name, err)
 	case b.table != nil:
-		// Two spellings may name one table. Their rows must stay in one order.
+		// Two spellings may name the same table. They share a binding so that their rows stay in
+		// order.
 		if other, known := p.byStoredName[b.table.Stored.Name]; known {
 			b = other
 		}
@@ -288,14 +293,14 @@ func (p *pass) readAndBind(ctx context.Context, name string) (binding, error) {
 		return binding{}, err
 	}
 	p.sink.board.EndFixed(name, stored)
-	if reason := p.unfit[name]; reason != nil {
+	if reason := p.incompatible[name]; reason != nil {
 		err = Misfit.Mark(reason)
 	}
 	if Misfit.Is(err) && !fixed && p.layout.HasChanges {
 		p.sink.board.Warn(name, stored, planning.Refusal(notice.TableMismatch, "", err.Error(), "fix the table or the settings, and then redrive any parked records"))
 	}
 	if errors.Is(err, planning.ErrUndefined) && p.grown {
-		return binding{missing: errors.Is(err, planning.ErrNotYet), refused: p.unmade[name]}, nil
+		return binding{missing: errors.Is(err, planning.ErrNotYet), refused: p.createErrors[name]}, nil
 	}
 	if err != nil {
 		return binding{}, err
@@ -303,7 +308,8 @@ func (p *pass) readAndBind(ctx context.Context, name string) (binding, error) {
 	return p.bindingOf(ctx, name, t)
 }
 
-// bindingOf waits for the earlier batches, if the table's rows can depend on theirs.
+// bindingOf returns the binding for a table. If the table's rows can depend on the rows of earlier
+// batches, it first waits for those batches.
 func (p *pass) bindingOf(ctx context.Context, name string, t *Table) (_ binding, err error) {
 	if t.Entangled() {
 		err = p.sink.calls.awaitTurn(ctx, p.call)
@@ -313,7 +319,8 @@ func (p *pass) bindingOf(ctx context.Context, name string, t *Table) (_ binding,
 	return binding{table: t, filler: f, staysNarrow: p.sink.changer.FailedToWiden(name)}, err
 }
 
-// defineTables makes and changes all tables of the batch on a server, outside any transaction.
+// defineTables creates and alters all tables of the batch. On a server, it runs outside any
+// transaction.
 func (a *attempt) defineTables(ctx context.Context) error {
 	if err := a.claimTables(ctx); err != nil {
 		return err
@@ -333,9 +340,9 @@ func (a *attempt) defineTables(ctx context.Context) error {
 	if a.fixed != "" {
 		return define(a.fixed)
 	}
-	a.unmade = map[string]error{}
+	a.createErrors = map[string]error{}
 	return a.read(ctx, a.layout.NewRows(nil), func(_ *record.Record, _ []sinks.Row, named []byte, refused error) error {
-		if _, seen := a.unmade[string(named)]; seen || refused != nil || len(a.unmade) == maxTables {
+		if _, seen := a.createErrors[string(named)]; seen || refused != nil || len(a.createErrors) == maxTables {
 			return nil
 		}
 		name := string(named)
@@ -346,7 +353,7 @@ func (a *attempt) defineTables(ctx context.Context) error {
 		if err != nil && !Misfit.Is(err) {
 			return model.ErrTable(name, err)
 		}
-		a.unmade[name] = err
+		a.createErrors[name] = err
 		return nil
 	})
 }

@@ -8,16 +8,17 @@ import (
 	"forebay/sinks/internal/connpool"
 )
 
-// DefaultMaxConnections is the limit of a pool if none of its sinks states one.
+// DefaultMaxConnections is the limit of a pool if none of its sinks sets maxConnections.
 const DefaultMaxConnections = 16
 
-// PoolSettings holds the keys of the connection pool. A kind with a [Pooler] embeds it in its
-// settings.
+// PoolSettings holds the settings of the connection pool. A kind of sink that has a [Pooler] embeds
+// it in its own settings.
 type PoolSettings struct {
-	// MaxConnections limits a node's connections to the sink's database as the sink's user, for all
-	// sinks together. The lowest value that any of these sinks states applies. The default is 16.
+	// MaxConnections limits the connections that a node opens to the sink's database as the sink's
+	// user, for all sinks together. The lowest value that any of these sinks sets applies. The
+	// default is 16.
 	MaxConnections int `toml:"maxConnections,omitempty" since:"0.6"`
-	// MaxConnectionsStated is true if the file has that key.
+	// MaxConnectionsStated is true if the configuration file sets maxConnections.
 	MaxConnectionsStated bool `toml:"-" json:"-" stated:"maxConnections"`
 }
 
@@ -33,11 +34,11 @@ func (p *PoolSettings) StatedConnections() int { return p.MaxConnections }
 
 func (p *PoolSettings) limit() int { return cmp.Or(p.MaxConnections, DefaultMaxConnections) }
 
-// PooledSettings is implemented by the settings of a kind with a [Pooler].
+// PooledSettings is implemented by the settings of a kind of sink that has a [Pooler].
 type PooledSettings interface {
-	// PoolKey is that of the sink's Pooler.
+	// PoolKey returns the same key as the sink's [Pooler].
 	PoolKey() (PoolKey, error)
-	// StatedConnections returns the sink's maxConnections, or 0 if the sink states none.
+	// StatedConnections returns the sink's maxConnections, or 0 if the sink does not set it.
 	StatedConnections() int
 }
 
@@ -52,8 +53,9 @@ type PoolKey struct {
 type Pooler interface {
 	// PoolKey identifies the sink's pool. It may read files, but contacts no server.
 	PoolKey() (PoolKey, error)
-	// Variant is a digest of everything that Dial would now use to configure a connection,
-	// including the secrets. Two sinks share connections only if their variants are equal.
+	// Variant returns a digest of everything that Dial would currently use to configure a
+	// connection, including the secrets. Two sinks share connections only if their variants are
+	// equal.
 	Variant() string
 	// Attach makes a connection serve this sink, as if the sink's dialect had dialed it with mark.
 	// The connection is either new or detached. If brief is true, the connection waits at most a
@@ -61,15 +63,15 @@ type Pooler interface {
 	Attach(ctx context.Context, tx Tx, mark Mark, brief bool) error
 }
 
-// PooledTx is the part of a [ServerTx] that a shared connection needs.
+// PooledTx holds the additional methods that a [ServerTx] needs if its connection is shared.
 type PooledTx interface {
 	// WaitLonger restores the normal timeouts for locks, for the rest of the open transaction.
 	WaitLonger(ctx context.Context) error
 	// Detach rolls back any transaction, and removes the mark and the sink's session settings. After
 	// an error, the connection must be closed.
 	Detach(ctx context.Context) error
-	// ListTables finds out in one query, and without locking them, which of the tables that
-	// forebay_lanes names exist.
+	// ListTables determines which of the tables named in forebay_lanes exist. It uses a single
+	// query, and does not lock the tables.
 	ListTables(ctx context.Context) (exists func(table string) bool, err error)
 	// ConnectionLimits returns the server's limits that apply to this connection.
 	ConnectionLimits(ctx context.Context) ([]ConnectionLimit, error)
@@ -94,7 +96,7 @@ const (
 	OfUser     LimitScope = "user"
 )
 
-// Covers tells whether the connections of pool b count toward a limit that applies to pool a.
+// Covers reports whether the connections of pool b count toward a limit that applies to pool a.
 func (s LimitScope) Covers(a, b PoolKey) bool {
 	coversDatabase := s != OfDatabase || a.Database == b.Database
 	coversUser := s != OfUser || a.User == b.User

@@ -39,7 +39,7 @@ type pool struct {
 	chunks     chunkSupply
 }
 
-// SetLimits replaces the limits of all pools. A pool that limits does not list has the limit
+// SetLimits replaces the limits of all pools. A pool that is not in the map gets the limit
 // [DefaultMaxConnections].
 func (p *Pools) SetLimits(limits map[PoolKey]int) {
 	p.mu.Lock()
@@ -62,7 +62,7 @@ func (p *Pools) Close() {
 	}
 }
 
-// PoolUsage has a pool's limit, its busy and idle connections, and the waits for them.
+// PoolUsage reports a pool's limit, its busy and idle connections, and the waits for a connection.
 type PoolUsage = connpool.Usage
 
 // Usage describes the pools that sinks have used. It omits an empty pool that [Pools.SetLimits] no longer lists.
@@ -116,8 +116,8 @@ type poolMember struct {
 	mu sync.Mutex
 	// pool is nil until the sink first connects, because finding the pool reads files.
 	pool *pool
-	// variant is refreshed only when the sink dials. So a rotated secret applies to new
-	// connections, and the existing ones continue to work.
+	// variant is refreshed only when the sink dials, so a rotated secret applies to new connections
+	// while the existing ones continue to work.
 	variant string
 }
 

@@ -26,7 +26,7 @@ func (s ServerSink) HostsAndDatabase() (hosts []string, database string) {
 	return nil, ""
 }
 
-// Preflight tries the login, the tables and the rights, for `forebay validate --connect`.
+// Preflight checks authentication, tables and privileges, for `forebay validate --connect`.
 func (s ServerSink) Preflight(ctx context.Context, r preflight.Request, report preflight.Report) {
 	about := report.About("%s", s.layout.Traits.Where)
 	if hosts, database := s.HostsAndDatabase(); len(hosts) > 0 {
@@ -93,7 +93,7 @@ type tableCheck struct {
 	report  preflight.Report
 }
 
-// eachTable passes on the tables whose names are known without a record.
+// eachTable calls check for each table whose name is known without a record.
 func (c *tableCheck) eachTable(ctx context.Context, check func(context.Context, string, preflight.Subject)) {
 	var o SetupOptions
 	if c.layout.Pattern != nil {
@@ -118,7 +118,8 @@ func (c *tableCheck) eachTable(ctx context.Context, check func(context.Context, 
 	}
 }
 
-// mayBeMissing returns false, and reports why, if the sink would not make a missing table.
+// mayBeMissing reports whether the sink would create a missing table. If not, it adds the reason to
+// the report.
 func (c *tableCheck) mayBeMissing(ctx context.Context, name string, about preflight.Subject) bool {
 	unowned := c.store.CheckOwned(ctx, c.tx)
 	if unowned != nil {
@@ -153,7 +154,7 @@ func (c *tableCheck) checkFit(ctx context.Context, name string, stored *Stored, 
 		c.checkAuditIndex(ctx, t, about)
 		return
 	}
-	if err == nil && !c.layout.Traits.Server { // in a file, only the statements tell
+	if err == nil && !c.layout.Traits.Server { // in a database file, only Prepare detects a mismatch
 		planning.MarkKept(c.layout, t)
 		err = c.tx.Prepare(ctx, t)
 	}
@@ -168,15 +169,15 @@ func (c *tableCheck) checkFit(ctx context.Context, name string, stored *Stored, 
 	}
 }
 
-// serverCheck adds the user's rights to a tableCheck.
+// serverCheck extends a tableCheck with checks of the user's privileges.
 type serverCheck struct {
 	tableCheck
 	asker rights.Asker
-	// setup is the advice for a missing right.
+	// setup is the advice for a missing privilege.
 	setup string
 }
 
-// checkLedger gives one line for the sink's own tables.
+// checkLedger adds one line to the report for all of the sink's internal tables.
 func (c *serverCheck) checkLedger(ctx context.Context) {
 	about := c.report.About("ledger")
 	wanted := append(allRowRights(), rights.Create)
@@ -240,7 +241,8 @@ func (c *serverCheck) checkTable(ctx context.Context, name string, about preflig
 	}
 }
 
-// reportRights returns false if the sink could not deliver.
+// reportRights adds the user's privileges on a table to the report. It returns false if the sink
+// could not deliver with them.
 func (c *serverCheck) reportRights(name string, answer rights.Answer, about preflight.Subject) bool {
 	switch denied := answer.Denied; {
 	case slices.Equal(denied, []rights.Right{rights.Alter}):
@@ -263,7 +265,8 @@ func (c *serverCheck) reportRights(name string, answer rights.Answer, about pref
 	return true
 }
 
-// mayClaim returns false, and reports why, if another gateway's ownership would block the sink.
+// mayClaim reports whether the sink could claim a table. If another gateway's ownership would block
+// the sink, it adds the reason to the report.
 func (c *tableCheck) mayClaim(ctx context.Context, table string, about preflight.Subject) bool {
 	releasedBy, isReleased, err := c.store.CheckHandover(ctx, c.tx, c.request.Gateway, table, c.topicOf)
 	if err != nil {

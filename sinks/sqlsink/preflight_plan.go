@@ -14,7 +14,7 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// tableLister is an optional part of a [TableReader].
+// tableLister is an optional interface of a [TableReader].
 type tableLister interface {
 	// TableNames lists the tables and views, as values for [Target.Table].
 	TableNames(ctx context.Context) ([]string, error)
@@ -25,7 +25,8 @@ func (s ServerSink) Plan(ctx context.Context, sample preflight.Sample, into *pre
 	return s.PlanBy(ctx, s.conns.accessTables, sample, into)
 }
 
-// PlanBy says which tables and columns a batch of sampled records would create or change.
+// PlanBy reports which tables and columns a batch of sampled records would create or change. It
+// obtains its connection from access.
 func (s *Sink) PlanBy(ctx context.Context, access TableAccess, sample preflight.Sample, into *preflight.SinkPlan) error {
 	byTable, err := sampleByTable(ctx, s.layout, sample)
 	if err != nil {
@@ -59,7 +60,8 @@ func (s *Sink) PlanBy(ctx context.Context, access TableAccess, sample preflight.
 	return nil
 }
 
-// sampleByTable also has the tables whose names are known without a record.
+// sampleByTable groups the sampled records by table. The result also includes the tables whose
+// names are known without a record.
 func sampleByTable(ctx context.Context, l *model.Layout, sample preflight.Sample) (map[string][]record.Record, error) {
 	byTable := map[string][]record.Record{}
 	for _, name := range setupTables(l, SetupOptions{Topics: sample.Topics}) {
@@ -117,7 +119,7 @@ func planTable(ctx context.Context, l *model.Layout, stored *Stored, records []r
 	return nil
 }
 
-// surveyOf returns nil if no record writes a row.
+// surveyOf surveys the fields of the records for a table. It returns nil if no record writes a row.
 func surveyOf(ctx context.Context, l *model.Layout, t *Table, records []record.Record) (found *planning.Survey, _ error) {
 	rows := l.NewRows(nil)
 	for _, rec := range records {

@@ -21,8 +21,9 @@ import (
 // If an expression names the table, the line is {"table":name,"row":{columns}} or
 // {"table":name,"delete":{key}}.
 //
-// try may be nil. It gets each row, and may refuse it. Under fields it is not called, and each row
-// is shown in the table that the sink would make of it alone.
+// If try is not nil, it is called with each row, and may refuse the row by returning an error. If
+// the mapping uses fields, try is not called, and each row is shown in the table that the sink
+// would create from that row alone.
 func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 	f, names, c := planning.NewFiller(s.layout, s.Table()), s.layout.Pattern.Clone(), new(planning.Chunk)
 	line := func(dst []byte, from *sinks.Row) ([]byte, error) {
@@ -96,7 +97,8 @@ func appendRow(dst []byte, t *Table, row *Row) ([]byte, error) {
 			dst = append(dst, ',')
 		}
 		if c.Rules == (sinks.Rules{}) && (v.Class == typed.Local || v.Class == typed.Date) {
-			// Version 0.3 shows these as moments. An infinity stays as it is.
+			// These values are shown as timestamps, as in version 0.3. An infinite value is
+			// unchanged.
 			if moment := v; typed.Convert(&Type{Class: Time, Places: 6}, &c.Rules, &moment) == nil {
 				v = moment
 			}

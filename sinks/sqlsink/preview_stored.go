@@ -7,8 +7,9 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// PreviewStored is a preview that converts each row for the columns of the real table. Its lines
-// are empty. ok is false if there is no such table, or if the sink would change it to fit.
+// PreviewStored returns a preview that converts each row for the columns of the existing table. The
+// preview only reports errors, and its lines are empty. ok is false if the table does not exist, or
+// if the sink would alter it to fit the rows.
 func (s ServerSink) PreviewStored(ctx context.Context) (preview sinks.Preview, ok bool) {
 	if s.layout.Pattern != nil || s.layout.Target.AddColumns {
 		return preview, false

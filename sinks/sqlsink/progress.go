@@ -6,13 +6,14 @@ import (
 	"forebay/sinks/sqlsink/internal/ledger"
 )
 
-// progressTracker holds what the sink knows of its lane. It is safe for concurrent use.
+// progressTracker holds what the sink knows about the progress of its lane. It is safe for
+// concurrent use.
 type progressTracker struct {
 	mu       sync.Mutex
 	progress ledger.Progress
 }
 
-// reset starts an opening at the cursor next.
+// reset initializes the progress when the sink opens. next is the cursor.
 func (t *progressTracker) reset(next, oldest uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -28,16 +29,16 @@ func (t *progressTracker) advance(next, oldest uint64) {
 	p.Oldest = max(p.Oldest, min(oldest, p.Next))
 }
 
-// known returns the progress. Callers take it before they read the lane's row, because another
-// batch may commit in between.
+// known returns the current progress. Callers must call it before they read the lane's row, because
+// another batch may commit in between.
 func (t *progressTracker) known() ledger.Progress {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.progress
 }
 
-// saw notes that the database has a batch.
-func (t *progressTracker) saw(seq uint64) {
+// noteApplied records that the database contains a batch.
+func (t *progressTracker) noteApplied(seq uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.progress.FirstNew = max(t.progress.FirstNew, seq+1)
@@ -50,7 +51,7 @@ func (t *progressTracker) noteFailed(seq uint64) {
 }
 
 func (t *progressTracker) noteCommitted(seq uint64) {
-	t.saw(seq)
+	t.noteApplied(seq)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.progress.Committed = max(t.progress.Committed, seq)

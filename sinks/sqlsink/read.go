@@ -13,7 +13,8 @@ func (s ServerSink) ReadBack(ctx context.Context) (readback.Reader, error) {
 	return s.ReadBackBy(ctx, s.conns.accessTables, func() {})
 }
 
-// ReadBackBy returns a reader of the sink's tables. Closing the reader calls release.
+// ReadBackBy returns a reader of the sink's tables that obtains its connections from access.
+// Closing the reader calls release.
 func (s *Sink) ReadBackBy(ctx context.Context, access TableAccess, release func()) (readback.Reader, error) {
 	return reader.Open(ctx, s.layout, access, release)
 }
@@ -29,12 +30,13 @@ func (s *Sink) Mode() readback.Mode {
 	return readback.Appends
 }
 
-// Trial lets a rewind try the mapping on the stored tables.
+// Trial lets a rewind test the mapping against the stored tables.
 func (s ServerSink) Trial(context.Context) (readback.Trial, error) {
 	return s.TrialBy(s.conns.accessTables, func() {}), nil
 }
 
-// TrialBy returns a trial on the sink's tables. Closing the trial calls release.
+// TrialBy returns a trial of the sink's tables that obtains its connections from access. Closing
+// the trial calls release.
 func (s *Sink) TrialBy(access TableAccess, release func()) readback.Trial {
 	return reader.NewTrial(s.layout, access, release)
 }

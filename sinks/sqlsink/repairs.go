@@ -14,7 +14,7 @@ func (s *Sink) DeleterBy(read func(context.Context, func(context.Context, Tx) er
 	return repair.NewDeleter(s.layout, s.conns.dial, read)
 }
 
-// Deleter returns the part that counts and deletes rows for a rewind.
+// Deleter returns the component that counts and deletes rows for a rewind.
 func (s ServerSink) Deleter() sinks.RowDeleter { return s.DeleterBy(s.conns.ask) }
 
 // Removal implements a part of [sinks.RepeatFinder].
@@ -42,22 +42,23 @@ func (s ServerSink) FindRepeats(ctx context.Context, again sinks.Redelivery) (si
 	return found, nil
 }
 
-// RemovalIn is Removal on a given connection. It only reads.
+// RemovalIn is like [ServerSink.Removal], but uses the given connection. It only reads.
 func (s *Sink) RemovalIn(ctx context.Context, tx Tx, again sinks.Redelivery) (sinks.Removal, error) {
 	return s.repeats.Removal(ctx, tx, again)
 }
 
-// RemovalBySettings is Removal for a table that cannot be read.
+// RemovalBySettings is like [ServerSink.Removal], but uses only the settings. It is the fallback
+// for a table that cannot be read.
 func (s *Sink) RemovalBySettings(again sinks.Redelivery) sinks.Removal {
 	return s.repeats.RemovalBySettings(again)
 }
 
-// Keeps says which stored values a rewind does not correct, or returns "".
+// Keeps describes the stored values that a rewind does not correct, or returns "".
 func (s *Sink) Keeps() string {
 	return s.repeats.Keeps()
 }
 
-// RepeatsIn is FindRepeats on a given connection. It only reads.
+// RepeatsIn is like [ServerSink.FindRepeats], but uses the given connection. It only reads.
 func (s *Sink) RepeatsIn(ctx context.Context, tx Tx, again sinks.Redelivery) (sinks.Repeats, error) {
 	return s.repeats.Find(ctx, tx, again)
 }

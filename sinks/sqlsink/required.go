@@ -10,16 +10,16 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// refusedNull tells whether a database's reason speaks of NULL in a column.
+// refusedNull reports whether a database's error message mentions both NULL and the column.
 func refusedNull(reason, column string) bool {
 	namesColumn := strings.Contains(reason, `"`+column+`"`) ||
 		strings.Contains(reason, "'"+column+"'") || strings.HasSuffix(reason, "."+column)
 	return namesColumn && strings.Contains(LowerASCII(reason), "null")
 }
 
-// blameTable looks at a refused row. It returns an error, which ends the attempt, if the row lacks
-// a value that no record could give.
-func (p *pass) blameTable(row *Row) error {
+// checkRequiredColumns examines a refused row. It returns an error, which ends the attempt, if the
+// row lacks a value for a NOT NULL column that no record could supply.
+func (p *pass) checkRequiredColumns(row *Row) error {
 	t := model.InfoOf(row).Table
 	if t == nil { // the database has not seen the row
 		return nil
@@ -42,18 +42,20 @@ func (p *pass) blameTable(row *Row) error {
 	return nil
 }
 
-// maxGiven bounds a givenFields.
+// maxGiven limits the number of columns in a givenFields.
 const maxGiven = 10_000
 
-// givenFields remembers the NOT NULL columns whose field some record has had. It is safe for concurrent use.
+// givenFields remembers the NOT NULL columns whose field has appeared in at least one record. It is
+// safe for concurrent use.
 type givenFields struct {
 	mu sync.Mutex
-	// columns has the names of the table and the column.
+	// columns is keyed by the names of the table and the column.
 	columns map[[2]string]bool
 }
 
-// check fails if rows were refused for the lack of a field that no record has had since
-// the sink was made. The table is then ahead of the producers, and no record is at fault.
+// check returns an error if rows were refused because they lack a field that no record has
+// contained since the sink was created. In that case the table was changed before the producers
+// were, so the records are not at fault.
 func (g *givenFields) check(f *planning.Filler) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -7,7 +7,8 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// review judges and reports how the records have met each table.
+// review runs after all rows are written. For each table, it checks the required fields, and
+// reports what happened to the records' values.
 func (p *pass) review(ctx context.Context) error {
 	done := map[*Table]bool{nil: true}
 	for _, b := range p.tables {
@@ -38,11 +39,13 @@ func (p *pass) warnOfRows(f *planning.Filler) {
 	p.sink.changer.NoteNarrow(t.Name, findings)
 }
 
-// isolatesTables tells whether a table that needs an operator refuses its records, so that other
-// tables go on. Otherwise the sink waits. It also waits if the records would be dropped.
+// isolatesTables reports whether the sink refuses the records of a table that needs an operator, so
+// that delivery to other tables continues. The sink is blocked instead if it has a single table, or
+// if refused records would be dropped.
 func (a *attempt) isolatesTables() bool { return a.fixed == "" && !a.batch.DropsRefused }
 
-// needsSurvey tells whether the sink should try to change a table for the rows so far.
+// needsSurvey reports whether the rows so far call for a change to the table, in which case the
+// sink must survey the fields of the whole batch.
 func (p *pass) needsSurvey(b *binding) bool {
 	if !p.layout.HasFields || p.grown {
 		return false

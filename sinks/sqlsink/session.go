@@ -14,14 +14,15 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// maxAbandoned bounds the sessions that wait for their eviction. The oldest is kept, because later
-// ones come from attempts that failed early.
+// maxAbandoned limits the sessions that are waiting to be evicted. The oldest are kept, because
+// later ones come from attempts that failed early.
 const maxAbandoned = 256
 
 // detachTimeout bounds the statements that clean up a connection after its work has succeeded.
 const detachTimeout = 2 * time.Second
 
-// session is one connection, with all that one attempt needs for itself.
+// session is a connection, together with the buffers and the mapper that one attempt uses
+// exclusively.
 type session struct {
 	conn   Conn
 	supply *chunkSupply
@@ -32,7 +33,7 @@ type session struct {
 	mark string
 	// chunks is nil until a batch is read.
 	chunks *chunkPair
-	// rowMapper is empty until a batch is read, unless the sink had an idle one.
+	// rowMapper is empty until a batch is read, unless the sink had an idle mapper.
 	rowMapper
 }
 
@@ -63,16 +64,18 @@ func (c *connector) close() {
 	c.member.closeOwnPool()
 }
 
-// forgetAbandoned precedes a claim, which evicts all other sessions of the lane anyway.
+// forgetAbandoned clears the list of abandoned sessions. It is called before a claim, which evicts
+// all other sessions of the lane anyway.
 func (c *connector) forgetAbandoned() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.abandoned = nil
 }
 
-// need describes the connection that some work needs.
-type need struct {
-	// lane is the [Mark.Lane], or "" if no other leader has to be able to end the work.
+// connectionNeeds describes the connection that an operation requires.
+type connectionNeeds struct {
+	// lane is the [Mark.Lane], or "" if a new leader does not need to be able to terminate the
+	// work.
 	lane string
 	// long is true if the work may take long, or cannot be repeated after a lock timeout.
 	long bool
@@ -80,10 +83,11 @@ type need struct {
 	fresh bool
 }
 
-// start is connect for the work of a lane.
+// start is like connect, for the work of a lane. Before it calls first, it evicts abandoned
+// sessions, and inspects the server if an inspection is due.
 func (c *connector) start(ctx context.Context, lg *ledger.Lane, first func(*session) error) (*session, error) {
 	id := lg.Identity()
-	n, err := c.connect(ctx, need{lane: Digest(lg.Key(), id.LogID, fmt.Sprint(id.Lane))}, func(n *session) error {
+	n, err := c.connect(ctx, connectionNeeds{lane: Digest(lg.Key(), id.LogID, fmt.Sprint(id.Lane))}, func(n *session) error {
 		if err := c.evictAbandoned(ctx, n); err != nil {
 			return err
 		}
@@ -101,7 +105,7 @@ func (c *connector) start(ctx context.Context, lg *ledger.Lane, first func(*sess
 // connect takes a session from the pool, and calls first with it. If that succeeds, the caller must
 // release or abandon the session. first may run several times, because an idle connection may have
 // broken unnoticed, and because a brief lease may be too short for a lock.
-func (c *connector) connect(ctx context.Context, wanted need, first func(*session) error) (*session, error) {
+func (c *connector) connect(ctx context.Context, wanted connectionNeeds, first func(*session) error) (*session, error) {
 	for {
 		mark := Mark{Lane: wanted.lane}
 		if mark.Lane != "" {
@@ -115,7 +119,7 @@ func (c *connector) connect(ctx context.Context, wanted need, first func(*sessio
 			return n, nil
 		}
 		wanted.fresh = Lost.Is(err) && n.lease.Reused
-		if ctx.Err() == nil && c.lockWaits.retries(err, n.lease.Long()) {
+		if ctx.Err() == nil && c.lockWaits.shouldRetry(err, n.lease.Long()) {
 			c.giveBack(n)
 			continue
 		}
@@ -127,7 +131,7 @@ func (c *connector) connect(ctx context.Context, wanted need, first func(*sessio
 }
 
 // acquire waits for a connection of the pool.
-func (c *connector) acquire(ctx context.Context, wanted need, mark Mark) (*session, error) {
+func (c *connector) acquire(ctx context.Context, wanted connectionNeeds, mark Mark) (*session, error) {
 	pool, variant, err := c.member.find()
 	if err != nil {
 		return nil, err
@@ -156,8 +160,8 @@ func (c *connector) acquire(ctx context.Context, wanted need, mark Mark) (*sessi
 	return lease.Conn, nil
 }
 
-// attachAndRun makes a session serve this sink, and calls first. If either of them panics, it
-// abandons the session, because the pool would otherwise lose a connection for good.
+// attachAndRun attaches a session to this sink, and calls first. If either step panics, it abandons
+// the session, because the pool would otherwise lose a connection permanently.
 func (c *connector) attachAndRun(ctx context.Context, n *session, mark Mark, first func(*session) error) (err error) {
 	returned := false
 	defer func() {
@@ -183,7 +187,8 @@ func (c *connector) release(n *session) {
 	c.giveBack(n)
 }
 
-// giveBack returns a session to the pool in a clean state, or else abandons it.
+// giveBack resets a session and returns it to the pool. If the reset fails, it abandons the
+// session.
 func (c *connector) giveBack(n *session) {
 	c.mappers.put(n.rowMapper)
 	n.supply.put(n.chunks)
@@ -201,8 +206,8 @@ func (c *connector) giveBack(n *session) {
 	n.lease.Release()
 }
 
-// abandon closes a session whose state is unknown. That rolls back its transaction, once the
-// server learns of it.
+// abandon closes a session whose state is unknown. The server rolls back the session's transaction
+// once it notices that the connection is closed.
 func (c *connector) abandon(n *session) {
 	n.lease.Discard()
 	c.mu.Lock()
@@ -212,8 +217,8 @@ func (c *connector) abandon(n *session) {
 	}
 }
 
-// evictAbandoned ends abandoned sessions at the server. After a fault of the network, the server
-// still has their transactions and locks.
+// evictAbandoned terminates abandoned sessions on the server. After a network failure, the server
+// still holds their transactions and locks.
 func (c *connector) evictAbandoned(ctx context.Context, n *session) error {
 	c.mu.Lock()
 	marks := slices.Clone(c.abandoned)
@@ -230,7 +235,8 @@ func (c *connector) evictAbandoned(ctx context.Context, n *session) error {
 	return nil
 }
 
-// startClaim is start for the first connection of a ledger, which does not know its key yet.
+// startClaim is like start, for the first connection of a ledger. The ledger does not know its key
+// yet, so startClaim starts again if the key turns out to be different.
 func (c *connector) startClaim(ctx context.Context, lg *ledger.Lane, first func(*session) error) (*session, error) {
 	n, err := c.start(ctx, lg, first)
 	if errors.Is(err, ledger.ErrOtherKey) {
@@ -239,7 +245,7 @@ func (c *connector) startClaim(ctx context.Context, lg *ledger.Lane, first func(
 	return n, err
 }
 
-// hasFailedRecently tells whether the sink has sessions to evict, or is blocked on a lock.
+// hasFailedRecently reports whether the sink has sessions to evict, or is blocked on a lock.
 func (c *connector) hasFailedRecently() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 // LacksPrivilege is the advice for a statement that the server denies to the sink's user.
 const LacksPrivilege = "the database user is missing a privilege, and the sink will resume once it is granted: " + model.SetupAdvice
 
-// Statement is one step of a script. Either part may be "".
+// Statement is one step of a [Script]. Either field may be "".
 type Statement struct {
 	Comment string `json:"comment,omitempty"`
 	SQL     string `json:"sql,omitempty"`
@@ -21,7 +21,7 @@ type Statement struct {
 // Script is a list of statements for an administrator. Running it again changes nothing.
 type Script []Statement
 
-// String returns the script as a database's client reads it.
+// String formats the script as input for the database's command-line client.
 func (s Script) String() string {
 	var b strings.Builder
 	for _, step := range s {
@@ -35,15 +35,17 @@ func (s Script) String() string {
 	return strings.TrimPrefix(b.String(), "\n")
 }
 
-// Granter is an optional part of a server's Dialect. It needs no connection.
+// Granter is an optional interface of a server's [Dialect]. It generates the statements that grant
+// privileges to the sink's user, and needs no connection.
 type Granter interface {
 	Creator
-	// OwnTables is that of [ServerTx].
+	// OwnTables returns the same tables as [ServerTx.OwnTables].
 	OwnTables() []OwnTable
-	// Admit returns the SQL for a user, and the statements that come before all tables. The user
-	// "" is that of the settings.
+	// Admit returns the SQL that names a user as a grantee, and the statements that must run before
+	// those for any table. If user is "", it uses the user from the settings.
 	Admit(user string) (grantee string, first Script, err error)
-	// GrantBeyondRows returns what the grantee needs for a table, beside the rights on its rows.
+	// GrantBeyondRows returns the grants that the grantee needs for a table, in addition to the
+	// privileges on its rows.
 	GrantBeyondRows(table, grantee string) Script
 }
 
@@ -51,15 +53,17 @@ type Granter interface {
 type SetupOptions struct {
 	// Sink is the sink's name, for comments.
 	Sink string
-	// User gets the rights. The default is the user of the settings.
+	// User receives the privileges. The default is the user from the settings.
 	User string
-	// Tables replace the sink's own choice. Otherwise Topics fill {topic} in Target.Table.
+	// Tables, if it is not empty, lists the tables to set up. Otherwise each of Topics is
+	// substituted for {topic} in Target.Table.
 	Tables, Topics []string
-	// NoColumns says why the mapping's columns are not the real ones, or is nil.
+	// NoColumns explains why the mapping's actual columns could not be determined, or is nil.
 	NoColumns error
 }
 
-// Setup returns the tables and grants with which the sink runs as a user who may create nothing.
+// Setup returns a script that creates the tables and grants the privileges, so that the sink can
+// run as a user who has no permission to create anything.
 func (s ServerSink) Setup(o SetupOptions) (Script, error) {
 	d, ok := s.layout.Dialect.(Granter)
 	if !ok {
@@ -127,7 +131,8 @@ func setupTables(l *model.Layout, o SetupOptions) (tables []string) {
 	return tables
 }
 
-// rowRights always has SELECT, because an audit and a rewind read the table.
+// rowRights returns the privileges that the sink needs on a table's rows. They always include
+// SELECT, because audits and rewinds read the table.
 func rowRights(t *Table) []rights.Right {
 	switch {
 	case t.Deletes && t.FlagColumn() < 0:
@@ -142,7 +147,7 @@ func allRowRights() []rights.Right {
 	return []rights.Right{rights.Select, rights.Insert, rights.Update, rights.Delete}
 }
 
-// Indent gives each column of a CREATE TABLE a line of its own.
+// Indent puts each column of a CREATE TABLE statement on its own line.
 func Indent(create string) string {
 	var b strings.Builder
 	var quote byte

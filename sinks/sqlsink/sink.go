@@ -59,13 +59,14 @@ import (
 type Config struct {
 	Target  Target
 	Dialect Dialect
-	// Destination is the answer of [Sink.Destination].
+	// Destination is the value that [Sink.Destination] returns.
 	Destination string
 	// Mapper transforms each record. Without one, records are written as they are.
 	Mapper sinks.Mapper
 	// Logger already carries the sink's name. It may be nil.
 	Logger *slog.Logger
-	// Neighbours lets sinks with different topics share a table with {topic}. It may be nil.
+	// Neighbours lets sinks with different topics share a table setting that contains {topic}. It
+	// may be nil.
 	Neighbours *sinks.Neighbours
 	// Audited gives new tables the index that the continuous audit needs.
 	Audited bool
@@ -75,7 +76,7 @@ type Config struct {
 	Pool   PoolSettings
 }
 
-// Sink is the sink of one lane. Package sinks has the rules for calling it.
+// Sink delivers the batches of one lane. Package sinks defines the rules for calling it.
 type Sink struct {
 	settingsWarner
 
@@ -89,12 +90,14 @@ type Sink struct {
 
 	// These fields change only in Open and Close. ledger is nil while the sink is closed.
 	ledger *ledger.Lane
-	// fixed is the table of all records, or "" if an expression names the table of each.
+	// fixed is the table to which all records are written, or "" if an expression names the table
+	// of each record.
 	fixed string
 	// owned is nil unless the sink records an owner for each of its tables.
 	owned *ledger.OwnedTables
 
-	// careful is true if the server refused a row of the last batch.
+	// careful is true if the server rejected a row of the last batch. The next batch then starts in
+	// careful mode, in which a bad row does not abort the transaction.
 	careful atomic.Bool
 	// exclusive is true once lanes have conflicted over the same rows. They then write one after
 	// another.
@@ -108,9 +111,9 @@ type Sink struct {
 	watch       sharedWatch
 }
 
-// New checks cfg, and its SQL as far as possible without a database. It touches nothing outside
-// the process. The error joins a *sinks.SettingError for each problem. Even with an error, the
-// Sink answers [Sink.Table].
+// New validates cfg, including its SQL as far as that is possible without a database. It accesses
+// nothing outside the process. The error joins a *sinks.SettingError for each problem. Even if
+// there is an error, [Sink.Table] can be called on the returned Sink.
 func New(cfg Config) (*Sink, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	l, err := model.NewLayout(&model.Config{
@@ -133,8 +136,8 @@ func New(cfg Config) (*Sink, error) {
 	return s, err
 }
 
-// Table returns the table that the sink would make. Under fields, it has only the columns that are
-// known without a record. See [Proposer].
+// Table returns the table that the sink would create. If the mapping uses fields, the table has
+// only the columns that are known without a record. See [Proposer].
 func (s *Sink) Table() *Table { return planning.KnownTable(s.layout) }
 
 // settingsWarner gives a Sink its method Warnings. That method is promised for the type Sink as well as
@@ -148,7 +151,7 @@ func (w settingsWarner) Warnings() []string { return w.settings.Warnings() }
 // Destination returns [Config.Destination].
 func (s *Sink) Destination() string { return s.conns.destination }
 
-// Close ends the sink's connections, unless it shares them with other sinks.
+// Close closes the sink's connections, unless it shares them with other sinks.
 func (s *Sink) Close() error {
 	s.changer.StopRewrite()
 	s.ledger = nil
@@ -157,9 +160,10 @@ func (s *Sink) Close() error {
 	return nil
 }
 
-// Advanced notes the cursor and the bound for pruning, in memory. The transaction of the next
-// batch writes both. A separate transaction would cost a sync per batch and protect nothing. A
-// batch below the bound is refused from now on, and after a crash the ledger still has it.
+// Advanced records the cursor and the pruning bound in memory. The transaction of the next batch
+// writes both, because a separate transaction would cost a sync per batch and protect nothing: the
+// running sink rejects any batch below the bound, and after a crash the ledger still contains that
+// batch.
 func (s *Sink) Advanced(_ context.Context, next, oldest record.BatchID) error {
 	if s.ledger == nil {
 		return sinks.ErrNotOpen
@@ -171,11 +175,11 @@ func (s *Sink) Advanced(_ context.Context, next, oldest record.BatchID) error {
 	return nil
 }
 
-// ServerSink is the Sink of a server. It is a [sinks.Adoptable], a [sinks.Watcher] and a
-// [sinks.Overlapper].
+// ServerSink is the Sink for a database server. It implements [sinks.Adoptable], [sinks.Watcher]
+// and [sinks.Overlapper].
 type ServerSink struct{ *Sink }
 
-// NewServer is [New] for a dialect whose [Traits.Server] is true.
+// NewServer is like [New], for a dialect whose [Traits.Server] is true.
 func NewServer(cfg Config) (sinks.Sink, error) {
 	s, err := New(cfg)
 	if err != nil {
@@ -233,8 +237,9 @@ func (s ServerSink) Watch(ctx context.Context) error {
 	return nil
 }
 
-// Owner reads the owner of the sink's target. generation is the SQL for that column. The error is
-// [sinks.ErrAbsent] if the database stores no owner, or if the sink's one table is gone.
+// Owner reads the owner of the sink's target. generation is the SQL expression that selects the
+// owner's generation. The error is [sinks.ErrAbsent] if the database stores no owner, or if the
+// sink writes to a single table and that table no longer exists.
 func (s *Sink) Owner(ctx context.Context, tx Querier, generation string) (sinks.Claim, error) {
 	return s.store.Owner(ctx, tx, generation)
 }

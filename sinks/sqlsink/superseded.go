@@ -9,13 +9,14 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// A rewind brings old rows to a table that has their keys' last ones. gateway/internal/recovery/rewind/DESIGN.md
-// says which of them are written.
+// A rewind redelivers old rows to a table that already contains the latest row for each of their
+// keys. gateway/internal/recovery/rewind/DESIGN.md explains which of the old rows are written.
 
 // errSuperseded ends a pass, so that the next one writes refused rows without their outdated values.
 var errSuperseded = errors.New("the table rejected values that later records overwrite")
 
-// addRewound adds those rows of a record that still matter.
+// addRewound adds the rows of a redelivered record, except those that later records make
+// unnecessary.
 func (p *pass) addRewound(f *planning.Filler, rows []sinks.Row) {
 	t, rec := f.Table(), rows[0].Record
 	trims := p.trimmed[record.RecordID{Topic: rec.Topic, Partition: rec.Partition, Offset: rec.Offset}]
@@ -25,7 +26,7 @@ func (p *pass) addRewound(f *planning.Filler, rows []sinks.Row) {
 	for i := range rows {
 		later := p.batch.Superseded(i)
 		if later.Whole {
-			// Rows of other tables may need this one in the meantime.
+			// Rows of other tables may depend on this row until the later record arrives.
 			isDispensable := trims || p.layout.Deletes(&rows[i]) || !model.HasDependents(t.Stored)
 			if isDispensable {
 				continue
@@ -50,8 +51,9 @@ func (p *pass) addRewound(f *planning.Filler, rows []sinks.Row) {
 	}
 }
 
-// excuse tells whether a refused row does not refuse its record.
-func (p *pass) excuse(row *Row) bool {
+// toleratesRefusal reports whether a refused row is stale, in which case its record is not refused.
+// If the row is only partly stale, the pass must be repeated without the outdated values.
+func (p *pass) toleratesRefusal(row *Row) bool {
 	if model.InfoOf(row).Staleness == model.PartlyStale {
 		if p.trimmed == nil {
 			p.trimmed = map[record.RecordID]bool{}

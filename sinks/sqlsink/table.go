@@ -2,8 +2,8 @@ package sqlsink
 
 import "forebay/sinks/sqlsink/internal/model"
 
-// Table is one table with the columns that the sink fills. If the table exists on a server, the
-// columns take their names and types from its stored definition.
+// Table is a destination table, with the columns that the sink fills. If the table exists on a
+// server, the names and types of the columns come from its stored definition.
 //
 // See [model.Table] for its fields and methods.
 type Table = model.Table
@@ -28,7 +28,7 @@ type StoredColumn = model.StoredColumn
 // See [model.Index] for its fields and methods.
 type Index = model.Index
 
-// Row is one record on its way into a table.
+// Row is a row that the sink writes to a table, or deletes from it, for a record.
 //
 // See [model.Row] for its fields.
 type Row = model.Row

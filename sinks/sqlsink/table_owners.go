@@ -11,7 +11,8 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// errUnclaimed ends a transaction, so that the batch's tables can be claimed before the next.
+// errUnclaimed ends a transaction, so that the batch's tables can be claimed before the next
+// transaction begins.
 var errUnclaimed error = unclaimedError{}
 
 type unclaimedError struct{}
@@ -20,8 +21,9 @@ func (unclaimedError) Error() string { return "the sink has not claimed one of t
 
 func (unclaimedError) Unwrap() error { return planning.ErrUndefined }
 
-// claimTables makes the gateway the owner of all tables of the batch, in a transaction of its own.
-// It claims either all of them or none, and leaves the connection as rollBack does.
+// claimTables makes the gateway the owner of all tables of the batch, in a separate transaction. It
+// claims either all of the tables or none, and leaves the connection in the same state as rollBack
+// does.
 func (a *attempt) claimTables(ctx context.Context) error {
 	owned := a.sink.owned
 	if owned == nil {
@@ -72,7 +74,7 @@ func (s *Sink) releaseTablesIfDue(ctx context.Context) error {
 }
 
 // ReleaseTables records in the database which topics the lane has finished, so that another gateway
-// can take over their tables. It uses no connection unless that has changed.
+// can take over their tables. It uses a connection only if the set of finished topics has changed.
 func (s *Sink) ReleaseTables(ctx context.Context) error {
 	lg := s.ledger
 	if s.owned == nil || lg == nil {
@@ -106,7 +108,8 @@ func (s ServerSink) Owners(ctx context.Context) (names []string, err error) {
 	return names, err
 }
 
-// OwnersIn is Owners on a given connection. It lists only the sinks of this gateway.
+// OwnersIn is like [ServerSink.Owners], but uses the given connection. It lists only the sinks of
+// this gateway.
 func (s *Sink) OwnersIn(ctx context.Context, tx Querier) (names []string, err error) {
 	return s.store.OwnerNames(ctx, tx)
 }

@@ -2,12 +2,13 @@ package sqlsink
 
 import "forebay/sinks/sqlsink/internal/model"
 
-// Target holds the keys that all SQL sinks have. Each kind embeds it in its settings.
+// Target holds the settings that all SQL sinks share. Each kind of SQL sink embeds it in its own
+// settings.
 //
 // See [model.Target] for its fields and methods.
 type Target = model.Target
 
-// Defaults returns the default of each key.
+// Defaults returns a Target in which each setting has its default value.
 func Defaults() Target { return model.Defaults() }
 
 // Mode says what a record does to the table.
@@ -17,20 +18,21 @@ type Mode = model.Mode
 const (
 	// Insert adds a row.
 	Insert = model.Insert
-	// Upsert adds a row, or replaces the other columns of the row with its key.
+	// Upsert adds a row, or replaces the other columns of the row with the same key.
 	Upsert = model.Upsert
-	// Accumulate adds a row, or changes the row with its key by the Update expressions.
+	// Accumulate adds a row, or updates the row with the same key using the Update expressions.
 	Accumulate = model.Accumulate
 )
 
-// Absent is a value of [Target.Absent].
+// Absent says what an upsert does to a column whose field is missing from the record. See
+// [Target.Absent].
 type Absent = model.Absent
 
 // The values of Absent.
 const (
-	// Keep leaves the column alone.
+	// Keep leaves the column unchanged.
 	Keep = model.Keep
-	// Reset gives it its default, or else NULL.
+	// Reset sets the column to its default, or to NULL if it has none.
 	Reset = model.Reset
 )
 

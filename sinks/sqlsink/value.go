@@ -6,7 +6,7 @@ import (
 )
 
 type (
-	// Class groups the SQL types that take the same values. It also says what a [Value] holds.
+	// Class groups the SQL types that accept the same values. It also says what a [Value] holds.
 	Class = typed.Class
 	// Type is the SQL type of a column.
 	Type = typed.Type
@@ -28,6 +28,7 @@ const (
 	Other   = typed.Other
 )
 
-// Convert gives a value the class of its column. It refuses a value that would change its meaning,
-// such as a float with decimals for an Int. Servers would round or cut some of these silently.
+// Convert converts a value in place to the class of its column. It rejects a value whose meaning
+// would change, such as a float with a fraction for an Int column, because servers would silently
+// round or truncate some of those values.
 func Convert(c *Column, v *Value) error { return model.Convert(c, v) }

@@ -10,7 +10,7 @@ import (
 
 const (
 	// snapshotAge is how long the sinks of a group reuse a snapshot. It adds to the time that they
-	// need to detect a dropped table, a restore or a higher term.
+	// need to detect a dropped table, a restored backup or a higher term.
 	snapshotAge = 2 * time.Second
 	// snapshotTimeout bounds the queries of a snapshot, because the whole group waits for them.
 	snapshotTimeout = 5 * time.Second
@@ -28,14 +28,14 @@ type watchGroups struct {
 	groups map[watchKey]*watchGroup
 }
 
-// watchGroup is the state that its members share.
+// watchGroup holds the state of the sinks that share a snapshot, which are its members.
 type watchGroup struct {
 	key   watchKey
 	owner *watchGroups
 	// owner.mu guards these counts of members.
 	members, withNotices int
 
-	// reading is a lock that guards last. A channel lets the wait for it end with a context.
+	// reading is a lock that guards last. It is a channel so that a context can cancel the wait.
 	reading chan struct{}
 	last    *ledger.Snapshot
 }
@@ -105,7 +105,8 @@ func (w *sharedWatch) leave() {
 	}
 }
 
-// countNotices records whether the sink has notices, and returns how many members have some.
+// countNotices records whether the sink has notices, and returns the number of members that have
+// notices.
 func (w *sharedWatch) countNotices(has bool) int {
 	g := w.group
 	g.owner.mu.Lock()
@@ -119,7 +120,7 @@ func (w *sharedWatch) countNotices(has bool) int {
 	return g.withNotices
 }
 
-// noticesAreDue tells whether the sink should read the tables that its notices are about. The more
+// noticesAreDue reports whether the sink should read the tables that its notices are about. The more
 // members have notices, the less often each of them does so.
 func (w *sharedWatch) noticesAreDue(hasNotices bool) bool {
 	others := w.countNotices(hasNotices) - 1
@@ -130,8 +131,8 @@ func (w *sharedWatch) noticesAreDue(hasNotices bool) bool {
 	return true
 }
 
-// passesSharedCheck tells whether a snapshot that the sink shares with others makes the sink's own
-// check unnecessary. It never reports a problem itself.
+// passesSharedCheck reports whether a snapshot that the sink shares with other sinks makes its own
+// check unnecessary. It returns false on any problem, and leaves the reporting to that check.
 func (s *Sink) passesSharedCheck(ctx context.Context) bool {
 	if s.conns.member.pooler == nil {
 		return false
@@ -147,7 +148,7 @@ func (s *Sink) passesSharedCheck(ctx context.Context) bool {
 		return false
 	}
 	after := time.Now().Add(-snapshotAge)
-	if w.checked.After(after) { // each check must be able to find something new
+	if w.checked.After(after) { // a sink never checks the same snapshot twice
 		after = w.checked
 	}
 	taken := w.group.snapshotSince(ctx, after, func(ctx context.Context) (*ledger.Snapshot, error) {
@@ -159,7 +160,7 @@ func (s *Sink) passesSharedCheck(ctx context.Context) bool {
 }
 
 func (c *connector) takeSnapshot(ctx context.Context, lg *ledger.Lane) (taken *ledger.Snapshot, err error) {
-	n, err := c.connect(ctx, need{}, func(n *session) error {
+	n, err := c.connect(ctx, connectionNeeds{}, func(n *session) error {
 		ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 		defer cancel()
 		if err := c.inspectIfDue(ctx, n); err != nil {

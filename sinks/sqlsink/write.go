@@ -7,8 +7,8 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// flush starts to write the filled chunk, once the one before is written and the definitions of
-// the chunk's tables are verified.
+// flush starts writing the filled chunk in the background. It first waits for the previous chunk to
+// be written, and verifies the cached definitions of the chunk's tables.
 func (p *pass) flush(ctx context.Context) error {
 	if err := p.wait(); err != nil {
 		return err
@@ -28,7 +28,7 @@ func (p *pass) flush(ctx context.Context) error {
 	return nil
 }
 
-// wait waits for the write that is under way, and collects its refusals in order.
+// wait waits for the write that is in progress, and collects its refusals in order.
 func (p *pass) wait() error {
 	if p.written == nil {
 		return nil
@@ -46,13 +46,13 @@ func (p *pass) wait() error {
 			p.rows++
 			continue
 		}
-		if model.InfoOf(row).More { // the record's last row stands for it
+		if model.InfoOf(row).More { // only a record's last row reports the refusal
 			continue
 		}
-		if p.excuse(row) {
+		if p.toleratesRefusal(row) {
 			continue
 		}
-		if err := p.blameTable(row); err != nil {
+		if err := p.checkRequiredColumns(row); err != nil {
 			return err
 		}
 		p.badRows = p.badRows || BadRow.Is(row.Refused)
