@@ -92,7 +92,8 @@ func (a *attempt) run(ctx context.Context, settle sinks.Settle) error {
 // tryWithLease calls try once. If again is true, the attempt has given up its session, and the
 // caller must try again.
 func (a *attempt) tryWithLease(ctx context.Context, settle sinks.Settle) (again bool, err error) {
-	s, settled := a.sink, false
+	s := a.sink
+	settled := false
 	tryCtx, endTry := context.WithCancelCause(context.WithValue(ctx, callKey{}, a.call))
 	defer endTry(nil)
 	s.calls.beginTry(a.call, endTry)

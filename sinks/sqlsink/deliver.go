@@ -134,7 +134,9 @@ func (a *attempt) try(ctx context.Context, settle sinks.Settle) error {
 // not, it leaves the transaction open for the rows, unless it has locked the lane's row on a
 // server.
 func (a *attempt) checkApplied(ctx context.Context) (applied bool, err error) {
-	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.progress.known()
+	lg := a.ledger
+	seq := a.batch.ID.Seq
+	known := a.sink.progress.known()
 	var status ledger.BatchStatus
 	a.session, err = a.sink.conns.start(ctx, lg, func(n *session) error {
 		if err := n.conn.Begin(ctx); err != nil {
@@ -231,7 +233,9 @@ func (a *attempt) rollBack(ctx context.Context) error {
 // so even for a batch without rows, because an idle table would otherwise look as if it had been
 // restored from a backup.
 func (a *attempt) commit(ctx context.Context, rows int64) error {
-	lg, seq, known := a.ledger, a.batch.ID.Seq, a.sink.progress.known()
+	lg := a.ledger
+	seq := a.batch.ID.Seq
+	known := a.sink.progress.known()
 	batch := ledger.Entry{Seq: seq, Rows: rows, Positions: a.batch.StoredPositions()}
 	err := a.step(ctx, "ledger", func(ctx context.Context, tx Tx) error {
 		return lg.Enter(ctx, tx, known, batch)

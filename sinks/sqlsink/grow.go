@@ -55,7 +55,9 @@ func (a *attempt) growTables(ctx context.Context) error {
 // beginSurvey starts the survey of a table. It returns nil if the sink will not create or alter
 // that table.
 func (a *attempt) beginSurvey(ctx context.Context, name string) (*planning.Survey, error) {
-	l, st, fixed := a.layout, a.sink.store, a.fixed != ""
+	l := a.layout
+	st := a.sink.store
+	fixed := a.fixed != ""
 	var t *Table
 	err := a.step(ctx, "table", func(ctx context.Context, tx Tx) error {
 		stored, err := st.Describe(ctx, tx, name, fixed)
@@ -93,7 +95,8 @@ func (a *attempt) grow(ctx context.Context, s *planning.Survey, first record.Slo
 		return nil
 	}
 	request := alter.Request{Table: t, Changes: changes, First: first, DropsRefused: a.batch.DropsRefused}
-	changer, lg := a.sink.changer, a.ledger
+	changer := a.sink.changer
+	lg := a.ledger
 	var changed bool
 	err = a.step(ctx, "define", func(ctx context.Context, tx Tx) (err error) {
 		changed, err = changer.Apply(ctx, tx, lg, request)

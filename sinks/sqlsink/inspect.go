@@ -103,7 +103,8 @@ func (c *connector) inspectIfDue(ctx context.Context, n *session) error {
 
 // showInspection adopts the warnings of the pool's last inspection, and logs the new ones.
 func (c *connector) showInspection(pool *pool) {
-	shown, warnings := &c.inspection, pool.inspection.result()
+	shown := &c.inspection
+	warnings := pool.inspection.result()
 	shown.mu.Lock()
 	defer shown.mu.Unlock()
 	for _, warning := range warnings {

@@ -279,7 +279,10 @@ func (p *pass) bindTable(ctx context.Context, name string) (binding, error) {
 
 // readAndBind locks a table, and reads its definition in this transaction.
 func (p *pass) readAndBind(ctx context.Context, name string) (binding, error) {
-	l, st, fixed, cache := p.layout, p.sink.store, p.fixed != "", &p.sink.definitions
+	l := p.layout
+	st := p.sink.store
+	fixed := p.fixed != ""
+	cache := &p.sink.definitions
 	var t *Table
 	var stored *Stored
 	err := p.step(ctx, "table", func(ctx context.Context, tx Tx) (err error) {

@@ -32,7 +32,8 @@ func (s *Sink) PlanBy(ctx context.Context, access TableAccess, sample preflight.
 	if err != nil {
 		return err
 	}
-	stored, existing := map[string]*Stored{}, []string(nil)
+	stored := map[string]*Stored{}
+	var existing []string
 	err = access(ctx, func(db TableReader) (err error) {
 		for name := range byTable {
 			if stored[name], err = db.Describe(ctx, name); err != nil {

@@ -25,7 +25,9 @@ import (
 // the mapping uses fields, try is not called, and each row is shown in the table that the sink
 // would create from that row alone.
 func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
-	f, names, c := planning.NewFiller(s.layout, s.Table()), s.layout.Pattern.Clone(), new(planning.Chunk)
+	f := planning.NewFiller(s.layout, s.Table())
+	names := s.layout.Pattern.Clone()
+	c := new(planning.Chunk)
 	line := func(dst []byte, from *sinks.Row) ([]byte, error) {
 		if s.layout.DeleteVersion.Skips(from.Record) {
 			return dst, nil
@@ -89,7 +91,8 @@ func appendRow(dst []byte, t *Table, row *Row) ([]byte, error) {
 	removes := row.Delete && t.FlagColumn() < 0
 	for i, v := range row.Values {
 		c := &t.Columns[i]
-		isUnusedByDelete := row.Delete && !c.Key && (removes || v.IsNil())
+		isNonKeyOfDelete := row.Delete && !c.Key
+		isUnusedByDelete := isNonKeyOfDelete && (removes || v.IsNil())
 		if isUnusedByDelete || v.Class == typed.Unchanged {
 			continue
 		}

@@ -26,7 +26,8 @@ func (s ServerSink) PreviewStored(ctx context.Context) (preview sinks.Preview, o
 		return preview, false
 	}
 	planning.MarkKept(s.layout, t)
-	f, c := planning.NewFiller(s.layout, t), new(planning.Chunk)
+	f := planning.NewFiller(s.layout, t)
+	c := new(planning.Chunk)
 	line := func(dst []byte, from *sinks.Row) ([]byte, error) {
 		c.Reset()
 		c.Add(f, from, 0)

@@ -25,14 +25,14 @@ func (p *pass) checkRequiredColumns(row *Row) error {
 		return nil
 	}
 	for i := range t.Stored.Columns {
-		is := &t.Stored.Columns[i]
-		if !model.IsRequired(is) || !refusedNull(row.Refused.Error(), is.Name) {
+		stored := &t.Stored.Columns[i]
+		if !model.IsRequired(stored) || !refusedNull(row.Refused.Error(), stored.Name) {
 			continue
 		}
-		at := slices.IndexFunc(t.Columns, func(c Column) bool { return model.StoredOf(&c) == is })
+		at := slices.IndexFunc(t.Columns, func(c Column) bool { return model.StoredOf(&c) == stored })
 		if at < 0 && !p.isolatesTables() {
 			return fmt.Errorf("column %q of table %q is NOT NULL, but nothing provides a value for it. "+
-				"The sink is blocked until you give the column a default or add it to mapping.columns", is.Name, t.Name)
+				"The sink is blocked until you give the column a default or add it to mapping.columns", stored.Name, t.Name)
 		}
 		isOfField := at >= 0 && p.layout.HasFields && model.BindingOf(&t.Columns[at]).Cell == 0
 		if isOfField && !t.Columns[at].KeepsAbsent {

@@ -28,7 +28,8 @@ func (p *pass) review(ctx context.Context) error {
 
 // warnOfRows raises the notices for the rows of one table, before the batch is settled.
 func (p *pass) warnOfRows(f *planning.Filler) {
-	t, findings := f.Table(), f.Findings()
+	t := f.Table()
+	findings := f.Findings()
 	if p.fixed != "" {
 		findings = append(findings, planning.UnknownPreserved(p.layout, t)...)
 	}

@@ -141,7 +141,8 @@ func (c *connector) acquire(ctx context.Context, wanted connectionNeeds, mark Ma
 		Dial: func(ctx context.Context) (*session, string, error) { return c.member.dial(ctx, c.layout.Dialect, mark) },
 	}
 	f, delivers := ctx.Value(callKey{}).(*call)
-	if delivers = delivers && wanted.lane != "" && c.member.pooler != nil; delivers {
+	delivers = delivers && wanted.lane != "" && c.member.pooler != nil
+	if delivers {
 		request.Until = c.calls.queueCall(f)
 		request.Long = request.Until != nil
 	}

@@ -84,7 +84,8 @@ func (s ServerSink) Setup(o SetupOptions) (Script, error) {
 		if err := s.layout.CheckTableName(name); err != nil {
 			return nil, fmt.Errorf("table %q: %w", name, err)
 		}
-		t, create := s.layout.NewTable(name), Statement{Comment: fmt.Sprintf("The destination table %q", name)}
+		t := s.layout.NewTable(name)
+		create := Statement{Comment: fmt.Sprintf("The destination table %q", name)}
 		flag := t.FlagColumn()
 		if flag >= 0 && s.layout.Target.AddColumns { // a comment would fail in a table that still lacks the column
 			t.Columns[flag].Comment = ""

@@ -18,11 +18,12 @@ var errSuperseded = errors.New("the table rejected values that later records ove
 // addRewound adds the rows of a redelivered record, except those that later records make
 // unnecessary.
 func (p *pass) addRewound(f *planning.Filler, rows []sinks.Row) {
-	t, rec := f.Table(), rows[0].Record
+	t := f.Table()
+	rec := rows[0].Record
 	trims := p.trimmed[record.RecordID{Topic: rec.Topic, Partition: rec.Partition, Offset: rec.Offset}]
 	var needed []sinks.Row
 	var kept []uint64
-	some, all := false, true
+	isAnySuperseded, areAllReplaced := false, true
 	for i := range rows {
 		later := p.batch.Superseded(i)
 		if later.Whole {
@@ -36,17 +37,17 @@ func (p *pass) addRewound(f *planning.Filler, rows []sinks.Row) {
 		if trims {
 			kept = append(kept, later.Columns)
 		}
-		some = some || later != record.Superseded{}
-		all = all && later.Whole
+		isAnySuperseded = isAnySuperseded || later != record.Superseded{}
+		areAllReplaced = areAllReplaced && later.Whole
 	}
 	if len(needed) == 0 {
 		return
 	}
 	p.filling.AddKeeping(f, needed, kept)
 	switch last := &p.filling.Rows[len(p.filling.Rows)-1]; {
-	case all:
+	case areAllReplaced:
 		model.InfoOf(last).Staleness = model.WhollyStale
-	case some && !trims:
+	case isAnySuperseded && !trims:
 		model.InfoOf(last).Staleness = model.PartlyStale
 	}
 }

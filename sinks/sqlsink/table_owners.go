@@ -50,7 +50,8 @@ func (a *attempt) claimTables(ctx context.Context) error {
 
 // unclaimedTables returns the topic of the first record of each table that must be claimed.
 func (a *attempt) unclaimedTables(ctx context.Context) (map[string]string, error) {
-	topics, seen := map[string]string{}, map[string]bool{}
+	topics := map[string]string{}
+	seen := map[string]bool{}
 	err := a.read(ctx, a.layout.NewRows(nil), func(rec *record.Record, _ []sinks.Row, named []byte, refused error) error {
 		if refused != nil || seen[string(named)] || len(seen) == maxTables {
 			return nil //nolint:nilerr // the next pass refuses the record

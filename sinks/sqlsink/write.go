@@ -17,7 +17,9 @@ func (p *pass) flush(ctx context.Context) error {
 		return err
 	}
 	p.filling, p.writing = p.writing, p.filling
-	c, conn, written := p.writing, p.session.conn, make(chan error, 1)
+	c := p.writing
+	conn := p.session.conn
+	written := make(chan error, 1)
 	w := p.writer
 	p.written = written
 	go func() {

@@ -27,7 +27,8 @@ func (l *Layout) parseTable() error {
 	}
 	if strings.Contains(table, "{") {
 		var err error
-		switch l.Pattern, err = tablename.Compile(table, l.Mapper); {
+		l.Pattern, err = tablename.Compile(table, l.Mapper)
+		switch {
 		case l.Traits.Server && len(table) > maxTarget:
 			return fmt.Errorf("is longer than %d bytes", maxTarget)
 		case err == nil:
@@ -47,7 +48,8 @@ func (l *Layout) parseTable() error {
 // CheckTableName returns an error if no table can have this name. The error does not quote the
 // name.
 func (l *Layout) CheckTableName(name string) error {
-	lower, reserved := LowerASCII(name), l.Traits.Reserved
+	lower := LowerASCII(name)
+	reserved := l.Traits.Reserved
 	switch {
 	case name == "":
 		return errors.New("the name is empty")

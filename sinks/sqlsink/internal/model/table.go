@@ -241,7 +241,8 @@ func ColumnBits(t *Table) []uint64 {
 	}
 	t.bits = make([]uint64, len(t.Columns))
 	for i, c := range t.Columns {
-		isEssential := c.Key || c.Version || c.binding.IsRest || c.MarksDeleted
+		decidesConflicts := c.Key || c.Version
+		isEssential := decidesConflicts || c.binding.IsRest || c.MarksDeleted
 		if c.binding.Stored != nil && !isEssential {
 			t.bits[i] = 1 << slices.Index(StoredNames(t.Stored), c.binding.Stored.Name)
 		}

@@ -18,7 +18,8 @@ func unstoredAdvice(l *model.Layout) string {
 
 // WarnOfUnstored raises a notice for each field of a batch whose values were not stored.
 func (b *Board) WarnOfUnstored(f *planning.Filler) {
-	t, hasNew := f.Table(), false
+	t := f.Table()
+	hasNew := false
 	for field := range f.Unstored() {
 		if !b.layout.WantsField(field) || !b.set.Wants(notice.UnstoredField, notice.Subject{Table: t.Name, Field: field}) {
 			continue

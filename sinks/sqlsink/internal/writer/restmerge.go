@@ -36,7 +36,8 @@ func (m *restMerger) write(ctx context.Context, tx model.Tx, rows []*model.Row, 
 	if !ok {
 		return 1, model.Misfit.Mark(fmt.Errorf(`%s does not support absent = "keep" together with mapping.rest`, m.layout.Traits.Where))
 	}
-	t, keys := model.InfoOf(rows[0]).Table, make([]string, min(len(rows), m.window))
+	t := model.InfoOf(rows[0]).Table
+	keys := make([]string, min(len(rows), m.window))
 	for i := range keys {
 		keys[i] = matcher.KeySQL(t, rows[i])
 	}

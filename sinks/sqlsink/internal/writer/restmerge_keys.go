@@ -34,7 +34,8 @@ func (w keyedWrite) write(ctx context.Context, rows []*model.Row, keys []string)
 		if err == nil {
 			distinct, err = w.countDistinct(ctx, t, keys[:n])
 		}
-		transactionSurvives := err == nil || (model.BadRow.Is(err) && (w.careful || !w.layout.Traits.Aborts))
+		survivesBadRow := w.careful || !w.layout.Traits.Aborts
+		transactionSurvives := err == nil || (model.BadRow.Is(err) && survivesBadRow)
 		if !transactionSurvives {
 			return n, err
 		}

@@ -27,7 +27,9 @@ const maxRefusalsToPostpone = 1000
 // A bad record therefore costs about 2 log₂ d statements, where d is its distance from the previous
 // bad record.
 func (w *Writer) WriteGroup(ctx context.Context, tx model.Tx, rows []*model.Row) error {
-	window, suspects, refused := len(rows), 0, 0
+	window := len(rows)
+	suspects := 0
+	refused := 0
 	// left holds, for each postponed row, the number of rows that were unwritten when it was last
 	// postponed.
 	left := map[*model.Row]int{}

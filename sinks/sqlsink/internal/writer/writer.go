@@ -74,7 +74,8 @@ func (w *Writer) Groups(c *planning.Chunk) [][]*model.Row {
 	})
 	var groups [][]*model.Row
 	var last *model.Table
-	index, at := map[*model.Table]int{}, 0
+	index := map[*model.Table]int{}
+	at := 0
 	for i := range c.Rows {
 		row := &c.Rows[i]
 		if row.Refused != nil {
