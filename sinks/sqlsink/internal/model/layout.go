@@ -10,6 +10,7 @@ import (
 
 	"forebay/internal/base/setting"
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/byname"
@@ -68,10 +69,13 @@ const (
 
 func recordColumns() []Column {
 	return []Column{
-		ColTopic: {Name: "topic", Kind: "string"}, ColPartition: {Name: "partition", Kind: "int32"},
-		ColOffset: {Name: "offset", Kind: "int"}, ColTimestamp: {Name: "timestamp", Kind: "time"},
-		ColKey: {Name: "key", Kind: "bytes"}, ColValue: {Name: "value", Kind: "bytes"},
-		ColHeaders: {Name: "headers", Kind: "json"},
+		ColTopic:     {Name: "topic", Kind: colkind.String.Name()},
+		ColPartition: {Name: "partition", Kind: colkind.Int32.Name()},
+		ColOffset:    {Name: "offset", Kind: colkind.Int.Name()},
+		ColTimestamp: {Name: "timestamp", Kind: colkind.RecordTime.Name()},
+		ColKey:       {Name: "key", Kind: colkind.Bytes.Name()},
+		ColValue:     {Name: "value", Kind: colkind.Bytes.Name()},
+		ColHeaders:   {Name: "headers", Kind: colkind.JSON.Name()},
 	}
 }
 
@@ -82,9 +86,9 @@ func mappedColumns(m mapped.Mapping) []Column {
 		c := Column{Name: from.Name, Kind: from.Kind, Rules: from.Rules}
 		c.binding.Cell = i + 1
 		c.binding.Expression = from.Expression
-		if c.Kind == "any" && c.Rules.Unit == typed.Days {
+		if c.Kind == colkind.Any.Name() && c.Rules.Unit == typed.Days {
 			c.Kind = sinks.KindDate
-		} else if c.Kind == "any" && c.Rules.Unit != "" {
+		} else if c.Kind == colkind.Any.Name() && c.Rules.Unit != "" {
 			c.Kind = sinks.KindMicros
 		}
 		c.binding.FromValue = byname.FromValue(c.Name, c.binding.Expression)
@@ -234,7 +238,7 @@ func (l *Layout) namedField(name string) *Column {
 			return &columns[i]
 		}
 	}
-	l.Named = append(l.Named, Column{Name: name, Kind: cmp.Or(sinks.OriginKind(name), "any"), Rules: l.FieldRules})
+	l.Named = append(l.Named, Column{Name: name, Kind: cmp.Or(sinks.OriginKind(name), colkind.Any.Name()), Rules: l.FieldRules})
 	return &l.Named[len(l.Named)-1]
 }
 
@@ -246,7 +250,7 @@ func (l *Layout) inferTypes(columns []Column) {
 			continue
 		}
 		c.Type, _ = l.Dialect.Type(c, "") // only a declared type can be wrong
-		hasNoType := c.Kind == "any" && !l.HasFields && c.binding.Expression != typed.Placeholder
+		hasNoType := c.Kind == colkind.Any.Name() && !l.HasFields && c.binding.Expression != typed.Placeholder
 		createsColumns := l.Target.Create || l.Target.AddColumns
 		if hasNoType && l.Traits.Server && createsColumns {
 			l.warnings = append(l.warnings, fmt.Sprintf("the type of column %q is unknown, so the sink would create it as %s: "+
@@ -265,7 +269,7 @@ func (l *Layout) Warnings() []string {
 	if d, ok := l.Dialect.(sinks.Warner); ok {
 		warnings = append(warnings, d.Warnings()...)
 	}
-	float, _ := l.Dialect.Type(&Column{Kind: "float"}, "")
+	float, _ := l.Dialect.Type(&Column{Kind: colkind.Float.Name()}, "")
 	for i, from := range l.Mapping.Columns {
 		if c := l.Columns[i]; from.Fractional && c.Class == typed.Int {
 			warnings = append(warnings, fmt.Sprintf("column %q has type %s but its expression returns a float, so a record with a fractional value will be refused: "+

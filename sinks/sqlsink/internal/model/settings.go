@@ -3,6 +3,7 @@ package model
 import (
 	"fmt"
 
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/byname"
@@ -66,7 +67,7 @@ func (l *Layout) findRest() {
 	c.binding.IsRest = true
 	c.binding.FromValue = false
 	if l.Traits.FloatJSON {
-		c.Kind = "string" // unlike this database's JSON type, a string preserves all digits
+		c.Kind = colkind.String.Name() // unlike this database's JSON type, a string preserves all digits
 	}
 }
 

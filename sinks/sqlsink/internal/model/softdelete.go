@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"forebay/internal/base/setting"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks/internal/bykey"
 )
 
@@ -38,7 +39,7 @@ func (l *Layout) declareFlag() (errs []error) {
 	if err := l.Dialect.CheckName(name); err != nil {
 		report("softDelete", "%q: %w", name, err)
 	}
-	flag := Column{Name: name, Kind: "bool", MarksDeleted: true, Comment: bykey.FlagComment}
+	flag := Column{Name: name, Kind: colkind.Bool.Name(), MarksDeleted: true, Comment: bykey.FlagComment}
 	flag.Type, _ = l.Dialect.Type(&flag, "") // only a declared type can be wrong
 	l.Flag = []Column{flag}
 	l.DeleteVersion = bykey.DeleteVersionOf(l.Mapping, slices.IndexFunc(l.Columns, func(c Column) bool { return c.Version }))
