@@ -11,8 +11,9 @@ import (
 // TableName is the name of the table that holds the applied batches and the notes.
 const TableName = "forebay_ledger"
 
-// Streamer passes the rows of a query to each. An audit reads the sink's own tables this way, because
-// its connection need not be a [model.Querier]. A streamer passes no rows if those tables do not exist.
+// Streamer runs a query and calls each for every row. An audit reads the sink's own tables through
+// a Streamer, because its connection need not be a [model.Querier]. A Streamer passes no rows if
+// those tables do not exist.
 type Streamer func(ctx context.Context, query string, each func([]typed.Value) error) error
 
 // HasFoundRows reports whether the sink's table had rows when the sink claimed it.
@@ -34,7 +35,7 @@ func (st Store) ClaimedTables(ctx context.Context, stream Streamer) (claimed []s
 
 // ForeignOwners lists the tables that other gateways have claimed.
 type ForeignOwners struct {
-	// gateways has the owner of each table, by the table's name in lower case.
+	// gateways maps the lowercase name of each table to the gateway that owns it.
 	gateways map[string]string
 }
 
@@ -47,7 +48,8 @@ func (o *ForeignOwners) GatewayOf(table string) (gateway string, isForeign bool)
 	return gateway, isForeign
 }
 
-// ReadForeignOwners finds no owners if the sink does not know the name of its own gateway.
+// ReadForeignOwners reads which tables belong to other gateways. The result is empty if the sink
+// does not know the name of its own gateway.
 func (st Store) ReadForeignOwners(ctx context.Context, stream Streamer) (*ForeignOwners, error) {
 	owners, own := &ForeignOwners{gateways: map[string]string{}}, st.configuredGateway()
 	if own == "" {
@@ -65,7 +67,7 @@ func shareOf(values []typed.Value) share {
 	return share{key: string(values[0].Bytes), gateway: string(values[1].Bytes), sink: string(values[2].Bytes)}
 }
 
-// isOwnShare reports whether a share is that of this sink, which need not be open.
+// isOwnShare reports whether a share belongs to this sink. The sink need not be open.
 func (st Store) isOwnShare(s share) bool {
 	n := st.layout.Neighbours
 	if n == nil {

@@ -10,21 +10,22 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// Progress is what an opening knows of its lane.
+// Progress is what the sink has learned about its lane since it was opened.
 type Progress struct {
-	// Next is the cursor. All batches below it are delivered. Oldest is the lowest batch that may
-	// come again. The ledger below it may be pruned.
+	// Next is the sink's cursor: all batches below it have been delivered. Oldest is the lowest
+	// batch that may be redelivered, so the ledger may be pruned below it.
 	Next, Oldest uint64
 	// FirstNew is the first batch that this opening has not seen in the database. A database that
 	// lacks an earlier one was restored from a backup.
 	FirstNew uint64
-	// Committed is the newest batch that this opening has committed, and failed is the newest batch
-	// at which one of its attempts has failed. Each is 0 if there is no such batch.
+	// Committed is the newest batch that this opening has committed, and Failed is the newest batch
+	// for which one of its attempts has failed. Each is 0 if there is no such batch.
 	Committed, Failed uint64
 }
 
-// isCertainlyNew tells whether no commit of a batch can be under way, because this opening knows
-// the outcome of the lane's last commit, and that was the commit of an earlier batch.
+// isCertainlyNew reports whether it is certain that no commit of the batch is in progress. That is
+// the case if this opening knows the outcome of the lane's last commit, and that commit was for an
+// earlier batch.
 func (p Progress) isCertainlyNew(seq uint64) bool {
 	return p.Committed > 0 && p.Committed >= p.Failed && seq > p.Committed
 }
@@ -38,19 +39,20 @@ func (lg *Lane) Check(ctx context.Context, tx model.Querier, known Progress) err
 
 // BatchStatus is what the lane's row says about one batch.
 type BatchStatus struct {
-	// InTransaction is false if Look has ended the transaction, to free the row for earlier batches.
+	// InTransaction is false if Look has ended the transaction, so that earlier batches can lock
+	// the lane's row.
 	InTransaction bool
 
 	seq uint64
 	row laneRow
 }
 
-// IsApplied reports whether the database has the batch. Batches are applied in order, so the newest
-// one decides.
+// IsApplied reports whether the database contains the batch. Batches are applied in order, so it is
+// enough to compare with the newest applied batch.
 func (s *BatchStatus) IsApplied() bool { return s.seq <= s.row.applied }
 
-// Look reads and checks the lane's row, in a transaction. If the batch is applied, the row is locked
-// afterwards.
+// Look reads and checks the lane's row to find out whether a batch is already applied. It must be
+// called in a transaction. If the batch is applied, the row remains locked afterwards.
 func (lg *Lane) Look(ctx context.Context, tx model.Tx, known Progress, seq uint64) (status BatchStatus, err error) {
 	status = BatchStatus{InTransaction: true, seq: seq}
 	if err := checkFile(tx); err != nil {
@@ -58,8 +60,9 @@ func (lg *Lane) Look(ctx context.Context, tx model.Tx, known Progress, seq uint6
 	}
 	server, isServer := tx.(model.ServerTx)
 	if isServer && known.isCertainlyNew(seq) {
-		// There is no commit to wait for. The check is still needed, so that a deposed leader takes
-		// no locks, and so that a restored database causes no refusals and gets no tables.
+		// There is no commit to wait for, so the row need not be locked. It must still be checked,
+		// so that a deposed leader takes no locks, and so that the sink neither refuses records nor
+		// creates tables in a database that was restored from a backup.
 		status.row, err = lg.checkLane(ctx, tx, known, unlocked)
 		if err != nil || (!status.IsApplied() && seq >= status.row.pruned) {
 			return status, err
@@ -91,7 +94,7 @@ func (lg *Lane) Confirm(ctx context.Context, tx model.Tx, known Progress, status
 type Entry struct {
 	Seq  uint64
 	Rows int64
-	// Positions is the text for forebay_positions, or "".
+	// Positions is the text to store in forebay_positions, or "" if there is none.
 	Positions string
 }
 
@@ -140,9 +143,9 @@ func (lg *Lane) insertBatch(ctx context.Context, tx model.Querier, seq uint64, r
 	return lg.insertRow(ctx, tx, key, lg.id.Sink, rows)
 }
 
-// advance records a batch as applied in the lane's row, and prunes the ledger. The lane's row is
-// enough to prove the progress. So the database does not look restored if somebody deletes more
-// of the ledger.
+// advance records a batch as applied in the lane's row, and prunes the ledger. The lane's row alone
+// establishes the progress, so the sink does not mistake the database for a restored backup if
+// somebody deletes more rows from the ledger.
 func (lg *Lane) advance(ctx context.Context, tx model.Querier, lane laneRow, seq uint64, known Progress) error {
 	before := lane.pruned
 	lane.applied = max(lane.applied, seq)
@@ -154,7 +157,8 @@ func (lg *Lane) advance(ctx context.Context, tx model.Querier, lane laneRow, seq
 	return tx.Exec(ctx, `DELETE FROM `+lg.store.own("ledger")+ofLane+` AND seq < ?`, append(lg.withLane(), int64(lane.pruned))...)
 }
 
-// PrunedError is the error for a batch below the bound to which the ledger was pruned.
+// PrunedError returns the error for a batch that is older than the bound below which the ledger has
+// been pruned.
 func (lg *Lane) PrunedError(seq, below uint64) error {
 	id := record.BatchID{Lane: lg.id.Lane, Seq: seq}
 	return sinks.Permanent(fmt.Errorf("batch %v was redelivered, but the ledger has been pruned below %v because no earlier batch was expected again, "+

@@ -11,18 +11,19 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// Claim is the work of one Open or Fence.
+// Claim takes ownership of the sink's target for one call of the sink's Open or Fence.
 type Claim struct {
 	*Lane
 	tables TableKeeper
 	// row is the lane's row as the claim has found it.
 	row laneRow
-	// fixed and owned are those of the [ClaimResult].
+	// fixed and owned become the Fixed and Owned fields of the [ClaimResult].
 	fixed string
 	owned *OwnedTables
 }
 
-// TableKeeper checks and changes the sink's one table, within the transaction of a claim.
+// TableKeeper checks and changes the table of a single-table sink, within the transaction of a
+// claim.
 type TableKeeper interface {
 	// CheckRewrites fails while one of the sink's tables is being rewritten.
 	CheckRewrites(ctx context.Context, tx model.Tx) error
@@ -34,7 +35,8 @@ type TableKeeper interface {
 
 // ClaimResult is what a committed claim has found.
 type ClaimResult struct {
-	// Fixed is the table of all records, or "" if an expression names the table of each.
+	// Fixed is the table that receives all records, or "" if a pattern names the table of each
+	// record.
 	Fixed string
 	// Owned is nil unless the sink records an owner for each of its tables.
 	Owned *OwnedTables
@@ -44,7 +46,8 @@ type ClaimResult struct {
 	IsNewLane bool
 }
 
-// NewClaim returns the claim of an identity. Its lane is usable once Run has succeeded.
+// NewClaim returns a claim for the given identity. The claim's Lane can be used once Run has
+// succeeded.
 func NewClaim(st Store, id sinks.Identity, tables TableKeeper) *Claim {
 	if id.Next.Seq == 0 {
 		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
@@ -54,7 +57,7 @@ func NewClaim(st Store, id sinks.Identity, tables TableKeeper) *Claim {
 	return &Claim{Lane: lg, tables: tables}
 }
 
-// Result is valid once Run has succeeded.
+// Result returns what the claim has found. It is valid once Run has succeeded.
 func (c *Claim) Result() ClaimResult {
 	return ClaimResult{
 		Fixed: c.fixed, Owned: c.owned,
@@ -75,13 +78,14 @@ func (c *Claim) Run(ctx context.Context, conn model.Conn) error {
 		if err := conn.Begin(ctx); err != nil {
 			return err
 		}
-		if err := conn.Step(ctx, "claim", c.make); !errors.Is(err, planning.ErrUndefined) || defined {
+		if err := conn.Step(ctx, "claim", c.runTransaction); !errors.Is(err, planning.ErrUndefined) || defined {
 			return err
 		}
 	}
 }
 
-// unclaimed returns nil if the sink may claim a database that stores no owner.
+// unclaimed returns the error for a database that stores no owner, or nil if the sink may claim
+// such a database.
 func (c *Claim) unclaimed() error {
 	return c.id.Unclaimed("the database has no record that this sink owns the table")
 }
@@ -93,8 +97,9 @@ func (c *Claim) prepare(ctx context.Context, conn model.Conn) error {
 	return conn.Step(ctx, "prepare", c.prepareServer)
 }
 
-// prepareServer makes the sink's own tables. It then ends the connections of the lane's earlier
-// leaders, because a leader that is cut off keeps its locks for hours.
+// prepareServer creates the sink's own tables. It then terminates the connections of the lane's
+// earlier leaders, because a leader that is cut off from the network would keep its locks for
+// hours.
 func (c *Claim) prepareServer(ctx context.Context, tx model.Tx) error {
 	server := tx.(model.ServerTx)
 	_, owned, err := c.checkOwner(ctx, tx)
@@ -115,7 +120,7 @@ func (c *Claim) prepareServer(ctx context.Context, tx model.Tx) error {
 		return fenced(lane.term, c.id.Term)
 	}
 	if !owned && c.contested() {
-		return nil // the other connections may be the neighbour's
+		return nil // the other connections may belong to another sink with the same pattern
 	}
 	return server.Evict(ctx, "")
 }
@@ -146,8 +151,8 @@ func (c *Claim) defineOwnTables(ctx context.Context, tx model.ServerTx) error {
 	return c.positions.define(ctx, tx)
 }
 
-// lock keeps other claims out until the transaction ends. A file has only one writer anyway, and
-// gets the sink's own tables here.
+// lock excludes other claims until the transaction ends. A database file has only one writer and
+// needs no lock, so for a file this method creates the sink's own tables instead.
 func (c *Claim) lock(ctx context.Context, tx model.Tx) error {
 	if server, ok := tx.(model.ServerTx); ok {
 		return server.Lock(ctx, "claim "+c.layout.Target.Table, false)
@@ -155,9 +160,9 @@ func (c *Claim) lock(ctx context.Context, tx model.Tx) error {
 	return tx.(model.FileTx).MakeOwnTables(ctx)
 }
 
-// make runs the transaction of the claim. If it returns ErrUndefined, it has created or altered
-// the table on a server, and must be called again.
-func (c *Claim) make(ctx context.Context, tx model.Tx) error {
+// runTransaction runs the transaction of the claim. If it returns [planning.ErrUndefined], it has
+// created or altered the table on a server, and must be called again in a new transaction.
+func (c *Claim) runTransaction(ctx context.Context, tx model.Tx) error {
 	if err := c.lock(ctx, tx); err != nil {
 		return err
 	}
@@ -173,7 +178,7 @@ func (c *Claim) make(ctx context.Context, tx model.Tx) error {
 			return err
 		}
 	}
-	if err := c.table(ctx, tx, owned); err != nil {
+	if err := c.prepareTable(ctx, tx, owned); err != nil {
 		return err
 	}
 	if err := c.writeOwner(ctx, tx, is, owned); err != nil {
@@ -191,8 +196,8 @@ func (c *Claim) make(ctx context.Context, tx model.Tx) error {
 	return CommitFlushed(ctx, tx)
 }
 
-// want is the owner that this opening stores.
-func (c *Claim) want() sinks.Claim {
+// wantedOwner returns the owner that this opening stores in forebay_sinks.
+func (c *Claim) wantedOwner() sinks.Claim {
 	want := sinks.Claim{Gateway: c.id.Gateway, LogID: c.id.LogID, Sink: c.id.Sink, Generation: c.id.Generation}
 	if c.layout.Traits.PerNode {
 		want.Node = c.id.Node
@@ -200,10 +205,10 @@ func (c *Claim) want() sinks.Claim {
 	return want
 }
 
-// checkOwner refuses a target that has another owner or an unknown format, or that should have an
-// owner and has none.
+// checkOwner returns the stored owner of the target; owned is false if there is none. It fails if
+// the target belongs to someone else, has an unknown format, or should have an owner and has none.
 func (c *Claim) checkOwner(ctx context.Context, tx model.Querier) (is owner, owned bool, err error) {
-	is, err = c.takeKey(ctx, tx)
+	is, err = c.resolveKey(ctx, tx)
 	switch {
 	case errors.Is(err, errNoRow) || (c.layout.Traits.Server && model.NoTable.Is(err)):
 		return is, false, c.unclaimed()
@@ -216,22 +221,23 @@ func (c *Claim) checkOwner(ctx context.Context, tx model.Querier) (is owner, own
 	if c.id.Was != "" && stored.Sink == c.id.Was {
 		stored.Sink = c.id.Sink
 	}
-	of := stored.Differs(c.want(), "set shared = true if all nodes run on this host and deliver to this same file")
-	if of == "" {
+	otherOwner := stored.Differs(c.wantedOwner(), "set shared = true if all nodes run on this host and deliver to this same file")
+	if otherOwner == "" {
 		return is, true, nil
 	}
 	if stored.Gateway == c.id.Gateway && stored.Sink == c.id.Sink && stored.LogID != c.id.LogID {
-		// Deleting the owner would lose or repeat records. The text advises an adoption.
+		// Deleting the owner's row would lose or duplicate records, so this message does not
+		// suggest it. The text of otherOwner recommends an adoption instead.
 		return is, true, sinks.Permanent(fmt.Errorf("%w: the table is owned by %s. A second gateway needs its own node.gateway and its own %s",
-			sinks.ErrForeign, of, c.layout.Traits.Elsewhere))
+			sinks.ErrForeign, otherOwner, c.layout.Traits.Elsewhere))
 	}
 	return is, true, sinks.Permanent(fmt.Errorf("%w: the table is owned by %s. Either %s; or, if you want to keep the existing rows and add to them, "+
 		"and you are certain that nothing else delivers to the table, run this in the database: %s",
-		sinks.ErrForeign, of, c.store.elsewhere(), c.store.releaseSQL(c.key)))
+		sinks.ErrForeign, otherOwner, c.store.elsewhere(), c.store.releaseSQL(c.key)))
 }
 
 func (c *Claim) writeOwner(ctx context.Context, tx model.Querier, is owner, owned bool) error {
-	want := c.want()
+	want := c.wantedOwner()
 	var node any
 	if want.Node != "" {
 		node = want.Node
@@ -247,8 +253,8 @@ func (c *Claim) writeOwner(ctx context.Context, tx model.Querier, is owner, owne
 	return tx.Exec(ctx, `UPDATE `+c.store.own("sinks")+set+` WHERE target = ?`, want.Sink, node, int64(max(is.Generation, want.Generation)), c.key)
 }
 
-// raiseTerm checks the lane's row and stores the term. After the commit, a lower term applies
-// nothing.
+// raiseTerm checks the lane's row and stores the new term in it. After the commit, a leader with a
+// lower term can no longer apply a batch.
 func (c *Claim) raiseTerm(ctx context.Context, tx model.Querier) (err error) {
 	id := &c.id
 	c.row, err = c.readLane(ctx, tx, locked)
@@ -287,12 +293,13 @@ func (c *Claim) raiseTerm(ctx context.Context, tx model.Querier) (err error) {
 		return err
 	}
 	if row.firstMissing() > row.next || (before == row.next && id.Positions == "") {
-		return nil // the mark stays, and so does its text
+		return nil // the lane's mark does not move, so its stored positions are kept
 	}
 	return c.positions.write(ctx, tx, row.next, id.Positions)
 }
 
-// addLane writes the lane's first row. Its positions replace any that an earlier row has left.
+// addLane inserts the lane's row. It also replaces any positions that remain from an earlier row of
+// the lane.
 func (c *Claim) addLane(ctx context.Context, tx model.Querier) error {
 	err := tx.Exec(ctx, `INSERT INTO `+c.store.own("lanes")+` (term, next, target, log_id, lane, pruned_below) VALUES (?, ?, ?, ?, ?, 0)`,
 		c.withLane(c.id.Term, c.id.Next.Seq)...)

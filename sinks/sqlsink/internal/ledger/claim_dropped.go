@@ -7,8 +7,8 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// clearDropped frees the name of a dropped table for a new sink. It commits on its own, so that an
-// operator can then make the table by hand.
+// clearDropped lets a new sink reuse the name of a dropped table. It commits in a separate
+// transaction, so that an operator can afterwards create the table by hand.
 func (c *Claim) clearDropped(ctx context.Context, conn model.Conn) error {
 	if !c.id.New || c.layout.Pattern != nil {
 		return nil
@@ -27,8 +27,9 @@ func (c *Claim) clearDropped(ctx context.Context, conn model.Conn) error {
 	})
 }
 
-// deleteMarksOfDropped deletes the owner and the rows of all lanes, if the table is gone. Only the
-// first lane finds any, because a lane stores its row after the new table exists or is awaited.
+// deleteMarksOfDropped deletes the owner and the rows of all lanes if the table no longer exists.
+// Only the first lane to open finds such rows, because a lane stores its row only after the new
+// table exists or is awaited.
 func (c *Claim) deleteMarksOfDropped(ctx context.Context, tx model.Tx) error {
 	name := c.layout.Target.Table
 	if lanes, err := tx.Query(ctx, `SELECT 1 FROM `+c.store.own("lanes")+` WHERE target = ?`, name); len(lanes) == 0 {
@@ -40,7 +41,7 @@ func (c *Claim) deleteMarksOfDropped(ctx context.Context, tx model.Tx) error {
 	is, err := c.store.readOwner(ctx, tx, "generation")
 	isOurs := err == nil && is.format == format && is.Gateway == c.id.Gateway
 	if !isOurs && !errors.Is(err, errNoRow) {
-		return err // checkOwner refuses such an owner
+		return err // err is nil for a foreign owner, which checkOwner rejects later
 	}
 	switch stored, gone, err := c.store.FindFixed(ctx, tx); {
 	case err != nil || stored != nil:
@@ -59,8 +60,9 @@ func (c *Claim) deleteMarksOfDropped(ctx context.Context, tx model.Tx) error {
 	return nil
 }
 
-// deleteOwnMarks deletes what an earlier sink of this name has left in this lane, without ever
-// making the table. The rows of other lanes may already be the new sink's.
+// deleteOwnMarks deletes this lane's rows that remain from an earlier sink of the same name, which
+// never created the table. It leaves the rows of other lanes alone, because they may already belong
+// to the new sink.
 func (c *Claim) deleteOwnMarks(ctx context.Context, tx model.Querier) error {
 	for _, table := range []string{"lanes", "ledger"} {
 		if err := tx.Exec(ctx, `DELETE FROM `+c.store.own(table)+ofLane+` AND term <= ?`, append(c.withLane(), int64(c.id.Term))...); err != nil {

@@ -6,8 +6,9 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// forget takes the batches from the cursor on out of the ledger, and returns the lowered row. It
-// refuses batches that this log cannot have delivered.
+// forget deletes the batches at and after the cursor from the ledger, and returns the lane's row
+// with its progress lowered to match. It fails if the database contains batches that this log
+// cannot have delivered.
 func (c *Claim) forget(ctx context.Context, tx model.Querier, row laneRow) (laneRow, error) {
 	if err := c.id.CheckHeld(row.firstMissing()-1, c.store.elsewhere()); err != nil {
 		return row, err

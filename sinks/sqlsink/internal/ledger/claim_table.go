@@ -9,9 +9,9 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// table checks the table of a sink that has only one. It makes or changes the table if the
+// prepareTable checks the table of a single-table sink. It creates or alters the table if the
 // settings allow that.
-func (c *Claim) table(ctx context.Context, tx model.Tx, owned bool) error {
+func (c *Claim) prepareTable(ctx context.Context, tx model.Tx, owned bool) error {
 	name := c.layout.Target.Table
 	if c.layout.Pattern != nil && c.layout.Traits.Server {
 		return nil
@@ -32,12 +32,12 @@ func (c *Claim) table(ctx context.Context, tx model.Tx, owned bool) error {
 		err = c.Notes().deleteAwaited(ctx, tx)
 	}
 	takesOver := stored != nil && !owned
-	isOfFields := takesOver && c.layout.HasFields && looksMade(stored)
-	if err == nil && isOfFields {
+	looksSinkCreated := takesOver && c.layout.HasFields && hasOriginColumns(stored)
+	if err == nil && looksSinkCreated {
 		err = c.Notes().putFound(ctx, tx, foundTable)
 	}
 	if err == nil && takesOver && c.layout.Target.Mode != model.Insert {
-		err = c.noteFilled(ctx, tx)
+		err = c.noteExistingRows(ctx, tx)
 	}
 	if err != nil {
 		return err
@@ -45,8 +45,8 @@ func (c *Claim) table(ctx context.Context, tx model.Tx, owned bool) error {
 	return c.tables.ReadyTable(ctx, tx, c.Lane, stored)
 }
 
-// beginEmpty decides whether a missing table may be made. The new table has none of the batches
-// that were applied to the old one, so it forgets them.
+// beginEmpty fails unless the missing table may be created. The new table will contain none of the
+// batches that were applied to the old one, so beginEmpty deletes them from the ledger.
 func (c *Claim) beginEmpty(ctx context.Context, tx model.Tx, owned bool) error {
 	name := c.layout.Target.Table
 	switch {
@@ -68,14 +68,15 @@ func (c *Claim) beginEmpty(ctx context.Context, tx model.Tx, owned bool) error {
 	return c.Notes().putAwaited(ctx, tx)
 }
 
-// looksMade tells whether a table has the columns that the sink gives to each of its own.
-func looksMade(stored *model.Stored) bool {
+// hasOriginColumns reports whether a table has the topic, partition and offset columns that the
+// sink adds to every table that it creates.
+func hasOriginColumns(stored *model.Stored) bool {
 	return model.FindStored(stored, sinks.TopicColumn) != nil && model.FindStored(stored, sinks.PartitionColumn) != nil && model.FindStored(stored, sinks.OffsetColumn) != nil
 }
 
-// noteFilled remembers that a table with a key has rows which no batch of this log explains. A count
-// of its rows would not show that.
-func (c *Claim) noteFilled(ctx context.Context, tx model.Querier) error {
+// noteExistingRows records that a keyed table already contains rows that no batch of this log has
+// written. Counting the rows of such a table later would not reveal that.
+func (c *Claim) noteExistingRows(ctx context.Context, tx model.Querier) error {
 	rows, err := tx.Query(ctx, `SELECT 1 FROM `+c.layout.Dialect.Qualify(c.layout.Target.Table)+` LIMIT 1`)
 	if len(rows) == 0 {
 		return err

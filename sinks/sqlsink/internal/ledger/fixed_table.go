@@ -8,8 +8,8 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// FindFixed describes the sink's one table. If that is missing, gone tells whether it is not
-// awaited either.
+// FindFixed returns the definition of a single-table sink's table, or nil if the table is missing.
+// gone is true if the table is missing and is not awaited either.
 func (st Store) FindFixed(ctx context.Context, tx model.Tx) (stored *model.Stored, gone bool, err error) {
 	if stored, err = tx.Describe(ctx, st.layout.Target.Table); stored != nil || err != nil {
 		return stored, false, err
@@ -17,11 +17,13 @@ func (st Store) FindFixed(ctx context.Context, tx model.Tx) (stored *model.Store
 	if awaited, err := st.Notes().IsAwaited(ctx, tx); awaited || err != nil {
 		return nil, false, err
 	}
-	stored, err = tx.Describe(ctx, st.layout.Target.Table) // another lane may just have made and filled it
+	stored, err = tx.Describe(ctx, st.layout.Target.Table) // another lane may just have created and filled it
 	return stored, stored == nil && err == nil, err
 }
 
-// Describe returns nil for a table that a batch may make.
+// Describe returns the definition of a table, or nil if the table is missing and a batch may create
+// it. fixed says that the table is the sink's only one; Describe then fails if the table was
+// dropped.
 func (st Store) Describe(ctx context.Context, tx model.Tx, name string, fixed bool) (*model.Stored, error) {
 	if !fixed {
 		return tx.Describe(ctx, name)

@@ -9,8 +9,8 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// Lane reads and writes the sink's own tables for one opening of a lane. Only its claim changes it,
-// so it is safe for concurrent use afterwards.
+// Lane reads and writes the sink's own tables for one opening of a lane. Only its [Claim] modifies
+// it, so it is safe for concurrent use once the claim has finished.
 type Lane struct {
 	layout *model.Layout
 	store  Store
@@ -29,7 +29,8 @@ func (lg *Lane) Key() string { return lg.key }
 // ofLane selects the rows of one lane. Its arguments are those of withLane.
 const ofLane = ` WHERE target = ? AND log_id = ? AND lane = ?`
 
-// withLane returns the arguments of a statement that ends with ofLane.
+// withLane returns the arguments of a statement that ends with ofLane: the given numbers, followed
+// by the lane's key.
 func (lg *Lane) withLane(numbers ...uint64) []any {
 	var args []any
 	for _, n := range numbers {
@@ -45,10 +46,11 @@ type laneRow struct {
 }
 
 // firstMissing returns the first batch that the database lacks. Batches are applied in order, so
-// it has all earlier ones.
+// the database contains all earlier ones.
 func (r *laneRow) firstMissing() uint64 { return max(r.next, r.applied+1) }
 
-// Ways to read the lane's row. A locked reading waits for a commit that is under way.
+// These constants say how the lane's row is read. A locking read waits for any commit of the lane
+// that is in progress.
 const (
 	locked   = true
 	unlocked = false
@@ -70,9 +72,9 @@ func (lg *Lane) readLane(ctx context.Context, tx model.Querier, lock bool) (row 
 	return row, err
 }
 
-// writeLane stores the lane's row, which the transaction has locked. It writes even if nothing
-// changes, so that the commit makes all earlier commits durable. A server may skip an update that
-// changes nothing, so there it also counts the writes.
+// writeLane stores the lane's row, which the transaction must have locked. It writes even if
+// nothing has changed, so that the commit makes all earlier commits durable. A server may skip an
+// update that changes nothing, so on a server writeLane also increments a counter.
 func (lg *Lane) writeLane(ctx context.Context, tx model.Querier, row laneRow) error {
 	set := ` SET term = ?, next = ?, pruned_below = ?, had = ?`
 	if lg.layout.Traits.Server {
@@ -82,7 +84,7 @@ func (lg *Lane) writeLane(ctx context.Context, tx model.Querier, row laneRow) er
 }
 
 // checkLane reads the lane's row. It checks that no higher term holds the lane, and that the
-// database has all that the sink has seen in it.
+// database still contains every batch that the sink has seen in it.
 func (lg *Lane) checkLane(ctx context.Context, tx model.Querier, known Progress, lock bool) (laneRow, error) {
 	lane, err := lg.readLane(ctx, tx, lock)
 	switch {
@@ -103,7 +105,8 @@ func fenced(held, term uint64) error {
 	return sinks.Permanent(&sinks.FencedError{Held: held, Term: term})
 }
 
-// insertRow adds a row to forebay_ledger, with the lane's gateway and term. text is for the column sink.
+// insertRow adds a row to forebay_ledger, with the lane's gateway and term. text is stored in the
+// column named sink.
 func (lg *Lane) insertRow(ctx context.Context, tx model.Querier, key rowKey, text string, rows int64) error {
 	columns := `target, log_id, lane, seq, gateway, sink, term, at, ` + lg.layout.Dialect.Quote("rows")
 	return tx.Exec(ctx, `INSERT INTO `+lg.store.own("ledger")+` (`+columns+`) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,

@@ -17,7 +17,8 @@ type Log struct {
 	key, logID string
 }
 
-// OpenLog returns [sinks.ErrAbsent] if the database stores no owner for the sink's target.
+// OpenLog returns the ledger of the log with the given ID. The error is [sinks.ErrAbsent] if the
+// database stores no owner for the sink's target.
 func (st Store) OpenLog(ctx context.Context, tx model.Querier, logID string) (*Log, error) {
 	key, err := st.findKey(ctx, tx, &sinks.Identity{})
 	if err == nil {
@@ -29,7 +30,7 @@ func (st Store) OpenLog(ctx context.Context, tx model.Querier, logID string) (*L
 	return &Log{store: st, key: key, logID: logID}, err
 }
 
-// WrittenRows returns how many rows some batches have written.
+// WrittenRows returns the total number of rows that the given batches have written.
 func (g *Log) WrittenRows(ctx context.Context, tx model.Querier, batches []sinks.BatchRange) (int64, error) {
 	query := `SELECT COALESCE(SUM(` + g.rowsColumn() + `), 0) FROM ` + g.store.own("ledger") + ofLane + ` AND seq >= ? AND seq < ?`
 	var sum int64
@@ -50,8 +51,9 @@ func (g *Log) ClearWrittenRows(ctx context.Context, tx model.Querier) error {
 
 func (g *Log) rowsColumn() string { return g.store.layout.Dialect.Quote("rows") }
 
-// IsInherited tells whether another log has written into the target, or a sink of totals has found
-// rows there.
+// IsInherited reports whether the target may contain rows that this log cannot restore. That is the
+// case if another log has written to the target, or if the ledger has a note of
+// foundUnrestorableRows.
 func (g *Log) IsInherited(ctx context.Context, tx model.Querier) (bool, error) {
 	others, err := tx.Query(ctx, `SELECT 1 FROM `+g.store.own("lanes")+` WHERE target = ? AND log_id <> ? AND `+g.store.layout.Traits.Applied+` > 0`, g.key, g.logID)
 	if len(others) > 0 || err != nil {
@@ -60,8 +62,8 @@ func (g *Log) IsInherited(ctx context.Context, tx model.Querier) (bool, error) {
 	return g.store.Notes().hasFound(ctx, tx, g.key, foundUnrestorableRows)
 }
 
-// LockRewound keeps all lanes from writing until the transaction ends. It fails if a lane has delivered
-// a batch of the deletion since the rewind.
+// LockRewound prevents the lanes from writing until the transaction ends. It fails if, since the
+// rewind, a lane has delivered one of the batches whose rows are to be deleted.
 func (g *Log) LockRewound(ctx context.Context, tx model.Tx, what sinks.Deletion) error {
 	for _, b := range what.Batches {
 		lane := &Lane{layout: g.store.layout, store: g.store, key: g.key, id: sinks.Identity{LogID: g.logID, Lane: b.Lane}}
@@ -101,7 +103,8 @@ func (g *Log) retainTables(ctx context.Context, tx model.Tx, tables map[string][
 	return nil
 }
 
-// AwaitDeletion waits for a transaction that has called [Log.LockRewound]. It does nothing in a file.
+// AwaitDeletion waits until any transaction that has called [Log.LockRewound] has ended. It does
+// nothing if the database is a file.
 func (st Store) AwaitDeletion(ctx context.Context, tx model.Querier) error {
 	if !st.layout.Traits.Server {
 		return nil

@@ -8,8 +8,9 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// ReadMarks reads the marks of the owner's log, outside a transaction. applied is the SQL for the newest
-// applied batch. The error is [sinks.ErrAbsent] if the owner or the table is missing.
+// ReadMarks reads the mark of each lane of the owner's log. It must be called outside a
+// transaction. applied is the SQL expression that selects the newest applied batch. The error is
+// [sinks.ErrAbsent] if the owner or the table is missing.
 func (st Store) ReadMarks(ctx context.Context, tx model.Querier, applied string) ([]sinks.Mark, error) {
 	owner, err := st.Owner(ctx, tx, "0")
 	if err != nil {
@@ -19,7 +20,7 @@ func (st Store) ReadMarks(ctx context.Context, tx model.Querier, applied string)
 	if err != nil {
 		return nil, err
 	}
-	// One statement reads both tables, because a batch may commit between two.
+	// A single statement reads both tables, because a batch could commit between two statements.
 	read := func(positions string) ([][]string, error) {
 		return tx.Query(ctx, `SELECT lane, term, next, `+applied+`, `+positions+` FROM `+st.own("lanes")+
 			` WHERE target = ? AND log_id = ? ORDER BY lane`, key, owner.LogID)
@@ -71,7 +72,7 @@ func (c *Claim) Fence(ctx context.Context, conn model.Conn) ([]sinks.Mark, error
 	return marks, nil
 }
 
-// fence runs the transaction that raises the lane's term and leaves its mark alone.
+// fence runs the transaction that raises the lane's term without changing its mark.
 func (c *Claim) fence(ctx context.Context, tx model.Tx) error {
 	if err := c.lock(ctx, tx); err != nil {
 		return err

@@ -54,7 +54,8 @@ func (n Notes) delete(ctx context.Context, tx model.Querier, key rowKey) error {
 	return tx.Exec(ctx, `DELETE FROM `+n.table()+ofRow, key.args()...)
 }
 
-// LaneNotes adds the notes that belong to one opening of a lane, or that name it as their author.
+// LaneNotes extends [Notes] with the notes that belong to one opening of a lane, or that record the
+// lane as their author.
 type LaneNotes struct {
 	Notes
 	lane *Lane
@@ -63,7 +64,8 @@ type LaneNotes struct {
 // Notes returns the notes as this lane reads and writes them.
 func (lg *Lane) Notes() LaneNotes { return LaneNotes{lg.store.Notes(), lg} }
 
-// replace needs a lock that keeps other writers of the note out.
+// replace writes a note, whether or not it exists. The caller must hold a lock that excludes other
+// writers of the note.
 func (n LaneNotes) replace(ctx context.Context, tx model.Querier, key rowKey, text string) error {
 	if err := n.delete(ctx, tx, key); err != nil {
 		return err
@@ -74,20 +76,22 @@ func (n LaneNotes) replace(ctx context.Context, tx model.Querier, key rowKey, te
 // ofAwaited selects the note of an awaited table. Its argument is the table's name.
 const ofAwaited = ` WHERE target = ? AND log_id = '' AND lane = 0 AND seq = 0`
 
-// countAwaitedSQL counts the notes of an awaited table, within a query of forebay_lanes.
+// countAwaitedSQL returns a subquery, for use in a query of forebay_lanes, that counts the notes
+// which mark the lane's table as awaited.
 func (n Notes) countAwaitedSQL() string {
 	return `(SELECT count(*) FROM ` + n.table() +
 		` n WHERE n.target = forebay_lanes.target AND n.log_id = '' AND n.lane = 0 AND n.seq = 0)`
 }
 
-// IsAwaited reports whether the sink's table has yet to receive its first row. Under fields, the first
-// record creates the table, so only this note distinguishes a new table from one that was dropped.
+// IsAwaited reports whether the sink's table has yet to receive its first row. If the columns come
+// from the records' fields, the first record creates the table, so only this note distinguishes a
+// new table from one that was dropped.
 func (n Notes) IsAwaited(ctx context.Context, tx model.Querier) (bool, error) {
 	rows, err := tx.Query(ctx, `SELECT 1 FROM `+n.table()+ofAwaited, n.store.layout.Target.Table)
 	return len(rows) > 0, err
 }
 
-// putAwaited requires that the note does not exist.
+// putAwaited marks the sink's table as awaited. The note must not exist yet.
 func (n LaneNotes) putAwaited(ctx context.Context, tx model.Querier) error {
 	return n.lane.insertRow(ctx, tx, rowKey{target: n.lane.key, seq: seqAwaited}, n.lane.id.Sink, 0)
 }
@@ -96,17 +100,17 @@ func (n Notes) deleteAwaited(ctx context.Context, tx model.Querier) error {
 	return tx.Exec(ctx, `DELETE FROM `+n.table()+ofAwaited, n.store.layout.Target.Table)
 }
 
-// discovery is something that a sink has found in its table when it became the owner. It is stored in
-// the column lane.
+// discovery is something that a sink found in its table when it became the owner. The value is
+// stored in the column named lane.
 type discovery uint32
 
 const (
 	// foundTable says that the table existed before the sink. Only versions 0.5 and 0.6 read it.
 	foundTable discovery = 0
-	// foundUnrestorableRows says that a sink of totals has found rows, or that the sink has taken a table
-	// over from another gateway. A rewind must not empty such a table.
+	// foundUnrestorableRows says that a sink in accumulate mode found rows, or that the sink has
+	// taken over a table from another gateway. A rewind must not empty such a table.
 	foundUnrestorableRows discovery = 1
-	// foundUpsertedRows says that an upsert has found rows. Only an audit reads it.
+	// foundUpsertedRows says that a sink in upsert mode found rows. Only an audit reads this note.
 	foundUpsertedRows discovery = 2
 )
 
@@ -118,13 +122,13 @@ func (n LaneNotes) putFound(ctx context.Context, tx model.Querier, what discover
 	return n.replace(ctx, tx, keyOfFound(n.lane.key, what), n.lane.id.Sink)
 }
 
-// hasFound takes the sink's key as target.
+// hasFound reports whether a discovery has been recorded. target is the sink's key.
 func (n Notes) hasFound(ctx context.Context, tx model.Querier, target string, what discovery) (bool, error) {
 	rows, err := tx.Query(ctx, `SELECT 1 FROM `+n.table()+ofRow, keyOfFound(target, what).args()...)
 	return len(rows) > 0, err
 }
 
-// eachShareWithFoundRows passes on the shares whose sinks have found rows in their tables.
+// eachShareWithFoundRows calls each for every share whose sink found existing rows in its table.
 func (n Notes) eachShareWithFoundRows(ctx context.Context, stream Streamer, each func(share)) error {
 	const format = `SELECT s.target, s.gateway, s.sink FROM %s s JOIN %s l ` +
 		`ON l.target = s.target AND l.log_id = '' AND l.lane IN (%d, %d) AND l.seq = %d`

@@ -12,30 +12,32 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// historyPrefix begins the text of a history. Version 0.5 expects a quote there, and so skips the note.
+// historyPrefix begins the text of a history note. Version 0.5 expects a quotation mark at the
+// start of a note, so it skips notes with this prefix.
 const historyPrefix = "alterations "
 
-// History is what all lanes and nodes know of the attempts to alter one table. It is written
-// only inside [model.LiveAlterer.LockAlterations]. The lists contain the results of [planning.Change.ID].
+// History records the attempts to alter one table, so that all lanes and nodes know of them. It is
+// written only inside [model.LiveAlterer.LockAlterations]. The lists contain the results of
+// [planning.Change.ID].
 type History struct {
 	Table string `json:"table"`
 	// Slow lists the changes that have exceeded AlterTimeLimit.
 	Slow []string `json:"slow,omitempty"`
-	// Running lists the changes of a full rewrite that began at StartedAt, and whose outcome nobody has
-	// recorded. Failed lists those of earlier ones.
+	// Running lists the changes of a full rewrite that began at StartedAt and whose outcome has not
+	// been recorded. Failed lists the changes of earlier rewrites that failed or were interrupted.
 	Running   []string  `json:"running,omitempty"`
 	StartedAt time.Time `json:"startedAt,omitzero"`
 	Failed    []string  `json:"failed,omitempty"`
-	// LockTimeouts counts the attempts in a row that did not get the table's lock. The last of them
-	// ended at LockedAt.
+	// LockTimeouts counts the consecutive attempts that failed to acquire the table's lock. The
+	// last of them ended at LockedAt.
 	LockTimeouts int       `json:"lockTimeouts,omitempty"`
 	LockedAt     time.Time `json:"lockedAt,omitzero"`
 
-	// saved is the note in the ledger, or "".
+	// saved is the text of the note as the ledger stores it, or "" if there is no note.
 	saved string
 }
 
-// text returns "" if there is nothing to remember.
+// text encodes the history as a note. It returns "" if there is nothing to remember.
 func (h *History) text() (string, error) {
 	if len(h.Slow)+len(h.Running)+len(h.Failed)+h.LockTimeouts == 0 {
 		return "", nil
@@ -44,8 +46,9 @@ func (h *History) text() (string, error) {
 	return historyPrefix + string(text), err
 }
 
-// keyOfHistory uses the setting table instead of the sink's key. Sinks that share a pattern have
-// different tables, so they can share these notes, and a rewind's trial finds them without the key.
+// keyOfHistory returns the key of a table's history. Its target is the table setting instead of the
+// sink's key, so that the trial of a rewind can find the note without knowing the key. Sinks with
+// the same pattern write different tables, so their notes do not collide.
 func (n Notes) keyOfHistory(table string) rowKey {
 	sum := sha256.Sum256([]byte(table))
 	return rowKey{target: n.store.layout.Target.Table, seq: seqHistories + binary.BigEndian.Uint64(sum[:])>>4}
@@ -66,7 +69,8 @@ func (n Notes) Histories(ctx context.Context, tx model.Querier) ([]*History, err
 	return n.historiesBetween(ctx, tx, seqHistories, math.MaxInt64)
 }
 
-// historiesBetween skips the notes that it cannot parse.
+// historiesBetween returns the histories whose seq is between first and last, inclusive. It skips
+// notes that it cannot parse.
 func (n Notes) historiesBetween(ctx context.Context, tx model.Querier, first, last uint64) ([]*History, error) {
 	from := rowKey{target: n.store.layout.Target.Table, seq: first}
 	query := `SELECT sink FROM ` + n.table() + ofLane + ` AND seq BETWEEN ? AND ?`
@@ -93,7 +97,7 @@ func (n LaneNotes) SaveHistory(ctx context.Context, tx model.Querier, h *History
 		err = n.delete(ctx, tx, key)
 	case h.saved == "":
 		err = n.replace(ctx, tx, key, text)
-	default: // MySQL commits each statement, so a crash between two would lose the history
+	default: // MySQL commits each statement, so a crash between DELETE and INSERT would lose the history
 		err = tx.Exec(ctx, `UPDATE `+n.table()+` SET sink = ?`+ofRow, append([]any{text}, key.args()...)...)
 	}
 	if err == nil {

@@ -12,8 +12,9 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// This file stores the notes with which gateways divide the tables of a pattern among themselves.
-// They are rows of the ledger, under targets that no table can have. DESIGN.md has the formats.
+// Gateways use the following notes to divide the tables of a pattern among themselves. The notes
+// are rows of the ledger, under target names that no sink's table can have. DESIGN.md describes
+// their formats.
 const (
 	// targetTables has a tableNote for each table.
 	targetTables = "forebay_tables"
@@ -30,9 +31,10 @@ type tableNote struct {
 	Table string `json:"table"`
 	// Topic is the topic whose release also releases the table.
 	Topic string `json:"topic"`
-	// Key is the key of the owner's share. The note is void once that share is deleted.
+	// Key is the key of the owner's share. The note no longer applies once that share is deleted.
 	Key string `json:"key"`
-	// Pending has the ends of the former owner that some lane has yet to adopt.
+	// Pending lists the offsets at which the former owner stopped, as long as some lane has yet to
+	// adopt them.
 	Pending sinks.TopicEnds `json:"pending,omitempty"`
 
 	gateway string
@@ -53,13 +55,14 @@ type openingNote struct {
 	Lanes uint64 `json:"lanes"`
 }
 
-// seqOfName is the seq of the notes about a table or a topic. It ignores case, as some databases do.
+// seqOfName returns the seq of the notes about a table or a topic. It ignores case, as some
+// databases do.
 func seqOfName(name string) uint64 {
 	sum := sha256.Sum256([]byte(model.LowerASCII(name)))
 	return binary.BigEndian.Uint64(sum[:]) >> 1
 }
 
-// scope is the log_id of a share's notes. It stays the same when the sink is renamed.
+// scope returns the log_id of a share's notes. It stays the same when the sink is renamed.
 func (s share) scope() string { return model.Digest(model.LowerASCII(s.key), s.gateway) }
 
 // ownShare returns the share of the lane's sink.
@@ -121,8 +124,8 @@ type storedNote[T any] struct {
 	gateway    string
 }
 
-// readNotesAbout returns the notes of a target and scope in all lanes. name selects those about one
-// table or topic, and "" selects all.
+// readNotesAbout returns the notes of a target and scope in all lanes. name selects the notes about
+// one table or topic, and an empty name selects all notes.
 func readNotesAbout[T any](ctx context.Context, tx model.Querier, from Notes, target, scope, name string) ([]storedNote[T], error) {
 	query, args := `SELECT lane, term, gateway, sink FROM `+from.table()+` WHERE target = ? AND log_id = ?`, []any{target, scope}
 	if name != "" {
@@ -148,7 +151,7 @@ func errDamagedNote(target string, err error) error {
 	return fmt.Errorf("a row of forebay_ledger with the target %s is damaged: %w; restore that table from a backup", target, err)
 }
 
-// readTableNotes returns the note of one table, or with "" those of all tables.
+// readTableNotes returns the note of one table, or the notes of all tables if name is empty.
 func (n Notes) readTableNotes(ctx context.Context, tx model.Querier, name string) (notes []tableNote, err error) {
 	stored, err := readNotesAbout[tableNote](ctx, tx, n, targetTables, "", name)
 	for _, row := range stored {
@@ -158,12 +161,14 @@ func (n Notes) readTableNotes(ctx context.Context, tx model.Querier, name string
 	return notes, err
 }
 
-// earlierTopics returns a share's note about one earlier topic, or with "" all such notes.
+// earlierTopics returns a share's note about one earlier topic, or all such notes if topic is
+// empty.
 func (n Notes) earlierTopics(ctx context.Context, tx model.Querier, of share, topic string) ([]storedNote[topicNote], error) {
 	return readNotesAbout[topicNote](ctx, tx, n, targetEarlier, of.scope(), topic)
 }
 
-// releases returns the releases of one topic by the lanes of a share, or with "" those of all topics.
+// releases returns the releases of one topic by the lanes of a share, or those of all topics if
+// topic is empty.
 func (n Notes) releases(ctx context.Context, tx model.Querier, of share, topic string) ([]storedNote[topicNote], error) {
 	return readNotesAbout[topicNote](ctx, tx, n, targetReleased, of.scope(), topic)
 }
@@ -189,8 +194,8 @@ func (n Notes) readOpenings(ctx context.Context, tx model.Querier, of share) (op
 	return o, err
 }
 
-// readRelease returns where a share has stopped in a topic. It returns nil unless all lanes of the
-// share have released the topic.
+// readRelease returns the offsets at which a share stopped in a topic. It returns nil unless all
+// lanes of the share have released the topic.
 func (n Notes) readRelease(ctx context.Context, tx model.Querier, of share, topic string) (sinks.TopicEnds, error) {
 	opened, err := n.readOpenings(ctx, tx, of)
 	if err != nil {
@@ -210,7 +215,8 @@ func (n Notes) readRelease(ctx context.Context, tx model.Querier, of share, topi
 	return ends, err
 }
 
-// eachTableNote passes on the claimed tables whose owners still exist, if the sink has a pattern.
+// eachTableNote calls each for every claimed table whose owner still exists. It does nothing unless
+// the sink has a pattern.
 func (n Notes) eachTableNote(ctx context.Context, stream Streamer, each func(tableNote, share)) error {
 	if n.store.layout.Pattern == nil {
 		return nil

@@ -31,7 +31,8 @@ type tableOwner struct {
 	note tableNote
 }
 
-// ownerOfTable returns nil if the table is free. topic is that of the table's records, or "".
+// ownerOfTable returns the owner of a table, or nil if the table has none. topic is the topic of
+// the table's records, or "" if it is unknown.
 func (o *tableOwners) ownerOfTable(ctx context.Context, table, topic string) (*tableOwner, error) {
 	if fixed := o.foreignFixedOwner(table); fixed != nil {
 		return fixed, nil
@@ -48,7 +49,7 @@ func (o *tableOwners) ownerOfTable(ctx context.Context, table, topic string) (*t
 	return o.earlierOwner(ctx, table, topic)
 }
 
-// foreignFixedOwner returns the sink of another gateway that has the table as its only one, or nil.
+// foreignFixedOwner returns the single-table sink of another gateway that owns the table, or nil.
 func (o *tableOwners) foreignFixedOwner(table string) *tableOwner {
 	for _, s := range o.shares {
 		if s.gateway != o.gateway && model.SameName(s.key, table) {
@@ -58,8 +59,8 @@ func (o *tableOwners) foreignFixedOwner(table string) *tableOwner {
 	return nil
 }
 
-// earlierOwner returns the sink of another gateway that has probably filled a table before it
-// claimed its tables, or nil.
+// earlierOwner returns the sink of another gateway that probably wrote to the table before that
+// sink began to claim its tables. It returns nil if there is no such sink.
 func (o *tableOwners) earlierOwner(ctx context.Context, table, topic string) (*tableOwner, error) {
 	for _, s := range o.shares {
 		if topic == "" || s.gateway == o.gateway || !o.hasPatternOf(s) {
@@ -84,9 +85,9 @@ func (o *tableOwners) isForeign(owner *tableOwner) bool {
 	return owner != nil && owner.gateway != o.gateway
 }
 
-// handOver returns the ends at which this gateway must continue in another gateway's table. It
-// fails unless that gateway has released the topic.
-func (o *tableOwners) handOver(ctx context.Context, owner *tableOwner, table, topic string) (sinks.TopicEnds, error) {
+// handoverEnds returns the offsets at which this gateway must continue writing another gateway's
+// table. It fails unless that gateway has released the topic.
+func (o *tableOwners) handoverEnds(ctx context.Context, owner *tableOwner, table, topic string) (sinks.TopicEnds, error) {
 	if !model.SameName(owner.note.Topic, topic) {
 		return nil, o.errOwned(owner, table, "Change the topics or the table setting in one of the two gateways")
 	}
@@ -102,12 +103,13 @@ func (o *tableOwners) handOver(ctx context.Context, owner *tableOwner, table, to
 	return ends, nil
 }
 
-// errOwned is temporary, so that the sink resumes by itself when the table is released.
+// errOwned returns the error for a table that another gateway owns. The error is not permanent, so
+// that the sink resumes by itself when the table is released.
 func (o *tableOwners) errOwned(owner *tableOwner, table, advice string) error {
 	return fmt.Errorf("table %q is owned by sink %q of gateway %q. %s. %s", table, owner.sink, owner.gateway, advice, o.adviceToForce(owner))
 }
 
-// adviceToForce gives the statement that frees a table without a release.
+// adviceToForce returns advice that includes the statement to free a table without a release.
 func (o *tableOwners) adviceToForce(owner *tableOwner) string {
 	statement := o.releaseSQL(owner.key)
 	if owner.note.Topic != "" {
@@ -117,7 +119,8 @@ func (o *tableOwners) adviceToForce(owner *tableOwner) string {
 		"run this in the database: " + statement
 }
 
-// refuseClaimedTable stops a new sink with a single table that a pattern of another gateway fills.
+// refuseClaimedTable fails if the table of a new single-table sink is already claimed by a sink of
+// another gateway that has a pattern.
 func (c *Claim) refuseClaimedTable(ctx context.Context, tx model.Tx) error {
 	owners, err := c.store.readTableOwners(ctx, tx, c.id.Gateway)
 	if err != nil {
@@ -130,13 +133,14 @@ func (c *Claim) refuseClaimedTable(ctx context.Context, tx model.Tx) error {
 	return errForeign("%v", owners.errOwned(owner, c.layout.Target.Table, "Choose another table"))
 }
 
-// isPatternOfOther leaves out a sink with a single table, whose key decides what it owns.
+// isPatternOfOther reports whether the owner is another gateway's sink with a pattern. It returns
+// false for a single-table sink, because that sink's key alone determines what it owns.
 func (o *tableOwners) isPatternOfOther(owner *tableOwner) bool {
 	return o.isForeign(owner) && owner.note.Topic != ""
 }
 
-// RefuseForeignTables stops a rewind whose records belong in a table of another gateway. tables has
-// the log's topics of each table.
+// RefuseForeignTables fails if the records of a rewind belong in a table that another gateway owns.
+// tables maps each table to its topics, as the log names them.
 func (st Store) RefuseForeignTables(ctx context.Context, tx model.Tx, tables map[string][]string) error {
 	if st.layout.Pattern == nil || st.configuredGateway() == "" {
 		return nil
@@ -160,9 +164,10 @@ func (st Store) RefuseForeignTables(ctx context.Context, tx model.Tx, tables map
 	return nil
 }
 
-// CheckHandover fails if another gateway owns a table and has not released it to a gateway. It returns
-// the name of an owner that has released the table. topicOf names the topic of a table's records, or
-// returns "". CheckHandover ignores a ledger that it cannot read, because other checks report that.
+// CheckHandover fails if a table belongs to a gateway other than the given one, and its owner has
+// not released it. If the owner has released the table, CheckHandover returns the owner's name.
+// topicOf returns the topic of a table's records, or "". CheckHandover ignores a ledger that it
+// cannot read, because other checks report that.
 func (st Store) CheckHandover(
 	ctx context.Context, tx model.Tx, gateway, table string, topicOf func(table string) string,
 ) (owner string, isReleased bool, _ error) {
@@ -176,7 +181,7 @@ func (st Store) CheckHandover(
 	if err != nil || !conflicts {
 		return "", false, nil //nolint:nilerr // see above
 	}
-	if _, err := owners.handOver(ctx, found, table, topic); err != nil {
+	if _, err := owners.handoverEnds(ctx, found, table, topic); err != nil {
 		return "", false, err
 	}
 	return found.gateway, true, nil

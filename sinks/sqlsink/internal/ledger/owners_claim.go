@@ -13,16 +13,17 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// OwnedTables is what one opening knows about its gateway's tables. It saves a query for each table
-// in each batch. It cannot be out of date, because a table changes its owner only after this lane
-// has released it.
+// OwnedTables caches, for one opening, which tables the gateway owns. The cache saves a query for
+// each table in each batch. It cannot become stale, because a table changes its owner only after
+// this lane has released it.
 type OwnedTables struct {
 	lane *Lane
-	// changing has an element while a claim or a release is under way.
+	// changing is a semaphore that is held while a claim or a release is in progress.
 	changing chan struct{}
 
 	mu sync.Mutex
-	// topics has the [tableNote.Topic] of each table that the lane may write, by its name in lower case.
+	// topics maps the lowercase name of each table that the lane may write to its
+	// [tableNote.Topic].
 	topics map[string]string
 	// released has the topics that the lane has released in the database.
 	released map[string]bool
@@ -30,7 +31,7 @@ type OwnedTables struct {
 	checked time.Time
 }
 
-// Lacks tells whether a table must be claimed before it is used. o may be nil.
+// Lacks reports whether a table must be claimed before it is used. It returns false if o is nil.
 func (o *OwnedTables) Lacks(table string) bool {
 	if o == nil {
 		return false
@@ -50,7 +51,7 @@ func (o *OwnedTables) add(notes []tableNote) {
 	}
 }
 
-// change runs op while no other claim or release of this opening is under way.
+// change runs op while no other claim or release of this opening is in progress.
 func (o *OwnedTables) change(ctx context.Context, op func() error) error {
 	select {
 	case o.changing <- struct{}{}:
@@ -61,13 +62,14 @@ func (o *OwnedTables) change(ctx context.Context, op func() error) error {
 	}
 }
 
-// claimsTables tells whether the sink records an owner for each of its tables.
+// claimsTables reports whether the sink records an owner for each of its tables.
 func (c *Claim) claimsTables() bool {
 	return c.layout.Pattern != nil && c.fixed == "" && c.layout.Target.TopicPattern() != ""
 }
 
-// noteOpening records that the lane claims its tables in this term. If it has not always done so,
-// it also records the topics whose tables it may have filled. It must come before raiseTerm.
+// noteOpening records that the lane claims its tables in this term. If the lane's previous opening
+// left no such note, noteOpening also records the topics whose tables the lane may have written
+// without a claim. It must be called before raiseTerm, which overwrites the previous term.
 func (c *Claim) noteOpening(ctx context.Context, tx model.Querier) error {
 	if !c.claimsTables() || c.id.Topics == nil {
 		return nil
@@ -91,8 +93,8 @@ func (c *Claim) noteOpening(ctx context.Context, tx model.Querier) error {
 }
 
 func (c *Claim) noteEarlierTopics(ctx context.Context, tx model.Querier) error {
-	// An older version cannot open a pattern that two gateways share, so the unnoted opening was
-	// that of an adoption.
+	// An older version cannot open a pattern that two gateways share. So if another gateway has a
+	// share, the opening that left no note was an adoption.
 	if _, theirs, err := c.store.readShares(ctx, tx, c.id.Gateway); len(theirs) > 0 || err != nil {
 		return err
 	}
@@ -112,8 +114,9 @@ func (c *Claim) noteEarlierTopics(ctx context.Context, tx model.Querier) error {
 	return nil
 }
 
-// readOwnedTables returns nil for a sink that claims no tables. The transaction has locked the
-// lane's row, so no earlier leader can still release a topic.
+// readOwnedTables reads the tables that the lane may write without claiming them again. It returns
+// nil for a sink that claims no tables. The transaction must have locked the lane's row, so that no
+// earlier leader can still release a topic.
 func (c *Claim) readOwnedTables(ctx context.Context, tx model.Tx) (*OwnedTables, error) {
 	if !c.claimsTables() {
 		return nil, nil //nolint:nilnil // see ClaimResult.Owned
@@ -147,7 +150,7 @@ func (c *Claim) readOwnedTables(ctx context.Context, tx model.Tx) (*OwnedTables,
 	return owned, err
 }
 
-// lockOwners keeps all other claims of a pattern's tables out, until the transaction ends.
+// lockOwners excludes all other changes to the owners of tables until the transaction ends.
 func lockOwners(ctx context.Context, tx model.Tx) error {
 	if server, ok := tx.(model.ServerTx); ok {
 		return server.Lock(ctx, "owners of tables", false)
@@ -158,8 +161,8 @@ func lockOwners(ctx context.Context, tx model.Tx) error {
 // OwnerCommit changes the owners of tables in an open transaction, and commits that transaction.
 type OwnerCommit func(ctx context.Context, tx model.Tx, known Progress) error
 
-// Claim makes the gateway the owner of some tables, either all of them or none. topics has the topic
-// of each table. transact must begin a transaction and pass it to commit.
+// Claim makes the gateway the owner of the given tables, either all of them or none. topics maps
+// each table to its topic. transact must begin a transaction and pass it to commit.
 func (o *OwnedTables) Claim(ctx context.Context, topics map[string]string, transact func(commit OwnerCommit) error) error {
 	return o.change(ctx, func() error {
 		var notes []tableNote
@@ -183,7 +186,7 @@ func (lg *Lane) commitClaims(ctx context.Context, tx model.Tx, known Progress, t
 	}
 	tables := slices.Sorted(maps.Keys(topics))
 	if server, ok := tx.(model.ServerTx); ok {
-		for _, table := range tables { // a sink with only this table takes the same lock
+		for _, table := range tables { // a single-table sink takes the same lock for its claim
 			if err := server.Lock(ctx, "claim "+table, false); err != nil {
 				return nil, err
 			}
@@ -193,7 +196,8 @@ func (lg *Lane) commitClaims(ctx context.Context, tx model.Tx, known Progress, t
 	if err != nil {
 		return nil, err
 	}
-	var reopen error // continuing lets the log adopt all topics in one attempt
+	// The loop continues after a request to reopen, so that the log adopts all topics in one attempt.
+	var reopen error
 	for _, table := range tables {
 		note, err := lg.claimTable(ctx, owners, table, topics[table])
 		switch {
@@ -216,7 +220,7 @@ func (lg *Lane) claimTable(ctx context.Context, owners *tableOwners, table, topi
 	owner, err := owners.ownerOfTable(ctx, table, topic)
 	switch {
 	case owners.isForeign(owner):
-		if note.Pending, err = owners.handOver(ctx, owner, table, topic); err == nil {
+		if note.Pending, err = owners.handoverEnds(ctx, owner, table, topic); err == nil {
 			// A rewind must know that this log cannot restore all rows of the sink's tables.
 			err = lg.Notes().putFound(ctx, tx, foundUnrestorableRows)
 		}
@@ -250,7 +254,7 @@ func (lg *Lane) continueTopic(ctx context.Context, h sinks.Handover) (left sinks
 	return lg.id.Topics.Continue(ctx, h)
 }
 
-// asksToReopen tells whether err was marked by [sinks.Reopen].
+// asksToReopen reports whether err was marked by [sinks.Reopen].
 func asksToReopen(err error) bool {
 	var marked interface{ Reopens() bool }
 	return errors.As(err, &marked) && marked.Reopens()

@@ -13,7 +13,8 @@ import (
 // releaseEvery is how often a sink that is delivering looks for topics to release.
 const releaseEvery = time.Second
 
-// IsReleaseDue returns true at most once in releaseEvery.
+// IsReleaseDue reports whether it is time to call Release. It returns true at most once per
+// releaseEvery.
 func (o *OwnedTables) IsReleaseDue() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -24,8 +25,8 @@ func (o *OwnedTables) IsReleaseDue() bool {
 	return true
 }
 
-// Release records in the database which topics the lane has finished or resumed. It calls transact only
-// if that has changed. transact must begin a transaction and pass it to commit.
+// Release records in the database which topics the lane has finished or resumed. It calls transact
+// only if there is a change to record. transact must begin a transaction and pass it to commit.
 func (o *OwnedTables) Release(ctx context.Context, transact func(commit OwnerCommit) error) error {
 	if o.lane.id.Topics == nil {
 		return nil
@@ -51,8 +52,9 @@ type releaseChange struct {
 	resumed  []string
 }
 
-// planRelease also forgets the tables of the topics that are to be released. A topic that the log
-// does not list, as after an adoption, stays released.
+// planRelease determines which topics to release and which to resume. It also removes the tables of
+// the topics to release from the cache. A topic that the log does not list, as happens after an
+// adoption, stays released.
 func (o *OwnedTables) planRelease(ctx context.Context, log *sinks.LaneTopics) releaseChange {
 	current, former := log.List()
 	change := releaseChange{
@@ -63,8 +65,9 @@ func (o *OwnedTables) planRelease(ctx context.Context, log *sinks.LaneTopics) re
 		if _, finished := log.Finished(ctx, topic); !finished {
 			continue
 		}
-		// A concurrent batch may find its table owned until it is forgotten. The second call knows
-		// that batch's records, and any later batch must claim the table again.
+		// Until forget has run, a concurrent batch may still find its table in the cache. The
+		// second call of Finished accounts for that batch's records, and any later batch must claim
+		// the table again.
 		o.forget(topic)
 		if ends, finished := log.Finished(ctx, topic); finished {
 			change.finished[topic] = ends

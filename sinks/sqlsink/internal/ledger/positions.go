@@ -10,23 +10,25 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// positionsRetry is the pause after the database has refused positions. A try in each batch would
-// fill the server's own log with errors.
+// positionsRetry is how long the sink stops writing positions after the database has rejected them.
+// Retrying with every batch would fill the server's own log with errors.
 const positionsRetry = time.Minute
 
-// positionsTable writes the lane's row of forebay_positions, for one opening. Deliveries do not
-// depend on that table: a user whose rights were granted for version 0.3 may be unable to use it.
+// positionsTable writes the lane's row of forebay_positions, for one opening. Delivery does not
+// depend on that table, because a database user whose privileges were granted for version 0.3 may
+// be unable to use it.
 type positionsTable struct {
 	lane *Lane
-	// unmade says why Open could not make the table, or is nil.
-	unmade error
+	// createErr is the reason why Open could not create the table, or nil.
+	createErr error
 
 	mu sync.Mutex
-	// refused is the time of the last write if that failed, and zero otherwise.
-	refused time.Time
+	// failedAt is the time of the last write if that write failed, and zero otherwise.
+	failedAt time.Time
 }
 
-// define makes the table on a server, if the user may.
+// define creates the table on a server, if the database user is allowed to. It returns only
+// transient errors.
 func (p *positionsTable) define(ctx context.Context, tx model.Definer) error {
 	if p.lane.layout.Traits.CreatePositions == "" {
 		return nil
@@ -34,7 +36,7 @@ func (p *positionsTable) define(ctx context.Context, tx model.Definer) error {
 	stored, err := tx.Describe(ctx, PositionsTableName)
 	if err == nil && stored == nil {
 		err = tx.Define(ctx, p.lane.layout.Traits.CreatePositions)
-		p.unmade = err
+		p.createErr = err
 	}
 	if model.IsTransient(ctx, err) {
 		return err
@@ -42,13 +44,15 @@ func (p *positionsTable) define(ctx context.Context, tx model.Definer) error {
 	return nil
 }
 
-// write stores the text for the mark next. The transaction has locked the lane's row. If the
-// database refuses the write, write warns and the transaction goes on.
+// write stores the text of the positions that belong to the mark next. The transaction must have
+// locked the lane's row. If the database rejects the statement, write logs a warning and the
+// transaction continues.
 func (p *positionsTable) write(ctx context.Context, tx model.Querier, next uint64, text string) error {
 	return p.flushAndWrite(ctx, &statementQueue{tx: tx}, next, text)
 }
 
-// flushAndWrite is write after the pending statements of a queue, in the same round trip.
+// flushAndWrite is like write, but first sends the pending statements of a queue, in the same round
+// trip.
 func (p *positionsTable) flushAndWrite(ctx context.Context, queue *statementQueue, next uint64, text string) error {
 	if p.lane.layout.Traits.CreatePositions == "" || p.pausing() {
 		_, err := queue.flush(ctx)
@@ -66,7 +70,7 @@ func (p *positionsTable) flushAndWrite(ctx context.Context, queue *statementQueu
 		return err
 	}
 	if text != "" {
-		p.note(err)
+		p.noteOutcome(err)
 	}
 	return nil
 }
@@ -74,23 +78,23 @@ func (p *positionsTable) flushAndWrite(ctx context.Context, queue *statementQueu
 func (p *positionsTable) pausing() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return time.Since(p.refused) < positionsRetry
+	return time.Since(p.failedAt) < positionsRetry
 }
 
-// note keeps the outcome of a write, and logs a change.
-func (p *positionsTable) note(err error) {
+// noteOutcome records the outcome of a write, and logs when writes begin to fail or succeed again.
+func (p *positionsTable) noteOutcome(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	switch worked := p.refused.IsZero(); {
+	switch worked := p.failedAt.IsZero(); {
 	case err != nil && worked:
 		p.lane.layout.Logger.Warn("failed to store the sink's positions; delivery continues, but records would be duplicated if the log were lost: "+model.SetupAdvice,
-			"table", p.lane.layout.Target.Table, "statement", oneLine(p.lane.layout.Traits.CreatePositions), "reason", errors.Join(p.unmade, err))
+			"table", p.lane.layout.Target.Table, "statement", oneLine(p.lane.layout.Traits.CreatePositions), "reason", errors.Join(p.createErr, err))
 	case err == nil && !worked:
 		p.lane.layout.Logger.Info("resumed storing the sink's positions", "table", p.lane.layout.Target.Table)
 	}
-	p.refused = time.Time{}
+	p.failedAt = time.Time{}
 	if err != nil {
-		p.refused = time.Now()
+		p.failedAt = time.Now()
 	}
 }
 
@@ -99,7 +103,7 @@ func oneLine(statement string) string { return strings.Join(strings.Fields(state
 // PositionsTableName is the only internal table without which a sink can deliver.
 const PositionsTableName = "forebay_positions"
 
-// WithPositions completes a dialect's list of the sink's internal tables.
+// WithPositions appends forebay_positions to a dialect's list of the sink's internal tables.
 func (st Store) WithPositions(required []model.OwnTable) []model.OwnTable {
 	return append(required, model.OwnTable{Name: PositionsTableName, SQL: st.layout.Traits.CreatePositions})
 }

@@ -12,7 +12,8 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// share is a row of forebay_sinks.
+// share is a row of forebay_sinks. It names the sink that owns a table, or one of the sinks that
+// use a pattern.
 type share struct{ key, gateway, logID, sink string }
 
 // pattern returns the Target.Table of the share's sink.
@@ -36,8 +37,8 @@ func (st Store) hasPatternOf(s share) bool {
 	return s.pattern() == st.layout.Target.Table || (!st.layout.Traits.Server && model.SameName(s.pattern(), st.layout.Target.Table))
 }
 
-// readShares returns the owners of the sink's pattern, divided into those of a gateway and those of
-// other gateways. Without a gateway's name, all owners count as its own.
+// readShares returns the shares of the sink's pattern, divided into those of the given gateway and
+// those of other gateways. If gateway is empty, all shares are returned in ours.
 func (st Store) readShares(ctx context.Context, tx model.Querier, gateway string) (ours, theirs []share, err error) {
 	all, err := st.readAllShares(ctx, tx)
 	for _, s := range all {
@@ -53,7 +54,8 @@ func (st Store) readShares(ctx context.Context, tx model.Querier, gateway string
 	return ours, theirs, err
 }
 
-// configuredGateway is the gateway's name for a sink that is not open, or "" if it is unknown.
+// configuredGateway returns the gateway's name from the configuration, or "" if it is unknown. It
+// is used when the sink is not open, and therefore has no identity.
 func (st Store) configuredGateway() string {
 	if st.layout.Neighbours == nil {
 		return ""
@@ -80,14 +82,14 @@ func (st Store) findKey(ctx context.Context, tx model.Querier, id *sinks.Identit
 	}
 	for _, s := range theirs {
 		if s.logID == id.LogID {
-			return s.key, nil // the gateway has changed its name, which checkOwner refuses
+			return s.key, nil // the gateway has changed its name, which checkOwner rejects
 		}
 		if err := st.checkRecordsOwners(ctx, tx, s); err != nil {
 			return st.layout.Target.Table, err
 		}
 	}
 	taken := slices.Concat(ours, theirs)
-	for n := 0; ; n++ { // a renamed sink keeps the key of its first name
+	for n := 0; ; n++ { // the key may be taken, because a renamed sink keeps its original key
 		key := model.SharePrefix + model.Digest(gateway, st.layout.Neighbours.Self, fmt.Sprint(n)) + ":" + st.layout.Target.Table
 		if !slices.ContainsFunc(taken, func(s share) bool { return model.SameName(s.key, key) }) {
 			return key, nil
@@ -98,7 +100,7 @@ func (st Store) findKey(ctx context.Context, tx model.Querier, id *sinks.Identit
 // keyAmong finds the sink's key among the shares of its own gateway. It returns "" if the sink needs
 // a new key. was is the sink's former name, or "".
 func (st Store) keyAmong(shares []share, was string) (string, error) {
-	var own, strangers []share
+	var own, unconfigured []share
 	for _, s := range shares {
 		switch {
 		case s.sink == st.layout.Neighbours.Self || s.sink == was:
@@ -106,23 +108,24 @@ func (st Store) keyAmong(shares []share, was string) (string, error) {
 		case slices.Contains(st.layout.Neighbours.Overlapping, s.sink):
 			return "", errForeign("the tables are owned by sink %q, which receives some of the same topics: configure the sinks so that their topics do not overlap", s.sink)
 		case !slices.Contains(st.layout.Neighbours.Apart, s.sink):
-			strangers = append(strangers, s)
+			unconfigured = append(unconfigured, s)
 		}
 	}
 	switch {
 	case len(own) > 0:
 		return own[0].key, nil
-	case len(strangers) == 1:
-		return strangers[0].key, nil // either this sink had that name, or it is refused
-	case len(strangers) > 1:
+	case len(unconfigured) == 1:
+		return unconfigured[0].key, nil // checkOwner rejects the sink unless it had that name before
+	case len(unconfigured) > 1:
 		return "", errForeign("the tables are owned by sinks %q and %q, which are not in the configuration: "+
-			"rename only one sink at a time, and delete the row of any removed sink from forebay_sinks", strangers[0].sink, strangers[1].sink)
+			"rename only one sink at a time, and delete the row of any removed sink from forebay_sinks", unconfigured[0].sink, unconfigured[1].sink)
 	}
 	return "", nil
 }
 
-// checkRecordsOwners refuses to share the pattern with a sink of another gateway if any of its
-// lanes was last opened by a version that writes tables without claiming them.
+// checkRecordsOwners checks that another gateway's sink records which tables it writes, because the
+// pattern cannot be shared otherwise. It fails if any lane of that sink was last opened by a
+// version that writes tables without claiming them.
 func (st Store) checkRecordsOwners(ctx context.Context, tx model.Querier, other share) error {
 	opened, err := st.Notes().readOpenings(ctx, tx, other)
 	if err != nil {
@@ -134,8 +137,8 @@ func (st Store) checkRecordsOwners(ctx context.Context, tx model.Querier, other 
 		if err := numbers(row, &lane, &term); err != nil {
 			return err
 		}
-		givenUp := opened.lanes > 0 && lane >= opened.lanes // by an adoption
-		if !givenUp && opened.terms[lane] != term {
+		isRetired := opened.lanes > 0 && lane >= opened.lanes // an adoption has removed the lane
+		if !isRetired && opened.terms[lane] != term {
 			return errForeign("the tables are owned by sink %q of gateway %q, which does not yet record which of them it writes. "+
 				"Upgrade all nodes of that gateway to version 0.6 or later, and start it; or, if that gateway no longer exists, run this in the database: %s",
 				other.sink, other.gateway, st.releaseSQL(other.key))
@@ -144,11 +147,12 @@ func (st Store) checkRecordsOwners(ctx context.Context, tx model.Querier, other 
 	return err
 }
 
-// ErrOtherKey ends a connection whose Mark has the key of another sink.
+// ErrOtherKey means that the claim has had to change its key, so that its connection is marked with
+// the key of another sink. The connection must be closed.
 var ErrOtherKey = errors.New("another sink has concurrently claimed the same tables")
 
-// takeKey gives the ledger its key, and reads that key's owner.
-func (c *Claim) takeKey(ctx context.Context, tx model.Querier) (owner, error) {
+// resolveKey determines the lane's key, and reads the owner of that key.
+func (c *Claim) resolveKey(ctx context.Context, tx model.Querier) (owner, error) {
 	key, err := c.store.findKey(ctx, tx, &c.id)
 	if err != nil {
 		return owner{}, err
@@ -162,7 +166,8 @@ func (c *Claim) takeKey(ctx context.Context, tx model.Querier) (owner, error) {
 	return c.store.ownerOf(ctx, tx, key, "generation")
 }
 
-// contested tells whether a neighbour may be about to claim a key that has no owner yet.
+// contested reports whether another sink with the same pattern may be about to claim the same key,
+// which has no owner yet.
 func (c *Claim) contested() bool {
 	return c.key == c.layout.Target.Table && c.layout.Neighbours != nil && len(c.layout.Neighbours.Apart) > 0
 }

@@ -7,8 +7,8 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// Snapshot is the state of all lanes of one log in one schema. It never changes. If the queries
-// have failed, it has no lanes.
+// Snapshot is the state of all lanes of one log in one schema. It is immutable. If its queries have
+// failed, it contains no lanes.
 type Snapshot struct {
 	// Began is the time before the first query.
 	Began  time.Time
@@ -26,8 +26,8 @@ type snapshotLane struct {
 	awaited bool
 }
 
-// Confirms tells whether the snapshot shows everything that Watch would check. If it does not, the
-// reason may just be that the sink has committed since the snapshot began.
+// Confirms reports whether the snapshot shows that the lane passes every check of the sink's Watch.
+// A false result may only mean that the sink has committed a batch since the snapshot began.
 func (p *Snapshot) Confirms(lg *Lane, fixed string, known Progress) bool {
 	lane, found := p.lanes[laneKey{lg.key, uint64(lg.id.Lane)}]
 	isCurrent := found && lane.term == lg.id.Term && lane.firstMissing() >= known.FirstNew
@@ -42,7 +42,8 @@ type TableChecker interface {
 	ListTables(ctx context.Context) (exists func(table string) bool, err error)
 }
 
-// ReadSnapshot needs two queries, however many sinks there are.
+// ReadSnapshot reads the state of all lanes of this lane's log. It needs only two queries, however
+// many sinks there are.
 func (lg *Lane) ReadSnapshot(ctx context.Context, tx model.Querier, tables TableChecker) (*Snapshot, error) {
 	p := &Snapshot{Began: time.Now(), lanes: map[laneKey]snapshotLane{}}
 	awaited := lg.Notes().countAwaitedSQL()

@@ -11,8 +11,9 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// Owner reads the owner of the sink's target. generation is the SQL for that column. The error is
-// [sinks.ErrAbsent] if the database stores no owner, or if the sink's one table is gone.
+// Owner reads the owner of the sink's target. generation is the SQL expression that selects the
+// owner's generation. The error is [sinks.ErrAbsent] if the database stores no owner, or if the
+// sink has a single table and that table no longer exists.
 func (st Store) Owner(ctx context.Context, tx model.Querier, generation string) (sinks.Claim, error) {
 	o, err := st.readOwner(ctx, tx, generation)
 	if errors.Is(err, errNoRow) || model.NoTable.Is(err) {
@@ -24,7 +25,7 @@ func (st Store) Owner(ctx context.Context, tx model.Querier, generation string) 
 	if awaited, err := st.Notes().IsAwaited(ctx, tx); awaited || model.IsTransient(ctx, err) {
 		return o.Claim, err
 	}
-	// Any other error passes, because the user may lack the right to read the table.
+	// Other errors are ignored, because the database user may lack the privilege to read the table.
 	switch _, err := tx.Query(ctx, `SELECT 1 FROM `+st.layout.Dialect.Qualify(st.layout.Target.Table)+` LIMIT 0`); {
 	case model.NoTable.Is(err):
 		return sinks.Claim{}, fmt.Errorf("%w: the table no longer exists", sinks.ErrAbsent)
@@ -59,7 +60,7 @@ func (st Store) CheckOwned(ctx context.Context, tx model.Querier) error {
 // LanesTable returns the identifier of forebay_lanes, which all sinks of one schema share.
 func (st Store) LanesTable() string { return st.own("lanes") }
 
-// ownForOperator is [Store.own] for a statement that an operator runs.
+// ownForOperator is like [Store.own], but for a statement that an operator will run by hand.
 func (st Store) ownForOperator(name string) string {
 	if st.layout.Traits.Server {
 		return st.own(name)
@@ -78,7 +79,7 @@ const format = 1
 // errNoRow means that a query of the sink's own tables found nothing.
 var errNoRow = errors.New("no matching row")
 
-// Store reads the sink's own tables. It needs no opening.
+// Store reads the sink's own tables. It can be used while the sink is closed.
 type Store struct{ layout *model.Layout }
 
 // NewStore returns the store of a sink.
@@ -87,7 +88,7 @@ func NewStore(l *model.Layout) Store { return Store{l} }
 // own returns the identifier of the table forebay_<name>.
 func (st Store) own(name string) string { return st.layout.Dialect.Qualify("forebay_" + name) }
 
-// numbers parses the values of a row.
+// numbers parses the first values of a row as integers, one for each element of into.
 func numbers(texts []string, into ...*uint64) error {
 	for i, to := range into {
 		n, err := strconv.ParseInt(texts[i], 10, 64)
@@ -105,7 +106,8 @@ type owner struct {
 	sinks.Claim
 }
 
-// readOwner reads the owner of the target. generation is the SQL for that column.
+// readOwner reads the owner of the target. generation is the SQL expression that selects the
+// owner's generation.
 func (st Store) readOwner(ctx context.Context, tx model.Querier, generation string) (owner, error) {
 	key, err := st.findKey(ctx, tx, &sinks.Identity{})
 	if err != nil {
@@ -115,7 +117,7 @@ func (st Store) readOwner(ctx context.Context, tx model.Querier, generation stri
 }
 
 func (st Store) ownerOf(ctx context.Context, tx model.Querier, key, generation string) (o owner, err error) {
-	renamed := "1" // a file does not store it
+	renamed := "1" // a database file has no such column
 	if st.layout.Traits.Server {
 		renamed = "renamed"
 	}
@@ -136,9 +138,10 @@ func (st Store) ownerOf(ctx context.Context, tx model.Querier, key, generation s
 	return o, err
 }
 
+// elsewhere returns the advice on how to point the sink at a different destination.
 func (st Store) elsewhere() string { return sinks.Elsewhere(st.layout.Traits.Elsewhere) }
 
-// CommitFlushed commits, and makes earlier commits durable too.
+// CommitFlushed commits the transaction, and ensures that all earlier commits are durable too.
 func CommitFlushed(ctx context.Context, tx model.Tx) error {
 	if err := tx.Commit(ctx); err != nil {
 		return err
@@ -149,7 +152,7 @@ func CommitFlushed(ctx context.Context, tx model.Tx) error {
 	return nil
 }
 
-// QueryNumber runs a query for one number.
+// QueryNumber runs a query whose result is a single integer.
 func QueryNumber(ctx context.Context, tx model.Querier, query string, args ...any) (int64, error) {
 	rows, err := tx.Query(ctx, query, args...)
 	if err != nil {
@@ -160,7 +163,8 @@ func QueryNumber(ctx context.Context, tx model.Querier, query string, args ...an
 	return int64(n), err
 }
 
-// RefuseNamesake stops a new sink before it makes a table beside the one that was meant.
+// RefuseNamesake fails if the sink's table is missing but a table with a similar name exists. This
+// prevents a new sink from creating a second table beside the one that the operator meant.
 func (st Store) RefuseNamesake(ctx context.Context, tx model.Definer) error {
 	finder, ok := tx.(model.NamesakeFinder)
 	if !ok {
