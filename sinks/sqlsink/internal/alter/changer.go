@@ -25,16 +25,18 @@ type Changer struct {
 	rewriter  rewriter
 }
 
-// Asker runs op on a new connection, outside a transaction. No leader may evict that connection.
+// Asker runs op on a new connection, outside a transaction. The connection must be one that a new
+// leader does not terminate when it claims the lane.
 type Asker func(ctx context.Context, op func(context.Context, model.Tx) error) error
 
-// New returns the changer of a lane. It raises its warnings on notices, and runs full rewrites
-// through ask.
+// New returns the changer of a lane. The changer posts its warnings to notices, and runs full
+// rewrites through ask.
 func New(l *model.Layout, notices *noticeboard.Board, ask Asker) *Changer {
 	return &Changer{layout: l, store: ledger.NewStore(l), board: notices, ask: ask}
 }
 
-// StopRewrite ends the goroutine of a full rewrite, and leaves a running statement to the server.
+// StopRewrite ends the goroutine of a full rewrite and waits for it. A statement that is already
+// running continues on the server.
 func (ch *Changer) StopRewrite() { ch.rewriter.stop() }
 
 // Request describes the changes that one table needs.
@@ -48,9 +50,10 @@ type Request struct {
 	DropsRefused bool
 }
 
-// Apply creates the table if it is not stored, and otherwise makes the changes that are possible now. It
-// fails if the batch has to wait for one of the others. changed is true if the table no longer has the
-// definition on which the request is based. On a server, tx must have no open transaction.
+// Apply creates the table if it does not exist, and otherwise makes the changes that are possible
+// now. It fails if the batch has to wait for a change that was not possible. changed is true if the
+// table no longer has the definition on which the request is based. On a server, tx must have no
+// open transaction.
 func (ch *Changer) Apply(ctx context.Context, tx model.Tx, lg *ledger.Lane, request Request) (changed bool, err error) {
 	if t := request.Table; t.Stored == nil {
 		return true, lockDefinitions(ctx, tx, func() error { return ch.create(ctx, tx, t) })
@@ -62,7 +65,8 @@ func (ch *Changer) Apply(ctx context.Context, tx model.Tx, lg *ledger.Lane, requ
 	return run.apply(ctx)
 }
 
-// Define creates a table of the mapping's columns on a server, or adds the missing ones.
+// Define creates a table with the mapping's columns on a server, or adds the missing columns to an
+// existing table.
 func (ch *Changer) Define(ctx context.Context, tx model.Tx, lg *ledger.Lane, name string, stored *model.Stored) error {
 	if _, isLive := tx.(model.LiveAlterer); stored == nil || !isLive {
 		return define(ctx, ch.layout, tx, name, stored)
@@ -80,7 +84,7 @@ func (ch *Changer) ReadyTable(ctx context.Context, tx model.Tx, lg *ledger.Lane,
 	name := ch.layout.Target.Table
 	t, err := Bind(ctx, ch.layout, tx, name, stored)
 	if errors.Is(err, planning.ErrUndefined) && ch.layout.HasFields {
-		return nil // a batch tells the types
+		return nil // the column types will come from the records of a batch
 	}
 	if errors.Is(err, planning.ErrUndefined) {
 		if err := tx.Commit(ctx); err != nil {
@@ -104,7 +108,7 @@ func (ch *Changer) ReadyTable(ctx context.Context, tx model.Tx, lg *ledger.Lane,
 
 func (ch *Changer) create(ctx context.Context, tx model.Tx, t *model.Table) error {
 	if stored, err := tx.Describe(ctx, t.Name); stored != nil || err != nil {
-		return err // another lane or another spelling of the name was faster
+		return err // already created by another lane, or under another spelling of the name
 	}
 	if err := warnOfNamesake(ctx, ch.layout, tx, t.Name); err != nil {
 		return err
@@ -122,8 +126,8 @@ func (ch *Changer) create(ctx context.Context, tx model.Tx, t *model.Table) erro
 	return nil
 }
 
-// lockDefinitions keeps other lanes from changing a table between a look at it and its change. A
-// file has only one writer anyway.
+// lockDefinitions runs change under a lock that prevents other lanes from altering a table after
+// change has inspected it. A database file has only one writer, so it needs no lock.
 func lockDefinitions(ctx context.Context, tx model.Definer, change func() error) error {
 	if locker, ok := tx.(model.DefinitionLocker); ok {
 		return locker.LockDefinitions(ctx, change)

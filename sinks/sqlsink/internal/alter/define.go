@@ -8,7 +8,8 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// Bind returns a table that is ready for rows. In a file, it first makes or changes the table.
+// Bind returns a table that is ready to accept rows. In a database file, Bind first creates or
+// alters the table if necessary. On a server, it returns [planning.ErrUndefined] instead.
 func Bind(ctx context.Context, l *model.Layout, tx model.Tx, name string, stored *model.Stored) (*model.Table, error) {
 	t, changes, err := planning.Plan(l, tx, name, stored)
 	if err != nil {
@@ -32,7 +33,7 @@ func Bind(ctx context.Context, l *model.Layout, tx model.Tx, name string, stored
 	return t, tx.Prepare(ctx, t)
 }
 
-// define makes a table or adds its missing columns.
+// define creates a table or adds its missing columns.
 func define(ctx context.Context, l *model.Layout, tx model.Definer, name string, stored *model.Stored) error {
 	_, changes, err := planning.Plan(l, tx, name, stored)
 	if stored == nil && err == nil {
@@ -55,8 +56,9 @@ func define(ctx context.Context, l *model.Layout, tx model.Definer, name string,
 	return err
 }
 
-// warnOfNamesake comes before a working sink makes a table. One record's name must not stop the
-// sink, and two topics may well differ only in case.
+// warnOfNamesake logs a warning if a running sink is about to create a table whose name resembles
+// that of an existing one. This is not an error, because the table name of one record must not stop
+// the sink, and two topics may legitimately differ only in case.
 func warnOfNamesake(ctx context.Context, l *model.Layout, tx model.Definer, name string) error {
 	finder, ok := tx.(model.NamesakeFinder)
 	if !ok {

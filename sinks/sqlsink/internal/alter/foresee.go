@@ -31,6 +31,6 @@ func WouldAttempt(ctx context.Context, l *model.Layout, db Describer, c *plannin
 	}
 	scope, _ := h.scopeFor(&assessment)
 	needsFullRewrite := slices.Contains(h.Slow, c.ID()) || (assessment.Rewrites && scope == model.CatalogOnly)
-	mayRewrite := l.Target.RewriteTables && !h.hasTried(c.ID())
+	mayRewrite := l.Target.RewriteTables && !h.hasStartedRewrite(c.ID())
 	return obstacleIn(&assessment) == nil && (!needsFullRewrite || mayRewrite), nil
 }

@@ -14,11 +14,14 @@ const (
 	// firstAlterDelay and maxAlterDelay bound the pause before a change is attempted again.
 	firstAlterDelay = 2 * time.Second
 	maxAlterDelay   = time.Minute
-	// forgetLocksAfter is the time after which a lock timeout counts as the first one again.
+	// forgetLocksAfter is the time without a lock timeout after which the count of timeouts
+	// restarts.
 	forgetLocksAfter = 10 * time.Minute
-	// rewriteGrace covers the moment between the note of a rewrite and the start of its statement.
+	// rewriteGrace is how long a rewrite counts as running after it was recorded in the history,
+	// because its statement may not have started yet.
 	rewriteGrace = 10 * time.Second
-	// maxRemembered bounds each list of changes, so that the note fits a TEXT column of MySQL.
+	// maxRemembered limits each list of changes, so that the history fits in a TEXT column of
+	// MySQL.
 	maxRemembered = 100
 )
 
@@ -40,9 +43,10 @@ func remember(list []string, ids ...string) []string {
 	return list[max(0, len(list)-maxRemembered):]
 }
 
-// noteLocked records an attempt that did not get the table's lock. The first such attempt causes no
-// pause unless isLong is true, because the likely holder is a batch of the sink itself.
-func (h *history) noteLocked(now time.Time, isLong bool) {
+// noteLockTimeout records an attempt that failed to acquire the table's lock. The first such
+// attempt causes no pause unless isLong is true, because the lock is probably held by one of the
+// sink's own batches.
+func (h *history) noteLockTimeout(now time.Time, isLong bool) {
 	if now.Sub(h.LockedAt) > forgetLocksAfter {
 		h.LockTimeouts = 0
 	}
@@ -53,13 +57,13 @@ func (h *history) noteLocked(now time.Time, isLong bool) {
 	h.LockedAt = now
 }
 
-func (h *history) noteUnlocked() {
+func (h *history) clearLockTimeouts() {
 	h.LockTimeouts = 0
 	h.LockedAt = time.Time{}
 }
 
-// pause returns how much longer the lanes must leave the table alone. A time from a node whose clock
-// is far ahead does not prolong it.
+// pause returns how much longer the lanes must wait before they alter the table. A timestamp from a
+// node whose clock is far ahead does not prolong the pause.
 func (h *history) pause(now time.Time) time.Duration {
 	if h.LockTimeouts < 2 {
 		return 0
@@ -76,7 +80,7 @@ func (h *history) endRewrite(mayRepeat bool) {
 	h.StartedAt = time.Time{}
 }
 
-// isRewriting tells whether the rewrite in Running is still under way.
+// isRewriting reports whether the rewrite that Running describes is still in progress.
 func (h *history) isRewriting(ctx context.Context, server model.LiveAlterer) (bool, error) {
 	switch {
 	case len(h.Running) == 0:
@@ -87,7 +91,8 @@ func (h *history) isRewriting(ctx context.Context, server model.LiveAlterer) (bo
 	return server.IsRewriting(ctx, h.Table)
 }
 
-// hasTried tells whether a full rewrite has been started for a change.
-func (h *history) hasTried(id string) bool {
+// hasStartedRewrite reports whether a full rewrite has been started for a change, and has either
+// failed or not yet finished.
+func (h *history) hasStartedRewrite(id string) bool {
 	return slices.Contains(h.Failed, id) || slices.Contains(h.Running, id)
 }

@@ -15,12 +15,12 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// judge decides what becomes of the values for which the table was not changed, and warns about them.
-// It returns an error if the batch has to wait.
+// judge decides what happens to the values whose column could not be added or widened, and warns
+// about them. It returns an error if the batch has to wait.
 func (r *run) judge() (wait error) {
 	failed := slices.DeleteFunc(slices.Clone(r.changes), func(c *change) bool { return c.obstacle == nil })
 	for _, c := range failed {
-		c.obstacle.bypassed = r.restTakes(c)
+		c.obstacle.bypassed = r.fitsInRest(c)
 		if err := r.waitFor(c); err != nil {
 			wait = cmp.Or(wait, err)
 		} else if c.obstacle.isLasting() {
@@ -31,7 +31,7 @@ func (r *run) judge() (wait error) {
 		o := *c.obstacle
 		o.id = c.ID()
 		o.column = c.Column.Name
-		if !o.isLasting() { // later batches skip their survey only once there is a warning
+		if !o.isLasting() { // later batches may skip their survey only after a warning was raised
 			o.bypassed = o.bypassed && wait == nil && !c.Optional
 		}
 		if o.bypassed && !o.isLasting() {
@@ -42,33 +42,36 @@ func (r *run) judge() (wait error) {
 	return wait
 }
 
-// restTakes tells whether the rest column may store the values that need a change. While a lock is the
-// only obstacle, it may do so only if the values can later reach their column.
-func (r *run) restTakes(c *change) bool {
+// fitsInRest reports whether the rest column may store the values that need a change. If a lock is
+// the only obstacle, the rest column may do so only if a rewind can later move the values into
+// their own column.
+func (r *run) fitsInRest(c *change) bool {
 	l, column := r.layout, c.Column
-	var takes bool
+	var fits bool
 	if c.Stored != nil {
-		takes = planning.UsesRest(l, r.table, model.ColumnNamed(r.table, column.Name))
+		fits = planning.UsesRest(l, r.table, model.ColumnNamed(r.table, column.Name))
 	} else {
 		isNeeded := column.NotNull() || column.Version || column.MarksDeleted || model.IsRest(column)
 		hasRest := l.HasFields && l.Rest != nil
-		takes = hasRest && !isNeeded && (model.BindingOf(column).Cell == 0 || r.awaitsValue(column))
+		fits = hasRest && !isNeeded && (model.BindingOf(column).Cell == 0 || r.awaitsValue(column))
 	}
-	if !takes || c.obstacle.isLasting() {
-		return takes
+	if !fits || c.obstacle.isLasting() {
+		return fits
 	}
-	// A later change event may omit a large value as unchanged, and would then erase it from the rest.
+	// A later change event may omit a large value because it is unchanged, which would erase the
+	// value from the rest column.
 	isSmall := column.Class == typed.Int || column.Class == typed.Float || column.Class == typed.Bool || column.Class.IsTemporal()
 	mayBeOmitted := l.HasChanges && l.Target.Mode == model.Upsert && !isSmall
 	return c.obstacle.kind == busy && r.isReplaceable(column) && !mayBeOmitted
 }
 
-// awaitsValue is [planning.AwaitsValue] for a column to which a survey has already given a type.
+// awaitsValue applies [planning.AwaitsValue] to the column as the mapping declares it, because the
+// survey has already given c a type.
 func (r *run) awaitsValue(c *model.Column) bool {
 	return planning.AwaitsValue(r.layout, &r.layout.Columns[model.BindingOf(c).Cell-1])
 }
 
-// isReplaceable tells whether a rewind writes a column and the rest column again.
+// isReplaceable reports whether a rewind would overwrite both the given column and the rest column.
 func (r *run) isReplaceable(c *model.Column) bool {
 	target := &r.layout.Target
 	isPreserved := func(name string) bool {
@@ -78,8 +81,9 @@ func (r *run) isReplaceable(c *model.Column) bool {
 	return target.Mode != model.Accumulate && !target.IgnoreDuplicates && !slices.ContainsFunc(target.Preserve, isPreserved)
 }
 
-// waitFor returns nil if the batch can be delivered without a change. A record is never refused because
-// of a lock, and never dropped because of a change that only needs an operator's consent.
+// waitFor returns the error with which the batch waits for a change, or nil if the batch can be
+// delivered without that change. A record is never refused because of a lock, and never dropped
+// because of a change that only needs an operator's consent.
 func (r *run) waitFor(c *change) error {
 	o := c.obstacle
 	needsConsent := o.kind == denied || o.kind == tooCostly
@@ -90,7 +94,7 @@ func (r *run) waitFor(c *change) error {
 	case o.bypassed, c.Optional && o.kind != contended, mayRefuse:
 		return nil
 	}
-	err := fmt.Errorf("%s failed, because %s. The batch will be retried; to make the change yourself, %s", c.gerund(), o.reason, r.advice(c))
+	err := fmt.Errorf("%s failed, because %s. The batch will be retried; to make the change yourself, %s", c.description(), o.reason, r.advice(c))
 	switch o.kind {
 	case contended:
 		return model.LockWait.Mark(err)
@@ -100,14 +104,16 @@ func (r *run) waitFor(c *change) error {
 	return err
 }
 
-func (c *change) gerund() string {
+// description names the change in a message, for example: adding column "a".
+func (c *change) description() string {
 	if c.Stored == nil {
 		return fmt.Sprintf("adding column %q", c.Column.Name)
 	}
 	return fmt.Sprintf("widening column %q to %s", c.Column.Name, c.Column.SQL)
 }
 
-// advice ends with the statement, so that it can be copied.
+// advice tells the operator how to make a change by hand. The text ends with the statement, so that
+// the statement is easy to copy.
 func (r *run) advice(c *change) string {
 	var advice string
 	if c.Stored == nil {
@@ -126,7 +132,8 @@ func (r *run) advice(c *change) string {
 	return advice
 }
 
-// rewindCommand returns "" if a rewind cannot replace the rows that have a column's values in the rest.
+// rewindCommand returns the command that moves a column's values out of the rest column, or "" if a
+// rewind cannot replace the affected rows.
 func (r *run) rewindCommand(c *model.Column, to string) string {
 	findsRows := r.table.Mode != model.Insert || r.layout.OriginIn(r.table.Columns).HasOffsets()
 	if !findsRows || !r.isReplaceable(c) {
@@ -177,8 +184,9 @@ func (r *run) warnOfDiverted(c *change) {
 	})
 }
 
-// EndUnblocked ends the notices about a privilege that was granted, or an object that was dropped.
-// Neither shows in the table's definition.
+// EndUnblocked ends the notices about blocked changes if the missing privilege has been granted or
+// the dependent object has been dropped. It has to ask the server, because the table's definition
+// shows neither event.
 func (ch *Changer) EndUnblocked(ctx context.Context, server model.LiveAlterer, table *planning.Evidence, blocked []notice.Lasting) error {
 	for _, n := range blocked {
 		if n.Subject.Table != table.Name || noticeboard.HasFixed(table, n) {

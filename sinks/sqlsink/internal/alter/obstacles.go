@@ -10,16 +10,18 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// maxObstacles bounds an obstacleSet. Records may choose their tables and columns.
+// maxObstacles limits the size of an obstacleSet, because records may name any number of tables and
+// columns.
 const maxObstacles = 4096
 
 // obstacleKind says why a change to a table was not made.
 type obstacleKind uint8
 
 const (
-	// contended is a lock that the next attempt will probably get.
+	// contended means that the table was locked, but the next attempt will probably acquire the
+	// lock.
 	contended obstacleKind = iota
-	// busy is a lock that another program holds for a long time.
+	// busy means that another program has held a lock on the table for a long time.
 	busy
 	// rewriting means that a full rewrite of the table is under way, or about to begin.
 	rewriting
@@ -28,13 +30,14 @@ const (
 
 	// The following kinds last until an operator acts.
 
-	// denied is a missing privilege.
+	// denied means that the database user lacks a privilege.
 	denied
-	// dependent is an object that the catalog shows to need the column's type, such as a view.
+	// dependent means that, according to the catalog, an object such as a view depends on the
+	// column's type.
 	dependent
-	// rejected is any other reason for which the database has refused the statement.
+	// rejected means that the database has rejected the statement for any other reason.
 	rejected
-	// tooCostly is a rewrite that the sink may not start.
+	// tooCostly means that the change needs a rewrite that the sink is not allowed to start.
 	tooCostly
 )
 
@@ -56,8 +59,9 @@ func (o *obstacle) isLasting() bool { return o.kind >= denied }
 
 func (o *obstacle) isDue() bool { return !time.Now().Before(o.retryAt) }
 
-// obstacleSet holds a lane's latest obstacles, by table and [planning.Change.Subject]. It spares the following
-// batches a survey that would end at the same obstacle. It is safe for concurrent use.
+// obstacleSet holds a lane's latest obstacles, by table and [planning.Change.Subject]. It lets the
+// following batches skip a survey that would only run into the same obstacle. It is safe for
+// concurrent use.
 type obstacleSet struct {
 	mu    sync.Mutex
 	known map[[2]string]obstacle
@@ -95,7 +99,8 @@ func (s *obstacleSet) find(table, subject string) (o obstacle, found bool) {
 	return o, found
 }
 
-// put gives an obstacle without a retryAt one that grows with each failure.
+// put stores an obstacle. If the obstacle has no retryAt, put sets one with a delay that grows with
+// each failure.
 func (s *obstacleSet) put(table, subject string, o obstacle) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -125,11 +130,11 @@ func (s *obstacleSet) removeColumn(table, column string) {
 // ForgetObstacles makes the next batch attempt its changes again, and report what still prevents them.
 func (ch *Changer) ForgetObstacles() { ch.obstacles.forget() }
 
-// IsWorthSurvey reports whether a batch should be surveyed for a change that its rows want. staysNarrow
-// is the result of FailedToWiden.
+// IsWorthSurvey reports whether a batch should be surveyed for a change that its rows call for.
+// staysNarrow is the result of [Changer.FailedToWiden] for the table.
 func (ch *Changer) IsWorthSurvey(table string, w planning.Want, staysNarrow bool) bool {
 	if o, known := ch.obstacles.find(table, w.Subject); known {
-		// A record is never refused for an obstacle that may have been removed.
+		// A record must never be refused because of an obstacle that may since have been removed.
 		return o.isDue() || (!w.Optional && !o.bypassed)
 	}
 	return !w.Optional || !staysNarrow
@@ -142,8 +147,9 @@ func (ch *Changer) NoteNarrow(table string, findings []planning.Finding) {
 	}
 }
 
-// FailedToWiden tells whether a batch of this opening has left a table too narrow, and it still is. An
-// earlier opening does not count, because the obstacle may have been removed in the meantime.
+// FailedToWiden reports whether a batch has left a column of the table too narrow since the sink
+// was opened, and the column is still too narrow. Failures before that do not count, because the
+// obstacle may have been removed in the meantime.
 func (ch *Changer) FailedToWiden(table string) bool {
 	column, found := ch.obstacles.narrowColumn(table)
 	if found {
@@ -152,7 +158,8 @@ func (ch *Changer) FailedToWiden(table string) bool {
 	return found
 }
 
-// WithoutExplained drops the findings about narrow columns for which an obstacle has its own finding.
+// WithoutExplained removes the findings about narrow columns that have a lasting obstacle, because
+// such an obstacle has its own warning.
 func (ch *Changer) WithoutExplained(table string, findings []planning.Finding) []planning.Finding {
 	return slices.DeleteFunc(findings, func(f planning.Finding) bool {
 		if f.Code != notice.ColumnTooNarrow {

@@ -15,8 +15,9 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// handOverWait is how long after its start a rewrite may delay Close. By then the statement either
-// runs and needs no client, or its failure to get the table's lock has been recorded.
+// handOverWait is how long after its start a rewrite may delay Close. By then, either the statement
+// is running and no longer needs its client, or its failure to acquire the table's lock has been
+// recorded.
 const handOverWait = 7 * time.Second
 
 func errRewriting(table string) error {
@@ -29,13 +30,13 @@ func (h *history) rewriteNotice() notice.Notice {
 	return planning.Finding{Code: notice.TableRewrite, Text: text, Next: "Wait until the rewrite has finished; delivery to the table then resumes"}.About(h.Table)
 }
 
-// rewriter runs a lane's full rewrites, one at a time, and knows of those that others run. It is safe
-// for concurrent use.
+// rewriter runs a lane's full rewrites, one at a time, and tracks the rewrites that other lanes and
+// nodes run. It is safe for concurrent use.
 type rewriter struct {
 	mu sync.Mutex
 	// own is the latest rewrite that this lane has started, or nil.
 	own *rewrite
-	// seen describes the rewrites that were running at the last look.
+	// seen describes the rewrites that were running at the last check.
 	seen []notice.Notice
 	// newest is the highest batch that has been attempted.
 	newest uint64
@@ -84,7 +85,8 @@ func (w *rewriter) start(table string, run func(context.Context)) {
 	}()
 }
 
-// stop ends the goroutine, and leaves a running statement to the server.
+// stop ends the goroutine and waits for it. A statement that is already running continues on the
+// server.
 func (w *rewriter) stop() {
 	own := w.latest()
 	if own == nil {
@@ -107,7 +109,7 @@ func (w *rewriter) show(notices ...notice.Notice) {
 	w.seen = notices
 }
 
-// isRepeated tells whether a batch may have been attempted before.
+// isRepeated reports whether a batch may have been attempted before, and records this attempt.
 func (w *rewriter) isRepeated(seq uint64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -116,7 +118,7 @@ func (w *rewriter) isRepeated(seq uint64) bool {
 	return repeated
 }
 
-// startRewrite makes changes in the background, where the sink's timeout does not apply.
+// startRewrite applies changes in the background, where the sink's timeout does not apply.
 func (ch *Changer) startRewrite(lg *ledger.Lane, t *model.Table, changes []*change) {
 	ch.rewriter.start(t.Name, func(ctx context.Context) {
 		defer ch.rewriter.show()
@@ -134,7 +136,8 @@ func (ch *Changer) startRewrite(lg *ledger.Lane, t *model.Table, changes []*chan
 	})
 }
 
-// rewrite records its start before it runs the statement, so that no crash can lead to a second run.
+// rewrite runs a full rewrite. It records the start in the history before it runs the statement, so
+// that a crash cannot cause the rewrite to run twice.
 func (r *run) rewrite(ctx context.Context) error {
 	name, logger := r.table.Name, r.layout.Logger
 	if ours, err := r.claimRewrite(ctx); !ours || err != nil {
@@ -156,14 +159,15 @@ func (r *run) rewrite(ctx context.Context) error {
 	return errors.Join(failure, r.server.LockAlterations(ctx, name, func() error { return r.recordRewrite(ctx, failure) }))
 }
 
-// claimRewrite returns false if another lane has changed the table or its history since the survey.
+// claimRewrite records in the history that this lane is starting the rewrite. It returns false if
+// another lane has changed the table or its history since the survey.
 func (r *run) claimRewrite(ctx context.Context) (ours bool, err error) {
 	err = r.server.LockAlterations(ctx, r.table.Name, func() (err error) {
 		if r.history, err = readHistory(ctx, r.tx, r.changer.store, r.table.Name); err != nil {
 			return err
 		}
 		h, now := r.history, time.Now()
-		if len(h.Running) > 0 || h.pause(now) > 0 || slices.ContainsFunc(r.changes, func(c *change) bool { return h.hasTried(c.ID()) }) {
+		if len(h.Running) > 0 || h.pause(now) > 0 || slices.ContainsFunc(r.changes, func(c *change) bool { return h.hasStartedRewrite(c.ID()) }) {
 			return nil
 		}
 		stored, err := r.tx.Describe(ctx, r.table.Name)
@@ -180,7 +184,8 @@ func (r *run) claimRewrite(ctx context.Context) (ours bool, err error) {
 	return ours, err
 }
 
-// recordRewrite lets a rewrite be repeated only if it has done no work.
+// recordRewrite stores the outcome of a rewrite in the history. A failed rewrite may be repeated
+// only if it did no work because it could not acquire the table's lock.
 func (r *run) recordRewrite(ctx context.Context, failure error) error {
 	h, err := readHistory(ctx, r.tx, r.changer.store, r.table.Name)
 	if err != nil {
@@ -189,9 +194,9 @@ func (r *run) recordRewrite(ctx context.Context, failure error) error {
 	isBusy := errors.Is(failure, model.ErrTableBusy)
 	isLocked := isBusy || model.LockWait.Is(failure)
 	if isLocked {
-		h.noteLocked(time.Now(), isBusy)
+		h.noteLockTimeout(time.Now(), isBusy)
 	} else {
-		h.noteUnlocked()
+		h.clearLockTimeouts()
 	}
 	h.endRewrite(failure == nil || isLocked)
 	return r.ledger.Notes().SaveHistory(ctx, r.tx, h.History)

@@ -13,16 +13,18 @@ import (
 	"forebay/sinks/sqlsink/internal/planning"
 )
 
-// maxSmallTable is the size in bytes, with indexes, up to which the sink rewrites a table unasked.
+// maxSmallTable is the size in bytes, including indexes, up to which the sink rewrites a table even
+// if rewriteTables is not set.
 const maxSmallTable = 32 << 20
 
-// minInterrupted is how long a statement must have run for the sink's timeout to count against it.
+// minInterrupted is how long a statement must have run before the sink's timeout marks it as too
+// slow.
 const minInterrupted = time.Second
 
 // change is a [planning.Change] that a run attempts.
 type change struct {
 	*planning.Change
-	// obstacle is nil unless the change was attempted in vain.
+	// obstacle is nil unless the change was attempted and could not be made.
 	obstacle *obstacle
 }
 
@@ -43,7 +45,7 @@ type run struct {
 	// table has the definition on which the changes are based.
 	table   *model.Table
 	changes []*change
-	// first is the place of the first record that the attempt delivers.
+	// first is the position of the first record that the attempt delivers.
 	first record.Slot
 	// dropsRefused is [record.Batch.DropsRefused].
 	dropsRefused bool
@@ -55,8 +57,9 @@ type run struct {
 	forRewrite []*change
 }
 
-// apply makes the changes that are possible now. It fails if the batch has to wait for one of the
-// others. changed is true if the table no longer has the definition on which the changes are based.
+// apply makes the changes that are possible now. It fails if the batch has to wait for a change
+// that was not possible. changed is true if the table no longer has the definition on which the
+// changes are based.
 func (r *run) apply(ctx context.Context) (changed bool, err error) {
 	change := func() (err error) {
 		changed, err = r.tryAll(ctx)
@@ -79,8 +82,8 @@ func (r *run) apply(ctx context.Context) (changed bool, err error) {
 	return changed, r.judge()
 }
 
-// tryAll runs under the lock. It returns nil after an obstacle, so that the other changes and the
-// history are committed.
+// tryAll attempts the changes. The caller must hold the lock for alterations. An obstacle is not
+// returned as an error, so that the other changes and the history are committed.
 func (r *run) tryAll(ctx context.Context) (changed bool, err error) {
 	t := r.table
 	if err := r.loadHistory(ctx); err != nil {
@@ -97,7 +100,7 @@ func (r *run) tryAll(ctx context.Context) (changed bool, err error) {
 			break // commit, so that the table's other users get their turn
 		}
 		if c.obstacle, err = r.try(ctx, c); err != nil {
-			return false, fmt.Errorf("%s: %w", c.gerund(), err)
+			return false, fmt.Errorf("%s: %w", c.description(), err)
 		}
 		if c.obstacle == nil {
 			changed = true
@@ -117,7 +120,7 @@ func (r *run) tryAll(ctx context.Context) (changed bool, err error) {
 	return !model.SameDefinition(now, t.Stored), err
 }
 
-// loadHistory fails while the table is being rewritten.
+// loadHistory reads the table's history on a server. It fails while the table is being rewritten.
 func (r *run) loadHistory(ctx context.Context) (err error) {
 	if r.server == nil {
 		return nil
@@ -173,7 +176,7 @@ func (r *run) try(ctx context.Context, c *change) (*obstacle, error) {
 	}
 	switch err := r.alterLive(ctx, c, scope); {
 	case err == nil:
-		h.noteUnlocked()
+		h.clearLockTimeouts()
 		return nil, nil
 	case errors.Is(err, model.ErrNeedsRewrite):
 		return r.leaveToRewrite(c, costly), nil
@@ -181,15 +184,16 @@ func (r *run) try(ctx context.Context, c *change) (*obstacle, error) {
 		h.Slow = remember(h.Slow, id)
 		return r.leaveToRewrite(c, reasonSlow), nil
 	case errors.Is(err, model.ErrTableBusy), model.LockWait.Is(err):
-		h.noteLocked(time.Now(), errors.Is(err, model.ErrTableBusy))
+		h.noteLockTimeout(time.Now(), errors.Is(err, model.ErrTableBusy))
 		return r.lockObstacle(), nil
 	default:
 		return obstacleOf(err)
 	}
 }
 
-// alterLive remembers a statement that the sink's timeout has ended, because the connection is then
-// closed, and only the next attempt can add the statement to the history.
+// alterLive runs the statement for one change. If the sink's timeout interrupts the statement,
+// alterLive remembers that in memory, because the connection is then closed and only the next
+// attempt can add the change to the history.
 func (r *run) alterLive(ctx context.Context, c *change, scope model.Scope) error {
 	began := time.Now()
 	err := r.server.Alter(ctx, scope, &c.Alteration)
@@ -199,7 +203,8 @@ func (r *run) alterLive(ctx context.Context, c *change, scope model.Scope) error
 	return err
 }
 
-// alterPlainly serves a file, and a server whose dialect is no [model.LiveAlterer].
+// alterPlainly makes a change in a database file, or on a server whose dialect does not implement
+// [model.LiveAlterer].
 func (r *run) alterPlainly(ctx context.Context, c *change) error {
 	if c.Stored == nil {
 		return r.tx.Define(ctx, r.tx.AddSQL(r.table, c.Column))
@@ -221,7 +226,7 @@ func obstacleOf(err error) (*obstacle, error) {
 	return nil, err
 }
 
-// obstacleIn returns nil if the catalog shows none.
+// obstacleIn returns the obstacle that an assessment has found in the catalog, or nil.
 func obstacleIn(a *model.Assessment) *obstacle {
 	switch {
 	case a.Denied:
@@ -239,7 +244,8 @@ const (
 	reasonFailed = "the rewrite of the table failed or was interrupted, and is not repeated"
 )
 
-// scopeFor returns how much work the sink may cause unasked, and the reason why it may not do more.
+// scopeFor returns how much work a change may cause without the rewriteTables setting, and the
+// reason for that limit.
 func (h *history) scopeFor(a *model.Assessment) (scope model.Scope, reason string) {
 	switch {
 	case len(h.Slow) > 0:
@@ -253,7 +259,7 @@ func (h *history) scopeFor(a *model.Assessment) (scope model.Scope, reason strin
 // leaveToRewrite handles a change that only a full rewrite can make.
 func (r *run) leaveToRewrite(c *change, reason string) *obstacle {
 	switch {
-	case r.history.hasTried(c.ID()):
+	case r.history.hasStartedRewrite(c.ID()):
 		return &obstacle{kind: tooCostly, reason: reasonFailed}
 	case !r.layout.Target.RewriteTables:
 		return &obstacle{kind: tooCostly, reason: reason}
