@@ -19,9 +19,9 @@ import (
 // ConstraintReader is an optional part of a [model.Tx]. It describes what a repair has to respect in a table
 // that the sink shares with an application.
 type ConstraintReader interface {
-	// ReferringColumns returns a row for each column of each foreign key that refers to a table. A row
-	// has the key's id, the identifier and the name of the key's table, the column, and the column to
-	// which it refers. The columns of a key are together.
+	// ReferringColumns returns a row for each column of each foreign key that refers to a table. A
+	// row contains the key's ID, the SQL identifier and the name of the referring table, the
+	// referring column, and the referenced column. The rows of one key are consecutive.
 	ReferringColumns(ctx context.Context, stored *model.Stored) ([][]string, error)
 	// HasChecks reports whether the table may reject a row that fits its column types, for a reason other
 	// than a unique index, a foreign key or a trigger.
@@ -31,14 +31,15 @@ type ConstraintReader interface {
 	ChangedSQL(stored *model.Stored, c *model.StoredColumn) string
 }
 
-// foreignColumn is a column that a redelivery would not fill. hasValue is the condition for the rows in
-// which the deletion would change it.
+// foreignColumn is a column that a redelivery would not fill. hasValue is the SQL condition for the
+// rows in which the deletion would lose a value of that column.
 type foreignColumn struct {
 	*model.StoredColumn
 	hasValue string
 }
 
-// foreignColumns returns nothing if the deletion does not say which columns its records fill.
+// foreignColumns returns the columns of the selected table that a redelivery would not fill. It
+// returns none if the deletion does not say which columns its records fill.
 func foreignColumns(l *model.Layout, tx model.Tx, s *selection, what sinks.Deletion) (all []foreignColumn) {
 	if what.Filled == nil {
 		return nil
@@ -79,7 +80,8 @@ func ownColumns(l *model.Layout, s *selection, what sinks.Deletion) map[*model.S
 	return own
 }
 
-// foreignKey refers to a table. table is the identifier of its own table.
+// foreignKey is a foreign key that refers to one of the sink's tables. table and name are the SQL
+// identifier and the name of the referring table.
 type foreignKey struct {
 	table, name       string
 	columns, referred []string
@@ -123,6 +125,8 @@ func referringRows(ctx context.Context, l *model.Layout, tx model.Tx, s *selecti
 	return all, err
 }
 
+// casualtiesOf finds what a deletion would damage: values that a redelivery would not restore, and
+// rows that refer to the deleted ones.
 func casualtiesOf(ctx context.Context, l *model.Layout, tx model.Tx, selections []selection, what sinks.Deletion) (all sinks.Casualties, _ error) {
 	if what.Filled == nil {
 		return all, nil
@@ -155,7 +159,8 @@ func unrestorableColumns(ctx context.Context, l *model.Layout, tx model.Tx, s *s
 	if err != nil {
 		return nil, false, err
 	}
-	// Databases limit the results of a query, so only the columns that may be generated get a second count.
+	// Databases limit the number of columns in a result, so NULLs are counted only for the columns
+	// whose values the database may have generated.
 	conditions, nullsAt := make([]string, len(columns)), map[int]int{}
 	for i, c := range columns {
 		conditions[i] = c.hasValue
@@ -179,7 +184,8 @@ func unrestorableColumns(ctx context.Context, l *model.Layout, tx model.Tx, s *s
 	return all, onlyGenerated, nil
 }
 
-// countEach counts the selected rows that meet each of some conditions, in one scan.
+// countEach counts, for each condition, the selected rows that meet it. All conditions share one
+// scan.
 func (s *selection) countEach(ctx context.Context, tx model.Querier, conditions []string) ([]int64, error) {
 	terms, sums := make([]string, len(conditions)), make([]int64, len(conditions))
 	for i, condition := range conditions {
@@ -201,10 +207,11 @@ func (s *selection) countEach(ctx context.Context, tx model.Querier, conditions 
 	return sums, nil
 }
 
-// deleteSparing repeats the checks that the operator has not waived, because an application may have
-// written since they were made. The DELETE itself leaves out the rows with unrestorable values, so that
-// none can be added in between.
-func deleteSparing(ctx context.Context, l *model.Layout, tx model.Tx, s *selection, what sinks.Deletion) error {
+// deleteChecked deletes the selected rows. It first repeats the checks that the operator has not
+// waived, because an application may have written to the table since those checks ran. The DELETE
+// statement itself excludes the rows with unrestorable values, so that no such value can be added
+// between a check and the deletion.
+func deleteChecked(ctx context.Context, l *model.Layout, tx model.Tx, s *selection, what sinks.Deletion) error {
 	if what.SparesReferred {
 		switch referring, err := referringRows(ctx, l, tx, s); {
 		case err != nil:

@@ -28,7 +28,8 @@ func NewDeleter(
 	return Deleter{layout: l, store: ledger.NewStore(l), dial: dial, read: read}
 }
 
-func (d Deleter) about(err error) error {
+// wrapError adds the table and the database to an error. It returns nil for nil.
+func (d Deleter) wrapError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -47,7 +48,7 @@ func (d Deleter) WrittenRows(ctx context.Context, logID string, batches []sinks.
 		return err
 	})
 	if err != nil {
-		return 0, d.about(err)
+		return 0, d.wrapError(err)
 	}
 	return sum, nil
 }
@@ -74,12 +75,13 @@ func (d Deleter) CountRows(ctx context.Context, what sinks.Deletion) (sinks.RowC
 		return err
 	})
 	if err != nil {
-		return sinks.RowCount{}, d.about(err)
+		return sinks.RowCount{}, d.wrapError(err)
 	}
 	return count, nil
 }
 
-// CheckDelete implements a part of [sinks.RowDeleter]. A file has no privileges.
+// CheckDelete implements a part of [sinks.RowDeleter]. It checks that the database user may delete
+// from the tables. A database file has no privileges to check.
 func (d Deleter) CheckDelete(ctx context.Context, what sinks.Deletion) error {
 	if !d.layout.Traits.Server {
 		return nil
@@ -107,7 +109,7 @@ func (d Deleter) DeleteRows(ctx context.Context, what sinks.Deletion, limit int6
 			return fmt.Errorf("%d rows match now, but only %d matched a moment ago: another client is writing to the table", n, limit)
 		}
 		for _, s := range selections {
-			if err := deleteSparing(ctx, d.layout, tx, &s, what); err != nil {
+			if err := deleteChecked(ctx, d.layout, tx, &s, what); err != nil {
 				return err
 			}
 		}
@@ -125,8 +127,8 @@ func (d Deleter) DeleteRows(ctx context.Context, what sinks.Deletion, limit int6
 	})
 }
 
-// forgetRows clears the ledger's counts after a backfill has emptied the table. A backfill keeps the
-// ledger's entries, so a later one would otherwise count the deleted rows as the sink's.
+// forgetRows clears the ledger's row counts when a backfill empties the table. A backfill keeps the
+// ledger's entries, so a later backfill would otherwise count the deleted rows as rows of the sink.
 func (d Deleter) forgetRows(ctx context.Context, tx model.Tx, selections []selection, what sinks.Deletion) error {
 	if !what.Renumbered || !slices.ContainsFunc(selections, func(s selection) bool { return s.empties != "" }) {
 		return nil
@@ -146,17 +148,18 @@ func (d Deleter) lockRewound(ctx context.Context, tx model.Tx, what sinks.Deleti
 	return lg.LockRewound(ctx, tx, what)
 }
 
-// inTransaction rolls back unless op commits.
+// inTransaction calls op with the selected rows, in a transaction on a new connection. The
+// transaction is rolled back unless op commits it.
 func (d Deleter) inTransaction(ctx context.Context, what sinks.Deletion, op func(context.Context, model.Tx, []selection) error) error {
 	conn, err := d.dial(ctx)
 	if err != nil {
-		return d.about(err)
+		return d.wrapError(err)
 	}
 	defer conn.Close()
 	if err := conn.Begin(ctx); err != nil {
-		return d.about(err)
+		return d.wrapError(err)
 	}
-	return d.about(conn.Step(ctx, "delete", func(ctx context.Context, tx model.Tx) error {
+	return d.wrapError(conn.Step(ctx, "delete", func(ctx context.Context, tx model.Tx) error {
 		selections, err := selectRows(ctx, d.layout, tx, what)
 		if err != nil {
 			return err

@@ -17,13 +17,13 @@ import (
 	"forebay/sinks/sqlsink/internal/writer"
 )
 
-// Rehearse deletes the rows, writes the records that feed passes on, and rolls all of that back. It thereby
-// finds the records that only the database would refuse. It leaves out the tables without any such
-// constraint.
+// Rehearse deletes the rows, writes the records that feed provides, and then rolls everything back.
+// This finds the records that only the database itself would reject. Rehearse skips the tables that
+// have no constraint which could reject a record.
 func (d Deleter) Rehearse(ctx context.Context, what sinks.Deletion, feed readback.Feed) (readback.Rehearsed, error) {
 	conn, err := d.dial(ctx)
 	if err != nil {
-		return readback.Rehearsed{}, d.about(err)
+		return readback.Rehearsed{}, d.wrapError(err)
 	}
 	defer conn.Close()
 	own := *d.layout
@@ -33,7 +33,7 @@ func (d Deleter) Rehearse(ctx context.Context, what sinks.Deletion, feed readbac
 	r := &rehearsal{layout: &own, conn: conn, fillers: map[string]*planning.Filler{}}
 	r.writer = writer.New(&own, writer.Options{Careful: true})
 	if err := r.run(ctx, what, feed); err != nil {
-		return readback.Rehearsed{}, d.about(err)
+		return readback.Rehearsed{}, d.wrapError(err)
 	}
 	return r.Rehearsed, nil
 }
@@ -43,7 +43,8 @@ type rehearsal struct {
 	layout *model.Layout
 	readback.Rehearsed
 	conn model.Conn
-	// fillers has the rehearsed tables, by the names that records give them.
+	// fillers has the filler of each rehearsed table, under every name by which records refer to
+	// the table.
 	fillers map[string]*planning.Filler
 	writer  *writer.Writer
 	rows    *sinks.Rows
@@ -81,7 +82,7 @@ func (r *rehearsal) deleteAndBind(ctx context.Context, tx model.Tx, what sinks.D
 			continue
 		}
 		t, err := alter.Bind(ctx, r.layout, tx, s.names[0], s.stored)
-		if errors.Is(err, planning.ErrUndefined) { // a server cannot roll a change of the table back
+		if errors.Is(err, planning.ErrUndefined) { // a server cannot roll back a schema change
 			r.Untested = append(r.Untested, s.stored.Name)
 			continue
 		}
@@ -99,7 +100,7 @@ func (r *rehearsal) deleteAndBind(ctx context.Context, tx model.Tx, what sinks.D
 	return nil
 }
 
-// hasConstraints reports whether the database may refuse a row that a trial accepts.
+// hasConstraints reports whether the database may reject a row that the rewind's trial accepts.
 func (r *rehearsal) hasConstraints(ctx context.Context, tx model.Tx, stored *model.Stored) (bool, error) {
 	isWritable := func(name string) bool { return name != model.OwnID }
 	isParsedByServer := func(c model.StoredColumn) bool { return c.Class == typed.Other }
@@ -114,7 +115,9 @@ func (r *rehearsal) hasConstraints(ctx context.Context, tx model.Tx, stored *mod
 	return reader.HasChecks(ctx, stored)
 }
 
-// add ignores a record that the mapping or the conversion refuses, because the trial has found that one.
+// add converts a record and adds its rows to the chunk, which it writes when it is full. It ignores
+// a record that the mapping or the conversion refuses, because the trial has already reported that
+// record.
 func (r *rehearsal) add(ctx context.Context, rec readback.Redelivered) error {
 	name := r.layout.Target.Table
 	if r.layout.Pattern != nil {
@@ -138,7 +141,9 @@ func (r *rehearsal) add(ctx context.Context, rec readback.Redelivered) error {
 	return r.flush(ctx)
 }
 
-// addNeeded leaves out the rows that later records replace. It marks a record whose refusal does not count.
+// addNeeded adds the record's rows to the chunk, except those that later records replace entirely.
+// If the record is new, or later records replace some of its columns, addNeeded marks it so that
+// flush does not report its refusal.
 func (r *rehearsal) addNeeded(f *planning.Filler, rec readback.Redelivered) {
 	var needed []sinks.Row
 	mayFail := rec.IsNew
@@ -163,7 +168,7 @@ func (r *rehearsal) addNeeded(f *planning.Filler, rec readback.Redelivered) {
 
 func (r *rehearsal) flush(ctx context.Context) error {
 	groups := r.writer.Groups(&r.chunk)
-	tried := slices.Concat(groups...) // a search reorders its rows
+	tried := slices.Concat(groups...) // copied because WriteGroup reorders the rows
 	err := r.conn.Step(ctx, "rehearse", func(ctx context.Context, tx model.Tx) error {
 		for _, rows := range groups {
 			if err := r.writer.WriteGroup(ctx, tx, rows); err != nil {

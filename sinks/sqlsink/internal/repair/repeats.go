@@ -23,7 +23,8 @@ func NewRepeatFinder(l *model.Layout) RepeatFinder {
 	return RepeatFinder{layout: l, store: ledger.NewStore(l)}
 }
 
-// Removal says how an operator deletes the rows that a redelivery would repeat. It only reads.
+// Removal returns the instructions with which an operator can delete the rows that a redelivery
+// would duplicate. It does not modify the database.
 func (f RepeatFinder) Removal(ctx context.Context, tx model.Tx, again sinks.Redelivery) (sinks.Removal, error) {
 	if f.layout.Pattern != nil {
 		return f.RemovalBySettings(again), nil
@@ -43,7 +44,8 @@ func (f RepeatFinder) Removal(ctx context.Context, tx model.Tx, again sinks.Rede
 	return f.RemovalBySettings(again), nil
 }
 
-// RemovalBySettings is Removal for a table that cannot be read.
+// RemovalBySettings is like [RepeatFinder.Removal], but derives the instructions from the settings
+// alone. It is used when the table cannot be read.
 func (f RepeatFinder) RemovalBySettings(again sinks.Redelivery) sinks.Removal {
 	columns := planning.KnownTable(f.layout).Columns
 	r, o := f.removal(again, columns), f.layout.OriginIn(columns)
@@ -72,7 +74,8 @@ func (f RepeatFinder) removal(again sinks.Redelivery, columns []model.Column) (r
 	return r
 }
 
-// Keeps says which stored values a rewind does not correct, or returns "".
+// Keeps returns a description of the stored values that a rewind does not correct, or "" if there
+// are none.
 func (f RepeatFinder) Keeps() string {
 	if f.layout.Target.IgnoreDuplicates {
 		return "Because ignoreDuplicates is set, existing rows are not updated. Delete any rows that you want the sink to write again."
@@ -87,7 +90,8 @@ func (f RepeatFinder) Keeps() string {
 	return strings.Join(notes, " ")
 }
 
-// deletionOf describes the sink's table with some columns.
+// deletionOf describes the sink's table for package deletion, assuming that the table has the given
+// columns.
 func deletionOf(l *model.Layout, columns []model.Column) deletion.Table {
 	identifier := func(i int) string {
 		if i < 0 {
@@ -106,7 +110,8 @@ func deletionOf(l *model.Layout, columns []model.Column) deletion.Table {
 	}
 }
 
-// Find reports whether the table has rows that a redelivery would repeat. It only reads.
+// Find reports whether the table has rows that a redelivery would duplicate. It does not modify the
+// database.
 func (f RepeatFinder) Find(ctx context.Context, tx model.Tx, again sinks.Redelivery) (sinks.Repeats, error) {
 	if err := f.store.CheckOwned(ctx, tx); err != nil {
 		return "", err
@@ -119,7 +124,7 @@ func (f RepeatFinder) Find(ctx context.Context, tx model.Tx, again sinks.Redeliv
 		anyRow = sinks.RepeatsReplace
 	}
 	if f.layout.Pattern != nil {
-		return anyRow, nil // nothing lists the tables that an expression has named
+		return anyRow, nil // there is no list of the tables that the pattern has produced
 	}
 	stored, gone, err := f.store.FindFixed(ctx, tx)
 	switch {
@@ -141,8 +146,10 @@ func (f RepeatFinder) Find(ctx context.Context, tx model.Tx, again sinks.Redeliv
 	return ifAnyRow(ctx, f.layout, tx, anyRow, unset)
 }
 
-// storedOrigin returns the columns, with the table's own names and types for those of the origin.
-// unset selects the rows of a mapping that did not fill them. ok is false if the table lacks one.
+// storedOrigin returns the sink's columns, in which the origin columns (receiver, topic, partition
+// and offset) have the names and types that the table stores. unset is the SQL condition for the
+// rows that an earlier mapping wrote without an origin. ok is false if the table lacks an origin
+// column.
 func storedOrigin(l *model.Layout, stored *model.Stored) (columns []model.Column, unset string, ok bool) {
 	columns = slices.Clone(l.Columns)
 	if l.HasFields {

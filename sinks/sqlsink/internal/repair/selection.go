@@ -12,20 +12,23 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// selection is the rows that a deletion takes from one table.
+// selection describes the rows that a deletion removes from one table.
 type selection struct {
 	stored *model.Stored
-	// table is an identifier. A row is selected if it meets one of the conditions, of which "" is true.
+	// table is the table's SQL identifier. A row is selected if it meets one of the conditions. An
+	// empty condition selects all rows.
 	table      string
 	conditions []string
-	// names has the names by which the records know the table.
+	// names lists the names by which records refer to the table.
 	names []string
-	// empties is sinks.RowCount.Empties. Otherwise unnamed is the condition for rows without offsets.
+	// empties is the reason why the whole table must be emptied, as in [sinks.RowCount.Empties]. If
+	// there is no such reason, unnamed is the condition for the rows without offsets.
 	empties, unnamed string
 	linked           bool
 }
 
-// clauses returns a FROM clause for each condition. also is a further condition for all of them, or "".
+// clauses returns a FROM clause for each condition. also is an additional condition that is added
+// to every clause, or "".
 func (s *selection) clauses(also string) (all []string) {
 	for _, condition := range s.conditions {
 		if also != "" && condition != "" {
@@ -50,7 +53,8 @@ func (s *selection) delete(ctx context.Context, tx model.Querier, also string) e
 	return nil
 }
 
-// selectRows leaves out the tables that do not exist.
+// selectRows returns a selection for each table that the deletion affects. It skips the tables that
+// do not exist.
 func selectRows(ctx context.Context, l *model.Layout, tx model.Tx, what sinks.Deletion) (all []selection, err error) {
 	tables, err := tablesOf(ctx, l, tx, what)
 	if err != nil {
@@ -91,7 +95,7 @@ func tablesOf(ctx context.Context, l *model.Layout, tx model.Tx, what sinks.Dele
 	if l.Pattern == nil {
 		return only, nil
 	}
-	if !l.Traits.Server { // version 0.2 may have made a table with braces in its name
+	if !l.Traits.Server { // version 0.2 may have created a table with braces in its name
 		if stored, err := tx.Describe(ctx, l.Target.Table); stored != nil || err != nil {
 			return only, err
 		}
