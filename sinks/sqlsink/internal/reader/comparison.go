@@ -12,19 +12,21 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// Comparison says how an audit compares a column. A database may store a value in another form
-// than it was given. Both forms are therefore reduced to one. Each rule applies only to values of
-// its class, and the zero value compares exactly.
+// Comparison says how an audit compares a column. A database may store a value in a different form
+// than the sink wrote, so the audit reduces both forms to a canonical one. Each rule applies only
+// to values of its class, and the zero value compares exactly.
 type Comparison struct {
 	// Select is the SQL that reads the column.
 	Select string
 	// Caveat tells the operator what is not compared, or is "".
 	Caveat string
-	// Reduce is a rule of the dialect's own. It comes first, never gets NULL, and may be nil.
+	// Reduce is an optional rule that is specific to the dialect. It is applied before the other
+	// rules, and is never called with NULL.
 	Reduce func(v *typed.Value) error
-	// Padding lists the characters that do not count at the end of Text and Bytes.
+	// Padding lists the characters that are ignored at the end of Text and Bytes values.
 	Padding string
-	// Single is true if a Float has 32 bits. RoughJSON compares the fractions in JSON like that.
+	// Single is true if a Float has 32 bits. RoughJSON is true if fractional numbers in JSON are
+	// compared with that same precision.
 	Single, RoughJSON bool
 	// ServerParses is true if the [TableReader] is a [Normalizer] for this column. An audit then
 	// compares the server's texts exactly, even if the comparison is opaque.
@@ -36,7 +38,8 @@ type Comparison struct {
 	places int
 }
 
-// CompareAs returns the rules that all servers share for a column.
+// CompareAs returns the rules for a column that apply on all servers. selected is the SQL that
+// reads the column.
 func CompareAs(c *model.StoredColumn, selected string) Comparison {
 	how := Comparison{Select: selected, uuid: c.Base == "uuid"}
 	if c.Class == typed.Decimal && strings.Contains(c.SQL, "(") {
@@ -49,7 +52,7 @@ func CompareAs(c *model.StoredColumn, selected string) Comparison {
 	return how
 }
 
-// Opaque returns a comparison that only tells NULL from other values.
+// Opaque returns a comparison that only distinguishes NULL from other values.
 func (c Comparison) Opaque() Comparison {
 	return Comparison{Select: c.Select, opaque: true, Caveat: "the server may rewrite values of this type, so they were not compared"}
 }
@@ -92,7 +95,7 @@ func (c *Comparison) add(d *readback.Digest, v *typed.Value) {
 		d.Bytes(tag, []byte(c.exactNumber(string(v.Bytes))))
 	case v.Class == typed.JSON:
 		d.Bytes(tag, c.document(v.Bytes))
-	case v.Class == typed.Float && math.IsNaN(v.Float): // it has many patterns of bits
+	case v.Class == typed.Float && math.IsNaN(v.Float): // NaN has many bit patterns
 		d.Number(tag, math.MaxUint64)
 	case v.Class == typed.Float:
 		if c.Single {

@@ -10,8 +10,9 @@ import (
 	"forebay/sinks/internal/tablename"
 )
 
-// purpose is what distinguishes the dry runs of an audit and of a rewind. An audit evaluates a record
-// on the tables as they are, and a rewind on the tables as the sink would create or extend them.
+// purpose contains the steps in which the dry run of an audit differs from that of a rewind. An
+// audit evaluates a record against the tables as they are, and a rewind against the tables as the
+// sink would create or extend them.
 type purpose interface {
 	// bind returns a table, or the reason why the sink would refuse all records for it.
 	bind(ctx context.Context, name string) (t *readTable, unfit, err error)
@@ -22,8 +23,8 @@ type purpose interface {
 	withRows(t *readTable, rec *record.Record, into *readback.Outcome) error
 }
 
-// evaluate is the [readback.Evaluator] of all SQL sinks. It follows the steps of a delivery: it finds
-// the record's table, maps the record, and converts the rows for the table's columns.
+// evaluate implements [readback.Evaluator] for all SQL sinks. It follows the steps of a delivery:
+// it finds the record's table, maps the record, and converts the rows for the table's columns.
 func (r *tableSet) evaluate(ctx context.Context, p purpose, rec *record.Record, into *readback.Outcome) error {
 	into.Reset()
 	t, noTable, err := r.tableFor(ctx, p, rec, into)

@@ -8,7 +8,8 @@ import (
 	"forebay/sinks/sqlsink/internal/ledger"
 )
 
-// HasOlderRows implements [readback.Abilities.HasOlderRows]. Another writer's rows have no offsets.
+// HasOlderRows implements [readback.Abilities.HasOlderRows]. It looks for rows without an offset,
+// because such rows come from another writer.
 func (r *rowReader) HasOlderRows(ctx context.Context) (found bool, err error) {
 	for name, t := range r.tables {
 		if found || err != nil {
@@ -28,13 +29,14 @@ func (r *rowReader) HasOlderRows(ctx context.Context) (found bool, err error) {
 	return found, err
 }
 
-// HasOlderRows implements [readback.Abilities.HasOlderRows]. It goes by the notes of the sink's claim.
+// HasOlderRows implements [readback.Abilities.HasOlderRows]. It relies on the note that the sink
+// stored in the ledger if it found rows when it claimed the table.
 func (r *keyReader) HasOlderRows(ctx context.Context) (bool, error) {
 	return r.store.HasFoundRows(ctx, r.streamLedger)
 }
 
-// DroppedTables implements [readback.Abilities.DroppedTables]. A sink with a single table notices its
-// loss by itself.
+// DroppedTables implements [readback.Abilities.DroppedTables]. It covers only the tables of a
+// pattern, because a single-table sink detects by itself that its table was dropped.
 func (r *tableSet) DroppedTables(ctx context.Context) (dropped []string, err error) {
 	claimed, err := r.store.ClaimedTables(ctx, r.streamLedger)
 	for _, name := range claimed {

@@ -18,14 +18,15 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// keyReader reads back the tables of an upsert or of totals. Each column outside the key is a cell,
-// unless it is a known total.
+// keyReader reads back the tables of a sink in upsert or accumulate mode. It compares each column
+// outside the key as a [readback.Cell], except for the totals that the audit can compute and a rest
+// column whose members are merged.
 type keyReader struct {
 	*tableSet
 	readback.KeyedOnly
 	spelling readback.Digest
 	members  audited.Members
-	// locates is true if writes get locators.
+	// locates is true if each write gets a [readback.Locator], with which its row can be selected.
 	locates bool
 	// foreignOwners and handedOver are nil until the first record is evaluated.
 	foreignOwners *ledger.ForeignOwners
@@ -42,8 +43,9 @@ func (r *keyReader) Prefetch(ctx context.Context, records []*record.Record) erro
 	return r.prefetch(ctx, r, records)
 }
 
-// withoutColumns implements [purpose]. It gives the record a key of its own, because only the table
-// would tell the real one. The record's row is absent in any case.
+// withoutColumns implements [purpose]. It derives a unique key from the record's topic, partition
+// and offset, because the real key cannot be known without the table. The record's row is missing
+// in any case.
 func (r *keyReader) withoutColumns(t *readTable, rec *record.Record, into *readback.Outcome) error {
 	if r.rows.List[0].Delete {
 		return nil
@@ -107,7 +109,8 @@ func (r *keyReader) cellsOf(t *readTable, values []typed.Value) []readback.Cell 
 	return cells
 }
 
-// softDeleteCells keeps each cell for which the delete has no value.
+// softDeleteCells returns the cells of a soft delete. A cell for which the delete has no value
+// keeps its stored value.
 func (r *keyReader) softDeleteCells(t *readTable, values []typed.Value) (cells []readback.Cell) {
 	for i, v := range values {
 		if !t.isCell(i) {
@@ -132,7 +135,7 @@ func (r *keyReader) cellOf(t *readTable, column int, v typed.Value) readback.Cel
 	cell.Keeps = cell.Unset || c.Preserved || t.IgnoreDuplicates
 	if v.IsNil() {
 		v = typed.Value{}
-		// A database may also put a counter or the time in the place of NULL.
+		// A database may replace even an explicit NULL with a counter or the current time.
 		hasDefault := model.StoredOf(c) != nil && model.StoredOf(c).HasDefault
 		if hasDefault {
 			cell.Open = absent || !model.StoredOf(c).Nullable || t.Stored.GeneratesID(c.Name)
@@ -156,8 +159,9 @@ func (r *keyReader) membersOf(t *readTable, object []byte) []readback.Member {
 	})
 }
 
-// keyOf does not know the collation. Texts that a usual one takes for equal differ only in their
-// spelling, and so do all values of a type that the server may rewrite.
+// keyOf returns the key of a row. The column's collation is unknown, so texts that a common
+// collation treats as equal get the same Digest and differ only in their Spelling. The same applies
+// to all values of a type that the server may rewrite.
 func (r *keyReader) keyOf(t *readTable, values []typed.Value) readback.Key {
 	r.digest.Bytes(0, []byte(t.Name))
 	for i, v := range values {
@@ -179,7 +183,8 @@ func (r *keyReader) keyOf(t *readTable, values []typed.Value) readback.Key {
 
 var ligatures = strings.NewReplacer("ß", "s", "ss", "s", "æ", "ae", "œ", "oe", "ø", "o", "ł", "l", "đ", "d", "ð", "d", "ı", "i", "ς", "σ")
 
-// foldKey gives the same text for keys that a usual collation takes for equal.
+// foldKey returns the same text for keys that a common collation treats as equal. It ignores case,
+// accents and spaces.
 func foldKey(key string) string {
 	return strings.Map(func(r rune) rune {
 		if r == ' ' || unicode.IsMark(r) {
@@ -189,10 +194,10 @@ func foldKey(key string) string {
 	}, norm.NFD.String(key))
 }
 
-// AreAlike reports whether a usual collation takes two texts for equal.
+// AreAlike reports whether a common collation treats two texts as equal.
 func AreAlike(a, b string) bool { return foldKey(a) == foldKey(b) }
 
-// foldWidely is foldKey with the further rules of MySQL's default collations.
+// foldWidely is like foldKey, but also applies the rules of MySQL's default collations.
 func foldWidely(key []byte) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -205,14 +210,14 @@ func foldWidely(key []byte) string {
 	}, ligatures.Replace(foldKey(norm.NFKD.String(string(key)))))
 }
 
-// ScanKeyed reads the whole of each table that a record has named.
+// ScanKeyed reads all rows of every table that a record has named.
 func (r *keyReader) ScanKeyed(ctx context.Context, each func(*readback.KeyedRow) error) error {
 	for _, name := range slices.Sorted(maps.Keys(r.tables)) {
 		t := r.tables[name]
 		if t.Stored == nil || t.Name != name { // a table is listed under each of its spellings
 			continue
 		}
-		if err := r.scanTable(ctx, t, "", func(values []typed.Value) error { return r.found(t, values, each) }); err != nil {
+		if err := r.scanTable(ctx, t, "", func(values []typed.Value) error { return r.emitRow(t, values, each) }); err != nil {
 			return err
 		}
 		if err := r.checkUnaltered(ctx, t); err != nil {
@@ -222,7 +227,8 @@ func (r *keyReader) ScanKeyed(ctx context.Context, each func(*readback.KeyedRow)
 	return nil
 }
 
-// checkUnaltered fails if newer records may have met other columns than the audit knows.
+// checkUnaltered fails if the table was altered during the audit, because newer records may then
+// have been written to columns that the audit does not know.
 func (r *keyReader) checkUnaltered(ctx context.Context, t *readTable) error {
 	return r.access(ctx, func(db TableReader) error {
 		now, err := db.Describe(ctx, t.Name)
@@ -233,7 +239,8 @@ func (r *keyReader) checkUnaltered(ctx context.Context, t *readTable) error {
 	})
 }
 
-func (r *keyReader) found(t *readTable, values []typed.Value, each func(*readback.KeyedRow) error) error {
+// emitRow converts a stored row to the form in which it is compared, and passes it to each.
+func (r *keyReader) emitRow(t *readTable, values []typed.Value, each func(*readback.KeyedRow) error) error {
 	name := r.nameOf(t, values)
 	row := readback.KeyedRow{Name: func() string { return name }}
 	if from, named := t.originOf(values); named {
@@ -259,7 +266,7 @@ func (r *keyReader) found(t *readTable, values []typed.Value, each func(*readbac
 	return each(&row)
 }
 
-// nameOf gives a text such as orders(id=7).
+// nameOf returns a name for a row in reports, such as orders(id=7).
 func (r *keyReader) nameOf(t *readTable, values []typed.Value) string {
 	var parts []string
 	for i, v := range values {

@@ -13,14 +13,16 @@ import (
 type KeySelector interface {
 	// KeyColumn returns a key column of a stored table in a form that compares as the key's index does.
 	KeyColumn(t *model.Table, c *model.Column) string
-	// KeyLiteral returns a literal that equals what the column stores of a value, or "" if there is none.
+	// KeyLiteral returns an SQL literal that equals the value as the column stores it, or "" if
+	// there is no such literal.
 	KeyLiteral(c *model.Column, v *typed.Value) string
 }
 
 // UseLocators implements [readback.Abilities.UseLocators].
 func (r *keyReader) UseLocators() { _, r.locates = r.layout.Dialect.(KeySelector) }
 
-// locatorOf has the literal of a key with one column, and otherwise the condition for the row.
+// locatorOf returns the locator of a row. Its Key is a literal if the table's key has one column,
+// and otherwise the SQL condition that selects the row.
 func (r *keyReader) locatorOf(t *readTable, values []typed.Value) readback.Locator {
 	switch {
 	case !r.locates:
@@ -61,7 +63,7 @@ func (r *keyReader) FindKeyed(ctx context.Context, locators readback.Locators, e
 			return nil
 		}
 		read[t] = true
-		return r.scanTable(ctx, t, " WHERE "+r.conditionFor(t, keys), func(values []typed.Value) error { return r.found(t, values, each) })
+		return r.scanTable(ctx, t, " WHERE "+r.conditionFor(t, keys), func(values []typed.Value) error { return r.emitRow(t, values, each) })
 	})
 	for t := range read {
 		if err == nil {

@@ -15,23 +15,24 @@ import (
 
 // Normalizer is an optional part of a [TableReader], for types that only the server can parse.
 type Normalizer interface {
-	// Normalize returns the text that Stream would give for each value after a delivery. It returns
-	// NULL for a value that the column rejects.
+	// Normalize returns, for each text, the value that Stream would read after the text had been
+	// delivered to the column. It returns NULL for a text that the column rejects.
 	Normalize(ctx context.Context, c *model.StoredColumn, texts []string) ([]typed.Value, error)
 }
 
 const (
-	// maxNormalBytes is the size at which a table forgets the forms that it has learned.
+	// maxNormalBytes is the size above which a table's cache of normal forms is cleared.
 	maxNormalBytes = 4 << 20
-	// normalOverhead is about what an entry takes beside its texts.
+	// normalOverhead is the approximate size in bytes of a cache entry, without its texts.
 	normalOverhead = 128
-	// maxNormalized bounds the values of one query.
+	// maxNormalized limits the number of values in one query.
 	maxNormalized = 512
-	// maxPostponedRows bounds the rows that wait for the end of a scan.
+	// maxPostponedRows limits the number of rows that wait for the end of a scan.
 	maxPostponedRows = 20_000
 )
 
-// normalForms has the server's spellings of the values in one table's columns.
+// normalForms caches the normal forms of the values in one table's columns. The normal form of a
+// value is the spelling in which the server returns it.
 type normalForms struct {
 	columns []*normalColumn
 	bytes   int
@@ -40,7 +41,8 @@ type normalForms struct {
 type normalColumn struct {
 	index  int
 	stored *model.StoredColumn
-	// known has NULL for a rejected value. wanted has the values to ask the server about.
+	// known maps each text to its normal form, which is NULL if the column rejects the text. wanted
+	// contains the texts that the server has yet to be asked about.
 	known  map[string]typed.Value
 	wanted map[string]bool
 }
@@ -56,7 +58,8 @@ func (n *normalForms) column(index int) *normalColumn {
 	return nil
 }
 
-// form returns ok = false and queues the value if the server has yet to be asked about it.
+// form returns the normal form of a value. If the form is not cached, it queues the value for
+// fetchForms and returns ok = false.
 func (c *normalColumn) form(v *typed.Value) (_ typed.Value, ok bool) {
 	text := v.AppendText(nil)
 	form, ok := c.known[string(text)]
@@ -70,7 +73,7 @@ func (n *normalForms) hasWants() bool {
 	return slices.ContainsFunc(n.columns, func(c *normalColumn) bool { return len(c.wanted) > 0 })
 }
 
-// eachValue passes on the values that need a normal form.
+// eachValue calls each for every value that needs a normal form.
 func (n *normalForms) eachValue(rows []model.Row, each func(*normalColumn, *typed.Value)) {
 	for _, row := range rows {
 		for _, c := range n.columns {
@@ -81,7 +84,7 @@ func (n *normalForms) eachValue(rows []model.Row, each func(*normalColumn, *type
 	}
 }
 
-// trim forgets all forms if they exceed a size.
+// trim clears the cache if it is larger than limit.
 func (n *normalForms) trim(limit int) {
 	if n.bytes > limit {
 		for _, c := range n.columns {
@@ -115,14 +118,14 @@ func (r *tableSet) fetchForms(ctx context.Context, t *readTable) error {
 	})
 }
 
-// normalizeChunk gives the chunk's values the spelling in which the table returns them. refused is
-// set if the server would reject one. During a prefetch, it only queues the values.
+// normalizeChunk replaces the chunk's values with their normal forms. refused is set if the server
+// would reject one of the values. During a prefetch, normalizeChunk only queues the values.
 func (r *tableSet) normalizeChunk(ctx context.Context, t *readTable) (refused, err error) {
 	if len(t.normal.columns) == 0 {
 		return nil, nil
 	}
 	if !r.isPrefetching {
-		t.normal.trim(2 * maxNormalBytes) // normally the next prefetch comes first
+		t.normal.trim(2 * maxNormalBytes) // normally the next prefetch trims the cache first
 	}
 	t.normal.eachValue(r.chunk.Rows, func(c *normalColumn, v *typed.Value) { c.form(v) })
 	if r.isPrefetching {
@@ -143,7 +146,7 @@ func (r *tableSet) normalizeChunk(ctx context.Context, t *readTable) (refused, e
 // NeedsPrefetch implements [readback.Abilities.NeedsPrefetch].
 func (r *tableSet) NeedsPrefetch() bool { return r.asksServer }
 
-// prefetch is [readback.Abilities.Prefetch] for a purpose.
+// prefetch implements [readback.Abilities.Prefetch] for the given purpose.
 func (r *tableSet) prefetch(ctx context.Context, p purpose, records []*record.Record) error {
 	for _, t := range r.tables {
 		t.normal.trim(maxNormalBytes)
@@ -164,8 +167,9 @@ func (r *tableSet) prefetch(ctx context.Context, p purpose, records []*record.Re
 	return nil
 }
 
-// lacksForms reports whether a stored row's rest column has a value that belongs in a column with
-// normal forms, and that the server has yet to be asked about.
+// lacksForms reports whether a stored row cannot be compared without another query. That is the
+// case if its rest column has a value that belongs in a column with normal forms, and the value's
+// form is not cached.
 func (r *tableSet) lacksForms(t *readTable, values []typed.Value) bool {
 	if len(t.normal.columns) == 0 || t.folder == nil || values[t.folder.column].IsNil() {
 		return false

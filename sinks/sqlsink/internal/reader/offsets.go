@@ -15,7 +15,8 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// rowReader reads back the tables of an insert, by the offsets in their rows.
+// rowReader reads back the tables of a sink in insert mode, and matches rows to records by their
+// offsets.
 type rowReader struct {
 	*tableSet
 	filled audited.Filled
@@ -55,14 +56,16 @@ func (r *rowReader) Prefetch(ctx context.Context, records []*record.Record) erro
 	return r.prefetch(ctx, r, records)
 }
 
-// streamOf names the table too, because one partition can have rows in several tables.
+// streamOf returns the stream of a record. The stream includes the table, because one partition can
+// have rows in several tables.
 func (t *readTable) streamOf(rec *record.Record) readback.Stream {
 	stream := t.at.StreamOf(rec)
 	stream.Table = t.Name
 	return stream
 }
 
-// withoutColumns implements [purpose]. The rows are absent, whatever their values are.
+// withoutColumns implements [purpose]. The table does not exist, so the rows are missing and their
+// digests do not matter.
 func (r *rowReader) withoutColumns(_ *readTable, _ *record.Record, into *readback.Outcome) error {
 	into.Digests = append(into.Digests, make([]uint64, into.Rows)...)
 	return nil
@@ -90,7 +93,8 @@ func (r *rowReader) withRows(t *readTable, rec *record.Record, into *readback.Ou
 	return nil
 }
 
-// blank clears those of the columns that are not compared in a row.
+// blank sets to NULL those of the given columns that the row's record did not fill, so that they
+// are not compared.
 func (r *rowReader) blank(s readback.Stream, offset int64, columns []int, values []typed.Value) {
 	for _, column := range columns {
 		if !r.filled.Has(s, offset, column) {
@@ -99,8 +103,9 @@ func (r *rowReader) blank(s readback.Stream, offset int64, columns []int, values
 	}
 }
 
-// noteFilled notes the defaulted columns that all rows in the chunk fill. NULL fills none, because
-// a database may put a counter or the time in its place.
+// noteFilled records which of the columns with a default have a value in all rows of the chunk.
+// NULL does not count as a value, because a database may replace it with a counter or the current
+// time.
 func (r *rowReader) noteFilled(t *readTable, s readback.Stream, offset int64) error {
 	for _, i := range t.defaulted {
 		lacks := slices.ContainsFunc(r.chunk.Rows, func(row model.Row) bool { return row.Values[i].IsNil() })
@@ -118,7 +123,7 @@ func (r *rowReader) noteFilled(t *readTable, s readback.Stream, offset int64) er
 func (r *rowReader) Scan(ctx context.Context, scope readback.Scope, each func(readback.Row) error) error {
 	if r.filled.Full() {
 		r.note("Columns with a default were compared only for the earliest records. To check later records, run an audit with --since.")
-		r.leaveUnproved("columns with a default")
+		r.noteUnverified("columns with a default")
 	}
 	byTable := map[string]map[readback.Stream]readback.Span{}
 	for s, span := range scope.Spans {
@@ -142,15 +147,16 @@ func (r *rowReader) Scan(ctx context.Context, scope readback.Scope, each func(re
 // plainTopic matches a name that needs no escapes in any dialect.
 var plainTopic = regexp.MustCompile(`^[\w.:-]+$`)
 
-// maxSpans bounds the ranges of offsets in one query.
+// maxSpans limits the number of offset ranges in one query.
 const maxSpans = 256
 
-// scanSpans reads at least the rows of some spans, each once. A query may return more than its own
-// spans, so it passes on only the rows of its own streams if there are several queries.
+// scanSpans reads at least the rows of the given spans, and passes each row on once. A query may
+// return rows outside its own spans, so if several queries are needed, each passes on only the rows
+// of its own streams.
 func (r *rowReader) scanSpans(ctx context.Context, t *readTable, spans map[readback.Stream]readback.Span, each func(readback.Row) error) error {
 	streams := slices.Collect(maps.Keys(spans))
 	if len(streams) <= maxSpans || !t.hasNumericOffsets() {
-		return r.scanTable(ctx, t, r.within(t, streams, spans), func(values []typed.Value) error { return r.found(t, values, each) })
+		return r.scanTable(ctx, t, r.within(t, streams, spans), func(values []typed.Value) error { return r.emitRow(t, values, each) })
 	}
 	for group := range slices.Chunk(streams, maxSpans) {
 		own := func(row readback.Row) error {
@@ -159,7 +165,7 @@ func (r *rowReader) scanSpans(ctx context.Context, t *readTable, spans map[readb
 			}
 			return each(row)
 		}
-		if err := r.scanTable(ctx, t, r.within(t, group, spans), func(values []typed.Value) error { return r.found(t, values, own) }); err != nil {
+		if err := r.scanTable(ctx, t, r.within(t, group, spans), func(values []typed.Value) error { return r.emitRow(t, values, own) }); err != nil {
 			return err
 		}
 	}
@@ -174,7 +180,8 @@ func (t *readTable) hasNumericOffsets() bool {
 	return t.storesAs(t.at.Partition, typed.Int) && t.storesAs(t.at.Offset, typed.Int)
 }
 
-// within returns a WHERE clause that keeps at least the rows of the streams' spans, or "".
+// within returns a WHERE clause that selects at least the rows of the streams' spans, or "" if the
+// whole table must be read.
 func (r *rowReader) within(t *readTable, streams []readback.Stream, spans map[readback.Stream]readback.Span) string {
 	if !t.hasNumericOffsets() {
 		return ""
@@ -191,8 +198,8 @@ func (r *rowReader) within(t *readTable, streams []readback.Stream, spans map[re
 	return " WHERE " + strings.Join(terms, " OR ")
 }
 
-// found passes a row on, if it names a record.
-func (r *rowReader) found(t *readTable, values []typed.Value, each func(readback.Row) error) (err error) {
+// emitRow passes a stored row to each, unless the row does not identify its source record.
+func (r *rowReader) emitRow(t *readTable, values []typed.Value, each func(readback.Row) error) (err error) {
 	from, named := t.originOf(values)
 	if !named {
 		return nil

@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// errHandedOver keeps a record out of an audit, because another gateway has taken over its table.
+// errHandedOver excludes a record from an audit, because another gateway has taken over its table.
 var errHandedOver = errors.New("the table belongs to another gateway")
 
 // bind implements [purpose]. It leaves out the tables that another gateway has taken over, because
@@ -34,7 +34,7 @@ func (r *keyReader) isHandedOver(table string) bool {
 	gateway, isForeign := r.foreignOwners.GatewayOf(table)
 	if isForeign {
 		r.note("Table %q was not compared, because it now belongs to gateway %q. Run the audit there.", table, gateway)
-		r.leaveUnproved("tables that belong to another gateway")
+		r.noteUnverified("tables that belong to another gateway")
 	}
 	r.handedOver[table] = isForeign
 	return isForeign

@@ -15,10 +15,10 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// restFolder lets an audit compare rows that were written before a column was added or widened. It
-// moves each member of the rest column to where a delivery would put it today. The audit folds both
-// the expected and the stored rows, so rows that were equal before remain equal. A nil restFolder
-// does nothing.
+// restFolder lets an audit compare rows that were written before a column was added or widened. To
+// fold a row is to move each member of its rest column into the column in which a delivery would
+// store it with the table's current definition. The audit folds both the expected and the stored
+// rows, so rows that were equal before remain equal. A nil restFolder does nothing.
 type restFolder struct {
 	layout *model.Layout
 	table  *readTable
@@ -55,7 +55,8 @@ func newRestFolder(l *model.Layout, t *readTable) *restFolder {
 	return f
 }
 
-// foldRow folds a row that has its whole rest column. The values are valid until the next call.
+// foldRow folds a row that contains the complete value of its rest column. The values are valid
+// until the next call.
 func (f *restFolder) foldRow(values []typed.Value) {
 	if f == nil {
 		return
@@ -68,7 +69,8 @@ func (f *restFolder) foldRow(values []typed.Value) {
 	}
 }
 
-// foldWrite is foldRow for a row of an upsert, which may have a patch for the rest column.
+// foldWrite is like foldRow, but for a row of an upsert, which may contain only a patch for the
+// rest column.
 func (f *restFolder) foldWrite(row *model.Row) {
 	if f == nil || row.Delete {
 		return
@@ -83,8 +85,9 @@ func (f *restFolder) foldWrite(row *model.Row) {
 	}
 }
 
-// fold returns the members that remain, sorted by name, because their order depends on which columns
-// existed. The nulls of a patch remain too. ok is false if object is not a JSON object.
+// fold moves the members of object into values, and returns the members that remain. They are
+// sorted by name, because their original order depends on which columns existed. The null members
+// of a patch always remain. ok is false if object is not a JSON object.
 func (f *restFolder) fold(values []typed.Value, object []byte, isPatch bool) (remaining []byte, ok bool) {
 	if len(object) == 0 {
 		return nil, false
@@ -109,7 +112,8 @@ func (f *restFolder) fold(values []typed.Value, object []byte, isPatch bool) (re
 	return f.kept.Take().Bytes, true
 }
 
-// columnOf matches one member at a time, because a patch may name a field twice.
+// columnOf returns the stored column for a member, or -1. It matches one member at a time, because
+// a patch may name a field twice.
 func (f *restFolder) columnOf(member int) int {
 	to, err := f.matcher.Match(f.members[member : member+1])
 	if err != nil || to[0] < 0 || model.StoredOf(&f.table.Columns[to[0]]) == nil {
@@ -118,8 +122,9 @@ func (f *restFolder) columnOf(member int) int {
 	return to[0]
 }
 
-// move gives a column what it can store of a member, and tells whether that is all of it. A value that
-// the column already has stays, unless it is the member's value with fewer digits.
+// move stores as much of a member in a column as the column can represent, and reports whether
+// nothing was lost. If the column already has a value, move keeps that value, unless it is a
+// rounded copy of the member.
 func (f *restFolder) move(column int, member typed.Field, held *typed.Value) (whole bool) {
 	if member.IsNil() {
 		return true
@@ -143,10 +148,11 @@ func (f *restFolder) move(column int, member typed.Field, held *typed.Value) (wh
 	return whole
 }
 
-// convert treats a member as a delivery treats a field. It returns NULL if the column rejects it.
+// convert converts a member in the same way as a delivery converts a field. It returns NULL if the
+// column rejects the member.
 func (f *restFolder) convert(column int, member *typed.Field) (v typed.Value, whole bool) {
 	c := &f.table.Columns[column]
-	if f.layout.Unwraps { // JSON has lost the field's schema, and has spelled its bytes in base64
+	if f.layout.Unwraps { // the JSON lacks the field's schema, and encodes bytes in base64
 		member.Kind = "string"
 		if decoded, err := base64.StdEncoding.AppendDecode(nil, member.Bytes); c.Class == typed.Bytes && member.Class == typed.Text && err == nil {
 			member.Value = typed.Value{Class: typed.Bytes, Bytes: decoded}
@@ -155,7 +161,8 @@ func (f *restFolder) convert(column int, member *typed.Field) (v typed.Value, wh
 	return f.table.filler.ConvertMember(column, member)
 }
 
-// isRounding tells whether a narrower type could have stored exact as held.
+// isRounding reports whether held could be the result of storing exact in a column of a narrower
+// type.
 func isRounding(held, exact *typed.Value) bool {
 	switch {
 	case held.Class != exact.Class:

@@ -20,12 +20,13 @@ import (
 // TableReader reads tables back for an audit. It is an optional part of a [model.ServerTx], and is used
 // outside any transaction.
 type TableReader interface {
-	// Describe is that of [model.Definer], with the type of each column.
+	// Describe is like the method of [model.Definer], and includes the type of each column.
 	Describe(ctx context.Context, table string) (*model.Stored, error)
 	// Comparison says how a column is read and compared. It does no I/O.
 	Comparison(c *model.StoredColumn) Comparison
-	// Stream passes the rows of a query to each, in bounded memory. A server may give any value as
-	// Text that [model.Convert] takes. The values are valid only during the call.
+	// Stream runs a query and calls each for every row, using a bounded amount of memory. A server
+	// may return any value as Text, provided that [model.Convert] accepts the text. The values are
+	// valid only during the call.
 	Stream(ctx context.Context, query string, each func([]typed.Value) error) error
 }
 
@@ -77,22 +78,26 @@ type tableSet struct {
 	isAssumedSet func(column string) bool
 }
 
-// readTable is a table with a comparison for each column. Stored is nil if it is missing.
+// readTable is a table with a comparison for each column. Its Stored field is nil if the table does
+// not exist.
 type readTable struct {
 	*model.Table
 	filler      *planning.Filler
 	at          audited.Origin
 	comparisons []Comparison
-	// defaulted lists the columns in which an absent field gives the default. lacked marks those
-	// that some record has left to it.
+	// defaulted lists the columns that get their default if a record lacks the field. lacked marks
+	// the columns for which some record has had no value.
 	defaulted []int
 	lacked    map[int]bool
-	// folder is nil unless values may have waited in the rest column for a change of the table.
+	// folder is nil unless the rest column may store values whose own column was added or widened
+	// later.
 	folder *restFolder
 	normal normalForms
-	// Only an audit uses unset, and only a trial uses unfilled, for which a null sets no column.
+	// unset and unfilled both track the columns that no record has set. Only an audit uses unset,
+	// and only a trial uses unfilled. They differ in that a null field sets a column only in unset.
 	unset, unfilled audited.Unset
-	// functions has the function of each column that is a known total, and is nil in other modes.
+	// functions has the aggregate function of each column whose total the audit can compute. It is
+	// nil unless the mode is accumulate.
 	functions   []readback.Function
 	hasFloatSum bool
 }
@@ -101,7 +106,7 @@ func (r *tableSet) Close() { r.release() }
 
 func (r *tableSet) Traits() readback.Traits {
 	traits := readback.Traits{Notes: r.notes, Unproved: r.unproved, Totals: r.layout.Target.Mode == model.Accumulate}
-	traits.KnowsTakeover = r.layout.Pattern == nil // the tables of a pattern have no such note
+	traits.KnowsTakeover = r.layout.Pattern == nil // the ledger records no takeover for the tables of a pattern
 	for _, t := range r.tables {
 		traits.UnsetColumns = append(traits.UnsetColumns, t.unset.WithValues()...)
 		for _, column := range t.unset.Set() {
@@ -129,7 +134,7 @@ func (r *tableSet) applyAssumption(t *readTable) {
 
 func (t *readTable) qualified(column string) string { return t.Name + "." + column }
 
-func (r *tableSet) leaveUnproved(what string) {
+func (r *tableSet) noteUnverified(what string) {
 	if !slices.Contains(r.unproved, what) {
 		r.unproved = append(r.unproved, what)
 	}
@@ -142,7 +147,7 @@ func (r *tableSet) note(format string, args ...any) {
 	}
 }
 
-// table describes a table at its first use.
+// table returns the table with the given name. It reads the table's definition on first use.
 func (r *tableSet) table(ctx context.Context, name string) (*readTable, error) {
 	if t := r.tables[name]; t != nil {
 		return t, nil
@@ -155,7 +160,7 @@ func (r *tableSet) table(ctx context.Context, name string) (*readTable, error) {
 		}
 		return r.compareColumns(db, t)
 	})
-	if err != nil && (r.layout.Pattern == nil || !model.Misfit.Is(err)) { // the sink refuses records for a misfit
+	if err != nil && (r.layout.Pattern == nil || !model.Misfit.Is(err)) { // the sink refuses the records of an incompatible table
 		return nil, fmt.Errorf("reading table %q in %s: %w", name, r.layout.Traits.Where, err)
 	}
 	if t.Stored == nil && r.layout.Pattern == nil {
@@ -228,24 +233,27 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 // has a field for it. The comparison of a column that keeps absent values already allows for that.
 func mayBelongToApplication(c *model.Column) bool {
 	isNamedBySettings := c.NotNull() || c.Version || c.KeepsAbsent
-	return !isSinks(c) && !isNamedBySettings && !model.StoredOf(c).HasDefault
+	return !isFilledBySink(c) && !isNamedBySettings && !model.StoredOf(c).HasDefault
 }
 
-// isSinks reports whether the mapping or the sink itself fills a column, or the sink has created it for a field.
-func isSinks(c *model.Column) bool {
+// isFilledBySink reports whether the mapping or the sink itself fills a column, or the sink has
+// created the column for a field.
+func isFilledBySink(c *model.Column) bool {
 	binding := model.BindingOf(c)
 	isInternal := binding.IsRest || c.MarksDeleted || byname.IsOrigin(c.Name)
 	return isInternal || binding.Cell > 0 || binding.Note.Field != ""
 }
 
-// noteSetColumns takes the rows of one record. A field that is null sets its column too.
+// noteSetColumns records which columns the rows of one record set. A field that is null also sets
+// its column.
 func (t *readTable) noteSetColumns(rows []model.Row) {
 	t.unset.NoteRecord(func(i int) bool {
 		return t.filler.HasField(i) || slices.ContainsFunc(rows, func(row model.Row) bool { return !row.Values[i].IsNil() })
 	})
 }
 
-// findKeyColumns marks the key of a table, if the settings leave it to the table.
+// findKeyColumns marks the table's primary key as the key if the settings name no key. Otherwise,
+// it checks that the table has all key columns.
 func (r *tableSet) findKeyColumns(t *model.Table) error {
 	switch {
 	case t.Mode == model.Insert:
@@ -258,24 +266,25 @@ func (r *tableSet) findKeyColumns(t *model.Table) error {
 	return nil
 }
 
-// bind implements [purpose] for an audit. A table that does not fit counts as missing.
+// bind implements [purpose] for an audit. An incompatible table is treated as missing.
 func (r *tableSet) bind(ctx context.Context, name string) (t *readTable, unfit, err error) {
 	t, err = r.table(ctx, name)
 	return t, nil, err
 }
 
-// noteOpaque notes if the chunk has a value that the audit cannot compare.
+// noteOpaque marks the audit as incomplete if the chunk has a value that cannot be compared.
 func (r *tableSet) noteOpaque(t *readTable) {
 	for _, row := range r.chunk.Rows {
 		for i := range row.Values {
 			if t.comparisons[i].opaque && !t.Columns[i].Key && !row.Values[i].IsNil() {
-				r.leaveUnproved("columns whose type cannot be compared")
+				r.noteUnverified("columns whose type cannot be compared")
 			}
 		}
 	}
 }
 
-// noteDefault says that a record has left a column to its default.
+// noteDefault adds a note to the report, once for each column, that a record has left the column to
+// its default.
 func (r *tableSet) noteDefault(t *readTable, column int) {
 	if !t.lacked[column] {
 		t.lacked[column] = true
@@ -294,11 +303,12 @@ func (r *tableSet) noteUnstored(t *readTable) {
 	fields := strings.Join(quoted, ", ")
 	r.note("Table %q has no column for %s. Those values are not stored and were not compared.", t.Name, fields)
 	if intended := r.layout.Target.AddColumnsStated && !r.layout.Target.AddColumns; !intended {
-		r.leaveUnproved("fields that are not stored")
+		r.noteUnverified("fields that are not stored")
 	}
 }
 
-// scanTable sends one query. where is a WHERE clause, or "".
+// scanTable reads a table with one query, and calls each for every row. where is a WHERE clause, or
+// "".
 func (r *tableSet) scanTable(ctx context.Context, t *readTable, where string, each func([]typed.Value) error) error {
 	r.noteUnstored(t)
 	if t.hasFloatSum {
@@ -306,7 +316,8 @@ func (r *tableSet) scanTable(ctx context.Context, t *readTable, where string, ea
 	}
 	selected := model.List(t.Columns, func(i int, _ *model.Column) string { return t.comparisons[i].Select })
 	query := "SELECT " + selected + " FROM " + r.layout.Dialect.Qualify(t.Name) + where
-	// The scan has the connection, so a row that needs another query waits for its end.
+	// The scan occupies the connection, so a row that needs another query is postponed until the
+	// scan has ended.
 	var postponed [][]typed.Value
 	take := func(values []typed.Value) error {
 		switch {
@@ -332,7 +343,7 @@ func (r *tableSet) scanTable(ctx context.Context, t *readTable, where string, ea
 	return nil
 }
 
-// prepareRow gives a stored row the form in which it is compared.
+// prepareRow converts a stored row to the form in which it is compared.
 func (r *tableSet) prepareRow(t *readTable, values []typed.Value) {
 	t.unset.ClearRow(func(i int) bool {
 		hadValue := !values[i].IsNil()
@@ -343,7 +354,9 @@ func (r *tableSet) prepareRow(t *readTable, values []typed.Value) {
 	t.folder.foldRow(values)
 }
 
-// parse converts a server's texts. One that the sink cannot have written stays, and so it differs.
+// parse converts the texts that a server returns to the types of their columns. A text that cannot
+// be converted was not written by the sink. It is left as it is, so that the comparison reports a
+// difference.
 func (r *tableSet) parse(t *readTable, values []typed.Value) {
 	for i, v := range values {
 		if r.layout.Traits.Server && v.Class != typed.Null && typed.Convert(&t.Columns[i].Type, &typed.Rules{}, &v) == nil {
@@ -352,7 +365,8 @@ func (r *tableSet) parse(t *readTable, values []typed.Value) {
 	}
 }
 
-// originOf returns the record that a row names.
+// originOf returns the source record that a row identifies. named is false if the row has no
+// partition or no offset.
 func (t *readTable) originOf(values []typed.Value) (_ readback.Origin, named bool) {
 	o := t.at
 	if !o.HasOffsets() {

@@ -54,7 +54,7 @@ func (r *tableSet) findTotals(t *readTable) {
 		t.functions[i] = functionOf(r.layout, c.Name, c.Update)
 		if t.functions[i] == 0 {
 			r.note("Column %q was not compared, because its update expression is not a sum, a count, a minimum or a maximum.", c.Name)
-			r.leaveUnproved(unknownTotals)
+			r.noteUnverified(unknownTotals)
 		}
 	}
 }
@@ -63,7 +63,7 @@ func (r *tableSet) findTotals(t *readTable) {
 // columns are cells.
 func (t *readTable) isTotal(column int) bool { return t.functions != nil && t.functions[column] != 0 }
 
-// amountsOf takes the reduced values of a write.
+// amountsOf returns what a write contributes to each total. The values must already be reduced.
 func (r *keyReader) amountsOf(t *readTable, values []typed.Value) (amounts []readback.Amount) {
 	for i, function := range t.functions {
 		if function == 0 {
@@ -77,7 +77,7 @@ func (r *keyReader) amountsOf(t *readTable, values []typed.Value) (amounts []rea
 		}
 		if amount.Number == "" {
 			r.note("Column %q was not compared for some keys, because it accumulates values that are not finite numbers or times.", t.Columns[i].Name)
-			r.leaveUnproved(unknownTotals)
+			r.noteUnverified(unknownTotals)
 		}
 		if v.Class == typed.Float && function == readback.Sum {
 			amount.FloatBits = how.floatBits()
@@ -88,7 +88,7 @@ func (r *keyReader) amountsOf(t *readTable, values []typed.Value) (amounts []rea
 	return amounts
 }
 
-// totalsOf takes the reduced values of a stored row.
+// totalsOf returns the totals in a stored row. The values must already be reduced.
 func (t *readTable) totalsOf(values []typed.Value) (totals []string) {
 	for i := range t.functions {
 		if t.isTotal(i) {
@@ -105,7 +105,8 @@ func (c *Comparison) floatBits() uint8 {
 	return 64
 }
 
-// numberOf returns a decimal number that sorts like the value, or "".
+// numberOf returns a decimal number that sorts like the value, or "" if the value is not a finite
+// number or a time, or cannot be compared.
 func (c *Comparison) numberOf(v typed.Value) string {
 	if c.opaque {
 		return ""

@@ -35,7 +35,8 @@ type trial struct {
 	exact maphash.Hash
 	// possible holds the results of foreseeWidening, by table and change.
 	possible map[[2]string]bool
-	// resetsOtherValues is true once ScanStored has found a foreign value that the database has not generated.
+	// resetsOtherValues is true once ScanStored has found a value that an upsert would reset, and
+	// that neither the sink nor the database has produced.
 	resetsOtherValues bool
 }
 
@@ -58,7 +59,7 @@ func (r *trial) bind(ctx context.Context, name string) (t *readTable, unfit, err
 	return t, r.unfit[name], nil
 }
 
-// bindOnce puts a table into r.tables or r.unfit.
+// bindOnce adds a table to r.tables or r.unfit, unless one of them already has it.
 func (r *trial) bindOnce(ctx context.Context, name string) error {
 	if r.tables[name] != nil || r.unfit[name] != nil {
 		return nil
@@ -85,7 +86,8 @@ func (r *trial) bindOnce(ctx context.Context, name string) error {
 	return err
 }
 
-// readable uses db only for stored columns.
+// readable adds the comparisons to a table. It uses db only for stored columns, so db may be nil if
+// the table does not exist.
 func (r *trial) readable(t *model.Table, db TableReader) *readTable {
 	read := &readTable{Table: t, filler: planning.NewFiller(r.layout, t), at: r.layout.OriginIn(t.Columns)}
 	for i, c := range t.Columns {
@@ -99,7 +101,8 @@ func (r *trial) readable(t *model.Table, db TableReader) *readTable {
 	return read
 }
 
-// withoutColumns implements [purpose]. The records will choose the types, so none is refused.
+// withoutColumns implements [purpose]. The column types will be derived from the records, so no
+// record is refused.
 func (r *trial) withoutColumns(t *readTable, _ *record.Record, into *readback.Outcome) error {
 	r.guessKey(t, &r.rows.List[0])
 	return r.addKeys(t, into)
@@ -146,7 +149,8 @@ func (r *trial) FilledColumns() map[string][]string {
 	return filled
 }
 
-// guessKey gives a missing table the columns that its first row would make.
+// guessKey gives a missing table the columns with which its first row would create it, so that the
+// trial can compute keys.
 func (r *trial) guessKey(t *readTable, first *sinks.Row) {
 	if t.Mode == model.Insert || first.Delete || len(model.KeyNames(t.Table)) >= max(1, len(r.layout.Target.Key)) {
 		return
@@ -158,7 +162,8 @@ func (r *trial) guessKey(t *readTable, first *sinks.Row) {
 	}
 }
 
-// foreseeNull returns the database's refusal of a NULL in the chunk, unless a trigger may fill it.
+// foreseeNull returns an error if the database would reject a NULL in the chunk. It returns nil if
+// a trigger might supply the value.
 func (r *trial) foreseeNull(t *model.Table) error {
 	if t.Stored == nil || model.HasDependents(t.Stored) {
 		return nil

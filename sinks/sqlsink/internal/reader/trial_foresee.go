@@ -32,7 +32,8 @@ func (r *trial) excuseByAlteration(ctx context.Context, outcome *readback.Outcom
 	return nil
 }
 
-// foreseeWidening tells whether the sink would attempt a change. It asks the server once for each.
+// foreseeWidening reports whether the sink would attempt a change. It asks the server only once for
+// each change.
 func (r *trial) foreseeWidening(ctx context.Context, c *planning.Change) (possible bool, err error) {
 	key := [2]string{c.Table.Name, c.ID()}
 	if possible, known := r.possible[key]; known {

@@ -12,7 +12,8 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// addKeys adds writes of which only keys and versions are known. A delete converts just those.
+// addKeys adds writes of which only the keys and versions are known. It converts each row as a
+// delete, because a delete converts only those columns.
 func (r *trial) addKeys(t *readTable, into *readback.Outcome) error {
 	if len(model.KeyNames(t.Table)) == 0 {
 		return nil
@@ -35,7 +36,8 @@ func (r *trial) addKeys(t *readTable, into *readback.Outcome) error {
 	return nil
 }
 
-// exactWriteOf is [keyReader.writeOf] with the second digest of the key.
+// exactWriteOf is like [keyReader.writeOf], but also sets Exact, a digest of the key's exact
+// spelling.
 func (r *trial) exactWriteOf(t *readTable, values []typed.Value, deletes bool) (readback.Write, error) {
 	w, err := r.keys.writeOf(t, values, deletes)
 	if err != nil {
@@ -80,7 +82,8 @@ func (r *trial) describeValues(w *readback.Write, row *model.Row, from *sinks.Ro
 	}
 }
 
-// uniqueValues takes values that are reduced.
+// uniqueValues returns the row's value in each unique index other than the key. The values must
+// already be reduced.
 func (r *trial) uniqueValues(t *readTable, values []typed.Value) (all []readback.UniqueValue) {
 	if t.Stored == nil {
 		return nil
@@ -127,7 +130,7 @@ func (r *trial) ScanStored(ctx context.Context, each func(*readback.KeyedRow, []
 				hasNull[i] = hasNull[i] || isNull
 			}
 			foreign := t.unfilled.First(func(i int) bool { return !values[i].IsNil() && r.resets(&t.Columns[i]) })
-			return r.keys.found(t, values, func(row *readback.KeyedRow) error {
+			return r.keys.emitRow(t, values, func(row *readback.KeyedRow) error {
 				row.Foreign = foreign
 				return each(row, r.uniqueValues(t, values))
 			})
@@ -167,5 +170,5 @@ func (r *trial) ResetsOnlyGenerated() bool { return !r.resetsOtherValues }
 func (r *trial) resets(c *model.Column) bool {
 	upsertsFields := r.layout.HasFields && r.layout.Target.Mode == model.Upsert
 	isSpared := c.Key || c.Version || c.KeepsAbsent
-	return upsertsFields && !isSpared && !isSinks(c)
+	return upsertsFields && !isSpared && !isFilledBySink(c)
 }

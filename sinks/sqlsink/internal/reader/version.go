@@ -8,7 +8,7 @@ import (
 	"forebay/internal/typed"
 )
 
-// The first byte of a version.
+// These constants are the first byte of a version, which orders the kinds of values.
 const (
 	nullVersion     = "0"
 	negativeVersion = "1"
@@ -17,8 +17,9 @@ const (
 	textVersion     = "4"
 )
 
-// version returns bytes that sort as the sink orders the values of a version column. unordered is
-// true if a default or a collation decides. In a file, a text may count as a number or a time.
+// version returns bytes that sort in the order in which the sink compares the values of a version
+// column. unordered is true if the order depends on the column's default or collation. In a
+// database file, a text may be compared as a number or a time.
 func (c *Comparison) version(v typed.Value, server bool) (_ readback.Version, unordered bool) {
 	becomes := func(class typed.Class) bool {
 		converted := v
@@ -48,7 +49,8 @@ func (c *Comparison) version(v typed.Value, server bool) (_ readback.Version, un
 	return textVersion + readback.Version(v.AppendText(nil)), true
 }
 
-// numberVersion takes a decimal number without an exponent and without needless zeros.
+// numberVersion encodes a decimal number as a version. The text must have no exponent and no
+// redundant zeros.
 func numberVersion(text string) readback.Version {
 	digits, negative := strings.CutPrefix(text, "-")
 	whole, _, _ := strings.Cut(digits, ".")
