@@ -46,21 +46,26 @@ func (r *run) judge() (wait error) {
 // the only obstacle, the rest column may do so only if a rewind can later move the values into
 // their own column.
 func (r *run) fitsInRest(c *change) bool {
-	l, column := r.layout, c.Column
+	l := r.layout
+	column := c.Column
 	var fits bool
 	if c.Stored != nil {
 		fits = planning.UsesRest(l, r.table, model.ColumnNamed(r.table, column.Name))
 	} else {
-		isNeeded := column.NotNull() || column.Version || column.MarksDeleted || model.IsRest(column)
+		isInternal := column.MarksDeleted || model.IsRest(column)
+		isNeeded := column.NotNull() || column.Version || isInternal
 		hasRest := l.HasFields && l.Rest != nil
-		fits = hasRest && !isNeeded && (model.BindingOf(column).Cell == 0 || r.awaitsValue(column))
+		if hasRest && !isNeeded {
+			fits = model.BindingOf(column).Cell == 0 || r.awaitsValue(column)
+		}
 	}
 	if !fits || c.obstacle.isLasting() {
 		return fits
 	}
 	// A later change event may omit a large value because it is unchanged, which would erase the
 	// value from the rest column.
-	isSmall := column.Class == typed.Int || column.Class == typed.Float || column.Class == typed.Bool || column.Class.IsTemporal()
+	isNumber := column.Class == typed.Int || column.Class == typed.Float
+	isSmall := isNumber || column.Class == typed.Bool || column.Class.IsTemporal()
 	mayBeOmitted := l.HasChanges && l.Target.Mode == model.Upsert && !isSmall
 	return c.obstacle.kind == busy && r.isReplaceable(column) && !mayBeOmitted
 }
@@ -87,7 +92,8 @@ func (r *run) isReplaceable(c *model.Column) bool {
 func (r *run) waitFor(c *change) error {
 	o := c.obstacle
 	needsConsent := o.kind == denied || o.kind == tooCostly
-	mayRefuse := c.Stored != nil && o.isLasting() && (!needsConsent || !r.dropsRefused)
+	wouldDropWithoutConsent := needsConsent && r.dropsRefused
+	mayRefuse := c.Stored != nil && o.isLasting() && !wouldDropWithoutConsent
 	switch {
 	case o.kind == rewriting:
 		return errRewriting(r.table.Name)
@@ -143,7 +149,8 @@ func (r *run) rewindCommand(c *model.Column, to string) string {
 }
 
 func (r *run) warnOfLasting(c *change) {
-	o, name := c.obstacle, c.Column.Name
+	o := c.obstacle
+	name := c.Column.Name
 	f := planning.Finding{Code: notice.AlterFailed, Column: name, Next: "To change the table, " + r.advice(c)}
 	if o.kind == denied || o.kind == dependent {
 		f.Code = notice.AlterBlocked

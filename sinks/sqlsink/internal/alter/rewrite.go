@@ -139,7 +139,8 @@ func (ch *Changer) startRewrite(lg *ledger.Lane, t *model.Table, changes []*chan
 // rewrite runs a full rewrite. It records the start in the history before it runs the statement, so
 // that a crash cannot cause the rewrite to run twice.
 func (r *run) rewrite(ctx context.Context) error {
-	name, logger := r.table.Name, r.layout.Logger
+	name := r.table.Name
+	logger := r.layout.Logger
 	if ours, err := r.claimRewrite(ctx); !ours || err != nil {
 		return err
 	}
@@ -166,7 +167,8 @@ func (r *run) claimRewrite(ctx context.Context) (ours bool, err error) {
 		if r.history, err = readHistory(ctx, r.tx, r.changer.store, r.table.Name); err != nil {
 			return err
 		}
-		h, now := r.history, time.Now()
+		h := r.history
+		now := time.Now()
 		if len(h.Running) > 0 || h.pause(now) > 0 || slices.ContainsFunc(r.changes, func(c *change) bool { return h.hasStartedRewrite(c.ID()) }) {
 			return nil
 		}

@@ -151,7 +151,8 @@ func (r *run) try(ctx context.Context, c *change) (*obstacle, error) {
 	if r.server == nil {
 		return obstacleOf(r.alterPlainly(ctx, c))
 	}
-	h, id := r.history, c.ID()
+	h := r.history
+	id := c.ID()
 	if known, found := r.changer.obstacles.find(r.table.Name, c.Subject()); found && known.id == id {
 		if known.kind == rejected && !known.isDue() { // each attempt takes the table's lock
 			return &known, nil

@@ -51,7 +51,8 @@ func (o *ForeignOwners) GatewayOf(table string) (gateway string, isForeign bool)
 // ReadForeignOwners reads which tables belong to other gateways. The result is empty if the sink
 // does not know the name of its own gateway.
 func (st Store) ReadForeignOwners(ctx context.Context, stream Streamer) (*ForeignOwners, error) {
-	owners, own := &ForeignOwners{gateways: map[string]string{}}, st.configuredGateway()
+	owners := &ForeignOwners{gateways: map[string]string{}}
+	own := st.configuredGateway()
 	if own == "" {
 		return owners, nil
 	}

@@ -268,7 +268,8 @@ func (c *Claim) raiseTerm(ctx context.Context, tx model.Querier) (err error) {
 	if err != nil {
 		return err
 	}
-	row, before := c.row, c.row.firstMissing()
+	row := c.row
+	before := c.row.firstMissing()
 	if row.term > id.Term {
 		return fenced(row.term, id.Term)
 	}

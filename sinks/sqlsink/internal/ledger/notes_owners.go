@@ -127,7 +127,8 @@ type storedNote[T any] struct {
 // readNotesAbout returns the notes of a target and scope in all lanes. name selects the notes about
 // one table or topic, and an empty name selects all notes.
 func readNotesAbout[T any](ctx context.Context, tx model.Querier, from Notes, target, scope, name string) ([]storedNote[T], error) {
-	query, args := `SELECT lane, term, gateway, sink FROM `+from.table()+` WHERE target = ? AND log_id = ?`, []any{target, scope}
+	query := `SELECT lane, term, gateway, sink FROM ` + from.table() + ` WHERE target = ? AND log_id = ?`
+	args := []any{target, scope}
 	if name != "" {
 		query = query + ` AND seq = ?`
 		args = append(args, int64(seqOfName(name)))
@@ -183,7 +184,8 @@ type openings struct {
 
 func (n Notes) readOpenings(ctx context.Context, tx model.Querier, of share) (openings, error) {
 	notes, err := readNotesAbout[openingNote](ctx, tx, n, targetOpened, of.scope(), "")
-	o, newest := openings{terms: map[uint64]uint64{}}, uint64(0)
+	o := openings{terms: map[uint64]uint64{}}
+	newest := uint64(0)
 	for _, note := range notes {
 		o.terms[note.lane] = note.term
 		if note.term >= newest { // only an adoption changes the number of lanes, and it raises all terms
@@ -202,7 +204,8 @@ func (n Notes) readRelease(ctx context.Context, tx model.Querier, of share, topi
 		return nil, err
 	}
 	notes, err := n.releases(ctx, tx, of, topic)
-	ends, lanes := sinks.TopicEnds{}, uint64(0)
+	ends := sinks.TopicEnds{}
+	lanes := uint64(0)
 	for _, note := range notes {
 		if uint64(note.content.Lanes) == opened.lanes {
 			ends.Merge(note.content.Ends)

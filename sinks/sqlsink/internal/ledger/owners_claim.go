@@ -216,7 +216,8 @@ func (lg *Lane) commitClaims(ctx context.Context, tx model.Tx, known Progress, t
 
 // claimTable writes the table's note, and withdraws the lane's release of the topic.
 func (lg *Lane) claimTable(ctx context.Context, owners *tableOwners, table, topic string) (tableNote, error) {
-	note, tx := tableNote{Table: table, Topic: model.LowerASCII(topic), Key: lg.key}, owners.tx
+	note := tableNote{Table: table, Topic: model.LowerASCII(topic), Key: lg.key}
+	tx := owners.tx
 	owner, err := owners.ownerOfTable(ctx, table, topic)
 	switch {
 	case owners.isForeign(owner):

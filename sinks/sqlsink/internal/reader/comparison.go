@@ -64,7 +64,8 @@ func (c Comparison) Exact(reduce func(v *typed.Value) error) Comparison {
 
 func digestValues(d *readback.Digest, comparisons []Comparison, values []typed.Value) (uint64, error) {
 	for i := range values {
-		c, v := &comparisons[i], &values[i]
+		c := &comparisons[i]
+		v := &values[i]
 		if err := c.reduce(v); err != nil {
 			return 0, err
 		}

@@ -138,7 +138,8 @@ func (f *restFolder) move(column int, member typed.Field, held *typed.Value) (wh
 	}
 	how := &f.table.comparisons[column]
 	isExactCopy := whole && model.BindingOf(&f.table.Columns[column]).Expression == ""
-	isRounded := isExactCopy && (how.opaque || how.ServerParses || isRounding(held, &v))
+	serverMayRewrite := how.opaque || how.ServerParses
+	isRounded := isExactCopy && (serverMayRewrite || isRounding(held, &v))
 	if !held.IsNil() && !isRounded {
 		return false
 	}

@@ -69,7 +69,8 @@ func (r *keyReader) amountsOf(t *readTable, values []typed.Value) (amounts []rea
 		if function == 0 {
 			continue
 		}
-		how, v := &t.comparisons[i], values[i]
+		how := &t.comparisons[i]
+		v := values[i]
 		amount := readback.Amount{Function: function, Number: how.numberOf(v)}
 		adds := function == readback.Sum || function == readback.Increment
 		if adds && v.Class.IsTemporal() {

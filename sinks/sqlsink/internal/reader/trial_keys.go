@@ -74,7 +74,8 @@ func (r *trial) describeValues(w *readback.Write, row *model.Row, from *sinks.Ro
 		w.Flags |= readback.Whole
 	}
 	for i, bit := range model.ColumnBits(model.InfoOf(row).Table) {
-		v, c := row.Values[i], &model.InfoOf(row).Table.Columns[i]
+		v := row.Values[i]
+		c := &model.InfoOf(row).Table.Columns[i]
 		keepsAbsent := v.Class == typed.Absent && c.KeepsAbsent
 		if !unchanged(v) && !c.Preserved && !keepsAbsent {
 			w.Columns |= bit

@@ -72,7 +72,8 @@ func ownColumns(l *model.Layout, s *selection, what sinks.Deletion) map[*model.S
 		columns = planning.FieldTable(l, s.stored.Name, s.stored).Columns
 	}
 	for _, c := range columns {
-		isMapped := !l.HasFields || model.BindingOf(&c).Cell > 0 || model.IsRest(&c) || c.MarksDeleted || byname.IsOrigin(c.Name)
+		isInternal := model.IsRest(&c) || c.MarksDeleted || byname.IsOrigin(c.Name)
+		isMapped := !l.HasFields || model.BindingOf(&c).Cell > 0 || isInternal
 		if isMapped || (what.Remapped && model.BindingOf(&c).Note.Field != "") {
 			own[model.FindStored(s.stored, c.Name)] = true
 		}
@@ -161,7 +162,8 @@ func unrestorableColumns(ctx context.Context, l *model.Layout, tx model.Tx, s *s
 	}
 	// Databases limit the number of columns in a result, so NULLs are counted only for the columns
 	// whose values the database may have generated.
-	conditions, nullsAt := make([]string, len(columns)), map[int]int{}
+	conditions := make([]string, len(columns))
+	nullsAt := map[int]int{}
 	for i, c := range columns {
 		conditions[i] = c.hasValue
 		if generators.Explains(c.StoredColumn, true) {
@@ -187,7 +189,8 @@ func unrestorableColumns(ctx context.Context, l *model.Layout, tx model.Tx, s *s
 // countEach counts, for each condition, the selected rows that meet it. All conditions share one
 // scan.
 func (s *selection) countEach(ctx context.Context, tx model.Querier, conditions []string) ([]int64, error) {
-	terms, sums := make([]string, len(conditions)), make([]int64, len(conditions))
+	terms := make([]string, len(conditions))
+	sums := make([]int64, len(conditions))
 	for i, condition := range conditions {
 		terms[i] = "COUNT(CASE WHEN " + condition + " THEN 1 END)"
 	}

@@ -48,7 +48,8 @@ func (f RepeatFinder) Removal(ctx context.Context, tx model.Tx, again sinks.Rede
 // alone. It is used when the table cannot be read.
 func (f RepeatFinder) RemovalBySettings(again sinks.Redelivery) sinks.Removal {
 	columns := planning.KnownTable(f.layout).Columns
-	r, o := f.removal(again, columns), f.layout.OriginIn(columns)
+	r := f.removal(again, columns)
+	o := f.layout.OriginIn(columns)
 	if len(r.Statements) > 0 && deletionOf(f.layout, columns).Untraceable(again) == "" && max(o.Topic, o.Partition, o.Offset) >= len(f.layout.Columns) {
 		r.Note = strings.TrimSpace("The statement requires the columns _topic, _partition and _offset, which may be missing if you created the table yourself. " + r.Note)
 	}
