@@ -7,7 +7,7 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// MarkKept marks the columns that an upsert may leave alone.
+// MarkKept marks the columns whose stored values an upsert keeps if a record lacks their fields.
 func MarkKept(l *model.Layout, t *model.Table) {
 	if t.Mode != model.Upsert {
 		return
@@ -32,7 +32,8 @@ type absences struct {
 	lacking []int
 }
 
-// warnsOfResets is false if the sink resets no column, or if the settings say that it should.
+// warnsOfResets reports whether the sink warns when an upsert resets a column whose field is
+// missing. It does not warn if it never resets a column, or if the settings ask for resets.
 func warnsOfResets(l *model.Layout, t *model.Table) bool {
 	return l.HasFields && t.Mode == model.Upsert && !t.IgnoreDuplicates && l.Target.Absent == ""
 }
@@ -57,10 +58,13 @@ func (a *absences) count(values []typed.Value) {
 	}
 }
 
-// mayReset tells whether a record without the field would reset the column's stored value.
+// mayReset reports whether a record without the field would reset the column's stored value.
 func mayReset(t *model.Table, c *model.Column) bool {
-	spared := c.Key || c.Preserved || model.IsRest(c) || byname.IsOrigin(c.Name) || model.IsRequired(model.StoredOf(c)) || t.Stored.GeneratesID(c.Name)
-	return !spared
+	if c.Key || c.Preserved || model.IsRest(c) {
+		return false
+	}
+	isAlwaysFilled := byname.IsOrigin(c.Name) || model.IsRequired(model.StoredOf(c)) || t.Stored.GeneratesID(c.Name)
+	return !isAlwaysFilled
 }
 
 // resetColumns returns a finding for each column that the rows have reset.
@@ -70,8 +74,9 @@ func (f *Filler) resetColumns() (findings []Finding) {
 	}
 	for i, n := range f.absences.lacking {
 		c := &f.table.Columns[i]
-		// Change events lack a column of the source only while the source does.
-		lacked := n > 0 && (!f.layout.HasChanges || (n == f.absences.rows && model.BindingOf(c).Note.Field == ""))
+		// A change event lacks a column of its source table only while the source table lacks it too.
+		isNotInSource := n == f.absences.rows && model.BindingOf(c).Note.Field == ""
+		lacked := n > 0 && (!f.layout.HasChanges || isNotInSource)
 		if lacked && mayReset(f.table, c) {
 			findings = append(findings, Finding{Code: notice.ColumnsReset, Column: c.Name})
 		}
@@ -79,8 +84,9 @@ func (f *Filler) resetColumns() (findings []Finding) {
 	return findings
 }
 
-// UnknownPreserved finds the misspelled names in preserve. It does not apply to a sink with several tables,
-// because one of them may well lack a column.
+// UnknownPreserved returns a finding for each name in the setting preserve that matches no column.
+// Do not use it for a sink with several tables, because one of the tables may legitimately lack a
+// column.
 func UnknownPreserved(l *model.Layout, t *model.Table) (findings []Finding) {
 	for _, name := range l.Target.Preserve {
 		if !hasColumn(t, name) {
@@ -90,7 +96,7 @@ func UnknownPreserved(l *model.Layout, t *model.Table) (findings []Finding) {
 	return findings
 }
 
-// hasColumn tells whether a name in the settings matches a column of an existing table.
+// hasColumn reports whether a name in the settings matches a column of an existing table.
 func hasColumn(t *model.Table, name string) bool {
 	return model.LookUp(t, name) >= 0 || model.FindStored(t.Stored, name) != nil
 }

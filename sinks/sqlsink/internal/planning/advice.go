@@ -13,30 +13,40 @@ import (
 var errLeadingZeros = errors.New("the text would lose its leading zeros: change the column's type to text or, if the value is a number, " +
 	`set type = "int" or "decimal" for the column in mapping.columns`)
 
-func holdsNumbers(c *model.Column) bool {
+func isNumeric(c *model.Column) bool {
 	return c.Class == typed.Int || c.Class == typed.Decimal || c.Class == typed.Float
 }
 
-// isFieldText tells whether v is a text as a producer wrote it, and no expression has seen it.
+// isFieldText reports whether v is text as the producer wrote it, unchanged by any expression.
 func isFieldText(l *model.Layout, c *model.Column, v *typed.Value) bool {
-	return v.Class == typed.Text && l.HasFields && !l.HasChanges && !v.Connect && model.BindingOf(c).Expression == ""
+	if v.Class != typed.Text || v.Connect {
+		return false
+	}
+	return l.HasFields && !l.HasChanges && model.BindingOf(c).Expression == ""
 }
 
-// losesZeros tells whether v is a code such as "01234", for a column that may hold numbers only
-// because the first records had some.
+// losesZeros reports whether v is a code such as "01234" that would lose its leading zeros, in a
+// column that may be numeric only because the first records had numbers.
 func losesZeros(l *model.Layout, c *model.Column, v *typed.Value) bool {
-	return len(v.Bytes) > 1 && v.Bytes[0] == '0' && holdsNumbers(c) && model.TakesAnyType(c) && isFieldText(l, c, v) &&
-		len(bytes.TrimLeft(v.Bytes, "0123456789")) == 0
+	if len(v.Bytes) <= 1 || v.Bytes[0] != '0' {
+		return false
+	}
+	if !isNumeric(c) || !model.TakesAnyType(c) {
+		return false
+	}
+	return isFieldText(l, c, v) && len(bytes.TrimLeft(v.Bytes, "0123456789")) == 0
 }
 
-// advise adds what helps to the reason why a field's text does not fit its column.
+// advise adds a next step to the reason why a field's text does not fit its column.
 func advise(l *model.Layout, c *model.Column, v *typed.Value, reason error) error {
+	if !isFieldText(l, c, v) {
+		return reason
+	}
 	switch {
-	case !isFieldText(l, c, v):
 	case len(v.Bytes) == 0 && !c.NotNull():
 		return c.Refuse(errors.New(`the text is empty: to store NULL instead, define the column in mapping.columns with a value such as ` +
 			`'json(value).FIELD == "" ? nil : json(value).FIELD'`))
-	case holdsNumbers(c):
+	case isNumeric(c):
 		return fmt.Errorf("%w; to store such values, change the column's type in the table", reason)
 	}
 	return reason

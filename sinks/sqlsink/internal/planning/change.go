@@ -12,7 +12,7 @@ type Change struct {
 // ID identifies a change among those of its table.
 func (c *Change) ID() string { return c.Column.Name + " " + c.Column.SQL }
 
-// Subject is the name under which a filler asks for the change.
+// Subject returns the name by which a [Want] refers to the change.
 func (c *Change) Subject() string {
 	if c.Stored != nil {
 		return c.Column.Name
@@ -20,7 +20,7 @@ func (c *Change) Subject() string {
 	return model.FieldName(c.Column)
 }
 
-// Additions returns a change for each column of a table that is not stored.
+// Additions returns a change for each column of t that does not exist in the database yet.
 func Additions(t *model.Table) (changes []*Change) {
 	for i := range t.Columns {
 		if c := &t.Columns[i]; model.StoredOf(c) == nil {

@@ -15,35 +15,41 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// BlockBytes is the unit in which a chunk takes memory. A larger value has memory of its own.
+// BlockBytes is the size of the blocks that a chunk allocates for the bytes of its values. A large
+// value gets its own allocation.
 const BlockBytes = 256 << 10
 
-// slabValues is the unit in which a chunk takes room for values. A record with very many values has
-// room of its own.
+// slabValues is the number of values that a chunk allocates at a time. A record with very many
+// values gets its own allocation.
 const slabValues = 4 << 10
 
-// Chunk holds the rows of one step, in the order of their records. It owns all its memory, so a
-// call that hangs can keep it.
+// Chunk contains the rows that are written in one step, in the order of their records. It owns all
+// its memory, so a database call that hangs can safely keep using the chunk.
 type Chunk struct {
 	Rows []model.Row
-	// values is the room that is being filled. It is normally slabs[usedSlabs-1].
+	// values is the slice that is being filled. It is normally slabs[usedSlabs-1].
 	values    []typed.Value
 	slabs     [][]typed.Value
 	usedSlabs int
-	// blocks hold the bytes of the values. Those after the current one are empty.
+	// blocks store the bytes of the values. The blocks after the current one are empty.
 	blocks  [][]byte
 	current int
 	Size    int
 	headers []byte
 }
 
+// Reset empties the chunk, and keeps its slabs and blocks for reuse.
 func (c *Chunk) Reset() {
 	clear(c.Rows) // frees large values
 	c.clearValues()
 	for i := range c.blocks {
 		c.blocks[i] = c.blocks[i][:0]
 	}
-	c.Rows, c.values, c.usedSlabs, c.current, c.Size = c.Rows[:0], nil, 0, 0, 0
+	c.Rows = c.Rows[:0]
+	c.values = nil
+	c.usedSlabs = 0
+	c.current = 0
+	c.Size = 0
 	if cap(c.headers) > BlockBytes {
 		c.headers = nil
 	}
@@ -62,19 +68,20 @@ func (c *Chunk) clearValues() {
 	}
 }
 
-// reserve makes room for n more values. It never moves the values of earlier rows.
+// reserve ensures capacity for n more values. It never moves the values of earlier rows.
 func (c *Chunk) reserve(n int) {
-	switch {
-	case cap(c.values)-len(c.values) >= n:
-	case n > slabValues/4:
-		c.values = make([]typed.Value, 0, n)
-	default:
-		if c.usedSlabs == len(c.slabs) {
-			c.slabs = append(c.slabs, make([]typed.Value, slabValues))
-		}
-		c.values = c.slabs[c.usedSlabs][:0]
-		c.usedSlabs++
+	if cap(c.values)-len(c.values) >= n {
+		return
 	}
+	if n > slabValues/4 {
+		c.values = make([]typed.Value, 0, n)
+		return
+	}
+	if c.usedSlabs == len(c.slabs) {
+		c.slabs = append(c.slabs, make([]typed.Value, slabValues))
+	}
+	c.values = c.slabs[c.usedSlabs][:0]
+	c.usedSlabs++
 }
 
 // note appends a row with the id of its record.
@@ -88,13 +95,15 @@ func (c *Chunk) note(rec *record.Record, row model.Row) {
 	c.Rows = append(c.Rows, row)
 }
 
-// Refuse adds a row that stands for a refused record.
+// Refuse adds a placeholder row for a refused record.
 func (c *Chunk) Refuse(rec *record.Record, reason error) { c.note(rec, model.Row{Refused: reason}) }
 
-// AddAll adds the rows of one record. If one is refused, only that one stays.
+// AddAll adds the rows of one record. If a row is refused, the chunk keeps only that row of the
+// record.
 func (c *Chunk) AddAll(f *Filler, rows []sinks.Row) { c.AddKeeping(f, rows, nil) }
 
-// AddKeeping is AddAll. kept is nil, or has for each row the columns that keep their stored values.
+// AddKeeping is like [Chunk.AddAll], but lets rows leave columns unchanged. kept is nil, or has for
+// each row a bit mask of the columns that keep their stored values.
 func (c *Chunk) AddKeeping(f *Filler, rows []sinks.Row, kept []uint64) {
 	l, t := f.layout, f.table
 	if err := byname.CheckSize(len(rows), len(t.Columns)); err != nil {
@@ -122,11 +131,12 @@ func (c *Chunk) AddKeeping(f *Filler, rows []sinks.Row, kept []uint64) {
 	}
 }
 
-// Add copies a row into the chunk. It notes a refusal if it can already see one. The database
-// finds the others.
+// Add copies a row into the chunk. It marks the row as refused if the conversion fails. The
+// database may still refuse a row that Add has accepted.
 func (c *Chunk) Add(f *Filler, from *sinks.Row, kept uint64) {
 	l, t := f.layout, f.table
-	at, deletes := len(c.values), l.Deletes(from)
+	at := len(c.values)
+	deletes := l.Deletes(from)
 	var err error
 	if l.IsMapped {
 		c.values, err = f.appendRow(c.values, from, deletes)
@@ -144,14 +154,14 @@ func (c *Chunk) Add(f *Filler, from *sinks.Row, kept uint64) {
 		}
 	}
 	var patch []byte
-	switch {
-	case err != nil || l.Rest == nil:
-	case model.MergedColumn(t) >= 0:
-		patch, err = f.takeRestPatch(from)
-	default:
-		i := f.rest.column
-		values[i] = restOrEmpty(&t.Columns[i], f.binder.TakeRest())
-		err = c.fit(f, i, &values[i], deletes)
+	if err == nil && l.Rest != nil {
+		if model.MergedColumn(t) >= 0 {
+			patch, err = f.takeRestPatch(from)
+		} else {
+			i := f.rest.column
+			values[i] = restOrEmpty(&t.Columns[i], f.binder.TakeRest())
+			err = c.fit(f, i, &values[i], deletes)
+		}
 	}
 	if err != nil {
 		clear(values)
@@ -172,7 +182,7 @@ func (c *Chunk) fit(f *Filler, i int, v *typed.Value, deletes bool) error {
 	switch col := &t.Columns[i]; {
 	case col.MarksDeleted:
 		return fitFlag(l, col, v, deletes)
-	case deletes && !col.Key && (!col.Version || v.IsNil() || v.Class == typed.Unchanged):
+	case deletes && !isUsedByDelete(col, v):
 		*v = typed.Value{}
 	case v.Class == typed.Unchanged && (t.Mode != model.Upsert || col.Key):
 		return bykey.NothingToKeep(col.Name)
@@ -189,14 +199,44 @@ func (c *Chunk) fit(f *Filler, i int, v *typed.Value, deletes bool) error {
 		return fmt.Errorf("column %q accumulates a total, but the record has no value for it", col.Name)
 	case v.Class == typed.Absent && col.Version && l.Target.Absent == model.Keep:
 		return bykey.NoVersion(col.Name)
-	case v.Class == typed.Null, col.KeepsAbsent, model.StoredOf(col) != nil && model.StoredOf(col).HasDefault && col.Update == "":
-	case l.HasFields && model.BindingOf(col).Cell == 0 && l.Traits.Server && model.StoredOf(col) != nil && model.IsRequired(model.StoredOf(col)) && (!t.Stored.Triggers || t.Stored.OnlyRefers):
-		f.missed[i] = true // the server would take a statement for each such row
+	case v.Class == typed.Null, allowsOmission(col):
+		return nil
+	case requiresField(l, t, col):
+		f.missed[i] = true // refusing the row here saves the server one failed statement per row
 		return fmt.Errorf("column %q is NOT NULL, but the record has no such field", col.Name)
 	default:
 		*v = typed.Value{}
 	}
 	return nil
+}
+
+// isUsedByDelete reports whether a delete needs a column's value: it is part of the key, or is a
+// version that the record has supplied.
+func isUsedByDelete(c *model.Column, v *typed.Value) bool {
+	if c.Key {
+		return true
+	}
+	return c.Version && !v.IsNil() && v.Class != typed.Unchanged
+}
+
+// allowsOmission reports whether a row without a value leaves a column to its stored value or its default.
+func allowsOmission(c *model.Column) bool {
+	if c.KeepsAbsent {
+		return true
+	}
+	stored := model.StoredOf(c)
+	return stored != nil && stored.HasDefault && c.Update == ""
+}
+
+// requiresField reports whether the server would certainly reject a record that lacks a column's field.
+func requiresField(l *model.Layout, t *model.Table, c *model.Column) bool {
+	if !l.HasFields || model.BindingOf(c).Cell != 0 || !l.Traits.Server {
+		return false
+	}
+	if stored := model.StoredOf(c); stored == nil || !model.IsRequired(stored) {
+		return false
+	}
+	return !t.Stored.Triggers || t.Stored.OnlyRefers // a trigger could supply the value
 }
 
 func (c *Chunk) addRecord(from *sinks.Row, deletes bool) (err error) {
@@ -278,7 +318,7 @@ func (c *Chunk) FirstRefusal() error {
 	return nil
 }
 
-// keepStored makes a row leave some columns as they are.
+// keepStored marks the columns in a bit mask as unchanged, so that they keep their stored values.
 func keepStored(t *model.Table, values []typed.Value, columns uint64) {
 	for i, bit := range model.ColumnBits(t) {
 		if columns&bit != 0 {

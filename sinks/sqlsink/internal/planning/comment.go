@@ -5,20 +5,22 @@ import (
 	"regexp"
 	"strings"
 
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// commentOf has no character that ends a string or a comment of SQL.
+// commentOf returns the column comment that stores a note. The comment contains no character that
+// could end an SQL string or comment.
 func commentOf(n model.FieldNote) string {
 	return "forebay: field=" + url.QueryEscape(n.Field) + " kind=" + url.QueryEscape(n.Kind)
 }
 
-// noteInComment also finds a note among the words of a person.
+// noteInComment matches a note even if a user has added other text to the comment.
 var noteInComment = regexp.MustCompile(`forebay: field=(\S+) kind=(\S*)`)
 
-// noteOf reads a column's comment. A column that was renamed has no note, and one that was given
-// another class of type has no kind.
+// noteOf parses the note in a column's comment. The note is ignored if the column has been renamed,
+// and its kind is ignored if the column has been altered to another class of type.
 func noteOf(l *model.Layout, c *model.StoredColumn) model.FieldNote {
 	parts := noteInComment.FindStringSubmatch(c.Comment)
 	if parts == nil {
@@ -30,13 +32,17 @@ func noteOf(l *model.Layout, c *model.StoredColumn) model.FieldNote {
 		return model.FieldNote{}
 	}
 	kind, err := url.QueryUnescape(parts[2])
-	if err != nil || (!hasKind(l, c, kind) && (kind != "int" || !hasKind(l, c, sinks.KindDecimal))) {
+	if err != nil {
+		return model.FieldNote{Field: field}
+	}
+	isCurrent := hasKind(l, c, kind) || (kind == colkind.Int.Name() && hasKind(l, c, sinks.KindDecimal))
+	if !isCurrent {
 		kind = ""
 	}
 	return model.FieldNote{Field: field, Kind: kind}
 }
 
-// hasKind tells whether a column has the class of type that the sink gives to a kind.
+// hasKind reports whether a column has the class of type that the sink gives to a kind.
 func hasKind(l *model.Layout, c *model.StoredColumn, kind string) bool {
 	made := model.Column{Rules: l.FieldRules}
 	setKind(l, &made, kind)

@@ -13,17 +13,20 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// comparesKeys tells whether a table's key must be that of the events. One that an expression takes
-// from the record's bytes cannot be compared.
+// comparesKeys reports whether a table's key must match the key of the events. A key that an
+// expression computes from the record's raw bytes cannot be compared.
 func comparesKeys(l *model.Layout, t *model.Table) bool {
-	return t.Stored != nil && t.Mode == model.Upsert && l.Unwraps && !l.Target.IgnoreEventKey &&
-		!slices.ContainsFunc(t.Columns, func(c model.Column) bool {
-			return c.Key && (byname.IsOrigin(c.Name) || bykey.ReadsRecord(model.BindingOf(&c).Expression))
-		})
+	if t.Stored == nil || t.Mode != model.Upsert {
+		return false
+	}
+	isIncomparable := func(c model.Column) bool {
+		return c.Key && (byname.IsOrigin(c.Name) || bykey.ReadsRecord(model.BindingOf(&c).Expression))
+	}
+	return l.Unwraps && !l.Target.IgnoreEventKey && !slices.ContainsFunc(t.Columns, isIncomparable)
 }
 
-// checkKey refuses an event whose key has more fields than the table's. Rows that differ only in
-// those would replace each other.
+// checkKey refuses an event whose key has more fields than the table's key, because rows that
+// differ only in the extra fields would overwrite each other.
 func (f *Filler) checkKey(row *sinks.Row) error {
 	var further []string
 	hasKey, otherKey := false, false
@@ -40,7 +43,8 @@ func (f *Filler) checkKey(row *sinks.Row) error {
 		}
 	}
 	if otherKey || further == nil {
-		// Both keys may be unique, so only the operator can tell.
+		// Both keys may be unique, so only the operator can decide whether the mismatch is a
+		// problem.
 		if otherKey && hasKey && f.layout.HasChanges {
 			f.note(Finding{Code: notice.KeyMismatch})
 		}
@@ -67,7 +71,8 @@ func (f *Filler) columnNameOf(field *typed.Field) string {
 	return record.Private(f.layout.Dialect.Quote(string(field.Name)))
 }
 
-// keyAdvice says how a table's key gets further columns, which are identifiers.
+// keyAdvice explains how to extend a table's key by further columns, whose names are already
+// quoted.
 func keyAdvice(l *model.Layout, t *model.Table, further []string) string {
 	var names []string
 	for _, name := range model.KeyNames(t) {

@@ -10,7 +10,8 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// Evidence is one definition of a table, together with the settings.
+// Evidence is a snapshot of a table's definition and the sink's settings, against which a warning
+// is checked to see whether its cause still exists.
 type Evidence struct {
 	layout *model.Layout
 	Name   string
@@ -19,7 +20,7 @@ type Evidence struct {
 	table *model.Table
 }
 
-// EvidenceOf accepts nil for a missing table.
+// EvidenceOf returns the evidence for a table. stored is nil if the table does not exist.
 func EvidenceOf(l *model.Layout, name string, stored *model.Stored) *Evidence {
 	return &Evidence{layout: l, Name: name, Stored: stored}
 }
@@ -34,7 +35,8 @@ func (e *Evidence) Digest(code notice.Code, column string) string {
 		facts = e.tableFacts()
 	case code == notice.KeyTooShort, code == notice.KeyMismatch:
 		facts = e.keyFacts()
-	case code == notice.ValuesDiverted: // adding the column does not move the values
+	case code == notice.ValuesDiverted:
+		facts = "" // adding the column does not move the values, so no change ends this warning
 	case code == notice.AlterBlocked, code == notice.AlterFailed:
 		facts = e.columnFacts(code, column) + fmt.Sprintln(e.layout.Target.AddColumns, e.layout.Target.RewriteTables, e.layout.Rest != nil)
 	case code == notice.UnknownColumn:

@@ -7,21 +7,22 @@ import (
 
 	"forebay/internal/notice"
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// followsSchema tells whether a column's type must hold what a field's schema says. A type that the
-// settings state is a choice, and rounds.
+// followsSchema reports whether a column must store the type that a field's schema declares. That
+// does not apply to a type that the settings state, which is deliberate and may round values.
 func followsSchema(c *model.Column, field *typed.Field) bool {
 	return field != nil && field.Kind != "" && model.TakesAnyType(c)
 }
 
 var errWouldChange = errors.New("storing the value would change it")
 
-// fitSource is fit for a value whose source has a schema. rounds is true if the column would drop
-// digits, and the caller decides whether it may.
+// fitSource is [Fit] for a value whose source has a schema. rounds is true if the column would drop
+// digits, and the caller decides whether that is allowed.
 func fitSource(l *model.Layout, c *model.Column, v *typed.Value) (rounds bool, err error) {
-	if l.Traits.Server && v.Class == c.Class && (v.Class == typed.Text || v.Class == typed.Int || v.Class == typed.Bool) {
+	if l.Traits.Server && v.Class == c.Class && isNeverRounded(v.Class) {
 		return false, Fit(l, c, v) // it is stored as it is, or refused
 	}
 	given := *v
@@ -31,21 +32,26 @@ func fitSource(l *model.Layout, c *model.Column, v *typed.Value) (rounds bool, e
 	if losesSpelling(c, &given) {
 		return false, c.Refuse(errWouldChange)
 	}
-	// No type would do better for a document, or for nanoseconds.
-	finest := c.Class == typed.JSON || (c.Class != typed.Decimal && c.Class != typed.Date && c.Places >= 6)
+	// No other type would keep more digits of a JSON document, or of a time with nanoseconds.
+	hasMicroseconds := c.Class != typed.Decimal && c.Class != typed.Date && c.Places >= 6
+	finest := c.Class == typed.JSON || hasMicroseconds
 	return !finest && wouldRound(l, c, &given), nil
 }
 
-// accepts tells whether a column stores a source's value unchanged, or may round it.
+func isNeverRounded(class typed.Class) bool {
+	return class == typed.Text || class == typed.Int || class == typed.Bool
+}
+
+// accepts reports whether a column stores a source's value unchanged, or may round it.
 func accepts(l *model.Layout, c *model.Column, v typed.Value) bool {
 	rounds, err := fitSource(l, c, &v)
 	return err == nil && (!rounds || mayRound(l, c))
 }
 
-// losesSpelling tells whether a text such as "007" or "1e3" would read differently as a number.
+// losesSpelling reports whether a text such as "007" or "1e3" would read differently as a number.
 func losesSpelling(c *model.Column, v *typed.Value) bool {
 	switch {
-	case v.Class != typed.Text || !holdsNumbers(c) || isFlag(c):
+	case v.Class != typed.Text || !isNumeric(c) || isFlag(c):
 		return false
 	case c.Class == typed.Int:
 		return !plainWhole.Match(v.Bytes)
@@ -58,9 +64,12 @@ var (
 	plainNumber = regexp.MustCompile(`^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]\d+)?$`)
 )
 
-// isFlag tells whether a column of whole numbers holds no quantity.
+// isFlag reports whether an integer column stores a boolean, bits or a year instead of a quantity.
 func isFlag(c *model.Column) bool {
-	return model.BindingOf(c).Note.Kind == "bool" || c.Base == "bit" || c.Base == "year" || model.SameName(c.SQL, "tinyint(1)")
+	if model.BindingOf(c).Note.Kind == colkind.Bool.Name() {
+		return true
+	}
+	return c.Base == "bit" || c.Base == "year" || model.SameName(c.SQL, "tinyint(1)")
 }
 
 // fitSchema converts the value of a field with a schema. It notes a column that addColumns would
@@ -78,6 +87,7 @@ func (f *Filler) fitSchema(column int, field *typed.Field, v *typed.Value) error
 	case rounds:
 		f.noteRounding(column, &given, v)
 	case l.Target.PrecisionLoss == model.PrecisionRound || (!roundsWithoutWidening(l, c, &given) && !roundsNested(l, c, &given)):
+		return nil
 	case l.Target.PrecisionLoss == model.PrecisionRefuse:
 		return f.refuseSource(c, field, notice.ColumnPrecision, c.Refuse(errWouldChange))
 	default:
@@ -101,8 +111,8 @@ func (f *Filler) compareKind(column int, kind string) {
 	}
 }
 
-// fitSchemaOrMove is fitOrMove for the value of a field with a schema. A column that addColumns can
-// widen is widened first, so the rest column gets only what no type of the column would hold.
+// fitSchemaOrMove is fitOrMove for the value of a field with a schema. If addColumns can widen the
+// column, it does so first, so the rest column receives only values that no wider type would store.
 func (f *Filler) fitSchemaOrMove(column int, field *typed.Field, v *typed.Value) error {
 	l, c, given := f.layout, &f.table.Columns[column], *v
 	f.compareKind(column, field.Kind)
@@ -111,24 +121,26 @@ func (f *Filler) fitSchemaOrMove(column int, field *typed.Field, v *typed.Value)
 	} else if !dropsDigits(l, c, &given) && !roundsNested(l, c, &given) {
 		return nil
 	}
-	if wide, ok := widerColumn(l, c, field.Kind); ok && model.StoredOf(c) != nil && !accepts(l, c, given) && accepts(l, &wide, given) {
-		f.wantWider(c)
+	if wide, ok := widerColumn(l, c, field.Kind); ok && model.StoredOf(c) != nil {
+		if !accepts(l, c, given) && accepts(l, &wide, given) {
+			f.wantWider(c)
+		}
 	}
 	f.watch.Misfit(column)
 	return f.binder.KeepMisfit(column, &given)
 }
 
-// refuseSource returns the reason to refuse a field's value. If the column's type is at fault, it
-// says how to change that type. Otherwise it returns reason as it is.
+// refuseSource returns the reason to refuse a field's value. If the column's type is the cause, the
+// error explains how to change the type. Otherwise refuseSource returns reason unchanged.
 func (f *Filler) refuseSource(c *model.Column, field *typed.Field, code notice.Code, reason error) error {
 	l := f.layout
 	wide, ok := widerColumn(l, c, field.Kind)
-	switch {
-	case ok:
-	case code == notice.ColumnPrecision && c.Class == typed.JSON: // text keeps the digits of its numbers
-		wide = columnOfKind(l, c, "string")
-	default:
-		wide = columnOfKind(l, c, field.Kind)
+	if !ok {
+		kind := field.Kind
+		if code == notice.ColumnPrecision && c.Class == typed.JSON { // text keeps all digits of the numbers
+			kind = colkind.String.Name()
+		}
+		wide = columnOfKind(l, c, kind)
 	}
 	if model.StoredOf(c) == nil || !accepts(l, &wide, field.Value) {
 		return reason
@@ -136,11 +148,12 @@ func (f *Filler) refuseSource(c *model.Column, field *typed.Field, code notice.C
 	if ok {
 		f.wantWider(c)
 	}
-	problem, advice := errCannotHold, AlterAdvice(l, f.table, model.StoredOf(c), wide.SQL)
+	problem := errCannotHold
+	advice := AlterAdvice(l, f.table, model.StoredOf(c), wide.SQL)
 	switch {
 	case code == notice.ColumnPrecision:
 		problem = coarseReason(l, c)
-	case holdsNumbers(c) && field.Class.IsTemporal(): // no ALTER knows the unit of the stored numbers
+	case isNumeric(c) && field.Class.IsTemporal(): // no ALTER knows the unit of the stored numbers
 		problem = errTimeAsNumber
 		advice = `to store it as a number, set a unit in mapping.columns, such as unit = "ms"; otherwise, replace the column with a date or time column`
 	}
@@ -154,8 +167,9 @@ var (
 	errTimeAsNumber = errors.New("cannot store the source value, which is a time")
 )
 
-// hasNewSchema tells whether addColumns has made a column for another kind. Such a column follows
-// the schema at once. Any other waits for a value that it cannot hold.
+// hasNewSchema reports whether addColumns created a column for a different kind. Such a column is
+// widened as soon as the schema changes. Any other column is widened only for a value that it
+// cannot store.
 func hasNewSchema(l *model.Layout, c *model.Column, kind string) bool {
 	return l.Target.AddColumns && model.BindingOf(c).Note.Kind != "" && model.BindingOf(c).Note.Kind != kind
 }

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"slices"
 
+	"forebay/internal/typed/colkind"
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// FieldTable returns the mapping's columns, and after them all others that can be written.
+// FieldTable returns a table with the mapping's columns, followed by all other writable columns of
+// the stored table.
 func FieldTable(l *model.Layout, name string, stored *model.Stored) *model.Table {
 	t := l.NewTable(name)
 	t.Stored = stored
@@ -20,7 +22,7 @@ func FieldTable(l *model.Layout, name string, stored *model.Stored) *model.Table
 		is := &stored.Columns[i]
 		taken := slices.ContainsFunc(listed, func(c model.Column) bool { return model.StoredOf(&c) == is })
 		if !taken && !is.Computed && is.Name != model.OwnID {
-			c := model.Column{Name: is.Name, Kind: "any", Rules: l.FieldRules}
+			c := model.Column{Name: is.Name, Kind: colkind.Any.Name(), Rules: l.FieldRules}
 			model.BindingOf(&c).Stored = is
 			model.BindingOf(&c).Note = noteOf(l, is)
 			t.Columns = append(t.Columns, c)
@@ -32,16 +34,18 @@ func FieldTable(l *model.Layout, name string, stored *model.Stored) *model.Table
 		if model.StoredOf(c) == nil {
 			continue
 		}
-		c.Name, c.MayBeUnset = model.StoredOf(c).Name, model.StoredOf(c).Nullable && c.Update != ""
-		if l.Traits.Server || model.TakesAnyType(c) { // a file's types say less than the settings
+		c.Name = model.StoredOf(c).Name
+		c.MayBeUnset = model.StoredOf(c).Nullable && c.Update != ""
+		// SQLite's declared types are less specific than those in the settings.
+		if l.Traits.Server || model.TakesAnyType(c) {
 			c.Type = model.StoredOf(c).Type
 		}
 	}
 	return t
 }
 
-// bindListed finds the stored column for each of the mapping's: by exact names first, and then
-// loosely. A column with a note goes by the name of its field.
+// bindListed finds the stored column for each column of the mapping, first by exact name and then
+// by other spellings. A stored column with a note is matched by the name of its field.
 func bindListed(l *model.Layout, t *model.Table) {
 	if len(t.Columns) == 0 {
 		return
@@ -72,21 +76,25 @@ func bindListed(l *model.Layout, t *model.Table) {
 	}
 }
 
-// applyNamed gives the columns of fields what the settings say about them.
+// applyNamed applies the settings key, version, update and types to the columns that they name.
 func applyNamed(l *model.Layout, t *model.Table) {
 	for _, n := range l.Named {
 		if i := model.LookUp(t, n.Name); i >= 0 {
 			c := &t.Columns[i]
-			c.Key, c.Version, c.Update = c.Key || n.Key, n.Version, n.Update
+			c.Key = c.Key || n.Key
+			c.Version = n.Version
+			c.Update = n.Update
 			if model.BindingOf(&n).IsDeclared {
-				c.Type, model.BindingOf(c).IsDeclared = n.Type, true
+				c.Type = n.Type
+				model.BindingOf(c).IsDeclared = true
 			}
 		}
 	}
 }
 
-// PlanFields is plan for an existing table under fields. Its error is a [model.Misfit], or ErrUndefined
-// if addColumns must first add a column that the settings name.
+// PlanFields is [Plan] for an existing table whose columns are filled by the record's fields. Its
+// error is a [model.Misfit], or [ErrUndefined] if addColumns must first add a column that the
+// settings name.
 func PlanFields(l *model.Layout, name string, stored *model.Stored) (*model.Table, error) {
 	if stored.Unfit != "" {
 		return nil, model.Misfit.Mark(errors.New(stored.Unfit))
@@ -117,21 +125,26 @@ func PlanFields(l *model.Layout, name string, stored *model.Stored) (*model.Tabl
 // lackingColumns lists the columns that the settings need and the stored table does not have.
 func lackingColumns(l *model.Layout, t *model.Table) []model.Column {
 	listed := slices.DeleteFunc(slices.Clone(t.Columns), func(c model.Column) bool { return model.StoredOf(&c) != nil || AwaitsValue(l, &c) })
-	return append(listed, unplaced(l, t)...)
+	return append(listed, missingNamedColumns(l, t)...)
 }
 
-// AwaitsValue tells whether a column is made only once a value has told its type.
+// AwaitsValue reports whether a column is created only when its first value shows its type.
 func AwaitsValue(l *model.Layout, c *model.Column) bool {
-	return l.Target.AddColumns && model.TakesAnyType(c) && !c.NotNull() && !c.Version
+	if c.NotNull() || c.Version {
+		return false
+	}
+	return l.Target.AddColumns && model.TakesAnyType(c)
 }
 
-// unplaced lists the fields of key, version and update that are not among a table's columns.
-func unplaced(l *model.Layout, t *model.Table) []model.Column {
+// missingNamedColumns lists the fields of key, version and update that are not among a table's columns.
+func missingNamedColumns(l *model.Layout, t *model.Table) []model.Column {
 	return slices.DeleteFunc(slices.Clone(l.Named), func(c model.Column) bool {
 		return (!c.NotNull() && !c.Version) || model.LookUp(t, c.Name) >= 0
 	})
 }
 
+// TakePrimaryKey marks the columns of the stored table's primary key as the key of t. It fails if
+// the table has no primary key that the sink can fill.
 func TakePrimaryKey(l *model.Layout, t *model.Table) error {
 	at := slices.IndexFunc(t.Stored.Unique, func(x model.Index) bool { return x.Primary && x.Whole })
 	if at < 0 {

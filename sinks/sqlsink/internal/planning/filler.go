@@ -18,8 +18,8 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// Filler puts the values of a mapping's rows into the columns of one table. It serves one reading
-// of a batch, on the goroutine that reads.
+// Filler puts the values of a mapping's rows into the columns of one table. It is used for one pass
+// over a batch, by the goroutine that reads the batch.
 type Filler struct {
 	layout *model.Layout
 	table  *model.Table
@@ -32,20 +32,20 @@ type Filler struct {
 
 	// The remaining fields are used only if the mapping sets fields or unwrap.
 
-	// cells describes the mapping's columns, and awaited lists those that get a column of the table only
-	// with their first value.
+	// cells describes the mapping's columns. awaited lists the cells whose table column is created
+	// only with their first value.
 	cells   []tabular.Cell
 	awaited []int
 	// keyFields lists the columns of an upsert's key that fields fill.
 	keyFields []int
-	// ungiven lists the columns that fields can fill, but that no record has had a field for.
-	ungiven []int
-	// given marks the columns whose field some record has had. missed marks those for whose NULL a
-	// row was refused.
+	// unseen lists the columns that fields can fill, but whose field no record has had yet.
+	unseen []int
+	// given marks the columns whose field some record has had. missed marks the NOT NULL columns
+	// for which a row was refused because it had no value.
 	given, missed []bool
-	// unstored has the fields with a value that no column has got.
+	// unstored collects the fields whose values no column has stored.
 	unstored record.Findings
-	// leftOut has those of the current record, which may yet be refused.
+	// leftOut lists the unstored fields of the current record, which may still be refused.
 	leftOut [][]byte
 	// absences is nil unless the sink warns of the columns that it resets.
 	absences *absences
@@ -57,14 +57,14 @@ type Filler struct {
 	narrowErrors map[int]error
 	// outgrown is true once a row has needed a change that addColumns allows.
 	outgrown bool
-	// wants lists the changes that rows have called for, until TakeWants returns them.
-	// wanted has all of them.
+	// wants lists the changes that rows have needed since the last call of TakeWants. wanted also
+	// contains the earlier changes, so that each is listed only once.
 	wants  []Want
 	wanted map[Want]bool
 	schemaCheck
 }
 
-// maxWants bounds the wants of a filler, because records may choose their fields.
+// maxWants limits the changes that a filler remembers, because records can have arbitrary fields.
 const maxWants = 4096
 
 // Want is a change to the table that addColumns allows.
@@ -81,7 +81,7 @@ func (f *Filler) want(w Want) {
 		return
 	}
 	if f.wanted == nil || len(f.wanted) == maxWants {
-		f.wanted, f.wants = map[Want]bool{}, nil // an audit never looks at them
+		f.wanted, f.wants = map[Want]bool{}, nil // an audit never collects them
 	}
 	w.Subject = strings.Clone(w.Subject)
 	f.wanted[w] = true
@@ -97,15 +97,15 @@ func (f *Filler) wantWider(c *model.Column) {
 
 // schemaCheck is what a filler finds as it compares the events' schemas and keys with its table.
 type schemaCheck struct {
-	// kinds has the kind that was last compared with each column.
+	// kinds has, for each column, the schema's kind that was last compared with the column.
 	kinds []string
-	// keys lists the columns of the key, if that is compared.
+	// keys lists the key columns, if the table's key is compared with the key of the events.
 	keys []int
 	// narrow is true if addColumns should widen a column.
 	narrow bool
 	// rounded marks the columns that have a finding about rounded values.
 	rounded []bool
-	// findings has the first one of each code and column.
+	// findings has the first finding for each combination of code and column.
 	findings []Finding
 }
 
@@ -152,7 +152,7 @@ func (f *Filler) bindColumns() {
 			f.keys = append(f.keys, i)
 		}
 		if takesField := described.Columns[i].Field != ""; takesField {
-			f.ungiven = append(f.ungiven, i)
+			f.unseen = append(f.unseen, i)
 			if c.Key && t.Mode == model.Upsert {
 				f.keyFields = append(f.keyFields, i)
 			}
@@ -162,7 +162,7 @@ func (f *Filler) bindColumns() {
 	f.watch = typed.NewWatch(watched)
 }
 
-// appendRow appends one value for each column, as the record has it. An error refuses the record.
+// appendRow appends one unconverted value for each column. An error refuses the record.
 func (f *Filler) appendRow(dst []typed.Value, from *sinks.Row, deletes bool) ([]typed.Value, error) {
 	f.start()
 	cells, err := from.Typed()
@@ -193,7 +193,8 @@ func (f *Filler) appendRow(dst []typed.Value, from *sinks.Row, deletes bool) ([]
 	return dst, err
 }
 
-// Report passes on the findings. A column that has got its default was not nil.
+// Report reports how the rows have used the columns and fields. A column with a default counts as
+// filled, even if no record had a value for it.
 func (f *Filler) Report(ctx context.Context) {
 	f.watch.Report(ctx)
 	var defaults record.Findings
@@ -253,15 +254,15 @@ func (f *Filler) checkMaskedKey() error {
 }
 
 func (f *Filler) noteGiven() {
-	remaining := f.ungiven[:0]
-	for _, column := range f.ungiven {
+	remaining := f.unseen[:0]
+	for _, column := range f.unseen {
 		if f.binder.Sources[column] != nil {
 			f.given[column] = true
 		} else {
 			remaining = append(remaining, column)
 		}
 	}
-	f.ungiven = remaining
+	f.unseen = remaining
 }
 
 func (f *Filler) compareKeyTexts(key []byte) {
@@ -324,7 +325,8 @@ func (f *Filler) keepAside(field *typed.Field) error {
 	return nil
 }
 
-// endRecord follows the last row of a record.
+// endRecord must be called after the last row of a record. It notes the record's unstored fields,
+// unless the record was refused.
 func (f *Filler) endRecord(refused bool) {
 	for i := 0; i < len(f.leftOut) && !refused; i++ {
 		f.unstored.NoteUnused(f.leftOut[i])
@@ -332,7 +334,7 @@ func (f *Filler) endRecord(refused bool) {
 	f.leftOut = f.leftOut[:0]
 }
 
-// mayAdd tells whether addColumns gives a table a column for a field.
+// mayAdd reports whether addColumns can add a column for a field.
 func mayAdd(l *model.Layout, t *model.Table, field []byte) bool {
 	return l.Target.AddColumns && len(t.Columns) < l.MaxColumns() && l.CheckColumnName(string(field)) == nil
 }

@@ -13,17 +13,20 @@ type Finding struct {
 	Code notice.Code
 	// Column is "" if the finding concerns the key or the whole table.
 	Column string
-	// Text follows the table's name, and next is the next step. Both are "" if the code has a fixed
-	// wording. They may contain the names of fields, marked as private, but never their values.
+	// Text follows the table's name in the message, and Next is the next step. Both are "" if the
+	// code has a fixed wording. They may contain the names of fields, marked as private, but never
+	// their values.
 	Text, Next string
 }
 
-// Refusal is the finding for a table that falls behind its source.
+// Refusal returns the finding for a table that causes records to be refused, and so falls behind
+// its source.
 func Refusal(code notice.Code, column, reason, advice string) Finding {
 	next := strings.ToUpper(advice[:1]) + advice[1:]
 	return Finding{Code: code, Column: column, Text: "is causing records to be refused: " + reason, Next: next}
 }
 
+// About returns the notice for a finding in the named table.
 func (f Finding) About(table string) notice.Notice {
 	switch f.Code {
 	case notice.ColumnsReset:

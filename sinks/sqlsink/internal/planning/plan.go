@@ -12,18 +12,19 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// PreviewFiller returns the filler of a table for all fields of one row.
+// PreviewFiller returns a filler for a proposed table that has a column for every field of one row.
 func PreviewFiller(l *model.Layout, row *sinks.Row) (*Filler, error) {
 	found := newSurvey(l, l.NewTable(l.Target.Table), true)
 	found.Add(row)
-	// A table comes with an error if it must exist, and it may well exist.
+	// Propose returns both a table and an error if the sink could not create the table. The preview
+	// ignores that error, because the table may already exist.
 	t, err := found.Propose()
 	if t == nil {
 		return nil, err
 	}
 	f := NewFiller(l, t)
 	if row.Delete && len(model.KeyNames(t)) == 0 { // any value may belong to the primary key
-		values, _ := f.appendRow(nil, row, true) // chunk.add reports the error
+		values, _ := f.appendRow(nil, row, true) // Chunk.Add reports the error
 		for i := range values {
 			t.Columns[i].Key = !values[i].IsNil() && values[i].Class != typed.Unchanged && !byname.IsOrigin(t.Columns[i].Name)
 		}
@@ -31,8 +32,9 @@ func PreviewFiller(l *model.Layout, row *sinks.Row) (*Filler, error) {
 	return f, nil
 }
 
-// AuditedTable is FieldTable with the columns that a delivery fills. A column of the mapping that
-// has not been added yet is not among them, so its values belong in the rest column.
+// AuditedTable is [FieldTable] with only the columns that a delivery fills. It omits a column of
+// the mapping that has not been added yet, because the values of such a column belong in the rest
+// column.
 func AuditedTable(l *model.Layout, name string, stored *model.Stored) *model.Table {
 	t := FieldTable(l, name, stored)
 	if l.Rest != nil {
@@ -41,9 +43,10 @@ func AuditedTable(l *model.Layout, name string, stored *model.Stored) *model.Tab
 	return t
 }
 
-// Plan returns the table, and the statements that must run before it takes rows. stored is nil if
-// the table is missing. The error is a [model.Misfit]. Under fields, only a batch can tell the
-// statements, and ErrUndefined asks for them.
+// Plan returns the table, and the statements that must run before the table can accept rows. stored
+// is nil if the table does not exist. The error is a [model.Misfit]. If the record's fields fill
+// the columns, the statements depend on a batch, and Plan returns [ErrUndefined] to ask for a
+// survey.
 func Plan(l *model.Layout, tx model.Definer, name string, stored *model.Stored) (t *model.Table, changes []string, err error) {
 	if stored != nil {
 		if err := checkFlag(l, stored); err != nil {
@@ -58,7 +61,7 @@ func Plan(l *model.Layout, tx model.Definer, name string, stored *model.Stored) 
 		return nil, nil, ErrNotYet
 	case l.HasFields:
 		t, err = PlanFields(l, name, stored)
-		if err == nil { // the others await their first value
+		if err == nil { // the columns that are not stored await their first value
 			t.Columns = slices.DeleteFunc(t.Columns, func(c model.Column) bool { return model.StoredOf(&c) == nil })
 		}
 		return t, nil, err
@@ -76,9 +79,12 @@ func Plan(l *model.Layout, tx model.Definer, name string, stored *model.Stored) 
 			changes = append(changes, tx.AddSQL(t, c))
 		case is == nil && l.Traits.Server:
 			return nil, nil, errNoColumn(c)
-		case is == nil: // in a file database the column may be hidden; Prepare checks
+		case is == nil:
+			continue // SQLite may hide the column, so Prepare checks it
 		case l.Traits.Server:
-			c.Name, c.Type, c.MayBeUnset = is.Name, is.Type, is.Nullable && c.Update != ""
+			c.Name = is.Name
+			c.Type = is.Type
+			c.MayBeUnset = is.Nullable && c.Update != ""
 		default:
 			c.MayBeUnset = is.Nullable && c.Update != "" && l.Target.AddColumns
 		}
@@ -96,7 +102,7 @@ func errNoColumn(c *model.Column) error {
 	return model.Misfit.Mark(fmt.Errorf("the table has no column named %s: add the column, or set addColumns = true", c.Name))
 }
 
-// checkKey fails if no index enforces Target.Key. In a file, Prepare checks that.
+// checkKey fails if no index enforces Target.Key. For SQLite, Prepare performs that check.
 func checkKey(l *model.Layout, t *model.Table) error {
 	isKey := func(x model.Index) bool { return x.Covers(t) && len(x.Columns) == len(l.Target.Key) }
 	if l.Traits.Server && t.Mode != model.Insert && !slices.ContainsFunc(t.Stored.Unique, isKey) {
@@ -106,9 +112,10 @@ func checkKey(l *model.Layout, t *model.Table) error {
 }
 
 var (
-	// ErrUndefined ends a transaction, so that a table can be made or changed before the next.
+	// ErrUndefined ends a transaction, so that a table can be created or altered before the next
+	// one.
 	ErrUndefined = errors.New("a table or column that the sink has just created is missing")
-	// ErrNotYet is ErrUndefined for a table that is to be made of fields.
+	// ErrNotYet is ErrUndefined for a table that must be created from the records' fields.
 	ErrNotYet = fmt.Errorf("%w", ErrUndefined)
 )
 
@@ -118,8 +125,8 @@ func DryPlan(l *model.Layout, name string, stored *model.Stored) (*model.Table, 
 	return t, err
 }
 
-// GrowableTable returns the table on which a survey is based, or nil for a table that the sink leaves
-// as it is. stored is nil if the table is missing.
+// GrowableTable returns the table on which a survey is based, or nil if the sink may neither create
+// nor alter the table. stored is nil if the table does not exist.
 func GrowableTable(l *model.Layout, name string, stored *model.Stored) *model.Table {
 	if stored == nil && l.Target.Create {
 		return l.NewTable(name)
@@ -136,7 +143,7 @@ func GrowableTable(l *model.Layout, name string, stored *model.Stored) *model.Ta
 func KnownTable(l *model.Layout) *model.Table {
 	t := l.NewTable(l.Target.Table)
 	if l.HasFields {
-		_ = complete(l, t) // the error is about records
+		_ = complete(l, t) // the error only says that no record has supplied a field
 		if len(l.Target.Key) == 0 && t.Mode != model.Insert {
 			t.Mode = model.Insert
 			t.Deletes = false
@@ -145,7 +152,7 @@ func KnownTable(l *model.Layout) *model.Table {
 	return t
 }
 
-// noStatements is the Definer of a plan that nobody carries out.
+// noStatements is the [model.Definer] for a plan that is not executed.
 type noStatements struct{ model.Definer }
 
 func (noStatements) CreateSQL(*model.Table) string { return "" }

@@ -10,23 +10,24 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// isRoundable tells whether a column that is coarser than its source still means the same. A date
-// does not, because it drops the time of day. Nor does a key, because distinct rows would merge.
+// isRoundable reports whether a value keeps its meaning in a column that is less precise than its
+// source. That is not so for a date, which drops the time of day, or for a key, where distinct rows
+// would merge.
 func isRoundable(c *model.Column) bool {
 	return model.StoredOf(c) != nil && !c.Key && model.StoredOf(c).Class != typed.Date
 }
 
-// mayRound tells whether the settings let a column round the values of its source.
+// mayRound reports whether the settings let a column round the values of its source.
 func mayRound(l *model.Layout, c *model.Column) bool {
 	return isRoundable(c) && (l.Target.PrecisionLoss == model.PrecisionRound || warnsOfRounding(l))
 }
 
-// warnsOfRounding is true if the sink rounds although nobody has asked it to.
+// warnsOfRounding reports whether the sink rounds by default, without a setting that asks for it.
 func warnsOfRounding(l *model.Layout) bool {
 	return l.Target.PrecisionLoss == "" && !l.Target.AddColumns
 }
 
-// noteRounding warns of a column that is coarser than a value. stored is that value after fit.
+// noteRounding warns of a column that is less precise than a value. stored is the converted value.
 func (f *Filler) noteRounding(column int, given, stored *typed.Value) {
 	l, c := f.layout, &f.table.Columns[column]
 	if f.rounded[column] || !warnsOfRounding(l) {
@@ -38,8 +39,8 @@ func (f *Filler) noteRounding(column int, given, stored *typed.Value) {
 	}
 }
 
-// fileDropsDigits compares a value with what a file database stores. SQLite ignores most declared
-// precisions, so a column such as DECIMAL(10,2) may well keep four decimal places.
+// fileDropsDigits reports whether SQLite stores a value with fewer digits. SQLite ignores most
+// declared precisions, so a column such as DECIMAL(10,2) can keep four decimal places.
 func fileDropsDigits(c *model.Column, given, stored *typed.Value) bool {
 	class := c.StoredType().Class
 	if !class.IsTemporal() {
@@ -51,12 +52,12 @@ func fileDropsDigits(c *model.Column, given, stored *typed.Value) bool {
 	return !comparable || before.Int != after.Int
 }
 
-// dropsDigits tells whether a column of any type would round a value that fits it.
+// dropsDigits reports whether a column of any type would round a value that fits it.
 func dropsDigits(l *model.Layout, c *model.Column, v *typed.Value) bool {
 	return wouldRound(l, c, v) || roundsWithoutWidening(l, c, v)
 }
 
-// roundsWithoutWidening tells whether a server drops digits of a value in a column that addColumns
+// roundsWithoutWidening reports whether a server drops digits of a value in a column that addColumns
 // does not widen for that value: an array, an interval, or a float with a fixed number of places. Such
 // a value is refused only if the settings say so.
 func roundsWithoutWidening(l *model.Layout, c *model.Column, v *typed.Value) bool {

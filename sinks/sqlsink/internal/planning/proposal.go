@@ -137,7 +137,7 @@ func (p *proposal) NameColumn(field infer.Column, _ int) tabular.Naming {
 // IsFull implements [tabular.Namer].
 func (p *proposal) IsFull() bool { return len(p.table.Columns) >= p.layout.MaxColumns() }
 
-// annotate lets a new column remember its field and its kind, unless a setting names it.
+// annotate records a new column's field and kind in its comment, unless a setting names the column.
 func annotate(l *model.Layout, t *model.Table, c *model.Column) {
 	named := slices.ContainsFunc(l.Named, func(n model.Column) bool {
 		i := model.LookUp(t, n.Name)
@@ -147,25 +147,30 @@ func annotate(l *model.Layout, t *model.Table, c *model.Column) {
 		return
 	}
 	model.BindingOf(c).Note.Kind = c.Kind
-	if c.Kind == colkind.Any.Name() { // a file has no type for decimals
+	if c.Kind == colkind.Any.Name() { // SQLite has no type for decimals
 		model.BindingOf(c).Note.Kind = sinks.KindDecimal
 	}
 	c.Comment = commentOf(model.BindingOf(c).Note)
 }
 
-// takesEventKey tells whether the key of the change events becomes that of the table.
+// takesEventKey reports whether the key of the change events becomes the key of the table.
 func takesEventKey(l *model.Layout, t *model.Table) bool {
 	return t.Stored == nil && t.Mode != model.Insert && len(l.Target.Key) == 0
 }
 
-// complete adds the columns that the settings name and no record has had, and for a new table
-// those of the origin.
+// complete adds the columns that the settings name but no record has had. For a new table, it also
+// adds the columns that identify a row's record, such as _offset.
 func complete(l *model.Layout, t *model.Table) (err error) {
 	for _, c := range l.Named {
-		if model.LookUp(t, c.Name) >= 0 || (t.Stored != nil && !c.NotNull() && !c.Version) {
+		if model.LookUp(t, c.Name) >= 0 {
 			continue
 		}
-		if (c.Key || c.Version) && !model.BindingOf(&c).IsDeclared && !byname.IsOrigin(c.Name) && err == nil {
+		if t.Stored != nil && !c.NotNull() && !c.Version {
+			continue
+		}
+		identifies := c.Key || c.Version
+		hasKnownType := model.BindingOf(&c).IsDeclared || byname.IsOrigin(c.Name)
+		if identifies && !hasKnownType && err == nil {
 			err = model.Misfit.Mark(fmt.Errorf("the record has no field %q, which the key or version setting requires", c.Name))
 		}
 		t.Columns = append(t.Columns, c)
@@ -195,7 +200,8 @@ func chooseType(l *model.Layout, t *model.Table, c *model.Column, seen infer.Val
 		seen.Kind = seen.First
 	}
 	setKind(l, c, seen.Kind)
-	if !usesRest && c.Kind == sinks.KindDecimal && c.Digits > 0 && (seen.Places > c.Places || seen.Whole > c.Digits-c.Places) {
+	exceedsType := c.Digits > 0 && (seen.Places > c.Places || seen.Whole > c.Digits-c.Places)
+	if !usesRest && c.Kind == sinks.KindDecimal && exceedsType {
 		setKind(l, c, colkind.String.Name()) // the database's largest decimal would round it
 	}
 	switch {
@@ -212,13 +218,14 @@ func freeName(l *model.Layout, t *model.Table, name string) string {
 	return byname.FreeName(taken, name)
 }
 
-// NewColumnName names the column for a field in a new table, or says why there can be none.
+// NewColumnName returns the name of a field's column in a new table, or an error if the database
+// does not accept the name.
 func NewColumnName(l *model.Layout, field string) (string, error) {
 	name := freeName(l, &model.Table{}, field)
 	return name, l.CheckColumnName(name)
 }
 
-// TableFor returns the table that the sink would make of these rows of its mapping. It needs no
+// TableFor returns the table that the sink would create for these rows of its mapping. It needs no
 // connection.
 func TableFor(l *model.Layout, name string, rows iter.Seq[*sinks.Row]) (*model.Table, error) {
 	if !l.HasFields {
@@ -232,7 +239,7 @@ func TableFor(l *model.Layout, name string, rows iter.Seq[*sinks.Row]) (*model.T
 	if err != nil {
 		return nil, err
 	}
-	for i := range t.Columns { // a table that a person makes goes by names
+	for i := range t.Columns { // a table that a user creates is matched by column names, without notes
 		if !t.Columns[i].MarksDeleted {
 			t.Columns[i].Comment = ""
 		}

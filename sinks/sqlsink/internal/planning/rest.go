@@ -15,7 +15,8 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// checkRestColumn fails if the stored column of that name has another use.
+// checkRestColumn fails if the stored column that mapping.rest names cannot serve as the rest
+// column.
 func checkRestColumn(l *model.Layout, t *model.Table) error {
 	i := model.RestColumn(t)
 	if i < 0 || model.StoredOf(&t.Columns[i]) == nil {
@@ -24,16 +25,22 @@ func checkRestColumn(l *model.Layout, t *model.Table) error {
 	switch c := model.StoredOf(&t.Columns[i]); {
 	case noteOf(l, c).Field != "":
 		return fmt.Errorf("column %s already stores a field: choose another name for mapping.rest", c.Name)
-	case c.Computed || (c.Class != typed.JSON && c.Class != typed.Text && (c.Class != typed.Other || l.Traits.Server)):
+	case c.Computed || !storesJSON(l, c):
 		return fmt.Errorf("column %s has type %s, but mapping.rest requires a writable JSON or text column", c.Name, c.SQL)
 	}
 	return nil
 }
 
+// storesJSON reports whether a column's type accepts a JSON object. In SQLite, an unknown type does.
+func storesJSON(l *model.Layout, c *model.StoredColumn) bool {
+	isUnknownInSQLite := c.Class == typed.Other && !l.Traits.Server
+	return c.Class == typed.JSON || c.Class == typed.Text || isUnknownInSQLite
+}
+
 // restColumn describes the rest column of one table.
 type restColumn struct {
 	column int
-	// takes marks the columns whose misfits go into it.
+	// takes marks the columns whose unfit values go into the rest column.
 	takes []bool
 }
 
@@ -49,8 +56,8 @@ func newRestColumn(l *model.Layout, t *model.Table) *restColumn {
 	return r
 }
 
-// leaveOutUnpinned takes the fields that the version in mapping.schema lacks. They never get a
-// column. An error refuses the record.
+// leaveOutUnpinned handles the fields that the version in mapping.schema lacks. They never get a
+// column, so they go into the rest column if there is one. An error refuses the record.
 func (f *Filler) leaveOutUnpinned(fields []typed.Field) error {
 	for i := range fields {
 		f.watch.Unused(fields[i].Name)
@@ -62,7 +69,8 @@ func (f *Filler) leaveOutUnpinned(fields []typed.Field) error {
 	return f.binder.Rest.AddFields(fields)
 }
 
-// RestValue closes the object for a rest column. An empty one is NULL, if the column takes that.
+// RestValue returns the finished object for a rest column. An empty object becomes NULL if the
+// column is nullable.
 func RestValue(c *model.Column, objects *rest.Builder) typed.Value {
 	return restOrEmpty(c, objects.Take())
 }
@@ -86,8 +94,8 @@ func UsesRest(l *model.Layout, t *model.Table, c *model.Column) bool {
 	return !model.IsRest(c) && role.UsesRest(l.Rest)
 }
 
-// fitOrMove converts a value. Unless the column then holds all of it, the rest column gets it as it
-// came. The column keeps what it can without changing the meaning, or else gets NULL.
+// fitOrMove converts a value. If the column cannot store all of the value, the rest column receives
+// the original. The column then stores what it can without changing the meaning, or else NULL.
 func (f *Filler) fitOrMove(column int, v *typed.Value) error {
 	c, given := &f.table.Columns[column], *v
 	otherType := hasOtherType(c, v)
@@ -101,8 +109,9 @@ func (f *Filler) fitOrMove(column int, v *typed.Value) error {
 	return f.binder.KeepMisfit(column, &given)
 }
 
-// hasOtherType tells whether a value is of another type of JSON than those which made the column.
-// Nobody has asked for a conversion there, and the row would not show it.
+// hasOtherType reports whether a value has a different JSON type than the values for which the
+// column was created. No setting has asked for such a conversion, and the stored row would not
+// reveal it.
 func hasOtherType(c *model.Column, v *typed.Value) bool {
 	if !model.TakesAnyType(c) {
 		return false
@@ -122,8 +131,9 @@ func hasOtherType(c *model.Column, v *typed.Value) bool {
 	return false
 }
 
-// retype readies a value of another type for a kind of column, if it reads the same there. The
-// result does not depend on a later widening, so an audit computes the same row.
+// retype prepares a value of another type for a kind of column, and reports whether the value reads
+// the same there. The result does not depend on a later widening, so an audit computes the same
+// row.
 func retype(v *typed.Value, kind string) bool {
 	if kind == colkind.String.Name() {
 		return true
@@ -132,7 +142,10 @@ func retype(v *typed.Value, kind string) bool {
 		return false
 	}
 	read, err := new(jsonscan.Scanner).Value(v.Bytes)
-	if err != nil || !read.IsNumber() || (kind != sinks.KindDecimal && kind != infer.KindOf(&read)) {
+	if err != nil || !read.IsNumber() {
+		return false
+	}
+	if kind != sinks.KindDecimal && kind != infer.KindOf(&read) {
 		return false
 	}
 	*v = read

@@ -8,7 +8,8 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// checkFlag compares a stored table with Target.SoftDelete. Its error is a [model.Misfit].
+// checkFlag checks that a stored table agrees with the setting softDelete. Its error is a
+// [model.Misfit].
 func checkFlag(l *model.Layout, stored *model.Stored) error {
 	if l.Target.Mode != model.Upsert {
 		return nil
@@ -33,13 +34,20 @@ func checkFlag(l *model.Layout, stored *model.Stored) error {
 		return model.Misfit.Mark(bykey.UnfitFlag(name, "already stores a record field"))
 	case flag.Computed || slices.ContainsFunc(stored.Unique, inPrimaryKey):
 		return model.Misfit.Mark(bykey.UnfitFlag(name, "is a generated column or part of the primary key"))
-	case flag.Class != typed.Bool && flag.Class != typed.Int && (flag.Class != typed.Other || l.Traits.Server):
+	case !storesBool(l, flag):
 		return model.Misfit.Mark(bykey.UnfitFlag(name, "has type "+flag.SQL))
 	}
 	return nil
 }
 
-// fitFlag gives the flag its value for a write or a delete.
+// storesBool reports whether a column's type accepts a boolean. In SQLite, an unknown type does.
+func storesBool(l *model.Layout, c *model.StoredColumn) bool {
+	isUnknownInSQLite := c.Class == typed.Other && !l.Traits.Server
+	return c.Class == typed.Bool || c.Class == typed.Int || isUnknownInSQLite
+}
+
+// fitFlag sets the value of the softDelete column, which is true for a delete and false for a
+// write.
 func fitFlag(l *model.Layout, c *model.Column, v *typed.Value, deletes bool) error {
 	*v = typed.OfBool(deletes)
 	if c.Class == typed.Int {

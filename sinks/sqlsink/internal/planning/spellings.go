@@ -24,14 +24,16 @@ func splitsOf(l *model.Layout, stored *model.Stored) []byname.Split {
 	return byname.Splits(columns, l.Target.SeparateSpellings)
 }
 
+// HasSplit reports whether a column still stores a further spelling of another column's field.
 func (e *Evidence) HasSplit(column string) bool {
 	return slices.ContainsFunc(splitsOf(e.layout, e.Stored), func(s byname.Split) bool { return s.Second.Column == column })
 }
 
-// spellingCheck shows the rows of one table to a [byname.SplitWatch].
+// spellingCheck passes the rows of one table to a [byname.SplitWatch].
 type spellingCheck struct {
 	watch *byname.SplitWatch
-	// listed has the spelling of each of the mapping's columns, whose fields a row no longer lists.
+	// listed has the field name for each column of the mapping, because Row.Fields omits those
+	// fields.
 	listed []typed.Field
 	fields []typed.Field
 }

@@ -46,14 +46,14 @@ func newSurvey(l *model.Layout, t *model.Table, isPreview bool) *Survey {
 // TableName returns the name of the surveyed table.
 func (s *Survey) TableName() string { return s.table.Name }
 
-// Fields sums up the fields for which the table had no column before the survey.
+// Fields summarizes the fields for which the table had no column before the survey.
 func (s *Survey) Fields() []infer.Column { return s.shared.Fields() }
 
 // SuggestedUnwrap returns the value of the setting unwrap that the rows seem to need, or "".
 func (s *Survey) SuggestedUnwrap() string { return s.shared.Envelope() }
 
-// keepsApart tells whether a field gets a column that no other spelling fills. One that the
-// settings name takes all spellings.
+// keepsApart reports whether a field gets a column that no other spelling fills. A column that the
+// settings name accepts all spellings.
 func keepsApart(l *model.Layout, field string) bool {
 	return l.Target.AddColumns && byname.LookUp(model.NamesOf(l.Named), field) < 0
 }

@@ -8,14 +8,14 @@ import (
 	"forebay/sinks/sqlsink/internal/model"
 )
 
-// convert readies a value that is not nil for a column. An error refuses the record.
+// convert converts a value that is not nil for a column. An error refuses the record.
 func (f *Filler) convert(column int, v *typed.Value) error {
 	l, t := f.layout, f.table
 	if !l.HasFields {
 		return Fit(l, &t.Columns[column], v)
 	}
 	c, source := &t.Columns[column], f.binder.Sources[column]
-	spellDecoded(l, c, source, v)
+	formatDecoded(l, c, source, v)
 	usesRest := f.rest != nil && f.rest.takes[column]
 	hasSchema := followsSchema(c, source)
 	switch {
@@ -30,7 +30,8 @@ func (f *Filler) convert(column int, v *typed.Value) error {
 	}
 }
 
-// fit converts a value under fields. It notes a column that addColumns would widen.
+// fit converts a value without a schema, if the mapping sets fields or unwrap. It notes a column
+// that addColumns would widen.
 func (f *Filler) fit(column int, v *typed.Value) error {
 	l, c, given := f.layout, &f.table.Columns[column], *v
 	if losesZeros(l, c, v) {
@@ -58,7 +59,7 @@ func (f *Filler) errNarrow(column int, wide *model.Column) error {
 	return f.narrowErrors[column]
 }
 
-// wouldRound tells whether the database would drop digits of a value that fits its column.
+// wouldRound reports whether the database would drop digits of a value that fits its column.
 func wouldRound(l *model.Layout, c *model.Column, v *typed.Value) bool {
 	switch t := c.StoredType(); {
 	case t.Class == typed.JSON:
@@ -74,12 +75,12 @@ func hasFloatJSON(l *model.Layout, c *model.Column) bool {
 	return l.Traits.FloatJSON && c.StoredType().Base == "json"
 }
 
-// roundsNested tells whether a column for JSON would change a number within a field that has a schema.
+// roundsNested reports whether a column for JSON would change a number within a field that has a schema.
 func roundsNested(l *model.Layout, c *model.Column, v *typed.Value) bool {
 	return hasFloatJSON(l, c) && hasLongNumber(v, longNumberFinder{isExact: true})
 }
 
-// hasLongNumber tells whether a value has, at any depth, a number that a float would change.
+// hasLongNumber reports whether a value has, at any depth, a number that a float would change.
 func hasLongNumber(v *typed.Value, finder longNumberFinder) bool {
 	if v.Class != typed.JSON && v.Class != typed.Decimal {
 		return false
@@ -89,7 +90,8 @@ func hasLongNumber(v *typed.Value, finder longNumberFinder) bool {
 }
 
 type longNumberFinder struct {
-	// isExact is true if each digit counts. Otherwise a number may be a long print of a float.
+	// isExact is true if every digit is significant. Otherwise a long number may be just a float
+	// that was printed with many digits.
 	isExact bool
 }
 
@@ -106,10 +108,16 @@ func (f longNumberFinder) Visit(_ []byte, v typed.Value, _ int) error {
 	return nil
 }
 
-// Fit lets the dialect convert a value, in a class that the dialect knows.
+// Fit lets the dialect convert a value for a column. It first changes the value to a class that the
+// dialect knows.
 func Fit(l *model.Layout, c *model.Column, v *typed.Value) error {
-	if !l.Traits.AllClasses && !c.Rules.Strict && (v.Class == typed.Decimal || v.Class == typed.JSON || v.Class.IsTemporal()) {
+	if !l.Traits.AllClasses && !c.Rules.Strict && isNewClass(v.Class) {
 		*v, _ = typed.Of(v.Plain())
 	}
 	return l.Dialect.Fit(c, v)
+}
+
+// isNewClass reports whether a dialect without Traits.AllClasses may not know a class of values.
+func isNewClass(class typed.Class) bool {
+	return class == typed.Decimal || class == typed.JSON || class.IsTemporal()
 }
