@@ -14,11 +14,13 @@ import (
 	"forebay/sinks/internal/rest"
 )
 
-// maxSurveys bounds the readings of a batch. A column that another lane has just added may be too
-// narrow, so one reading adds, one widens, and one finds nothing.
+// maxSurveys limits how often a batch is surveyed. A column that another lane has just added may be
+// too narrow, so one survey adds the column, a second widens it, and a third finds nothing to
+// change.
 const maxSurveys = 3
 
-// columnAdder alters the table before a batch's first request. So a repeat has the same tokens.
+// columnAdder implements addColumns. It alters the table before a batch's first request, so that a
+// retry sends the same rows with the same deduplication tokens.
 type columnAdder struct {
 	server  server
 	mapper  sinks.Mapper
@@ -29,7 +31,8 @@ type columnAdder struct {
 	rejected []string
 }
 
-// fit returns the table once it has the columns for a batch, or nil if the batch is empty.
+// fit alters the table for a batch, and returns the resulting schema. It returns nil if the batch
+// is empty.
 func (a *columnAdder) fit(ctx context.Context, b *sinks.Batch) (*schema, error) {
 	for range maxSurveys {
 		found, err := a.survey(ctx, b)
@@ -80,7 +83,7 @@ func (a *columnAdder) readWithRest(ctx context.Context) (*schema, error) {
 		return nil, err
 	case s.hidden != nil:
 		return nil, fmt.Errorf("reading the table's engine, which addColumns requires: %w", s.hidden)
-	case !s.definition.isMergeTree(): // the tables behind it would not get the columns
+	case !s.definition.isMergeTree(): // the tables behind such an engine would not get the columns
 		return nil, fmt.Errorf("addColumns requires a table of the MergeTree family, but this table's engine is %s", s.definition.Engine)
 	}
 	column := rest.Of(a.mapper)
@@ -137,7 +140,7 @@ func (a *columnAdder) add(ctx context.Context, c newColumn) error {
 // widen alters a column, unless that would break a view. It records the new type in s, against which
 // the next column is checked.
 func (a *columnAdder) widen(ctx context.Context, s *schema, column, sql string) error {
-	if s.column(column).madeFor() == "" {
+	if s.column(column).createdFor() == "" {
 		if err := a.server.checkUnread(ctx, s, column, sql); err != nil {
 			return err
 		}

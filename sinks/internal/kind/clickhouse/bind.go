@@ -44,7 +44,8 @@ func newTable(s *schema, m sinks.Mapper, settings *Settings) (*table, error) {
 	t.values = make([]typed.Value, len(t.columns))
 	t.watch = t.newWatch(described)
 	t.timestamp = slices.IndexFunc(t.columns, func(c column) bool {
-		return c.name == timestampColumn && !c.defaulted && (c.cell < 0 || c.byField)
+		isFilledByField := c.cell < 0 || c.byField
+		return c.name == timestampColumn && !c.defaulted && isFilledByField
 	})
 	if (described.Changes || t.decodes) && s.isReplacing() {
 		t.replacing = newReplacing(t, s, described, settings)
@@ -69,7 +70,7 @@ func (t *table) readColumns(s *schema, rules typed.Rules) {
 		quoted = append(quoted, quote(d.Name, "`"))
 		t.columns = append(t.columns, column{
 			name: d.Name, sql: d.Type, label: append(typed.AppendQuoted(nil, []byte(d.Name)), ':'), kind: parseKind(d.Type),
-			rules: rules, cell: tabular.NoCell, origin: sinks.OriginKind(d.Name) != "", field: d.madeFor(),
+			rules: rules, cell: tabular.NoCell, origin: sinks.OriginKind(d.Name) != "", field: d.createdFor(),
 			defaulted: d.hasDefault(), required: d.hasDefault() && !s.capabilities.defaults,
 		})
 	}
@@ -78,12 +79,13 @@ func (t *table) readColumns(s *schema, rules typed.Rules) {
 	}
 }
 
-// indexOf returns the column of exactly this name, or -1.
+// indexOf returns the index of the column with exactly this name, or -1.
 func (t *table) indexOf(name string) int {
 	return slices.IndexFunc(t.columns, func(c column) bool { return c.name == name })
 }
 
-// bindCells finds the column for each of the mapping's.
+// bindCells finds the table's column for each column of the mapping. If mayLack is true, a missing
+// column is noted for addColumns instead of causing an error.
 func (t *table) bindCells(m mapped.Mapping, names []string, s *schema, mayLack bool) error {
 	for i, cell := range m.Columns {
 		if i == m.Rest {
@@ -101,7 +103,8 @@ func (t *table) bindCells(m mapped.Mapping, names []string, s *schema, mayLack b
 			return fmt.Errorf("the table has no insertable column %q; add the column, or correct the mapping", cell.Name)
 		}
 		c := &t.columns[at]
-		c.cell, c.rules = i, cell.Rules
+		c.cell = i
+		c.rules = cell.Rules
 		c.byField = cell.Expression == "" && !c.origin
 		if cell.Stated {
 			c.stated = new(sinks.TypeOf(cell.Kind))
@@ -139,7 +142,7 @@ func cellsOf(m mapped.Mapping) (cells []tabular.Cell) {
 func (t *table) newWatch(m mapped.Mapping) *typed.Watch {
 	var watched []typed.Watched
 	for i, c := range t.columns {
-		if c.members != nil { // these come last, and are not the table's
+		if c.members != nil { // the columns for a Nested come last, and do not exist in the table
 			break
 		}
 		w := typed.Watched{Name: c.name, Class: c.kind.Class, Rules: c.rules, Rest: t.rest != nil && i == t.rest.column}

@@ -18,8 +18,8 @@ const (
 	viewErrorsSetting  = "materialized_views_ignore_errors"
 )
 
-// insertSettings are those on which the guarantee or the values depend. A server gets the ones
-// that it knows, and has set otherwise.
+// insertSettings returns the server settings on which the delivery guarantee or the stored values
+// depend. An INSERT includes only those that the server knows and has set to another value.
 func insertSettings() map[string]string {
 	return map[string]string{
 		"async_insert": "0", "insert_distributed_sync": "1", "insert_deduplicate": "1",
@@ -30,20 +30,22 @@ func insertSettings() map[string]string {
 	}
 }
 
-// capabilities are what a server's version and profile mean for an INSERT.
+// capabilities describes how a server's version and the user's profile affect an INSERT.
 type capabilities struct {
 	parameters url.Values
-	// profile has the user's own value of each setting that matters and that the server knows.
+	// profile has the user's own value of each relevant setting that the server knows.
 	profile map[string]string
-	// tokens is true if the server knows them, and defaults if it fills in omitted columns.
+	// tokens is true if the server supports deduplication tokens. defaults is true if it applies
+	// the DEFAULT of a column that a row omits.
 	tokens, defaults bool
-	// repeatsReachViews is true if the views get an INSERT that their table has dropped.
+	// repeatsReachViews is true if the views still receive an INSERT that their table has discarded
+	// as a duplicate.
 	repeatsReachViews bool
-	// zone is that of a column which names none.
+	// zone is the server's time zone, which applies to a column that does not specify one.
 	zone string
 }
 
-// value returns what a setting is during an INSERT.
+// value returns the value that a setting has during an INSERT.
 func (c *capabilities) value(name string) string {
 	return cmp.Or(c.parameters.Get(name), c.profile[name])
 }
@@ -62,10 +64,12 @@ func (s server) capabilities(ctx context.Context) (capabilities, error) {
 			c.parameters.Set(name, wanted)
 		}
 	}
-	if !c.tokens { // it would drop a block of other records that has the same values
+	// Without tokens, the server would discard a block of other records that has the same values.
+	if !c.tokens {
 		c.parameters.Set("insert_deduplicate", "0")
 	}
-	// An earlier version gives all views the same token, so one could drop the rows of another.
+	// An earlier version passes the same token to all views, so one view's rows could be discarded
+	// as duplicates of another's.
 	if c.repeatsReachViews && !c.isOn(viewTokensSetting) {
 		if err := s.trySetting(ctx, viewTokensSetting, "1"); err == nil {
 			c.parameters.Set(viewTokensSetting, "1")
@@ -100,13 +104,14 @@ func (s server) readProfile(ctx context.Context) (capabilities, error) {
 		return c, err
 	}
 	var year, month int
-	_, _ = fmt.Sscanf(about[0].Name, "%d.%d", &year, &month) // another form counts as old
+	_, _ = fmt.Sscanf(about[0].Name, "%d.%d", &year, &month) // a version in another format counts as old
 	c.repeatsReachViews = year > 24 || (year == 24 && month >= 7)
 	c.zone = about[0].Value
 	return c, nil
 }
 
-// trySetting uses a SELECT. In an INSERT, a wrong value would give the same error as a wrong row.
+// trySetting checks a setting with a SELECT, because in an INSERT an invalid value would cause the
+// same error as an invalid row.
 func (s server) trySetting(ctx context.Context, name, value string) error {
 	_, err := s.askWith(ctx, "SELECT 'ok' AS name", url.Values{name: {value}})
 	return err

@@ -13,9 +13,9 @@ import (
 // expirySetting is an hour by default since ClickHouse 25.10, and a week before.
 const expirySetting = "replicated_deduplication_window_seconds"
 
-// deduplication says what a repeated INSERT does to a table and its views.
+// deduplication describes the effect of a repeated INSERT on a table and its views.
 type deduplication struct {
-	// notices names each of them that can get rows twice.
+	// notices has a warning for each table or view that can receive rows twice.
 	notices []notice.Notice
 	// expiries lists the tables that forget a token after some time.
 	expiries []expiry
@@ -31,9 +31,9 @@ func (s server) deduplication(ctx context.Context, table *schema, views []*view)
 	if isOutage(err) {
 		return deduplication{}, err
 	}
-	usual := tableDefaults{expirySetting: "3600"} // the shorter default, if the user may not read it
+	serverDefaults := tableDefaults{expirySetting: "3600"} // the shorter default, if the user may not read it
 	for _, row := range rows {
-		usual[row.Name] = row.Value
+		serverDefaults[row.Name] = row.Value
 	}
 	var d deduplication
 	add := func(name, description string, risk repeatRisk, target *definition) {
@@ -44,19 +44,20 @@ func (s server) deduplication(ctx context.Context, table *schema, views []*view)
 			})
 		}
 		if target != nil && target.isReplicated() {
-			seconds, _ := strconv.ParseInt(usual.valueIn(target, expirySetting), 10, 32) // a larger one gives the bound
+			// A larger value is clamped.
+			seconds, _ := strconv.ParseInt(serverDefaults.valueIn(target, expirySetting), 10, 32)
 			d.expiries = append(d.expiries, expiry{target.name(), time.Duration(seconds) * time.Second})
 		}
 	}
 	c := table.capabilities
-	add(s.settings.Table, "table", usual.whyRepeats(table.definition, c), table.definition)
+	add(s.settings.Table, "table", serverDefaults.whyRepeats(table.definition, c), table.definition)
 	for _, v := range views {
-		add(v.name.String(), "the target of materialized view", usual.whyViewRepeats(v, c), v.target)
+		add(v.name.String(), "the target of materialized view", serverDefaults.whyViewRepeats(v, c), v.target)
 	}
 	return d, nil
 }
 
-// tableDefaults has the server's values for the settings of a MergeTree.
+// tableDefaults has the server's default values for the settings of a MergeTree table.
 type tableDefaults map[string]string
 
 // valueIn returns a table's value for a setting, or "" if that is unknown.
@@ -67,7 +68,8 @@ func (d tableDefaults) valueIn(table *definition, setting string) string {
 	return d[setting]
 }
 
-// repeatRisk says why a table ignores tokens, and what helps. It is zero if the table heeds them.
+// repeatRisk explains why a table ignores deduplication tokens, and the next step. It is zero if
+// the table honors them.
 type repeatRisk struct{ why, next string }
 
 func (d tableDefaults) whyRepeats(table *definition, c *capabilities) repeatRisk {
@@ -104,10 +106,11 @@ func (d tableDefaults) whyViewRepeats(v *view, c *capabilities) repeatRisk {
 	case c.repeatsReachViews:
 		return repeatRisk{"deduplication tokens are not passed to views", "Allow " + viewTokensSetting + " to be set to 1"}
 	}
-	return repeatRisk{} // the view gets only what the table takes
+	return repeatRisk{} // the view receives only the rows that the table accepts
 }
 
-// expired warns of each table that may have forgotten a request of this age.
+// expired returns a warning for each table that may have forgotten the token of a request of this
+// age.
 func (d *deduplication) expired(age time.Duration) (notices []notice.Notice) {
 	for _, e := range d.expiries {
 		if age > e.after {

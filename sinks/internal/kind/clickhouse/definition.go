@@ -24,18 +24,20 @@ type definition struct {
 	// ViewDatabases and ViewNames list the views that read from the table.
 	ViewDatabases []string `json:"dependencies_database"`
 	ViewNames     []string `json:"dependencies_table"`
-	// Select and Target are those of a view.
+	// Select and Target are set only for a view.
 	Select string `json:"as_select"`
 	Target string `json:"target_table"`
 }
 
-// definitionColumns selects those of the fields that a server has. The other columns are costly.
+// definitionColumns selects those columns for a definition that the server has. The other columns
+// of system.tables are expensive to compute.
 const definitionColumns = "COLUMNS('^(database|name|uuid|engine|engine_full|create_table_query|partition_key|sorting_key|" +
 	"dependencies_database|dependencies_table|as_select|target_table)$')"
 
 var errHidden = errors.New("not visible to this user in system.tables")
 
-// define fails with errHidden if a privilege is missing.
+// define reads a table's definition. It fails with errHidden if the table is missing or the user
+// lacks the privilege to see it.
 func (s server) define(ctx context.Context, table tableName, c *capabilities) (*definition, error) {
 	columns, database := "*", "currentDatabase()"
 	if c.tokens { // an old server may lack COLUMNS
@@ -45,18 +47,18 @@ func (s server) define(ctx context.Context, table tableName, c *capabilities) (*
 		database = quote(table.database, "'")
 	}
 	query := fmt.Sprintf("SELECT %s FROM system.tables WHERE database = %s AND name = %s FORMAT JSONEachRow", columns, database, quote(table.name, "'"))
-	answer, err := s.client.Do(ctx, bulk.Request{Method: http.MethodGet, Path: "/?query=" + url.QueryEscape(query)})
+	response, err := s.client.Do(ctx, bulk.Request{Method: http.MethodGet, Path: "/?query=" + url.QueryEscape(query)})
 	switch {
 	case isOutage(err):
 		return nil, fmt.Errorf("reading system.tables: %w", err)
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w: %w", table, errHidden, judge(err))
-	case len(answer) == 0:
+	case len(response) == 0:
 		return nil, fmt.Errorf("%s: %w", table, errHidden)
 	}
 	d := new(definition)
-	if err := json.Unmarshal(answer, d); err != nil {
-		return nil, fmt.Errorf("reading system.tables: unexpected response %s", bulk.Quote(string(answer)))
+	if err := json.Unmarshal(response, d); err != nil {
+		return nil, fmt.Errorf("reading system.tables: unexpected response %s", bulk.Quote(string(response)))
 	}
 	return d, nil
 }

@@ -15,18 +15,19 @@ import (
 	"forebay/internal/typed/jsonscan"
 )
 
-// The tags of a digest.
+// These tags distinguish the parts of a digest.
 const (
 	tagNull byte = iota
 	tagValue
 	tagCount
 )
 
-// digester gives a value the same digest as the sink writes it and as the server prints it.
+// digester computes the digest of a value. The digest is the same for the text that the sink writes
+// and for the text that the server returns.
 type digester struct {
-	// roundsFloats is true if the server may have parsed their last digits inexactly.
+	// roundsFloats is true if the server may have parsed the last digits of floats inexactly.
 	roundsFloats bool
-	// unsure is true if the last value may be stored with another digest.
+	// unsure is true if the stored form of the last value may have a different digest.
 	unsure bool
 
 	digest     readback.Digest
@@ -35,8 +36,8 @@ type digester struct {
 	fields     []typed.Field
 }
 
-// split returns the fields of a row, until the next call. A String holds any bytes, and the scanner
-// wants UTF-8. So the row is read as Latin-1, which textOf undoes.
+// split returns the fields of a row, which are valid until the next call. A String can contain any
+// bytes, but the scanner requires UTF-8, so split reads the row as Latin-1. textOf reverses that.
 func (d *digester) split(line []byte) (_ []typed.Field, err error) {
 	d.line = d.line[:0]
 	for _, c := range line {
@@ -47,20 +48,22 @@ func (d *digester) split(line []byte) (_ []typed.Field, err error) {
 	return d.fields, err
 }
 
-// textOf returns the text of a value from split, until the next call. It is empty for nil.
+// textOf returns the text of a value from split, which is valid until the next call. The text is
+// empty for a nil value.
 func (d *digester) textOf(v *typed.Value) []byte {
 	d.text = d.text[:0]
-	switch {
-	case v.IsNil():
-	case v.Class != typed.Text:
+	if v.IsNil() {
+		return d.text
+	}
+	if v.Class != typed.Text {
 		d.text = v.AppendText(d.text)
-	default:
-		for _, c := range string(v.Bytes) {
-			if c <= math.MaxUint8 {
-				d.text = append(d.text, byte(c))
-			} else { // the server escapes U+2028 and U+2029
-				d.text = utf8.AppendRune(d.text, c)
-			}
+		return d.text
+	}
+	for _, c := range string(v.Bytes) {
+		if c <= math.MaxUint8 {
+			d.text = append(d.text, byte(c))
+		} else { // the server escapes U+2028 and U+2029
+			d.text = utf8.AppendRune(d.text, c)
 		}
 	}
 	return d.text
@@ -71,19 +74,20 @@ func (d *digester) nameOf(f *typed.Field) []byte {
 	return d.textOf(&typed.Value{Class: typed.Text, Bytes: f.Name})
 }
 
-// of returns the digest of a value. Nil stands for the zero of a type that is not Nullable.
+// of returns the digest of a value. For a type that is not Nullable, nil means the type's zero
+// value.
 func (d *digester) of(k *kind, v *typed.Value) (uint64, error) {
 	d.unsure = false
 	err := d.add(k, v)
 	return d.digest.Take(), err
 }
 
-// isZero tells whether a value is the one that a new column has in older rows.
+// isZero reports whether a value is the one that a new column has in older rows.
 func (d *digester) isZero(k *kind, v *typed.Value) bool {
 	if v.IsNil() {
 		return true
 	}
-	zero, _ := d.of(k, &typed.Value{}) // every type has one
+	zero, _ := d.of(k, &typed.Value{}) // every type has a zero value
 	sum, err := d.of(k, v)
 	return err == nil && sum == zero
 }
@@ -91,6 +95,7 @@ func (d *digester) isZero(k *kind, v *typed.Value) bool {
 func (d *digester) add(k *kind, v *typed.Value) error {
 	switch {
 	case k.form == asIs:
+		return nil // only the server can parse such a value, so it is not compared
 	case v.IsNil() && k.nullable:
 		d.digest.Number(tagNull, 0)
 	case k.form == list:
@@ -176,7 +181,7 @@ func (d *digester) addPlain(k *kind, value []byte) error {
 		value = trimNumber(at.AppendFormat(strconv.AppendInt(nil, at.Unix(), 10), ".000000000"))
 	case k.form == moment, k.form == scalar, k.form == wide:
 		value = trimNumber(value)
-	case k.form == date && string(value) == "0000-00-00": // of an old server
+	case k.form == date && string(value) == "0000-00-00": // an old server prints the zero date like this
 		value = []byte(k.zero())
 	case k.form == uuid:
 		value = bytes.ToLower(value)
@@ -223,8 +228,8 @@ func (d *digester) addFloat(k *kind, value []byte) error {
 	return nil
 }
 
-// rounded drops the last bits of a float. The result is unsure if a parser's error could change it:
-// near the middle between two results, and at the far ends of the range.
+// rounded drops the last bits of a float. It sets unsure if an inexact parser could change the
+// result, which can happen near the midpoint between two results and at the extremes of the range.
 func (d *digester) rounded(f float64, size int) uint64 {
 	const droppedBits, errorUnits, smallest, largest = 10, 8, 1e-30, 1e30
 	bits := math.Float64bits(f)
@@ -238,7 +243,7 @@ func (d *digester) rounded(f float64, size int) uint64 {
 	return round(bits)
 }
 
-// zero spells what the server stores if a value is left out.
+// zero returns the text of the value that the server stores if a row omits the column.
 func (k *kind) zero() string {
 	switch {
 	case k.Class == typed.Bool:
@@ -257,14 +262,15 @@ func (k *kind) zero() string {
 	return "0"
 }
 
-// hasUnsureZero tells whether the type's default is not the number 0. The server uses either.
+// hasUnsureZero reports whether the type's default differs from the number 0. The server may store
+// either of them for an omitted value.
 func (k *kind) hasUnsureZero() bool { return k.form == enum || (k.form == date && k.first < 0) }
 
 func (k *kind) isFloat() bool   { return k.Class == typed.Float }
 func (k *kind) isInteger() bool { return k.Class == typed.Int || k.form == wide }
 func (k *kind) isOpaque() bool  { return k.form == asIs }
 
-// has tells whether a type or one of its parts passes a test.
+// has reports whether a type or one of its parts passes a test.
 func (k *kind) has(test func(*kind) bool) bool {
 	return test(k) || slices.ContainsFunc(k.parts, func(part *kind) bool { return part.has(test) })
 }

@@ -6,16 +6,16 @@ import (
 	"slices"
 )
 
-// engine is what a table's engine means for an audit.
+// engine describes how a table's engine affects an audit.
 type engine struct {
 	// final is true if the table must be read with FINAL, which leaves out the replaced rows.
 	final bool
-	// mayLack says why the table may lack rows that it has taken, or is "".
+	// mayLack explains why the table may lack rows that it has accepted, or is "".
 	mayLack string
 }
 
-// parseEngine fails for an engine whose rows cannot be compared. An unknown one is never read: a
-// SELECT from a queue would consume it.
+// parseEngine fails for an engine whose rows cannot be compared. A table with an unknown engine is
+// never read, because a SELECT from a queue would consume its messages.
 func parseEngine(d *definition) (e engine, err error) {
 	name, family := d.Engine, d.family()
 	if d.isReplicated() {
@@ -30,6 +30,7 @@ func parseEngine(d *definition) (e engine, err error) {
 	}
 	switch family {
 	case "MergeTree", "Log", "TinyLog", "StripeLog", "Memory":
+		return e, nil
 	case "ReplacingMergeTree", "CollapsingMergeTree", "VersionedCollapsingMergeTree":
 		e.final = family == "ReplacingMergeTree"
 		e.mayLack = "the " + name + " engine removes rows that have the same sorting key"

@@ -12,7 +12,7 @@ import (
 	"forebay/sinks/internal/bulk"
 )
 
-// The codes of ClickHouse's errors that need a treatment of their own.
+// These are the ClickHouse error codes that need special handling.
 const (
 	duplicateColumn = 15
 	readAfterEOF    = 32
@@ -26,12 +26,12 @@ const (
 	alterForbidden  = 524
 )
 
-// rowCodes are the errors of parsing, of ranges, of expressions over a row, and of constraints.
+// rowCodes lists the errors that a row causes: in parsing, ranges, expressions and constraints.
 func rowCodes() []int {
 	return []int{6, 25, 26, 27, 38, 41, 53, 69, 70, 72, 117, 130, 131, 153, 190, 321, 349, 376, 395, decimalOverflow, 441, 467, 469, 675, 676, 691}
 }
 
-// outageCodes are the errors that may pass without anybody's help.
+// outageCodes lists the errors that may be transient.
 func outageCodes() []int {
 	return []int{
 		3, 95, 96, 198, 203, 209, 210, 279, 297, 519, 749, 762, 904, 1000, // the network
@@ -42,10 +42,10 @@ func outageCodes() []int {
 	}
 }
 
-// setupCodes are the errors that an operator must cure, and that no record causes.
+// setupCodes lists the errors that no record causes, and that an operator must fix.
 func setupCodes() []int {
 	return []int{
-		192, 193, 194, 195, 291, accessDenied, 516, // the login
+		192, 193, 194, 195, 291, accessDenied, 516, // authentication and privileges
 		115, 164, 452, 471, 472, // settings
 		16, 46, 47, unknownTable, 62, unknownDatabase, 218, 774, // definitions
 	}
@@ -64,7 +64,7 @@ func exceptionOf(err error) (code int, text string) {
 	return 0, ""
 }
 
-// isOutage tells whether a request has failed for a reason other than what it asks.
+// isOutage reports whether a request has failed for a reason that is unrelated to its content.
 func isOutage(err error) bool {
 	if code, _ := exceptionOf(err); code != 0 {
 		return slices.Contains(outageCodes(), code)
@@ -74,7 +74,8 @@ func isOutage(err error) bool {
 	return err != nil && !forbiddenByProxy
 }
 
-// judge goes by ClickHouse's code, because the status of one error differs between versions.
+// judge attaches a [bulk.Verdict] to an error. It uses ClickHouse's error code, because the HTTP
+// status for the same error differs between versions.
 func judge(err error) error {
 	code, text := exceptionOf(err)
 	if code == 0 {
@@ -93,7 +94,7 @@ func verdictOn(code int, text string) bulk.Verdict {
 		return bulk.Rejected
 	case slices.Contains(outageCodes(), code), slices.Contains(setupCodes(), code):
 		return bulk.Failed
-	case strings.Contains(text, "while executing 'FUNCTION dict"): // its source may be the cause
+	case strings.Contains(text, "while executing 'FUNCTION dict"): // the dictionary's source may be the cause
 		return bulk.Unexplained
 	case slices.Contains(rowCodes(), code):
 		return bulk.Rejected

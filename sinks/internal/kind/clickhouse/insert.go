@@ -12,8 +12,8 @@ import (
 	"forebay/sinks/internal/bulk"
 )
 
-// inserter sends requests so that neither the table nor a view gets a part of a rejected one.
-// Several calls of send may run at once, but not beside refresh.
+// inserter sends requests so that neither the table nor a view receives part of a rejected request.
+// Calls of send may run concurrently with each other, but not with refresh.
 type inserter struct {
 	server  server
 	repeats repeats
@@ -26,7 +26,8 @@ type inserter struct {
 	formulas      []formula
 }
 
-// refresh reads the views for each attempt. A check of a view that is gone would refuse good rows.
+// refresh rereads the views before each attempt, because a check against a view that has been
+// dropped would refuse valid rows.
 func (in *inserter) refresh(ctx context.Context, table *schema) error {
 	views, err := in.server.views(ctx, table)
 	if err != nil {
@@ -51,9 +52,12 @@ func (in *inserter) refresh(ctx context.Context, table *schema) error {
 	if present != in.fingerprint {
 		in.repeats.release()
 	}
-	in.capabilities, in.fingerprint = table.capabilities, present
-	in.deduplication, in.trial = deduplication, trial
-	in.truncations, in.formulas = truncations, tableFormulas(table.columns)
+	in.capabilities = table.capabilities
+	in.fingerprint = present
+	in.deduplication = deduplication
+	in.trial = trial
+	in.truncations = truncations
+	in.formulas = tableFormulas(table.columns)
 	return nil
 }
 
@@ -77,7 +81,7 @@ func (in *inserter) send(ctx context.Context, p *bulk.Piece, list string) error 
 		err = judgeRows(err, in.formulas)
 	}
 	if mayHaveStored(err) {
-		in.repeats.doubtSince(began)
+		in.repeats.noteMaybeSent(began)
 	}
 	return err
 }
@@ -91,12 +95,14 @@ func (in *inserter) insert(ctx context.Context, p *bulk.Piece, list string) erro
 	return in.server.execute(ctx, parameters, p.Body())
 }
 
-// viewFailure never rejects. The table may have the rows, and halves have other tokens.
-func (in *inserter) viewFailure(token, view string, answer error) error {
-	cause := judge(answer)
+// viewFailure returns the error for an INSERT that has failed in a view. The verdict is never a
+// rejection: the table may already have the rows, and the halves of a split request would have
+// different tokens.
+func (in *inserter) viewFailure(token, view string, response error) error {
+	cause := judge(response)
 	err := bulk.Judged(bulk.Failed, fmt.Errorf("materialized view %s failed: %w", bulk.Quote(view), cause))
 	if len(in.deduplication.notices) == 0 && len(in.deduplication.expired(in.repeats.age())) == 0 {
-		return err // a repeat is dropped
+		return err // a retry is safe, because the server discards duplicates
 	}
 	in.repeats.hold(token, err, bulk.VerdictOf(cause) != bulk.Rejected)
 	return cmp.Or(in.repeats.permit(token), err)

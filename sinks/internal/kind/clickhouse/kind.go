@@ -33,7 +33,7 @@ table = "default.events"   # must already exist, with a column _rest Nullable(St
 # password = "${env:CLICKHOUSE_PASSWORD}"
 `
 
-// nulls says what becomes of a null for a type that is not Nullable.
+// nulls is the setting that determines how a null is handled for a type that is not Nullable.
 type nulls string
 
 const (
@@ -49,17 +49,19 @@ type Settings struct {
 	Nulls nulls  `toml:"nulls" since:"0.4"`
 	// AddColumns adds the columns that the table lacks, and widens those that are too narrow.
 	AddColumns bool `toml:"addColumns,omitempty" since:"0.5"`
-	// AddColumnsStated is true if the file has that key. With false, fields are then omitted on purpose.
+	// AddColumnsStated is true if the configuration has the key addColumns. If it is explicitly
+	// false, fields without a column are omitted on purpose.
 	AddColumnsStated bool `toml:"-" json:"-" stated:"addColumns"`
-	// IgnoreEventKey ends the warning of a sorting key that is not the key of the change events.
+	// IgnoreEventKey suppresses the warning that the sorting key differs from the key of the change
+	// events.
 	IgnoreEventKey bool `toml:"ignoreEventKey,omitempty" since:"0.5"`
 	// SeparateSpellings names the fields whose spellings are meant to have a column each.
 	SeparateSpellings []string `toml:"separateSpellings,omitempty" since:"0.6"`
 	// SoftDelete exists only so that Validate can explain what ClickHouse offers instead.
 	SoftDelete string `toml:"softDelete,omitempty" since:"0.6"`
-	// CheckViews tries each request on the materialized views before it is inserted.
+	// CheckViews tests each request against the materialized views before it is inserted.
 	CheckViews bool `toml:"checkViews" since:"0.5"`
-	// Settings are ClickHouse's own, for each INSERT.
+	// Settings are ClickHouse server settings, which are sent with each INSERT.
 	Settings map[string]string `toml:"settings,omitempty" since:"0.4"`
 	bulk.Options
 }
@@ -100,8 +102,10 @@ func (*Settings) NamedColumns() []string { return nil }
 func (s *Settings) WithColumnsOf(other sinks.Settings) sinks.Settings {
 	changed := *s
 	if other, ok := other.(*Settings); ok {
-		changed.AddColumns, changed.IgnoreEventKey = other.AddColumns, other.IgnoreEventKey
-		changed.AddColumnsStated, changed.SeparateSpellings = other.AddColumnsStated, other.SeparateSpellings
+		changed.AddColumns = other.AddColumns
+		changed.AddColumnsStated = other.AddColumnsStated
+		changed.IgnoreEventKey = other.IgnoreEventKey
+		changed.SeparateSpellings = other.SeparateSpellings
 	}
 	return &changed
 }

@@ -10,8 +10,8 @@ import (
 // it can attribute too many names to a result column.
 type lineage map[string][]string
 
-// lineageToken matches a text, a function with its bracket, a name with the dot that makes it a
-// qualifier, or punctuation.
+// lineageToken matches a string literal, a function name with its opening parenthesis, a name with
+// an optional qualifying dot, or punctuation.
 var lineageToken = regexp.MustCompile(textPattern + `|\w+\(|` + namePattern + `\.?|[()\[\],]`)
 
 func lineageOf(query string) lineage {
@@ -22,8 +22,11 @@ func lineageOf(query string) lineage {
 	previous := ""
 	for _, word := range lineageToken.FindAllString(query, -1) {
 		innermost := len(starts) - 1
+		if isLiteralOrQualifier := word[0] == '\'' || strings.HasSuffix(word, "."); isLiteralOrQualifier {
+			previous = word
+			continue
+		}
 		switch {
-		case word[0] == '\'', strings.HasSuffix(word, "."):
 		case word == "[", strings.HasSuffix(word, "("):
 			starts = append(starts, len(names))
 		case word == "]", word == ")":

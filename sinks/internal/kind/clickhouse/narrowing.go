@@ -13,13 +13,13 @@ import (
 // the widened columns of the sink's table from which it is computed.
 type origins map[string][]string
 
-// widenedColumns returns the columns of addColumns that have one of the widest types. The server
-// does not record whether a column was widened or was created that way.
+// widenedColumns returns the columns that addColumns has created and that have one of the widest
+// types. The server does not record whether a column was widened or was created that way.
 func widenedColumns(columns []resultRow) origins {
 	widened := origins{}
 	for _, c := range columns {
 		isWidest := c.Type == nullable(wideDecimal) || c.Type == "Array("+nullable(wideDecimal)+")" || c.Type == nullable(momentType)
-		if isWidest && c.madeFor() != "" {
+		if isWidest && c.createdFor() != "" {
 			widened[c.Name] = []string{c.Name}
 		}
 	}
@@ -68,8 +68,9 @@ func (o origins) through(query string, results []resultRow) origins {
 	return derived
 }
 
-// truncates tells whether the server, when it converts a value of the kind from, drops decimal
-// places or the time of day without an error. A float is approximate by choice, and does not count.
+// truncates reports whether the server silently drops decimal places or the time of day when it
+// converts a value of the type from to k. A float is deliberately approximate, so it does not
+// count.
 func (k *kind) truncates(from *kind) bool {
 	if len(k.parts) > 0 && len(k.parts) == len(from.parts) {
 		for i, part := range k.parts {

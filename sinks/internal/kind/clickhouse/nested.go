@@ -12,8 +12,8 @@ import (
 	"forebay/sinks/internal/mapped"
 )
 
-// groupNested adds a column for each Nested, which the server shows as arrays named GROUP.MEMBER.
-// It leaves out one whose arrays the mapping fills.
+// groupNested adds a virtual column for each Nested structure, which the server describes as arrays
+// named GROUP.MEMBER. It skips a structure whose arrays the mapping fills directly.
 func (t *table) groupNested(m mapped.Mapping) {
 	own := len(t.columns)
 	for i, c := range t.columns[:own] {
@@ -52,7 +52,7 @@ func (t *table) watchedValues() []typed.Value {
 	return t.watched
 }
 
-// appendNested turns a list of objects into an array for each member.
+// appendNested appends a list of objects as one array for each member of a Nested.
 func (t *table) appendNested(dst []byte, c *column, v *typed.Value) ([]byte, error) {
 	if v.IsNil() {
 		return dst, nil
@@ -72,7 +72,7 @@ func (t *table) appendNested(dst []byte, c *column, v *typed.Value) ([]byte, err
 		dst = append(dst, '[')
 		for n := range values {
 			dst = separate(dst)
-			if !isGiven(values[n]) { // it gets its type's default, as in a tuple
+			if !isGiven(values[n]) { // the server stores the type's default, as in a tuple
 				dst = append(dst, "null"...)
 			} else if dst, err = t.writer.append(dst, member.kind.parts[0], &c.rules, &values[n]); err != nil {
 				return nil, fmt.Errorf("at index %d: at %s: %w", n, c.kind.names[i], err)
@@ -83,7 +83,7 @@ func (t *table) appendNested(dst []byte, c *column, v *typed.Value) ([]byte, err
 	return dst, nil
 }
 
-// transpose returns for each member of a Nested its value in each object of a list.
+// transpose returns, for each member of a Nested, the member's value in each object of a list.
 func (w *writer) transpose(c *column, v *typed.Value) ([][]typed.Value, error) {
 	if v.Class == typed.Unchanged {
 		return nil, bulk.ErrUnchanged

@@ -15,24 +15,26 @@ const (
 	// wideDecimal is the type for numbers of no stated size.
 	wideDecimal           = "Decimal(76, 30)"
 	maxDigits, widePlaces = widening.ClickHouseDigits, widening.ClickHousePlaces
-	// momentType shows a time without a zone as it was written.
+	// momentType is the type for timestamps. It uses UTC, so a time without a zone is displayed as
+	// it was written.
 	momentType = "DateTime64(6, 'UTC')"
 )
 
 // newColumn is a column that addColumns adds, or that a proposed table has.
 type newColumn struct {
 	name string
-	// values sums up what it must hold.
+	// values summarizes the values that the column must store.
 	values infer.Values
-	// field is set if the column takes only that spelling, and may be widened.
+	// field is set if the column accepts only that spelling of a field, and may be widened.
 	field string
-	// notNull is true for a part of the key, and for what the sink itself fills.
+	// notNull is true for a key column, and for a column that the sink itself fills.
 	notNull bool
 }
 
 func (c newColumn) sqlType() string {
 	kind := c.values.Kind
-	if strings.Contains(c.name, ".") && colkind.Of(kind) == colkind.Array { // it would join a Nested
+	// An array with such a name would become part of a Nested.
+	if strings.Contains(c.name, ".") && colkind.Of(kind) == colkind.Array {
 		kind = colkind.JSON.Name()
 	}
 	sql := typeFor(kind, c.values)
@@ -53,8 +55,9 @@ func (c newColumn) String() string {
 
 var fieldComment = regexp.MustCompile(`forebay: field=(\S+)`)
 
-// madeFor returns the field in a column's comment, or "". A renamed column has none.
-func (c *resultRow) madeFor() string {
+// createdFor returns the field for which addColumns created a column, according to the column's
+// comment. It returns "" if there is no such comment, or if the column has been renamed.
+func (c *resultRow) createdFor() string {
 	parts := fieldComment.FindStringSubmatch(c.Comment)
 	if parts == nil {
 		return ""

@@ -18,7 +18,7 @@ import (
 // incidentLife is how long an incident is reported after it last happened.
 const incidentLife = 24 * time.Hour
 
-// incident returns a notice that expires, because the sink cannot see its repair.
+// incident returns a notice that expires, because the sink cannot detect that its cause was fixed.
 func incident(n notice.Notice, basis string, at time.Time) notice.Lasting {
 	return notice.Lasting{Notice: n, Basis: basis, Until: at.Add(incidentLife)}
 }
@@ -27,7 +27,8 @@ func incident(n notice.Notice, basis string, at time.Time) notice.Lasting {
 func (k *sink) NoticeSet() *notice.Set { return &k.notices }
 
 // Watch implements [sinks.Watcher], so that a warning also ends while no records arrive. A sink
-// without warnings leaves an idle server alone, and an outage matters only to the next delivery.
+// without warnings does not query an idle server. Errors are ignored, because an outage matters
+// only to the next delivery.
 func (k *sink) Watch(ctx context.Context) error {
 	if !k.hasImported || len(k.notices.List()) > 0 {
 		_ = k.review(ctx)
@@ -41,7 +42,7 @@ func (k *sink) review(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// A table that does not fit the mapping is the error of the next delivery.
+	// If the table does not fit the mapping, the next delivery reports that error.
 	if t, err := newTable(s, k.mapper, k.server.settings); err == nil {
 		k.hasImported = k.hasImported || !isOutage(k.importNotices(ctx, s.capabilities))
 		k.endOutdated(t)
@@ -123,7 +124,7 @@ func (k *sink) setStanding(s *schema) {
 	k.standing.Store(&standing)
 }
 
-// hidesDeletes tells whether the rows are change events, and no column gets their operation.
+// hidesDeletes reports whether the rows are change events whose operation no column stores.
 func hidesDeletes(m sinks.Mapper, s *schema) bool {
 	described := mapped.Describe(m)
 	if !described.Changes || s.column(sinks.OpColumn) != nil {

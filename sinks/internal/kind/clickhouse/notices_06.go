@@ -30,8 +30,8 @@ type rowOf06 struct {
 	Seen int64
 }
 
-// These forms are those of 0.6, which kept the subject of an incident only in its text. They do not
-// follow today's messages.
+// These patterns match the messages of version 0.6, which stored the subject of an incident only in
+// its text. Do not update them when the current messages change.
 var (
 	backwardOf06 = regexp.MustCompile(`: timestamps in topic (.*) go backward, `)
 	repeatsOf06  = regexp.MustCompile(`^table (.*) may contain duplicate rows: `)
@@ -48,13 +48,13 @@ func (k *sink) importNotices(ctx context.Context, c *capabilities) error {
 	if err != nil {
 		return err
 	}
-	answer, err := k.server.client.Do(ctx, query(fmt.Sprintf(
+	response, err := k.server.client.Do(ctx, query(fmt.Sprintf(
 		"SELECT cause, subject, detail, text, seen FROM %s FINAL WHERE target = %s AND sink = %s ORDER BY seen DESC LIMIT %d FORMAT JSONEachRow",
 		store, quote(target.name, "'"), quote(k.name, "'"), maxImported)))
 	if err != nil {
 		return err
 	}
-	for line := range bytes.Lines(answer) {
+	for line := range bytes.Lines(response) {
 		var row rowOf06
 		if json.Unmarshal(line, &row) != nil || row.Text == "" {
 			continue

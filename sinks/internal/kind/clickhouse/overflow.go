@@ -30,8 +30,8 @@ func viewFormulas(query string, results []resultRow) (formulas []formula) {
 	return formulas
 }
 
-// judgeRows is judge for a statement that computes columns. For an overflow the server names only
-// the function and its arguments, so judgeRows adds the columns that can be the cause.
+// judgeRows is judge for a statement that computes columns. The server's error for an overflow
+// names only the function and its arguments, so judgeRows adds the columns that can be the cause.
 func judgeRows(err error, formulas []formula) error {
 	code, text := exceptionOf(err)
 	if code != decimalOverflow {

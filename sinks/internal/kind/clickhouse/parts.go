@@ -46,7 +46,8 @@ func (w *writer) appendParts(dst []byte, k *kind, r *typed.Rules, v *typed.Value
 	return append(dst, '}'), nil
 }
 
-// knownMembers removes the members for which a tuple has no place, or no second one.
+// knownMembers removes the fields that match no member of a tuple, or match a member that an
+// earlier field has filled. It sets lost if such a field has a value.
 func (w *writer) knownMembers(k *kind, fields []typed.Field) []typed.Field {
 	taken := make([]bool, len(k.names))
 	known := fields[:0]

@@ -46,27 +46,27 @@ func (k *sink) Preflight(ctx context.Context, r preflight.Request, report prefli
 
 var versionNumber = regexp.MustCompile(`^\d+\.\d+\S*$`)
 
-func judgeVersion(answer []byte, err error) (string, error) {
-	answer = bytes.TrimSpace(answer)
-	if err == nil && !versionNumber.Match(answer) {
+func judgeVersion(response []byte, err error) (string, error) {
+	response = bytes.TrimSpace(response)
+	if err == nil && !versionNumber.Match(response) {
 		err = errors.New("is not a ClickHouse server; set url to the address of ClickHouse's HTTP interface, usually on port 8123 or 8443")
 	}
-	return "ClickHouse " + string(answer) + " accepted the credentials", err
+	return "ClickHouse " + string(response) + " accepted the credentials", err
 }
 
-// checkGrant needs ClickHouse 24.11. ifDenied is the status without the right.
-func (k *sink) checkGrant(ctx context.Context, right string, ifDenied preflight.Status, about preflight.Subject) {
-	on := right + " ON " + k.server.table().String()
+// checkGrant requires ClickHouse 24.11. ifDenied is the status to report if the privilege is missing.
+func (k *sink) checkGrant(ctx context.Context, privilege string, ifDenied preflight.Status, about preflight.Subject) {
+	on := privilege + " ON " + k.server.table().String()
 	request := query("CHECK GRANT " + on)
-	request.Method = http.MethodPost // a GET is read-only, and so has no right to write
-	answer, _ := k.server.client.Do(ctx, request)
-	switch string(bytes.TrimSpace(answer)) {
+	request.Method = http.MethodPost // a GET is read-only, so it never has a privilege to write
+	response, _ := k.server.client.Do(ctx, request)
+	switch string(bytes.TrimSpace(response)) {
 	case "1":
-		about.OKf("the user has the %s privilege", right)
+		about.OKf("the user has the %s privilege", privilege)
 	case "0":
 		about.Reportf(ifDenied, "the user is missing a privilege; run GRANT %s for the user", on)
 	default:
-		about.Uncheckedf("this server does not report whether the user has the %s privilege", right)
+		about.Uncheckedf("this server does not report whether the user has the %s privilege", privilege)
 	}
 }
 

@@ -15,15 +15,15 @@ import (
 	"forebay/sinks/internal/mapped"
 )
 
-// reader compares the lines that the sink would insert with those that a SELECT gives.
+// reader compares the rows that the sink would insert with the rows that a SELECT returns.
 type reader struct {
 	selector selector
 	mapper   sinks.Mapper
 	table    *table
 	engine   engine
-	// described is the table as it was at the start.
+	// described has the table's columns as they were at the start of the audit.
 	described []resultRow
-	// columns are those that are compared. places and origin have indexes into them.
+	// columns lists the columns that are compared. places and origin contain indexes into it.
 	columns []comparedColumn
 	places  map[string]int
 	origin  audited.Origin
@@ -85,7 +85,7 @@ func (k *sink) ReadBack(ctx context.Context) (_ readback.Reader, err error) {
 	return r, nil
 }
 
-// addColumn compares a column as far as possible, and notes the rest.
+// addColumn includes a column in the comparison as far as possible, and notes what is not compared.
 func (r *reader) addColumn(position int) {
 	c := &r.table.columns[position]
 	d := r.described[slices.IndexFunc(r.described, func(d resultRow) bool { return d.Name == c.name })]
@@ -106,7 +106,8 @@ func (r *reader) addColumn(position int) {
 	if rounded {
 		r.notes.Uncompared("This server parses floats inexactly, so column %q was compared at reduced precision, and not in every row.", c.name)
 	}
-	nested := c.kind.form == list && strings.Contains(c.name, ".") // it gets its siblings' length
+	// The server pads an omitted array of a Nested to the length of the other arrays.
+	nested := c.kind.form == list && strings.Contains(c.name, ".")
 	defaulted := d.Default != "" || nested
 	if defaulted {
 		r.notes.Add("Column %q has a default, so it was not compared where a record has no value for it.", c.name)
@@ -121,7 +122,8 @@ func (r *reader) addColumn(position int) {
 	})
 }
 
-// findOrigin takes only a column whose type prints a name or an offset as it was given.
+// findOrigin returns the index of the compared column for a part of the record's origin, or -1. It
+// accepts only a type that returns a name or an offset exactly as it was inserted.
 func (r *reader) findOrigin(name string) int {
 	cell := slices.Index(sinks.Columns(r.mapper), name)
 	return slices.IndexFunc(r.columns, func(c comparedColumn) bool {
@@ -200,7 +202,7 @@ func (r *reader) placeValues(line []byte) error {
 	return err
 }
 
-// noteFilled notes the columns in which the stored value follows from the record.
+// noteFilled notes the partly compared columns whose stored value is determined by this record.
 func (r *reader) noteFilled(at readback.Origin) error {
 	for i, c := range r.columns {
 		if !c.partly {
@@ -271,7 +273,7 @@ func (r *reader) query(scope readback.Scope) string {
 
 func (r *reader) found(line []byte, scope readback.Scope, each func(readback.Row) error) error {
 	fields, err := r.digester.split(line)
-	if err != nil || len(fields) != len(r.columns) { // an error after the 200
+	if err != nil || len(fields) != len(r.columns) { // the server has reported an error after the status 200
 		return fmt.Errorf("the response ended unexpectedly: %s", bulk.Quote(string(line)))
 	}
 	for i := range fields {
@@ -315,8 +317,9 @@ func (r *reader) Explain(ctx context.Context, m readback.Mismatch) (string, erro
 	return audited.UnnamedRows, nil
 }
 
-// unnamedQuery has a result if rows are older than a column of the origin. It is then NULL or
-// empty. An offset may also be 0, and counts if that is in more rows than the next one.
+// unnamedQuery returns a query that has a result if some rows are older than a column that
+// identifies their record. That column is then NULL or empty. An offset may also be 0, which counts
+// if clearly more rows have the offset 0 than the offset 1.
 func (r *reader) unnamedQuery() string {
 	textOf := func(i int) string { return "ifNull(toString(" + quote(r.columns[i].name, "`") + "), '')" }
 	terms := []string{fmt.Sprintf("countIf(%s = '0') > countIf(%[1]s = '1') + uniqExact(%s)", textOf(r.origin.Offset), textOf(r.origin.Partition))}

@@ -17,12 +17,13 @@ type replacing struct {
 	table *table
 	// version and deleted are the columns that the sink fills, or -1.
 	version, deleted int
-	// keys lists the other columns that decide where a row goes and whether it stays.
+	// keys lists the other columns that the engine's arguments, keys and TTL depend on.
 	keys []int
-	// takesTombstones is true if a row without the source's fields gets a fitting version.
+	// takesTombstones is true if a row without the source's fields can get a correct version.
 	takesTombstones bool
-	// sortedBy has the folded names of the fields behind the sorting key. It is nil if they need
-	// not be the key of the events. hasSeenEvent is true once noteKey has examined an event.
+	// sortedBy has the folded names of the fields that fill the sorting key. It is nil if they do
+	// not have to match the key of the events. hasSeenEvent is true once noteKey has examined an
+	// event.
 	sortedBy     []string
 	hasSeenEvent bool
 	// eventKey has the fields of that event's key, or is nil. eventTopic is the event's topic.
@@ -34,7 +35,8 @@ type replacing struct {
 	problems  []versionProblem
 }
 
-// replacingColumns names the version and the mark of a delete. Each may be "".
+// replacingColumns returns the names of the version column and of the column that marks a delete.
+// Either may be "".
 func (s *schema) replacingColumns() (version, deleted string) {
 	var names []string
 	if d := s.definition; strings.HasPrefix(d.EngineFull, d.Engine+"(") {
@@ -46,7 +48,7 @@ func (s *schema) replacingColumns() (version, deleted string) {
 	if len(names) > 1 {
 		return version, names[1]
 	}
-	for _, name := range []string{deletedColumn, "is_deleted"} { // queries then filter by it
+	for _, name := range []string{deletedColumn, "is_deleted"} { // queries must then filter by this column
 		if c := s.column(name); c != nil && !c.isComputed() && parseKind(c.Type).form == scalar {
 			return version, name
 		}
@@ -74,31 +76,37 @@ func newReplacing(t *table, s *schema, m mapped.Mapping, settings *Settings) *re
 	if slices.Contains(sorting, sinks.OffsetColumn) { // the table keeps each change
 		r.takesTombstones = false
 	} else if !settings.IgnoreEventKey {
-		r.sortedBy = t.fieldsBehind(sorting, m)
+		r.sortedBy = t.fieldsFilling(sorting, m)
 	}
 	return r
 }
 
-// claim returns a column that the sink may fill, or -1. A field "version" then leaves _version alone.
+// claim returns the index of a column that the sink may fill, or -1. If the name begins with an
+// underscore, only the exact name then matches, so a field "version" does not fill _version.
 func (t *table) claim(name string) int {
 	at := t.indexOf(name)
-	if at < 0 || t.columns[at].origin || (t.columns[at].cell >= 0 && !t.columns[at].byField) {
+	if at < 0 {
+		return -1
+	}
+	c := &t.columns[at]
+	if isComputedByMapping := c.cell >= 0 && !c.byField; c.origin || isComputedByMapping {
 		return -1
 	}
 	if strings.HasPrefix(name, "_") {
-		t.columns[at].needsExactName = true
+		c.needsExactName = true
 	}
 	return at
 }
 
-// fieldsBehind returns the folded names of the fields that fill some columns.
-func (t *table) fieldsBehind(columns []string, m mapped.Mapping) (fields []string) {
+// fieldsFilling returns the folded names of the fields that fill some columns.
+func (t *table) fieldsFilling(columns []string, m mapped.Mapping) (fields []string) {
 	for _, c := range t.columns {
-		switch {
-		case !slices.Contains(columns, c.name) || c.name == sinks.TopicColumn:
-		case c.cell >= 0 && m.Columns[c.cell].Expression != "":
+		if !slices.Contains(columns, c.name) || c.name == sinks.TopicColumn {
+			continue
+		}
+		if c.cell >= 0 && m.Columns[c.cell].Expression != "" {
 			fields = append(fields, m.Columns[c.cell].Reads...)
-		default:
+		} else {
 			fields = append(fields, c.name)
 		}
 	}
@@ -113,12 +121,16 @@ func foldedSet(names []string) (set []string) {
 	return slices.Compact(set)
 }
 
-// hides tells whether a column's value in a delete plays no part under FINAL. r may be nil.
+// hides reports whether a column's value in a delete has no effect on queries with FINAL. r may be
+// nil.
 func (r *replacing) hides(column int) bool {
-	return r != nil && r.deleted >= 0 && column != r.deleted && column != r.version && !slices.Contains(r.keys, column)
+	if r == nil || r.deleted < 0 {
+		return false
+	}
+	return column != r.deleted && column != r.version && !slices.Contains(r.keys, column)
 }
 
-// fill completes the table's current values.
+// fill sets the version and the delete marker in the table's current row.
 func (r *replacing) fill(row *sinks.Row) {
 	if r.deleted >= 0 {
 		switch v := &r.table.values[r.deleted]; {
@@ -146,7 +158,7 @@ func (r *replacing) fillVersion(row *sinks.Row) {
 		}
 	} else {
 		h.fromField = true
-		if row.Op == sinks.OpDelete && isMadeUp(v) {
+		if row.Op == sinks.OpDelete && isPlaceholder(v) {
 			r.note(missingInDelete, "")
 		}
 	}
@@ -167,20 +179,24 @@ func (r *replacing) noteKey(row *sinks.Row) {
 			r.eventKey = append(r.eventKey, string(f.Name))
 		}
 	}
-	r.eventTopic, r.hasSeenEvent = strings.Clone(row.Record.Topic), true
+	r.eventTopic = strings.Clone(row.Record.Topic)
+	r.hasSeenEvent = true
 }
 
 const finalMayDiffer = "queries with FINAL may not match the source: "
 
-// report raises the notices of the rows so far. An event with the table's key ends that of its topic.
+// report raises the notices for the rows so far. An event whose key matches the table's sorting key
+// ends the key warning for its topic.
 func (r *replacing) report(set *notice.Set) {
 	for _, p := range r.problems {
 		column := r.table.columns[r.version].name
 		set.Raise(incident(p.notice(r.tableName, column), column, time.Now()))
 	}
-	subject, key := notice.Subject{Table: r.eventTopic}, keyText(foldedSet(r.eventKey))
-	switch {
-	case r.eventKey == nil:
+	if r.eventKey == nil {
+		return
+	}
+	subject := notice.Subject{Table: r.eventTopic}
+	switch key := keyText(foldedSet(r.eventKey)); {
 	case key == keyText(r.sortedBy):
 		set.End(func(n notice.Lasting) bool { return n.Code == notice.KeyMismatch && n.Subject == subject })
 	default:

@@ -21,7 +21,8 @@ type tableRest struct {
 	takesAllFields bool
 }
 
-// bindRest finds the rest column by its own name, and removes that from names.
+// bindRest finds the rest column by its exact name, and clears that name in names so that nothing
+// else matches the column.
 func (t *table) bindRest(m sinks.Mapper, names []string) error {
 	mapped := rest.Of(m)
 	if mapped == nil {
@@ -41,10 +42,11 @@ func (t *table) bindRest(m sinks.Mapper, names []string) error {
 	return nil
 }
 
-// matchesFields tells whether a field without a cell may fill or bring a column.
+// matchesFields reports whether a field that the mapping does not list may fill a column, or cause
+// one to be added.
 func (t *table) matchesFields() bool { return t.rest == nil || !t.rest.takesAllFields }
 
-// allowMisfits marks the columns that give the values they cannot store to the rest column.
+// allowMisfits marks the columns whose unfit values go into the rest column.
 func (t *table) allowMisfits(restColumn *rest.Column, keys []string) {
 	isKey := func(column int) bool { return slices.Contains(keys, t.columns[column].name) }
 	for i := range t.columns {
@@ -60,15 +62,16 @@ func (t *table) allowMisfits(restColumn *rest.Column, keys []string) {
 
 func (k *kind) isJSON() bool { return k.form == asIs && strings.HasPrefix(k.SQL, "JSON") }
 
-// appendOrKeep appends what a column holds of its value. The rest column gets the value, unless
-// that is all of it.
+// appendOrKeep appends as much of a value as its column can store. If anything is lost, the rest
+// column receives the original value.
 func (t *table) appendOrKeep(dst []byte, i int) ([]byte, error) {
 	c, v := &t.columns[i], &t.values[i]
 	converted := *v
-	t.writer.lenient, t.writer.lost = true, false
+	t.writer.lenient = true
+	t.writer.lost = false
 	out, misfit := t.appendColumn(dst, c, &converted)
 	t.writer.lenient = false
-	fits := misfit == nil && (!c.kind.isJSON() || (v.Class == typed.JSON && bytes.HasPrefix(v.Bytes, []byte("{"))))
+	fits := misfit == nil && (!c.kind.isJSON() || isObject(v))
 	if fits && !t.writer.lost {
 		return out, nil
 	}
@@ -79,6 +82,10 @@ func (t *table) appendOrKeep(dst []byte, i int) ([]byte, error) {
 		return out, nil
 	}
 	return t.appendColumn(dst, c, &typed.Value{})
+}
+
+func isObject(v *typed.Value) bool {
+	return v.Class == typed.JSON && bytes.HasPrefix(v.Bytes, []byte("{"))
 }
 
 // appendRest appends the rest column, which ends a row.
@@ -100,7 +107,7 @@ func (t *table) appendRest(dst []byte) ([]byte, error) {
 	return t.appendColumn(dst, c, &object)
 }
 
-// rounds tells whether the type drops digits of a value that it takes.
+// rounds reports whether the type drops digits of a value that it accepts.
 func (k *kind) rounds(r *typed.Rules, v *typed.Value) bool {
 	if k.form != moment {
 		return typed.Rounds(&k.Type, r, v)

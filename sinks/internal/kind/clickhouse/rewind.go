@@ -10,8 +10,8 @@ import (
 	"forebay/sinks/internal/mapped"
 )
 
-// FindRepeats implements a part of [sinks.RepeatFinder]. It does not look, because a view keeps what
-// it has made of rows that are deleted.
+// FindRepeats implements a part of [sinks.RepeatFinder]. It does not query the table, because a
+// view keeps the data that it has derived from rows even after those rows are deleted.
 func (*sink) FindRepeats(context.Context, sinks.Redelivery) (sinks.Repeats, error) {
 	return sinks.RepeatsPossible, nil
 }

@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// introspectEvery is how long the server's settings and the user's privileges count as unchanged.
+// introspectEvery is how long the server's settings and the user's privileges are cached.
 const introspectEvery = 30 * time.Second
 
-// schema is what the server says about the table at one moment.
+// schema is a snapshot of the table's columns and definition, and of the server's capabilities.
 type schema struct {
 	columns      []resultRow
 	capabilities *capabilities
-	// definition is nil if the user may not read it. hidden then says why.
+	// definition is nil if the user may not read it. hidden then has the reason.
 	definition *definition
 	hidden     error
 }
@@ -43,8 +43,8 @@ func (s *schema) isReplacing() bool {
 	return s.definition != nil && s.definition.family() == "ReplacingMergeTree"
 }
 
-// keyColumns lists the columns that decide where a row goes and whether it stays: those behind the
-// engine's arguments, keys and TTL. It needs the definition.
+// keyColumns lists the columns that determine where a row is stored and whether it is kept: those
+// that the engine's arguments, keys and TTL depend on. The definition must not be nil.
 func (s *schema) keyColumns() []string { return s.sourceColumns(s.definition.EngineFull) }
 
 // sourceColumns lists the columns that some SQL names, and those from which they are computed.
@@ -58,7 +58,8 @@ func (s *schema) sourceColumns(sql string) (names []string) {
 	return names
 }
 
-// schemaReader serves one goroutine at a time, and changes nothing on the server.
+// schemaReader reads the table's schema, and changes nothing on the server. It is not safe for
+// concurrent use.
 type schemaReader struct {
 	server       server
 	capabilities *capabilities

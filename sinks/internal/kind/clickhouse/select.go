@@ -20,13 +20,13 @@ import (
 const (
 	// maxLine bounds a row that is read back.
 	maxLine = 1 << 30
-	// maxTerms bounds the spans that a query lists, since it is a part of a URL.
+	// maxTerms limits the spans that a query lists, because the query is part of a URL.
 	maxTerms = 64
 
 	timeFormatSetting = "date_time_output_format"
 )
 
-// selectSettings are those on which a whole and exact answer depends.
+// selectSettings returns the server settings that a complete and exact response depends on.
 func selectSettings() map[string]string {
 	return map[string]string{
 		timeFormatSetting: "iso", "output_format_json_quote_denormals": "1", "output_format_json_validate_utf8": "0",
@@ -36,7 +36,7 @@ func selectSettings() map[string]string {
 	}
 }
 
-// selector reads rows. It uses GET, under which the server changes nothing.
+// selector reads rows. It uses GET requests, which the server treats as read-only.
 type selector struct {
 	server
 	parameters url.Values
@@ -65,7 +65,7 @@ func (s server) newSelector(ctx context.Context) (selector, error) {
 
 var dateTimeType = regexp.MustCompile(`\bDateTime\b(\('[^']*'\))?`)
 
-// expression selects a column of a type, with times that need no zone.
+// expression returns the SQL that selects a column, so that its times do not depend on a time zone.
 func (q selector) expression(name, sql string) string {
 	if q.localTimes && dateTimeType.MatchString(sql) {
 		return "CAST(" + quote(name, "`") + " AS " + dateTimeType.ReplaceAllString(sql, "UInt32") + ")"
@@ -73,7 +73,7 @@ func (q selector) expression(name, sql string) string {
 	return quote(name, "`")
 }
 
-// stream passes on each row of a query as a line of JSON.
+// stream calls each for every row of a query, with the row as a line of JSON.
 func (q selector) stream(ctx context.Context, query string, each func(line []byte) error) error {
 	q.parameters.Set("query", query+" FORMAT JSONEachRow")
 	request := bulk.Request{Method: http.MethodGet, Path: "/?" + q.parameters.Encode()}
@@ -107,8 +107,9 @@ func within(partition, offset *column, spans map[readback.Stream]readback.Span) 
 	return " WHERE " + strings.Join(terms, " OR ")
 }
 
-// readsFloatsExactly tries how an INSERT's floats are parsed. No setting tells that: some versions
-// heed precise_float_parsing only in casts. A server that cannot run the query counts as inexact.
+// readsFloatsExactly tests whether the server parses the floats of an INSERT exactly. No setting
+// reveals that, because some versions honor precise_float_parsing only in casts. A server that
+// cannot run the query counts as inexact.
 func (s server) readsFloatsExactly(ctx context.Context, insert *capabilities) bool {
 	const samples = 100
 	var rows []byte
@@ -119,6 +120,6 @@ func (s server) readsFloatsExactly(ctx context.Context, insert *capabilities) bo
 		sum ^= math.Float64bits(f)
 	}
 	query := "SELECT toString(groupBitXor(reinterpretAsUInt64(v))) AS name FROM format(JSONEachRow, 'v Float64', '" + string(rows) + "')"
-	answer, err := s.askWith(ctx, query, maps.Clone(insert.parameters))
-	return err == nil && len(answer) == 1 && answer[0].Name == strconv.FormatUint(sum, 10)
+	response, err := s.askWith(ctx, query, maps.Clone(insert.parameters))
+	return err == nil && len(response) == 1 && response[0].Name == strconv.FormatUint(sum, 10)
 }

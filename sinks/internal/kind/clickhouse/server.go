@@ -13,18 +13,18 @@ import (
 	"forebay/sinks/internal/bulk"
 )
 
-// server asks ClickHouse about one table.
+// server runs the queries and statements for one ClickHouse table.
 type server struct {
 	client   *bulk.Client
 	settings *Settings
 }
 
-// quote writes a name between backticks, or a text between single quotes.
+// quote encloses an identifier in backticks, or a string in single quotes, depending on mark.
 func quote(text, mark string) string {
 	return mark + strings.NewReplacer(`\`, `\\`, mark, `\`+mark).Replace(text) + mark
 }
 
-// tableName names a table or a view. The database "" is the user's own.
+// tableName names a table or a view. An empty database means the user's default database.
 type tableName struct{ database, name string }
 
 // String returns the name in SQL.
@@ -63,8 +63,8 @@ func (s server) ask(ctx context.Context, query string) ([]resultRow, error) {
 
 func (s server) askWith(ctx context.Context, query string, parameters url.Values) (rows []resultRow, err error) {
 	parameters.Set("query", query+" FORMAT JSONEachRow")
-	answer, err := s.client.Do(ctx, bulk.Request{Method: http.MethodGet, Path: "/?" + parameters.Encode()})
-	for line := range bytes.Lines(answer) {
+	response, err := s.client.Do(ctx, bulk.Request{Method: http.MethodGet, Path: "/?" + parameters.Encode()})
+	for line := range bytes.Lines(response) {
 		var f resultRow
 		if json.Unmarshal(line, &f) != nil || f.Name == "" {
 			return nil, fmt.Errorf("the response is not from ClickHouse; set url to the address of ClickHouse's HTTP interface, usually on port 8123 or 8443: %s", bulk.Quote(string(line)))
@@ -74,11 +74,12 @@ func (s server) askWith(ctx context.Context, query string, parameters url.Values
 	return rows, err
 }
 
-// execute runs a statement that has no result. It stands in the parameters, or begins the body.
+// execute runs a statement that has no result. The statement is either in the parameters or at the
+// start of the body.
 func (s server) execute(ctx context.Context, parameters url.Values, body []byte) error {
-	answer, err := s.client.Do(ctx, bulk.Request{Method: http.MethodPost, Path: "/?" + parameters.Encode(), Body: body})
-	if len(bytes.TrimSpace(answer)) > 0 { // an error after the 200
-		return &bulk.StatusError{Server: "the server", Code: http.StatusOK, Body: answer}
+	response, err := s.client.Do(ctx, bulk.Request{Method: http.MethodPost, Path: "/?" + parameters.Encode(), Body: body})
+	if len(bytes.TrimSpace(response)) > 0 { // the server has reported an error after the status 200
+		return &bulk.StatusError{Server: "the server", Code: http.StatusOK, Body: response}
 	}
 	return err
 }

@@ -23,13 +23,14 @@ type sink struct {
 
 	notices  notice.Set
 	standing atomic.Pointer[[]notice.Notice]
-	// name is that of the sink. hasImported is true once the notices of version 0.6 have been read.
+	// name is the sink's name. hasImported is true once the notices of version 0.6 have been read.
 	name        string
 	hasImported bool
 
-	// term is that of the last delivery.
+	// term is the Raft term of the last delivery.
 	term uint64
-	// table is nil between attempts. So is fitted, which is the table as addColumns has left it.
+	// fitted is the schema after addColumns has altered the table. Both fitted and table are nil
+	// between attempts.
 	fitted *schema
 	table  *table
 	// unstored and spellings examine the rows of table.
@@ -44,7 +45,8 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 		return nil, err
 	}
 	k := &sink{server: server{client, s}, mapper: env.Mapper}
-	k.schemas.server, k.inserter.server = k.server, k.server
+	k.schemas.server = k.server
+	k.inserter.server = k.server
 	k.notices.Follow(k.standingNotices)
 	k.adder = columnAdder{
 		server: k.server, mapper: k.mapper, schemas: &k.schemas, notices: &k.notices,
@@ -57,10 +59,12 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 	return k, nil
 }
 
-// Open implements [sinks.Sink]. It asks the server, so that its warnings come before any record.
+// Open implements [sinks.Sink]. It queries the server, so that the sink's warnings appear before
+// any record arrives.
 func (k *sink) Open(ctx context.Context, id sinks.Identity) error {
 	k.schemas.expires = time.Time{}
-	k.name, k.hasImported = id.Sink, false
+	k.name = id.Sink
+	k.hasImported = false
 	if err := k.review(ctx); err != nil {
 		return err
 	}
@@ -81,7 +85,7 @@ func (k *sink) introspect(ctx context.Context) (s *schema, err error) {
 	return s, nil
 }
 
-// prepare reads the columns for each attempt, so that a new one is filled at once.
+// prepare rereads the columns before each attempt, so that a new column is filled immediately.
 func (k *sink) prepare(ctx context.Context) error {
 	s, err := k.introspect(ctx)
 	if err != nil {
@@ -93,7 +97,8 @@ func (k *sink) prepare(ctx context.Context) error {
 	if k.table.replacing != nil {
 		k.table.replacing.history = &k.versions
 	}
-	k.unstored, k.spellings = unstoredFields{k.table, map[string]bool{}}, newSpellings(k.table)
+	k.unstored = unstoredFields{k.table, map[string]bool{}}
+	k.spellings = newSpellings(k.table)
 	k.endOutdated(k.table)
 	return nil
 }
@@ -107,7 +112,7 @@ func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) 
 		}
 	}
 	if k.term != b.Term && b.CutAt != 0 { // an earlier leader may have sent this batch
-		k.inserter.repeats.doubtSince(time.UnixMilli(b.CutAt))
+		k.inserter.repeats.noteMaybeSent(time.UnixMilli(b.CutAt))
 	}
 	k.term = b.Term
 	err = k.Sink.Deliver(ctx, b, func(settling context.Context, refused []sinks.Refusal) error {
@@ -133,8 +138,10 @@ func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) 
 }
 
 func (k *sink) endAttempt() {
-	k.table, k.fitted = nil, nil
-	k.unstored, k.spellings = unstoredFields{}, spellings{}
+	k.table = nil
+	k.fitted = nil
+	k.unstored = unstoredFields{}
+	k.spellings = spellings{}
 }
 
 // Encode implements [bulk.Protocol].

@@ -12,13 +12,13 @@ func splitsOf(s *schema, settings *Settings) []byname.Split {
 	var columns []byname.Spelled
 	for i := range s.columns {
 		if c := &s.columns[i]; !c.isComputed() {
-			columns = append(columns, byname.Spelled{Column: c.Name, Field: c.madeFor()})
+			columns = append(columns, byname.Spelled{Column: c.Name, Field: c.createdFor()})
 		}
 	}
 	return byname.Splits(columns, settings.SeparateSpellings)
 }
 
-// spellings judges the splits of a table by the rows of one attempt.
+// spellings checks, with the rows of one attempt, whether two columns store the same field.
 type spellings struct {
 	table *table
 	watch *byname.SplitWatch

@@ -12,7 +12,7 @@ const (
 	namePattern = "(?:`(?:\\\\.|[^`\\\\])*`|\\w+)"
 )
 
-// token matches a text, a name, or a word with the bracket that makes it a function.
+// token matches a string literal, a name, or a function name with its opening parenthesis.
 var token = regexp.MustCompile(textPattern + `|\w+\(|` + namePattern)
 
 // unquote returns a name without its backticks, if it has any.
@@ -38,7 +38,7 @@ func identifiers(sql string) (names []string) {
 
 var bracketOrQuoted = regexp.MustCompile(`[()]|` + textPattern + `|` + namePattern)
 
-// firstList returns the items between the first bracket and its counterpart.
+// firstList returns the comma-separated items between the first parenthesis and its counterpart.
 func firstList(sql string) []string {
 	var open []int
 	for _, at := range bracketOrQuoted.FindAllStringIndex(sql, -1) {
@@ -54,19 +54,20 @@ func firstList(sql string) []string {
 	return nil
 }
 
-// qualifiedName matches a name of several parts, with the words that tell its role. It also
-// matches texts and single names, so that nothing is found inside them.
+// qualifiedName matches a name of several parts, with the surrounding words that show its role. It
+// also matches string literals and single names, so that nothing is matched inside them.
 var qualifiedName = regexp.MustCompile(textPattern + `|(FROM )?(` + namePattern + `)\.(` + namePattern + `)(\.| AS | FINAL\b)?|` + namePattern)
 
-// namesTable tells whether a query names a table with its database, as the server prints each.
+// namesTable reports whether a query names a table together with its database, which is how the
+// server prints every table name.
 func namesTable(query string, table tableName) bool {
 	return slices.ContainsFunc(qualifiedName.FindAllStringSubmatch(query, -1), func(parts []string) bool {
 		return table == tableName{unquote(parts[2]), unquote(parts[3])}
 	})
 }
 
-// replaceTable puts a subquery in the place of a table. ok is false unless the query names the table
-// exactly once, after a FROM.
+// replaceTable replaces a table in a query with a subquery. ok is false unless the query names the
+// table exactly once, after a FROM.
 func replaceTable(query string, table tableName, subquery string) (replaced string, ok bool) {
 	sources, others := 0, 0
 	replaced = qualifiedName.ReplaceAllStringFunc(query, func(match string) string {
@@ -90,7 +91,8 @@ func replaceTable(query string, table tableName, subquery string) (replaced stri
 	return replaced, sources == 1 && others == 0
 }
 
-// splitArguments cuts at the commas outside brackets and quotes. It returns at least one.
+// splitArguments splits SQL at the commas outside brackets and quotes. It returns at least one
+// argument.
 func splitArguments(sql string) (arguments []string) {
 	depth, from := 0, 0
 	for i := 0; i < len(sql); i++ {
@@ -104,14 +106,16 @@ func splitArguments(sql string) (arguments []string) {
 			depth--
 		case ',':
 			if depth == 0 {
-				arguments, from = append(arguments, strings.TrimSpace(sql[from:i])), i+1
+				arguments = append(arguments, strings.TrimSpace(sql[from:i]))
+				from = i + 1
 			}
 		}
 	}
 	return append(arguments, strings.TrimSpace(sql[from:]))
 }
 
-// cutName takes a quoted text, or the name before a member's type, off the front.
+// cutName removes a leading quoted string, or the name that precedes a member's type, and returns
+// it unquoted.
 func cutName(sql string) (name, rest string) {
 	if sql == "" || (sql[0] != '\'' && sql[0] != '`') {
 		if at := strings.IndexAny(sql, " ("); at > 0 && sql[at] == ' ' {

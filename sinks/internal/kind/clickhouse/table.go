@@ -16,10 +16,12 @@ const timestampColumn = "_timestamp"
 // table writes rows as JSONEachRow, for one attempt.
 type table struct {
 	columns []column
-	// list names the columns for an INSERT. It is "" unless one is EPHEMERAL, which needs that.
+	// list names the columns for an INSERT. It is "" unless a column is EPHEMERAL, because only
+	// such a column must be listed.
 	list   string
 	binder *tabular.Binder
-	// needsField is true if a row says nothing about its record unless a field fills a column.
+	// needsField is true if a record is refused unless one of its fields fills a column, because
+	// its row would otherwise contain nothing from the record's value.
 	needsField bool
 	// addsColumns is the setting addColumns. omitsFields is true if the file sets it to false.
 	addsColumns, omitsFields bool
@@ -30,7 +32,7 @@ type table struct {
 	watch   *typed.Watch
 	writer  writer
 	values  []typed.Value
-	// watched is room for watchedValues. It is nil unless the table has a Nested.
+	// watched is the buffer for watchedValues. It is nil unless the table has a Nested.
 	watched []typed.Value
 	// rest is nil without mapping.rest.
 	rest *tableRest
@@ -56,9 +58,10 @@ type column struct {
 	label []byte
 	kind  *kind
 	rules typed.Rules
-	// cell is the mapping's column that fills it, or -1.
+	// cell is the index of the mapping's column that fills this column, or -1.
 	cell int
-	// byField is true if a field fills that cell.
+	// byField is true if a field fills that cell, without an expression. origin is true for a
+	// column such as _offset.
 	byField, origin bool
 	// required is true if the server would put a zero in place of the column's DEFAULT.
 	required bool
@@ -66,15 +69,15 @@ type column struct {
 	usesRest bool
 	// defaulted is true if the column has a DEFAULT.
 	defaulted bool
-	// field is the one for which addColumns has made the column, or "".
+	// field is the field for which addColumns has created the column, or "".
 	field string
 	// needsExactName is true if no other spelling of the column's name matches it.
 	needsExactName bool
 	// stated is the type in the mapping, or nil.
 	stated *typed.Type
-	// members is set for a column that only the sink has. It stands for those of a Nested.
+	// members is set only for the virtual column of a Nested, and lists the columns of its arrays.
 	members []int
-	// otherZone is the column's zone, once a time without one was read as UTC.
+	// otherZone is the column's time zone, and is set once a time without a zone was read as UTC.
 	otherZone string
 }
 
@@ -89,7 +92,8 @@ func (t *table) place(row *sinks.Row) error {
 	return nil
 }
 
-// timeOf returns a record's time for a type, or nothing if the type cannot hold times.
+// timeOf returns a record's timestamp as a value for a type. The value is absent if the type cannot
+// store times, or if the timestamp is out of range.
 func timeOf(rec *sinks.Record, k *kind) typed.Value {
 	if rec.Timestamp < 0 || rec.Timestamp > lastMilli {
 		return typed.Value{Class: typed.Absent}
@@ -103,7 +107,8 @@ func timeOf(rec *sinks.Record, k *kind) typed.Value {
 	return typed.Value{Class: typed.Absent}
 }
 
-// gather is place for a row that will be written.
+// gather calls place for a row that will be written, completes the row, and notes how it uses the
+// columns.
 func (t *table) gather(row *sinks.Row) error {
 	if err := t.place(row); err != nil {
 		return err
@@ -142,7 +147,7 @@ func (t *table) appendRow(dst []byte, row *sinks.Row) (_ []byte, err error) {
 		case c.usesRest && !v.IsNil():
 			dst, err = t.appendOrKeep(dst, i)
 		case row.Op == sinks.OpDelete && t.replacing.hides(i):
-			// Debezium may have made the value up, so it must not hold the delete back.
+			// Debezium may have sent a placeholder, so an unfit value must not block the delete.
 			if out, misfit := t.appendColumn(dst, c, v); misfit == nil {
 				dst = out
 			}
@@ -205,7 +210,8 @@ func (t *table) appendColumn(dst []byte, c *column, v *typed.Value) ([]byte, err
 // created, the row and its deduplication token must be the same as before another lane added the column.
 func (c *column) omitsNull() bool { return c.field != "" && c.kind.nullable && !c.defaulted }
 
-// decodeStated reads a value without a schema by the mapping's type, since a String tells none.
+// decodeStated converts a value without a schema to the type that the mapping states, because a
+// String column does not show how to interpret the value.
 func (c *column) decodeStated(v *typed.Value) error {
 	needsStatedType := c.stated != nil && v.Connect && c.kind.form == text
 	if !needsStatedType || v.IsNil() || v.Class == typed.Unchanged {

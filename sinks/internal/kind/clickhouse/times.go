@@ -12,17 +12,19 @@ import (
 	"forebay/internal/typed"
 )
 
-// lastMilli ends the year 9999.
+// lastMilli is the last millisecond of the year 9999.
 const lastMilli = 253_402_300_799_999
 
-// appendMoment writes a time that no zone of the server or the column can shift.
+// appendMoment appends a time in a format that does not depend on the time zone of the server or
+// the column.
 func appendMoment(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, error) {
 	var nanos int64
 	if k.size > 6 {
 		nanos = nanosOf(v, r.Unit)
 	}
 	target := k.Type
-	// Debezium counts milliseconds for such a column. A number beyond them comes from a finer one.
+	// Debezium sends milliseconds for a column of this precision. A number that is too large for
+	// milliseconds comes from a more precise source column.
 	if v.Connect && k.size <= 3 && max(v.Int, -v.Int) <= lastMilli {
 		target.Places = 3
 	}
@@ -36,7 +38,7 @@ func appendMoment(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, 
 		return nil, errRange
 	case k.first == 0: // DateTime
 		return strconv.AppendInt(dst, seconds, 10), nil
-	case seconds < 1e9 || seconds >= 1e10: // only ten digits surely count as seconds
+	case seconds < 1e9 || seconds >= 1e10: // only a number of ten digits is certain to be read as seconds
 		return append(at.AppendFormat(append(dst, '"'), time.RFC3339Nano), '"'), nil
 	}
 	dst = strconv.AppendInt(append(dst, '"'), seconds, 10)
@@ -69,7 +71,8 @@ func nanosOf(v *typed.Value, unit typed.Unit) (nanos int64) {
 	return nanos % 1000
 }
 
-// noteZone notes a time that counts as UTC only by default, in a column of another zone.
+// noteZone notes a time without a zone that is read as UTC only by default, although its column has
+// another time zone.
 func (w *writer) noteZone(k *kind, r *typed.Rules, v *typed.Value) {
 	if zone := cmp.Or(k.zone, w.zone); r.Zone == nil && !isUTC(zone) && lacksZone(v, r.Unit) {
 		w.otherZone = zone

@@ -20,15 +20,18 @@ func (k *sink) apply(ctx context.Context, m sinks.Mapper, rec *sinks.Record, row
 	return k.table.apply(ctx, m, rec, rows)
 }
 
-// apply gives a row for a tombstone, if the table can delete by it. For Debezium, that matters once Kafka
-// has compacted away the delete before it. Its deletes keep all their fields, which they would not under
-// [sinks.Rows.Keyed]. A decoded record always gets the fields of its key, as its tombstone will.
+// apply maps a record, and returns a row for a tombstone if the table can apply it as a delete. For
+// Debezium, that matters once Kafka has compacted away the delete event that precedes the
+// tombstone. Delete events keep all their fields, which they would not under [sinks.Rows.Keyed]. A
+// decoded record always gets the fields of its key, as its tombstone will.
 func (t *table) apply(ctx context.Context, m sinks.Mapper, rec *sinks.Record, rows *sinks.Rows) (refused, err error) {
-	if (rec.Value != nil && !t.decodes) || t.replacing == nil || !t.replacing.takesTombstones {
+	needsKey := rec.Value == nil || t.decodes
+	if !needsKey || t.replacing == nil || !t.replacing.takesTombstones {
 		return sinks.ApplyAll(ctx, m, rec, rows)
 	}
 	keyed := *rows
-	keyed.Keyed, keyed.DeleteOnNil = true, t.decodes
+	keyed.Keyed = true
+	keyed.DeleteOnNil = t.decodes
 	keyed.Key = make([]bool, len(m.Columns()))
 	for _, at := range t.replacing.keys {
 		c := &t.columns[at]
@@ -39,16 +42,17 @@ func (t *table) apply(ctx context.Context, m sinks.Mapper, rec *sinks.Record, ro
 	}
 	refused, err = sinks.ApplyAll(ctx, m, rec, &keyed)
 	if len(keyed.List) > 0 && keyed.List[0].Op == sinks.OpDelete && !t.replacing.namesRow(&keyed.List[0]) {
-		keyed.List, refused = keyed.List[:0], errUnnamedRow
+		keyed.List = keyed.List[:0]
+		refused = errUnnamedRow
 	}
-	if refused != nil && !t.decodes { // the delete before it counts
+	if refused != nil && !t.decodes { // the preceding delete event has already deleted the row
 		return sinks.ApplyAll(ctx, m, rec, rows)
 	}
 	rows.List = keyed.List
 	return refused, err
 }
 
-// namesRow tells whether a row has a value for each column of the table's keys.
+// namesRow reports whether a row has a value for each column of the table's keys.
 func (r *replacing) namesRow(row *sinks.Row) bool {
 	err := r.table.place(row)
 	return err == nil && !slices.ContainsFunc(r.keys, func(at int) bool { return r.table.values[at].IsNil() })

@@ -12,8 +12,8 @@ import (
 
 const acceptUncheckedViews = "To accept this risk, set checkViews = false"
 
-// trial has the server compute what an INSERT would, without storing anything. It is safe for
-// concurrent use.
+// trial is a dry run: the server computes everything that an INSERT would, but stores nothing. It
+// is safe for concurrent use.
 type trial struct {
 	server server
 	table  *schema
@@ -25,7 +25,7 @@ type trial struct {
 // viewCheck covers one view and its target.
 type viewCheck struct {
 	view *view
-	// rows is a query for what the target gets.
+	// rows is a query for the rows that the view's target receives.
 	rows      string
 	statement string
 	formulas  []formula
@@ -57,7 +57,7 @@ func (s server) newTrial(ctx context.Context, table *schema, views []*view) (*tr
 	return t, nil
 }
 
-// whyNoTrial words the error of a trial without rows.
+// whyNoTrial explains the error of a trial without rows.
 func whyNoTrial(err error) error {
 	if code, _ := exceptionOf(err); code == accessDenied {
 		return errors.New("the user needs CREATE TEMPORARY TABLE ON *.*, SELECT on the tables that the views read, and SHOW COLUMNS on the views' targets")
@@ -88,7 +88,8 @@ func (t *trial) queryOf(v *view) (string, error) {
 	return query, nil
 }
 
-// addView keeps a check only if it passes without rows. So its later errors come from rows.
+// addView adds the check for a view only if the check passes without rows, so that any later error
+// is caused by rows.
 func (t *trial) addView(ctx context.Context, v *view, query string) error {
 	results, err := t.server.ask(ctx, "DESCRIBE ("+v.query+")")
 	if err != nil {
@@ -113,7 +114,8 @@ func (t *trial) execute(ctx context.Context, statement string, rows []byte) erro
 	return t.server.execute(ctx, t.table.capabilities.parameters, slices.Concat([]byte(statement), rows))
 }
 
-// checkAll tries the table and its views. Its error is a failure if the server can make no trial.
+// checkAll tests a request against the table and its views. If the server cannot run a trial at
+// all, the error is a failure and not a rejection.
 func (t *trial) checkAll(ctx context.Context, p *bulk.Piece) error {
 	columns := t.table.columns
 	statement := trialStatement(selectInput(columns), columns, t.table.definition)
@@ -130,7 +132,7 @@ func (t *trial) checkAll(ctx context.Context, p *bulk.Piece) error {
 	return t.checkViews(ctx, p)
 }
 
-// checkViews makes a request for each view, since a statement can read its input only once.
+// checkViews sends one request for each view, because a statement can read its input only once.
 func (t *trial) checkViews(ctx context.Context, p *bulk.Piece) error {
 	if len(t.views) == 0 {
 		return nil

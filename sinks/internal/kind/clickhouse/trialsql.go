@@ -11,11 +11,11 @@ import (
 	"forebay/sinks/internal/bulk"
 )
 
-// givenField lists by their indexes the columns with a DEFAULT that a row of a trial fills. The
-// function input fills in no defaults.
+// givenField is an extra field in the rows of a trial. It lists the indexes of the columns with a
+// DEFAULT that the row fills, because the table function input() does not apply defaults.
 const givenField = "_forebay_given"
 
-// defaultSQL returns what a column holds if nothing fills it.
+// defaultSQL returns the expression for the value that a column gets if nothing fills it.
 func (c *resultRow) defaultSQL() string {
 	if c.Expression == "" {
 		return "defaultValueOfTypeName(" + quote(c.Type, "'") + ")"
@@ -61,8 +61,8 @@ func selectConverted(query string, results, target []resultRow) string {
 	return "SELECT " + strings.Join(list, ", ") + " FROM (" + query + ")"
 }
 
-// trialStatement computes all that a table would compute for some rows, and stores nothing. The
-// rows of the request follow it. table may be nil.
+// trialStatement returns a statement that computes everything that a table would compute for some
+// rows, but stores nothing. The rows of the request must follow the statement. table may be nil.
 func trialStatement(rows string, columns []resultRow, table *definition) string {
 	var expressions []string
 	for _, c := range columns {

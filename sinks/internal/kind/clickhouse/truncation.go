@@ -11,11 +11,13 @@ import (
 
 // truncationCheck follows the widened columns of a table through everything that is computed from
 // them. A view or a computed column keeps the type that it had before the ALTER, and the server
-// converts to that type silently. A conversion that a query spells out is deliberate, and passes.
+// converts to that type silently. An explicit conversion in a query is deliberate, and is not
+// reported.
 type truncationCheck struct {
 	server server
 	table  *schema
-	// followed has each view with the table from which it reads. Views can form a circle.
+	// followed has each visited pair of a table and a view that reads it, because views can form a
+	// cycle.
 	followed map[[2]tableName]bool
 	notices  []notice.Notice
 }
@@ -27,8 +29,9 @@ type relation struct {
 	origins origins
 }
 
-// truncations returns a notice for each column that truncates the values of a widened one. It
-// depends only on the server's definitions, so each node and each restart finds the same.
+// truncations returns a notice for each column that truncates the values of a widened column. The
+// result depends only on the server's definitions, so it is the same on each node and after a
+// restart.
 func (s server) truncations(ctx context.Context, table *schema) ([]notice.Notice, error) {
 	widened := widenedColumns(table.columns)
 	if len(widened) == 0 || table.definition == nil {
@@ -76,8 +79,8 @@ func (c *truncationCheck) follow(ctx context.Context, source relation) error {
 	return nil
 }
 
-// checkComputed also adds the computed columns to the table's origins. A column comes after those
-// from which it is computed in all but contrived tables, so one pass finds them.
+// checkComputed checks the computed columns of a table, and adds them to the table's origins. In
+// practice a column comes after the columns from which it is computed, so one pass finds them all.
 func (c *truncationCheck) checkComputed(ctx context.Context, table relation) error {
 	for _, column := range table.columns {
 		if table.origins.of(identifiers(column.Expression)) == nil {
@@ -148,7 +151,7 @@ type culprit struct {
 	name tableName
 }
 
-// repair says how to give a column another type.
+// repair returns the advice for changing a column's type.
 type repair func(column, sql string) string
 
 func modifyColumn(table tableName) repair {
@@ -158,14 +161,16 @@ func modifyColumn(table tableName) repair {
 	}
 }
 
-// compare warns of each stored column that truncates the result of its name, and returns the
-// origins of the other stored columns.
+// compare warns of each stored column that truncates the result column of the same name, and
+// returns the origins of the other stored columns.
 func (c *truncationCheck) compare(results []resultRow, derived origins, stored []resultRow, subject culprit, advise repair) origins {
 	kept := origins{}
 	for _, result := range results {
 		from, column := derived[result.Name], columnNamed(stored, result.Name)
+		if from == nil || column == nil {
+			continue
+		}
 		switch {
-		case from == nil || column == nil:
 		case parseKind(column.Type).truncates(parseKind(result.Type)):
 			c.notices = append(c.notices, notice.Notice{
 				Code: notice.ValuesRounded, Subject: notice.Subject{Table: subject.name.String(), Column: column.Name},

@@ -10,11 +10,11 @@ import (
 	"forebay/internal/typed"
 )
 
-// form says how a kind's values are written.
+// form determines how the values of a type are written.
 type form uint8
 
 const (
-	// asIs leaves a value to the server, as for JSON and Variant.
+	// asIs leaves the conversion of a value to the server, as for JSON and Variant.
 	asIs form = iota
 	scalar
 	wide // an integer of more than 64 bits
@@ -29,22 +29,22 @@ const (
 	tuple
 )
 
-// kind is a type of ClickHouse.
+// kind is a parsed ClickHouse type.
 type kind struct {
 	typed.Type
 	form     form
 	nullable bool
 	// parts are an array's element, a map's key and value, or a tuple's members.
 	parts []*kind
-	// names are those of a tuple's members, or an enum's names and numbers.
+	// names has the names of a tuple's members, or alternately the names and numbers of an enum.
 	names []string
 	// first and last bound a date in days, and a moment in seconds.
 	first, last int64
 	// least and most bound a wide integer.
 	least, most *big.Int
-	// size is that of a FixedString, or counts a moment's digits after the second.
+	// size is the length of a FixedString, or the number of fractional digits of a timestamp.
 	size int
-	// zone is that of a moment, or "" for the server's.
+	// zone is the time zone of a timestamp, or "" for the server's time zone.
 	zone string
 }
 

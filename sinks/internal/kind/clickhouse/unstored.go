@@ -35,7 +35,8 @@ func (u *unstoredFields) note() {
 	}
 }
 
-// report takes the fields whose columns the server has refused to add.
+// report raises a notice for each field that is still being lost. rejected lists the fields whose
+// columns the server has refused to add.
 func (u *unstoredFields) report(set *notice.Set, settings *Settings, rejected []string) {
 	for field := range u.names {
 		basis := unstoredBasis{rivals: u.table.columnsLike(field), isRejected: slices.Contains(rejected, field)}
@@ -63,10 +64,10 @@ func (s *Settings) unstoredAdvice() string {
 
 // unstoredBasis has the facts about an unstored field that the table's columns do not show.
 type unstoredBasis struct {
-	// rivals counts the columns of a like name that did not accept it, as id does not accept _id if
-	// the record has both.
+	// rivals counts the columns with a similar name that did not accept the field. For example, the
+	// column id does not accept the field _id if the record has both.
 	rivals int
-	// isRejected is true if the server has refused to add its column.
+	// isRejected is true if the server has refused to add the field's column.
 	isRejected bool
 }
 
@@ -90,8 +91,10 @@ func (t *table) stillLoses(field string, b unstoredBasis) bool {
 	isMetadata := t.hasChanges && leftover.IsMetadata(field)
 	isUsed := t.watch.Reads([]byte(field)) || slices.Contains(t.computed, field)
 	hasNewColumn := t.columnsLike(field) > b.rivals
-	getsColumn := t.addsColumns && !b.isRejected && byname.CheckName(field) == nil && t.width < byname.MaxColumns
-	return t.wantsAllFields() && !isMetadata && !isUsed && !hasNewColumn && !getsColumn
+	canAdd := !b.isRejected && byname.CheckName(field) == nil && t.width < byname.MaxColumns
+	getsColumn := t.addsColumns && canAdd
+	isStored := isUsed || hasNewColumn || getsColumn
+	return t.wantsAllFields() && !isMetadata && !isStored
 }
 
 // columnsLike counts the columns whose names differ from a field's only in case and underscores.

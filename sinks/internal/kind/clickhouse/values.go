@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks/internal/bulk"
 	"forebay/sinks/internal/envelope"
@@ -21,14 +22,16 @@ var (
 	errRange = errors.New("the value is out of range for this type")
 )
 
-// writer spells values so that the server reads them as they were meant. Left alone, the server
-// stores 300 in a UInt8 as 44, and clamps times.
+// writer formats and checks values so that the server stores them as intended. Without these
+// checks, the server would store 300 in a UInt8 as 44, and would clamp times.
 type writer struct {
 	nulls   nulls
 	scanner jsonscan.Scanner
-	// lenient leaves out the members that a tuple lacks. lost then notes that, and dropped digits.
+	// lenient omits the members that a tuple lacks, instead of failing. lost is then set if a
+	// member was omitted or digits were dropped.
 	lenient, lost bool
-	// zone is the server's. otherZone notes that of a column for which a time was taken as UTC.
+	// zone is the server's time zone. otherZone is set to a column's time zone if a time for that
+	// column was read as UTC.
 	zone, otherZone string
 	// described is the schema of the current value, if that may have bytes in base64.
 	described *typed.Schema
@@ -48,12 +51,12 @@ func (w *writer) appendPart(dst []byte, k *kind, r *typed.Rules, v *typed.Value,
 
 // restoreBytes decodes the base64 in which a nested value has its bytes.
 func (w *writer) restoreBytes(described *typed.Schema, v *typed.Value) {
-	if described != nil && described.Kind == "bytes" {
+	if described != nil && described.Kind == colkind.Bytes.Name() {
 		w.logical.Restore(described, v)
 	}
 }
 
-// append may change v. An error refuses the record.
+// append appends a value as JSON for a type. It may change v. An error refuses the record.
 func (w *writer) append(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, error) {
 	if w.lenient && !v.IsNil() && k.rounds(r, v) {
 		w.lost = true
@@ -61,7 +64,7 @@ func (w *writer) append(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]
 	switch {
 	case v.Class == typed.Unchanged:
 		return nil, bulk.ErrUnchanged
-	case v.IsNil() && k.form == list && w.nulls == refuseNulls: // it cannot be Nullable
+	case v.IsNil() && k.form == list && w.nulls == refuseNulls: // an array cannot be Nullable
 		return append(dst, "[]"...), nil
 	case v.IsNil() && k.form == dictionary && w.nulls == refuseNulls:
 		return append(dst, "{}"...), nil
@@ -74,7 +77,8 @@ func (w *writer) append(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]
 	case k.form == moment:
 		w.noteZone(k, r, v)
 		return appendMoment(dst, k, r, v)
-	case k.form == text && (v.Class == typed.Text || v.Class == typed.Bytes): // any bytes will do
+	case k.form == text && (v.Class == typed.Text || v.Class == typed.Bytes):
+		return appendText(dst, k, v.Bytes) // a String accepts any bytes
 	default:
 		connect := v.Connect
 		if err := typed.Convert(&k.Type, r, v); err != nil {
@@ -98,7 +102,10 @@ func (w *writer) append(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]
 
 // appendOpaque appends a value that the server converts.
 func appendOpaque(dst []byte, k *kind, r *typed.Rules, v *typed.Value) ([]byte, error) {
-	if v.Connect && (k.isJSON() || (k.Class == typed.Clock && v.Class == typed.Int)) {
+	if !v.Connect {
+		return envelope.AppendJSON(dst, v), nil
+	}
+	if k.isJSON() || (k.Class == typed.Clock && v.Class == typed.Int) {
 		if err := typed.Convert(&k.Type, r, v); err != nil {
 			return nil, err
 		}
@@ -122,7 +129,10 @@ func appendNumber(dst []byte, k *kind, v *typed.Value) ([]byte, error) {
 		return bulk.AppendNumber(dst, v.Bytes), nil
 	}
 	n, ok := new(big.Rat).SetString(string(v.Bytes))
-	if !ok || (k.form == wide && (n.Num().Cmp(k.least) < 0 || n.Num().Cmp(k.most) > 0)) {
+	if !ok {
+		return nil, errRange
+	}
+	if k.form == wide && (n.Num().Cmp(k.least) < 0 || n.Num().Cmp(k.most) > 0) {
 		return nil, errRange
 	}
 	return append(dst, n.FloatString(k.Places)...), nil
@@ -147,7 +157,9 @@ func appendText(dst []byte, k *kind, value []byte) ([]byte, error) {
 			return fmt.Appendf(dst, `"%s-%s-%s-%s-%s"`, value[:8], value[8:12], value[12:16], value[16:20], value[20:]), nil
 		}
 	case address:
-		if ip, err := netip.ParseAddr(string(value)); err != nil || ip.Zone() != "" || (k.SQL == "IPv4" && !ip.Is4()) {
+		ip, err := netip.ParseAddr(string(value))
+		isWrongFamily := k.SQL == "IPv4" && !ip.Is4()
+		if err != nil || ip.Zone() != "" || isWrongFamily {
 			return nil, errors.New("the value is not a valid IP address for this type")
 		}
 	default:

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// versionsPerMilli weighs a record's time against its offset.
+	// versionsPerMilli is the factor for a record's timestamp in a version, to which the offset is
+	// added.
 	versionsPerMilli = 1_000_000
 	// maxPartitions bounds the partitions whose last version is remembered.
 	maxPartitions = 10_000
@@ -19,13 +20,15 @@ const (
 	maxVersionProblems = 64
 )
 
-// isMadeUp knows what Debezium sends for a number or a time that a delete lacks.
-func isMadeUp(v *typed.Value) bool {
+// isPlaceholder reports whether v is the placeholder that Debezium sends for a number or a time that a
+// delete lacks.
+func isPlaceholder(v *typed.Value) bool {
 	return (v.Int == 0 && len(v.Bytes) == 0) || strings.HasPrefix(string(v.Bytes), "1970-01-01")
 }
 
-// versionOf depends only on the record, so a redrive, a rewind and a new log give the same. The
-// time orders two partitions, or two lives of a topic. The offset orders a millisecond.
+// versionOf returns the version for a record. It depends only on the record, so it is the same
+// after a redrive, a rewind or a new log. The timestamp orders the records of different partitions,
+// or of a topic that was recreated. The offset orders the records within a millisecond.
 func versionOf(rec *sinks.Record, k *kind) typed.Value {
 	switch {
 	case !k.isInteger():
@@ -42,7 +45,7 @@ func versionOf(rec *sinks.Record, k *kind) typed.Value {
 // versionHistory is what a sink remembers of its versions from batch to batch.
 type versionHistory struct {
 	last map[topicPartition]*lastVersion
-	// fromField and fromSink say who has given versions.
+	// fromField and fromSink are true once a field, or the sink, has supplied a version.
 	fromField, fromSink bool
 }
 
@@ -53,7 +56,7 @@ type topicPartition struct {
 
 type lastVersion struct{ offset, version int64 }
 
-// goesBack tells whether a record has a lower version than the one before it in its partition.
+// goesBack reports whether a record has a lower version than the one before it in its partition.
 func (h *versionHistory) goesBack(rec *sinks.Record, version int64) bool {
 	last := h.last[topicPartition{rec.Topic, rec.Partition}]
 	if last == nil {

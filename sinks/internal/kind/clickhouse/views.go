@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// maxViews bounds the views that are followed from one table. Views can form a circle.
+// maxViews limits the views that are followed from one table, because views can form a cycle.
 const maxViews = 200
 
 // view is a materialized view that an INSERT into the table reaches.
@@ -20,13 +20,14 @@ type view struct {
 	query  string
 	// create is the view's definition, which also has the types of its own columns.
 	create string
-	// target is nil if unknown says why.
+	// target is nil if it could not be determined. unknown then has the reason.
 	target  *definition
 	unknown error
 }
 
-// views lists each view after its parent. It leaves out a view that reads from the name of another
-// view, since not every version runs that.
+// views lists the materialized views that an INSERT reaches, each after its parent. It omits a view
+// that selects from another view instead of from that view's target, because not every version runs
+// such a view.
 func (s server) views(ctx context.Context, table *schema) ([]*view, error) {
 	views := viewsOn(table.definition, nil)
 	for i := 0; i < len(views); i++ {
@@ -69,8 +70,9 @@ func (s server) readView(ctx context.Context, v *view, c *capabilities) error {
 	return err
 }
 
-// readersOf lists all views that select from a table or a view. The server's own list of
-// dependencies has hidden views, but lacks ordinary and refreshable ones. It fails only for an outage.
+// readersOf lists all views that select from a table or a view. It combines the server's list of
+// dependencies, which includes hidden views, with a search for ordinary and refreshable views,
+// which that list lacks. It fails only for an outage.
 func (s server) readersOf(ctx context.Context, source *definition) (names []tableName, err error) {
 	for _, v := range viewsOn(source, nil) {
 		names = append(names, v.name)
@@ -89,7 +91,8 @@ func (s server) readersOf(ctx context.Context, source *definition) (names []tabl
 	return names, nil
 }
 
-// fingerprint changes when the table, a view or a target is altered, made or dropped.
+// fingerprint returns a text that changes when the table, a view or a target is altered, created or
+// dropped.
 func fingerprint(table *schema, views []*view) string {
 	var text strings.Builder
 	fmt.Fprintln(&text, table.columns)

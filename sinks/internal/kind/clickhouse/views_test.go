@@ -216,7 +216,7 @@ func TestTheOutageOfAViewRepeatsAnInsertOnlyAFewTimes(t *testing.T) {
 		for range days / time.Minute {
 			if r.permit("token") == nil {
 				sent++
-				r.doubtSince(time.Now())
+				r.noteMaybeSent(time.Now())
 				r.hold("token", errors.New("no memory"), true)
 			}
 			time.Sleep(time.Minute)

@@ -68,9 +68,9 @@ func (c *column) widenable(element *kind) widening.Type {
 	return t
 }
 
-// checkUnread fails with errIllegalColumn if a view or another column may be computed from a column that
-// the user has created. They would keep the narrow type, and the truncation check follows only the
-// columns of addColumns.
+// checkUnread fails with errIllegalColumn if a view or another column may be computed from a column
+// that the user has created. That view or column would keep the narrow type, and the truncation
+// check follows only the columns that addColumns has created.
 func (s server) checkUnread(ctx context.Context, table *schema, column, sql string) error {
 	readers, err := s.readersOf(ctx, table.definition)
 	if err != nil {
