@@ -1,5 +1,5 @@
 // Package byname defines the rules for matching a record's fields to a table's columns by name. The
-// SQL sinks and the Iceberg sink share these rules.
+// SQL, ClickHouse and Iceberg sinks share these rules.
 package byname
 
 import (
@@ -15,10 +15,11 @@ import (
 	"forebay/sinks"
 )
 
-// MaxColumns is the usual number of columns from which on no field makes another.
+// MaxColumns is the default limit for a table's columns. Once a table has this many, no column is
+// added for a field.
 const MaxColumns = 500
 
-// IsOrigin tells whether a column says where its row came from.
+// IsOrigin reports whether a column describes the record that its row came from, as _offset does.
 func IsOrigin(name string) bool {
 	lower := strings.ToLower(name)
 	return len(lower) == len(name) && sinks.OriginKind(lower) != ""
@@ -26,13 +27,15 @@ func IsOrigin(name string) bool {
 
 // CheckName fails for a field that cannot name a column.
 func CheckName(name string) error {
-	if name == "" || len(name) > infer.MaxName || !utf8.ValidString(name) || strings.ContainsRune(name, 0) {
+	if name == "" || len(name) > infer.MaxName || !isValidText(name) {
 		return errors.New("the name is empty, too long or not valid text")
 	}
 	return nil
 }
 
-// FreeName appends underscores to a name that is taken. The field still matches such a column.
+func isValidText(s string) bool { return utf8.ValidString(s) && !strings.ContainsRune(s, 0) }
+
+// FreeName appends underscores to a name until it is unused. The field still matches such a column.
 func FreeName(taken []string, name string) string {
 	for IsOrigin(name) || slices.ContainsFunc(taken, func(n string) bool { return strings.EqualFold(n, name) }) {
 		name += "_"
@@ -40,8 +43,8 @@ func FreeName(taken []string, name string) string {
 	return name
 }
 
-// LookUp finds the column that a setting names under fields, as a field would. It returns -1 if
-// there is none.
+// LookUp returns the index of the column that a setting names, using the same rules as for a field.
+// It returns -1 if no column matches.
 func LookUp(names []string, name string) int {
 	if i := slices.Index(names, name); i >= 0 {
 		return i
@@ -83,12 +86,13 @@ func EnvelopeOf(fields []typed.Field) string {
 // readsValue matches an expression that depends on the record's value.
 var readsValue = regexp.MustCompile(`\b(value|item|row|source|recordType)\b`)
 
-// FromValue tells whether a column of the mapping depends on the record's value.
+// FromValue reports whether a column of the mapping depends on the record's value.
 func FromValue(name, expression string) bool {
 	return (expression == "" && !IsOrigin(name)) || readsValue.MatchString(expression)
 }
 
-// WhyUntyped says why values with [infer.Values.Connect] give a column no type.
+// WhyUntyped explains why a column's type cannot be inferred from values with
+// [infer.Values.Connect].
 const WhyUntyped = "events without a schema do not distinguish times from numbers, or decimals from text"
 
 // MustExist is the error for a column whose values have [infer.Values.Connect].

@@ -11,8 +11,8 @@ import (
 // maxCells is how many values fit into the budget of one record.
 const maxCells = mapping.MaxGrowth / int(unsafe.Sizeof(typed.Value{}))
 
-// CheckSize refuses a record whose rows exceed its budget at the whole width of their table. The
-// mapping has counted only the fields that they have.
+// CheckSize refuses a record whose rows would exceed the memory budget at the full width of their
+// table. The mapping has counted only the fields that the rows actually have.
 func CheckSize(rows, columns int) error {
 	if rows*columns <= maxCells {
 		return nil

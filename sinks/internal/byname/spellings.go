@@ -27,8 +27,8 @@ func (s Spelled) spelling() string {
 // Split is a field whose values go to two columns, depending on how a record spells its name.
 type Split struct{ First, Second Spelled }
 
-// Splits finds each column that addColumns has created for a further spelling of a field. It leaves
-// out the fields that the setting separateSpellings names.
+// Splits finds each column that addColumns has created for a further spelling of a field. It omits
+// the fields that the setting separateSpellings names.
 func Splits(columns []Spelled, separate []string) (splits []Split) {
 	first := map[string]Spelled{}
 	for _, c := range columns {
@@ -51,7 +51,7 @@ func Splits(columns []Spelled, separate []string) (splits []Split) {
 	return splits
 }
 
-// SameField tells whether two names are spellings of one field.
+// SameField reports whether two names are spellings of one field.
 func SameField(a, b string) bool { return fieldIdentity(a) == fieldIdentity(b) }
 
 // fieldIdentity ignores case and underscores, except a leading one: records often have both id and

@@ -7,8 +7,9 @@ import (
 	"forebay/internal/typed"
 )
 
-// SplitWatch judges the splits of one table by the records of one batch. Two spellings that occur in
-// the same record are different fields, so only a record with just the second spelling is a problem.
+// SplitWatch checks the splits of one table against the records of one batch. Two spellings that
+// occur in the same record are different fields, so only a record with just the second spelling is
+// a problem.
 type SplitWatch struct {
 	splits []Split
 	// alone and together say, for each split, whether a record had the second spelling without and
@@ -16,7 +17,7 @@ type SplitWatch struct {
 	alone, together []bool
 }
 
-// WatchSplits begins a batch. Without splits, the watch costs nothing.
+// WatchSplits returns the watch for a new batch. Without splits, the watch costs nothing.
 func WatchSplits(splits []Split) *SplitWatch {
 	return &SplitWatch{splits: splits, alone: make([]bool, len(splits)), together: make([]bool, len(splits))}
 }

@@ -5,9 +5,9 @@ import (
 	"forebay/sinks"
 )
 
-// AppendTime spells a decoded time for a text column, with as many digits as its schema gives it.
-// mapping.schema stores the same text, so the keys of its tables still match, and the texts sort as
-// the times do. ok is false for any other value. The schema may be nil.
+// AppendTime formats a decoded time for a text column, with as many digits as its schema specifies.
+// mapping.schema stores the same text, so the keys of its tables still match, and the texts sort in
+// chronological order. ok is false for any other value. schema may be nil.
 func AppendTime(dst []byte, schema *typed.Schema, v *typed.Value) (_ []byte, ok bool) {
 	if schema == nil || v.IsInfinite() {
 		return dst, false
