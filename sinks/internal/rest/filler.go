@@ -4,24 +4,26 @@ import (
 	"forebay/internal/typed"
 )
 
-// Checker compares values with the columns of a file. No value is nil, and none is changed.
+// Checker compares values with the columns of a file. Its methods never receive a nil value, and
+// must not change a value.
 type Checker interface {
 	// MayRound is false if Rounds is false for every value.
 	MayRound(column int) bool
-	// Rounds tells whether a column drops digits of a value that it takes.
+	// Rounds reports whether a column drops digits of a value that it accepts.
 	Rounds(column int, v *typed.Value) bool
-	// Fit returns what a column takes of a value: all, a part or nil. whole is true if nothing is
-	// lost.
+	// Fit returns as much of a value as a column can store: all of it, a part, or nil. whole is
+	// true if nothing is lost.
 	Fit(column int, v *typed.Value) (held typed.Value, whole bool)
 }
 
-// Filler makes the objects for the rows of one record, and remembers the misfits in them. One
-// goroutine uses it at a time.
+// Filler builds the rest objects for the rows of one record, and remembers the misfits, which are
+// the values that their columns cannot store. It is not safe for concurrent use.
 type Filler struct {
-	// Optimistic leaves it to the encoder to find the values that a column refuses. That spares
-	// each value a second conversion. After a refusal, the caller tries the record again without.
+	// Optimistic lets the encoder find the values that a column refuses, which avoids converting
+	// each value twice. After a refusal, the caller retries the record with Optimistic set to
+	// false.
 	Optimistic bool
-	// Misfits lists the column of each one since Reset.
+	// Misfits lists the column of each misfit since the last Reset.
 	Misfits []int
 
 	objects Builder
@@ -33,7 +35,7 @@ func (f *Filler) Reset() {
 	f.Misfits = f.Misfits[:0]
 }
 
-// Fit is [Checker.Fit], as far as Optimistic asks for it.
+// Fit calls [Checker.Fit]. If Optimistic is set, it only checks whether the value would be rounded.
 func (f *Filler) Fit(c Checker, column int, v *typed.Value) (held typed.Value, whole bool) {
 	if f.Optimistic {
 		return *v, !c.Rounds(column, v)
@@ -41,7 +43,7 @@ func (f *Filler) Fit(c Checker, column int, v *typed.Value) (held typed.Value, w
 	return c.Fit(column, v)
 }
 
-// AddMisfit adds an unconverted value that its column does not hold. An error refuses the record.
+// AddMisfit adds an unconverted value that its column cannot store. An error refuses the record.
 func (f *Filler) AddMisfit(column int, name []byte, v *typed.Value) error {
 	f.Misfits = append(f.Misfits, column)
 	return f.objects.Add(name, v)

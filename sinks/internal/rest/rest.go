@@ -16,7 +16,7 @@ import (
 
 // Column is the rest column of a mapping.
 type Column struct {
-	// Index is its place among the mapping's columns.
+	// Index is the column's position among the mapping's columns.
 	Index int
 	Name  string
 	// TakesMisfits is false under unwrap and schema. A value that does not fit then refuses its record.
@@ -32,7 +32,8 @@ func Of(m sinks.Mapper) *Column {
 	return &Column{Index: d.Rest, Name: d.Columns[d.Rest].Name, TakesMisfits: d.Fields && !d.IsCopy}
 }
 
-// NameOf returns the name for the value of a mapping's column: that of its field, if it has one.
+// NameOf returns the name under which the rest column stores the value of a mapping's column. That
+// is the name of the record's field if there is one, and otherwise the column's name.
 func NameOf(row *sinks.Row, cell int, column string) []byte {
 	if cell < len(row.Taken) && row.Taken[cell].Name != nil {
 		return row.Taken[cell].Name
@@ -43,14 +44,15 @@ func NameOf(row *sinks.Row, cell int, column string) []byte {
 // keepBytes bounds the memory that a Builder keeps after Reset.
 const keepBytes = 1 << 20
 
-// Builder makes the objects of row after row, for one goroutine. The zero value is ready to use.
+// Builder builds the JSON objects for successive rows. The zero value is ready to use. It is not
+// safe for concurrent use.
 type Builder struct {
 	// The open object is buffer[start:].
 	buffer []byte
 	start  int
 }
 
-// Reset drops the open object, and reuses the memory of those that Take has returned.
+// Reset discards the open object, and reuses the memory of the objects that Take has returned.
 func (b *Builder) Reset() {
 	if cap(b.buffer) > keepBytes {
 		b.buffer = nil
@@ -78,7 +80,8 @@ func (b *Builder) Add(name []byte, v *typed.Value) error {
 	return nil
 }
 
-// Take closes the open object and returns it. Without members it is NULL. It is valid until Reset.
+// Take closes the open object and returns it, or returns NULL if it has no members. The value is
+// valid until Reset.
 func (b *Builder) Take() typed.Value {
 	if len(b.buffer) == b.start {
 		return typed.Value{}
