@@ -8,7 +8,8 @@ import (
 	"forebay/internal/typed"
 )
 
-// MaxFields bounds the names that Fields keeps, and MaxName the bytes of each.
+// MaxFields limits the number of names that [Fields] keeps, and MaxName limits the bytes of each
+// name.
 const (
 	MaxFields = 2000
 	MaxName   = 255
@@ -22,12 +23,13 @@ type Column struct {
 	Values
 }
 
-// Fields gathers the fields of record after record. The zero value is ready to use. One goroutine
-// uses it at a time.
+// Fields summarizes the fields of successive records. The zero value is ready to use. It is not
+// safe for concurrent use.
 type Fields struct {
-	// Skipped is true if a name was beyond the bounds.
+	// Skipped is true if a field was ignored because of [MaxFields] or [MaxName].
 	Skipped bool
-	// Apart tells whether a name needs a column of its own beside other spellings. It may be nil.
+	// Apart reports whether a name needs its own column, separate from other spellings. It may be
+	// nil.
 	Apart func(name string) bool
 
 	list    []*field
@@ -41,16 +43,17 @@ type field struct {
 	alike *spellings
 }
 
-// spellings stands for the names that differ only in case and underscores.
+// spellings is shared by the names that differ only in case and underscores.
 type spellings struct {
-	// last is the one that was seen last, in the record of this number.
+	// last is the spelling that was seen last, and record is the number of the record that had it.
 	last   *field
 	record int
-	// apart is true if one record had two of them, such as id and _id.
+	// apart is true if each spelling gets its own column, because Fields.Apart says so or because
+	// one record had two spellings, such as id and _id.
 	apart bool
 }
 
-// Add takes the fields of one record. It keeps none of their memory.
+// Add examines the fields of one record. It does not retain their memory.
 func (f *Fields) Add(fields []typed.Field) {
 	f.records++
 	for i := range fields {
@@ -68,7 +71,9 @@ func (f *Fields) Add(fields []typed.Field) {
 		}
 		s := to.alike
 		s.apart = s.apart || (s.record == f.records && s.last != to)
-		s.last, s.record, to.Key = to, f.records, to.Key || from.Key
+		s.last = to
+		s.record = f.records
+		to.Key = to.Key || from.Key
 		to.Add(&from.Value, from.Kind)
 	}
 }
@@ -83,25 +88,28 @@ func (f *Fields) renamed(from *typed.Field) *field {
 	return nil
 }
 
-// add returns nil for a name that is beyond the bounds.
+// add registers a new name. It returns nil if that would exceed MaxFields or MaxName.
 func (f *Fields) add(name []byte) *field {
 	if len(f.list) == MaxFields || len(name) > MaxName {
 		return nil
 	}
 	if f.byName == nil {
-		f.byName, f.byFold = map[string]*field{}, map[string]*spellings{}
+		f.byName = map[string]*field{}
+		f.byFold = map[string]*spellings{}
 	}
 	folded := typed.Fold(string(name))
 	if f.byFold[folded] == nil {
 		f.byFold[folded] = &spellings{apart: f.Apart != nil && f.Apart(string(name))}
 	}
 	added := &field{Column: Column{Name: string(name)}, alike: f.byFold[folded]}
-	f.byName[added.Name], f.list = added, append(f.list, added)
+	f.byName[added.Name] = added
+	f.list = append(f.list, added)
 	return added
 }
 
-// Columns returns the columns in the order in which their fields first came. Names that differ
-// only in case and underscores share the column of the first, unless one record had two of them.
+// Columns returns the columns in the order in which their fields first appeared. Names that differ
+// only in case and underscores share the column of the first name, unless one record had two of
+// them or Apart separates them.
 func (f *Fields) Columns() []Column {
 	var columns []Column
 	var sources []*spellings
@@ -111,7 +119,8 @@ func (f *Fields) Columns() []Column {
 			columns[i].merge(from.Values)
 			continue
 		}
-		columns, sources = append(columns, from.Column), append(sources, from.alike)
+		columns = append(columns, from.Column)
+		sources = append(sources, from.alike)
 	}
 	return columns
 }

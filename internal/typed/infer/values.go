@@ -11,13 +11,14 @@ import (
 	"forebay/internal/typed/widening"
 )
 
-// Values sums up the values of one column. The zero value is ready to use.
+// Values summarizes the values of one column. The zero value is ready to use.
 type Values struct {
 	// Kind is the name of a [colkind.Kind]. It is "" if all values were nil and no schema gave one.
 	Kind string
-	// First is Kind for only those values that have the first one's type of JSON.
+	// First is like Kind, but covers only the values that have the same JSON type as the first
+	// value.
 	First string
-	// Whole and Places are the most digits of a Decimal before and after its point.
+	// Whole and Places are the largest numbers of digits before and after the point of any Decimal.
 	Whole, Places int
 	// Connect is true if a value had [typed.Value.Connect]. Kind must then not be used, because a
 	// number may be a time, and a text may be a decimal.
@@ -26,7 +27,7 @@ type Values struct {
 	Exact bool
 }
 
-// Add takes one value. kind is what a schema says about it, or "".
+// Add examines one value. kind is the kind that the value's schema declares, or "".
 func (s *Values) Add(v *typed.Value, kind string) {
 	one := Values{Kind: kind, Connect: v.Connect && kind == "" && !v.IsNil()}
 	if kind == "" {
@@ -50,7 +51,8 @@ func (s *Values) merge(o Values) {
 	}
 	s.Kind = common(s.Kind, o.Kind)
 	s.Whole, s.Places = max(s.Whole, o.Whole), max(s.Places, o.Places)
-	s.Connect, s.Exact = s.Connect || o.Connect, s.Exact || o.Exact
+	s.Connect = s.Connect || o.Connect
+	s.Exact = s.Exact || o.Exact
 }
 
 // jsonType returns one kind for all the kinds that have the same type in JSON.
@@ -82,11 +84,14 @@ func KindOf(v *typed.Value) string {
 	}[v.Class].Name()
 }
 
-// isMoment takes only RFC 3339. A time without a zone would need a guess.
+// isMoment reports whether a text is a time in RFC 3339 format. It does not accept a time without a
+// zone, because the zone would have to be guessed.
 func isMoment(text []byte) bool {
+	if len(text) < len("2006-01-02T15:04:05Z") || text[10] != 'T' {
+		return false
+	}
 	var t time.Time
-	return len(text) >= len("2006-01-02T15:04:05Z") && text[10] == 'T' && t.UnmarshalText(text) == nil &&
-		t.UTC().Year() >= 1 && t.UTC().Year() <= 9999
+	return t.UnmarshalText(text) == nil && t.UTC().Year() >= 1 && t.UTC().Year() <= 9999
 }
 
 // common returns the kind that stores the values of two kinds. Either kind may be "".
@@ -105,7 +110,7 @@ func isDecimal(kind string) bool {
 func digits(number []byte) (whole, places int) {
 	var shift int64
 	if e := bytes.IndexAny(number, "eE"); e >= 0 {
-		shift, _ = strconv.ParseInt(string(number[e+1:]), 10, 24) // a larger one gives the bound
+		shift, _ = strconv.ParseInt(string(number[e+1:]), 10, 24) // a larger exponent is clamped
 		number = number[:e]
 	}
 	before, after, _ := bytes.Cut(bytes.TrimLeft(number, "+-0"), []byte("."))
