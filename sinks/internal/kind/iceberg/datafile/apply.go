@@ -12,17 +12,18 @@ import (
 	"forebay/sinks/internal/rest"
 )
 
-// State is what the table has for one key. Nobody changes its bytes.
+// State is what the table stores for one key. Its byte slices must not be modified.
 type State struct {
 	Exists bool
 	// Changed is true once a change has replaced or deleted the stored row.
 	Changed bool
 	Version []byte
-	// Row is packed. It may be nil if no change keeps a column of it.
+	// Row is the packed row. It may be nil if no change needs one of its stored values.
 	Row []byte
 }
 
-// Applier applies changes as PostgreSQL's upsert does. One goroutine uses it.
+// Applier applies changes with the semantics of PostgreSQL's upsert. It is not safe for concurrent
+// use.
 type Applier struct {
 	*rowkey.Keys
 	bound         *binding
@@ -32,12 +33,12 @@ type Applier struct {
 	partition     []byte
 }
 
-// NewApplier serves the changes of k.
+// NewApplier returns an Applier for the changes that k produces.
 func (k *Keyed) NewApplier() *Applier {
 	return &Applier{Keys: k.Keys, bound: k.bound, partitioner: newPartitioner(k.bound.partitions)}
 }
 
-// Apply returns a key's state after a change. It shares no memory with c.
+// Apply returns the state of a key after a change. The result shares no memory with c.
 func (a *Applier) Apply(c *Change, old State) (_ State, refused error) {
 	var row []byte
 	switch {
@@ -55,7 +56,7 @@ func (a *Applier) Apply(c *Change, old State) (_ State, refused error) {
 		row = bytes.Clone(c.Row)
 	case old.Exists:
 		row, refused = a.merge(c, old.Row)
-	default: // this drops the nulls from the rest column
+	default: // merging the row with itself drops the nulls from the rest column
 		row, refused = a.merge(c, c.Row)
 	}
 	if refused != nil {
@@ -74,7 +75,7 @@ func (a *Applier) isOutdated(c *Change, stored []byte) bool {
 	return a.CompareVersions(c.Version, stored) < 0
 }
 
-// merge returns the row of a change with the kept cells of a stored one.
+// merge returns the row of a change, in which the kept columns have the values of the stored row.
 func (a *Applier) merge(c *Change, stored []byte) (row []byte, refused error) {
 	b := a.bound
 	a.given = b.schema.Cells(a.given[:0], c.Row)
@@ -99,17 +100,18 @@ func (a *Applier) mergeRest(column int, stored, patch []byte) (cell []byte, refu
 	return a.bound.schema.AppendCell(nil, column, new(a.rest.Take()))
 }
 
-// mergesRest tells whether a record changes only those members of the stored rest column that it
-// names. A change event has the whole row, and replaces them all.
+// mergesRest reports whether a record updates only those members of the stored rest column that it
+// names. A change event contains the whole row, so it replaces all members.
 func (l *layout) mergesRest() bool { return l.rest != nil && l.Absent == Keep && !l.changes }
 
-// restPatcher makes the restPatch of changes.
+// restPatcher builds the restPatch of each [Change].
 type restPatcher struct {
 	objects bykey.RestMerger
 	names   [][]byte
 }
 
-// noteNames takes a row that is not yet placed.
+// noteNames collects the names of a row's fields. It must be called before the shaper places the
+// row.
 func (p *restPatcher) noteNames(row *sinks.Row, cells []*source) {
 	p.names = p.names[:0]
 	for i := range row.Fields {
@@ -122,7 +124,8 @@ func (p *restPatcher) noteNames(row *sinks.Row, cells []*source) {
 	}
 }
 
-// patch takes that row's own rest.
+// patch returns the restPatch for the row of the last noteNames call. own is the JSON object that
+// the row itself has for the rest column.
 func (p *restPatcher) patch(own []byte) (_ []byte, refused error) {
 	refused = p.objects.Merge(nil, own)
 	for i := 0; i < len(p.names) && refused == nil; i++ {

@@ -21,48 +21,57 @@ import (
 type column struct {
 	field iceberg.NestedField
 	from  *source
-	// cell is its index in the mapping's cells, or -1. Then origin fills it, or else a field.
+	// cell is the column's index among the mapping's cells, or -1. A column without a cell receives
+	// the record metadata that origin names, or a field of the record if origin is empty.
 	cell   int
 	origin string
 	rules  typed.Rules
-	// checks is true if a value must first pass the mapping's type, which Iceberg lacks.
-	checks bool
-	// spells is true if a whole number is converted as text.
-	spells bool
-	// usesRest is true if a value that the column cannot hold goes into the rest column.
+	// checksMappedType is true if a value must first be validated against the mapping's type,
+	// because Iceberg has no equivalent of that type.
+	checksMappedType bool
+	// formatsIntegers is true if an integer is formatted as text before it is converted.
+	formatsIntegers bool
+	// usesRest is true if a misfit, which is a value that the column cannot store, is stored in the
+	// rest column.
 	usesRest bool
-	// usesExact is true if such a number goes into an exact column. exact is its index, or -1.
+	// usesExact is true if a number that does not fit is stored in an exact column. exact is the
+	// index of that column, or -1.
 	usesExact bool
 	exact     int
-	// isExact is true for the exact column of another. key and version serve upserts.
+	// isExact is true if this is the exact column of another column. key and version are true if
+	// the column is in the key, or is the version, of an upsert.
 	isExact, key, version bool
 	// isFlag is true for the column of softDelete.
 	isFlag bool
-	// members is nil unless the column is nested, and may drift.
+	// members is nil unless the column is nested and its values can gain members or contain
+	// misfits.
 	members *part
 	// guarded is the result of guardedClass.
 	guarded typed.Class
-	// hasFixedForm is true if the function of that name is, and if the settings do not choose the type.
+	// hasFixedForm is true if [hasFixedForm] is true for the type, and the settings did not choose
+	// the type.
 	hasFixedForm bool
-	// isString spares each value a comparison of types.
+	// isString avoids a comparison of types for each value.
 	isString bool
-	// wide is the type to which the column may grow, and widened converts to it. They may be nil.
+	// wide is the type to which the column can be widened, and widened converts values to that
+	// type. Both are nil if the column cannot be widened.
 	wide    iceberg.Type
 	widened *parquet.Schema
-	// given is true once a record has had the field of a required column. missed is true if one of
-	// this batch has lacked it.
-	given, missed atomic.Bool
+	// wasPresent is true once any record has had the field for this required column. wasMissing is
+	// true if a record of the current batch has lacked the field.
+	wasPresent, wasMissing atomic.Bool
 }
 
-// binding joins a layout and one state of the table. It is safe for concurrent use.
+// binding matches a layout to one version of the table. It is safe for concurrent use.
 type binding struct {
 	*layout
 	table *Table
-	// columns are those of the files, and schema stores them. It is nil if there are none.
+	// columns lists the columns of the data files, and schema is their Parquet schema. schema is
+	// nil if there are no columns.
 	columns []*column
 	schema  *parquet.Schema
-	// names are those that fields can match, and owners has the column of each. The names after
-	// one for each column are earlier ones.
+	// names lists the names that fields can match: the current name of each column, followed by
+	// former names. owners contains the index of the column for each name.
 	names  []string
 	owners []int
 	// namesakes caches newestByFoldedName, which only a table with unstored fields needs.
@@ -71,10 +80,11 @@ type binding struct {
 	lacking      []int
 	marksDeletes bool
 	partitions   []partitionField
-	// key lists the columns of an upsert's key. version is the column of its version, or -1.
+	// key lists the indexes of an upsert's key columns. version is the index of its version column,
+	// or -1.
 	key     []int
 	version int
-	// flag is the column of softDelete, or -1.
+	// flag is the index of the softDelete column, or -1.
 	flag int
 }
 
@@ -127,7 +137,7 @@ func (l *layout) bind(t *Table) (_ *binding, err error) {
 	for i, c := range b.columns {
 		c.guarded = b.guardedClass(i)
 		c.isString = c.field.Type == iceberg.StringType{}
-		c.hasFixedForm = hasFixedForm(c.field.Type) && c.origin == "" && !c.from.fixed && !c.from.computed && !l.bare
+		c.hasFixedForm = hasFixedForm(c.field.Type) && c.origin == "" && !c.from.fixed && !c.from.computed && !l.storesRawRecord
 	}
 	if err := b.bindMembers(); err != nil {
 		return nil, err
@@ -136,8 +146,8 @@ func (l *layout) bind(t *Table) (_ *binding, err error) {
 	return b, b.bindPartitions()
 }
 
-// placeCells gives each cell of the mapping its column: first by exact names, then as for a field.
-// The rest column goes only by its own name.
+// placeCells assigns a column to each cell of the mapping. It tries exact names first, and then the
+// looser matching that applies to fields. The rest column matches only its own name.
 func (b *binding) placeCells() {
 	free := slices.Clone(b.names)
 	for cell := range b.cells {
@@ -191,9 +201,9 @@ func (b *binding) bindTypes() (err error) {
 		text := t == iceberg.StringType{}
 		lacksStatedType := (spelled && text) || kind == sinks.KindUint
 		isDocument := kind == colkind.JSON.Name() && text
-		c.checks = (c.from.Stated && lacksStatedType) || isDocument
+		c.checksMappedType = (c.from.Stated && lacksStatedType) || isDocument
 		c.rules = c.from.Rules
-		c.spells = decimal || text
+		c.formatsIntegers = decimal || text
 		if c.origin == timeColumn {
 			c.rules.Unit = typed.Millis
 		}
@@ -225,17 +235,17 @@ func (b *binding) widerOf(c *column) iceberg.Type {
 	return wider(c.field.Type, nil)
 }
 
-// takesFields tells whether a new field gets a column.
-func (b *binding) takesFields() bool {
+// addsFieldColumns reports whether the sink adds a column for a new field.
+func (b *binding) addsFieldColumns() bool {
 	return b.fields && b.AddColumns && len(b.columns) < byname.MaxColumns
 }
 
-// incomplete tells whether the table needs columns for any batch.
+// incomplete reports whether the table must be extended regardless of what a batch contains.
 func (b *binding) incomplete() bool {
 	return b.AddColumns && (len(b.lacking) > 0 || b.lacksFlag() || (b.appendsChanges() && !b.marksDeletes) || len(b.grownNested(new(int))) > 0)
 }
 
-// lacksOffset tells whether nothing orders the rows of a history.
+// lacksOffset reports whether the table is a change history without a column that orders its rows.
 func (b *binding) lacksOffset() bool {
 	if !b.appendsChanges() || b.mapsOffset {
 		return false
@@ -245,7 +255,7 @@ func (b *binding) lacksOffset() bool {
 }
 
 func (b *binding) watched() (all []typed.Watched) {
-	if b.bare {
+	if b.storesRawRecord {
 		return nil
 	}
 	for i, c := range b.columns {
@@ -254,11 +264,12 @@ func (b *binding) watched() (all []typed.Watched) {
 	return all
 }
 
-// checkRequired ends a batch. It fails if rows were refused for the lack of a field that no record
-// has had. The table is then ahead of the producers, and no record is at fault.
+// checkRequired must be called at the end of a batch. It fails if rows were refused because they
+// lack a required field that no record has ever had. In that case the table is ahead of the
+// producers, and the records are not at fault.
 func (b *binding) checkRequired() (err error) {
 	for _, c := range b.columns {
-		if c.missed.Swap(false) && !c.given.Load() {
+		if c.wasMissing.Swap(false) && !c.wasPresent.Load() {
 			err = fmt.Errorf("table column %q is required, but no record in the batch has a matching field. Delivery is on hold until you make the column optional. "+
 				"To refuse such records instead, add { name = %[1]q } to mapping.columns", c.field.Name)
 		}
@@ -266,11 +277,11 @@ func (b *binding) checkRequired() (err error) {
 	return Unfit(err)
 }
 
-// inherit keeps what an earlier binding has learned about required columns.
+// inherit copies what an earlier binding has learned about the required columns.
 func (b *binding) inherit(old *binding) {
 	for _, c := range b.columns {
-		c.given.Store(c.field.Required && slices.ContainsFunc(old.columns, func(o *column) bool {
-			return o.field.ID == c.field.ID && o.given.Load()
+		c.wasPresent.Store(c.field.Required && slices.ContainsFunc(old.columns, func(o *column) bool {
+			return o.field.ID == c.field.ID && o.wasPresent.Load()
 		}))
 	}
 }

@@ -23,13 +23,13 @@ import (
 	"github.com/apache/iceberg-go"
 )
 
-// Table is what the data files need to know of a table. Nobody changes one.
+// Table is the part of a table's metadata that determines its data files. It must not be modified.
 type Table struct {
 	// UUID is empty until the table exists.
 	UUID string
-	// Schema is the current schema. In a plan, its id is left to the caller.
+	// Schema is the current schema. In the result of [Writer.Plan], the caller must assign its ID.
 	Schema *iceberg.Schema
-	// Schemas lists all schemas in the table's metadata. They tell a column's earlier names.
+	// Schemas lists all schemas in the table's metadata. They provide the former names of columns.
 	Schemas []*iceberg.Schema
 	// Spec is the default partition spec.
 	Spec iceberg.PartitionSpec
@@ -38,11 +38,11 @@ type Table struct {
 	Properties   map[string]string
 }
 
-// ErrOutgrown says that the table must be made or changed before it takes the batch.
+// ErrOutgrown means that the table must be created or altered before it can store the batch.
 var ErrOutgrown = errors.New("the batch requires columns that the table does not have")
 
-// Unfit marks an error, which may be nil, as one that lasts until the table or the settings are changed, and
-// that says nothing about other tables.
+// Unfit marks an error as one that persists until the table or the settings are changed, and that
+// does not affect other tables. It returns nil if err is nil.
 func Unfit(err error) error {
 	if err == nil {
 		return nil

@@ -9,18 +9,20 @@ import (
 	"forebay/sinks/internal/bykey"
 )
 
-// eventKey compares the keys of change events with that of the table, for one goroutine.
+// eventKey compares the key of each change event with the table's key. It is not safe for
+// concurrent use.
 type eventKey struct {
 	*binding
 	matcher *typed.Matcher
-	// read has the fields that the expressions of the key name, and keyCells its other cells.
+	// read lists the fields that the expressions of the key columns read. keyCells lists the cells
+	// of the key columns that have no expression.
 	read     []string
 	keyCells []int
-	// differed is true once an event with another key was taken.
+	// differed is true once an event with a different key has been accepted.
 	differed bool
 }
 
-// newEventKey returns nil if the keys cannot be compared, or should not be.
+// newEventKey returns nil if the keys cannot be compared, or if ignoreEventKey is set.
 func (b *binding) newEventKey() *eventKey {
 	if !b.unwraps || b.IgnoreEventKey {
 		return nil
@@ -40,7 +42,8 @@ func (b *binding) newEventKey() *eventKey {
 	return e
 }
 
-// check refuses an event whose key has more fields than the table's. The row is not yet placed.
+// check refuses an event whose key has more fields than the table's key. It must be called before
+// the shaper places the row.
 func (e *eventKey) check(row *sinks.Row) (refused error) {
 	var further []byte
 	hasKey, otherKey := false, false
@@ -59,7 +62,7 @@ func (e *eventKey) check(row *sinks.Row) (refused error) {
 	for i, name := range to {
 		compare(&row.Fields[i], name >= 0 && e.columns[e.owners[name]].key)
 	}
-	if otherKey || further == nil { // both keys may be unique, so only the operator can tell
+	if otherKey || further == nil { // both keys may be unique, so only the operator can decide
 		e.differed = e.differed || (otherKey && hasKey && e.changes)
 		return refused
 	}

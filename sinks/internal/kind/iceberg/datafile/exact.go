@@ -15,14 +15,15 @@ import (
 )
 
 const (
-	// exactSuffix ends the name of an exact column. That holds, as text, the numbers that another
-	// column cannot, because Iceberg changes neither a long nor the places of a decimal.
+	// exactSuffix ends the name of an exact column, which stores as text the numbers that do not
+	// fit another column. It is needed because Iceberg can neither widen a long nor change the
+	// scale of a decimal.
 	exactSuffix = "_exact"
-	// maxRoundedBytes bounds the numbers that are rounded for a decimal.
+	// maxRoundedBytes limits the length of a number that is rounded to fit a decimal column.
 	maxRoundedBytes = 1000
 )
 
-// guessedField returns a new field whose values tell its type.
+// guessedField returns a new field whose type is inferred from the values that were seen.
 func guessedField(name string, seen infer.Values) iceberg.NestedField {
 	f := iceberg.NestedField{Name: name, Type: typeOfValues(seen)}
 	switch f.Type.(type) {
@@ -32,11 +33,12 @@ func guessedField(name string, seen infer.Values) iceberg.NestedField {
 	return f
 }
 
-// bindExact finds the exact columns, which take no field, and the columns that may use one.
+// bindExact finds the exact columns and excludes them from field matching. It also marks the
+// columns that may use an exact column.
 func (b *binding) bindExact() {
 	for _, c := range b.columns {
 		c.exact = slices.IndexFunc(b.columns, func(o *column) bool { return o.cell < 0 && o.field.Doc != "" && isExactOf(o.field, c.field.ID) })
-		c.usesExact = b.mayUseExact(c) && (c.exact >= 0 || b.takesFields())
+		c.usesExact = b.mayUseExact(c) && (c.exact >= 0 || b.addsFieldColumns())
 		if c.exact >= 0 {
 			b.columns[c.exact].isExact = true
 		}
@@ -61,13 +63,14 @@ func (b *binding) mayUseExact(c *column) bool {
 	return stated || isGuess(c.field)
 }
 
-// needsExact tells whether the exact column takes a value for which admit has returned refused.
+// needsExact reports whether v belongs in the exact column, given the error that admit returned for
+// it.
 func (c *column) needsExact(v *typed.Value, refused error) bool {
 	misfits := refused != nil && !errors.Is(refused, ErrOutgrown) && !errors.Is(refused, errNoText)
 	return c.usesExact && misfits && (c.members != nil || v.IsNumber())
 }
 
-// admitWithExact is admit for a column that gives its misfits to an exact column.
+// admitWithExact calls admit, and stores a misfit in the exact column instead of refusing the row.
 func (s *shaper) admitWithExact(i int) (refused error) {
 	c, v := s.columns[i], &s.values[i]
 	original := *v
@@ -79,15 +82,15 @@ func (s *shaper) admitWithExact(i int) (refused error) {
 	}
 	s.values[c.exact] = typed.Value{Class: typed.Text, Bytes: original.AppendText(nil)}
 	if c.members != nil {
-		v.Bytes = s.inspector.appendHeld(nil, c.members, *v)
+		v.Bytes = s.inspector.appendStorable(nil, c.members, *v)
 	} else {
 		*v = nearest(s.schema, i, c.field.Type, original)
 	}
 	return nil
 }
 
-// nearest returns what a column of type t keeps of a misfit: the rounded number, or else null. A
-// fraction is not rounded to a whole number.
+// nearest returns what a column of type t stores in place of a misfit: the rounded number if that
+// fits, and otherwise null. A fraction is never rounded to an integer.
 func nearest(schema *parquet.Schema, column int, t iceberg.Type, v typed.Value) typed.Value {
 	if !v.IsNumber() {
 		return typed.Value{}
@@ -101,7 +104,8 @@ func nearest(schema *parquet.Schema, column int, t iceberg.Type, v typed.Value) 
 	return v
 }
 
-// roundedTo returns null for a number beyond a float's range, whose digits could take much memory.
+// roundedTo rounds a number to the given decimal places. It returns null for a number outside the
+// range of a float, because expanding its digits could use a lot of memory.
 func roundedTo(places int, number string) typed.Value {
 	if f, err := strconv.ParseFloat(number, 64); err != nil || f == 0 || len(number) > maxRoundedBytes {
 		return typed.Value{}
@@ -113,7 +117,7 @@ func roundedTo(places int, number string) typed.Value {
 	return typed.Value{Class: typed.Decimal, Bytes: []byte(exact.FloatString(places))}
 }
 
-// addExact adds the exact column of another.
+// addExact adds an exact column for the given column.
 func (p *proposal) addExact(of iceberg.NestedField) {
 	name := p.freeName(of.Name + exactSuffix)
 	p.added = append(p.added, iceberg.NestedField{Name: name, Type: iceberg.StringType{}, Doc: fmt.Sprintf(exactComment, of.ID)})

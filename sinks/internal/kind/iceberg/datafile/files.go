@@ -31,7 +31,8 @@ func (w *Writer) NewSorter(k *Keyed, table *Table, create output.Create) *output
 	})
 }
 
-// newCollector takes the statistics modes from current, because they can change without a new binding.
+// newCollector reads the statistics modes from current, because they can change without a new
+// binding.
 func (b *binding) newCollector(current *Table, create output.Create) *output.Collector {
 	return output.NewCollector(b.table.Spec, stats.ModesOf(current.Schema, current.Properties), create)
 }

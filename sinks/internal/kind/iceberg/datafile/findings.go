@@ -14,8 +14,9 @@ import (
 	"forebay/sinks/internal/byname"
 )
 
-// repeatsAge is how long a table is reported after the last upsert that found several rows for a key. The
-// sink cannot see that the other keys have been cleaned up.
+// repeatsAge is how long the notice about duplicate keys remains after the last upsert that found
+// duplicates. The notice must expire, because the sink cannot detect that other keys were cleaned
+// up.
 const repeatsAge = 7 * 24 * time.Hour
 
 // findings raises and ends the lasting notices about one table, in a set that other tables may share.
@@ -24,11 +25,12 @@ type findings struct {
 	table string
 }
 
-// ReportTo says where the lasting notices go, and how to name the table. Call it before the first batch.
+// ReportTo sets the destination of the lasting notices, and the table name that they use. It must
+// be called before the first batch.
 func (w *Writer) ReportTo(set *notice.Set, table string) { w.findings = findings{set, table} }
 
-// ReviewNotices ends the notices that the table or the settings have resolved. table is nil if there is
-// none, or if it has no columns.
+// ReviewNotices ends the notices that a change of the table or the settings has resolved. table is
+// nil if the table does not exist or has no columns.
 func (w *Writer) ReviewNotices(table *Table) {
 	if table == nil {
 		w.findings.set.End(w.findings.isAboutTable)
@@ -37,7 +39,7 @@ func (w *Writer) ReviewNotices(table *Table) {
 	_, _ = w.bind(table) // the next delivery reports a table that does not fit
 }
 
-// NoteRepeats follows an upsert that has found several stored rows for one key.
+// NoteRepeats raises a notice that an upsert has found several stored rows for one key.
 func (w *Writer) NoteRepeats() {
 	f := w.findings
 	f.set.Raise(notice.Lasting{Basis: w.bound.keyBasis(), Until: time.Now().Add(repeatsAge), Notice: notice.Notice{
@@ -49,14 +51,15 @@ func (w *Writer) NoteRepeats() {
 
 func (f findings) isAboutTable(n notice.Lasting) bool { return n.Subject.Table == f.table }
 
-// review also rewords the notices whose column was renamed, or whose next step has changed.
+// review ends the notices that no longer apply. It also rewords a notice if its column was renamed
+// or its next step has changed.
 func (f findings) review(b *binding) {
 	var reworded []notice.Lasting
 	f.set.End(func(n notice.Lasting) bool {
 		if !f.isAboutTable(n) {
 			return false
 		}
-		current, applies := f.judge(b, n)
+		current, applies := f.reassess(b, n)
 		if applies && current.Notice != n.Notice {
 			reworded = append(reworded, current)
 			return true
@@ -68,7 +71,7 @@ func (f findings) review(b *binding) {
 	}
 }
 
-func (f findings) judge(b *binding, n notice.Lasting) (current notice.Lasting, applies bool) {
+func (f findings) reassess(b *binding, n notice.Lasting) (current notice.Lasting, applies bool) {
 	switch n.Code {
 	case notice.ColumnsReset:
 		c := b.columnWithBasis(n.Basis)
@@ -95,8 +98,9 @@ func (f findings) otherKey(basis string) notice.Lasting {
 	return notice.Lasting{Notice: notice.OtherKey(f.table), Basis: basis}
 }
 
-// unstored has no basis, so that a new mapping ends it. Its subject has a column only if the field has lost
-// that column to another spelling, as _id loses to id. So the subject changes when the field gets a column.
+// unstored returns the notice for a field that is not stored. The notice has no basis, so a new
+// mapping ends it. Its subject names a column only if another spelling of the field has taken that
+// column, as id does for _id. The subject therefore changes when the field gets its own column.
 func (f findings) unstored(b *binding, field string) notice.Lasting {
 	next := "Set addColumns = true, or add the columns manually. To omit such fields intentionally, set addColumns = false"
 	if b.AddColumns {
@@ -119,18 +123,20 @@ func (b *binding) newestByFoldedName() map[string]string {
 	return newest
 }
 
-// addsColumnFor takes a name from a notice, in which invalid UTF-8 has been replaced.
+// addsColumnFor reports whether the sink would add a column for a field. The name comes from a
+// notice, so any invalid UTF-8 in it has been replaced.
 func (b *binding) addsColumnFor(field string) bool {
 	isValid := byname.CheckName(field) == nil && !strings.ContainsRune(field, utf8.RuneError)
 	isFormerName := lookUp(b.names, field) >= len(b.columns)
-	return b.takesFields() && isValid && !isFormerName
+	return b.addsFieldColumns() && isValid && !isFormerName
 }
 
-// warnsOfResets is false if the sink resets no column, or if the settings say that it should.
+// warnsOfResets reports whether upserts reset absent columns although the settings do not ask for
+// it.
 func (b *binding) warnsOfResets() bool { return b.Upserts() && b.fields && b.Absent == "" }
 
-// ref identifies a column and what fills it: the field id, followed by a digest of the mapping's
-// expression if there is one. It survives a rename, and contains nothing of a record.
+// ref identifies a column and the source of its values. It consists of the field ID and a digest of
+// the mapping's expression, if there is one. It survives a rename, and contains no record data.
 func (c *column) ref() string {
 	id := strconv.Itoa(c.field.ID)
 	if c.from.expression == "" {
@@ -140,7 +146,8 @@ func (c *column) ref() string {
 	return fmt.Sprintf("%s=%x", id, sum[:4])
 }
 
-// basisOf includes the start of the table's UUID, because a recreated table uses the same field ids again.
+// basisOf returns the basis of a notice about the given columns. The basis includes the start of
+// the table's UUID, because a recreated table reuses the same field IDs.
 func (b *binding) basisOf(refs ...string) string {
 	return fmt.Sprintf("%.8s %s", b.table.UUID, strings.Join(slices.Sorted(slices.Values(refs)), " "))
 }
@@ -153,7 +160,7 @@ func (b *binding) keyBasis() string {
 	return b.basisOf(refs...)
 }
 
-// columnWithBasis returns nil if there is no such column.
+// columnWithBasis returns the column to which a notice's basis refers, or nil.
 func (b *binding) columnWithBasis(basis string) *column {
 	_, ref, _ := strings.Cut(basis, " ")
 	i := slices.IndexFunc(b.columns, func(c *column) bool { return c.ref() == ref })

@@ -4,9 +4,9 @@ import "encoding/json"
 
 // findings06 is the JSON that version 0.6 saved in a property of the table. It lists results of [column.ref].
 type findings06 struct {
-	// Resets has the columns that upserts have reset.
+	// Resets lists the columns that upserts have reset.
 	Resets []string `json:"resets"`
-	// OtherKey is the table's key, if an event had another one.
+	// OtherKey is the table's key. It is set only if an event had a different key.
 	OtherKey []string `json:"otherKey"`
 }
 

@@ -9,11 +9,11 @@ import (
 	"forebay/sinks/internal/byname"
 )
 
-// growth extends types so that they hold the values of the records' own schemas.
+// growth extends types so that they can store the values that a record's own schema describes.
 type growth struct {
 	// table is nil for a column that does not exist yet.
 	table *Table
-	// last is the highest field id. New members get the ids after it.
+	// last is the highest field ID in use. New members are numbered after it.
 	last *int
 }
 
@@ -26,11 +26,11 @@ func typeOfSchemas(schemas []*typed.Schema) iceberg.Type {
 	return f.Type
 }
 
-// typeFor returns the type of f with the members and the wider parts of a schema. stated is the
-// type that the settings give f, or nil. A part that they state keeps its type.
+// typeFor returns the type of f, extended by the new members and wider types in schema. stated is
+// the type that the settings specify for f, or nil. A part with a specified type keeps that type.
 func (g growth) typeFor(f iceberg.NestedField, schema *typed.Schema, stated iceberg.Type) iceberg.Type {
 	parts := slices.Clone(partsOf(f.Type))
-	places, fits := placesIn(f.Type, schema)
+	places, fits := matchParts(f.Type, schema)
 	switch {
 	case fits:
 	case stated != nil:
@@ -49,7 +49,8 @@ func (g growth) typeFor(f iceberg.NestedField, schema *typed.Schema, stated iceb
 	return withParts(f.Type, parts)
 }
 
-// widened follows Iceberg's rules for a field that exists. A new one can still get any type.
+// widened returns the type that f should have to store values of type want. An existing field is
+// subject to Iceberg's promotion rules, whereas a new field can still get any type.
 func (g growth) widened(f iceberg.NestedField, want iceberg.Type) iceberg.Type {
 	switch {
 	case g.table == nil || f.ID > g.table.LastColumnID:
@@ -71,9 +72,9 @@ func innerSchemas(schema *typed.Schema) []*typed.Schema {
 	return schema.Members()
 }
 
-// placesIn returns for each of [innerSchemas] its index in [partsOf], or -1. fits is false unless the
-// type and the schema are nested in the same way.
-func placesIn(t iceberg.Type, schema *typed.Schema) (places []int, fits bool) {
+// matchParts returns, for each of the [innerSchemas], the index of the matching element of
+// [partsOf], or -1. fits is false unless the type and the schema are nested in the same way.
+func matchParts(t iceberg.Type, schema *typed.Schema) (places []int, fits bool) {
 	switch t := t.(type) {
 	case *iceberg.ListType:
 		return []int{0}, schema.Kind == typed.KindList
@@ -90,7 +91,7 @@ func placesIn(t iceberg.Type, schema *typed.Schema) (places []int, fits bool) {
 	return nil, false
 }
 
-// statedPart returns what a stated type says about one of its parts, or nil.
+// statedPart returns the type that a type from the settings specifies for one of its parts, or nil.
 func statedPart(stated iceberg.Type, part iceberg.NestedField) iceberg.Type {
 	parts := partsOf(stated)
 	if i := byname.LookUp(namesOf(parts), spelling(part)); i >= 0 {

@@ -12,7 +12,7 @@ import (
 	"forebay/sinks/internal/kind/iceberg/datafile/rowkey"
 )
 
-// checkKeyType follows Iceberg's rule for identifier fields. t may be nil.
+// checkKeyType fails if Iceberg does not allow t for an identifier field. t may be nil.
 func checkKeyType(name string, t iceberg.Type) error {
 	switch t.(type) {
 	case iceberg.NestedType, iceberg.Float32Type, iceberg.Float64Type:
@@ -21,7 +21,8 @@ func checkKeyType(name string, t iceberg.Type) error {
 	return nil
 }
 
-// bindKey finds the columns of the key and of the version, while all names are still in place.
+// bindKey finds the key and version columns. It must run before bind clears the names of the
+// columns that cells and record metadata fill.
 func (b *binding) bindKey() error {
 	b.version = -1
 	if !b.Upserts() || b.keyless {
@@ -30,7 +31,8 @@ func (b *binding) bindKey() error {
 	if err := b.findKey(); err != nil {
 		return err
 	}
-	// A stored key must not depend on the order of the columns, or on that of the setting.
+	// The encoding of a key must not depend on the order of the columns in the table or the
+	// setting.
 	slices.SortFunc(b.key, func(i, k int) int { return b.columns[i].field.ID - b.columns[k].field.ID })
 	for _, i := range b.key {
 		c := b.columns[i]
@@ -105,7 +107,7 @@ func (p *planner) noteEventKey(row *sinks.Row) {
 	}
 }
 
-// identify makes the key of a new table required, and returns its ids.
+// identify marks the key columns of a new table as required, and returns their field IDs.
 func (p *planner) identify(fields []iceberg.NestedField) (ids []int, _ error) {
 	if !p.Upserts() || p.previews {
 		return nil, nil
@@ -132,14 +134,15 @@ func (p *planner) identify(fields []iceberg.NestedField) (ids []int, _ error) {
 	return ids, nil
 }
 
-// addVersion adds the version's column, unless the table or a field has brought it.
+// addVersion adds the version column, unless it already exists or is being added for a field.
 func (p *proposal) addVersion() {
 	if p.Version != "" && lookUp(p.taken, p.Version) < 0 {
 		p.addNamed(p.fieldSource(p.Version), infer.Values{})
 	}
 }
 
-// Keys fails if the table has no key that the sink can use.
+// Keys returns the reader for the keys and versions of a table's rows. It fails if the table has no
+// key that the sink can use.
 func (w *Writer) Keys(table *Table) (*rowkey.Keys, error) {
 	b, err := w.layout.bind(table)
 	if err != nil {

@@ -16,28 +16,30 @@ import (
 	"forebay/sinks/mapping"
 )
 
-// Change is what one row of a record does to its key.
+// Change is the effect that one row of a record has on its key.
 type Change struct {
 	// Key is in the form of [rowkey.Append]. Version is nil if the record has none.
 	Key, Version []byte
 	Delete       bool
-	// Row is packed, with all columns of the table. It is nil for a delete, unless that is a soft
-	// one, which keeps all columns except the flag and its version.
+	// Row is the packed row, with all columns of the table. It is nil for a hard delete. A soft
+	// delete has a row, but keeps the stored value of every column except the flag and the version.
 	Row []byte
-	// Kept lists the columns that keep their stored value, or for the rest column a part of it.
+	// Kept lists the columns that keep their stored value. The rest column keeps only part of it.
 	Kept []int
-	// Needs is a kept column without which a new row is refused, or -1.
+	// Needs is the index of a kept column that must have a stored value, or -1. If it is not -1,
+	// the change is refused unless its row exists.
 	Needs int
 
-	// unchanged is true if the event has a placeholder for Needs.
+	// unchanged is true if the event has an "unchanged" placeholder for the column Needs.
 	unchanged bool
-	// restPatch has the members of the rest column, and a null for each other field of the record.
+	// restPatch contains the members of the rest column, and a null for every other field of the
+	// record.
 	restPatch []byte
 }
 
 func (c *Change) isSoftDelete() bool { return c.Delete && c.Row != nil }
 
-// Keyed turns records into changes. One goroutine uses it.
+// Keyed converts records into changes. It is not safe for concurrent use.
 type Keyed struct {
 	*rowkey.Keys
 	bound  *binding
@@ -48,14 +50,15 @@ type Keyed struct {
 	eventKey *eventKey
 	patcher  *restPatcher
 
-	// These hold the changes of the current record.
+	// These buffers store the changes of the current record.
 	changes   []Change
 	bytes     []byte
 	kept      []int
 	partition []byte
 }
 
-// NewKeyed gives [ErrOutgrown] if the table lacks columns that every batch needs.
+// NewKeyed returns a Keyed for a table. It returns [ErrOutgrown] if the table lacks columns that
+// every batch needs.
 func (w *Writer) NewKeyed(table *Table) (*Keyed, error) {
 	if err := w.follow(table); err != nil {
 		return nil, err
@@ -96,7 +99,8 @@ func (k *Keyed) Changes(ctx context.Context, rec *sinks.Record) (_ []Change, ref
 	return k.changes, nil, nil
 }
 
-// MappedRows counts the rows that the mapping has made of the last record, even if it is refused.
+// MappedRows returns the number of rows that the mapping produced for the last record, even if the
+// record was refused.
 func (k *Keyed) MappedRows() int { return len(k.rows.List) }
 
 func (k *Keyed) beginRecord() {
@@ -131,7 +135,7 @@ func (k *Keyed) add(row *sinks.Row) (refused error) {
 	return nil
 }
 
-// place gives the shaper a row's values, and checks the key and the version among them.
+// place assigns a row's values to the shaper's columns, and validates the key and the version.
 func (k *Keyed) place(row *sinks.Row) (refused error) {
 	b := k.bound
 	if k.eventKey != nil {
@@ -171,7 +175,7 @@ func (k *Keyed) place(row *sinks.Row) (refused error) {
 	return nil
 }
 
-// admitDelete leaves only the key, the version and the flag.
+// admitDelete validates the key, the version and the soft-delete flag, and clears all other values.
 func (k *Keyed) admitDelete(change *Change) (refused error) {
 	k.shaper.binder.Unmatched = k.shaper.binder.Unmatched[:0]
 	first := len(k.kept)
@@ -191,7 +195,8 @@ func (k *Keyed) admitDelete(change *Change) (refused error) {
 	return nil
 }
 
-// admitRow prepares the values of a row that is written, and finds the columns that it keeps.
+// admitRow validates the values of a row that is not a delete, and determines which columns keep
+// their stored value.
 func (k *Keyed) admitRow(row *sinks.Row, c *Change) (refused error) {
 	s, first := k.shaper, len(k.kept)
 	for i, column := range s.columns {
@@ -225,7 +230,7 @@ func (k *Keyed) keeps(c *column, v *typed.Value) bool {
 	return b.Absent == Keep || (!b.fields && c.cell < 0)
 }
 
-// keep lets a column keep its stored value, together with its exact column.
+// keep marks column i, and its exact column if it has one, as keeping the stored value.
 func (k *Keyed) keep(i int, c *Change) {
 	column, v := k.bound.columns[i], &k.shaper.values[i]
 	if unchanged := v.Class == typed.Unchanged; c.Needs < 0 && (unchanged || column.field.Required) {
@@ -238,7 +243,7 @@ func (k *Keyed) keep(i int, c *Change) {
 	}
 }
 
-// pack converts the shaper's values.
+// pack encodes the shaper's values, and sets the key, version and row of c.
 func (k *Keyed) pack(c *Change) (refused error) {
 	s, start := k.shaper, len(k.bytes)
 	for i := range s.values {

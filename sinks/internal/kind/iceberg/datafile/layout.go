@@ -20,51 +20,55 @@ import (
 	"forebay/sinks/internal/textform"
 )
 
-// source is what the settings say about a column.
+// source describes a column as the settings and the mapping specify it.
 type source struct {
 	textform.Column
-	// typ is the type of a new column. It is nil if only the values can tell.
+	// typ is the type of a new column. It is nil if the type must be inferred from the values.
 	typ iceberg.Type
-	// fixed is true if the settings state typ.
+	// fixed is true if the settings specify typ explicitly.
 	fixed bool
 	// fromValue is true if the column depends on the record's value. computed is true if an
-	// expression gives it.
+	// expression computes the column.
 	fromValue, computed bool
-	// expression is that of the mapping, or "".
+	// expression is the column's expression in the mapping, or "".
 	expression string
 	// partitions is true if partitionBy names the column.
 	partitions bool
-	// key and version are true if those settings name it. readsRecord is of [bykey.ReadsRecord].
+	// key and version are true if the setting of that name lists the column. readsRecord is the
+	// result of [bykey.ReadsRecord].
 	key, version, readsRecord bool
 }
 
-// layout is what the settings and the mapping say about the table. It never changes.
+// layout describes the table as the settings and the mapping specify it. It is immutable.
 type layout struct {
 	Settings
 	mapper sinks.Mapper
-	// cells describes Row.Cells. named has the fields that only types or partitionBy name.
+	// cells describes each element of Row.Cells. named describes the fields that appear in a
+	// setting, such as types or partitionBy, but not in the mapping.
 	cells, named []*source
 	terms        []term
-	// fields is true if the record's fields fill further columns, by fieldRules. bare is true if
-	// the columns are the parts of the record. changes is true for change events.
-	fields, bare, changes bool
-	fieldRules            typed.Rules
-	warnings              []string
-	// unwraps is true if events state their types. mapsOffset is true if an expression gives the offset.
+	// fields is true if the record's fields fill additional columns, and are converted by
+	// fieldRules. storesRawRecord is true if the columns are those of recordSources. changes is
+	// true if the records are change events.
+	fields, storesRawRecord, changes bool
+	fieldRules                       typed.Rules
+	warnings                         []string
+	// unwraps is true if events declare their own types. mapsOffset is true if an expression stores
+	// the offset in a column.
 	unwraps, mapsOffset bool
-	// isCopy is true under mapping.unwrap.
+	// isCopy is true if mapping.unwrap is set.
 	isCopy bool
 	// keyless is true in a preview, whose tables have no identifier fields.
 	keyless bool
 	// rest is the column of mapping.rest, or nil.
 	rest *rest.Column
-	// leftover is nil unless a field without a column is a warning.
+	// leftover is nil unless the sink warns about fields that have no column.
 	leftover *leftover.Rule
 	// deleteVersion is zero without softDelete.
 	deleteVersion bykey.DeleteVersion
 }
 
-// newLayout reports all problems at once.
+// newLayout validates the settings against the mapping, and reports all problems in one error.
 func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 	l := &layout{Settings: *s, mapper: m, fields: sinks.HasFields(m), fieldRules: sinks.RulesOf(m, -1), rest: rest.Of(m)}
 	described := mapped.Describe(m)
@@ -83,7 +87,7 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 		l.mapsOffset = l.mapsOffset || expression == "offset"
 	}
 	if len(l.cells) == 0 && !l.fields {
-		l.cells, l.bare = recordSources(), true
+		l.cells, l.storesRawRecord = recordSources(), true
 	}
 	if s.AddColumns || !s.AddColumnsStated {
 		l.leftover = leftover.RuleOf(m)
@@ -93,7 +97,7 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 		l.warnings = append(l.warnings, "every change event appends a row, including updates and deletes, "+
 			`so the table will be a change history rather than a copy of the source. If this is intended, add { name = "_op" } to mapping.columns`)
 	}
-	errs := l.stateTypes()
+	errs := l.applyTypes()
 	for i, text := range l.PartitionBy {
 		if err := l.addTerm(text); err != nil {
 			errs = append(errs, badKey(fmt.Sprintf("partitionBy[%d]", i), "invalid partition field %q: %w", text, err))
@@ -112,18 +116,18 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 		}
 	}
 	errs = append(errs, l.checkRest())
-	errs = append(errs, l.nameKey()...)
-	errs = append(errs, l.nameFlag(described)...)
-	l.doubtExpressions()
+	errs = append(errs, l.markKeyAndVersion()...)
+	errs = append(errs, l.checkSoftDelete(described)...)
+	l.warnOfExpressions()
 	return l, errors.Join(errs...)
 }
 
-// appendsChanges tells whether the table is a history of change events.
+// appendsChanges reports whether the table is a history of change events.
 func (l *layout) appendsChanges() bool { return l.changes && !l.Upserts() }
 
 func isWhole(t iceberg.Type) bool { return t == iceberg.Int32Type{} || t == iceberg.Int64Type{} }
 
-func (l *layout) stateTypes() (errs []error) {
+func (l *layout) applyTypes() (errs []error) {
 	for _, name := range slices.Sorted(maps.Keys(l.Types)) {
 		typ, wrong := parseType(l.Types[name])
 		switch c, err := l.name(name); {
@@ -154,7 +158,7 @@ func (l *layout) addTerm(text string) error {
 			return err
 		}
 	}
-	if t.ofTime() && !c.fixed && !l.bare && (c.typ == nil || c.Kind == "int" || c.Kind == "string") {
+	if t.ofTime() && !c.fixed && !l.storesRawRecord && (c.typ == nil || c.Kind == "int" || c.Kind == "string") {
 		c.typ = iceberg.TimestampTzType{}
 	}
 	c.partitions = true
@@ -164,7 +168,8 @@ func (l *layout) addTerm(text string) error {
 	return err
 }
 
-// name returns the column that a setting names. Under fields, that may be any field.
+// name returns the column that a setting refers to. If the mapping stores the record's fields, any
+// field name is accepted and added to l.named.
 func (l *layout) name(name string) (*source, error) {
 	if c := findSource(slices.Concat(l.cells, l.named), name); c != nil {
 		return c, nil
@@ -191,7 +196,7 @@ func (l *layout) fieldSource(name string) *source {
 }
 
 func findSource(among []*source, name string) *source {
-	// Records often have both id and _id.
+	// The leading underscore must agree, because records often have both id and _id.
 	if i := lookUp(sourceNames(among), name); i >= 0 && strings.HasPrefix(name, "_") == strings.HasPrefix(among[i].Name, "_") {
 		return among[i]
 	}

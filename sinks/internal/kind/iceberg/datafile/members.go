@@ -15,21 +15,23 @@ import (
 	"forebay/sinks/parquet"
 )
 
-// part is a nested column, or a part of one, whose values may drift. It never changes.
+// part is a nested column, or a part of one, whose values can drift: they can have new members, or
+// values that do not fit a guessed type. It is immutable.
 type part struct {
 	field iceberg.NestedField
-	// inner follows partsOf. It has nil for a part in which nothing can drift.
+	// inner has the same order as partsOf. An element is nil if nothing in that part can drift.
 	inner []*part
-	// grows is true for a struct that takes new members.
+	// grows is true for a struct to which the sink may add members.
 	grows bool
-	// guess converts the values of a member whose number type is a guess. Otherwise it is nil.
+	// guess converts the values of a member whose numeric type was guessed. It is nil for other
+	// parts.
 	guess *parquet.Schema
 }
 
 // bindMembers finds the parts of nested columns that may drift.
 func (b *binding) bindMembers() (err error) {
 	for _, c := range b.columns {
-		if b.bare || partsOf(c.field.Type) == nil {
+		if b.storesRawRecord || partsOf(c.field.Type) == nil {
 			continue
 		}
 		if c.members, err = b.newPart(c, c.field); err != nil {
@@ -63,11 +65,11 @@ func (b *binding) newPart(c *column, f iceberg.NestedField) (_ *part, err error)
 	return p, nil
 }
 
-// newMembers holds what structs lack, by the id of the field whose type is the struct.
+// newMembers collects the members that structs lack, keyed by the field ID of the struct.
 type newMembers map[int]*infer.Fields
 
-// withNewMembers returns the type of f with the members that were found. They get the ids after
-// last.
+// withNewMembers returns the type of f, extended by the members that the inspector found. The new
+// members are numbered after last.
 func (p *planner) withNewMembers(f iceberg.NestedField, last *int) iceberg.Type {
 	parts := slices.Clone(partsOf(f.Type))
 	for i := range parts {
@@ -77,7 +79,7 @@ func (p *planner) withNewMembers(f iceberg.NestedField, last *int) iceberg.Type 
 	if found == nil {
 		return withParts(f.Type, parts)
 	}
-	// This plan may have added members that types states.
+	// The current plan may already have added members that the types setting specifies.
 	isOld := func(m iceberg.NestedField) bool { return m.ID <= p.known.table.LastColumnID }
 	stated := namesOf(slices.DeleteFunc(slices.Clone(parts), isOld))
 	for _, m := range found.Columns() {
@@ -91,10 +93,10 @@ func (p *planner) withNewMembers(f iceberg.NestedField, last *int) iceberg.Type 
 	return withParts(f.Type, parts)
 }
 
-// inspector looks into nested values for new members, and for values that a guessed member cannot
-// hold. It leaves all other faults to package parquet. It serves one goroutine.
+// inspector searches nested values for new members, and for values that do not fit a guessed type.
+// Package parquet detects all other errors. An inspector is not safe for concurrent use.
 type inspector struct {
-	// found collects the new members for a survey. Otherwise it is nil.
+	// found collects the new members during planning. It is nil at other times.
 	found newMembers
 
 	scanner  jsonscan.Scanner
@@ -106,11 +108,12 @@ type inspector struct {
 	misfit   *part
 }
 
-// level holds the current list or object of a part.
+// level stores the list or object that was last scanned for a part.
 type level struct {
 	elements []typed.Value
 	members  []typed.Field
-	// matcher is nil unless the part is a struct. places has the index of each member in it.
+	// matcher is nil unless the part is a struct. places maps each scanned member to its index in
+	// the struct, or to -1.
 	matcher *typed.Matcher
 	places  []int
 }
@@ -130,7 +133,7 @@ func (l *level) partOf(p *part, member int) *part {
 func (in *inspector) inspect(p *part, v *typed.Value) (refused error) {
 	in.scanner.Reset()
 	in.outgrown, in.misfit = false, nil
-	in.guesses = !v.Connect && !v.Base64 // in these, a text may stand for bytes or a decimal
+	in.guesses = !v.Connect && !v.Base64 // with either flag, text may encode bytes or a decimal
 	in.walk(p, v)
 	switch {
 	case in.outgrown:
@@ -209,7 +212,7 @@ func (in *inspector) noteUnknown(p *part, l *level) {
 	in.found[p.field.ID].Add(in.unknown)
 }
 
-// misfits tells whether a guessed member would change a value, or cannot hold a number.
+// misfits reports whether a member with a guessed type would alter v, or cannot store the number v.
 func (in *inspector) misfits(p *part, v typed.Value) bool {
 	text, double := v.Class == typed.Text, p.field.Type == iceberg.Float64Type{}
 	switch {
@@ -223,8 +226,8 @@ func (in *inspector) misfits(p *part, v typed.Value) bool {
 	return err != nil && v.IsNumber()
 }
 
-// appendHeld appends a value as JSON, with each misfit replaced by what its member holds of it.
-func (in *inspector) appendHeld(dst []byte, p *part, v typed.Value) []byte {
+// appendStorable appends a value as JSON, and replaces each misfit with the result of nearest.
+func (in *inspector) appendStorable(dst []byte, p *part, v typed.Value) []byte {
 	var l *level
 	switch {
 	case p == nil || v.IsNil():
@@ -237,7 +240,7 @@ func (in *inspector) appendHeld(dst []byte, p *part, v typed.Value) []byte {
 	case l != nil && len(l.elements) > 0:
 		separator := byte('[')
 		for _, element := range l.elements {
-			dst = in.appendHeld(append(dst, separator), p.inner[0], element)
+			dst = in.appendStorable(append(dst, separator), p.inner[0], element)
 			separator = ','
 		}
 		return append(dst, ']')
@@ -245,7 +248,7 @@ func (in *inspector) appendHeld(dst []byte, p *part, v typed.Value) []byte {
 		dst = append(dst, '{')
 		for i, m := range l.members {
 			dst = envelope.AppendName(dst, m.Name)
-			dst = in.appendHeld(dst, l.partOf(p, i), m.Value)
+			dst = in.appendStorable(dst, l.partOf(p, i), m.Value)
 		}
 		return append(dst, '}')
 	}

@@ -11,8 +11,9 @@ import (
 	"forebay/internal/typed/infer"
 )
 
-// guardedClass returns the class of a column for numbers or booleans whose type the settings did
-// not choose, or else [typed.Null]. Such a type may be a guess from a few records.
+// guardedClass returns the class of a numeric or boolean column whose type the settings did not
+// choose, and [typed.Null] for any other column. Such a column is called guarded, because its type
+// may have been guessed from a few records.
 func (b *binding) guardedClass(i int) typed.Class {
 	c, class := b.columns[i], b.schema.Class(i)
 	switch {
@@ -23,8 +24,8 @@ func (b *binding) guardedClass(i int) typed.Class {
 	return typed.Null
 }
 
-// guard refuses a value that a guarded column would change or cannot hold. The converter's own
-// advice is to change the column's type, which Iceberg forbids.
+// guard refuses a value that a guarded column would alter or cannot store. The converter's own
+// error would advise changing the column's type, which Iceberg does not allow.
 func (s *shaper) guard(i int, v *typed.Value) (refused error) {
 	c, text := s.columns[i], v.Class == typed.Text
 	switch {
@@ -36,7 +37,7 @@ func (s *shaper) guard(i int, v *typed.Value) (refused error) {
 		return s.wouldChange(c, "drop the leading 0 or +", iceberg.StringType{})
 	case c.guarded == typed.Float && (text || v.Class == typed.Decimal) && rounds(v) && s.fits(i, v):
 		return s.wouldChange(c, "round the number", c.typeFor(*v))
-	case !c.surelyHolds(v) && !s.fits(i, v):
+	case !c.surelyFits(v) && !s.fits(i, v):
 		return s.cannotWiden(c, s.betterType(i, *v))
 	}
 	return nil
@@ -46,7 +47,8 @@ func (b *binding) cannotWiden(c *column, better iceberg.Type) error {
 	return fmt.Errorf("column %q (%v) cannot be widened in Iceberg for this value; %s", c.field.Name, c.field.Type, b.replacement(c, better))
 }
 
-// hasFixedForm is true for the types, besides numbers, that Iceberg cannot promote to one that accepts more.
+// hasFixedForm reports whether t is a non-numeric type that Iceberg cannot promote to a more
+// general one.
 func hasFixedForm(t iceberg.Type) bool {
 	switch t.(type) {
 	case iceberg.DateType, iceberg.TimeType, iceberg.TimestampType, iceberg.TimestampTzType, iceberg.UUIDType, iceberg.FixedType:
@@ -55,8 +57,9 @@ func hasFixedForm(t iceberg.Type) bool {
 	return false
 }
 
-// guardForm refuses a value whose source has changed the type of such a column. It leaves a value without a
-// type of its own to the converter, because that is more likely a bad record.
+// guardForm refuses a value that shows that the source has changed the type of a column with a
+// fixed form. It leaves an untyped value to the converter, because that is more likely to be a bad
+// record.
 func (s *shaper) guardForm(i int, v *typed.Value) (refused error) {
 	var better iceberg.Type = iceberg.StringType{}
 	switch {
@@ -77,19 +80,21 @@ func (s *shaper) guardForm(i int, v *typed.Value) (refused error) {
 	return s.cannotWiden(s.columns[i], better)
 }
 
-// isInfinite is true for PostgreSQL's infinite times, which are no sign of a new type.
+// isInfinite reports whether v is one of PostgreSQL's infinite times, which do not indicate a new
+// type.
 func isInfinite(v *typed.Value) bool {
 	return v.IsInfinite() || (v.Class == typed.Text && bytes.HasSuffix(v.Bytes, []byte("infinity")))
 }
 
-// isCode tells whether a text begins as a postal code or a telephone number may, and no number
-// does.
+// isCode reports whether text starts with + or 0 followed by a digit, as postal codes and telephone
+// numbers do but ordinary numbers do not.
 func isCode(text []byte) bool {
 	return len(text) > 1 && (text[0] == '+' || text[0] == '0') && text[1]-'0' <= 9
 }
 
-// rounds tells whether a double changes a fraction. The converter guards whole numbers. A number
-// that is a float becomes one, so that it is parsed only once.
+// rounds reports whether storing a fraction as a double would change it. The converter checks
+// integers itself. If the number is unchanged, rounds replaces v with the float, so that it is
+// parsed only once.
 func rounds(v *typed.Value) bool {
 	if !bytes.ContainsAny(v.Bytes, ".eE") || (v.Class == typed.Text && !typed.IsNumeral(v.Bytes)) {
 		return false
@@ -104,8 +109,9 @@ func rounds(v *typed.Value) bool {
 	return !same
 }
 
-// surelyHolds spares the usual values a second conversion.
-func (c *column) surelyHolds(v *typed.Value) bool {
+// surelyFits reports whether v fits the column without a trial conversion, which saves converting
+// typical values twice.
+func (c *column) surelyFits(v *typed.Value) bool {
 	if t, ok := c.field.Type.(iceberg.DecimalType); ok {
 		whole, fraction, _ := bytes.Cut(v.Bytes, []byte("."))
 		hasRoom := len(whole) <= t.Precision()-t.Scale() && len(fraction) <= t.Scale()
@@ -114,7 +120,7 @@ func (c *column) surelyHolds(v *typed.Value) bool {
 	return v.Class == c.guarded
 }
 
-// typeFor returns a type for a column that takes the place of c, and holds v.
+// typeFor returns the type for a column that replaces c and can store v.
 func (c *column) typeFor(v typed.Value) iceberg.Type {
 	if c.from.fixed {
 		return c.from.typ
@@ -132,7 +138,8 @@ func (b *binding) wouldChange(c *column, how string, better iceberg.Type) error 
 		c.field.Name, c.field.Type, how, b.replacement(c, better))
 }
 
-// replacement is written for Spark. It is short, because the reason for a refusal is cut at 256 bytes.
+// replacement returns advice, in Spark SQL, on replacing c with a column of type t. The advice must
+// be short, because the reason for a refusal is truncated at 256 bytes.
 func (b *binding) replacement(c *column, t iceberg.Type) string {
 	if c.key || c.version || c.field.Required || b.table.identifiesBy(c.field.ID) {
 		return "the table depends on this column, so backfill a new table in which it has the type " + strings.ReplaceAll(t.String(), " ", "")
@@ -144,7 +151,7 @@ func (b *binding) replacement(c *column, t iceberg.Type) string {
 	return fmt.Sprintf("alter the table with RENAME COLUMN %s TO %s, then ADD COLUMN %[1]s %[3]s, and copy the old values", name, old, sparkName(t))
 }
 
-// sparkName differs from Iceberg's name for timestamps.
+// sparkName returns Spark's name for a type, which differs from Iceberg's name for timestamps.
 func sparkName(t iceberg.Type) string {
 	switch t.(type) {
 	case iceberg.TimestampType:

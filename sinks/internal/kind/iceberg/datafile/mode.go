@@ -10,28 +10,29 @@ import (
 	"forebay/sinks/internal/bykey"
 )
 
-// Mode says what a record does to the table.
+// Mode determines whether a record appends a row or updates the row of its key.
 type Mode string
 
-// The modes. The empty one is Insert.
+// The values of Mode. The empty string means Insert.
 const (
 	Insert Mode = "insert"
 	Upsert Mode = "upsert"
 )
 
-// Absent says what an upsert does to a column whose field the record lacks.
+// Absent determines what an upsert does to a column whose field is missing from the record.
 type Absent string
 
-// The values of Absent. The empty one is Reset, with a notice.
+// The values of Absent. The empty string means Reset, and also raises a notice when a column is
+// reset.
 const (
 	Keep  Absent = "keep"
 	Reset Absent = "reset"
 )
 
-// ModeKeys are the keys for upserts. They mean the same as in the SQL sinks.
+// ModeKeys contains the settings for upserts. They have the same meaning as in the SQL sinks.
 type ModeKeys struct {
 	Mode Mode `toml:"mode,omitempty" since:"0.5"`
-	// Key is by default the table's identifier fields.
+	// Key defaults to the table's identifier fields.
 	Key            []string `toml:"key,omitempty" since:"0.5"`
 	Version        string   `toml:"version,omitempty" since:"0.5"`
 	DeleteOnNil    bool     `toml:"deleteOnNil,omitempty" since:"0.5"`
@@ -46,7 +47,7 @@ func (m *ModeKeys) DeleteRules() sinks.DeleteRules {
 	return sinks.DeleteRules{OnNil: m.DeleteOnNil, OfEvents: m.Upserts(), SoftDelete: m.SoftDelete, ByArrival: byArrival}
 }
 
-// Upserts tells whether the table has one row for each key.
+// Upserts reports whether the table has one row for each key.
 func (m *ModeKeys) Upserts() bool { return m.Mode == Upsert }
 
 func (m *ModeKeys) validateMode(fields bool, report setting.Report) {
@@ -86,8 +87,8 @@ func (m *ModeKeys) forbidUpsertKeys(report setting.Report) {
 	forbid("ignoreEventKey", m.IgnoreEventKey)
 }
 
-// nameKey marks the columns that key and version name.
-func (l *layout) nameKey() (errs []error) {
+// markKeyAndVersion marks the columns that the key and version settings list.
+func (l *layout) markKeyAndVersion() (errs []error) {
 	find := func(key, name string) *source {
 		c, err := l.name(name)
 		switch {
@@ -115,8 +116,8 @@ func (l *layout) nameKey() (errs []error) {
 	return errs
 }
 
-// doubtExpressions warns of the columns that Keep does not cover.
-func (l *layout) doubtExpressions() {
+// warnOfExpressions warns about computed columns, because absent = "keep" does not apply to them.
+func (l *layout) warnOfExpressions() {
 	for _, c := range l.cells {
 		if l.Absent == Keep && !l.isCopy && len(c.Reads) > 0 && !c.key && !c.version {
 			l.warnings = append(l.warnings, bykey.ExpressionWarning(c.Name))
@@ -124,9 +125,10 @@ func (l *layout) doubtExpressions() {
 	}
 }
 
-// rowsFor tells the mapper what the sink does with rows. b is nil without a table.
+// rowsFor returns a row buffer whose options describe this sink to the mapper. b is nil if the
+// table does not exist.
 func (l *layout) rowsFor(b *binding) sinks.Rows {
-	rows := sinks.Rows{ColumnsOnly: !l.bare, FillsRest: true, Keyed: l.Upserts(), DeleteOnNil: l.DeleteOnNil, KeyNames: l.Key}
+	rows := sinks.Rows{ColumnsOnly: !l.storesRawRecord, FillsRest: true, Keyed: l.Upserts(), DeleteOnNil: l.DeleteOnNil, KeyNames: l.Key}
 	for _, c := range l.cells {
 		rows.Key = append(rows.Key, c.key)
 	}

@@ -11,10 +11,10 @@ import (
 	"forebay/sinks/internal/byname"
 )
 
-// partitionColumn takes the place of [sinks.PartitionColumn], which is reserved.
+// partitionColumn replaces [sinks.PartitionColumn], because Iceberg reserves that name.
 const partitionColumn = "_kafka_partition"
 
-// timeColumn holds the record's own time. A new table gets it only if the settings name it.
+// timeColumn stores the record's timestamp. A new table has it only if a setting refers to it.
 const timeColumn = "_timestamp"
 
 // reserved lists Iceberg's metadata columns. Spark cannot select a column of such a name.
@@ -22,7 +22,8 @@ func reserved() []string {
 	return []string{"_file", "_pos", "_deleted", "_spec_id", "_partition", "_row_id", "_last_updated_sequence_number"}
 }
 
-// originOf returns timeColumn, an argument of [sinks.Row.Origin], or "".
+// originOf returns the record metadata that a column of this name stores: timeColumn, or an
+// argument of [sinks.Row.Origin]. It returns "" for an ordinary column.
 func originOf(name string) string {
 	switch {
 	case strings.EqualFold(name, partitionColumn):
@@ -45,7 +46,7 @@ func lookUp(names []string, name string) int {
 	return -1
 }
 
-// namesOf returns the names by which fields match.
+// namesOf returns the names against which record fields are matched.
 func namesOf(fields []iceberg.NestedField) []string {
 	names := make([]string, len(fields))
 	for i, f := range fields {
@@ -54,8 +55,8 @@ func namesOf(fields []iceberg.NestedField) []string {
 	return names
 }
 
-// allNames returns the names of a table's columns, and after them those that they had earlier.
-// owners has the column of each. A name belongs to the column that has had it last.
+// allNames returns the current names of a table's columns, followed by their former names. owners
+// contains the column index for each name. A name belongs to the column that had it most recently.
 func (t *Table) allNames() (names []string, owners []int) {
 	columns, seen := map[int]int{}, map[string]bool{}
 	for i, f := range t.Schema.Fields() {

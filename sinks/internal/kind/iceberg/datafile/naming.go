@@ -37,7 +37,8 @@ func (n namer) take(path string) { n.taken[strings.ToLower(path)] = true }
 
 func (n namer) isTaken(path string) bool { return n.taken[strings.ToLower(path)] }
 
-// name returns a copy of the fields of one level. A name with dots gives way to the others.
+// name returns a copy of the fields at one level of nesting, with their final names. Names with
+// fewer dots are assigned first, so a dotted name is the one that changes in a collision.
 func (n namer) name(prefix string, fields []iceberg.NestedField) []iceberg.NestedField {
 	fields = slices.Clone(fields)
 	order := make([]*iceberg.NestedField, len(fields))
@@ -56,8 +57,9 @@ func (n namer) name(prefix string, fields []iceberg.NestedField) []iceberg.Neste
 	return fields
 }
 
-// claim frees a new field's path with underscores, which matching ignores. It also frees the paths
-// below, because the parts of lists and maps have fixed names.
+// claim appends underscores to a new field's name until its path is unique. Name matching ignores
+// underscores. The paths below the field must be unique too, because the parts of lists and maps
+// have fixed names.
 func (n namer) claim(prefix string, f *iceberg.NestedField) {
 	for slices.ContainsFunc(pathsOf(prefix, *f), n.isTaken) {
 		f.Name += "_"

@@ -27,8 +27,8 @@ func typeOfShape(s typed.Shape) iceberg.Type {
 	return t
 }
 
-// grown returns a nested type with the members and the wider parts that want has. New fields get
-// the ids after last.
+// grown returns the nested type have, extended by the additional members and wider types in want.
+// New fields are numbered after last.
 func (t *Table) grown(have, want iceberg.Type, last *int) iceberg.Type {
 	part := func(id int, have, want iceberg.Type) iceberg.Type {
 		if wider(have, want) != nil && !t.pinsType(iceberg.NestedField{ID: id, Type: have}, false) {
@@ -65,15 +65,16 @@ func (t *Table) grown(have, want iceberg.Type, last *int) iceberg.Type {
 	return have
 }
 
-// pinsType tells whether the sink must not widen a field. An int has the same partition as the long with
-// its value, under each transform that takes both. isKey is true for a column in the key of an upsert.
+// pinsType reports whether the sink must not widen a field. A partition source may only be widened
+// from int, because an int and a long with the same value have the same partition under every
+// transform that accepts both. isKey is true for a column in the key of an upsert.
 func (t *Table) pinsType(f iceberg.NestedField, isKey bool) bool {
 	partitions := len(t.Spec.FieldsBySourceID(f.ID)) > 0
 	isIdentifier := slices.Contains(t.Schema.IdentifierFieldIDs, f.ID)
 	return (partitions && f.Type != iceberg.Int32Type{}) || (isIdentifier && !isKey)
 }
 
-// identifiesBy tells whether a field identifies a row or a partition.
+// identifiesBy reports whether a field is an identifier field or the source of a partition field.
 func (t *Table) identifiesBy(id int) bool {
 	return len(t.Spec.FieldsBySourceID(id)) > 0 || slices.Contains(t.Schema.IdentifierFieldIDs, id)
 }
@@ -98,7 +99,7 @@ func partsOf(t iceberg.Type) []iceberg.NestedField {
 	return nil
 }
 
-// withParts returns a copy of a type with other parts, in the order of partsOf.
+// withParts returns a copy of t with its parts replaced. parts must be in the order of partsOf.
 func withParts(t iceberg.Type, parts []iceberg.NestedField) iceberg.Type {
 	switch t := t.(type) {
 	case *iceberg.StructType:

@@ -13,7 +13,8 @@ import (
 // maxListed bounds the names in one notice.
 const maxListed = 20
 
-// StandingNotices follow from the table as the writer last saw it. Any goroutine may call it.
+// StandingNotices returns the notices that apply to the table as the writer last saw it. It is safe
+// to call from any goroutine.
 func (w *Writer) StandingNotices() (all []notice.Notice) {
 	for _, some := range []*[]notice.Notice{w.ofColumns.Load(), w.ofProperties.Load()} {
 		if some != nil {
@@ -30,7 +31,8 @@ func (w *Writer) StandingNotices() (all []notice.Notice) {
 	return all
 }
 
-// notices says where the table's columns and partitions may surprise its readers.
+// notices describes the aspects of the table's columns and partitions that may surprise its
+// readers.
 func (b *binding) notices(table string) (all []notice.Notice) {
 	add := func(code notice.Code, problem, next string) {
 		all = append(all, notice.Notice{Code: code, Subject: notice.Subject{Table: table}, Message: "table " + table + " " + problem, Next: next})
@@ -69,7 +71,7 @@ func (t *Table) capitalized() []string {
 	return slices.DeleteFunc(pathsOf("", t.Schema.Fields()...), func(path string) bool { return path == strings.ToLower(path) })
 }
 
-// propertyNotices names the table's write.* properties that the sink does not follow.
+// propertyNotices reports the write.* properties of the table that the sink ignores.
 func (l *layout) propertyNotices(table string, t *Table) []notice.Notice {
 	var ignored []string
 	for _, key := range slices.Sorted(maps.Keys(t.Properties)) {

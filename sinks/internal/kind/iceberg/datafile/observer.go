@@ -8,29 +8,29 @@ import (
 	"forebay/sinks/internal/leftover"
 )
 
-// Observer sums up the changes of one batch, for the findings and the notices.
+// Observer summarizes the changes of one batch, in order to report findings and raise notices.
 type Observer struct {
 	keyed    *Keyed
 	findings findings
-	// watch is nil if the columns hold the record as it is.
+	// watch is nil if the table stores raw records.
 	watch    *typed.Watch
 	found    record.Findings
 	unstored leftover.Fields
-	// lacking counts for each column those of the rows that reset it.
+	// rows counts the observed rows. lacking counts, for each column, the rows that reset it.
 	rows    int
 	lacking []int
 }
 
-// NewObserver serves the records that k maps.
+// NewObserver returns an Observer for the records that k converts.
 func (w *Writer) NewObserver(k *Keyed) *Observer {
 	o := &Observer{keyed: k, findings: w.findings, lacking: make([]int, len(k.bound.columns))}
-	if !k.bound.bare {
+	if !k.bound.storesRawRecord {
 		o.watch = typed.NewWatch(k.bound.watched())
 	}
 	return o
 }
 
-// Add follows a call of [Keyed.Changes] that has returned some.
+// Add observes the current record. Call it after [Keyed.Changes] has returned at least one change.
 func (o *Observer) Add() {
 	k := o.keyed
 	for i := range k.rows.List {
@@ -38,7 +38,7 @@ func (o *Observer) Add() {
 		if row.Delete || o.watch == nil {
 			continue
 		}
-		for _, kept := range k.changes[i].Kept { // it does not stay empty
+		for _, kept := range k.changes[i].Kept { // a kept column must not be reported as empty
 			row.Cells[kept].Class = typed.Unchanged
 		}
 		o.watch.Row(row.Cells)
@@ -65,7 +65,8 @@ func (o *Observer) countAbsent(cells []typed.Value) {
 	}
 }
 
-// End follows the last record. It fails if the table is ahead of the producers.
+// End must be called after the last record of the batch. It fails if the table has a required
+// column for which no record has ever had a field.
 func (o *Observer) End(ctx context.Context) error {
 	k := o.keyed
 	if o.watch != nil {
@@ -91,7 +92,8 @@ func (o *Observer) raiseNotices() {
 		return
 	}
 	for i, c := range b.columns {
-		// Change events lack a column of the source only while the source does.
+		// A change event lacks a column only while the source table lacks it, so all rows must
+		// agree.
 		isLacking := o.lacking[i] == o.rows || (o.lacking[i] > 0 && !b.changes)
 		if isLacking && !c.isExact && !c.key {
 			f.set.Raise(f.reset(b, c))

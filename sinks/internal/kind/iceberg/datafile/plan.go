@@ -12,7 +12,7 @@ import (
 	"forebay/sinks"
 )
 
-// Describe says what [Writer.Plan] would make of a table, which may be nil.
+// Describe fills plan with the changes that [Writer.Plan] would propose. table may be nil.
 func (w *Writer) Describe(ctx context.Context, table *Table, b *record.Batch, plan *preflight.TablePlan) error {
 	want, err := w.Plan(ctx, table, b)
 	if err != nil {
@@ -31,7 +31,8 @@ func (w *Writer) Describe(ctx context.Context, table *Table, b *record.Batch, pl
 	return err
 }
 
-// compareColumns reports a struct that gains a member as widened.
+// compareColumns adds the new and widened columns to plan. A struct that gains a member counts as
+// widened.
 func compareColumns(old, grown *Table, plan *preflight.TablePlan) {
 	for _, f := range grown.Schema.Fields() {
 		var was iceberg.Type

@@ -19,20 +19,21 @@ type planner struct {
 	*layout
 	survey *tabular.Survey[iceberg.Type]
 	binder *tabular.Binder
-	// known is nil if there is no table yet.
+	// known is the shaper for the existing table. It is nil if there is no table yet.
 	known *shaper
-	// widen has the new types by field id.
+	// widen contains the new types of existing columns, keyed by field ID.
 	widen map[int]iceberg.Type
-	// members has what structs lack, and inexact the ids of the columns that need an exact column.
+	// members contains the members that structs lack. inexact contains the IDs of the columns that
+	// need an exact column.
 	members newMembers
 	inexact map[int]bool
 	schemas seenSchemas
-	// eventKey has the names of each field in the key of the events, for a new table of upserts. Its own
-	// name comes before those in other versions of its schema.
+	// eventKey lists the names of each field in the events' key, for creating a table in upsert
+	// mode. A field's current name comes before its names in other versions of its schema.
 	eventKey [][]string
-	// writes is true if some row does not delete.
+	// writes is true if at least one row is not a delete.
 	writes bool
-	// previews is true if the real table may exist, with any columns.
+	// previews is true in a preview, where the real table may exist and have any columns.
 	previews bool
 }
 
@@ -83,13 +84,13 @@ func (p *planner) place(row *sinks.Row) (refused error) {
 func (p *planner) checkColumns() {
 	p.survey.CheckColumns(p.known.values)
 	for i := range p.known.columns {
-		if !p.noteOutgrown(i) { // the schema, not a value, gives a new member its type
+		if !p.noteOutgrown(i) { // a new member gets its type from the schema, not from a value
 			p.noteDrift(i)
 		}
 	}
 }
 
-// widerType is [tabular.SurveyConfig.Widen].
+// widerType implements [tabular.SurveyConfig.Widen].
 func (p *planner) widerType(column int, _ tabular.Widening[iceberg.Type], v *typed.Value) (iceberg.Type, tabular.Need) {
 	if !p.known.tooNarrow(column, v) {
 		return nil, tabular.Optional
@@ -97,7 +98,8 @@ func (p *planner) widerType(column int, _ tabular.Widening[iceberg.Type], v *typ
 	return p.known.columns[column].wide, tabular.Required
 }
 
-// noteDrift admits a value as Write does. The inspector collects new members meanwhile.
+// noteDrift calls admit as Write does, which makes the inspector collect new members. It also notes
+// whether the column needs an exact column.
 func (p *planner) noteDrift(i int) {
 	c, v := p.known.columns[i], &p.known.values[i]
 	if v.IsNil() || (c.members == nil && !c.usesExact) {

@@ -12,15 +12,17 @@ import (
 	"forebay/sinks/internal/byname"
 )
 
-// maxSurveyedSchemas bounds the schemas of fields that one plan follows. A batch that has more may
-// need a second plan.
+// maxSurveyedSchemas limits the number of field schemas that one plan considers. A batch with more
+// schemas may need a second plan.
 const maxSurveyedSchemas = 20_000
 
 // seenSchemas collects the versions of the fields' schemas, in the order of their first records.
 type seenSchemas struct {
-	// outgrown has those for which a column of the table must grow, by the column's id.
+	// outgrown contains the schemas for which an existing column must grow, keyed by the column's
+	// ID.
 	outgrown map[int][]*typed.Schema
-	// ofCells has those of the mapping's columns, and ofFields those of the fields without a column.
+	// ofCells contains the schemas of the mapping's columns, and ofFields those of the fields that
+	// have no column.
 	ofCells  map[int][]*typed.Schema
 	ofFields []namedSchema
 	noted    map[*typed.Schema]bool
@@ -41,7 +43,8 @@ func addSchema(to map[int][]*typed.Schema, at int, schema *typed.Schema) {
 	}
 }
 
-// noteOutgrown tells whether a column of the current row must grow for the schema of its value.
+// noteOutgrown reports whether column i must grow for the schema of its current value, and records
+// the schema if so.
 func (p *planner) noteOutgrown(i int) bool {
 	k := p.known
 	outgrows := k.values[i].Class == typed.JSON && k.fitOf(i).outgrows
@@ -83,7 +86,7 @@ func (p *planner) growForSchemas(last *int) {
 	}
 }
 
-// schemasOf returns the schemas of the fields that each of some new columns will take.
+// schemasOf returns, for each new column, the schemas of the fields that it will store.
 func (p *planner) schemasOf(columns []infer.Column) [][]*typed.Schema {
 	names, schemas := make([]string, len(columns)), make([][]*typed.Schema, len(columns))
 	for i := range columns {
@@ -97,7 +100,7 @@ func (p *planner) schemasOf(columns []infer.Column) [][]*typed.Schema {
 	return schemas
 }
 
-// lookUpAny returns the result of find for the first of a field's names that has one, or -1.
+// lookUpAny calls find for each of a field's names, and returns the first match, or -1.
 func lookUpAny(among, names []string, find func([]string, string) int) int {
 	for _, name := range names {
 		if i := find(among, name); i >= 0 {
@@ -107,8 +110,8 @@ func lookUpAny(among, names []string, find func([]string, string) int) int {
 	return -1
 }
 
-// nameInSettings returns the name under which the settings know a renamed field. The first records of
-// a topic may still have an earlier one.
+// nameInSettings returns the name that the settings use for a renamed field. The first records of a
+// topic may still use a former name.
 func (p *proposal) nameInSettings(name string, schemas []*typed.Schema) string {
 	if findSource(p.named, name) != nil {
 		return name
@@ -127,7 +130,7 @@ func (p *proposal) hasField(name string) bool {
 	return slices.ContainsFunc(p.survey.Fields(), func(f infer.Column) bool { return f.Name == name })
 }
 
-// isMember tells whether a name in partitionBy leads to a member of a new struct.
+// isMember reports whether a name in partitionBy refers to a member of a new struct.
 func (p *proposal) isMember(c *source) bool {
 	_, found := findField(p.added, c.Name)
 	return found && c.partitions && !c.fixed && strings.Contains(c.Name, ".")

@@ -13,8 +13,8 @@ import (
 	"forebay/sinks/internal/kind/iceberg/datafile/partition"
 )
 
-// Preview shows each row in the table that the sink would make of it alone. A line begins with its
-// partition and a tab, if there is one.
+// Preview shows each row as it would be stored in a table that was created from that row alone. If
+// the table is partitioned, each line begins with the partition and a tab.
 func (w *Writer) Preview() sinks.Preview {
 	rows := w.layout.rowsFor(nil)
 	if rows.Keyed && len(rows.KeyNames) == 0 {
@@ -29,7 +29,7 @@ func (w *Writer) Preview() sinks.Preview {
 
 type previewer struct {
 	*layout
-	// last serves the table of the last row.
+	// last is the shaper for the table of the previous row.
 	last *shaper
 }
 
@@ -39,7 +39,7 @@ func newPreviewer(l *layout) *previewer {
 	return &previewer{layout: &own}
 }
 
-// deleteLine shows the values by which a row deletes.
+// deleteLine appends the line for a delete, which shows the values that identify the row.
 func (p *previewer) deleteLine(dst []byte, row *sinks.Row) []byte {
 	dst = append(dst, "delete"...)
 	for i := range row.Cells {
@@ -58,7 +58,8 @@ func (p *previewer) deleteLine(dst []byte, row *sinks.Row) []byte {
 	return append(dst, '\n')
 }
 
-// hideUnchanged leaves out the fields that an upsert takes from the stored row. Cells become null.
+// hideUnchanged removes the fields whose values an upsert would copy from the stored row, and sets
+// such cells to null.
 func hideUnchanged(row *sinks.Row) {
 	row.Fields = slices.DeleteFunc(row.Fields, func(f typed.Field) bool { return f.Class == typed.Unchanged })
 	for i := range row.Cells {
@@ -119,7 +120,7 @@ func (p *previewer) line(dst []byte, row *sinks.Row) ([]byte, error) {
 	return append(dst, line...), nil
 }
 
-// withMembers returns a new table as addColumns would extend its structs for the row.
+// withMembers returns the new table with the struct members that addColumns would add for the row.
 func (p *previewer) withMembers(table *Table, row sinks.Row) (*Table, error) {
 	isNested := func(f iceberg.NestedField) bool { return partsOf(f.Type) != nil }
 	if !p.AddColumns || !p.fields || !slices.ContainsFunc(table.Schema.Fields(), isNested) {

@@ -24,13 +24,14 @@ type proposal struct {
 	sources  []*source
 	// taken lists the names that a new column cannot have.
 	taken []string
-	// fieldSchemas has the schemas of each of the survey's fields.
+	// fieldSchemas contains the schemas of each of the survey's fields.
 	fieldSchemas [][]*typed.Schema
 	// err is the first reason why a column cannot be created.
 	err error
 }
 
-// addNamed adds a column that the settings name. Unlike a field, it can be one of the origin.
+// addNamed adds a column that the settings name. Unlike the column of a field, it may store record
+// metadata such as the offset.
 func (p *proposal) addNamed(c *source, seen infer.Values) {
 	switch originOf(c.Name) {
 	case "":
@@ -75,7 +76,7 @@ func (p *proposal) freeName(name string) string {
 	return byname.FreeName(slices.Concat(p.taken, reserved(), []string{partitionColumn, timeColumn}), name)
 }
 
-// inObject tells whether a name with dots leads into a field that holds JSON.
+// inObject reports whether a dotted name refers to a member of a field that is stored as JSON text.
 func (p *proposal) inObject(name string) bool {
 	outer, _, dotted := strings.Cut(name, ".")
 	return dotted && slices.ContainsFunc(p.survey.Fields(), func(f infer.Column) bool { return f.Name == outer && f.Kind == "json" })

@@ -17,12 +17,14 @@ import (
 	"forebay/sinks/parquet"
 )
 
-// Comparer digests records and the rows of data files for an audit. One goroutine uses it.
+// Comparer computes digests of records and of the rows in data files, so that an audit can compare
+// them. It is not safe for concurrent use.
 type Comparer struct {
-	// shaper is the sink's. fixed serves the records for which that would change the table.
+	// shaper converts records as the sink does. fixed has addColumns disabled, and converts the
+	// records for which shaper returns ErrOutgrown.
 	shaper, fixed *shaper
 	digester      *parquet.IDDigester
-	// origin has field ids.
+	// origin identifies its columns by field ID.
 	origin audited.Origin
 	watch  *typed.Watch
 	firsts audited.Firsts
@@ -33,7 +35,8 @@ type Comparer struct {
 	packed []byte
 }
 
-// NewComparer says why, if the table's rows cannot be compared.
+// NewComparer returns a Comparer, or an error that explains why the table's rows cannot be
+// compared.
 func (w *Writer) NewComparer(table *Table) (*Comparer, error) {
 	c, err := w.newComparer(table)
 	if err != nil {
@@ -43,7 +46,7 @@ func (w *Writer) NewComparer(table *Table) (*Comparer, error) {
 	return c, err
 }
 
-// newComparer leaves out the origin.
+// newComparer is NewComparer without setting origin.
 func (w *Writer) newComparer(table *Table) (*Comparer, error) {
 	b, err := w.layout.bind(table)
 	if err != nil {
@@ -60,7 +63,7 @@ func (w *Writer) newComparer(table *Table) (*Comparer, error) {
 	}
 	c := &Comparer{
 		shaper: b.newShaper(), fixed: fixed.newShaper(), watch: typed.NewWatch(b.watched()),
-		rows: sinks.Rows{ColumnsOnly: !b.bare, FillsRest: true},
+		rows: sinks.Rows{ColumnsOnly: !b.storesRawRecord, FillsRest: true},
 	}
 	c.digester = b.schema.NewIDDigester(c.replacedColumns(), c.widenedFloats())
 	if c.digester.Names, err = table.NameMapping(); err != nil {
@@ -74,8 +77,8 @@ func (w *Writer) newComparer(table *Table) (*Comparer, error) {
 	return c, nil
 }
 
-// originID returns the id of the column for a name of the mapping, or -1. Its type must store a
-// name or an offset as it is.
+// originID returns the field ID of the column that has this name in the mapping, or -1. The
+// column's type must store a topic name or an offset without altering it.
 func (b *binding) originID(name string) int {
 	for _, c := range b.columns {
 		named := (c.cell >= 0 && c.from.Name == name) || (c.cell < 0 && c.origin == name)
@@ -86,8 +89,9 @@ func (b *binding) originID(name string) int {
 	return -1
 }
 
-// replacedColumns lists those whose earlier name now belongs to another column, as
-// [binding.replacement] advises. Older rows have values there, which today go to the other.
+// replacedColumns lists the columns whose former name belongs to another column, as happens when
+// the operator follows [binding.replacement]. They cannot be compared, because older rows store
+// values in them that the sink would write to the other column.
 func (c *Comparer) replacedColumns() (ids []int) {
 	table := c.shaper.table
 	for _, column := range c.shaper.columns {
@@ -105,8 +109,8 @@ func (c *Comparer) replacedColumns() (ids []int) {
 	return ids
 }
 
-// widenedFloats lists the doubles that have been floats. Older rows have the rounded values, even
-// once their files are rewritten.
+// widenedFloats lists the double columns that were widened from float. Older rows contain rounded
+// values, even after their files are rewritten.
 func (c *Comparer) widenedFloats() (ids []int) {
 	table := c.shaper.table
 	for id := 1; id <= table.LastColumnID; id++ {
@@ -126,7 +130,7 @@ func (c *Comparer) widenedFloats() (ids []int) {
 	return ids
 }
 
-// Traits is that of [readback.Reader].
+// Traits implements the method of [readback.Reader].
 func (c *Comparer) Traits() readback.Traits {
 	traits := c.notes.Traits()
 	traits.Confuses = c.origin.Confuses
@@ -137,10 +141,10 @@ func (c *Comparer) Traits() readback.Traits {
 	return traits
 }
 
-// Expect is that of [readback.Reader].
+// Expect implements the method of [readback.Reader].
 func (c *Comparer) Expect(ctx context.Context, rec *sinks.Record, into *readback.Expected) error {
 	refused, err := c.shape(ctx, c.shaper, rec)
-	if errors.Is(err, ErrOutgrown) { // as after a column was dropped
+	if errors.Is(err, ErrOutgrown) { // for example, because a column was dropped
 		refused, err = c.shape(ctx, c.fixed, rec)
 	}
 	if err != nil {
@@ -165,15 +169,15 @@ func (c *Comparer) Expect(ctx context.Context, rec *sinks.Record, into *readback
 	return nil
 }
 
-// noteSetColumns takes a shaped row. A field that is null sets its column too.
+// noteSetColumns records which columns a shaped row sets. A null field also sets its column.
 func (c *Comparer) noteSetColumns(row *sinks.Row) {
 	c.unset.NoteRecord(func(i int) bool { return row.Cells[i].Class != typed.Absent })
 }
 
-// AssumeSet is that of [readback.Abilities.AssumeSet].
+// AssumeSet implements [readback.Abilities.AssumeSet].
 func (c *Comparer) AssumeSet(isSet func(column string) bool) { c.unset.AssumeSet(isSet) }
 
-// noteFirsts counts a column as filled if all rows of the record fill it.
+// noteFirsts records the first record that fills each column. All rows of the record must fill it.
 func (c *Comparer) noteFirsts(at readback.Origin) {
 	for i, column := range c.shaper.columns {
 		lacks := func(row sinks.Row) bool { return row.Cells[i].IsNil() }
@@ -191,7 +195,7 @@ func (c *Comparer) shape(ctx context.Context, s *shaper, rec *sinks.Record) (ref
 	return s.Shape(c.rows.List)
 }
 
-// pack also refuses a row that has no partition.
+// pack encodes a row into c.packed. It also refuses a row whose partition cannot be computed.
 func (c *Comparer) pack(row *sinks.Row) (refused error) {
 	if c.packed, refused = c.shaper.Append(c.packed[:0], row); refused != nil {
 		return refused
@@ -208,8 +212,8 @@ func (c *Comparer) noteUnstored(row *sinks.Row) {
 	}
 }
 
-// Read passes on the rows of a data file, but for the deleted ones. named is false if a row names
-// no record.
+// Read calls each for every row of a data file that is not deleted. named is false if the row does
+// not identify the record from which it came.
 func (c *Comparer) Read(from io.ReaderAt, size int64, deleted func(position int64) bool, each func(row readback.Row, named bool) error) error {
 	position := int64(-1)
 	return c.digester.Read(from, size, func() error {
@@ -235,7 +239,8 @@ func (c *Comparer) Read(from io.ReaderAt, size int64, deleted func(position int6
 	})
 }
 
-// MayHold tells whether a file's statistics admit a row of the spans, or one that names no record.
+// MayHold reports whether, according to its statistics, a file may contain a row within the spans,
+// or a row that does not identify its record.
 func (c *Comparer) MayHold(f iceberg.DataFile, spans map[readback.Stream]readback.Span) bool {
 	schema := c.shaper.table.Schema
 	partitions := stats.IntegerRange(f, schema, c.origin.Partition)

@@ -11,24 +11,26 @@ import (
 	"forebay/sinks/parquet"
 )
 
-// KeyedComparer is the [Comparer] of an upsert. One goroutine uses it.
+// KeyedComparer is the equivalent of [Comparer] for upserts. It is not safe for concurrent use.
 type KeyedComparer struct {
 	values     *Comparer
 	identifier *identifier
-	// keyed is the sink's. fixed serves the records for which that would change the table.
+	// keyed converts records as the sink does. fixed has addColumns disabled, and converts the
+	// records for which keyed returns ErrOutgrown.
 	keyed, fixed *Keyed
-	// cells lists the columns that are compared whole. merged is the rest column if records change
-	// its members, or else -1.
+	// cells lists the columns that are compared as a whole. merged is the index of the rest column
+	// if records update its members individually, and otherwise -1.
 	cells  []int
 	merged int
-	// locates is true if writes get locators.
+	// locates is true if each write must include a locator.
 	locates bool
 
 	members audited.Members
 	digest  readback.Digest
 }
 
-// NewKeyedComparer says why, if the table's rows cannot be compared.
+// NewKeyedComparer returns a KeyedComparer, or an error that explains why the table's rows cannot
+// be compared.
 func (w *Writer) NewKeyedComparer(table *Table) (*KeyedComparer, error) {
 	values, err := w.newComparer(table)
 	if err != nil {
@@ -47,21 +49,21 @@ func (w *Writer) NewKeyedComparer(table *Table) (*KeyedComparer, error) {
 	return c, nil
 }
 
-// Traits is that of [readback.Reader].
+// Traits implements the method of [readback.Reader].
 func (c *KeyedComparer) Traits() readback.Traits {
 	traits := c.values.notes.Traits()
 	traits.SetColumns, traits.UnsetColumns = c.values.unset.Set(), c.values.unset.WithValues()
 	return traits
 }
 
-// AssumeSet is that of [readback.Abilities.AssumeSet].
+// AssumeSet implements [readback.Abilities.AssumeSet].
 func (c *KeyedComparer) AssumeSet(isSet func(column string) bool) { c.values.AssumeSet(isSet) }
 
 // Try implements [readback.Evaluator].
 func (c *KeyedComparer) Try(ctx context.Context, rec *sinks.Record, into *readback.Outcome) error {
 	k := c.keyed
 	err := c.identifier.evaluate(ctx, k, rec, into, c.addCells)
-	if errors.Is(err, ErrOutgrown) { // as after a column was dropped
+	if errors.Is(err, ErrOutgrown) { // for example, because a column was dropped
 		k = c.fixed
 		err = c.identifier.evaluate(ctx, k, rec, into, c.addCells)
 	}
@@ -83,13 +85,14 @@ func (c *KeyedComparer) addCells(w *readback.Write, from *Change) {
 		return
 	}
 	digests := c.values.digester.PackedColumns(from.Row)
-	// The comparison of a kept column already allows for an application's values.
+	// A kept column counts as set, because its comparison already allows for values that another
+	// application wrote.
 	c.values.unset.NoteRecord(func(i int) bool {
 		return digests[i] != 0 || slices.Contains(from.Kept, i) || !slices.Contains(c.cells, i)
 	})
 	for _, i := range c.cells {
 		cell := readback.Cell{Digest: digests[i], Keeps: slices.Contains(from.Kept, i)}
-		cell.Open = cell.Keeps && from.Needs >= 0 // it cannot have made the row
+		cell.Open = cell.Keeps && from.Needs >= 0 // this change cannot have inserted the row
 		cell.Unset = cell.Keeps && !cell.Open
 		w.Cells = append(w.Cells, cell)
 	}
@@ -101,7 +104,7 @@ func (c *KeyedComparer) digestJSON(text []byte) uint64 {
 	return c.digest.Take()
 }
 
-// Describe is [rowkey.Identifier.Describe] with the cells.
+// Describe returns the result of [rowkey.Identifier.Describe], with the digests of the row's cells.
 func (c *KeyedComparer) Describe(stored *parquet.StoredRow) readback.KeyedRow {
 	row := c.identifier.Describe(stored)
 	digests := c.values.digester.PackedColumns(stored.Packed)

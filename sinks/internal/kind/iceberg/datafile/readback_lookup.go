@@ -7,16 +7,18 @@ import (
 	"forebay/sinks/internal/kind/iceberg/datafile/stats"
 )
 
-// A locator's key is this prefix, which keeps it from being empty, and the key's first column.
+// locatorPrefix precedes the value of the first key column in a locator, so that no locator is
+// empty.
 const locatorPrefix = "k"
 
 // maxLocated bounds the keys by which an audit selects files. More keys would exclude few files.
 const maxLocated = 100_000
 
-// UseLocators is that of [readback.Abilities.UseLocators].
+// UseLocators implements [readback.Abilities.UseLocators].
 func (c *KeyedComparer) UseLocators() { c.locates = true }
 
-// FilesFor returns the test for the data files whose statistics admit one of the located keys.
+// FilesFor returns a function that reports whether, according to its statistics, a data file may
+// contain one of the located keys.
 func (c *KeyedComparer) FilesFor(locators readback.Locators) (func(iceberg.DataFile) bool, error) {
 	keys := c.keyed.Keys
 	order := keys.OrderOfPart(0)

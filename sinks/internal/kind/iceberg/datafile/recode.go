@@ -12,15 +12,18 @@ import (
 	"forebay/sinks/internal/envelope"
 )
 
-// recoding rewrites the JSON of a nested value for a column that another version of its schema has
-// created, because package parquet knows only the column. A nil recoding changes nothing.
+// recoding rewrites the JSON of a nested value for a column that was created from a different
+// version of the value's schema. It is needed because package parquet knows only the column's type.
+// A nil recoding changes nothing.
 type recoding struct {
 	schema *typed.Schema
-	// names has the column's name for each renamed member.
+	// names maps the name of each renamed member to its name in the table.
 	names map[string][]byte
-	// inner has the recodings of the members, the element or the map's value, by their schemas.
+	// inner contains the recodings of the members, the list element or the map value, keyed by
+	// schema.
 	inner map[*typed.Schema]*recoding
-	// toText is true for bytes that a string stores, and toBase64 for text that a binary stores.
+	// toText is true if bytes are stored in a string column, and toBase64 is true if text is stored
+	// in a binary column.
 	toText, toBase64 bool
 }
 
@@ -32,7 +35,7 @@ func newRecoding(t iceberg.Type, schema *typed.Schema, inBase64 bool) *recoding 
 	case schema.Kind == "string" && t == iceberg.BinaryType{} && inBase64:
 		return &recoding{toBase64: true}
 	}
-	places, fits := placesIn(t, schema)
+	places, fits := matchParts(t, schema)
 	if !fits {
 		return nil
 	}
@@ -56,10 +59,10 @@ func newRecoding(t iceberg.Type, schema *typed.Schema, inBase64 bool) *recoding 
 	return r
 }
 
-// recoder applies recodings, for one goroutine.
+// recoder applies recodings. It is not safe for concurrent use.
 type recoder struct {
 	scanner jsonscan.Scanner
-	// elements and members are stacks, with a part for each level of nesting.
+	// elements and members are stacks, with one segment for each level of nesting.
 	elements []typed.Value
 	members  []typed.Field
 }

@@ -15,7 +15,8 @@ import (
 // headersCell is the index of the headers in recordSources.
 const headersCell = 6
 
-// recordSources returns the columns of a record whose mapping has none.
+// recordSources returns the columns that store a raw record, for a mapping without columns or
+// fields.
 func recordSources() (all []*source) {
 	for _, column := range [][2]string{
 		{"topic", "string"},
@@ -28,13 +29,13 @@ func recordSources() (all []*source) {
 	} {
 		c := new(source)
 		c.Name = column[0]
-		c.typ, _ = parseType(column[1]) // they are valid
+		c.typ, _ = parseType(column[1]) // these types are always valid
 		all = append(all, c)
 	}
 	return all
 }
 
-// holdsBytes tells whether a column for headers stores their values as bytes.
+// holdsBytes reports whether a column for headers stores their values as bytes.
 func holdsBytes(t iceberg.Type) bool {
 	list, ok := t.(*iceberg.ListType)
 	if !ok {
@@ -44,7 +45,7 @@ func holdsBytes(t iceberg.Type) bool {
 	return value.Type == iceberg.BinaryType{}
 }
 
-// fillRecord gives a row the cells of recordSources.
+// fillRecord sets a row's cells to the values for the columns of recordSources.
 func (s *shaper) fillRecord(row *sinks.Row) (refused error) {
 	rec, start := row.Record, len(s.text)
 	if s.headers != nil {

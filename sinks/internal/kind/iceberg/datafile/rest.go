@@ -13,7 +13,7 @@ import (
 	"forebay/sinks/internal/tabular"
 )
 
-// checkRest checks what the settings say about the column of mapping.rest.
+// checkRest validates the settings that refer to the mapping.rest column.
 func (l *layout) checkRest() error {
 	if l.rest == nil {
 		return nil
@@ -29,7 +29,7 @@ func (l *layout) checkRest() error {
 	return nil
 }
 
-// isRest tells whether a cell of the mapping is its rest column.
+// isRest reports whether a cell of the mapping is its rest column.
 func (l *layout) isRest(cell int) bool { return l.rest != nil && cell == l.rest.Index }
 
 // bindRest checks the table's rest column, and marks the columns that may use it.
@@ -54,7 +54,8 @@ func (b *binding) bindRest() error {
 	return nil
 }
 
-// identifiesWithin tells whether a field or one of its members identifies a row or a partition.
+// identifiesWithin reports whether identifiesBy is true for a field, or for one of a struct's
+// members.
 func (t *Table) identifiesWithin(f iceberg.NestedField) bool {
 	if inner, ok := f.Type.(*iceberg.StructType); ok {
 		return slices.ContainsFunc(inner.FieldList, t.identifiesWithin)
@@ -67,7 +68,7 @@ func (s *shaper) hasRest() bool { return s.binder.Rest != nil }
 // RestFiller lets package format retry a record, and count its misfits. It requires mapping.rest.
 func (s *shaper) RestFiller() *rest.Filler { return s.binder.Rest }
 
-// admitWithRest is admit for a column that gives its misfits to the rest column.
+// admitWithRest calls admit, and stores a misfit in the rest column instead of refusing the row.
 func (s *shaper) admitWithRest(i int) (refused error) {
 	c, v := s.columns[i], &s.values[i]
 	original := *v
@@ -79,7 +80,7 @@ func (s *shaper) admitWithRest(i int) (refused error) {
 	if refused == nil && !isNumberForGuessedBool {
 		var isWhole bool
 		*v, isWhole = s.binder.Rest.Fit(s.valueChecker(), i, v)
-		if isWhole && (!c.checks || !c.from.Rounds(&original)) {
+		if isWhole && (!c.checksMappedType || !c.from.Rounds(&original)) {
 			return nil
 		}
 		return s.binder.KeepMisfit(i, &original)
@@ -91,7 +92,7 @@ func (s *shaper) admitWithRest(i int) (refused error) {
 	return s.binder.KeepMisfit(i, &original)
 }
 
-// fillRest ends a checked row.
+// fillRest sets the value of the rest column. It must be called after check.
 func (s *shaper) fillRest() (refused error) {
 	s.binder.DropAwaited()
 	if refused = s.binder.KeepUnstored(); refused != nil {

@@ -24,17 +24,19 @@ type columnSchema struct {
 	schema *typed.Schema
 }
 
-// schemaFit says how a nested column takes the values of one schema.
+// schemaFit describes how well a nested column fits the values of one schema.
 type schemaFit struct {
 	// outgrows is true if addColumns adds or widens a part of the column for this schema.
 	outgrows bool
-	// settled is true if the values need no inspection, because the schema says all about them.
+	// settled is true if the values need no inspection, because the schema describes them
+	// completely.
 	settled  bool
 	recoding *recoding
 }
 
-// schemaOf returns nil under "unwrap", where nested fields are JSON text as in earlier releases. A list of
-// single values is a list there too, so its elements must grow with their schema.
+// schemaOf returns the schema of a field. With mapping.unwrap it returns nil, because nested fields
+// are then stored as JSON text, as in earlier releases. A list of scalars is the exception: it is
+// stored as a list, so its element type must grow with its schema.
 func (l *layout) schemaOf(f *typed.Field) *typed.Schema {
 	if _, isArray := colkind.ElementOf(f.Kind); l.isCopy && !isArray {
 		return nil
@@ -51,8 +53,8 @@ func (s *shaper) schemaAt(column int) *typed.Schema {
 	return s.schemaOf(source)
 }
 
-// checkMaskedKey also finds a masked field that reaches the key by an earlier name of the field or
-// of the column, which the mapping cannot see.
+// checkMaskedKey refuses a row whose key contains a masked field. Unlike the mapping, it also
+// detects a field that matches a key column through a former name of the field or the column.
 func (s *shaper) checkMaskedKey() (refused error) {
 	for _, i := range s.key {
 		if source := s.binder.Sources[i]; source != nil && source.Masked {
@@ -87,14 +89,14 @@ func (s *shaper) fitOf(column int) schemaFit {
 	return fit
 }
 
-// describes tells whether a field is nested as a schema is, and has no guessed type where the schema
-// has a value.
+// describes reports whether a field is nested in the same way as a schema, and none of the parts
+// that the schema covers has a guessed type.
 func describes(schema *typed.Schema, f iceberg.NestedField) bool {
 	parts := partsOf(f.Type)
 	if parts == nil {
 		return !isGuess(f)
 	}
-	places, fits := placesIn(f.Type, schema)
+	places, fits := matchParts(f.Type, schema)
 	for i, inner := range innerSchemas(schema) {
 		fits = fits && (places[i] < 0 || describes(inner, parts[places[i]]))
 	}
@@ -112,7 +114,7 @@ func (c *source) statedType() iceberg.Type {
 func (s *shaper) followSchema(i int, schema *typed.Schema, v *typed.Value) (refused error) {
 	c, start := s.columns[i], len(s.text)
 	if v.Class != typed.JSON {
-		s.spellDecoded(c, schema, v)
+		s.formatDecoded(c, schema, v)
 		return nil
 	}
 	fit := s.fitOf(i)
@@ -131,10 +133,11 @@ func (s *shaper) followSchema(i int, schema *typed.Schema, v *typed.Value) (refu
 	return nil
 }
 
-// spellDecoded gives a single value the text that mapping.schema stores for it, if its column is a
-// string. A value without a fixed shape becomes JSON, so that the text "1" and the number 1 of a union
-// differ. A key is the exception, because a tombstone may name it without a schema.
-func (s *shaper) spellDecoded(c *column, schema *typed.Schema, v *typed.Value) {
+// formatDecoded converts a scalar for a string column to the text that mapping.schema stores for
+// it. A value without a fixed type becomes JSON, so that the text "1" and the number 1 in a union
+// remain distinct. Key columns are the exception, because a tombstone may have a key without a
+// schema.
+func (s *shaper) formatDecoded(c *column, schema *typed.Schema, v *typed.Value) {
 	if !s.unwraps || c.from.Stated || !c.isString {
 		return
 	}
@@ -153,14 +156,14 @@ func (s *shaper) lacksMember(i int, v *typed.Value) bool {
 	return errors.Is(err, parquet.ErrUnknownMember)
 }
 
-// isStatedFloat tells whether the field's schema agrees with a column for floats, whose type is then
-// no guess.
+// isStatedFloat reports whether a floating-point column receives a field that its schema declares
+// as a float. The column's type is then not a guess.
 func (s *shaper) isStatedFloat(i int) bool {
 	schema := s.schemaAt(i)
 	return schema != nil && schema.Kind == colkind.Float.Name() && s.columns[i].guarded == typed.Float
 }
 
-// betterType returns a type for a column that takes the place of one which cannot hold v.
+// betterType returns the type for a column that replaces column i, which cannot store v.
 func (s *shaper) betterType(i int, v typed.Value) iceberg.Type {
 	c, schema := s.columns[i], s.schemaAt(i)
 	if schema == nil || c.from.fixed || schema.Kind == sinks.KindDecimal {

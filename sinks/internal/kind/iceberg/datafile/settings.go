@@ -11,25 +11,27 @@ import (
 	"forebay/sinks/internal/bykey"
 )
 
-// Settings holds the keys for columns, partitions and files. The zero value works.
+// Settings contains the settings for columns, partitions and files. The zero value is valid.
 type Settings struct {
 	ModeKeys
 
-	// PartitionBy gives the partitions of a new table, as in Spark: "days(at)", "bucket(16, id)".
+	// PartitionBy specifies the partitions of a new table in Spark's syntax: "days(at)",
+	// "bucket(16, id)".
 	PartitionBy []string `toml:"partitionBy,omitempty" since:"0.4"`
-	// Types states the Iceberg types of new columns.
+	// Types specifies the Iceberg types of new columns.
 	Types map[string]string `toml:"types,omitempty" since:"0.4"`
 	// AddColumns adds the columns that the table lacks, and widens those that are too narrow.
 	AddColumns bool `toml:"addColumns" since:"0.4"`
-	// AddColumnsStated is true if the file has that key. With false, unstored fields are then intended.
+	// AddColumnsStated is true if the configuration sets addColumns explicitly. An explicit false
+	// means that unstored fields are intended.
 	AddColumnsStated bool `toml:"-" json:"-" stated:"addColumns"`
-	// Compression is by default that of the table's properties, or else zstd.
+	// Compression defaults to the codec in the table's properties, or to zstd if they have none.
 	Compression format.Compression `toml:"compression,omitempty" since:"0.4"`
-	// RowGroupBytes bounds the unwritten row groups together, and also the files that wait in
-	// memory. 0 means 32 MiB.
+	// RowGroupBytes limits the total size of the unwritten row groups, and separately the total
+	// size of the files that are buffered in memory. 0 means 32 MiB.
 	RowGroupBytes setting.Size `toml:"rowGroupBytes,omitempty" since:"0.4"`
-	// ExactColumns keeps a number that does not fit its column in a second one, as text. Unset, that
-	// holds for the types that the sink has guessed, with a notice.
+	// ExactColumns stores a number that does not fit its column as text in a second column. If it
+	// is nil, the sink does so only for types that it has guessed, and raises a notice.
 	ExactColumns *bool `toml:"exactColumns,omitempty" since:"0.5"`
 	// IgnoreProperties lists the table's write.* properties that need no notice.
 	IgnoreProperties []string `toml:"ignoreProperties,omitempty" since:"0.5"`
@@ -37,11 +39,12 @@ type Settings struct {
 	foldsNames bool
 }
 
-// FoldNewColumns gives new columns and members names in lower case, as S3 Tables needs. Fields match
-// as they would without it. Call it before [New].
+// FoldNewColumns makes the names of new columns and members lowercase, as S3 Tables requires. It
+// does not affect how fields are matched. It must be called before [New].
 func (s *Settings) FoldNewColumns() { s.foldsNames = true }
 
-// Validate reports the broken rules that show without the compiled mapping. [New] finds the rest.
+// Validate reports the errors that can be detected without compiling the mapping. [New] reports the
+// others.
 func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	s.validateMode(setup.Mapping.HasFields(), report)
 	bykey.ValidateDeletes(s.SoftDelete, s.DeleteOnNil, &setup.Mapping, report)
@@ -52,7 +55,7 @@ func (s *Settings) Validate(setup sinks.Setup, report setting.Report) {
 	sinks.EachSetting(err, func(key string, reason error) { report(key, "%v", reason) })
 }
 
-// NamedColumns lists the columns that the keys name. See [sinks.ColumnSettings].
+// NamedColumns lists the columns to which the settings refer. See [sinks.ColumnSettings].
 func (s *Settings) NamedColumns() []string {
 	names := slices.Sorted(maps.Keys(s.Types))
 	names = append(names, s.Key...)

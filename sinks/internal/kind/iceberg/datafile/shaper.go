@@ -13,15 +13,17 @@ import (
 	"forebay/sinks/parquet"
 )
 
-// shaper turns the rows of a mapping into rows of the table. The shared binder places their values, and
-// the shaper checks them against Iceberg's types. It implements format.Shaper, and serves one goroutine.
+// shaper converts the rows of a mapping into rows of the table. The shared binder assigns the
+// values to columns, and the shaper checks them against Iceberg's types. It implements
+// format.Shaper, and is not safe for concurrent use.
 type shaper struct {
 	*binding
 	*partitioner
 	binder *tabular.Binder
-	// values has one value for each column. It changes places with the cells of each row.
+	// values contains one value for each column. endRow swaps it with the row's cells to avoid a
+	// copy.
 	values []typed.Value
-	// text holds the bytes that were created for the current record.
+	// text stores the bytes that were generated for the current record. plain is a scratch buffer.
 	text, plain []byte
 	// headers is the column for the headers of a record without a mapping, or nil.
 	headers       *column
@@ -43,7 +45,7 @@ func (b *binding) newShaper() *shaper {
 	s.inspector.levels = map[*part]*level{}
 	s.restColumn = slices.IndexFunc(b.columns, func(c *column) bool { return b.isRest(c.cell) })
 	for i, c := range b.columns {
-		if b.bare && c.cell == headersCell {
+		if b.storesRawRecord && c.cell == headersCell {
 			s.headers = c
 			s.binaryHeaders = holdsBytes(c.field.Type)
 		}
@@ -54,7 +56,8 @@ func (b *binding) newShaper() *shaper {
 	return s
 }
 
-// Shape fails with [ErrOutgrown] only if a survey of these rows would change the table.
+// Shape converts the rows of one record in place. It returns [ErrOutgrown] only if planning these
+// rows would change the table.
 func (s *shaper) Shape(rows []sinks.Row) (refused, err error) {
 	if refused = byname.CheckSize(len(rows), len(s.columns)); refused != nil {
 		return refused, nil
@@ -100,9 +103,9 @@ func (s *shaper) endRow(row *sinks.Row) {
 	row.Cells, s.values = s.values, row.Cells
 }
 
-// place fills values as the record has them.
+// place assigns the row's values to the columns in s.values, without converting them.
 func (s *shaper) place(row *sinks.Row) (refused error) {
-	if s.bare {
+	if s.storesRawRecord {
 		if refused = s.fillRecord(row); refused != nil {
 			return refused
 		}
@@ -130,11 +133,11 @@ func (s *shaper) check(row *sinks.Row) (refused error) {
 	}
 	for i, c := range s.columns {
 		v := &s.values[i]
-		if c.field.Required && c.cell < 0 && !c.given.Load() {
+		if c.field.Required && c.cell < 0 && !c.wasPresent.Load() {
 			if v.Class == typed.Absent {
-				c.missed.Store(true)
+				c.wasMissing.Store(true)
 			} else {
-				c.given.Store(true)
+				c.wasPresent.Store(true)
 			}
 		}
 		if c.exact >= 0 && v.Class != typed.Absent { // an update replaces both columns, or neither
@@ -157,7 +160,7 @@ func (s *shaper) check(row *sinks.Row) (refused error) {
 
 // checkFields examines which fields of a placed row have a column.
 func (s *shaper) checkFields(row *sinks.Row) (refused error) {
-	addsColumns := len(s.binder.Unmatched) > 0 && s.takesFields()
+	addsColumns := len(s.binder.Unmatched) > 0 && s.addsFieldColumns()
 	if addsColumns && tabular.AnyNeedsColumn(s.binder.Unmatched) {
 		return ErrOutgrown
 	}
@@ -174,7 +177,8 @@ func (s *shaper) checkFields(row *sinks.Row) (refused error) {
 	return s.checkNamesake(s.binder.Unmatched)
 }
 
-// admit prepares and guards a value that is not nil.
+// admit prepares a non-nil value for column i. It returns the reason to refuse the row, or
+// [ErrOutgrown].
 func (s *shaper) admit(i int, v *typed.Value) (refused error) {
 	c := s.columns[i]
 	if schema := s.schemaAt(i); schema != nil {
@@ -185,12 +189,12 @@ func (s *shaper) admit(i int, v *typed.Value) (refused error) {
 	if c.members != nil && !s.fitOf(i).settled {
 		return s.inspector.inspect(c.members, v)
 	}
-	needsSpelling := c.spells && v.Class == typed.Int
-	if c.checks || c.wide != nil || needsSpelling {
+	needsFormatting := c.formatsIntegers && v.Class == typed.Int
+	if c.checksMappedType || c.wide != nil || needsFormatting {
 		refused = s.prepare(i, v)
 	}
 	isGuarded := refused == nil && c.guarded != typed.Null && !v.IsNil()
-	if isGuarded && !c.surelyHolds(v) && !s.isStatedFloat(i) {
+	if isGuarded && !c.surelyFits(v) && !s.isStatedFloat(i) {
 		refused = s.guard(i, v)
 	}
 	if refused == nil && c.hasFixedForm && !v.IsNil() {
@@ -199,10 +203,10 @@ func (s *shaper) admit(i int, v *typed.Value) (refused error) {
 	return refused
 }
 
-// prepare does for a value what package parquet does not.
+// prepare performs the conversions and checks that package parquet does not.
 func (s *shaper) prepare(i int, v *typed.Value) (refused error) {
 	c := s.columns[i]
-	if c.spells && !c.checks && v.Class == typed.Int { // the converter would allocate
+	if c.formatsIntegers && !c.checksMappedType && v.Class == typed.Int { // the converter would allocate
 		start := len(s.text)
 		s.text = strconv.AppendInt(s.text, v.Int, 10)
 		*v = typed.Value{Class: typed.Text, Checked: true, Bytes: s.text[start:]}
@@ -216,9 +220,9 @@ func (s *shaper) prepare(i int, v *typed.Value) (refused error) {
 			return ErrOutgrown
 		}
 		refused = fmt.Errorf("the number is too large; set addColumns = true to widen the column to %v", c.wide)
-	case c.checks && c.from.Stated:
+	case c.checksMappedType && c.from.Stated:
 		refused = c.from.Convert(v)
-	case c.checks && v.Class == typed.Text: // a schema's document
+	case c.checksMappedType && v.Class == typed.Text: // the field's schema declares a JSON document
 		refused = typed.Convert(&typed.Type{Class: typed.JSON}, &c.rules, v)
 	}
 	if refused != nil {
@@ -233,7 +237,7 @@ func (s *shaper) fits(i int, v *typed.Value) bool {
 	return err == nil
 }
 
-// tooNarrow tells whether a value fits its column only once that is widened.
+// tooNarrow reports whether a value fits column i only after the column is widened.
 func (s *shaper) tooNarrow(i int, v *typed.Value) bool {
 	c := s.columns[i]
 	if c.wide == nil || v.IsNil() {
@@ -246,8 +250,8 @@ func (s *shaper) tooNarrow(i int, v *typed.Value) bool {
 	return err == nil
 }
 
-// widensForDigits tells whether a float column should grow for a value that it would round. It does
-// if the value would otherwise go into the rest column, or if the value has a schema.
+// widensForDigits reports whether a float column should be widened for a value that it would round.
+// That is the case if the value has a schema, or would otherwise be stored in the rest column.
 func (s *shaper) widensForDigits(i int, v *typed.Value) bool {
 	if !s.AddColumns || (!s.columns[i].usesRest && s.schemaAt(i) == nil) {
 		return false

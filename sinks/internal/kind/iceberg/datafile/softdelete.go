@@ -11,8 +11,9 @@ import (
 	"forebay/sinks/internal/mapped"
 )
 
-// nameFlag checks the setting softDelete, after the settings that name other columns.
-func (l *layout) nameFlag(described mapped.Mapping) (errs []error) {
+// checkSoftDelete validates the softDelete setting. It must run after the settings that name other
+// columns have been processed.
+func (l *layout) checkSoftDelete(described mapped.Mapping) (errs []error) {
 	flag := l.SoftDelete
 	if flag == "" {
 		return nil
@@ -27,7 +28,7 @@ func (l *layout) nameFlag(described mapped.Mapping) (errs []error) {
 	return errs
 }
 
-// bindFlag finds the column of softDelete, and takes its names away from the fields and cells.
+// bindFlag finds the softDelete column, and clears its names so that no field or cell matches it.
 func (b *binding) bindFlag() error {
 	b.flag = -1
 	if !b.Upserts() {
@@ -65,13 +66,14 @@ func (b *binding) bindFlag() error {
 
 func (b *binding) lacksFlag() bool { return b.SoftDelete != "" && b.flag < 0 }
 
-// addFlag must come before the fields, so that none of them takes the name.
+// addFlag adds the softDelete column. It must run before addFields, so that no field gets its name.
 func (p *proposal) addFlag() {
 	p.added = append(p.added, iceberg.NestedField{Name: p.SoftDelete, Type: iceberg.BooleanType{}, Doc: bykey.FlagComment})
 	p.taken = append(p.taken, p.SoftDelete)
 }
 
-// checkNamesake refuses a row if one of its fields without a column would be lost to the flag.
+// checkNamesake refuses a row with a field that would be lost because it has the name of the
+// softDelete column.
 func (s *shaper) checkNamesake(unmatched []typed.Field) (refused error) {
 	if s.flag < 0 || s.hasRest() {
 		return nil

@@ -31,7 +31,7 @@ func parseTerm(text string) (term, error) {
 	}
 	rest, closed := strings.CutSuffix(rest, ")")
 	args, size := splitMembers(rest), 0
-	for i := 0; len(args) == 2 && i < 2; i++ { // Spark takes the number on either side
+	for i := 0; len(args) == 2 && i < 2; i++ { // Spark accepts the number as either argument
 		if n, err := strconv.ParseInt(strings.TrimSpace(args[i]), 10, 32); err == nil && n > 0 {
 			args, size = []string{args[1-i]}, int(n)
 		}
@@ -64,7 +64,7 @@ func (t term) ofTime() bool {
 	return ok
 }
 
-// repeats tells whether Iceberg would call one of two terms redundant.
+// repeats reports whether Iceberg would reject one of the two terms as redundant.
 func (t term) repeats(other term) bool {
 	return byname.LookUp([]string{t.column}, other.column) == 0 && (t.suffix == other.suffix || (t.ofTime() && other.ofTime()))
 }
@@ -81,7 +81,7 @@ func (t term) source(fields []iceberg.NestedField) (iceberg.NestedField, error) 
 	return f, nil
 }
 
-// findField finds a column, or with dots the member of a struct.
+// findField finds a column by name, or the member of a struct by its dotted path.
 func findField(fields []iceberg.NestedField, name string) (_ iceberg.NestedField, found bool) {
 	if outer, inner, dotted := strings.Cut(name, "."); dotted && !slices.Contains(namesOf(fields), name) {
 		f, _ := findField(fields, outer)
@@ -120,7 +120,7 @@ func newSpec(terms []term, fields []iceberg.NestedField) (iceberg.PartitionSpec,
 	return iceberg.NewPartitionSpec(parts...), nil
 }
 
-// follows tells whether a table is partitioned by exactly these terms.
+// follows reports whether a table is partitioned by exactly these terms.
 func (t *Table) follows(terms []term) bool {
 	fields, active := t.Schema.Fields(), 0
 	for _, p := range t.Spec.Fields() {

@@ -11,8 +11,8 @@ import (
 	"forebay/sinks/parquet"
 )
 
-// Stored returns the schema in which some columns are read from data files. Without ids it has all
-// columns, also those that the mapping does not fill.
+// Stored returns the schema for reading the given columns from data files. If ids is empty, the
+// schema contains all columns, including those that the mapping does not fill.
 func (t *Table) Stored(ids ...int) (_ *parquet.Schema, err error) {
 	all := t.Schema.Fields()
 	var chosen []iceberg.NestedField
@@ -35,10 +35,10 @@ func (t *Table) Stored(ids ...int) (_ *parquet.Schema, err error) {
 	return parquet.OfFields(fields)
 }
 
-// NameMappingKey is the table property that gives ids to the fields of imported files.
+// NameMappingKey is the table property that assigns field IDs to the columns of imported files.
 const NameMappingKey = "schema.name-mapping.default"
 
-// NameMapping returns nil if the table has none.
+// NameMapping returns the table's name mapping, or nil if it has none.
 func (t *Table) NameMapping() (names parquet.NameMapping, _ error) {
 	text := t.Properties[NameMappingKey]
 	if text == "" {

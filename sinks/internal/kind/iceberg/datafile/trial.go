@@ -12,23 +12,24 @@ import (
 	"forebay/sinks/parquet"
 )
 
-// maxTrialPlans bounds how often one record changes the columns of a trial.
+// maxTrialPlans limits how many times a trial changes the table's schema for one record.
 const maxTrialPlans = 4
 
-// Trial tells a rewind what an upsert would do with records. It makes and grows the table only in
-// memory. One goroutine uses it.
+// Trial computes for a rewind what an upsert would do with each record. It creates and extends the
+// table only in memory. It is not safe for concurrent use.
 type Trial struct {
 	writer *Writer
-	// table is nil while there are no columns. keyed and identifier are nil while any is lacking.
+	// table is nil until the table has columns. keyed and identifier are nil while a column is
+	// missing.
 	table      *Table
 	keyed      *Keyed
 	identifier *identifier
 	seed       maphash.Seed
-	// filled has the ids of the columns in which some record has a value.
+	// filled contains the IDs of the columns for which at least one record has a value.
 	filled map[int]bool
 }
 
-// NewTrial takes the writer for itself. table may be nil.
+// NewTrial returns a Trial, which needs exclusive use of the writer. table may be nil.
 func (w *Writer) NewTrial(table *Table) (*Trial, error) {
 	t := &Trial{writer: w, seed: maphash.MakeSeed(), filled: map[int]bool{}}
 	if table == nil {
@@ -47,7 +48,7 @@ func (t *Trial) follow(table *Table) error {
 	return err
 }
 
-// Try is that of [readback.Evaluator], but leaves out the table's name.
+// Try implements [readback.Evaluator], except that it does not set the table's name.
 func (t *Trial) Try(ctx context.Context, rec *sinks.Record, into *readback.Outcome) error {
 	for range maxTrialPlans {
 		into.Reset()
@@ -65,7 +66,7 @@ func (t *Trial) Try(ctx context.Context, rec *sinks.Record, into *readback.Outco
 	return ErrOutgrown
 }
 
-// BatchOf returns a batch that has only Read, with one record.
+// BatchOf returns a batch of one record. Only its Read field is set.
 func BatchOf(rec *sinks.Record) *record.Batch {
 	return &record.Batch{Read: func(_ context.Context, fn func(*sinks.Record) error) error { return fn(rec) }}
 }
@@ -98,7 +99,8 @@ func (t *Trial) try(ctx context.Context, rec *sinks.Record, into *readback.Outco
 	return err
 }
 
-// Describer returns [rowkey.Identifier.Describe] for the rows of a table, together with their foreign values.
+// Describer returns a function that extends [rowkey.Identifier.Describe]. The function also names a
+// column in which another application has stored a value that an upsert would reset.
 func (t *Trial) Describer(table *Table) (func(*parquet.StoredRow) readback.KeyedRow, error) {
 	b, err := t.writer.layout.bind(table)
 	if err != nil {
@@ -106,8 +108,8 @@ func (t *Trial) Describer(table *Table) (func(*parquet.StoredRow) readback.Keyed
 	}
 	var reset []int
 	for i, c := range b.columns {
-		isSinks := c.cell >= 0 || c.origin != "" || c.isFlag || c.key || c.isExact
-		if b.fields && b.Absent != Keep && !isSinks && !t.filled[c.field.ID] {
+		isFilledBySink := c.cell >= 0 || c.origin != "" || c.isFlag || c.key || c.isExact
+		if b.fields && b.Absent != Keep && !isFilledBySink && !t.filled[c.field.ID] {
 			reset = append(reset, i)
 		}
 	}
@@ -121,7 +123,8 @@ func (t *Trial) Describer(table *Table) (func(*parquet.StoredRow) readback.Keyed
 	}, nil
 }
 
-// addKeys adds the keys and versions of a refused record, if it has them. A delete converts just those.
+// addKeys adds the keys and versions of a refused record, if it has valid ones. It treats each row
+// as a delete, because a delete converts only the key and the version.
 func (t *Trial) addKeys(ctx context.Context, rec *sinks.Record, into *readback.Outcome) error {
 	k := t.keyed
 	if _, err := k.bound.deleteVersion.ApplyAll(ctx, k.bound.mapper, rec, &k.rows); err != nil {
@@ -144,8 +147,8 @@ func (t *Trial) addKeys(ctx context.Context, rec *sinks.Record, into *readback.O
 	return nil
 }
 
-// reachOf says how much of the stored row a change replaces. Columns that the mapping never fills
-// do not count. Under Keep no row is whole, as in the SQL sinks.
+// reachOf returns flags for how much of the stored row a change replaces. It ignores columns that
+// the mapping never fills. With [Keep], no write replaces the whole row, as in the SQL sinks.
 func (t *Trial) reachOf(c *Change) readback.WriteFlags {
 	b := t.keyed.bound
 	isMapped := func(i int) bool { return b.fields || b.columns[i].cell >= 0 }

@@ -18,9 +18,11 @@ import (
 
 const (
 	maxDigits = widening.LakeDigits
-	// usualPlaces leaves room for any whole number of 64 bits.
+	// usualPlaces is the scale of a guessed decimal. It leaves enough digits for any 64-bit
+	// integer.
 	usualPlaces = 18
-	// floatPlaces is the most places that do not look like the tail of a float.
+	// floatPlaces is the largest number of decimal places that does not suggest a float's rounding
+	// error.
 	floatPlaces = 12
 )
 
@@ -49,7 +51,8 @@ func primitives() []primitive {
 	}
 }
 
-// typeOfKind returns the type of a new column. spelled is true if a string stands in for the kind.
+// typeOfKind returns the type of a new column. spelled is true if the type is a string only because
+// the sink has no suitable Iceberg type for the kind.
 func typeOfKind(kind string) (t iceberg.Type, spelled bool) {
 	switch colkind.Of(kind) {
 	case colkind.Array:
@@ -111,7 +114,7 @@ func typeOfValues(seen infer.Values) iceberg.Type {
 	return t
 }
 
-// storedField says how a file stores a field.
+// storedField returns the Parquet field that stores an Iceberg field.
 func storedField(f iceberg.NestedField, rules typed.Rules) (parquet.Field, error) {
 	out := parquet.Field{Name: f.Name, ID: f.ID, Required: f.Required, Rules: rules}
 	switch t := f.Type.(type) {
@@ -126,7 +129,7 @@ func storedField(f iceberg.NestedField, rules typed.Rules) (parquet.Field, error
 			if err != nil {
 				return out, err
 			}
-			inner.Name = spelling(member) // package parquet matches by it, and readers go by the id
+			inner.Name = spelling(member) // package parquet matches by name, and readers use the ID
 			out.Fields = append(out.Fields, inner)
 		}
 	default:
@@ -149,7 +152,8 @@ func storedAlone(name string, t iceberg.Type, rules typed.Rules) (*parquet.Schem
 	return parquet.OfFields([]parquet.Field{f})
 }
 
-// numbered returns a copy of a type whose fields have the ids after last, in the order of Java.
+// numbered returns a copy of a type whose fields are numbered after last, in the same order as
+// Iceberg's Java library uses.
 func numbered(t iceberg.Type, last *int) iceberg.Type {
 	id := *last + 1
 	switch t := t.(type) {
@@ -177,7 +181,7 @@ func numberedFields(fields []iceberg.NestedField, last *int) []iceberg.NestedFie
 var errType = errors.New("expected boolean, int, long, float, double, decimal(digits,places) with up to 38 digits, date, time, timestamp, timestamptz, string, " +
 	"uuid, fixed[length], binary, list<TYPE>, map<TYPE,TYPE> or struct<NAME:TYPE,…>")
 
-// parseType reads an entry of types. The fields of the result have no ids.
+// parseType parses a value of the types setting. The fields of the result have no IDs.
 func parseType(text string) (iceberg.Type, error) {
 	head, body, nested := strings.Cut(strings.TrimSpace(text), "<")
 	name := strings.ToLower(strings.Join(strings.Fields(head), ""))

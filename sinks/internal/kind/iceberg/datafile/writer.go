@@ -20,16 +20,19 @@ import (
 )
 
 const (
-	// manyFiles is the number of files in one batch from which the partitions seem too fine.
+	// manyFiles is the number of files per batch above which the sink warns that partitions are too
+	// fine.
 	manyFiles = 1000
 	coarser   = "use coarser partitions, for example with ALTER TABLE … REPLACE PARTITION FIELD in Spark. The sink picks up the change immediately"
 )
 
-// Writer writes the data files of one sink. One goroutine uses it at a time, but for StandingNotices.
+// Writer writes the data files of one sink. Except for StandingNotices, its methods are not safe
+// for concurrent use.
 type Writer struct {
 	layout *layout
 	logger *slog.Logger
-	// bound and files serve the table of the last Write. They keep their buffers until it changes.
+	// bound and files belong to the table of the last Write. Their buffers are reused until it
+	// changes.
 	bound *binding
 	files *format.Table
 
@@ -52,9 +55,10 @@ func New(s *Settings, env sinks.Env) (*Writer, error) {
 // Warnings implements [sinks.Warner].
 func (w *Writer) Warnings() []string { return w.layout.warnings }
 
-// Plan returns the table to make, or the table with a grown schema, or nil. It fails if the table
-// does not fit. table and b may be nil. Only another lane's columns, two spellings of one
-// field, or a new member beside a misfit or a changed schema make a batch need a second plan.
+// Plan returns the table to create, or the table with an extended schema, or nil if nothing must
+// change. It fails if the table is incompatible with the settings. table and b may be nil. A batch
+// needs a second plan only if another lane has added columns, if a field has two spellings, or if a
+// new member occurs together with a misfit or a changed schema.
 func (w *Writer) Plan(ctx context.Context, table *Table, b *record.Batch) (_ *Table, err error) {
 	l := w.layout
 	var bound *binding
@@ -107,8 +111,9 @@ func (l *layout) read(ctx context.Context, b *record.Batch, rows sinks.Rows, tak
 	})
 }
 
-// Write writes the rows of a batch, and returns the refusals in order. [ErrOutgrown] can come
-// after some files were created. It calls create and the files from the caller's goroutine.
+// Write writes the rows of a batch, and returns the refusals in record order. It may return
+// [ErrOutgrown] after it has created some files. It calls create, and writes to the files, only on
+// the caller's goroutine.
 func (w *Writer) Write(ctx context.Context, table *Table, b *record.Batch, create output.Create) ([]iceberg.DataFile, []record.Refusal, error) {
 	if table == nil {
 		refusals, err := w.layout.refuseAll(ctx, b)
@@ -133,17 +138,18 @@ func (w *Writer) Write(ctx context.Context, table *Table, b *record.Batch, creat
 	return created.Files(), refusals, nil
 }
 
-// refuseAll is Write without a table.
+// refuseAll implements Write for a table that does not exist. It returns ErrOutgrown at the first
+// row from which the table could be created.
 func (l *layout) refuseAll(ctx context.Context, b *record.Batch) ([]record.Refusal, error) {
 	var refusals sinks.Refusals
 	mapping := l.describeMapping()
-	makesTable := func(row *sinks.Row) bool { return mapping.HasCellValue(row) || tabular.AnyNeedsColumn(row.Fields) }
+	createsTable := func(row *sinks.Row) bool { return mapping.HasCellValue(row) || tabular.AnyNeedsColumn(row.Fields) }
 	err := l.read(ctx, b, l.rowsFor(nil), func(rec *record.Record, rows []sinks.Row, refused error) error {
 		for i := range rows {
-			if rows[i].Delete { // there is no row yet
+			if rows[i].Delete { // there is no row to delete yet
 				continue
 			}
-			if !l.fields || makesTable(&rows[i]) {
+			if !l.fields || createsTable(&rows[i]) {
 				return ErrOutgrown
 			}
 			refused = errors.New("cannot create the table from this record, because it has no usable fields")
@@ -156,7 +162,8 @@ func (l *layout) refuseAll(ctx context.Context, b *record.Batch) ([]record.Refus
 	return refusals.List(), err
 }
 
-// Keeps reports whether the mapping makes rows of a record, or refuses it.
+// Keeps reports whether the mapping produces rows for a record or refuses it, rather than dropping
+// it.
 func (w *Writer) Keeps(ctx context.Context, rec *record.Record) (kept bool, _ error) {
 	err := w.layout.read(ctx, BatchOf(rec), w.layout.rowsFor(nil), func(_ *record.Record, rows []sinks.Row, refused error) error {
 		kept = len(rows) > 0 || refused != nil
@@ -168,7 +175,7 @@ func (w *Writer) Keeps(ctx context.Context, rec *record.Record) (kept bool, _ er
 // Release frees the buffers of the last Write.
 func (w *Writer) Release() { w.files = nil }
 
-// follow binds again if the table has changed.
+// follow creates a new binding if the table has changed.
 func (w *Writer) follow(table *Table) error {
 	if w.files != nil && w.bound.table.writesLike(table) {
 		w.ofProperties.Store(new(w.layout.propertyNotices(w.findings.table, table)))
