@@ -8,6 +8,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/bykey"
+	"forebay/sinks/internal/kind/iceberg/datafile/partition"
 	"forebay/sinks/internal/kind/iceberg/datafile/rowkey"
 	"forebay/sinks/internal/rest"
 )
@@ -27,7 +28,7 @@ type State struct {
 type Applier struct {
 	*rowkey.Keys
 	bound         *binding
-	partitioner   *partitioner
+	partitioner   *partition.Partitioner
 	rest          bykey.RestMerger
 	given, stored [][]byte
 	partition     []byte
@@ -35,7 +36,7 @@ type Applier struct {
 
 // NewApplier returns an Applier for the changes that k produces.
 func (k *Keyed) NewApplier() *Applier {
-	return &Applier{Keys: k.Keys, bound: k.bound, partitioner: newPartitioner(k.bound.partitions)}
+	return &Applier{Keys: k.Keys, bound: k.bound, partitioner: partition.NewPartitioner(k.bound.partitions)}
 }
 
 // Apply returns the state of a key after a change. The result shares no memory with c.

@@ -13,6 +13,7 @@ import (
 	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/kind/iceberg/datafile/partition"
 	"forebay/sinks/internal/tabular"
 	"forebay/sinks/parquet"
 )
@@ -79,7 +80,7 @@ type binding struct {
 	// lacking lists the mapping's cells that have no column.
 	lacking      []int
 	marksDeletes bool
-	partitions   []partitionField
+	partitions   []partition.Field
 	// key lists the indexes of an upsert's key columns. version is the index of its version column,
 	// or -1.
 	key     []int
@@ -137,7 +138,8 @@ func (l *layout) bind(t *Table) (_ *binding, err error) {
 	for i, c := range b.columns {
 		c.guarded = b.guardedClass(i)
 		c.isString = c.field.Type == iceberg.StringType{}
-		c.hasFixedForm = hasFixedForm(c.field.Type) && c.origin == "" && !c.from.fixed && !c.from.computed && !l.storesRawRecord
+		storesField := c.origin == "" && !c.from.computed && !l.storesRawRecord
+		c.hasFixedForm = hasFixedForm(c.field.Type) && storesField && !c.from.fixed
 	}
 	if err := b.bindMembers(); err != nil {
 		return nil, err
@@ -161,7 +163,8 @@ func (b *binding) placeCells() {
 				return false
 			}
 			c := b.columns[b.owners[at]]
-			c.cell, c.from = cell, b.cells[cell]
+			c.cell = cell
+			c.from = b.cells[cell]
 			for i, owner := range b.owners {
 				if owner == b.owners[at] {
 					free[i] = "\x00"
@@ -242,7 +245,12 @@ func (b *binding) addsFieldColumns() bool {
 
 // incomplete reports whether the table must be extended regardless of what a batch contains.
 func (b *binding) incomplete() bool {
-	return b.AddColumns && (len(b.lacking) > 0 || b.lacksFlag() || (b.appendsChanges() && !b.marksDeletes) || len(b.grownNested(new(int))) > 0)
+	if !b.AddColumns {
+		return false
+	}
+	lacksOp := b.appendsChanges() && !b.marksDeletes
+	lacksColumn := len(b.lacking) > 0 || b.lacksFlag() || lacksOp
+	return lacksColumn || len(b.grownNested(new(int))) > 0
 }
 
 // lacksOffset reports whether the table is a change history without a column that orders its rows.

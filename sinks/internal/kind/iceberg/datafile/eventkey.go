@@ -63,7 +63,9 @@ func (e *eventKey) check(row *sinks.Row) (refused error) {
 		compare(&row.Fields[i], name >= 0 && e.columns[e.owners[name]].key)
 	}
 	if otherKey || further == nil { // both keys may be unique, so only the operator can decide
-		e.differed = e.differed || (otherKey && hasKey && e.changes)
+		if otherKey && hasKey && e.changes {
+			e.differed = true
+		}
 		return refused
 	}
 	where := "key"

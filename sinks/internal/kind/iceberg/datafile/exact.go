@@ -52,12 +52,15 @@ func (b *binding) bindExact() {
 
 func (b *binding) mayUseExact(c *column) bool {
 	stated := b.ExactColumns != nil
+	isDisabled := stated && !*b.ExactColumns
+	identifies := c.key || c.version || b.table.identifiesWithin(c.field)
+	isNumeric := c.guarded != typed.Null && c.guarded != typed.Bool
 	switch {
-	case stated && !*b.ExactColumns, c.usesRest, c.key, c.version, b.table.identifiesWithin(c.field):
+	case isDisabled, c.usesRest, identifies:
 		return false
 	case c.members != nil:
 		return true
-	case c.field.Required, c.from.typ != nil, c.guarded == typed.Null, c.guarded == typed.Bool:
+	case c.field.Required, c.from.typ != nil, !isNumeric:
 		return false
 	}
 	return stated || isGuess(c.field)
@@ -67,7 +70,10 @@ func (b *binding) mayUseExact(c *column) bool {
 // it.
 func (c *column) needsExact(v *typed.Value, refused error) bool {
 	misfits := refused != nil && !errors.Is(refused, ErrOutgrown) && !errors.Is(refused, errNoText)
-	return c.usesExact && misfits && (c.members != nil || v.IsNumber())
+	if !c.usesExact || !misfits {
+		return false
+	}
+	return c.members != nil || v.IsNumber()
 }
 
 // admitWithExact calls admit, and stores a misfit in the exact column instead of refusing the row.

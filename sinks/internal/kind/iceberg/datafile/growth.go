@@ -31,11 +31,10 @@ func typeOfSchemas(schemas []*typed.Schema) iceberg.Type {
 func (g growth) typeFor(f iceberg.NestedField, schema *typed.Schema, stated iceberg.Type) iceberg.Type {
 	parts := slices.Clone(partsOf(f.Type))
 	places, fits := matchParts(f.Type, schema)
-	switch {
-	case fits:
-	case stated != nil:
-		return f.Type
-	default:
+	if !fits {
+		if stated != nil {
+			return f.Type
+		}
 		return g.widened(f, typeOfShape(schema.Shape))
 	}
 	for i, inner := range innerSchemas(schema) {

@@ -92,7 +92,8 @@ func (b *binding) lacksVersion() bool { return b.Version != "" && b.version < 0 
 
 // noteEventKey collects the fields in the key of a change event.
 func (p *planner) noteEventKey(row *sinks.Row) {
-	if !p.Upserts() || len(p.Key) > 0 || p.known != nil || len(p.eventKey) > 0 {
+	needsKey := p.Upserts() && len(p.Key) == 0 && p.known == nil
+	if !needsKey || len(p.eventKey) > 0 {
 		return
 	}
 	for i, f := range row.Taken {

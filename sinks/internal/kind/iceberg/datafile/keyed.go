@@ -181,7 +181,8 @@ func (k *Keyed) admitDelete(change *Change) (refused error) {
 	first := len(k.kept)
 	for i, c := range k.bound.columns {
 		v := &k.shaper.values[i]
-		given := (c.key || c.version || c.isFlag) && !v.IsNil() && v.Class != typed.Unchanged
+		isNeeded := c.key || c.version || c.isFlag
+		given := isNeeded && !v.IsNil() && v.Class != typed.Unchanged
 		if k.bound.flag >= 0 && (!given || c.key) {
 			k.kept = append(k.kept, i)
 		}
@@ -248,7 +249,8 @@ func (k *Keyed) pack(c *Change) (refused error) {
 	s, start := k.shaper, len(k.bytes)
 	for i := range s.values {
 		v := &s.values[i]
-		if v.IsNil() && s.columns[i].field.Required && (c.Delete || slices.Contains(c.Kept, i)) {
+		lacksRequired := v.IsNil() && s.columns[i].field.Required
+		if lacksRequired && (c.Delete || slices.Contains(c.Kept, i)) {
 			k.bytes = s.schema.AppendNull(k.bytes, i)
 		} else if k.bytes, refused = s.schema.AppendCell(k.bytes, i, v); refused != nil {
 			return refused

@@ -10,9 +10,11 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/kind/iceberg/datafile/scalar"
 	"forebay/sinks/internal/leftover"
 	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/rest"
@@ -74,25 +76,29 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 	described := mapped.Describe(m)
 	for i, column := range textform.Of(m) {
 		c, expression := &source{Column: column, fixed: column.Stated}, described.Columns[i].Expression
-		if c.Kind != "" && c.Kind != "any" {
+		if c.Kind != "" && c.Kind != colkind.Any.Name() {
 			c.typ, _ = typeOfKind(c.Kind)
 		}
 		if shape := described.Columns[i].Shape; !c.Stated && len(shape.Parts) > 0 {
 			c.typ = typeOfShape(shape)
 		}
-		c.fromValue, c.computed = byname.FromValue(c.Name, expression), expression != ""
+		c.fromValue = byname.FromValue(c.Name, expression)
+		c.computed = expression != ""
 		c.expression = expression
 		c.readsRecord = bykey.ReadsRecord(expression)
 		l.cells = append(l.cells, c)
 		l.mapsOffset = l.mapsOffset || expression == "offset"
 	}
 	if len(l.cells) == 0 && !l.fields {
-		l.cells, l.storesRawRecord = recordSources(), true
+		l.cells = recordSources()
+		l.storesRawRecord = true
 	}
 	if s.AddColumns || !s.AddColumnsStated {
 		l.leftover = leftover.RuleOf(m)
 	}
-	l.changes, l.unwraps, l.isCopy = described.Changes, described.Unwraps, described.IsCopy
+	l.changes = described.Changes
+	l.unwraps = described.Unwraps
+	l.isCopy = described.IsCopy
 	if l.appendsChanges() && findSource(l.cells, sinks.OpColumn) == nil {
 		l.warnings = append(l.warnings, "every change event appends a row, including updates and deletes, "+
 			`so the table will be a change history rather than a copy of the source. If this is intended, add { name = "_op" } to mapping.columns`)
@@ -110,7 +116,7 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 				l.warnings = append(l.warnings, fmt.Sprintf("column %q has no known type, so the sink would create it as a string; specify a type for it", c.Name))
 			}
 		}
-		if c.Kind == "float" && isWhole(c.typ) && described.Columns[i].Fractional {
+		if c.Kind == colkind.Float.Name() && scalar.IsInteger(c.typ) && described.Columns[i].Fractional {
 			l.warnings = append(l.warnings, fmt.Sprintf("column %q has type %v, but its expression produces a float, so records with a fractional value will be refused; "+
 				`use scaled(x, places), or declare the column as "double" in types`, c.Name, c.typ))
 		}
@@ -124,8 +130,6 @@ func newLayout(s *Settings, m sinks.Mapper) (*layout, error) {
 
 // appendsChanges reports whether the table is a history of change events.
 func (l *layout) appendsChanges() bool { return l.changes && !l.Upserts() }
-
-func isWhole(t iceberg.Type) bool { return t == iceberg.Int32Type{} || t == iceberg.Int64Type{} }
 
 func (l *layout) applyTypes() (errs []error) {
 	for _, name := range slices.Sorted(maps.Keys(l.Types)) {
@@ -158,7 +162,9 @@ func (l *layout) addTerm(text string) error {
 			return err
 		}
 	}
-	if t.ofTime() && !c.fixed && !l.storesRawRecord && (c.typ == nil || c.Kind == "int" || c.Kind == "string") {
+	mayBeTime := c.typ == nil || c.Kind == colkind.Int.Name() || c.Kind == colkind.String.Name()
+	isTypeOpen := !c.fixed && !l.storesRawRecord
+	if t.ofTime() && isTypeOpen && mayBeTime {
 		c.typ = iceberg.TimestampTzType{}
 	}
 	c.partitions = true

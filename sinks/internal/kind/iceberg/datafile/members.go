@@ -50,7 +50,8 @@ func (b *binding) newPart(c *column, f iceberg.NestedField) (_ *part, err error)
 	}
 	_, isStruct := f.Type.(*iceberg.StructType)
 	fromRegistry := partsOf(c.from.typ) != nil && !c.from.fixed
-	p.grows = isStruct && b.AddColumns && !fromRegistry && len(parts) < byname.MaxColumns
+	acceptsMembers := isStruct && len(parts) < byname.MaxColumns
+	p.grows = acceptsMembers && b.AddColumns && !fromRegistry
 	p.inner = make([]*part, len(parts))
 	drifts := p.grows
 	for i := range parts {
@@ -132,7 +133,8 @@ func (l *level) partOf(p *part, member int) *part {
 // inspect returns the reason to refuse a column's value, or [ErrOutgrown].
 func (in *inspector) inspect(p *part, v *typed.Value) (refused error) {
 	in.scanner.Reset()
-	in.outgrown, in.misfit = false, nil
+	in.outgrown = false
+	in.misfit = nil
 	in.guesses = !v.Connect && !v.Base64 // with either flag, text may encode bytes or a decimal
 	in.walk(p, v)
 	switch {
@@ -214,11 +216,13 @@ func (in *inspector) noteUnknown(p *part, l *level) {
 
 // misfits reports whether a member with a guessed type would alter v, or cannot store the number v.
 func (in *inspector) misfits(p *part, v typed.Value) bool {
-	text, double := v.Class == typed.Text, p.field.Type == iceberg.Float64Type{}
+	text := v.Class == typed.Text
+	hasDigits := text || v.Class == typed.Decimal
+	double := p.field.Type == iceberg.Float64Type{}
 	switch {
 	case v.Class == typed.Bool, text && isCode(v.Bytes):
 		return true
-	case double && (text || v.Class == typed.Decimal) && rounds(&v):
+	case double && hasDigits && rounds(&v):
 		return true
 	}
 	var err error
@@ -229,12 +233,12 @@ func (in *inspector) misfits(p *part, v typed.Value) bool {
 // appendStorable appends a value as JSON, and replaces each misfit with the result of nearest.
 func (in *inspector) appendStorable(dst []byte, p *part, v typed.Value) []byte {
 	var l *level
-	switch {
-	case p == nil || v.IsNil():
-	case p.guess == nil:
-		l = in.open(p, &v)
-	case in.misfits(p, v):
-		v = nearest(p.guess, 0, p.field.Type, v)
+	if p != nil && !v.IsNil() {
+		if p.guess == nil {
+			l = in.open(p, &v)
+		} else if in.misfits(p, v) {
+			v = nearest(p.guess, 0, p.field.Type, v)
+		}
 	}
 	switch {
 	case l != nil && len(l.elements) > 0:

@@ -9,6 +9,7 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/internal/typed/infer"
+	"forebay/sinks/internal/kind/iceberg/datafile/partition"
 )
 
 // guardedClass returns the class of a numeric or boolean column whose type the settings did not
@@ -16,9 +17,10 @@ import (
 // may have been guessed from a few records.
 func (b *binding) guardedClass(i int) typed.Class {
 	c, class := b.columns[i], b.schema.Class(i)
-	switch {
-	case c.origin != "", c.from.typ != nil && c.from.typ.Equals(c.field.Type):
-	case class == typed.Int, class == typed.Decimal, class == typed.Bool, b.fields && c.field.Type == iceberg.Float64Type{}:
+	isChosen := c.origin != "" || (c.from.typ != nil && c.from.typ.Equals(c.field.Type))
+	isExactClass := class == typed.Int || class == typed.Decimal || class == typed.Bool
+	mayBeGuessedDouble := b.fields && c.field.Type == iceberg.Float64Type{}
+	if !isChosen && (isExactClass || mayBeGuessedDouble) {
 		return class
 	}
 	return typed.Null
@@ -27,15 +29,21 @@ func (b *binding) guardedClass(i int) typed.Class {
 // guard refuses a value that a guarded column would alter or cannot store. The converter's own
 // error would advise changing the column's type, which Iceberg does not allow.
 func (s *shaper) guard(i int, v *typed.Value) (refused error) {
-	c, text := s.columns[i], v.Class == typed.Text
+	c := s.columns[i]
+	text := v.Class == typed.Text
+	mayBeRounded := c.guarded == typed.Float && (text || v.Class == typed.Decimal)
+	isOtherClass := !text && !v.IsNumber() && v.Class != typed.JSON
+	isInferred := s.fields && c.from.typ == nil
+	isInferredText := text && isInferred
+	isBoolForNumber := v.Class == typed.Bool && c.guarded != typed.Bool
 	switch {
-	case v.Class == typed.Bool && c.guarded != typed.Bool && s.fields && c.from.typ == nil && s.fits(i, v):
+	case isBoolForNumber && isInferred && s.fits(i, v):
 		return s.wouldChange(c, "store true and false as numbers", iceberg.StringType{})
-	case text && v.Connect, !text && !v.IsNumber() && v.Class != typed.JSON:
-		// The converter knows more.
-	case text && s.fields && c.from.typ == nil && isCode(v.Bytes) && s.fits(i, v):
+	case text && v.Connect, isOtherClass:
+		return nil // the converter can judge these values better
+	case isInferredText && isCode(v.Bytes) && s.fits(i, v):
 		return s.wouldChange(c, "drop the leading 0 or +", iceberg.StringType{})
-	case c.guarded == typed.Float && (text || v.Class == typed.Decimal) && rounds(v) && s.fits(i, v):
+	case mayBeRounded && rounds(v) && s.fits(i, v):
 		return s.wouldChange(c, "round the number", c.typeFor(*v))
 	case !c.surelyFits(v) && !s.fits(i, v):
 		return s.cannotWiden(c, s.betterType(i, *v))
@@ -89,7 +97,10 @@ func isInfinite(v *typed.Value) bool {
 // isCode reports whether text starts with + or 0 followed by a digit, as postal codes and telephone
 // numbers do but ordinary numbers do not.
 func isCode(text []byte) bool {
-	return len(text) > 1 && (text[0] == '+' || text[0] == '0') && text[1]-'0' <= 9
+	if len(text) < 2 {
+		return false
+	}
+	return (text[0] == '+' || text[0] == '0') && text[1]-'0' <= 9
 }
 
 // rounds reports whether storing a fraction as a double would change it. The converter checks
@@ -141,11 +152,12 @@ func (b *binding) wouldChange(c *column, how string, better iceberg.Type) error 
 // replacement returns advice, in Spark SQL, on replacing c with a column of type t. The advice must
 // be short, because the reason for a refusal is truncated at 256 bytes.
 func (b *binding) replacement(c *column, t iceberg.Type) string {
-	if c.key || c.version || c.field.Required || b.table.identifiesBy(c.field.ID) {
+	identifies := c.key || c.version || b.table.identifiesBy(c.field.ID)
+	if identifies || c.field.Required {
 		return "the table depends on this column, so backfill a new table in which it has the type " + strings.ReplaceAll(t.String(), " ", "")
 	}
 	name, old := c.field.Name, c.field.Name+"_old"
-	if notAvro.MatchString(name) {
+	if partition.NotAvro.MatchString(name) { // Spark SQL must quote the names that Avro forbids
 		name, old = "`"+name+"`", "`"+old+"`"
 	}
 	return fmt.Sprintf("alter the table with RENAME COLUMN %s TO %s, then ADD COLUMN %[1]s %[3]s, and copy the old values", name, old, sparkName(t))

@@ -64,13 +64,14 @@ func (m *ModeKeys) validateMode(fields bool, report setting.Report) {
 	if slices.ContainsFunc(m.Key, func(name string) bool { return strings.EqualFold(name, m.Version) }) {
 		report("version", "column %q is already part of the key", m.Version)
 	}
-	switch {
-	case m.Absent == "":
-	case !fields:
-		report("absent", "requires fields or unwrap in the mapping; without them, an upsert sets only the mapping's columns")
-	default:
-		setting.OneOf(report, "absent", m.Absent, Keep, Reset)
+	if m.Absent == "" {
+		return
 	}
+	if !fields {
+		report("absent", "requires fields or unwrap in the mapping; without them, an upsert sets only the mapping's columns")
+		return
+	}
+	setting.OneOf(report, "absent", m.Absent, Keep, Reset)
 }
 
 func (m *ModeKeys) forbidUpsertKeys(report setting.Report) {
@@ -118,8 +119,11 @@ func (l *layout) markKeyAndVersion() (errs []error) {
 
 // warnOfExpressions warns about computed columns, because absent = "keep" does not apply to them.
 func (l *layout) warnOfExpressions() {
+	if l.Absent != Keep || l.isCopy {
+		return
+	}
 	for _, c := range l.cells {
-		if l.Absent == Keep && !l.isCopy && len(c.Reads) > 0 && !c.key && !c.version {
+		if len(c.Reads) > 0 && !c.key && !c.version {
 			l.warnings = append(l.warnings, bykey.ExpressionWarning(c.Name))
 		}
 	}

@@ -71,7 +71,8 @@ func (t *Table) grown(have, want iceberg.Type, last *int) iceberg.Type {
 func (t *Table) pinsType(f iceberg.NestedField, isKey bool) bool {
 	partitions := len(t.Spec.FieldsBySourceID(f.ID)) > 0
 	isIdentifier := slices.Contains(t.Schema.IdentifierFieldIDs, f.ID)
-	return (partitions && f.Type != iceberg.Int32Type{}) || (isIdentifier && !isKey)
+	wouldChangePartition := partitions && f.Type != iceberg.Int32Type{}
+	return wouldChangePartition || (isIdentifier && !isKey)
 }
 
 // identifiesBy reports whether a field is an identifier field or the source of a partition field.

@@ -10,6 +10,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/internal/typed/infer"
 	"forebay/sinks"
+	"forebay/sinks/internal/kind/iceberg/datafile/partition"
 	"forebay/sinks/internal/tabular"
 )
 
@@ -134,7 +135,7 @@ func (p *planner) propose() (*Table, error) {
 	}
 	t.Schema = iceberg.NewSchemaWithIdentifiers(0, key, fields...)
 	t.Spec = spec
-	if err := t.checkDecimalPartitions(); err != nil {
+	if err := partition.CheckDecimals(t.Spec, t.Schema); err != nil {
 		return nil, err
 	}
 	return t, nil

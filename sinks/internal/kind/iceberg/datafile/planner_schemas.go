@@ -118,7 +118,8 @@ func (p *proposal) nameInSettings(name string, schemas []*typed.Schema) string {
 	}
 	for _, schema := range schemas {
 		for _, other := range append([]string{schema.Name}, schema.Aliases...) {
-			if c := findSource(p.named, other); c != nil && originOf(other) == "" && lookUp(p.taken, other) < 0 && !p.hasField(other) {
+			isInSettings := findSource(p.named, other) != nil && originOf(other) == ""
+			if isInSettings && lookUp(p.taken, other) < 0 && !p.hasField(other) {
 				return other
 			}
 		}
@@ -133,7 +134,8 @@ func (p *proposal) hasField(name string) bool {
 // isMember reports whether a name in partitionBy refers to a member of a new struct.
 func (p *proposal) isMember(c *source) bool {
 	_, found := findField(p.added, c.Name)
-	return found && c.partitions && !c.fixed && strings.Contains(c.Name, ".")
+	isPartitionPath := c.partitions && !c.fixed && strings.Contains(c.Name, ".")
+	return found && isPartitionPath
 }
 
 // typeBySchemas returns the type that the schemas of its field give a new column. It returns nil if

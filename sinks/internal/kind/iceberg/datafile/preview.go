@@ -97,8 +97,8 @@ func (p *previewer) line(dst []byte, row *sinks.Row) ([]byte, error) {
 	}
 	s, rows := p.last, []sinks.Row{*row}
 	refused, err := s.Shape(rows)
-	*row, err = rows[0], cmp.Or(refused, err)
-	if err != nil {
+	*row = rows[0]
+	if err = cmp.Or(refused, err); err != nil {
 		return dst, err
 	}
 	key, err := s.Append(nil, row)

@@ -9,6 +9,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/internal/typed/infer"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
@@ -79,7 +80,7 @@ func (p *proposal) freeName(name string) string {
 // inObject reports whether a dotted name refers to a member of a field that is stored as JSON text.
 func (p *proposal) inObject(name string) bool {
 	outer, _, dotted := strings.Cut(name, ".")
-	return dotted && slices.ContainsFunc(p.survey.Fields(), func(f infer.Column) bool { return f.Name == outer && f.Kind == "json" })
+	return dotted && slices.ContainsFunc(p.survey.Fields(), func(f infer.Column) bool { return f.Name == outer && f.Kind == colkind.JSON.Name() })
 }
 
 func (p *proposal) addColumn(name string, c *source, seen infer.Values, schemas []*typed.Schema) {

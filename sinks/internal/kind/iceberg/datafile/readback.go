@@ -12,6 +12,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/audited"
+	"forebay/sinks/internal/kind/iceberg/datafile/scalar"
 	"forebay/sinks/internal/kind/iceberg/datafile/stats"
 	"forebay/sinks/internal/mapped"
 	"forebay/sinks/parquet"
@@ -70,7 +71,8 @@ func (w *Writer) newComparer(table *Table) (*Comparer, error) {
 		return nil, err
 	}
 	for i, column := range b.columns {
-		if column.cell < 0 && column.origin == "" && !column.isFlag && !column.key {
+		isFieldColumn := column.cell < 0 && column.origin == "" && !column.isFlag
+		if isFieldColumn && !column.key {
 			c.unset.Add(i, column.field.Name)
 		}
 	}
@@ -81,8 +83,11 @@ func (w *Writer) newComparer(table *Table) (*Comparer, error) {
 // column's type must store a topic name or an offset without altering it.
 func (b *binding) originID(name string) int {
 	for _, c := range b.columns {
-		named := (c.cell >= 0 && c.from.Name == name) || (c.cell < 0 && c.origin == name)
-		if t := c.field.Type; named && (isWhole(t) || t == iceberg.StringType{} || t == iceberg.BinaryType{}) {
+		isNamedCell := c.cell >= 0 && c.from.Name == name
+		isNamedOrigin := c.cell < 0 && c.origin == name
+		t := c.field.Type
+		isLossless := scalar.IsInteger(t) || t == iceberg.StringType{} || t == iceberg.BinaryType{}
+		if (isNamedCell || isNamedOrigin) && isLossless {
 			return c.field.ID
 		}
 	}
@@ -135,7 +140,7 @@ func (c *Comparer) Traits() readback.Traits {
 	traits := c.notes.Traits()
 	traits.Confuses = c.origin.Confuses
 	traits.SetColumns, traits.UnsetColumns = c.unset.Set(), c.unset.WithValues()
-	if t, _ := c.shaper.table.Schema.FindTypeByID(c.origin.Offset); !isWhole(t) {
+	if t, _ := c.shaper.table.Schema.FindTypeByID(c.origin.Offset); !scalar.IsInteger(t) {
 		traits.Untraceable = audited.TextOffsets
 	}
 	return traits

@@ -39,10 +39,11 @@ func (w *Writer) NewKeyedComparer(table *Table) (*KeyedComparer, error) {
 	b := values.shaper.binding
 	c := &KeyedComparer{values: values, identifier: b.newIdentifier(), keyed: b.newKeyed(), fixed: values.fixed.newKeyed(), merged: -1}
 	for i, column := range b.columns {
+		isWritten := b.fields || column.cell >= 0 || column.isFlag
 		switch {
 		case b.mergesRest() && b.isRest(column.cell):
 			c.merged = i
-		case !column.key && (b.fields || column.cell >= 0 || column.isFlag):
+		case !column.key && isWritten:
 			c.cells = append(c.cells, i)
 		}
 	}

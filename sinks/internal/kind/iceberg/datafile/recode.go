@@ -8,6 +8,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks/internal/envelope"
 )
@@ -30,9 +31,9 @@ type recoding struct {
 // newRecoding returns nil if the values fit as they are. inBase64 is their [typed.Value.Base64].
 func newRecoding(t iceberg.Type, schema *typed.Schema, inBase64 bool) *recoding {
 	switch {
-	case schema.Kind == "bytes" && t == iceberg.StringType{}:
+	case schema.Kind == colkind.Bytes.Name() && t == iceberg.StringType{}:
 		return &recoding{toText: true}
-	case schema.Kind == "string" && t == iceberg.BinaryType{} && inBase64:
+	case schema.Kind == colkind.String.Name() && t == iceberg.BinaryType{} && inBase64:
 		return &recoding{toBase64: true}
 	}
 	places, fits := matchParts(t, schema)
@@ -77,8 +78,10 @@ func (c *recoder) recode(dst []byte, r *recoding, v *typed.Value) (_ []byte, ref
 }
 
 func (c *recoder) appendValue(dst []byte, r *recoding, v typed.Value) (_ []byte, refused error) {
+	if r == nil {
+		return envelope.AppendJSON(dst, &v), nil
+	}
 	switch {
-	case r == nil:
 	case v.Class == typed.JSON && r.schema.Element() != nil:
 		return c.appendList(dst, r, v.Bytes)
 	case v.Class == typed.JSON && r.schema != nil:

@@ -78,9 +78,9 @@ func (s *shaper) admitWithRest(i int) (refused error) {
 	}
 	isNumberForGuessedBool := c.guarded == typed.Bool && c.from.typ == nil && v.IsNumber()
 	if refused == nil && !isNumberForGuessedBool {
-		var isWhole bool
-		*v, isWhole = s.binder.Rest.Fit(s.valueChecker(), i, v)
-		if isWhole && (!c.checksMappedType || !c.from.Rounds(&original)) {
+		var fitsExactly bool
+		*v, fitsExactly = s.binder.Rest.Fit(s.valueChecker(), i, v)
+		if fitsExactly && (!c.checksMappedType || !c.from.Rounds(&original)) {
 			return nil
 		}
 		return s.binder.KeepMisfit(i, &original)

@@ -72,9 +72,14 @@ func (s *Settings) NamedColumns() []string {
 
 // TakeColumnsOf copies from other the settings that change with the mapping.
 func (s *Settings) TakeColumnsOf(other *Settings) {
-	s.Types, s.AddColumns, s.PartitionBy = other.Types, other.AddColumns, other.PartitionBy
-	s.AddColumnsStated, s.Absent, s.IgnoreEventKey = other.AddColumnsStated, other.Absent, other.IgnoreEventKey
-	s.ExactColumns, s.SoftDelete = other.ExactColumns, other.SoftDelete
+	s.Types = other.Types
+	s.AddColumns = other.AddColumns
+	s.AddColumnsStated = other.AddColumnsStated
+	s.PartitionBy = other.PartitionBy
+	s.Absent = other.Absent
+	s.IgnoreEventKey = other.IgnoreEventKey
+	s.ExactColumns = other.ExactColumns
+	s.SoftDelete = other.SoftDelete
 }
 
 func badKey(key, text string, args ...any) error {

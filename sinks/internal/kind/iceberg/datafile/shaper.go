@@ -9,6 +9,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/kind/iceberg/datafile/partition"
 	"forebay/sinks/internal/tabular"
 	"forebay/sinks/parquet"
 )
@@ -18,7 +19,7 @@ import (
 // format.Shaper, and is not safe for concurrent use.
 type shaper struct {
 	*binding
-	*partitioner
+	*partition.Partitioner
 	binder *tabular.Binder
 	// values contains one value for each column. endRow swaps it with the row's cells to avoid a
 	// copy.
@@ -41,7 +42,7 @@ type shaper struct {
 }
 
 func (b *binding) newShaper() *shaper {
-	s := &shaper{binding: b, partitioner: newPartitioner(b.partitions), binder: tabular.NewBinder(b.describe())}
+	s := &shaper{binding: b, Partitioner: partition.NewPartitioner(b.partitions), binder: tabular.NewBinder(b.describe())}
 	s.inspector.levels = map[*part]*level{}
 	s.restColumn = slices.IndexFunc(b.columns, func(c *column) bool { return b.isRest(c.cell) })
 	for i, c := range b.columns {

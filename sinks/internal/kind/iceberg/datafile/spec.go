@@ -53,7 +53,8 @@ func parseTerm(text string) (term, error) {
 	case "truncate":
 		t.transform, t.suffix, sized = iceberg.TruncateTransform{Width: size}, "_trunc", true
 	}
-	if !closed || len(args) != 1 || t.column == "" || t.transform == nil || sized != (size > 0) {
+	namesOneColumn := closed && len(args) == 1 && t.column != ""
+	if !namesOneColumn || t.transform == nil || sized != (size > 0) {
 		return t, errTerm
 	}
 	return t, nil
@@ -66,7 +67,9 @@ func (t term) ofTime() bool {
 
 // repeats reports whether Iceberg would reject one of the two terms as redundant.
 func (t term) repeats(other term) bool {
-	return byname.LookUp([]string{t.column}, other.column) == 0 && (t.suffix == other.suffix || (t.ofTime() && other.ofTime()))
+	isSameColumn := byname.LookUp([]string{t.column}, other.column) == 0
+	isSameFamily := t.suffix == other.suffix || (t.ofTime() && other.ofTime())
+	return isSameColumn && isSameFamily
 }
 
 // source finds the field that a term reads.
@@ -97,9 +100,6 @@ func findField(fields []iceberg.NestedField, name string) (_ iceberg.NestedField
 	return iceberg.NestedField{}, false
 }
 
-// notAvro also finds the column names that Spark SQL must quote.
-var notAvro = partition.NotAvro
-
 func newSpec(terms []term, fields []iceberg.NestedField) (iceberg.PartitionSpec, error) {
 	var parts []iceberg.PartitionField
 	taken := namesOf(fields)
@@ -108,7 +108,7 @@ func newSpec(terms []term, fields []iceberg.NestedField) (iceberg.PartitionSpec,
 		if err != nil {
 			return iceberg.PartitionSpec{}, badKey(fmt.Sprintf("partitionBy[%d]", i), "%w", err)
 		}
-		name := notAvro.ReplaceAllString(from.Name, "_") + t.suffix
+		name := partition.NotAvro.ReplaceAllString(from.Name, "_") + t.suffix
 		if !slices.ContainsFunc(fields, func(f iceberg.NestedField) bool { return f.ID == from.ID && f.Name == name }) {
 			name = byname.FreeName(taken, name)
 		}
@@ -138,13 +138,6 @@ func (t *Table) follows(terms []term) bool {
 	return active == len(terms)
 }
 
-type (
-	partitionField = partition.Field
-	partitioner    = partition.Partitioner
-)
-
-func newPartitioner(fields []partitionField) *partitioner { return partition.NewPartitioner(fields) }
-
 func (b *binding) bindPartitions() (err error) {
 	b.partitions, err = partition.Bind(b.table.Spec, b.table.Schema, partition.Columns{
 		Fields: b.columnFields(),
@@ -155,8 +148,6 @@ func (b *binding) bindPartitions() (err error) {
 	})
 	return err
 }
-
-func (t *Table) checkDecimalPartitions() error { return partition.CheckDecimals(t.Spec, t.Schema) }
 
 // columnFields returns the table's field for each bound column.
 func (b *binding) columnFields() []iceberg.NestedField {

@@ -106,10 +106,12 @@ func (t *Trial) Describer(table *Table) (func(*parquet.StoredRow) readback.Keyed
 	if err != nil {
 		return nil, err
 	}
+	resetsAbsent := b.fields && b.Absent != Keep
 	var reset []int
 	for i, c := range b.columns {
-		isFilledBySink := c.cell >= 0 || c.origin != "" || c.isFlag || c.key || c.isExact
-		if b.fields && b.Absent != Keep && !isFilledBySink && !t.filled[c.field.ID] {
+		hasSpecialRole := c.isFlag || c.key || c.isExact
+		isFilledBySink := c.cell >= 0 || c.origin != "" || hasSpecialRole
+		if resetsAbsent && !isFilledBySink && !t.filled[c.field.ID] {
 			reset = append(reset, i)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/format"
 	"forebay/sinks/internal/kind/iceberg/datafile/output"
+	"forebay/sinks/internal/kind/iceberg/datafile/partition"
 	"forebay/sinks/internal/tabular"
 )
 
@@ -196,7 +197,7 @@ func (w *Writer) follow(table *Table) error {
 	cfg := format.TableConfig{
 		Mapper: b.mapper, Schema: b.schema, Watched: b.watched(),
 		NewShaper:   func() format.Shaper { return b.newShaper() },
-		Partitioned: len(b.partitions) > 0, Private: slices.ContainsFunc(b.partitions, partitionField.RevealsData),
+		Partitioned: len(b.partitions) > 0, Private: slices.ContainsFunc(b.partitions, partition.Field.RevealsData),
 		Compression: cmp.Or(b.Compression, output.Compression(table.Properties)), RowGroupBytes: b.RowGroupBytes, FileBytes: output.FileBytes(table.Properties),
 	}
 	if b.leftover != nil {
@@ -204,7 +205,8 @@ func (w *Writer) follow(table *Table) error {
 	}
 	files, err := format.NewTable(cfg)
 	if err == nil {
-		w.bound, w.files = b, files
+		w.bound = b
+		w.files = files
 	}
 	return err
 }
