@@ -32,11 +32,12 @@ func SchemaDigest(texts []sinks.SchemaText) string {
 type fieldDecoder struct {
 	run    *evaluation
 	reader registry.FieldReader
-	// hides is true if the mapping hides fields, which must stay hidden under a later name.
+	// hides is true if the mapping hides fields, which must stay hidden even after they are
+	// renamed.
 	hides bool
 }
 
-// decode is [envelope.Reader.Decode].
+// decode implements [envelope.Reader.Decode].
 func (d *fieldDecoder) decode(dst []typed.Field, data []byte, isKey bool) (envelope.Decoded, error) {
 	if d.run.schemas.Value != nil {
 		return d.decodeBare(dst, data, isKey)

@@ -20,7 +20,8 @@ type item struct {
 	// exists is false outside the list, and for a record that deletes.
 	exists bool
 	index  int
-	// raw is the element as the record spells it. It is nil if the interpreter has produced value.
+	// raw is the element exactly as it appears in the record. It is nil if the interpreter produced
+	// value.
 	raw   *typed.Value
 	value any
 	bound bool
@@ -122,8 +123,8 @@ func (p *Program) itemValue() (value []byte, err error) {
 	return v.AppendText([]byte{}), nil
 }
 
-// sizeOf returns the charge for a row. It includes the bytes that rows share, because a sink
-// copies them for each row.
+// sizeOf returns how much a row counts against the record's budget. That includes the bytes that
+// rows share, because a sink copies them for each row.
 func sizeOf(row *sinks.Row) int {
 	size := rowBytes + len(row.Value) + len(row.Record.Key)
 	size += len(row.Taken) * valueBytes

@@ -57,7 +57,7 @@ type evaluation struct {
 type recordState struct {
 	rec     *record.Record
 	account budget.Account
-	// hasExact is true once an expression may hold an exact.
+	// hasExact is true once an expression may have received a value of type exact.
 	hasExact bool
 	// yearless is true once parseTime has returned a time in the year 0, which no column may store.
 	yearless bool
@@ -171,7 +171,8 @@ func typeName(v any) string {
 	}
 }
 
-// kind names the static type of an expression's result.
+// kind returns the name of the static type of an expression's result. Except for "list" and "map",
+// the name is also that of a column kind.
 func kind(p *vm.Program) string {
 	if p == nil {
 		return "any"

@@ -157,7 +157,7 @@ type filler struct {
 	program       *Program
 	names, folded []string
 	// all matches every column, so a column with an expression hides the field of the same name.
-	// open matches only the columns without an expression, and decides when all is ambiguous.
+	// open matches only the columns without an expression, and is used if all reports an ambiguity.
 	all, open *typed.Matcher
 	// computed holds the folded names of the columns with an expression.
 	computed map[string]bool

@@ -24,7 +24,8 @@ type parsed struct {
 	value any
 }
 
-// maxParsed bounds the results of json(…) that are kept for one record: the first and the latest.
+// maxParsed limits the results of json(…) that are cached for one record. The cache keeps the first
+// results and the most recent one.
 const maxParsed = 3
 
 // json implements json(…). It reads strict JSON (RFC 8259) in valid UTF-8, with nothing after the

@@ -24,6 +24,7 @@ import (
 
 	"forebay/internal/notice"
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/transform"
 	"forebay/sinks/mapping/internal/budget"
@@ -130,7 +131,8 @@ func (p *Program) Clone() *Program {
 	if err != nil { // cannot happen: the same source has compiled before
 		panic("mapping: failed to recompile a source that compiled before: " + err.Error())
 	}
-	c.notices, c.run.notices = p.notices, p.notices
+	c.notices = p.notices
+	c.run.notices = p.notices
 	c.listsColumns = p.listsColumns
 	if p.fields != nil {
 		c.addFields(p.fields)
@@ -138,7 +140,7 @@ func (p *Program) Clone() *Program {
 	return c
 }
 
-// SplitsRecords reports whether the mapping has each.
+// SplitsRecords reports whether the mapping sets "each".
 func (p *Program) SplitsRecords() bool { return p.config.Each != "" }
 
 // Cloner returns a function that copies a mapper for another goroutine. It returns nil unless the
@@ -173,7 +175,7 @@ func (p *Program) Kinds() []string {
 		if c == nil && i < len(p.fields) {
 			kinds[i] = p.fields[i].Kind
 		} else if kinds[i] == "list" || kinds[i] == "map" {
-			kinds[i] = "json"
+			kinds[i] = colkind.JSON.Name()
 		}
 		kinds[i] = cmp.Or(p.declared[p.names[i]].kind, kinds[i])
 	}

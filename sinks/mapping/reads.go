@@ -11,7 +11,7 @@ import (
 // though no column has its name.
 func (p *Program) FieldsRead(column int) []string {
 	reads := fieldReads{config: &p.config}
-	// Walk writes to the tree, so it gets one of its own.
+	// Walk modifies the tree, so the expression is parsed again.
 	if tree := syntax.Parse(p.Expression(column)); tree != nil {
 		ast.Walk(&tree, &reads)
 	}
@@ -41,5 +41,6 @@ func (r *fieldReads) hasFields(n ast.Node) bool {
 		return syntax.NameOf(n) == "row"
 	}
 	name, args := syntax.CallOf(n)
-	return (name == "json" || schemaset.IsFunction(name)) && len(args) == 1 && syntax.NameOf(args[0]) == "value"
+	decodes := name == "json" || schemaset.IsFunction(name)
+	return decodes && len(args) == 1 && syntax.NameOf(args[0]) == "value"
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/rest"
 )
@@ -21,7 +22,8 @@ func (p *Program) RestColumn() int {
 // it.
 func addRestColumn(c *Config) {
 	listed := slices.ContainsFunc(c.Columns, func(column Column) bool { return strings.EqualFold(column.Name, c.Rest) })
-	if c.Rest != "" && (c.HasFields() || c.Schema != nil) && !listed {
+	readsFields := c.HasFields() || c.Schema != nil
+	if c.Rest != "" && readsFields && !listed {
 		c.Columns = append(c.Columns, Column{Name: c.Rest})
 	}
 }
@@ -42,8 +44,8 @@ func (c *compiler) declareRest() {
 	case !listed || d.syntax != nil || d.unit != "":
 		c.report("rest", "cannot be %q, because mapping.columns uses that column for something else: choose another name", name)
 	case d.kind == "":
-		p.declared[name] = declaration{kind: "json"}
-	case d.kind != "json" && d.kind != "string":
+		p.declared[name] = declaration{kind: colkind.JSON.Name()}
+	case d.kind != colkind.JSON.Name() && d.kind != colkind.String.Name():
 		c.report("rest", `refers to column %q, whose type cannot store a JSON object: use the type "json" or "string"`, name)
 	}
 }

@@ -51,7 +51,8 @@ func UnseenFields(ctx context.Context, c Config, records []record.Record) (warni
 	return warnings, nil
 }
 
-// untransformed returns a mapping whose rows have all fields that the transforms of c start from.
+// untransformed returns a mapping whose rows contain the fields that c has before its transforms
+// are applied.
 func untransformed(c Config) Config {
 	plain := c
 	plain.Include, plain.Exclude, plain.Mask, plain.Hash = nil, nil, nil, nil
@@ -66,7 +67,8 @@ func untransformed(c Config) Config {
 		plain.Value = ""
 	}
 	if !c.HasEvents() {
-		plain.Fields, plain.AcceptUndecoded = "", false
+		plain.Fields = ""
+		plain.AcceptUndecoded = false
 	}
 	if c.Each != "" && !c.HasEvents() && c.Decodes() {
 		plain.Value = "toJSON(decode(value))"
@@ -116,7 +118,8 @@ func OmittedFields(ctx context.Context, c Config, records []record.Record) ([]st
 // wholeValue matches an expression that may read the value without naming a field.
 var wholeValue = regexp.MustCompile(`(^|[^(.\w])value\b|\(value\)($|[^.?\[])|\(value[^)]`)
 
-// keptFields returns nil if the mapping keeps all fields that it does not exclude, or if that is unknown.
+// keptFields returns a function that reports whether the mapping keeps a field. It returns nil if
+// the mapping keeps all fields that it does not exclude, or if that cannot be determined.
 func keptFields(c Config) func(field string) bool {
 	if len(c.Include) > 0 {
 		return func(field string) bool {

@@ -8,6 +8,7 @@ import (
 	"forebay/internal/base/numerals"
 	"forebay/internal/notice"
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks/mapping/internal/notation"
 	"forebay/sinks/mapping/internal/reason"
 )
@@ -53,7 +54,7 @@ func (r *evaluation) noteNumberText(text string) {
 // passes one on to a column that may hold numbers.
 func (p *Program) noticeAmbiguousNumber(column int, result any) {
 	name := p.names[column]
-	if text, isText := result.(string); isText && p.run.regional && p.declared[name].kind != "string" {
+	if text, isText := result.(string); isText && p.run.regional && p.declared[name].kind != colkind.String.Name() {
 		p.run.noteNumberText(strings.TrimSpace(text))
 	}
 	if !p.run.ambiguous {

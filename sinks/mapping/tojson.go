@@ -23,9 +23,10 @@ func (r *evaluation) toJSON(v any) (any, error) {
 type jsonWriter struct {
 	b   []byte
 	run *evaluation
-	// spellsNaN writes NaN and the infinities as strings, which an array of floats takes.
+	// spellsNaN writes NaN and the infinities as strings, which a column for an array of floats
+	// accepts.
 	spellsNaN bool
-	// hidesLater is true if the transforms will be applied to all that is written.
+	// hidesLater is true if the transforms will be applied to the entire output afterwards.
 	hidesLater bool
 }
 

@@ -84,7 +84,10 @@ func (p *Program) typeReads(row *sinks.Row) {
 	for i := range p.typedReads {
 		read := &p.typedReads[i]
 		schema, cell := read.schemaIn(p), &row.Cells[read.column]
-		if schema == nil || len(schema.Parts) > 0 || (schema.Kind == colkind.Bytes.Name() && !p.config.DecodesFields()) {
+		if schema == nil || len(schema.Parts) > 0 {
+			continue
+		}
+		if schema.Kind == colkind.Bytes.Name() && !p.config.DecodesFields() {
 			continue
 		}
 		if kind := p.restore(schema, cell); kind != "" {
@@ -96,8 +99,8 @@ func (p *Program) typeReads(row *sinks.Row) {
 	}
 }
 
-// widest returns the kind that holds the values of later versions too. A column with an expression
-// does not follow its field's schema.
+// widest returns a kind that can also store the values of later schema versions. That is necessary
+// because a column with an expression is not widened when its field's schema changes.
 func widest(kind string) string {
 	if colkind.HasDecimals(kind) {
 		return sinks.KindDecimal
@@ -105,10 +108,10 @@ func widest(kind string) string {
 	return colkind.Widest(kind)
 }
 
-// restore gives a value of the interpreter the type of its schema, and returns its kind or "".
-//
-// Earlier releases have delivered such values as text, so they change only under the settings that are
-// newer than those. The kind suffices for a new column to get the right type.
+// restore converts a value from the interpreter to the type that its schema declares, and returns
+// its kind, or "". Earlier releases delivered such values as text, so the value is changed only if
+// the mapping uses a setting that those releases lacked. The kind alone is enough to give a new
+// column the right type.
 func (p *Program) restore(schema *typed.Schema, v *typed.Value) (kind string) {
 	switch {
 	case schema == nil, v.IsNumber() && colkind.Of(schema.Kind).IsTime(): // decode(…) leaves Debezium's times as numbers

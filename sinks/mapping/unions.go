@@ -8,7 +8,8 @@ import (
 	"forebay/sinks/registry"
 )
 
-// noticeUnions warns of a union whose branch is lost, unless the mapping says how to store unions.
+// noticeUnions warns that the branch of a union is lost, unless the mapping specifies how to store
+// unions.
 func (r *evaluation) noticeUnions(schema *registry.Schema, isKey bool) {
 	if r.schemas.Unions != "" {
 		return

@@ -34,7 +34,8 @@ func OfSameEvents(m sinks.Mapper, columns []Column) (*Program, error) {
 	if withoutEvents, err := compileWith(c, p.run.schemas); err == nil || !p.Unwraps() {
 		return withoutEvents, err // only columns that need the event pay for reading it again
 	}
-	c.Fields, c.Unwrap = p.config.Fields, p.config.Unwrap
+	c.Fields = p.config.Fields
+	c.Unwrap = p.config.Unwrap
 	derived, err := compileWith(c, p.run.schemas)
 	if err != nil || !derived.run.findings.Variables["source"] {
 		return derived, err

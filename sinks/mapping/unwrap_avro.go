@@ -6,7 +6,7 @@ import (
 	"forebay/sinks/internal/envelope"
 )
 
-// connectAvro is [envelope.Reader.Avro].
+// connectAvro implements [envelope.Reader.Avro].
 func (r *evaluation) connectAvro(dst, data []byte, isKey bool) ([]byte, *envelope.Schema, error) {
 	f, isFramed, err := r.frameOf(data, isKey)
 	switch {
