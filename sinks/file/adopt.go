@@ -13,7 +13,8 @@ import (
 
 var _ sinks.Adoptable = (*Sink)(nil)
 
-// Marks implements [sinks.Adoptable]. An unfinished split batch counts as held.
+// Marks implements [sinks.Adoptable]. A split batch whose publication is unfinished counts as
+// delivered.
 func (s *Sink) Marks(ctx context.Context) ([]sinks.Mark, error) {
 	visitor, err := s.visit(ctx, sinks.Identity{})
 	if err != nil {

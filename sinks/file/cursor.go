@@ -61,7 +61,7 @@ func (s *Sink) readCursors(ctx context.Context) (hasOther bool, err error) {
 	return hasOther, nil
 }
 
-// compareCursor refuses a cursor beyond the log's.
+// compareCursor fails if the directory's cursor is ahead of the log's cursor.
 func (s *Sink) compareCursor() error {
 	next, advice := s.next, sinks.Elsewhere("directory")
 	if !s.id.Claimed {
@@ -80,7 +80,7 @@ func decodeCursor(content []byte) (record.BatchID, error) {
 func (s *Sink) parseCursor(content []byte, name string) (record.BatchID, error) {
 	id, err := decodeCursor(content)
 	if err != nil || id.Lane != s.id.Lane {
-		// The content is private, because somebody may have copied a batch over the file.
+		// The content is marked as private, because a batch may have been copied over the file.
 		return record.BatchID{}, sinks.Permanent(fmt.Errorf("cursor file %s has invalid content (%s): remove the file, and the sink will recreate it from the log",
 			s.dir.path(name), record.Private(fmt.Sprintf("%.40q", content))))
 	}

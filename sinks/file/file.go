@@ -50,7 +50,7 @@ import (
 // Compression is the compression of the files.
 type Compression = format.Compression
 
-// The compressions of lines. Package format has one more for Parquet.
+// The compression codecs for line formats. Package format defines an additional one for Parquet.
 const (
 	None = format.None
 	Gzip = format.Gzip
@@ -63,15 +63,15 @@ type Config struct {
 	Dir string
 	// Format is the format of the files. The default is jsonl.
 	Format lines.Format
-	// Compression says how the files are compressed. The default is none.
+	// Compression is the codec with which the files are compressed. The default is none.
 	Compression Compression
 	// Encoding applies to key, value and header values in jsonl, and to byte columns in csv. The
 	// default is base64, which carries any bytes.
 	Encoding lines.Encoding
-	// Lines overrides the encoding for value, key or headers. It also says what raw does with line
-	// breaks.
+	// Lines overrides the encoding for value, key or headers. It also determines how the raw format
+	// handles line breaks.
 	Lines lines.Options
-	// Layout splits a batch into partitions, and shapes Parquet files.
+	// Layout splits a batch into partitions, and configures Parquet files.
 	Layout format.Layout
 	// HideState hides the sink's own files from consumers that read the whole directory. It may
 	// change from one opening to the next.

@@ -47,12 +47,12 @@ type files interface {
 	Remove(path string) error
 }
 
-// renamer gives a file its final name in one atomic step. The caller syncs the file before, and
-// the directory after. The name is durable only then.
+// renamer gives a file its final name in one atomic step. The caller must sync the file before the
+// rename and the directory after it, because the name is not durable until then.
 type renamer interface {
-	// Publish fails with fs.ErrExist if the name is taken.
+	// Publish renames a file, and fails with fs.ErrExist if the final name already exists.
 	Publish(tmp, final string) error
-	// Replace replaces a file that has the name.
+	// Replace renames a file, and overwrites any file that has the final name.
 	Replace(tmp, final string) error
 }
 
@@ -78,9 +78,9 @@ type lanePages interface {
 	Sync() error
 }
 
-// laneLock is a lock of the kernel. It ends when the file is closed or the process ends.
+// laneLock is a file lock. The kernel releases it when the file is closed or the process exits.
 type laneLock interface {
-	// TryLock takes the lock, unless another open file holds it.
+	// TryLock acquires the lock, unless another open file holds it.
 	TryLock() (bool, error)
 	Unlock() error
 	// HasItsName reports whether the path that was opened still leads to this file.
@@ -96,7 +96,8 @@ type laneState interface {
 	Write(b []byte) error
 	// ReadMark returns the bytes of the mark, which follow the term.
 	ReadMark() ([]byte, error)
-	// WriteMark replaces the mark. Without durable, a power cut may lose or tear it.
+	// WriteMark replaces the mark. Unless durable is true, a power failure may lose or tear the
+	// write.
 	WriteMark(b []byte, durable bool) error
 }
 
@@ -157,8 +158,8 @@ func (osFS) Create(path string) (file, error) {
 	return &writeBackFile{File: f}, nil
 }
 
-// publishByLink serves file systems without an exclusive rename. A crash between its two steps
-// leaves the temporary name behind. Open removes it.
+// publishByLink implements Publish for file systems that have no exclusive rename. A crash between
+// its two steps leaves the temporary name behind, which Open then removes.
 func publishByLink(tmp, final string) error {
 	if err := os.Link(tmp, final); err != nil {
 		// Over NFS, the link may exist although the reply was lost.
@@ -213,7 +214,7 @@ func (l *osLane) flock(how int) error {
 	}
 }
 
-// termBytes is the room for the term in a lane's lock file. The mark follows it.
+// termBytes is the space reserved for the term in a lane's lock file. The mark follows it.
 const termBytes = 64
 
 func (l *osLane) Read() ([]byte, error) {

@@ -53,5 +53,6 @@ func parseTmp(name string) (lane uint32, term uint64, node string, ok bool) {
 func stale(name string, id *sinks.Identity) bool {
 	lane, term, node, ok := parseTmp(name)
 	isOurOwn := term == id.Term && node == id.Node
-	return ok && lane == id.Lane && (term < id.Term || isOurOwn)
+	isInOurLane := ok && lane == id.Lane
+	return isInOurLane && (term < id.Term || isOurOwn)
 }

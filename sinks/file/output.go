@@ -10,7 +10,7 @@ import (
 	"forebay/sinks/format"
 )
 
-// draft is the temporary files of one attempt.
+// draft tracks the temporary files of one delivery attempt.
 type draft struct {
 	ctx     context.Context
 	sink    *Sink

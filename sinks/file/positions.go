@@ -10,14 +10,15 @@ import (
 	"slices"
 )
 
-// The lane's lock file has two slots for positions. One belongs to the batches that the directory
-// holds. The other is written and synced before the next batch is published. See DESIGN.md.
+// The lane's lock file has two slots for positions. One describes the batches that are already in
+// the directory. The other is written and synced before the next batch is published. See DESIGN.md.
 
 const (
 	// slotPageBytes is the unit in which the slots alternate, so that either can grow. The first
 	// page holds the term and the mark.
 	slotPageBytes = 4096
-	// slotHead has the version, the serial number, the next batch and the length of the text.
+	// slotHead is the format of a slot's header: the version, the serial number, the next batch and
+	// the length of the text.
 	slotHead      = "1 %020d %020d %010d "
 	slotHeadBytes = 2 + 21 + 21 + 11
 	slotSumBytes  = 1 + 8 + 1

@@ -17,7 +17,8 @@ func startWriteBack(f *os.File, from, n int64) {
 // error must not be ignored, because the sync does not report it again.
 func dropFromCache(f *os.File, from, n int64) error {
 	err := unix.SyncFileRange(int(f.Fd()), from, n, unix.SYNC_FILE_RANGE_WAIT_BEFORE|unix.SYNC_FILE_RANGE_WRITE|unix.SYNC_FILE_RANGE_WAIT_AFTER)
-	if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.ENOTSUP) || errors.Is(err, unix.EPERM) {
+	isUnsupported := errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.ENOTSUP)
+	if isUnsupported || errors.Is(err, unix.EPERM) {
 		return nil // the file system lacks the call, or the process may not use it
 	}
 	if err != nil {

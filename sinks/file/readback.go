@@ -66,7 +66,8 @@ func (d auditedDir) walk(ctx context.Context, folder string, each func(name stri
 // maxListed bounds the entries that FindFiles reads of one folder.
 const maxListed = 4096
 
-// FindFiles probes the likely names in a large folder, because a file system cannot list by prefix.
+// FindFiles lists the files with a prefix. In a large folder it checks only the likely names,
+// because a file system cannot list by prefix.
 func (d auditedDir) FindFiles(ctx context.Context, prefix string, likely iter.Seq[string], each func(name string) error) error {
 	folder, start := path.Split(prefix)
 	entries, err := firstEntries(filepath.Join(string(d), folder))
@@ -87,7 +88,8 @@ func (d auditedDir) FindFiles(ctx context.Context, prefix string, likely iter.Se
 	return context.Cause(ctx)
 }
 
-// firstEntries returns more than maxListed entries only if those may not be all.
+// firstEntries returns the first entries of a folder. A result with more than maxListed entries may
+// be incomplete.
 func firstEntries(folder string) ([]fs.DirEntry, error) {
 	dir, err := os.Open(folder)
 	if errors.Is(err, fs.ErrNotExist) {

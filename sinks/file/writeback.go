@@ -3,9 +3,10 @@ package file
 import "os"
 
 const (
-	// writeBackBytes is how much may collect in the page cache before write-back starts.
+	// writeBackBytes is how many bytes may accumulate in the page cache before write-back starts.
 	writeBackBytes = 2 << 20
-	// cachedBytes is how much of a file's end stays in the page cache. A small file stays whole.
+	// cachedBytes is how many bytes at the end of a file stay in the page cache. A smaller file
+	// therefore stays cached entirely.
 	cachedBytes = 8 << 20
 	pageBytes   = 4 << 10
 )
