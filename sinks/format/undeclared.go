@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks/internal/byname"
 )
@@ -154,7 +155,7 @@ func extendedShape(schema *typed.Schema, added map[*typed.Schema][]string) typed
 			shape.Parts = append(shape.Parts, extendedShape(member, added))
 		}
 		for _, name := range added[schema] {
-			shape.Parts = append(shape.Parts, typed.Shape{Name: name, Kind: "json"})
+			shape.Parts = append(shape.Parts, typed.Shape{Name: name, Kind: colkind.JSON.Name()})
 		}
 	}
 	return shape

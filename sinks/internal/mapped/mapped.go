@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 )
 
@@ -92,7 +93,7 @@ func Describe(m sinks.Mapper) Mapping {
 }
 
 func describeColumn(m sinks.Mapper, i int) Column {
-	c := Column{Name: m.Columns()[i], Kind: "any", Rules: sinks.RulesOf(m, i), Shape: ShapeOf(m, i)}
+	c := Column{Name: m.Columns()[i], Kind: colkind.Any.Name(), Rules: sinks.RulesOf(m, i), Shape: ShapeOf(m, i)}
 	if m, ok := m.(withTypes); ok {
 		c.Stated = m.StatesType(i)
 	}
