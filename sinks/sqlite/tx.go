@@ -16,7 +16,8 @@ import (
 
 var _ sqlsink.FileTx = (*session)(nil)
 
-// ownTables returns the statements that make the sink's own tables. See sinks/sqlsink/DESIGN.md.
+// ownTables returns the statements that make the sink's own tables. See
+// sinks/sqlsink/internal/ledger/DESIGN.md.
 // The column target ignores case, as SQLite does for names of tables.
 func ownTables() []string {
 	return []string{

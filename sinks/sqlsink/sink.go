@@ -28,8 +28,8 @@
 // The ledger makes delivery exactly-once. A single transaction writes both the rows of a batch and
 // the batch's number, and a batch whose number is in the ledger is never applied again. The same
 // transaction checks the Raft term, which fences earlier leaders. A batch that is delivered but
-// produces no rows is recorded in the ledger too. DESIGN.md describes the tables and explains why a
-// crash at any step is safe.
+// produces no rows is recorded in the ledger too. DESIGN.md explains why a crash at any step is
+// safe, and internal/ledger/DESIGN.md describes the tables.
 //
 // # Writing a dialect
 //

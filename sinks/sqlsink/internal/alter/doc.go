@@ -3,5 +3,5 @@
 // Package planning decides which changes a table needs, in a pass over the batch that is called a
 // survey. A [Changer] decides which of those changes are safe to make now, and what happens to the
 // affected values if an obstacle prevents a change. All lanes and nodes learn of failed attempts from
-// the table's history in the ledger. The DESIGN.md of sqlsink lists the crash points of a rewrite.
+// the table's history in the ledger. DESIGN.md lists the crash points of a rewrite.
 package alter

@@ -1,5 +1,5 @@
 // Package ledger reads and writes a SQL sink's own tables: forebay_sinks, forebay_lanes, forebay_ledger
-// and forebay_positions. No other package sends statements for them. The DESIGN.md of sqlsink has
+// and forebay_positions. No other package sends statements for them. DESIGN.md has
 // their formats, and explains why a crash at any step is safe.
 //
 //   - A [Store] reads what needs no open lane, such as the owner and each lane's progress (its mark).
