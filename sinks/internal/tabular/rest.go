@@ -9,8 +9,12 @@ import (
 // of the calls, and each error is a reason to refuse the record.
 
 // KeepMisfit adds to the rest column a value that its column does not store, or stores only in part.
-// original is the value as [Binder.Place] has set it, before the sink has converted it.
+// original is the value as [Binder.Place] has set it, before the sink has converted it. A value that the
+// sink has supplied itself, such as the record's timestamp, is not kept, because it is no field.
 func (b *Binder) KeepMisfit(column int, original *typed.Value) error {
+	if b.Sources[column] == nil && b.table.Columns[column].Cell == NoCell {
+		return nil
+	}
 	return b.Rest.AddMisfit(column, b.nameOfValue(column), original)
 }
 
@@ -20,9 +24,6 @@ func (b *Binder) nameOfValue(column int) []byte {
 		return source.Name
 	}
 	cell := b.table.Columns[column].Cell
-	if cell == NoCell { // the sink has set the value itself
-		return []byte(b.table.Columns[column].Field)
-	}
 	name := b.table.Cells[cell].Name
 	if b.table.Sink.has(followsRenames) {
 		return typed.OfText(name).Bytes

@@ -57,6 +57,13 @@ func (d *database) restColumns(t *testing.T) {
 	d.holds(t, s, `1 {"x":"y"}`)
 }
 
+// The record's timestamp is not one of its fields, so the rest column does not keep the time of day.
+func (d *database) restWithoutTheRecordsTime(t *testing.T) {
+	s := d.create(t, "n UInt8, _timestamp Nullable(Date), _rest Nullable(String)", plain)
+	deliver(t, s, withRest(), `{"n":1}`)
+	d.holds(t, s, `1 2023-11-14 \N`)
+}
+
 func (d *database) restKeys(t *testing.T) {
 	s := d.create(t, "n UInt8, `the version` UInt8, at DateTime('UTC'), day Date MATERIALIZED toDate(at), v UInt8, _rest String",
 		"ReplacingMergeTree(`the version`) PARTITION BY day ORDER BY n")

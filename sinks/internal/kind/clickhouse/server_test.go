@@ -82,6 +82,7 @@ func TestOnChDB(t *testing.T) {
 	t.Run("RestValues", d.restValues)
 	t.Run("RestColumns", d.restColumns)
 	t.Run("RestKeys", d.restKeys)
+	t.Run("RestWithoutTheRecordsTime", d.restWithoutTheRecordsTime)
 	t.Run("RestUnderASchema", d.restUnderASchema)
 	t.Run("Registry", d.registry)
 	t.Run("AcrossFormats", d.acrossFormats)
