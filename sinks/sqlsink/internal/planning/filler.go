@@ -153,13 +153,22 @@ func (f *Filler) bindColumns() {
 		}
 		if takesField := described.Columns[i].Field != ""; takesField {
 			f.unseen = append(f.unseen, i)
-			if c.Key && t.Mode == model.Upsert {
-				f.keyFields = append(f.keyFields, i)
-			}
 		}
 		f.marksDeletes = f.marksDeletes || model.SameName(c.Name, sinks.OpColumn)
 	}
+	f.findKeyFields()
 	f.watch = typed.NewWatch(watched)
+}
+
+// findKeyFields sets keyFields. It must be called again if the table's key changes.
+func (f *Filler) findKeyFields() {
+	f.keyFields = nil
+	for i := range f.table.Columns {
+		c := &f.table.Columns[i]
+		if c.Key && f.table.Mode == model.Upsert && describeColumn(c).Field != "" {
+			f.keyFields = append(f.keyFields, i)
+		}
+	}
 }
 
 // appendRow appends one unconverted value for each column. An error refuses the record.

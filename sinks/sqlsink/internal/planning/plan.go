@@ -28,6 +28,7 @@ func PreviewFiller(l *model.Layout, row *sinks.Row) (*Filler, error) {
 		for i := range values {
 			t.Columns[i].Key = !values[i].IsNil() && values[i].Class != typed.Unchanged && !byname.IsOrigin(t.Columns[i].Name)
 		}
+		f.findKeyFields()
 	}
 	return f, nil
 }
