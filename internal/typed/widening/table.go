@@ -87,9 +87,10 @@ var table = [...]row{
 const (
 	// LakeDigits is the largest precision in Iceberg and Parquet.
 	LakeDigits = 38
-	// ClickHouseDigits is the largest precision in ClickHouse. ClickHousePlaces is the scale of the
-	// type that stores [colkind.Decimal] there.
-	ClickHouseDigits, ClickHousePlaces = 76, 30
+	// ClickHouseDigits is the largest precision in ClickHouse.
+	ClickHouseDigits = 76
+	// ClickHousePlaces is the scale of the type that stores [colkind.Decimal] in ClickHouse.
+	ClickHousePlaces = 30
 )
 
 // allDigits returns the precision and scale that store the numbers of both types.

@@ -87,7 +87,8 @@ func (p *positionsTable) noteOutcome(err error) {
 	defer p.mu.Unlock()
 	switch worked := p.failedAt.IsZero(); {
 	case err != nil && worked:
-		p.lane.layout.Logger.Warn("failed to store the sink's positions; delivery continues, but records would be duplicated if the log were lost: "+model.SetupAdvice,
+		const message = "failed to store the sink's positions; delivery continues, but records would be duplicated if the log were lost: " + model.SetupAdvice
+		p.lane.layout.Logger.Warn(message,
 			"table", p.lane.layout.Target.Table, "statement", oneLine(p.lane.layout.Traits.CreatePositions), "reason", errors.Join(p.createErr, err))
 	case err == nil && !worked:
 		p.lane.layout.Logger.Info("resumed storing the sink's positions", "table", p.lane.layout.Target.Table)
