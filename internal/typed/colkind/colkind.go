@@ -52,9 +52,12 @@ const (
 
 const arraySuffix = "[]"
 
+// AnyName is the name of [Any]. It is a constant because the SQL sinks compare it for every value.
+const AnyName = "any"
+
 // names has no name for the kinds that have parameters.
 var names = [count]string{
-	Any: "any", Bool: "bool", Int32: "int32", Int: "int", Uint: "uint64", Float: "float", Decimal: "decimal",
+	Any: AnyName, Bool: "bool", Int32: "int32", Int: "int", Uint: "uint64", Float: "float", Decimal: "decimal",
 	String: "string", UUID: "uuid", Bytes: "bytes", JSON: "json", Date: "date", Clock: "clock", Interval: "interval",
 	Local: "local", Millis: "millis", Micros: "micros", RecordTime: "time",
 }
@@ -63,7 +66,7 @@ var names = [count]string{
 // instead of searching names.
 func Of(name string) Kind {
 	switch name {
-	case "any":
+	case AnyName:
 		return Any
 	case "bool":
 		return Bool

@@ -100,7 +100,7 @@ func StoredOf(c *Column) *StoredColumn { return c.binding.Stored }
 func IsRest(c *Column) bool { return c.binding.IsRest }
 
 // TakesAnyType reports whether the settings leave the column's type undetermined.
-func TakesAnyType(c *Column) bool { return c.Kind == colkind.Any.Name() && !c.binding.IsDeclared }
+func TakesAnyType(c *Column) bool { return c.Kind == colkind.AnyName && !c.binding.IsDeclared }
 
 // NotNull reports whether the column is NOT NULL in a new table. That applies to key columns, which
 // need a value, and to accumulated columns, because adding NULL to a total yields NULL.

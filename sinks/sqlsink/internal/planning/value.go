@@ -15,9 +15,11 @@ func (f *Filler) convert(column int, v *typed.Value) error {
 		return Fit(l, &t.Columns[column], v)
 	}
 	c, source := &t.Columns[column], f.binder.Sources[column]
-	formatDecoded(l, c, source, v)
 	usesRest := f.rest != nil && f.rest.takes[column]
 	hasSchema := followsSchema(c, source)
+	if hasSchema && c.StoredType().Class == typed.Text {
+		formatDecoded(l, c, source, v)
+	}
 	switch {
 	case usesRest && hasSchema:
 		return f.fitSchemaOrMove(column, source, v)

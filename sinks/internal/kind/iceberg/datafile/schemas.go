@@ -38,7 +38,10 @@ type schemaFit struct {
 // are then stored as JSON text, as in earlier releases. A list of scalars is the exception: it is
 // stored as a list, so its element type must grow with its schema.
 func (l *layout) schemaOf(f *typed.Field) *typed.Schema {
-	if _, isArray := colkind.ElementOf(f.Kind); l.isCopy && !isArray {
+	if !l.isCopy {
+		return f.Schema
+	}
+	if _, isArray := colkind.ElementOf(f.Kind); !isArray {
 		return nil
 	}
 	return f.Schema
