@@ -40,7 +40,9 @@ func (s *staging) inTurns(c course, both [2]contender, warm, timed int) (ours, t
 	rounds := make([][2]copied, int(setting(s.t, "FOREBAY_BENCH_ROUNDS", 3)))
 	for round := range rounds {
 		first := warm + round*timed
-		for i, by := range both {
+		for turn := range both {
+			i := (turn + round) % len(both) // neither is always the first
+			by := both[i]
 			c.stage(by.table, first, timed)
 			keepProfile := func() {}
 			if by.gateway != nil && round == 0 {
