@@ -30,11 +30,13 @@ type Binder struct {
 
 	table Table
 	row   *sinks.Row
-	// cellColumns and originColumns list the columns that have a Cell and an Origin.
-	cellColumns, originColumns []int
+	// cellColumns lists the columns that have a Cell, and otherColumns all the others.
+	cellColumns, otherColumns []int
+	originColumns             []int
 	// renames has, for each cell, the field that its expression merely reads, or "".
-	renames []string
-	matcher *typed.Matcher
+	renames    []string
+	hasRenames bool
+	matcher    *typed.Matcher
 	// ambiguity is nil unless ambiguous fields are displaced.
 	ambiguity *ambiguity
 	// losers lists the fields that have lost their column to another of its names.
@@ -59,6 +61,8 @@ func NewBinder(t Table) *Binder {
 	for i, c := range t.Columns {
 		if c.Cell != NoCell {
 			b.cellColumns = append(b.cellColumns, i)
+		} else {
+			b.otherColumns = append(b.otherColumns, i)
 		}
 		if c.Origin != "" {
 			b.originColumns = append(b.originColumns, i)
@@ -68,6 +72,7 @@ func NewBinder(t Table) *Binder {
 	for i, c := range t.Cells {
 		if name, renames := strings.CutPrefix(c.Expression, "row."); renames && t.Sink.has(followsRenames) {
 			b.renames[i] = name
+			b.hasRenames = true
 		}
 	}
 	hasRest := t.Rest != nil
@@ -93,8 +98,8 @@ func (b *Binder) Place(values []typed.Value, row *sinks.Row) error {
 	b.Unmatched = b.Unmatched[:0]
 	b.Displaced = b.Displaced[:0]
 	clear(b.Sources)
-	for i := range values {
-		values[i] = typed.Value{Class: typed.Absent}
+	for _, column := range b.otherColumns {
+		values[column] = typed.Value{Class: typed.Absent}
 	}
 	b.placeCells(values, row)
 	for _, column := range b.originColumns {
@@ -108,11 +113,14 @@ func (b *Binder) Place(values []typed.Value, row *sinks.Row) error {
 }
 
 func (b *Binder) placeCells(values []typed.Value, row *sinks.Row) {
+	mayHaveSources := len(row.Taken) > 0 || b.hasRenames
 	for _, column := range b.cellColumns {
 		cell := b.table.Columns[column].Cell
 		v := &row.Cells[cell]
 		values[column] = *v
-		b.Sources[column] = b.SourceOfCell(row, cell)
+		if mayHaveSources {
+			b.Sources[column] = b.SourceOfCell(row, cell)
+		}
 		b.Matched = b.Matched || b.table.Cells[cell].IsFilled(v)
 	}
 }

@@ -22,8 +22,8 @@ var errWouldChange = errors.New("storing the value would change it")
 // fitSource is [Fit] for a value whose source has a schema. rounds is true if the column would drop
 // digits, and the caller decides whether that is allowed.
 func fitSource(l *model.Layout, c *model.Column, v *typed.Value) (rounds bool, err error) {
-	if l.Traits.Server && v.Class == c.Class && isNeverRounded(v.Class) {
-		return false, Fit(l, c, v) // it is stored as it is, or refused
+	if isStoredAsIs(l, c, v) {
+		return false, Fit(l, c, v)
 	}
 	given := *v
 	if err := Fit(l, c, v); err != nil {
@@ -36,6 +36,11 @@ func fitSource(l *model.Layout, c *model.Column, v *typed.Value) (rounds bool, e
 	hasMicroseconds := c.Class != typed.Decimal && c.Class != typed.Date && c.Places >= 6
 	finest := c.Class == typed.JSON || hasMicroseconds
 	return !finest && wouldRound(l, c, &given), nil
+}
+
+// isStoredAsIs reports whether a column either stores a value unchanged or refuses it.
+func isStoredAsIs(l *model.Layout, c *model.Column, v *typed.Value) bool {
+	return v.Class == c.Class && l.Traits.Server && isNeverRounded(v.Class)
 }
 
 func isNeverRounded(class typed.Class) bool {
@@ -77,6 +82,12 @@ func isFlag(c *model.Column) bool {
 func (f *Filler) fitSchema(column int, field *typed.Field, v *typed.Value) error {
 	l, c := f.layout, &f.table.Columns[column]
 	f.compareKind(column, field.Kind)
+	if isStoredAsIs(l, c, v) { // most values are, and they need none of the checks for rounding
+		if err := Fit(l, c, v); err != nil {
+			return f.refuseSource(c, field, notice.ColumnType, err)
+		}
+		return nil
+	}
 	given := *v
 	rounds, err := fitSource(l, c, v)
 	switch {
