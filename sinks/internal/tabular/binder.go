@@ -31,8 +31,8 @@ type Binder struct {
 	table Table
 	row   *sinks.Row
 	// cellColumns lists the columns that have a Cell, and otherColumns all the others.
-	cellColumns, otherColumns []int
-	originColumns             []int
+	cellColumns                 []cellColumn
+	otherColumns, originColumns []int
 	// renames has, for each cell, the field that its expression merely reads, or "".
 	renames    []string
 	hasRenames bool
@@ -42,6 +42,8 @@ type Binder struct {
 	// losers lists the fields that have lost their column to another of its names.
 	losers []loser
 }
+
+type cellColumn struct{ cell, column int }
 
 type ambiguity struct {
 	// lenient matches a row that the binder's own matcher has rejected.
@@ -60,7 +62,7 @@ func NewBinder(t Table) *Binder {
 	b := &Binder{table: t, Sources: make([]*typed.Field, len(t.Columns))}
 	for i, c := range t.Columns {
 		if c.Cell != NoCell {
-			b.cellColumns = append(b.cellColumns, i)
+			b.cellColumns = append(b.cellColumns, cellColumn{c.Cell, i})
 		} else {
 			b.otherColumns = append(b.otherColumns, i)
 		}
@@ -109,19 +111,29 @@ func (b *Binder) Place(values []typed.Value, row *sinks.Row) error {
 		b.Unmatched = append(b.Unmatched, row.Fields...)
 		return nil
 	}
+	if len(row.Fields) == 0 {
+		return nil
+	}
 	return b.placeFields(values, row.Fields)
 }
 
+// placeCells has a loop for each step, because most rows need only the first loop in full.
 func (b *Binder) placeCells(values []typed.Value, row *sinks.Row) {
-	mayHaveSources := len(row.Taken) > 0 || b.hasRenames
-	for _, column := range b.cellColumns {
-		cell := b.table.Columns[column].Cell
-		v := &row.Cells[cell]
-		values[column] = *v
-		if mayHaveSources {
-			b.Sources[column] = b.SourceOfCell(row, cell)
+	cells := row.Cells
+	for _, c := range b.cellColumns {
+		values[c.column] = cells[c.cell]
+	}
+	for _, c := range b.cellColumns {
+		if b.table.Cells[c.cell].IsFilled(&cells[c.cell]) {
+			b.Matched = true
+			break
 		}
-		b.Matched = b.Matched || b.table.Cells[cell].IsFilled(v)
+	}
+	if len(row.Taken) == 0 && !b.hasRenames {
+		return
+	}
+	for _, c := range b.cellColumns {
+		b.Sources[c.column] = b.SourceOfCell(row, c.cell)
 	}
 }
 

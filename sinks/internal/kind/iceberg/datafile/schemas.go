@@ -49,11 +49,10 @@ func (l *layout) schemaOf(f *typed.Field) *typed.Schema {
 
 // schemaAt returns the schema of the field that fills a column of the current row, or nil.
 func (s *shaper) schemaAt(column int) *typed.Schema {
-	source := s.binder.Sources[column]
-	if source == nil || source.Schema == nil {
-		return nil
+	if source := s.binder.Sources[column]; source != nil {
+		return s.schemaOf(source)
 	}
-	return s.schemaOf(source)
+	return nil
 }
 
 // checkMaskedKey refuses a row whose key contains a masked field. Unlike the mapping, it also
