@@ -8,8 +8,8 @@ import (
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 	"forebay/sinks/sqlsink/internal/writer"
 )
 
@@ -60,7 +60,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 
 // attempt holds the state of one attempt to deliver a batch.
 type attempt struct {
-	layout  *model.Layout
+	layout  *sqlmodel.Layout
 	ledger  *ledger.Lane
 	sink    *Sink
 	call    *call

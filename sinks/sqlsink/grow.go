@@ -9,8 +9,8 @@ import (
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/alter"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // growTables does the work of defineTables for a mapping that uses fields. It surveys the whole
@@ -45,7 +45,7 @@ func (a *attempt) growTables(ctx context.Context) error {
 	for _, name := range slices.Sorted(maps.Keys(surveys)) {
 		if err == nil && surveys[name] != nil {
 			if err = a.grow(ctx, surveys[name], first); err != nil && a.fixed == "" {
-				err = model.ErrTable(name, err)
+				err = sqlmodel.ErrTable(name, err)
 			}
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"forebay/internal/notice"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // maxRefreshedTables bounds the tables that one call of [Sink.RefreshNotices] reads.
@@ -37,7 +37,7 @@ func (s *Sink) refreshTables(ctx context.Context, tx Definer, tables []string) e
 	blocked := s.board.Set().Lasting(notice.AlterBlocked)
 	for _, name := range tables {
 		stored, err := tx.Describe(ctx, name)
-		if model.IsTransient(ctx, err) {
+		if sqlmodel.IsTransient(ctx, err) {
 			return err
 		}
 		if err != nil {
@@ -63,7 +63,7 @@ func (s *Sink) importNotices(ctx context.Context, tx Querier) error {
 		return nil
 	}
 	texts, err := s.ledger.Notes().OldWarnings(ctx, tx)
-	if model.IsTransient(ctx, err) {
+	if sqlmodel.IsTransient(ctx, err) {
 		return err
 	}
 	if err != nil {

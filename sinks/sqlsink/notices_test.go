@@ -12,9 +12,9 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/alter"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/noticeboard"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // changedTables is a database in which every table exists and has no columns.
@@ -30,7 +30,7 @@ func (c *changedTables) Describe(context.Context, string) (*Stored, error) {
 
 func TestRefreshesReachAllTablesInBoundedSteps(t *testing.T) {
 	var log strings.Builder
-	l := &model.Layout{Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	l := &sqlmodel.Layout{Logger: slog.New(slog.NewTextHandler(&log, nil))}
 	s := &Sink{layout: l, board: noticeboard.New(l)}
 	s.changer = alter.New(l, s.board, nil)
 	const tables = 3 * maxRefreshedTables
@@ -69,7 +69,7 @@ type plainDialect struct{ Dialect }
 func (plainDialect) Qualify(table string) string { return table }
 
 func importingSink() *Sink {
-	l := &model.Layout{HasFields: true, Dialect: plainDialect{}, Logger: slog.New(slog.DiscardHandler)}
+	l := &sqlmodel.Layout{HasFields: true, Dialect: plainDialect{}, Logger: slog.New(slog.DiscardHandler)}
 	return &Sink{layout: l, board: noticeboard.New(l), ledger: ledger.NewClaim(ledger.NewStore(l), sinks.Identity{}, nil).Lane}
 }
 

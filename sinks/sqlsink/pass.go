@@ -11,8 +11,8 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/tablename"
 	"forebay/sinks/sqlsink/internal/alter"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 	"forebay/sinks/sqlsink/internal/writer"
 )
 
@@ -229,7 +229,7 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 	}
 	name := string(named)
 	if err := p.layout.CheckTableName(name); err != nil {
-		return binding{refused: model.ErrTable(name, err)}, nil
+		return binding{refused: sqlmodel.ErrTable(name, err)}, nil
 	}
 	if len(p.tables) == maxTables && p.batch.Tentative {
 		return binding{}, errTooManyTables // each of the combined batches may be within the limit
@@ -250,9 +250,9 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 	}
 	switch {
 	case Misfit.Is(err):
-		b = binding{refused: model.ErrTable(name, err)}
+		b = binding{refused: sqlmodel.ErrTable(name, err)}
 	case err != nil:
-		return b, model.ErrTable(name, err)
+		return b, sqlmodel.ErrTable(name, err)
 	case b.table != nil:
 		// Two spellings may name the same table. They share a binding so that their rows stay in
 		// order.
@@ -354,7 +354,7 @@ func (a *attempt) defineTables(ctx context.Context) error {
 		}
 		err := define(name)
 		if err != nil && !Misfit.Is(err) {
-			return model.ErrTable(name, err)
+			return sqlmodel.ErrTable(name, err)
 		}
 		a.createErrors[name] = err
 		return nil

@@ -11,8 +11,8 @@ import (
 	"forebay/sinks/internal/connpool"
 	"forebay/sinks/internal/rights"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 var _ preflight.Checker = ServerSink{}
@@ -86,7 +86,7 @@ func (s *Sink) PreflightTables(ctx context.Context, tx Tx, r preflight.Request, 
 
 // tableCheck compares tables with the settings.
 type tableCheck struct {
-	layout  *model.Layout
+	layout  *sqlmodel.Layout
 	store   ledger.Store
 	tx      Tx
 	request preflight.Request

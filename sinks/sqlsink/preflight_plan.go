@@ -10,8 +10,8 @@ import (
 	"forebay/internal/base/preflight"
 	"forebay/internal/record"
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // tableLister is an optional interface of a [TableReader].
@@ -63,7 +63,7 @@ func (s *Sink) PlanBy(ctx context.Context, access TableAccess, sample preflight.
 
 // sampleByTable groups the sampled records by table. The result also includes the tables whose
 // names are known without a record.
-func sampleByTable(ctx context.Context, l *model.Layout, sample preflight.Sample) (map[string][]record.Record, error) {
+func sampleByTable(ctx context.Context, l *sqlmodel.Layout, sample preflight.Sample) (map[string][]record.Record, error) {
 	byTable := map[string][]record.Record{}
 	for _, name := range setupTables(l, SetupOptions{Topics: sample.Topics}) {
 		byTable[name] = nil
@@ -84,7 +84,7 @@ func sampleByTable(ctx context.Context, l *model.Layout, sample preflight.Sample
 	return byTable, nil
 }
 
-func planTable(ctx context.Context, l *model.Layout, stored *Stored, records []record.Record, plan *preflight.TablePlan) error {
+func planTable(ctx context.Context, l *sqlmodel.Layout, stored *Stored, records []record.Record, plan *preflight.TablePlan) error {
 	t, err := planning.DryPlan(l, plan.Name, stored)
 	switch {
 	case errors.Is(err, planning.ErrNotYet):
@@ -109,7 +109,7 @@ func planTable(ctx context.Context, l *model.Layout, stored *Stored, records []r
 		plan.Widened = columnPlans(found.Widenings(t))
 	}
 	for _, f := range found.Fields() {
-		hasColumn := slices.ContainsFunc(t.Columns, func(c Column) bool { return model.BindingOf(&c).Note.Field == f.Name })
+		hasColumn := slices.ContainsFunc(t.Columns, func(c Column) bool { return sqlmodel.BindingOf(&c).Note.Field == f.Name })
 		if awaitsValue := f.Kind == "" && l.Target.AddColumns; !hasColumn && !awaitsValue {
 			plan.Unstored = append(plan.Unstored, f.Name)
 		}
@@ -121,7 +121,7 @@ func planTable(ctx context.Context, l *model.Layout, stored *Stored, records []r
 }
 
 // surveyOf surveys the fields of the records for a table. It returns nil if no record writes a row.
-func surveyOf(ctx context.Context, l *model.Layout, t *Table, records []record.Record) (found *planning.Survey, _ error) {
+func surveyOf(ctx context.Context, l *sqlmodel.Layout, t *Table, records []record.Record) (found *planning.Survey, _ error) {
 	rows := l.NewRows(nil)
 	for _, rec := range records {
 		if _, err := sinks.ApplyAll(ctx, l.Mapper, &rec, rows); err != nil {

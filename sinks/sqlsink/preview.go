@@ -12,8 +12,8 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/tablename"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // PreviewBy returns a preview whose lines are JSON objects of the columns. Bytes are written as in
@@ -63,7 +63,7 @@ func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 				return dst, err
 			}
 			if err := s.layout.CheckTableName(string(name)); err != nil {
-				return dst, model.ErrTable(string(name), err)
+				return dst, sqlmodel.ErrTable(string(name), err)
 			}
 			table = append(typed.AppendQuoted([]byte(`"table":`), name), ',')
 		}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"sync"
 
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // refusedNull reports whether a database's error message mentions both NULL and the column.
@@ -20,21 +20,21 @@ func refusedNull(reason, column string) bool {
 // checkRequiredColumns examines a refused row. It returns an error, which ends the attempt, if the
 // row lacks a value for a NOT NULL column that no record could supply.
 func (p *pass) checkRequiredColumns(row *Row) error {
-	t := model.InfoOf(row).Table
+	t := sqlmodel.InfoOf(row).Table
 	if t == nil { // the database has not seen the row
 		return nil
 	}
 	for i := range t.Stored.Columns {
 		stored := &t.Stored.Columns[i]
-		if !model.IsRequired(stored) || !refusedNull(row.Refused.Error(), stored.Name) {
+		if !sqlmodel.IsRequired(stored) || !refusedNull(row.Refused.Error(), stored.Name) {
 			continue
 		}
-		at := slices.IndexFunc(t.Columns, func(c Column) bool { return model.StoredOf(&c) == stored })
+		at := slices.IndexFunc(t.Columns, func(c Column) bool { return sqlmodel.StoredOf(&c) == stored })
 		if at < 0 && !p.isolatesTables() {
 			return fmt.Errorf("column %q of table %q is NOT NULL, but nothing provides a value for it. "+
 				"The sink is blocked until you give the column a default or add it to mapping.columns", stored.Name, t.Name)
 		}
-		isOfField := at >= 0 && p.layout.HasFields && model.BindingOf(&t.Columns[at]).Cell == 0
+		isOfField := at >= 0 && p.layout.HasFields && sqlmodel.BindingOf(&t.Columns[at]).Cell == 0
 		if isOfField && !t.Columns[at].KeepsAbsent {
 			p.fillers[t].NoteMissed(at)
 		}
@@ -62,7 +62,7 @@ func (g *givenFields) check(f *planning.Filler) error {
 	t := f.Table()
 	for i, c := range t.Columns {
 		switch id := [2]string{t.Name, c.Name}; {
-		case f.WasGiven(i) && model.IsRequired(model.StoredOf(&c)) && len(g.columns) < maxGiven:
+		case f.WasGiven(i) && sqlmodel.IsRequired(sqlmodel.StoredOf(&c)) && len(g.columns) < maxGiven:
 			g.columns[id] = true
 		case f.WasMissed(i) && !f.WasGiven(i) && !g.columns[id]:
 			return fmt.Errorf("column %q of table %q is NOT NULL, but no record in the batch has such a field. The sink is blocked: "+

@@ -11,7 +11,7 @@ import (
 
 	"forebay/sinks/internal/connpool"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // maxAbandoned limits the sessions that are waiting to be evicted. The oldest are kept, because
@@ -43,7 +43,7 @@ func (n *session) Close() { n.conn.Close() }
 // connector leases a sink's connections from its pool, and cleans up after them. It is safe for
 // concurrent use.
 type connector struct {
-	layout *model.Layout
+	layout *sqlmodel.Layout
 	// destination identifies the sink to the pool.
 	destination string
 	calls       *callSet

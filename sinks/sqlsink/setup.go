@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"forebay/sinks/internal/rights"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // LacksPrivilege is the advice for a statement that the server denies to the sink's user.
-const LacksPrivilege = "the database user is missing a privilege, and the sink will resume once it is granted: " + model.SetupAdvice
+const LacksPrivilege = "the database user is missing a privilege, and the sink will resume once it is granted: " + sqlmodel.SetupAdvice
 
 // Statement is one step of a [Script]. Either field may be "".
 type Statement struct {
@@ -116,7 +116,7 @@ func (s ServerSink) Setup(o SetupOptions) (Script, error) {
 }
 
 // setupTables lists the tables whose names are known without a record.
-func setupTables(l *model.Layout, o SetupOptions) (tables []string) {
+func setupTables(l *sqlmodel.Layout, o SetupOptions) (tables []string) {
 	if len(o.Tables) > 0 {
 		return o.Tables
 	}

@@ -49,10 +49,10 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/alter"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/noticeboard"
 	"forebay/sinks/sqlsink/internal/planning"
 	"forebay/sinks/sqlsink/internal/repair"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Config is the argument of [New].
@@ -80,7 +80,7 @@ type Config struct {
 type Sink struct {
 	settingsWarner
 
-	layout  *model.Layout
+	layout  *sqlmodel.Layout
 	store   ledger.Store
 	board   *noticeboard.Board
 	changer *alter.Changer
@@ -116,7 +116,7 @@ type Sink struct {
 // there is an error, [Sink.Table] can be called on the returned Sink.
 func New(cfg Config) (*Sink, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	l, err := model.NewLayout(&model.Config{
+	l, err := sqlmodel.NewLayout(&sqlmodel.Config{
 		Target: cfg.Target, Dialect: cfg.Dialect, Mapper: cfg.Mapper, Logger: cfg.Logger,
 		Neighbours: cfg.Neighbours, Audited: cfg.Audited,
 	})
@@ -142,7 +142,7 @@ func (s *Sink) Table() *Table { return planning.KnownTable(s.layout) }
 
 // settingsWarner gives a Sink its method Warnings. That method is promised for the type Sink as well as
 // for *Sink, and a receiver of the type Sink would copy its locks.
-type settingsWarner struct{ settings *model.Layout }
+type settingsWarner struct{ settings *sqlmodel.Layout }
 
 // Warnings lists settings that are valid but are probably mistakes. An example is an integer
 // column for unrounded floats, which works only while all values are whole.

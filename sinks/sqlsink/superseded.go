@@ -5,8 +5,8 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // A rewind redelivers old rows to a table that already contains the latest row for each of their
@@ -28,7 +28,7 @@ func (p *pass) addRewound(f *planning.Filler, rows []sinks.Row) {
 		later := p.batch.Superseded(i)
 		if later.Whole {
 			// Rows of other tables may depend on this row until the later record arrives.
-			isDispensable := trims || p.layout.Deletes(&rows[i]) || !model.HasDependents(t.Stored)
+			isDispensable := trims || p.layout.Deletes(&rows[i]) || !sqlmodel.HasDependents(t.Stored)
 			if isDispensable {
 				continue
 			}
@@ -46,21 +46,21 @@ func (p *pass) addRewound(f *planning.Filler, rows []sinks.Row) {
 	p.filling.AddKeeping(f, needed, kept)
 	switch last := &p.filling.Rows[len(p.filling.Rows)-1]; {
 	case areAllReplaced:
-		model.InfoOf(last).Staleness = model.WhollyStale
+		sqlmodel.InfoOf(last).Staleness = sqlmodel.WhollyStale
 	case isAnySuperseded && !trims:
-		model.InfoOf(last).Staleness = model.PartlyStale
+		sqlmodel.InfoOf(last).Staleness = sqlmodel.PartlyStale
 	}
 }
 
 // toleratesRefusal reports whether a refused row is stale, in which case its record is not refused.
 // If the row is only partly stale, the pass must be repeated without the outdated values.
 func (p *pass) toleratesRefusal(row *Row) bool {
-	if model.InfoOf(row).Staleness == model.PartlyStale {
+	if sqlmodel.InfoOf(row).Staleness == sqlmodel.PartlyStale {
 		if p.trimmed == nil {
 			p.trimmed = map[record.RecordID]bool{}
 		}
-		p.trimmed[model.InfoOf(row).ID] = true
+		p.trimmed[sqlmodel.InfoOf(row).ID] = true
 		p.mustRepeat = true
 	}
-	return model.InfoOf(row).Staleness != model.Current
+	return sqlmodel.InfoOf(row).Staleness != sqlmodel.Current
 }

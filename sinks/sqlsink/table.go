@@ -1,34 +1,34 @@
 package sqlsink
 
-import "forebay/sinks/sqlsink/internal/model"
+import "forebay/sinks/sqlsink/internal/sqlmodel"
 
 // Table is a destination table, with the columns that the sink fills. If the table exists on a
 // server, the names and types of the columns come from its stored definition.
 //
-// See [model.Table] for its fields and methods.
-type Table = model.Table
+// See [sqlmodel.Table] for its fields and methods.
+type Table = sqlmodel.Table
 
 // Column is one column that the sink fills.
 //
-// See [model.Column] for its fields and methods.
-type Column = model.Column
+// See [sqlmodel.Column] for its fields and methods.
+type Column = sqlmodel.Column
 
 // Stored is the definition of a table in the database.
 //
-// See [model.Stored] for its fields and methods.
-type Stored = model.Stored
+// See [sqlmodel.Stored] for its fields and methods.
+type Stored = sqlmodel.Stored
 
 // StoredColumn is one column of a stored table.
 //
-// See [model.StoredColumn] for its fields and methods.
-type StoredColumn = model.StoredColumn
+// See [sqlmodel.StoredColumn] for its fields and methods.
+type StoredColumn = sqlmodel.StoredColumn
 
 // Index is a unique index or an exclusion constraint.
 //
-// See [model.Index] for its fields and methods.
-type Index = model.Index
+// See [sqlmodel.Index] for its fields and methods.
+type Index = sqlmodel.Index
 
 // Row is a row that the sink writes to a table, or deletes from it, for a record.
 //
-// See [model.Row] for its fields.
-type Row = model.Row
+// See [sqlmodel.Row] for its fields.
+type Row = sqlmodel.Row

@@ -2,7 +2,7 @@ package sqlsink
 
 import (
 	"forebay/internal/typed"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 type (
@@ -31,4 +31,4 @@ const (
 // Convert converts a value in place to the class of its column. It rejects a value whose meaning
 // would change, such as a float with a fraction for an Int column, because servers would silently
 // round or truncate some of those values.
-func Convert(c *Column, v *Value) error { return model.Convert(c, v) }
+func Convert(c *Column, v *Value) error { return sqlmodel.Convert(c, v) }

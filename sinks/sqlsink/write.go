@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"forebay/internal/record"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // flush starts writing the filled chunk in the background. It first waits for the previous chunk to
@@ -48,7 +48,7 @@ func (p *pass) wait() error {
 			p.rows++
 			continue
 		}
-		if model.InfoOf(row).More { // only a record's last row reports the refusal
+		if sqlmodel.InfoOf(row).More { // only a record's last row reports the refusal
 			continue
 		}
 		if p.toleratesRefusal(row) {
@@ -58,7 +58,7 @@ func (p *pass) wait() error {
 			return err
 		}
 		p.badRows = p.badRows || BadRow.Is(row.Refused)
-		id := model.InfoOf(row).ID
+		id := sqlmodel.InfoOf(row).ID
 		rec := record.Record{Topic: id.Topic, Partition: id.Partition, Offset: id.Offset}
 		if err := p.refusals.Add(&rec, row.Refused); err != nil {
 			return err

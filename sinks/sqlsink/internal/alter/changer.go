@@ -8,15 +8,15 @@ import (
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/noticeboard"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Changer creates and alters the tables of one lane, and remembers what has prevented a change. It is
 // safe for concurrent use.
 type Changer struct {
-	layout *model.Layout
+	layout *sqlmodel.Layout
 	store  ledger.Store
 	board  *noticeboard.Board
 	ask    Asker
@@ -27,11 +27,11 @@ type Changer struct {
 
 // Asker runs op on a new connection, outside a transaction. The connection must be one that a new
 // leader does not terminate when it claims the lane.
-type Asker func(ctx context.Context, op func(context.Context, model.Tx) error) error
+type Asker func(ctx context.Context, op func(context.Context, sqlmodel.Tx) error) error
 
 // New returns the changer of a lane. The changer posts its warnings to notices, and runs full
 // rewrites through ask.
-func New(l *model.Layout, notices *noticeboard.Board, ask Asker) *Changer {
+func New(l *sqlmodel.Layout, notices *noticeboard.Board, ask Asker) *Changer {
 	return &Changer{layout: l, store: ledger.NewStore(l), board: notices, ask: ask}
 }
 
@@ -42,7 +42,7 @@ func (ch *Changer) StopRewrite() { ch.rewriter.stop() }
 // Request describes the changes that one table needs.
 type Request struct {
 	// Table has the definition on which the changes are based, and the new columns.
-	Table   *model.Table
+	Table   *sqlmodel.Table
 	Changes []*planning.Change
 	// First is the position of the first record that the attempt delivers.
 	First record.Slot
@@ -54,7 +54,7 @@ type Request struct {
 // now. It fails if the batch has to wait for a change that was not possible. changed is true if the
 // table no longer has the definition on which the request is based. On a server, tx must have no
 // open transaction.
-func (ch *Changer) Apply(ctx context.Context, tx model.Tx, lg *ledger.Lane, request Request) (changed bool, err error) {
+func (ch *Changer) Apply(ctx context.Context, tx sqlmodel.Tx, lg *ledger.Lane, request Request) (changed bool, err error) {
 	if t := request.Table; t.Stored == nil {
 		return true, lockDefinitions(ctx, tx, func() error { return ch.create(ctx, tx, t) })
 	}
@@ -67,8 +67,8 @@ func (ch *Changer) Apply(ctx context.Context, tx model.Tx, lg *ledger.Lane, requ
 
 // Define creates a table with the mapping's columns on a server, or adds the missing columns to an
 // existing table.
-func (ch *Changer) Define(ctx context.Context, tx model.Tx, lg *ledger.Lane, name string, stored *model.Stored) error {
-	if _, isLive := tx.(model.LiveAlterer); stored == nil || !isLive {
+func (ch *Changer) Define(ctx context.Context, tx sqlmodel.Tx, lg *ledger.Lane, name string, stored *sqlmodel.Stored) error {
+	if _, isLive := tx.(sqlmodel.LiveAlterer); stored == nil || !isLive {
 		return define(ctx, ch.layout, tx, name, stored)
 	}
 	t, statements, err := planning.Plan(ch.layout, tx, name, stored)
@@ -80,7 +80,7 @@ func (ch *Changer) Define(ctx context.Context, tx model.Tx, lg *ledger.Lane, nam
 }
 
 // ReadyTable implements [ledger.TableKeeper].
-func (ch *Changer) ReadyTable(ctx context.Context, tx model.Tx, lg *ledger.Lane, stored *model.Stored) error {
+func (ch *Changer) ReadyTable(ctx context.Context, tx sqlmodel.Tx, lg *ledger.Lane, stored *sqlmodel.Stored) error {
 	name := ch.layout.Target.Table
 	t, err := Bind(ctx, ch.layout, tx, name, stored)
 	if errors.Is(err, planning.ErrUndefined) && ch.layout.HasFields {
@@ -94,19 +94,19 @@ func (ch *Changer) ReadyTable(ctx context.Context, tx model.Tx, lg *ledger.Lane,
 			return planning.ErrUndefined
 		}
 	}
-	if server, ok := tx.(model.ServerTx); ok && err == nil {
+	if server, ok := tx.(sqlmodel.ServerTx); ok && err == nil {
 		err = server.Try(ctx, t)
 	}
-	if model.Misfit.Is(err) && ch.layout.HasFields {
+	if sqlmodel.Misfit.Is(err) && ch.layout.HasFields {
 		return sinks.Permanent(fmt.Errorf("the table is incompatible with the sink: %w", err))
 	}
-	if model.Misfit.Is(err) {
+	if sqlmodel.Misfit.Is(err) {
 		return sinks.Permanent(fmt.Errorf("the table is incompatible with the sink, whose columns are %s: %w", ch.layout.ColumnNames(), err))
 	}
 	return err
 }
 
-func (ch *Changer) create(ctx context.Context, tx model.Tx, t *model.Table) error {
+func (ch *Changer) create(ctx context.Context, tx sqlmodel.Tx, t *sqlmodel.Table) error {
 	if stored, err := tx.Describe(ctx, t.Name); stored != nil || err != nil {
 		return err // already created by another lane, or under another spelling of the name
 	}
@@ -128,8 +128,8 @@ func (ch *Changer) create(ctx context.Context, tx model.Tx, t *model.Table) erro
 
 // lockDefinitions runs change under a lock that prevents other lanes from altering a table after
 // change has inspected it. A database file has only one writer, so it needs no lock.
-func lockDefinitions(ctx context.Context, tx model.Definer, change func() error) error {
-	if locker, ok := tx.(model.DefinitionLocker); ok {
+func lockDefinitions(ctx context.Context, tx sqlmodel.Definer, change func() error) error {
+	if locker, ok := tx.(sqlmodel.DefinitionLocker); ok {
 		return locker.LockDefinitions(ctx, change)
 	}
 	return change()

@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Bind returns a table that is ready to accept rows. In a database file, Bind first creates or
 // alters the table if necessary. On a server, it returns [planning.ErrUndefined] instead.
-func Bind(ctx context.Context, l *model.Layout, tx model.Tx, name string, stored *model.Stored) (*model.Table, error) {
+func Bind(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, name string, stored *sqlmodel.Stored) (*sqlmodel.Table, error) {
 	t, changes, err := planning.Plan(l, tx, name, stored)
 	if err != nil {
 		return nil, err
@@ -34,7 +34,7 @@ func Bind(ctx context.Context, l *model.Layout, tx model.Tx, name string, stored
 }
 
 // define creates a table or adds its missing columns.
-func define(ctx context.Context, l *model.Layout, tx model.Definer, name string, stored *model.Stored) error {
+func define(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Definer, name string, stored *sqlmodel.Stored) error {
 	_, changes, err := planning.Plan(l, tx, name, stored)
 	if stored == nil && err == nil {
 		if err := warnOfNamesake(ctx, l, tx, name); err != nil {
@@ -59,8 +59,8 @@ func define(ctx context.Context, l *model.Layout, tx model.Definer, name string,
 // warnOfNamesake logs a warning if a running sink is about to create a table whose name resembles
 // that of an existing one. This is not an error, because the table name of one record must not stop
 // the sink, and two topics may legitimately differ only in case.
-func warnOfNamesake(ctx context.Context, l *model.Layout, tx model.Definer, name string) error {
-	finder, ok := tx.(model.NamesakeFinder)
+func warnOfNamesake(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Definer, name string) error {
+	finder, ok := tx.(sqlmodel.NamesakeFinder)
 	if !ok {
 		return nil
 	}

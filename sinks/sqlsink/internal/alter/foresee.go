@@ -5,19 +5,19 @@ import (
 	"slices"
 
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Describer is any connection that can read the definition of a table.
 type Describer interface {
-	Describe(ctx context.Context, table string) (*model.Stored, error)
+	Describe(ctx context.Context, table string) (*sqlmodel.Stored, error)
 }
 
 // WouldAttempt reports whether a delivery would attempt a change, and expect it to succeed. It only
-// reads. If db is a [model.LiveAlterer], it must also be a [model.Querier].
-func WouldAttempt(ctx context.Context, l *model.Layout, db Describer, c *planning.Change) (bool, error) {
-	server, isLive := db.(model.LiveAlterer)
+// reads. If db is a [sqlmodel.LiveAlterer], it must also be a [sqlmodel.Querier].
+func WouldAttempt(ctx context.Context, l *sqlmodel.Layout, db Describer, c *planning.Change) (bool, error) {
+	server, isLive := db.(sqlmodel.LiveAlterer)
 	if !isLive {
 		return true, nil
 	}
@@ -25,12 +25,12 @@ func WouldAttempt(ctx context.Context, l *model.Layout, db Describer, c *plannin
 	if err != nil {
 		return false, err
 	}
-	h, err := readHistory(ctx, db.(model.Querier), ledger.NewStore(l), c.Table.Name)
-	if err != nil && !model.NoTable.Is(err) {
+	h, err := readHistory(ctx, db.(sqlmodel.Querier), ledger.NewStore(l), c.Table.Name)
+	if err != nil && !sqlmodel.NoTable.Is(err) {
 		return false, err
 	}
 	scope, _ := h.scopeFor(&assessment)
-	needsFullRewrite := slices.Contains(h.Slow, c.ID()) || (assessment.Rewrites && scope == model.CatalogOnly)
+	needsFullRewrite := slices.Contains(h.Slow, c.ID()) || (assessment.Rewrites && scope == sqlmodel.CatalogOnly)
 	mayRewrite := l.Target.RewriteTables && !h.hasStartedRewrite(c.ID())
 	return obstacleIn(&assessment) == nil && (!needsFullRewrite || mayRewrite), nil
 }

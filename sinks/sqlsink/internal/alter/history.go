@@ -7,7 +7,7 @@ import (
 
 	"forebay/internal/base/retry"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 const (
@@ -33,7 +33,7 @@ func alterDelay(n int) time.Duration {
 // history applies the rules for alterations to the stored history of a table.
 type history struct{ *ledger.History }
 
-func readHistory(ctx context.Context, tx model.Querier, st ledger.Store, table string) (*history, error) {
+func readHistory(ctx context.Context, tx sqlmodel.Querier, st ledger.Store, table string) (*history, error) {
 	note, err := st.Notes().History(ctx, tx, table)
 	return &history{note}, err
 }
@@ -81,7 +81,7 @@ func (h *history) endRewrite(mayRepeat bool) {
 }
 
 // isRewriting reports whether the rewrite that Running describes is still in progress.
-func (h *history) isRewriting(ctx context.Context, server model.LiveAlterer) (bool, error) {
+func (h *history) isRewriting(ctx context.Context, server sqlmodel.LiveAlterer) (bool, error) {
 	switch {
 	case len(h.Running) == 0:
 		return false, nil

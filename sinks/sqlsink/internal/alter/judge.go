@@ -10,9 +10,9 @@ import (
 	"forebay/internal/base/hint"
 	"forebay/internal/notice"
 	"forebay/internal/typed"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/noticeboard"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // judge decides what happens to the values whose column could not be added or widened, and warns
@@ -50,13 +50,13 @@ func (r *run) fitsInRest(c *change) bool {
 	column := c.Column
 	var fits bool
 	if c.Stored != nil {
-		fits = planning.UsesRest(l, r.table, model.ColumnNamed(r.table, column.Name))
+		fits = planning.UsesRest(l, r.table, sqlmodel.ColumnNamed(r.table, column.Name))
 	} else {
-		isInternal := column.MarksDeleted || model.IsRest(column)
+		isInternal := column.MarksDeleted || sqlmodel.IsRest(column)
 		isNeeded := column.NotNull() || column.Version || isInternal
 		hasRest := l.HasFields && l.Rest != nil
 		if hasRest && !isNeeded {
-			fits = model.BindingOf(column).Cell == 0 || r.awaitsValue(column)
+			fits = sqlmodel.BindingOf(column).Cell == 0 || r.awaitsValue(column)
 		}
 	}
 	if !fits || c.obstacle.isLasting() {
@@ -66,24 +66,24 @@ func (r *run) fitsInRest(c *change) bool {
 	// value from the rest column.
 	isNumber := column.Class == typed.Int || column.Class == typed.Float
 	isSmall := isNumber || column.Class == typed.Bool || column.Class.IsTemporal()
-	mayBeOmitted := l.HasChanges && l.Target.Mode == model.Upsert && !isSmall
+	mayBeOmitted := l.HasChanges && l.Target.Mode == sqlmodel.Upsert && !isSmall
 	return c.obstacle.kind == busy && r.isReplaceable(column) && !mayBeOmitted
 }
 
 // awaitsValue applies [planning.AwaitsValue] to the column as the mapping declares it, because the
 // survey has already given c a type.
-func (r *run) awaitsValue(c *model.Column) bool {
-	return planning.AwaitsValue(r.layout, &r.layout.Columns[model.BindingOf(c).Cell-1])
+func (r *run) awaitsValue(c *sqlmodel.Column) bool {
+	return planning.AwaitsValue(r.layout, &r.layout.Columns[sqlmodel.BindingOf(c).Cell-1])
 }
 
 // isReplaceable reports whether a rewind would overwrite both the given column and the rest column.
-func (r *run) isReplaceable(c *model.Column) bool {
+func (r *run) isReplaceable(c *sqlmodel.Column) bool {
 	target := &r.layout.Target
 	isPreserved := func(name string) bool {
-		i := model.LookUp(r.table, name)
-		return i >= 0 && (r.table.Columns[i].Name == c.Name || model.IsRest(&r.table.Columns[i]))
+		i := sqlmodel.LookUp(r.table, name)
+		return i >= 0 && (r.table.Columns[i].Name == c.Name || sqlmodel.IsRest(&r.table.Columns[i]))
 	}
-	return target.Mode != model.Accumulate && !target.IgnoreDuplicates && !slices.ContainsFunc(target.Preserve, isPreserved)
+	return target.Mode != sqlmodel.Accumulate && !target.IgnoreDuplicates && !slices.ContainsFunc(target.Preserve, isPreserved)
 }
 
 // waitFor returns the error with which the batch waits for a change, or nil if the batch can be
@@ -103,9 +103,9 @@ func (r *run) waitFor(c *change) error {
 	err := fmt.Errorf("%s failed, because %s. The batch will be retried; to make the change yourself, %s", c.description(), o.reason, r.advice(c))
 	switch o.kind {
 	case contended:
-		return model.LockWait.Mark(err)
+		return sqlmodel.LockWait.Mark(err)
 	case rejected:
-		return model.Misfit.Mark(err)
+		return sqlmodel.Misfit.Mark(err)
 	}
 	return err
 }
@@ -140,8 +140,8 @@ func (r *run) advice(c *change) string {
 
 // rewindCommand returns the command that moves a column's values out of the rest column, or "" if a
 // rewind cannot replace the affected rows.
-func (r *run) rewindCommand(c *model.Column, to string) string {
-	findsRows := r.table.Mode != model.Insert || r.layout.OriginIn(r.table.Columns).HasOffsets()
+func (r *run) rewindCommand(c *sqlmodel.Column, to string) string {
+	findsRows := r.table.Mode != sqlmodel.Insert || r.layout.OriginIn(r.table.Columns).HasOffsets()
 	if !findsRows || !r.isReplaceable(c) {
 		return ""
 	}
@@ -194,14 +194,14 @@ func (r *run) warnOfDiverted(c *change) {
 // EndUnblocked ends the notices about blocked changes if the missing privilege has been granted or
 // the dependent object has been dropped. It has to ask the server, because the table's definition
 // shows neither event.
-func (ch *Changer) EndUnblocked(ctx context.Context, server model.LiveAlterer, table *planning.Evidence, blocked []notice.Lasting) error {
+func (ch *Changer) EndUnblocked(ctx context.Context, server sqlmodel.LiveAlterer, table *planning.Evidence, blocked []notice.Lasting) error {
 	for _, n := range blocked {
 		if n.Subject.Table != table.Name || noticeboard.HasFixed(table, n) {
 			continue
 		}
 		column := n.Subject.Column
-		found, err := server.Assess(ctx, &model.Alteration{Table: table.Planned(), Column: &model.Column{Name: column}, Stored: model.FindStored(table.Stored, column)})
-		if model.IsTransient(ctx, err) {
+		found, err := server.Assess(ctx, &sqlmodel.Alteration{Table: table.Planned(), Column: &sqlmodel.Column{Name: column}, Stored: sqlmodel.FindStored(table.Stored, column)})
+		if sqlmodel.IsTransient(ctx, err) {
 			return err
 		}
 		if err == nil && obstacleIn(&found) == nil && !found.MayBeDenied {

@@ -11,8 +11,8 @@ import (
 
 	"forebay/internal/notice"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // handOverWait is how long after its start a rewrite may delay Close. By then, either the statement
@@ -119,11 +119,11 @@ func (w *rewriter) isRepeated(seq uint64) bool {
 }
 
 // startRewrite applies changes in the background, where the sink's timeout does not apply.
-func (ch *Changer) startRewrite(lg *ledger.Lane, t *model.Table, changes []*change) {
+func (ch *Changer) startRewrite(lg *ledger.Lane, t *sqlmodel.Table, changes []*change) {
 	ch.rewriter.start(t.Name, func(ctx context.Context) {
 		defer ch.rewriter.show()
-		err := ch.ask(ctx, func(ctx context.Context, tx model.Tx) error {
-			return (&run{changer: ch, layout: ch.layout, ledger: lg, tx: tx, server: tx.(model.LiveAlterer), table: t, changes: changes}).rewrite(ctx)
+		err := ch.ask(ctx, func(ctx context.Context, tx sqlmodel.Tx) error {
+			return (&run{changer: ch, layout: ch.layout, ledger: lg, tx: tx, server: tx.(sqlmodel.LiveAlterer), table: t, changes: changes}).rewrite(ctx)
 		})
 		if err == nil {
 			return
@@ -146,12 +146,12 @@ func (r *run) rewrite(ctx context.Context) error {
 	}
 	r.changer.rewriter.show(r.history.rewriteNotice())
 	logger.Info("rewriting the table", "table", name, "columns", strings.Join(r.history.Running, ", "))
-	alterations := make([]*model.Alteration, len(r.changes))
+	alterations := make([]*sqlmodel.Alteration, len(r.changes))
 	for i, c := range r.changes {
 		alterations[i] = &c.Alteration
 	}
-	failure := r.server.Alter(ctx, model.FullRewrite, alterations...)
-	if model.Lost.Is(failure) || (failure != nil && ctx.Err() != nil) {
+	failure := r.server.Alter(ctx, sqlmodel.FullRewrite, alterations...)
+	if sqlmodel.Lost.Is(failure) || (failure != nil && ctx.Err() != nil) {
 		return failure // the server may still be working
 	}
 	if failure == nil {
@@ -173,7 +173,7 @@ func (r *run) claimRewrite(ctx context.Context) (ours bool, err error) {
 			return nil
 		}
 		stored, err := r.tx.Describe(ctx, r.table.Name)
-		if err != nil || !model.SameDefinition(stored, r.table.Stored) {
+		if err != nil || !sqlmodel.SameDefinition(stored, r.table.Stored) {
 			return err
 		}
 		for _, c := range r.changes {
@@ -193,8 +193,8 @@ func (r *run) recordRewrite(ctx context.Context, failure error) error {
 	if err != nil {
 		return err
 	}
-	isBusy := errors.Is(failure, model.ErrTableBusy)
-	isLocked := isBusy || model.LockWait.Is(failure)
+	isBusy := errors.Is(failure, sqlmodel.ErrTableBusy)
+	isLocked := isBusy || sqlmodel.LockWait.Is(failure)
 	if isLocked {
 		h.noteLockTimeout(time.Now(), isBusy)
 	} else {
@@ -206,7 +206,7 @@ func (r *run) recordRewrite(ctx context.Context, failure error) error {
 
 // CheckRewrites fails while any lane or node is rewriting one of the sink's tables, and shows that
 // rewrite in the status.
-func (ch *Changer) CheckRewrites(ctx context.Context, tx model.Tx) error {
+func (ch *Changer) CheckRewrites(ctx context.Context, tx sqlmodel.Tx) error {
 	running, err := ch.findRewrites(ctx, tx)
 	if err != nil || len(running) == 0 {
 		return err
@@ -214,8 +214,8 @@ func (ch *Changer) CheckRewrites(ctx context.Context, tx model.Tx) error {
 	return errRewriting(running[0].Table)
 }
 
-func (ch *Changer) findRewrites(ctx context.Context, tx model.Tx) (running []*history, err error) {
-	server, isLive := tx.(model.LiveAlterer)
+func (ch *Changer) findRewrites(ctx context.Context, tx sqlmodel.Tx) (running []*history, err error) {
+	server, isLive := tx.(sqlmodel.LiveAlterer)
 	if !isLive || !ch.layout.Target.AddColumns {
 		return nil, nil
 	}
@@ -256,7 +256,7 @@ func (ch *Changer) CheckOwnRewrite() error {
 func (ch *Changer) RewriteNotices() []notice.Notice { return ch.rewriter.notices() }
 
 // RefreshRewrites ends the notices about the rewrites that other lanes or nodes have finished.
-func (ch *Changer) RefreshRewrites(ctx context.Context, tx model.Tx) error {
+func (ch *Changer) RefreshRewrites(ctx context.Context, tx sqlmodel.Tx) error {
 	if len(ch.rewriter.notices()) == 0 || ch.rewriter.latest().isRunning() {
 		return nil
 	}

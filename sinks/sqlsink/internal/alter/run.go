@@ -9,8 +9,8 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // maxSmallTable is the size in bytes, including indexes, up to which the sink rewrites a table even
@@ -39,11 +39,11 @@ func toAttempt(wanted []*planning.Change) []*change {
 // run is one attempt to alter one table.
 type run struct {
 	changer *Changer
-	layout  *model.Layout
+	layout  *sqlmodel.Layout
 	ledger  *ledger.Lane
-	tx      model.Tx
+	tx      sqlmodel.Tx
 	// table has the definition on which the changes are based.
-	table   *model.Table
+	table   *sqlmodel.Table
 	changes []*change
 	// first is the position of the first record that the attempt delivers.
 	first record.Slot
@@ -51,7 +51,7 @@ type run struct {
 	dropsRefused bool
 
 	// server and history are nil unless tx is a LiveAlterer.
-	server  model.LiveAlterer
+	server  sqlmodel.LiveAlterer
 	history *history
 	// forRewrite lists the changes that are left to a full rewrite.
 	forRewrite []*change
@@ -65,7 +65,7 @@ func (r *run) apply(ctx context.Context) (changed bool, err error) {
 		changed, err = r.tryAll(ctx)
 		return err
 	}
-	if r.server, _ = r.tx.(model.LiveAlterer); r.server != nil {
+	if r.server, _ = r.tx.(sqlmodel.LiveAlterer); r.server != nil {
 		err = r.server.LockAlterations(ctx, r.table.Name, change)
 	} else {
 		err = lockDefinitions(ctx, r.tx, change)
@@ -90,13 +90,13 @@ func (r *run) tryAll(ctx context.Context) (changed bool, err error) {
 		return false, err
 	}
 	now, err := r.tx.Describe(ctx, t.Name)
-	if err != nil || !model.SameDefinition(now, t.Stored) {
+	if err != nil || !sqlmodel.SameDefinition(now, t.Stored) {
 		return true, err // the survey is out of date
 	}
 	t.Stored = now // a column's comment or collation may have changed
 	began := time.Now()
 	for _, c := range r.changes {
-		if changed && time.Since(began) > model.AlterTimeLimit {
+		if changed && time.Since(began) > sqlmodel.AlterTimeLimit {
 			break // commit, so that the table's other users get their turn
 		}
 		if c.obstacle, err = r.try(ctx, c); err != nil {
@@ -117,7 +117,7 @@ func (r *run) tryAll(ctx context.Context) (changed bool, err error) {
 		return false, nil
 	}
 	now, err = r.tx.Describe(ctx, t.Name)
-	return !model.SameDefinition(now, t.Stored), err
+	return !sqlmodel.SameDefinition(now, t.Stored), err
 }
 
 // loadHistory reads the table's history on a server. It fails while the table is being rewritten.
@@ -179,13 +179,13 @@ func (r *run) try(ctx context.Context, c *change) (*obstacle, error) {
 	case err == nil:
 		h.clearLockTimeouts()
 		return nil, nil
-	case errors.Is(err, model.ErrNeedsRewrite):
+	case errors.Is(err, sqlmodel.ErrNeedsRewrite):
 		return r.leaveToRewrite(c, costly), nil
-	case errors.Is(err, model.ErrTooSlow):
+	case errors.Is(err, sqlmodel.ErrTooSlow):
 		h.Slow = remember(h.Slow, id)
 		return r.leaveToRewrite(c, reasonSlow), nil
-	case errors.Is(err, model.ErrTableBusy), model.LockWait.Is(err):
-		h.noteLockTimeout(time.Now(), errors.Is(err, model.ErrTableBusy))
+	case errors.Is(err, sqlmodel.ErrTableBusy), sqlmodel.LockWait.Is(err):
+		h.noteLockTimeout(time.Now(), errors.Is(err, sqlmodel.ErrTableBusy))
 		return r.lockObstacle(), nil
 	default:
 		return obstacleOf(err)
@@ -195,7 +195,7 @@ func (r *run) try(ctx context.Context, c *change) (*obstacle, error) {
 // alterLive runs the statement for one change. If the sink's timeout interrupts the statement,
 // alterLive remembers that in memory, because the connection is then closed and only the next
 // attempt can add the change to the history.
-func (r *run) alterLive(ctx context.Context, c *change, scope model.Scope) error {
+func (r *run) alterLive(ctx context.Context, c *change, scope sqlmodel.Scope) error {
 	began := time.Now()
 	err := r.server.Alter(ctx, scope, &c.Alteration)
 	if err != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded) && time.Since(began) >= minInterrupted {
@@ -205,33 +205,33 @@ func (r *run) alterLive(ctx context.Context, c *change, scope model.Scope) error
 }
 
 // alterPlainly makes a change in a database file, or on a server whose dialect does not implement
-// [model.LiveAlterer].
+// [sqlmodel.LiveAlterer].
 func (r *run) alterPlainly(ctx context.Context, c *change) error {
 	if c.Stored == nil {
 		return r.tx.Define(ctx, r.tx.AddSQL(r.table, c.Column))
 	}
-	if widener, ok := r.tx.(model.Widener); ok {
+	if widener, ok := r.tx.(sqlmodel.Widener); ok {
 		return widener.Widen(ctx, r.table, c.Column)
 	}
-	return model.Misfit.Mark(errors.ErrUnsupported)
+	return sqlmodel.Misfit.Mark(errors.ErrUnsupported)
 }
 
 // obstacleOf turns an error that would recur into an obstacle.
 func obstacleOf(err error) (*obstacle, error) {
 	switch {
-	case errors.Is(err, model.ErrAlterDenied):
-		return &obstacle{kind: denied, reason: model.ErrAlterDenied.Error()}, nil
-	case model.Misfit.Is(err):
+	case errors.Is(err, sqlmodel.ErrAlterDenied):
+		return &obstacle{kind: denied, reason: sqlmodel.ErrAlterDenied.Error()}, nil
+	case sqlmodel.Misfit.Is(err):
 		return &obstacle{kind: rejected, reason: fmt.Sprintf("the change was rejected (%v)", err)}, nil
 	}
 	return nil, err
 }
 
 // obstacleIn returns the obstacle that an assessment has found in the catalog, or nil.
-func obstacleIn(a *model.Assessment) *obstacle {
+func obstacleIn(a *sqlmodel.Assessment) *obstacle {
 	switch {
 	case a.Denied:
-		return &obstacle{kind: denied, reason: model.ErrAlterDenied.Error()}
+		return &obstacle{kind: denied, reason: sqlmodel.ErrAlterDenied.Error()}
 	case a.Dependent != "":
 		return &obstacle{kind: dependent, reason: a.Dependent + " depends on the column's type"}
 	}
@@ -247,14 +247,14 @@ const (
 
 // scopeFor returns how much work a change may cause without the rewriteTables setting, and the
 // reason for that limit.
-func (h *history) scopeFor(a *model.Assessment) (scope model.Scope, reason string) {
+func (h *history) scopeFor(a *sqlmodel.Assessment) (scope sqlmodel.Scope, reason string) {
 	switch {
 	case len(h.Slow) > 0:
-		return model.CatalogOnly, reasonSlow
+		return sqlmodel.CatalogOnly, reasonSlow
 	case a.TableBytes > maxSmallTable:
-		return model.CatalogOnly, reasonLarge
+		return sqlmodel.CatalogOnly, reasonLarge
 	}
-	return model.BriefRewrite, ""
+	return sqlmodel.BriefRewrite, ""
 }
 
 // leaveToRewrite handles a change that only a full rewrite can make.

@@ -6,29 +6,29 @@ import (
 	"slices"
 	"strings"
 
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
-// Source is an optional interface of a [model.Tx] and of a reader.TableReader. It describes how a
+// Source is an optional interface of a [sqlmodel.Tx] and of a reader.TableReader. It describes how a
 // database fills columns by itself.
 type Source interface {
 	// HasVaryingDefault reports whether a column's default may differ for each row, like a serial ID.
-	HasVaryingDefault(stored *model.Stored, c *model.StoredColumn) bool
+	HasVaryingDefault(stored *sqlmodel.Stored, c *sqlmodel.StoredColumn) bool
 	// TriggerSources returns the source code of the table's triggers, as far as the user has
 	// permission to read it.
-	TriggerSources(ctx context.Context, stored *model.Stored) ([][]string, error)
+	TriggerSources(ctx context.Context, stored *sqlmodel.Stored) ([][]string, error)
 }
 
 // Columns identifies the columns of one table that the database may fill. The zero value identifies
 // none.
 type Columns struct {
 	db       Source
-	stored   *model.Stored
+	stored   *sqlmodel.Stored
 	triggers string
 }
 
 // Read loads the triggers of a table. If db is nil, it returns the zero Columns.
-func Read(ctx context.Context, db Source, stored *model.Stored) (Columns, error) {
+func Read(ctx context.Context, db Source, stored *sqlmodel.Stored) (Columns, error) {
 	if db == nil {
 		return Columns{}, nil
 	}
@@ -39,7 +39,7 @@ func Read(ctx context.Context, db Source, stored *model.Stored) (Columns, error)
 // Explains reports whether a column's values come from the database rather than from an
 // application. isInEveryRow must be true for that, because a trigger may merely read a column that
 // an application fills, and then only some of the rows have a value.
-func (g Columns) Explains(c *model.StoredColumn, isInEveryRow bool) bool {
+func (g Columns) Explains(c *sqlmodel.StoredColumn, isInEveryRow bool) bool {
 	if g.db == nil || !isInEveryRow {
 		return false
 	}

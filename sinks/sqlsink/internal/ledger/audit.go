@@ -5,14 +5,14 @@ import (
 	"slices"
 
 	"forebay/internal/typed"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // TableName is the name of the table that holds the applied batches and the notes.
 const TableName = "forebay_ledger"
 
 // Streamer runs a query and calls each for every row. An audit reads the sink's own tables through
-// a Streamer, because its connection need not be a [model.Querier]. A Streamer passes no rows if
+// a Streamer, because its connection need not be a [sqlmodel.Querier]. A Streamer passes no rows if
 // those tables do not exist.
 type Streamer func(ctx context.Context, query string, each func([]typed.Value) error) error
 
@@ -44,7 +44,7 @@ func (o *ForeignOwners) IsEmpty() bool { return len(o.gateways) == 0 }
 
 // GatewayOf returns the owner of a table, if that is another gateway.
 func (o *ForeignOwners) GatewayOf(table string) (gateway string, isForeign bool) {
-	gateway, isForeign = o.gateways[model.LowerASCII(table)]
+	gateway, isForeign = o.gateways[sqlmodel.LowerASCII(table)]
 	return gateway, isForeign
 }
 
@@ -58,7 +58,7 @@ func (st Store) ReadForeignOwners(ctx context.Context, stream Streamer) (*Foreig
 	}
 	return owners, st.Notes().eachTableNote(ctx, stream, func(note tableNote, owner share) {
 		if owner.gateway != own {
-			owners.gateways[model.LowerASCII(note.Table)] = owner.gateway
+			owners.gateways[sqlmodel.LowerASCII(note.Table)] = owner.gateway
 		}
 	})
 }

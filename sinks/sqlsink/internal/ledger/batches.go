@@ -7,7 +7,7 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Progress is what the sink has learned about its lane since it was opened.
@@ -32,7 +32,7 @@ func (p Progress) isCertainlyNew(seq uint64) bool {
 
 // Check fails if a higher term holds the lane, or if the database lacks a batch that the opening has
 // seen in it. It locks nothing.
-func (lg *Lane) Check(ctx context.Context, tx model.Querier, known Progress) error {
+func (lg *Lane) Check(ctx context.Context, tx sqlmodel.Querier, known Progress) error {
 	_, err := lg.checkLane(ctx, tx, known, unlocked)
 	return err
 }
@@ -53,12 +53,12 @@ func (s *BatchStatus) IsApplied() bool { return s.seq <= s.row.applied }
 
 // Look reads and checks the lane's row to find out whether a batch is already applied. It must be
 // called in a transaction. If the batch is applied, the row remains locked afterwards.
-func (lg *Lane) Look(ctx context.Context, tx model.Tx, known Progress, seq uint64) (status BatchStatus, err error) {
+func (lg *Lane) Look(ctx context.Context, tx sqlmodel.Tx, known Progress, seq uint64) (status BatchStatus, err error) {
 	status = BatchStatus{InTransaction: true, seq: seq}
 	if err := checkFile(tx); err != nil {
 		return status, err
 	}
-	server, isServer := tx.(model.ServerTx)
+	server, isServer := tx.(sqlmodel.ServerTx)
 	if isServer && known.isCertainlyNew(seq) {
 		// There is no commit to wait for, so the row need not be locked. It must still be checked,
 		// so that a deposed leader takes no locks, and so that the sink neither refuses records nor
@@ -83,7 +83,7 @@ func (lg *Lane) Look(ctx context.Context, tx model.Tx, known Progress, seq uint6
 
 // Confirm commits the transaction in which Look has found a batch applied. That makes the batch
 // durable, even if the process that committed it died before the sync.
-func (lg *Lane) Confirm(ctx context.Context, tx model.Tx, known Progress, status BatchStatus) error {
+func (lg *Lane) Confirm(ctx context.Context, tx sqlmodel.Tx, known Progress, status BatchStatus) error {
 	if err := lg.advance(ctx, tx, status.row, status.seq, known); err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ type Entry struct {
 }
 
 // Enter locks the lane's row, checks it again, and adds a batch to the ledger. The caller commits.
-func (lg *Lane) Enter(ctx context.Context, tx model.Tx, known Progress, batch Entry) error {
+func (lg *Lane) Enter(ctx context.Context, tx sqlmodel.Tx, known Progress, batch Entry) error {
 	if err := checkFile(tx); err != nil {
 		return err
 	}
@@ -131,14 +131,14 @@ func (lg *Lane) Enter(ctx context.Context, tx model.Tx, known Progress, batch En
 
 // checkFile fails if the database is a file that was moved or replaced. The lane's row cannot show
 // that, because the transaction still reads the old file.
-func checkFile(tx model.Tx) error {
-	if file, ok := tx.(model.FileTx); ok {
+func checkFile(tx sqlmodel.Tx) error {
+	if file, ok := tx.(sqlmodel.FileTx); ok {
 		return file.CheckFile()
 	}
 	return nil
 }
 
-func (lg *Lane) insertBatch(ctx context.Context, tx model.Querier, seq uint64, rows int64) error {
+func (lg *Lane) insertBatch(ctx context.Context, tx sqlmodel.Querier, seq uint64, rows int64) error {
 	key := rowKey{target: lg.key, logID: lg.id.LogID, lane: lg.id.Lane, seq: seq}
 	return lg.insertRow(ctx, tx, key, lg.id.Sink, rows)
 }
@@ -146,7 +146,7 @@ func (lg *Lane) insertBatch(ctx context.Context, tx model.Querier, seq uint64, r
 // advance records a batch as applied in the lane's row, and prunes the ledger. The lane's row alone
 // establishes the progress, so the sink does not mistake the database for a restored backup if
 // somebody deletes more rows from the ledger.
-func (lg *Lane) advance(ctx context.Context, tx model.Querier, lane laneRow, seq uint64, known Progress) error {
+func (lg *Lane) advance(ctx context.Context, tx sqlmodel.Querier, lane laneRow, seq uint64, known Progress) error {
 	before := lane.pruned
 	lane.applied = max(lane.applied, seq)
 	lane.next = max(lane.next, known.Next)

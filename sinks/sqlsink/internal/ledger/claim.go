@@ -7,8 +7,8 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Claim takes ownership of the sink's target for one call of the sink's Open or Fence.
@@ -26,11 +26,11 @@ type Claim struct {
 // claim.
 type TableKeeper interface {
 	// CheckRewrites fails while one of the sink's tables is being rewritten.
-	CheckRewrites(ctx context.Context, tx model.Tx) error
+	CheckRewrites(ctx context.Context, tx sqlmodel.Tx) error
 	// ReadyTable fails unless the table accepts the sink's rows. stored is nil if the table is missing.
 	// To create or alter a table on a server, ReadyTable commits the transaction, and afterwards
 	// returns [planning.ErrUndefined].
-	ReadyTable(ctx context.Context, tx model.Tx, lane *Lane, stored *model.Stored) error
+	ReadyTable(ctx context.Context, tx sqlmodel.Tx, lane *Lane, stored *sqlmodel.Stored) error
 }
 
 // ClaimResult is what a committed claim has found.
@@ -67,7 +67,7 @@ func (c *Claim) Result() ClaimResult {
 
 // Run makes the sink the owner of its target and fences lower terms. It may be repeated on another
 // connection after an error.
-func (c *Claim) Run(ctx context.Context, conn model.Conn) error {
+func (c *Claim) Run(ctx context.Context, conn sqlmodel.Conn) error {
 	if err := c.clearDropped(ctx, conn); err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (c *Claim) unclaimed() error {
 	return c.id.Unclaimed("the database has no record that this sink owns the table")
 }
 
-func (c *Claim) prepare(ctx context.Context, conn model.Conn) error {
+func (c *Claim) prepare(ctx context.Context, conn sqlmodel.Conn) error {
 	if !c.layout.Traits.Server {
 		return nil
 	}
@@ -100,8 +100,8 @@ func (c *Claim) prepare(ctx context.Context, conn model.Conn) error {
 // prepareServer creates the sink's own tables. It then terminates the connections of the lane's
 // earlier leaders, because a leader that is cut off from the network would keep its locks for
 // hours.
-func (c *Claim) prepareServer(ctx context.Context, tx model.Tx) error {
-	server := tx.(model.ServerTx)
+func (c *Claim) prepareServer(ctx context.Context, tx sqlmodel.Tx) error {
+	server := tx.(sqlmodel.ServerTx)
 	_, owned, err := c.checkOwner(ctx, tx)
 	if err == nil && !owned {
 		err = c.store.RefuseNamesake(ctx, tx)
@@ -126,8 +126,8 @@ func (c *Claim) prepareServer(ctx context.Context, tx model.Tx) error {
 }
 
 // defineOwnTables creates those of the sink's own tables that are missing, and checks the others.
-func (c *Claim) defineOwnTables(ctx context.Context, tx model.ServerTx) error {
-	if checker, ok := tx.(model.DurabilityChecker); ok {
+func (c *Claim) defineOwnTables(ctx context.Context, tx sqlmodel.ServerTx) error {
+	if checker, ok := tx.(sqlmodel.DurabilityChecker); ok {
 		var names []string
 		for _, own := range c.store.WithPositions(tx.OwnTables()) {
 			names = append(names, own.Name)
@@ -153,16 +153,16 @@ func (c *Claim) defineOwnTables(ctx context.Context, tx model.ServerTx) error {
 
 // lock excludes other claims until the transaction ends. A database file has only one writer and
 // needs no lock, so for a file this method creates the sink's own tables instead.
-func (c *Claim) lock(ctx context.Context, tx model.Tx) error {
-	if server, ok := tx.(model.ServerTx); ok {
+func (c *Claim) lock(ctx context.Context, tx sqlmodel.Tx) error {
+	if server, ok := tx.(sqlmodel.ServerTx); ok {
 		return server.Lock(ctx, "claim "+c.layout.Target.Table, false)
 	}
-	return tx.(model.FileTx).MakeOwnTables(ctx)
+	return tx.(sqlmodel.FileTx).MakeOwnTables(ctx)
 }
 
 // runTransaction runs the transaction of the claim. If it returns [planning.ErrUndefined], it has
 // created or altered the table on a server, and must be called again in a new transaction.
-func (c *Claim) runTransaction(ctx context.Context, tx model.Tx) error {
+func (c *Claim) runTransaction(ctx context.Context, tx sqlmodel.Tx) error {
 	if err := c.lock(ctx, tx); err != nil {
 		return err
 	}
@@ -207,10 +207,10 @@ func (c *Claim) wantedOwner() sinks.Claim {
 
 // checkOwner returns the stored owner of the target; owned is false if there is none. It fails if
 // the target belongs to someone else, has an unknown format, or should have an owner and has none.
-func (c *Claim) checkOwner(ctx context.Context, tx model.Querier) (is owner, owned bool, err error) {
+func (c *Claim) checkOwner(ctx context.Context, tx sqlmodel.Querier) (is owner, owned bool, err error) {
 	is, err = c.resolveKey(ctx, tx)
 	switch {
-	case errors.Is(err, errNoRow) || (c.layout.Traits.Server && model.NoTable.Is(err)):
+	case errors.Is(err, errNoRow) || (c.layout.Traits.Server && sqlmodel.NoTable.Is(err)):
 		return is, false, c.unclaimed()
 	case err != nil:
 		return is, false, err
@@ -236,7 +236,7 @@ func (c *Claim) checkOwner(ctx context.Context, tx model.Querier) (is owner, own
 		sinks.ErrForeign, otherOwner, c.store.elsewhere(), c.store.releaseSQL(c.key)))
 }
 
-func (c *Claim) writeOwner(ctx context.Context, tx model.Querier, is owner, owned bool) error {
+func (c *Claim) writeOwner(ctx context.Context, tx sqlmodel.Querier, is owner, owned bool) error {
 	want := c.wantedOwner()
 	var node any
 	if want.Node != "" {
@@ -255,7 +255,7 @@ func (c *Claim) writeOwner(ctx context.Context, tx model.Querier, is owner, owne
 
 // raiseTerm checks the lane's row and stores the new term in it. After the commit, a leader with a
 // lower term can no longer apply a batch.
-func (c *Claim) raiseTerm(ctx context.Context, tx model.Querier) (err error) {
+func (c *Claim) raiseTerm(ctx context.Context, tx sqlmodel.Querier) (err error) {
 	id := &c.id
 	c.row, err = c.readLane(ctx, tx, locked)
 	if errors.Is(err, errNoRow) {
@@ -301,7 +301,7 @@ func (c *Claim) raiseTerm(ctx context.Context, tx model.Querier) (err error) {
 
 // addLane inserts the lane's row. It also replaces any positions that remain from an earlier row of
 // the lane.
-func (c *Claim) addLane(ctx context.Context, tx model.Querier) error {
+func (c *Claim) addLane(ctx context.Context, tx sqlmodel.Querier) error {
 	err := tx.Exec(ctx, `INSERT INTO `+c.store.own("lanes")+` (term, next, target, log_id, lane, pruned_below) VALUES (?, ?, ?, ?, ?, 0)`,
 		c.withLane(c.id.Term, c.id.Next.Seq)...)
 	if err != nil {

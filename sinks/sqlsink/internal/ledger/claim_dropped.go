@@ -4,21 +4,21 @@ import (
 	"context"
 	"errors"
 
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // clearDropped lets a new sink reuse the name of a dropped table. It commits in a separate
 // transaction, so that an operator can afterwards create the table by hand.
-func (c *Claim) clearDropped(ctx context.Context, conn model.Conn) error {
+func (c *Claim) clearDropped(ctx context.Context, conn sqlmodel.Conn) error {
 	if !c.id.New || c.layout.Pattern != nil {
 		return nil
 	}
 	if err := conn.Begin(ctx); err != nil {
 		return err
 	}
-	return conn.Step(ctx, "clear", func(ctx context.Context, tx model.Tx) error {
+	return conn.Step(ctx, "clear", func(ctx context.Context, tx sqlmodel.Tx) error {
 		switch err := c.deleteMarksOfDropped(ctx, tx); {
-		case model.NoTable.Is(err): // no sink has used the database yet
+		case sqlmodel.NoTable.Is(err): // no sink has used the database yet
 			return tx.Exec(ctx, `ROLLBACK`)
 		case err != nil:
 			return err
@@ -30,7 +30,7 @@ func (c *Claim) clearDropped(ctx context.Context, conn model.Conn) error {
 // deleteMarksOfDropped deletes the owner and the rows of all lanes if the table no longer exists.
 // Only the first lane to open finds such rows, because a lane stores its row only after the new
 // table exists or is awaited.
-func (c *Claim) deleteMarksOfDropped(ctx context.Context, tx model.Tx) error {
+func (c *Claim) deleteMarksOfDropped(ctx context.Context, tx sqlmodel.Tx) error {
 	name := c.layout.Target.Table
 	if lanes, err := tx.Query(ctx, `SELECT 1 FROM `+c.store.own("lanes")+` WHERE target = ?`, name); len(lanes) == 0 {
 		return err
@@ -63,7 +63,7 @@ func (c *Claim) deleteMarksOfDropped(ctx context.Context, tx model.Tx) error {
 // deleteOwnMarks deletes this lane's rows that remain from an earlier sink of the same name, which
 // never created the table. It leaves the rows of other lanes alone, because they may already belong
 // to the new sink.
-func (c *Claim) deleteOwnMarks(ctx context.Context, tx model.Querier) error {
+func (c *Claim) deleteOwnMarks(ctx context.Context, tx sqlmodel.Querier) error {
 	for _, table := range []string{"lanes", "ledger"} {
 		if err := tx.Exec(ctx, `DELETE FROM `+c.store.own(table)+ofLane+` AND term <= ?`, append(c.withLane(), int64(c.id.Term))...); err != nil {
 			return err

@@ -3,13 +3,13 @@ package ledger
 import (
 	"context"
 
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // forget deletes the batches at and after the cursor from the ledger, and returns the lane's row
 // with its progress lowered to match. It fails if the database contains batches that this log
 // cannot have delivered.
-func (c *Claim) forget(ctx context.Context, tx model.Querier, row laneRow) (laneRow, error) {
+func (c *Claim) forget(ctx context.Context, tx sqlmodel.Querier, row laneRow) (laneRow, error) {
 	if err := c.id.CheckHeld(row.firstMissing()-1, c.store.elsewhere()); err != nil {
 		return row, err
 	}

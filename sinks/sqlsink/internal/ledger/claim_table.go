@@ -6,12 +6,12 @@ import (
 	"fmt"
 
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // prepareTable checks the table of a single-table sink. It creates or alters the table if the
 // settings allow that.
-func (c *Claim) prepareTable(ctx context.Context, tx model.Tx, owned bool) error {
+func (c *Claim) prepareTable(ctx context.Context, tx sqlmodel.Tx, owned bool) error {
 	name := c.layout.Target.Table
 	if c.layout.Pattern != nil && c.layout.Traits.Server {
 		return nil
@@ -36,7 +36,7 @@ func (c *Claim) prepareTable(ctx context.Context, tx model.Tx, owned bool) error
 	if err == nil && looksSinkCreated {
 		err = c.Notes().putFound(ctx, tx, foundTable)
 	}
-	if err == nil && takesOver && c.layout.Target.Mode != model.Insert {
+	if err == nil && takesOver && c.layout.Target.Mode != sqlmodel.Insert {
 		err = c.noteExistingRows(ctx, tx)
 	}
 	if err != nil {
@@ -47,7 +47,7 @@ func (c *Claim) prepareTable(ctx context.Context, tx model.Tx, owned bool) error
 
 // beginEmpty fails unless the missing table may be created. The new table will contain none of the
 // batches that were applied to the old one, so beginEmpty deletes them from the ledger.
-func (c *Claim) beginEmpty(ctx context.Context, tx model.Tx, owned bool) error {
+func (c *Claim) beginEmpty(ctx context.Context, tx sqlmodel.Tx, owned bool) error {
 	name := c.layout.Target.Table
 	switch {
 	case owned && !c.id.Accepted:
@@ -70,18 +70,18 @@ func (c *Claim) beginEmpty(ctx context.Context, tx model.Tx, owned bool) error {
 
 // hasOriginColumns reports whether a table has the topic, partition and offset columns that the
 // sink adds to every table that it creates.
-func hasOriginColumns(stored *model.Stored) bool {
-	return model.FindStored(stored, sinks.TopicColumn) != nil && model.FindStored(stored, sinks.PartitionColumn) != nil && model.FindStored(stored, sinks.OffsetColumn) != nil
+func hasOriginColumns(stored *sqlmodel.Stored) bool {
+	return sqlmodel.FindStored(stored, sinks.TopicColumn) != nil && sqlmodel.FindStored(stored, sinks.PartitionColumn) != nil && sqlmodel.FindStored(stored, sinks.OffsetColumn) != nil
 }
 
 // noteExistingRows records that a keyed table already contains rows that no batch of this log has
 // written. Counting the rows of such a table later would not reveal that.
-func (c *Claim) noteExistingRows(ctx context.Context, tx model.Querier) error {
+func (c *Claim) noteExistingRows(ctx context.Context, tx sqlmodel.Querier) error {
 	rows, err := tx.Query(ctx, `SELECT 1 FROM `+c.layout.Dialect.Qualify(c.layout.Target.Table)+` LIMIT 1`)
 	if len(rows) == 0 {
 		return err
 	}
-	if c.layout.Target.Mode == model.Upsert {
+	if c.layout.Target.Mode == sqlmodel.Upsert {
 		return c.Notes().putFound(ctx, tx, foundUpsertedRows)
 	}
 	return c.Notes().putFound(ctx, tx, foundUnrestorableRows)

@@ -14,5 +14,5 @@
 // have shares of the same pattern. A table is awaited if the sink's first record has yet to create it.
 //
 // The package holds no connection. Its callers pass one, and begin the transactions unless a method
-// accepts a [model.Conn].
+// accepts a [sqlmodel.Conn].
 package ledger

@@ -5,12 +5,12 @@ import (
 	"fmt"
 
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // FindFixed returns the definition of a single-table sink's table, or nil if the table is missing.
 // gone is true if the table is missing and is not awaited either.
-func (st Store) FindFixed(ctx context.Context, tx model.Tx) (stored *model.Stored, gone bool, err error) {
+func (st Store) FindFixed(ctx context.Context, tx sqlmodel.Tx) (stored *sqlmodel.Stored, gone bool, err error) {
 	if stored, err = tx.Describe(ctx, st.layout.Target.Table); stored != nil || err != nil {
 		return stored, false, err
 	}
@@ -24,7 +24,7 @@ func (st Store) FindFixed(ctx context.Context, tx model.Tx) (stored *model.Store
 // Describe returns the definition of a table, or nil if the table is missing and a batch may create
 // it. fixed says that the table is the sink's only one; Describe then fails if the table was
 // dropped.
-func (st Store) Describe(ctx context.Context, tx model.Tx, name string, fixed bool) (*model.Stored, error) {
+func (st Store) Describe(ctx context.Context, tx sqlmodel.Tx, name string, fixed bool) (*sqlmodel.Stored, error) {
 	if !fixed {
 		return tx.Describe(ctx, name)
 	}

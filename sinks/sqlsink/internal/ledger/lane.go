@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Lane reads and writes the sink's own tables for one opening of a lane. Only its [Claim] modifies
 // it, so it is safe for concurrent use once the claim has finished.
 type Lane struct {
-	layout *model.Layout
+	layout *sqlmodel.Layout
 	store  Store
 	id     sinks.Identity
 	// key is the sink's value in the column target.
@@ -56,7 +56,7 @@ const (
 	unlocked = false
 )
 
-func (lg *Lane) readLane(ctx context.Context, tx model.Querier, lock bool) (row laneRow, err error) {
+func (lg *Lane) readLane(ctx context.Context, tx sqlmodel.Querier, lock bool) (row laneRow, err error) {
 	query := `SELECT term, next, pruned_below, ` + lg.layout.Traits.Applied + ` FROM ` + lg.store.own("lanes") + ofLane
 	if lock && lg.layout.Traits.Server {
 		query += ` FOR UPDATE`
@@ -75,7 +75,7 @@ func (lg *Lane) readLane(ctx context.Context, tx model.Querier, lock bool) (row 
 // writeLane stores the lane's row, which the transaction must have locked. It writes even if
 // nothing has changed, so that the commit makes all earlier commits durable. A server may skip an
 // update that changes nothing, so on a server writeLane also increments a counter.
-func (lg *Lane) writeLane(ctx context.Context, tx model.Querier, row laneRow) error {
+func (lg *Lane) writeLane(ctx context.Context, tx sqlmodel.Querier, row laneRow) error {
 	set := ` SET term = ?, next = ?, pruned_below = ?, had = ?`
 	if lg.layout.Traits.Server {
 		set += `, writes = writes + 1`
@@ -85,10 +85,10 @@ func (lg *Lane) writeLane(ctx context.Context, tx model.Querier, row laneRow) er
 
 // checkLane reads the lane's row. It checks that no higher term holds the lane, and that the
 // database still contains every batch that the sink has seen in it.
-func (lg *Lane) checkLane(ctx context.Context, tx model.Querier, known Progress, lock bool) (laneRow, error) {
+func (lg *Lane) checkLane(ctx context.Context, tx sqlmodel.Querier, known Progress, lock bool) (laneRow, error) {
 	lane, err := lg.readLane(ctx, tx, lock)
 	switch {
-	case errors.Is(err, errNoRow) || model.NoTable.Is(err):
+	case errors.Is(err, errNoRow) || sqlmodel.NoTable.Is(err):
 		err = sinks.Reopen(errors.New("the lane's row is missing from forebay_lanes: the table was reassigned to another owner or restored from a backup " +
 			"while the sink was open; the sink will reopen the database and check it again"))
 	case err != nil:
@@ -107,7 +107,7 @@ func fenced(held, term uint64) error {
 
 // insertRow adds a row to forebay_ledger, with the lane's gateway and term. text is stored in the
 // column named sink.
-func (lg *Lane) insertRow(ctx context.Context, tx model.Querier, key rowKey, text string, rows int64) error {
+func (lg *Lane) insertRow(ctx context.Context, tx sqlmodel.Querier, key rowKey, text string, rows int64) error {
 	columns := `target, log_id, lane, seq, gateway, sink, term, at, ` + lg.layout.Dialect.Quote("rows")
 	return tx.Exec(ctx, `INSERT INTO `+lg.store.own("ledger")+` (`+columns+`) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
 		append(key.args(), lg.id.Gateway, text, int64(lg.id.Term), time.Now().UnixMilli(), rows)...)

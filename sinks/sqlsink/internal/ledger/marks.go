@@ -5,13 +5,13 @@ import (
 	"errors"
 
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // ReadMarks reads the mark of each lane of the owner's log. It must be called outside a
 // transaction. applied is the SQL expression that selects the newest applied batch. The error is
 // [sinks.ErrAbsent] if the owner or the table is missing.
-func (st Store) ReadMarks(ctx context.Context, tx model.Querier, applied string) ([]sinks.Mark, error) {
+func (st Store) ReadMarks(ctx context.Context, tx sqlmodel.Querier, applied string) ([]sinks.Mark, error) {
 	owner, err := st.Owner(ctx, tx, "0")
 	if err != nil {
 		return nil, err
@@ -28,8 +28,8 @@ func (st Store) ReadMarks(ctx context.Context, tx model.Querier, applied string)
 	from := ` FROM ` + st.own("positions") +
 		` p WHERE p.target = forebay_lanes.target AND p.log_id = forebay_lanes.log_id AND p.lane = forebay_lanes.lane`
 	rows, err := read(`coalesce((SELECT p.next` + from + `), 0), (SELECT p.positions` + from + `)`)
-	if unread := err; unread != nil && !model.IsTransient(ctx, unread) {
-		if rows, err = read(`0, ''`); err == nil && !model.NoTable.Is(unread) {
+	if unread := err; unread != nil && !sqlmodel.IsTransient(ctx, unread) {
+		if rows, err = read(`0, ''`); err == nil && !sqlmodel.NoTable.Is(unread) {
 			st.layout.Logger.Warn("failed to read the stored positions from forebay_positions", "table", st.layout.Target.Table, "reason", unread)
 		}
 	}
@@ -52,7 +52,7 @@ func (st Store) ReadMarks(ctx context.Context, tx model.Querier, applied string)
 }
 
 // Fence stores the identity's term in the lane's row, and returns the marks of all lanes.
-func (c *Claim) Fence(ctx context.Context, conn model.Conn) ([]sinks.Mark, error) {
+func (c *Claim) Fence(ctx context.Context, conn sqlmodel.Conn) ([]sinks.Mark, error) {
 	if err := c.prepare(ctx, conn); err != nil {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ func (c *Claim) Fence(ctx context.Context, conn model.Conn) ([]sinks.Mark, error
 		return nil, err
 	}
 	var marks []sinks.Mark
-	err := conn.Step(ctx, "fence", func(ctx context.Context, tx model.Tx) (err error) {
+	err := conn.Step(ctx, "fence", func(ctx context.Context, tx sqlmodel.Tx) (err error) {
 		if err = c.fence(ctx, tx); err == nil {
 			marks, err = c.store.ReadMarks(ctx, tx, c.layout.Traits.Applied)
 		}
@@ -73,7 +73,7 @@ func (c *Claim) Fence(ctx context.Context, conn model.Conn) ([]sinks.Mark, error
 }
 
 // fence runs the transaction that raises the lane's term without changing its mark.
-func (c *Claim) fence(ctx context.Context, tx model.Tx) error {
+func (c *Claim) fence(ctx context.Context, tx sqlmodel.Tx) error {
 	if err := c.lock(ctx, tx); err != nil {
 		return err
 	}

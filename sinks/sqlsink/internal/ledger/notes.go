@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"forebay/internal/typed"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // A note is a row of forebay_ledger that records something other than an applied batch. It needs no
@@ -50,7 +50,7 @@ func (st Store) Notes() Notes { return Notes{st} }
 // table returns the identifier of forebay_ledger.
 func (n Notes) table() string { return n.store.own("ledger") }
 
-func (n Notes) delete(ctx context.Context, tx model.Querier, key rowKey) error {
+func (n Notes) delete(ctx context.Context, tx sqlmodel.Querier, key rowKey) error {
 	return tx.Exec(ctx, `DELETE FROM `+n.table()+ofRow, key.args()...)
 }
 
@@ -66,7 +66,7 @@ func (lg *Lane) Notes() LaneNotes { return LaneNotes{lg.store.Notes(), lg} }
 
 // replace writes a note, whether or not it exists. The caller must hold a lock that excludes other
 // writers of the note.
-func (n LaneNotes) replace(ctx context.Context, tx model.Querier, key rowKey, text string) error {
+func (n LaneNotes) replace(ctx context.Context, tx sqlmodel.Querier, key rowKey, text string) error {
 	if err := n.delete(ctx, tx, key); err != nil {
 		return err
 	}
@@ -86,17 +86,17 @@ func (n Notes) countAwaitedSQL() string {
 // IsAwaited reports whether the sink's table has yet to receive its first row. If the columns come
 // from the records' fields, the first record creates the table, so only this note distinguishes a
 // new table from one that was dropped.
-func (n Notes) IsAwaited(ctx context.Context, tx model.Querier) (bool, error) {
+func (n Notes) IsAwaited(ctx context.Context, tx sqlmodel.Querier) (bool, error) {
 	rows, err := tx.Query(ctx, `SELECT 1 FROM `+n.table()+ofAwaited, n.store.layout.Target.Table)
 	return len(rows) > 0, err
 }
 
 // putAwaited marks the sink's table as awaited. The note must not exist yet.
-func (n LaneNotes) putAwaited(ctx context.Context, tx model.Querier) error {
+func (n LaneNotes) putAwaited(ctx context.Context, tx sqlmodel.Querier) error {
 	return n.lane.insertRow(ctx, tx, rowKey{target: n.lane.key, seq: seqAwaited}, n.lane.id.Sink, 0)
 }
 
-func (n Notes) deleteAwaited(ctx context.Context, tx model.Querier) error {
+func (n Notes) deleteAwaited(ctx context.Context, tx sqlmodel.Querier) error {
 	return tx.Exec(ctx, `DELETE FROM `+n.table()+ofAwaited, n.store.layout.Target.Table)
 }
 
@@ -118,12 +118,12 @@ func keyOfFound(target string, what discovery) rowKey {
 	return rowKey{target: target, lane: uint32(what), seq: seqFound}
 }
 
-func (n LaneNotes) putFound(ctx context.Context, tx model.Querier, what discovery) error {
+func (n LaneNotes) putFound(ctx context.Context, tx sqlmodel.Querier, what discovery) error {
 	return n.replace(ctx, tx, keyOfFound(n.lane.key, what), n.lane.id.Sink)
 }
 
 // hasFound reports whether a discovery has been recorded. target is the sink's key.
-func (n Notes) hasFound(ctx context.Context, tx model.Querier, target string, what discovery) (bool, error) {
+func (n Notes) hasFound(ctx context.Context, tx sqlmodel.Querier, target string, what discovery) (bool, error) {
 	rows, err := tx.Query(ctx, `SELECT 1 FROM `+n.table()+ofRow, keyOfFound(target, what).args()...)
 	return len(rows) > 0, err
 }
@@ -140,7 +140,7 @@ func (n Notes) eachShareWithFoundRows(ctx context.Context, stream Streamer, each
 }
 
 // OldWarnings returns the texts of the warnings that versions 0.5 and 0.6 saved for the lane.
-func (n LaneNotes) OldWarnings(ctx context.Context, tx model.Querier) ([]string, error) {
+func (n LaneNotes) OldWarnings(ctx context.Context, tx sqlmodel.Querier) ([]string, error) {
 	first := rowKey{target: n.lane.key, lane: n.lane.id.Lane, seq: seqOldWarnings}
 	query := `SELECT sink FROM ` + n.table() + ofLane + ` AND seq >= ? AND seq < ?`
 	rows, err := tx.Query(ctx, query, append(first.args(), int64(seqHistories))...)

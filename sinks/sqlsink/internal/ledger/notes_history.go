@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // historyPrefix begins the text of a history note. Version 0.5 expects a quotation mark at the
@@ -17,7 +17,7 @@ import (
 const historyPrefix = "alterations "
 
 // History records the attempts to alter one table, so that all lanes and nodes know of them. It is
-// written only inside [model.LiveAlterer.LockAlterations]. The lists contain the results of
+// written only inside [sqlmodel.LiveAlterer.LockAlterations]. The lists contain the results of
 // [planning.Change.ID].
 type History struct {
 	Table string `json:"table"`
@@ -55,7 +55,7 @@ func (n Notes) keyOfHistory(table string) rowKey {
 }
 
 // History returns the history of a table. It is empty if there is none, and also after an error.
-func (n Notes) History(ctx context.Context, tx model.Querier, table string) (*History, error) {
+func (n Notes) History(ctx context.Context, tx sqlmodel.Querier, table string) (*History, error) {
 	seq := n.keyOfHistory(table).seq
 	found, err := n.historiesBetween(ctx, tx, seq, seq)
 	if len(found) == 0 {
@@ -65,13 +65,13 @@ func (n Notes) History(ctx context.Context, tx model.Querier, table string) (*Hi
 }
 
 // Histories returns the histories of all tables of the sink.
-func (n Notes) Histories(ctx context.Context, tx model.Querier) ([]*History, error) {
+func (n Notes) Histories(ctx context.Context, tx sqlmodel.Querier) ([]*History, error) {
 	return n.historiesBetween(ctx, tx, seqHistories, math.MaxInt64)
 }
 
 // historiesBetween returns the histories whose seq is between first and last, inclusive. It skips
 // notes that it cannot parse.
-func (n Notes) historiesBetween(ctx context.Context, tx model.Querier, first, last uint64) ([]*History, error) {
+func (n Notes) historiesBetween(ctx context.Context, tx sqlmodel.Querier, first, last uint64) ([]*History, error) {
 	from := rowKey{target: n.store.layout.Target.Table, seq: first}
 	query := `SELECT sink FROM ` + n.table() + ofLane + ` AND seq BETWEEN ? AND ?`
 	rows, err := tx.Query(ctx, query, append(from.args(), int64(last))...)
@@ -86,7 +86,7 @@ func (n Notes) historiesBetween(ctx context.Context, tx model.Querier, first, la
 }
 
 // SaveHistory writes a history if it has changed, and deletes its note once it is empty.
-func (n LaneNotes) SaveHistory(ctx context.Context, tx model.Querier, h *History) error {
+func (n LaneNotes) SaveHistory(ctx context.Context, tx sqlmodel.Querier, h *History) error {
 	text, err := h.text()
 	if err != nil || text == h.saved {
 		return err
@@ -107,6 +107,6 @@ func (n LaneNotes) SaveHistory(ctx context.Context, tx model.Querier, h *History
 }
 
 // DeleteHistory removes the history that a dropped table may have left.
-func (n Notes) DeleteHistory(ctx context.Context, tx model.Querier, table string) error {
+func (n Notes) DeleteHistory(ctx context.Context, tx sqlmodel.Querier, table string) error {
 	return n.delete(ctx, tx, n.keyOfHistory(table))
 }

@@ -9,7 +9,7 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Gateways use the following notes to divide the tables of a pattern among themselves. The notes
@@ -58,12 +58,12 @@ type openingNote struct {
 // seqOfName returns the seq of the notes about a table or a topic. It ignores case, as some
 // databases do.
 func seqOfName(name string) uint64 {
-	sum := sha256.Sum256([]byte(model.LowerASCII(name)))
+	sum := sha256.Sum256([]byte(sqlmodel.LowerASCII(name)))
 	return binary.BigEndian.Uint64(sum[:]) >> 1
 }
 
 // scope returns the log_id of a share's notes. It stays the same when the sink is renamed.
-func (s share) scope() string { return model.Digest(model.LowerASCII(s.key), s.gateway) }
+func (s share) scope() string { return sqlmodel.Digest(sqlmodel.LowerASCII(s.key), s.gateway) }
 
 // ownShare returns the share of the lane's sink.
 func (lg *Lane) ownShare() share { return share{key: lg.key, gateway: lg.id.Gateway} }
@@ -75,18 +75,18 @@ func noteText[T tableNote | topicNote | openingNote](content T) string {
 }
 
 // putTable makes the lane's share the owner of a table.
-func (n LaneNotes) putTable(ctx context.Context, tx model.Querier, note tableNote) error {
+func (n LaneNotes) putTable(ctx context.Context, tx sqlmodel.Querier, note tableNote) error {
 	return n.replace(ctx, tx, rowKey{target: targetTables, seq: seqOfName(note.Table)}, noteText(note))
 }
 
 // putOpening records the lane's term, and the number of lanes in its log.
-func (n LaneNotes) putOpening(ctx context.Context, tx model.Querier, lanes uint32) error {
+func (n LaneNotes) putOpening(ctx context.Context, tx sqlmodel.Querier, lanes uint32) error {
 	key := rowKey{target: targetOpened, logID: n.lane.ownShare().scope(), lane: n.lane.id.Lane}
 	return n.replace(ctx, tx, key, noteText(openingNote{Lanes: uint64(lanes)}))
 }
 
 // putEarlierTopic records that the lane's share received a topic before it claimed tables.
-func (n LaneNotes) putEarlierTopic(ctx context.Context, tx model.Querier, topic string) error {
+func (n LaneNotes) putEarlierTopic(ctx context.Context, tx sqlmodel.Querier, topic string) error {
 	key := rowKey{target: targetEarlier, logID: n.lane.ownShare().scope(), seq: seqOfName(topic)}
 	return n.replace(ctx, tx, key, noteText(topicNote{Topic: topic}))
 }
@@ -96,17 +96,17 @@ func (n LaneNotes) keyOfRelease(topic string) rowKey {
 }
 
 // putRelease records that the lane has finished a topic.
-func (n LaneNotes) putRelease(ctx context.Context, tx model.Querier, release topicNote) error {
+func (n LaneNotes) putRelease(ctx context.Context, tx sqlmodel.Querier, release topicNote) error {
 	return n.replace(ctx, tx, n.keyOfRelease(release.Topic), noteText(release))
 }
 
 // deleteRelease withdraws the lane's release of a topic.
-func (n LaneNotes) deleteRelease(ctx context.Context, tx model.Querier, topic string) error {
+func (n LaneNotes) deleteRelease(ctx context.Context, tx sqlmodel.Querier, topic string) error {
 	return n.delete(ctx, tx, n.keyOfRelease(topic))
 }
 
 // deleteReleases withdraws the release of a topic in all lanes of a share.
-func (n Notes) deleteReleases(ctx context.Context, tx model.Querier, of share, topic string) error {
+func (n Notes) deleteReleases(ctx context.Context, tx sqlmodel.Querier, of share, topic string) error {
 	return tx.Exec(ctx, `DELETE FROM `+n.table()+` WHERE target = ? AND log_id = ? AND seq = ?`,
 		targetReleased, of.scope(), int64(seqOfName(topic)))
 }
@@ -126,7 +126,7 @@ type storedNote[T any] struct {
 
 // readNotesAbout returns the notes of a target and scope in all lanes. name selects the notes about
 // one table or topic, and an empty name selects all notes.
-func readNotesAbout[T any](ctx context.Context, tx model.Querier, from Notes, target, scope, name string) ([]storedNote[T], error) {
+func readNotesAbout[T any](ctx context.Context, tx sqlmodel.Querier, from Notes, target, scope, name string) ([]storedNote[T], error) {
 	query := `SELECT lane, term, gateway, sink FROM ` + from.table() + ` WHERE target = ? AND log_id = ?`
 	args := []any{target, scope}
 	if name != "" {
@@ -153,7 +153,7 @@ func errDamagedNote(target string, err error) error {
 }
 
 // readTableNotes returns the note of one table, or the notes of all tables if name is empty.
-func (n Notes) readTableNotes(ctx context.Context, tx model.Querier, name string) (notes []tableNote, err error) {
+func (n Notes) readTableNotes(ctx context.Context, tx sqlmodel.Querier, name string) (notes []tableNote, err error) {
 	stored, err := readNotesAbout[tableNote](ctx, tx, n, targetTables, "", name)
 	for _, row := range stored {
 		row.content.gateway = row.gateway
@@ -164,13 +164,13 @@ func (n Notes) readTableNotes(ctx context.Context, tx model.Querier, name string
 
 // earlierTopics returns a share's note about one earlier topic, or all such notes if topic is
 // empty.
-func (n Notes) earlierTopics(ctx context.Context, tx model.Querier, of share, topic string) ([]storedNote[topicNote], error) {
+func (n Notes) earlierTopics(ctx context.Context, tx sqlmodel.Querier, of share, topic string) ([]storedNote[topicNote], error) {
 	return readNotesAbout[topicNote](ctx, tx, n, targetEarlier, of.scope(), topic)
 }
 
 // releases returns the releases of one topic by the lanes of a share, or those of all topics if
 // topic is empty.
-func (n Notes) releases(ctx context.Context, tx model.Querier, of share, topic string) ([]storedNote[topicNote], error) {
+func (n Notes) releases(ctx context.Context, tx sqlmodel.Querier, of share, topic string) ([]storedNote[topicNote], error) {
 	return readNotesAbout[topicNote](ctx, tx, n, targetReleased, of.scope(), topic)
 }
 
@@ -182,7 +182,7 @@ type openings struct {
 	lanes uint64
 }
 
-func (n Notes) readOpenings(ctx context.Context, tx model.Querier, of share) (openings, error) {
+func (n Notes) readOpenings(ctx context.Context, tx sqlmodel.Querier, of share) (openings, error) {
 	notes, err := readNotesAbout[openingNote](ctx, tx, n, targetOpened, of.scope(), "")
 	o := openings{terms: map[uint64]uint64{}}
 	newest := uint64(0)
@@ -198,7 +198,7 @@ func (n Notes) readOpenings(ctx context.Context, tx model.Querier, of share) (op
 
 // readRelease returns the offsets at which a share stopped in a topic. It returns nil unless all
 // lanes of the share have released the topic.
-func (n Notes) readRelease(ctx context.Context, tx model.Querier, of share, topic string) (sinks.TopicEnds, error) {
+func (n Notes) readRelease(ctx context.Context, tx sqlmodel.Querier, of share, topic string) (sinks.TopicEnds, error) {
 	opened, err := n.readOpenings(ctx, tx, of)
 	if err != nil {
 		return nil, err

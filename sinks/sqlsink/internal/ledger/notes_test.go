@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // ledgerRecorder describes each change of forebay_ledger, without the time of an insert.
 type ledgerRecorder struct {
-	model.Querier
+	sqlmodel.Querier
 	changes []string
 }
 
@@ -31,7 +31,7 @@ func (r *ledgerRecorder) Exec(_ context.Context, query string, args ...any) erro
 	return nil
 }
 
-type plainDialect struct{ model.Dialect }
+type plainDialect struct{ sqlmodel.Dialect }
 
 func (plainDialect) Qualify(table string) string { return table }
 func (plainDialect) Quote(name string) string    { return name }
@@ -49,7 +49,7 @@ func TestNotesKeepTheirStoredForm(t *testing.T) {
 	replaced := func(key, text string) []string {
 		return []string{"DELETE|" + key, "INSERT|" + key + "|gw|" + text + "|7|0"}
 	}
-	layout := &model.Layout{Target: model.Target{Table: "{topic}"}, Dialect: plainDialect{}}
+	layout := &sqlmodel.Layout{Target: sqlmodel.Target{Table: "{topic}"}, Dialect: plainDialect{}}
 	id := sinks.Identity{Gateway: "gw", LogID: "log", Sink: "db", Lane: 3, Term: 7}
 	notes := (&Lane{layout: layout, store: NewStore(layout), id: id, key: "Key"}).Notes()
 	ctx, tx := t.Context(), new(ledgerRecorder)

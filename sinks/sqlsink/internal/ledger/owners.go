@@ -8,18 +8,18 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // tableOwners finds out which gateway owns a table. It only reads.
 type tableOwners struct {
 	Store
-	tx      model.Tx
+	tx      sqlmodel.Tx
 	gateway string
 	shares  []share
 }
 
-func (st Store) readTableOwners(ctx context.Context, tx model.Tx, gateway string) (*tableOwners, error) {
+func (st Store) readTableOwners(ctx context.Context, tx sqlmodel.Tx, gateway string) (*tableOwners, error) {
 	shares, err := st.readAllShares(ctx, tx)
 	return &tableOwners{Store: st, tx: tx, gateway: gateway, shares: shares}, err
 }
@@ -52,7 +52,7 @@ func (o *tableOwners) ownerOfTable(ctx context.Context, table, topic string) (*t
 // foreignFixedOwner returns the single-table sink of another gateway that owns the table, or nil.
 func (o *tableOwners) foreignFixedOwner(table string) *tableOwner {
 	for _, s := range o.shares {
-		if s.gateway != o.gateway && model.SameName(s.key, table) {
+		if s.gateway != o.gateway && sqlmodel.SameName(s.key, table) {
 			return &tableOwner{share: s}
 		}
 	}
@@ -76,7 +76,7 @@ func (o *tableOwners) earlierOwner(ctx context.Context, table, topic string) (*t
 		if stored, err := o.tx.Describe(ctx, table); stored == nil {
 			return nil, err
 		}
-		return &tableOwner{s, tableNote{Table: table, Topic: model.LowerASCII(topic)}}, nil
+		return &tableOwner{s, tableNote{Table: table, Topic: sqlmodel.LowerASCII(topic)}}, nil
 	}
 	return nil, nil //nolint:nilnil // the table is free
 }
@@ -88,7 +88,7 @@ func (o *tableOwners) isForeign(owner *tableOwner) bool {
 // handoverEnds returns the offsets at which this gateway must continue writing another gateway's
 // table. It fails unless that gateway has released the topic.
 func (o *tableOwners) handoverEnds(ctx context.Context, owner *tableOwner, table, topic string) (sinks.TopicEnds, error) {
-	if !model.SameName(owner.note.Topic, topic) {
+	if !sqlmodel.SameName(owner.note.Topic, topic) {
 		return nil, o.errOwned(owner, table, "Change the topics or the table setting in one of the two gateways")
 	}
 	ends, err := o.Notes().readRelease(ctx, o.tx, owner.share, topic)
@@ -121,7 +121,7 @@ func (o *tableOwners) adviceToForce(owner *tableOwner) string {
 
 // refuseClaimedTable fails if the table of a new single-table sink is already claimed by a sink of
 // another gateway that has a pattern.
-func (c *Claim) refuseClaimedTable(ctx context.Context, tx model.Tx) error {
+func (c *Claim) refuseClaimedTable(ctx context.Context, tx sqlmodel.Tx) error {
 	owners, err := c.store.readTableOwners(ctx, tx, c.id.Gateway)
 	if err != nil {
 		return err
@@ -141,7 +141,7 @@ func (o *tableOwners) isPatternOfOther(owner *tableOwner) bool {
 
 // RefuseForeignTables fails if the records of a rewind belong in a table that another gateway owns.
 // tables maps each table to its topics, as the log names them.
-func (st Store) RefuseForeignTables(ctx context.Context, tx model.Tx, tables map[string][]string) error {
+func (st Store) RefuseForeignTables(ctx context.Context, tx sqlmodel.Tx, tables map[string][]string) error {
 	if st.layout.Pattern == nil || st.configuredGateway() == "" {
 		return nil
 	}
@@ -169,7 +169,7 @@ func (st Store) RefuseForeignTables(ctx context.Context, tx model.Tx, tables map
 // topicOf returns the topic of a table's records, or "". CheckHandover ignores a ledger that it
 // cannot read, because other checks report that.
 func (st Store) CheckHandover(
-	ctx context.Context, tx model.Tx, gateway, table string, topicOf func(table string) string,
+	ctx context.Context, tx sqlmodel.Tx, gateway, table string, topicOf func(table string) string,
 ) (owner string, isReleased bool, _ error) {
 	owners, err := st.readTableOwners(ctx, tx, gateway)
 	if err != nil || gateway == "" {

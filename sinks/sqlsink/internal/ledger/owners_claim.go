@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // OwnedTables caches, for one opening, which tables the gateway owns. The cache saves a query for
@@ -38,7 +38,7 @@ func (o *OwnedTables) Lacks(table string) bool {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	_, owned := o.topics[model.LowerASCII(table)]
+	_, owned := o.topics[sqlmodel.LowerASCII(table)]
 	return !owned
 }
 
@@ -46,7 +46,7 @@ func (o *OwnedTables) add(notes []tableNote) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, note := range notes {
-		o.topics[model.LowerASCII(note.Table)] = note.Topic
+		o.topics[sqlmodel.LowerASCII(note.Table)] = note.Topic
 		delete(o.released, note.Topic)
 	}
 }
@@ -70,7 +70,7 @@ func (c *Claim) claimsTables() bool {
 // noteOpening records that the lane claims its tables in this term. If the lane's previous opening
 // left no such note, noteOpening also records the topics whose tables the lane may have written
 // without a claim. It must be called before raiseTerm, which overwrites the previous term.
-func (c *Claim) noteOpening(ctx context.Context, tx model.Querier) error {
+func (c *Claim) noteOpening(ctx context.Context, tx sqlmodel.Querier) error {
 	if !c.claimsTables() || c.id.Topics == nil {
 		return nil
 	}
@@ -92,7 +92,7 @@ func (c *Claim) noteOpening(ctx context.Context, tx model.Querier) error {
 	return c.Notes().putOpening(ctx, tx, c.id.Topics.Lanes)
 }
 
-func (c *Claim) noteEarlierTopics(ctx context.Context, tx model.Querier) error {
+func (c *Claim) noteEarlierTopics(ctx context.Context, tx sqlmodel.Querier) error {
 	// An older version cannot open a pattern that two gateways share. So if another gateway has a
 	// share, the opening that left no note was an adoption.
 	if _, theirs, err := c.store.readShares(ctx, tx, c.id.Gateway); len(theirs) > 0 || err != nil {
@@ -117,7 +117,7 @@ func (c *Claim) noteEarlierTopics(ctx context.Context, tx model.Querier) error {
 // readOwnedTables reads the tables that the lane may write without claiming them again. It returns
 // nil for a sink that claims no tables. The transaction must have locked the lane's row, so that no
 // earlier leader can still release a topic.
-func (c *Claim) readOwnedTables(ctx context.Context, tx model.Tx) (*OwnedTables, error) {
+func (c *Claim) readOwnedTables(ctx context.Context, tx sqlmodel.Tx) (*OwnedTables, error) {
 	if !c.claimsTables() {
 		return nil, nil //nolint:nilnil // see ClaimResult.Owned
 	}
@@ -151,22 +151,22 @@ func (c *Claim) readOwnedTables(ctx context.Context, tx model.Tx) (*OwnedTables,
 }
 
 // lockOwners excludes all other changes to the owners of tables until the transaction ends.
-func lockOwners(ctx context.Context, tx model.Tx) error {
-	if server, ok := tx.(model.ServerTx); ok {
+func lockOwners(ctx context.Context, tx sqlmodel.Tx) error {
+	if server, ok := tx.(sqlmodel.ServerTx); ok {
 		return server.Lock(ctx, "owners of tables", false)
 	}
 	return nil // a file has only one writer
 }
 
 // OwnerCommit changes the owners of tables in an open transaction, and commits that transaction.
-type OwnerCommit func(ctx context.Context, tx model.Tx, known Progress) error
+type OwnerCommit func(ctx context.Context, tx sqlmodel.Tx, known Progress) error
 
 // Claim makes the gateway the owner of the given tables, either all of them or none. topics maps
 // each table to its topic. transact must begin a transaction and pass it to commit.
 func (o *OwnedTables) Claim(ctx context.Context, topics map[string]string, transact func(commit OwnerCommit) error) error {
 	return o.change(ctx, func() error {
 		var notes []tableNote
-		err := transact(func(ctx context.Context, tx model.Tx, known Progress) (err error) {
+		err := transact(func(ctx context.Context, tx sqlmodel.Tx, known Progress) (err error) {
 			notes, err = o.lane.commitClaims(ctx, tx, known, topics)
 			return err
 		})
@@ -177,7 +177,7 @@ func (o *OwnedTables) Claim(ctx context.Context, topics map[string]string, trans
 	})
 }
 
-func (lg *Lane) commitClaims(ctx context.Context, tx model.Tx, known Progress, topics map[string]string) (notes []tableNote, err error) {
+func (lg *Lane) commitClaims(ctx context.Context, tx sqlmodel.Tx, known Progress, topics map[string]string) (notes []tableNote, err error) {
 	if _, err := lg.checkLane(ctx, tx, known, locked); err != nil {
 		return nil, err
 	}
@@ -185,7 +185,7 @@ func (lg *Lane) commitClaims(ctx context.Context, tx model.Tx, known Progress, t
 		return nil, err
 	}
 	tables := slices.Sorted(maps.Keys(topics))
-	if server, ok := tx.(model.ServerTx); ok {
+	if server, ok := tx.(sqlmodel.ServerTx); ok {
 		for _, table := range tables { // a single-table sink takes the same lock for its claim
 			if err := server.Lock(ctx, "claim "+table, false); err != nil {
 				return nil, err
@@ -216,7 +216,7 @@ func (lg *Lane) commitClaims(ctx context.Context, tx model.Tx, known Progress, t
 
 // claimTable writes the table's note, and withdraws the lane's release of the topic.
 func (lg *Lane) claimTable(ctx context.Context, owners *tableOwners, table, topic string) (tableNote, error) {
-	note := tableNote{Table: table, Topic: model.LowerASCII(topic), Key: lg.key}
+	note := tableNote{Table: table, Topic: sqlmodel.LowerASCII(topic), Key: lg.key}
 	tx := owners.tx
 	owner, err := owners.ownerOfTable(ctx, table, topic)
 	switch {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // releaseEvery is how often a sink that is delivering looks for topics to release.
@@ -36,7 +36,7 @@ func (o *OwnedTables) Release(ctx context.Context, transact func(commit OwnerCom
 		if len(change.finished)+len(change.resumed) == 0 {
 			return nil
 		}
-		err := transact(func(ctx context.Context, tx model.Tx, known Progress) error {
+		err := transact(func(ctx context.Context, tx sqlmodel.Tx, known Progress) error {
 			return o.lane.commitRelease(ctx, tx, known, change)
 		})
 		if err == nil {
@@ -100,7 +100,7 @@ func (o *OwnedTables) noteReleased(change releaseChange) {
 	}
 }
 
-func (lg *Lane) commitRelease(ctx context.Context, tx model.Tx, known Progress, change releaseChange) error {
+func (lg *Lane) commitRelease(ctx context.Context, tx sqlmodel.Tx, known Progress, change releaseChange) error {
 	if _, err := lg.checkLane(ctx, tx, known, locked); err != nil {
 		return err
 	}

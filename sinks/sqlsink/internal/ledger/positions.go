@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // positionsRetry is how long the sink stops writing positions after the database has rejected them.
@@ -29,7 +29,7 @@ type positionsTable struct {
 
 // define creates the table on a server, if the database user is allowed to. It returns only
 // transient errors.
-func (p *positionsTable) define(ctx context.Context, tx model.Definer) error {
+func (p *positionsTable) define(ctx context.Context, tx sqlmodel.Definer) error {
 	if p.lane.layout.Traits.CreatePositions == "" {
 		return nil
 	}
@@ -38,7 +38,7 @@ func (p *positionsTable) define(ctx context.Context, tx model.Definer) error {
 		err = tx.Define(ctx, p.lane.layout.Traits.CreatePositions)
 		p.createErr = err
 	}
-	if model.IsTransient(ctx, err) {
+	if sqlmodel.IsTransient(ctx, err) {
 		return err
 	}
 	return nil
@@ -47,7 +47,7 @@ func (p *positionsTable) define(ctx context.Context, tx model.Definer) error {
 // write stores the text of the positions that belong to the mark next. The transaction must have
 // locked the lane's row. If the database rejects the statement, write logs a warning and the
 // transaction continues.
-func (p *positionsTable) write(ctx context.Context, tx model.Querier, next uint64, text string) error {
+func (p *positionsTable) write(ctx context.Context, tx sqlmodel.Querier, next uint64, text string) error {
 	return p.flushAndWrite(ctx, &statementQueue{tx: tx}, next, text)
 }
 
@@ -62,7 +62,7 @@ func (p *positionsTable) flushAndWrite(ctx context.Context, queue *statementQueu
 	queue.add(`INSERT INTO `+p.lane.store.own("positions")+` (next, target, log_id, lane, positions) VALUES (?, ?, ?, ?, ?) `+p.lane.layout.Traits.ReplacePositions,
 		append(p.lane.withLane(next), text)...)
 	refused, err := queue.flush(ctx)
-	if model.IsTransient(ctx, err) || (err != nil && !refused) {
+	if sqlmodel.IsTransient(ctx, err) || (err != nil && !refused) {
 		return err
 	}
 	// The savepoint is gone if the error has ended the whole transaction.
@@ -87,7 +87,7 @@ func (p *positionsTable) noteOutcome(err error) {
 	defer p.mu.Unlock()
 	switch worked := p.failedAt.IsZero(); {
 	case err != nil && worked:
-		const message = "failed to store the sink's positions; delivery continues, but records would be duplicated if the log were lost: " + model.SetupAdvice
+		const message = "failed to store the sink's positions; delivery continues, but records would be duplicated if the log were lost: " + sqlmodel.SetupAdvice
 		p.lane.layout.Logger.Warn(message,
 			"table", p.lane.layout.Target.Table, "statement", oneLine(p.lane.layout.Traits.CreatePositions), "reason", errors.Join(p.createErr, err))
 	case err == nil && !worked:
@@ -105,6 +105,6 @@ func oneLine(statement string) string { return strings.Join(strings.Fields(state
 const PositionsTableName = "forebay_positions"
 
 // WithPositions appends forebay_positions to a dialect's list of the sink's internal tables.
-func (st Store) WithPositions(required []model.OwnTable) []model.OwnTable {
-	return append(required, model.OwnTable{Name: PositionsTableName, SQL: st.layout.Traits.CreatePositions})
+func (st Store) WithPositions(required []sqlmodel.OwnTable) []sqlmodel.OwnTable {
+	return append(required, sqlmodel.OwnTable{Name: PositionsTableName, SQL: st.layout.Traits.CreatePositions})
 }

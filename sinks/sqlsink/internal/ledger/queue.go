@@ -3,14 +3,14 @@ package ledger
 import (
 	"context"
 
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
-// statementQueue is a Querier that postpones each Exec until flush, so that a [model.Pipeliner] can send
+// statementQueue is a Querier that postpones each Exec until flush, so that a [sqlmodel.Pipeliner] can send
 // the statements in one round trip.
 type statementQueue struct {
-	tx      model.Querier
-	pending []model.Command
+	tx      sqlmodel.Querier
+	pending []sqlmodel.Command
 }
 
 func (q *statementQueue) Exec(_ context.Context, query string, args ...any) error {
@@ -33,7 +33,7 @@ func (q *statementQueue) Commit(ctx context.Context) error {
 }
 
 func (q *statementQueue) add(query string, args ...any) {
-	q.pending = append(q.pending, model.Command{Query: query, Args: args})
+	q.pending = append(q.pending, sqlmodel.Command{Query: query, Args: args})
 }
 
 // flush runs the pending statements up to the first error. onlyLastFailed is true if that error
@@ -41,7 +41,7 @@ func (q *statementQueue) add(query string, args ...any) {
 func (q *statementQueue) flush(ctx context.Context) (onlyLastFailed bool, err error) {
 	statements := q.pending
 	q.pending = nil
-	if pipeliner, ok := q.tx.(model.Pipeliner); ok && len(statements) > 1 {
+	if pipeliner, ok := q.tx.(sqlmodel.Pipeliner); ok && len(statements) > 1 {
 		succeeded, err := pipeliner.ExecAll(ctx, statements)
 		return succeeded == len(statements)-1, err
 	}

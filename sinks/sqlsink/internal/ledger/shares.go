@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // share is a row of forebay_sinks. It names the sink that owns a table, or one of the sinks that
@@ -18,14 +18,14 @@ type share struct{ key, gateway, logID, sink string }
 
 // pattern returns the Target.Table of the share's sink.
 func (s share) pattern() string {
-	if strings.HasPrefix(s.key, model.SharePrefix) && len(s.key) > model.ShareBytes {
-		return s.key[model.ShareBytes:]
+	if strings.HasPrefix(s.key, sqlmodel.SharePrefix) && len(s.key) > sqlmodel.ShareBytes {
+		return s.key[sqlmodel.ShareBytes:]
 	}
 	return s.key
 }
 
 // readAllShares returns the owners of all tables and patterns.
-func (st Store) readAllShares(ctx context.Context, tx model.Querier) (all []share, err error) {
+func (st Store) readAllShares(ctx context.Context, tx sqlmodel.Querier) (all []share, err error) {
 	rows, err := tx.Query(ctx, `SELECT target, gateway, log_id, sink FROM `+st.own("sinks")+` ORDER BY sink`)
 	for _, row := range rows {
 		all = append(all, share{key: row[0], gateway: row[1], logID: row[2], sink: row[3]})
@@ -34,12 +34,12 @@ func (st Store) readAllShares(ctx context.Context, tx model.Querier) (all []shar
 }
 
 func (st Store) hasPatternOf(s share) bool {
-	return s.pattern() == st.layout.Target.Table || (!st.layout.Traits.Server && model.SameName(s.pattern(), st.layout.Target.Table))
+	return s.pattern() == st.layout.Target.Table || (!st.layout.Traits.Server && sqlmodel.SameName(s.pattern(), st.layout.Target.Table))
 }
 
 // readShares returns the shares of the sink's pattern, divided into those of the given gateway and
 // those of other gateways. If gateway is empty, all shares are returned in ours.
-func (st Store) readShares(ctx context.Context, tx model.Querier, gateway string) (ours, theirs []share, err error) {
+func (st Store) readShares(ctx context.Context, tx sqlmodel.Querier, gateway string) (ours, theirs []share, err error) {
 	all, err := st.readAllShares(ctx, tx)
 	for _, s := range all {
 		if !st.hasPatternOf(s) {
@@ -68,7 +68,7 @@ func errForeign(format string, args ...any) error {
 }
 
 // findKey returns the key that the sink has, or would claim. id is zero outside a claim.
-func (st Store) findKey(ctx context.Context, tx model.Querier, id *sinks.Identity) (string, error) {
+func (st Store) findKey(ctx context.Context, tx sqlmodel.Querier, id *sinks.Identity) (string, error) {
 	if st.layout.Neighbours == nil || st.layout.Pattern == nil {
 		return st.layout.Target.Table, nil
 	}
@@ -90,8 +90,8 @@ func (st Store) findKey(ctx context.Context, tx model.Querier, id *sinks.Identit
 	}
 	taken := slices.Concat(ours, theirs)
 	for n := 0; ; n++ { // the key may be taken, because a renamed sink keeps its original key
-		key := model.SharePrefix + model.Digest(gateway, st.layout.Neighbours.Self, fmt.Sprint(n)) + ":" + st.layout.Target.Table
-		if !slices.ContainsFunc(taken, func(s share) bool { return model.SameName(s.key, key) }) {
+		key := sqlmodel.SharePrefix + sqlmodel.Digest(gateway, st.layout.Neighbours.Self, fmt.Sprint(n)) + ":" + st.layout.Target.Table
+		if !slices.ContainsFunc(taken, func(s share) bool { return sqlmodel.SameName(s.key, key) }) {
 			return key, nil
 		}
 	}
@@ -126,7 +126,7 @@ func (st Store) keyAmong(shares []share, was string) (string, error) {
 // checkRecordsOwners checks that another gateway's sink records which tables it writes, because the
 // pattern cannot be shared otherwise. It fails if any lane of that sink was last opened by a
 // version that writes tables without claiming them.
-func (st Store) checkRecordsOwners(ctx context.Context, tx model.Querier, other share) error {
+func (st Store) checkRecordsOwners(ctx context.Context, tx sqlmodel.Querier, other share) error {
 	opened, err := st.Notes().readOpenings(ctx, tx, other)
 	if err != nil {
 		return err
@@ -152,7 +152,7 @@ func (st Store) checkRecordsOwners(ctx context.Context, tx model.Querier, other 
 var ErrOtherKey = errors.New("another sink has concurrently claimed the same tables")
 
 // resolveKey determines the lane's key, and reads the owner of that key.
-func (c *Claim) resolveKey(ctx context.Context, tx model.Querier) (owner, error) {
+func (c *Claim) resolveKey(ctx context.Context, tx sqlmodel.Querier) (owner, error) {
 	key, err := c.store.findKey(ctx, tx, &c.id)
 	if err != nil {
 		return owner{}, err

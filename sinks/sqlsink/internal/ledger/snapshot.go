@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Snapshot is the state of all lanes of one log in one schema. It is immutable. If its queries have
@@ -44,7 +44,7 @@ type TableChecker interface {
 
 // ReadSnapshot reads the state of all lanes of this lane's log. It needs only two queries, however
 // many sinks there are.
-func (lg *Lane) ReadSnapshot(ctx context.Context, tx model.Querier, tables TableChecker) (*Snapshot, error) {
+func (lg *Lane) ReadSnapshot(ctx context.Context, tx sqlmodel.Querier, tables TableChecker) (*Snapshot, error) {
 	p := &Snapshot{Began: time.Now(), lanes: map[laneKey]snapshotLane{}}
 	awaited := lg.Notes().countAwaitedSQL()
 	rows, err := tx.Query(ctx, `SELECT lane, term, next, `+lg.layout.Traits.Applied+`, `+awaited+`, target FROM `+lg.store.own("lanes")+` WHERE log_id = ?`, lg.id.LogID)

@@ -8,37 +8,37 @@ import (
 	"strings"
 
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Owner reads the owner of the sink's target. generation is the SQL expression that selects the
 // owner's generation. The error is [sinks.ErrAbsent] if the database stores no owner, or if the
 // sink has a single table and that table no longer exists.
-func (st Store) Owner(ctx context.Context, tx model.Querier, generation string) (sinks.Claim, error) {
+func (st Store) Owner(ctx context.Context, tx sqlmodel.Querier, generation string) (sinks.Claim, error) {
 	o, err := st.readOwner(ctx, tx, generation)
-	if errors.Is(err, errNoRow) || model.NoTable.Is(err) {
+	if errors.Is(err, errNoRow) || sqlmodel.NoTable.Is(err) {
 		err = fmt.Errorf("%w: the database has no owner recorded for the table", sinks.ErrAbsent)
 	}
 	if err != nil || st.layout.Pattern != nil {
 		return o.Claim, err
 	}
-	if awaited, err := st.Notes().IsAwaited(ctx, tx); awaited || model.IsTransient(ctx, err) {
+	if awaited, err := st.Notes().IsAwaited(ctx, tx); awaited || sqlmodel.IsTransient(ctx, err) {
 		return o.Claim, err
 	}
 	// Other errors are ignored, because the database user may lack the privilege to read the table.
 	switch _, err := tx.Query(ctx, `SELECT 1 FROM `+st.layout.Dialect.Qualify(st.layout.Target.Table)+` LIMIT 0`); {
-	case model.NoTable.Is(err):
+	case sqlmodel.NoTable.Is(err):
 		return sinks.Claim{}, fmt.Errorf("%w: the table no longer exists", sinks.ErrAbsent)
-	case model.IsTransient(ctx, err):
+	case sqlmodel.IsTransient(ctx, err):
 		return sinks.Claim{}, err
 	}
 	return o.Claim, nil
 }
 
 // OwnerNames lists the sinks of this gateway that own the sink's table or share its pattern.
-func (st Store) OwnerNames(ctx context.Context, tx model.Querier) (names []string, err error) {
+func (st Store) OwnerNames(ctx context.Context, tx sqlmodel.Querier) (names []string, err error) {
 	shares, _, err := st.readShares(ctx, tx, st.configuredGateway())
-	if model.NoTable.Is(err) {
+	if sqlmodel.NoTable.Is(err) {
 		return nil, nil
 	}
 	for _, share := range shares {
@@ -49,9 +49,9 @@ func (st Store) OwnerNames(ctx context.Context, tx model.Querier) (names []strin
 
 // CheckOwned returns [sinks.ErrAbsent] if the database stores no owner for the sink's target. Unlike
 // Owner, it succeeds if the table was dropped, and so distinguishes that from a missing database.
-func (st Store) CheckOwned(ctx context.Context, tx model.Querier) error {
+func (st Store) CheckOwned(ctx context.Context, tx sqlmodel.Querier) error {
 	_, err := st.readOwner(ctx, tx, "0")
-	if errors.Is(err, errNoRow) || model.NoTable.Is(err) {
+	if errors.Is(err, errNoRow) || sqlmodel.NoTable.Is(err) {
 		return sinks.ErrAbsent
 	}
 	return err
@@ -80,10 +80,10 @@ const format = 1
 var errNoRow = errors.New("no matching row")
 
 // Store reads the sink's own tables. It can be used while the sink is closed.
-type Store struct{ layout *model.Layout }
+type Store struct{ layout *sqlmodel.Layout }
 
 // NewStore returns the store of a sink.
-func NewStore(l *model.Layout) Store { return Store{l} }
+func NewStore(l *sqlmodel.Layout) Store { return Store{l} }
 
 // own returns the identifier of the table forebay_<name>.
 func (st Store) own(name string) string { return st.layout.Dialect.Qualify("forebay_" + name) }
@@ -108,7 +108,7 @@ type owner struct {
 
 // readOwner reads the owner of the target. generation is the SQL expression that selects the
 // owner's generation.
-func (st Store) readOwner(ctx context.Context, tx model.Querier, generation string) (owner, error) {
+func (st Store) readOwner(ctx context.Context, tx sqlmodel.Querier, generation string) (owner, error) {
 	key, err := st.findKey(ctx, tx, &sinks.Identity{})
 	if err != nil {
 		return owner{}, err
@@ -116,7 +116,7 @@ func (st Store) readOwner(ctx context.Context, tx model.Querier, generation stri
 	return st.ownerOf(ctx, tx, key, generation)
 }
 
-func (st Store) ownerOf(ctx context.Context, tx model.Querier, key, generation string) (o owner, err error) {
+func (st Store) ownerOf(ctx context.Context, tx sqlmodel.Querier, key, generation string) (o owner, err error) {
 	renamed := "1" // a database file has no such column
 	if st.layout.Traits.Server {
 		renamed = "renamed"
@@ -142,18 +142,18 @@ func (st Store) ownerOf(ctx context.Context, tx model.Querier, key, generation s
 func (st Store) elsewhere() string { return sinks.Elsewhere(st.layout.Traits.Elsewhere) }
 
 // CommitFlushed commits the transaction, and ensures that all earlier commits are durable too.
-func CommitFlushed(ctx context.Context, tx model.Tx) error {
+func CommitFlushed(ctx context.Context, tx sqlmodel.Tx) error {
 	if err := tx.Commit(ctx); err != nil {
 		return err
 	}
-	if file, ok := tx.(model.FileTx); ok {
+	if file, ok := tx.(sqlmodel.FileTx); ok {
 		return file.Flush(ctx)
 	}
 	return nil
 }
 
 // QueryNumber runs a query whose result is a single integer.
-func QueryNumber(ctx context.Context, tx model.Querier, query string, args ...any) (int64, error) {
+func QueryNumber(ctx context.Context, tx sqlmodel.Querier, query string, args ...any) (int64, error) {
 	rows, err := tx.Query(ctx, query, args...)
 	if err != nil {
 		return 0, err
@@ -165,8 +165,8 @@ func QueryNumber(ctx context.Context, tx model.Querier, query string, args ...an
 
 // RefuseNamesake fails if the sink's table is missing but a table with a similar name exists. This
 // prevents a new sink from creating a second table beside the one that the operator meant.
-func (st Store) RefuseNamesake(ctx context.Context, tx model.Definer) error {
-	finder, ok := tx.(model.NamesakeFinder)
+func (st Store) RefuseNamesake(ctx context.Context, tx sqlmodel.Definer) error {
+	finder, ok := tx.(sqlmodel.NamesakeFinder)
 	if !ok {
 		return nil
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"forebay/internal/notice"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // basis holds the facts on which a lasting notice depends. Its JSON form is the
@@ -30,7 +30,7 @@ type basis struct {
 	Unaddable bool `json:"unaddable,omitempty"`
 }
 
-func lasting(l *model.Layout, n notice.Notice, b basis, until time.Time) notice.Lasting {
+func lasting(l *sqlmodel.Layout, n notice.Notice, b basis, until time.Time) notice.Lasting {
 	b.Target = l.Target.Table
 	text, _ := json.Marshal(b) // cannot fail for this type
 	return notice.Lasting{Notice: n, Basis: string(text), Until: until}

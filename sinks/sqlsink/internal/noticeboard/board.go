@@ -5,25 +5,25 @@ import (
 	"time"
 
 	"forebay/internal/notice"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Board holds the lasting notices of one lane. It is safe for concurrent use.
 type Board struct {
-	layout *model.Layout
+	layout *sqlmodel.Layout
 	set    notice.Set
 }
 
 // New returns a board without notices.
-func New(l *model.Layout) *Board { return &Board{layout: l} }
+func New(l *sqlmodel.Layout) *Board { return &Board{layout: l} }
 
 // Set returns the notices. Only the board may raise lasting notices, because it records the basis
 // of each.
 func (b *Board) Set() *notice.Set { return &b.set }
 
 // Warn raises the notices for findings about a table. stored is nil if the table is missing.
-func (b *Board) Warn(table string, stored *model.Stored, findings ...planning.Finding) {
+func (b *Board) Warn(table string, stored *sqlmodel.Stored, findings ...planning.Finding) {
 	evidence := planning.EvidenceOf(b.layout, table, stored)
 	for _, f := range findings {
 		n := f.About(table)
@@ -62,7 +62,7 @@ func (b *Board) Tables() (tables []string) {
 }
 
 // EndFixed ends the notices that a table's definition or the settings have fixed. stored may be nil.
-func (b *Board) EndFixed(table string, stored *model.Stored) {
+func (b *Board) EndFixed(table string, stored *sqlmodel.Stored) {
 	evidence := planning.EvidenceOf(b.layout, table, stored)
 	b.set.End(func(n notice.Lasting) bool { return n.Subject.Table == table && HasFixed(evidence, n) })
 }

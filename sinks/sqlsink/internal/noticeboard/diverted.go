@@ -6,8 +6,8 @@ import (
 
 	"forebay/internal/notice"
 	"forebay/internal/record"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // divertedFor is how long a notice about diverted values remains after the table lock that caused
@@ -19,7 +19,7 @@ const divertedFor = 24 * time.Hour
 // own column. first is the position of the first affected record. The notice keeps the start of an
 // earlier diversion, so that one rewind covers both. describe returns the finding for that start
 // time.
-func (b *Board) WarnOfDiverted(t *model.Table, column string, first record.Slot, describe func(since time.Time) planning.Finding) {
+func (b *Board) WarnOfDiverted(t *sqlmodel.Table, column string, first record.Slot, describe func(since time.Time) planning.Finding) {
 	facts := basis{
 		Digest:     planning.EvidenceOf(b.layout, t.Name, t.Stored).Digest(notice.ValuesDiverted, column),
 		FirstBatch: first.Seq, Since: cmp.Or(first.CutAt, time.Now().UnixMilli()),

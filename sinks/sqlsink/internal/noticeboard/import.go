@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"forebay/internal/notice"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // oldCauses maps each cause in a note that version 0.6 saved to its notice code.
@@ -49,7 +49,7 @@ func longestLastingFirst(x, y notice.Lasting) int {
 	return cmp.Compare(rank(basisOf(y)), rank(basisOf(x)))
 }
 
-func parseOldFinding(l *model.Layout, note string) (_ notice.Lasting, ok bool) {
+func parseOldFinding(l *sqlmodel.Layout, note string) (_ notice.Lasting, ok bool) {
 	var cause, table string
 	var f planning.Finding
 	var b basis
@@ -65,7 +65,7 @@ func parseOldFinding(l *model.Layout, note string) (_ notice.Lasting, ok bool) {
 	return lasting(l, f.About(table), b, until), ok && err == nil
 }
 
-func parseOldUnstored(l *model.Layout, note string) (_ notice.Lasting, ok bool) {
+func parseOldUnstored(l *sqlmodel.Layout, note string) (_ notice.Lasting, ok bool) {
 	var table, field string
 	var b basis
 	_, err := fmt.Sscanf(note, "%q %q %d %t", &table, &field, &b.Rivals, &b.Unaddable)

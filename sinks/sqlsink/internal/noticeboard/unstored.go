@@ -4,11 +4,11 @@ import (
 	"time"
 
 	"forebay/internal/notice"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
-func unstoredAdvice(l *model.Layout) string {
+func unstoredAdvice(l *sqlmodel.Layout) string {
 	const rewind = "You can then run `forebay sinks rewind` to fill in older rows, as far back as the log reaches"
 	if l.Target.AddColumns {
 		return `Set rest = "_rest" in the mapping to store fields for which no column can be added. ` + rewind
@@ -24,7 +24,7 @@ func (b *Board) WarnOfUnstored(f *planning.Filler) {
 		if !b.layout.WantsField(field) || !b.set.Wants(notice.UnstoredField, notice.Subject{Table: t.Name, Field: field}) {
 			continue
 		}
-		facts := basis{Rivals: model.ColumnsLike(t.Stored, field), Unaddable: b.layout.Target.AddColumns && len(t.Columns) < b.layout.MaxColumns()}
+		facts := basis{Rivals: sqlmodel.ColumnsLike(t.Stored, field), Unaddable: b.layout.Target.AddColumns && len(t.Columns) < b.layout.MaxColumns()}
 		isNew := b.set.Raise(lasting(b.layout, notice.Unstored(t.Name, field, unstoredAdvice(b.layout)), facts, time.Time{}))
 		hasNew = hasNew || isNew
 	}

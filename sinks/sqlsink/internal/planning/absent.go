@@ -4,24 +4,24 @@ import (
 	"forebay/internal/notice"
 	"forebay/internal/typed"
 	"forebay/sinks/internal/byname"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // MarkKept marks the columns whose stored values an upsert keeps if a record lacks their fields.
-func MarkKept(l *model.Layout, t *model.Table) {
-	if t.Mode != model.Upsert {
+func MarkKept(l *sqlmodel.Layout, t *sqlmodel.Table) {
+	if t.Mode != sqlmodel.Upsert {
 		return
 	}
 	for _, name := range l.Target.Preserve {
-		if i := model.LookUp(t, name); i >= 0 && !t.Columns[i].Key && !t.Columns[i].Version {
+		if i := sqlmodel.LookUp(t, name); i >= 0 && !t.Columns[i].Key && !t.Columns[i].Version {
 			t.Columns[i].Preserved = true
 		}
 	}
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		c.KeepsAbsent = c.Preserved || (l.Target.Absent == model.Keep && !c.Key && !c.Version && !c.MarksDeleted)
-		if model.IsRest(c) && !c.Preserved && l.MergesRest() {
-			model.SetMergedColumn(t, i)
+		c.KeepsAbsent = c.Preserved || (l.Target.Absent == sqlmodel.Keep && !c.Key && !c.Version && !c.MarksDeleted)
+		if sqlmodel.IsRest(c) && !c.Preserved && l.MergesRest() {
+			sqlmodel.SetMergedColumn(t, i)
 		}
 	}
 }
@@ -34,12 +34,12 @@ type absences struct {
 
 // warnsOfResets reports whether the sink warns when an upsert resets a column whose field is
 // missing. It does not warn if it never resets a column, or if the settings ask for resets.
-func warnsOfResets(l *model.Layout, t *model.Table) bool {
-	return l.HasFields && t.Mode == model.Upsert && !t.IgnoreDuplicates && l.Target.Absent == ""
+func warnsOfResets(l *sqlmodel.Layout, t *sqlmodel.Table) bool {
+	return l.HasFields && t.Mode == sqlmodel.Upsert && !t.IgnoreDuplicates && l.Target.Absent == ""
 }
 
 // newAbsences returns nil unless the sink warns of resets.
-func newAbsences(l *model.Layout, t *model.Table) *absences {
+func newAbsences(l *sqlmodel.Layout, t *sqlmodel.Table) *absences {
 	if !warnsOfResets(l, t) {
 		return nil
 	}
@@ -59,11 +59,11 @@ func (a *absences) count(values []typed.Value) {
 }
 
 // mayReset reports whether a record without the field would reset the column's stored value.
-func mayReset(t *model.Table, c *model.Column) bool {
-	if c.Key || c.Preserved || model.IsRest(c) {
+func mayReset(t *sqlmodel.Table, c *sqlmodel.Column) bool {
+	if c.Key || c.Preserved || sqlmodel.IsRest(c) {
 		return false
 	}
-	isAlwaysFilled := byname.IsOrigin(c.Name) || model.IsRequired(model.StoredOf(c)) || t.Stored.GeneratesID(c.Name)
+	isAlwaysFilled := byname.IsOrigin(c.Name) || sqlmodel.IsRequired(sqlmodel.StoredOf(c)) || t.Stored.GeneratesID(c.Name)
 	return !isAlwaysFilled
 }
 
@@ -75,7 +75,7 @@ func (f *Filler) resetColumns() (findings []Finding) {
 	for i, n := range f.absences.lacking {
 		c := &f.table.Columns[i]
 		// A change event lacks a column of its source table only while the source table lacks it too.
-		isNotInSource := n == f.absences.rows && model.BindingOf(c).Note.Field == ""
+		isNotInSource := n == f.absences.rows && sqlmodel.BindingOf(c).Note.Field == ""
 		lacked := n > 0 && (!f.layout.HasChanges || isNotInSource)
 		if lacked && mayReset(f.table, c) {
 			findings = append(findings, Finding{Code: notice.ColumnsReset, Column: c.Name})
@@ -87,7 +87,7 @@ func (f *Filler) resetColumns() (findings []Finding) {
 // UnknownPreserved returns a finding for each name in the setting preserve that matches no column.
 // Do not use it for a sink with several tables, because one of the tables may legitimately lack a
 // column.
-func UnknownPreserved(l *model.Layout, t *model.Table) (findings []Finding) {
+func UnknownPreserved(l *sqlmodel.Layout, t *sqlmodel.Table) (findings []Finding) {
 	for _, name := range l.Target.Preserve {
 		if !hasColumn(t, name) {
 			findings = append(findings, Finding{Code: notice.UnknownColumn, Column: name})
@@ -97,6 +97,6 @@ func UnknownPreserved(l *model.Layout, t *model.Table) (findings []Finding) {
 }
 
 // hasColumn reports whether a name in the settings matches a column of an existing table.
-func hasColumn(t *model.Table, name string) bool {
-	return model.LookUp(t, name) >= 0 || model.FindStored(t.Stored, name) != nil
+func hasColumn(t *sqlmodel.Table, name string) bool {
+	return sqlmodel.LookUp(t, name) >= 0 || sqlmodel.FindStored(t.Stored, name) != nil
 }

@@ -7,38 +7,38 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/sinks/internal/bykey"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 var errLeadingZeros = errors.New("the text would lose its leading zeros: change the column's type to text or, if the value is a number, " +
 	`set type = "int" or "decimal" for the column in mapping.columns`)
 
-func isNumeric(c *model.Column) bool {
+func isNumeric(c *sqlmodel.Column) bool {
 	return c.Class == typed.Int || c.Class == typed.Decimal || c.Class == typed.Float
 }
 
 // isFieldText reports whether v is text as the producer wrote it, unchanged by any expression.
-func isFieldText(l *model.Layout, c *model.Column, v *typed.Value) bool {
+func isFieldText(l *sqlmodel.Layout, c *sqlmodel.Column, v *typed.Value) bool {
 	if v.Class != typed.Text || v.Connect {
 		return false
 	}
-	return l.HasFields && !l.HasChanges && model.BindingOf(c).Expression == ""
+	return l.HasFields && !l.HasChanges && sqlmodel.BindingOf(c).Expression == ""
 }
 
 // losesZeros reports whether v is a code such as "01234" that would lose its leading zeros, in a
 // column that may be numeric only because the first records had numbers.
-func losesZeros(l *model.Layout, c *model.Column, v *typed.Value) bool {
+func losesZeros(l *sqlmodel.Layout, c *sqlmodel.Column, v *typed.Value) bool {
 	if len(v.Bytes) <= 1 || v.Bytes[0] != '0' {
 		return false
 	}
-	if !isNumeric(c) || !model.TakesAnyType(c) {
+	if !isNumeric(c) || !sqlmodel.TakesAnyType(c) {
 		return false
 	}
 	return isFieldText(l, c, v) && len(bytes.TrimLeft(v.Bytes, "0123456789")) == 0
 }
 
 // advise adds a next step to the reason why a field's text does not fit its column.
-func advise(l *model.Layout, c *model.Column, v *typed.Value, reason error) error {
+func advise(l *sqlmodel.Layout, c *sqlmodel.Column, v *typed.Value, reason error) error {
 	if !isFieldText(l, c, v) {
 		return reason
 	}
@@ -53,9 +53,9 @@ func advise(l *model.Layout, c *model.Column, v *typed.Value, reason error) erro
 }
 
 // errNoKey is the reason to refuse a row without a value for a column of the key.
-func errNoKey(l *model.Layout, c *model.Column) error {
+func errNoKey(l *sqlmodel.Layout, c *sqlmodel.Column) error {
 	err := bykey.NoKey(c.Name)
-	if len(l.Target.Key) == 0 && model.StoredOf(c) != nil && model.StoredOf(c).HasDefault {
+	if len(l.Target.Key) == 0 && sqlmodel.StoredOf(c) != nil && sqlmodel.StoredOf(c).HasDefault {
 		return fmt.Errorf("%w: if the database generates this column, set key to the columns of another unique index", err)
 	}
 	return err

@@ -1,10 +1,10 @@
 package planning
 
-import "forebay/sinks/sqlsink/internal/model"
+import "forebay/sinks/sqlsink/internal/sqlmodel"
 
 // Change is an alteration that a batch or the settings call for.
 type Change struct {
-	model.Alteration
+	sqlmodel.Alteration
 	// Optional is true if the column can store the batch's values as it is.
 	Optional bool
 }
@@ -17,14 +17,14 @@ func (c *Change) Subject() string {
 	if c.Stored != nil {
 		return c.Column.Name
 	}
-	return model.FieldName(c.Column)
+	return sqlmodel.FieldName(c.Column)
 }
 
 // Additions returns a change for each column of t that does not exist in the database yet.
-func Additions(t *model.Table) (changes []*Change) {
+func Additions(t *sqlmodel.Table) (changes []*Change) {
 	for i := range t.Columns {
-		if c := &t.Columns[i]; model.StoredOf(c) == nil {
-			changes = append(changes, &Change{Alteration: model.Alteration{Table: t, Column: c}})
+		if c := &t.Columns[i]; sqlmodel.StoredOf(c) == nil {
+			changes = append(changes, &Change{Alteration: sqlmodel.Alteration{Table: t, Column: c}})
 		}
 	}
 	return changes

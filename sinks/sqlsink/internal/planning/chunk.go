@@ -12,7 +12,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/byname"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // BlockBytes is the size of the blocks that a chunk allocates for the bytes of its values. A large
@@ -26,7 +26,7 @@ const slabValues = 4 << 10
 // Chunk contains the rows that are written in one step, in the order of their records. It owns all
 // its memory, so a database call that hangs can safely keep using the chunk.
 type Chunk struct {
-	Rows []model.Row
+	Rows []sqlmodel.Row
 	// values is the slice that is being filled. It is normally slabs[usedSlabs-1].
 	values    []typed.Value
 	slabs     [][]typed.Value
@@ -85,18 +85,18 @@ func (c *Chunk) reserve(n int) {
 }
 
 // note appends a row with the id of its record.
-func (c *Chunk) note(rec *record.Record, row model.Row) {
-	model.InfoOf(&row).ID = record.RecordID{Partition: rec.Partition, Offset: rec.Offset}
-	if n := len(c.Rows); n > 0 && model.InfoOf(&c.Rows[n-1]).ID.Topic == rec.Topic {
-		model.InfoOf(&row).ID.Topic = model.InfoOf(&c.Rows[n-1]).ID.Topic
+func (c *Chunk) note(rec *record.Record, row sqlmodel.Row) {
+	sqlmodel.InfoOf(&row).ID = record.RecordID{Partition: rec.Partition, Offset: rec.Offset}
+	if n := len(c.Rows); n > 0 && sqlmodel.InfoOf(&c.Rows[n-1]).ID.Topic == rec.Topic {
+		sqlmodel.InfoOf(&row).ID.Topic = sqlmodel.InfoOf(&c.Rows[n-1]).ID.Topic
 	} else {
-		model.InfoOf(&row).ID.Topic = strings.Clone(rec.Topic)
+		sqlmodel.InfoOf(&row).ID.Topic = strings.Clone(rec.Topic)
 	}
 	c.Rows = append(c.Rows, row)
 }
 
 // Refuse adds a placeholder row for a refused record.
-func (c *Chunk) Refuse(rec *record.Record, reason error) { c.note(rec, model.Row{Refused: reason}) }
+func (c *Chunk) Refuse(rec *record.Record, reason error) { c.note(rec, sqlmodel.Row{Refused: reason}) }
 
 // AddAll adds the rows of one record. If a row is refused, the chunk keeps only that row of the
 // record.
@@ -124,7 +124,7 @@ func (c *Chunk) AddKeeping(f *Filler, rows []sinks.Row, kept []uint64) {
 			c.Rows = append(c.Rows[:first], *last)
 			break
 		}
-		model.InfoOf(last).More = i+1 < len(rows)
+		sqlmodel.InfoOf(last).More = i+1 < len(rows)
 	}
 	if l.HasFields {
 		f.endRecord(c.Rows[first].Refused != nil)
@@ -149,13 +149,13 @@ func (c *Chunk) Add(f *Filler, from *sinks.Row, kept uint64) {
 		keepStored(t, values, kept)
 	}
 	for i := 0; i < len(values) && err == nil; i++ {
-		if !model.IsRest(&t.Columns[i]) {
+		if !sqlmodel.IsRest(&t.Columns[i]) {
 			err = c.fit(f, i, &values[i], deletes)
 		}
 	}
 	var patch []byte
 	if err == nil && l.Rest != nil {
-		if model.MergedColumn(t) >= 0 {
+		if sqlmodel.MergedColumn(t) >= 0 {
 			patch, err = f.takeRestPatch(from)
 		} else {
 			i := f.rest.column
@@ -170,9 +170,9 @@ func (c *Chunk) Add(f *Filler, from *sinks.Row, kept uint64) {
 		return
 	}
 	c.Size += len(values) * int(unsafe.Sizeof(typed.Value{}))
-	row := model.Row{Values: values, Delete: deletes}
-	model.InfoOf(&row).Table = t
-	model.InfoOf(&row).RestPatch = c.keep(patch)
+	row := sqlmodel.Row{Values: values, Delete: deletes}
+	sqlmodel.InfoOf(&row).Table = t
+	sqlmodel.InfoOf(&row).RestPatch = c.keep(patch)
 	c.note(from.Record, row)
 }
 
@@ -184,7 +184,7 @@ func (c *Chunk) fit(f *Filler, i int, v *typed.Value, deletes bool) error {
 		return fitFlag(l, col, v, deletes)
 	case deletes && !isUsedByDelete(col, v):
 		*v = typed.Value{}
-	case v.Class == typed.Unchanged && (t.Mode != model.Upsert || col.Key):
+	case v.Class == typed.Unchanged && (t.Mode != sqlmodel.Upsert || col.Key):
 		return bykey.NothingToKeep(col.Name)
 	case v.Class == typed.Unchanged:
 		*v = typed.Value{Class: typed.Unchanged}
@@ -197,7 +197,7 @@ func (c *Chunk) fit(f *Filler, i int, v *typed.Value, deletes bool) error {
 		return errNoKey(l, col)
 	case col.Update != "" && (col.MayBeUnset || l.Traits.Server):
 		return fmt.Errorf("column %q accumulates a total, but the record has no value for it", col.Name)
-	case v.Class == typed.Absent && col.Version && l.Target.Absent == model.Keep:
+	case v.Class == typed.Absent && col.Version && l.Target.Absent == sqlmodel.Keep:
 		return bykey.NoVersion(col.Name)
 	case v.Class == typed.Null, allowsOmission(col):
 		return nil
@@ -212,7 +212,7 @@ func (c *Chunk) fit(f *Filler, i int, v *typed.Value, deletes bool) error {
 
 // isUsedByDelete reports whether a delete needs a column's value: it is part of the key, or is a
 // version that the record has supplied.
-func isUsedByDelete(c *model.Column, v *typed.Value) bool {
+func isUsedByDelete(c *sqlmodel.Column, v *typed.Value) bool {
 	if c.Key {
 		return true
 	}
@@ -220,20 +220,20 @@ func isUsedByDelete(c *model.Column, v *typed.Value) bool {
 }
 
 // allowsOmission reports whether a row without a value leaves a column to its stored value or its default.
-func allowsOmission(c *model.Column) bool {
+func allowsOmission(c *sqlmodel.Column) bool {
 	if c.KeepsAbsent {
 		return true
 	}
-	stored := model.StoredOf(c)
+	stored := sqlmodel.StoredOf(c)
 	return stored != nil && stored.HasDefault && c.Update == ""
 }
 
 // requiresField reports whether the server would certainly reject a record that lacks a column's field.
-func requiresField(l *model.Layout, t *model.Table, c *model.Column) bool {
-	if !l.HasFields || model.BindingOf(c).Cell != 0 || !l.Traits.Server {
+func requiresField(l *sqlmodel.Layout, t *sqlmodel.Table, c *sqlmodel.Column) bool {
+	if !l.HasFields || sqlmodel.BindingOf(c).Cell != 0 || !l.Traits.Server {
 		return false
 	}
-	if stored := model.StoredOf(c); stored == nil || !model.IsRequired(stored) {
+	if stored := sqlmodel.StoredOf(c); stored == nil || !sqlmodel.IsRequired(stored) {
 		return false
 	}
 	return !t.Stored.Triggers || t.Stored.OnlyRefers // a trigger could supply the value
@@ -249,9 +249,9 @@ func (c *Chunk) addRecord(from *sinks.Row, deletes bool) (err error) {
 		return err
 	}
 	values := [...]typed.Value{
-		model.ColTopic: typed.OfText(rec.Topic), model.ColPartition: {Class: typed.Int, Int: int64(rec.Partition)},
-		model.ColOffset: {Class: typed.Int, Int: rec.Offset}, model.ColTimestamp: {Class: typed.Int, Int: rec.Timestamp},
-		model.ColKey: bytesValue(rec.Key), model.ColValue: bytesValue(from.Value), model.ColHeaders: bytesValue(c.headers),
+		sqlmodel.ColTopic: typed.OfText(rec.Topic), sqlmodel.ColPartition: {Class: typed.Int, Int: int64(rec.Partition)},
+		sqlmodel.ColOffset: {Class: typed.Int, Int: rec.Offset}, sqlmodel.ColTimestamp: {Class: typed.Int, Int: rec.Timestamp},
+		sqlmodel.ColKey: bytesValue(rec.Key), sqlmodel.ColValue: bytesValue(from.Value), sqlmodel.ColHeaders: bytesValue(c.headers),
 	}
 	c.values = append(c.values, values[:]...)
 	return nil
@@ -319,8 +319,8 @@ func (c *Chunk) FirstRefusal() error {
 }
 
 // keepStored marks the columns in a bit mask as unchanged, so that they keep their stored values.
-func keepStored(t *model.Table, values []typed.Value, columns uint64) {
-	for i, bit := range model.ColumnBits(t) {
+func keepStored(t *sqlmodel.Table, values []typed.Value, columns uint64) {
+	for i, bit := range sqlmodel.ColumnBits(t) {
 		if columns&bit != 0 {
 			values[i] = typed.Value{Class: typed.Unchanged}
 		}

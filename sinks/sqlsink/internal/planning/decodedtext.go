@@ -10,12 +10,12 @@ import (
 	"forebay/internal/typed/colkind"
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/envelope"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // formatDecoded formats a decoded value for a text column in the same way as mapping.schema does.
 // That matters most in SQLite, which stores all times and JSON as text. field may be nil.
-func formatDecoded(l *model.Layout, c *model.Column, field *typed.Field, v *typed.Value) {
+func formatDecoded(l *sqlmodel.Layout, c *sqlmodel.Column, field *typed.Field, v *typed.Value) {
 	if !l.Unwraps || l.Mapping.IsCopy {
 		return
 	}
@@ -24,7 +24,7 @@ func formatDecoded(l *model.Layout, c *model.Column, field *typed.Field, v *type
 	}
 	// The text "1" and the number 1 of a union must differ. A key is the exception, because a tombstone
 	// may name it without a schema.
-	json, created := colkind.JSON.Name(), model.BindingOf(c).Note.Kind
+	json, created := colkind.JSON.Name(), sqlmodel.BindingOf(c).Note.Kind
 	acceptsJSON := created == "" || created == json
 	holdsJSON := !l.Traits.Server && field.Kind == json && acceptsJSON
 	if holdsJSON && v.Class != typed.JSON && !c.Key {
@@ -36,7 +36,7 @@ func formatDecoded(l *model.Layout, c *model.Column, field *typed.Field, v *type
 
 // compareKeyText warns if a tombstone with this record's key would miss the record's row. A key without
 // a schema is compared with a text column as it is, so "2" does not find the decimal 2.00.
-func (f *Filler) compareKeyText(c *model.Column, field *typed.Field, key []byte) {
+func (f *Filler) compareKeyText(c *sqlmodel.Column, field *typed.Field, key []byte) {
 	l, v := f.layout, field.Value
 	isRespelled := field.Kind != "" && (v.Class == typed.Decimal || v.Class.IsTemporal())
 	if !isRespelled || !l.Target.DeleteOnNil || !l.Mapping.Decodes() {

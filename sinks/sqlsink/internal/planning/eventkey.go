@@ -10,17 +10,17 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/byname"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // comparesKeys reports whether a table's key must match the key of the events. A key that an
 // expression computes from the record's raw bytes cannot be compared.
-func comparesKeys(l *model.Layout, t *model.Table) bool {
-	if t.Stored == nil || t.Mode != model.Upsert {
+func comparesKeys(l *sqlmodel.Layout, t *sqlmodel.Table) bool {
+	if t.Stored == nil || t.Mode != sqlmodel.Upsert {
 		return false
 	}
-	isIncomparable := func(c model.Column) bool {
-		return c.Key && (byname.IsOrigin(c.Name) || bykey.ReadsRecord(model.BindingOf(&c).Expression))
+	isIncomparable := func(c sqlmodel.Column) bool {
+		return c.Key && (byname.IsOrigin(c.Name) || bykey.ReadsRecord(sqlmodel.BindingOf(&c).Expression))
 	}
 	return l.Unwraps && !l.Target.IgnoreEventKey && !slices.ContainsFunc(t.Columns, isIncomparable)
 }
@@ -73,15 +73,15 @@ func (f *Filler) columnNameOf(field *typed.Field) string {
 
 // keyAdvice explains how to extend a table's key by further columns, whose names are already
 // quoted.
-func keyAdvice(l *model.Layout, t *model.Table, further []string) string {
+func keyAdvice(l *sqlmodel.Layout, t *sqlmodel.Table, further []string) string {
 	var names []string
-	for _, name := range model.KeyNames(t) {
+	for _, name := range sqlmodel.KeyNames(t) {
 		names = append(names, l.Dialect.Quote(name))
 	}
 	columns := slices.Concat(names, further)
 	advice := "set the table's primary key to (" + strings.Join(columns, ", ") + ")"
-	primary := slices.IndexFunc(t.Stored.Unique, func(x model.Index) bool { return x.Primary && x.Covers(t) })
-	if d, ok := l.Dialect.(model.Alterer); ok && primary >= 0 {
+	primary := slices.IndexFunc(t.Stored.Unique, func(x sqlmodel.Index) bool { return x.Primary && x.Covers(t) })
+	if d, ok := l.Dialect.(sqlmodel.Alterer); ok && primary >= 0 {
 		advice = "run " + d.AlterKeySQL(t, &t.Stored.Unique[primary], columns)
 	}
 	if len(l.Target.Key) > 0 {

@@ -7,21 +7,21 @@ import (
 
 	"forebay/internal/notice"
 	"forebay/sinks/internal/mapped"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Evidence is a snapshot of a table's definition and the sink's settings, against which a warning
 // is checked to see whether its cause still exists.
 type Evidence struct {
-	layout *model.Layout
+	layout *sqlmodel.Layout
 	Name   string
-	Stored *model.Stored
+	Stored *sqlmodel.Stored
 	// table is built at the first use, because most tables have no findings.
-	table *model.Table
+	table *sqlmodel.Table
 }
 
 // EvidenceOf returns the evidence for a table. stored is nil if the table does not exist.
-func EvidenceOf(l *model.Layout, name string, stored *model.Stored) *Evidence {
+func EvidenceOf(l *sqlmodel.Layout, name string, stored *sqlmodel.Stored) *Evidence {
 	return &Evidence{layout: l, Name: name, Stored: stored}
 }
 
@@ -51,12 +51,12 @@ func (e *Evidence) Digest(code notice.Code, column string) string {
 }
 
 // Planned returns the existing table with the columns that the settings give it.
-func (e *Evidence) Planned() *model.Table {
+func (e *Evidence) Planned() *sqlmodel.Table {
 	if e.table != nil {
 		return e.table
 	}
 	e.table = FieldTable(e.layout, e.Name, e.Stored)
-	if e.table.Mode != model.Insert && len(e.layout.Target.Key) == 0 {
+	if e.table.Mode != sqlmodel.Insert && len(e.layout.Target.Key) == 0 {
 		_ = TakePrimaryKey(e.layout, e.table) // the lack of a usable key is a fact like any other
 	}
 	MarkKept(e.layout, e.table)
@@ -67,14 +67,14 @@ func (e *Evidence) tableFacts() string {
 	target := &e.layout.Target
 	facts := fmt.Sprintln(target.Mode, target.Key, target.Version, target.Update, target.Types, target.Create, target.AddColumns, e.layout.HasChanges)
 	for _, c := range e.layout.Columns {
-		facts += fmt.Sprintln(c.Name, c.Kind, model.BindingOf(&c).Expression)
+		facts += fmt.Sprintln(c.Name, c.Kind, sqlmodel.BindingOf(&c).Expression)
 	}
 	if e.Stored == nil {
 		return facts
 	}
 	facts += fmt.Sprintln(e.Stored.Unfit)
 	for _, c := range e.Stored.Columns {
-		facts += fmt.Sprintln(c.Name, c.SQL, model.IsRequired(&c))
+		facts += fmt.Sprintln(c.Name, c.SQL, sqlmodel.IsRequired(&c))
 	}
 	for _, x := range e.Stored.Unique {
 		facts += fmt.Sprintln(x.Columns, x.Primary)
@@ -87,7 +87,7 @@ func (e *Evidence) keyFacts() string {
 	var parts []string
 	for _, c := range t.Columns {
 		if c.Key {
-			parts = append(parts, fmt.Sprintln(c.Name, model.BindingOf(&c).Expression))
+			parts = append(parts, fmt.Sprintln(c.Name, sqlmodel.BindingOf(&c).Expression))
 		}
 	}
 	slices.Sort(parts) // listing a column in the mapping changes its position
@@ -96,15 +96,15 @@ func (e *Evidence) keyFacts() string {
 
 func (e *Evidence) columnFacts(code notice.Code, name string) string {
 	t := e.Planned()
-	i := slices.IndexFunc(t.Columns, func(c model.Column) bool { return c.Name == name && model.StoredOf(&c) != nil })
+	i := slices.IndexFunc(t.Columns, func(c sqlmodel.Column) bool { return c.Name == name && sqlmodel.StoredOf(&c) != nil })
 	if i < 0 {
 		return "no column"
 	}
 	c := &t.Columns[i]
 	if code == notice.ColumnsReset {
-		return fmt.Sprintln(model.BindingOf(c).Expression, warnsOfResets(e.layout, t) && mayReset(t, c))
+		return fmt.Sprintln(sqlmodel.BindingOf(c).Expression, warnsOfResets(e.layout, t) && mayReset(t, c))
 	}
-	facts := fmt.Sprintln(model.BindingOf(c).Expression, model.StoredOf(c).SQL, e.layout.Unwraps && model.TakesAnyType(c), UsesRest(e.layout, t, c), e.layout.Target.AddColumns)
+	facts := fmt.Sprintln(sqlmodel.BindingOf(c).Expression, sqlmodel.StoredOf(c).SQL, e.layout.Unwraps && sqlmodel.TakesAnyType(c), UsesRest(e.layout, t, c), e.layout.Target.AddColumns)
 	switch code {
 	case notice.ColumnPrecision:
 		facts += fmt.Sprintln(mayRound(e.layout, c))
@@ -115,13 +115,13 @@ func (e *Evidence) columnFacts(code notice.Code, name string) string {
 }
 
 // StillLoses reports whether the next value of an unstored field would be lost too. rivals is
-// the result of [model.ColumnsLike] when the field was lost, and isUnaddable is true if addColumns did
+// the result of [sqlmodel.ColumnsLike] when the field was lost, and isUnaddable is true if addColumns did
 // not give the field a column.
 func (e *Evidence) StillLoses(field string, rivals int, isUnaddable bool) bool {
 	if e.Stored == nil || !e.layout.WantsField(field) {
 		return false
 	}
-	hasColumn := model.ColumnsLike(e.Stored, field) > rivals
+	hasColumn := sqlmodel.ColumnsLike(e.Stored, field) > rivals
 	isRead := slices.ContainsFunc(e.layout.Mapping.Columns, func(c mapped.Column) bool { return slices.Contains(c.Reads, field) })
 	getsColumn := e.layout.Target.AddColumns && !isUnaddable && mayAdd(e.layout, e.Planned(), []byte(field))
 	return !hasColumn && !isRead && !getsColumn

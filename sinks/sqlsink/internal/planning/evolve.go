@@ -8,20 +8,20 @@ import (
 	"forebay/internal/notice"
 	"forebay/internal/typed"
 	"forebay/internal/typed/colkind"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // followsSchema reports whether a column must store the type that a field's schema declares. That
 // does not apply to a type that the settings state, which is deliberate and may round values.
-func followsSchema(c *model.Column, field *typed.Field) bool {
-	return field != nil && field.Kind != "" && model.TakesAnyType(c)
+func followsSchema(c *sqlmodel.Column, field *typed.Field) bool {
+	return field != nil && field.Kind != "" && sqlmodel.TakesAnyType(c)
 }
 
 var errWouldChange = errors.New("storing the value would change it")
 
 // fitSource is [Fit] for a value whose source has a schema. rounds is true if the column would drop
 // digits, and the caller decides whether that is allowed.
-func fitSource(l *model.Layout, c *model.Column, v *typed.Value) (rounds bool, err error) {
+func fitSource(l *sqlmodel.Layout, c *sqlmodel.Column, v *typed.Value) (rounds bool, err error) {
 	if isStoredAsIs(l, c, v) {
 		return false, Fit(l, c, v)
 	}
@@ -39,7 +39,7 @@ func fitSource(l *model.Layout, c *model.Column, v *typed.Value) (rounds bool, e
 }
 
 // isStoredAsIs reports whether a column either stores a value unchanged or refuses it.
-func isStoredAsIs(l *model.Layout, c *model.Column, v *typed.Value) bool {
+func isStoredAsIs(l *sqlmodel.Layout, c *sqlmodel.Column, v *typed.Value) bool {
 	return v.Class == c.Class && l.Traits.Server && isNeverRounded(v.Class)
 }
 
@@ -48,13 +48,13 @@ func isNeverRounded(class typed.Class) bool {
 }
 
 // accepts reports whether a column stores a source's value unchanged, or may round it.
-func accepts(l *model.Layout, c *model.Column, v typed.Value) bool {
+func accepts(l *sqlmodel.Layout, c *sqlmodel.Column, v typed.Value) bool {
 	rounds, err := fitSource(l, c, &v)
 	return err == nil && (!rounds || mayRound(l, c))
 }
 
 // losesSpelling reports whether a text such as "007" or "1e3" would read differently as a number.
-func losesSpelling(c *model.Column, v *typed.Value) bool {
+func losesSpelling(c *sqlmodel.Column, v *typed.Value) bool {
 	switch {
 	case v.Class != typed.Text || !isNumeric(c) || isFlag(c):
 		return false
@@ -70,11 +70,11 @@ var (
 )
 
 // isFlag reports whether an integer column stores a boolean, bits or a year instead of a quantity.
-func isFlag(c *model.Column) bool {
-	if model.BindingOf(c).Note.Kind == colkind.Bool.Name() {
+func isFlag(c *sqlmodel.Column) bool {
+	if sqlmodel.BindingOf(c).Note.Kind == colkind.Bool.Name() {
 		return true
 	}
-	return c.Base == "bit" || c.Base == "year" || model.SameName(c.SQL, "tinyint(1)")
+	return c.Base == "bit" || c.Base == "year" || sqlmodel.SameName(c.SQL, "tinyint(1)")
 }
 
 // fitSchema converts the value of a field with a schema. It notes a column that addColumns would
@@ -97,9 +97,9 @@ func (f *Filler) fitSchema(column int, field *typed.Field, v *typed.Value) error
 		return f.refuseSource(c, field, notice.ColumnPrecision, c.Refuse(errWouldChange))
 	case rounds:
 		f.noteRounding(column, &given, v)
-	case l.Target.PrecisionLoss == model.PrecisionRound || (!roundsWithoutWidening(l, c, &given) && !roundsNested(l, c, &given)):
+	case l.Target.PrecisionLoss == sqlmodel.PrecisionRound || (!roundsWithoutWidening(l, c, &given) && !roundsNested(l, c, &given)):
 		return nil
-	case l.Target.PrecisionLoss == model.PrecisionRefuse:
+	case l.Target.PrecisionLoss == sqlmodel.PrecisionRefuse:
 		return f.refuseSource(c, field, notice.ColumnPrecision, c.Refuse(errWouldChange))
 	default:
 		f.note(Finding{Code: notice.ValuesRounded, Column: c.Name})
@@ -116,7 +116,7 @@ func (f *Filler) compareKind(column int, kind string) {
 	f.kinds[column] = kind
 	if wide, ok := widerColumn(l, c, kind); ok && hasNewSchema(l, c, kind) {
 		text := fmt.Sprintf("has a narrower type than its source in column %q", c.Name)
-		f.note(Finding{Code: notice.ColumnTooNarrow, Column: c.Name, Text: text, Next: "To widen the column, " + AlterAdvice(l, f.table, model.StoredOf(c), wide.SQL)})
+		f.note(Finding{Code: notice.ColumnTooNarrow, Column: c.Name, Text: text, Next: "To widen the column, " + AlterAdvice(l, f.table, sqlmodel.StoredOf(c), wide.SQL)})
 		f.narrow = true
 		f.want(Want{Subject: c.Name, Optional: true})
 	}
@@ -127,12 +127,12 @@ func (f *Filler) compareKind(column int, kind string) {
 func (f *Filler) fitSchemaOrMove(column int, field *typed.Field, v *typed.Value) error {
 	l, c, given := f.layout, &f.table.Columns[column], *v
 	f.compareKind(column, field.Kind)
-	if _, err := fitSource(l, c, v); err != nil || (c.Base == "uuid" && !model.IsUUID(v.Bytes)) {
+	if _, err := fitSource(l, c, v); err != nil || (c.Base == "uuid" && !sqlmodel.IsUUID(v.Bytes)) {
 		*v = typed.Value{}
 	} else if !dropsDigits(l, c, &given) && !roundsNested(l, c, &given) {
 		return nil
 	}
-	if wide, ok := widerColumn(l, c, field.Kind); ok && model.StoredOf(c) != nil {
+	if wide, ok := widerColumn(l, c, field.Kind); ok && sqlmodel.StoredOf(c) != nil {
 		if !accepts(l, c, given) && accepts(l, &wide, given) {
 			f.wantWider(c)
 		}
@@ -143,7 +143,7 @@ func (f *Filler) fitSchemaOrMove(column int, field *typed.Field, v *typed.Value)
 
 // refuseSource returns the reason to refuse a field's value. If the column's type is the cause, the
 // error explains how to change the type. Otherwise refuseSource returns reason unchanged.
-func (f *Filler) refuseSource(c *model.Column, field *typed.Field, code notice.Code, reason error) error {
+func (f *Filler) refuseSource(c *sqlmodel.Column, field *typed.Field, code notice.Code, reason error) error {
 	l := f.layout
 	wide, ok := widerColumn(l, c, field.Kind)
 	if !ok {
@@ -153,14 +153,14 @@ func (f *Filler) refuseSource(c *model.Column, field *typed.Field, code notice.C
 		}
 		wide = columnOfKind(l, c, kind)
 	}
-	if model.StoredOf(c) == nil || !accepts(l, &wide, field.Value) {
+	if sqlmodel.StoredOf(c) == nil || !accepts(l, &wide, field.Value) {
 		return reason
 	}
 	if ok {
 		f.wantWider(c)
 	}
 	problem := errCannotHold
-	advice := AlterAdvice(l, f.table, model.StoredOf(c), wide.SQL)
+	advice := AlterAdvice(l, f.table, sqlmodel.StoredOf(c), wide.SQL)
 	switch {
 	case code == notice.ColumnPrecision:
 		problem = coarseReason(l, c)
@@ -181,13 +181,13 @@ var (
 // hasNewSchema reports whether addColumns created a column for a different kind. Such a column is
 // widened as soon as the schema changes. Any other column is widened only for a value that it
 // cannot store.
-func hasNewSchema(l *model.Layout, c *model.Column, kind string) bool {
-	return l.Target.AddColumns && model.BindingOf(c).Note.Kind != "" && model.BindingOf(c).Note.Kind != kind
+func hasNewSchema(l *sqlmodel.Layout, c *sqlmodel.Column, kind string) bool {
+	return l.Target.AddColumns && sqlmodel.BindingOf(c).Note.Kind != "" && sqlmodel.BindingOf(c).Note.Kind != kind
 }
 
 // AlterAdvice tells an operator how to give a stored column another type.
-func AlterAdvice(l *model.Layout, t *model.Table, c *model.StoredColumn, typ string) string {
-	if d, ok := l.Dialect.(model.Alterer); ok {
+func AlterAdvice(l *sqlmodel.Layout, t *sqlmodel.Table, c *sqlmodel.StoredColumn, typ string) string {
+	if d, ok := l.Dialect.(sqlmodel.Alterer); ok {
 		return "run " + d.AlterTypeSQL(t, c, typ)
 	}
 	return "recreate the table with type " + typ + " for this column"

@@ -15,17 +15,17 @@ import (
 	"forebay/sinks/internal/rest"
 	"forebay/sinks/internal/tabular"
 	"forebay/sinks/internal/transform"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Filler puts the values of a mapping's rows into the columns of one table. It is used for one pass
 // over a batch, by the goroutine that reads the batch.
 type Filler struct {
-	layout *model.Layout
-	table  *model.Table
+	layout *sqlmodel.Layout
+	table  *sqlmodel.Table
 	watch  *typed.Watch
 	binder *tabular.Binder
-	// flag is [model.Table.FlagColumn].
+	// flag is [sqlmodel.Table.FlagColumn].
 	flag int
 	// rest is nil without mapping.rest.
 	rest *restColumn
@@ -89,7 +89,7 @@ func (f *Filler) want(w Want) {
 }
 
 // wantWider notes a value that only a wider type of its column can store.
-func (f *Filler) wantWider(c *model.Column) {
+func (f *Filler) wantWider(c *sqlmodel.Column) {
 	if f.layout.Target.AddColumns {
 		f.want(Want{Subject: c.Name})
 	}
@@ -117,7 +117,7 @@ func (s *schemaCheck) note(f Finding) {
 }
 
 // NewFiller returns the filler of a table. The table's columns may change until the first row.
-func NewFiller(l *model.Layout, t *model.Table) *Filler { return &Filler{layout: l, table: t} }
+func NewFiller(l *sqlmodel.Layout, t *sqlmodel.Table) *Filler { return &Filler{layout: l, table: t} }
 
 // start derives the filler's state from the table's columns, unless it has already done so.
 func (f *Filler) start() {
@@ -146,7 +146,7 @@ func (f *Filler) bindColumns() {
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		watched[i] = typed.Watched{
-			Name: c.Name, Class: c.Class, Rules: c.Rules, ClockDigits: c.ReadsClockDigits(), Rest: model.IsRest(c), Reads: l.ReadsOf(c),
+			Name: c.Name, Class: c.Class, Rules: c.Rules, ClockDigits: c.ReadsClockDigits(), Rest: sqlmodel.IsRest(c), Reads: l.ReadsOf(c),
 		}
 		if c.Key && comparesKeys(l, t) {
 			f.keys = append(f.keys, i)
@@ -154,7 +154,7 @@ func (f *Filler) bindColumns() {
 		if takesField := described.Columns[i].Field != ""; takesField {
 			f.unseen = append(f.unseen, i)
 		}
-		f.marksDeletes = f.marksDeletes || model.SameName(c.Name, sinks.OpColumn)
+		f.marksDeletes = f.marksDeletes || sqlmodel.SameName(c.Name, sinks.OpColumn)
 	}
 	f.findKeyFields()
 	f.watch = typed.NewWatch(watched)
@@ -165,7 +165,7 @@ func (f *Filler) findKeyFields() {
 	f.keyFields = nil
 	for i := range f.table.Columns {
 		c := &f.table.Columns[i]
-		if c.Key && f.table.Mode == model.Upsert && describeColumn(c).Field != "" {
+		if c.Key && f.table.Mode == sqlmodel.Upsert && describeColumn(c).Field != "" {
 			f.keyFields = append(f.keyFields, i)
 		}
 	}
@@ -208,10 +208,10 @@ func (f *Filler) Report(ctx context.Context) {
 	f.watch.Report(ctx)
 	var defaults record.Findings
 	if f.layout.Pattern == nil {
-		defaults.Table = model.StoredNames(f.table.Stored)
+		defaults.Table = sqlmodel.StoredNames(f.table.Stored)
 	}
 	for _, c := range f.table.Columns {
-		if model.BindingOf(&c).Cell == 0 && !c.MarksDeleted && model.StoredOf(&c).HasDefault {
+		if sqlmodel.BindingOf(&c).Cell == 0 && !c.MarksDeleted && sqlmodel.StoredOf(&c).HasDefault {
 			defaults.NoteColumn(c.Name, record.ColumnUse{Filled: true})
 		}
 	}
@@ -344,6 +344,6 @@ func (f *Filler) endRecord(refused bool) {
 }
 
 // mayAdd reports whether addColumns can add a column for a field.
-func mayAdd(l *model.Layout, t *model.Table, field []byte) bool {
+func mayAdd(l *sqlmodel.Layout, t *sqlmodel.Table, field []byte) bool {
 	return l.Target.AddColumns && len(t.Columns) < l.MaxColumns() && l.CheckColumnName(string(field)) == nil
 }

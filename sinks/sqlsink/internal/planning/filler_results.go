@@ -7,11 +7,11 @@ import (
 
 	"forebay/internal/notice"
 	"forebay/sinks/internal/byname"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Table returns the table that the filler fills.
-func (f *Filler) Table() *model.Table { return f.table }
+func (f *Filler) Table() *sqlmodel.Table { return f.table }
 
 // IsUsed reports whether the filler has been used for rows of a mapping. Until then, it has nothing
 // to report.

@@ -5,12 +5,12 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 func TestFillingARowAllocatesNothing(t *testing.T) {
-	l := &model.Layout{HasFields: true, IsMapped: true}
-	f := NewFiller(l, FieldTable(l, "t", &model.Stored{Columns: []model.StoredColumn{{Name: "user_id"}, {Name: "_topic"}, {Name: "other"}}}))
+	l := &sqlmodel.Layout{HasFields: true, IsMapped: true}
+	f := NewFiller(l, FieldTable(l, "t", &sqlmodel.Stored{Columns: []sqlmodel.StoredColumn{{Name: "user_id"}, {Name: "_topic"}, {Name: "other"}}}))
 	fields := []typed.Field{{Name: []byte("userId"), Value: typed.OfText("u")}, {Name: []byte("unused")}}
 	row := sinks.Row{Record: &sinks.Record{Topic: "t"}}
 	var values []typed.Value

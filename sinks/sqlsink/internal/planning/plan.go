@@ -9,11 +9,11 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // PreviewFiller returns a filler for a proposed table that has a column for every field of one row.
-func PreviewFiller(l *model.Layout, row *sinks.Row) (*Filler, error) {
+func PreviewFiller(l *sqlmodel.Layout, row *sinks.Row) (*Filler, error) {
 	found := newSurvey(l, l.NewTable(l.Target.Table), true)
 	found.Add(row)
 	// Propose returns both a table and an error if the sink could not create the table. The preview
@@ -23,7 +23,7 @@ func PreviewFiller(l *model.Layout, row *sinks.Row) (*Filler, error) {
 		return nil, err
 	}
 	f := NewFiller(l, t)
-	if row.Delete && len(model.KeyNames(t)) == 0 { // any value may belong to the primary key
+	if row.Delete && len(sqlmodel.KeyNames(t)) == 0 { // any value may belong to the primary key
 		values, _ := f.appendRow(nil, row, true) // Chunk.Add reports the error
 		for i := range values {
 			t.Columns[i].Key = !values[i].IsNil() && values[i].Class != typed.Unchanged && !byname.IsOrigin(t.Columns[i].Name)
@@ -36,19 +36,21 @@ func PreviewFiller(l *model.Layout, row *sinks.Row) (*Filler, error) {
 // AuditedTable is [FieldTable] with only the columns that a delivery fills. It omits a column of
 // the mapping that has not been added yet, because the values of such a column belong in the rest
 // column.
-func AuditedTable(l *model.Layout, name string, stored *model.Stored) *model.Table {
+func AuditedTable(l *sqlmodel.Layout, name string, stored *sqlmodel.Stored) *sqlmodel.Table {
 	t := FieldTable(l, name, stored)
 	if l.Rest != nil {
-		t.Columns = slices.DeleteFunc(t.Columns, func(c model.Column) bool { return model.StoredOf(&c) == nil && !model.IsRest(&c) && AwaitsValue(l, &c) })
+		t.Columns = slices.DeleteFunc(t.Columns, func(c sqlmodel.Column) bool {
+			return sqlmodel.StoredOf(&c) == nil && !sqlmodel.IsRest(&c) && AwaitsValue(l, &c)
+		})
 	}
 	return t
 }
 
 // Plan returns the table, and the statements that must run before the table can accept rows. stored
-// is nil if the table does not exist. The error is a [model.Misfit]. If the record's fields fill
+// is nil if the table does not exist. The error is a [sqlmodel.Misfit]. If the record's fields fill
 // the columns, the statements depend on a batch, and Plan returns [ErrUndefined] to ask for a
 // survey.
-func Plan(l *model.Layout, tx model.Definer, name string, stored *model.Stored) (t *model.Table, changes []string, err error) {
+func Plan(l *sqlmodel.Layout, tx sqlmodel.Definer, name string, stored *sqlmodel.Stored) (t *sqlmodel.Table, changes []string, err error) {
 	if stored != nil {
 		if err := checkFlag(l, stored); err != nil {
 			return nil, nil, err
@@ -57,25 +59,25 @@ func Plan(l *model.Layout, tx model.Definer, name string, stored *model.Stored) 
 	t = l.NewTable(name)
 	switch {
 	case stored == nil && !l.Target.Create:
-		return nil, nil, model.Misfit.Mark(errors.New("the table does not exist and create = false"))
+		return nil, nil, sqlmodel.Misfit.Mark(errors.New("the table does not exist and create = false"))
 	case stored == nil && l.HasFields:
 		return nil, nil, ErrNotYet
 	case l.HasFields:
 		t, err = PlanFields(l, name, stored)
 		if err == nil { // the columns that are not stored await their first value
-			t.Columns = slices.DeleteFunc(t.Columns, func(c model.Column) bool { return model.StoredOf(&c) == nil })
+			t.Columns = slices.DeleteFunc(t.Columns, func(c sqlmodel.Column) bool { return sqlmodel.StoredOf(&c) == nil })
 		}
 		return t, nil, err
 	case stored == nil:
 		return t, []string{tx.CreateSQL(t)}, nil
 	case stored.Unfit != "":
-		return nil, nil, model.Misfit.Mark(errors.New(stored.Unfit))
+		return nil, nil, sqlmodel.Misfit.Mark(errors.New(stored.Unfit))
 	}
 	t.Stored = stored
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		model.BindingOf(c).Stored = model.FindStored(stored, c.Name)
-		switch is := model.StoredOf(c); {
+		sqlmodel.BindingOf(c).Stored = sqlmodel.FindStored(stored, c.Name)
+		switch is := sqlmodel.StoredOf(c); {
 		case is == nil && l.Target.AddColumns && !c.Key:
 			changes = append(changes, tx.AddSQL(t, c))
 		case is == nil && l.Traits.Server:
@@ -96,18 +98,18 @@ func Plan(l *model.Layout, tx model.Definer, name string, stored *model.Stored) 
 	return t, changes, nil
 }
 
-func errNoColumn(c *model.Column) error {
+func errNoColumn(c *sqlmodel.Column) error {
 	if c.Key {
-		return model.Misfit.Mark(fmt.Errorf("the table has no column named %s, which is part of the key", c.Name))
+		return sqlmodel.Misfit.Mark(fmt.Errorf("the table has no column named %s, which is part of the key", c.Name))
 	}
-	return model.Misfit.Mark(fmt.Errorf("the table has no column named %s: add the column, or set addColumns = true", c.Name))
+	return sqlmodel.Misfit.Mark(fmt.Errorf("the table has no column named %s: add the column, or set addColumns = true", c.Name))
 }
 
 // checkKey fails if no index enforces Target.Key. For SQLite, Prepare performs that check.
-func checkKey(l *model.Layout, t *model.Table) error {
-	isKey := func(x model.Index) bool { return x.Covers(t) && len(x.Columns) == len(l.Target.Key) }
-	if l.Traits.Server && t.Mode != model.Insert && !slices.ContainsFunc(t.Stored.Unique, isKey) {
-		return model.Misfit.Mark(fmt.Errorf("the table needs a primary key or a unique index on exactly (%s)", strings.Join(l.Target.Key, ", ")))
+func checkKey(l *sqlmodel.Layout, t *sqlmodel.Table) error {
+	isKey := func(x sqlmodel.Index) bool { return x.Covers(t) && len(x.Columns) == len(l.Target.Key) }
+	if l.Traits.Server && t.Mode != sqlmodel.Insert && !slices.ContainsFunc(t.Stored.Unique, isKey) {
+		return sqlmodel.Misfit.Mark(fmt.Errorf("the table needs a primary key or a unique index on exactly (%s)", strings.Join(l.Target.Key, ", ")))
 	}
 	return nil
 }
@@ -121,14 +123,14 @@ var (
 )
 
 // DryPlan is [Plan] for a caller that runs no statements.
-func DryPlan(l *model.Layout, name string, stored *model.Stored) (*model.Table, error) {
+func DryPlan(l *sqlmodel.Layout, name string, stored *sqlmodel.Stored) (*sqlmodel.Table, error) {
 	t, _, err := Plan(l, noStatements{}, name, stored)
 	return t, err
 }
 
 // GrowableTable returns the table on which a survey is based, or nil if the sink may neither create
 // nor alter the table. stored is nil if the table does not exist.
-func GrowableTable(l *model.Layout, name string, stored *model.Stored) *model.Table {
+func GrowableTable(l *sqlmodel.Layout, name string, stored *sqlmodel.Stored) *sqlmodel.Table {
 	if stored == nil && l.Target.Create {
 		return l.NewTable(name)
 	}
@@ -141,27 +143,27 @@ func GrowableTable(l *model.Layout, name string, stored *model.Stored) *model.Ta
 
 // KnownTable returns the table that the sink would create, with only the columns that are known
 // without a record.
-func KnownTable(l *model.Layout) *model.Table {
+func KnownTable(l *sqlmodel.Layout) *sqlmodel.Table {
 	t := l.NewTable(l.Target.Table)
 	if l.HasFields {
 		_ = complete(l, t) // the error only says that no record has supplied a field
-		if len(l.Target.Key) == 0 && t.Mode != model.Insert {
-			t.Mode = model.Insert
+		if len(l.Target.Key) == 0 && t.Mode != sqlmodel.Insert {
+			t.Mode = sqlmodel.Insert
 			t.Deletes = false
 		}
 	}
 	return t
 }
 
-// noStatements is the [model.Definer] for a plan that is not executed.
-type noStatements struct{ model.Definer }
+// noStatements is the [sqlmodel.Definer] for a plan that is not executed.
+type noStatements struct{ sqlmodel.Definer }
 
-func (noStatements) CreateSQL(*model.Table) string { return "" }
+func (noStatements) CreateSQL(*sqlmodel.Table) string { return "" }
 
-func (noStatements) AddSQL(*model.Table, *model.Column) string { return "" }
+func (noStatements) AddSQL(*sqlmodel.Table, *sqlmodel.Column) string { return "" }
 
 // ForeseenTable returns the table as the sink would use it, with the columns that it would first add.
-func ForeseenTable(l *model.Layout, name string, stored *model.Stored) (*model.Table, error) {
+func ForeseenTable(l *sqlmodel.Layout, name string, stored *sqlmodel.Stored) (*sqlmodel.Table, error) {
 	t, err := DryPlan(l, name, stored)
 	switch {
 	case errors.Is(err, ErrNotYet):
@@ -170,7 +172,7 @@ func ForeseenTable(l *model.Layout, name string, stored *model.Stored) (*model.T
 		return nil, err
 	}
 	for i := range t.Columns {
-		if c := &t.Columns[i]; stored != nil && model.StoredOf(c) == nil && !l.Target.AddColumns {
+		if c := &t.Columns[i]; stored != nil && sqlmodel.StoredOf(c) == nil && !l.Target.AddColumns {
 			return nil, errNoColumn(c)
 		}
 	}

@@ -7,23 +7,23 @@ import (
 	"forebay/internal/notice"
 	"forebay/internal/typed"
 	"forebay/internal/typed/jsonscan"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // isRoundable reports whether a value keeps its meaning in a column that is less precise than its
 // source. That is not so for a date, which drops the time of day, or for a key, where distinct rows
 // would merge.
-func isRoundable(c *model.Column) bool {
-	return model.StoredOf(c) != nil && !c.Key && model.StoredOf(c).Class != typed.Date
+func isRoundable(c *sqlmodel.Column) bool {
+	return sqlmodel.StoredOf(c) != nil && !c.Key && sqlmodel.StoredOf(c).Class != typed.Date
 }
 
 // mayRound reports whether the settings let a column round the values of its source.
-func mayRound(l *model.Layout, c *model.Column) bool {
-	return isRoundable(c) && (l.Target.PrecisionLoss == model.PrecisionRound || warnsOfRounding(l))
+func mayRound(l *sqlmodel.Layout, c *sqlmodel.Column) bool {
+	return isRoundable(c) && (l.Target.PrecisionLoss == sqlmodel.PrecisionRound || warnsOfRounding(l))
 }
 
 // warnsOfRounding reports whether the sink rounds by default, without a setting that asks for it.
-func warnsOfRounding(l *model.Layout) bool {
+func warnsOfRounding(l *sqlmodel.Layout) bool {
 	return l.Target.PrecisionLoss == "" && !l.Target.AddColumns
 }
 
@@ -41,7 +41,7 @@ func (f *Filler) noteRounding(column int, given, stored *typed.Value) {
 
 // fileDropsDigits reports whether SQLite stores a value with fewer digits. SQLite ignores most
 // declared precisions, so a column such as DECIMAL(10,2) can keep four decimal places.
-func fileDropsDigits(c *model.Column, given, stored *typed.Value) bool {
+func fileDropsDigits(c *sqlmodel.Column, given, stored *typed.Value) bool {
 	class := c.StoredType().Class
 	if !class.IsTemporal() {
 		return typed.Rounds(&typed.Type{Class: typed.Float}, &c.Rules, given)
@@ -53,19 +53,19 @@ func fileDropsDigits(c *model.Column, given, stored *typed.Value) bool {
 }
 
 // dropsDigits reports whether a column of any type would round a value that fits it.
-func dropsDigits(l *model.Layout, c *model.Column, v *typed.Value) bool {
+func dropsDigits(l *sqlmodel.Layout, c *sqlmodel.Column, v *typed.Value) bool {
 	return wouldRound(l, c, v) || roundsWithoutWidening(l, c, v)
 }
 
 // roundsWithoutWidening reports whether a server drops digits of a value in a column that addColumns
 // does not widen for that value: an array, an interval, or a float with a fixed number of places. Such
 // a value is refused only if the settings say so.
-func roundsWithoutWidening(l *model.Layout, c *model.Column, v *typed.Value) bool {
+func roundsWithoutWidening(l *sqlmodel.Layout, c *sqlmodel.Column, v *typed.Value) bool {
 	switch t := c.StoredType(); {
 	case !l.Traits.Server:
 		return false
 	case t.Element != nil && v.Class == typed.JSON:
-		_, err := jsonscan.Walk(v.Bytes, roundedElementFinder{l, &model.Column{Type: *t.Element, Rules: c.Rules}})
+		_, err := jsonscan.Walk(v.Bytes, roundedElementFinder{l, &sqlmodel.Column{Type: *t.Element, Rules: c.Rules}})
 		return errors.Is(err, errWouldChange)
 	case t.Base == "interval" && t.Places < 6:
 		fits := func(places int) bool {
@@ -81,8 +81,8 @@ func roundsWithoutWidening(l *model.Layout, c *model.Column, v *typed.Value) boo
 
 // roundedElementFinder ends its walk with errWouldChange at a value that element would round.
 type roundedElementFinder struct {
-	layout  *model.Layout
-	element *model.Column
+	layout  *sqlmodel.Layout
+	element *sqlmodel.Column
 }
 
 // Visit implements [jsonscan.Visitor].
@@ -98,7 +98,7 @@ func (r roundedElementFinder) Visit(_ []byte, v typed.Value, _ int) error {
 }
 
 // coarseReason explains why a column refuses a value that it would have to round.
-func coarseReason(l *model.Layout, c *model.Column) error {
+func coarseReason(l *sqlmodel.Layout, c *sqlmodel.Column) error {
 	switch {
 	case c.Key:
 		return errors.New("rounding would change the key, so rows could merge")

@@ -12,17 +12,17 @@ import (
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/rest"
 	"forebay/sinks/internal/tabular"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // checkRestColumn fails if the stored column that mapping.rest names cannot serve as the rest
 // column.
-func checkRestColumn(l *model.Layout, t *model.Table) error {
-	i := model.RestColumn(t)
-	if i < 0 || model.StoredOf(&t.Columns[i]) == nil {
+func checkRestColumn(l *sqlmodel.Layout, t *sqlmodel.Table) error {
+	i := sqlmodel.RestColumn(t)
+	if i < 0 || sqlmodel.StoredOf(&t.Columns[i]) == nil {
 		return nil
 	}
-	switch c := model.StoredOf(&t.Columns[i]); {
+	switch c := sqlmodel.StoredOf(&t.Columns[i]); {
 	case noteOf(l, c).Field != "":
 		return fmt.Errorf("column %s already stores a field: choose another name for mapping.rest", c.Name)
 	case c.Computed || !storesJSON(l, c):
@@ -32,7 +32,7 @@ func checkRestColumn(l *model.Layout, t *model.Table) error {
 }
 
 // storesJSON reports whether a column's type accepts a JSON object. In SQLite, an unknown type does.
-func storesJSON(l *model.Layout, c *model.StoredColumn) bool {
+func storesJSON(l *sqlmodel.Layout, c *sqlmodel.StoredColumn) bool {
 	isUnknownInSQLite := c.Class == typed.Other && !l.Traits.Server
 	return c.Class == typed.JSON || c.Class == typed.Text || isUnknownInSQLite
 }
@@ -45,11 +45,11 @@ type restColumn struct {
 }
 
 // newRestColumn returns nil without mapping.rest.
-func newRestColumn(l *model.Layout, t *model.Table) *restColumn {
+func newRestColumn(l *sqlmodel.Layout, t *sqlmodel.Table) *restColumn {
 	if l.Rest == nil {
 		return nil
 	}
-	r := &restColumn{column: model.RestColumn(t), takes: make([]bool, len(t.Columns))}
+	r := &restColumn{column: sqlmodel.RestColumn(t), takes: make([]bool, len(t.Columns))}
 	for i := range t.Columns {
 		r.takes[i] = UsesRest(l, t, &t.Columns[i])
 	}
@@ -71,27 +71,27 @@ func (f *Filler) leaveOutUnpinned(fields []typed.Field) error {
 
 // RestValue returns the finished object for a rest column. An empty object becomes NULL if the
 // column is nullable.
-func RestValue(c *model.Column, objects *rest.Builder) typed.Value {
+func RestValue(c *sqlmodel.Column, objects *rest.Builder) typed.Value {
 	return restOrEmpty(c, objects.Take())
 }
 
 // restOrEmpty replaces a null with an empty object if the rest column is NOT NULL.
-func restOrEmpty(c *model.Column, object typed.Value) typed.Value {
-	if stored := model.StoredOf(c); object.IsNil() && stored != nil && !stored.Nullable {
+func restOrEmpty(c *sqlmodel.Column, object typed.Value) typed.Value {
+	if stored := sqlmodel.StoredOf(c); object.IsNil() && stored != nil && !stored.Nullable {
 		return typed.Value{Class: typed.JSON, Checked: true, Bytes: []byte("{}")}
 	}
 	return object
 }
 
 // UsesRest reports whether a value that does not fit a column goes into the rest column.
-func UsesRest(l *model.Layout, t *model.Table, c *model.Column) bool {
+func UsesRest(l *sqlmodel.Layout, t *sqlmodel.Table, c *sqlmodel.Column) bool {
 	role := tabular.Role{IsRequired: c.NotNull(), Identifies: c.Version, IsOrigin: byname.IsOrigin(c.Name)}
-	if stored := model.StoredOf(c); stored != nil && l.Rest != nil {
-		isPrimaryKey := func(x model.Index) bool { return x.Primary && slices.Contains(x.Columns, c.Name) }
+	if stored := sqlmodel.StoredOf(c); stored != nil && l.Rest != nil {
+		isPrimaryKey := func(x sqlmodel.Index) bool { return x.Primary && slices.Contains(x.Columns, c.Name) }
 		role.IsRequired = role.IsRequired || !stored.Nullable
 		role.Identifies = role.Identifies || slices.ContainsFunc(t.Stored.Unique, isPrimaryKey)
 	}
-	return !model.IsRest(c) && role.UsesRest(l.Rest)
+	return !sqlmodel.IsRest(c) && role.UsesRest(l.Rest)
 }
 
 // fitOrMove converts a value. If the column cannot store all of the value, the rest column receives
@@ -100,7 +100,7 @@ func (f *Filler) fitOrMove(column int, v *typed.Value) error {
 	c, given := &f.table.Columns[column], *v
 	otherType := hasOtherType(c, v)
 	switch {
-	case otherType && !retype(v, model.BindingOf(c).Note.Kind), f.fit(column, v) != nil, c.Base == "uuid" && !model.IsUUID(v.Bytes):
+	case otherType && !retype(v, sqlmodel.BindingOf(c).Note.Kind), f.fit(column, v) != nil, c.Base == "uuid" && !sqlmodel.IsUUID(v.Bytes):
 		*v = typed.Value{}
 	case !otherType && !dropsDigits(f.layout, c, &given):
 		return nil
@@ -112,11 +112,11 @@ func (f *Filler) fitOrMove(column int, v *typed.Value) error {
 // hasOtherType reports whether a value has a different JSON type than the values for which the
 // column was created. No setting has asked for such a conversion, and the stored row would not
 // reveal it.
-func hasOtherType(c *model.Column, v *typed.Value) bool {
-	if !model.TakesAnyType(c) {
+func hasOtherType(c *sqlmodel.Column, v *typed.Value) bool {
+	if !sqlmodel.TakesAnyType(c) {
 		return false
 	}
-	created := model.BindingOf(c).Note.Kind
+	created := sqlmodel.BindingOf(c).Note.Kind
 	switch colkind.Of(created) {
 	case colkind.Int, colkind.Decimal:
 		return !v.IsNumber()

@@ -7,17 +7,17 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // splitsOf finds each column that stores a further spelling of another column's field. stored may be nil.
-func splitsOf(l *model.Layout, stored *model.Stored) []byname.Split {
+func splitsOf(l *sqlmodel.Layout, stored *sqlmodel.Stored) []byname.Split {
 	if !l.HasFields || stored == nil {
 		return nil
 	}
 	var columns []byname.Spelled
 	for i := range stored.Columns {
-		if c := &stored.Columns[i]; !c.Computed && !model.SameName(c.Name, l.Target.SoftDelete) {
+		if c := &stored.Columns[i]; !c.Computed && !sqlmodel.SameName(c.Name, l.Target.SoftDelete) {
 			columns = append(columns, byname.Spelled{Column: c.Name, Field: noteOf(l, c).Field})
 		}
 	}
@@ -39,15 +39,15 @@ type spellingCheck struct {
 }
 
 // newSpellingCheck returns nil for a table without splits.
-func newSpellingCheck(l *model.Layout, t *model.Table) *spellingCheck {
+func newSpellingCheck(l *sqlmodel.Layout, t *sqlmodel.Table) *spellingCheck {
 	splits := splitsOf(l, t.Stored)
 	if len(splits) == 0 {
 		return nil
 	}
 	check := &spellingCheck{watch: byname.WatchSplits(splits), listed: make([]typed.Field, len(l.Columns))}
 	for _, c := range t.Columns {
-		if model.BindingOf(&c).Cell > 0 && model.StoredOf(&c) != nil {
-			check.listed[model.BindingOf(&c).Cell-1].Name = []byte(cmp.Or(noteOf(l, model.StoredOf(&c)).Field, c.Name))
+		if sqlmodel.BindingOf(&c).Cell > 0 && sqlmodel.StoredOf(&c) != nil {
+			check.listed[sqlmodel.BindingOf(&c).Cell-1].Name = []byte(cmp.Or(noteOf(l, sqlmodel.StoredOf(&c)).Field, c.Name))
 		}
 	}
 	return check

@@ -8,34 +8,34 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/tabular"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Survey plans the columns that some rows need in one table, if the mapping sets fields or unwrap. It
 // supplies the database's types and names to the survey that all table sinks share.
 type Survey struct {
-	layout *model.Layout
+	layout *sqlmodel.Layout
 	// table has the columns that are known before the rows. Its Stored is nil if it does not exist.
-	table  *model.Table
+	table  *sqlmodel.Table
 	binder *tabular.Binder
-	shared *tabular.Survey[*model.Column]
+	shared *tabular.Survey[*sqlmodel.Column]
 	values []typed.Value
 	// isPreview is [tabular.SurveyConfig.IsPreview].
 	isPreview bool
 }
 
 // NewSurvey returns a survey that has seen no rows.
-func NewSurvey(l *model.Layout, t *model.Table) *Survey { return newSurvey(l, t, false) }
+func NewSurvey(l *sqlmodel.Layout, t *sqlmodel.Table) *Survey { return newSurvey(l, t, false) }
 
-func newSurvey(l *model.Layout, t *model.Table, isPreview bool) *Survey {
+func newSurvey(l *sqlmodel.Layout, t *sqlmodel.Table, isPreview bool) *Survey {
 	described := describe(l, t)
 	for i := range t.Columns {
-		if model.StoredOf(&t.Columns[i]) == nil { // its cell needs a column
+		if sqlmodel.StoredOf(&t.Columns[i]) == nil { // its cell needs a column
 			described.Columns[i].Cell = tabular.NoCell
 		}
 	}
 	s := &Survey{layout: l, table: t, binder: tabular.NewBinder(described), values: make([]typed.Value, len(t.Columns)), isPreview: isPreview}
-	s.shared = tabular.NewSurvey(s.binder, tabular.SurveyConfig[*model.Column]{
+	s.shared = tabular.NewSurvey(s.binder, tabular.SurveyConfig[*sqlmodel.Column]{
 		Widen:      s.widen,
 		KeepsApart: func(field string) bool { return keepsApart(l, field) },
 		IsPreview:  isPreview,
@@ -54,8 +54,8 @@ func (s *Survey) SuggestedUnwrap() string { return s.shared.Envelope() }
 
 // keepsApart reports whether a field gets a column that no other spelling fills. A column that the
 // settings name accepts all spellings.
-func keepsApart(l *model.Layout, field string) bool {
-	return l.Target.AddColumns && byname.LookUp(model.NamesOf(l.Named), field) < 0
+func keepsApart(l *sqlmodel.Layout, field string) bool {
+	return l.Target.AddColumns && byname.LookUp(sqlmodel.NamesOf(l.Named), field) < 0
 }
 
 // Add examines one row.
@@ -69,9 +69,9 @@ func (s *Survey) Add(row *sinks.Row) {
 }
 
 // widen is [tabular.SurveyConfig.Widen].
-func (s *Survey) widen(column int, planned tabular.Widening[*model.Column], v *typed.Value) (*model.Column, tabular.Need) {
+func (s *Survey) widen(column int, planned tabular.Widening[*sqlmodel.Column], v *typed.Value) (*sqlmodel.Column, tabular.Need) {
 	l, c, field := s.layout, &s.table.Columns[column], s.binder.Sources[column]
-	if model.StoredOf(c) == nil || v.Class == typed.Unchanged {
+	if sqlmodel.StoredOf(c) == nil || v.Class == typed.Unchanged {
 		return nil, tabular.Optional
 	}
 	if !followsSchema(c, field) {
@@ -95,9 +95,9 @@ func (s *Survey) widen(column int, planned tabular.Widening[*model.Column], v *t
 
 // Widenings returns a change of t for each column that the rows have shown to be too narrow. t is the
 // surveyed table, or the result of Propose.
-func (s *Survey) Widenings(t *model.Table) (changes []*Change) {
+func (s *Survey) Widenings(t *sqlmodel.Table) (changes []*Change) {
 	for _, w := range s.shared.Widenings() {
-		alteration := model.Alteration{Table: t, Column: w.Type, Stored: model.StoredOf(&s.table.Columns[w.Column])}
+		alteration := sqlmodel.Alteration{Table: t, Column: w.Type, Stored: sqlmodel.StoredOf(&s.table.Columns[w.Column])}
 		changes = append(changes, &Change{Alteration: alteration, Optional: w.Need == tabular.Optional})
 	}
 	return changes

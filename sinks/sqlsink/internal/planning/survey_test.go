@@ -6,34 +6,34 @@ import (
 	"forebay/internal/typed"
 	"forebay/internal/typed/colkind"
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // withDecimals is a dialect that converts strictly, and gives every new column a decimal type.
-type withDecimals struct{ model.Dialect }
+type withDecimals struct{ sqlmodel.Dialect }
 
-func (withDecimals) Fit(c *model.Column, v *typed.Value) error {
+func (withDecimals) Fit(c *sqlmodel.Column, v *typed.Value) error {
 	return typed.Convert(&c.Type, &c.Rules, v)
 }
 
-func (withDecimals) Type(*model.Column, string) (typed.Type, error) {
+func (withDecimals) Type(*sqlmodel.Column, string) (typed.Type, error) {
 	return typed.Type{SQL: "numeric", Class: typed.Decimal}, nil
 }
 
 // The trial of a rewind surveys a planned table, which omits the mapping's columns that await their
 // first value. The position of a cell then differs from the position of its column.
 func TestSurveyWidensAColumnListedAfterOneThatAwaitsItsValue(t *testing.T) {
-	l := &model.Layout{
-		Dialect: withDecimals{}, Traits: model.Traits{Server: true, AllClasses: true},
-		Target: model.Target{Mode: model.Insert, AddColumns: true}, HasFields: true, IsMapped: true,
+	l := &sqlmodel.Layout{
+		Dialect: withDecimals{}, Traits: sqlmodel.Traits{Server: true, AllClasses: true},
+		Target: sqlmodel.Target{Mode: sqlmodel.Insert, AddColumns: true}, HasFields: true, IsMapped: true,
 	}
 	for i, name := range []string{"awaited", "amount"} {
-		c := model.Column{Name: name, Kind: colkind.Any.Name()}
-		model.BindingOf(&c).Cell = i + 1
+		c := sqlmodel.Column{Name: name, Kind: colkind.Any.Name()}
+		sqlmodel.BindingOf(&c).Cell = i + 1
 		l.Columns = append(l.Columns, c)
 	}
 	integer := typed.Type{SQL: "bigint", Class: typed.Int}
-	table, err := DryPlan(l, "t", &model.Stored{Columns: []model.StoredColumn{
+	table, err := DryPlan(l, "t", &sqlmodel.Stored{Columns: []sqlmodel.StoredColumn{
 		{Name: "amount", Type: integer, Nullable: true},
 		{Name: "other", Type: integer, Nullable: true},
 	}})

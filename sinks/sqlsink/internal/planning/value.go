@@ -5,7 +5,7 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/internal/typed/jsonscan"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // convert converts a value that is not nil for a column. An error refuses the record.
@@ -51,7 +51,7 @@ func (f *Filler) fit(column int, v *typed.Value) error {
 }
 
 // errNarrow builds the advice only once for each column, because every record may need it.
-func (f *Filler) errNarrow(column int, wide *model.Column) error {
+func (f *Filler) errNarrow(column int, wide *sqlmodel.Column) error {
 	if f.narrowErrors == nil {
 		f.narrowErrors = map[int]error{}
 	}
@@ -62,7 +62,7 @@ func (f *Filler) errNarrow(column int, wide *model.Column) error {
 }
 
 // wouldRound reports whether the database would drop digits of a value that fits its column.
-func wouldRound(l *model.Layout, c *model.Column, v *typed.Value) bool {
+func wouldRound(l *sqlmodel.Layout, c *sqlmodel.Column, v *typed.Value) bool {
 	switch t := c.StoredType(); {
 	case t.Class == typed.JSON:
 		return hasFloatJSON(l, c) && hasLongNumber(v, longNumberFinder{})
@@ -73,12 +73,12 @@ func wouldRound(l *model.Layout, c *model.Column, v *typed.Value) bool {
 	}
 }
 
-func hasFloatJSON(l *model.Layout, c *model.Column) bool {
+func hasFloatJSON(l *sqlmodel.Layout, c *sqlmodel.Column) bool {
 	return l.Traits.FloatJSON && c.StoredType().Base == "json"
 }
 
 // roundsNested reports whether a column for JSON would change a number within a field that has a schema.
-func roundsNested(l *model.Layout, c *model.Column, v *typed.Value) bool {
+func roundsNested(l *sqlmodel.Layout, c *sqlmodel.Column, v *typed.Value) bool {
 	return hasFloatJSON(l, c) && hasLongNumber(v, longNumberFinder{isExact: true})
 }
 
@@ -112,7 +112,7 @@ func (f longNumberFinder) Visit(_ []byte, v typed.Value, _ int) error {
 
 // Fit lets the dialect convert a value for a column. It first changes the value to a class that the
 // dialect knows.
-func Fit(l *model.Layout, c *model.Column, v *typed.Value) error {
+func Fit(l *sqlmodel.Layout, c *sqlmodel.Column, v *typed.Value) error {
 	if !l.Traits.AllClasses && !c.Rules.Strict && isNewClass(v.Class) {
 		*v, _ = typed.Of(v.Plain())
 	}

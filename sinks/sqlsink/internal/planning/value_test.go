@@ -4,19 +4,19 @@ import (
 	"testing"
 
 	"forebay/internal/typed"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // asGiven is a dialect that converts nothing.
-type asGiven struct{ model.Dialect }
+type asGiven struct{ sqlmodel.Dialect }
 
-func (asGiven) Fit(*model.Column, *typed.Value) error { return nil }
+func (asGiven) Fit(*sqlmodel.Column, *typed.Value) error { return nil }
 
 func TestDialectOf03GetsTheClassesOf03(t *testing.T) {
-	l := &model.Layout{Dialect: asGiven{}}
+	l := &sqlmodel.Layout{Dialect: asGiven{}}
 	for digits, want := range map[string]typed.Class{"1.5": typed.Float, "1.123456789012345678": typed.Text} {
 		v := typed.Value{Class: typed.Decimal, Bytes: []byte(digits)}
-		if err := Fit(l, &model.Column{}, &v); err != nil || v.Class != want || string(v.AppendText(nil)) != digits {
+		if err := Fit(l, &sqlmodel.Column{}, &v); err != nil || v.Class != want || string(v.AppendText(nil)) != digits {
 			t.Errorf("%s: got %+v, %v", digits, v, err)
 		}
 	}

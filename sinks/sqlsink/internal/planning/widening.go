@@ -9,12 +9,12 @@ import (
 	"forebay/internal/typed/infer"
 	"forebay/internal/typed/widening"
 	"forebay/sinks"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // widerForValue returns the column with the type that addColumns gives it for a value without a schema.
 // It returns nil if the value fits already, or if no wider type would store it.
-func widerForValue(l *model.Layout, t *model.Table, c *model.Column, v *typed.Value) *model.Column {
+func widerForValue(l *sqlmodel.Layout, t *sqlmodel.Table, c *sqlmodel.Column, v *typed.Value) *sqlmodel.Column {
 	isOtherNumber := v.IsNumber() && v.Class != c.Class
 	if !l.HasFields || !isOtherNumber {
 		return nil
@@ -26,8 +26,8 @@ func widerForValue(l *model.Layout, t *model.Table, c *model.Column, v *typed.Va
 	wide := *c
 	setKind(l, &wide, kind)
 	altered := wide
-	model.BindingOf(&altered).Stored = nil
-	fits := func(c model.Column, v typed.Value) bool { return l.Dialect.Fit(&c, &v) == nil }
+	sqlmodel.BindingOf(&altered).Stored = nil
+	fits := func(c sqlmodel.Column, v typed.Value) bool { return l.Dialect.Fit(&c, &v) == nil }
 	if fits(*c, *v) || !fits(altered, *v) {
 		return nil
 	}
@@ -36,20 +36,20 @@ func widerForValue(l *model.Layout, t *model.Table, c *model.Column, v *typed.Va
 
 // keepsItsType reports whether a value without a schema must not widen a column. A type that the settings
 // state stays, and so does the type of an id or a flag.
-func keepsItsType(t *model.Table, c *model.Column) bool {
-	if model.StoredOf(c) == nil || !model.TakesAnyType(c) {
+func keepsItsType(t *sqlmodel.Table, c *sqlmodel.Column) bool {
+	if sqlmodel.StoredOf(c) == nil || !sqlmodel.TakesAnyType(c) {
 		return true
 	}
-	isUnique := slices.ContainsFunc(t.Stored.Unique, func(x model.Index) bool { return slices.Contains(x.Columns, c.Name) })
+	isUnique := slices.ContainsFunc(t.Stored.Unique, func(x sqlmodel.Index) bool { return slices.Contains(x.Columns, c.Name) })
 	identifies := c.Key || c.Version || isUnique
 	return identifies || isFlag(c)
 }
 
 // errNarrow is the reason to refuse a value that only the result of widerForValue stores.
-func errNarrow(l *model.Layout, t *model.Table, wide *model.Column) error {
+func errNarrow(l *sqlmodel.Layout, t *sqlmodel.Table, wide *sqlmodel.Column) error {
 	const what = "the number has a fractional part or is too large: "
 	if l.Target.AddColumns {
-		return errors.New(what + "the sink did not widen the column, so " + AlterAdvice(l, t, model.StoredOf(wide), wide.SQL))
+		return errors.New(what + "the sink did not widen the column, so " + AlterAdvice(l, t, sqlmodel.StoredOf(wide), wide.SQL))
 	}
 	if !l.Traits.Server {
 		return errors.New(what + "set addColumns = true if the sink created the table; otherwise, change the column's type")
@@ -59,7 +59,7 @@ func errNarrow(l *model.Layout, t *model.Table, wide *model.Column) error {
 
 // setKind gives a column the type for a kind that values have shown. For "" that is a type which
 // accepts every value. SQLite has no type for decimals, and as text they would not compare as numbers.
-func setKind(l *model.Layout, c *model.Column, kind string) {
+func setKind(l *sqlmodel.Layout, c *sqlmodel.Column, kind string) {
 	isFile := !l.Traits.Server
 	c.Kind = kind
 	if kind == "" || (kind == sinks.KindDecimal && isFile) {
@@ -71,9 +71,9 @@ func setKind(l *model.Layout, c *model.Column, kind string) {
 }
 
 // columnOfKind returns a column as it would be stored with the type for a schema's kind.
-func columnOfKind(l *model.Layout, c *model.Column, kind string) model.Column {
+func columnOfKind(l *sqlmodel.Layout, c *sqlmodel.Column, kind string) sqlmodel.Column {
 	altered := *c
-	model.BindingOf(&altered).Stored = nil
+	sqlmodel.BindingOf(&altered).Stored = nil
 	setKind(l, &altered, kind)
 	altered.Kind = c.Kind
 	return altered
@@ -81,7 +81,7 @@ func columnOfKind(l *model.Layout, c *model.Column, kind string) model.Column {
 
 // widerColumn returns the column with a type that stores both its present values and those of a schema's
 // kind. ok is false if the column already has such a type, or if there is none.
-func widerColumn(l *model.Layout, c *model.Column, kind string) (wide model.Column, ok bool) {
+func widerColumn(l *sqlmodel.Layout, c *sqlmodel.Column, kind string) (wide sqlmodel.Column, ok bool) {
 	both := widerKind(&c.Type, kind)
 	// As text, versions would compare differently, and totals could not be added.
 	needsNumber := c.Update != "" || c.Version
@@ -93,7 +93,7 @@ func widerColumn(l *model.Layout, c *model.Column, kind string) (wide model.Colu
 	}
 	wide = columnOfKind(l, c, both)
 	losesZone := c.Class == typed.Time && wide.Class != typed.Time
-	if losesZone || model.SameName(wide.SQL, c.SQL) {
+	if losesZone || sqlmodel.SameName(wide.SQL, c.SQL) {
 		return wide, false
 	}
 	if c.Class == typed.Decimal && l.Traits.Server { // the database's largest decimal may be too small

@@ -9,7 +9,7 @@ import (
 
 	"forebay/internal/readback"
 	"forebay/internal/typed"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Comparison says how an audit compares a column. A database may store a value in a different form
@@ -40,7 +40,7 @@ type Comparison struct {
 
 // CompareAs returns the rules for a column that apply on all servers. selected is the SQL that
 // reads the column.
-func CompareAs(c *model.StoredColumn, selected string) Comparison {
+func CompareAs(c *sqlmodel.StoredColumn, selected string) Comparison {
 	how := Comparison{Select: selected, uuid: c.Base == "uuid"}
 	if c.Class == typed.Decimal && strings.Contains(c.SQL, "(") {
 		_, how.places = typed.Arguments(c.SQL, 0)
@@ -102,7 +102,7 @@ func (c *Comparison) add(d *readback.Digest, v *typed.Value) {
 		if c.Single {
 			v.Float = float64(float32(v.Float))
 		}
-		if model.Convert(&model.Column{Type: typed.Type{Class: typed.Int}}, v) == nil {
+		if sqlmodel.Convert(&sqlmodel.Column{Type: typed.Type{Class: typed.Int}}, v) == nil {
 			// SQLite stores 1.0 as 1, and -0 equals 0.
 			d.Number(byte(typed.Int), uint64(v.Int))
 		} else {

@@ -15,7 +15,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks/internal/audited"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // keyReader reads back the tables of a sink in upsert or accumulate mode. It compares each column
@@ -73,7 +73,7 @@ func (r *keyReader) withRows(t *readTable, _ *record.Record, into *readback.Outc
 			w.Cells = r.softDeleteCells(t, row.Values)
 		} else if !row.Delete {
 			w.Cells = r.cellsOf(t, row.Values)
-			w.Members = r.membersOf(t, model.InfoOf(&row).RestPatch)
+			w.Members = r.membersOf(t, sqlmodel.InfoOf(&row).RestPatch)
 			w.Amounts = r.amountsOf(t, row.Values)
 		}
 		w.Locator = r.locatorOf(t, row.Values)
@@ -92,11 +92,11 @@ func (t *readTable) reduce(values []typed.Value) error {
 }
 
 func (t *readTable) versionColumn() int {
-	return slices.IndexFunc(t.Columns, func(c model.Column) bool { return c.Version })
+	return slices.IndexFunc(t.Columns, func(c sqlmodel.Column) bool { return c.Version })
 }
 
 func (t *readTable) isCell(column int) bool {
-	return !t.Columns[column].Key && !t.isTotal(column) && model.MergedColumn(t.Table) != column
+	return !t.Columns[column].Key && !t.isTotal(column) && sqlmodel.MergedColumn(t.Table) != column
 }
 
 func (r *keyReader) cellsOf(t *readTable, values []typed.Value) []readback.Cell {
@@ -136,9 +136,9 @@ func (r *keyReader) cellOf(t *readTable, column int, v typed.Value) readback.Cel
 	if v.IsNil() {
 		v = typed.Value{}
 		// A database may replace even an explicit NULL with a counter or the current time.
-		hasDefault := model.StoredOf(c) != nil && model.StoredOf(c).HasDefault
+		hasDefault := sqlmodel.StoredOf(c) != nil && sqlmodel.StoredOf(c).HasDefault
 		if hasDefault {
-			cell.Open = absent || !model.StoredOf(c).Nullable || t.Stored.GeneratesID(c.Name)
+			cell.Open = absent || !sqlmodel.StoredOf(c).Nullable || t.Stored.GeneratesID(c.Name)
 		}
 	}
 	if cell.Open {
@@ -155,7 +155,7 @@ func (r *keyReader) digestOf(t *readTable, column int, v typed.Value) uint64 {
 
 func (r *keyReader) membersOf(t *readTable, object []byte) []readback.Member {
 	return r.members.Of(object, func(json []byte) uint64 {
-		return r.digestOf(t, model.MergedColumn(t.Table), typed.Value{Class: typed.JSON, Bytes: json})
+		return r.digestOf(t, sqlmodel.MergedColumn(t.Table), typed.Value{Class: typed.JSON, Bytes: json})
 	})
 }
 
@@ -232,7 +232,7 @@ func (r *keyReader) ScanKeyed(ctx context.Context, each func(*readback.KeyedRow)
 func (r *keyReader) checkUnaltered(ctx context.Context, t *readTable) error {
 	return r.access(ctx, func(db TableReader) error {
 		now, err := db.Describe(ctx, t.Name)
-		if err == nil && !model.SameDefinition(t.Stored, now) {
+		if err == nil && !sqlmodel.SameDefinition(t.Stored, now) {
 			return fmt.Errorf("table %q was altered during the audit: run the audit again", t.Name)
 		}
 		return err
@@ -260,8 +260,8 @@ func (r *keyReader) emitRow(t *readTable, values []typed.Value, each func(*readb
 		}
 	}
 	row.Totals = t.totalsOf(values)
-	if model.MergedColumn(t.Table) >= 0 {
-		row.Members = r.membersOf(t, values[model.MergedColumn(t.Table)].Bytes)
+	if sqlmodel.MergedColumn(t.Table) >= 0 {
+		row.Members = r.membersOf(t, values[sqlmodel.MergedColumn(t.Table)].Bytes)
 	}
 	return each(&row)
 }

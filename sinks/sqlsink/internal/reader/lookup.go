@@ -6,16 +6,16 @@ import (
 
 	"forebay/internal/readback"
 	"forebay/internal/typed"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // KeySelector is an optional part of a Dialect. It lets an audit select rows by their keys.
 type KeySelector interface {
 	// KeyColumn returns a key column of a stored table in a form that compares as the key's index does.
-	KeyColumn(t *model.Table, c *model.Column) string
+	KeyColumn(t *sqlmodel.Table, c *sqlmodel.Column) string
 	// KeyLiteral returns an SQL literal that equals the value as the column stores it, or "" if
 	// there is no such literal.
-	KeyLiteral(c *model.Column, v *typed.Value) string
+	KeyLiteral(c *sqlmodel.Column, v *typed.Value) string
 }
 
 // UseLocators implements [readback.Abilities.UseLocators].
@@ -32,10 +32,10 @@ func (r *keyReader) locatorOf(t *readTable, values []typed.Value) readback.Locat
 	}
 	selector := r.layout.Dialect.(KeySelector)
 	var literals []string
-	var columns []*model.Column
+	var columns []*sqlmodel.Column
 	for i := range t.Columns {
 		if c := &t.Columns[i]; c.Key {
-			if model.StoredOf(c) == nil {
+			if sqlmodel.StoredOf(c) == nil {
 				return readback.Locator{}
 			}
 			columns = append(columns, c)
@@ -74,9 +74,9 @@ func (r *keyReader) FindKeyed(ctx context.Context, locators readback.Locators, e
 }
 
 func (r *keyReader) conditionFor(t *readTable, keys []string) string {
-	names := model.KeyNames(t.Table)
+	names := sqlmodel.KeyNames(t.Table)
 	if len(names) > 1 {
 		return strings.Join(keys, " OR ")
 	}
-	return r.layout.Dialect.(KeySelector).KeyColumn(t.Table, model.ColumnNamed(t.Table, names[0])) + " IN (" + strings.Join(keys, ", ") + ")"
+	return r.layout.Dialect.(KeySelector).KeyColumn(t.Table, sqlmodel.ColumnNamed(t.Table, names[0])) + " IN (" + strings.Join(keys, ", ") + ")"
 }

@@ -10,14 +10,14 @@ import (
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/internal/typed"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Normalizer is an optional part of a [TableReader], for types that only the server can parse.
 type Normalizer interface {
 	// Normalize returns, for each text, the value that Stream would read after the text had been
 	// delivered to the column. It returns NULL for a text that the column rejects.
-	Normalize(ctx context.Context, c *model.StoredColumn, texts []string) ([]typed.Value, error)
+	Normalize(ctx context.Context, c *sqlmodel.StoredColumn, texts []string) ([]typed.Value, error)
 }
 
 const (
@@ -40,14 +40,14 @@ type normalForms struct {
 
 type normalColumn struct {
 	index  int
-	stored *model.StoredColumn
+	stored *sqlmodel.StoredColumn
 	// known maps each text to its normal form, which is NULL if the column rejects the text. wanted
 	// contains the texts that the server has yet to be asked about.
 	known  map[string]typed.Value
 	wanted map[string]bool
 }
 
-func (n *normalForms) addColumn(index int, stored *model.StoredColumn) {
+func (n *normalForms) addColumn(index int, stored *sqlmodel.StoredColumn) {
 	n.columns = append(n.columns, &normalColumn{index: index, stored: stored, known: map[string]typed.Value{}, wanted: map[string]bool{}})
 }
 
@@ -74,7 +74,7 @@ func (n *normalForms) hasWants() bool {
 }
 
 // eachValue calls each for every value that needs a normal form.
-func (n *normalForms) eachValue(rows []model.Row, each func(*normalColumn, *typed.Value)) {
+func (n *normalForms) eachValue(rows []sqlmodel.Row, each func(*normalColumn, *typed.Value)) {
 	for _, row := range rows {
 		for _, c := range n.columns {
 			if v := &row.Values[c.index]; !v.IsNil() && v.Class != typed.Unchanged {

@@ -12,7 +12,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks/internal/audited"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // rowReader reads back the tables of a sink in insert mode, and matches rows to records by their
@@ -28,7 +28,7 @@ func (r *rowReader) Traits() readback.Traits {
 		return r.layout.Pattern == nil && r.at.Confuses(a, b)
 	}
 	for _, t := range r.tables {
-		if t.Stored != nil && model.ComparesAsText(&model.Column{Type: model.StoredOf(&t.Columns[t.at.Offset]).Type}) {
+		if t.Stored != nil && sqlmodel.ComparesAsText(&sqlmodel.Column{Type: sqlmodel.StoredOf(&t.Columns[t.at.Offset]).Type}) {
 			traits.Untraceable = "the table stores offsets as text"
 		}
 	}
@@ -108,7 +108,7 @@ func (r *rowReader) blank(s readback.Stream, offset int64, columns []int, values
 // time.
 func (r *rowReader) noteFilled(t *readTable, s readback.Stream, offset int64) error {
 	for _, i := range t.defaulted {
-		lacks := slices.ContainsFunc(r.chunk.Rows, func(row model.Row) bool { return row.Values[i].IsNil() })
+		lacks := slices.ContainsFunc(r.chunk.Rows, func(row sqlmodel.Row) bool { return row.Values[i].IsNil() })
 		if lacks {
 			r.noteDefault(t, i)
 		}
@@ -173,7 +173,7 @@ func (r *rowReader) scanSpans(ctx context.Context, t *readTable, spans map[readb
 }
 
 func (t *readTable) storesAs(column int, class typed.Class) bool {
-	return column >= 0 && model.FindStored(t.Stored, t.Columns[column].Name).Class == class
+	return column >= 0 && sqlmodel.FindStored(t.Stored, t.Columns[column].Name).Class == class
 }
 
 func (t *readTable) hasNumericOffsets() bool {

@@ -12,7 +12,7 @@ import (
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/internal/rest"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // restFolder lets an audit compare rows that were written before a column was added or widened. To
@@ -20,7 +20,7 @@ import (
 // store it with the table's current definition. The audit folds both the expected and the stored
 // rows, so rows that were equal before remain equal. A nil restFolder does nothing.
 type restFolder struct {
-	layout *model.Layout
+	layout *sqlmodel.Layout
 	table  *readTable
 	// column is the index of the rest column.
 	column  int
@@ -33,22 +33,22 @@ type restFolder struct {
 	lacksForm bool
 }
 
-func newRestFolder(l *model.Layout, t *readTable) *restFolder {
+func newRestFolder(l *sqlmodel.Layout, t *readTable) *restFolder {
 	if !l.HasFields || l.Rest == nil || !l.Target.AddColumns {
 		return nil
 	}
 	names := make([]string, len(t.Columns))
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		isInternal := model.IsRest(c) || c.MarksDeleted || byname.IsOrigin(c.Name)
+		isInternal := sqlmodel.IsRest(c) || c.MarksDeleted || byname.IsOrigin(c.Name)
 		if !isInternal && !c.NotNull() && !c.Version {
-			names[i] = model.FieldName(c)
+			names[i] = sqlmodel.FieldName(c)
 		}
 	}
-	f := &restFolder{layout: l, table: t, column: model.RestColumn(t.Table), matcher: typed.NewMatcher(names)}
+	f := &restFolder{layout: l, table: t, column: sqlmodel.RestColumn(t.Table), matcher: typed.NewMatcher(names)}
 	f.matcher.SkipAmbiguous = true
 	for i := range t.Columns {
-		if model.BindingOf(&t.Columns[i]).Note.Field != "" {
+		if sqlmodel.BindingOf(&t.Columns[i]).Note.Field != "" {
 			f.matcher.RequireExact(i)
 		}
 	}
@@ -71,15 +71,15 @@ func (f *restFolder) foldRow(values []typed.Value) {
 
 // foldWrite is like foldRow, but for a row of an upsert, which may contain only a patch for the
 // rest column.
-func (f *restFolder) foldWrite(row *model.Row) {
+func (f *restFolder) foldWrite(row *sqlmodel.Row) {
 	if f == nil || row.Delete {
 		return
 	}
-	if model.MergedColumn(f.table.Table) < 0 {
+	if sqlmodel.MergedColumn(f.table.Table) < 0 {
 		f.foldRow(row.Values)
 		return
 	}
-	info := model.InfoOf(row)
+	info := sqlmodel.InfoOf(row)
 	if patch, ok := f.fold(row.Values, info.RestPatch, true); ok {
 		info.RestPatch = patch
 	}
@@ -116,7 +116,7 @@ func (f *restFolder) fold(values []typed.Value, object []byte, isPatch bool) (re
 // a patch may name a field twice.
 func (f *restFolder) columnOf(member int) int {
 	to, err := f.matcher.Match(f.members[member : member+1])
-	if err != nil || to[0] < 0 || model.StoredOf(&f.table.Columns[to[0]]) == nil {
+	if err != nil || to[0] < 0 || sqlmodel.StoredOf(&f.table.Columns[to[0]]) == nil {
 		return -1
 	}
 	return to[0]
@@ -137,7 +137,7 @@ func (f *restFolder) move(column int, member typed.Field, held *typed.Value) (wh
 		whole = whole && !v.IsNil()
 	}
 	how := &f.table.comparisons[column]
-	isExactCopy := whole && model.BindingOf(&f.table.Columns[column]).Expression == ""
+	isExactCopy := whole && sqlmodel.BindingOf(&f.table.Columns[column]).Expression == ""
 	serverMayRewrite := how.opaque || how.ServerParses
 	isRounded := isExactCopy && (serverMayRewrite || isRounding(held, &v))
 	if !held.IsNil() && !isRounded {

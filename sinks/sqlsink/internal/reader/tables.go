@@ -13,19 +13,19 @@ import (
 	"forebay/sinks/internal/audited"
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
-// TableReader reads tables back for an audit. It is an optional part of a [model.ServerTx], and is used
+// TableReader reads tables back for an audit. It is an optional part of a [sqlmodel.ServerTx], and is used
 // outside any transaction.
 type TableReader interface {
-	// Describe is like the method of [model.Definer], and includes the type of each column.
-	Describe(ctx context.Context, table string) (*model.Stored, error)
+	// Describe is like the method of [sqlmodel.Definer], and includes the type of each column.
+	Describe(ctx context.Context, table string) (*sqlmodel.Stored, error)
 	// Comparison says how a column is read and compared. It does no I/O.
-	Comparison(c *model.StoredColumn) Comparison
+	Comparison(c *sqlmodel.StoredColumn) Comparison
 	// Stream runs a query and calls each for every row, using a bounded amount of memory. A server
-	// may return any value as Text, provided that [model.Convert] accepts the text. The values are
+	// may return any value as Text, provided that [sqlmodel.Convert] accepts the text. The values are
 	// valid only during the call.
 	Stream(ctx context.Context, query string, each func([]typed.Value) error) error
 }
@@ -34,15 +34,15 @@ type TableReader interface {
 type TableAccess func(ctx context.Context, use func(TableReader) error) error
 
 // Open returns a reader of the sink's tables. Closing the reader calls release.
-func Open(ctx context.Context, l *model.Layout, access TableAccess, release func()) (readback.Reader, error) {
+func Open(ctx context.Context, l *sqlmodel.Layout, access TableAccess, release func()) (readback.Reader, error) {
 	r := &tableSet{
 		layout: l, store: ledger.NewStore(l), at: l.OriginIn(planning.KnownTable(l).Columns), rows: l.NewRows(nil),
 		access: access, release: release, tables: map[string]*readTable{},
 	}
 	switch {
-	case l.Target.Mode == model.Accumulate && !hasKnownTotal(l):
+	case l.Target.Mode == sqlmodel.Accumulate && !hasKnownTotal(l):
 		return nil, fmt.Errorf("with mode = %q, only sums, counts, minimums and maximums can be verified, and no expression in update is one of those", l.Target.Mode)
-	case l.Target.Mode == model.Insert && !r.at.HasOffsets():
+	case l.Target.Mode == sqlmodel.Insert && !r.at.HasOffsets():
 		return nil, errors.New("the rows do not identify their source records: add columns with the values topic, partition and offset to the mapping")
 	case l.Pattern == nil:
 		t, err := r.table(ctx, l.Target.Table)
@@ -52,7 +52,7 @@ func Open(ctx context.Context, l *model.Layout, access TableAccess, release func
 		r.at = t.at
 		r.rows = l.NewRows(t.Table)
 	}
-	if l.Target.Mode != model.Insert {
+	if l.Target.Mode != sqlmodel.Insert {
 		return &keyReader{tableSet: r}, nil
 	}
 	return &rowReader{tableSet: r}, nil
@@ -60,7 +60,7 @@ func Open(ctx context.Context, l *model.Layout, access TableAccess, release func
 
 // tableSet describes and reads the tables of an audit, in any mode.
 type tableSet struct {
-	layout   *model.Layout
+	layout   *sqlmodel.Layout
 	store    ledger.Store
 	at       audited.Origin
 	access   TableAccess
@@ -81,7 +81,7 @@ type tableSet struct {
 // readTable is a table with a comparison for each column. Its Stored field is nil if the table does
 // not exist.
 type readTable struct {
-	*model.Table
+	*sqlmodel.Table
 	filler      *planning.Filler
 	at          audited.Origin
 	comparisons []Comparison
@@ -105,7 +105,7 @@ type readTable struct {
 func (r *tableSet) Close() { r.release() }
 
 func (r *tableSet) Traits() readback.Traits {
-	traits := readback.Traits{Notes: r.notes, Unproved: r.unproved, Totals: r.layout.Target.Mode == model.Accumulate}
+	traits := readback.Traits{Notes: r.notes, Unproved: r.unproved, Totals: r.layout.Target.Mode == sqlmodel.Accumulate}
 	traits.KnowsTakeover = r.layout.Pattern == nil // the ledger records no takeover for the tables of a pattern
 	for _, t := range r.tables {
 		traits.UnsetColumns = append(traits.UnsetColumns, t.unset.WithValues()...)
@@ -160,7 +160,7 @@ func (r *tableSet) table(ctx context.Context, name string) (*readTable, error) {
 		}
 		return r.compareColumns(db, t)
 	})
-	if err != nil && (r.layout.Pattern == nil || !model.Misfit.Is(err)) { // the sink refuses the records of an incompatible table
+	if err != nil && (r.layout.Pattern == nil || !sqlmodel.Misfit.Is(err)) { // the sink refuses the records of an incompatible table
 		return nil, fmt.Errorf("reading table %q in %s: %w", name, r.layout.Traits.Where, err)
 	}
 	if t.Stored == nil && r.layout.Pattern == nil {
@@ -180,26 +180,26 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 		t.filler = planning.NewFiller(r.layout, t.Table)
 		t.at = r.layout.OriginIn(t.Columns)
 		t.comparisons = make([]Comparison, len(t.Columns))
-		if t.Mode == model.Insert && !t.at.HasOffsets() {
+		if t.Mode == sqlmodel.Insert && !t.at.HasOffsets() {
 			return errors.New("the rows do not identify their source records: add the columns _topic, _partition and _offset to the table")
 		}
 	}
 	if err := r.findKeyColumns(t.Table); err != nil {
 		t.Stored = nil
-		return model.Misfit.Mark(err)
+		return sqlmodel.Misfit.Mark(err)
 	}
 	planning.MarkKept(r.layout, t.Table)
 	t.folder = newRestFolder(r.layout, t)
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		is := model.FindStored(t.Stored, c.Name)
+		is := sqlmodel.FindStored(t.Stored, c.Name)
 		isPart := slices.Contains([]int{t.at.Receiver, t.at.Topic, t.at.Partition, t.at.Offset}, i)
 		hasDefault := is != nil && is.HasDefault
 		if r.layout.HasFields && hasDefault && !isPart {
 			t.defaulted = append(t.defaulted, i)
 		}
 		if is == nil {
-			if isPart && t.Mode == model.Insert {
+			if isPart && t.Mode == sqlmodel.Insert {
 				return fmt.Errorf("the table has no column %q", c.Name)
 			}
 			r.note("The table has no column %q, so its values are treated as NULL.", c.Name)
@@ -207,7 +207,7 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 			continue
 		}
 		c.Name = is.Name
-		model.BindingOf(c).Stored = is
+		sqlmodel.BindingOf(c).Stored = is
 		if r.layout.Traits.Server {
 			c.Type = is.Type
 		}
@@ -231,36 +231,36 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 
 // mayBelongToApplication reports whether a stored column is the application's, unless some record
 // has a field for it. The comparison of a column that keeps absent values already allows for that.
-func mayBelongToApplication(c *model.Column) bool {
+func mayBelongToApplication(c *sqlmodel.Column) bool {
 	isNamedBySettings := c.NotNull() || c.Version || c.KeepsAbsent
-	return !isFilledBySink(c) && !isNamedBySettings && !model.StoredOf(c).HasDefault
+	return !isFilledBySink(c) && !isNamedBySettings && !sqlmodel.StoredOf(c).HasDefault
 }
 
 // isFilledBySink reports whether the mapping or the sink itself fills a column, or the sink has
 // created the column for a field.
-func isFilledBySink(c *model.Column) bool {
-	binding := model.BindingOf(c)
+func isFilledBySink(c *sqlmodel.Column) bool {
+	binding := sqlmodel.BindingOf(c)
 	isInternal := binding.IsRest || c.MarksDeleted || byname.IsOrigin(c.Name)
 	return isInternal || binding.Cell > 0 || binding.Note.Field != ""
 }
 
 // noteSetColumns records which columns the rows of one record set. A field that is null also sets
 // its column.
-func (t *readTable) noteSetColumns(rows []model.Row) {
+func (t *readTable) noteSetColumns(rows []sqlmodel.Row) {
 	t.unset.NoteRecord(func(i int) bool {
-		return t.filler.HasField(i) || slices.ContainsFunc(rows, func(row model.Row) bool { return !row.Values[i].IsNil() })
+		return t.filler.HasField(i) || slices.ContainsFunc(rows, func(row sqlmodel.Row) bool { return !row.Values[i].IsNil() })
 	})
 }
 
 // findKeyColumns marks the table's primary key as the key if the settings name no key. Otherwise,
 // it checks that the table has all key columns.
-func (r *tableSet) findKeyColumns(t *model.Table) error {
+func (r *tableSet) findKeyColumns(t *sqlmodel.Table) error {
 	switch {
-	case t.Mode == model.Insert:
+	case t.Mode == sqlmodel.Insert:
 		return nil
 	case len(r.layout.Target.Key) == 0:
 		return planning.TakePrimaryKey(r.layout, t)
-	case len(model.KeyNames(t)) < len(r.layout.Target.Key):
+	case len(sqlmodel.KeyNames(t)) < len(r.layout.Target.Key):
 		return errors.New("the table is missing a key column")
 	}
 	return nil
@@ -314,7 +314,7 @@ func (r *tableSet) scanTable(ctx context.Context, t *readTable, where string, ea
 	if t.hasFloatSum {
 		r.note("Table %q has sums of floats, which were compared within the rounding error of their additions.", t.Name)
 	}
-	selected := model.List(t.Columns, func(i int, _ *model.Column) string { return t.comparisons[i].Select })
+	selected := sqlmodel.List(t.Columns, func(i int, _ *sqlmodel.Column) string { return t.comparisons[i].Select })
 	query := "SELECT " + selected + " FROM " + r.layout.Dialect.Qualify(t.Name) + where
 	// The scan occupies the connection, so a row that needs another query is postponed until the
 	// scan has ended.
@@ -390,6 +390,6 @@ func wholeNumber(v typed.Value) (int64, bool) {
 		digits, _, _ := strings.Cut(strings.TrimSpace(string(v.Bytes)), ".0")
 		v = typed.OfText(digits)
 	}
-	ok := v.Class != typed.Null && model.Convert(&model.Column{Type: typed.Type{Class: typed.Int}}, &v) == nil
+	ok := v.Class != typed.Null && sqlmodel.Convert(&sqlmodel.Column{Type: typed.Type{Class: typed.Int}}, &v) == nil
 	return v.Int, ok
 }

@@ -8,11 +8,11 @@ import (
 	"forebay/internal/readback"
 	"forebay/internal/typed"
 	"forebay/sinks/internal/aggregate"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // functionOf returns what an update expression computes for its column, or 0 if that is unknown.
-func functionOf(l *model.Layout, column, update string) readback.Function {
+func functionOf(l *sqlmodel.Layout, column, update string) readback.Function {
 	update = strings.ToLower(strings.Join(strings.Fields(update), ""))
 	if !l.Traits.Server { // SQLite's names
 		update = strings.NewReplacer("max(", "greatest(", "min(", "least(").Replace(update)
@@ -29,7 +29,7 @@ func functionOf(l *model.Layout, column, update string) readback.Function {
 	}[aggregate.Of(update, spellings...)]
 }
 
-func hasKnownTotal(l *model.Layout) bool {
+func hasKnownTotal(l *sqlmodel.Layout) bool {
 	for column, update := range l.Target.Update {
 		if functionOf(l, column, update) != 0 {
 			return true
@@ -43,7 +43,7 @@ const unknownTotals = "totals that cannot be computed"
 
 // findTotals classifies the accumulated columns of a table.
 func (r *tableSet) findTotals(t *readTable) {
-	if t.Mode != model.Accumulate {
+	if t.Mode != sqlmodel.Accumulate {
 		return
 	}
 	t.functions = make([]readback.Function, len(t.Columns))

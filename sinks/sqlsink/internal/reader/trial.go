@@ -12,12 +12,12 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // NewTrial returns a trial on the sink's tables. Closing the trial calls release.
-func NewTrial(l *model.Layout, access TableAccess, release func()) readback.Trial {
+func NewTrial(l *sqlmodel.Layout, access TableAccess, release func()) readback.Trial {
 	own := *l
 	own.Mapper = l.OwnMapper()
 	own.Pattern = l.Pattern.Clone()
@@ -79,8 +79,8 @@ func (r *trial) bindOnce(ctx context.Context, name string) error {
 		}
 		return nil
 	})
-	if model.Misfit.Is(err) && r.layout.Pattern != nil {
-		r.unfit[name] = model.ErrTable(name, err)
+	if sqlmodel.Misfit.Is(err) && r.layout.Pattern != nil {
+		r.unfit[name] = sqlmodel.ErrTable(name, err)
 		return nil
 	}
 	return err
@@ -88,13 +88,13 @@ func (r *trial) bindOnce(ctx context.Context, name string) error {
 
 // readable adds the comparisons to a table. It uses db only for stored columns, so db may be nil if
 // the table does not exist.
-func (r *trial) readable(t *model.Table, db TableReader) *readTable {
+func (r *trial) readable(t *sqlmodel.Table, db TableReader) *readTable {
 	read := &readTable{Table: t, filler: planning.NewFiller(r.layout, t), at: r.layout.OriginIn(t.Columns)}
 	for i, c := range t.Columns {
 		how := Comparison{Select: "NULL"}
-		if model.StoredOf(&c) != nil {
-			how = db.Comparison(model.StoredOf(&c))
-			read.unfilled.Add(i, model.StoredOf(&c).Name)
+		if sqlmodel.StoredOf(&c) != nil {
+			how = db.Comparison(sqlmodel.StoredOf(&c))
+			read.unfilled.Add(i, sqlmodel.StoredOf(&c).Name)
 		}
 		read.comparisons = append(read.comparisons, how)
 	}
@@ -116,7 +116,7 @@ func (r *trial) withRows(t *readTable, _ *record.Record, into *readback.Outcome)
 		return r.addKeys(t, into)
 	}
 	t.noteFilledColumns(r.chunk.Rows)
-	if t.Mode == model.Insert {
+	if t.Mode == sqlmodel.Insert {
 		return nil
 	}
 	for i := range r.rows.List {
@@ -126,7 +126,7 @@ func (r *trial) withRows(t *readTable, _ *record.Record, into *readback.Outcome)
 			return err
 		}
 		r.describeValues(&w, row, &r.rows.List[i])
-		if t.Mode == model.Upsert && !w.Is(readback.Yields|readback.SoftDeletes) {
+		if t.Mode == sqlmodel.Upsert && !w.Is(readback.Yields|readback.SoftDeletes) {
 			w.Unique = r.uniqueValues(t, row.Values)
 		}
 		into.Writes = append(into.Writes, w)
@@ -134,9 +134,9 @@ func (r *trial) withRows(t *readTable, _ *record.Record, into *readback.Outcome)
 	return nil
 }
 
-func (t *readTable) noteFilledColumns(rows []model.Row) {
+func (t *readTable) noteFilledColumns(rows []sqlmodel.Row) {
 	t.unfilled.NoteRecord(func(i int) bool {
-		return slices.ContainsFunc(rows, func(row model.Row) bool { return !row.Values[i].IsNil() })
+		return slices.ContainsFunc(rows, func(row sqlmodel.Row) bool { return !row.Values[i].IsNil() })
 	})
 }
 
@@ -152,7 +152,7 @@ func (r *trial) FilledColumns() map[string][]string {
 // guessKey gives a missing table the columns with which its first row would create it, so that the
 // trial can compute keys.
 func (r *trial) guessKey(t *readTable, first *sinks.Row) {
-	if t.Mode == model.Insert || first.Delete || len(model.KeyNames(t.Table)) >= max(1, len(r.layout.Target.Key)) {
+	if t.Mode == sqlmodel.Insert || first.Delete || len(sqlmodel.KeyNames(t.Table)) >= max(1, len(r.layout.Target.Key)) {
 		return
 	}
 	if f, err := planning.PreviewFiller(r.layout, first); err == nil {
@@ -164,8 +164,8 @@ func (r *trial) guessKey(t *readTable, first *sinks.Row) {
 
 // foreseeNull returns an error if the database would reject a NULL in the chunk. It returns nil if
 // a trigger might supply the value.
-func (r *trial) foreseeNull(t *model.Table) error {
-	if t.Stored == nil || model.HasDependents(t.Stored) {
+func (r *trial) foreseeNull(t *sqlmodel.Table) error {
+	if t.Stored == nil || sqlmodel.HasDependents(t.Stored) {
 		return nil
 	}
 	for _, row := range r.chunk.Rows {
@@ -173,7 +173,7 @@ func (r *trial) foreseeNull(t *model.Table) error {
 			continue
 		}
 		for i, v := range row.Values {
-			if c := &t.Columns[i]; v.Class == typed.Null && model.StoredOf(c) != nil && model.IsRequired(model.StoredOf(c)) {
+			if c := &t.Columns[i]; v.Class == typed.Null && sqlmodel.StoredOf(c) != nil && sqlmodel.IsRequired(sqlmodel.StoredOf(c)) {
 				return fmt.Errorf("column %q is NOT NULL, but the mapping returns nil for it", c.Name)
 			}
 		}

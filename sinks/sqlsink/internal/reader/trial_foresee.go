@@ -5,8 +5,8 @@ import (
 
 	"forebay/internal/readback"
 	"forebay/sinks/sqlsink/internal/alter"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // excuseByAlteration withdraws the refusal of a record if the sink would first alter its table.
@@ -20,7 +20,7 @@ func (r *trial) excuseByAlteration(ctx context.Context, outcome *readback.Outcom
 		s.Add(&r.rows.List[i])
 	}
 	for _, c := range s.Widenings(t.Table) {
-		if c.Optional || planning.UsesRest(r.layout, t.Table, model.ColumnNamed(t.Table, c.Column.Name)) {
+		if c.Optional || planning.UsesRest(r.layout, t.Table, sqlmodel.ColumnNamed(t.Table, c.Column.Name)) {
 			continue
 		}
 		if possible, err := r.foreseeWidening(ctx, c); !possible || err != nil {

@@ -9,13 +9,13 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/generated"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // addKeys adds writes of which only the keys and versions are known. It converts each row as a
 // delete, because a delete converts only those columns.
 func (r *trial) addKeys(t *readTable, into *readback.Outcome) error {
-	if len(model.KeyNames(t.Table)) == 0 {
+	if len(sqlmodel.KeyNames(t.Table)) == 0 {
 		return nil
 	}
 	for _, from := range r.rows.List {
@@ -58,9 +58,9 @@ func (r *trial) exactWriteOf(t *readTable, values []typed.Value, deletes bool) (
 }
 
 // describeValues notes how much of the stored row a converted row replaces.
-func (r *trial) describeValues(w *readback.Write, row *model.Row, from *sinks.Row) {
+func (r *trial) describeValues(w *readback.Write, row *sqlmodel.Row, from *sinks.Row) {
 	unchanged := func(v typed.Value) bool { return v.Class == typed.Unchanged }
-	replacesAllColumns := r.layout.Target.Absent != model.Keep && len(r.layout.Target.Preserve) == 0
+	replacesAllColumns := r.layout.Target.Absent != sqlmodel.Keep && len(r.layout.Target.Preserve) == 0
 	mayGetUnchangedColumn := slices.ContainsFunc(from.Fields, func(f typed.Field) bool { return unchanged(f.Value) })
 	switch {
 	case w.Is(readback.Yields | readback.SoftDeletes):
@@ -73,9 +73,9 @@ func (r *trial) describeValues(w *readback.Write, row *model.Row, from *sinks.Ro
 	case replacesAllColumns && !mayGetUnchangedColumn:
 		w.Flags |= readback.Whole
 	}
-	for i, bit := range model.ColumnBits(model.InfoOf(row).Table) {
+	for i, bit := range sqlmodel.ColumnBits(sqlmodel.InfoOf(row).Table) {
 		v := row.Values[i]
-		c := &model.InfoOf(row).Table.Columns[i]
+		c := &sqlmodel.InfoOf(row).Table.Columns[i]
 		keepsAbsent := v.Class == typed.Absent && c.KeepsAbsent
 		if !unchanged(v) && !c.Preserved && !keepsAbsent {
 			w.Columns |= bit
@@ -97,11 +97,11 @@ func (r *trial) uniqueValues(t *readTable, values []typed.Value) (all []readback
 	return all
 }
 
-func (r *trial) uniqueValue(t *readTable, x *model.Index, values []typed.Value) readback.UniqueValue {
+func (r *trial) uniqueValue(t *readTable, x *sqlmodel.Index, values []typed.Value) readback.UniqueValue {
 	var digest readback.Digest
 	digest.Bytes(0, []byte(t.Name))
 	for _, name := range x.Columns {
-		i := slices.IndexFunc(t.Columns, func(c model.Column) bool { return model.SameName(c.Name, name) })
+		i := slices.IndexFunc(t.Columns, func(c sqlmodel.Column) bool { return sqlmodel.SameName(c.Name, name) })
 		if i < 0 || t.comparisons[i].opaque || t.Columns[i].Preserved {
 			return readback.UniqueKept
 		}
@@ -156,7 +156,7 @@ func (r *trial) noteResets(ctx context.Context, t *readTable, hasValue, hasNull 
 		db, _ := reader.(generated.Source)
 		generators, err := generated.Read(ctx, db, t.Stored)
 		if t.unfilled.First(func(i int) bool {
-			return isReset(i) && !generators.Explains(model.StoredOf(&t.Columns[i]), !hasNull[i])
+			return isReset(i) && !generators.Explains(sqlmodel.StoredOf(&t.Columns[i]), !hasNull[i])
 		}) != "" {
 			r.resetsOtherValues = true
 		}
@@ -168,8 +168,8 @@ func (r *trial) noteResets(ctx context.Context, t *readTable, hasValue, hasNull 
 func (r *trial) ResetsOnlyGenerated() bool { return !r.resetsOtherValues }
 
 // resets reports whether an upsert overwrites a column that the sink neither maps nor has created.
-func (r *trial) resets(c *model.Column) bool {
-	upsertsFields := r.layout.HasFields && r.layout.Target.Mode == model.Upsert
+func (r *trial) resets(c *sqlmodel.Column) bool {
+	upsertsFields := r.layout.HasFields && r.layout.Target.Mode == sqlmodel.Upsert
 	isSpared := c.Key || c.Version || c.KeepsAbsent
 	return upsertsFields && !isSpared && !isFilledBySink(c)
 }

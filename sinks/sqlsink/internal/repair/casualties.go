@@ -12,42 +12,42 @@ import (
 	"forebay/sinks/internal/byname"
 	"forebay/sinks/sqlsink/internal/generated"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
-// ConstraintReader is an optional part of a [model.Tx]. It describes what a repair has to respect in a table
+// ConstraintReader is an optional part of a [sqlmodel.Tx]. It describes what a repair has to respect in a table
 // that the sink shares with an application.
 type ConstraintReader interface {
 	// ReferringColumns returns a row for each column of each foreign key that refers to a table. A
 	// row contains the key's ID, the SQL identifier and the name of the referring table, the
 	// referring column, and the referenced column. The rows of one key are consecutive.
-	ReferringColumns(ctx context.Context, stored *model.Stored) ([][]string, error)
+	ReferringColumns(ctx context.Context, stored *sqlmodel.Stored) ([][]string, error)
 	// HasChecks reports whether the table may reject a row that fits its column types, for a reason other
 	// than a unique index, a foreign key or a trigger.
-	HasChecks(ctx context.Context, stored *model.Stored) (bool, error)
+	HasChecks(ctx context.Context, stored *sqlmodel.Stored) (bool, error)
 	// ChangedSQL returns the condition for the rows in which a column no longer has its default. It returns
 	// "" if the default is different for each row.
-	ChangedSQL(stored *model.Stored, c *model.StoredColumn) string
+	ChangedSQL(stored *sqlmodel.Stored, c *sqlmodel.StoredColumn) string
 }
 
 // foreignColumn is a column that a redelivery would not fill. hasValue is the SQL condition for the
 // rows in which the deletion would lose a value of that column.
 type foreignColumn struct {
-	*model.StoredColumn
+	*sqlmodel.StoredColumn
 	hasValue string
 }
 
 // foreignColumns returns the columns of the selected table that a redelivery would not fill. It
 // returns none if the deletion does not say which columns its records fill.
-func foreignColumns(l *model.Layout, tx model.Tx, s *selection, what sinks.Deletion) (all []foreignColumn) {
+func foreignColumns(l *sqlmodel.Layout, tx sqlmodel.Tx, s *selection, what sinks.Deletion) (all []foreignColumn) {
 	if what.Filled == nil {
 		return nil
 	}
 	own := ownColumns(l, s, what)
 	for i := range s.stored.Columns {
 		c := &s.stored.Columns[i]
-		if c.Computed || c.Name == model.OwnID || own[c] {
+		if c.Computed || c.Name == sqlmodel.OwnID || own[c] {
 			continue
 		}
 		hasValue := l.Dialect.Quote(c.Name) + " IS NOT NULL"
@@ -60,11 +60,11 @@ func foreignColumns(l *model.Layout, tx model.Tx, s *selection, what sinks.Delet
 }
 
 // ownColumns returns the columns whose values come from the sink.
-func ownColumns(l *model.Layout, s *selection, what sinks.Deletion) map[*model.StoredColumn]bool {
-	own := map[*model.StoredColumn]bool{}
+func ownColumns(l *sqlmodel.Layout, s *selection, what sinks.Deletion) map[*sqlmodel.StoredColumn]bool {
+	own := map[*sqlmodel.StoredColumn]bool{}
 	for _, name := range s.names {
 		for _, column := range what.Filled[name] {
-			own[model.FindStored(s.stored, column)] = true
+			own[sqlmodel.FindStored(s.stored, column)] = true
 		}
 	}
 	columns := l.NewTable(s.stored.Name).Columns
@@ -72,10 +72,10 @@ func ownColumns(l *model.Layout, s *selection, what sinks.Deletion) map[*model.S
 		columns = planning.FieldTable(l, s.stored.Name, s.stored).Columns
 	}
 	for _, c := range columns {
-		isInternal := model.IsRest(&c) || c.MarksDeleted || byname.IsOrigin(c.Name)
-		isMapped := !l.HasFields || model.BindingOf(&c).Cell > 0 || isInternal
-		if isMapped || (what.Remapped && model.BindingOf(&c).Note.Field != "") {
-			own[model.FindStored(s.stored, c.Name)] = true
+		isInternal := sqlmodel.IsRest(&c) || c.MarksDeleted || byname.IsOrigin(c.Name)
+		isMapped := !l.HasFields || sqlmodel.BindingOf(&c).Cell > 0 || isInternal
+		if isMapped || (what.Remapped && sqlmodel.BindingOf(&c).Note.Field != "") {
+			own[sqlmodel.FindStored(s.stored, c.Name)] = true
 		}
 	}
 	return own
@@ -88,7 +88,7 @@ type foreignKey struct {
 	columns, referred []string
 }
 
-func foreignKeysTo(ctx context.Context, l *model.Layout, tx model.Tx, stored *model.Stored) (all []foreignKey, err error) {
+func foreignKeysTo(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, stored *sqlmodel.Stored) (all []foreignKey, err error) {
 	reader, ok := tx.(ConstraintReader)
 	if !ok {
 		return nil, nil
@@ -106,7 +106,7 @@ func foreignKeysTo(ctx context.Context, l *model.Layout, tx model.Tx, stored *mo
 }
 
 // referringRows counts, for each foreign key, the rows that refer to the selected ones.
-func referringRows(ctx context.Context, l *model.Layout, tx model.Tx, s *selection) (all []sinks.NamedRows, err error) {
+func referringRows(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, s *selection) (all []sinks.NamedRows, err error) {
 	keys, err := foreignKeysTo(ctx, l, tx, s.stored)
 	for _, key := range keys {
 		found := sinks.NamedRows{Name: key.name}
@@ -128,7 +128,7 @@ func referringRows(ctx context.Context, l *model.Layout, tx model.Tx, s *selecti
 
 // casualtiesOf finds what a deletion would damage: values that a redelivery would not restore, and
 // rows that refer to the deleted ones.
-func casualtiesOf(ctx context.Context, l *model.Layout, tx model.Tx, selections []selection, what sinks.Deletion) (all sinks.Casualties, _ error) {
+func casualtiesOf(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, selections []selection, what sinks.Deletion) (all sinks.Casualties, _ error) {
 	if what.Filled == nil {
 		return all, nil
 	}
@@ -150,7 +150,7 @@ func casualtiesOf(ctx context.Context, l *model.Layout, tx model.Tx, selections 
 }
 
 // unrestorableColumns counts the values that the deletion of one table's rows would lose.
-func unrestorableColumns(ctx context.Context, l *model.Layout, tx model.Tx, s *selection, what sinks.Deletion) (all []sinks.NamedRows, onlyGenerated bool, _ error) {
+func unrestorableColumns(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, s *selection, what sinks.Deletion) (all []sinks.NamedRows, onlyGenerated bool, _ error) {
 	columns := foreignColumns(l, tx, s, what)
 	if len(columns) == 0 {
 		return nil, true, nil
@@ -188,7 +188,7 @@ func unrestorableColumns(ctx context.Context, l *model.Layout, tx model.Tx, s *s
 
 // countEach counts, for each condition, the selected rows that meet it. All conditions share one
 // scan.
-func (s *selection) countEach(ctx context.Context, tx model.Querier, conditions []string) ([]int64, error) {
+func (s *selection) countEach(ctx context.Context, tx sqlmodel.Querier, conditions []string) ([]int64, error) {
 	terms := make([]string, len(conditions))
 	sums := make([]int64, len(conditions))
 	for i, condition := range conditions {
@@ -214,7 +214,7 @@ func (s *selection) countEach(ctx context.Context, tx model.Querier, conditions 
 // waived, because an application may have written to the table since those checks ran. The DELETE
 // statement itself excludes the rows with unrestorable values, so that no such value can be added
 // between a check and the deletion.
-func deleteChecked(ctx context.Context, l *model.Layout, tx model.Tx, s *selection, what sinks.Deletion) error {
+func deleteChecked(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, s *selection, what sinks.Deletion) error {
 	if what.SparesReferred {
 		switch referring, err := referringRows(ctx, l, tx, s); {
 		case err != nil:

@@ -7,23 +7,23 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Deleter implements [sinks.RowDeleter].
 type Deleter struct {
-	layout *model.Layout
+	layout *sqlmodel.Layout
 	store  ledger.Store
-	dial   func(context.Context) (model.Conn, error)
-	read   func(context.Context, func(context.Context, model.Tx) error) error
+	dial   func(context.Context) (sqlmodel.Conn, error)
+	read   func(context.Context, func(context.Context, sqlmodel.Tx) error) error
 }
 
 // NewDeleter returns the deleter of a sink. dial opens a connection for a transaction. read runs its
 // argument on a connection of its own, outside a transaction.
 func NewDeleter(
-	l *model.Layout,
-	dial func(context.Context) (model.Conn, error),
-	read func(context.Context, func(context.Context, model.Tx) error) error,
+	l *sqlmodel.Layout,
+	dial func(context.Context) (sqlmodel.Conn, error),
+	read func(context.Context, func(context.Context, sqlmodel.Tx) error) error,
 ) Deleter {
 	return Deleter{layout: l, store: ledger.NewStore(l), dial: dial, read: read}
 }
@@ -39,7 +39,7 @@ func (d Deleter) wrapError(err error) error {
 // WrittenRows implements a part of [sinks.RowDeleter].
 func (d Deleter) WrittenRows(ctx context.Context, logID string, batches []sinks.BatchRange) (int64, error) {
 	var sum int64
-	err := d.read(ctx, func(ctx context.Context, tx model.Tx) error {
+	err := d.read(ctx, func(ctx context.Context, tx sqlmodel.Tx) error {
 		lg, err := d.store.OpenLog(ctx, tx, logID)
 		if err != nil {
 			return err
@@ -56,7 +56,7 @@ func (d Deleter) WrittenRows(ctx context.Context, logID string, batches []sinks.
 // CountRows implements a part of [sinks.RowDeleter].
 func (d Deleter) CountRows(ctx context.Context, what sinks.Deletion) (sinks.RowCount, error) {
 	var count sinks.RowCount
-	err := d.read(ctx, func(ctx context.Context, tx model.Tx) error {
+	err := d.read(ctx, func(ctx context.Context, tx sqlmodel.Tx) error {
 		lg, err := d.store.OpenLog(ctx, tx, what.LogID)
 		if err != nil {
 			return err
@@ -86,7 +86,7 @@ func (d Deleter) CheckDelete(ctx context.Context, what sinks.Deletion) error {
 	if !d.layout.Traits.Server {
 		return nil
 	}
-	return d.inTransaction(ctx, what, func(ctx context.Context, tx model.Tx, selections []selection) error {
+	return d.inTransaction(ctx, what, func(ctx context.Context, tx sqlmodel.Tx, selections []selection) error {
 		for _, s := range selections {
 			if err := tx.Exec(ctx, "DELETE FROM "+s.table+" WHERE 1 = 0"); err != nil {
 				return err
@@ -98,7 +98,7 @@ func (d Deleter) CheckDelete(ctx context.Context, what sinks.Deletion) error {
 
 // DeleteRows implements a part of [sinks.RowDeleter].
 func (d Deleter) DeleteRows(ctx context.Context, what sinks.Deletion, limit int64) error {
-	return d.inTransaction(ctx, what, func(ctx context.Context, tx model.Tx, selections []selection) error {
+	return d.inTransaction(ctx, what, func(ctx context.Context, tx sqlmodel.Tx, selections []selection) error {
 		if err := d.lockRewound(ctx, tx, what); err != nil {
 			return err
 		}
@@ -129,7 +129,7 @@ func (d Deleter) DeleteRows(ctx context.Context, what sinks.Deletion, limit int6
 
 // forgetRows clears the ledger's row counts when a backfill empties the table. A backfill keeps the
 // ledger's entries, so a later backfill would otherwise count the deleted rows as rows of the sink.
-func (d Deleter) forgetRows(ctx context.Context, tx model.Tx, selections []selection, what sinks.Deletion) error {
+func (d Deleter) forgetRows(ctx context.Context, tx sqlmodel.Tx, selections []selection, what sinks.Deletion) error {
 	if !what.Renumbered || !slices.ContainsFunc(selections, func(s selection) bool { return s.empties != "" }) {
 		return nil
 	}
@@ -140,7 +140,7 @@ func (d Deleter) forgetRows(ctx context.Context, tx model.Tx, selections []selec
 	return lg.ClearWrittenRows(ctx, tx)
 }
 
-func (d Deleter) lockRewound(ctx context.Context, tx model.Tx, what sinks.Deletion) error {
+func (d Deleter) lockRewound(ctx context.Context, tx sqlmodel.Tx, what sinks.Deletion) error {
 	lg, err := d.store.OpenLog(ctx, tx, what.LogID)
 	if err != nil {
 		return err
@@ -150,7 +150,7 @@ func (d Deleter) lockRewound(ctx context.Context, tx model.Tx, what sinks.Deleti
 
 // inTransaction calls op with the selected rows, in a transaction on a new connection. The
 // transaction is rolled back unless op commits it.
-func (d Deleter) inTransaction(ctx context.Context, what sinks.Deletion, op func(context.Context, model.Tx, []selection) error) error {
+func (d Deleter) inTransaction(ctx context.Context, what sinks.Deletion, op func(context.Context, sqlmodel.Tx, []selection) error) error {
 	conn, err := d.dial(ctx)
 	if err != nil {
 		return d.wrapError(err)
@@ -159,7 +159,7 @@ func (d Deleter) inTransaction(ctx context.Context, what sinks.Deletion, op func
 	if err := conn.Begin(ctx); err != nil {
 		return d.wrapError(err)
 	}
-	return d.wrapError(conn.Step(ctx, "delete", func(ctx context.Context, tx model.Tx) error {
+	return d.wrapError(conn.Step(ctx, "delete", func(ctx context.Context, tx sqlmodel.Tx) error {
 		selections, err := selectRows(ctx, d.layout, tx, what)
 		if err != nil {
 			return err

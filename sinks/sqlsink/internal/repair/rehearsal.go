@@ -12,8 +12,8 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/alter"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 	"forebay/sinks/sqlsink/internal/writer"
 )
 
@@ -40,9 +40,9 @@ func (d Deleter) Rehearse(ctx context.Context, what sinks.Deletion, feed readbac
 
 // rehearsal is one transaction that is never committed.
 type rehearsal struct {
-	layout *model.Layout
+	layout *sqlmodel.Layout
 	readback.Rehearsed
-	conn model.Conn
+	conn sqlmodel.Conn
 	// fillers has the filler of each rehearsed table, under every name by which records refer to
 	// the table.
 	fillers map[string]*planning.Filler
@@ -55,7 +55,7 @@ func (r *rehearsal) run(ctx context.Context, what sinks.Deletion, feed readback.
 	if err := r.conn.Begin(ctx); err != nil {
 		return err
 	}
-	err := r.conn.Step(ctx, "rehearse", func(ctx context.Context, tx model.Tx) error { return r.deleteAndBind(ctx, tx, what) })
+	err := r.conn.Step(ctx, "rehearse", func(ctx context.Context, tx sqlmodel.Tx) error { return r.deleteAndBind(ctx, tx, what) })
 	if err != nil || len(r.fillers) == 0 {
 		return err
 	}
@@ -69,7 +69,7 @@ func (r *rehearsal) run(ctx context.Context, what sinks.Deletion, feed readback.
 	return r.flush(ctx)
 }
 
-func (r *rehearsal) deleteAndBind(ctx context.Context, tx model.Tx, what sinks.Deletion) error {
+func (r *rehearsal) deleteAndBind(ctx context.Context, tx sqlmodel.Tx, what sinks.Deletion) error {
 	selections, err := selectRows(ctx, r.layout, tx, what)
 	if err != nil {
 		return err
@@ -101,12 +101,12 @@ func (r *rehearsal) deleteAndBind(ctx context.Context, tx model.Tx, what sinks.D
 }
 
 // hasConstraints reports whether the database may reject a row that the rewind's trial accepts.
-func (r *rehearsal) hasConstraints(ctx context.Context, tx model.Tx, stored *model.Stored) (bool, error) {
-	isWritable := func(name string) bool { return name != model.OwnID }
-	isParsedByServer := func(c model.StoredColumn) bool { return c.Class == typed.Other }
+func (r *rehearsal) hasConstraints(ctx context.Context, tx sqlmodel.Tx, stored *sqlmodel.Stored) (bool, error) {
+	isWritable := func(name string) bool { return name != sqlmodel.OwnID }
+	isParsedByServer := func(c sqlmodel.StoredColumn) bool { return c.Class == typed.Other }
 	// A conflict in the only unique index of an upsert is an update.
-	isKey := r.layout.Target.Mode == model.Upsert && len(stored.Unique) == 1
-	isUnique := !isKey && slices.ContainsFunc(stored.Unique, func(x model.Index) bool { return slices.ContainsFunc(x.Columns, isWritable) })
+	isKey := r.layout.Target.Mode == sqlmodel.Upsert && len(stored.Unique) == 1
+	isUnique := !isKey && slices.ContainsFunc(stored.Unique, func(x sqlmodel.Index) bool { return slices.ContainsFunc(x.Columns, isWritable) })
 	reader, ok := tx.(ConstraintReader)
 	mayRefuse := stored.Triggers || isUnique || slices.ContainsFunc(stored.Columns, isParsedByServer)
 	if !ok || mayRefuse {
@@ -162,14 +162,14 @@ func (r *rehearsal) addNeeded(f *planning.Filler, rec readback.Redelivered) {
 	}
 	r.chunk.AddAll(f, needed)
 	if mayFail {
-		model.InfoOf(&r.chunk.Rows[len(r.chunk.Rows)-1]).Staleness = model.PartlyStale
+		sqlmodel.InfoOf(&r.chunk.Rows[len(r.chunk.Rows)-1]).Staleness = sqlmodel.PartlyStale
 	}
 }
 
 func (r *rehearsal) flush(ctx context.Context) error {
 	groups := r.writer.Groups(&r.chunk)
 	tried := slices.Concat(groups...) // copied because WriteGroup reorders the rows
-	err := r.conn.Step(ctx, "rehearse", func(ctx context.Context, tx model.Tx) error {
+	err := r.conn.Step(ctx, "rehearse", func(ctx context.Context, tx sqlmodel.Tx) error {
 		for _, rows := range groups {
 			if err := r.writer.WriteGroup(ctx, tx, rows); err != nil {
 				return err
@@ -181,8 +181,8 @@ func (r *rehearsal) flush(ctx context.Context) error {
 		return err
 	}
 	for _, row := range tried {
-		if row.Refused != nil && !model.InfoOf(row).More && model.InfoOf(row).Staleness == model.Current {
-			r.Refuse(model.InfoOf(row).ID, row.Refused)
+		if row.Refused != nil && !sqlmodel.InfoOf(row).More && sqlmodel.InfoOf(row).Staleness == sqlmodel.Current {
+			r.Refuse(sqlmodel.InfoOf(row).ID, row.Refused)
 		}
 	}
 	r.chunk.Reset()

@@ -8,24 +8,24 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/deletion"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // RepeatFinder finds the rows that a redelivery would repeat, and describes how to delete them.
 type RepeatFinder struct {
-	layout *model.Layout
+	layout *sqlmodel.Layout
 	store  ledger.Store
 }
 
 // NewRepeatFinder returns the finder of a sink.
-func NewRepeatFinder(l *model.Layout) RepeatFinder {
+func NewRepeatFinder(l *sqlmodel.Layout) RepeatFinder {
 	return RepeatFinder{layout: l, store: ledger.NewStore(l)}
 }
 
 // Removal returns the instructions with which an operator can delete the rows that a redelivery
 // would duplicate. It does not modify the database.
-func (f RepeatFinder) Removal(ctx context.Context, tx model.Tx, again sinks.Redelivery) (sinks.Removal, error) {
+func (f RepeatFinder) Removal(ctx context.Context, tx sqlmodel.Tx, again sinks.Redelivery) (sinks.Removal, error) {
 	if f.layout.Pattern != nil {
 		return f.RemovalBySettings(again), nil
 	}
@@ -56,14 +56,14 @@ func (f RepeatFinder) RemovalBySettings(again sinks.Redelivery) sinks.Removal {
 	return r
 }
 
-func (f RepeatFinder) removal(again sinks.Redelivery, columns []model.Column) (r sinks.Removal) {
+func (f RepeatFinder) removal(again sinks.Redelivery, columns []sqlmodel.Column) (r sinks.Removal) {
 	switch {
 	case len(again.Spans) == 0:
 		return r
 	case f.layout.Target.IgnoreDuplicates:
 		r.Note = f.Keeps()
 		return r
-	case f.layout.Target.Mode == model.Upsert:
+	case f.layout.Target.Mode == sqlmodel.Upsert:
 		r.Note = strings.TrimSpace(deletion.ReplacedByKey + " " + f.Keeps())
 		return r
 	}
@@ -82,7 +82,7 @@ func (f RepeatFinder) Keeps() string {
 		return "Because ignoreDuplicates is set, existing rows are not updated. Delete any rows that you want the sink to write again."
 	}
 	var notes []string
-	if f.layout.Target.Absent == model.Keep {
+	if f.layout.Target.Absent == sqlmodel.Keep {
 		notes = append(notes, deletion.KeepsAbsent)
 	}
 	if len(f.layout.Target.Preserve) > 0 {
@@ -93,7 +93,7 @@ func (f RepeatFinder) Keeps() string {
 
 // deletionOf describes the sink's table for package deletion, assuming that the table has the given
 // columns.
-func deletionOf(l *model.Layout, columns []model.Column) deletion.Table {
+func deletionOf(l *sqlmodel.Layout, columns []sqlmodel.Column) deletion.Table {
 	identifier := func(i int) string {
 		if i < 0 {
 			return ""
@@ -102,18 +102,18 @@ func deletionOf(l *model.Layout, columns []model.Column) deletion.Table {
 	}
 	o := l.OriginIn(columns)
 	return deletion.Table{
-		Identifier: l.Dialect.Qualify(l.Target.Table), Combines: l.Target.Mode != model.Insert,
+		Identifier: l.Dialect.Qualify(l.Target.Table), Combines: l.Target.Mode != sqlmodel.Insert,
 		Instead: "If you empty the table, only the records listed here are written to it again.",
 		Origin: deletion.Origin{
 			Receiver: identifier(o.Receiver), Topic: identifier(o.Topic), Partition: identifier(o.Partition), Offset: identifier(o.Offset),
-			Prefixed: o.Prefixed, TextOffsets: o.Offset >= 0 && model.ComparesAsText(&columns[o.Offset]),
+			Prefixed: o.Prefixed, TextOffsets: o.Offset >= 0 && sqlmodel.ComparesAsText(&columns[o.Offset]),
 		},
 	}
 }
 
 // Find reports whether the table has rows that a redelivery would duplicate. It does not modify the
 // database.
-func (f RepeatFinder) Find(ctx context.Context, tx model.Tx, again sinks.Redelivery) (sinks.Repeats, error) {
+func (f RepeatFinder) Find(ctx context.Context, tx sqlmodel.Tx, again sinks.Redelivery) (sinks.Repeats, error) {
 	if err := f.store.CheckOwned(ctx, tx); err != nil {
 		return "", err
 	}
@@ -121,7 +121,7 @@ func (f RepeatFinder) Find(ctx context.Context, tx model.Tx, again sinks.Redeliv
 		return "", err
 	}
 	anyRow := sinks.RepeatsPossible
-	if f.layout.Target.Mode == model.Upsert {
+	if f.layout.Target.Mode == sqlmodel.Upsert {
 		anyRow = sinks.RepeatsReplace
 	}
 	if f.layout.Pattern != nil {
@@ -151,7 +151,7 @@ func (f RepeatFinder) Find(ctx context.Context, tx model.Tx, again sinks.Redeliv
 // and offset) have the names and types that the table stores. unset is the SQL condition for the
 // rows that an earlier mapping wrote without an origin. ok is false if the table lacks an origin
 // column.
-func storedOrigin(l *model.Layout, stored *model.Stored) (columns []model.Column, unset string, ok bool) {
+func storedOrigin(l *sqlmodel.Layout, stored *sqlmodel.Stored) (columns []sqlmodel.Column, unset string, ok bool) {
 	columns = slices.Clone(l.Columns)
 	if l.HasFields {
 		columns = planning.FieldTable(l, l.Target.Table, stored).Columns
@@ -162,7 +162,7 @@ func storedOrigin(l *model.Layout, stored *model.Stored) (columns []model.Column
 		if i < 0 {
 			continue
 		}
-		is := model.FindStored(stored, columns[i].Name)
+		is := sqlmodel.FindStored(stored, columns[i].Name)
 		if is == nil {
 			return nil, "", false
 		}
@@ -174,7 +174,7 @@ func storedOrigin(l *model.Layout, stored *model.Stored) (columns []model.Column
 }
 
 // ifAnyRow returns verdict if a row meets one of the conditions, and otherwise RepeatsNone.
-func ifAnyRow(ctx context.Context, l *model.Layout, tx model.Querier, verdict sinks.Repeats, conditions ...string) (sinks.Repeats, error) {
+func ifAnyRow(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Querier, verdict sinks.Repeats, conditions ...string) (sinks.Repeats, error) {
 	for _, condition := range conditions {
 		rows, err := tx.Query(ctx, "SELECT 1 FROM "+l.Dialect.Qualify(l.Target.Table)+" WHERE "+condition+" LIMIT 1")
 		if err != nil {

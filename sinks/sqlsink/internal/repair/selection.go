@@ -9,12 +9,12 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/ledger"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // selection describes the rows that a deletion removes from one table.
 type selection struct {
-	stored *model.Stored
+	stored *sqlmodel.Stored
 	// table is the table's SQL identifier. A row is selected if it meets one of the conditions. An
 	// empty condition selects all rows.
 	table      string
@@ -44,7 +44,7 @@ func (s *selection) clauses(also string) (all []string) {
 }
 
 // delete deletes the selected rows that also meet a condition, which may be "".
-func (s *selection) delete(ctx context.Context, tx model.Querier, also string) error {
+func (s *selection) delete(ctx context.Context, tx sqlmodel.Querier, also string) error {
 	for _, from := range s.clauses(also) {
 		if err := tx.Exec(ctx, "DELETE "+from); err != nil {
 			return err
@@ -55,7 +55,7 @@ func (s *selection) delete(ctx context.Context, tx model.Querier, also string) e
 
 // selectRows returns a selection for each table that the deletion affects. It skips the tables that
 // do not exist.
-func selectRows(ctx context.Context, l *model.Layout, tx model.Tx, what sinks.Deletion) (all []selection, err error) {
+func selectRows(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, what sinks.Deletion) (all []selection, err error) {
 	tables, err := tablesOf(ctx, l, tx, what)
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func selectRows(ctx context.Context, l *model.Layout, tx model.Tx, what sinks.De
 	if err := ledger.NewStore(l).RefuseForeignTables(ctx, tx, tables); err != nil {
 		return nil, err
 	}
-	definitions, topics, names := map[string]*model.Stored{}, map[string][]string{}, map[string][]string{}
+	definitions, topics, names := map[string]*sqlmodel.Stored{}, map[string][]string{}, map[string][]string{}
 	for name, ofName := range tables {
 		stored, err := tx.Describe(ctx, name)
 		if err != nil {
@@ -90,7 +90,7 @@ func selectRows(ctx context.Context, l *model.Layout, tx model.Tx, what sinks.De
 	return all, nil
 }
 
-func tablesOf(ctx context.Context, l *model.Layout, tx model.Tx, what sinks.Deletion) (map[string][]string, error) {
+func tablesOf(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, what sinks.Deletion) (map[string][]string, error) {
 	only := map[string][]string{l.Target.Table: what.Topics}
 	if l.Pattern == nil {
 		return only, nil
@@ -106,15 +106,15 @@ func tablesOf(ctx context.Context, l *model.Layout, tx model.Tx, what sinks.Dele
 	return what.Tables, nil
 }
 
-func selectIn(l *model.Layout, stored *model.Stored, again sinks.Redelivery) selection {
+func selectIn(l *sqlmodel.Layout, stored *sqlmodel.Stored, again sinks.Redelivery) selection {
 	name := l.Target.Table
 	if l.Pattern != nil {
 		name = stored.Name
 	}
-	s := selection{stored: stored, table: l.Dialect.Qualify(name), linked: model.HasDependents(stored), empties: "the table has no partition and offset columns"}
+	s := selection{stored: stored, table: l.Dialect.Qualify(name), linked: sqlmodel.HasDependents(stored), empties: "the table has no partition and offset columns"}
 	if columns, unnamed, ok := storedOrigin(l, stored); ok {
 		table := deletionOf(l, columns)
-		table.Combines = l.Target.Mode == model.Accumulate
+		table.Combines = l.Target.Mode == sqlmodel.Accumulate
 		if s.empties = table.Unselectable(again); s.empties == "" {
 			s.unnamed = unnamed
 			s.conditions = table.Conditions(again.Spans)
@@ -125,7 +125,7 @@ func selectIn(l *model.Layout, stored *model.Stored, again sinks.Redelivery) sel
 	return s
 }
 
-func countSelected(ctx context.Context, tx model.Querier, selections []selection) (sum int64, err error) {
+func countSelected(ctx context.Context, tx sqlmodel.Querier, selections []selection) (sum int64, err error) {
 	for _, s := range selections {
 		for _, from := range s.clauses("") {
 			n, err := ledger.QueryNumber(ctx, tx, "SELECT COUNT(*) "+from)
@@ -138,7 +138,7 @@ func countSelected(ctx context.Context, tx model.Querier, selections []selection
 	return sum, nil
 }
 
-func describeSelections(ctx context.Context, tx model.Querier, selections []selection) (count sinks.RowCount, err error) {
+func describeSelections(ctx context.Context, tx sqlmodel.Querier, selections []selection) (count sinks.RowCount, err error) {
 	for _, s := range selections {
 		for _, from := range s.clauses("") {
 			count.Statements = append(count.Statements, "DELETE "+from+";")

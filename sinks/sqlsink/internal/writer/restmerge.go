@@ -11,8 +11,8 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/sinks/internal/bykey"
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // maxMergedRows limits the keys in one query, because SQLite rejects an expression with 1,000
@@ -22,7 +22,7 @@ const maxMergedRows = 256
 // restMerger writes rows whose rest column must be merged with the stored value. It merges outside
 // the database, because MySQL's JSON functions round numbers. Only the writing goroutine uses it.
 type restMerger struct {
-	layout *model.Layout
+	layout *sqlmodel.Layout
 	column int
 	// window is the number of rows that the next query looks up. It adapts to the number of rows
 	// that the dialect writes in one call.
@@ -30,13 +30,13 @@ type restMerger struct {
 	objects bykey.RestMerger
 }
 
-// write is like [model.RowWriter.Write], but first merges each row with the stored rest column.
-func (m *restMerger) write(ctx context.Context, tx model.Tx, rows []*model.Row, careful bool) (int, error) {
-	matcher, ok := tx.(model.KeyMatcher)
+// write is like [sqlmodel.RowWriter.Write], but first merges each row with the stored rest column.
+func (m *restMerger) write(ctx context.Context, tx sqlmodel.Tx, rows []*sqlmodel.Row, careful bool) (int, error) {
+	matcher, ok := tx.(sqlmodel.KeyMatcher)
 	if !ok {
-		return 1, model.Misfit.Mark(fmt.Errorf(`%s does not support absent = "keep" together with mapping.rest`, m.layout.Traits.Where))
+		return 1, sqlmodel.Misfit.Mark(fmt.Errorf(`%s does not support absent = "keep" together with mapping.rest`, m.layout.Traits.Where))
 	}
-	t := model.InfoOf(rows[0]).Table
+	t := sqlmodel.InfoOf(rows[0]).Table
 	keys := make([]string, min(len(rows), m.window))
 	for i := range keys {
 		keys[i] = matcher.KeySQL(t, rows[i])
@@ -47,7 +47,7 @@ func (m *restMerger) write(ctx context.Context, tx model.Tx, rows []*model.Row, 
 	}
 	n, err := m.fill(rows, keys, stored)
 	if n == 0 {
-		return 1, model.BadRow.Mark(err)
+		return 1, sqlmodel.BadRow.Mark(err)
 	}
 	n, err = keyedWrite{m.layout, tx, matcher, careful}.write(ctx, rows[:n], keys[:n])
 	m.window = min(2*n, maxMergedRows)
@@ -56,7 +56,7 @@ func (m *restMerger) write(ctx context.Context, tx model.Tx, rows []*model.Row, 
 
 // read returns the stored rest column for each key. If a key is repeated, only its first position
 // has the value.
-func (m *restMerger) read(ctx context.Context, tx model.KeyMatcher, t *model.Table, keys []string, careful bool) ([][]byte, error) {
+func (m *restMerger) read(ctx context.Context, tx sqlmodel.KeyMatcher, t *sqlmodel.Table, keys []string, careful bool) ([][]byte, error) {
 	column := m.layout.Dialect.Quote(t.Columns[m.column].Name)
 	found, err := tx.QueryByKeys(ctx, "SELECT "+firstMatchSQL(slices.All(keys))+", "+column+" FROM "+m.layout.Dialect.Qualify(t.Name)+
 		" WHERE "+column+" IS NOT NULL AND ("+strings.Join(keys, " OR ")+")", careful)
@@ -82,7 +82,7 @@ func firstMatchSQL(conditions iter.Seq2[int, string]) string {
 
 // fill sets the rest column of the first n rows. It stops before a row that it refuses, and before
 // a row whose value depends on whether the database applies an earlier row.
-func (m *restMerger) fill(rows []*model.Row, keys []string, stored [][]byte) (n int, refused error) {
+func (m *restMerger) fill(rows []*sqlmodel.Row, keys []string, stored [][]byte) (n int, refused error) {
 	type state struct {
 		rest []byte
 		// known is true if the key will have this rest value whether or not the database applies
@@ -110,8 +110,8 @@ func (m *restMerger) fill(rows []*model.Row, keys []string, stored [][]byte) (n 
 }
 
 // fillRow applies a row's patch to a stored object, and returns the result.
-func (m *restMerger) fillRow(row *model.Row, stored []byte) ([]byte, error) {
-	c, v := &model.InfoOf(row).Table.Columns[m.column], &row.Values[m.column]
+func (m *restMerger) fillRow(row *sqlmodel.Row, stored []byte) ([]byte, error) {
+	c, v := &sqlmodel.InfoOf(row).Table.Columns[m.column], &row.Values[m.column]
 	*v = typed.Value{}
 	if row.Delete && m.layout.Target.SoftDelete != "" {
 		return stored, nil
@@ -119,7 +119,7 @@ func (m *restMerger) fillRow(row *model.Row, stored []byte) ([]byte, error) {
 	if row.Delete {
 		return nil, nil
 	}
-	if err := m.objects.Merge(stored, model.InfoOf(row).RestPatch); err != nil {
+	if err := m.objects.Merge(stored, sqlmodel.InfoOf(row).RestPatch); err != nil {
 		return nil, c.Refuse(bykey.ErrStoredRest)
 	}
 	*v = planning.RestValue(c, &m.objects.Builder)

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"forebay/internal/typed"
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // keyedWrite writes rows whose rest column was merged key by key. That merge is wrong if the table
@@ -16,15 +16,15 @@ import (
 // the database knows its collations, so keyedWrite queries it after the write, and undoes the write
 // if two spellings matched the same stored row.
 type keyedWrite struct {
-	layout  *model.Layout
-	tx      model.Tx
-	matcher model.KeyMatcher
+	layout  *sqlmodel.Layout
+	tx      sqlmodel.Tx
+	matcher sqlmodel.KeyMatcher
 	careful bool
 }
 
-// write is like [model.RowWriter.Write]. keys holds the [model.KeyMatcher.KeySQL] of each row.
-func (w keyedWrite) write(ctx context.Context, rows []*model.Row, keys []string) (int, error) {
-	t := model.InfoOf(rows[0]).Table
+// write is like [sqlmodel.RowWriter.Write]. keys holds the [sqlmodel.KeyMatcher.KeySQL] of each row.
+func (w keyedWrite) write(ctx context.Context, rows []*sqlmodel.Row, keys []string) (int, error) {
+	t := sqlmodel.InfoOf(rows[0]).Table
 	for mayHaveEqualKeys(rows, keys) {
 		if err := w.tx.Exec(ctx, "SAVEPOINT forebay_keys"); err != nil {
 			return 0, err
@@ -35,7 +35,7 @@ func (w keyedWrite) write(ctx context.Context, rows []*model.Row, keys []string)
 			distinct, err = w.countDistinct(ctx, t, keys[:n])
 		}
 		survivesBadRow := w.careful || !w.layout.Traits.Aborts
-		transactionSurvives := err == nil || (model.BadRow.Is(err) && survivesBadRow)
+		transactionSurvives := err == nil || (sqlmodel.BadRow.Is(err) && survivesBadRow)
 		if !transactionSurvives {
 			return n, err
 		}
@@ -51,7 +51,7 @@ func (w keyedWrite) write(ctx context.Context, rows []*model.Row, keys []string)
 	return w.tx.Write(ctx, t, rows, w.careful)
 }
 
-func (w keyedWrite) endSavepoint(ctx context.Context, rows []*model.Row, undo bool) error {
+func (w keyedWrite) endSavepoint(ctx context.Context, rows []*sqlmodel.Row, undo bool) error {
 	if undo {
 		if err := w.tx.Exec(ctx, "ROLLBACK TO SAVEPOINT forebay_keys"); err != nil {
 			return err
@@ -66,7 +66,7 @@ func (w keyedWrite) endSavepoint(ctx context.Context, rows []*model.Row, undo bo
 // countDistinct returns len(keys) if no stored row matches two of their spellings. Otherwise it
 // returns the position of a key that equals an earlier one. A row that the write has deleted is not
 // found, but then its rest column does not matter.
-func (w keyedWrite) countDistinct(ctx context.Context, t *model.Table, keys []string) (int, error) {
+func (w keyedWrite) countDistinct(ctx context.Context, t *sqlmodel.Table, keys []string) (int, error) {
 	var spellings []string
 	var positions []int
 	for i, key := range keys {
@@ -93,15 +93,15 @@ func (w keyedWrite) countDistinct(ctx context.Context, t *model.Table, keys []st
 }
 
 // mayHaveEqualKeys reports whether differently spelled keys could belong to the same stored row.
-func mayHaveEqualKeys(rows []*model.Row, keys []string) bool {
+func mayHaveEqualKeys(rows []*sqlmodel.Row, keys []string) bool {
 	if !slices.ContainsFunc(keys, func(key string) bool { return key != keys[0] }) {
 		return false
 	}
-	t := model.InfoOf(rows[0]).Table
-	bytewise := !slices.ContainsFunc(t.Stored.Unique, func(x model.Index) bool { return x.IsKeyOf(t) && !x.Bytewise })
+	t := sqlmodel.InfoOf(rows[0]).Table
+	bytewise := !slices.ContainsFunc(t.Stored.Unique, func(x sqlmodel.Index) bool { return x.IsKeyOf(t) && !x.Bytewise })
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		if c.Key && slices.ContainsFunc(rows, func(r *model.Row) bool { return !isCanonical(c.StoredType(), &r.Values[i], bytewise) }) {
+		if c.Key && slices.ContainsFunc(rows, func(r *sqlmodel.Row) bool { return !isCanonical(c.StoredType(), &r.Values[i], bytewise) }) {
 			return true
 		}
 	}
@@ -117,7 +117,7 @@ func isCanonical(t *typed.Type, v *typed.Value, bytewise bool) bool {
 	case typed.Text:
 		if t.Base == "uuid" {
 			hasUsualDashes := len(v.Bytes) == 36 && bytes.Count(v.Bytes, []byte("-")) == 4
-			return hasUsualDashes && model.IsUUID(v.Bytes) && !bytes.ContainsAny(v.Bytes, "ABCDEF")
+			return hasUsualDashes && sqlmodel.IsUUID(v.Bytes) && !bytes.ContainsAny(v.Bytes, "ABCDEF")
 		}
 		return t.Class == typed.Text && bytewise
 	}

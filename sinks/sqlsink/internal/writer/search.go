@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"slices"
 
-	"forebay/sinks/sqlsink/internal/model"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // NoPartition marks the error for a row that belongs to none of the table's partitions. The result
 // is a BadRow fault. However, if refusing the record would drop it, the sink waits instead, because
 // the partition may still be created.
-func NoPartition(err error) error { return model.BadRow.Mark(noPartitionError{err}) }
+func NoPartition(err error) error { return sqlmodel.BadRow.Mark(noPartitionError{err}) }
 
 type noPartitionError struct{ error }
 
@@ -26,15 +26,15 @@ const maxRefusalsToPostpone = 1000
 // record. After a bad record, it sends a single record, and doubles the count with each statement.
 // A bad record therefore costs about 2 log₂ d statements, where d is its distance from the previous
 // bad record.
-func (w *Writer) WriteGroup(ctx context.Context, tx model.Tx, rows []*model.Row) error {
+func (w *Writer) WriteGroup(ctx context.Context, tx sqlmodel.Tx, rows []*sqlmodel.Row) error {
 	window := len(rows)
 	suspects := 0
 	refused := 0
 	// left holds, for each postponed row, the number of rows that were unwritten when it was last
 	// postponed.
-	left := map[*model.Row]int{}
-	linked := slices.ContainsFunc(rows, func(r *model.Row) bool {
-		return model.InfoOf(r).Table != model.InfoOf(rows[0]).Table && model.InfoOf(r).Table.Stored.Triggers
+	left := map[*sqlmodel.Row]int{}
+	linked := slices.ContainsFunc(rows, func(r *sqlmodel.Row) bool {
+		return sqlmodel.InfoOf(r).Table != sqlmodel.InfoOf(rows[0]).Table && sqlmodel.InfoOf(r).Table.Stored.Triggers
 	})
 	for len(rows) > 0 {
 		want := min(window, len(rows))
@@ -75,17 +75,17 @@ func (w *Writer) WriteGroup(ctx context.Context, tx model.Tx, rows []*model.Row)
 // postpone moves the first row behind the rows of other tables and partitions, and reports whether
 // there are any. Those rows may include the parent that its foreign key refers to. The order within
 // each table and each partition is preserved.
-func postpone(rows []*model.Row) bool {
+func postpone(rows []*sqlmodel.Row) bool {
 	type source struct {
 		topic     string
 		partition int32
 	}
-	tables, sources := map[*model.Table]bool{model.InfoOf(rows[0]).Table: true}, map[source]bool{}
-	var held []*model.Row
+	tables, sources := map[*sqlmodel.Table]bool{sqlmodel.InfoOf(rows[0]).Table: true}, map[source]bool{}
+	var held []*sqlmodel.Row
 	ahead := rows[:0]
 	for _, row := range rows {
-		if from := (source{model.InfoOf(row).ID.Topic, model.InfoOf(row).ID.Partition}); tables[model.InfoOf(row).Table] || sources[from] {
-			tables[model.InfoOf(row).Table] = true
+		if from := (source{sqlmodel.InfoOf(row).ID.Topic, sqlmodel.InfoOf(row).ID.Partition}); tables[sqlmodel.InfoOf(row).Table] || sources[from] {
+			tables[sqlmodel.InfoOf(row).Table] = true
 			sources[from] = true
 			held = append(held, row)
 		} else {
@@ -108,7 +108,7 @@ func (w *Writer) waitsForPartition(err error) bool {
 // canRefuse reports whether the writer can refuse the record that caused err, and continue in the
 // same transaction.
 func (w *Writer) canRefuse(err error) bool {
-	return model.BadRow.Is(err) && w.survivesBadRow() && !w.waitsForPartition(err)
+	return sqlmodel.BadRow.Is(err) && w.survivesBadRow() && !w.waitsForPartition(err)
 }
 
 // failure returns the error to report when err ends the transaction.
@@ -116,7 +116,7 @@ func (w *Writer) failure(err error) error {
 	switch {
 	case w.waitsForPartition(err):
 		return fmt.Errorf(`%w; the sink is waiting for the partition to be added, because refused = "drop" would lose the record`, err)
-	case model.BadRow.Is(err):
+	case sqlmodel.BadRow.Is(err):
 		return errors.Join(ErrCareful, err)
 	}
 	return err
@@ -124,21 +124,21 @@ func (w *Writer) failure(err error) error {
 
 // wholeRecords rounds a number of rows down to the end of a record, or up to the end of the first
 // record.
-func wholeRecords(rows []*model.Row, n int) int {
-	for n > 1 && model.InfoOf(rows[n-1]).More {
+func wholeRecords(rows []*sqlmodel.Row, n int) int {
+	for n > 1 && sqlmodel.InfoOf(rows[n-1]).More {
 		n--
 	}
-	for model.InfoOf(rows[n-1]).More {
+	for sqlmodel.InfoOf(rows[n-1]).More {
 		n++
 	}
 	return n
 }
 
-// writeRecords is like [model.RowWriter.Write] for whole records, which may belong to several
+// writeRecords is like [sqlmodel.RowWriter.Write] for whole records, which may belong to several
 // tables. A dialect may need several statements for one record, so a savepoint makes them atomic.
-func (w *Writer) writeRecords(ctx context.Context, tx model.Tx, rows []*model.Row) (n int, err error) {
-	t := model.InfoOf(rows[0]).Table
-	if !slices.ContainsFunc(rows, func(r *model.Row) bool { return model.InfoOf(r).More || model.InfoOf(r).Table != t }) {
+func (w *Writer) writeRecords(ctx context.Context, tx sqlmodel.Tx, rows []*sqlmodel.Row) (n int, err error) {
+	t := sqlmodel.InfoOf(rows[0]).Table
+	if !slices.ContainsFunc(rows, func(r *sqlmodel.Row) bool { return sqlmodel.InfoOf(r).More || sqlmodel.InfoOf(r).Table != t }) {
 		return w.writeRows(ctx, tx, rows, w.options.Careful)
 	}
 	if !w.survivesBadRow() {
@@ -150,7 +150,7 @@ func (w *Writer) writeRecords(ctx context.Context, tx model.Tx, rows []*model.Ro
 	if err = w.writeAll(ctx, tx, rows); err == nil {
 		err = checkDeferred(ctx, tx, t)
 	}
-	if model.BadRow.Is(err) {
+	if sqlmodel.BadRow.Is(err) {
 		if err := tx.Exec(ctx, "ROLLBACK TO SAVEPOINT forebay_records"); err != nil {
 			return 0, err
 		}
@@ -167,9 +167,9 @@ func (w *Writer) writeRecords(ctx context.Context, tx model.Tx, rows []*model.Ro
 }
 
 // writeAll applies rows of any tables in order. After an error, some of them may be applied.
-func (w *Writer) writeAll(ctx context.Context, tx model.Tx, rows []*model.Row) error {
+func (w *Writer) writeAll(ctx context.Context, tx sqlmodel.Tx, rows []*sqlmodel.Row) error {
 	for at, end := 0, 0; at < len(rows); {
-		for end < len(rows) && model.InfoOf(rows[end]).Table == model.InfoOf(rows[at]).Table {
+		for end < len(rows) && sqlmodel.InfoOf(rows[end]).Table == sqlmodel.InfoOf(rows[at]).Table {
 			end++
 		}
 		n, err := w.writeRows(ctx, tx, rows[at:end], false)
@@ -181,17 +181,17 @@ func (w *Writer) writeAll(ctx context.Context, tx model.Tx, rows []*model.Row) e
 			if row.Refused == nil {
 				continue
 			}
-			hasSiblings := model.InfoOf(row).More || (at > 0 && model.InfoOf(rows[at-1]).More)
+			hasSiblings := sqlmodel.InfoOf(row).More || (at > 0 && sqlmodel.InfoOf(rows[at-1]).More)
 			if hasSiblings {
-				return model.BadRow.Mark(row.Refused)
+				return sqlmodel.BadRow.Mark(row.Refused)
 			}
 		}
 	}
 	return nil
 }
 
-func checkDeferred(ctx context.Context, tx model.RowWriter, t *model.Table) error {
-	if d, ok := tx.(model.Deferrer); ok && t.Stored.Triggers {
+func checkDeferred(ctx context.Context, tx sqlmodel.RowWriter, t *sqlmodel.Table) error {
+	if d, ok := tx.(sqlmodel.Deferrer); ok && t.Stored.Triggers {
 		return d.CheckDeferred(ctx)
 	}
 	return nil

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"forebay/sinks/sqlsink/internal/model"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // Options say how a Writer treats the rows that the database rejects.
@@ -22,23 +22,23 @@ type Options struct {
 // Writer writes the rows of one transaction in bulk, and finds the records that the database
 // rejects. Only one goroutine uses it at a time.
 type Writer struct {
-	layout  *model.Layout
+	layout  *sqlmodel.Layout
 	options Options
 	// mergers has an entry for each table whose rows have changed a part of the stored rest column.
-	mergers map[*model.Table]*restMerger
+	mergers map[*sqlmodel.Table]*restMerger
 }
 
 // New returns the writer for one transaction.
-func New(l *model.Layout, options Options) *Writer {
+func New(l *sqlmodel.Layout, options Options) *Writer {
 	return &Writer{layout: l, options: options}
 }
 
-func (w *Writer) mergerOf(t *model.Table) *restMerger {
+func (w *Writer) mergerOf(t *sqlmodel.Table) *restMerger {
 	if w.mergers == nil {
-		w.mergers = map[*model.Table]*restMerger{}
+		w.mergers = map[*sqlmodel.Table]*restMerger{}
 	}
 	if w.mergers[t] == nil {
-		w.mergers[t] = &restMerger{layout: w.layout, column: model.MergedColumn(t), window: maxMergedRows}
+		w.mergers[t] = &restMerger{layout: w.layout, column: sqlmodel.MergedColumn(t), window: maxMergedRows}
 	}
 	return w.mergers[t]
 }
@@ -46,9 +46,9 @@ func (w *Writer) mergerOf(t *model.Table) *restMerger {
 // WriteChunk writes the rows that are not refused, and sets Refused in those that the database rejects.
 // After an error, the caller must roll back. [ErrCareful], [ErrPipeline] and a [TableError] say what the
 // next transaction must do differently.
-func (w *Writer) WriteChunk(ctx context.Context, tx model.Tx, c *planning.Chunk) error {
+func (w *Writer) WriteChunk(ctx context.Context, tx sqlmodel.Tx, c *planning.Chunk) error {
 	groups := w.Groups(c)
-	if pipeliner, ok := tx.(model.Pipeliner); ok && w.options.Pipelines {
+	if pipeliner, ok := tx.(sqlmodel.Pipeliner); ok && w.options.Pipelines {
 		if writes := tableWrites(groups); len(writes) > 1 {
 			return writePipelined(ctx, pipeliner, writes)
 		}
@@ -57,7 +57,7 @@ func (w *Writer) WriteChunk(ctx context.Context, tx model.Tx, c *planning.Chunk)
 		if err := w.WriteGroup(ctx, tx, rows); err != nil {
 			return err
 		}
-		if err := checkDeferred(ctx, tx, model.InfoOf(rows[0]).Table); err != nil {
+		if err := checkDeferred(ctx, tx, sqlmodel.InfoOf(rows[0]).Table); err != nil {
 			return w.failure(err)
 		}
 	}
@@ -67,21 +67,21 @@ func (w *Writer) WriteChunk(ctx context.Context, tx model.Tx, c *planning.Chunk)
 // Groups divides the rows that are not refused into groups that can be written in any order. Each
 // group keeps the order of its records. Tables that may depend on each other share a group. All
 // tables of a database file also share a group, because a statement needs no round trip there.
-func (w *Writer) Groups(c *planning.Chunk) [][]*model.Row {
+func (w *Writer) Groups(c *planning.Chunk) [][]*sqlmodel.Row {
 	server := w.layout.Traits.Server
-	linked := server && slices.ContainsFunc(c.Rows, func(r model.Row) bool {
-		return r.Refused == nil && model.InfoOf(&r).Table.Stored.Triggers && !model.InfoOf(&r).Table.Stored.OnlyRefers
+	linked := server && slices.ContainsFunc(c.Rows, func(r sqlmodel.Row) bool {
+		return r.Refused == nil && sqlmodel.InfoOf(&r).Table.Stored.Triggers && !sqlmodel.InfoOf(&r).Table.Stored.OnlyRefers
 	})
-	var groups [][]*model.Row
-	var last *model.Table
-	index := map[*model.Table]int{}
+	var groups [][]*sqlmodel.Row
+	var last *sqlmodel.Table
+	index := map[*sqlmodel.Table]int{}
 	at := 0
 	for i := range c.Rows {
 		row := &c.Rows[i]
 		if row.Refused != nil {
 			continue
 		}
-		if t := model.InfoOf(row).Table; t != last {
+		if t := sqlmodel.InfoOf(row).Table; t != last {
 			last = t
 			if !server || (linked && t.Stored.Triggers) {
 				t = nil
@@ -108,15 +108,15 @@ func (e *TableError) Error() string { return e.Reason.Error() }
 
 func (e *TableError) Unwrap() error { return e.Reason }
 
-// writeRows is like [model.RowWriter.Write]. All rows must belong to the same table.
-func (w *Writer) writeRows(ctx context.Context, tx model.Tx, rows []*model.Row, careful bool) (n int, err error) {
-	t := model.InfoOf(rows[0]).Table
-	if model.MergedColumn(t) >= 0 {
+// writeRows is like [sqlmodel.RowWriter.Write]. All rows must belong to the same table.
+func (w *Writer) writeRows(ctx context.Context, tx sqlmodel.Tx, rows []*sqlmodel.Row, careful bool) (n int, err error) {
+	t := sqlmodel.InfoOf(rows[0]).Table
+	if sqlmodel.MergedColumn(t) >= 0 {
 		n, err = w.mergerOf(t).write(ctx, tx, rows, careful)
 	} else {
 		n, err = tx.Write(ctx, t, rows, careful)
 	}
-	if model.Misfit.Is(err) {
+	if sqlmodel.Misfit.Is(err) {
 		err = &TableError{t.Name, err}
 	}
 	return n, err

@@ -1,4 +1,4 @@
-package model
+package sqlmodel
 
 import (
 	"forebay/sinks"
