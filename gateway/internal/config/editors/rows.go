@@ -18,7 +18,8 @@ var sharedRows = []struct {
 	},
 	{
 		regexp.MustCompile(`^sinks\.NAME\.(?:mysql|sqlite)\.(mode|key|update|addColumns|deleteOnNil|softDelete|version|` +
-			`ignoreDuplicates|absent|preserve|ignoreEventKey|precisionLoss|rewriteTables|separateSpellings)$`),
+			`ignoreDuplicates|absent|preserve|ignoreEventKey|precisionLoss|rewriteTables|separateSpellings|` +
+			`replica|truncates|mergeTables)$`),
 		"sinks.NAME.postgres.$1",
 	},
 }

@@ -85,6 +85,12 @@ type Target struct {
 	PrecisionLoss string `toml:"precisionLoss,omitempty" since:"0.6"`
 	// SeparateSpellings names the fields whose spellings are meant to have a column each.
 	SeparateSpellings []string `toml:"separateSpellings,omitempty" since:"0.6"`
+	// Replica turns off foreign keys and triggers for the sink's own transactions.
+	Replica bool `toml:"replica,omitempty" since:"0.7"`
+	// Truncates says what a truncate event does, in Upsert mode: "apply" or "refuse". "" means "refuse".
+	Truncates string `toml:"truncates,omitempty" since:"0.7"`
+	// MergeTables confirms that the change events of several source tables belong in one table.
+	MergeTables bool `toml:"mergeTables,omitempty" since:"0.7"`
 }
 
 // Defaults returns a Target in which each setting has its default value.
@@ -118,6 +124,7 @@ func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 	bykey.ValidateDeletes(t.SoftDelete, t.DeleteOnNil, &setup.Mapping, report)
 	t.validateKept(setup.Mapping.HasFields(), report)
 	t.validatePrecisionLoss(setup.Mapping.HasEvents(), report)
+	t.validateTruncates(setup.Mapping.Unwrap, report)
 	if len(setup.Mapping.Columns) > 0 && !setup.Mapping.HasFields() && setup.Mapping.Schema == nil {
 		t.validateColumns(setup.Mapping.Columns, report)
 	}
@@ -224,6 +231,8 @@ func (t *Target) TakeColumnsOf(other *Target) {
 	t.RewriteTables = other.RewriteTables
 	t.PrecisionLoss = other.PrecisionLoss
 	t.SeparateSpellings = other.SeparateSpellings
+	t.Truncates = other.Truncates
+	t.MergeTables = other.MergeTables
 }
 
 // Ordered explains why batches must be applied one at a time, or returns "" if they may overlap.
@@ -261,6 +270,25 @@ func (t *Target) validatePrecisionLoss(hasSchemas bool, report setting.Report) {
 		report("precisionLoss", `applies only to records with a schema, which require unwrap or fields = "registry" in the mapping: remove this setting`)
 	} else {
 		setting.OneOf(report, "precisionLoss", t.PrecisionLoss, PrecisionRound, PrecisionRefuse)
+	}
+}
+
+// The values of [Target.Truncates].
+const (
+	TruncatesApply  = "apply"
+	TruncatesRefuse = "refuse"
+)
+
+func (t *Target) validateTruncates(unwrap string, report setting.Report) {
+	switch {
+	case t.Truncates == "":
+		return
+	case unwrap != "debezium":
+		report("truncates", `requires unwrap = "debezium" in the mapping, because other records cannot describe a truncate`)
+	case t.Mode != Upsert:
+		report("truncates", `requires mode = "upsert"`)
+	default:
+		setting.OneOf(report, "truncates", t.Truncates, TruncatesApply, TruncatesRefuse)
 	}
 }
 
