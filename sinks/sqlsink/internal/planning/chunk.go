@@ -172,6 +172,7 @@ func (c *Chunk) Add(f *Filler, from *sinks.Row, kept uint64) {
 	c.Size += len(values) * int(unsafe.Sizeof(typed.Value{}))
 	row := sqlmodel.Row{Values: values, Delete: deletes}
 	sqlmodel.InfoOf(&row).Table = t
+	sqlmodel.InfoOf(&row).KeepsPosition = l.HasChanges && from.Op != sinks.OpCreate && from.Op != sinks.OpRead
 	sqlmodel.InfoOf(&row).RestPatch = c.keep(patch)
 	c.note(from.Record, row)
 }

@@ -30,6 +30,9 @@ type RowInfo struct {
 	RestPatch []byte
 	// More is true if the next row belongs to the same record.
 	More bool
+	// KeepsPosition is true for a change event that updates or deletes a row. Such a row neither
+	// overtakes other rows nor is overtaken by them, unless it has failed itself.
+	KeepsPosition bool
 	// Staleness is set in the last row of a record.
 	Staleness Staleness
 }

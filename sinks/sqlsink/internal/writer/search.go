@@ -33,6 +33,7 @@ func (w *Writer) WriteGroup(ctx context.Context, tx sqlmodel.Tx, rows []*sqlmode
 	// left holds, for each postponed row, the number of rows that were unwritten when it was last
 	// postponed.
 	left := map[*sqlmodel.Row]int{}
+	var order rowOrder
 	linked := slices.ContainsFunc(rows, func(r *sqlmodel.Row) bool {
 		return sqlmodel.InfoOf(r).Table != sqlmodel.InfoOf(rows[0]).Table && sqlmodel.InfoOf(r).Table.Stored.Triggers
 	})
@@ -55,8 +56,14 @@ func (w *Writer) WriteGroup(ctx context.Context, tx sqlmodel.Tx, rows []*sqlmode
 		case n > wholeRecords(rows, 1):
 			window = 1
 			suspects = n
-		case mayPostpone && left[first] != len(rows) && postpone(rows):
+		case mayPostpone && left[first] != len(rows) && order.postpone(rows):
 			left[first] = len(rows)
+			window = 1
+			suspects = 0
+		case order.restore(rows):
+			// The row may have failed only because it has overtaken its parent. That cannot apply to
+			// the oldest row, so the oldest row is refused if it fails again.
+			left[rows[0]] = len(rows)
 			window = 1
 			suspects = 0
 		default:
@@ -70,30 +77,6 @@ func (w *Writer) WriteGroup(ctx context.Context, tx sqlmodel.Tx, rows []*sqlmode
 		}
 	}
 	return nil
-}
-
-// postpone moves the first row behind the rows of other tables and partitions, and reports whether
-// there are any. Those rows may include the parent that its foreign key refers to. The order within
-// each table and each partition is preserved.
-func postpone(rows []*sqlmodel.Row) bool {
-	type source struct {
-		topic     string
-		partition int32
-	}
-	tables, sources := map[*sqlmodel.Table]bool{sqlmodel.InfoOf(rows[0]).Table: true}, map[source]bool{}
-	var held []*sqlmodel.Row
-	ahead := rows[:0]
-	for _, row := range rows {
-		if from := (source{sqlmodel.InfoOf(row).ID.Topic, sqlmodel.InfoOf(row).ID.Partition}); tables[sqlmodel.InfoOf(row).Table] || sources[from] {
-			tables[sqlmodel.InfoOf(row).Table] = true
-			sources[from] = true
-			held = append(held, row)
-		} else {
-			ahead = append(ahead, row)
-		}
-	}
-	copy(rows[len(ahead):], held)
-	return len(ahead) > 0
 }
 
 // survivesBadRow reports whether the transaction remains usable after a bad row.
