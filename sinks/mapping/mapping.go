@@ -26,6 +26,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/internal/typed/colkind"
 	"forebay/sinks"
+	"forebay/sinks/internal/sourcetable"
 	"forebay/sinks/internal/transform"
 	"forebay/sinks/mapping/internal/budget"
 	"forebay/sinks/mapping/internal/notation"
@@ -61,6 +62,8 @@ type Column = sinks.Column
 
 // Program is a compiled mapping. It is used by one goroutine at a time.
 type Program struct {
+	sourceHolder
+
 	config Config
 	// listsColumns is true if the source had columns before the rest column was added to config.
 	listsColumns bool
@@ -113,6 +116,9 @@ type Program struct {
 }
 
 var _ sinks.Mapper = (*Program)(nil)
+
+// sourceHolder gives the embedded field an unexported name.
+type sourceHolder = sourcetable.Holder
 
 // Compile checks and compiles all expressions. The error has one line for each problem, and names
 // the expression.

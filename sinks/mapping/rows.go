@@ -62,6 +62,7 @@ func (p *Program) MapRows(rec *record.Record, rows *sinks.Rows) error {
 	if p.config.Schema != nil && p.fields == nil {
 		return schemaset.Unresolvable(errors.New("the mapping's columns have not been fetched from the schema registry yet"))
 	}
+	p.sourceHolder = sourceHolder{}
 	if p.wouldKeep(rec) {
 		return p.disposableClone().MapRows(rec, rows)
 	}

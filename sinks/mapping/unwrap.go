@@ -10,6 +10,7 @@ import (
 	"forebay/internal/typed/colkind"
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
+	"forebay/sinks/internal/sourcetable"
 	"forebay/sinks/mapping/internal/reason"
 )
 
@@ -169,6 +170,7 @@ func (u *unwrapper) read(rec *record.Record, keyed bool) (err error) {
 		// "before" may contain zeros in its other fields, which would identify the wrong row.
 		p.event.fields = u.Key
 	}
+	p.sourceHolder = sourcetable.Hold(u.Source)
 	u.bound = false
 	u.source = typed.Value{Class: typed.JSON, Bytes: u.Source}
 	if u.Source == nil {

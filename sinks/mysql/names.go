@@ -6,10 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/sinks/internal/tablename"
 	"forebay/sinks/sqlsink"
 )
 
-var _ sqlsink.NamesakeFinder = (*conn)(nil)
+var (
+	_ sqlsink.NamesakeFinder = (*conn)(nil)
+	_ tablename.Shadower     = (*conn)(nil)
+)
 
 // Namesake implements [sqlsink.NamesakeFinder].
 func (c *conn) Namesake(ctx context.Context, table string) (meant, why string, err error) {
@@ -33,6 +37,16 @@ func (c *conn) Namesake(ctx context.Context, table string) (meant, why string, e
 		meant, err = c.spelling(ctx, database, name)
 		return meant, fmt.Sprintf("%s, and database %s can be selected only in the connection settings", dot, quote(database)), err
 	}
+}
+
+// Shadowed implements [tablename.Shadower].
+func (c *conn) Shadowed(ctx context.Context, name string) (other, advice string, err error) {
+	database, table, _ := strings.Cut(name, ".")
+	if table, err = c.spelling(ctx, database, table); table == "" {
+		return "", "", err
+	}
+	return quote(database) + "." + quote(table), "A MySQL sink writes only to the database in its connection settings, " +
+		"so configure one sink for each database, with a table setting that has no dot", nil
 }
 
 // spelling returns the table of a database that has this name in any case, or "".

@@ -20,13 +20,14 @@ func (*dialect) KeyColumn(t *sqlsink.Table, c *sqlsink.Column) string {
 func (*dialect) KeyLiteral(c *sqlsink.Column, v *sqlsink.Value) string { return valueSQL(c, v) }
 
 // IndexedColumns implements a part of [sqlsink.Indexer].
-func (d *dialect) IndexedColumns(ctx context.Context, tx sqlsink.Querier, table string) ([][]string, error) {
+func (d *dialect) IndexedColumns(ctx context.Context, tx sqlsink.Querier, name string) ([][]string, error) {
+	schema, table := d.placeOf(name)
 	return tx.Query(ctx, `SELECT i.indexrelid, coalesce(a.attname, '') FROM pg_index i
 		JOIN pg_class t ON t.oid = i.indrelid JOIN pg_namespace n ON n.oid = t.relnamespace
 		JOIN pg_class x ON x.oid = i.indexrelid JOIN pg_am m ON m.oid = x.relam
 		CROSS JOIN generate_series(0, i.indnkeyatts - 1) k
 		LEFT JOIN pg_attribute a ON a.attrelid = t.oid AND a.attnum = i.indkey[k]
-		WHERE n.nspname = ? AND t.relname = ? AND m.amname = 'btree' AND i.indisvalid AND i.indpred IS NULL ORDER BY 1, k`, d.settings.Schema, table)
+		WHERE n.nspname = ? AND t.relname = ? AND m.amname = 'btree' AND i.indisvalid AND i.indpred IS NULL ORDER BY 1, k`, schema, table)
 }
 
 // AddIndexSQL implements a part of [sqlsink.Indexer].

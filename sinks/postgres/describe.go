@@ -79,13 +79,13 @@ func detailOf(t *sqlsink.Table) *detail { return t.Stored.Detail.(*detail) }
 
 func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, error) {
 	// Outside Begin, the server would spend far longer compiling the queries than running them.
-	stored, _, err := c.describeAfter(ctx, name, "SET LOCAL jit = off")
+	stored, _, err := c.describeAfter(ctx, name, func(...string) string { return "SET LOCAL jit = off" })
 	return stored, err
 }
 
 // DescribeWithFingerprint implements [sqlsink.Fingerprinter].
 func (c *conn) DescribeWithFingerprint(ctx context.Context, name string) (*sqlsink.Stored, string, error) {
-	stored, rows, err := c.describeAfter(ctx, name, fingerprintQuery(c.Qualify(name)))
+	stored, rows, err := c.describeAfter(ctx, name, fingerprintQuery)
 	if len(rows) == 0 {
 		return stored, "", err
 	}
@@ -106,22 +106,21 @@ func (c *conn) AreDurable(ctx context.Context, tables []string) (bool, error) {
 	return err == nil && len(found) == len(tables), err
 }
 
-// describeAfter locks a table against changes of its definition, runs the statement first, and then
-// reads the definition. It also returns the rows of that statement.
-func (c *conn) describeAfter(ctx context.Context, name, first string) (*sqlsink.Stored, [][]string, error) {
-	found, err := c.Query(ctx, `SELECT c.relkind FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-		WHERE n.nspname = ? AND c.relname = ?`, c.settings.Schema, name)
-	if err != nil || len(found) == 0 {
+// describeAfter locks a table against changes of its definition, runs the statement that first
+// returns for the table's identifier, and then reads the definition. It also returns the rows of
+// that statement.
+func (c *conn) describeAfter(ctx context.Context, name string, first func(...string) string) (*sqlsink.Stored, [][]string, error) {
+	kind, err := c.findRelation(ctx, name, "relkind")
+	if kind == "" {
 		return nil, nil, err
 	}
-	kind := found[0][0]
 	if !strings.Contains("rpv", kind) {
 		const unfit = "the name refers to a foreign table, an index or a similar object instead of a table in this database"
 		return &sqlsink.Stored{Name: name, Unfit: unfit}, nil, nil
 	}
 	oid := literal(c.Qualify(name)) + "::regclass::oid"
 	tree := "ARRAY(SELECT relid::oid FROM pg_partition_tree(" + oid + ")) || " + oid
-	results, err := c.run(ctx, "LOCK TABLE ONLY "+c.Qualify(name)+" IN ROW EXCLUSIVE MODE; "+first+"; "+
+	results, err := c.run(ctx, "LOCK TABLE ONLY "+c.Qualify(name)+" IN ROW EXCLUSIVE MODE; "+first(c.Qualify(name))+"; "+
 		strings.NewReplacer("$oid", oid, "$tree", tree).Replace(describeSQL))
 	if err != nil {
 		return nil, nil, err

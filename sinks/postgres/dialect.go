@@ -19,6 +19,8 @@ type dialect struct {
 	env      sinks.Env
 	// qualified is true if the key table has named the schema.
 	qualified bool
+	// choice is nil unless the table's pattern chooses the schema.
+	choice *schemaChoice
 	// stageLifetime and maxSilence have the values of the constants, except in tests.
 	stageLifetime, maxSilence time.Duration
 }
@@ -47,9 +49,13 @@ func literal(text string) string {
 	return "E'" + strings.ReplaceAll(strings.ReplaceAll(text, `\`, `\\`), "'", "''") + "'"
 }
 
-func (*dialect) Quote(name string) string      { return quote(name) }
-func (d *dialect) Qualify(table string) string { return quote(d.settings.Schema) + "." + quote(table) }
-func (*dialect) CheckName(name string) error   { return checkName(name) }
+func (*dialect) Quote(name string) string    { return quote(name) }
+func (*dialect) CheckName(name string) error { return checkName(name) }
+
+func (d *dialect) Qualify(name string) string {
+	schema, table := d.placeOf(name)
+	return quote(schema) + "." + quote(table)
+}
 
 // maxName is the length at which PostgreSQL cuts a name. Two longer names could become one.
 const maxName = 63

@@ -67,7 +67,8 @@ type Settings struct {
 	SSLKey      string         `toml:"sslkey" file:"pem"`
 	SSLPassword setting.Secret `toml:"sslpassword"`
 
-	// Schema is the database schema for both the target tables and the sink's own tables.
+	// Schema is the database schema for the sink's own tables, and for the target tables unless Table
+	// chooses their schema.
 	Schema string `toml:"schema"`
 	sqlsink.PoolSettings
 	sqlsink.Target
@@ -125,6 +126,7 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) { return sqlsink.NewSe
 func (s *Settings) config(env sinks.Env) sqlsink.Config {
 	s, qualified := s.resolved()
 	d := &dialect{settings: s, env: env, qualified: qualified, stageLifetime: stageLifetime, maxSilence: maxSilence}
+	d.choice = newSchemaChoice(s.Table, qualified)
 	return sqlsink.Config{
 		Target: s.Target, Dialect: d, Pooler: d, Pool: s.PoolSettings,
 		Destination: "postgres:" + s.Schema + "." + s.Table, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours, Audited: env.Audited,

@@ -65,9 +65,11 @@ ORDER BY 3, 1, 2 LIMIT 1`
 var _ sqlsink.NamesakeFinder = (*conn)(nil)
 
 // Namesake implements [sqlsink.NamesakeFinder]. The search_path counts if no schema is named.
-func (c *conn) Namesake(ctx context.Context, table string) (meant, why string, err error) {
-	own, bare := c.settings.Schema, sqlsink.LowerASCII(strings.ReplaceAll(table, `"`, ""))
-	found, err := c.Query(ctx, namesakeSQL, own, table, bare, own == cmp.Or(c.settings.currentSchema(), defaultSchema) && !c.qualified)
+func (c *conn) Namesake(ctx context.Context, named string) (meant, why string, err error) {
+	own, table := c.placeOf(named)
+	bare := sqlsink.LowerASCII(strings.ReplaceAll(table, `"`, ""))
+	namesSchema := c.qualified || c.choice != nil || own != cmp.Or(c.settings.currentSchema(), defaultSchema)
+	found, err := c.Query(ctx, namesakeSQL, own, table, bare, !namesSchema)
 	if len(found) == 0 {
 		return "", "", err
 	}
@@ -83,10 +85,12 @@ func (c *conn) Namesake(ctx context.Context, table string) (meant, why string, e
 	return meant, "The sink uses names exactly as written, so they are case-sensitive", nil
 }
 
-// TableNames lists the tables and views. Those outside the sink's schema are qualified.
+// TableNames lists the tables and views. Those outside the sink's schema are qualified. If the pattern
+// chooses the schema, so are all others, except for those with a dot in their name.
 func (c *conn) TableNames(ctx context.Context) ([]string, error) {
-	found, err := c.Query(ctx, `SELECT CASE WHEN n.nspname = ?::text THEN '' ELSE n.nspname || '.' END || c.relname
+	found, err := c.Query(ctx, `SELECT CASE WHEN n.nspname = ?::text AND (?::boolean OR c.relname LIKE '%.%') THEN ''
+	ELSE n.nspname || '.' END || c.relname
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-WHERE c.relkind IN ('r', 'p', 'v', 'f') AND n.nspname NOT IN ('pg_catalog', 'information_schema')`, c.settings.Schema)
+WHERE c.relkind IN ('r', 'p', 'v', 'f') AND n.nspname NOT IN ('pg_catalog', 'information_schema')`, c.settings.Schema, c.choice == nil)
 	return slices.Concat(found...), err
 }

@@ -83,15 +83,16 @@ WHERE a.adrelid = CAST(? AS oid) AND CASE s.relkind WHEN 'S' THEN NOT has_sequen
 
 // AskRights implements [rights.Asker].
 func (c *conn) AskRights(ctx context.Context, table string, wanted []rights.Right) (rights.Answer, error) {
-	found, err := c.Query(ctx, `SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-		WHERE n.nspname = ? AND c.relname = ?`, c.settings.Schema, table)
+	oid, err := c.findRelation(ctx, table, "oid")
 	if err != nil {
 		return rights.Answer{}, err
 	}
-	if len(found) == 0 {
-		return c.askToCreate(ctx, wanted)
+	schema, _ := c.placeOf(table)
+	answer, err := c.askOfSchema(ctx, schema, oid == "" && slices.Contains(wanted, rights.Create))
+	if err != nil || oid == "" { // whoever creates a table owns it
+		return answer, err
 	}
-	answer, oid := rights.Answer{Exists: true}, found[0][0]
+	answer.Exists = true
 	for _, right := range wanted {
 		if right == rights.Create {
 			continue
@@ -111,11 +112,27 @@ func (c *conn) AskRights(ctx context.Context, table string, wanted []rights.Righ
 	return answer, err
 }
 
-// askToCreate needs to ask for nothing else, because whoever makes a table owns it.
-func (c *conn) askToCreate(ctx context.Context, wanted []rights.Right) (answer rights.Answer, _ error) {
-	rows, err := c.Query(ctx, `SELECT has_schema_privilege(oid, 'CREATE') FROM pg_namespace WHERE nspname = ?`, c.settings.Schema)
-	if len(rows) > 0 && rows[0][0] == "f" && slices.Contains(wanted, rights.Create) {
-		answer.Denied = []rights.Right{"CREATE on schema " + rights.Right(quote(c.settings.Schema))}
+// schemaRightsSQL returns NULL for the privileges on a schema that does not exist.
+const schemaRightsSQL = `SELECT has_schema_privilege(oid, 'USAGE'), has_schema_privilege(oid, 'CREATE'),
+	has_database_privilege(current_database(), 'CREATE') FROM (SELECT (SELECT oid FROM pg_namespace WHERE nspname = ?)) n(oid)`
+
+// askOfSchema checks the privileges on a table's schema. CheckDatabase has already checked that the
+// sink can use or create its own schema.
+func (c *conn) askOfSchema(ctx context.Context, schema string, creates bool) (answer rights.Answer, _ error) {
+	rows, err := c.Query(ctx, schemaRightsSQL, schema)
+	if err != nil {
+		return answer, err
 	}
-	return answer, err
+	usage, create, createSchemas := rows[0][0], rows[0][1], rows[0][2]
+	isChosen, on := schema != c.settings.Schema, rights.Right(" on schema "+quote(schema))
+	if isChosen && usage == "f" {
+		answer.Denied = append(answer.Denied, "USAGE"+on)
+	}
+	if creates && create == "f" {
+		answer.Denied = append(answer.Denied, "CREATE"+on)
+	}
+	if needsSchema := creates && isChosen && usage == ""; needsSchema && createSchemas == "f" {
+		answer.Denied = append(answer.Denied, "CREATE on the database")
+	}
+	return answer, nil
 }

@@ -46,6 +46,9 @@ END `
 		block = literal(body)
 	}
 	script := sqlsink.Script{{Comment: "Grant access to any sequences that the table's IDs and column defaults use.", SQL: "DO " + block}}
+	if schema, _ := d.placeOf(table); schema != d.settings.Schema {
+		script = append(script, sqlsink.Statement{SQL: "GRANT USAGE ON SCHEMA " + quote(schema) + " TO " + grantee})
+	}
 	if d.settings.AddColumns {
 		script = append(script, sqlsink.Statement{
 			Comment: "addColumns requires ownership, because only the owner can alter a table.\nNote that the owner can also drop the table.",

@@ -85,7 +85,8 @@ func (c *conn) CreateSQL(t *sqlsink.Table) string {
 	if t.Mode != sqlsink.Insert {
 		columns += ", PRIMARY KEY (" + keyNames(t) + ")"
 	}
-	return "CREATE TABLE IF NOT EXISTS " + c.Qualify(t.Name) + " (" + columns + ")" + c.commentSQL(t, t.Columns...) + c.auditIndexSQL(t)
+	create := "CREATE TABLE IF NOT EXISTS " + c.Qualify(t.Name) + " (" + columns + ")"
+	return c.createSchemaSQL(t.Name) + create + c.commentSQL(t, t.Columns...) + c.auditIndexSQL(t)
 }
 
 // commentSQL returns the statements that follow the one which makes some columns.

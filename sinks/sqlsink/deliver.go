@@ -42,8 +42,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	defer a.abandon()
 	err := a.run(ctx, settle)
 	if err == nil {
-		s.conns.release(a.session)
-		a.session = nil
+		a.release()
 		return nil
 	}
 	s.progress.noteFailed(b.ID.Seq)
@@ -87,6 +86,14 @@ type attempt struct {
 	settleErr error
 }
 
+// release returns the attempt's session to the pool, if it still has one.
+func (a *attempt) release() {
+	if a.session != nil {
+		a.sink.conns.release(a.session)
+		a.session = nil
+	}
+}
+
 // abandon closes the attempt's session, if it still has one.
 func (a *attempt) abandon() {
 	if a.session != nil {
@@ -126,7 +133,11 @@ func (a *attempt) try(ctx context.Context, settle sinks.Settle) error {
 	if err != nil {
 		return err
 	}
-	return a.step(ctx, "committed", func(context.Context, Tx) error { return nil })
+	if err := a.step(ctx, "committed", func(context.Context, Tx) error { return nil }); err != nil {
+		return err
+	}
+	p.compareSources(ctx)
+	return nil
 }
 
 // checkApplied acquires a session, and checks whether the batch has been applied. If so, it makes

@@ -44,6 +44,9 @@ func (s *Sink) refreshTables(ctx context.Context, tx Definer, tables []string) e
 			continue
 		}
 		s.board.EndFixed(name, stored)
+		if err := s.warnOfShadowed(ctx, tx, name, stored); sqlmodel.IsTransient(ctx, err) {
+			return err
+		}
 		if server, isLive := tx.(LiveAlterer); isLive && stored != nil && stored.Unfit == "" {
 			if err := s.changer.EndUnblocked(ctx, server, planning.EvidenceOf(s.layout, name, stored), blocked); err != nil {
 				return err

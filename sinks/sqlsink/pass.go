@@ -9,6 +9,7 @@ import (
 	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/internal/sourcetable"
 	"forebay/sinks/internal/tablename"
 	"forebay/sinks/sqlsink/internal/alter"
 	"forebay/sinks/sqlsink/internal/planning"
@@ -34,6 +35,7 @@ type pass struct {
 	writer  *writer.Writer
 	// unverified lists the cached definitions that this transaction has yet to confirm.
 	unverified []cachedDefinition
+	sources    sourcetable.Collector
 
 	refusals sinks.Refusals
 	rows     int64
@@ -82,6 +84,7 @@ func (p *pass) run(ctx context.Context) error {
 				return err
 			}
 		}
+		p.noteSource(&to)
 		if err := p.addRecord(&to, rec, rows); err != nil {
 			return err
 		}
@@ -287,6 +290,9 @@ func (p *pass) readAndBind(ctx context.Context, name string) (binding, error) {
 	var stored *Stored
 	err := p.step(ctx, "table", func(ctx context.Context, tx Tx) (err error) {
 		stored, err = st.Describe(ctx, cachingTx{tx, cache}, name, fixed)
+		if err == nil {
+			err = p.sink.warnOfShadowed(ctx, tx, name, stored)
+		}
 		if err == nil {
 			t, err = alter.Bind(ctx, l, tx, name, stored)
 		}

@@ -43,6 +43,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 
 	"forebay/internal/record"
@@ -104,6 +105,8 @@ type Sink struct {
 	exclusive atomic.Bool
 	// refreshes counts the calls of RefreshNotices that have read tables.
 	refreshes atomic.Uint64
+	// recordedSources maps the name of a table to the source table that the sink has recorded for it.
+	recordedSources sync.Map
 
 	progress    progressTracker
 	definitions definitionCache

@@ -11,6 +11,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/sourcetable"
 	"forebay/sinks/mapping"
 )
 
@@ -96,6 +97,9 @@ func Compile(pattern string, mapper sinks.Mapper) (*Pattern, error) {
 
 // Example returns the name that results if each expression gives "x".
 func (p *Pattern) Example() string { return strings.Join(p.texts, "x") }
+
+// SourceBlock returns the source block of the last record, if the pattern reads it from the event.
+func (p *Pattern) SourceBlock() []byte { return sourcetable.BlockOf(p.program) }
 
 // Clone returns a Pattern for another goroutine, or nil for nil.
 func (p *Pattern) Clone() *Pattern {

@@ -81,7 +81,8 @@ type Settings struct {
 	Properties    map[string]string `toml:"properties,omitempty" since:"0.4"`
 	WarnSnapshots int               `toml:"warnSnapshots" since:"0.4"`
 
-	Ledger string `toml:"ledger,omitempty" since:"0.6"`
+	Ledger      string `toml:"ledger,omitempty" since:"0.6"`
+	MergeTables bool   `toml:"mergeTables,omitempty" since:"0.7"`
 
 	KeepSnapshots sinks.Duration `toml:"keepSnapshots,omitempty" since:"0.5"`
 	Compact       bool           `toml:"compact,omitempty" since:"0.5"`

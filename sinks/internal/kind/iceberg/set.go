@@ -86,6 +86,9 @@ func (s *Settings) newTableSet(env sinks.Env) (sinks.Sink, error) {
 	if set.router, err = s.newRouter(env.Mapper); err != nil {
 		return nil, err
 	}
+	if !s.MergeTables {
+		set.router.warnOfMerge = set.warnOfMerge
+	}
 	if set.catalog, err = catalog.New(&s.CatalogKeys, env, name); err != nil {
 		return nil, err
 	}

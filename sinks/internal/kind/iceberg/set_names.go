@@ -15,6 +15,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/state"
+	"forebay/sinks/internal/sourcetable"
 	"forebay/sinks/internal/tablename"
 )
 
@@ -94,6 +95,9 @@ type router struct {
 	// mapper is applied only to the records that do not produce a valid table name.
 	mapper sinks.Mapper
 	rows   sinks.Rows
+	// warnOfMerge may be nil. It is called when a table receives the events of a second source table.
+	warnOfMerge func(name state.MemberName, one, other string)
+	sources     sourcetable.Collector
 }
 
 func (s *Settings) newRouter(mapper sinks.Mapper) (*router, error) {
@@ -133,6 +137,7 @@ func (r *router) route(ctx context.Context, rec *record.Record) (_ state.MemberN
 	case unnamed == nil:
 		unnamed = r.accept(name)
 		if unnamed == nil {
+			r.noteSource()
 			return r.last, nil, nil
 		}
 	}
@@ -140,6 +145,13 @@ func (r *router) route(ctx context.Context, rec *record.Record) (_ state.MemberN
 		return "", refused, err
 	}
 	return "", unnamed, nil
+}
+
+func (r *router) noteSource() {
+	if r.warnOfMerge != nil && r.sources.Note(string(r.last), r.pattern.SourceBlock()) {
+		one, other := r.sources.Of(string(r.last))
+		r.warnOfMerge(r.last, one, other)
+	}
 }
 
 // accept validates a name, and stores it in r.last if it is valid.

@@ -11,6 +11,7 @@ import (
 	"forebay/internal/notice"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/state"
+	"forebay/sinks/internal/sourcetable"
 )
 
 // maxReviewTime bounds one review of lasting notices, because Open delays ingestion.
@@ -38,6 +39,14 @@ func (m *member) standingNotices() []notice.Notice {
 	return m.Sink.standingNotices()
 }
 
+func (s *TableSet) warnOfMerge(name state.MemberName, one, other string) {
+	table := s.catalogName(name).String()
+	text, next := sourcetable.Warning(one, other)
+	s.notices.Raise(notice.Lasting{Notice: notice.Notice{
+		Code: notice.TablesMerged, Subject: notice.Subject{Table: table}, Message: "table " + table + " " + text, Next: next,
+	}})
+}
+
 // reviewNotices ends the lasting notices about tables that the ledger does not list. It then checks
 // the notices of up to limit other tables against the catalog, in rotation. A table that cannot be
 // loaded keeps its notices.
@@ -54,7 +63,10 @@ func (s *TableSet) reviewNotices(ctx context.Context, ledger *state.View, limit 
 	for name := range listed {
 		byTable[s.catalogName(name).String()] = name
 	}
-	s.notices.End(func(n notice.Lasting) bool { return byTable[n.Subject.Table] == "" })
+	s.notices.End(func(n notice.Lasting) bool {
+		isConfirmed := n.Code == notice.TablesMerged && s.settings.MergeTables
+		return byTable[n.Subject.Table] == "" || isConfirmed
+	})
 	var names []state.MemberName
 	for _, n := range s.notices.Lasting() {
 		names = append(names, byTable[n.Subject.Table])

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/internal/notice"
 	"forebay/internal/readback"
 	"forebay/internal/readback/readbacktest"
 	"forebay/internal/record"
@@ -336,6 +337,26 @@ func TestASetSkipsWhatARewindHasSuperseded(t *testing.T) {
 		b.Superseded = func(int) record.Superseded { return record.Superseded{Whole: offset == 100} }
 		check(t, s.Deliver(t.Context(), b, sinktest.Accept))
 		l.topic("a").hasLines("id", "3")
+	}
+}
+
+func TestTwoSourceTablesInOneMemberRaiseAWarning(t *testing.T) {
+	event := func(schema string) string {
+		const row = `{"field":"after","type":"struct","fields":[{"field":"id","type":"int32"}]}`
+		return schema + ` {"schema":{"type":"struct","fields":[` + row + `]},` +
+			`"payload":{"after":{"id":1},"source":{"schema":"` + schema + `","table":"users"},"op":"c"}}`
+	}
+	for _, isIntended := range []bool{false, true} {
+		l := newSetLake(newLake(t, ""), datafile.Insert)
+		l.mapping = &mapping.Config{Unwrap: "debezium"}
+		l.settings.Table, l.settings.MergeTables = l.prefix+"{source.table}", isIntended
+		s := l.openSet(at(0, 1))
+		for i, schema := range []string{"shop", "shop", "crm"} {
+			refusalsAre(t, l.write(s, uint64(i+1), event(schema)))
+			if got, want := s.notices.Count(notice.TablesMerged) > 0, schema == "crm" && !isIntended; got != want {
+				t.Errorf("mergeTables = %t, after batch %d: the warning is %t", isIntended, i+1, got)
+			}
+		}
 	}
 }
 

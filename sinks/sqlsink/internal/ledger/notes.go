@@ -22,6 +22,7 @@ import (
 //	opening            forebay_opened    share scope  the lane  0
 //	earlier topic      forebay_earlier   share scope  0         hash of the topic
 //	release            forebay_released  share scope  the lane  hash of the topic
+//	source of a table  forebay_sources   share scope  0         hash of the table
 const (
 	seqAwaited     = 0
 	seqFound       = 1

@@ -69,7 +69,7 @@ func (s share) scope() string { return sqlmodel.Digest(sqlmodel.LowerASCII(s.key
 func (lg *Lane) ownShare() share { return share{key: lg.key, gateway: lg.id.Gateway} }
 
 // noteText encodes the content of a note.
-func noteText[T tableNote | topicNote | openingNote](content T) string {
+func noteText[T tableNote | topicNote | openingNote | sourceNote](content T) string {
 	text, _ := json.Marshal(content) // cannot fail for these types
 	return string(text)
 }

@@ -68,6 +68,8 @@ func TestNotesKeepTheirStoredForm(t *testing.T) {
 
 	check("owner of a table", notes.putTable(ctx, tx, tableNote{Table: "Orders", Topic: "sales", Key: "Key"}),
 		replaced(table, `{"table":"Orders","topic":"sales","key":"Key"}`)...)
+	check("source of a table", notes.putSource(ctx, tx, sourceNote{Table: "Orders", Source: "db.shop.orders"}),
+		replaced("forebay_sources|240cbf557309a668|0|1011978877882926194", `{"table":"Orders","source":"db.shop.orders"}`)...)
 	check("opening", notes.putOpening(ctx, tx, 4), replaced(opening, `{"lanes":4}`)...)
 	check("earlier topic", notes.putEarlierTopic(ctx, tx, "Sales"), replaced(earlier, `{"topic":"Sales"}`)...)
 	check("release", notes.putRelease(ctx, tx, topicNote{Topic: "Sales", Lanes: 4}),

@@ -35,6 +35,8 @@ func (e *Evidence) Digest(code notice.Code, column string) string {
 		facts = e.tableFacts()
 	case code == notice.KeyTooShort, code == notice.KeyMismatch:
 		facts = e.keyFacts()
+	case code == notice.TablesMerged:
+		facts = fmt.Sprint(e.layout.Target.MergeTables)
 	case code == notice.ValuesDiverted:
 		facts = "" // adding the column does not move the values, so no change ends this warning
 	case code == notice.AlterBlocked, code == notice.AlterFailed:

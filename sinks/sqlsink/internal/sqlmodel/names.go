@@ -62,7 +62,15 @@ func (l *Layout) CheckTableName(name string) error {
 	case strings.HasPrefix(lower, "forebay_"):
 		return errors.New("names that start with forebay_ are reserved")
 	}
+	if checker, ok := l.Dialect.(tableNameChecker); ok {
+		return checker.CheckTableName(name)
+	}
 	return l.Dialect.CheckName(name)
+}
+
+// tableNameChecker is a [Dialect] in which the name of a table may include its schema.
+type tableNameChecker interface {
+	CheckTableName(name string) error
 }
 
 // ErrTable adds a table's name to the reason for refusing its records.
