@@ -1,0 +1,17 @@
+INSERT INTO wide VALUES
+  (FIRST + 1, 1, b'0100000011', 0x8000000000000102, 7, TRUE, 255, 65535, 16777215, 4294967295, 9223372036854775807,
+   'PG-13', 'Trailers,Deleted Scenes', 2006, 0.1, 1e-300, 999.99, '-838:59:58.5', '1000-01-01', '2026-03-01 10:11:12', '9999-12-31 23:59:59.999999',
+   '2026-03-01 10:11:12.25', 0x0100, 0x00ff27, 'é', '{"a": [1, 2.5, null]}'),
+  (FIRST + 2, 0, 0, 0, -1, FALSE, 0, 0, 0, 0, 0, '1', '', 1901, -1.5, 0, 0, '00:00:00', '1970-01-01', '1970-01-01', '1970-01-01', '1970-01-01 00:00:01',
+   0x00000000, '', '', '"text"');
+INSERT INTO wide (id, rating, features) VALUES (FIRST + 3, NULL, NULL), (FIRST + 4, 'a,b', '4'), (FIRST + 5, 'it''s', 'Trailers,4');
+INSERT INTO shapes VALUES
+  (FIRST + 1, ST_GeomFromText('LINESTRING(10 20,30 40.1)', 4326), ST_GeomFromText('POINT(151.2 -33.8)', 4326 /*!80003 , 'axis-order=long-lat' */), POINT(1.5, -2),
+   ST_GeomFromText('LINESTRING(0 0,1 1)', 3857), ST_GeomFromText('POLYGON((0 0,0 1,1 1,0 0))'), ST_GeomFromText('MULTIPOINT(1 2,3 4)'),
+   ST_GeomFromText('MULTILINESTRING((0 0,1 1))'), ST_GeomFromText('MULTIPOLYGON(((0 0,0 1,1 1,0 0)))'), ST_GeomFromText('GEOMETRYCOLLECTION(POINT(1 2))'));
+INSERT INTO shapes (id, anything, several) VALUES (FIRST + 2, POINT(0, 0), ST_GeomFromText('GEOMETRYCOLLECTION EMPTY'));
+INSERT INTO zeros VALUES (FIRST + 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0),
+  (FIRST + 2, '1970-01-01', '1970-01-01', '1970-01-01 00:00:01', '1970-01-01', '1970-01-01', '1970-01-01 00:00:01', '1970-01-01', '1970-01-01', '1970-01-01 00:00:01', 1970),
+  (FIRST + 3, '2026-03-00', '2026-00-00', NULL, '2026-03-00', '2026-00-00', '2026-03-01', '2026-03-01', '2026-03-01', '2026-03-01', 2026);
+INSERT INTO huge VALUES (FIRST + 1, 18446744073709551615), (FIRST + 2, 9223372036854775808), (FIRST + 3, 5);
+/*!90000 INSERT INTO vectors VALUES (FIRST + 1, TO_VECTOR('[0.1,-2,3e10]')) */;
