@@ -71,25 +71,35 @@ func (c *conn) Alter(ctx context.Context, scope sqlsink.Scope, changes ...*sqlsi
 		}
 		clauses = append(clauses, clause)
 	}
-	// A connection learns of new privileges on its database only when it selects the database.
-	if err := c.Exec(ctx, "USE "+quote(c.database)); err != nil {
-		return err
-	}
 	statement := "ALTER TABLE " + quote(t.Stored.Name) + " " + strings.Join(clauses, ", ")
 	switch {
-	case scope == sqlsink.FullRewrite:
-		return classifyAlter(c.rewrite(ctx, t.Name, statement))
-	case scope == sqlsink.BriefRewrite:
+	case scope != sqlsink.CatalogOnly:
+		return c.AlterWith(ctx, scope, t.Name, statement)
 	case len(changes) == 1 && extendsVarchar(changes[0]): // MySQL changes only the catalog, but does not call that instant
 		statement += ", ALGORITHM=INPLACE, LOCK=NONE"
 	default:
 		statement += ", ALGORITHM=INSTANT"
 	}
-	err := c.withLockWait(ctx, alterWait, func() error { return c.defineWithin(ctx, sqlsink.AlterTimeLimit, statement) })
-	if scope == sqlsink.CatalogOnly && rejectsAlgorithm(err) {
+	err := c.AlterWith(ctx, scope, t.Name, statement)
+	if rejectsAlgorithm(err) {
 		return sqlsink.ErrNeedsRewrite
 	}
-	return classifyAlter(err)
+	return err
+}
+
+// AlterWith runs a statement that changes a table, within the time limit of a scope.
+func (c *conn) AlterWith(ctx context.Context, scope sqlsink.Scope, table, statement string) error {
+	// A connection learns of new privileges on its database only when it selects the database.
+	if err := c.Exec(ctx, "USE "+quote(c.database)); err != nil {
+		return err
+	}
+	// The server checks the defaults of all columns again, and all rows that it copies.
+	return classifyAlter(allowZeroDates(ctx, c, func() error {
+		if scope == sqlsink.FullRewrite {
+			return c.rewrite(ctx, table, statement)
+		}
+		return c.withLockWait(ctx, alterWait, func() error { return c.defineWithin(ctx, sqlsink.AlterTimeLimit, statement) })
+	}))
 }
 
 func rejectsAlgorithm(err error) bool {
@@ -105,6 +115,10 @@ func classifyAlter(err error) error {
 	switch numberOf(err) {
 	case 1213: // a deadlock on the metadata lock
 		return sqlsink.LockWait.Mark(err)
+	case errDuplicate: // the server's message quotes the key
+		return sqlsink.Misfit.Mark(errors.New("several rows have the same key"))
+	case 1061, 1503, 3152, 3728: // the name is taken, or a unique index does not suit the partitions or a column's type
+		return sqlsink.Misfit.Mark(err)
 	case errNoAccess, errTableDenied, errColumnDenied, 1227:
 		return fmt.Errorf("%w: %w", sqlsink.ErrAlterDenied, err)
 	}

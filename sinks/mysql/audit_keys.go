@@ -18,7 +18,7 @@ func (*dialect) KeyColumn(_ *sqlsink.Table, c *sqlsink.Column) string { return q
 // KeyLiteral implements a part of [sqlsink.KeySelector]. A connection that writes no rows is in UTC.
 func (*dialect) KeyLiteral(c *sqlsink.Column, v *sqlsink.Value) string {
 	isPadded := c.Base == "binary" && 8*len(v.Bytes) != c.Bits
-	if c.Class == sqlsink.Float || isPadded {
+	if c.Class == sqlsink.Float || isPadded || (c.Base == "timestamp" && isZeroTimestamp(v)) {
 		return ""
 	}
 	if c.Base == "char" { // the column drops trailing spaces, but a NO PAD collation compares them

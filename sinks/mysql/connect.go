@@ -95,7 +95,7 @@ func parseDSN(dsn string) *mysql.Config {
 // sessionSQL replaces the server's defaults. Without the strict mode, the server would cut or
 // replace a value that does not fit, and a default sql_select_limit would hide rows.
 const sessionSQL = `SET NAMES utf8mb4, SESSION
-	sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,ERROR_FOR_DIVISION_BY_ZERO,NO_ZERO_DATE,NO_ZERO_IN_DATE,NO_AUTO_VALUE_ON_ZERO',
+	sql_mode = '` + strictModes + `,` + noZeroDates + `',
 	time_zone = '+00:00', autocommit = 1, completion_type = 'NO_CHAIN', unique_checks = 1, foreign_key_checks = 1,
 	sql_quote_show_create = 1, sql_select_limit = 18446744073709551615, ` + longLockWaits
 

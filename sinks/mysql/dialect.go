@@ -19,6 +19,8 @@ import (
 type dialect struct {
 	settings *Settings
 	env      sinks.Env
+	// hasChanges is true if the records are change events.
+	hasChanges bool
 	// warned is true once the sink has said that the server does not sync.
 	warned atomic.Bool
 	// zoneChecked is true once it has looked at the server's time zone.

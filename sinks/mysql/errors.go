@@ -26,6 +26,7 @@ const (
 	errDuplicate      = 1062
 	errWrongTableName = 1103
 	errTooLarge       = 1264
+	errWrongValue     = 1292
 	errNoBaseTable    = 1347
 	errOutOfRange     = 1690
 	errPathTooLong    = 1860
@@ -155,6 +156,10 @@ func blamesRow(number uint16, state string) bool {
 	case 1118, 1644, 3819: // too large, SIGNAL, CHECK
 		return true
 	case 1265, 1267, 1270, 1271, 1300, 1366, 1411, 3854, 3988: // wrong for the type or the charset
+		return true
+	case 3033, 3034, 3038, 3516, 3548, 3643: // a geometry, or its reference system
+		return true
+	case 3751, 3905, 3906, 6136: // too large for an index on an expression or a list; not a vector
 		return true
 	}
 	return strings.HasPrefix(state, "22") || strings.HasPrefix(state, "23") || state == "45000"

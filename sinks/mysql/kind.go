@@ -11,6 +11,7 @@ import (
 
 	"forebay/internal/base/setting"
 	"forebay/sinks"
+	"forebay/sinks/internal/mapped"
 	"forebay/sinks/partition"
 	"forebay/sinks/sqlsink"
 )
@@ -127,7 +128,7 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 // config leaves the address out of the destination, because a fail-over changes it. The owner
 // that the database stores tells one database from another.
 func (s *Settings) config(env sinks.Env) sqlsink.Config {
-	d := &dialect{settings: s, env: env}
+	d := &dialect{settings: s, env: env, hasChanges: mapped.Describe(env.Mapper).Changes}
 	return sqlsink.Config{
 		Target: s.Target, Dialect: d, Pooler: d, Pool: s.PoolSettings,
 		Destination: "mysql:" + s.Table, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours, Audited: env.Audited,

@@ -8,6 +8,7 @@ import (
 	"io"
 	"strings"
 
+	"forebay/internal/typed"
 	"forebay/sinks/sqlsink"
 )
 
@@ -29,6 +30,9 @@ func (c *conn) Comparison(column *sqlsink.StoredColumn) sqlsink.Comparison {
 		how.Select, how.Single = how.Select+" + 0e0", true
 	case base == "bit":
 		how.Select += " + 0"
+		how.Reduce = reduceBits
+	case isSpatial(&column.Type), base == "vector":
+		return how.Exact(reduceToBytes)
 	case base == "char":
 		how.Padding = " "
 	case base == "binary":
@@ -42,6 +46,9 @@ func (c *conn) Comparison(column *sqlsink.StoredColumn) sqlsink.Comparison {
 			add = 0 // MariaDB cuts a fraction off, and MySQL rounds it
 		}
 		how.Reduce = func(v *sqlsink.Value) error {
+			if isZeroTimestamp(v) {
+				*v = typed.OfText(zeroTimestamp)
+			}
 			v.FloorTime(add, unit)
 			return nil
 		}

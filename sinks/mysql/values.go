@@ -37,18 +37,26 @@ func (c *conn) findJSON(ctx context.Context, stored *sqlsink.Stored) error {
 }
 
 // Fit implements [sqlsink.Converter].
-func (*dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) error {
+func (d *dialect) Fit(c *sqlsink.Column, v *sqlsink.Value) error {
 	if v.IsNumber() && c.ReadsClockDigits() {
 		return sqlsink.Convert(c, v)
 	}
 	if err := fit(c, v); err != nil {
 		return c.Refuse(err)
 	}
+	if d.hasChanges {
+		restoreZero(&c.Type, v)
+	}
 	return nil
 }
 
 func fit(c *sqlsink.Column, v *typed.Value) error {
 	t, r, text := &c.Type, &c.Rules, v.Class == typed.Text || v.Class == typed.Bytes
+	if v.Class == typed.JSON || v.Connect {
+		if done, err := restore(t, v); done || err != nil {
+			return err
+		}
+	}
 	switch {
 	case t.Class == typed.Int && c.Kind == colkind.Bool.Name(): // its TINYINT takes more
 		if err := typed.Convert(&typed.Type{Class: typed.Bool}, r, v); err != nil {

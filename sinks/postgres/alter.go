@@ -95,10 +95,6 @@ func (c *conn) LockAlterations(ctx context.Context, table string, change func() 
 
 // Alter implements [sqlsink.LiveAlterer].
 func (c *conn) Alter(ctx context.Context, scope sqlsink.Scope, changes ...*sqlsink.Alteration) error {
-	table, statement := changes[0].Table.Name, c.alterSQL(changes)
-	if scope == sqlsink.FullRewrite {
-		return classifyAlter(c.rewrite(ctx, table, statement))
-	}
 	for _, a := range changes {
 		if scope != sqlsink.CatalogOnly || a.Stored == nil {
 			continue
@@ -106,6 +102,14 @@ func (c *conn) Alter(ctx context.Context, scope sqlsink.Scope, changes ...*sqlsi
 		if found, err := c.Assess(ctx, a); err != nil || found.Rewrites {
 			return cmp.Or(err, sqlsink.ErrNeedsRewrite)
 		}
+	}
+	return c.AlterWith(ctx, scope, changes[0].Table.Name, c.alterSQL(changes))
+}
+
+// AlterWith runs a statement that changes a table, within the time limit of a scope.
+func (c *conn) AlterWith(ctx context.Context, scope sqlsink.Scope, table, statement string) error {
+	if scope == sqlsink.FullRewrite {
+		return classifyAlter(c.rewrite(ctx, table, statement))
 	}
 	if err := c.awaitHolders(ctx, table); err != nil {
 		return classifyAlter(err)
@@ -144,7 +148,10 @@ func classifyAlter(err error) error {
 	switch stateOf(err) {
 	case stateNoPrivilege:
 		return fmt.Errorf("%w: %w", sqlsink.ErrAlterDenied, err)
-	case "42710", "42809", "54011", // the name is taken, it is not a table, or it has too many columns
+	case stateDuplicate:
+		return sqlsink.Misfit.Mark(fmt.Errorf("several rows have the same key: %w", err))
+	case "42710", "42P07", "42809", "54011", // the name is taken, it is not a table, or it has too many columns
+		"42704", "54000", // an index does not support a column's type, or the size of a value
 		"0A000", "22023", "42804", "42883", "42P16": // a generated column, an identity, a check, a foreign key or a partition
 		return sqlsink.Misfit.Mark(err)
 	}

@@ -53,8 +53,11 @@ func (a *array) list(doc []byte, depth int) error {
 		return errRagged
 	}
 	delimiter := byte(',')
-	if a.element.Base == "box" {
+	switch unqualified(a.element) {
+	case "box":
 		delimiter = ';'
+	case "geometry", "geography":
+		delimiter = ':'
 	}
 	a.sizes[depth], a.text = len(items), append(a.text, '{')
 	for i := range items {

@@ -175,6 +175,8 @@ func typeOf(sql string) sqlsink.Type {
 		t.Base, t.Class, t.NonFinite = "timestamp", typed.Local, true
 	case "date":
 		t.Class, t.NonFinite = typed.Date, true
+	case "bit", "bit varying", "varbit":
+		t.Bits = first
 	case "time without time zone":
 		t.Base = "time"
 	default:

@@ -106,8 +106,17 @@ func blamesServer(e *pgconn.PgError) bool {
 }
 
 // valueParsers are the server's source files that report a bad value as a bad statement, or as an
-// internal error.
-var valueParsers = []string{"tsquery.c", "tsvector_parser.c", "jsonpath_scan.l", "jsonpath_gram.y", "ltree_io.c", "ltxtquery_io.c", "hstore_io.c"}
+// internal error. The code alone cannot identify a bad value, because a damaged table has the same one.
+var valueParsers = []string{
+	"tsquery.c", "tsvector_parser.c", "jsonpath_scan.l", "jsonpath_gram.y", "ltree_io.c", "ltxtquery_io.c", "hstore_io.c",
+	"cubescan.l", "cubeparse.y", "segscan.l", "segparse.y", "_int_bool.c",
+}
+
+// isValueParser also accepts the source files of PostGIS, which reports nearly every bad value as an
+// internal error. Its indexes are in other files, whose names start with gserialized_.
+func isValueParser(file string) bool {
+	return slices.Contains(valueParsers, file) || strings.HasPrefix(file, "lwgeom_") || strings.HasPrefix(file, "geography_")
+}
 
 // blamesRow tells whether a row is at fault, and not the server, the table or the sink. In doubt
 // the row is not blamed, because a refusal may drop it.
@@ -116,7 +125,7 @@ func blamesRow(e *pgconn.PgError) bool {
 	case "22P03", "22P04", "2200H": // the format of COPY; the end of a sequence
 		return false
 	case "42601", "42622", "0A000", "XX000":
-		return slices.Contains(valueParsers, e.File)
+		return isValueParser(e.File)
 	case stateNoPrivilege: // a policy of row security
 		return e.Routine == "ExecWithCheckOptions"
 	case "54000": // a row or a key is too large, unless the server is out of ids or of blocks

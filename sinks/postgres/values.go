@@ -38,6 +38,8 @@ func fit(t *typed.Type, r *typed.Rules, v *typed.Value) (err error) {
 		err = fitSpan(t, r, v)
 	case v.IsNumber() && (t.Base == "timetz" || t.Base == "time with time zone"):
 		err = errors.New("a number has no time zone offset: use a column type without a time zone, and set a unit for the column")
+	default:
+		err = restore(t, r, v)
 	}
 	if err == nil {
 		err = typed.Convert(t, r, v)
