@@ -120,9 +120,9 @@ func (c *conn) send(ctx context.Context, statement []byte) (int64, error) {
 	if len(statement) > c.maxPacket-packetReserve { // the server would end the connection
 		return 0, sqlsink.BadRow.Mark(fmt.Errorf("the row needs a statement of %d bytes, but the server's max_allowed_packet is %d: raise max_allowed_packet", len(statement), c.maxPacket))
 	}
-	result, err := c.raw.ExecContext(ctx, string(statement), nil)
+	result, err := execRows(ctx, c, statement)
 	if err != nil {
-		return 0, classify(ctx, err, true)
+		return 0, err
 	}
 	return result.RowsAffected()
 }
