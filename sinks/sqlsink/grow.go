@@ -13,10 +13,27 @@ import (
 	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
-// growTables does the work of defineTables for a mapping that uses fields. It surveys the whole
-// batch, and then creates and alters the tables. Another lane may get there first with different
-// columns, so the next pass may request further changes.
+// growTables does the work of defineTables for a mapping that uses fields. Another lane may get there
+// first with different columns, and one change may reveal the need for another, so the next pass may
+// request further changes. In a database file, the rollback of that pass undoes the earlier changes, so
+// growTables then surveys the batch until it needs no more of them.
 func (a *attempt) growTables(ctx context.Context) error {
+	isRepeated := a.hasGrownFile()
+	err := a.surveyAndGrow(ctx)
+	for i := 0; isRepeated && err == nil && !a.grown && i < maxRestarts; i++ {
+		err = a.surveyAndGrow(ctx)
+	}
+	return err
+}
+
+// hasGrownFile reports whether the attempt has called growTables in a transaction, whose rollback
+// removes the changes again.
+func (a *attempt) hasGrownFile() bool {
+	return !a.layout.Traits.Server && a.layout.HasFields && a.createErrors != nil
+}
+
+// surveyAndGrow surveys the whole batch, and then creates and alters the tables.
+func (a *attempt) surveyAndGrow(ctx context.Context) error {
 	a.createErrors = map[string]error{}
 	a.grown = true
 	surveys := map[string]*planning.Survey{}
@@ -34,6 +51,7 @@ func (a *attempt) growTables(ctx context.Context) error {
 			surveys[string(name)] = s
 		}
 		for i := 0; s != nil && i < len(rows); i++ {
+			s.NoteKey(&rows[i])
 			// A delete event from a source table without a key contains the whole row. It is
 			// surveyed, so that the missing key is reported.
 			if !rows[i].Delete || (a.layout.HasChanges && rec.Key == nil) {
@@ -77,7 +95,7 @@ func (a *attempt) beginSurvey(ctx context.Context, name string) (*planning.Surve
 
 // grow creates or alters the table of a survey. first is the position of the batch's first record.
 func (a *attempt) grow(ctx context.Context, s *planning.Survey, first record.Slot) error {
-	t, err := s.Propose()
+	t, changes, err := s.Changes()
 	if Misfit.Is(err) {
 		a.createErrors[s.TableName()] = err
 		return nil
@@ -90,7 +108,6 @@ func (a *attempt) grow(ctx context.Context, s *planning.Survey, first record.Slo
 	if err != nil {
 		return err
 	}
-	changes := slices.Concat(planning.Additions(t), s.Widenings(t))
 	if len(changes) == 0 {
 		return nil
 	}

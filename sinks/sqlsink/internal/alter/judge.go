@@ -101,10 +101,10 @@ func (r *run) waitFor(c *change) error {
 		return nil
 	}
 	err := fmt.Errorf("%s failed, because %s. The batch will be retried; to make the change yourself, %s", c.description(), o.reason, r.advice(c))
-	switch o.kind {
-	case contended:
+	switch {
+	case o.kind == contended:
 		return sqlmodel.LockWait.Mark(err)
-	case rejected:
+	case o.kind == rejected, c.Index != nil && o.isLasting(): // a table without a key must not stop other tables
 		return sqlmodel.Misfit.Mark(err)
 	}
 	return err
@@ -112,6 +112,9 @@ func (r *run) waitFor(c *change) error {
 
 // description names the change in a message, for example: adding column "a".
 func (c *change) description() string {
+	if c.Index != nil {
+		return "creating a unique index on the event's key"
+	}
 	if c.Stored == nil {
 		return fmt.Sprintf("adding column %q", c.Column.Name)
 	}
@@ -122,9 +125,12 @@ func (c *change) description() string {
 // the statement is easy to copy.
 func (r *run) advice(c *change) string {
 	var advice string
-	if c.Stored == nil {
+	switch {
+	case c.Index != nil:
+		advice = "run " + c.IndexSQL
+	case c.Stored == nil:
 		advice = "run " + r.tx.AddSQL(r.table, c.Column)
-	} else {
+	default:
 		advice = planning.AlterAdvice(r.layout, r.table, c.Stored, c.Column.SQL)
 	}
 	switch o := c.obstacle; {

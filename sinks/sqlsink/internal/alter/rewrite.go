@@ -146,11 +146,7 @@ func (r *run) rewrite(ctx context.Context) error {
 	}
 	r.changer.rewriter.show(r.history.rewriteNotice())
 	logger.Info("rewriting the table", "table", name, "columns", strings.Join(r.history.Running, ", "))
-	alterations := make([]*sqlmodel.Alteration, len(r.changes))
-	for i, c := range r.changes {
-		alterations[i] = &c.Alteration
-	}
-	failure := r.server.Alter(ctx, sqlmodel.FullRewrite, alterations...)
+	failure := r.alterServer(ctx, sqlmodel.FullRewrite, r.changes...)
 	if sqlmodel.Lost.Is(failure) || (failure != nil && ctx.Err() != nil) {
 		return failure // the server may still be working
 	}

@@ -139,9 +139,12 @@ func (r *run) loadHistory(ctx context.Context) (err error) {
 }
 
 func (r *run) logMade(c *change) {
-	if c.Stored == nil {
+	switch {
+	case c.Index != nil:
+		r.layout.Logger.Info("created a unique index on the key of the change events", "table", r.table.Name, "statement", c.IndexSQL)
+	case c.Stored == nil:
 		r.layout.Logger.Info("added a column to the table", "table", r.table.Name, "statement", r.tx.AddSQL(r.table, c.Column))
-	} else {
+	default:
 		r.layout.Logger.Info("widened a column of the table", "table", r.table.Name, "column", c.Column.Name, "type", c.Column.SQL)
 	}
 }
@@ -197,7 +200,7 @@ func (r *run) try(ctx context.Context, c *change) (*obstacle, error) {
 // attempt can add the change to the history.
 func (r *run) alterLive(ctx context.Context, c *change, scope sqlmodel.Scope) error {
 	began := time.Now()
-	err := r.server.Alter(ctx, scope, &c.Alteration)
+	err := r.alterServer(ctx, scope, c)
 	if err != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded) && time.Since(began) >= minInterrupted {
 		r.changer.obstacles.put(r.table.Name, c.Subject(), obstacle{kind: interrupted, id: c.ID()})
 	}
@@ -207,6 +210,9 @@ func (r *run) alterLive(ctx context.Context, c *change, scope sqlmodel.Scope) er
 // alterPlainly makes a change in a database file, or on a server whose dialect does not implement
 // [sqlmodel.LiveAlterer].
 func (r *run) alterPlainly(ctx context.Context, c *change) error {
+	if c.Index != nil {
+		return r.indexPlainly(ctx, c)
+	}
 	if c.Stored == nil {
 		return r.tx.Define(ctx, r.tx.AddSQL(r.table, c.Column))
 	}

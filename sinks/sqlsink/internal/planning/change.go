@@ -7,6 +7,10 @@ type Change struct {
 	sqlmodel.Alteration
 	// Optional is true if the column can store the batch's values as it is.
 	Optional bool
+	// Index is nil unless the change creates a unique index, with the statement IndexSQL. Column then
+	// only identifies the change.
+	Index    *sqlmodel.Index
+	IndexSQL string
 }
 
 // ID identifies a change among those of its table.

@@ -42,6 +42,9 @@ func (f *Filler) checkKey(row *sinks.Row) error {
 			}
 		}
 	}
+	if usesKeyIndex(f.layout, f.table) && (otherKey || further != nil || !f.hasWholeKey()) {
+		return f.refuseOtherKey(row)
+	}
 	if otherKey || further == nil {
 		// Both keys may be unique, so only the operator can decide whether the mismatch is a
 		// problem.
@@ -53,6 +56,11 @@ func (f *Filler) checkKey(row *sinks.Row) error {
 	advice := keyAdvice(f.layout, f.table, further)
 	f.note(Refusal(notice.KeyTooShort, "", "the event has more key columns than the table, so rows would be merged", advice))
 	return bykey.LongerKey(advice)
+}
+
+// hasWholeKey reports whether the current row has a field for each key column.
+func (f *Filler) hasWholeKey() bool {
+	return !slices.ContainsFunc(f.keys, func(i int) bool { return !f.HasField(i) })
 }
 
 func (f *Filler) fillsKey(field *typed.Field) bool {

@@ -94,7 +94,7 @@ func applyNamed(l *sqlmodel.Layout, t *sqlmodel.Table) {
 
 // PlanFields is [Plan] for an existing table whose columns are filled by the record's fields. Its
 // error is a [sqlmodel.Misfit], or [ErrUndefined] if addColumns must first add a column that the
-// settings name.
+// settings name, or [ErrNoKeyIndex].
 func PlanFields(l *sqlmodel.Layout, name string, stored *sqlmodel.Stored) (*sqlmodel.Table, error) {
 	if stored.Unfit != "" {
 		return nil, sqlmodel.Misfit.Mark(errors.New(stored.Unfit))
@@ -110,7 +110,9 @@ func PlanFields(l *sqlmodel.Layout, name string, stored *sqlmodel.Stored) (*sqlm
 		}
 	}
 	if t.Mode != sqlmodel.Insert && len(l.Target.Key) == 0 {
-		if err := TakePrimaryKey(l, t); err != nil {
+		if err := TakePrimaryKey(l, t); err != nil && usesKeyIndex(l, t) {
+			return t, ErrNoKeyIndex
+		} else if err != nil {
 			return nil, sqlmodel.Misfit.Mark(err)
 		}
 	} else if err := checkKey(l, t); err != nil {
@@ -143,10 +145,14 @@ func missingNamedColumns(l *sqlmodel.Layout, t *sqlmodel.Table) []sqlmodel.Colum
 	})
 }
 
-// TakePrimaryKey marks the columns of the stored table's primary key as the key of t. It fails if
-// the table has no primary key that the sink can fill.
+// TakePrimaryKey marks the columns of the stored table's primary key as the key of t. For change
+// events, a unique index may stand in for a missing primary key. It fails if the table has no such key
+// that the sink can fill.
 func TakePrimaryKey(l *sqlmodel.Layout, t *sqlmodel.Table) error {
 	at := slices.IndexFunc(t.Stored.Unique, func(x sqlmodel.Index) bool { return x.Primary && x.Whole })
+	if usesKeyIndex(l, t) {
+		at = findKeyIndex(t)
+	}
 	if at < 0 {
 		return errors.New("the table has no primary key that the sink can use: add one, or set key to the columns of a unique index")
 	}

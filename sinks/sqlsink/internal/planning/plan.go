@@ -129,15 +129,19 @@ func DryPlan(l *sqlmodel.Layout, name string, stored *sqlmodel.Stored) (*sqlmode
 }
 
 // GrowableTable returns the table on which a survey is based, or nil if the sink may neither create
-// nor alter the table. stored is nil if the table does not exist.
+// nor alter the table. A table without a key is always surveyed, so that the sink can name the index
+// that it needs. stored is nil if the table does not exist.
 func GrowableTable(l *sqlmodel.Layout, name string, stored *sqlmodel.Stored) *sqlmodel.Table {
 	if stored == nil && l.Target.Create {
 		return l.NewTable(name)
 	}
-	if stored == nil || !l.Target.AddColumns || checkFlag(l, stored) != nil {
+	if stored == nil || checkFlag(l, stored) != nil {
 		return nil
 	}
-	t, _ := PlanFields(l, name, stored) // the next pass reports a misfit
+	t, err := PlanFields(l, name, stored) // the next pass reports a misfit
+	if !l.Target.AddColumns && !errors.Is(err, ErrNoKeyIndex) {
+		return nil
+	}
 	return t
 }
 
@@ -168,6 +172,8 @@ func ForeseenTable(l *sqlmodel.Layout, name string, stored *sqlmodel.Stored) (*s
 	switch {
 	case errors.Is(err, ErrNotYet):
 		return l.NewTable(name), nil
+	case errors.Is(err, ErrNoKeyIndex):
+		return nil, sqlmodel.Misfit.Mark(errors.New(err.Error()))
 	case err != nil && !errors.Is(err, ErrUndefined):
 		return nil, err
 	}

@@ -44,7 +44,7 @@ func (s *Survey) Propose() (*sqlmodel.Table, error) {
 			annotate(l, t, c)
 		}
 	}
-	if problem == nil && t.Mode != sqlmodel.Insert && len(sqlmodel.KeyNames(t)) == 0 {
+	if problem == nil && t.Stored == nil && t.Mode != sqlmodel.Insert && len(sqlmodel.KeyNames(t)) == 0 {
 		problem = ErrKeyless
 	}
 	return t, problem

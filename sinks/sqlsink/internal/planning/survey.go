@@ -2,6 +2,7 @@ package planning
 
 import (
 	"cmp"
+	"slices"
 
 	"forebay/internal/typed"
 	"forebay/internal/typed/infer"
@@ -22,6 +23,10 @@ type Survey struct {
 	values []typed.Value
 	// isPreview is [tabular.SurveyConfig.IsPreview].
 	isPreview bool
+	// eventKey is the index that the key of the events needs, if NoteKey has found one. Otherwise
+	// eventKeyErr may have the reason.
+	eventKey    *sqlmodel.Index
+	eventKeyErr error
 }
 
 // NewSurvey returns a survey that has seen no rows.
@@ -71,7 +76,7 @@ func (s *Survey) Add(row *sinks.Row) {
 // widen is [tabular.SurveyConfig.Widen].
 func (s *Survey) widen(column int, planned tabular.Widening[*sqlmodel.Column], v *typed.Value) (*sqlmodel.Column, tabular.Need) {
 	l, c, field := s.layout, &s.table.Columns[column], s.binder.Sources[column]
-	if sqlmodel.StoredOf(c) == nil || v.Class == typed.Unchanged {
+	if sqlmodel.StoredOf(c) == nil || v.Class == typed.Unchanged || isWrappedUnsigned(l, c, v) {
 		return nil, tabular.Optional
 	}
 	if !followsSchema(c, field) {
@@ -91,6 +96,22 @@ func (s *Survey) widen(column int, planned tabular.Widening[*sqlmodel.Column], v
 		return wider, tabular.Required
 	}
 	return wider, tabular.Optional
+}
+
+// Changes returns the proposed table and the changes that lead to it, or the error of [Survey.Propose]. If
+// the table needs an index for its key, that is the only change, because the others depend on the key.
+func (s *Survey) Changes() (*sqlmodel.Table, []*Change, error) {
+	switch key, err := s.keyChange(); {
+	case err != nil:
+		return nil, nil, err
+	case key != nil:
+		return s.table, []*Change{key}, nil
+	}
+	t, err := s.Propose()
+	if err != nil {
+		return nil, nil, err
+	}
+	return t, slices.Concat(Additions(t), s.Widenings(t)), nil
 }
 
 // Widenings returns a change of t for each column that the rows have shown to be too narrow. t is the

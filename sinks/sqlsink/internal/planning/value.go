@@ -15,6 +15,9 @@ func (f *Filler) convert(column int, v *typed.Value) error {
 		return Fit(l, &t.Columns[column], v)
 	}
 	c, source := &t.Columns[column], f.binder.Sources[column]
+	if isWrappedUnsigned(l, c, v) {
+		return c.Refuse(errWrappedUnsigned)
+	}
 	usesRest := f.rest != nil && f.rest.takes[column]
 	hasSchema := followsSchema(c, source)
 	if hasSchema && c.StoredType().Class == typed.Text {
