@@ -213,7 +213,7 @@ func (a *attempt) prepare(ctx context.Context) (*pass, error) {
 		if restarts == maxRestarts {
 			return nil, err
 		}
-		undefined := errors.Is(err, planning.ErrUndefined)
+		undefined := errors.Is(err, planning.ErrUndefined) || a.hasGrownFile()
 		if err = a.rollBack(ctx); err == nil && undefined {
 			a.bypassesCache = true
 			err = a.defineTables(ctx)

@@ -149,6 +149,10 @@ func (c *tableCheck) checkFit(ctx context.Context, name string, stored *Stored, 
 		return
 	}
 	t, changes, err := planning.Plan(c.layout, c.tx, name, stored)
+	if errors.Is(err, planning.ErrNoKeyIndex) {
+		c.reportNoKeyIndex(about)
+		return
+	}
 	if errors.Is(err, planning.ErrUndefined) || (err == nil && len(changes) > 0) {
 		about.OKf("exists; the sink will add the missing columns")
 		c.checkAuditIndex(ctx, t, about)
@@ -166,6 +170,14 @@ func (c *tableCheck) checkFit(ctx context.Context, name string, stored *Stored, 
 	default:
 		about.OKf("exists and is compatible with the sink")
 		c.checkAuditIndex(ctx, t, about)
+	}
+}
+
+func (c *tableCheck) reportNoKeyIndex(about preflight.Subject) {
+	if c.layout.Target.AddColumns {
+		about.OKf("exists without a primary key; the sink will create a unique index on the key of its first event")
+	} else {
+		about.Failf("is incompatible with the sink: %v: add one on the key of the events, or set addColumns = true", planning.ErrNoKeyIndex)
 	}
 }
 
