@@ -163,7 +163,12 @@ func (c *conn) Define(ctx context.Context, statement string) error {
 		err = c.Exec(ctx, statement)
 	}
 	switch numberOf(err) {
-	case errTableExists, errColumnExists:
+	case errTableExists:
+		return nil
+	case errColumnExists:
+		if strings.HasPrefix(statement, "CREATE TABLE") { // such as for a column of the mapping named forebay_id
+			return sqlsink.Misfit.Mark(err)
+		}
 		return nil
 	case 1064, 1273: // syntax, collation
 		if old := tooOld(c.version); old != "" {
