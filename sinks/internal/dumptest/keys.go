@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"forebay/internal/notice"
+	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/internal/test/await"
 	"forebay/sinks"
@@ -85,6 +86,25 @@ func (c Copy) uniqueIndex(t *testing.T) {
 	sqltest.Deliver(t, sink, 1, 1, History("indexed"))
 	c.HasHistory(t, "indexed")
 	Audit(t, sink, History("indexed"), "equal")
+	rewindFindsKeys(t, sink, History("indexed"))
+}
+
+// rewindFindsKeys checks that the dry run of a rewind distinguishes the three keys of [History].
+func rewindFindsKeys(t *testing.T, sink sinks.Sink, events []record.Record) {
+	t.Helper()
+	trial, err := sink.(readback.TrialSource).Trial(t.Context())
+	sqltest.Must(t, err)
+	defer trial.Close()
+	keys := map[readback.Key]bool{}
+	for i := range events {
+		var outcome readback.Outcome
+		sqltest.Must(t, trial.Try(t.Context(), &events[i], &outcome))
+		sqltest.Must(t, outcome.Refused)
+		keys[outcome.Writes[0].Key] = true
+	}
+	if len(keys) != 3 {
+		t.Errorf("the rewind finds %d keys, want 3", len(keys))
+	}
 }
 
 // createdIndex starts with a batch that has only a delete.
@@ -125,6 +145,7 @@ func (c Copy) otherIndex(t *testing.T) {
 		sqltest.Deliver(t, sink, 1, 1, History(table))
 		c.HasHistory(t, table)
 		Audit(t, sink, History(table), "equal")
+		rewindFindsKeys(t, sink, History(table))
 	}
 }
 
