@@ -24,6 +24,7 @@ func (c Copy) Keys(t *testing.T) {
 	t.Run("CreatedIndex", c.createdIndex)
 	t.Run("PrintedIndex", c.printedIndex)
 	t.Run("OtherIndex", c.otherIndex)
+	t.Run("FlatEvents", c.flatEvents)
 	t.Run("Duplicates", c.duplicates)
 	t.Run("UnusableKeys", c.unusableKeys)
 }
@@ -119,6 +120,17 @@ func (c Copy) createdIndex(t *testing.T) {
 	Audit(t, sink, events, "equal")
 	c.Exec(t, "UPDATE created SET code = 0 WHERE shop = 2")
 	Audit(t, sink, events, "1 changed")
+}
+
+func (c Copy) flatEvents(t *testing.T) {
+	c.CreateKeyless(t, "flat", "")
+	events := sqltest.Lines(`{"shop":1,"id":1,"code":1}`, `{"shop":2,"id":1,"code":2}`, "")
+	for i, shop := range []int{1, 2, 1} {
+		events[i].Key = fmt.Appendf(nil, `{"shop":%d,"id":1}`, shop)
+	}
+	events[2].Value = nil
+	sqltest.Deliver(t, c.Open(t, Upsert("flat"), mapping.Config{Unwrap: "debezium-flat"}), 1, 1, events)
+	c.Expect(t, "SELECT shop FROM flat", "2")
 }
 
 func (c Copy) printedIndex(t *testing.T) {
