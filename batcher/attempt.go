@@ -9,6 +9,7 @@ import (
 
 	"forebay/internal/base/budget"
 	"forebay/internal/record"
+	"forebay/internal/record/provenance"
 	"forebay/internal/selection"
 )
 
@@ -50,6 +51,7 @@ type attempt struct {
 	records, bytes    int64 // of the last complete read
 
 	slot      record.Slot  // of the record that the sink is given
+	isLetter  bool         // that record is a dead letter or was redriven
 	readWhole bool         // a read was complete
 	filtered  record.Tally // what the mapping has left out
 }
@@ -135,7 +137,7 @@ func (w *worker) reading(ctx context.Context, seq uint64) (*attempt, error) {
 
 // deliver hands the batch to the sink.
 func (a *attempt) deliver(ctx context.Context) error {
-	return a.sink.Deliver(a.filtered.Attach(ctx), a.batch(), a.settle)
+	return a.sink.Deliver(provenance.WithLetters(a.filtered.Attach(ctx), &a.isLetter), a.batch(), a.settle)
 }
 
 func (a *attempt) batch() record.Batch {
@@ -173,6 +175,7 @@ func (a *attempt) stream(ctx context.Context, included, excluded func(*record.Re
 	each := func(item selection.Item) error {
 		rec := item.Record
 		a.slot.Index = item.Index
+		a.isLetter = item.Letter
 		fn := excluded
 		if !a.excludes(rec) {
 			fn = included

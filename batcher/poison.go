@@ -9,6 +9,7 @@ import (
 
 	"forebay/internal/poison"
 	"forebay/internal/record"
+	"forebay/internal/record/provenance"
 )
 
 // searchAfter is the number of unexplained failures in a row that starts the search for a record.
@@ -168,7 +169,7 @@ func (a *attempt) deliverTrial(ctx context.Context, b record.Batch, settle func(
 	limited, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
 	defer cancel()
 	return w.call(ctx, limited, "deliver", &a.logPanicked, func(ctx context.Context) error {
-		return w.cfg.Sink.Deliver(ctx, b, settle)
+		return w.cfg.Sink.Deliver(provenance.WithLetters(ctx, &a.isLetter), b, settle)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"forebay/internal/poison"
+	"forebay/internal/record/provenance"
 	"forebay/sinks"
 )
 
@@ -18,6 +19,8 @@ type Delivery struct {
 	loopGuard  sinks.LoopGuard
 	originUser sinks.OriginUser
 	dryRunner  poison.DryRunner
+	// findOrigins is nil until SetOrigins.
+	findOrigins sinks.FindOrigins
 }
 
 func deliveryOf(sink sinks.Sink) (d Delivery) {
@@ -54,11 +57,45 @@ func (d *Delivery) SetSource(readers func(topic string) []sinks.Reader) {
 	}
 }
 
-// SetOrigins is that of [sinks.OriginUser].
+// SetOrigins is that of [sinks.OriginUser]. It also enables [Delivery.WithTopics].
 func (d *Delivery) SetOrigins(find sinks.FindOrigins) {
+	d.findOrigins = find
 	if d.originUser != nil {
 		d.originUser.SetOrigins(find)
 	}
+}
+
+// WithTopics returns a context in which a delivery or a dry run can look up the sink's topics.
+// The context remembers the results, so it is meant for one goroutine and one attempt or dry run.
+func (d *Delivery) WithTopics(ctx context.Context) context.Context {
+	if d.findOrigins == nil {
+		return ctx
+	}
+	known := map[string][]provenance.Topic{}
+	return provenance.WithTopics(ctx, func(ctx context.Context, name string) ([]provenance.Topic, error) {
+		if topics, isKnown := known[name]; isKnown {
+			return topics, nil
+		}
+		var names []string
+		if name != "" {
+			names = []string{name}
+		}
+		origins, err := d.findOrigins(ctx, names, nil)
+		if err != nil {
+			return nil, err
+		}
+		topics := make([]provenance.Topic, len(origins))
+		for i, o := range origins {
+			topics[i] = provenance.Topic{Name: o.Topic, Partitions: o.Partitions, Posted: o.Posted}
+		}
+		known[name] = topics
+		return topics, nil
+	})
+}
+
+// Deliver is that of [sinks.Sink], with the context of [Delivery.WithTopics].
+func (s *Sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) error {
+	return s.Sink.Deliver(s.Delivery.WithTopics(ctx), b, settle)
 }
 
 // TrialsStore reports whether the destination stores what the search for a poison record sends.

@@ -16,6 +16,8 @@ type deliveries struct {
 	view  *waltool.View
 	sink  string
 	rules selection.Rules
+	// isLetter describes the record that read is passing on.
+	isLetter bool
 }
 
 func deliveriesOf(j *job, v *waltool.View) (*deliveries, error) {
@@ -72,6 +74,7 @@ func (d *deliveries) read(ctx context.Context, reader *waltool.BatchReader, seq 
 		if item.Refused {
 			return nil
 		}
+		d.isLetter = item.Letter
 		return fn(item.Record)
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"forebay/internal/base/hint"
 	"forebay/internal/base/retry"
 	"forebay/internal/record"
+	"forebay/internal/record/provenance"
 	"forebay/sinks"
 )
 
@@ -172,6 +173,9 @@ func (l *lane) deliver(ctx context.Context, first, last uint64) (Counts, error) 
 			return a.got, sinks.Permanent(err)
 		}
 		maps.Copy(a.listed, listed)
+	}
+	if l.delivered != nil {
+		ctx = provenance.WithLetters(ctx, &l.delivered.isLetter)
 	}
 	err := l.sink.Deliver(ctx, record.Batch{
 		ID: info.ID, Gateway: l.view.Form.Gateway, LogID: l.job.id.logID, Term: l.job.id.term, CutAt: info.CutAt, Read: a.read,
