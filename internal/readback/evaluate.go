@@ -20,7 +20,7 @@ type Outcome struct {
 	// Table is "" if the record names none. Stream is what a row would say of its origin.
 	Table  string
 	Stream Stream
-	// Rows is 0 if the record is filtered out or refused.
+	// Rows is 0 if the record is filtered out or refused, and for a [Truncation].
 	Rows    int
 	Refused error
 	// Digests has one item for each row, if the evaluator is a [Reader] that finds rows by their
@@ -36,6 +36,7 @@ func (o *Outcome) Reset() { *o = Outcome{Digests: o.Digests[:0], Writes: o.Write
 
 // Write writes or deletes the row of a key.
 type Write struct {
+	inTable
 	Key Key
 	// Version makes a write void if the row has a greater one. A write without one always applies.
 	Version Version
@@ -79,6 +80,9 @@ const (
 	Yields
 	// SoftDeletes sets the flag and the version of a stored row, and creates none.
 	SoftDeletes
+	// Truncates goes with Deletes or SoftDeletes, and extends it to all rows of the write's table
+	// (see [TableOf]), whatever their versions are. The write's key is that of no row.
+	Truncates
 )
 
 // Is reports whether the write has any of the flags.

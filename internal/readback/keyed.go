@@ -79,6 +79,7 @@ type Cell struct {
 
 // KeyedRow is a row that was read back by its key.
 type KeyedRow struct {
+	inTable
 	Key     Key
 	Version Version
 	// Cells has the digests, in the order of [Write.Cells].

@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -185,6 +186,9 @@ func (u *unwrapper) read(rec *record.Record, keyed bool) (err error) {
 func (u *unwrapper) keeps() (bool, error) {
 	p := u.program
 	keep, err := p.keeps()
+	if err != nil && u.Op == envelope.OpTruncate {
+		return false, fmt.Errorf("%w: %w", err, &envelope.TruncateError{Source: bytes.Clone(u.Source), WhenFailed: true})
+	}
 	if keep || !p.event.deletes {
 		return keep, err
 	}
@@ -213,7 +217,7 @@ func (u *unwrapper) check(rows *sinks.Rows) error {
 	p := u.program
 	switch {
 	case u.Op == envelope.OpTruncate:
-		return errors.New(`cannot apply a truncate event, because it is not ordered across partitions: delete the old rows manually, and skip the event with when = 'op != "t"'`)
+		return &envelope.TruncateError{Source: bytes.Clone(u.Source)}
 	case u.Op == envelope.OpMessage:
 		return errors.New(`the event is a message, which does not change a row: skip it with when = 'op != "m"'`)
 	case u.passesTombstone(rows):

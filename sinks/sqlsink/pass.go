@@ -14,6 +14,7 @@ import (
 	"forebay/sinks/sqlsink/internal/alter"
 	"forebay/sinks/sqlsink/internal/planning"
 	"forebay/sinks/sqlsink/internal/sqlmodel"
+	"forebay/sinks/sqlsink/internal/truncation"
 	"forebay/sinks/sqlsink/internal/writer"
 )
 
@@ -33,6 +34,7 @@ type pass struct {
 	// fillers has the filler of each bound table.
 	fillers map[*Table]*planning.Filler
 	writer  *writer.Writer
+	judge   *truncation.Judge
 	// unverified lists the cached definitions that this transaction has yet to confirm.
 	unverified []cachedDefinition
 	sources    sourcetable.Collector
@@ -75,9 +77,13 @@ func (p *pass) run(ctx context.Context) error {
 		return err
 	}
 	only := p.tables[p.fixed]
+	p.judge = truncation.NewJudge(p.layout)
 	err := p.read(ctx, p.layout.NewRows(only.table), func(rec *record.Record, rows []sinks.Row, name []byte, refused error) (err error) {
 		to := only
 		if refused != nil {
+			if event := p.judge.Examine(ctx, rec, refused); event != nil {
+				return p.addTruncate(ctx, rec, event)
+			}
 			to = binding{refused: refused}
 		} else if p.fixed == "" {
 			if to, err = p.tableOf(ctx, name); err != nil {

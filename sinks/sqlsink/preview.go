@@ -83,7 +83,7 @@ func (s *Sink) PreviewBy(try func(*Row) error) sinks.Preview {
 			preview.Rows.KeyNames = []string{"(primary key)"}
 		}
 	}
-	return preview
+	return withTruncates(s.layout, preview)
 }
 
 func appendRow(dst []byte, t *Table, row *Row) ([]byte, error) {

@@ -33,5 +33,5 @@ func (s ServerSink) PreviewStored(ctx context.Context) (preview sinks.Preview, o
 		c.Add(f, from, 0)
 		return dst, c.Rows[0].Refused
 	}
-	return sinks.Preview{Mapper: s.layout.OwnMapper(), Line: line, Rows: s.layout.NewRows(t)}, true
+	return withTruncates(s.layout, sinks.Preview{Mapper: s.layout.OwnMapper(), Line: line, Rows: s.layout.NewRows(t)}), true
 }

@@ -52,7 +52,7 @@ func (a *attempt) claimTables(ctx context.Context) error {
 func (a *attempt) unclaimedTables(ctx context.Context) (map[string]string, error) {
 	topics := map[string]string{}
 	seen := map[string]bool{}
-	err := a.read(ctx, a.layout.NewRows(nil), func(rec *record.Record, _ []sinks.Row, named []byte, refused error) error {
+	err := a.readForTables(ctx, func(rec *record.Record, _ []sinks.Row, named []byte, refused error) error {
 		if refused != nil || seen[string(named)] || len(seen) == maxTables {
 			return nil //nolint:nilerr // the next pass refuses the record
 		}

@@ -28,6 +28,11 @@ type basis struct {
 	// a column for the field.
 	Rivals    int  `json:"rivals,omitempty"`
 	Unaddable bool `json:"unaddable,omitempty"`
+
+	// Topic, Partition and Offset identify a truncate event that the sink has refused.
+	Topic     string `json:"topic,omitempty"`
+	Partition int32  `json:"partition,omitempty"`
+	Offset    int64  `json:"offset,omitempty"`
 }
 
 func lasting(l *sqlmodel.Layout, n notice.Notice, b basis, until time.Time) notice.Lasting {
@@ -49,6 +54,8 @@ func HasFixed(e *planning.Evidence, n notice.Lasting) bool {
 	case notice.UnstoredField:
 		b := basisOf(n)
 		return !e.StillLoses(n.Subject.Field, b.Rivals, b.Unaddable)
+	case notice.TruncateRefused:
+		return false // no change of the definition or the settings removes the rows
 	case notice.FieldSpellings:
 		return !e.HasSplit(n.Subject.Column)
 	}

@@ -8,6 +8,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks/internal/tablename"
+	"forebay/sinks/sqlsink/internal/truncation"
 )
 
 // purpose contains the steps in which the dry run of an audit differs from that of a rewind. An
@@ -21,6 +22,8 @@ type purpose interface {
 	withoutColumns(t *readTable, rec *record.Record, into *readback.Outcome) error
 	// withRows completes the outcome of a record whose converted rows are in the chunk.
 	withRows(t *readTable, rec *record.Record, into *readback.Outcome) error
+	// withTruncate completes the write of a truncate event that the sink would apply.
+	withTruncate(t *readTable, w *readback.Write) error
 }
 
 // evaluate implements [readback.Evaluator] for all SQL sinks. It follows the steps of a delivery:
@@ -32,6 +35,12 @@ func (r *tableSet) evaluate(ctx context.Context, p purpose, rec *record.Record, 
 		return err
 	}
 	refused, err := r.layout.DeleteVersion.ApplyAll(ctx, r.layout.Mapper, rec, r.rows)
+	if refused != nil {
+		judge := truncation.NewJudge(r.layout)
+		if event := judge.Examine(ctx, rec, refused); event != nil {
+			return r.evaluateTruncate(ctx, p, judge, event, into)
+		}
+	}
 	switch {
 	case len(r.rows.List) == 0:
 		into.Refused = refused
@@ -87,6 +96,7 @@ func (r *keyReader) writeOf(t *readTable, values []typed.Value, deletes bool) (r
 		return readback.Write{}, err
 	}
 	w := readback.Write{Key: r.keyOf(t, values)}
+	*readback.TableOf(&w) = r.idOf(t)
 	if deletes {
 		w.Flags = readback.DeleteFlag(r.layout.Target.SoftDelete != "")
 	} else if t.IgnoreDuplicates {

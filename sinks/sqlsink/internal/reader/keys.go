@@ -53,7 +53,9 @@ func (r *keyReader) withoutColumns(t *readTable, rec *record.Record, into *readb
 	r.digest.Bytes(0, []byte(rec.Topic))
 	r.digest.Number(0, uint64(rec.Partition))
 	r.digest.Number(0, uint64(rec.Offset))
-	into.Writes = append(into.Writes, readback.Write{Key: readback.Key{Digest: r.digest.Take()}, Locator: r.locatorOf(t, nil)})
+	w := readback.Write{Key: readback.Key{Digest: r.digest.Take()}, Locator: r.locatorOf(t, nil)}
+	*readback.TableOf(&w) = r.idOf(t)
+	into.Writes = append(into.Writes, w)
 	return nil
 }
 
@@ -251,6 +253,7 @@ func (r *keyReader) emitRow(t *readTable, values []typed.Value, each func(*readb
 		return err
 	}
 	row.Key = r.keyOf(t, values)
+	*readback.TableOf(&row) = r.idOf(t)
 	if i := t.versionColumn(); i >= 0 {
 		row.Version, _ = t.comparisons[i].version(values[i], r.layout.Traits.Server)
 	}

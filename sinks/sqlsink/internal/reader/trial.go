@@ -22,7 +22,7 @@ func NewTrial(l *sqlmodel.Layout, access TableAccess, release func()) readback.T
 	own.Mapper = l.OwnMapper()
 	own.Pattern = l.Pattern.Clone()
 	tables := &tableSet{layout: &own, store: ledger.NewStore(&own), rows: l.NewRows(nil), access: access, release: release, tables: map[string]*readTable{}}
-	return &trial{tableSet: tables, keys: &keyReader{tableSet: tables}, unfit: map[string]error{}}
+	return &trial{tableSet: tables, keys: &keyReader{tableSet: tables}, unfit: map[string]error{}, emptied: map[*readTable]bool{}}
 }
 
 // trial is the readback.Trial of all SQL sinks.
@@ -32,7 +32,9 @@ type trial struct {
 	keys *keyReader
 	// unfit holds the reason for each table that refuses all its records.
 	unfit map[string]error
-	exact maphash.Hash
+	// emptied has the tables whose rows a truncate event has deleted in the trial.
+	emptied map[*readTable]bool
+	exact   maphash.Hash
 	// possible holds the results of foreseeWidening, by table and change.
 	possible map[[2]string]bool
 	// resetsOtherValues is true once ScanStored has found a value that an upsert would reset, and

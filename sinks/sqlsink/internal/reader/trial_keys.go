@@ -130,7 +130,7 @@ func (r *trial) ScanStored(ctx context.Context, each func(*readback.KeyedRow, []
 				hasValue[i] = hasValue[i] || !isNull
 				hasNull[i] = hasNull[i] || isNull
 			}
-			foreign := t.unfilled.First(func(i int) bool { return !values[i].IsNil() && r.resets(&t.Columns[i]) })
+			foreign := t.unfilled.First(func(i int) bool { return !values[i].IsNil() && r.loses(t, &t.Columns[i]) })
 			return r.keys.emitRow(t, values, func(row *readback.KeyedRow) error {
 				row.Foreign = foreign
 				return each(row, r.uniqueValues(t, values))
@@ -166,6 +166,12 @@ func (r *trial) noteResets(ctx context.Context, t *readTable, hasValue, hasNull 
 
 // ResetsOnlyGenerated implements [readback.Abilities.ResetsOnlyGenerated].
 func (r *trial) ResetsOnlyGenerated() bool { return !r.resetsOtherValues }
+
+// loses reports whether a redelivery removes the values of a column that no record fills.
+func (r *trial) loses(t *readTable, c *sqlmodel.Column) bool {
+	isDeleted := r.emptied[t] && !c.Key && !isFilledBySink(c)
+	return isDeleted || r.resets(c)
+}
 
 // resets reports whether an upsert overwrites a column that the sink neither maps nor has created.
 func (r *trial) resets(c *sqlmodel.Column) bool {

@@ -3,6 +3,7 @@ package sqlmodel
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -124,7 +125,7 @@ func (t *Target) Validate(setup sinks.Setup, report setting.Report) {
 	bykey.ValidateDeletes(t.SoftDelete, t.DeleteOnNil, &setup.Mapping, report)
 	t.validateKept(setup.Mapping.HasFields(), report)
 	t.validatePrecisionLoss(setup.Mapping.HasEvents(), report)
-	t.validateTruncates(setup.Mapping.Unwrap, report)
+	t.validateTruncates(&setup.Mapping, report)
 	if len(setup.Mapping.Columns) > 0 && !setup.Mapping.HasFields() && setup.Mapping.Schema == nil {
 		t.validateColumns(setup.Mapping.Columns, report)
 	}
@@ -279,14 +280,22 @@ const (
 	TruncatesRefuse = "refuse"
 )
 
-func (t *Target) validateTruncates(unwrap string, report setting.Report) {
+// A truncate event has no row and no key, so a condition on those would silently filter it out.
+var (
+	readsRowOrKey = regexp.MustCompile(`(^|[^.\w"'])(row|key)\b`)
+	namesTruncate = regexp.MustCompile(`["']t["']`)
+)
+
+func (t *Target) validateTruncates(m *sinks.Mapping, report setting.Report) {
 	switch {
 	case t.Truncates == "":
 		return
-	case unwrap != "debezium":
+	case m.Unwrap != "debezium":
 		report("truncates", `requires unwrap = "debezium" in the mapping, because other records cannot describe a truncate`)
 	case t.Mode != Upsert:
 		report("truncates", `requires mode = "upsert"`)
+	case t.Truncates == TruncatesApply && readsRowOrKey.MatchString(m.When) && !namesTruncate.MatchString(m.When):
+		report("truncates", `cannot apply the events that mapping.when filters out because they have no row and no key: begin the condition with op == "t" ||`)
 	default:
 		setting.OneOf(report, "truncates", t.Truncates, TruncatesApply, TruncatesRefuse)
 	}
