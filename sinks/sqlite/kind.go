@@ -88,6 +88,7 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) { return New(s.config(
 func (s *Settings) config(env sinks.Env) Config {
 	return Config{
 		Path: s.file(), Table: s.Table, Mode: s.Mode, Key: s.Key, Update: s.Update, Types: s.Types,
+		truncates: s.Truncates, mergeTables: s.MergeTables,
 		Create: s.Create, AddColumns: s.AddColumns, AddColumnsStated: s.AddColumnsStated, DeleteOnNil: s.DeleteOnNil,
 		SoftDelete: s.SoftDelete, Version: s.Version, IgnoreDuplicates: s.IgnoreDuplicates, IgnoreEventKey: s.IgnoreEventKey,
 		Absent: s.Absent, Preserve: s.Preserve, PrecisionLoss: s.PrecisionLoss, SeparateSpellings: s.SeparateSpellings,

@@ -78,6 +78,8 @@ type Config struct {
 	PrecisionLoss     string
 	SeparateSpellings []string
 	SoftDelete        string
+	truncates         string
+	mergeTables       bool
 	// Shared is true if several nodes deliver into this file. All must run on this host.
 	Shared bool
 	// Mapper transforms each record. Without one, records are written as they are. If it has the
@@ -179,6 +181,7 @@ func build(cfg Config) (*Sink, error) {
 		Dialect: dialect{s}, Mapper: cfg.Mapper, Logger: cfg.Logger, Neighbours: cfg.Neighbours, Audited: cfg.Audited,
 		Target: sqlsink.Target{
 			Table: cfg.Table, Mode: cfg.Mode, Key: cfg.Key, Update: cfg.Update, Types: cfg.Types,
+			Truncates: cfg.truncates, MergeTables: cfg.mergeTables,
 			Create: cfg.Create, AddColumns: cfg.AddColumns, AddColumnsStated: cfg.AddColumnsStated, DeleteOnNil: cfg.DeleteOnNil,
 			SoftDelete: cfg.SoftDelete, Version: cfg.Version, IgnoreDuplicates: cfg.IgnoreDuplicates, IgnoreEventKey: cfg.IgnoreEventKey,
 			Absent: cfg.Absent, Preserve: cfg.Preserve, PrecisionLoss: cfg.PrecisionLoss, SeparateSpellings: cfg.SeparateSpellings,
