@@ -38,7 +38,7 @@ func (a *attempt) surveyAndGrow(ctx context.Context) error {
 	a.grown = true
 	surveys := map[string]*planning.Survey{}
 	var first record.Slot
-	err := a.read(ctx, a.layout.NewRows(nil), func(rec *record.Record, rows []sinks.Row, name []byte, refused error) (err error) {
+	err := a.readForTables(ctx, func(rec *record.Record, rows []sinks.Row, name []byte, refused error) (err error) {
 		if refused != nil {
 			return nil //nolint:nilerr // the next pass refuses the record
 		}
