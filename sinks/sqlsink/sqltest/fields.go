@@ -59,6 +59,7 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("Partial", c.partial)
 	t.Run("PartialRest", c.partialRest)
 	t.Run("SoftDeletes", softDeleteCases{c}.softDeletes)
+	t.Run("Truncates", truncateCases{c}.truncates)
 	t.Run("EqualKeys", c.equalKeys)
 	t.Run("Overflows", c.overflows)
 	t.Run("Deepest", c.deepest)
