@@ -94,10 +94,10 @@ func TestAKeyIsJudgedByAllItsChanges(t *testing.T) {
 			for _, letter := range cells {
 				row.cells = append(row.cells, uint64(letter))
 			}
-			f.row = row.item(&w, readback.Key{}).storedRow()
+			f.row = row.item(&w).storedRow()
 		}
 		for i, text := range strings.Fields(c.changes) {
-			f.add(changeOf(text, int64(i)).item(&w, 0, 0).change())
+			f.add(changeOf(text, int64(i)).item(&w).change())
 		}
 		if got := f.outcome(); got != c.want {
 			t.Errorf("%q with the row %q has the outcome %d, want %d", c.changes, c.row, got, c.want)

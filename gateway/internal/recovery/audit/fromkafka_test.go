@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"forebay/internal/readback"
 	"forebay/internal/record"
 )
 
@@ -72,12 +71,13 @@ func judgedFromKafka(t *testing.T, sh *share, compacted bool, changes, row strin
 		for _, cell := range written.Cells {
 			stored.cells = append(stored.cells, cell.Digest)
 		}
-		must(t, k.items.Add(stored.item(&k.writer, readback.Key{})))
+		must(t, k.items.Add(stored.item(&k.writer)))
 	}
 	for i, text := range strings.Fields(changes) {
 		c := changeOf(text, int64(i))
 		c.batch = record.BatchID{} // only the partition tells
-		must(t, k.items.Add(c.item(&k.writer, 0, uint64(i))))
+		c.nth = uint64(i)
+		must(t, k.items.Add(c.item(&k.writer)))
 	}
 	must(t, k.judgeAll(t.Context()))
 	var all []string

@@ -157,7 +157,7 @@ func (s *logSource) newDelivery(v *view, rules selection.Rules, seq uint64) *del
 }
 
 func (d *delivery) given(it selection.Item) given {
-	g := given{Record: it.Record, share: d.to.shareOf(d.batch.Lane, it.Record), batch: d.batch, place: d.place, letter: it.Letter}
+	g := given{Record: it.Record, share: d.to.shareOf(d.batch.Lane, it.Record), batch: d.batch, place: d.place, letter: it.Letter, refused: it.Refused}
 	g.place.Index = it.Index
 	return g
 }

@@ -31,6 +31,7 @@ func (it item) key() readback.Key {
 
 // effect is the part of a [readback.Write] that the audit's own model of upserts uses.
 type effect struct {
+	Table   readback.TableID
 	Key     readback.Key
 	Version readback.Version
 	Cells   []readback.Cell
@@ -42,7 +43,7 @@ type effect struct {
 
 func effectOf(w *readback.Write) effect {
 	return effect{
-		Key: w.Key, Version: w.Version, Cells: w.Cells, Members: w.Members, Amounts: w.Amounts,
+		Table: *readback.TableOf(w), Key: w.Key, Version: w.Version, Cells: w.Cells, Members: w.Members, Amounts: w.Amounts,
 		Delete: w.Is(readback.Deletes), SoftDelete: w.Is(readback.SoftDeletes), Unordered: w.Is(readback.Unordered),
 	}
 }
@@ -57,6 +58,9 @@ type change struct {
 	letter    bool
 	// These are those of [given].
 	later, certain, earlier bool
+	// Changes are sorted by the time at, and then by nth, which grows in the order of each sequence.
+	at  int64
+	nth uint64
 }
 
 // sequence numbers the changes that reach the sink in a known order. Those are the changes of one
@@ -68,16 +72,19 @@ func (c *change) sequence() uint32 {
 	return c.stream
 }
 
-// item sorts by a time, and then by nth, which grows in the order of each sequence.
-func (c *change) item(w *restWriter, at int64, nth uint64) item {
-	w.word(c.Key.Spelling)
+func (c *change) rank() int {
 	if c.later {
-		w.number(rankLater)
-	} else {
-		w.number(rankDelivered)
+		return rankLater
 	}
-	w.word(uint64(at))
-	w.word(nth)
+	return rankDelivered
+}
+
+func (c *change) item(w *restWriter) item {
+	w.word(c.Key.Spelling)
+	w.number(c.rank())
+	w.word(uint64(c.at))
+	w.word(c.nth)
+	w.number(int(c.Table))
 	w.word(uint64(c.timestamp))
 	w.flags(c.Delete, c.SoftDelete, c.Unordered, c.letter, c.certain, c.earlier)
 	w.text(string(c.Version))
@@ -101,8 +108,9 @@ func (it item) change() *change {
 	r := restReader{it.rest}
 	c.Key = readback.Key{Digest: it.digest, Spelling: r.word()}
 	c.later = r.number() == rankLater
-	r.word() // time
-	r.word() // nth
+	c.at = int64(r.word())
+	c.nth = r.word()
+	c.Table = readback.TableID(r.number())
 	c.timestamp = int64(r.word())
 	r.flags(&c.Delete, &c.SoftDelete, &c.Unordered, &c.letter, &c.certain, &c.earlier)
 	c.Version = readback.Version(r.text())
@@ -121,6 +129,8 @@ func (it item) change() *change {
 
 // storedRow is a row that was read back by its key.
 type storedRow struct {
+	table   readback.TableID
+	key     readback.Key
 	name    string
 	version readback.Version
 	cells   []uint64
@@ -134,9 +144,10 @@ type storedRow struct {
 	offset int64
 }
 
-func (s *storedRow) item(w *restWriter, key readback.Key) item {
-	w.word(key.Spelling)
+func (s *storedRow) item(w *restWriter) item {
+	w.word(s.key.Spelling)
 	w.number(rankRow)
+	w.number(int(s.table))
 	w.number(int(s.origin))
 	w.flags(s.placed)
 	w.text(s.name)
@@ -150,14 +161,15 @@ func (s *storedRow) item(w *restWriter, key readback.Key) item {
 	for _, total := range s.totals {
 		w.text(total)
 	}
-	return item{role: found, digest: key.Digest, lane: s.batch.Lane, seq: s.batch.Seq, stream: s.stream, offset: s.offset, rest: w.take()}
+	return item{role: found, digest: s.key.Digest, lane: s.batch.Lane, seq: s.batch.Seq, stream: s.stream, offset: s.offset, rest: w.take()}
 }
 
 func (it item) storedRow() *storedRow {
 	s := &storedRow{batch: it.batch(), stream: it.stream, offset: it.offset}
 	r := restReader{it.rest}
-	r.word()   // spelling
+	s.key = readback.Key{Digest: it.digest, Spelling: r.word()}
 	r.number() // rank
+	s.table = readback.TableID(r.number())
 	s.origin = origin(r.number())
 	r.flags(&s.placed)
 	s.name = r.text()

@@ -20,6 +20,9 @@ type keyComparison struct {
 	lookup  *keyLookup
 	changes readback.Outcome
 	writer  restWriter
+	// truncates has the applied truncates, and refusedUntil the timestamp of each table's last refused one.
+	truncates    truncates
+	refusedUntil map[readback.TableID]int64
 	// clocks has the latest time of each sequence of changes. nth counts the changes.
 	clocks map[uint32]int64
 	nth    uint64
@@ -29,6 +32,7 @@ func newKeyComparison(s *sinkCheck, keyed readback.KeyedReader) *keyComparison {
 	scratch := s.audit.scratch
 	k := &keyComparison{
 		sinkCheck: s, keyed: keyed, origins: map[readback.Stream]*share{}, clocks: map[uint32]int64{},
+		truncates: truncates{}, refusedUntil: map[readback.TableID]int64{},
 		items: scratch.newSorter(byKey), findings: scratch.newSorter(byOffset),
 	}
 	// Only a scan finds the rows that no record explains, and totals must be read at one moment.
@@ -49,6 +53,10 @@ func (k *keyComparison) close() {
 func (k *keyComparison) try(ctx context.Context, g given) (role, error) {
 	k.keyed.SetPlace(g.place)
 	err := k.keyed.Try(ctx, g.Record, &k.changes)
+	if k.noteIfRefusedTruncate(g) {
+		k.changes.Writes = k.changes.Writes[:0]
+		return refused, err
+	}
 	return roleOf(len(k.changes.Writes), k.changes.Refused != nil), err
 }
 
@@ -96,6 +104,13 @@ func (k *keyComparison) addChanges(g given) error {
 	}
 	at = max(at, k.clocks[c.sequence()])
 	k.clocks[c.sequence()] = at
+	c.at = at
+	if w := readback.Truncation(&k.changes); w != nil {
+		k.nth++
+		c.effect, c.nth = effectOf(w), k.nth
+		k.truncates.add(c)
+		return nil
+	}
 	for i := range k.changes.Writes {
 		w := &k.changes.Writes[i]
 		if !k.audit.live.samples(w.Key) {
@@ -108,7 +123,8 @@ func (k *keyComparison) addChanges(g given) error {
 		}
 		c.effect = effectOf(w)
 		k.nth++
-		if err := k.items.Add(c.item(&k.writer, at, k.nth)); err != nil {
+		c.nth = k.nth
+		if err := k.items.Add(c.item(&k.writer)); err != nil {
 			return err
 		}
 	}
@@ -154,10 +170,11 @@ func (k *keyComparison) scan(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 		stored := storedRow{name: nameOf(row), version: row.Version, cells: row.Cells, members: row.Members, totals: row.Totals, batch: row.Batch}
+		stored.table, stored.key = *readback.TableOf(row), row.Key
 		if row.Origin != nil {
 			k.placeRow(&stored, row.Origin)
 		}
-		return k.items.Add(stored.item(&k.writer, row.Key))
+		return k.items.Add(stored.item(&k.writer))
 	}
 	if k.lookup != nil && !k.lookup.needsScan {
 		return k.lookup.find(ctx, add)

@@ -17,6 +17,8 @@ type keyHistory struct {
 	base, final *change
 	// written is the last change with an effect, other than a soft delete.
 	written *change
+	// previous is the change after which the next truncates are inserted.
+	previous *change
 	// whyUnwritten is set if the sink was not to write one of the changes from base on.
 	whyUnwritten reason
 	// hasLater is true if the key has a record that was not delivered when the audit began.
@@ -72,6 +74,7 @@ func (h *keyHistory) name() string {
 // The second pass is needed because only all keys together show where the sink began.
 func (k *keyComparison) judgeAll(ctx context.Context) error {
 	step := k.audit.counter("comparing the rows of sink " + k.Sink)
+	k.truncates.keepCompared(k)
 	var h keyHistory
 	add := func(it item) {
 		step()
@@ -80,10 +83,13 @@ func (k *keyComparison) judgeAll(ctx context.Context) error {
 			h.rows++
 			h.ours = h.row.origin == audited
 		} else if c, sh := it.change(), k.shares[it.stream]; c.later || k.includes(sh, it) {
+			k.addTruncates(&h, c)
 			h.add(c, sh)
 		}
 	}
 	err := eachKey(ctx, k.items, add, func(hasAlike bool) error {
+		k.addTruncates(&h, nil)
+		k.truncateStray(&h)
 		err := k.judge(&h, hasAlike)
 		h = keyHistory{}
 		return err
@@ -163,6 +169,8 @@ func (k *keyComparison) reasonFor(h *keyHistory, o outcome, hasAlike bool) reaso
 		return noReason
 	case h.whyUnwritten != noReason:
 		return h.whyUnwritten
+	case o == rowAbsent && k.precedesRefusedTruncate(h.last):
+		return truncatedByHand
 	case o == olderRow && mayBeOlder:
 		return olderKey
 	case o == olderRow:

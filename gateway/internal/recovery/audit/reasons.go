@@ -44,6 +44,7 @@ const (
 	olderCameLast
 	uncertainOrder
 	similarKey
+	truncatedByHand
 	strayKey
 	strayOrOlderKey
 
@@ -129,6 +130,10 @@ func (r reason) wording() wording {
 		similarKey: {
 			unproved: "keys that the destination may take for others",
 			note:     "Keys that differ only in case, accents or spaces may share a row, as may keys of a type that the server normalizes.",
+		},
+		truncatedByHand: {
+			unproved: "absent rows from before a refused truncate",
+			note:     "The sink has refused a truncate event, so the rows from before that event may have been deleted on purpose.",
 		},
 		strayKey: {
 			unproved: "rows whose key no record has",

@@ -126,6 +126,8 @@ type given struct {
 	place readback.Place
 	// letter is true for a dead letter and for a redriven record.
 	letter bool
+	// refused is true if the log says that the sink has refused the record.
+	refused bool
 	// later is true if the sink had not delivered the record when the audit began.
 	later bool
 	// certain is true for a later record that the destination is known to have had before the scan.
