@@ -9,6 +9,7 @@ import (
 	"forebay/gateway/internal/delivery/upserts"
 	"forebay/internal/readback"
 	"forebay/internal/record"
+	"forebay/internal/record/provenance"
 	"forebay/internal/selection"
 )
 
@@ -89,8 +90,11 @@ func (d *redelivery) makePlan(ctx context.Context, table readback.TrialSource, c
 	planner := upserts.NewPlanner(d.live.cl.config.Node.DataDir)
 	defer planner.Close()
 	var outcome readback.Outcome
-	add := func(rec *record.Record, at upserts.Place, delivered bool) error {
-		if err := trial.Try(ctx, rec, &outcome); err != nil {
+	var isLetter bool
+	ctx = provenance.WithLetters(d.live.now.Load().sink.Delivery.WithTopics(ctx), &isLetter)
+	add := func(rec selection.Item, at upserts.Place, delivered bool) error {
+		isLetter = rec.Letter
+		if err := trial.Try(ctx, rec.Record, &outcome); err != nil {
 			return err
 		}
 		role := upserts.Untried
@@ -111,14 +115,14 @@ func (d *redelivery) makePlan(ctx context.Context, table readback.TrialSource, c
 }
 
 // planFunc takes a record that comes again. delivered says that the sink has taken it before.
-type planFunc func(rec *record.Record, at upserts.Place, delivered bool) error
+type planFunc func(rec selection.Item, at upserts.Place, delivered bool) error
 
 func (d *redelivery) readLog(ctx context.Context, cursor uint64, add planFunc) error {
 	r := d.rewind()
 	for b := range BatchesBetween(d.feed.lane, cursor, r.Until) {
 		err := d.feed.Read(ctx, b.ID.Seq, r.WithRefused, func(rec selection.Item) error {
 			at := upserts.Place{Seq: b.ID.Seq, Index: rec.Index, Offset: rec.Offset}
-			return add(rec.Record, at, !rec.Refused && r.Got.Has(b.ID.Seq))
+			return add(rec, at, !rec.Refused && r.Got.Has(b.ID.Seq))
 		})
 		if err != nil {
 			return err
@@ -136,7 +140,7 @@ func (d *redelivery) readKafka(ctx context.Context, sink record.SinkState, place
 	defer feed.Kafka.Close()
 	return feed.Read(ctx, progress.At, progress.Had, func(rec *record.Record) error {
 		_, refused := progress.Gaps.Find(record.IDOf(rec))
-		return add(rec, places.Place(rec), !refused)
+		return add(selection.Item{Record: rec}, places.Place(rec), !refused)
 	})
 }
 

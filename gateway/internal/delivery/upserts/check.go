@@ -74,6 +74,10 @@ type Findings struct {
 	Unexplained Cases
 	// Reset has the rows in which the range would overwrite a value that no record has.
 	Reset Cases
+	// Truncated has the rows that a truncate in the range deletes, because it follows their last records.
+	Truncated Cases
+	// Erased has the other rows in which that truncate deletes data that no later record restores.
+	Erased Cases
 	// Blocking has the rows of the range that hold a unique value when another key needs it.
 	// BlockingOlder has all other such rows.
 	Blocking, BlockingOlder Cases
@@ -87,10 +91,13 @@ type Findings struct {
 }
 
 // Check compares the writes of all lanes with the stored rows.
-type Check struct{ items *extsort.Sorter[item] }
+type Check struct {
+	items     *extsort.Sorter[item]
+	truncates truncates
+}
 
 // NewCheck returns a check whose temporary file lies in dir.
-func NewCheck(dir string) *Check { return &Check{newSorter(dir, writesThenRows)} }
+func NewCheck(dir string) *Check { return &Check{newSorter(dir, writesThenRows), truncates{}} }
 
 func writesThenRows(a, b item) int {
 	switch {
@@ -103,13 +110,21 @@ func writesThenRows(a, b item) int {
 }
 
 // Close frees the check's file.
-func (c *Check) Close() { c.items.Close() }
+func (c *Check) Close() {
+	c.items.Close()
+	clear(c.truncates)
+}
 
 // Add takes the writes of one record. reason is for the role Failing.
 func (c *Check) Add(writes []readback.Write, at Place, role Role, reason string) error {
 	for i, w := range writes {
 		at.Row = uint32(i)
-		if err := c.items.Add(item{Write: w, Place: at, role: role, note: record.Shorten(reason, maxNote)}); err != nil {
+		it := item{Write: w, Place: at, role: role, note: record.Shorten(reason, maxNote)}
+		if w.Is(readback.Truncates) {
+			if role != Later {
+				c.truncates.note(it)
+			}
+		} else if err := c.items.Add(it); err != nil {
 			return err
 		}
 	}
@@ -119,6 +134,7 @@ func (c *Check) Add(writes []readback.Write, at Place, role Role, reason string)
 // AddStored takes a row of the table. byRange says that it names a record of the range.
 func (c *Check) AddStored(row *readback.KeyedRow, unique []readback.UniqueValue, byRange bool) error {
 	it := item{Write: readback.Write{Key: row.Key, Version: row.Version, Unique: unique}, role: stored}
+	*readback.TableOf(&it.Write) = *readback.TableOf(row)
 	it.note = record.Shorten(record.Private(row.Name()), maxNote)
 	if row.Foreign != "" {
 		it.note += foreignMark + record.Shorten(row.Foreign, maxNote)
@@ -135,11 +151,13 @@ func (c *Check) Findings(ctx context.Context) (Findings, error) {
 	var previous item
 	var key keyHistory
 	var row rowHistory
+	var isTruncated bool // a truncate follows one of the row's writes
 	unique := newUniqueCheck(c.items.Dir)
 	defer unique.items.Close()
 	endRow := func() error {
 		key.end(&found)
 		row.end(&found)
+		isTruncated = false
 		return unique.endKey()
 	}
 	err := c.items.Scan(ctx, func(it item) error {
@@ -153,11 +171,20 @@ func (c *Check) Findings(ctx context.Context) (Findings, error) {
 		previous = it
 		if it.isStored() {
 			var column string
-			if it.note, column, _ = strings.Cut(it.note, foreignMark); column != "" && row.isLastWritten() {
+			it.note, column, _ = strings.Cut(it.note, foreignMark)
+			if c.truncates.empties(&it) {
+				row.judgeEmptied(it, column, isTruncated, &found)
+				return nil
+			}
+			if column != "" && row.isLastWritten() {
 				found.Reset.Add(1, "column "+column+" of "+it.note)
 			}
 			row.judge(it, &found)
 			return unique.addStored(it)
+		}
+		if c.truncates.erases(&it) {
+			isTruncated = true
+			return nil
 		}
 		key.add(it)
 		row.add(it)

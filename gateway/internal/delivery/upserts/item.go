@@ -73,7 +73,7 @@ func newSorter(dir string, order func(a, b item) int) *extsort.Sorter[item] {
 }
 
 func appendItem(b []byte, it item) []byte {
-	for _, digest := range [...]uint64{it.Key.Digest, it.Key.Spelling, it.Exact} {
+	for _, digest := range [...]uint64{it.Key.Digest, it.Key.Spelling, it.Exact, uint64(*readback.TableOf(&it.Write))} {
 		b = binary.LittleEndian.AppendUint64(b, digest)
 	}
 	b = append(b, byte(it.Flags), byte(it.role))
@@ -92,9 +92,10 @@ func parseItem(b []byte) (it item) {
 	it.Key.Digest = binary.LittleEndian.Uint64(b)
 	it.Key.Spelling = binary.LittleEndian.Uint64(b[8:])
 	it.Exact = binary.LittleEndian.Uint64(b[16:])
-	it.Flags = readback.WriteFlags(b[24])
-	it.role = Role(b[25])
-	b = b[26:]
+	*readback.TableOf(&it.Write) = readback.TableID(binary.LittleEndian.Uint64(b[24:]))
+	it.Flags = readback.WriteFlags(b[32])
+	it.role = Role(b[33])
+	b = b[34:]
 	number := func() int64 {
 		n, size := binary.Varint(b)
 		b = b[size:]

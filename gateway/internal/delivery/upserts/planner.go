@@ -15,6 +15,7 @@ type Planner struct {
 	writes *extsort.Sorter[item]
 	// partitions is nil if the places are those of the log.
 	partitions Partitions
+	truncates  truncates
 }
 
 // NewPlanner returns a planner whose temporary files lie in dir.
@@ -25,7 +26,7 @@ func NewPlanner(dir string) *Planner {
 		}
 		return cmp.Or(cmp.Compare(a.Exact, b.Exact), b.compare(a.Place))
 	}
-	return &Planner{dir: dir, writes: newSorter(dir, newestFirst)}
+	return &Planner{dir: dir, writes: newSorter(dir, newestFirst), truncates: truncates{}}
 }
 
 // ByPartition makes the plan one for records from Kafka. The result gives them their places.
@@ -38,7 +39,12 @@ func (p *Planner) ByPartition() Partitions {
 func (p *Planner) Add(writes []readback.Write, at Place, role Role) error {
 	for i, w := range writes {
 		at.Row = uint32(i)
-		if err := p.writes.Add(item{Write: w, Place: at, role: role}); err != nil {
+		it := item{Write: w, Place: at, role: role}
+		if w.Is(readback.Truncates) {
+			if role == Repeated { // the sink may refuse any other, so it supersedes nothing
+				p.truncates.note(it)
+			}
+		} else if err := p.writes.Add(it); err != nil {
 			return err
 		}
 	}
@@ -60,6 +66,9 @@ func (p *Planner) Plan(ctx context.Context) (*Plan, error) {
 		}
 		previous = it
 		verdict := later.precede(it)
+		if p.truncates.erases(&it) {
+			verdict = record.Superseded{Whole: true}
+		}
 		if verdict == (record.Superseded{}) {
 			return nil
 		}

@@ -70,7 +70,7 @@ func (a *adviser) checkKeys(ctx context.Context, lanes []Answer) error {
 	if why := v.parked(); why != "" {
 		return errUnchanged(why)
 	}
-	concerns := []concern{{api.RiskOrder, v.disorder()}}
+	concerns := []concern{{api.RiskOrder, v.disorder()}, v.erasedConcern()}
 	if v.resetsOnlyGenerated { // the sink stays paused, so the operator can still act on the warning
 		a.warn("%s", v.reset())
 	} else {
@@ -81,6 +81,7 @@ func (a *adviser) checkKeys(ctx context.Context, lanes []Answer) error {
 	}
 	a.warn("%s", v.outdated())
 	a.warnings = append(a.warnings, v.warnings()...)
+	a.warnings = append(a.warnings, v.truncatedWarnings()...)
 	return nil
 }
 

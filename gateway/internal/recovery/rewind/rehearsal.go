@@ -7,6 +7,7 @@ import (
 	"forebay/gateway/internal/delivery/upserts"
 	"forebay/internal/readback"
 	"forebay/internal/record"
+	"forebay/internal/record/provenance"
 	"forebay/sinks"
 )
 
@@ -96,7 +97,10 @@ func (l *rehearsedLane) makePlan(ctx context.Context) error {
 		l.records.partitions = planner.ByPartition()
 	}
 	var outcome readback.Outcome
+	var isLetter bool
+	ctx = provenance.WithLetters(local.Built.Delivery.WithTopics(ctx), &isLetter)
 	err = l.read(ctx, func(rec placed) error {
+		isLetter = rec.Letter
 		if err := trial.Try(ctx, rec.Record, &outcome); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 
 	"forebay/gateway/internal/delivery/upserts"
 	"forebay/internal/readback"
+	"forebay/internal/record/provenance"
 )
 
 // forecast is what the file's mapping would make of a range.
@@ -99,8 +100,11 @@ func (t *trial) followKeys(ctx context.Context, lanes []Answer) error {
 }
 
 func (t *trial) read(ctx context.Context, k int, s *Survey, which part) error {
+	var isLetter bool
+	ctx = provenance.WithLetters(t.local.Built.Delivery.WithTopics(ctx), &isLetter)
 	return t.records.read(ctx, k, s, which, func(rec placed) error {
 		t.each()
+		isLetter = rec.Letter
 		if err := t.table.Try(ctx, rec.Record, &t.outcome); err != nil {
 			return err
 		}

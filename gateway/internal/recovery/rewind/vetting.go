@@ -110,13 +110,14 @@ func (v *vetting) checkKeys(ctx context.Context) (deletes bool, _ error) {
 	concerns := []concern{
 		{api.RiskOrder, keys.disorder()},
 		keys.resetConcern(),
+		keys.erasedConcern(),
 		{api.RiskOutdated, sentences(keys.unrepaired(), v.undeleted(v.found.keys))},
 		{api.RiskRewrite, keys.rewrite()},
 	}
 	if why, _ := v.command.unaccepted(concerns...); why != "" {
 		return false, objection(why)
 	}
-	v.warnings = append(v.warnings, keys.warnings()...)
+	v.warnings = slices.Concat(v.warnings, keys.warnings(), keys.truncatedWarnings())
 	if kept := v.local.Built.Repair.Table.Keeps(); kept != "" && keys.remapped {
 		v.warnings = append(v.warnings, kept)
 	}
