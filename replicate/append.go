@@ -71,6 +71,15 @@ func (t *Term) Append(ctx context.Context, block []byte, done func(error)) error
 	}
 	t.lane.metrics.inFlight.Add(float64(b.size))
 	b.start = time.Now()
+	t.blockGate.Lock()
+	defer t.blockGate.Unlock()
+	if !t.redrivesAreCut {
+		if b.err = t.cutRedrives(); b.err != nil {
+			t.slots.release()
+			t.queue <- queuedEntry{block: b, weight: weight, last: true}
+			return nil
+		}
+	}
 	parts := record.Split(block)
 	for i, part := range parts {
 		// admit has reserved the bytes and the slot of the first part. Append cannot fail after

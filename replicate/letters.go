@@ -125,6 +125,13 @@ func (t *Term) send(ctx context.Context, sink string, seq uint64, to string, ref
 // records that cannot be redriven now: see [Lane.Redrivable]. It returns the number of redriven
 // records, even with an error. After record.ErrLeadLost the true number may be higher.
 func (t *Term) Redrive(ctx context.Context, ids []uint64) (redriven int, err error) {
+	if choose := record.RedriveChoiceOf(ctx); choose != nil {
+		return t.redriveOrdered(ctx, choose)
+	}
+	return t.redrive(ctx, ids)
+}
+
+func (t *Term) redrive(ctx context.Context, ids []uint64) (redriven int, err error) {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
 	for some := range slices.Chunk(ids, state.MaxLetters) {
 		for len(some) > 0 {

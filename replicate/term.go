@@ -35,6 +35,12 @@ type Term struct {
 	// appending counts the admitted blocks that have no outcome yet.
 	appending atomic.Int64
 
+	// blockGate is held while an admitted block is proposed, and during redriveOrdered. It is
+	// separate from appendLock, whose holder may wait for space indefinitely. It guards redrivesAreCut,
+	// which is false while letters may be waiting that no block must overtake.
+	blockGate      sync.Mutex
+	redrivesAreCut bool
+
 	// warnedAhead is set once correctLogTime has warned that it must wait for an upgrade.
 	warnedAhead atomic.Bool
 	// fingerprints is set once all nodes are known to read blocks with fingerprints.
