@@ -150,6 +150,9 @@ func (r *reader) tryRow(ctx context.Context, row *sinks.Row, at readback.Place, 
 	if row.Delete {
 		change.Flags = readback.DeleteFlag(r.settings.SoftDelete != "")
 	}
+	if !row.Delete && r.settings.Absent != keep {
+		change.Flags = readback.Whole
+	}
 	if r.comparesVersions() {
 		change.Version = readback.VersionOf(r.versionOf(row.Record, at.Slot))
 	}
