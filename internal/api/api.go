@@ -282,7 +282,7 @@ type SinkParked struct {
 type Keying string
 
 const (
-	// KeyedUpsert replaces or deletes the row, so a redriven record can undo a newer one.
+	// KeyedUpsert replaces or deletes the row, so a redrive compares each record with the later ones.
 	KeyedUpsert Keying = "upsert"
 	// KeyedAccumulate combines the record with the row.
 	KeyedAccumulate Keying = "accumulate"

@@ -122,7 +122,7 @@ func (p SinkParked) repair(sink string) string {
 			order = RewindOrder{To: p.Since.UTC().Format(time.RFC3339Nano), WithRefused: true}
 		}
 		return fmt.Sprintf("Then run `%s` and resume the sink, which delivers the parked records in their original order. "+
-			"A redrive could overwrite newer rows or restore deleted ones.", order.Command(sink))
+			"Alternatively, `forebay parked redrive --all --sink %s` delivers only those that no later record has made obsolete.", order.Command(sink), sink)
 	case KeyedAccumulate:
 		return redrive + " They arrive after newer records, which matters only if an update rule depends on the order."
 	case KeyedMerge:

@@ -137,7 +137,7 @@ func (s Status) helpForAll(problems []Finding) string {
 }
 
 // resolutionOf returns "" unless one command resolves a code for any number of sinks. A redrive does
-// not resolve sinkParked, because a redriven record can overwrite a newer row of an upsert.
+// not resolve sinkParked, because it leaves a record parked if a later one has changed a part of its row.
 func resolutionOf(code notice.Code) string {
 	resume := "`forebay sinks resume --code " + string(code) + "`"
 	switch code {

@@ -146,8 +146,9 @@ func TestAStrictAuditFailsWhileASinkLacksRecords(t *testing.T) {
 	d.run(strings.ReplaceAll(sinks, "int(value)", "value == 'bad' ? 0 : int(value)"))
 	d.proves("--sink rows")
 	d.says(exitUnproved, "--strict", "rewind last --to 0-2 --apply --with-refused")
-	d.order("parked redrive --all")
-	d.says(exitUnproved, "--strict --wait 2m", `sink last \(keys whose older record was delivered last: 1\)`)
+	d.order("parked redrive --all") // discards the record, which a later one has replaced
+	d.says(exitUnproved, "--strict --wait 2m", "last: equal", `sink last \(refused records: 1\)`)
+	d.order("sinks rewind last --to 0-2 --apply --with-refused")
 	d.order("sinks pause rows")
 	d.produce(0, "3")
 	d.says(0, "", "clicks: equal, 4 ")

@@ -67,6 +67,8 @@ func (f *fakeCluster) RedriveParked(ctx context.Context, r api.Redrive) (api.Red
 		return api.Redriven{Left: 1, Why: "its sink was removed"}, nil
 	case r.All:
 		return api.Redriven{Redriven: 10}, nil
+	case r.DryRun:
+		return api.Redriven{Redriven: len(r.IDs)}, nil
 	}
 	return api.Redriven{Redriven: len(r.IDs)}, f.DiscardParked(ctx, r.Lane, r.IDs)
 }

@@ -1,9 +1,18 @@
 package cli
 
 import (
+	"bufio"
+	"errors"
 	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
 
+	"forebay/gateway/internal/inspect/display"
+	"forebay/internal/api"
 	"forebay/internal/api/apiclient"
+	"forebay/internal/base/terminal"
 
 	"github.com/spf13/cobra"
 )
@@ -12,6 +21,7 @@ func (p *program) parkedRedriveCommand() *cobra.Command {
 	var (
 		r remote
 		f parkedFlags
+		o apiclient.RedriveOptions
 	)
 	c := &cobra.Command{
 		Use:   "redrive ID... | --all",
@@ -21,13 +31,23 @@ it. The records are included in the next batch, and pass through the sink's
 current mapping. If the sink refuses a record again, its refused setting
 applies: with "park", the record is parked again under a new ID.
 
+If the sink keeps rows by key, as an upsert does, Forebay first compares each
+record with the later records of its row, in the log and in Kafka. It discards
+the record if a later one has replaced or deleted the row, and leaves it parked
+if a later one has replaced only a part of the row. If a comparison is not
+possible, the command warns you, asks for confirmation on a terminal, and then
+redrives the record.
+
 Fix the cause before you redrive. If you have changed the mapping in the
 configuration file, first run "forebay sinks resume NAME" to load it.`,
 		Example: `  # Retry two records
   forebay parked redrive 7 8
 
   # Retry all parked records of one sink
-  forebay parked redrive --all --sink orders`,
+  forebay parked redrive --all --sink orders
+
+  # Show what would be redriven and discarded
+  forebay parked redrive --all --sink orders --dry-run`,
 		Args: f.checkArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			ids, err := parkedIDs(args, &f.lane)
@@ -35,11 +55,18 @@ configuration file, first run "forebay sinks resume NAME" to load it.`,
 				return err
 			}
 			selected := apiclient.ParkedSelection{IDs: ids, All: f.all, Lane: f.lane.selected(), Sink: f.sink}
-			done, err := r.client().RedriveParkedInLanes(c.Context(), selected)
-			if err != nil {
+			endNote := p.noteIfSlow()
+			defer endNote()
+			o.Confirm = func(count int, why string) error {
+				endNote()
+				return p.confirmUnverified(count, why)
+			}
+			done, err := r.client().RedriveParkedInLanes(c.Context(), selected, o)
+			if endNote(); err != nil {
 				return err
 			}
-			if err := r.done(p.out, done, "parked records redriven: %d", done.Redriven); err != nil || done.Left == 0 {
+			err = r.output.write(p.out, done, func(t *terminal.Table) { showRedriven(t, done, o) })
+			if err != nil || done.Left == 0 || o.DryRun {
 				return err
 			}
 			return fmt.Errorf("records that could not be redriven and remain parked: %d; %s", done.Left, done.Why)
@@ -47,5 +74,62 @@ configuration file, first run "forebay sinks resume NAME" to load it.`,
 	}
 	r.register(p, c)
 	f.register(c)
+	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "show what would be redriven and discarded, without changing anything")
+	c.Flags().BoolVar(&o.KeepUnverified, "keep-unverified", false, "leave a record parked if Forebay cannot rule out that it would overwrite a newer row")
 	return c
+}
+
+func showRedriven(t *terminal.Table, done api.Redriven, o apiclient.RedriveOptions) {
+	if !o.DryRun {
+		t.Line("parked records redriven: %d", done.Redriven)
+		if done.Obsolete > 0 {
+			t.Line("obsolete records discarded: %d (later records have replaced or deleted their rows)", done.Obsolete)
+		}
+		return
+	}
+	t.Line("parked records that would be redriven: %d", done.Redriven)
+	if done.Unverified > 0 && !o.KeepUnverified {
+		t.Line("of these, records that may overwrite newer rows: %d; %s", done.Unverified, done.WhyUnverified)
+	}
+	if done.Obsolete > 0 {
+		t.Line("obsolete records that would be discarded: %d", done.Obsolete)
+	}
+	if done.Left > 0 {
+		t.Line("records that would remain parked: %d; %s", done.Left, done.Why)
+	}
+}
+
+// confirmUnverified asks only on a terminal, so that scripts continue to work.
+func (p *program) confirmUnverified(count int, why string) error {
+	records := "if a sink keeps rows by key, its records"
+	if count > 0 {
+		records = display.Count(count, "record")
+	}
+	fmt.Fprintf(p.err, "warning: %s may overwrite newer rows or restore deleted ones: %s. To leave such records parked, add --keep-unverified.\n", records, why)
+	if in, isFile := p.in.(io.Writer); !isFile || !terminal.IsTerminal(in) || !terminal.IsTerminal(p.rawErr) {
+		return nil
+	}
+	fmt.Fprint(p.err, "Redrive anyway? [y/N] ")
+	line, _ := bufio.NewReader(p.in).ReadString('\n')
+	if answer := strings.ToLower(strings.TrimSpace(line)); answer != "y" && answer != "yes" {
+		return errors.New("the redrive was cancelled, and nothing was changed")
+	}
+	return nil
+}
+
+// slowRedrive is the time after which the command explains why it has not finished.
+const slowRedrive = 15 * time.Second
+
+// noteIfSlow prints that explanation, unless end is called first. Nothing is printed after end returns.
+func (p *program) noteIfSlow() (end func()) {
+	printed := make(chan struct{})
+	timer := time.AfterFunc(slowRedrive, func() {
+		defer close(printed)
+		fmt.Fprintln(p.err, "waiting for the node, which may be reading later records from Kafka; you can safely interrupt and repeat the command")
+	})
+	return sync.OnceFunc(func() {
+		if !timer.Stop() {
+			<-printed
+		}
+	})
 }

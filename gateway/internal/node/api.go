@@ -89,7 +89,7 @@ func newServices(n *Node) *services {
 			Lanes: n.lanes, InForce: n.inForce, History: ports{n}.History, Disk: ports{n}.Disk, Logger: n.logger,
 			Mappings: &control.Mappings{Lanes: n.lanes, InForce: n.inForce, Logger: n.logger},
 		},
-		ParkedRecords: &control.ParkedRecords{Lanes: n.lanes, Logger: n.logger},
+		ParkedRecords: &control.ParkedRecords{Lanes: n.lanes, InForce: n.inForce, History: ports{n}.History, Logger: n.logger},
 		Intake:        &control.Intake{Lanes: n.lanes, InForce: n.inForce, SinksOf: own.SinksOf, Logger: n.logger},
 		Reloads:       control.NewReloads(n.lanes, n.inForce, n.reloads),
 	}

@@ -76,7 +76,7 @@ func TestTheAdviceForAParkedUpsertRepairsItsTable(t *testing.T) {
 	r.resumeRewound("rows", "")
 	r.awaitFindings(notice.SinkParked, 0)
 	r.awaitCaughtUp()
-	p.wantRowsOnce([]string{"4", "new"}) // a redrive would replace "4" with "old"
+	p.wantRowsOnce([]string{"4", "new"})
 }
 
 func TestAPausedUpsertReportsItsParkedRecordsAfterAFailover(t *testing.T) {

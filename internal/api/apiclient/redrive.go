@@ -1,8 +1,8 @@
 package apiclient
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -11,9 +11,15 @@ import (
 	"forebay/internal/api"
 )
 
-// RedriveParked gives parked records of one lane to their sinks again.
+// RedriveParked gives parked records of one lane to their sinks again. It has no timeout, because the
+// node may have to read days of later records from Kafka.
 func (c *Client) RedriveParked(ctx context.Context, r api.Redrive) (api.Redriven, error) {
-	return call[api.Redriven](ctx, c, http.MethodPost, "/api/v1/parked/redrive", r)
+	answer, err := c.send(ctx, http.MethodPost, "/api/v1/parked/redrive", r, 0)
+	if err != nil {
+		return api.Redriven{}, err
+	}
+	defer answer.Body.Close()
+	return decode[api.Redriven](c, answer)
 }
 
 // ParkedSelection selects parked records in any lanes. It has either IDs, or All.
@@ -44,22 +50,73 @@ func (c *Client) redrivesOf(ctx context.Context, s ParkedSelection) (requests []
 	return requests, nil
 }
 
+// RedriveOptions apply to all lanes of a redrive.
+type RedriveOptions struct {
+	// DryRun and KeepUnverified are as in [api.Redrive].
+	DryRun, KeepUnverified bool
+	// Confirm is required unless one of those is set. It is called before anything changes if some
+	// records cannot be verified, and cancels the redrive by returning an error. count is 0 if the node
+	// is too old to count the records.
+	Confirm func(count int, why string) error
+}
+
 // RedriveParkedInLanes redrives the selected records, one lane after the other, and adds up the
 // answers. After an error, the lower lanes are done.
-func (c *Client) RedriveParkedInLanes(ctx context.Context, s ParkedSelection) (sum api.Redriven, err error) {
+func (c *Client) RedriveParkedInLanes(ctx context.Context, s ParkedSelection, o RedriveOptions) (sum api.Redriven, err error) {
 	requests, err := c.redrivesOf(ctx, s)
 	if err != nil {
 		return sum, err
 	}
-	for _, r := range requests {
-		done, err := c.RedriveParked(ctx, r)
+	for i := range requests {
+		requests[i].DryRun, requests[i].KeepUnverified = o.DryRun, o.KeepUnverified
+	}
+	var preview redrivePreview
+	if !o.DryRun && !o.KeepUnverified {
+		if preview = c.previewRedrives(ctx, requests); preview.WhyUnverified != "" {
+			if err := o.Confirm(preview.Unverified, preview.WhyUnverified); err != nil {
+				return sum, err
+			}
+		}
+	}
+	for i, r := range requests {
+		done, err := api.Redriven{}, preview.failure
+		if err == nil || i < preview.lanes {
+			done, err = c.RedriveParked(ctx, r)
+		}
 		if err != nil {
-			if sum.Redriven > 0 {
+			if sum.Redriven+sum.Obsolete > 0 && !o.DryRun {
 				err = fmt.Errorf("the parked records in lanes below %d were redriven before this error occurred: %w", r.Lane, err)
 			}
 			return sum, err
 		}
-		sum = api.Redriven{Redriven: sum.Redriven + done.Redriven, Left: sum.Left + done.Left, Why: cmp.Or(sum.Why, done.Why)}
+		sum = sum.Plus(done)
 	}
 	return sum, nil
+}
+
+// redrivePreview sums up the dry runs of the first lanes. failure is the error of the next lane, or nil.
+type redrivePreview struct {
+	api.Redriven
+	lanes   int
+	failure error
+}
+
+// previewRedrives sets KeepUnverified in each request whose dry run has verified all records, so that a
+// failure after the dry run cannot lead to a redrive that the operator was not warned of.
+func (c *Client) previewRedrives(ctx context.Context, requests []api.Redrive) (preview redrivePreview) {
+	for i, r := range requests {
+		r.DryRun = true
+		plan, err := c.RedriveParked(ctx, r)
+		// The requests are valid, so only a node that does not know the field dryRun rejects them.
+		if answer, ok := errors.AsType[*AnswerError](err); ok && answer.Status == http.StatusBadRequest {
+			return redrivePreview{Redriven: api.Redriven{WhyUnverified: "a node before version 0.7 does not compare parked records with later records"}}
+		}
+		if preview.failure = err; err != nil {
+			break
+		}
+		requests[i].KeepUnverified = plan.Unverified == 0
+		preview.Redriven = preview.Plus(plan)
+		preview.lanes++
+	}
+	return preview
 }

@@ -98,6 +98,18 @@ func isReplaced(r *record.Parked, moves []Gap, changes []state.TopicReplaced) bo
 	return slices.ContainsFunc(moves, wentBack) || slices.ContainsFunc(changes, madeAnew)
 }
 
+// ReplacedOffsets returns a test of whether Kafka may have another record at an offset than it had at a
+// time in Unix milliseconds.
+func ReplacedOffsets(log positions.History) func(id record.RecordID, at int64) bool {
+	moves, changes := movesBack(log, 0), log.TopicChanges()
+	return func(id record.RecordID, at int64) bool {
+		return isReplaced(&record.Parked{Record: id, At: at}, moves, changes)
+	}
+}
+
+// OnlyGaps returns the omissions without the parked records.
+func (o Omissions) OnlyGaps() Omissions { return Omissions{gaps: o.gaps} }
+
 // Unpark stops omitting the parked records from some offsets on, and returns their ids in order.
 func (o Omissions) Unpark(from positions.Offsets) (ids []uint64) {
 	for name, id := range o.parked {

@@ -43,6 +43,8 @@ const (
 	Fenced
 	// Tombstones is the time by which a backfill must finish, or else the sink may miss deletes.
 	Tombstones
+	// Discarded has the offsets below which an operator has discarded parked records.
+	Discarded
 )
 
 // table declares every value. The keys are stored, so they must never change. The removal of a sink
@@ -60,6 +62,7 @@ var table = [...]declaration{
 	Adopted:         {key: "adopted", layout: inPieces, onRename: copied},
 	Fenced:          {key: "fenced", layout: onePerLane, onRename: copied},
 	Tombstones:      {key: "tombstones", layout: onePerSink, onRename: copied},
+	Discarded:       {key: "discarded", layout: onePerSink, onRename: copied},
 }
 
 type declaration struct {

@@ -31,7 +31,7 @@ func released() values {
 	return values{
 		"unseen/a": "1", "held/a": "2", "topics/a": "3", "was/a": "4", "rewind/a": "5", "start/a": "6", "backfill/a": "7",
 		"misread/a": "8", "adopted/a/0": strings.Repeat("9", state.MaxValue), "adopted/a/1": "10", "fenced": "a", "tombstones/a": "11",
-		"notices/a": "12",
+		"notices/a": "12", "discarded/a": "13",
 	}
 }
 
@@ -72,7 +72,7 @@ func TestARenameFollowsTheTable(t *testing.T) {
 	if err := Forget(t.Context(), log, "a"); err != nil {
 		t.Fatal(err)
 	}
-	want := values{"unseen/b": "1", "topics/b": "3", "rewind/b": "5", "adopted/b/0": released()["adopted/a/0"], "adopted/b/1": "10", "fenced": "b", "tombstones/b": "11", "notices/b": "12"}
+	want := values{"unseen/b": "1", "topics/b": "3", "rewind/b": "5", "adopted/b/0": released()["adopted/a/0"], "adopted/b/1": "10", "fenced": "b", "tombstones/b": "11", "notices/b": "12", "discarded/b": "13"}
 	if diff := cmp.Diff(want, log); diff != "" {
 		t.Error(diff)
 	}

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 
 	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/node/inforce"
 	"forebay/gateway/internal/node/lanes"
 	"forebay/internal/api"
 	"forebay/replicate/state"
@@ -13,8 +15,11 @@ import (
 
 // ParkedRecords discards and redrives parked records. All fields are required.
 type ParkedRecords struct {
-	Lanes  *lanes.Set
-	Logger *slog.Logger
+	Lanes   *lanes.Set
+	InForce *inforce.Config
+	// History is as in [Sinks].
+	History func(sink string) *backfill.Kafka
+	Logger  *slog.Logger
 }
 
 // parkedLane runs the operations of [ParkedRecords] on the leader of one lane.
@@ -50,6 +55,9 @@ func (local parkedLane) discard(ctx context.Context, ids []uint64) (none struct{
 		if _, ok := l.ParkedRecord(id); !ok {
 			return none, forward.Refuse(api.ErrNotFound, "parked record %s does not exist; nothing was discarded", local.ParkedID(id))
 		}
+	}
+	if err := local.noteDiscards(ctx, l, lead.Term, ids); err != nil {
+		return none, err
 	}
 	if err := lead.Term.Discard(ctx, ids); err != nil {
 		return none, err
@@ -88,6 +96,9 @@ func (local parkedLane) discardAll(ctx context.Context, sink string) (done api.D
 	}
 	ids, err := allParked(l, sink)
 	if err != nil {
+		return done, err
+	}
+	if err := local.noteDiscards(ctx, l, lead.Term, ids); err != nil {
 		return done, err
 	}
 	done.Count, err = lead.Term.DiscardRemaining(ctx, ids)

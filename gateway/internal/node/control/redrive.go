@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,11 @@ var redriveParked = forward.New("redrive", parkedLane.redrive)
 // done within milliseconds.
 const underWayWait = 3 * time.Second
 
+// maxRedriveTime bounds a redrive, which may have to read days of records from Kafka.
+const maxRedriveTime = 12 * time.Hour
+
+var errRedriveTime = fmt.Errorf("the comparison with later records did not finish within %v; use a backfill with --with-refused instead", maxRedriveTime)
+
 // RedriveParked gives parked records of one lane to their sinks again.
 func (ops *ParkedRecords) RedriveParked(ctx context.Context, r api.Redrive) (api.Redriven, error) {
 	if _, err := ops.Lanes.At(r.Lane); err != nil {
@@ -26,6 +32,12 @@ func (ops *ParkedRecords) RedriveParked(ctx context.Context, r api.Redrive) (api
 	}
 	if err := forward.AwaitVersion(ctx, ops.Lanes.ElectionWait(), ops.allCanRedrive); err != nil {
 		return api.Redriven{}, forward.Refuse(api.ErrConflict, "%w", err)
+	}
+	// Without a deadline, a call to another node would end after the peers' much shorter timeout.
+	ctx, cancel := context.WithTimeoutCause(ctx, maxRedriveTime, errRedriveTime)
+	defer cancel()
+	if !ops.allCompare(ctx) {
+		return ops.redriveDuringUpgrade(ctx, r)
 	}
 	return redriveParked.Call(ctx, ops.router(), r.Lane, r)
 }
@@ -47,16 +59,22 @@ func (local parkedLane) redrive(ctx context.Context, r api.Redrive) (done api.Re
 	if err != nil {
 		return done, err
 	}
-	if done.Why = local.awaitRedrivable(ctx, l, ids); done.Why != "" && !r.All {
-		return api.Redriven{}, forward.Refuse(api.ErrConflict, "%s; nothing was redriven", done.Why)
+	why := local.awaitRedrivable(ctx, l, ids)
+	if why != "" && !r.All {
+		return done, forward.Refuse(api.ErrConflict, "%s; nothing was redriven", why)
 	}
-	done.Redriven, err = lead.Term.Redrive(ctx, ids)
-	if done.Redriven > 0 {
+	done, err = local.redriveReady(ctx, l, lead.Term, redrivable(l, ids), r)
+	if !r.DryRun && done.Redriven > 0 {
 		local.ops.Logger.Info("parked records redriven by an operator", "records", done.Redriven, "lane", local.Number)
+	}
+	if !r.DryRun && done.Obsolete > 0 {
+		local.ops.Logger.Info("obsolete parked records discarded by a redrive", "records", done.Obsolete, "lane", local.Number)
 	}
 	switch {
 	case errors.Is(err, state.ErrTooNew):
 		return done, forward.Refuse(api.ErrConflict, "%w", err)
+	case err != nil && r.DryRun:
+		return done, err
 	case err != nil:
 		return done, fmt.Errorf("at least %d records were redriven before an error occurred (run `forebay parked list` to see the remaining records): %w", done.Redriven, err)
 	}
@@ -65,10 +83,17 @@ func (local parkedLane) redrive(ctx context.Context, r api.Redrive) (done api.Re
 			done.Left++
 		}
 	}
-	if done.Left == 0 {
+	if r.DryRun {
+		done.Left = max(0, done.Left-done.Redriven-done.Obsolete)
+	}
+	if done.Why = cmp.Or(done.Why, why); done.Left == 0 {
 		done.Why = ""
 	}
 	return done, nil
+}
+
+func redrivable(l *replicate.Lane, ids []uint64) []uint64 {
+	return slices.DeleteFunc(slices.Clone(ids), func(id uint64) bool { return l.Redrivable(id) != nil })
 }
 
 // selectParked returns the ids that a request selects.

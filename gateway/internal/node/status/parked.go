@@ -10,9 +10,9 @@ import (
 	"forebay/replicate"
 )
 
-// keyingOf returns "" for a sink that only appends. It uses only the settings, so that the result is the
+// KeyingOf returns "" for a sink that only appends. It uses only the settings, so that the result is the
 // same for a sink that is paused or cannot be opened.
-func keyingOf(sink *config.Sink) api.Keying {
+func KeyingOf(sink *config.Sink) api.Keying {
 	updates, _ := sinkbuild.UpdateRules(sink)
 	deletes, _ := sinkbuild.DeleteRules(sink)
 	switch {

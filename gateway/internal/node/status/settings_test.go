@@ -46,7 +46,7 @@ func TestWhichSinksKeepRowsByKey(t *testing.T) {
 	} {
 		t.Run("", func(t *testing.T) {
 			settings := parse(t, "[sinks.s]\n"+sink).Sinks["s"]
-			if got := keyingOf(&settings); got != want {
+			if got := KeyingOf(&settings); got != want {
 				t.Errorf("got %q, want %q for:\n%s", got, want, sink)
 			}
 		})

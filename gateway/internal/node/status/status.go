@@ -298,7 +298,7 @@ func (local laneStatus) sinkStatus(lane *replicate.Lane, lead *lanes.Lead) []api
 		}
 		shown.Acknowledge = settings.Acknowledged()
 		if total, has := parked[s.Name]; has {
-			shown.ParkedNow = &api.SinkParked{Records: total.Records, Since: rewindTime(lane, s, total.FirstSeq), Keyed: keyingOf(&settings)}
+			shown.ParkedNow = &api.SinkParked{Records: total.Records, Since: rewindTime(lane, s, total.FirstSeq), Keyed: KeyingOf(&settings)}
 		}
 		if oldest := lane.Batches(s.Needs(), 1); len(oldest) > 0 {
 			age := time.Since(millis(oldest[0].CutAt))

@@ -91,7 +91,7 @@ func (v keyVerdict) parked() string {
 	}
 	with := v.command
 	with.WithRefused = true
-	return fmt.Sprintf("%d parked records would be skipped, and a later redrive would overwrite newer records with them. "+
+	return fmt.Sprintf("%d parked records would be skipped, so their rows could stay outdated. "+
 		"To deliver them in their original order, run %s. To skip them, add --accept-refusals.", n, with)
 }
 

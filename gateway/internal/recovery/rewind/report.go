@@ -95,8 +95,7 @@ func warningsOf(lanes []Answer) []string {
 		}
 	}
 	if parked := staysParked(lanes); parked > 0 {
-		all = append(all, fmt.Sprintf("%d parked records remain parked and will not be redelivered. Add --with-refused to deliver them in their original order; "+
-			"a redrive would deliver them after newer records.", parked))
+		all = append(all, fmt.Sprintf("%d parked records remain parked and will not be redelivered. Add --with-refused to deliver them in their original order.", parked))
 	}
 	return all
 }

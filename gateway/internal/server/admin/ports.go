@@ -93,6 +93,7 @@ type ParkedStore interface {
 	// DiscardAllParked forgets a sink's records in one lane, or for "" those of all sinks.
 	DiscardAllParked(ctx context.Context, lane uint32, sink string) (api.Discarded, error)
 	// RedriveParked unparks records of one lane. A later batch carries each record to its sink.
+	// For a sink that keeps rows by key it reads all later records first, which can take long.
 	RedriveParked(ctx context.Context, r api.Redrive) (api.Redriven, error)
 }
 

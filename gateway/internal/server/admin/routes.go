@@ -146,7 +146,7 @@ func parkedRoutes(parked ParkedStore) []Route {
 		Pattern: "POST /api/v1/parked/discard", Summary: "Permanently discards parked records in one lane.",
 		Body: api.Discard{IDs: []uint64{1}}, Answer: api.Discarded{}, Serve: serveDiscard(parked),
 	}, {
-		Pattern: "POST /api/v1/parked/redrive", Summary: "Redelivers parked records in one lane to their sinks.",
+		Pattern: "POST /api/v1/parked/redrive", Summary: "Redelivers parked records in one lane to their sinks, and discards those that later records have made obsolete.",
 		Body: api.Redrive{IDs: []uint64{1}}, Answer: api.Redriven{}, Serve: serveRedrive(parked),
 	}}
 }

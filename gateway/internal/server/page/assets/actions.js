@@ -38,7 +38,7 @@ export function confirm({ title, text, verb, danger, fields, run }) {
     const typed = form.get('token')?.trim();
     draw({ busy: true, failure: '' });
     try {
-      const result = await run((path, body) => ask(path, { body, withToken: typed || undefined }), form);
+      const result = await run((path, body, options) => ask(path, { body, withToken: typed || undefined, ...options }), form);
       if (typed) setToken(typed);
       if (typeof result === 'function') {
         if (key === openings && dialog.open) {
@@ -119,32 +119,51 @@ export const skipGap = (gap) => confirm({
 
 export const recordName = (p) => `the record at offset ${count(p.offset)} in partition ${p.partition} of ${p.topic}`;
 
+// A redrive may read later records from Kafka for a long time, so its requests have no timeout.
+const UNLIMITED = { signal: null };
+
 // One request for each lane. After a failure, the lanes before it are done.
 async function redriveAll(request, bodies) {
-  let [redriven, left, why] = [0, 0, ''];
+  let [redriven, obsolete, left, why] = [0, 0, 0, ''];
+  const summary = () => `Redrove ${plural(redriven, 'record')}${obsolete ? ` and discarded ${plural(obsolete, 'obsolete record')}` : ''}`;
   for (const body of bodies) {
-    const done = await request('parked/redrive', body).catch((error) => {
-      if (redriven) error.message = `Redrove ${plural(redriven, 'record')} before this error occurred: ${error.message}`;
+    const done = await request('parked/redrive', body, UNLIMITED).catch((error) => {
+      if (redriven || obsolete) error.message = `${summary()} before this error occurred: ${error.message}`;
       throw error;
     });
-    [redriven, left, why] = [redriven + done.redriven, left + done.left, why || done.why];
+    [redriven, obsolete, left, why] = [redriven + done.redriven, obsolete + (done.obsolete ?? 0), left + done.left, why || done.why];
   }
-  const text = `Redrove ${plural(redriven, 'record')}.`;
-  return left ? h('p', {}, prose(`${text} ${plural(left, 'record remains', 'records remain')} parked: ${why}`)) : text;
+  return left ? h('p', {}, prose(`${summary()}. ${plural(left, 'record remains', 'records remain')} parked: ${why}`)) : `${summary()}.`;
 }
 
-const REDRIVE = 'If the sink refuses a record again, that record is parked again.';
+// Asks again, before anything changes, if a dry run finds records that cannot be verified.
+async function redriveChecked(request, bodies) {
+  const plans = [];
+  for (const body of bodies) plans.push(await request('parked/redrive', { ...body, dryRun: true }, UNLIMITED));
+  const accepting = (accepted) => bodies.map((body, i) => ({ ...body, keepUnverified: !(accepted && plans[i].unverified) }));
+  const doubtful = plans.filter((plan) => plan.unverified);
+  if (!doubtful.length) return redriveAll(request, accepting(false));
+  const records = plural(doubtful.reduce((sum, plan) => sum + plan.unverified, 0), 'record');
+  return () => confirm({
+    title: `${records} may overwrite newer rows`, verb: 'Redrive', danger: true,
+    text: `Forebay cannot rule out that ${records} would overwrite newer rows or restore deleted ones: ${doubtful[0].whyUnverified}. Such records remain parked unless you include them.`,
+    fields: h('label', {}, h('input', { type: 'checkbox', name: 'unverified' }), ` Include ${records} that cannot be verified`),
+    run: (again, form) => redriveAll(again, accepting(form.has('unverified'))),
+  });
+}
+
+const REDRIVE = 'If the sink refuses a record again, that record is parked again. If the sink keeps rows by key, a record is discarded instead when a later record has replaced or deleted its row.';
 
 export const redrive = (p) => confirm({
   title: `Redrive parked record ${p.lane}-${p.id}?`, verb: 'Redrive',
   text: `Forebay will redeliver ${recordName(p)} to sink ${p.sink} in a later batch. ${REDRIVE}`,
-  run: (request) => redriveAll(request, [{ lane: p.lane, ids: [p.id] }]),
+  run: (request) => redriveChecked(request, [{ lane: p.lane, ids: [p.id] }]),
 });
 
 export const redriveSink = (sink, lanes) => confirm({
   title: `Redrive all parked records of sink ${sink}?`, verb: 'Redrive all',
   text: `Forebay will redeliver the records to the sink in later batches. ${REDRIVE}`,
-  run: (request) => redriveAll(request, lanes.map((lane) => ({ lane, all: true, sink }))),
+  run: (request) => redriveChecked(request, lanes.map((lane) => ({ lane, all: true, sink }))),
 });
 
 export const discard = (p) => confirm({
