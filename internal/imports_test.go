@@ -44,6 +44,10 @@ var allowed = map[string][]string{
 	delivery + "positions":        {delivery + "sinkstate", "internal/api", "receiver", "replicate"},
 	server + "httpingest":         {server + "admin", gateway + "config", server + "listen", gateway + "config/resources", "internal/api", "receiver", "replicate"},
 	gateway + "config/resources":  {gateway + "config", storage + "datadir", "replicate", "sinks"},
+	recovery + "redrive": {
+		delivery + "backfill", gateway + "config", delivery + "destinations", delivery + "positions", delivery + "sinkbuild", delivery + "sinkstate",
+		"internal/api", "internal/readback", "replicate",
+	},
 	recovery + "rewind": {
 		"receiver", cluster + "forward", delivery + "backfill", gateway + "config", delivery + "destinations", delivery + "logpoint", delivery + "positions",
 		delivery + "sinkbuild", delivery + "upserts", "internal/api", "internal/readback", "replicate", "sinks",
