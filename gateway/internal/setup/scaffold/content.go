@@ -160,7 +160,7 @@ func (p *plan) warnOfContent(n census) {
 	}
 	if p.upserts() && !p.blocks() {
 		p.warn("the sink will park the events that a table refuses, so that the other tables continue. " +
-			`A redriven event can overwrite newer values; set refused = "block" if you prefer that the sink stops`)
+			`Rows may be outdated until you redrive those events; set refused = "block" if you prefer that the sink stops`)
 	}
 	if c.isChanges() && !c.keyed && p.to.hasTables() {
 		p.warn("%d of %d events have no key, so each change will be inserted as a new row, with its operation in the _op column", len(p.records)-n.keys, len(p.records))
