@@ -3,6 +3,8 @@ package node
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -304,6 +306,33 @@ func TestARedriveSaysWhatItCannotVerify(t *testing.T) {
 	p.next[0]++
 	p.settle()
 	p.wantRedrive(api.Redrive{KeepUnverified: true}, api.Redriven{Left: 1, Unverified: 1}, "cannot compute the key")
+}
+
+func TestARedriveCannotVerifyTheRecordsOfAnHTTPSink(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(server.Close)
+	p := newCopyPlace(t, 1, "", "")
+	p.sinks = fmt.Sprintf("[sinks.rows]\nrefused = 'park'\nmapping = { fields = 'json', unwrap = 'debezium' }\nhttp = { url = %q, deleteURL = '%[1]s/{key}' }\n", server.URL)
+	p.r = p.up()
+	p.broker.produce("clicks", 0, "not an event")
+	p.next[0]++
+	p.settle()
+	p.wantRedrive(api.Redrive{KeepUnverified: true}, api.Redriven{Left: 1, Unverified: 1}, "this kind of sink")
+	p.wantRedrive(api.Redrive{}, api.Redriven{Redriven: 1, Unverified: 1}, "this kind of sink")
+}
+
+func TestARedriveCannotVerifyPostsThatTheLogHasReleased(t *testing.T) {
+	t.Parallel()
+	p := &copyPlace{place: reloadablePlace(t, newBroker(t, 1, "clicks"), "clicks")}
+	p.sinks = upsertOfNumbers(p.path("rows.db")) + webReceiver(t)
+	p.r = p.up()
+	p.r.awaitReadyForPosts()
+	p.r.post("orders", 2)
+	p.overnight()
+	p.save("string(int(string(value)))", "string(value)")
+	p.r.reload()
+	p.wantRedrive(api.Redrive{KeepUnverified: true}, api.Redriven{Redriven: 1, Left: 1, Unverified: 1}, "received over HTTP")
 }
 
 func TestARedriveWaitsForTheLaterEventsOfAPausedSink(t *testing.T) {
