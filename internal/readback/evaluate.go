@@ -63,7 +63,8 @@ type Write struct {
 	Unique  []UniqueValue
 }
 
-// WriteFlags describe a [Write]. Only a [Trial] sets Whole and NeedsRow.
+// WriteFlags describe a [Write]. Only a [Trial] sets NeedsRow, and a
+// [KeyedReader] need not set Whole.
 type WriteFlags uint8
 
 // The flags.

@@ -48,12 +48,18 @@ func newCopyPlace(t *testing.T, partitions int32, mapping, sqlite string) *copyP
 // send produces an event, which is a delete if n is 0.
 func (p *copyPlace) send(partition int32, id, n int, note string) {
 	row := fmt.Sprintf(`{"id":%d,"n":%d,"note":%q}`, id, n, note)
-	value := `{"op":"u","before":null,"after":` + row + `,"source":{"table":"users"}}`
+	value := `{"op":"u","before":null,"after":` + row + `,"source":{"table":"clicks"}}`
 	if n == 0 {
-		value = `{"op":"d","before":` + row + `,"after":null,"source":{"table":"users"}}`
+		value = `{"op":"d","before":` + row + `,"after":null,"source":{"table":"clicks"}}`
 	}
+	p.produce(partition, fmt.Appendf(nil, `{"id":%d}`, id), value)
+}
+
+func (p *copyPlace) truncate() { p.produce(0, nil, `{"op":"t","source":{"table":"clicks"}}`) }
+
+func (p *copyPlace) produce(partition int32, key []byte, value string) {
 	p.clock = time.UnixMilli(max(time.Now().UnixMilli(), p.clock.UnixMilli()+1))
-	rec := &kgo.Record{Topic: "clicks", Partition: partition, Key: fmt.Appendf(nil, `{"id":%d}`, id), Value: []byte(value), Timestamp: p.clock}
+	rec := &kgo.Record{Topic: "clicks", Partition: partition, Key: key, Value: []byte(value), Timestamp: p.clock}
 	if err := p.broker.cl.ProduceSync(p.t.Context(), rec).FirstErr(); err != nil {
 		p.t.Error(err)
 	}
@@ -133,6 +139,32 @@ func TestARedriveDiscardsObsoleteEvents(t *testing.T) {
 		p.wantUsers("1=1")
 		p.wantRedrive(api.Redrive{}, api.Redriven{Redriven: 4, Obsolete: 2}, "")
 		p.wantUsers("1=1", "3=1003", "4=1006", "5=1005")
+	})
+}
+
+func TestARedriveRestoresNoTruncatedRow(t *testing.T) {
+	t.Run("Applied", func(t *testing.T) {
+		inLogAndKafka(t, 1, "", ", truncates = 'apply'", func(p *copyPlace, later func()) {
+			p.write(1, 1001, 2, 2)
+			p.truncate()
+			p.write(3, 1003)
+			later()
+			p.allow()
+			p.wantRedrive(api.Redrive{}, api.Redriven{Redriven: 1, Obsolete: 1}, "")
+			p.wantUsers("3=1003")
+		})
+	})
+	t.Run("Refused", func(t *testing.T) {
+		inLogAndKafka(t, 2, "", ", truncates = 'apply'", func(p *copyPlace, later func()) {
+			p.write(1, 1001)
+			p.send(1, 2, 1002, "note")
+			p.truncate()
+			p.write(3, 1003)
+			later()
+			p.allow()
+			p.wantRedrive(api.Redrive{KeepUnverified: true}, api.Redriven{Redriven: 2, Obsolete: 1, Unverified: 1, Left: 1}, "truncated")
+			p.wantUsers("3=1003")
+		})
 	})
 }
 

@@ -10,8 +10,8 @@ import (
 	"forebay/internal/record"
 )
 
-// emptiesTable reports whether a record deletes all rows of outcome.Table. No sink has such records.
-func emptiesTable(*readback.Outcome) bool { return false }
+// emptiesTable reports whether a record deletes all rows of outcome.Table.
+func emptiesTable(outcome *readback.Outcome) bool { return readback.Truncation(outcome) != nil }
 
 // place orders a record among the others of its table.
 type place struct {
@@ -233,6 +233,22 @@ func (set *candidates) observeEmptying(e *event) {
 			c.noteConflict(e, "has marked all rows of its table as deleted")
 		} else {
 			c.isEmptied = true
+		}
+	}
+}
+
+// observeRefusedTruncate notes a truncate that the sink has not applied. The source no longer has the
+// earlier rows, and an operator may have deleted them from the table. Only offsets are certain enough
+// to discard a record.
+func (set *candidates) observeRefusedTruncate(e *event) {
+	for _, c := range set.all {
+		switch {
+		case c.table != e.outcome.Table || len(c.rows) == 0 || !e.follows(&c.place):
+			continue
+		case c.partition() == e.partition() && !c.isOffsetReused && !e.isOffsetReused:
+			c.isEmptied = true
+		default:
+			c.noteDoubt(fmt.Sprintf("the source has truncated its table in the later record %v, which the sink has refused", &e.place))
 		}
 	}
 }

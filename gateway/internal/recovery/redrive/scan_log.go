@@ -9,6 +9,7 @@ import (
 	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/positions"
+	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/internal/selection"
 	"forebay/replicate"
@@ -160,8 +161,14 @@ func (l *laneScan) observe(ctx context.Context, rec *record.Record, from origin)
 		}
 	}
 	var err error
-	if e.acceptance, err = l.acceptanceOf(e, rec); err != nil || e.acceptance == omitted {
+	if e.acceptance, err = l.acceptanceOf(e, rec); err != nil {
 		return err
+	}
+	if e.acceptance == omitted {
+		if readback.IsTruncate(e.outcome) {
+			s.parked.observeRefusedTruncate(e)
+		}
+		return nil
 	}
 	// An earlier mapping may have written a row for a record that the current one filters out.
 	isRowless := len(s.outcome.Writes) == 0 && !emptiesTable(&s.outcome)
