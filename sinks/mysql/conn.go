@@ -33,6 +33,8 @@ type conn struct {
 	brief bool
 	// inTransaction is true from Begin until Commit or Rollback has succeeded.
 	inTransaction bool
+	// skipsForeignKeys is true while the session has foreign_key_checks = 0, which is only inside a transaction.
+	skipsForeignKeys bool
 	// serverZone is the server's default time zone, or "" if that is UTC.
 	serverZone string
 	// skipsSyncs is true if the server does not sync its commits to disk.
@@ -54,6 +56,12 @@ var _ sqlsink.ServerTx = (*conn)(nil)
 
 func (c *conn) Begin(ctx context.Context) error {
 	c.referred, c.inTransaction = nil, true
+	if c.settings.Replica {
+		c.skipsForeignKeys = true
+		if err := c.Exec(ctx, "SET SESSION foreign_key_checks = 0"); err != nil {
+			return err
+		}
+	}
 	return c.Exec(ctx, "START TRANSACTION")
 }
 
@@ -61,8 +69,14 @@ func (c *conn) Commit(ctx context.Context) error   { return c.endTransaction(ctx
 func (c *conn) Rollback(ctx context.Context) error { return c.endTransaction(ctx, "ROLLBACK") }
 func (c *conn) Close()                             { _ = c.raw.Close() }
 
+// endTransaction also restores the checks of foreign keys, for changes of definitions and for the next
+// sink that leases the connection. If that fails, Detach tries again or the pool closes the connection.
 func (c *conn) endTransaction(ctx context.Context, statement string) error {
 	err := c.Exec(ctx, statement)
+	if err == nil && c.skipsForeignKeys {
+		err = c.Exec(ctx, "SET SESSION foreign_key_checks = 1")
+		c.skipsForeignKeys = err != nil
+	}
 	c.inTransaction = err != nil
 	return err
 }

@@ -75,6 +75,9 @@ func (c *conn) readDefinition(ctx context.Context, name string) (*sqlsink.Stored
 		return nil, err
 	}
 	refers, ordered := is[4] != "", is[3] == "1" || is[4] == "1"
+	if c.settings.Replica { // only the triggers remain
+		refers, ordered = false, is[3] == "1"
+	}
 	stored := &sqlsink.Stored{
 		Name: is[0], Triggers: refers || referred || ordered, OnlyRefers: refers && !referred && !ordered,
 		Detail: &detail{ordered: ordered, computedDefaults: map[string]bool{}},
@@ -135,9 +138,10 @@ func (c *conn) describeColumns(ctx context.Context, name string, stored *sqlsink
 }
 
 // isReferred tells whether a foreign key refers to a table. That matters only for the order among
-// several tables. MariaDB opens all tables to answer, so a transaction asks once.
+// several tables, and not at all if replica is set. MariaDB opens all tables to answer, so a
+// transaction asks once.
 func (c *conn) isReferred(ctx context.Context, name string) (bool, error) {
-	if c.referred == nil && strings.Contains(c.settings.Table, "{") {
+	if c.referred == nil && !c.settings.Replica && strings.Contains(c.settings.Table, "{") {
 		rows, err := c.Query(ctx, `SELECT DISTINCT referenced_table_name FROM information_schema.KEY_COLUMN_USAGE
 			WHERE table_schema = DATABASE() AND referenced_table_schema = DATABASE()`)
 		if err != nil {

@@ -41,6 +41,8 @@ type conn struct {
 	// ownsSession is true if the latest transaction ran in the server process that accepted the
 	// connection. A pooler reports a process ID of its own invention.
 	ownsSession bool
+	// hasReplicaRole is true if the latest transaction has set session_replication_role.
+	hasReplicaRole bool
 	// stages has the temporary tables that may exist on the connection. None is older than stagedSince.
 	stages      map[string]bool
 	stagedSince time.Time
@@ -54,6 +56,7 @@ var (
 
 // Begin turns synchronous_commit on, unless it is stronger already.
 func (c *conn) Begin(ctx context.Context) error {
+	c.hasReplicaRole = false
 	results, err := c.run(ctx, `BEGIN ISOLATION LEVEL READ COMMITTED; SET CONSTRAINTS ALL DEFERRED;
 		SELECT pg_backend_pid(), set_config('application_name', `+literal(c.lane+c.session)+`, true),
 			set_config('lock_timeout', '`+c.lockTimeout()+`', true), set_config('jit', 'off', true), `+c.limitSilenceSQL(ctx, idleSetting)+`,

@@ -63,6 +63,10 @@ func (c *conn) HasVaryingDefault(stored *sqlsink.Stored, column *sqlsink.StoredC
 // A generic function such as moddatetime receives the column's name as an argument.
 func (c *conn) TriggerSources(ctx context.Context, stored *sqlsink.Stored) ([][]string, error) {
 	const forEachRow, before = "1", "2" // bits of tgtype
+	fires := ""
+	if c.settings.Replica {
+		fires = " AND g.tgenabled IN ('A', 'R')"
+	}
 	return c.Query(ctx, treeSQL+` SELECT p.prosrc, replace(encode(g.tgargs, 'escape'), E'\\000', ' ') FROM pg_trigger g JOIN pg_proc p ON p.oid = g.tgfoid
-		WHERE g.tgrelid IN (SELECT id FROM tree) AND g.tgtype & `+forEachRow+` <> 0 AND g.tgtype & `+before+` <> 0`, c.Qualify(stored.Name))
+		WHERE g.tgrelid IN (SELECT id FROM tree) AND g.tgtype & `+forEachRow+` <> 0 AND g.tgtype & `+before+` <> 0`+fires, c.Qualify(stored.Name))
 }

@@ -45,6 +45,8 @@ type detail struct {
 	noCopy bool
 	// triggers is true if the table has rules, or triggers beside those of its constraints.
 	triggers bool
+	// needsReplicaRole is true if replica is set, and the role changes which triggers and rules fire.
+	needsReplicaRole bool
 	// partitioned is true for a table that has partitions instead of rows.
 	partitioned bool
 	// checks is true if it has CHECK constraints or row security.
@@ -85,7 +87,7 @@ func (c *conn) Describe(ctx context.Context, name string) (*sqlsink.Stored, erro
 
 // DescribeWithFingerprint implements [sqlsink.Fingerprinter].
 func (c *conn) DescribeWithFingerprint(ctx context.Context, name string) (*sqlsink.Stored, string, error) {
-	stored, rows, err := c.describeAfter(ctx, name, fingerprintQuery)
+	stored, rows, err := c.describeAfter(ctx, name, c.fingerprintQuery)
 	if len(rows) == 0 {
 		return stored, "", err
 	}
@@ -120,14 +122,21 @@ func (c *conn) describeAfter(ctx context.Context, name string, first func(...str
 	}
 	oid := literal(c.Qualify(name)) + "::regclass::oid"
 	tree := "ARRAY(SELECT relid::oid FROM pg_partition_tree(" + oid + ")) || " + oid
+	queries := describeSQL
+	if c.settings.Replica {
+		queries += replicaSQL
+	}
 	results, err := c.run(ctx, "LOCK TABLE ONLY "+c.Qualify(name)+" IN ROW EXCLUSIVE MODE; "+first(c.Qualify(name))+"; "+
-		strings.NewReplacer("$oid", oid, "$tree", tree).Replace(describeSQL))
+		strings.NewReplacer("$oid", oid, "$tree", tree).Replace(queries))
 	if err != nil {
 		return nil, nil, err
 	}
 	stored := storedOf(name, kind == "v", results[2:])
 	if d, ok := stored.Detail.(*detail); ok {
 		d.partitioned = kind == "p"
+	}
+	if c.settings.Replica {
+		describeAsReplica(stored, kind == "v", results[len(results)-1][0])
 	}
 	return stored, results[1], nil
 }

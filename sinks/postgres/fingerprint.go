@@ -11,7 +11,7 @@ import (
 var _ sqlsink.Fingerprinter = (*conn)(nil)
 
 // fingerprintSQL returns one text for each of the tables $oids, in their order. The text must cover
-// everything that describeSQL reads. A catalog row's xmin stands for all of that row's columns, so
+// everything that describeSQL and replicaSQL read. A catalog row's xmin stands for all of its columns, so
 // only three kinds of facts are spelled out: those that VACUUM updates in place, the names and
 // privileges of other objects, and the types, on which the binary format of COPY depends.
 //
@@ -28,7 +28,7 @@ const fingerprintSQL = `SELECT ROW(
 	ARRAY(SELECT (objsubid, xmin) FROM pg_description WHERE objoid = t.id AND classoid = 'pg_class'::regclass),
 	ARRAY(SELECT (member,
 		(SELECT concat_ws(' ', xmin, relhastriggers, relhasrules) FROM pg_class WHERE oid = member),
-		ARRAY(SELECT oid FROM pg_trigger WHERE tgrelid = member),
+		ARRAY(SELECT (oid, tgenabled) FROM pg_trigger WHERE tgrelid = member), $rules
 		ARRAY(SELECT concat_ws(' ', indexrelid::regclass, xmin, indisvalid,
 			ARRAY(SELECT pg_identify_object('pg_collation'::regclass, c, 0) FROM unnest(indcollation) c WHERE c >= 10000))
 			FROM pg_index WHERE indrelid = member AND (indisunique OR indisexclusion)))
@@ -43,19 +43,23 @@ func (c *conn) Fingerprints(ctx context.Context, tables []string) ([]string, err
 		identifiers[i] = c.Qualify(table)
 	}
 	lock := "LOCK TABLE ONLY " + strings.Join(identifiers, ", ONLY ") + " IN ROW EXCLUSIVE MODE NOWAIT; "
-	results, err := c.run(ctx, lock+fingerprintQuery(identifiers...))
+	results, err := c.run(ctx, lock+c.fingerprintQuery(identifiers...))
 	if err != nil {
 		return nil, err
 	}
 	return fingerprintsOf(results[1]), nil
 }
 
-func fingerprintQuery(identifiers ...string) string {
+func (d *dialect) fingerprintQuery(identifiers ...string) string {
 	literals := make([]string, len(identifiers))
 	for i, identifier := range identifiers {
 		literals[i] = literal(identifier)
 	}
-	return strings.Replace(fingerprintSQL, "$oids", "ARRAY["+strings.Join(literals, ", ")+"]::regclass[]::oid[]", 1)
+	rules := ""
+	if d.settings.Replica {
+		rules = "ARRAY(SELECT (oid, ev_enabled) FROM pg_rewrite WHERE ev_class = member),"
+	}
+	return strings.NewReplacer("$rules", rules, "$oids", "ARRAY["+strings.Join(literals, ", ")+"]::regclass[]::oid[]").Replace(fingerprintSQL)
 }
 
 // fingerprintsOf shortens the rows of fingerprintSQL, which grow with a table's partitions.

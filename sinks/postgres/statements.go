@@ -22,9 +22,6 @@ type statements struct {
 	write string
 }
 
-// Prepare has nothing to do, because the statements depend on the rows.
-func (*conn) Prepare(context.Context, *sqlsink.Table) error { return nil }
-
 // needsCast tells whether a column's values are sent as text.
 func needsCast(c *sqlsink.Column) bool { return c.Class == sqlsink.Other }
 

@@ -93,6 +93,7 @@ func (s *Settings) config(env sinks.Env) Config {
 		SoftDelete: s.SoftDelete, Version: s.Version, IgnoreDuplicates: s.IgnoreDuplicates, IgnoreEventKey: s.IgnoreEventKey,
 		Absent: s.Absent, Preserve: s.Preserve, PrecisionLoss: s.PrecisionLoss, SeparateSpellings: s.SeparateSpellings,
 		Shared: s.Shared, Mapper: env.Mapper, Logger: env.Logger, Neighbours: env.Neighbours, Audited: env.Audited,
+		replica: s.Replica,
 	}
 }
 

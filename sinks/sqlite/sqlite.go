@@ -91,6 +91,9 @@ type Config struct {
 	Neighbours *sinks.Neighbours
 	// Audited gives new tables the index that the continuous audit needs.
 	Audited bool
+
+	// replica is [sqlsink.Target.Replica].
+	replica bool
 }
 
 // Bounds of time and memory.
@@ -185,6 +188,7 @@ func build(cfg Config) (*Sink, error) {
 			Create: cfg.Create, AddColumns: cfg.AddColumns, AddColumnsStated: cfg.AddColumnsStated, DeleteOnNil: cfg.DeleteOnNil,
 			SoftDelete: cfg.SoftDelete, Version: cfg.Version, IgnoreDuplicates: cfg.IgnoreDuplicates, IgnoreEventKey: cfg.IgnoreEventKey,
 			Absent: cfg.Absent, Preserve: cfg.Preserve, PrecisionLoss: cfg.PrecisionLoss, SeparateSpellings: cfg.SeparateSpellings,
+			Replica: cfg.replica,
 		},
 	})
 	return s, errors.Join(append(errs, err)...)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"forebay/sinks/internal/replica"
 	"forebay/sinks/sqlsink/internal/alter"
 	"forebay/sinks/sqlsink/internal/planning"
 )
@@ -116,6 +117,8 @@ func (p *pass) bindCached(ctx context.Context, name string) (*Table, error) {
 	switch {
 	case Misfit.Is(err), errors.Is(err, planning.ErrUndefined):
 		return nil, nil
+	case errors.Is(err, replica.ErrNoPrivilege): // the table may no longer have its constraints
+		return nil, errStale
 	case err != nil:
 		return nil, err
 	}

@@ -133,7 +133,11 @@ func (a *attempt) try(ctx context.Context, settle sinks.Settle) error {
 	if err != nil {
 		return err
 	}
-	if err := a.step(ctx, "committed", func(context.Context, Tx) error { return nil }); err != nil {
+	err = a.step(ctx, "committed", func(ctx context.Context, tx Tx) error {
+		a.sink.hazards.Refresh(ctx, tx, a.ledger) // a sink that is never idle gets no call of Watch
+		return nil
+	})
+	if err != nil {
 		return err
 	}
 	p.compareSources(ctx)

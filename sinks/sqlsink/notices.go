@@ -25,6 +25,9 @@ func (s *Sink) RefreshNotices(ctx context.Context, tx Definer) error {
 		if err := s.changer.RefreshRewrites(ctx, server); err != nil {
 			return err
 		}
+		if lg := s.ledger; lg != nil {
+			s.hazards.Refresh(ctx, server, lg)
+		}
 	}
 	groups := slices.Collect(slices.Chunk(s.board.Tables(), maxRefreshedTables))
 	if len(groups) == 0 {

@@ -37,6 +37,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	s.fixed = found.Fixed
 	s.owned = found.Owned
 	s.changer.ForgetObstacles()
+	s.hazards.EndIfInactive()
 	s.progress.reset(id.Next.Seq, found.PrunedBelow)
 	adopted := id.Positions != "" && !id.New && !id.Claimed // other lanes have its earlier records
 	if found.IsNewLane && id.Next.Seq > 1 && !adopted {

@@ -33,6 +33,9 @@ func (s ServerSink) Preflight(ctx context.Context, r preflight.Request, report p
 		about = report.About("database %q at %s", database, hosts[0])
 	}
 	err := s.conns.ask(ctx, func(ctx context.Context, tx Tx) error {
+		if preflight.PreparationOf(r) != nil {
+			return s.prepare(ctx, tx, r)
+		}
 		asker, ok := tx.(rights.Asker)
 		if !ok {
 			about.Uncheckedf("authentication succeeded, but the user's privileges cannot be checked")
@@ -45,6 +48,7 @@ func (s ServerSink) Preflight(ctx context.Context, r preflight.Request, report p
 		if asker.CheckDatabase(ctx, about, c.setup) {
 			c.checkLedger(ctx)
 			c.eachTable(ctx, c.checkTable)
+			s.hazards.Check(ctx, tx, r, report)
 		}
 		return nil
 	})
@@ -70,6 +74,12 @@ func (s ServerSink) ConnectionLimits(ctx context.Context) (limits []ConnectionLi
 
 // PreflightTables compares the tables of a database file with the settings. It only reads.
 func (s *Sink) PreflightTables(ctx context.Context, tx Tx, r preflight.Request, report preflight.Report) {
+	if preflight.PreparationOf(r) != nil {
+		if err := s.prepare(ctx, tx, r); err != nil {
+			report.About("database %s", s.layout.Traits.Where).Fail(err)
+		}
+		return
+	}
 	c := &tableCheck{layout: s.layout, store: s.store, tx: tx, request: r, report: report}
 	c.eachTable(ctx, func(ctx context.Context, name string, about preflight.Subject) {
 		stored, err := tx.Describe(ctx, name)
@@ -82,6 +92,7 @@ func (s *Sink) PreflightTables(ctx context.Context, tx Tx, r preflight.Request, 
 			about.OKf("does not exist yet; the sink will create it")
 		}
 	})
+	s.hazards.Check(ctx, tx, r, report)
 }
 
 // tableCheck compares tables with the settings.

@@ -22,7 +22,10 @@ type tableLister interface {
 
 // Plan implements [preflight.Checker].
 func (s ServerSink) Plan(ctx context.Context, sample preflight.Sample, into *preflight.SinkPlan) error {
-	return s.PlanBy(ctx, s.conns.accessTables, sample, into)
+	if err := s.PlanBy(ctx, s.conns.accessTables, sample, into); err != nil || !s.layout.Target.Replica {
+		return err
+	}
+	return s.conns.read(ctx, func(ctx context.Context, tx Tx) error { return s.hazards.Plan(ctx, tx, sample.Topics, into) })
 }
 
 // PlanBy reports which tables and columns a batch of sampled records would create or change. It

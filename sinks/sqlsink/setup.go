@@ -73,12 +73,9 @@ func (s ServerSink) Setup(o SetupOptions) (Script, error) {
 	if err != nil {
 		return nil, err
 	}
-	grant := func(granted []rights.Right, table string) Statement {
-		return Statement{SQL: "GRANT " + strings.Join(rights.Names(granted), ", ") + " ON " + s.layout.Dialect.Qualify(table) + " TO " + grantee}
-	}
 	script = append(script, Statement{Comment: "The sink's internal tables, which record ownership and delivery progress."})
 	for _, own := range s.store.WithPositions(d.OwnTables()) {
-		script = append(script, Statement{SQL: Indent(own.SQL)}, grant(allRowRights(), own.Name))
+		script = append(script, Statement{SQL: Indent(own.SQL)}, s.grant(allRowRights(), own.Name, grantee))
 	}
 	for _, name := range setupTables(s.layout, o) {
 		if err := s.layout.CheckTableName(name); err != nil {
@@ -106,13 +103,17 @@ func (s ServerSink) Setup(o SetupOptions) (Script, error) {
 			create.Comment += fmt.Sprintf("\nsoftDelete requires a column that an existing table may not have. To add it, run:\n"+
 				"  ALTER TABLE %s ADD COLUMN %s %s NOT NULL DEFAULT FALSE;", s.layout.Dialect.Qualify(name), s.layout.Dialect.Quote(c.Name), c.SQL)
 		}
-		script = append(append(script, create, grant(rowRights(t), name)), d.GrantBeyondRows(name, grantee)...)
+		script = append(append(script, create, s.grant(rowRights(t), name, grantee)), d.GrantBeyondRows(name, grantee)...)
 	}
 	if s.layout.Pattern != nil {
 		script = append(script, Statement{Comment: fmt.Sprintf("Table names are derived from the records, using %q.\nFor each table that is not listed above, run:\n"+
 			"  forebay sinks ddl %s --table TABLE", s.layout.Target.Table, o.Sink)})
 	}
 	return script, nil
+}
+
+func (s *Sink) grant(granted []rights.Right, table, grantee string) Statement {
+	return Statement{SQL: "GRANT " + strings.Join(rights.Names(granted), ", ") + " ON " + s.layout.Dialect.Qualify(table) + " TO " + grantee}
 }
 
 // setupTables lists the tables whose names are known without a record.

@@ -41,6 +41,7 @@ package sqlsink
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -48,7 +49,9 @@ import (
 
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/internal/replica"
 	"forebay/sinks/sqlsink/internal/alter"
+	"forebay/sinks/sqlsink/internal/hazard"
 	"forebay/sinks/sqlsink/internal/ledger"
 	"forebay/sinks/sqlsink/internal/noticeboard"
 	"forebay/sinks/sqlsink/internal/planning"
@@ -85,6 +88,7 @@ type Sink struct {
 	store   ledger.Store
 	board   *noticeboard.Board
 	changer *alter.Changer
+	hazards *hazard.Monitor
 	repeats repair.RepeatFinder
 	conns   *connector
 	calls   *callSet
@@ -134,6 +138,10 @@ func New(cfg Config) (*Sink, error) {
 		member: poolMember{pooler: cfg.Pooler, settings: cfg.Pool},
 	}
 	s.changer = alter.New(l, s.board, s.conns.ask)
+	s.hazards = hazard.NewMonitor(hazard.NewInspector(l, cfg.Audited), s.board)
+	if _, isSupported := cfg.Dialect.(replica.Dialect); cfg.Target.Replica && !isSupported {
+		err = errors.Join(err, Bad("replica", "is not supported for %s: remove this setting", l.Traits.Where))
+	}
 	s.board.Set().Follow(s.changer.RewriteNotices)
 	s.board.Set().Follow(s.conns.inspection.notices)
 	return s, err

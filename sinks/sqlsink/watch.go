@@ -143,7 +143,7 @@ func (s *Sink) passesSharedCheck(ctx context.Context) bool {
 	}
 	w := &s.watch
 	w.join(&pool.watches, watchKey{variant, s.store.LanesTable(), s.ledger.Identity().LogID})
-	hasNotices := len(s.board.Set().Lasting()) > 0 || len(s.changer.RewriteNotices()) > 0
+	hasNotices := len(s.board.Set().Lasting()) > 0 || len(s.changer.RewriteNotices()) > 0 || s.hazards.IsDue()
 	if w.noticesAreDue(hasNotices) || s.conns.hasFailedRecently() {
 		return false
 	}

@@ -60,7 +60,7 @@ func (p *pass) wait() error {
 		p.badRows = p.badRows || BadRow.Is(row.Refused)
 		id := sqlmodel.InfoOf(row).ID
 		rec := record.Record{Topic: id.Topic, Partition: id.Partition, Offset: id.Offset}
-		if err := p.refusals.Add(&rec, row.Refused); err != nil {
+		if err := p.refusals.Add(&rec, p.explainConflict(row.Refused)); err != nil {
 			return err
 		}
 	}

@@ -75,6 +75,8 @@ type SinkPlan struct {
 	SamplePath string      `json:"samplePath,omitempty"`
 	// Problem says why the plan is incomplete.
 	Problem string `json:"problem,omitempty"`
+
+	disabled []Disabled
 }
 
 // TablePlan says what a sink would do to one table or index.

@@ -76,6 +76,8 @@ type Request struct {
 	Topics func() []string
 	// NoColumns is true if the mapping's columns are made up, since the schema registry failed.
 	NoColumns bool
+
+	preparation *Preparation
 }
 
 // Checker is an optional part of a sink. The sink is not open, and is closed afterwards.

@@ -52,10 +52,12 @@ func (b *Board) raise(n notice.Notice, facts basis, until time.Time) {
 }
 
 // Tables returns the sorted names of the tables that have notices. It omits a table that is only being
-// rewritten, because reading it would block.
+// rewritten, because reading it would block, and one that has only [Board.Hazards].
 func (b *Board) Tables() (tables []string) {
 	for _, n := range b.set.Lasting() {
-		tables = append(tables, n.Subject.Table)
+		if !isHazard(n) {
+			tables = append(tables, n.Subject.Table)
+		}
 	}
 	slices.Sort(tables)
 	return slices.Compact(tables)
@@ -64,7 +66,7 @@ func (b *Board) Tables() (tables []string) {
 // EndFixed ends the notices that a table's definition or the settings have fixed. stored may be nil.
 func (b *Board) EndFixed(table string, stored *sqlmodel.Stored) {
 	evidence := planning.EvidenceOf(b.layout, table, stored)
-	b.set.End(func(n notice.Lasting) bool { return n.Subject.Table == table && HasFixed(evidence, n) })
+	b.set.End(func(n notice.Lasting) bool { return n.Subject.Table == table && !isHazard(n) && HasFixed(evidence, n) })
 }
 
 // EndOutdated ends the notices that a change of the settings has fixed while the sink was closed,

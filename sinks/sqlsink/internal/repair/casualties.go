@@ -90,7 +90,9 @@ type foreignKey struct {
 
 func foreignKeysTo(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, stored *sqlmodel.Stored) (all []foreignKey, err error) {
 	reader, ok := tx.(ConstraintReader)
-	if !ok {
+	// In a replica, a deletion leaves the referring rows alone, and the redelivery restores their parents.
+	areKeysOff := l.Target.Replica && (!stored.Triggers || !l.Traits.Server)
+	if !ok || areKeysOff {
 		return nil, nil
 	}
 	rows, err := reader.ReferringColumns(ctx, stored)

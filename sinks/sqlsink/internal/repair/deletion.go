@@ -164,6 +164,19 @@ func (d Deleter) inTransaction(ctx context.Context, what sinks.Deletion, op func
 		if err != nil {
 			return err
 		}
+		if server, ok := tx.(constraintSwitch); ok {
+			for _, s := range selections {
+				if err := server.DisableConstraints(ctx, s.stored); err != nil {
+					return err
+				}
+			}
+		}
 		return op(ctx, tx, selections)
 	}))
+}
+
+// constraintSwitch is a [sqlmodel.Tx] that applies the setting replica only once a table needs it.
+type constraintSwitch interface {
+	// DisableConstraints does that for a table that is changed without [sqlmodel.RowWriter.Prepare].
+	DisableConstraints(ctx context.Context, stored *sqlmodel.Stored) error
 }
