@@ -132,6 +132,9 @@ func (p *pass) addRecord(to *binding, rec *record.Record, rows []sinks.Row) erro
 	if to.table == nil { // the table has changed since the survey
 		return cmp.Or(p.wait(), planning.ErrUndefined)
 	}
+	if !to.filler.IsUsed() {
+		p.sink.hazards.NoteWrite(to.table, rec)
+	}
 	if p.batch.Superseded == nil {
 		p.filling.AddAll(to.filler, rows)
 	} else {
