@@ -25,6 +25,9 @@ func sinkPlanLines(sinks []preflight.SinkPlan) (lines []string) {
 		for _, table := range s.Tables {
 			lines = append(lines, "sink "+s.Name+" "+strings.Join(tableActions(s, table), "; "))
 		}
+		for _, d := range preflight.DisabledIn(&s) {
+			lines = append(lines, fmt.Sprintf("sink %s TURNS OFF %s of table %q", s.Name, preflight.List(d.Constraints), d.Table))
+		}
 	}
 	return lines
 }
@@ -82,7 +85,7 @@ func tableActions(s preflight.SinkPlan, t preflight.TablePlan) (actions phrases)
 // sinkPlanSummary has one line for each kind of effect.
 func sinkPlanSummary(sinks []preflight.SinkPlan) []string {
 	var topics int
-	var gained, created, altered, unchanged, omitted, paths, unknown []string
+	var gained, created, altered, unchanged, omitted, disabled, paths, unknown []string
 	note := func(list *[]string, name, detail string) {
 		if detail != "" {
 			*list = append(*list, name+" ("+detail+")")
@@ -95,6 +98,9 @@ func sinkPlanSummary(sinks []preflight.SinkPlan) []string {
 		note(&paths, s.Name, s.SamplePath)
 		if s.Problem != "" {
 			unknown = append(unknown, "sink "+s.Name)
+		}
+		for _, d := range preflight.DisabledIn(&s) {
+			disabled = append(disabled, d.Table)
 		}
 		for _, t := range s.Tables {
 			switch {
@@ -123,6 +129,7 @@ func sinkPlanSummary(sinks []preflight.SinkPlan) []string {
 	lines.add("writes without changing the columns of %s", counted(unchanged))
 	lines.add("creates %s", counted(created))
 	lines.add("ADDS or WIDENS columns in %s", counted(altered))
+	lines.add("TURNS OFF foreign keys or triggers in %s", counted(disabled))
 	lines.add("leaves out fields in %s", preflight.List(omitted))
 	lines.add("writes files in %s", preflight.List(paths))
 	lines.add("is incomplete for %s", preflight.List(unknown))

@@ -44,7 +44,8 @@ the log, use detach.`,
 		p.sinkBackfillCommand(),
 		p.sinkDetachCommand(),
 		p.sinkRemoveCommand(),
-		p.sinkDDLCommand())
+		p.sinkDDLCommand(),
+		p.sinkPrepareCommand())
 }
 
 func (p *program) sinksListCommand() *cobra.Command {

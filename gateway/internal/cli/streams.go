@@ -28,7 +28,7 @@ func (p *program) escapeStreams() (flush func()) {
 // dataCommands print data that programs read.
 var dataCommands = []string{
 	"forebay run", "forebay wal cat", "forebay parked show", "forebay config show", "forebay mapping test",
-	"forebay mapping infer", "forebay sinks ddl",
+	"forebay mapping infer", "forebay sinks ddl", "forebay sinks prepare",
 }
 
 // passData leaves the data of a command unescaped, unless it goes to a terminal.
