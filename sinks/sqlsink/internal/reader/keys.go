@@ -28,6 +28,8 @@ type keyReader struct {
 	members  audited.Members
 	// locates is true if each write gets a [readback.Locator], with which its row can be selected.
 	locates bool
+	// separatesKeys is true if keys that differ in any way need a row each, as they had in their source.
+	separatesKeys bool
 	// foreignOwners and handedOver are nil until the first record is evaluated.
 	foreignOwners *ledger.ForeignOwners
 	handedOver    map[string]bool
@@ -173,7 +175,7 @@ func (r *keyReader) keyOf(t *readTable, values []typed.Value) readback.Key {
 		switch how := &t.comparisons[i]; {
 		case how.opaque:
 			r.spelling.Bytes(0, v.AppendText(nil))
-		case v.Class == typed.Text && !how.uuid:
+		case v.Class == typed.Text && !how.uuid && !r.separatesKeys:
 			r.digest.Bytes(0, []byte(foldWidely(v.Bytes)))
 			how.add(&r.spelling, &v)
 		default:

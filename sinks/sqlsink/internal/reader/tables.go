@@ -53,7 +53,7 @@ func Open(ctx context.Context, l *sqlmodel.Layout, access TableAccess, release f
 		r.rows = l.NewRows(t.Table)
 	}
 	if l.Target.Mode != sqlmodel.Insert {
-		return &keyReader{tableSet: r}, nil
+		return &keyReader{tableSet: r, separatesKeys: r.layout.HasChanges}, nil
 	}
 	return &rowReader{tableSet: r}, nil
 }
