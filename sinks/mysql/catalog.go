@@ -40,19 +40,9 @@ type inspection struct {
 	add   func(t *replica.Table, row []string)
 }
 
-// triggerGrantsSQL finds the tables for which the user's own grants include TRIGGER. It misses those of roles.
-const triggerGrantsSQL = baseTablesSQL + ` AND table_name IN ($names) AND EXISTS (SELECT 1 FROM (
-	SELECT grantee, privilege_type, NULL AS name FROM information_schema.USER_PRIVILEGES
-	UNION SELECT grantee, privilege_type, NULL FROM information_schema.SCHEMA_PRIVILEGES WHERE DATABASE() LIKE table_schema
-	UNION SELECT grantee, privilege_type, CAST(table_name AS BINARY) FROM information_schema.TABLE_PRIVILEGES WHERE table_schema = DATABASE()
-) p WHERE privilege_type = 'TRIGGER' AND CAST(REPLACE(grantee, '''', '') AS BINARY) = CAST(CURRENT_USER() AS BINARY)
-	AND (name IS NULL OR name = CAST(table_name AS BINARY)))`
-
-// inspections fill a table in which only the name is set. The collations of the columns come last,
-// because they refer to the indexes.
+// inspections returns the queries in order. The collations come last, because they refer to the indexes.
 func inspections() []inspection {
 	return []inspection{
-		{triggerGrantsSQL, func(t *replica.Table, _ []string) { t.MayHideTriggers = false }},
 		{`SELECT table_name, constraint_name, delete_rule NOT IN ('RESTRICT', 'NO ACTION') OR update_rule NOT IN ('RESTRICT', 'NO ACTION')
 			FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE constraint_schema = DATABASE() AND table_name IN ($names) ORDER BY 2`, addForeignKey},
 		{`SELECT referenced_table_name, constraint_name, 0 FROM information_schema.REFERENTIAL_CONSTRAINTS
@@ -92,12 +82,20 @@ func addLooseColumn(t *replica.Table, row []string) {
 
 // Inspect implements [replica.Catalog].
 func (k catalog) Inspect(ctx context.Context, names []string) (tables []replica.Table, _ error) {
+	rows, err := k.c.Query(ctx, "SHOW GRANTS")
+	if unlessRefused(err) != nil {
+		return nil, err
+	}
 	for names := range slices.Chunk(names, maxTablesPerQuery) {
 		some, err := k.inspect(ctx, names)
 		if err != nil {
 			return nil, err
 		}
 		tables = append(tables, some...)
+	}
+	grants := slices.Concat(rows...)
+	for i := range tables {
+		tables[i].MayHideTriggers = !showsTriggers(grants, k.c.database, tables[i].Name)
 	}
 	return tables, nil
 }
@@ -122,7 +120,7 @@ func (k catalog) inspect(ctx context.Context, names []string) (tables []replica.
 		}
 		if at >= 0 {
 			positions[existing[at]] = len(tables)
-			tables = append(tables, replica.Table{Name: name, MayHideTriggers: true})
+			tables = append(tables, replica.Table{Name: name})
 		}
 	}
 	for _, next := range inspections() {
