@@ -30,6 +30,7 @@ func TestReplica(t *testing.T) {
 	t.Run("Rewind", func(t *testing.T) { replicaRewind(t, f.New(t)) })
 	t.Run("Prepare", func(t *testing.T) { prepareAndCutOver(t, f.New(t)) })
 	t.Run("OtherSinks", func(t *testing.T) { prepareBesideOtherSinks(t, f.New(t)) })
+	t.Run("Schemas", func(t *testing.T) { prepareSchemas(t, f.New(t)) })
 	t.Run("RowSecurity", func(t *testing.T) { rowSecurity(t, f.New(t)) })
 	t.Run("Collation", func(t *testing.T) { keyCollation(t, f.New(t)) })
 }
@@ -200,6 +201,27 @@ func prepareBesideOtherSinks(t *testing.T, d *sqltest.DB) {
 	if strings.Contains(script, "theirs") || strings.Contains(script, "forebay_") || strings.Contains(script, "DROP CONSTRAINT keyless") {
 		t.Errorf("the script covers too much:\n%s", script)
 	}
+}
+
+func prepareSchemas(t *testing.T, d *sqltest.DB) {
+	d.Exec(t, "CREATE ROLE roaming LOGIN", "CREATE SCHEMA far", "CREATE TABLE far.far_users (id int PRIMARY KEY, boss int REFERENCES far.far_users, v int UNIQUE)",
+		"CREATE TABLE far_taken (id int PRIMARY KEY, v int UNIQUE)")
+	copyAs(t, d, "postgres", sqlsink.Target{Table: "far_taken", Mode: sqlsink.Upsert}).Open()
+	target := replicatest.Target(true)
+	target.Table = `{source.table == "users" ? "far" : "other"}.far_{source.table}`
+	c := copyAs(t, d, "roaming", target)
+
+	// Until the user can read the ledger, any table may be another sink's.
+	script := c.Prepare()
+	replicatest.Contains(t, script, "covers 0 existing tables", "run this command again")
+	psql(t, d, script)
+	script = c.Prepare()
+	replicatest.Contains(t, script, "covers 1 existing table", `"far.far_users"`)
+	psql(t, d, script)
+	replicatest.Contains(t, c.Prepare(), "nothing to do")
+	c.Open().Apply(`c users 1 "boss":9,"v":1`, `c users 2 "v":1`)
+	d.Expect(t, "SELECT count(*) FROM far.far_users", "2")
+	c.Warns()
 }
 
 func rowSecurity(t *testing.T, d *sqltest.DB) {

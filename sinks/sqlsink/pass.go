@@ -133,7 +133,7 @@ func (p *pass) addRecord(to *binding, rec *record.Record, rows []sinks.Row) erro
 		return cmp.Or(p.wait(), planning.ErrUndefined)
 	}
 	if !to.filler.IsUsed() {
-		p.sink.hazards.NoteWrite(to.table, rec)
+		p.sink.hazards.NoteWrite(to.table, sourcetable.BlockOf(p.session.mapper))
 	}
 	if p.batch.Superseded == nil {
 		p.filling.AddAll(to.filler, rows)

@@ -2,15 +2,14 @@ package hazard
 
 import (
 	"context"
+	"encoding/json"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"forebay/internal/notice"
-	"forebay/internal/record"
 	"forebay/sinks/internal/replica"
-	"forebay/sinks/internal/tablename"
 	"forebay/sinks/sqlsink/internal/ledger"
 	"forebay/sinks/sqlsink/internal/noticeboard"
 	"forebay/sinks/sqlsink/internal/planning"
@@ -39,9 +38,6 @@ type Monitor struct {
 
 	mu      sync.Mutex
 	written map[string]writtenTable
-	// connector extracts source.connector. It is nil until the first event, and if events have no source.
-	connector    *tablename.Pattern
-	hasConnector bool
 	// The next inspection is due at latest, or already at earliest if isUrgent is true.
 	earliest, latest time.Time
 	isUrgent         bool
@@ -58,7 +54,7 @@ type writtenTable struct {
 
 // NewMonitor returns a monitor whose first inspection is due.
 func NewMonitor(in Inspector, board *noticeboard.Board) *Monitor {
-	m := &Monitor{Inspector: in, board: board, isActive: in.applies(), written: map[string]writtenTable{}, hasConnector: in.layout.HasChanges}
+	m := &Monitor{Inspector: in, board: board, isActive: in.applies(), written: map[string]writtenTable{}}
 	board.Set().Follow(func() []notice.Notice {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -74,8 +70,8 @@ func (m *Monitor) EndIfInactive() {
 	}
 }
 
-// NoteWrite is called with the first record of each table in a batch.
-func (m *Monitor) NoteWrite(t *sqlmodel.Table, rec *record.Record) {
+// NoteWrite is called with the source block of the first record of each table in a batch.
+func (m *Monitor) NoteWrite(t *sqlmodel.Table, source []byte) {
 	if !m.isActive {
 		return
 	}
@@ -87,24 +83,17 @@ func (m *Monitor) NoteWrite(t *sqlmodel.Table, rec *record.Record) {
 	}
 	now := writtenTable{t.Stored, before.connector}
 	if now.connector == "" {
-		now.connector = m.connectorOf(rec)
+		now.connector = connectorOf(source)
 	}
 	m.written[t.Name] = now
 	m.isUrgent = m.isUrgent || now != before
 }
 
-// connectorOf requires the lock.
-func (m *Monitor) connectorOf(rec *record.Record) string {
-	if m.connector == nil && m.hasConnector {
-		var err error
-		m.connector, err = tablename.Compile("{source.connector}", m.layout.Mapper)
-		m.hasConnector = err == nil
-	}
-	if !m.hasConnector {
-		return ""
-	}
-	name, _ := m.connector.Of(rec) // a tombstone has no source, so the next batch tries again
-	return string(name)
+// connectorOf returns "" for a record without a source block, such as a tombstone.
+func connectorOf(block []byte) string {
+	var source struct{ Connector string }
+	_ = json.Unmarshal(block, &source)
+	return source.Connector
 }
 
 // IsDue reports whether Refresh would read the catalog.

@@ -2,6 +2,7 @@ package hazard
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,8 +28,11 @@ func (in Inspector) Prepare(ctx context.Context, tx sqlmodel.Querier, r prefligh
 	if _, ok := in.layout.Dialect.(replica.Dialect); !ok {
 		return s, fmt.Errorf("preparing tables in %s is not supported", in.layout.Traits.Where)
 	}
+	var manual []replica.Change
 	names, err := in.candidates(ctx, tx, r.Gateway, r.Sink)
-	if err != nil {
+	if errors.Is(err, errOwnersUnknown) {
+		manual = []replica.Change{{Comment: fmt.Sprintf("No tables are covered yet, so run this command again afterwards. The reason is:\n%q", err)}}
+	} else if err != nil {
 		return s, err
 	}
 	tables, err := inspect(ctx, tx, names)
@@ -36,7 +40,6 @@ func (in Inspector) Prepare(ctx context.Context, tx sqlmodel.Querier, r prefligh
 		return s, err
 	}
 	var all []replica.Obstacles
-	var manual []replica.Change
 	for i := range tables {
 		t := &tables[i]
 		o := replica.Obstacles{Table: t, BypassesRowSecurity: in.isHindered(t)}

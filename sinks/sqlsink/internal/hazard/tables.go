@@ -2,6 +2,8 @@ package hazard
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,6 +13,8 @@ import (
 	"forebay/sinks/sqlsink/internal/ledger"
 	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
+
+var errOwnersUnknown = errors.New("cannot determine which tables belong to other sinks")
 
 // pattern matches the names that a table setting can produce.
 type pattern struct {
@@ -46,10 +50,18 @@ func (in Inspector) candidates(ctx context.Context, tx sqlmodel.Querier, gateway
 		return nil, err
 	}
 	targets, claimed, err := ledger.NewStore(in.layout).OthersTables(ctx, tx, gateway, sink)
-	if sqlmodel.IsTransient(ctx, err) { // otherwise no sink has started yet, or the user lacks privileges
+	if sqlmodel.IsTransient(ctx, err) {
 		return nil, err
 	}
+	if hasLedger := slices.Contains(names, "forebay_sinks"); hasLedger && err != nil {
+		return nil, fmt.Errorf("%w: %w", errOwnersUnknown, err)
+	}
 	own := in.compile(in.layout.Target.Table)
+	// A pattern that chooses the schema spells the names differently than other sinks do.
+	isTaken := map[string]bool{}
+	for _, name := range slices.Concat(targets, claimed) {
+		isTaken[in.layout.Dialect.Qualify(name)] = true
+	}
 	var rivals []pattern
 	for _, target := range targets {
 		if other := in.compile(target); other.literals > own.literals {
@@ -59,7 +71,7 @@ func (in Inspector) candidates(ctx context.Context, tx sqlmodel.Querier, gateway
 	slices.Sort(names)
 	return slices.DeleteFunc(names, func(name string) bool {
 		isInternal := in.layout.CheckTableName(name) != nil || strings.Contains(name, ".forebay_")
-		isOthers := slices.Contains(claimed, name) || slices.ContainsFunc(rivals, func(p pattern) bool { return p.MatchString(name) })
+		isOthers := isTaken[in.layout.Dialect.Qualify(name)] || slices.ContainsFunc(rivals, func(p pattern) bool { return p.MatchString(name) })
 		return isInternal || isOthers || !own.MatchString(name)
 	}), nil
 }
