@@ -95,9 +95,10 @@ func (s *Set) noteImported(fingerprint uint64) {
 }
 
 // AfterNewMapping leaves out the notices that have no basis. It also leaves out all unstored fields,
-// because a sink cannot see that its mapping now excludes or renames a field.
+// and all that [Remember] has saved, because a sink cannot see that its mapping now excludes or renames
+// a field.
 func (s Saved) AfterNewMapping() Saved {
-	s.Entries = slices.DeleteFunc(slices.Clone(s.Entries), func(e entry) bool {
+	s.Entries = slices.DeleteFunc(WithoutMemory(s).Entries, func(e entry) bool {
 		return (e.Basis == "" || e.Code == UnstoredField) && !e.Refuted
 	})
 	return s

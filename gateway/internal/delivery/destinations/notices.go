@@ -154,10 +154,14 @@ func (s *noticeStore) save(ctx context.Context) error {
 		return nil
 	}
 	notices := storedNotices{Mapping: s.mapping, OfMapping: sources.mapping.Save(), OfSink: sources.sink.NoticeSet.Save(), Refusing: now.refusing}
+	before, exists := sinkstate.Notices.Of(s.lane, s.sink)
+	reserve := sinkstate.Reserve(len(s.lane.Sinks()))
+	if !exists && s.lane.SpareValues() <= 2*reserve { // a healthy sink leaves the last values to warnings
+		notices.OfSink = notice.WithoutMemory(notices.OfSink)
+	}
 	// While the old value exists, even an empty new one says that its evidence of refusals is outdated.
 	needsValue := hasOld || !notices.isEmpty()
-	before, exists := sinkstate.Notices.Of(s.lane, s.sink)
-	if needsValue && !exists && s.lane.SpareValues() <= sinkstate.Reserve(len(s.lane.Sinks())) {
+	if needsValue && !exists && s.lane.SpareValues() <= reserve {
 		s.unsaved.Store(&notice.Notice{
 			Code: notice.WarningsUnsaved, Message: "new warnings will not survive a restart or a failover, because the lane has no administrative value to spare",
 			Next: "Fix their causes now, or move some sinks to another gateway",

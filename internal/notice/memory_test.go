@@ -1,0 +1,19 @@
+package notice
+
+import "testing"
+
+func TestFactsAreSavedButNeverListed(t *testing.T) {
+	subject := Subject{Table: "orders"}
+	var set, restored, remapped Set
+	Remember(&set, subject, "first")
+	Remember(&set, subject, "second")
+	set.End(func(Lasting) bool { return true })
+	restored.Restore(set.Save())
+	if got := Recall(&restored, subject); got != "second" || len(restored.List()) > 0 {
+		t.Errorf("recalled %q, and listed %v", got, restored.List())
+	}
+	remapped.Restore(set.Save().AfterNewMapping())
+	if got := Recall(&remapped, subject); got != "" {
+		t.Errorf("recalled %q under a new mapping", got)
+	}
+}
