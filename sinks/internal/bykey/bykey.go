@@ -18,11 +18,6 @@ func NoVersion(column string) error {
 	return fmt.Errorf("version column %q has no value, because the record has no such field", column)
 }
 
-// NothingToKeep refuses an event that has a placeholder for a value which the table lacks.
-func NothingToKeep(column string) error {
-	return fmt.Errorf("the change event omits the unchanged value of column %q, and no stored row provides it: set REPLICA IDENTITY FULL on the source table", column)
-}
-
 // LongerKey refuses an event whose key has more fields than the table's.
 func LongerKey(advice string) error {
 	return fmt.Errorf("the event has more key columns than the table, so rows would be merged: %s", advice)
