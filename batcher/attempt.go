@@ -54,6 +54,7 @@ type attempt struct {
 	isLetter  bool         // that record is a dead letter or was redriven
 	readWhole bool         // a read was complete
 	filtered  record.Tally // what the mapping has left out
+	parkable  record.Parkable
 }
 
 // newAttempt begins an attempt. Only the worker's goroutine may call it.
@@ -137,7 +138,8 @@ func (w *worker) reading(ctx context.Context, seq uint64) (*attempt, error) {
 
 // deliver hands the batch to the sink.
 func (a *attempt) deliver(ctx context.Context) error {
-	return a.sink.Deliver(provenance.WithLetters(a.filtered.Attach(ctx), &a.isLetter), a.batch(), a.settle)
+	ctx = a.parkable.Attach(a.filtered.Attach(ctx))
+	return a.sink.Deliver(provenance.WithLetters(ctx, &a.isLetter), a.batch(), a.settle)
 }
 
 func (a *attempt) batch() record.Batch {

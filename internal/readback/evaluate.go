@@ -63,8 +63,8 @@ type Write struct {
 	Unique  []UniqueValue
 }
 
-// WriteFlags describe a [Write]. Only a [Trial] sets NeedsRow, and a
-// [KeyedReader] need not set Whole.
+// WriteFlags describe a [Write]. Only a [Trial] sets NeedsRow and KeepsVersion, and a [KeyedReader]
+// need not set Whole.
 type WriteFlags uint8
 
 // The flags.
@@ -84,6 +84,8 @@ const (
 	// Truncates goes with Deletes or SoftDeletes, and extends it to all rows of the write's table
 	// (see [TableOf]), whatever their versions are. The write's key is that of no row.
 	Truncates
+	// KeepsVersion is a snapshot event without a version, which leaves the stored version unchanged.
+	KeepsVersion
 )
 
 // Is reports whether the write has any of the flags.
