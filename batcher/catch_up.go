@@ -77,8 +77,9 @@ func (w *worker) planCatchUp(ctx context.Context, cursor uint64) (last uint64, _
 
 // fixRun records a tentative run, unless the sink's refusals would block it.
 func (a *attempt) fixRun(refused []record.Refusal) error {
-	blocks := a.w.blocks() || a.checkProtected(a.info.ID.Seq) != nil
-	if blocks && len(a.newRefusals(refused)) > 0 {
+	policy, fresh := a.policyFor(a.newRefusals(refused))
+	blocks := policy == Block || a.checkProtected(a.info.ID.Seq) != nil
+	if blocks && len(fresh) > 0 {
 		return errRunRefused
 	}
 	if err := a.w.gather.log.FixRun(a.w.cfg.Name, a.info.ID.Seq, a.last()); err != nil {

@@ -152,7 +152,6 @@ func (a *attempt) refuseParts(lists [][]record.Refusal) error {
 		if len(list) == 0 {
 			continue
 		}
-		a.w.metrics.refused(a.w.policy(), len(list))
 		if err := a.applyPolicy(&a.parts[i], list); err != nil {
 			return err
 		}

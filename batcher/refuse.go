@@ -14,7 +14,7 @@ type Policy string
 
 // Policies.
 const (
-	// Block stops the sink at the batch and leaves nothing out.
+	// Block stops the sink at the batch. It leaves out only the records of [record.Parkable], and parks them.
 	Block Policy = "block"
 	// Park leaves the record out. The log keeps a reference to it.
 	Park Policy = "park"
@@ -67,15 +67,17 @@ func (a *attempt) newRefusals(refused []record.Refusal) []record.Refusal {
 // refusals are durable.
 func (a *attempt) applyPolicy(p *part, fresh []record.Refusal) error {
 	cfg, batch := &a.w.cfg, a.w.b.id(p.seq)
+	policy, fresh := a.policyFor(fresh)
+	a.w.metrics.refused(policy, len(fresh))
 	blocked := &BlockedError{Batch: batch, First: fresh[0], Count: len(fresh)}
 	blocked.Cause = a.checkProtected(p.seq)
-	if a.w.blocks() && cfg.Refused != Block {
+	if policy == Block && cfg.Refused != Block {
 		blocked.Cause = errNoDeadLetters
 	}
-	if cfg.Refused == Block || blocked.Cause != nil {
+	if policy == Block || blocked.Cause != nil {
 		return a.block(blocked, fresh)
 	}
-	applied, err := a.recordRefusals(batch, forStorage(fresh))
+	applied, err := a.recordRefusals(batch, policy, forStorage(fresh))
 	switch {
 	case err == nil:
 	case a.term.Err() != nil:
@@ -98,7 +100,22 @@ func (a *attempt) applyPolicy(p *part, fresh []record.Refusal) error {
 	return nil
 }
 
-// blocks reports whether each refusal stops the sink. Only a record in the log can become a dead letter.
+// policyFor returns what happens to refused records, and the records to which that applies. Parkable
+// records wait while another record blocks the sink, because that record may be the cause of their refusal.
+func (a *attempt) policyFor(refused []record.Refusal) (Policy, []record.Refusal) {
+	if !a.w.blocks() {
+		return a.w.policy(), refused
+	}
+	switch blocking := slices.DeleteFunc(slices.Clone(refused), a.parkable.Has); {
+	case len(blocking) > 0:
+		return Block, blocking
+	case a.w.backfills():
+		return Drop, refused
+	}
+	return Park, refused
+}
+
+// blocks reports whether a refusal stops the sink. Only a record in the log can become a dead letter.
 func (w *worker) blocks() bool {
 	return w.cfg.Refused == Block || (w.cfg.Refused.target() != "" && w.backfills())
 }
@@ -133,8 +150,8 @@ func forStorage(refused []record.Refusal) []record.Refusal {
 // recordRefusals puts refusals into the log, and returns the policy that it has applied. The
 // entries ignore the attempt's timeout. The next attempt must not start while they may still be
 // applied.
-func (a *attempt) recordRefusals(batch record.BatchID, refusals []record.Refusal) (Policy, error) {
-	name, seq, policy := a.w.cfg.Name, batch.Seq, a.w.policy()
+func (a *attempt) recordRefusals(batch record.BatchID, policy Policy, refusals []record.Refusal) (Policy, error) {
+	name, seq := a.w.cfg.Name, batch.Seq
 	if to := policy.target(); to != "" {
 		err := a.refusals.Send(a.term, name, seq, to, refusals)
 		if !errors.Is(err, record.ErrTooNew) {
