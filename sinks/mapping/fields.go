@@ -41,6 +41,7 @@ func (f *filler) take(row *sinks.Row, rows *sinks.Rows) (err error) {
 		}
 	}
 	p.stored = fields
+	p.checkReplicaIdentity(fields)
 	err = f.fill(row, fields, !rows.IgnoresTaken)
 	if err != nil || f.rest < 0 || rows.FillsRest {
 		return err

@@ -107,8 +107,9 @@ type Program struct {
 	// single holds the row of Map.
 	single sinks.Rows
 
-	notices *notice.Set
-	changes changeWatch
+	notices  *notice.Set
+	changes  changeWatch
+	identity identityBuffers
 
 	env map[string]any
 	vm  vm.VM

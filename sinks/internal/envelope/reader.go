@@ -39,6 +39,11 @@ type Event struct {
 	Source []byte
 	// Type is the full name of the value's schema, or "".
 	Type string
+	// Before is the JSON object with the row as it was before an update, or nil.
+	Before []byte
+
+	// rowSchema describes Row. It is nil unless the event is a change event with a schema.
+	rowSchema *Schema
 }
 
 // Reader reads record after record, for one goroutine.
@@ -191,6 +196,10 @@ func (r *Reader) readChange(e *Event, schema *Schema) (err error) {
 		return nil
 	case sinks.OpDelete:
 		side = "before"
+	case sinks.OpUpdate:
+		if before := Find(r.outer, "before"); before != nil && isObject(&before.Value) {
+			e.Before = before.Bytes
+		}
 	}
 	row := Find(r.outer, side)
 	switch {
@@ -209,6 +218,7 @@ func (r *Reader) readChange(e *Event, schema *Schema) (err error) {
 		return err
 	}
 	e.Row = r.row
+	e.rowSchema = schema
 	return r.fields(schema, e.Row)
 }
 
