@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"forebay/internal/typed"
+	"forebay/sinks/internal/bykey"
 	"forebay/sinks/sqlsink"
 )
 
@@ -28,6 +29,7 @@ func (u valueUse) with(v *sqlsink.Value) valueUse {
 
 // planAssignments sets s.assigning, and returns the rows at the front for which it is right.
 func (s *statements) planAssignments(rows []*sqlsink.Row) []*sqlsink.Row {
+	rows = s.withSameVersionUse(rows)
 	if len(s.kept) == 0 {
 		return rows
 	}
@@ -54,6 +56,18 @@ func (s *statements) planAssignments(rows []*sqlsink.Row) []*sqlsink.Row {
 	return rows[:n]
 }
 
+// withSameVersionUse returns the rows at the front of which either all keep the stored version, or none.
+func (s *statements) withSameVersionUse(rows []*sqlsink.Row) []*sqlsink.Row {
+	if s.version < 0 {
+		return rows
+	}
+	n := 1
+	for n < len(rows) && !rows[n].Delete && s.keepsVersion(rows[n]) == s.keepsVersion(rows[0]) {
+		n++
+	}
+	return rows[:n]
+}
+
 // absentIsNull tells whether VALUES gives NULL for an absent value.
 func (s *statements) absentIsNull(column int) bool {
 	return !s.defaults[column] && column != s.serial && !detailOf(s.Stored).ordered
@@ -76,12 +90,17 @@ func (s *statements) findKept() {
 // keeps tells whether a row leaves a column of its stored row alone.
 func (s *statements) keeps(row *sqlsink.Row, column int) bool {
 	c := &s.Columns[column]
-	return c.Preserved || (c.KeepsAbsent && row.Values[column].Class == typed.Absent)
+	return c.Preserved || (c.KeepsAbsent && row.Values[column].Class == typed.Absent) || (c.Version && s.keepsVersion(row))
+}
+
+// keepsVersion reports whether a row applies regardless of the stored version, and leaves it unchanged.
+func (s *statements) keepsVersion(row *sqlsink.Row) bool {
+	return s.version >= 0 && bykey.IsKeptVersion(&row.Values[s.version])
 }
 
 // isPartial tells whether the row that an INSERT proposes differs from the one that it would store.
 func (s *statements) isPartial(row *sqlsink.Row) bool {
-	return !row.Delete && slices.ContainsFunc(s.kept, func(i int) bool { return s.keeps(row, i) })
+	return s.keepsVersion(row) || (!row.Delete && slices.ContainsFunc(s.kept, func(i int) bool { return s.keeps(row, i) }))
 }
 
 // lacksRequired tells whether an INSERT of a row would fail on NOT NULL before it finds a conflict.

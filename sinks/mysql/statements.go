@@ -75,7 +75,8 @@ func (s *statements) generates(row *sqlsink.Row, i int) bool {
 // overflow fails a statement if 1 is added to it. The server's message quotes it.
 const overflow = "18446744073709551615 + "
 
-// onConflict returns the text after the rows. They all generate the same ids as first.
+// onConflict returns the text after the rows. They all generate the same ids as first, and
+// keep the stored version if first does.
 //
 // MySQL updates the row that conflicts in any unique index. So the first assignment fails the
 // statement if that row has another key, or does not meet the conditions in guards.
@@ -90,7 +91,7 @@ func (s *statements) onConflict(first *sqlsink.Row, guards ...string) string {
 		name := quote(c.Name)
 		if c.Key {
 			key, same = name, append(same, name+" <=> VALUES("+name+")")
-		} else if value := s.assignment(i); value != "" && !s.generates(first, i) {
+		} else if value := s.assignment(first, i); value != "" && !s.generates(first, i) {
 			sets = append(sets, name+" = "+value)
 		}
 	}
@@ -105,8 +106,9 @@ func (s *statements) onConflict(first *sqlsink.Row, guards ...string) string {
 	return " ON DUPLICATE KEY UPDATE " + strings.Join(sets, ", ")
 }
 
-// assignment returns the SQL for a column's new value in a stored row, or "" if it stays.
-func (s *statements) assignment(column int) string {
+// assignment returns the SQL for a column's new value in a stored row, or "" if it stays. first is
+// the first row of the statement.
+func (s *statements) assignment(first *sqlsink.Row, column int) string {
 	c := &s.Columns[column]
 	name := quote(c.Name)
 	value := "VALUES(" + name + ")"
@@ -121,7 +123,9 @@ func (s *statements) assignment(column int) string {
 		return "(" + update + ")"
 	case s.Mode != sqlsink.Upsert || s.IgnoreDuplicates || s.assigning[column] == never:
 		return ""
-	case s.version >= 0:
+	case column == s.version && s.keepsVersion(first):
+		return ""
+	case s.version >= 0 && !s.keepsVersion(first):
 		version := quote(s.Columns[s.version].Name)
 		return "IF(" + version + " IS NULL OR " + version + " <= VALUES(" + version + "), " + value + ", " + name + ")"
 	}
@@ -172,7 +176,7 @@ func (s *statements) appendKey(b []byte, row *sqlsink.Row) []byte {
 
 // appendNotNewer adds to a condition that the stored version does not exceed the row's.
 func (s *statements) appendNotNewer(b []byte, row *sqlsink.Row) []byte {
-	if s.version < 0 || (row.Delete && row.Values[s.version].IsNil()) {
+	if s.version < 0 || s.keepsVersion(row) || (row.Delete && row.Values[s.version].IsNil()) {
 		return b
 	}
 	name := quote(s.Columns[s.version].Name)

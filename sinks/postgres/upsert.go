@@ -14,7 +14,7 @@ import (
 // come last instead, because the row keeps the values of its last write.
 func (m merge) upsert() string {
 	key, winner := keys(m.t, staged), "n DESC"
-	v := m.version()
+	v := m.comparedVersion()
 	if m.t.IgnoreDuplicates {
 		winner = "n"
 	} else if v >= 0 {
@@ -38,7 +38,7 @@ func (m merge) upsert() string {
 func (m merge) markDeleted(row string) string {
 	flag := m.t.FlagColumn()
 	sql := "UPDATE " + m.table + " AS forebay_row SET " + quote(m.t.Columns[flag].Name) + " = " + row + "." + staged(flag, nil)
-	if v := m.version(); v >= 0 {
+	if v := m.comparedVersion(); v >= 0 {
 		name := quote(m.t.Columns[v].Name)
 		sql += ", " + name + " = COALESCE(" + row + "." + staged(v, nil) + ", forebay_row." + name + ")"
 	}
@@ -53,7 +53,7 @@ func (m merge) sameKey(row string) string {
 
 // notOlder is the condition under which a new row replaces the stored one.
 func (m merge) notOlder(value func(int, *sqlsink.Column) string) string {
-	i := m.version()
+	i := m.comparedVersion()
 	if i < 0 {
 		return "true"
 	}
@@ -102,7 +102,7 @@ func (m merge) loop() string {
 		remove = m.markDeleted("forebay_new")
 	}
 	steps := "IF forebay_new.gone THEN " + remove + where
-	if v := m.version(); v >= 0 {
+	if v := m.comparedVersion(); v >= 0 {
 		steps += " AND (" + current(v, nil) + " IS NULL OR " + m.notOlder(current) + ")"
 	}
 	steps += "; CONTINUE; END IF;\n"
@@ -126,7 +126,9 @@ func (m merge) loop() string {
 		steps += "forebay_kept := CASE " + strings.Join(partial, " ") + " END;\n"
 		steps += "IF forebay_kept IS NOT NULL THEN\n" + update + raise(stateNothingToKeep, "forebay_kept") + "\nEND IF;\n"
 	}
-	if slices.ContainsFunc(m.uses, func(u use) bool { return u.kept }) {
+	if m.keepsVersion() {
+		steps += update
+	} else if slices.ContainsFunc(m.uses, func(u use) bool { return u.kept }) {
 		steps += "IF forebay_new.marks IS NOT NULL THEN\n" + update + "END IF;\n"
 	}
 	return "DO " + literal(`#variable_conflict use_column

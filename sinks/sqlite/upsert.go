@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"forebay/internal/typed"
+	"forebay/sinks/internal/bykey"
 	"forebay/sinks/sqlsink"
 )
 
@@ -31,7 +32,7 @@ func (t *table) shapeOf(row *sqlsink.Row) string {
 	for i := range row.Values {
 		letter := byte(absent)
 		switch v, c := &row.Values[i], &t.cols[i]; {
-		case v.Class == typed.Unchanged:
+		case v.Class == typed.Unchanged, i == t.version && bykey.IsKeptVersion(v):
 			letter = unchanged
 		case v.Class == typed.Absent && (c.fallback != "" || c.keepsAbsent), v.IsNil() && c.rowID && t.mode == Upsert:
 		default:
@@ -111,7 +112,7 @@ func literal(v *sqlsink.Value) string {
 // row is needed and missing. The second case refuses it.
 func (t *table) admit(conn driver.Conn, row *sqlsink.Row, args []driver.NamedValue) (bool, error) {
 	kept := slices.IndexFunc(row.Values, func(v sqlsink.Value) bool { return v.Class == typed.Unchanged })
-	versioned := t.version >= 0 && row.Values[t.version].Class != typed.Unchanged
+	versioned := t.version >= 0 && row.Values[t.version].Class != typed.Unchanged && !bykey.IsKeptVersion(&row.Values[t.version])
 	if row.Delete {
 		kept, versioned = -1, versioned && !row.Values[t.version].IsNil()
 	}

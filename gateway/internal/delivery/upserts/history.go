@@ -79,6 +79,9 @@ type rowHistory struct {
 	endsPartial bool
 	// unbound is true if the stored version does not decide about some write.
 	unbound bool
+	// endsWithSnapshot is true if the last write keeps the stored version. A rewind applies such a
+	// write regardless of that version only if no later write follows it.
+	endsWithSnapshot bool
 	// selfSufficient is true if some write of the range needs no stored row.
 	selfSufficient bool
 	// softDeleted is true if the key has a soft delete. Those do not count as writes above.
@@ -119,6 +122,9 @@ func (r *rowHistory) add(it item) {
 		r.inRange++
 		r.selfSufficient = r.selfSufficient || !it.Is(readback.NeedsRow)
 	}
+	if r.endsWithSnapshot = it.Is(readback.KeepsVersion); r.endsWithSnapshot {
+		return
+	}
 	r.unbound = r.unbound || it.Version == "" || it.Is(readback.Unordered)
 	if it.Is(readback.Deletes) && it.Version >= r.earlier {
 		r.earlier = ""
@@ -148,7 +154,7 @@ func (r *rowHistory) judge(row item, found *Findings) {
 		found.Stale.Add(1, row.note)
 	case !rewritten && !r.hasEarlier && !r.softDeleted:
 		found.Unexplained.Add(1, row.note)
-	case r.inRange == 0 || r.unbound:
+	case r.inRange == 0 || r.unbound || r.endsWithSnapshot:
 	case byRange && r.earlier > r.coming:
 		found.Overwritten.Add(1, row.note)
 	case byRange && row.Version > r.coming:

@@ -87,6 +87,9 @@ func (f *fold) observe(c *change) {
 	if f.row == nil {
 		return
 	}
+	if c.Version != "" && !c.later && f.hasUnknownVersion() {
+		f.reached = false // the row's version from before the audited changes may have held c back
+	}
 	f.reached = f.reached || c.reaches(f.row)
 	f.ours = f.ours || f.row.names(c)
 	if c.Delete {
@@ -98,6 +101,12 @@ func (f *fold) observe(c *change) {
 	for i, cell := range c.Cells[:min(len(c.Cells), len(f.offered))] {
 		f.offered[i] = f.offered[i] || (cell.Keeps && !c.SoftDelete) || f.row.matches(i, cell)
 	}
+}
+
+// hasUnknownVersion reports whether all writes so far have kept the version of an older row, as
+// snapshot events without a version do.
+func (f *fold) hasUnknownVersion() bool {
+	return f.expected.exists && f.expected.version == "" && !f.expected.cleared
 }
 
 // reaches tells whether a greater version of the row cannot explain a difference from a change.

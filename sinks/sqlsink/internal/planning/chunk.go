@@ -27,6 +27,8 @@ const slabValues = 4 << 10
 // its memory, so a database call that hangs can safely keep using the chunk.
 type Chunk struct {
 	Rows []sqlmodel.Row
+	// HasUnversioned is true if some row has [sqlmodel.RowInfo.LacksVersion].
+	HasUnversioned bool
 	// values is the slice that is being filled. It is normally slabs[usedSlabs-1].
 	values    []typed.Value
 	slabs     [][]typed.Value
@@ -50,6 +52,7 @@ func (c *Chunk) Reset() {
 	c.usedSlabs = 0
 	c.current = 0
 	c.Size = 0
+	c.HasUnversioned = false
 	if cap(c.headers) > BlockBytes {
 		c.headers = nil
 	}
@@ -125,6 +128,7 @@ func (c *Chunk) AddKeeping(f *Filler, rows []sinks.Row, kept []uint64) {
 			break
 		}
 		sqlmodel.InfoOf(last).More = i+1 < len(rows)
+		sqlmodel.InfoOf(last).IsUpdate = len(rows) == 1 && rows[i].Op == sinks.OpUpdate
 	}
 	if l.HasFields {
 		f.endRecord(c.Rows[first].Refused != nil)
@@ -148,9 +152,14 @@ func (c *Chunk) Add(f *Filler, from *sinks.Row, kept uint64) {
 	if kept != 0 && err == nil {
 		keepStored(t, values, kept)
 	}
+	unversioned := false
 	for i := 0; i < len(values) && err == nil; i++ {
-		if !sqlmodel.IsRest(&t.Columns[i]) {
-			err = c.fit(f, i, &values[i], deletes)
+		switch col, v := &t.Columns[i], &values[i]; {
+		case col.Version && !deletes && keepsVersion(l, from, col, v):
+			*v = bykey.KeptVersion()
+		case !sqlmodel.IsRest(col):
+			err = c.fit(f, i, v, deletes)
+			unversioned = unversioned || (col.Version && !deletes && lacksVersion(from, v))
 		}
 	}
 	var patch []byte
@@ -173,6 +182,8 @@ func (c *Chunk) Add(f *Filler, from *sinks.Row, kept uint64) {
 	row := sqlmodel.Row{Values: values, Delete: deletes}
 	sqlmodel.InfoOf(&row).Table = t
 	sqlmodel.InfoOf(&row).KeepsPosition = l.HasChanges && from.Op != sinks.OpCreate && from.Op != sinks.OpRead
+	sqlmodel.InfoOf(&row).LacksVersion = unversioned
+	c.HasUnversioned = c.HasUnversioned || unversioned
 	sqlmodel.InfoOf(&row).RestPatch = c.keep(patch)
 	c.note(from.Record, row)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"forebay/internal/notice"
+	"forebay/sinks/internal/bykey"
 )
 
 // Finding is a reason to warn about a table. It can be noted for every record, because its notice is
@@ -33,6 +34,8 @@ func (f Finding) About(table string) notice.Notice {
 		return notice.Reset(table, f.Column)
 	case notice.KeyMismatch:
 		return notice.OtherKey(table)
+	case notice.VersionMissing:
+		return bykey.VersionMissing(table, f.Column)
 	case notice.ValuesRounded:
 		f.Text = "rounds values in columns that are less precise than their source: " + notice.Names
 		f.Next = `If that is intended, set precisionLoss = "round"; to keep all digits, change the column types`

@@ -6,6 +6,7 @@ import (
 
 	"forebay/internal/readback"
 	"forebay/internal/typed"
+	"forebay/sinks/internal/bykey"
 )
 
 // These constants are the first byte of a version, which orders the kinds of values.
@@ -35,10 +36,10 @@ func (c *Comparison) version(v typed.Value, server bool) (_ readback.Version, un
 	isNumber := v.Class == typed.Int || v.Class == typed.Float || v.Class == typed.Decimal
 	parses := !server && v.Class == typed.Text
 	switch {
+	case keepsStored(&v):
+		return "", false
 	case v.Class == typed.Null:
 		return nullVersion, false
-	case v.Class == typed.Unchanged:
-		return "", false
 	case v.Class == typed.Absent:
 		return "", true
 	case (isNumber || parses) && becomes(typed.Decimal):
@@ -48,6 +49,9 @@ func (c *Comparison) version(v typed.Value, server bool) (_ readback.Version, un
 	}
 	return textVersion + readback.Version(v.AppendText(nil)), true
 }
+
+// keepsStored reports whether a write leaves the stored value of a column unchanged.
+func keepsStored(v *typed.Value) bool { return v.Class == typed.Unchanged || bykey.IsKeptVersion(v) }
 
 // numberVersion encodes a decimal number as a version. The text must have no exponent and no
 // redundant zeros.

@@ -1,8 +1,12 @@
 package sqlmodel
 
 import (
+	"slices"
+	"strconv"
+
 	"forebay/internal/record"
 	"forebay/internal/typed"
+	"forebay/sinks/internal/bykey"
 )
 
 // Row is a row that the sink writes to a table, or deletes from it, for a record.
@@ -35,10 +39,46 @@ type RowInfo struct {
 	KeepsPosition bool
 	// Staleness is set in the last row of a record.
 	Staleness Staleness
+	// IsUpdate is true for the only row of an update event.
+	IsUpdate bool
+	// LacksVersion is true for a write that is ignored if the stored row has a version.
+	LacksVersion bool
 }
 
 // InfoOf returns a row's info, which the caller may change.
 func InfoOf(row *Row) *RowInfo { return &row.info }
+
+// RowKey identifies the stored row that a row writes or deletes. Two spellings of a key differ, even
+// if the database treats them as equal.
+type RowKey struct {
+	table  *Table
+	values string
+}
+
+// KeyOf returns the key of a row that has a table.
+func KeyOf(row *Row) RowKey {
+	var values []byte
+	for i := range row.Values {
+		if row.info.Table.Columns[i].Key {
+			values = strconv.AppendQuote(values, string(row.Values[i].AppendText(nil)))
+		}
+	}
+	return RowKey{row.info.Table, string(values)}
+}
+
+// VersionColumn returns the index of the column with [Column.Version], or -1.
+func VersionColumn(t *Table) int {
+	return slices.IndexFunc(t.Columns, func(c Column) bool { return c.Version })
+}
+
+// KeepsVersion reports whether a row has a [bykey.KeptVersion].
+func KeepsVersion(row *Row) bool {
+	if row.info.Table == nil {
+		return false
+	}
+	i := VersionColumn(row.info.Table)
+	return i >= 0 && bykey.IsKeptVersion(&row.Values[i])
+}
 
 // Staleness says how much of a record that a rewind redelivers is overwritten by later records.
 type Staleness uint8
