@@ -42,7 +42,7 @@ func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row,
 
 // nextCopy returns the shape and the rows of the COPY that applies the first n rows.
 func nextCopy(t *sqlsink.Table, rows []*sqlsink.Row) (s *shape, sent []*sqlsink.Row, n int) {
-	s, n = shapeOf(t, rows)
+	s, n = shapeOfAlike(t, rows)
 	if s.ordered() {
 		return s, s.thin(rows[:n]), n
 	}

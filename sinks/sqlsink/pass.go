@@ -45,6 +45,7 @@ type pass struct {
 	badRows bool
 	// mustRepeat is true if the pass has added to attempt.trimmed.
 	mustRepeat bool
+	events     eventChecks
 
 	filling, writing *planning.Chunk
 	// written receives the result of writing the chunk p.writing. It is nil if no write is in
@@ -140,6 +141,7 @@ func (p *pass) addRecord(to *binding, rec *record.Record, rows []sinks.Row) erro
 	} else {
 		p.addRewound(to.filler, rows)
 	}
+	p.noteAdded(to.table, rows)
 	if p.needsSurvey(to) {
 		// Wait for the write in progress, because canceling it would close the connection.
 		return cmp.Or(p.wait(), planning.ErrUndefined)

@@ -23,7 +23,7 @@ func (p *pass) review(ctx context.Context) error {
 		}
 		p.warnOfRows(f)
 	}
-	return nil
+	return p.resolveRowless(ctx)
 }
 
 // warnOfRows raises the notices for the rows of one table, before the batch is settled.

@@ -24,6 +24,9 @@ func (p *pass) flush(ctx context.Context) error {
 	p.written = written
 	go func() {
 		written <- conn.Step(ctx, "rows", func(ctx context.Context, tx Tx) error {
+			if err := p.warnOfMissingVersions(ctx, tx, c); err != nil {
+				return err
+			}
 			return w.WriteChunk(ctx, tx, c)
 		})
 	}()
@@ -44,6 +47,7 @@ func (p *pass) wait() error {
 	}
 	for i := range p.writing.Rows {
 		row := &p.writing.Rows[i]
+		p.noteWritten(row)
 		if row.Refused == nil {
 			p.rows++
 			continue

@@ -92,6 +92,8 @@ type successors struct {
 	// columns are set by writes with at least the version lowest.
 	columns uint64
 	lowest  readback.Version
+	// hasVersion is true if one of the writes that set columns has a version.
+	hasVersion bool
 }
 
 // precede takes the next older write, and says what remains of it.
@@ -99,6 +101,12 @@ func (s *successors) precede(it item) (verdict record.Superseded) {
 	ordered := !it.Is(readback.Unordered)
 	if s.replaced && (s.upTo == "" || (ordered && it.Version != "" && it.Version <= s.upTo)) {
 		return record.Superseded{Whole: true}
+	}
+	if it.Is(readback.KeepsVersion) && s.hasVersion {
+		// The sink lets this snapshot yield to any stored version, so no earlier write may store one.
+		s.replaced = it.role == Repeated && it.Is(readback.Whole)
+		s.upTo = ""
+		return record.Superseded{Columns: s.columns}
 	}
 	if it.Is(readback.SoftDeletes) && ordered && it.Version == "" { // it holds no later write back
 		return verdict
@@ -113,6 +121,7 @@ func (s *successors) precede(it item) (verdict record.Superseded) {
 	reliable := it.role == Repeated
 	s.replaced = reliable && ordered && it.Is(readback.Whole)
 	s.upTo = it.Version
+	s.hasVersion = s.hasVersion || (reliable && it.Version != "" && it.Columns != 0)
 	if reliable && it.Columns&^s.columns != 0 {
 		if s.columns == 0 || it.Version < s.lowest {
 			s.lowest = it.Version

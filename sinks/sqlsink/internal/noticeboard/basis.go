@@ -56,6 +56,10 @@ func HasFixed(e *planning.Evidence, n notice.Lasting) bool {
 		return !e.StillLoses(n.Subject.Field, b.Rivals, b.Unaddable)
 	case notice.TruncateRefused:
 		return false // no change of the definition or the settings removes the rows
+	case notice.ColumnLeftEvents:
+		return !e.MayGoStale(n.Subject.Column)
+	case notice.VersionMissing:
+		return !e.IsVersion(n.Subject.Column) || basisOf(n).Digest != e.Digest(n.Code, n.Subject.Column)
 	case notice.FieldSpellings:
 		return !e.HasSplit(n.Subject.Column)
 	}

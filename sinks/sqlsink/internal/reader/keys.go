@@ -131,8 +131,8 @@ func (r *keyReader) softDeleteCells(t *readTable, values []typed.Value) (cells [
 
 func (r *keyReader) cellOf(t *readTable, column int, v typed.Value) readback.Cell {
 	c := &t.Columns[column]
-	if v.Class == typed.Unchanged || c.Update != "" {
-		return readback.Cell{Keeps: true, Open: true}
+	if keepsStored(&v) || c.Update != "" {
+		return readback.Cell{Keeps: true, Open: true, Digest: r.digestOf(t, column, typed.Value{})}
 	}
 	absent := v.Class == typed.Absent
 	cell := readback.Cell{Unset: absent && c.KeepsAbsent}

@@ -70,6 +70,8 @@ func (r *trial) describeValues(w *readback.Write, row *sqlmodel.Row, from *sinks
 		return
 	case slices.ContainsFunc(row.Values, unchanged):
 		w.Flags |= readback.NeedsRow
+	case sqlmodel.KeepsVersion(row):
+		w.Flags |= r.snapshotFlags()
 	case replacesAllColumns && !mayGetUnchangedColumn:
 		w.Flags |= readback.Whole
 	}
