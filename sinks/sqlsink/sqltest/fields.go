@@ -60,6 +60,7 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("PartialRest", c.partialRest)
 	t.Run("SoftDeletes", softDeleteCases{c}.softDeletes)
 	t.Run("Truncates", truncateCases{c}.truncates)
+	t.Run("ChangeEvents", eventCases{c}.changeEvents)
 	t.Run("EqualKeys", c.equalKeys)
 	t.Run("Overflows", c.overflows)
 	t.Run("Deepest", c.deepest)

@@ -197,7 +197,11 @@ func (w *world) row(deletes bool) string {
 	if deletes && w.random.IntN(5) == 0 {
 		return "-" + id + "," + version
 	}
-	return strings.Join([]string{id, version, w.pick(strings.Repeat(id, 8) + "123 ?="), w.pick("12345689??==0 "), w.pick("123  ?=")}, ",")
+	op := ""
+	if id != "" && w.target.Version != "" && w.random.IntN(4) == 0 {
+		op, version = "r", w.pick("5   ?")
+	}
+	return strings.Join([]string{op + id, version, w.pick(strings.Repeat(id, 8) + "123 ?="), w.pick("12345689??==0 "), w.pick("123  ?=")}, ",")
 }
 
 // apply applies a record, whatever its verdict is.
@@ -206,8 +210,12 @@ func (w *world) apply(record string) (v verdict) {
 	for text := range strings.SplitSeq(rows, ";") {
 		var row modelRow
 		text, deletes := strings.CutPrefix(text, "-")
+		text, isSnapshot := strings.CutPrefix(text, "r")
 		copy(row[:], strings.Split(text, ","))
 		key := modelKey{table, row[cellID]}
+		if isSnapshot && (row[cellVersion] == "" || row[cellVersion] == "?") {
+			row[cellVersion] = w.rows[key][cellVersion]
+		}
 		unversioned := !deletes && row[cellVersion] == "?" && w.target.Version != "" && w.target.Absent == sqlsink.Keep
 		row = w.resolve(key, row, deletes)
 		switch older := w.target.Version != "" && row[cellVersion] < w.rows[key][cellVersion]; {

@@ -12,7 +12,8 @@ import (
 
 // Script is a mapper for these columns, whose records spell out their rows. A value such as
 // "t:1,a;2,b" has two rows, and names the table t for [ScriptTable]. A row that begins with "-"
-// deletes. The cell "" is nil, "?" is absent, and "=" is unchanged. Missing cells are nil.
+// deletes, and one that begins with "r" is a snapshot event if a digit follows. The cell "" is nil,
+// "?" is absent, and "=" is unchanged. Missing cells are nil.
 type Script []string
 
 // ScriptTable takes each record's table from the start of its value.
@@ -36,6 +37,9 @@ func (s Script) MapRows(rec *sinks.Record, rows *sinks.Rows) error {
 	for text := range strings.SplitSeq(value[strings.Index(value, ":")+1:], ";") {
 		row := rows.Add(rec)
 		text, row.Delete = strings.CutPrefix(text, "-")
+		if len(text) > 1 && text[0] == 'r' && '0' <= text[1] && text[1] <= '9' {
+			text, row.Op = text[1:], sinks.OpRead
+		}
 		for range s {
 			var cell string
 			cell, text, _ = strings.Cut(text, ",")
