@@ -58,7 +58,7 @@ func (o *overwrite) write(ctx context.Context) (_ []record.Refusal, err error) {
 	if err := o.apply(ctx); err != nil {
 		return nil, err
 	}
-	return o.run.Refusals(), nil
+	return o.run.Refusals(ctx), nil
 }
 
 func (o *overwrite) apply(ctx context.Context) (err error) {

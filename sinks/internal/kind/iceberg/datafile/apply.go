@@ -32,6 +32,9 @@ type Applier struct {
 	rest          bykey.RestMerger
 	given, stored [][]byte
 	partition     []byte
+	// HasIgnoredUnversioned is true once a write was ignored because it has no version. An insert does
+	// not count, because it can meet a stored row only if Debezium has repeated it.
+	HasIgnoredUnversioned bool
 }
 
 // NewApplier returns an Applier for the changes that k produces.
@@ -44,6 +47,7 @@ func (a *Applier) Apply(c *Change, old State) (_ State, refused error) {
 	var row []byte
 	switch {
 	case a.isOutdated(c, old.Version):
+		a.HasIgnoredUnversioned = a.HasIgnoredUnversioned || (c.Version == nil && c.Op != sinks.OpCreate)
 		return old, nil
 	case c.isSoftDelete() && !old.Exists:
 		return old, nil
@@ -71,7 +75,7 @@ func (a *Applier) isOutdated(c *Change, stored []byte) bool {
 	case stored == nil:
 		return false
 	case c.Version == nil:
-		return !c.Delete && !slices.Contains(c.Kept, a.bound.version)
+		return c.yields || (!c.Delete && !slices.Contains(c.Kept, a.bound.version))
 	}
 	return a.CompareVersions(c.Version, stored) < 0
 }

@@ -11,7 +11,9 @@ import (
 
 	"forebay/internal/notice"
 	"forebay/internal/typed"
+	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/byname"
+	"forebay/sinks/internal/fieldwatch"
 )
 
 // repeatsAge is how long the notice about duplicate keys remains after the last upsert that found
@@ -49,6 +51,11 @@ func (w *Writer) NoteRepeats() {
 	}})
 }
 
+// NoteIgnoredUnversioned raises a notice that an upsert has ignored a record without a version.
+func (w *Writer) NoteIgnoredUnversioned() {
+	w.findings.set.Raise(w.findings.versionMissing(w.bound, w.bound.columns[w.bound.version]))
+}
+
 func (f findings) isAboutTable(n notice.Lasting) bool { return n.Subject.Table == f.table }
 
 // review ends the notices that no longer apply. It also rewords a notice if its column was renamed
@@ -79,6 +86,15 @@ func (f findings) reassess(b *binding, n notice.Lasting) (current notice.Lasting
 			return n, false
 		}
 		return f.reset(b, c), true
+	case notice.VersionMissing:
+		c := b.columnWithBasis(n.Basis)
+		if c == nil || !c.version {
+			return n, false
+		}
+		return f.versionMissing(b, c), true
+	case notice.ColumnLeftEvents:
+		c := b.columnWithBasis(n.Basis)
+		return n, c != nil && c.field.Name == n.Subject.Column && b.Upserts() && b.Absent == Keep
 	case notice.KeyMismatch:
 		return n, b.Upserts() && n.Basis == b.keyBasis() && b.newEventKey() != nil
 	case notice.DuplicateKeys:
@@ -92,6 +108,19 @@ func (f findings) reassess(b *binding, n notice.Lasting) (current notice.Lasting
 
 func (f findings) reset(b *binding, c *column) notice.Lasting {
 	return notice.Lasting{Notice: notice.Reset(f.table, c.field.Name), Basis: b.basisOf(c.ref())}
+}
+
+func (f findings) versionMissing(b *binding, c *column) notice.Lasting {
+	return notice.Lasting{Notice: bykey.VersionMissing(f.table, c.field.Name), Basis: b.basisOf(c.ref())}
+}
+
+// warnOfLeftField raises a notice if a column keeps the values of a field that has left the events.
+// The name may be a former one, in which case the field has only been renamed along with its column.
+func (f findings) warnOfLeftField(b *binding, field string) {
+	if i := lookUp(b.names, field); i >= 0 && i < len(b.columns) {
+		c := b.columns[i]
+		f.set.Raise(notice.Lasting{Notice: fieldwatch.Notice(f.table, c.field.Name, field), Basis: b.basisOf(c.ref())})
+	}
 }
 
 func (f findings) otherKey(basis string) notice.Lasting {

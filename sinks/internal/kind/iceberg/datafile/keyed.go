@@ -29,15 +29,27 @@ type Change struct {
 	// Needs is the index of a kept column that must have a stored value, or -1. If it is not -1,
 	// the change is refused unless its row exists.
 	Needs int
+	// Op is the operation of a change event, or "".
+	Op sinks.Op
+	// KeepsVersion is true for a snapshot event without a version, which applies regardless of the
+	// stored version and leaves it unchanged.
+	KeepsVersion bool
 
 	// unchanged is true if the event has an "unchanged" placeholder for the column Needs.
 	unchanged bool
+	// yields is set by YieldToVersion.
+	yields bool
 	// restPatch contains the members of the rest column, and a null for every other field of the
 	// record.
 	restPatch []byte
 }
 
 func (c *Change) isSoftDelete() bool { return c.Delete && c.Row != nil }
+
+// YieldToVersion makes a change with KeepsVersion apply only if the stored row has no version. A rewind
+// needs that if later records write the key, because the stored version holds most of those records
+// back, so they could not restore the values that the change would overwrite.
+func (c *Change) YieldToVersion() { c.yields = true }
 
 // Keyed converts records into changes. It is not safe for concurrent use.
 type Keyed struct {
@@ -49,6 +61,8 @@ type Keyed struct {
 	// column is merged.
 	eventKey *eventKey
 	patcher  *restPatcher
+	// beforeShaping is nil unless an [Observer] examines each row as the mapping has produced it.
+	beforeShaping func(*sinks.Row)
 
 	// These buffers store the changes of the current record.
 	changes   []Change
@@ -85,6 +99,9 @@ func (k *Keyed) Changes(ctx context.Context, rec *sinks.Record) (_ []Change, ref
 	if refused = byname.CheckSize(len(rows), len(k.bound.columns)); refused != nil {
 		return nil, refused, nil
 	}
+	if k.beforeShaping != nil {
+		k.beforeShaping(&rows[0])
+	}
 	k.beginRecord()
 	for i := range rows {
 		switch refused = k.add(&rows[i]); {
@@ -115,7 +132,7 @@ func (k *Keyed) beginRecord() {
 
 // add shapes a row, and appends its change.
 func (k *Keyed) add(row *sinks.Row) (refused error) {
-	s, c := k.shaper, Change{Delete: row.Delete, Needs: -1}
+	s, c := k.shaper, Change{Delete: row.Delete, Needs: -1, Op: row.Op}
 	if refused = k.place(row); refused != nil {
 		return refused
 	}
@@ -167,7 +184,7 @@ func (k *Keyed) place(row *sinks.Row) (refused error) {
 		return nil
 	}
 	switch f, v := b.columns[b.version].field, &k.shaper.values[b.version]; {
-	case v.Class == typed.Absent && b.Absent == Keep && !row.Delete:
+	case v.Class == typed.Absent && b.Absent == Keep && !row.Delete && row.Op != sinks.OpRead:
 		return bykey.NoVersion(f.Name)
 	case v.IsNumber() && f.Type == iceberg.StringType{}:
 		return fmt.Errorf("version column %q is a string, so 10 would sort before 9; use a numeric column", f.Name)
@@ -200,8 +217,10 @@ func (k *Keyed) admitDelete(change *Change) (refused error) {
 // their stored value.
 func (k *Keyed) admitRow(row *sinks.Row, c *Change) (refused error) {
 	s, first := k.shaper, len(k.kept)
+	version := k.bound.version
+	c.KeepsVersion = row.Op == sinks.OpRead && version >= 0 && s.values[version].IsNil()
 	for i, column := range s.columns {
-		if k.keeps(column, &s.values[i]) {
+		if k.keeps(column, &s.values[i]) || (c.KeepsVersion && i == version) {
 			k.keep(i, c)
 		}
 	}

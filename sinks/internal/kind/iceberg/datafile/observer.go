@@ -5,7 +5,10 @@ import (
 
 	"forebay/internal/record"
 	"forebay/internal/typed"
+	"forebay/sinks"
+	"forebay/sinks/internal/fieldwatch"
 	"forebay/sinks/internal/leftover"
+	"forebay/sinks/internal/mapped"
 )
 
 // Observer summarizes the changes of one batch, in order to report findings and raise notices.
@@ -16,6 +19,7 @@ type Observer struct {
 	watch    *typed.Watch
 	found    record.Findings
 	unstored leftover.Fields
+	fields   *fieldwatch.Watch
 	// rows counts the observed rows. lacking counts, for each column, the rows that reset it.
 	rows    int
 	lacking []int
@@ -27,7 +31,18 @@ func (w *Writer) NewObserver(k *Keyed) *Observer {
 	if !k.bound.storesRawRecord {
 		o.watch = typed.NewWatch(k.bound.watched())
 	}
+	if k.bound.Absent == Keep && k.bound.changes {
+		o.fields = fieldwatch.New(w.findings.set, k.bound.mapper, mapped.Describe(k.bound.mapper))
+		k.beforeShaping = o.watchFields
+	}
 	return o
+}
+
+func (o *Observer) watchFields(row *sinks.Row) {
+	if table := o.findings.table; o.fields.HasChanged(table, row) {
+		warn := func(field string) { o.findings.warnOfLeftField(o.keyed.bound, field) }
+		o.fields.Compare(fieldwatch.Table{Name: table, Warn: warn}, row)
+	}
 }
 
 // Add observes the current record. Call it after [Keyed.Changes] has returned at least one change.
@@ -69,6 +84,7 @@ func (o *Observer) countAbsent(cells []typed.Value) {
 // column for which no record has ever had a field.
 func (o *Observer) End(ctx context.Context) error {
 	k := o.keyed
+	k.beforeShaping = nil
 	if o.watch != nil {
 		o.watch.Report(ctx)
 	}

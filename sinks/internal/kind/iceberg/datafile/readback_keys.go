@@ -93,7 +93,8 @@ func (c *KeyedComparer) addCells(w *readback.Write, from *Change) {
 	})
 	for _, i := range c.cells {
 		cell := readback.Cell{Digest: digests[i], Keeps: slices.Contains(from.Kept, i)}
-		cell.Open = cell.Keeps && from.Needs >= 0 // this change cannot have inserted the row
+		isKeptVersion := from.KeepsVersion && i == c.keyed.bound.version
+		cell.Open = isKeptVersion || (cell.Keeps && from.Needs >= 0) // with Needs, this change cannot have inserted the row
 		cell.Unset = cell.Keeps && !cell.Open
 		w.Cells = append(w.Cells, cell)
 	}

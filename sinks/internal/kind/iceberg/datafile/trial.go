@@ -85,6 +85,9 @@ func (t *Trial) try(ctx context.Context, rec *sinks.Record, into *readback.Outco
 	err := t.identifier.evaluate(ctx, t.keyed, rec, into, func(w *readback.Write, c *Change) {
 		w.Exact = t.identifier.Exact(t.seed)
 		w.Flags |= t.reachOf(c)
+		if c.Version != nil && !c.Delete { // only the version matters, because it holds an earlier snapshot back
+			w.Columns = 1 << min(t.keyed.bound.version, 63)
+		}
 	})
 	if into.Refused != nil {
 		return t.addKeys(ctx, rec, into)
@@ -159,6 +162,10 @@ func (t *Trial) reachOf(c *Change) readback.WriteFlags {
 		return 0
 	case c.Delete:
 		return readback.Whole
+	case c.KeepsVersion && c.Needs < 0: // a snapshot event contains the whole row of its source
+		return readback.KeepsVersion | readback.Unordered | readback.Whole
+	case c.KeepsVersion:
+		return readback.KeepsVersion | readback.Unordered | readback.NeedsRow
 	case c.Needs >= 0:
 		return readback.NeedsRow
 	case slices.ContainsFunc(c.Kept, isMapped), b.Absent == Keep:

@@ -54,6 +54,9 @@ func (p *pass) run(ctx context.Context) error {
 	if err := p.read(ctx, p.apply); err != nil {
 		return err
 	}
+	if isRewind := p.cfg.Batch.Superseded != nil; p.applier.HasIgnoredUnversioned && !isRewind {
+		p.cfg.Writer.NoteIgnoredUnversioned()
+	}
 	return p.finish(found)
 }
 
@@ -163,9 +166,15 @@ func (p *pass) apply(ctx context.Context, rec *record.Record, place int) error {
 		if e == nil {
 			return errOtherReading
 		}
+		if changes[i].KeepsVersion && p.hasLaterVersion(i) {
+			changes[i].YieldToVersion()
+		}
 		if reason := p.change(e, &changes[i]); reason != nil && refused == nil {
 			refused = sinks.InRow(reason, i, len(changes))
 		}
+	}
+	if len(changes) == 1 {
+		p.noteRowless(rec, &changes[0], refused)
 	}
 	if refused != nil {
 		p.undo()
@@ -175,6 +184,22 @@ func (p *pass) apply(ctx context.Context, rec *record.Record, place int) error {
 		}
 	}
 	return p.writeFinished()
+}
+
+// hasLaterVersion is true if a rewind knows that a later record writes a version for a row of the
+// current record.
+func (p *pass) hasLaterVersion(row int) bool {
+	return p.cfg.Batch.Superseded != nil && p.cfg.Batch.Superseded(row).Columns != 0
+}
+
+// noteRowless takes the only change of a record, and the result of applying it.
+func (p *pass) noteRowless(rec *record.Record, c *datafile.Change, refused error) {
+	switch removesRow := c.Delete && c.Row == nil; {
+	case refused != nil && c.Op == sinks.OpUpdate:
+		p.rowless.NoteRefusal(string(c.Key), record.IDOf(rec), refused)
+	case refused == nil && removesRow && !p.rowless.IsEmpty():
+		p.rowless.NoteDelete(string(c.Key), record.IDOf(rec))
+	}
 }
 
 func (p *pass) change(e *entry, c *datafile.Change) (refused error) {

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"forebay/internal/record"
+	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/kind/iceberg/datafile"
 	"forebay/sinks/internal/kind/iceberg/datafile/output"
 	"forebay/sinks/internal/kind/iceberg/datafile/rowkey"
@@ -66,6 +67,7 @@ type Run struct {
 	// observer is nil once it has seen the batch.
 	observer *datafile.Observer
 	refusals refusals
+	rowless  bykey.RowlessUpdates[string]
 	// outcomeMemory is that of the last outcome, which is needed until the commit.
 	outcomeMemory debt
 	// Scanning sums up the time spent on stored rows. Interrupted is true if the context ended then.
@@ -92,7 +94,9 @@ func (r *Run) Keys() *rowkey.Keys { return r.keyed.Keys }
 
 // Refusals returns those of the first Apply in order. A later Apply leaves these records out. It
 // fails if it must refuse another.
-func (r *Run) Refusals() []record.Refusal { return r.refusals.settle() }
+func (r *Run) Refusals(ctx context.Context) []record.Refusal {
+	return r.rowless.Resolve(ctx, r.refusals.settle())
+}
 
 // Apply applies the batch to the rows of all files of a snapshot. The first call may give
 // [datafile.ErrOutgrown]. It may create files that the outcome leaves out. The outcome counts
