@@ -75,6 +75,9 @@ func (p *Piece) Len() int { return len(p.at) }
 // Target returns that of all records.
 func (p *Piece) Target() Target { return p.chunk.targetOf(p.at[0]) }
 
+// ID identifies one record.
+func (p *Piece) ID(i int) sinks.RecordID { return p.chunk.items[p.at[i]].RecordID }
+
 // Record returns the bytes of one record.
 func (p *Piece) Record(i int) []byte {
 	it := &p.chunk.items[p.at[i]]

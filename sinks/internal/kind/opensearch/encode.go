@@ -12,6 +12,7 @@ import (
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/fieldwatch"
 )
 
 const (
@@ -34,6 +35,9 @@ type encoder struct {
 	names      names
 	conflicts  conflicts
 	schemaless schemaless
+	// watch is nil unless a delivery keeps the fields that change events lack.
+	watch           *fieldwatch.Watch
+	warnOfLeftField func(field string)
 
 	// lastIndex is a valid name, or "".
 	lastIndex  string
@@ -88,6 +92,9 @@ func (e *encoder) Encode(dst []byte, row *sinks.Row, slot sinks.Slot) (_ []byte,
 	if dst, err = e.appendAction(dst, row, slot); err != nil || row.Delete {
 		return dst, none, err
 	}
+	if e.watch.HasChanged(e.lastIndex, row) {
+		e.watch.Compare(fieldwatch.Table{Name: e.lastIndex, Warn: e.warnOfLeftField}, row)
+	}
 	if e.settings.merges() {
 		dst, err = e.appendPatch(dst, row)
 	} else {
@@ -120,7 +127,7 @@ func (e *encoder) appendPatch(dst []byte, row *sinks.Row) ([]byte, error) {
 		return nil, err
 	}
 	if len(e.unchanged) > 0 {
-		dst = fmt.Appendf(dst, `,"unchanged":[%s]`, e.unchanged)
+		dst = fmt.Appendf(dst, `,"unchanged":[%s],"update":%t`, e.unchanged, row.Op == sinks.OpUpdate)
 	}
 	return append(dst, '}'), nil
 }

@@ -163,6 +163,10 @@ func (m *merge) prepare(u *update, doc *fetched) bool {
 		if lack == nil {
 			return true
 		}
+		if next := &u.patches[0]; doc.Source == nil && next.IsUpdate && m.incomplete.addRowless(u.address, m.piece.ID(next.record), next.Unchanged[0]) {
+			m.answer(u, 1, nil)
+			continue
+		}
 		m.answer(u, 1, m.incomplete.judge(u.address, lack))
 	}
 	return false

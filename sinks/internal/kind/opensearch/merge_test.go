@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk/bulktest"
 )
@@ -79,9 +80,29 @@ func (c cluster) unchangedValues(t *testing.T) {
 	deliver(t, s, 1, `{"id":1,"v":"large"}`, `{"id":2,"v":"large"}`)
 	b := bulktest.Batch(2, without(1), without(2), `nil {"id":2}`, without(3))
 	for range 2 { // the repeat finds no document 2
-		bulktest.Deliver(t, bulktest.Open(t, s, unwrapped()), b, bulktest.Refused{3: "missing from the stored document"})
+		bulktest.Deliver(t, bulktest.Open(t, s, unwrapped()), b, bulktest.Refused{3: "Debezium repeated"})
 		c.holds(t, "toast", `{"id":1,"n":2,"v":"large"}`)
 	}
+
+	// The batcher parks such an update instead of blocking, so the records after it must be sent.
+	b = bulktest.Batch(3, without(3), event(`{"id":1,"n":3,"v":"small"}`))
+	b.Blocks = true
+	var parkable record.Parkable
+	bulktest.Check(t, bulktest.Open(t, s, unwrapped()).Deliver(parkable.Attach(t.Context()), b, func(_ context.Context, refused []sinks.Refusal) error {
+		bulktest.Equal(t, "parkable", len(refused) == 1 && parkable.Has(refused[0]), true)
+		return nil
+	}))
+	c.holds(t, "toast", `{"id":1,"n":3,"v":"small"}`)
+}
+
+func (c cluster) leftField(t *testing.T) {
+	sink := bulktest.Open(t, c.keeping("left"), unwrapped())
+	for seq, row := range []string{`{"id":1,"n":1,"doubled":2}`, `{"id":1,"n":2}`} {
+		line := strings.Replace(event(row), `"source":{}`, fmt.Sprintf(`"source":{"ts_ms":%d}`, seq+1), 1)
+		bulktest.Deliver(t, sink, bulktest.Batch(uint64(seq+1), line), nil)
+	}
+	got := strings.Join(bulktest.Notices(sink), "\n")
+	bulktest.Equal(t, got, strings.Contains(got, "no longer in its change events"), true)
 }
 
 // overtake lets something happen between a batch's first read and its write. Verify then gives

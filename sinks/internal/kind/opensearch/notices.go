@@ -57,6 +57,8 @@ func (k *sink) isOutdated(n notice.Lasting) bool {
 	switch {
 	case n.Code == notice.EventsWithoutSchema && !mapped.Describe(k.mapper).Unwraps:
 		return true
+	case n.Code == notice.ColumnLeftEvents && s.Absent != keep:
+		return true
 	case isUntyped(n):
 		return k.untyped.hasStatedType(n.Subject.Field)
 	case isAboutOffsets(n):

@@ -34,6 +34,8 @@ type patch struct {
 	Doc members `json:"doc"`
 	// Unchanged names the values that a change event leaves out.
 	Unchanged []string `json:"unchanged"`
+	// IsUpdate is true if the record is an update event that leaves values out.
+	IsUpdate bool `json:"update"`
 	// record is its index in the piece.
 	record int
 }

@@ -116,6 +116,7 @@ func (c cluster) common(t *testing.T) {
 	t.Run("PartialUpdates", c.partialUpdates)
 	t.Run("SoftDeletes", c.softDeletes)
 	t.Run("UnchangedValues", c.unchangedValues)
+	t.Run("LeftField", c.leftField)
 	t.Run("OtherWriters", c.otherWriters)
 	t.Run("DeposedLeader", c.deposedLeader)
 	t.Run("Audit", c.audit)

@@ -9,6 +9,8 @@ import (
 	"forebay/internal/notice"
 	"forebay/sinks"
 	"forebay/sinks/internal/bulk"
+	"forebay/sinks/internal/fieldwatch"
+	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/textform"
 )
 
@@ -56,6 +58,7 @@ func (s *Settings) New(env sinks.Env) (sinks.Sink, error) {
 	k.untyped = untypedFields{notices: &k.notices, columns: textform.Of(env.Mapper)}
 	k.notices.Follow(k.standingNotices)
 	encoder.schemaless.untyped = &k.untyped
+	encoder.warnOfLeftField = k.raiseLeftField
 	encoder.id = k.Identity()
 	return k, nil
 }
@@ -88,6 +91,9 @@ func (k *sink) Deliver(ctx context.Context, b sinks.Batch, settle sinks.Settle) 
 		if b.Trial == nil && !halted && k.planPass() {
 			return errAnotherPass
 		}
+		if b.Trial == nil && !halted {
+			refused = append(refused, k.merger.incomplete.refuseRowless(ctx)...)
+		}
 		if k.settings.Order == byOffset {
 			k.reportIgnoredOffsets()
 		}
@@ -115,6 +121,17 @@ func (k *sink) begin(ctx context.Context, b *sinks.Batch) {
 	k.untyped.begin()
 	k.schemaless.use(func(index string) *indexMapping { return k.catalog.mappingOf(ctx, index) })
 	k.merger.verify = b.Verify
+	if k.settings.Absent == keep {
+		k.watch = fieldwatch.New(&k.notices, k.mapper, mapped.Describe(k.mapper))
+	}
+}
+
+// raiseLeftField warns of a field that the documents of the current index keep, although it has left
+// the events. The sink cannot see that the field was removed from the documents.
+func (k *sink) raiseLeftField(field string) {
+	n := fieldwatch.Notice(k.lastIndex, "", field)
+	n.Next = "Remove the fields from the documents, for example with _update_by_query, and then run `forebay sinks dismiss`"
+	k.notices.Raise(notice.Lasting{Notice: n, Basis: k.settings.Index})
 }
 
 // turnTo drops what was found out about another batch.
