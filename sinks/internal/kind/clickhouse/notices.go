@@ -78,6 +78,8 @@ func (t *table) stillCauses(n notice.Lasting, settings *Settings) bool {
 		return isThisTable && slices.ContainsFunc(t.splits, func(s byname.Split) bool { return s.Second.Column == n.Subject.Column })
 	case notice.KeyMismatch:
 		return r != nil && r.sortedBy != nil && keyText(r.sortedBy) != n.Basis
+	case notice.VersionMissing:
+		return isThisTable && r != nil && at >= 0 && r.zeroed == at
 	case notice.StaleRows:
 		return r != nil && r.version >= 0 && t.columns[r.version].name == n.Basis
 	}

@@ -43,6 +43,7 @@ func hasCodes(t *testing.T, sink sinks.Sink, want ...notice.Code) {
 func (d *database) savedNotices(t *testing.T) {
 	t.Run("Key", d.savedKeyNotice)
 	t.Run("Version", d.savedVersionNotices)
+	t.Run("NullVersion", d.nullVersionNotice)
 	t.Run("Zone", d.savedZoneNotice)
 	t.Run("Columns", d.savedColumnNotices)
 	t.Run("Idle", d.idleWithoutNotices)
@@ -121,6 +122,19 @@ func (d *database) savedVersionNotices(t *testing.T) {
 	d.sql(t, "CREATE TABLE %s (n UInt8, v UInt64%s) ENGINE = %s", s.Table, marks, byVersion+"n"+window)
 	bulktest.Watch(t, sink)
 	hasCodes(t, sink)
+}
+
+func (d *database) nullVersionNotice(t *testing.T) {
+	s := d.create(t, "n UInt8, v UInt64"+marks, byFieldTable)
+	s.Nulls = defaultNulls
+	sink := bulktest.Open(t, s, unwrapped())
+	bulktest.Deliver(t, sink, batchOf(1, change(0, "c", 1, `"v":null`), change(1, "u", 1, `"v":5`)), nil)
+	hasCodes(t, sink)
+	bulktest.Deliver(t, sink, batchOf(2, change(2, "r", 1, `"v":null`)), nil)
+	sink = bulktest.Restart(t, sink, s, unwrapped())
+	hasCodes(t, sink, notice.VersionMissing)
+	s.Nulls = refuseNulls
+	hasCodes(t, bulktest.Restart(t, sink, s, unwrapped()))
 }
 
 const (

@@ -9,6 +9,7 @@ import (
 	"forebay/internal/notice"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/bykey"
 	"forebay/sinks/internal/mapped"
 )
 
@@ -33,6 +34,10 @@ type replacing struct {
 	// tableName is the setting table.
 	tableName string
 	problems  []versionProblem
+	// zeroed is the index of the version column if a null is stored there as 0, and otherwise -1.
+	// hasZeroed is true once that has happened to a change of an existing row.
+	zeroed    int
+	hasZeroed bool
 }
 
 // replacingColumns returns the names of the version column and of the column that marks a delete.
@@ -58,12 +63,15 @@ func (s *schema) replacingColumns() (version, deleted string) {
 
 func newReplacing(t *table, s *schema, m mapped.Mapping, settings *Settings) *replacing {
 	version, deleted := s.replacingColumns()
-	r := &replacing{table: t, version: -1, deleted: -1, history: new(versionHistory), tableName: settings.Table}
+	r := &replacing{table: t, version: -1, deleted: -1, zeroed: -1, history: new(versionHistory), tableName: settings.Table}
 	if c := s.column(deleted); c != nil && !slices.Contains(s.sourceColumns(c.Expression), sinks.OpColumn) {
 		r.deleted = t.claim(deleted)
 	}
 	if c := s.column(version); c != nil && !c.hasDefault() {
 		r.version = t.claim(version)
+		if settings.Nulls == defaultNulls {
+			r.zeroed = t.indexOf(version)
+		}
 	}
 	for _, name := range s.keyColumns() {
 		if at := t.indexOf(name); at >= 0 && at != r.version && at != r.deleted {
@@ -143,6 +151,9 @@ func (r *replacing) fill(row *sinks.Row) {
 	if r.version >= 0 {
 		r.fillVersion(row)
 	}
+	if r.zeroed >= 0 && row.Op != sinks.OpCreate && r.table.values[r.zeroed].Class == typed.Null {
+		r.hasZeroed = true
+	}
 	if r.sortedBy != nil && !r.hasSeenEvent {
 		r.noteKey(row)
 	}
@@ -191,6 +202,10 @@ func (r *replacing) report(set *notice.Set) {
 	for _, p := range r.problems {
 		column := r.table.columns[r.version].name
 		set.Raise(incident(p.notice(r.tableName, column), column, time.Now()))
+	}
+	if r.hasZeroed {
+		column := r.table.columns[r.zeroed].name
+		set.Raise(notice.Lasting{Notice: bykey.VersionMissing(r.tableName, column)})
 	}
 	if r.eventKey == nil {
 		return
