@@ -85,6 +85,9 @@ func (in Inspector) keyOf(t *replica.Table) (key []string, candidates []replica.
 			candidates = append(candidates, x)
 		}
 	}
+	if at := slices.IndexFunc(candidates, func(x replica.Index) bool { return planning.IsKeyIndex(x.Name) }); at >= 0 {
+		return candidates[at].Columns, nil
+	}
 	if len(candidates) == 1 {
 		return candidates[0].Columns, nil
 	}

@@ -69,7 +69,10 @@ func findKeyIndex(t *sqlmodel.Table) int {
 	return -1
 }
 
-func isNamedForKey(x sqlmodel.Index) bool { return strings.HasPrefix(x.Name, keyIndexPrefix) }
+// IsKeyIndex reports whether an index with this name was created for the key of the change events.
+func IsKeyIndex(name string) bool { return strings.HasPrefix(name, keyIndexPrefix) }
+
+func isNamedForKey(x sqlmodel.Index) bool { return IsKeyIndex(x.Name) }
 
 // mayStoreKeyField reports whether a stored column receives a field unchanged, and has no other role.
 func mayStoreKeyField(c *sqlmodel.Column) bool {
