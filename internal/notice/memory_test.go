@@ -17,3 +17,14 @@ func TestFactsAreSavedButNeverListed(t *testing.T) {
 		t.Errorf("recalled %q under a new mapping", got)
 	}
 }
+
+func TestFactsGiveWayToNoticesWhenSpaceIsShort(t *testing.T) {
+	var set Set
+	Remember(&set, Subject{Table: "orders"}, "fact")
+	for _, table := range []string{"a", "b"} {
+		set.Raise(Lasting{Notice: Notice{Code: UniqueIndex, Subject: Subject{Table: table}}})
+	}
+	if halved := set.Save().Halved(); len(halved.Entries) != 2 || len(WithoutMemory(halved).Entries) != 2 || len(halved.Full) > 0 {
+		t.Errorf("got %+v, want both notices and no fact", halved)
+	}
+}

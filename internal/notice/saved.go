@@ -104,7 +104,8 @@ func (s Saved) AfterNewMapping() Saved {
 	return s
 }
 
-// Halved leaves out half of the notices of the most frequent code, and marks that code as full.
+// Halved leaves out half of the notices of the most frequent code, and marks that code as full. As
+// long as there are facts from [Remember], it leaves out half of those instead.
 func (s Saved) Halved() Saved {
 	var most Code
 	counts := map[Code]int{}
@@ -114,12 +115,15 @@ func (s Saved) Halved() Saved {
 			most = e.Code
 		}
 	}
+	if counts[memoryCode] > 0 {
+		most = memoryCode
+	}
 	first := slices.IndexFunc(s.Entries, func(e entry) bool { return e.Code == most })
 	if first < 0 {
 		return s
 	}
 	s.Entries = slices.Delete(slices.Clone(s.Entries), first+counts[most]/2, first+counts[most])
-	if !slices.Contains(s.Full, most) {
+	if most != memoryCode && !slices.Contains(s.Full, most) {
 		s.Full = append(slices.Clip(s.Full), most)
 	}
 	return s
