@@ -43,6 +43,10 @@ func TestDebeziumEventsUnderFieldsAreNoticed(t *testing.T) {
 		"tokens":                  {"a.public.b", "", `{"page":"MTA=","md5":"1B2M2Y8AsgTpgAmY7PhCfg==","x":"a="}`, "", ""},
 		"base64 alone":            {"t", `{"id":1}`, `{"id":1,"n":"B88="}`, "", ""},
 		"base64 with another key": {"shop.orders.v1", `{"id":2}`, `{"id":1,"n":"B88="}`, "", ""},
+		"an outbox with schemas":  {"outbox.event.Order", "1", `{"schema":{"type":"string","name":"io.debezium.data.Json"},"payload":"{}"}`, "id=7", ""},
+		"an outbox with fields":   {"outbox.event.Order", "1", `{"schema":{"fields":[{"name":"io.debezium.data.Json"}]},"payload":{}}`, "id=7", "outbox events"},
+		"MongoDB":                 {"dbz.shop.t", "", `{"after":"{}","source":{"connector":"mongodb"},"op":"c"}`, context, ""},
+		"MongoDB with schemas":    {"dbz.shop.t", "", `{"schema":{"name":"io.debezium.connector.mongo.Source"},"payload":{}}`, context, ""},
 		"an outbox":               {"outbox.event.Order", "1", `{"total":19.99}`, context + " id=7", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -52,7 +56,11 @@ func TestDebeziumEventsUnderFieldsAreNoticed(t *testing.T) {
 				rec.Headers = append(rec.Headers, record.Header{Key: []byte(key), Value: []byte(value)})
 			}
 			got := noticesAfter(t, Config{Fields: "json"}, rec, rec)
-			isRight := len(got) == 1 && strings.Contains(got[0], c.want) && strings.Contains(got[0], `unwrap = "debezium-flat"`)
+			advice := `unwrap = "debezium-flat"`
+			if strings.HasPrefix(c.topic, "outbox.") {
+				advice = `unwrap = "connect"`
+			}
+			isRight := len(got) == 1 && strings.Contains(got[0], c.want) && strings.Contains(got[0], advice)
 			if (c.want == "" && len(got) > 0) || (c.want != "" && !isRight) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}

@@ -45,8 +45,11 @@ func (w *changeWatch) check(p *Program, fields []typed.Field) {
 	}
 	w.reported = true
 	what, unwrap := "flattened Debezium events", unwrapFlat
-	if found.Enveloped {
+	switch {
+	case found.Enveloped:
 		what, unwrap = "Debezium change events", unwrapDebezium
+	case found.Outbox:
+		what, unwrap = "Debezium outbox events", unwrapConnect
 	}
 	effect := "Because the events are read as plain JSON, decimals are stored as base64 text, and dates and times as plain numbers."
 	if p.config.DecodesFields() {

@@ -21,6 +21,8 @@ type Evidence struct {
 	Sign string
 	// Enveloped is true for a whole change event, and false for a flattened one.
 	Enveloped bool
+	// Outbox is true for an event of the outbox router, which is a plain row in Connect's envelope.
+	Outbox bool
 }
 
 // Detector recognizes Debezium's events among records that are read as plain JSON. It runs for many
@@ -46,9 +48,12 @@ func (d *Detector) Detect(rec *record.Record, fields []typed.Field) Evidence {
 			hasEncoded = hasEncoded || looksLikeDecimal(f.Bytes)
 		case f.Class != typed.JSON:
 		case string(f.Name) == "source" && isChangeEvent(fields, f.Bytes):
+			if bytes.Contains(f.Bytes, []byte(`"connector":"mongodb"`)) {
+				return Evidence{} // the documents are text, which no setting decodes
+			}
 			return Evidence{Sign: "the fields op, source and after", Enveloped: true}
 		case string(f.Name) == "schema" && Find(fields, "payload") != nil && bytes.Contains(f.Bytes, []byte(`"io.debezium.`)):
-			return Evidence{Sign: "a schema with Debezium types", Enveloped: bytes.Contains(f.Bytes, []byte(`.Source"`))}
+			return evidenceOfSchema(rec, f.Bytes, Find(fields, "payload"))
 		case hasVariableScale(f.Bytes):
 			sign = "a decimal that is encoded as scale and value"
 		}
@@ -60,6 +65,21 @@ func (d *Detector) Detect(rec *record.Record, fields []typed.Field) Evidence {
 		sign = "values that look like base64-encoded decimals"
 	}
 	return Evidence{Sign: sign}
+}
+
+// evidenceOfSchema judges a value whose schema names Debezium's types. There is nothing to decode if
+// the payload is the text of an outbox event, or contains MongoDB's documents as text.
+func evidenceOfSchema(rec *record.Record, schema []byte, payload *typed.Field) Evidence {
+	if !isObject(&payload.Value) || bytes.Contains(schema, []byte(`"io.debezium.connector.mongo`)) {
+		return Evidence{}
+	}
+	isEnveloped := bytes.Contains(schema, []byte(`.Source"`))
+	return Evidence{Sign: "a schema with Debezium types", Enveloped: isEnveloped, Outbox: !isEnveloped && hasOutboxID(rec)}
+}
+
+// hasOutboxID looks for the header that the outbox router adds.
+func hasOutboxID(rec *record.Record) bool {
+	return slices.ContainsFunc(rec.Headers, func(h record.Header) bool { return string(h.Key) == "id" })
 }
 
 // isMetadata recognizes the fields and headers that ExtractNewRecordState adds. Other producers use
@@ -113,13 +133,12 @@ func looksLikeDecimal(text []byte) bool {
 
 // signOutsideValue examines the headers and the key.
 func signOutsideValue(rec *record.Record) string {
-	// The outbox router keeps Debezium's headers on an application's own JSON, and adds the header id.
-	isOutboxID := func(h record.Header) bool { return string(h.Key) == "id" }
+	// The outbox router keeps Debezium's headers on an application's own JSON.
 	for _, h := range rec.Headers {
 		switch {
 		case isMetadata(h.Key, h.Value):
 			return "the header " + string(h.Key)
-		case bytes.HasPrefix(h.Key, []byte("__debezium.")) && !slices.ContainsFunc(rec.Headers, isOutboxID):
+		case bytes.HasPrefix(h.Key, []byte("__debezium.")) && !hasOutboxID(rec):
 			return "headers named __debezium.*"
 		}
 	}
