@@ -25,7 +25,9 @@ func (p *program) initCommand() *cobra.Command {
 		Long: `Generates a configuration file that delivers Kafka topics to a database, an
 Iceberg catalog, a directory or a bucket. Use it to set up your first pipeline.
 With --topic-pattern, each matching topic gets its own table or folder,
-including the topics that are created later.
+including the topics that are created later. If Debezium's events are copied
+from PostgreSQL to PostgreSQL, or from MySQL to MySQL, the tables keep the names
+that they have in the source.
 
 The command samples the newest records to detect whether they contain
 JSON, Debezium events, schema registry data or raw values, and tests the sink's
@@ -96,7 +98,7 @@ contains the node's configuration file and certificates.`,
 					fmt.Fprintln(p.err, "forebay: warning: "+warning)
 				}
 			}
-			return output.write(p.out, result, "%s\n%s", initSummary(o, result), initSteps(result.Written))
+			return output.write(p.out, result, "%s\n%s", initSummary(o, result), sinkSteps(result))
 		},
 	}
 	initFlags(c, &o)
@@ -171,6 +173,21 @@ func initSteps(r scaffold.Written) string {
 		steps += "  forebay run" + configArgument(path) + "\n"
 	}
 	return steps + "  forebay audit --strict" + first + "   # in another terminal\n"
+}
+
+// sinkSteps adds the commands for a copy of a database to those of initSteps.
+func sinkSteps(r *scaffold.Result) string {
+	steps, config := initSteps(r.Written), configArgument(r.Configurations[0])
+	if r.IsReplica {
+		steps = "If the tables already exist, first run the SQL that this command prints:\n  forebay sinks prepare " + r.Sink + config + "\n" + steps
+	}
+	if r.Remote {
+		config = "" // the audit runs on a node, in /etc/forebay
+	}
+	if r.HasSourceEngine {
+		steps += "To compare the copy with its source database:\n  forebay audit --source DSN" + config + "\n"
+	}
+	return steps
 }
 
 func configArgument(path string) string {

@@ -15,9 +15,6 @@ const (
 	formatParquet = "parquet"
 )
 
-// tablePerTopic keeps the whole of a topic's name, because two schemas of a database may have tables of the same name.
-const tablePerTopic = "{topic}"
-
 // configuration returns the file of one node.
 func (p *plan) configuration(n node) tomldoc.Document {
 	d := append(p.head(n), p.kafkaTable(), auditTable())
@@ -53,7 +50,7 @@ func (p *plan) sinkTable() tomldoc.Table {
 		t.Add(tomldoc.List("topics", p.Topic).Because("without this key, the sink also receives the topics that you add later"))
 	}
 	if p.blocks() {
-		t.Add(tomldoc.Text("refused", "block").Because("a parked change would be applied after newer ones"))
+		t.Add(tomldoc.Text("refused", "block").Because("stop at a bad event, so that the copy never misses a change"))
 	} else {
 		t.Add(tomldoc.Text("refused", "park").Because("set bad records aside and continue; see `forebay parked list`"))
 	}
@@ -116,6 +113,9 @@ func (p *plan) mappingTable() tomldoc.Table {
 	case c.isEnvelope() && (p.hasColumns() || c.framed):
 		t.Add(tomldoc.Text("unwrap", string(c.form)))
 	}
+	if payload := p.content.outbox.payload; payload != "" {
+		t.Add(tomldoc.Text("value", payload).Because("an outbox event contains its JSON as a string"))
+	}
 	if isCopy := p.to.hasTables() && p.content.isEnvelope(); p.hasColumns() && !isCopy {
 		t.Add(p.recommended("postgres", "rest")...)
 	}
@@ -141,7 +141,7 @@ func (p *plan) kindTable() tomldoc.Table {
 
 func (p *plan) table() string {
 	if p.TopicPattern != "" {
-		return p.to.qualified(cmp.Or(p.Table, tablePerTopic))
+		return p.to.qualified(cmp.Or(p.Table, p.tablePattern()))
 	}
 	return p.to.qualified(cmp.Or(p.Table, p.name))
 }
@@ -154,6 +154,9 @@ func (p *plan) tableKeys() []tomldoc.Entry {
 	if p.upserts() {
 		keys = append(keys, tomldoc.Text("mode", "upsert").Because("match rows by the key of each event"))
 		keys = append(keys, tomldoc.Text("absent", "keep").Because("an event updates only the columns that it contains"))
+	}
+	if p.upsertsIntoSQL() {
+		keys = append(keys, p.replicaKeys()...)
 	}
 	if p.to.kind == kindIceberg {
 		keys = append(keys, p.recommended(kindIceberg, "keepSnapshots", "compact")...)

@@ -28,11 +28,15 @@ type content struct {
 	keyed bool
 	// debeziumTypes is true if a schema names a logical type of Debezium.
 	debeziumTypes bool
+	// outbox is set if nine in ten values are outbox events of the same shape.
+	outbox outbox
 	// These are true if such a part of some record is not UTF-8.
 	binaryKeys, binaryValues, binaryHeaders bool
 }
 
 func (c content) isChanges() bool { return c.form == Debezium || c.form == DebeziumFlat }
+
+func (c content) isOutbox() bool { return c.outbox != outbox{} }
 
 func (c content) isEnvelope() bool { return c.isChanges() || c.form == Connect }
 
@@ -63,13 +67,14 @@ func encodingOf(binary bool) string {
 // census counts the records of a sample.
 type census struct {
 	forms                                 map[Form]int
+	outboxes                              map[outbox]int
 	keys, values, withSchemas, tombstones int
 	// lastFramed is the last record whose value names a schema of a registry, or nil.
 	lastFramed *record.Record
 }
 
 func takeCensus(records []record.Record) (census, content) {
-	n, c := census{forms: map[Form]int{}}, content{}
+	n, c := census{forms: map[Form]int{}, outboxes: map[outbox]int{}}, content{}
 	for i := range records {
 		rec := &records[i]
 		if len(rec.Key) > 0 {
@@ -83,6 +88,11 @@ func takeCensus(records []record.Record) (census, content) {
 			continue
 		}
 		form, hasSchema := formOf(rec)
+		event := outboxOf(rec)
+		if event.payload != "" {
+			form = JSON
+		}
+		n.outboxes[event]++
 		n.values++
 		n.forms[form]++
 		if hasSchema {
@@ -105,8 +115,18 @@ func isBinary(data []byte) bool { return !utf8.Valid(data) || slices.Contains(da
 
 // commonest returns the form of the most values, and whether nine in ten have it.
 func (n census) commonest() (form Form, prevails bool) {
-	form = slices.MaxFunc(Forms, func(a, b Form) int { return cmp.Compare(n.forms[a], n.forms[b]) })
+	form = slices.MaxFunc(append(slices.Clone(Forms), mongoDB), func(a, b Form) int { return cmp.Compare(n.forms[a], n.forms[b]) })
 	return form, n.forms[form]*10 >= n.values*9
+}
+
+// prevailingOutbox returns the shape of outbox events that nine in ten values have, if there is one.
+func (n census) prevailingOutbox() outbox {
+	for shape, count := range n.outboxes {
+		if count*10 >= n.values*9 {
+			return shape
+		}
+	}
+	return outbox{}
 }
 
 // chooseForm takes the stated form, or else that of the sample.
@@ -124,6 +144,13 @@ func (p *plan) chooseForm(ctx context.Context) error {
 		c.form = Raw
 		p.warn("only %d of %d sampled values share the most common format (%s), so all values will be stored unchanged. Use --records to choose a format", n.forms[found], n.values, found)
 	}
+	if c.form == JSON || c.form == Connect {
+		c.outbox = n.prevailingOutbox()
+	}
+	isFromMongoDB := c.form == mongoDB || (c.form == Debezium && found == mongoDB)
+	if isFromMongoDB {
+		c.form = Debezium
+	}
 	if p.copiesDatabase() { // a table without a key must not turn the copies of the others into logs
 		c.keyed = c.keyed || n.keys > 0
 	}
@@ -138,6 +165,13 @@ func (p *plan) chooseForm(ctx context.Context) error {
 		if err := p.askRegistry(ctx, n); err != nil {
 			return err
 		}
+	}
+	if p.content.form == mongoDB || (isFromMongoDB && p.hasColumns()) {
+		return errMongoDB
+	}
+	// Parquet files would no longer follow the records' schemas if the mapping listed a column.
+	if c.isOutbox() && (p.to.hasTables() || p.needsColumns()) {
+		p.columns = c.outbox.columns()
 	}
 	p.warnOfContent(n)
 	return nil
@@ -167,12 +201,12 @@ func (p *plan) warnOfContent(n census) {
 	}
 	const advice = "If these are flattened Debezium events, pass --records %s to decode their values and apply deletes"
 	switch {
-	case c.isChanges() || c.form == Raw || !p.hasColumns():
+	case c.isChanges() || c.form == Raw || !p.hasColumns() || c.isOutbox():
 	case n.tombstones > 0 && c.form == Registry && p.to.hasTables():
 		p.warn(`the topic contains tombstones, which this sink will refuse. To keep one row per key, set mode = "upsert" and deleteOnNil = true. `+advice, DebeziumFlat)
 	case n.tombstones > 0:
 		p.warn("the topic contains tombstones. "+advice, DebeziumFlat)
-	case c.debeziumTypes: // an outbox has them too, and must not be kept by key
+	case c.debeziumTypes: // an unrecognized outbox has them too, and must not be kept by key
 		p.warn("the schema uses Debezium types. "+advice, DebeziumFlat)
 	}
 }

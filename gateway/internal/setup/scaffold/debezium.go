@@ -18,7 +18,7 @@ const listTimeout = 5 * time.Second
 // warnOfDebezium warns if records that will be read as plain JSON appear to come from Debezium. It
 // does not change the form, because a wrong guess would replace and delete rows by key.
 func (p *plan) warnOfDebezium(ctx context.Context) error {
-	if p.content.form != JSON {
+	if p.content.form != JSON || p.content.isOutbox() {
 		return nil
 	}
 	program, err := mapping.Compile(sinks.Mapping{Fields: "json"})

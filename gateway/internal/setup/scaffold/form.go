@@ -22,7 +22,10 @@ const (
 	Raw          Form = "raw"
 )
 
-// Forms lists all forms.
+// mongoDB is the envelope of Debezium's connector for MongoDB. It can be detected, but not unwrapped.
+const mongoDB Form = "mongodb"
+
+// Forms lists the forms that can be stated.
 var Forms = []Form{JSON, Debezium, DebeziumFlat, Connect, Registry, Raw}
 
 // debeziumPrefix begins the names of its logical types.
@@ -48,6 +51,8 @@ func formOf(rec *record.Record) (form Form, hasSchema bool) {
 // envelopeOf tells Debezium's events by the names of their fields.
 func envelopeOf(has func(field string) bool, otherwise Form) Form {
 	switch {
+	case has("op") && has("source") && has("updateDescription"):
+		return mongoDB
 	case has("op") && has("source") && (has("after") || has("before")):
 		return Debezium
 	case has("__deleted") || has("__op"):

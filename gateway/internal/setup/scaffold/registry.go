@@ -97,7 +97,7 @@ func formOfSchema(ctx context.Context, client *registry.Client, rec *record.Reco
 	form := envelopeOf(func(field string) bool {
 		return slices.ContainsFunc(columns, func(c *registry.Column) bool { return c.Name == field })
 	}, Registry)
-	if form != Registry && schema.Format != registry.Avro {
+	if form != Registry && form != mongoDB && schema.Format != registry.Avro {
 		return "", fmt.Errorf("the records are Debezium events in %v, but Forebay can unwrap only JSON and Avro events. Pass --records registry to store the complete envelopes", schema.Format)
 	}
 	return form, nil

@@ -40,6 +40,10 @@ type Result struct {
 	Destination string `json:"destination"`
 	// GatherTime is how long the sink collects records for one delivery, or 0.
 	GatherTime config.Duration `json:"-"`
+	// IsReplica is true if the sink keeps a copy in SQL tables. HasSourceEngine is true if, in
+	// addition, the source is one database of the same engine, so that an audit can compare the two.
+	IsReplica       bool `json:"-"`
+	HasSourceEngine bool `json:"-"`
 	Written
 	Warnings []string `json:"warnings"`
 }
@@ -58,7 +62,7 @@ func Write(ctx context.Context, o Options) (*Result, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(p.staging)
-	for _, step := range []func(context.Context) error{p.sample, p.chooseForm, p.warnOfDebezium, p.chooseColumns, p.try} {
+	for _, step := range []func(context.Context) error{p.sample, p.chooseForm, p.findSourceTables, p.warnOfDebezium, p.chooseColumns, p.try} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
@@ -83,6 +87,8 @@ type plan struct {
 	topics  []string
 	records []record.Record
 	content content
+	// sourceTables is empty unless the sink copies whole change events into SQL tables.
+	sourceTables []sourceTable
 	// columns is the value of mapping.columns, or "".
 	columns    string
 	refused    int
@@ -208,6 +214,7 @@ func (p *plan) try(ctx context.Context) error {
 func (p *plan) report(files []file) *Result {
 	return &Result{
 		Records: p.content.form, Sampled: len(p.records), Refused: p.refused, Sink: p.name, Destination: p.describe(), GatherTime: p.gatherTime,
+		IsReplica: p.upsertsIntoSQL(), HasSourceEngine: p.hasSourceEngine(),
 		Topics: append([]string{}, p.topics...), Written: p.written(files), Warnings: append([]string{}, p.warnings...),
 	}
 }

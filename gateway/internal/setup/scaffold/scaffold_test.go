@@ -65,7 +65,11 @@ func brokerWith(t *testing.T, topics map[string][]record.Record) *kfake.Cluster 
 	var sent []*kgo.Record
 	for topic, records := range topics {
 		for _, rec := range records {
-			sent = append(sent, &kgo.Record{Topic: topic, Key: rec.Key, Value: rec.Value})
+			var headers []kgo.RecordHeader
+			for _, h := range rec.Headers {
+				headers = append(headers, kgo.RecordHeader{Key: string(h.Key), Value: h.Value})
+			}
+			sent = append(sent, &kgo.Record{Topic: topic, Key: rec.Key, Value: rec.Value, Headers: headers})
 		}
 	}
 	must(t, client.ProduceSync(t.Context(), sent...).FirstErr())
@@ -171,7 +175,7 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 		"Connect":               {records: connect, to: postgres, want: Connect, has: []string{`unwrap = "connect"`}, lacks: []string{"upsert"}},
 		"Debezium into a table": {
 			records: events, to: postgres, want: Debezium,
-			has: []string{`unwrap = "debezium"`, `mode = "upsert"`, `absent = "keep"`, `refused = "block"`},
+			has: []string{`unwrap = "debezium"`, `mode = "upsert"`, `absent = "keep"`, `refused = "block"`, "replica = true", `truncates = "apply"`},
 		},
 		"Debezium into Parquet":        {records: events, to: lake, want: Debezium, has: []string{`unwrap = "debezium"`}, lacks: []string{"columns ="}, warning: "infinite"},
 		"Debezium into a directory":    {records: events, to: "/srv/out", want: Debezium, lacks: []string{"unwrap"}},
@@ -182,7 +186,7 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 		"Avro with tombstones":         {records: deleted, to: postgres, want: Registry, warning: "--records debezium-flat"},
 		"Debezium without schemas":     {records: bare, to: postgres, want: Debezium, has: []string{"upsert"}, warning: "until you create table orders"},
 		"the same into Parquet":        {records: bare, to: lake, want: Debezium, lacks: []string{"unwrap"}, warning: "decimals as base64"},
-		"flattened events":             {records: flat, to: postgres, want: DebeziumFlat, has: []string{`unwrap = "debezium-flat"`, "upsert"}, warning: "no schemas"},
+		"flattened events":             {records: flat, to: postgres, want: DebeziumFlat, has: []string{`unwrap = "debezium-flat"`, "upsert", "replica = true"}, lacks: []string{"truncates"}, warning: "no schemas"},
 		"flattened events by metadata": {records: unmarked, to: postgres, want: JSON, warning: "--records debezium-flat"},
 		"flattened events into files":  {records: unmarked, to: "/srv/out", want: JSON, warning: "--records debezium-flat"},
 		"flattened events as JSON":     {records: flat, to: lake, stated: JSON, want: JSON, warning: "--records debezium-flat"},
@@ -232,7 +236,7 @@ func TestAPatternGivesEachTopicItsOwnPlace(t *testing.T) {
 	keyless := slices.Repeat([]record.Record{{Value: events[0].Value}}, len(events))
 	topics := map[string][]record.Record{"dbz.shop.orders": events, "dbz.shop.notes": keyless, "other": values("a", "b", "c")}
 	for _, c := range []struct{ to, table, want string }{
-		{postgres, "", `table = "{topic}"`},
+		{"sqlite:/srv/shop.db", "", `table = "{topic}"`},
 		{catalog, "", `table = "shop.{topic}"`},
 		{catalog, "{source.table}", `table = "shop.{source.table}"`},
 		{catalog, "copy.{source.table}", `table = "copy.{source.table}"`},
