@@ -4,6 +4,7 @@ package debezium
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -94,6 +95,7 @@ type Options struct {
 type Worker struct {
 	tb       testing.TB
 	dir, url string
+	command  []string
 	process  *subprocess.Process
 }
 
@@ -123,14 +125,13 @@ func Start(tb testing.TB, o Options) *Worker {
 	if slices.Contains(o.Plugins, AvroConverter) { // it has no service manifest
 		discovery = "hybrid_warn"
 	}
-	cmd := exec.Command("java", o.Java...)
-	cmd.Args = append(cmd.Args, "-Dlog4j2.configurationFile="+filepath.Join(jars, "log4j2.properties"),
+	w.command = append(slices.Clone(o.Java), "-Dlog4j2.configurationFile="+filepath.Join(jars, "log4j2.properties"),
 		"-cp", filepath.Join(jars, "lib", "*"), "org.apache.kafka.connect.cli.ConnectStandalone",
 		w.properties("worker", o.Set, "bootstrap.servers="+strings.Join(o.Brokers, ","), "listeners="+w.url,
 			"offset.storage.file.filename="+filepath.Join(w.dir, "offsets"),
 			"plugin.discovery="+discovery, "plugin.path="+strings.Join(plugins, ",")))
-	cmd.Args = append(cmd.Args, files...)
-	w.start(cmd)
+	w.command = append(w.command, files...)
+	w.start()
 	return w
 }
 
@@ -140,7 +141,8 @@ func (w *Worker) properties(name string, set []string, defaults ...string) (path
 	return path
 }
 
-func (w *Worker) start(cmd *exec.Cmd) {
+func (w *Worker) start() {
+	cmd := exec.Command("java", w.command...)
 	out, err := os.Create(filepath.Join(w.dir, "log"))
 	check(w.tb, err)
 	defer out.Close()
@@ -174,6 +176,17 @@ func (w *Worker) PID() int { return w.process.PID() }
 // Kill9 ends the worker at once.
 func (w *Worker) Kill9() { w.process.Kill() }
 
+// Restart is Kill9 and a new start, which repeats the events since the last committed offsets.
+func (w *Worker) Restart() {
+	w.Kill9()
+	w.start()
+}
+
+// Offsets returns a connector's committed offsets as JSON, or "" while the worker is starting.
+func (w *Worker) Offsets(connector string) string {
+	return string(w.get("/connectors/" + connector + "/offsets"))
+}
+
 // Log is the end of what the worker has printed.
 func (w *Worker) Log() string {
 	text, _ := os.ReadFile(filepath.Join(w.dir, "log"))
@@ -201,16 +214,24 @@ func (w *Worker) failure() error {
 	if w.process.Exited() {
 		return fmt.Errorf("the worker has ended:\n%s", w.Log())
 	}
-	request, err := http.NewRequestWithContext(w.tb.Context(), http.MethodGet, w.url+"/connectors?expand=status", nil)
-	if err != nil {
-		return err
-	}
-	request.Close = true
-	if answer, err := http.DefaultClient.Do(request); err == nil { // else it is still starting
-		defer answer.Body.Close()
-		if status, _ := io.ReadAll(answer.Body); bytes.Contains(status, []byte(`"FAILED"`)) {
-			return fmt.Errorf("a task has failed: %s", stackFrame.ReplaceAll(status, nil))
-		}
+	if status := w.get("/connectors?expand=status"); bytes.Contains(status, []byte(`"FAILED"`)) {
+		return fmt.Errorf("a task has failed: %s", stackFrame.ReplaceAll(status, nil))
 	}
 	return nil
+}
+
+// get returns nil while the worker is starting. A starting worker can leave a request unanswered.
+func (w *Worker) get(path string) []byte {
+	ctx, cancel := context.WithTimeout(w.tb.Context(), 5*time.Second)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, w.url+path, nil)
+	check(w.tb, err)
+	request.Close = true
+	answer, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil
+	}
+	defer answer.Body.Close()
+	body, _ := io.ReadAll(answer.Body)
+	return body
 }
