@@ -23,7 +23,7 @@
 #                         servers, which .ci/servers installs.
 #   make smoke            Run one short test each against a real Iceberg catalog, OpenSearch and
 #                         ClickHouse, which `.ci/run smoke` installs.
-#   make debezium         Copy a table with a real Debezium through three nodes, with kills.
+#   make debezium         Copy a table and whole databases with a real Debezium through three nodes.
 #                         Requires Java 17, Maven, PostgreSQL and MySQL.
 #   make connect          Compare imported connectors with a real Kafka Connect, and switch over.
 #                         `.ci/run connect` installs what it requires.
