@@ -77,6 +77,9 @@ type Abilities struct {
 	// If there is a cause, the sink is not checkable.
 	Explain func(ctx context.Context, m Mismatch) (cause string, err error)
 
+	// Database is set if the destination can be compared with a source database. It requires Keyed.
+	Database Database
+
 	// The following abilities are those of a Trial.
 
 	// FilledColumns lists, for each table, the columns in which one of the records so far has a value.

@@ -18,6 +18,7 @@ func (r *rowReader) Abilities() readback.Abilities {
 func (r *keyReader) Abilities() readback.Abilities {
 	return readback.Abilities{
 		Keyed:         r,
+		Database:      r.database(),
 		UseLocators:   r.UseLocators,
 		FindKeyed:     r.FindKeyed,
 		NeedsPrefetch: r.NeedsPrefetch,
