@@ -29,14 +29,26 @@ type auditFlags struct {
 	path, since, sink string
 	output            output
 	strict, fromKafka bool
-	delivered         bool
+	delivered, json   bool
 	wait              time.Duration
+	source            sourceFlags
+}
+
+// exit returns the error that sets the exit code of an audit.
+func (f *auditFlags) exit(differs, proved bool) error {
+	switch {
+	case differs:
+		return &exitError{code: exitFailure}
+	case f.strict && !proved:
+		return &exitError{code: exitUnproved}
+	}
+	return nil
 }
 
 func (p *program) auditCommand() *cobra.Command {
 	var f auditFlags
 	c := &cobra.Command{
-		Use:   "audit",
+		Use:   "audit [SINK]",
 		Short: "Verify that Kafka, the log and the destinations match",
 		Long: `Compares Kafka with the log, and the log with the rows and files that it reads
 back from each sink's destination. Use it to find missing, duplicate or
@@ -49,6 +61,10 @@ read the data directory. The node can be running or stopped.
 With --from-kafka, the audit compares Kafka directly with the destinations, as
 far back as Kafka retains records. Use this to verify a backfill, or the records
 on both sides of an adoption.
+
+With --source, the audit compares a PostgreSQL or MySQL copy with the database
+that Debezium captures, while both keep changing. It rechecks a differing row
+after the pipeline has caught up, and prints the SQL that repairs the copy.
 
 Each topic and each sink receives one verdict: equal, differs or not checkable.
 For each difference, the report lists the offsets and the command that repairs
@@ -67,22 +83,43 @@ covers only the records that the gateway has already read.`,
   forebay audit -c forebay.toml --since 1h --sink orders --strict
 
   # Verify a backfill by comparing the destinations directly with Kafka
-  forebay audit -c forebay.toml --from-kafka --strict`,
-		Args: exactly(),
-		RunE: func(c *cobra.Command, _ []string) error { return p.audit(c, &f) },
+  forebay audit -c forebay.toml --from-kafka --strict
+
+  # Compare a copy with its source database
+  forebay audit -c forebay.toml --source postgres://audit@db/shop --strict`,
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) > 1 || (len(args) == 1 && c.Flags().Changed("sink")) {
+				return wrongArguments(c, "at most one sink")
+			}
+			return nil
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				_ = c.Flags().Set("sink", args[0]) // any text is valid
+			}
+			return p.audit(c, &f)
+		},
 	}
 	configFlag(c, &f.path)
 	f.output.register(c)
+	c.Flags().BoolVar(&f.json, "json", false, "the same as --output json")
+	f.source.register(c)
 	c.Flags().StringVar(&f.since, "since", "oldest", "`WHERE` to start: oldest, a time, a duration before now, or one batch ID per lane")
 	c.Flags().StringVar(&f.sink, "sink", "", "audit only the sink with this `NAME`, and its topics")
 	c.Flags().BoolVar(&f.fromKafka, "from-kafka", false, "compare Kafka directly with the sinks, including records older than the log")
 	c.Flags().BoolVar(&f.strict, "strict", false, "exit with 6 if anything cannot be verified")
 	c.Flags().BoolVar(&f.delivered, "delivered", false, "verify only the records that the gateway has already read from Kafka")
-	c.Flags().DurationVar(&f.wait, "wait", 0, "how long --strict waits for records to be delivered (default: as long as each sink gathers, plus 15s)")
+	c.Flags().DurationVar(&f.wait, "wait", 0, "how long --strict waits for records to be delivered (default: as long as each sink gathers, plus 15s, or 1m with --source)")
 	return c
 }
 
 func (p *program) audit(c *cobra.Command, f *auditFlags) error {
+	if err := f.source.validate(c); err != nil {
+		return err
+	}
+	if f.json {
+		f.output = outputJSON
+	}
 	since, err := logpoint.Parse(f.since, time.Now())
 	if err != nil {
 		return usageError{fmt.Errorf("--since: %w", err)}
@@ -90,7 +127,7 @@ func (p *program) audit(c *cobra.Command, f *auditFlags) error {
 	if f.fromKafka && since.Batches != nil {
 		return usageError{errors.New("--since cannot be a batch ID with --from-kafka: specify oldest, a time or a duration before now")}
 	}
-	if f.wait < 0 || (c.Flags().Changed("wait") && !f.strict) {
+	if f.wait < 0 || (c.Flags().Changed("wait") && !f.strict && f.source.dsn == "") {
 		return usageError{errors.New("--wait requires --strict and a non-negative duration such as 5m")}
 	}
 	file, err := p.loadConfig(f.path)
@@ -99,6 +136,9 @@ func (p *program) audit(c *cobra.Command, f *auditFlags) error {
 	}
 	if _, ok := file.Sinks[f.sink]; !ok && c.Flags().Changed("sink") {
 		return usageError{fmt.Errorf("--sink must be one of the sinks in %s: %s", f.path, strings.Join(slices.Sorted(maps.Keys(file.Sinks)), ", "))}
+	}
+	if f.source.dsn != "" {
+		return p.auditSource(c, f, file)
 	}
 	progress := terminal.NewProgress(p.rawErr)
 	cfg := audit.Config{
@@ -114,16 +154,10 @@ func (p *program) audit(c *cobra.Command, f *auditFlags) error {
 	if err != nil {
 		return err
 	}
-	err = f.output.writeOn(p.out, p.screenOf(c), report, func(t *terminal.Table) { auditTable(t, report) })
-	switch {
-	case err != nil:
+	if err := f.output.writeOn(p.out, p.screenOf(c), report, func(t *terminal.Table) { auditTable(t, report) }); err != nil {
 		return err
-	case report.Differs():
-		return &exitError{code: exitFailure}
-	case f.strict && !report.Proved:
-		return &exitError{code: exitUnproved}
 	}
-	return nil
+	return f.exit(report.Differs(), report.Proved)
 }
 
 func auditTable(t *terminal.Table, report *audit.Report) {
