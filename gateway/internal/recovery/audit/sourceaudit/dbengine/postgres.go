@@ -92,7 +92,8 @@ func (*postgres) List(ctx context.Context, db *DB) (database string, tables []En
 	rows, err := db.Query(ctx, `SELECT n.nspname, c.relname, rn.nspname, r.relname, c.relkind = 'p'
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 	LEFT JOIN pg_class r ON c.relispartition AND r.oid = pg_partition_root(c.oid) LEFT JOIN pg_namespace rn ON rn.oid = r.relnamespace
-WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't' AND n.nspname NOT IN ('pg_catalog', 'information_schema') ORDER BY 1, 2`)
+WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't' AND n.nspname NOT IN ('pg_catalog', 'information_schema')
+	AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e') ORDER BY 1, 2`)
 	for _, row := range rows {
 		tables = append(tables, Entry{Name: Name{row[0], row[1]}, Root: Name{row[2], row[3]}, IsPartitioned: row[4] == "t"})
 	}
