@@ -40,7 +40,7 @@ func startTruncatedCopy(t *testing.T, program string, partitions int, keys strin
 	t.Cleanup(func() { must(t, c.db.Close()) })
 	c.exec("CREATE TABLE carts (id INTEGER PRIMARY KEY, code INTEGER UNIQUE, theirs TEXT, deleted INTEGER)")
 	c.settings = fmt.Sprintf("receiver.kafka = { brokers = [%q], group = 'g', topics = [%q] }\n", kafka.ListenAddrs()[0], truncatedTopic) +
-		fmt.Sprintf("[sinks.copy]\nrefused = 'park'\nmapping.unwrap = 'debezium'\nsqlite = { path = %q, ", path) +
+		fmt.Sprintf("[sinks.copy]\nrefused = 'park'\nacknowledge = ['uniqueIndex']\nmapping.unwrap = 'debezium'\nsqlite = { path = %q, ", path) +
 		"table = '{source.table}', mode = 'upsert', absent = 'keep'%s }\n"
 	c.configure("forebay.toml", fmt.Sprintf(c.settings, keys))
 	c.start()
@@ -180,9 +180,21 @@ func TestTruncates(t *testing.T) {
 		c.nodes[0].process.Kill()
 		c.start()
 		c.settle()
+		c.expects("forebay parked redrive --all --sink copy", false, "has written a row that it would delete")
+		c.has("1 2")
+	})
+
+	t.Run("RedriveWithoutLaterEvents", func(t *testing.T) {
+		c := startTruncatedCopy(t, program, 1, "")
+		c.send("1:10 t")
+		c.has("1")
+		c.configure("forebay.toml", fmt.Sprintf(c.settings, ", truncates = 'apply'"))
+		c.nodes[0].process.Kill()
+		c.start()
+		c.settle()
 		c.insists("forebay parked redrive --all --sink copy")
 		await.That(t, "the second refusal", func() bool { return strings.Contains(c.run("forebay parked list -o json").out, "was redriven") })
-		c.has("1 2")
+		c.has("1")
 	})
 
 	t.Run("SeveralPartitions", func(t *testing.T) {
