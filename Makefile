@@ -23,7 +23,8 @@
 #                         servers, which .ci/servers installs.
 #   make smoke            Run one short test each against a real Iceberg catalog, OpenSearch and
 #                         ClickHouse, which `.ci/run smoke` installs.
-#   make debezium         Copy a table and whole databases with a real Debezium through three nodes.
+#   make debezium         Copy a table and whole databases with a real Debezium through three nodes,
+#                         and test `audit --source`.
 #                         Requires Java 17, Maven, PostgreSQL and MySQL.
 #   make connect          Compare imported connectors with a real Kafka Connect, and switch over.
 #                         `.ci/run connect` installs what it requires.
@@ -76,6 +77,7 @@
 #                         sink (ONLY=Tables, or Tables/many-sinks, Tables/one-sink or Tables/jdbc).
 #                         Also measures a backlog of 10,000 batches (ONLY=CatchUp), 300 Parquet sinks
 #                         (ONLY=ParquetSinks) and the cost of the continuous audit (ONLY=Audit).
+#                         ONLY=SourceAudit compares 10 million rows with `audit --source`.
 #                         SCALE=0.1 runs a tenth of that, and IDLE=600 extends the idle phase to 600 s.
 #                         Requires Java 17, Maven and PostgreSQL.
 #   make bench-iceberg    Deliver RECORDS=3000000 records from Kafka to Iceberg, and compare with
@@ -261,6 +263,7 @@ kubernetes:
 	FOREBAY_E2E=1 FOREBAY_KUBERNETES=1 $(IN_MEMORY) $(RUN_TESTS) -timeout 30m -run '^TestKubernetes' ./gateway/internal/test/opstest
 
 debezium:
+	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 20m -run '^TestSourceAudit' ./gateway/internal/cli
 	FOREBAY_E2E=1 FOREBAY_DEBEZIUM=1 $(GO) test -count 1 -timeout 30m -p 1 -v -run 'Recording$$|^TestDebezium' ./internal/test/debezium ./gateway/internal/test/e2e
 
 connect:

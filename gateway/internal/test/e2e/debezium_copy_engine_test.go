@@ -165,7 +165,7 @@ func startMySQLEngine(t *testing.T) *copyEngine {
 			"point":     spatial, "point json": fromEvent, "geometry": spatial, "geometry json": fromEvent,
 		},
 	}
-	e.pipeTo(source, "mysql", "CREATE DATABASE shop; CREATE USER auditor; GRANT SELECT ON shop.* TO auditor; GRANT REPLICATION CLIENT, PROCESS ON *.* TO auditor")
+	e.pipeTo(source, "mysql", "CREATE DATABASE shop; CREATE USER auditor; GRANT SELECT ON shop.* TO auditor; GRANT REPLICATION CLIENT, REPLICATION SLAVE, PROCESS ON *.* TO auditor")
 	e.pipe(sourceDatabase, copySQL(t, "mysql", "rows"))
 	e.pipeTo(e.copyAddr, "mysql", `CREATE DATABASE created; CREATE DATABASE restored; CREATE USER forebay;
 		GRANT ALL ON created.* TO forebay; GRANT ALL ON restored.* TO forebay`)
