@@ -61,6 +61,13 @@ func (p *pass) noteWritten(row *Row) {
 	}
 }
 
+// noteTruncated follows an applied truncate event. All earlier rows must have been written.
+func (p *pass) noteTruncated(t *Table, id record.RecordID) {
+	if t.FlagColumn() < 0 {
+		p.events.rowless.NoteTruncate(func(key sqlmodel.RowKey) bool { return key.IsIn(t) }, id)
+	}
+}
+
 // resolveRowless applies [bykey.RowlessUpdates.Resolve] to the refusals of the pass.
 func (p *pass) resolveRowless(ctx context.Context) error {
 	if p.events.rowless.IsEmpty() {

@@ -26,17 +26,17 @@ func (a *attempt) readForTables(ctx context.Context, fn func(rec *record.Record,
 
 // addTruncate applies a truncate event after the rows that precede it, or refuses the event.
 func (p *pass) addTruncate(ctx context.Context, rec *record.Record, e *truncation.Event) error {
+	id := record.RecordID{Topic: strings.Clone(rec.Topic), Partition: rec.Partition, Offset: rec.Offset}
 	if e.Refusal == nil {
 		if err := p.judge.CheckTopics(ctx, e); err != nil {
 			return err
 		}
 	}
 	if e.Refusal == nil {
-		if err := p.truncate(ctx, e); err != nil {
+		if err := p.truncate(ctx, e, id); err != nil {
 			return err
 		}
 	}
-	id := record.RecordID{Topic: strings.Clone(rec.Topic), Partition: rec.Partition, Offset: rec.Offset}
 	if e.Refusal != nil {
 		p.sink.board.WarnOfTruncate(e.Refusal.Notice(), id)
 		p.filling.Refuse(rec, e.Refusal)
@@ -48,7 +48,7 @@ func (p *pass) addTruncate(ctx context.Context, rec *record.Record, e *truncatio
 
 // truncate empties the event's table, unless the table gives a reason to refuse the event. Binding
 // the table has prepared it, which also turns off its foreign keys if the sink is a replica.
-func (p *pass) truncate(ctx context.Context, e *truncation.Event) error {
+func (p *pass) truncate(ctx context.Context, e *truncation.Event, id record.RecordID) error {
 	to, err := p.tableOf(ctx, []byte(e.Table))
 	if err != nil {
 		return err
@@ -72,12 +72,16 @@ func (p *pass) truncate(ctx context.Context, e *truncation.Event) error {
 		return err
 	}
 	l := p.layout
-	return p.step(ctx, "truncate", func(ctx context.Context, tx Tx) error {
+	err = p.step(ctx, "truncate", func(ctx context.Context, tx Tx) error {
 		if err := e.CheckTable(ctx, tx, to.table.Stored); err != nil || e.Refusal != nil {
 			return err
 		}
 		return truncation.Apply(ctx, l, tx, to.table)
 	})
+	if err == nil && e.Refusal == nil {
+		p.noteTruncated(to.table, id)
+	}
+	return err
 }
 
 // checkOnlySource refuses the event if this batch or an earlier one, in any lane, has written the

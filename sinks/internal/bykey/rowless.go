@@ -70,6 +70,15 @@ func (r *RowlessUpdates[K]) NoteDelete(key K, id record.RecordID) {
 	}
 }
 
+// NoteTruncate is like NoteDelete, for an applied truncate that removes all rows of a table.
+func (r *RowlessUpdates[K]) NoteTruncate(isInTable func(K) bool, id record.RecordID) {
+	for key := range r.byKey {
+		if isInTable(key) {
+			r.NoteDelete(key, id)
+		}
+	}
+}
+
 // Resolve removes the obsolete updates from the refusals of the batch, and marks the other updates
 // as [record.Parkable]. It reuses the memory of refused.
 func (r *RowlessUpdates[K]) Resolve(ctx context.Context, refused []record.Refusal) []record.Refusal {

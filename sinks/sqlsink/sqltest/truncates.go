@@ -23,6 +23,7 @@ type truncateCases struct{ FieldCases }
 func (c truncateCases) truncates(t *testing.T) {
 	t.Run("InOrder", c.inOrder)
 	t.Run("Soft", c.soft)
+	t.Run("RepeatedUpdate", c.repeatedUpdate)
 	t.Run("Patterns", c.patterns)
 	t.Run("Refused", c.refused)
 	t.Run("UnknownPartitions", c.unknownPartitions)
@@ -144,6 +145,18 @@ func (c truncateCases) soft(t *testing.T) {
 	if marked != 2 {
 		t.Errorf("an audit finds the truncate's flag in %d rows, want 2", marked)
 	}
+}
+
+// repeatedUpdate: Debezium repeats an update with a placeholder, and the truncate that has removed its row.
+func (c truncateCases) repeatedUpdate(t *testing.T) {
+	c.DB.Exec(t, "CREATE TABLE toasted (id bigint PRIMARY KEY, body text)")
+	s := c.open(t, applyingTo("toasted"), mapping.Config{}, "public.toasted")
+	recs := s.events("public.toasted", "1 t 2")
+	for _, i := range []int{0, 2} {
+		toUpdate := strings.NewReplacer(`"op":"c"`, `"op":"u"`, `"after":{`, `"after":{`+placeholderBody+",")
+		recs[i].Value = []byte(toUpdate.Replace(string(recs[i].Value)))
+	}
+	s.deliver(t, recs, 2)
 }
 
 func (c truncateCases) patterns(t *testing.T) {

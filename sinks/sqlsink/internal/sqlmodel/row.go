@@ -66,6 +66,9 @@ func KeyOf(row *Row) RowKey {
 	return RowKey{row.info.Table, string(values)}
 }
 
+// IsIn reports whether the key names a row of a table.
+func (k RowKey) IsIn(t *Table) bool { return k.table == t }
+
 // VersionColumn returns the index of the column with [Column.Version], or -1.
 func VersionColumn(t *Table) int {
 	return slices.IndexFunc(t.Columns, func(c Column) bool { return c.Version })
