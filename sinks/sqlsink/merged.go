@@ -3,19 +3,48 @@ package sqlsink
 import (
 	"context"
 
+	"forebay/internal/base/preflight"
 	"forebay/internal/notice"
+	"forebay/internal/record"
+	"forebay/sinks"
 	"forebay/sinks/internal/sourcetable"
 	"forebay/sinks/internal/tablename"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
 // This file warns about tables that do not receive the rows that the operator probably expects.
 
+// expectsOneSource reports whether each table should receive the events of only one source table. A
+// sink that appends to a single table is a history, in which several sources are normal.
+func expectsOneSource(l *sqlmodel.Layout) bool {
+	isHistory := l.Target.Mode == Insert && l.Pattern == nil
+	return l.HasChanges && !isHistory && !l.Target.MergeTables
+}
+
+// planMerge adds a warning to a plan if the sampled records of a table have two source tables.
+func planMerge(ctx context.Context, l *sqlmodel.Layout, table string, records []record.Record, into *preflight.SinkPlan) error {
+	if !expectsOneSource(l) {
+		return nil
+	}
+	var sources sourcetable.Collector
+	rows := l.NewRows(nil)
+	for _, rec := range records {
+		if _, err := sinks.ApplyAll(ctx, l.Mapper, &rec, rows); err != nil {
+			return err
+		}
+		if len(rows.List) > 0 && sources.Note(table, sourcetable.BlockOf(l.Mapper)) {
+			text, next := sourcetable.Warning(sources.Of(table))
+			preflight.AddWarning(into, preflight.TableWarning{Table: table, Text: text + ". " + next})
+			break
+		}
+	}
+	return nil
+}
+
 // noteSource records the source table of the change event that the session's mapper has just read.
-// A sink that appends to a single table is a history, in which several sources are normal.
 func (p *pass) noteSource(to *binding) {
-	isHistory := p.layout.Target.Mode == Insert && p.fixed != ""
-	if to.table == nil || !p.layout.HasChanges || isHistory || p.layout.Target.MergeTables {
+	if to.table == nil || !expectsOneSource(p.layout) {
 		return
 	}
 	if p.sources.Note(to.table.Name, sourcetable.BlockOf(p.session.mapper)) {
@@ -26,7 +55,7 @@ func (p *pass) noteSource(to *binding) {
 
 func (p *pass) warnOfMerge(t *Table, one, other string) {
 	text, next := sourcetable.Warning(one, other)
-	p.sink.board.Warn(t.Name, t.Stored, planning.Finding{Code: notice.TablesMerged, Text: text, Next: next})
+	p.sink.board.Warn(t.Name, t.Stored, planning.Finding{Code: notice.TablesMerged, Text: text, Next: next + sourcetable.IfRenamed})
 }
 
 // compareSources compares the source of each table with the one that any lane has recorded in the

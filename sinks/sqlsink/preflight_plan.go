@@ -59,6 +59,9 @@ func (s *Sink) PlanBy(ctx context.Context, access TableAccess, sample preflight.
 		if err := planTable(ctx, s.layout, stored[name], byTable[name], &plan); err != nil {
 			plan.Problem = err.Error()
 		}
+		if err := planMerge(ctx, s.layout, name, byTable[name], into); err != nil {
+			return err
+		}
 		into.Tables = append(into.Tables, plan)
 	}
 	return nil

@@ -77,7 +77,17 @@ type SinkPlan struct {
 	Problem string `json:"problem,omitempty"`
 
 	disabled []Disabled
+	warnings []TableWarning
 }
+
+// TableWarning is a warning that the sampled records have caused. Text follows the table's name.
+type TableWarning struct{ Table, Text string }
+
+// AddWarning adds a warning to a plan.
+func AddWarning(to *SinkPlan, w TableWarning) { to.warnings = append(to.warnings, w) }
+
+// WarningsOf returns the warnings of a plan.
+func WarningsOf(p *SinkPlan) []TableWarning { return p.warnings }
 
 // TablePlan says what a sink would do to one table or index.
 type TablePlan struct {

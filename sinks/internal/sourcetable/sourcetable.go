@@ -111,5 +111,8 @@ func Warning(one, other string) (text, next string) {
 	return fmt.Sprintf("receives the change events of two source tables, %.256q and %.256q, so their rows are mixed, and rows with the same key replace each other",
 			min(one, other), max(one, other)),
 		`Copy them with a table setting that distinguishes them, such as "{source.schema}_{source.table}". ` +
-			"If they belong in one table, set mergeTables = true. If the source table was only renamed, dismiss this warning"
+			"If they belong in one table, set mergeTables = true"
 }
+
+// IfRenamed follows the next step in a lasting warning.
+const IfRenamed = ". If the source table was only renamed, dismiss this warning"

@@ -60,6 +60,9 @@ func (p *planner) addSink(ctx context.Context, s sinkCheck, report preflight.Rep
 	for i := range plan.Tables {
 		s.warnOfTable(&plan.Tables[i], report)
 	}
+	for _, w := range preflight.WarningsOf(&plan) {
+		report.About("table %q", w.Table).Warnf("%s", w.Text)
+	}
 	p.setSink(plan)
 }
 

@@ -43,7 +43,7 @@ func (s *TableSet) warnOfMerge(name state.MemberName, one, other string) {
 	table := s.catalogName(name).String()
 	text, next := sourcetable.Warning(one, other)
 	s.notices.Raise(notice.Lasting{Notice: notice.Notice{
-		Code: notice.TablesMerged, Subject: notice.Subject{Table: table}, Message: "table " + table + " " + text, Next: next,
+		Code: notice.TablesMerged, Subject: notice.Subject{Table: table}, Message: "table " + table + " " + text, Next: next + sourcetable.IfRenamed,
 	}})
 }
 
