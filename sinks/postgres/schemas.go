@@ -15,10 +15,11 @@ import (
 // {source.schema}.{source.table}. It is safe for concurrent use.
 //
 // Up to version 0.6, such a pattern named a table in the sink's own schema, with a dot in its name.
-// That dotted table has the rows so far, so it takes precedence for as long as it exists.
+// That dotted table has the rows so far, so it takes precedence for as long as it exists. The user of
+// such a sink needed no privileges outside that schema, and without them its new tables are dotted too.
 type schemaChoice struct {
-	// dotted has the names whose dotted table existed when the sink last looked, and schemas has
-	// the chosen schemas that did.
+	// dotted has the names that referred to a dotted table when the sink last looked, and schemas
+	// has the chosen schemas that existed.
 	dotted, schemas sync.Map
 }
 
@@ -70,6 +71,13 @@ SELECT EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamesp
 	EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE nspname = space AND relname = name)
 FROM w`
 
+// confinedSQL returns a row if the sink's own schema has a dotted table, and the user can create a
+// table there but not in the chosen schema.
+const confinedSQL = `SELECT 1 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+WHERE nspname = ? AND relkind = 'r' AND relname LIKE '%.%' AND has_schema_privilege(n.oid, 'CREATE')
+	AND NOT coalesce((SELECT has_schema_privilege(oid, 'CREATE') FROM pg_namespace WHERE nspname = ?),
+		has_database_privilege(current_database(), 'CREATE')) LIMIT 1`
+
 // locate updates the result of placeOf for a name. isShadowing is true if both the dotted table and
 // the chosen table exist.
 func (c *conn) locate(ctx context.Context, name string) (isShadowing bool, err error) {
@@ -82,7 +90,14 @@ func (c *conn) locate(ctx context.Context, name string) (isShadowing bool, err e
 		return false, err
 	}
 	hasDotted, hasSchema, hasChosen := rows[0][0] == "t", rows[0][1] == "t", rows[0][2] == "t"
-	setMember(&c.choice.dotted, name, hasDotted)
+	isDotted := hasDotted
+	if isNew := !hasDotted && !hasChosen; isNew && checkName(name) == nil {
+		if rows, err = c.Query(ctx, confinedSQL, c.settings.Schema, schema); err != nil {
+			return false, err
+		}
+		isDotted = len(rows) > 0
+	}
+	setMember(&c.choice.dotted, name, isDotted)
 	setMember(&c.choice.schemas, schema, hasSchema)
 	return hasDotted && hasChosen, nil
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/internal/base/preflight"
 	"forebay/internal/notice"
 	"forebay/internal/test/testserver"
 	"forebay/sinks"
@@ -25,6 +26,7 @@ func TestTablesOfSeveralSchemas(t *testing.T) {
 	f := flavor(testserver.Postgres(t, quick()))
 	for name, test := range map[string]func(*testing.T, *sqltest.DB){
 		"Chosen": chosenSchemas, "Dotted": dottedTables, "Named": namedSchema, "MergedInABatch": mergedInABatch, "MergedAcrossLanes": mergedAcrossLanes,
+		"Confined": confinedUser,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, f.New(t)) })
 	}
@@ -63,6 +65,15 @@ func dottedTables(t *testing.T, d *sqltest.DB) {
 	expectWarnings(t, sink, notice.SettingIgnored, 0)
 }
 
+// confinedUser: version 0.6 needed privileges only in the sink's own schema.
+func confinedUser(t *testing.T, d *sqltest.DB) {
+	d.Exec(t, "CREATE ROLE confined LOGIN", "GRANT ALL ON SCHEMA "+d.Space+" TO confined", `CREATE TABLE "old.users" (id int PRIMARY KEY)`,
+		"CREATE SCHEMA closed", "CREATE SCHEMA granted AUTHORIZATION confined")
+	target := sqlsink.Target{Table: bySchema, Mode: sqlsink.Upsert, Create: true, AddColumns: true}
+	sqltest.Deliver(t, copyAs(t, d, "confined", target).Open().Sink, 1, 1, changesOf("missing.t c 1 1", "closed.t c 2 2", "granted.t c 3 3"))
+	d.Expect(t, `SELECT id FROM "missing.t" UNION ALL SELECT id FROM "closed.t" UNION ALL SELECT id FROM granted.t`, "1 2 3")
+}
+
 // namedSchema: after a schema, a dot is part of the table's name.
 func namedSchema(t *testing.T, d *sqltest.DB) {
 	sink := openCopy(t, d, sqlsink.Target{Table: d.Space + "." + bySchema}, sqltest.Identity(1, 1))
@@ -78,7 +89,14 @@ func mergedInABatch(t *testing.T, d *sqltest.DB) {
 	for pattern, isIntended := range map[string]bool{"{source.table}": false, "all_{source.table}": true} {
 		sink := openCopy(t, d, sqlsink.Target{Table: pattern, MergeTables: isIntended}, sqltest.Identity(1, 1))
 		sqltest.Deliver(t, sink, 1, 1, events)
-		expectWarnings(t, sink, notice.TablesMerged, map[bool]int{false: 1}[isIntended])
+		want := map[bool]int{false: 1}[isIntended]
+		expectWarnings(t, sink, notice.TablesMerged, want)
+
+		var plan preflight.SinkPlan
+		sqltest.Must(t, sink.(preflight.Checker).Plan(t.Context(), preflight.Sample{Records: events}, &plan))
+		if got := preflight.WarningsOf(&plan); len(got) != want {
+			t.Errorf("the plan for %s has the warnings %q, want %d", pattern, got, want)
+		}
 	}
 }
 
