@@ -25,7 +25,7 @@ var (
 		notice.EventsWithoutSchema,
 		"the user does not have permission to read the index mapping of %s, so events without schemas are written unconverted, " +
 			"with plain numbers for dates and base64 for decimals",
-		"Grant permission to get the index, or set schemas.enable=true in the converter and then run `forebay sinks dismiss`",
+		"Grant permission to get the index, or set schemas.enable=true in the converter and then run `forebay sinks dismiss NAME`",
 	}
 	pipedAgain = danger{
 		notice.PipelineRepeats,

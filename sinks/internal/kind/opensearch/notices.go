@@ -117,7 +117,7 @@ func (k *sink) reportIgnoredOffsets() {
 		k.notices.Raise(notice.Lasting{Basis: k.settings.Index, Notice: notice.Notice{
 			Code:    notice.StaleRows,
 			Message: "documents may be stale: their latest records were ignored because the stored versions are higher than the records' offsets",
-			Next: "This is expected during a rewind or after old records were redriven, and `forebay sinks dismiss` then ends the warning. " +
+			Next: "This is expected during a rewind or after old records were redriven, and `forebay sinks dismiss NAME` then ends the warning. " +
 				`Otherwise, another program has edited the documents, or their topic or partition has changed. In that case, set order = "log" and rewind the sink`,
 		}})
 	}

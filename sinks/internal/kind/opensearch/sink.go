@@ -130,7 +130,7 @@ func (k *sink) begin(ctx context.Context, b *sinks.Batch) {
 // the events. The sink cannot see that the field was removed from the documents.
 func (k *sink) raiseLeftField(field string) {
 	n := fieldwatch.Notice(k.lastIndex, "", field)
-	n.Next = "Remove the fields from the documents, for example with _update_by_query, and then run `forebay sinks dismiss`"
+	n.Next = "Remove the fields from the documents, for example with _update_by_query, and then run `forebay sinks dismiss NAME`"
 	k.notices.Raise(notice.Lasting{Notice: n, Basis: k.settings.Index})
 }
 

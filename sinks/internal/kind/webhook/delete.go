@@ -109,7 +109,7 @@ func (d *deleter) notFound() notice.Notice {
 	return notice.Notice{
 		Code: notice.DeleteNotFound, Subject: d.subject,
 		Message: "the server has responded to every DELETE so far with 404 Not Found, which the sink treats as success",
-		Next:    "If the rows still exist, correct deleteURL and rewind the sink. Otherwise, run `forebay sinks dismiss`",
+		Next:    "If the rows still exist, correct deleteURL and rewind the sink. Otherwise, run `forebay sinks dismiss NAME`",
 	}
 }
 

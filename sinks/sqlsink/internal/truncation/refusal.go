@@ -38,6 +38,6 @@ func (r *Refusal) Notice() notice.Notice {
 	return notice.Notice{
 		Code: notice.TruncateRefused, Subject: notice.Subject{Table: r.table},
 		Message: fmt.Sprintf("table %q still has the rows that its source has truncated. The event was refused: %s", r.table, r.cause),
-		Next:    next + ". Then discard the event if it is parked, and end this warning with `forebay sinks dismiss`",
+		Next:    next + ". Then discard the event if it is parked, and end this warning with `forebay sinks dismiss NAME`",
 	}
 }
