@@ -100,6 +100,8 @@ type Column struct {
 	// Declared is the type with its parameters, such as numeric(10,2).
 	Declared string
 	NotNull  bool
+	// IsUnpublished is true for a generated column of PostgreSQL, which Debezium does not stream.
+	IsUnpublished bool
 
 	// base is the type without its parameters. In PostgreSQL, it is the type of an array's elements,
 	// and that on which a domain is based. baseSchema is its quoted schema.

@@ -105,7 +105,7 @@ WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't' AND n.nspname NOT IN (
 const postgresColumns = `SELECT a.attname, format_type(a.atttypid, a.atttypmod), a.attnotnull, b.typname, b.typnamespace::regnamespace,
 	b.is_array, b.typtype = 'e', CASE WHEN k.collprovider <> 'd' THEN k.collname::text WHEN k.collprovider = 'd' THEN
 	(SELECT concat_ws(' ', d.encoding, d.datcollate, j->>'daticulocale', j->>'datlocale') FROM pg_database d, to_jsonb(d) j
-		WHERE d.datname = current_database()) END
+		WHERE d.datname = current_database()) END, a.attgenerated <> ''
 FROM pg_attribute a LEFT JOIN pg_collation k ON k.oid = a.attcollation, LATERAL (
 	WITH RECURSIVE t (id, is_array, depth) AS (SELECT a.atttypid, false, 0 UNION ALL
 		SELECT CASE p.typtype WHEN 'd' THEN p.typbasetype ELSE p.typelem END, t.is_array OR p.typtype <> 'd', t.depth + 1
@@ -141,7 +141,7 @@ func (p *postgres) Describe(ctx context.Context, db *DB, sqlName string) (*Table
 	for _, row := range rows {
 		t.Columns = append(t.Columns, Column{
 			Name: row[0], Declared: row[1], NotNull: row[2] == "t", base: row[3], baseSchema: row[4],
-			isArray: row[5] == "t", isEnum: row[6] == "t", collation: row[7],
+			isArray: row[5] == "t", isEnum: row[6] == "t", collation: row[7], IsUnpublished: row[8] == "t",
 		})
 	}
 	return t, err

@@ -35,6 +35,10 @@ func (t *Table) Bind(ctx context.Context) (err error) {
 	cfg := t.config
 	b := &binder{Table: t, comparisons: map[string][]dbengine.Comparison{}, copyNames: map[string][]string{}}
 	t.Unverified, t.Notes = nil, nil
+	if t.hasPartitionTopics {
+		t.Notes = []string{"Both this table and its partitions have topics, and Debezium sends changes to only one of the two. " +
+			"Set publish.via.partition.root=true in the connector, and add the partitions to its table.exclude.list."}
+	}
 	if b.source, err = cfg.Source.Describe(ctx, cfg.Source, t.Name.SQL(cfg.Source)); err != nil {
 		return err
 	}
@@ -110,6 +114,10 @@ func (b *binder) bindColumn(c *dbengine.Column, field string) (isOmitted bool) {
 	}
 	stores := b.storesOf(c.Name, field)
 	if len(stores) == 0 && field != "" && !b.target.OmitsFields {
+		if c.IsUnpublished { // its values follow from the columns that are compared
+			b.Notes = append(b.Notes, fmt.Sprintf("The copy lacks the generated column %s.", c.Name))
+			return false
+		}
 		b.Unverified = append(b.Unverified, fmt.Sprintf("column %s has no column in the copy", c.Name))
 		return false
 	}

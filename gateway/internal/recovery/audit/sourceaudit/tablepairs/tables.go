@@ -63,6 +63,9 @@ type Table struct {
 	// Unverified describes the columns that cannot be compared, and Notes those that need not be.
 	Unverified, Notes []string
 
+	// hasPartitionTopics is true for a partitioned table if both it and a partition have events.
+	hasPartitionTopics bool
+
 	config *Config
 	prober *prober
 	routes []*route
@@ -89,6 +92,7 @@ func Find(ctx context.Context, cfg *Config) (*Plan, error) {
 	}
 	for _, t := range p.plan.Tables {
 		t.Err = cmp.Or(t.Err, p.chooseSource(t))
+		t.hasPartitionTopics = slices.ContainsFunc(t.routes, p.overlapsPartitions)
 	}
 	slices.SortStableFunc(p.plan.Tables, func(a, b *Table) int { return strings.Compare(a.Name.String(), b.Name.String()) })
 	p.listOthers()
@@ -171,6 +175,17 @@ func (p *planner) copyNameOf(ctx context.Context, r *route) (name string, unfit,
 // arePartitions reports whether two tables belong to one partitioned table.
 func arePartitions(a, b *dbengine.Entry) bool {
 	return a != nil && b != nil && cmp.Or(a.Root, a.Name) == cmp.Or(b.Root, b.Name)
+}
+
+// overlapsPartitions reports whether a route has the events of a partitioned table, and another has those
+// of one of its partitions.
+func (p *planner) overlapsPartitions(r *route) bool {
+	if r.isGuess || r.entry == nil || !r.entry.IsPartitioned {
+		return false
+	}
+	return slices.ContainsFunc(p.routes, func(other *route) bool {
+		return !other.isGuess && arePartitions(r.entry, other.entry) && !other.entry.IsPartitioned
+	})
 }
 
 // chooseSource names the one table of the source whose rows the copy should have.
