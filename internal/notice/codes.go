@@ -50,6 +50,7 @@ var (
 	RowSecurity         = ofDestination("rowSecurity", "Row-level security hides rows from sinks")
 	KeyCollation        = ofDestination("keyCollation", "Collations merge different keys")
 	UnloggedCascades    = ofDestination("unloggedCascades", "Sources do not log cascading changes")
+	PartitionsOverlap   = ofDestination("partitionsOverlap", "Partitioned tables are copied both as a whole and by partition")
 	ReplicaIdentity     = ofDestination("replicaIdentity", "Updates may erase large arrays and vectors")
 	ColumnLeftEvents    = ofDestination("columnLeftEvents", "Columns are no longer in the change events")
 	VersionMissing      = ofDestination("versionMissing", "Records without a version are ignored")

@@ -65,6 +65,9 @@ WHERE (i.indisunique OR i.indisexclusion)
 	AND (id = root OR (x.oid = i.indexrelid AND EXISTS (SELECT FROM pg_index WHERE indrelid = root AND indisunique)))
 ORDER BY n, x.relname, x.oid, k`
 
+// partitionsSQL pairs the positions of the named tables with those of their named partitions.
+const partitionsSQL = namedSQL + `SELECT tree.n, named.n FROM tree JOIN named USING (id) WHERE id <> root ORDER BY 1, 2`
+
 // ask runs queries that may use namedSQL, in one transaction. They spell all names with their schema.
 func (k catalog) ask(ctx context.Context, names []string, queries ...string) ([][][]string, error) {
 	literals := make([]string, len(names))
@@ -81,7 +84,7 @@ func (k catalog) ask(ctx context.Context, names []string, queries ...string) ([]
 
 // Inspect implements [replica.Catalog].
 func (k catalog) Inspect(ctx context.Context, names []string) ([]replica.Table, error) {
-	results, err := k.ask(ctx, names, policiesSQL, constraintsSQL, uniqueSQL)
+	results, err := k.ask(ctx, names, policiesSQL, constraintsSQL, uniqueSQL, partitionsSQL)
 	if err != nil {
 		return nil, err
 	}
@@ -100,6 +103,11 @@ func (k catalog) Inspect(ctx context.Context, names []string) ([]replica.Table, 
 	for _, row := range results[2] {
 		if t := byPosition[row[0]]; t != nil {
 			addIndexColumn(t, row)
+		}
+	}
+	for _, row := range results[3] {
+		if t, partition := byPosition[row[0]], byPosition[row[1]]; t != nil && partition != nil {
+			t.Partitions = append(t.Partitions, partition.Name)
 		}
 	}
 	return tables, k.checkRole(ctx, tables)

@@ -41,6 +41,8 @@ type Table struct {
 	Name        string
 	Constraints []Constraint
 	Unique      []Index
+	// Partitions names those of the table's partitions that were inspected together with it.
+	Partitions []string
 	// HasRowSecurity is true if policies apply to the sink's user. FiltersDeletes is true if they
 	// may also hide rows from a DELETE.
 	HasRowSecurity, FiltersDeletes bool

@@ -112,9 +112,9 @@ func (c *Copy) Warns(want ...string) {
 	})
 }
 
-func (c *Copy) preflight(r preflight.Request) string {
+func (c *Copy) preflight(r preflight.Request, topics ...string) string {
 	var lines strings.Builder
-	r.Sink, r.Topics = sqltest.Identity(1, 1).Sink, func() []string { return nil }
+	r.Sink, r.Topics = sqltest.Identity(1, 1).Sink, func() []string { return topics }
 	c.newSink().(preflight.Checker).Preflight(c.t.Context(), r, func(r preflight.Result) {
 		fmt.Fprintf(&lines, "%s %s %s\n", r.Status, r.Subject, r.Message)
 	})
@@ -122,7 +122,7 @@ func (c *Copy) preflight(r preflight.Request) string {
 }
 
 // Validate returns the results of `forebay validate --connect`, one on each line.
-func (c *Copy) Validate() string { return c.preflight(preflight.Request{}) }
+func (c *Copy) Validate(topics ...string) string { return c.preflight(preflight.Request{}, topics...) }
 
 // Prepare returns the output of `forebay sinks prepare`.
 func (c *Copy) Prepare() string {

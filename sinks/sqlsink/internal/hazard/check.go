@@ -28,7 +28,12 @@ func (in Inspector) Check(ctx context.Context, tx sqlmodel.Querier, r preflight.
 	var mayHideTriggers []string
 	for _, t := range tables {
 		about := report.About("table %q", t.Name)
-		for _, f := range slices.Concat(in.findings(&t, r.Sink), in.looseKey(&t)) {
+		findings := slices.Concat(in.findings(&t, r.Sink), in.looseKey(&t))
+		// If the table has a topic, then so have all that ofTopics has kept, including its partitions.
+		if in.IsCopy() && len(t.Partitions) > 0 && in.compile(in.layout.Target.Table).hasTopic(t.Name, r.Topics()) {
+			findings = append(findings, overlappingPartitions())
+		}
+		for _, f := range findings {
 			about.Warnf("%s. %s", f.Text, f.Next)
 		}
 		if disabled := in.disabled(&t); t.LacksPrivilege {

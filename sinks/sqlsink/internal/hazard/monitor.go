@@ -166,7 +166,7 @@ func (m *Monitor) survey(ctx context.Context, tx sqlmodel.Querier, lg *ledger.La
 	tables, err := inspect(ctx, tx, slices.Compact(names))
 	var found []notice.Notice
 	for _, t := range tables {
-		for _, f := range slices.Concat(m.findings(&t, id.Sink), m.sourceFindings(&t, written[t.Name].connector)) {
+		for _, f := range slices.Concat(m.findings(&t, id.Sink), m.sourceFindings(&t, written)) {
 			found = append(found, f.About(t.Name))
 		}
 	}
@@ -178,7 +178,8 @@ func (m *Monitor) survey(ctx context.Context, tx sqlmodel.Querier, lg *ledger.La
 
 // sourceFindings returns the hazards that also depend on the source. Until an event has named its
 // connector, a notice from an earlier leader is the evidence.
-func (m *Monitor) sourceFindings(t *replica.Table, connector string) (all []planning.Finding) {
+func (m *Monitor) sourceFindings(t *replica.Table, written map[string]writtenTable) (all []planning.Finding) {
+	connector := written[t.Name].connector
 	wasRaised := func(code notice.Code) bool {
 		_, found := m.board.Set().Find(code, notice.Subject{Table: t.Name})
 		return found && connector == ""
@@ -188,6 +189,10 @@ func (m *Monitor) sourceFindings(t *replica.Table, connector string) (all []plan
 	}
 	if omitsCascades(connector) || wasRaised(notice.UnloggedCascades) {
 		all = append(all, m.cascades(t)...)
+	}
+	hasEvents := func(name string) bool { return written[name].connector == "postgresql" }
+	if (hasEvents(t.Name) && slices.ContainsFunc(t.Partitions, hasEvents)) || wasRaised(notice.PartitionsOverlap) {
+		all = append(all, overlappingPartitions())
 	}
 	return all
 }

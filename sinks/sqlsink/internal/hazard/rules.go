@@ -221,9 +221,21 @@ func (in Inspector) cascades(t *replica.Table) []planning.Finding {
 	return []planning.Finding{{
 		Code: notice.UnloggedCascades,
 		Text: "has the cascading " + preflight.List(phrases(cascading)) + ", but MariaDB and MySQL before 9.6 do not log the rows that a cascade changes, so the copy misses those changes",
-		Next: "Make the application change the child rows itself, or repair the copy regularly with `forebay audit --source`. " +
-			"If the source runs MySQL 9.6 or later, acknowledge this warning",
+		Next: "Make the application change the child rows itself, or repair the copy regularly with `forebay audit --source DSN`. " +
+			`If the source runs MySQL 9.6 or later, set acknowledge = ["unloggedCascades"] in the sink`,
 	}}
+}
+
+// overlappingPartitions returns the hazard of a partitioned table whose rows arrive in two topics. By
+// default, Debezium takes a snapshot of both the table and its partitions, but streams only the latter.
+func overlappingPartitions() planning.Finding {
+	return planning.Finding{
+		Code: notice.PartitionsOverlap,
+		Text: "receives events both under its own name and under those of its partitions. Their topics are not ordered, " +
+			"so a snapshot can overwrite newer rows and restore deleted ones",
+		Next: "Set publish.via.partition.root=true in the connector, and add the partitions to its table.exclude.list. " +
+			"Then repair the copy with `forebay audit --source DSN`, and set acknowledge = [\"partitionsOverlap\"] in the sink",
+	}
 }
 
 // omitsCascades reports whether a Debezium connector reads a log that may lack cascades. Events do not

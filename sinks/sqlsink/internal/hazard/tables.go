@@ -39,6 +39,13 @@ func (in Inspector) compile(setting string) pattern {
 	return pattern{regexp.MustCompile(flags + "^" + strings.Join(texts, "(.+)") + "$"), literals}
 }
 
+// hasTopic reports whether a table that the pattern matches is named after one of the topics.
+func (p pattern) hasTopic(name string, topics []string) bool {
+	parts := p.FindStringSubmatch(name)
+	last := "." + strings.ToLower(parts[len(parts)-1])
+	return slices.ContainsFunc(topics, func(topic string) bool { return strings.HasSuffix("."+strings.ToLower(topic), last) })
+}
+
 // candidates lists the existing tables that the sink's pattern can name, or else its only table. It
 // omits the tables of other sinks, including those that another sink's pattern describes more exactly.
 func (in Inspector) candidates(ctx context.Context, tx sqlmodel.Querier, gateway, sink string) ([]string, error) {
@@ -83,11 +90,7 @@ func (in Inspector) ofTopics(candidates, topics []string) []string {
 		return candidates
 	}
 	own := in.compile(in.layout.Target.Table)
-	related := slices.DeleteFunc(slices.Clone(candidates), func(name string) bool {
-		parts := own.FindStringSubmatch(name)
-		last := "." + strings.ToLower(parts[len(parts)-1])
-		return !slices.ContainsFunc(topics, func(topic string) bool { return strings.HasSuffix("."+strings.ToLower(topic), last) })
-	})
+	related := slices.DeleteFunc(slices.Clone(candidates), func(name string) bool { return !own.hasTopic(name, topics) })
 	if len(related) == 0 && !strings.Contains(in.layout.Target.Table, "{topic}") {
 		return candidates
 	}

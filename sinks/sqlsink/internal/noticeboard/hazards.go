@@ -10,7 +10,9 @@ import (
 // isHazard reports whether a notice depends on facts that a table's definition does not include. Only
 // [Board.ReplaceHazards] can tell that its cause is gone.
 func isHazard(n notice.Lasting) bool {
-	return slices.Contains([]notice.Code{notice.ConstraintsActive, notice.UniqueIndex, notice.RowSecurity, notice.KeyCollation, notice.UnloggedCascades}, n.Code)
+	return slices.Contains([]notice.Code{
+		notice.ConstraintsActive, notice.UniqueIndex, notice.RowSecurity, notice.KeyCollation, notice.UnloggedCascades, notice.PartitionsOverlap,
+	}, n.Code)
 }
 
 // Hazards returns the notices of the last ReplaceHazards, which an earlier leader may have called.
