@@ -21,7 +21,7 @@ var debeziumRules = []Rule{
 	translated("collection.name.format table.name.format quote.identifiers", "`table`"),
 	translated("insert.mode", "`mode`. The value `update` is refused."),
 	translated("primary.key.mode primary.key.fields", "`key`. The mode `record_header` is refused."),
-	translated("delete.enabled truncate.enabled", "`deleteOnNil` and `mapping.when`. A truncate event is never applied: it is skipped, or refused if it is enabled."),
+	translated("delete.enabled truncate.enabled", "`deleteOnNil` and `mapping.when`. A truncate event is skipped, or refused if it is enabled. To apply it, set [`truncates`](../reference/cdc.md#truncates) yourself."),
 	translated("schema.evolution", "`create` and `addColumns`."),
 	translated("field.include.list field.exclude.list", "`mapping.include` and `exclude`."),
 	refused("use.time.zone database.time_zone", "UTC", "Forebay writes change events in UTC"),
