@@ -74,7 +74,8 @@ func (s *Side) list(of func(dbengine.KeyColumn) string) string {
 }
 
 func (s *Side) columns() string { return s.list(func(c dbengine.KeyColumn) string { return c.Column }) }
-func (s *Side) texts() string   { return s.list(func(c dbengine.KeyColumn) string { return c.Text }) }
+
+func (s *Side) texts() string { return s.list(func(c dbengine.KeyColumn) string { return c.Text }) }
 
 func (s *Side) sorted() (columns []string) {
 	for _, i := range s.Order {
