@@ -104,6 +104,9 @@ func (c *comparison) compare(t *testing.T, kind sinkKind, newDestination destina
 		if fault := was.weakness(p); fault != "" {
 			t.Errorf("%s: with the last release, %s\n%s\n%s", label, fault, strings.Join(was.reasons, "\n"), was.config)
 		}
+		if c.hasFixedStall(label, was, is) {
+			continue
+		}
 		onlyReleased := c.unintended(label, without(was.lines(), is.lines()))
 		onlyCurrent := c.unintended(label, without(is.lines(), was.lines()))
 		if len(onlyReleased)+len(onlyCurrent) > 0 {
@@ -120,10 +123,20 @@ func (c *comparison) compare(t *testing.T, kind sinkKind, newDestination destina
 	}
 }
 
-func (c *comparison) unintended(label string, lines []string) []string {
-	return slices.DeleteFunc(lines, func(line string) bool {
-		return slices.ContainsFunc(c.intended, func(r *regexp.Regexp) bool { return r.MatchString(label + ": " + line) })
+// hasFixedStall reports whether the last release has stalled with an error that intended.txt lists, and
+// this source has delivered the whole story. The two tables then contain different batches.
+func (c *comparison) hasFixedStall(label string, was, is *outcome) bool {
+	return is.stall == nil && slices.ContainsFunc(was.reasons, func(line string) bool {
+		return strings.HasPrefix(line, stallPrefix) && c.isIntended(label, line)
 	})
+}
+
+func (c *comparison) unintended(label string, lines []string) []string {
+	return slices.DeleteFunc(lines, func(line string) bool { return c.isIntended(label, line) })
+}
+
+func (c *comparison) isIntended(label, line string) bool {
+	return slices.ContainsFunc(c.intended, func(r *regexp.Regexp) bool { return r.MatchString(label + ": " + line) })
 }
 
 // without removes one line for each occurrence of that line in others.

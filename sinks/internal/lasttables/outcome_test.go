@@ -20,6 +20,9 @@ type outcome struct {
 	config string
 }
 
+// stallPrefix begins the line of outcome.reasons that explains a stall.
+const stallPrefix = "error "
+
 // namedColumn finds the column in the reason for a refusal. The API has no field for it.
 var namedColumn = regexp.MustCompile(`column "(?:[^"\\]|\\.)*"`)
 
@@ -30,7 +33,7 @@ func (o *outcome) addRefusal(offset int64, reason string) {
 
 func (o *outcome) addStall(batch int, reason string) {
 	o.stall = []string{fmt.Sprint("stalled at batch ", batch)}
-	o.reasons = append(o.reasons, "error "+reason)
+	o.reasons = append(o.reasons, stallPrefix+reason)
 }
 
 // lines returns everything that is compared.
