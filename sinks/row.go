@@ -78,6 +78,18 @@ type Mapping struct {
 	Nils string `toml:"nils,omitempty" since:"0.4"`
 	// TimeZone is the time zone of times that do not specify one. The default is UTC.
 	TimeZone string `toml:"timeZone,omitempty" since:"0.4"`
+	// TimeOffsets is "drop" if a column without a time zone should ignore the offset in a text,
+	// instead of converting the time to TimeZone.
+	TimeOffsets string `toml:"timeOffsets,omitempty" since:"0.7"`
+	// JSONText is "document" if text for a JSON column should be parsed, or "string" if it should
+	// not. If it is omitted, text is a string, and the sink warns of text that is a document.
+	JSONText string `toml:"jsonText,omitempty" since:"0.7"`
+	// Fractions is "keep" if a floating-point number such as 20.0 should keep its point in JSON.
+	Fractions string `toml:"fractions,omitempty" since:"0.7"`
+	// RecordKey is "override" if the fields of the record's key should replace those of the value,
+	// or "ignore" if the key should not be read. If it is omitted, the key only adds the fields
+	// that the value lacks.
+	RecordKey string `toml:"recordKey,omitempty" since:"0.7"`
 
 	// Include lists the fields to keep, and Exclude lists the fields to remove. Include, Exclude,
 	// Mask, Hash and Rename all identify a field by its dotted path in the decoded record.

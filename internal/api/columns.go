@@ -26,6 +26,8 @@ type SinkColumns struct {
 	// RestValues contains, for each column, the number of values that did not fit the column and
 	// were stored in Rest instead.
 	RestValues map[string]int64 `json:"restValues,omitempty"`
+	// QuotedDocuments lists the JSON columns that have stored the text of a document as a string.
+	QuotedDocuments []string `json:"quotedDocuments,omitempty"`
 }
 
 // ShowColumns returns nil if no column has got a row.
@@ -40,6 +42,9 @@ func ShowColumns(f record.Findings) *SinkColumns {
 		shown.addRestValues(name, use.Misfits)
 		if use.Unit != "" {
 			shown.Units[name] = use.Unit
+		}
+		if use.QuotesDocuments {
+			shown.QuotedDocuments = append(shown.QuotedDocuments, name)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.Unused)) {
@@ -76,6 +81,7 @@ func ColumnsOf(lanes []Lane) map[string]SinkColumns {
 			}
 			sum.AlwaysNil = slices.DeleteFunc(sum.AlwaysNil, func(c string) bool { return !slices.Contains(s.Columns.AlwaysNil, c) })
 			sum.UnusedFields = slices.Compact(slices.Sorted(slices.Values(append(sum.UnusedFields, s.Columns.UnusedFields...))))
+			sum.QuotedDocuments = slices.Compact(slices.Sorted(slices.Values(append(sum.QuotedDocuments, s.Columns.QuotedDocuments...))))
 			maps.Copy(sum.Units, s.Columns.Units)
 			sum.Rest = cmp.Or(sum.Rest, s.Columns.Rest)
 			for column, n := range s.Columns.RestValues {
@@ -85,6 +91,20 @@ func ColumnsOf(lanes []Lane) map[string]SinkColumns {
 		}
 	}
 	return all
+}
+
+// quotedDocuments reports the JSON columns in which queries will not find the members of a document.
+func (d *diagnosis) quotedDocuments() {
+	all := ColumnsOf(d.status.Lanes)
+	for _, sink := range slices.Sorted(maps.Keys(all)) {
+		for _, column := range all[sink].QuotedDocuments {
+			d.add(sink, nil, notice.Notice{
+				Code:    notice.SinkQuotedJSON,
+				Message: fmt.Sprintf("Sink %s receives text that is a JSON document, and stores it in the JSON column %s as a quoted string.", sink, column),
+				Next:    `Set mapping.jsonText = "document" to store the document, or "string" if the string is intended. Then run ` + "`forebay config reload`.",
+			})
+		}
+	}
 }
 
 // units reports the columns that seem to get wrong times.

@@ -37,6 +37,7 @@ func Diagnose(s Status, cluster *Cluster) []Finding {
 		d.backfills()
 		d.missedDeletes()
 		d.units()
+		d.quotedDocuments()
 		d.refusals()
 		d.sinkWarnings()
 		d.laneWarnings()

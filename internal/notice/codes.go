@@ -98,6 +98,7 @@ var (
 	ReceiverNumbers   = define("receiverNumbers", Warning, "Receivers store ambiguous CSV numbers")
 	ReceiverHeader    = define("receiverHeader", Warning, "CSV headers have changed")
 	SinkUnit          = define("sinkUnit", Warning, "Times seem to have another unit")
+	SinkQuotedJSON    = define("sinkQuotedJSON", Warning, "JSON documents are stored as strings")
 	SinkNotConfigured = define("sinkNotConfigured", Warning, "Sinks are no longer configured")
 	SinkPaused        = define("sinkPaused", Warning, "Sinks are paused")
 	SinkDetached      = define("sinkDetached", Warning, "Sinks are detached")

@@ -34,6 +34,8 @@ type ColumnUse struct {
 	Unit string
 	// Misfits counts the values that went into the rest column, because this one cannot hold them.
 	Misfits int64
+	// QuotesDocuments is true if text that is a JSON document was stored as a JSON string.
+	QuotesDocuments bool
 }
 
 // NoteUnused adds a field that no column takes.
@@ -62,7 +64,7 @@ func (f *Findings) NoteColumn(name string, use ColumnUse) {
 	}
 	f.Columns[name] = ColumnUse{
 		Rows: sum.Rows + use.Rows, Filled: sum.Filled || use.Filled, Unit: cmp.Or(sum.Unit, use.Unit),
-		Misfits: sum.Misfits + use.Misfits,
+		Misfits: sum.Misfits + use.Misfits, QuotesDocuments: sum.QuotesDocuments || use.QuotesDocuments,
 	}
 }
 

@@ -22,24 +22,26 @@ const (
 //	2024-06-10    2024-06-10 08:00       2024-06-10T08:00:00.123+0200
 //	2024-06-10Z   2024-06-10T06:00:00Z   2024-06-10 08:00:00 +0200 CEST
 func ParseTime(text []byte) (Value, bool) {
-	class, n := parseTime(text)
+	class, n, _ := parseTime(text)
 	return Value{Class: class, Int: n}, class != Null
 }
 
-// parseTime gives the class Null for text that is no time.
-func parseTime(text []byte) (Class, int64) {
+// parseTime returns the class Null for text that is no time. offset is what it has subtracted from the
+// written time of day.
+func parseTime(text []byte) (_ Class, n, offset int64) {
 	days, ok := parseDate(text)
 	if !ok {
-		return parseInfinity(text)
+		class, n := parseInfinity(text)
+		return class, n, 0
 	}
 	if text = text[len(time.DateOnly):]; len(text) == 0 {
-		return Date, days
+		return Date, days, 0
 	}
 	if text[0]|0x20 != 't' && text[0] != ' ' {
 		if _, ok := parseOffset(text); ok {
-			return Date, days
+			return Date, days, 0
 		}
-		return Null, 0
+		return Null, 0, 0
 	}
 	for text[0] == ' ' && len(text) > 1 && text[1] == ' ' {
 		text = text[1:]
@@ -47,16 +49,16 @@ func parseTime(text []byte) (Class, int64) {
 	clock, text, ok := cutClock(text[1:], 2)
 	switch {
 	case !ok || clock >= day:
-		return Null, 0
+		return Null, 0, 0
 	case len(text) == 0:
-		return Local, days*day + clock
+		return Local, days*day + clock, 0
 	case len(text) == 1 && text[0] == 'Z':
-		return Time, days*day + clock
+		return Time, days*day + clock, 0
 	}
 	if offset, ok := parseOffset(text); ok {
-		return Time, days*day + clock - offset
+		return Time, days*day + clock - offset, offset
 	}
-	return Null, 0
+	return Null, 0, 0
 }
 
 func parseInfinity(text []byte) (Class, int64) {

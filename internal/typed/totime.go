@@ -28,7 +28,10 @@ func (v *Value) toTime(t *Type, r *Rules) error {
 	case Time, Local, Date:
 		return v.place(t, r.Zone)
 	case Text, Bytes:
-		if class, n := parseTime(v.Bytes); class != Null {
+		if class, n, offset := parseTime(v.Bytes); class != Null {
+			if r.DropsOffsets && class == Time && t.Class != Time {
+				class, n = Local, n+offset
+			}
 			v.Class, v.Int, v.Bytes = class, n, nil
 			return v.place(t, r.Zone)
 		}

@@ -64,6 +64,20 @@ type Rules struct {
 	Zone *time.Location
 	// Strict is true under fields and unwrap. A number for a time then needs its Unit, and a
 	// number keeps its spelling. Otherwise it counts milliseconds, and 1.50 is written as 1.5.
-	// Text for a JSON column is a string if Strict, and otherwise the document.
 	Strict bool
+	// JSONText applies if Strict. Otherwise, text for a JSON column is always the document.
+	JSONText JSONText
+	// DropsOffsets is true if a column without a time zone stores the date and time of a text as
+	// they are written, whatever its offset.
+	DropsOffsets bool
 }
+
+// JSONText says what text means in a JSON column. The zero value means a string, but lets a [Watch]
+// report text that is a document.
+type JSONText string
+
+// These are the values of mapping.jsonText.
+const (
+	TextIsString   JSONText = "string"
+	TextIsDocument JSONText = "document"
+)

@@ -1,7 +1,9 @@
 package typed
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 
 	"forebay/internal/record"
 )
@@ -21,15 +23,17 @@ type Watched struct {
 }
 
 // Watch notices what hints at a wrong mapping, though no record is refused: fields without a
-// column, columns without a value, and times in another unit. It serves one goroutine and one
-// table, during one reading of a batch.
+// column, columns without a value, times in another unit, and documents that are stored as strings.
+// It serves one goroutine and one table, during one reading of a batch.
 type Watch struct {
 	columns []Watched
 	// empty lists the columns that have had no value. bare lists those that take a number for
 	// a time though they have no unit.
 	empty, bare []int
-	rows        int64
-	found       record.Findings
+	// quoting lists the JSON columns that store text as a string by default.
+	quoting []int
+	rows    int64
+	found   record.Findings
 	// read holds the Reads of all columns.
 	read map[string]bool
 }
@@ -49,6 +53,9 @@ func NewWatch(columns []Watched) *Watch {
 		if c.ClockDigits || ((c.Class == Time || c.Class == Local || c.Class == Date) && c.Rules.Unit == "" && !c.Rules.Strict) {
 			w.bare = append(w.bare, i)
 		}
+		if c.Class == JSON && c.Rules.Strict && c.Rules.JSONText == "" {
+			w.quoting = append(w.quoting, i)
+		}
 	}
 	return w
 }
@@ -63,6 +70,11 @@ func (w *Watch) Row(values []Value) {
 		}
 	}
 	w.empty = empty
+	for _, i := range w.quoting {
+		if v := &values[i]; v.Class == Text && isDocument(v.Bytes) {
+			w.found.NoteColumn(w.columns[i].Name, record.ColumnUse{QuotesDocuments: true})
+		}
+	}
 	for _, i := range w.bare {
 		n := values[i].Int
 		switch v := &values[i]; v.Class {
@@ -81,6 +93,12 @@ func (w *Watch) Row(values []Value) {
 			w.found.NoteUnit(w.columns[i].Name, string(unit))
 		}
 	}
+}
+
+// isDocument reports whether text is a JSON object or list. Text such as 12 is probably meant as a string.
+func isDocument(text []byte) bool {
+	text = bytes.TrimSpace(text)
+	return len(text) > 0 && (text[0] == '{' || text[0] == '[') && json.Valid(text)
 }
 
 // Reads tells whether an expression reads a field.

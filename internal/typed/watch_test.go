@@ -33,3 +33,27 @@ func TestWatchFindsUnitsAndEmptyColumns(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+func TestWatchFindsDocumentsThatBecomeStrings(t *testing.T) {
+	for _, c := range []struct {
+		rules typed.Rules
+		text  string
+		want  bool
+	}{
+		{typed.Rules{Strict: true}, ` {"size": "L"}`, true},
+		{typed.Rules{Strict: true}, "[1]", true},
+		{typed.Rules{Strict: true}, "[draft] title", false},
+		{typed.Rules{Strict: true}, "12", false},
+		{typed.Rules{Strict: true, JSONText: typed.TextIsString}, "[1]", false},
+		{typed.Rules{Strict: true, JSONText: typed.TextIsDocument}, "[1]", false},
+		{typed.Rules{}, "[1]", false},
+	} {
+		w := typed.NewWatch([]typed.Watched{{Name: "details", Class: typed.JSON, Rules: c.rules}})
+		w.Row([]typed.Value{typed.OfText(c.text)})
+		var tally record.Tally
+		w.Report(tally.Attach(t.Context()))
+		if got := tally.Findings().Columns["details"].QuotesDocuments; got != c.want {
+			t.Errorf("%q with %+v: got %v", c.text, c.rules, got)
+		}
+	}
+}

@@ -207,7 +207,7 @@ groups:
         expr: |
           max by (job, subject) (forebay_problems{
             acknowledged="false",
-            code=~"sinkRefusing|sinkParked|sinkSkipped|sinkDeletesMissed|sinkUnit|tableLost|tableMismatch|keyTooShort|keyMismatch|keySpelling|duplicateKeys|staleRows|unstoredField|unknownField|fieldSpellings|columnsReset|valuesRounded|undecodedEvents"
+            code=~"sinkRefusing|sinkParked|sinkSkipped|sinkDeletesMissed|sinkUnit|sinkQuotedJSON|tableLost|tableMismatch|keyTooShort|keyMismatch|keySpelling|duplicateKeys|staleRows|unstoredField|unknownField|fieldSpellings|columnsReset|valuesRounded|undecodedEvents"
           })
         for: 15m
         labels: { severity: warning }

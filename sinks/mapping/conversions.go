@@ -107,7 +107,7 @@ func (r *evaluation) str(v any) (any, error) {
 		}
 		return "", errors.New("string(nil): " + nilAdvice)
 	case exact:
-		return string(notation.AppendNumber(nil, v.digits, r.rules.Strict)), r.account.PayBytes(len(v.digits))
+		return string(notation.AppendNumber(nil, v.digits, r.keepsSpelling)), r.account.PayBytes(len(v.digits))
 	case bool:
 		return strconv.FormatBool(v), nil
 	case int:

@@ -30,7 +30,8 @@ func (c *compiler) declare() {
 	checkModes(config, report)
 	checkUnwrap(config, report)
 	c.declareTransforms()
-	p.rules.Strict = config.HasFields()
+	checkConventions(config, report)
+	p.rules = typed.Rules{Strict: config.HasFields(), JSONText: typed.JSONText(config.JSONText), DropsOffsets: config.TimeOffsets != ""}
 	if config.TimeZone != "" {
 		var err error
 		if p.rules.Zone, err = partition.Zone(config.TimeZone); err != nil {
@@ -38,6 +39,7 @@ func (c *compiler) declare() {
 		}
 	}
 	p.run.rules = p.rules
+	p.run.keepsSpelling = config.HasFields() || config.Fractions != ""
 	p.run.passNils = config.HasFields() || config.Nils == "pass"
 	p.declared = map[string]declaration{}
 	for i, column := range config.Columns {
@@ -65,6 +67,25 @@ func checkModes(c *Config, report setting.Report) {
 	}
 	if c.Each != "" && givesChanges(c) {
 		report("each", "cannot be combined with unwrap = %q, because a change event represents exactly one row", c.Unwrap)
+	}
+}
+
+// checkConventions checks the settings with which a sink can match the rows of another writer.
+func checkConventions(c *Config, report setting.Report) {
+	check := func(key, value string, allowed ...string) {
+		if value != "" {
+			setting.OneOf(report, key, value, allowed...)
+		}
+	}
+	check("timeOffsets", c.TimeOffsets, "drop")
+	check("fractions", c.Fractions, "keep")
+	check("jsonText", c.JSONText, string(typed.TextIsDocument), string(typed.TextIsString))
+	check("recordKey", c.RecordKey, keyOverrides, keyIsIgnored)
+	if c.JSONText != "" && !c.HasFields() {
+		report("jsonText", "has no effect without fields or unwrap, because text for a JSON column is then always the document: remove it")
+	}
+	if c.RecordKey != "" && !c.HasEvents() {
+		report("recordKey", "has no effect without unwrap, or fields that are decoded with a schema: remove it")
 	}
 }
 

@@ -31,6 +31,8 @@ type evaluation struct {
 	rules typed.Rules
 	// passNils is true if the functions that convert a value return nil for nil.
 	passNils bool
+	// keepsSpelling is true if a JSON number such as 1.50 keeps its digits when it becomes text.
+	keepsSpelling bool
 	// findings is what compilation has learned about the mapping's expressions.
 	findings guard.Findings
 	// layout is the last layout that parseTime found valid.

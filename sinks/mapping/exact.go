@@ -29,7 +29,7 @@ func (r *evaluation) number(digits string) any {
 	switch {
 	case err != nil || notation.IsBig(digits):
 		return bigInt(digits)
-	case !r.rules.Strict && math.Abs(f) <= 1<<53 && notation.FloatHolds(digits, f):
+	case !r.keepsSpelling && math.Abs(f) <= 1<<53 && notation.FloatHolds(digits, f):
 		return f
 	}
 	r.hasExact = true

@@ -40,6 +40,11 @@ func (f *filler) take(row *sinks.Row, rows *sinks.Rows) (err error) {
 			return err
 		}
 	}
+	if p.config.Fractions != "" {
+		if err := p.keepFractions(fields); err != nil {
+			return err
+		}
+	}
 	p.stored = fields
 	p.checkReplicaIdentity(fields)
 	err = f.fill(row, fields, !rows.IgnoresTaken)

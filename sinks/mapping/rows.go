@@ -171,6 +171,11 @@ func (p *Program) fillRow(row *sinks.Row, rows *sinks.Rows) error {
 	if p.typedReads != nil {
 		p.typeReads(row)
 	}
+	if p.config.Fractions != "" {
+		for _, i := range p.short.computed {
+			keepFraction(nil, &row.Cells[i])
+		}
+	}
 	if p.unpinned != nil {
 		return p.unpinned.take(row, rows)
 	}

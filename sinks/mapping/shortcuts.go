@@ -27,7 +27,7 @@ func newShortcuts(p *Program) *shortcuts {
 		Variable:     s.variable,
 		TimeParser:   s.timeParser,
 		PassNils:     p.run.passNils,
-		KeepSpelling: p.run.rules.Strict,
+		KeepSpelling: p.run.keepsSpelling,
 	}
 	s.when = s.Compile(syntax.Parse(p.config.When))
 	s.each = s.Compile(syntax.Parse(p.config.Each))

@@ -53,7 +53,7 @@ func (w *jsonWriter) value(v any, depth int) error {
 		}
 		w.b = strconv.AppendFloat(w.b, v, 'g', -1, 64)
 	case exact:
-		w.b = notation.AppendNumber(w.b, v.digits, w.run.rules.Strict)
+		w.b = notation.AppendNumber(w.b, v.digits, w.run.keepsSpelling)
 	case bigInt:
 		w.b = append(w.b, v...)
 	case string:

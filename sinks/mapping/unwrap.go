@@ -22,6 +22,12 @@ const (
 	unwrapFlat     = "debezium-flat"
 )
 
+// The values of "recordKey".
+const (
+	keyOverrides = "override"
+	keyIsIgnored = "ignore"
+)
+
 func givesChanges(c *Config) bool { return c.Unwrap == unwrapDebezium || c.Unwrap == unwrapFlat }
 
 // OfSameEvents compiles other columns for the records that m maps, with the same events and schema
@@ -38,6 +44,7 @@ func OfSameEvents(m sinks.Mapper, columns []Column) (*Program, error) {
 	}
 	c.Fields = p.config.Fields
 	c.Unwrap = p.config.Unwrap
+	c.RecordKey = p.config.RecordKey
 	derived, err := compileWith(c, p.run.schemas)
 	if err != nil || !derived.run.findings.Variables["source"] {
 		return derived, err
@@ -98,6 +105,7 @@ func newUnwrapper(p *Program) *unwrapper {
 			Debezium: p.config.Unwrap == unwrapDebezium, Flattened: p.config.Unwrap == unwrapFlat, Avro: p.run.connectAvro,
 		}
 	}
+	u.reader.KeyOverrides = p.config.RecordKey == keyOverrides
 	u.variables = u.analyzeExpressions()
 	return u
 }
@@ -114,10 +122,14 @@ func (u *unwrapper) evaluate(rec *record.Record, rows *sinks.Rows) error {
 	if err := u.read(rec, keyed); err != nil {
 		return u.wrapError(err)
 	}
+	if u.reader.KeyOverrides && keyed {
+		u.overrideWithPlainKey(rows)
+	}
 	// Debezium's tombstone repeats the preceding delete event, so skipping it loses nothing. It has
 	// no source, so a "when" that reads source could misjudge it.
 	if u.Tombstone && u.reader.Debezium {
-		canDelete := keyed && rec.Key != nil
+		lacksKeyColumns := p.config.RecordKey == keyIsIgnored && len(p.openKeyColumns(rows)) > 0
+		canDelete := keyed && rec.Key != nil && !lacksKeyColumns
 		if !canDelete || u.reads[p.when].Identifiers["source"] {
 			return nil
 		}
@@ -157,7 +169,7 @@ func (u *unwrapper) wrapError(err error) error {
 func (u *unwrapper) read(rec *record.Record, keyed bool) (err error) {
 	p := u.program
 	key := rec.Key
-	if !keyed && !p.GivesChanges() {
+	if needsKey := keyed || p.GivesChanges() || u.reader.KeyOverrides; !needsKey || p.config.RecordKey == keyIsIgnored {
 		key = nil
 	}
 	if u.decoder != nil {
@@ -242,19 +254,45 @@ func (u *unwrapper) nameKey(rows *sinks.Rows) error {
 	switch {
 	case len(open) == 0 && len(rows.KeyNames) > 0:
 		return nil // expressions compute the whole key
+	case p.config.RecordKey == keyIsIgnored:
+		return errors.New(`the record is a delete, but recordKey = "ignore" leaves it without a key: remove that setting, or compute the key columns in mapping.columns`)
 	case key.IsNil() && FileFormat(&p.config) != "" && p.run.rec.Key != nil:
 		return errors.New("the record is a delete, but its key is neither JSON nor text: set mapping.keySchemaFile")
 	case len(open) != 1 || key.IsNil():
 		return errors.New("the record is a delete, but its key is not a struct: " +
 			"set the sink's key to the single column that the record's key contains, or compute the key columns in mapping.columns")
 	}
-	field := typed.Field{Name: []byte(open[0]), Value: key, Key: true, Schema: u.PlainKeySchema}
+	p.event.fields = []typed.Field{u.plainKeyField(open[0])}
+	p.event.hasPlainKey = true
+	return nil
+}
+
+func (u *unwrapper) plainKeyField(column string) typed.Field {
+	field := typed.Field{Name: []byte(column), Value: u.PlainKey, Key: true, Schema: u.PlainKeySchema}
 	if field.Schema != nil {
 		field.Kind = field.Schema.Column
 	}
-	p.event.fields = []typed.Field{field}
-	p.event.hasPlainKey = true
-	return nil
+	return field
+}
+
+// overrideWithPlainKey lets a key that is a single value replace the field that fills the only
+// column of the sink's key.
+func (u *unwrapper) overrideWithPlainKey(rows *sinks.Rows) {
+	p := u.program
+	if len(u.Key) > 0 || u.PlainKey.IsNil() || u.Tombstone {
+		return
+	}
+	open := p.openKeyColumns(rows)
+	if len(open) != 1 {
+		return
+	}
+	field := u.plainKeyField(open[0])
+	if own := fieldFor(p.event.fields, open[0]); own != nil {
+		field.Name = own.Name
+		*own = field
+	} else {
+		p.event.fields = append(p.event.fields, field)
+	}
 }
 
 // finish adapts a row for sinks that do not update rows by key, and for sinks that write the row's

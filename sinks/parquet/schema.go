@@ -216,6 +216,9 @@ func (c *column) chooseConversion(inDocument bool) {
 	c.takes.AnyYear = !c.Rules.Strict && c.Rules.Unit == "" && !inDocument
 	// Text within a document is a string. A Float must not round a whole number.
 	c.Rules.Strict = c.Rules.Strict || (inDocument && c.Type == JSON) || c.Type == Float
+	if inDocument {
+		c.Rules.JSONText = typed.TextIsString
+	}
 }
 
 // Class returns the class that the values of a mapping's column are converted to.

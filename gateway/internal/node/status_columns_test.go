@@ -63,3 +63,33 @@ file = { dir = %q, format = "parquet" }
 	r.awaitColumns("db", "[at] [] map[]")
 	r.awaitColumns("lake", "[] [] map[]")
 }
+
+func TestStatusWarnsOfDocumentsThatAreStoredAsStrings(t *testing.T) {
+	t.Parallel()
+	b := newBroker(t, 1, "orders")
+	p := reloadablePlace(t, b, "orders")
+	const mapping = `mapping = { fields = "json", columns = [{ name = "id", type = "int" }, { name = "details", type = "json" }] }`
+	p.sinks = fmt.Sprintf("[sinks.db]\n%s\nsqlite = { path = %q, table = \"orders\" }\n[sinks.lake]\n%[1]s\nfile = { dir = %[3]q, format = \"parquet\" }\n",
+		mapping, p.path("orders.db"), p.path("lake"))
+	r := p.up()
+	b.produce("orders", 0, `{"id":1,"details":"{\"size\":\"L\"}"}`)
+	r.awaitProblem("sinkQuotedJSON", "db", "details")
+	r.awaitProblem("sinkQuotedJSON", "lake", "details")
+
+	p.save(`fields = "json"`, `fields = "json", jsonText = "document"`)
+	r.reload()
+	b.produce("orders", 0, `{"id":2,"details":"{\"size\":\"L\"}"}`)
+	db, err := sql.Open("sqlite", "file:"+p.path("orders.db")+"?_pragma=busy_timeout(60000)")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	var types string
+	await.That(t, "a string and a document", func() bool {
+		err := db.QueryRowContext(t.Context(), "SELECT group_concat(json_type(details) ORDER BY id) FROM orders").Scan(&types)
+		return err == nil && types == "text,object"
+	}, func() string { return types })
+	if quoted := r.sink("db").Columns; quoted != nil && len(quoted.QuotedDocuments) > 0 {
+		t.Errorf("the warning outlasts the reload: %v", quoted.QuotedDocuments)
+	}
+}

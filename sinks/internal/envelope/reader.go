@@ -30,7 +30,8 @@ type Event struct {
 	Tombstone bool
 	// Row has the fields after the change, or those before a delete. For a tombstone it is Key.
 	Row []typed.Field
-	// Key is empty if the record's key is no struct. A delete then has the key in PlainKey.
+	// Key is empty if the record's key is no struct. A delete then has the key in PlainKey, and so
+	// has every event if the key overrides the row.
 	Key      []typed.Field
 	PlainKey typed.Value
 	// PlainKeySchema is [Decoded.PlainSchema] for that key.
@@ -52,11 +53,13 @@ type Reader struct {
 	Debezium bool
 	// Flattened is true if they are what ExtractNewRecordState makes of those.
 	Flattened bool
+	// KeyOverrides is true if a field of the key replaces the same field of the row.
+	KeyOverrides bool
 	// Avro appends a key or value to dst as Connect's JSON. The schema is nil if the data is not
 	// in a registry's format.
 	Avro func(dst, data []byte, isKey bool) ([]byte, *Schema, error)
-	// Decode reads the keys and values of a format that has no envelope. If it is set, the three
-	// fields above are not.
+	// Decode reads the keys and values of a format that has no envelope. If it is set, Debezium,
+	// Flattened and Avro are not.
 	Decode func(dst []typed.Field, data []byte, isKey bool) (Decoded, error)
 
 	decoder
@@ -96,10 +99,13 @@ func (r *Reader) Read(key, value []byte) (e Event, err error) {
 	}
 	for i := range e.Key {
 		e.Key[i].Key = true
-		if f := findSame(e.Row, &e.Key[i]); f != nil {
-			f.Key = true
-		} else { // a table with a part of the key would merge rows
+		switch f := findSame(e.Row, &e.Key[i]); {
+		case f == nil: // a table with a part of the key would merge rows
 			e.Row = append(e.Row, e.Key[i])
+		case r.KeyOverrides:
+			*f = e.Key[i]
+		default:
+			f.Key = true
 		}
 	}
 	return e, nil
@@ -123,7 +129,7 @@ func (r *Reader) readKey(e *Event, key []byte) error {
 
 func (r *Reader) openKey(e *Event, key []byte) error {
 	switch p, err := r.open(&r.key, key, true); {
-	case errors.Is(err, errNoStruct) && e.Op == sinks.OpDelete:
+	case errors.Is(err, errNoStruct) && (e.Op == sinks.OpDelete || r.KeyOverrides):
 		return r.readPlainKey(&e.PlainKey, p, key)
 	case err != nil && p.avro && !errors.Is(err, errNoStruct):
 		return err

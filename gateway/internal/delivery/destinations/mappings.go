@@ -60,6 +60,10 @@ func checksumOf(c *config.Sink) uint32 {
 	if newer := [...]string{m.Fields, m.Unwrap, m.Each, m.Nils, m.TimeZone}; cmp.Or(newer[:]...) != "" {
 		text = fmt.Appendf(text, "%q", newer)
 	}
+	documents := m.JSONText == "document" // "string" stores the same values as the default
+	if conventions := [...]string{m.TimeOffsets, m.Fractions, m.RecordKey}; documents || cmp.Or(conventions[:]...) != "" {
+		text = fmt.Appendf(text, "conventions%q%t", conventions, documents)
+	}
 	if m.Rest != "" {
 		text = fmt.Appendf(text, "rest%q", m.Rest)
 	}
