@@ -106,6 +106,9 @@ type Mapping struct {
 	// Flatten is the separator that joins the names of nested fields. If it is omitted, nested
 	// objects are not flattened.
 	Flatten string `toml:"flatten,omitempty" since:"0.6"`
+	// Convert replaces the value and the type of each listed field, if the row has that field after
+	// the other transforms.
+	Convert []Column `toml:"convert,omitempty" since:"0.7"`
 
 	// Registry is the name of the schema registry. It may be omitted if only one registry is
 	// configured.
@@ -157,8 +160,10 @@ func (m *Mapping) DecodesFields() bool {
 // schema. That is the case if Unwrap is set or [Mapping.DecodesFields] is true.
 func (m *Mapping) HasEvents() bool { return m.Unwrap != "" || m.DecodesFields() }
 
-// Transforms reports whether the mapping removes, replaces, renames or flattens fields.
-func (m *Mapping) Transforms() bool { return m.Hides() || len(m.Rename) > 0 || m.Flatten != "" }
+// Transforms reports whether the mapping removes, replaces, renames, flattens or converts fields.
+func (m *Mapping) Transforms() bool {
+	return m.Hides() || len(m.Rename)+len(m.Convert) > 0 || m.Flatten != ""
+}
 
 // Hides reports whether the mapping prevents the values of some fields from reaching the
 // destination.

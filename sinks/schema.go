@@ -62,7 +62,7 @@ var decodingCall = regexp.MustCompile(`\b(avro|protobuf|jsonSchema|decode)\s*\(`
 func (m *Mapping) Decodes() bool {
 	return m.Schema != nil || m.Unwrap != "" || m.Fields == FieldsRegistry ||
 		decodingCall.MatchString(m.When) || decodingCall.MatchString(m.Each) || decodingCall.MatchString(m.Value) ||
-		slices.ContainsFunc(m.Columns, func(c Column) bool { return decodingCall.MatchString(c.Value) })
+		slices.ContainsFunc(slices.Concat(m.Columns, m.Convert), func(c Column) bool { return decodingCall.MatchString(c.Value) })
 }
 
 // These are the column kinds that only a schema provides. Their values are represented as text.

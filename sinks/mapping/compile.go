@@ -52,6 +52,7 @@ func compileWith(config Config, schemas *schemaset.Set) (*Program, error) {
 	c.declare()
 	c.compileRecordExpressions()
 	c.compileColumns()
+	c.compileConversions()
 	if isEmpty(&config) {
 		c.errs = append(c.errs, errors.New("is empty: set fields, when, value, columns or a transform such as exclude"))
 	}

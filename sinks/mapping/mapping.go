@@ -93,7 +93,8 @@ type Program struct {
 	// unwrapper is created with short, if the mapping has events.
 	unwrapper *unwrapper
 	// transforms is nil if the mapping has none.
-	transforms *transform.Rules
+	transforms  *transform.Rules
+	conversions []conversion
 	// typedReads is created with short. It lists the columns that only read a field of a schema.
 	typedReads []typedRead
 	// stored contains the fields of the current row after the transforms. flat holds the values

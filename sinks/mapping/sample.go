@@ -57,7 +57,7 @@ func untransformed(c Config) Config {
 	plain := c
 	plain.Include, plain.Exclude, plain.Mask, plain.Hash = nil, nil, nil, nil
 	plain.HashKey = ""
-	plain.Rename = nil
+	plain.Rename, plain.Convert = nil, nil
 	plain.Flatten = ""
 	plain.When = "true"
 	plain.Each = ""

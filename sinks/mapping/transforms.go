@@ -51,6 +51,9 @@ func (p *Program) transformFields(fields []typed.Field, rows *sinks.Rows) (_ []t
 	} else if fields, err = t.Fields(p.rowPlace(), fields); err != nil {
 		return nil, err
 	}
+	if err = p.convertFields(fields); err != nil {
+		return nil, err
+	}
 	if t.KeepsKey {
 		err = p.checkKey(fields, rows)
 	}
@@ -169,7 +172,7 @@ func rawValueWarnings(c *Config) (warnings []string) {
 		return nil
 	}
 	const advice = "%s uses the undecoded value, which still contains the hidden fields: decode the value first, as in toJSON(json(value)) or toJSON(row)"
-	for _, column := range c.Columns {
+	for _, column := range slices.Concat(c.Columns, c.Convert) {
 		if syntax.UsesRawValue(syntax.Parse(column.Value)) {
 			warnings = append(warnings, fmt.Sprintf(advice, fmt.Sprintf("column %q", column.Name)))
 		}

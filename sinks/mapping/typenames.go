@@ -30,7 +30,7 @@ func addressOf(object map[string]any) unsafe.Pointer { return reflect.ValueOf(ob
 // recording names.
 func wantsNames(c *Config) bool {
 	calls := func(c Column) bool { return strings.Contains(c.Value, "typeName") }
-	return calls(Column{Value: c.When + c.Each + c.Value}) || slices.ContainsFunc(c.Columns, calls)
+	return calls(Column{Value: c.When + c.Each + c.Value}) || slices.ContainsFunc(slices.Concat(c.Columns, c.Convert), calls)
 }
 
 // namingHost is a host that is a [registry.Namer].

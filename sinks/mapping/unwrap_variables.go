@@ -65,6 +65,9 @@ func (u *unwrapper) analyzeExpressions() variables {
 	})
 	analyze(p.each, syntax.Parse(p.config.Each))
 	analyze(p.value, syntax.Parse(p.config.Value))
+	for _, c := range p.conversions {
+		analyze(c.program, c.syntax)
+	}
 	for i, column := range p.names {
 		name, renames := syntax.RowField(p.declared[column].syntax)
 		if !renames {

@@ -73,6 +73,9 @@ func checksumOf(c *config.Sink) uint32 {
 	if m.Transforms() {
 		text = fmt.Appendf(text, "transforms%q%q%q%q%q%q%q", m.Include, m.Exclude, m.Mask, m.Hash, mapping.HashKeyCheck(m), m.Rename, m.Flatten)
 	}
+	if len(m.Convert) > 0 {
+		text = fmt.Appendf(text, "convert%q", m.Convert)
+	}
 	if m.Unions == "tagged" { // "plain" stores the same values as the default
 		text = fmt.Appendf(text, "unions%q", m.Unions)
 	}

@@ -37,6 +37,8 @@ func TestEachKeyOfAMappingChangesItsChecksum(t *testing.T) {
 		"hashKey":  {Hash: []string{"x"}, HashKey: "two"},
 		"flatten":  {Flatten: "x"},
 		"unions":   {Unions: "tagged"},
+		"convert":  {Convert: []sinks.Column{{Name: "n"}}},
+		"its type": {Convert: []sinks.Column{{Name: "n", Type: "x"}}},
 		"a file":   {SchemaFile: "x", SchemaTexts: []sinks.SchemaText{{Text: "one"}}},
 		"its text": {SchemaFile: "x", SchemaTexts: []sinks.SchemaText{{Text: "two"}}},
 		"name":     {Columns: []sinks.Column{{Name: "n"}}},

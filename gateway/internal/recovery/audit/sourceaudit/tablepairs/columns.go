@@ -99,7 +99,7 @@ func (b *binder) bindColumns(ctx context.Context) error {
 		}
 	}
 	if len(omitted) > 0 {
-		b.Notes = append(b.Notes, "The sink's settings hide, omit or preserve these columns, so they were not compared: "+strings.Join(omitted, ", ")+".")
+		b.Notes = append(b.Notes, "The sink's settings hide, omit, convert or preserve these columns, so they were not compared: "+strings.Join(omitted, ", ")+".")
 	}
 	b.Source.Hash, b.Copy.Hash = b.Source.DB.RowHash(b.Source.Values), b.Copy.DB.RowHash(b.Copy.Values)
 	return nil

@@ -77,7 +77,7 @@ func (p *prober) passes(ctx context.Context, r *route) (all, none bool) {
 }
 
 // fieldOf returns the name under which one of a table's columns is stored, or "" if the mapping removes,
-// masks or hashes it.
+// masks, hashes or converts it.
 func (p *prober) fieldOf(ctx context.Context, columns []string, column string) (string, error) {
 	row := map[string]*int{}
 	for _, name := range columns {
@@ -93,12 +93,18 @@ func (p *prober) fieldOf(ctx context.Context, columns []string, column string) (
 		return "", refused
 	}
 	for _, mapped := range p.rows.List {
-		if i := slices.IndexFunc(mapped.Fields, func(f sinks.Field) bool { return f.Class == sinks.ClassInt }); i >= 0 {
+		if i := slices.IndexFunc(mapped.Fields, func(f sinks.Field) bool { return f.Class == sinks.ClassInt }); i >= 0 && !p.converts(mapped.Fields[i].Name) {
 			return string(mapped.Fields[i].Name), nil
 		}
 	}
 	return "", err
 }
+
+func (p *prober) converts(field []byte) bool {
+	return slices.ContainsFunc(p.mapping.Convert, func(c sinks.Column) bool { return fold(c.Name) == fold(string(field)) })
+}
+
+func fold(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
 
 // changesInside reports whether a transform names a member of the document in a column.
 func (p *prober) changesInside(column string) bool {
@@ -109,6 +115,5 @@ func (p *prober) changesInside(column string) bool {
 			paths = append(paths, path)
 		}
 	}
-	fold := func(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
 	return slices.ContainsFunc(paths, func(path string) bool { return strings.HasPrefix(fold(path), fold(column)+".") })
 }
