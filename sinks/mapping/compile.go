@@ -25,6 +25,8 @@ import (
 type compiler struct {
 	program *Program
 	errs    []error
+	// hasField is true for the expressions of "convert", which are compiled last.
+	hasField bool
 }
 
 // compileWith compiles a mapping that decodes with the given schemas.
@@ -193,6 +195,9 @@ func (c *compiler) variablesInScope(declared map[string]bool, perItem bool) type
 	if perItem {
 		variables["item"] = types.Any
 		variables["index"] = types.Int
+	}
+	if c.hasField {
+		variables["field"] = types.Any
 	}
 	if config.HasEvents() {
 		variables["row"] = types.Any

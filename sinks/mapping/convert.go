@@ -9,6 +9,7 @@ import (
 	"forebay/internal/base/setting"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/envelope"
 	"forebay/sinks/mapping/internal/syntax"
 )
 
@@ -30,6 +31,7 @@ func (c *compiler) compileConversions() {
 		c.report("convert", "requires fields or unwrap")
 		return
 	}
+	c.hasField = true
 	for i, entry := range p.config.Convert {
 		key := fmt.Sprintf("convert[%d]", i)
 		switch {
@@ -53,14 +55,14 @@ func (c *compiler) compileConversions() {
 func (p *Program) convertFields(fields []typed.Field) error {
 	for i := range p.conversions {
 		c := &p.conversions[i]
-		f := fieldFor(fields, c.name)
+		f := envelope.Find(fields, c.name)
 		if f == nil || f.Class == typed.Absent || f.Class == typed.Unchanged {
 			continue
 		}
 		if f.Masked || f.Hashed {
 			return fmt.Errorf("convert %q: the field is also masked or hashed: remove one of the rules", c.name)
 		}
-		v, err := p.converted(c)
+		v, err := p.converted(c, &f.Value)
 		if err != nil {
 			return fmt.Errorf("convert %q: %w", c.name, err)
 		}
@@ -69,7 +71,10 @@ func (p *Program) convertFields(fields []typed.Field) error {
 	return nil
 }
 
-func (p *Program) converted(c *conversion) (v typed.Value, err error) {
+func (p *Program) converted(c *conversion, from *typed.Value) (v typed.Value, err error) {
+	if p.env["field"], err = p.run.variable(from); err != nil {
+		return v, err
+	}
 	result, err := p.interpret(c.program)
 	if err == nil {
 		v, err = p.run.cell(result)

@@ -13,11 +13,11 @@ func TestConvertChangesOnlyTheFieldsThatARowHas(t *testing.T) {
 	const fields = `{"field":"id","type":"int32"},{"field":"at","type":"int64","optional":true},{"field":"big","type":"string","optional":true}`
 	s, columns := newShop(t), sinks.Rows{ColumnsOnly: true}
 	paid := mapping.Config{Unwrap: "connect", Rename: sinks.FieldTexts{"at": "paid"}, Convert: []mapping.Column{
-		{Name: "paid", Value: "row.at", Type: "timestamp", Unit: "s"}, {Name: "big", Value: "len(row.big)", Type: "int"},
+		{Name: "paid", Value: "field", Type: "timestamp", Unit: "s"}, {Name: "big", Value: "len(row.big)", Type: "int"},
 	}}
 	withColumn := with(paid, func(c *mapping.Config) { c.Columns = []mapping.Column{{Name: "seconds", Value: "row.at"}} })
 	masked := with(paid, func(c *mapping.Config) { c.Mask = sinks.FieldTexts{"at": "*"} })
-	plain := mapping.Config{Fields: "json", Convert: []mapping.Column{{Name: "n", Value: "string(json(value).n)", Type: "string"}}}
+	plain := mapping.Config{Fields: "json", Convert: []mapping.Column{{Name: "n", Value: "string(field)", Type: "string"}}}
 	for name, c := range map[string]struct {
 		config mapping.Config
 		rows   sinks.Rows
