@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"forebay/sinks/internal/envelope"
+	"forebay/sinks/registry/internal/avrofile"
 )
 
 // A JSON list of named types means a union in Avro, whose data begins with the index of a branch. But
@@ -29,7 +30,7 @@ func (names avroNames) choose(root *avroType, message string) (*avroType, error)
 		return names[message], nil
 	}
 	all := slices.Sorted(maps.Keys(names))
-	found := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return shortName(name) != message })
+	found := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return avrofile.ShortName(name) != message })
 	switch {
 	case len(all) == 0:
 		return nil, fmt.Errorf("it does not define a named type, such as %q", message)

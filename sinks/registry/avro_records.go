@@ -6,13 +6,15 @@ import (
 	"strings"
 
 	"github.com/twmb/avro"
+
+	"forebay/sinks/registry/internal/avrofile"
 )
 
 // describe gives each record below n its shape. All types must be built, because a default may be
 // of any of them.
 func (names avroNames) describe(n *avro.SchemaNode) {
 	if n.Type == "record" || n.Type == "error" {
-		t := names[fullName(n.Name, n.Namespace)]
+		t := names[avrofile.FullName(n.Name, n.Namespace)]
 		t.shape = recordShape(n, t)
 	}
 	for _, child := range avroChildren(n) {
@@ -21,9 +23,9 @@ func (names avroNames) describe(n *avro.SchemaNode) {
 }
 
 func recordShape(n *avro.SchemaNode, record *avroType) *shape {
-	s := &shape{name: shortName(n.Name), fullName: record.name, level: record.describe}
+	s := &shape{name: avrofile.ShortName(n.Name), fullName: record.name, level: record.describe}
 	for _, alias := range n.Aliases {
-		s.aliases = append(s.aliases, shortName(alias))
+		s.aliases = append(s.aliases, avrofile.ShortName(alias))
 	}
 	for i := range n.Fields {
 		s.fields = append(s.fields, avroField(&n.Fields[i], record.parts[i]))

@@ -13,6 +13,7 @@ import (
 
 	"forebay/sinks"
 	"forebay/sinks/internal/envelope"
+	"forebay/sinks/registry/internal/avrofile"
 )
 
 // avroType is a node of a schema. References are resolved, so it may be a part of a cycle.
@@ -166,24 +167,13 @@ func (h *defaultsHost) Pay(bytes int) error {
 	return nil
 }
 
-func shortName(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
-
-func namespaceOf(name string) string { return name[:max(0, strings.LastIndexByte(name, '.'))] }
-
 // avroNames holds the named types by their full names.
 type avroNames map[string]*avroType
 
-func fullName(name, namespace string) string {
-	if namespace == "" || strings.Contains(name, ".") {
-		return strings.TrimPrefix(name, ".")
-	}
-	return namespace + "." + name
-}
-
 // declare makes the named types first, because a reference may stand before its definition.
 func (names avroNames) declare(n *avro.SchemaNode) {
-	if slices.Contains(namedKinds, n.Type) {
-		names[fullName(n.Name, n.Namespace)] = new(avroType)
+	if avrofile.IsNamed(n.Type) {
+		names[avrofile.FullName(n.Name, n.Namespace)] = new(avroType)
 	}
 	for _, child := range avroChildren(n) {
 		names.declare(child)
@@ -213,10 +203,10 @@ func (names avroNames) build(n *avro.SchemaNode, namespace string) (*avroType, e
 	switch n.Type {
 	case "null", "boolean", "int", "long", "float", "double", "bytes", "string", "array", "map", "union":
 	case "record", "error", "enum", "fixed":
-		full = fullName(n.Name, n.Namespace)
-		t, namespace = names[full], namespaceOf(full)
+		full = avrofile.FullName(n.Name, n.Namespace)
+		t, namespace = names[full], avrofile.NamespaceOf(full)
 	default:
-		for _, name := range []string{fullName(n.Type, namespace), n.Type} {
+		for _, name := range []string{avrofile.FullName(n.Type, namespace), n.Type} {
 			if named := names[name]; named != nil {
 				return named, nil
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/avro"
 
 	"forebay/internal/typed/colkind"
+	"forebay/sinks/registry/internal/avrofile"
 )
 
 // The members that name the branch of a union. A key has its own, because its fields join those of the
@@ -207,7 +208,7 @@ func (t *avroType) prependTag(name string) {
 func (made taggedRecords) describe() {
 	for record, branch := range made {
 		tag := record.names[0]
-		s := &shape{name: shortName(record.name), fullName: record.name, level: record.describe}
+		s := &shape{name: avrofile.ShortName(record.name), fullName: record.name, level: record.describe}
 		s.fields = []field{{name: tag, ids: []string{tag}, kind: kindString, optional: true, absent: record.name}}
 		if branch.isPlainRecord() {
 			s.aliases, s.fields = branch.shape.aliases, append(s.fields, branch.shape.fields...)

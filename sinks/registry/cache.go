@@ -10,6 +10,7 @@ import (
 
 	"forebay/internal/base/shared"
 	"forebay/sinks"
+	"forebay/sinks/registry/internal/lineage"
 )
 
 // Bounds of one cache.
@@ -38,7 +39,7 @@ type cache struct {
 	// clock counts the schemas that were added.
 	clock uint64
 	// outlines has versions of subjects, whose names include their context.
-	outlines map[reference]outline
+	outlines map[reference]lineage.Outline
 }
 
 type schemaKey struct {
@@ -66,7 +67,7 @@ func cacheOf(settings sinks.Registry) *cache {
 	return shared.Find(pool, matches, func() *cache {
 		return &cache{
 			settings: settings, pace: rate.NewLimiter(requestsPerSecond, requestsPerSecond),
-			schemas: map[schemaKey]*entry{}, outlines: map[reference]outline{},
+			schemas: map[schemaKey]*entry{}, outlines: map[reference]lineage.Outline{},
 		}
 	})
 }
@@ -148,14 +149,14 @@ func (c *cache) leastRecentlyUsed() (oldest schemaKey) {
 	return oldest
 }
 
-func (c *cache) outline(version reference) (_ outline, known bool) {
+func (c *cache) outline(version reference) (_ lineage.Outline, known bool) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	o, known := c.outlines[version]
 	return o, known
 }
 
-func (c *cache) keepOutline(version reference, o outline) {
+func (c *cache) keepOutline(version reference, o lineage.Outline) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.outlines) == maxOutlines {

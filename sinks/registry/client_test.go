@@ -93,7 +93,7 @@ func TestSchemasThatCannotBeUsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := new(rt.Registry)
 		c := clientOf(r, "http://a")
-		onDisk := `syntax = "proto3"; import "registrytest/../confluent/meta.proto";`
+		onDisk := `syntax = "proto3"; import "internal/protosource/confluent/meta.proto";`
 		for want, s := range map[string]rt.Schema{
 			"which Forebay cannot read":                {Text: `{"type":"nothing"}`},
 			`unsupported schema type "XML"`:            {Type: "XML", Text: "<a/>"},

@@ -17,6 +17,8 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"forebay/sinks"
+	"forebay/sinks/registry/internal/avrofile"
+	"forebay/sinks/registry/internal/protosource"
 )
 
 // FileReader reads the files of a schema. Both functions fail with [fs.ErrNotExist] for a missing file.
@@ -47,7 +49,10 @@ func (r FileReader) Read(format Format, path string) ([]sinks.SchemaText, error)
 		return nil, err
 	}
 	if format != Protobuf {
-		main.Text, err = completeAvro(r.Text, path, main.Text)
+		main.Text, err = avrofile.Complete(r.Text, path, main.Text, func(text string) bool {
+			_, err := compile([]source{{Schema: text}}, "")
+			return err == nil
+		})
 		return []sinks.SchemaText{main}, err
 	}
 	w := importWalk{read: r.Text, dir: filepath.Dir(path), seen: map[string]bool{}}
@@ -126,7 +131,7 @@ func (w *importWalk) find(name string) ([]byte, error) {
 func isBuiltIn(name string) bool {
 	none := protocompile.ResolverFunc(func(string) (protocompile.SearchResult, error) { return protocompile.SearchResult{}, fs.ErrNotExist })
 	_, err := protocompile.WithStandardImports(none).FindFileByPath(name)
-	_, known := builtIn(name)
+	_, known := protosource.BuiltIn(name)
 	return err == nil || known
 }
 

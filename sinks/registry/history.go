@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+
+	"forebay/sinks/registry/internal/lineage"
 )
 
 // Bounds for the other versions of one schema.
@@ -21,7 +23,7 @@ const (
 
 // history is what the other versions of a schema say about its fields.
 type history struct {
-	renames renames
+	renames lineage.Renames
 	// newest has the last version of each subject that was known when the schema was fetched.
 	newest map[string]int
 	// unlisted is true if the registry has not listed the schema's other versions.
@@ -48,7 +50,7 @@ func (c *Client) addHistory(ctx context.Context, s *Schema, named reference) err
 	if len(own) == 0 { // such as a key that is a string
 		return nil
 	}
-	s.renames, s.newest = renames{}, map[string]int{}
+	s.renames, s.newest = lineage.Renames{}, map[string]int{}
 	places, err := c.placesOf(ctx, s.ref(), named)
 	if err != nil && !errors.Is(err, errNotListed) {
 		return err
@@ -60,7 +62,7 @@ func (c *Client) addHistory(ctx context.Context, s *Schema, named reference) err
 		}
 	}
 	s.unlisted = len(s.newest) == 0
-	s.renames.merge(own.aliases())
+	s.renames.Merge(own.Aliases())
 	return nil
 }
 
@@ -94,7 +96,7 @@ func (c *Client) addSubject(ctx context.Context, s *Schema, own reference) error
 	s.newest[subject] = numbers[len(numbers)-1]
 	at := slices.Index(numbers, own.Version)
 	numbers = numbers[max(0, at-maxVersions):min(len(numbers), at+1+maxVersions)]
-	versions := make([]outline, len(numbers))
+	versions := make([]lineage.Outline, len(numbers))
 	for i, number := range numbers {
 		if number == own.Version {
 			at, versions[i] = i, s.outline()
@@ -102,12 +104,12 @@ func (c *Client) addSubject(ctx context.Context, s *Schema, own reference) error
 			return err
 		}
 	}
-	s.renames.merge(renamesIn(versions, at))
+	s.renames.Merge(lineage.RenamesIn(versions, at))
 	return nil
 }
 
 // outlineOf returns nil for a version that is gone or unreadable, because no record needs it.
-func (c *Client) outlineOf(ctx context.Context, version reference) (o outline, err error) {
+func (c *Client) outlineOf(ctx context.Context, version reference) (o lineage.Outline, err error) {
 	err = c.cache.outlineLookups.do(ctx, version, func() error {
 		var known bool
 		if o, known = c.cache.outline(version); known {

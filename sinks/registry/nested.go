@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"forebay/internal/typed"
+	"forebay/sinks/registry/internal/lineage"
 )
 
 // Bounds of a column's shape. A small schema that uses its types many times has millions of parts.
@@ -38,7 +39,7 @@ type part struct {
 type describer struct {
 	// logical gives each of Connect's logical types its own kind, also a time of day.
 	logical bool
-	renames renames
+	renames lineage.Renames
 }
 
 func flatPart(kind string) part { return part{open: func() level { return level{kind: kind} }} }
@@ -121,7 +122,7 @@ func (t *avroType) describe(d describer) level {
 	case "record":
 		l.kind, l.id = typed.KindStruct, t.name
 		for i, name := range t.names {
-			l.parts[i].name, l.parts[i].aliases = name, d.renames[member{t.name, name}]
+			l.parts[i].name, l.parts[i].aliases = name, d.renames[lineage.Member{Type: t.name, Field: name}]
 		}
 	}
 	return l
@@ -143,7 +144,7 @@ func (d describer) protobufPart(f protoreflect.FieldDescriptor) part {
 		return level{kind: singleKind(f)}
 	}
 	name := string(f.Name())
-	return part{name: name, aliases: d.renames[member{string(f.ContainingMessage().FullName()), name}], open: func() level {
+	return part{name: name, aliases: d.renames[lineage.Member{Type: string(f.ContainingMessage().FullName()), Field: name}], open: func() level {
 		switch {
 		case f.IsMap():
 			return level{kind: typed.KindMap, parts: []part{d.protobufPart(f.MapKey()), d.protobufPart(f.MapValue())}}

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"forebay/sinks"
+	"forebay/sinks/registry/internal/protosource"
 )
 
 type protobufCodec struct {
@@ -39,13 +40,13 @@ func compileProtobuf(sources []source) (*protobufCodec, error) {
 	// An import is looked for among the references and in the program, never on the disk.
 	open := func(name string) (protocompile.SearchResult, error) {
 		if text, ok := texts[name]; ok {
-			found := protobufSource(name, text)
+			found := protosource.Of(name, text)
 			if name == main {
 				c.spellsOutEntries = found.Proto != nil
 			}
 			return found, nil
 		}
-		if found, ok := builtIn(name); ok {
+		if found, ok := protosource.BuiltIn(name); ok {
 			return found, nil
 		}
 		return protocompile.SearchResult{}, fmt.Errorf("the schema imports %q, which is not among its references", name)

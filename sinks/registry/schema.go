@@ -139,7 +139,7 @@ func compile(sources []source, avroMessage string) (s *Schema, err error) {
 		err = fmt.Errorf("unsupported schema type %.20q", string(s.Format))
 	}
 	if c, isAvro := s.codec.(*avroCodec); isAvro && err == nil {
-		s.renames = c.outline().aliases()
+		s.renames = c.outline().Aliases()
 		s.findUnions(c)
 	}
 	return s, err

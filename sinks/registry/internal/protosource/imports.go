@@ -1,4 +1,4 @@
-package registry
+package protosource
 
 import (
 	"embed"
@@ -30,9 +30,9 @@ import (
 //go:embed confluent
 var confluentFiles embed.FS
 
-// builtIn returns a file that Confluent's serializers import without registering it. The compiler
+// BuiltIn returns a file that Confluent's serializers import without registering it. The compiler
 // has those of google/protobuf.
-func builtIn(name string) (_ protocompile.SearchResult, ok bool) {
+func BuiltIn(name string) (_ protocompile.SearchResult, ok bool) {
 	for _, file := range []protoreflect.FileDescriptor{
 		calendarperiod.File_google_type_calendar_period_proto,
 		color.File_google_type_color_proto,

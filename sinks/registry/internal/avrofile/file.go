@@ -1,4 +1,4 @@
-package registry
+package avrofile
 
 import (
 	"encoding/json"
@@ -116,24 +116,24 @@ func explainSyntax(name, text string, err error) error {
 
 // flatten moves the named types within a type to f.types.
 func (f *avroFile) flatten(node any, namespace string) (any, error) {
-	if name, isName := node.(string); isName && !slices.Contains(avroKeywords, name) {
-		return avroReference{fullName(name, namespace), strings.TrimPrefix(name, ".")}, nil
+	if name, isName := node.(string); isName && !slices.Contains(keywords, name) {
+		return avroReference{FullName(name, namespace), strings.TrimPrefix(name, ".")}, nil
 	}
 	object, _ := node.(map[string]any)
 	kind, _ := object["type"].(string)
 	name, _ := object["name"].(string)
 	switch {
-	case kind != "" && !slices.Contains(avroKeywords, kind):
+	case kind != "" && !slices.Contains(keywords, kind):
 		return f.flatten(kind, namespace)
-	case !slices.Contains(namedKinds, kind):
+	case !IsNamed(kind):
 		return mapAvroParts(node, func(part any) (any, error) { return f.flatten(part, namespace) })
 	}
 	if own, isStated := object["namespace"].(string); isStated {
 		namespace = own
 	}
-	name = fullName(name, namespace)
-	object["name"], object["namespace"] = shortName(name), namespaceOf(name)
-	flat, err := mapAvroParts(object, func(part any) (any, error) { return f.flatten(part, namespaceOf(name)) })
+	name = FullName(name, namespace)
+	object["name"], object["namespace"] = ShortName(name), NamespaceOf(name)
+	flat, err := mapAvroParts(object, func(part any) (any, error) { return f.flatten(part, NamespaceOf(name)) })
 	if err != nil {
 		return nil, err
 	}
@@ -141,11 +141,6 @@ func (f *avroFile) flatten(node any, namespace string) (any, error) {
 	f.types[name] = avroDefinition{name, flat, f}
 	return avroReference{name, name}, earlier.checkSame(f.types[name])
 }
-
-var (
-	namedKinds   = []string{"record", "error", "enum", "fixed"}
-	avroKeywords = append([]string{"null", "boolean", "int", "long", "float", "double", "bytes", "string", "array", "map"}, namedKinds...)
-)
 
 // mapAvroParts returns a copy of a type in which change has replaced each type directly within it. It
 // passes over what is malformed, which the compiler reports.

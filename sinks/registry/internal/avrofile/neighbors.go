@@ -1,4 +1,6 @@
-package registry
+// Package avrofile makes the text of an Avro schema file self-contained, and implements Avro's rules
+// for names.
+package avrofile
 
 import (
 	"cmp"
@@ -27,12 +29,12 @@ type avroFiles struct {
 	nearMiss error
 }
 
-// completeAvro returns the text of the file at path without its comments, and with a definition in place
-// of the first reference to each type of another file.
-func completeAvro(read func(path string) ([]byte, error), path, content string) (string, error) {
+// Complete returns the text of the file at path without its comments, and with a definition in place
+// of the first reference to each type of another file. compiles reports whether a text is a usable schema.
+func Complete(read func(path string) ([]byte, error), path, content string, compiles func(text string) bool) (string, error) {
 	text := replaceComments(content, func(string) string { return " " })
 	main, err := parseAvroFile(path, content)
-	if _, incomplete := compile([]source{{Schema: text}}, ""); incomplete == nil && !errors.Is(err, errSeveralValues) {
+	if compiles(text) && !errors.Is(err, errSeveralValues) {
 		return text, nil // the nodes compare this text, so it must not change between releases
 	}
 	if err != nil {
@@ -80,7 +82,7 @@ func (f *avroFiles) resolve(r avroReference, in *avroFile) (avroDefinition, erro
 		}
 	}
 	missing := fmt.Errorf("%s uses the type %q, which is not defined in any .avsc file in %s: correct the name, or add %s.avsc there",
-		filepath.Base(in.path), r.full, filepath.Dir(in.path), shortName(r.full))
+		filepath.Base(in.path), r.full, filepath.Dir(in.path), ShortName(r.full))
 	if f.nearMiss != nil {
 		missing = fmt.Errorf("%w; %w", missing, f.nearMiss)
 	}

@@ -1,4 +1,6 @@
-package registry
+// Package protosource gives the Protobuf compiler the schemas of a registry, and the files that they
+// import without a reference.
+package protosource
 
 import (
 	"encoding/base64"
@@ -13,6 +15,9 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 )
 
+// maxDepth bounds the nesting of a descriptor.
+const maxDepth = 100
+
 const metaFile = `"confluent/meta.proto"`
 
 var metaOption = regexp.MustCompile(`\(\s*\.?confluent\.\w+_meta\s*\)`)
@@ -26,12 +31,12 @@ func withMetaImport(text string) string {
 	return text + "\nimport " + metaFile + ";"
 }
 
-// protobufSource prepares a text of the registry for the compiler.
+// Of prepares a text of the registry for the compiler.
 //
 // Confluent's serializer for Java has long registered a map as a list of messages that have the
 // option map_entry. The compiler refuses that option in a text, and takes it in a descriptor. So
 // the result has a Proto exactly if the text has that option, or is a descriptor.
-func protobufSource(name, text string) protocompile.SearchResult {
+func Of(name, text string) protocompile.SearchResult {
 	if file := descriptorOf(text); file != nil {
 		file.Name = &name
 		return protocompile.SearchResult{Proto: file}
