@@ -62,8 +62,15 @@ type Mapping struct {
 	SchemaTexts    []SchemaText `toml:"-" json:"-"`
 	KeySchemaTexts []SchemaText `toml:"-" json:"-"`
 	// Unions is "tagged" if the value of an Avro union should name its branch, or "plain" if it should
-	// not. If it is omitted, values are plain, and the mapping warns of branches that look alike.
+	// not. With "connect", a union or a Protobuf oneof is a struct with a member for each branch, as in
+	// Kafka Connect. If it is omitted, values are plain, and the mapping warns of branches that look alike.
 	Unions string `toml:"unions,omitempty" since:"0.7"`
+	// LogicalTypes is "all", which is the default, or "connect" to decode only Kafka Connect's Timestamp,
+	// Date, Time and Decimal, or "numbers" to decode only Decimal.
+	LogicalTypes string `toml:"logicalTypes,omitempty" since:"0.7"`
+	// MatchFields is "history", which is the default and follows renamed fields through the versions of
+	// a schema, or "name" to identify a field only by its name.
+	MatchFields string `toml:"matchFields,omitempty" since:"0.7"`
 	// Unwrap extracts the fields from an envelope, and is "connect", "debezium" or "debezium-flat".
 	// It implies Fields.
 	Unwrap string `toml:"unwrap,omitempty" since:"0.4"`

@@ -26,7 +26,7 @@ func (p *Program) WithSchema(ctx context.Context) (*Program, error) {
 	if err != nil {
 		return nil, err
 	}
-	fields, err := p.run.schemas.WithUnions(schema, false).Columns(s.Message)
+	fields, err := p.run.schemas.Variant(schema, false).Columns(s.Message)
 	if err == nil {
 		fields, err = p.selectFields(fields)
 	}

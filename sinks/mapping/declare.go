@@ -9,7 +9,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/internal/typed/colkind"
 	"forebay/sinks"
-	"forebay/sinks/mapping/internal/schemaset"
+	"forebay/sinks/internal/dialect"
 	"forebay/sinks/mapping/internal/syntax"
 	"forebay/sinks/partition"
 )
@@ -40,6 +40,7 @@ func (c *compiler) declare() {
 	}
 	p.run.rules = p.rules
 	p.run.keepsSpelling = config.HasFields() || config.Fractions != ""
+	p.run.hidden = newHiddenPaths(config)
 	p.run.passNils = config.HasFields() || config.Nils == "pass"
 	p.declared = map[string]declaration{}
 	for i, column := range config.Columns {
@@ -59,9 +60,7 @@ func checkModes(c *Config, report setting.Report) {
 	if c.AcceptUndecoded && !c.HasFields() {
 		report("acceptUndecoded", `has no effect without fields: remove it`)
 	}
-	if c.Unions != "" {
-		setting.OneOf(report, "unions", c.Unions, schemaset.UnionsTagged, schemaset.UnionsPlain)
-	}
+	dialect.Check(c, report)
 	if c.Nils != "" && c.Nils != "pass" {
 		report("nils", `must be "pass" or omitted, not %q`, c.Nils)
 	}

@@ -56,6 +56,9 @@ func (d *fieldDecoder) decode(dst []typed.Field, data []byte, isKey bool) (envel
 	if err == nil && f.bare {
 		f.payload, err = schema.JoinIndexes(f.indexes, f.payload)
 	}
+	if err == nil {
+		err = d.run.checkHidden(schema, f.payload, isKey)
+	}
 	if err != nil {
 		return envelope.Decoded{}, err
 	}
@@ -78,7 +81,11 @@ func (d *fieldDecoder) decodeBare(dst []typed.Field, data []byte, isKey bool) (e
 		return envelope.Decoded{Foreign: true}, nil
 	}
 	d.run.noticeUnions(schema, isKey)
-	decoded, err := d.reader.Read(dst, d.run.schemas.WithUnions(schema, isKey), view(data))
+	schema = d.run.schemas.Variant(schema, isKey)
+	if err := d.run.checkHidden(schema, view(data), isKey); err != nil {
+		return envelope.Decoded{}, err
+	}
+	decoded, err := d.reader.Read(dst, schema, view(data))
 	if err == nil {
 		return decoded, nil
 	}

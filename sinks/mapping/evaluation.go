@@ -53,6 +53,8 @@ type evaluation struct {
 	// lastSchemas contains the schemas of the last value and the last key, so that most records need
 	// no lookup in the shared cache.
 	lastSchemas [2]cachedSchema
+	// hidden is nil unless a union could reveal a hidden field.
+	hidden *hiddenPaths
 }
 
 // recordState is the part of an evaluation that is cleared for each record.

@@ -82,6 +82,11 @@ func (r *evaluation) decode(e encoded, from string, want registry.Format) (none 
 		return none, fmt.Errorf("schema ID %v is %v, not %v", f.ref, d.schema.Format, want)
 	}
 	if done < 0 {
+		if r.hidden != nil && e.data == view(r.rec.Value) { // the paths apply only to the value
+			if err := r.checkHidden(d.schema, f.indexes+f.payload, false); err != nil {
+				return none, err
+			}
+		}
 		if d.Decoded, err = f.decode(d.schema, r.host()); err != nil {
 			return none, err
 		}
@@ -108,7 +113,7 @@ func (r *evaluation) schema(from string, id registry.Ref, isKey bool) (*registry
 		return nil, r.missing
 	}
 	r.noticeUnions(schema, isKey)
-	return r.schemas.WithUnions(schema, isKey), nil
+	return r.schemas.Variant(schema, isKey), nil
 }
 
 // host is the [registry.Host] of an evaluation.

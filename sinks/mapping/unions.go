@@ -1,9 +1,11 @@
 package mapping
 
 import (
-	"fmt"
+	"maps"
+	"slices"
 
 	"forebay/internal/notice"
+	"forebay/sinks/internal/dialect"
 	"forebay/sinks/mapping/internal/schemaset"
 	"forebay/sinks/registry"
 )
@@ -11,13 +13,45 @@ import (
 // noticeUnions warns that the branch of a union is lost, unless the mapping specifies how to store
 // unions.
 func (r *evaluation) noticeUnions(schema *registry.Schema, isKey bool) {
-	if r.schemas.Unions != "" {
+	if r.schemas.ChoosesUnions() {
 		return
 	}
 	if branches := schema.AmbiguousUnion(!isKey && r.schemas.ReadsType.Load()); branches != "" {
 		r.warn(notice.AmbiguousUnion, notice.Subject{}, func() (message, next string) {
 			return branches + " cannot be distinguished in the destination, because they can produce the same values",
-				fmt.Sprintf("Set mapping.unions = %q to store the name of the branch, or %q if you do not need it", schemaset.UnionsTagged, schemaset.UnionsPlain)
+				`Set mapping.unions = "tagged" to store the name of the branch, or "plain" if you do not need it`
 		})
 	}
+}
+
+// hiddenPaths has the paths of exclude, mask and hash, for a mapping whose unions add steps to paths.
+type hiddenPaths struct{ ofKeys, ofValues registry.HiddenPaths }
+
+// newHiddenPaths returns nil if no field can escape.
+func newHiddenPaths(c *Config) *hiddenPaths {
+	paths := slices.Concat(c.Exclude, slices.Sorted(maps.Keys(c.Mask)), c.Hash)
+	if len(paths) == 0 || dialect.Of(c).Unions != dialect.ConnectUnions {
+		return nil
+	}
+	h := &hiddenPaths{registry.HiddenPaths{Paths: paths}, registry.HiddenPaths{Paths: paths}}
+	if c.Unwrap == unwrapDebezium {
+		h.ofValues.Within = "after" // "before" has the same type
+	}
+	return h
+}
+
+// checkHidden holds the sink if a hidden field would escape. The record is valid, so it must not be refused.
+func (r *evaluation) checkHidden(schema *registry.Schema, payload string, isKey bool) error {
+	if r.hidden == nil {
+		return nil
+	}
+	paths := &r.hidden.ofValues
+	if isKey {
+		paths = &r.hidden.ofKeys
+	}
+	if err := paths.Check(schema, payload); err != nil {
+		r.missing = schemaset.Unresolvable(err)
+		return r.missing
+	}
+	return nil
 }

@@ -52,7 +52,7 @@ func TestAnExcludedOrReplacedFieldIsNeitherInTheRestNorInANotice(t *testing.T) {
 	jsonID := s.Add("json", rt.Schema{Type: "JSON", Text: `{"type":"object","properties":{"id":{"type":"integer"},"card_no":{"type":"integer"}}}`})
 	for subject, value := range map[string][]byte{
 		"avro": s.avro(avro(`"id"`, `"pan","aliases":["card_no"]`, `"p2","aliases":["cardno"]`, `"CardNo"`, `"x"`), 2, 4, 4, 4, 14),
-		"protobuf": s.protobuf(`message R { int32 id = 1; int32 pan = 2; int32 card_no = 3; int32 x = 4; }`,
+		"protobuf": s.protobuf(`message R { int32 id = 1; int32 pan = 2; int32 cardNo = 3; int32 x = 4; }`,
 			1<<3, 1, 2<<3, 2, 3<<3, 2, 4<<3, 7),
 		"json": rt.Frame(jsonID, []byte(`{"id":1,"card_no":2,"cardNo":2,"CARD_NO":2,"x":7}`)...),
 	} {

@@ -102,7 +102,8 @@ func newUnwrapper(p *Program) *unwrapper {
 		u.reader.Decode = u.decoder.decode
 	} else {
 		u.reader = envelope.Reader{
-			Debezium: p.config.Unwrap == unwrapDebezium, Flattened: p.config.Unwrap == unwrapFlat, Avro: p.run.connectAvro,
+			Debezium: p.config.Unwrap == unwrapDebezium, Flattened: p.config.Unwrap == unwrapFlat,
+			Types: p.run.schemas.Dialect().Types, Avro: p.run.connectAvro,
 		}
 	}
 	u.reader.KeyOverrides = p.config.RecordKey == keyOverrides

@@ -16,6 +16,9 @@ func (r *evaluation) connectAvro(dst, data []byte, isKey bool) ([]byte, *envelop
 		return dst, nil, errors.New("the value is not JSON, and has a schema ID like an Avro record: add [registries.NAME] with the urls of the schema registry")
 	}
 	schema, err := r.recentSchema(f.ref, isKey)
+	if err == nil {
+		err = r.checkHidden(schema, f.payload, isKey)
+	}
 	if err != nil {
 		return dst, nil, err
 	}

@@ -93,7 +93,7 @@ func (c *avroCodec) fillsFrom(columns *avroCodec) avroFills {
 				seen[w] = nested
 				for i := range r.shape.fields {
 					f := &r.shape.fields[i]
-					if at := w.shape.find(f, i); at >= 0 {
+					if at := w.shape.find(r.shape, i); at >= 0 {
 						compare(w.parts[at], r.parts[i], true)
 					} else if nested && f.optional {
 						fills[w] = append(fills[w], f)

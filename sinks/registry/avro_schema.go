@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/avro"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/dialect"
 	"forebay/sinks/internal/envelope"
 	"forebay/sinks/registry/internal/avrofile"
 )
@@ -35,6 +36,9 @@ type avroType struct {
 	// another value than Avro's plain type does.
 	meaning   *envelope.Schema
 	isEncoded bool
+	// asStruct is set for a union in Kafka Connect's form, and for the records that have replaced its
+	// branches. It describes their values.
+	asStruct *avroType
 }
 
 type avroCodec struct {
@@ -43,14 +47,14 @@ type avroCodec struct {
 	records []*shape
 	// connect gives the schema as Kafka Connect has it.
 	connect func() (*envelope.Schema, error)
-	// parsed and message are what the codec was built from. parsed is kept only for [Schema.Tagged].
-	parsed  *avro.Schema
+	// sources and message are what the codec was compiled from.
+	sources []source
 	message string
 }
 
 // compileAvro lets the library parse and check the schema. The values are read by avroReader,
 // because the library cannot charge their memory to a budget.
-func compileAvro(sources []source, message string) (*avroCodec, error) {
+func compileAvro(sources []source, message string, v variant) (*avroCodec, error) {
 	schema, err := parseAvro(sources, func(text string) string { return text })
 	// Java accepts defaults that do not fit their types, so registries have such schemas. Mostly
 	// they are null, and then the others are kept.
@@ -62,39 +66,42 @@ func compileAvro(sources []source, message string) (*avroCodec, error) {
 	if schema == nil {
 		return nil, err
 	}
-	return buildAvro(schema, message, "")
+	c := &avroCodec{sources: sources, message: message}
+	c.connect = sync.OnceValues(func() (*envelope.Schema, error) { return c.connectSchema(v.Types) })
+	return c, c.build(schema.Root(), v)
 }
 
-// buildAvro makes the named type of a message the root, unless message is "". With a rootTag, unions
-// name their branches.
-func buildAvro(schema *avro.Schema, message, rootTag string) (c *avroCodec, err error) {
-	root, named := schema.Root(), avroNames{}
+// build makes the named type of the codec's message the root, unless that is "".
+func (c *avroCodec) build(root *avro.SchemaNode, v variant) (err error) {
+	named := avroNames{}
 	named.declare(root)
-	c = &avroCodec{parsed: schema, message: message}
-	c.connect = sync.OnceValues(c.connectSchema)
-	if c.root, err = named.build(root, ""); err != nil {
-		return nil, err
+	if c.root, err = named.build(root, "", v.Types); err != nil {
+		return err
 	}
-	if c.root, err = named.choose(c.root, message); err != nil {
-		return nil, err
+	if c.root, err = named.choose(c.root, c.message); err != nil {
+		return err
 	}
 	var records []*avroType
 	for _, name := range slices.Sorted(maps.Keys(named)) {
 		if t := named[name]; t.kind == "record" {
-			t.interpret() // a record may stand for a decimal
+			t.interpret(v.Types) // a record may stand for a decimal
 			records = append(records, t)
 		}
 	}
 	var tagged taggedRecords
-	if rootTag != "" {
-		tagged = tagBranches(c.root, rootTag)
+	switch v.Unions {
+	case dialect.PlainUnions:
+	case dialect.TaggedUnions:
+		tagged = tagBranches(c.root, v.isKey)
+	case dialect.ConnectUnions:
+		c.root.eachUnion(func(union *avroType, _ string) { union.becomeStruct() })
 	}
 	named.describe(root)
 	tagged.describe()
 	for _, t := range records {
 		c.records = append(c.records, t.shape)
 	}
-	return c, nil
+	return nil
 }
 
 func parseAvro(sources []source, prepare func(string) string) (schema *avro.Schema, err error) {
@@ -198,7 +205,7 @@ func avroChildren(n *avro.SchemaNode) (children []*avro.SchemaNode) {
 	return children
 }
 
-func (names avroNames) build(n *avro.SchemaNode, namespace string) (*avroType, error) {
+func (names avroNames) build(n *avro.SchemaNode, namespace string, types dialect.Types) (*avroType, error) {
 	t, full := new(avroType), n.Type
 	switch n.Type {
 	case "null", "boolean", "int", "long", "float", "double", "bytes", "string", "array", "map", "union":
@@ -214,7 +221,7 @@ func (names avroNames) build(n *avro.SchemaNode, namespace string) (*avroType, e
 		return nil, fmt.Errorf("type %q is not defined", n.Type)
 	}
 	*t = avroType{kind: n.Type, name: full, size: n.Size, digits: n.Precision, places: n.Scale, names: n.Symbols, props: n.Props}
-	if n.OkLogicalType() { // Avro says that an invalid one is ignored
+	if n.OkLogicalType() && decodesLogical(types, n.LogicalType) { // Avro says that an invalid one is ignored
 		t.logical = n.LogicalType
 	}
 	if n.Type == "record" || n.Type == "error" {
@@ -224,14 +231,14 @@ func (names avroNames) build(n *avro.SchemaNode, namespace string) (*avroType, e
 		}
 	}
 	for _, child := range avroChildren(n) {
-		part, err := names.build(child, namespace)
+		part, err := names.build(child, namespace, types)
 		if err != nil {
 			return nil, err
 		}
 		t.parts = append(t.parts, part)
 	}
 	if t.kind != "record" && len(t.parts) == 0 {
-		t.interpret()
+		t.interpret(types)
 	}
 	return t, nil
 }

@@ -1,9 +1,9 @@
 package registry
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/twmb/avro"
 
@@ -18,25 +18,11 @@ const valueTag, keyTag = "_avro_type", "_avro_key_type"
 // kindTag is a type that takes no bytes, and whose value is its only name.
 const kindTag = "tag"
 
-// unions describes the unions of a schema that have several branches beside null.
+// unions describes the unions of a schema other than its optional types.
 type unions struct {
 	// amongRecords and within each describe the first two branches that give the same values, or are "".
 	// amongRecords is about the records of the top-level union, and within about all other branches.
 	amongRecords, within string
-	// ofValues and ofKeys give the results of [Schema.Tagged].
-	ofValues, ofKeys func() *Schema
-}
-
-// Tagged returns a schema for the same data, under which the value of an Avro union names its branch.
-// It is for package mapping.
-func (s *Schema) Tagged(isKey bool) *Schema {
-	switch {
-	case s.unions == nil:
-		return s
-	case isKey:
-		return s.unions.ofKeys()
-	}
-	return s.unions.ofValues()
 }
 
 // AmbiguousUnion names two branches of an Avro union that can give the same value, or returns "".
@@ -51,16 +37,14 @@ func (s *Schema) AmbiguousUnion(knowsType bool) string {
 	return s.unions.amongRecords
 }
 
-// findUnions sets s.unions. The tagged schemas are built again from the parsed text, so that everything
-// which reads or describes a type sees a tag as an ordinary field.
-func (s *Schema) findUnions(c *avroCodec) {
-	u, hasChoices := new(unions), false
-	c.root.eachChoice(func(union *avroType, place string) {
-		hasChoices = true
+// findUnions returns nil if there are none within t.
+func (t *avroType) findUnions() (u *unions) {
+	t.eachUnion(func(union *avroType, place string) {
+		u = cmp.Or(u, new(unions))
 		for i, a := range union.parts {
 			for _, b := range union.parts[i+1:] {
 				found, isAlike := &u.within, looksAlike(a, b)
-				if union == c.root && a.isPlainRecord() && b.isPlainRecord() {
+				if union == t && a.isPlainRecord() && b.isPlainRecord() {
 					found, isAlike = &u.amongRecords, a.fitsRowOf(b) && b.fitsRowOf(a)
 				}
 				if isAlike && *found == "" {
@@ -69,25 +53,12 @@ func (s *Schema) findUnions(c *avroCodec) {
 			}
 		}
 	})
-	if !hasChoices {
-		c.parsed = nil
-		return
-	}
-	tagged := func(rootTag string) func() *Schema {
-		return sync.OnceValue(func() *Schema {
-			variant := *s
-			variant.unions = nil
-			variant.codec, _ = buildAvro(c.parsed, c.message, rootTag) // it has been built before
-			return &variant
-		})
-	}
-	u.ofValues, u.ofKeys = tagged(valueTag), tagged(keyTag)
-	s.unions = u
+	return u
 }
 
-// eachChoice visits each union within t that has several branches beside null, after the types within
-// that union. place says where the union is.
-func (t *avroType) eachChoice(visit func(union *avroType, place string)) {
+// eachUnion visits each union within t other than an optional type, after the types within that union.
+// place says where the union is.
+func (t *avroType) eachUnion(visit func(union *avroType, place string)) {
 	seen := map[*avroType]bool{}
 	var walk func(t *avroType, place string)
 	walk = func(t *avroType, place string) {
@@ -101,7 +72,7 @@ func (t *avroType) eachChoice(visit func(union *avroType, place string)) {
 			}
 			walk(part, place)
 		}
-		if rest, _ := t.withoutNull(); t.kind == "union" && rest == t && len(t.parts) > 1 {
+		if _, nullable := t.withoutNull(); t.kind == "union" && (!nullable || len(t.parts) > 2) {
 			visit(t, place)
 		}
 	}
@@ -171,12 +142,15 @@ type taggedRecords map[*avroType]*avroType
 // tagBranches replaces each record in a union by one that begins with a tag. It replaces a scalar by a
 // record of a tag and the value, if another branch has the same type in JSON. Lists and maps keep their
 // form, so that the paths of transforms stay valid. So does a key that is a single value.
-func tagBranches(root *avroType, rootTag string) taggedRecords {
+func tagBranches(root *avroType, isKey bool) taggedRecords {
 	made := taggedRecords{}
-	root.eachChoice(func(union *avroType, _ string) {
+	root.eachUnion(func(union *avroType, _ string) {
+		if len(union.parts) == 1 {
+			return
+		}
 		tag, branches := valueTag, slices.Clone(union.parts)
-		if union == root {
-			tag = rootTag
+		if union == root && isKey {
+			tag = keyTag
 		}
 		for i, branch := range branches {
 			sharesType := slices.ContainsFunc(branches, func(b *avroType) bool { return b != branch && b.jsonType() == branch.jsonType() })
@@ -217,4 +191,48 @@ func (made taggedRecords) describe() {
 		}
 		record.shape = s
 	}
+}
+
+// connectUnion is the name of the struct that Confluent's converter creates for a union.
+const connectUnion = "io.confluent.connect.avro.Union"
+
+// becomeStruct gives a union the form of Confluent's AvroData. It replaces each branch by a record that has
+// a field for every branch. The fields of the other branches have the type null, which takes no bytes.
+func (t *avroType) becomeStruct() {
+	null := &avroType{kind: "null", name: "null"}
+	whole := &avroType{kind: "record", name: connectUnion}
+	whole.parts = slices.DeleteFunc(slices.Clone(t.parts), func(branch *avroType) bool { return branch.kind == "null" })
+	whole.names = memberNames(whole.parts)
+	described := &shape{level: whole.describe}
+	for i, branch := range t.parts {
+		if at := slices.Index(whole.parts, branch); at >= 0 {
+			t.parts[i] = &avroType{kind: "record", name: branch.name, names: whole.names, shape: described, asStruct: whole}
+			t.parts[i].parts = slices.Repeat([]*avroType{null}, len(whole.parts))
+			t.parts[i].parts[at] = branch
+		}
+	}
+	t.asStruct = whole
+}
+
+// memberNames returns the names of the branches without their namespaces. The converter fails if two of
+// those are equal, so such branches can keep their full names.
+func memberNames(branches []*avroType) (names []string) {
+	uses := map[string]int{}
+	for _, branch := range branches {
+		uses[avrofile.ShortName(branch.name)]++
+	}
+	for _, branch := range branches {
+		name := avrofile.ShortName(branch.name)
+		if uses[name] > 1 {
+			name = branch.name
+		}
+		names = append(names, name)
+	}
+	return names
+}
+
+// describedType returns the type that describes the values of t other than null.
+func (t *avroType) describedType() *avroType {
+	t, _ = t.withoutNull()
+	return cmp.Or(t.asStruct, t)
 }

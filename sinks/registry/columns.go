@@ -132,7 +132,7 @@ func (c *Column) pick(d Decoded) (v any, written *field, err error) {
 		return nil, nil, fmt.Errorf("the record is of type %s, but the columns come from type %s: filter by typeName(decode(value)) in mapping.when",
 			d.shape.name, c.of.name)
 	default:
-		if i := d.shape.find(&c.field, c.index); i >= 0 {
+		if i := d.shape.find(c.of, c.index); i >= 0 {
 			written = &d.shape.fields[i]
 		}
 	}
@@ -156,19 +156,34 @@ func (s *shape) takes(written *shape) bool {
 	return written.name == s.name || slices.Contains(s.aliases, written.name)
 }
 
-// find returns the index of another version's field, or -1. likely is its index there.
-func (s *shape) find(other *field, likely int) int {
-	if likely < len(s.fields) && s.fields[likely].ids[0] == other.ids[0] {
-		return likely
+// find returns the index of the field that another version has at an index, or -1. A field that keeps its
+// name is the same field, even if another one has taken its Protobuf number.
+func (s *shape) find(version *shape, at int) int {
+	other := &version.fields[at]
+	if at < len(s.fields) && s.fields[at].name == other.name {
+		return at
+	}
+	if i := s.index(other.name); i >= 0 {
+		return i
 	}
 	for _, id := range other.ids {
-		if i := slices.IndexFunc(s.fields, func(f field) bool { return f.ids[0] == id }); i >= 0 {
+		i := slices.IndexFunc(s.fields, func(f field) bool { return f.ids[0] == id })
+		if isRenumbered := i >= 0 && s.fields[i].isNumbered() && version.index(s.fields[i].name) >= 0; isRenumbered {
+			return -1
+		} else if i >= 0 {
 			return i
 		}
 	}
 	// A later version may have renamed the field.
 	return slices.IndexFunc(s.fields, func(f field) bool { return slices.Contains(f.ids, other.ids[0]) })
 }
+
+func (s *shape) index(name string) int {
+	return slices.IndexFunc(s.fields, func(f field) bool { return f.name == name })
+}
+
+// isNumbered reports whether the field is one of Protobuf.
+func (f *field) isNumbered() bool { return len(f.ids) > 0 && f.ids[0] != f.name }
 
 // promotes tells whether a column may take values of another kind. fit checks each of them.
 func promotes(from, to string) bool {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"forebay/sinks/internal/dialect"
 )
 
 func TestColumnsOfAJSONSchema(t *testing.T) {
@@ -19,7 +21,7 @@ func TestColumnsOfAJSONSchema(t *testing.T) {
 		{`{"allOf":[{"$ref":"gone.json"}],"properties":{"a":{}}}`, `allOf refers to "gone.json"`},
 		{`{"allOf":[{"$ref":"#"},{"$ref":"#"}]}`, "are circular"},
 	} {
-		s, err := newJSONCodec([]source{base, {Schema: c.schema}}).shape("")
+		s, err := newJSONCodec([]source{base, {Schema: c.schema}}, dialect.AllTypes).shape("")
 		if err != nil {
 			wantError(t, err, c.want)
 			continue

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"forebay/internal/typed"
+	"forebay/sinks/internal/dialect"
 	"forebay/sinks/internal/envelope"
 )
 
@@ -15,7 +16,7 @@ const maxConnectTypes = 50_000
 
 // AppendConnect appends Avro as the JSON that Kafka Connect would have written for it, and returns
 // Connect's schema of that. It is for package mapping. An error is the reason to refuse the
-// record.
+// record. A union of several types needs the result of [Schema.As] for unions = "connect".
 func (s *Schema) AppendConnect(dst []byte, payload string) ([]byte, *envelope.Schema, error) {
 	c, ok := s.codec.(*avroCodec)
 	if !ok {
@@ -38,12 +39,12 @@ func (s *Schema) AppendConnect(dst []byte, payload string) ([]byte, *envelope.Sc
 	return w.out, schema, nil
 }
 
-func (c *avroCodec) connectSchema() (*envelope.Schema, error) {
+func (c *avroCodec) connectSchema(types dialect.Types) (*envelope.Schema, error) {
 	s, left := new(envelope.Schema), maxConnectTypes
 	if err := c.root.toConnect(s, 0, &left); err != nil {
 		return nil, err
 	}
-	return s, s.Prepare()
+	return s, s.Prepare(types)
 }
 
 // Connect's names for Avro's types and logical types, where they differ.
@@ -66,13 +67,21 @@ var (
 	}
 )
 
+// decodesLogical reports whether a dialect decodes a logical type of Avro.
+func decodesLogical(types dialect.Types, logical string) bool {
+	return types == dialect.AllTypes || envelope.IsLogicalType(connectNames[logical], types)
+}
+
 func (t *avroType) toConnect(s *envelope.Schema, depth int, left *int) error {
 	*left--
 	if *left < 0 || depth > envelope.MaxDepth {
 		return errors.New("the schema is recursive or too large")
 	}
-	if t, _ = t.withoutNull(); t.kind == "union" || (t.logical != "" && connectNames[t.logical] == "") {
-		return fmt.Errorf(`the schema contains a %s, which Kafka Connect does not produce: use fields = "registry"`, cmp.Or(t.logical, t.kind))
+	switch t = t.describedType(); {
+	case t.kind == "union":
+		return errors.New(`the schema contains a union of several types: set mapping.unions = "connect", or use fields = "registry"`)
+	case t.logical != "" && connectNames[t.logical] == "":
+		return fmt.Errorf(`the schema contains a %s, which Kafka Connect does not produce: use fields = "registry"`, t.logical)
 	}
 	name, _ := t.props["connect.name"].(string)
 	s.Type, s.Name = cmp.Or(connectTypes[t.kind], t.kind), cmp.Or(name, connectNames[t.logical], t.name)
@@ -111,9 +120,9 @@ const maxScalarTypes = 3
 
 // interpret finds the meaning that a scalar has in Kafka Connect. An invalid logical type is ignored,
 // as Avro demands.
-func (t *avroType) interpret() {
+func (t *avroType) interpret(types dialect.Types) {
 	s, left := new(envelope.Schema), maxScalarTypes
-	if t.toConnect(s, 0, &left) != nil || s.Prepare() != nil || !s.IsScalar() {
+	if t.toConnect(s, 0, &left) != nil || s.Prepare(types) != nil || !s.IsScalar() {
 		return
 	}
 	t.meaning = s

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"forebay/internal/typed"
+	"forebay/sinks/internal/dialect"
 	"forebay/sinks/internal/envelope"
 )
 
@@ -19,7 +20,7 @@ func (s *Schema) describe(record *shape) *typed.Schema {
 	if known := record.described.Load(); known != nil {
 		return known
 	}
-	top := record.level(describer{logical: true, renames: s.renames})
+	top := record.level(s.describer())
 	whole, left := typed.Shape{Kind: typed.KindStruct}, maxRecordParts
 	for _, p := range top.parts {
 		allowed := max(1, min(maxShapeParts, left))
@@ -35,6 +36,14 @@ func (s *Schema) describe(record *shape) *typed.Schema {
 	}
 	record.described.CompareAndSwap(nil, typed.NewSchema(whole))
 	return record.described.Load()
+}
+
+func (s *Schema) describer() describer {
+	d := describer{logical: true, dialect: s.dialect}
+	if !s.dialect.ByName {
+		d.renames = s.renames
+	}
+	return d
 }
 
 func markClosed(shape *typed.Shape) {
@@ -74,7 +83,8 @@ func (w *jsonWalk) connectMeaning(parts []jsonPart) *envelope.Schema {
 		nodes, _ := w.flatten(part, 0)
 		for _, n := range nodes {
 			s := &envelope.Schema{Type: cmp.Or(n.ConnectType, "string"), Name: n.Title, Parameters: n.ConnectParameters}
-			if (n.ConnectType == "bytes" || envelope.IsLogicalType(n.Title)) && s.Prepare() == nil && s.IsScalar() {
+			hasConnectType := n.ConnectType == "bytes" || (n.ConnectType != "" && w.types != dialect.AllTypes)
+			if (hasConnectType || envelope.IsLogicalType(n.Title, w.types)) && s.Prepare(w.types) == nil && s.IsScalar() {
 				return s
 			}
 		}

@@ -173,7 +173,11 @@ func (r *FieldReader) readProtobuf(d *envelope.Decoded, s *Schema, c *protobufCo
 		var plain typed.Value
 		err = w.message(plan, data, &plain, 0)
 		d.Plain = plain
-		describeTime(d, typed.Shape{Kind: sinks.KindMicros})
+		kind := sinks.KindMicros
+		if plan.known == knownConnectTime {
+			kind = plan.time.kind
+		}
+		describeTime(d, typed.Shape{Kind: kind})
 	}
 	r.nested = w.out
 	return err

@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/dialect"
 	"forebay/sinks/internal/envelope"
 )
 
@@ -21,12 +22,13 @@ import (
 type jsonCodec struct {
 	// sources are the schema, which is the last, and its references.
 	sources []source
+	types   dialect.Types
 	// root describes the documents. It gives nil if the schema has no usable properties.
 	root func() *shape
 }
 
-func newJSONCodec(sources []source) *jsonCodec {
-	c := &jsonCodec{sources: sources}
+func newJSONCodec(sources []source, types dialect.Types) *jsonCodec {
+	c := &jsonCodec{sources: sources, types: types}
 	c.root = sync.OnceValue(func() *shape {
 		s, _ := c.shape("") // its documents are then read as plain JSON
 		return s
@@ -86,10 +88,11 @@ type jsonWalk struct {
 	// members has the parsed objects and lists, by their first byte.
 	members map[*byte]map[string]json.RawMessage
 	walked  int
+	types   dialect.Types
 }
 
-func newJSONWalk(sources []source) *jsonWalk {
-	w := &jsonWalk{documents: map[string]*jsonDocument{}, members: map[*byte]map[string]json.RawMessage{}}
+func newJSONWalk(sources []source, types dialect.Types) *jsonWalk {
+	w := &jsonWalk{types: types, documents: map[string]*jsonDocument{}, members: map[*byte]map[string]json.RawMessage{}}
 	for _, s := range sources {
 		d, id := &jsonDocument{base: &url.URL{Path: "/"}, raw: json.RawMessage(s.Schema)}, s.name
 		_ = json.Unmarshal(w.member(d.raw, "$id"), &id)
@@ -244,7 +247,7 @@ func (w *jsonWalk) columnKind(parts []jsonPart) (kind string, wasJSON bool) {
 			format = cmp.Or(format, n.Format)
 		}
 	}
-	if kind == kindString {
+	if kind == kindString && w.types == dialect.AllTypes {
 		return cmp.Or(map[string]string{"date-time": sinks.KindMicros, "date": sinks.KindDate, "uuid": sinks.KindUUID}[format], kind), wasJSON
 	}
 	return cmp.Or(kind, kindJSON), false
@@ -273,7 +276,7 @@ func (c *jsonCodec) shape(message string) (*shape, error) {
 	if message != "" {
 		return nil, errors.New("a JSON Schema has no messages: remove schema.message")
 	}
-	w := newJSONWalk(c.sources)
+	w := newJSONWalk(c.sources, c.types)
 	nodes, err := w.flatten(w.follow(w.documents[""], "#"), 0)
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"forebay/internal/typed"
+	"forebay/sinks/internal/dialect"
 	"forebay/sinks/registry/internal/lineage"
 )
 
@@ -33,6 +34,8 @@ type part struct {
 	name    string
 	open    func() level
 	aliases []string
+	// isOfUnion marks a part that exists only because a union or a oneof has Kafka Connect's form.
+	isOfUnion bool
 }
 
 // describer says how types are described. Its zero value gives the kinds of mapping.schema.
@@ -40,6 +43,7 @@ type describer struct {
 	// logical gives each of Connect's logical types its own kind, also a time of day.
 	logical bool
 	renames lineage.Renames
+	dialect dialect.Dialect
 }
 
 func flatPart(kind string) part { return part{open: func() level { return level{kind: kind} }} }
@@ -106,7 +110,7 @@ var secondPlaces = map[string]int{"millis": 3, "micros": 6, "nanos": 9}
 func (t *avroType) level() level { return t.describe(describer{}) }
 
 func (t *avroType) describe(d describer) level {
-	t, _ = t.withoutNull()
+	t = t.describedType()
 	if d.logical && t.meaning != nil {
 		return level{kind: t.meaning.Kind(), places: secondPlaces[t.logical[strings.LastIndexByte(t.logical, '-')+1:]]}
 	}
@@ -120,9 +124,12 @@ func (t *avroType) describe(d describer) level {
 	case "map":
 		l.kind, l.parts = typed.KindMap, []part{flatPart(kindString), l.parts[0]}
 	case "record":
-		l.kind, l.id = typed.KindStruct, t.name
+		if l.kind = typed.KindStruct; t.name != connectUnion {
+			l.id = t.name
+		}
 		for i, name := range t.names {
 			l.parts[i].name, l.parts[i].aliases = name, d.renames[lineage.Member{Type: t.name, Field: name}]
+			l.parts[i].isOfUnion = t.name == connectUnion
 		}
 	}
 	return l
@@ -130,18 +137,28 @@ func (t *avroType) describe(d describer) level {
 
 func (d describer) message(m protoreflect.MessageDescriptor) level {
 	l := level{kind: typed.KindStruct, id: string(m.FullName())}
-	for i := range m.Fields().Len() {
-		l.parts = append(l.parts, d.protobufPart(m.Fields().Get(i)))
+	oneofs, fields := membersOf(m, d.dialect)
+	for _, oneof := range oneofs {
+		open := func() level { return level{kind: typed.KindStruct, parts: d.protobufParts(oneof.fields)} }
+		l.parts = append(l.parts, part{name: oneof.name, open: open, isOfUnion: true})
 	}
+	l.parts = append(l.parts, d.protobufParts(fields)...)
 	return l
+}
+
+func (d describer) protobufParts(fields []protoreflect.FieldDescriptor) (parts []part) {
+	for _, f := range fields {
+		parts = append(parts, d.protobufPart(f))
+	}
+	return parts
 }
 
 func (d describer) protobufPart(f protoreflect.FieldDescriptor) part {
 	single := func() level {
-		if m := f.Message(); m != nil && wellKnown(m) == knownNot {
+		if m := f.Message(); m != nil && wellKnown(m, d.dialect.Types) == knownNot {
 			return d.message(m)
 		}
-		return level{kind: singleKind(f)}
+		return level{kind: singleKind(f, d.dialect.Types)}
 	}
 	name := string(f.Name())
 	return part{name: name, aliases: d.renames[lineage.Member{Type: string(f.ContainingMessage().FullName()), Field: name}], open: func() level {
@@ -157,9 +174,9 @@ func (d describer) protobufPart(f protoreflect.FieldDescriptor) part {
 
 // opener returns the type of a property. Each call walks anew, so that it has the same result.
 func (w *jsonWalk) opener(schemas []jsonPart) func() level {
-	documents := w.documents
+	documents, types := w.documents, w.types
 	return func() level {
-		own := &jsonWalk{documents: documents, members: map[*byte]map[string]json.RawMessage{}}
+		own := &jsonWalk{documents: documents, types: types, members: map[*byte]map[string]json.RawMessage{}}
 		return own.level(schemas)
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/dynamicpb"
+
+	"forebay/sinks/internal/dialect"
 )
 
 var (
@@ -38,7 +40,7 @@ func (c *protobufCodec) decode(payload string, host Host) (Decoded, error) {
 	if options.Unmarshal(data, message) != nil { // the library's error text varies between builds
 		return Decoded{}, errors.New("a string is not valid UTF-8, a required field is missing, or a list is malformed")
 	}
-	v, err := messageValue(message, host)
+	v, err := protobufTree{host, c.dialect}.messageValue(message)
 	return Decoded{Value: v, shape: c.shapes[m.FullName()]}, err
 }
 
@@ -162,28 +164,40 @@ func wireType(kind protoreflect.Kind) protowire.Type {
 	}
 }
 
+// protobufTree converts the library's messages into the values of expressions.
+type protobufTree struct {
+	host    Host
+	dialect dialect.Dialect
+}
+
 // messageValue returns every field of a message. An unset field is nil if it tracks presence and
 // declares no default. Any other unset field has its default value.
-func messageValue(m protoreflect.Message, host Host) (any, error) {
+func (t protobufTree) messageValue(m protoreflect.Message) (any, error) {
 	all := m.Descriptor().Fields()
-	if err := host.Pay(mapBytes + all.Len()*valueBytes); err != nil {
+	if err := t.host.Pay(mapBytes + all.Len()*valueBytes); err != nil {
 		return nil, err
 	}
 	fields := make(map[string]any, all.Len())
 	for i := range all.Len() {
 		f := all.Get(i)
-		v, err := fieldValue(m, f, host)
+		v, err := t.fieldValue(m, f)
 		if err != nil {
 			return nil, inField(string(f.Name()), err)
 		}
 		fields[string(f.Name())] = v
 	}
-	if namer, ok := host.(Namer); ok {
+	if namer, ok := t.host.(Namer); ok {
 		if err := nameMessage(m, fields, namer); err != nil {
 			return nil, err
 		}
 	}
-	return plain(m, fields, host)
+	if t.dialect.Unions == dialect.ConnectUnions {
+		oneofs, _ := membersOf(m.Descriptor(), t.dialect)
+		for _, oneof := range oneofs {
+			fields[oneof.name] = oneof.moveFrom(m, fields)
+		}
+	}
+	return t.plain(m, fields)
 }
 
 func nameMessage(m protoreflect.Message, fields map[string]any, namer Namer) error {
@@ -196,7 +210,7 @@ func nameMessage(m protoreflect.Message, fields map[string]any, namer Namer) err
 	return err
 }
 
-func fieldValue(m protoreflect.Message, f protoreflect.FieldDescriptor, host Host) (_ any, err error) {
+func (t protobufTree) fieldValue(m protoreflect.Message, f protoreflect.FieldDescriptor) (_ any, err error) {
 	switch {
 	case f.HasPresence() && !m.Has(f) && !f.HasDefault():
 		return nil, nil
@@ -204,17 +218,17 @@ func fieldValue(m protoreflect.Message, f protoreflect.FieldDescriptor, host Hos
 		from := m.Get(f).List()
 		list := make([]any, from.Len())
 		for i := 0; i < len(list) && err == nil; i++ {
-			list[i], err = singleValue(f, from.Get(i), host)
+			list[i], err = t.singleValue(f, from.Get(i))
 		}
 		return list, err
 	case f.IsMap():
-		return mapValue(f, m.Get(f).Map(), host)
+		return t.mapValue(f, m.Get(f).Map())
 	}
-	return singleValue(f, m.Get(f), host)
+	return t.singleValue(f, m.Get(f))
 }
 
 // mapValue visits the keys in sorted order, so that every attempt meets the same error first.
-func mapValue(f protoreflect.FieldDescriptor, from protoreflect.Map, host Host) (_ any, err error) {
+func (t protobufTree) mapValue(f protoreflect.FieldDescriptor, from protoreflect.Map) (_ any, err error) {
 	values := make(map[string]protoreflect.Value, from.Len())
 	from.Range(func(k protoreflect.MapKey, v protoreflect.Value) bool {
 		values[k.String()] = v
@@ -222,33 +236,33 @@ func mapValue(f protoreflect.FieldDescriptor, from protoreflect.Map, host Host) 
 	})
 	entries := make(map[string]any, len(values))
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if entries[key], err = singleValue(f.MapValue(), values[key], host); err != nil {
+		if entries[key], err = t.singleValue(f.MapValue(), values[key]); err != nil {
 			return nil, err
 		}
 	}
 	return entries, nil
 }
 
-func singleValue(f protoreflect.FieldDescriptor, v protoreflect.Value, host Host) (any, error) {
+func (t protobufTree) singleValue(f protoreflect.FieldDescriptor, v protoreflect.Value) (any, error) {
 	switch x := v.Interface().(type) {
 	case int32, int64:
 		return int(v.Int()), nil
 	case uint32, uint64:
-		if v.Uint() > math.MaxInt64 {
-			return host.BigInt(strconv.FormatUint(v.Uint(), 10)), nil
+		if v.Uint() > math.MaxInt64 && t.dialect.Types == dialect.AllTypes { // see kindIn
+			return t.host.BigInt(strconv.FormatUint(v.Uint(), 10)), nil
 		}
 		return int(v.Uint()), nil
 	case float32:
 		return widen(x), nil
 	case []byte:
-		return bytesText(string(x), host)
+		return bytesText(string(x), t.host)
 	case protoreflect.EnumNumber:
 		if symbol := f.Enum().Values().ByNumber(x); symbol != nil {
 			return string(symbol.Name()), nil
 		}
 		return strconv.Itoa(int(x)), nil
 	case protoreflect.Message:
-		return messageValue(x, host)
+		return t.messageValue(x)
 	default: // a bool, a float64 or a string
 		return x, nil
 	}

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"forebay/internal/typed"
+	"forebay/sinks/internal/dialect"
 )
 
 // messagePlan is what a protobufWriter needs to know about a message. Asking the descriptors for each
@@ -14,7 +15,13 @@ import (
 type messagePlan struct {
 	fullName string
 	known    known
+	// time and types are needed for knownConnectTime.
+	time  *connectTime
+	types dialect.Types
+	// fields begins with the members of the message's value, whose number is members. The fields within
+	// each [oneofStruct] follow them.
 	fields   []fieldPlan
+	members  int
 	byNumber map[protowire.Number]int
 }
 
@@ -29,6 +36,8 @@ type fieldPlan struct {
 	unset typed.Value
 	// oneof lists the fields of its oneof, or is nil.
 	oneof []int
+	// within lists the fields of a [oneofStruct], which has no number. It is nil for a real field.
+	within []int
 	// message is nil for a scalar, and enum for anything but an enum.
 	message *messagePlan
 	enum    protoreflect.EnumValueDescriptors
@@ -42,7 +51,7 @@ func (c *protobufCodec) makePlans() plans {
 	var add func(messages protoreflect.MessageDescriptors)
 	add = func(messages protoreflect.MessageDescriptors) {
 		for i := range messages.Len() {
-			all.of(messages.Get(i))
+			all.of(messages.Get(i), c.dialect)
 			add(messages.Get(i).Messages())
 		}
 	}
@@ -50,16 +59,26 @@ func (c *protobufCodec) makePlans() plans {
 	return all
 }
 
-func (p plans) of(m protoreflect.MessageDescriptor) *messagePlan {
+func (p plans) of(m protoreflect.MessageDescriptor, d dialect.Dialect) *messagePlan {
 	if plan := p[m.FullName()]; plan != nil {
 		return plan
 	}
-	plan := &messagePlan{fullName: string(m.FullName()), known: wellKnown(m), byNumber: map[protowire.Number]int{}}
+	plan := &messagePlan{fullName: string(m.FullName()), known: wellKnown(m, d.Types), byNumber: map[protowire.Number]int{}}
+	plan.time, plan.types = connectTimes[m.FullName()], d.Types
 	p[m.FullName()] = plan
 	oneofs := map[protoreflect.FullName][]int{}
-	for i := range m.Fields().Len() {
-		f := m.Fields().Get(i)
-		plan.byNumber[f.Number()], plan.fields = i, append(plan.fields, p.fieldOf(f))
+	structs, fields := membersOf(m, d)
+	plan.members = len(structs) + len(fields)
+	for _, oneof := range structs {
+		member := fieldPlan{name: oneof.name}
+		for _, f := range oneof.fields {
+			member.within, fields = append(member.within, len(structs)+len(fields)), append(fields, f)
+		}
+		plan.fields = append(plan.fields, member)
+	}
+	for _, f := range fields {
+		i := len(plan.fields)
+		plan.byNumber[f.Number()], plan.fields = i, append(plan.fields, p.fieldOf(f, d))
 		if oneof := f.ContainingOneof(); oneof != nil {
 			oneofs[oneof.FullName()] = append(oneofs[oneof.FullName()], i)
 		}
@@ -72,9 +91,9 @@ func (p plans) of(m protoreflect.MessageDescriptor) *messagePlan {
 	return plan
 }
 
-func (p plans) fieldOf(f protoreflect.FieldDescriptor) fieldPlan {
+func (p plans) fieldOf(f protoreflect.FieldDescriptor, d dialect.Dialect) fieldPlan {
 	plan := fieldPlan{
-		name: string(f.Name()), number: f.Number(), kind: f.Kind(), wire: wireType(f.Kind()),
+		name: string(f.Name()), number: f.Number(), kind: kindIn(d.Types, f), wire: wireType(f.Kind()),
 		isList: f.IsList(), isMap: f.IsMap(), isRequired: f.Cardinality() == protoreflect.Required,
 	}
 	if f.Enum() != nil {
@@ -82,7 +101,7 @@ func (p plans) fieldOf(f protoreflect.FieldDescriptor) fieldPlan {
 	}
 	isNullable := f.HasPresence() && !f.HasDefault() && !f.ContainingMessage().IsMapEntry()
 	if f.Message() != nil {
-		plan.message = p.of(f.Message())
+		plan.message = p.of(f.Message(), d)
 	} else if !f.IsList() && !isNullable {
 		plan.unset = plan.scalarOf(f.Default())
 	}

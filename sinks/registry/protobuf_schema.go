@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"forebay/sinks"
+	"forebay/sinks/internal/dialect"
 	"forebay/sinks/registry/internal/protosource"
 )
 
@@ -26,8 +27,9 @@ type protobufCodec struct {
 	spellsOutEntries bool
 	// only is the message of all data, which then has no message indexes. It is nil for a schema from
 	// a registry.
-	only  protoreflect.MessageDescriptor
-	plans func() plans
+	only    protoreflect.MessageDescriptor
+	plans   func() plans
+	dialect dialect.Dialect
 }
 
 func compileProtobuf(sources []source) (*protobufCodec, error) {
@@ -36,7 +38,7 @@ func compileProtobuf(sources []source) (*protobufCodec, error) {
 	for _, s := range sources[:len(sources)-1] {
 		texts[s.name] = s.Schema
 	}
-	c := &protobufCodec{shapes: map[protoreflect.FullName]*shape{}}
+	c := new(protobufCodec)
 	// An import is looked for among the references and in the program, never on the disk.
 	open := func(name string) (protocompile.SearchResult, error) {
 		if text, ok := texts[name]; ok {
@@ -58,23 +60,28 @@ func compileProtobuf(sources []source) (*protobufCodec, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.file, c.plans = files[0], sync.OnceValue(c.makePlans)
-	c.describe(c.file.Messages())
+	c.file = files[0]
+	c.prepare()
 	return c, nil
+}
+
+func (c *protobufCodec) prepare() {
+	c.shapes, c.plans = map[protoreflect.FullName]*shape{}, sync.OnceValue(c.makePlans)
+	c.describe(c.file.Messages())
 }
 
 func (c *protobufCodec) describe(messages protoreflect.MessageDescriptors) {
 	for i := range messages.Len() {
 		m := messages.Get(i)
 		s := &shape{name: string(m.Name()), fullName: string(m.FullName())}
-		if wellKnown(m) == knownNot {
+		if wellKnown(m, c.dialect.Types) == knownNot {
 			s.level = func(d describer) level { return d.message(m) }
 		}
 		for k := range m.Fields().Len() {
 			f := m.Fields().Get(k)
 			id := strconv.Itoa(int(f.Number()))
 			s.fields = append(s.fields, field{
-				name: string(f.Name()), ids: []string{id}, kind: protobufKind(f), optional: true,
+				name: string(f.Name()), ids: []string{id}, kind: protobufKind(f, c.dialect.Types), optional: true,
 				listsBytes: f.IsList() && f.Kind() == protoreflect.BytesKind,
 			}.withType(describer{}.protobufPart(f).open))
 		}
@@ -98,16 +105,16 @@ func (c *protobufCodec) shape(message string) (*shape, error) {
 	return nil, fmt.Errorf("the schema does not define the message %q", message)
 }
 
-func protobufKind(f protoreflect.FieldDescriptor) string {
+func protobufKind(f protoreflect.FieldDescriptor, types dialect.Types) string {
 	if f.IsList() || f.IsMap() {
 		return kindJSON
 	}
-	return singleKind(f)
+	return singleKind(f, types)
 }
 
 // singleKind gives the kind of one value of a field.
-func singleKind(f protoreflect.FieldDescriptor) string {
-	switch f.Kind() {
+func singleKind(f protoreflect.FieldDescriptor, types dialect.Types) string {
+	switch kindIn(types, f) {
 	case protoreflect.BoolKind:
 		return kindBool
 	case protoreflect.Int32Kind, protoreflect.Sint32Kind, protoreflect.Sfixed32Kind:
@@ -121,16 +128,18 @@ func singleKind(f protoreflect.FieldDescriptor) string {
 	case protoreflect.BytesKind:
 		return kindBytes
 	case protoreflect.MessageKind, protoreflect.GroupKind:
-		return messageKind(f)
+		return messageKind(f, types)
 	default:
 		return kindInt
 	}
 }
 
-func messageKind(f protoreflect.FieldDescriptor) string {
-	switch wellKnown(f.Message()) {
+func messageKind(f protoreflect.FieldDescriptor, types dialect.Types) string {
+	switch wellKnown(f.Message(), types) {
 	case knownWrapper:
-		return protobufKind(f.Message().Fields().Get(0))
+		return protobufKind(f.Message().Fields().Get(0), types)
+	case knownConnectTime:
+		return connectTimes[f.Message().FullName()].columnKind(types)
 	case knownTimestamp:
 		return sinks.KindMicros
 	case knownDuration:

@@ -154,6 +154,8 @@ func (w *protobufWriter) field(m opened, i int, v *typed.Value) (err error) {
 		err = w.writeList(f, c, m.depth)
 	case c.first == 0 && f.isRequired:
 		return errRequired
+	case c.first == 0 && f.within != nil:
+		return w.oneof(m, f.within, v)
 	case c.first == 0:
 		*v = f.unset
 		return nil
@@ -204,7 +206,7 @@ func (w *protobufWriter) message(plan *messagePlan, data []byte, v *typed.Value,
 	}
 	start := len(w.out)
 	w.out = append(w.out, '{')
-	for i := range m.fields {
+	for i := range m.members {
 		w.out = envelope.AppendName(w.out, bytesOf(m.fields[i].name))
 		if err := w.finish(v, w.field(m, i, v)); err != nil {
 			return inField(m.fields[i].name, err)

@@ -51,7 +51,8 @@ func (r *Reader) Hide(name string) {
 		r.hidden = map[string]bool{}
 	}
 	r.hidden[typed.Fold(name)] = true
-	if i := slices.IndexFunc(r.of.fields, func(f field) bool { return f.name == name }); i >= 0 {
+	// A number may have passed to another field. If it has not, the view counts its field as used.
+	if i := r.of.index(name); i >= 0 && !r.of.fields[i].isNumbered() {
 		for _, id := range r.of.fields[i].ids {
 			r.hidden[typed.Fold(id)] = true
 		}
@@ -68,7 +69,7 @@ func (r *Reader) view(d Decoded) *view {
 	}
 	v, used := new(view), map[int]bool{}
 	for i := range r.of.fields {
-		used[d.shape.find(&r.of.fields[i], i)] = true
+		used[d.shape.find(r.of, i)] = true
 	}
 	for i, f := range d.shape.fields {
 		if !used[i] && !slices.ContainsFunc(f.ids, r.hides) {

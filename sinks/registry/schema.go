@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+
+	"forebay/sinks/internal/dialect"
 )
 
 // Format is the language of a schema, as the registry names it.
@@ -73,8 +75,11 @@ type Schema struct {
 	file string
 	// list is set if that file is a list of Avro types, and no message says what the list means.
 	list *typeList
-	// unions is nil unless the schema is Avro, and has a union with several branches beside null.
+	// unions is nil unless the schema is Avro, and has a union other than an optional type.
 	unions *unions
+	// dialect is zero unless the schema is a result of [Schema.As].
+	dialect  dialect.Dialect
+	variants *variants
 	// history is a pointer because released programs may compare schemas.
 	*history
 }
@@ -94,6 +99,8 @@ type codec interface {
 	decode(payload string, host Host) (Decoded, error)
 	// shape returns the shape of the named message, or of the default one for "".
 	shape(message string) (*shape, error)
+	// as returns the codec of a variant.
+	as(v variant) codec
 }
 
 // Decoded is a decoded key or value.
@@ -127,20 +134,20 @@ func compile(sources []source, avroMessage string) (s *Schema, err error) {
 		}
 	}()
 	main := sources[len(sources)-1]
-	s = &Schema{ID: main.ID, Format: cmp.Or(main.Type, Avro), history: new(history)}
+	s = &Schema{ID: main.ID, Format: cmp.Or(main.Type, Avro), variants: new(variants), history: new(history)}
 	switch s.Format {
 	case Avro:
-		s.codec, err = compileAvro(sources, avroMessage)
+		s.codec, err = compileAvro(sources, avroMessage, variant{})
 	case Protobuf:
 		s.codec, err = compileProtobuf(sources)
 	case JSON:
-		s.codec = newJSONCodec(sources)
+		s.codec = newJSONCodec(sources, dialect.AllTypes)
 	default:
 		err = fmt.Errorf("unsupported schema type %.20q", string(s.Format))
 	}
 	if c, isAvro := s.codec.(*avroCodec); isAvro && err == nil {
 		s.renames = c.outline().Aliases()
-		s.findUnions(c)
+		s.unions = c.root.findUnions()
 	}
 	return s, err
 }

@@ -13,6 +13,7 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/dialect"
 )
 
 // known is a kind of Protobuf message that stands for a plain value.
@@ -27,10 +28,18 @@ const (
 	knownDuration
 	knownDate
 	knownDecimal
+	// knownConnectTime is one of connectTimes, if the dialect has Kafka Connect's types.
+	knownConnectTime
 )
 
-func wellKnown(m protoreflect.MessageDescriptor) known {
-	switch name := m.FullName(); {
+func wellKnown(m protoreflect.MessageDescriptor, types dialect.Types) known {
+	name := m.FullName()
+	isJSON := name == "google.protobuf.Struct" || name == "google.protobuf.Value" || name == "google.protobuf.ListValue"
+	switch asConnect := types != dialect.AllTypes; {
+	case asConnect && connectTimes[name] != nil:
+		return knownConnectTime
+	case asConnect && (isJSON || name == "google.protobuf.Duration"):
+		return knownNot
 	case name == "google.protobuf.Timestamp":
 		return knownTimestamp
 	case name == "google.protobuf.Duration":
@@ -50,10 +59,12 @@ func wellKnown(m protoreflect.MessageDescriptor) known {
 
 // plain replaces the fields of a well-known message with the value that they stand for. A schema
 // may define such a name in its own way, so no field's type is taken for granted.
-func plain(m protoreflect.Message, fields map[string]any, host Host) (any, error) {
+func (t protobufTree) plain(m protoreflect.Message, fields map[string]any) (any, error) {
 	number := func(name string) int { n, _ := fields[name].(int); return n }
 	all := m.Descriptor().Fields()
-	switch wellKnown(m.Descriptor()) {
+	switch wellKnown(m.Descriptor(), t.dialect.Types) {
+	case knownConnectTime:
+		return connectTimes[m.Descriptor().FullName()].plain(number, t.dialect.Types)
 	case knownWrapper:
 		return fields[string(all.Get(0).Name())], nil
 	case knownValue:
@@ -75,13 +86,13 @@ func plain(m protoreflect.Message, fields map[string]any, host Host) (any, error
 		if err != nil {
 			return nil, errors.New("a Decimal has no bytes value")
 		}
-		return decimalText(string(unscaled), number("scale"), host)
+		return decimalText(string(unscaled), number("scale"), t.host)
 	default:
 		return fields, nil
 	}
 }
 
-// plain is the function of that name for a protobufWriter.
+// plain is [protobufTree.plain] for a protobufWriter.
 func (w *protobufWriter) plain(m opened, v *typed.Value) (err error) {
 	named := func(name string) (part typed.Value) {
 		start := len(w.out)
@@ -103,6 +114,8 @@ func (w *protobufWriter) plain(m opened, v *typed.Value) (err error) {
 				return w.field(m, i, v)
 			}
 		}
+	case knownConnectTime:
+		*v, invalid = m.time.value(number, m.types)
 	case knownTimestamp:
 		*v, invalid = timestampValue(number("seconds"), number("nanos"))
 	case knownDuration:
@@ -122,13 +135,15 @@ var dateSchema = typed.NewSchema(typed.Shape{Kind: sinks.KindDate})
 
 func dateText(year, month, day int) string { return fmt.Sprintf("%04d-%02d-%02d", year, month, day) }
 
+var errTimestampRange = errors.New("a Timestamp is outside the years 1 to 9999")
+
 func isTimestamp(seconds, nanos int) bool {
 	return seconds >= firstSecond && seconds <= lastSecond && nanos >= 0 && nanos < 1e9
 }
 
 func timestampText(seconds, nanos int) (string, error) {
 	if !isTimestamp(seconds, nanos) {
-		return "", errors.New("a Timestamp is outside the years 1 to 9999")
+		return "", errTimestampRange
 	}
 	return time.Unix(int64(seconds), 0).UTC().Format("2006-01-02T15:04:05") + fractionText(nanos) + "Z", nil
 }

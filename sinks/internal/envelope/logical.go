@@ -2,15 +2,25 @@ package envelope
 
 import (
 	"encoding/base64"
+	"strings"
 
 	"forebay/internal/typed"
 	"forebay/internal/typed/colkind"
 	"forebay/sinks"
+	"forebay/sinks/internal/dialect"
 )
 
-// IsLogicalType tells whether a name is that of a logical type of Kafka Connect or Debezium.
-func IsLogicalType(name string) bool {
+// IsLogicalType tells whether a name is that of a logical type of Kafka Connect or Debezium that a
+// dialect decodes.
+func IsLogicalType(name string, types dialect.Types) bool {
 	_, known := logicalTypes[name]
+	switch types {
+	case dialect.ConnectTypes:
+		return known && strings.HasPrefix(name, ConnectData)
+	case dialect.ConnectNumbers:
+		return name == ConnectData+"Decimal"
+	case dialect.AllTypes:
+	}
 	return known
 }
 

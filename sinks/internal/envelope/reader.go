@@ -11,6 +11,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks"
+	"forebay/sinks/internal/dialect"
 )
 
 // Operations that change no single row.
@@ -53,6 +54,8 @@ type Reader struct {
 	Debezium bool
 	// Flattened is true if they are what ExtractNewRecordState makes of those.
 	Flattened bool
+	// Types says which logical types are decoded. It must not change after the first Read.
+	Types dialect.Types
 	// KeyOverrides is true if a field of the key replaces the same field of the row.
 	KeyOverrides bool
 	// Avro appends a key or value to dst as Connect's JSON. The schema is nil if the data is not
@@ -83,6 +86,7 @@ func (r *Reader) Read(key, value []byte) (e Event, err error) {
 		r.decoder, r.outer, r.row, r.key = decoder{}, nil, nil, nil
 	}
 	r.reset()
+	r.keepsBare = r.Types != dialect.AllTypes
 	if e.Tombstone = value == nil; !e.Tombstone {
 		if err := r.readValue(&e, value); err != nil {
 			return e, err
@@ -151,7 +155,7 @@ func (r *Reader) readPlainKey(v *typed.Value, p payload, key []byte) error {
 	if !p.wrapped && bytes.IndexByte(key, 0) < 0 {
 		*v = typed.Value{Class: typed.Text, Bytes: key}
 		if read, err := r.scanner.Value(key); err == nil && (read.Class == typed.Int || read.Class == typed.Text) {
-			*v, v.Connect = read, true
+			*v, v.Connect = read, !r.keepsBare
 		}
 	}
 	return nil
@@ -277,7 +281,7 @@ func (r *Reader) open(dst *[]typed.Field, data []byte, isKey bool) (p payload, e
 		return p, nil
 	}
 	if !schema.IsNil() {
-		if p.schema, err = r.schemas.parse(schema.Bytes); err != nil {
+		if p.schema, err = r.schemas.parse(schema.Bytes, r.Types); err != nil {
 			return p, err
 		}
 	}

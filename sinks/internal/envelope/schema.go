@@ -13,6 +13,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/internal/typed/colkind"
 	"forebay/sinks"
+	"forebay/sinks/internal/dialect"
 )
 
 // Schema is a schema of Kafka Connect, as its JsonConverter writes it. It does not change after
@@ -129,20 +130,21 @@ var logicalTypes = map[string]meaning{
 // MaxDepth bounds the nesting of a schema. A value is read once for each level.
 const MaxDepth = 32
 
-// Prepare checks a schema, and makes it ready for a [Reader].
-func (s *Schema) Prepare() error {
-	if err := s.prepare(0); err != nil {
+// Prepare checks a schema, and makes it ready for a [Reader]. A logical type that the dialect does not
+// decode has its plain type.
+func (s *Schema) Prepare(types dialect.Types) error {
+	if err := s.prepare(types, 0); err != nil {
 		return err
 	}
 	s.describe(typed.NewSchema(s.shape()))
 	return nil
 }
 
-func (s *Schema) prepare(depth int) error {
+func (s *Schema) prepare(types dialect.Types, depth int) error {
 	if depth > MaxDepth {
 		return fmt.Errorf("the schema is nested more than %d levels deep", MaxDepth)
 	}
-	if err := s.interpret(); err != nil {
+	if err := s.interpret(types); err != nil {
 		return inField(s.Field, err)
 	}
 	parts := []*Schema{s.Items, s.Keys, s.Values}
@@ -157,7 +159,7 @@ func (s *Schema) prepare(depth int) error {
 		if part == nil {
 			continue
 		}
-		if err := part.prepare(depth + 1); err != nil {
+		if err := part.prepare(types, depth+1); err != nil {
 			return err
 		}
 		s.rewritten = s.rewritten || part.rewritten
@@ -169,7 +171,7 @@ func (s *Schema) prepare(depth int) error {
 	return nil
 }
 
-func (s *Schema) interpret() (err error) {
+func (s *Schema) interpret(types dialect.Types) (err error) {
 	var known bool
 	if s.meaning, known = plainTypes[s.Type]; !known {
 		return fmt.Errorf("the schema uses %s, which is not a Kafka Connect type", quote(s.Type))
@@ -177,9 +179,9 @@ func (s *Schema) interpret() (err error) {
 	if (s.Type == "array" && s.Items == nil) || (s.Type == "map" && (s.Keys == nil || s.Values == nil)) {
 		return fmt.Errorf("the schema does not specify the element type of the %s", s.Type)
 	}
-	if logical, known := logicalTypes[s.Name]; known {
-		s.meaning = logical
-	} else if strings.HasPrefix(s.Name, DebeziumTime) {
+	if IsLogicalType(s.Name, types) {
+		s.meaning = logicalTypes[s.Name]
+	} else if types == dialect.AllTypes && strings.HasPrefix(s.Name, DebeziumTime) {
 		s.form = asUnknownTime
 	}
 	switch s.form {
@@ -236,7 +238,7 @@ func (c *cache) find(doc []byte) (at int, found bool) {
 	return at, false
 }
 
-func (c *cache) parse(text []byte) (*Schema, error) {
+func (c *cache) parse(text []byte, types dialect.Types) (*Schema, error) {
 	at, found := c.find(text)
 	if found {
 		return c.entries[at].schema, nil
@@ -248,7 +250,7 @@ func (c *cache) parse(text []byte) (*Schema, error) {
 	if json.Unmarshal(text, s) != nil {
 		return nil, errors.New(`the "schema" field is not a valid Kafka Connect schema`)
 	}
-	if err := s.Prepare(); err != nil {
+	if err := s.Prepare(types); err != nil {
 		return nil, err
 	}
 	if c.bytes+len(text) > maxCacheBytes {

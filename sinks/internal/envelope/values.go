@@ -33,6 +33,8 @@ type decoder struct {
 	// members and elements are stacks, with a part for each level of nesting.
 	members  []typed.Field
 	elements []typed.Value
+	// keepsBare is true if a value without a schema means what its JSON says, as it does to a connector.
+	keepsBare bool
 }
 
 func (d *decoder) reset() {
@@ -100,6 +102,9 @@ var decimalArray = colkind.ArrayOf(sinks.KindDecimal)
 
 // bare leaves a value without a schema to its column. Only a decimal with its own scale is clear.
 func (d *decoder) bare(f *typed.Field) {
+	if d.keepsBare {
+		return
+	}
 	if f.Class == typed.JSON && bytes.Contains(f.Bytes, []byte(`{"scale":`)) {
 		v, s, kind := f.Value, &variableDecimals, decimalArray
 		if isObject(&v) {

@@ -43,7 +43,23 @@ func (m Mapped) FiltersLike(c *config.Sink) bool { return m.Is(c) || m.Filter ==
 // filterChecksumOf covers when and each, and the settings that decide what those expressions read.
 func filterChecksumOf(c *config.Sink) uint32 {
 	m := cmp.Or(c.Mapping, &sinks.Mapping{})
-	return crc32.ChecksumIEEE(fmt.Appendf(nil, "%q", [...]string{m.When, m.Each, m.Fields, m.Unwrap, m.Nils, m.TimeZone}))
+	text := fmt.Appendf(nil, "%q", [...]string{m.When, m.Each, m.Fields, m.Unwrap, m.Nils, m.TimeZone})
+	if m.When != "" || m.Each != "" {
+		text = append(text, dialectOf(m)...)
+	}
+	return crc32.ChecksumIEEE(text)
+}
+
+// dialectOf spells the settings that decide which values a schema gives, unless they have their defaults.
+func dialectOf(m *sinks.Mapping) (text []byte) {
+	for _, s := range []struct{ key, value, standard string }{
+		{"unions", m.Unions, "plain"}, {"logicalTypes", m.LogicalTypes, "all"}, {"matchFields", m.MatchFields, "history"},
+	} {
+		if s.value != "" && s.value != s.standard {
+			text = fmt.Appendf(text, "%s%q", s.key, s.value)
+		}
+	}
+	return text
 }
 
 // checksumOf covers the settings that decide a sink's values. It names each, so that a key of a
@@ -76,9 +92,7 @@ func checksumOf(c *config.Sink) uint32 {
 	if len(m.Convert) > 0 {
 		text = fmt.Appendf(text, "convert%q", m.Convert)
 	}
-	if m.Unions == "tagged" { // "plain" stores the same values as the default
-		text = fmt.Appendf(text, "unions%q", m.Unions)
-	}
+	text = append(text, dialectOf(m)...)
 	if m.SchemaFile != "" {
 		text = fmt.Appendf(text, "files%q%q%q%q", mapping.SchemaDigest(m.SchemaTexts), m.Message, mapping.SchemaDigest(m.KeySchemaTexts), m.KeyMessage)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"forebay/internal/base/setting"
 	"forebay/sinks"
+	"forebay/sinks/internal/dialect"
 	"forebay/sinks/registry"
 )
 
@@ -27,11 +28,11 @@ type Set struct {
 	defaultRegistry string
 	refused         []idRange
 	refusedGUIDs    []registry.Ref
+	// settings are those of the mapping that the set was created for.
+	settings sinks.Mapping
 
 	// Value and Key are the schemas that were compiled from files. Either may be nil.
 	Value, Key *registry.Schema
-	// Unions is the mapping's setting of that name.
-	Unions string
 	// ReadsType is true if an expression or a table's name depends on the type of the record.
 	ReadsType atomic.Bool
 }
@@ -54,10 +55,10 @@ func RegistriesOf(c *sinks.Mapping) map[string]sinks.Registry {
 // New creates the clients and compiles the schema files. It returns a usable Set even if the
 // settings are invalid, so that the caller can also report the errors in the expressions.
 func New(c *sinks.Mapping) (*Set, error) {
-	s := &Set{clients: map[string]*registry.Client{}, defaultRegistry: c.Registry, Unions: c.Unions}
+	s := &Set{clients: map[string]*registry.Client{}, defaultRegistry: c.Registry, settings: *c}
 	for name, settings := range RegistriesOf(c) {
 		s.clients[name] = registry.New(name, settings)
-		if c.Fields == sinks.FieldsRegistry && c.DecodesFields() {
+		if c.Fields == sinks.FieldsRegistry && c.DecodesFields() && !s.Dialect().ByName {
 			s.clients[name].FollowRenames()
 		}
 		if c.Registry == "" && len(c.Registries) == 1 {
@@ -140,16 +141,13 @@ func (s *Set) Refuses(id registry.Ref) bool {
 	return slices.ContainsFunc(s.refused, func(ids idRange) bool { return ids.first <= id.ID && id.ID <= ids.last })
 }
 
-// The values of the setting "unions".
-const (
-	UnionsTagged = "tagged"
-	UnionsPlain  = "plain"
-)
-
-// WithUnions returns the variant of a schema that decodes a key or a value as "unions" requires.
-func (s *Set) WithUnions(schema *registry.Schema, isKey bool) *registry.Schema {
-	if s.Unions == UnionsTagged {
-		return schema.Tagged(isKey)
-	}
-	return schema
+// Variant returns the schema that decodes a key or a value in the mapping's dialect.
+func (s *Set) Variant(schema *registry.Schema, isKey bool) *registry.Schema {
+	return schema.As(&s.settings, isKey)
 }
+
+// Dialect returns the mapping's dialect.
+func (s *Set) Dialect() dialect.Dialect { return dialect.Of(&s.settings) }
+
+// ChoosesUnions reports whether the mapping specifies how to store unions.
+func (s *Set) ChoosesUnions() bool { return s.settings.Unions != "" }

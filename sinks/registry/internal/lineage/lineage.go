@@ -37,7 +37,11 @@ type Field struct {
 func (o Outline) Aliases() Renames { return RenamesIn([]Outline{o}, 0) }
 
 // identity is one field across the versions of its type.
-type identity struct{ names []string }
+type identity struct {
+	names []string
+	// latest is its name in the last version that had it.
+	latest string
+}
 
 // lineage follows the fields of one type from version to version.
 type lineage struct {
@@ -86,13 +90,19 @@ func lineageOf(lineages map[string]*lineage, t Type, version int) *lineage {
 	return l
 }
 
-// advance returns the identity of each field of the next version. A Protobuf number that an earlier
-// version has dropped begins a new field.
+// advance returns the identity of each field of the next version. A field that keeps its name is the same
+// field, even under a new Protobuf number. A number that an earlier version has dropped begins a new field.
 func (l *lineage) advance(fields []Field) []*identity {
 	found, next, claimed := make([]*identity, len(fields)), map[string]*identity{}, map[*identity]bool{}
 	for i, f := range fields {
-		found[i] = l.previous[f.id()]
-		claimed[found[i]] = true
+		if earlier := l.byName[f.Name]; f.Tag != "" && earlier != nil && earlier.latest == f.Name {
+			found[i], claimed[earlier] = earlier, true
+		}
+	}
+	for i, f := range fields {
+		if earlier := l.previous[f.id()]; found[i] == nil && !claimed[earlier] && earlier != nil {
+			found[i], claimed[earlier] = earlier, true
+		}
 	}
 	for i, f := range fields {
 		for _, name := range slices.Concat(f.Aliases, []string{f.Name}) {
@@ -111,7 +121,7 @@ func (l *lineage) advance(fields []Field) []*identity {
 		next[f.id()] = found[i]
 	}
 	for i, f := range fields {
-		l.byName[f.Name] = found[i]
+		l.byName[f.Name], found[i].latest = found[i], f.Name
 	}
 	l.previous = next
 	return found

@@ -37,7 +37,7 @@ type decoder struct {
 }
 
 func newDecoder(of *sinks.Mapping) (*decoder, error) {
-	config := mapping.Config{Unwrap: of.Unwrap, Registry: of.Registry, Registries: of.Registries}
+	config := mapping.Config{Unwrap: of.Unwrap, Unions: of.Unions, Registry: of.Registry, Registries: of.Registries}
 	for i, field := range []string{"name", "db", "schema", "table", "file", "pos", "ts_ms"} {
 		config.Columns = append(config.Columns, mapping.Column{Name: fmt.Sprint("source ", i), Value: "source." + field})
 	}

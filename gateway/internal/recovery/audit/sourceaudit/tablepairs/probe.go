@@ -22,7 +22,8 @@ type prober struct {
 
 func newProber(m *sinks.Mapping) (_ *prober, err error) {
 	p := &prober{mapping: m, rows: sinks.Rows{ColumnsOnly: true}}
-	if p.filter, err = mapping.Compile(mapping.Config{Unwrap: m.Unwrap, When: m.When, Registry: m.Registry, Registries: m.Registries}); err != nil {
+	filter := mapping.Config{Unwrap: m.Unwrap, Unions: m.Unions, LogicalTypes: m.LogicalTypes, When: m.When, Registry: m.Registry, Registries: m.Registries}
+	if p.filter, err = mapping.Compile(filter); err != nil {
 		return nil, err
 	}
 	p.transforms, err = mapping.Compile(mapping.Config{

@@ -1,0 +1,82 @@
+// Package dialect holds the settings of a mapping that decide which values a schema gives: Forebay's
+// own, or those that Kafka Connect's converters give to a sink connector.
+package dialect
+
+import (
+	"cmp"
+
+	"forebay/internal/base/setting"
+	"forebay/sinks"
+)
+
+// Dialect is comparable. Its zero value has the defaults.
+type Dialect struct {
+	Types  Types
+	Unions Unions
+	// ByName is true if a field is identified only by its name in its own schema.
+	ByName bool
+}
+
+// Types says which logical types are decoded.
+type Types string
+
+// The values of Types.
+const (
+	AllTypes Types = ""
+	// ConnectTypes are Timestamp, Date, Time and Decimal.
+	ConnectTypes Types = "connect"
+	// ConnectNumbers decodes only Decimal, so that times are Connect's numbers.
+	ConnectNumbers Types = "numbers"
+)
+
+// Unions is the form of a value that may have one of several types.
+type Unions string
+
+// The values of Unions.
+const (
+	PlainUnions  Unions = ""
+	TaggedUnions Unions = "tagged"
+	// ConnectUnions are structs with an optional member for each branch.
+	ConnectUnions Unions = "connect"
+)
+
+// The spellings of the defaults, and of ByName.
+const (
+	allTypes    = "all"
+	plainUnions = "plain"
+	byHistory   = "history"
+	byName      = "name"
+)
+
+// Of returns the dialect of a mapping.
+func Of(m *sinks.Mapping) Dialect {
+	d := Dialect{ByName: m.MatchFields == byName}
+	if m.LogicalTypes != allTypes {
+		d.Types = Types(m.LogicalTypes)
+	}
+	if m.Unions != plainUnions {
+		d.Unions = Unions(m.Unions)
+	}
+	return d
+}
+
+// Check reports the invalid settings of a mapping's dialect.
+func Check(m *sinks.Mapping, report setting.Report) {
+	setting.OneOf(report, "logicalTypes", cmp.Or(m.LogicalTypes, allTypes), allTypes, string(ConnectTypes), string(ConnectNumbers))
+	setting.OneOf(report, "unions", cmp.Or(m.Unions, plainUnions), string(TaggedUnions), plainUnions, string(ConnectUnions))
+	setting.OneOf(report, "matchFields", cmp.Or(m.MatchFields, byHistory), byHistory, byName)
+	if m.HasFields() {
+		return
+	}
+	const needsFields = `is %q, which requires fields or unwrap: set one of them, or remove this key`
+	d := Of(m)
+	if d.Types != AllTypes {
+		report("logicalTypes", needsFields, m.LogicalTypes)
+	}
+	if d.Unions == ConnectUnions {
+		report("unions", needsFields, m.Unions)
+	}
+	if d.ByName {
+		report("matchFields", needsFields, m.MatchFields)
+	}
+}
