@@ -52,8 +52,9 @@ that reference.
 With --from-connect, the command translates the sink connectors of Kafka Connect
 instead. Each SOURCE is a JSON file, a properties file, a directory of such
 files, or the URL of a worker's REST API. Every setting is translated, listed as
-irrelevant, or refused. A connector with a refused setting is left out, and the
-exit code is then 1. Nothing is changed in Connect.
+irrelevant or as ignored by its connector, or refused. A connector with a refused
+setting is left out, and the exit code is then 1. If you can do without such a
+setting, name it in --ignore-setting. Nothing is changed in Connect.
 
 With --nodes, the command creates a directory for each node of a cluster, which
 contains the node's configuration file and certificates.`,
@@ -74,6 +75,9 @@ contains the node's configuration file and certificates.`,
 			}
 			if o.ConnectWorker != "" {
 				return wrongArguments(c, "--from-connect together with --connect-worker")
+			}
+			if len(o.IgnoredSettings) > 0 {
+				return wrongArguments(c, "--from-connect together with --ignore-setting")
 			}
 			// The arguments are not quoted, because one may be a URL with a password.
 			if len(args) > 0 || len(o.Brokers) == 0 || o.Topic+o.TopicPattern == "" || o.To == "" {
@@ -118,6 +122,7 @@ func initFlags(c *cobra.Command, o *scaffold.Options) {
 	f.StringVar(&o.To, "to", "", "destination, as a `URL` or a directory")
 	f.StringArrayVar(&o.FromConnect, "from-connect", nil, "import the Kafka Connect connectors in this `SOURCE`, and in the arguments that follow it")
 	f.StringVar(&o.ConnectWorker, "connect-worker", "", "properties `FILE` of the Connect worker, for its brokers, converters and authentication")
+	f.StringArrayVar(&o.IgnoredSettings, "ignore-setting", nil, "import the connectors as if the setting `KEY` were not set (repeatable)")
 	f.StringVarP(&o.Path, "config", "c", "forebay.toml", "configuration `FILE` to create")
 	f.StringSliceVar(&o.Nodes, "nodes", nil, "the 3 or 5 `HOSTS` of a cluster, each as [ID=]HOST[:PORT], or 3 for a cluster on this machine")
 	f.StringVar((*string)(&o.Records), "records", "", "`FORM` of the records, instead of detecting it: "+strings.Join(forms, ", "))

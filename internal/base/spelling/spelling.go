@@ -5,8 +5,13 @@ import "strings"
 
 // Closest returns the known name that is closest to a typed one, whatever its case. It returns ""
 // if each differs in more than half of the letters.
-func Closest(typed string, known []string) string {
-	best, distance := "", len(typed)/2+1
+func Closest(typed string, known []string) string { return closest(typed, known, len(typed)/2) }
+
+// Mistyped is [Closest] for a name that need not be a mistake, so it allows only two wrong letters, and fewer in a short name.
+func Mistyped(typed string, known []string) string { return closest(typed, known, min(len(typed)/4, 2)) }
+
+func closest(typed string, known []string, mostEdits int) string {
+	best, distance := "", mostEdits+1
 	for _, candidate := range known {
 		if d := editDistance(strings.ToLower(typed), strings.ToLower(candidate)); d < distance {
 			best, distance = candidate, d

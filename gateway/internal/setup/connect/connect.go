@@ -1,7 +1,7 @@
 // Package connect translates the configurations of Kafka Connect's sink connectors into receivers and sinks, for
 // `forebay init --from-connect`. It only reads from Connect and from Kafka.
 //
-// Every setting is translated, listed as irrelevant, or refused, and a refused setting refuses its whole connector.
+// Every setting is translated, listed as irrelevant or ignored, or refused, and a refused setting refuses its whole connector.
 // DESIGN.md explains how a chain of transforms becomes one mapping.
 package connect
 
@@ -27,6 +27,8 @@ type Options struct {
 	TLS     bool
 	CA      string
 	SASL    *tomldoc.Entry
+	// IgnoredSettings lists settings to treat as if no connector and no worker had them.
+	IgnoredSettings []string
 	// Load checks a configuration without its node. Its error matches config.Problems if the configuration is invalid.
 	Load func(Draft) (*config.File, error)
 }
@@ -53,6 +55,8 @@ type Report struct {
 	// Translated and Irrelevant list the connector's other settings.
 	Translated []string `json:"translated,omitempty"`
 	Irrelevant []string `json:"irrelevant,omitempty"`
+	// Ignored lists the settings that the connector does not read, even if it was refused.
+	Ignored []Ignored `json:"ignored,omitempty"`
 	// Differences says where Forebay's output can differ from the connector's, and what the operator has to do.
 	Differences []string `json:"differences,omitempty"`
 	// CommitsEarly is true if the group's offsets can be ahead of the destination.
@@ -76,11 +80,13 @@ func Translate(ctx context.Context, o Options) (Draft, []Report, error) {
 	for i, c := range o.Connectors {
 		all[i] = shared.begin(c)
 	}
-	sampleAll(ctx, shared, imported(all))
+	// A refused connector is translated too, to find its other refusals. It comes last, because shared files keep their first name.
+	supported := slices.Concat(imported(all), slices.DeleteFunc(slices.Clone(all), func(t *translation) bool { return t.family == nil || !t.isRefused() }))
+	sampleAll(ctx, shared, supported)
 	if err := context.Cause(ctx); err != nil {
 		return Draft{}, nil, err
 	}
-	for _, t := range imported(all) {
+	for _, t := range supported {
 		t.addSinks()
 	}
 	refuseSharedTables(imported(all))

@@ -78,8 +78,11 @@ func (t *translation) readConverter(role string) converter {
 	class := s.classIn(key, "org.apache.kafka.connect.json", "org.apache.kafka.connect.storage", "org.apache.kafka.connect.converters",
 		"io.confluent.connect.avro", "io.confluent.connect.protobuf", "io.confluent.connect.json")
 	options := s.under(key + ".")
-	options.refuseUnsupportedBy(converterRules)
-	switch c.format = cmp.Or(converterFormats[class], converterFormats[class+"Converter"]); {
+	c.format = cmp.Or(converterFormats[class], converterFormats[class+"Converter"])
+	if c.format != unknownFormat || class == apicurioAvro {
+		options.check(converterKeys(c.format, class), converterRules)
+	}
+	switch {
 	case class == "":
 		s.refuse(key, "is not set by the connector: pass the worker's properties with --connect-worker FILE")
 	case class == apicurioAvro:

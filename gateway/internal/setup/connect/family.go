@@ -13,9 +13,13 @@ import (
 type family struct {
 	title string
 	// class is the full name. Connect also accepts it without the package, and without the ending Connector.
-	class     string
+	class string
+	// keys has all settings that the connector reads. Its rules may also cover those of related connectors.
+	keys      keySet
 	rules     []Rule
 	translate func(*pipeline) []sink
+	// groupOf returns the group with the connector's offsets. It is nil if that is the group of its consumers.
+	groupOf func(settings) string
 	// keepsJSON reports whether the connector writes JSON in the form in which it arrives. It may be nil.
 	keepsJSON func(settings) bool
 	// prefersOwnFolders is true if each listed topic gets a sink, however many there are.
@@ -24,38 +28,53 @@ type family struct {
 }
 
 func families() []*family {
+	const tabularClass = "io.tabular.iceberg.connect.IcebergSinkConnector"
 	return []*family{
-		{title: "Confluent JDBC", class: "io.confluent.connect.jdbc.JdbcSinkConnector", rules: jdbcRules, translate: (*pipeline).jdbc},
-		{title: "Aiven JDBC", class: "io.aiven.connect.jdbc.JdbcSinkConnector", rules: jdbcRules, translate: (*pipeline).jdbc},
-		{title: "Debezium JDBC", class: "io.debezium.connector.jdbc.JdbcSinkConnector", rules: debeziumRules, translate: (*pipeline).debeziumJDBC},
+		{title: "Confluent JDBC", class: "io.confluent.connect.jdbc.JdbcSinkConnector", keys: confluentJDBCKeys, rules: jdbcRules, translate: (*pipeline).jdbc},
+		{title: "Aiven JDBC", class: "io.aiven.connect.jdbc.JdbcSinkConnector", keys: aivenJDBCKeys, rules: jdbcRules, translate: (*pipeline).jdbc},
+		{title: "Debezium JDBC", class: "io.debezium.connector.jdbc.JdbcSinkConnector", keys: debeziumJDBCKeys, rules: debeziumRules, translate: (*pipeline).debeziumJDBC},
+		storageFamily("Confluent S3", "io.confluent.connect.s3.S3SinkConnector", s3Keys, s3Rules, (*pipeline).s3),
+		storageFamily("Confluent GCS", "io.confluent.connect.gcs.GcsSinkConnector", gcsKeys, gcsRules, (*pipeline).gcs),
+		storageFamily("Confluent Azure Blob Storage", "io.confluent.connect.azure.blob.AzureBlobStorageSinkConnector", azureKeys, azureRules, (*pipeline).azure),
+		{title: "Confluent Elasticsearch", class: elasticsearchClass, keys: confluentSearchKeys, rules: searchRules, translate: (*pipeline).search},
+		{title: "Aiven Elasticsearch", class: aivenElasticsearchClass, keys: sharedSearchKeys, rules: searchRules, translate: (*pipeline).search},
+		{title: "Aiven OpenSearch", class: "io.aiven.kafka.connect.opensearch.OpenSearchSinkConnector", keys: openSearchKeys, rules: searchRules, translate: (*pipeline).search},
+		icebergFamily("Apache Iceberg", "org.apache.iceberg.connect.IcebergSinkConnector", apacheIcebergKeys, nil),
+		icebergFamily("Tabular Iceberg", tabularClass, tabularKeys, controlGroup),
+		icebergFamily("Tabular Iceberg 0.4", tabularClass, earlyTabularKeys, controlGroup),
 		{
-			title: "Confluent S3", class: "io.confluent.connect.s3.S3SinkConnector", rules: s3Rules, translate: (*pipeline).s3,
-			keepsJSON: func(s settings) bool { return s3Format(s) != parquetFormat }, prefersOwnFolders: true,
-		},
-		{title: "Confluent Elasticsearch", class: elasticsearchClass, rules: searchRules, translate: (*pipeline).search},
-		{title: "Aiven OpenSearch", class: "io.aiven.kafka.connect.opensearch.OpenSearchSinkConnector", rules: searchRules, translate: (*pipeline).search},
-		{title: "Apache Iceberg", class: "org.apache.iceberg.connect.IcebergSinkConnector", rules: icebergRules, translate: (*pipeline).iceberg, commitsEarly: true},
-		{
-			title: "FileStream", class: "org.apache.kafka.connect.file.FileStreamSinkConnector", rules: fileStreamRules, translate: (*pipeline).fileStream,
+			title: "FileStream", class: "org.apache.kafka.connect.file.FileStreamSinkConnector", keys: "file", rules: fileStreamRules, translate: (*pipeline).fileStream,
 			keepsJSON: func(settings) bool { return true },
 		},
 	}
 }
 
+func storageFamily(title, class string, keys keySet, own []Rule, translate func(*pipeline) []sink) *family {
+	return &family{
+		title: title, class: class, keys: keys, rules: slices.Concat(own, storageRules), translate: translate,
+		keepsJSON: func(s settings) bool { return objectFormat(s) != parquetFormat }, prefersOwnFolders: true,
+	}
+}
+
+func icebergFamily(title, class string, keys keySet, groupOf func(settings) string) *family {
+	rules := slices.Concat(icebergRules, under("iceberg.catalog.", catalogRules))
+	return &family{title: title, class: class, keys: keys, rules: rules, translate: (*pipeline).iceberg, groupOf: groupOf, commitsEarly: true}
+}
+
 // familyOf returns nil for an unknown class. It ignores case, because Aiven has changed the spelling of OpenSearch.
-func familyOf(class string, settings map[string]string) *family {
-	if class == "JdbcSinkConnector" && settings["connection.username"] != "" {
-		class = "io.debezium.connector.jdbc.JdbcSinkConnector"
-	}
-	all := families()
-	i := slices.IndexFunc(all, func(f *family) bool {
+// Of several connectors with that name, it returns the first that knows the most of the settings.
+func familyOf(class string, keys []string) (best *family) {
+	mostKnown := -1
+	for _, f := range families() {
 		short := f.class[strings.LastIndex(f.class, ".")+1:]
-		return strings.EqualFold(class, f.class) || strings.EqualFold(class, short) || strings.EqualFold(class+"Connector", short)
-	})
-	if i < 0 {
-		return nil
+		if !strings.EqualFold(class, f.class) && !strings.EqualFold(class, short) && !strings.EqualFold(class+"Connector", short) {
+			continue
+		}
+		if known := len(slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !f.keys.has(key) })); known > mostKnown {
+			best, mostKnown = f, known
+		}
 	}
-	return all[i]
+	return best
 }
 
 // gatherFor returns the key that commits at an interval in milliseconds.

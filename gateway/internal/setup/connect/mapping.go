@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -24,6 +25,8 @@ type target struct {
 	// declared lists fields that need an entry among the columns.
 	declared []string
 	timeZone string
+	// nilWhen is the condition for a record that the sink receives as a tombstone, or "".
+	nilWhen string
 }
 
 // mapping returns the keys that turn a record into the pipeline's row.
@@ -32,6 +35,9 @@ func (p *pipeline) mapping(to target) (keys entries) {
 	columns := slices.Concat(to.meta, p.columns(to))
 	m := sinks.Mapping{When: p.when(), Columns: columns}
 	p.decode(&m, to)
+	if to.nilWhen != "" {
+		m.Value = to.nilWhen + " ? nil : " + cmp.Or(m.Value, "value")
+	}
 	keys.text("fields", m.Fields)
 	keys.text("unwrap", m.Unwrap)
 	if p.value.format == avro && m.Fields == sinks.FieldsRegistry { // the converter also keeps the branch

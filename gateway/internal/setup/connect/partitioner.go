@@ -43,7 +43,7 @@ func (p *pipeline) partitioner() (f folders) {
 	default:
 		s.refuse("partitioner.class", "%s is not one of the partitioners that the import supports", class)
 	}
-	if len(f.to.meta) > 0 && s3Format(s) == parquetFormat {
+	if len(f.to.meta) > 0 && objectFormat(s) == parquetFormat {
 		s.refuse("partitioner.class", "Parquet files can be partitioned only by their own top-level columns")
 	}
 	return f
@@ -69,7 +69,7 @@ func (p *pipeline) pathField(key, name string) (v value, column string) {
 
 func (p *pipeline) byFields(f *folders) {
 	const key = "partition.field.name"
-	s, isParquet := p.settings, s3Format(p.settings) == parquetFormat
+	s, isParquet := p.settings, objectFormat(p.settings) == parquetFormat
 	s.required(key)
 	var parts []string
 	for _, name := range s.list(key) {
@@ -121,7 +121,7 @@ func (p *pipeline) byTime(f *folders, pattern string, duration time.Duration) {
 
 func (p *pipeline) timeFromField(f *folders) {
 	v, column := p.pathField("timestamp.field", cmp.Or(p.text("timestamp.field"), "timestamp"))
-	if s3Format(p.settings) == parquetFormat && column != "" && v.kind == timestampKind {
+	if objectFormat(p.settings) == parquetFormat && column != "" && v.kind == timestampKind {
 		f.to.declared = append(f.to.declared, column)
 		f.keys.text("timeColumn", column)
 		return

@@ -99,15 +99,12 @@ type transformKind struct {
 	rules       []Rule
 }
 
-const (
-	kafkaTransforms    = "org.apache.kafka.connect.transforms"
-	debeziumTransforms = "io.debezium.transforms"
-)
+const kafkaTransforms = "org.apache.kafka.connect.transforms"
 
 func (p *pipeline) applyTransforms() {
 	for _, alias := range p.list("transforms") {
 		s := p.under("transforms." + alias + ".")
-		class, variant, _ := strings.Cut(s.classIn("type", kafkaTransforms, debeziumTransforms), "$")
+		class, variant, _ := strings.Cut(transformClass(s), "$")
 		all := transforms()
 		i := slices.IndexFunc(all, func(t transformKind) bool { return t.class == class })
 		if i < 0 || all[i].hasVariants != (variant == "Key" || variant == "Value") {

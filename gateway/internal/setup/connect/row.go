@@ -18,6 +18,8 @@ type field struct {
 	// isComputed is true if a transform has changed the value. mask is set if that was only to replace it with text.
 	isComputed bool
 	mask       *string
+	// members has the expression for each part of an inserted struct.
+	members map[string]string
 }
 
 // row follows a record's fields through a chain of transforms. It has the fields of the sample, and those that a

@@ -2,11 +2,10 @@ package connect
 
 import (
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
-	"forebay/internal/base/spelling"
+	"forebay/internal/base/hint"
 )
 
 // Rule says what the import does with some settings.
@@ -22,17 +21,27 @@ type Rule struct {
 
 func translated(keys, equivalent string) Rule { return Rule{Keys: keys, Equivalent: equivalent} }
 
+// under returns rules for the same settings below a prefix.
+func under(prefix string, rules []Rule) []Rule {
+	rules = slices.Clone(rules)
+	for i, r := range rules {
+		rules[i].Keys = string(keySet(r.Keys).under(prefix))
+	}
+	return rules
+}
+
 func irrelevant(keys string) Rule { return Rule{Keys: keys} }
 
 func refused(keys, harmless, why string) Rule {
 	return Rule{Keys: keys, Harmless: harmless, Refusal: why}
 }
 
-func (r Rule) covers(key string) bool {
-	return slices.ContainsFunc(strings.Fields(r.Keys), func(pattern string) bool {
-		matches, _ := path.Match(pattern, strings.ReplaceAll(key, "/", "_")) // the patterns are valid
-		return matches
-	})
+// keysOf returns the settings that some rules cover.
+func keysOf(rules []Rule) (keys keySet) {
+	for _, r := range rules {
+		keys += keySet(r.Keys + " ")
+	}
+	return keys
 }
 
 func (r Rule) tolerates(value string) bool {
@@ -42,34 +51,39 @@ func (r Rule) tolerates(value string) bool {
 	return r.Refusal == "" || value == "" || slices.ContainsFunc(strings.Fields(r.Harmless), isValue)
 }
 
-// refuseUnsupportedBy refuses each setting that the first rule which covers it refuses, or that no rule covers.
-func (s settings) refuseUnsupportedBy(rules []Rule) {
+// check ignores each setting that its plugin does not know. It refuses a known setting if the first rule which covers
+// it refuses it, or if no rule covers it.
+func (s settings) check(known keySet, rules []Rule) {
 	for _, key := range s.keys() {
-		i := slices.IndexFunc(rules, func(r Rule) bool { return r.covers(key) })
-		switch {
+		i := slices.IndexFunc(rules, func(r Rule) bool { return keySet(r.Keys).has(key) })
+		switch value := strings.TrimSpace(s.of.Settings[s.prefix+key]); {
+		case !known.has(key):
+			s.ignore(key, known)
 		case i < 0:
-			s.refuse(key, "the import does not know this setting%s. If it does not affect the data, import a copy of the settings without it", suggestion(key, rules))
-		case !rules[i].tolerates(strings.TrimSpace(s.of.Settings[s.prefix+key])):
-			s.refuse(key, "%s", rules[i].Refusal)
+			s.refuse(key, "the connector reads this setting, but the import has no translation for it%s", s.howToIgnore(key))
+		case !rules[i].tolerates(value):
+			s.refuse(key, "%s%s", rules[i].Refusal, s.howToIgnore(key))
 		}
 	}
 }
 
-func suggestion(key string, rules []Rule) string {
-	var known []string
-	for _, r := range rules {
-		known = append(known, strings.Fields(r.Keys)...)
-	}
-	if similar := spelling.Closest(key, known); similar != "" && !strings.Contains(similar, "*") {
-		return " (similar: " + similar + ")"
-	}
-	return ""
+// refuseUnsupportedBy is check for a plugin whose rules cover all of its settings.
+func (s settings) refuseUnsupportedBy(rules []Rule) { s.check(keysOf(rules), rules) }
+
+// howToIgnore continues the reason of a refusal.
+func (s settings) howToIgnore(key string) string {
+	return ". To import the connector as if this were not set, pass --ignore-setting " + hint.Word(s.prefix+key)
 }
 
-// refuseUnsupported checks the settings outside the converters and transforms. Of the worker's own settings, only
-// those of its consumers can affect the data.
+// refuseUnsupported checks the settings outside the converters and transforms, and removes the ignored ones, so that
+// no translation can read them. Of the worker's own settings, only those of its consumers can affect the data.
 func (t *translation) refuseUnsupported() {
-	t.refuseUnsupportedBy(slices.Concat(connectorRules, t.family.rules))
+	t.check(keysOf(connectorRules)+t.family.keys, slices.Concat(connectorRules, t.family.rules))
+	t.ignoreUnused()
+	for key := range t.ignored {
+		delete(t.of.Settings, key)
+	}
+	t.refuseChangedHeaders()
 	consumer := t.clientOf("consumer")
 	consumer.override.refuseUnsupportedBy(consumerRules)
 	consumer.worker.refuseUnsupportedBy(consumerRules)
@@ -90,9 +104,13 @@ func Manual() string {
 	section("Converters, after `key.converter.` or `value.converter.`", converterRules)
 	section("JDBC connectors of Confluent and Aiven", jdbcRules)
 	section("Debezium's JDBC connector", debeziumRules)
+	section("S3, GCS and Azure Blob Storage connectors", storageRules)
 	section("S3 connector", s3Rules)
+	section("GCS connector", gcsRules)
+	section("Azure Blob Storage connector", azureRules)
 	section("Elasticsearch and OpenSearch connectors", searchRules)
-	section("Iceberg connector", icebergRules)
+	section("Iceberg connectors", icebergRules)
+	section("Iceberg's client, after `iceberg.catalog.`", catalogRules)
 	section("FileStream connector", fileStreamRules)
 	section("Predicates, after `predicates.NAME.`", predicateRules)
 	b.WriteString("### Transforms, after `transforms.NAME.`\n\n| transform | setting | result |\n|---|---|---|\n")

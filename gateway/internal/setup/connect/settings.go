@@ -13,11 +13,12 @@ import (
 type account struct {
 	// read has the settings that the translation has looked at.
 	read        map[string]bool
+	ignored     map[string]Ignored
 	refusals    []Refusal
 	differences []string
 }
 
-func newAccount() *account { return &account{read: map[string]bool{}} }
+func newAccount() *account { return &account{read: map[string]bool{}, ignored: map[string]Ignored{}} }
 
 func (a *account) isRefused() bool { return len(a.refusals) > 0 }
 
@@ -28,15 +29,18 @@ func (a *account) notef(format string, args ...any) {
 	}
 }
 
-// addRefusal keeps only the first reason for each setting.
+// addRefusal keeps only the first reason for each setting, because later ones follow from it. The two settings that
+// stand for the whole connector can have several.
 func (a *account) addRefusal(r Refusal) {
-	if !slices.ContainsFunc(a.refusals, func(earlier Refusal) bool { return earlier.Setting == r.Setting }) {
+	isGeneral := r.Setting == "connector.class" || r.Setting == "transforms"
+	if !slices.ContainsFunc(a.refusals, func(earlier Refusal) bool { return earlier == r || (earlier.Setting == r.Setting && !isGeneral) }) {
 		a.refusals = append(a.refusals, r)
 	}
 }
 
 func (a *account) merge(other *account) {
 	maps.Copy(a.read, other.read)
+	maps.Copy(a.ignored, other.ignored)
 	for _, r := range other.refusals {
 		a.addRefusal(r)
 	}

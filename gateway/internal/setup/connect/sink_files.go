@@ -48,17 +48,21 @@ func (p *pipeline) fileStream() []sink {
 	return []sink{out}
 }
 
-// These are the formats of the S3 connector that the import supports.
+// These are the formats of Confluent's storage connectors that the import supports.
 const (
 	jsonFormat    = "json.JsonFormat"
 	bytesFormat   = "bytearray.ByteArrayFormat"
 	parquetFormat = "parquet.ParquetFormat"
 )
 
-func s3Format(s settings) string { return s.classIn("format.class", "io.confluent.connect.s3.format") }
+func objectFormat(s settings) string {
+	return s.classIn("format.class", "io.confluent.connect.s3.format", "io.confluent.connect.gcs.format",
+		"io.confluent.connect.azure.blob.format", "io.confluent.connect.azure.storage.format")
+}
 
-func (p *pipeline) s3() []sink {
-	s, out := p.settings, sink{kind: "s3", keys: p.bucket()}
+// objects completes the sink for one of Confluent's storage connectors, which differ only in their stores.
+func (p *pipeline) objects(out sink, compressionKey string) []sink {
+	s := p.settings
 	folders, prefix := p.partitioner(), cmp.Or(s.text("topics.dir"), "topics")
 	if s.has("topics.dir") && s.text("topics.dir") == "" {
 		prefix = ""
@@ -74,31 +78,45 @@ func (p *pipeline) s3() []sink {
 	if s.choice("behavior.on.null.values", "fail", "ignore") == "ignore" {
 		p.skipsDeletes = true
 	} else if p.isUnwrapped && !p.skipsDeletes && p.rewritesDeletes == nil {
-		s.refuse("behavior.on.null.values", "the connector fails at the first delete event: set this to ignore")
+		p.skipFailingDeletes()
 	}
 	interval := max(s.number("rotate.schedule.interval.ms", -1), s.number("rotate.interval.ms", -1))
 	out.general.add(gatherFor(cmp.Or(max(interval, 0), defaultCommitMillis)))
-	p.s3Content(&out, folders.to)
+	p.objectContent(&out, folders.to, compressionKey)
 	s.notef("The folders stay the same, but the objects are named batch-LANE-NUMBER and end in .raw or .parquet. Each prefix also gets the folder _forebay/.")
 	return []sink{out}
 }
 
-func (p *pipeline) s3Content(out *sink, to target) {
+// skipFailingDeletes is for a connector whose task fails at a tombstone, and which receives change events. No release
+// applies a delete by default, and older ones skip it.
+func (p *pipeline) skipFailingDeletes() {
+	const key = "behavior.on.null.values"
+	if p.text(key) != "" {
+		p.refuse(key, "the connector fails at the first delete event, whereas Forebay would skip it%s", p.howToIgnore(key))
+	}
+	p.notef("Forebay skips delete events. Without %s, the connector either skipped them or failed.", key)
+	p.skipsDeletes = true
+}
+
+func (p *pipeline) objectContent(out *sink, to target, compressionKey string) {
 	s := p.settings
-	switch format := s3Format(s); {
+	switch format := objectFormat(s); {
 	case format == parquetFormat && p.value.hasSchema():
 		p.parquet(out, to)
-	case format == jsonFormat && p.value.hasFields(), format == bytesFormat && p.value.format == binary:
+	case format == jsonFormat && p.value.format != binary, format == bytesFormat && p.value.format == binary:
 		out.keys.text("format", "raw")
-		if s.choice("s3.compression.type", "none", "gzip") == "gzip" {
+		if s.choice(compressionKey, "none", "gzip") == "gzip" {
 			out.keys.text("compression", "gzip")
 		}
 		if separator := s.of.Settings["format.bytearray.separator"]; separator != "" && separator != "\n" && separator != `\n` {
 			s.refuse("format.bytearray.separator", "Forebay always separates values with a line break")
 		}
 		out.mapping = p.lineMapping(to)
+		if p.value.format == text {
+			out.mapping.add(tomldoc.Text("value", "value == nil ? nil : toJSON(value)").Because("JsonFormat writes text as a JSON string"))
+		}
 	default:
-		s.refuse("format.class", "the import supports JsonFormat with a converter that gives fields, ParquetFormat with schemas, and ByteArrayFormat with ByteArrayConverter")
+		s.refuse("format.class", "the import supports JsonFormat with a converter that gives fields or text, ParquetFormat with schemas, and ByteArrayFormat with ByteArrayConverter")
 	}
 }
 
@@ -125,30 +143,4 @@ func (p *pipeline) parquet(out *sink, to target) {
 	}
 	s.notef("In Parquet files, 32-bit numbers that are nested or added later get 64 bits, times of day get microseconds, and change events get the column _op. " +
 		"Nested fields are JSON text unless the records come from a schema registry.")
-}
-
-func (p *pipeline) bucket() (keys entries) {
-	s := p.settings
-	keys.text("bucket", s.required("s3.bucket.name"))
-	keys.text("region", cmp.Or(s.text("s3.region"), "us-west-2"))
-	if endpoint := s.text("store.url"); endpoint != "" {
-		keys.text("endpoint", endpoint)
-		if !s.flag("s3.path.style.access.enabled", true) {
-			keys.text("addressingStyle", "virtual")
-		}
-	}
-	keys.text("accessKey", p.secret(s, "aws.access.key.id", "access-key"))
-	keys.text("secretKey", p.secret(s, "aws.secret.access.key", "secret-key"))
-	provider := s.text("s3.credentials.provider.class")
-	switch provider[strings.LastIndex(provider, ".")+1:] {
-	case "AwsAssumeRoleCredentialsProvider":
-		keys.text("roleARN", s.required("s3.credentials.provider.sts.role.arn"))
-		keys.text("externalId", p.secret(s, "s3.credentials.provider.sts.role.external.id", "external-id"))
-	case "", "DefaultAWSCredentialsProviderChain", "DefaultCredentialsProvider":
-	default:
-		s.refuse("s3.credentials.provider.class", "%s has no equivalent: remove the setting, and give Forebay its credentials through the environment", provider)
-	}
-	keys.text("encryption", map[string]string{"AES256": "s3", "aws:kms": "kms"}[s.choice("s3.ssea.name", "", "AES256", "aws:kms")])
-	keys.text("kmsKey", s.text("s3.sse.kms.key.id"))
-	return keys
 }

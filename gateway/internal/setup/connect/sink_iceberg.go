@@ -18,10 +18,17 @@ func (p *pipeline) iceberg() (all []sink) {
 	p.noteIcebergDifferences(s)
 	route := p.routeValue(s)
 	if s.flag("dynamic-enabled", false) {
+		for _, key := range p.under("iceberg.table.").keys() {
+			if keySet("*.id-columns").has(key) && p.upserts() {
+				p.refuse("iceberg.table."+key, "all tables that a field names share one sink, which has one key. If it equals the table's identifier fields, it is not needed%s", p.howToIgnore("iceberg.table."+key))
+			}
+		}
 		s.required("route-field")
 		p.require(route + " != nil")
 		parts := "split(lower(" + route + `), ".", 2)`
 		s.notef("A record is refused if the table that it names is in a nested namespace, or is missing and may not be created. The connector skipped records for missing tables.")
+		s.notef("The sink records its progress in a table in the namespace forebay. If it may not create that namespace, or if the namespace needs a location, as in Glue, " +
+			"set the sink's ledger to a new table in an existing namespace before the first start.")
 		// A slash refuses the record, whereas a dot would become an underscore.
 		return []sink{p.icebergSink("{"+parts+"[0]}.{replace("+parts+`[1], ".", "/")}`, s)}
 	}
@@ -43,27 +50,39 @@ func (p *pipeline) iceberg() (all []sink) {
 	return all
 }
 
+// controlGroup returns the group from which Tabular's connector resumes. It only copies those offsets to its consumers' group.
+func controlGroup(s settings) string {
+	group := cmp.Or(s.text("iceberg.control.group-id"), "cg-control-"+s.of.Name)
+	s.notef("Tabular's connector stores its offsets in a group without members, so Forebay cannot detect that it is still running. Check that it has stopped before you start Forebay.")
+	return group
+}
+
 // routeValue returns the expression for the field that selects a table, or "".
 func (p *pipeline) routeValue(s settings) string {
-	name := s.text("route-field")
-	if name == "" {
+	if s.text("route-field") == "" {
 		return ""
 	}
-	path := strings.Split(name, ".")
-	f := p.row.find(s, "route-field", path[0])
-	if f == nil || (len(path) > 1 && f.isComputed) {
-		s.refuse("route-field", "the records have no such field after the transforms")
-		return "nil"
-	}
-	if p.writesDocuments() {
+	if p.writesDocuments() || p.rewritesDeletes != nil {
 		p.require("value != nil")
 	} else if !p.isUnwrapped {
 		p.require(`op != "d"`)
 	}
-	if len(path) > 1 {
-		return p.originalValue(slices.Concat(f.path, path[1:]), nil).call("string(X)", textKind).String()
+	return "string(" + p.nestedField(s, "route-field").String() + ")"
+}
+
+// nestedField returns the field that a setting names, with dots between the parts of its path.
+func (p *pipeline) nestedField(s settings, key string) value {
+	name, rest, isNested := strings.Cut(s.text(key), ".")
+	switch f := p.row.find(s, key, name); {
+	case f != nil && !isNested:
+		return f.value
+	case f != nil && f.members[rest] != "":
+		return value{expression: f.members[rest]}
+	case f != nil && !f.isComputed:
+		return p.originalValue(slices.Concat(f.path, strings.Split(rest, ".")), nil)
 	}
-	return "string(" + f.value.String() + ")"
+	s.refuse(key, "the records have no such field after the transforms")
+	return value{expression: "nil"}
 }
 
 // partitionField matches an item of a list whose items may have commas in parentheses.
@@ -76,7 +95,7 @@ var widthLast = regexp.MustCompile(`^(bucket|truncate)\s*\(\s*([^,]+?)\s*,\s*(\d
 func (p *pipeline) icebergSink(table string, own settings) sink {
 	s := p.under("iceberg.tables.")
 	out := sink{kind: "iceberg", keys: p.catalog(p.under("iceberg.catalog."))}
-	out.general.add(gatherFor(p.number("iceberg.control.commit.interval-ms", defaultCommitMillis)), withoutAudit())
+	out.general.add(gatherFor(p.number("iceberg.control.commit.interval-ms", defaultCommitMillis)))
 	out.keys.text("table", table)
 	creates := s.flag("auto-create-enabled", false)
 	out.keys.add(tomldoc.Bool("create", creates), tomldoc.Bool("addColumns", s.flag("evolve-schema-enabled", false)))
@@ -92,68 +111,38 @@ func (p *pipeline) icebergSink(table string, own settings) sink {
 		}
 		out.keys.table("properties", properties)
 	}
-	if codec := "write-props.write.parquet.compression-codec"; s.has(codec) {
-		out.keys.text("compression", strings.Replace(s.choice(codec, "zstd", "snappy", "gzip", "uncompressed"), "uncompressed", "none", 1))
+	for _, prefix := range []string{"iceberg.tables.", "iceberg.table."} { // Apache's and Tabular's
+		if codec := prefix + "write-props.write.parquet.compression-codec"; p.has(codec) {
+			out.keys.text("compression", strings.Replace(p.choice(codec, "zstd", "snappy", "gzip", "uncompressed"), "uncompressed", "none", 1))
+		}
 	}
-	out.mapping = p.mapping(target{timestampType: "timestamp"})
+	if to := (target{timestampType: "timestamp"}); p.upserts() {
+		p.upsertInto(&out, own, to)
+	} else {
+		out.general.add(withoutAudit())
+		out.mapping = p.mapping(to)
+	}
 	return out
-}
-
-func (p *pipeline) catalog(s settings) (keys entries) {
-	if s.text("type") != "rest" && s.text("catalog-impl") != "org.apache.iceberg.rest.RESTCatalog" {
-		s.refuse("type", "Forebay needs a REST catalog. Glue, Nessie and S3 Tables have REST endpoints: import a copy of the settings with type=rest and that uri")
-		return nil
-	}
-	keys.text("catalog", s.required("uri"))
-	keys.text("warehouse", s.text("warehouse"))
-	keys.text("token", p.secret(s, "token", "catalog-token"))
-	var oauth, signing, headers, store entries
-	if s.has("credential") {
-		client, secret := p.login(s, "credential", "catalog")
-		if secret == "" {
-			s.refuse("credential", "must have the form CLIENT:SECRET")
-		}
-		oauth.text("clientID", client)
-		oauth.text("clientSecret", secret)
-		oauth.text("tokenURL", s.text("oauth2-server-uri"))
-		oauth.list("scopes", strings.Fields(cmp.Or(s.text("scope"), "catalog")))
-		oauth.text("audience", s.text("audience"))
-	}
-	keys.table("oauth", oauth)
-	if s.flag("rest.sigv4-enabled", false) || s.choice("rest.auth.type", "oauth2", "sigv4", "none") == "sigv4" {
-		signing.text("service", cmp.Or(s.text("rest.signing-name"), "execute-api"))
-		signing.text("region", s.text("rest.signing-region"))
-	}
-	keys.table("sigv4", signing)
-	for _, name := range s.under("header.").keys() {
-		if !strings.EqualFold(name, "X-Iceberg-Access-Delegation") {
-			headers.text(tomldoc.Key(name), p.secret(s, "header."+name, "catalog-header"))
-		}
-	}
-	keys.table("headers", headers)
-	store.text("endpoint", s.text("s3.endpoint"))
-	store.text("region", s.text("client.region"))
-	if s.flag("s3.path-style-access", false) {
-		store.text("addressingStyle", "path")
-	}
-	store.text("accessKey", p.secret(s, "s3.access-key-id", "access-key"))
-	store.text("secretKey", p.secret(s, "s3.secret-access-key", "secret-key"))
-	store.text("sessionToken", p.secret(s, "s3.session-token", "session-token"))
-	keys.table("s3", store)
-	return keys
 }
 
 func (p *pipeline) noteIcebergDifferences(s settings) {
 	if !p.value.hasFields() {
 		p.refuse("value.converter", "the connector requires a converter that gives fields")
 	}
-	p.noteOperationColumn()
+	if !p.upserts() {
+		p.noteOperationColumn()
+	}
+	for _, key := range []string{upsertModeKey, cdcFieldKey} {
+		if slices.Contains(p.given, key) && !p.family.keys.has(key) {
+			s.notef("Apache's connector ignores %s and appends every record, and so will Forebay. If you run a build that does upsert, set the sink's mode and key yourself.", key)
+		}
+	}
 	s.notef("A value that does not fit its Iceberg column is refused or kept in a further column, whereas the connector forced it into the column's type.")
 	if s.flag("auto-create-enabled", false) || s.flag("evolve-schema-enabled", false) {
 		s.notef("Existing Iceberg columns keep their types. For new ones, Forebay chooses its own: without a schema, decimal(38,18) for fractions and timestamptz for times in text; " +
 			"and for a nested field of JSON, text with JSON. A new table also has the columns _topic, _kafka_partition and _offset.")
 	}
-	if p.isUnwrapped && s.flag("evolve-schema-enabled", false) {
+	if p.isUnwrapped && !p.upserts() && s.flag("evolve-schema-enabled", false) {
 		s.notef("Forebay adds the columns _op and _offset to an Iceberg table of change events.")
 	}
 }

@@ -1,8 +1,10 @@
 package connect
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
+	"time"
 )
 
 // topicName is a topic as the transforms have renamed it.
@@ -58,6 +60,48 @@ func (p *pipeline) route(s settings) {
 		}
 	}
 	p.topic = routed
+}
+
+// routedTimeParts has Go's spelling of the parts of a SimpleDateFormat that are usual in names.
+var routedTimeParts = map[string]string{"yyyy": "2006", "yy": "06", "MM": "01", "dd": "02", "HH": "15", "mm": "04", "ss": "05"}
+
+// routeByTime is TimestampRouter. The name's text is that for an arbitrary time.
+func (p *pipeline) routeByTime(s settings) {
+	example := time.Date(2031, 11, 28, 19, 47, 53, 0, time.UTC)
+	var layout, text string
+	for _, part := range splitPattern(cmp.Or(s.text("timestamp.format"), "yyyyMMdd")) {
+		if part.letters != "" && routedTimeParts[part.letters] == "" {
+			s.refuse("timestamp.format", "%q has no equivalent in Forebay's time layouts", part.letters)
+		}
+		layout += routedTimeParts[part.letters] + part.literal
+		text += example.Format(routedTimeParts[part.letters]) + part.literal
+	}
+	if example.Format(layout) != text {
+		s.refuse("timestamp.format", "Forebay's time layouts would take its literal text for a part of the time")
+	}
+	template := cmp.Or(s.text("topic.format"), "${topic}-${timestamp}")
+	p.topic = topicName{
+		text:       strings.NewReplacer("${topic}", p.topic.text, "${timestamp}", text).Replace(template),
+		expression: "(" + concatenation(template, "${topic}", p.topic.expression, "${timestamp}", "formatTime(timestamp, "+quote(layout)+")") + ")",
+		isVariable: p.topic.isVariable || strings.Contains(template, "${timestamp}"),
+	}
+}
+
+// concatenation returns the expression for a template. It takes pairs of a placeholder and its expression.
+func concatenation(template string, pairs ...string) string {
+	if template == "" || len(pairs) == 0 {
+		return quote(template)
+	}
+	var parts []string
+	for i, piece := range strings.Split(template, pairs[0]) {
+		if i > 0 {
+			parts = append(parts, pairs[1])
+		}
+		if piece != "" {
+			parts = append(parts, concatenation(piece, pairs[2:]...))
+		}
+	}
+	return strings.Join(parts, " + ")
 }
 
 var javaGroup = regexp.MustCompile(`(?s)\\.|\$\d[A-Za-z_]?`)

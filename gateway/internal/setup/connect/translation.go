@@ -26,6 +26,7 @@ func newInstallation(o Options) *installation {
 	if o.Worker == nil {
 		o.Worker = &Connector{}
 	}
+	o.Worker = o.Worker.without(o.IgnoredSettings)
 	return &installation{
 		Options: o, secrets: map[string]string{}, variables: map[string]string{},
 		sharedNames: map[string]string{}, taken: map[string]bool{"default": true},
@@ -63,7 +64,9 @@ type translation struct {
 	*installation
 	// settings are the connector's, and worker the worker's.
 	settings
-	worker   settings
+	worker settings
+	// given lists the connector's settings, including the ignored ones, which settings lacks.
+	given    []string
 	family   *family
 	isSource bool
 	// name is the receiver's.
@@ -83,10 +86,12 @@ type translation struct {
 // begin translates what does not depend on the records.
 func (in *installation) begin(c Connector) *translation {
 	a := newAccount()
-	t := &translation{installation: in, settings: settings{account: a, of: &c}, worker: settings{account: a, of: in.Worker}}
+	t := &translation{installation: in, settings: settings{account: a, of: c.without(nil)}, worker: settings{account: a, of: in.Worker}}
+	t.given = t.keys()
+	t.ignoreOnRequest()
 	t.raw("name")
 	class := t.text("connector.class")
-	t.family = familyOf(class, c.Settings)
+	t.family = familyOf(class, t.keys())
 	switch hasTopics := t.has("topics") || t.has("topics.regex"); {
 	case t.family == nil && !hasTopics:
 		t.isSource = true
@@ -96,6 +101,9 @@ func (in *installation) begin(c Connector) *translation {
 		t.name = in.newName(c.Name, maxReceiverName)
 		t.refuseUnsupported()
 		t.source = t.readSource()
+		if t.family.groupOf != nil {
+			t.source.group = t.family.groupOf(t.settings)
+		}
 		t.value, t.key = t.readConverter("value"), t.readConverter("key")
 		t.readErrorHandling()
 	}
@@ -122,6 +130,11 @@ func (t *translation) tables() tomldoc.Document {
 
 func (t *translation) report() Report {
 	r := Report{Name: t.of.Name, Class: t.of.Settings["connector.class"], IsSource: t.isSource, Refusals: t.refusals}
+	for _, key := range t.given {
+		if ignored, isIgnored := t.ignored[key]; isIgnored && !t.isSource {
+			r.Ignored = append(r.Ignored, ignored)
+		}
+	}
 	if !r.IsImported() {
 		return r
 	}
@@ -129,10 +142,12 @@ func (t *translation) report() Report {
 	for _, sink := range t.sinks {
 		r.Sinks = append(r.Sinks, sink.name)
 	}
-	for _, key := range slices.Sorted(maps.Keys(t.of.Settings)) {
-		if t.read[key] {
+	for _, key := range t.given {
+		switch _, isIgnored := t.ignored[key]; {
+		case isIgnored:
+		case t.read[key]:
 			r.Translated = append(r.Translated, key)
-		} else {
+		default:
 			r.Irrelevant = append(r.Irrelevant, key)
 		}
 	}
@@ -145,8 +160,11 @@ const mostListedSinks = 20
 // addSinks translates the connector for each topic, and lets topics with equal results share their sinks.
 func (t *translation) addSinks() {
 	topics := slices.Sorted(maps.Keys(t.samples))
+	if t.value.format == unknownFormat { // it is refused already, and should cause no further refusals
+		t.value.format = avro
+	}
 	isPattern := t.source.pattern != ""
-	if isPattern || (len(topics) > mostListedSinks && !t.family.prefersOwnFolders) {
+	if isPattern || len(topics) == 0 || (len(topics) > mostListedSinks && !t.family.prefersOwnFolders) {
 		sinks, a := t.forAllTopics(topics)
 		if !a.isRefused() || len(topics) == 0 {
 			t.merge(a)

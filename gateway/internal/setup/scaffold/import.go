@@ -58,7 +58,7 @@ func (l *layout) importRequest(ctx context.Context) (request connect.Options, er
 		return request, usage("--from-connect takes the topics, groups, formats and destinations from the connectors, " +
 			"so it cannot be combined with --topic, --topic-pattern, --to, --table, --format, --records, --group or --registry")
 	}
-	request = connect.Options{Brokers: l.Brokers, TLS: l.KafkaTLS, CA: l.KafkaCA, SASL: l.sasl(), Load: l.loadImport}
+	request = connect.Options{Brokers: l.Brokers, TLS: l.KafkaTLS, CA: l.KafkaCA, SASL: l.sasl(), IgnoredSettings: l.IgnoredSettings, Load: l.loadImport}
 	if l.ConnectWorker != "" {
 		if request.Worker, err = connect.ReadWorker(l.ConnectWorker); err != nil {
 			return request, err

@@ -33,6 +33,8 @@ type Options struct {
 	// FromConnect lists files, directories and URLs with connectors. ConnectWorker is the file of their worker.
 	FromConnect   []string
 	ConnectWorker string
+	// IgnoredSettings lists settings of the connectors and the worker that the import treats as unset.
+	IgnoredSettings []string
 
 	// Records is the form of the records. "" looks at the topic.
 	Records Form
