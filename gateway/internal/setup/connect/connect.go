@@ -38,6 +38,8 @@ type Draft struct {
 	Document tomldoc.Document
 	// Secrets has the content of each file that the document refers to, by its name.
 	Secrets map[string]string
+	// StandIns has a valid value for each environment variable, for checking the document.
+	StandIns map[string]string
 }
 
 // Report says what has become of one connector.
@@ -143,5 +145,5 @@ func (in *installation) withSecrets(document tomldoc.Document) Draft {
 	maps.DeleteFunc(secrets, func(name, _ string) bool {
 		return !strings.Contains(text, fileReference(name)) && !strings.Contains(text, `"`+name+`"`)
 	})
-	return Draft{Document: document, Secrets: secrets}
+	return Draft{Document: document, Secrets: secrets, StandIns: in.standIns}
 }

@@ -56,9 +56,9 @@ func TestEveryFormOfAConnectorIsRead(t *testing.T) {
 func TestABadSourceGetsAClearError(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                          "connector.class is missing",
-		"kind: KafkaConnector":      "connector.class is missing",
+		"kind: KafkaConnector":      "spec.class is missing",
 		"bootstrap.servers=kafka:1": "--connect-worker",
-		"{\n\"name\": \"a\",\n}":    "invalid JSON in line 3",
+		"{\n\"name\": \"a\"\n]":     "invalid JSON in line 3",
 		`["one","two"]`:             "connector.class is missing",
 		propertiesFile + "x=größe":  "x appears to be UTF-8",
 		`{}`:                        "found no connectors",
@@ -113,7 +113,7 @@ func FuzzParse(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		all, _ := parse([]byte(text))
+		all, _ := newSourceFile("", []byte(text)).connectors("")
 		for _, c := range all {
 			if c.Name == "" {
 				t.Errorf("a connector has no name: %v", c)

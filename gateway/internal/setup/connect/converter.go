@@ -2,7 +2,6 @@ package connect
 
 import (
 	"cmp"
-	"net/url"
 	"strconv"
 	"strings"
 
@@ -114,14 +113,12 @@ func (t *translation) registries() (tables tomldoc.Document) {
 }
 
 func (t *translation) confluentRegistry(s settings) (keys entries) {
-	s.required("schema.registry.url")
-	urls, user, password := splitLogin(s, "schema.registry.url")
+	urls, user, password := t.servers(s, "schema.registry.url", "registry-")
 	keys.list("urls", urls)
 	source := strings.ToUpper(cmp.Or(s.text("basic.auth.credentials.source"), s.text("schema.registry.basic.auth.credentials.source")))
 	if source != "" && source != "URL" && source != "USER_INFO" {
 		s.refuse("basic.auth.credentials.source", "the value %q has no equivalent; the import supports URL and USER_INFO", source)
 	}
-	password = t.store("registry-password", password)
 	for _, key := range []string{"basic.auth.user.info", "schema.registry.basic.auth.user.info"} {
 		if source == "USER_INFO" && s.has(key) {
 			user, password = t.login(s, key, "registry")
@@ -139,42 +136,15 @@ func (t *translation) confluentRegistry(s settings) (keys entries) {
 
 func (t *translation) apicurioRegistry(s settings) (keys entries) {
 	const address = "apicurio.registry.url"
-	base, _, found := strings.Cut(s.required(address), "/apis/registry/")
+	urls, user, password := t.servers(s, address, "registry-")
+	base, _, found := strings.Cut(cmp.Or(urls...), "/apis/registry/")
 	if !found || !s.flag("apicurio.registry.as-confluent", false) || s.choice("apicurio.registry.use-id", "globalId", "contentId") != "contentId" {
 		s.refuse(address, "Forebay reads only Confluent's wire format, which requires a URL with /apis/registry/, as-confluent=true and use-id=contentId")
 	}
 	keys.list("urls", []string{base + "/apis/ccompat/v7"})
+	keys.text("user", user)
+	keys.text("password", password)
 	return keys
-}
-
-// login reads a setting of the form USER:PASSWORD, and returns a reference for the password.
-func (t *translation) login(s settings, key, what string) (user, password string) {
-	value, unresolved := s.resolve(key)
-	if unresolved == "" {
-		user, password, _ = strings.Cut(value, ":")
-		return user, t.store(what+"-password", password)
-	}
-	user, password = t.variableFor("user of "+s.raw(key), what+"-user"), t.variableFor("password of "+s.raw(key), what+"-password")
-	s.notef("Set the environment variables %s and %s to the two parts of %s, because %s cannot be resolved here.", user, password, s.prefix+key, unresolved)
-	return "${env:" + user + "}", "${env:" + password + "}"
-}
-
-// splitLogin takes the credentials out of a list of URLs.
-func splitLogin(s settings, key string) (urls []string, user, password string) {
-	for _, address := range s.list(key) {
-		u, err := url.Parse(address)
-		if err != nil || u.Host == "" {
-			s.refuse(key, "is not a list of URLs")
-			continue
-		}
-		if u.User != nil {
-			user = u.User.Username()
-			password, _ = u.User.Password()
-		}
-		u.User = nil
-		urls = append(urls, u.String())
-	}
-	return urls, user, password
 }
 
 // trustOf reads Kafka's TLS settings for an HTTP client.

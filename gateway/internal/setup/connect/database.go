@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"regexp"
 
 	"forebay/gateway/internal/setup/tomldoc"
@@ -14,34 +15,41 @@ type database struct {
 }
 
 var (
-	jdbcURL         = regexp.MustCompile(`^jdbc:(postgresql|mysql|mariadb)://[^/?]*/?([^?]*)|^jdbc:sqlite:([^?]+)$`)
-	mayHavePassword = regexp.MustCompile(`(?i)password|pwd|//[^/]*@`)
+	jdbcURL = regexp.MustCompile(`^jdbc:(postgresql|mysql|mariadb)://[^/?]*/?([^?]*)|^jdbc:sqlite:([^?]+)$`)
+	// namesDatabase finds the kind of database in a dialect or in the name of a reference.
+	namesDatabase = regexp.MustCompile(`(?i)(postgres|(?:\b|_)pg(?:\b|_))|mysql|mariadb`)
 )
 
 func (p *pipeline) database(userKey string) (d database) {
+	const key = "connection.url"
 	s := p.settings
-	address, unresolved := s.resolve("connection.url")
-	if unresolved != "" {
-		address = s.raw("connection.url")
+	raw := s.raw(key)
+	hint := namesDatabase.FindStringSubmatch(cmp.Or(s.of.Settings["dialect.name"], s.of.Settings["hibernate.dialect"], raw))
+	scheme := "jdbc:mysql"
+	if hint == nil || hint[1] != "" {
+		scheme = "jdbc:postgresql"
 	}
-	parts := jdbcURL.FindStringSubmatch(address)
+	a := p.addressOf(s, key, "", scheme)
+	parts := jdbcURL.FindStringSubmatch(a.text)
 	switch {
-	case parts == nil && unresolved != "":
-		s.text("connection.url")
+	case parts == nil && a.startsWithVariable() && hint != nil:
+		parts = jdbcURL.FindStringSubmatch(scheme + "://")
+		s.notef("The import assumes that %s starts with %s:, because it cannot resolve that part.", key, scheme)
+	case parts == nil && a.startsWithVariable():
+		s.refuse(key, "the kind of database is unknown, because the URL cannot be resolved on this machine: replace it with its value, "+
+			"in which the host, the database and the password can remain references")
 		return database{kind: "postgres"}
 	case parts == nil:
-		s.refuse("connection.url", "Forebay writes only to PostgreSQL, MySQL, MariaDB and SQLite")
+		s.refuse(key, "Forebay writes only to PostgreSQL, MySQL, MariaDB and SQLite")
 		return database{kind: "postgres"}
 	case parts[3] != "":
-		return database{kind: "sqlite", keys: entries{tomldoc.Text("path", parts[3])}}
-	case unresolved != "" || mayHavePassword.MatchString(address):
-		address = p.secret(s, "connection.url", "dsn")
+		return database{kind: "sqlite", keys: entries{tomldoc.Text("path", withReferences(parts[3]))}}
 	}
 	d = database{kind: "mysql", name: parts[2]}
 	if parts[1] == "postgresql" {
 		d.kind = "postgres"
 	}
-	d.keys.text("dsn", address)
+	d.keys.text("dsn", a.withoutSecrets(a.text, "dsn"))
 	d.keys.text("user", p.identity(s, userKey, "user"))
 	d.keys.text("password", p.secret(s, "connection.password", "password"))
 	return d

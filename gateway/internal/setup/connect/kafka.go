@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"forebay/gateway/internal/setup/tomldoc"
@@ -13,6 +14,8 @@ import (
 type source struct {
 	topics         []string
 	pattern, group string
+	// isGroupGuessed is true if the group follows from a name that the connector's file does not state.
+	isGroupGuessed bool
 	// access has the brokers and the authentication, and options the other keys.
 	access, options entries
 }
@@ -21,7 +24,11 @@ func (s source) table(name string) tomldoc.Table {
 	var keys entries
 	keys.list("topics", s.topics)
 	keys.text("topicsPattern", s.pattern)
-	keys.add(tomldoc.Text("group", s.group).Because("the connector's group, whose offsets the first start takes over"))
+	reason := "the connector's group, whose offsets the first start takes over"
+	if s.isGroupGuessed {
+		reason = "GUESSED: this must be " + reason
+	}
+	keys.add(tomldoc.Text("group", s.group).Because(reason))
 	return tomldoc.Table{Name: "receivers." + name + ".kafka", Entries: append(append(keys, s.access...), s.options...)}
 }
 
@@ -56,6 +63,11 @@ func (t *translation) readSource() source {
 	}
 	t.compile("topics.regex", s.pattern)
 	s.group = cmp.Or(consumer.text("group.id"), "connect-"+t.of.Name)
+	if consumer.text("group.id") == "" || t.family.groupOf != nil {
+		s.isGroupGuessed = t.of.guessedFrom != ""
+		t.checkName()
+	}
+	t.noteOrigin()
 	if consumer.choice("auto.offset.reset", "earliest", "latest", "none") == "latest" {
 		s.options.text("startFrom", "latest")
 	}
@@ -63,6 +75,29 @@ func (t *translation) readSource() source {
 		s.options.add(tomldoc.Text("isolationLevel", level).Because("as in Connect; remove it to skip aborted transactions"))
 	}
 	return s
+}
+
+// checkName is for a connector whose name decides its group. With a wrong group, nothing fails.
+func (t *translation) checkName() {
+	replacePlaceholders(t.of.Name, func(f found) string {
+		if t.isPlaceholder("name", f) {
+			t.refuse("name", "is a placeholder, so the consumer group is unknown: pass the file as NAME=FILE")
+		}
+		return ""
+	})
+	if t.of.guessedFrom != "" {
+		t.notef("THE NAME IS A GUESS, because %s does not state it. If Connect has another name for this connector, Forebay joins the wrong consumer group, "+
+			"and delivers records again or skips them. Compare the name with GET /connectors, and if it differs, import the connector again as NAME=%[1]s.", t.of.guessedFrom)
+	}
+}
+
+func (t *translation) noteOrigin() {
+	for _, note := range slices.Concat(t.of.notes, t.Worker.notes) {
+		t.notef("%s", note)
+	}
+	if own, given := t.of.cluster, t.Worker.cluster; own != "" && given != "" && own != given {
+		t.notef("The connector belongs to the KafkaConnect %q, but its brokers and default converters were taken from %q. Check that they are the same.", own, given)
+	}
 }
 
 // compile refuses a Java expression that Go does not understand, and then returns one that matches nothing.
@@ -82,9 +117,13 @@ func (s settings) compile(key, pattern string) *regexp.Regexp {
 func (t *translation) access(c client) (keys entries) {
 	brokers := t.Brokers
 	for _, s := range []settings{c.of("bootstrap.servers"), t.worker} {
-		if len(brokers) == 0 {
-			brokers = s.list("bootstrap.servers")
+		if len(brokers) > 0 {
+			break
 		}
+		if _, unresolved := s.resolve("bootstrap.servers"); unresolved != "" {
+			s.refuse("bootstrap.servers", "cannot resolve %s on this machine: pass --brokers", unresolved)
+		}
+		brokers = s.list("bootstrap.servers")
 	}
 	if len(brokers) == 0 {
 		t.worker.refuse("bootstrap.servers", "is unknown: pass --connect-worker FILE or --brokers")
@@ -109,20 +148,20 @@ func (t *translation) access(c client) (keys entries) {
 // tlsOf lets the flags replace only the trust store, because they have no client certificate.
 func (t *translation) tlsOf(c client) tomldoc.Entry {
 	var keys entries
-	switch store := c.text("ssl.truststore.location"); {
+	switch store := "ssl.truststore.location"; {
 	case t.CA != "":
 		keys.text("ca", t.CA)
-	case c.text("ssl.truststore.certificates") != "":
-		keys.text("ca", t.storePEM("ca.pem", c.text("ssl.truststore.certificates")))
-	case store != "" && !strings.EqualFold(c.text("ssl.truststore.type"), "PEM"):
-		c.refuse("ssl.truststore.location", "Forebay cannot read a Java trust store: export it with `keytool -list -rfc -keystore %s > ca.pem`, and pass --kafka-ca ca.pem", store)
+	case c.pem("ssl.truststore.certificates") != "":
+		keys.text("ca", t.storePEM("ca.pem", c.pem("ssl.truststore.certificates")))
+	case c.text(store) != "" && !strings.EqualFold(c.text("ssl.truststore.type"), "PEM"):
+		c.refuse(store, "Forebay cannot read a Java trust store: export it with `keytool -list -rfc -keystore %s > ca.pem`, and pass --kafka-ca ca.pem", c.text(store))
 	default:
-		keys.text("ca", store)
+		keys.text("ca", c.text(store))
 	}
 	switch store := c.text("ssl.keystore.location"); {
-	case c.text("ssl.keystore.key") != "":
-		keys.text("cert", t.storePEM("cert.pem", c.text("ssl.keystore.certificate.chain")))
-		keys.text("key", t.storePEM("key.pem", c.text("ssl.keystore.key")))
+	case c.pem("ssl.keystore.key") != "":
+		keys.text("cert", t.storePEM("cert.pem", c.pem("ssl.keystore.certificate.chain")))
+		keys.text("key", t.storePEM("key.pem", c.pem("ssl.keystore.key")))
 	case store != "" && !strings.EqualFold(c.text("ssl.keystore.type"), "PEM"):
 		c.refuse("ssl.keystore.location", "Forebay cannot read a Java key store: convert it to one PEM file with an unencrypted key, and import a copy of the settings with that file and ssl.keystore.type=PEM")
 	default:
@@ -135,6 +174,16 @@ func (t *translation) tlsOf(c client) tomldoc.Entry {
 	return tomldoc.Inline("tls", keys...)
 }
 
+// pem returns certificates or a key, which cannot become a variable because the configuration names their file.
+func (c client) pem(key string) string {
+	_, unresolved := c.of(key).resolve(key)
+	if parts := providerReference.FindStringSubmatch(unresolved); parts != nil && parts[1] == "secrets" && !c.override.has(key) && c.worker.of.cluster != "" {
+		c.refuse(key, "is in the Kubernetes Secret %s: pass the output of `kubectl get kafkaconnect/%s secret/%[1]s -o yaml` with --connect-worker, "+
+			"and list all Secrets that spec.tls and spec.authentication name", parts[2], c.worker.of.cluster)
+	}
+	return c.text(key)
+}
+
 var pemBoundary = regexp.MustCompile(`\s*(-----(BEGIN|END) [A-Z0-9 ]+-----)\s*`)
 
 // storePEM returns the name of a file. It restores the line breaks that a properties file removes.
@@ -142,22 +191,29 @@ func (t *translation) storePEM(what, text string) string {
 	return t.storeFile(what, strings.TrimSpace(pemBoundary.ReplaceAllString(text, "\n$1\n")))
 }
 
+const jaasConfig, tokenEndpoint = "sasl.jaas.config", "sasl.oauthbearer.token.endpoint.url"
+
 // jaasOption matches NAME="VALUE", NAME='VALUE' and NAME=VALUE.
-var jaasOption = regexp.MustCompile(`([\w.]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;]+))`)
+var jaasOption = regexp.MustCompile(`([\w.]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|((?:` + templateForm + `|<[^<>]*>|[^\s;])+))`)
 
 // jaasOf returns the options of a login module as settings.
 func jaasOf(c client) settings {
-	const key = "sasl.jaas.config"
-	s := c.of(key)
-	line, unresolved := s.resolve(key)
-	if unresolved != "" { // perhaps only the password is a reference
-		line = s.raw(key)
+	s := c.of(jaasConfig)
+	options := Connector{Name: s.of.Name, Settings: map[string]string{}}
+	line, isResolved := s.resolveSecret(s.raw(jaasConfig))
+	if !isResolved || line == s.raw(jaasConfig) { // each option resolves its own references
+		line, options.IsLocal = s.raw(jaasConfig), s.of.IsLocal
 	}
-	options := Connector{Settings: map[string]string{}}
+	prefix := s.prefix + jaasConfig + ": "
+	if rest := jaasOption.ReplaceAllString(line, ""); placeholder.MatchString(rest) {
+		for _, name := range []string{"username", "password", "clientId", "clientSecret"} {
+			options.Settings[prefix+name] = "[hidden]"
+		}
+	}
 	for _, m := range jaasOption.FindAllStringSubmatch(line, -1) {
-		options.Settings[s.prefix+key+": "+m[1]] = strings.NewReplacer(`\\`, `\`, `\"`, `"`, `\'`, `'`).Replace(m[2] + m[3] + m[4])
+		options.Settings[prefix+m[1]] = strings.NewReplacer(`\\`, `\`, `\"`, `"`, `\'`, `'`).Replace(m[2] + m[3] + m[4])
 	}
-	return settings{account: s.account, of: &options, prefix: s.prefix + key + ": "}
+	return settings{account: s.account, of: &options, prefix: prefix}
 }
 
 var mskRegion = regexp.MustCompile(`\.([a-z]+(?:-[a-z]+)+-\d)\.amazonaws\.com`)
@@ -193,13 +249,20 @@ func (t *translation) saslOf(c client, brokers []string) (keys entries) {
 }
 
 func (t *translation) oauthOf(c client, jaas settings) (keys entries) {
-	const endpoint = "sasl.oauthbearer.token.endpoint.url"
-	address := c.of(endpoint).required(endpoint)
+	s := c.of(tokenEndpoint)
+	address := t.requiredURL(s, tokenEndpoint, "kafka-token-")
 	if path, isFile := strings.CutPrefix(address, "file:"); isFile {
+		if !s.of.IsLocal {
+			s.refuse(tokenEndpoint, "a worker's response may not name a local file to send as a token: save the connector's settings, and import that file")
+		}
 		keys.text("tokenFile", "/"+strings.TrimLeft(path, "/"))
 	} else {
+		if jaas.raw("clientId") == "" {
+			jaas.refuse("clientId", "is required")
+		}
 		keys.text("tokenURL", address)
-		keys.text("clientID", jaas.required("clientId"))
+		keys.text("clientID", t.identity(jaas, "clientId", "kafka-client"))
+		keys.text("audience", jaas.text("audience"))
 		keys.text("clientSecret", t.secret(jaas, "clientSecret", "kafka-secret"))
 		keys.list("scopes", strings.Fields(jaas.text("scope")))
 	}

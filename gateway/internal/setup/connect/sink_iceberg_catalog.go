@@ -37,7 +37,7 @@ func (p *pipeline) catalog(s settings) entries {
 }
 
 func (p *pipeline) restCatalog(s settings) (keys entries) {
-	keys.text("catalog", s.required("uri"))
+	keys.text("catalog", p.requiredURL(s, "uri", "catalog-"))
 	keys.text("warehouse", s.text("warehouse"))
 	keys.text("token", p.secret(s, "token", "catalog-token"))
 	var oauth, headers entries
@@ -48,7 +48,7 @@ func (p *pipeline) restCatalog(s settings) (keys entries) {
 		}
 		oauth.text("clientID", client)
 		oauth.text("clientSecret", secret)
-		oauth.text("tokenURL", s.text("oauth2-server-uri"))
+		oauth.text("tokenURL", p.url(s, "oauth2-server-uri", "catalog-token-"))
 		oauth.list("scopes", strings.Fields(cmp.Or(s.text("scope"), "catalog")))
 		oauth.text("audience", s.text("audience"))
 	}
@@ -90,7 +90,7 @@ func (p *pipeline) glueCatalog(s settings) (keys entries) {
 var nessieAPI = regexp.MustCompile(`/api(/v[12])?/?$`)
 
 func (p *pipeline) nessieCatalog(s settings) (keys entries) {
-	address := s.required("uri")
+	address := p.requiredURL(s, "uri", "catalog-")
 	if !nessieAPI.MatchString(address) {
 		s.refuse("uri", "does not end in /api/v1 or /api/v2, so the import cannot derive the address of Nessie's Iceberg REST API")
 	}
@@ -122,7 +122,7 @@ func (p *pipeline) tableStorage(s settings) (keys entries) {
 		}
 	}
 	var s3, gcs, azure entries
-	s3.text("endpoint", s.text("s3.endpoint"))
+	s3.text("endpoint", p.url(s, "s3.endpoint", "store-"))
 	s3.text("region", s.text("client.region"))
 	if s.flag("s3.path-style-access", false) {
 		s3.text("addressingStyle", "path")

@@ -68,14 +68,13 @@ func (p *pipeline) indexName() topicName {
 func (p *pipeline) searchServers() (keys entries) {
 	s := p.settings
 	s.noteProxy("proxy.host", "")
-	s.required("connection.url")
-	urls, user, password := splitLogin(s, "connection.url")
+	urls, user, password := p.servers(s, "connection.url", "")
 	if len(urls) > 0 {
 		keys.text("url", urls[0])
 		keys.list("fallbackURLs", urls[1:])
 	}
 	keys.text("user", cmp.Or(p.identity(s, "connection.username", "user"), user))
-	keys.text("password", cmp.Or(p.secret(s, "connection.password", "password"), p.store("password", password)))
+	keys.text("password", cmp.Or(p.secret(s, "connection.password", "password"), password))
 	keys.table("tls", slices.Concat(trustOf(s.under("elastic.https.ssl.")), trustOf(s.under("connection.ssl."))))
 	if region := s.text("aws.region"); region != "" {
 		signing := entries{tomldoc.Text("region", region), tomldoc.Text("service", cmp.Or(s.text("aws.service.signing.name"), "es"))}

@@ -10,7 +10,7 @@ func (p *pipeline) s3() []sink {
 	s, out := p.settings, sink{kind: "s3"}
 	out.keys.text("bucket", p.bucketIn(s, "s3.bucket.name"))
 	out.keys.text("region", cmp.Or(p.identity(s, "s3.region", "region"), "us-west-2"))
-	if endpoint := s.text("store.url"); endpoint != "" {
+	if endpoint := p.url(s, "store.url", "store-"); endpoint != "" {
 		out.keys.text("endpoint", endpoint)
 		if !s.flag("s3.path.style.access.enabled", true) {
 			out.keys.text("addressingStyle", "virtual")
@@ -19,14 +19,14 @@ func (p *pipeline) s3() []sink {
 	out.keys.add(p.s3Credentials()...)
 	out.keys.text("encryption", map[string]string{"AES256": "s3", "aws:kms": "kms"}[s.choice("s3.ssea.name", "", "AES256", "aws:kms")])
 	out.keys.text("kmsKey", s.text("s3.sse.kms.key.id"))
-	s.noteProxy("s3.proxy.url", s.text("store.url"))
+	s.noteProxy("s3.proxy.url", s.raw("store.url"))
 	return p.objects(out, "s3.compression.type")
 }
 
 // bucketIn accepts a reference to a configuration provider, because people often keep the name with the credentials.
 func (p *pipeline) bucketIn(s settings, key string) string {
 	if _, unresolved := s.resolve(key); unresolved != "" {
-		return p.secret(s, key, "bucket")
+		return p.identity(s, key, "bucket")
 	}
 	return s.required(key)
 }
@@ -94,7 +94,7 @@ func (p *pipeline) azure() []sink {
 	s, out := p.under("azblob."), sink{kind: "azure"}
 	out.keys.text("account", p.identity(s, "account.name", "account"))
 	out.keys.text("container", cmp.Or(p.identity(s, "container.name", "container"), "default"))
-	out.keys.text("endpoint", p.text("store.url"))
+	out.keys.text("endpoint", p.url(p.settings, "store.url", "store-"))
 	if key := p.secret(s, "account.key", "account-key"); key != "" {
 		out.keys.text("accountKey", key)
 	} else {

@@ -1,28 +1,21 @@
 package connect
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
-	"github.com/magiconair/properties"
-	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-)
 
-// maxSource bounds a file or a response.
-const maxSource = 32 << 20
+	"forebay/internal/base/preflight"
+)
 
 // Connector is the configuration of a connector or a worker.
 type Connector struct {
@@ -30,9 +23,17 @@ type Connector struct {
 	Settings map[string]string
 	// IsLocal is true if it comes from a file. Only then are the files read that its settings refer to.
 	IsLocal bool
+
+	// guessedFrom is the file that does not state the name, or "".
+	guessedFrom string
+	// cluster is the name of Strimzi's KafkaConnect resource, or "".
+	cluster string
+	// notes has what the operator must know about the file.
+	notes []string
 }
 
-// Read reads connectors from JSON files, properties files, directories of such files, and workers' URLs.
+// Read reads connectors from files, directories of files, and workers' URLs. NAME=FILE selects one of a file's
+// connectors, or names the only one.
 func Read(ctx context.Context, sources []string) (all []Connector, _ error) {
 	for _, source := range sources {
 		found, err := readSource(ctx, source)
@@ -49,24 +50,43 @@ func Read(ctx context.Context, sources []string) (all []Connector, _ error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, errors.New("found no connectors: pass JSON files, properties files, a directory of such files, or the URL of a worker")
+		return nil, errors.New("found no connectors: pass JSON, YAML or properties files with connector.class or with kind: KafkaConnector, " +
+			"a directory of such files, or the URL of a worker")
 	}
 	return all, nil
 }
 
-func readSource(ctx context.Context, source string) (all []Connector, _ error) {
+func readSource(ctx context.Context, source string) ([]Connector, error) {
 	if strings.Contains(source, "://") {
 		return fetch(ctx, source)
 	}
-	entries, err := os.ReadDir(source)
-	if err != nil { // reading it as a file reports why
-		return readConnectors(source)
+	name, path := cutName(source)
+	if entries, err := os.ReadDir(path); err == nil && name == "" {
+		return readDirectory(path, entries)
 	}
+	f, err := openSource(path)
+	if err != nil {
+		return nil, err
+	}
+	return f.connectors(name)
+}
+
+var mentionsConnector = regexp.MustCompile(`connector\.class|\bKafkaConnector\b`)
+
+// readDirectory skips workers, and the YAML files of other programs.
+func readDirectory(dir string, entries []os.DirEntry) (all []Connector, _ error) {
 	for _, entry := range entries {
-		if !slices.Contains([]string{".json", ".properties"}, strings.ToLower(filepath.Ext(entry.Name()))) {
+		if entry.IsDir() || !slices.Contains([]string{".json", ".jsonc", ".properties", ".yaml", ".yml"}, extension(entry.Name())) {
 			continue
 		}
-		found, err := readConnectors(filepath.Join(source, entry.Name()))
+		f, err := openSource(filepath.Join(dir, entry.Name()))
+		if err != nil {
+			return nil, err
+		}
+		if hasYAMLExtension(f.path) && !mentionsConnector.Match(f.text) {
+			continue
+		}
+		found, err := f.connectors("")
 		if err != nil && !errors.Is(err, errWorker) {
 			return nil, err
 		}
@@ -75,36 +95,21 @@ func readSource(ctx context.Context, source string) (all []Connector, _ error) {
 	return all, nil
 }
 
-// ReadWorker reads a worker's properties.
-func ReadWorker(path string) (*Connector, error) {
-	text, err := readFile(path)
-	if err != nil {
-		return nil, err
-	}
-	settings, err := parseProperties(text, charmap.ISO8859_1)
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("%s: %w", path, err)
-	case !isWorker(settings):
-		return nil, fmt.Errorf("%s is not a worker's properties file, because it has none of bootstrap.servers, key.converter and value.converter, or has connector.class", path)
-	}
-	return &Connector{Name: "worker", Settings: settings, IsLocal: true}, nil
-}
+var (
+	errWorker  = errors.New("this is the configuration of a worker: pass it with --connect-worker")
+	errNoClass = errors.New(`connector.class is missing: expected a connector's settings, {"name": …, "config": {"connector.class": …}}, ` +
+		"Strimzi's KafkaConnector, or a list of those")
+	errNoName = errors.New(`a connector has no name, so its consumer group is unknown: add the setting "name", or pass a file with one connector as NAME=FILE`)
+)
 
-func isWorker(settings map[string]string) bool {
-	return settings["connector.class"] == "" && settings["bootstrap.servers"]+settings["key.converter"]+settings["value.converter"] != ""
-}
-
-var errWorker = errors.New("this is the configuration of a worker: pass it with --connect-worker")
-
-func readConnectors(path string) ([]Connector, error) {
-	text, err := readFile(path)
-	if err != nil {
-		return nil, err
+// connectors returns all of the file's connectors if name is "".
+func (f sourceFile) connectors(name string) ([]Connector, error) {
+	all, err := f.parse()
+	if err == nil {
+		all, err = f.named(all, name)
 	}
-	all, err := parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, fmt.Errorf("%s: %w", f.path, err)
 	}
 	for i := range all {
 		all[i].IsLocal = true
@@ -112,130 +117,130 @@ func readConnectors(path string) ([]Connector, error) {
 	return all, nil
 }
 
-// readFile also accepts a pipe.
-func readFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
+// named gives a file's only connector the file's name as a last resort, because the body of a PUT has none.
+func (f sourceFile) named(all []Connector, name string) ([]Connector, error) {
+	lacksName := len(all) == 1 && (all[0].Name == "" || all[0].guessedFrom != "" || placeholder.MatchString(all[0].Name))
+	switch {
+	case lacksName && name != "":
+		all[0].Name, all[0].guessedFrom = name, ""
+	case lacksName && all[0].Name == "" && extension(f.path) != "":
+		all[0].Name, all[0].guessedFrom = strings.TrimSuffix(filepath.Base(f.path), filepath.Ext(f.path)), f.path
+	case name != "":
+		return selected(all, name, "connector")
 	}
-	defer f.Close()
-	return readAll(f, path)
+	return all, requireNames(all)
 }
 
-func parse(text []byte) ([]Connector, error) {
-	decoded := decodeText(text, encoding.Nop)
-	if start := bytes.TrimSpace(decoded); len(start) > 0 && (start[0] == '{' || start[0] == '[') {
-		if !utf8.Valid(decoded) {
-			return nil, errors.New("the JSON is not valid UTF-8: save the file with that encoding")
-		}
-		return parseJSON(decoded, "")
+func requireNames(all []Connector) error {
+	if slices.ContainsFunc(all, func(c Connector) bool { return c.Name == "" }) {
+		return errNoName
 	}
-	settings, err := parseProperties(text, charmap.ISO8859_1)
+	return nil
+}
+
+func selected(all []Connector, name, what string) ([]Connector, error) {
+	if found := slices.DeleteFunc(slices.Clone(all), func(c Connector) bool { return c.Name != name }); len(found) > 0 {
+		return found, nil
+	}
+	return nil, fmt.Errorf("it has no %s named %q; it has: %s", what, name, cmp.Or(namesOf(all), "none"))
+}
+
+func namesOf(all []Connector) string {
+	var names []string
+	for _, c := range all {
+		names = append(names, c.Name)
+	}
+	return preflight.List(names)
+}
+
+func (f sourceFile) parse() ([]Connector, error) {
+	parse := f.parseProperties
+	if f.isJSON() || f.isYAML() {
+		parse = f.parseDocuments
+	}
+	all, err := parse()
+	if len(all) == 0 && (err == nil || errors.Is(err, errNoClass)) {
+		if workers, _ := f.workers(); len(workers) > 0 {
+			return nil, errWorker
+		}
+	}
+	return all, err
+}
+
+func (f sourceFile) parseProperties() ([]Connector, error) {
+	settings, err := parseProperties(f.raw, charmap.ISO8859_1)
 	switch {
 	case err != nil:
 		return nil, err
-	case isWorker(settings):
-		return nil, errWorker
 	case settings["connector.class"] == "":
-		return nil, errors.New("connector.class is missing: expected a connector's configuration, as JSON or as Java properties")
+		return nil, errNoClass
 	}
-	if key := ambiguousSetting(text, settings); key != "" {
+	if key := ambiguousSetting(f.raw, settings); key != "" {
 		return nil, fmt.Errorf(`%s appears to be UTF-8, but Connect reads a properties file as ISO 8859-1: `+
 			`write its characters as \uXXXX, or import the connector from the worker's URL`, key)
 	}
-	return named("", settings)
+	return []Connector{{Name: strings.TrimSpace(settings["name"]), Settings: settings}}, nil
 }
 
-// ambiguousSetting returns a setting that has another value if the file is read as UTF-8, or "". A field that is
-// hidden under one reading of its name would be revealed under the other.
-func ambiguousSetting(text []byte, settings map[string]string) string {
-	asUTF8, _ := parseProperties(text, unicode.UTF8) // the syntax is the same
-	for _, key := range slices.Sorted(maps.Keys(settings)) {
-		if asUTF8[key] != settings[key] && utf8.Valid(text) {
-			return key
-		}
-	}
-	return ""
-}
-
-// decodeText follows a byte order mark if the text has one.
-func decodeText(text []byte, otherwise encoding.Encoding) []byte {
-	decoded, _, _ := transform.Bytes(unicode.BOMOverride(otherwise.NewDecoder()), text) // these decoders replace invalid bytes
-	return decoded
-}
-
-// parseProperties takes the encoding that Connect assumes: ISO 8859-1 for configurations, and UTF-8 for secrets.
-func parseProperties(text []byte, assumed encoding.Encoding) (map[string]string, error) {
-	loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
-	p, err := loader.LoadBytes(bytes.ReplaceAll(decodeText(text, assumed), []byte("\r\n"), []byte("\n")))
+func (f sourceFile) parseDocuments() ([]Connector, error) {
+	documents, err := f.documents()
 	if err != nil {
-		return nil, fmt.Errorf("reading Java properties: %w", err)
+		return nil, err
 	}
-	return p.Map(), nil
+	finder := connectorFinder{origin: f.path, skipsOtherValues: f.isYAML()}
+	err = finder.find(&tree{items: documents}, "")
+	return finder.found, err
 }
 
-// named requires a name, because that determines the consumer group.
-func named(name string, settings map[string]string) ([]Connector, error) {
-	if name = strings.TrimSpace(cmp.Or(name, settings["name"])); name == "" {
-		return nil, errors.New(`the connector has no name, so its consumer group is unknown: add the setting "name"`)
-	}
-	return []Connector{{Name: name, Settings: settings}}, nil
+// connectorFinder accepts the bodies of the REST API's requests and responses, Strimzi's resources, and lists
+// and objects of those.
+type connectorFinder struct {
+	origin string
+	// skipsOtherValues is true for YAML, where connectors are usually part of a larger file.
+	skipsOtherValues bool
+	found            []Connector
 }
 
-// parseJSON accepts the bodies of the REST API's requests and responses, and lists of them. name is the key under
-// which the text was found, or "".
-func parseJSON(text []byte, name string) (all []Connector, _ error) {
-	var list []json.RawMessage
-	var object map[string]json.RawMessage
-	if json.Unmarshal(text, &list) != nil {
-		if err := json.Unmarshal(text, &object); err != nil {
-			return nil, explainJSON(text, err)
-		}
-	}
+// find takes the key under which the value was found, or "".
+func (f *connectorFinder) find(t *tree, key string) error {
 	switch {
-	case object["connector.class"] != nil:
-		return flatConnector(name, object)
-	case object["config"] != nil && bytes.Contains(object["config"], []byte(`"connector.class"`)):
-		_ = json.Unmarshal(object["name"], &name) // the settings may have it instead
-		return parseJSON(object["config"], name)
-	case object["info"] != nil:
-		return parseJSON(object["info"], name)
+	case t == nil:
+		return nil
+	case t.at("connector.class") != nil:
+		return f.add(t, "", key)
+	case t.at("config", "connector.class") != nil:
+		return f.add(t.at("config"), t.at("name").text(), key)
+	case t.at("info", "config") != nil:
+		return f.find(t.at("info"), key)
+	case kindOf(t) == "KafkaConnector":
+		c, err := strimziConnector(t)
+		f.found = append(f.found, c)
+		return err
+	case kindOf(t) != "":
+		return f.find(t.at("items"), "")
+	case t.isScalar() && !f.skipsOtherValues, t.at("topics").isScalar(), t.at("topics.regex").isScalar():
+		return errNoClass
 	}
-	keys := make([]string, len(list))
-	for _, key := range slices.Sorted(maps.Keys(object)) {
-		keys, list = append(keys, key), append(list, object[key])
-	}
-	for i, item := range list {
-		found, err := parseJSON(item, keys[i])
-		if err != nil {
-			return nil, err
+	for _, item := range t.items {
+		if err := f.find(item, ""); err != nil {
+			return err
 		}
-		all = append(all, found...)
 	}
-	return all, nil
+	for _, key := range t.keys() {
+		if err := f.find(t.at(key), key); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-func explainJSON(text []byte, err error) error {
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return fmt.Errorf("invalid JSON in line %d: %w", 1+bytes.Count(text[:min(int(syntax.Offset), len(text))], []byte("\n")), err)
+// add accepts numbers and booleans, as the REST API does.
+func (f *connectorFinder) add(config *tree, name, key string) error {
+	settings, err := config.settings((*tree).text)
+	c := Connector{Name: strings.TrimSpace(cmp.Or(name, settings["name"])), Settings: settings}
+	if c.Name == "" && key != "" {
+		c.Name, c.guessedFrom = key, f.origin
 	}
-	return errors.New(`connector.class is missing: expected {"name": …, "config": {"connector.class": …}}, or a list of those`)
-}
-
-// flatConnector accepts numbers and booleans, as the REST API does.
-func flatConnector(name string, object map[string]json.RawMessage) ([]Connector, error) {
-	settings := map[string]string{}
-	for key, raw := range object {
-		var text string
-		switch {
-		case string(raw) == "null":
-			continue
-		case raw[0] == '{' || raw[0] == '[':
-			return nil, fmt.Errorf("the setting %s is an object or a list, but Connect accepts only text", key)
-		case json.Unmarshal(raw, &text) != nil:
-			text = string(raw)
-		}
-		settings[key] = text
-	}
-	return named(name, settings)
+	f.found = append(f.found, c)
+	return err
 }

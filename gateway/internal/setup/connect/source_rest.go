@@ -26,11 +26,23 @@ func fetch(ctx context.Context, address string) ([]Connector, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the connectors from %s: %w", u.Redacted(), err)
 	}
-	all, err := parseJSON(text, "")
+	all, err := parseResponse(text, u.Redacted())
 	if err != nil {
 		return nil, fmt.Errorf("%s did not respond like the REST API of Kafka Connect 2.3 or later: %w", u.Redacted(), err)
 	}
 	return all, nil
+}
+
+func parseResponse(text []byte, origin string) ([]Connector, error) {
+	documents, err := decodeJSON(text)
+	if err != nil {
+		return nil, err
+	}
+	finder := connectorFinder{origin: origin}
+	if err := finder.find(&tree{items: documents}, ""); err != nil {
+		return nil, err
+	}
+	return finder.found, requireNames(finder.found)
 }
 
 func get(ctx context.Context, u *url.URL) ([]byte, error) {

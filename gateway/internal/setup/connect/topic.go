@@ -48,7 +48,7 @@ func whole(pattern *regexp.Regexp) *regexp.Regexp {
 // route is RegexRouter. If the whole name matches, it replaces the first match, which may be shorter.
 func (p *pipeline) route(s settings) {
 	pattern := s.compile("regex", s.required("regex"))
-	replacement := goReplacement(s.raw("replacement"))
+	replacement := goReplacement(s.replacement("replacement", pattern))
 	routed := p.topic.replaceAll(whole(pattern), replacement)
 	if name := p.topic.text; whole(pattern).MatchString(name) {
 		at := pattern.FindStringSubmatchIndex(name)

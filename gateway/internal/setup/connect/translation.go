@@ -17,6 +17,8 @@ type installation struct {
 	Options
 	// secrets has the content of each file by its name, and variables the environment variable for each reference.
 	secrets, variables map[string]string
+	// standIns becomes [Draft.StandIns].
+	standIns map[string]string
 	// sharedNames has the name of each registry and dead letter sink, by its settings. taken has all names, in lower case.
 	sharedNames map[string]string
 	taken       map[string]bool
@@ -28,7 +30,7 @@ func newInstallation(o Options) *installation {
 	}
 	o.Worker = o.Worker.without(o.IgnoredSettings)
 	return &installation{
-		Options: o, secrets: map[string]string{}, variables: map[string]string{},
+		Options: o, secrets: map[string]string{}, variables: map[string]string{}, standIns: map[string]string{},
 		sharedNames: map[string]string{}, taken: map[string]bool{"default": true},
 	}
 }

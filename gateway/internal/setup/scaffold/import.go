@@ -1,9 +1,12 @@
 package scaffold
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -86,15 +89,23 @@ func secretsOf(draft connect.Draft) (files []file) {
 	return files
 }
 
+// anyReference also matches a reference without its colon, as the configuration does.
+var anyReference = regexp.MustCompile(`\$\{(env|file):?([^}]*)\}`)
+
 // loadImport accepts a draft that refers to variables which only the node's environment will have.
 func (l *layout) loadImport(draft connect.Draft) (*config.File, error) {
 	files := l.filesOf(l.nodes[0], l.withNode(l.nodes[0], draft), secretsOf(draft))
-	files[0].data = reference.ReplaceAllFunc(files[0].data, func(text []byte) []byte {
-		name, isVariable := strings.CutPrefix(strings.TrimSuffix(string(text), "}"), "${env:")
-		if _, isSet := os.LookupEnv(name); isSet || !isVariable {
-			return text
+	imported := draft.Document.Bytes()
+	files[0].data = anyReference.ReplaceAllFunc(files[0].data, func(text []byte) []byte {
+		parts := anyReference.FindStringSubmatch(string(text))
+		isFile, name := parts[1] == "file", parts[2]
+		switch _, isSet := os.LookupEnv(name); {
+		case isFile && draft.Secrets[name] == "" && bytes.Contains(imported, text):
+			return []byte("${FILE}") // invalid, so that no setting can send a local file to a destination
+		case !isFile && !isSet:
+			return []byte(cmp.Or(draft.StandIns[name], "unset"))
 		}
-		return []byte("unset")
+		return text
 	})
 	path, err := l.writeDraft(files)
 	if err != nil {
