@@ -28,6 +28,8 @@ var readsErrorText = map[string]string{
 
 	"sinks/internal/s3store/credentials.go: isAbsent": "ini and os have no type for a missing section or home",
 	"sinks/postgres/connect_errors.go: splitAttempt":  "pgx has no field for an attempt's address",
+
+	"gateway/internal/setup/connect/source_tree.go: decodeYAML": "yaml has no type for its errors, and can quote a password as an anchor",
 }
 
 // TestErrorTextsAreNotTakenApart: a caller learns about our errors from fields and sentinels.

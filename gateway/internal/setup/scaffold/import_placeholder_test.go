@@ -193,3 +193,30 @@ func TestAWorkersResponseCannotReferToALocalFile(t *testing.T) {
 		}
 	}
 }
+
+func TestAStrimziWorkerNeedsItsCertificatesButNotItsPassword(t *testing.T) {
+	const resources = `kind: KafkaConnector
+metadata: {name: c}
+spec: {class: FileStreamSink, config: {topics: people}}
+---
+kind: KafkaConnect
+metadata: {name: main}
+spec:
+  bootstrapServers: 127.0.0.1:1
+  authentication: {type: plain, username: me, passwordSecret: {secretName: me, password: password}}
+`
+	for more, want := range map[string]string{
+		"": `user = "me", password = "${env:CONNECT_C_KAFKA_PASSWORD}"`,
+		"---\n{kind: Secret, metadata: {name: me}, data: {password: aHVudGVy}}": `password = "${file:c.kafka-password}"`,
+		"  tls: {trustedCertificates: [{secretName: ca, certificate: ca.crt}]}": "kubectl get kafkaconnect/main secret/ca -o yaml",
+	} {
+		path := filepath.Join(t.TempDir(), "connect.yaml")
+		must(t, os.WriteFile(path, []byte(resources+more), 0o600))
+		o := Options{Path: filepath.Join(t.TempDir(), "forebay.toml"), FromConnect: []string{path}, ConnectWorker: path, Kinds: builtInKinds()}
+		result, err := Import(t.Context(), o)
+		must(t, err)
+		if all := public(t, result, o.Path); !strings.Contains(all, want) || strings.Contains(all, "hunter") {
+			t.Errorf("%q gives\n%s", more, all)
+		}
+	}
+}
